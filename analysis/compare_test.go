@@ -2,9 +2,13 @@ package main
 
 import (
 	"bytes"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -70,5 +74,61 @@ func TestChangeOfVersionIsNamed(t *testing.T) {
 				t.Errorf("%s lacks %q:\n%.3000s", tt.command, want, &stdout)
 			}
 		}
+	}
+}
+
+// The page of three trials once said "no significant difference", and showed the changes as large figures.
+func TestTooFewTrialsIsAnAnswer(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for i, speed := range []float64{1, 4} {
+		cases, names := comparedCases()
+		comparedSession{
+			day: i + 1, cases: cases, names: names, trials: 3, build: buildOf("a", false),
+			speed: func(cell, trial int) float64 { return speed * usual(cell, trial) },
+		}.write(t, "results")
+	}
+	for command, needed := range map[string]string{
+		"compare eeee0001 eeee0002":             "need 5 valid trials on each side",
+		"compare eeee0001 eeee0002 --format md": "need 5 valid trials on each side",
+		"compare eeee0001 --by payload":         "need 6 valid pairs",
+		"report eeee0001 eeee0002 --out -":      "need 5 valid trials on each side",
+		"explain eeee0001 eeee0002":             "needs 7 trials on each side",
+	} {
+		var stdout, stderr bytes.Buffer
+		if code := run(strings.Fields(command), &stdout, &stderr); code != exitOK {
+			t.Fatalf("%s: exit code %d:\n%s", command, code, &stderr)
+		}
+		got := strings.Join(strings.Fields(stdout.String()), " ")
+		if !strings.Contains(got, needed) {
+			t.Errorf("%s lacks %q:\n%.3000s", command, needed, got)
+		}
+		if found := misleading.FindString(got); found != "" {
+			t.Errorf("%s says %q", command, found)
+		}
+	}
+}
+
+var misleading = regexp.MustCompile(`not? significant|No difference|class="figures"|(%|lower|higher) \\?\[[-+\d]`)
+
+// The comparison of the arms of every stored session must fit a terminal.
+func TestComparisonsFitTheTerminal(t *testing.T) {
+	files, err := filepath.Glob("../results/reference/*/" + runrecord.SessionFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	shown := 0
+	for _, file := range files {
+		var stdout, stderr bytes.Buffer
+		if run([]string{"compare", filepath.Dir(file), "--by", "arm", "--unequal"}, &stdout, &stderr) == exitOK {
+			shown++
+		}
+		for line := range strings.Lines(stdout.String()) {
+			if utf8.RuneCountInString(line) > phrase.Columns+1 {
+				t.Errorf("%s: too wide: %s", file, line)
+			}
+		}
+	}
+	if shown < 3 {
+		t.Errorf("only %d of %d sessions were compared", shown, len(files))
 	}
 }

@@ -34,9 +34,6 @@ func choiceErrorf(format string, args ...any) error {
 	return ChoiceError{fmt.Errorf(format, args...)}
 }
 
-// FewestPairs is the minimum number of valid pairs for a ratio to have a 95 % confidence interval.
-const FewestPairs = 6
-
 // New builds a claim from the records of a session, one record per trial. Invalid trials are
 // ignored. The session may hold:
 //   - a comparison of arms by "matrix ab". The experiment describes the arms, and is nil for the
@@ -96,9 +93,9 @@ func (c *comparison) claim(metric runrecord.Metric) (*Claim, error) {
 	switch {
 	case out.N == 0:
 		return nil, choiceErrorf("%s: no trial has a value of %s", c.key, metric)
-	case out.Base != nil && out.N < FewestPairs:
+	case out.Base != nil && out.N < stat.FewestPairs:
 		return nil, fmt.Errorf("%s: %d valid pairs: want at least %d, because fewer give no 95 %% interval",
-			c.key, out.N, FewestPairs)
+			c.key, out.N, stat.FewestPairs)
 	}
 	return out, out.check()
 }

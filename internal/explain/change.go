@@ -45,7 +45,10 @@ type Change struct {
 	Finding Finding `json:"finding"`
 
 	quantity   quantity
-	equivalent bool // whether the sides passed the equivalence test; setFindings then reports Same
+	paired     bool
+	smallestP  float64 // the P, before correction, of sides that differ as clearly as so many values can
+	needed     int     // the N that a significant difference needs; 0 if there are enough values
+	equivalent bool    // whether the sides passed the equivalence test; setFindings then reports Same
 	// signalToNoise is the difference divided by its uncertainty. It ranks the changes: a quantity
 	// that the cause affects directly varies less between trials than the side effects do.
 	signalToNoise float64
@@ -71,13 +74,37 @@ func compare(q quantity, s *sample) Change {
 		RatioHigh: unknown,
 		Finding:   Unclear,
 		quantity:  q,
+		paired:    s.paired,
+		smallestP: smallestP(s.paired, len(s.base), len(s.head)),
 	}
+	c.setNeeded(1 - confidence)
 	if s.positive() {
 		c.testRatio(s)
 	} else {
 		c.testDelta(s)
 	}
 	return c
+}
+
+// smallestP returns the lowest two-sided p-value that a rank test can give for these numbers of values: 2 divided by the
+// number of ways to assign the signs of the pairs, or the ranks to the sides.
+func smallestP(paired bool, base, head int) float64 {
+	if paired {
+		return math.Ldexp(2, -base)
+	}
+	p := 2.0
+	for i := 1; i <= base; i++ {
+		p *= float64(i) / float64(head+i)
+	}
+	return p
+}
+
+// setNeeded sets c.needed for a test at the given level.
+func (c *Change) setNeeded(level float64) {
+	c.needed = 0
+	for p := c.smallestP; p > level; p = smallestP(c.paired, c.needed, c.needed) {
+		c.needed++
+	}
 }
 
 // testRatio estimates and tests head / base. All values in s must be positive.
@@ -130,15 +157,22 @@ func setFindings(all []Change, alpha float64) {
 	for i := range all {
 		raw[i] = float64(all[i].P)
 	}
+	remaining := len(all) // the tests that Holm's procedure has not rejected when it stops
 	for i, p := range stat.Holm(raw) {
 		c := &all[i]
 		c.P = Number(p)
+		if p <= alpha {
+			remaining--
+		}
 		switch {
 		case c.equivalent: // even if the small difference is statistically significant
 			c.Finding = Same
 		case p <= alpha:
 			c.Finding = Moved
 		}
+	}
+	for i := range all {
+		all[i].setNeeded(alpha / float64(max(1, remaining)))
 	}
 }
 

@@ -419,3 +419,26 @@ func TestParameterAtItsDefault(t *testing.T) {
 		t.Errorf("want %q in:\n%s", want, got)
 	}
 }
+
+// Three trials once gave "no significant difference: p50 73.2 % lower [71.2, 79.2]". The number of trials that the text
+// asks for must be the least that finds a gross difference.
+func TestTooFewTrials(t *testing.T) {
+	for _, tt := range []struct {
+		paired          bool
+		covered, needed int // trials for a 95 % interval, and for a finding
+		asks            string
+	}{{true, 6, 10, "needs 10 pairs"}, {false, 4, 6, "needs 6 trials on each side"}} {
+		for n := 1; n <= tt.needed; n++ {
+			m := newMachine(3)
+			all := pairs(n, func() *runrecord.Record { return m.latency(nil) },
+				func() *runrecord.Record { return m.latency(map[string]float64{"broker queue": 5000}) })
+			all.Paired = tt.paired
+			x := explain.Explain("base", "head", []explain.Trials{all})
+			got := strings.Join(x.Paragraphs()[1].Lines, "\n")
+			if few := n < tt.needed; x.Cells[0].Certain() == few || strings.Contains(got, tt.asks) != few ||
+				strings.Contains(got, "significant") || strings.Contains(got, "[") != (n >= tt.covered) {
+				t.Errorf("paired %v, n=%d: %s", tt.paired, n, got)
+			}
+		}
+	}
+}

@@ -195,14 +195,17 @@ func (c *Cell) effectSentences() []string {
 	if len(c.Effects) == 0 {
 		return []string{"unknown: no valid trials on both sides have a result"}
 	}
-	var lines, same, unclear []string
+	var lines, same, unclear, few []string
+	var tooFew string
 	for i := range c.Effects {
 		e := &c.Effects[i]
-		switch e.Finding {
-		case Moved:
+		switch {
+		case e.Finding == Moved:
 			lines = append(lines, e.Name+" is "+e.relativeChange())
-		case Same:
+		case e.Finding == Same:
 			same = append(same, e.Name+" "+e.relativeChange())
+		case e.needed > 0:
+			few, tooFew = append(few, e.Name+" "+e.relativeChange()), e.tooFewText()
 		default:
 			unclear = append(unclear, e.Name+" "+e.relativeChange()+e.detectableNote())
 		}
@@ -212,12 +215,24 @@ func (c *Cell) effectSentences() []string {
 	}
 	if len(unclear) > 0 {
 		intro := "no significant difference"
-		if len(lines) > 0 {
+		if len(lines)+len(few) > 0 {
 			intro = "not significant"
 		}
 		lines = append(lines, intro+": "+strings.Join(unclear, "; "))
 	}
+	if len(few) > 0 {
+		lines = append(lines, tooFew+": "+strings.Join(few, "; "))
+	}
 	return lines
+}
+
+// tooFewText says how many values the test of the change needs.
+func (c *Change) tooFewText() string {
+	unit := "trials on each side"
+	if c.paired {
+		unit = "pairs"
+	}
+	return fmt.Sprintf("too few trials to tell (the stricter test of an explanation needs %d %s)", c.needed, unit)
 }
 
 // detectableNote says how large a change the trials could have shown, or returns "" if that is unknown.
@@ -234,6 +249,9 @@ func (e *Effect) detectableNote() string {
 func (c *Change) relativeChange() string {
 	if !optional.Finite(float64(c.Ratio)) {
 		return c.medians()
+	}
+	if c.smallestP > 1-confidence { // the interval is then only the range of the values
+		return verdict.ChangeText(float64(c.Ratio)) + ": " + c.medians()
 	}
 	return verdict.EffectText(c.Ratio, c.RatioLow, c.RatioHigh) + ": " + c.medians()
 }

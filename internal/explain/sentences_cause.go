@@ -102,6 +102,8 @@ func (c *Cell) workOrWaitForRate() []string {
 	switch {
 	case moreWork && busy.Finding == Same:
 		return []string{"each byte takes more work, and the CPUs are as busy as before: " + busy.medians()}
+	case moreIdle && !moreWork && cpuPerByte.needed > 0:
+		return []string{"something is waiting: the busy CPUs went " + busy.medians()}
 	case moreIdle && !moreWork:
 		return []string{"something is waiting: the busy CPUs went " + busy.medians() +
 			", with no significant rise in the work per byte"}

@@ -172,6 +172,8 @@ func (c *Cell) serverSentence() string {
 			text, cells.Digits(math.Abs(float64(cpu.Delta))), moreOrLess, cells.Digits(low), cells.Digits(high))
 	case cpu.Finding == Same:
 		return text + ", the same within 5 %: it does as much work as before"
+	case cpu.needed > 0:
+		return text + ": " + cpu.tooFewText()
 	}
 	return text + ", which is no significant change"
 }

@@ -304,7 +304,7 @@ var packageRules = []packageRule{
 	{path: "analysis/internal/report", floor: mains, imports: []string{
 		"analysis/internal/chart", "analysis/internal/compare", "analysis/internal/input", "analysis/internal/load",
 		"analysis/internal/view", "analysis/internal/why", "internal/cells", "internal/cli", "internal/explain",
-		"internal/gate", "internal/runrecord", "internal/verdict", "internal/workload", "internal/workload/grid"}},
+		"internal/gate", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload", "internal/workload/grid"}},
 	{path: "analysis", floor: mains, imports: []string{
 		"internal/session/lookup",
 		"internal/build",

@@ -11,8 +11,10 @@ import (
 const (
 	bootstrapResamples = 10_000
 	bootstrapSeed      = 0x5eed // fixed, so that results are reproducible
-	bootstrapMinValues = 5      // per sample; with fewer values, resampling says too little about the tails
 )
+
+// FewestForBootstrap is the number of values that each sample needs. With fewer, resampling says too little about the tails.
+const FewestForBootstrap = 5
 
 // RatioOfMedians returns median(head) / median(base) for two unpaired samples, with a bootstrap
 // confidence interval. level is the confidence level, from 0 to 1. Swapping the samples gives the
@@ -46,7 +48,7 @@ func RatioOfMedians(base, head []float64, level float64) (ratio float64, iv Inte
 		High:     math.Exp(quantileSorted(logRatios, 100-tailPercent)),
 		Coverage: level,
 	}
-	return ratio, iv, smallerSize >= bootstrapMinValues
+	return ratio, iv, smallerSize >= FewestForBootstrap
 }
 
 // nonEmptyNonNegative reports whether the sorted sample has values, none of them negative.

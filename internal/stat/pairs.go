@@ -6,6 +6,9 @@ import (
 	"felix/internal/optional"
 )
 
+// FewestPairs is the number of pairs that a 95 % interval of their ratio needs.
+const FewestPairs = 6
+
 // Pairs collects one quantity from pairs of trials, base and head. Pairs that share a source, such as a server process, form
 // one of the Blocks, and every result has one value per block. The zero value has no pairs.
 type Pairs struct {

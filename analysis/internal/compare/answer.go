@@ -1,11 +1,13 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
 	"felix/internal/cells"
 	"felix/internal/runrecord"
+	"felix/internal/stat"
 	"felix/internal/workload/grid"
 )
 
@@ -20,6 +22,7 @@ type Answer struct {
 	Levels   []AnswerLevel // the levels that have a valid trial, in the question's order
 	Trend    grid.Trend
 	Text     string // one sentence with the trend, its figures, and the question's conclusion for it
+	TooFew   string // what people read in place of Text, if no trend could have been significant
 	Unequal  string // how the delivery guarantees differ between levels; "" if they are comparable
 }
 
@@ -56,8 +59,15 @@ func answerQuestion(q grid.Question, session Side) Answer {
 	a.Trend = a.classify(e)
 	a.Unequal = a.unequalPromises()
 	a.Text = a.sentence(e) + runrecord.UnequalWarning(a.Unequal)
+	if r := compareMain(e.first, e.last); a.Trend == grid.Unclear && !r.HasEnoughTrials {
+		a.TooFew = fmt.Sprintf("too few trials to tell how %s changes from %s to %s (n=%d): measure it again with --trials %d or more%s",
+			r.Label, a.describe(e.first), a.describe(e.last), r.Pairs, stat.FewestPairs, runrecord.UnequalWarning(a.Unequal))
+	}
 	return a
 }
+
+// Sentence returns the answer for people.
+func (a *Answer) Sentence() string { return cmp.Or(a.TooFew, a.Text) }
 
 // cellWithValidTrial returns the first cell with the given key that has a valid trial, or nil.
 func (s Side) cellWithValidTrial(key string) *cells.Cell {

@@ -36,7 +36,8 @@ func TestAnswerQuestions(t *testing.T) {
 		{"dips", map[int][]float64{1: around(100), 2: around(50), 4: around(80)}, grid.Dips, "lowest at publishers=2"},
 		{"noisy", map[int][]float64{1: {100, 50, 120, 80, 100, 90, 70}, 2: {90, 120, 50, 70, 110, 100, 80}, 4: {60, 110, 90, 120, 70, 100, 95}}, grid.Unclear,
 			"shows no significant change"},
-		{"one trial", map[int][]float64{1: {100}, 2: {200}, 4: {300}}, grid.Unclear, "(n=1)"},
+		{"one trial", map[int][]float64{1: {100}, 2: {200}, 4: {300}}, grid.Unclear,
+			"too few trials to tell how delivered changes from publishers=1 (100.0 MB/s) to publishers=4 (300.0 MB/s) (n=1): measure it again with --trials 6"},
 		{"nothing valid", map[int][]float64{1: around(100)}, grid.Unclear, "Too few cases"},
 	} {
 		s := levels(tt.rates)
@@ -47,14 +48,14 @@ func TestAnswerQuestions(t *testing.T) {
 			q.Keys = append(q.Keys, c.Key())
 		}
 		got := compare.AnswerQuestions([]grid.Question{q}, s)
-		if len(got) != 1 || got[0].Trend != tt.want || !strings.Contains(got[0].Text, tt.says) {
+		if len(got) != 1 || got[0].Trend != tt.want || !strings.Contains(got[0].Sentence(), tt.says) {
 			t.Errorf("%s: %+v, want %s and %q", tt.name, got, tt.want, tt.says)
 		}
 		if n := len(got[0].Levels); n != len(tt.rates) {
 			t.Errorf("%s: %d levels, want %d", tt.name, n, len(tt.rates))
 		}
 		s.Cells[0].Case.System, s.Cells[0].Promise = workload.SystemJetStream, "ack stored"
-		text := compare.AnswerQuestions([]grid.Question{q}, s)[0].Text
+		text := compare.AnswerQuestions([]grid.Question{q}, s)[0].Sentence()
 		if compared := len(tt.rates) > 1; strings.Contains(text, "UNEQUAL") != compared {
 			t.Errorf("%s, with unequal guarantees: %s", tt.name, text)
 		}

@@ -1,6 +1,7 @@
 package compare_test
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -282,6 +283,7 @@ func TestBest(t *testing.T) {
 	}{
 		{"clear", map[int][]float64{1: up(1), 2: up(1.1), 4: up(1.2)}, "best publishers of batch=64 fanout=1 load=flood acks=none payload=4096: 4, by delivered; significantly better than 2 and 1"},
 		{"a peak", map[int][]float64{1: up(1), 2: peak, 4: up(1)}, "no best publishers of X: 2 has the best median delivered, but is not significantly better than 1 (n=8 pairs)"},
+		{"five pairs", map[int][]float64{1: up(1)[:5], 2: up(9)[:5]}, "but the trials are too few to tell it from 1 (n=5 pairs, 6 needed)"},
 		{"not told from its neighbour", map[int][]float64{1: up(1), 2: up(1.1), 4: up(1.1)}, "but is not significantly better than"},
 	} {
 		s := levels(tt.rates)
@@ -289,12 +291,13 @@ func TestBest(t *testing.T) {
 		if err != nil || len(best) != 1 {
 			t.Fatalf("%s: %q, %v", tt.name, best, err)
 		}
+		got := cmp.Or(best[0].TooFew, best[0].Text)
 		_, end, _ := strings.Cut(tt.want, ": ")
 		if end == "" {
 			end = tt.want
 		}
-		if !strings.HasSuffix(best[0], end) && !strings.Contains(best[0], end) || strings.HasPrefix(best[0], "no best") == (tt.name == "clear") {
-			t.Errorf("%s: %q, want %q", tt.name, best[0], tt.want)
+		if !strings.HasSuffix(got, end) && !strings.Contains(got, end) || strings.HasPrefix(got, "no best") == (tt.name == "clear") {
+			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 	}
 }

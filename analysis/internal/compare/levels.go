@@ -12,6 +12,7 @@ import (
 
 	"felix/internal/cells"
 	"felix/internal/runrecord"
+	"felix/internal/stat"
 )
 
 // Levels compares the values of one parameter within a session, such as payload=256 and payload=4096.
@@ -25,7 +26,7 @@ import (
 //	group "fanout=10":  payload=256 fanout=10   payload=4096 fanout=10
 //
 // For each group, best holds a sentence about its best level.
-func Levels(session Side, factor, reference string) (comparisons []*Comparison, best []string, err error) {
+func Levels(session Side, factor, reference string) (comparisons []*Comparison, best []Best, err error) {
 	groups, levels := groupCells(session, factor)
 	if factor == "fault" && len(levels) > 1 {
 		if levels = slices.DeleteFunc(levels, func(level string) bool { return level == "none" }); len(levels) < 2 {
@@ -48,8 +49,8 @@ func Levels(session Side, factor, reference string) (comparisons []*Comparison, 
 		}
 	}
 	for _, g := range groups {
-		if sentence := g.describeBestLevel(levels, factor, reference); sentence != "" {
-			best = append(best, sentence)
+		if b := g.describeBestLevel(levels, factor, reference); b.Text != "" {
+			best = append(best, b)
 		}
 	}
 	return comparisons, best, nil
@@ -175,21 +176,30 @@ func groupKey(c *cells.Cell, groupName, factor string) string {
 	return strings.Join(parts, "\x00")
 }
 
+// Best says which level of a group is the best, if any.
+type Best struct {
+	Text   string
+	TooFew string // what people read in place of Text, if no level could have been significantly better
+}
+
+// MarshalText returns Text, which is the form in JSON.
+func (b Best) MarshalText() ([]byte, error) { return []byte(b.Text), nil }
+
 // describeBestLevel returns a sentence about the group's level with the best median of the main metric,
-// or "" if the group has fewer than two levels or no median.
+// or the zero value if the group has fewer than two levels or no median.
 //
 // Among many levels, one often comes out on top by chance. The sentence therefore calls a level the
 // best only if it is significantly better than its rivals: its neighbours and the reference level.
-func (g *group) describeBestLevel(sessionLevels []string, factor, reference string) string {
+func (g *group) describeBestLevel(sessionLevels []string, factor, reference string) Best {
 	levels := g.presentLevels(sessionLevels)
 	if len(levels) < 2 {
-		return ""
+		return Best{}
 	}
 	sortIfNumeric(levels) // so that neighbours have similar values
 	first := g.cells[levels[0]]
 	topIndex := g.indexOfBestMedian(levels, first.Main.Metric)
 	if topIndex < 0 {
-		return ""
+		return Best{}
 	}
 	top := levels[topIndex]
 	rivals := rivalsOf(levels, topIndex, reference)
@@ -203,12 +213,17 @@ func (g *group) describeBestLevel(sessionLevels []string, factor, reference stri
 		m := Matched{Base: g.cells[rival], Head: g.cells[top]}
 		mainRow := m.compareInPairs(factor)[0]
 		if mainRow.Finding != Better {
-			return fmt.Sprintf("no best %s: %s has the best median %s, but is not significantly better than %s (n=%d pairs)",
-				subject, top, metricLabel, rival, mainRow.Pairs)
+			text := fmt.Sprintf("no best %s: %s has the best median %s, but ", subject, top, metricLabel)
+			best := Best{Text: text + fmt.Sprintf("is not significantly better than %s (n=%d pairs)", rival, mainRow.Pairs)}
+			if !mainRow.HasEnoughTrials {
+				best.TooFew = text + fmt.Sprintf("the trials are too few to tell it from %s (n=%d pairs, %d needed)",
+					rival, mainRow.Pairs, stat.FewestPairs)
+			}
+			return best
 		}
 	}
-	return fmt.Sprintf("best %s: %s, by %s; significantly better than %s",
-		subject, top, metricLabel, strings.Join(rivals, " and "))
+	return Best{Text: fmt.Sprintf("best %s: %s, by %s; significantly better than %s",
+		subject, top, metricLabel, strings.Join(rivals, " and "))}
 }
 
 // presentLevels returns those of the levels at which the group has a cell.

@@ -1,23 +1,24 @@
 package compare
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"felix/internal/cells"
 	"felix/internal/gate"
 	"felix/internal/optional"
 	"felix/internal/phrase"
+	"felix/internal/stat"
 )
 
 // Report is the output of the "analysis compare" command: one or more comparisons of a candidate, head,
 // with the same baseline, base.
 type Report struct {
 	Comparisons []*Comparison
-	Best        []string // sentences that name the best value of the compared parameter, if any
+	Best        []Best // one for each group of cells, if levels are compared
 }
 
 // WriteText writes the report for a terminal, in the layout of the gate. It leaves nothing out.
@@ -55,8 +56,27 @@ func (c *Comparison) Conclusion() string {
 	case unclear > 0:
 		return fmt.Sprintf("No difference found between %s and %s in the %d of %d figures that can be judged",
 			base, head, unclear, figures)
+	case c.count(Few) > 0:
+		return fmt.Sprintf("Too few trials to compare %s with %s", head, base)
 	}
-	return fmt.Sprintf("%s and %s are not judged: %s", base, head, cmp.Or(c.Rows[0].Why, string(Few)))
+	return fmt.Sprintf("%s and %s are not judged: %s", base, head, c.Rows[0].Why)
+}
+
+// TooFew says how many trials the rows need that cannot show any difference, or returns "" if there are no such rows.
+func (c *Comparison) TooFew() string {
+	few := c.count(Few)
+	if few == 0 {
+		return ""
+	}
+	needed := fmt.Sprintf("%d valid trials on each side", stat.FewestForBootstrap)
+	if c.Paired() {
+		needed = fmt.Sprintf("%d valid pairs", stat.FewestPairs)
+	}
+	text := fmt.Sprintf("%d of %d figures have too few trials to show any difference: they need %s", few, len(c.Rows), needed)
+	if slices.ContainsFunc(c.Rows, func(r Row) bool { return r.Base.Blocks < r.Base.N || r.Head.Blocks < r.Head.N }) {
+		text += ", and trials that shared a server process count as one"
+	}
+	return text
 }
 
 // count returns the number of rows with the finding.

@@ -42,7 +42,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 type jsonReport struct {
 	Schema      string           `json:"schema"`
 	Comparisons []jsonComparison `json:"comparisons"`
-	Best        []string         `json:"best"`
+	Best        []Best           `json:"best"`
 }
 
 type jsonComparison struct {

@@ -19,7 +19,11 @@ import (
 func (r *Report) screens() []gate.Screen {
 	var screens []gate.Screen
 	if len(r.Best) > 0 {
-		screens = append(screens, gate.Screen{Headline: "The best level", Reasons: r.Best})
+		s := gate.Screen{Headline: "The best level"}
+		for _, best := range r.Best {
+			s.Reasons = append(s.Reasons, cmp.Or(best.TooFew, best.Text))
+		}
+		screens = append(screens, s)
 	}
 	significant, judged := 0, 0
 	for i, c := range r.Comparisons {
@@ -104,6 +108,9 @@ func (c *Comparison) screen() gate.Screen {
 // warnings returns what a reader must know before believing the conclusion.
 func (c *Comparison) warnings() []string {
 	warnings := slices.Clone(c.Differences)
+	if few := c.TooFew(); few != "" {
+		warnings = slices.Insert(warnings, 0, few)
+	}
 	var base, head int
 	for i := range c.Rows {
 		if r := &c.Rows[i]; r.Main {

@@ -72,7 +72,7 @@ func (sr *Report) addAnswers(p *Page) error {
 	for _, answer := range gridAnswers {
 		p.Explanation.Parts = append(p.Explanation.Parts, Part{
 			Label: answer.Question.Text,
-			Lines: []string{asSentence(answer.Text)},
+			Lines: []string{asSentence(answer.Sentence())},
 		})
 
 		conclusion := answer.Question.Answers[answer.Trend]

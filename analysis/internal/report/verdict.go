@@ -14,6 +14,7 @@ import (
 	"felix/internal/cells"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
+	"felix/internal/stat"
 	"felix/internal/verdict"
 )
 
@@ -31,9 +32,8 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 	first := sr.sessions[0]
 	switch {
 	case len(sr.sessions) > 1:
-		addComparison(p, sr.comparisons[0])
-		p.Trust = "The sessions ran at different times, so the machine may have changed between them. " +
-			"matrix ab decides with pairs of trials."
+		addComparison(p, sr.comparisons[0], "The sessions ran at different times, so the machine may have changed between them. "+
+			"matrix ab decides with pairs of trials.")
 	case first.Session.Kind == runrecord.SessionKindAB:
 		return sr.addABVerdict(p, say)
 	case first.Session.Kind == runrecord.SessionKindCapacity:
@@ -69,23 +69,20 @@ func (sr *Report) addABVerdict(p *Page, say load.Say) error {
 		return err
 	}
 	say("no verdict: %v", err)
-	addComparison(p, sr.comparisons[0])
-	p.Trust = "Trials of one pair are compared. The session does not say how to judge them."
+	addComparison(p, sr.comparisons[0], "Trials of one pair are compared. The session does not say how to judge them.")
 	return nil
 }
 
 // addComparison sets the verdict and the headline numbers from c, without deciding on pass or fail.
-func addComparison(p *Page, c *compare.Comparison) {
-	p.Verdict = c.Conclusion()
+func addComparison(p *Page, c *compare.Comparison, trust string) {
+	p.Verdict, p.Trust = c.Conclusion(), trust
+	if few := c.TooFew(); few != "" {
+		p.Trust = asSentence(few) + " " + trust
+	}
 	for i := range c.Rows { // the clearest differences come first
-		if len(p.Figures) == maxFigures {
-			break
+		if row := &c.Rows[i]; row.HasEnoughTrials && len(p.Figures) < maxFigures {
+			p.Figures = append(p.Figures, comparisonFigure(row))
 		}
-		row := &c.Rows[i]
-		if math.IsNaN(row.Ratio) { // for example because one side lacks the metric
-			continue
-		}
-		p.Figures = append(p.Figures, comparisonFigure(row))
 	}
 }
 
@@ -94,14 +91,8 @@ func comparisonFigure(row *compare.Row) Figure {
 	figure := Figure{
 		What:  row.Metric.Info().PlainName + ", " + row.Cell,
 		Value: verdict.ChangeText(row.Ratio),
-	}
-	sampleSizes := fmt.Sprintf("n=%d and %d", row.Base.Figure.N, row.Head.Figure.N)
-	if row.HasEnoughTrials {
-		low := percentChange(row.Interval.Low)
-		high := percentChange(row.Interval.High)
-		figure.Interval = fmt.Sprintf("95 %% interval %s to %s, %s trials", low, high, sampleSizes)
-	} else {
-		figure.Interval = "too few trials for a 95 % interval, " + sampleSizes
+		Interval: fmt.Sprintf("95 %% interval %s to %s, n=%d and %d trials",
+			percentChange(row.Interval.Low), percentChange(row.Interval.High), row.Base.Figure.N, row.Head.Figure.N),
 	}
 	switch row.Finding {
 	case compare.Worse:
@@ -202,16 +193,22 @@ func failedThenLargestFirst(a, b verdict.MetricResult) int {
 	return cmp.Compare(bSize, aSize)
 }
 
-// gateFigures formats the first maxFigures metrics as headline numbers.
+// gateFigures formats the first maxFigures metrics as headline numbers. With too few pairs for an interval, only a gross
+// failure is one.
 func gateFigures(metrics []verdict.MetricResult, names gate.CaseNames) []Figure {
 	var figures []Figure
 	for _, m := range metrics[:min(maxFigures, len(metrics))] {
-		low := percentChange(float64(m.Low))
-		high := percentChange(float64(m.High))
+		interval := fmt.Sprintf("95 %% interval %s to %s", percentChange(float64(m.Low)), percentChange(float64(m.High)))
+		if m.N < stat.FewestPairs {
+			if m.Outcome != verdict.Fail {
+				continue
+			}
+			interval = fmt.Sprintf("a 95 %% interval needs %d pairs", stat.FewestPairs)
+		}
 		figures = append(figures, Figure{
 			What:     m.Metric.Info().PlainName + ", " + names.Of(m.Cell),
 			Value:    verdict.ChangeText(float64(m.Ratio)),
-			Interval: fmt.Sprintf("95 %% interval %s to %s, n=%d pairs", low, high, m.N),
+			Interval: fmt.Sprintf("%s, n=%d pairs", interval, m.N),
 			Tone:     metricTone(m),
 		})
 	}

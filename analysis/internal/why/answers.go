@@ -71,7 +71,7 @@ func (all answers) WriteText(w io.Writer) error {
 		if i > 0 {
 			b.WriteString("\n")
 		}
-		fmt.Fprintf(&b, "%s\n%s\n", a.Question.Text, a.Text)
+		fmt.Fprintf(&b, "%s\n%s\n", a.Question.Text, a.Sentence())
 		aligned := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		for _, l := range a.Levels {
 			fmt.Fprintf(aligned, "  %s=%s\t%s\tn=%d\n", a.Question.Factor, l.Name, l.Figure.String(), l.Figure.N)
@@ -89,7 +89,7 @@ func (all answers) WriteMarkdown(w io.Writer) error {
 		if i > 0 {
 			b.WriteString("\n")
 		}
-		question, answer := markup.Escape(a.Question.Text), markup.Escape(a.Text)
+		question, answer := markup.Escape(a.Question.Text), markup.Escape(a.Sentence())
 		fmt.Fprintf(&b, "### %s\n\n%s\n\n", markup.Block(question), markup.Block(answer))
 		var lines markup.Table
 		b.WriteString(lines.Head(markup.EscapeSparingly(a.Question.Factor), "median", "n"))
@@ -119,6 +119,7 @@ type answerJSON struct {
 	Metric   runrecord.Metric `json:"metric"`
 	Trend    grid.Trend       `json:"trend"`
 	Answer   string           `json:"answer"`
+	TooFew   string           `json:"too_few,omitempty"`
 	Levels   []levelJSON      `json:"levels"`
 }
 
@@ -148,6 +149,7 @@ func newAnswerJSON(a compare.Answer) answerJSON {
 		Metric:   a.Metric,
 		Trend:    a.Trend,
 		Answer:   a.Text,
+		TooFew:   a.TooFew,
 		Levels:   levels,
 	}
 }

@@ -386,3 +386,33 @@ func TestBySettingOfAnotherSystem(t *testing.T) {
 		t.Errorf("finding %q, want worse", got)
 	}
 }
+
+func TestNamesOfSessions(t *testing.T) {
+	commit := func(id string) *runrecord.Revision { return &runrecord.Revision{Commit: id, Subject: "Mend " + id} }
+	for _, tt := range []struct {
+		base, head runrecord.Session
+		want       []string
+	}{
+		{runrecord.Session{Label: "v1", Server: commit("aaa")}, runrecord.Session{Server: commit("bbb")},
+			[]string{"bbb is worse than v1 in ", "\nbase       v1, server aaa (Mend aaa), ", "\nhead       server bbb (Mend bbb), "}},
+		{runrecord.Session{Server: commit("aaa")}, runrecord.Session{Server: commit("aaa")}, []string{"new is worse than old"}},
+		// The server of an A/B session is that of its last arm, which need not be this side.
+		{runrecord.Session{Kind: runrecord.SessionKindAB, Server: commit("aaa")}, runrecord.Session{}, []string{"new is worse than old"}},
+	} {
+		base, head := side("old", floods(fast)), side("new", floods(slowly))
+		base.Session, head.Session = &tt.base, &tt.head
+		c, err := compare.Sessions(base, head)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var text strings.Builder
+		if err := (&compare.Report{Comparisons: []*compare.Comparison{c}}).WriteText(&text); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range tt.want {
+			if !strings.Contains(text.String(), want) {
+				t.Errorf("want %q in:\n%s", want, &text)
+			}
+		}
+	}
+}

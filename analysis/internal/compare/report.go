@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"felix/internal/gate"
 	"felix/internal/optional"
 	"felix/internal/phrase"
+	"felix/internal/runrecord"
 	"felix/internal/stat"
 )
 
@@ -89,9 +91,40 @@ func (c *Comparison) count(finding Finding) (n int) {
 	return n
 }
 
-// Names returns what sentences call the sides. An arm goes by its own name: "arm=head" is "head".
+// Names returns what sentences call the sides: the labels of the sessions or the commits of their servers, if these differ,
+// and else what the user called them. An arm goes by its own name: "arm=head" is "head".
 func (c *Comparison) Names() (base, head string) {
-	return strings.TrimPrefix(c.Base.Label, ArmFactor+"="), strings.TrimPrefix(c.Head.Label, ArmFactor+"=")
+	if base, head = c.Base.name(), c.Head.name(); base == head || c.Paired() {
+		return strings.TrimPrefix(c.Base.Label, ArmFactor+"="), strings.TrimPrefix(c.Head.Label, ArmFactor+"=")
+	}
+	return base, head
+}
+
+func (s Side) name() string {
+	switch {
+	case !s.hasOneServer():
+		return s.Label
+	case s.Session.Label == "" && s.Session.Server != nil:
+		return s.Session.Server.Short()
+	}
+	return cmp.Or(s.Session.Label, s.Label)
+}
+
+// hasOneServer reports whether the label and the server of the session are those of the side, which is not so for an arm.
+func (s Side) hasOneServer() bool {
+	return s.Session != nil && s.Session.Kind != runrecord.SessionKindAB
+}
+
+// source returns the description, after the label and the commit of the server.
+func (s Side) source() string {
+	var parts []string
+	if s.hasOneServer() && s.Session.Label != "" {
+		parts = append(parts, s.Session.Label)
+	}
+	if s.hasOneServer() && s.Session.Server != nil {
+		parts = append(parts, fmt.Sprintf("server %s (%s)", s.Session.Server.Short(), s.Session.Server.Subject))
+	}
+	return strings.Join(append(parts, s.description()), ", ")
 }
 
 // How returns a paragraph that explains how the trials were compared and how far to trust the method.

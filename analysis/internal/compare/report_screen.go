@@ -43,7 +43,7 @@ func (c *Comparison) methodRemarks(significant, judged int) []gate.Remark {
 	remarks := []gate.Remark{{Label: "change", Text: "of the median, with its bootstrap interval; n: valid trials of base/head"}}
 	if c.Paired() {
 		remarks = []gate.Remark{
-			{Label: "measured", Text: c.Base.description()},
+			{Label: "measured", Text: c.Base.source()},
 			{Label: "change", Text: "within the pairs (Hodges-Lehmann), so it can differ from that of the medians; n: pairs"},
 			{Label: "method", Text: c.How()},
 		}
@@ -99,8 +99,8 @@ func (c *Comparison) screen() gate.Screen {
 		remark("all cases", c.Shared)
 	}
 	if !c.Paired() {
-		remark("base", c.Base.description())
-		remark("head", c.Head.description())
+		remark("base", c.Base.source())
+		remark("head", c.Head.source())
 	}
 	return s
 }

@@ -101,6 +101,8 @@ func (c *Comparison) screen() gate.Screen {
 	if !c.Paired() {
 		remark("base", c.Base.source())
 		remark("head", c.Head.source())
+	} else if base, head := c.Names(); base != verdict.Base || head != verdict.Head {
+		s.Table.Title = "base is " + base + ", head is " + head
 	}
 	return s
 }

@@ -48,7 +48,7 @@ func TestChangeOfVersionIsNamed(t *testing.T) {
 		changes int // how often stdout says "differs:"
 		want    []string
 	}{
-		{"compare eeee0002 eeee0004", 1, []string{server, "n=3 valid of 3 trials in 1 cells"}},
+		{"compare eeee0002 eeee0004", 1, []string{server, "n=3 valid of 3 trials", " 3/3 "}},
 		{"compare eeee0002 eeee0005 --format md", 2, []string{server, client}},
 		{"compare eeee0004 eeee0005 --format json", 1, []string{"client library differs: lib 1"}},
 		{"compare eeee0001 eeee0002", 0, nil},

@@ -31,7 +31,7 @@ func runAggregate(args []string, stdout io.Writer, say func(string, ...any)) err
 	f.Var(format, "format", "format of both files")
 	addSourceFlags(f, &src)
 	f.BoolVar(&describeColumns, "columns", false, "only print a description of every column, as Markdown")
-	if done, err := parseFlagsOnly(f, args, aggregateHelp, stdout); done || err != nil {
+	if done, err := parseSourceFlags(f, args, aggregateHelp, stdout); done || err != nil {
 		return err
 	}
 

@@ -30,7 +30,7 @@ type chartsOptions struct {
 // files on stdout.
 func runCharts(args []string, stdout io.Writer, say func(string, ...any)) error {
 	var opts chartsOptions
-	if done, err := parseFlagsOnly(opts.flagSet(), args, chartsHelp(), stdout); done || err != nil {
+	if done, err := parseSourceFlags(opts.flagSet(), args, chartsHelp(), stdout); done || err != nil {
 		return err
 	}
 	formats, err := parseFormats(opts.formatList)

@@ -43,7 +43,7 @@ func runExport(args []string, stdout io.Writer, say func(string, ...any)) error 
 	f.StringVar(&paths.tracker, "tracker", "", "write JSON files for github-action-benchmark to this `DIR`")
 	f.StringVar(&paths.bencher, "bencher", "", "write the Bencher Metric Format to this `FILE`; - means stdout")
 	addSourceFlags(f, &src)
-	if done, err := parseFlagsOnly(f, args, exportHelp, stdout); done || err != nil {
+	if done, err := parseSourceFlags(f, args, exportHelp, stdout); done || err != nil {
 		return err
 	}
 	const hint = "give one or more of --bench FILE, --hgrm DIR, --hlog FILE, --tracker DIR, --bencher FILE"

@@ -59,8 +59,8 @@ func parseFlags(f *pflag.FlagSet, args []string, description string, stdout io.W
 	return false, nil
 }
 
-// parseFlagsOnly is like parseFlags, for a subcommand with addSourceFlags. Its only argument is the value of --session.
-func parseFlagsOnly(f *pflag.FlagSet, args []string, description string, stdout io.Writer) (done bool, err error) {
+// parseSourceFlags is like parseFlags, for a subcommand with addSourceFlags. Its only argument is the value of --session.
+func parseSourceFlags(f *pflag.FlagSet, args []string, description string, stdout io.Writer) (done bool, err error) {
 	done, err = parseFlags(f, args, description, stdout)
 	switch {
 	case done || err != nil || f.NArg() == 0:

@@ -96,7 +96,7 @@ func listSessions(sessions []*runrecord.Session) string {
 func Describe(s *runrecord.Session) string {
 	started := s.StartedAt.UTC().Format("2006-01-02 15:04 UTC")
 	summary := fmt.Sprintf("%s: %s, started %s", filepath.Base(s.Dir), describePlan(s), started)
-	if s.Server != nil {
+	if s.Server != nil && s.Kind != runrecord.SessionKindAB { // the arms of a comparison may differ
 		summary += ", commit " + s.Server.Short()
 	}
 	if s.EndedAt == nil && s.Kind != runrecord.SessionKindSingle {

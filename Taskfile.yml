@@ -232,6 +232,11 @@ tasks:
     cmds:
       - go test ./matrix/planted -run '^TestBars$' -count 1 -timeout 3h -v -bars . {{.CLI_ARGS}}
 
+  gate:sweep:
+    desc: 'Tries matrix sweep on three planted histories, in 10 minutes (-- -sweeps slope, step or equal: one; -- -build: only builds)'
+    cmds:
+      - go test ./matrix/planted -run '^TestSweeps$' -count 1 -timeout 1h -v -sweeps . {{.CLI_ARGS}}
+
   check:
     desc: Checks the sources (gofmt, vet, layout and import directions, golangci-lint), in a minute
     cmds:

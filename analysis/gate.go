@@ -25,8 +25,8 @@ const (
 	bisectAbort = 128 // stop bisecting: a wrong flag or a full disk would make every commit look bad
 )
 
-const gateHelp = `analysis gate [SESSION] judges the records of matrix ab again, by default those of the newest
-session. It repeats every look (interim analysis) for which there are enough pairs of trials.
+const gateHelp = `analysis gate [SESSION] judges the records of matrix ab or sweep again, by default those of
+the newest session. It repeats every look (interim analysis) for which there are enough pairs.
 Exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive, unless the gate's file says
 otherwise. With --bisect-exit, a wrong flag, session name or gate file gives 128, which stops
 git bisect.`
@@ -150,15 +150,8 @@ func writeAnnotations(w io.Writer, r gate.Result) error {
 // exit code 3 be green only with a warning.
 func annotationLevel(r gate.Result) string {
 	outcome, _ := r.Why()
-	var faults verdict.Faults
-	switch r := r.(type) {
-	case gate.TwoArms:
-		faults = r.Faults
-	case gate.ManyArms:
-		faults = r.Faults
-	}
 	switch {
-	case slices.ContainsFunc(faults, func(f verdict.Fault) bool { return f.Head > 0 && f.Metric == "" }):
+	case slices.ContainsFunc(r.Evidence(), func(f verdict.Fault) bool { return f.Head > 0 && f.Metric == "" }):
 		return "error" // noise can make one trial slow, but it loses no message
 	case outcome == verdict.Pass:
 		return "notice"
@@ -190,7 +183,11 @@ func annotationMessages(r gate.Result) []string {
 // arms. Such a test fails if the second arm is worse than the first.
 func writeJUnit(w io.Writer, result gate.Result) error {
 	suite := junitSuite{Name: "felix gate", faults: result.Evidence()}
-	switch r := result.(type) {
+	judged := result
+	if ends, ok := gate.BaseAndHead(result); ok {
+		judged = ends
+	}
+	switch r := judged.(type) {
 	case gate.TwoArms:
 		suite.onInconclusive = r.Inconclusive
 		suite.addVerdict(result)

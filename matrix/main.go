@@ -97,6 +97,7 @@ var commands = []command{
 	{name: "run", run: run.Command, help: run.Help},
 	abCommand(gate.KindAB),
 	abCommand(gate.KindAA),
+	{name: "sweep", run: ab.SweepCommand, help: ab.SweepHelp, judges: true},
 	{name: "bisect", run: bisect.Command, help: bisect.Help, judges: true},
 	{name: "reproduce", run: reproduce.Command, help: reproduce.Help, judges: true},
 	{name: "sessions", run: sessions.Command, help: sessions.Help},
@@ -106,7 +107,7 @@ var commands = []command{
 
 // findCommand returns the command that the first argument names, or a usage error.
 func findCommand(args []string) (command, error) {
-	const want = "run, ab, aa, bisect, reproduce or sessions"
+	const want = "run, ab, aa, sweep, bisect, reproduce or sessions"
 	hint := "matrix --help shows the commands"
 	if len(args) == 0 {
 		return command{}, cli.Usagef(hint, "no command given: want %s", want)
@@ -146,6 +147,7 @@ const helpText = `matrix runs every cell of a grid, several trials each, and end
 usage: matrix run --grid NAME|FILE [flags]
        matrix ab --base REF|BIN [--head REF|BIN] | --head-set k=v,… | --arm NAME:k=v,… … [flags]
        matrix aa [--base REF|BIN] [flags]
+       matrix sweep FIRST..LAST [flags]
        matrix bisect GOOD [BAD] [flags]
        matrix reproduce CLAIM.json [flags]
        matrix sessions list | show ID | remove ID...
@@ -157,12 +159,13 @@ usage: matrix run --grid NAME|FILE [flags]
   matrix run --resume --session-dir DIR          continues a session that was stopped
   matrix ab --base main                          is this checkout worse than main? (ab --help, aa --help)
   matrix ab --base main --bench head             the same, if the measuring code has changed too
+  matrix sweep v1.2..HEAD                        is it slower since v1.2, by a step or a slope?
   matrix bisect v1.2                             which commit made it slower since v1.2?
   matrix reproduce claim.json                    is this figure true here, too?
   matrix sessions show latest                    what the newest session holds
 
 exit codes: 0 every trial is valid; 1 a trial is invalid, failed or was interrupted; 2 wrong flags, grid or session
-exit codes of ab and aa: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
+exit codes of ab, aa and sweep: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
 exit codes of bisect: 0 found; 2 cannot measure; 3 the bad commit is not significantly worse
 exit codes of reproduce: 0 reproduced; 1 not reproduced; 2 no claim; 3 cannot be judged here
 `

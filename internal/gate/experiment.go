@@ -26,8 +26,10 @@ type Experiment struct {
 	Schema string `json:"schema"`
 
 	// What is compared.
-	Kind string `json:"kind"` // KindAB or KindAA
+	Kind string `json:"kind"` // KindAB, KindAA or KindSweep
 	Arms []Arm  `json:"arms"` // base and head, or three or more
+	// Range is set with KindSweep.
+	Range *Range `json:"range,omitempty"`
 	// ArmFactors names the workload parameters in which the arms differ on purpose, such as "batch".
 	ArmFactors []string `json:"arm_factors"`
 	// Canary is a deliberate slowdown of head that tests the gate: 0.2 for 20 %, or 0 for none.
@@ -60,6 +62,8 @@ type Experiment struct {
 const (
 	KindAB = "ab" // compares different arms
 	KindAA = "aa" // compares an arm with itself, to measure the machine's noise
+
+	KindSweep = "sweep" // follows a range of commits, and judges the last against the first
 )
 
 // Values of Experiment.Bench. The program latencydemo generates the load and measures the result,
@@ -209,10 +213,19 @@ func Judge(x *Experiment, spec verdict.Spec, records []*runrecord.Record) Result
 // is that of the last of the looks so far.
 func Decide(x *Experiment, spec verdict.Spec, records []*runrecord.Record) (result Result, wanted []string) {
 	result = x.judge(spec, records, verdict.Next, verdict.NextArms)
-	if v, ok := result.(TwoArms); ok {
+	if v, ok := BaseAndHead(result); ok {
 		return result, v.Wanted
 	}
 	return result, result.(ManyArms).Wanted
+}
+
+// BaseAndHead returns the verdict of a result that judges head against base, which that of a sweep does too.
+func BaseAndHead(r Result) (TwoArms, bool) {
+	if w, ok := r.(Sweep); ok {
+		return w.TwoArms, true
+	}
+	t, ok := r.(TwoArms)
+	return t, ok
 }
 
 // judge compares head with base by the function two, or each of three or more arms with every other by many.
@@ -222,6 +235,9 @@ func (x *Experiment) judge(
 	many func(verdict.Spec, []string, []verdict.ArmCell) verdict.ArmsVerdict,
 ) Result {
 	records = x.Counted(records)
+	if x.Range != nil {
+		return x.judgeSweep(spec, records, two)
+	}
 	if names := x.ArmNames(); len(names) > 2 {
 		cells, err := verdict.Rounds(records, names, x.ArmFactors...)
 		if err != nil {

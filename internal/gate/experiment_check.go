@@ -11,8 +11,10 @@ import (
 // check returns an error for a value that matrix does not write. Fields that older versions leave out may be empty.
 func (x *Experiment) check() error {
 	switch {
-	case x.Kind != "" && x.Kind != KindAB && x.Kind != KindAA:
-		return fmt.Errorf("kind %q: want %s or %s", x.Kind, KindAB, KindAA)
+	case x.Kind != "" && x.Kind != KindAB && x.Kind != KindAA && x.Kind != KindSweep:
+		return fmt.Errorf("kind %q: want %s, %s or %s", x.Kind, KindAB, KindAA, KindSweep)
+	case (x.Kind == KindSweep) != (x.Range != nil):
+		return fmt.Errorf("kind %q: want a range in a sweep, and only there", x.Kind)
 	case x.Bench != "" && x.Bench != BenchOwn && x.Bench != BenchHead:
 		return fmt.Errorf("bench %q: want %s or %s", x.Bench, BenchOwn, BenchHead)
 	case x.Canary < 0:
@@ -30,6 +32,11 @@ func (x *Experiment) check() error {
 		}
 		if err := x.Arms[i].check(&x.Arms[0]); err != nil {
 			return fmt.Errorf("arm %q: %w", names[i], err)
+		}
+	}
+	if x.Range != nil {
+		if err := x.Range.check(names); err != nil {
+			return err
 		}
 	}
 	if x.Plan == nil {

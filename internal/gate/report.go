@@ -11,7 +11,7 @@ import (
 	"felix/internal/verdict"
 )
 
-// Result is the printable verdict of a performance gate. It is implemented by TwoArms and ManyArms.
+// Result is the printable verdict of a performance gate. It is implemented by TwoArms, ManyArms and Sweep.
 // Its JSON encoding is that of the embedded verdict.
 type Result interface {
 	// ExitCode returns the process exit code for the outcome.

@@ -29,7 +29,7 @@ func (s Screen) Markdown() string {
 
 // markdownBody appends all tables and remarks to b.
 func (s Screen) markdownBody(b *bytes.Buffer) {
-	for _, t := range slices.Concat([]Table{s.Table}, s.Details) {
+	for _, t := range slices.Concat([]Table{s.Table, s.Second}, s.Details) {
 		if len(t.Rows) > 0 {
 			markdownTable(b, t)
 		}

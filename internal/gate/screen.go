@@ -25,6 +25,7 @@ type Screen struct {
 	Passed   bool
 	Reasons  []string
 	Table    Table
+	Second   Table   // optional; never cut
 	Details  []Table // only if verbose
 	Remarks  []Remark
 }
@@ -33,11 +34,13 @@ type Screen struct {
 type Remark struct {
 	Label, Text string
 	Detail      bool // only if verbose
+	Command     bool // Text is for a shell, and must stay so when it is wrapped
 }
 
 // Table has one row per case and metric.
 type Table struct {
 	Title  string   // optional
+	Key    string   // heading of the first column; "" means "case"
 	Header []string // of the columns after the case
 	Rows   []Row
 }
@@ -96,7 +99,7 @@ func (s Screen) lines(p portion) []string {
 	for _, reason := range s.Reasons[:p.reasons] {
 		lines = append(lines, wrap("  - ", reason)...)
 	}
-	for _, t := range slices.Concat([]Table{s.Table.heaviest(p.rows)}, s.Details) {
+	for _, t := range slices.Concat([]Table{s.Table.heaviest(p.rows), s.Second}, s.Details) {
 		if len(t.Rows) > 0 {
 			lines = append(append(lines, ""), t.lines()...)
 		}
@@ -119,7 +122,15 @@ func (s Screen) lines(p portion) []string {
 	return lines
 }
 
-func (r Remark) lines() []string { return wrap(fmt.Sprintf("%-10s ", r.Label), r.Text) }
+func (r Remark) lines() []string {
+	label := fmt.Sprintf("%-10s ", r.Label)
+	if !r.Command {
+		return wrap(label, r.Text)
+	}
+	lines := phrase.WrapCommand(markup.Clean(r.Text), len(label))
+	lines[0] = label + lines[0]
+	return lines
+}
 
 // wrap returns the lines of text, which hang beside the prefix.
 func wrap(prefix, text string) []string {
@@ -136,7 +147,7 @@ func (t Table) heaviest(n int) Table {
 	}
 	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(t.Rows[b].Weight, t.Rows[a].Weight) })
 	slices.Sort(indexes[:n])
-	kept := Table{Title: t.Title, Header: t.Header}
+	kept := Table{Title: t.Title, Key: t.Key, Header: t.Header}
 	for _, i := range indexes[:n] {
 		kept.Rows = append(kept.Rows, t.Rows[i])
 	}
@@ -179,7 +190,7 @@ func (t Table) beginsCase(row int) bool { return row == 0 || t.Rows[row].Case !=
 
 // cells returns the header and the rows, each with its case.
 func (t Table) cells() [][]string {
-	rows := [][]string{slices.Concat([]string{"case"}, t.Header)}
+	rows := [][]string{slices.Concat([]string{cmp.Or(t.Key, "case")}, t.Header)}
 	for _, r := range t.Rows {
 		rows = append(rows, slices.Concat([]string{markup.Clean(r.Case)}, r.Columns))
 	}

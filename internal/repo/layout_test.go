@@ -297,7 +297,7 @@ var packageRules = []packageRule{
 		"internal/runrecord"}},
 	{path: "analysis/internal/view", floor: mains, imports: []string{
 		"analysis/internal/chart", "analysis/internal/compare", "analysis/internal/history", "analysis/internal/input",
-		"analysis/internal/load", "internal/cells", "internal/cli", "internal/runrecord", "internal/workload", "internal/verdict"}},
+		"analysis/internal/load", "internal/cells", "internal/cli", "internal/gate", "internal/runrecord", "internal/verdict", "internal/workload"}},
 	{path: "analysis/internal/why", floor: mains, imports: []string{
 		"analysis/internal/compare", "analysis/internal/input", "analysis/internal/load", "internal/cells", "internal/cli", "internal/explain", "internal/gate", "internal/runrecord", "internal/stat",
 		"internal/workload", "internal/workload/grid"}},

@@ -21,6 +21,9 @@ type Arm struct {
 	Binary string   // absolute path of latencydemo
 	Env    []string // NAME=value entries added to this process's environment
 
+	// Aside marks an arm whose figures decide nothing, such as a commit between the ends of a sweep.
+	Aside bool
+
 	// The program under test is Broker, or the server of Target. Without both it is the one that
 	// Binary starts itself.
 	Broker     *Broker           // a separate broker process

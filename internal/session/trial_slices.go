@@ -112,8 +112,12 @@ func slicedPairs(done []Done, cell int) (pairs []map[string]*runrecord.Record) {
 	return pairs
 }
 
-// weighSlices compares the long slices of every two arms. suspect says that the next ones should be thorough.
-func weighSlices(pairs []map[string]*runrecord.Record) (unfair string, suspect bool) {
+// weighSlices compares the long slices of every two arms in a cell. suspect says that the next ones should be thorough.
+//
+// It leaves out the arms that stand aside: among the 55 comparisons of 11 arms, some would always look unfair by chance. Their
+// figures are those of their long slices unless the short ones prove fair.
+func weighSlices(done []Done, cell int) (unfair string, suspect bool) {
+	pairs := slicedPairs(slices.DeleteFunc(slices.Clone(done), func(d Done) bool { return d.Arm.Aside }), cell)
 	seen := map[string]*runrecord.Record{}
 	for _, pair := range pairs {
 		maps.Copy(seen, pair)
@@ -142,6 +146,6 @@ func SliceObstacle(done []Done, cell int) string {
 		}
 		tolerated = tolerated || bias != ""
 	}
-	unfair, _ := weighSlices(pairs)
+	unfair, _ := weighSlices(done, cell)
 	return unfair
 }

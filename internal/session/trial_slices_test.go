@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -81,8 +82,17 @@ func TestSliceObstacle(t *testing.T) {
 		if got := SliceObstacle(done, 0); (got != "") != want {
 			t.Errorf("pairs %q: obstacle %q, want one: %v", pairs, got, want)
 		}
-		if _, suspect := weighSlices(slicedPairs(done, 0)); suspect != (pairs == "" || pairs[0] == 'b') {
+		if _, suspect := weighSlices(done, 0); suspect != (pairs == "" || pairs[0] == 'b') {
 			t.Errorf("pairs %q: the next long slice is thorough: %v", pairs, suspect)
+		}
+		if !strings.Contains(pairs, "x") && len(done) > 0 { // a buffer flatters only its own arm
+			aside := slices.Clone(done)
+			for i := range aside {
+				aside[i].Arm = &Arm{Name: done[i].Arm.Name, Aside: done[i].Arm.Name == "head"}
+			}
+			if got := SliceObstacle(aside, 0); got != "" {
+				t.Errorf("%q, if head stands aside: %q", pairs, got)
+			}
 		}
 		if got := SliceObstacle(done, 1); got != "" {
 			t.Errorf("pairs %q: another cell has the obstacle %q", pairs, got)

@@ -72,7 +72,7 @@ func (s *Session) placesOf(trials []Trial) ([]place, error) {
 		places[i] = place{flags: []string{turnFlag, fmt.Sprintf("%d/%d", i+1, len(trials))}, leave: func() {}}
 	}
 	if inSlices(trials[0].gridCell()) {
-		_, suspect := weighSlices(slicedPairs(s.Done, trials[0].Cell))
+		_, suspect := weighSlices(s.Done, trials[0].Cell)
 		return places, conductSlices(places, suspect)
 	}
 	return places, nil

@@ -25,6 +25,7 @@ type SessionData struct {
 	Stages      []RunStages       // latency breakdown of a typical run of each cell
 	Runs        []Run             // single runs to draw over time
 	Comparisons []*Forest         // ratios between two sets of results
+	Sweeps      []Picture         // commits against the first; only Kind and Figure are set
 	Trends      []*Trend          // histories over several sessions
 }
 
@@ -163,6 +164,9 @@ type Picture struct {
 // picture may still turn out to be empty when it is drawn.
 func PicturesOf(in SessionData) ([]Picture, []Skipped) {
 	g := &gallery{byKind: map[string]int{}}
+	for _, p := range in.Sweeps {
+		g.add(p.Kind, p.Figure)
+	}
 	for _, f := range in.Comparisons {
 		for _, page := range f.pages() {
 			g.add("comparison", page)

@@ -81,9 +81,9 @@ func newestABSession(resultsDir string) (*runrecord.Session, *gate.Experiment, e
 	return nil, nil, fmt.Errorf("%w in %s", ErrNoABSession, resultsDir)
 }
 
-// judgesAChange reports whether an experiment comes from "matrix ab". The commands "matrix aa" and
-// "matrix reproduce" record sessions of the same kind, but do not judge a change.
+// judgesAChange reports whether an experiment comes from "matrix ab" or "matrix sweep". The commands "matrix aa"
+// and "matrix reproduce" record sessions of the same kind, but do not judge a change.
 func judgesAChange(e *gate.Experiment) bool {
 	const reproduceGateName = "claim" // the name that matrix reproduce gives its gate
-	return e.Kind == gate.KindAB && e.Gate != reproduceGateName
+	return e.Kind == gate.KindAB && e.Gate != reproduceGateName || e.Kind == gate.KindSweep
 }

@@ -167,6 +167,7 @@ func (sr *Report) pictures(say load.Say) ([]chart.Picture, error) {
 			return nil, err
 		}
 		merged.Cells = append(merged.Cells, data.Cells...)
+		merged.Sweeps = append(merged.Sweeps, data.Sweeps...)
 		merged.Stages = append(merged.Stages, data.Stages...)
 		maps.Copy(merged.Names, data.Names)
 	}

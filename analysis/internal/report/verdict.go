@@ -128,6 +128,10 @@ func addGateResult(p *Page, result gate.Result) {
 	switch r := result.(type) {
 	case gate.TwoArms:
 		addTwoArmDetails(p, r.Verdict)
+	case gate.Sweep:
+		addTwoArmDetails(p, r.Verdict)
+		p.Trust = fmt.Sprintf("Head is the last commit, %s, and base the first, %s. %s.",
+			r.Range.Commits[len(r.Range.Commits)-1].Arm, r.Range.Commits[0].Arm, strings.Join(r.Screen().Reasons, ". "))
 	case gate.ManyArms: // there is no head: every arm is compared with the first
 		if outcome == verdict.Fail && len(r.Arms) > 0 {
 			p.Verdict = "An arm is worse than " + r.Arms[0]

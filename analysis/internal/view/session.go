@@ -67,12 +67,14 @@ func (s *Session) ChartData(runSelectors []string, say load.Say) (chart.SessionD
 	}
 	data.Stages = s.stageCharts(typical, records)
 	data.Runs = s.timelineCharts(chosen, records, say)
-	if s.Session.Kind == runrecord.SessionKindAB {
+	if s.isSweep() {
+		data.Sweeps, err = s.sweepPictures()
+	} else if s.Session.Kind == runrecord.SessionKindAB {
 		for _, c := range s.CompareArms(say) {
 			data.Comparisons = append(data.Comparisons, ForestOf(c))
 		}
 	}
-	return data, nil
+	return data, err
 }
 
 // DirName returns the name by which charts refer to the session.
@@ -127,8 +129,11 @@ func (s *Session) timelineCharts(runs []Run, records RecordsByLine, say load.Say
 }
 
 // CompareArms compares the arms of an A/B session: the builds or settings that it measured alternately.
-// A failure is only logged, so that the other charts can still be drawn.
+// A failure is only logged, so that the other charts can still be drawn. A sweep has pictures of its own instead.
 func (s *Session) CompareArms(say load.Say) []*compare.Comparison {
+	if s.isSweep() {
+		return nil
+	}
 	comparisons, _, err := compare.Levels(s.Side, compare.ArmFactor, "")
 	if err != nil {
 		say("not compared: %v", err)

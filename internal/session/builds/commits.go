@@ -2,6 +2,7 @@ package builds
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"felix/internal/build"
@@ -10,7 +11,7 @@ import (
 	"felix/internal/phrase"
 )
 
-// CommitRange resolves the two ends of a bisection to full commit ids. It fails unless good is an
+// CommitRange resolves the two ends of a bisection or a sweep to full commit ids. It fails unless good is an
 // ancestor of bad, because otherwise the first bad commit need not lie between them.
 func (r Repo) CommitRange(good, bad string) (goodID, badID string, err error) {
 	find := r.Commit
@@ -30,13 +31,29 @@ func (r Repo) CommitRange(good, bad string) (goodID, badID string, err error) {
 	case goodID == badID:
 		return "", "", cli.Usagef("name an older commit first", "%s and %s are the same commit", good, bad)
 	case mergeBase == badID:
-		return "", "", cli.Usagef("write the good commit first: matrix bisect "+bad+" "+good,
-			"%s is older than %s", bad, good)
+		return "", "", cli.Usagef("name the older commit first", "%s is older than %s", bad, good)
 	case mergeBase != goodID:
 		return "", "", cli.Usagef("begin at the last common commit, "+phrase.ShortHash(mergeBase),
 			"%s is not an ancestor of %s", good, bad)
 	}
 	return goodID, badID, nil
+}
+
+// FirstParents returns first and then the first parents of last that descend from it, oldest first and with last itself.
+func (r Repo) FirstParents(first, last string) ([]string, error) {
+	firstID, lastID, err := r.CommitRange(first, last)
+	if err != nil {
+		return nil, err
+	}
+	descendants, err := r.SuspectsInOrder(lastID, []string{firstID})
+	if err != nil {
+		return nil, err
+	}
+	out, err := r.git().Run("rev-list", "--first-parent", "--reverse", lastID, "--not", firstID)
+	line := strings.Fields(out)
+	// If first lies on a branch that was merged, the line begins with commits that lack it.
+	from := slices.IndexFunc(line, func(id string) bool { return slices.Contains(descendants, id) })
+	return append([]string{firstID}, line[max(0, from):]...), err
 }
 
 // Suspects returns the commits that may have caused the regression: the commits reachable from bad

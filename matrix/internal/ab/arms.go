@@ -236,8 +236,8 @@ func (a *arm) sameAs(other *arm) bool {
 	return sameBuild && a.sameServer(other) && slices.Equal(a.settings, other.settings) && slices.Equal(a.Env, other.Env)
 }
 
-// manyArms reports whether there are three or more arms, instead of base and head.
-func (x *Experiment) manyArms() bool { return len(x.arms) > 2 }
+// manyArms reports whether each of three or more arms is compared with every other, instead of head with base.
+func (x *Experiment) manyArms() bool { return len(x.arms) > 2 && !x.opts.sweep }
 
 // head returns the last arm, whose build is recorded in the session. With --bench head, its latencydemo measures all arms.
 func (x *Experiment) head() *arm { return x.arms[len(x.arms)-1] }
@@ -343,13 +343,13 @@ func (a *arm) keepOnlyCell(key, bench string) error {
 // root. Arms with the same commit share one server. bench is the build of the latencydemo that
 // measures the servers.
 func (x *Experiment) buildServers(root string, bench runrecord.Build) error {
-	base := x.arms[0] // with --repo, the only other arm is head
+	base := x.arms[0]
 	repo := builds.Repo{Dir: x.opts.Repo, Command: base.Target.Build, Subdir: subdirOf(x.opts.Repo, base.Target.Dir())}
-	for _, a := range x.arms {
+	return prepareEach(x, func(a *arm) error {
 		a.BenchBuild = &bench
 		if a != base && a.commit == base.commit {
 			a.Target, a.Build = base.Target, base.Build
-			continue
+			return nil
 		}
 		clone := filepath.Join(root, a.Name, builds.ServerDir)
 		a.Target.ServeDir = filepath.Join(clone, repo.Subdir)
@@ -359,8 +359,8 @@ func (x *Experiment) buildServers(root string, bench runrecord.Build) error {
 			return fmt.Errorf("%s: %w", a.Name, err)
 		}
 		a.Build = session.Measured(build, bench)
-	}
-	return nil
+		return nil
+	})
 }
 
 // buildTargets runs the build command of each distinct target, where the user keeps it.

@@ -24,13 +24,18 @@ type benchChoice struct {
 	unjudged string // why the gate cannot pass; "" if it can
 }
 
-// chooseBench plans to build base with the measuring code of head, if the sources show that it has changed.
+// chooseBench plans to build the other arms with the measuring code of head, where the sources show that it has changed.
 func chooseBench(x *Experiment) (err error) {
-	base, head := x.arms[0], x.head()
-	if x.bench.changes, err = head.source.ChangesSince(base.source); x.bench.changes.Bench {
-		base.source.BenchOf = &head.source
+	head := x.head()
+	for _, a := range slices.Backward(x.arms[:len(x.arms)-1]) { // x.bench keeps the changes since base
+		if x.bench.changes, err = head.source.ChangesSince(a.source); err != nil {
+			return err
+		}
+		if x.bench.changes.Bench {
+			a.source.BenchOf = &head.source
+		}
 	}
-	return err
+	return nil
 }
 
 // provideOneBench is provideProgramsPerArm, but turns to --bench head if it does not result in one bench for both sides.
@@ -56,13 +61,14 @@ func provideOneBench(x *Experiment, root string) (runrecord.Build, error) {
 
 // measureBrokersOnly changes the plan to that of --bench head.
 func measureBrokersOnly(x *Experiment) error {
-	x.opts.Bench, x.Session.Bench, x.arms[0].source.BenchOf = gate.BenchHead, new(gate.BenchHead), nil
+	x.opts.Bench, x.Session.Bench = gate.BenchHead, new(gate.BenchHead)
 	notFelix := func(c workload.Cell) bool { return c.Case.System != workload.SystemFelix }
 	for _, a := range x.arms {
 		if !a.Target.IsZero() || slices.ContainsFunc(a.Grid.Cells, notFelix) {
 			return cli.Usagef("measure both with one latencydemo, as --bin, or use --bench own",
 				"base and head have different measuring code, and %s has no brokerd to measure instead", a.Name)
 		}
+		a.source.BenchOf = nil
 		if err := a.setGrid(gate.BenchHead); err != nil {
 			return err
 		}

@@ -18,7 +18,7 @@ import (
 )
 
 // Experiment answers whether a change has made the message broker slower. It holds the state of one
-// invocation of matrix ab or matrix aa, for example:
+// invocation of matrix ab, aa or sweep, for example:
 //
 //	matrix ab --base main
 //
@@ -29,7 +29,7 @@ type Experiment struct {
 
 	// The plan.
 	opts    *Options
-	arms    []*arm              // base and head, or three or more arms from --arm
+	arms    []*arm              // base and head, three or more arms from --arm, or the commits of a sweep
 	gate    *gate.Gate          // the parsed gate file
 	Spec    verdict.Spec        // the gate's rules, with overrides from the flags
 	tests   int                 // number of statistical tests that the gate makes
@@ -208,7 +208,11 @@ func (x *Experiment) pairEnded(pair int) (more bool) {
 	}
 	if look, looks, pairs := result.Progress(); look > x.look {
 		x.look = look
-		x.Logf("interim analysis %d of %d, %d pairs: not decided yet", look, looks, pairs)
+		state := "not decided yet"
+		if outcome, _ := result.Why(); outcome == verdict.Fail {
+			state = "a regression, but not yet a step or a slope"
+		}
+		x.Logf("interim analysis %d of %d, %d pairs: %s", look, looks, pairs, state)
 	}
 	x.keepOnly(wanted)
 	if pair == x.Pairs && pair+x.blockPairs() <= runrecord.MaxTrials { // for a fault, or with the time of retired cells

@@ -79,10 +79,14 @@ func (x *Experiment) explainsFailures() bool {
 }
 
 // armsToExplain returns the names of the two arms to contrast: by default the first and the last. With
-// three or more arms, it prefers an arm that was judged worse than the first.
+// three or more arms, it prefers an arm that was judged worse than the first. In a sweep it prefers the two sides of a step.
 func (x *Experiment) armsToExplain(v gate.Result) (base, head string) {
 	names := x.Description.ArmNames()
 	base = names[0]
+	if w, ok := v.(gate.Sweep); ok && len(w.Suspects()) > 0 {
+		step := w.Suspects()[0]
+		return step[0], step[1]
+	}
 	if many, ok := v.(gate.ManyArms); ok {
 		for _, comparison := range many.Comparisons {
 			if comparison.A == base && comparison.Verdict.Outcome == verdict.Fail {

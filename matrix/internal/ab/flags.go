@@ -16,7 +16,8 @@ import (
 // This file defines the flags and the help. parseAB checks how the flags are combined.
 type Options struct {
 	cmd.Options
-	aa bool // the command is matrix aa
+	aa    bool // the command is matrix aa
+	sweep bool // the command is matrix sweep
 
 	// What is compared.
 	Base, Head             string   // commit or binary
@@ -29,6 +30,11 @@ type Options struct {
 	unequal                bool     // allow sides with different delivery guarantees
 	Canary                 string   // deliberate slowdown of head, such as "20%"
 	SlowBy                 float64  // canary as a fraction, such as 0.2
+
+	// The commits of a sweep.
+	commits  int         // how many to choose
+	swept    *gate.Range // those that were chosen
+	sweptIDs []string    // their full ids
 
 	// How it is measured and judged.
 	gate       string        // file with the pass/fail rules
@@ -49,10 +55,13 @@ type Options struct {
 	bisectExit bool   // use the exit codes of git bisect run
 }
 
-// kind returns the name of the subcommand: "ab" or "aa".
+// kind returns the name of the subcommand: "ab", "aa" or "sweep".
 func (o *Options) kind() string {
-	if o.aa {
+	switch {
+	case o.aa:
 		return gate.KindAA
+	case o.sweep:
+		return gate.KindSweep
 	}
 	return gate.KindAB
 }
@@ -67,15 +76,21 @@ func NewFlags(o *Options) *pflag.FlagSet {
 	o.defineGateFlags(f)
 	o.defineTimingFlags(f)
 	o.defineSessionFlags(f)
+	if o.sweep { // these are only there to say why they have no meaning
+		f.Lookup("broker").Hidden, f.Lookup("sub-broker").Hidden = true, true
+	}
 	return f
 }
 
 // defineSideFlags defines the flags that name the sides of the comparison.
 func (o *Options) defineSideFlags(f *pflag.FlagSet) {
-	if o.aa {
+	switch {
+	case o.sweep:
+		f.IntVar(&o.commits, "commits", defaultCommits, "measure up to `N` commits of the range")
+	case o.aa:
 		f.StringVar(&o.Base, "base", "", "commit or latencydemo to measure (default: checkout, or installed)")
 		f.IntVar(&o.pairs, "pairs", 0, "pairs to run; more pairs test the gate repeatedly (default: once)")
-	} else {
+	default:
 		f.StringVar(&o.Base, "base", "", "commit or latencydemo binary to compare with (default: see --bin)")
 		f.StringVar(&o.Head, "head", "", "commit or latencydemo to judge (default: checkout, or installed)")
 		f.StringArrayVar(&o.baseSet, "base-set", nil, "settings of base, as `KEY=VALUE`; repeatable")
@@ -91,9 +106,11 @@ func (o *Options) defineBuildFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.Bench, "bench", "", "own, or head for only the brokers (default: head's code for both)")
 	f.StringSliceVar(&o.allowUnknown, "allow-unknown", nil,
 		"with --bench head: broker settings that an older brokerd may lack")
-	f.StringVar(&o.Repo, "repo", "", "compare the servers of two commits of another repository, in `DIR`")
+	f.StringVar(&o.Repo, "repo", "", "compare the servers of commits of another repository, in `DIR`")
 	f.BoolVar(&o.unequal, "unequal", false, "compare systems whose delivery guarantees differ")
-	f.StringVar(&o.Canary, "canary", "", "slow head by a share, as 20%, to test that the gate then fails")
+	if !o.sweep {
+		f.StringVar(&o.Canary, "canary", "", "slow head by a share, as 20%, to test that the gate then fails")
+	}
 	f.StringVar(&o.Bin, "bin", "", "latencydemo to use (default: this checkout, or the installed one)")
 }
 
@@ -131,7 +148,9 @@ func (o *Options) defineSessionFlags(f *pflag.FlagSet) {
 	f.BoolVar(&o.Calibrate, "calibrate", false, "test the bench first, and mark trials outside its range")
 	f.BoolVar(&o.NoWait, "no-wait", false, "fail if another measurement is running, instead of waiting for it")
 	f.BoolVar(&o.DryRun, "dry-run", false, "print the plan, but build and run nothing")
-	f.BoolVar(&o.bisectExit, "bisect-exit", false, "exit with 125 instead of 2 or 3, for git bisect run")
+	if !o.sweep {
+		f.BoolVar(&o.bisectExit, "bisect-exit", false, "exit with 125 instead of 2 or 3, for git bisect run")
+	}
 }
 
 // Help returns the help of matrix ab, or of matrix aa if aa is set. It lists the rare flags only if

@@ -31,8 +31,8 @@ func parseAB(args []string, aa bool) (*Options, error) {
 	if err := o.takeBuildArguments(); err != nil {
 		return nil, err
 	}
-	if o.explain && o.NoExplain {
-		return nil, cli.Usagef("leave one of them out", "--explain and --no-explain contradict each other")
+	if err := o.checkExplainFlags(); err != nil {
+		return nil, err
 	}
 	if o.Resume != "" {
 		return o, o.checkResume()
@@ -62,6 +62,13 @@ func (o *Options) Parse(f *pflag.FlagSet, args []string) error {
 		return err
 	}
 	return o.CheckNotEmpty()
+}
+
+func (o *Options) checkExplainFlags() error {
+	if o.explain && o.NoExplain {
+		return cli.Usagef("leave one of them out", "--explain and --no-explain contradict each other")
+	}
+	return nil
 }
 
 // takeBuildArguments reads "matrix ab BASE [HEAD]" as --base BASE [--head HEAD]. It rejects any

@@ -21,8 +21,11 @@ type armFlags struct {
 	settingsFlag string   // flag that settings came from, for error messages
 }
 
-// flagsOfArms returns the flags of each arm: base and head, or the three or more arms given by --arm.
+// flagsOfArms returns the flags of each arm: base and head, the three or more arms given by --arm, or the commits of a sweep.
 func (o *Options) flagsOfArms() ([]armFlags, error) {
+	if o.sweep {
+		return o.sweptArms(), nil
+	}
 	if len(o.arms) > 0 {
 		return parseArms(o.arms)
 	}

@@ -225,8 +225,12 @@ func (x *Experiment) writePlannedGate(w io.Writer) {
 }
 
 func (x *Experiment) writePlannedArms(w io.Writer) {
-	for _, a := range x.arms {
-		fmt.Fprintf(w, "%-10s %s\n", a.Name, a.text())
+	if x.opts.sweep {
+		writePlannedCommits(w, x.opts.swept)
+	} else {
+		for _, a := range x.arms {
+			fmt.Fprintf(w, "%-10s %s\n", a.Name, a.text())
+		}
 	}
 	if x.opts.Bench == gate.BenchHead {
 		fmt.Fprintf(w, "bench      %s\n", benchOfBrokers)

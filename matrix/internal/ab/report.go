@@ -41,7 +41,9 @@ func (x *Experiment) trialEnded(trial session.Done) {
 	if trial.Arm.Name == armOrder[0] {
 		x.pairLine = x.pairHeading(trial.Cell, trial.Pair)
 	}
-	x.pairLine += fmt.Sprintf("  %s %s", trial.Arm.Name, trialSummary(trial.Record))
+	if !trial.Arm.Aside || !trial.Record.Valid { // a sweep has too many arms for a line
+		x.pairLine += fmt.Sprintf("  %s %s", trial.Arm.Name, trialSummary(trial.Record))
+	}
 
 	// With --canary, the first trial determines how much head is slowed down. An error ends the session.
 	x.FailOn(x.slowHead(trial))

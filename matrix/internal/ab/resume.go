@@ -81,7 +81,7 @@ func readResumable(o *Options) (*gate.Experiment, error) {
 			"--resume %s: an older version of matrix began this session, and it cannot be resumed", o.Resume)
 	}
 	begunAsAA := stored.Kind == gate.KindAA
-	if o.aa != begunAsAA {
+	if o.aa != begunAsAA || o.sweep != (stored.Kind == gate.KindSweep) {
 		return nil, cli.Usagef("run matrix "+stored.Kind+" --resume "+o.Resume,
 			"--resume %s: this is a session of matrix %s", o.Resume, stored.Kind)
 	}
@@ -92,6 +92,7 @@ func readResumable(o *Options) (*gate.Experiment, error) {
 func (o *Options) restore(dir string, stored *gate.Experiment) {
 	o.SessionDir = dir
 	o.Seed = stored.Seed
+	o.swept = stored.Range
 	o.Bench = stored.Bench
 	o.SlowBy = stored.Canary
 	o.Cooldown = time.Duration(stored.Plan.CooldownNs)
@@ -270,13 +271,17 @@ func (a *arm) restoreSettings(all []string) {
 // flagsWithSecrets are the flags whose secrets an arm needs. ab.json holds them masked, so --resume takes these flags again.
 var flagsWithSecrets = []string{"base-set", "head-set", "arm"}
 
+// valuesOf returns the value of a flag, or each value of one that is repeatable.
+func valuesOf(flag *pflag.Flag) []string {
+	if list, ok := flag.Value.(pflag.SliceValue); ok {
+		return list.GetSlice()
+	}
+	return []string{flag.Value.String()}
+}
+
 // holdsSecret reports whether a value of the flag holds a secret.
 func holdsSecret(flag *pflag.Flag) bool {
-	values := []string{flag.Value.String()}
-	if list, ok := flag.Value.(pflag.SliceValue); ok {
-		values = list.GetSlice()
-	}
-	return slices.ContainsFunc(values, func(value string) bool {
+	return slices.ContainsFunc(valuesOf(flag), func(value string) bool {
 		return secret.Args([]string{"--" + flag.Name, value})[1] != value
 	})
 }

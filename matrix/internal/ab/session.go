@@ -52,7 +52,8 @@ func (x *Experiment) prepareSession() {
 		Started:       x.showTrial,
 		Ended:         x.trialEnded,
 	}
-	for _, a := range x.arms {
+	for i, a := range x.arms {
+		a.Aside = x.opts.sweep && i > 0 && a != x.head()
 		x.Session.Arms = append(x.Session.Arms, &a.Arm)
 	}
 	x.design = &design.Pairs{
@@ -139,10 +140,8 @@ func (x *Experiment) prepareArms() error {
 		return err
 	}
 	x.equaliseAwake()
-	for _, a := range x.arms {
-		if err := x.loadPlans(a); err != nil {
-			return UnmeasurableError{err}
-		}
+	if err := prepareEach(x, x.loadPlans); err != nil {
+		return UnmeasurableError{err}
 	}
 	if err := x.checkServers(); err != nil && x.opts.hasRepo() { // the server of a commit does not start
 		return UnmeasurableError{err}
@@ -238,6 +237,7 @@ func (a *arm) promise(cell int) runrecord.SidePromise {
 func (x *Experiment) newDescription(promiseDifference string) *gate.Experiment {
 	description := &gate.Experiment{
 		Kind:       x.opts.kind(),
+		Range:      x.opts.swept,
 		Gate:       x.gate.Name,
 		Spec:       x.Spec,
 		Seed:       x.opts.Seed,
@@ -326,18 +326,19 @@ func (x *Experiment) provideSharedPrograms(root string) (runrecord.Build, error)
 // build of head's latencydemo.
 func (x *Experiment) provideProgramsPerArm(root string) (runrecord.Build, error) {
 	var bench runrecord.Build
-	for _, a := range x.arms {
+	err := prepareEach(x, func(a *arm) error {
 		dir := filepath.Join(root, a.Name)
 		built, err := a.source.Provide(x.Stop.Soft, a.Name, dir, x.Log, x.programsOf(a)...)
 		if err != nil {
-			return runrecord.Build{}, err
+			return err
 		}
 		x.assignPrograms(a, dir, built)
 		if a == x.head() {
 			bench = built[builds.BenchFile]
 		}
-	}
-	return bench, nil
+		return nil
+	})
+	return bench, err
 }
 
 // programsOf returns the names of the programs that are needed from a's source.

@@ -85,6 +85,25 @@ func (o *Options) FindRepo() error {
 	return nil
 }
 
+// FindBuildableRepo is FindRepo for the commands that build many commits, and can measure nothing else.
+func (o *Options) FindBuildableRepo() error {
+	t, err := cmd.LoadTarget(o.Target)
+	if err != nil {
+		return err
+	}
+	if t.Running() {
+		return cli.Usagef("give a target with build and serve, or compare two running servers with matrix ab --base-target",
+			"a running server has no commits to search")
+	}
+	if err := o.FindRepo(); err != nil {
+		return err
+	}
+	if o.Bin != "" && !o.hasRepo() {
+		return cli.Usagef("leave --bin out", "--bin needs --repo: each commit of Felix has its own latencydemo")
+	}
+	return nil
+}
+
 // checkRepo rejects incomplete or contradictory uses of --repo.
 func (o *Options) checkRepo() error {
 	if !o.hasRepo() && (!o.hasBaseOrHead() || o.hasSideTargets()) {

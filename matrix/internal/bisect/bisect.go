@@ -114,26 +114,11 @@ func (b *bisection) begin(f *pflag.FlagSet) error {
 }
 
 // findRepo sets b.Repo if the commits are those of the user's own server.
-func (b *bisection) findRepo() error {
-	t, err := cmd.LoadTarget(b.opts.Target)
-	if err != nil {
-		return err
-	}
-	if t.Running() {
-		return cli.Usagef("give a target with build and serve, or compare two running servers with matrix ab --base-target",
-			"a running server has no commits to search")
-	}
-	if err := b.opts.FindRepo(); err != nil {
-		return err
-	}
-	if b.opts.Repo != "" {
+func (b *bisection) findRepo() (err error) {
+	if err = b.opts.FindBuildableRepo(); err == nil && b.opts.Repo != "" {
 		b.Repo, err = filepath.Abs(b.opts.Repo)
-		return err
 	}
-	if b.opts.Bin != "" {
-		return cli.Usagef("leave --bin out", "--bin needs --repo: each commit of Felix has its own latencydemo")
-	}
-	return nil
+	return err
 }
 
 // restoreSecrets checks the commands that --resume repeats for their secrets against the stored ones, and that none is missing.

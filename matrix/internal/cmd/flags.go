@@ -84,7 +84,7 @@ type flagGroup struct {
 // commonFlags lists the flags that plain --help shows for matrix run, ab and aa. Each flag belongs to at most
 // one group. Any flag not listed here counts as rare.
 var commonFlags = []flagGroup{
-	{"what to compare", []string{"base", "head", "base-set", "head-set", "base-target", "head-target", "arm", "canary", "unequal"}},
+	{"what to compare", []string{"base", "head", "base-set", "head-set", "base-target", "head-target", "arm", "commits", "canary", "unequal"}},
 	{"what to measure", []string{"grid", "only", "set", "trials", "pairs", "budget"}},
 	{"your own server", []string{"broker", "target", "token", "tls-ca", "system", "serve", "build", "repo", "keep-server"}},
 	{"session and output", []string{"dry-run", "resume", "session-dir", "label", "markdown", "explain", "no-explain", "no-report"}},

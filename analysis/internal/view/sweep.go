@@ -1,0 +1,59 @@
+package view
+
+import (
+	"regexp"
+	"strings"
+
+	"felix/analysis/internal/chart"
+	"felix/analysis/internal/input"
+	"felix/analysis/internal/load"
+	"felix/internal/cells"
+	"felix/internal/gate"
+	"felix/internal/phrase"
+	"felix/internal/verdict"
+)
+
+// isSweep reports whether the session is one of matrix sweep.
+func (s *Session) isSweep() bool {
+	x, err := gate.ReadExperiment(s.Session.Dir)
+	return err == nil && x.Range != nil
+}
+
+var notInFileName = regexp.MustCompile(`[^a-z0-9]+`)
+
+// sweepPictures returns a plot for each judged metric of each case of a sweep: every commit against the first.
+func (s *Session) sweepPictures() ([]chart.Picture, error) {
+	result, err := input.Judge("", s.Session.Dir, "", load.SayNothing)
+	w, ok := result.(gate.Sweep)
+	if err != nil || !ok || len(s.Cells) == 0 {
+		return nil, err
+	}
+	var pictures []chart.Picture
+	for _, course := range w.Ranked() {
+		total := course.Total()
+		metric := total.Result.Metric
+		head := preferredCell(s.Cells, func(c cells.Cell) bool { return c.Arm == total.To && c.Key == total.Result.Cell })
+		source := chart.SourceOf(s.DirName(), &head.Build, head.HostName)
+		plot := &chart.Forest{
+			About: chart.About{
+				Title:   w.Story(&course),
+				Caption: w.Names().Of(total.Result.Cell) + ": each commit against " + w.Range.Title(total.From) + ", in rounds of all.",
+				Shape:   chart.ShapeOf(&head.Case.Case),
+				Source:  source,
+			},
+			Base: total.From, BaseSource: source, Head: "commit",
+		}
+		for _, p := range course.Points {
+			const titleWidth = 44
+			plot.Rows = append(plot.Rows, chart.ForestRow{
+				Cell: phrase.Cut(w.Range.Title(p.To), titleWidth), Metric: metric.Label(), HigherIsBetter: metric.HigherIsBetter(),
+				Ratio: float64(p.Result.Ratio), Low: float64(p.Result.Low), High: float64(p.Result.High),
+				N: p.Result.N, TooFewTrials: p.Result.Coverage < 0.95,
+				Worse: p.Finding == verdict.Worse, Better: p.Finding == verdict.Better,
+			})
+		}
+		kind := "sweep-" + strings.Trim(notInFileName.ReplaceAllString(strings.ToLower(metric.Label()), "-"), "-")
+		pictures = append(pictures, chart.Picture{Kind: kind, Figure: plot})
+	}
+	return pictures, nil
+}

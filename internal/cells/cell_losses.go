@@ -40,7 +40,6 @@ func (c *Cell) BrokerMBText() string {
 //   - "-" if every trial failed before it published anything, so that nothing could be lost;
 //   - otherwise the total number of lost deliveries, and of the missing ones that are not lost.
 func (c *Cell) LostText() string {
-	var lost int64
 	var notLost *runrecord.FinalRead
 	couldLose := false
 	for i := range c.Trials {
@@ -48,7 +47,7 @@ func (c *Cell) LostText() string {
 		if t.LostUnknown {
 			return "?"
 		}
-		lost, notLost = lost+t.Lost, notLost.Plus(t.FinalRead)
+		notLost = notLost.Plus(t.FinalRead)
 		if t.CouldLose {
 			couldLose = true
 		}
@@ -56,7 +55,17 @@ func (c *Cell) LostText() string {
 	if !couldLose {
 		return "-"
 	}
-	return fmt.Sprint(lost) + notLost.Suffix()
+	return fmt.Sprint(c.Lost()) + notLost.Suffix()
+}
+
+// Lost returns the total number of lost deliveries in the trials that could count them, including invalid ones.
+func (c *Cell) Lost() (n int64) {
+	for i := range c.Trials {
+		if t := &c.Trials[i]; !t.LostUnknown {
+			n += t.Lost
+		}
+	}
+	return n
 }
 
 // Duplicates returns the total number of duplicate deliveries in all trials, including invalid ones.

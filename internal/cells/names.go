@@ -62,18 +62,18 @@ func parseAll(names []string) (keys []workload.Key) {
 	return keys
 }
 
-// allDefaults is the name of a cell of which nothing remains to be said.
-const allDefaults = "(defaults)"
+// AllDefaults is the name of a cell of which nothing remains to be said.
+const AllDefaults = "(defaults)"
 
 func namesOf(keys []workload.Key, shorten func(workload.Key) workload.Key) (names []string) {
 	for _, k := range keys {
-		names = append(names, cmp.Or(shorten(k).String(), allDefaults))
+		names = append(names, cmp.Or(shorten(k).String(), AllDefaults))
 	}
 	return names
 }
 
 // ShortName prints k without the parameters that have their default value.
-func ShortName(k workload.Key) string { return cmp.Or(withoutDefaults(k).String(), allDefaults) }
+func ShortName(k workload.Key) string { return cmp.Or(withoutDefaults(k).String(), AllDefaults) }
 
 // withoutDefaults drops terms such as "fanout=1". The "system" parameter never counts as a default, so that a
 // comparison of messaging systems names every system.

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"felix/internal/markup"
+	"felix/internal/phrase"
 )
 
 // Format is the output format of a table.
@@ -17,7 +18,7 @@ const (
 )
 
 // Width is the maximum line length of text output, in characters.
-const Width = 140
+const Width = phrase.Columns
 
 // Page builds a report from titles, paragraphs and tables, as either plain text or Markdown. The
 // zero value is an empty text page. Call String to get the result.
@@ -54,7 +55,7 @@ func (p *Page) line(format string, args ...any) {
 
 // Paragraph writes indent followed by text. Plain text is wrapped at spaces to fit Width.
 func (p *Page) Paragraph(indent, text string) {
-	p.list(indent, strings.Fields(text), " ")
+	p.list(indent, []string{strings.Join(strings.Fields(text), " ")}, "")
 }
 
 // list writes a label followed by the items. Markdown is not wrapped. Plain text is wrapped between
@@ -67,25 +68,26 @@ func (p *Page) list(label string, items []string, separator string) {
 		p.line("%s%s", strings.TrimLeft(label, " "), strings.Join(items, separator))
 		return
 	}
-	indent := strings.Repeat(" ", textWidth(label))
+	const leastText = 10 // a line must have room for something besides its indent
+	indent := strings.Repeat(" ", min(textWidth(label), Width-leastText))
 	line := label
 	for i, rawItem := range items {
 		item := markup.Clean(rawItem)
 		switch {
 		case i == 0:
 			line += item
-		case textWidth(line+separator+item) <= Width:
+		case textWidth(line+separator+item+strings.TrimSpace(separator)) <= Width:
 			line += separator + item
 		default:
-			p.writeTrimmedLine(line + separator)
+			p.writeWrapped(line+separator, indent)
 			line = indent + item
 		}
 	}
-	p.writeTrimmedLine(line)
+	p.writeWrapped(line, indent)
 }
 
-func (p *Page) writeTrimmedLine(line string) {
-	p.WriteString(strings.TrimRight(line, " ") + "\n")
+func (p *Page) writeWrapped(line, indent string) {
+	p.WriteString(strings.Join(phrase.Wrap(strings.TrimRight(line, " "), Width, indent), "\n") + "\n")
 }
 
 // textWidth returns the length of text in characters, as opposed to bytes.
@@ -93,10 +95,11 @@ func textWidth(text string) int { return utf8.RuneCountInString(text) }
 
 // TextTable is a table whose entries are already formatted as strings.
 type TextTable struct {
-	Heads []string
-	Left  []bool // per column: true to align left, false to align right (for numbers)
-	Rows  [][]string
-	Tight bool // omit the spaces in the Markdown rule below the headings
+	Heads    []string
+	Left     []bool // per column: true to align left, false to align right (for numbers)
+	Rows     [][]string
+	Captions []string // optional: a line above each row of plain text
+	Tight    bool     // omit the spaces in the Markdown rule below the headings
 }
 
 const columnGap = "  "
@@ -119,13 +122,16 @@ func (p *Page) Table(t TextTable) {
 func (p *Page) plainTable(t TextTable) {
 	widths := t.columnWidths()
 	p.plainRow(t.Heads, widths, t.Left)
-	for _, row := range t.Rows {
+	for i, row := range t.Rows {
+		if t.Captions != nil {
+			p.Paragraph("", t.Captions[i])
+		}
 		p.plainRow(row, widths, t.Left)
 	}
 }
 
 // plainRow pads every entry but the last to the width of its column. The last entry is written as a
-// paragraph with the others as its indent, so that a long text wraps within its column.
+// list with the others as its indent, so that a long text wraps within its column.
 func (p *Page) plainRow(row []string, widths []int, alignLeft []bool) {
 	last := len(widths) - 1
 	var padded strings.Builder
@@ -137,7 +143,7 @@ func (p *Page) plainRow(row []string, widths []int, alignLeft []bool) {
 			padded.WriteString(padding + text + columnGap)
 		}
 	}
-	p.Paragraph(padded.String(), row[last])
+	p.list(padded.String(), strings.Split(row[last], ", "), ", ")
 }
 
 func (p *Page) markdownTable(t TextTable) {

@@ -1,9 +1,9 @@
 package table
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"felix/internal/cells"
@@ -38,10 +38,10 @@ const (
 )
 
 var sectionTitles = [...]string{
-	throughputSection: "throughput: payload delivered, all subscribers together",
-	latencySection:    "latency: end to end",
+	throughputSection: "throughput: median payload delivered, all subscribers together",
+	latencySection:    "latency: end to end, median of trials",
 	queueingSection:   "queueing delay, end to end (NOT per-message latency: the generator keeps the queues full)",
-	overloadSection:   "overload: what became of the messages",
+	overloadSection:   "overload: deliveries/s, share that arrived or was dropped (at checkpoint), latency of arrivals",
 	capacitySection:   "capacity: the highest rate that the system followed, of all publishers together",
 	backlogSection:    "backlog: drain rate of all subscribers together, time to catch up, and p99 of publishes",
 	faultSection:      "fault: how long delivery and publishing stopped, and the deliveries lost in all trials",
@@ -152,12 +152,13 @@ func (s *section) explainLevels(f factor, replaced []factor) (notes []string) {
 	return notes
 }
 
+const lastColumnWidth = 22 // the last column may wrap beyond this width
+
 // fit builds the section's table, with a column for each factor followed by the measured figures.
 //
 // A plain-text table that exceeds Width is narrowed step by step until it fits. The notes hold the
 // information that was moved out of the table.
 func (s *section) fit(format Format, factors []factor) (t TextTable, notes []string) {
-	const lastColumnWidth = 24 // the last column may wrap beyond this width
 	figures := s.figureColumns()
 	t = s.factorTable(factors, figures)
 	if format == Markdown || t.Fits(lastColumnWidth) {
@@ -172,18 +173,24 @@ func (s *section) fit(format Format, factors []factor) (t TextTable, notes []str
 
 	lettered, letterNotes := s.useLetters(independent)
 	notes = append(notes, letterNotes...)
-	t = s.factorTable(lettered, figures)
-	if t.Fits(lastColumnWidth) {
-		return t, notes
+	for fewer := figures; len(fewer) > 0; {
+		if t = s.factorTable(lettered, fewer); t.Fits(lastColumnWidth) {
+			return t, notes
+		}
+		fewer = withoutLastDroppable(fewer)
 	}
+	nameOf := func(c *cells.Cell) string { return cmp.Or(unusualLevels(c, lettered).String(), cells.AllDefaults) }
+	return s.captionedTable(nameOf, figures), notes
+}
 
-	essentialFigures := slices.DeleteFunc(figures, func(c column) bool { return c.droppable })
-	t = s.factorTable(lettered, essentialFigures)
-	if t.Fits(lastColumnWidth) {
-		return t, notes
+// withoutLastDroppable returns nil if no column is droppable.
+func withoutLastDroppable(columns []column) []column {
+	for i, c := range slices.Backward(columns) {
+		if c.droppable {
+			return slices.Delete(slices.Clone(columns), i, i+1)
+		}
 	}
-
-	return s.numberedTable(factors, essentialFigures)
+	return nil
 }
 
 // moveRedundantToNotes removes each factor whose level follows from an earlier column, and
@@ -239,16 +246,24 @@ func (s *section) useLetters(factors []factor) (out []factor, notes []string) {
 	return out, notes
 }
 
-// numberedTable is the last resort. It replaces all factor columns with a row number, and lists each
-// row's factors in a note.
-func (s *section) numberedTable(factors []factor, figures []column) (t TextTable, notes []string) {
-	t = s.table(figures)
-	t.Heads = slices.Insert(t.Heads, 0, "cell")
-	t.Left = slices.Insert(t.Left, 0, false)
-	for i := range t.Rows {
-		number := strconv.Itoa(i + 1)
-		t.Rows[i] = slices.Insert(t.Rows[i], 0, number)
-		notes = append(notes, number+": "+levelsOf(&s.cells[i], factors...).String())
+// captionedTable is the last resort. It names each row on a line of its own. Figures that still do not fit
+// are dropped if they may be, and otherwise move into the last column, which wraps.
+func (s *section) captionedTable(nameOf func(*cells.Cell) string, figures []column) TextTable {
+	figures = slices.Insert(slices.Clone(figures), 0, column{text: func(*cells.Cell) string { return "" }}) // indents
+	t := s.table(figures)
+	for ; !t.Fits(lastColumnWidth); t = s.table(figures) {
+		if fewer := withoutLastDroppable(figures); fewer != nil {
+			figures = fewer
+			continue
+		}
+		n := len(figures)
+		moved, last := figures[n-2], figures[n-1]
+		figures = append(figures[:n-2], column{head: last.head, left: true, text: func(c *cells.Cell) string {
+			return last.text(c) + "; " + moved.head + ": " + moved.text(c)
+		}})
 	}
-	return t, notes
+	for i := range s.cells {
+		t.Captions = append(t.Captions, nameOf(&s.cells[i]))
+	}
+	return t
 }

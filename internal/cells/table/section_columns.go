@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"felix/internal/cells"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
-	"felix/internal/stat"
 )
 
 // column is one column of a results table.
@@ -20,22 +20,18 @@ type column struct {
 	text      func(*cells.Cell) string
 }
 
+const spreadHead = "spread"
+
 // figureColumns returns the columns of measured results, from left to right.
 func (s *section) figureColumns() []column {
-	// A comparison with other brokers needs extra columns, so more of the usual ones become droppable.
 	otherSystems := cells.MeasuresOtherSystems(s.cells)
-
-	columns := []column{{head: s.mainHead(), left: true, text: mainText}}
+	columns := []column{{head: s.mainHead(), left: true, text: mainText}, {head: "n", text: validCountText}}
 	if s.ceilings != nil {
 		columns = append(columns, column{head: "of relay", text: s.ceilingText})
 	}
 	columns = append(columns,
-		column{head: "slowest", droppable: otherSystems, text: slowestText},
-		column{head: "spread", text: mainSpreadText},
-		column{head: "n", text: validCountText},
-		column{head: "inv", text: invalidCountText},
-		column{head: "noisy", droppable: otherSystems, text: noisyCountText},
-		column{head: "slow modes", left: true, droppable: otherSystems, text: slowModesText},
+		column{head: "slowest", droppable: true, text: slowestText},
+		column{head: spreadHead, droppable: true, text: mainSpreadText},
 	)
 	if s.kind == latencySection || s.kind == queueingSection {
 		columns = append(columns, column{head: "p99", text: p99Text})
@@ -48,10 +44,10 @@ func (s *section) figureColumns() []column {
 	}
 	columns = append(columns, s.furtherMetricColumns()...)
 	if otherSystems || s.kind == faultSection {
-		columns = append(columns,
-			column{head: "broker MB", text: (*cells.Cell).BrokerMBText},
-			column{head: "lost", text: (*cells.Cell).LostText},
-		)
+		columns = append(columns, column{head: "broker MB", text: (*cells.Cell).BrokerMBText})
+	}
+	if otherSystems || s.kind == faultSection || slices.ContainsFunc(s.cells, func(c cells.Cell) bool { return c.Lost() > 0 }) {
+		columns = append(columns, column{head: "lost", text: (*cells.Cell).LostText})
 	}
 	if slices.ContainsFunc(s.cells, func(c cells.Cell) bool { return c.Duplicates() > 0 }) {
 		columns = append(columns, column{head: "duplicate", text: duplicatesText})
@@ -59,7 +55,7 @@ func (s *section) figureColumns() []column {
 	if slices.ContainsFunc(s.cells, func(c cells.Cell) bool { return c.Case.Members() > 1 }) {
 		columns = append(columns, column{head: "of even share", text: (*cells.Cell).MemberShareText})
 	}
-	return append(columns, column{head: "publishable", left: true, text: s.publishableText})
+	return append(columns, column{head: "quotable", left: true, text: s.verdictText})
 }
 
 // furtherMetricColumns returns a column for each result of the section's cases that has no column yet.
@@ -93,21 +89,17 @@ func (s *section) mainHead() string {
 	return "p50 [95 %]"
 }
 
-func mainText(c *cells.Cell) string         { return c.Main.String() }
-func slowestText(c *cells.Cell) string      { return c.Main.Unit().Number(c.Main.Worst) }
-func mainSpreadText(c *cells.Cell) string   { return spreadText(c.Main.Spread) }
-func validCountText(c *cells.Cell) string   { return trialsText(c.Main, c.N) }
-func invalidCountText(c *cells.Cell) string { return strconv.Itoa(c.Invalid + c.Failed) }
-func noisyCountText(c *cells.Cell) string   { return strconv.Itoa(c.Noisy) }
-func duplicatesText(c *cells.Cell) string   { return strconv.FormatInt(c.Duplicates(), 10) }
-func slowModesText(c *cells.Cell) string    { return shareText(c.SlowModes) }
-func p50Text(c *cells.Cell) string          { return medianWithUnit(c.P50, c.N) }
-func p99Text(c *cells.Cell) string          { return medianWithUnit(c.P99, c.N) }
-func rateText(c *cells.Cell) string         { return medianText(c.Rate, c.N) }
-func cpuText(c *cells.Cell) string          { return medianText(c.CPUPerGB, c.N) }
+func mainText(c *cells.Cell) string       { return c.Main.String() }
+func slowestText(c *cells.Cell) string    { return c.Main.Unit().Number(c.Main.Worst) }
+func mainSpreadText(c *cells.Cell) string { return spreadText(c.Main.Spread) }
+func validCountText(c *cells.Cell) string { return trialsText(c.Main, c.N) }
+func duplicatesText(c *cells.Cell) string { return strconv.FormatInt(c.Duplicates(), 10) }
+func p50Text(c *cells.Cell) string        { return medianWithUnit(c.P50, c.N) }
+func p99Text(c *cells.Cell) string        { return medianWithUnit(c.P99, c.N) }
+func rateText(c *cells.Cell) string       { return medianText(c.Rate, c.N) }
+func cpuText(c *cells.Cell) string        { return medianText(c.CPUPerGB, c.N) }
 
-func (s *section) ceilingText(c *cells.Cell) string     { return s.ceilings[c.ID].Text }
-func (s *section) publishableText(c *cells.Cell) string { return verdictText(c, s.commonCaveats) }
+func (s *section) ceilingText(c *cells.Cell) string { return s.ceilings[c.ID].Text }
 
 // factorTable returns a table with a column for each factor, such as the payload, followed by the
 // figures.
@@ -181,14 +173,6 @@ func spreadText(v float64) string {
 	return strconv.FormatFloat(v, 'f', 2, 64)
 }
 
-// shareText formats a proportion of trials with its confidence interval, as "1/5 [1-72 %]".
-func shareText(s stat.Share) string {
-	if s.N == 0 {
-		return cells.NotAvailable
-	}
-	return fmt.Sprintf("%d/%d [%.0f-%.0f %%]", s.K, s.N, 100*s.Low, 100*s.High)
-}
-
 // trialsText formats how many of the valid trials measured f, as "5" or "4 of 5".
 func trialsText(f cells.Figure, validTrials int) string {
 	if f.N == validTrials {
@@ -197,22 +181,40 @@ func trialsText(f cells.Figure, validTrials int) string {
 	return fmt.Sprintf("%d of %d", f.N, validTrials)
 }
 
-// verdictText formats the "publishable" column of the cell's row, as "yes" or "no: noisy". Caveats,
-// which do not forbid publishing, follow in parentheses: "yes (dirty)". The common caveats are
-// omitted, because they are printed once above the table.
-func verdictText(c *cells.Cell, common []cells.Mark) string {
+// verdictText says whether the cell may be quoted, as "yes" or "no: n<5, 2 noisy". What must be quoted with it follows:
+// the share of slow trials with its interval, if there are any, and the caveats that not all cells have.
+func (s *section) verdictText(c *cells.Cell) string {
+	counts := map[cells.Mark]int{cells.MarkInvalid: c.Invalid, cells.MarkFailed: c.Failed, cells.MarkNoisy: c.Noisy}
+	var marks, remarks []string
+	for _, m := range c.Marks {
+		switch {
+		case counts[m] > 0:
+			marks = append(marks, fmt.Sprintf("%d %s", counts[m], m))
+		case m == cells.MarkSpread:
+			marks = append(marks, fmt.Sprintf("%s %s", m, mainSpreadText(c)))
+		default:
+			marks = append(marks, string(m))
+		}
+	}
+	if slow := c.SlowModes; slow.K > 0 {
+		remarks = append(remarks, fmt.Sprintf("slow %d/%d [%.0f-%.0f %%]", slow.K, slow.N, 100*slow.Low, 100*slow.High))
+	}
 	text := "yes"
 	if !c.Publishable {
-		text = "no: " + cells.JoinMarks(c.Marks, " ")
+		text = "no: " + strings.Join(marks, ", ")
 	}
-	if caveats := cells.JoinMarks(ownCaveats(c, common), " "); caveats != "" {
-		text += " (" + caveats + ")"
+	if remarks = append(remarks, s.ownCaveats(c)...); len(remarks) > 0 {
+		text += " (" + strings.Join(remarks, ", ") + ")"
 	}
 	return text
 }
 
 // ownCaveats returns the caveats of the cell, except for the common ones.
-func ownCaveats(c *cells.Cell, common []cells.Mark) []cells.Mark {
-	isCommon := func(m cells.Mark) bool { return slices.Contains(common, m) }
-	return slices.DeleteFunc(slices.Clone(c.Caveats), isCommon)
+func (s *section) ownCaveats(c *cells.Cell) (own []string) {
+	for _, m := range c.Caveats {
+		if !slices.Contains(s.commonCaveats, m) {
+			own = append(own, string(m))
+		}
+	}
+	return own
 }

@@ -8,12 +8,8 @@ import (
 	"felix/internal/cells"
 )
 
-const overloadLegend = "offered, delivered: deliveries/s to all subscribers. " +
-	"arrived and the drop columns: share of the expected deliveries; the numbers in their headings are checkpoints. " +
-	"p50, p99: latency of the deliveries that arrived."
-
 // writeOverload writes the overload table. A row shows the offered load, the share that arrived,
-// where the rest was dropped, and the latency. The last column names the row by the varying
+// where the rest was dropped, and the latency. The row is named by the varying
 // factors, which are the parameters in which the cells differ.
 func (s *section) writeOverload(p *Page, varying []factor) {
 	columns := []column{
@@ -29,12 +25,21 @@ func (s *section) writeOverload(p *Page, varying []factor) {
 	columns = append(columns,
 		column{head: "p50", text: p50Text},
 		column{head: "p99", text: p99Text},
-		column{head: "n", text: func(c *cells.Cell) string { return strconv.Itoa(c.N) }},
-		column{head: "inv", text: invalidCountText},
-		column{head: "case", left: true, text: func(c *cells.Cell) string { return overloadName(c, varying) }},
+		column{head: "n", left: true, text: overloadCountText},
 	)
-	p.Table(s.table(columns))
-	p.Paragraph("  ", overloadLegend)
+	name := column{head: "case", left: true, text: func(c *cells.Cell) string { return overloadName(c, varying) }}
+	t := s.table(append([]column{name}, columns...))
+	if p.Format == Text && !t.Fits(lastColumnWidth) {
+		t = s.captionedTable(name.text, columns)
+	}
+	p.Table(t)
+}
+
+func overloadCountText(c *cells.Cell) string {
+	if n := c.Invalid + c.Failed; n > 0 {
+		return fmt.Sprintf("%d (%d not valid)", c.N, n)
+	}
+	return strconv.Itoa(c.N)
 }
 
 // hasDropsAt reports whether any cell typically dropped messages at DropPlaces[place].

@@ -136,6 +136,26 @@ func wide() []*runrecord.Record {
 	return rs
 }
 
+// crowded returns cells with more figures than fit on a line even without factors, and levels that are longer than a line.
+func crowded() []*runrecord.Record {
+	troubled := func(r *runrecord.Record) { r.Counts.Lost, r.Counts.Duplicate = 123_456_789, 987_654_321 }
+	dropping := func(r *runrecord.Record) {
+		n := to(int64(100))
+		r.Counts.Expected, r.Counts.Delivered = 1000, 600
+		r.Counts.Dropped = runrecord.Dropped{Ingress: n, Subscriber: n, Writer: n, Client: n}
+	}
+	var rs []*runrecord.Record
+	for _, fanout := range []int{1, 10} {
+		shared := workload.Case{System: workload.SystemNATS, Fanout: fanout, GroupSize: 2, Rate: 2000}
+		shared.SystemSet = map[string]string{"motd": strings.Repeat("long", 30)}
+		rs = append(rs, trials(2, cellstest.Latency, shared, 1234.5, troubled)...)
+		overloaded := workload.Case{Overload: true, Policy: workload.PolicyProduction, Fanout: fanout, Burst: 25_600}
+		rs = append(rs, trials(3, cellstest.Latency, overloaded, 1234.5, dropping)...)
+		rs = append(rs, cellstest.Latency(overloaded, 100, cellstest.Invalid("unaccounted")))
+	}
+	return append(rs, trials(5, cellstest.Latency, workload.Case{Probe: workload.ProbeEchoRelay}, 100)...)
+}
+
 func TestTableGolden(t *testing.T) {
 	grid, names := gridRecords()
 	names["a key that no record has"] = "payload=65536 batch=64 preset=P1_hash"
@@ -150,6 +170,7 @@ func TestTableGolden(t *testing.T) {
 		{"latency", latencies(), nil},
 		{"builds", builds(), nil},
 		{"wide", wide(), nil},
+		{"crowded", crowded(), nil},
 		{"single", trials(3, cellstest.Record, cellstest.Flood, 480, func(r *runrecord.Record) { r.Build.Dirty = to(true) }), nil},
 		{"empty", nil, nil},
 	} {
@@ -267,7 +288,11 @@ func TestFaultsHaveTheirOwnSection(t *testing.T) {
 	if err := (table.Table{Cells: cells.Group(all)}).Write(&b); err != nil {
 		t.Fatal(err)
 	}
-	latencies, faults, _ := strings.Cut(b.String(), "fault: how long")
+	conclusion, sections, _ := strings.Cut(b.String(), "\n\n")
+	if !strings.Contains(conclusion, "lost: 42 deliveries") {
+		t.Errorf("the conclusion lacks the losses:\n%s", conclusion)
+	}
+	latencies, faults, _ := strings.Cut(sections, "fault: how long")
 	for _, want := range []string{"delivery-stop", "750.0 ms", "publish-stop", "620.0 ms", " 42 "} {
 		if !strings.Contains(faults, want) || strings.Contains(latencies, want) || strings.Contains(b.String(), "333") {
 			t.Fatalf("want %q in the section of faults alone, and no latency of theirs:\n%s", want, &b)
@@ -306,7 +331,7 @@ func TestTableOfCeilings(t *testing.T) {
 	if err := (table.Table{Cells: cs}).Write(&b); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"of relay", "63%", "ceiling", "same payload, batch, fanout and topology"} {
+	for _, want := range []string{"of relay", "63%", "ceiling", "relay probe of the same shape"} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("the table lacks %q:\n%s", want, b.String())
 		}

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"bytes"
+	"path/filepath"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"felix/internal/phrase"
+)
+
+func TestTablesOfRealSessionsFitATerminal(t *testing.T) {
+	sessions, err := filepath.Glob("../results/reference/*/session.json")
+	if err != nil || len(sessions) == 0 {
+		t.Fatalf("no sessions: %v", err)
+	}
+	for _, file := range append(sessions, "../results/reference/session.json") {
+		var stdout, stderr bytes.Buffer
+		if code := run([]string{"table", "--session", filepath.Dir(file)}, &stdout, &stderr); code != exitOK {
+			t.Fatalf("%s: exit code %d: %s", file, code, &stderr)
+		}
+		lines := strings.Split(strings.TrimSpace(stdout.String()), "\n")
+		if !strings.Contains(lines[0], "be quoted") {
+			t.Errorf("%s: the conclusion is not first: %s", file, lines[0])
+		}
+		for _, line := range lines {
+			if n := utf8.RuneCountInString(line); n > phrase.Columns {
+				t.Errorf("%s: a line of %d columns: %s", file, n, line)
+			}
+		}
+	}
+}

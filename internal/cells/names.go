@@ -96,7 +96,7 @@ func countDistinct(names []string) int {
 func (c *Cell) Qualify(name string) string {
 	qualified := name
 	isProbe := c.Kind != "" && c.Kind != "case" // "case" is the kind of a real broker
-	if isProbe && !strings.Contains(name, "probe=") {
+	if isProbe && workload.ParseKey(name).Level(workload.ProbeWord) == "" {
 		qualified = "probe=" + c.Kind + " " + name
 	}
 	if len(c.Perturbed) > 0 {

@@ -203,9 +203,9 @@ type comparison struct {
 
 // matches reports whether every word occurs in the key or equals the whole key.
 func (c *comparison) matches(words []string) bool {
-	accepted := append(strings.Fields(c.key), c.key)
+	key := workload.ParseKey(c.key)
 	for _, w := range words {
-		if !slices.Contains(accepted, w) {
+		if w != c.key && !slices.Contains(key, workload.ParseTerm(w)) {
 			return false
 		}
 	}

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"felix/internal/cells"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
+	"felix/internal/workload"
 )
 
 // Side is base or head. If levels of a factor are compared, both sides hold the same session.
@@ -131,11 +131,7 @@ func commonName(c *cells.Cell, base, head Side) string {
 // withoutFactors removes the given factors from name. For example, "payload=256 fanout=10" without
 // payload is "fanout=10".
 func withoutFactors(name string, factors []string) string {
-	words := slices.DeleteFunc(strings.Fields(name), func(word string) bool {
-		factor, _, _ := strings.Cut(word, "=")
-		return slices.Contains(factors, factor)
-	})
-	return strings.Join(words, " ")
+	return workload.ParseKey(name).Without(factors...).String()
 }
 
 // shortenNames removes the words that all cell names share from c.Rows and c.Missing, and stores them

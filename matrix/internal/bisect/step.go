@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"felix/internal/gate"
 	"felix/internal/runrecord"
@@ -91,7 +90,7 @@ func (b *bisection) planComparison(dirName, base, head string) (*ab.Experiment, 
 	o := *b.opts
 	o.Repo = b.Repo
 	o.NoLimits = true
-	if b.Repo == "" && b.Regression != nil && strings.Contains(b.Regression.Cell, "topology="+workload.TopologyExternal.String()) {
+	if b.Repo == "" && b.Regression != nil && workload.ParseKey(b.Regression.Cell).Level("topology") == workload.TopologyExternal.String() {
 		o.Bench = gate.BenchHead // the first comparison could measure only the brokers
 	}
 	o.Base = base

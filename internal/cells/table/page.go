@@ -99,7 +99,6 @@ type TextTable struct {
 	Left     []bool // per column: true to align left, false to align right (for numbers)
 	Rows     [][]string
 	Captions []string // optional: a line above each row of plain text
-	Tight    bool     // omit the spaces in the Markdown rule below the headings
 }
 
 const columnGap = "  "
@@ -147,7 +146,7 @@ func (p *Page) plainRow(row []string, widths []int, alignLeft []bool) {
 }
 
 func (p *Page) markdownTable(t TextTable) {
-	lines := markup.Table{Escape: markup.Escape, Right: func(column int) bool { return !t.Left[column] }, Tight: t.Tight}
+	lines := markup.Table{Escape: markup.Escape, Right: func(column int) bool { return !t.Left[column] }}
 	p.WriteString(lines.Head(t.Heads...))
 	for _, row := range t.Rows {
 		p.WriteString(lines.Row(row...))

@@ -145,8 +145,8 @@ func TestProbeOfAnotherSession(t *testing.T) {
 		t.Fatalf("exit code %d: %s", code, &stderr)
 	}
 	for line := range strings.Lines(stdout.String()) {
-		words := strings.Fields(line) // none 411.2 MB/s and the share of the relay
-		if len(words) > 3 && words[0] == "none" && words[3] == "-" {
+		words := strings.Fields(line) // none 411.2 MB/s, n, and the share of the relay
+		if len(words) > 4 && words[0] == "none" && words[4] == "-" {
 			return
 		}
 	}

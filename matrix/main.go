@@ -150,13 +150,13 @@ usage: matrix run --grid NAME|FILE [flags]
        matrix sweep FIRST..LAST [flags]
        matrix bisect GOOD [BAD] [flags]
        matrix reproduce CLAIM.json [flags]
-       matrix sessions list | show ID | remove ID...
+       matrix sessions list | show SESSION | remove SESSION...
        matrix --version
 
   matrix run --grid quick                        a few minutes, then the table
   matrix run --grid fast --dry-run               prints cells and estimated duration, but runs nothing
   matrix run --grid fast --only preset=P1_hash   some of its cells
-  matrix run --resume --session-dir DIR          continues a session that was stopped
+  matrix run --resume SESSION                    continues a session that was stopped
   matrix ab --base main                          is this checkout worse than main? (ab --help, aa --help)
   matrix ab --base main --bench head             the same, if the measuring code has changed too
   matrix sweep v1.2..HEAD                        is it slower since v1.2, by a step or a slope?

@@ -112,7 +112,7 @@ func TestSweepChoosesCommits(t *testing.T) {
 		{"last", 2, []string{`"last" is no range`}},
 		{"last..last", 2, []string{"the same commit", "hint:"}},
 		{"a0..a1", 2, []string{"no commit between its ends", "hint: compare the two with matrix ab"}},
-		{"last..a0", 2, []string{"a0 is older than last", "hint:"}},
+		{"last..a0", 2, []string{"a0 is older than last", "hint: write the older commit first: a0..last"}},
 		{"a0...last", 2, []string{"three dots", "hint:"}},
 		{"nowhere..last", 2, []string{"no such commit: nowhere", "hint:"}},
 		{"aside..a3", 2, []string{"aside is not an ancestor of a3", "hint: begin at the last common commit, {a1}"}},

@@ -11,9 +11,14 @@ import (
 	"felix/internal/phrase"
 )
 
-// CommitRange resolves the two ends of a bisection or a sweep to full commit ids. It fails unless good is an
+// CommitRange resolves the two ends of a bisection to full commit ids. It fails unless good is an
 // ancestor of bad, because otherwise the first bad commit need not lie between them.
 func (r Repo) CommitRange(good, bad string) (goodID, badID string, err error) {
+	return r.ends(good, bad, "write the good commit first: matrix bisect "+bad+" "+good)
+}
+
+// ends is CommitRange with the hint for ends in the wrong order.
+func (r Repo) ends(good, bad, reversedHint string) (goodID, badID string, err error) {
 	find := r.Commit
 	if r.Dir == "" {
 		find = findCommit
@@ -31,7 +36,7 @@ func (r Repo) CommitRange(good, bad string) (goodID, badID string, err error) {
 	case goodID == badID:
 		return "", "", cli.Usagef("name an older commit first", "%s and %s are the same commit", good, bad)
 	case mergeBase == badID:
-		return "", "", cli.Usagef("name the older commit first", "%s is older than %s", bad, good)
+		return "", "", cli.Usagef(reversedHint, "%s is older than %s", bad, good)
 	case mergeBase != goodID:
 		return "", "", cli.Usagef("begin at the last common commit, "+phrase.ShortHash(mergeBase),
 			"%s is not an ancestor of %s", good, bad)
@@ -41,7 +46,7 @@ func (r Repo) CommitRange(good, bad string) (goodID, badID string, err error) {
 
 // FirstParents returns first and then the first parents of last that descend from it, oldest first and with last itself.
 func (r Repo) FirstParents(first, last string) ([]string, error) {
-	firstID, lastID, err := r.CommitRange(first, last)
+	firstID, lastID, err := r.ends(first, last, "write the older commit first: "+last+".."+first)
 	if err != nil {
 		return nil, err
 	}

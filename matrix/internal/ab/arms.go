@@ -253,22 +253,14 @@ func (a *arm) findCell(key string) int {
 func (x *Experiment) armFactors() []string {
 	var factors []string
 	for i := range x.arms[0].Grid.Cells {
-		armsWith := map[string]int{} // number of arms per name=value
+		var keys []workload.Key
 		for _, a := range x.arms {
-			for _, setting := range strings.Fields(a.Grid.Cells[i].Key()) {
-				armsWith[setting]++
-			}
+			keys = append(keys, workload.ParseKey(a.Grid.Cells[i].Key()))
 		}
-		for setting, n := range armsWith {
-			factor, _, _ := strings.Cut(setting, "=")
-			inAllArms := n >= len(x.arms)
-			if !inAllArms && !slices.Contains(factors, factor) {
-				factors = append(factors, factor)
-			}
-		}
+		factors = append(factors, workload.Differing(keys...)...)
 	}
 	slices.Sort(factors)
-	return factors
+	return slices.Compact(factors)
 }
 
 // text describes the arm for display: the origin of its build, followed by its settings.
@@ -301,7 +293,7 @@ func (a *arm) allSettings() []string {
 // KeepOnlyCell reduces the experiment to the cell with the given key. The last of the looks is the maximum number of pairs.
 // If servers stay up, the looks count blocks.
 func (x *Experiment) KeepOnlyCell(key string, looks []int) error {
-	if x.hasDefaultGrids() && slices.Contains(strings.Fields(key), "load="+workload.LoadFlood.String()) {
+	if x.hasDefaultGrids() && workload.ParseKey(key).Level("load") == workload.LoadFlood.String() {
 		if err := x.useFloods(); err != nil { // the key comes from a comparison with an older commit
 			return err
 		}

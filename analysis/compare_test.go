@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"felix/internal/phrase"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -123,7 +123,7 @@ func TestComparisonsFitTheTerminal(t *testing.T) {
 			shown++
 		}
 		for line := range strings.Lines(stdout.String()) {
-			if utf8.RuneCountInString(line) > phrase.Columns+1 {
+			if utf8.RuneCountInString(line) > display.Columns+1 {
 				t.Errorf("%s: too wide: %s", file, line)
 			}
 		}

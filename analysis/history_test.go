@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"felix/internal/phrase"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -49,7 +49,7 @@ func TestHistoryFailsOnMemory(t *testing.T) {
 			}
 		}
 		for line := range strings.Lines(stdout.String()) {
-			if len(line) > phrase.Columns+1 && !strings.Contains(args, "json") {
+			if len(line) > display.Columns+1 && !strings.Contains(args, "json") {
 				t.Errorf("history %s: too wide: %s", args, line)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
 	"felix/internal/cells/table"
+	"felix/internal/display"
 )
 
 // runTable implements "analysis table", which prints the results of a benchmark session. Each row summarises one cell.
@@ -37,7 +38,7 @@ func runTable(args []string, stdout io.Writer, say func(string, ...any)) error {
 	input.SayTrialCounts(allCells, say)
 	t := table.Table{Cells: allCells, Names: input.GridNames(sessions)}
 	if format.name == "md" {
-		t.Format = table.Markdown
+		t.Format = display.Markdown
 	}
 	return t.Write(stdout)
 }

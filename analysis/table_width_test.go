@@ -7,7 +7,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"felix/internal/phrase"
+	"felix/internal/display"
 )
 
 func TestTablesOfRealSessionsFitATerminal(t *testing.T) {
@@ -25,7 +25,7 @@ func TestTablesOfRealSessionsFitATerminal(t *testing.T) {
 			t.Errorf("%s: the conclusion is not first: %s", file, lines[0])
 		}
 		for _, line := range lines {
-			if n := utf8.RuneCountInString(line); n > phrase.Columns {
+			if n := utf8.RuneCountInString(line); n > display.Columns {
 				t.Errorf("%s: a line of %d columns: %s", file, n, line)
 			}
 		}

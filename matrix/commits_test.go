@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"felix/internal/phrase"
+	"felix/internal/display"
 	"felix/internal/racetest"
 )
 
@@ -63,7 +63,7 @@ func TestCompareAcrossCommits(t *testing.T) {
 	sh("matrix sessions show HEAD~1", `label +before\nserver +commit \w+ of [\d-]+: Be fast\n`)
 	list := sh("matrix sessions list", `redis +\w{9} +after all.*…\n.* redis +\w{9}-DIRTY +-\n.* redis +\w{9} +before\n$`)
 	for line := range strings.SplitSeq(list, "\n") {
-		if utf8.RuneCountInString(line) > phrase.Columns {
+		if utf8.RuneCountInString(line) > display.Columns {
 			t.Errorf("too wide: %s", line)
 		}
 	}

@@ -23,6 +23,7 @@ var benchPackages = []string{
 	"internal/cli",
 	"internal/cputime",
 	"internal/deployment",
+	"internal/display",
 	"internal/enum",
 	"internal/git",
 	"internal/host",

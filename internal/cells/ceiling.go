@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
@@ -23,10 +24,10 @@ type Ceiling struct {
 
 // The values of Ceiling.Text if there is no comparison.
 const (
-	textOneHop    = "one hop"    // the cell is a probe that crosses one connection, not a broker's two
-	textIsCeiling = "ceiling"    // the cell is itself the limit
-	textNoProbe   = "-"          // no probe matches the cell
-	textNoMedian  = NotAvailable // the cell or its probe lacks a usable median
+	textOneHop    = "one hop"            // the cell is a probe that crosses one connection, not a broker's two
+	textIsCeiling = "ceiling"            // the cell is itself the limit
+	textNoProbe   = "-"                  // no probe matches the cell
+	textNoMedian  = display.NotAvailable // the cell or its probe lacks a usable median
 )
 
 // Ceilings returns the Ceiling of every cell, keyed by cell ID, or nil if no cell is a probe.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/workload"
@@ -265,9 +266,9 @@ func (c *Claim) String() string {
 // Figure returns the figure as documents quote it: "0.996 [0.962, 1.042] n=12", or "115 us n=1".
 func (c *Claim) Figure() string {
 	if c.Ratio != nil {
-		return fmt.Sprintf("%s%s n=%d", cells.Ratio(*c.Ratio), c.intervalSuffix(cells.Ratio), c.N)
+		return fmt.Sprintf("%s%s n=%d", display.Ratio(*c.Ratio), c.intervalSuffix(display.Ratio), c.N)
 	}
-	unit := cells.UnitOf(c.Unit, c.Head.Median)
+	unit := display.UnitOf(c.Unit, c.Head.Median)
 	median := unit.Number(c.Head.Median) + " " + unit.Name
 	return fmt.Sprintf("%s%s n=%d", median, c.intervalSuffix(unit.Number), c.N)
 }
@@ -287,7 +288,7 @@ func (c *Claim) Medians() []string {
 	if c.Base != nil {
 		medians = append(medians, c.Base.Median)
 	}
-	unit := cells.UnitOf(c.Unit, slices.Max(medians))
+	unit := display.UnitOf(c.Unit, slices.Max(medians))
 	var texts []string
 	for _, v := range medians {
 		texts = append(texts, unit.Number(v)+" "+unit.Name)

@@ -23,3 +23,6 @@ func (o *Output) Write(p []byte) (int, error) {
 
 // Err returns the first write error, or nil if all writes succeeded.
 func (o *Output) Err() error { return o.err }
+
+// Unwrap returns the writer that o writes to.
+func (o *Output) Unwrap() io.Writer { return o.w }

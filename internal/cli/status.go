@@ -6,7 +6,7 @@ import (
 	"os"
 	"sync"
 
-	"golang.org/x/term"
+	"felix/internal/display"
 )
 
 // Live is a status line at the bottom of a terminal, such as a progress bar, that is redrawn in
@@ -23,7 +23,7 @@ type Live struct {
 }
 
 // NewLive returns a Live that writes to w. The status line is initially empty.
-func NewLive(w io.Writer) *Live { return &Live{out: w, terminal: terminal(w)} }
+func NewLive(w io.Writer) *Live { return &Live{out: w, terminal: display.Terminal(w)} }
 
 // Shown reports whether the output is a terminal, and so can show the status line.
 func (l *Live) Shown() bool { return l.terminal != nil }
@@ -46,7 +46,7 @@ func (l *Live) Show(text string) {
 // truncate makes text shorter than the terminal is wide, because clearLine cannot erase a line
 // that has wrapped.
 func (l *Live) truncate(text string) string {
-	width, _, err := term.GetSize(int(l.terminal.Fd()))
+	width, err := display.TerminalWidth(l.terminal)
 	if err != nil || width <= 0 {
 		return text // the width is unknown
 	}

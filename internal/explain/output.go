@@ -6,8 +6,8 @@ import (
 	"io"
 	"strings"
 
+	"felix/internal/display"
 	"felix/internal/markup"
-	"felix/internal/phrase"
 )
 
 // labelWidth is the width of the left column of the text for a terminal.
@@ -32,7 +32,7 @@ func (x *Explanation) WriteText(w io.Writer) error {
 
 // terminalLines returns the paragraph's text, wrapped to fit beside the label. A wrapped command can be pasted whole.
 func (p Paragraph) terminalLines() []string {
-	const textWidth = phrase.Columns - labelWidth
+	const textWidth = display.Columns - labelWidth
 	var lines []string
 	label := p.Label
 	beside := func(text string) {
@@ -41,12 +41,12 @@ func (p Paragraph) terminalLines() []string {
 	}
 	for _, sentence := range p.Lines {
 		if p.holdsCommands() {
-			command := phrase.WrapCommand(markup.Clean(sentence), labelWidth)
+			command := display.WrapCommand(markup.Clean(sentence), labelWidth)
 			beside(command[0])
 			lines = append(lines, command[1:]...)
 			continue
 		}
-		for _, line := range phrase.Wrap(markup.Clean(sentence), textWidth, "  ") {
+		for _, line := range display.Wrap(markup.Clean(sentence), textWidth, "  ") {
 			beside(line)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
@@ -251,7 +252,7 @@ func (c *Change) relativeChange() string {
 		return c.medians()
 	}
 	if c.smallestP > 1-confidence { // the interval is then only the range of the values
-		return verdict.ChangeText(float64(c.Ratio)) + ": " + c.medians()
+		return display.ChangeText(float64(c.Ratio)) + ": " + c.medians()
 	}
 	return verdict.EffectText(c.Ratio, c.RatioLow, c.RatioHigh) + ": " + c.medians()
 }
@@ -273,7 +274,7 @@ func (c *Change) medians() string {
 			unit = larger
 		}
 	}
-	display := cells.UnitOf(strings.TrimSpace(unit+" "+perWork), magnitude)
+	display := display.UnitOf(strings.TrimSpace(unit+" "+perWork), magnitude)
 	text := fmt.Sprintf("%s -> %s %s", display.Number(base), display.Number(head), display.Name)
 	return strings.TrimSpace(text) // a count has no unit
 }

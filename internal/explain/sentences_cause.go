@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/cells"
 	"felix/internal/cputime"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 )
 
@@ -45,12 +45,12 @@ func stageSentence(stage *Change, latency *Effect) string {
 	}
 	stageUs := math.Abs(float64(stage.Delta))
 	text := fmt.Sprintf("%s takes %s us %s [%s, %s]",
-		stage.At, cells.Digits(stageUs), longerOrShorter, cells.Digits(low), cells.Digits(high))
+		stage.At, display.Digits(stageUs), longerOrShorter, display.Digits(low), display.Digits(high))
 
 	sameDirection := (stage.Delta < 0) == (latency.Delta < 0)
 	if latency.significant() && sameDirection {
 		totalUs := math.Abs(float64(latency.Delta)) / 1e3 // a latency is in nanoseconds
-		text += fmt.Sprintf(", of %s us in all", cells.Digits(totalUs))
+		text += fmt.Sprintf(", of %s us in all", display.Digits(totalUs))
 	}
 	return text + ": " + stage.medians()
 }
@@ -191,7 +191,7 @@ func (c *Code) noChangeSentence(unit string) string {
 		subject = "no function in the other processes"
 	}
 	return fmt.Sprintf("%s changed significantly; a new cost of %s us per %s would have been found",
-		subject, cells.Digits(float64(c.Detectable)), unit)
+		subject, display.Digits(float64(c.Detectable)), unit)
 }
 
 // sentence describes the change in CPU time per unit of work, which is "delivery" or "MB". For example:
@@ -204,9 +204,9 @@ func (f *Function) sentence(unit string) string {
 		moreOrLess = "less"
 		low, high = -f.High, -f.Low
 	}
-	size := cells.Digits(math.Abs(float64(f.Delta)))
-	interval := fmt.Sprintf("[%s, %s]", cells.Digits(float64(low)), cells.Digits(float64(high)))
-	baseToHead := fmt.Sprintf("%s -> %s us", cells.Digits(float64(f.Base)), cells.Digits(float64(f.Head)))
+	size := display.Digits(math.Abs(float64(f.Delta)))
+	interval := fmt.Sprintf("[%s, %s]", display.Digits(float64(low)), display.Digits(float64(high)))
+	baseToHead := fmt.Sprintf("%s -> %s us", display.Digits(float64(f.Base)), display.Digits(float64(f.Head)))
 	text := fmt.Sprintf("%s takes %s us %s CPU time a %s %s: %s",
 		f.label(), size, moreOrLess, unit, interval, baseToHead)
 	switch {

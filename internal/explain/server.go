@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/cells"
 	"felix/internal/cputime"
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -169,7 +169,7 @@ func (c *Cell) serverSentence() string {
 			moreOrLess, low, high = "less", -high, -low
 		}
 		return fmt.Sprintf("%s: %s us %s [%s, %s]",
-			text, cells.Digits(math.Abs(float64(cpu.Delta))), moreOrLess, cells.Digits(low), cells.Digits(high))
+			text, display.Digits(math.Abs(float64(cpu.Delta))), moreOrLess, display.Digits(low), display.Digits(high))
 	case cpu.Finding == Same:
 		return text + ", the same within 5 %: it does as much work as before"
 	case cpu.needed > 0:

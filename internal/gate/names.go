@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 )
@@ -58,11 +59,11 @@ func (n CaseNames) Shorten(sentences []string) []string {
 }
 
 // Remarks returns, as details, what each short name stands for.
-func (n CaseNames) Remarks() []Remark {
-	var remarks []Remark
+func (n CaseNames) Remarks() []display.Remark {
+	var remarks []display.Remark
 	for _, full := range slices.Sorted(maps.Keys(n)) {
 		if n[full] != full {
-			remarks = append(remarks, Remark{Label: "case", Text: n[full] + ": " + full, Detail: true})
+			remarks = append(remarks, display.Remark{Label: "case", Text: n[full] + ": " + full, Detail: true})
 		}
 	}
 	return remarks

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/display"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
@@ -25,7 +26,7 @@ type Result interface {
 	// Progress returns the number of the last look so far, that of all looks, and the pairs of the former.
 	Progress() (look, looks, pairs int)
 	// Screen lays out the report for a terminal.
-	Screen() Screen
+	Screen() display.Screen
 	// WriteMarkdown writes the full report for a CI summary, with the tables collapsed. The output
 	// stays below 900 KiB.
 	WriteMarkdown(w io.Writer) error
@@ -69,9 +70,9 @@ func lookText(look, numLooks, numPairs int, pairsNoun string) string {
 }
 
 // newScreen returns a screen with the headline and the reasons of r.
-func newScreen(r Result, names CaseNames) Screen {
+func newScreen(r Result, names CaseNames) display.Screen {
 	outcome, reasons := r.Why()
-	return Screen{
+	return display.Screen{
 		Headline: fmt.Sprintf("%s (exit code %d)", r.Headline(), r.ExitCode()),
 		Passed:   outcome == verdict.Pass,
 		Reasons:  names.Shorten(reasons),
@@ -103,12 +104,12 @@ func (t TwoArms) Evidence() verdict.Faults { return t.Faults }
 func (t TwoArms) Progress() (look, looks, pairs int) { return t.Look, t.Looks, t.Pairs }
 
 // Screen has the metrics that decide the outcome in its table. The tests, and the metrics that are only shown, are details.
-func (t TwoArms) Screen() Screen {
+func (t TwoArms) Screen() display.Screen {
 	names := NamesOf(t.Verdict)
 	s := newScreen(t, names)
 	s.Reasons = names.Shorten(slices.DeleteFunc(slices.Clone(t.Reasons), t.tellsOfKeptLimit))
 	s.Table.Header = estimateHeader("result")
-	tests := Table{
+	tests := display.Table{
 		Title:  fmt.Sprintf("tests: p_worse is corrected for %d tests (Holm); level of each analysis %.3g", t.Tests, t.Level),
 		Header: testHeader("p_less"),
 	}
@@ -117,16 +118,16 @@ func (t TwoArms) Screen() Screen {
 		s.Table.Rows = append(s.Table.Rows, estimateRow(names.Of(m.Cell), m, resultText(m)))
 		tests.Rows = append(tests.Rows, testRow(names.Of(m.Cell), m, m.PLess))
 	}
-	shown := Table{Title: "shown, but not judged", Header: estimateHeader("sd")}
+	shown := display.Table{Title: "shown, but not judged", Header: estimateHeader("sd")}
 	for i := range t.Shown {
 		m := &t.Shown[i]
 		shown.Rows = append(shown.Rows, estimateRow(names.Of(m.Cell), m, percentText(m.SD)))
 	}
-	s.Details = []Table{tests, shown}
+	s.Details = []display.Table{tests, shown}
 	s.Remarks = slices.Concat(marginRemarks(t.Metrics, "fails if", "passes if"), keptLimits(t.Limits),
 		retiredRemarks(t.Retired, names), remarks(t.Verdict, names), names.Remarks())
 	for i := range t.Limits {
-		s.Remarks = append(s.Remarks, Remark{Label: "limit", Text: t.Limits[i].String(), Detail: true})
+		s.Remarks = append(s.Remarks, display.Remark{Label: "limit", Text: t.Limits[i].String(), Detail: true})
 	}
 	return s
 }
@@ -180,7 +181,7 @@ func (a ManyArms) Evidence() verdict.Faults { return a.Faults }
 func (a ManyArms) Progress() (look, looks, pairs int) { return a.Look, a.Looks, a.Pairs }
 
 // Screen has one row per comparison and metric. The first arm of a comparison has the role of base, and the second of head.
-func (a ManyArms) Screen() Screen {
+func (a ManyArms) Screen() display.Screen {
 	var verdicts []*verdict.Verdict
 	for i := range a.Comparisons {
 		verdicts = append(verdicts, &a.Comparisons[i].Verdict)
@@ -189,13 +190,13 @@ func (a ManyArms) Screen() Screen {
 	s := newScreen(a, names)
 	s.Table.Header = estimateHeader("finding")
 	s.Table.Header[1] = "first -> second"
-	tests := Table{
+	tests := display.Table{
 		Title: fmt.Sprintf("tests: p_worse and p_better are corrected for %d tests (Holm); level of each analysis %.3g",
 			a.Tests, a.Level),
 		Header: testHeader("p_better"),
 	}
 	var metrics []verdict.MetricResult
-	var footnotes []Remark
+	var footnotes []display.Remark
 	for i := range a.Comparisons {
 		c := &a.Comparisons[i]
 		arms := c.A + " -> " + c.B + ": "
@@ -211,7 +212,7 @@ func (a ManyArms) Screen() Screen {
 			footnotes = append(footnotes, r)
 		}
 	}
-	s.Details = []Table{tests}
+	s.Details = []display.Table{tests}
 	s.Remarks = slices.Concat(marginRemarks(metrics, "worse if", "alike if"), footnotes, names.Remarks())
 	return s
 }

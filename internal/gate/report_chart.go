@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"felix/internal/phrase"
+	"felix/internal/display"
 	"felix/internal/verdict"
 )
 
@@ -44,7 +44,7 @@ func textChart(v *verdict.Verdict, names CaseNames) string {
 	axis := newAxis(metrics, v.FailMargin)
 	for i := range metrics {
 		m := &metrics[i]
-		writeLine(labels[i], axis.draw(m)+"  "+verdict.ChangeText(float64(m.Ratio)))
+		writeLine(labels[i], axis.draw(m)+"  "+display.ChangeText(float64(m.Ratio)))
 	}
 	writeLine("", "┊ the gate fails if head is significantly worse than this")
 	if omitted > 0 {
@@ -135,7 +135,7 @@ func rowLabels(rows []verdict.MetricResult, names CaseNames) []string {
 	for i := range rows {
 		labels[i] = rows[i].Metric.Label()
 		if len(names) > 1 {
-			labels[i] = phrase.Cut(names.Of(rows[i].Cell), maxNameWidth) + " " + labels[i]
+			labels[i] = display.Cut(names.Of(rows[i].Cell), maxNameWidth) + " " + labels[i]
 		}
 	}
 	return labels

@@ -6,19 +6,19 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/verdict"
 )
 
 // marginRemarks states the margins in the terms of the column "change".
-func marginRemarks(metrics []verdict.MetricResult, failLabel, passLabel string) []Remark {
+func marginRemarks(metrics []verdict.MetricResult, failLabel, passLabel string) []display.Remark {
 	metrics = slices.DeleteFunc(slices.Clone(metrics), func(m verdict.MetricResult) bool { return m.Waived })
 	if len(metrics) == 0 {
 		return nil
 	}
 	fail := marginsText(metrics, func(m *verdict.MetricResult) float64 { return m.FailMargin })
 	pass := marginsText(metrics, func(m *verdict.MetricResult) float64 { return m.PassMargin })
-	return []Remark{
+	return []display.Remark{
 		{Label: failLabel, Text: "significantly beyond: " + fail},
 		{Label: passLabel, Text: "significantly within: " + pass},
 	}
@@ -58,7 +58,7 @@ func marginsText(metrics []verdict.MetricResult, marginOf func(*verdict.MetricRe
 }
 
 // keptLimits sums up each absolute limit in the cases that keep it, by the case that comes closest.
-func keptLimits(limits []verdict.LimitResult) []Remark {
+func keptLimits(limits []verdict.LimitResult) []display.Remark {
 	var order []string
 	byText := map[string][]verdict.LimitResult{}
 	for _, l := range limits {
@@ -70,7 +70,7 @@ func keptLimits(limits []verdict.LimitResult) []Remark {
 		}
 		byText[l.Text] = append(byText[l.Text], l)
 	}
-	var remarks []Remark
+	var remarks []display.Remark
 	for _, text := range order {
 		kept := byText[text]
 		worst := slices.MinFunc(kept, func(a, b verdict.LimitResult) int {
@@ -80,15 +80,15 @@ func keptLimits(limits []verdict.LimitResult) []Remark {
 		if len(kept) > 1 {
 			where = fmt.Sprintf("in %d cases: at worst", len(kept))
 		}
-		unit := cells.UnitOf(worst.Unit, float64(worst.Head))
-		remarks = append(remarks, Remark{Label: "limit", Text: fmt.Sprintf("%s holds %s %s %s [%s, %s], n=%d", text, where,
+		unit := display.UnitOf(worst.Unit, float64(worst.Head))
+		remarks = append(remarks, display.Remark{Label: "limit", Text: fmt.Sprintf("%s holds %s %s %s [%s, %s], n=%d", text, where,
 			unit.Number(float64(worst.Head)), unit.Name, unit.Number(float64(worst.Low)), unit.Number(float64(worst.High)), worst.N)})
 	}
 	return remarks
 }
 
 // retiredRemarks names the cases that passed at an earlier analysis.
-func retiredRemarks(retired []verdict.Retired, names CaseNames) []Remark {
+func retiredRemarks(retired []verdict.Retired, names CaseNames) []display.Remark {
 	if len(retired) == 0 {
 		return nil
 	}
@@ -100,16 +100,16 @@ func retiredRemarks(retired []verdict.Retired, names CaseNames) []Remark {
 	if more := len(retired) - maxNamed; more > 0 {
 		parts = append(parts, fmt.Sprintf("%d more (see n)", more))
 	}
-	return []Remark{{Label: "retired", Text: strings.Join(parts, "; ")}}
+	return []display.Remark{{Label: "retired", Text: strings.Join(parts, "; ")}}
 }
 
 // remarks returns the footnotes of a verdict. Slow modes and changes of the machine are details, because they are among
 // the reasons if they matter.
-func remarks(v *verdict.Verdict, names CaseNames) []Remark {
-	var all []Remark
+func remarks(v *verdict.Verdict, names CaseNames) []display.Remark {
+	var all []display.Remark
 	var texts []string
 	add := func(label, text string, detail bool) {
-		all = append(all, Remark{Label: label, Detail: detail})
+		all = append(all, display.Remark{Label: label, Detail: detail})
 		texts = append(texts, text)
 	}
 	for i := range v.Metrics {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
@@ -17,9 +17,9 @@ func estimateHeader(last ...string) []string {
 	return append([]string{"metric", "base -> head", "change", "95 % interval", "n"}, last...)
 }
 
-func estimateRow(name string, m *verdict.MetricResult, last ...string) Row {
+func estimateRow(name string, m *verdict.MetricResult, last ...string) display.Row {
 	columns := []string{m.Metric.Label(), mediansText(m), changeText(m.Ratio), intervalText(m.Low, m.High), strconv.Itoa(m.N)}
-	return Row{Case: name, Columns: append(columns, last...), Weight: weightOf(m)}
+	return display.Row{Case: name, Columns: append(columns, last...), Weight: weightOf(m)}
 }
 
 // weightOf ranks failed metrics first, then undecided ones, then improvements, and each kind by the size of its change.
@@ -60,8 +60,8 @@ func testHeader(lastP string) []string {
 	return []string{"metric", "sd", "MDE", "fail at", "pass at", "p_worse", lastP}
 }
 
-func testRow(name string, m *verdict.MetricResult, lastP verdict.Number) Row {
-	return Row{Case: name, Columns: []string{
+func testRow(name string, m *verdict.MetricResult, lastP verdict.Number) display.Row {
+	return display.Row{Case: name, Columns: []string{
 		m.Metric.Label(), percentText(m.SD), worseText(m.Metric, float64(m.MDE)),
 		worseText(m.Metric, m.FailMargin), worseText(m.Metric, m.PassMargin),
 		verdict.PValueText(m.PWorse), verdict.PValueText(lastP),
@@ -71,9 +71,9 @@ func testRow(name string, m *verdict.MetricResult, lastP verdict.Number) Row {
 // mediansText gives both medians in one readable unit, such as "85.0 -> 29.0 MB/s".
 func mediansText(m *verdict.MetricResult) string {
 	base, head := float64(m.BaseMedian), float64(m.HeadMedian)
-	unit := cells.UnitOf(m.Unit, max(base, head))
+	unit := display.UnitOf(m.Unit, max(base, head))
 	if max(base, head) > 1000*min(base, head) { // the smaller would need an exponent
-		unit = cells.UnitOf(m.Unit, min(base, head))
+		unit = display.UnitOf(m.Unit, min(base, head))
 	}
 	return strings.TrimSpace(fmt.Sprintf("%s -> %s %s", unit.Number(base), unit.Number(head), unit.Name))
 }
@@ -81,9 +81,9 @@ func mediansText(m *verdict.MetricResult) string {
 // changeText formats head/base as a change, such as "-35.4 %".
 func changeText(ratio verdict.Number) string {
 	if !optional.Finite(float64(ratio)) {
-		return cells.NotAvailable
+		return display.NotAvailable
 	}
-	return verdict.SignedPercent(float64(ratio-1)) + " %"
+	return display.SignedPercent(float64(ratio-1)) + " %"
 }
 
 // worseText formats a share by which a metric is worse, such as a margin, as a change.
@@ -92,12 +92,12 @@ func worseText(m runrecord.Metric, worse float64) string {
 }
 
 func intervalText(low, high verdict.Number) string {
-	return fmt.Sprintf("[%s, %s]", verdict.SignedPercent(float64(low-1)), verdict.SignedPercent(float64(high-1)))
+	return fmt.Sprintf("[%s, %s]", display.SignedPercent(float64(low-1)), display.SignedPercent(float64(high-1)))
 }
 
 func percentText(share verdict.Number) string {
 	if !optional.Finite(float64(share)) {
-		return cells.NotAvailable
+		return display.NotAvailable
 	}
-	return verdict.Percent(float64(share)) + " %"
+	return display.Percent(float64(share)) + " %"
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"felix/internal/display"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
@@ -95,7 +96,7 @@ func TestScreenLimits(t *testing.T) {
 					Slot: &verdict.SlotEffect{N: m.N, Ratio: 1.002, Low: 0.99, High: 1.01}})
 			}
 			arms.Comparisons = []verdict.Comparison{c, c, c}
-			for _, s := range []gate.Screen{gate.TwoArms{Verdict: v}.Screen(), gate.ManyArms{ArmsVerdict: &arms}.Screen(), gate.AAScreen(&aa, 0)} {
+			for _, s := range []display.Screen{gate.TwoArms{Verdict: v}.Screen(), gate.ManyArms{ArmsVerdict: &arms}.Screen(), gate.AAScreen(&aa, 0)} {
 				text, verbose := s.Text(false), s.Text(true)
 				wantFit(t, text+verbose)
 				if lines := strings.Count(text, "\n"); lines > 25 || !strings.Contains(text, " %  [") {

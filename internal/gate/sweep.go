@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
@@ -182,7 +182,7 @@ func (w Sweep) Suspects() (suspects [][2]string) {
 }
 
 // Screen adds to that of the gate the shape of each metric, and every commit against the first.
-func (w Sweep) Screen() Screen {
+func (w Sweep) Screen() display.Screen {
 	s, names := w.TwoArms.Screen(), w.Names()
 	s.Headline = newScreen(w, names).Headline
 	s.Passed = false // the commits need more lines than a pass may have
@@ -197,7 +197,7 @@ func (w Sweep) Screen() Screen {
 
 	s.Table.Header = append(s.Table.Header, "shape")
 	for i := range s.Table.Rows {
-		shape := cells.NotAvailable
+		shape := display.NotAvailable
 		for k := range w.Courses {
 			if c := &w.Courses[k]; indexOfMetric(w.Metrics, &c.Total().Result) == i {
 				shape = c.Shape.String()
@@ -213,7 +213,7 @@ func (w Sweep) Screen() Screen {
 }
 
 // commitTables returns tables with a row for each commit, and a column for each of two metrics of one case.
-func (w Sweep) commitTables(names CaseNames) (tables []Table) {
+func (w Sweep) commitTables(names CaseNames) (tables []display.Table) {
 	const titleWidth = 36 // leaves room for the figures
 	for ranked := w.Ranked(); len(ranked) > 0; {
 		shown, cell := []verdict.Course{ranked[0]}, ranked[0].Total().Result.Cell
@@ -226,9 +226,9 @@ func (w Sweep) commitTables(names CaseNames) (tables []Table) {
 		if total := &shown[0].Total().Result; !(total.Coverage >= 0.95) {
 			title = cell + ": each commit against base; too few rounds for a 95 % interval"
 		}
-		t := Table{Title: names.Shorten([]string{title})[0], Key: "commit"}
+		t := display.Table{Title: names.Shorten([]string{title})[0], Key: "commit"}
 		for i := range shown[0].Points {
-			row := Row{Case: phrase.Cut(w.Range.Title(shown[0].Points[i].To), titleWidth)}
+			row := display.Row{Case: display.Cut(w.Range.Title(shown[0].Points[i].To), titleWidth)}
 			for k := range shown {
 				r := &shown[k].Points[i].Result
 				row.Columns = append(row.Columns, changeText(r.Ratio), intervalText(r.Low, r.High))
@@ -245,19 +245,19 @@ func (w Sweep) commitTables(names CaseNames) (tables []Table) {
 	return tables
 }
 
-func (w Sweep) remarks() (remarks []Remark) {
+func (w Sweep) remarks() (remarks []display.Remark) {
 	for _, ends := range w.Suspects() {
 		command := phrase.Shell(slices.Concat([]string{"matrix", "bisect"}, ends[:], w.Range.Bisect)...)
-		remarks = append(remarks, Remark{Label: "next", Text: command, Command: true})
+		remarks = append(remarks, display.Remark{Label: "next", Text: command, Command: true})
 	}
 	commits := w.Range.Commits
 	remarks = append(remarks,
-		Remark{Label: verdict.Base, Text: w.Range.Title(commits[0].Arm)},
-		Remark{Label: verdict.Head, Text: w.Range.Title(commits[len(commits)-1].Arm)})
+		display.Remark{Label: verdict.Base, Text: w.Range.Title(commits[0].Arm)},
+		display.Remark{Label: verdict.Head, Text: w.Range.Title(commits[len(commits)-1].Arm)})
 	for _, c := range commits {
 		if c.Skipped != "" {
 			const maxReason = 160
-			remarks = append(remarks, Remark{Label: "skipped", Text: w.Range.Title(c.Arm) + ": " + phrase.Cut(c.Skipped, maxReason)})
+			remarks = append(remarks, display.Remark{Label: "skipped", Text: w.Range.Title(c.Arm) + ": " + display.Cut(c.Skipped, maxReason)})
 		}
 	}
 	return remarks

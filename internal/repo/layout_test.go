@@ -45,7 +45,7 @@ type packageRule struct {
 
 // forAll are small packages that import at most each other. Every package may import them.
 var forAll = []string{
-	"internal/enum", "internal/markup", "internal/optional", "internal/phrase", "internal/quantity", "internal/secret",
+	"internal/display", "internal/enum", "internal/markup", "internal/optional", "internal/phrase", "internal/quantity", "internal/secret",
 }
 
 // packageRules has a rule for each package. docs/contributing.md must have a row for each of them. Tests may import any
@@ -120,6 +120,7 @@ var packageRules = []packageRule{
 	{path: "internal/host/pause", floor: ground},
 	{path: "internal/host", floor: ground, imports: []string{"internal/host/sched"}},
 	{path: "internal/cli", floor: ground, imports: []string{"internal/host"}},
+	{path: "internal/display", floor: ground},
 
 	// Tests of broker and clients together, on a simulated network. No package imports it.
 	{path: "broker/brokertest", floor: assembly, quic: true,
@@ -328,7 +329,7 @@ var dependencyRules = []struct {
 		"internal/deployment", "presets"}, "settings, grids, workloads, gates, targets and profiles are the only YAML"},
 	{"github.com/prometheus/", []string{"broker/metrics"}, "only brokerd exports metrics, and latencydemo must compile fast"},
 	{"github.com/golang-jwt/", []string{"broker"}, "the broker checks tokens, nobody else"},
-	{"golang.org/x/term", []string{"internal/cli"}, "one package knows what a terminal is"},
+	{"golang.org/x/term", []string{"internal/display"}, "one package knows what a terminal is"},
 	{"github.com/google/pprof", []string{"internal/cputime"}, "profiles are read in one place"},
 	{"github.com/ianlancetaylor/demangle", []string{"internal/cputime"}, "profiles are read in one place"},
 	{"github.com/nats-io/", []string{"latencydemo/systems"}, "latencydemo must compile fast"},

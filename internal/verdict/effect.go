@@ -3,8 +3,8 @@ package verdict
 import (
 	"fmt"
 	"math"
-	"strconv"
 
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
@@ -20,39 +20,9 @@ func RatioOf(m runrecord.Metric, worse float64) float64 {
 	return 1 + worse
 }
 
-// Percent formats a share as a number of percent, without the sign %: "35.4" for 0.354, and "218" for 2.183.
-func Percent(share float64) string {
-	if !optional.Finite(share) {
-		return "n/a"
-	}
-	if math.Abs(share) >= 0.9995 {
-		return strconv.FormatFloat(100*share, 'f', 0, 64)
-	}
-	return strconv.FormatFloat(math.Round(1000*share)/10+0, 'f', 1, 64) // adding 0 turns -0 into 0
-}
-
-// SignedPercent is like Percent, but puts "+" before an increase.
-func SignedPercent(share float64) string {
-	if share >= 0.0005 && optional.Finite(share) {
-		return "+" + Percent(share)
-	}
-	return Percent(share)
-}
-
-// ChangeText formats head/base in words, such as "35.4 % lower".
-func ChangeText(ratio float64) string {
-	switch {
-	case !optional.Finite(ratio):
-		return "not known"
-	case ratio < 1:
-		return Percent(1-ratio) + " % lower"
-	}
-	return Percent(ratio-1) + " % higher"
-}
-
 // EffectText formats head/base and its interval, such as "35.4 % lower [31.0, 39.2]". An unknown interval is left out.
 func EffectText(ratio, low, high Number) string {
-	text := ChangeText(float64(ratio))
+	text := display.ChangeText(float64(ratio))
 	from, to := float64(low-1), float64(high-1)
 	if !optional.Finite(from) || !optional.Finite(to) {
 		return text
@@ -60,12 +30,14 @@ func EffectText(ratio, low, high Number) string {
 	if ratio < 1 { // a decrease is given as a positive amount, so its interval is mirrored
 		from, to = -to, -from
 	}
-	return fmt.Sprintf("%s [%s, %s]", text, Percent(from), Percent(to))
+	return fmt.Sprintf("%s [%s, %s]", text, display.Percent(from), display.Percent(to))
 }
 
 // MarginText formats a share by which a metric is worse in the terms of ChangeText. For 0.05, that is "5.0 % higher"
 // for a latency, and "4.8 % lower" for a rate.
-func MarginText(m runrecord.Metric, worse float64) string { return ChangeText(RatioOf(m, worse)) }
+func MarginText(m runrecord.Metric, worse float64) string {
+	return display.ChangeText(RatioOf(m, worse))
+}
 
 // PValueText formats a p-value with two significant digits and without an exponent.
 func PValueText(p Number) string {

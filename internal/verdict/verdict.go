@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
@@ -131,4 +132,4 @@ func (n *Number) UnmarshalJSON(b []byte) error {
 func percent(share float64) string { return fmt.Sprintf("%.4g %%", 100*share) }
 
 // percent3 formats a measured fraction as a percentage with about three digits.
-func percent3(share float64) string { return Percent(share) + " %" }
+func percent3(share float64) string { return display.Percent(share) + " %" }

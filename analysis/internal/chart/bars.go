@@ -183,7 +183,7 @@ func barTimeLabel(ns float64) string {
 	if ns == 0 {
 		return "0" // not "0 ns"
 	}
-	return duration(ns)
+	return Nanoseconds.tick(ns)
 }
 
 // draw draws the parts side by side, scaled so that the value fullScale spans the canvas.

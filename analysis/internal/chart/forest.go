@@ -11,6 +11,7 @@ import (
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 
+	"felix/internal/display"
 	"felix/internal/phrase"
 )
 
@@ -251,27 +252,19 @@ func (r ForestRow) ratioLabel() string {
 	case !r.hasRatio():
 		return "n/a"
 	case !r.hasInterval():
-		return ratioText(r.Ratio)
+		return display.Ratio(r.Ratio)
 	}
-	label := fmt.Sprintf("%s [%s, %s]", ratioText(r.Ratio), ratioText(r.Low), ratioText(r.High))
+	label := fmt.Sprintf("%s [%s, %s]", display.Ratio(r.Ratio), display.Ratio(r.Low), display.Ratio(r.High))
 	if r.TooFewTrials {
 		label += "*"
 	}
 	return label
 }
 
-// ratioText formats a ratio with enough digits to show a difference of 0.1 %.
-func ratioText(v float64) string {
-	if v >= 0.1 && v < 10 {
-		return fmt.Sprintf("%.3f", v)
-	}
-	return number(v)
-}
-
 // ratioTick formats a ratio as a tick label, without trailing zeros.
 func ratioTick(v float64) string {
 	if v >= 0.1 && v < 10 {
-		trimmed := strings.TrimRight(ratioText(v), "0")
+		trimmed := strings.TrimRight(display.Ratio(v), "0")
 		return strings.TrimSuffix(trimmed, ".")
 	}
 	return number(v)

@@ -5,15 +5,16 @@ import (
 	"strconv"
 	"strings"
 
-	"felix/internal/cells"
+	"felix/internal/display"
+	"felix/internal/optional"
 )
 
 // Unit is the unit of the values on an axis, and determines how they are formatted. A rate has the same
 // unit along the whole axis, so the axis label names it. Times and sizes carry their unit on each tick:
 //
-//	Unit         value  tick      text        axis
-//	BytesPerSec  178e6  "178"     "178 MB/s"  "MB/s, log scale"
-//	Nanoseconds  1.5e6  "1.5 ms"  "1.5 ms"    "log scale"
+//	Unit         value  tick      text          axis
+//	BytesPerSec  178e6  "178"     "178.0 MB/s"  "MB/s, log scale"
+//	Nanoseconds  1.5e6  "1.5 ms"  "1500 µs"     "log scale"
 type Unit int
 
 const (
@@ -45,7 +46,7 @@ func (u Unit) axis(scale string) string {
 func (u Unit) tick(v float64) string {
 	switch u {
 	case Nanoseconds:
-		return duration(v)
+		return inThousands(v, " ns", " µs", " ms", " s")
 	case BytesPerSec:
 		return number(v / 1e6)
 	case Bytes:
@@ -57,10 +58,12 @@ func (u Unit) tick(v float64) string {
 // text formats v for use in a sentence. Unlike tick, it includes the unit of a rate.
 func (u Unit) text(v float64) string {
 	switch u {
+	case Nanoseconds:
+		return duration(v)
 	case BytesPerSec:
-		return u.tick(v) + " MB/s"
+		return display.Quantity("B/s", v)
 	case MsgsPerSec:
-		return u.tick(v) + " msg/s"
+		return display.Quantity("msg/s", v)
 	}
 	return u.tick(v)
 }
@@ -70,20 +73,25 @@ func (u Unit) text(v float64) string {
 func number(v float64) string {
 	switch {
 	case math.IsNaN(v):
-		return cells.NotAvailable
+		return display.NotAvailable
 	case math.IsInf(v, 0):
 		return "infinite"
 	case math.Abs(v) >= 1e7:
 		return strconv.FormatFloat(v, 'g', 3, 64)
 	}
-	return cells.Digits(v)
+	return display.Digits(v)
 }
 
 // withPrefix formats v with the SI prefix k, M or G: "12.5 k".
 func withPrefix(v float64) string { return inThousands(v, "", " k", " M", " G") }
 
-// duration formats a time in the largest suitable unit: "12.5 ms".
-func duration(ns float64) string { return inThousands(ns, " ns", " µs", " ms", " s") }
+// duration formats a time as the tables beside a chart do.
+func duration(ns float64) string {
+	if math.Abs(ns) < 1e3 || !optional.Finite(ns) {
+		return Nanoseconds.tick(ns)
+	}
+	return strings.Replace(display.Quantity("ns", ns), " us", " µs", 1)
+}
 
 // inThousands formats v in the largest of units in which it is at least 1. Each unit is 1000 times the
 // previous one.

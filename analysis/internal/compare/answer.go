@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/workload/grid"
@@ -197,7 +198,7 @@ func percentChange(from, to *AnswerLevel) string {
 
 // describe names a level with its median, as "publishers=4 (152.0 MB/s)".
 func (a *Answer) describe(l *AnswerLevel) string {
-	u := cells.UnitOf(a.Metric.Unit(), l.Figure.Median)
+	u := display.UnitOf(a.Metric.Unit(), l.Figure.Median)
 	return fmt.Sprintf("%s=%s (%s %s)", a.Question.Factor, l.Name, u.Number(l.Figure.Median), u.Name)
 }
 

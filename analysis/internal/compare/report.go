@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
-	"felix/internal/gate"
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -25,13 +25,13 @@ type Report struct {
 
 // WriteText writes the report for a terminal, in the layout of the gate. It leaves nothing out.
 func (r *Report) WriteText(w io.Writer) error {
-	return r.write(w, func(s gate.Screen) string { return s.Text(true) })
+	return r.write(w, func(s display.Screen) string { return s.Text(true) })
 }
 
 // WriteMarkdown writes the report for a web page or a CI summary.
-func (r *Report) WriteMarkdown(w io.Writer) error { return r.write(w, gate.Screen.Markdown) }
+func (r *Report) WriteMarkdown(w io.Writer) error { return r.write(w, display.Screen.Markdown) }
 
-func (r *Report) write(w io.Writer, layOut func(gate.Screen) string) error {
+func (r *Report) write(w io.Writer, layOut func(display.Screen) string) error {
 	var parts []string
 	for _, s := range r.screens() {
 		parts = append(parts, layOut(s))

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/gate"
 	"felix/internal/optional"
 	"felix/internal/phrase"
@@ -16,10 +17,10 @@ import (
 )
 
 // screens returns the best levels, if any, and then each comparison. What holds for all comparisons follows the last.
-func (r *Report) screens() []gate.Screen {
-	var screens []gate.Screen
+func (r *Report) screens() []display.Screen {
+	var screens []display.Screen
 	if len(r.Best) > 0 {
-		s := gate.Screen{Headline: "The best level"}
+		s := display.Screen{Headline: "The best level"}
 		for _, best := range r.Best {
 			s.Reasons = append(s.Reasons, cmp.Or(best.TooFew, best.Text))
 		}
@@ -39,17 +40,17 @@ func (r *Report) screens() []gate.Screen {
 }
 
 // methodRemarks says how a report with this many findings came about.
-func (c *Comparison) methodRemarks(significant, judged int) []gate.Remark {
-	remarks := []gate.Remark{{Label: "change", Text: "of the median, with its bootstrap interval; n: valid trials of base/head"}}
+func (c *Comparison) methodRemarks(significant, judged int) []display.Remark {
+	remarks := []display.Remark{{Label: "change", Text: "of the median, with its bootstrap interval; n: valid trials of base/head"}}
 	if c.Paired() {
-		remarks = []gate.Remark{
+		remarks = []display.Remark{
 			{Label: "measured", Text: c.Base.source()},
 			{Label: "change", Text: "within the pairs (Hodges-Lehmann), so it can differ from that of the medians; n: pairs"},
 			{Label: "method", Text: c.How()},
 		}
 	}
 	if judged > 1 {
-		remarks = append(remarks, gate.Remark{Label: "chance", Text: fmt.Sprintf(
+		remarks = append(remarks, display.Remark{Label: "chance", Text: fmt.Sprintf(
 			"%d of %d intervals exclude 0; if nothing had changed, about %.1f would still do so",
 			significant, judged, (1-cells.Confidence)*float64(judged))})
 	}
@@ -57,11 +58,11 @@ func (c *Comparison) methodRemarks(significant, judged int) []gate.Remark {
 }
 
 // screen has the rows of a case together, and the case with the clearest difference first.
-func (c *Comparison) screen() gate.Screen {
-	s := gate.Screen{
+func (c *Comparison) screen() display.Screen {
+	s := display.Screen{
 		Headline: c.Headline(c.Conclusion()),
 		Reasons:  c.warnings(),
-		Table:    gate.Table{Header: []string{"metric", "base -> head", "change", "95 % interval", "n", "finding"}},
+		Table:    display.Table{Header: []string{"metric", "base -> head", "change", "95 % interval", "n", "finding"}},
 	}
 	var cases []string
 	rowsOf := map[string][]*Row{}
@@ -71,11 +72,11 @@ func (c *Comparison) screen() gate.Screen {
 	}
 	cases = phrase.Distinct(cases)
 	names := gate.CaseNames(cells.ShortestNames(cases))
-	var doubts []gate.Remark
-	casesOf := map[gate.Remark][]string{}
+	var doubts []display.Remark
+	casesOf := map[display.Remark][]string{}
 	for _, name := range cases {
 		for _, r := range rowsOf[name] {
-			s.Table.Rows = append(s.Table.Rows, gate.Row{Case: names.Of(name), Columns: r.columns(c.Paired())})
+			s.Table.Rows = append(s.Table.Rows, display.Row{Case: names.Of(name), Columns: r.columns(c.Paired())})
 			for _, doubt := range r.doubts() {
 				if casesOf[doubt] == nil {
 					doubts = append(doubts, doubt)
@@ -84,7 +85,7 @@ func (c *Comparison) screen() gate.Screen {
 			}
 		}
 	}
-	remark := func(label, text string) { s.Remarks = append(s.Remarks, gate.Remark{Label: label, Text: text}) }
+	remark := func(label, text string) { s.Remarks = append(s.Remarks, display.Remark{Label: label, Text: text}) }
 	for _, doubt := range doubts {
 		if where := phrase.Distinct(casesOf[doubt]); len(where) < len(cases) {
 			doubt.Text += " (" + strings.Join(where, "; ") + ")"
@@ -132,14 +133,14 @@ func (c *Comparison) warnings() []string {
 // columns formats the row. It has no interval if that would cover less than the heading says.
 func (r *Row) columns(paired bool) []string {
 	base, head := r.Base.Figure.Median, r.Head.Figure.Median
-	unit := cells.UnitOf(r.Metric.Unit(), slices.MaxFunc([]float64{base, head}, cmp.Compare)) // NaN is the least
+	unit := display.UnitOf(r.Metric.Unit(), slices.MaxFunc([]float64{base, head}, cmp.Compare)) // NaN is the least
 	medians := strings.TrimSpace(fmt.Sprintf("%s -> %s %s", unit.Number(base), unit.Number(head), unit.Name))
-	change, interval := cells.NotAvailable, cells.NotAvailable
+	change, interval := display.NotAvailable, display.NotAvailable
 	if optional.Finite(r.Ratio) {
-		change = verdict.SignedPercent(r.Ratio-1) + " %"
+		change = display.SignedPercent(r.Ratio-1) + " %"
 	}
 	if r.HasEnoughTrials {
-		interval = fmt.Sprintf("[%s, %s]", verdict.SignedPercent(r.Interval.Low-1), verdict.SignedPercent(r.Interval.High-1))
+		interval = fmt.Sprintf("[%s, %s]", display.SignedPercent(r.Interval.Low-1), display.SignedPercent(r.Interval.High-1))
 	}
 	n := strconv.Itoa(r.Pairs)
 	switch {
@@ -152,11 +153,11 @@ func (r *Row) columns(paired bool) []string {
 }
 
 // doubts returns the reasons to distrust the row: why it is not judged, and the problems with each side's trials.
-func (r *Row) doubts() []gate.Remark {
-	var doubts []gate.Remark
+func (r *Row) doubts() []display.Remark {
+	var doubts []display.Remark
 	add := func(label, prefix, text string) {
 		if text != "" {
-			doubts = append(doubts, gate.Remark{Label: label, Text: prefix + text})
+			doubts = append(doubts, display.Remark{Label: label, Text: prefix + text})
 		}
 	}
 	add(string(r.Finding), "", r.Why)
@@ -169,7 +170,7 @@ func (r *Row) doubts() []gate.Remark {
 	if r.Main && r.Base.Slow+r.Head.Slow > 0 {
 		text := fmt.Sprintf("%d of %d trials of base and %d of %d of head", r.Base.Slow, r.Base.SlowOf, r.Head.Slow, r.Head.SlowOf)
 		if !math.IsNaN(r.SlowP) && r.Head.Slow > r.Base.Slow {
-			text += ", p=" + cells.PValue(r.SlowP)
+			text += ", p=" + display.PValue(r.SlowP)
 		}
 		add("slow", "over 1.5 times slower than the fastest: ", text)
 	}

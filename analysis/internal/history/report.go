@@ -12,13 +12,12 @@ import (
 
 	"felix/analysis/internal/flat"
 	"felix/internal/cells"
-	"felix/internal/gate"
+	"felix/internal/display"
 	"felix/internal/markup"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
-	"felix/internal/verdict"
 )
 
 // caveat warns the reader against attributing every change to the code.
@@ -52,8 +51,8 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 	return err
 }
 
-func (r *Report) screen() gate.Screen {
-	screen := gate.Screen{Headline: r.headline(), Remarks: r.remarks()}
+func (r *Report) screen() display.Screen {
+	screen := display.Screen{Headline: r.headline(), Remarks: r.remarks()}
 	screen.Table.Header = []string{"metric", "first -> last", "n", "sessions", "result"}
 	var names, changes []string
 	for i := range r.Series {
@@ -63,7 +62,7 @@ func (r *Report) screen() gate.Screen {
 	for i := range r.Series {
 		s := &r.Series[i]
 		name := short[names[i]]
-		screen.Table.Rows = append(screen.Table.Rows, gate.Row{Case: name, Columns: s.columns()})
+		screen.Table.Rows = append(screen.Table.Rows, display.Row{Case: name, Columns: s.columns()})
 		if s.Regression != nil {
 			screen.Reasons = append(screen.Reasons, "regression: "+name+": "+s.changeText(s.Regression))
 		}
@@ -95,7 +94,7 @@ func (r *Report) headline() string {
 	of := fmt.Sprintf("of %d series", len(r.Series))
 	sessions := phrase.Count(len(r.Sessions), "session")
 	changed := r.count(func(s *Series) bool { return len(s.Changes) > 0 })
-	limit := verdict.Percent(r.FailOn) + " %"
+	limit := display.Percent(r.FailOn) + " %"
 	switch v := r.Verdict(); {
 	case v == Regression:
 		regressions := r.count(func(s *Series) bool { return s.Regression != nil })
@@ -112,10 +111,10 @@ func (r *Report) headline() string {
 	return "NO CHANGE FOUND after " + sessions
 }
 
-func (r *Report) remarks() []gate.Remark {
-	var remarks []gate.Remark
+func (r *Report) remarks() []display.Remark {
+	var remarks []display.Remark
 	add := func(label, format string, args ...any) {
-		remarks = append(remarks, gate.Remark{Label: label, Text: fmt.Sprintf(format, args...)})
+		remarks = append(remarks, display.Remark{Label: label, Text: fmt.Sprintf(format, args...)})
 	}
 	if len(r.Sessions) > 0 {
 		const layout = "2006-01-02 15:04"
@@ -123,7 +122,7 @@ func (r *Report) remarks() []gate.Remark {
 		add("measured", "from %s to %s UTC; ordered by commit where that is known",
 			slices.MinFunc(r.Sessions, byStart).StartedAt.UTC().Format(layout), slices.MaxFunc(r.Sessions, byStart).StartedAt.UTC().Format(layout))
 	}
-	add("a change", "is at least %s %%, and significant at level %v for all series together", verdict.Percent(r.least()), r.Level)
+	add("a change", "is at least %s %%, and significant at level %v for all series together", display.Percent(r.least()), r.Level)
 	for _, change := range r.versionChanges() {
 		add("version", "%s", change)
 	}
@@ -156,7 +155,7 @@ func (r *Report) versionChanges() []string {
 // columns returns the line of a series in the table. Its n counts the trials of the last value.
 func (s *Series) columns() []string {
 	figures := s.measured()
-	values, trials := cells.NotAvailable, 0
+	values, trials := display.NotAvailable, 0
 	if len(figures) > 0 {
 		last := figures[len(figures)-1]
 		values, trials = s.fromTo(figures[0].Median, last.Median), last.N
@@ -181,7 +180,7 @@ func (s *Series) columns() []string {
 }
 
 func (s *Series) fromTo(from, to float64) string {
-	unit := cells.UnitOf(s.Metric.Unit(), max(from, to))
+	unit := display.UnitOf(s.Metric.Unit(), max(from, to))
 	return fmt.Sprintf("%s -> %s %s", unit.Number(from), unit.Number(to), unit.Name)
 }
 
@@ -199,8 +198,8 @@ func (s *Series) changeText(c *Change) string {
 	if c.Slope {
 		shape = "over " + phrase.Count(c.At-c.From, "session")
 	}
-	text := fmt.Sprintf("%s %s (%s, p %s) %s from %s to %s", s.Label(), verdict.ChangeText(c.Ratio),
-		s.fromTo(c.Before, c.After), cells.PValue(c.P), shape, before.Name(), after.Name())
+	text := fmt.Sprintf("%s %s (%s, p %s) %s from %s to %s", s.Label(), display.ChangeText(c.Ratio),
+		s.fromTo(c.Before, c.After), display.PValue(c.P), shape, before.Name(), after.Name())
 	if server := after.Session.Server; server != nil && server.Subject != "" {
 		text += fmt.Sprintf(" %q", server.Subject)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
@@ -100,5 +101,5 @@ func rateText(rate *float64, ifUnknown string) string {
 	if rate == nil {
 		return ifUnknown
 	}
-	return cells.UnitOf("msg/s", *rate).Number(*rate)
+	return display.Thousands(*rate)
 }

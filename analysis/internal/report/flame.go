@@ -7,10 +7,8 @@ import (
 	"regexp"
 	"strings"
 
-	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/explain"
-	"felix/internal/phrase"
-	"felix/internal/verdict"
 )
 
 // Flames is a differential flame graph. It is drawn once with the widths of each side, because code that only one side
@@ -63,7 +61,7 @@ func addFlames(p *Page, x *explain.Explanation) error {
 func drawFlames(f *explain.Flame, cell, base, head string) *Flames {
 	return &Flames{
 		Caption: fmt.Sprintf("%s. Width is CPU time per %s: %s µs in %s and %s µs in %s, n=%d and %d profiled trials.",
-			cell, f.Unit, cells.Digits(f.Root.Base), base, cells.Digits(f.Root.Head), head, f.BaseRuns, f.HeadRuns),
+			cell, f.Unit, display.Digits(f.Root.Base), base, display.Digits(f.Root.Head), head, f.BaseRuns, f.HeadRuns),
 		Head: drawFlame(f, head, func(frame *explain.Frame) float64 { return frame.Head }),
 		Base: drawFlame(f, base, func(frame *explain.Frame) float64 { return frame.Base }),
 	}
@@ -72,7 +70,7 @@ func drawFlames(f *explain.Flame, cell, base, head string) *Flames {
 // drawFlame draws one side. It leaves out ever wider frames until the drawing fits in maxFlameBytes.
 func drawFlame(f *explain.Flame, side string, timeOf func(*explain.Frame) float64) FlameGraph {
 	root := f.Root
-	root.Name = fmt.Sprintf("%s: %s µs per %s", side, cells.Digits(timeOf(&root)), f.Unit)
+	root.Name = fmt.Sprintf("%s: %s µs per %s", side, display.Digits(timeOf(&root)), f.Unit)
 	for minWidth := minFlameWidth; ; minWidth *= 1.5 {
 		d := flameDrawing{unit: f.Unit, timeOf: timeOf, fullTime: max(root.Base, root.Head), minWidth: minWidth}
 		d.add(&root, 0, 0)
@@ -105,18 +103,18 @@ func (d *flameDrawing) add(f *explain.Frame, x float64, depth int) {
 		Width: fmt.Sprintf("%.2f%%", 100*width),
 		Y:     depth * flameRowHeight,
 		Shade: shadeOf(f),
-		Tip: fmt.Sprintf("%s\n%s → %s µs per %s", phrase.Cut(f.Name, maxFlameName),
-			cells.Digits(f.Base), cells.Digits(f.Head), d.unit),
+		Tip: fmt.Sprintf("%s\n%s → %s µs per %s", display.Cut(f.Name, maxFlameName),
+			display.Digits(f.Base), display.Digits(f.Head), d.unit),
 	}
 	if f.Base > 0 && f.Head > 0 {
-		box.Tip += ", " + verdict.ChangeText(f.Head/f.Base)
+		box.Tip += ", " + display.ChangeText(f.Head/f.Base)
 	}
 	if width >= minLabelWidth {
 		box.Label = f.Name
 		if depth > 1 { // below the side and its processes
 			box.Label = strings.ReplaceAll(importPath.ReplaceAllString(f.Name, ""), "%2e", ".") // as in nats.go
 		}
-		box.Label = phrase.Cut(box.Label, maxFlameName)
+		box.Label = display.Cut(box.Label, maxFlameName)
 	}
 	d.Boxes = append(d.Boxes, box)
 	d.Height = max(d.Height, box.Y+flameRowHeight)

@@ -8,6 +8,7 @@ import (
 
 	"felix/analysis/internal/view"
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -122,7 +123,7 @@ func figureOf(label string, f cells.Figure) Figure {
 		if f.Coverage < cells.Confidence {
 			kind = "all trials"
 		}
-		unit := cells.UnitOf(f.Metric.Unit(), f.Median)
+		unit := display.UnitOf(f.Metric.Unit(), f.Median)
 		interval = fmt.Sprintf("%s %s to %s, n=%d", kind, unit.Number(f.Low), unit.Number(f.High), f.N)
 	}
 	return Figure{What: label, Value: withUnit(f.Metric, f.Median), Interval: interval}
@@ -155,7 +156,7 @@ func overloadFigures(list []namedCell) []Figure {
 	}
 	if len(arrivedShares) > 0 {
 		worst := slices.MinFunc(arrivedShares, byMedian)
-		value := cells.Percent(worst.Median)
+		value := display.Share(worst.Median)
 		figures = append(figures, worst.headline("fewest messages that arrived", value))
 	}
 	if len(p99s) > 0 {

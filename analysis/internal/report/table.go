@@ -9,6 +9,7 @@ import (
 
 	"felix/analysis/internal/view"
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -283,7 +284,7 @@ func arrivedValue(c *cells.Cell) Value {
 	if share.N == 0 {
 		return noValue
 	}
-	return Value{Text: cells.Percent(share.Median), Sort: fmt.Sprint(share.Median)}
+	return Value{Text: display.Share(share.Median), Sort: fmt.Sprint(share.Median)}
 }
 
 // cpuValue returns the CPU seconds per GB, without interval and unit. The heading has the unit.

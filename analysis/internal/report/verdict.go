@@ -12,6 +12,7 @@ import (
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
@@ -90,7 +91,7 @@ func addComparison(p *Page, c *compare.Comparison, trust string) {
 func comparisonFigure(row *compare.Row) Figure {
 	figure := Figure{
 		What:  row.Metric.Info().PlainName + ", " + row.Cell,
-		Value: verdict.ChangeText(row.Ratio),
+		Value: display.ChangeText(row.Ratio),
 		Interval: fmt.Sprintf("95 %% interval %s to %s, n=%d and %d trials",
 			percentChange(row.Interval.Low), percentChange(row.Interval.High), row.Base.Figure.N, row.Head.Figure.N),
 	}
@@ -165,7 +166,7 @@ func addTwoArmDetails(p *Page, v *verdict.Verdict) {
 	anyFailed := len(metrics) > 0 && metrics[0].Outcome == verdict.Fail
 	if anyFailed {
 		worst := metrics[0]
-		change := verdict.ChangeText(float64(worst.Ratio))
+		change := display.ChangeText(float64(worst.Ratio))
 		p.Verdict = fmt.Sprintf("Head is worse: the %s is %s", worst.Metric.Info().PlainName, change)
 	}
 
@@ -211,7 +212,7 @@ func gateFigures(metrics []verdict.MetricResult, names gate.CaseNames) []Figure 
 		}
 		figures = append(figures, Figure{
 			What:     m.Metric.Info().PlainName + ", " + names.Of(m.Cell),
-			Value:    verdict.ChangeText(float64(m.Ratio)),
+			Value:    display.ChangeText(float64(m.Ratio)),
 			Interval: fmt.Sprintf("%s, n=%d pairs", interval, m.N),
 			Tone:     metricTone(m),
 		})

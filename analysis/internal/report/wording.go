@@ -6,18 +6,16 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/runrecord"
-	"felix/internal/verdict"
 )
 
 // percentChange formats a ratio as a signed percentage: 1.38 becomes "+38.0 %".
-func percentChange(ratio float64) string { return verdict.SignedPercent(ratio-1) + " %" }
+func percentChange(ratio float64) string { return display.SignedPercent(ratio-1) + " %" }
 
 // withUnit formats a value of a metric with a suitable unit.
 func withUnit(m runrecord.Metric, value float64) string {
-	unit := cells.UnitOf(m.Unit(), value)
-	return unit.Number(value) + " " + withSymbols(unit.Name)
+	return withSymbols(display.Quantity(m.Unit(), value))
 }
 
 var microseconds = regexp.MustCompile(`\bus\b`)

@@ -8,8 +8,8 @@ import (
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/gate"
-	"felix/internal/phrase"
 	"felix/internal/verdict"
 )
 
@@ -46,7 +46,7 @@ func (s *Session) sweepPictures() ([]chart.Picture, error) {
 		for _, p := range course.Points {
 			const titleWidth = 44
 			plot.Rows = append(plot.Rows, chart.ForestRow{
-				Cell: phrase.Cut(w.Range.Title(p.To), titleWidth), Metric: metric.Label(), HigherIsBetter: metric.HigherIsBetter(),
+				Cell: display.Cut(w.Range.Title(p.To), titleWidth), Metric: metric.Label(), HigherIsBetter: metric.HigherIsBetter(),
 				Ratio: float64(p.Result.Ratio), Low: float64(p.Result.Low), High: float64(p.Result.High),
 				N: p.Result.N, TooFewTrials: p.Result.Coverage < 0.95,
 				Worse: p.Finding == verdict.Worse, Better: p.Finding == verdict.Better,

@@ -5,8 +5,8 @@ import (
 
 	"felix/analysis/internal/chart"
 	"felix/analysis/internal/history"
+	"felix/internal/display"
 	"felix/internal/phrase"
-	"felix/internal/verdict"
 )
 
 // TrendOf converts a series to a chart with one point per session and a mark at each significant change.
@@ -33,7 +33,7 @@ func TrendOf(s *history.Series) *chart.Trend {
 			Way:    change.At - change.From - 1,
 			Before: change.Before,
 			After:  change.After,
-			Text:   verdict.SignedPercent(change.Ratio-1) + " %",
+			Text:   display.SignedPercent(change.Ratio-1) + " %",
 			Worse:  change.Worse,
 		})
 	}
@@ -59,7 +59,7 @@ func trendAxis(s *history.Series) (chart.Unit, string) {
 // trendPointOf converts the result of one session. Its label is month, day and what was measured.
 func trendPointOf(p *history.Point) chart.TrendPoint {
 	const maxName = 12
-	label := p.Session.StartedAt.UTC().Format("01-02 ") + phrase.Cut(p.Name(), maxName)
+	label := p.Session.StartedAt.UTC().Format("01-02 ") + display.Cut(p.Name(), maxName)
 	value := chart.Value{Figure: p.Figure, Invalid: p.Invalid + p.Failed, Doubtful: len(p.Marks) > 0}
 	return chart.TrendPoint{Label: label, Value: value}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/workload"
 )
 
@@ -81,7 +82,7 @@ func kindOf(c *cells.Cell) sectionKind {
 // write writes the section's title, table and footnotes. The given factors are those that differ
 // anywhere in the Table. One that also differs within this section becomes a column, and the others
 // go into the title.
-func (s *section) write(p *Page, factors []factor) {
+func (s *section) write(p *display.Document, factors []factor) {
 	shared, varying := sharedAndVarying(s.cells, factors)
 	p.Title(s.title(shared))
 	if s.kind == overloadSection {
@@ -158,10 +159,10 @@ const lastColumnWidth = 22 // the last column may wrap beyond this width
 //
 // A plain-text table that exceeds Width is narrowed step by step until it fits. The notes hold the
 // information that was moved out of the table.
-func (s *section) fit(format Format, factors []factor) (t TextTable, notes []string) {
+func (s *section) fit(format display.Format, factors []factor) (t display.TextTable, notes []string) {
 	figures := s.figureColumns()
 	t = s.factorTable(factors, figures)
-	if format == Markdown || t.Fits(lastColumnWidth) {
+	if format == display.Markdown || t.Fits(lastColumnWidth) {
 		return t, nil
 	}
 
@@ -248,7 +249,7 @@ func (s *section) useLetters(factors []factor) (out []factor, notes []string) {
 
 // captionedTable is the last resort. It names each row on a line of its own. Figures that still do not fit
 // are dropped if they may be, and otherwise move into the last column, which wraps.
-func (s *section) captionedTable(nameOf func(*cells.Cell) string, figures []column) TextTable {
+func (s *section) captionedTable(nameOf func(*cells.Cell) string, figures []column) display.TextTable {
 	figures = slices.Insert(slices.Clone(figures), 0, column{text: func(*cells.Cell) string { return "" }}) // indents
 	t := s.table(figures)
 	for ; !t.Fits(lastColumnWidth); t = s.table(figures) {

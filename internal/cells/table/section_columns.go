@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
@@ -103,7 +104,7 @@ func (s *section) ceilingText(c *cells.Cell) string { return s.ceilings[c.ID].Te
 
 // factorTable returns a table with a column for each factor, such as the payload, followed by the
 // figures.
-func (s *section) factorTable(factors []factor, figures []column) TextTable {
+func (s *section) factorTable(factors []factor, figures []column) display.TextTable {
 	var columns []column
 	for _, f := range factors {
 		columns = append(columns, column{
@@ -116,8 +117,8 @@ func (s *section) factorTable(factors []factor, figures []column) TextTable {
 }
 
 // table returns a table with one row for each cell.
-func (s *section) table(columns []column) TextTable {
-	var t TextTable
+func (s *section) table(columns []column) display.TextTable {
+	var t display.TextTable
 	for _, col := range columns {
 		t.Heads = append(t.Heads, col.head)
 		t.Left = append(t.Left, col.left)
@@ -159,7 +160,7 @@ func medianWithUnit(f cells.Figure, validTrials int) string {
 func withCount(text string, f cells.Figure, validTrials int) string {
 	switch {
 	case f.N == 0:
-		return cells.NotAvailable
+		return display.NotAvailable
 	case f.N == validTrials:
 		return text
 	}
@@ -168,7 +169,7 @@ func withCount(text string, f cells.Figure, validTrials int) string {
 
 func spreadText(v float64) string {
 	if !optional.Finite(v) {
-		return cells.NotAvailable
+		return display.NotAvailable
 	}
 	return strconv.FormatFloat(v, 'f', 2, 64)
 }

@@ -6,12 +6,13 @@ import (
 	"strconv"
 
 	"felix/internal/cells"
+	"felix/internal/display"
 )
 
 // writeOverload writes the overload table. A row shows the offered load, the share that arrived,
 // where the rest was dropped, and the latency. The row is named by the varying
 // factors, which are the parameters in which the cells differ.
-func (s *section) writeOverload(p *Page, varying []factor) {
+func (s *section) writeOverload(p *display.Document, varying []factor) {
 	columns := []column{
 		{head: "offered", text: offeredText},
 		{head: "delivered", text: rateText},
@@ -29,7 +30,7 @@ func (s *section) writeOverload(p *Page, varying []factor) {
 	)
 	name := column{head: "case", left: true, text: func(c *cells.Cell) string { return overloadName(c, varying) }}
 	t := s.table(append([]column{name}, columns...))
-	if p.Format == Text && !t.Fits(lastColumnWidth) {
+	if p.Format == display.Text && !t.Fits(lastColumnWidth) {
 		t = s.captionedTable(name.text, columns)
 	}
 	p.Table(t)
@@ -51,7 +52,7 @@ func (s *section) hasDropsAt(place int) bool {
 func dropColumn(place int) column {
 	text := func(c *cells.Cell) string {
 		if percent := c.DroppedAt(place).Median; percent > 0 {
-			return cells.Percent(percent)
+			return display.Share(percent)
 		}
 		return "-"
 	}
@@ -61,9 +62,9 @@ func dropColumn(place int) column {
 func arrivedText(c *cells.Cell) string {
 	arrived := c.Arrived()
 	if arrived.N == 0 {
-		return cells.NotAvailable
+		return display.NotAvailable
 	}
-	return cells.Percent(arrived.Median)
+	return display.Share(arrived.Median)
 }
 
 // offeredText formats the offered load: the size of the burst or the deliveries per second.
@@ -72,7 +73,7 @@ func offeredText(c *cells.Cell) string {
 	case c.Case.Burst > 0:
 		return fmt.Sprintf("%d at once", c.Case.Burst)
 	case c.Offered() > 0:
-		return cells.UnitOf("msg/s", c.Offered()).Number(c.Offered())
+		return display.UnitOf("msg/s", c.Offered()).Number(c.Offered())
 	}
 	return "-"
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/display"
 	"felix/internal/phrase"
 	"felix/internal/stat"
 )
@@ -19,7 +20,7 @@ import (
 // that all cells share and a legend are printed below them.
 type Table struct {
 	Cells  []cells.Cell
-	Format Format
+	Format display.Format
 	// Names optionally maps Cell.Key to the name that the benchmark plan gave to the cell, such as
 	// "payload=256 preset=P1_hash". If every cell has a name, the rows show the names. Otherwise they
 	// show the properties that differ. A name without a cell is listed as missing.
@@ -31,9 +32,9 @@ const maxListed = 12
 
 // Write writes the table to w. If there are no cells, it writes a line that says so.
 func (t Table) Write(w io.Writer) error {
-	p := Page{Format: t.Format}
+	p := display.Document{Format: t.Format}
 	if len(t.Cells) == 0 {
-		p.line("no cells: nothing was measured")
+		p.Line("no cells: nothing was measured")
 	} else {
 		t.writeCells(&p)
 	}
@@ -41,7 +42,7 @@ func (t Table) Write(w io.Writer) error {
 	return err
 }
 
-func (t Table) writeCells(p *Page) {
+func (t Table) writeCells(p *display.Document) {
 	shared, varying := sharedAndVarying(t.Cells, allFactors(t.Cells))
 	caveats := commonCaveats(t.Cells)
 	ceilings := cells.Ceilings(t.Cells) // comparison with the best possible result; nil if not measured
@@ -63,7 +64,7 @@ func (t Table) writeCells(p *Page) {
 const bullet = "  - "
 
 // writeConclusion says what may be quoted, how many trials count, and what stands out.
-func (t Table) writeConclusion(p *Page, common []cells.Mark) {
+func (t Table) writeConclusion(p *display.Document, common []cells.Mark) {
 	p.Paragraph("", cells.QuotabilitySummary(t.Cells))
 	var valid, notValid, interrupted, superseded, slow int
 	var lost int64
@@ -109,7 +110,7 @@ func (t Table) writeConclusion(p *Page, common []cells.Mark) {
 }
 
 // writeShared writes what all cells share: their workload, and how they were measured.
-func (t Table) writeShared(p *Page, shared []factor) {
+func (t Table) writeShared(p *display.Document, shared []factor) {
 	var caseItems, otherItems []string
 	for _, f := range shared {
 		level := f.levelOf(&t.Cells[0])
@@ -122,10 +123,10 @@ func (t Table) writeShared(p *Page, shared []factor) {
 		}
 	}
 	if len(caseItems) > 0 {
-		p.list("all cells: ", caseItems, " ")
+		p.List("all cells: ", caseItems, " ")
 	}
 	if len(otherItems) > 0 {
-		p.list("measured:  ", otherItems, "   ")
+		p.List("measured:  ", otherItems, "   ")
 	}
 }
 
@@ -147,7 +148,7 @@ func (t Table) missingCells() []string {
 
 // writeLegend explains, in at most two lines, the signs that the page shows. A cell with too few trials for a 95 %
 // interval shows the range of all its trials instead, which contains the median with lower confidence.
-func (t Table) writeLegend(p *Page, hasCeilings bool) {
+func (t Table) writeLegend(p *display.Document, hasCeilings bool) {
 	var legend []string
 	var confidences []float64
 	for i := range t.Cells {
@@ -156,7 +157,7 @@ func (t Table) writeLegend(p *Page, hasCeilings bool) {
 		}
 	}
 	if confidences != nil {
-		bounds := phrase.Distinct([]string{cells.Percent(slices.Min(confidences)), cells.Percent(slices.Max(confidences))})
+		bounds := phrase.Distinct([]string{display.Share(slices.Min(confidences)), display.Share(slices.Max(confidences))})
 		legend = append(legend, "*: too few trials for 95 %: their range, confidence "+strings.Join(bounds, " to ")+".")
 	}
 	if strings.Contains(p.String(), spreadHead) {
@@ -166,7 +167,7 @@ func (t Table) writeLegend(p *Page, hasCeilings bool) {
 		legend = append(legend, "of relay: by the relay probe of the same shape; one hop: only wire bytes are comparable.")
 	}
 	if legend != nil {
-		p.list("", legend, " ")
+		p.List("", legend, " ")
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"felix/internal/cells"
 	"felix/internal/cells/cellstest"
 	"felix/internal/cells/table"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -174,17 +175,17 @@ func TestTableGolden(t *testing.T) {
 		{"single", trials(3, cellstest.Record, cellstest.Flood, 480, func(r *runrecord.Record) { r.Build.Dirty = to(true) }), nil},
 		{"empty", nil, nil},
 	} {
-		for ext, format := range map[string]table.Format{"txt": table.Text, "md": table.Markdown} {
+		for ext, format := range map[string]display.Format{"txt": display.Text, "md": display.Markdown} {
 			var got bytes.Buffer
 			if err := (table.Table{Cells: cells.Group(tt.records), Format: format, Names: tt.names}).Write(&got); err != nil {
 				t.Fatal(err)
 			}
 			golden(t, tt.name+"."+ext, got.Bytes())
-			if format != table.Text {
+			if format != display.Text {
 				continue
 			}
 			for _, line := range strings.Split(got.String(), "\n") {
-				if n := utf8.RuneCountInString(line); n > table.Width {
+				if n := utf8.RuneCountInString(line); n > display.Columns {
 					t.Errorf("%s: a line of %d: %s", tt.name, n, line)
 				}
 				if strings.TrimRight(line, " ") != line {

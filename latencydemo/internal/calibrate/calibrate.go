@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/host/lock"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
@@ -95,7 +96,7 @@ func (c *calibration) run(ctx context.Context) error {
 	}
 	checks := calibrationChecks()
 	for i, planned := range checks {
-		bar := cli.Bar(float64(i)/float64(len(checks)), summary.ProgressBarWidth)
+		bar := display.Bar(float64(i)/float64(len(checks)), summary.ProgressBarWidth)
 		c.showStatus(bar + "  " + planned.name)
 		if err := c.runCheck(ctx, planned); err != nil {
 			return err

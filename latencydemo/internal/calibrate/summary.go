@@ -5,7 +5,7 @@ import (
 	"io"
 	"math"
 
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/summary"
 )
@@ -13,14 +13,14 @@ import (
 // printCalibration reports how accurately the benchmark measured simulated brokers with known
 // behaviour. Failures come first. Checks that passed are listed individually only if verbose is set.
 func printCalibration(w io.Writer, c *runrecord.Calibration, verbose bool) {
-	page := cli.NewPage(w)
+	page := display.NewPage(w)
 	addCalibrationFailures(page, c)
 	if c.OK {
 		addTrustedVerdict(page, c)
 	}
 	addCalibrationFigures(page, c)
 	if noise := c.Host.Noise; summary.IsNoisy(noise) {
-		page.Toned(cli.Doubtful, "machine",
+		page.Toned(display.Doubtful, "machine",
 			"%s: other programs lower the highest rate that the bench can keep", summary.NoiseText(noise))
 	}
 	if verbose {
@@ -30,7 +30,7 @@ func printCalibration(w io.Writer, c *runrecord.Calibration, verbose bool) {
 }
 
 // addCalibrationFailures adds a line for each reason not to trust the benchmark.
-func addCalibrationFailures(page *cli.Page, c *runrecord.Calibration) {
+func addCalibrationFailures(page *display.Page, c *runrecord.Calibration) {
 	const label = "NOT TRUSTED"
 	for _, check := range c.Checks {
 		if check.OK {
@@ -38,34 +38,34 @@ func addCalibrationFailures(page *cli.Page, c *runrecord.Calibration) {
 		}
 		truth, reading := truthAndReading(&check)
 		tolerance := amountText(&check.Tolerance, check.Unit)
-		page.Toned(cli.Bad, label, "%s: reads %s as %s, which is wrong by more than %s, n=%d",
+		page.Toned(display.Bad, label, "%s: reads %s as %s, which is wrong by more than %s, n=%d",
 			check.Name, truth, reading, tolerance, check.N)
 	}
 	rateWasSearched := c.LowestLatencyNs != nil // set just before the search for the highest rate
 	if rateWasSearched && c.HighestMsgsPerSec == nil {
-		page.Toned(cli.Bad, label, "publishes late even at %d messages/s", lowestRate)
+		page.Toned(display.Bad, label, "publishes late even at %d messages/s", lowestRate)
 	}
 }
 
 // addTrustedVerdict adds the headline of a successful calibration, with one reading as an example.
-func addTrustedVerdict(page *cli.Page, c *runrecord.Calibration) {
+func addTrustedVerdict(page *display.Page, c *runrecord.Calibration) {
 	example := findCheck(c, oneMillisecondCheckName)
 	if example == nil {
-		page.Toned(cli.Good, "trusted", "all %d checks are right", len(c.Checks))
+		page.Toned(display.Good, "trusted", "all %d checks are right", len(c.Checks))
 		return
 	}
 	truth, reading := truthAndReading(example)
-	page.Verdict(cli.Good, "trusted", "reads "+truth+" as "+reading, "n=%d", example.N)
+	page.Verdict(display.Good, "trusted", "reads "+truth+" as "+reading, "n=%d", example.N)
 }
 
 // addCalibrationFigures adds the error of the p99, the highest rate and the CPU cost, if known.
-func addCalibrationFigures(page *cli.Page, c *runrecord.Calibration) {
+func addCalibrationFigures(page *display.Page, c *runrecord.Calibration) {
 	if p99 := findCheck(c, p99CheckName); p99 != nil && p99.OK {
 		relativeError := math.Abs(*p99.Measured/p99.Truth - 1)
 		page.Line("p99", "wrong by %.1f %%, n=%d", 100*relativeError, p99.N)
 	}
 	if c.HighestMsgsPerSec != nil {
-		page.Line("on time", "up to %s messages/s", summary.Thousands(*c.HighestMsgsPerSec))
+		page.Line("on time", "up to %s messages/s", display.Thousands(*c.HighestMsgsPerSec))
 	}
 	if c.CPUNsPerMsg != nil && c.CPUNsPerMsgInBatch != nil {
 		singleMicros := *c.CPUNsPerMsg / 1e3
@@ -75,7 +75,7 @@ func addCalibrationFigures(page *cli.Page, c *runrecord.Calibration) {
 	}
 }
 
-func addPassedChecks(page *cli.Page, c *runrecord.Calibration) {
+func addPassedChecks(page *display.Page, c *runrecord.Calibration) {
 	for _, check := range c.Checks {
 		if check.OK {
 			truth, reading := truthAndReading(&check)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/display"
 	"felix/internal/enum"
 	"felix/internal/optional"
 	"felix/internal/quantity"
@@ -81,7 +82,7 @@ func (p *promise) measuredText(r *runrecord.Record) string {
 	if math.IsNaN(value) {
 		return p.metric.Label() + " unknown"
 	}
-	return p.metric.Label() + " " + summary.Duration(int64(value))
+	return p.metric.Label() + " " + display.Duration(int64(value))
 }
 
 // violation describes the first way in which a trial broke the promise. It returns "" if the trial
@@ -113,7 +114,7 @@ func (p *promise) violation(r *runrecord.Record) string {
 	}
 	maxLag := time.Duration(r.Rates.WindowNs / 100) // 1 % of the measured time
 	if lag := lagAtEnd(r); lag > maxLag {
-		return fmt.Sprintf("%s: by %s at the end", fallsBehind, summary.Duration(int64(lag)))
+		return fmt.Sprintf("%s: by %s at the end", fallsBehind, display.Duration(int64(lag)))
 	}
 	return ""
 }

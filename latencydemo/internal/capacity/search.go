@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
@@ -175,7 +176,7 @@ func (s *capacitySearch) trialAt(rate float64) workload.Cell {
 	secondsNeeded := s.promise.messagesNeeded() / rate
 	needed := time.Duration(secondsNeeded * float64(time.Second))
 	return workload.Cell{
-		Name:  summary.Thousands(rate) + " messages/s",
+		Name:  display.Thousands(rate) + " messages/s",
 		Case:  c,
 		Sizes: workload.Sizes{Duration: max(minTrialDuration, needed)},
 	}
@@ -213,7 +214,7 @@ func (s *capacitySearch) trialText(r *runrecord.Record) string {
 	if session.OutcomeOf(r).Noisy {
 		text += "   " + summary.NoiseText(r.Host.Noise)
 	}
-	return fmt.Sprintf("%8s messages/s  %s", summary.Thousands(r.Case.Rate), text)
+	return fmt.Sprintf("%8s messages/s  %s", display.Thousands(r.Case.Rate), text)
 }
 
 // showStatus shows text beside a progress bar on a terminal, and otherwise as a log line.
@@ -223,7 +224,7 @@ func (s *capacitySearch) showStatus(text string) {
 		return
 	}
 	elapsed := time.Since(s.began)
-	bar := cli.Bar(elapsed.Seconds()/s.budget.Seconds(), summary.ProgressBarWidth)
+	bar := display.Bar(elapsed.Seconds()/s.budget.Seconds(), summary.ProgressBarWidth)
 	left := max(0, s.budget-elapsed)
 	s.live.Show(fmt.Sprintf("%-11s %s  at most %.0f s left  %s", Word, bar, left.Seconds(), text))
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -139,11 +140,11 @@ func saveCapacity(c *runrecord.Capacity) error {
 
 // printCapacity prints the result in human-readable form.
 func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
-	p := cli.NewPage(w)
+	p := display.NewPage(w)
 	if c.MsgsPerSec == nil {
-		p.Toned(cli.Bad, "capacity", "no trial met the SLO, n=%d", c.Trials)
+		p.Toned(display.Bad, "capacity", "no trial met the SLO, n=%d", c.Trials)
 	} else {
-		p.Verdict(cli.Good, "capacity", summary.Thousands(*c.MsgsPerSec)+" messages/s", "95 %% interval [%s, %s], n=%s",
+		p.Verdict(display.Good, "capacity", display.Thousands(*c.MsgsPerSec)+" messages/s", "95 %% interval [%s, %s], n=%s",
 			rateBoundText(c.Low), rateBoundText(c.High), phrase.Count(c.Trials, "trial"))
 	}
 	p.Line("limit", "%s at most %v, and no message lost or refused", c.Metric.Label(), time.Duration(c.LatencyLimitNs))
@@ -151,7 +152,7 @@ func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
 		p.Line("beyond that", "%s", *c.LimitingCause)
 	}
 	if c.Disturbed > 0 {
-		p.Toned(cli.Doubtful, "noise", "%d of %d trials exceeded the limit on a busy machine, and count less",
+		p.Toned(display.Doubtful, "noise", "%d of %d trials exceeded the limit on a busy machine, and count less",
 			c.Disturbed, c.Trials)
 	}
 	summary.PrintPromise(p, system, c.SystemPromise.String())
@@ -164,5 +165,5 @@ func rateBoundText(msgsPerSec *float64) string {
 	if msgsPerSec == nil {
 		return "?"
 	}
-	return summary.Thousands(*msgsPerSec)
+	return display.Thousands(*msgsPerSec)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
-	"felix/internal/phrase"
+	"felix/internal/display"
 	"felix/internal/settings"
 	"felix/internal/workload/omb"
 )
@@ -116,6 +116,6 @@ func (o *Options) printReading(w io.Writer) {
 		lines = append(lines, "search     as latencydemo capacity does it; the case below is one of its trials")
 	}
 	for _, line := range lines {
-		fmt.Fprintln(w, strings.Join(phrase.Wrap(line, phrase.Columns, margin+"  "), "\n"))
+		fmt.Fprintln(w, strings.Join(display.Wrap(line, display.Columns, margin+"  "), "\n"))
 	}
 }

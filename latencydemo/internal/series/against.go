@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/session/design"
@@ -101,7 +102,7 @@ func (x *comparison) header() string {
 // printResult prints the summary, followed by the system's delivery promise.
 func (x *comparison) printResult(paired *runrecord.Paired) {
 	printPaired(x.text, x.plan.Case, x.probe, paired, x.options.Verbose)
-	page := cli.NewPage(x.text)
+	page := display.NewPage(x.text)
 	summary.PrintPromise(page, x.plan.Case.System, x.plan.Describe().Promise.String())
 	fmt.Fprint(x.text, page.String())
 }

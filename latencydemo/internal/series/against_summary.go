@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/cells"
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -18,10 +18,10 @@ import (
 // Every figure is printed as a percentage of the probe's value, the most important figure first.
 // Verbose output adds sample sizes and spreads.
 func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, verbose bool) {
-	p := pairedPage{Page: cli.NewPage(w), probe: probe.Probe, result: s, verbose: verbose}
+	p := pairedPage{Page: display.NewPage(w), probe: probe.Probe, result: s, verbose: verbose}
 	p.Wide = verbose
 	if s.Pairs+p.invalidPairs() == 0 { // the comparison ended before the first pair finished
-		p.Toned(cli.Bad, "INVALID", "no pair is complete")
+		p.Toned(display.Bad, "INVALID", "no pair is complete")
 		fmt.Fprint(w, p.String())
 		return
 	}
@@ -40,7 +40,7 @@ func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, verbo
 
 // pairedPage collects the lines of printPaired.
 type pairedPage struct {
-	*cli.Page
+	*display.Page
 	probe   workload.Probe
 	result  *runrecord.Paired
 	verbose bool
@@ -54,7 +54,7 @@ func (p pairedPage) addHeadline(f figure, m *runrecord.PairedMetric) {
 		return
 	}
 	ratio := percent(*m.Ratio) + " of " + p.probe.String() + intervalText(m)
-	p.Verdict(cli.Good, "valid", ratio, "%s: %s, n=%s", f.name, p.mediansText(f, m), phrase.Count(m.N, "pair"))
+	p.Verdict(display.Good, "valid", ratio, "%s: %s, n=%s", f.name, p.mediansText(f, m), phrase.Count(m.N, "pair"))
 }
 
 // addInvalidPairs counts the invalid pairs. They only merit a warning, as the figures exclude them.
@@ -63,7 +63,7 @@ func (p pairedPage) addInvalidPairs() {
 	if invalid == 0 {
 		return
 	}
-	p.Toned(cli.Doubtful, "INVALID", "%d of %d pairs: the case was invalid in %d, only %s in %d",
+	p.Toned(display.Doubtful, "INVALID", "%d of %d pairs: the case was invalid in %d, only %s in %d",
 		invalid, invalid+p.result.Pairs, p.result.DroppedByCase, p.probe, p.result.DroppedByProbe)
 }
 

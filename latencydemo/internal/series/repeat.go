@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"felix/internal/cells"
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/latencydemo/internal/summary"
@@ -31,7 +31,7 @@ func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
 	// conditions changed between trials, for example because latencydemo was rebuilt.
 	groups := cells.Group(valid)
 
-	p := cli.NewPage(w)
+	p := display.NewPage(w)
 	p.Wide = verbose
 	for i := range groups {
 		addMedianHeadline(p, &groups[i])
@@ -49,14 +49,14 @@ func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
 }
 
 // addMedianHeadline adds the median of the main metric with its interval, if any trial measured it.
-func addMedianHeadline(p *cli.Page, c *cells.Cell) {
+func addMedianHeadline(p *display.Page, c *cells.Cell) {
 	f := c.Main
 	if f.N == 0 {
 		return
 	}
-	unit := cells.UnitOf(f.Metric.Unit(), f.Median)
+	unit := display.UnitOf(f.Metric.Unit(), f.Median)
 	median := unit.Number(f.Median) + " " + unit.Name
-	p.Verdict(cli.Good, "valid", median, "%s, %s", c.Case.Label(f.Metric), medianIntervalText(f))
+	p.Verdict(display.Good, "valid", median, "%s, %s", c.Case.Label(f.Metric), medianIntervalText(f))
 	summary.PrintPromise(p, c.Case.System, c.Promise)
 }
 
@@ -65,7 +65,7 @@ func medianIntervalText(f cells.Figure) string {
 	if f.N == 1 {
 		return "n=1: one trial has no interval"
 	}
-	unit := cells.UnitOf(f.Metric.Unit(), f.Median)
+	unit := display.UnitOf(f.Metric.Unit(), f.Median)
 	low, high := unit.Number(f.Low), unit.Number(f.High)
 	if f.Coverage < cells.Confidence { // too few trials for a 95 % interval
 		return fmt.Sprintf("median of %d trials, all within [%s, %s]", f.N, low, high)
@@ -73,24 +73,24 @@ func medianIntervalText(f cells.Figure) string {
 	return fmt.Sprintf("median of %d trials, 95 %% interval [%s, %s]", f.N, low, high)
 }
 
-func addInvalidTrials(p *cli.Page, invalid, total int) {
+func addInvalidTrials(p *display.Page, invalid, total int) {
 	if invalid == 0 {
 		return
 	}
 	if invalid == total {
-		p.Toned(cli.Bad, "INVALID", "none of %d trials is valid", total)
+		p.Toned(display.Bad, "INVALID", "none of %d trials is valid", total)
 		return
 	}
-	p.Toned(cli.Doubtful, "INVALID", "%d of %d trials, which are left out of the figures", invalid, total)
+	p.Toned(display.Doubtful, "INVALID", "%d of %d trials, which are left out of the figures", invalid, total)
 }
 
 // addBriefStatistics adds a sparkline of the main metric, the p99 of a latency workload, and warnings
 // about slow trials and drift.
-func addBriefStatistics(p *cli.Page, c *cells.Cell) {
+func addBriefStatistics(p *display.Page, c *cells.Cell) {
 	if c.Main.N > 1 {
 		values := c.Values(c.Main.Metric)
-		sparkline := cli.Blocks(summary.Downsample(values, summary.MaxSparklineWidth))
-		unit := cells.UnitOf(c.Main.Metric.Unit(), c.Main.Median)
+		sparkline := display.Blocks(summary.Downsample(values, summary.MaxSparklineWidth))
+		unit := display.UnitOf(c.Main.Metric.Unit(), c.Main.Median)
 		lowest := unit.Number(slices.Min(values))
 		highest := unit.Number(slices.Max(values))
 		p.Line("trials", "%s   from %s to %s %s, in their order", sparkline, lowest, highest, unit.Name)
@@ -105,15 +105,15 @@ func addBriefStatistics(p *cli.Page, c *cells.Cell) {
 		p.Line("publishing", "%s", figureText(c.Figure(runrecord.PublishStop)))
 	}
 	if hasSlowTrials := c.SlowModes.K > 0; hasSlowTrials {
-		p.Toned(cli.Doubtful, "slow modes", "%s", slowText(c))
+		p.Toned(display.Doubtful, "slow modes", "%s", slowText(c))
 	}
 	if text, significant := driftText(c); significant {
-		p.Toned(cli.Doubtful, "drift", "%s", text)
+		p.Toned(display.Doubtful, "drift", "%s", text)
 	}
 }
 
 // addAllStatistics adds every statistic, whether unusual or not.
-func addAllStatistics(p *cli.Page, c *cells.Cell) {
+func addAllStatistics(p *display.Page, c *cells.Cell) {
 	if c.MainIsRate || c.Case.Fault.Planned() {
 		p.Line(c.Main.Metric.Label(), "%s", figureText(c.Main))
 	} else {
@@ -144,7 +144,7 @@ func figureText(f cells.Figure) string {
 	if f.N == 0 {
 		return "n/a: not measured in any valid trial"
 	}
-	unit := cells.UnitOf(f.Metric.Unit(), f.Median)
+	unit := display.UnitOf(f.Metric.Unit(), f.Median)
 	median := unit.Number(f.Median) + " " + unit.Name
 	if f.N == 1 {
 		return median + " n=1: one trial has no interval"
@@ -171,7 +171,7 @@ func driftText(c *cells.Cell) (text string, significant bool) {
 	if math.IsNaN(pValue) {
 		return fmt.Sprintf("unknown: fewer than two different values (n=%d)", n), false
 	}
-	evidence := fmt.Sprintf("(Spearman's rho %+.2f, p=%s, n=%d)", correlation, cells.PValue(pValue), n)
+	evidence := fmt.Sprintf("(Spearman's rho %+.2f, p=%s, n=%d)", correlation, display.PValue(pValue), n)
 	if n < minTrialsForDrift {
 		return fmt.Sprintf("unknown: fewer than %d trials %s", minTrialsForDrift, evidence), false
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/exit"
 	"felix/latencydemo/internal/options"
@@ -105,7 +106,7 @@ func progressText(p plan.Progress) string {
 		return text + fmt.Sprintf("%.1f s", p.Elapsed.Seconds())
 	}
 	done := p.Share // the completed fraction of the measurement, which has taken p.Measured
-	text += cli.Bar(done, summary.ProgressBarWidth)
+	text += display.Bar(done, summary.ProgressBarWidth)
 
 	const minDoneForEstimate = 0.02 // extrapolating from less would make the estimate jump
 	if done > minDoneForEstimate {
@@ -114,7 +115,7 @@ func progressText(p plan.Progress) string {
 	}
 	if p.Measured > 0 {
 		msgsPerSec := float64(p.Delivered) / p.Measured.Seconds()
-		text += fmt.Sprintf("   %s msg/s", summary.Thousands(msgsPerSec))
+		text += fmt.Sprintf("   %s msg/s", display.Thousands(msgsPerSec))
 	}
 	return text
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -18,7 +18,7 @@ func backlogFigure(b *runrecord.Backlog) (figure, text string) {
 	if b.CatchUpNs == nil {
 		return figure, "drain rate; not caught up, " + workload.MB(b.LeftBytes) + " behind"
 	}
-	return figure, "drain rate; caught up in " + Duration(*b.CatchUpNs)
+	return figure, "drain rate; caught up in " + display.Duration(*b.CatchUpNs)
 }
 
 func trialBacklogText(b *runrecord.Backlog) string {
@@ -27,16 +27,16 @@ func trialBacklogText(b *runrecord.Backlog) string {
 }
 
 // printBacklog adds the course of a run with a backlog, and the publish latency in each of its phases.
-func printBacklog(p *cli.Page, b *runrecord.Backlog) {
+func printBacklog(p *display.Page, b *runrecord.Backlog) {
 	if b == nil || b.PausedAtNs == nil {
 		return
 	}
 	took := ""
 	if b.ResumedAtNs != nil {
-		took = " in " + Duration(*b.ResumedAtNs-*b.PausedAtNs)
+		took = " in " + display.Duration(*b.ResumedAtNs-*b.PausedAtNs)
 	}
 	p.Line("backlog", "%s stored%s; latencies end at the pause, after %s",
-		workload.MB(b.StoredBytes), took, Duration(*b.PausedAtNs))
+		workload.MB(b.StoredBytes), took, display.Duration(*b.PausedAtNs))
 	label := "publish"
 	for _, phase := range []struct {
 		name string

@@ -6,9 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/cells"
 	"felix/internal/cells/hist"
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/host"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
@@ -67,9 +66,9 @@ func (s *summary) rateOverTime() {
 	rates, baseUnit := deliveryRates(s.run)
 	points := Downsample(rates, MaxSparklineWidth)
 	highest := slices.Max(points)
-	unit := cells.UnitOf(baseUnit, highest)
+	unit := display.UnitOf(baseUnit, highest)
 	s.Line("over time", "%s   up to %s %s, in %s",
-		cli.Blocks(points), unit.Number(highest), unit.Name, Duration(s.run.Rates.WindowNs))
+		display.Blocks(points), unit.Number(highest), unit.Name, display.Duration(s.run.Rates.WindowNs))
 }
 
 // deliveryRates returns the delivery rate in each interval of a run: in bytes per second, or in
@@ -133,7 +132,7 @@ func knownPercentiles(d *runrecord.Distribution) []string {
 	var parts []string
 	addIfKnown := func(name string, ns *int64) {
 		if ns != nil {
-			parts = append(parts, name+" "+Duration(*ns))
+			parts = append(parts, name+" "+display.Duration(*ns))
 		}
 	}
 	addIfKnown("p50", d.P50Ns)
@@ -158,7 +157,7 @@ func (s *summary) latencySparkline(d *runrecord.Distribution) {
 	for i, n := range bins.Counts {
 		counts[i] = float64(n)
 	}
-	s.Line("", "%s %s %s   (log scale)", Duration(bins.FastestNs), cli.Blocks(counts), Duration(bins.SlowestNs))
+	s.Line("", "%s %s %s   (log scale)", display.Duration(bins.FastestNs), display.Blocks(counts), display.Duration(bins.SlowestNs))
 }
 
 // briefTenants adds a line for each tenant.
@@ -167,7 +166,7 @@ func (s *summary) briefTenants() {
 		t := &s.run.Tenants[i]
 		text := fmt.Sprintf("p50 %s  p99 %s", quantile(t.P50Ns, t.Delivered), quantile(t.P99Ns, t.Delivered))
 		if t.DeliveredMsgsPerSec != nil {
-			text = fmt.Sprintf("%s msg/s  %s", Thousands(*t.DeliveredMsgsPerSec), text)
+			text = fmt.Sprintf("%s msg/s  %s", display.Thousands(*t.DeliveredMsgsPerSec), text)
 		}
 		if t.Lost != 0 {
 			text += fmt.Sprintf("  lost %d of %d", t.Lost, t.Expected)
@@ -187,7 +186,7 @@ func (s *summary) briefWaits() {
 			continue
 		}
 		if BlockedNotably(&p, s.run.Rates.WindowNs) {
-			blocked := Duration(optional.OrZero(p.BlockedNs))
+			blocked := display.Duration(optional.OrZero(p.BlockedNs))
 			parts = append(parts, fmt.Sprintf("%s (%d) %s", p.Name, p.Number, blocked))
 		}
 	}

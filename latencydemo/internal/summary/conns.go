@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -115,7 +116,7 @@ func networkPathText(c *runrecord.Conn) string {
 		rttNs = *c.RTTMeanNs
 	}
 	return fmt.Sprintf("mtu %s  cwnd %d kB  rtt %s (min %s)",
-		mtu, cwndBytes/1000, Duration(rttNs), Duration(c.RTTMinNs))
+		mtu, cwndBytes/1000, display.Duration(rttNs), display.Duration(c.RTTMinNs))
 }
 
 // packetLossText says how many packets a connection lost, and where.

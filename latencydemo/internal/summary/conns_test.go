@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -83,7 +83,7 @@ func TestClientsNameTheirConnections(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := &summary{Page: cli.NewPage(io.Discard), run: &runrecord.Record{Case: runrecord.Case{Case: c}, ServerMemory: tt.memory}}
+		s := &summary{Page: display.NewPage(io.Discard), run: &runrecord.Record{Case: runrecord.Case{Case: c}, ServerMemory: tt.memory}}
 		s.briefClients()
 		if !strings.Contains(s.String(), tt.want) {
 			t.Errorf("%s:\n%swant %q", c.Key(), s.String(), tt.want)

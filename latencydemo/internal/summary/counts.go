@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -236,13 +237,13 @@ func (s *summary) rates() {
 	caveat := rateCaveat(workload.Grade(s.run.SizeGrade))
 	if r.PublishedMsgsPerSec != nil && r.PublishedBytesPerSec != nil {
 		s.Line("published", "%s msg/s  %s MB/s   %d messages, %s%s",
-			Thousands(*r.PublishedMsgsPerSec), inMB(*r.PublishedBytesPerSec),
+			display.Thousands(*r.PublishedMsgsPerSec), inMB(*r.PublishedBytesPerSec),
 			s.run.Counts.Published, workload.MB(r.RunBytes), caveat)
 	}
 	if r.DeliveredMsgsPerSec != nil && r.DeliveredBytesPerSec != nil {
 		seconds := float64(r.WindowNs) / 1e9
 		s.Line("delivered", "%s msg/s  %s MB/s   to %d %s(s) in all, over %.2f s%s",
-			Thousands(*r.DeliveredMsgsPerSec), inMB(*r.DeliveredBytesPerSec),
+			display.Thousands(*r.DeliveredMsgsPerSec), inMB(*r.DeliveredBytesPerSec),
 			len(s.run.Subscribers), s.receiverWord(), seconds, caveat)
 	}
 	if s.run.Case.MeasuresThroughput() {
@@ -257,7 +258,7 @@ func (s *summary) rates() {
 func (s *summary) lead() {
 	if l := s.run.Rates.Lead; l != nil {
 		s.Line("lead", "%.2f MB on average, round trip %s; publishers waited for it %.0f %% of the time",
-			float64(l.MeanBytes)/1e6, Duration(l.RoundTripNs), 100*l.WaitShare)
+			float64(l.MeanBytes)/1e6, display.Duration(l.RoundTripNs), 100*l.WaitShare)
 	}
 }
 

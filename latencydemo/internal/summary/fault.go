@@ -3,7 +3,7 @@ package summary
 import (
 	"fmt"
 
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -22,12 +22,12 @@ func faultFigure(r *runrecord.Record) (figure, text string) {
 	if f.DeliveryStop.ClientTimeout != "" {
 		text += ", until our client's timeout"
 	}
-	text += fmt.Sprintf("; publishing %s; %d lost%s", Duration(f.PublishStop.Ns), r.Counts.Lost, r.Counts.FinalRead.Suffix())
-	return Duration(f.DeliveryStop.Ns), text
+	text += fmt.Sprintf("; publishing %s; %d lost%s", display.Duration(f.PublishStop.Ns), r.Counts.Lost, r.Counts.FinalRead.Suffix())
+	return display.Duration(f.DeliveryStop.Ns), text
 }
 
 // printFault adds the course of the fault, and what it did to the messages.
-func printFault(p *cli.Page, r *runrecord.Record) {
+func printFault(p *display.Page, r *runrecord.Record) {
 	f, c := r.Fault, &r.Counts
 	if f == nil {
 		return
@@ -36,9 +36,9 @@ func printFault(p *cli.Page, r *runrecord.Record) {
 	if !r.Case.Fault.Kills() {
 		began, ended = "command started", "it ended"
 	}
-	text := fmt.Sprintf("%s at %s", began, Duration(f.AtNs))
+	text := fmt.Sprintf("%s at %s", began, display.Duration(f.AtNs))
 	if f.EndedAtNs != nil {
-		text += fmt.Sprintf("; %s after %s", ended, Duration(*f.EndedAtNs-f.AtNs))
+		text += fmt.Sprintf("; %s after %s", ended, display.Duration(*f.EndedAtNs-f.AtNs))
 	}
 	p.Line("fault", "%s", text)
 	if c.ExpectedUnknown {

@@ -2,27 +2,14 @@ package summary
 
 import (
 	"fmt"
-	"time"
+
+	"felix/internal/display"
 )
 
 // ProgressBarWidth is the width of a progress bar, in characters.
 const ProgressBarWidth = 24
 
 // This file formats the numbers that the summaries print.
-
-// Duration formats nanoseconds as "115 us", "56.4 ms" or "2.08 s".
-func Duration(ns int64) string {
-	d := time.Duration(ns)
-	switch {
-	case d < 0: // should not happen, so show it as it is
-		return d.String()
-	case d < 10*time.Millisecond:
-		return fmt.Sprintf("%.0f us", float64(ns)/1e3)
-	case d < time.Second:
-		return fmt.Sprintf("%.1f ms", float64(ns)/1e6)
-	}
-	return fmt.Sprintf("%.2f s", d.Seconds())
-}
 
 // preciseDuration is like duration, but adds a decimal place below 10 us, because many stages
 // take less than 1 us. It formats nil as "n/a".
@@ -33,7 +20,7 @@ func preciseDuration(ns *int64) string {
 	case *ns < 10_000:
 		return fmt.Sprintf("%.1f us", float64(*ns)/1e3)
 	}
-	return Duration(*ns)
+	return display.Duration(*ns)
 }
 
 // quantile formats a percentile of n samples. A nil ns means that there were too few samples, and
@@ -42,26 +29,18 @@ func quantile(ns *int64, n int64) string {
 	if ns == nil {
 		return fmt.Sprintf("n/a (n=%d)", n)
 	}
-	return Duration(*ns)
+	return display.Duration(*ns)
 }
 
 // inMB formats a rate in MB/s, without the unit.
 func inMB(bytesPerSec float64) string { return fmt.Sprintf("%.1f", bytesPerSec/1e6) }
-
-// Thousands formats a rate, abbreviating values of 10000 and more, as in "12.3k".
-func Thousands(v float64) string {
-	if v >= 10_000 {
-		return fmt.Sprintf("%.1fk", v/1e3)
-	}
-	return fmt.Sprintf("%.0f", v)
-}
 
 // rateText is like thousands, but formats nil as "n/a".
 func rateText(msgsPerSec *float64) string {
 	if msgsPerSec == nil {
 		return "n/a"
 	}
-	return Thousands(*msgsPerSec)
+	return display.Thousands(*msgsPerSec)
 }
 
 // countText formats a count, or returns "?" if the count is unknown (nil).

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -80,7 +81,7 @@ func (s *summary) waking() {
 		return // less than a tenth is not worth a line
 	}
 	s.Line("", "about %s of the p50 is the time that CPUs need to leave their idle state; --awake on avoids it",
-		Duration(totalWakeNs))
+		display.Duration(totalWakeNs))
 }
 
 // untracedBrokerStage is the stage that spans both network hops and the broker between them. It

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -21,7 +21,7 @@ func TestStagesTable(t *testing.T) {
 	}
 	r.Latency.Kind = workload.KindLatency
 	show := func() string {
-		s := summary{Page: &cli.Page{Wide: true}, run: r}
+		s := summary{Page: &display.Page{Wide: true}, run: r}
 		s.stages()
 		return s.String()
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/quantity"
 	"felix/internal/runrecord"
@@ -100,7 +101,7 @@ func sizeText(n *int64) string {
 func overloadEffectsText(p *runrecord.Checkpoint) string {
 	var effects []string
 	if p.BlockedNs != nil {
-		effects = append(effects, "blocked "+Duration(*p.BlockedNs))
+		effects = append(effects, "blocked "+display.Duration(*p.BlockedNs))
 	}
 	if p.Dropped != nil {
 		effects = append(effects, fmt.Sprintf("dropped %d", *p.Dropped))
@@ -122,7 +123,7 @@ func (s *summary) longestWaits() {
 	var parts []string
 	for _, p := range longestFirst {
 		if ns := optional.OrZero(p.BlockedNs); ns > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s %s", p.Number, p.Name, Duration(ns)))
+			parts = append(parts, fmt.Sprintf("%d %s %s", p.Number, p.Name, display.Duration(ns)))
 		}
 	}
 	if len(parts) > 0 {
@@ -138,5 +139,5 @@ func (s *summary) delayBound() {
 		return
 	}
 	s.Line("bound", "full queues in front of a --slow subscriber delay a message by at most %s",
-		Duration(*r.DelayBoundNs))
+		display.Duration(*r.DelayBoundNs))
 }

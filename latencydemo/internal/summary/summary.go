@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -21,7 +21,7 @@ import (
 //
 // Verbose output continues with every section. Otherwise only the notable details follow.
 func Print(w io.Writer, r *runrecord.Record, verbose bool) {
-	s := summary{Page: cli.NewPage(w), run: r}
+	s := summary{Page: display.NewPage(w), run: r}
 	s.Wide = verbose // do not wrap long lines
 	s.verdict(verbose)
 	if verbose {
@@ -38,7 +38,7 @@ func Print(w io.Writer, r *runrecord.Record, verbose bool) {
 //
 // The larger sections have files of their own, such as latency.go and cost.go.
 type summary struct {
-	*cli.Page
+	*display.Page
 	run *runrecord.Record
 }
 
@@ -106,7 +106,7 @@ func lossPolicyText(r *runrecord.Record) string {
 func (s *summary) tenants() {
 	for _, t := range s.run.Tenants {
 		published := rateText(t.PublishedMsgsPerSec)
-		target := Thousands(t.RateMsgsPerSec)
+		target := display.Thousands(t.RateMsgsPerSec)
 		delivered := rateText(t.DeliveredMsgsPerSec)
 		p50 := quantile(t.P50Ns, t.Delivered)
 		p99 := quantile(t.P99Ns, t.Delivered)
@@ -128,7 +128,7 @@ func (s *summary) link() {
 
 func (s *summary) linkDirection(label, direction string, d *runrecord.LinkDirection) {
 	s.Line(label, "%s  %d datagrams, %s  mean delay %s  dropped %d at random, %d by the full queue (most %s)",
-		direction, d.Datagrams, workload.MB(d.Bytes), Duration(optional.OrZero(d.DelayNs)),
+		direction, d.Datagrams, workload.MB(d.Bytes), display.Duration(optional.OrZero(d.DelayNs)),
 		d.DroppedLoss, d.DroppedQueue, workload.MB(d.MaxQueueBytes))
 }
 
@@ -213,7 +213,7 @@ func (s *summary) machines() {
 		if i > 0 { // the first machine has the reference clock
 			clock = "   clock unknown"
 			if m.ClockErrorNs != nil {
-				clock = "   clock known to " + Duration(*m.ClockErrorNs)
+				clock = "   clock known to " + display.Duration(*m.ClockErrorNs)
 			}
 		}
 		s.Line(label, "%s: %s%s", m.Name, cmp.Or(strings.Join(m.Processes, ", "), "leads"), clock)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -24,7 +24,7 @@ func TestPolicyLine(t *testing.T) {
 		{workload.PolicyLossless, runrecord.LosslessNo, "lossless, but the settings let full queues drop messages (settings rule out losses: no)"},
 		{workload.PolicyProduction, runrecord.LosslessNo, "production: full queues drop messages (settings rule out losses: no)"},
 	} {
-		s := summary{Page: &cli.Page{Wide: true}, run: &runrecord.Record{Lossless: tt.lossless}}
+		s := summary{Page: &display.Page{Wide: true}, run: &runrecord.Record{Lossless: tt.lossless}}
 		s.run.Case.Policy = tt.policy
 		s.head()
 		if !strings.Contains(s.String(), tt.want) {
@@ -45,7 +45,7 @@ func TestHighWaterUnits(t *testing.T) {
 // A run that was cut short once printed "-128 of 0 expected messages unaccounted".
 func TestUnknownExpectedCount(t *testing.T) {
 	counts := runrecord.Counts{ExpectedUnknown: true, Delivered: 128, Unaccounted: -128}
-	s := summary{Page: &cli.Page{Wide: true}, run: &runrecord.Record{Counts: counts}}
+	s := summary{Page: &display.Page{Wide: true}, run: &runrecord.Record{Counts: counts}}
 	s.ledger()
 	if got := s.String(); !strings.Contains(got, "expected unknown, delivered 128") || strings.Contains(got, "-128") {
 		t.Errorf("got %s", got)
@@ -55,7 +55,7 @@ func TestUnknownExpectedCount(t *testing.T) {
 // The summary tells the price of waking up, unless the processors were kept awake.
 func TestPriceOfWaking(t *testing.T) {
 	for _, awakeBy := range []*string{nil, new("loops")} {
-		s := summary{Page: &cli.Page{Wide: true}, run: &runrecord.Record{
+		s := summary{Page: &display.Page{Wide: true}, run: &runrecord.Record{
 			Host:    runrecord.Host{WakeNs: new(int64(35_000)), AwakeBy: awakeBy},
 			Latency: runrecord.Latency{Kind: workload.KindLatency, EndToEnd: &runrecord.Distribution{P50Ns: new(int64(120_000))}},
 		}}

@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/host"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -15,21 +15,21 @@ import (
 // by the reasons if the trial is invalid. Every trial gets a line, because the median of the series
 // would hide a few slow trials.
 func PrintTrial(w io.Writer, label string, r *runrecord.Record, verbose bool) {
-	tone := cli.Plain
+	tone := display.Plain
 	columns := []string{trialFigures(r)}
 	switch {
 	case r.Interrupted:
-		tone = cli.Doubtful
+		tone = display.Doubtful
 		columns = append(columns, "INTERRUPTED")
 	case !r.Valid:
-		tone = cli.Bad
+		tone = display.Bad
 		columns = append(columns, "INVALID")
 	case verbose:
 		columns = append(columns, "valid")
 	}
 	columns = append(columns, trialCaveats(r, verbose)...)
 
-	p := cli.NewPage(w)
+	p := display.NewPage(w)
 	p.Wide = verbose
 	p.Toned(tone, label, "%s", strings.Join(columns, "   "))
 	if !r.Interrupted {
@@ -83,14 +83,14 @@ func trialThroughputText(r *runrecord.Record) string {
 	if bytesPerSec == nil || msgsPerSec == nil {
 		return "delivered n/a"
 	}
-	return fmt.Sprintf("%7s MB/s  %8s msg/s", inMB(*bytesPerSec), Thousands(*msgsPerSec))
+	return fmt.Sprintf("%7s MB/s  %8s msg/s", inMB(*bytesPerSec), display.Thousands(*msgsPerSec))
 }
 
 func trialCapacityText(r *runrecord.Record) string {
 	if r.Rates.CapacityMsgsPerSec == nil {
 		return "capacity n/a"
 	}
-	return fmt.Sprintf("capacity %8s msg/s", Thousands(*r.Rates.CapacityMsgsPerSec))
+	return fmt.Sprintf("capacity %8s msg/s", display.Thousands(*r.Rates.CapacityMsgsPerSec))
 }
 
 func trialLatencyText(r *runrecord.Record) string {

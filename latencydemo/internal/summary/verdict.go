@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -22,7 +22,7 @@ func (s *summary) verdict(verbose bool) {
 		text = share + "; " + text // first, because a long text is wrapped
 	}
 	if s.run.Valid {
-		s.Verdict(cli.Good, "valid", figure, "%s", text)
+		s.Verdict(display.Good, "valid", figure, "%s", text)
 	}
 	s.invalidReasons(verbose)
 	if !s.run.Valid && figure != "" {
@@ -37,7 +37,7 @@ func (s *summary) verdict(verbose bool) {
 	}
 	if len(s.run.Perturbed) > 0 {
 		causes := strings.Join(s.run.Perturbed, ", ")
-		s.Toned(cli.Doubtful, "perturbed", "by %s: do not compare this run with others", causes)
+		s.Toned(display.Doubtful, "perturbed", "by %s: do not compare this run with others", causes)
 	}
 }
 
@@ -61,7 +61,7 @@ func (s *summary) invalidReasons(verbose bool) {
 		shown = shown[:maxBriefReasons]
 	}
 	for _, reason := range shown {
-		s.Toned(cli.Bad, "INVALID RUN", "%s", reason)
+		s.Toned(display.Bad, "INVALID RUN", "%s", reason)
 	}
 	if omitted := len(s.run.Reasons) - len(shown); omitted > 0 {
 		s.Line("", "and %d more reasons: %s", omitted, verboseHint)
@@ -95,7 +95,7 @@ func (s *summary) rampFigure() (figure, text string) {
 	if capacity == nil {
 		return "no capacity", "of " + s.deliveriesText()
 	}
-	return Thousands(*capacity) + " messages/s", "is the highest rate that the system followed"
+	return display.Thousands(*capacity) + " messages/s", "is the highest rate that the system followed"
 }
 
 func (s *summary) throughputFigure() (figure, text string) {
@@ -103,7 +103,7 @@ func (s *summary) throughputFigure() (figure, text string) {
 	if rates.DeliveredMsgsPerSec == nil || rates.DeliveredBytesPerSec == nil {
 		return "no rate", "of only " + s.deliveriesText()
 	}
-	messages := Thousands(*rates.DeliveredMsgsPerSec) + " msg/s"
+	messages := display.Thousands(*rates.DeliveredMsgsPerSec) + " msg/s"
 	text = "delivered to " + phrase.Count(len(s.run.Subscribers), s.receiverWord())
 	if workload.Grade(s.run.SizeGrade) == workload.GradeCapped { // ended by --max-deliveries
 		text += "   [capped]"
@@ -119,7 +119,7 @@ func (s *summary) latencyFigure() (figure, text string) {
 	if latency == nil || latency.P50Ns == nil {
 		return "no median", "of only " + s.deliveriesText()
 	}
-	return Duration(*latency.P50Ns), "median " + name + " of " + phrase.Count(latency.N, "message")
+	return display.Duration(*latency.P50Ns), "median " + name + " of " + phrase.Count(latency.N, "message")
 }
 
 func (s *summary) deliveriesText() string {
@@ -128,7 +128,7 @@ func (s *summary) deliveriesText() string {
 
 // PrintPromise adds the delivery guarantee of a third-party system, if known. It adds nothing for
 // Felix, our own broker.
-func PrintPromise(p *cli.Page, system workload.System, promise string) {
+func PrintPromise(p *display.Page, system workload.System, promise string) {
 	if promise != "" && system != workload.SystemFelix {
 		p.Line("guarantee", "%s: %s", system, promise)
 	}

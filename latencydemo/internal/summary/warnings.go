@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/cli"
+	"felix/internal/display"
 )
 
 // PrintWarnings adds the warnings of a run to p, one per line.
@@ -13,11 +13,11 @@ import (
 // set, these are abbreviated and share one last line, which begins with the caller's machineNotes:
 //
 //	machine     UDP buffers are smaller than asked; build unknown (-v shows everything)
-func PrintWarnings(p *cli.Page, warnings, machineNotes []string, verbose bool) {
+func PrintWarnings(p *display.Page, warnings, machineNotes []string, verbose bool) {
 	for _, warning := range warnings {
 		note, aboutMachine := abbreviateMachineWarning(warning)
 		if verbose || !aboutMachine {
-			p.Toned(cli.Doubtful, "warning", "%s", warning)
+			p.Toned(display.Doubtful, "warning", "%s", warning)
 			continue
 		}
 		if note != "" && !slices.Contains(machineNotes, note) {
@@ -25,7 +25,7 @@ func PrintWarnings(p *cli.Page, warnings, machineNotes []string, verbose bool) {
 		}
 	}
 	if len(machineNotes) > 0 {
-		p.Toned(cli.Doubtful, "machine", "%s (%s)", strings.Join(machineNotes, "; "), verboseHint)
+		p.Toned(display.Doubtful, "machine", "%s (%s)", strings.Join(machineNotes, "; "), verboseHint)
 	}
 }
 

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"felix/internal/cli"
 	"felix/internal/cputime"
 	"felix/internal/deployment"
+	"felix/internal/display"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/session"
@@ -228,7 +228,7 @@ func (x *Experiment) newProfilingSession(arms []*session.Arm, pairs int) *sessio
 func (x *Experiment) showProfiledTrial(t session.Trial, pairs int) {
 	shareDone := float64(t.Pair) / float64(pairs)
 	x.Live.Show(fmt.Sprintf("%-11s %s  pair %d of %d, with CPU profiles   %s",
-		"explain", cli.Bar(shareDone, cmd.ProgressBarWidth), t.Pair+1, pairs, t.Arm.Name))
+		"explain", display.Bar(shareDone, cmd.ProgressBarWidth), t.Pair+1, pairs, t.Arm.Name))
 }
 
 // profiledPairs returns the number of pairs in which a cell is profiled.

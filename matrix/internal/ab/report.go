@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/gate"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
@@ -27,7 +27,7 @@ import (
 // showTrial updates the status line. The session calls it when a trial starts.
 func (x *Experiment) showTrial(t session.Trial) {
 	shareDone := float64(t.Pair) / float64(x.Pairs+1) // x.pairs does not include the warm-up pair
-	bar := cli.Bar(shareDone, cmd.ProgressBarWidth)
+	bar := display.Bar(shareDone, cmd.ProgressBarWidth)
 	timeLeft := time.Duration(x.Pairs-t.Pair) * x.pairTime()
 	cellName := x.arms[0].Grid.Cells[t.Cell].Name
 	x.Live.Show(fmt.Sprintf("%-11s %s  at most %s left   pair %d of %d   %s %s",
@@ -167,14 +167,14 @@ func (x *Experiment) reportVerdict(v gate.Result) (int, error) {
 }
 
 // verdictRemarks points out circumstances in which the verdict may surprise the user.
-func (x *Experiment) verdictRemarks() (remarks []gate.Remark) {
+func (x *Experiment) verdictRemarks() (remarks []display.Remark) {
 	if commit := x.sameCommit(); commit != "" { // the user probably committed the change to the base branch
 		text := fmt.Sprintf("is the same commit as head, %.12s: for the one before, use --base HEAD~1", commit)
-		remarks = append(remarks, gate.Remark{Label: "base", Text: text})
+		remarks = append(remarks, display.Remark{Label: "base", Text: text})
 	}
 	if x.opts.SlowBy > 0 {
 		text := fmt.Sprintf("head was slowed by %.3g %% on purpose: the gate should fail", 100*x.opts.SlowBy)
-		remarks = append(remarks, gate.Remark{Label: "canary", Text: text})
+		remarks = append(remarks, display.Remark{Label: "canary", Text: text})
 	}
 	return remarks
 }

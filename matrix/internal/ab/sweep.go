@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/deployment"
+	"felix/internal/display"
 	"felix/internal/gate"
 	"felix/internal/phrase"
 	"felix/internal/secret"
@@ -153,7 +154,7 @@ func writePlannedCommits(w io.Writer, r *gate.Range) {
 		if c.Skipped != "" {
 			title = "skipped: " + title
 		}
-		fmt.Fprintln(w, phrase.Cut(fmt.Sprintf("  %3d  %s", c.Position+1, title), phrase.Columns))
+		fmt.Fprintln(w, display.Cut(fmt.Sprintf("  %3d  %s", c.Position+1, title), display.Columns))
 	}
 }
 

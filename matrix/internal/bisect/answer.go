@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"felix/internal/phrase"
+	"felix/internal/display"
 	"felix/matrix/internal/ab"
 	"felix/matrix/internal/cmd"
 )
@@ -50,7 +50,7 @@ func (b *bisection) printAnswer(suspects []string) error {
 	for _, s := range b.Steps {
 		fmt.Fprintln(&text, s.line(b.repo()))
 	}
-	return cmd.PrintResult(b.Stdout, b.opts.Markdown, phrase.Fit(text.String()))
+	return cmd.PrintResult(b.Stdout, b.opts.Markdown, display.Fit(text.String()))
 }
 
 // explainedPairs is the number of pairs measured for the explanation. They only have to show what became

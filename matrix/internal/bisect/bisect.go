@@ -15,6 +15,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/deployment"
+	"felix/internal/display"
 	"felix/internal/gate"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -219,7 +220,7 @@ func (b *bisection) findRegression() (found bool, err error) {
 	looks, significance := verdict.StepLooks(b.suspectCount)
 	maxPairs := looks[len(looks)-1]
 	if !regression.CanBeRuledOut(maxPairs, significance) {
-		fmt.Fprintln(b.Stdout, phrase.Fit(fmt.Sprintf(
+		fmt.Fprintln(b.Stdout, display.Fit(fmt.Sprintf(
 			"CANNOT BE SEARCHED: %s. That is too rare to see in the %d pairs of a step", &regression, maxPairs)))
 		return false, nil
 	}

@@ -9,7 +9,7 @@ import (
 
 	"felix/internal/claim"
 	"felix/internal/cli"
-	"felix/internal/gate"
+	"felix/internal/display"
 	"felix/internal/host"
 	"felix/internal/optional"
 	"felix/internal/phrase"
@@ -231,7 +231,7 @@ const exitClaimNotJudged = 3
 // printAnswer prints whether the claim is reproduced, and both figures. It returns the exit code.
 func (r *reproduction) printAnswer(w io.Writer) (code int) {
 	text, code := r.conclusion()
-	screen := gate.Screen{
+	screen := display.Screen{
 		Headline: fmt.Sprintf("%s%s (exit code %d)", text, runrecord.UnequalWarning(r.claimed.Unequal), code),
 		Remarks:  figureRemarks("claimed", r.claimed),
 	}
@@ -256,13 +256,13 @@ func (r *reproduction) conclusion() (text string, code int) {
 }
 
 // figureRemarks gives the claimed or the measured figure, and below it the build and the machine.
-func figureRemarks(label string, c *claim.Claim) []gate.Remark {
+func figureRemarks(label string, c *claim.Claim) []display.Remark {
 	medians := c.Medians()
 	text := c.Figure()
 	if c.Base != nil && len(medians) == 2 {
 		text = fmt.Sprintf("%s / %s %s: %s / %s", c.Head.Name, c.Base.Name, text, medians[0], medians[1])
 	}
-	return []gate.Remark{
+	return []display.Remark{
 		{Label: label, Text: text},
 		{Text: fmt.Sprintf("build %s on %s", buildName(&c.Head.Build), &c.Host)},
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/phrase"
 	"felix/internal/session"
 	"felix/internal/workload"
@@ -125,7 +125,7 @@ func (p *plan) writeCells(w io.Writer) {
 	fmt.Fprintf(w, "grid       %s (%s)\n", g.Name, phrase.ShortHash(g.Digest))
 	if g.Why != "" {
 		const indent = "           "
-		lines := cli.Wrap(strings.Join(strings.Fields(g.Why), " "), cli.PageWidth-len(indent))
+		lines := display.WrapWords(strings.Join(strings.Fields(g.Why), " "), display.Columns-len(indent))
 		fmt.Fprintf(w, "why        %s\n", strings.Join(lines, "\n"+indent))
 	}
 	if server := p.opts.target.String(); server != "" {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/workload"
@@ -83,7 +84,7 @@ func (p *progress) text() string {
 	defer p.mu.Unlock()
 	share := float64(p.done) / float64(max(1, p.total))
 	text := fmt.Sprintf("%-11s %s  %s left   %d of %d",
-		"matrix", cli.Bar(share, cmd.ProgressBarWidth), p.timeLeft(), p.done, p.total)
+		"matrix", display.Bar(share, cmd.ProgressBarWidth), p.timeLeft(), p.done, p.total)
 	if p.running != "" {
 		text += "   " + p.running
 	}

@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 
 	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -38,7 +39,7 @@ func listSessions(o *sessionsOptions, stdout, stderr io.Writer) error {
 	}
 	err = w.Flush()
 	for line := range strings.Lines(table.String()) {
-		fmt.Fprintln(stdout, phrase.Cut(strings.TrimSpace(line), phrase.Columns))
+		fmt.Fprintln(stdout, display.Cut(strings.TrimSpace(line), display.Columns))
 	}
 	return err
 }
@@ -49,7 +50,7 @@ func printSessionRow(table io.Writer, s *runrecord.Session) {
 	id := runrecord.ShortID(s.SessionID)
 	grid := "(" + s.Kind.String() + ")"
 	if s.Kind == runrecord.SessionKindGrid {
-		grid = phrase.Cut(s.Grid.Name, gridWidth)
+		grid = display.Cut(s.Grid.Name, gridWidth)
 	}
 	records := countLines(s.RecordsPath())
 	if n := plannedTrials(s); n > 0 {

@@ -1,4 +1,4 @@
-package cli
+package display
 
 import (
 	"fmt"
@@ -11,13 +11,10 @@ import (
 	"golang.org/x/term"
 )
 
-// PageWidth is the column at which a Page wraps its lines.
-const PageWidth = 100
-
 // Widths of the two columns of a Page.
 const (
 	labelWidth = len("INVALID RUN") // the longest label
-	textWidth  = PageWidth - labelWidth - len(" ")
+	entryWidth = Columns - labelWidth - len(" ")
 )
 
 // Page lays out a command's report for the terminal, with labels in the left column and text in
@@ -25,7 +22,7 @@ const (
 //
 //	valid       115 us   median latency of 10000 messages
 type Page struct {
-	// Wide disables wrapping at PageWidth.
+	// Wide disables wrapping at Columns.
 	Wide bool
 
 	colour bool
@@ -83,7 +80,7 @@ func (p *Page) add(t Tone, label, figure, text string) {
 	entry = strings.ToValidUTF8(entry, "?")
 	lines := []string{entry}
 	if !p.Wide {
-		lines = Wrap(entry, textWidth)
+		lines = WrapWords(entry, entryWidth)
 	}
 
 	p.addRow(p.labelColumn(t, label), p.boldPrefix(lines[0], figure))
@@ -137,13 +134,13 @@ func (p *Page) String() string {
 	return strings.Join(p.lines, "\n") + "\n"
 }
 
-// Wrap breaks text at spaces into one or more lines of at most width characters. A word that
+// WrapWords breaks text at spaces into one or more lines of at most width characters. Unlike with Wrap, a word that
 // is too long stays whole. The text must be valid UTF-8.
-func Wrap(text string, width int) []string {
+func WrapWords(text string, width int) []string {
 	var lines []string
 	rest := text
 	for utf8.RuneCountInString(rest) > width {
-		space := breakPoint(rest, width)
+		space := spaceBefore(rest, width)
 		if space < 0 {
 			break
 		}
@@ -153,9 +150,9 @@ func Wrap(text string, width int) []string {
 	return append(lines, rest)
 }
 
-// breakPoint returns the byte offset of the space at which to break a text that is longer than
+// spaceBefore returns the byte offset of the space at which to break a text that is longer than
 // width, or -1 if the text has no space.
-func breakPoint(text string, width int) int {
+func spaceBefore(text string, width int) int {
 	// Look at one extra character, which may be a space right after a full line.
 	start := string([]rune(text)[:width+1])
 	if space := strings.LastIndexByte(start, ' '); space > 0 {
@@ -197,17 +194,23 @@ func Bar(share float64, length int) string {
 // hasColours reports whether w is a colour terminal and the user has not disabled colour
 // (https://no-color.org).
 func hasColours(w io.Writer) bool {
-	return terminal(w) != nil && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+	return Terminal(w) != nil && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }
 
-// terminal returns the terminal to which w writes, directly or through an Output.
+// Terminal returns the terminal to which w writes, directly or through a writer with Unwrap.
 // It returns nil if w is not a terminal.
-func terminal(w io.Writer) *os.File {
-	if o, ok := w.(*Output); ok {
-		w = o.w
+func Terminal(w io.Writer) *os.File {
+	if o, ok := w.(interface{ Unwrap() io.Writer }); ok {
+		w = o.Unwrap()
 	}
 	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		return f
 	}
 	return nil
+}
+
+// TerminalWidth returns the number of columns of a terminal.
+func TerminalWidth(terminal *os.File) (int, error) {
+	width, _, err := term.GetSize(int(terminal.Fd()))
+	return width, err
 }

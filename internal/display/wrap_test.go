@@ -1,4 +1,4 @@
-package phrase_test
+package display_test
 
 import (
 	"os/exec"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"felix/internal/display"
 	"felix/internal/phrase"
 )
 
@@ -18,7 +19,7 @@ func TestWrap(t *testing.T) {
 		"ääääääääääääääää": {"ääääääääää", "  ääääää"},
 		"0123456789   ":    {"0123456789"},
 	} {
-		if got := phrase.Wrap(text, 10, "  "); !slices.Equal(got, want) {
+		if got := display.Wrap(text, 10, "  "); !slices.Equal(got, want) {
 			t.Errorf("Wrap(%q) = %q, want %q", text, got, want)
 		}
 	}
@@ -27,9 +28,9 @@ func TestWrap(t *testing.T) {
 // A shell must read the same words from a wrapped command.
 func TestWrapCommand(t *testing.T) {
 	words := []string{"-peek", strings.Repeat(`^a\.b<c, 'd'> `, 20), strings.Repeat("results/", 40), "end"}
-	lines := phrase.WrapCommand(`printf '%s\n' `+phrase.Shell(words...)+" # "+strings.Repeat("a comment ", 20), 11)
+	lines := display.WrapCommand(`printf '%s\n' `+phrase.Shell(words...)+" # "+strings.Repeat("a comment ", 20), 11)
 	for _, line := range lines {
-		if utf8.RuneCountInString(line) > phrase.Columns {
+		if utf8.RuneCountInString(line) > display.Columns {
 			t.Errorf("too wide: %s", line)
 		}
 	}

@@ -1,10 +1,10 @@
-package cells
+package display
 
 import (
 	"fmt"
 	"math"
 	"strconv"
-	"strings"
+	"time"
 
 	"felix/internal/optional"
 )
@@ -59,13 +59,19 @@ func (u Unit) Number(v float64) string {
 	}
 	scaled := v / u.divisor
 	if u.abbreviated {
-		return abbreviatedNumber(scaled)
+		return Thousands(scaled)
 	}
 	return roundedNumber(scaled)
 }
 
-// abbreviatedNumber formats v as "9500", "118.0k" or "12.5M".
-func abbreviatedNumber(v float64) string {
+// Text is Number with the name of the unit.
+func (u Unit) Text(v float64) string { return u.Number(v) + " " + u.Name }
+
+// Quantity formats a single value of a metric that is measured in metricUnit, as "4346 us".
+func Quantity(metricUnit string, v float64) string { return UnitOf(metricUnit, v).Text(v) }
+
+// Thousands formats v as "9500", "118.0k" or "12.5M".
+func Thousands(v float64) string {
 	const thousand, million = 1e3, 1e6
 	switch magnitude := math.Abs(v); {
 	case magnitude >= 10*million:
@@ -89,6 +95,20 @@ func roundedNumber(v float64) string {
 	return withSignificantDigits(v, 3)
 }
 
+// Duration formats nanoseconds as "115 us", "56.4 ms" or "2.08 s".
+func Duration(ns int64) string {
+	d := time.Duration(ns)
+	switch {
+	case d < 0: // should not happen, so show it as it is
+		return d.String()
+	case d < 10*time.Millisecond:
+		return fmt.Sprintf("%.0f us", float64(ns)/1e3)
+	case d < time.Second:
+		return fmt.Sprintf("%.1f ms", float64(ns)/1e6)
+	}
+	return fmt.Sprintf("%.2f s", d.Seconds())
+}
+
 // Digits formats v with three significant digits, or as a whole number from 100 on.
 func Digits(v float64) string {
 	if math.Abs(v) >= 100 {
@@ -105,7 +125,7 @@ func Ratio(v float64) string {
 	case v >= 0.1 && v < 10:
 		return withDecimals(v, 3)
 	}
-	return withSignificantDigits(v, 3)
+	return Digits(v)
 }
 
 // PValue formats a p-value. It returns "-" for NaN.
@@ -119,9 +139,9 @@ func PValue(p float64) string {
 	return withDecimals(p, 3)
 }
 
-// Percent formats a percentage. It prints 0 % and 100 % only for these exact values, never as a
+// Share formats a percentage. It prints 0 % and 100 % only for these exact values, never as a
 // result of rounding.
-func Percent(percent float64) string {
+func Share(percent float64) string {
 	switch {
 	case percent == 0 || percent == 100:
 		return fmt.Sprintf("%.0f %%", percent)
@@ -133,33 +153,36 @@ func Percent(percent float64) string {
 	return fmt.Sprintf("%.1f %%", percent)
 }
 
+// Percent formats a share as a number of percent, without the sign %: "35.4" for 0.354, and "218" for 2.183.
+func Percent(share float64) string {
+	if !optional.Finite(share) {
+		return "n/a"
+	}
+	if math.Abs(share) >= 0.9995 {
+		return strconv.FormatFloat(100*share, 'f', 0, 64)
+	}
+	return strconv.FormatFloat(math.Round(1000*share)/10+0, 'f', 1, 64) // adding 0 turns -0 into 0
+}
+
+// SignedPercent is like Percent, but puts "+" before an increase.
+func SignedPercent(share float64) string {
+	if share >= 0.0005 && optional.Finite(share) {
+		return "+" + Percent(share)
+	}
+	return Percent(share)
+}
+
+// ChangeText formats head/base in words, such as "35.4 % lower".
+func ChangeText(ratio float64) string {
+	switch {
+	case !optional.Finite(ratio):
+		return "not known"
+	case ratio < 1:
+		return Percent(1-ratio) + " % lower"
+	}
+	return Percent(ratio-1) + " % higher"
+}
+
 func withDecimals(v float64, n int) string { return strconv.FormatFloat(v, 'f', n, 64) }
 
 func withSignificantDigits(v float64, n int) string { return strconv.FormatFloat(v, 'g', n, 64) }
-
-// String returns the median, its unit and its confidence interval, as "182 us [170, 195]".
-func (f Figure) String() string {
-	if f.N == 0 {
-		return NotAvailable
-	}
-	u := f.Unit()
-	return strings.TrimSpace(u.Number(f.Median) + " " + u.Name + " " + f.IntervalText())
-}
-
-// IntervalText returns the confidence interval, as "[170, 195]", or "" if there are fewer than two
-// trials. A trailing star means that there are too few trials to reach Confidence, and the interval
-// is simply the range of all trials.
-func (f Figure) IntervalText() string {
-	if math.IsNaN(f.Low) {
-		return ""
-	}
-	u := f.Unit()
-	text := fmt.Sprintf("[%s, %s]", u.Number(f.Low), u.Number(f.High))
-	if f.Coverage < Confidence {
-		text += "*"
-	}
-	return text
-}
-
-// Unit returns the display unit of the figure.
-func (f Figure) Unit() Unit { return UnitOf(f.Metric.Unit(), f.Median) }

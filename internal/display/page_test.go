@@ -1,4 +1,4 @@
-package cli
+package display
 
 import (
 	"math"
@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// Lines break at PageWidth and go on beside the label. A page that is no terminal has no colours.
+// Lines break at Columns and go on beside the label. A page that is no terminal has no colours.
 func TestPage(t *testing.T) {
 	p := NewPage(&strings.Builder{})
 	p.Verdict(Good, "valid", "115 us", "median latency of %d messages", 10000)
@@ -33,8 +33,8 @@ func TestPage(t *testing.T) {
 // A line of 100 characters fits, even if its characters take several bytes.
 func TestPageCountsCharacters(t *testing.T) {
 	p := NewPage(nil)
-	p.Line("latency", "%s", strings.Repeat("█", PageWidth-labelWidth-3)+" x")
-	if got := p.String(); utf8.RuneCountInString(got) != PageWidth+1 {
+	p.Line("latency", "%s", strings.Repeat("█", Columns-labelWidth-3)+" x")
+	if got := p.String(); utf8.RuneCountInString(got) != Columns+1 {
 		t.Errorf("%d characters:\n%s", utf8.RuneCountInString(got), got)
 	}
 }
@@ -65,13 +65,3 @@ func TestBar(t *testing.T) {
 }
 
 // Without a terminal, only lasting lines are written.
-func TestLiveWithoutTerminal(t *testing.T) {
-	var b strings.Builder
-	l := NewLive(&b)
-	l.Show("measure")
-	l.Println("trial 1")
-	l.Show("")
-	if b.String() != "trial 1\n" || l.Shown() {
-		t.Errorf("%q, shown %v", b.String(), l.Shown())
-	}
-}

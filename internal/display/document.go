@@ -1,4 +1,4 @@
-package table
+package display
 
 import (
 	"fmt"
@@ -6,36 +6,32 @@ import (
 	"unicode/utf8"
 
 	"felix/internal/markup"
-	"felix/internal/phrase"
 )
 
 // Format is the output format of a table.
 type Format int
 
 const (
-	Text     Format = iota // aligned columns, at most Width characters wide
+	Text     Format = iota // aligned columns, at most Columns characters wide
 	Markdown               // for a web page or a CI summary
 )
 
-// Width is the maximum line length of text output, in characters.
-const Width = phrase.Columns
-
-// Page builds a report from titles, paragraphs and tables, as either plain text or Markdown. The
+// Document builds a report from titles, paragraphs and tables, as either plain text or Markdown. The
 // zero value is an empty text page. Call String to get the result.
-type Page struct {
+type Document struct {
 	strings.Builder
 	Format Format
 }
 
 // Blank writes a blank line, unless the page is empty or already ends with a blank line.
-func (p *Page) Blank() {
+func (p *Document) Blank() {
 	if p.Len() > 0 && !strings.HasSuffix(p.String(), "\n\n") {
 		p.WriteByte('\n')
 	}
 }
 
 // Title starts a section.
-func (p *Page) Title(text string) {
+func (p *Document) Title(text string) {
 	p.Blank()
 	if p.Format == Markdown {
 		p.WriteString("### " + markup.Block(markup.Escape(text)) + "\n\n")
@@ -44,8 +40,8 @@ func (p *Page) Title(text string) {
 	p.Paragraph("", text)
 }
 
-// line writes one formatted line without wrapping it.
-func (p *Page) line(format string, args ...any) {
+// Line writes one formatted line without wrapping it.
+func (p *Document) Line(format string, args ...any) {
 	text := markup.Clean(fmt.Sprintf(format, args...))
 	if p.Format == Markdown {
 		text = markup.Block(markup.Escape(text)) + "  " // two trailing spaces force a line break in Markdown
@@ -53,30 +49,30 @@ func (p *Page) line(format string, args ...any) {
 	p.WriteString(text + "\n")
 }
 
-// Paragraph writes indent followed by text. Plain text is wrapped at spaces to fit Width.
-func (p *Page) Paragraph(indent, text string) {
-	p.list(indent, []string{strings.Join(strings.Fields(text), " ")}, "")
+// Paragraph writes indent followed by text. Plain text is wrapped at spaces to fit Columns.
+func (p *Document) Paragraph(indent, text string) {
+	p.List(indent, []string{strings.Join(strings.Fields(text), " ")}, "")
 }
 
-// list writes a label followed by the items. Markdown is not wrapped. Plain text is wrapped between
-// items to fit Width, and continuation lines are aligned with the first item:
+// List writes a label followed by the items. Markdown is not wrapped. Plain text is wrapped between
+// items to fit Columns, and continuation lines are aligned with the first item:
 //
 //	label: first item; second item;
 //	       third item
-func (p *Page) list(label string, items []string, separator string) {
+func (p *Document) List(label string, items []string, separator string) {
 	if p.Format == Markdown {
-		p.line("%s%s", strings.TrimLeft(label, " "), strings.Join(items, separator))
+		p.Line("%s%s", strings.TrimLeft(label, " "), strings.Join(items, separator))
 		return
 	}
 	const leastText = 10 // a line must have room for something besides its indent
-	indent := strings.Repeat(" ", min(textWidth(label), Width-leastText))
+	indent := strings.Repeat(" ", min(textWidth(label), Columns-leastText))
 	line := label
 	for i, rawItem := range items {
 		item := markup.Clean(rawItem)
 		switch {
 		case i == 0:
 			line += item
-		case textWidth(line+separator+item+strings.TrimSpace(separator)) <= Width:
+		case textWidth(line+separator+item+strings.TrimSpace(separator)) <= Columns:
 			line += separator + item
 		default:
 			p.writeWrapped(line+separator, indent)
@@ -86,8 +82,8 @@ func (p *Page) list(label string, items []string, separator string) {
 	p.writeWrapped(line, indent)
 }
 
-func (p *Page) writeWrapped(line, indent string) {
-	p.WriteString(strings.Join(phrase.Wrap(strings.TrimRight(line, " "), Width, indent), "\n") + "\n")
+func (p *Document) writeWrapped(line, indent string) {
+	p.WriteString(strings.Join(Wrap(strings.TrimRight(line, " "), Columns, indent), "\n") + "\n")
 }
 
 // textWidth returns the length of text in characters, as opposed to bytes.
@@ -105,7 +101,7 @@ const columnGap = "  "
 
 // Table writes t in the page's format. It applies markup.Clean to the entries of t in place, before it
 // measures their widths.
-func (p *Page) Table(t TextTable) {
+func (p *Document) Table(t TextTable) {
 	for _, row := range t.Rows {
 		for i := range row {
 			row[i] = markup.Clean(row[i])
@@ -118,7 +114,7 @@ func (p *Page) Table(t TextTable) {
 	}
 }
 
-func (p *Page) plainTable(t TextTable) {
+func (p *Document) plainTable(t TextTable) {
 	widths := t.columnWidths()
 	p.plainRow(t.Heads, widths, t.Left)
 	for i, row := range t.Rows {
@@ -130,8 +126,8 @@ func (p *Page) plainTable(t TextTable) {
 }
 
 // plainRow pads every entry but the last to the width of its column. The last entry is written as a
-// list with the others as its indent, so that a long text wraps within its column.
-func (p *Page) plainRow(row []string, widths []int, alignLeft []bool) {
+// List with the others as its indent, so that a long text wraps within its column.
+func (p *Document) plainRow(row []string, widths []int, alignLeft []bool) {
 	last := len(widths) - 1
 	var padded strings.Builder
 	for i, text := range row[:last] {
@@ -142,10 +138,10 @@ func (p *Page) plainRow(row []string, widths []int, alignLeft []bool) {
 			padded.WriteString(padding + text + columnGap)
 		}
 	}
-	p.list(padded.String(), strings.Split(row[last], ", "), ", ")
+	p.List(padded.String(), strings.Split(row[last], ", "), ", ")
 }
 
-func (p *Page) markdownTable(t TextTable) {
+func (p *Document) markdownTable(t TextTable) {
 	lines := markup.Table{Escape: markup.Escape, Right: func(column int) bool { return !t.Left[column] }}
 	p.WriteString(lines.Head(t.Heads...))
 	for _, row := range t.Rows {
@@ -154,7 +150,7 @@ func (p *Page) markdownTable(t TextTable) {
 	p.WriteString("\n")
 }
 
-// Fits reports whether the table fits into Width as plain text. The last column can wrap, so it
+// Fits reports whether the table fits into Columns as plain text. The last column can wrap, so it
 // counts as at most lastColumnWidth characters.
 func (t TextTable) Fits(lastColumnWidth int) bool {
 	widths := t.columnWidths()
@@ -163,7 +159,7 @@ func (t TextTable) Fits(lastColumnWidth int) bool {
 	for _, w := range widths[:last] {
 		width += w + len(columnGap)
 	}
-	return width <= Width
+	return width <= Columns
 }
 
 func (t TextTable) columnWidths() []int {

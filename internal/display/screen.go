@@ -1,4 +1,4 @@
-package gate
+package display
 
 import (
 	"cmp"
@@ -11,7 +11,7 @@ import (
 	"felix/internal/phrase"
 )
 
-// A verdict takes at most phrase.Columns columns. Unless it is verbose, it also keeps within these limits.
+// A verdict takes at most Columns columns. Unless it is verbose, it also keeps within these limits.
 const (
 	maxPassLines = 25
 	maxReasons   = 8
@@ -127,14 +127,14 @@ func (r Remark) lines() []string {
 	if !r.Command {
 		return wrap(label, r.Text)
 	}
-	lines := phrase.WrapCommand(markup.Clean(r.Text), len(label))
+	lines := WrapCommand(markup.Clean(r.Text), len(label))
 	lines[0] = label + lines[0]
 	return lines
 }
 
 // wrap returns the lines of text, which hang beside the prefix.
 func wrap(prefix, text string) []string {
-	return phrase.Wrap(prefix+markup.Clean(text), phrase.Columns, strings.Repeat(" ", max(2, len(prefix))))
+	return Wrap(prefix+markup.Clean(text), Columns, strings.Repeat(" ", max(2, len(prefix))))
 }
 
 func joinLines(lines []string) string { return strings.Join(lines, "\n") + "\n" }
@@ -197,7 +197,7 @@ func (t Table) cells() [][]string {
 	return rows
 }
 
-func tooWide(line string) bool { return utf8.RuneCountInString(line) > phrase.Columns }
+func tooWide(line string) bool { return utf8.RuneCountInString(line) > Columns }
 
 // align pads the columns to equal widths. Those of percentages are aligned to the right.
 func align(rows [][]string) []string {

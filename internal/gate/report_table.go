@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"felix/internal/cells"
 	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
@@ -18,7 +19,11 @@ func estimateHeader(last ...string) []string {
 }
 
 func estimateRow(name string, m *verdict.MetricResult, last ...string) display.Row {
-	columns := []string{m.Metric.Label(), mediansText(m), changeText(m.Ratio), intervalText(m.Low, m.High), strconv.Itoa(m.N)}
+	interval := intervalText(m.Low, m.High)
+	if m.Coverage > 0 && m.Coverage < cells.Confidence { // as after a gross failure
+		interval = "too few pairs"
+	}
+	columns := []string{m.Metric.Label(), mediansText(m), changeText(m.Ratio), interval, strconv.Itoa(m.N)}
 	return display.Row{Case: name, Columns: append(columns, last...), Weight: weightOf(m)}
 }
 

@@ -158,3 +158,14 @@ func TestOneFigureForOneEffect(t *testing.T) {
 		}
 	}
 }
+
+// Four pairs have a range, but no 95 % interval.
+func TestScreenHasNoIntervalOfTooFewPairs(t *testing.T) {
+	v := passOf([]string{"payload=256"})
+	for i := range v.Metrics {
+		v.Metrics[i].N, v.Metrics[i].Coverage = 4, 0.875
+	}
+	if text := (gate.TwoArms{Verdict: v}).Screen().Text(false); strings.Contains(text, " %  [") || !strings.Contains(text, "too few pairs") {
+		t.Errorf("the verdict:\n%s", text)
+	}
+}

@@ -30,8 +30,6 @@ import (
 	"felix/internal/secret"
 	"felix/internal/settings"
 	_ "felix/latencydemo/systems" // for the names and traits of the systems, before any latencydemo is built
-	_ "felix/latencydemo/systems/kafka"
-	_ "felix/latencydemo/systems/rabbitmq"
 	"felix/matrix/internal/ab"
 	"felix/matrix/internal/bisect"
 	"felix/matrix/internal/cmd"

@@ -12,7 +12,7 @@ import (
 )
 
 // againstServers returns pairs in which one latencydemo measures two servers. Head is slower by extra, and its clients
-// spend more time in flushNATS. both changes the records of both sides, and then head those of head.
+// spend more time in nats.flush. both changes the records of both sides, and then head those of head.
 func againstServers(extra map[string]float64, both, head func(*runrecord.Record)) explain.Trials {
 	m := newMachine(3)
 	side := func(arm string, extra map[string]float64, edit func(*runrecord.Record)) func() *runrecord.Record {
@@ -27,7 +27,7 @@ func againstServers(extra map[string]float64, both, head func(*runrecord.Record)
 	all := pairs(20, side("base", nil, unchanged), side("head", extra, head))
 	profile := func(samples int64) []explain.Profile {
 		cost := &cputime.Cost{Spent: cputime.Spent{Samples: samples, CPU: time.Duration(samples) * 10 * time.Millisecond}}
-		costs := cputime.Costs{{Function: "felix/latencydemo/systems.flushNATS"}: cost}
+		costs := cputime.Costs{{Function: "felix/latencydemo/systems/nats.flush"}: cost}
 		return []explain.Profile{{Process: "clients", File: "clients.cpu.pprof", Work: 10_000, Costs: costs}}
 	}
 	all.BaseProfiles, all.HeadProfiles = profile(50), profile(500)
@@ -80,7 +80,7 @@ func TestSameClientsAreNoCause(t *testing.T) {
 		all := againstServers(map[string]float64{"broker ingress": 60}, tt.both, tt.head)
 		got := text(t, explain.Explain("base", "head", []explain.Trials{all}))
 		serverFirst := strings.Contains(got, "\nwhere      the server's CPU time went from ")
-		if strings.Contains(got, "flushNATS") == tt.leftOut || serverFirst != tt.leftOut {
+		if strings.Contains(got, "nats.flush") == tt.leftOut || serverFirst != tt.leftOut {
 			t.Errorf("%s: want the clients left out: %v\n%s", tt.why, tt.leftOut, got)
 		}
 	}
@@ -128,7 +128,7 @@ func TestFunctionOfAnotherServer(t *testing.T) {
 	all.BaseProfiles = append(all.BaseProfiles, explain.Profile{Process: "broker", Work: 10_000})
 	all.HeadProfiles = append(all.HeadProfiles, explain.Profile{Process: "broker", Work: 10_000, Costs: slow})
 	got := text(t, explain.Explain("base", "head", []explain.Trials{all}))
-	if !strings.Contains(got, "\ncode       planted_loop takes 30 us more") || strings.Contains(got, "flushNATS") {
+	if !strings.Contains(got, "\ncode       planted_loop takes 30 us more") || strings.Contains(got, "nats.flush") {
 		t.Errorf("want the server's function, and none of the clients:\n%s", got)
 	}
 }

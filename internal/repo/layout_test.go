@@ -183,13 +183,24 @@ var packageRules = []packageRule{
 		"latencydemo/internal/trial/trialtest"}},
 	// The clients of other systems.
 	{path: "latencydemo/systems/internal/disk", floor: assembly},
-	{path: "latencydemo/systems", floor: assembly, imports: []string{
-		"latencydemo/systems/internal/disk",
-		"latencydemo/driver", "internal/runrecord", "internal/workload"}},
+	{path: "latencydemo/systems/internal/clients", floor: assembly, imports: []string{"latencydemo/driver"}},
+	{path: "latencydemo/systems/internal/systemtest", floor: assembly, quic: true, imports: []string{
+		"internal/cli", "internal/runrecord", "internal/servertest", "internal/workload", "latencydemo/driver",
+		"latencydemo/driver/drivertest", "latencydemo/internal/trial/plan", "latencydemo/internal/trial/trialtest"}},
+	{path: "latencydemo/systems/nats", floor: assembly, imports: []string{
+		"internal/quantity", "internal/runrecord", "internal/workload", "latencydemo/driver",
+		"latencydemo/systems/internal/clients", "latencydemo/systems/internal/disk"}},
+	{path: "latencydemo/systems/mqtt", floor: assembly, imports: []string{
+		"internal/runrecord", "internal/workload", "latencydemo/driver", "latencydemo/systems/internal/clients"}},
+	{path: "latencydemo/systems/redis", floor: assembly, imports: []string{
+		"internal/runrecord", "internal/workload", "latencydemo/driver", "latencydemo/systems/internal/clients"}},
 	{path: "latencydemo/systems/kafka", floor: assembly, imports: []string{
 		"internal/quantity", "latencydemo/driver", "latencydemo/systems/internal/disk"}},
 	{path: "latencydemo/systems/rabbitmq", floor: assembly, imports: []string{
 		"internal/host", "internal/quantity", "latencydemo/driver", "latencydemo/systems/internal/disk"}},
+	{path: "latencydemo/systems", floor: assembly, imports: []string{
+		"latencydemo/systems/kafka", "latencydemo/systems/mqtt", "latencydemo/systems/nats", "latencydemo/systems/rabbitmq",
+		"latencydemo/systems/redis"}},
 	// Runs many trials, for grids, pairs and repeats. It starts the latencydemo binary, and links none of the code that
 	// latencydemo measures.
 	{path: "internal/session/builds", floor: ground, imports: []string{
@@ -247,7 +258,7 @@ var packageRules = []packageRule{
 		"latencydemo/internal/calibrate", "latencydemo/internal/capacity", "latencydemo/internal/exit",
 		"latencydemo/internal/options", "latencydemo/internal/series", "latencydemo/internal/trial/child",
 		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/ranks", "latencydemo/internal/trial/target",
-		"latencydemo/systems", "latencydemo/systems/kafka", "latencydemo/systems/rabbitmq",
+		"latencydemo/systems",
 		"latencydemo/internal/trial"}},
 	{path: "matrix/internal/cmd", floor: mains, imports: []string{
 		"latencydemo/driver",
@@ -273,7 +284,7 @@ var packageRules = []packageRule{
 		"internal/claim", "internal/cli", "internal/gate", "internal/host", "internal/runrecord", "internal/session",
 		"internal/session/builds", "internal/verdict", "matrix/internal/ab", "matrix/internal/cmd"}},
 	{path: "matrix", floor: mains, imports: []string{
-		"internal/build", "latencydemo/systems", "latencydemo/systems/kafka", "latencydemo/systems/rabbitmq",
+		"internal/build", "latencydemo/systems",
 		"internal/cli", "internal/gate", "internal/settings", "matrix/internal/ab", "matrix/internal/bisect",
 		"matrix/internal/cmd", "matrix/internal/reproduce", "matrix/internal/run", "matrix/internal/sessions"}},
 	// Tests of matrix and analysis with real measurements. No package imports it.
@@ -332,11 +343,11 @@ var dependencyRules = []struct {
 	{"golang.org/x/term", []string{"internal/display"}, "one package knows what a terminal is"},
 	{"github.com/google/pprof", []string{"internal/cputime"}, "profiles are read in one place"},
 	{"github.com/ianlancetaylor/demangle", []string{"internal/cputime"}, "profiles are read in one place"},
-	{"github.com/nats-io/", []string{"latencydemo/systems"}, "latencydemo must compile fast"},
-	{"github.com/eclipse/", []string{"latencydemo/systems"}, "latencydemo must compile fast"},
+	{"github.com/nats-io/", []string{"latencydemo/systems/nats"}, "latencydemo must compile fast"},
+	{"github.com/eclipse/", []string{"latencydemo/systems/mqtt"}, "latencydemo must compile fast"},
 	{"github.com/twmb/", []string{"latencydemo/systems/kafka"}, "latencydemo must compile fast"},
 	{"github.com/rabbitmq/", []string{"latencydemo/systems/rabbitmq"}, "latencydemo must compile fast"},
-	{"github.com/redis/", []string{"latencydemo/systems"}, "latencydemo must compile fast"},
+	{"github.com/redis/", []string{"latencydemo/systems/redis"}, "latencydemo must compile fast"},
 	{"encoding/csv", []string{"internal/markup"}, "its writer keeps text from becoming a formula in a spreadsheet"},
 	{"gonum.org/v1/plot", []string{"analysis/internal/chart"}, "pictures are drawn in one place"},
 }

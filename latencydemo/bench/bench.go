@@ -30,8 +30,6 @@ import (
 	"felix/latencydemo/internal/trial/ranks"
 	"felix/latencydemo/internal/trial/target"
 	_ "felix/latencydemo/systems" // registers the drivers
-	_ "felix/latencydemo/systems/kafka"
-	_ "felix/latencydemo/systems/rabbitmq"
 )
 
 // Main runs latencydemo with the arguments of this process, and exits. Register further drivers before you call it. It must be

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net/netip"
 	"os"
 	"os/exec"
 	"slices"
@@ -16,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"felix/internal/host"
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -70,31 +68,6 @@ func TestFaultCommandPausesTheServer(t *testing.T) {
 	trialtest.MustBeComplete(t, r)
 	if f := r.Fault; min(f.DeliveryStop.Ns, f.PublishStop.Ns, *f.EndedAtNs-f.AtNs) < 0.9e9 || len(r.Counts.Failed) > 0 {
 		t.Errorf("%+v, delivery %+v, publishing %+v, failed %v", f, f.DeliveryStop, f.PublishStop, r.Counts.Failed)
-	}
-}
-
-// A single publisher kept dialling the first node, and the stream stayed on the others because only the first was asked to
-// delete it.
-func TestFirstNodeIsGoneForGood(t *testing.T) {
-	racetest.Heavy(t)
-	racetest.Slow(t)
-	needServer(t, "nats-server")
-	t.Parallel()
-	nodes := startNATSCluster(t)
-	pids, err := host.SocketOwners("tcp", netip.MustParseAddrPort(nodes[0].addr))
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := jetStreamWith("replicas", "3")
-	// After SIGTERM a node hands its leaderships over, which saves the seconds of an election.
-	c.Rate, c.Fault = 200, workload.Fault{At: 300 * time.Millisecond, Run: fmt.Sprintf("kill %d", pids[0])}
-	r := nodes[0].run(c, func(s *plan.Spec) {
-		all := []string{nodes[0].addr, nodes[1].addr, nodes[2].addr}
-		s.External.Nodes = &plan.Nodes{Publishers: all, Subscribers: all}
-		s.Sizes.Total, s.Sizes.IdleTimeout = 0, 2*time.Second
-	})
-	if warnings := strings.Join(r.Warnings, "; "); strings.Contains(warnings, "cleaning up") {
-		t.Errorf("warnings: %s", warnings)
 	}
 }
 

@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/target"
@@ -38,32 +36,5 @@ func TestGuaranteesOfGroups(t *testing.T) {
 		} else if got := p.Describe().Promise.String(); got != tt.want {
 			t.Errorf("%s %s=%s: guarantee %q, want %q", tt.system, tt.set, tt.value, got, tt.want)
 		}
-	}
-}
-
-// The durable consumers of groups leave the user's stream with the run, and the user's own stays. The run has more messages
-// than may wait for their acks, so it ends only if the members send them.
-func TestJetStreamGroupsLeaveNothing(t *testing.T) {
-	s := startNATS(t, "")
-	s.addStream(jetstream.StreamConfig{Name: "orders", Storage: jetstream.MemoryStorage})
-	js := s.jetStream()
-	if _, err := js.CreateConsumer(t.Context(), "orders", jetstream.ConsumerConfig{Durable: "billing"}); err != nil {
-		t.Fatal(err)
-	}
-	c := workload.Case{System: workload.SystemJetStream, Payload: 64, Batch: 50, Fanout: 2, GroupSize: 2}
-	s.run(c, func(spec *plan.Spec) {
-		withStream("orders")(spec)
-		spec.Sizes.Total = 3000
-	})
-	stream, err := js.Stream(t.Context(), "orders")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var left []string
-	for name := range stream.ConsumerNames(t.Context()).Name() {
-		left = append(left, name)
-	}
-	if len(left) != 1 || left[0] != "billing" {
-		t.Errorf("consumers %q, want only billing", left)
 	}
 }

@@ -15,19 +15,10 @@ import (
 	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/trialtest"
 	_ "felix/latencydemo/systems"
+	"felix/latencydemo/systems/internal/systemtest"
 )
 
-func TestMain(m *testing.M) {
-	// scripts/tool puts nats-server into .bin, and Debian puts mosquitto where only root's PATH has it.
-	bin, err := filepath.Abs("../../.bin")
-	if err == nil {
-		err = os.Setenv("PATH", os.Getenv("PATH")+":"+bin+":/usr/sbin")
-	}
-	if err != nil {
-		panic(err)
-	}
-	os.Exit(drivertest.Main(m))
-}
+func TestMain(m *testing.M) { os.Exit(systemtest.Main(m, "../..")) }
 
 func TestContract(t *testing.T) {
 	for _, tt := range []struct {
@@ -79,5 +70,42 @@ func TestTLSOfUsersServer(t *testing.T) {
 		if tls := p.Describe().Config.System["tls"]; fmt.Sprintf("%v, %s", tls.Value, tls.From) != want {
 			t.Errorf("--serve %q: tls is %+v, want %s", command, tls, want)
 		}
+	}
+}
+
+func TestSettingsThatAreNoNumbers(t *testing.T) {
+	for _, tt := range []struct {
+		system      workload.System
+		name, value string
+	}{
+		{workload.SystemMQTT, "max_queued_messages", "-1"},
+		{workload.SystemMQTT, "max_inflight_messages", "65536"},
+		{workload.SystemRedis, "output_buffer", "32mb 8mb"},
+		{workload.SystemRedis, "output_buffer", "lots"},
+		{workload.SystemJetStream, "replicas", "6"},
+		{workload.SystemJetStream, "max_bytes", "lots"},
+		{workload.SystemJetStream, "max_bytes", "0"},
+	} {
+		_, err := target.Resolve(plan.Spec{Case: workload.Case{System: tt.system, SystemSet: map[string]string{tt.name: tt.value}}})
+		if want := tt.name + "=" + tt.value + ": want "; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}
+
+// The configuration names the server's directory, certificate and key, all of which lie in TMPDIR.
+func TestServersInOddDirectory(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), `my "tmp" \n it's ä`)
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for server, name := range map[string]workload.System{"redis-server": workload.SystemRedis, "mosquitto": workload.SystemMQTT} {
+		t.Run(server, func(t *testing.T) {
+			if _, err := exec.LookPath(server); err != nil {
+				racetest.Missing(t, server)
+			}
+			t.Setenv("TMPDIR", dir)
+			trialtest.MustBeComplete(t, trialtest.Run(t, workload.Case{System: name}, func(s *plan.Spec) { s.Sizes.Total = 50 }))
+		})
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/trialtest"
+	"felix/latencydemo/systems/internal/systemtest"
 )
 
 // everyClient has a case for each way in which the drivers connect.
@@ -33,42 +34,6 @@ var everyClient = []struct {
 	{"redis", "redis", workload.Case{System: workload.SystemRedis}},
 	{"mqtt", "mqtt", workload.Case{System: workload.SystemMQTT, SystemSet: map[string]string{"max_queued_messages": "0"}}},
 	{"mqtt 3.1.1", "mqtt", workload.Case{System: workload.SystemMQTT, SystemSet: map[string]string{"max_queued_messages": "0", "version": "3.1.1"}}},
-}
-
-func read(t *testing.T, file string) []byte {
-	t.Helper()
-	content, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return content
-}
-
-// reach runs a short trial on s, with its authority, its client certificate and its password. edit may change that.
-func reach(t *testing.T, s *servertest.Server, c workload.Case, edit func(*plan.Spec)) (*runrecord.Record, error) {
-	t.Helper()
-	c.Topology = workload.TopologyExternal
-	return trialtest.Try(t.Context(), c, func(spec *plan.Spec) {
-		spec.Sizes.Total, spec.Sizes.Warmup = 20, 0
-		spec.External = &plan.External{Addr: s.Addr, Stream: "latency"}
-		spec.Login = plan.Login{
-			CAPEM: read(t, s.CAFile), CertPEM: read(t, s.CertFile), KeyPEM: read(t, s.KeyFile),
-			Token: servertest.User + ":" + servertest.Password,
-		}
-		if edit != nil {
-			edit(spec)
-		}
-	})
-}
-
-func mustReach(t *testing.T, s *servertest.Server, c workload.Case, edit func(*plan.Spec)) *runrecord.Record {
-	t.Helper()
-	r, err := reach(t, s, c, edit)
-	if err != nil {
-		t.Fatal(err)
-	}
-	trialtest.MustBeComplete(t, r)
-	return r
 }
 
 func withoutTLS(spec *plan.Spec) {
@@ -88,8 +53,8 @@ func TestLogin(t *testing.T) {
 		t.Run(client.name, func(t *testing.T) {
 			t.Parallel()
 			s := servertest.Start(t, client.server, servertest.Options{ClientCerts: true})
-			r := mustReach(t, s, client.c, nil)
-			wantSystemSettings(t, r, map[string]string{"tls_version": "TLS 1.3, server"})
+			r := systemtest.MustReach(t, s, client.c, nil)
+			systemtest.WantSettings(t, r, map[string]string{"tls_version": "TLS 1.3, server"})
 			if cipher := fmt.Sprint(r.Config.System["tls_cipher"].Value); !strings.HasPrefix(cipher, "TLS_") {
 				t.Errorf("the cipher suite is %s", cipher)
 			}
@@ -111,8 +76,8 @@ func TestLogin(t *testing.T) {
 				{func(s *plan.Spec) { s.Login.Token = "" }, "refused the login", "give credentials"},
 				{withoutTLS, "the server wants TLS", "rediss://"},
 			} {
-				_, err := reach(t, s, client.c, tt.edit)
-				wantUsageError(t, err, tt.want, tt.hint)
+				_, err := systemtest.Reach(t, s, client.c, tt.edit)
+				systemtest.WantUsageError(t, err, tt.want, tt.hint)
 			}
 		})
 	}
@@ -124,8 +89,8 @@ func TestTLSToPlainPort(t *testing.T) {
 	for _, client := range everyClient {
 		t.Run(client.name, func(t *testing.T) {
 			t.Parallel()
-			_, err := reach(t, servertest.Start(t, client.server, servertest.Options{NoTLS: true}), client.c, nil)
-			wantUsageError(t, err, "does not answer in TLS", "tls=off")
+			_, err := systemtest.Reach(t, servertest.Start(t, client.server, servertest.Options{NoTLS: true}), client.c, nil)
+			systemtest.WantUsageError(t, err, "does not answer in TLS", "tls=off")
 		})
 	}
 }
@@ -135,15 +100,15 @@ func TestTLS12AtLocalhost(t *testing.T) {
 	t.Parallel()
 	const conf = "tls-protocols TLSv1.2\ntls-ciphers ECDHE-ECDSA-AES256-GCM-SHA384"
 	s := servertest.Start(t, "redis", servertest.Options{Names: []string{"localhost"}, Config: conf})
-	r := mustReach(t, s, workload.Case{System: workload.SystemRedis}, asLocalhost)
-	wantSystemSettings(t, r, map[string]string{
+	r := systemtest.MustReach(t, s, workload.Case{System: workload.SystemRedis}, asLocalhost)
+	systemtest.WantSettings(t, r, map[string]string{
 		"tls_version": "TLS 1.2, server", "tls_cipher": "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, server",
 	})
 	isServer := func(p runrecord.Process) bool { return p.Name == "broker" && p.UserNs != nil }
 	if runtime.GOOS == "linux" && !slices.ContainsFunc(r.Processes, isServer) {
 		t.Errorf("processes %+v, warnings %q: want the server's CPU time", r.Processes, r.Warnings)
 	}
-	mustReach(t, s, workload.Case{System: workload.SystemRedis}, func(s *plan.Spec) { s.Login.ServerName = "localhost" })
+	systemtest.MustReach(t, s, workload.Case{System: workload.SystemRedis}, func(s *plan.Spec) { s.Login.ServerName = "localhost" })
 }
 
 func TestFormsOfCredentials(t *testing.T) {
@@ -160,7 +125,7 @@ func TestFormsOfCredentials(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			s := servertest.Start(t, tt.system.String(), servertest.Options{NoLogin: true, Config: tt.conf})
-			mustReach(t, s, workload.Case{System: tt.system}, func(s *plan.Spec) { s.Login.Token = tt.token })
+			systemtest.MustReach(t, s, workload.Case{System: tt.system}, func(s *plan.Spec) { s.Login.Token = tt.token })
 		})
 	}
 }
@@ -178,7 +143,7 @@ func TestFilesFromWindows(t *testing.T) {
 	for _, encode := range []func(string) []byte{func(text string) []byte { return []byte(text) }, inUTF16} {
 		saved := func(file string) string {
 			name := filepath.Join(t.TempDir(), filepath.Base(file))
-			if err := os.WriteFile(name, encode("\ufeff"+strings.ReplaceAll(string(read(t, file)), "\n", "\r\n")), 0o600); err != nil {
+			if err := os.WriteFile(name, encode("\ufeff"+strings.ReplaceAll(string(systemtest.Read(t, file)), "\n", "\r\n")), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			return name
@@ -188,7 +153,7 @@ func TestFilesFromWindows(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		mustReach(t, s, coreNATS, func(spec *plan.Spec) {
+		systemtest.MustReach(t, s, workload.Case{System: workload.SystemNATS, Payload: 256}, func(spec *plan.Spec) {
 			spec.Login = plan.Login{Token: c.Token, CAPEM: c.CAPEM, CertPEM: c.CertPEM, KeyPEM: c.KeyPEM}
 		})
 	}
@@ -201,7 +166,7 @@ func TestLoginToUsersCommand(t *testing.T) {
 	dir := filepath.Dir(files.CAFile)
 	const redis = "exec redis-server --bind {host} --save '' --requirepass open-sesame "
 	const withTLS = redis + "--port 0 --tls-port {port} --tls-ca-cert-file ca.pem "
-	cert, key := read(t, files.CertFile), read(t, files.KeyFile)
+	cert, key := systemtest.Read(t, files.CertFile), systemtest.Read(t, files.KeyFile)
 	for _, tt := range []struct {
 		name, command string
 		login         plan.Login
@@ -215,7 +180,7 @@ func TestLoginToUsersCommand(t *testing.T) {
 		},
 		{
 			"own certificate", withTLS + "--tls-cert-file server.pem --tls-key-file server.key",
-			plan.Login{Token: "open-sesame", CAPEM: read(t, files.CAFile), CertPEM: slices.Concat(cert, key)}, "",
+			plan.Login{Token: "open-sesame", CAPEM: systemtest.Read(t, files.CAFile), CertPEM: slices.Concat(cert, key)}, "",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -224,7 +189,7 @@ func TestLoginToUsersCommand(t *testing.T) {
 				s.Sizes.Total, s.Serve, s.Login = 20, plan.Serve{Command: tt.command, Dir: dir}, tt.login
 			})
 			if tt.refusal != "" {
-				wantUsageError(t, err, tt.refusal, "check the password")
+				systemtest.WantUsageError(t, err, tt.refusal, "check the password")
 				return
 			}
 			if err != nil {
@@ -233,6 +198,22 @@ func TestLoginToUsersCommand(t *testing.T) {
 			trialtest.MustBeComplete(t, r)
 			if want := strings.Contains(tt.command, "--tls-port"); r.Promise.TLS != want {
 				t.Errorf("TLS is %v, want %v", r.Promise.TLS, want)
+			}
+		})
+	}
+}
+
+// --stream was checked as a stream of Felix, which has no slashes.
+func TestTopicsOfOtherSystems(t *testing.T) {
+	t.Parallel()
+	for _, client := range everyClient {
+		t.Run(client.name, func(t *testing.T) {
+			t.Parallel()
+			s := servertest.Start(t, client.server, servertest.Options{})
+			systemtest.MustReach(t, s, client.c, systemtest.WithStream("plant/hall:1/räume,a.b"))
+			if client.server == "mqtt" {
+				_, err := systemtest.Reach(t, s, client.c, systemtest.WithStream("plant/#"))
+				systemtest.WantUsageError(t, err, "wildcard", "--stream")
 			}
 		})
 	}

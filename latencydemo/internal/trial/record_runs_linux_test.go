@@ -149,7 +149,7 @@ var unclaimed = map[string]string{
 	"cause":     "TestBrokenHeads in matrix/planted", "server_output": "TestBrokenHeads in matrix/planted",
 	"bench": "TestABBenchHead in matrix", "bench_build": "TestABBenchHead in matrix",
 	"probe.against": "against.txtar of latencydemo", "probe.ratio": "against.txtar of latencydemo", "probe.paired": "against.txtar of latencydemo",
-	"backlog":           "TestJetStreamBacklog in systems",
+	"backlog":           "TestJetStreamBacklog in nats",
 	"fault":             "TestKilledServer in systems",
 	"counts.final_read": "TestFinalReadDecidesWhatIsLost", "subscribers[].final_read": "TestFinalReadDecidesWhatIsLost",
 	"promise.failover_loses": "TestClusterFaults in kafka",

@@ -1,0 +1,247 @@
+package mqtt
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/eclipse/paho.golang/paho"
+
+	"felix/internal/runrecord"
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
+)
+
+// Topics on which mosquitto publishes facts about itself, as retained messages. They are no part of MQTT.
+const (
+	sysVersion = "$SYS/broker/version"
+	sysUptime  = "$SYS/broker/uptime"
+	sysDropped = "$SYS/broker/publish/messages/dropped"
+)
+
+// inspection is a connection for questions to the server.
+type inspection struct {
+	client
+	limits   paho.ConnackProperties // what the server announced in CONNACK
+	messages chan *paho.Publish
+	patience time.Duration // how long a retained message may take after its SUBACK
+}
+
+func dialInspection(ctx context.Context, t *driver.Trial, s *driver.Server) (*inspection, error) {
+	in := &inspection{messages: make(chan *paho.Publish, 64), patience: clients.ServerTimeout}
+	if t.UsersServer { // it may never send one; Nagle's algorithm can delay one by a delayed ACK and a round trip
+		in.patience = time.Second
+	}
+	onMessage := func(topic string, payload []byte) {
+		select {
+		case in.messages <- &paho.Publish{Topic: topic, Payload: payload}:
+		default: // nobody waits for a message
+		}
+	}
+	var err error
+	if in.client, err = dial(ctx, t, s, connHooks{onMessage, func(error) {}}); err == nil {
+		_, _, in.limits = in.describe()
+	}
+	return in, err
+}
+
+func (in *inspection) close() { _ = in.disconnect() } // every answer has arrived
+
+// next waits for a message on topic. If none arrives within the given time, it returns driver.ErrUnknown.
+func (in *inspection) next(ctx context.Context, topic string, within time.Duration) (*paho.Publish, error) {
+	timeout := time.After(within)
+	for {
+		select {
+		case m := <-in.messages:
+			if m.Topic == topic {
+				return m, nil
+			}
+		case <-timeout:
+			return nil, fmt.Errorf("%w: no message on %s within %v", driver.ErrUnknown, topic, within)
+		case <-in.Done():
+			return nil, fmt.Errorf("%w: it closed the connection that subscribed to %s", driver.ErrUnknown, topic)
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// retained subscribes to topic and returns its retained message. Some servers refuse a subscription that their ACL
+// forbids, and some disconnect. mosquitto confirms it and sends nothing. In all these cases the error is driver.ErrUnknown.
+func (in *inspection) retained(ctx context.Context, topic string) (string, error) {
+	if err := in.subscribeTo(ctx, topic, 0, sendRetained); err != nil {
+		if ctx.Err() != nil {
+			return "", err
+		}
+		return "", fmt.Errorf("%w: %w", driver.ErrUnknown, err)
+	}
+	m, err := in.next(ctx, topic, in.patience)
+	if err != nil {
+		return "", err
+	}
+	return string(m.Payload), nil
+}
+
+// Inspect implements driver.Inspector. It reads the limits in CONNACK and mosquitto's version. On the user's server it also
+// checks that messages can be published and received.
+func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Facts, error) {
+	var facts driver.Facts
+	if i := slices.IndexFunc(s.Streams, func(topic string) bool { return strings.ContainsAny(topic, "+#") }); i >= 0 {
+		return facts, &driver.HintError{
+			Err: fmt.Errorf("topic %s: nobody can publish to a wildcard", s.Streams[i]), Hint: "give --stream a topic without + and #",
+		}
+	}
+	in, err := dialInspection(ctx, t, s)
+	if err != nil {
+		return facts, err
+	}
+	defer in.close()
+	protocol, library, _ := in.describe()
+	facts.Client = driver.ModuleVersion(library)
+	facts.Set = map[string]string{runrecord.ProtocolKey: protocol, "receive_maximum": strconv.Itoa(sendQuota(&in.limits))}
+	if protocol == protocol311 { // neither side can tell the other its limit
+		facts.Set["receive_maximum"], facts.Set[setMaxInflight] = "", ""
+	}
+	if err := in.checkLimits(t, s.Streams); err != nil {
+		return facts, withHint(err)
+	}
+	if t.UsersServer {
+		if err := checkTopics(ctx, t, s); err != nil {
+			return facts, withHint(err)
+		}
+	}
+	version, err := in.retained(ctx, sysVersion)                 // last, because it may cost the connection
+	facts.Server = strings.Replace(version, " version ", " ", 1) // "mosquitto version 2.0.11"
+	if err == nil && t.UsersServer {
+		facts.DroppedBefore, err = in.dropped(ctx)
+	}
+	if errors.Is(err, driver.ErrUnknown) {
+		err = nil
+	}
+	return facts, err
+}
+
+// checkLimits returns an error if the limits in CONNACK rule the trial out.
+func (in *inspection) checkLimits(t *driver.Trial, topics []string) error {
+	if most := in.limits.MaximumQoS; most != nil && *most < qos(t) {
+		return &lowQoSError{granted: *most, wanted: qos(t)}
+	}
+	// The smallest header of a PUBLISH: type, remaining length, length of the topic, length of the properties.
+	packet := 1 + 1 + 2 + 1 + len(topics[0]) + t.Case.LargestMessage()
+	if most := in.limits.MaximumPacketSize; most != nil && packet > int(*most) {
+		return &driver.HintError{
+			Err:  fmt.Errorf("the server takes packets of at most %d bytes, and a message needs %d or more", *most, packet),
+			Hint: "choose a smaller --payload, or raise the server's limit",
+		}
+	}
+	return nil
+}
+
+// checkTopics shares the topics among several connections, because Nagle's algorithm on the server delays each check by 40 ms.
+// A connection has one check at a time: a server of MQTT 3.1.1 refuses by hanging up, and does not say what it has refused.
+func checkTopics(ctx context.Context, t *driver.Trial, s *driver.Server) error {
+	shares := slices.Collect(slices.Chunk(s.Streams, 1+(len(s.Streams)-1)/clients.ChecksAtOnce))
+	return clients.ForEach(ctx, len(shares), clients.ChecksAtOnce, func(ctx context.Context, i int) error {
+		in, err := dialInspection(ctx, t, s)
+		if err != nil {
+			return err
+		}
+		defer in.close()
+		for _, topic := range shares[i] {
+			if err := in.checkTopic(ctx, topic, qos(t)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// checkTopic sends an empty message through topic. A server says nothing when it discards a message with QoS 0, or when
+// its ACL keeps a message from a subscriber. So only such a probe shows a missing permission before the trial.
+func (in *inspection) checkTopic(ctx context.Context, topic string, qos byte) error {
+	if err := in.subscribeTo(ctx, topic, qos, skipRetained); err != nil {
+		return err
+	}
+	if most := in.limits.MaximumQoS; most == nil || *most > 0 {
+		qos = 1 // so that the server answers
+	}
+	wait, err := in.publish(ctx, topic, qos, func() [][]byte { return [][]byte{nil} })
+	if err != nil {
+		return err
+	}
+	answered := make(chan error, 1)
+	go func() { answered <- wait() }() // ends with the connection at the latest
+	select {
+	case err := <-answered:
+		if err != nil {
+			return fmt.Errorf("topic %s: %w", topic, err)
+		}
+	case <-time.After(clients.ServerTimeout):
+		return fmt.Errorf("topic %s: no ack within %v", topic, clients.ServerTimeout)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	_, err = in.next(ctx, topic, clients.ConnectTimeout)
+	if errors.Is(err, driver.ErrUnknown) {
+		return &driver.HintError{
+			Err:  fmt.Errorf("topic %s: the server took a subscription and a message, but delivered nothing in %v", topic, clients.ConnectTimeout),
+			Hint: aclHint,
+		}
+	}
+	return err
+}
+
+const aclHint = "allow the user to read and write the topic, or name another topic with --stream"
+
+// withHint adds a hint to the errors that the user can correct.
+func withHint(err error) error {
+	if _, refused := errors.AsType[*refusalError](err); refused || errors.Is(err, errAckLost) { // MQTT 3.1.1 refuses by hanging up
+		return &driver.HintError{Err: err, Hint: aclHint}
+	}
+	if _, low := errors.AsType[*lowQoSError](err); low {
+		return &driver.HintError{Err: err, Hint: "--system-set qos=1 uses QoS 1, and --acks none uses QoS 0"}
+	}
+	return err
+}
+
+// Dropped implements driver.DropCounter. mosquitto renews its statistics together, once in each sys_interval, and the
+// uptime changes every time. So Dropped waits for the next uptime, and then reads a count that is newer than the call.
+func (system) Dropped(ctx context.Context, t *driver.Trial, s *driver.Server) (uint64, error) {
+	in, err := dialInspection(ctx, t, s)
+	if err != nil {
+		return 0, err
+	}
+	defer in.close()
+	if _, err := in.retained(ctx, sysUptime); err != nil {
+		return 0, err
+	}
+	within := clients.ServerTimeout
+	if t.UsersServer {
+		// With sys_interval 1, mosquitto takes up to 2 s. A trial asks several times, so the default of 10 s is too long.
+		within = 4 * time.Second
+	}
+	if deadline, ok := ctx.Deadline(); ok { // an unknown count is better than an error
+		within = min(within, time.Until(deadline)*9/10).Round(time.Millisecond)
+	}
+	if _, err := in.next(ctx, sysUptime, within); err != nil {
+		return 0, fmt.Errorf("%w; mosquitto needs sys_interval 1", err)
+	}
+	return in.dropped(ctx)
+}
+
+// dropped returns the count that mosquitto has published last.
+func (in *inspection) dropped(ctx context.Context) (uint64, error) {
+	text, err := in.retained(ctx, sysDropped)
+	if err != nil {
+		return 0, err
+	}
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%w: %s is %q", driver.ErrUnknown, sysDropped, text)
+	}
+	return n, nil
+}

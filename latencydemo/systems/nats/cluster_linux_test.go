@@ -1,0 +1,49 @@
+package nats_test
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"felix/internal/host"
+	"felix/internal/racetest"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/trialtest"
+)
+
+// The CPU time of the node that the user happened to name once passed for that of the cluster.
+func TestOneNodeOfAClusterIsNotTheServer(t *testing.T) {
+	racetest.Slow(t)
+	node, alone := startNATSCluster(t)[1], startNATS(t, "")
+	for _, system := range []workload.System{workload.SystemNATS, workload.SystemJetStream} {
+		trialtest.MustKnowUsage(t, node.run(workload.Case{System: system}, nil), false)
+		trialtest.MustKnowUsage(t, alone.run(workload.Case{System: system}, nil), true)
+	}
+}
+
+// A single publisher kept dialling the first node, and the stream stayed on the others because only the first was asked to
+// delete it.
+func TestFirstNodeIsGoneForGood(t *testing.T) {
+	racetest.Heavy(t)
+	racetest.Slow(t)
+	t.Parallel()
+	nodes := startNATSCluster(t)
+	pids, err := host.SocketOwners("tcp", netip.MustParseAddrPort(nodes[0].addr))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := jetStreamWith("replicas", "3")
+	// After SIGTERM a node hands its leaderships over, which saves the seconds of an election.
+	c.Rate, c.Fault = 200, workload.Fault{At: 300 * time.Millisecond, Run: fmt.Sprintf("kill %d", pids[0])}
+	r := nodes[0].run(c, func(s *plan.Spec) {
+		all := []string{nodes[0].addr, nodes[1].addr, nodes[2].addr}
+		s.External.Nodes = &plan.Nodes{Publishers: all, Subscribers: all}
+		s.Sizes.Total, s.Sizes.IdleTimeout = 0, 2*time.Second
+	})
+	if warnings := strings.Join(r.Warnings, "; "); strings.Contains(warnings, "cleaning up") {
+		t.Errorf("warnings: %s", warnings)
+	}
+}

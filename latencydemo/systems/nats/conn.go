@@ -1,0 +1,126 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
+)
+
+// connHooks customises a connection to nats-server.
+type connHooks struct {
+	onError  func(error)             // gets an error that the server reports on an open connection, such as a denied subject
+	onClosed func(error)             // gets the reason when the connection closes
+	wrap     func(net.Conn) net.Conn // replaces the TCP connection; may be nil
+	// reconnect lets the library connect again, to any node of the cluster, and keep its subscriptions.
+	reconnect bool
+}
+
+// Dial implements nats.CustomDialer.
+func (h connHooks) Dial(network, addr string) (net.Conn, error) {
+	conn, err := net.DialTimeout(network, addr, clients.ConnectTimeout)
+	if err != nil || h.wrap == nil {
+		return conn, err
+	}
+	return h.wrap(conn), nil
+}
+
+// dial opens a connection, for core NATS or for JetStream. Reconnection is disabled unless hooks ask for it, because
+// messages would be lost silently during a reconnect.
+func dial(s *driver.Server, hooks connHooks) (*nats.Conn, error) {
+	opts := nats.GetDefaultOptions()
+	opts.Servers = []string{"nats://" + s.Addr}
+	opts.AllowReconnect = hooks.reconnect
+	// The library's pause of 2 s would count as the time that the server needs to recover.
+	opts.MaxReconnect, opts.ReconnectWait, opts.ReconnectJitter, opts.ReconnectJitterTLS = -1, 20*time.Millisecond, 0, 0
+	opts.Timeout = clients.ConnectTimeout
+	opts.CustomDialer = hooks
+	opts.Secure = s.TLS != nil
+	opts.TLSConfig = s.TLS
+	if err := setLogin(&opts, s); err != nil {
+		return nil, err
+	}
+	opts.ClosedCB = func(c *nats.Conn) {
+		err := lastError(c)
+		if err == nil {
+			err = errors.New("the server closed the connection")
+		}
+		hooks.onClosed(err)
+	}
+	opts.AsyncErrorCB = func(_ *nats.Conn, _ *nats.Subscription, err error) {
+		if hooks.reconnect && !errors.Is(err, nats.ErrPermissionViolation) {
+			return // a failed write, or a missed heartbeat
+		}
+		if !errors.Is(err, nats.ErrSlowConsumer) { // a subscription counts the messages that it drops itself
+			hooks.onError(err)
+		}
+	}
+	return connect(opts, s)
+}
+
+// lastError returns the latest error of c, unless it only says that the client library has dropped messages.
+func lastError(c *nats.Conn) error {
+	if err := c.LastError(); !errors.Is(err, nats.ErrSlowConsumer) {
+		return err
+	}
+	return nil
+}
+
+// dialPublishers opens the publishers' connections, which report their errors to failure. If any attempt fails, it
+// closes the connections already opened.
+func dialPublishers(ctx context.Context, t *driver.Trial, s *driver.Server, failure *driver.Failure) ([]*nats.Conn, error) {
+	hooks := connHooks{
+		onError:  failure.Fail,
+		onClosed: func(err error) { failure.Fail(fmt.Errorf("the connection to the server ended: %w", err)) },
+	}
+	conns, err := clients.DialAll(ctx, t.Case.PubConns, func() (*nats.Conn, error) { return dial(s, hooks) })
+	if err != nil {
+		closeAll(conns)
+		return nil, err
+	}
+	return conns, nil
+}
+
+// askServer calls ask with a connection of its own. The server answers a request that the user may not make with an error
+// on the connection, and never with a reply. So such an error cancels the context of ask, and askServer returns it.
+func askServer(ctx context.Context, s *driver.Server, ask func(context.Context, *nats.Conn) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	conn, err := dial(s, connHooks{onError: cancel, onClosed: cancel})
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return causeOf(ctx, ask(ctx, conn))
+}
+
+// causeOf returns err, or the cause with which ctx was cancelled if err is only a result of that.
+func causeOf(ctx context.Context, err error) error {
+	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+func closeAll(conns []*nats.Conn) {
+	for _, c := range conns {
+		c.Close()
+	}
+}
+
+// flush waits until the server has read everything sent on c. It returns any error that the server has reported by
+// then, which the connection's hooks may not have seen yet.
+func flush(ctx context.Context, c *nats.Conn) error {
+	ctx, cancel := context.WithTimeout(ctx, clients.ServerTimeout)
+	defer cancel()
+	if err := c.FlushWithContext(ctx); err != nil {
+		return err
+	}
+	return lastError(c)
+}

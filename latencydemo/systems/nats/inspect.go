@@ -1,0 +1,202 @@
+package nats
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
+)
+
+// ownPrefix begins the name of every stream and subject that a trial makes up.
+const ownPrefix = "latencydemo-"
+
+// ownNames returns n names that no other trial uses. Each is valid for a stream and for a subject.
+func ownNames(n int) []string {
+	id := strings.ToLower(rand.Text()[:8])
+	names := make([]string, n)
+	for i := range names {
+		names[i] = fmt.Sprintf("%s%s-%d", ownPrefix, id, i)
+	}
+	return names
+}
+
+// checkSubjects returns an error unless a client can publish to each subject.
+func checkSubjects(subjects []string) error {
+	isBad := func(token string) bool {
+		return token == "" || token == "*" || token == ">" || strings.ContainsAny(token, " \t\r\n")
+	}
+	for _, subject := range subjects {
+		if slices.ContainsFunc(strings.Split(subject, "."), isBad) {
+			return &driver.HintError{
+				Err:  fmt.Errorf("nobody can publish to the subject %q", subject),
+				Hint: "give --stream words with dots between them, as orders.new, without spaces and wildcards",
+			}
+		}
+	}
+	return nil
+}
+
+// Prepare changes to subjects of the trial's own if a JetStream stream of the user would store the default ones.
+func (core) Prepare(
+	ctx context.Context, t *driver.Trial, s *driver.Server,
+) ([]string, func(context.Context) error, error) {
+	if err := checkSubjects(s.Streams); err != nil {
+		return nil, nil, err
+	}
+	if stream, _ := storingStream(ctx, t, s); stream != "" && !s.StreamsNamed {
+		return ownNames(len(s.Streams)), nil, nil
+	}
+	return s.Streams, nil, nil
+}
+
+// Inspect refuses to publish into a JetStream stream of the user, unless the user has chosen the subject.
+func (core) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (facts driver.Facts, err error) {
+	err = askServer(ctx, s, func(ctx context.Context, conn *nats.Conn) error {
+		facts, _, err = serverFacts(ctx, t, s, conn)
+		return err
+	})
+	if err != nil {
+		return facts, err
+	}
+	if stream, subject := storingStream(ctx, t, s); stream != "" {
+		stored := fmt.Sprintf("the JetStream stream %s stores what is published to %s", stream, subject)
+		if !s.StreamsNamed {
+			return facts, &driver.HintError{Err: errors.New(stored), Hint: "choose a subject with --stream"}
+		}
+		facts.Warnings = append(facts.Warnings, stored)
+	}
+	return facts, nil
+}
+
+// storingStream returns a JetStream stream that stores one of the trial's subjects, and that subject. Both are "" if
+// there is no such stream, or if the server does not tell.
+func storingStream(ctx context.Context, t *driver.Trial, s *driver.Server) (stream, subject string) {
+	if !t.UsersServer {
+		return "", ""
+	}
+	storing := make([]string, len(s.Streams)) // by subject
+	// A user of core NATS need not have access to JetStream, so an error only means that the answer is unknown.
+	_ = askServer(ctx, s, func(ctx context.Context, conn *nats.Conn) error {
+		js, err := jetstream.New(conn)
+		if err != nil {
+			return err
+		}
+		return clients.ForEach(ctx, len(s.Streams), clients.ChecksAtOnce, func(ctx context.Context, i int) (err error) {
+			ctx, cancel := context.WithTimeout(ctx, clients.ConnectTimeout) // a cluster without a leader never answers
+			defer cancel()
+			if storing[i], err = js.StreamNameBySubject(ctx, s.Streams[i]); errors.Is(err, jetstream.ErrStreamNotFound) {
+				return nil
+			}
+			return err
+		})
+	})
+	if i := slices.IndexFunc(storing, func(name string) bool { return name != "" }); i >= 0 {
+		return storing[i], s.Streams[i]
+	}
+	return "", ""
+}
+
+// serverFacts returns the facts that core NATS and JetStream have in common. The server tells its version and max_payload to
+// every client, and its other limits only on its monitoring page. The page is nil unless the user gave its address.
+func serverFacts(ctx context.Context, t *driver.Trial, s *driver.Server, conn *nats.Conn) (driver.Facts, *varz, error) {
+	facts := driver.Facts{
+		Client: driver.ModuleVersion("github.com/nats-io/nats.go"),
+		Set:    map[string]string{"max_payload": formatSize(conn.MaxPayload())},
+
+		Clustered: conn.ConnectedClusterName() != "",
+	}
+	if version := conn.ConnectedServerVersion(); version != "" {
+		facts.Server = "nats-server " + version
+	}
+	if largest := t.Case.LargestMessage(); int64(largest) > conn.MaxPayload() {
+		return facts, nil, &driver.HintError{
+			Err:  fmt.Errorf("messages of %d bytes: the server's max_payload is %d", largest, conn.MaxPayload()),
+			Hint: "use a smaller --payload, or raise max_payload on the server",
+		}
+	}
+	if s.Admin == nil {
+		return facts, nil, nil
+	}
+	page, err := fetchVarz(ctx, s.Admin)
+	if err == nil && page.ID != conn.ConnectedServerId() {
+		err = errors.New("the page belongs to another server")
+	}
+	if err != nil {
+		return facts, nil, &driver.HintError{
+			Err:  fmt.Errorf("--broker-admin %s: %w", s.Admin.Redacted(), err),
+			Hint: "give the monitoring port of this server (http_port), such as http://127.0.0.1:8222",
+		}
+	}
+	facts.Set[setMaxPending] = formatSize(page.MaxPending)
+	facts.Set[setWriteDeadline] = spelledAs(t.Set[setWriteDeadline], page.WriteDeadline)
+	return facts, page, nil
+}
+
+// varz is the part of the server's monitoring page /varz that the record needs.
+type varz struct {
+	ID            string        `json:"server_id"`
+	MaxPending    int64         `json:"max_pending"`
+	WriteDeadline time.Duration `json:"write_deadline"`
+	JetStream     struct {
+		Config *struct { // nil without JetStream
+			StoreDir     string        `json:"store_dir"`
+			SyncInterval time.Duration `json:"sync_interval"`
+			SyncAlways   bool          `json:"sync_always"`
+		} `json:"config"`
+	} `json:"jetstream"`
+}
+
+func fetchVarz(ctx context.Context, admin *url.URL) (*varz, error) {
+	const maxPage = 16 << 20
+	ctx, cancel := context.WithTimeout(ctx, clients.ConnectTimeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, admin.JoinPath("varz").String(), nil)
+	if err != nil {
+		return nil, err
+	}
+	req.Close = true // the only request: leave no idle connection behind
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return nil, errors.New(resp.Status)
+	}
+	var page varz
+	return &page, json.NewDecoder(io.LimitReader(resp.Body, maxPage)).Decode(&page)
+}
+
+// formatSize writes a number of bytes as the server's configuration does, where 1MB is 1024KB.
+func formatSize(bytes int64) string {
+	unit := ""
+	for _, larger := range []string{"KB", "MB", "GB"} {
+		if bytes <= 0 || bytes%1024 != 0 {
+			break
+		}
+		bytes, unit = bytes/1024, larger
+	}
+	return strconv.FormatInt(bytes, 10) + unit
+}
+
+// spelledAs returns d as a text. If the text given means the same, such as "60s" for "1m0s", it returns that text.
+func spelledAs(given string, d time.Duration) string {
+	if parsed, err := time.ParseDuration(given); err == nil && parsed == d {
+		return given
+	}
+	return d.String()
+}

@@ -1,0 +1,364 @@
+package nats
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"felix/internal/quantity"
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
+	"felix/latencydemo/systems/internal/disk"
+)
+
+// Names of the facts that Promise needs beside the settings. If the streams of a trial differ, a fact lists each value,
+// with commas between them.
+const (
+	jetStreamFileSystem  = "file_system"
+	jetStreamPersistMode = "persist_mode"
+	jetStreamDiscard     = "discard"
+	jetStreamMaxAge      = "max_age"
+	jetStreamMaxMsgs     = "max_msgs"
+	jetStreamMaxSubject  = "max_msgs_per_subject"
+
+	noLimit = "none" // the value of a limit that is not set
+)
+
+// askJetStream is askServer for the JetStream API.
+func askJetStream(ctx context.Context, s *driver.Server, ask func(context.Context, jetstream.JetStream) error) error {
+	return askServer(ctx, s, func(ctx context.Context, conn *nats.Conn) error {
+		js, err := jetstream.New(conn)
+		if err != nil {
+			return err
+		}
+		return ask(ctx, js)
+	})
+}
+
+// streamHints has advice for refusals of a new stream, by the codes in errors.json of nats-server.
+var streamHints = map[jetstream.ErrorCode]string{
+	10005: "lower --system-set replicas or max_bytes: too few servers of the cluster have room",
+	10028: "lower --system-set max_bytes, or raise the server's max_memory_store",
+	10047: "lower --system-set max_bytes, or raise the server's max_file_store",
+	10074: "leave --system-set replicas out, or name a server of a cluster",
+	10113: "give the stream a size, as --system-set max_bytes=1GiB",
+}
+
+// streamError adds a hint to the error of a request about a stream.
+func streamError(ctx context.Context, verb, name string, err error) error {
+	hint := "the user needs JetStream and the right to publish to $JS.API.>; --stream names an existing stream"
+	if errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrJetStreamNotEnabled) {
+		hint = "start nats-server with --jetstream, or use --system nats"
+	}
+	if refusal, ok := errors.AsType[*jetstream.APIError](err); ok {
+		hint = cmp.Or(streamHints[refusal.ErrorCode], hint)
+	}
+	return &driver.HintError{Err: fmt.Errorf("%s stream %s: %w", verb, name, causeOf(ctx, err)), Hint: hint}
+}
+
+// newStreamConfig returns the configuration of a stream that the trial creates, without name and subject.
+func newStreamConfig(t *driver.Trial) (c jetstream.StreamConfig, err error) {
+	if t.Set[jetStreamStorage] == "memory" {
+		c.Storage = jetstream.MemoryStorage
+	}
+	c.Replicas, _ = strconv.Atoi(t.Set[jetStreamReplicas]) // one of the setting's values
+	if c.Replicas > 1 && !t.UsersServer {
+		return c, fmt.Errorf("replicas=%d needs a cluster: name one with --broker", c.Replicas)
+	}
+	if size := cmp.Or(t.Set[jetStreamMaxBytes], noLimit); size != noLimit {
+		if c.MaxBytes, err = quantity.ParseSize(size); err != nil {
+			return c, fmt.Errorf("%s=%s: %w", jetStreamMaxBytes, size, err)
+		}
+		if largest := t.Case.LargestMessage(); c.MaxBytes <= int64(largest) {
+			return c, fmt.Errorf("%s=%s: want %s, or more than a message of %d bytes", jetStreamMaxBytes, size, noLimit, largest)
+		}
+	}
+	return c, nil
+}
+
+// checkRoomForBacklog returns an error if a stream is too small for its share of the backlog.
+func checkRoomForBacklog(t *driver.Trial) error {
+	c := &t.Case
+	if c.Backlog == 0 {
+		return nil
+	}
+	share := int64(c.Backlog) / int64(c.AllStreams())
+	for limit := range strings.SplitSeq(t.Set[jetStreamMaxBytes], ",") {
+		if size, err := quantity.ParseSize(limit); err == nil && size <= share {
+			return fmt.Errorf("%s=%s: a stream cannot hold its %d bytes of --backlog %s", jetStreamMaxBytes, limit, share, c.Backlog)
+		}
+	}
+	return nil
+}
+
+// Prepare creates streams with names of the trial's own. If the user has named streams or subjects, it creates only the
+// streams that are missing. It returns the subject for each stream, and a function that deletes the created streams.
+func (jetStream) Prepare(
+	ctx context.Context, t *driver.Trial, s *driver.Server,
+) (subjects []string, remove func(context.Context) error, err error) {
+	config, err := newStreamConfig(t)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := checkSubjects(s.Streams); err != nil {
+		return nil, nil, err
+	}
+	var created []string
+	err = askJetStream(ctx, s, func(ctx context.Context, js jetstream.JetStream) error {
+		for i, name := range ownNames(len(s.Streams)) {
+			subject := name
+			if s.StreamsNamed {
+				subject = s.Streams[i]
+				stored, err := storedSubject(ctx, js, t, subject)
+				if err != nil {
+					return err
+				}
+				if stored != "" {
+					subjects = append(subjects, stored)
+					continue
+				}
+				if isStreamName(subject) {
+					name = subject
+				}
+			}
+			config.Name, config.Subjects = name, []string{subject}
+			_, err := js.CreateStream(ctx, config)
+			// Only an answer proves that there is no stream: after an interrupt, the server may still create it.
+			_, answered := errors.AsType[*jetstream.APIError](err)
+			refused := answered || errors.Is(err, nats.ErrNoResponders) || errors.Is(causeOf(ctx, err), nats.ErrPermissionViolation)
+			if !refused {
+				created = append(created, name)
+			}
+			if err != nil {
+				return streamError(ctx, "create", name, err)
+			}
+			subjects = append(subjects, subject)
+		}
+		return nil
+	})
+	return subjects, func(ctx context.Context) error { return deleteStreams(ctx, s, created) }, err
+}
+
+// isStreamName reports whether a subject without wildcards can also be the name of a stream.
+func isStreamName(subject string) bool { return !strings.ContainsAny(subject, `./\*>`) }
+
+// storedSubject returns the subject with which the trial publishes into an existing stream: one that has the given name,
+// or else one that stores the given subject. It returns "" if there is no such stream.
+func storedSubject(ctx context.Context, js jetstream.JetStream, t *driver.Trial, given string) (string, error) {
+	var stream jetstream.Stream
+	name, err := given, error(jetstream.ErrStreamNotFound)
+	if isStreamName(given) {
+		stream, err = js.Stream(ctx, name)
+	}
+	isSubject := errors.Is(err, jetstream.ErrStreamNotFound)
+	if isSubject {
+		if name, err = js.StreamNameBySubject(ctx, given); err == nil {
+			stream, err = js.Stream(ctx, name)
+		}
+	}
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		return "", nil
+	}
+	if err != nil {
+		return "", streamError(ctx, "look up", given, err)
+	}
+	subject, err := subjectOf(t, &stream.CachedInfo().Config)
+	if err != nil {
+		return "", &driver.HintError{Err: fmt.Errorf("stream %s: %w", name, err), Hint: "leave --stream out"}
+	}
+	if isSubject {
+		return given, nil
+	}
+	return subject, nil
+}
+
+// deleteStreams removes the streams and their messages.
+func deleteStreams(ctx context.Context, s *driver.Server, names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	left := names
+	err := askJetStream(ctx, s, func(ctx context.Context, js jetstream.JetStream) error {
+		for ; len(left) > 0; left = left[1:] {
+			if err := js.DeleteStream(ctx, left[0]); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("%d of %d streams are left, from %s on: %w", len(left), len(names), left[0], err)
+	}
+	return nil
+}
+
+// subjectOf returns the subject with which the trial publishes into an existing stream: the stream's first subject, with
+// "latencydemo" for each wildcard. It returns an error if the trial cannot use the stream.
+func subjectOf(t *driver.Trial, c *jetstream.StreamConfig) (string, error) {
+	switch largest := t.Case.LargestMessage(); {
+	case len(c.Subjects) == 0 || c.Sealed:
+		return "", errors.New("it takes no messages from publishers")
+	case c.NoAck:
+		return "", errors.New("it sends no acks")
+	case c.Retention == jetstream.WorkQueuePolicy:
+		return "", errors.New("it is a work queue, whose messages are for the user's own consumers")
+	case c.SubjectTransform != nil:
+		return "", errors.New("it changes the subjects of messages")
+	case c.MaxMsgSize > 0 && largest > int(c.MaxMsgSize):
+		return "", fmt.Errorf("messages of %d bytes: its max_msg_size is %d", largest, c.MaxMsgSize)
+	}
+	tokens := strings.Split(c.Subjects[0], ".")
+	for i, token := range tokens {
+		if token == "*" || token == ">" {
+			tokens[i] = "latencydemo"
+		}
+	}
+	return strings.Join(tokens, "."), nil
+}
+
+// streamStoring returns the stream that stores a subject from Prepare.
+func streamStoring(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.Stream, error) {
+	if strings.HasPrefix(subject, ownPrefix) && isStreamName(subject) {
+		return js.Stream(ctx, subject)
+	}
+	name, err := js.StreamNameBySubject(ctx, subject)
+	if err != nil {
+		return nil, err
+	}
+	return js.Stream(ctx, name)
+}
+
+// Inspect reads the storage, the replicas and the limits of the trial's streams, and finds out where their files are.
+func (jetStream) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (facts driver.Facts, err error) {
+	err = askJetStream(ctx, s, func(ctx context.Context, js jetstream.JetStream) error {
+		var page *varz
+		if facts, page, err = serverFacts(ctx, t, s, js.Conn()); err != nil {
+			return err
+		}
+		var name string
+		infos := make([]*jetstream.StreamInfo, len(s.Streams))
+		err = clients.ForEach(ctx, len(infos), clients.ChecksAtOnce, func(ctx context.Context, i int) error {
+			stream, err := streamStoring(ctx, js, s.Streams[i])
+			if err != nil {
+				return streamError(ctx, "look up", s.Streams[i], err)
+			}
+			infos[i] = stream.CachedInfo()
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		for _, info := range infos {
+			name = info.Config.Name
+			addStreamFacts(facts.Set, &info.Config)
+			facts.Ends = append(facts.Ends, []int64{int64(info.State.LastSeq + 1)})
+		}
+		given := t.Set[jetStreamMaxBytes]
+		if size, err := quantity.ParseSize(given); err == nil && facts.Set[jetStreamMaxBytes] == strconv.FormatInt(size, 10) {
+			facts.Set[jetStreamMaxBytes] = given // another spelling is no contradiction
+		}
+		if facts.Set[jetStreamStorage] == "memory" {
+			return nil
+		}
+		facts.Set[jetStreamFileSystem] = ""
+		if js.Conn().ConnectedClusterName() == "" { // in a cluster, other servers may hold the files
+			addFileFacts(&facts, t, s, page, name)
+		}
+		return nil
+	})
+	return facts, err
+}
+
+// addStreamFacts adds the configuration of one stream to set.
+func addStreamFacts(set map[string]string, c *jetstream.StreamConfig) {
+	limit := func(n int64) string {
+		if n <= 0 {
+			return noLimit
+		}
+		return strconv.FormatInt(n, 10)
+	}
+	maxAge := noLimit
+	if c.MaxAge > 0 {
+		maxAge = c.MaxAge.String()
+	}
+	discard := "old"
+	if c.Discard == jetstream.DiscardNew {
+		discard = "new"
+	}
+	persistMode := "default"
+	if c.PersistMode == jetstream.AsyncPersistMode {
+		persistMode = "async"
+	}
+	for name, value := range map[string]string{
+		jetStreamStorage:     strings.ToLower(c.Storage.String()),
+		jetStreamReplicas:    strconv.Itoa(c.Replicas),
+		"retention":          strings.ToLower(c.Retention.String()),
+		jetStreamPersistMode: persistMode,
+		jetStreamDiscard:     discard,
+		jetStreamMaxAge:      maxAge,
+		jetStreamMaxBytes:    limit(c.MaxBytes),
+		jetStreamMaxMsgs:     limit(c.MaxMsgs),
+		jetStreamMaxSubject:  limit(c.MaxMsgsPerSubject),
+	} {
+		if set[name] == "" {
+			set[name] = value
+		} else if !slices.Contains(strings.Split(set[name], ","), value) {
+			set[name] += "," + value
+		}
+	}
+}
+
+// addFileFacts adds how often the server syncs its files, and on which file system they are, as far as that can be found
+// out. page may be nil. stream is the name of one of the trial's streams.
+func addFileFacts(facts *driver.Facts, t *driver.Trial, s *driver.Server, page *varz, stream string) {
+	storeDir := ""
+	syncInterval := t.Set[jetStreamSyncInterval]
+	if page != nil && page.JetStream.Config != nil {
+		config := page.JetStream.Config
+		storeDir = config.StoreDir
+		syncInterval = spelledAs(syncInterval, config.SyncInterval)
+		if config.SyncAlways {
+			syncInterval = "always"
+		}
+		facts.Set[jetStreamSyncInterval] = syncInterval
+	}
+	var fileSystem string
+	switch {
+	case s.Dir != "":
+		fileSystem = disk.FileSystemOf(s.Dir)
+	case s.Pid != 0 && filepath.IsAbs(storeDir):
+		fileSystem = disk.FileSystemOf(disk.PathInProcess(s.Pid, storeDir))
+	case s.Pid != 0:
+		fileSystem = disk.FileSystemOfOpenFile(s.Pid, "/streams/"+stream+"/")
+	}
+	facts.Set[jetStreamFileSystem] = fileSystem
+	if syncInterval == "always" && disk.InMemory(fileSystem) {
+		warning := fmt.Sprintf("sync_interval=always reaches no disk: the server's files are on %s", fileSystem)
+		if s.Dir != "" {
+			warning += "; set TMPDIR to a directory on a disk"
+		}
+		facts.Warnings = append(facts.Warnings, warning)
+	}
+}
+
+// anyStream reports whether a fact has the value for any of the trial's streams.
+func anyStream(t *driver.Trial, fact, value string) bool {
+	return slices.Contains(strings.Split(t.Set[fact], ","), value)
+}
+
+// streamsDiscard reports whether a limit can make a stream discard messages that a subscriber has not read. With the
+// policy "new", a full stream refuses publishes instead, but still discards by age and per subject.
+func streamsDiscard(t *driver.Trial) bool {
+	limited := func(fact string) bool { return t.Set[fact] != "" && t.Set[fact] != noLimit }
+	discardsOld := t.Set[jetStreamDiscard] == "" || anyStream(t, jetStreamDiscard, "old") // the default
+	discardsWhenFull := discardsOld && (limited(jetStreamMaxMsgs) || limited(jetStreamMaxBytes))
+	return discardsWhenFull || limited(jetStreamMaxAge) || limited(jetStreamMaxSubject)
+}

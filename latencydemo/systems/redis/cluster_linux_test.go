@@ -1,0 +1,23 @@
+package redis_test
+
+import (
+	"fmt"
+	"testing"
+
+	"felix/internal/racetest"
+	"felix/internal/workload"
+	"felix/latencydemo/driver/drivertest"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/trialtest"
+)
+
+// The CPU time of one node is not that of the cluster.
+func TestOneNodeOfAClusterIsNotTheServer(t *testing.T) {
+	racetest.Slow(t)
+	for conf, known := range map[string]bool{"": true, fmt.Sprintf("cluster-enabled yes\ncluster-port %d", drivertest.FreePort(t)): false} {
+		addr := startRedis(t, conf).Addr
+		c := workload.Case{System: workload.SystemRedis, Topology: workload.TopologyExternal, SystemSet: plan.WithTLSOff(nil)}
+		r := trialtest.Run(t, c, func(s *plan.Spec) { s.External = &plan.External{Addr: addr, Stream: "latency"} })
+		trialtest.MustKnowUsage(t, r, known)
+	}
+}

@@ -1,0 +1,85 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
+)
+
+// Inspect implements driver.Inspector. It asks for the version and the limit of a subscriber's output buffer, which a
+// server may refuse to tell. On the user's server it also checks that the user may publish and subscribe.
+func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Facts, error) {
+	facts := driver.Facts{Client: driver.ModuleVersion("github.com/redis/go-redis/v9")}
+	c, _, err := dial(ctx, s)
+	if err != nil {
+		return facts, err
+	}
+	defer func() { _ = c.Close() }() // every reply has been read
+	facts.Server, facts.Clustered = serverVersion(ctx, c)
+	if !t.UsersServer {
+		return facts, nil
+	}
+	if limit, told := pubSubLimit(ctx, c); told {
+		value := limit.String()
+		if given, err := parseLimit(t.Set[setOutputBuffer]); err == nil && given == limit {
+			value = t.Set[setOutputBuffer] // another spelling is no contradiction
+		}
+		facts.Set = map[string]string{setOutputBuffer: value}
+	}
+	return facts, checkChannels(ctx, c, s.Streams)
+}
+
+// serverVersion returns the name and version of the server, or "" if it does not tell, and whether it is a node of a cluster.
+// No ACL can forbid HELLO, but servers before Redis 6 know only INFO.
+func serverVersion(ctx context.Context, c *redis.Client) (version string, clustered bool) {
+	if hello, err := c.Do(ctx, "HELLO", 2).Slice(); err == nil {
+		fields := map[any]any{}
+		for pair := range slices.Chunk(hello, 2) {
+			if name, ok := pair[0].(string); ok && len(pair) == 2 {
+				fields[name] = pair[1]
+			}
+		}
+		if name, version := fields["server"], fields["version"]; name != nil && version != nil {
+			return fmt.Sprintf("%v %v", name, version), fields["mode"] == "cluster"
+		}
+	}
+	info := c.InfoMap(ctx, "server")
+	if version = info.Item("Server", "redis_version"); version != "" {
+		version = "redis " + version
+	}
+	return version, info.Item("Server", "redis_mode") == "cluster"
+}
+
+// pubSubLimit asks for the output buffer limit of subscribers. Hosted servers often refuse CONFIG.
+func pubSubLimit(ctx context.Context, c *redis.Client) (limit bufferLimit, told bool) {
+	const key = "client-output-buffer-limit"
+	// The value has a class and three numbers for each kind of client.
+	for class := range slices.Chunk(strings.Fields(c.ConfigGet(ctx, key).Val()[key]), 4) {
+		if class[0] == "pubsub" {
+			limit, err := parseLimit(strings.Join(class[1:], " "))
+			return limit, err == nil
+		}
+	}
+	return bufferLimit{}, false
+}
+
+// checkChannels subscribes to the channels and leaves them again. Publishers learn of a missing permission from the
+// reply to their first message.
+func checkChannels(ctx context.Context, c *redis.Client, channels []string) error {
+	sub := c.Subscribe(ctx, channels...)
+	_, err := sub.ReceiveTimeout(ctx, clients.ServerTimeout)
+	if isNoPerm(err) {
+		err = &driver.HintError{
+			Err:  fmt.Errorf("the server refused the subscription to %s: %w", channels[0], err),
+			Hint: "allow the user +subscribe, +publish and the channel, or name another channel with --stream",
+		}
+	}
+	return errors.Join(err, sub.Close())
+}

@@ -1,0 +1,279 @@
+// Package redis measures Redis's publish and subscribe.
+package redis
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
+)
+
+func init() {
+	driver.Register("redis", pubSub{})
+	redis.SetLogger(noLog{}) // the client logs only errors that it also returns
+}
+
+// pubSub implements driver.Driver for Redis, so that the benchmark can measure PUBLISH and SUBSCRIBE. Redis replies to
+// every PUBLISH, and the reply serves as the ack.
+type pubSub struct{}
+
+func (pubSub) Describe() driver.Traits {
+	// The path is the number of a database. All databases share their channels, so any will do.
+	return driver.Traits{
+		Schemes: []driver.Scheme{
+			{Name: "redis", Port: 6379, HasPath: true}, {Name: "rediss", TLS: true, Port: 6379, HasPath: true},
+		},
+		ConcurrentSubscribe: true,
+	}
+}
+
+// setOutputBuffer names the setting that limits the server's output buffer per subscriber.
+const setOutputBuffer = "output_buffer"
+
+func (pubSub) Settings() []driver.Setting {
+	return []driver.Setting{{
+		Name:     setOutputBuffer,
+		Help:     "bytes that may wait for a subscriber before it is cut off, as HARD or 'HARD SOFT SECONDS'; 0 = no limit",
+		Default:  "32mb 8mb 60",
+		Lossless: "0",
+	}}
+}
+
+// Promise reports that a slow subscriber is cut off, unless its output buffer is unlimited.
+func (pubSub) Promise(t *driver.Trial) (runrecord.Promise, error) {
+	p := runrecord.Promise{Ack: runrecord.AckReceived, SlowReader: runrecord.SlowCutOff, Batch: t.Batch()}
+	if t.Case.Acks == workload.AcksNone {
+		p.Ack = runrecord.AckNone
+	}
+	limit, err := parseLimit(t.Set[setOutputBuffer])
+	if err != nil {
+		return p, fmt.Errorf("%s=%s: %w", setOutputBuffer, t.Set[setOutputBuffer], err)
+	}
+	if limit.hard == 0 && limit.soft == 0 {
+		p.SlowReader = runrecord.SlowCatchUp
+	}
+	p.SlowReaderAssumed = t.Assumed(setOutputBuffer)
+	return p, clients.CheckSubConns(t)
+}
+
+// MaxBacklog stays below both limits of the output buffer.
+func (pubSub) MaxBacklog(t *driver.Trial) int64 {
+	limit, _ := parseLimit(t.Set[setOutputBuffer]) // Promise has checked it
+	return clients.PayloadWithin(t, float64(min(cmp.Or(limit.soft, limit.hard), cmp.Or(limit.hard, limit.soft))))
+}
+
+func (pubSub) Serve(t *driver.Trial, at driver.Listen) driver.Command {
+	return driver.Command{
+		Args:    []string{"redis-server", "redis.conf"},
+		Files:   map[string]string{"redis.conf": serverConfig(t, at)},
+		Install: "install it with: apt-get install redis-server",
+	}
+}
+
+// serverConfig returns the configuration file of a server that stores nothing on disk.
+func serverConfig(t *driver.Trial, at driver.Listen) string {
+	limit, _ := parseLimit(t.Set[setOutputBuffer]) // Promise has checked it
+	conf := fmt.Sprintf("bind %s\n", at.Host) +
+		"protected-mode no\n" +
+		"save \"\"\n" +
+		"appendonly no\n" +
+		fmt.Sprintf("dir %s\n", quote(at.Dir)) +
+		fmt.Sprintf("client-output-buffer-limit pubsub %d %d %d\n", limit.hard, limit.soft, limit.seconds)
+	const defaultMaxClients, spare = 10_000, 16 // the bench has a few connections of its own
+	if conns := t.Case.PubConns + t.Case.SubConns + spare; conns > defaultMaxClients {
+		conf += fmt.Sprintf("maxclients %d\n", conns)
+	}
+	if !t.TLS {
+		return conf + fmt.Sprintf("port %d\n", at.Port)
+	}
+	return conf +
+		"port 0\n" + // no unencrypted port
+		fmt.Sprintf("tls-port %d\n", at.Port) +
+		fmt.Sprintf("tls-cert-file %s\n", quote(at.CertFile)) +
+		fmt.Sprintf("tls-key-file %s\n", quote(at.KeyFile)) +
+		"tls-auth-clients no\n"
+}
+
+// quote returns text as one argument in a configuration file, where \xHH stands for any byte between double quotes.
+func quote(text string) string {
+	var quoted strings.Builder
+	for _, c := range []byte(text) {
+		if c < ' ' || c == '"' || c == '\\' {
+			fmt.Fprintf(&quoted, `\x%02x`, c)
+		} else {
+			quoted.WriteByte(c)
+		}
+	}
+	return `"` + quoted.String() + `"`
+}
+
+// bufferLimit is a client-output-buffer-limit. The server disconnects a client whose unsent bytes reach hard, or stay at
+// soft or above for more than the given seconds. A limit of 0 is off.
+type bufferLimit struct{ hard, soft, seconds uint64 }
+
+// units are the units of sizes in Redis's configuration, with the binary ones first and in falling order.
+var units = []struct {
+	suffix string
+	bytes  uint64
+}{{"gb", 1 << 30}, {"mb", 1 << 20}, {"kb", 1 << 10}, {"g", 1e9}, {"m", 1e6}, {"k", 1e3}, {"b", 1}}
+
+// parseLimit parses "HARD" or "HARD SOFT SECONDS".
+func parseLimit(text string) (bufferLimit, error) {
+	fields := strings.Fields(strings.ToLower(text))
+	if len(fields) == 1 {
+		fields = append(fields, "0", "0")
+	}
+	if len(fields) == 3 {
+		hard, hardErr := parseSize(fields[0])
+		soft, softErr := parseSize(fields[1])
+		seconds, secondsErr := strconv.ParseUint(fields[2], 10, 31)
+		if errors.Join(hardErr, softErr, secondsErr) == nil {
+			return bufferLimit{hard, soft, seconds}, nil
+		}
+	}
+	return bufferLimit{}, errors.New("want a size, as 32mb, or hard limit, soft limit and seconds, as '32mb 8mb 60'")
+}
+
+func parseSize(text string) (uint64, error) {
+	for _, unit := range units {
+		if number, found := strings.CutSuffix(text, unit.suffix); found {
+			n, err := strconv.ParseUint(number, 10, 33) // so that the product has at most 63 bits
+			return n * unit.bytes, err
+		}
+	}
+	return strconv.ParseUint(text, 10, 63)
+}
+
+// String returns the shortest form that parseLimit reads.
+func (l bufferLimit) String() string {
+	size := func(n uint64) string {
+		for _, unit := range units[:3] {
+			if n > 0 && n%unit.bytes == 0 {
+				return fmt.Sprint(n/unit.bytes, unit.suffix)
+			}
+		}
+		return fmt.Sprint(n)
+	}
+	if l.soft == 0 {
+		return size(l.hard)
+	}
+	return fmt.Sprintf("%s %s %d", size(l.hard), size(l.soft), l.seconds)
+}
+
+// dial connects to s and pings it. It returns the client and the client's underlying connection.
+func dial(ctx context.Context, s *driver.Server) (*redis.Client, net.Conn, error) {
+	// go-redis does not expose its connections, so the dialer remembers the first one, which the
+	// ping below opens. Later dials open one connection per subscription.
+	var first net.Conn
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		conn, err := s.Dial(ctx)
+		if first == nil {
+			first = conn
+		}
+		return conn, err
+	}
+	password := s.Password
+	if s.User != "" && password == "" {
+		password = "nopass" // such a user takes any password; without one, go-redis would stay the default user
+	}
+	c := redis.NewClient(&redis.Options{
+		Dialer:           dial,
+		Addr:             s.Addr,
+		Username:         s.User,
+		Password:         password,
+		Protocol:         2,
+		DisableIdentity:  true,
+		PoolSize:         1,
+		PipelinePoolSize: -1,                                   // otherwise pipelines open up to ten more connections
+		DialTimeout:      clients.ConnectTimeout - time.Second, // ends first, so that the error of the dial is the one reported
+		DialerRetries:    1,
+		MaxRetries:       -1, // never retry: a repeated publish would be a duplicate
+		// go-redis ignores context cancellation, so calls need timeouts in case the server stops answering.
+		ReadTimeout:           clients.ServerTimeout,
+		WriteTimeout:          clients.ServerTimeout,
+		ContextTimeoutEnabled: true,
+	})
+	ctx, cancel := context.WithTimeout(ctx, clients.ConnectTimeout)
+	defer cancel()
+	// A user may be allowed to publish and subscribe, but not to ping.
+	if err := c.Ping(ctx).Err(); err != nil && !isNoPerm(err) {
+		_ = c.Close() // err says more
+		if redis.IsAuthError(err) {
+			err = fmt.Errorf("%w: %w", driver.ErrLogin, err)
+		}
+		return nil, nil, err
+	}
+	return c, first, nil
+}
+
+// isNoPerm reports whether err is the server's reply to a command or channel that the user's ACL does not allow.
+func isNoPerm(err error) bool { return err != nil && strings.HasPrefix(err.Error(), "NOPERM") }
+
+// Publishers returns synchronous publishers if each has a connection of its own and only one batch in flight, and so waits
+// for the replies anyway. Otherwise it returns asynchronous publishers.
+func (pubSub) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Publishers, error) {
+	oneBatchInFlight := t.Case.Load == workload.LoadClosed && t.Case.Inflight == 1
+	if oneBatchInFlight && t.Case.Publishers <= t.Case.PubConns {
+		return dialSyncPublishers(ctx, s, t.Case.PubConns)
+	}
+	return dialAsyncPublishers(ctx, s, t.Case.PubConns)
+}
+
+func (pubSub) Subscribers(ctx context.Context, _ *driver.Trial, s *driver.Server) (driver.Subscribers, error) {
+	c, _, err := dial(ctx, s)
+	return &subscribers{client: c, channels: s.Streams}, err
+}
+
+type subscribers struct {
+	client   *redis.Client // each subscription opens a connection of its own
+	channels []string      // by stream
+}
+
+// Subscribe returns once the server has confirmed the subscription.
+func (subs *subscribers) Subscribe(ctx context.Context, stream, _ int) (driver.Subscription, error) {
+	sub := subs.client.Subscribe(ctx, subs.channels[stream])
+	if _, err := sub.Receive(ctx); err != nil {
+		return nil, errors.Join(err, sub.Close())
+	}
+	return subscription{sub}, nil
+}
+
+func (subs *subscribers) Close(context.Context) error { return subs.client.Close() }
+
+type subscription struct{ sub *redis.PubSub }
+
+// Run calls Receive directly instead of using PubSub.Channel, which drops messages when its buffer is full.
+func (s subscription) Run(ctx context.Context, deliver func([][]byte)) error {
+	// Receive ignores cancellation, but returns when the subscription is closed.
+	stopWatching := context.AfterFunc(ctx, func() { _ = s.sub.Close() })
+	defer stopWatching()
+	var payload []byte
+	for {
+		received, err := s.sub.Receive(ctx)
+		if err != nil {
+			return fmt.Errorf("the server cut the subscriber off: %w", err)
+		}
+		if m, ok := received.(*redis.Message); ok { // skip replies to commands
+			payload = append(payload[:0], m.Payload...)
+			deliver([][]byte{payload})
+		}
+	}
+}
+
+func (s subscription) Dropped() uint64 { return 0 } // the client drops nothing
+
+// noLog is a go-redis logger that discards its input.
+type noLog struct{}
+
+func (noLog) Printf(context.Context, string, ...any) {}

@@ -173,6 +173,7 @@ func TransportConfig(s *TransportSettings) endpoint.Config {
 	gso, _ := transport.ParseOffload(s.GSO)
 	gro, _ := transport.ParseOffload(s.GRO)
 	merge, _ := transport.ParseOffload(s.GSOMerge)
+	raw, _ := transport.ParseOffload(s.RawSyscalls)
 	c := transport.Config{
 		ConnRecvWindow:      s.ConnRecvWindow,
 		StreamRecvWindow:    s.StreamRecvWindow,
@@ -187,6 +188,7 @@ func TransportConfig(s *TransportSettings) endpoint.Config {
 		GSO:                 gso,
 		GRO:                 gro,
 		GSOMerge:            merge,
+		RawSyscalls:         raw,
 		RecvGateBytes:       s.RecvGateBytes,
 		Diagnose:            s.Diagnose,
 	}

@@ -40,6 +40,10 @@ type Config struct {
 	// GSOMerge combines consecutive full-size writes by quic-go into one system call. quic-go writes at
 	// most 20 KiB per call, but the kernel accepts 64 KiB.
 	GSOMerge Offload
+	// RawSyscalls reads the socket, and sends small packets, without telling the Go runtime of a system
+	// call. That saves a lone message the wake-up of the runtime's monitor thread. In a process
+	// with one thread, acks also yield to other goroutines once. Linux only.
+	RawSyscalls Offload
 	// RecvGateBytes pauses reading from the socket while a connection has more than this many bytes in
 	// quic-go's receive queue, which drops packets once it holds 256. Pausing increases latency under
 	// load. If zero, reading never pauses.
@@ -185,8 +189,9 @@ func (c Config) checkSocketSettings() error {
 			c.PacketSize, minPacketSize, maxPacketSize, minPacketSize)
 	}
 	const lastValid = OffloadOff
-	if c.GSO > lastValid || c.GRO > lastValid || c.GSOMerge > lastValid {
-		return fmt.Errorf("gso %v, gro %v, gso_merge %v: want auto, on or off", c.GSO, c.GRO, c.GSOMerge)
+	if max(c.GSO, c.GRO, c.GSOMerge, c.RawSyscalls) > lastValid {
+		return fmt.Errorf("gso %v, gro %v, gso_merge %v, raw_syscalls %v: want auto, on or off",
+			c.GSO, c.GRO, c.GSOMerge, c.RawSyscalls)
 	}
 	if c.RecvGateBytes < 0 {
 		return fmt.Errorf("receive gate of %d bytes: want at least 1, or 0 for none", c.RecvGateBytes)

@@ -30,6 +30,7 @@ func TestResolveDefaults(t *testing.T) {
 		"GSO":                 "what measurement chose",
 		"GRO":                 "what measurement chose",
 		"GSOMerge":            "what measurement chose",
+		"RawSyscalls":         "what measurement chose",
 		"RecvGateBytes":       "no gate",
 		"Shared":              "sockets of their own",
 	}

@@ -11,6 +11,7 @@ const (
 	settingGSO      = "gso"
 	settingGSOMerge = "gso_merge"
 	settingGRO      = "gro"
+	settingRawCalls = "raw_syscalls"
 	settingRecvGate = "recv_gate_bytes"
 )
 
@@ -18,10 +19,27 @@ const (
 // uses the socket. An unavailable feature is never an error. It causes a warning if it was requested
 // explicitly rather than by OffloadAuto.
 func (s *socket) setOffloads(cfg Config) {
+	s.setRawCalls(cfg)
 	gsoActive := s.setGSO(cfg)
 	s.setGSOMerge(cfg, gsoActive)
 	s.setGRO(cfg)
 	s.setRecvGate(cfg)
+}
+
+// openRawCalls is a variable so that all tests can run on both kinds of calls.
+var openRawCalls = newRawCalls
+
+// setRawCalls selects who makes the system calls.
+func (s *socket) setRawCalls(cfg Config) {
+	if !cfg.RawSyscalls.on() {
+		return
+	}
+	calls, err := openRawCalls(s.udp.UDPConn, s.raw)
+	if err == nil {
+		s.udp.calls, s.udp.acksLast = calls, true
+	} else if cfg.RawSyscalls == OffloadOn {
+		s.warn(settingRawCalls, err.Error())
+	}
 }
 
 // setGSO sets up segmentation offload (GSO), which sends several packets per system call. It reports
@@ -68,7 +86,7 @@ func (s *socket) setGRO(cfg Config) {
 		return
 	}
 	s.gro = new(true)
-	s.udp.gro = newGROReader(s.udp.batch) // splits the merged datagrams for quic-go
+	s.udp.gro = newGROReader(s.udp.calls) // splits the merged datagrams for quic-go
 }
 
 // setRecvGate sets up the receive gate, which pauses reading while quic-go's receive queue is too long.
@@ -91,6 +109,9 @@ func (s *socket) warnNoEffect(cfg Config, reason string) {
 	}
 	if cfg.GRO == OffloadOn {
 		s.warn(settingGRO, reason)
+	}
+	if cfg.RawSyscalls == OffloadOn {
+		s.warn(settingRawCalls, reason)
 	}
 	if cfg.RecvGateBytes > 0 {
 		s.warn(settingRecvGate, reason)

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"net"
+	"runtime"
 	"sync"
 	"syscall"
 	"time"
@@ -19,18 +20,39 @@ import (
 // reads. Without them, writes and reads pass straight through to the socket.
 type countedConn struct {
 	*net.UDPConn
-	batch *ipv4.PacketConn // reads several datagrams per call; also works for IPv6
-	peers peerTable        // counters per remote address
-	reads WakeupMeter      // counts read system calls and their datagrams and bytes
+	calls socketCalls // makes the system calls
+	peers peerTable   // counters per remote address
+	reads WakeupMeter // counts read system calls and their datagrams and bytes
 
 	gro     *groReader // splits datagrams that the kernel has merged; nil if receive offload is off
 	gate    *recvGate  // delays reads while quic-go's queue is full; a nil gate does nothing
 	ids     *connIDs   // of a listener that sends stateless resets; otherwise nil
 	hideGSO bool       // make quic-go believe that the socket lacks segmentation offload
+
+	acksLast bool // let other goroutines run before a small packet is sent
 }
 
+// maxAckBytes is the size from which a packet probably carries a message.
+const maxAckBytes = 100
+
 func newCountedConn(conn *net.UDPConn) *countedConn {
-	return &countedConn{UDPConn: conn, batch: ipv4.NewPacketConn(conn)}
+	return &countedConn{UDPConn: conn, calls: netCalls{conn, ipv4.NewPacketConn(conn)}}
+}
+
+// socketCalls makes the system calls that read and write a socket.
+type socketCalls interface {
+	batchReader
+	msgWriter
+}
+
+type msgWriter interface {
+	WriteMsgUDP(b, oob []byte, addr *net.UDPAddr) (n, oobn int, err error)
+}
+
+// netCalls leaves the system calls to packages net and ipv4. The latter also reads IPv6.
+type netCalls struct {
+	msgWriter
+	batchReader
 }
 
 // SyscallConn gives quic-go access to the socket, which it uses to set options and detect offloads.
@@ -46,6 +68,11 @@ func (c *countedConn) SyscallConn() (syscall.RawConn, error) {
 // size. If writes to addr are being merged, the datagrams may be buffered and sent with a later write.
 // See merger for how errors are handled in that case.
 func (c *countedConn) WriteMsgUDP(b, oob []byte, addr *net.UDPAddr) (n, oobn int, err error) {
+	if c.acksLast && len(b) < maxAckBytes && runtime.GOMAXPROCS(0) == 1 {
+		// A packet this small is an ack, so a delivery that is ready should leave first. With several
+		// threads the two leave together, and a yield only lengthens the tail.
+		runtime.Gosched()
+	}
 	p := c.peers.forSend(addrPort(addr))
 	if m := p.merger.Load(); m != nil {
 		err = m.write(b, oob, addr)
@@ -67,7 +94,7 @@ func (c *countedConn) newMerger(p *peer) *merger {
 // send makes one system call and updates p's counters.
 func (c *countedConn) send(p *peer, b, oob []byte, addr *net.UDPAddr) error {
 	began := time.Now()
-	n, _, err := c.UDPConn.WriteMsgUDP(b, oob, addr)
+	n, _, err := c.calls.WriteMsgUDP(b, oob, addr)
 	if err != nil {
 		p.countSendError(err, segmentSize(oob))
 	} else {
@@ -128,7 +155,7 @@ func (c *countedConn) readWithGRO(ms []ipv4.Message, flags int) (int, error) {
 }
 
 func (c *countedConn) readWithoutGRO(ms []ipv4.Message, flags int) (int, error) {
-	n, err := c.batch.ReadBatch(ms, flags)
+	n, err := c.calls.ReadBatch(ms, flags)
 	if err != nil {
 		return n, err
 	}

@@ -4,6 +4,7 @@ package transport
 
 import (
 	"errors"
+	"net"
 	"runtime"
 	"strconv"
 	"syscall"
@@ -65,3 +66,8 @@ func splitControl(dst, oob []byte) (segment int, control []byte) { return 0, app
 // unsegmented hides UDP segmentation offload from quic-go on Linux. Other systems have no such offload,
 // so here the wrapper changes nothing.
 type unsegmented struct{ syscall.RawConn }
+
+// newRawCalls always fails: other systems have no stable interface for raw system calls.
+func newRawCalls(*net.UDPConn, syscall.RawConn) (socketCalls, error) {
+	return nil, errors.New("no raw system calls on " + runtime.GOOS)
+}

@@ -12,8 +12,6 @@ type Alarm struct {
 	// Exactly one of the two timers is non-nil.
 	kernelTimer *os.File // a read blocks until the timer expires
 	goTimer     *time.Timer
-
-	readBuf [8]byte // scratch space for reading kernelTimer
 }
 
 // New returns the most precise alarm that the system offers. On Linux, a time.Timer fires up to a millisecond late in
@@ -47,7 +45,7 @@ func (a *Alarm) Set(d time.Duration) {
 // Wait blocks until the alarm rings. It may return early, so the caller must check the clock.
 func (a *Alarm) Wait() {
 	if a.kernelTimer != nil {
-		_, _ = a.kernelTimer.Read(a.readBuf[:]) // an error counts as returning early
+		awaitKernelTimer(a.kernelTimer)
 	} else {
 		<-a.goTimer.C
 	}

@@ -3,8 +3,11 @@ package alarm
 import (
 	"os"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"felix/internal/rawcall"
 )
 
 // newKernelTimer returns a timerfd that is registered with Go's network poller, or nil if the kernel cannot create one.
@@ -28,4 +31,19 @@ func setKernelTimer(timer *os.File, d time.Duration) {
 	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(max(1, int64(d)))} // 0 would disarm the timer
 	// TimerfdSettime fails only if the descriptor is not a timer or the time is invalid. Neither can happen here.
 	_ = raw.Control(func(fd uintptr) { _ = unix.TimerfdSettime(int(fd), 0, &spec, nil) })
+}
+
+// awaitKernelTimer blocks until the timer expires, or fails. An ordinary read would wake the runtime's monitor thread just
+// before a message is sent, and that would count as latency of the system under test.
+func awaitKernelTimer(timer *os.File) {
+	raw, err := timer.SyscallConn()
+	if err != nil {
+		return
+	}
+	_ = raw.Read(func(fd uintptr) bool { // an error counts as returning early
+		rawcall.Prepare()
+		var expirations uint64
+		_, _, errno := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&expirations)), unsafe.Sizeof(expirations))
+		return errno != unix.EAGAIN
+	})
 }

@@ -12,3 +12,6 @@ func newKernelTimer() *os.File { return nil }
 
 // setKernelTimer is never called on this system.
 func setKernelTimer(*os.File, time.Duration) {}
+
+// awaitKernelTimer is never called on this system.
+func awaitKernelTimer(*os.File) {}

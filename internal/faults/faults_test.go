@@ -1,51 +1,50 @@
 package faults_test
 
 import (
-	"flag"
 	"os"
-	"path/filepath"
-	"strings"
+	"slices"
 	"testing"
+	"testing/fstest"
 
 	"felix/internal/faults"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the tables of docs/faults.md anew")
-
-// The tables of docs/faults.md must be made of these rows. So the page promises only what a test shows.
-func TestPage(t *testing.T) {
-	const begin, end = "<!-- Made of the rows in internal/faults by: go test ./internal/faults -run TestPage -rewrite -->\n", "<!-- end -->\n"
-	file := filepath.Join("..", "..", "docs", "faults.md")
-	got, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
+func TestRowsAreWhole(t *testing.T) {
+	all, err := faults.Read("../..")
+	if err != nil || len(all) == 0 {
+		t.Fatalf("%d faults, error %v", len(all), err)
 	}
-	before, rest, found := strings.Cut(string(got), begin)
-	_, after, ends := strings.Cut(rest, end)
-	if !found || !ends {
-		t.Fatalf("%s has lost the marks around its tables, %q and %q", file, begin, end)
-	}
-	want := before + begin + "\n" + faults.Markdown() + end + after
-	if *rewrite {
-		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
+	names := map[string]bool{}
+	for _, f := range all {
+		if names[f.Name] {
+			t.Errorf("the name is there twice: %+v", f)
 		}
-	} else if string(got) != want {
-		t.Errorf("%s differs from the rows; write it anew with: go test ./internal/faults -run TestPage -rewrite", file)
+		names[f.Name] = true
 	}
 }
 
-func TestRowsAreWhole(t *testing.T) {
-	names := map[string]bool{}
-	for _, table := range faults.Tables {
-		if table.Title == "" || len(table.Faults) == 0 {
-			t.Errorf("table %q has %d rows", table.Title, len(table.Faults))
+// A row that Read passed over would be a promise without a test.
+func TestNoRowIsPassedOver(t *testing.T) {
+	read := func(row string) ([]faults.Fault, error) {
+		root := t.TempDir()
+		text := "# Faults\n\n| fault | what you see | test |\n|---|---|---|\n" + row + "\n"
+		if err := os.CopyFS(root, fstest.MapFS{"docs/faults.md": {Data: []byte(text)}}); err != nil {
+			t.Fatal(err)
 		}
-		for _, f := range table.Faults {
-			if f.Name == "" || f.Seen == "" || f.Package == "" || !strings.HasPrefix(f.Test, "Test") || names[f.Name] {
-				t.Errorf("a field is empty, or the name is there twice: %+v", f)
-			}
-			names[f.Name] = true
+		return faults.Read(root)
+	}
+	got, err := read("| it rains | `--roof` helps. | `TestRain` in `a/b/` |")
+	if want := []faults.Fault{{Name: "it rains", Package: "a/b", Test: "TestRain"}}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %+v, error %v; want %+v", got, err, want)
+	}
+	for _, row := range []string{
+		"| it rains | It is wet. | |",
+		"| it rains | | `TestRain` in `a/` |",
+		"| it rains | It is wet. | `TestRain` |",
+		"it rains | It is wet. | `TestRain` in `a/`",
+	} {
+		if got, err := read(row); err == nil {
+			t.Errorf("%s: taken as %+v", row, got)
 		}
 	}
 }

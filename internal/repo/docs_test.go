@@ -69,13 +69,15 @@ func hasHeading(t *testing.T, page, anchor string) bool {
 	})
 }
 
-// Each fault in the tables of internal/faults names a test, and that test must exist.
+// Each fault in the tables of docs/faults.md names a test, and that test must exist.
 func TestEveryFaultHasItsTest(t *testing.T) {
-	for _, table := range faults.Tables {
-		for _, f := range table.Faults {
-			if !hasTest(t, f.Package, f.Test) {
-				t.Errorf("%q: %s has no test function %s", f.Name, f.Package, f.Test)
-			}
+	all, err := faults.Read(".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range all {
+		if !hasTest(t, f.Package, f.Test) {
+			t.Errorf("%q: %s has no test function %s", f.Name, f.Package, f.Test)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -12,81 +11,25 @@ import (
 	"felix/internal/quantity"
 )
 
-// Markdown generates docs/configuration.md: a table of the settings in each section, and a table of
-// the unsupported names. TestMarkdownIsTheTable checks that the file is up to date, and regenerates
-// it when run with -rewrite.
-func Markdown() string {
-	var b strings.Builder
-	b.WriteString(pageIntro)
-	writeSection(&b, "broker", "Broker", "These apply to brokerd and to the broker of a trial.")
-	writeSection(&b, "client", "Client", "These apply to publishers and subscribers.")
-	writeSection(&b, "transport", "Transport", "These apply to the broker and to clients.")
-	b.WriteString(trialSection)
-	writeUnsupported(&b)
-	return b.String()
-}
-
-// pageIntro is not a raw string, because it contains backquotes.
-const pageIntro = "# Configuration\n" +
-	"\n" +
-	"<!-- Made of the settings table by: go test ./internal/settings -run TestMarkdown -rewrite -->\n" +
-	"\n" +
-	"Every setting has a default, a key in YAML and an environment variable. " +
-	"Values come from the default, the YAML file\n" +
-	"(`--config FILE` or `" + ConfigEnv + "`), the environment and flags. " +
-	"A later one of these overrides an earlier\n" +
-	"one. The file has lines of `key: value`, alone or under `broker:` and the like. " +
-	"An unknown name or an invalid value is an error.\n" +
-	"`/stats` of a broker and the record of every trial show the value of each setting, " +
-	"and where it came from.\n" +
-	"\n" +
-	"Values are [written as in flags](running.md#values). " +
-	"In a grid, a setting is the factor SECTION.KEY. On the command\n" +
-	"line of latencydemo, write `--SECTION-set KEY=VALUE`. " +
-	"[broker.md](broker.md#backpressure) explains the checkpoints.\n" +
-	"\n" +
-	"The defaults are those of brokerd. " +
-	"A trial [overrides some of them](#settings-in-a-trial).\n"
-
-// trialSection says what latencydemo changes. TestPageHasTrialSettings, in its package plan, checks it.
-const trialSection = "\n## Settings in a trial\n" +
-	"\n" +
-	"`latencydemo --dry-run` prints every value in effect. Your own settings override the policy and the profile.\n" +
-	"\n" +
-	"| set by | settings |\n" +
-	"|---|---|\n" +
-	"| every policy | `client_sub_queue_policy: block` |\n" +
-	"| `--policy lossless`, the default | `pub_ingress_wait: true`, `subscriber_queue_policy: block`, " +
-	"`subscriber_lane_queue_policy: block`, `subscriber_queue_max_bytes: 8MiB`, `subscriber_egress_max_bytes: 16MiB` |\n" +
-	"| `--profile` | those in `presets/profiles.yml` |\n" +
-	"| only a flag | `publish_conn_pool` (`--pub-conns`), `publish_streams_per_conn` (`--pub-streams-per-conn`), " +
-	"`publish_sharding` (`--sharding`), `event_conn_pool` (`--sub-conns`), `streams` (`--streams`), " +
-	"`auth_tenant_id` (`--tenant`), `auth_token` (`--token`), `conn_stats_ms` (`--conn-stats`), " +
-	"`diagnose` (`--diagnose`) |\n" +
-	"| only the trial | `quic_bind`, `metrics_bind`, `caches`, `shutdown_drain_timeout_ms`, `tls_cert`, `tls_key`, " +
-	"`auth_jwks` |\n"
-
-// writeSection writes a heading and the table of the settings in one section.
-func writeSection(b *strings.Builder, section, title, intro string) {
-	writeHeading(b, title, intro)
-	b.WriteString(tableLines.Head("key", "variable", "default", "takes", "meaning"))
-	for _, k := range Keys() {
-		if k.Section == section {
-			b.WriteString(tableLines.Row(inlineCode(k.Name), inlineCode(k.Env), codeOrDash(k.Default), k.validValues(), k.Help))
+// MarkdownTables generates the tables of docs/configuration.md, by their headings: one of the settings
+// in each section, and one of the unsupported names. TestMarkdownIsTheTable checks that they are up to
+// date, and regenerates them when run with -rewrite.
+func MarkdownTables() map[string]string {
+	lines := markup.Table{Escape: markup.EscapePipes, Tight: true}
+	byHeading := map[string]string{}
+	for _, t := range tables() {
+		text := lines.Head("key", "variable", "default", "takes", "meaning")
+		for _, k := range t.keys {
+			text += lines.Row(inlineCode(k.Name), inlineCode(k.Env), codeOrDash(k.Default), k.validValues(), k.Help)
 		}
+		byHeading[t.typ.Name()] = text
 	}
-}
-
-// writeUnsupported writes a heading and the table of the variables that are refused.
-func writeUnsupported(b *strings.Builder) {
-	const intro = "These settings of the original Felix are not supported with quic-go. " +
-		"Using one is an error in every layer, because a\n" +
-		"setting that is silently ignored would mislead whoever tunes it."
-	writeHeading(b, "Names that are refused", intro)
-	b.WriteString(tableLines.Head("variable", "instead"))
+	text := lines.Head("variable", "instead")
 	for _, name := range slices.Sorted(maps.Keys(refused)) {
-		b.WriteString(tableLines.Row(inlineCode(name), refused[name]))
+		text += lines.Row(inlineCode(name), refused[name])
 	}
+	byHeading["Names that are refused"] = text
+	return byHeading
 }
 
 // validValues describes the values that the setting accepts, for example "ms, 1 to 3600000".
@@ -131,12 +74,6 @@ func (k *Key) bounds() string {
 	}
 	return prefix + format(k.min) + " to " + format(k.max)
 }
-
-func writeHeading(b *strings.Builder, title, intro string) {
-	fmt.Fprintf(b, "\n## %s\n\n%s\n\n", title, intro)
-}
-
-var tableLines = markup.Table{Escape: markup.EscapePipes, Tight: true}
 
 // codeOrDash formats s as inline code, or returns a dash if s is empty.
 func codeOrDash(s string) string {

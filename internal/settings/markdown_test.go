@@ -2,28 +2,39 @@ package settings_test
 
 import (
 	"flag"
+	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"felix/internal/settings"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/configuration.md anew from the table")
+var rewrite = flag.Bool("rewrite", false, "write the tables of docs/configuration.md anew")
 
 // docs/configuration.md must contain every setting and be up to date.
 func TestMarkdownIsTheTable(t *testing.T) {
 	file := filepath.Join("..", "..", "docs", "configuration.md")
-	want := settings.Markdown()
+	got, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := string(got)
+	for heading, table := range settings.MarkdownTables() {
+		at := regexp.MustCompile(`\n## ` + heading + `\n(?:\n|[^|#\n].*\n)*((?:\|.*\n)+)`).FindStringSubmatchIndex(want)
+		if at == nil {
+			t.Fatalf("%s has no table under the heading %q", file, heading)
+		}
+		want = want[:at[2]] + table + want[at[3]:]
+	}
 	if *rewrite {
 		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
-	}
-	got, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
+		return
 	}
 	if string(got) != want {
 		t.Errorf("%s is not what the table says; write it anew with: go test ./internal/settings -run TestMarkdown -rewrite", file)
@@ -31,7 +42,7 @@ func TestMarkdownIsTheTable(t *testing.T) {
 }
 
 func TestMarkdownHasEverything(t *testing.T) {
-	text := settings.Markdown()
+	text := strings.Join(slices.Collect(maps.Values(settings.MarkdownTables())), "")
 	for _, k := range settings.Keys() {
 		if !strings.Contains(text, "| `"+k.Name+"` | `"+k.Env+"` |") {
 			t.Errorf("%s %s is missing", k.Section, k.Name)

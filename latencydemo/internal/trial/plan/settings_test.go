@@ -1,15 +1,18 @@
 package plan
 
 import (
+	"os"
 	"strings"
 	"testing"
-
-	"felix/internal/settings"
 )
 
 // docs/configuration.md gave only defaults, although a trial runs with other values.
 func TestPageHasTrialSettings(t *testing.T) {
-	_, section, _ := strings.Cut(settings.Markdown(), "\n## Settings in a trial\n")
+	page, err := os.ReadFile("../../../../docs/configuration.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "\n## Settings in a trial\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	var want []string
 	for _, layer := range []map[string]string{everyPolicySettings, losslessPolicySettings} {
@@ -26,7 +29,7 @@ func TestPageHasTrialSettings(t *testing.T) {
 	}
 	for _, text := range want {
 		if !strings.Contains(section, text) {
-			t.Errorf("trialSection in internal/settings/markdown.go lacks %s", text)
+			t.Errorf("docs/configuration.md lacks %s among the settings in a trial", text)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"reflect"
 	"slices"
 )
 
@@ -83,14 +82,13 @@ func Unmarshal(data []byte, targets ...any) (*Resolved, error) {
 
 // jsonSection holds the decoded settings of one section, by key. The values are not validated yet.
 type jsonSection = map[string]struct {
-	Value any    `json:"value"`
-	From  string `json:"from"`
+	Value json.RawMessage `json:"value"`
+	From  string          `json:"from"`
 }
 
 // decodeSections decodes data, which must hold a single JSON value.
 func decodeSections(data []byte) (map[string]jsonSection, error) {
 	dec := json.NewDecoder(bytes.NewReader(data))
-	dec.UseNumber() // as float64, integers above 2^53 would lose digits
 	dec.DisallowUnknownFields()
 	var sections map[string]jsonSection
 	if err := dec.Decode(&sections); err != nil {
@@ -135,60 +133,27 @@ func (ld *loader) checkComplete() error {
 	return nil
 }
 
-// fromJSON validates a decoded JSON value and converts it to the type that parseText returns for k.
+// fromJSON validates a JSON value and converts it to the type that parseText returns for k.
 // Marshal wrote the value, so its JSON type must match the setting: "5" is not accepted for 5.
-func (k *Key) fromJSON(v any) (any, error) {
-	switch v := v.(type) {
-	case json.Number:
-		if n, err := parseInt(v.String()); err == nil && k.isInt() {
-			return k.checkNumber(n)
-		}
-	case bool:
-		if k.isBool() {
-			return v, nil
-		}
-	case string:
-		if k.goType.Kind() == reflect.String {
-			return k.checkString(v)
-		}
-	case []any:
-		return k.listFromJSON(v)
-	case map[string]any:
-		return k.mapFromJSON(v)
+func (k *Key) fromJSON(raw json.RawMessage) (any, error) {
+	switch {
+	case k.isInt():
+		return decodeValue(raw, k.checkNumber)
+	case k.isBool():
+		return decodeValue(raw, func(on bool) (any, error) { return on, nil })
+	case k.isList():
+		return decodeValue(raw, k.checkList)
+	case k.isMap():
+		return decodeValue(raw, k.checkMap)
 	}
-	return nil, wrongType(v)
+	return decodeValue(raw, k.checkString)
 }
 
-// listFromJSON is fromJSON for an array. The error quotes the first item that does not fit k.
-func (k *Key) listFromJSON(items []any) (any, error) {
-	if len(items) == 0 && !k.isList() {
-		return nil, wrongType(items)
+// decodeValue decodes raw, which must be a T and not null, and passes it to check.
+func decodeValue[T any](raw json.RawMessage, check func(T) (any, error)) (any, error) {
+	var value *T
+	if err := json.Unmarshal(raw, &value); err != nil || value == nil {
+		return nil, fmt.Errorf("%s: wrong type", raw)
 	}
-	list := make([]string, 0, len(items))
-	for _, item := range items {
-		s, isString := item.(string)
-		if !isString || !k.isList() {
-			return nil, wrongType(item)
-		}
-		list = append(list, s)
-	}
-	return k.checkList(list)
+	return check(*value)
 }
-
-// mapFromJSON is fromJSON for an object. The error quotes an item that does not fit k.
-func (k *Key) mapFromJSON(items map[string]any) (any, error) {
-	if len(items) == 0 && !k.isMap() {
-		return nil, wrongType(items)
-	}
-	files := make(map[string]string, len(items))
-	for tenant, item := range items {
-		file, isString := item.(string)
-		if !isString || !k.isMap() {
-			return nil, wrongType(item)
-		}
-		files[tenant] = file
-	}
-	return k.checkMap(files)
-}
-
-func wrongType(v any) error { return fmt.Errorf("%v: wrong type", v) }

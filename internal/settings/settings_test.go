@@ -366,6 +366,8 @@ func TestDocumentIsStrict(t *testing.T) {
 		"two values":      {`}}}`, `}}} {}`},
 		"list of numbers": {`"streams":{"value":[]`, `"streams":{"value":[1]`},
 		"null":            {`"streams":{"value":[]`, `"streams":{"value":null`},
+		"null in a list":  {`"streams":{"value":[]`, `"streams":{"value":[null]`},
+		"no value":        {`"value":1024,`, ``},
 		"list for a map":  {`"auth_jwks":{"value":{}`, `"auth_jwks":{"value":[]`},
 	} {
 		t.Run(name, func(t *testing.T) {

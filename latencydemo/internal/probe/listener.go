@@ -17,18 +17,17 @@ type listener struct {
 	tcp    net.Listener        // nil over QUIC
 	tls    *tls.Config         // nil without TLS
 
+	closeTCPConns context.CancelFunc // nil over QUIC
+
 	closeOnce sync.Once
 	closeErr  error
 
-	wg       sync.WaitGroup // tracks the accept loops and the handlers
-	mu       sync.Mutex     // guards closed and tcpConns
-	closed   bool
-	tcpConns map[net.Conn]struct{} // open connections, kept for close
+	wg sync.WaitGroup // tracks the accept loops and the handlers
 }
 
 // listen opens cfg.Addr and accepts streams in the background until the listener is closed.
 func listen(cfg Config, handle func(stream)) (*listener, error) {
-	l := &listener{handle: handle, tcpConns: map[net.Conn]struct{}{}}
+	l := &listener{handle: handle}
 	if cfg.Network == QUIC {
 		quicListener, err := transport.Listen(cfg.Addr, cfg.TLS, cfg.Transport)
 		if err != nil {
@@ -47,7 +46,9 @@ func listen(cfg Config, handle func(stream)) (*listener, error) {
 	if cfg.Network == TLS {
 		l.tls = cfg.TLS
 	}
-	l.wg.Go(l.acceptTCP)
+	ctx, cancel := context.WithCancel(context.Background())
+	l.closeTCPConns = cancel
+	l.wg.Go(func() { l.acceptTCP(ctx) })
 	return l, nil
 }
 
@@ -78,53 +79,34 @@ func (l *listener) acceptStreams(c *transport.Conn) {
 	}
 }
 
-func (l *listener) acceptTCP() {
+func (l *listener) acceptTCP(ctx context.Context) {
 	for {
 		c, err := l.tcp.Accept()
 		if err != nil {
 			return // the listener is closed
 		}
-		l.wg.Go(func() { l.serveTCP(c.(*net.TCPConn)) })
+		l.wg.Go(func() { l.serveTCP(ctx, c.(*net.TCPConn)) })
 	}
 }
 
 // serveTCP performs the TLS handshake if TLS is configured, runs the handler and closes c.
-func (l *listener) serveTCP(c *net.TCPConn) {
-	if !l.register(c) {
-		_ = c.Close() // nothing was written, so an error does not matter
-		return
-	}
-	defer l.unregisterAndClose(c)
+// It closes c earlier if ctx is done, which unblocks the handler.
+func (l *listener) serveTCP(ctx context.Context, c *net.TCPConn) {
+	defer c.Close()
+	unwatch := context.AfterFunc(ctx, func() { _ = c.Close() }) // may be closed already
+	defer unwatch()
 
 	if l.tls == nil {
 		l.handle(tcpStream{c})
 		return
 	}
 	tlsConn := tls.Server(c, l.tls)
-	ctx, cancel := context.WithTimeout(context.Background(), helloTimeout)
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
 	if err := tlsConn.HandshakeContext(ctx); err != nil {
 		return // not one of our dialers, or it rejected the certificate; the client sees the error too
 	}
 	l.handle(tcpStream{tlsConn})
-}
-
-// register adds c to the connections that close will close. It returns false if it is too late for that.
-func (l *listener) register(c net.Conn) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed {
-		return false
-	}
-	l.tcpConns[c] = struct{}{}
-	return true
-}
-
-func (l *listener) unregisterAndClose(c net.Conn) {
-	l.mu.Lock()
-	delete(l.tcpConns, c)
-	l.mu.Unlock()
-	_ = c.Close() // may be closed already
 }
 
 // close stops accepting, closes all connections and waits for the handlers. Later calls return the
@@ -140,13 +122,4 @@ func (l *listener) close() error {
 		l.wg.Wait()
 	})
 	return l.closeErr
-}
-
-func (l *listener) closeTCPConns() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.closed = true
-	for c := range l.tcpConns {
-		_ = c.Close() // unblocks the connection's handler
-	}
 }

@@ -48,7 +48,7 @@ func (c *slowClient) replies(t *testing.T) (out []any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for r := bytes.NewReader(c.got.Bytes()); ; {
-		h, body, err := wire.ReadFrame(r, 0, nil)
+		h, body, err := wire.ReadFrame(r, 0)
 		if errors.Is(err, io.EOF) {
 			return out
 		}

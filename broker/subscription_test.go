@@ -101,7 +101,7 @@ func (s *testSink) Context() context.Context         { return s.ended }
 func (s *testSink) offsets(t *testing.T) (out []uint64, frames int) {
 	t.Helper()
 	for r := bytes.NewReader(s.got.Bytes()); ; frames++ {
-		h, body, err := wire.ReadFrame(r, 1<<30, nil)
+		h, body, err := wire.ReadFrame(r, 1<<30)
 		if errors.Is(err, io.EOF) {
 			return out, frames
 		}

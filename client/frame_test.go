@@ -50,7 +50,7 @@ func FuzzFrameReader(f *testing.F) {
 		in := newFrameReader(&chunked{data: data, sizes: sizes}, buffer, limit)
 		plain := bytes.NewReader(data)
 		for {
-			wantHead, wantBody, wantErr := wire.ReadFrame(plain, limit, nil)
+			wantHead, wantBody, wantErr := wire.ReadFrame(plain, limit)
 			ready := in.ready()
 			head, body, err := in.next()
 			if ready && err != nil && wantErr == nil {

@@ -110,7 +110,7 @@ func Bytes(payloads []string) [][]byte {
 
 // Frame reads one frame of any kind. It blocks until the frame has arrived.
 func (s *Stream) Frame() (Header, []byte, error) {
-	return wire.ReadFrame(s.Recv, wire.DefaultMaxFrameBytes, nil)
+	return wire.ReadFrame(s.Recv, wire.DefaultMaxFrameBytes)
 }
 
 // Next reads one reply and returns it as a Message or a PublishAck.

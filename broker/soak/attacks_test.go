@@ -193,7 +193,7 @@ func ask(s *quic.Stream, m, want wire.Message) error {
 	if _, err := s.Write(wire.AppendMessage(nil, m)); err != nil {
 		return err
 	}
-	_, body, err := wire.ReadFrame(s, 0, nil)
+	_, body, err := wire.ReadFrame(s, 0)
 	if err != nil {
 		return err
 	}
@@ -250,7 +250,7 @@ func (a *attacker) publish(ctx context.Context, n int, payloads [][]byte) error 
 		}
 	}
 	for range n {
-		if _, _, err := wire.ReadFrame(s, 0, nil); err != nil {
+		if _, _, err := wire.ReadFrame(s, 0); err != nil {
 			return err
 		}
 	}

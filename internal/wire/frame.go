@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -80,44 +81,24 @@ func ReadHeader(r io.Reader, maxFrameBytes int) (Header, error) {
 	return ParseHeader(b[:], maxFrameBytes)
 }
 
-// ReadFrame reads one frame from r and returns its header and body. The body is stored in buf if buf has
-// enough capacity; buf may be nil. Errors are as for ReadHeader, plus io.ErrUnexpectedEOF if r ends within
-// the body.
-func ReadFrame(r io.Reader, maxFrameBytes int, buf []byte) (Header, []byte, error) {
+// ReadFrame reads one frame from r and returns its header and body. Errors are as for ReadHeader, plus
+// io.ErrUnexpectedEOF if r ends within the body.
+func ReadFrame(r io.Reader, maxFrameBytes int) (Header, []byte, error) {
 	h, err := ReadHeader(r, maxFrameBytes)
 	if err != nil {
 		return Header{}, nil, err
 	}
-	body, err := readBody(r, h.Length, buf)
-	return h, body, err
-}
-
-// maxInitialAlloc is the most that readBody allocates before any byte of the body has arrived.
-const maxInitialAlloc = 64 << 10
-
-// readBody reads length bytes from r into buf. If buf is too small, it doubles the buffer as the bytes
-// arrive. Allocating length bytes at once would let an attacker force a large allocation by sending
-// only a header.
-func readBody(r io.Reader, length int, buf []byte) ([]byte, error) {
-	body := buf[:0]
-	for len(body) < length {
-		if len(body) == cap(body) {
-			doubled := max(maxInitialAlloc, 2*len(body))
-			grown := make([]byte, len(body), min(length, doubled))
-			copy(grown, body)
-			body = grown
-		}
-		end := min(length, cap(body))
-		_, err := io.ReadFull(r, body[len(body):end])
-		if err == io.EOF { // the header has promised more bytes
-			return nil, io.ErrUnexpectedEOF
-		}
-		if err != nil {
-			return nil, err
-		}
-		body = body[:end]
+	// The buffer grows as the bytes arrive. Allocating h.Length bytes at once would let an attacker
+	// force a large allocation by sending only a header.
+	var body bytes.Buffer
+	_, err = io.CopyN(&body, r, int64(h.Length))
+	if err == io.EOF { // the header has promised more bytes
+		err = io.ErrUnexpectedEOF
 	}
-	return body, nil
+	if err != nil {
+		return h, nil, err
+	}
+	return h, body.Bytes(), nil
 }
 
 // Flags is the flags field of a frame header, which identifies the kind of body: 0 for a JSON message,

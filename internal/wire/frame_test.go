@@ -3,7 +3,6 @@ package wire_test
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"runtime"
 	"strings"
@@ -103,7 +102,7 @@ func TestEveryCut(t *testing.T) {
 			if n == 0 {
 				want = io.EOF
 			}
-			if _, _, err := wire.ReadFrame(bytes.NewReader(frame[:n]), 0, nil); err != want {
+			if _, _, err := wire.ReadFrame(bytes.NewReader(frame[:n]), 0); err != want {
 				t.Errorf("%T: stream cut at byte %d of %d: error %v, want %v", v, n, len(frame), err, want)
 			}
 			if n < wire.HeaderLen {
@@ -184,7 +183,7 @@ func TestReadFrameAllocation(t *testing.T) {
 	src := wire.Header{Length: wire.DefaultMaxFrameBytes}.Append(nil)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	if _, _, err := wire.ReadFrame(bytes.NewReader(src), 0, nil); err != io.ErrUnexpectedEOF {
+	if _, _, err := wire.ReadFrame(bytes.NewReader(src), 0); err != io.ErrUnexpectedEOF {
 		t.Errorf("error %v, want io.ErrUnexpectedEOF", err)
 	}
 	runtime.ReadMemStats(&after)
@@ -193,27 +192,19 @@ func TestReadFrameAllocation(t *testing.T) {
 	}
 }
 
-func TestReadFrameBuffer(t *testing.T) {
+func TestReadFrameLeavesTheRest(t *testing.T) {
 	body := []byte(strings.Repeat("x", 300<<10))
 	frame := append(wire.Header{Length: len(body)}.Append(nil), body...)
-	for _, size := range []int{0, 1, 100 << 10, len(body), len(body) + 1} {
-		t.Run(fmt.Sprint(size), func(t *testing.T) {
-			buf := make([]byte, size)
-			r := bytes.NewReader(append(bytes.Clone(frame), "next"...))
-			h, got, err := wire.ReadFrame(r, 0, buf)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if h.Length != len(body) || !bytes.Equal(got, body) {
-				t.Errorf("body of %d bytes, want the %d written", len(got), len(body))
-			}
-			if inBuf := size > 0 && &got[0] == &buf[0]; inBuf != (size >= len(body)) {
-				t.Errorf("body in the caller's buffer of %d bytes: %v", size, inBuf)
-			}
-			if rest, _ := io.ReadAll(r); string(rest) != "next" {
-				t.Errorf("left in the stream: %q, want %q", rest, "next")
-			}
-		})
+	r := bytes.NewReader(append(frame, "next"...))
+	h, got, err := wire.ReadFrame(r, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if h.Length != len(body) || !bytes.Equal(got, body) {
+		t.Errorf("body of %d bytes, want the %d written", len(got), len(body))
+	}
+	if rest, _ := io.ReadAll(r); string(rest) != "next" {
+		t.Errorf("left in the stream: %q, want %q", rest, "next")
 	}
 }
 
@@ -223,7 +214,7 @@ func TestReadHeaderKeepsCause(t *testing.T) {
 	good := wire.Header{Length: 5}.Append(nil)
 	for n := range len(good) + 3 {
 		src := append(bytes.Clone(good), "abc"...)[:n]
-		_, _, err := wire.ReadFrame(io.MultiReader(bytes.NewReader(src), errReader{reset}), 0, nil)
+		_, _, err := wire.ReadFrame(io.MultiReader(bytes.NewReader(src), errReader{reset}), 0)
 		if !errors.Is(err, reset) {
 			t.Errorf("reset after %d bytes: error %v, want %v", n, err, reset)
 		}

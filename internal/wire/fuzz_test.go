@@ -51,7 +51,7 @@ func FuzzReadFrame(f *testing.F) {
 	}
 	f.Add([]byte("FLX1\x00\x01\x00\x00\xff\xff\xff\xff"), 0)
 	f.Fuzz(func(t *testing.T, src []byte, limit int) {
-		h, body, err := wire.ReadFrame(bytes.NewReader(src), limit, make([]byte, 7))
+		h, body, err := wire.ReadFrame(bytes.NewReader(src), limit)
 		if err == nil {
 			if got := append(h.Append(nil), body...); !bytes.HasPrefix(src, got) {
 				t.Fatalf("frame %x, read from %x", got, src)

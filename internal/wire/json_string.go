@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/bits"
+	"strconv"
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -174,20 +175,9 @@ func codeUnit(b []byte) rune {
 	if len(b) < unicodeEscapeLen || b[0] != '\\' || b[1] != 'u' {
 		return noCodeUnit
 	}
-	var r rune
-	for _, c := range b[len(`\u`):unicodeEscapeLen] {
-		var digit byte
-		switch {
-		case isDigit(c):
-			digit = c - '0'
-		case 'a' <= c && c <= 'f':
-			digit = c - 'a' + 10
-		case 'A' <= c && c <= 'F':
-			digit = c - 'A' + 10
-		default:
-			return noCodeUnit
-		}
-		r = r<<4 | rune(digit)
+	unit, err := strconv.ParseUint(string(b[len(`\u`):unicodeEscapeLen]), 16, 16)
+	if err != nil {
+		return noCodeUnit
 	}
-	return r
+	return rune(unit)
 }

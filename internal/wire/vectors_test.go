@@ -41,7 +41,7 @@ func encode(t testing.TB, v any) []byte {
 
 // decode is the inverse of encode.
 func decode(frame []byte) (any, error) {
-	h, body, err := wire.ReadFrame(bytes.NewReader(frame), 0, nil)
+	h, body, err := wire.ReadFrame(bytes.NewReader(frame), 0)
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +140,7 @@ func checkDescription(t *testing.T, file string, frame []byte) {
 	if err := json.Unmarshal(text, &desc); err != nil {
 		t.Fatal(err)
 	}
-	h, body, err := wire.ReadFrame(bytes.NewReader(frame), 0, nil)
+	h, body, err := wire.ReadFrame(bytes.NewReader(frame), 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,6 @@ import (
 // Config describes a link.
 type Config struct {
 	Server string // host:port to which the clients' datagrams are forwarded
-	Listen string // host:port that clients send to; if empty, a free port on 127.0.0.1
 	Up     Path   // from the clients to the server
 	Down   Path   // from the server to the clients
 	Seed   uint64 // seeds all random decisions
@@ -90,7 +89,7 @@ func (c *client) replaceSocket(socket *net.UDPConn) (old *net.UDPConn) {
 // close together share a system call.
 const wakeLatency = 50 * time.Microsecond
 
-// Start opens the link. It fails if an address or a path is invalid.
+// Start opens the link, on a free port of 127.0.0.1. It fails if an address or a path is invalid.
 func Start(cfg Config) (*Link, error) {
 	up, down, err := pathsWithDefaults(cfg.Up, cfg.Down)
 	if err != nil {
@@ -100,10 +99,11 @@ func Start(cfg Config) (*Link, error) {
 	if err != nil {
 		return nil, fmt.Errorf("link: server: %w", err)
 	}
-	listener, err := listenForClients(cfg.Listen)
+	listener, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		return nil, fmt.Errorf("link: %w", err)
 	}
+	tuneSocket(listener)
 	l := &Link{server: server, listener: listener, clients: map[netip.AddrPort]*client{}}
 	l.up = startDelayQueue(newModel(up, cfg.Seed, upDirection), alarm.New(), wakeLatency, l.sendUp)
 	l.down = startDelayQueue(newModel(down, cfg.Seed, downDirection), alarm.New(), wakeLatency, l.sendDown)
@@ -120,22 +120,6 @@ func resolveServer(hostPort string) (*net.UDPAddr, error) {
 		return nil, fmt.Errorf("%q has no port", hostPort)
 	}
 	return addr, nil
-}
-
-func listenForClients(hostPort string) (*net.UDPConn, error) {
-	if hostPort == "" {
-		hostPort = "127.0.0.1:0"
-	}
-	addr, err := net.ResolveUDPAddr("udp", hostPort)
-	if err != nil {
-		return nil, err
-	}
-	listener, err := net.ListenUDP("udp", addr)
-	if err != nil {
-		return nil, err
-	}
-	tuneSocket(listener)
-	return listener, nil
 }
 
 // Addr returns the address that clients must use in place of the server's.

@@ -149,7 +149,7 @@ func TestBurstsArriveWhole(t *testing.T) {
 
 func TestStartRefuses(t *testing.T) {
 	for _, cfg := range []link.Config{
-		{}, {Server: "127.0.0.1:1", Listen: "nowhere"}, {Server: "127.0.0.1:1", Up: link.Path{Loss: 2}}, {Server: "127.0.0.1:1", Down: link.Path{Loss: 2}},
+		{}, {Server: "127.0.0.1:1", Up: link.Path{Loss: 2}}, {Server: "127.0.0.1:1", Down: link.Path{Loss: 2}},
 	} {
 		if l, err := link.Start(cfg); err == nil {
 			_ = l.Close()

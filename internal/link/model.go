@@ -132,7 +132,7 @@ func (m *model) scheduleArrival(sentAt time.Time) time.Time {
 		arrives = m.lastArrival
 	}
 	if m.happens(m.path.Reorder) {
-		return arrives.Add(m.path.ReorderBy) // lastArrival stays, so later datagrams can overtake this one
+		return arrives.Add(reorderBy) // lastArrival stays, so later datagrams can overtake this one
 	}
 	m.lastArrival = arrives
 	return arrives

@@ -33,8 +33,6 @@ type Path struct {
 	Duplicate float64
 	// Reorder is the fraction of datagrams that are held back, so that later ones overtake them.
 	Reorder float64
-	// ReorderBy is the extra delay of a datagram that is held back. Zero means 1 ms.
-	ReorderBy time.Duration
 
 	// MaxDatagram is the maximum UDP payload in bytes. Larger datagrams are dropped silently, as by an
 	// MTU black hole. Zero means no limit.
@@ -42,7 +40,7 @@ type Path struct {
 }
 
 const (
-	defaultReorderBy = time.Millisecond
+	reorderBy        = time.Millisecond // the extra delay of a datagram that is held back
 	defaultQueueTime = 100 * time.Millisecond
 	minDefaultQueue  = 64 << 10
 	maxQueueTime     = 24 * time.Hour // far below the time at which a time.Duration overflows
@@ -65,9 +63,6 @@ func pathsWithDefaults(up, down Path) (Path, Path, error) {
 func (p Path) withDefaults() (Path, error) {
 	if err := p.validate(); err != nil {
 		return p, err
-	}
-	if p.ReorderBy == 0 {
-		p.ReorderBy = defaultReorderBy
 	}
 	if p.Queue == 0 {
 		queueBytes := int64(float64(p.Rate) * defaultQueueTime.Seconds())
@@ -110,8 +105,6 @@ func (p Path) validate() error {
 		return fmt.Errorf("loss %v in bursts of %v datagrams: want at most %.3g, or longer bursts",
 			p.Loss, p.Burst, maxBurstLoss)
 
-	case p.ReorderBy < 0:
-		return fmt.Errorf("reordering by %v: want at least 0", p.ReorderBy)
 	case p.MaxDatagram < 0:
 		return fmt.Errorf("largest datagram of %d bytes: want at least 0", p.MaxDatagram)
 	}

@@ -122,7 +122,7 @@ func TestReorderAndDuplicate(t *testing.T) {
 	got, c := carry(t, Path{Reorder: 0.1, Duplicate: 0.05}, func(put func(string), _ *delayQueue) {
 		for range n {
 			put("x")
-			time.Sleep(400 * time.Microsecond) // ReorderBy is 1 ms by default, so two overtake
+			time.Sleep(400 * time.Microsecond) // reorderBy is 1 ms, so two overtake
 		}
 	})
 	if !near(c.Reordered, 0.1*n*0.99) || !near(c.Duplicated, 0.05*n) || len(got) != n+int(c.Duplicated) {
@@ -188,7 +188,7 @@ func TestPathsThatCannotBe(t *testing.T) {
 		"loss 1.5": {Loss: 1.5}, "duplicate NaN": {Duplicate: math.NaN()}, "reorder -1": {Reorder: -1},
 		"delay": {Delay: -1}, "jitter": {Delay: 1, Jitter: 2}, "rate": {Rate: -1}, "a rate too": {Queue: 9},
 		"at least 1": {Loss: 0.1, Burst: 0.5}, "a loss rate above 0": {Burst: 3}, "longer bursts": {Loss: 0.9, Burst: 2},
-		"reordering": {ReorderBy: -1}, "largest datagram": {MaxDatagram: -1}, "more than 24h": {Rate: 1, Queue: 1 << 40},
+		"largest datagram": {MaxDatagram: -1}, "more than 24h": {Rate: 1, Queue: 1 << 40},
 	} {
 		if _, err := p.withDefaults(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want an error with %q", p, err, want)

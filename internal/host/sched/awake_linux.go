@@ -7,7 +7,6 @@ import (
 	"math"
 	"os"
 	"runtime"
-	"strconv"
 	"strings"
 	"unsafe"
 
@@ -84,15 +83,11 @@ func spin() {
 
 // lowerPriority gives every thread of this process the lowest priority. New threads inherit it.
 func lowerPriority() error {
-	threads, err := os.ReadDir("/proc/self/task")
+	threads, err := listThreads(os.Getpid())
 	if err != nil {
 		return err
 	}
-	for _, thread := range threads {
-		id, err := strconv.Atoi(thread.Name())
-		if err != nil {
-			return err
-		}
+	for _, id := range threads {
 		if err := setIdlePolicy(id); err != nil {
 			return err
 		}

@@ -148,6 +148,21 @@ ready_timeout: 1min
 	}
 }
 
+func TestContextOfNATS(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t, "nats", servertest.Options{NoTLS: true, NoLogin: true, Config: "authorization { timeout: 30, token: \"a:" + servertest.Password + "\" }"})
+	file := writeTarget(t, t.TempDir(), fmt.Sprintf(`{"url": %q, "token": "a:%s", "color_scheme": "red"}`, s.Addr, servertest.Password))
+	out, _ := start(t, "--target", file, "--dry-run").finish(t, exit.Valid)
+	for _, want := range []string{"-> unused", "-> the secret of the login", "-> --broker " + s.URL, "system=nats"} {
+		if !strings.Contains(out, want) || strings.Contains(out, servertest.Password) {
+			t.Errorf("want %q, and no token:\n%s", want, out)
+		}
+	}
+	session := filepath.Join(t.TempDir(), "session")
+	start(t, "--target", file, "--repeat=2", "--total=50", "--warmup=5", "--idle-timeout=30s", "--session", session).finish(t, exit.Valid)
+	mustHoldNoPassword(t, session)
+}
+
 func TestCheck(t *testing.T) {
 	t.Parallel()
 	s := servertest.Start(t, "nats", servertest.Options{NoTLS: true, NoLogin: true, Config: `authorization { timeout: 30, users: [

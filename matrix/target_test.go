@@ -85,6 +85,7 @@ func TestRealServers(t *testing.T) {
 		t.Run("grid "+system, func(t *testing.T) { gridOnRunningServer(t, bin, system) })
 		t.Run("ab "+system, func(t *testing.T) { twoRunningServers(t, bin, system) })
 	}
+	t.Run("context", func(t *testing.T) { gridFromContext(t, bin) })
 	t.Run("slices", func(t *testing.T) { pairsInSlices(t, bin) })
 	t.Run("missing", func(t *testing.T) { missingServer(t, bin) })
 	t.Run("kept", func(t *testing.T) { keptServers(t, bin) })
@@ -114,6 +115,22 @@ func gridOnRunningServer(t *testing.T, bin, system string) {
 			t.Errorf("%s with %v: want a running %s with TLS", r.Case.Key, r.Promise, system)
 		}
 	}
+}
+
+// Each trial, also of a resumed session, finds the password in the context of the nats command.
+func gridFromContext(t *testing.T, bin string) {
+	t.Parallel()
+	b, s := newBench(t), servertest.Start(t, "nats", servertest.Options{ClientCerts: true})
+	context := b.file("context.json", fmt.Sprintf(`{"description": "a test", "url": "nats://%s", "token": "",
+		"user": %q, "password": %q, "ca": %q, "cert": %q, "key": %q}`, s.Addr, servertest.User, servertest.Password, s.CAFile, s.CertFile, s.KeyFile))
+	dir := filepath.Join(b.dir, "s")
+	run := []string{"run", "--cooldown", "0", "--session-dir", dir}
+	first := append(slices.Clone(run), "--bin", bin, "--target", context,
+		"--grid", b.file("g.yml", "why: a test\ntrials: 1\n"+shortSizes+"blocks:\n- base: {fanout: 2}\n"))
+	printed := b.want(0, `(?s)description +-> unused.*url +-> --broker tls://`, append(first, "--dry-run")...)
+	printed += b.want(0, `1 of 1 trials? recorded: 1 valid`, first...)
+	printed += b.want(0, `2 of 2 trials recorded: 2 valid`, append(run, "--resume", "--trials", "2")...)
+	wantNoPassword(t, printed, dir)
 }
 
 // shortGate writes a gate of six pairs, whose margins are so wide that the machine's speed does not matter.

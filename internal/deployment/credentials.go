@@ -41,7 +41,16 @@ func (t Target) Credentials(environ []string) (Credentials, error) {
 		if file.name == "" {
 			continue
 		}
-		var err error
+		f, err := readForeign(file.name)
+		if f != nil && err == nil {
+			*file.content, err = f.PEM(file.flag == "tls-ca")
+		}
+		if err != nil {
+			return Credentials{}, err
+		}
+		if f != nil {
+			continue
+		}
 		if *file.content, err = secret.ReadText(file.name); err != nil {
 			return Credentials{}, cli.Usagef(file.hint, "--%s: %w", file.flag, err)
 		}
@@ -49,7 +58,11 @@ func (t Target) Credentials(environ []string) (Credentials, error) {
 			return Credentials{}, cli.Usagef(file.hint, "--%s %s: the file is empty", file.flag, file.name)
 		}
 	}
-	var err error
+	f, err := readForeign(t.TokenFile)
+	if f != nil {
+		c.Token = cmp.Or(t.User, f.Flags["user"]) + ":" + f.Password
+		return c, err
+	}
 	if c.Token, err = t.readToken(environ); err != nil {
 		return Credentials{}, err
 	}

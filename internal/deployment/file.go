@@ -35,6 +35,12 @@ var synonyms = map[string]string{
 	"token-file": "token", "password-file": "token", "password-env": "token-env",
 }
 
+// optionName returns the flag for which a key stands.
+func optionName(key string) string {
+	name := strings.ReplaceAll(strings.ToLower(key), "_", "-")
+	return cmp.Or(synonyms[name], name)
+}
+
 // fileReader reads one target file.
 type fileReader struct {
 	name    string
@@ -44,9 +50,12 @@ type fileReader struct {
 
 // readFile returns the target that the named file describes, with absolute paths.
 func readFile(name string, environ []string) (Target, error) {
+	if f, err := readForeign(name); f != nil {
+		return targetOf(f), err
+	}
 	data, err := os.ReadFile(name)
 	if err != nil {
-		return Target{}, cli.Usagef("give a YAML file that describes the server", "--target: %w", err)
+		return Target{}, cli.Usagef("give a file that describes the server", "--target: %w", err)
 	}
 	root, err := settings.YAMLRoot(data, name, fileHint)
 	if syntax, ok := errors.AsType[*settings.Error](err); ok {
@@ -69,8 +78,7 @@ func (r *fileReader) readKeys(root *yaml.Node) error {
 	lineOf := map[string]int{}
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		key, value := root.Content[i], resolveAlias(root.Content[i+1])
-		name := strings.ReplaceAll(strings.ToLower(key.Value), "_", "-")
-		name = cmp.Or(synonyms[name], name)
+		name := optionName(key.Value)
 		if first, twice := lineOf[name]; twice {
 			return r.errorAt(key, "leave one of them out", "%s is given twice, first on line %d", key.Value, first)
 		}

@@ -30,7 +30,7 @@ var (
 
 var options = []option{
 	{
-		name: "target", help: "YAML `FILE` that describes the server; flags override it",
+		name: "target", help: "`FILE`: YAML, Kafka's properties, an OMB driver, a nats context",
 		field: func(t *Target) *string { return &t.File }, isPath: true, check: notEmpty,
 	},
 	{

@@ -7,7 +7,7 @@
 //	child := t.Args()                 // for a child latencydemo, through secret.Pack
 //	stored := t.WithoutSecrets()      // for a session; Restore undoes it
 //
-// The package knows no system and no scheme, and opens no connection.
+// The package opens no connection. Only package foreign, which reads the files of other tools, knows systems and schemes.
 package deployment
 
 import (
@@ -128,6 +128,9 @@ func (t *Target) makeAbsolute(dir string) error {
 func (t Target) overriddenBy(flags Target) Target {
 	if flags.Broker != "" {
 		t.Build, t.Serve, t.ServeDir, t.ReadyTimeout, t.SubBroker = "", "", "", "", ""
+	}
+	if strings.Contains(flags.Broker, "://") { // the scheme says whether there is TLS
+		delete(t.SystemSet, "tls")
 	}
 	if flags.Serve != "" {
 		t.Broker, t.SubBroker, t.Admin, t.Pprof, t.CAFile, t.Pin, t.ServerName = "", "", "", "", "", "", ""

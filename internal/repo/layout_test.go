@@ -219,7 +219,8 @@ var packageRules = []packageRule{
 	{path: "internal/gate", floor: ground, imports: []string{"internal/deployment", "internal/cells", "internal/explain",
 		"internal/verdict", "internal/runrecord", "internal/workload", "internal/workload/grid", "internal/settings"}},
 
-	{path: "internal/deployment", floor: ground, imports: []string{"internal/cli", "internal/settings", "internal/subprocess"}},
+	{path: "internal/deployment", floor: ground, imports: []string{"internal/cli", "internal/deployment/foreign", "internal/settings", "internal/subprocess"}},
+	{path: "internal/deployment/foreign", floor: ground, imports: []string{"internal/cli", "internal/settings"}},
 
 	// Keeps figures that pages quote and others can measure again. analysis makes claims, and matrix reproduces them.
 	{path: "internal/claim", floor: ground, imports: []string{
@@ -338,7 +339,7 @@ var dependencyRules = []struct {
 		"matrix/internal/sessions", "latencydemo/internal/options", "latencydemo/internal/calibrate",
 		"latencydemo/internal/capacity"}, "flags belong to commands"},
 	{"gopkg.in/yaml.v3", []string{"internal/settings", "internal/workload/grid", "internal/workload/omb", "internal/gate",
-		"internal/deployment", "presets"}, "settings, grids, workloads, gates, targets and profiles are the only YAML"},
+		"internal/deployment", "internal/deployment/foreign", "presets"}, "settings, grids, workloads, gates, targets and profiles are the only YAML"},
 	{"github.com/prometheus/", []string{"broker/metrics"}, "only brokerd exports metrics, and latencydemo must compile fast"},
 	{"github.com/golang-jwt/", []string{"broker"}, "the broker checks tokens, nobody else"},
 	{"golang.org/x/term", []string{"internal/display"}, "one package knows what a terminal is"},

@@ -60,6 +60,9 @@ func (c *Cell) Level(factor string) string {
 	}
 	if section, key := SettingFactor(factor); section != nil {
 		overrides := *section.SettingsOf(&c.Case)
+		if section.Name == SystemSection && overrides[key] == "" { // Resolve translates an alias
+			key, _ = c.Case.System.ownSetting(key, "")
+		}
 		return overrides[key]
 	}
 	if slices.Contains(c.Varied, factor) {

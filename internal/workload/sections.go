@@ -97,6 +97,7 @@ var permissiveSettings = []settings.Set{
 
 // respellSettings gives the values of settings their plain spelling, so that FALSE and false make one case key.
 func respellSettings(c *Case) {
+	c.SystemSet = c.System.ownSettings(c.SystemSet)
 	for _, section := range Sections {
 		set := section.SettingsOf(c)
 		*set = maps.Clone(*set) // copies of the case share the map

@@ -31,6 +31,9 @@ type Traits struct {
 	Acks    AckModel `json:"acks,omitempty"`
 	// NoAcks is a setting with its value, such as "acks=0", that means the same as --acks none.
 	NoAcks string `json:"no_acks,omitempty"`
+	// Aliases are other names of settings. A key is NAME, or NAME=VALUE in lower case, and its value is the setting for which
+	// that stands, with * for the value given: "linger.ms" has "linger=*ms".
+	Aliases map[string]string `json:"aliases,omitempty"`
 	// AdminPage is true if the driver reads the server's HTTP interface, which users name with --broker-admin.
 	AdminPage bool `json:"admin_page,omitempty"`
 	// ConcurrentSubscribe is true if calls of Subscribe may overlap, which connects thousands of subscribers sooner.

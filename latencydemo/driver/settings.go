@@ -39,6 +39,9 @@ func Configure(
 		names = append(names, setting.Name)
 	}
 	for name := range overrides {
+		if d, ok := s.(Describer); ok && d.Describe().Aliases[name] != "" { // Case.Resolve has translated any other alias
+			return nil, fmt.Errorf("%s is given under two names: leave one out", name)
+		}
 		if _, known := values[name]; !known {
 			return nil, fmt.Errorf("unknown setting %q: want one of %s", name, strings.Join(names, ", "))
 		}

@@ -3,7 +3,6 @@ package grid
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"felix/internal/settings"
@@ -88,11 +87,7 @@ func (server *Server) fit(c workload.Case, stated func(factor string) bool) (wor
 	case server.Running && c.Topology == workload.TopologyInprocess:
 		return c, errors.New("it needs the broker in its own process")
 	}
-	if len(server.Set) > 0 {
-		set := maps.Clone(server.Set)
-		maps.Copy(set, c.SystemSet)
-		c.SystemSet = set
-	}
+	workload.AdoptSettings(&c, server.Set)
 	resolved, err := c.Resolve()
 	if err != nil {
 		return c, err

@@ -84,7 +84,7 @@ func unknownKey(where, key string) error {
 		hint = "did you mean " + nearest + "?"
 	}
 	if key == "driverClass" {
-		hint = "this is the file of a driver: give one from workloads/, and choose the system with --system"
+		hint = "this is the file of a driver: give one from workloads/; --target takes a driver file for Kafka"
 	}
 	return &settings.Error{Where: where, What: fmt.Sprintf("unknown key %q", key), Hint: hint}
 }

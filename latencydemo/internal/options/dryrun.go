@@ -26,6 +26,7 @@ func (o *Options) PrintDryRun(w io.Writer, plan *plan.Plan, probe workload.Case)
 	}
 	// Write everything at once. If the reader exits early, as head(1) does, a second write would raise SIGPIPE.
 	var b strings.Builder
+	o.Target.WriteReading(&b)
 	o.printReading(&b)
 	printPlan(&b, plan)
 	if o.Against != workload.ProbeNone {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -88,14 +87,17 @@ func (o *Options) adoptCaseOfFile() error {
 	if len(t.SystemSet) == 0 {
 		return nil
 	}
+	scheme, _, _ := strings.Cut(t.Broker, "://")
+	if system, _, known := workload.SystemOfScheme(scheme); known && t.System == "" && !o.Flags.Changed("system") {
+		c.System = system // it knows the other names of its settings
+	}
 	var set workload.Settings
 	for key, value := range t.SystemSet {
 		if err := set.Set(key + "=" + value); err != nil {
 			return cli.Usagef("correct the key system_set", "%s: %w", t.File, err)
 		}
 	}
-	maps.Copy(set, c.SystemSet)
-	c.SystemSet = set
+	workload.AdoptSettings(c, set)
 	return nil
 }
 

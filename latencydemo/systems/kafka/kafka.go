@@ -20,6 +20,7 @@ func (system) Describe() driver.Traits {
 		Schemes: []driver.Scheme{{Name: "kafka", Port: 9092}, {Name: "kafkas", TLS: true, Port: 9093}},
 		Acks:    driver.AcksRequired,
 		NoAcks:  setAcks + "=0",
+		Aliases: javaNames,
 		Groups:  true, Partitions: true, Keys: true, Stores: true, ServerDrops: true,
 
 		Seeds:               true,
@@ -42,6 +43,9 @@ func (system) Promise(t *driver.Trial) (driver.Promise, error) {
 		return p, err
 	}
 	if _, err := parseTimeouts(t); err != nil {
+		return p, err
+	}
+	if _, err := parseSize(t, setFetchBytes, maxFetchBytes); err != nil {
 		return p, err
 	}
 	if t.Case.SubConns < t.Case.Subscribers() {

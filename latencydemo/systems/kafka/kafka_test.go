@@ -64,6 +64,9 @@ func TestPromise(t *testing.T) {
 		{"", "retention=5m0s", "ack stored, slow readers: dropped"},
 		{"acks=1 idempotence=on", "", "idempotence=on needs acks=all"},
 		{"max_in_flight=2", "", "max_in_flight=2 needs idempotence=off"},
+		{"idempotence=on max_in_flight=1", "", "ack stored,"},
+		{"max_in_flight=1 compression=zstd", "", "max_in_flight=1 with compression=zstd needs idempotence=off"},
+		{"max.partition.fetch.bytes=1GiB", "", "fetch_size=1GiB: want auto, or 1KiB to 64"},
 		{"replicas=2 min.insync.replicas=3", "", "min.insync.replicas=3: want at most the number of replicas, 2"},
 		{"replicas=0", "", "replicas=0: want auto, or 1 to"},
 		{"linger=2m", "", "linger=2m: want a time"},
@@ -82,6 +85,32 @@ func TestPromise(t *testing.T) {
 		if !strings.HasPrefix(got, tt.want) {
 			t.Errorf("%q, and the server tells %q: got %q, want %q", tt.settings, tt.told, got, tt.want)
 		}
+	}
+}
+
+func TestJavasNames(t *testing.T) {
+	for _, tt := range []struct {
+		file, flags, want string
+		acks              workload.Acks
+	}{
+		{flags: "linger.ms=5 batch.size=16384 compression.type=LZ4 enable.idempotence=TRUE max.in.flight.requests.per.connection=1 acks=-1",
+			want: "linger=5ms batch_size=16384 compression=lz4 idempotence=on max_in_flight=1 acks=all"},
+		{file: "linger.ms=5 batch_size=1MB", flags: "linger=0s batch.size=4096", want: "linger=0s batch_size=4096"},
+		{file: "linger.ms=0 acks=0", want: "linger=0s acks=0"},
+		{file: "acks=all", acks: workload.AcksNone},
+		{file: "acks=0", acks: workload.AcksPerMessage},
+	} {
+		c, want := caseWith(t, tt.flags), caseWith(t, tt.want)
+		c.Acks, want.Acks = tt.acks, tt.acks
+		workload.AdoptSettings(&c, valuesOf(tt.file))
+		if got, want := trialOf(t, c).Case.Key(), trialOf(t, want).Case.Key(); got != want {
+			t.Errorf("%+v: key %q, want %q", tt, got, want)
+		}
+	}
+	c, err := caseWith(t, "linger=1ms linger.ms=2").Resolve()
+	must(t, err)
+	if _, err := driver.Configure(system{}, c.Policy, c.SystemSet); err == nil || !strings.Contains(err.Error(), "two names") {
+		t.Errorf("one setting under two names: error %v", err)
 	}
 }
 

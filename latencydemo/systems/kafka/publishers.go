@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
@@ -52,7 +55,7 @@ func (system) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 	defer c.admin.Close()
 
 	p := &publishers{Failure: driver.NewFailure(), topics: s.Streams, trial: t, config: config}
-	capacity := int64(min(bufferBytes, (1<<30)/t.Case.PubConns))
+	capacity := cmp.Or(config.buffer, int64(min(bufferBytes, (1<<30)/t.Case.PubConns)))
 	for range t.Case.PubConns {
 		client, err := c.newClient(producerOptions(t, config)...)
 		if err != nil {
@@ -97,6 +100,11 @@ func producerOptions(t *driver.Trial, c producerConfig) []kgo.Opt {
 	}
 	if !c.idempotent {
 		options = append(options, kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(c.inFlight))
+	} else if c.inFlight == 1 {
+		// The library has no option for this. It keeps to one request only below version 4 of Produce, which lacks zstd.
+		versions := kversion.Stable()
+		versions.SetMaxKeyVersion(kmsg.Produce.Int16(), 3)
+		options = append(options, kgo.MaxVersions(versions))
 	}
 	return options
 }

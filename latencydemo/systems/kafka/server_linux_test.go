@@ -37,19 +37,26 @@ func TestContract(t *testing.T) {
 // usersServer is one node with a listener for each way to connect.
 type usersServer struct {
 	tls, open, plain, scram, misled string // addresses; scram has TLS, and misled advertises a port that is closed
+	mutual                          string // as scram, and it wants the certificate in the stores
+	stores                          string // the directory of makeStores
 	caPEM                           []byte
 	admin                           *kadm.Client
 }
 
 const listeners = `
-listeners=CLIENTS://%s,OPEN://%s,LOGIN://%s,SCRAM://%s,MISLED://%s,INTERNAL://%s,CONTROLLER://%s
-advertised.listeners=CLIENTS://%[1]s,OPEN://%[2]s,LOGIN://%[3]s,SCRAM://%[4]s,MISLED://%[8]s,INTERNAL://%[6]s
-listener.security.protocol.map=CLIENTS:SSL,OPEN:PLAINTEXT,LOGIN:SASL_PLAINTEXT,SCRAM:SASL_SSL,MISLED:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
+listeners=CLIENTS://%s,OPEN://%s,LOGIN://%s,SCRAM://%s,MISLED://%s,INTERNAL://%s,CONTROLLER://%s,MUTUAL://%[9]s
+advertised.listeners=CLIENTS://%[1]s,OPEN://%[2]s,LOGIN://%[3]s,SCRAM://%[4]s,MISLED://%[8]s,INTERNAL://%[6]s,MUTUAL://%[9]s
+listener.security.protocol.map=CLIENTS:SSL,OPEN:PLAINTEXT,LOGIN:SASL_PLAINTEXT,SCRAM:SASL_SSL,MISLED:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT,MUTUAL:SASL_SSL
 listener.name.login.sasl.enabled.mechanisms=PLAIN
 listener.name.login.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="of-alice";
 listener.name.scram.sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512
 listener.name.scram.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
 listener.name.scram.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+listener.name.mutual.sasl.enabled.mechanisms=SCRAM-SHA-512
+listener.name.mutual.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+listener.name.mutual.ssl.client.auth=required
+listener.name.mutual.ssl.truststore.type=PEM
+listener.name.mutual.ssl.truststore.location=client.pem
 `
 
 func startUsersServer(t *testing.T) *usersServer {
@@ -57,13 +64,15 @@ func startUsersServer(t *testing.T) *usersServer {
 	free := func() string { return addr(drivertest.FreePort(t)) }
 	certPEM, keyPEM, err := transport.DevelopmentCertificate(time.Now(), net.IPv4(127, 0, 0, 1))
 	must(t, err)
-	u := &usersServer{tls: free(), plain: free(), scram: free(), misled: free(), caPEM: certPEM}
+	u := &usersServer{tls: free(), plain: free(), scram: free(), misled: free(), mutual: free(), stores: t.TempDir(), caPEM: certPEM}
+	clientPEM := makeStores(t, u.stores, certPEM)
 	s := drivertest.StartServer(t, func(at driver.Listen) driver.Command {
 		at.CertFile, at.KeyFile = "cert.pem", "key.pem"
 		c := system{}.Serve(nil, at)
 		c.Files[at.CertFile], c.Files[at.KeyFile] = string(certPEM), string(keyPEM)
+		c.Files["client.pem"] = clientPEM
 		c.Files["server.properties"] += fmt.Sprintf(listeners,
-			u.tls, addr(at.Port), u.plain, u.scram, u.misled, addr(at.SparePorts[1]), addr(at.SparePorts[0]), free())
+			u.tls, addr(at.Port), u.plain, u.scram, u.misled, addr(at.SparePorts[1]), addr(at.SparePorts[0]), free(), u.mutual)
 		return c
 	})
 	u.open = s.Addr
@@ -110,6 +119,8 @@ func TestUsersServer(t *testing.T) {
 	u := startUsersServer(t)
 	t.Run("settings", u.testSettings)
 	t.Run("logins", u.testLogins)
+	t.Run("target files", u.testTargetFiles)
+	t.Run("requests in flight", u.testRequestsInFlight)
 	t.Run("user's topic", u.testUsersTopic)
 
 	// Only the user's topic is left.

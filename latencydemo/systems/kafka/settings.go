@@ -23,6 +23,8 @@ const (
 	setFlush       = "flush"
 	setMaxBytes    = "max_bytes"
 	setSASL        = "sasl"
+	setBuffer      = "buffer_size"
+	setFetchBytes  = "fetch_size"
 
 	setRequestTimeout  = "request_timeout"
 	setProduceTimeout  = "produce_timeout"
@@ -39,6 +41,24 @@ const (
 	none = "none"
 )
 
+// javaNames are the names and values that Kafka's own clients and topics have for the settings.
+var javaNames = map[string]string{
+	"acks=-1":                               setAcks + "=all",
+	"enable.idempotence":                    setIdempotence + "=*",
+	"enable.idempotence=true":               setIdempotence + "=on",
+	"enable.idempotence=false":              setIdempotence + "=off",
+	"max.in.flight.requests.per.connection": setInFlight + "=*",
+	"linger.ms":                             setLinger + "=*ms",
+	"linger.ms=0":                           setLinger + "=0s",
+	"batch.size":                            setBatchSize + "=*",
+	"compression.type":                      setCompression + "=*",
+	"buffer.memory":                         setBuffer + "=*",
+	"max.partition.fetch.bytes":             setFetchBytes + "=*",
+	"flush.messages":                        setFlush + "=*",
+	"request.timeout.ms":                    setProduceTimeout + "=*ms",
+	"delivery.timeout.ms":                   setDeliveryTimeout + "=*ms",
+}
+
 func (system) Settings() []driver.Setting {
 	settings := []driver.Setting{
 		{Name: setAcks, Default: "all", Values: []string{"0", "1", "all"}, Help: "replicas that must have a message before its ack"},
@@ -47,6 +67,8 @@ func (system) Settings() []driver.Setting {
 		{Name: setLinger, Default: "0s", Help: "how long a producer waits to fill a record batch"},
 		{Name: setBatchSize, Default: "1MB", Help: "largest record batch, before compression"},
 		{Name: setCompression, Default: none, Values: []string{none, "gzip", "snappy", "lz4", "zstd"}, Help: "codec of the producers"},
+		{Name: setBuffer, Default: auto, Help: "what a producer holds without an ack; auto: 32MiB, and 1GiB for all"},
+		{Name: setFetchBytes, Default: auto, Help: "what a consumer fetches of a partition at once; auto: at most 4MiB"},
 		{Name: setReplicas, Default: auto, Help: "replication factor of new topics; auto: the server's"},
 		{Name: setMinInSync, Default: auto, Help: "fewest replicas that acks=all accepts; auto: the server's"},
 		{Name: setFlush, Default: auto, Help: "never, always (before each ack), or every N messages; auto: the server's"},
@@ -69,10 +91,11 @@ type producerConfig struct {
 	inFlight   int
 	linger     time.Duration
 	batchBytes int // has room for the largest message
+	buffer     int64
 }
 
 const (
-	idempotentInFlight = 5    // fixed by the protocol
+	idempotentInFlight = 5    // the most that the protocol allows
 	batchOverhead      = 1024 // more than the headers of a record batch and the key of one record
 )
 
@@ -98,12 +121,17 @@ func parseProducer(t *driver.Trial) (c producerConfig, err error) {
 		return c, err
 	}
 	switch {
-	case c.idempotent && c.inFlight != 0 && c.inFlight != idempotentInFlight:
-		return c, fmt.Errorf("%s=%d needs idempotence=off", setInFlight, c.inFlight)
-	case c.idempotent:
+	case c.idempotent && c.inFlight > 1 && c.inFlight != idempotentInFlight:
+		return c, fmt.Errorf("%s=%d needs idempotence=off; with it, want 1 or 5", setInFlight, c.inFlight)
+	case c.idempotent && c.inFlight == 1 && t.Set[setCompression] == "zstd": // see producerOptions
+		return c, fmt.Errorf("%s=1 with compression=zstd needs idempotence=off", setInFlight)
+	case c.idempotent && c.inFlight == 0:
 		c.inFlight = idempotentInFlight
 	case c.inFlight == 0:
 		c.inFlight = 1
+	}
+	if c.buffer, err = parseSize(t, setBuffer, 2<<30); err != nil {
+		return c, err
 	}
 
 	if c.linger, err = quantity.ParseDuration(t.Set[setLinger]); err != nil || c.linger < 0 || c.linger > time.Minute {
@@ -182,6 +210,15 @@ func parseCount(t *driver.Trial, name string, most int64) (int, error) {
 		return 0, badValue(t, name, err, fmt.Sprintf("auto, or 1 to %d", most))
 	}
 	return int(n), nil
+}
+
+// parseSize is like parseCount, for a number of bytes.
+func parseSize(t *driver.Trial, name string, most int64) (int64, error) {
+	n, err := quantity.ParseSize(t.Set[name])
+	if t.Set[name] != auto && (err != nil || n < 1<<10 || n > most) {
+		return 0, badValue(t, name, err, "auto, or 1KiB to "+quantity.FormatSize(most))
+	}
+	return n, nil
 }
 
 // badValue describes a setting whose value is not valid. parseErr may be nil.

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,9 @@ import (
 
 	"felix/latencydemo/driver"
 )
+
+// maxFetchBytes is less than the library reads of one response.
+const maxFetchBytes = 64 << 20
 
 // subscribers has one consumer for each subscription. A lone subscriber assigns itself all partitions. The members of a
 // group get theirs from the group's leader.
@@ -57,11 +61,12 @@ func (s *subscribers) Subscribe(_ context.Context, stream, i int) (driver.Subscr
 	}
 	// One response is being delivered while the next one waits. A consumer that is paused fetches no further.
 	fetchBytes := int32(s.trial.InboxBytes() / 2)
+	ofPartition, _ := parseSize(s.trial, setFetchBytes, maxFetchBytes) // Promise has checked the settings
 	options := []kgo.Opt{
 		kgo.WithContext(s.ctx),
 		kgo.WithHooks(c),
-		kgo.FetchMaxBytes(fetchBytes),
-		kgo.FetchMaxPartitionBytes(fetchBytes),
+		kgo.FetchMaxBytes(max(fetchBytes, int32(ofPartition))),
+		kgo.FetchMaxPartitionBytes(cmp.Or(int32(ofPartition), fetchBytes)),
 		kgo.FetchMaxWait(500 * time.Millisecond), // as the Java consumer
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 	}

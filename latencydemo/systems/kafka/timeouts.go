@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"errors"
+	"math"
 	"net"
 	"time"
 
@@ -20,8 +21,12 @@ func parseTimeouts(t *driver.Trial) (c timeouts, err error) {
 	for name, value := range map[string]*time.Duration{
 		setRequestTimeout: &c.request, setProduceTimeout: &c.produce, setDeliveryTimeout: &c.delivery,
 	} {
-		if *value, err = quantity.ParseDuration(t.Set[name]); err != nil || *value < time.Second || *value > 15*time.Minute {
-			return c, badValue(t, name, err, "a time from 1s to 15m")
+		most := math.MaxInt32 * time.Millisecond // as in Java
+		if name == setRequestTimeout {
+			most = 15 * time.Minute
+		}
+		if *value, err = quantity.ParseDuration(t.Set[name]); err != nil || *value < time.Second || *value > most {
+			return c, badValue(t, name, err, "a time from 1s to "+most.Truncate(time.Minute).String())
 		}
 	}
 	return c, nil

@@ -225,6 +225,11 @@ func (x *Experiment) writePlannedGate(w io.Writer) {
 }
 
 func (x *Experiment) writePlannedArms(w io.Writer) {
+	for i, a := range x.arms {
+		if x.opts.DryRun && (i == 0 || a.Target.File != x.arms[0].Target.File) {
+			a.Target.WriteReading(w)
+		}
+	}
 	if x.opts.sweep {
 		writePlannedCommits(w, x.opts.swept)
 	} else {

@@ -131,6 +131,9 @@ func (p *plan) writeCells(w io.Writer) {
 	if server := p.opts.target.String(); server != "" {
 		fmt.Fprintf(w, "server     %s\n", server)
 	}
+	if p.opts.DryRun {
+		p.opts.target.WriteReading(w)
+	}
 	cmd.WriteLeftOut(w, g)
 	fmt.Fprintf(w, "cells      %d\n", len(g.Cells))
 	nameWidth := 0

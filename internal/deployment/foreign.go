@@ -1,0 +1,45 @@
+package deployment
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"felix/internal/deployment/foreign"
+	"felix/internal/display"
+)
+
+// readForeign returns nil and no error unless the named file is one of another tool.
+func readForeign(name string) (*foreign.File, error) {
+	return foreign.Read(name, func(key string) bool {
+		key = optionName(key)
+		return find(key) != nil || key == keySystem || key == keySystemSet
+	})
+}
+
+func targetOf(f *foreign.File) Target {
+	t := Target{System: f.System}
+	for name, value := range f.Flags {
+		*find(name).field(&t) = value
+	}
+	if len(f.Settings) > 0 {
+		t.SystemSet = f.Settings
+	}
+	return t
+}
+
+// WriteReading prints how each key of t's file was understood, if that is a file of another tool.
+func (t Target) WriteReading(w io.Writer) {
+	f, err := readForeign(t.File)
+	if f == nil || err != nil {
+		return
+	}
+	const margin = "           "
+	lines := []string{"target     " + t.File + ", " + f.Kind + "; flags override it"}
+	for _, k := range f.Keys {
+		lines = append(lines, fmt.Sprintf("%s%-33s -> %s", margin, k.Name, k.Meaning))
+	}
+	for _, line := range lines {
+		fmt.Fprintln(w, strings.Join(display.Wrap(line, display.Columns, margin+"  "), "\n"))
+	}
+}

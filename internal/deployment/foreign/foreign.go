@@ -1,0 +1,188 @@
+// Package foreign reads the files in which other tools describe a server: Kafka's client.properties, a driver file of the
+// OpenMessaging Benchmark, and a context of the nats command. It translates their keys into flags, and refuses by name every
+// key that a run cannot honour.
+//
+// No flag gets a secret. For a password or a key store, the flag names the foreign file, which each process reads again.
+package foreign
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"felix/internal/cli"
+	"felix/internal/enum"
+	"felix/internal/secret"
+	"felix/internal/settings"
+)
+
+// File is what a foreign file says.
+type File struct {
+	Kind     string            // as "Kafka's properties"
+	Flags    map[string]string // the flags of a target, by name. Paths are absolute.
+	System   string
+	Settings map[string]string // for --system-set
+	Password string            // or token
+	Keys     []Key
+
+	name   string
+	values map[string]string // of the keys on which others depend
+}
+
+// Key says how a key was understood. It holds no secret.
+type Key struct{ Name, Meaning string }
+
+// leadingKey matches the start of a line of properties, or of YAML, up to the end of its key.
+var leadingKey = regexp.MustCompile(`(?:^|[\r\n])[ \t]*"?([\w.-]+)"?[ \t=:]`)
+
+// Read returns nil and no error unless name is a regular file of one of the three kinds. ours reports whether a key belongs
+// to a target file of the bench. Errors are of type *cli.UsageError, and quote no value, because any may be a secret.
+func Read(name string, ours func(key string) bool) (*File, error) {
+	var text []byte
+	if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
+		text, _ = secret.ReadText(name) // the caller's own attempt tells the error
+	}
+	f := &File{Flags: map[string]string{}, Settings: map[string]string{}, name: name, values: map[string]string{}}
+	if context := f.natsContext(text, ours); context != nil {
+		return f, f.readNATS(context)
+	}
+	for _, match := range leadingKey.FindAllStringSubmatch(string(text), -1) {
+		switch key := match[1]; {
+		case ours(key):
+			return nil, nil
+		case slices.Contains([]string{"driverClass", "topicConfig", "commonConfig", "producerConfig", "consumerConfig"}, key):
+			return f, f.readOMB(text)
+		case find(kafkaRules, key) != nil:
+			return f, f.readKafka("Kafka's properties", section{text: string(text)})
+		}
+	}
+	return nil, nil
+}
+
+// A rule says what some keys mean.
+type rule struct {
+	keys string // patterns of path.Match, between spaces
+	use  action
+}
+
+// An action applies a key to f, and returns its meaning.
+type action func(f *File, key, value string) (string, error)
+
+func find(rules []rule, key string) action {
+	for _, r := range rules {
+		for pattern := range strings.FieldsSeq(r.keys) {
+			if matches, _ := path.Match(pattern, key); matches {
+				return r.use
+			}
+		}
+	}
+	return nil
+}
+
+func (f *File) apply(rules []rule, key, value string) error {
+	hint := "correct it, or remove it to run with the bench's own choice"
+	use := find(rules, key)
+	if use == nil {
+		var known []string
+		for _, r := range rules {
+			known = append(known, strings.Fields(r.keys)...)
+		}
+		switch nearest := settings.Nearest(key, known); {
+		case strings.Trim(value, "=") == "" && nearest == "": // it may be the rest of a secret
+			return cli.Usagef(`a line that goes on ends in \`, "%s: a line has a word, and no value", f.name)
+		case nearest != "":
+			hint = "did you mean " + nearest + "?"
+		}
+		return cli.Usagef(hint, "%s: %s: the bench cannot honour this key", f.name, key)
+	}
+	meaning, err := use(f, key, value)
+	if err != nil {
+		return cli.Usagef(hint, "%s: %s: %w", f.name, key, err)
+	}
+	f.Keys = append(f.Keys, Key{key, meaning})
+	return nil
+}
+
+var errContradicts = errors.New("it contradicts an earlier key")
+
+// set gives a flag its value. Two keys may do that only if they agree.
+func (f *File) set(flag, value string) (string, error) {
+	if value == "" {
+		return unusedEmpty, nil
+	}
+	if cmp.Or(f.Flags[flag], value) != value {
+		return "", errContradicts
+	}
+	f.Flags[flag] = value
+	return "--" + flag + " " + secret.Args([]string{"--" + flag, value})[1], nil
+}
+
+const unusedEmpty = "unused: empty"
+
+// path resolves the name of a file that f mentions.
+func (f *File) path(name string) string {
+	if rest, inHome := strings.CutPrefix(name, "~/"); inHome {
+		home, _ := os.UserHomeDir() // without one, the file is not found
+		return filepath.Join(home, rest)
+	}
+	if name == "" || filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(filepath.Dir(f.name), name)
+}
+
+func means(meaning string) action {
+	return func(*File, string, string) (string, error) { return meaning, nil }
+}
+
+// fileOf takes the value for the file of a flag.
+func fileOf(flag string) action {
+	return func(f *File, _, value string) (string, error) { return f.set(flag, f.path(value)) }
+}
+
+func user(f *File, _, value string) (string, error) {
+	if strings.Contains(value, ":") {
+		return "", errors.New("want a user without a colon")
+	}
+	return f.set("user", value)
+}
+
+func password(f *File, _, value string) (string, error) {
+	if value == "" {
+		return unusedEmpty, nil
+	}
+	if cmp.Or(f.Password, value) != value {
+		return "", errContradicts
+	}
+	secret.Remember(value)
+	f.Password, f.Flags["token"] = value, f.name
+	return "the secret of the login", nil
+}
+
+// oneOf lets use have the listed values only, in lower case.
+func oneOf(use action, values ...string) action {
+	return func(f *File, key, value string) (string, error) {
+		if !slices.ContainsFunc(values, func(v string) bool { return strings.EqualFold(v, value) }) {
+			return "", errors.New("the bench can honour only " + enum.OneOf(values))
+		}
+		return use(f, key, strings.ToLower(value))
+	}
+}
+
+// atLeast lets use have whole numbers only.
+func atLeast(least int64, use action) action {
+	return func(f *File, key, value string) (string, error) {
+		n, err := strconv.ParseInt(value, 10, 64)
+		if err != nil || n < least {
+			return "", fmt.Errorf("the bench can honour only a whole number from %d on", least)
+		}
+		return use(f, key, strconv.FormatInt(n, 10))
+	}
+}

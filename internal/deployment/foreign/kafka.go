@@ -1,0 +1,262 @@
+package foreign
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/magiconair/properties"
+	"gopkg.in/yaml.v3"
+
+	"felix/internal/cli"
+	"felix/internal/settings"
+)
+
+var (
+	unused       = means("unused")
+	asAlways     = means("as the bench does anyway")
+	afterFailure = means("unused: the bench has its own value, which acts only after a failure")
+)
+
+var commonRules = []rule{
+	{"bootstrap.servers metadata.broker.list", seeds},
+	{"security.protocol", oneOf(protocol, "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")},
+	{"sasl.mechanism sasl.mechanisms", oneOf(setting("sasl"), "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")},
+	{"sasl.jaas.config", jaas},
+	{"sasl.username", user},
+	{"sasl.password", password},
+	{"ssl.ca.location", fileOf("tls-ca")},
+	{"ssl.certificate.location", fileOf("tls-cert")},
+	{"ssl.key.location", fileOf("tls-key")},
+	{"ssl.truststore.location ssl.truststore.certificates", store("tls-ca", "the certificates to trust")},
+	{"ssl.keystore.location ssl.keystore.certificate.chain ssl.keystore.key", store("tls-cert", "the clients' certificate")},
+	{"ssl.truststore.password ssl.keystore.password ssl.key.password", store("", "opens the store")},
+	{"ssl.truststore.type ssl.keystore.type", oneOf(means("unused: the content tells"), "JKS", "PKCS12", "PEM")},
+	{"ssl.endpoint.identification.algorithm", means("unused: the name is always verified; --server-name gives another")},
+	{"ssl.protocol ssl.enabled.protocols", means("unused: clients offer TLS 1.2 and 1.3, and the record has the server's choice")},
+	{"send.buffer.bytes receive.buffer.bytes", oneOf(asAlways, "-1")},
+	{"retry.backoff.* reconnect.backoff.* socket.connection.setup.* default.api.timeout.ms max.block.ms", afterFailure},
+	{"session.timeout.ms heartbeat.interval.ms max.poll.interval.ms metadata.max.* metadata.recovery.*", afterFailure},
+	{"client.id client.dns.lookup connections.max.idle.ms *.serializer *.deserializer metric.reporters metrics.*", unused},
+	{"enable.metrics.push schema.registry.* basic.auth.* ssl.*manager.algorithm sasl.kerberos.*", unused},
+}
+
+var producerRules = []rule{
+	{"acks", oneOf(setting(""), "all", "-1", "0", "1")},
+	{"enable.idempotence", oneOf(setting(""), "true", "false")},
+	{"compression.type", oneOf(setting(""), "none", "gzip", "snappy", "lz4", "zstd")},
+	{"linger.ms batch.size buffer.memory max.in.flight.requests.per.connection", atLeast(0, setting(""))},
+	{"request.timeout.ms delivery.timeout.ms", atLeast(0, setting(""))},
+	{"retries", atLeast(1, afterFailure)}, // 0 would also end idempotence
+	{"max.request.size", atLeast(1<<20, means("unused: a request may have 100 MiB"))},
+}
+
+var consumerRules = []rule{
+	{"max.partition.fetch.bytes", atLeast(1, setting(""))},
+	{"fetch.min.bytes", oneOf(asAlways, "1")},
+	{"fetch.max.wait.ms", oneOf(asAlways, "500")},
+	{"isolation.level", oneOf(asAlways, "read_uncommitted")},
+	{"enable.auto.commit auto.commit.interval.ms", means("unused: members of a group commit every 5 s, and others never")},
+	{"group.id auto.offset.reset allow.auto.create.topics max.poll.records", unused},
+}
+
+var kafkaRules = slices.Concat(commonRules, producerRules, consumerRules)
+
+// sectionRules has the rules for each string of properties in OMB's driver file. The keys of one client do not reach the other.
+var sectionRules = map[string][]rule{
+	"":               kafkaRules,
+	"commonConfig":   kafkaRules,
+	"producerConfig": slices.Concat(commonRules, producerRules, allUnused(consumerRules)),
+	"consumerConfig": slices.Concat(commonRules, allUnused(producerRules), consumerRules),
+	"topicConfig": {
+		{"min.insync.replicas flush.messages", atLeast(1, setting(""))},
+		{"flush.ms", flushTime},
+		{"cleanup.policy", oneOf(asAlways, "delete")},
+	},
+}
+
+func allUnused(rules []rule) (others []rule) {
+	for _, r := range rules {
+		others = append(others, rule{r.keys, means("unused: a key of the other client")})
+	}
+	return others
+}
+
+// javaDefaults are those of the producer of Kafka 4 that differ from the bench's.
+var javaDefaults = [][2]string{{"linger.ms", "5"}, {"batch.size", "16384"}, {"max.in.flight.requests.per.connection", "5"}}
+
+// section is a text in the syntax of java.util.Properties.
+type section struct{ name, text string }
+
+func (f *File) readKafka(kind string, sections ...section) error {
+	f.Kind, f.System = kind, "kafka"
+	var entries [][3]string // section, key, value
+	for _, s := range sections {
+		loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
+		if !utf8.ValidString(s.text) {
+			loader.Encoding = properties.ISO_8859_1
+		}
+		p, err := loader.LoadBytes([]byte(s.text + "\n"))
+		if err != nil { // it would quote the text
+			return cli.Usagef(`write a backslash as \\`, `%s: a line lacks its key, or a \u its four hex digits`, f.name)
+		}
+		for _, key := range p.Keys() {
+			value := strings.TrimSpace(p.GetString(key, "")) // as Kafka does, also for passwords
+			entries = append(entries, [3]string{s.name, key, value})
+			if key == "security.protocol" || key == "flush.messages" { // other keys depend on them
+				f.values[key] = cmp.Or(f.values[key], strings.ToUpper(value))
+			}
+		}
+	}
+	security := cmp.Or(f.values["security.protocol"], "PLAINTEXT")
+	var idle []rule
+	if !strings.Contains(security, "SSL") {
+		f.Settings["tls"] = "off"
+		idle = append(idle, rule{"ssl.*", means("unused: security.protocol has no SSL")})
+	}
+	if !strings.Contains(security, "SASL") {
+		idle = append(idle, rule{"sasl.*", means("unused: security.protocol has no SASL")})
+	}
+	for _, e := range entries {
+		if err := f.apply(slices.Concat(idle, sectionRules[e[0]]), e[1], e[2]); err != nil {
+			return err
+		}
+	}
+	for _, d := range javaDefaults {
+		if f.Settings[d[0]] == "" {
+			meaning, _ := setting("")(f, d[0], d[1]) // cannot fail
+			f.Keys = append(f.Keys, Key{"(Java's default)", meaning})
+		}
+	}
+	return nil
+}
+
+// readOMB reads a driver file of the OpenMessaging Benchmark.
+func (f *File) readOMB(text []byte) error {
+	const hint = "want a file like those in driver-kafka/ of the OpenMessaging Benchmark"
+	root, err := settings.YAMLRoot(text, f.name, hint)
+	if err != nil || root == nil || root.Kind != yaml.MappingNode {
+		return cli.Usagef(hint, "%w", cmp.Or(err, errors.New(f.name+": want keys with values")))
+	}
+	rules := []rule{
+		{"driverClass", driverClass},
+		{"replicationFactor", atLeast(1, setting("replicas"))},
+		{"name reset", unused},
+	}
+	sections := []section{{name: "commonConfig"}, {name: "producerConfig"}, {name: "consumerConfig"}, {name: "topicConfig"}}
+	for pair := range slices.Chunk(root.Content, 2) {
+		key, value := pair[0].Value, cmp.Or(pair[1].Alias, pair[1])
+		switch at := slices.IndexFunc(sections, func(s section) bool { return s.name == key }); {
+		case value.Kind != yaml.ScalarNode || value.Style&(yaml.LiteralStyle|yaml.FoldedStyle) == yaml.FoldedStyle:
+			return cli.Usagef(hint, "%s:%d: %s: want one value, or lines after |", f.name, value.Line, key)
+		case value.Tag == "!!null":
+		case at >= 0:
+			sections[at].text = value.Value
+		default:
+			if err := f.apply(rules, key, strings.TrimSpace(value.Value)); err != nil {
+				return err
+			}
+		}
+	}
+	return f.readKafka("a driver file of OMB", sections...)
+}
+
+func driverClass(_ *File, _, class string) (string, error) {
+	if !strings.HasSuffix(class, ".KafkaBenchmarkDriver") && !strings.HasSuffix(class, ".RedpandaBenchmarkDriver") {
+		return "", errors.New("the bench can honour only KafkaBenchmarkDriver or RedpandaBenchmarkDriver")
+	}
+	return "--system kafka", nil
+}
+
+// setting takes the value for the named setting. The driver knows Java's names, so "" stands for the key.
+func setting(name string) action {
+	return func(f *File, key, value string) (string, error) {
+		key = cmp.Or(name, key)
+		f.Settings[key] = value
+		return "--system-set " + key + "=" + value, nil
+	}
+}
+
+// store keeps the value for PEM. Its flag, if it has one, names f.
+func store(flag, meaning string) action {
+	return func(f *File, key, value string) (_ string, err error) {
+		if value == "" {
+			return unusedEmpty, nil
+		}
+		if cmp.Or(f.values[key], value) != value {
+			return "", errContradicts
+		}
+		if f.values[key] = value; flag != "" {
+			_, err = f.set(flag, f.name)
+		}
+		return meaning, err
+	}
+}
+
+func protocol(f *File, key, value string) (string, error) {
+	if !strings.EqualFold(f.values[key], value) {
+		return "", errContradicts
+	}
+	return strings.NewReplacer("sasl_", "a login, ", "ssl", "TLS", "plaintext", "no TLS").Replace(value), nil
+}
+
+func flushTime(f *File, _, _ string) (string, error) {
+	if f.values["flush.messages"] != "1" {
+		return "", errors.New("the bench can honour it only with flush.messages=1")
+	}
+	return "unused: flush.messages=1 syncs every message", nil
+}
+
+// seed matches an address. Kafka's clients ignore what stands before ://.
+var seed = regexp.MustCompile(`^(?:[\w.-]*://)?([\w.:%\[\]-]+:\d+)$`)
+
+func seeds(f *File, _, list string) (string, error) {
+	var addresses []string
+	for item := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
+		match := seed.FindStringSubmatch(item)
+		if match == nil {
+			return "", errors.New("want HOST:PORT, and several with commas")
+		}
+		addresses = append(addresses, match[1])
+	}
+	return f.set("broker", strings.Join(addresses, ","))
+}
+
+// The parts of sasl.jaas.config. Kafka reads it with Java's StreamTokenizer, whose strings have the escapes of C.
+var (
+	jaasModule = regexp.MustCompile(`^(?:[\w.]+\.)?(?:Plain|Scram)LoginModule\s+(?i:required|requisite|sufficient|optional)\b`)
+	jaasOption = regexp.MustCompile(`^\s*(\w+)\s*=\s*(?:"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|([^\s"'\\;=/[:^ascii:]]+))`)
+	jaasEscape = regexp.MustCompile(`\\(?:[0-3][0-7]{2}|[0-7]{1,2}|.)`)
+)
+
+func jaas(f *File, key, line string) (string, error) {
+	module := jaasModule.FindString(line)
+	if module == "" {
+		return "", errors.New("the bench can honour only PlainLoginModule or ScramLoginModule, then required")
+	}
+	options, rest := map[string]string{}, line[len(module):]
+	for m := jaasOption.FindStringSubmatch(rest); m != nil; m = jaasOption.FindStringSubmatch(rest) {
+		options[m[1]], rest = jaasEscape.ReplaceAllStringFunc(m[2]+m[3]+m[4], unescape), rest[len(m[0]):]
+	}
+	delete(options, "serviceName") // of Kerberos
+	if strings.Trim(rest, "; \t\n") != "" || len(options) != 2 || options["username"] == "" || options["password"] == "" {
+		return "", errors.New(`want username="…" password="…"; and no other option. A line that goes on ends in \`)
+	}
+	meaning, errUser := user(f, key, options["username"])
+	_, err := password(f, key, options["password"])
+	return meaning + ", and the password", cmp.Or(errUser, err)
+}
+
+func unescape(escape string) string {
+	if n, err := strconv.ParseUint(escape[1:], 8, 8); err == nil {
+		return string(rune(n))
+	}
+	if at := strings.Index("abfnrtv", escape[1:]); at >= 0 {
+		return "\a\b\f\n\r\t\v"[at : at+1]
+	}
+	return escape[1:]
+}

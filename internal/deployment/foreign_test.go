@@ -1,0 +1,138 @@
+package deployment
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"felix/internal/cli"
+)
+
+const (
+	asJava = "batch.size=16384 linger.ms=5 max.in.flight.requests.per.connection=5"
+	login  = "bootstrap.servers=h:1\nsecurity.protocol=SASL_SSL\n"
+	plain  = login + "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
+	omb    = "name : K\ndriverClass: io.openmessaging.benchmark.driver.kafka.KafkaBenchmarkDriver\n"
+)
+
+// described returns the settings, the flags and the token of a target, or its error and the hint.
+func described(t *testing.T, file, flags string) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "pw"), []byte("of-file"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	target, err := load(t, dir, file, strings.Fields(flags)...)
+	var reading strings.Builder
+	target.WriteReading(&reading)
+	got := strings.ReplaceAll(strings.Join(append(target.CaseArgs(), target.Args()...), " "), "--system-set ", "")
+	if usage, ok := errors.AsType[*cli.UsageError](err); ok {
+		got = usage.Error() + "; " + usage.Hint
+	} else if err != nil {
+		t.Fatalf("%q: %v has no hint", file, err)
+	}
+	if shown := fmt.Sprint(got, &reading, []any{target.SystemSet}); strings.Contains(shown, "s3cret") {
+		t.Errorf("%q: a secret is in %s", file, shown)
+	}
+	target.CAFile, target.CertFile, target.KeyFile, target.CredsFile = "", "", "", ""
+	if c, _ := target.Credentials(testEnviron); c.Token != "" && err == nil {
+		got += " as " + c.Token
+	}
+	return strings.NewReplacer(filepath.Join(dir, "t.yml"), "FILE", dir, "DIR", asJava, "JAVA").Replace(got)
+}
+
+func TestForeignFiles(t *testing.T) {
+	for _, tt := range []struct{ file, flags, want string }{
+		{"! one\n# two\nbootstrap.servers : SSL://a:1, \\\r\n   b:2,\r\n  client.id x\nacks=1\nacks = ALL ", "",
+			"--system kafka acks=all JAVA tls=off --broker a:1,b:2"},
+		{"linger.ms=010\nbatch.size 65536\nmax.in.flight.requests.per.connection:1\nretries=3\nkey.serializer=x", "",
+			"--system kafka batch.size=65536 linger.ms=10 max.in.flight.requests.per.connection=1 tls=off"},
+		{plain + "\\\n  username='u'\\\n  password=\"s3cret \\\\\"${x}:#;\";\nsasl.mechanism=PLAIN\nssl.truststore.location=t.jks", "",
+			`--system kafka JAVA sasl=plain --broker h:1 --broker-token FILE --user u --tls-ca FILE as u:s3cret "${x}:#;`},
+		{login + "sasl.username=u\nsasl.password=s3cret\xe9\nssl.ca.location=ca.pem\nsasl.mechanisms=SCRAM-SHA-256", "",
+			"--system kafka JAVA sasl=scram-sha-256 --broker h:1 --broker-token FILE --user u --tls-ca DIR/ca.pem as u:s3creté"},
+		{"sasl.password=s3cret\nssl.keystore.location=k\nsasl.mechanism=GSSAPI", "--broker kafkas://h", "--system kafka JAVA --broker kafkas://h"},
+		{plain + "username=u password=s3cret;\nssl.truststore.location=t", "--token-env PW --tls-pin ff --broker b:2",
+			"--system kafka JAVA --broker b:2 --token-env PW --user u --tls-pin ff as u:p@ss w,0rd"},
+		{omb + "replicationFactor: 3\nreset: true\ntopicConfig: |\n flush.ms=0\n flush.messages=1\nconsumerConfig: |\n acks=0\n" +
+			" max.partition.fetch.bytes=4096\nproducerConfig: |\n linger.ms=5\ncommonConfig: |\n bootstrap.servers=h:1\n linger.ms=9\n", "",
+			"--system kafka batch.size=16384 flush.messages=1 linger.ms=5 max.in.flight.requests.per.connection=5 " +
+				"max.partition.fetch.bytes=4096 replicas=3 tls=off --broker h:1"},
+		{"{\n\t\"description\": \"\",\n\t\"url\": \"a:1, nats:\\/\\/b\", \"user\": \"u\", \"password\": \"s3cret\", \"token\": \"\", \"nsc\": null,\n" +
+			`"ca": "ca.pem", "cert": "/c", "key": "/k", "tls_first": false, "windows_ca_certs_match": null}`, "",
+			"--broker tls://a:1,tls://b --broker-token FILE --user u --tls-ca DIR/ca.pem --tls-cert /c --tls-key /k as u:s3cret"},
+		{`{"url": "nats://a", "token": "s3cret:1"}`, "", "--broker nats://a --broker-token FILE as :s3cret:1"},
+		{`{"url": "", "creds": "u.creds"}`, "", "--broker nats://127.0.0.1:4222 --creds DIR/u.creds"},
+
+		// Target files of the bench that look like them.
+		{`{"url": "nats://a", "token": "pw"}`, "", "--broker nats://a --broker-token DIR/pw as of-file"},
+		{"system_set:\n  acks: 1\n  linger.ms: 5\nsystem: kafka", "", "--system kafka acks=1 linger.ms=5"},
+		{`{"broker": "h:1", "password": "s3cret"}`, "", `FILE:1: unknown key "password"`},
+
+		{"acks=1\ntransactional.id=s3cret", "", "FILE: transactional.id: the bench cannot honour this key"},
+		{"acks=1\nlinger.mss=1", "", "FILE: linger.mss: the bench cannot honour this key; did you mean linger.ms?"},
+		{"acks=1\ns3cret==", "", "FILE: a line has a word, and no value"},
+		{"acks=1\n=s3cret", "", "FILE: a line lacks its key"},
+		{"acks=1 sasl.password=s3cret", "", "FILE: acks: the bench can honour only all, -1, 0 or 1"},
+		{"linger.ms=5 # soon", "", "FILE: linger.ms: the bench can honour only a whole number"},
+		{"retries=0", "", "FILE: retries: the bench can honour only a whole number from 1"},
+		{"isolation.level=read_committed", "", "FILE: isolation.level: the bench can honour only read_uncommitted"},
+		{"bootstrap.servers=u:s3cret@h:1", "", "FILE: bootstrap.servers: want HOST:PORT"},
+		{login + "sasl.mechanism=OAUTHBEARER", "", "FILE: sasl.mechanism: the bench can honour only PLAIN, "},
+		{login + "sasl.jaas.config=Krb5LoginModule required password=s3cret;", "", "FILE: sasl.jaas.config: the bench can honour only Plain"},
+		{plain + "username=u\npassword=s3cret;", "", "FILE: sasl.jaas.config: want username="},
+		{plain + "username=u password=“s3cret”;", "", "FILE: sasl.jaas.config: want username="},
+		{plain + "username=u password=s3cret tokenauth=true;", "", "FILE: sasl.jaas.config: want username="},
+		{plain + "username=u password=s3cret;\nsasl.password=s3cret2", "", "FILE: sasl.password: it contradicts an earlier key"},
+		{"driverClass: io.openmessaging.benchmark.driver.pulsar.PulsarBenchmarkDriver\n", "", "FILE: driverClass: the bench can honour only Kafka"},
+		{omb + "topicConfig: |\n flush.ms=100\n", "", "FILE: flush.ms: the bench can honour it only with flush.messages=1"},
+		{omb + "topicConfig: |\n compression.type=zstd\n", "", "FILE: compression.type: the bench cannot honour this key"},
+		{omb + "producerConfig: >\n client.id=x\n acks=1\n", "", "FILE:3: producerConfig: want one value, or lines after |"},
+		{omb + "commonConfig: bootstrap.servers=a:1\nconsumerConfig: bootstrap.servers=b:1", "", "FILE: bootstrap.servers: it contradicts"},
+		{`{"url": "nats://a", "jetstream_domain": "hub"}`, "", "FILE: jetstream_domain: the bench cannot honour this key"},
+		{`{"url": "nats://a", "description": "", "creds": "op://s3cret"}`, "", "FILE: creds: the bench cannot read this form"},
+	} {
+		got := described(t, tt.file, tt.flags)
+		if got != tt.want && (!strings.HasPrefix(tt.want, "FILE") || !strings.HasPrefix(got, tt.want)) {
+			t.Errorf("%q with %q:\n got %s\nwant %s", tt.file, tt.flags, got, tt.want)
+		}
+	}
+}
+
+// Any password comes back, in whichever way its JAAS line is quoted, escaped, ordered and continued.
+func TestPasswordsOfJAAS(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	dir, letters := t.TempDir(), []rune(`ant07 "'\;=:#!/*${}@,é€`+"\t\n")
+	for range 1000 {
+		quote, password, quoted := pick(`"`, `'`), "", ""
+		for range 1 + random.IntN(12) {
+			letter := letters[random.IntN(len(letters))]
+			password += string(letter)
+			switch {
+			case letter == '\n':
+				quoted += `\n`
+			case letter < 256 && random.IntN(8) == 0:
+				quoted += fmt.Sprintf(`\%03o`, letter)
+			case letter == '\\' || string(letter) == quote:
+				quoted += `\` + string(letter)
+			default:
+				quoted += string(letter)
+			}
+		}
+		options := []string{`username="u"`, "password" + pick("=", " = ") + quote + strings.ReplaceAll(quoted, `\`, `\\`) + quote}
+		first := random.IntN(2)
+		file := plain + options[first] + pick(" ", "\\\n  ", " \\\r\n\t") + options[1-first] + pick(";", " ; \n")
+		target, err := load(t, dir, file)
+		if err != nil {
+			t.Fatalf("%q: %v", file, err)
+		}
+		if c, err := target.Credentials(nil); err != nil || c.Token != "u:"+password {
+			t.Fatalf("%q: token %q, %v; want the password %q", file, c.Token, err, password)
+		}
+	}
+}

@@ -85,3 +85,21 @@ func TestWorkloadWithoutRateSearches(t *testing.T) {
 		t.Errorf("the search found %+v, %v, want 2 trials of the file's case:\n%s%s", c, err, first, second)
 	}
 }
+
+// A file of Redpanda's fork, copied out of its repository. The hint is followed as it stands.
+func TestWorkloadOutsideItsRepository(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const text = "topics: 1\nmessageSize: 1024\npayloadFile: payload/payload-1Kb.data\nproducersPerTopic: 1\nsubscriptionsPerTopic: 1\n" +
+		"consumerPerSubscription: 1\nproducerRate: 1000\ntestDurationMinutes: 5\nsampleRateMillis: 5000\n"
+	if err := os.WriteFile("w.yaml", []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	code, output := runBench("--workload", "w.yaml", "--dry-run")
+	if code != exit.Usage || !strings.Contains(output, "hint: --payload 1024 replaces the file") {
+		t.Errorf("exit code %d, want a refusal with a hint:\n%s", code, output)
+	}
+	code, output = runBench("--workload", "w.yaml", "--dry-run", "--payload", "1024")
+	if code != exit.Valid || !regexp.MustCompile(`(?s)sampleRateMillis: 5000 +-> unused.*case +payload=1024 `).MatchString(output) {
+		t.Errorf("exit code %d, want a plan without the file:\n%s", code, output)
+	}
+}

@@ -60,7 +60,7 @@ func (f *finder) flagValue(flag, value string) string {
 	return strings.Join(settings, ",")
 }
 
-const schemeForm = `\s*[A-Za-z][A-Za-z0-9+.-]*://`
+const schemeForm = `\s*[A-Za-z][\w+.-]*://` // with the underscore of Kafka's SASL_SSL://
 
 var (
 	schemePrefix = regexp.MustCompile(`^` + schemeForm)

@@ -15,6 +15,7 @@ func (c Case) Resolve() (Case, error) {
 	// fields; a "check" step only validates them.
 	steps := []func(*Case) error{
 		(*Case).resolveCounts,
+		resolveMaxRate,
 		resolveGroups,
 		resolveContent,
 		(*Case).resolveOverload,
@@ -86,6 +87,18 @@ func (c *Case) checkPayload() error {
 		return fmt.Errorf("--batch %d with --payload %d: a publish would have %d bytes, "+
 			"want at most %d (16 MiB minus names)", c.Batch, largest, publishBytes, maxPublishBytes)
 	}
+	return nil
+}
+
+// resolveMaxRate replaces --rate max by the load that it stands for.
+func resolveMaxRate(c *Case) error {
+	if c.Rate != maxRate {
+		return nil
+	}
+	if c.Load != LoadAuto && c.Load != LoadSaturate {
+		return fmt.Errorf("--rate max cannot be used with --load %s: it means --load saturate", c.Load)
+	}
+	c.Rate, c.Load = 0, LoadSaturate
 	return nil
 }
 

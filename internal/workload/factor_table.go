@@ -111,7 +111,7 @@ var Factors = []Factor{
 	},
 	{
 		Name:   "rate",
-		Help:   "messages/s of all publishers together, on a fixed schedule",
+		Help:   "messages/s of all publishers, on a schedule; max = --load saturate",
 		Group:  GroupCommon,
 		Column: Column{Unit: "msg/s", Doc: "target rate of an open loop, all publishers together"},
 		Value:  func(c *Case) Value { return (*perSecond)(&c.Rate) },

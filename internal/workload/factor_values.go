@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -55,16 +56,24 @@ func (v integer) Type() string { return "int" }
 // perSecond is a positive, finite rate in messages/s. 0 means "not set".
 type perSecond float64
 
+// maxRate is the rate "max", or -1 as in Kafka's tools. Resolve replaces it by LoadSaturate.
+const maxRate = math.MaxFloat64
+
 func (v *perSecond) String() string {
-	if *v == 0 {
+	switch *v {
+	case 0:
 		return ""
+	case maxRate:
+		return "max"
 	}
 	return strconv.FormatFloat(float64(*v), 'g', -1, 64)
 }
 
 func (v *perSecond) Set(s string) error {
 	rate, err := quantity.ParseRate(s)
-	if err != nil {
+	if s = strings.TrimSpace(s); s == "-1" || strings.EqualFold(s, "max") {
+		rate = maxRate
+	} else if err != nil {
 		return err
 	}
 	*v = perSecond(rate)

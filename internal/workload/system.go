@@ -2,6 +2,7 @@ package workload
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 )
 
@@ -21,6 +22,14 @@ func (c *Case) resolveSystem() error {
 	}
 	if c.Acks == AcksAuto {
 		c.chooseThirdPartyAcks()
+	}
+	traits := c.System.Traits()
+	if name, value, _ := strings.Cut(traits.NoAcks, "="); traits.OmitNoAcks && c.SystemSet[name] == value {
+		if c.Acks != AcksNone {
+			return c.systemError("--system-set %s contradicts --acks %s: leave one out", traits.NoAcks, c.Acks)
+		}
+		c.SystemSet = maps.Clone(c.SystemSet) // copies of the case share the map
+		delete(c.SystemSet, name)
 	}
 	return nil
 }

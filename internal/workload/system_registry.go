@@ -34,6 +34,11 @@ type Traits struct {
 	// Aliases are other names of settings. A key is NAME, or NAME=VALUE in lower case, and its value is the setting for which
 	// that stands, with * for the value given: "linger.ms" has "linger=*ms".
 	Aliases map[string]string `json:"aliases,omitempty"`
+	// OmitNoAcks is true if that setting is no part of the case, whose key is then that of --acks none.
+	OmitNoAcks bool `json:"omit_no_acks,omitempty"`
+	// Creds is true if the driver takes the file of --creds. NeedsUser is true if a password alone is no login.
+	Creds     bool `json:"creds,omitempty"`
+	NeedsUser bool `json:"needs_user,omitempty"`
 	// AdminPage is true if the driver reads the server's HTTP interface, which users name with --broker-admin.
 	AdminPage bool `json:"admin_page,omitempty"`
 	// ConcurrentSubscribe is true if calls of Subscribe may overlap, which connects thousands of subscribers sooner.
@@ -68,6 +73,8 @@ type Scheme struct {
 	Port int    `json:"port"` // for a URL that names none
 	// HasPath is true if a URL may go on after the host, for example with a virtual host.
 	HasPath bool `json:"has_path,omitempty"`
+	// Generic is true if the scheme does not tell the system, as tcp:// does not. It then needs --system.
+	Generic bool `json:"generic,omitempty"`
 }
 
 // AckModel says when a system acknowledges messages. It decides what --acks auto means.
@@ -159,14 +166,14 @@ func SystemNames() []string {
 }
 
 // SystemOfScheme returns the first of Systems that has the scheme: nats:// means core NATS, unless the user chooses
-// JetStream.
-func SystemOfScheme(name string) (System, Scheme, bool) {
+// JetStream. The scheme is Generic only if it is so in every system.
+func SystemOfScheme(name string) (system System, scheme Scheme, known bool) {
 	for _, v := range Systems() {
-		if scheme, ok := v.Scheme(name); ok {
-			return v, scheme, true
+		if s, ok := v.Scheme(name); ok && (!known || scheme.Generic && !s.Generic) {
+			system, scheme, known = v, s, true
 		}
 	}
-	return 0, Scheme{}, false
+	return system, scheme, known
 }
 
 func (v System) entry() systemEntry {
@@ -208,6 +215,16 @@ func (v System) Scheme(name string) (Scheme, bool) {
 		}
 	}
 	return Scheme{}, false
+}
+
+// AddressForm tells users how to name a server of the system with or without TLS, as "mqtts://".
+func (v System) AddressForm(tls bool) string {
+	for _, scheme := range v.Traits().Schemes {
+		if scheme.TLS == tls {
+			return scheme.Name + "://"
+		}
+	}
+	return "HOST:PORT"
 }
 
 // Set is like ParseSystem, but stores the system in v. After an error, v is unchanged.

@@ -74,7 +74,7 @@ func TestLogin(t *testing.T) {
 				{func(s *plan.Spec) { s.Login.CertPEM, s.Login.KeyPEM = strangerCert, strangerKey }, "refused the client certificate", "authority"},
 				{func(s *plan.Spec) { s.Login.Token += "x" }, "refused the login", "check the password"},
 				{func(s *plan.Spec) { s.Login.Token = "" }, "refused the login", "give credentials"},
-				{withoutTLS, "the server wants TLS", "rediss://"},
+				{withoutTLS, "the server wants TLS", "use " + client.c.System.AddressForm(true)},
 			} {
 				_, err := systemtest.Reach(t, s, client.c, tt.edit)
 				systemtest.WantUsageError(t, err, tt.want, tt.hint)

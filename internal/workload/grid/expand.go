@@ -321,7 +321,8 @@ func (s *gridSpec) displayLevel(c *expandedCell, factor string) string {
 	if s.levels.hasNamedLevels(factor) {
 		return c.stated[factor] // the name, rather than the levels that it stands for
 	}
-	if level := c.stated[factor]; level != "" && s.levels.isOfWorkload(factor) {
+	// The case holds no workload file, and no level that only spells another, as rate=max does.
+	if level := c.stated[factor]; level != "" && (s.levels.isOfWorkload(factor) || c.Level(factor) == "") {
 		return s.levels.canonical(factor, level)
 	}
 	return c.Level(factor)

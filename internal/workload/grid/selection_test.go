@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/workload"
 	"felix/internal/workload/grid"
 )
 
@@ -101,5 +102,20 @@ func TestSetAfterOnly(t *testing.T) {
 	}
 	if want := []string{"batch=1 payload=64 preset=P4", "batch=1 payload=128 preset=P4"}; !slices.Equal(names(g), want) {
 		t.Errorf("cells are %q, want %q", names(g), want)
+	}
+}
+
+// A level that only spells another names its cell, and gives the case of the other.
+func TestRateMaxIsASaturatingLoad(t *testing.T) {
+	want := parse(t, "why: w\nblocks:\n  - base: {load: saturate}").Cells[0]
+	inFile := parse(t, "why: w\nblocks:\n  - factors: {rate: [1000, -1]}")
+	bySet := parse(t, "why: w\nblocks:\n  - base: {rate: 1000}")
+	if err := bySet.Select([]string{"rate=500,max"}, []string{"rate=-1"}); err != nil {
+		t.Fatal(err)
+	}
+	for _, got := range []workload.Cell{inFile.Cells[1], bySet.Cells[0]} {
+		if got.Name != "rate=max" || got.Key() != want.Key() || !slices.Equal(got.Args(), want.Args()) {
+			t.Errorf("cell %q has the key %q and the arguments %q, want those of %q", got.Name, got.Key(), got.Args(), want.Key())
+		}
 	}
 }

@@ -2,11 +2,13 @@ package grid
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"felix/internal/settings"
 	"felix/internal/workload"
@@ -70,6 +72,9 @@ func (s *gridSpec) applyWorkload(cell *workload.Cell, setBy map[string]assignmen
 		return nil, err
 	}
 	reading, err := file.Translate(how)
+	if refusal, ok := errors.AsType[*settings.Error](err); ok && strings.Contains(refusal.Hint, "--") {
+		refusal.Hint += "; in a grid, --NAME VALUE is --set NAME=VALUE"
+	}
 	if err != nil {
 		return nil, err
 	}

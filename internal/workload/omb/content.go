@@ -66,7 +66,7 @@ func translatePayloadFile(t *translation, size int) {
 	}
 	switch {
 	case err != nil:
-		t.refuse(fileKey, "keep OMB's payload/ beside its workloads/, or give --payload-file", "%v", err)
+		t.refuse(fileKey, fmt.Sprintf("--payload %d replaces the file; or keep OMB's payload/ beside its workloads/", size), "%v", err)
 	case file.Bytes != size:
 		t.refuse(fileKey, "OMB refuses that too: correct messageSize, or give --payload",
 			"the file has %d bytes, but messageSize is %d", file.Bytes, size)

@@ -19,10 +19,11 @@ import (
 	"felix/internal/settings"
 )
 
-// keys are the fields of OMB's class Workload.
+// keys are the fields of OMB's class Workload. The last one is of Redpanda's fork.
 var keys = strings.Fields(`name topics partitionsPerTopic keyDistributor messageSize messageSizeDistribution payloadFile
 	useRandomizedPayloads randomBytesRatio randomizedPayloadPoolSize producersPerTopic subscriptionsPerTopic
-	consumerPerSubscription producerRate consumerBacklogSizeGB backlogDrainRatio testDurationMinutes warmupDurationMinutes`)
+	consumerPerSubscription producerRate consumerBacklogSizeGB backlogDrainRatio testDurationMinutes warmupDurationMinutes
+	sampleRateMillis`)
 
 // File is a workload file whose keys are all known. Translate checks their values.
 type File struct {

@@ -99,6 +99,7 @@ func (f *File) Translate(o Options) (*Reading, error) {
 	}
 	t := &translation{File: f, Options: o, reading: Reading{file: f}}
 	t.note("name", "only a label")
+	t.note("sampleRateMillis", "unused: only how often OMB prints")
 	translateClients(t)
 	translateKeys(t)
 	translateContent(t)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -12,6 +13,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/deployment"
 	"felix/internal/enum"
+	"felix/internal/phrase"
 	"felix/internal/quantity"
 	"felix/internal/secret"
 	"felix/internal/session"
@@ -152,11 +154,17 @@ func (o *Options) adoptScheme(nodes deployment.Nodes) (workload.Scheme, error) {
 	}
 	c := &o.Workload
 	system, scheme, known := workload.SystemOfScheme(nodes.Scheme)
-	if !known {
-		return scheme, cli.Usagef("use "+enum.OneOf(schemeNames(workload.Systems()...)),
-			"--broker %s: unknown scheme %s://", o.Target, nodes.Scheme)
+	candidates, chosen := workload.Systems(), o.Flags.Changed("system") || o.Target.System != ""
+	if chosen {
+		candidates = []workload.System{c.System}
 	}
-	if !o.Flags.Changed("system") && o.Target.System == "" {
+	switch {
+	case !known:
+		return scheme, cli.Usagef("use "+enum.OneOf(append(schemeNames(candidates...), "HOST:PORT")),
+			"--broker %s: unknown scheme %s://", o.Target, nodes.Scheme)
+	case !chosen && scheme.Generic:
+		return scheme, cli.Usagef("add --system "+system.String(), "--broker %s: %s:// does not tell the system", o.Target, scheme.Name)
+	case !chosen:
 		c.System = system
 	}
 	if scheme, known = c.System.Scheme(nodes.Scheme); !known {
@@ -181,18 +189,13 @@ func (o *Options) adoptScheme(nodes deployment.Nodes) (workload.Scheme, error) {
 	return scheme, nil
 }
 
+// schemeNames returns the usual schemes of the systems, without their other spellings.
 func schemeNames(systems ...workload.System) []string {
 	var names []string
-	seen := map[string]bool{}
 	for _, system := range systems {
-		for _, scheme := range system.Traits().Schemes {
-			if !seen[scheme.Name] {
-				seen[scheme.Name] = true
-				names = append(names, scheme.Name+"://")
-			}
-		}
+		names = append(names, system.AddressForm(false), system.AddressForm(true))
 	}
-	return names
+	return slices.DeleteFunc(phrase.Distinct(names), func(name string) bool { return !strings.HasSuffix(name, "://") })
 }
 
 // spreadClients lists the nodes in o.external if there are several. Publishers share one connection by default, which

@@ -38,6 +38,7 @@ func (s *summary) brief() {
 		printBacklog(s.Page, s.run.Backlog)
 		printFault(s.Page, s.run)
 		s.briefLatency()
+		s.closedLoopRate()
 		s.lead()
 		s.deliveredAndDropped()
 		s.members()
@@ -125,6 +126,15 @@ func (s *summary) briefLatency() {
 	s.Line(name, "%s  n=%d", strings.Join(parts, "  "), d.N)
 	s.latencySparkline(d)
 	s.waking()
+}
+
+// closedLoopRate adds the rate of a closed loop whose main result is its latency.
+func (s *summary) closedLoopRate() {
+	c, rate := &s.run.Case, s.run.Rates.PublishedMsgsPerSec
+	if c.Load == workload.LoadClosed && !c.MeasuresThroughput() && rate != nil {
+		s.Line("published", "%s msg/s  n=%d%s",
+			display.Thousands(*rate), s.run.Counts.Published, rateCaveat(workload.Grade(s.run.SizeGrade)))
+	}
 }
 
 // knownPercentiles returns a text such as "p50 115 us" for each percentile that has enough samples.

@@ -42,7 +42,7 @@ func TestBriefSummary(t *testing.T) {
 	}{
 		{
 			"latency", latency, func(*runrecord.Record) {}, "valid       212 us   median latency of 10000 messages",
-			[]string{"█", "stages      network out 60 %", "p99 884 us"}, []string{"lost", "ledger", "flow", "waited", "NOT per-message"},
+			[]string{"█", "stages      network out 60 %", "p99 884 us", "\npublished   5372 msg/s "}, []string{"lost", "ledger", "flow", "waited", "NOT per-message"},
 		},
 		{
 			"throughput", flood, func(*runrecord.Record) {}, "valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber",

@@ -17,12 +17,17 @@ type system struct{}
 
 func (system) Describe() driver.Traits {
 	return driver.Traits{
-		Schemes: []driver.Scheme{{Name: "kafka", Port: 9092}, {Name: "kafkas", TLS: true, Port: 9093}},
+		Schemes: []driver.Scheme{
+			{Name: "kafka", Port: 9092}, {Name: "kafkas", TLS: true, Port: 9093},
+			{Name: "plaintext", Port: 9092}, {Name: "ssl", TLS: true, Port: 9093}, // as its listeners are written
+			{Name: "sasl_plaintext", Port: 9092}, {Name: "sasl_ssl", TLS: true, Port: 9093},
+		},
 		Acks:    driver.AcksRequired,
 		NoAcks:  setAcks + "=0",
 		Aliases: javaNames,
 		Groups:  true, Partitions: true, Keys: true, Stores: true, ServerDrops: true,
 
+		NeedsUser:           true,
 		Seeds:               true,
 		Sockets:             4, // to the seed, for metadata, for the group, and for messages
 		ConcurrentSubscribe: true,

@@ -121,6 +121,7 @@ func TestUsersServer(t *testing.T) {
 	t.Run("logins", u.testLogins)
 	t.Run("target files", u.testTargetFiles)
 	t.Run("requests in flight", u.testRequestsInFlight)
+	t.Run("listeners as URLs", u.testListenerURLs)
 	t.Run("user's topic", u.testUsersTopic)
 
 	// Only the user's topic is left.

@@ -27,7 +27,11 @@ type system struct{}
 
 func (system) Describe() driver.Traits {
 	return driver.Traits{
-		Schemes:             []driver.Scheme{{Name: "mqtt", Port: 1883}, {Name: "mqtts", TLS: true, Port: 8883}},
+		Schemes: []driver.Scheme{
+			{Name: "mqtt", Port: 1883}, {Name: "mqtts", TLS: true, Port: 8883},
+			{Name: "tcp", Port: 1883, Generic: true}, {Name: "ssl", TLS: true, Port: 8883, Generic: true}, // as Paho writes them
+		},
+		NoAcks: setQoS + "=0", OmitNoAcks: true,
 		ConcurrentSubscribe: true,
 		Groups:              true,
 	}
@@ -55,9 +59,9 @@ func (system) Settings() []driver.Setting {
 		},
 		{
 			Name:     setQoS,
-			Help:     "quality of service with acks",
+			Help:     "quality of service; 0 is --acks none",
 			Default:  "1",
-			Values:   []string{"1", "2"},
+			Values:   []string{"0", "1", "2"},
 			ByClient: true,
 		},
 		{

@@ -27,7 +27,7 @@ type core struct{}
 var schemes = []driver.Scheme{{Name: "nats", Port: nats.DefaultPort}, {Name: "tls", TLS: true, Port: nats.DefaultPort}}
 
 func (core) Describe() driver.Traits {
-	return driver.Traits{Schemes: schemes, Acks: driver.AcksEmulated, AdminPage: true, ConcurrentSubscribe: true, Groups: true}
+	return driver.Traits{Schemes: schemes, Acks: driver.AcksEmulated, AdminPage: true, Creds: true, ConcurrentSubscribe: true, Groups: true}
 }
 
 // Names of settings. They are also keys of the server's configuration file.

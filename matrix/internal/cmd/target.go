@@ -79,13 +79,13 @@ func serverOf(t deployment.Target) (grid.Server, error) {
 	if nodes.Scheme != "" {
 		server.Systems = nil
 		for _, system := range candidates {
-			if scheme, ok := system.Scheme(nodes.Scheme); ok {
+			if scheme, ok := system.Scheme(nodes.Scheme); ok && (t.System != "" || !scheme.Generic) {
 				server.Systems, withTLS = append(server.Systems, system), scheme.TLS
 			}
 		}
 		if server.Systems == nil {
-			return server, cli.Usagef("write the URL with the scheme of its system, or as HOST:PORT",
-				"--broker: %s:// is no scheme of %s", nodes.Scheme, cmp.Or(t.System, "any system"))
+			return server, cli.Usagef("write the URL with the scheme of its system, or give the right --system",
+				"--broker: %s:// does not name %s", nodes.Scheme, cmp.Or(t.System, "a system"))
 		}
 	}
 	if !withTLS && server.Set["tls"] == "" {

@@ -197,7 +197,7 @@ func (s *Spec) checkFault() error {
 
 // addPlanWarnings adds the warnings that are known before the trial runs.
 func (p *Plan) addPlanWarnings() {
-	for _, text := range []string{p.Sizes.Canary.warning(), p.inflightWarning(), p.windowWarning(), p.idleNodesWarning()} {
+	for _, text := range []string{p.Sizes.Canary.warning(), p.inflightWarning(), p.windowWarning(), p.idleNodesWarning(), p.placeholderWarning()} {
 		if text != "" {
 			p.Warnings = append(p.Warnings, text)
 		}

@@ -3,6 +3,7 @@ package plan
 import (
 	"fmt"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"felix/internal/cli"
@@ -55,6 +56,17 @@ func (p *Plan) idleNodesWarning() string {
 	return fmt.Sprintf("publishers use %d of their %d nodes, subscribers %d of %d: "+
 		"each node needs a connection; see --publishers, --pub-conns and --fanout",
 		len(used.Publishers), len(given.Publishers), len(used.Subscribers), len(given.Subscribers))
+}
+
+// placeholder matches what other tools replace in a topic by the number or the name of a client, as %i, %c and %03d.
+var placeholder = regexp.MustCompile(`%\d*[icusd]`)
+
+// placeholderWarning returns a warning if the name of the stream looks like a pattern. Otherwise it returns "".
+func (p *Plan) placeholderWarning() string {
+	if p.External == nil || !placeholder.MatchString(p.External.Stream) {
+		return ""
+	}
+	return fmt.Sprintf("--stream %s is one name, per cent sign included: --streams N makes N topics", p.External.Stream)
 }
 
 // checkExternal returns an error if the flags for an external broker are invalid or contradict the topology.
@@ -117,15 +129,14 @@ func (p *Plan) checkServe() error {
 // checkLogin returns an error if p.Login is invalid, or if a part of it would have no effect.
 func (p *Plan) checkLogin() error {
 	l := &p.Login
-	speaksNATS := p.Case.System == workload.SystemNATS || p.Case.System == workload.SystemJetStream
 	switch {
 	case !p.UsersServer && (l.Token != "" || len(l.Creds) > 0 || l.tlsFlag() != ""):
 		return cli.Usagef("name your server with --broker or --serve",
 			"credentials and certificates have no effect on a server that the bench configures")
-	case len(l.Creds) > 0 && !speaksNATS:
+	case len(l.Creds) > 0 && !p.Case.System.Traits().Creds:
 		return cli.Usagef("give a password with --token FILE", "--creds: only NATS and JetStream take such a file")
 	case l.tlsFlag() != "" && p.Case.SystemSet[TLSSettingName] == "off":
-		return cli.Usagef(fmt.Sprintf("leave %s out, or use TLS: tls://, rediss://, mqtts://", l.tlsFlag()),
+		return cli.Usagef(fmt.Sprintf("leave %s out, or use TLS: %s", l.tlsFlag(), p.Case.System.AddressForm(true)),
 			"%s has no effect without TLS", l.tlsFlag())
 	}
 	_, err := l.clientTLS()

@@ -100,6 +100,9 @@ func (o *otherSystem) configure() error {
 		return cli.Usagef("latencydemo --dry-run --system NAME lists the settings of a system",
 			"--system-set: %w", err)
 	}
+	if name, value := o.impliedByNoAcks(); name != "" {
+		values[name] = value
+	}
 	for name, value := range o.told() {
 		if value != "" {
 			values[name] = value
@@ -125,6 +128,14 @@ func (o *otherSystem) configure() error {
 		o.promise.Order = runrecord.OrderPerPublisher // the same guarantee, and comparable with that of other systems
 	}
 	return nil
+}
+
+// impliedByNoAcks returns the setting that --acks none stands for in this case, if there is one.
+func (o *otherSystem) impliedByNoAcks() (name, value string) {
+	if traits := o.trial.Case.System.Traits(); traits.OmitNoAcks && o.trial.Case.Acks == workload.AcksNone {
+		name, value, _ = strings.Cut(traits.NoAcks, "=")
+	}
+	return name, value
 }
 
 // lossless returns whether the system delivers every message in the absence of failures.
@@ -226,7 +237,9 @@ func (o *otherSystem) contradictions() []string {
 // sourceOf says where the value of s came from. The cases are in order of precedence.
 func (o *otherSystem) sourceOf(s driver.Setting, serve plan.Serve) string {
 	_, givenByUser := o.trial.Case.SystemSet[s.Name]
-	switch {
+	switch implied, _ := o.impliedByNoAcks(); {
+	case s.Name == implied:
+		return "flag --acks"
 	case s.Name == tlsSetting.Name && serve.WithoutTLS():
 		return "flag --serve"
 	case givenByUser:

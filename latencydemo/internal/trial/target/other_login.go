@@ -106,7 +106,7 @@ func (s *runningServer) addTLSFacts(ctx context.Context) error {
 // refused reports whether err is a server's answer to the certificates or the credentials, so that another attempt would
 // fail too.
 func (o *otherSystem) refused(err error) bool {
-	_, cause := o.logins.refusal(err)
+	_, cause := o.refusal(err)
 	return cause != nil
 }
 
@@ -115,7 +115,7 @@ func (o *otherSystem) connectError(a *role.Access, err error) error {
 	if err == nil {
 		return nil
 	}
-	hint, cause := o.logins.refusal(err)
+	hint, cause := o.refusal(err)
 	switch hinted, hasHint := errors.AsType[*driver.HintError](err); {
 	case cause != nil:
 	case hasHint:
@@ -123,19 +123,38 @@ func (o *otherSystem) connectError(a *role.Access, err error) error {
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		cause, hint = err, "this machine may have no local port left: use fewer connections, or widen sysctl net.ipv4.ip_local_port_range"
 	case errors.Is(err, driver.ErrNoTLS):
-		cause, hint = err, "for a port without TLS use the plain scheme, such as redis://, or --system-set tls=off"
+		cause, hint = err, "for a port without TLS use "+o.trial.Case.System.AddressForm(false)+", with --system-set tls=off"
 	case !o.trial.TLS && hungUp(err) && speaksTLS(a.Addr):
-		cause, hint = driver.ErrNeedsTLS, needsTLSHint
+		cause, hint = driver.ErrNeedsTLS, o.needsTLSHint()
 	default:
 		cause, hint = err, "check --broker, and that a server of this system listens there"
 	}
 	return cli.Usagef(hint, "connect to %s at %s: %w", o.trial.Case.System, a.Addr, cause)
 }
 
-const needsTLSHint = "use a scheme such as tls://, rediss:// or amqps://, without --system-set tls=off; --serve needs {cert} or --tls-ca"
+func (o *otherSystem) needsTLSHint() string {
+	if o.plan.Serve.Command != "" {
+		return "write {cert} in --serve, or give --tls-ca, and leave --system-set tls=off out"
+	}
+	return "use " + o.trial.Case.System.AddressForm(true) + ", without --system-set tls=off"
+}
+
+// loginForms lists the ways in which the system takes credentials.
+func (o *otherSystem) loginForms() string {
+	traits := o.trial.Case.System.Traits()
+	forms := "[USER:]PASSWORD in the URL or in --token FILE"
+	if traits.NeedsUser {
+		forms = "USER:PASSWORD in the URL or in --token FILE"
+	}
+	if traits.Creds {
+		forms += ", or --creds FILE"
+	}
+	return forms
+}
 
 // refusal returns what is wrong with the certificates or the credentials, and advice. cause is nil if err has another reason.
-func (l *logins) refusal(err error) (hint string, cause error) {
+func (o *otherSystem) refusal(err error) (hint string, cause error) {
+	l := &o.logins
 	if hint, cause := certificateFault(err); cause != nil {
 		return hint, cause
 	}
@@ -145,11 +164,11 @@ func (l *logins) refusal(err error) (hint string, cause error) {
 	certFailed := l.certAsked.Load() && (isAlert || hungUp(err) && !isTimeout(err))
 	switch {
 	case errors.Is(err, driver.ErrNeedsTLS):
-		return needsTLSHint, err
+		return o.needsTLSHint(), err
 	case errors.Is(err, driver.ErrLogin) && l.hasCredentials.Load():
-		return "check the password and the user, or --creds; --token FILE holds PASSWORD or USER:PASSWORD", err
+		return "check the password and the user: " + o.loginForms(), err
 	case errors.Is(err, driver.ErrLogin):
-		return "give credentials in the URL, with --token FILE (PASSWORD or USER:PASSWORD) or --creds FILE", err
+		return "give credentials: " + o.loginForms(), err
 	case certFailed && l.hasCert.Load():
 		return "--tls-cert must be valid now, and signed by an authority that the server trusts",
 			fmt.Errorf("the server refused the client certificate: %w", err)

@@ -19,7 +19,10 @@ analysis explain --slow [SESSION] compares the slow trials of each case with the
 analysis explain SESSION answers the questions of a grid, if the session's grid has any, as the
 grids under investigate/ do.
 
-Only significant differences are reported. The exit code does not depend on them.`
+analysis explain RUN shows the context switches of each process of one run.
+
+Apart from context switches, only significant differences are reported. The exit code does not
+depend on them.`
 
 // runExplain implements "analysis explain", which says why one set of benchmark trials is slower than
 // another. The arguments select the two sets:
@@ -82,6 +85,9 @@ func writeExplanation(w io.Writer, format *formatFlag, e explanation) error {
 // explainSession explains a single session. If the session was set up to answer questions, such as how
 // latency changes with payload size, the result is their answers. Otherwise it compares the A/B arms.
 func explainSession(resultsDir, name string, say load.Say) (explanation, error) {
+	if run := why.Run(resultsDir, name); run != nil {
+		return run, nil
+	}
 	if name != "" {
 		gridAnswers, err := why.AnswerGrid(resultsDir, name, say)
 		if err != nil {

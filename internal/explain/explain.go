@@ -26,6 +26,8 @@ type Explanation struct {
 	Cells  []Cell `json:"cells"` // one per benchmark case, clearest difference first
 	// ProfileCommand is the command that takes CPU profiles of both sides; "" if there is none.
 	ProfileCommand string `json:"profile"`
+
+	oneRun bool // see OfRun
 }
 
 // Cell is the explanation for one benchmark case, that is, for one workload.
@@ -61,6 +63,9 @@ type Cell struct {
 
 	// ServerCPU is the server's CPU time per delivery. It is nil unless OnlyServersDiffer is set and the time is known.
 	ServerCPU *Change `json:"server_cpu,omitempty"`
+
+	// Switches has the context switches of each process, whether they differ or not.
+	Switches []Switches `json:"switches,omitempty"`
 
 	// Step 3: the quantities that are not in Where.
 	Moved   []Change `json:"moved"`   // changed significantly
@@ -139,6 +144,7 @@ func newCell(t *Trials, base, head string, alphaPerResult float64) Cell {
 		SetupDifferences:  t.differences(),
 		Effects:           t.effects(alphaPerResult),
 		Invalid:           t.invalid(),
+		Switches:          t.switches(t.onlyServersDiffer()),
 		OnlyServersDiffer: t.onlyServersDiffer(),
 		fanout:            max(1, float64(t.Case.Fanout)),
 	}

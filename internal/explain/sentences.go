@@ -35,6 +35,9 @@ func (x *Explanation) Paragraphs() []Paragraph {
 		return []Paragraph{{"effect", []string{nothing}}}
 	}
 	first := &x.Cells[0]
+	if x.oneRun {
+		return first.runParagraphs()
+	}
 	paragraphs := first.resultParagraphs()
 	if first.Explained() {
 		paragraphs = append(paragraphs, first.causeParagraphs()...)
@@ -51,6 +54,7 @@ func (c *Cell) resultParagraphs() []Paragraph {
 		{"invalid", c.invalidSentences()},
 		{"effect", c.effectSentences()},
 		{"differs", firstFew(c.SetupDifferences, (*Difference).sentence)},
+		{switchesLabel, firstFew(c.Switches, (*Switches).sentence)},
 	}
 }
 

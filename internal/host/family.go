@@ -19,9 +19,10 @@ const KeeperName = "server-keeper"
 // ones and drops those that have ended. It is not safe for concurrent use.
 type Family struct {
 	root      fs.FS
-	self      int          // this process, which measures, and so joins no family and brings none of its children
-	members   []process    // parents before their children
-	strangers map[int]bool // the other processes at the latest look, which need not be read again
+	self      int                     // this process, which measures, and so joins no family and brings none of its children
+	members   []process               // parents before their children
+	strangers map[int]bool            // the other processes at the latest look, which need not be read again
+	threads   map[string]threadCounts // the latest reading of every thread that Usage has seen, by its directory
 
 	peak      int64 // of the resident memory, in bytes
 	peakBound int64 // the sum of the members' own peaks when peak was last read in full
@@ -57,7 +58,7 @@ func readProcess(root fs.FS, pid int) (p process, ok bool) {
 func FamilyOf(pids ...int) *Family { return familyOf(os.DirFS("/"), os.Getpid(), pids) }
 
 func familyOf(root fs.FS, self int, pids []int) *Family {
-	f := &Family{root: root, self: self}
+	f := &Family{root: root, self: self, threads: map[string]threadCounts{}}
 	for _, pid := range pids {
 		if p, ok := readProcess(root, pid); ok && !f.has(pid) {
 			f.members = append(f.members, p)
@@ -184,8 +185,8 @@ func (f *Family) Signal(sig syscall.Signal) (found []string) {
 	return found
 }
 
-// Usage returns the CPU time, in steps of 10 ms, and the peak memory since the start of the processes, with the CPU time of
-// those that have ended. The peak is nil if it is unknown, and all other fields are nil or 0.
+// Usage returns the CPU time, in steps of 10 ms, the context switches and the peak memory since the start of the processes,
+// with the CPU time of those that have ended. Switches and peak are nil if they are unknown, and all other fields are nil or 0.
 func (f *Family) Usage() (Usage, error) {
 	f.look()
 	switch {
@@ -204,6 +205,7 @@ func (f *Family) Usage() (Usage, error) {
 		}
 	}
 	u := Usage{UserNs: new(user * int64(cpuTick)), SystemNs: new(system * int64(cpuTick))}
+	f.addSwitches(&u)
 	if f.readMemory(f.statuses()); !f.lostPeak && f.peak > 0 {
 		u.MaxRSSBytes = new(f.peak)
 	}

@@ -125,3 +125,42 @@ func TestUsageOfAFamily(t *testing.T) {
 		}
 	}
 }
+
+func TestSwitchesOfAFamily(t *testing.T) {
+	m := newProcTable()
+	// Each switch of a thread takes a tick, and every third is involuntary.
+	thread := func(pid, tid int, n int64) {
+		dir := fmt.Sprintf("proc/%d/task/%d/", pid, tid)
+		m[dir+"status"] = &fstest.MapFile{Data: fmt.Appendf(nil, "Name:\tx\nvoluntary_ctxt_switches:\t%d\nnonvoluntary_ctxt_switches:\t%d\n", n-n/3, n/3)}
+		m[dir+"schedstat"] = &fstest.MapFile{Data: fmt.Appendf(nil, "%d 5 5\n", n*int64(cpuTick))}
+	}
+	m.set(process{pid: 60, parent: 50, name: KeeperName}, process{pid: 61, parent: 60, name: "server", user: 500})
+	f := m.serverOf(61)
+	var mark Usage
+	expect := func(what string, ticks int64, want string) {
+		t.Helper()
+		m.set(process{pid: 61, parent: 60, name: "server", user: ticks})
+		now, err := f.Usage()
+		got := "unknown"
+		if d := now.Sub(mark); d.VoluntarySwitches != nil {
+			got = fmt.Sprint(*d.VoluntarySwitches, *d.InvoluntarySwitches)
+		}
+		if mark = now; err != nil || got != want {
+			t.Errorf("%s: %s, %v; want %s", what, got, err, want)
+		}
+	}
+	expect("a kernel without the files", 500, "unknown")
+	thread(60, 60, 3)
+	thread(61, 61, 30)
+	thread(61, 62, 30)
+	expect("no baseline", 500, "unknown")
+	thread(60, 60, 3000)
+	thread(61, 62, 330)
+	thread(61, 63, 30)
+	expect("old and new threads, without the keeper", 830, "220 110")
+	delete(m, "proc/61/task/62/status")
+	thread(61, 63, 60)
+	expect("an idle thread has ended", 860, "20 10")
+	thread(61, 63, 90)
+	expect("a busy thread came and went", 990, "unknown")
+}

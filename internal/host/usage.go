@@ -33,6 +33,7 @@ type Usage struct {
 	Unavailable map[string]string `json:"unavailable,omitempty"` // reasons for nulls, by JSON name
 
 	schedLatency *metrics.Float64Histogram // in seconds; nil if unknown
+	unseenNs     int64                     // CPU time of threads whose context switches are not counted
 }
 
 const nsPerSecond = 1e9
@@ -91,6 +92,9 @@ func (u Usage) Sub(before Usage) Usage {
 	d.SystemNs = subSigned(u.SystemNs, before.SystemNs)
 	d.VoluntarySwitches = subSigned(u.VoluntarySwitches, before.VoluntarySwitches)
 	d.InvoluntarySwitches = subSigned(u.InvoluntarySwitches, before.InvoluntarySwitches)
+	if d.unseenNs -= before.unseenNs; d.missesSwitches() {
+		d.VoluntarySwitches, d.InvoluntarySwitches = nil, nil
+	}
 	d.GCCycles -= before.GCCycles
 	d.GCPauseNs -= before.GCPauseNs
 	d.Allocs -= before.Allocs

@@ -12,7 +12,7 @@ func to[T any](v T) *T { return &v }
 
 // measured returns a record that has every metric.
 func measured() *runrecord.Record {
-	return &runrecord.Record{
+	r := &runrecord.Record{
 		Case:      runrecord.Case{Case: workload.Case{Payload: 4096}},
 		Counts:    runrecord.Counts{Delivered: 1e6},
 		Rates:     runrecord.Rates{DeliveredBytesPerSec: to(400e6), DeliveredMsgsPerSec: to(100e3), CapacityMsgsPerSec: to(70e3), WindowNs: 2e9},
@@ -26,6 +26,12 @@ func measured() *runrecord.Record {
 			P50Ns: to(int64(50)), P90Ns: to(int64(90)), P99Ns: to(int64(99)), P999Ns: to(int64(999)), MaxNs: to(int64(1000)),
 		}},
 	}
+	r.Processes[0].Name = "publisher"
+	r.Processes = append(r.Processes, runrecord.Process{Name: "subscriber", UserNs: to(int64(0)), SystemNs: to(int64(0))})
+	for i := range r.Processes {
+		r.Processes[i].VoluntarySwitches, r.Processes[i].InvoluntarySwitches = to(int64(i+1)*1e6), to(int64(1e6))
+	}
+	return r
 }
 
 func TestMetricValues(t *testing.T) {
@@ -35,6 +41,8 @@ func TestMetricValues(t *testing.T) {
 		runrecord.PeakRSSBytes: 30e6, runrecord.AllocBytesPerDelivery: 200,
 		runrecord.DrainBytesPerSec: 5e6, runrecord.CatchUp: 4e9, runrecord.PublishP99Before: 1, runrecord.PublishP99Fill: 2, runrecord.PublishP99Drain: 3,
 		runrecord.DeliveryStop: 7e9, runrecord.PublishStop: 6e9,
+		"switches_per_delivery": 10, "voluntary_switches_per_delivery": 7, "involuntary_switches_per_delivery": 3,
+		"publisher_switches_per_delivery": 2, "broker_switches_per_delivery": 3, "subscriber_switches_per_delivery": 5,
 	}
 	for _, m := range runrecord.Metrics() {
 		if got := m.Value(measured()); got != want[m] {

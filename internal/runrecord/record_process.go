@@ -38,6 +38,26 @@ type Process struct {
 	Gaps []Gap `json:"gaps"`
 }
 
+// Switches returns the context switches of both kinds, or nil if they are unknown.
+func (p *Process) Switches() *int64 {
+	if p.VoluntarySwitches == nil || p.InvoluntarySwitches == nil {
+		return nil
+	}
+	return new(*p.VoluntarySwitches + *p.InvoluntarySwitches)
+}
+
+// PerDelivery returns a function that divides a count of the named process, or of all if name is "", by the deliveries of a
+// trial. Its result is NaN if the count is unknown.
+func PerDelivery(name string, count func(*Process) *int64) func(*Record) float64 {
+	return func(r *Record) float64 {
+		part := Record{Processes: r.Processes}
+		if name != "" {
+			part.Processes = slices.DeleteFunc(slices.Clone(r.Processes), func(p Process) bool { return p.Name != name })
+		}
+		return optional.OrNaN(part.SumOfProcesses(count)) / optional.OrNaN(optional.NonZero(r.Counts.Delivered))
+	}
+}
+
 // ServerMemory is the resident memory of the server before the clients connect, and once they have subscribed but not yet
 // published. It leaves out the kernel's memory for sockets.
 type ServerMemory struct {

@@ -8,7 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -441,8 +443,9 @@ func forest() *chart.Forest {
 			chart.ForestRow{Cell: cell, Metric: "delivered bytes/s", HigherIsBetter: true, Ratio: 1.04 - 0.06*float64(i), Low: 0.99 - 0.06*float64(i), High: 1.08 - 0.06*float64(i), N: 20},
 		)
 	}
+	slices.SortStableFunc(f.Rows, func(a, b chart.ForestRow) int { return strings.Compare(b.Metric, a.Metric) })
 	f.Rows[7].Note = "new slow mode"
-	f.Rows[6].Worse, f.Rows[6].Note = true, "worse"
+	f.Rows[3].Worse, f.Rows[3].Note = true, "worse"
 	f.Rows[7].Worse = true
 	return f
 }

@@ -15,12 +15,14 @@ import (
 	"felix/internal/phrase"
 )
 
-// Forest is a forest plot that compares two versions of the code or of its settings, called base and head. Each row shows
-// the ratio head / base of one metric in one benchmark case, with its confidence interval:
+// Forest is a forest plot that compares two systems, builds or settings, called base and head. Each row shows
+// the ratio head / base of one metric in one benchmark case, with its confidence interval. Each run of rows with one metric has a
+// heading:
 //
-//	payload=256  p99     |  ---o---    1.150 [1.110, 1.190]  n=20
-//	payload=256  rate  --o--           1.000 [0.980, 1.020]  n=20
-//	                     1
+//	         p99  head is better | base is better
+//	 payload=256                 |  ---o---        1.150 [1.110, 1.190]  n=20
+//	payload=4096               --o--               1.000 [0.980, 1.020]  n=20
+//	                             1
 type Forest struct {
 	About             // Source describes head; Caption names the kind of comparison
 	BaseSource string // session, commit and host of base
@@ -32,6 +34,8 @@ type Forest struct {
 type ForestRow struct {
 	Cell, Metric   string
 	HigherIsBetter bool
+	Shared         string // what the cells under this heading have in common
+	Medians        string // such as "200 -> 224 us"
 
 	Ratio        float64 // head / base; NaN if unknown
 	Low, High    float64 // confidence interval of Ratio; NaN if there is none
@@ -40,6 +44,22 @@ type ForestRow struct {
 
 	Worse, Better bool   // statistically significant change of head; both false if inconclusive
 	Note          string // such as "new slow mode" or "missing in head"
+
+	heading bool // see withHeadings
+}
+
+// mostForestRows limits one picture. It exceeds MostRows, because headings divide the rows.
+const mostForestRows = 2 * MostRows
+
+// withHeadings returns the rows, with a heading wherever the metric changes.
+func (f *Forest) withHeadings() (rows []ForestRow) {
+	for i, r := range f.Rows {
+		if i == 0 || r.Metric != f.Rows[i-1].Metric {
+			rows = append(rows, ForestRow{heading: true, Metric: r.Metric, Shared: r.Shared, HigherIsBetter: r.HigherIsBetter})
+		}
+		rows = append(rows, r)
+	}
+	return rows
 }
 
 func (r ForestRow) hasRatio() bool { return r.Ratio > 0 && !math.IsInf(r.Ratio, 0) }
@@ -52,15 +72,15 @@ func (r ForestRow) values() []float64 { return []float64{r.Ratio, r.Low, r.High}
 // frame implements Figure.
 func (f *Forest) frame(width vg.Length) (frame, string) {
 	switch {
-	case len(f.Rows) > MostRows:
-		return frame{}, fmt.Sprintf("%d rows, more than the %d of one picture", len(f.Rows), MostRows)
+	case len(f.Rows) > mostForestRows:
+		return frame{}, fmt.Sprintf("%d rows, more than the %d of one picture", len(f.Rows), mostForestRows)
 	case len(f.Rows) == 0:
 		return frame{}, "nothing was compared"
 	case len(f.rowsWithRatio()) == 0:
 		return frame{}, fmt.Sprintf("%s, none with a ratio", phrase.Count(len(f.Rows), "row"))
 	}
 	var labels []rowText
-	for _, r := range f.Rows {
+	for _, r := range f.withHeadings() {
 		labels = append(labels, r.text())
 	}
 	rows := layoutRows(labels, width)
@@ -173,10 +193,13 @@ func (f *Forest) draw(c draw.Canvas, rows rowLayout) {
 	x := f.scale()
 	drawRows := func(dataArea draw.Canvas) {
 		noDifference := dataArea.X(x.at(1))
-		for i, r := range f.Rows {
+		for i, r := range f.withHeadings() {
 			top, mid, bottom := rows.span(dataArea, i)
 			dataArea.StrokeLine2(noDifferenceLine, noDifference, top, noDifference, bottom)
 			r.draw(dataArea, x, mid)
+			if r.heading && r.Metric != NoResult {
+				f.writeSides(dataArea, r.HigherIsBetter, noDifference, mid)
+			}
 			rows.write(dataArea, i)
 		}
 	}
@@ -187,6 +210,24 @@ func (f *Forest) draw(c draw.Canvas, rows rowLayout) {
 	p.Y.Tick.Length = 0
 	p.Add(onPlot(rows.stripes), grid(p), onPlot(drawRows))
 	p.Draw(draw.Crop(c, rows.left, -rows.right, 0, 0))
+}
+
+// NoResult is the Metric of the rows for cases that could not be compared at all.
+const NoResult = "no result"
+
+// writeSides says on each side of the line at x who is better there, if there is room for it.
+func (f *Forest) writeSides(c draw.Canvas, higherIsBetter bool, x, y vg.Length) {
+	below, above := f.Head+" is better", f.Base+" is better"
+	if higherIsBetter {
+		below, above = above, below
+	}
+	y -= boldStyle.lineHeight() / 4
+	if x-sideGap-boldStyle.width(below) >= c.Min.X {
+		boldStyle.draw(c, x-sideGap, y, right, below)
+	}
+	if x+sideGap+boldStyle.width(above) <= c.Max.X {
+		boldStyle.draw(c, x+sideGap, y, left, above)
+	}
 }
 
 // draw draws the ratio and its interval at height y. A value beyond the axis is drawn as an arrow at
@@ -229,16 +270,21 @@ func (r ForestRow) drawInterval(c draw.Canvas, x scale, y vg.Length) {
 	}
 }
 
-// text returns the row's labels: cell and metric on the left, ratio and note on the right.
+// text returns the row's labels: cell and medians on the left, ratio and note on the right.
 func (r ForestRow) text() rowText {
-	direction := " (lower is better)"
-	if r.HigherIsBetter {
-		direction = " (higher is better)"
+	if r.heading {
+		direction := " (lower is better)"
+		if r.HigherIsBetter {
+			direction = " (higher is better)"
+		} else if r.Metric == NoResult {
+			direction = ""
+		}
+		return rowText{left: []styled{{boldStyle, r.Metric + direction}, {smallStyle, r.Shared}}}
 	}
 	result := fmt.Sprintf("%s  n=%d", r.ratioLabel(), r.N)
 	verdictStyle := smallStyle.withColor(r.style().text)
 	return rowText{
-		left:  []styled{{labelStyle, r.Cell}, {smallStyle, r.Metric + direction}},
+		left:  []styled{{labelStyle, r.Cell}, {smallStyle, r.Medians}},
 		right: []styled{{labelStyle, result}, {verdictStyle, r.Note}},
 	}
 }

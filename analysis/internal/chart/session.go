@@ -260,10 +260,10 @@ func (g *gallery) addOutcomesAndLoads(overloaded, all *cellSet) {
 
 // pages splits a comparison with too many rows into several pictures.
 func (f *Forest) pages() []*Forest {
-	if len(f.Rows) <= MostRows {
+	if len(f.Rows) <= mostForestRows {
 		return []*Forest{f}
 	}
-	chunks := slices.Collect(slices.Chunk(f.Rows, MostRows))
+	chunks := slices.Collect(slices.Chunk(f.Rows, mostForestRows))
 	var pages []*Forest
 	for i, rows := range chunks {
 		page := *f

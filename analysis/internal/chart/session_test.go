@@ -55,7 +55,7 @@ func TestSession(t *testing.T) {
 		in.Stages = append(in.Stages, run)
 	}
 	in.Comparisons = []*chart.Forest{forest(), {About: chart.About{Title: "Nothing"}, Base: "a", Head: "b"}}
-	for len(in.Comparisons[0].Rows) <= chart.MostRows {
+	for len(in.Comparisons[0].Rows) <= 2*chart.MostRows {
 		in.Comparisons[0].Rows = append(in.Comparisons[0].Rows, forest().Rows...)
 	}
 	dir := t.TempDir()

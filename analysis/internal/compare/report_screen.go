@@ -130,11 +130,15 @@ func (c *Comparison) warnings() []string {
 	return warnings
 }
 
-// columns formats the row. It has no interval if that would cover less than the heading says.
-func (r *Row) columns(paired bool) []string {
+// Medians formats the medians of both sides, as "200 -> 224 us".
+func (r *Row) Medians() string {
 	base, head := r.Base.Figure.Median, r.Head.Figure.Median
 	unit := display.UnitOf(r.Metric.Unit(), slices.MaxFunc([]float64{base, head}, cmp.Compare)) // NaN is the least
-	medians := strings.TrimSpace(fmt.Sprintf("%s -> %s %s", unit.Number(base), unit.Number(head), unit.Name))
+	return strings.TrimSpace(fmt.Sprintf("%s -> %s %s", unit.Number(base), unit.Number(head), unit.Name))
+}
+
+// columns formats the row. It has no interval if that would cover less than the heading says.
+func (r *Row) columns(paired bool) []string {
 	change, interval := display.NotAvailable, display.NotAvailable
 	if optional.Finite(r.Ratio) {
 		change = display.SignedPercent(r.Ratio-1) + " %"
@@ -149,7 +153,7 @@ func (r *Row) columns(paired bool) []string {
 	case r.DroppedPairs > 0:
 		n += fmt.Sprintf(" (%d dropped)", r.DroppedPairs)
 	}
-	return []string{r.Label, medians, change, interval, n, string(r.Finding)}
+	return []string{r.Label, r.Medians(), change, interval, n, string(r.Finding)}
 }
 
 // doubts returns the reasons to distrust the row: why it is not judged, and the problems with each side's trials.

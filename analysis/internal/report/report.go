@@ -172,7 +172,7 @@ func (sr *Report) pictures(say load.Say) ([]chart.Picture, error) {
 		maps.Copy(merged.Names, data.Names)
 	}
 	for _, c := range sr.comparisons {
-		merged.Comparisons = append(merged.Comparisons, view.ForestOf(c))
+		merged.Comparisons = append(merged.Comparisons, view.ForestsOf(c)...)
 	}
 
 	pictures, skipped := chart.PicturesOf(merged)

@@ -1,34 +1,109 @@
 package view
 
 import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
 	"path/filepath"
 	"slices"
 
 	"felix/analysis/internal/chart"
 	"felix/analysis/internal/compare"
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
 )
 
-// ForestOf builds the forest plot of a comparison.
-func ForestOf(c *compare.Comparison) *chart.Forest {
-	base, head := c.Names()
+// ForestsOf builds the forest plot of a comparison. In a long one, the costs get a plot of their own.
+func ForestsOf(c *compare.Comparison) []*chart.Forest {
+	isCost := func(r compare.Row) bool { return r.Metric.Info().Kind == runrecord.CostMetric }
+	results := slices.DeleteFunc(slices.Clone(c.Rows), isCost)
+	costs := slices.DeleteFunc(slices.Clone(c.Rows), func(r compare.Row) bool { return !isCost(r) })
+	if len(c.Rows) <= chart.MostRows || len(results) == 0 || len(costs) == 0 {
+		return []*chart.Forest{forestOf(*c, slices.Concat(results, costs))}
+	}
+	return []*chart.Forest{forestOf(*c, results), forestOf(*c, costs)}
+}
+
+// forestOf plots some rows of c: metric by metric, and within a metric in the order of the cells.
+func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 	plot := &chart.Forest{
 		About: chart.About{
-			Title:   c.Headline(c.Conclusion()),
-			Caption: timingCaption(c),
-			Notes:   comparisonNotes(c),
-			Shape:   loadShape(c),
+			Caption: timingCaption(&c),
+			Notes:   comparisonNotes(&c),
+			Shape:   loadShape(&c),
 			Source:  sideSource(&c.Head),
 		},
-		Base:       base,
 		BaseSource: sideSource(&c.Base),
-		Head:       head,
 	}
-	for i := range c.Rows {
-		plot.Rows = append(plot.Rows, forestRowOf(&c.Rows[i], c.Paired()))
+	if base, head := armNames(&c); base != head {
+		plot.Caption += fmt.Sprintf(" %s is %s, %s is %s.", c.Base.Label, base, c.Head.Label, head)
+		c.Base.Label, c.Head.Label = base, head
+	}
+	c.Rows = rows
+	plot.Title = c.Headline(c.Conclusion())
+	plot.Base, plot.Head = c.Names()
+	plot.Notes = slices.Insert(plot.Notes, 0, fmt.Sprintf("Under each case: the medians, %s -> %s.", plot.Base, plot.Head))
+
+	place := func(r compare.Row) int {
+		return slices.IndexFunc(c.Base.Cells, func(cell cells.Cell) bool { return cell.Key == r.Key })
+	}
+	metrics := runrecord.Metrics()
+	slices.SortStableFunc(rows, func(a, b compare.Row) int {
+		return cmp.Or(slices.Index(metrics, a.Metric)-slices.Index(metrics, b.Metric), place(a)-place(b))
+	})
+	var labels []string
+	byLabel, names := map[string][]compare.Row{}, map[string][]string{}
+	for _, r := range rows {
+		labels, byLabel[r.Label], names[r.Label] = append(labels, r.Label), append(byLabel[r.Label], r), append(names[r.Label], r.Cell)
+	}
+	for _, label := range phrase.Distinct(labels) {
+		short, shared := cells.ShortNames(names[label])
+		for i := range byLabel[label] {
+			row := forestRowOf(&byLabel[label][i], c.Paired())
+			row.Cell, row.Shared = short[i], shared
+			plot.Rows = append(plot.Rows, row)
+		}
+	}
+	for _, m := range slices.Concat(c.Missing, casesWithoutTrials(&c)) {
+		plot.Rows = append(plot.Rows, chart.ForestRow{Cell: m.Cell, Metric: chart.NoResult, Ratio: math.NaN(), Note: m.Why})
 	}
 	return plot
+}
+
+// armNames names two arms by their systems, or else by the only setting in which they differ. Otherwise the names are equal.
+func armNames(c *compare.Comparison) (base, head string) {
+	for i, r := range c.Rows {
+		b, h := r.Base.Case.System.String(), r.Head.Case.System.String()
+		baseLevels, headLevels := r.Base.Levels(), r.Head.Levels()
+		sameCode := optional.OrZero(r.Base.Build.BinarySHA256) == optional.OrZero(r.Head.Build.BinarySHA256)
+		if f := workload.Differing(baseLevels, headLevels); b == h && len(f) == 1 && sameCode && maps.Equal(r.Base.Env, r.Head.Env) {
+			word := func(k workload.Key) string { return workload.Word(f[0], cmp.Or(k.Level(f[0]), "default")) }
+			b, h = word(baseLevels), word(headLevels)
+		}
+		if c.Factor != compare.ArmFactor || i > 0 && (b != base || h != head) {
+			return "", ""
+		}
+		base, head = b, h
+	}
+	return base, head
+}
+
+// casesWithoutTrials returns the cases that an A/B session has planned, but measured in no arm.
+func casesWithoutTrials(c *compare.Comparison) (missing []compare.Missing) {
+	if c.Factor != compare.ArmFactor {
+		return nil
+	}
+	names := phrase.Distinct(slices.Sorted(maps.Values(c.Base.Names)))
+	for _, name := range names {
+		if !slices.ContainsFunc(c.Base.Cells, func(cell cells.Cell) bool { return c.Base.Names[cell.Key] == name }) {
+			missing = append(missing, compare.Missing{Cell: name, Why: "no trial"})
+		}
+	}
+	return missing
 }
 
 // forestRowOf converts one ratio. paired says whether the trials of base and head ran in pairs.
@@ -38,7 +113,7 @@ func forestRowOf(r *compare.Row, paired bool) chart.ForestRow {
 		sampleSize = min(r.Base.Figure.N, r.Head.Figure.N)
 	}
 	return chart.ForestRow{
-		Cell:           r.Cell,
+		Medians:        r.Medians(),
 		Metric:         r.Label,
 		HigherIsBetter: r.Metric.HigherIsBetter(),
 		Ratio:          r.Ratio,
@@ -57,6 +132,9 @@ func findingText(r *compare.Row) string {
 	if r.Finding == compare.NotJudged || r.Finding == compare.NoRatio {
 		return r.Why
 	}
+	if r.DroppedPairs > 0 {
+		return fmt.Sprintf("%s; %s dropped", r.Finding, phrase.Count(r.DroppedPairs, "pair"))
+	}
 	return string(r.Finding)
 }
 
@@ -72,8 +150,7 @@ func timingCaption(c *compare.Comparison) string {
 	return "Trials in pairs, minutes apart."
 }
 
-// comparisonNotes returns the plot's footnotes: the parameters shared by all cells, other differences
-// between the sides, and the cells that are missing on one side.
+// comparisonNotes returns the plot's footnotes: the parameters shared by all cells, and other differences.
 func comparisonNotes(c *compare.Comparison) []string {
 	var notes []string
 	if c.Shared != "" {
@@ -81,13 +158,6 @@ func comparisonNotes(c *compare.Comparison) []string {
 	}
 	for _, d := range c.Differences {
 		notes = append(notes, d+".")
-	}
-	const maxMissingCells = 5
-	for _, m := range c.Missing[:min(len(c.Missing), maxMissingCells)] {
-		notes = append(notes, m.Cell+": "+m.Why+".")
-	}
-	if more := len(c.Missing) - maxMissingCells; more > 0 {
-		notes = append(notes, phrase.Count(more, "more cell")+" on one side only.")
 	}
 	return notes
 }
@@ -104,7 +174,11 @@ func sideSource(s *compare.Side) string {
 func loadShape(c *compare.Comparison) chart.Shape {
 	measuresLatency := func(cell cells.Cell) bool { return !cell.MainIsRate }
 	cell := preferredCell(c.Head.Cells, measuresLatency)
-	return chart.ShapeOf(&cell.Case.Case)
+	shape := chart.ShapeOf(&cell.Case.Case)
+	if slices.ContainsFunc(c.Rows, func(r compare.Row) bool { return chart.ShapeOf(&r.Head.Case.Case).Load != shape.Load }) {
+		shape.Load = "several loads"
+	}
+	return shape
 }
 
 // preferredCell returns the first cell that satisfies prefer, or the first cell if none does.

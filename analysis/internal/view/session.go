@@ -71,7 +71,7 @@ func (s *Session) ChartData(runSelectors []string, say load.Say) (chart.SessionD
 		data.Sweeps, err = s.sweepPictures()
 	} else if s.Session.Kind == runrecord.SessionKindAB {
 		for _, c := range s.CompareArms(say) {
-			data.Comparisons = append(data.Comparisons, ForestOf(c))
+			data.Comparisons = append(data.Comparisons, ForestsOf(c)...)
 		}
 	}
 	return data, err

@@ -41,6 +41,14 @@ func Arms(resultsDir, name string, say load.Say) (*explain.Explanation, error) {
 	return gate.Explain(s, arms[0], arms[1], say)
 }
 
+// Run describes the run with this id. It returns nil if there is none.
+func Run(resultsDir, id string) *explain.Explanation {
+	if side, ok := readSingleRun(resultsDir, id, load.SayNothing); ok {
+		return explain.OfRun(side.records[id])
+	}
+	return nil
+}
+
 // explainSide is one of the two sets of benchmark trials that "analysis explain A B" compares: a single
 // run, or one build or variant of a recorded session.
 type explainSide struct {

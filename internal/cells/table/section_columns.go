@@ -10,6 +10,7 @@ import (
 	"felix/internal/cells"
 	"felix/internal/display"
 	"felix/internal/optional"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -59,18 +60,27 @@ func (s *section) figureColumns() []column {
 	return append(columns, column{head: "quotable", left: true, text: s.verdictText})
 }
 
-// furtherMetricColumns returns a column for each result of the section's cases that has no column yet.
+// furtherMetricColumns returns a column for each result of the section's cases that has no column yet, and for s.metrics.
 func (s *section) furtherMetricColumns() []column {
-	var columns []column
+	var metrics []runrecord.Metric
 	shown := []runrecord.Metric{runrecord.P99, runrecord.CPUSecondsPerGB}
 	for i := range s.cells {
 		for _, m := range s.cells[i].Case.ComparedMetrics()[1:] {
 			if !slices.Contains(shown, m) {
-				shown = append(shown, m)
-				text := func(c *cells.Cell) string { return medianWithUnit(c.Figure(m), c.N) }
-				columns = append(columns, column{head: m.Label(), text: text})
+				metrics = append(metrics, m)
 			}
 		}
+	}
+	return s.metricColumns(append(metrics, s.metrics...))
+}
+
+func (s *section) metricColumns(metrics []runrecord.Metric) (columns []column) {
+	for _, m := range phrase.Distinct(metrics) {
+		head := m.Label()
+		if slices.Contains(s.metrics, m) {
+			head = s.cells[0].Case.Label(m) // a latency may be queueing delay
+		}
+		columns = append(columns, column{head: head, text: func(c *cells.Cell) string { return medianWithUnit(c.Figure(m), c.N) }})
 	}
 	return columns
 }

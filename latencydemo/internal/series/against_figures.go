@@ -102,9 +102,7 @@ func wireBytes(r *runrecord.Record) float64 {
 }
 
 func contextSwitches(r *runrecord.Record) float64 {
-	voluntary := r.SumOfProcesses(func(p *runrecord.Process) *int64 { return p.VoluntarySwitches })
-	involuntary := r.SumOfProcesses(func(p *runrecord.Process) *int64 { return p.InvoluntarySwitches })
-	return optional.OrNaN(voluntary) + optional.OrNaN(involuntary)
+	return optional.OrNaN(r.SumOfProcesses((*runrecord.Process).Switches))
 }
 
 func wakeups(r *runrecord.Record) float64 {

@@ -28,7 +28,7 @@ func (s *summary) cost() {
 // time is known.
 type cpuTally struct {
 	totalNs         int64
-	contextSwitches int64
+	contextSwitches float64  // NaN if a process lacks them
 	knownTexts      []string // for example "broker 1.20 s, peak 35 MB"
 	unknownNames    []string // the processes whose CPU time is not known
 }
@@ -45,9 +45,7 @@ func tallyCPU(processes []runrecord.Process) cpuTally {
 		}
 		ns := *p.UserNs + *p.SystemNs
 		cpu.totalNs += ns
-		if p.VoluntarySwitches != nil {
-			cpu.contextSwitches += *p.VoluntarySwitches + optional.OrZero(p.InvoluntarySwitches)
-		}
+		cpu.contextSwitches += optional.OrNaN(p.Switches())
 		text := fmt.Sprintf("%s %.2f s", p.Name, float64(ns)/1e9)
 		if p.MaxRSSBytes != nil {
 			text += fmt.Sprintf(", peak %d MB", *p.MaxRSSBytes/1e6)
@@ -76,8 +74,10 @@ func (s *summary) costPerDelivery(cpu cpuTally) {
 		return
 	}
 	micros := float64(cpu.totalNs) / 1e3 / deliveries
-	switches := float64(cpu.contextSwitches) / deliveries
-	text := fmt.Sprintf("%.1f us CPU and %.2f context switches per delivery", micros, switches)
+	text := fmt.Sprintf("%.1f us CPU per delivery", micros)
+	if switches := cpu.contextSwitches / deliveries; !math.IsNaN(switches) {
+		text = fmt.Sprintf("%.1f us CPU and %.2f context switches per delivery", micros, switches)
+	}
 	if seconds, ok := s.cpuSecondsPerGB(); ok {
 		text += fmt.Sprintf("   %.1f CPU s per GB delivered", seconds)
 	}

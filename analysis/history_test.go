@@ -68,7 +68,7 @@ func TestHistoryFailsOnMemory(t *testing.T) {
 	night(13, 4, true)
 	history("--fail-on 10%", 0, "3 series, not judged")
 	records := filepath.Join(night(14, 4, false), runrecord.RecordsFile)
-	history("--fail-on 10%", 3, "no valid result for 12 series")
+	history("--fail-on 10%", 1, "faults of the system in the last one", "no valid result for 12 series")
 	if err := os.Truncate(records, 0); err != nil {
 		t.Fatal(err)
 	}

@@ -20,8 +20,9 @@ type Trial struct {
 
 	// How far it can be trusted.
 	Outcome      runrecord.Outcome
-	Valid        bool   // Outcome == Valid
-	Noise        string // "quiet", "noisy" or "contaminated"; "" if unknown
+	Valid        bool            // Outcome == Valid
+	Cause        runrecord.Cause // why it is not valid
+	Noise        string          // "quiet", "noisy" or "contaminated"; "" if unknown
 	SizeGrade    workload.Grade
 	Superseded   bool // noisy, and repeated on a quiet machine; not part of the figures
 	Slow         bool // much slower than the fastest trials of the cell; see stat.SlowModes
@@ -102,6 +103,7 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		// A trial that failed before it published had nothing to lose.
 		CouldLose: r.Error == nil || r.Counts.Published > 0 || r.Counts.ExpectedUnknown,
 	}
+	t.Cause, _ = r.Why()
 	t.LeastShare, t.MostShare = runrecord.MemberShares(r.Subscribers)
 	if r.Host.Noise != nil {
 		t.Noise = g.intern(r.Host.Noise.Grade)

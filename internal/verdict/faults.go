@@ -20,7 +20,7 @@ const (
 	chaseTime  = 2 * time.Minute
 
 	certainFaults = 5 // in head and none in base: by chance, 1 in 32. Measuring ends at once
-	blamedFaults  = 2 // in head and none in base, when base has had its chance
+	BlamedFaults  = 2 // in head and none in base, when base has had its chance
 
 	// A valid trial of head is treated like a fault if it is outlierFactor times worse than every trial of base, of which
 	// there must be outlierWitnesses.
@@ -184,7 +184,7 @@ func (fs Faults) inTotal(holds func(Fault) bool) bool {
 // Proportions or Percentages, Psychometrika 12 (1947).
 func (fs Faults) BlameHead() bool {
 	return fs.inTotal(func(t Fault) bool {
-		return t.Head >= blamedFaults && t.Base == 0 ||
+		return t.Head >= BlamedFaults && t.Base == 0 ||
 			t.onlyHead > t.onlyBase && stat.BinomialCDF(t.onlyBase, t.onlyHead+t.onlyBase, 0.5) <= DefaultAlpha
 	})
 }

@@ -213,7 +213,7 @@ jobs:
           code=0
           .bin/analysis history --results nights --fail-on 10% --format md --charts results/trends >> "$GITHUB_STEP_SUMMARY" || code=$?
           if [ "$code" -eq 3 ]; then
-            echo '::warning title=history::inconclusive: fewer than ten sessions of this machine, or no valid result tonight'
+            echo '::warning title=history::inconclusive: fewer than ten sessions of this machine, or trials that are not valid tonight'
             code=0
           fi
           exit "$code"

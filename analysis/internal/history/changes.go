@@ -133,7 +133,7 @@ func (r *Report) Verdict() Verdict {
 	switch {
 	case r.FailOn == 0:
 		return NotJudged
-	case r.count(func(s *Series) bool { return s.Regression != nil }) > 0:
+	case r.blamed || r.count(func(s *Series) bool { return s.Regression != nil }) > 0:
 		return Regression
 	case r.count((*Series).blind) > 0 || r.count(func(s *Series) bool { return !s.Ended }) == 0:
 		return Inconclusive
@@ -142,7 +142,7 @@ func (r *Report) Verdict() Verdict {
 }
 
 // blind reports whether a series goes on, but cannot tell how things stand.
-func (s *Series) blind() bool { return !s.Ended && (s.tooShort() || s.lacksLast()) }
+func (s *Series) blind() bool { return !s.Ended && (s.tooShort() || s.lacksLast() || s.doubt != "") }
 
 // count returns the number of series that match.
 func (r *Report) count(matches func(*Series) bool) int {

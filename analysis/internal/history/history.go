@@ -33,6 +33,8 @@ type Report struct {
 	Series    []Series // series with changes first
 	Hosts     int      // number of distinct machines
 	Disturbed int      // number of cells omitted because an instrument, such as a profiler, slowed them
+
+	blamed bool // the last session has more faults than chance explains
 }
 
 // Series is one metric of one cell over time. Its points may differ in build and settings, but share
@@ -49,6 +51,8 @@ type Series struct {
 	// If the last session of the series' grid has no point in it, one of these is set.
 	Ended  bool // it measures other cases, or on another machine
 	Missed bool // it planned the cell, and did not record it
+
+	doubt string // why the trials of the last session forbid a pass; "" if they do not
 }
 
 // Label returns the human-readable name of the series' metric.
@@ -109,6 +113,7 @@ func Build(sessions []compare.Side, opts Options) *Report {
 		}
 	}
 	r.findChanges()
+	r.findFaults()
 
 	unchanged := func(s Series) int { return 1 - min(1, len(s.Changes)) }
 	slices.SortStableFunc(r.Series, func(a, b Series) int { return unchanged(a) - unchanged(b) })

@@ -63,6 +63,9 @@ func (r *Report) screen() display.Screen {
 		s := &r.Series[i]
 		name := short[names[i]]
 		screen.Table.Rows = append(screen.Table.Rows, display.Row{Case: name, Columns: s.columns()})
+		if s.doubt != "" {
+			screen.Reasons = append(screen.Reasons, name+": "+s.doubt)
+		}
 		if s.Regression != nil {
 			screen.Reasons = append(screen.Reasons, "regression: "+name+": "+s.changeText(s.Regression))
 		}
@@ -96,6 +99,8 @@ func (r *Report) headline() string {
 	changed := r.count(func(s *Series) bool { return len(s.Changes) > 0 })
 	limit := display.Percent(r.FailOn) + " %"
 	switch v := r.Verdict(); {
+	case v == Regression && r.blamed:
+		return fmt.Sprintf("REGRESSION after %s: faults of the system in the last one", sessions)
 	case v == Regression:
 		regressions := r.count(func(s *Series) bool { return s.Regression != nil })
 		return fmt.Sprintf("REGRESSION in %d %s after %s: at least %s worse, and still so", regressions, of, sessions, limit)
@@ -172,6 +177,8 @@ func (s *Series) columns() []string {
 		result = direction(s.Changes[0].Worse)
 	case len(s.Changes) > 1:
 		result = phrase.Count(len(s.Changes), "change")
+	case s.doubt != "":
+		result = "trials not valid"
 	}
 	if s.Ended {
 		result += ", ended"

@@ -1,0 +1,55 @@
+package history_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"felix/analysis/internal/compare"
+	"felix/analysis/internal/history"
+	"felix/internal/cells"
+	"felix/internal/cells/cellstest"
+	"felix/internal/runrecord"
+)
+
+func TestTrialsThatAreNotValidForbidAPass(t *testing.T) {
+	const lost, crash, late = "3 messages lost", "no result: exit code 1", "generator-bound: late"
+	for _, tt := range []struct {
+		why     string
+		reasons map[int][]string // of the trials that are not valid, by session; the last one is 11
+		server  string
+		want    history.Verdict
+		text    string
+	}{
+		{"all valid", nil, "", history.NoRegression, "NO REGRESSION"},
+		{"one fault", map[int][]string{11: {lost}}, "", history.Inconclusive, "lost messages: 1 of 5 trials of the last session, 0 of 55 before"},
+		{"two faults", map[int][]string{11: {lost, crash}}, "", history.Regression, "REGRESSION after 12 sessions: faults"},
+		{"two on one server", map[int][]string{11: {lost, lost}}, "one", history.Inconclusive, "1 of 1 trials"},
+		{"no valid trial", map[int][]string{11: {lost, lost, lost, lost, lost}}, "", history.Regression, "5 of 5 trials"},
+		{"the second night", map[int][]string{10: {lost, lost, lost}, 11: {lost, lost, lost}}, "", history.Regression, "3 of 55 before"},
+		{"as often as ever", map[int][]string{2: {lost, lost}, 5: {lost, lost}, 7: {lost, lost}, 9: {lost, lost}, 11: {lost, lost}}, "", history.Inconclusive, "8 of 55"},
+		{"mended", map[int][]string{10: {lost, lost}}, "", history.NoRegression, "NO REGRESSION"},
+		{"one disturbance", map[int][]string{11: {late}}, "", history.NoRegression, "NO REGRESSION"},
+		{"two disturbances", map[int][]string{11: {late, late}}, "", history.Inconclusive, "2 of 5 trials of the last session are not valid"},
+	} {
+		var sessions []compare.Side
+		for n := range 12 {
+			records := cellstest.Floods(100, 101, 99, 102, 98)
+			for i, reason := range tt.reasons[n] {
+				cellstest.Invalid(reason)(records[i])
+			}
+			for _, r := range records {
+				r.ServerID = tt.server
+			}
+			sessions = append(sessions, compare.Side{Session: &runrecord.Session{SessionID: fmt.Sprint(n)}, Cells: cells.Group(records)})
+		}
+		r := history.Build(sessions, history.Options{Level: history.DefaultLevel, FailOn: 0.1})
+		var b strings.Builder
+		if err := r.WriteText(&b); err != nil {
+			t.Fatal(err)
+		}
+		if r.Verdict() != tt.want || !strings.Contains(strings.Join(strings.Fields(b.String()), " "), tt.text) {
+			t.Errorf("%s: %s, want %s and %q:\n%s", tt.why, r.Verdict(), tt.want, tt.text, &b)
+		}
+	}
+}

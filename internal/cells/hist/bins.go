@@ -1,7 +1,6 @@
 package hist
 
 import (
-	"encoding/base64"
 	"fmt"
 	"math"
 
@@ -22,40 +21,27 @@ func BinsOf(d *runrecord.Distribution, n int) (*Bins, error) {
 	if d == nil || d.HDR == nil {
 		return nil, nil
 	}
-	packed, err := base64.StdEncoding.DecodeString(*d.HDR)
+	h, err := decode(*d.HDR)
 	if err != nil {
 		return nil, fmt.Errorf("histogram: %w", err)
 	}
-	histogram := borrowMerger() // decodes the HDR histogram into one count per bucket
-	defer histogram.release()
-	slowestNs, err := histogram.add(packed)
-	if err != nil {
-		return nil, fmt.Errorf("histogram: %w", err)
-	}
-	if histogram.n == 0 {
+	if h.TotalCount() == 0 {
 		return nil, nil
 	}
+	slowestNs := h.Max()
 	if d.MaxNs != nil { // prefer the exact maximum to the upper bound of its bucket
 		slowestNs = *d.MaxNs
 	}
-	return condense(histogram.counts[:], slowestNs, n), nil
-}
-
-// condense distributes the counts of HDR buckets, fastest first, over n bins.
-func condense(bucketCounts []int64, slowestNs int64, n int) *Bins {
 	bins := &Bins{Counts: make([]int64, n), SlowestNs: slowestNs}
-	for bucket, count := range bucketCounts {
-		if count == 0 {
-			continue
-		}
-		ns := min(bucketTop(bucket), slowestNs) // the last bucket can extend beyond the slowest sample
+	for lowest, count := range h.ForEachBucket {
+		ns := min(bucketTop(lowest), slowestNs) // the last bucket can extend beyond the slowest sample
 		ns = max(ns, 1)                         // 0 has no logarithm
 		if bins.FastestNs == 0 {                // this is the first bucket with samples
 			bins.FastestNs = ns
 		}
 		bins.Counts[bins.indexOf(ns)] += count
 	}
-	return bins
+	return bins, nil
 }
 
 // indexOf returns the index of the bin that holds a latency of ns.

@@ -101,7 +101,7 @@ func Read(r io.Reader, name string, onRecord func(*Record) error, onBadLine func
 
 // readNumbered is like Read, but also passes each record's 1-based line number.
 func readNumbered(r io.Reader, name string, onRecord func(line int, r *Record) error, onBadLine func(*SyntaxError)) error {
-	return readLines(r, name, Parse, onRecord, onBadLine)
+	return readLines(r, name, func(_ int, text []byte) (*Record, error) { return Parse(text) }, onRecord, onBadLine)
 }
 
 // Parse decodes one line into a Record. It fails if the line's schema is not Schema.

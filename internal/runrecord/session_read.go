@@ -1,12 +1,14 @@
 package runrecord
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -62,6 +64,42 @@ func (rd *SessionReader) All(s *Session, file string) (records []*Record, err er
 		return nil, nil
 	}
 	return records, err
+}
+
+// FullRecords reads selected records of a session in full, including the large fields that Summaries
+// skips for speed.
+//
+// lines holds 1-based line numbers, as Summaries reports them. The result is keyed by
+// line number. It is an error if a line does not exist or is not a valid record.
+func FullRecords(s *Session, lines []int) (map[int]*Record, error) {
+	f, err := os.Open(s.RecordsPath())
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	lines = slices.Compact(slices.Sorted(slices.Values(lines)))
+	parse := func(line int, text []byte) (*Record, error) {
+		if _, wanted := slices.BinarySearch(lines, line); !wanted {
+			return nil, nil
+		}
+		return Parse(text)
+	}
+	records := map[int]*Record{}
+	keep := func(line int, r *Record) error {
+		if records[line] = r; len(records) == len(lines) {
+			return io.EOF // the rest of the file is not needed
+		}
+		return nil
+	}
+	var damaged error
+	if len(lines) > 0 {
+		err = readLines(f, f.Name(), parse, keep, func(e *SyntaxError) { damaged = errors.Join(damaged, e) })
+	}
+	if len(records) < len(lines) {
+		// The line numbers come from an earlier read of this file, so the lines were records then.
+		return nil, cmp.Or(err, damaged, fmt.Errorf("%s changed while it was read", f.Name()))
+	}
+	return records, nil
 }
 
 // decoder is the signature of ReadSummaries and readNumbered.

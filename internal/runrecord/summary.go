@@ -12,7 +12,7 @@ import (
 // between records and must not be modified.
 func ReadSummaries(r io.Reader, name string, onRecord func(line int, r *Record) error, onBadLine func(*SyntaxError)) error {
 	configs := newConfigCache()
-	parse := func(line []byte) (*Record, error) { return parseSummary(line, configs) }
+	parse := func(_ int, line []byte) (*Record, error) { return parseSummary(line, configs) }
 	return readLines(r, name, parse, onRecord, onBadLine)
 }
 

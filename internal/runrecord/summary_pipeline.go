@@ -25,7 +25,7 @@ const maxLineBytes = 8 << 20
 var errLongLine = fmt.Errorf("longer than %d MiB", maxLineBytes>>20)
 
 // lineParser decodes one line, as Parse does.
-type lineParser func(text []byte) (*Record, error)
+type lineParser func(line int, text []byte) (*Record, error)
 
 // readLines decodes the lines of r on all cores. It calls onRecord and onBadLine on the caller's
 // goroutine, in file order, with 1-based line numbers. The caller may retain the records. All
@@ -193,7 +193,7 @@ func (c *chunk) decode(parse lineParser) {
 			text = bytes.TrimPrefix(text, []byte(byteOrderMark))
 		}
 		if text = bytes.TrimSpace(text); len(text) > 0 {
-			line.record, line.err = parse(text)
+			line.record, line.err = parse(c.firstLine+i, text)
 		}
 	}
 }

@@ -201,25 +201,25 @@ func TestHistogramBesideRecord(t *testing.T) {
 func TestFullRecords(t *testing.T) {
 	long := strings.TrimSuffix(line("long"), "}") + `,"command":["` + strings.Repeat("x", 3<<20) + `"],"intervals":[{"at_ns":7}]}`
 	s := session(t, t.TempDir(), "s", runrecord.SessionKindGrid, at, []string{"\xef\xbb\xbf" + line("a") + "\r", "{torn", long, "", line("last")})
-	got, err := load.FullRecords(s, []int{1, 3, 5, 3})
+	got, err := runrecord.FullRecords(s, []int{1, 3, 5, 3})
 	if err != nil || len(got) != 3 || got[1].RunID != "a" || got[3].RunID != "long" || got[5].RunID != "last" {
 		t.Fatalf("%d records, %v", len(got), err)
 	}
 	if len(got[3].Intervals) != 1 || got[3].Intervals[0].AtNs != 7 {
 		t.Errorf("intervals %v: not the whole record", got[3].Intervals)
 	}
-	if got, err := load.FullRecords(s, nil); err != nil || len(got) != 0 {
+	if got, err := runrecord.FullRecords(s, nil); err != nil || len(got) != 0 {
 		t.Errorf("nothing asked for: %v, %v", got, err)
 	}
 	for _, lines := range [][]int{{2}, {4}, {6}, {0}} {
-		if got, err := load.FullRecords(s, lines); err == nil {
+		if got, err := runrecord.FullRecords(s, lines); err == nil {
 			t.Errorf("line %v: %v, want an error", lines, got)
 		}
 	}
 	if err := os.Remove(s.RecordsPath()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := load.FullRecords(s, []int{1}); !errors.Is(err, os.ErrNotExist) {
+	if _, err := runrecord.FullRecords(s, []int{1}); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("without the file: %v", err)
 	}
 }

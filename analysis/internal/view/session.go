@@ -89,7 +89,7 @@ func (s *Session) FullRecords(runs []Run) (RecordsByLine, error) {
 	for _, run := range runs {
 		lines = append(lines, run.Line)
 	}
-	return load.FullRecords(s.Session, lines)
+	return runrecord.FullRecords(s.Session, lines)
 }
 
 // stageCharts returns the latency breakdown of each run that recorded one.

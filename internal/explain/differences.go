@@ -115,22 +115,22 @@ func (f facts) addSettings(component string, settings map[string]runrecord.Setti
 
 func (f facts) addSocket(s *runrecord.Socket) {
 	prefix := s.Role + " socket: "
-	f.set(settingFact, prefix+"granted send buffer", deref(s.SendBufferBytes))
-	f.set(settingFact, prefix+"granted receive buffer", deref(s.RecvBufferBytes))
-	f.set(settingFact, prefix+"gso", deref(s.GSO))
-	f.set(settingFact, prefix+"gro", deref(s.GRO))
+	f.set(settingFact, prefix+"granted send buffer", optional.Any(s.SendBufferBytes))
+	f.set(settingFact, prefix+"granted receive buffer", optional.Any(s.RecvBufferBytes))
+	f.set(settingFact, prefix+"gso", optional.Any(s.GSO))
+	f.set(settingFact, prefix+"gro", optional.Any(s.GRO))
 }
 
 func (f facts) addBuild(b *runrecord.Build) {
 	f.set(buildFact, "go", b.Go)
-	f.set(buildFact, "quic-go", deref(b.QuicGo))
+	f.set(buildFact, "quic-go", optional.Any(b.QuicGo))
 	f.set(buildFact, "optimised by a profile", b.PGO)
-	f.set(buildFact, "measuring code", deref(b.BenchDigest))
+	f.set(buildFact, "measuring code", optional.Any(b.BenchDigest))
 }
 
 func (f facts) addHost(h *runrecord.Host) {
 	f.set(machineFact, "fingerprint", h.Fingerprint)
-	f.set(machineFact, "kept awake by", deref(h.AwakeBy))
+	f.set(machineFact, "kept awake by", optional.Any(h.AwakeBy))
 	if h.Interface != nil {
 		f.set(machineFact, "network interface", h.Interface.Name)
 		f.set(machineFact, "MTU of the network interface", h.Interface.MTUBytes)
@@ -164,12 +164,4 @@ func (f facts) set(kind, name string, value any) {
 	if text != "" {
 		f[kind][name] = text
 	}
-}
-
-// deref returns *v, or nil if v is nil.
-func deref[T any](v *T) any {
-	if v == nil {
-		return nil
-	}
-	return *v
 }

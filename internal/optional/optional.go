@@ -26,6 +26,14 @@ func OrZero[T any](p *T) T {
 	return Or(p, zero)
 }
 
+// Any returns *p, or an untyped nil if p is nil.
+func Any[T any](p *T) any {
+	if p == nil {
+		return nil
+	}
+	return *p
+}
+
 // NonZero returns a pointer to v, or nil if v is the zero value of T.
 func NonZero[T comparable](v T) *T {
 	var zero T

@@ -9,13 +9,13 @@ package aggregate
 import (
 	"fmt"
 	"io"
-	"math"
 	"runtime"
 
 	"golang.org/x/sync/errgroup"
 
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -86,27 +86,19 @@ func (w *Writer) writeCells(all []cells.Cell, say load.Say) error {
 	for i := range all {
 		c := &all[i]
 		row := cell{
-			Cell:         c,
-			origin:       w.origins[c.ID],
-			figures:      figuresOf(c),
-			endToEnd:     latencies[i],
-			shareOfRelay: shareOfRelay(ceilings, c.ID),
+			Cell:     c,
+			origin:   w.origins[c.ID],
+			figures:  figuresOf(c),
+			endToEnd: latencies[i],
+		}
+		if ceiling, ok := ceilings[c.ID]; ok {
+			row.shareOfRelay = optional.Number(ceiling.Share)
 		}
 		if err := w.cellsTable.writeRow(row); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// shareOfRelay returns a cell's result relative to that of a minimal relay, whose performance is a
-// ceiling for any broker. It returns nil if the cell has no relay to compare with.
-func shareOfRelay(ceilings map[string]cells.Ceiling, cellID string) *float64 {
-	ceiling, ok := ceilings[cellID]
-	if !ok || math.IsNaN(ceiling.Share) {
-		return nil
-	}
-	return &ceiling.Share
 }
 
 // mergeLatencies merges the latency histograms of each cell's runs, in parallel, and returns one

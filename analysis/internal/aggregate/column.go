@@ -22,7 +22,7 @@ type Column struct {
 }
 
 // column is a Column with a function that extracts its value from a row. The value is a string,
-// int64, uint64, float64 or bool. An unknown value is nil, which becomes an empty field in CSV and
+// int, int64, uint64, float64 or bool. An unknown value is nil, which becomes an empty field in CSV and
 // null in JSON, never 0.
 //
 // There is one constructor per value type. The maybe variants read a pointer, where nil is unknown:
@@ -43,104 +43,55 @@ func descriptions[Row any](columns []column[Row]) []Column {
 	return list
 }
 
+// known returns a column whose values are never unknown.
+func known[Row, V any](c Column, get func(Row) V) column[Row] {
+	return column[Row]{Column: c, value: func(r Row) any { return get(r) }}
+}
+
+// maybe returns a column whose value is unknown if get returns nil.
+func maybe[Row, V any](c Column, get func(Row) *V) column[Row] {
+	return known(c, func(r Row) any { return optional.Any(get(r)) })
+}
+
 // text returns a column of strings. An empty string is unknown.
 func text[Row any](name, doc string, get func(Row) string) column[Row] {
-	return column[Row]{
-		Column: Column{Name: name, Type: "text", Doc: doc},
-		value: func(r Row) any {
-			if s := get(r); s != "" {
-				return s
-			}
-			return nil
-		},
-	}
+	return maybe(Column{Name: name, Type: "text", Doc: doc}, func(r Row) *string { return optional.NonZero(get(r)) })
 }
 
 // timestamp returns a column of times, as RFC 3339 in UTC. The zero time is unknown.
 func timestamp[Row any](name, doc string, get func(Row) time.Time) column[Row] {
-	return column[Row]{
-		Column: Column{Name: name, Type: "time", Doc: doc},
-		value: func(r Row) any {
-			if t := get(r); !t.IsZero() {
-				return t.UTC().Format(time.RFC3339Nano)
-			}
-			return nil
-		},
-	}
+	return known(Column{Name: name, Type: "time", Doc: doc}, func(r Row) any {
+		if t := get(r); !t.IsZero() {
+			return t.UTC().Format(time.RFC3339Nano)
+		}
+		return nil
+	})
 }
 
 func boolean[Row any](name, doc string, get func(Row) bool) column[Row] {
-	return column[Row]{
-		Column: Column{Name: name, Type: "boolean", Doc: doc},
-		value:  func(r Row) any { return get(r) },
-	}
+	return known(Column{Name: name, Type: "boolean", Doc: doc}, get)
 }
 
 func maybeBoolean[Row any](name, doc string, get func(Row) *bool) column[Row] {
-	return column[Row]{
-		Column: Column{Name: name, Type: "boolean", Doc: doc},
-		value: func(r Row) any {
-			if v := get(r); v != nil {
-				return *v
-			}
-			return nil
-		},
-	}
+	return maybe(Column{Name: name, Type: "boolean", Doc: doc}, get)
 }
 
-func integer[Row any, Int int | int64](name, unit, doc string, get func(Row) Int) column[Row] {
-	return column[Row]{
-		Column: Column{Name: name, Type: "integer", Unit: unit, Doc: doc},
-		value:  func(r Row) any { return int64(get(r)) },
-	}
+func integer[Row any, Int int | int64 | uint64](name, unit, doc string, get func(Row) Int) column[Row] {
+	return known(Column{Name: name, Type: "integer", Unit: unit, Doc: doc}, get)
 }
 
 func maybeInteger[Row any, Int int | int64](name, unit, doc string, get func(Row) *Int) column[Row] {
-	return column[Row]{
-		Column: Column{Name: name, Type: "integer", Unit: unit, Doc: doc},
-		value: func(r Row) any {
-			if v := get(r); v != nil {
-				return int64(*v)
-			}
-			return nil
-		},
-	}
+	return maybe(Column{Name: name, Type: "integer", Unit: unit, Doc: doc}, get)
 }
 
-// unsigned is like integer, for values that may not fit in an int64.
-func unsigned[Row any](name, unit, doc string, get func(Row) uint64) column[Row] {
-	return column[Row]{
-		Column: Column{Name: name, Type: "integer", Unit: unit, Doc: doc},
-		value:  func(r Row) any { return get(r) },
-	}
-}
-
+// number treats NaN and infinity as unknown. JSON cannot represent them, and they would corrupt
+// an average.
 func number[Row any](name, unit, doc string, get func(Row) float64) column[Row] {
-	return column[Row]{
-		Column: Column{Name: name, Type: "number", Unit: unit, Doc: doc},
-		value:  func(r Row) any { return finiteOrNil(get(r)) },
-	}
+	return maybe(Column{Name: name, Type: "number", Unit: unit, Doc: doc}, func(r Row) *float64 { return optional.Number(get(r)) })
 }
 
 func maybeNumber[Row any](name, unit, doc string, get func(Row) *float64) column[Row] {
-	return column[Row]{
-		Column: Column{Name: name, Type: "number", Unit: unit, Doc: doc},
-		value: func(r Row) any {
-			if v := get(r); v != nil {
-				return finiteOrNil(*v)
-			}
-			return nil
-		},
-	}
-}
-
-// finiteOrNil treats NaN and infinity as unknown. JSON cannot represent them, and they would corrupt
-// an average.
-func finiteOrNil(v float64) any {
-	if !optional.Finite(v) {
-		return nil
-	}
-	return v
+	return number(name, unit, doc, func(r Row) float64 { return optional.OrNaN(get(r)) })
 }
 
 // partColumns adapts columns that are defined on a part of a row, such as its build, to the whole

@@ -78,7 +78,7 @@ var runIdentityColumns = []column[run]{
 	text("session_kind", "grid, ab, capacity or single",
 		func(r run) string { return r.Session.Kind.String() }),
 	text("grid", "name of the session's grid",
-		func(r run) string { return gridName(r.Session) }),
+		func(r run) string { return optional.OrZero(r.Session.Grid).Name }),
 	text("cell_id", "row of the run in the cells table",
 		func(r run) string { return r.cellID }),
 	text("cell", "name of the case in the session's grid",
@@ -138,7 +138,7 @@ var sizeColumns = []column[run]{
 		func(r run) int64 { return r.Case.MaxDeliveries }),
 	integer("idle_timeout_ns", "ns", "time without a delivery after which the run ends",
 		func(r run) int64 { return r.Case.IdleTimeoutNs }),
-	unsigned("seed", "", "random seed of payloads and Poisson arrivals; up to 2^64-1",
+	integer("seed", "", "random seed of payloads and Poisson arrivals; up to 2^64-1",
 		func(r run) uint64 { return r.Case.Seed }),
 }
 
@@ -147,30 +147,13 @@ var hostColumns = []column[run]{
 	text("host", "fingerprint of the machine",
 		func(r run) string { return r.Host.Fingerprint }),
 	text("noise", "how much other programs used the machine: quiet, noisy or contaminated",
-		func(r run) string { return noise(r).Grade }),
+		func(r run) string { return optional.OrZero(r.Host.Noise).Grade }),
 	maybeNumber("others_cpu", "share", "share of the machine's CPU that other programs used",
-		func(r run) *float64 { return noise(r).OthersCPU }),
+		func(r run) *float64 { return optional.OrZero(r.Host.Noise).OthersCPU }),
 	maybeNumber("steal", "share", "share of the machine's CPU that the hypervisor took",
-		func(r run) *float64 { return noise(r).Steal }),
+		func(r run) *float64 { return optional.OrZero(r.Host.Noise).Steal }),
 	maybeNumber("load1", "", "one-minute load average at the end",
-		func(r run) *float64 { return noise(r).Load }),
-}
-
-// noise returns the load that other programs put on the machine during the run, or the zero
-// value if it was not measured.
-func noise(r run) runrecord.Noise {
-	if r.Host.Noise == nil {
-		return runrecord.Noise{}
-	}
-	return *r.Host.Noise
-}
-
-// gridName returns the name of the session's list of benchmark cases, or "" if it has none.
-func gridName(s *runrecord.Session) string {
-	if s.Grid == nil {
-		return ""
-	}
-	return s.Grid.Name
+		func(r run) *float64 { return optional.OrZero(r.Host.Noise).Load }),
 }
 
 // countColumns account for every message. Counts.Known returns nil if the run was cut short, because

@@ -305,8 +305,8 @@ func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 		{"session_id", p.Session.SessionID},
 		{"session", filepath.Base(p.Session.Dir)},
 		{"started_at", p.Session.StartedAt.UTC().Format(time.RFC3339)},
-		{"commit", valueOrNil(p.Build.Commit)},
-		{"dirty", valueOrNil(p.Build.Dirty)},
+		{"commit", optional.Any(p.Build.Commit)},
+		{"dirty", optional.Any(p.Build.Dirty)},
 		{"cell_id", p.ID},
 		{"n", p.Figure.N},
 		{"invalid", p.Invalid + p.Failed},
@@ -318,19 +318,12 @@ func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 		{"change_ratio", changeRatio},
 		{"change_p", changeP},
 		{"change_worse", changeWorse},
-		{"server_version", valueOrNil(p.Versions.Server)},
-		{"client_version", valueOrNil(p.Versions.Client)},
+		{"server_version", optional.Any(p.Versions.Server)},
+		{"client_version", optional.Any(p.Versions.Client)},
 		{"versions_differ", len(p.NewVersions) > 0},
 		{"server_commit", flat.Text(optional.OrZero(p.Session.Server).Commit)},
 		{"label", flat.Text(p.Session.Label)},
 		{"change_from_session_id", changeFrom},
 		{"regression", s.Regression != nil},
 	}
-}
-
-func valueOrNil[T any](p *T) any {
-	if p == nil {
-		return nil
-	}
-	return *p
 }

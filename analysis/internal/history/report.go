@@ -32,22 +32,7 @@ func (r *Report) WriteText(w io.Writer) error {
 
 // WriteMarkdown writes the same as WriteText.
 func (r *Report) WriteMarkdown(w io.Writer) error {
-	s := r.screen()
-	var b strings.Builder
-	fmt.Fprintf(&b, "### %s\n\n", markup.Escape(s.Headline))
-	for _, reason := range s.Reasons {
-		fmt.Fprintf(&b, "- %s\n", markup.Block(markup.Escape(reason)))
-	}
-	lines := markup.Table{Escape: markup.Escape}
-	b.WriteString("\n" + lines.Head(append([]string{"case"}, s.Table.Header...)...))
-	for _, row := range s.Table.Rows {
-		b.WriteString(lines.Row(append([]string{row.Case}, row.Columns...)...))
-	}
-	b.WriteString("\n")
-	for _, remark := range s.Remarks {
-		fmt.Fprintf(&b, "- **%s** %s\n", remark.Label, markup.Escape(remark.Text))
-	}
-	_, err := io.WriteString(w, b.String())
+	_, err := io.WriteString(w, r.screen().Markdown())
 	return err
 }
 

@@ -8,11 +8,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/google/uuid"
 
+	"felix/internal/optional"
 	"felix/internal/workload"
 )
 
@@ -103,6 +105,19 @@ func (r Revision) Short() string {
 	return id
 }
 
+// Measured returns the commit of the server that s measured in the cases with these keys, which is empty if it is not known.
+// A Felix broker that the bench starts is a part of the bench.
+func (s *Session) Measured(keys []string) Revision {
+	startsFelix := func(text string) bool {
+		key := workload.ParseKey(text)
+		return key.Level("system") == "" && key.Level("topology") != workload.TopologyExternal.String()
+	}
+	if s.Server == nil && slices.ContainsFunc(keys, startsFelix) {
+		return Revision{Commit: optional.OrZero(s.Build.Commit), Dirty: optional.OrZero(s.Build.Dirty)}
+	}
+	return optional.OrZero(s.Server)
+}
+
 // MaxTrials limits the trials or pairs that a session plans for one cell, so that a slip of the keyboard is refused at once
 // instead of being planned.
 const MaxTrials = 100_000
@@ -120,6 +135,23 @@ type SessionGrid struct {
 type SessionCell struct {
 	Name string `json:"name"`
 	Key  string `json:"key"` // Case.Key of the cell's records
+}
+
+// Keys returns the keys of the cells, in the grid's order. g may be nil.
+func (g *SessionGrid) Keys() (keys []string) {
+	for _, c := range optional.OrZero(g).Cells {
+		keys = append(keys, c.Key)
+	}
+	return keys
+}
+
+// Names returns the names of the cells by their keys. g may be nil.
+func (g *SessionGrid) Names() map[string]string {
+	names := map[string]string{}
+	for _, c := range optional.OrZero(g).Cells {
+		names[c.Key] = c.Name
+	}
+	return names
 }
 
 // RecordsPath returns the path of the session's records. The file may not exist yet.

@@ -6,9 +6,7 @@ import (
 	"strings"
 
 	"felix/internal/git"
-	"felix/internal/optional"
 	"felix/internal/runrecord"
-	"felix/internal/workload"
 )
 
 // Sort puts sessions in the order of their commits: by ancestry if the repository has them, and otherwise by the dates of
@@ -57,15 +55,5 @@ func sortKnown(sessions []*runrecord.Session, keys map[*runrecord.Session]int64)
 	}
 }
 
-// revisionOf returns the commit of the server, which is empty if it is not known. A Felix broker that the bench starts is
-// a part of the bench.
-func revisionOf(s *runrecord.Session) runrecord.Revision {
-	startsFelix := func(c runrecord.SessionCell) bool {
-		key := workload.ParseKey(c.Key)
-		return key.Level("system") == "" && key.Level("topology") != workload.TopologyExternal.String()
-	}
-	if s.Server == nil && s.Grid != nil && slices.ContainsFunc(s.Grid.Cells, startsFelix) {
-		return runrecord.Revision{Commit: optional.OrZero(s.Build.Commit), Dirty: optional.OrZero(s.Build.Dirty)}
-	}
-	return optional.OrZero(s.Server)
-}
+// revisionOf returns the commit of the server, which is empty if it is not known.
+func revisionOf(s *runrecord.Session) runrecord.Revision { return s.Measured(s.Grid.Keys()) }

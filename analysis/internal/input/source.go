@@ -104,10 +104,8 @@ func supersededRunIDs(s *runrecord.Session) []string {
 // sessions, it sorts them by their parameters.
 func SortCells(all []cells.Cell, sessions []*runrecord.Session) {
 	var keys []string // case keys in grid order; nil sorts by parameters
-	if len(sessions) == 1 && sessions[0].Grid != nil {
-		for _, c := range sessions[0].Grid.Cells {
-			keys = append(keys, c.Key)
-		}
+	if len(sessions) == 1 {
+		keys = sessions[0].Grid.Keys()
 	}
 	cells.SortByKeys(all, keys)
 }
@@ -118,14 +116,11 @@ func GridNames(sessions []*runrecord.Session) map[string]string {
 	names := map[string]string{}
 	ambiguous := map[string]bool{}
 	for _, s := range sessions {
-		if s.Grid == nil {
-			continue
-		}
-		for _, c := range s.Grid.Cells {
-			if name, ok := names[c.Key]; ok && name != c.Name {
-				ambiguous[c.Key] = true
+		for key, name := range s.Grid.Names() {
+			if earlier, ok := names[key]; ok && earlier != name {
+				ambiguous[key] = true
 			}
-			names[c.Key] = c.Name
+			names[key] = name
 		}
 	}
 	for key := range ambiguous {

@@ -46,7 +46,7 @@ func Read(sessions []*runrecord.Session, visit func(*Record) error, say Say) (Ta
 func readSession(
 	reader *runrecord.SessionReader, s *runrecord.Session, visit func(*Record) error, say Say,
 ) (Tally, error) {
-	cellNames := cellNamesByKey(s)
+	cellNames := s.Grid.Names()
 	var visitErr error // kept apart, because the reader returns it like an error of its own
 	tally, readErr := reader.Summaries(s, s.RecordsPath(), func(line int, r *runrecord.Record) error {
 		if err := restoreHistogram(s, r); err != nil {
@@ -72,18 +72,6 @@ func readSession(
 		say("%v: reading stopped there", readErr)
 	}
 	return tally, nil
-}
-
-// cellNamesByKey maps the key of each case that the session planned to its name.
-func cellNamesByKey(s *runrecord.Session) map[string]string {
-	if s.Grid == nil {
-		return nil
-	}
-	names := map[string]string{}
-	for _, cell := range s.Grid.Cells {
-		names[cell.Key] = cell.Name
-	}
-	return names
 }
 
 // restoreHistogram reloads an end-to-end latency histogram that was too large for its record and

@@ -25,14 +25,6 @@ func WriteTable(w io.Writer, s *runrecord.Session) error {
 		return err
 	}
 	rows := group.Cells()
-	var keys []string            // cell keys, in grid order
-	names := map[string]string{} // cell names by key
-	if s.Grid != nil {
-		for _, c := range s.Grid.Cells {
-			keys = append(keys, c.Key)
-			names[c.Key] = c.Name
-		}
-	}
-	cells.SortByKeys(rows, keys) // the trials ran in random order
-	return table.Table{Cells: rows, Names: names}.Write(w)
+	cells.SortByKeys(rows, s.Grid.Keys()) // the trials ran in random order
+	return table.Table{Cells: rows, Names: s.Grid.Names()}.Write(w)
 }

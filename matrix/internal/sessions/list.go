@@ -5,13 +5,11 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"felix/internal/cli"
 	"felix/internal/display"
-	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
@@ -56,17 +54,13 @@ func printSessionRow(table io.Writer, s *runrecord.Session) {
 	if n := plannedTrials(s); n > 0 {
 		records += fmt.Sprintf("/%d", n)
 	}
-	systems, startsFelix := systemsOf(s)
+	keys := caseKeys(s)
+	systems := systemsOf(keys)
 	system := strings.Join(systems, "")
 	if len(systems) > 1 {
 		system = phrase.Count(len(systems), "system")
 	}
-	commit := ""
-	if s.Server != nil {
-		commit = s.Server.Short()
-	} else if startsFelix { // the broker is a part of the bench
-		commit = runrecord.Revision{Commit: optional.OrZero(s.Build.Commit), Dirty: optional.OrZero(s.Build.Dirty)}.Short()
-	}
+	commit := s.Measured(keys).Short()
 	label := s.Label
 	if dir := filepath.Base(s.Dir); label == "" && !strings.HasSuffix(dir, "-"+id) { // the user has named the directory
 		label = dir
@@ -75,22 +69,19 @@ func printSessionRow(table io.Writer, s *runrecord.Session) {
 		grid, records, megabytes(s.Dir), cmp.Or(system, "-"), cmp.Or(commit, "-"), cmp.Or(label, "-"))
 }
 
-// systemsOf returns the systems that s measures, and whether one of them is a Felix broker that the bench starts.
-func systemsOf(s *runrecord.Session) (systems []string, startsFelix bool) {
-	add := func(text string) {
-		key, felix := workload.ParseKey(text), workload.SystemFelix.String()
-		system := cmp.Or(key.Level("system"), felix)
-		startsFelix = startsFelix || system == felix && key.Level("topology") != workload.TopologyExternal.String()
-		if !slices.Contains(systems, system) {
-			systems = append(systems, system)
-		}
-	}
+// caseKeys returns the keys of the cases that s measures.
+func caseKeys(s *runrecord.Session) []string {
+	keys := s.Grid.Keys()
 	if s.Grid == nil { // sessions show reports what is wrong with the records
-		_ = session.ReadRecords(s, func(_ int, r *runrecord.Record) error { add(r.Case.Key); return nil }, func(string) {})
-		return systems, startsFelix
+		_ = session.ReadRecords(s, func(_ int, r *runrecord.Record) error { keys = append(keys, r.Case.Key); return nil }, func(string) {})
 	}
-	for _, c := range s.Grid.Cells {
-		add(c.Key)
+	return keys
+}
+
+// systemsOf returns the systems of the cases with these keys.
+func systemsOf(keys []string) (systems []string) {
+	for _, key := range keys {
+		systems = append(systems, cmp.Or(workload.ParseKey(key).Level("system"), workload.SystemFelix.String()))
 	}
-	return systems, startsFelix
+	return phrase.Distinct(systems)
 }

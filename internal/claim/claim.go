@@ -74,7 +74,7 @@ func Read(file string) (*Claim, error) {
 // of the trials.
 func Parse(text []byte) (*Claim, error) {
 	// Check the schema first, because other schemas may have other fields.
-	if err := checkSchema(text); err != nil {
+	if err := runrecord.CheckSchema(text, Schema); err != nil {
 		return nil, err
 	}
 	if err := checkPrintable(text); err != nil {
@@ -87,21 +87,6 @@ func Parse(text []byte) (*Claim, error) {
 		return nil, err
 	}
 	return &c, c.check()
-}
-
-// checkSchema verifies that text is a single JSON value with the supported Schema.
-func checkSchema(text []byte) error {
-	var header struct {
-		Schema string `json:"schema"`
-	}
-	// Unlike a Decoder, Unmarshal also rejects trailing data.
-	if err := json.Unmarshal(text, &header); err != nil {
-		return err
-	}
-	if header.Schema != Schema {
-		return fmt.Errorf("schema %q: this build reads %q", header.Schema, Schema)
-	}
-	return nil
 }
 
 // Write writes the claim to a file.

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -162,13 +163,10 @@ func ReadExperiment(dir string) (*Experiment, error) {
 		return nil, err
 	}
 	var x Experiment
-	if err := json.Unmarshal(text, &x); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+	if err = cmp.Or(runrecord.CheckSchema(text, Schema), json.Unmarshal(text, &x)); err == nil {
+		err = x.check()
 	}
-	if x.Schema != Schema {
-		return nil, fmt.Errorf("%s: schema %q: this build reads %q", name, x.Schema, Schema)
-	}
-	if err := x.check(); err != nil {
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return &x, nil

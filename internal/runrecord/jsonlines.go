@@ -2,6 +2,7 @@ package runrecord
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -106,7 +107,7 @@ func readNumbered(r io.Reader, name string, onRecord func(line int, r *Record) e
 
 // Parse decodes one line into a Record. It fails if the line's schema is not Schema.
 func Parse(line []byte) (*Record, error) {
-	if err := checkSchema(line, Schema); err != nil {
+	if err := CheckSchema(line, Schema); err != nil {
 		return nil, err
 	}
 	var r Record
@@ -148,8 +149,8 @@ func encodeLine(name string, v any) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// checkSchema returns an error unless the "schema" field of the JSON object equals want.
-func checkSchema(object []byte, want string) error {
+// CheckSchema returns an error unless the "schema" field of the JSON object equals want.
+func CheckSchema(object []byte, want string) error {
 	var head struct {
 		Schema string `json:"schema"`
 	}
@@ -172,15 +173,9 @@ func readObject[T any](dir, file, schema string) (*T, error) {
 	if err != nil {
 		return nil, fmt.Errorf("session %s: %w", dir, err)
 	}
-	var head struct {
-		Schema string `json:"schema"`
-	}
 	object := new(T)
-	if err := errors.Join(json.Unmarshal(text, &head), json.Unmarshal(text, object)); err != nil {
+	if err := cmp.Or(CheckSchema(text, schema), json.Unmarshal(text, object)); err != nil {
 		return nil, fmt.Errorf("%s in %s: %w", file, dir, err)
-	}
-	if head.Schema != schema {
-		return nil, fmt.Errorf("%s in %s: schema %q, want %q", file, dir, head.Schema, schema)
 	}
 	return object, nil
 }

@@ -193,7 +193,7 @@ func ReadSession(dir string) (*Session, error) {
 // newer version with the same schema may write.
 func ParseSession(b []byte) (*Session, error) {
 	b = bytes.TrimPrefix(b, []byte(byteOrderMark))
-	if err := checkSchema(b, SessionSchema); err != nil {
+	if err := CheckSchema(b, SessionSchema); err != nil {
 		return nil, err
 	}
 	var s Session

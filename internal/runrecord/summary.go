@@ -26,7 +26,7 @@ func parseSummary(line []byte, configs *configCache) (*Record, error) {
 	err := json.Unmarshal(line, &s)
 	if err != nil || s.Schema != Schema {
 		// Prefer the schema error: a different schema would also explain any type error.
-		if schemaErr := checkSchema(line, Schema); schemaErr != nil {
+		if schemaErr := CheckSchema(line, Schema); schemaErr != nil {
 			return nil, schemaErr
 		}
 		return nil, err

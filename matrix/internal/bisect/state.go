@@ -1,6 +1,7 @@
 package bisect
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 	"felix/internal/verdict"
 	"felix/matrix/internal/cmd"
@@ -58,13 +60,10 @@ func (b *bisection) loadState() error {
 	if err != nil {
 		return err
 	}
-	if err := json.Unmarshal(text, &b.bisectState); err != nil {
-		return fmt.Errorf("%s: %w", bisectFile, err)
+	if err = cmp.Or(runrecord.CheckSchema(text, bisectSchema), json.Unmarshal(text, &b.bisectState)); err == nil {
+		err = b.check()
 	}
-	if b.Schema != bisectSchema {
-		return fmt.Errorf("%s: schema %q: this build reads %q", bisectFile, b.Schema, bisectSchema)
-	}
-	if err := b.check(); err != nil {
+	if err != nil {
 		return fmt.Errorf("%s: %w", bisectFile, err)
 	}
 	return nil

@@ -3,6 +3,8 @@ package stat
 import (
 	"math"
 	"slices"
+
+	"gonum.org/v1/gonum/floats"
 )
 
 // HodgesLehmann estimates the centre of the paired differences ds as the median of all their
@@ -125,7 +127,7 @@ func shiftRank(na, nb int, level float64) (k int, coverage float64) {
 		return intervalRankNormal(mean, math.Sqrt(variance), level)
 	}
 	counts := countsOfU(na, nb)
-	return intervalRankExact(counts, sumOf(counts), level)
+	return intervalRankExact(counts, floats.Sum(counts), level)
 }
 
 // countsOfU returns the null distribution of U without ties. Element u, from 0 to na*nb, is the

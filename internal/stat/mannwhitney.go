@@ -3,6 +3,8 @@ package stat
 import (
 	"math"
 	"slices"
+
+	"gonum.org/v1/gonum/floats"
 )
 
 // MannWhitney performs the Mann-Whitney U test on two unpaired samples. In the result, the p-value
@@ -24,7 +26,7 @@ func MannWhitney(a, b []float64) Test {
 	na, nb := len(a), len(b)
 	ranks := midranks(slices.Concat(a, b)) // ranks[:na] belong to a
 	// If every x is below every y, a has the lowest ranks. Each pair with x > y adds 1 to their sum.
-	u := sumOf(ranks[:na]) - smallestRankSum(na)
+	u := floats.Sum(ranks[:na]) - smallestRankSum(na)
 	switch {
 	case na == 0 || nb == 0:
 		return newExactTest(u, na+nb, noEvidence)

@@ -3,7 +3,9 @@ package stat
 import (
 	"math"
 
+	"gonum.org/v1/gonum/floats"
 	"gonum.org/v1/gonum/mathext"
+	"gonum.org/v1/gonum/stat/combin"
 
 	"felix/internal/optional"
 )
@@ -97,12 +99,7 @@ func FisherExact(k, n, base, baseN int) float64 {
 }
 
 // logChoose returns the logarithm of the binomial coefficient "n choose k". The coefficient itself could overflow.
-func logChoose(n, k int) float64 {
-	all, _ := math.Lgamma(float64(n + 1))
-	chosen, _ := math.Lgamma(float64(k + 1))
-	others, _ := math.Lgamma(float64(n - k + 1))
-	return all - chosen - others
-}
+func logChoose(n, k int) float64 { return combin.LogGeneralizedBinomial(float64(n), float64(k)) }
 
 // A run is slow if its rate is below that of a fast run divided by SlowFactor. For example, if fast
 // runs reach 300 messages per second, a run below 200 is slow.
@@ -121,14 +118,12 @@ const (
 func SlowModes(rates []float64) Share {
 	const confidence = 0.95
 	usable := finite(rates)
-	limit := SlowLimit(usable)
-	slow := 0
-	for _, rate := range usable {
-		if rate < limit {
-			slow++
-		}
-	}
-	return ClopperPearson(slow, len(usable), confidence)
+	return ClopperPearson(CountBelow(usable, SlowLimit(usable)), len(usable), confidence)
+}
+
+// CountBelow returns the number of rates below limit.
+func CountBelow(rates []float64, limit float64) int {
+	return floats.Count(func(rate float64) bool { return rate < limit }, rates)
 }
 
 // SlowLimit returns the rate below which SlowModes counts a rate as slow. It is NaN if there are no

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"gonum.org/v1/gonum/floats"
 )
 
 // Test is the result of a rank test, MannWhitney or SignedRank. If there was nothing to compare,
@@ -53,18 +55,11 @@ func newExactTest(statistic float64, n int, p tails) Test {
 // whose doubled ranks sum to s.
 func exactTails(counts []float64, rankSum float64) tails {
 	observed := int(2 * rankSum)
-	outcomes := sumOf(counts)
+	outcomes := floats.Sum(counts)
 	return tails{
-		less:    sumOf(counts[:observed+1]) / outcomes,
-		greater: sumOf(counts[observed:]) / outcomes,
+		less:    floats.Sum(counts[:observed+1]) / outcomes,
+		greater: floats.Sum(counts[observed:]) / outcomes,
 	}
-}
-
-func sumOf(xs []float64) (sum float64) {
-	for _, x := range xs {
-		sum += x
-	}
-	return sum
 }
 
 // continuityCorrection is half the step of a rank statistic, which moves in steps of 1.

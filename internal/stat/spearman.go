@@ -3,6 +3,9 @@ package stat
 import (
 	"math"
 	"math/rand/v2"
+
+	"gonum.org/v1/gonum/floats"
+	"gonum.org/v1/gonum/stat/combin"
 )
 
 const (
@@ -34,11 +37,11 @@ func SpearmanPosition(xs []float64) (rho, p float64) {
 	valueRanks := centredRanks(values)
 
 	// For centred ranks, the correlation is their dot product divided by norm.
-	norm := math.Sqrt(dotProduct(positionRanks, positionRanks) * dotProduct(valueRanks, valueRanks))
+	norm := math.Sqrt(floats.Dot(positionRanks, positionRanks) * floats.Dot(valueRanks, valueRanks))
 	if len(values) < 2 || norm == 0 {
 		return math.NaN(), math.NaN()
 	}
-	observed := dotProduct(positionRanks, valueRanks)
+	observed := floats.Dot(positionRanks, valueRanks)
 	rho = observed / norm
 
 	// Permuting the values does not change norm, so it is enough to compare dot products.
@@ -51,16 +54,20 @@ func SpearmanPosition(xs []float64) (rho, p float64) {
 }
 
 // spearmanExactP returns the fraction of all permutations of valueRanks whose dot product with
-// positionRanks is at least threshold away from 0. It reorders valueRanks.
+// positionRanks is at least threshold away from 0.
 func spearmanExactP(positionRanks, valueRanks []float64, threshold float64) float64 {
-	var extreme, total int
-	permute(valueRanks, func() {
-		total++
-		if math.Abs(dotProduct(positionRanks, valueRanks)) >= threshold {
+	n, extreme := len(valueRanks), 0
+	order := make([]int, n)
+	for all := combin.NewPermutationGenerator(n, n); all.Next(); {
+		product := 0.0
+		for i, k := range all.Permutation(order) {
+			product += positionRanks[i] * valueRanks[k]
+		}
+		if math.Abs(product) >= threshold {
 			extreme++
 		}
-	})
-	return float64(extreme) / float64(total)
+	}
+	return float64(extreme) / float64(combin.NumPermutations(n, n))
 }
 
 // spearmanSampledP estimates the result of spearmanExactP from random permutations. It reorders
@@ -71,7 +78,7 @@ func spearmanSampledP(positionRanks, valueRanks []float64, threshold float64) fl
 	extreme := 0
 	for range spearmanPermutations {
 		rng.Shuffle(n, func(i, j int) { valueRanks[i], valueRanks[j] = valueRanks[j], valueRanks[i] })
-		if math.Abs(dotProduct(positionRanks, valueRanks)) >= threshold {
+		if math.Abs(floats.Dot(positionRanks, valueRanks)) >= threshold {
 			extreme++
 		}
 	}
@@ -87,36 +94,4 @@ func centredRanks(xs []float64) []float64 {
 		ranks[i] -= meanRank
 	}
 	return ranks
-}
-
-func dotProduct(a, b []float64) float64 {
-	var sum float64
-	for i := range a {
-		sum += a[i] * b[i]
-	}
-	return sum
-}
-
-// permute rearranges xs in place into every permutation, and calls visit after each. It is the
-// iterative form of Heap's algorithm, which gets from one permutation to the next with a single swap.
-//
-// Source: Heap, Permutations by Interchanges, The Computer Journal 6 (1963).
-func permute(xs []float64, visit func()) {
-	visit()
-	count := make([]int, len(xs)) // count[i]: swaps at index i since the last swap at a higher index
-	for i := 1; i < len(xs); {
-		if count[i] >= i {
-			count[i] = 0
-			i++
-			continue
-		}
-		if i%2 == 0 {
-			xs[0], xs[i] = xs[i], xs[0]
-		} else {
-			xs[count[i]], xs[i] = xs[i], xs[count[i]]
-		}
-		visit()
-		count[i]++
-		i = 1
-	}
 }

@@ -56,8 +56,8 @@ func (s *Spec) compareSlowTrials(e *examinedCell) SlowModeResult {
 	base, head := values.Sides(worst)
 	baseSpeeds, headSpeeds := speeds(metric, base), speeds(metric, head)
 	baseLimit, headLimit := stat.SlowLimits(baseSpeeds, headSpeeds)
-	slowInBase := countBelow(baseSpeeds, baseLimit)
-	slowInHead := countBelow(headSpeeds, headLimit)
+	slowInBase := stat.CountBelow(baseSpeeds, baseLimit)
+	slowInHead := stat.CountBelow(headSpeeds, headLimit)
 
 	r := SlowModeResult{
 		Cell:   e.cell.Name,
@@ -84,16 +84,6 @@ func speeds(m runrecord.Metric, values []float64) []float64 {
 		out[i] = m.Speed(v)
 	}
 	return out
-}
-
-func countBelow(speeds []float64, limit float64) int {
-	n := 0
-	for _, v := range speeds {
-		if v < limit {
-			n++
-		}
-	}
-	return n
 }
 
 // rateOf returns k/n with its confidence interval.

@@ -107,7 +107,7 @@ const exitRegression = 1
 func writeResult(w io.Writer, r gate.Result, format *formatFlag, verbose bool) error {
 	switch format.name {
 	case "md":
-		return r.WriteMarkdown(w)
+		return gate.WriteMarkdown(w, r)
 	case "comment":
 		return r.WriteComment(w)
 	case "json":

@@ -27,9 +27,6 @@ type Result interface {
 	Progress() (look, looks, pairs int)
 	// Screen lays out the report for a terminal.
 	Screen() display.Screen
-	// WriteMarkdown writes the full report for a CI summary, with the tables collapsed. The output
-	// stays below 900 KiB.
-	WriteMarkdown(w io.Writer) error
 	// WriteComment writes the Markdown report without the tables, for a pull request comment.
 	WriteComment(w io.Writer) error
 }
@@ -139,14 +136,6 @@ func (t TwoArms) tellsOfKeptLimit(reason string) bool {
 	})
 }
 
-// WriteMarkdown writes the outcome, its reasons and a chart, followed by the tables and footnotes.
-func (t TwoArms) WriteMarkdown(w io.Writer) error {
-	if err := t.WriteComment(w); err != nil {
-		return err
-	}
-	return markdownDetails(w, t.Screen())
-}
-
 // WriteComment writes the outcome, its reasons and a chart.
 func (t TwoArms) WriteComment(w io.Writer) error {
 	names := NamesOf(t.Verdict)
@@ -215,14 +204,6 @@ func (a ManyArms) Screen() display.Screen {
 	s.Details = []display.Table{tests}
 	s.Remarks = slices.Concat(marginRemarks(metrics, "worse if", "alike if"), footnotes, names.Remarks())
 	return s
-}
-
-// WriteMarkdown writes the outcome and its reasons, with the tables and footnotes collapsed.
-func (a ManyArms) WriteMarkdown(w io.Writer) error {
-	if err := a.WriteComment(w); err != nil {
-		return err
-	}
-	return markdownDetails(w, a.Screen())
 }
 
 // WriteComment writes only the outcome and its reasons.

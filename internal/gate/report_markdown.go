@@ -21,12 +21,13 @@ func markdownSummary(w io.Writer, headline string, reasons []string, chart strin
 	return err
 }
 
-// markdownDetails writes all tables and remarks, collapsed until the reader opens them.
-func markdownDetails(w io.Writer, s display.Screen) error {
+// WriteMarkdown writes the full report for a CI summary, with the tables collapsed. The output
+// stays below 900 KiB.
+func WriteMarkdown(w io.Writer, r Result) error {
 	var b bytes.Buffer
-	s.MarkdownBody(&b)
-	if b.Len() == 0 {
-		return nil
+	r.Screen().MarkdownBody(&b)
+	if err := r.WriteComment(w); err != nil || b.Len() == 0 {
+		return err
 	}
 	_, err := fmt.Fprintf(w, "\n<details><summary>All metrics</summary>\n%s\n</details>\n", &b)
 	return err

@@ -69,7 +69,7 @@ func TestGoldenTables(t *testing.T) {
 	for name, r := range map[string]gate.Result{"two": gate.TwoArms{Verdict: &two}, "arms": gate.ManyArms{ArmsVerdict: &arms}, "nothing": gate.TwoArms{Verdict: &nothing}, "no-arms": gate.ManyArms{ArmsVerdict: &noArms}} {
 		var text, md bytes.Buffer
 		text.WriteString(r.Screen().Text(true))
-		if err := r.WriteMarkdown(&md); err != nil {
+		if err := gate.WriteMarkdown(&md, r); err != nil {
 			t.Fatal(err)
 		}
 		for file, got := range map[string][]byte{name + ".txt": text.Bytes(), name + ".md": md.Bytes()} {
@@ -117,7 +117,7 @@ func TestTexts(t *testing.T) {
 	for range 20_000 {
 		v.Metrics = append(v.Metrics, m)
 	}
-	if err := (gate.TwoArms{Verdict: &v}).WriteMarkdown(&md); err != nil {
+	if err := gate.WriteMarkdown(&md, gate.TwoArms{Verdict: &v}); err != nil {
 		t.Fatal(err)
 	}
 	if md.Len() > 900<<10 || !strings.Contains(md.String(), "left out: ") || !strings.Contains(md.String(), `a\|b &lt;c>`) {

@@ -148,7 +148,7 @@ func TestOneFigureForOneEffect(t *testing.T) {
 	if err := explanation.WriteText(&why); err != nil {
 		t.Fatal(err)
 	}
-	if err := result.WriteMarkdown(&md); err != nil {
+	if err := gate.WriteMarkdown(&md, result); err != nil {
 		t.Fatal(err)
 	}
 	wantFit(t, result.Screen().Text(true)+why.String())

@@ -263,14 +263,6 @@ func (w Sweep) remarks() (remarks []display.Remark) {
 	return remarks
 }
 
-// WriteMarkdown writes the outcome, its reasons and a chart, followed by the tables and footnotes.
-func (w Sweep) WriteMarkdown(out io.Writer) error {
-	if err := w.WriteComment(out); err != nil {
-		return err
-	}
-	return markdownDetails(out, w.Screen())
-}
-
 // WriteComment writes the outcome, its reasons and a chart of the two ends.
 func (w Sweep) WriteComment(out io.Writer) error {
 	return markdownSummary(out, w.Headline(), w.Screen().Reasons, textChart(w.Verdict, w.Names()))

@@ -153,7 +153,7 @@ func (x *Experiment) reportVerdict(v gate.Result) (int, error) {
 		return 0, err
 	}
 	if x.opts.Markdown != "" {
-		if err := cmd.AppendMarkdown(x.opts.Markdown, v.WriteMarkdown); err != nil {
+		if err := cmd.AppendMarkdown(x.opts.Markdown, func(w io.Writer) error { return gate.WriteMarkdown(w, v) }); err != nil {
 			return 0, err
 		}
 	}

@@ -88,6 +88,20 @@ func strokeLine(c draw.Canvas, sty draw.LineStyle, pts []vg.Point) {
 	}
 }
 
+// strokeWithGaps draws a line through the points of the items. It has a gap at each item that is not visible.
+func strokeWithGaps[T any](c draw.Canvas, sty draw.LineStyle, items []T, point func(i int, item T) (at vg.Point, visible bool)) {
+	var segment []vg.Point // points since the last gap
+	for i, item := range items {
+		if at, visible := point(i, item); visible {
+			segment = append(segment, at)
+		} else {
+			strokeLine(c, sty, segment)
+			segment = nil
+		}
+	}
+	strokeLine(c, sty, segment)
+}
+
 // fillRect fills the rectangle with the opposite corners (x1, y1) and (x2, y2).
 func fillRect(c draw.Canvas, clr color.Color, x1, y1, x2, y2 vg.Length) {
 	c.FillPolygon(clr, []vg.Point{{X: x1, Y: y1}, {X: x2, Y: y1}, {X: x2, Y: y2}, {X: x1, Y: y2}})
@@ -140,22 +154,15 @@ const (
 // legendRowHeight returns the distance between two rows of a legend.
 func legendRowHeight() vg.Length { return legendStyle.lineHeight() + legendRowGap }
 
-// wrapLegend distributes the items over rows no wider than maxWidth.
-func wrapLegend(items []legendItem, maxWidth vg.Length) [][]legendItem {
-	var rows [][]legendItem
-	var row []legendItem
+// wrapRows distributes the items over rows no wider than maxWidth, with a gap between neighbours.
+func wrapRows[T any](items []T, width func(T) vg.Length, gap, maxWidth vg.Length) (rows [][]T) {
 	var rowWidth vg.Length
 	for _, item := range items {
-		if len(row) > 0 && rowWidth+item.width() > maxWidth {
-			rows = append(rows, row)
-			row = nil
-			rowWidth = 0
+		if len(rows) == 0 || rowWidth+width(item) > maxWidth {
+			rows, rowWidth = append(rows, nil), 0
 		}
-		row = append(row, item)
-		rowWidth += item.width() + legendGap
-	}
-	if len(row) > 0 {
-		rows = append(rows, row)
+		rows[len(rows)-1] = append(rows[len(rows)-1], item)
+		rowWidth += width(item) + gap
 	}
 	return rows
 }

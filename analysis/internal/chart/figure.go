@@ -175,7 +175,7 @@ func layOut(figure Figure, width vg.Length, source string) (*figureLayout, error
 	textWidth := width - 2*margin
 	l := &figureLayout{frame: content, About: figure.about(), width: width}
 	l.header = l.wrapHeader(textWidth)
-	l.legendRows = wrapLegend(content.legend, textWidth)
+	l.legendRows = wrapRows(content.legend, legendItem.width, legendGap, textWidth)
 	l.footer = l.wrapFooter(source, textWidth)
 	return l, nil
 }

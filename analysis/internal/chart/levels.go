@@ -241,19 +241,10 @@ func (l *levelsPlot) drawAbsent(c draw.Canvas) {
 // the y axis, and at level 0, which is off the scale.
 func (l *levelsPlot) drawLines(c draw.Canvas) {
 	for i, line := range l.Lines {
-		style := styleOf(i).line(levelsLineWidth)
-		var segment []vg.Point // points since the last gap
-		for _, level := range l.x.levels {
+		strokeWithGaps(c, styleOf(i).line(levelsLineWidth), l.x.levels, func(_ int, level float64) (vg.Point, bool) {
 			v := line.at(level)
-			isGap := !v.plottable() || level <= 0 || l.y.beyond(v.Median)
-			if isGap {
-				strokeLine(c, style, segment)
-				segment = nil
-				continue
-			}
-			segment = append(segment, vg.Point{X: l.canvasX(c, i, level), Y: c.Y(l.y.clamp(v.Median))})
-		}
-		strokeLine(c, style, segment)
+			return vg.Point{X: l.canvasX(c, i, level), Y: c.Y(l.y.clamp(v.Median))}, v.plottable() && level > 0 && !l.y.beyond(v.Median)
+		})
 	}
 }
 

@@ -323,17 +323,9 @@ func (p *loadPanel) xScale() scale {
 // drawLine joins the medians of the points, with a gap at each point that is not visible.
 func (p *loadPanel) drawLine(c draw.Canvas, x, y scale, style lineStyle, points []loadPoint) {
 	const lineWidth = 1.3
-	line := style.line(lineWidth)
-	var segment []vg.Point // points since the last gap
-	for _, pt := range points {
-		if !p.visible(pt) {
-			strokeLine(c, line, segment)
-			segment = nil
-			continue
-		}
-		segment = append(segment, vg.Point{X: c.X(x.at(pt.rate)), Y: clampedY(c, y, pt.value.Median)})
-	}
-	strokeLine(c, line, segment)
+	strokeWithGaps(c, style.line(lineWidth), points, func(_ int, pt loadPoint) (vg.Point, bool) {
+		return vg.Point{X: c.X(x.at(pt.rate)), Y: clampedY(c, y, pt.value.Median)}, p.visible(pt)
+	})
 }
 
 // drawPoints draws the interval and the marker of each visible point.

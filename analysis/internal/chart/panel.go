@@ -230,7 +230,7 @@ func drawPanels(c draw.Canvas, panels []Panel, plots []*plot.Plot) {
 func headRoom(panels []Panel, width vg.Length) vg.Length {
 	maxLines := 1
 	for _, p := range panels {
-		lines := wrapHeading(p.headingParts(), width-yAxisRoom)
+		lines := p.headingLines(width)
 		maxLines = max(maxLines, len(lines))
 	}
 	return vg.Length(maxLines)*headLine + headGap
@@ -239,7 +239,7 @@ func headRoom(panels []Panel, width vg.Length) vg.Length {
 // drawHeading draws the heading above the panel's data area.
 func (p Panel) drawHeading(c, dataArea draw.Canvas) {
 	const lastBaselineRise = 4.5 // above the data area
-	lines := wrapHeading(p.headingParts(), c.Max.X-c.Min.X-yAxisRoom)
+	lines := p.headingLines(c.Max.X - c.Min.X)
 	baseline := dataArea.Max.Y + lastBaselineRise + vg.Length(len(lines)-1)*headLine
 	for _, line := range lines {
 		x := dataArea.Min.X // clear of the topmost tick label, which is further left
@@ -285,19 +285,7 @@ func textHeadPart(text string, style textStyle, gapAfter vg.Length) headPart {
 	}
 }
 
-// wrapHeading distributes the parts over lines no wider than maxWidth.
-func wrapHeading(parts []headPart, maxWidth vg.Length) [][]headPart {
-	var lines [][]headPart
-	var line []headPart
-	var lineWidth vg.Length
-	for _, part := range parts {
-		if len(line) > 0 && lineWidth+part.width > maxWidth {
-			lines = append(lines, line)
-			line = nil
-			lineWidth = 0
-		}
-		line = append(line, part)
-		lineWidth += part.width
-	}
-	return append(lines, line)
+// headingLines distributes the parts of the heading over the lines of a panel of that width.
+func (p Panel) headingLines(width vg.Length) [][]headPart {
+	return wrapRows(p.headingParts(), func(part headPart) vg.Length { return part.width }, 0, width-yAxisRoom)
 }

@@ -253,16 +253,9 @@ func (t *trendPlot) drawLevel(c draw.Canvas, from, to, first, last float64) {
 
 // drawLine draws a line through the medians, with a gap where one is missing or beyond the axis.
 func (t *trendPlot) drawLine(c draw.Canvas) {
-	var segment []vg.Point // points since the last gap
-	for i, p := range t.Points {
-		if !p.plottable() || t.y.beyond(p.Median) {
-			strokeLine(c, trendLine, segment)
-			segment = nil
-			continue
-		}
-		segment = append(segment, vg.Point{X: t.canvasX(c, float64(i)), Y: c.Y(t.y.at(p.Median))})
-	}
-	strokeLine(c, trendLine, segment)
+	strokeWithGaps(c, trendLine, t.Points, func(i int, p TrendPoint) (vg.Point, bool) {
+		return vg.Point{X: t.canvasX(c, float64(i)), Y: c.Y(t.y.at(p.Median))}, p.plottable() && !t.y.beyond(p.Median)
+	})
 }
 
 // drawPoints draws each session's confidence interval and median. An arrow at the edge stands for a

@@ -129,16 +129,7 @@ func (p *Document) plainTable(t TextTable) {
 // List with the others as its indent, so that a long text wraps within its column.
 func (p *Document) plainRow(row []string, widths []int, alignLeft []bool) {
 	last := len(widths) - 1
-	var padded strings.Builder
-	for i, text := range row[:last] {
-		padding := strings.Repeat(" ", widths[i]-textWidth(text))
-		if alignLeft[i] {
-			padded.WriteString(text + padding + columnGap)
-		} else {
-			padded.WriteString(padding + text + columnGap)
-		}
-	}
-	p.List(padded.String(), strings.Split(row[last], ", "), ", ")
+	p.List(padded(row[:last], widths, alignLeft), strings.Split(row[last], ", "), ", ")
 }
 
 func (p *Document) markdownTable(t TextTable) {
@@ -162,15 +153,27 @@ func (t TextTable) Fits(lastColumnWidth int) bool {
 	return width <= Columns
 }
 
-func (t TextTable) columnWidths() []int {
-	widths := make([]int, len(t.Heads))
-	for i, head := range t.Heads {
-		widths[i] = textWidth(head)
-	}
-	for _, row := range t.Rows {
+func (t TextTable) columnWidths() []int { return columnWidths(append([][]string{t.Heads}, t.Rows...)) }
+
+// columnWidths returns the width of the longest entry of each column.
+func columnWidths(rows [][]string) []int {
+	widths := make([]int, len(rows[0]))
+	for _, row := range rows {
 		for i, text := range row {
 			widths[i] = max(widths[i], textWidth(text))
 		}
 	}
 	return widths
+}
+
+// padded joins the entries of a row, each padded to the width of its column and followed by a gap.
+func padded(row []string, widths []int, alignLeft []bool) (line string) {
+	for i, text := range row {
+		width := widths[i]
+		if alignLeft[i] {
+			width = -width
+		}
+		line += fmt.Sprintf("%*s", width, text) + columnGap
+	}
+	return line
 }

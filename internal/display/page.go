@@ -6,7 +6,6 @@ import (
 	"math"
 	"os"
 	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/term"
 )
@@ -132,33 +131,6 @@ func (p *Page) String() string {
 		return ""
 	}
 	return strings.Join(p.lines, "\n") + "\n"
-}
-
-// WrapWords breaks text at spaces into one or more lines of at most width characters. Unlike with Wrap, a word that
-// is too long stays whole. The text must be valid UTF-8.
-func WrapWords(text string, width int) []string {
-	var lines []string
-	rest := text
-	for utf8.RuneCountInString(rest) > width {
-		space := spaceBefore(rest, width)
-		if space < 0 {
-			break
-		}
-		lines = append(lines, strings.TrimRight(rest[:space], " "))
-		rest = strings.TrimLeft(rest[space:], " ")
-	}
-	return append(lines, rest)
-}
-
-// spaceBefore returns the byte offset of the space at which to break a text that is longer than
-// width, or -1 if the text has no space.
-func spaceBefore(text string, width int) int {
-	// Look at one extra character, which may be a space right after a full line.
-	start := string([]rune(text)[:width+1])
-	if space := strings.LastIndexByte(start, ' '); space > 0 {
-		return space
-	}
-	return strings.IndexByte(text, ' ') // the first word is too long
 }
 
 // Blocks draws values as a sparkline: a one-line bar chart with one Unicode block character per value. The bars are scaled so

@@ -200,26 +200,14 @@ func (t Table) cells() [][]string {
 func tooWide(line string) bool { return utf8.RuneCountInString(line) > Columns }
 
 // align pads the columns to equal widths. Those of percentages are aligned to the right.
-func align(rows [][]string) []string {
-	widths := make([]int, len(rows[0]))
-	toRight := make([]bool, len(rows[0]))
-	for _, row := range rows {
-		for k, text := range row {
-			widths[k] = max(widths[k], utf8.RuneCountInString(text))
-			toRight[k] = toRight[k] || strings.HasSuffix(text, " %")
-		}
+func align(rows [][]string) (lines []string) {
+	widths := columnWidths(rows)
+	alignLeft := make([]bool, len(widths))
+	for k := range alignLeft {
+		alignLeft[k] = !slices.ContainsFunc(rows, func(row []string) bool { return k < len(row) && strings.HasSuffix(row[k], " %") })
 	}
-	var lines []string
 	for _, row := range rows {
-		line := ""
-		for k, text := range row {
-			if toRight[k] {
-				line += fmt.Sprintf("%*s  ", widths[k], text)
-			} else {
-				line += fmt.Sprintf("%-*s  ", widths[k], text)
-			}
-		}
-		lines = append(lines, strings.TrimRight(line, " "))
+		lines = append(lines, strings.TrimRight(padded(row, widths, alignLeft), " "))
 	}
 	return lines
 }

@@ -19,10 +19,25 @@ func Cut(text string, width int) string {
 // Wrap breaks text into lines of at most width characters, and begins all but the first with indent. It breaks at
 // spaces, but not before "%", and inside a word only if that is longer than a line.
 func Wrap(text string, width int, indent string) []string {
+	return wrapAt(text, width, indent, breakPoint)
+}
+
+// WrapWords is like Wrap without an indent, but a word that is too long stays whole.
+func WrapWords(text string, width int) []string {
+	return wrapAt(text, width, "", func(text []rune, width, _ int) int {
+		end := breakPoint(text, width, 0)
+		for end < len(text) && text[end] != ' ' {
+			end++
+		}
+		return end
+	})
+}
+
+func wrapAt(text string, width int, indent string, lineEnd func(text []rune, width, indent int) int) []string {
 	var lines []string
 	rest := []rune(text)
 	for len(rest) > width {
-		end := breakPoint(rest, width, len(indent))
+		end := lineEnd(rest, width, len(indent))
 		lines = append(lines, strings.TrimRight(string(rest[:end]), " "))
 		rest = []rune(indent + strings.TrimLeft(string(rest[end:]), " "))
 	}

@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"slices"
@@ -114,12 +115,7 @@ func (f *Frame) callee(name string) *Frame {
 
 // Callees returns the functions that f calls, sorted by name.
 func (f *Frame) Callees() []*Frame {
-	callees := make([]*Frame, 0, len(f.callees))
-	for _, c := range f.callees {
-		callees = append(callees, c)
-	}
-	slices.SortFunc(callees, func(a, b *Frame) int { return cmp.Compare(a.Name, b.Name) })
-	return callees
+	return slices.SortedFunc(maps.Values(f.callees), func(a, b *Frame) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // Differs reports whether Head and Base are further apart than sampling explains. It guides the eye and is no test:

@@ -3,10 +3,10 @@ package explain
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/workload"
@@ -89,10 +89,8 @@ func countReasons(trials []*runrecord.Record) map[string]int {
 
 // formatReasons returns one text per kind of reason, such as "shortfall x2", most frequent first.
 func formatReasons(counts map[string]int) []string {
-	kinds := slices.Sorted(maps.Keys(counts))
-	slices.SortStableFunc(kinds, func(a, b string) int { return cmp.Compare(counts[b], counts[a]) })
 	var texts []string
-	for _, kind := range kinds {
+	for _, kind := range phrase.MostFrequentFirst(counts) {
 		texts = append(texts, fmt.Sprintf("%s x%d", kind, counts[kind]))
 	}
 	return texts

@@ -33,19 +33,22 @@ func (c *Cell) placeSentences() []string {
 // sentence says what changed, and where.
 func (c *Change) sentence() string { return fmt.Sprintf("%s: %s %s", c.At, c.Name, c.medians()) }
 
+// shiftText words a difference in microseconds, as "3.2 us more" and "[1.1, 4.5]". A decrease is given as a positive amount, so
+// its interval is mirrored.
+func shiftText(delta, low, high Number, up, down string) (size, interval string) {
+	if delta < 0 {
+		up, low, high = down, -high, -low
+	}
+	return display.Digits(math.Abs(float64(delta))) + " us " + up,
+		fmt.Sprintf("[%s, %s]", display.Digits(float64(low)), display.Digits(float64(high)))
+}
+
 // stageSentence gives a stage's part of the change in latency. For example:
 //
 //	broker ingress takes 20.3 us longer [20.2, 20.3], of 23.1 us in all: 1.06 -> 21.3 us
 func stageSentence(stage *Change, latency *Effect) string {
-	longerOrShorter := "longer"
-	low, high := float64(stage.DeltaLow), float64(stage.DeltaHigh)
-	if stage.Delta < 0 { // a decrease is given as a positive amount, so its interval is mirrored
-		longerOrShorter = "shorter"
-		low, high = -high, -low
-	}
-	stageUs := math.Abs(float64(stage.Delta))
-	text := fmt.Sprintf("%s takes %s us %s [%s, %s]",
-		stage.At, display.Digits(stageUs), longerOrShorter, display.Digits(low), display.Digits(high))
+	size, interval := shiftText(stage.Delta, stage.DeltaLow, stage.DeltaHigh, "longer", "shorter")
+	text := fmt.Sprintf("%s takes %s %s", stage.At, size, interval)
 
 	sameDirection := (stage.Delta < 0) == (latency.Delta < 0)
 	if latency.significant() && sameDirection {
@@ -198,17 +201,9 @@ func (c *Code) noChangeSentence(unit string) string {
 //
 //	felix/broker.checksum (broker/checksum.go:7) takes 18.1 us more CPU time a delivery [13.7, 22.4]: 0 -> 18.1 us
 func (f *Function) sentence(unit string) string {
-	moreOrLess := "more"
-	low, high := f.Low, f.High
-	if f.Delta < 0 { // a decrease is given as a positive amount, so its interval is mirrored
-		moreOrLess = "less"
-		low, high = -f.High, -f.Low
-	}
-	size := display.Digits(math.Abs(float64(f.Delta)))
-	interval := fmt.Sprintf("[%s, %s]", display.Digits(float64(low)), display.Digits(float64(high)))
+	size, interval := shiftText(f.Delta, f.Low, f.High, "more", "less")
 	baseToHead := fmt.Sprintf("%s -> %s us", display.Digits(float64(f.Base)), display.Digits(float64(f.Head)))
-	text := fmt.Sprintf("%s takes %s us %s CPU time a %s %s: %s",
-		f.label(), size, moreOrLess, unit, interval, baseToHead)
+	text := fmt.Sprintf("%s takes %s CPU time a %s %s: %s", f.label(), size, unit, interval, baseToHead)
 	switch {
 	case f.Counterpart != "" && f.Delta > 0:
 		text += "; moved from " + f.Counterpart

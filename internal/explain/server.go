@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"felix/internal/cputime"
-	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -164,12 +163,8 @@ func (c *Cell) serverSentence() string {
 	text := "the server's CPU time went from " + strings.Replace(cpu.medians(), " -> ", " to ", 1)
 	switch {
 	case cpu.significant():
-		moreOrLess, low, high := "more", float64(cpu.DeltaLow), float64(cpu.DeltaHigh)
-		if cpu.Delta < 0 { // a decrease is given as a positive amount, so its interval is mirrored
-			moreOrLess, low, high = "less", -high, -low
-		}
-		return fmt.Sprintf("%s: %s us %s [%s, %s]",
-			text, display.Digits(math.Abs(float64(cpu.Delta))), moreOrLess, display.Digits(low), display.Digits(high))
+		size, interval := shiftText(cpu.Delta, cpu.DeltaLow, cpu.DeltaHigh, "more", "less")
+		return fmt.Sprintf("%s: %s %s", text, size, interval)
 	case cpu.Finding == Same:
 		return text + ", the same within 5 %: it does as much work as before"
 	case cpu.needed > 0:

@@ -94,7 +94,7 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		Values:         r.Values(),
 		DroppedShare:   droppedShare(&r.Counts),
 		DeliveredShare: optional.OrNaN(r.Rates.DeliveredGoodputShare),
-		BrokerPeakRSS:  brokerPeakBytes(r),
+		BrokerPeakRSS:  optional.OrNaN(r.Server().MaxRSSBytes),
 		Lost:           r.Counts.Lost,
 		FinalRead:      r.Counts.FinalRead,
 		Duplicate:      r.Counts.Duplicate,
@@ -125,15 +125,4 @@ func droppedShare(c *runrecord.Counts) (share [4]float64) {
 		}
 	}
 	return share
-}
-
-// brokerPeakBytes returns the peak resident memory of the broker process, or NaN if it is unknown.
-func brokerPeakBytes(r *runrecord.Record) float64 {
-	peak := math.NaN()
-	for _, p := range r.Processes {
-		if p.Name == "broker" && p.MaxRSSBytes != nil {
-			peak = float64(*p.MaxRSSBytes)
-		}
-	}
-	return peak
 }

@@ -3,7 +3,6 @@ package explain
 import (
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 
@@ -100,12 +99,8 @@ func (t *Trials) serverCounters(counters []Change) []Change {
 
 // serverMicrosPerDelivery returns the CPU time of the server, or NaN if it is unknown.
 func serverMicrosPerDelivery(r *runrecord.Record) float64 {
-	for i := range r.Processes {
-		if p := &r.Processes[i]; p.Name == serverProcess {
-			return (optional.OrNaN(p.UserNs) + optional.OrNaN(p.SystemNs)) / 1e3 / float64(r.Counts.Delivered)
-		}
-	}
-	return math.NaN()
+	p := r.Server()
+	return (optional.OrNaN(p.UserNs) + optional.OrNaN(p.SystemNs)) / 1e3 / float64(r.Counts.Delivered)
 }
 
 func (c *Change) isServerCPU() bool { return c.Name == cpuTime && c.At == serverProcess }

@@ -59,6 +59,11 @@ type Noise struct {
 	Load      *float64 `json:"load"` // one-minute load average at the end of the trial
 }
 
+// Noisy reports whether other programs kept the machine busy.
+func (h *Host) Noisy() bool {
+	return h.Noise != nil && (h.Noise.Grade == "noisy" || h.Noise.Grade == "contaminated")
+}
+
 // Machine describes one machine of a trial that ran on several machines.
 type Machine struct {
 	Name      string   `json:"name"`

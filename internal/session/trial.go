@@ -245,7 +245,7 @@ func (s *Session) markDone(t *endedTrial, r *runrecord.Record, took time.Duratio
 	r.Uncalibrated = s.calibration != nil && !s.calibration.Covers(r)
 	done := Done{Trial: t.Trial, Record: r.Summary(), Took: took, Refused: t.refused()}
 	s.Done = append(s.Done, done)
-	if OutcomeOf(r).measured() {
+	if ranToItsEnd(r) {
 		s.Model.Observe(t.gridCell(), took-s.ColdWarmup(t.gridCell()))
 	}
 	if s.Ended != nil {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"felix/internal/host"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -113,7 +112,7 @@ func (s *Session) describeWorkload(r *runrecord.Record, t Trial) {
 	for _, d := range s.Done {
 		earlier := d.Record
 		sameWorkload := d.Arm == t.Arm && d.Cell == t.Cell
-		if !sameWorkload || !OutcomeOf(earlier).measured() {
+		if !sameWorkload || !ranToItsEnd(earlier) {
 			continue
 		}
 		r.Case = earlier.Case
@@ -165,26 +164,5 @@ func excerpt(output []byte) string {
 	return text
 }
 
-// Outcome is the result of one trial.
-type Outcome struct {
-	Valid       bool // the measurement can be used
-	Failed      bool // the trial has an error: it crashed, hung or left no record
-	Interrupted bool // the trial was stopped early, which does not count as a failure
-	Noisy       bool // the machine was not quiet during the trial
-}
-
-// OutcomeOf returns the result that a record describes.
-func OutcomeOf(r *runrecord.Record) Outcome {
-	o := Outcome{
-		Valid:       r.Valid,
-		Failed:      r.Error != nil && !r.Interrupted,
-		Interrupted: r.Interrupted,
-	}
-	if noise := r.Host.Noise; noise != nil {
-		o.Noisy = noise.Grade == string(host.Noisy) || noise.Grade == string(host.Contaminated)
-	}
-	return o
-}
-
-// measured reports whether the trial ran to its end, valid or not.
-func (o Outcome) measured() bool { return !o.Failed && !o.Interrupted }
+// ranToItsEnd reports whether the trial has figures, valid or not.
+func ranToItsEnd(r *runrecord.Record) bool { return r.Error == nil && !r.Interrupted }

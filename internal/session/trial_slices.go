@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"felix/internal/baton"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 	"felix/internal/workload"
@@ -65,12 +66,7 @@ func slicedServer(r *runrecord.Record) (pid int) {
 	if r.Slices == nil || r.Slices.ServerRestCPUNs == nil { // the id may be that of another machine
 		return 0
 	}
-	for _, p := range r.Processes {
-		if p.Name == "broker" && p.Pid != nil {
-			return *p.Pid
-		}
-	}
-	return 0
+	return optional.OrZero(r.Server().Pid)
 }
 
 // noteBias sets the bias of the trials of one pair.

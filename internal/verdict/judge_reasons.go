@@ -107,7 +107,7 @@ var trialWarnings = []struct {
 	},
 	{
 		text:      "ran while other programs used the machine",
-		appliesTo: ranOnNoisyHost,
+		appliesTo: func(t armTrial) bool { return t.Host.Noisy() },
 	},
 	{
 		text:      "were too short for a rate: they show how fast buffers fill",
@@ -121,14 +121,6 @@ var trialWarnings = []struct {
 		text:      "overloaded the emulated link, so it delayed or dropped more than --link says",
 		appliesTo: func(t armTrial) bool { return t.LinkWasSlow() },
 	},
-}
-
-func ranOnNoisyHost(t armTrial) bool {
-	noise := t.Host.Noise
-	if noise == nil {
-		return false
-	}
-	return noise.Grade == "noisy" || noise.Grade == "contaminated"
 }
 
 func tooShortForRate(t armTrial) bool {

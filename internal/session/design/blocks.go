@@ -3,6 +3,7 @@ package design
 import (
 	"math/rand/v2"
 
+	"felix/internal/runrecord"
 	"felix/internal/session"
 )
 
@@ -194,7 +195,7 @@ func (b *Blocks) Count(done []session.Done) {
 		b.results = map[session.Slot]slotResult{}
 	}
 	for _, d := range done[b.counted:] {
-		r := b.results[d.Slot].with(session.OutcomeOf(d.Record))
+		r := b.results[d.Slot].with(d.Record)
 		r.refused = d.Refused
 		b.results[d.Slot] = r
 	}
@@ -247,20 +248,20 @@ type slotResult struct {
 }
 
 // with returns the result after one more attempt.
-func (r slotResult) with(o session.Outcome) slotResult {
-	if o.Interrupted {
+func (r slotResult) with(trial *runrecord.Record) slotResult {
+	if trial.Interrupted {
 		return r
 	}
 	if r.measured > 0 {
 		r.repeats++
 	}
-	if o.Failed {
+	if trial.Error != nil {
 		r.failed++
 		return r
 	}
 	r.measured++
-	r.invalid = r.invalid || !o.Valid
-	r.quiet = r.quiet || !o.Noisy
+	r.invalid = r.invalid || !trial.Valid
+	r.quiet = r.quiet || !trial.Host.Noisy()
 	return r
 }
 

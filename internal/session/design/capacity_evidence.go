@@ -79,10 +79,8 @@ func brokenEvidence(r *runrecord.Record) rateEvidence {
 // noiseOf returns the shares of the machine that other programs and other virtual machines used in
 // a trial; 0 if unknown.
 func noiseOf(r *runrecord.Record) (othersCPU, steal float64) {
-	if n := r.Host.Noise; n != nil {
-		return optional.OrZero(n.OthersCPU), optional.OrZero(n.Steal)
-	}
-	return 0, 0
+	n := optional.OrZero(r.Host.Noise)
+	return optional.OrZero(n.OthersCPU), optional.OrZero(n.Steal)
 }
 
 // disturbed reports whether the machine paused during a trial, or other programs used much of the

@@ -211,7 +211,7 @@ func (s *capacitySearch) trialText(r *runrecord.Record) string {
 	if violation := s.promise.violation(r); violation != "" {
 		text = "broken: " + violation
 	}
-	if session.OutcomeOf(r).Noisy {
+	if r.Host.Noisy() {
 		text += "   " + summary.NoiseText(r.Host.Noise)
 	}
 	return fmt.Sprintf("%8s messages/s  %s", display.Thousands(r.Case.Rate), text)

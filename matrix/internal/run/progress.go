@@ -163,19 +163,18 @@ func (p *progress) dropRest() {
 // disturbed the trial, it appends the machine's noise grade.
 func describeResult(r *runrecord.Record) string {
 	var text string
-	outcome := session.OutcomeOf(r)
-	switch {
-	case outcome.Interrupted:
+	switch r.Outcome() {
+	case runrecord.Interrupted:
 		text = "INTERRUPTED"
-	case outcome.Failed:
+	case runrecord.Failed:
 		firstLine, _, _ := strings.Cut(*r.Error, "\n")
 		text = "FAILED: " + firstLine
-	case !outcome.Valid:
+	case runrecord.Invalid:
 		text = "INVALID: " + strings.Join(r.Reasons, "; ")
 	default:
 		text = mainResults(r)
 	}
-	if outcome.Noisy {
+	if r.Host.Noisy() {
 		text += " " + r.Host.Noise.Grade
 	}
 	return text

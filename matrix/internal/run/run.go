@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/session/builds"
 	"felix/internal/session/design"
@@ -132,7 +133,7 @@ func (r *runner) trialEnded(trial session.Done) {
 	r.design.Count(r.Done)                  // brings the design up to date with the finished trials
 	complete := r.design.Filled(trial.Slot) // the trial was measured, or has no retries left
 	r.progress.finish(trial, complete)
-	failed := session.OutcomeOf(trial.Record).Failed
+	failed := trial.Record.Outcome() == runrecord.Failed
 	if !complete && failed && !r.stopRequested() {
 		cell := r.grid.Cells[trial.Cell]
 		maxAttempts := r.opts.retries + 1

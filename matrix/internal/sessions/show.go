@@ -81,19 +81,10 @@ func printLine(w io.Writer, name, format string, args ...any) {
 
 // printOutcomes prints how many trials were valid, invalid, failed or interrupted. It reports unreadable records on stderr.
 func printOutcomes(s *runrecord.Session, stdout, stderr io.Writer) error {
-	var records, valid, invalid, failed, interrupted int
+	records, with := 0, map[runrecord.Outcome]int{}
 	countRecord := func(_ int, r *runrecord.Record) error {
 		records++
-		switch o := session.OutcomeOf(r); {
-		case o.Interrupted:
-			interrupted++
-		case o.Failed:
-			failed++
-		case o.Valid:
-			valid++
-		default:
-			invalid++
-		}
+		with[r.Outcome()]++
 		return nil
 	}
 	warn := func(message string) { fmt.Fprintf(stderr, "matrix: %s\n", message) }
@@ -105,7 +96,7 @@ func printOutcomes(s *runrecord.Session, stdout, stderr io.Writer) error {
 		planned = fmt.Sprintf(" for %d planned trials", n)
 	}
 	printLine(stdout, "records", "%d%s: %d valid, %d invalid, %d failed, %d interrupted",
-		records, planned, valid, invalid, failed, interrupted)
+		records, planned, with[runrecord.Valid], with[runrecord.Invalid], with[runrecord.Failed], with[runrecord.Interrupted])
 	return nil
 }
 

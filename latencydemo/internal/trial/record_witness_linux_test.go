@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"felix/internal/build"
+	"felix/internal/cells/hist"
 	"felix/internal/host"
 	"felix/internal/host/sched"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/measure/hist"
 	"felix/latencydemo/internal/trial/plan"
 )
 
@@ -94,11 +94,12 @@ func observe(t *testing.T, run recordedRun) *witness {
 	}
 	for _, d := range []*runrecord.Distribution{w.whole.EndToEnd, w.whole.Network, w.whole.PublishDelay, w.whole.AckRTT} {
 		if d != nil && d.HDR != nil {
-			h, err := hist.Decode(*d.HDR)
+			decoded, err := hist.Merge([]*hist.Histogram{hist.Of("", &runrecord.Distribution{HDR: d.HDR})})
 			if err != nil {
 				t.Fatal(err)
 			}
-			w.histograms[*d.HDR] = h.Summary()
+			decoded.HDR = nil
+			w.histograms[*d.HDR] = decoded
 		}
 	}
 	return w

@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -92,9 +91,9 @@ func TestHistogramSurvivesProcessBoundary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	back, err := hist.Decode(text)
-	if err != nil || back.N() != h.N() {
-		t.Errorf("Decode(Encode) has n = %d, %v, want %d", back.N(), err, h.N())
+	back, err := hdr.Decode([]byte(text))
+	if err != nil || back.TotalCount() != h.N() {
+		t.Errorf("Decode(Encode) = %v, %v, want n = %d", back, err, h.N())
 	}
 }
 
@@ -120,50 +119,11 @@ func TestMergeEqualsRecordingTogether(t *testing.T) {
 	}
 }
 
-func TestDecodeRefusesOtherGeometry(t *testing.T) {
-	for _, h := range []*hdr.Histogram{hdr.New(1, math.MaxInt64, 5), hdr.New(1000, 3_600_000_000_000, 3), hdr.New(1, 3_600_000_000_000, 2)} {
-		b, err := h.Encode(hdr.V2CompressedEncodingCookieBase)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := hist.Decode(string(b)); err == nil || !strings.Contains(err.Error(), "another range") {
-			t.Errorf("Decode of %d..%d, %d digits: %v", h.LowestTrackableValue(), h.HighestTrackableValue(), h.SignificantFigures(), err)
-		}
-	}
+func TestUnmarshalRefusesAWrongCount(t *testing.T) {
 	var h hist.Histogram
 	if err := json.Unmarshal([]byte(`{"n":1,"hdr":""}`), &h); err == nil {
 		t.Error("an empty hdr decodes")
 	}
-}
-
-func FuzzDecode(f *testing.F) {
-	h := hist.New()
-	h.RecordN(1000, 3)
-	h.Record(1 << 40)
-	text, err := h.Encode()
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Add(text)
-	f.Add("")
-	f.Add(text[:20])
-	f.Fuzz(func(t *testing.T, text string) {
-		h, err := hist.Decode(text)
-		if err != nil {
-			return
-		}
-		again, err := h.Encode()
-		if err != nil {
-			t.Fatal(err)
-		}
-		back, err := hist.Decode(again)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if d := cmp.Diff(h.Summary(), back.Summary()); d != "" {
-			t.Error(d)
-		}
-	})
 }
 
 // BenchmarkHistogram records durations that are spread as latencies are.

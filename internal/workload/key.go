@@ -32,6 +32,16 @@ func ParseTerm(word string) Term {
 	return Term{Factor: factor, Level: level, Bare: !hasLevel}
 }
 
+// Canonical returns t with its level spelled as in a key: lead=4194304 becomes lead=4MiB. A term that is no valid
+// parameter of a case stays as it is.
+func (t Term) Canonical() Term {
+	c := NewCase()
+	if f := FindFactor(t.Factor); f != nil && f.bind(&c).Set(t.Level) == nil {
+		t.Level = f.Level(&c)
+	}
+	return t
+}
+
 // KeyOf returns the entries of a map, sorted by name. An empty value becomes two quotes, to tell it from a missing one.
 func KeyOf(levels map[string]string) Key {
 	var k Key

@@ -387,6 +387,40 @@ func TestBySettingOfAnotherSystem(t *testing.T) {
 	}
 }
 
+func TestAgainstTakesEverySpellingOfALevel(t *testing.T) {
+	for _, tt := range []struct {
+		factor    string
+		set       func(c *workload.Case, n int)
+		spellings []string
+	}{
+		{"lead", func(c *workload.Case, n int) { c.Lead = workload.Lead(n << 20) }, []string{"4MiB", "4194304"}},
+		{"backlog", func(c *workload.Case, n int) { c.Backlog = workload.Backlog(n << 20) }, []string{"4MiB", "4194304"}},
+		{"rate", func(c *workload.Case, n int) { c.Rate = float64(n) * 250_000 }, []string{"1e+06", "1000000"}},
+		{"payload", func(c *workload.Case, n int) { c.Payload = n << 10 }, []string{"4096", "4KiB"}},
+		{"group_size", func(c *workload.Case, n int) { c.GroupSize = 4 - n }, []string{"1"}},
+		{"partitions", func(c *workload.Case, n int) { c.Partitions = 4 - n }, []string{"1"}},
+		{"keys", func(c *workload.Case, n int) { c.Keys = 4 - n }, []string{"0"}},
+		{"payload_pool", func(c *workload.Case, n int) { c.PayloadPool = 4 - n }, []string{"0"}},
+	} {
+		at := func(n int) []*runrecord.Record {
+			return floods(fast, func(r *runrecord.Record) {
+				tt.set(&r.Case.Case, n)
+				r.Case.Key = r.Case.Case.Key()
+			})
+		}
+		s := side("", at(2), at(4))
+		for _, level := range tt.spellings {
+			c, _, err := compare.Levels(s, tt.factor, level)
+			if err != nil || len(c) != 1 || c[0].Base.Label != tt.factor+"="+tt.spellings[0] {
+				t.Errorf("--by %s --against %s: %v, %+v", tt.factor, level, err, c)
+			}
+		}
+		if _, _, err := compare.Levels(s, tt.factor, "77"); err == nil {
+			t.Errorf("--by %s --against 77 is taken", tt.factor)
+		}
+	}
+}
+
 func TestNamesOfSessions(t *testing.T) {
 	commit := func(id string) *runrecord.Revision { return &runrecord.Revision{Commit: id, Subject: "Mend " + id} }
 	for _, tt := range []struct {

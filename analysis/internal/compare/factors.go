@@ -26,6 +26,16 @@ func (s Side) levelOf(c *cells.Cell, factor string) (level string, ok bool) {
 	return level, level != ""
 }
 
+// spelledAsIn returns the one of the factor's levels that text means, as 4MiB for 4194304, or else text.
+func spelledAsIn(levels []string, factor, text string) string {
+	canonical := func(level string) workload.Term { return workload.Term{Factor: factor, Level: level}.Canonical() }
+	i := slices.IndexFunc(levels, func(level string) bool { return canonical(level) == canonical(text) })
+	if i < 0 || slices.Contains(levels, text) {
+		return text
+	}
+	return levels[i]
+}
+
 // caseLevels returns the factors of c's case. Those that are not set get a level too, so that they can be compared.
 func caseLevels(c *cells.Cell) workload.Key {
 	levels := c.Levels()

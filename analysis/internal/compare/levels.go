@@ -39,7 +39,7 @@ func Levels(session Side, factor, reference string) (comparisons []*Comparison, 
 	if reference == "" {
 		reference = levels[0]
 	}
-	if !slices.Contains(levels, reference) {
+	if reference = spelledAsIn(levels, factor, reference); !slices.Contains(levels, reference) {
 		available := strings.Join(levels, ", ")
 		return nil, nil, fmt.Errorf("no cell has %s=%s: there is %s", factor, reference, available)
 	}

@@ -163,7 +163,7 @@ func relativePath(fromDir, toDir string) (string, error) {
 // behind a claim, into dir, so that the claim can still be checked after the original is deleted. The copy
 // omits binaries, timelines and histograms, which account for most of the size.
 func copySession(s *runrecord.Session, dir string, say load.Say) error {
-	if isSameDir(dir, s.Dir) {
+	if load.SameFile(dir, s.Dir) {
 		return nil // the session is already in place
 	}
 	records, err := runrecord.NewSessionReader(say).All(s, runrecord.RecordsFile)
@@ -178,16 +178,6 @@ func copySession(s *runrecord.Session, dir string, say load.Say) error {
 		return err
 	}
 	return copyExperimentFile(s.Dir, dir)
-}
-
-// isSameDir reports whether both paths exist and name the same directory.
-func isSameDir(a, b string) bool {
-	aInfo, err := os.Stat(a)
-	if err != nil {
-		return false
-	}
-	bInfo, err := os.Stat(b)
-	return err == nil && os.SameFile(aInfo, bInfo)
 }
 
 // writeTrimmedRecords writes the records file of the copy in dir.

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"felix/internal/phrase"
 )
 
 // Latest is the query for which FindSession returns the newest session of kind SessionKindGrid.
@@ -160,12 +162,8 @@ func availableSessionsText(sessions []*Session) string {
 func sessionListText(sessions []*Session) string {
 	const maxListed = 5
 	var names []string
-	for i, s := range sessions {
-		if i == maxListed {
-			names = append(names, fmt.Sprintf("%d more", len(sessions)-maxListed))
-			break
-		}
+	for _, s := range sessions {
 		names = append(names, fmt.Sprintf("%s (%s, %s)", s.SessionID, s.Kind, filepath.Base(s.Dir)))
 	}
-	return strings.Join(names, ", ")
+	return strings.Join(phrase.FirstFew(names, maxListed), ", ")
 }

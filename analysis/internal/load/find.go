@@ -63,7 +63,7 @@ func otherSessions(root string, chosen *runrecord.Session) []*runrecord.Session 
 		return nil // the list is only for a notice, which is no reason to fail
 	}
 	i := slices.IndexFunc(sessions, func(s *runrecord.Session) bool {
-		return sameFile(s.Dir, chosen.Dir)
+		return SameFile(s.Dir, chosen.Dir)
 	})
 	if i < 0 {
 		return nil // chosen is not below root, so the user did not choose among these sessions
@@ -71,25 +71,21 @@ func otherSessions(root string, chosen *runrecord.Session) []*runrecord.Session 
 	return slices.Delete(sessions, i, i+1)
 }
 
-// sameFile reports whether the paths a and b lead to the same file or directory.
-func sameFile(a, b string) bool {
+// SameFile reports whether the paths a and b lead to the same file or directory.
+func SameFile(a, b string) bool {
 	aInfo, aErr := os.Stat(a)
 	bInfo, bErr := os.Stat(b)
 	return aErr == nil && bErr == nil && os.SameFile(aInfo, bInfo)
 }
 
-// listSessions joins the directory names of the first few sessions, and summarises the rest as "N more".
+// listSessions joins the directory names of the first few sessions, and counts the rest.
 func listSessions(sessions []*runrecord.Session) string {
 	const maxListed = 3
 	var names []string
-	for i, s := range sessions {
-		if i == maxListed {
-			names = append(names, fmt.Sprintf("%d more", len(sessions)-maxListed))
-			break
-		}
+	for _, s := range sessions {
 		names = append(names, filepath.Base(s.Dir))
 	}
-	return strings.Join(names, ", ")
+	return strings.Join(phrase.FirstFew(names, maxListed), ", ")
 }
 
 // Describe returns a one-line summary of a session: what it measured and when it started.

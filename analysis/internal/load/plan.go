@@ -1,7 +1,6 @@
 package load
 
 import (
-	"fmt"
 	"path/filepath"
 	"strings"
 
@@ -75,17 +74,7 @@ func (p *PlanCheck) reportSession(s *runrecord.Session, say Say) {
 		say("%s: %d of %d planned trials recorded", sessionName, recordedTrials, plannedTrials)
 	}
 	if len(missingCases) > 0 {
-		say("%s: no record of %s", sessionName, listCases(missingCases))
+		const maxListed = 5
+		say("%s: no record of %s", sessionName, strings.Join(phrase.FirstFew(missingCases, maxListed), "; "))
 	}
-}
-
-// listCases joins the first few names, and summarises the rest as "and N more cells".
-func listCases(names []string) string {
-	const maxListed = 5
-	if len(names) <= maxListed {
-		return strings.Join(names, "; ")
-	}
-	listed := strings.Join(names[:maxListed], "; ")
-	rest := phrase.Count(len(names)-maxListed, "more cell")
-	return fmt.Sprintf("%s; and %s", listed, rest)
 }

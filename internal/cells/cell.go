@@ -184,7 +184,8 @@ func (c *Cell) computeFigures() {
 	c.Main = c.Figure(mainMetric)
 	c.P50 = c.Figure(runrecord.P50)
 	c.P99 = c.Figure(runrecord.P99)
-	c.Rate = c.Figure(runrecord.DeliveredMsgsPerSec)
+	messages, _ := c.Case.RateMetrics()
+	c.Rate = c.Figure(messages)
 	c.CPUPerGB = c.Figure(runrecord.CPUSecondsPerGB)
 }
 

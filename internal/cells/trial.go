@@ -104,6 +104,9 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		CouldLose: r.Error == nil || r.Counts.Published > 0 || r.Counts.ExpectedUnknown,
 	}
 	t.Cause, _ = r.Why()
+	if r.Case.Alone() { // only a final read can find a loss, and what is stored is where it belongs
+		t.CouldLose, t.FinalRead = t.FinalRead != nil, &runrecord.FinalRead{Unknown: optional.OrZero(t.FinalRead).Unknown}
+	}
 	t.LeastShare, t.MostShare = runrecord.MemberShares(r.Subscribers)
 	if r.Host.Noise != nil {
 		t.Noise = g.intern(r.Host.Noise.Grade)

@@ -125,7 +125,7 @@ func addStep(totals []Step, step Step) []Step {
 // messages were published to 10 subscribers and 990 were queued, that step misses 10 of 1000.
 func stepsOf(r *runrecord.Record) []Step {
 	fanout := int64(max(1, r.Case.Fanout))
-	counters := knownCounters(&r.Flow)
+	counters := slices.DeleteFunc(knownCounters(&r.Flow), func(c flowCounter) bool { return c.perSubscriber && r.Case.Alone() })
 	var steps []Step
 	for i := 1; i < len(counters); i++ {
 		from, to := counters[i-1], counters[i]

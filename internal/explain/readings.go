@@ -112,7 +112,7 @@ func workOf(r *runrecord.Record) (work float64, unit string) {
 	if mb := r.DeliveredBytes() / 1e6; r.Case.MeasuresThroughput() && mb > 0 {
 		return mb, "MB"
 	}
-	return float64(r.Counts.Delivered), "delivery"
+	return float64(r.Completed()), "delivery"
 }
 
 // measuredSeconds returns the time that a trial's costs cover. If the record does not say, it

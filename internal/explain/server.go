@@ -100,7 +100,7 @@ func (t *Trials) serverCounters(counters []Change) []Change {
 // serverMicrosPerDelivery returns the CPU time of the server, or NaN if it is unknown.
 func serverMicrosPerDelivery(r *runrecord.Record) float64 {
 	p := r.Server()
-	return (optional.OrNaN(p.UserNs) + optional.OrNaN(p.SystemNs)) / 1e3 / float64(r.Counts.Delivered)
+	return (optional.OrNaN(p.UserNs) + optional.OrNaN(p.SystemNs)) / 1e3 / float64(r.Completed())
 }
 
 func (c *Change) isServerCPU() bool { return c.Name == cpuTime && c.At == serverProcess }

@@ -195,7 +195,7 @@ func TestScriptsTaskPassesExitCodes(t *testing.T) {
 		want int
 	}{
 		{[]string{"demo:latency", "--", "--dry-run"}, 0},
-		{[]string{"demo:latency", "--", "--fanout", "0"}, 2},
+		{[]string{"demo:latency", "--", "--fanout", "-1"}, 2},
 	} {
 		if _, out, code := runAmong(t, root, nil, "task", tt.args...); code != tt.want {
 			t.Errorf("scripts/task %q: exit code %d, want %d\n%s", tt.args, code, tt.want, out)

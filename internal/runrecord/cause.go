@@ -34,6 +34,7 @@ const (
 	CauseSuspended     Cause = "suspension"
 	CauseUnfairSlices  Cause = "unfair slices"
 	CauseLateGenerator Cause = "late generator"
+	CauseUnchecked     Cause = "no final read" // nothing is known to be missing, or to be there
 )
 
 // causeSigns lists the causes in order of precedence, each with a pattern of its reasons. Stored records hold the wording of
@@ -51,13 +52,14 @@ var causeSigns = []causeSign{
 	sign(CauseCutOff, `^(publishing failed|unconfirmed):|^[^:]* ended: `),
 	sign(CauseBehind, `^stopped waiting for`),
 	sign(CauseLost, `messages (lost|unaccounted)`),
-	sign(CauseUndelivered, `^(not-delivered|not-verified):|^nothing was delivered|messages missing|an unknown number of messages`),
+	sign(CauseUndelivered, `^(not-delivered|not-verified):|^nothing was (delivered|acked|written)|messages missing|an unknown number of messages`),
 	sign(CauseBehind, `^(rate-not-achieved|rate-not-sustained|buffer-absorbed|backlog-[a-z-]+):`),
 	{cause: CauseUnexplained}, // whatever matches no pattern
 	sign(CauseInterrupted, `^interrupted$`),
 	sign(CauseSuspended, `^suspended:`),
 	sign(CauseUnfairSlices, `^unfair slices:`),
 	sign(CauseLateGenerator, `^(generator-bound|busy machine):`),
+	sign(CauseUnchecked, `^not-checked:`),
 }
 
 type causeSign struct {
@@ -71,7 +73,7 @@ func sign(cause Cause, pattern string) causeSign {
 
 // IsFault reports whether c is a fault of the system. That includes any cause that this build does not know.
 func (c Cause) IsFault() bool {
-	return !slices.Contains([]Cause{"", CauseInterrupted, CauseSuspended, CauseUnfairSlices, CauseLateGenerator}, c)
+	return !slices.Contains([]Cause{"", CauseInterrupted, CauseSuspended, CauseUnfairSlices, CauseLateGenerator, CauseUnchecked}, c)
 }
 
 // Why returns the cause of a trial that is not valid, and the reason that shows it. The cause is "" for a valid trial. A

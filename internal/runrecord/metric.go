@@ -15,6 +15,8 @@ type Metric string
 const (
 	DeliveredBytesPerSec Metric = "delivered_bytes_per_sec"
 	DeliveredMsgsPerSec  Metric = "delivered_msgs_per_sec"
+	PublishedBytesPerSec Metric = "published_bytes_per_sec" // a result only without subscribers, as is the next
+	PublishedMsgsPerSec  Metric = "published_msgs_per_sec"
 	CapacityMsgsPerSec   Metric = "capacity_msgs_per_sec"
 	CPUSecondsPerGB      Metric = "cpu_s_per_gb" // CPU seconds of all processes per 10^9 delivered bytes
 	P50                  Metric = "p50_ns"       // P50 to MaxLatency are taken from Latency.EndToEnd
@@ -81,17 +83,29 @@ var MetricInfos = []MetricInfo{
 	{
 		Metric: DeliveredBytesPerSec, Kind: RateMetric, Label: "delivered", PlainName: "delivered rate", Unit: "B/s",
 		Value:    func(r *Record) float64 { return optional.OrNaN(r.Rates.DeliveredBytesPerSec) },
-		Compared: movesPayload, Meaningful: movesBatches,
+		Compared: delivering(movesPayload), Meaningful: delivering(movesBatches),
 		Export: MetricExport{BenchUnit: "B/s", Name: "delivered bytes", Unit: "MB/s", Divisor: 1e6},
 	},
 	{
 		Metric: DeliveredMsgsPerSec, Kind: RateMetric, Label: "delivered", PlainName: "delivered rate", Unit: "msg/s",
 		Value:    func(r *Record) float64 { return optional.OrNaN(r.Rates.DeliveredMsgsPerSec) },
-		Compared: movesOnlyStamps, Meaningful: movesBatches,
+		Compared: delivering(movesOnlyStamps), Meaningful: delivering(movesBatches),
 		Export: MetricExport{
 			Column: "delivered_msgs_per_sec", Doc: "all subscribers together",
 			BenchUnit: "msgs/s", Name: "delivered messages", Unit: "msg/s", Divisor: 1,
 		},
+	},
+	{
+		Metric: PublishedBytesPerSec, Kind: RateMetric, Label: "published", PlainName: "publish rate", Unit: "B/s",
+		Value:    func(r *Record) float64 { return optional.OrNaN(r.Rates.PublishedBytesPerSec) },
+		Compared: alone(movesPayload), Meaningful: alone((*Case).MeasuresThroughput),
+		Export: MetricExport{BenchUnit: "published-B/s", Name: "published bytes", Unit: "MB/s", Divisor: 1e6},
+	},
+	{
+		Metric: PublishedMsgsPerSec, Kind: RateMetric, Label: "published", PlainName: "publish rate", Unit: "msg/s",
+		Value:    func(r *Record) float64 { return optional.OrNaN(r.Rates.PublishedMsgsPerSec) },
+		Compared: alone(movesOnlyStamps), Meaningful: alone((*Case).MeasuresThroughput),
+		Export: MetricExport{BenchUnit: "published-msgs/s", Name: "published messages", Unit: "msg/s", Divisor: 1},
 	},
 	{
 		Metric: CapacityMsgsPerSec, Kind: RateMetric, Label: "capacity", PlainName: "capacity", Unit: "msg/s",
@@ -199,6 +213,23 @@ func (i MetricInfo) asExtreme() MetricInfo {
 	return i
 }
 
+// alone and delivering narrow a condition to the cases without subscribers, and to those with some.
+func alone(is func(*Case) bool) func(*Case) bool {
+	return func(c *Case) bool { return c.Alone() && is(c) }
+}
+
+func delivering(is func(*Case) bool) func(*Case) bool {
+	return func(c *Case) bool { return !c.Alone() && is(c) }
+}
+
+// RateMetrics returns the metrics that tell how fast messages reach their end: their subscribers, or else their acks.
+func (c *Case) RateMetrics() (messages, bytes Metric) {
+	if c.Alone() {
+		return PublishedMsgsPerSec, PublishedBytesPerSec
+	}
+	return DeliveredMsgsPerSec, DeliveredBytesPerSec
+}
+
 // ramps reports whether the rate rises until the system falls behind. Only such a case finds the capacity.
 func ramps(c *Case) bool { return c.Ramp > 0 }
 
@@ -218,7 +249,7 @@ func movesBatches(c *Case) bool {
 // timesSingleMessages leaves out overload, under which latencies mostly measure queueing, and larger batches, with which
 // they describe only the last message of each batch. With a fault they depend on the length of the run.
 func timesSingleMessages(c *Case) bool {
-	return !c.MeasuresThroughput() && c.LatencyKind() == workload.KindLatency && c.Batch == 1 && !hasFault(c)
+	return !c.MeasuresThroughput() && c.LatencyKind() == workload.KindLatency && c.Batch == 1 && !hasFault(c) && !c.OnlyWrites()
 }
 
 // hasServerProcess reports whether a broker runs in a process of its own, whose memory is not that of the clients.
@@ -227,11 +258,11 @@ func hasServerProcess(c *Case) bool {
 }
 
 func allocBytesPerDelivery(r *Record) float64 {
-	if r.Counts.Delivered == 0 {
+	if r.Completed() == 0 {
 		return math.NaN()
 	}
 	// A broker that allocates nothing counts as one byte a trial, so that it has a ratio to one that does.
-	return max(1, optional.OrNaN(r.Server().AllocBytes)) / float64(r.Counts.Delivered)
+	return max(1, optional.OrNaN(r.Server().AllocBytes)) / float64(r.Completed())
 }
 
 func cpuSecondsPerGB(r *Record) float64 {
@@ -338,10 +369,15 @@ func (c *Case) ComparedMetrics() []Metric {
 }
 
 // Label is like m.Label, but returns for example "queueing p50" if the publishers of this case keep the queues full. Such a
-// latency is mostly time spent waiting in queues.
+// latency is mostly time spent waiting in queues. Without subscribers, it says where a message ends.
 func (c *Case) Label(m Metric) string {
-	if m.Info().Kind == LatencyMetric && c.LatencyKind() == workload.KindQueueingDelay {
+	switch latency := m.Info().Kind == LatencyMetric; {
+	case latency && c.LatencyKind() == workload.KindQueueingDelay:
 		return "queueing " + m.Label()
+	case latency && c.Alone():
+		return "ack " + m.Label()
+	case c.Alone() && (m == PublishedBytesPerSec || m == PublishedMsgsPerSec):
+		return c.Outcome()
 	}
 	return m.Label()
 }

@@ -23,7 +23,8 @@ type Counts struct {
 	DiscardedOnClose *int64  `json:"discarded_on_close"` // still queued when a subscription ended
 	Lost             int64   `json:"lost"`               // Expected minus Delivered and FinalRead
 	Unaccounted      int64   `json:"unaccounted"`        // Lost minus Dropped and DiscardedOnClose; can be negative
-	// FinalRead is nil unless a system that stores ended with missing messages.
+	// FinalRead is nil unless a system that stores ended with missing messages, or had no subscribers. Then all that it
+	// has accepted is Expected, and should be Stored.
 	FinalRead *FinalRead `json:"final_read,omitempty"`
 
 	// Deliveries that arrived, but not as expected.

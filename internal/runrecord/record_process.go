@@ -54,7 +54,7 @@ func PerDelivery(name string, count func(*Process) *int64) func(*Record) float64
 		if name != "" {
 			part.Processes = slices.DeleteFunc(slices.Clone(r.Processes), func(p Process) bool { return p.Name != name })
 		}
-		return optional.OrNaN(part.SumOfProcesses(count)) / optional.OrNaN(optional.NonZero(r.Counts.Delivered))
+		return optional.OrNaN(part.SumOfProcesses(count)) / optional.OrNaN(optional.NonZero(r.Completed()))
 	}
 }
 

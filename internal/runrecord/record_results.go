@@ -7,7 +7,8 @@ import (
 )
 
 // Rates are averages from the first measured publish to the last measured delivery. They are null if nothing was
-// delivered. Bytes count only payload.
+// delivered. Bytes count only payload. Without subscribers the published rates run to the last ack, or the last write, and the
+// delivered rates are null. All other rates, the intervals and Latency.EndToEnd then take that moment for the delivery.
 type Rates struct {
 	WindowNs             int64    `json:"window_ns"`
 	PublishedMsgsPerSec  *float64 `json:"published_msgs_per_sec"`
@@ -59,12 +60,28 @@ type Interval struct {
 	P99Ns          *int64 `json:"p99_ns"`
 }
 
-// DeliveredBytes returns how many payload bytes were delivered, or NaN if there were none.
+// Completed returns the number of deliveries or, without subscribers, of messages that were published with success.
+func (r *Record) Completed() int64 {
+	if r.Case.Alone() {
+		return r.Counts.Published - OfAllCauses(r.Counts.Refused) - OfAllCauses(r.Counts.Failed)
+	}
+	return r.Counts.Delivered
+}
+
+// CompletedRates returns the values of Case.RateMetrics, each nil if it is unknown.
+func (r *Record) CompletedRates() (msgsPerSec, bytesPerSec *float64) {
+	if r.Case.Alone() {
+		return r.Rates.PublishedMsgsPerSec, r.Rates.PublishedBytesPerSec
+	}
+	return r.Rates.DeliveredMsgsPerSec, r.Rates.DeliveredBytesPerSec
+}
+
+// DeliveredBytes returns the payload bytes of the Completed messages, or NaN if there were none.
 func (r *Record) DeliveredBytes() float64 {
-	bytes := float64(r.Counts.Delivered) * float64(r.Case.Payload)
+	bytes := float64(r.Completed()) * float64(r.Case.Payload)
 	// With messages of several sizes, Payload is only their mean, so prefer the measured rate.
 	hasMixedSizes := len(r.Case.PayloadMix) > 0
-	if rate := r.Rates.DeliveredBytesPerSec; hasMixedSizes && rate != nil {
+	if _, rate := r.CompletedRates(); hasMixedSizes && rate != nil {
 		const nsPerSecond = 1e9
 		bytes = *rate * float64(r.Rates.WindowNs) / nsPerSecond
 	}

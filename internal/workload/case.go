@@ -17,7 +17,9 @@ type Case struct {
 	// The messages.
 	Payload int `json:"payload"` // bytes per message; 0 = StampBytes
 	Batch   int `json:"batch"`   // messages per publish frame; 0 = 1
-	Fanout  int `json:"fanout"`  // subscribers per stream, or groups of them; 0 = 1
+	Fanout  int `json:"fanout"`  // subscribers per stream, or groups of them; 0 = 1, unless NoSubscribers
+	// NoSubscribers makes a Fanout of 0 mean what it says.
+	NoSubscribers bool `json:"no_subscribers,omitempty"`
 
 	// What messages contain. By default every body is random, and differs from all others.
 	PayloadFile   PayloadFile `json:"payload_file,omitzero"`    // every message; Payload is then its size

@@ -16,6 +16,7 @@ func (c Case) Resolve() (Case, error) {
 	steps := []func(*Case) error{
 		(*Case).resolveCounts,
 		resolveMaxRate,
+		resolveAlone,
 		resolveGroups,
 		resolveContent,
 		(*Case).resolveOverload,
@@ -26,6 +27,7 @@ func (c Case) Resolve() (Case, error) {
 		(*Case).resolveSystem,
 		(*Case).resolveProbe,
 		(*Case).resolveLoad,
+		checkOnlyWrites,
 		checkBacklog,
 		checkFault,
 		(*Case).checkLink,
@@ -60,7 +62,7 @@ func (c *Case) resolveSubConns() error {
 	if c.SubConns == 0 {
 		c.SubConns = subscribers
 	}
-	if c.SubConns < 1 || c.SubConns > subscribers {
+	if c.SubConns < 0 || c.SubConns > subscribers {
 		product := "fanout x streams"
 		if c.Members() > 1 {
 			product += " x group size"
@@ -116,6 +118,8 @@ func (c *Case) resolveLoad() error {
 		c.Acks = AcksNone
 		if c.Batch == 1 {
 			c.Acks = AcksPerMessage
+		} else if c.Alone() {
+			c.Acks = AcksPerBatch
 		}
 	}
 	if c.Load == LoadAuto {

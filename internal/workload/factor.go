@@ -24,6 +24,8 @@ type Factor struct {
 	// means Initial, or "not set" if there is none. Max is the highest level; it is 0 if that depends on other factors.
 	Min, Max int
 	Int      func(*Case) *int
+	// Zero, if not nil, makes 0 a level below Min. It binds the field that tells that level from "not set".
+	Zero func(*Case) *bool
 	// Value binds any other factor to its field, whose type parses the levels and refuses those out of range.
 	Value func(*Case) Value
 
@@ -61,6 +63,9 @@ type Value interface {
 
 // bind returns the factor's field in c.
 func (f *Factor) bind(c *Case) Value {
+	if f.Zero != nil {
+		return integerOrZero{integer{field: f.Int(c)}, f.Zero(c)}
+	}
 	if f.Int != nil {
 		return integer{field: f.Int(c), minimum: f.Min, isSize: f.Column.Unit == "B"}
 	}
@@ -105,11 +110,17 @@ func (f *Factor) resolveRange(c *Case) error {
 	}
 	n := f.Int(c)
 	if *n == 0 && f.Min > 0 {
-		f.setInitial(c)
+		if f.Level(c) == "" {
+			f.setInitial(c)
+		}
 		return nil
 	}
 	if *n < f.Min || *n > f.Max {
-		return fmt.Errorf("--%s %d: want %d to %d", f.FlagName(), *n, f.Min, f.Max)
+		least := f.Min
+		if f.Zero != nil {
+			least = 0
+		}
+		return fmt.Errorf("--%s %d: want %d to %d", f.FlagName(), *n, least, f.Max)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ var Factors = []Factor{
 	},
 	{
 		Name:    "fanout",
-		Help:    "subscribers of each stream",
+		Help:    "subscribers of each stream; 0 = only publish",
 		Main:    true,
 		Group:   GroupShape,
 		Column:  Column{Doc: "subscribers per stream"},
@@ -56,6 +56,7 @@ var Factors = []Factor{
 		Min:     1,
 		Max:     MaxClients,
 		Int:     func(c *Case) *int { return &c.Fanout },
+		Zero:    func(c *Case) *bool { return &c.NoSubscribers },
 	},
 
 	// What messages contain.

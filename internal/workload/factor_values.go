@@ -53,6 +53,27 @@ func (v integer) Set(s string) error {
 
 func (v integer) Type() string { return "int" }
 
+// integerOrZero is an integer whose 0 means "not set" unless isZero is true.
+type integerOrZero struct {
+	integer
+	isZero *bool
+}
+
+func (v integerOrZero) String() string {
+	if *v.field == 0 && !*v.isZero {
+		return ""
+	}
+	return v.integer.String()
+}
+
+func (v integerOrZero) Set(s string) error {
+	err := v.integer.Set(s)
+	if err == nil {
+		*v.isZero = *v.field == 0
+	}
+	return err
+}
+
 // perSecond is a positive, finite rate in messages/s. 0 means "not set".
 type perSecond float64
 

@@ -13,9 +13,9 @@ const (
 
 // resolveGroups checks the numbers of members and partitions, and gives 1 its stored form.
 func resolveGroups(c *Case) error {
-	if c.GroupSize < 0 || c.GroupSize > MaxClients/c.Fanout {
+	if most := MaxClients / max(1, c.Fanout); c.GroupSize < 0 || c.GroupSize > most {
 		return fmt.Errorf("--group-size %d: want 1 to %d, because a stream has at most %d subscribers in its %d groups",
-			c.GroupSize, MaxClients/c.Fanout, MaxClients, c.Fanout)
+			c.GroupSize, most, MaxClients, c.Fanout)
 	}
 	if c.Partitions < 0 || c.Partitions > MaxPartitions {
 		return fmt.Errorf("--partitions %d: want 1 to %d", c.Partitions, MaxPartitions)

@@ -22,7 +22,8 @@ type Sizing struct {
 	MessageBytes    int
 	MaxDeliveries   int64 // the run stops at this many deliveries even if it is too small; 0 = no limit
 	UnlimitedQueues bool  // the server may queue any number of messages for slow subscribers
-	Saturating      bool  // the load is LoadSaturate
+	Saturating      bool  // the load is LoadSaturate, or its rate is that of the acks
+	Alone           bool  // there is no subscriber that could fall behind
 }
 
 // Limits of a throughput run.
@@ -127,7 +128,7 @@ func (s Sizing) NeedBytes() int64 {
 
 // BacklogProblem returns an explanation if the backlog was too large, otherwise "".
 func (s Sizing) BacklogProblem(r RunProgress) string {
-	if float64(r.PeakBacklog) <= r.allowedBacklog() {
+	if s.Alone || float64(r.PeakBacklog) <= r.allowedBacklog() {
 		return ""
 	}
 	problem := fmt.Sprintf("buffer-absorbed: the slowest subscriber was up to %s behind, "+

@@ -45,7 +45,7 @@ func Warming(c Case) Case {
 	if c.Link.Rate > 0 {
 		room = min(room, float64(c.Link.BytesPerSec())/4)
 	}
-	c.Rate = max(c.Rate, min(messages, min(deliveries, room/float64(c.MessageBytes()))/float64(c.Fanout)))
+	c.Rate = max(c.Rate, min(messages, min(deliveries, room/float64(c.MessageBytes()))/float64(max(1, c.Fanout))))
 	c.Load, c.Ramp, c.Burst, c.Backlog = LoadOpen, 0, 0, 0
 	return c
 }

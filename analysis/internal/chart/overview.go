@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
 
@@ -18,22 +19,34 @@ type metricKind struct {
 }
 
 var (
-	latencies      = metricKind{"Latency, median", "latency", Nanoseconds}
-	queueingDelays = metricKind{"Queueing delay, median", "queueing delay", Nanoseconds}
-	deliveryStops  = metricKind{"Stop of delivery after a fault", "delivery stop", Nanoseconds}
-	capacities     = metricKind{"Capacity", "capacity", MsgsPerSec}
-	drainRates     = metricKind{"Drain rate of a backlog", "drain rate", BytesPerSec}
-	byteRates      = metricKind{"Delivered to all subscribers", "delivered", BytesPerSec}
-	messageRates   = metricKind{"Delivered to all subscribers", "delivered", MsgsPerSec}
+	latencies         = metricKind{"Latency, median", "latency", Nanoseconds}
+	queueingDelays    = metricKind{"Queueing delay, median", "queueing delay", Nanoseconds}
+	deliveryStops     = metricKind{"Stop of delivery after a fault", "delivery stop", Nanoseconds}
+	capacities        = metricKind{"Capacity", "capacity", MsgsPerSec}
+	drainRates        = metricKind{"Drain rate of a backlog", "drain rate", BytesPerSec}
+	byteRates         = metricKind{"Delivered to all subscribers", "delivered", BytesPerSec}
+	messageRates      = metricKind{"Delivered to all subscribers", "delivered", MsgsPerSec}
+	ackLatencies      = metricKind{"Latency to the ack, median", "ack latency", Nanoseconds}
+	publishedBytes    = metricKind{"Published without subscribers", "published", BytesPerSec}
+	publishedMessages = metricKind{"Published without subscribers", "published", MsgsPerSec}
 )
 
 // metricKinds lists all kinds, in the order of their panels.
-var metricKinds = []metricKind{latencies, queueingDelays, deliveryStops, capacities, drainRates, byteRates, messageRates}
+var metricKinds = []metricKind{
+	latencies, ackLatencies, queueingDelays, deliveryStops, capacities, drainRates, byteRates, messageRates,
+	publishedBytes, publishedMessages,
+}
 
 func (c cell) metricKind() metricKind {
 	switch {
 	case c.Case.Fault.Planned():
 		return deliveryStops
+	case c.Main.Metric == runrecord.PublishedBytesPerSec:
+		return publishedBytes
+	case c.Main.Metric == runrecord.PublishedMsgsPerSec:
+		return publishedMessages
+	case !c.MainIsRate && c.Case.Alone():
+		return ackLatencies
 	case !c.MainIsRate && c.shape.Queueing:
 		return queueingDelays
 	case !c.MainIsRate:

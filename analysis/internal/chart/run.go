@@ -29,6 +29,9 @@ func FromRecord(session, name string, r *runrecord.Record, files fs.FS) (Run, er
 		Shape:   ShapeOf(&r.Case.Case),
 	}
 	timeline, err := timelineOf(about, r, files)
+	if r.Case.Alone() { // a flow ends at subscribers
+		return Run{Timeline: timeline}, err
+	}
 	return Run{Timeline: timeline, Flow: flowOf(about, r)}, err
 }
 
@@ -47,6 +50,9 @@ func (r Run) addTo(g *gallery) {
 func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error) {
 	f := Timeline{About: about, Trial: trialText(r), Unit: BytesPerSec, Backlog: r.Backlog, Fault: faultSpan(r)}
 	f.Title = timelineTitle(r)
+	if r.Case.Alone() {
+		f.Outcome = r.Case.Outcome()
+	}
 	if r.Case.Payload == 0 {
 		f.Unit = MsgsPerSec
 	}
@@ -60,7 +66,7 @@ func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error)
 	}
 	fillPublishedBytes(f.Intervals, int64(r.Case.MessageBytes()))
 
-	if len(f.Intervals) > 0 && r.Rates.PeakBacklogBytes > 0 {
+	if len(f.Intervals) > 0 && r.Rates.PeakBacklogBytes > 0 && !r.Case.Alone() {
 		peak := Bytes.text(float64(r.Rates.PeakBacklogBytes))
 		f.Notes = append(f.Notes, "Peak backlog of the slowest subscriber: "+peak+".")
 	}
@@ -85,9 +91,9 @@ func timelineTitle(r *runrecord.Record) string {
 	if r.Fault != nil && r.Fault.DeliveryStop != nil {
 		return title + ": delivery stopped for " + Nanoseconds.text(float64(r.Fault.DeliveryStop.Ns))
 	}
-	rate := r.Rates.DeliveredBytesPerSec
+	_, rate := r.CompletedRates()
 	if rate != nil && r.Case.MeasuresThroughput() && r.Case.Payload > 0 {
-		return title + ": " + BytesPerSec.text(*rate) + " delivered"
+		return title + ": " + BytesPerSec.text(*rate) + " " + r.Case.Outcome()
 	}
 	return title
 }

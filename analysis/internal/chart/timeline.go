@@ -29,9 +29,10 @@ import (
 // A panel is left out, and named in a footnote, if it has no values or shows steps that never change.
 type Timeline struct {
 	About
-	Trial string // describes the run: "trial 3, valid"
-	Unit  Unit   // unit of the rates: BytesPerSec, or MsgsPerSec at payload 0
-	Conn  string // name of the busiest connection; "" if unknown
+	Outcome string // without subscribers, "acked" or "written"; else ""
+	Trial   string // describes the run: "trial 3, valid"
+	Unit    Unit   // unit of the rates: BytesPerSec, or MsgsPerSec at payload 0
+	Conn    string // name of the busiest connection; "" if unknown
 
 	Backlog *runrecord.Backlog // nil unless the subscribers paused
 	Fault   *Span              // nil unless the run had one
@@ -253,10 +254,14 @@ func (f *Timeline) intervalPanels() []Panel {
 	if f.Backlog != nil {
 		latencyName, backlogLines = "age at delivery, with the time in the backlog", splitByPhase(backlog, f.Backlog)
 	}
+	backlogName := "backlog of the slowest subscriber"
+	if f.Outcome != "" {
+		delivered.Name, backlogName = f.Outcome, "not yet "+f.Outcome
+	}
 	return []Panel{
 		{Name: "rate", Unit: f.Unit, Lines: []PanelLine{delivered, published}},
 		{Name: latencyName, Unit: Nanoseconds, Log: true, Lines: []PanelLine{p99, p50}},
-		{Name: "backlog of the slowest subscriber", Unit: Bytes, Lines: backlogLines},
+		{Name: backlogName, Unit: Bytes, Lines: backlogLines},
 	}
 }
 

@@ -41,7 +41,7 @@ func (col column) bencherMeasure() string {
 		return "queueing-" + slug
 	case col.metric == runrecord.P50:
 		return "latency"
-	case col.metric == runrecord.DeliveredMsgsPerSec:
+	case col.metric == runrecord.DeliveredMsgsPerSec || col.metric == runrecord.PublishedMsgsPerSec:
 		return "throughput"
 	}
 	return slug

@@ -39,7 +39,7 @@ type Run struct {
 // RunOf extracts a Run from the record of a trial. The histogram is the largest part of a record, so it
 // is copied only if keepHistogram is set.
 func RunOf(r *runrecord.Record, keepHistogram bool) Run {
-	run := Run{Delivered: r.Counts.Delivered, LengthNs: r.DurationNs}
+	run := Run{Delivered: r.Completed(), LengthNs: r.DurationNs}
 	if !r.StartedAt.IsZero() {
 		run.StartUnixNs = r.StartedAt.UnixNano()
 	}
@@ -78,7 +78,7 @@ func columns() []column {
 func columnsOf(c *cells.Cell) []column {
 	metrics := c.Case.ComparedMetrics()
 	if c.MainIsRate {
-		metrics = append(metrics, runrecord.DeliveredMsgsPerSec)
+		metrics = append(metrics, c.Rate.Metric)
 	}
 	var found []column
 	for _, col := range columns() {

@@ -225,9 +225,9 @@ var overloadColumns = []tableColumn{
 	{heading: "trials", value: trialCountValue, hideOnPhones: true},
 }
 
-func p50Value(c *cells.Cell) Value          { return figureValue(c.P50) }
+func p50Value(c *cells.Cell) Value          { return withOutcome(c, figureValue(c.P50)) }
 func p99Value(c *cells.Cell) Value          { return figureValue(c.P99) }
-func rateValue(c *cells.Cell) Value         { return figureValue(c.Rate) }
+func rateValue(c *cells.Cell) Value         { return withOutcome(c, figureValue(c.Rate)) }
 func brokerMemoryValue(c *cells.Cell) Value { return textValue(c.BrokerMBText()) }
 func lostValue(c *cells.Cell) Value         { return textValue(c.LostText()) }
 func promiseValue(c *cells.Cell) Value      { return textValue(c.Promise) }
@@ -257,12 +257,20 @@ func deliveredValue(c *cells.Cell) Value {
 		return noValue // the drain rate has its own column
 	}
 	if c.MainIsRate {
-		return figureValue(c.Main)
+		return withOutcome(c, figureValue(c.Main))
 	}
 	if c.Case.Load == workload.LoadClosed || hasFault(*c) {
 		return noValue // the rate only mirrors the latency, or the stop
 	}
-	return figureValue(c.Rate)
+	return rateValue(c)
+}
+
+// withOutcome marks a figure of a case without subscribers, which the heading of its column does not describe.
+func withOutcome(c *cells.Cell, v Value) Value {
+	if c.Case.Alone() && v != noValue {
+		v.Text += " (" + c.Case.Outcome() + ")"
+	}
+	return v
 }
 
 // offeredValue returns the deliveries per second that the cell demands: publish rate times fanout.

@@ -50,15 +50,23 @@ var sectionTitles = [...]string{
 	faultSection:      "fault: how long delivery and publishing stopped, and the deliveries lost in all trials",
 }
 
+// aloneTitles replace sectionTitles for the cases without subscribers, which have sections of their own.
+var aloneTitles = map[sectionKind]string{
+	throughputSection: "publishing alone: median payload acked; with acks=none, only written to a socket",
+	latencySection:    "publishing alone: latency to the ack, median of trials",
+	capacitySection:   "publishing alone: the highest rate that the acks followed",
+}
+
 // sections divides the cells into sections by kind, omitting empty sections.
 func sections(list []cells.Cell) []section {
-	all := make([]section, len(sectionTitles))
-	for i := range all {
-		all[i].kind = sectionKind(i)
-	}
+	all := make([]section, 2*len(sectionTitles))
 	for i := range list {
 		kind := kindOf(&list[i])
-		all[kind].cells = append(all[kind].cells, list[i])
+		s := &all[2*kind]
+		if list[i].Case.Alone() {
+			s = &all[2*kind+1]
+		}
+		s.kind, s.cells = kind, append(s.cells, list[i])
 	}
 	return slices.DeleteFunc(all, func(s section) bool { return len(s.cells) == 0 })
 }
@@ -69,7 +77,7 @@ func kindOf(c *cells.Cell) sectionKind {
 		return backlogSection
 	case c.Case.Fault.Planned():
 		return faultSection
-	case c.Case.Overload:
+	case c.Case.Overload && !c.Case.Alone():
 		return overloadSection
 	case c.Case.Ramp > 0: // the offered rate rises until the system can't follow
 		return capacitySection
@@ -101,10 +109,14 @@ func (s *section) write(p *display.Document, factors []factor) {
 
 // title returns the section's title, followed by the shared factors that have an unusual level.
 func (s *section) title(shared []factor) string {
-	if unusual := unusualLevels(&s.cells[0], shared); len(unusual) > 0 {
-		return sectionTitles[s.kind] + " (" + unusual.String() + ")"
+	title := sectionTitles[s.kind]
+	if s.cells[0].Case.Alone() {
+		title = aloneTitles[s.kind]
 	}
-	return sectionTitles[s.kind]
+	if unusual := unusualLevels(&s.cells[0], shared); len(unusual) > 0 {
+		return title + " (" + unusual.String() + ")"
+	}
+	return title
 }
 
 // promiseFactor names the factor for a system's delivery guarantee. Its levels are full sentences.

@@ -89,7 +89,7 @@ func (s *section) metricColumns(metrics []runrecord.Metric) (columns []column) {
 func (s *section) mainHead() string {
 	switch s.kind {
 	case throughputSection:
-		return "delivered [95 %]"
+		return s.cells[0].Main.Metric.Label() + " [95 %]"
 	case backlogSection:
 		return "drain [95 %]"
 	case faultSection:

@@ -97,17 +97,18 @@ func disturbed(r *runrecord.Record) bool {
 func arrivalRate(r *runrecord.Record) float64 {
 	rates := &r.Rates
 	paused := r.Backlog != nil // on purpose, so the rates say nothing about noise
-	if rates.DeliveredBytesPerSec == nil || rates.DeliveredMsgsPerSec == nil || paused {
+	msgsPerSec, bytesPerSec := r.CompletedRates()
+	if bytesPerSec == nil || msgsPerSec == nil || paused {
 		return 0
 	}
-	maxBytesPerSec := *rates.DeliveredBytesPerSec
+	maxBytesPerSec := *bytesPerSec
 	for _, rate := range []*float64{rates.SteadyBytesPerSec, rates.LastHalfBytesPerSec} {
 		if rate != nil {
 			maxBytesPerSec = max(maxBytesPerSec, *rate)
 		}
 	}
 	// Scale the mean rate of deliveries by how far the highest byte rate lies above its own mean.
-	ratioToMean := maxBytesPerSec / *rates.DeliveredBytesPerSec
-	deliveriesPerSec := ratioToMean * *rates.DeliveredMsgsPerSec
+	ratioToMean := maxBytesPerSec / *bytesPerSec
+	deliveriesPerSec := ratioToMean * *msgsPerSec
 	return deliveriesPerSec / float64(max(1, r.Case.Fanout)) // each message is delivered to Fanout subscribers
 }

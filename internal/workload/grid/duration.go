@@ -255,7 +255,7 @@ func (m *DurationModel) throughputMessages(c *workload.Cell) float64 {
 
 	neededBytes := max(float64(sizing.NeedBytes()), bytesToOutweighBacklog)
 	neededMessages := neededBytes / float64(sizing.MessageBytes)
-	allowedMessages := float64(sizing.MaxDeliveries) / float64(c.Case.Fanout)
+	allowedMessages := float64(sizing.MaxDeliveries) / float64(max(1, c.Case.Fanout))
 	return min(neededMessages, allowedMessages)
 }
 
@@ -349,7 +349,7 @@ func messageCosts(c *workload.Case) (publish, deliver float64) {
 func linkBytesPerSec(c *workload.Case) float64 {
 	limit := math.Inf(1)
 	if c.Link.Rate > 0 {
-		limit = float64(c.Link.BytesPerSec()) / float64(c.Fanout)
+		limit = float64(c.Link.BytesPerSec()) / float64(max(1, c.Fanout))
 	}
 	if c.Link.RTT > 0 && c.Link.Loss > 0 {
 		// Random loss limits each connection to mathisConstant * packetBytes / (RTT * sqrt(loss)). See

@@ -147,7 +147,7 @@ func TestEveryFieldOfCaseIsAFactor(t *testing.T) {
 		"inflight": "4", "lead": "1MiB", "publishers": "2", "streams": "2", "pub_conns": "2", "pub_streams_per_conn": "2", "sharding": "rr",
 		"sub_conns": "1", "encoding": "json", "policy": "production", "topology": "split", "link": "'rtt=20ms,loss=1%'", "procs": "2", "cpus": "broker=0", "timer_slack": "1ms", "awake": "off", "profile": "high_memory",
 		"payload_file": "doc.go", "payload_random": "0.5", "payload_pool": "9", "mix_per_message": "true",
-		"group_size": "4", "partitions": "8", "keys": "100",
+		"no_subscribers": "0", "group_size": "4", "partitions": "8", "keys": "100",
 		"backlog": "1MB", "fault": "'at=2s,kill'", "burst": "400", "payload_mix": "'100:95%,1KiB:5%'", "tenants": "'a:30,b:5'", "stall": "'0:1s:5s'", "slow": "'*:20MB'", "overload": "true",
 		"broker_set": "broker.log_capacity", "client_set": "client.publish_queue_depth", "transport_set": "transport.keep_alive_ms", "system_set": "system.max_pending",
 	}
@@ -164,6 +164,9 @@ func TestEveryFieldOfCaseIsAFactor(t *testing.T) {
 			continue
 		}
 		factor := name + ": " + level
+		if name == "no_subscribers" {
+			factor = "fanout: " + level
+		}
 		if strings.HasSuffix(name, "_set") {
 			factor = level + ": 77"
 		}

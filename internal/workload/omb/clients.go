@@ -12,8 +12,7 @@ import (
 func translateClients(t *translation) {
 	topics := t.countFor("topics", "streams", 1, workload.MaxClients)
 	t.countFor("partitionsPerTopic", "partitions", 0, workload.MaxPartitions) // 0 is a topic without partitions
-	groups := t.countFor("subscriptionsPerTopic", "fanout", 1, workload.MaxClients)
-	t.countFor("consumerPerSubscription", "group_size", 1, workload.MaxClients/groups)
+	translateSubscriptions(t)
 
 	const key = "producersPerTopic"
 	if t.overridden(key, "publishers") {
@@ -29,6 +28,24 @@ func translateClients(t *translation) {
 		levels = append(levels, whole("pub_conns", min(publishers, workload.MaxClients)))
 	}
 	t.set(key, "", levels...)
+}
+
+// translateSubscriptions translates the subscriptions of a topic and their consumers. Without subscriptions, OMB has no consumers.
+func translateSubscriptions(t *translation) {
+	const key, consumersKey = "subscriptionsPerTopic", "consumerPerSubscription"
+	groups, _ := quantity.ParseCount(t.Given("fanout")) // its flag has checked it
+	if !t.overridden(key, "fanout") {
+		if !t.has(key) {
+			t.refuse(key, "set it, or give --fanout", "want 0 or more")
+		}
+		groups = int64(t.count(key, 0, workload.MaxClients))
+		t.set(key, "", whole("fanout", int(groups)))
+	}
+	if groups == 0 {
+		t.note(consumersKey, "no effect without subscriptions")
+		return
+	}
+	t.countFor(consumersKey, "group_size", 1, max(1, workload.MaxClients/int(groups)))
 }
 
 // countFor translates a count that is a factor as it stands, and returns the level in effect, at least 1.

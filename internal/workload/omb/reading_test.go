@@ -67,6 +67,9 @@ func TestTranslate(t *testing.T) {
 	}{
 		{"", 0, "", " streams=2 partitions=1 payload=40 publishers=6 pub_conns=6 fanout=4 group_size=5 rate=50000 duration=5m0s warmup=1m0s "},
 		{"", 0.07, "", " rate=3500 duration=21s warmup=4.2s "},
+		{"subscriptionsPerTopic: 0", 0, "", " fanout=0 rate=50000 "},
+		{"subscriptionsPerTopic: 0; consumerPerSubscription: 0", 0, "", " fanout=0 rate=50000 "},
+		{"", 0, "fanout=0", "!group_size"},
 		{"warmupDurationMinutes: 0", 0, "", " warmup=0 "},
 		{`topics: "1_0"`, 0, "", " streams=10 "},
 		{"topics: 10000; partitionsPerTopic: 10000; producersPerTopic: 4", 0, "", " partitions=10000 payload=40 publishers=40000 "},
@@ -99,7 +102,7 @@ func TestTranslate(t *testing.T) {
 		{"producerStartRate: 1", 0, "", `unknown key "producerStartRate"`},
 		{"topics: 2\ntopics: 3", 0, "", "topics is given twice"},
 		{"topics: 10000; producersPerTopic: 7", 0, "", "producersPerTopic 7: that makes 70000 publishers"},
-		{"subscriptionsPerTopic: 0", 0, "", "subscriptionsPerTopic 0: "},
+		{"subscriptionsPerTopic:", 0, "", "subscriptionsPerTopic is missing"},
 		{"messageSize: 20", 0, "", "messageSize 20: want a whole number from 32"},
 		{"keyDistributor: ZIPF", 0, "", "keyDistributor ZIPF: "},
 		{"payloadFile: absent", 0, "", "payloadFile absent: no such file"},

@@ -32,6 +32,7 @@ func Contract(t *testing.T, system string) {
 	oneAtATime := workload.Case{System: name, Payload: 256}
 	t.Run("deliver", func(t *testing.T) { testDeliver(t, oneAtATime) })
 	t.Run("order", func(t *testing.T) { testOrder(t, name) })
+	t.Run("publish alone", func(t *testing.T) { testAlone(t, name) })
 	testSharing(t, name)
 	if name.Traits().Stores {
 		t.Run("backlog", func(t *testing.T) { testBacklog(t, name) })
@@ -96,6 +97,15 @@ func testOrder(t *testing.T, name workload.System) {
 	}
 	if want := runtime.GOMAXPROCS(0); *got != want {
 		t.Errorf("the clients of a flood run with GOMAXPROCS %d, want %d", *got, want)
+	}
+}
+
+// testAlone checks that publishers work without subscribers, and that a server that stores then holds every message.
+func testAlone(t *testing.T, name workload.System) {
+	r := run(t, workload.Case{System: name, Payload: 256, NoSubscribers: true, Streams: 2, Publishers: 2}, nil)
+	trialtest.MustBeComplete(t, r)
+	if _, reads := driver.Find(name).(driver.FinalReader); reads != (r.Counts.FinalRead != nil) {
+		t.Errorf("final read %+v: want one if the driver has it", r.Counts.FinalRead)
 	}
 }
 

@@ -114,7 +114,7 @@ func (b *broker) PublishKeyed(
 ) (driver.Ack, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.settled {
+	if !b.settled && !b.trial.Case.Alone() {
 		return nil, os.ErrInvalid
 	}
 	c := &b.trial.Case

@@ -10,7 +10,8 @@ import (
 )
 
 // Merged holds the overall counts, latencies and rates of a benchmark run, combined from the results of all its publishers
-// and subscribers. The warm-up is excluded. A message for three subscribers counts as three deliveries.
+// and subscribers. The warm-up is excluded. A message for three subscribers counts as three deliveries. Without
+// subscribers, each completed publish counts as one.
 type Merged struct {
 	Offered   uint64           // all messages, including refused and failed ones
 	Published uint64           // Offered - Refused - Failed
@@ -47,6 +48,9 @@ func Merge(senders []SenderResult, receivers []ReceiverResult) (Merged, error) {
 	for _, s := range senders {
 		if err := m.addSender(s); err != nil {
 			return Merged{}, fmt.Errorf("publisher %d: %w", s.Publisher, err)
+		}
+		if s.Completed != nil {
+			receivers = append(receivers, *s.Completed)
 		}
 	}
 	for _, r := range receivers {

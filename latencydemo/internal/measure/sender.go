@@ -17,6 +17,7 @@ type SenderConfig struct {
 	// PayloadLen is the message length in bytes, or the mean length if lengths vary. It must be at least StampLen, or 0 to
 	// mean StampLen. Byte counts use the actual length of each message.
 	PayloadLen int
+	Alone      bool // the run has no subscribers, so the caller reports Completed
 }
 
 // Sender writes a Stamp into each message of one publisher and records what becomes of it. Messages
@@ -32,7 +33,7 @@ type SenderConfig struct {
 //
 // To avoid locks, each method is restricted to a goroutine:
 //   - Stamp, Reserve, Published and Unsent: the publishing goroutine.
-//   - Acked, Refused and Failed: the goroutine that handles acks, which may be the publishing goroutine.
+//   - Acked, Completed, Refused and Failed: the goroutine that handles acks, which may be the publishing goroutine.
 //   - Progress: any goroutine.
 type Sender struct {
 	cfg SenderConfig
@@ -54,6 +55,7 @@ type Sender struct {
 	failed  exclusions
 	partly  exclusions      // the part of refused that may arrive
 	ackRTT  *hist.Histogram // actual send time to arrival of the ack
+	ends    *Receiver       // takes each completed message for a delivery; nil unless Alone
 
 	// Copies of accepted and acceptedBytes, for Progress.
 	progressMeasured, progressBytes atomic.Int64
@@ -68,7 +70,14 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 	if cfg.Streams < 1 || cfg.Streams > maxStampStreams {
 		return nil, fmt.Errorf("%d streams: want 1 to %d", cfg.Streams, maxStampStreams)
 	}
+	var ends *Receiver
+	if cfg.Alone { // each publisher has a backlog of its own, so its number stands in for the stream
+		if ends, err = NewReceiver(ReceiverConfig{Stream: cfg.Publisher, Publishers: 1, PayloadLen: cfg.PayloadLen}); err != nil {
+			return nil, err
+		}
+	}
 	return &Sender{
+		ends:         ends,
 		cfg:          cfg,
 		phase:        PhaseWarmup,
 		unsent:       newExclusions(cfg.Streams),
@@ -183,6 +192,9 @@ func (s *Sender) Published(b Batch, now int64) {
 	s.acceptedBytes += b.Bytes
 	s.lastAt = now
 	s.publishDelay.RecordN(b.Sent-b.Intended, int64(b.Count))
+	if s.ends != nil {
+		b.Stream = s.cfg.Publisher
+	}
 	s.series.record(now, b.Stream, uint64(b.Count), uint64(b.Bytes))
 	s.progressMeasured.Store(int64(s.accepted))
 	s.progressBytes.Store(s.acceptedBytes)
@@ -199,6 +211,27 @@ func (s *Sender) Acked(b Batch, now int64) {
 		s.ackRTT.Record(now - b.Sent)
 	}
 }
+
+// Completed records that b was acknowledged or, without acks, written at time now. Only a Sender that is Alone takes it.
+func (s *Sender) Completed(b Batch, now int64) {
+	r := s.ends
+	defer r.storeProgress()
+	if b.Phase == PhaseWarmup {
+		r.warmup += uint64(b.Count)
+		return
+	}
+	r.delivered += uint64(b.Count)
+	r.bytes += uint64(b.Bytes)
+	r.lastAt = max(r.lastAt, now)
+	r.endToEnd.RecordN(now-b.Intended, int64(b.Count))
+	for range b.Count {
+		r.series.record(now, now-b.Intended, 0, uint64(b.Bytes))
+		b.Bytes = 0
+	}
+}
+
+// Completions is Progress for what was passed to Completed.
+func (s *Sender) Completions() Progress { return s.ends.Progress() }
 
 // Refused records that b was answered with a negative ack. No subscriber is expected to get its messages.
 func (s *Sender) Refused(b Batch, cause string) { s.refused.add(b, cause) }
@@ -268,6 +301,8 @@ type SenderResult struct {
 
 	Streams []SentStream `json:"streams"` // streams with at least one message
 	Series  []byte       `json:"series"`  // encoded time series, read by Merge
+
+	Completed *ReceiverResult `json:"completed,omitempty"` // nil unless the Sender is Alone
 }
 
 // SentStream is what one publisher sent to one stream in the measure phase. The messages have the sequence numbers 0
@@ -307,6 +342,9 @@ func (s *Sender) Result() SenderResult {
 		PublishDelay:   s.publishDelay,
 		AckRTT:         s.ackRTT,
 		Series:         s.series.packed,
+	}
+	if s.ends != nil {
+		r.Completed = new(s.ends.Result())
 	}
 	for cause, n := range s.unsent.causes {
 		addCause(r.Failed, cause, n)

@@ -120,7 +120,11 @@ func (s *summary) briefLatency() {
 	if s.run.Latency.Kind == workload.KindQueueingDelay {
 		const maxParts = 3 // p50, p90 and p99, if they are known
 		shown := parts[:min(maxParts, len(parts))]
-		s.Line("queueing", "%s   time in full queues, NOT per-message latency", strings.Join(shown, "  "))
+		label := "queueing"
+		if s.run.Case.Alone() {
+			label = "to the ack"
+		}
+		s.Line(label, "%s   time in full queues, NOT per-message latency", strings.Join(shown, "  "))
 		return
 	}
 	s.Line(name, "%s  n=%d", strings.Join(parts, "  "), d.N)

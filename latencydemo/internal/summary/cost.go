@@ -69,17 +69,17 @@ func (s *summary) costByProcess(cpu cpuTally) {
 }
 
 func (s *summary) costPerDelivery(cpu cpuTally) {
-	deliveries := float64(s.run.Counts.Delivered)
+	deliveries := float64(s.run.Completed())
 	if deliveries == 0 {
 		return
 	}
 	micros := float64(cpu.totalNs) / 1e3 / deliveries
-	text := fmt.Sprintf("%.1f us CPU per delivery", micros)
+	text := fmt.Sprintf("%.1f us CPU per %s", micros, s.unitOfWork())
 	if switches := cpu.contextSwitches / deliveries; !math.IsNaN(switches) {
-		text = fmt.Sprintf("%.1f us CPU and %.2f context switches per delivery", micros, switches)
+		text = fmt.Sprintf("%.1f us CPU and %.2f context switches per %s", micros, switches, s.unitOfWork())
 	}
 	if seconds, ok := s.cpuSecondsPerGB(); ok {
-		text += fmt.Sprintf("   %.1f CPU s per GB delivered", seconds)
+		text += fmt.Sprintf("   %.1f CPU s per GB %s", seconds, s.run.Case.Outcome())
 	}
 	if len(cpu.unknownNames) > 0 {
 		text += ", without the " + strings.Join(cpu.unknownNames, " and the ")
@@ -91,14 +91,21 @@ func (s *summary) costPerDelivery(cpu cpuTally) {
 // otherwise the CPU time per delivery.
 func (s *summary) briefCost() {
 	if seconds, ok := s.cpuSecondsPerGB(); ok {
-		s.Line("cost", "%.1f CPU s per GB delivered", seconds)
+		s.Line("cost", "%.1f CPU s per GB %s", seconds, s.run.Case.Outcome())
 		return
 	}
 	cpuNs := s.run.UserNs() + s.run.SystemNs() // NaN if unknown
-	deliveries := float64(s.run.Counts.Delivered)
+	deliveries := float64(s.run.Completed())
 	if deliveries > 0 && !math.IsNaN(cpuNs) {
-		s.Line("cost", "%.1f us CPU per delivery", cpuNs/1e3/deliveries)
+		s.Line("cost", "%.1f us CPU per %s", cpuNs/1e3/deliveries, s.unitOfWork())
 	}
+}
+
+func (s *summary) unitOfWork() string {
+	if s.run.Case.Alone() {
+		return "message"
+	}
+	return "delivery"
 }
 
 // cpuSecondsPerGB returns the CPU time per GB delivered. The figure applies only to a throughput

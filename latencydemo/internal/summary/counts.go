@@ -51,6 +51,9 @@ func (s *summary) flow() {
 
 // ledger adds how many deliveries were expected, and what became of them.
 func (s *summary) ledger() {
+	if s.run.Case.Alone() {
+		return
+	}
 	c := &s.run.Counts
 	text := fmt.Sprintf("expected %d = delivered %d + lost %d", c.Expected, c.Delivered, c.Lost)
 	if f := c.FinalRead; f != nil {
@@ -97,6 +100,10 @@ func droppedText(d *runrecord.Dropped) string {
 // deliveredAndDropped adds a line with the numbers of expected, delivered and dropped messages, and
 // the places of the drops. The line appears only if messages were lost or the workload is a burst.
 func (s *summary) deliveredAndDropped() {
+	if s.run.Case.Alone() {
+		s.held()
+		return
+	}
 	c := &s.run.Counts
 	notable := c.Delivered != c.Expected || s.run.Case.Burst != 0
 	if c.ExpectedUnknown || !notable || s.run.Fault != nil { // printFault has these counts
@@ -118,6 +125,19 @@ func (s *summary) deliveredAndDropped() {
 		text += fmt.Sprintf("; %d UNACCOUNTED", c.Unaccounted)
 	}
 	s.Line("through", "%s", text)
+}
+
+// held says what shows that the server has got the messages of a run without subscribers.
+func (s *summary) held() {
+	switch c := &s.run.Counts; {
+	case c.FinalRead != nil:
+		s.Line("final read", "the server holds %d of %d %s messages; %d lost, %d unknown",
+			c.FinalRead.Stored, c.Expected, s.run.Case.Outcome(), c.Lost, c.FinalRead.Unknown)
+	case s.run.Case.OnlyWrites():
+		s.Toned(display.Doubtful, "unchecked", "only writes to a socket were measured: nothing shows what the server got")
+	default:
+		s.Line("unchecked", "only its acks show that the server got the messages: none was read back")
+	}
 }
 
 // dropsByPlace returns the total of the known drops, and a text such as "12 at the writer (6)" for
@@ -307,7 +327,7 @@ func (s *summary) runSize() {
 	backlogPercent := 100 * float64(r.PeakBacklogBytes) / float64(max(1, r.RunBytes))
 	text := fmt.Sprintf("%s   peak backlog %s (%.0f %% of the run)   send window %s",
 		s.run.SizeGrade, workload.MB(r.PeakBacklogBytes), backlogPercent, workload.MB(r.SendWindowBytes))
-	if r.AbsorptionBytes != nil {
+	if r.AbsorptionBytes != nil && !s.run.Case.Alone() {
 		text += fmt.Sprintf(", all buffers hold %s", workload.MB(*r.AbsorptionBytes))
 	}
 	s.Line("size", "%s", text)

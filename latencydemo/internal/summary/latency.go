@@ -24,10 +24,13 @@ func (s *summary) latency() {
 	// "network" equals "end to end".
 	scheduled := s.run.Case.Load == workload.LoadOpen
 
-	if echo {
+	switch {
+	case echo:
 		s.distribution("round trip", times.EndToEnd)
 		s.distribution("one way", times.Network)
-	} else {
+	case s.run.Case.Alone():
+		s.distribution("to the ack", times.EndToEnd)
+	default:
 		s.distribution("end to end", times.EndToEnd)
 		if scheduled {
 			s.distribution("network", times.Network)

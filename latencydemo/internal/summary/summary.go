@@ -180,6 +180,8 @@ func (s *summary) mainLatency() (d *runrecord.Distribution, label string) {
 	switch {
 	case s.run.Case.Probe.Echo(): // messages return to their publisher
 		return l.EndToEnd, "round trip"
+	case s.run.Case.Alone():
+		return l.EndToEnd, "ack latency"
 	case l.EndToEnd == nil && l.OneWay != nil:
 		return l.OneWay, "one way"
 	case l.EndToEnd == nil && l.AckRTT != nil:
@@ -202,7 +204,9 @@ func (s *summary) nodes() {
 		label = "seeds"
 	}
 	s.Line(label, "publishers: %s", strings.Join(phrase.FirstFew(n.Publishers, shown), ", "))
-	s.Line("", "subscribers: %s", strings.Join(phrase.FirstFew(n.Subscribers, shown), ", "))
+	if len(n.Subscribers) > 0 {
+		s.Line("", "subscribers: %s", strings.Join(phrase.FirstFew(n.Subscribers, shown), ", "))
+	}
 }
 
 // machines adds one line per machine of a distributed run, with the machine's processes and the uncertainty of its clock offset.

@@ -63,7 +63,7 @@ func trialCaveats(r *runrecord.Record, verbose bool) []string {
 // trialFigures formats the main result of a trial, which depends on the kind of workload.
 func trialFigures(r *runrecord.Record) string {
 	switch {
-	case r.Case.MeasuresThroughput():
+	case r.Case.MeasuresThroughput() || r.Case.OnlyWrites():
 		return trialThroughputText(r)
 	case r.Case.Backlog > 0:
 		return trialBacklogText(r.Backlog)
@@ -78,10 +78,9 @@ func trialFigures(r *runrecord.Record) string {
 }
 
 func trialThroughputText(r *runrecord.Record) string {
-	bytesPerSec := r.Rates.DeliveredBytesPerSec
-	msgsPerSec := r.Rates.DeliveredMsgsPerSec
+	msgsPerSec, bytesPerSec := r.CompletedRates()
 	if bytesPerSec == nil || msgsPerSec == nil {
-		return "delivered n/a"
+		return r.Case.Outcome() + " n/a"
 	}
 	return fmt.Sprintf("%7s MB/s  %8s msg/s", inMB(*bytesPerSec), display.Thousands(*msgsPerSec))
 }

@@ -83,7 +83,7 @@ func (s *summary) mainFigure() (figure, text string) {
 		return faultFigure(s.run)
 	case s.run.Case.Ramp > 0:
 		return s.rampFigure()
-	case s.run.Case.MeasuresThroughput():
+	case s.run.Case.MeasuresThroughput() || s.run.Case.OnlyWrites():
 		return s.throughputFigure()
 	}
 	return s.latencyFigure()
@@ -99,19 +99,22 @@ func (s *summary) rampFigure() (figure, text string) {
 }
 
 func (s *summary) throughputFigure() (figure, text string) {
-	rates := &s.run.Rates
-	if rates.DeliveredMsgsPerSec == nil || rates.DeliveredBytesPerSec == nil {
+	msgsPerSec, bytesPerSec := s.run.CompletedRates()
+	if msgsPerSec == nil || bytesPerSec == nil {
 		return "no rate", "of only " + s.deliveriesText()
 	}
-	messages := display.Thousands(*rates.DeliveredMsgsPerSec) + " msg/s"
+	messages := display.Thousands(*msgsPerSec) + " msg/s"
 	text = "delivered to " + phrase.Count(len(s.run.Subscribers), s.receiverWord())
+	if s.run.Case.Alone() {
+		text = s.run.Case.Outcome() + ", without subscribers"
+	}
 	if workload.Grade(s.run.SizeGrade) == workload.GradeCapped { // ended by --max-deliveries
 		text += "   [capped]"
 	}
 	if s.run.Case.Payload == 0 { // empty messages have no meaningful byte rate
 		return messages, text
 	}
-	return inMB(*rates.DeliveredBytesPerSec) + " MB/s", messages + " " + text
+	return inMB(*bytesPerSec) + " MB/s", messages + " " + text
 }
 
 func (s *summary) latencyFigure() (figure, text string) {
@@ -123,6 +126,9 @@ func (s *summary) latencyFigure() (figure, text string) {
 }
 
 func (s *summary) deliveriesText() string {
+	if s.run.Case.Alone() {
+		return phrase.Count(s.run.Completed(), "message")
+	}
 	return phrase.Plural(s.run.Counts.Delivered, "delivery", "deliveries")
 }
 

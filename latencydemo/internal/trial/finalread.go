@@ -19,9 +19,14 @@ import (
 	"felix/latencydemo/internal/trial/target"
 )
 
-// readBack looks for the missing messages in a server that stores, after the clients have closed.
+// readBack looks for the missing messages in a server that stores, after the clients have closed. Without subscribers,
+// all messages are missing.
 func readBack(ctx context.Context, t *trial) {
 	if !t.Traits.Stores || !t.ReachedMeasuring() {
+		return
+	}
+	if _, reads := driver.Find(t.Case.System).(driver.FinalReader); t.Case.Alone() && !reads {
+		t.Warn("the driver has no final read, so it is unknown whether %s holds the messages", t.Case.System)
 		return
 	}
 	accounts := judge.Unexplained(t.Plan, t.Observed)
@@ -30,7 +35,7 @@ func readBack(ctx context.Context, t *trial) {
 	}
 	r := &finalRead{
 		store: t.target.(target.Store), access: t.access, nodes: t.access.KnownNodes(), streams: map[int]map[int]*measure.Search{},
-		patience: max(t.Sizes.IdleTimeout, 30*time.Second),
+		patience: max(t.Sizes.IdleTimeout, 30*time.Second), unacked: t.Case.OnlyWrites(),
 	}
 	if t.Fault != nil && t.Fault.Recovered { // otherwise the server has had that time
 		r.patience = max(r.patience, workload.FaultPatience)
@@ -42,7 +47,7 @@ func readBack(ctx context.Context, t *trial) {
 			r.streams[a.Stream] = map[int]*measure.Search{}
 		}
 		t.Searches[a.ID] = measure.NewSearch(&a, t.tag, fillers)
-		r.streams[a.Stream][i%t.Case.Fanout] = t.Searches[a.ID]
+		r.streams[a.Stream][i%max(1, t.Case.Fanout)] = t.Searches[a.ID]
 	}
 	if server, ours := t.broker.(*child.Handle); ours && (!server.Healthy() || t.Case.Fault.Kills() && t.Fault.Down()) {
 		t.SearchFailure = "the server is gone"
@@ -73,6 +78,7 @@ type finalRead struct {
 	nodes    []string
 	streams  map[int]map[int]*measure.Search // by stream and group
 	patience time.Duration                   // for which attempts are repeated since progressAt
+	unacked  bool                            // nothing has shown that the server has read what was written
 
 	progressAt time.Time // when a missing message was found, or a stream was finished
 }
@@ -132,6 +138,10 @@ func (r *finalRead) read(ctx context.Context, stream int, node string) error {
 			return fmt.Errorf("no answer through %s: %w", node, err)
 		}
 		return err
+	}
+	const lateWrites = 2 * time.Second
+	if r.unacked && open > 0 && time.Since(r.progressAt) < lateWrites {
+		return errors.New("messages may still be on their way")
 	}
 	for _, s := range searches {
 		s.Complete = true

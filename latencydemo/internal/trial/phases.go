@@ -19,6 +19,14 @@ import (
 // They follow the subscribers by polling a []SubscriberProgress. That slice is ordered by stream, with
 // Case.Fanout subscribers per stream, so subscriber i reads stream i/Fanout.
 
+// arrivals returns the progress of the subscribers. Without any, the publishes that have succeeded stand in for one.
+func (t *trial) arrivals() []role.SubscriberProgress {
+	if t.Case.Alone() {
+		return []role.SubscriberProgress{t.pubs.Progress().Completed}
+	}
+	return t.subs.Progress().Subs
+}
+
 // warmupPhase publishes until QUIC has settled on a packet size and a congestion window. It reports
 // whether the trial can continue.
 func (t *trial) warmupPhase(ctx context.Context) bool {
@@ -27,7 +35,7 @@ func (t *trial) warmupPhase(ctx context.Context) bool {
 	var stalledSince time.Time
 	endIfStalled := func() (end bool) {
 		t.report(plan.Progress{Phase: plan.PhaseWarmup})
-		subs := t.subs.Progress().Subs
+		subs := t.arrivals()
 		if t.abortIfServerEndedSubscriber(subs) {
 			return true
 		}
@@ -66,7 +74,7 @@ func (t *trial) drainWarmup(ctx context.Context) {
 	published := t.warmupPublished.PerStream(t.Case.AllStreams())
 	idle := t.watchPhase()
 	arrivedAtPoll := int64(-1)
-	for ctx.Err() == nil && !t.abortIfProcessLost() && t.EndSignal == "" {
+	for ctx.Err() == nil && !t.abortIfProcessLost() && t.EndSignal == "" && !t.Case.Alone() {
 		subs := t.subs.Progress().Subs
 		if t.abortIfServerEndedSubscriber(subs) {
 			return
@@ -136,7 +144,7 @@ func (t *trial) measurePhase(ctx context.Context) {
 	}
 
 	poll := func() (end bool) {
-		pub, subs := t.pubs.Progress(), t.subs.Progress().Subs
+		pub, subs := t.pubs.Progress(), t.arrivals()
 		t.LastSubs = subs
 		reached := meter.update(pub, subs, t.proc.Clock.Now())
 		t.report(plan.Progress{
@@ -169,7 +177,7 @@ func (t *trial) measurePhase(ctx context.Context) {
 	t.measuredPublished = t.publishPhase(ctx, t.pubs.Measure, poll)
 
 	if t.ClientsInRunner() { // progress reports from child processes are too infrequent to compute a backlog
-		meter.update(t.pubs.Progress(), t.subs.Progress().Subs, t.proc.Clock.Now())
+		meter.update(t.pubs.Progress(), t.arrivals(), t.proc.Clock.Now())
 		t.PeakBacklog = meter.peakBacklog
 	}
 	if t.measuredPublished == nil {

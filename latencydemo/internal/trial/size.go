@@ -44,7 +44,7 @@ type sizeMeter struct {
 func newSizeMeter(p *plan.Plan, sendWindow int64) *sizeMeter {
 	m := &sizeMeter{
 		messageBytes: int64(p.Case.MessageBytes()),
-		fanout:       p.Case.Fanout,
+		fanout:       max(1, p.Case.Fanout),
 		roundBytes:   int64(p.Case.AllPublishers()) * p.LargestBatchBytes(),
 		lossless:     p.SkippedWillArrive(),
 	}

@@ -52,7 +52,7 @@ func (c *cluster) readBack(ctx context.Context, t *driver.Trial, topic string, r
 	if err := c.consume(ctx, topic, starts, ends, r.Found); err != nil {
 		return err
 	}
-	if deleted && !retentionDrops(t) { // the limit is ours, or somebody has purged the topic
+	if deleted && (!retentionDrops(t) || t.Case.Alone()) { // no subscriber has counted what retention or a purge took
 		return fmt.Errorf("%w: the start of topic %s has been deleted, as by --system-set %s", driver.ErrUnknown, topic, setMaxBytes)
 	}
 	return nil

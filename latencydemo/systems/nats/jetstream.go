@@ -364,7 +364,7 @@ func prefetch(c *workload.Case) int {
 		maxEach       = 16 << 20
 		maxTotal      = 1 << 30
 	)
-	messagesThatFit := min(maxEach, maxTotal/c.Subscribers()) / c.LargestMessage()
+	messagesThatFit := min(maxEach, maxTotal/max(1, c.Subscribers())) / c.LargestMessage()
 	return max(1, min(clientDefault, messagesThatFit))
 }
 

@@ -35,7 +35,9 @@ func (jetStream) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server
 			first = uint64(r.From[0])
 		}
 		var purged error
-		if info.State.FirstSeq > first && !streamsDiscard(t) {
+		if discards := streamsDiscard(t); discards && t.Case.Alone() { // no subscriber has counted what the limits took
+			purged = fmt.Errorf("%w: the limits of stream %s delete old messages", driver.ErrUnknown, info.Config.Name)
+		} else if info.State.FirstSeq > first && !discards {
 			purged = fmt.Errorf("%w: somebody has deleted the start of stream %s", driver.ErrUnknown, info.Config.Name)
 		}
 		if errors.Is(err, jetstream.ErrMsgNotFound) || err == nil && last.Sequence < first {

@@ -18,6 +18,14 @@ import (
 // exchange goes with its last queue. A backlog adds the time for which its consumers are away.
 const queueExpiry = 30 * time.Minute
 
+// expiryOf returns the expiry of the queues of a case. Those without subscribers must outlast the whole run.
+func expiryOf(c *driver.Case) time.Duration {
+	if c.Alone() {
+		return 24 * time.Hour
+	}
+	return queueExpiry + 2*c.Backlog.FillTime(c)
+}
+
 // Prepare chooses names that nothing on the server has, and returns those of the exchanges. The subscribers declare them, with
 // their queues. A name from --stream only begins them, for a user whose permissions cover certain names.
 func (rabbitMQ) Prepare(
@@ -45,12 +53,35 @@ func (rabbitMQ) Prepare(
 		exchanges = append(exchanges, prefix+"-"+strconv.Itoa(i))
 	}
 	queuesEach := max(1, t.Case.Fanout) // the check of a server has one subscriber
-	return exchanges, func(ctx context.Context) error {
+	remove = func(ctx context.Context) error {
 		if err := deleteAll(ctx, s, exchanges, queuesEach); err != nil {
-			return fmt.Errorf("delete the queues %s-*, which expire after %v: %w", prefix, queueExpiry, err)
+			return fmt.Errorf("delete the queues %s-*, which expire after %v: %w", prefix, expiryOf(&t.Case), err)
 		}
 		return nil
-	}, nil
+	}
+	if t.Case.Alone() {
+		err = declareUnread(ctx, t, s, exchanges)
+	}
+	return exchanges, remove, err
+}
+
+// declareUnread gives each exchange a queue that nobody consumes. Without one, the server would return or drop every message.
+func declareUnread(ctx context.Context, t *driver.Trial, s *driver.Server, exchanges []string) error {
+	o, err := parseOptions(t)
+	if err != nil {
+		return err
+	}
+	c, err := dial(ctx, s, nil)
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.ask(ctx, func() error {
+		ch, err := c.Channel()
+		for i := 0; i < len(exchanges) && err == nil; i++ {
+			err = declare(ch, exchanges[i], queueName(exchanges[i], 0), o)
+		}
+		return err
+	}), c.close(ctx))
 }
 
 // queueName returns the name of the i-th queue of an exchange.

@@ -105,7 +105,7 @@ func parseOptions(t *driver.Trial) (options, error) {
 		quorum:       t.Set[queueType] == "quorum",
 		confirms:     t.Case.Acks != driver.AcksNone,
 		consumerAcks: t.Set[consumerAcks] == "on",
-		expiry:       queueExpiry + 2*t.Case.Backlog.FillTime(&t.Case),
+		expiry:       expiryOf(&t.Case),
 	}
 	o.persistent = o.quorum || t.Set[deliveryMode] == "persistent"
 	if o.quorum && t.Set[deliveryMode] == "transient" {

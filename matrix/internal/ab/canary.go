@@ -84,7 +84,7 @@ func canaryFlags(reference *runrecord.Record, share float64) (headFlags, baseFla
 // sustainedPublishRate returns how many published messages per second the trial got through. ok is false if
 // the trial is invalid or has no rate.
 func sustainedPublishRate(r *runrecord.Record) (perSec float64, ok bool) {
-	rate := r.Rates.DeliveredMsgsPerSec
+	rate, _ := r.CompletedRates()
 	deliveriesPerMessage := max(1, r.Case.Fanout)
 	if r.Case.Ramp > 0 {
 		// A ramp searches for the capacity, which is already expressed in published messages.

@@ -77,7 +77,8 @@ func trialSummary(r *runrecord.Record) string {
 		return "INVALID"
 	}
 	// A metric that the record lacks is NaN, and so fails its comparison below.
-	bytesPerSec := runrecord.DeliveredBytesPerSec.Value(r)
+	_, bytes := r.Case.RateMetrics()
+	bytesPerSec := bytes.Value(r)
 	capacity := runrecord.CapacityMsgsPerSec.Value(r)
 	p50Ns := runrecord.P50.Value(r)
 	switch {

@@ -186,7 +186,7 @@ func mainResults(r *runrecord.Record) string {
 	var results []string
 	capacity := runrecord.CapacityMsgsPerSec.Value(r) // NaN if the trial did not measure it
 	switch {
-	case r.Case.MeasuresThroughput():
+	case r.Case.MeasuresThroughput() || r.Case.OnlyWrites():
 		results = throughputResults(r)
 	case runrecord.CatchUp.Value(r) > 0:
 		results = []string{fmt.Sprintf("drain %.1f MB/s  caught up in %.2f s",
@@ -211,10 +211,10 @@ func mainResults(r *runrecord.Record) string {
 // throughputResults formats the delivery rates that the trial has.
 func throughputResults(r *runrecord.Record) []string {
 	var results []string
-	if rate := r.Rates.DeliveredMsgsPerSec; rate != nil {
+	if rate, _ := r.CompletedRates(); rate != nil {
 		results = append(results, fmt.Sprintf("%.1fk msg/s", *rate/1e3))
 	}
-	if rate := r.Rates.DeliveredBytesPerSec; rate != nil && r.Case.Payload > 0 {
+	if _, rate := r.CompletedRates(); rate != nil && r.Case.Payload > 0 {
 		results = append(results, fmt.Sprintf("%.1f MB/s", *rate/1e6))
 	}
 	return results

@@ -52,14 +52,21 @@ func (g *generator) settleOldest(ctx context.Context) bool {
 	if oldest.wantsAck {
 		g.sender.Acked(oldest.batch, g.clock.At(oldest.ack.At()))
 	}
-	if g.stops != nil { // without an ack this is the time of the write, or any time that the driver likes
-		at := min(max(oldest.batch.Sent, g.clock.At(oldest.ack.At())), g.clock.Now())
-		g.stops.progress(at, measure.Span{Oldest: oldest.batch.Intended, Newest: oldest.batch.Intended})
+	if g.plan.NoSubscribers {
+		g.sender.Completed(oldest.batch, g.completedAt(&oldest))
+	}
+	if g.stops != nil {
+		g.stops.progress(g.completedAt(&oldest), measure.Span{Oldest: oldest.batch.Intended, Newest: oldest.batch.Intended})
 	}
 	if g.intake != nil {
 		g.intake.took(oldest.batch, g.clock.At(oldest.ack.At()), oldest.wantsAck)
 	}
 	return true
+}
+
+// completedAt returns when p has succeeded. Without an ack the driver tells the time of the write, or any time that it likes.
+func (g *generator) completedAt(p *pendingPublish) int64 {
+	return min(max(p.batch.Sent, g.clock.At(p.ack.At())), g.clock.Now())
 }
 
 // publishFailureCause returns the name under which a publish that failed with err is counted.

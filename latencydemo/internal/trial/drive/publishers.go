@@ -88,6 +88,7 @@ func (s *publishers) addGenerator(publisher int, tag uint32) error {
 		Publisher:  uint16(publisher),
 		Streams:    c.AllStreams(),
 		PayloadLen: c.MessageBytes(),
+		Alone:      c.Alone(),
 	})
 	if err != nil {
 		return err
@@ -251,6 +252,13 @@ func (s *publishers) Progress() role.Progress {
 	p := role.Progress{Published: s.sent.messages, PublishedBytes: s.sent.bytes}
 	if s.lead != nil {
 		p.PeakLead = s.lead.peak()
+	}
+	if s.plan.Case.Alone() {
+		for _, g := range s.generators {
+			done, sum := g.sender.Completions(), &p.Completed
+			sum.Warmup, sum.Measured, sum.Bytes = sum.Warmup+done.Warmup, sum.Measured+done.Measured, sum.Bytes+done.Bytes
+			sum.Passed = sum.Measured
+		}
 	}
 	if s.intake != nil {
 		p.TakenBytes = s.intake.taken()

@@ -53,8 +53,9 @@ func OpenSubscribers(
 	}
 	s.fault = newFaultTime(p, clock)
 	a = s.fault.watching(a)
-	s.system, err = t.Subscribers(ctx, a, s.monitor, target.SubscriberTrace(s.tracer, clock))
-	if err != nil {
+	if p.Case.Alone() {
+		s.system = nobody{}
+	} else if s.system, err = t.Subscribers(ctx, a, s.monitor, target.SubscriberTrace(s.tracer, clock)); err != nil {
 		return nil, err
 	}
 	if s.fault != nil {
@@ -96,6 +97,11 @@ func OpenSubscribers(
 	}
 	return s, nil
 }
+
+// nobody stands in for the driver's clients in a case without subscribers, which never subscribes.
+type nobody struct{ driver.Subscribers }
+
+func (nobody) Close(context.Context) error { return nil }
 
 // ReportTo names the receiver of the feedback of a saturating load. It must be called before anything is published.
 func (s *Subscribers) ReportTo(report func([]role.Position)) { s.report.Store(&report) }

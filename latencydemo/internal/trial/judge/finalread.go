@@ -16,8 +16,12 @@ func Unexplained(p *plan.Plan, o Observed) map[int]measure.SubscriberAccount {
 	}
 	j := &judgement{Plan: p, Observed: o}
 	receivers := j.receiverResults()
+	ledger := measure.Account(o.Results.Pubs.Senders, measured(receivers), j.reportedDrops(receivers))
+	if p.Case.Alone() {
+		ledger = unreadStreams(j)
+	}
 	accounts := map[int]measure.SubscriberAccount{}
-	for i, a := range measure.Account(o.Results.Pubs.Senders, measured(receivers), j.reportedDrops(receivers)).Subscribers {
+	for i, a := range ledger.Subscribers {
 		if a.NeedsSearch() {
 			accounts[i] = a
 		}

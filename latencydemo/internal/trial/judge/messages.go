@@ -48,10 +48,13 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	j.recordLatency(r, merged)
 	recordIntervals(r, merged.Series(maxIntervals))
 	if merged.Delivered == 0 {
-		j.Invalidate("nothing was delivered")
+		j.Invalidate("nothing was %s", j.Case.Outcome())
 	}
 	j.judgeOpenLoop(r, merged)
 	j.warnAboutFigures(r, merged.Window)
+	if j.Case.Alone() {
+		recordAlone(j, r)
+	}
 	return &merged
 }
 

@@ -3,6 +3,7 @@ package judge
 import (
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"felix/internal/host"
@@ -47,7 +48,7 @@ func (j *judgement) recordRates(r *runrecord.Record, m measure.Merged, ledger me
 		useOwnTime(r, slices, m.Published)
 	} else if j.Case.MeasuresThroughput() {
 		if text := m.UnsteadyFlowWarning(); text != "" {
-			j.Warn("%s", text)
+			j.Warn("%s", strings.Replace(text, "delivered", j.Case.Outcome(), 1))
 		}
 		j.judgeTrend(m.DeliveryTrend(), time.Duration(r.Rates.WindowNs))
 		j.judgeSize(r, sizing, int64(m.Offered))
@@ -141,7 +142,7 @@ func (j *judgement) judgeSize(r *runrecord.Record, sizing workload.Sizing, offer
 	reached := workload.RunProgress{
 		RunBytes:    r.Rates.RunBytes,
 		PeakBacklog: r.Rates.PeakBacklogBytes,
-		Deliveries:  offered * int64(j.Case.Fanout),
+		Deliveries:  offered * int64(max(1, j.Case.Fanout)),
 		Elapsed:     time.Duration(r.Rates.WindowNs),
 	}
 	grade, reason := sizing.Grade(reached)
@@ -276,7 +277,7 @@ func (j *judgement) recordCapacity(r *runrecord.Record, series []measure.Interva
 // onTime reports whether the system kept up during the interval.
 func (j *judgement) onTime(interval *measure.Interval) bool {
 	const minDeliveredShare = 0.9
-	minDelivered := minDeliveredShare * float64(interval.Published) * float64(j.Case.Fanout)
+	minDelivered := minDeliveredShare * float64(interval.Published) * float64(max(1, j.Case.Fanout))
 	fastEnough := interval.P50Ns != nil && *interval.P50Ns <= int64(maxMedianLatency)
 	return fastEnough && float64(interval.Delivered) > minDelivered
 }
@@ -369,6 +370,6 @@ func (j *judgement) deliveredRateBeyond(capacity float64, series []runrecord.Int
 	if ns == 0 {
 		return 0, false
 	}
-	messages := float64(deliveries) / float64(j.Case.Fanout)
+	messages := float64(deliveries) / float64(max(1, j.Case.Fanout))
 	return messages / time.Duration(ns).Seconds(), true
 }

@@ -107,8 +107,8 @@ func (p *Plan) queueBytesPerSubscription() int64 {
 // egressBytesPerSubscription assumes that the subscriptions of a connection share its budget equally.
 // For example, four subscriptions on a connection with 16 MiB get 4 MiB each.
 func (p *Plan) egressBytesPerSubscription() int64 {
-	subscriptions := int64(p.Case.Fanout * p.Case.Streams)
-	conns := int64(p.Case.SubConns)
+	subscriptions := int64(max(1, p.Case.Fanout*p.Case.Streams))
+	conns := int64(max(1, p.Case.SubConns))
 	subscriptionsPerConn := (subscriptions + conns - 1) / conns // rounded up
 	byteLimit := p.atLeastOneBatch(p.Broker.SubscriberEgressMax / subscriptionsPerConn)
 	frameLimit := int64(p.Broker.SubscriberLaneDepth) + 1 // those queued, plus the one being written
@@ -154,6 +154,9 @@ func (p PathBuffers) DelayBound(c *workload.Case) *int64 {
 				slowestRate = rate
 			}
 		}
+	}
+	if slowestRate == 0 { // no subscriber
+		return nil
 	}
 	bytesPerStream := float64(p.AfterFanout()) / float64(c.AllStreams())
 	readSeconds := bytesPerStream / float64(slowestRate)

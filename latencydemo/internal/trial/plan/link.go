@@ -69,7 +69,7 @@ func (p *Plan) windowWarning() string {
 		connWindow:   p.Transport.ConnRecvWindow,
 		streamWindow: p.Transport.StreamRecvWindow,
 	}
-	if warning := broker.windowWarning(c); warning != "" {
+	if warning := broker.windowWarning(c); warning != "" || c.Alone() {
 		return warning
 	}
 	return subscribers.windowWarning(c)

@@ -166,6 +166,12 @@ func (s *Spec) checkAgainstCase() error {
 	if err := checkPlacement(c); err != nil {
 		return err
 	}
+	if c.Alone() {
+		if s.Sizes.TraceEvery > 0 {
+			return cli.Usagef("leave --trace-every out", "--trace-every follows a message to a subscriber, and --fanout 0 has none")
+		}
+		s.Sizes.TraceEvery = -1
+	}
 	measuresFelix := c.Probe == workload.ProbeNone && c.System == workload.SystemFelix
 	if s.Sizes.TraceEvery > 0 && !measuresFelix {
 		return cli.Usagef("leave --trace-every out",

@@ -36,7 +36,7 @@ func (p *Plan) NodesInUse() *Nodes {
 	case x == nil:
 		return nil
 	case x.Nodes == nil:
-		return &Nodes{Publishers: []string{x.Addr}, Subscribers: []string{x.Addr}}
+		return &Nodes{Publishers: []string{x.Addr}, Subscribers: []string{x.Addr}[:min(1, p.Case.SubConns)]}
 	}
 	return &Nodes{
 		Publishers:  x.Nodes.Publishers[:min(len(x.Nodes.Publishers), p.Case.PubConns, p.Case.Publishers)],
@@ -50,7 +50,7 @@ func (p *Plan) idleNodesWarning() string {
 		return ""
 	}
 	given, used := p.External.Nodes, p.NodesInUse()
-	if len(used.Publishers) == len(given.Publishers) && len(used.Subscribers) == len(given.Subscribers) {
+	if len(used.Publishers) == len(given.Publishers) && (len(used.Subscribers) == len(given.Subscribers) || p.Case.Alone()) {
 		return ""
 	}
 	return fmt.Sprintf("publishers use %d of their %d nodes, subscribers %d of %d: "+

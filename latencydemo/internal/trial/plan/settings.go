@@ -151,7 +151,7 @@ func (p *Plan) ownSettings() []settings.Set {
 			streams = append(streams, s.String())
 		}
 	}
-	eventConns := p.Case.SubConns
+	eventConns := max(1, p.Case.SubConns)
 	if p.Case.System != workload.SystemFelix { // the limit of Felix's client does not bind another
 		eventConns = min(eventConns, workload.MaxClients)
 	}

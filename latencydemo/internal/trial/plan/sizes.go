@@ -124,7 +124,8 @@ func (p *Plan) Sizing(streamsUsed []int) workload.Sizing {
 		MessageBytes:    p.Case.MessageBytes(),
 		MaxDeliveries:   p.Sizes.MaxDeliveries,
 		UnlimitedQueues: p.Traits.UnlimitedQueues,
-		Saturating:      p.Case.Load == workload.LoadSaturate,
+		Saturating:      p.Case.Load == workload.LoadSaturate || p.Case.Alone() && !p.Case.OnlyWrites(),
+		Alone:           p.Case.Alone(),
 	}
 }
 

@@ -217,6 +217,7 @@ type Progress struct {
 	PeakLead       int64                `json:"peak_lead,omitempty"`        // the most bytes that a saturating load was ahead
 	TakenBytes     int64                `json:"taken_bytes,omitempty"`      // with a backlog: of the publishes that have succeeded
 	AllSucceededAt int64                `json:"all_succeeded_at,omitempty"` // with a fault: the latest success of the publisher that has waited longest
+	Completed      SubscriberProgress   `json:"completed,omitzero"`         // without subscribers: the publishes that have succeeded
 	Subs           []SubscriberProgress `json:"-"`
 
 	// Between processes, Subs travels as its length and the elements that have changed, by index.

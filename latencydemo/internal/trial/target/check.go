@@ -92,7 +92,7 @@ func singleClients(p *plan.Plan) (Target, error) {
 	single := *p
 	c := &single.Case
 	c.Publishers, c.PubConns, c.Streams, c.Fanout, c.SubConns = 1, 1, 1, 1, 1
-	c.GroupSize = 0
+	c.GroupSize, c.NoSubscribers = 0, false
 	return For(&single)
 }
 

@@ -51,6 +51,9 @@ func MustBeComplete(t *testing.T, r *runrecord.Record) {
 	t.Helper()
 	faults := faultsOf(r)
 	delivered, expected := r.Counts.Delivered, r.Counts.Expected
+	if r.Case.Alone() {
+		delivered, expected = r.Completed(), r.Counts.Published
+	}
 	if len(faults) > 0 || expected == 0 || delivered != expected {
 		t.Fatalf("delivered %d of %d: %q, warnings %q", delivered, expected, faults, r.Warnings)
 	}

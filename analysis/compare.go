@@ -35,7 +35,6 @@ type compareOptions struct {
 	chartsDir    string
 	allowUnequal bool // compare systems even if their delivery guarantees differ
 	resultsDir   string
-	metrics      []runrecord.Metric
 }
 
 // runCompare implements "analysis compare", which reports the ratios between sets of benchmark results:
@@ -83,7 +82,6 @@ func (o *compareOptions) flagSet() *pflag.FlagSet {
 	f.Var(o.format, "format", "format of the report")
 	f.StringVar(&o.factor, "by", "", "compare the levels of this `FACTOR` within one session")
 	f.StringVar(&o.baseLevel, "against", "", "with --by: compare with this level (default: first of the grid)")
-	addMetricFlag(f, &o.metrics)
 	f.StringVar(&o.chartsDir, "charts", "", "also draw the comparison, as SVG files, in this `DIR`")
 	f.BoolVar(&o.allowUnequal, "unequal", false, "compare systems whose delivery guarantees differ")
 	f.StringVar(&o.resultsDir, "results", "results", "directory that holds the sessions")
@@ -107,7 +105,6 @@ func (o *compareOptions) compareSessions(names []string, say load.Say) (*compare
 		sides = append(sides, side)
 	}
 	base := sides[0]
-	base.Metrics = o.metrics
 	report := &compare.Report{}
 	for _, head := range sides[1:] {
 		if holdSameTrials(base, head) {
@@ -143,7 +140,6 @@ func (o *compareOptions) compareLevels(names []string, say load.Say) (*compare.R
 	if err != nil {
 		return nil, err
 	}
-	side.Metrics = o.metrics
 	byArm := o.factor == compare.ArmFactor
 	if states := compare.States(side.Cells); !byArm && len(states) > 1 {
 		return nil, input.SeveralStatesError(name, side.Session, states)

@@ -11,7 +11,6 @@ import (
 
 	"felix/analysis/internal/input"
 	"felix/internal/cli"
-	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/session/lookup"
 )
@@ -20,15 +19,6 @@ import (
 func addSourceFlags(f *pflag.FlagSet, s *input.Source) {
 	f.StringVar(&s.Session, "session", runrecord.Latest, "`NAME` of the session, or all; also as an argument")
 	f.StringVar(&s.ResultsDir, "results", "results", "directory that holds the sessions")
-}
-
-// addMetricFlag adds --metric, which appends to metrics.
-func addMetricFlag(f *pflag.FlagSet, metrics *[]runrecord.Metric) {
-	f.Func("metric", "also show this `METRIC`, such as switches or p90; repeatable", func(name string) error {
-		found, err := gate.MetricsNamed(name)
-		*metrics = append(*metrics, found...)
-		return err
-	})
 }
 
 // parseFlags parses the flags of a subcommand and leaves the positional arguments in f.Args.

@@ -111,10 +111,6 @@ func TestContextSwitches(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
 		{"explain " + dir, `switches +clients: 33.3 % lower \[.*\]: 3.00 -> 2.00 a delivery, 1.00 -> 0 of them\s+involuntary;\s+n=7\n +broker: unknown`},
 		{"explain " + sampleID(1, 2), `switches +clients: 2 voluntary and 1 involuntary a delivery\n +broker: unknown`},
-		{"table --metric switches --format md " + dir, `(?s)\| switches \|.*4.00 a delivery`},
-		{"compare --by arm --unequal --metric switches " + dir, `switches +n/a -> 4.00 a delivery +n/a .* no ratio`},
-		{"compare --by arm --unequal --metric broker_switches_per_delivery " + dir, `broker-switches +n/a -> 2.00 a delivery`},
-		{"table --metric swaps " + dir, `unknown metric "swaps"`},
 	} {
 		var out bytes.Buffer
 		run(append(strings.Fields(tt.args), "--results", filepath.Dir(dir)), &out, &out)

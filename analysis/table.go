@@ -10,7 +10,6 @@ import (
 	"felix/internal/cells"
 	"felix/internal/cells/table"
 	"felix/internal/display"
-	"felix/internal/runrecord"
 )
 
 // runTable implements "analysis table", which prints the results of a benchmark session. Each row summarises one cell.
@@ -21,8 +20,6 @@ func runTable(args []string, stdout io.Writer, say func(string, ...any)) error {
 	f := pflag.NewFlagSet("table", pflag.ContinueOnError)
 	addSourceFlags(f, &src)
 	f.Var(format, "format", "format: text for a terminal, or Markdown")
-	var metrics []runrecord.Metric
-	addMetricFlag(f, &metrics)
 	const about = "analysis table [SESSION] prints the cells of a session: medians with intervals, the slowest trial,\n" +
 		"spread, slow modes, and whether a figure may be published."
 	if done, err := parseSourceFlags(f, args, about, stdout); done || err != nil {
@@ -39,7 +36,7 @@ func runTable(args []string, stdout io.Writer, say func(string, ...any)) error {
 	allCells := grouper.Cells()
 	input.SortCells(allCells, sessions)
 	input.SayTrialCounts(allCells, say)
-	t := table.Table{Cells: allCells, Names: input.GridNames(sessions), Metrics: metrics}
+	t := table.Table{Cells: allCells, Names: input.GridNames(sessions)}
 	if format.name == "md" {
 		t.Format = display.Markdown
 	}

@@ -21,7 +21,8 @@ import (
 // [Monitor]. The zero value selects the defaults.
 type Config = transport.Config
 
-// Offload is the type of GSO, GRO and GSOMerge in [Config], which handle several packets per system call.
+// Offload is the type of GSO, GRO and GSOMerge in [Config], which handle several packets per system call, and of
+// RawSyscalls.
 type Offload = transport.Offload
 
 // The values of an Offload.

@@ -16,9 +16,9 @@ import (
 	"felix/internal/verdict"
 )
 
-// MetricsNamed returns the metric with the given name, or those with that label, in any letter case. Only "delivered" names
+// metricsNamed returns the metric with the given name, or those with that label, in any letter case. Only "delivered" names
 // two: the rate in bytes and in messages.
-func MetricsNamed(name string) ([]runrecord.Metric, error) {
+func metricsNamed(name string) ([]runrecord.Metric, error) {
 	var found []runrecord.Metric
 	var labels []string
 	for _, m := range runrecord.Metrics() {
@@ -35,7 +35,7 @@ func MetricsNamed(name string) ([]runrecord.Metric, error) {
 
 // metricOf returns the one metric that name stands for. Any other name is returned as it is, for the spec to refuse.
 func metricOf(name string) runrecord.Metric {
-	if found, _ := MetricsNamed(name); len(found) == 1 {
+	if found, _ := metricsNamed(name); len(found) == 1 {
 		return found[0]
 	}
 	return runrecord.Metric(name)
@@ -58,7 +58,7 @@ func parseMargins(n *yaml.Node, gate verdict.Margin) (verdict.Margins, error) {
 	margins := verdict.Margins{}
 	for entry := range slices.Chunk(n.Content, 2) {
 		name, value := entry[0], entry[1]
-		metrics, err := MetricsNamed(name.Value)
+		metrics, err := metricsNamed(name.Value)
 		if err != nil {
 			return nil, fmt.Errorf("line %d: margins: %w", name.Line, err)
 		}
@@ -127,7 +127,7 @@ func parseLimit(text string) (verdict.Limit, error) {
 		return verdict.Limit{}, errors.New("want a metric, < or >, and a value, as in p99 < 5ms or p99 < 5ms at fanout=10")
 	}
 	name, relation, value, where := parts[1], parts[2], parts[3], parts[4]
-	metrics, err := MetricsNamed(name)
+	metrics, err := metricsNamed(name)
 	if err != nil {
 		return verdict.Limit{}, err
 	}

@@ -39,8 +39,8 @@ func FirstFew(texts []string, n int) []string {
 
 // Distinct returns texts without duplicates, in order of first appearance. The result is never nil,
 // so JSON encodes an empty result as [] and not as null.
-func Distinct[S ~string](texts []S) []S {
-	distinct := []S{}
+func Distinct(texts []string) []string {
+	distinct := []string{}
 	for _, text := range texts {
 		if !slices.Contains(distinct, text) {
 			distinct = append(distinct, text)

@@ -2,7 +2,6 @@ package runrecord
 
 import (
 	"math"
-	"strings"
 
 	"felix/internal/optional"
 	"felix/internal/workload"
@@ -163,22 +162,11 @@ var MetricInfos = []MetricInfo{
 	publishP99Metric(PublishP99Drain, "drain", "during the drain", func(b *Backlog) *Distribution { return b.PublishDrain }),
 	stopMetric(DeliveryStop, "delivery", func(f Fault) *Stop { return f.DeliveryStop }),
 	stopMetric(PublishStop, "publish", func(f Fault) *Stop { return f.PublishStop }),
-	switchesMetric("switches", "", (*Process).Switches),
-	switchesMetric("voluntary_switches", "", func(p *Process) *int64 { return p.VoluntarySwitches }),
-	switchesMetric("involuntary_switches", "", func(p *Process) *int64 { return p.InvoluntarySwitches }),
-	switchesMetric("broker_switches", "broker", (*Process).Switches),
-	switchesMetric("publisher_switches", "publisher", (*Process).Switches),
-	switchesMetric("subscriber_switches", "subscriber", (*Process).Switches),
-}
-
-// switchesMetric defines a metric of context switches; see PerDelivery. It appears only where the user asks for it.
-func switchesMetric(name, process string, count func(*Process) *int64) MetricInfo {
-	label := strings.ReplaceAll(name, "_", "-")
-	return MetricInfo{
-		Metric: Metric(name + "_per_delivery"), Kind: CostMetric, Label: label, PlainName: label, Unit: "a delivery",
-		Value: PerDelivery(process, count), Meaningful: func(*Case) bool { return false }, OnlyShown: true,
-		Export: MetricExport{BenchUnit: label + "/delivery", Name: label, Unit: "per delivery", Divisor: 1},
-	}
+	{
+		Metric: "switches_per_delivery", Kind: CostMetric, Label: "switches", PlainName: "context switches", Unit: "a delivery",
+		Value: PerDelivery("", (*Process).Switches), Meaningful: func(*Case) bool { return false }, OnlyShown: true,
+		Export: MetricExport{BenchUnit: "switches/delivery", Name: "context switches", Unit: "per delivery", Divisor: 1},
+	},
 }
 
 // latencyMetric defines a metric that is a field of Record.Latency.EndToEnd.

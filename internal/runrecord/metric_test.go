@@ -26,7 +26,7 @@ func measured() *runrecord.Record {
 			P50Ns: to(int64(50)), P90Ns: to(int64(90)), P99Ns: to(int64(99)), P999Ns: to(int64(999)), MaxNs: to(int64(1000)),
 		}},
 	}
-	r.Processes[0].Name = "publisher"
+	r.Rates.PublishedBytesPerSec, r.Rates.PublishedMsgsPerSec = to(40e6), to(10e3)
 	r.Processes = append(r.Processes, runrecord.Process{Name: "subscriber", UserNs: to(int64(0)), SystemNs: to(int64(0))})
 	for i := range r.Processes {
 		r.Processes[i].VoluntarySwitches, r.Processes[i].InvoluntarySwitches = to(int64(i+1)*1e6), to(int64(1e6))
@@ -41,8 +41,7 @@ func TestMetricValues(t *testing.T) {
 		runrecord.PeakRSSBytes: 30e6, runrecord.AllocBytesPerDelivery: 200,
 		runrecord.DrainBytesPerSec: 5e6, runrecord.CatchUp: 4e9, runrecord.PublishP99Before: 1, runrecord.PublishP99Fill: 2, runrecord.PublishP99Drain: 3,
 		runrecord.DeliveryStop: 7e9, runrecord.PublishStop: 6e9,
-		"switches_per_delivery": 10, "voluntary_switches_per_delivery": 7, "involuntary_switches_per_delivery": 3,
-		"publisher_switches_per_delivery": 2, "broker_switches_per_delivery": 3, "subscriber_switches_per_delivery": 5,
+		"switches_per_delivery": 10, runrecord.PublishedBytesPerSec: 40e6, runrecord.PublishedMsgsPerSec: 10e3,
 	}
 	for _, m := range runrecord.Metrics() {
 		if got := m.Value(measured()); got != want[m] {

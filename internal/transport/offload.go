@@ -127,7 +127,7 @@ func (s *socket) warn(setting, reason string) {
 }
 
 // An Offload is the setting for an optimization that handles several UDP packets per system call:
-// Config.GSO (sending), Config.GRO (receiving) or Config.GSOMerge (combining sends).
+// Config.GSO (sending), Config.GRO (receiving) or Config.GSOMerge (combining sends). Config.RawSyscalls is one too.
 type Offload uint8
 
 const (

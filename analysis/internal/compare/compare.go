@@ -16,8 +16,7 @@ type Side struct {
 	Label   string // the session as the user named it, or the level, as "payload=256"
 	Session *runrecord.Session
 	Cells   []cells.Cell
-	Names   map[string]string  // the session's names for its cells, by cells.Cell.Key
-	Metrics []runrecord.Metric // of base: compared besides the results of each case
+	Names   map[string]string // the session's names for its cells, by cells.Cell.Key
 }
 
 // Comparison is the result of comparing Head with Base.
@@ -62,7 +61,7 @@ func Sessions(base, head Side) (*Comparison, error) {
 	}
 	c := &Comparison{Base: base, Head: head, Missing: missing, Differences: differences(matched)}
 	for _, m := range matched {
-		c.Rows = append(c.Rows, m.compareUnpaired(base.Metrics...)...)
+		c.Rows = append(c.Rows, m.compareUnpaired()...)
 	}
 	c.notePromises(matched)
 	c.sortRows()
@@ -72,10 +71,10 @@ func Sessions(base, head Side) (*Comparison, error) {
 
 // compareUnpaired compares the base and head cells as independent samples. Trials of two sessions cannot
 // be paired, because they ran at different times.
-func (m *Matched) compareUnpaired(more ...runrecord.Metric) []Row {
+func (m *Matched) compareUnpaired() []Row {
 	whyNotJudged := m.whyNotJudged()
 	judged := whyNotJudged == ""
-	rows := m.newRows(more)
+	rows := m.newRows()
 	for i := range rows {
 		r := &rows[i]
 		base, head := r.Base.values, r.Head.values

@@ -85,7 +85,7 @@ func compareLevels(session Side, groups []*group, factor, baseLevel, headLevel s
 		default:
 			m := Matched{Name: g.name, Base: base, Head: head}
 			matched = append(matched, m)
-			c.Rows = append(c.Rows, m.compareInPairs(factor, session.Metrics...)...)
+			c.Rows = append(c.Rows, m.compareInPairs(factor)...)
 		}
 	}
 

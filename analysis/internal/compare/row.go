@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"felix/internal/cells"
-	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 )
@@ -60,9 +59,9 @@ const (
 )
 
 // newRows returns one row per metric, main metric first. The caller fills in the ratio and the finding.
-func (m *Matched) newRows(more []runrecord.Metric) []Row {
+func (m *Matched) newRows() []Row {
 	var rows []Row
-	for i, metric := range phrase.Distinct(append(m.Base.Case.ComparedMetrics(), more...)) {
+	for i, metric := range m.Base.Case.ComparedMetrics() {
 		rows = append(rows, Row{
 			Cell:   m.Name,
 			Key:    m.Base.Key,
@@ -179,14 +178,14 @@ func (r *Row) whyNoRatio() string {
 //
 // A base trial and a head trial form a pair if they have the same pair number. The two ran close
 // together, so drift in the machine's speed barely affects their ratio.
-func (m *Matched) compareInPairs(factor string, more ...runrecord.Metric) []Row {
+func (m *Matched) compareInPairs(factor string) []Row {
 	whyNotJudged := m.whyNotJudged()
 	judged := whyNotJudged == ""
 	// The arms of an A/B test should be equally fast, so head's slow trials are judged against base.
 	// Two payloads, for example, need not be, so there each side is judged on its own.
 	slowAgainstBase := judged && factor == ArmFactor
 
-	rows := m.newRows(more)
+	rows := m.newRows()
 	for i := range rows {
 		r := &rows[i]
 		logs, dropped := logRatios(m.Base, m.Head, r.Metric)

@@ -8,7 +8,6 @@ import (
 
 	"felix/internal/cells"
 	"felix/internal/display"
-	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
 
@@ -23,7 +22,6 @@ type section struct {
 	// The same in every section of a Table.
 	nameFactors   []factor                 // factors in Table.Names; nil if any cell is unnamed
 	commonCaveats []cells.Mark             // warnings that apply to every cell, and are omitted from the rows
-	metrics       []runrecord.Metric       // Table.Metrics
 	ceilings      map[string]cells.Ceiling // comparison with the best possible result, by cell ID; may be nil
 }
 

@@ -10,7 +10,6 @@ import (
 	"felix/internal/cells"
 	"felix/internal/display"
 	"felix/internal/optional"
-	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -60,27 +59,18 @@ func (s *section) figureColumns() []column {
 	return append(columns, column{head: "quotable", left: true, text: s.verdictText})
 }
 
-// furtherMetricColumns returns a column for each result of the section's cases that has no column yet, and for s.metrics.
+// furtherMetricColumns returns a column for each result of the section's cases that has no column yet.
 func (s *section) furtherMetricColumns() []column {
-	var metrics []runrecord.Metric
+	var columns []column
 	shown := []runrecord.Metric{runrecord.P99, runrecord.CPUSecondsPerGB}
 	for i := range s.cells {
 		for _, m := range s.cells[i].Case.ComparedMetrics()[1:] {
 			if !slices.Contains(shown, m) {
-				metrics = append(metrics, m)
+				shown = append(shown, m)
+				text := func(c *cells.Cell) string { return medianWithUnit(c.Figure(m), c.N) }
+				columns = append(columns, column{head: m.Label(), text: text})
 			}
 		}
-	}
-	return s.metricColumns(append(metrics, s.metrics...))
-}
-
-func (s *section) metricColumns(metrics []runrecord.Metric) (columns []column) {
-	for _, m := range phrase.Distinct(metrics) {
-		head := m.Label()
-		if slices.Contains(s.metrics, m) {
-			head = s.cells[0].Case.Label(m) // a latency may be queueing delay
-		}
-		columns = append(columns, column{head: head, text: func(c *cells.Cell) string { return medianWithUnit(c.Figure(m), c.N) }})
 	}
 	return columns
 }

@@ -26,8 +26,8 @@ func (s *section) writeOverload(p *display.Document, varying []factor) {
 	columns = append(columns,
 		column{head: "p50", text: p50Text},
 		column{head: "p99", text: p99Text},
+		column{head: "n", left: true, text: overloadCountText},
 	)
-	columns = append(append(columns, s.metricColumns(s.metrics)...), column{head: "n", left: true, text: overloadCountText})
 	name := column{head: "case", left: true, text: func(c *cells.Cell) string { return overloadName(c, varying) }}
 	t := s.table(append([]column{name}, columns...))
 	if p.Format == display.Text && !t.Fits(lastColumnWidth) {

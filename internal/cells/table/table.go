@@ -10,7 +10,6 @@ import (
 	"felix/internal/cells"
 	"felix/internal/display"
 	"felix/internal/phrase"
-	"felix/internal/runrecord"
 	"felix/internal/stat"
 )
 
@@ -25,8 +24,7 @@ type Table struct {
 	// Names optionally maps Cell.Key to the name that the benchmark plan gave to the cell, such as
 	// "payload=256 preset=P1_hash". If every cell has a name, the rows show the names. Otherwise they
 	// show the properties that differ. A name without a cell is listed as missing.
-	Names   map[string]string
-	Metrics []runrecord.Metric // shown besides the results of each case
+	Names map[string]string
 }
 
 // maxListed is the maximum number of reasons or missing cells that are listed.
@@ -54,7 +52,6 @@ func (t Table) writeCells(p *display.Document) {
 	for _, s := range sections(t.Cells) {
 		s.nameFactors = nameFactors
 		s.commonCaveats = caveats
-		s.metrics = t.Metrics
 		s.ceilings = ceilings
 		s.write(p, varying)
 	}

@@ -16,6 +16,6 @@ blocks:
       fanout: [1, 10]
   - why: Messages on a schedule, with pauses between them.
     sizes: {duration: 1500ms}
-    base: {payload: 256, batch: 1, rate: 2000, topology: split, awake: "on"}
+    base: {payload: 256, batch: 1, rate: 2000, acks: none, topology: split, awake: "on"}
     factors:
-      acks: [none, per_message]
+      fanout: [1, 10]

@@ -22,7 +22,6 @@ type plannedCheck struct {
 
 	// What to run.
 	load    workload.Load
-	payload int   // bytes; 0 = only the stamp
 	streams int   // number of streams, each with its own publisher
 	total   int64 // number of messages
 	broker  plan.SimulatedBroker
@@ -92,18 +91,11 @@ const latencyToleranceNs = float64(5 * time.Microsecond)
 
 // p99Check checks the 99th percentile of a broker whose delays vary.
 func p99Check() plannedCheck {
-	return plannedCheck{
-		name:              p99CheckName,
-		unit:              runrecord.P99.Unit(),
-		load:              workload.LoadClosed,
-		streams:           1,
-		total:             2000,
-		broker:            plan.SimulatedBroker{Delays: exponentialDelays()},
-		truth:             func(s plan.Served) float64 { return percentile(s.Delays, 99) },
-		read:              runrecord.P99.Value,
-		relativeTolerance: maxError,
-		absoluteTolerance: latencyToleranceNs,
-	}
+	c := fixedDelayCheck(p99CheckName, 0, 1, 2000)
+	c.broker.Delays = exponentialDelays()
+	c.truth = func(s plan.Served) float64 { return percentile(s.Delays, 99) }
+	c.read = runrecord.P99.Value
+	return c
 }
 
 // rateCheck checks the throughput of a broker that delivers at a fixed rate.
@@ -125,18 +117,10 @@ func rateCheck() plannedCheck {
 // of the machine that outlasts the lead lowers that rate, and is no error of the reading.
 func saturateCheck() plannedCheck {
 	const rate = 10_000 // the automatic lead then stays below what the broker holds; scripts/saturate knows this rate
-	return plannedCheck{
-		name:              "saturate",
-		unit:              "msg/s",
-		load:              workload.LoadSaturate,
-		payload:           256,
-		streams:           1,
-		total:             2 * rate,
-		broker:            plan.SimulatedBroker{Rate: rate},
-		truth:             func(s plan.Served) float64 { return s.PerSec },
-		read:              runrecord.DeliveredMsgsPerSec.Value,
-		relativeTolerance: maxError,
-	}
+	c := rateCheck()
+	c.name, c.load = "saturate", workload.LoadSaturate
+	c.total, c.broker.Rate = 2*rate, rate
+	return c
 }
 
 // faultCountCheck checks that count reports exactly want faults in 10,000 messages.
@@ -158,7 +142,7 @@ func faultCountCheck(
 // runCheck runs one check and adds it to c.result. A reading out of tolerance clears c.result.OK.
 func (c *calibration) runCheck(ctx context.Context, planned plannedCheck) error {
 	const warmupPerStream = 10
-	w := workload.Case{Publishers: planned.streams, Streams: planned.streams, Load: planned.load, Payload: planned.payload}
+	w := workload.Case{Publishers: planned.streams, Streams: planned.streams, Load: planned.load}
 	sizes := plan.Sizes{Total: planned.total, Warmup: int64(warmupPerStream * planned.streams)}
 	if w.Unpaced() {
 		w.Acks = workload.AcksNone

@@ -39,7 +39,7 @@ func anyone(Hello) error { return nil }
 func connect(t *testing.T, hello Hello) (rank0, rank *Conn) {
 	t.Helper()
 	l := listen(t, anyone)
-	rank, err := Dial(t.Context(), l.Addr(), secret, hello)
+	rank, err := Dial(t.Context(), l.tcp.Addr().String(), secret, hello)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func TestAnotherTokenIsRefused(t *testing.T) {
 		t.Errorf("rank 0 read %+v of a stranger", h)
 		return nil
 	})
-	if _, err := Dial(t.Context(), l.Addr(), secret+"!", Hello{}); !errors.Is(err, ErrToken) {
+	if _, err := Dial(t.Context(), l.tcp.Addr().String(), secret+"!", Hello{}); !errors.Is(err, ErrToken) {
 		t.Errorf("%v, want %v", err, ErrToken)
 	}
 }
@@ -99,7 +99,7 @@ func TestNobodyStandsBetween(t *testing.T) {
 		}
 		victim := tls.Server(raw, rank0.tlsConfig)
 		defer victim.Close()
-		to, err := tls.Dial("tcp", rank0.Addr(), &tls.Config{InsecureSkipVerify: true})
+		to, err := tls.Dial("tcp", rank0.tcp.Addr().String(), &tls.Config{InsecureSkipVerify: true})
 		if err != nil {
 			t.Error(err)
 			return
@@ -118,7 +118,7 @@ func TestNobodyStandsBetween(t *testing.T) {
 
 func TestRefusalIsExplained(t *testing.T) {
 	l := listen(t, func(h Hello) error { return errors.New("rank 7 is too many") })
-	_, err := Dial(t.Context(), l.Addr(), secret, Hello{Rank: 7})
+	_, err := Dial(t.Context(), l.tcp.Addr().String(), secret, Hello{Rank: 7})
 	if refused := new(RefusedError); !errors.As(err, &refused) || refused.Reason != "rank 7 is too many" {
 		t.Errorf("%v, want the reason", err)
 	}
@@ -130,7 +130,7 @@ func TestDialWaits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	addr := l.Addr()
+	addr := l.tcp.Addr().String()
 	l.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*redialDelay)
 	defer cancel()

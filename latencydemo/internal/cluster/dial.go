@@ -22,8 +22,8 @@ func Dial(ctx context.Context, addr string, token Token, hello Hello) (*Conn, er
 		if err == nil {
 			return c, nil
 		}
-		if isRejection(err) {
-			return nil, err
+		if _, refused := errors.AsType[*RefusedError](err); refused || errors.Is(err, ErrToken) {
+			return nil, err // rank 0 has turned this process down, so another attempt would be pointless
 		}
 		select {
 		case <-ctx.Done():
@@ -53,13 +53,6 @@ func dialOnce(ctx context.Context, addr string, token Token, hello Hello) (*Conn
 		return nil, err
 	}
 	return c, nil
-}
-
-// isRejection reports whether rank 0 answered and turned this process down, so that another attempt
-// would be pointless.
-func isRejection(err error) bool {
-	var refused *RefusedError
-	return errors.Is(err, ErrToken) || errors.As(err, &refused)
 }
 
 // RefusedError is returned by Dial if rank 0 accepts the token but rejects the Hello.

@@ -37,7 +37,12 @@ type Listener struct {
 // returns nil for its Hello. If check returns an error, the error text is sent to the rank. check
 // must be safe for concurrent use.
 func Listen(addr string, token Token, check func(Hello) error) (*Listener, error) {
-	tlsConfig, err := throwawayTLSConfig()
+	// No rank verifies the certificate: TLS provides the encryption, and the Token the authentication.
+	certPEM, keyPEM, err := transport.DevelopmentCertificate(time.Now())
+	if err != nil {
+		return nil, err
+	}
+	tlsConfig, err := transport.ServerTLS(certPEM, keyPEM)
 	if err != nil {
 		return nil, err
 	}
@@ -58,19 +63,6 @@ func Listen(addr string, token Token, check func(Hello) error) (*Listener, error
 	l.wg.Go(l.acceptLoop)
 	return l, nil
 }
-
-// throwawayTLSConfig returns a server configuration with a development certificate. No rank
-// verifies the certificate: TLS provides the encryption, and the Token the authentication.
-func throwawayTLSConfig() (*tls.Config, error) {
-	certPEM, keyPEM, err := transport.DevelopmentCertificate(time.Now())
-	if err != nil {
-		return nil, err
-	}
-	return transport.ServerTLS(certPEM, keyPEM)
-}
-
-// Addr returns the address on which l listens.
-func (l *Listener) Addr() string { return l.tcp.Addr().String() }
 
 // Accept waits for the next admitted connection, or until ctx is done.
 func (l *Listener) Accept(ctx context.Context) (*Conn, error) {
@@ -105,7 +97,10 @@ func (l *Listener) acceptLoop() {
 		tcp, err := l.tcp.Accept()
 		if err != nil {
 			// Either l was closed, which ends the loop, or the error may pass: too many open files.
-			l.pauseBeforeRetry()
+			select {
+			case <-l.ctx.Done():
+			case <-time.After(acceptRetryDelay):
+			}
 			continue
 		}
 		select {
@@ -117,14 +112,6 @@ func (l *Listener) acceptLoop() {
 		default:
 			_ = tcp.Close() // too many pending connections; a real rank will retry
 		}
-	}
-}
-
-// pauseBeforeRetry waits for acceptRetryDelay, or until Close.
-func (l *Listener) pauseBeforeRetry() {
-	select {
-	case <-l.ctx.Done():
-	case <-time.After(acceptRetryDelay):
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"sync"
 
 	"felix/internal/transport"
 )
@@ -18,21 +17,20 @@ type dialer struct {
 	quicStreams int               // number of QUIC streams requested so far; selects the next connection
 	quicConns   []*transport.Conn // used round-robin; each element is nil until first used
 
-	mu         sync.Mutex // guards tcpStreams
-	tcpStreams []stream   // kept for close
+	tcpStreams []stream // kept for close
 }
 
 func newDialer(cfg Config) *dialer {
-	d := &dialer{cfg: cfg}
-	if cfg.Network == QUIC {
-		d.quicConns = make([]*transport.Conn, max(cfg.Conns, 1))
-	}
-	return d
+	return &dialer{cfg: cfg, quicConns: make([]*transport.Conn, max(cfg.Conns, 1))}
 }
 
 // open opens a stream, sends the greeting h and waits until the listener is ready. It must not be called concurrently.
 func (d *dialer) open(ctx context.Context, h hello) (stream, error) {
-	s, err := d.dial(ctx)
+	dial := d.dialTCP
+	if d.cfg.Network == QUIC {
+		dial = d.dialQUIC
+	}
+	s, err := dial(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -43,27 +41,7 @@ func (d *dialer) open(ctx context.Context, h hello) (stream, error) {
 	return s, nil
 }
 
-func (d *dialer) dial(ctx context.Context) (stream, error) {
-	if d.cfg.Network == QUIC {
-		return d.dialQUIC(ctx)
-	}
-	return d.dialTCP(ctx)
-}
-
 func (d *dialer) dialQUIC(ctx context.Context) (stream, error) {
-	conn, err := d.nextQUICConn(ctx)
-	if err != nil {
-		return nil, err
-	}
-	s, err := conn.OpenStreamSync(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("open a stream: %w", err)
-	}
-	return quicStream{Stream: s, conn: conn}, nil
-}
-
-// nextQUICConn returns the connection whose turn it is, and dials it on first use.
-func (d *dialer) nextQUICConn(ctx context.Context) (*transport.Conn, error) {
 	i := d.quicStreams % len(d.quicConns)
 	d.quicStreams++
 	if d.quicConns[i] == nil {
@@ -73,7 +51,12 @@ func (d *dialer) nextQUICConn(ctx context.Context) (*transport.Conn, error) {
 		}
 		d.quicConns[i] = conn
 	}
-	return d.quicConns[i], nil
+	conn := d.quicConns[i]
+	s, err := conn.OpenStreamSync(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("open a stream: %w", err)
+	}
+	return quicStream{Stream: s, conn: conn}, nil
 }
 
 // dialTCP opens a TCP connection and performs the TLS handshake if the network is TLS.
@@ -92,8 +75,6 @@ func (d *dialer) dialTCP(ctx context.Context) (stream, error) {
 		}
 		s = tcpStream{tlsConn}
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	d.tcpStreams = append(d.tcpStreams, s)
 	return s, nil
 }
@@ -105,8 +86,6 @@ func (d *dialer) close() {
 			_ = c.Close(transport.CodeDone, "done") // fails only if the connection is already closed
 		}
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	for _, s := range d.tcpStreams {
 		s.cancel()
 	}

@@ -61,9 +61,6 @@ func newEchoMatcher(p *publisherStream) *echoMatcher {
 	}
 }
 
-// expect registers a frame that has just been written.
-func (m *echoMatcher) expect(a *Ack) { m.pending = append(m.pending, a) }
-
 // matchNext compares the next echo with the oldest pending frame, and stores the result in the
 // frame's Ack.
 func (m *echoMatcher) matchNext(ctx context.Context) error {

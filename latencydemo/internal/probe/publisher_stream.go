@@ -69,7 +69,7 @@ func (p *publisherStream) publishWithEcho(ctx context.Context, c frameContent) (
 	if err := p.writeContext(ctx, frame, len(c.sizes)); err != nil {
 		return nil, err
 	}
-	p.echoes.expect(ack)
+	p.echoes.pending = append(p.echoes.pending, ack)
 	return ack, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"felix/internal/optional"
 	"felix/internal/transport"
 )
 
@@ -187,7 +188,9 @@ func (r *Relay) returnEchoes(g *group, s stream) {
 		if err != nil {
 			return
 		}
-		g.echoToPublisher(c.frames)
+		if p := g.publisher.Load(); p != nil {
+			_, _ = (*p).Write(c.frames) // a publisher that has disconnected is no longer waiting for echoes
+		}
 		c.buf.release()
 	}
 }
@@ -201,12 +204,7 @@ type group struct {
 }
 
 // subscribers returns the current subscribers. The caller must not modify the slice.
-func (g *group) subscribers() []*relaySubscriber {
-	if subs := g.subs.Load(); subs != nil {
-		return *subs
-	}
-	return nil
-}
+func (g *group) subscribers() []*relaySubscriber { return optional.OrZero(g.subs.Load()) }
 
 func (g *group) add(s *relaySubscriber) {
 	g.mu.Lock()
@@ -221,13 +219,6 @@ func (g *group) remove(s *relaySubscriber) {
 	subs := slices.Clone(g.subscribers())
 	subs = slices.DeleteFunc(subs, func(other *relaySubscriber) bool { return other == s })
 	g.subs.Store(&subs)
-}
-
-// echoToPublisher writes frames to the group's publisher, if it has one.
-func (g *group) echoToPublisher(frames []byte) {
-	if p := g.publisher.Load(); p != nil {
-		_, _ = (*p).Write(frames) // a publisher that has disconnected is no longer waiting for echoes
-	}
 }
 
 // Stats holds the counters of a Relay, accumulated since StartRelay.

@@ -48,7 +48,7 @@ func OpenSubscribers(ctx context.Context, cfg SubscribersConfig) (*Subscribers, 
 	}
 	s := &Subscribers{cfg: cfg, closed: make(chan struct{})}
 	for range cfg.Streams * cfg.Fanout {
-		s.subs = append(s.subs, newSubscription(cfg.Echo, s.closed))
+		s.subs = append(s.subs, &Subscription{echo: cfg.Echo, closed: s.closed, connected: make(chan struct{})})
 	}
 	var err error
 	if cfg.Listen {
@@ -144,10 +144,6 @@ type Subscription struct {
 	unread      []byte   // frames in chunk that Next has not returned yet
 	echoPending bool     // chunk has yet to be sent back
 	payloads    [][]byte // reused for the result of Next
-}
-
-func newSubscription(echo bool, closed <-chan struct{}) *Subscription {
-	return &Subscription{echo: echo, closed: closed, connected: make(chan struct{})}
 }
 
 // connect attaches st to the subscription. It returns false if a stream is already attached.

@@ -126,20 +126,16 @@ func (parts journeyParts) join(every uint64) []Journey {
 		j.Seq = sampleIndex * every
 		j.Subscription = key.subscription
 		if shared := parts.shared[key.traceID]; shared != nil {
-			j.copySharedPoints(shared)
+			for p := PointIntended; p <= PointFanout; p++ {
+				if shared.known[p] {
+					j.set(p, shared.at[p])
+				}
+			}
 		}
 		j.limitWriteEnds()
 		journeys = append(journeys, *j)
 	}
 	return journeys
-}
-
-func (j *Journey) copySharedPoints(shared *Journey) {
-	for p := PointIntended; p <= PointFanout; p++ {
-		if shared.known[p] {
-			j.set(p, shared.at[p])
-		}
-	}
 }
 
 // limitWriteEnds caps the end of each write at the time when the peer read the message. A writer

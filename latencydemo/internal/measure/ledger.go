@@ -170,28 +170,15 @@ func (a *SubscriberAccount) setReportedDrops(reported Reported) {
 // reports whether a.Missing lists every missing message and no others. That can be false because
 // senders and receivers keep only a limited number of ranges of sequence numbers.
 func (a *SubscriberAccount) setExpectedAndMissing(senders []sentBy) (exact bool) {
-	exact = true
 	for _, sent := range senders {
 		a.Expected += int64(sent.Expected())
-		a.addMissing(sent.publisher, sent.SentStream)
+		notArrived := a.Result.missingOf(sent.publisher, sent.Offered)
+		// Refused and failed messages were not expected, so they are not missing.
+		a.Missing = a.appendRanges(a.Missing, sent.publisher, subtract(notArrived, sent.Excluded))
 		a.excludedUnlisted += int64(sent.ExcludedUnlisted)
-		if sent.ExcludedUnlisted != 0 { // the sender's list of refused and failed messages is incomplete
-			exact = false
-		}
 	}
-	for _, received := range a.Result.Publishers {
-		if received.Untracked != 0 { // the receiver's list of gaps is incomplete
-			exact = false
-		}
-	}
-	return exact
-}
-
-// addMissing lists the messages of one publisher that were expected but did not arrive.
-func (a *SubscriberAccount) addMissing(publisher uint16, sent SentStream) {
-	notArrived := a.Result.missingOf(publisher, sent.Offered)
-	// Refused and failed messages were not expected, so they are not missing.
-	a.Missing = a.appendRanges(a.Missing, publisher, subtract(notArrived, sent.Excluded))
+	gapsIncomplete := slices.ContainsFunc(a.Result.Publishers, func(got Received) bool { return got.Untracked != 0 })
+	return a.excludedUnlisted == 0 && !gapsIncomplete // the first counts what the senders' lists of refused and failed messages lack
 }
 
 // appendRanges appends ranges of one publisher's messages to a list of the record.

@@ -125,7 +125,10 @@ func (w Window) DurationNs() int64 {
 // setRates computes the throughput of the run from m's counts, Window and timeline. Rates.RunBytes
 // must already be set. A rate is left nil if there is no data to compute it from.
 func (m *Merged) setRates() {
-	m.setPublishRates()
+	if w := m.Window; w.FirstPublishAt != 0 { // otherwise nothing was published
+		m.Rates.PublishedMsgsPerSec = perSecond(float64(m.Published), w.LastPublishAt-w.FirstPublishAt)
+		m.Rates.PublishedBytesPerSec = perSecond(float64(m.Rates.RunBytes), w.LastPublishAt-w.FirstPublishAt)
+	}
 	m.setDeliveryRates()
 	for _, bytes := range m.timeline.backlog {
 		m.Rates.PeakBacklogBytes = max(m.Rates.PeakBacklogBytes, bytes)
@@ -133,16 +136,6 @@ func (m *Merged) setRates() {
 	if from, to, ok := m.timeline.steadyPeriod(m.Rates.RunBytes); ok {
 		m.Rates.SteadyBytesPerSec = m.deliveryRateBetween(from, to)
 	}
-}
-
-// setPublishRates sets the rates for the period from the first to the last publish.
-func (m *Merged) setPublishRates() {
-	if m.Window.FirstPublishAt == 0 {
-		return // nothing was published
-	}
-	publishNs := m.Window.LastPublishAt - m.Window.FirstPublishAt
-	m.Rates.PublishedMsgsPerSec = perSecond(float64(m.Published), publishNs)
-	m.Rates.PublishedBytesPerSec = perSecond(float64(m.Rates.RunBytes), publishNs)
 }
 
 // setDeliveryRates sets the rates for the whole Window. They are totals over all subscribers.

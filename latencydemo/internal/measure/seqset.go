@@ -94,10 +94,7 @@ func (s *seqSet) addGap(g SeqRange) {
 
 // full reports whether the set has no room for another gap.
 func (s *seqSet) full() bool {
-	if s.limit == 0 {
-		return len(s.gaps) >= maxGaps
-	}
-	return len(s.gaps) >= s.limit
+	return len(s.gaps) >= cmp.Or(s.limit, maxGaps)
 }
 
 // addUntracked counts the numbers in g as untracked instead of storing g.

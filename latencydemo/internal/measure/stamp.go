@@ -3,7 +3,6 @@ package measure
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 )
 
 // Stamp identifies a benchmark message and carries its send time, so that a subscriber can measure latency and detect
@@ -102,14 +101,3 @@ const (
 const phaseArrayLen = PhaseMeasure + 1
 
 func (p Phase) valid() bool { return p == PhaseWarmup || p == PhaseMeasure }
-
-// String returns "warmup" or "measure".
-func (p Phase) String() string {
-	switch p {
-	case PhaseWarmup:
-		return "warmup"
-	case PhaseMeasure:
-		return "measure"
-	}
-	return fmt.Sprintf("phase(%d)", uint8(p))
-}

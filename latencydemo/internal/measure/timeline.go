@@ -48,7 +48,13 @@ func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (
 	}
 	t.doublings = doublingsAt(last - first) // no single series is older, so none has longer intervals
 	t.firstNumber = first >> t.doublings
-	t.allocate(t.indexOf(last) + 1)
+	intervals := t.indexOf(last) + 1
+	t.published = make([]uint64, intervals)
+	t.publishedBytes = make([]uint64, intervals)
+	t.delivered = make([]uint64, intervals)
+	t.deliveredBytes = make([]uint64, intervals)
+	t.latencies = make([]latencyBins, intervals)
+	t.backlog = make([]int64, intervals)
 
 	t.addSent(sent)
 	t.addReceived(received)
@@ -119,15 +125,6 @@ func intervalRange(sent []senderInterval, received []subscriberTraffic) (first, 
 		}
 	}
 	return first, last, last >= 0
-}
-
-func (t *timeline) allocate(intervals int) {
-	t.published = make([]uint64, intervals)
-	t.publishedBytes = make([]uint64, intervals)
-	t.delivered = make([]uint64, intervals)
-	t.deliveredBytes = make([]uint64, intervals)
-	t.latencies = make([]latencyBins, intervals)
-	t.backlog = make([]int64, intervals)
 }
 
 func (t *timeline) addSent(sent []senderInterval) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/bits"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -151,14 +152,7 @@ func (t *Tracer) full() bool { return len(t.events) == cap(t.events) }
 // halveSample stops tracing every second message and discards its events. The caller must hold t.mu.
 func (t *Tracer) halveSample() {
 	halvings := t.halvings.Add(1)
-	n := 0
-	for _, e := range t.events {
-		if kept(e.id, halvings) {
-			t.events[n] = e
-			n++
-		}
-	}
-	t.events = t.events[:n]
+	t.events = slices.DeleteFunc(t.events, func(e traceEvent) bool { return !kept(e.id, halvings) })
 }
 
 // A trace id identifies a traced message within a run. It is laid out as

@@ -21,12 +21,7 @@ import (
 // printStatistics prints the median of the valid trials, followed by anything unusual or, if verbose,
 // by every statistic.
 func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
-	var valid []*runrecord.Record
-	for _, r := range trials {
-		if r.Valid {
-			valid = append(valid, r)
-		}
-	}
+	valid := slices.DeleteFunc(slices.Clone(trials), func(r *runrecord.Record) bool { return !r.Valid })
 	// A cell groups trials with identical workload and build. There are several cells only if the
 	// conditions changed between trials, for example because latencydemo was rebuilt.
 	groups := cells.Group(valid)

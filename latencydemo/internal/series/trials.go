@@ -110,7 +110,9 @@ func (x *trials) run(stop cli.Stops, design session.Design, header string, save 
 
 		var saveErr error
 		if trialErr == nil {
-			saveErr = x.addResult(t, out, save)
+			x.addRecord(t, out.Record)
+			summary.PrintTrial(x.text, x.label(t), out.Record, x.options.Verbose)
+			saveErr = save(t, out)
 		} else {
 			saveErr = x.addFailure(stop, t, trialErr, save)
 		}
@@ -121,13 +123,6 @@ func (x *trials) run(stop cli.Stops, design session.Design, header string, save 
 			return exit.Valid
 		}
 	}
-}
-
-// addResult counts, prints and saves a trial that produced a record.
-func (x *trials) addResult(t session.Trial, out *judge.Outcome, save saveFunc) error {
-	x.addRecord(t, out.Record)
-	summary.PrintTrial(x.text, x.label(t), out.Record, x.options.Verbose)
-	return save(t, out)
 }
 
 // addFailure prints and counts a trial that produced no record. It saves a record of the failure only
@@ -151,9 +146,8 @@ func (x *trials) addFailure(stop cli.Stops, t session.Trial, trialErr error, sav
 // addRecord marks rec with its place in the series, and appends it to x.done.
 func (x *trials) addRecord(t session.Trial, rec *runrecord.Record) {
 	number := x.number(t)
-	order := x.lastSaved + len(x.done) + 1
 	rec.Trial = &number
-	rec.Order = &order
+	rec.Order = new(x.lastSaved + len(x.done) + 1)
 	if isInPair(t) {
 		rec.Pair = &number
 	}
@@ -243,19 +237,14 @@ func (x *trials) runInChildProcess(stop cli.Stops, t session.Trial) (*judge.Outc
 		return nil, err
 	}
 	if ending.Record == nil {
-		return nil, noRecordError(ending)
+		const noTimeout = 0
+		err := fmt.Errorf("the runner left no record: %s: %w", ending.Describe(noTimeout), ending.NoRecord)
+		if ending.ExitCode == exit.Usage {
+			err = &cli.UsageError{Err: err}
+		}
+		return nil, err
 	}
 	return readOutcome(ending.Record, filesDir)
-}
-
-// noRecordError explains why a child process ended without printing a record.
-func noRecordError(ending *session.Ending) error {
-	const noTimeout = 0
-	err := fmt.Errorf("the runner left no record: %s: %w", ending.Describe(noTimeout), ending.NoRecord)
-	if ending.ExitCode == exit.Usage {
-		return &cli.UsageError{Err: err}
-	}
-	return err
 }
 
 // readOutcome returns a record together with the files that its trial wrote into dir. If dir is

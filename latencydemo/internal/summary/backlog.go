@@ -1,7 +1,6 @@
 package summary
 
 import (
-	"fmt"
 	"strings"
 
 	"felix/internal/display"
@@ -19,11 +18,6 @@ func backlogFigure(b *runrecord.Backlog) (figure, text string) {
 		return figure, "drain rate; not caught up, " + workload.MB(b.LeftBytes) + " behind"
 	}
 	return figure, "drain rate; caught up in " + display.Duration(*b.CatchUpNs)
-}
-
-func trialBacklogText(b *runrecord.Backlog) string {
-	figure, text := backlogFigure(b)
-	return fmt.Sprintf("%12s %s", figure, text)
 }
 
 // printBacklog adds the course of a run with a backlog, and the publish latency in each of its phases.

@@ -8,7 +8,6 @@ import (
 
 	"felix/internal/cells/hist"
 	"felix/internal/display"
-	"felix/internal/host"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -239,8 +238,7 @@ func (s *summary) briefStages() {
 
 // slowestStages returns up to n stages with the highest mean times, the slowest first.
 func slowestStages(stages []runrecord.Stage, n int) []runrecord.Stage {
-	sorted := slices.Clone(stages)
-	slices.SortStableFunc(sorted, func(a, b runrecord.Stage) int {
+	sorted := slices.SortedStableFunc(slices.Values(stages), func(a, b runrecord.Stage) int {
 		return cmp.Compare(optional.OrZero(b.MeanNs), optional.OrZero(a.MeanNs))
 	})
 	return sorted[:min(n, len(sorted))]
@@ -249,7 +247,7 @@ func slowestStages(stages []runrecord.Stage, n int) []runrecord.Stage {
 // briefWarnings adds the warnings, and the background load of the machine unless it was quiet.
 func (s *summary) briefWarnings() {
 	var machineNotes []string
-	if noise := s.run.Host.Noise; noise != nil && noise.Grade != string(host.Quiet) {
+	if noise := s.run.Host.Noise; IsNoisy(noise) {
 		machineNotes = append(machineNotes, NoiseText(noise))
 	}
 	const verbose = false

@@ -2,6 +2,7 @@ package summary
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"felix/internal/display"
@@ -101,14 +102,10 @@ func (s *summary) stages() {
 	s.stagesHeading()
 
 	totalNs := sumOfMeansNs(s.run.Stages)
-	brokerUntraced := false
 	for _, stage := range s.run.Stages {
 		s.Line("", "%s", stageRow(stage, totalNs))
-		if stage.Name == untracedBrokerStage {
-			brokerUntraced = true
-		}
 	}
-	if brokerUntraced {
+	if slices.ContainsFunc(s.run.Stages, func(stage runrecord.Stage) bool { return stage.Name == untracedBrokerStage }) {
 		s.Line("", "(%q includes the broker, which was not traced)", untracedBrokerStage)
 	}
 }

@@ -34,16 +34,10 @@ func (s *summary) checkpointsMatter() bool {
 	c := &s.run.Case
 	hasSlowSubscribers := len(c.Stall) > 0 || len(c.Slow) > 0
 	provokesOverload := c.Overload || c.Burst > 0 || hasSlowSubscribers || len(c.Tenants) > 0
-	if provokesOverload {
-		return true
-	}
-	for _, p := range s.run.Checkpoints {
+	return provokesOverload || slices.ContainsFunc(s.run.Checkpoints, func(p runrecord.Checkpoint) bool {
 		shedLoad := optional.OrZero(p.Dropped) != 0 || optional.OrZero(p.Rejected) != 0
-		if shedLoad || BlockedNotably(&p, s.run.Rates.WindowNs) {
-			return true
-		}
-	}
-	return false
+		return shedLoad || BlockedNotably(&p, s.run.Rates.WindowNs)
+	})
 }
 
 // BlockedNotably reports whether p made messages wait for more than 1 % of the measured time.
@@ -116,8 +110,7 @@ func overloadEffectsText(p *runrecord.Checkpoint) string {
 // list shows which queues absorbed the overload. The times overlap and must not be summed, because
 // a full checkpoint also blocks the checkpoints upstream.
 func (s *summary) longestWaits() {
-	longestFirst := slices.Clone(s.run.Checkpoints)
-	slices.SortStableFunc(longestFirst, func(a, b runrecord.Checkpoint) int {
+	longestFirst := slices.SortedStableFunc(slices.Values(s.run.Checkpoints), func(a, b runrecord.Checkpoint) int {
 		return cmp.Compare(optional.OrZero(b.BlockedNs), optional.OrZero(a.BlockedNs))
 	})
 	var parts []string

@@ -66,7 +66,8 @@ func trialFigures(r *runrecord.Record) string {
 	case r.Case.MeasuresThroughput() || r.Case.OnlyWrites():
 		return trialThroughputText(r)
 	case r.Case.Backlog > 0:
-		return trialBacklogText(r.Backlog)
+		figure, text := backlogFigure(r.Backlog)
+		return fmt.Sprintf("%12s %s", figure, text)
 	case r.Case.Fault.Planned():
 		figure, text := faultFigure(r)
 		return fmt.Sprintf("%12s %s", figure, text)

@@ -15,12 +15,12 @@ import (
 //	machine     UDP buffers are smaller than asked; build unknown (-v shows everything)
 func PrintWarnings(p *display.Page, warnings, machineNotes []string, verbose bool) {
 	for _, warning := range warnings {
-		note, aboutMachine := abbreviateMachineWarning(warning)
-		if verbose || !aboutMachine {
+		i := slices.IndexFunc(machineWarnings, func(known machineWarning) bool { return strings.HasPrefix(warning, known.prefix) })
+		if verbose || i < 0 {
 			p.Toned(display.Doubtful, "warning", "%s", warning)
 			continue
 		}
-		if note != "" && !slices.Contains(machineNotes, note) {
+		if note := machineWarnings[i].note; note != "" && !slices.Contains(machineNotes, note) {
 			machineNotes = append(machineNotes, note)
 		}
 	}
@@ -29,20 +29,9 @@ func PrintWarnings(p *display.Page, warnings, machineNotes []string, verbose boo
 	}
 }
 
-// abbreviateMachineWarning returns the short form of a warning about the machine, which is "" if
-// the warning can be omitted. For any other warning, aboutMachine is false.
-func abbreviateMachineWarning(warning string) (note string, aboutMachine bool) {
-	for _, known := range machineWarnings {
-		if strings.HasPrefix(warning, known.prefix) {
-			return known.note, true
-		}
-	}
-	return "", false
-}
-
 // machineWarnings lists the warnings about the machine. A record stores a warning only as text, so
 // each is recognised by its first words. One that matches no prefix is printed in full.
-var machineWarnings = []struct{ prefix, note string }{
+var machineWarnings = []machineWarning{
 	{prefix: "udp send buffer", note: "UDP buffers are smaller than asked"},
 	{prefix: "udp receive buffer", note: "UDP buffers are smaller than asked"},
 	{prefix: "udp socket", note: "a socket setting has no effect"},
@@ -51,3 +40,5 @@ var machineWarnings = []struct{ prefix, note string }{
 	{prefix: "identity unknown", note: "build unknown"},
 	{prefix: "the machine was", note: ""}, // the summary already shows the background load
 }
+
+type machineWarning struct{ prefix, note string }

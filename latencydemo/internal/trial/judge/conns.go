@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -21,7 +22,12 @@ func (j *judgement) recordConnections(r *runrecord.Record, windowNs int64) {
 	ends := j.ends()
 
 	// What each end reports about itself.
-	setPeers(ends)
+	index := indexOf(ends)
+	for _, e := range ends {
+		if i := index.PeerOf(&e.Final); i >= 0 {
+			e.peer = ends[i]
+		}
+	}
 	for _, e := range ends {
 		e.record = connRecord(e)
 		recordSending(e, windowNs)
@@ -256,10 +262,7 @@ type connEnd struct {
 // atMark returns the counters at the end of the warm-up (the mark), or all zeros if there is no
 // such snapshot.
 func (e *connEnd) atMark() *transport.ConnStats {
-	if e.Marked == nil {
-		return &transport.ConnStats{}
-	}
-	return e.Marked
+	return cmp.Or(e.Marked, &transport.ConnStats{})
 }
 
 // ends returns all ends of connections that the processes of the trial have reported.
@@ -296,16 +299,6 @@ func indexOf(ends []*connEnd) *role.EndIndex {
 		index.Add(&e.Final)
 	}
 	return &index
-}
-
-// setPeers links each end to the other end of its connection, if that is among them.
-func setPeers(ends []*connEnd) {
-	index := indexOf(ends)
-	for _, e := range ends {
-		if i := index.PeerOf(&e.Final); i >= 0 {
-			e.peer = ends[i]
-		}
-	}
 }
 
 // connRecord converts the statistics of one end to the record format. The counters exclude the

@@ -16,25 +16,23 @@ import (
 
 // recordCosts adds to r what the trial used: the CPU time and memory of each process, the queues on the
 // message path, and the wake-ups of the goroutines that serve them. It also records two things that can
-// distort the figures: inaccurate clocks, and the load from other programs, which it returns.
-func (j *judgement) recordCosts(r *runrecord.Record) *runrecord.Noise {
-	processes := j.Processes
-	j.recordProcesses(r, processes)
-	j.recordClock(r, processes)
+// distort the figures: inaccurate clocks, and the load from other programs.
+func (j *judgement) recordCosts(r *runrecord.Record) {
+	j.recordProcesses(r)
+	j.recordClock(r)
 	r.ServerMemory = j.ServerMemory
 	if !j.ReachedMeasuring() {
-		return nil
+		return
 	}
-	j.recordNoise(r, processes)
+	j.recordNoise(r, j.Processes)
 	r.Checkpoints = j.checkpoints()
 	r.Wakeups = j.wakeups()
-	return r.Host.Noise
 }
 
 // recordProcesses records the resource usage of each process, and passes on its warnings.
-func (j *judgement) recordProcesses(r *runrecord.Record, processes []role.ProcessResult) {
+func (j *judgement) recordProcesses(r *runrecord.Record) {
 	r.Processes = []runrecord.Process{}
-	for _, p := range processes {
+	for _, p := range j.Processes {
 		j.RunWarnings = append(j.RunWarnings, p.Warn...)
 		record := processRecord(p)
 		record.Gaps = j.gapRecords(p)
@@ -69,14 +67,14 @@ func processRecord(p role.ProcessResult) runrecord.Process {
 }
 
 // recordClock records the worst clock errors of all processes, and warns about a large drift.
-func (j *judgement) recordClock(r *runrecord.Record, processes []role.ProcessResult) {
+func (j *judgement) recordClock(r *runrecord.Record) {
 	var worst runrecord.Clock
-	for _, p := range processes {
+	for _, p := range j.Processes {
 		if p.Clock.Source != "" { // an external broker reports no clock
 			worst.Source = p.Clock.Source
 		}
 		worst.BaseErrorNs = max(worst.BaseErrorNs, p.Clock.BaseErrorNs)
-		worst.DriftNs = max(worst.DriftNs, abs(p.Clock.DriftNs))
+		worst.DriftNs = max(worst.DriftNs, p.Clock.DriftNs, -p.Clock.DriftNs)
 	}
 	r.Clock = &worst
 	if drift := time.Duration(worst.DriftNs); drift > time.Millisecond {
@@ -84,16 +82,11 @@ func (j *judgement) recordClock(r *runrecord.Record, processes []role.ProcessRes
 	}
 }
 
-func abs(n int64) int64 { return max(n, -n) }
-
 // wakeups returns, for each kind of goroutine on the message path, the number of wake-ups and the work
 // done per wake-up.
 func (j *judgement) wakeups() []runrecord.Wakeup {
-	records := []runrecord.Wakeup{}
-	records = append(records, j.clientWakeups()...)
-	records = append(records, j.relayWakeups()...)
-	records = append(records, j.brokerWakeups()...)
-	return append(records, j.socketWakeups()...)
+	all := slices.Concat(j.clientWakeups(), j.relayWakeups(), j.brokerWakeups(), j.socketWakeups())
+	return append([]runrecord.Wakeup{}, all...) // never nil, to encode as []
 }
 
 func (j *judgement) clientWakeups() []runrecord.Wakeup {
@@ -143,9 +136,8 @@ func (j *judgement) brokerWakeups() []runrecord.Wakeup {
 func wakeupRecord(place string, w transport.Wakeups) runrecord.Wakeup {
 	r := runrecord.Wakeup{Place: place, Count: int64(w.Count)}
 	if w.Count > 0 {
-		items := float64(w.Items) / float64(w.Count)
-		bytes := float64(w.Bytes) / float64(w.Count)
-		r.ItemsPerWakeup, r.BytesPerWakeup = &items, &bytes
+		r.ItemsPerWakeup = new(float64(w.Items) / float64(w.Count))
+		r.BytesPerWakeup = new(float64(w.Bytes) / float64(w.Count))
 		r.ItemsHist = w.ItemsHist.Buckets()
 		r.BytesHist = w.BytesHist.Buckets()
 	}

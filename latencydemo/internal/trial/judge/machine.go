@@ -68,9 +68,8 @@ func slowBuildOptions(id build.Identity) []string {
 // to the trial.
 func (j *judgement) hostRecord(facts host.Info, m *role.MachineResult) runrecord.Host {
 	j.RunWarnings = append(j.RunWarnings, m.Warn...)
-	h := runrecord.Host{Fingerprint: facts.Fingerprint, WakeNs: m.WakeNs}
+	h := runrecord.Host{Fingerprint: facts.Fingerprint, WakeNs: m.WakeNs, AwakeBy: optional.NonZero(m.AwakeBy)}
 	h.Facts, _ = json.Marshal(facts) // cannot fail: plain data
-	h.AwakeBy = optional.NonZero(m.AwakeBy)
 	return h
 }
 
@@ -287,13 +286,7 @@ func (j *judgement) gapRecords(p role.ProcessResult) []runrecord.Gap {
 // measuredGaps returns the gaps of p that overlap the measurement, which includes the wait for the
 // last deliveries.
 func (j *judgement) measuredGaps(p role.ProcessResult) []role.GapLine {
-	var during []role.GapLine
-	for _, g := range p.Gaps {
-		if g.Start() < j.DrainEnd && g.End > j.MeasureStart {
-			during = append(during, g)
-		}
-	}
-	return during
+	return slices.DeleteFunc(slices.Clone(p.Gaps), func(g role.GapLine) bool { return g.Start() >= j.DrainEnd || g.End <= j.MeasureStart })
 }
 
 func roundToMillis(ns int64) time.Duration { return time.Duration(ns).Round(time.Millisecond) }
@@ -388,7 +381,7 @@ func (j *judgement) removeTimesAcrossClocks(r *runrecord.Record) {
 
 	errorNs, known := j.Machines.ClockError("publisher", "subscriber")
 	switch {
-	case known && clockErrorIsSmall(errorNs, oneWay):
+	case known && oneWay.P50Ns != nil && float64(errorNs) <= maxClockErrorShare*float64(*oneWay.P50Ns):
 		r.Latency.OneWay = oneWay
 	case isEcho:
 		// No warning, because the round-trip times are the result.
@@ -400,14 +393,6 @@ func (j *judgement) removeTimesAcrossClocks(r *runrecord.Record) {
 	default:
 		j.Warn("no one-way times: the clocks of the machines could not be compared after the run")
 	}
-}
-
-// clockErrorIsSmall reports whether errorNs is at most maxClockErrorShare of the median of times.
-func clockErrorIsSmall(errorNs int64, times *runrecord.Distribution) bool {
-	if times.P50Ns == nil {
-		return false
-	}
-	return float64(errorNs) <= maxClockErrorShare*float64(*times.P50Ns)
 }
 
 // removeLatencyBreakdowns removes the latencies per subscriber, per interval and per tenant from r.

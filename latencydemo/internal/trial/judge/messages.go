@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
@@ -225,10 +226,7 @@ func (j *judgement) reportedDrops(receivers []role.ReceiverResult) measure.Repor
 		}
 		remote := cmp.Or(seenByBroker[r.LocalAddr], r.LocalAddr)
 		if final := j.Results.Counters.Subscription(r.Subscription, remote); final != nil {
-			warmup := j.WarmupCounters.Subscription(r.Subscription, remote)
-			if warmup == nil {
-				warmup = &role.BrokerSubscription{} // nothing to subtract
-			}
+			warmup := optional.OrZero(j.WarmupCounters.Subscription(r.Subscription, remote)) // if unknown, nothing to subtract
 			drops.Subscriber = new(int64(final.DroppedQueue - warmup.DroppedQueue))
 			drops.Writer = new(int64(final.DroppedWriter - warmup.DroppedWriter))
 			all.Discarded[r.ID] = final.Discarded - warmup.Discarded
@@ -366,26 +364,15 @@ func (j *judgement) tenantRecords(senders []measure.SenderResult, ledger measure
 // sendersOfTenant selects the results of one tenant's publishers. Publishers are numbered tenant by
 // tenant: with 3 publishers per tenant, tenant 0 has publishers 0 to 2 and tenant 1 has 3 to 5.
 func (j *judgement) sendersOfTenant(tenant int, all []measure.SenderResult) []measure.SenderResult {
-	publishersPerTenant := j.Case.Publishers
-	var senders []measure.SenderResult
-	for _, s := range all {
-		if int(s.Publisher)/publishersPerTenant == tenant {
-			senders = append(senders, s)
-		}
-	}
-	return senders
+	return slices.DeleteFunc(slices.Clone(all), func(s measure.SenderResult) bool { return int(s.Publisher)/j.Case.Publishers != tenant })
 }
 
 // accountsOfTenant selects the accounts of the subscribers to one tenant's streams. An account holds
 // a subscriber's expected, delivered and lost messages.
 func (j *judgement) accountsOfTenant(tenant int, ledger measure.Ledger) []measure.SubscriberAccount {
-	var accounts []measure.SubscriberAccount
-	for _, a := range ledger.Subscribers {
-		if j.Case.TenantOfStream(a.Stream) == tenant {
-			accounts = append(accounts, a)
-		}
-	}
-	return accounts
+	return slices.DeleteFunc(slices.Clone(ledger.Subscribers), func(a measure.SubscriberAccount) bool {
+		return j.Case.TenantOfStream(a.Stream) != tenant
+	})
 }
 
 // tenantRecord merges the results of one tenant's publishers and subscribers. The measured rates

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"felix/internal/host"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
@@ -32,7 +33,11 @@ func (j *judgement) recordRates(r *runrecord.Record, m measure.Merged, ledger me
 	j.correctPublishRate(&r.Rates, int64(m.Published))
 	if m.Delivered < minRateDeliveries {
 		clearPublishRates(&r.Rates)
-		clearDeliveryRates(&r.Rates)
+		r.Rates.DeliveredMsgsPerSec = nil
+		r.Rates.DeliveredBytesPerSec = nil
+		r.Rates.SteadyBytesPerSec = nil
+		r.Rates.LastHalfBytesPerSec = nil
+		r.Rates.DrainShare = nil
 		j.Warn("no rates: %d deliveries, want at least %d", m.Delivered, minRateDeliveries)
 	}
 	if j.Case.Ramp > 0 {
@@ -41,8 +46,7 @@ func (j *judgement) recordRates(r *runrecord.Record, m measure.Merged, ledger me
 		r.Rates.OfferedMsgsPerSec = &j.Case.Rate
 	}
 	if ledger.Expected > 0 && !ledger.ExpectedUnknown {
-		deliveredShare := float64(ledger.Delivered) / float64(ledger.Expected)
-		r.Rates.DeliveredGoodputShare = &deliveredShare
+		r.Rates.DeliveredGoodputShare = new(float64(ledger.Delivered) / float64(ledger.Expected))
 	}
 	if slices := slicesOf(j.Results.Pubs); slices != nil {
 		useOwnTime(r, slices, m.Published)
@@ -69,8 +73,7 @@ func (j *judgement) judgeTrend(rates []float64, window time.Duration) {
 func (j *judgement) recordBuffering(r *runrecord.Record, sendWindow int64) {
 	r.Rates.SendWindowBytes = sendWindow
 	if buffers := j.buffersOnPath(sendWindow); buffers != nil {
-		n := buffers.Total()
-		r.Rates.AbsorptionBytes = &n
+		r.Rates.AbsorptionBytes = new(buffers.Total())
 		// Only drops bound the delay. Without them, messages can queue at the publisher for any time.
 		if j.Lossless == runrecord.LosslessNo {
 			r.Rates.DelayBoundNs = buffers.DelayBound(&j.Case)
@@ -103,23 +106,13 @@ func (j *judgement) correctPublishRate(rates *runrecord.Rates, published int64) 
 		clearPublishRates(rates)
 		return
 	}
-	msgsPerSec := *rates.PublishedMsgsPerSec * intervals / batches
-	bytesPerSec := *rates.PublishedBytesPerSec * intervals / batches
-	rates.PublishedMsgsPerSec = &msgsPerSec
-	rates.PublishedBytesPerSec = &bytesPerSec
+	rates.PublishedMsgsPerSec = new(*rates.PublishedMsgsPerSec * intervals / batches)
+	rates.PublishedBytesPerSec = new(*rates.PublishedBytesPerSec * intervals / batches)
 }
 
 func clearPublishRates(rates *runrecord.Rates) {
 	rates.PublishedMsgsPerSec = nil
 	rates.PublishedBytesPerSec = nil
-}
-
-func clearDeliveryRates(rates *runrecord.Rates) {
-	rates.DeliveredMsgsPerSec = nil
-	rates.DeliveredBytesPerSec = nil
-	rates.SteadyBytesPerSec = nil
-	rates.LastHalfBytesPerSec = nil
-	rates.DrainShare = nil
 }
 
 // buffersOnPath returns the buffer sizes of this trial, or nil if they are unknown.
@@ -130,9 +123,7 @@ func (j *judgement) buffersOnPath(sendWindow int64) *plan.PathBuffers {
 	buffers := *j.Description.Buffers
 	buffers.PublishWindow = sendWindow
 	for _, s := range j.socketRecords() {
-		if s.RecvBufferBytes != nil {
-			buffers.Sockets += int64(*s.RecvBufferBytes)
-		}
+		buffers.Sockets += int64(optional.OrZero(s.RecvBufferBytes))
 	}
 	return &buffers
 }

@@ -45,11 +45,11 @@ func (j *judgement) record() (*runrecord.Record, *measure.Merged) {
 	r := j.newRecord()
 	j.recordBuildAndHost(r)
 
-	merged, windowNs := j.recordMeasurePhase(r)
-	j.recordConnections(r, windowNs)
+	merged := j.recordMeasurePhase(r)
+	j.recordConnections(r, r.Rates.WindowNs)
 	j.recordLink(r)
-	noise := j.recordCosts(r)
-	j.judgeCapacity(r, noise)
+	j.recordCosts(r)
+	j.judgeCapacity(r, r.Host.Noise)
 	r.Nodes = j.NodesInUse()
 	r.Machines = j.machineRecords(r.Host, r.UDP)
 	j.recordSystem(r)
@@ -58,21 +58,20 @@ func (j *judgement) record() (*runrecord.Record, *measure.Merged) {
 	return r, merged
 }
 
-// recordMeasurePhase records counts, rates and latencies. It returns the merged measurements and the time from the first
-// publish to the last delivery, or nil and 0 if there are no measurements.
-func (j *judgement) recordMeasurePhase(r *runrecord.Record) (merged *measure.Merged, windowNs int64) {
+// recordMeasurePhase records counts, rates and latencies. It returns the merged measurements, or nil if there are none.
+func (j *judgement) recordMeasurePhase(r *runrecord.Record) *measure.Merged {
 	if !j.ReachedMeasuring() {
 		if len(j.Reasons) == 0 {
 			j.Invalidate("nothing was measured")
 		}
-		return nil, 0
+		return nil
 	}
 	j.judgeGaps()
-	merged = j.recordMeasurements(r)
+	merged := j.recordMeasurements(r)
 	recordBacklog(j, r)
 	j.removeTimesAcrossClocks(r)
 	j.recordStages(r, merged)
-	return merged, r.Rates.WindowNs
+	return merged
 }
 
 // recordSystem records the settings, the guarantees and the versions of the system under test.
@@ -177,12 +176,7 @@ func (j *judgement) recordProbe(r *runrecord.Record) {
 // clearOneWayPercentiles removes the times that the subscribers of an echo probe measured. They would
 // be misread next to the round-trip result.
 func clearOneWayPercentiles(r *runrecord.Record) {
-	for i := range r.Intervals {
-		r.Intervals[i].P50Ns, r.Intervals[i].P99Ns = nil, nil
-	}
-	for i := range r.Subscribers {
-		r.Subscribers[i].P50Ns, r.Subscribers[i].P99Ns = nil, nil
-	}
+	removeLatencyBreakdowns(r)
 	const why = "an echo measures round trips, in latency.end_to_end; " +
 		"latency.network is the way to the answering end"
 	r.Probe.Unavailable["intervals.p50_ns"] = why

@@ -3,6 +3,7 @@ package judge
 import (
 	"math"
 	"net/netip"
+	"slices"
 	"time"
 
 	"felix/internal/link"
@@ -127,17 +128,15 @@ func recordSending(e *connEnd, measuredNs int64) {
 	// Both sums are weighted by the bytes sent, so dividing by the bytes gives the means.
 	sentBytes := float64(sent.Bytes)
 	meanRTTNs := int64(sent.RTTSum / sentBytes)
-	meanCwndBytes := int64(sent.CwndSum / sentBytes)
 	e.record.RTTMeanNs = &meanRTTNs
-	e.record.CwndMeanBytes = &meanCwndBytes
+	e.record.CwndMeanBytes = new(int64(sent.CwndSum / sentBytes))
 
 	if measuredNs > 0 {
 		// Little's law: queued bytes = rate * waiting time. Any round-trip time above the minimum
 		// is waiting time. For example, 100 MB/s at 2 ms above the minimum means 200 kB queued.
 		waitNs := max(0, float64(meanRTTNs)-float64(e.record.RTTMinNs))
 		bytesPerNs := sentBytes / float64(measuredNs)
-		queuedBytes := int64(math.Round(bytesPerNs * waitNs))
-		e.record.StandingQueueBytes = &queuedBytes
+		e.record.StandingQueueBytes = new(int64(math.Round(bytesPerNs * waitNs)))
 	}
 }
 
@@ -166,16 +165,9 @@ func heldRecord(e *connEnd) *runrecord.Held {
 // judgeDiagnosis lists diagnosis in r.Perturbed if any connection used it, because diagnosis slows
 // the trial. It warns if --diagnose had no effect on an external broker, which has its own settings.
 func (j *judgement) judgeDiagnosis(r *runrecord.Record, ends []*connEnd) {
-	diagnosed, brokerDiagnosed := false, false
-	for _, e := range ends {
-		if e.record.Held != nil {
-			diagnosed = true
-			if e.Final.Role == "broker" {
-				brokerDiagnosed = true
-			}
-		}
-	}
-	if diagnosed {
+	diagnosed := func(e *connEnd) bool { return e.record.Held != nil }
+	brokerDiagnosed := slices.ContainsFunc(ends, func(e *connEnd) bool { return diagnosed(e) && e.Final.Role == "broker" })
+	if slices.ContainsFunc(ends, diagnosed) {
 		r.Perturbed = append(r.Perturbed, "diagnose")
 	}
 	if j.Diagnose && j.External != nil && !brokerDiagnosed {

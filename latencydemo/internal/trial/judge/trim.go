@@ -1,6 +1,10 @@
 package judge
 
-import "felix/internal/runrecord"
+import (
+	"slices"
+
+	"felix/internal/runrecord"
+)
 
 // trimSteps are the ways to make a record smaller, starting with the least important details.
 var trimSteps = []struct {
@@ -10,7 +14,7 @@ var trimSteps = []struct {
 	{"histograms of network, publish_delay and ack_rtt: " + histogramsFile, dropSecondaryHistograms},
 	{"intervals joined in twos: " + intervalsFile, joinIntervals},
 	{"connections beyond the 12 busiest: " + connsFile, keepBusiestConns},
-	{"histogram of end_to_end: " + histogramsFile, dropEndToEndHistogram},
+	{"histogram of end_to_end: " + histogramsFile, func(r *runrecord.Record) { dropHistogram(r.Latency.EndToEnd) }},
 	{"intervals joined in fours: " + intervalsFile, joinIntervals}, // joins the twos from above
 	{"missing ranges beyond the first of each subscriber", keepFirstMissingRanges},
 }
@@ -37,10 +41,6 @@ func dropSecondaryHistograms(r *runrecord.Record) {
 	dropHistogram(r.Latency.AckRTT)
 }
 
-func dropEndToEndHistogram(r *runrecord.Record) {
-	dropHistogram(r.Latency.EndToEnd)
-}
-
 func dropHistogram(d *runrecord.Distribution) {
 	if d != nil {
 		d.HDR = nil
@@ -50,9 +50,7 @@ func dropHistogram(d *runrecord.Distribution) {
 // keepBusiestConns shortens r.Conns, which is ordered with the busiest connections first.
 func keepBusiestConns(r *runrecord.Record) {
 	const keep = 12 // the note in trimSteps quotes this number
-	if len(r.Conns) > keep {
-		r.Conns = r.Conns[:keep]
-	}
+	r.Conns = r.Conns[:min(len(r.Conns), keep)]
 }
 
 func keepFirstMissingRanges(r *runrecord.Record) {
@@ -68,10 +66,9 @@ func keepFirstMissingRanges(r *runrecord.Record) {
 // because percentiles cannot be computed from the percentiles of the parts.
 func joinIntervals(r *runrecord.Record) {
 	var out []runrecord.Interval
-	for i := 0; i < len(r.Intervals); i += 2 {
-		iv := r.Intervals[i]
-		if i+1 < len(r.Intervals) {
-			next := r.Intervals[i+1]
+	for pair := range slices.Chunk(r.Intervals, 2) {
+		iv := pair[0]
+		for _, next := range pair[1:] {
 			iv.AtNs = next.AtNs
 			iv.Published += next.Published
 			iv.PublishedBytes += next.PublishedBytes

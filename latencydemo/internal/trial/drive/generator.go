@@ -109,10 +109,7 @@ func newGenerator(
 // end ends the phase after the current batch.
 func (g *generator) end() {
 	g.stop.Store(true)
-	select {
-	case g.wake <- struct{}{}:
-	default:
-	}
+	signal(g.wake)
 }
 
 // run publishes for one phase, until lim is reached, g.stop is set or ctx is done. It then waits, also subject to ctx, for the

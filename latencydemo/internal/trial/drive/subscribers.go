@@ -89,11 +89,9 @@ func OpenSubscribers(
 	if s.feedback != nil {
 		s.wg.Go(func() { s.feedback.run(readCtx, func(p []role.Position) { (*s.report.Load())(p) }) })
 	}
-	if settling, ok := s.system.(driver.Settler); ok {
-		if err := settling.Settle(ctx); err != nil {
-			_, _ = s.Stop(ctx) // err says more
-			return nil, err
-		}
+	if err := target.Settle(ctx, s.system); err != nil {
+		_, _ = s.Stop(ctx) // err says more
+		return nil, err
 	}
 	return s, nil
 }

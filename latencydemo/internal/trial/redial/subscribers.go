@@ -32,10 +32,7 @@ func (s *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.Subs
 }
 
 func (s *subscribers) Settle(ctx context.Context) error {
-	if settler, ok := s.first.clients.(driver.Settler); ok {
-		return settler.Settle(ctx)
-	}
-	return nil
+	return target.Settle(ctx, s.first.clients)
 }
 
 type subscription struct {

@@ -72,15 +72,15 @@ func check(ctx context.Context, p *plan.Plan, a *role.Access) error {
 		l := newListener(subscription, 0, node, len(nodes.Publishers))
 		listeners = append(listeners, l)
 		running.Go(func() { _ = l.Run(readCtx, func([][]byte) {}) }) // l keeps the error
-		if err := settle(ctx, subs); err != nil {
+		if err := Settle(ctx, subs); err != nil {
 			return fmt.Errorf("subscribe: %w", err)
 		}
 	}
 	return sendMarkers(ctx, p, a, listeners)
 }
 
-// settle waits until running subscriptions are in effect.
-func settle(ctx context.Context, subs driver.Subscribers) error {
+// Settle waits until running subscriptions are in effect.
+func Settle(ctx context.Context, subs driver.Subscribers) error {
 	if settler, ok := subs.(driver.Settler); ok {
 		return settler.Settle(ctx)
 	}

@@ -53,7 +53,8 @@ func (t felixTarget) describe() {
 		t.setDrops(dropSettings{})
 		return
 	}
-	t.setDrops(ownDropSettings(&t.Broker))
+	b := &t.Broker
+	t.setDrops(dropSettings{queuePolicy: &b.SubscriberQueuePolicy, writerPolicy: &b.SubscriberLanePolicy, unackedWait: &b.PubIngressWait})
 	t.Description.Config.Broker = settingRecords(t.Settings.Sections["broker"])
 	t.Description.Buffers = new(t.FelixBuffers(0))
 	if t.Lossless == runrecord.LosslessAlmost {
@@ -96,7 +97,7 @@ func (t felixTarget) Serve(
 	if err != nil {
 		return nil, nil, err
 	}
-	return broker, &role.ReadyLine{Addr: broker.addr(), ServerPID: os.Getpid()}, nil
+	return broker, &role.ReadyLine{Addr: broker.addr, ServerPID: os.Getpid()}, nil
 }
 
 // Start provides the Felix broker of a trial, in one of three ways:
@@ -119,7 +120,7 @@ func (t felixTarget) Start(ctx context.Context, runner Runner) (role.BrokerSide,
 		if err != nil {
 			return nil, nil, err
 		}
-		clientAccess.Addr = local.addr()
+		clientAccess.Addr = local.addr
 		return local, clientAccess, nil
 	}
 	brokerProcess, ready, err := runner.StartChild(ctx, plan.ProcessBroker, role.Doc{Broker: doc})
@@ -128,7 +129,9 @@ func (t felixTarget) Start(ctx context.Context, runner Runner) (role.BrokerSide,
 	}
 	clientAccess.Addr = t.DialAddr(ready.Addr)
 	if t.Case.Fault.Planned() && t.Cluster == nil {
-		brokerProcess = newFaultyBroker(runner, *doc, brokerProcess, ready)
+		faulty := &faultyBroker{runner: runner, doc: *doc, child: brokerProcess}
+		faulty.doc.Addr, faulty.process.PID = ready.Addr, ready.ServerPID
+		brokerProcess = faulty
 	}
 	return brokerProcess, clientAccess, nil
 }

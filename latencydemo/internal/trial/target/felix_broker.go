@@ -19,7 +19,7 @@ import (
 // warm-up, counters at any time, and stop at its end.
 type localBroker struct {
 	svc    *service.Service
-	ready  service.Ready
+	addr   string
 	scopes []wire.Scope    // the streams of the trial
 	tracer *measure.Tracer // nil if tracing is off
 }
@@ -57,10 +57,8 @@ func openBroker(
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)
 	}
-	return &localBroker{svc: svc, ready: ready, scopes: p.Scopes(), tracer: tracer}, nil
+	return &localBroker{svc: svc, addr: ready.Addr, scopes: p.Scopes(), tracer: tracer}, nil
 }
-
-func (b *localBroker) addr() string { return b.ready.Addr }
 
 // Mark takes a snapshot of the connection statistics at the end of the warm-up.
 func (b *localBroker) Mark(context.Context, int64) error {
@@ -167,18 +165,12 @@ func checkpointOf(s *broker.Stats, c broker.Checkpoint) runrecord.Checkpoint {
 		publishQueue = 4
 	)
 	if c.Number == admission || c.Number == publishQueue {
-		r.Rejected = new(messagesRejectedAt(s, c.Number))
-	}
-	return r
-}
-
-// messagesRejectedAt returns how many messages the broker rejected at the numbered checkpoint.
-func messagesRejectedAt(s *broker.Stats, checkpoint int) int64 {
-	var total int64
-	for _, count := range s.Ingress.Counts {
-		if count.Checkpoint == checkpoint {
-			total += int64(count.RejectedMsgs)
+		r.Rejected = new(int64)
+		for _, count := range s.Ingress.Counts {
+			if count.Checkpoint == c.Number {
+				*r.Rejected += int64(count.RejectedMsgs)
+			}
 		}
 	}
-	return total
+	return r
 }

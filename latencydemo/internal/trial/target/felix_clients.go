@@ -64,12 +64,7 @@ func (f felixPublishers) Flush(ctx context.Context) error {
 
 // Close closes all pools and then all clients, even if some of them fail.
 func (f felixPublishers) Close(ctx context.Context) error {
-	var errs []error
-	for _, pool := range f.pools {
-		errs = append(errs, pool.Close(ctx))
-	}
-	errs = append(errs, closeAll(ctx, f.clients))
-	return errors.Join(errs...)
+	return errors.Join(closeAll(ctx, f.pools), closeAll(ctx, f.clients))
 }
 
 // Counts combines the statistics of all tenants' pools.
@@ -223,7 +218,7 @@ func tenantsToDial(p *plan.Plan, a *role.Access) []string {
 	return names
 }
 
-func closeAll(ctx context.Context, clients []*client.Client) error {
+func closeAll[C interface{ Close(context.Context) error }](ctx context.Context, clients []C) error {
 	var errs []error
 	for _, c := range clients {
 		errs = append(errs, c.Close(ctx))

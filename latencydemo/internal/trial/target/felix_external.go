@@ -110,11 +110,8 @@ func (b *externalBroker) Mark(ctx context.Context, _ int64) (err error) {
 // page. Messages held for unrelated clients are left out, because the trial must not wait for them.
 func (b *externalBroker) Counters(ctx context.Context) (*role.ServerCounts, error) {
 	page, err := b.fetch(ctx)
-	if err != nil {
-		return nil, err
-	}
 	if page == nil {
-		return nil, nil
+		return nil, err
 	}
 	b.lastPage = page
 	c := countsOf(&page.Broker, b.scopes)

@@ -19,15 +19,6 @@ type dropSettings struct {
 	unackedWait  *bool   // whether unacknowledged publishes wait for room in the broker
 }
 
-// ownDropSettings returns the settings of a broker that the trial starts itself. All are known.
-func ownDropSettings(b *settings.Broker) dropSettings {
-	return dropSettings{
-		queuePolicy:  &b.SubscriberQueuePolicy,
-		writerPolicy: &b.SubscriberLanePolicy,
-		unackedWait:  &b.PubIngressWait,
-	}
-}
-
 // dropSettingsOnPage reads the settings from the configuration that a broker shows on its admin page.
 func dropSettingsOnPage(config settings.Document) dropSettings {
 	var s dropSettings

@@ -19,11 +19,6 @@ type faultyBroker struct {
 	process usage.WatchedProcess
 }
 
-func newFaultyBroker(runner Runner, doc role.BrokerDoc, child role.BrokerSide, ready *role.ReadyLine) *faultyBroker {
-	doc.Addr = ready.Addr
-	return &faultyBroker{runner: runner, doc: doc, child: child, process: usage.WatchedProcess{PID: ready.ServerPID}}
-}
-
 // Restart implements role.Restarter.
 func (b *faultyBroker) Restart(ctx context.Context, down time.Duration) error {
 	b.process.HandOver()

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -38,10 +39,7 @@ func HintFor(err error) string {
 	if usage, ok := errors.AsType[*cli.UsageError](err); ok {
 		return usage.Hint
 	}
-	if hint := credentialsHint(err); hint != "" {
-		return hint
-	}
-	if hint := connectHint(err); hint != "" {
+	if hint := cmp.Or(credentialsHint(err), connectHint(err)); hint != "" {
 		return hint
 	}
 	if refused, ok := errors.AsType[*client.BrokerError](err); ok {

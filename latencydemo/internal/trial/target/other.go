@@ -86,12 +86,7 @@ func (o *otherSystem) learn(p *role.Prepared) error {
 }
 
 // told returns the values that the server has reported, by name.
-func (o *otherSystem) told() map[string]string {
-	if o.facts == nil {
-		return nil
-	}
-	return o.facts.Set
-}
+func (o *otherSystem) told() map[string]string { return optional.OrZero(o.facts).Set }
 
 // configure gives every setting its value, and then asks the system what it guarantees with those values.
 func (o *otherSystem) configure() error {

@@ -2,7 +2,6 @@ package target
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -101,11 +100,7 @@ func (p *spreadPublishers) Flush(ctx context.Context) error {
 func (p *spreadPublishers) Close(ctx context.Context) error {
 	p.stopWatching()
 	p.watchers.Wait()
-	var errs []error
-	for _, pubs := range p.byNode {
-		errs = append(errs, pubs.Close(ctx))
-	}
-	return errors.Join(errs...)
+	return closeAll(ctx, p.byNode)
 }
 
 // spreadSubscribers are the subscribers of all nodes. They implement driver.Settler.
@@ -158,7 +153,7 @@ func (s *spreadSubscribers) Subscribe(ctx context.Context, stream, i int) (drive
 
 func (s *spreadSubscribers) Settle(ctx context.Context) error {
 	for _, subs := range s.byNode {
-		if err := settle(ctx, subs); err != nil {
+		if err := Settle(ctx, subs); err != nil {
 			return err
 		}
 	}
@@ -166,9 +161,5 @@ func (s *spreadSubscribers) Settle(ctx context.Context) error {
 }
 
 func (s *spreadSubscribers) Close(ctx context.Context) error {
-	var errs []error
-	for _, subs := range s.byNode {
-		errs = append(errs, subs.Close(ctx))
-	}
-	return errors.Join(errs...)
+	return closeAll(ctx, s.byNode)
 }

@@ -399,7 +399,15 @@ func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 	var r *role.Result
 	var err error
 	if s.kept != nil {
-		r, err = s.collectResult(ctx)
+		if s.restarted { // not in Restart, where the search would count as part of the fault
+			s.process.Find("tcp", s.target.Addr)
+		}
+		if s.target != nil { // the startup got far enough for clients to try connecting
+			r, err = s.runningServer.Stop(ctx)
+		}
+		if r != nil {
+			r.Printed = s.lastOutput()
+		}
 		r = cmp.Or(r, &role.Result{})
 		endedFirst := s.hasEnded()
 		s.kept.Stop(serverStopTimeout)
@@ -415,20 +423,6 @@ func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 		_ = reservation.Close() // nothing was sent
 	}
 	return r, errors.Join(err, os.RemoveAll(s.dir))
-}
-
-// collectResult returns the server's counters and resource usage.
-func (s *serverProcess) collectResult(ctx context.Context) (r *role.Result, err error) {
-	if s.restarted { // not in Restart, where the search would count as part of the fault
-		s.process.Find("tcp", s.target.Addr)
-	}
-	if s.target != nil { // the startup got far enough for clients to try connecting
-		r, err = s.runningServer.Stop(ctx)
-	}
-	if r != nil {
-		r.Printed = s.lastOutput()
-	}
-	return r, err
 }
 
 func (s *serverProcess) lastOutput() string {

@@ -128,17 +128,6 @@ func (r *localRelay) Counters(context.Context) (*role.ServerCounts, error) { ret
 
 // Stop closes the relay and returns what it has counted since the warm-up.
 func (r *localRelay) Stop(context.Context) (*role.Result, error) {
-	stats := r.statsSinceMark()
-	err := r.relay.Close()
-	result := &role.Result{Relay: &stats, Conns: r.monitor.Timelines()}
-	if stats.UnheardMsgs > 0 {
-		result.Warn = append(result.Warn,
-			fmt.Sprintf("relay: %d deliveries were lost because their subscriber was missing", stats.UnheardMsgs))
-	}
-	return result, err
-}
-
-func (r *localRelay) statsSinceMark() probe.Stats {
 	stats := r.relay.Stats()
 	stats.ReceivedMsgs -= r.atMark.ReceivedMsgs
 	stats.SentMsgs -= r.atMark.SentMsgs
@@ -146,7 +135,13 @@ func (r *localRelay) statsSinceMark() probe.Stats {
 	stats.WriteNs -= r.atMark.WriteNs
 	stats.Reads.Sub(r.atMark.Reads)
 	stats.Writes.Sub(r.atMark.Writes)
-	return stats
+	err := r.relay.Close()
+	result := &role.Result{Relay: &stats, Conns: r.monitor.Timelines()}
+	if stats.UnheardMsgs > 0 {
+		result.Warn = append(result.Warn,
+			fmt.Sprintf("relay: %d deliveries were lost because their subscriber was missing", stats.UnheardMsgs))
+	}
+	return result, err
 }
 
 // network returns the trial's transport as a probe.Network.

@@ -32,7 +32,10 @@ func (t *simulatedTarget) describe() {
 }
 
 func (t *simulatedTarget) Start(context.Context, Runner) (role.BrokerSide, *role.Access, error) {
-	t.simulation = newSimulation(t.Plan)
+	t.simulation = &simulation{broker: t.Simulated}
+	for range t.Case.AllStreams() {
+		t.simulation.streams = append(t.simulation.streams, newSimulatedStream(t.Simulated, &t.simulation.warmedUp))
+	}
 	return t.simulation, &role.Access{}, nil
 }
 
@@ -54,14 +57,6 @@ type simulation struct {
 	broker   *plan.SimulatedBroker
 	streams  []*simulatedStream
 	warmedUp atomic.Bool
-}
-
-func newSimulation(p *plan.Plan) *simulation {
-	sim := &simulation{broker: p.Simulated}
-	for range p.Case.AllStreams() {
-		sim.streams = append(sim.streams, newSimulatedStream(p.Simulated, &sim.warmedUp))
-	}
-	return sim
 }
 
 // Mark ends the warm-up, and so turns on the faults and the measurements.
@@ -119,7 +114,7 @@ func (sim *simulation) PublishFunc(
 		s.queue <- b // never blocks: the queue has room for all batches of the stream
 		return driver.Accepted, nil
 	}
-	ack := &simulatedAck{done: make(chan struct{})}
+	ack := driver.NewAnswer(1) // resolved when the subscriber has read the batch, or when it is lost on purpose
 	b.ack = ack
 	s.queue <- b
 	return ack, nil

@@ -181,8 +181,7 @@ func (s *simulatedStream) sleepUntil(due time.Time) time.Time {
 // release acknowledges b and returns it to the free list.
 func (s *simulatedStream) release(b *simulatedBatch) {
 	if b.ack != nil {
-		b.ack.at = time.Now()
-		close(b.ack.done)
+		b.ack.Resolve(nil)
 	}
 	s.free <- b // never blocks: free has room for all batches of the stream
 }
@@ -195,30 +194,5 @@ type simulatedBatch struct {
 	publishedAt time.Time // when PublishFunc was called
 	payloads    [][]byte  // slices of buffer
 	buffer      driver.Batch
-	ack         *simulatedAck // nil if the publisher asked for no ack
-}
-
-// simulatedAck implements driver.Ack. It completes when the subscriber has read the batch, or when
-// the batch is lost on purpose.
-type simulatedAck struct {
-	at   time.Time     // set before done is closed
-	done chan struct{} // closed by the subscriber
-}
-
-func (a *simulatedAck) At() time.Time {
-	select {
-	case <-a.done:
-		return a.at
-	default:
-		return time.Time{}
-	}
-}
-
-func (a *simulatedAck) Wait(ctx context.Context) error {
-	select {
-	case <-a.done:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	ack         *driver.Answer // nil if the publisher asked for no ack
 }

@@ -3,6 +3,7 @@ package trial
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,21 +17,9 @@ import (
 // startChild starts a process for the named role and waits until the role is ready. doc is the role's
 // configuration, in which the caller fills in only the fields that are specific to the role.
 func (t *trial) startChild(ctx context.Context, name string, doc role.Doc) (*child.Handle, *role.ReadyLine, error) {
-	if err := t.completeRoleDoc(name, &doc); err != nil {
-		return nil, nil, err
-	}
-	process, err := t.startRole(name)
-	if err != nil {
-		return nil, nil, err
-	}
-	return child.Adopt(ctx, name, t.ranks.RemoteHost(name), process, doc)
-}
-
-// completeRoleDoc fills in the part of the configuration that all roles have.
-func (t *trial) completeRoleDoc(name string, doc *role.Doc) error {
 	var err error
 	if doc.Settings, err = t.Settings.Marshal(); err != nil {
-		return err
+		return nil, nil, err
 	}
 	doc.Case = t.Case
 	doc.Sizes = t.Sizes
@@ -45,7 +34,11 @@ func (t *trial) completeRoleDoc(name string, doc *role.Doc) error {
 		doc.Sharing = t.ranks.RolesOnSameCPUs(name)
 		doc.ClockAheadNs = t.ranks.ClockAhead(name)
 	}
-	return nil
+	process, err := t.startRole(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	return child.Adopt(ctx, name, t.ranks.RemoteHost(name), process, doc)
 }
 
 // startRole starts a new process of this program for the named role. If the role is assigned to another machine, its process is
@@ -57,30 +50,25 @@ func (t *trial) startRole(name string) (role.Process, error) {
 	return role.StartLocal(name, t.Stderr)
 }
 
-// freezeAll freezes this process and, at the same time, those of childrenToFreeze.
+// freezeAll freezes this process and, at the same time, those that monitor other machines or take profiles.
 func (t *trial) freezeAll() {
 	if !t.ReachedMeasuring() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), role.CloseTimeout)
 	defer cancel()
+	children := t.ranks.Children() // any other process freezes when it is told to stop
+	if t.profiling != nil {
+		children = t.children()
+	}
 	var wg sync.WaitGroup
-	for _, c := range t.childrenToFreeze() {
+	for _, c := range children {
 		wg.Go(func() {
 			_, _ = c.Ask(ctx, role.WordFreeze) // the failure of a process that cannot answer is reported elsewhere
 		})
 	}
 	t.proc.Freeze()
 	wg.Wait()
-}
-
-// childrenToFreeze returns the processes that monitor other machines or, if profiling is on, all child
-// processes. Any other process freezes when it is told to stop.
-func (t *trial) childrenToFreeze() []*child.Handle {
-	if t.profiling != nil {
-		return t.children()
-	}
-	return t.ranks.Children()
 }
 
 // abortIfProcessLost checks the health of the trial's child processes: the broker, the publishers and so on. If a process has
@@ -95,17 +83,11 @@ func (t *trial) abortIfProcessLost() bool {
 			t.Aborted = true
 			t.ClientCutOff = false // the lost process explains any errors that the clients saw
 		}
-		t.noteEndSignal(c)
+		if signal := c.Signalled(); signal != "" && t.EndSignal == "" {
+			t.EndSignal = fmt.Sprintf("the %v got %s during the run", c, signal)
+		}
 	}
 	return lost
-}
-
-// noteEndSignal sets t.EndSignal if c is the first process found to have received a termination
-// signal.
-func (t *trial) noteEndSignal(c *child.Handle) {
-	if signal := c.Signalled(); signal != "" && t.EndSignal == "" {
-		t.EndSignal = fmt.Sprintf("the %v got %s during the run", c, signal)
-	}
 }
 
 // awaitLostProcess polls abortIfProcessLost for up to two seconds and reports whether a process was lost. Call it after an error
@@ -135,10 +117,5 @@ func (t *trial) children() []*child.Handle {
 
 // canDeliver reports whether published messages can still arrive, which requires all processes but the publishers to be alive.
 func (t *trial) canDeliver() bool {
-	for _, c := range t.children() {
-		if c != t.pubs && !c.Healthy() {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(t.children(), func(c *child.Handle) bool { return c != t.pubs && !c.Healthy() })
 }

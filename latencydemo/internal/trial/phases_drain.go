@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -59,10 +60,7 @@ func (t *trial) dropsEqualMissing(counters *role.ServerCounts, subs []role.Subsc
 
 // droppedInPhase returns how many deliveries the broker dropped in the current phase. current holds the broker's counters.
 func (t *trial) droppedInPhase(current *role.ServerCounts) int64 {
-	before := t.WarmupCounters
-	if before == nil { // still in the warm-up, or the counts were unknown
-		before = &role.ServerCounts{}
-	}
+	before := cmp.Or(t.WarmupCounters, &role.ServerCounts{}) // nil in the warm-up, or if the counts were unknown
 	n := int64(current.Dropped - before.Dropped)
 	for _, dropped := range current.IngressDropsSince(before) {
 		n += int64(dropped) * int64(t.Case.Fanout) // dropped before the fanout, so lost to every subscriber

@@ -186,21 +186,13 @@ func (t *trial) connectRanks(ctx context.Context) error {
 	if err := t.ranks.AwaitAll(ctx, t.proc.Clock); err != nil {
 		return err
 	}
-	if !t.ranks.ClientsShareClock() {
-		t.disableTracing()
+	if !t.ranks.ClientsShareClock() { // tracing needs publishers and subscribers to read the same clock
+		if t.Sizes.TraceEvery > 0 {
+			t.Warn("--trace-every %d has no effect: publishers and subscribers have different clocks", t.Sizes.TraceEvery)
+		}
+		t.Sizes.TraceEvery = -1 // trace nothing
 	}
 	return t.ranks.Reserve(ctx, t.startChild)
-}
-
-// disableTracing turns off the tracing of messages, which needs publishers and subscribers to read
-// the same clock. It warns if the user asked for tracing.
-func (t *trial) disableTracing() {
-	if t.Sizes.TraceEvery > 0 {
-		t.Warn("--trace-every %d has no effect: publishers and subscribers have different clocks",
-			t.Sizes.TraceEvery)
-	}
-	const traceNothing = -1
-	t.Sizes.TraceEvery = traceNothing
 }
 
 // startTCPLink starts the link if the trial needs one for TCP. Call it before starting the server, which must listen on the

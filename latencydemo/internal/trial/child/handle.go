@@ -159,7 +159,12 @@ func (c *Handle) handleLine(text []byte) {
 		c.lastProgress.Apply(*l.Progress)
 		c.mu.Unlock()
 	case l.Passed != nil:
-		c.forwardPositions(l.Passed)
+		c.mu.Lock()
+		report := c.report
+		c.mu.Unlock()
+		if report != nil {
+			report(l.Passed)
+		}
 	case l.Done != nil:
 		c.answers <- *l.Done
 	case l.Result != nil:

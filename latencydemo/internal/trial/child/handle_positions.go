@@ -15,15 +15,6 @@ func (c *Handle) ReportTo(report func([]role.Position)) {
 	c.report = report
 }
 
-func (c *Handle) forwardPositions(positions []role.Position) {
-	c.mu.Lock()
-	report := c.report
-	c.mu.Unlock()
-	if report != nil {
-		report(positions)
-	}
-}
-
 // Pass hands a report of the subscribers to the publishers.
 func (c *Handle) Pass(positions []role.Position) {
 	text, _ := json.Marshal(positions)            // cannot fail: plain data

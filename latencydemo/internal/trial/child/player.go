@@ -247,8 +247,7 @@ func (r *player) reportProgress(worker role.Side, lastReport time.Time) bool {
 		return true
 	}
 	if clients, ok := worker.(role.ClientSide); ok {
-		progress := clients.Progress()
-		r.print(role.Line{Progress: &progress})
+		r.print(role.Line{Progress: new(clients.Progress())})
 		return true
 	}
 	if time.Since(lastReport) < aliveEvery {

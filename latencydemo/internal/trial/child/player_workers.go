@@ -26,37 +26,23 @@ func (r *player) openWorker(ctx context.Context) (role.Side, *role.ReadyLine, er
 	case runrecord.LinkProcess:
 		return r.openLink()
 	case plan.ProcessPublisher:
-		return r.openPublisherWorker(ctx)
+		pubs, err := drive.OpenPublishers(ctx, r.plan, r.target, r.doc.Access, r.doc.Tag, r.proc.Clock)
+		if err != nil {
+			return nil, nil, err
+		}
+		return pubs, &role.ReadyLine{}, nil
 	case plan.ProcessSubscriber:
-		return r.openSubscriberWorker(ctx)
+		subs, err := drive.OpenSubscribers(ctx, r.plan, r.target, r.doc.Access, r.doc.Tag, r.proc.Clock)
+		if err != nil {
+			return nil, nil, err
+		}
+		subs.ReportTo(func(positions []role.Position) { r.print(role.Line{Passed: positions}) })
+		return subs, &role.ReadyLine{Addr: subs.Addr()}, nil
 	}
-	if r.doc.Rank {
-		return r.openMachineKeeper(), &role.ReadyLine{}, nil
+	if r.doc.Rank { // the process only reserves and monitors its machine
+		return usage.NewMachineKeeper(r.plan, r.proc), &role.ReadyLine{}, nil
 	}
 	return nil, nil, fmt.Errorf("role %q: want broker, relay, link, publisher or subscriber", r.name)
-}
-
-func (r *player) openPublisherWorker(ctx context.Context) (role.Side, *role.ReadyLine, error) {
-	pubs, err := drive.OpenPublishers(ctx, r.plan, r.target, r.doc.Access, r.doc.Tag, r.proc.Clock)
-	if err != nil {
-		return nil, nil, err
-	}
-	return pubs, &role.ReadyLine{}, nil
-}
-
-func (r *player) openSubscriberWorker(ctx context.Context) (role.Side, *role.ReadyLine, error) {
-	subs, err := drive.OpenSubscribers(ctx, r.plan, r.target, r.doc.Access, r.doc.Tag, r.proc.Clock)
-	if err != nil {
-		return nil, nil, err
-	}
-	subs.ReportTo(func(positions []role.Position) { r.print(role.Line{Passed: positions}) })
-	return subs, &role.ReadyLine{Addr: subs.Addr()}, nil
-}
-
-// openMachineKeeper returns the worker of a process that only reserves and monitors its machine, in
-// a trial on several machines.
-func (r *player) openMachineKeeper() *usage.MachineKeeper {
-	return usage.NewMachineKeeper(r.plan, r.proc)
 }
 
 // answer executes the command word with its numeric argument arg, and prints the answer. A word
@@ -73,7 +59,11 @@ func (r *player) answer(ctx context.Context, worker role.Side, word string, arg 
 	var err error
 	switch {
 	case word == role.WordMark:
-		err = r.markWorker(ctx, worker, arg)
+		// A third-party server is a process of its own, which is measured instead of this one.
+		if r.name != plan.ProcessBroker || r.plan.Traits.OwnServer {
+			r.proc.Mark()
+		}
+		err = worker.Mark(ctx, arg)
 	case word == role.WordFreeze:
 		r.proc.Freeze()
 	case word == role.WordWarmup && isPublisher:
@@ -97,13 +87,4 @@ func (r *player) answer(ctx context.Context, worker role.Side, word string, arg 
 		done.Error = err.Error()
 	}
 	r.print(role.Line{Done: &done})
-}
-
-// markWorker ends the warm-up: the worker and the accounting of this process start counting.
-func (r *player) markWorker(ctx context.Context, worker role.Side, startTime int64) error {
-	// A third-party server is a process of its own, which is measured instead of this one.
-	if r.name != plan.ProcessBroker || r.plan.Traits.OwnServer {
-		r.proc.Mark()
-	}
-	return worker.Mark(ctx, startTime)
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 
 	"felix/internal/workload"
@@ -150,9 +151,7 @@ func (p PathBuffers) DelayBound(c *workload.Case) *int64 {
 			if rate == 0 { // no limit
 				return nil
 			}
-			if slowestRate == 0 || rate < slowestRate {
-				slowestRate = rate
-			}
+			slowestRate = min(cmp.Or(slowestRate, rate), rate)
 		}
 	}
 	if slowestRate == 0 { // no subscriber

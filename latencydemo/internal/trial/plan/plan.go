@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -100,7 +101,8 @@ func New(s Spec) (*Plan, error) {
 	if err := s.checkAgainstCase(); err != nil {
 		return nil, err
 	}
-	s.Sizes.setDefaults()
+	s.Sizes.IdleTimeout = cmp.Or(s.Sizes.IdleTimeout, workload.DefaultIdleTimeout)
+	s.Sizes.MaxDeliveries = cmp.Or(s.Sizes.MaxDeliveries, workload.DefaultMaxDeliveries)
 	if s.Stderr == nil {
 		s.Stderr = io.Discard
 	}
@@ -137,7 +139,11 @@ func (p *Plan) Complete() error {
 	if err := p.loadSettings(); err != nil {
 		return err
 	}
-	p.addPlanWarnings()
+	for _, text := range []string{p.Sizes.Canary.warning(), p.inflightWarning(), p.windowWarning(), p.idleNodesWarning(), p.placeholderWarning()} {
+		if text != "" {
+			p.Warnings = append(p.Warnings, text)
+		}
+	}
 	return nil
 }
 
@@ -199,15 +205,6 @@ func (s *Spec) checkFault() error {
 	}
 	s.Sizes.TraceEvery = -1 // a trace does not follow a client to its next connection
 	return nil
-}
-
-// addPlanWarnings adds the warnings that are known before the trial runs.
-func (p *Plan) addPlanWarnings() {
-	for _, text := range []string{p.Sizes.Canary.warning(), p.inflightWarning(), p.windowWarning(), p.idleNodesWarning(), p.placeholderWarning()} {
-		if text != "" {
-			p.Warnings = append(p.Warnings, text)
-		}
-	}
 }
 
 // inflightWarning returns a warning if the client's byte budget is too small for the batches that
@@ -283,9 +280,7 @@ func (p *Plan) CaseRecord() runrecord.Case {
 	}
 	// Limits that the user did not set stay null.
 	c.Total = optional.NonZero(sizes.Total)
-	if sizes.Duration > 0 {
-		c.DurationNs = new(int64(sizes.Duration))
-	}
+	c.DurationNs = optional.NonZero(int64(max(0, sizes.Duration)))
 	c.WarmupNs = int64(sizes.WarmupTime)
 	if sizes.Warmup >= 0 && sizes.WarmupTime == 0 {
 		c.Warmup = &sizes.Warmup

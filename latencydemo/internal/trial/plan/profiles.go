@@ -56,12 +56,7 @@ func (p *Profiles) Set(s string) error {
 		}
 		set = append(set, profile)
 	}
-	*p = nil
-	for _, profile := range allProfiles {
-		if slices.Contains(set, profile) {
-			*p = append(*p, profile)
-		}
-	}
+	*p = slices.DeleteFunc(slices.Clone(allProfiles), func(profile Profile) bool { return !slices.Contains(set, profile) })
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"time"
 
 	"felix/internal/optional"
@@ -45,28 +46,10 @@ func (z *Sizes) SetFrom(given workload.Sizes) {
 	z.WarmupTime = given.WarmupTime
 	z.Seed = optional.Or(given.Seed, workload.DefaultSeed)
 	if given.ConnStats != nil {
-		z.ConnStats = negativeIfZero(*given.ConnStats)
+		z.ConnStats = cmp.Or(*given.ConnStats, -1) // the user's "0 = off" is "< 0 = off" in Sizes
 	}
 	if given.TraceEvery != nil {
-		z.TraceEvery = negativeIfZero(*given.TraceEvery)
-	}
-}
-
-// negativeIfZero translates the user's "0 = off" to the "< 0 = off" of Sizes.
-func negativeIfZero[T ~int64](interval T) T {
-	if interval == 0 {
-		return -1
-	}
-	return interval
-}
-
-// setDefaults fills in the fields whose zero value stands for a fixed default.
-func (z *Sizes) setDefaults() {
-	if z.IdleTimeout == 0 {
-		z.IdleTimeout = workload.DefaultIdleTimeout
-	}
-	if z.MaxDeliveries == 0 {
-		z.MaxDeliveries = workload.DefaultMaxDeliveries
+		z.TraceEvery = cmp.Or(*given.TraceEvery, -1)
 	}
 }
 

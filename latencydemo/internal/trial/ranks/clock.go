@@ -79,20 +79,6 @@ func (c *remoteClock) compare(roundTrips int) (cluster.Offset, error) {
 	return cluster.MeasureClock(c.conn, c.now, roundTrips)
 }
 
-// compareBefore measures the offset by which the trial corrects the timestamps of this clock.
-func (c *remoteClock) compareBefore() (err error) {
-	c.before, err = c.compare(clockRoundTrips)
-	return err
-}
-
-// compareAfter measures the offset again after the trial. If that fails, c.after stays nil, and maxError
-// reports the error of this clock as unknown.
-func (c *remoteClock) compareAfter() {
-	if offset, err := c.compare(clockRoundTrips); err == nil {
-		c.after = &offset
-	}
-}
-
 // maxError returns by how much a corrected timestamp of this clock can be wrong: the uncertainty of a
 // comparison, which is half a round trip, plus the drift between the two comparisons. A nil c stands for
 // the clock of rank 0, which is the reference and so has no error.
@@ -115,7 +101,10 @@ func (r *Leader) CompareClocks() {
 	}
 	for _, m := range r.peers {
 		if m.child.Healthy() {
-			m.clock.compareAfter()
+			// After a failure, maxError reports the error of this clock as unknown.
+			if offset, err := m.clock.compare(clockRoundTrips); err == nil {
+				m.clock.after = &offset
+			}
 		}
 	}
 }

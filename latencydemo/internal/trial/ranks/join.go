@@ -43,16 +43,11 @@ func Join(ctx context.Context, p *plan.Plan) error {
 	clk := conns[plan.ClockConnName(rank)]
 	control := conns[plan.RankName(rank)]
 	running.Go(func() {
-		// AnswerClock returns when rank 0 has ended the trial or died. Either way, obeyRank0 must end.
+		// AnswerClock returns when rank 0 has ended the trial or died. Either way, PlayRank must end.
 		_ = cluster.AnswerClock(clk, clock.New().Now, clockTimeout)
 		_ = control.NetConn().Close()
 	})
-	return obeyRank0(ctx, p, control)
-}
-
-// obeyRank0 executes the commands for this rank itself, such as reserving its machine, until rank 0
-// stops it. Only rank 0 ends a trial, so the cancellation of ctx is merely reported to rank 0.
-func obeyRank0(ctx context.Context, p *plan.Plan, control *cluster.Conn) error {
+	// Only rank 0 ends a trial, so the cancellation of ctx is merely reported to it.
 	stopped, err := child.PlayRank(ctx, plan.RankName(p.Cluster.Rank), control)
 	if !stopped {
 		return fmt.Errorf("rank 0 at %s is gone, or has given up", p.Cluster.Coordinator)
@@ -122,7 +117,10 @@ func forward(conn *cluster.Conn, process role.Process) {
 		exit = err.Error()
 	}
 	close(ended)
-	sendExitStatus(conn, exit)
+	// The exit status begins a new line, because the process's own last line may be incomplete.
+	text, _ := json.Marshal(role.Line{Exit: exit}) // cannot fail: plain data
+	_, _ = fmt.Fprintf(conn, "\n%s\n", text)
+	_ = conn.CloseWrite()
 }
 
 // forwardInput copies the commands of rank 0 to the process. When there are no more, it closes the
@@ -137,12 +135,4 @@ func forwardInput(conn *cluster.Conn, process role.Process, ended <-chan struct{
 		process.Kill()
 	}
 	_, _ = io.Copy(io.Discard, conn) // until rank 0 has closed the connection
-}
-
-// sendExitStatus tells rank 0 how a process has ended, as the last line on its connection. It starts a
-// new line first, because the process's own last line may be incomplete.
-func sendExitStatus(conn *cluster.Conn, exit string) {
-	text, _ := json.Marshal(role.Line{Exit: exit}) // cannot fail: plain data
-	_, _ = fmt.Fprintf(conn, "\n%s\n", text)
-	_ = conn.CloseWrite()
 }

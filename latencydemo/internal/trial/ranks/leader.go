@@ -116,7 +116,7 @@ func (r *Leader) checkHello(h cluster.Hello) error {
 		return fmt.Errorf("--rank %d: want 1 to %d", h.Rank, len(r.Layout)-1)
 	case buildsConflict(h.Build, r.self.Build):
 		return fmt.Errorf("rank %d runs another build of latencydemo", h.Rank)
-	case commitsConflict(h.Commit, r.self.Commit):
+	case h.Commit != "" && r.self.Commit != "" && h.Commit != r.self.Commit:
 		return fmt.Errorf("rank %d runs commit %s of latencydemo, not %s",
 			h.Rank, phrase.ShortHash(h.Commit), phrase.ShortHash(r.self.Commit))
 	case h.Task != r.self.Task || !slices.Contains(r.ConnNames(h.Rank), h.Part):
@@ -137,11 +137,6 @@ func buildsConflict(a, b string) bool {
 	return platformA == platformB && a != b
 }
 
-// commitsConflict reports whether two commits are both known, and differ.
-func commitsConflict(a, b string) bool {
-	return a != "" && b != "" && a != b
-}
-
 // Reserve compares each rank's clock with the local clock and sends the rank its
 // configuration. It then has the first rank on each machine reserve that machine.
 func (r *Leader) Reserve(
@@ -149,7 +144,8 @@ func (r *Leader) Reserve(
 ) error {
 	reserved := map[string]bool{r.self.Host.Hardware(): true} // rank 0 has reserved its own machine
 	for _, m := range r.peers {
-		if err := m.clock.compareBefore(); err != nil {
+		var err error
+		if m.clock.before, err = m.clock.compare(clockRoundTrips); err != nil {
 			return fmt.Errorf("%s on %s: %w", plan.RankName(m.rank), m.host.Name, err)
 		}
 		c, _, err := startChild(ctx, plan.RankName(m.rank), role.Doc{Rank: true})
@@ -159,23 +155,16 @@ func (r *Leader) Reserve(
 		m.child = c
 		if machine := m.host.Hardware(); !reserved[machine] {
 			reserved[machine] = true
-			if err := r.reserveMachineOf(ctx, m); err != nil {
+			command := role.WordReserve
+			if r.OnlyRankOn(m.host) {
+				command += " 1" // the argument 1 tells the rank that it has the machine to itself
+			}
+			if _, err := c.Ask(ctx, command); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
-}
-
-// reserveMachineOf has m lock its machine against other measurements and, if the plan asks for
-// that, keep the processors from halting.
-func (r *Leader) reserveMachineOf(ctx context.Context, m *peer) error {
-	command := role.WordReserve
-	if r.OnlyRankOn(m.host) {
-		command += " 1" // the argument 1 tells the rank that it has the machine to itself
-	}
-	_, err := m.child.Ask(ctx, command)
-	return err
 }
 
 // Close stops the own processes of the other ranks with stop, and keeps their results. It then closes all connections, which

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 )
@@ -137,11 +138,7 @@ func IncreasePtr(now, was *uint64) *int64 {
 	if now == nil {
 		return nil
 	}
-	n := int64(*now)
-	if was != nil {
-		n -= int64(*was)
-	}
-	return &n
+	return new(Increase(*now, optional.OrZero(was)))
 }
 
 // Minus returns now-was, or nil if either value is nil (unknown).
@@ -168,7 +165,8 @@ func SettledCounters(ctx context.Context, b BrokerSide) (*ServerCounts, error) {
 		return counts, err
 	}
 	deadline := time.Now().Add(settleTimeout)
-	for counts != nil && counts.anyHeld() && time.Now().Before(deadline) {
+	holds := func(s BrokerSubscription) bool { return s.Held > 0 }
+	for counts != nil && slices.ContainsFunc(counts.Subscriptions, holds) && time.Now().Before(deadline) {
 		Sleep(ctx, settleEvery)
 		newer, err := b.Counters(ctx)
 		if err != nil {
@@ -177,11 +175,6 @@ func SettledCounters(ctx context.Context, b BrokerSide) (*ServerCounts, error) {
 		counts = newer
 	}
 	return counts, nil
-}
-
-// anyHeld reports whether the broker still holds messages for a subscription.
-func (c *ServerCounts) anyHeld() bool {
-	return slices.ContainsFunc(c.Subscriptions, func(s BrokerSubscription) bool { return s.Held > 0 })
 }
 
 // WakeupsOf returns the wake-up counters of the broker loop named place. They are zero if c is nil or has no such loop.

@@ -30,7 +30,7 @@ func StartLocal(name string, stderr io.Writer) (*LocalProcess, error) {
 	cmd := exec.Command(binary, Arg, name)
 	cmd.Stderr = stderr
 	// The runner has already applied the FELIX_* variables to the settings that it sends. They must not apply twice.
-	cmd.Env = slices.DeleteFunc(os.Environ(), isFelixVariable)
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "FELIX_") })
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -44,8 +44,6 @@ func StartLocal(name string, stderr io.Writer) (*LocalProcess, error) {
 	}
 	return &LocalProcess{Reader: stdout, WriteCloser: stdin, cmd: cmd}, nil
 }
-
-func isFelixVariable(entry string) bool { return strings.HasPrefix(entry, "FELIX_") }
 
 // LocalProcess is a child of this process. The child exits when its stdin closes, so it cannot outlive the runner: if the runner
 // is killed, the kernel closes the pipe.

@@ -28,7 +28,9 @@ func Place(c *workload.Case, process string, sharing int) (before Placement, err
 		want.procs = autoProcs(c, len(want.cpus), runtime.GOMAXPROCS(0), sharing)
 	}
 	if len(want.cpus) > 0 {
-		before.cpus, err = swapAffinity(want.cpus)
+		if before.cpus, err = sched.Affinity(); err == nil {
+			err = sched.SetAffinity(want.cpus)
+		}
 		if err != nil {
 			return Placement{}, cli.Usagef(plan.CPUsHint, "--cpus %s for the %s: %w", c.CPUs, process, err)
 		}
@@ -37,15 +39,6 @@ func Place(c *workload.Case, process string, sharing int) (before Placement, err
 		before.procs = runtime.GOMAXPROCS(want.procs)
 	}
 	return before, nil
-}
-
-// swapAffinity confines this process to cpus, and returns the processors that it could use before.
-func swapAffinity(cpus []int) ([]int, error) {
-	previous, err := sched.Affinity()
-	if err != nil {
-		return nil, err
-	}
-	return previous, sched.SetAffinity(cpus)
 }
 
 // Restore applies the previous values that place has returned.

@@ -60,23 +60,17 @@ func (p *Process) Freeze() {
 	if p.after != nil {
 		return
 	}
-	usage := host.ReadUsage()
-	p.after = &usage
+	p.after = new(host.ReadUsage())
 	p.Machine.freeze()
-	p.readSchedulingSettings()
-	if p.gapWatch != nil {
-		p.gaps = p.gapLines(p.gapWatch.Stop())
-	}
-	p.Profiler.end()
-}
-
-// readSchedulingSettings notes how this process is scheduled. A setting that cannot be read stays nil.
-func (p *Process) readSchedulingSettings() {
 	p.gomaxprocs = runtime.GOMAXPROCS(0)
 	p.cpus, _ = sched.Affinity()
 	if slack, err := sched.TimerSlack(); err == nil {
 		p.timerSlack = new(slack.Nanoseconds())
 	}
+	if p.gapWatch != nil {
+		p.gaps = p.gapLines(p.gapWatch.Stop())
+	}
+	p.Profiler.end()
 }
 
 // Result returns the measurements. It calls freeze first, in case the accounting is still running.

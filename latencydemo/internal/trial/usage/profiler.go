@@ -87,15 +87,15 @@ func (p *profiler) end() {
 	}
 	if p.wants(plan.ProfileBlock) {
 		runtime.SetBlockProfileRate(0)
-		p.keepError(plan.ProfileBlock, p.snapshot(plan.ProfileBlock))
+		p.snapshot(plan.ProfileBlock)
 	}
 	if p.wants(plan.ProfileMutex) {
 		runtime.SetMutexProfileFraction(0)
-		p.keepError(plan.ProfileMutex, p.snapshot(plan.ProfileMutex))
+		p.snapshot(plan.ProfileMutex)
 	}
 	if p.wants(plan.ProfileHeap) {
 		runtime.GC() // a heap profile shows the state after the last collection
-		p.keepError(plan.ProfileHeap, p.snapshot(plan.ProfileHeap))
+		p.snapshot(plan.ProfileHeap)
 	}
 }
 
@@ -131,15 +131,11 @@ func (p *profiler) startFile(profile plan.Profile, start func(io.Writer) error) 
 }
 
 // snapshot writes a profile that the runtime has collected.
-func (p *profiler) snapshot(profile plan.Profile) error {
-	f, err := os.Create(p.partName(profile))
-	if err != nil {
-		return err
+func (p *profiler) snapshot(profile plan.Profile) {
+	write := func(w io.Writer) error { return pprof.Lookup(string(profile)).WriteTo(w, 0) }
+	if f := p.startFile(profile, write); f != nil {
+		p.keepError(profile, p.finishFile(profile, f))
 	}
-	if err := pprof.Lookup(string(profile)).WriteTo(f, 0); err != nil {
-		return errors.Join(err, f.Close())
-	}
-	return p.finishFile(profile, f)
 }
 
 // partName returns the temporary path that a profile has until it is complete.

@@ -36,10 +36,6 @@ type endpoint struct {
 	err   error
 }
 
-func newEndpoint(ctx context.Context, address string) *endpoint {
-	return &endpoint{ctx: ctx, address: address, ended: make(chan struct{})}
-}
-
 // profileURL returns the URL of one part. address may name the server, the index of its profiles, or the CPU profile.
 func profileURL(address string) (*url.URL, error) {
 	u, err := url.Parse(address)

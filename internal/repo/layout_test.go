@@ -196,9 +196,11 @@ var packageRules = []packageRule{
 	{path: "latencydemo/systems/redis", floor: assembly, imports: []string{
 		"internal/runrecord", "internal/workload", "latencydemo/driver", "latencydemo/systems/internal/clients"}},
 	{path: "latencydemo/systems/kafka", floor: assembly, imports: []string{
-		"internal/quantity", "latencydemo/driver", "latencydemo/systems/internal/disk"}},
+		"internal/quantity", "latencydemo/driver", "latencydemo/systems/internal/clients",
+		"latencydemo/systems/internal/disk"}},
 	{path: "latencydemo/systems/rabbitmq", floor: assembly, imports: []string{
-		"internal/host", "internal/quantity", "latencydemo/driver", "latencydemo/systems/internal/disk"}},
+		"internal/host", "internal/quantity", "latencydemo/driver", "latencydemo/systems/internal/clients",
+		"latencydemo/systems/internal/disk"}},
 	{path: "latencydemo/systems", floor: assembly, imports: []string{
 		"latencydemo/systems/kafka", "latencydemo/systems/mqtt", "latencydemo/systems/nats", "latencydemo/systems/rabbitmq",
 		"latencydemo/systems/redis"}},

@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 )
 
 // bufferBytes is the default of buffer.memory in Kafka's Java producer.
@@ -64,12 +64,8 @@ func (system) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 		}
 		p.producers = append(p.producers, &producer{client: client, failure: p.Failure, room: semaphore.NewWeighted(capacity), capacity: capacity})
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(driver.MaxDials(len(p.producers)))
-	for _, producer := range p.producers {
-		g.Go(func() error { return producer.open(ctx, config) })
-	}
-	if err := g.Wait(); err != nil {
+	open := func(ctx context.Context, i int) error { return p.producers[i].open(ctx, config) }
+	if err := clients.ForEach(ctx, len(p.producers), driver.MaxDials(len(p.producers)), open); err != nil {
 		p.disconnect()
 		return nil, err
 	}

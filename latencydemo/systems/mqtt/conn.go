@@ -17,6 +17,7 @@ import (
 	"github.com/eclipse/paho.golang/paho/session"
 	"github.com/eclipse/paho.golang/paho/session/state"
 
+	"felix/internal/optional"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 )
@@ -126,10 +127,7 @@ func (c *conn5) subscribeTo(ctx context.Context, topic string, qos, retainHandli
 
 // sendQuota returns how many publishes with QoS 1 or 2 a server with these limits allows to be unacknowledged.
 func sendQuota(limits *paho.ConnackProperties) int {
-	if limits.ReceiveMaximum == nil {
-		return math.MaxUint16
-	}
-	return int(*limits.ReceiveMaximum)
+	return int(optional.Or(limits.ReceiveMaximum, math.MaxUint16))
 }
 
 func (c *conn5) publish(ctx context.Context, topic string, qos byte, batch func() [][]byte) (wait func() error, err error) {

@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,11 +48,7 @@ func dial(s *driver.Server, hooks connHooks) (*nats.Conn, error) {
 		return nil, err
 	}
 	opts.ClosedCB = func(c *nats.Conn) {
-		err := lastError(c)
-		if err == nil {
-			err = errors.New("the server closed the connection")
-		}
-		hooks.onClosed(err)
+		hooks.onClosed(cmp.Or(lastError(c), errors.New("the server closed the connection")))
 	}
 	opts.AsyncErrorCB = func(_ *nats.Conn, _ *nats.Subscription, err error) {
 		if hooks.reconnect && !errors.Is(err, nats.ErrPermissionViolation) {

@@ -90,11 +90,7 @@ func storingStream(ctx context.Context, t *driver.Trial, s *driver.Server) (stre
 	}
 	storing := make([]string, len(s.Streams)) // by subject
 	// A user of core NATS need not have access to JetStream, so an error only means that the answer is unknown.
-	_ = askServer(ctx, s, func(ctx context.Context, conn *nats.Conn) error {
-		js, err := jetstream.New(conn)
-		if err != nil {
-			return err
-		}
+	_ = askJetStream(ctx, s, func(ctx context.Context, js jetstream.JetStream) error {
 		return clients.ForEach(ctx, len(s.Streams), clients.ChecksAtOnce, func(ctx context.Context, i int) (err error) {
 			ctx, cancel := context.WithTimeout(ctx, clients.ConnectTimeout) // a cluster without a leader never answers
 			defer cancel()

@@ -12,9 +12,10 @@ import (
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
-	"golang.org/x/sync/errgroup"
 
+	"felix/internal/optional"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 )
 
 const (
@@ -54,7 +55,7 @@ func dial(ctx context.Context, s *driver.Server, wrap func(net.Conn) net.Conn) (
 		if s.TLS == nil && c.socket.gotTLSAlert.Load() {
 			return nil, driver.ErrNeedsTLS
 		}
-		return nil, loginError(err, config.Vhost, c.socket.readError())
+		return nil, loginError(err, config.Vhost, optional.OrZero(c.socket.readErr.Load()))
 	}
 	return c, nil
 }
@@ -95,7 +96,7 @@ func loginError(err error, vhost string, readErr error) error {
 // dialAll opens n connections with dialOne. If one fails, it closes the others.
 func dialAll(ctx context.Context, n int, dialOne func(ctx context.Context, i int) (*conn, error)) ([]*conn, error) {
 	conns := make([]*conn, n)
-	err := inParallel(ctx, n, driver.MaxDials(n), func(ctx context.Context, i int) (err error) {
+	err := clients.ForEach(ctx, n, driver.MaxDials(n), func(_ context.Context, i int) (err error) {
 		conns[i], err = dialOne(ctx, i)
 		return err
 	})
@@ -104,21 +105,6 @@ func dialAll(ctx context.Context, n int, dialOne func(ctx context.Context, i int
 		return nil, err
 	}
 	return conns, nil
-}
-
-// inParallel calls do for 0 to n-1, at most limit at once, and stops at the first error.
-func inParallel(ctx context.Context, n, limit int, do func(ctx context.Context, i int) error) error {
-	g, failed := errgroup.WithContext(ctx)
-	g.SetLimit(limit)
-	for i := range n {
-		g.Go(func() error {
-			if err := failed.Err(); err != nil {
-				return err
-			}
-			return do(ctx, i)
-		})
-	}
-	return g.Wait()
 }
 
 func closeAll(ctx context.Context, conns []*conn) error {
@@ -162,8 +148,7 @@ type socket struct {
 	held bool   // whether Write collects in out
 	out  []byte // what is not sent yet
 
-	readMu  sync.Mutex
-	readErr error
+	readErr atomic.Pointer[error]
 
 	greeted     bool        // whether the server has sent anything; only Read uses it
 	gotTLSAlert atomic.Bool // whether it began with one, which is how a port for TLS answers plain AMQP
@@ -177,17 +162,9 @@ func (s *socket) Read(b []byte) (int, error) {
 		s.gotTLSAlert.Store(b[0] == tlsAlert)
 	}
 	if err != nil {
-		s.readMu.Lock()
-		s.readErr = err
-		s.readMu.Unlock()
+		s.readErr.Store(new(err))
 	}
 	return n, err
-}
-
-func (s *socket) readError() error {
-	s.readMu.Lock()
-	defer s.readMu.Unlock()
-	return s.readErr
 }
 
 func (s *socket) Write(b []byte) (int, error) {

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 )
 
 // queueExpiry is how long the server keeps a queue without a consumer. It clears what a killed trial has left behind: an
@@ -127,19 +129,16 @@ func deleteAll(ctx context.Context, s *driver.Server, exchanges []string, queues
 		}
 		return err
 	}
-	err = inParallel(ctx, len(exchanges)*queuesEach, atOnce, func(ctx context.Context, i int) error {
+	err = clients.ForEach(ctx, len(exchanges)*queuesEach, atOnce, func(_ context.Context, i int) error {
 		return onChannel(ctx, func(ch *amqp.Channel) error {
 			_, err := ch.QueueDelete(queueName(exchanges[i/queuesEach], i%queuesEach), false, false, false)
 			return err
 		})
 	})
 	if err == nil {
-		err = inParallel(ctx, len(exchanges), atOnce, func(ctx context.Context, i int) error {
+		err = clients.ForEach(ctx, len(exchanges), atOnce, func(_ context.Context, i int) error {
 			return onChannel(ctx, func(ch *amqp.Channel) error { return ch.ExchangeDelete(exchanges[i], false, false) })
 		})
 	}
-	if closeErr := c.close(ctx); err == nil {
-		err = closeErr
-	}
-	return err
+	return cmp.Or(err, c.close(ctx))
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/optional"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -267,12 +268,10 @@ func (t *Trials) stageNames() []string {
 	var names []string
 	for _, r := range slices.Concat(t.Base, t.Head) {
 		for i := range r.Stages {
-			if !slices.Contains(names, r.Stages[i].Name) {
-				names = append(names, r.Stages[i].Name)
-			}
+			names = append(names, r.Stages[i].Name)
 		}
 	}
-	return names
+	return phrase.Distinct(names)
 }
 
 // stageMicros returns the median or p99 of a stage in microseconds, or NaN if the trial has none.
@@ -290,25 +289,20 @@ func stageMicros(r *runrecord.Record, name string, useP99 bool) float64 {
 // compareCounters compares every counter in the records, such as CPU times and packet counts, in
 // order of first appearance.
 func (t *Trials) compareCounters() []Change {
-	values := map[quantity]map[*runrecord.Record]float64{}
+	values := map[quantity]map[*runrecord.Record]*float64{}
 	var order []quantity
 	for _, r := range slices.Concat(t.Base, t.Head) {
 		for _, x := range readings(r) {
 			if values[x.quantity] == nil {
-				values[x.quantity] = map[*runrecord.Record]float64{}
+				values[x.quantity] = map[*runrecord.Record]*float64{}
 				order = append(order, x.quantity)
 			}
-			values[x.quantity][r] = x.value
+			values[x.quantity][r] = &x.value
 		}
 	}
 	var out []Change
 	for _, q := range order {
-		s := t.values(func(r *runrecord.Record) float64 {
-			if v, has := values[q][r]; has {
-				return v
-			}
-			return math.NaN()
-		})
+		s := t.values(func(r *runrecord.Record) float64 { return optional.OrNaN(values[q][r]) })
 		if s.n() > 0 {
 			out = append(out, compare(q, s))
 		}

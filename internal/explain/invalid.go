@@ -101,24 +101,17 @@ func lossySteps(trials []*runrecord.Record) []Step {
 	var totals []Step
 	for _, r := range trials {
 		for _, step := range stepsOf(r) {
-			totals = addStep(totals, step)
+			if i := slices.IndexFunc(totals, func(s Step) bool { return s.From == step.From && s.To == step.To }); i >= 0 {
+				totals[i].Missing += step.Missing
+				totals[i].Of += step.Of
+			} else {
+				totals = append(totals, step)
+			}
 		}
 	}
 	lossy := slices.DeleteFunc(totals, func(s Step) bool { return s.Missing == 0 })
 	slices.SortStableFunc(lossy, func(a, b Step) int { return cmp.Compare(b.Missing, a.Missing) })
 	return lossy
-}
-
-// addStep adds step to the total with the same ends, or appends it if there is none.
-func addStep(totals []Step, step Step) []Step {
-	for i := range totals {
-		if totals[i].From == step.From && totals[i].To == step.To {
-			totals[i].Missing += step.Missing
-			totals[i].Of += step.Of
-			return totals
-		}
-	}
-	return append(totals, step)
 }
 
 // stepsOf compares each known counter of a trial with the one before it. For example, if 100

@@ -59,7 +59,11 @@ func (x *Explanation) WriteMarkdown(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("\n### Why\n\n")
 	for _, p := range x.Paragraphs() {
-		for i, line := range p.markdownLines() {
+		for i, sentence := range p.Lines {
+			line := markup.Block(markup.Escape(sentence))
+			if p.holdsCommands() {
+				line = markup.Code(sentence)
+			}
 			if i == 0 {
 				fmt.Fprintf(&b, "- **%s** %s\n", p.Label, line)
 			} else {
@@ -69,19 +73,6 @@ func (x *Explanation) WriteMarkdown(w io.Writer) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
-}
-
-// markdownLines returns the paragraph's text with Markdown syntax escaped, or its commands as code.
-func (p Paragraph) markdownLines() []string {
-	var lines []string
-	for _, sentence := range p.Lines {
-		if p.holdsCommands() {
-			lines = append(lines, markup.Code(sentence))
-		} else {
-			lines = append(lines, markup.Block(markup.Escape(sentence)))
-		}
-	}
-	return lines
 }
 
 // WriteJSON writes the explanation as one JSON document, including the details that the text omits.

@@ -37,6 +37,11 @@ const (
 // topicOrName returns the topic of the quantity, or its name if it has no topic.
 func (q *quantity) topicOrName() string { return cmp.Or(q.topic, q.name) }
 
+// named returns a quantity with the topic, kind and direction of q.
+func (q *quantity) named(name string, minDelta float64) quantity {
+	return quantity{name: name, topic: q.topic, kind: q.kind, slower: q.slower, minDelta: minDelta}
+}
+
 // Kind classifies a quantity by its role in a slowdown. The kinds are ordered from cause to effect:
 // a change of an earlier kind can cause a change of a later kind, but not the other way round. For
 // example, small writes (Writing) lead to emptier packets (Packing) and so to more CPU time (Work).

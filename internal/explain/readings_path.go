@@ -2,6 +2,7 @@ package explain
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"felix/internal/optional"
@@ -17,6 +18,8 @@ const (
 	wakeupTopic = "sizes of reads and writes"
 )
 
+var losses = quantity{topic: lossTopic, kind: Loss, slower: ifHigher}
+
 // readDirection adds the statistics of the connections to the broker, or of those to the subscribers.
 func (t *trialReader) readDirection(d *direction) {
 	t.readPacketLoss(d)
@@ -26,46 +29,20 @@ func (t *trialReader) readDirection(d *direction) {
 
 func (t *trialReader) readPacketLoss(d *direction) {
 	addLoss := func(name string, lost float64) {
-		t.add(amount{1000 * lost / d.packets, "per 1000"}, quantity{
-			name:     name,
-			topic:    lossTopic,
-			kind:     Loss,
-			slower:   ifHigher,
-			minDelta: 0.5,
-		})
+		t.add(amount{1000 * lost / d.packets, "per 1000"}, losses.named(name, 0.5))
 	}
 	addLoss("packets lost in the receiving kernel", d.lostInKernel)
 	addLoss("packets lost in the receiver's own queue", d.lostInOwnQueue)
 	addLoss("packets lost on the path", d.lostOnPath)
-	t.add(t.countPerSecond(d.congestions), quantity{
-		name:     congestions,
-		topic:    lossTopic,
-		kind:     Loss,
-		slower:   ifHigher,
-		minDelta: 2,
-	})
+	t.add(t.countPerSecond(d.congestions), losses.named(congestions, 2))
 }
 
 func (t *trialReader) readPacking(d *direction) {
 	const topic = "packets"
-	t.add(inBytes(d.mtu), quantity{
-		name:   "MTU",
-		topic:  topic,
-		kind:   Packing,
-		slower: ifLower,
-	})
-	t.add(inBytes(d.bytes/d.datagrams), quantity{
-		name:   "bytes a datagram",
-		topic:  topic,
-		kind:   Packing,
-		slower: ifLower,
-	})
-	t.add(amount{value: d.datagrams / d.sendCalls}, quantity{
-		name:   "datagrams a send call",
-		topic:  topic,
-		kind:   Packing,
-		slower: ifLower,
-	})
+	packing := quantity{topic: topic, kind: Packing, slower: ifLower}
+	t.add(inBytes(d.mtu), packing.named("MTU", 0))
+	t.add(inBytes(d.bytes/d.datagrams), packing.named("bytes a datagram", 0))
+	t.add(amount{value: d.datagrams / d.sendCalls}, packing.named("datagrams a send call", 0))
 	t.add(t.bytesPerWork(d.bytes), quantity{
 		name:   "bytes on the wire",
 		topic:  topic,
@@ -82,6 +59,7 @@ func (t *trialReader) readPacking(d *direction) {
 
 func (t *trialReader) readRoundTrips(d *direction) {
 	const topic = "round trips and windows"
+	standing := quantity{topic: topic, kind: Standing, slower: onlySymptom}
 	t.add(t.percentOfTime(d.writeNs), quantity{
 		name:     writeTime,
 		topic:    topic,
@@ -89,46 +67,16 @@ func (t *trialReader) readRoundTrips(d *direction) {
 		slower:   onlySymptom,
 		minDelta: 3,
 	})
-	t.add(inKilobytes(d.cwnd), quantity{
-		name:     "congestion window",
-		topic:    topic,
-		kind:     Standing,
-		slower:   onlySymptom,
-		minDelta: 20,
-	})
-	t.add(inMicroseconds(d.rttNs), quantity{
-		name:     "round trip",
-		topic:    topic,
-		kind:     Standing,
-		slower:   onlySymptom,
-		minDelta: 20,
-	})
-	t.add(inKilobytes(d.queued), quantity{
-		name:     "queued in flight",
-		topic:    topic,
-		kind:     Standing,
-		slower:   onlySymptom,
-		minDelta: 20,
-	})
+	t.add(inKilobytes(d.cwnd), standing.named("congestion window", 20))
+	t.add(inMicroseconds(d.rttNs), standing.named("round trip", 20))
+	t.add(inKilobytes(d.queued), standing.named("queued in flight", 20))
 }
 
 // readQueue adds how many messages a queue lost, how long it blocked, and how full it got.
 func (t *trialReader) readQueue(c *runrecord.Checkpoint) {
 	const topic = "queues"
-	t.add(t.countPerWork(optional.OrNaN(c.Dropped)), quantity{
-		name:     "messages dropped",
-		topic:    lossTopic,
-		kind:     Loss,
-		slower:   ifHigher,
-		minDelta: 0.001,
-	})
-	t.add(t.countPerWork(optional.OrNaN(c.Rejected)), quantity{
-		name:     "messages refused",
-		topic:    lossTopic,
-		kind:     Loss,
-		slower:   ifHigher,
-		minDelta: 0.001,
-	})
+	t.add(t.countPerWork(optional.OrNaN(c.Dropped)), losses.named("messages dropped", 0.001))
+	t.add(t.countPerWork(optional.OrNaN(c.Rejected)), losses.named("messages refused", 0.001))
 	t.add(t.percentOfTime(optional.OrNaN(c.BlockedNs)), quantity{
 		name:     fullTime,
 		topic:    topic,
@@ -257,13 +205,7 @@ func directions(r *runrecord.Record) []direction {
 		}
 	}
 
-	var used []direction
-	for _, d := range []direction{up, down} {
-		if d.packets > 0 {
-			used = append(used, d)
-		}
-	}
-	return used
+	return slices.DeleteFunc([]direction{up, down}, func(d direction) bool { return d.packets <= 0 })
 }
 
 // add includes the statistics of c, the sending end of a connection.
@@ -276,10 +218,7 @@ func (d *direction) add(c *runrecord.Conn) {
 	d.congestions += optional.OrNaN(c.CongestionEvents)
 	d.queued += optional.OrNaN(c.StandingQueueBytes)
 
-	var lost runrecord.LostBy // all counts unknown
-	if c.LostBy != nil {
-		lost = *c.LostBy
-	}
+	lost := optional.OrZero(c.LostBy) // without it, all counts are unknown
 	d.lostInKernel += optional.OrNaN(lost.Kernel)
 	d.lostInOwnQueue += optional.OrNaN(lost.OwnQueue)
 	d.lostOnPath += optional.OrNaN(lost.Path)

@@ -9,22 +9,10 @@ import (
 
 // readMachine adds how busy the benchmark kept the machine, and how much else disturbed it.
 func (t *trialReader) readMachine(r *runrecord.Record) {
-	const topic = "the rest of the machine"
+	others := quantity{topic: "the rest of the machine", kind: Machine, slower: ifHigher}
 	if noise := r.Host.Noise; noise != nil {
-		t.add(inPercent(optional.OrNaN(noise.OthersCPU)), quantity{
-			name:     "CPU time that other programs used",
-			topic:    topic,
-			kind:     Machine,
-			slower:   ifHigher,
-			minDelta: 5,
-		})
-		t.add(inPercent(optional.OrNaN(noise.Steal)), quantity{
-			name:     "CPU time that other virtual machines took",
-			topic:    topic,
-			kind:     Machine,
-			slower:   ifHigher,
-			minDelta: 2,
-		})
+		t.add(inPercent(optional.OrNaN(noise.OthersCPU)), others.named("CPU time that other programs used", 5))
+		t.add(inPercent(optional.OrNaN(noise.Steal)), others.named("CPU time that other virtual machines took", 2))
 	}
 	cpuSeconds := (r.UserNs() + r.SystemNs()) / 1e9
 	t.add(amount{value: cpuSeconds / t.seconds}, quantity{
@@ -32,13 +20,7 @@ func (t *trialReader) readMachine(r *runrecord.Record) {
 		kind:   Waiting,
 		slower: ifLower,
 	})
-	t.add(inMicroseconds(optional.OrNaN(r.Host.WakeNs)), quantity{
-		name:     "time to wake a thread",
-		topic:    topic,
-		kind:     Machine,
-		slower:   ifHigher,
-		minDelta: 10,
-	})
+	t.add(inMicroseconds(optional.OrNaN(r.Host.WakeNs)), others.named("time to wake a thread", 10))
 }
 
 // readProcess adds the resources that one process used.
@@ -56,33 +38,17 @@ func (t *trialReader) readProcess(p *runrecord.Process) {
 }
 
 func (t *trialReader) readCPUTime(p *runrecord.Process) {
+	cpu := quantity{topic: cpuTime, kind: Work, slower: ifHigher}
 	userNs := optional.OrNaN(p.UserNs)
 	systemNs := optional.OrNaN(p.SystemNs)
-	t.add(t.timePerWork(userNs+systemNs), quantity{
-		name:   cpuTime,
-		kind:   Work,
-		slower: ifHigher,
-	})
-	t.add(t.timePerWork(systemNs), quantity{
-		name:   "CPU time in the kernel",
-		topic:  cpuTime,
-		kind:   Work,
-		slower: ifHigher,
-	})
+	t.add(t.timePerWork(userNs+systemNs), cpu.named(cpuTime, 0))
+	t.add(t.timePerWork(systemNs), cpu.named("CPU time in the kernel", 0))
 }
 
 func (t *trialReader) readAllocations(p *runrecord.Process) {
-	t.add(t.countPerWork(optional.OrNaN(p.Allocs)), quantity{
-		name:   allocations,
-		kind:   Work,
-		slower: ifHigher,
-	})
-	t.add(t.bytesPerWork(optional.OrNaN(p.AllocBytes)), quantity{
-		name:   "allocated memory",
-		topic:  allocations,
-		kind:   Work,
-		slower: ifHigher,
-	})
+	heap := quantity{topic: allocations, kind: Work, slower: ifHigher}
+	t.add(t.countPerWork(optional.OrNaN(p.Allocs)), heap.named(allocations, 0))
+	t.add(t.bytesPerWork(optional.OrNaN(p.AllocBytes)), heap.named("allocated memory", 0))
 	t.add(t.timePerSecond(optional.OrNaN(p.GCPauseNs)), quantity{
 		name:     "pauses for garbage collection",
 		topic:    "garbage collection",
@@ -93,19 +59,9 @@ func (t *trialReader) readAllocations(p *runrecord.Process) {
 }
 
 func (t *trialReader) readScheduling(p *runrecord.Process) {
-	t.add(t.countPerWork(optional.OrNaN(p.VoluntarySwitches)), quantity{
-		name:   "context switches because it waited",
-		topic:  "context switches",
-		kind:   Waiting,
-		slower: ifHigher,
-	})
-	t.add(t.countPerWork(optional.OrNaN(p.InvoluntarySwitches)), quantity{
-		name:     "context switches because another program ran",
-		topic:    "context switches",
-		kind:     Waiting,
-		slower:   ifHigher,
-		minDelta: 0.05,
-	})
+	switches := quantity{topic: "context switches", kind: Waiting, slower: ifHigher}
+	t.add(t.countPerWork(optional.OrNaN(p.VoluntarySwitches)), switches.named("context switches because it waited", 0))
+	t.add(t.countPerWork(optional.OrNaN(p.InvoluntarySwitches)), switches.named("context switches because another program ran", 0.05))
 	t.add(inMicroseconds(optional.OrNaN(p.SchedLatencyP99Ns)), quantity{
 		name:     "p99 of the wait of a goroutine for a CPU",
 		topic:    "waits for a CPU",

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -60,10 +61,7 @@ func sameSession(a, b *runrecord.Record) bool { return knownAndEqual(a.SessionID
 func knownAndEqual(a, b *string) bool { return a != nil && b != nil && *a == *b }
 
 func clientBuild(r *runrecord.Record) *runrecord.Build {
-	if r.BenchBuild != nil {
-		return r.BenchBuild
-	}
-	return &r.Build
+	return cmp.Or(r.BenchBuild, &r.Build)
 }
 
 // clientFacts returns the workload and the settings that decide what the clients do.

@@ -246,16 +246,11 @@ func StagesOf(session, name string, r *runrecord.Record) (RunStages, bool) {
 	}
 	total := 0.0
 	for _, stage := range r.Stages {
-		p := BarPart{Name: stage.Name}
-		if stage.MeanNs != nil {
-			p.Value = max(0, float64(*stage.MeanNs))
-		}
+		p := BarPart{Name: stage.Name, Value: max(0, float64(optional.OrZero(stage.MeanNs)))}
 		total += p.Value
 		s.parts = append(s.parts, p)
 	}
-	if r.Traces != nil {
-		s.deliveries = r.Traces.Whole
-	}
+	s.deliveries = optional.OrZero(r.Traces).Whole
 	return s, s.deliveries > 0 && total > 0
 }
 
@@ -294,11 +289,7 @@ func (g *gallery) stages(runs []RunStages) {
 // preferLatency returns the runs that measure latency or, if all measure queueing delay, those.
 // quantity says which it is.
 func preferLatency(runs []RunStages) (chosen []RunStages, quantity string) {
-	for _, r := range runs {
-		if !r.shape.Queueing {
-			chosen = append(chosen, r)
-		}
-	}
+	chosen = slices.DeleteFunc(slices.Clone(runs), func(r RunStages) bool { return r.shape.Queueing })
 	if len(chosen) == 0 {
 		return runs, "queueing delay"
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -131,7 +132,11 @@ func factorsOf(caseName string, payload int) workload.Key {
 // factorsBesidesCase returns, for each cell in list, the factors that distinguish it from other cells
 // of the same case: its conditions, and its build and settings if those vary.
 func factorsBesidesCase(list []cells.Cell) []workload.Key {
-	builds := distinctBuildsPerArm(list)
+	builds := map[string][]string{} // the distinct ones, by arm
+	for i := range list {
+		arm := list[i].Arm
+		builds[arm] = phrase.Distinct(append(builds[arm], buildOf(&list[i])))
+	}
 	factors := make([]workload.Key, len(list))
 	for i := range list {
 		c := &list[i]
@@ -175,27 +180,10 @@ func mayLoseUnexpectedly(c *cells.Cell) bool {
 	return c.Lossless != "" && c.Lossless != runrecord.LosslessYes
 }
 
-func distinctBuildsPerArm(list []cells.Cell) map[string][]string {
-	builds := map[string][]string{}
-	for i := range list {
-		arm := list[i].Arm
-		build := buildOf(&list[i])
-		if !slices.Contains(builds[arm], build) {
-			builds[arm] = append(builds[arm], build)
-		}
-	}
-	return builds
-}
-
 // buildOf returns a short id of the cell's build, or "" if nothing is known about it.
 func buildOf(c *cells.Cell) string {
 	const idLen = 8
-	for _, id := range []*string{c.Build.BinarySHA256, c.Build.TreeDigest, c.Build.Commit} {
-		if id != nil {
-			return shortDigest(*id, idLen)
-		}
-	}
-	return ""
+	return shortDigest(optional.OrZero(cmp.Or(c.Build.BinarySHA256, c.Build.TreeDigest, c.Build.Commit)), idLen)
 }
 
 // numberLookalikes finds the cells that agree in case, host and factors, and so differ only in their

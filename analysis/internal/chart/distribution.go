@@ -277,12 +277,7 @@ func (s *cellSet) distributions(g *gallery) {
 		}
 		return
 	}
-	var drawable []cell
-	for _, c := range s.cells {
-		if c.hasLatencySamples() {
-			drawable = append(drawable, c)
-		}
-	}
+	drawable := slices.DeleteFunc(slices.Clone(s.cells), func(c cell) bool { return !c.hasLatencySamples() })
 	if len(drawable) > 0 {
 		g.distribution(sampleEvenly(drawable, MostLines), newCellSet(drawable).varies, s.source())
 	}

@@ -288,6 +288,11 @@ func SourceOf(session string, b *runrecord.Build, host string) string {
 
 func orUnknown(s string) string { return cmp.Or(s, "unknown") }
 
+// nonEmpty returns texts without the empty ones.
+func nonEmpty(texts ...string) []string {
+	return slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return text == "" })
+}
+
 // shortDigest truncates a hexadecimal digest to maxLen characters. A string with a space or a dash is
 // taken to be a name, and is returned unchanged.
 func shortDigest(s string, maxLen int) string {
@@ -343,34 +348,16 @@ const (
 // caveat returns the line above a plot, which describes the load and says what its message times mean.
 // The line is to be emphasised if the plot shows queueing delays, which look like latencies.
 func (s Shape) caveat(showsTimes bool) (text string, emphasise bool) {
-	if showsTimes {
-		return s.timesThenLoad(), s.Queueing
+	parts := []string{s.Load, "its times are latencies of single messages"}
+	switch { // above a plot of times, their meaning comes first
+	case showsTimes && s.Queueing:
+		parts = []string{"queueing delay (NOT per-message latency): the generator keeps the queues full", s.Load}
+	case showsTimes:
+		parts = []string{"latency of single messages", s.Load}
+	case s.Queueing:
+		parts[1] = "its times are queueing delay (NOT per-message latency)"
 	}
-	return s.loadThenTimes(), false
-}
-
-// timesThenLoad words the caveat for a plot of times, where their meaning matters most.
-func (s Shape) timesThenLoad() string {
-	times := "latency of single messages"
-	if s.Queueing {
-		times = "queueing delay (NOT per-message latency): the generator keeps the queues full"
-	}
-	if s.Load == "" {
-		return times
-	}
-	return times + " · " + s.Load
-}
-
-// loadThenTimes words the caveat for a plot of other values, such as rates.
-func (s Shape) loadThenTimes() string {
-	times := "its times are latencies of single messages"
-	if s.Queueing {
-		times = "its times are queueing delay (NOT per-message latency)"
-	}
-	if s.Load == "" {
-		return times
-	}
-	return s.Load + " · " + times
+	return strings.Join(nonEmpty(parts...), " · "), showsTimes && s.Queueing
 }
 
 // quantity returns the name of the measured times, for an axis label.

@@ -1,6 +1,7 @@
 package chart
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -215,10 +216,7 @@ func (l *levelsPlot) xLabel() string {
 }
 
 func (l *levelsPlot) yLabel() string {
-	quantity := l.Measure
-	if quantity == "" {
-		quantity = l.Shape.quantity()
-	}
+	quantity := cmp.Or(l.Measure, l.Shape.quantity())
 	return fmt.Sprintf("%s (%s)", quantity, l.Unit.axis("log scale"))
 }
 

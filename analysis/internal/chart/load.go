@@ -53,13 +53,7 @@ func (f *Load) frame(width vg.Length) (frame, string) {
 
 // measuredRateCount returns the number of distinct offered rates at which messages were delivered.
 func (f *Load) measuredRateCount() int {
-	rates := map[float64]bool{}
-	for _, c := range f.Cells {
-		if valueOf(c, c.Rate).plottable() {
-			rates[c.Case.Rate] = true
-		}
-	}
-	return len(rates)
+	return distinctRateCount(slices.DeleteFunc(slices.Clone(f.Cells), func(c *cells.Cell) bool { return !valueOf(c, c.Rate).plottable() }))
 }
 
 func loadFootnotes(values []Value) []string {
@@ -173,10 +167,10 @@ func (s *cellSet) loads(g *gallery) {
 	isOpenLoop := func(c cell) bool { return c.Case.Load == workload.LoadOpen }
 	formKey := func(c cell) string { return fmt.Sprint(c.Case.Overload, c.shape.Queueing) }
 	for _, grp := range s.groups(isOpenLoop, formKey, rateFactor) {
-		if distinctRateCount(grp.cells) < minLevels {
+		f := newLoad(grp)
+		if distinctRateCount(f.Cells) < minLevels {
 			continue // the overview picture is enough
 		}
-		f := newLoad(grp)
 		if grp.cells[0].Case.Overload {
 			f.Title = plateauTitle(grp.cells)
 			g.add("overload", f)
@@ -188,7 +182,7 @@ func (s *cellSet) loads(g *gallery) {
 	}
 }
 
-func distinctRateCount(list []cell) int {
+func distinctRateCount(list []*cells.Cell) int {
 	rates := map[float64]bool{}
 	for _, c := range list {
 		rates[c.Case.Rate] = true

@@ -69,7 +69,7 @@ func (s *cellSet) overview(g *gallery) {
 	f := &Trials{About: About{Title: "Every trial", Caption: s.overviewCaption(), Source: s.source()}}
 	var ranges []string
 	for _, kind := range metricKinds {
-		list := s.ofKind(kind)
+		list := slices.DeleteFunc(slices.Clone(s.cells), func(c cell) bool { return c.metricKind() != kind })
 		if len(list) == 0 {
 			continue
 		}
@@ -99,17 +99,6 @@ func (s *cellSet) overviewCaption() string {
 		caption += " All cells: " + sharedFactors + "."
 	}
 	return caption
-}
-
-// ofKind returns the cells whose main metric is of the given kind.
-func (s *cellSet) ofKind(kind metricKind) []cell {
-	var list []cell
-	for _, c := range s.cells {
-		if c.metricKind() == kind {
-			list = append(list, c)
-		}
-	}
-	return list
 }
 
 // panelOf returns a panel of the overview, with one row per cell.

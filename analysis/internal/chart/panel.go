@@ -160,10 +160,7 @@ func fillBelow(c draw.Canvas, line []vg.Point, bottom vg.Length) {
 		return
 	}
 	first, last := line[0], line[len(line)-1]
-	outline := []vg.Point{{X: first.X, Y: bottom}}
-	outline = append(outline, line...)
-	outline = append(outline, vg.Point{X: last.X, Y: bottom})
-	c.FillPolygon(areaFill, outline)
+	c.FillPolygon(areaFill, slices.Concat([]vg.Point{{X: first.X, Y: bottom}}, line, []vg.Point{{X: last.X, Y: bottom}}))
 }
 
 // segments converts l to canvas coordinates and splits it at every gap. Some segments may be empty.

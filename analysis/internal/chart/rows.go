@@ -123,11 +123,9 @@ func fitsOnLastLine(lines []styled, label styled, width vg.Length) bool {
 func joinInSmallType(labels []styled, width vg.Length) []styled {
 	var texts []string
 	for _, label := range labels {
-		if label.text != "" {
-			texts = append(texts, label.text)
-		}
+		texts = append(texts, label.text)
 	}
-	joined := styled{style: smallStyle, text: strings.Join(texts, " · ")}
+	joined := styled{style: smallStyle, text: strings.Join(nonEmpty(texts...), " · ")}
 	return wrapAll([]styled{joined}, width)
 }
 

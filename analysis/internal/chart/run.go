@@ -189,9 +189,7 @@ func lossesOf(r *runrecord.Record) []Loss {
 
 // trialText identifies the run and gives its status, such as "trial 3, run 05f82e89, valid".
 func trialText(r *runrecord.Record) string {
-	const idSuffixLen = 8
-	idSuffix := r.RunID[max(0, len(r.RunID)-idSuffixLen):]
-	text := "run " + idSuffix + ", " + runStatus(r)
+	text := "run " + runrecord.ShortID(r.RunID) + ", " + runStatus(r)
 	if r.Trial == nil {
 		return text
 	}

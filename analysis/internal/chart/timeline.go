@@ -3,6 +3,7 @@ package chart
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -172,12 +173,7 @@ func (f *Timeline) endSeconds() float64 {
 // lossDecreased reports whether the cumulative count of lost packets ever fell, which happens when a
 // packet that was declared lost arrives after all.
 func (f *Timeline) lossDecreased() bool {
-	for i := 1; i < len(f.Samples); i++ {
-		if f.Samples[i].PacketsLost < f.Samples[i-1].PacketsLost {
-			return true
-		}
-	}
-	return false
+	return !slices.IsSortedFunc(f.Samples, func(a, b ConnSample) int { return cmp.Compare(a.PacketsLost, b.PacketsLost) })
 }
 
 // constant returns the value of a step panel, such as the MTU, if that value never changes.

@@ -386,10 +386,7 @@ func (r TrialRow) slowLabel() string {
 }
 
 func (r TrialRow) remarks() string {
-	var remarks []string
-	if r.Ceiling != "" {
-		remarks = append(remarks, r.Ceiling)
-	}
+	remarks := nonEmpty(r.Ceiling)
 	for _, mark := range slices.Concat(r.Cell.Marks, r.Cell.Caveats) {
 		remarks = append(remarks, string(mark))
 	}
@@ -462,19 +459,15 @@ func clampedX(c draw.Canvas, x scale, v float64) vg.Length {
 // gutterTally returns one counted mark for each kind of trial in the gutter. A mark per trial would
 // overlap.
 func gutterTally(zeros, unknown int) string {
-	var marks []string
-	if zeros > 0 {
-		marks = append(marks, countedMark("0", zeros))
-	}
-	if unknown > 0 {
-		marks = append(marks, countedMark("×", unknown))
-	}
-	return strings.Join(marks, " ")
+	return strings.Join(nonEmpty(countedMark("0", zeros), countedMark("×", unknown)), " ")
 }
 
-// countedMark returns mark, followed by n if it stands for several trials: "0 (3)".
+// countedMark returns mark, followed by n if it stands for several trials: "0 (3)". It returns "" for none.
 func countedMark(mark string, n int) string {
-	if n == 1 {
+	switch n {
+	case 0:
+		return ""
+	case 1:
 		return mark
 	}
 	return fmt.Sprintf("%s (%d)", mark, n)

@@ -101,14 +101,7 @@ func whyEmpty(values []Value, noun string) string {
 
 // explainMarks returns footnotes for the kinds of marks that occur in values.
 func explainMarks(values []Value) []string {
-	var notes []string
-	if note := plottedMarksNote(values); note != "" {
-		notes = append(notes, note)
-	}
-	if note := absenceMarksNote(values); note != "" {
-		notes = append(notes, note)
-	}
-	return notes
+	return nonEmpty(plottedMarksNote(values), absenceMarksNote(values))
 }
 
 // plottedMarksNote explains interval bars and hollow markers. It returns "" if nothing needs explaining.

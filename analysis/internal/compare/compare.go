@@ -8,7 +8,6 @@ import (
 	"felix/internal/cells"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
-	"felix/internal/workload"
 )
 
 // Side is base or head. If levels of a factor are compared, both sides hold the same session.
@@ -126,12 +125,6 @@ func commonName(c *cells.Cell, base, head Side) string {
 		return base.nameOf(c)
 	}
 	return c.Qualify(c.Key)
-}
-
-// withoutFactors removes the given factors from name. For example, "payload=256 fanout=10" without
-// payload is "fanout=10".
-func withoutFactors(name string, factors []string) string {
-	return workload.ParseKey(name).Without(factors...).String()
 }
 
 // shortenNames removes the words that all cell names share from c.Rows and c.Missing, and stores them

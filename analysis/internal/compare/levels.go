@@ -13,6 +13,7 @@ import (
 	"felix/internal/cells"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
+	"felix/internal/workload"
 )
 
 // Levels compares the values of one parameter within a session, such as payload=256 and payload=4096.
@@ -107,10 +108,6 @@ type group struct {
 	ambiguous map[string]bool        // levels that have several cells, and are therefore not compared
 }
 
-func newGroup(name string) *group {
-	return &group{name: name, cells: map[string]*cells.Cell{}, ambiguous: map[string]bool{}}
-}
-
 // add makes c the cell of a level. A second cell at the same level makes the level ambiguous.
 func (g *group) add(level string, c *cells.Cell) {
 	if g.cells[level] != nil || g.ambiguous[level] {
@@ -147,10 +144,10 @@ func groupCells(s Side, factor string) (groups []*group, levels []string) {
 		if !slices.Contains(levels, level) {
 			levels = append(levels, level)
 		}
-		name := withoutFactors(s.nameOf(c), ignored)
+		name := workload.ParseKey(s.nameOf(c)).Without(ignored...).String()
 		key := groupKey(c, name, factor)
 		if byKey[key] == nil {
-			byKey[key] = newGroup(name)
+			byKey[key] = &group{name: name, cells: map[string]*cells.Cell{}, ambiguous: map[string]bool{}}
 			groups = append(groups, byKey[key])
 		}
 		byKey[key].add(level, c)
@@ -191,7 +188,7 @@ func (b Best) MarshalText() ([]byte, error) { return []byte(b.Text), nil }
 // Among many levels, one often comes out on top by chance. The sentence therefore calls a level the
 // best only if it is significantly better than its rivals: its neighbours and the reference level.
 func (g *group) describeBestLevel(sessionLevels []string, factor, reference string) Best {
-	levels := g.presentLevels(sessionLevels)
+	levels := slices.DeleteFunc(slices.Clone(sessionLevels), func(level string) bool { return g.cells[level] == nil })
 	if len(levels) < 2 {
 		return Best{}
 	}
@@ -224,17 +221,6 @@ func (g *group) describeBestLevel(sessionLevels []string, factor, reference stri
 	}
 	return Best{Text: fmt.Sprintf("best %s: %s, by %s; significantly better than %s",
 		subject, top, metricLabel, strings.Join(rivals, " and "))}
-}
-
-// presentLevels returns those of the levels at which the group has a cell.
-func (g *group) presentLevels(levels []string) []string {
-	var present []string
-	for _, level := range levels {
-		if g.cells[level] != nil {
-			present = append(present, level)
-		}
-	}
-	return present
 }
 
 // indexOfBestMedian returns the index of the level with the best median, or -1 if none has a median.

@@ -138,16 +138,11 @@ func (m *Matched) whyNotJudged() string {
 
 // describeDistortingFlags returns a text such as "built with race", or "" if both builds are plain.
 func describeDistortingFlags(base, head *cells.Cell) string {
-	baseFlags, headFlags := distortingFlags(base), distortingFlags(head)
-	switch {
-	case baseFlags == "" && headFlags == "":
+	flags := slices.DeleteFunc([]string{distortingFlags(base), distortingFlags(head)}, func(f string) bool { return f == "" })
+	if len(flags) == 0 {
 		return ""
-	case baseFlags == "" || baseFlags == headFlags:
-		return "built with " + headFlags
-	case headFlags == "":
-		return "built with " + baseFlags
 	}
-	return "built with " + baseFlags + " or " + headFlags
+	return "built with " + strings.Join(slices.Compact(flags), " or ")
 }
 
 // distortingFlags names the build flags that distort figures, as "race+coverage", or returns "".

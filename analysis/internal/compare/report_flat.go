@@ -84,10 +84,7 @@ func jsonSideOf(s *Side) jsonSide {
 }
 
 func emptyIfNil[T any](list []T) []T {
-	if list == nil {
-		return []T{}
-	}
-	return list
+	return append([]T{}, list...)
 }
 
 func (c *Comparison) flatRows() []flat.Row {

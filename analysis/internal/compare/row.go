@@ -105,13 +105,7 @@ func (r *Row) countSlow(againstBase bool) {
 
 // countSlowerThan sets Slow and SlowOf from the speeds of the side's trials.
 func (s *SideResult) countSlowerThan(limit float64, speeds []float64) {
-	s.SlowOf = len(speeds)
-	s.Slow = 0
-	for _, speed := range speeds {
-		if speed < limit {
-			s.Slow++
-		}
-	}
+	s.Slow, s.SlowOf = stat.CountBelow(speeds, limit), len(speeds)
 }
 
 // speeds converts values of the metric so that higher is better. It omits latencies of 0, which have no
@@ -241,10 +235,7 @@ func valuesByPair(c *cells.Cell, metric runrecord.Metric) map[int]trialValue {
 // finding, and within a rank by descending effect size.
 func (c *Comparison) sortRows() {
 	slices.SortStableFunc(c.Rows, func(a, b Row) int {
-		if a.rank() != b.rank() {
-			return cmp.Compare(a.rank(), b.rank())
-		}
-		return cmp.Compare(b.effectSize(), a.effectSize())
+		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(b.effectSize(), a.effectSize()))
 	})
 }
 

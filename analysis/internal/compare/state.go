@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -43,10 +44,7 @@ func (s State) String() string {
 
 // shortID returns the first n characters of id, or "unknown" if id is empty.
 func shortID(id string, n int) string {
-	if id == "" {
-		return "unknown"
-	}
-	return id[:min(len(id), n)]
+	return cmp.Or(id[:min(len(id), n)], "unknown")
 }
 
 // Matches reports whether word selects the state: whether it is the arm, or a prefix of one of the IDs.

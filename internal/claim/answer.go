@@ -3,6 +3,7 @@ package claim
 import (
 	"math"
 
+	"felix/internal/optional"
 	"felix/internal/stat"
 )
 
@@ -110,7 +111,5 @@ func (s *Side) missingOffload(remeasured *Side) string {
 
 // turnedOff reports whether a feature is known to have gone from on to off. Nil means unknown.
 func turnedOff(before, now *bool) bool {
-	wasOn := before != nil && *before
-	isOff := now != nil && !*now
-	return wasOn && isOff
+	return optional.OrZero(before) && !optional.Or(now, true)
 }

@@ -223,18 +223,8 @@ func comparisons(records []*runrecord.Record, experiment *gate.Experiment, arms 
 	if arms != "" {
 		return nil, choiceErrorf("arms %s: the session has no arms", arms)
 	}
-	var ended []*runrecord.Record
-	paired := false
-	for _, r := range records {
-		if r.Interrupted {
-			continue
-		}
-		ended = append(ended, r)
-		if r.Pair != nil {
-			paired = true
-		}
-	}
-	if paired {
+	ended := slices.DeleteFunc(slices.Clone(records), func(r *runrecord.Record) bool { return r.Interrupted })
+	if slices.ContainsFunc(ended, func(r *runrecord.Record) bool { return r.Pair != nil }) {
 		return withProbes(ended)
 	}
 	return singleTrials(ended)
@@ -376,13 +366,11 @@ func singleTrials(records []*runrecord.Record) ([]comparison, error) {
 // side returns a Side with the configuration needed to repeat the trial r on another machine.
 // The caller adds the values.
 func (c *comparison) side(name string, r *runrecord.Record) (Side, error) {
-	if err := checkNoFileSettings("broker", r.Config.Broker); err != nil {
-		return Side{}, err
-	}
-	if err := checkNoFileSettings("client", r.Config.Client); err != nil {
-		return Side{}, err
-	}
-	if err := checkNoFileSettings("transport", r.Config.Transport); err != nil {
+	if err := cmp.Or(
+		checkNoFileSettings("broker", r.Config.Broker),
+		checkNoFileSettings("client", r.Config.Client),
+		checkNoFileSettings("transport", r.Config.Transport),
+	); err != nil {
 		return Side{}, err
 	}
 	sizes, found := c.sizesInGrid(name, r.Case.Key)
@@ -440,10 +428,8 @@ func sizesOfTrial(r *runrecord.Record) workload.Sizes {
 		Warmup:          r.Case.Warmup,
 		WarmupTime:      time.Duration(r.Case.WarmupNs),
 		Total:           optional.OrZero(r.Case.Total),
+		Duration:        time.Duration(optional.OrZero(r.Case.DurationNs)),
 		AllowUndersized: r.SizeGrade == string(workload.GradeUndersized),
-	}
-	if r.Case.DurationNs != nil {
-		sizes.Duration = time.Duration(*r.Case.DurationNs)
 	}
 	if r.Case.MaxDeliveries != workload.DefaultMaxDeliveries {
 		sizes.MaxDeliveries = r.Case.MaxDeliveries

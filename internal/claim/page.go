@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 
 	"felix/internal/runrecord"
 )
@@ -253,16 +254,22 @@ func CheckPages(dir string, paths ...string) (problems []Problem, quoted int, er
 	if err != nil {
 		return nil, 0, err
 	}
-	claims := claimCache{dir: dir, byName: map[string]cachedClaim{}}
+	claims := map[string]func() (*Claim, error){} // by name; each is read and checked once
+	find := func(name string) (*Claim, error) {
+		if claims[name] == nil {
+			claims[name] = sync.OnceValues(func() (*Claim, error) { return readChecked(filepath.Join(dir, name+".json")) })
+		}
+		return claims[name]()
+	}
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			return nil, 0, err
 		}
 		page := Page{Name: file, Text: string(text)}
-		problems = append(problems, page.Check(claims.find)...)
+		problems = append(problems, page.Check(find)...)
 	}
-	return problems, len(claims.byName), nil
+	return problems, len(claims), nil
 }
 
 // markdownFiles replaces each directory in paths with the *.md files in the directory. Other paths
@@ -285,26 +292,6 @@ func markdownFiles(paths []string) ([]string, error) {
 		files = append(files, matches...)
 	}
 	return files, nil
-}
-
-// claimCache reads and verifies each claim only once, because many figures can quote one claim.
-type claimCache struct {
-	dir    string
-	byName map[string]cachedClaim
-}
-
-type cachedClaim struct {
-	claim *Claim
-	err   error
-}
-
-func (c *claimCache) find(name string) (*Claim, error) {
-	entry, cached := c.byName[name]
-	if !cached {
-		entry.claim, entry.err = readChecked(filepath.Join(c.dir, name+".json"))
-		c.byName[name] = entry
-	}
-	return entry.claim, entry.err
 }
 
 // readChecked reads a claim and verifies it against the records of its session. An unreadable

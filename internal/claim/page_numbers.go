@@ -83,15 +83,7 @@ func (c *Claim) hasAmount(quoted quotedNumber) bool {
 		unit = display.UnitOf(c.Unit, slices.Max(amounts)).Name
 	}
 	scale, known := unitScales[c.Unit][unit]
-	if !known {
-		return false
-	}
-	for _, amount := range amounts {
-		if quoted.matches(amount / scale) {
-			return true
-		}
-	}
-	return false
+	return known && slices.ContainsFunc(amounts, func(amount float64) bool { return quoted.matches(amount / scale) })
 }
 
 // amounts returns the absolute figures of the claim, in c.Unit.

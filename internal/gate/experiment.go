@@ -142,11 +142,10 @@ func (x *Experiment) Write(dir string) error {
 		a.Set, a.Serve = a.MaskedSet(), secret.Command(a.Serve)
 	}
 	text, err := json.MarshalIndent(&stored, "", "  ")
-	if err != nil {
-		return fmt.Errorf("write %s: %w", runrecord.ExperimentFile, err)
+	if err == nil {
+		err = os.WriteFile(filepath.Join(dir, runrecord.ExperimentFile), append(text, '\n'), 0o644)
 	}
-	name := filepath.Join(dir, runrecord.ExperimentFile)
-	if err := os.WriteFile(name, append(text, '\n'), 0o644); err != nil {
+	if err != nil {
 		return fmt.Errorf("write %s: %w", runrecord.ExperimentFile, err)
 	}
 	return nil

@@ -118,7 +118,12 @@ func (in *explainInput) addVerdict(result Result) {
 	if !ok || in.base != in.experiment.Arms[0].Name {
 		return
 	}
-	in.markFailedMetrics(v.Metrics)
+	for _, m := range v.Metrics {
+		if m.Outcome == verdict.Fail {
+			cell := in.cell(m.Cell)
+			cell.KnownWorse = append(cell.KnownWorse, m.Metric)
+		}
+	}
 	for _, f := range v.Faults {
 		if cell := in.cell(f.Cell); f.Head > 0 && len(cell.HeadInvalid) > 0 && v.Faults.BlameHead() {
 			cell.OnlyHeadInvalid = true
@@ -128,15 +133,6 @@ func (in *explainInput) addVerdict(result Result) {
 		if mode.Regression {
 			extraCell := slowVersusFast(in.cell(mode.Cell), float64(mode.Limit))
 			in.cells = append(in.cells, extraCell)
-		}
-	}
-}
-
-func (in *explainInput) markFailedMetrics(metrics []verdict.MetricResult) {
-	for _, m := range metrics {
-		if m.Outcome == verdict.Fail {
-			cell := in.cell(m.Cell)
-			cell.KnownWorse = append(cell.KnownWorse, m.Metric)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"felix/internal/optional"
 	"felix/internal/settings"
 	"felix/internal/verdict"
 	"felix/internal/workload/grid"
@@ -129,17 +130,13 @@ func (f *file) spec(now time.Time) (verdict.Spec, error) {
 	for _, pairs := range f.Looks {
 		s.Looks = append(s.Looks, int(pairs))
 	}
-	var err error
-	if s.Alpha, err = nonZero("alpha", f.Alpha); err != nil {
-		return s, err
-	}
-	if s.FailMargin, err = nonZero("fail_margin", f.FailMargin); err != nil {
-		return s, err
-	}
-	if s.PassMargin, err = nonZero("pass_margin", f.PassMargin); err != nil {
-		return s, err
-	}
-	if s.MaxDropped, err = nonZero("max_dropped", f.MaxDropped); err != nil {
+	err := cmp.Or(
+		setNonZero(&s.Alpha, "alpha", f.Alpha),
+		setNonZero(&s.FailMargin, "fail_margin", f.FailMargin),
+		setNonZero(&s.PassMargin, "pass_margin", f.PassMargin),
+		setNonZero(&s.MaxDropped, "max_dropped", f.MaxDropped),
+	)
+	if err != nil {
 		return s, err
 	}
 	for _, m := range f.Metrics {
@@ -167,16 +164,14 @@ func (f *file) spec(now time.Time) (verdict.Spec, error) {
 	return s, err
 }
 
-// nonZero returns the value of an optional key, or 0 if the key is missing. A verdict.Spec reads 0
+// setNonZero sets field to the value of an optional key, or to 0 if it is missing. A verdict.Spec reads 0
 // as "use the default", so an explicit 0 is an error.
-func nonZero(key string, value *share) (float64, error) {
-	if value == nil {
-		return 0, nil
+func setNonZero(field *float64, key string, value *share) error {
+	if value != nil && *value == 0 {
+		return fmt.Errorf("%s 0: want more than 0", key)
 	}
-	if *value == 0 {
-		return 0, fmt.Errorf("%s 0: want more than 0", key)
-	}
-	return float64(*value), nil
+	*field = float64(optional.OrZero(value))
+	return nil
 }
 
 func parseWaivers(waivers []waiver) ([]verdict.Waiver, error) {

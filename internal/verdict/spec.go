@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -75,10 +76,7 @@ func (s Spec) Resolve() (Spec, error) {
 	if err := s.resolveFractions(); err != nil {
 		return s, err
 	}
-	if err := s.checkMetrics(); err != nil {
-		return s, err
-	}
-	if err := s.Margins.check(); err != nil {
+	if err := cmp.Or(s.checkMetrics(), s.Margins.check()); err != nil {
 		return s, err
 	}
 	for i := range s.Limits {
@@ -252,14 +250,9 @@ func GatedMetrics(requested []runrecord.Metric, c *runrecord.Case) []runrecord.M
 	return gated
 }
 
-// gateableMetrics returns the metrics that gates can judge.
-func gateableMetrics() []runrecord.Metric {
-	return slices.DeleteFunc(runrecord.Metrics(), func(m runrecord.Metric) bool { return m.Info().OnlyShown })
-}
-
 // checkGateable returns an error if m is unknown, or is a metric that is only shown and never judged.
 func checkGateable(m runrecord.Metric) error {
-	gateable := gateableMetrics()
+	gateable := slices.DeleteFunc(runrecord.Metrics(), func(m runrecord.Metric) bool { return m.Info().OnlyShown })
 	if slices.Contains(gateable, m) {
 		return nil
 	}

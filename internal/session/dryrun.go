@@ -156,9 +156,7 @@ func plannedCase(c *workload.Cell) runrecord.Case {
 		SendWindow:    sizes.SendWindow,
 		MaxDeliveries: cmp.Or(sizes.MaxDeliveries, workload.DefaultMaxDeliveries),
 		IdleTimeoutNs: int64(sizes.IdleTimeout),
-	}
-	if sizes.Seed != nil {
-		planned.Seed = *sizes.Seed
+		Seed:          optional.OrZero(sizes.Seed),
 	}
 	if sizes.Duration > 0 {
 		planned.DurationNs = new(int64(sizes.Duration))

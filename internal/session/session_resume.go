@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -64,10 +65,7 @@ func (s *Session) CheckSameCommit() error {
 
 // checkBinaries returns an error if the arm's binaries have changed since the session began.
 func (a *Arm) checkBinaries() error {
-	benchBuild := a.BenchBuild
-	if benchBuild == nil { // without a separate broker or server, a.Build describes a.Binary
-		benchBuild = &a.Build
-	}
+	benchBuild := cmp.Or(a.BenchBuild, &a.Build) // without a separate broker or server, a.Build describes a.Binary
 	err := checkSHA256(a.Binary, benchBuild.BinarySHA256)
 	if a.Broker != nil {
 		err = errors.Join(err, checkSHA256(a.Broker.Binary, a.Build.BinarySHA256))

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -136,12 +137,7 @@ func (s *Session) runInTurns(trials []Trial) ([]endedTrial, error) {
 		})
 	}
 	wg.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return nil, err
-		}
-	}
-	return ended, nil
+	return ended, cmp.Or(errs...)
 }
 
 // noiseForRecord converts n to the form that records store. It returns nil if the load is unknown.

@@ -80,10 +80,7 @@ func (r Repo) SuspectsInOrder(bad string, good []string) ([]string, error) {
 // listSuspects lists the suspects in the order that orderFlags select for git rev-list, and moves
 // bad to the end.
 func (r Repo) listSuspects(bad string, good []string, orderFlags ...string) ([]string, error) {
-	args := []string{"rev-list", "--ancestry-path"}
-	args = append(args, orderFlags...)
-	args = append(args, bad, "--not")
-	args = append(args, good...)
+	args := slices.Concat([]string{"rev-list", "--ancestry-path"}, orderFlags, []string{bad, "--not"}, good)
 	out, err := r.git().Run(args...)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package builds
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,10 +22,7 @@ func defaultSource() Source {
 	if canBuild() {
 		return Source{}
 	}
-	if file := beside(BenchFile); file != "" {
-		return Source{File: file}
-	}
-	return Source{File: onPath(BenchFile)}
+	return Source{File: cmp.Or(beside(BenchFile), onPath(BenchFile))}
 }
 
 // Analysis returns the command line that starts analysis. In a checkout, the one on the PATH may be older than the

@@ -114,8 +114,7 @@ func oldIdentity(text string) runrecord.Build {
 	group := func(name string) string { return m[oldVersion.SubexpIndex(name)] }
 	b.Commit = nilIfUnknown(group("commit"))
 	if b.Commit != nil {
-		dirty := group("dirty") != ""
-		b.Dirty = &dirty
+		b.Dirty = new(group("dirty") != "")
 	}
 	b.TreeDigest = nilIfUnknown(group("tree"))
 	b.BenchDigest = nilIfUnknown(group("bench"))

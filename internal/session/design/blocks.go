@@ -66,32 +66,18 @@ func blockOf(number, perBlock int) int {
 
 // nextSlot returns the first queued slot that needs an attempt.
 func (b *Blocks) nextSlot() (s session.Slot, found bool) {
-	if b.repeatRounds > 0 {
-		return b.nextRepeat()
-	}
-	return b.nextUnfilled()
-}
-
-// nextUnfilled drops the filled slots from the front of the queue and returns the slot after them.
-// That slot stays queued, because the attempt may fail.
-func (b *Blocks) nextUnfilled() (s session.Slot, found bool) {
 	for len(b.queue) > 0 {
-		if !b.Filled(b.queue[0]) {
-			return b.queue[0], true
+		s = b.queue[0]
+		if b.repeatRounds > 0 { // a round of repeats tries each slot once
+			b.queue = b.queue[1:]
+			return s, true
+		}
+		if !b.Filled(s) { // it stays in the queue until it is filled, so a failed trial is retried at once
+			return s, true
 		}
 		b.queue = b.queue[1:]
 	}
 	return session.Slot{}, false
-}
-
-// nextRepeat removes the first slot from the queue and returns it. A repeat is never retried.
-func (b *Blocks) nextRepeat() (s session.Slot, found bool) {
-	if len(b.queue) == 0 {
-		return session.Slot{}, false
-	}
-	s = b.queue[0]
-	b.queue = b.queue[1:]
-	return s, true
 }
 
 // startNextBlock queues the next block that has unfilled slots, and reports whether a block was

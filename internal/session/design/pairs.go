@@ -50,15 +50,14 @@ type trialKey struct {
 // comparison is over.
 func (p *Pairs) Next(done []session.Done) (t session.Trial, more bool) {
 	p.indexFinished(done)
-	for p.pair <= p.Pairs {
-		if !p.blockBegun && !p.beginBlock() {
-			return session.Trial{}, false
-		}
-		if next, found := p.nextInBlock(); found {
-			return next, true
+	for p.pair <= p.Pairs && (p.blockBegun || p.beginBlock()) {
+		for ; len(p.pendingCells) > 0; p.pendingCells = p.pendingCells[1:] {
+			if next, found := p.nextInCell(p.pendingCells[0]); found {
+				return next, true
+			}
 		}
 		if !p.endBlock() {
-			return session.Trial{}, false
+			break
 		}
 	}
 	return session.Trial{}, false
@@ -73,17 +72,6 @@ func (p *Pairs) beginBlock() bool {
 	}
 	p.blockBegun = true
 	return true
-}
-
-// nextInBlock returns the next trial of the current block, or false if all cells have completed it.
-func (p *Pairs) nextInBlock() (t session.Trial, found bool) {
-	for len(p.pendingCells) > 0 {
-		if next, found := p.nextInCell(p.pendingCells[0]); found {
-			return next, true
-		}
-		p.pendingCells = p.pendingCells[1:]
-	}
-	return session.Trial{}, false
 }
 
 // endBlock advances to the next block, and reports whether the comparison goes on.
@@ -171,12 +159,7 @@ func (p *Pairs) Order(cell, pair int) []string {
 
 // isComplete reports whether all arms have run their trial of a pair.
 func (p *Pairs) isComplete(cell, pair int) bool {
-	for _, a := range p.Arms {
-		if !p.finished[trialKey{a.Name, cell, pair}] {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(p.Arms, func(a *session.Arm) bool { return !p.finished[trialKey{a.Name, cell, pair}] })
 }
 
 // CompletePairs returns the number of complete pairs, summed over all cells and including the

@@ -92,11 +92,7 @@ func (s *gridSpec) checkCount() error {
 		}
 		total += cells
 		if total > maxCells {
-			return &settings.Error{
-				Where: s.where(block),
-				What:  fmt.Sprintf("more than %d cells", maxCells),
-				Hint:  "give factors fewer levels",
-			}
+			return errorIn(s.where(block), "give factors fewer levels", "more than %d cells", maxCells)
 		}
 	}
 	return nil
@@ -106,18 +102,12 @@ func (s *gridSpec) checkCount() error {
 func (s *gridSpec) checkDuplicate(first, second *expandedCell, afterSelect bool) error {
 	if !afterSelect {
 		firstLine := s.blocks[first.block].line
-		return &settings.Error{
-			Where: s.where(second.block),
-			What:  fmt.Sprintf("a cell occurs twice, first in the block of line %d: %s", firstLine, second.Key()),
-			Hint:  "remove the level from one of the blocks",
-		}
+		return errorIn(s.where(second.block), "remove the level from one of the blocks",
+			"a cell occurs twice, first in the block of line %d: %s", firstLine, second.Key())
 	}
 	if !slices.Equal(first.Sizes.Args(), second.Sizes.Args()) {
-		return &settings.Error{
-			Where: s.where(second.block),
-			What:  fmt.Sprintf("two blocks define the same cell with different sizes: %s", second.Key()),
-			Hint:  "write a grid file in which the cell occurs once",
-		}
+		return errorIn(s.where(second.block), "write a grid file in which the cell occurs once",
+			"two blocks define the same cell with different sizes: %s", second.Key())
 	}
 	return nil
 }
@@ -158,11 +148,8 @@ func (s *gridSpec) newCell(block int, chosen combination) (expandedCell, error) 
 		err = reading.Blame(err)
 	}
 	if err != nil {
-		return expandedCell{}, &settings.Error{
-			Where: s.whereInvalid(block, setBy, err),
-			What:  fmt.Sprintf("cell %s: %v", chosen, err),
-			Hint:  "move the cell to a block of its own, with levels that fit together",
-		}
+		return expandedCell{}, errorIn(s.whereInvalid(block, setBy, err), "move the cell to a block of its own, with levels that fit together",
+			"cell %s: %v", chosen, err)
 	}
 	return expandedCell{Cell: cell, block: block, stated: chosen.levelsByFactor()}, nil
 }
@@ -177,11 +164,8 @@ func (s *gridSpec) applyLevels(cell *workload.Cell, chosen combination) (map[str
 		}
 		for _, effect := range s.levels.effectsOf(choice) {
 			if earlier, duplicate := setBy[effect.factor]; duplicate {
-				return nil, &settings.Error{
-					Where: choice.where,
-					What:  fmt.Sprintf("%s is set twice: by %s and by %s", effect.factor, earlier, choice),
-					Hint:  "leave one of them out of the block",
-				}
+				return nil, errorIn(choice.where, "leave one of them out of the block",
+					"%s is set twice: by %s and by %s", effect.factor, earlier, choice)
 			}
 			if effect.factor == workloadFactor || effect.factor == scaleFactor { // left to applyWorkload
 				setBy[effect.factor] = effect
@@ -294,12 +278,9 @@ func (s *gridSpec) differingFactors(cells []expandedCell) []string {
 
 // differs reports whether the factor has different levels in different cells.
 func (s *gridSpec) differs(cells []expandedCell, factor string) bool {
-	for i := range cells {
-		if s.displayLevel(&cells[i], factor) != s.displayLevel(&cells[0], factor) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(cells, func(c expandedCell) bool {
+		return s.displayLevel(&c, factor) != s.displayLevel(&cells[0], factor)
+	})
 }
 
 func (s *gridSpec) cellName(c *expandedCell, factors []string) string {

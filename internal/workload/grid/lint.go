@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/settings"
 	"felix/internal/workload"
 )
 
@@ -23,10 +22,7 @@ func (g *Grid) Lint(describe func(*workload.Cell) (string, error)) error {
 		cell := &g.expanded[i]
 		config, err := describe(&cell.Cell)
 		if err != nil {
-			return &settings.Error{
-				Where: g.spec.where(cell.block),
-				What:  fmt.Sprintf("cell %s: %v", cell.Name, err),
-			}
+			return errorIn(g.spec.where(cell.block), "", "cell %s: %v", cell.Name, err)
 		}
 		factors := g.spec.blocks[cell.block].factors
 		for _, factor := range factors {
@@ -72,11 +68,8 @@ func noEffectError(factor factorSpec, first, second *expandedCell, otherLevels s
 	if otherLevels != "" {
 		message += " with " + otherLevels
 	}
-	return &settings.Error{
-		Where: factor.where,
-		What:  message,
-		Hint:  "leave the factor out of the block, or give it levels that differ",
-	}
+	return errorIn(factor.where, "leave the factor out of the block, or give it levels that differ",
+		"%s", message)
 }
 
 // checkUnusedLevels returns an error if the grid file defines a named level that no block uses.
@@ -88,11 +81,8 @@ func (s *gridSpec) checkUnusedLevels(defined Levels) error {
 				continue
 			}
 			assignments := defined.named[factor][level] // never empty
-			return &settings.Error{
-				Where: assignments[0].where,
-				What:  fmt.Sprintf("levels: no block uses %s %s", factor, level),
-				Hint:  "use it, or leave it out",
-			}
+			return errorIn(assignments[0].where, "use it, or leave it out",
+				"levels: no block uses %s %s", factor, level)
 		}
 	}
 	return nil

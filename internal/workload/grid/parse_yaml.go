@@ -29,7 +29,12 @@ func (d document) position(n *yaml.Node) string { return fmt.Sprintf("%s:%d", d.
 
 // errorAt returns an error at the position of n. The optional hint tells the user how to fix the problem.
 func (d document) errorAt(n *yaml.Node, hint, format string, args ...any) error {
-	return &settings.Error{Where: d.position(n), What: fmt.Sprintf(format, args...), Hint: hint}
+	return errorIn(d.position(n), hint, format, args...)
+}
+
+// errorIn returns an error at where, a position in a file or a flag.
+func errorIn(where, hint, format string, args ...any) error {
+	return &settings.Error{Where: where, What: fmt.Sprintf(format, args...), Hint: hint}
 }
 
 // root returns the content of the only YAML document in data.

@@ -1,11 +1,5 @@
 package grid
 
-import (
-	"fmt"
-
-	"felix/internal/settings"
-)
-
 // Question asks how a benchmark result changes with one parameter, and states in advance what to
 // conclude from each possible trend. Each block of a grid file can ask one question:
 //
@@ -50,11 +44,8 @@ func (g *Grid) questions(afterSelect bool) ([]Question, error) {
 			continue
 		}
 		if len(varied) != 1 || block.why == "" {
-			return nil, &settings.Error{
-				Where: g.spec.where(i),
-				What:  fmt.Sprintf("answers: the block varies %d factors", len(varied)),
-				Hint:  "a block with answers needs why, the question, and exactly one factor with several levels",
-			}
+			return nil, errorIn(g.spec.where(i), "a block with answers needs why, the question, and exactly one factor with several levels",
+				"answers: the block varies %d factors", len(varied))
 		}
 		block.askedFactor = varied[0]
 

@@ -1,12 +1,11 @@
 package grid
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-
-	"felix/internal/settings"
 )
 
 // Select adapts a grid to the --set and --only flags of the matrix command, so that the user need
@@ -50,10 +49,7 @@ func (s *gridSpec) withSetFlag(arg string) (*gridSpec, error) {
 	}
 	factor := factorSpec{name: name, where: flag}
 	for _, level := range levels {
-		if err := s.levels.check(name, level); err != nil {
-			return nil, flagError(flag, err)
-		}
-		if err := factor.add(level, s.levels); err != nil {
+		if err := cmp.Or(s.levels.check(name, level), factor.add(level, s.levels)); err != nil {
 			return nil, flagError(flag, err)
 		}
 	}
@@ -116,11 +112,7 @@ func (s *gridSpec) parseSelection(arg string) (factor string, levels []string, e
 
 // flagError attributes err to a flag, such as "--only fanout=1,10".
 func flagError(flag string, err error) error {
-	return &settings.Error{
-		Where: flag,
-		What:  err.Error(),
-		Hint:  "matrix run --dry-run lists the cells of a grid",
-	}
+	return errorIn(flag, "matrix run --dry-run lists the cells of a grid", "%v", err)
 }
 
 // filtered returns the cells of a grid that pass one --only flag. For "--only fanout=1,10", these are
@@ -143,13 +135,7 @@ func (s *gridSpec) filtered(cells []expandedCell, f filter) ([]expandedCell, err
 		}
 	}
 
-	var kept []expandedCell
-	for i := range cells {
-		if passes[s.displayLevel(&cells[i], f.factor)] {
-			kept = append(kept, cells[i])
-		}
-	}
-	return kept, nil
+	return slices.DeleteFunc(slices.Clone(cells), func(c expandedCell) bool { return !passes[s.displayLevel(&c, f.factor)] }), nil
 }
 
 // distinctLevels returns the levels of the factor that occur in cells, in order of appearance. A cell
@@ -179,12 +165,7 @@ func (s *gridSpec) match(f filter, level string) (wanted string, ok bool) {
 
 // missingLevelError reports that no cell has the wanted level, and lists the levels that do exist.
 func missingLevelError(factor, wanted string, existing []string) error {
-	var choices []string
-	for _, level := range existing {
-		if level != "" {
-			choices = append(choices, level)
-		}
-	}
+	choices := slices.DeleteFunc(slices.Clone(existing), func(level string) bool { return level == "" })
 	if len(choices) == 0 {
 		return fmt.Errorf("no cell has the factor %s", factor)
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"felix/internal/settings"
 	"felix/internal/workload"
 )
 
@@ -114,9 +113,6 @@ func (server *Server) fit(c workload.Case, stated func(factor string) bool) (wor
 
 // noCellLeft is the error of a grid in which no cell has a meaning against the server.
 func (s *gridSpec) noCellLeft(leftOut []string) error {
-	return &settings.Error{
-		Where: s.file,
-		What:  "no cell has a meaning against this server: " + leftOut[0],
-		Hint:  "choose another grid, or leave out the settings that only a server started by the bench has",
-	}
+	return errorIn(s.file, "choose another grid, or leave out the settings that only a server started by the bench has",
+		"no cell has a meaning against this server: %s", leftOut[0])
 }

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -40,9 +41,7 @@ func (c Case) Resolve() (Case, error) {
 	}
 	c.resolveAwake()
 	respellSettings(&c)
-	if c.Profile == "" {
-		c.Profile = DefaultProfile
-	}
+	c.Profile = cmp.Or(c.Profile, DefaultProfile)
 	return c, nil
 }
 

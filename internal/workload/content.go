@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -103,10 +104,7 @@ type RandomShare string
 
 // String returns the text that Set can parse.
 func (r RandomShare) String() string {
-	if r == "" {
-		return "1"
-	}
-	return string(r)
+	return cmp.Or(string(r), "1")
 }
 
 // Share returns the number.

@@ -231,6 +231,15 @@ func parseList[T any](existing []T, s string, parse func(string) (T, error)) ([]
 	return all, nil
 }
 
+// setList sets list to the result of parseList, unless that is an error.
+func setList[L ~[]T, T any](list *L, existing L, s string, parse func(string) (T, error)) error {
+	all, err := parseList([]T(existing), s, parse)
+	if err == nil {
+		*list = L(all)
+	}
+	return err
+}
+
 // parseNumber parses a count of at least minimum.
 func parseNumber(s string, minimum int64) (int64, error) {
 	n, err := quantity.ParseCount(s)

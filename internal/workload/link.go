@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -76,10 +77,7 @@ func (l Link) String() string {
 // Set parses "none" or a list of name=value properties. Omitted properties are 0.
 func (l *Link) Set(s string) error {
 	link, err := parseLink(s)
-	if err != nil {
-		return err
-	}
-	if err := link.check(); err != nil {
+	if err := cmp.Or(err, link.check()); err != nil {
 		return err
 	}
 	*l = link

@@ -59,12 +59,7 @@ func (v Stalls) String() string { return joinList(v) }
 
 // Set appends to the list, because the flag is repeatable.
 func (v *Stalls) Set(s string) error {
-	all, err := parseList(*v, s, parseStall)
-	if err != nil {
-		return err
-	}
-	*v = all
-	return nil
+	return setList(v, *v, s, parseStall)
 }
 
 // Type returns the format, for the flag's help.
@@ -74,12 +69,7 @@ func (v Stalls) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
 
 // UnmarshalText replaces all stalls.
 func (v *Stalls) UnmarshalText(b []byte) error {
-	var all Stalls
-	if err := all.Set(string(b)); err != nil {
-		return err
-	}
-	*v = all
-	return nil
+	return setList(v, nil, string(b), parseStall)
 }
 
 // Until returns the time from the end of the warm-up to the end of the last stall, or 0 if there is none.
@@ -141,12 +131,7 @@ func (v Slows) String() string { return joinList(v) }
 
 // Set appends to the list, because the flag is repeatable.
 func (v *Slows) Set(s string) error {
-	all, err := parseList(*v, s, parseSlow)
-	if err != nil {
-		return err
-	}
-	*v = all
-	return nil
+	return setList(v, *v, s, parseSlow)
 }
 
 // Type returns the format, for the flag's help.
@@ -156,12 +141,7 @@ func (v Slows) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
 
 // UnmarshalText replaces all slow subscribers.
 func (v *Slows) UnmarshalText(b []byte) error {
-	var all Slows
-	if err := all.Set(string(b)); err != nil {
-		return err
-	}
-	*v = all
-	return nil
+	return setList(v, nil, string(b), parseSlow)
 }
 
 // Of returns the rate limit, in bytes/s, of the subscriber with the given index within a stream, or
@@ -238,10 +218,7 @@ func (s SubscriberSet) String() string {
 
 // Has reports whether the set includes the subscriber with the given index within a stream.
 func (s SubscriberSet) Has(stream, index int) bool {
-	if s.Stream == All {
-		return true
-	}
-	return s.Stream == stream && (s.Index == All || s.Index == index)
+	return s.Stream == All || s.Stream == stream && (s.Index == All || s.Index == index)
 }
 
 // checkExists returns an error, naming the flag, if the set refers to a stream or subscriber that

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -91,13 +92,7 @@ func (c *Case) resolveProbe() error {
 		}
 		return nil
 	}
-	if err := c.checkProbeTopology(); err != nil {
-		return err
-	}
-	if err := c.checkProbeFeatures(); err != nil {
-		return err
-	}
-	if err := c.checkProbeCounts(); err != nil {
+	if err := cmp.Or(c.checkProbeTopology(), c.checkProbeFeatures(), c.checkProbeCounts()); err != nil {
 		return err
 	}
 	if c.Transport != TransportQUIC {

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -200,10 +201,7 @@ func (s sizeOption) acceptsAuto() bool { return s.defaultText == autoSize }
 
 // String returns the value of the field, or the default if the field is not set.
 func (s sizeOption) String() string {
-	if text := s.field.text(); text != "" {
-		return text
-	}
-	return s.defaultText
+	return cmp.Or(s.field.text(), s.defaultText)
 }
 
 // Type returns the format, for the flag's help.

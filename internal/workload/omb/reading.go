@@ -66,11 +66,9 @@ func (r *Reading) Levels() []Level {
 func (k Key) Meaning() string {
 	var words []string
 	for _, l := range k.Levels {
-		switch {
-		case l.Level == "true":
-			words = append(words, "--"+l.Flag())
-		default:
-			words = append(words, "--"+l.Flag(), l.Level)
+		words = append(words, "--"+l.Flag())
+		if l.Level != "true" {
+			words = append(words, l.Level)
 		}
 	}
 	if len(words) > 0 && k.Note != "" {

@@ -54,12 +54,6 @@ var Groups = []Group{
 	Copies, Memory, Scheduling, Other,
 }
 
-// GroupOf returns the group of a sample with this stack.
-func GroupOf(stack []*profile.Location) Group {
-	group, _ := classify(stack)
-	return group
-}
-
 // classify returns the group of a stack, and the frame that is responsible for its time.
 // The frame is nil if there is none, as for the garbage collector.
 func classify(stack []*profile.Location) (Group, *profile.Line) {

@@ -118,7 +118,7 @@ func (r *Report) rows() [][]string {
 	row := func(label string, cellOf func(*Process) string) []string {
 		texts := []string{label}
 		for _, p := range columns {
-			texts = append(texts, cellOf(p))
+			texts = append(texts, markup.Clean(cellOf(p))) // process names come from file names
 		}
 		return texts
 	}
@@ -165,7 +165,7 @@ const Schema = "felix.cpu/1"
 
 // WriteText writes the report as a table with aligned columns, for a terminal.
 func (r *Report) WriteText(w io.Writer) error {
-	rows := r.printableRows()
+	rows := r.rows()
 	widths := columnWidths(rows)
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", r.caption())
@@ -193,7 +193,7 @@ func columnWidths(rows [][]string) []int {
 
 // WriteMarkdown writes the table as Markdown.
 func (r *Report) WriteMarkdown(w io.Writer) error {
-	rows := r.printableRows()
+	rows := r.rows()
 	heading, body := rows[0], rows[1:]
 	var b strings.Builder
 	fmt.Fprintf(&b, "### CPU time\n\n%s\n\n", r.caption())
@@ -205,18 +205,6 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
-}
-
-// printableRows returns the table without control characters, which process names may contain
-// because they come from file names.
-func (r *Report) printableRows() [][]string {
-	rows := r.rows()
-	for _, row := range rows {
-		for i := range row {
-			row[i] = markup.Clean(row[i])
-		}
-	}
-	return rows
 }
 
 // figure is the CPU time that one process spent on one group. It is one row of the CSV output and
@@ -245,8 +233,7 @@ func (r *Report) figures() []figure {
 				Share:   share(s.CPU, p.Total.CPU),
 			}
 			if r.knowsBytes() {
-				perGB := r.perGB(s.CPU)
-				f.SecPerGB = &perGB
+				f.SecPerGB = new(r.perGB(s.CPU))
 			}
 			out = append(out, f)
 		}

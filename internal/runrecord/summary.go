@@ -16,11 +16,6 @@ func ReadSummaries(r io.Reader, name string, onRecord func(line int, r *Record) 
 	return readLines(r, name, parse, onRecord, onBadLine)
 }
 
-// ParseSummary decodes one line without the fields that ReadSummaries skips.
-func ParseSummary(line []byte) (*Record, error) {
-	return parseSummary(line, newConfigCache())
-}
-
 func parseSummary(line []byte, configs *configCache) (*Record, error) {
 	s := summary{Config: cachedConfig{cache: configs}}
 	err := json.Unmarshal(line, &s)

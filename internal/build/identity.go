@@ -188,8 +188,7 @@ func (id *Identity) fillFromBuildInfo(info *debug.BuildInfo) {
 				": the commit describes that code only if this folder lies in the checkout")
 		}
 		if module.Path == "github.com/quic-go/quic-go" {
-			version := versionOf(module)
-			id.QuicGo = &version
+			id.QuicGo = new(versionOf(module))
 		}
 	}
 }

@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -69,10 +70,7 @@ const memoryStep = 256 << 20
 const fingerprintBytes = 6
 
 func (i *Info) fingerprint() string {
-	var memorySteps uint64
-	if i.MemoryBytes != nil {
-		memorySteps = (*i.MemoryBytes + memoryStep/2) / memoryStep
-	}
+	memorySteps := (optional.OrZero(i.MemoryBytes) + memoryStep/2) / memoryStep
 	text := fmt.Sprintf("%s\n%s\n%s\n%s\n%d\n%d\n",
 		i.OS, i.Arch, optional.OrZero(i.Kernel), optional.OrZero(i.CPU), i.Cores, memorySteps)
 	if i.CPUQuotaCores != nil { // only then, so that stored fingerprints of hosts without a limit stay valid
@@ -199,17 +197,13 @@ func parseCPUInfo(b []byte) (model string, hypervisor bool) {
 		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
 		switch key {
 		case "model name", "Model", "cpu model":
-			if model == "" {
-				model = value
-			}
+			model = cmp.Or(model, value)
 		case "CPU implementer":
 			implementer = value
 		case "CPU part":
 			part = value
 		case "flags":
-			if slices.Contains(strings.Fields(value), "hypervisor") {
-				hypervisor = true
-			}
+			hypervisor = hypervisor || slices.Contains(strings.Fields(value), "hypervisor")
 		}
 	}
 	if model == "" && implementer != "" && part != "" { // arm64 shows no model name

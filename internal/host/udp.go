@@ -54,8 +54,7 @@ func subCounter(now, before *uint64) *uint64 {
 	if now == nil || before == nil || *now < *before {
 		return nil
 	}
-	d := *now - *before
-	return &d
+	return new(*now - *before)
 }
 
 // subDrops returns now - before for every port in now.

@@ -118,8 +118,7 @@ func subSigned(now, before *int64) *int64 {
 	if now == nil || before == nil {
 		return nil
 	}
-	d := *now - *before
-	return &d
+	return new(*now - *before)
 }
 
 // subHistogram returns now - before, bucket by bucket. If either is nil or their buckets differ, it returns now.
@@ -152,8 +151,7 @@ func (u *Usage) summariseSchedLatency() {
 	}
 	slowestPercent := u.SchedLatencyN / 100
 	p99Seconds := valueAtRank(u.schedLatency, u.SchedLatencyN-slowestPercent)
-	p99Ns := int64(p99Seconds * nsPerSecond)
-	u.SchedLatencyP99Ns = &p99Ns
+	u.SchedLatencyP99Ns = new(int64(p99Seconds * nsPerSecond))
 }
 
 // valueAtRank returns the rank-th smallest sample of h, rounded up to the upper edge of its bucket.

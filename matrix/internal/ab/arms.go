@@ -67,7 +67,8 @@ func (x *Experiment) newArm(f armFlags) (*arm, error) {
 	if err := a.resolveTarget(x.opts, f); err != nil {
 		return nil, err
 	}
-	if err := a.resolveSettings(f); err != nil {
+	var err error
+	if a.settings, a.Env, err = parseSettings(f.settingsFlag, f.settings); err != nil {
 		return nil, err
 	}
 	grid, err := x.gate.Grid(a.findGrid, a.settings...)
@@ -138,17 +139,6 @@ func (a *arm) resolveBuild(o *Options, f armFlags) (err error) {
 	return err
 }
 
-// resolveSettings sets a.settings and a.Env.
-func (a *arm) resolveSettings(f armFlags) error {
-	settings, env, err := parseSettings(f.settingsFlag, f.settings)
-	if err != nil {
-		return err
-	}
-	a.settings = settings
-	a.Env = env
-	return nil
-}
-
 // setGrid derives Arm.Grid, the grid that is actually run, from fullGrid. The two differ only with
 // --bench head, where head's latencydemo measures a separate broker process for each arm. That
 // process receives the broker's settings and CPUs directly, so setGrid removes them from the cells.
@@ -207,19 +197,16 @@ func useExternalBroker(cell *workload.Cell) {
 // matrix aa and with --canary, which compare a build with itself on purpose.
 func (x *Experiment) checkArms() error {
 	base := x.arms[0]
-	allSame := true
 	for _, a := range x.arms[1:] {
 		if len(a.Grid.Cells) != len(base.Grid.Cells) {
 			return cli.Usagef("set only factors that the gate's grids do not vary, or choose one level with --only",
 				"%s has %d cells, but %s has %d: a setting of one replaces a factor that the grid varies",
 				base.Name, len(base.Grid.Cells), a.Name, len(a.Grid.Cells))
 		}
-		if !a.sameAs(base) {
-			allSame = false
-		}
 	}
 	isCanary := x.opts.SlowBy > 0
-	if !allSame || x.opts.aa || isCanary {
+	differ := slices.ContainsFunc(x.arms[1:], func(a *arm) bool { return !a.sameAs(base) })
+	if differ || x.opts.aa || isCanary {
 		return nil
 	}
 	if x.manyArms() {

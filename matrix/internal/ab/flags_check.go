@@ -28,10 +28,7 @@ func parseAB(args []string, aa bool) (*Options, error) {
 	if err := o.Parse(NewFlags(o), args); err != nil {
 		return nil, err
 	}
-	if err := o.takeBuildArguments(); err != nil {
-		return nil, err
-	}
-	if err := o.checkExplainFlags(); err != nil {
+	if err := cmp.Or(o.takeBuildArguments(), o.checkExplainFlags()); err != nil {
 		return nil, err
 	}
 	if o.Resume != "" {
@@ -58,10 +55,7 @@ func (o *Options) Parse(f *pflag.FlagSet, args []string) error {
 	if err := o.Options.Parse(f, args); err != nil {
 		return err
 	}
-	if err := o.CheckDurations(); err != nil {
-		return err
-	}
-	return o.CheckNotEmpty()
+	return cmp.Or(o.CheckDurations(), o.CheckNotEmpty())
 }
 
 func (o *Options) checkExplainFlags() error {

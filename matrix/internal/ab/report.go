@@ -187,12 +187,8 @@ func (x *Experiment) sameCommit() string {
 		return ""
 	}
 	base, head := &x.arms[0].Build, &x.head().Build
-	if base.Commit == nil || head.Commit == nil {
-		return ""
+	if commit := optional.OrZero(base.Commit); commit == optional.OrZero(head.Commit) && !optional.OrZero(head.Dirty) {
+		return commit
 	}
-	headHasChanges := optional.OrZero(head.Dirty)
-	if headHasChanges || *base.Commit != *head.Commit {
-		return ""
-	}
-	return *base.Commit
+	return ""
 }

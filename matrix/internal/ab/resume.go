@@ -200,15 +200,12 @@ func (x *Experiment) storedArm(a *arm) gate.Arm {
 // relative returns the slash-separated path of file, relative to the session directory. If there is no such
 // path, it returns the path as given.
 func (x *Experiment) relative(file string) string {
-	dir, err := filepath.Abs(x.Dir)
-	if err != nil {
-		return filepath.ToSlash(file)
+	if dir, err := filepath.Abs(x.Dir); err == nil {
+		if path, err := filepath.Rel(dir, file); err == nil {
+			return filepath.ToSlash(path)
+		}
 	}
-	path, err := filepath.Rel(dir, file)
-	if err != nil {
-		return filepath.ToSlash(file)
-	}
-	return filepath.ToSlash(path)
+	return filepath.ToSlash(file)
 }
 
 // restoreArm converts an entry of ab.json back to an arm. dir is the session directory, and bench is the

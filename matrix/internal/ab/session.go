@@ -277,7 +277,7 @@ func (x *Experiment) provideBinaries() error {
 		return err
 	}
 	var bench runrecord.Build // of head's latencydemo
-	if x.armsShareSource() {
+	if !slices.ContainsFunc(x.arms, func(a *arm) bool { return a.source != x.arms[0].source }) {
 		bench, err = x.provideSharedPrograms(root)
 	} else {
 		bench, err = provideOneBench(x, root)
@@ -295,16 +295,6 @@ func (x *Experiment) provideBinaries() error {
 		return x.buildTargets()
 	}
 	return nil
-}
-
-// armsShareSource reports whether the programs of all arms come from the same commit or file.
-func (x *Experiment) armsShareSource() bool {
-	for _, a := range x.arms {
-		if a.source != x.arms[0].source {
-			return false
-		}
-	}
-	return true
 }
 
 // provideSharedPrograms puts one set of programs for all arms into root. It returns the build of

@@ -145,10 +145,7 @@ func (b *bisection) restoreSecrets(repeated deployment.Target) error {
 func (b *bisection) resume(f *pflag.FlagSet) error {
 	disallowed := cmd.FirstDisallowedFlag(f, resumedBisectFlags)
 	if f.NArg() > 0 || disallowed != "" {
-		extra := f.Arg(0)
-		if extra == "" {
-			extra = "--" + disallowed
-		}
+		extra := cmp.Or(f.Arg(0), "--"+disallowed)
 		return cli.Usagef("give only the directory",
 			"--resume cannot be used with %s: the bisection keeps its settings", extra)
 	}
@@ -249,10 +246,12 @@ func (b *bisection) narrowSuspects() (code int, err error) {
 		if err != nil {
 			return 0, err
 		}
-		commit, ok := b.nextSuspect(suspects)
-		if !ok {
+		// suspects starts with the best midpoint and ends with the commit that is known to be bad.
+		next := slices.IndexFunc(suspects[:len(suspects)-1], func(id string) bool { return !b.skipped(id) })
+		if next < 0 {
 			return cmd.ExitOK, b.answer()
 		}
+		commit := suspects[next]
 		b.Logf("%d commits left; next: %s", len(suspects), b.repo().CommitTitle(commit))
 		if err := b.measureStep(commit); err != nil {
 			return 0, err
@@ -261,17 +260,6 @@ func (b *bisection) narrowSuspects() (code int, err error) {
 			return exitNotFound, nil
 		}
 	}
-}
-
-// nextSuspect returns the commit to measure next, if any. suspects starts with the best midpoint and ends
-// with the commit that is known to be bad, which is never measured again.
-func (b *bisection) nextSuspect(suspects []string) (commit string, ok bool) {
-	for _, suspect := range suspects[:len(suspects)-1] {
-		if !b.skipped(suspect) {
-			return suspect, true
-		}
-	}
-	return "", false
 }
 
 // reportIfInterrupted reports whether the user has pressed Ctrl-C. If so, it prints how to resume.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"felix/internal/gate"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
 	"felix/internal/verdict"
@@ -80,8 +81,7 @@ func (b *bisection) judgeStep(step *bisectStep, x *ab.Experiment, pair int) (sto
 
 // stepDirName returns the name of the session directory in which a commit is measured: its abbreviated id.
 func stepDirName(commit string) string {
-	const abbreviatedLength = 12
-	return commit[:abbreviatedLength]
+	return phrase.ShortHash(commit)
 }
 
 // planComparison plans a comparison of two builds in the subdirectory dirName. If a session already exists

@@ -17,9 +17,9 @@ import (
 )
 
 // writeMap writes an A/B session of 16 rates and two loops, in which base is head after change. Head is faster at 64 B and
-// slower otherwise. Base has no valid trial of the last rate, one more case only head has run, and another nobody.
+// slower otherwise. Base has no valid trial of case number invalid, one more case only head has run, and another nobody.
 // Each process switches twice a delivery in head. In base the clients do so three times, and the server's count is unknown.
-func writeMap(t *testing.T, change func(*workload.Case)) (dir string) {
+func writeMap(t *testing.T, invalid int, change func(*workload.Case)) (dir string) {
 	t.Helper()
 	var cases []workload.Case
 	for _, payload := range []int{64, 256, 1024, 4096} {
@@ -29,7 +29,7 @@ func writeMap(t *testing.T, change func(*workload.Case)) (dir string) {
 			}
 		}
 	}
-	const invalid, onlyHead, never = 15, 18, 19
+	const onlyHead, never = 18, 19
 	cases = append(cases,
 		workload.Case{Payload: 256, Load: workload.LoadClosed}, workload.Case{Payload: 256, Load: workload.LoadOpen, Rate: 2000},
 		workload.Case{Payload: 512, Load: workload.LoadClosed}, workload.Case{Payload: 768, Load: workload.LoadClosed})
@@ -81,7 +81,7 @@ func toNATS(c *workload.Case) { c.System = workload.SystemNATS }
 
 func TestChartOfRatios(t *testing.T) {
 	out := t.TempDir()
-	_, pictures := drawn(t, out, "charts", writeMap(t, toNATS), "--out", out, "--run", "none")
+	_, pictures := drawn(t, out, "charts", writeMap(t, 15, toNATS), "--out", out, "--run", "none")
 	text := textOf(pictures["comparison.svg"])
 	want := strings.Join([]string{
 		`Against nats, felix is worse in 15 and better in 4 of 20 figures`,
@@ -100,14 +100,14 @@ func TestChartOfRatios(t *testing.T) {
 		t.Errorf("the second picture lacks the costs:\n%s", costs)
 	}
 
-	_, pictures = drawn(t, out, "charts", writeMap(t, func(c *workload.Case) { c.Topology = workload.TopologyInprocess }), "--out", out, "--run", "none")
+	_, pictures = drawn(t, out, "charts", writeMap(t, 15, func(c *workload.Case) { c.Topology = workload.TopologyInprocess }), "--out", out, "--run", "none")
 	if text := textOf(pictures["comparison.svg"]); !strings.Contains(text, "topology=split / topology=inprocess (ratio, log scale)") {
 		t.Errorf("the arms are not named by their setting:\n%s", text)
 	}
 }
 
 func TestContextSwitches(t *testing.T) {
-	dir := writeMap(t, toNATS)
+	dir := writeMap(t, -1, toNATS)
 	for _, tt := range []struct{ args, want string }{
 		{"explain " + dir, `switches +clients: 33.3 % lower \[.*\]: 3.00 -> 2.00 a delivery, 1.00 -> 0 of them\s+involuntary;\s+n=7\n +broker: unknown`},
 		{"explain " + sampleID(1, 2), `switches +clients: 2 voluntary and 1 involuntary a delivery\n +broker: unknown`},

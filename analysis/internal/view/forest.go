@@ -56,12 +56,12 @@ func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 		return cmp.Or(slices.Index(metrics, a.Metric)-slices.Index(metrics, b.Metric), place(a)-place(b))
 	})
 	var labels []string
-	byLabel, names := map[string][]compare.Row{}, map[string][]string{}
+	byLabel := map[string][]compare.Row{}
 	for _, r := range rows {
-		labels, byLabel[r.Label], names[r.Label] = append(labels, r.Label), append(byLabel[r.Label], r), append(names[r.Label], r.Cell)
+		labels, byLabel[r.Label] = append(labels, r.Label), append(byLabel[r.Label], r)
 	}
 	for _, label := range phrase.Distinct(labels) {
-		short, shared := cells.ShortNames(names[label])
+		short, shared := rowNames(byLabel[label])
 		for i := range byLabel[label] {
 			row := forestRowOf(&byLabel[label][i], c.Paired())
 			row.Cell, row.Shared = short[i], shared
@@ -72,6 +72,34 @@ func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 		plot.Rows = append(plot.Rows, chart.ForestRow{Cell: m.Cell, Metric: chart.NoResult, Ratio: math.NaN(), Note: m.Why})
 	}
 	return plot
+}
+
+// rowNames returns what tells the rows of one metric apart, and what they share. A name that leaves a default out gets it back
+// if another name has that factor: among three payloads, none is "(defaults)".
+func rowNames(rows []compare.Row) (own []string, shared string) {
+	var names []workload.Key
+	for _, r := range rows {
+		own, names = append(own, r.Cell), append(names, workload.ParseKey(r.Cell))
+	}
+	if len(phrase.Distinct(own)) == 1 {
+		return own, ""
+	}
+	factors := workload.FactorsOf(names...)
+	for i, name := range names {
+		names[i] = nil
+		for _, f := range factors {
+			if terms := name.Only(f); len(terms) > 0 {
+				names[i] = append(names[i], terms...)
+			} else {
+				names[i] = append(names[i], workload.ParseKey(rows[i].Key).Only(f)...)
+			}
+		}
+	}
+	common, rest := workload.Split(names...)
+	for i, k := range rest {
+		own[i] = cmp.Or(k.String(), own[i])
+	}
+	return own, common.String()
 }
 
 // armNames names two arms by their systems, or else by the only setting in which they differ. Otherwise the names are equal.

@@ -292,3 +292,21 @@ func (c Case) PayloadSizes() []int {
 
 // LargestMessage returns the size of the largest message of the resolved case, in bytes.
 func (c Case) LargestMessage() int { return max(c.MessageBytes(), c.PayloadMix.Largest()) }
+
+// Alone reports whether the case has publishers and no subscribers. A message then ends with its ack, or without acks with its
+// write, and that takes the place of its delivery in rates and latencies.
+func (c Case) Alone() bool { return c.NoSubscribers && c.Fanout == 0 }
+
+// OnlyWrites reports whether the publishers of a resolved case get neither an ack nor a sign from a subscriber.
+func (c Case) OnlyWrites() bool { return c.Alone() && c.Acks == AcksNone }
+
+// Outcome returns the word for a message of a resolved case that has reached its end.
+func (c Case) Outcome() string {
+	switch {
+	case c.OnlyWrites():
+		return "written"
+	case c.Alone():
+		return "acked"
+	}
+	return "delivered"
+}

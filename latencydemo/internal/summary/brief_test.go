@@ -49,6 +49,13 @@ func TestBriefSummary(t *testing.T) {
 			[]string{"over time   ▆", "NOT per-message latency"}, []string{"waited"},
 		},
 		{
+			"alone", flood, func(r *runrecord.Record) {
+				r.Case.Fanout, r.Case.NoSubscribers, r.Case.Acks = 0, true, workload.AcksPerBatch
+				r.Counts.FinalRead = &runrecord.FinalRead{Stored: r.Counts.Expected}
+			},
+			"valid       181.2 MB/s   44.2k msg/s acked, without subscribers", []string{"the server holds 90304 of 90304 acked"}, []string{"unchecked"},
+		},
+		{
 			"small", flood, func(r *runrecord.Record) {
 				r.Valid, r.Reasons = false, []string{"undersized: too short", "b", "c", "d", "e"}
 			},

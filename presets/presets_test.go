@@ -113,6 +113,7 @@ func TestGrids(t *testing.T) {
 		{"quick", 7, 5, 4 * time.Minute},
 		{"ceiling", 13, 5, 10 * time.Minute},
 		{"brokers", 7 * 5, 5, 25 * time.Minute},
+		{"map", 2*2*4 + 4, 5, 10 * time.Minute},
 		{"ci-capacity", 2, 5, 2 * time.Minute},
 		{"ci-latency", 2, 5, time.Minute},
 		{"ci-saturate", 2, 5, time.Minute},
@@ -153,8 +154,8 @@ func TestGrids(t *testing.T) {
 			t.Errorf("%s: %d of %d cells belong to a question", name, asked, len(g.Cells))
 		}
 	}
-	if n := len(presets.GridNames()); n != 10+6 || investigations != 6 {
-		t.Errorf("%d grids, %d of them investigations: want 10 and 6", n, investigations)
+	if n := len(presets.GridNames()); n != 11+6 || investigations != 6 {
+		t.Errorf("%d grids, %d of them investigations: want 11 and 6", n, investigations)
 	}
 
 	g := mustGrid(t, "latency-matrix")

@@ -102,7 +102,7 @@ func TestRawCallsCarryWhatNetCallsCarry(t *testing.T) {
 	ect6 := controlMessage(unix.IPPROTO_IPV6, unix.IPV6_TCLASS, []byte{2, 0, 0, 0})
 	for _, tt := range []struct {
 		name, listen, from, ip string
-		ect                    []byte
+		ecn                    []byte
 	}{
 		{"IPv4", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1", ect4},
 		{"IPv6", "[::1]:0", "[::1]:0", "::1", ect6},
@@ -123,7 +123,7 @@ func TestRawCallsCarryWhatNetCallsCarry(t *testing.T) {
 				for round := range 2 * len(senders) {
 					from := senders[round%len(senders)]
 					for _, size := range sizes {
-						from.send(t, bytes.Repeat([]byte{byte(round)}, size), tt.ect, to.at(tt.ip))
+						from.send(t, bytes.Repeat([]byte{byte(round)}, size), tt.ecn, to.at(tt.ip))
 					}
 					for left := len(sizes); left > 0; {
 						n, err := to.ReadBatch(ms, 0)

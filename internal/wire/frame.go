@@ -92,7 +92,7 @@ func ReadFrame(r io.Reader, maxFrameBytes int) (Header, []byte, error) {
 	// force a large allocation by sending only a header.
 	var body bytes.Buffer
 	_, err = io.CopyN(&body, r, int64(h.Length))
-	if err == io.EOF { // the header has promised more bytes
+	if errors.Is(err, io.EOF) { // the header has promised more bytes
 		err = io.ErrUnexpectedEOF
 	}
 	if err != nil {

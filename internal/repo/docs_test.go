@@ -69,7 +69,7 @@ func hasHeading(t *testing.T, page, anchor string) bool {
 	})
 }
 
-// Each fault in the tables of docs/faults.md names a test, and that test must exist.
+// Each fault in the tables of docs/tested-faults.md names a test, and that test must exist.
 func TestEveryFaultHasItsTest(t *testing.T) {
 	all, err := faults.Read(".")
 	if err != nil {

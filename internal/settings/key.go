@@ -152,9 +152,9 @@ var refused = map[string]string{
 	"FELIX_INITIAL_CWND":               "nothing replaces it",
 	"FELIX_ACK_ELICITING_THRESHOLD":    "nothing replaces it",
 	"FELIX_ACK_FREQ_DISABLE":           "nothing replaces it",
-	"FELIX_SUB_EGRESS_LANES":           "this broker has no lanes; the nearest setting is subscriber_queue_capacity",
-	"FELIX_SUB_WRITER_LANES":           "this broker has no lanes; the nearest setting is subscriber_queue_capacity",
-	"FELIX_SUB_LANE_SHARD":             "this broker has no lanes; the nearest setting is subscriber_queue_capacity",
+	"FELIX_SUB_EGRESS_LANES":           "each subscription has its own writer; the nearest setting is subscriber_queue_capacity",
+	"FELIX_SUB_WRITER_LANES":           "each subscription has its own writer; the nearest setting is subscriber_queue_capacity",
+	"FELIX_SUB_LANE_SHARD":             "each subscription has its own writer; the nearest setting is subscriber_queue_capacity",
 	"FELIX_EVENT_SEND_WINDOW":          "the nearest setting is conn_recv_window of the peer",
 	"FELIX_PUBLISH_CHUNK_BYTES":        "frames are not split; the nearest setting is publish_inflight_bytes",
 }

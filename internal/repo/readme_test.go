@@ -396,7 +396,7 @@ func (c *readmeChecker) program(name string, args []string) {
 		if !strings.HasPrefix(flag, "--") || flag == "--" {
 			continue
 		}
-		external = external || flag == "--broker"
+		external = external || flag == "--broker" || flag == "--target"
 		if !regexp.MustCompile(`(?m)` + regexp.QuoteMeta(flag) + `([^\w-]|$)`).Match(help) {
 			c.t.Errorf("%s has no flag %s", name, flag)
 		}

@@ -29,7 +29,7 @@ func described(t *testing.T, file, flags string) string {
 	target, err := load(t, dir, file, strings.Fields(flags)...)
 	var reading strings.Builder
 	target.WriteReading(&reading)
-	got := strings.ReplaceAll(strings.Join(append(target.CaseArgs(), target.Args()...), " "), "--system-set ", "")
+	got := strings.ReplaceAll(strings.Join(append(caseArgs(target), target.Args()...), " "), "--system-set ", "")
 	if usage, ok := errors.AsType[*cli.UsageError](err); ok {
 		got = usage.Error() + "; " + usage.Hint
 	} else if err != nil {

@@ -12,7 +12,6 @@ package deployment
 
 import (
 	"cmp"
-	"maps"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -56,7 +55,7 @@ type Target struct {
 	CertFile   string `json:"tls_cert,omitempty"`
 	KeyFile    string `json:"tls_key,omitempty"`
 
-	// Only a file sets these two. Their flags belong to the case; see CaseArgs.
+	// Only a file sets these two. Their flags belong to the case.
 	System    string            `json:"system,omitempty"`
 	SystemSet map[string]string `json:"system_set,omitempty"`
 }
@@ -164,18 +163,6 @@ func (t Target) Args() []string {
 		if value := *o.field(&t); value != "" {
 			args = append(args, "--"+cmp.Or(o.alias, o.name), value)
 		}
-	}
-	return args
-}
-
-// CaseArgs returns the flags of the case that the file sets. Put them before the flags that shall override them.
-func (t Target) CaseArgs() []string {
-	var args []string
-	if t.System != "" {
-		args = append(args, "--system", t.System)
-	}
-	for _, key := range slices.Sorted(maps.Keys(t.SystemSet)) {
-		args = append(args, "--system-set", key+"="+t.SystemSet[key])
 	}
 	return args
 }

@@ -2,8 +2,10 @@ package deployment
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -58,7 +60,7 @@ func TestLoad(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		target, err := load(t, dir, tt.file, strings.Fields(tt.flags)...)
-		got := strings.Join(append(target.CaseArgs(), target.Args()...), " ")
+		got := strings.Join(append(caseArgs(target), target.Args()...), " ")
 		if err != nil {
 			got = err.Error()
 		}
@@ -111,4 +113,15 @@ func TestCredentials(t *testing.T) {
 	if _, err := target.Credentials(nil); err == nil || err.Error() != "--token-env: PW is not set" {
 		t.Errorf("without the variable: got %v", err)
 	}
+}
+
+// caseArgs writes the system and its settings as flags.
+func caseArgs(t Target) (args []string) {
+	if t.System != "" {
+		args = append(args, "--system", t.System)
+	}
+	for _, key := range slices.Sorted(maps.Keys(t.SystemSet)) {
+		args = append(args, "--system-set", key+"="+t.SystemSet[key])
+	}
+	return args
 }

@@ -380,7 +380,7 @@ func TestReleasedTargets(t *testing.T) {
 		if err := yaml.Unmarshal(readFile(t, file), &keys); err != nil {
 			t.Fatal(err)
 		}
-		flags := strings.Join(slices.Concat(target.Args(), target.CaseArgs(), []string{target.Build}), " ")
+		flags := strings.Join(append(target.Args(), target.Build, target.System, fmt.Sprint(target.SystemSet)), " ")
 		var check func(value any)
 		check = func(value any) {
 			switch value := value.(type) {

@@ -23,14 +23,12 @@ type Inbox struct {
 	deliver func([][]byte) // non-nil only while Run is active
 	batch   [1][]byte      // reused as the argument of deliver, to avoid an allocation per message
 
-	endOnce sync.Once
-	ended   chan struct{} // closed by End
-	err     error         // the argument of the first call to End
+	ended *Failure // holds the argument of the first call to End
 }
 
 // NewInbox returns an Inbox whose Put method blocks until Run is called.
 func NewInbox() *Inbox {
-	b := &Inbox{ended: make(chan struct{})}
+	b := &Inbox{ended: NewFailure()}
 	b.mu.Lock() // unlocked by Run
 	return b
 }
@@ -47,12 +45,7 @@ func (b *Inbox) Put(payload []byte) {
 }
 
 // End makes Run return err. Later calls do nothing.
-func (b *Inbox) End(err error) {
-	b.endOnce.Do(func() {
-		b.err = err
-		close(b.ended)
-	})
-}
+func (b *Inbox) End(err error) { b.ended.Fail(err) }
 
 // Run passes messages from Put to deliver until End is called or ctx is done. It must be called at most once.
 func (b *Inbox) Run(ctx context.Context, deliver func([][]byte)) error {
@@ -72,8 +65,8 @@ func (b *Inbox) waitForEnd(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-b.ended:
-		return b.err
+	case <-b.ended.Failed():
+		return b.ended.Err()
 	}
 }
 

@@ -54,6 +54,19 @@ func readProcess(root fs.FS, pid int) (p process, ok bool) {
 	}, true
 }
 
+// Parents maps the id of every process to that of its parent. It is empty on systems other than Linux.
+func Parents() map[int]int {
+	root, parents := os.DirFS("/"), map[int]int{}
+	entries, _ := fs.ReadDir(root, "proc") // none on other systems
+	for _, entry := range entries {
+		pid, _ := strconv.Atoi(entry.Name()) // 0 for other files, and no process has that id
+		if p, ok := readProcess(root, pid); ok {
+			parents[pid] = p.parent
+		}
+	}
+	return parents
+}
+
 // FamilyOf returns the family that descends from the given processes. It is empty on systems other than Linux.
 func FamilyOf(pids ...int) *Family { return familyOf(os.DirFS("/"), os.Getpid(), pids) }
 

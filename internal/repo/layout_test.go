@@ -179,7 +179,7 @@ var packageRules = []packageRule{
 		"internal/runrecord", "internal/workload", "latencydemo/internal/trial", "latencydemo/internal/trial/plan",
 		"latencydemo/internal/trial/target"}},
 	{path: "latencydemo/driver/drivertest", floor: assembly, quic: true, imports: []string{
-		"internal/link", "internal/racetest", "internal/runrecord", "internal/servertest", "internal/workload",
+		"internal/host", "internal/link", "internal/racetest", "internal/runrecord", "internal/servertest", "internal/workload",
 		"latencydemo/driver", "latencydemo/internal/trial/child", "latencydemo/internal/trial/plan",
 		"latencydemo/internal/trial/trialtest"}},
 	// The clients of other systems.

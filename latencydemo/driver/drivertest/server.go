@@ -1,16 +1,15 @@
 package drivertest
 
 import (
-	"bytes"
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
 	"strconv"
 	"syscall"
 	"testing"
 	"time"
 
+	"felix/internal/host"
 	"felix/internal/racetest"
 	"felix/internal/servertest"
 	"felix/latencydemo/driver"
@@ -46,7 +45,7 @@ func FreePort(t *testing.T) int {
 // which in turn starts the server. So the server is a grandchild of this process, as the children of a shared server are.
 func killServer(t *testing.T, system driver.System) {
 	spared := sharedServer(system)
-	parentOf := readParents(t)
+	parentOf := host.Parents()
 	for pid, parent := range parentOf {
 		if grandparent := parentOf[parent]; grandparent == os.Getpid() && (spared == nil || parent != spared.Pid) {
 			_ = syscall.Kill(pid, syscall.SIGKILL) // fails only if the process has just exited
@@ -54,34 +53,4 @@ func killServer(t *testing.T, system driver.System) {
 		}
 	}
 	t.Error("no process of a server found")
-}
-
-// readParents maps the ID of every process in /proc to the ID of its parent.
-func readParents(t *testing.T) map[int]int {
-	parentOf := map[int]int{}
-	files, _ := filepath.Glob("/proc/[0-9]*/stat") // fails only for a malformed pattern
-	for _, file := range files {
-		stat, err := os.ReadFile(file)
-		if err != nil {
-			continue // the process has exited since Glob
-		}
-		parent, err := parseParent(stat)
-		if err != nil {
-			t.Error(err)
-		}
-		dirName := filepath.Base(filepath.Dir(file))
-		if pid, err := strconv.Atoi(dirName); err == nil {
-			parentOf[pid] = parent
-		}
-	}
-	return parentOf
-}
-
-// parseParent returns the parent's ID from the content of /proc/PID/stat. The format is
-// "pid (name) state ppid ...", and the name may itself contain parentheses.
-func parseParent(stat []byte) (parent int, err error) {
-	afterName := stat[bytes.LastIndexByte(stat, ')')+1:]
-	var state string
-	_, err = fmt.Sscan(string(afterName), &state, &parent)
-	return parent, err
 }

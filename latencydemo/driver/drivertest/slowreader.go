@@ -53,9 +53,7 @@ func SlowReader(t *testing.T, c driver.Case) {
 	p.resume()
 	switch stated {
 	case runrecord.SlowBlocks:
-		if err := await(t, "the publishers to go on", flooded); err != nil {
-			t.Fatal(err)
-		}
+		must(t, await(t, "the publishers to go on", flooded))
 		p.mustReceiveAll(floodMessages)
 	case runrecord.SlowCatchUp:
 		p.mustReceiveAll(floodMessages)
@@ -72,9 +70,7 @@ func SlowReader(t *testing.T, c driver.Case) {
 func testPause(t *testing.T, name workload.System) {
 	const messages = 20
 	p := openPair(t, workload.Case{System: name, Payload: 256})
-	if err := p.publish(messages); err != nil {
-		t.Fatal(err)
-	}
+	must(t, p.publish(messages))
 	p.resume()
 	p.mustReceiveAll(messages)
 }

@@ -50,16 +50,16 @@ func dial(ctx context.Context, t *driver.Trial, s *driver.Server, hooks connHook
 		protocol = "MQTT " + version
 	}
 	if protocol == protocol311 {
-		return dial311(ctx, t, s, hooks)
+		return dialAs(ctx, protocol311, t, s, hooks)
 	}
-	c, err := dial5(ctx, t, s, hooks)
+	c, err := dialAs(ctx, protocol5, t, s, hooks)
 	switch {
 	case !refusesVersion5(err):
 		return c, err
 	case protocol == "":
-		return dial311(ctx, t, s, hooks)
+		return dialAs(ctx, protocol311, t, s, hooks)
 	}
-	if c, err311 := dial311(ctx, t, s, connHooks{func(string, []byte) {}, func(error) {}}); err311 == nil {
+	if c, err311 := dialAs(ctx, protocol311, t, s, connHooks{func(string, []byte) {}, func(error) {}}); err311 == nil {
 		return nil, &driver.HintError{
 			Err:  errors.Join(errors.New("the server speaks MQTT 3.1.1, and not MQTT 5"), c.disconnect()),
 			Hint: "use --system-set version=3.1.1",

@@ -33,12 +33,16 @@ type conn5 struct {
 	publishMu sync.Mutex // held while a batch is published; guards session.latest
 }
 
-func dial5(ctx context.Context, t *driver.Trial, s *driver.Server, hooks connHooks) (client, error) {
+// dialAs opens a connection in one version of MQTT.
+func dialAs(ctx context.Context, protocol string, t *driver.Trial, s *driver.Server, hooks connHooks) (client, error) {
 	ctx, cancel := context.WithTimeout(ctx, clients.ConnectTimeout)
 	defer cancel()
 	conn, err := s.Dial(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if protocol == protocol311 {
+		return newConn311(ctx, conn, s, int(receiveMaximum(t)), hooks)
 	}
 	c := newConn5(conn, hooks)
 	if err := c.logIn(ctx, s, receiveMaximum(t)); err != nil {

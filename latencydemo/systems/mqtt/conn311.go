@@ -40,16 +40,6 @@ type conn311 struct {
 // keepAlive311 is short, because a server of MQTT 3.1.1 can only refuse a client whose Keep Alive exceeds its limit.
 const keepAlive311 = 60 * time.Second
 
-func dial311(ctx context.Context, t *driver.Trial, s *driver.Server, hooks connHooks) (client, error) {
-	ctx, cancel := context.WithTimeout(ctx, clients.ConnectTimeout)
-	defer cancel()
-	conn, err := s.Dial(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return newConn311(ctx, conn, s, int(receiveMaximum(t)), hooks)
-}
-
 // newConn311 logs in on conn, and closes conn if that fails. At most inFlight publishes wait for their answers.
 func newConn311(ctx context.Context, conn net.Conn, s *driver.Server, inFlight int, hooks connHooks) (client, error) {
 	c := &conn311{

@@ -18,12 +18,8 @@ import (
 	"felix/latencydemo/systems/internal/clients"
 )
 
-const (
-	// connectTimeout is the time allowed for connecting and logging in.
-	connectTimeout = 10 * time.Second
-	// serverTimeout is the time allowed for a connected server to answer a request.
-	serverTimeout = 30 * time.Second
-)
+// connectTimeout is the time allowed for connecting and logging in.
+const connectTimeout = 10 * time.Second
 
 // conn is a connection that never reconnects.
 type conn struct {
@@ -128,9 +124,9 @@ func (c *conn) close(ctx context.Context) error {
 }
 
 // ask calls request, which waits for the server. The library can give up on no request, so the connection ends if ctx is
-// done or serverTimeout passes first.
+// done or clients.ServerTimeout passes first.
 func (c *conn) ask(ctx context.Context, request func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, serverTimeout)
+	ctx, cancel := context.WithTimeout(ctx, clients.ServerTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, c.socket.abort)
 	err := request()

@@ -11,6 +11,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 )
 
 // maxChannels is the number of channels on a connection beyond which publishers share them. Servers limit their number.
@@ -134,10 +135,10 @@ func (p *publishers) watchAlarms(c *conn, blocked <-chan amqp.Blocking) {
 				return
 			}
 			if reason, tooLong = alarm.Reason, nil; alarm.Active {
-				tooLong = time.After(serverTimeout)
+				tooLong = time.After(clients.ServerTimeout)
 			}
 		case <-tooLong:
-			p.Fail(fmt.Errorf("the server has blocked the publishers for %v: %s", serverTimeout, reason))
+			p.Fail(fmt.Errorf("the server has blocked the publishers for %v: %s", clients.ServerTimeout, reason))
 			c.socket.abort()
 		}
 	}

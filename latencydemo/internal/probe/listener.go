@@ -17,10 +17,8 @@ type listener struct {
 	tcp    net.Listener        // nil over QUIC
 	tls    *tls.Config         // nil without TLS
 
-	closeTCPConns context.CancelFunc // nil over QUIC
-
-	closeOnce sync.Once
-	closeErr  error
+	// close stops accepting, closes all connections and waits for the handlers. Later calls return the same error.
+	close func() error
 
 	wg sync.WaitGroup // tracks the accept loops and the handlers
 }
@@ -34,6 +32,10 @@ func listen(cfg Config, handle func(stream)) (*listener, error) {
 			return nil, err
 		}
 		l.quic = quicListener
+		l.close = sync.OnceValue(func() error {
+			defer l.wg.Wait()
+			return l.quic.Close()
+		})
 		l.wg.Go(l.acceptQUIC)
 		return l, nil
 	}
@@ -47,7 +49,11 @@ func listen(cfg Config, handle func(stream)) (*listener, error) {
 		l.tls = cfg.TLS
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	l.closeTCPConns = cancel
+	l.close = sync.OnceValue(func() error {
+		defer l.wg.Wait()
+		defer cancel() // closes the connections
+		return l.tcp.Close()
+	})
 	l.wg.Go(func() { l.acceptTCP(ctx) })
 	return l, nil
 }
@@ -107,19 +113,4 @@ func (l *listener) serveTCP(ctx context.Context, c *net.TCPConn) {
 		return // not one of our dialers, or it rejected the certificate; the client sees the error too
 	}
 	l.handle(tcpStream{tlsConn})
-}
-
-// close stops accepting, closes all connections and waits for the handlers. Later calls return the
-// same error.
-func (l *listener) close() error {
-	l.closeOnce.Do(func() {
-		if l.quic != nil {
-			l.closeErr = l.quic.Close()
-		} else {
-			l.closeErr = l.tcp.Close()
-			l.closeTCPConns()
-		}
-		l.wg.Wait()
-	})
-	return l.closeErr
 }

@@ -3,6 +3,7 @@ package calibrate
 import (
 	"context"
 	"math"
+	"sort"
 	"time"
 
 	"felix/internal/optional"
@@ -59,25 +60,18 @@ func rateAtStep(step int) float64 {
 // findHighestRate returns the highest candidate rate at which the tool publishes on time, or nil if
 // there is none.
 func (c *calibration) findHighestRate(ctx context.Context) (*float64, error) {
-	// A binary search: the steps below low are on time, and those from high upwards are too fast.
-	low, high := 0, rateSteps
-	for low < high {
-		middle := (low + high) / 2
-		onTime, err := c.publishesOnTime(ctx, rateAtStep(middle))
-		if err != nil {
-			return nil, err
+	var err error
+	tooFast := sort.Search(rateSteps, func(step int) bool {
+		var onTime bool
+		if err == nil {
+			onTime, err = c.publishesOnTime(ctx, rateAtStep(step))
 		}
-		if onTime {
-			low = middle + 1
-		} else {
-			high = middle
-		}
+		return !onTime
+	})
+	if err != nil || tooFast == 0 {
+		return nil, err
 	}
-	if low == 0 {
-		return nil, nil
-	}
-	highest := rateAtStep(low - 1)
-	return &highest, nil
+	return new(rateAtStep(tooFast - 1)), nil
 }
 
 // maxLateness is the upper limit for the median publish delay. The delay matters because it counts

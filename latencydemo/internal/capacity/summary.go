@@ -74,7 +74,8 @@ func (s *capacitySearch) result(found design.CapacityFound) (*runrecord.Capacity
 		Trials:         found.Trials,
 		Disturbed:      found.Disturbed,
 	}
-	records, err := readCapacityRecords(s.session.Session)
+	ignoreSkippedLines := func(string, ...any) {}
+	records, err := runrecord.NewSessionReader(ignoreSkippedLines).All(s.session.Session, runrecord.RecordsFile)
 	if err != nil {
 		return nil, err
 	}
@@ -93,18 +94,6 @@ func (s *capacitySearch) result(found design.CapacityFound) (*runrecord.Capacity
 		result.Checkpoint = optional.NonZero(checkpoint)
 	}
 	return result, nil
-}
-
-// readCapacityRecords returns the records of all trials of a search. It skips unreadable lines.
-func readCapacityRecords(s *runrecord.Session) ([]*runrecord.Record, error) {
-	var records []*runrecord.Record
-	ignoreSkippedLines := func(string, ...any) {}
-	reader := runrecord.NewSessionReader(ignoreSkippedLines)
-	_, err := reader.Records(s, s.RecordsPath(), func(_ int, r *runrecord.Record) error {
-		records = append(records, r)
-		return nil
-	})
-	return records, err
 }
 
 // mainCause returns the most frequent reason why the three trials with the lowest rates broke the

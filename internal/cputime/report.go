@@ -7,9 +7,11 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
+	"felix/internal/display"
 	"felix/internal/markup"
+	"felix/internal/optional"
+	"felix/internal/phrase"
 )
 
 // Report sums the CPU profiles of one or more benchmark runs into a table, with one column per
@@ -101,11 +103,8 @@ func (r *Report) groups() []Group {
 // caption describes the data behind the table.
 func (r *Report) caption() string {
 	all := r.sum().Total
-	runs := "profiles of 1 run"
-	if r.Runs != 1 {
-		runs = fmt.Sprintf("profiles of %d runs", r.Runs)
-	}
-	text := fmt.Sprintf("CPU time by purpose, %s: %.2f s in n=%d samples", runs, all.CPU.Seconds(), all.Samples)
+	text := fmt.Sprintf("CPU time by purpose, profiles of %s: %.2f s in n=%d samples",
+		phrase.Count(r.Runs, "run"), all.CPU.Seconds(), all.Samples)
 	if r.knowsBytes() {
 		text += fmt.Sprintf(", divided by the %.3f GB published", r.publishedGB())
 	}
@@ -166,7 +165,7 @@ const Schema = "felix.cpu/1"
 // WriteText writes the report as a table with aligned columns, for a terminal.
 func (r *Report) WriteText(w io.Writer) error {
 	rows := r.rows()
-	widths := columnWidths(rows)
+	widths := display.ColumnWidths(rows)
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", r.caption())
 	for _, row := range rows {
@@ -178,17 +177,6 @@ func (r *Report) WriteText(w io.Writer) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
-}
-
-// columnWidths returns the length of the longest text in each column, in characters.
-func columnWidths(rows [][]string) []int {
-	widths := make([]int, len(rows[0]))
-	for _, row := range rows {
-		for i, text := range row {
-			widths[i] = max(widths[i], utf8.RuneCountInString(text))
-		}
-	}
-	return widths
 }
 
 // WriteMarkdown writes the table as Markdown.
@@ -246,11 +234,7 @@ func (r *Report) WriteCSV(w io.Writer) error {
 	out := markup.NewCSV(w)
 	_ = out.Head("process", "group", "samples", "cpu_ns", "share", "cpu_s_per_gb") // Flush returns the errors
 	for _, f := range r.figures() {
-		var perGB any
-		if f.SecPerGB != nil {
-			perGB = *f.SecPerGB
-		}
-		_ = out.Row(f.Process, f.Group, f.Samples, f.CPUNs, f.Share, perGB)
+		_ = out.Row(f.Process, f.Group, f.Samples, f.CPUNs, f.Share, optional.Any(f.SecPerGB))
 	}
 	return out.Flush()
 }

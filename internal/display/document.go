@@ -153,10 +153,10 @@ func (t TextTable) Fits(lastColumnWidth int) bool {
 	return width <= Columns
 }
 
-func (t TextTable) columnWidths() []int { return columnWidths(append([][]string{t.Heads}, t.Rows...)) }
+func (t TextTable) columnWidths() []int { return ColumnWidths(append([][]string{t.Heads}, t.Rows...)) }
 
-// columnWidths returns the width of the longest entry of each column.
-func columnWidths(rows [][]string) []int {
+// ColumnWidths returns the width of the longest entry of each column.
+func ColumnWidths(rows [][]string) []int {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, text := range row {

@@ -201,7 +201,7 @@ func tooWide(line string) bool { return utf8.RuneCountInString(line) > Columns }
 
 // align pads the columns to equal widths. Those of percentages are aligned to the right.
 func align(rows [][]string) (lines []string) {
-	widths := columnWidths(rows)
+	widths := ColumnWidths(rows)
 	alignLeft := make([]bool, len(widths))
 	for k := range alignLeft {
 		alignLeft[k] = !slices.ContainsFunc(rows, func(row []string) bool { return k < len(row) && strings.HasSuffix(row[k], " %") })

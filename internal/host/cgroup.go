@@ -183,33 +183,12 @@ func readThrottleCounts(root fs.FS) ThrottleCounts {
 			continue
 		}
 		if stat, err := fs.ReadFile(root, path.Join(group.dir(), "cpu.stat")); err == nil {
-			t := parseThrottling(stat)
-			t.LimitCores = limit
-			counts[group.dir()] = t
+			n := parseCounters(stat)
+			ns := n["throttled_usec"]*uint64(time.Microsecond) + n["throttled_time"] // cgroup v2 has the first, and v1 the second
+			counts[group.dir()] = Throttling{LimitCores: limit, Periods: int64(n["nr_throttled"]), Ns: int64(ns)}
 		}
 	}
 	return counts
-}
-
-// parseThrottling parses cpu.stat, whose lines are a name and a number.
-func parseThrottling(stat []byte) Throttling {
-	var t Throttling
-	for line := range strings.Lines(string(stat)) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
-		n, err := strconv.ParseInt(value, 10, 64)
-		if err != nil {
-			continue
-		}
-		switch name {
-		case "nr_throttled":
-			t.Periods = n
-		case "throttled_usec": // cgroup v2
-			t.Ns = n * int64(time.Microsecond)
-		case "throttled_time": // cgroup v1
-			t.Ns = n
-		}
-	}
-	return t
 }
 
 // Since returns the throttling between before and c, or nil if no limit was in force. Of several limits it

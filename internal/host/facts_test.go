@@ -166,8 +166,7 @@ func FuzzParsers(f *testing.F) {
 		parseCPUInfo(b)
 		parseKiB(b, "MemTotal")
 		parseCPUMax(b)
-		parseThrottling(b)
-		parseSNMP6(b)
+		parseCounters(b)
 		parseIRQOption(b)
 		for port := range dropsByPort(parseSocketTable(b)) {
 			if port < 0 || port > 65535 {

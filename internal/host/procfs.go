@@ -33,3 +33,16 @@ func parseKiB(b []byte, key string) (uint64, bool) {
 	}
 	return 0, false
 }
+
+// parseCounters parses a file whose lines are a name and a number, such as "Udp6InErrors 7". It skips all other lines.
+func parseCounters(b []byte) map[string]uint64 {
+	counters := map[string]uint64{}
+	for line := range strings.Lines(string(b)) {
+		if fields := strings.Fields(line); len(fields) == 2 {
+			if n, err := strconv.ParseUint(fields[1], 10, 64); err == nil {
+				counters[fields[0]] = n
+			}
+		}
+	}
+	return counters
+}

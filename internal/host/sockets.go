@@ -2,6 +2,7 @@ package host
 
 import (
 	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"io/fs"
 	"net/netip"
@@ -67,24 +68,17 @@ func parseSocketTable(table []byte) []socketRow {
 // parseSocketAddr parses an address such as "0100007F:1388", which is 127.0.0.1:5000. The IP address
 // is a sequence of 32-bit words in hexadecimal, each in native byte order.
 func parseSocketAddr(s string) (netip.AddrPort, error) {
-	const digitsPerWord = 8
 	hexIP, hexPort, _ := strings.Cut(s, ":")
 	port, err := strconv.ParseUint(hexPort, 16, 16)
 	if err != nil {
 		return netip.AddrPort{}, err
 	}
-	var ipBytes []byte
-	rest := hexIP
-	for len(rest) >= digitsPerWord {
-		word, err := strconv.ParseUint(rest[:digitsPerWord], 16, 32)
-		if err != nil {
-			return netip.AddrPort{}, err
-		}
-		ipBytes = binary.NativeEndian.AppendUint32(ipBytes, uint32(word))
-		rest = rest[digitsPerWord:]
+	ipBytes, err := hex.DecodeString(hexIP)
+	for i := 0; i+4 <= len(ipBytes); i += 4 {
+		binary.NativeEndian.PutUint32(ipBytes[i:], binary.BigEndian.Uint32(ipBytes[i:]))
 	}
 	ip, ok := netip.AddrFromSlice(ipBytes)
-	if !ok || rest != "" {
+	if !ok || err != nil {
 		return netip.AddrPort{}, fmt.Errorf("address %q: want host:port", s)
 	}
 	return netip.AddrPortFrom(ip.Unmap(), uint16(port)), nil

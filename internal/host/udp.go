@@ -79,7 +79,11 @@ func readUDP(root fs.FS) UDP {
 	if !ok {
 		return UDP{Unavailable: "/proc/net/snmp has no Udp lines"}
 	}
-	addIPv6Counters(root, counters)
+	b, _ = fs.ReadFile(root, "proc/net/snmp6") // missing if IPv6 is disabled
+	ipv6 := parseCounters(b)
+	for name := range counters {
+		counters[name] += ipv6["Udp6"+name]
+	}
 	return UDP{
 		InDatagrams:  valueOrNil(counters, "InDatagrams"),
 		OutDatagrams: valueOrNil(counters, "OutDatagrams"),
@@ -87,18 +91,6 @@ func readUDP(root fs.FS) UDP {
 		RcvbufErrors: valueOrNil(counters, "RcvbufErrors"),
 		SndbufErrors: valueOrNil(counters, "SndbufErrors"),
 		Drops:        dropsByPort(readSockets(root, "udp")),
-	}
-}
-
-// addIPv6Counters adds to each of the IPv4 counters its IPv6 counterpart.
-func addIPv6Counters(root fs.FS, counters map[string]uint64) {
-	b, err := fs.ReadFile(root, "proc/net/snmp6")
-	if err != nil {
-		return // the file is missing if IPv6 is disabled
-	}
-	ipv6 := parseSNMP6(b)
-	for name := range counters {
-		counters[name] += ipv6[name]
 	}
 }
 
@@ -153,24 +145,4 @@ func parseSNMP(b []byte) (counters map[string]uint64, ok bool) {
 		counters[name] = n
 	}
 	return counters, true
-}
-
-// parseSNMP6 returns the UDP counters in /proc/net/snmp6, under the same names as parseSNMP. For
-// example, the line "Udp6InErrors 7" sets "InErrors" to 7.
-func parseSNMP6(b []byte) map[string]uint64 {
-	counters := map[string]uint64{}
-	for line := range strings.Lines(string(b)) {
-		fields := strings.Fields(line)
-		if len(fields) != 2 {
-			continue
-		}
-		name, isUDP := strings.CutPrefix(fields[0], "Udp6")
-		if !isUDP {
-			continue
-		}
-		if n, err := strconv.ParseUint(fields[1], 10, 64); err == nil {
-			counters[name] = n
-		}
-	}
-	return counters
 }

@@ -177,6 +177,20 @@ func HoldDir(ctx context.Context, dir string) (release func(), err error) {
 	}
 }
 
+// tryLockFile takes an exclusive lock on path without blocking. The lock lasts until release is
+// called or this process exits. If another process has the lock, locked is false and err is nil.
+func tryLockFile(path string) (release func(), locked bool, err error) {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
+	if err != nil {
+		return nil, false, err
+	}
+	release = func() { _ = f.Close() } // closing the file releases the lock
+	if locked, err = lock.TryFlock(f); !locked {
+		release()
+	}
+	return release, locked, err
+}
+
 // minFreeBytes is the disk space required before each trial. A trial writes far less, so a disk that fills up
 // stops the session cleanly between two trials instead of during a trial.
 const minFreeBytes = 4 << 20

@@ -4,12 +4,11 @@ package session
 
 import (
 	"errors"
-	"os"
 	"os/signal"
 	"syscall"
 )
 
-// This file holds the package's Unix system calls, for terminals, disk space and file locks.
+// This file holds the package's Unix system calls, for terminals and disk space.
 // syscalls_other.go has the stand-ins for other systems.
 
 // WriteInBackground lets this process and its children write to a terminal from a background
@@ -29,22 +28,4 @@ func freeSpace(dir string) (bytes uint64, known bool) {
 		return 0, false
 	}
 	return fs.Bavail * uint64(fs.Bsize), true
-}
-
-// tryLockFile takes an exclusive lock on path without blocking. The lock lasts until release is
-// called or this process exits. If another process has the lock, locked is false and err is nil.
-func tryLockFile(path string) (release func(), locked bool, err error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
-	if err != nil {
-		return nil, false, err
-	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		_ = f.Close() // nothing was written, so the error does not matter
-		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, false, nil
-		}
-		return nil, false, err
-	}
-	release = func() { _ = f.Close() } // closing the file releases the lock
-	return release, true, nil
 }

@@ -100,7 +100,7 @@ func tryAcquire(path string) (*os.File, holder, error) {
 	if err != nil {
 		return nil, holder{}, err
 	}
-	locked, err := tryFlock(f)
+	locked, err := TryFlock(f)
 	if err != nil {
 		_ = f.Close()
 		return nil, holder{}, err

@@ -8,4 +8,5 @@ const (
 	openFlags = 0
 )
 
-func tryFlock(*os.File) (bool, error) { return true, nil }
+// TryFlock locks nothing and always succeeds.
+func TryFlock(*os.File) (bool, error) { return true, nil }

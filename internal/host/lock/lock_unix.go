@@ -14,8 +14,8 @@ const (
 	openFlags = unix.O_NOFOLLOW | unix.O_NONBLOCK // follow no symlink, and do not block if the path is a named pipe
 )
 
-// tryFlock tries to lock f exclusively without blocking, and reports whether it succeeded. Closing f releases the lock.
-func tryFlock(f *os.File) (bool, error) {
+// TryFlock tries to lock f exclusively without blocking, and reports whether it succeeded. Closing f releases the lock.
+func TryFlock(f *os.File) (bool, error) {
 	for {
 		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 		switch {

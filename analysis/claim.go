@@ -18,6 +18,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
+	"felix/internal/verdict"
 )
 
 const claimHelp = `analysis claim SESSION | RUN… saves one figure in a file, with everything needed to check it.
@@ -102,13 +103,33 @@ func computeClaim(s *runrecord.Session, records []*runrecord.Record, choice clai
 }
 
 // pairedExperiment returns the description of the A/B comparison in which the records ran as pairs.
-// It returns nil for all other records.
+// It returns nil for all other records. It fails if the machine was faster for one side, which would be in every ratio.
 func pairedExperiment(s *runrecord.Session, records []*runrecord.Record) (*gate.Experiment, error) {
 	paired := slices.ContainsFunc(records, func(r *runrecord.Record) bool { return r.Pair != nil })
 	if !paired || s.Kind != runrecord.SessionKindAB {
 		return nil, nil
 	}
-	return gate.ReadExperiment(s.Dir)
+	x, err := gate.ReadExperiment(s.Dir)
+	if err != nil {
+		return nil, err
+	}
+	all, err := gate.ReadRecords(s, func(string, ...any) {}) // FindRecords has reported broken lines
+	if err != nil {
+		return nil, err
+	}
+	var speeds []verdict.SentinelResult
+	result := gate.Judge(x, x.Spec, all)
+	if ends, ok := gate.BaseAndHead(result); ok {
+		speeds = ends.Sentinels
+	} else {
+		for _, c := range result.(gate.ManyArms).Comparisons {
+			speeds = append(speeds, c.Verdict.Sentinels...)
+		}
+	}
+	if i := slices.IndexFunc(speeds, func(r verdict.SentinelResult) bool { return r.SpeedChanged }); i >= 0 {
+		return nil, cli.Usagef("measure again, with a longer --cooldown", "%s", &speeds[i])
+	}
+	return x, nil
 }
 
 // printClaim writes c to stdout. The claim refers to the session's own directory.
@@ -166,22 +187,25 @@ func copySession(s *runrecord.Session, dir string, say load.Say) error {
 	if load.SameFile(dir, s.Dir) {
 		return nil // the session is already in place
 	}
-	records, err := runrecord.NewSessionReader(say).All(s, runrecord.RecordsFile)
-	if err != nil {
-		return err
-	}
 	copied := *s // WriteSession overwrites the Dir field
 	if err := runrecord.WriteSession(dir, &copied); err != nil {
 		return fmt.Errorf("--keep: %w", err)
 	}
-	if err := writeTrimmedRecords(dir, records); err != nil {
-		return err
+	// Without the speed checks, analysis gate could not judge the copy.
+	for _, file := range []string{runrecord.RecordsFile, runrecord.SentinelsFile} {
+		if err := copyTrimmedRecords(s, file, dir, say); err != nil {
+			return err
+		}
 	}
 	return copyExperimentFile(s.Dir, dir)
 }
 
-// writeTrimmedRecords writes the records file of the copy in dir.
-func writeTrimmedRecords(dir string, records []*runrecord.Record) error {
+// copyTrimmedRecords copies a file of records of s to dir, if s has it.
+func copyTrimmedRecords(s *runrecord.Session, file, dir string, say load.Say) error {
+	records, err := runrecord.NewSessionReader(say).All(s, file)
+	if err != nil || len(records) == 0 {
+		return err
+	}
 	var lines []byte
 	for _, r := range records {
 		line, err := trimForClaim(r).Encode()
@@ -190,7 +214,7 @@ func writeTrimmedRecords(dir string, records []*runrecord.Record) error {
 		}
 		lines = append(lines, line...)
 	}
-	return os.WriteFile(filepath.Join(dir, runrecord.RecordsFile), lines, 0o644)
+	return os.WriteFile(filepath.Join(dir, file), lines, 0o644)
 }
 
 // trimForClaim reduces a record to the data needed to check a claim and the validity of the run.

@@ -160,22 +160,7 @@ func TestGateNeedsPairs(t *testing.T) {
 // inconclusive.
 func TestGateReadsSentinels(t *testing.T) {
 	t.Chdir(t.TempDir())
-	s := writePairs(t, "results", 1, nil)
-	records, err := gate.ReadRecords(s, t.Errorf)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, r := range records {
-		r.Kind, r.RunID = verdict.SentinelKind, r.RunID+"-s"
-		rounds := 1000 + float64(*r.Pair)
-		if *r.Arm == "head" {
-			rounds /= 2
-		}
-		r.Rates.DeliveredMsgsPerSec, r.Rates.DeliveredBytesPerSec = &rounds, &rounds
-		if err := runrecord.Append(filepath.Join(s.Dir, runrecord.SentinelsFile), r); err != nil {
-			t.Fatal(err)
-		}
-	}
+	addSentinels(t, writePairs(t, "results", 1, nil), 2)
 	var stdout, stderr bytes.Buffer
 	if code := run([]string{"gate", "-v"}, &stdout, &stderr); code != 3 || !strings.Contains(stdout.String(), "machine    cpu speed for head: 50.0 % lower") {
 		t.Errorf("exit code %d:\n%s%s", code, stdout.String(), stderr.String())

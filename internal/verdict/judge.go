@@ -104,12 +104,12 @@ func (v *Verdict) judgeMetrics(s *Spec, examined []examinedCell) {
 		return
 	}
 	v.testMetrics(s, values)
-	v.addImprovements(s, values)
 	v.addSlowModes(s, examined)
 	v.addShownMetrics(s, examined)
 	if v.checkMachineSpeed(s, examined) {
 		return
 	}
+	v.addImprovements(s, values)
 	if v.isLastLook() && v.checkEnoughValidPairs(s) {
 		return
 	}

@@ -238,3 +238,18 @@ func TestImprovements(t *testing.T) {
 		t.Errorf("improved %v with %q, want %v", got, v.Improvements, want)
 	}
 }
+
+// A machine that was faster for head, or may have been, makes head look better too.
+func TestImprovementsNeedTheSpeedCheck(t *testing.T) {
+	for want, sentinels := range map[verdict.Outcome][]verdict.Sentinel{
+		verdict.CannotJudge:  nil,
+		verdict.Inconclusive: {{Name: "cpu", Base: 100, Head: 125}},
+	} {
+		g := quiet(ratios{{0.8}}).each(func(_ int, p *verdict.Pair) { p.Sentinels = sentinels })
+		v := verdict.Gate(builtInSpec(t), g.cells)
+		outcome(t, v, want)
+		if len(v.Improvements) > 0 {
+			t.Errorf("%v, but improved: %q", want, v.Improvements)
+		}
+	}
+}

@@ -34,300 +34,92 @@ const (
 	mains                 // the commands
 )
 
-// packageRule says what a package may import. Each package must have a rule, and each rule a package.
-type packageRule struct {
-	path    string // below the module
-	floor   floor
-	imports []string // packages of this module that its code may import, without its tests
-	quic    bool     // it may link quic-go, directly or through other packages
-	later   bool     // not written yet, so it may be missing
+// place says where the packages of a folder stand.
+type place struct {
+	floor floor
+	quic  bool // they may link quic-go, directly or through other packages
 }
 
-// forAll are small packages that import at most each other. Every package may import them.
-var forAll = []string{
-	"internal/display", "internal/enum", "internal/markup", "internal/optional", "internal/phrase", "internal/quantity", "internal/secret",
+// places holds for a folder and all below it. The longest path decides.
+var places = map[string]place{
+	"internal":           {floor: ground},
+	"internal/transport": {floor: ground, quic: true},
+	"presets":            {floor: ground},
+	"latencydemo/cases":  {floor: ground},
+
+	"broker":                       {floor: system, quic: true},
+	"client":                       {floor: system, quic: true},
+	"latencydemo/internal/probe":   {floor: system, quic: true},
+	"latencydemo/internal/cluster": {floor: system, quic: true},
+	"latencydemo/internal/measure": {floor: system},
+	"latencydemo/driver":           {floor: system},
+
+	"broker/brokertest":                       {floor: assembly, quic: true},
+	"broker/soak":                             {floor: assembly},
+	"latencydemo/internal/trial":              {floor: assembly, quic: true},
+	"latencydemo/driver/drivertest":           {floor: assembly, quic: true},
+	"latencydemo/systems":                     {floor: assembly},
+	"latencydemo/systems/internal/systemtest": {floor: assembly, quic: true},
+
+	"broker/brokerd": {floor: mains, quic: true},
+	"latencydemo":    {floor: mains, quic: true},
+	"matrix":         {floor: mains},
+	"analysis":       {floor: mains},
 }
 
-// packageRules has a rule for each package. docs/contributing.md must have a row for each of them. Tests may import any
-// package that is not on a higher floor.
-var packageRules = []packageRule{
-	{path: "internal/repo", floor: ground},
+// placeOf returns the place of a package. TestLayoutTopLevelFolders sees to it that there is one.
+func placeOf(pkg string) place {
+	for ; pkg != "."; pkg = path.Dir(pkg) {
+		if p, ok := places[pkg]; ok {
+			return p
+		}
+	}
+	return place{}
+}
 
-	{path: "internal/enum", floor: ground},
-	{path: "internal/optional", floor: ground},
-	{path: "internal/phrase", floor: ground},
-	{path: "internal/quantity", floor: ground},
-	{path: "internal/markup", floor: ground},
-	{path: "internal/secret", floor: ground},
-	{path: "internal/fifo", floor: ground},
-	{path: "internal/wire", floor: ground},
-	{path: "internal/rawcall", floor: ground},
-	{path: "internal/transport", floor: ground, quic: true, imports: []string{"internal/rawcall"}},
-	{path: "internal/settings", floor: ground},
-	{path: "internal/git", floor: ground},
-	{path: "internal/build", floor: ground, imports: []string{"internal/git"}},
-	{path: "internal/alarm", floor: ground, imports: []string{"internal/rawcall"}},
-	{path: "internal/baton", floor: ground},
-	// A simulated network with faults. It carries datagrams of any protocol, so it does not link QUIC.
-	{path: "internal/link", floor: ground, imports: []string{"internal/alarm"}},
-	// Shared by tests that start processes. No other code imports it.
-	{path: "internal/racetest", floor: ground, imports: []string{"internal/host/lock"}},
-	{path: "internal/faults", floor: ground},
-	{path: "internal/subprocess", floor: ground, imports: []string{"internal/cli", "internal/host"}},
-	{path: "internal/servertest", floor: ground, imports: []string{"internal/racetest", "internal/subprocess"}},
-	// A grid can vary settings, and internal/settings lists them. The processors of a case depend on the host.
-	{path: "internal/workload", floor: ground, imports: []string{"internal/host/sched", "internal/settings"}},
-	{path: "internal/workload/omb", floor: ground, imports: []string{"internal/settings", "internal/workload"}},
-	{path: "internal/workload/grid", floor: ground, imports: []string{"internal/settings", "internal/workload", "internal/workload/omb"}},
-	{path: "internal/runrecord", floor: ground, imports: []string{"internal/workload"}},
-	{path: "internal/stat", floor: ground},
-	{path: "internal/cells/hist", floor: ground, imports: []string{"internal/runrecord"}},
-	{path: "internal/cells", floor: ground,
-		imports: []string{"internal/cells/hist", "internal/runrecord", "internal/workload", "internal/stat"}},
-	{path: "internal/cells/table", floor: ground,
-		imports: []string{"internal/cells", "internal/runrecord", "internal/workload", "internal/stat"}},
-	// Records for the tests of cells and of their table. No other code imports it.
-	{path: "internal/cells/cellstest", floor: ground, imports: []string{"internal/runrecord", "internal/workload"}},
-	{path: "internal/cputime", floor: ground},
-	// Says why one side of a comparison is slower. analysis explain uses it, and matrix ab when a gate fails.
-	{path: "internal/explain", floor: ground, imports: []string{
-		"internal/cells", "internal/cputime", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
-	// Public names for the types of internal/workload.
-	{path: "latencydemo/cases", floor: ground, imports: []string{"internal/workload", "internal/workload/grid"}},
-	{path: "presets", floor: ground, imports: []string{"latencydemo/cases", "internal/workload", "internal/workload/grid", "internal/settings"}},
+var (
+	// small are packages that every package may import.
+	small = []string{
+		"internal/display", "internal/enum", "internal/markup", "internal/optional", "internal/phrase", "internal/quantity", "internal/secret",
+	}
+	forTests = []string{
+		"internal/racetest", "internal/servertest", "internal/faults", "internal/cells/cellstest", "broker/brokertest",
+		"latencydemo/driver/drivertest", "latencydemo/internal/trial/trialtest", "latencydemo/systems/internal/systemtest",
+	}
+	everything = []string{"..."}
+)
 
-	// Public names for the types of internal/transport.
-	{path: "client/endpoint", floor: system, quic: true, imports: []string{"internal/transport"}},
-	{path: "broker/internal/chain", floor: system},
-	{path: "broker/internal/shares", floor: system},
-	{path: "broker/internal/cache", floor: system, imports: []string{"internal/wire"}},
-	{path: "broker/internal/frames", floor: system, quic: true, imports: []string{"internal/wire", "internal/transport"}},
-	{path: "broker", floor: system, quic: true, imports: []string{"client/endpoint", "internal/fifo", "internal/wire", "internal/transport",
-		"broker/internal/chain", "broker/internal/shares", "broker/internal/cache", "broker/internal/frames"}},
-	{path: "client", floor: system, quic: true, imports: []string{"client/endpoint", "internal/fifo", "internal/wire", "internal/transport"}},
-	{path: "broker/service", floor: system, quic: true,
-		imports: []string{"client/endpoint", "broker", "internal/transport", "internal/settings", "internal/wire", "internal/cli", "internal/host"}},
-	// Only brokerd may import it, so that nothing else links the Prometheus client.
-	{path: "broker/metrics", floor: system, quic: true, imports: []string{"broker", "broker/service", "internal/transport"}},
-	{path: "latencydemo/internal/probe", floor: system, quic: true, imports: []string{"internal/wire", "internal/transport"}},
-	{path: "latencydemo/internal/cluster", floor: system, quic: true, imports: []string{"internal/transport"}}, // for its certificates
-	// What every measured system implements. The clients of others import it too, so it does not link QUIC.
-	{path: "latencydemo/driver", floor: system, imports: []string{"internal/runrecord", "internal/workload"}},
-	{path: "latencydemo/internal/measure/clock", floor: system},
-	{path: "latencydemo/internal/measure/hist", floor: system, imports: []string{"internal/runrecord"}},
-	{path: "latencydemo/internal/measure", floor: system, imports: []string{"internal/runrecord", "latencydemo/internal/measure/hist"}},
-	{path: "internal/host/lock", floor: ground},
-	{path: "internal/host/sched", floor: ground},
-	{path: "internal/host/pause", floor: ground},
-	{path: "internal/host", floor: ground, imports: []string{"internal/host/sched"}},
-	{path: "internal/cli", floor: ground, imports: []string{"internal/host"}},
-	{path: "internal/display", floor: ground},
+// prohibitions forbid imports within this module that the floors allow. They are not for tests. "a/..." is a and all below it.
+var prohibitions = []struct {
+	from, butFrom []string
+	to, butTo     []string
+	why           string
+}{
+	{from: slices.Concat(small, []string{"internal/wire", "internal/stat", "internal/fifo", "internal/settings"}), to: everything, butTo: small,
+		why: "it stands alone"},
+	{from: []string{"broker", "broker/internal/...", "client/...", "internal/transport"}, to: everything,
+		butTo: slices.Concat(small, []string{"broker/internal/...", "client/endpoint", "internal/fifo", "internal/wire", "internal/transport", "internal/rawcall"}),
+		why:   "broker and client are libraries that know only the protocol"},
+	{from: []string{"broker/..."}, to: []string{"latencydemo/...", "presets", "internal/runrecord", "internal/workload/...", "internal/session/..."},
+		why: "the system under test knows nothing of benchmarks"},
+	{from: everything, butFrom: []string{"broker/...", "latencydemo/internal/trial/target"}, to: []string{"broker", "client"},
+		why: "the bench reaches Felix through one package"},
+	{from: everything, butFrom: []string{"broker/brokerd"}, to: []string{"broker/metrics"},
+		why: "only brokerd links the Prometheus client"},
+	{from: everything, butFrom: []string{"latencydemo/systems/...", "latencydemo/bench", "matrix"}, to: []string{"latencydemo/systems/..."},
+		why: "the bench knows other systems only as drivers"},
+	{from: []string{"internal/...", "analysis/..."}, to: []string{"latencydemo/...", "matrix/..."},
+		why: "what the commands share is in internal/, and knows none of them"},
+	{from: everything, butFrom: forTests, to: forTests,
+		why: "it is for tests"},
+}
 
-	// Tests of broker and clients together, on a simulated network. No package imports it.
-	{path: "broker/brokertest", floor: assembly, quic: true,
-		imports: []string{"client/endpoint", "broker", "client", "internal/transport", "internal/wire"}},
-	// Tests of brokerd as a process, for minutes. No package imports it.
-	{path: "broker/soak", floor: assembly},
-	// The stages of a trial, lowest first. Each imports only stages before it.
-	{path: "latencydemo/internal/trial/plan", floor: assembly, quic: true, imports: []string{
-		"internal/cli", "internal/host", "internal/host/sched", "internal/link", "internal/runrecord", "internal/secret",
-		"internal/settings", "internal/transport", "internal/wire", "internal/workload", "latencydemo/internal/cluster",
-		"latencydemo/internal/measure", "presets"}},
-	{path: "latencydemo/internal/trial/role", floor: assembly, quic: true, imports: []string{
-		"internal/host", "internal/link", "internal/runrecord", "internal/transport", "internal/wire", "internal/workload",
-		"latencydemo/internal/measure", "latencydemo/internal/measure/clock", "latencydemo/internal/measure/hist",
-		"latencydemo/internal/probe", "latencydemo/driver", "latencydemo/internal/trial/plan"}},
-	{path: "latencydemo/internal/trial/usage", floor: assembly, quic: true, imports: []string{
-		"internal/build", "internal/cli", "internal/cputime", "internal/host", "internal/host/lock", "internal/host/pause",
-		"internal/secret", "internal/subprocess",
-		"internal/host/sched", "internal/workload", "latencydemo/internal/cluster", "latencydemo/internal/measure/clock",
-		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/role"}},
-	{path: "latencydemo/internal/trial/target", floor: assembly, quic: true, imports: []string{
-		"broker", "broker/service", "client", "internal/alarm", "internal/cli", "internal/host", "internal/runrecord",
-		"internal/deployment", "internal/secret", "internal/settings", "internal/subprocess", "internal/transport", "internal/wire",
-		"internal/workload", "latencydemo/internal/measure", "latencydemo/internal/measure/clock",
-		"latencydemo/internal/probe", "latencydemo/driver", "latencydemo/internal/trial/plan",
-		"latencydemo/internal/trial/role", "latencydemo/internal/trial/usage"}},
-	{path: "latencydemo/internal/trial/redial", floor: assembly, quic: true, imports: []string{
-		"latencydemo/driver", "latencydemo/internal/trial/role", "latencydemo/internal/trial/target"}},
-	{path: "latencydemo/internal/trial/drive", floor: assembly, quic: true, imports: []string{
-		"internal/alarm", "internal/runrecord", "internal/transport", "internal/workload", "latencydemo/internal/measure",
-		"latencydemo/internal/measure/clock", "latencydemo/internal/measure/hist", "latencydemo/driver",
-		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/redial", "latencydemo/internal/trial/role",
-		"latencydemo/internal/trial/target"}},
-	{path: "latencydemo/internal/trial/child", floor: assembly, quic: true, imports: []string{
-		"internal/cli", "internal/link", "internal/runrecord", "internal/settings", "internal/workload",
-		"latencydemo/internal/trial/drive", "latencydemo/internal/trial/plan", "latencydemo/internal/trial/role",
-		"latencydemo/internal/trial/target", "latencydemo/internal/trial/usage"}},
-	{path: "latencydemo/internal/trial/ranks", floor: assembly, quic: true, imports: []string{
-		"broker/service", "internal/cli", "internal/host/sched", "internal/workload", "latencydemo/internal/cluster",
-		"latencydemo/internal/measure/clock", "latencydemo/internal/trial/child", "latencydemo/internal/trial/plan",
-		"latencydemo/internal/trial/role", "latencydemo/internal/trial/usage"}},
-	{path: "latencydemo/internal/trial/judge", floor: assembly, quic: true, imports: []string{
-		"internal/build", "internal/host", "internal/host/pause", "internal/link", "internal/runrecord",
-		"internal/settings", "internal/transport", "internal/workload", "latencydemo/internal/cluster",
-		"latencydemo/internal/measure", "latencydemo/internal/measure/hist", "latencydemo/internal/trial/plan",
-		"latencydemo/internal/trial/ranks", "latencydemo/internal/trial/role"}},
-	{path: "latencydemo/internal/trial", floor: assembly, quic: true, imports: []string{
-		"internal/baton", "internal/cli", "internal/host", "internal/runrecord", "internal/subprocess", "internal/workload",
-		"latencydemo/driver", "latencydemo/internal/measure", "latencydemo/internal/trial/child",
-		"latencydemo/internal/trial/drive", "latencydemo/internal/trial/judge", "latencydemo/internal/trial/plan",
-		"latencydemo/internal/trial/ranks", "latencydemo/internal/trial/role", "latencydemo/internal/trial/target",
-		"latencydemo/internal/trial/usage"}},
-	// Tests of the clients of other systems, in real trials.
-	{path: "latencydemo/internal/trial/trialtest", floor: assembly, quic: true, imports: []string{
-		"internal/runrecord", "internal/workload", "latencydemo/internal/trial", "latencydemo/internal/trial/plan",
-		"latencydemo/internal/trial/target"}},
-	{path: "latencydemo/driver/drivertest", floor: assembly, quic: true, imports: []string{
-		"internal/host", "internal/link", "internal/racetest", "internal/runrecord", "internal/servertest", "internal/workload",
-		"latencydemo/driver", "latencydemo/internal/trial/child", "latencydemo/internal/trial/plan",
-		"latencydemo/internal/trial/trialtest"}},
-	// The clients of other systems.
-	{path: "latencydemo/systems/internal/disk", floor: assembly},
-	{path: "latencydemo/systems/internal/clients", floor: assembly, imports: []string{"latencydemo/driver"}},
-	{path: "latencydemo/systems/internal/systemtest", floor: assembly, quic: true, imports: []string{
-		"internal/cli", "internal/runrecord", "internal/servertest", "internal/workload", "latencydemo/driver",
-		"latencydemo/driver/drivertest", "latencydemo/internal/trial/plan", "latencydemo/internal/trial/trialtest"}},
-	{path: "latencydemo/systems/nats", floor: assembly, imports: []string{
-		"internal/quantity", "internal/runrecord", "internal/workload", "latencydemo/driver",
-		"latencydemo/systems/internal/clients", "latencydemo/systems/internal/disk"}},
-	{path: "latencydemo/systems/mqtt", floor: assembly, imports: []string{
-		"internal/runrecord", "internal/workload", "latencydemo/driver", "latencydemo/systems/internal/clients"}},
-	{path: "latencydemo/systems/redis", floor: assembly, imports: []string{
-		"internal/runrecord", "internal/workload", "latencydemo/driver", "latencydemo/systems/internal/clients"}},
-	{path: "latencydemo/systems/kafka", floor: assembly, imports: []string{
-		"internal/quantity", "latencydemo/driver", "latencydemo/systems/internal/clients",
-		"latencydemo/systems/internal/disk"}},
-	{path: "latencydemo/systems/rabbitmq", floor: assembly, imports: []string{
-		"internal/host", "internal/quantity", "latencydemo/driver", "latencydemo/systems/internal/clients",
-		"latencydemo/systems/internal/disk"}},
-	{path: "latencydemo/systems", floor: assembly, imports: []string{
-		"latencydemo/systems/kafka", "latencydemo/systems/mqtt", "latencydemo/systems/nats", "latencydemo/systems/rabbitmq",
-		"latencydemo/systems/redis"}},
-	// Runs many trials, for grids, pairs and repeats. It starts the latencydemo binary, and links none of the code that
-	// latencydemo measures.
-	{path: "internal/session/builds", floor: ground, imports: []string{
-		"internal/deployment", "internal/build", "internal/cli", "internal/git", "internal/runrecord", "internal/subprocess", "internal/workload"}},
-	{path: "internal/session", floor: ground, imports: []string{
-		"internal/baton", "internal/deployment", "internal/build", "internal/cli", "internal/host", "internal/host/lock", "internal/host/sched",
-		"internal/runrecord", "internal/session/builds", "internal/subprocess", "internal/verdict", "internal/workload",
-		"internal/git", "internal/workload/grid"}},
-	{path: "internal/session/lookup", floor: ground, imports: []string{"internal/git", "internal/runrecord"}},
-	{path: "internal/session/design", floor: ground, imports: []string{
-		"internal/host", "internal/runrecord", "internal/session", "internal/verdict"}},
-	{path: "internal/verdict", floor: ground, imports: []string{"internal/stat", "internal/runrecord", "internal/workload"}},
-	// Reads the file of a gate and writes its verdict. matrix uses it after measuring, and analysis to judge a session
-	// again.
-	{path: "internal/gate", floor: ground, imports: []string{"internal/deployment", "internal/cells", "internal/explain",
-		"internal/verdict", "internal/runrecord", "internal/workload", "internal/workload/grid", "internal/settings"}},
-
-	{path: "internal/deployment", floor: ground, imports: []string{"internal/cli", "internal/deployment/foreign", "internal/settings", "internal/subprocess"}},
-	{path: "internal/deployment/foreign", floor: ground, imports: []string{"internal/cli", "internal/settings"}},
-
-	// Keeps figures that pages quote and others can measure again. analysis makes claims, and matrix reproduces them.
-	{path: "internal/claim", floor: ground, imports: []string{
-		"internal/cells", "internal/gate", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
-
-	{path: "broker/brokerd", floor: mains, quic: true, imports: []string{
-		"broker/metrics", "broker/service", "internal/build", "internal/cli", "internal/host/sched", "internal/settings"}},
-	{path: "latencydemo/internal/exit", floor: mains, imports: []string{"internal/cli"}},
-	{path: "latencydemo/internal/summary", floor: mains, imports: []string{
-		"internal/cells", "internal/cells/hist", "internal/cli", "internal/host", "internal/runrecord",
-		"internal/settings", "internal/workload"}},
-	{path: "latencydemo/internal/options", floor: mains, quic: true, imports: []string{
-		"internal/workload/omb", "internal/build", "internal/cli", "internal/host/lock", "internal/runrecord", "internal/secret",
-		"internal/session", "internal/settings", "internal/workload",
-		"latencydemo/internal/cluster", "latencydemo/internal/summary", "latencydemo/driver",
-		"latencydemo/internal/trial/judge", "latencydemo/internal/trial/plan", "presets",
-		"internal/deployment"}},
-	{path: "latencydemo/internal/series", floor: mains, quic: true, imports: []string{
-		"internal/cells", "internal/cli", "internal/runrecord", "internal/session", "internal/session/design",
-		"internal/stat", "internal/verdict", "internal/workload", "internal/workload/grid", "latencydemo/internal/exit",
-		"latencydemo/internal/options", "latencydemo/internal/summary", "latencydemo/internal/trial",
-		"latencydemo/internal/trial/judge", "latencydemo/internal/trial/plan"}},
-	{path: "latencydemo/internal/calibrate", floor: mains, quic: true, imports: []string{
-		"internal/cli", "internal/host/lock", "internal/runrecord", "internal/workload", "latencydemo/internal/exit",
-		"latencydemo/internal/options", "latencydemo/internal/summary", "latencydemo/internal/trial",
-		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/target"}},
-	{path: "latencydemo/internal/capacity", floor: mains, quic: true, imports: []string{
-		"internal/session/lookup",
-		"internal/workload/omb", "internal/cli", "internal/runrecord", "internal/session", "internal/session/builds", "internal/session/design",
-		"internal/settings", "internal/workload", "internal/workload/grid", "latencydemo/internal/exit",
-		"latencydemo/internal/options", "latencydemo/internal/summary", "latencydemo/internal/trial/plan",
-		"latencydemo/internal/trial/target", "presets",
-		"internal/deployment", "latencydemo/internal/trial"}},
-	{path: "latencydemo", floor: mains, quic: true, imports: []string{"latencydemo/bench"}},
-	{path: "latencydemo/bench", floor: mains, quic: true, imports: []string{
-		"internal/cli", "internal/host/sched", "internal/secret", "internal/session", "internal/workload",
-		"latencydemo/internal/calibrate", "latencydemo/internal/capacity", "latencydemo/internal/exit",
-		"latencydemo/internal/options", "latencydemo/internal/series", "latencydemo/internal/trial/child",
-		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/ranks", "latencydemo/internal/trial/target",
-		"latencydemo/systems",
-		"latencydemo/internal/trial"}},
-	{path: "matrix/internal/cmd", floor: mains, imports: []string{
-		"latencydemo/driver",
-		"internal/deployment", "internal/session/builds", "internal/subprocess",
-		"internal/cells", "internal/cells/table", "internal/cli", "internal/runrecord", "internal/session",
-		"internal/settings", "internal/workload", "internal/workload/grid", "presets"}},
-	{path: "matrix/internal/sessions", floor: mains, imports: []string{
-		"internal/session/lookup", "internal/workload",
-		"internal/cli", "internal/runrecord", "internal/session", "internal/settings", "matrix/internal/cmd"}},
-	{path: "matrix/internal/run", floor: mains, imports: []string{
-		"internal/session/lookup",
-		"internal/deployment", "internal/cli", "internal/runrecord", "internal/session", "internal/session/builds", "internal/session/design",
-		"internal/workload", "internal/workload/grid", "matrix/internal/cmd", "presets"}},
-	{path: "matrix/internal/ab", floor: mains, imports: []string{
-		"internal/session/lookup",
-		"internal/cputime", "internal/deployment", "internal/git", "internal/claim", "internal/cli", "internal/gate", "internal/host/lock", "internal/runrecord", "internal/session",
-		"internal/session/builds", "internal/session/design", "internal/stat", "internal/verdict", "internal/workload",
-		"internal/workload/grid", "matrix/internal/cmd", "presets"}},
-	{path: "matrix/internal/bisect", floor: mains, imports: []string{
-		"internal/deployment", "internal/cli", "internal/gate", "internal/runrecord", "internal/session/builds", "internal/verdict",
-		"internal/workload", "matrix/internal/ab", "matrix/internal/cmd"}},
-	{path: "matrix/internal/reproduce", floor: mains, imports: []string{
-		"internal/claim", "internal/cli", "internal/gate", "internal/host", "internal/runrecord", "internal/session",
-		"internal/session/builds", "internal/verdict", "matrix/internal/ab", "matrix/internal/cmd"}},
-	{path: "matrix", floor: mains, imports: []string{
-		"internal/build", "latencydemo/systems",
-		"internal/cli", "internal/gate", "internal/settings", "matrix/internal/ab", "matrix/internal/bisect",
-		"matrix/internal/cmd", "matrix/internal/reproduce", "matrix/internal/run", "matrix/internal/sessions"}},
-	// Tests of matrix and analysis with real measurements. No package imports it.
-	{path: "matrix/planted", floor: mains},
-	// The parts of analysis. Each imports only those before it.
-	{path: "analysis/internal/flat", floor: mains},
-	{path: "analysis/internal/load", floor: mains, imports: []string{"internal/runrecord", "internal/session/lookup"}},
-	{path: "analysis/internal/compare", floor: mains, imports: []string{
-		"analysis/internal/flat", "internal/cells", "internal/gate", "internal/runrecord", "internal/stat",
-		"internal/verdict", "internal/workload", "internal/workload/grid"}},
-	{path: "analysis/internal/history", floor: mains, imports: []string{
-		"analysis/internal/compare", "analysis/internal/flat", "internal/cells", "internal/gate", "internal/git",
-		"internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
-	{path: "analysis/internal/chart", floor: mains, imports: []string{
-		"internal/cells", "internal/runrecord", "internal/workload"}},
-	{path: "analysis/internal/aggregate", floor: mains, imports: []string{
-		"analysis/internal/load", "internal/cells", "internal/runrecord", "internal/workload"}},
-	{path: "analysis/internal/export", floor: mains, imports: []string{"internal/cells", "internal/runrecord", "internal/workload"}},
-	{path: "analysis/internal/input", floor: mains, imports: []string{
-		"internal/session/lookup",
-		"analysis/internal/compare", "analysis/internal/load", "internal/cells", "internal/cli", "internal/gate",
-		"internal/runrecord"}},
-	{path: "analysis/internal/view", floor: mains, imports: []string{
-		"analysis/internal/chart", "analysis/internal/compare", "analysis/internal/history", "analysis/internal/input",
-		"analysis/internal/load", "internal/cells", "internal/cli", "internal/gate", "internal/runrecord", "internal/verdict", "internal/workload"}},
-	{path: "analysis/internal/why", floor: mains, imports: []string{
-		"analysis/internal/compare", "analysis/internal/input", "analysis/internal/load", "internal/cells", "internal/cli", "internal/explain", "internal/gate", "internal/runrecord", "internal/stat",
-		"internal/workload", "internal/workload/grid"}},
-	{path: "analysis/internal/report", floor: mains, imports: []string{
-		"analysis/internal/chart", "analysis/internal/compare", "analysis/internal/input", "analysis/internal/load",
-		"analysis/internal/view", "analysis/internal/why", "internal/cells", "internal/cli", "internal/explain",
-		"internal/gate", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload", "internal/workload/grid"}},
-	{path: "analysis", floor: mains, imports: []string{
-		"internal/session/lookup",
-		"internal/build",
-		"analysis/internal/aggregate", "analysis/internal/chart", "analysis/internal/compare", "analysis/internal/export",
-		"analysis/internal/flat", "analysis/internal/history", "analysis/internal/input", "analysis/internal/load",
-		"analysis/internal/report", "analysis/internal/view", "analysis/internal/why", "internal/cells", "internal/cells/table",
-		"internal/claim", "internal/cli", "internal/cputime", "internal/gate", "internal/runrecord", "internal/verdict", "internal/git"}},
+// matches reports whether one of the patterns names the package.
+func matches(patterns []string, pkg string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		folder, below := strings.CutSuffix(pattern, "...")
+		return pkg == pattern || below && strings.HasPrefix(pkg+"/", folder)
+	})
 }
 
 // dependencyRules says which packages may import a dependency directly. Tests may import any.
@@ -336,10 +128,8 @@ var dependencyRules = []struct {
 	only   []string
 	why    string
 }{
-	{"github.com/spf13/pflag", []string{"internal/cli", "internal/deployment", "latencydemo/bench", "matrix", "analysis", "broker/brokerd",
-		"matrix/internal/cmd", "matrix/internal/run", "matrix/internal/ab", "matrix/internal/bisect", "matrix/internal/reproduce",
-		"matrix/internal/sessions", "latencydemo/internal/options", "latencydemo/internal/calibrate",
-		"latencydemo/internal/capacity"}, "flags belong to commands"},
+	{"github.com/spf13/pflag", []string{"internal/cli", "internal/deployment", "latencydemo/bench", "matrix/...", "analysis", "broker/brokerd",
+		"latencydemo/internal/options", "latencydemo/internal/calibrate", "latencydemo/internal/capacity"}, "flags belong to commands"},
 	{"gopkg.in/yaml.v3", []string{"internal/settings", "internal/workload/grid", "internal/workload/omb", "internal/gate",
 		"internal/deployment", "internal/deployment/foreign", "presets"}, "settings, grids, workloads, gates, targets and profiles are the only YAML"},
 	{"github.com/prometheus/", []string{"broker/metrics"}, "only brokerd exports metrics, and latencydemo must compile fast"},
@@ -429,10 +219,9 @@ func TestLayoutPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, rule := range packageRules {
-		folder := rule.path + "/"
-		if !rule.later && !bytes.Contains(page, []byte("\n| `"+folder+"` |")) {
-			t.Errorf("docs/contributing.md has no row for `%s`", folder)
+	for _, p := range listPackages(t, "linux") {
+		if !bytes.Contains(page, []byte("\n| `"+p.path+"/` |")) {
+			t.Errorf("docs/contributing.md has no row for `%s/`", p.path)
 		}
 	}
 }
@@ -457,85 +246,86 @@ func TestLayoutFoldersWithoutGo(t *testing.T) {
 }
 
 func TestImports(t *testing.T) {
-	rules := rulesByPath(t)
 	for _, goos := range []string{"linux", "darwin"} {
 		for _, p := range listPackages(t, goos) {
-			rule, ok := rules[p.path]
-			if !ok {
-				t.Errorf("%s: package %s has no row in packageRules: say on which floor it stands and what it may import", goos, p.path)
-				continue
-			}
 			for _, imported := range p.Imports {
-				checkImport(t, rule, p.path, imported)
-			}
-			for _, imported := range slices.Concat(p.TestImports, p.XTestImports) {
-				if below, ours := strings.CutPrefix(imported, module+"/"); ours && below != p.path {
-					if target, ok := rules[below]; ok && target.floor > rule.floor {
-						t.Errorf("%s: the tests of %s import %s, which stands above it", goos, p.path, below)
-					}
+				if why := whyForbidden(p.path, imported); why != "" {
+					t.Errorf("%s: %s imports %s: %s", goos, p.path, imported, why)
 				}
 			}
-			if i := slices.IndexFunc(p.Deps, isQUIC); i >= 0 && !rule.quic {
+			for _, imported := range slices.Concat(p.TestImports, p.XTestImports) {
+				if below, ours := strings.CutPrefix(imported, module+"/"); ours && placeOf(below).floor > placeOf(p.path).floor {
+					t.Errorf("%s: the tests of %s import %s, which stands above it", goos, p.path, below)
+				}
+			}
+			if i := slices.IndexFunc(p.Deps, isQUIC); i >= 0 && !placeOf(p.path).quic {
 				t.Errorf("%s: %s links %s; only the system under test and what runs it do", goos, p.path, p.Deps[i])
 			}
 		}
 	}
 }
 
-// checkImport checks one import of the package at from. It is not for imports of tests.
-func checkImport(t *testing.T, rule packageRule, from, imported string) {
-	t.Helper()
-	if below, ours := strings.CutPrefix(imported, module+"/"); ours {
-		if !slices.Contains(slices.Concat(rule.imports, forAll), below) {
-			t.Errorf("%s imports %s; it may import %q", from, below, rule.imports)
-		}
-		return
-	}
-	for _, d := range dependencyRules {
-		if strings.HasPrefix(imported, d.prefix) && !slices.Contains(d.only, from) {
-			t.Errorf("%s imports %s; only %v may: %s", from, imported, d.only, d.why)
-		}
-	}
-}
-
-func TestImportsEveryRuleHasItsPackage(t *testing.T) {
-	rules := rulesByPath(t)
-	present := map[string]bool{}
-	imported := map[string]bool{}
-	for _, p := range listPackages(t, "linux") {
-		if rule, ok := rules[p.path]; ok {
-			present[rule.path] = true
-		}
-		for _, i := range p.Imports {
-			imported[i] = true
-		}
-	}
-	for _, rule := range packageRules {
-		switch {
-		case rule.later && present[rule.path]:
-			t.Errorf("package %s has arrived: drop later from its row, so that it is missed when it goes", rule.path)
-		case !rule.later && !present[rule.path]:
-			t.Errorf("package %s is gone, and its rule guards nothing", rule.path)
-		}
-	}
-	for _, d := range dependencyRules {
-		if !slices.ContainsFunc(slices.Collect(maps.Keys(imported)), func(i string) bool { return strings.HasPrefix(i, d.prefix) }) {
-			t.Errorf("nothing imports %s any more, and its rule guards nothing", d.prefix)
-		}
-	}
-}
-
-// TestImportsNothingPointsUp checks packageRules itself. If a rule allowed an import from a higher floor, the other checks
-// would be worthless.
-func TestImportsNothingPointsUp(t *testing.T) {
-	rules := rulesByPath(t)
-	for _, rule := range packageRules {
-		for _, allowed := range rule.imports {
-			if target, ok := rules[allowed]; !ok {
-				t.Errorf("the row of %s allows %s, which has no row", rule.path, allowed)
-			} else if target.floor > rule.floor {
-				t.Errorf("the row of %s allows %s, which stands above it", rule.path, allowed)
+// whyForbidden returns the rule that an import of the package at from breaks, or "". It is not for imports of tests.
+func whyForbidden(from, imported string) string {
+	to, ours := strings.CutPrefix(imported, module+"/")
+	if !ours {
+		for _, d := range dependencyRules {
+			if strings.HasPrefix(imported, d.prefix) && !matches(d.only, from) {
+				return fmt.Sprintf("only %v may: %s", d.only, d.why)
 			}
+		}
+		return ""
+	}
+	if placeOf(to).floor > placeOf(from).floor {
+		return "that stands above it"
+	}
+	for _, p := range prohibitions {
+		if matches(p.from, from) && !matches(p.butFrom, from) && matches(p.to, to) && !matches(p.butTo, to) {
+			return p.why
+		}
+	}
+	return ""
+}
+
+func TestImportsRulesSee(t *testing.T) {
+	for _, planted := range [][2]string{
+		{"internal/new", "felix/client/endpoint"},
+		{"latencydemo/internal/measure/hist", "felix/latencydemo/internal/trial/plan"},
+		{"internal/phrase", "felix/internal/git"},
+		{"client", "felix/internal/settings"},
+		{"broker/service", "felix/latencydemo/driver"},
+		{"latencydemo/internal/trial/drive", "felix/client"},
+		{"latencydemo/internal/trial/target", "felix/broker/metrics"},
+		{"latencydemo/internal/trial/judge", "felix/latencydemo/systems/kafka"},
+		{"analysis", "felix/latencydemo/driver"},
+		{"matrix", "felix/internal/racetest"},
+		{"internal/verdict", "github.com/spf13/pflag"},
+	} {
+		if whyForbidden(planted[0], planted[1]) == "" {
+			t.Errorf("%s may import %s", planted[0], planted[1])
+		}
+	}
+}
+
+// A rule that names a package that is gone guards nothing.
+func TestImportsEveryRuleHasItsPackage(t *testing.T) {
+	packages := listPackages(t, "linux")
+	var named []string
+	for folder := range places {
+		named = append(named, folder+"/...")
+	}
+	for _, p := range prohibitions {
+		named = slices.Concat(named, p.from, p.butFrom, p.to, p.butTo)
+	}
+	for _, pattern := range named {
+		if !slices.ContainsFunc(packages, func(p listedPackage) bool { return matches([]string{pattern}, p.path) }) {
+			t.Errorf("there is no package %s", pattern)
+		}
+	}
+	for _, d := range dependencyRules {
+		isIt := func(imported string) bool { return strings.HasPrefix(imported, d.prefix) }
+		if !slices.ContainsFunc(packages, func(p listedPackage) bool { return slices.ContainsFunc(p.Imports, isIt) }) {
+			t.Errorf("nothing imports %s", d.prefix)
 		}
 	}
 }
@@ -695,18 +485,6 @@ func listPackages(t *testing.T, goos string) []listedPackage {
 		t.Fatalf("go list for %s names no package", goos)
 	}
 	return packages
-}
-
-func rulesByPath(t *testing.T) map[string]packageRule {
-	t.Helper()
-	rules := map[string]packageRule{}
-	for _, rule := range packageRules {
-		if _, twice := rules[rule.path]; twice {
-			t.Fatalf("packageRules has two rows for %s", rule.path)
-		}
-		rules[rule.path] = rule
-	}
-	return rules
 }
 
 func isQUIC(importPath string) bool { return strings.HasPrefix(importPath, "github.com/quic-go/") }

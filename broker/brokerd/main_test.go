@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -42,7 +43,11 @@ func (l leakChecked) Run() int {
 // TestMain lets the scripts run this test binary as "brokerd". So the race detector checks it too.
 func TestMain(m *testing.M) {
 	racetest.EndAtOnce()
-	testscript.Main(leakChecked{m}, map[string]func(){"brokerd": main})
+	testscript.Main(leakChecked{m}, map[string]func(){"brokerd": func() {
+		// A signal of insist must not kill the process between the end of its handlers and its exit.
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGINT, syscall.SIGTERM)
+		main()
+	}})
 }
 
 // TestScripts runs the scripts in testdata. They also show how to use brokerd. Besides testscript's
@@ -52,6 +57,7 @@ func TestMain(m *testing.M) {
 //	                    $NAME_addr, $NAME_admin and $NAME_command have its address, its admin URL
 //	                    and the command that it printed
 //	signal NAME SIG     sends TERM, INT or HUP
+//	insist NAME TIME    sends INT and TERM again and again until it ends, which must take at least TIME
 //	said NAME REGEXP    waits for a matching line on its stderr
 //	end NAME CODE       waits until it ends, checks the exit code and writes its stderr to the file NAME.stderr
 //	get URL             prints the HTTP status and the page to stdout
@@ -66,7 +72,7 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"start": cmdStart, "signal": cmdSignal, "said": cmdSaid, "end": cmdEnd,
+			"start": cmdStart, "signal": cmdSignal, "insist": cmdInsist, "said": cmdSaid, "end": cmdEnd,
 			"get": cmdGet, "roundtrip": cmdRoundtrip, "stick": cmdStick, "crash": cmdCrash,
 		},
 	})
@@ -179,11 +185,37 @@ func cmdStart(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 func cmdSignal(ts *testscript.TestScript, neg bool, args []string) {
-	signals := map[string]os.Signal{"TERM": syscall.SIGTERM, "INT": syscall.SIGINT, "HUP": syscall.SIGHUP, "STOP": syscall.SIGSTOP, "CONT": syscall.SIGCONT}
+	signals := map[string]os.Signal{"TERM": syscall.SIGTERM, "INT": syscall.SIGINT, "HUP": syscall.SIGHUP}
 	if neg || len(args) != 2 || signals[args[1]] == nil {
-		ts.Fatalf("usage: signal NAME TERM|INT|HUP|STOP|CONT")
+		ts.Fatalf("usage: signal NAME TERM|INT|HUP")
 	}
 	ts.Check(find(ts, args[0]).cmd.Process.Signal(signals[args[1]]))
+}
+
+// cmdInsist demands only a least time, which a slow machine cannot miss.
+func cmdInsist(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: insist NAME TIME")
+	}
+	p := find(ts, args[0])
+	least, err := time.ParseDuration(args[1])
+	ts.Check(err)
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for began := time.Now(); time.Since(began) < time.Minute; {
+		// The signals differ, because the kernel may join equal ones. An error means that the process has ended.
+		_ = p.cmd.Process.Signal(syscall.SIGINT)
+		_ = p.cmd.Process.Signal(syscall.SIGTERM)
+		select {
+		case <-tick.C:
+		case <-p.done:
+			if took := time.Since(began); took < least {
+				ts.Fatalf("ended after %v, want at least %v:\n%s", took, least, p.said())
+			}
+			return
+		}
+	}
+	ts.Fatalf("has not ended:\n%s", p.said())
 }
 
 func cmdSaid(ts *testscript.TestScript, neg bool, args []string) {

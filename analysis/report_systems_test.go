@@ -95,7 +95,7 @@ func TestReportOfABacklog(t *testing.T) {
 	headings, values := texts(`<th[ >].*?<button[^>]*>([^<]*)`), texts(`<td[^>]*>(?:<button[^>]*>)?([^<]*)`)
 	for heading, want := range map[string]string{
 		"drain rate": "250.0 MB/s", "time to catch up": "400.0 ms", "publish p99, before": "11.0 ms", "publish p99, fill": "22.0 ms",
-		"publish p99, drain": "33.0 ms", "members, of even share": "80-120 %", "duplicate": "15",
+		"publish p99, drain": "33.0 ms", "members, of even share": "80-120 %", "doubled": "15",
 	} {
 		if i := slices.Index(headings, heading); i < 0 || values[i] != want {
 			t.Errorf("want %q under %q, in the table\n%q\n%q", want, heading, headings, values)

@@ -62,7 +62,7 @@ func TestReport(t *testing.T) {
 			"the machine may have changed", "median latency, ", "% lower",
 		}},
 		{"arms without a gate", []string{id(6)}, `^head is worse than base in \d of \d figures$`, []string{"Trials of one pair are compared."}},
-		{"nothing valid", []string{id(8)}, `^Every trial$`, []string{"4 of 4 cells may not be quoted: invalid trials"}},
+		{"nothing valid", []string{id(8)}, `^No trial is valid$`, []string{"4 of 4 cells may not be quoted: invalid trials"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, text := reportOn(t, append([]string{"--results", root}, tt.sessions...)...)

@@ -37,7 +37,7 @@ func (c *Cell) BrokerMBText() string {
 // LostText returns the text of the "lost" column, which covers all trials, including invalid ones:
 //
 //   - "?" if any trial ended too early to count its losses;
-//   - "-" if every trial failed before it published anything, so that nothing could be lost;
+//   - "-" if every trial failed before it published anything, or was interrupted before it could count;
 //   - otherwise the total number of lost deliveries, and of the missing ones that are not lost.
 func (c *Cell) LostText() string {
 	var notLost *runrecord.FinalRead
@@ -72,6 +72,14 @@ func (c *Cell) Lost() (n int64) {
 func (c *Cell) Duplicates() (n int64) {
 	for i := range c.Trials {
 		n += c.Trials[i].Duplicate
+	}
+	return n
+}
+
+// InDoubt returns the total number of messages in doubt in all trials, including invalid ones.
+func (c *Cell) InDoubt() (n int64) {
+	for i := range c.Trials {
+		n += c.Trials[i].InDoubt
 	}
 	return n
 }

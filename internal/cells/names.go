@@ -106,6 +106,14 @@ func (c *Cell) Qualify(name string) string {
 	return qualified
 }
 
+// System names what the cell measured. A probe must never pass for Felix, which is the system of its case.
+func (c *Cell) System() string {
+	if c.Case.Probe != workload.ProbeNone {
+		return "probe " + c.Case.Probe.String()
+	}
+	return c.Case.System.String()
+}
+
 // Levels returns the level of every factor of the cell's case: first all of workload.Factors, with "" for those that
 // are not set; then what only the key knows, which are run sizes and the factors of newer releases; then the settings.
 func (c *Cell) Levels() workload.Key {

@@ -38,8 +38,9 @@ type Trial struct {
 	DeliveredShare float64
 	Lost           int64 // expected deliveries that did not arrive
 	LostUnknown    bool  // the trial ended too early to determine Lost
-	CouldLose      bool  // false if the trial failed before it published anything
+	CouldLose      bool  // false if the trial failed before it published anything, or was cut short
 	Duplicate      int64 // deliveries of a message that had already arrived
+	InDoubt        int64 // messages whose publisher never learnt their fate
 	// FinalRead holds the missing deliveries that are not Lost. It may be nil.
 	FinalRead *runrecord.FinalRead
 	// LeastShare and MostShare are the results of runrecord.MemberShares, or NaN without groups.
@@ -98,10 +99,11 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		Lost:           r.Counts.Lost,
 		FinalRead:      r.Counts.FinalRead,
 		Duplicate:      r.Counts.Duplicate,
+		InDoubt:        runrecord.OfAllCauses(r.Counts.Failed),
 		// An interrupted trial must not make the losses of the whole cell unknown.
 		LostUnknown: r.Counts.ExpectedUnknown && !r.Interrupted,
-		// A trial that failed before it published had nothing to lose.
-		CouldLose: r.Error == nil || r.Counts.Published > 0 || r.Counts.ExpectedUnknown,
+		// A trial that failed before it published had nothing to lose, and one that was cut short has counted nothing.
+		CouldLose: (r.Error == nil || r.Counts.Published > 0) && !r.Counts.ExpectedUnknown,
 	}
 	t.Cause, _ = r.Why()
 	if r.Case.Alone() { // only a final read can find a loss, and what is stored is where it belongs

@@ -304,6 +304,10 @@ func (s RunStages) barRow() BarRow {
 
 // nameRows labels the rows with names, and moves the words that all names share into the caption.
 func (f *Bars) nameRows(names []string) {
+	if len(names) == 1 {
+		f.Caption = names[0]
+		return
+	}
 	names, f.Caption = cells.ShortNames(names)
 	for i := range f.Rows {
 		f.Rows[i].Name = names[i]

@@ -329,7 +329,7 @@ func (g *gallery) distribution(list []cell, varying []string, source string) {
 		Shape:   sharedShape(list),
 		Notes:   promiseNotes(list),
 	}}
-	names := namesOf(list)
+	names := namesOf(list, varying)
 	for i, c := range list {
 		name := names[i]
 		if onlyArmsDiffer {
@@ -360,7 +360,10 @@ func p99Title(list []cell, perArm bool) string {
 	if len(p99s) == 0 {
 		return "The whole distribution of the latency"
 	}
-	const prefix = "99 of 100 messages arrive within "
+	prefix := "99 of 100 messages arrive within "
+	if slices.ContainsFunc(list, func(c cell) bool { return c.N > 1 }) { // tables have the median of the trials' p99
+		prefix = "All trials pooled: " + prefix
+	}
 	if perArm {
 		return prefix + strings.Join(armTexts, " or ")
 	}

@@ -79,7 +79,7 @@ func (s *cellSet) overview(g *gallery) {
 				kind.measure, MostRows, len(list)))
 			list = sampleEvenly(list, MostRows)
 		}
-		f.Panels = append(f.Panels, kind.panelOf(list))
+		f.Panels = append(f.Panels, kind.panelOf(list, s.varies))
 		if text := kind.rangeOf(list); text != "" {
 			ranges = append(ranges, text)
 		}
@@ -95,24 +95,28 @@ func (s *cellSet) overview(g *gallery) {
 func (s *cellSet) overviewCaption() string {
 	caption := quotableText(s.cells)
 	sharedFactors := s.cells[0].text(s.varies...)
-	if sharedFactors != "" && len(s.cells) > 1 {
+	if sharedFactors != "" {
 		caption += " All cells: " + sharedFactors + "."
 	}
 	return caption
 }
 
 // panelOf returns a panel of the overview, with one row per cell.
-func (k metricKind) panelOf(list []cell) TrialPanel {
+func (k metricKind) panelOf(list []cell, varying []string) TrialPanel {
 	panel := TrialPanel{Shape: sharedShape(list), Measure: k.measure, Unit: k.unit}
-	names := namesOf(list)
+	names := namesOf(list, varying)
 	for i, c := range list {
 		panel.Rows = append(panel.Rows, TrialRow{Name: names[i], Cell: c.Cell, Ceiling: c.ceiling})
 	}
 	return panel
 }
 
-// namesOf returns a short label for each cell, without the factors that all cells share.
-func namesOf(list []cell) []string {
+// namesOf returns a short label for each cell, without the factors that all cells share. An only cell has those that
+// vary in the session, or else its system.
+func namesOf(list []cell, varying []string) []string {
+	if len(list) == 1 {
+		return []string{cmp.Or(list[0].factors.Only(varying...).String(), list[0].System())}
+	}
 	var names []string
 	for _, c := range list {
 		names = append(names, c.text())

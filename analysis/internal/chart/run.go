@@ -48,7 +48,7 @@ func (r Run) addTo(g *gallery) {
 
 // timelineOf returns the picture of the run over time. It is usable even if there is an error.
 func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error) {
-	f := Timeline{About: about, Trial: trialText(r), Unit: BytesPerSec, Backlog: r.Backlog, Fault: faultSpan(r)}
+	f := Timeline{About: about, Trial: trialText(r), Unit: BytesPerSec, Backlog: r.Backlog, Shaded: spanOf(r)}
 	f.Title = timelineTitle(r)
 	if r.Case.Alone() {
 		f.Outcome = r.Case.Outcome()
@@ -73,23 +73,29 @@ func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error)
 	return f, err
 }
 
-// faultSpan returns the period of the run's fault, or nil. One that has not ended lasts to the end of the run.
-func faultSpan(r *runrecord.Record) *Span {
-	if r.Fault == nil {
-		return nil
+// spanOf returns the period of the run's fault or pause, or nil. One that has not ended lasts to the end of the run.
+func spanOf(r *runrecord.Record) *Span {
+	span := func(name string, from int64, to *int64) *Span {
+		return &Span{Name: name, From: float64(from) / nsPerSecond, To: float64(optional.Or(to, max(from, r.Rates.WindowNs))) / nsPerSecond}
 	}
-	end := optional.Or(r.Fault.EndedAtNs, max(r.Fault.AtNs, r.Rates.WindowNs))
-	span := &Span{Name: "the fault's command", From: float64(r.Fault.AtNs) / nsPerSecond, To: float64(end) / nsPerSecond}
-	if r.Case.Fault.Kills() {
-		span.Name = "server killed, until it accepted clients again"
+	switch {
+	case r.Fault != nil && r.Case.Fault.Kills():
+		return span("server killed, until it accepted clients again", r.Fault.AtNs, r.Fault.EndedAtNs)
+	case r.Fault != nil:
+		return span("the fault's command", r.Fault.AtNs, r.Fault.EndedAtNs)
+	case r.Backlog != nil && r.Backlog.PausedAtNs != nil:
+		return span("the subscribers pause", *r.Backlog.PausedAtNs, r.Backlog.ResumedAtNs)
 	}
-	return span
+	return nil
 }
 
 func timelineTitle(r *runrecord.Record) string {
 	const title = "A run over time"
 	if r.Fault != nil && r.Fault.DeliveryStop != nil {
 		return title + ": delivery stopped for " + Nanoseconds.text(float64(r.Fault.DeliveryStop.Ns))
+	}
+	if r.Backlog != nil && r.Backlog.CatchUpNs != nil {
+		return title + ": the subscribers caught up in " + Nanoseconds.text(float64(*r.Backlog.CatchUpNs))
 	}
 	_, rate := r.CompletedRates()
 	if rate != nil && r.Case.MeasuresThroughput() && r.Case.Payload > 0 {

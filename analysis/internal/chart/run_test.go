@@ -123,7 +123,7 @@ func TestCells(t *testing.T) {
 			">230.0 µs  n=6<", ">p99 425.0 µs<", "latency of single messages", "cells may not be quoted: ",
 		},
 		// Each valid trial counts, with 4,000 deliveries.
-		"distribution.svg": {">payload=256 (n=24 k)<", ">99 of 100 messages arrive within 426.0 µs<"},
+		"distribution.svg": {">payload=256 (n=24 k)<", ">All trials pooled: 99 of 100 messages arrive within 426.0 µs<"},
 	} {
 		svg, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {

@@ -172,10 +172,14 @@ func PicturesOf(in SessionData) ([]Picture, []Skipped) {
 			g.add("comparison", page)
 		}
 	}
+	runs := in.Runs
+	for ; len(runs) > 0 && runs[0].Timeline.Shaded != nil; runs = runs[1:] { // a fault or a backlog is a course of events
+		runs[0].addTo(g)
+	}
 	if len(in.Cells) > 0 {
 		g.addCells(&in)
 	}
-	for _, r := range in.Runs {
+	for _, r := range runs {
 		r.addTo(g)
 	}
 	for _, f := range in.Trends { // all of them, because any may be the one that changed

@@ -36,7 +36,7 @@ type Timeline struct {
 	Conn    string // name of the busiest connection; "" if unknown
 
 	Backlog *runrecord.Backlog // nil unless the subscribers paused
-	Fault   *Span              // nil unless the run had one
+	Shaded  *Span              // the fault, or the pause of the subscribers; else nil
 
 	Intervals []Interval   // consecutive, starting at the end of the warm-up
 	Samples   []ConnSample // states of the busiest connection; the first is at the end of the warm-up
@@ -101,7 +101,7 @@ func (f *Timeline) frame(width vg.Length) (frame, string) {
 		notes:      f.footnotes(),
 		sampleSize: "n = 1 trial",
 		height:     timelineHeight(panels, width),
-		draw:       func(c draw.Canvas) { drawOverTime(c, panels, end, f.Fault) },
+		draw:       func(c draw.Canvas) { drawOverTime(c, panels, end, f.Shaded) },
 	}
 	if f.Trial != "" {
 		fr.sampleSize += ": " + f.Trial
@@ -120,7 +120,7 @@ func timelineHeight(panels []Panel, width vg.Length) vg.Length {
 
 func (f *Timeline) footnotes() []string {
 	var notes []string
-	if s := f.Fault; s != nil {
+	if s := f.Shaded; s != nil {
 		notes = append(notes, fmt.Sprintf("Shaded, from %.2f to %.2f s: %s.", s.From, s.To, s.Name))
 	}
 	if f.Conn != "" {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"felix/analysis/internal/view"
 	"felix/internal/cells"
@@ -28,7 +29,10 @@ func mainFigures(s *view.Session) []Figure {
 	var figures []Figure
 	addIfMeasured := func(label string, c namedCell, f cells.Figure) {
 		if f.N > 0 {
-			figures = append(figures, figureOf(label+", "+c.name, f))
+			if len(all) == 1 {
+				label = strings.TrimPrefix(strings.TrimPrefix(label, "lowest "), "highest ")
+			}
+			figures = append(figures, figureOf(label, c.name, f))
 		}
 	}
 	// In order of importance. The later numbers appear only if earlier ones were not measured.
@@ -47,6 +51,7 @@ func mainFigures(s *view.Session) []Figure {
 	if longestStop != shortestStop {
 		addIfMeasured("delivery stopped", longestStop, longestStop.Main)
 	}
+	addIfMeasured("publishing stopped", longestStop, longestStop.Figure(runrecord.PublishStop))
 	addIfMeasured("highest rate", highestRate, highestRate.Main)
 	if slowest != fastest {
 		addIfMeasured("highest median latency", slowest, slowest.Main)
@@ -116,17 +121,25 @@ func extremes(list []namedCell) (lowest, highest namedCell) {
 
 // figureOf formats a median with its 95 % confidence interval. With too few trials for that
 // confidence, the interval is labelled as the range of all trials.
-func figureOf(label string, f cells.Figure) Figure {
-	interval := fmt.Sprintf("n=%d", f.N)
+func figureOf(label, caseName string, f cells.Figure) Figure {
+	interval := medianOf(f)
 	if !math.IsNaN(f.Low) {
 		kind := "95 % interval"
 		if f.Coverage < cells.Confidence {
-			kind = "all trials"
+			kind = "range"
 		}
 		unit := display.UnitOf(f.Metric.Unit(), f.Median)
-		interval = fmt.Sprintf("%s %s to %s, n=%d", kind, unit.Number(f.Low), unit.Number(f.High), f.N)
+		interval = fmt.Sprintf("%s; %s %s to %s", interval, kind, unit.Number(f.Low), unit.Number(f.High))
 	}
-	return Figure{What: label, Value: withUnit(f.Metric, f.Median), Interval: interval}
+	return Figure{What: label, Case: caseName, Value: withUnit(f.Metric, f.Median), Interval: interval}
+}
+
+// medianOf says where a figure comes from, because the chart of the distribution pools all messages and so has other values.
+func medianOf(f cells.Figure) string {
+	if f.N == 1 {
+		return "n=1"
+	}
+	return fmt.Sprintf("median of the trials, n=%d", f.N)
 }
 
 // onlyOverload reports whether every cell belongs to an overload case.
@@ -185,9 +198,5 @@ func knownFigures(list []namedCell, pick func(*cells.Cell) cells.Figure) []cellF
 }
 
 func (f cellFigure) headline(label, value string) Figure {
-	return Figure{
-		What:     label + ", " + f.cellName,
-		Value:    value,
-		Interval: fmt.Sprintf("median, n=%d", f.N),
-	}
+	return Figure{What: label, Case: f.cellName, Value: value, Interval: medianOf(f.Figure)}
 }

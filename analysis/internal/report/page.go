@@ -12,6 +12,8 @@ type Page struct {
 	Title string // shown in the browser's tab
 	When  string // subtitle with session name, date and machine
 
+	Measured string // the systems, and what all cases share
+
 	// The summary at the top of the page.
 	Verdict string // the result in a sentence
 	Tone    Tone   // whether the verdict is good or bad news
@@ -25,6 +27,7 @@ type Page struct {
 	LimitsNote  string // the latency limit, and the parameters that all Limits share
 	Charts      []Chart
 	Runs        []Run // timelines of single trials
+	RunsFirst   bool  // they stand before the charts
 
 	// The results table has one row per benchmark case. Clicking a row shows the trials of the case.
 	Columns   []Column
@@ -66,7 +69,8 @@ type Part struct {
 
 // Figure is a headline number, shown below the verdict.
 type Figure struct {
-	What     string // for example "lowest median latency", with the name of the case
+	What     string // for example "lowest median latency"
+	Case     string // what tells its case from the others
 	Value    string
 	Interval string // uncertainty and sample size
 	Tone     Tone
@@ -93,7 +97,7 @@ type Run struct {
 	Name   string      `json:"-"`
 	End    float64     `json:"end"` // in seconds
 	Panels []Panel     `json:"panels"`
-	Fault  *chart.Span `json:"fault,omitempty"` // shaded in every panel
+	Shaded *chart.Span `json:"shaded,omitempty"`
 }
 
 // Panel holds the lines of a run that share an axis.

@@ -137,11 +137,16 @@ func (sr *Report) Page(say load.Say) (p *Page, chartCSS string, err error) {
 	}
 	p = &Page{
 		When:      sr.subtitle(),
+		Measured:  sr.measured(),
+		RunsFirst: len(sr.comparisons) == 0 && slices.ContainsFunc(sr.cells(), isDisrupted),
 		Notes:     sr.sessions[0].Session.Notes,
-		TableNote: "[ ] is the 95 % interval of the median, or with * the range of all trials.",
+		TableNote: "Times and rates are medians of the trials. [ ] is the 95 % interval of the median, or with * the range of all trials.",
 	}
 	if err := sr.addSummary(p, pictures, say); err != nil {
 		return nil, "", err
+	}
+	if all := sr.cells(); len(all) == 1 && len(all[0].Trials) == 1 { // the overview would be one dot
+		pictures = slices.DeleteFunc(pictures, func(p chart.Picture) bool { return p.Kind == "overview" })
 	}
 	chartCSS, err = addCharts(p, pictures, say)
 	if err != nil {
@@ -211,6 +216,9 @@ func (sr *Report) addSummary(p *Page, pictures []chart.Picture, say load.Say) er
 	}
 	sr.addExplanation(p, say)
 	sr.warnOfUnequalPromises(p)
+	for i := range p.Figures {
+		p.Figures[i].Case = sr.ownPart(p.Figures[i].Case)
+	}
 	p.Title = p.Verdict + " · " + filepath.Base(sr.sessions[0].Session.Dir)
 	return nil
 }

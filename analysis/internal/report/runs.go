@@ -33,7 +33,7 @@ func (sr *Report) addRuns(p *Page, say load.Say) error {
 			return err
 		}
 		plotted := runsToPlot(s, typicalPerSession)
-		p.Runs = append(p.Runs, pageTimelines(s, plotted, records, say)...)
+		p.Runs = append(p.Runs, sr.pageTimelines(s, plotted, records, say)...)
 
 		for _, run := range plotted {
 			plottedRecords = append(plottedRecords, records[run.Line])
@@ -66,7 +66,7 @@ func includesRun(list []view.Run, run view.Run) bool {
 
 // pageTimelines returns the timeline of each run that has something to plot. A title says why the
 // run is shown and names its case: "a slow run: payload=256".
-func pageTimelines(s *view.Session, runs []view.Run, records view.RecordsByLine, say load.Say) []Run {
+func (sr *Report) pageTimelines(s *view.Session, runs []view.Run, records view.RecordsByLine, say load.Say) []Run {
 	var names []string
 	for _, run := range runs {
 		names = append(names, run.Name)
@@ -84,7 +84,7 @@ func pageTimelines(s *view.Session, runs []view.Run, records view.RecordsByLine,
 		if run.Reason != "" {
 			reason = strings.ToLower(run.Reason)
 		}
-		timeline := pageTimeline(reason+": "+shortNames[i], &charts.Timeline)
+		timeline := pageTimeline(strings.TrimSuffix(reason+": "+sr.ownPart(shortNames[i]), ": "), &charts.Timeline)
 		if len(timeline.Panels) > 0 {
 			timelines = append(timelines, timeline)
 		}
@@ -107,7 +107,7 @@ func embedRecords(p *Page, records []*runrecord.Record) error {
 // pageTimeline converts the timeline of a benchmark run to the data that the script of the HTML
 // report plots: a stack of panels, such as rates and latencies, on a common time axis.
 func pageTimeline(name string, timeline *chart.Timeline) Run {
-	run := Run{Name: name, Fault: timeline.Fault}
+	run := Run{Name: name, Shaded: timeline.Shaded}
 	for _, src := range timeline.Panels() {
 		panel := pagePanel(src)
 		for _, seconds := range panel.X {
@@ -144,7 +144,10 @@ func pagePanel(src chart.Panel) Panel {
 		for _, point := range srcLine.Points {
 			line.Y = append(line.Y, plottableOrNil(point[valueIndex], src.Log))
 		}
-		panel.Lines = append(panel.Lines, line)
+		// The legend names no line that is not drawn, such as the p99 of intervals with too few messages.
+		if slices.ContainsFunc(line.Y, func(y *float64) bool { return y != nil }) {
+			panel.Lines = append(panel.Lines, line)
+		}
 	}
 	return panel
 }

@@ -121,7 +121,7 @@
     const box = find('panels');
     for (const plot of plots) plot.destroy();
     box.replaceChildren();
-    if (run.fault) box.append(make('p', `Shaded, from ${run.fault.from.toFixed(2)} to ${run.fault.to.toFixed(2)} s: ${run.fault.name}.`));
+    if (run.shaded) box.append(make('p', `Shaded, from ${run.shaded.from.toFixed(2)} to ${run.shaded.to.toFixed(2)} s: ${run.shaded.name}.`));
     const axis = { stroke: color('grey'), ticks: { stroke: color('light'), width: 1, size: 5 }, font: '12px Liberation Sans, Arial, Helvetica, sans-serif' };
     const grid = { stroke: color('faint'), width: 1 };
     plots = run.panels.map((panel, i) => {
@@ -132,7 +132,7 @@
         const swatch = make('i');
         swatch.style.color = colors[k];
         const v = at === null || at === undefined ? null : line.y[at];
-        const name = panel.lines.length > 1 ? line.name + ' ' : '';
+        const name = line.name === panel.name ? '' : line.name + ' ';
         values[k].replaceChildren(swatch, name + (v === null ? '' : unit(v)));
       });
       tell(null);
@@ -144,8 +144,8 @@
         width: box.clientWidth, height: last ? 124 : 100, legend: { show: false }, padding: [6, 8, 0, 0],
         cursor: { sync: { key: 'runs' }, y: false },
         hooks: { drawAxes: [u => {
-          if (!run.fault) return;
-          const [from, to] = [run.fault.from, run.fault.to].map(at => u.valToPos(Math.min(at, run.end), 'x', true));
+          if (!run.shaded) return;
+          const [from, to] = [run.shaded.from, run.shaded.to].map(at => u.valToPos(Math.min(at, run.end), 'x', true));
           u.ctx.save();
           u.ctx.fillStyle = 'rgba(213, 94, 0, 0.15)';
           u.ctx.fillRect(from, u.bbox.top, to - from, u.bbox.height);
@@ -162,7 +162,9 @@
           { ...axis, ...only, grid: { ...grid, ...only }, ticks: { ...axis.ticks, ...only }, size: 66, space: 22, values: (u, at) => at.map(v => v === null ? '' : unit(v)) },
         ],
         series: [{}, ...panel.lines.map((line, k) => ({
-          stroke: colors[k], width: 1.6, dash: k ? [6, 3] : [], points: { show: panel.x.length < 3 },
+          stroke: colors[k], width: 1.6, dash: k ? [6, 3] : [],
+          // A value between two gaps is part of no line, so it gets a dot.
+          points: { show: false, size: 4, fill: colors[k], filter: () => [...line.y.keys()].filter(at => line.y[at] !== null && (line.y[at - 1] ?? line.y[at + 1] ?? null) === null) },
           paths: panel.steps ? uPlot.paths.stepped({ align: 1 }) : undefined,
         }))],
       }, [panel.x, ...panel.lines.map(line => line.y)], box);

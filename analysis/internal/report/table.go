@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"felix/analysis/internal/view"
 	"felix/internal/cells"
 	"felix/internal/display"
 	"felix/internal/runrecord"
@@ -26,12 +25,7 @@ func (sr *Report) addTable(p *Page) {
 
 	p.Faults = slices.ContainsFunc(all, hasFault)
 
-	// The parameters that all cases share appear once in a note, not in every row.
-	shortNames, sharedParameters := cells.ShortNames(sr.rowNames())
-	if sharedParameters != "" {
-		p.TableNote += " All cases: " + sharedParameters + "."
-	}
-
+	shortNames := sr.rowNames()
 	for i := range all {
 		c := &all[i]
 		row := []Value{{Text: shortNames[i]}}
@@ -53,27 +47,6 @@ func withoutEmptyColumns(columns []tableColumn, all []cells.Cell) []tableColumn 
 		}
 	}
 	return kept
-}
-
-// rowNames returns the full name of each cell, in the order of sr.cells. In a comparison, a name
-// ends with the cell's side: "payload=256 head".
-func (sr *Report) rowNames() []string {
-	var names []string
-	for _, s := range sr.sessions {
-		for i := range s.Cells {
-			c := &s.Cells[i]
-			names = append(names, strings.TrimSpace(fullCaseName(s, c)+" "+c.Arm))
-		}
-	}
-	return names
-}
-
-// fullCaseName returns the session's name for the cell's case, or the case's key if it has no name.
-func fullCaseName(s *view.Session, c *cells.Cell) string {
-	if name := s.Names[c.Key]; name != "" {
-		return name
-	}
-	return c.Key
 }
 
 // trialsOf lists the trials of a cell.
@@ -165,7 +138,7 @@ var multiSystemColumns = []tableColumn{
 	{heading: "CPU s/GB", value: cpuValue, hideOnPhones: true},
 	{heading: "broker MB", value: brokerMemoryValue, hideOnPhones: true},
 	{heading: "lost", value: lostValue},
-	{heading: "duplicate", value: duplicatesValue, hideOnPhones: true},
+	{heading: "doubled", value: duplicatesValue, hideOnPhones: true},
 	{heading: "members, of even share", value: memberShareValue, hideOnPhones: true},
 	{heading: "trials", value: trialCountValue, hideOnPhones: true},
 	{heading: "guarantee", value: promiseValue, hideOnPhones: true},
@@ -182,7 +155,8 @@ var faultColumns = []tableColumn{
 	{heading: "delivery stopped", value: metricValue(runrecord.DeliveryStop)},
 	{heading: "publishing stopped", value: metricValue(runrecord.PublishStop), hideOnPhones: true},
 	{heading: "lost", value: lostValue},
-	{heading: "duplicate", value: duplicatesValue, hideOnPhones: true},
+	{heading: "doubled", value: duplicatesValue, hideOnPhones: true},
+	{heading: "in doubt", value: inDoubtValue, hideOnPhones: true},
 	{heading: "trials", value: trialCountValue, hideOnPhones: true},
 	{heading: "guarantee", value: promiseValue, hideOnPhones: true},
 	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},
@@ -198,6 +172,9 @@ var backlogColumns = []tableColumn{
 
 func hasFault(c cells.Cell) bool   { return c.Case.Fault.Planned() }
 func hasBacklog(c cells.Cell) bool { return c.Case.Backlog > 0 }
+
+// isDisrupted reports whether the result of c is a course of events, which only a time line shows.
+func isDisrupted(c cells.Cell) bool { return hasFault(c) || hasBacklog(c) }
 
 func metricValue(m runrecord.Metric) func(*cells.Cell) Value {
 	return func(c *cells.Cell) Value { return figureValue(c.Figure(m)) }
@@ -232,12 +209,15 @@ func brokerMemoryValue(c *cells.Cell) Value { return textValue(c.BrokerMBText())
 func lostValue(c *cells.Cell) Value         { return textValue(c.LostText()) }
 func promiseValue(c *cells.Cell) Value      { return textValue(c.Promise) }
 func memberShareValue(c *cells.Cell) Value  { return textValue(c.MemberShareText()) }
+func duplicatesValue(c *cells.Cell) Value   { return countValue(c.Duplicates()) }
+func inDoubtValue(c *cells.Cell) Value      { return countValue(c.InDoubt()) }
 
-func duplicatesValue(c *cells.Cell) Value {
-	if c.Duplicates() == 0 {
+// countValue has no value for 0, so that a column of zeros is left out.
+func countValue(n int64) Value {
+	if n == 0 {
 		return noValue
 	}
-	return Value{Text: strconv.FormatInt(c.Duplicates(), 10)}
+	return Value{Text: strconv.FormatInt(n, 10)}
 }
 
 // unlessThroughput hides a latency for throughput cells, whose messages mostly wait in full queues, and for cells with a

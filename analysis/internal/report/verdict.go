@@ -14,6 +14,7 @@ import (
 	"felix/internal/cells"
 	"felix/internal/display"
 	"felix/internal/gate"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/verdict"
@@ -49,8 +50,48 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 		}
 		p.Trust = cells.QuotabilitySummary(first.Cells) + "."
 		p.Figures = mainFigures(first)
+		warnIfNoneIsValid(p, first.Cells)
+		addLosses(p, first.Cells)
 	}
 	return nil
+}
+
+// warnIfNoneIsValid replaces the verdict of a session without a figure, and gives the reasons.
+func warnIfNoneIsValid(p *Page, all []cells.Cell) {
+	reasons := map[string]int{}
+	for i := range all {
+		if all[i].N > 0 {
+			return
+		}
+		for reason, n := range all[i].Reasons {
+			reasons[reason] += n
+		}
+	}
+	p.Verdict, p.Tone = "No trial is valid", Bad
+	if len(reasons) > 0 {
+		p.Trust = "Reasons: " + strings.Join(phrase.MostFrequentFirst(reasons), "; ") + ". " + p.Trust
+	}
+}
+
+// addLosses extends the verdict by what faults and backlogs did to the messages. Invalid trials count too, because
+// a loss may be what made them invalid.
+func addLosses(p *Page, all []cells.Cell) {
+	var total cells.Cell
+	for _, c := range all {
+		if isDisrupted(c) {
+			total.Trials = append(total.Trials, c.Trials...)
+		}
+	}
+	switch lost := total.LostText(); lost {
+	case "-": // no such trial came as far as a count
+	case "?":
+		p.Verdict += "; losses unknown"
+	default:
+		notLost := strings.TrimLeft(lost, "0123456789") // as ", 5 unknown"
+		p.Verdict += fmt.Sprintf("; %d lost%s, %d doubled, %d in doubt", total.Lost(), notLost, total.Duplicates(), total.InDoubt())
+		p.Trust += fmt.Sprintf(" The counts are totals of %s. In doubt are messages whose publisher never learnt their fate.",
+			phrase.Count(len(total.Trials), "trial"))
+	}
 }
 
 // addABVerdict sets the verdict for an A/B session, which measured two or more versions alternately.
@@ -90,7 +131,8 @@ func addComparison(p *Page, c *compare.Comparison, trust string) {
 // comparisonFigure formats the change in one metric as a headline number, such as "38 % higher".
 func comparisonFigure(row *compare.Row) Figure {
 	figure := Figure{
-		What:  row.Metric.Info().PlainName + ", " + row.Cell,
+		What:  row.Metric.Info().PlainName,
+		Case:  row.Cell,
 		Value: display.ChangeText(row.Ratio),
 		Interval: fmt.Sprintf("95 %% interval %s to %s, n=%d and %d trials",
 			percentChange(row.Interval.Low), percentChange(row.Interval.High), row.Base.Figure.N, row.Head.Figure.N),
@@ -211,7 +253,8 @@ func gateFigures(metrics []verdict.MetricResult, names gate.CaseNames) []Figure 
 			interval = fmt.Sprintf("a 95 %% interval needs %d pairs", stat.FewestPairs)
 		}
 		figures = append(figures, Figure{
-			What:     m.Metric.Info().PlainName + ", " + names.Of(m.Cell),
+			What:     m.Metric.Info().PlainName,
+			Case:     names.Of(m.Cell),
 			Value:    display.ChangeText(float64(m.Ratio)),
 			Interval: fmt.Sprintf("%s, n=%d pairs", interval, m.N),
 			Tone:     metricTone(m),

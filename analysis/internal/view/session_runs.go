@@ -102,13 +102,21 @@ func (s *Session) runPerCell(limit int, pick func(*cells.Cell) *cells.Trial) []R
 	return runs
 }
 
-// NotableRuns returns the runs whose timelines are most worth plotting: runs with a fault, a typical run at the
-// highest rate, a slow outlier, and the runs that dropped the largest share of messages.
+// NotableRuns returns the runs whose timelines are most worth plotting: runs with a fault or a backlog, a typical
+// run at the highest rate, a slow outlier, and the runs that dropped the largest share of messages.
 func (s *Session) NotableRuns() []Run {
 	var runs []Run
-	for _, run := range s.runPerCell(MaxTimelineRuns, trialWithFault) {
-		run.Reason = "A run with a fault"
-		runs = append(runs, run)
+	for i := range s.Cells {
+		c := &s.Cells[i]
+		if len(runs) == MaxTimelineRuns || len(c.Trials) == 0 {
+			continue
+		}
+		trial := cmp.Or(c.TypicalTrial(), &c.Trials[0]) // if none is valid, the first one shows what went wrong
+		if c.Case.Fault.Planned() {
+			runs = append(runs, s.runOfTrial(trial, "A run with a fault"))
+		} else if c.Case.Backlog > 0 {
+			runs = append(runs, s.runOfTrial(trial, "A run with a backlog"))
+		}
 	}
 	if c := s.fastestCell(); c != nil {
 		runs = append(runs, s.runOfTrial(c.TypicalTrial(), "A typical run"))
@@ -120,14 +128,6 @@ func (s *Session) NotableRuns() []Run {
 		runs = append(runs, s.runOfTrial(trial, "A run with losses"))
 	}
 	return runs
-}
-
-// trialWithFault returns a trial of c if its case has a fault. If none is valid, the first one shows what went wrong.
-func trialWithFault(c *cells.Cell) *cells.Trial {
-	if !c.Case.Fault.Planned() || len(c.Trials) == 0 {
-		return nil
-	}
-	return cmp.Or(c.TypicalTrial(), &c.Trials[0])
 }
 
 // fastestCell returns the cell with the highest median rate, or nil if no cell has a comparable rate.

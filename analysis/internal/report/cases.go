@@ -1,0 +1,60 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"felix/analysis/internal/view"
+	"felix/internal/cells"
+	"felix/internal/workload"
+)
+
+// measured names the systems, and what all cases share. Tiles and rows leave that out.
+func (sr *Report) measured() string {
+	var keys []workload.Key
+	for _, c := range sr.cells() {
+		keys = append(keys, workload.ParseKey(c.Key).Without("system", workload.ProbeWord))
+	}
+	shared, _ := workload.Split(keys...)
+	text := sr.joinDistinct((*cells.Cell).System)
+	if len(shared) > 0 {
+		text += " · " + shared.String()
+	}
+	return text
+}
+
+// ownPart returns the name or the key of a case without what all cases share. Nothing remains of an only case.
+func (sr *Report) ownPart(name string) string {
+	var keys, names []workload.Key
+	for _, s := range sr.sessions {
+		for i := range s.Cells {
+			keys = append(keys, workload.ParseKey(s.Cells[i].Key))
+			names = append(names, workload.ParseKey(fullCaseName(s, &s.Cells[i])))
+		}
+	}
+	inKeys, _ := workload.Split(keys...)
+	inNames, _ := workload.Split(names...)
+	shared := slices.Concat(inKeys, inNames)
+	return workload.ParseKey(name).Except(func(t workload.Term) bool { return slices.Contains(shared, t) }).String()
+}
+
+// rowNames returns the short name of each cell, in the order of sr.cells. In a comparison, a name
+// ends with the cell's side: "payload=256 head".
+func (sr *Report) rowNames() []string {
+	var names []string
+	for _, s := range sr.sessions {
+		for i := range s.Cells {
+			c := &s.Cells[i]
+			names = append(names, strings.TrimSpace(fullCaseName(s, c)+" "+c.Arm))
+		}
+	}
+	if len(names) == 1 {
+		return []string{sr.joinDistinct((*cells.Cell).System)}
+	}
+	short, _ := cells.ShortNames(names)
+	return short
+}
+
+// fullCaseName returns the session's name for the cell's case, or the case's key if it has no name.
+func fullCaseName(s *view.Session, c *cells.Cell) string { return cmp.Or(s.Names[c.Key], c.Key) }

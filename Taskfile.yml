@@ -34,7 +34,7 @@ tasks:
       - .bin/matrix run --grid latency-matrix {{.CLI_ARGS}}
 
   perf:fast:
-    desc: Measures the two shapes that charts are drawn of, three trials each, and ends with their table, charts and report
+    desc: Measures the two shapes that charts are drawn of, and ends with their table, charts and report
     deps: [build:measure]
     interactive: true
     cmds:

@@ -3,9 +3,6 @@ why: >-
   the column guarantee has them.
 trials: 5
 if_installed: true
-# These start slowly and compile their code as they run, so they stay up, and every trial warms up for a time.
-keep_server: {trials: 2, systems: [kafka, rabbitmq]}
-sizes: {warmup: 4s}
 blocks:
   - why: Latency of single acknowledged messages, to one subscriber and to ten.
     base: {payload: 256}

@@ -1,8 +1,7 @@
 why: >-
   The two shapes that charts are drawn of, against payload, with five of the publisher presets: latency of single
-  messages and the sustained rate of batches, one subscriber each. It shows the form of the curves in minutes. Three
-  trials give no interval and no share of slow modes: no figure of it may be quoted.
-trials: 3
+  messages and the sustained rate of batches, one subscriber each. It shows the form of the curves.
+trials: 5
 blocks:
   - why: Latency of single acknowledged messages.
     base: {batch: 1, fanout: 1}

@@ -2,7 +2,7 @@ why: >-
   What happens when more is offered than can be carried: where a message waits, where it is dropped, what the others
   notice. Capacity is held down by slow and stalled subscribers, so that the same scenarios mean the same on every
   machine. Marked overload: to be pushed back is what is to be seen, and no fault. Nothing here is a rate to be quoted.
-trials: 3
+trials: 5
 blocks:
   - why: >-
       400 small unacked messages at once. Production, each is through or dropped at a named checkpoint; lossless, all

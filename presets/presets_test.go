@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/cells"
 	"felix/internal/workload"
 	"felix/internal/workload/grid"
 	"felix/presets"
@@ -109,7 +110,7 @@ func TestGrids(t *testing.T) {
 		limit         time.Duration // longest estimated duration on two cores
 	}{
 		{"latency-matrix", 2*2*4*7 + 8, 5, 3 * time.Hour},
-		{"fast", 2 * 4 * 5, 3, 20 * time.Minute},
+		{"fast", 2 * 4 * 5, 5, 20 * time.Minute},
 		{"quick", 7, 5, 4 * time.Minute},
 		{"ceiling", 13, 5, 10 * time.Minute},
 		{"brokers", 7 * 5, 5, 25 * time.Minute},
@@ -118,7 +119,7 @@ func TestGrids(t *testing.T) {
 		{"ci-latency", 2, 5, time.Minute},
 		{"ci-saturate", 2, 5, time.Minute},
 		{"ci-throughput", 2, 5, 2 * time.Minute},
-		{"overload", 20, 3, 20 * time.Minute},
+		{"overload", 20, 5, 20 * time.Minute},
 	} {
 		g := mustGrid(t, tt.name)
 		if len(g.Cells) != tt.cells || g.Trials != tt.trials {
@@ -170,6 +171,26 @@ func TestGrids(t *testing.T) {
 	}
 	if got := levels(mustGrid(t, "fast"), preset); len(got) != 5 {
 		t.Errorf("fast: presets %v", got)
+	}
+}
+
+// The trials that share a server count as one, so a grid that keeps servers needs more of them.
+func TestEveryGridCanBeQuoted(t *testing.T) {
+	for _, name := range presets.GridNames() {
+		g := mustGrid(t, name)
+		perServer := max(1, g.KeepServer.Trials)
+		if n := (g.Trials + perServer - 1) / perServer; n < cells.MinTrials {
+			t.Errorf("%s: %d trials, %d a server, give n=%d: want %d", name, g.Trials, perServer, n, cells.MinTrials)
+		}
+	}
+}
+
+// A fixed warm-up would replace the longer one that a cold JVM gets.
+func TestBrokersWarmsColdServers(t *testing.T) {
+	for _, c := range mustGrid(t, "brokers").Cells {
+		if warmup := workload.WarmupText(c.Sizes.Warmup, c.Sizes.WarmupTime); warmup != "" {
+			t.Errorf("%s: warm-up %s, want auto", c.Name, warmup)
+		}
 	}
 }
 

@@ -32,7 +32,18 @@ func TestGridLeavesOutAndKeepsServers(t *testing.T) {
 	home := t.TempDir()
 	t.Setenv("KAFKA_HOME", home)
 	t.Setenv("JAVA_HOME", home)
-	brokers := []string{"--grid", "brokers", "--set", "system=felix,kafka"}
+	file := filepath.Join(home, "kept.yml")
+	const text = `why: a test
+if_installed: true
+keep_server: {trials: 2, systems: [kafka, rabbitmq]}
+sizes: {warmup: 4s}
+blocks:
+  - factors: {system: [felix, kafka], payload: [64, 128, 256, 512, 1024]}
+`
+	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	brokers := []string{"--grid", file}
 	r := planRun(t, brokers...)
 	var line strings.Builder
 	cmd.WriteLeftOut(&line, r.grid)

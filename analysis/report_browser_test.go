@@ -267,7 +267,7 @@ func checkPageOfBrokers(t *testing.T, b *browser) {
 }
 
 func checkNothingIsTooWide(t *testing.T, b *browser, path string) {
-	for _, width := range []int{1400, 1000, 400} {
+	for _, width := range []int{1280, 800, 400} {
 		b.open(path, width, "light")
 		var wide []string
 		b.run(`const edge = document.querySelector('header').getBoundingClientRect().right + 1;

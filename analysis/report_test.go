@@ -137,3 +137,63 @@ func TestReportHasTheSettingsOfEveryCell(t *testing.T) {
 		t.Error("the page does not name the setting of the last cell")
 	}
 }
+
+// What all cases share stands once at the top, and each of the two values of the p99 says where it comes from.
+func TestReportSaysWhatItsFiguresAre(t *testing.T) {
+	s := comparedSession{
+		day: 1, trials: 5, build: buildOf("a", false), speed: usual, cases: []workload.Case{{Payload: 256}, {Payload: 4096}},
+		names: []string{"payload=256 batch=1 fanout=1", "payload=4096 batch=1 fanout=1"},
+	}
+	_, page := reportOn(t, s.write(t, t.TempDir()))
+	for _, want := range []string{
+		`class="measured">felix · batch=1 fanout=1`,
+		`class="what">lowest median latency, payload=\d+<`,
+		`>payload=256</button>`, `>payload=4096</button>`,
+		`class="what">99 of 100 messages[^<]*</p><p[^>]*>[^<]*</p><p class="interval">median of the trials, n=5`,
+		`All trials pooled: 99 of 100 messages`,
+	} {
+		if !regexp.MustCompile(want).MatchString(page) {
+			t.Errorf("nothing in the page matches %s", want)
+		}
+	}
+}
+
+func TestFaultAndBacklogBeginWithTheTimeLine(t *testing.T) {
+	for name, c := range map[string]workload.Case{
+		"fault":   {System: workload.SystemJetStream, Rate: 100, Fault: workload.Fault{At: time.Second, Run: "true"}},
+		"backlog": {System: workload.SystemJetStream, Rate: 100, Backlog: 1e6},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := comparedSession{day: 1, trials: 2, build: buildOf("a", false), speed: usual, cases: []workload.Case{c}, names: []string{"rate=100"}}
+			s.edit = func(r *runrecord.Record, _, _ int) {
+				r.Counts.Lost, r.Counts.Duplicate, r.Counts.Failed = 57, 3, map[string]int64{"timeout": 4}
+				for i := range int64(40) { // too few messages for a p99
+					r.Intervals = append(r.Intervals, runrecord.Interval{AtNs: (i + 1) * 1e8, Delivered: 10, DeliveredBytes: 2560, P50Ns: ptr(int64(1e5))})
+				}
+				from, to := int64(1e9), int64(2e9)
+				if c.Backlog > 0 {
+					r.Backlog = &runrecord.Backlog{PausedAtNs: &from, ResumedAtNs: &to, DrainBytesPerSec: ptr(250e6), CatchUpNs: ptr(int64(4e8))}
+				} else {
+					r.Fault = &runrecord.Fault{AtNs: from, EndedAtNs: &to, DeliveryStop: &runrecord.Stop{AtNs: from, Ns: 1.2e9}}
+				}
+			}
+			dir := s.write(t, t.TempDir())
+			_, page := reportOn(t, dir)
+			if want := "; 114 lost, 6 doubled, 8 in doubt</h1>"; !strings.Contains(page, want) {
+				t.Errorf("the headline does not end with %q", want)
+			}
+			if timeLine, chart := strings.Index(page, `id="time"`), strings.Index(page, "<figure"); timeLine < 0 || chart < timeLine {
+				t.Errorf("the time line is at byte %d, the first chart at %d", timeLine, chart)
+			}
+
+			out := t.TempDir()
+			files, pictures := drawn(t, out, "charts", "--session", dir, "--out", out)
+			if !strings.HasPrefix(files, filepath.Join(out, "timeline.svg")) {
+				t.Errorf("the time line is not the first chart:\n%s", files)
+			}
+			if text := textOf(pictures["timeline.svg"]); !strings.Contains(text, "Shaded, from 1.00 to 2.00 s") || strings.Contains(text, "p99") {
+				t.Errorf("want the time line shaded from 1 to 2 s, and no p99 in its legend:\n%s", text)
+			}
+		})
+	}
+}

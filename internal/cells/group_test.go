@@ -229,6 +229,19 @@ func TestGroupReasons(t *testing.T) {
 	}
 }
 
+// A trial that was cut short has counted nothing, which must not read as "0 lost".
+func TestTrialCutShortCountsNoLosses(t *testing.T) {
+	cut := cellstest.Record(cellstest.Flood, 1, func(r *runrecord.Record) {
+		r.Valid, r.Interrupted, r.Counts.Published, r.Counts.ExpectedUnknown = false, true, 100, true
+	})
+	if c := only(t, []*runrecord.Record{cut}); c.Trials[0].CouldLose || c.LostText() != "-" {
+		t.Errorf("CouldLose %v, lost %q; want false and -", c.Trials[0].CouldLose, c.LostText())
+	}
+	if c := only(t, []*runrecord.Record{cut, cellstest.Record(cellstest.Flood, 1)}); c.LostText() != "0" {
+		t.Errorf("beside a whole trial: lost %q, want 0", c.LostText())
+	}
+}
+
 func TestGroupPayload0(t *testing.T) {
 	c := only(t, []*runrecord.Record{cellstest.Record(workload.Case{Batch: 64}, 32)})
 	if c.Main.Metric != runrecord.DeliveredMsgsPerSec || c.Main.Median != 1e6 || !math.IsNaN(c.CPUPerGB.Median) || c.CPUPerGB.N != 0 {

@@ -9,6 +9,10 @@
     return e;
   };
 
+  // A line of the headline does not end between a number and what it counts.
+  const headline = document.querySelector('h1');
+  headline.textContent = headline.textContent.replace(/(\d|\bin(?= doubt)) /g, '$1\u00a0');
+
   // Trials and time lines are gzipped JSON, so that the file stays small.
   const unpack = async id => {
     const text = find(id).textContent.trim();

@@ -77,7 +77,7 @@ func commitText(c *cells.Cell) string {
 }
 
 func toolchainText(c *cells.Cell) string {
-	return c.Build.Go + ", quic-go " + optional.OrZero(c.Build.QuicGo)
+	return strings.TrimSuffix(c.Build.Go+", quic-go "+optional.OrZero(c.Build.QuicGo), ", quic-go ") // either may be unknown
 }
 
 // environmentText lists the recorded environment variables as "NAME=VALUE ...", sorted by name.

@@ -213,15 +213,11 @@ func TestLayoutTopLevelFolders(t *testing.T) {
 	}
 }
 
-// TestLayoutPage checks that docs/contributing.md has a row for every package.
-func TestLayoutPage(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("docs", "contributing.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+// docs/contributing.md leaves it to the comments of the packages to say what each does.
+func TestLayoutPackagesHaveComments(t *testing.T) {
 	for _, p := range listPackages(t, "linux") {
-		if !bytes.Contains(page, []byte("\n| `"+p.path+"/` |")) {
-			t.Errorf("docs/contributing.md has no row for `%s/`", p.path)
+		if p.Doc == "" && len(p.GoFiles) > 0 {
+			t.Errorf("package %s has no comment", p.path)
 		}
 	}
 }
@@ -454,15 +450,16 @@ func f() { go slog.Info(time.Now().String()) }
 // listedPackage holds the fields of go list's output that the tests need.
 type listedPackage struct {
 	path                                     string // below the module
-	Name, ImportPath                         string
+	Name, ImportPath, Doc                    string
 	Imports, TestImports, XTestImports, Deps []string
+	GoFiles                                  []string
 }
 
 // listPackages returns every package of the module, as go list sees it for the system goos.
 func listPackages(t *testing.T, goos string) []listedPackage {
 	t.Helper()
 	// Turn off optimization profiles. With them, go list names some packages twice.
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-json=Name,ImportPath,Imports,TestImports,XTestImports,Deps", "./...")
+	cmd := exec.CommandContext(t.Context(), "go", "list", "-json=Name,ImportPath,Doc,GoFiles,Imports,TestImports,XTestImports,Deps", "./...")
 	cmd.Env = append(os.Environ(), "GOOS="+goos, "GOARCH=arm64", "CGO_ENABLED=0")
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr

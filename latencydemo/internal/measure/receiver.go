@@ -50,6 +50,7 @@ type Receiver struct {
 	bytes     uint64          // payload bytes of the delivered messages
 	missing   int64           // messages that were skipped and have not arrived since
 	lastAt    int64           // time of the latest delivery
+	latencies float64         // the sum over the delivered messages, in ns
 	news      Span            // since TakeNews
 	endToEnd  *hist.Histogram // latency from the scheduled send time
 	network   *hist.Histogram // latency from the actual send time
@@ -72,6 +73,7 @@ type Receiver struct {
 	progressMeasured atomic.Int64
 	progressBytes    atomic.Int64
 	progressPassed   atomic.Int64
+	progressLatency  atomic.Int64
 
 	mu     sync.Mutex
 	listed []*lane // the values of lanes, for Heads; only grows
@@ -197,6 +199,7 @@ func (r *Receiver) record(payload []byte, now int64) {
 	r.delivered++
 	r.bytes += size
 	r.lastAt = now
+	r.latencies += float64(latency)
 	r.news = Span{Oldest: min(r.news.Oldest, stamp.Intended), Newest: max(r.news.Newest, stamp.Intended)}
 	if !r.untimed.Load() {
 		r.endToEnd.Record(latency)
@@ -293,6 +296,7 @@ func (r *Receiver) storeProgress() {
 		r.progressMeasured.Store(n)
 		r.progressBytes.Store(int64(r.bytes))
 		r.progressPassed.Store(n + r.missing)
+		r.progressLatency.Store(int64(r.latencies / float64(n)))
 	}
 	r.current.storeProgress()
 }
@@ -304,6 +308,7 @@ func (r *Receiver) Progress() Progress {
 		Measured: r.progressMeasured.Load(),
 		Bytes:    r.progressBytes.Load(),
 		Passed:   r.progressPassed.Load(),
+		Latency:  r.progressLatency.Load(),
 	}
 }
 

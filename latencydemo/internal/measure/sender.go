@@ -223,6 +223,7 @@ func (s *Sender) Completed(b Batch, now int64) {
 	r.delivered += uint64(b.Count)
 	r.bytes += uint64(b.Bytes)
 	r.lastAt = max(r.lastAt, now)
+	r.latencies += float64(now-b.Intended) * float64(b.Count)
 	r.endToEnd.RecordN(now-b.Intended, int64(b.Count))
 	for range b.Count {
 		r.series.record(now, now-b.Intended, 0, uint64(b.Bytes))
@@ -257,6 +258,7 @@ type Progress struct {
 	Measured int64 // measured messages, excluding duplicates
 	Bytes    int64 // payload bytes of the measured messages
 	Passed   int64 // measured messages that were received or skipped; always 0 for a Sender
+	Latency  int64 // mean of the measured messages, in ns; always 0 for a Sender
 }
 
 // AddExpected adds to perStream, which has an element for each stream, how many messages of the given phase every subscriber

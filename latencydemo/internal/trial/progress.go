@@ -7,17 +7,22 @@ import (
 	"felix/latencydemo/internal/trial/plan"
 )
 
-// report fills in p.Elapsed and p.Delivered, and passes p to the progress callback, if there is one.
+// report fills in p.Elapsed and what has arrived, and passes p to the progress callback, if there is one.
 func (t *trial) report(p plan.Progress) {
 	if t.Progress == nil {
 		return
 	}
 	p.Elapsed = time.Since(t.Started)
+	var deliveries, latencies float64
 	for i, s := range t.LastSubs {
 		if i == 0 || s.Measured < p.Delivered {
 			p.Delivered = s.Measured
 		}
+		p.Missing += max(0, s.Passed-s.Measured)
+		deliveries += float64(s.Measured)
+		latencies += float64(s.Measured) * float64(s.Latency)
 	}
+	p.MeanLatency = time.Duration(latencies / max(1, deliveries))
 	t.Progress(p)
 }
 

@@ -124,6 +124,7 @@ func (s *subscriber) progress(askForDrops bool) role.SubscriberProgress {
 		Measured: received.Measured,
 		Bytes:    received.Bytes,
 		Passed:   received.Passed,
+		Latency:  received.Latency,
 
 		AllPartitionsAt: s.partitions.oldest(s.keyed),
 	}

@@ -258,6 +258,7 @@ func (s *publishers) Progress() role.Progress {
 			done, sum := g.sender.Completions(), &p.Completed
 			sum.Warmup, sum.Measured, sum.Bytes = sum.Warmup+done.Warmup, sum.Measured+done.Measured, sum.Bytes+done.Bytes
 			sum.Passed = sum.Measured
+			sum.Latency += int64(float64(done.Latency-sum.Latency) * float64(done.Measured) / float64(max(1, sum.Measured)))
 		}
 	}
 	if s.intake != nil {

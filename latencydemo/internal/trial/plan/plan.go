@@ -300,12 +300,14 @@ const (
 
 // Progress is a snapshot of a running trial, for a progress display. The fields after Elapsed describe the measure phase.
 type Progress struct {
-	Phase     string
-	Elapsed   time.Duration // since the start of the trial
-	Published int64         // messages
-	Delivered int64         // messages received by the slowest subscriber
-	Share     float64       // estimated fraction of the phase that is complete, from 0 to 1
-	Measured  time.Duration // time since the first message
+	Phase       string
+	Elapsed     time.Duration // since the start of the trial
+	Published   int64         // messages
+	Delivered   int64         // messages received by the slowest subscriber
+	Missing     int64         // deliveries that later ones have overtaken; they may still come
+	MeanLatency time.Duration // of all deliveries so far
+	Share       float64       // estimated fraction of the phase that is complete, from 0 to 1
+	Measured    time.Duration // time since the first message
 }
 
 // SimulatedBroker is a fake broker for testing the benchmark itself. It delays, loses, repeats and reorders batches exactly as

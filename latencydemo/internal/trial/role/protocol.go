@@ -245,7 +245,8 @@ type SubscriberProgress struct {
 	Warmup   int64 `json:"warmup"`   // warm-up messages received
 	Measured int64 `json:"measured"` // messages since the mark, without duplicates
 	Bytes    int64 `json:"bytes"`
-	Passed   int64 `json:"passed"` // messages since the mark that were received or skipped
+	Passed   int64 `json:"passed"`            // messages since the mark that were received or skipped
+	Latency  int64 `json:"latency,omitempty"` // mean of the messages of Measured, in ns; only for display
 	// AllPartitionsAt is, in a case with a fault, the latest delivery of the partition that has waited longest.
 	AllPartitionsAt int64 `json:"all_partitions_at,omitempty"`
 	// Heads is set only in reports to another process, which needs it if the subscribers' process dies.

@@ -1,41 +1,18 @@
 package gate
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 
 	"gopkg.in/yaml.v3"
 
-	"felix/internal/enum"
-	"felix/internal/quantity"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 )
 
-// metricsNamed returns the metric with the given name, or those with that label, in any letter case. Only "delivered" names
-// two: the rate in bytes and in messages.
-func metricsNamed(name string) ([]runrecord.Metric, error) {
-	var found []runrecord.Metric
-	var labels []string
-	for _, m := range runrecord.Metrics() {
-		if strings.EqualFold(name, string(m)) || strings.EqualFold(name, m.Label()) {
-			found = append(found, m)
-		}
-		labels = append(labels, strings.ToLower(m.Label()))
-	}
-	if len(found) == 0 {
-		return nil, fmt.Errorf("unknown metric %q: want %s", name, enum.OneOf(slices.Compact(labels)))
-	}
-	return found, nil
-}
-
 // metricOf returns the one metric that name stands for. Any other name is returned as it is, for the spec to refuse.
 func metricOf(name string) runrecord.Metric {
-	if found, _ := metricsNamed(name); len(found) == 1 {
+	if found, _ := verdict.MetricsNamed(name); len(found) == 1 {
 		return found[0]
 	}
 	return runrecord.Metric(name)
@@ -58,7 +35,7 @@ func parseMargins(n *yaml.Node, gate verdict.Margin) (verdict.Margins, error) {
 	margins := verdict.Margins{}
 	for entry := range slices.Chunk(n.Content, 2) {
 		name, value := entry[0], entry[1]
-		metrics, err := metricsNamed(name.Value)
+		metrics, err := verdict.MetricsNamed(name.Value)
 		if err != nil {
 			return nil, fmt.Errorf("line %d: margins: %w", name.Line, err)
 		}
@@ -101,9 +78,6 @@ func parseMargin(n *yaml.Node, gate verdict.Margin) (verdict.Margin, error) {
 	return verdict.Margin{Fail: float64(*m.Fail), Pass: float64(*m.Pass)}, nil
 }
 
-// limitSyntax matches "p99 < 5ms" and "delivered >= 100 MB/s at fanout=10 payload=4KiB".
-var limitSyntax = regexp.MustCompile(`^([^ <>]+) ?([<>])=? ?(.+?)(?: at((?: [^ =]+=[^ ]+)+))?$`)
-
 func parseLimits(n *yaml.Node) ([]verdict.Limit, error) {
 	var texts []string
 	if !n.IsZero() && n.Decode(&texts) != nil {
@@ -111,58 +85,11 @@ func parseLimits(n *yaml.Node) ([]verdict.Limit, error) {
 	}
 	var limits []verdict.Limit
 	for _, text := range texts {
-		text = strings.Join(strings.Fields(text), " ")
-		l, err := parseLimit(text)
+		l, err := verdict.ParseLimit(text)
 		if err != nil {
 			return nil, fmt.Errorf("limit %q: %w", text, err)
 		}
 		limits = append(limits, l)
 	}
 	return limits, nil
-}
-
-func parseLimit(text string) (verdict.Limit, error) {
-	parts := limitSyntax.FindStringSubmatch(text)
-	if parts == nil {
-		return verdict.Limit{}, errors.New("want a metric, < or >, and a value, as in p99 < 5ms or p99 < 5ms at fanout=10")
-	}
-	name, relation, value, where := parts[1], parts[2], parts[3], parts[4]
-	metrics, err := metricsNamed(name)
-	if err != nil {
-		return verdict.Limit{}, err
-	}
-	if isFloor := relation == ">"; isFloor != metrics[0].HigherIsBetter() {
-		return verdict.Limit{}, fmt.Errorf("%s is better for %s: turn the %s round", metrics[0].Better(), name, relation)
-	}
-	var firstErr error
-	for _, m := range metrics { // the unit of the value chooses between bytes and messages
-		bound, err := parseValue(m, value)
-		if err == nil {
-			return verdict.Limit{Text: text, Metric: m, Bound: bound, Where: strings.Fields(where)}, nil
-		}
-		firstErr = cmp.Or(firstErr, err)
-	}
-	return verdict.Limit{}, firstErr
-}
-
-// parseValue parses a value of the metric, and returns it in the metric's unit.
-func parseValue(m runrecord.Metric, text string) (float64, error) {
-	switch unit := m.Unit(); unit {
-	case "ns":
-		d, err := quantity.ParseDuration(text)
-		return float64(d), err
-	case "B":
-		n, err := quantity.ParseSize(text)
-		return float64(n), err
-	case "B/s":
-		if _, err := quantity.ParseRate(text); err == nil {
-			return 0, errors.New("want a rate with its unit, as 100MB/s")
-		}
-		bits, err := quantity.ParseBitRate(text)
-		return float64(bits) / 8, err
-	case "msg/s":
-		return quantity.ParseRate(text)
-	default:
-		return quantity.ParseNumber(strings.TrimSpace(strings.TrimSuffix(text, unit)))
-	}
 }

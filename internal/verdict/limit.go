@@ -37,12 +37,17 @@ func (l *Limit) check() error {
 
 // AppliesTo reports whether the limit is judged in the case.
 func (l *Limit) AppliesTo(c *runrecord.Case) bool {
+	return l.Selects(c) && l.Metric.Info().Meaningful(c)
+}
+
+// Selects reports whether the case has the settings of Where.
+func (l *Limit) Selects(c *runrecord.Case) bool {
 	for _, wanted := range l.Where {
 		if !slices.ContainsFunc(workload.ParseKey(c.Key), func(t workload.Term) bool { return sameSetting(t, wanted) }) {
 			return false
 		}
 	}
-	return l.Metric.Info().Meaningful(c)
+	return true
 }
 
 // sameSetting reports whether two settings are equal but for their spelling, as payload=4096 and payload=4KiB are.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"felix/internal/display"
-	"felix/internal/enum"
 	"felix/internal/optional"
 	"felix/internal/quantity"
 	"felix/internal/runrecord"
+	"felix/internal/verdict"
 	"felix/latencydemo/internal/summary"
 )
 
@@ -44,28 +44,17 @@ func (p *promise) String() string { return fmt.Sprintf("%s=%v", p.metric.Label()
 
 func (p *promise) Type() string { return "p50|p90|p99|p99.9=TIME" }
 
-// Set parses a promise such as "p99=5ms".
+// Set parses a promise such as "p99=5ms" or "p99 < 5ms".
 func (p *promise) Set(s string) error {
-	label, limitText, _ := strings.Cut(s, "=")
-	metric, supported := percentileByLabel(enum.Fold(label))
-	limit, err := quantity.ParseDuration(limitText)
+	l, err := verdict.ParseLimit(s)
 	if quantity.IsAmbiguous(err) {
 		return err
 	}
-	if !supported || err != nil || limit <= 0 {
+	if err != nil || tailFractions[l.Metric] == 0 || len(l.Where) > 0 {
 		return fmt.Errorf("%q: want a percentile and a time, as p99=5ms; there are p50, p90, p99 and p99.9", s)
 	}
-	*p = promise{metric: metric, limit: limit}
+	*p = promise{metric: l.Metric, limit: time.Duration(l.Bound)}
 	return nil
-}
-
-func percentileByLabel(label string) (metric runrecord.Metric, supported bool) {
-	for candidate := range tailFractions {
-		if candidate.Label() == label {
-			return candidate, true
-		}
-	}
-	return metric, false
 }
 
 // messagesNeeded returns how many messages a trial (one benchmark run) must send to have enough

@@ -23,7 +23,7 @@ import (
 
 const claimHelp = `analysis claim SESSION | RUN… saves one figure in a file, with everything needed to check it.
 A session of latencydemo --against or matrix ab gives a ratio, which matrix reproduce can measure
-again. Single runs give their median: an absolute figure, which cannot be checked on another machine.`
+again. Single runs give their median: an absolute figure, which another machine cannot check.`
 
 // claimOptions holds the flags of "analysis claim".
 type claimOptions struct {

@@ -44,19 +44,15 @@ func parseFlags(f *pflag.FlagSet, args []string, description string, stdout io.W
 		}
 	}
 
-	err = cli.ParseFlags(f, args)
+	err = cli.ParseFlags(f, args, "analysis "+f.Name()+" --help lists the flags")
 	if err == nil && len(names) > 0 {
 		err = f.Parse(slices.Concat([]string{"--"}, names, f.Args()[taken:]))
 	}
 	if errors.Is(err, pflag.ErrHelp) {
-		fmt.Fprintf(stdout, "%s\n\n%s", description, f.FlagUsages())
+		fmt.Fprintf(stdout, "%s\n\n%s", description, cli.FlagHelp(f))
 		return true, nil
 	}
-	if err != nil {
-		hint := fmt.Sprintf("analysis %s --help lists the flags", f.Name())
-		return false, &cli.UsageError{Err: err, Hint: hint}
-	}
-	return false, nil
+	return false, err
 }
 
 // parseSourceFlags is like parseFlags, for a subcommand with addSourceFlags. Its only argument is the value of --session.

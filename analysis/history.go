@@ -34,8 +34,8 @@ session, in the order of the commits, and finds steps and slopes of at least 5 %
 sessions. By default it reads all that measured a grid.
 
 Exit codes with --fail-on: 0 no regression found; 1 a metric has become that much worse, and still
-is, or the last session has several faults that are new; 3 a series has too few sessions, or the last
-one has a fault or too few valid trials.`
+is, or the last session has several faults that are new; 3 a series has too few sessions, or the
+last one has a fault or too few valid trials.`
 
 // historyExitCodes holds the verdicts whose exit code is not 0. The codes are those of the gate.
 var historyExitCodes = map[history.Verdict]exitCodeError{history.Regression: 1, history.Inconclusive: 3}

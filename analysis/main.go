@@ -24,6 +24,7 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/cli"
+	"felix/internal/cli/completion"
 )
 
 // Exit codes common to all subcommands.
@@ -85,9 +86,12 @@ func dispatch(args []string, stdout io.Writer, say func(string, ...any)) error {
 		return cli.Usagef(hint, "no command given")
 	}
 	name := args[0]
-	if name == "help" || name == "-h" || name == "--help" {
+	switch name {
+	case "help", "-h", "--help", cli.HelpAll:
 		fmt.Fprint(stdout, helpText())
 		return nil
+	case completion.Word:
+		return complete(args[1:], stdout)
 	}
 	var known []string
 	for _, c := range commands() {
@@ -97,6 +101,18 @@ func dispatch(args []string, stdout io.Writer, say func(string, ...any)) error {
 		known = append(known, c.name)
 	}
 	return cli.Usagef(hint, "unknown command %q: want one of %s", name, strings.Join(known, ", "))
+}
+
+func complete(args []string, stdout io.Writer) error {
+	program := completion.Command{Name: "analysis"}
+	for _, c := range commands() {
+		program.Commands = append(program.Commands, completion.Command{
+			Name:     c.name,
+			Parse:    func(args []string) error { return c.run(args, io.Discard, func(string, ...any) {}) },
+			Sessions: c.name != "cpu" && c.name != "claims",
+		})
+	}
+	return completion.Run(program, args, stdout)
 }
 
 // command is a subcommand.
@@ -193,9 +209,9 @@ const helpHeader = `analysis turns the records of sessions into tables, charts a
 `
 
 const helpFooter = `
-analysis COMMAND --help lists the flags of a command. Results go to stdout, and remarks on the input go to stderr.
-analysis --version identifies this build.
-Exit codes: 0 success, even if some of the input could not be read; 2 wrong flags, or nothing could be read.
+analysis COMMAND --help lists its flags. Results go to stdout, and remarks on the input to stderr.
+analysis completion bash|zsh|fish prints a script for your shell. --version identifies this build.
+Exit codes: 0 success, even if some input could not be read; 2 wrong flags, or nothing was read.
 Exit codes of gate: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive.
 Exit codes of history --fail-on: 0 no regression found; 1 a regression; 3 inconclusive.
 Exit codes of claims: 0 every figure has its claim; 1 some do not; 2 wrong usage.

@@ -57,7 +57,7 @@ func TestBisect(t *testing.T) {
 			calls := noteAnalysis(b)
 			summary := filepath.Join(b.dir, "summary.md")
 			code, stdout, stderr := b.ab("bisect", "c1", "c10", "--gate", gateName, "--markdown", summary)
-			wantMatch(t, calls(), `^charts --session \S+/explanation\nreport \S+/explanation\n$`)
+			wantMatch(t, calls(), `^charts \S+/explanation\nreport \S+/explanation\n$`)
 			answer, _, _ := strings.Cut(stdout, "\n\n")
 			for i := 1; i <= 10; i++ {
 				tag := fmt.Sprintf("c%d", i)

@@ -26,6 +26,7 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/cli"
+	"felix/internal/cli/completion"
 	"felix/internal/gate"
 	"felix/internal/secret"
 	"felix/internal/settings"
@@ -54,7 +55,7 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	code, err := found.run(c, args[1:])
 	switch {
 	case errors.Is(err, pflag.ErrHelp):
-		fmt.Fprint(out, found.help(slices.Contains(args, cmd.HelpAllFlag)))
+		fmt.Fprint(out, found.help(slices.Contains(args, cli.HelpAll)))
 		code = cmd.ExitOK
 	case err != nil:
 		failureCode := found.fail(stderr, err)
@@ -99,7 +100,7 @@ var commands = []command{
 	{name: "bisect", run: bisect.Command, help: bisect.Help, judges: true},
 	{name: "reproduce", run: reproduce.Command, help: reproduce.Help, judges: true},
 	{name: "sessions", run: sessions.Command, help: sessions.Help},
-	{name: "help", run: helpCommand},
+	{name: "help", run: func(*cmd.Console, []string) (int, error) { return 0, pflag.ErrHelp }, help: help},
 	{name: "--version", run: versionCommand},
 }
 
@@ -111,8 +112,11 @@ func findCommand(args []string) (command, error) {
 		return command{}, cli.Usagef(hint, "no command given: want %s", want)
 	}
 	name := args[0]
-	if name == "-h" || name == "--help" {
+	switch name {
+	case "-h", "--help", cli.HelpAll:
 		name = "help"
+	case completion.Word:
+		return command{run: complete}, nil
 	}
 	var known []string
 	for _, c := range commands {
@@ -127,12 +131,30 @@ func findCommand(args []string) (command, error) {
 	return command{}, cli.Usagef(hint, "unknown command %q: want %s", name, want)
 }
 
-// helpCommand prints the overview of all commands.
-func helpCommand(c *cmd.Console, _ []string) (int, error) {
-	fmt.Fprint(c.Stdout, helpText)
-	fmt.Fprintf(c.Stdout, "\nflags of run:\n%s", run.FlagUsages())
-	fmt.Fprintf(c.Stdout, "\nflags of sessions:\n%s", sessions.FlagUsages())
-	return cmd.ExitOK, nil
+// help returns the overview of all commands.
+func help(all bool) string {
+	if all {
+		return helpText + "\n" + run.Help(all) + "\n" + sessions.Help(all)
+	}
+	return helpText
+}
+
+func complete(c *cmd.Console, args []string) (int, error) {
+	program := completion.Command{Name: "matrix"}
+	for _, sub := range commands {
+		if sub.name == "--version" {
+			continue
+		}
+		word := completion.Command{Name: sub.name, Parse: func(args []string) error {
+			_, err := sub.run(c, args)
+			return err
+		}}
+		if sub.name == "sessions" {
+			word.Commands = []completion.Command{{Name: "list"}, {Name: "show", Sessions: true}, {Name: "remove", Sessions: true}}
+		}
+		program.Commands = append(program.Commands, word)
+	}
+	return cmd.ExitOK, completion.Run(program, args, c.Stdout)
 }
 
 func versionCommand(c *cmd.Console, _ []string) (int, error) {
@@ -142,27 +164,22 @@ func versionCommand(c *cmd.Console, _ []string) (int, error) {
 
 const helpText = `matrix runs every cell of a grid, several trials each, and ends with a table and a report.
 
-usage: matrix run --grid NAME|FILE [flags]
-       matrix ab --base REF|BIN [--head REF|BIN] | --head-set k=v,… | --arm NAME:k=v,… … [flags]
-       matrix aa [--base REF|BIN] [flags]
-       matrix sweep FIRST..LAST [flags]
-       matrix bisect GOOD [BAD] [flags]
-       matrix reproduce CLAIM.json [flags]
-       matrix sessions list | show SESSION | remove SESSION...
-       matrix --version
+  matrix run --grid quick                 a few minutes, then the table and a report
+  matrix run --set system=nats,redis      the default case on two systems
+  matrix run --grid fast --dry-run        the cells and their estimated duration; runs nothing
+  matrix run --resume SESSION             continues a session that was stopped
+  matrix ab main                          is this checkout worse than main?
+  matrix ab --head-set broker.KEY=VALUE   is this setting worse?
+  matrix aa                               how often does the gate fail without a cause?
+  matrix sweep v1.2..HEAD                 is it slower since v1.2, by a step or a slope?
+  matrix bisect v1.2                      which commit made it slower since v1.2?
+  matrix reproduce claim.json             is this figure true here, too?
+  matrix sessions list                    what was measured; also show SESSION, remove SESSION...
+  matrix completion bash|zsh|fish         a script for your shell
 
-  matrix run --grid quick                        a few minutes, then the table
-  matrix run --grid fast --dry-run               prints cells and estimated duration, but runs nothing
-  matrix run --grid fast --only preset=P1_hash   some of its cells
-  matrix run --resume SESSION                    continues a session that was stopped
-  matrix ab --base main                          is this checkout worse than main? (ab --help, aa --help)
-  matrix ab --base main --bench head             the same, if the measuring code has changed too
-  matrix sweep v1.2..HEAD                        is it slower since v1.2, by a step or a slope?
-  matrix bisect v1.2                             which commit made it slower since v1.2?
-  matrix reproduce claim.json                    is this figure true here, too?
-  matrix sessions show latest                    what the newest session holds
+matrix COMMAND --help lists its flags. --version identifies this build.
 
-exit codes: 0 every trial is valid; 1 a trial is invalid, failed or was interrupted; 2 wrong flags, grid or session
+exit codes of run: 0 all trials valid; 1 one is not, or interrupted; 2 wrong flags, grid or session
 exit codes of ab, aa and sweep: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
 exit codes of bisect: 0 found; 2 cannot measure; 3 the bad commit is not significantly worse
 exit codes of reproduce: 0 reproduced; 1 not reproduced; 2 no claim; 3 cannot be judged here

@@ -45,7 +45,7 @@ func noteAnalysis(b *bench) (calls func() string) {
 
 func TestRunEndsWithReport(t *testing.T) {
 	t.Parallel()
-	const drawn = "charts --session ./latest\nreport ./latest\n"
+	const drawn = "charts ./latest\nreport ./latest\n"
 	const paths = "\ncharts     latest/charts/index.md\nreport     latest/report.html\n"
 	for _, tt := range []struct {
 		why, env, flag       string
@@ -132,7 +132,7 @@ func TestABEndsWithReport(t *testing.T) {
 	calls := installAnalysis(b)
 	args := append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--session-dir", "s", "--no-explain")
 	code, stdout, stderr := b.ab("ab", args...)
-	if want := "charts --session ./s\nreport ./s\n"; code != cmd.ExitFailed || calls() != want {
+	if want := "charts ./s\nreport ./s\n"; code != cmd.ExitFailed || calls() != want {
 		t.Errorf("exit code %d, calls %q; want 1, %q\n%s%s", code, calls(), want, stdout, stderr)
 	}
 }

@@ -212,7 +212,7 @@ func recordsTheTrialInFlight(t *testing.T, interrupt func(pid int) error) {
 	}
 	wantCode(t, found, said, cmd.ExitFailed)
 	wantMatch(t, said.String(), `interrupted: stopping after the running trial`)
-	wantMatch(t, said.String(), `resume with: matrix run --resume --session-dir \S+/s\n`)
+	wantMatch(t, said.String(), `resume with: matrix run --resume \S+/s\n`)
 	records, _ := b.records(dir)
 	if len(records) != 2 || !records[0].Valid || !records[1].Interrupted || records[1].Case.Payload != 96 {
 		t.Fatalf("records: %d\n%s", len(records), said)

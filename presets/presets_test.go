@@ -111,6 +111,7 @@ func TestGrids(t *testing.T) {
 	}{
 		{"latency-matrix", 2*2*4*7 + 8, 5, 3 * time.Hour},
 		{"fast", 2 * 4 * 5, 5, 20 * time.Minute},
+		{"default", 1, 5, time.Minute},
 		{"quick", 7, 5, 4 * time.Minute},
 		{"ceiling", 13, 5, 10 * time.Minute},
 		{"brokers", 7 * 5, 5, 25 * time.Minute},
@@ -155,8 +156,8 @@ func TestGrids(t *testing.T) {
 			t.Errorf("%s: %d of %d cells belong to a question", name, asked, len(g.Cells))
 		}
 	}
-	if n := len(presets.GridNames()); n != 11+6 || investigations != 6 {
-		t.Errorf("%d grids, %d of them investigations: want 11 and 6", n, investigations)
+	if n := len(presets.GridNames()); n != 12+6 || investigations != 6 {
+		t.Errorf("%d grids, %d of them investigations: want 12 and 6", n, investigations)
 	}
 
 	g := mustGrid(t, "latency-matrix")

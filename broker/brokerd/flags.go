@@ -11,7 +11,6 @@ import (
 
 	"felix/broker/service"
 	"felix/internal/cli"
-	"felix/internal/settings"
 )
 
 const usage = `Usage: brokerd [flags]
@@ -43,13 +42,13 @@ const maxTimerSlack = 100 * time.Millisecond
 func parse(args []string) (command, error) {
 	var c command
 	fs := newFlagSet(&c)
-	err := cli.ParseFlags(fs, args)
+	err := cli.ParseFlags(fs, args, helpHint)
 	if errors.Is(err, pflag.ErrHelp) {
-		c.help = usage + fs.FlagUsages()
+		c.help = usage + cli.FlagHelp(fs)
 		return c, nil
 	}
-	if err != nil {
-		return c, &cli.UsageError{Err: errors.New(oneLine(err)), Hint: flagHint(fs, err)}
+	if wrong, ok := errors.AsType[*cli.UsageError](err); ok {
+		return c, cli.Usagef(wrong.Hint, "%s", oneLine(err))
 	}
 	return c, validate(c, fs)
 }
@@ -57,10 +56,7 @@ func parse(args []string) (command, error) {
 // newFlagSet returns brokerd's flags, which store their values in c. In a help text, pflag shows
 // the word in backquotes as the flag's argument.
 func newFlagSet(c *command) *pflag.FlagSet {
-	fs := pflag.NewFlagSet("brokerd", pflag.ContinueOnError)
-	fs.SortFlags = false
-	fs.Usage = func() {} // run prints the error and its hint
-
+	fs := cli.NewFlagSet("brokerd")
 	fs.StringVar(&c.Dev, "dev", "",
 		"write a certificate, key and token to `DIR`; print how to measure")
 	fs.StringArrayVar(&c.Streams, "stream", nil,
@@ -116,17 +112,3 @@ func validate(c command, fs *pflag.FlagSet) error {
 
 // oneLine returns the text of err on a single line. The text may quote an argument with line breaks.
 func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
-
-// flagHint returns a hint for an error of the flag parser: the flag that the user probably meant,
-// or how to list all flags.
-func flagHint(fs *pflag.FlagSet, err error) string {
-	var unknown *pflag.NotExistError
-	if errors.As(err, &unknown) {
-		var names []string
-		fs.VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-		if closest := settings.Nearest(unknown.GetSpecifiedName(), names); closest != "" {
-			return fmt.Sprintf("did you mean --%s?", closest)
-		}
-	}
-	return helpHint
-}

@@ -39,7 +39,7 @@ func (e *HintedError) Unwrap() error { return e.Err }
 // PrintError prints err and its hint, if any, with secrets masked. It reports whether err is or wraps a *UsageError.
 // For example:
 //
-//	latencydemo: --repeat 0: want at least 1
+//	latencydemo: --trials 0: want at least 1
 //	latencydemo: hint: leave it out for one trial
 func PrintError(stderr io.Writer, command string, err error) (isUsage bool) {
 	fmt.Fprintf(stderr, "%s: %s\n", command, secret.Hide(err.Error()))

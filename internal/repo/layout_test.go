@@ -128,7 +128,7 @@ var dependencyRules = []struct {
 	only   []string
 	why    string
 }{
-	{"github.com/spf13/pflag", []string{"internal/cli", "internal/deployment", "latencydemo/bench", "matrix/...", "analysis", "broker/brokerd",
+	{"github.com/spf13/pflag", []string{"internal/cli/...", "internal/deployment", "latencydemo/bench", "matrix/...", "analysis", "broker/brokerd",
 		"latencydemo/internal/options", "latencydemo/internal/calibrate", "latencydemo/internal/capacity"}, "flags belong to commands"},
 	{"gopkg.in/yaml.v3", []string{"internal/settings", "internal/workload/grid", "internal/workload/omb", "internal/gate",
 		"internal/deployment", "internal/deployment/foreign", "presets"}, "settings, grids, workloads, gates, targets and profiles are the only YAML"},

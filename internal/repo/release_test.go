@@ -184,12 +184,25 @@ func yamlFiles(t *testing.T, dir string) (files []string) {
 	return files
 }
 
+// isHiddenFlag reports whether name is that of a flag which its command accepts, but leaves out of the help.
+func isHiddenFlag(t *testing.T, name string) bool {
+	words := strings.Fields(name)
+	if words[0] != "flag" {
+		return false
+	}
+	if words[1] == "matrix" && len(words) == 3 { // its overview lists the flags of run
+		words = slices.Insert(words, 2, "run")
+	}
+	_, _, code := runProgram(t, builtPrograms(t), "", append(words[1:], "1", "--help")...)
+	return code == 0
+}
+
 func TestReleasedNames(t *testing.T) {
 	t.Parallel()
 	now := listNames(t, ".", builtPrograms(t))
 	forEachRelease(t, func(t *testing.T, dir string) {
 		for _, name := range readListing(t, dir, namesFile) {
-			if !slices.Contains(now, name) {
+			if !slices.Contains(now, name) && !isHiddenFlag(t, name) {
 				t.Errorf("%s is gone", name)
 			}
 		}

@@ -25,7 +25,7 @@ type Record struct {
 	DurationNs int64     `json:"duration_ns"` // includes starting and stopping the processes
 
 	// The place of the trial in its session.
-	Trial *int    `json:"trial"` // 1-based; set by matrix and by latencydemo --repeat
+	Trial *int    `json:"trial"` // 1-based; set by matrix and by latencydemo --trials
 	Arm   *string `json:"arm"`   // side of a comparison: the name of a build or a configuration
 	Pair  *int    `json:"pair"`  // trials with equal pair numbers are compared across arms
 	Order *int    `json:"order"` // chronological position in the session

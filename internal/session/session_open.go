@@ -98,10 +98,10 @@ func (s *Session) removeIfNotBegun() {
 	_ = os.Remove(s.Dir)
 }
 
-// Advice for a --session-dir that cannot take a new session.
+// Advice for a --session that cannot take a new session.
 const (
-	resumeOrStartNewHint = "continue it with --resume, or leave --session-dir out to start a new session"
-	otherDirHint         = "give another directory, or leave --session-dir out"
+	resumeOrStartNewHint = "continue it with --resume, or leave --session out to start a new session"
+	otherDirHint         = "give another directory, or leave --session out"
 )
 
 // CheckVacant returns an error if dir already holds a session or records. Call it early, so that
@@ -110,14 +110,14 @@ func CheckVacant(dir string) error {
 	s, err := runrecord.ReadSession(dir)
 	if err == nil {
 		return cli.Usagef(resumeOrStartNewHint,
-			"--session-dir %s: the directory already holds session %s", dir, s.SessionID)
+			"--session %s: the directory already holds session %s", dir, s.SessionID)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
-		return cli.Usagef(otherDirHint, "--session-dir: %w", err)
+		return cli.Usagef(otherDirHint, "--session: %w", err)
 	}
 	if st, err := os.Stat(filepath.Join(dir, runrecord.RecordsFile)); err == nil && st.Size() > 0 {
 		return cli.Usagef(otherDirHint,
-			"--session-dir %s: the directory already holds records, but no session.json", dir)
+			"--session %s: the directory already holds records, but no session.json", dir)
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func (s *Session) Begin(underTest runrecord.Build) error {
 	}
 	err = runrecord.WriteSession(s.Dir, s.Session)
 	if errors.Is(err, runrecord.ErrOtherSession) { // latencydemo --session may have created a session in the meantime
-		return cli.Usagef(resumeOrStartNewHint, "--session-dir: %w", err)
+		return cli.Usagef(resumeOrStartNewHint, "--session: %w", err)
 	}
 	return err
 }
@@ -170,7 +170,7 @@ func HoldDir(ctx context.Context, dir string) (release func(), err error) {
 		case locked:
 			return release, nil
 		case ctx.Err() != nil || time.Now().After(deadline):
-			return nil, cli.Usagef("wait until the other matrix ends, or give another --session-dir",
+			return nil, cli.Usagef("wait until the other matrix ends, or give another --session",
 				"session directory %s: another matrix is using it", dir)
 		}
 		pause(ctx, retryInterval)

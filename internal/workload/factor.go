@@ -42,8 +42,8 @@ type Group int
 
 const (
 	GroupRare     Group = iota // only in --help-all
-	GroupShape                 // first in --help: the system, its messages and its clients
-	GroupCommon                // next in --help
+	GroupShape                 // first in --help-all: the system, its messages and its clients
+	GroupCommon                // next in --help-all
 	GroupOverload              // can overload the system, and is not allowed with a probe
 )
 

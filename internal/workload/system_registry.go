@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"felix/internal/enum"
+	"felix/internal/settings"
 )
 
 // System is the messaging system under test: Felix, the broker in this repository, or a third-party server. Any name
@@ -194,6 +195,14 @@ func (v System) CheckKnown() error {
 		return nil
 	}
 	return fmt.Errorf("system %q: want %s", v, enum.OneOf(SystemNames()))
+}
+
+// Hint suggests the known system that an unknown one misspells, and otherwise returns the given advice.
+func (v System) Hint(otherwise string) string {
+	if nearest := settings.Nearest(v.String(), SystemNames()); nearest != "" {
+		return "did you mean " + nearest + "?"
+	}
+	return otherwise
 }
 
 // Traits returns what the system's driver states. It is the zero value unless the system is Known.

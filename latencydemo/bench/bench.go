@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/cli/completion"
 	"felix/internal/host/sched"
 	"felix/internal/secret"
 	"felix/internal/session"
@@ -53,7 +54,7 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		return exit.FailWith(stderr, exit.Usage, err)
 	}
 	secret.Learn(args...)
-	// The matrix command and latencydemo --repeat run each trial in a child process.
+	// The matrix command and latencydemo --trials run each trial in a child process.
 	isChild := options.IsChildProcess()
 	if isChild {
 		session.WriteInBackground() // otherwise a terminal may stop this process when it writes
@@ -85,13 +86,17 @@ func run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 			return calibrate.Run(stop.Soft, args[1:], stdout, stderr)
 		case capacity.Word:
 			return capacity.Run(stop, args[1:], stdout, stderr)
+		case completion.Word:
+			if err := completion.Run(program, args[1:], stdout); err != nil {
+				return exit.Fail(stderr, err)
+			}
+			return exit.Valid
 		}
 	}
 	o, err := options.Parse(args, os.Environ())
 	switch {
 	case errors.Is(err, pflag.ErrHelp):
-		all := slices.Contains(args, "--"+options.HelpAllFlag)
-		fmt.Fprint(stdout, options.HelpPage(all))
+		fmt.Fprint(stdout, options.HelpPage(slices.Contains(args, cli.HelpAll)))
 		return exit.Valid
 	case err != nil:
 		return exit.Fail(stderr, err)
@@ -103,6 +108,21 @@ func run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 	default:
 		return runCase(stop, o, stdout, stderr)
 	}
+}
+
+// program describes the command line to the shells.
+var program = completion.Command{
+	Name: "latencydemo",
+	Parse: func(args []string) error {
+		_, err := options.Parse(args, nil)
+		return err
+	},
+	Commands: []completion.Command{
+		{Name: capacity.Word, Parse: capacity.Check},
+		{Name: calibrate.Word, Parse: calibrate.Check},
+		{Name: workload.ProbeWord, Commands: completion.Words("raw", "relay", "echo", "echo-relay")},
+		{Name: "cluster"},
+	},
 }
 
 // quitTimeout is the time allowed after the second Ctrl-C for killing the running trial and exiting.
@@ -122,6 +142,9 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 	plan, err := target.Resolve(o.Spec(recordedArgs, stderr))
 	if err != nil {
 		return exit.Fail(stderr, o.Blame(err))
+	}
+	if err := o.Limits.Check(plan.Case); err != nil {
+		return exit.Fail(stderr, err)
 	}
 	var probe workload.Case // for --against: the workload on a minimal stand-in for the broker
 	if o.Against != workload.ProbeNone {

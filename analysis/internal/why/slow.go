@@ -109,7 +109,7 @@ func profileCommand(c *cells.Cell, numTrials, sessionDir string) string {
 	if warmup := c.Case.WarmupText(); warmup != "" {
 		argv = append(argv, "--warmup", warmup)
 	}
-	argv = append(argv, "--pprof", "cpu", "--repeat", numTrials, "--session", sessionDir)
+	argv = append(argv, "--pprof", "cpu", "--trials", numTrials, "--session", sessionDir)
 	return phrase.Shell(argv...)
 }
 

@@ -2,12 +2,17 @@ package builds
 
 import (
 	"cmp"
+	"context"
+	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 
 	"felix/internal/build"
 	"felix/internal/cli"
+	"felix/internal/subprocess"
 )
 
 // analysisFile is the program that draws charts and writes reports.
@@ -38,6 +43,26 @@ func Analysis() ([]string, error) {
 		return []string{file}, nil
 	}
 	return nil, notInstalled(analysisFile, installHint)
+}
+
+// RunAnalysis runs a subcommand of analysis on the session in dir. If it fails, the error quotes its stderr.
+func RunAnalysis(ctx context.Context, stdout io.Writer, subcommand, dir string) error {
+	command, err := Analysis()
+	if err != nil {
+		return err
+	}
+	if !filepath.IsAbs(dir) { // it could pass for a flag, or for a name such as "latest"
+		dir = "./" + dir
+	}
+	var said strings.Builder
+	cmd := exec.CommandContext(ctx, command[0], append(command[1:], subcommand, dir)...)
+	cmd.Stdout, cmd.Stderr = stdout, &said
+	cmd.WaitDelay = subprocess.OutputGrace
+	err = cmd.Run()
+	if complaint := strings.TrimSpace(said.String()); err != nil && complaint != "" {
+		return errors.New(strings.ReplaceAll(complaint, "\n", "; "))
+	}
+	return err
 }
 
 func notInstalled(name, hint string) error {

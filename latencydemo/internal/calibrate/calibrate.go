@@ -63,7 +63,7 @@ func runWith(
 	flags := c.newFlags()
 	err := c.parseFlags(flags, args)
 	if errors.Is(err, pflag.ErrHelp) {
-		fmt.Fprintf(stdout, calibrateHelp, flags.FlagUsages())
+		fmt.Fprintf(stdout, calibrateHelp, cli.FlagHelp(flags))
 		return exit.Valid
 	}
 	if err != nil {
@@ -190,9 +190,8 @@ func (c *calibration) write(stdout io.Writer) error {
 }
 
 // calibrateHelp is the format of `latencydemo calibrate --help`. Its argument is the list of flags.
-const calibrateHelp = "latencydemo calibrate measures systems whose behaviour is known. " +
-	`It tells how far you can trust the bench on
-this machine. It takes about 15 s.
+const calibrateHelp = `latencydemo calibrate measures systems whose behaviour is known. It tells how far you can trust the
+bench on this machine. It takes about 15 s.
 
 %s
 exit codes: 0 every check passed; 1 a check failed, or the calibration was interrupted; 2 usage
@@ -201,7 +200,7 @@ exit codes: 0 every check passed; 1 a check failed, or the calibration was inter
 // newFlags declares the flags of `latencydemo calibrate`, which store their values in c.
 func (c *calibration) newFlags() *pflag.FlagSet {
 	o := c.options
-	f := options.NewSilentFlagSet("latencydemo calibrate")
+	f := cli.NewFlagSet("latencydemo calibrate")
 	f.StringVar(&o.JSONOut, "json", "",
 		"append the result, one JSON line, to `FILE`; without FILE, print it on stdout")
 	f.Lookup("json").NoOptDefVal = options.StdoutPath
@@ -214,16 +213,18 @@ func (c *calibration) newFlags() *pflag.FlagSet {
 	return f
 }
 
-// Parse parses args with f, which comes from c.newFlags. The error is pflag.ErrHelp or a
+// Check returns the error in a command line of the calibration.
+func Check(args []string) error {
+	c := &calibration{options: &options.Options{}}
+	return c.parseFlags(c.newFlags(), args)
+}
+
+// parseFlags parses args with f, which comes from c.newFlags. The error is pflag.ErrHelp or a
 // *cli.UsageError.
 func (c *calibration) parseFlags(f *pflag.FlagSet, args []string) error {
 	const hint = "latencydemo calibrate --help lists the flags"
-	err := cli.ParseFlags(f, args)
-	if errors.Is(err, pflag.ErrHelp) {
+	if err := cli.ParseFlags(f, args, hint); err != nil {
 		return err
-	}
-	if err != nil {
-		return cli.Usagef(hint, "%w", err)
 	}
 
 	// pflag takes an optional value only after "=", so "--json FILE" leaves FILE as an argument.

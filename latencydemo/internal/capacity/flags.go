@@ -31,6 +31,12 @@ func parseCapacity(args []string) (*capacitySearch, error) {
 	return s, s.readWorkload(f, args)
 }
 
+// Check returns the error in a command line of the search.
+func Check(args []string) error {
+	_, err := parseCapacity(args)
+	return err
+}
+
 // readArgs is parseCapacity, and then reads what the arguments refer to: the session to resume, and the target.
 func readArgs(args []string, stderr io.Writer) (*capacitySearch, error) {
 	s, err := parseCapacity(args)
@@ -56,7 +62,7 @@ func readArgs(args []string, stderr io.Writer) (*capacitySearch, error) {
 
 // newFlags declares the workload flags and the flags of the search.
 func (s *capacitySearch) newFlags() *pflag.FlagSet {
-	f := options.NewSilentFlagSet("latencydemo capacity")
+	f := cli.NewFlagSet("latencydemo capacity")
 	options.AddCaseFlags(f, &s.options.Workload)
 	s.options.DeclareWorkload(f)
 	s.options.DeclareTarget(f)
@@ -67,7 +73,7 @@ func (s *capacitySearch) newFlags() *pflag.FlagSet {
 	s.promise = promise{metric: runrecord.P99, limit: 5 * time.Millisecond}
 	f.Var(&s.promise, "slo", "a latency percentile and its highest value")
 	f.DurationVar(&s.budget, "budget", 2*time.Minute, "time for the search")
-	f.StringVar(&s.dir, "session-dir", "", "keep the trials in `DIR` (default: a new one in results/)")
+	f.StringVar(&s.dir, "session", "", "keep the trials in `DIR` (default: a new one in results/)")
 	f.Var(&s.options.Label, "label", session.LabelHelp)
 	f.StringVar(&s.resumeDir, "resume", "", "continue the search in `DIR`, or that of a label, commit or id")
 	f.StringVar(&s.options.JSONOut, "json", "",
@@ -85,7 +91,7 @@ latency is low enough, and no message is lost or refused.
 usage: latencydemo capacity [--slo p99=5ms] [flags of the case]
        latencydemo capacity --resume DIR [--budget 2m]
 
-` + defaults.newFlags().FlagUsages() + `
+` + cli.FlagHelp(defaults.newFlags()) + `
 latencydemo --help-all lists the flags that describe a case, such as --payload and --fanout,
 and those for a server's credentials and certificates.
 exit codes: 0 found; 1 no rate meets the SLO, or the search was interrupted; 2 usage

@@ -51,7 +51,7 @@ type capacitySearch struct {
 	command   []string           // the arguments, in the form from which the search can be resumed
 	promise   promise            // --slo
 	budget    time.Duration      // --budget
-	dir       string             // --session-dir
+	dir       string             // --session
 	resumeDir string             // --resume
 	resumed   *runrecord.Session // the session in resumeDir; nil for a new search
 

@@ -42,7 +42,7 @@ func (s *capacitySearch) readWorkload(f *pflag.FlagSet, args []string) error {
 
 // RunWorkload runs the search that the workload file of a plain latencydemo command asks for, and returns the exit code.
 func RunWorkload(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
-	renamed := map[string]string{"duration": "budget", "session": "session-dir"}
+	renamed := map[string]string{"duration": "budget", "limit": "slo"}
 	known := (&capacitySearch{options: &options.Options{}}).newFlags()
 	args := o.Args
 	var err error

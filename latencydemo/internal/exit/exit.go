@@ -14,6 +14,8 @@ const (
 	Valid   = 0
 	Invalid = 1
 	Usage   = 2
+
+	BeyondLimit = 3 // the run is valid, but breaks a --limit
 )
 
 // Fail prints the error and its hint, one line each. It returns Usage for a *cli.UsageError, and

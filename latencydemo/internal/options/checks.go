@@ -26,6 +26,7 @@ func (o *Options) validate() error {
 		func() error { return o.ReadWorkload(o.Flags, omb.SearchByTrials) },
 		o.readTarget,
 		o.checkJSON,
+		o.checkJudging,
 		o.checkLabel,
 		o.checkRepeat,
 		o.readLockHeld,
@@ -98,20 +99,31 @@ func (o *Options) checkJSON() error {
 	return nil
 }
 
+// checkJudging rejects --limit and --report where there is no result for them.
+func (o *Options) checkJudging() error {
+	switch {
+	case o.Check && (len(o.Limits) > 0 || o.Report):
+		return cli.Usagef("leave --check out", "--check measures nothing for a --limit or a --report")
+	case o.Against != workload.ProbeNone && len(o.Limits) > 0:
+		return cli.Usagef("hold the case to its limit with --trials N", "--limit cannot be used with --against, which gives ratios")
+	}
+	return nil
+}
+
 func (o *Options) checkLabel() error {
-	if o.Label != "" && o.Session == "" && !o.SearchesCapacity() {
+	if o.Label != "" && o.Session == "" && !o.Report && !o.SearchesCapacity() {
 		return cli.Usagef("add --session DIR", "--label names a session, but none is kept")
 	}
 	return nil
 }
 
-// checkRepeat checks --repeat and --same-process.
+// checkRepeat checks --trials and --same-process.
 func (o *Options) checkRepeat() error {
 	switch {
 	case o.Repeat < 1:
-		return cli.Usagef("leave it out for one trial", "--repeat %d: want at least 1", o.Repeat)
+		return cli.Usagef("leave it out for one trial", "--trials %d: want at least 1", o.Repeat)
 	case o.SameProcess && o.Repeat == 1:
-		return cli.Usagef("add --repeat N, or leave --same-process out", "--same-process needs --repeat 2 or more")
+		return cli.Usagef("add --trials N, or leave --same-process out", "--same-process needs --trials 2 or more")
 	}
 	return nil
 }
@@ -203,7 +215,7 @@ func (o *Options) readAgainst() error {
 		return cli.Usagef("name a probe, as in --against relay --pairs 10",
 			"--against none: want raw, relay, echo or echo-relay")
 	case o.Against == workload.ProbeNone && o.Flags.Changed("pairs"):
-		return cli.Usagef("name the probe, as --against relay, or repeat the case alone with --repeat N",
+		return cli.Usagef("name the probe, as --against relay, or repeat the case alone with --trials N",
 			"--pairs %d needs --against", o.Pairs)
 	case o.Against == workload.ProbeNone:
 		return nil
@@ -218,7 +230,7 @@ func (o *Options) readAgainst() error {
 			"--diagnose cannot be used with --against %s: it would slow the case alone", o.Against)
 	case o.Repeat > 1:
 		return cli.Usagef("set the number of trials with --pairs",
-			"--repeat %d cannot be used with --against %s", o.Repeat, o.Against)
+			"--trials %d cannot be used with --against %s", o.Repeat, o.Against)
 	}
 	o.AgainstTransport = o.Workload.Transport
 	o.Workload.Transport = workload.TransportQUIC // the broker supports only QUIC

@@ -107,7 +107,7 @@ func (o *Options) rejectSingleMachineFlags() error {
 	var name string
 	switch {
 	case o.Repeat > 1:
-		name = "repeat"
+		name = "trials"
 	case o.Against != workload.ProbeNone:
 		name = "against"
 	case len(o.pprof) > 0:

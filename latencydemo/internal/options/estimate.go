@@ -43,7 +43,7 @@ func estimate(o *Options, p *plan.Plan) (total time.Duration, hint string) {
 	if p.External == nil && p.Case.System.Traits().StartTimeout > 0 {
 		trial += slowStart
 	}
-	trials, countFlag := o.Repeat, "--repeat"
+	trials, countFlag := o.Repeat, "--trials"
 	if o.Against != workload.ProbeNone {
 		trials, countFlag = 2*(o.Pairs+1), "--pairs" // one more pair is discarded
 		trial = (trial + plain) / 2

@@ -3,28 +3,15 @@ package options
 import (
 	"errors"
 	"fmt"
-	"io"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
-	"felix/internal/settings"
 	"felix/internal/workload"
 )
-
-// This file adapts pflag for latencydemo and its subcommands. Instead of pflag's own messages, a
-// mistake yields a short error with a hint, such as "did you mean --payload?".
-
-// NewSilentFlagSet returns an empty flag set that prints nothing. The caller prints errors and help.
-func NewSilentFlagSet(command string) *pflag.FlagSet {
-	f := pflag.NewFlagSet(command, pflag.ContinueOnError)
-	f.Usage = func() {}
-	f.SetOutput(io.Discard)
-	return f
-}
 
 // AddCaseFlags declares the flags that describe a workload, and resets c to their defaults.
 func AddCaseFlags(f *pflag.FlagSet, c *workload.Case) {
@@ -43,52 +30,43 @@ func addFlags(f *pflag.FlagSet, flags []workload.Flag) {
 
 // ParseArgs parses args. The error is pflag.ErrHelp or a *cli.UsageError.
 func ParseArgs(f *pflag.FlagSet, args []string) error {
-	err := cli.ParseFlags(f, args)
-	if err == nil || errors.Is(err, pflag.ErrHelp) {
+	err := cli.ParseFlags(f, args, "latencydemo --help-all lists the flags and their values")
+	wrong, ok := errors.AsType[*cli.ValueError](err)
+	if !ok || !listsLevels(wrong.Flag.Name, wrong.Text) {
 		return err
 	}
-	var invalid *pflag.InvalidValueError
-	if errors.As(err, &invalid) {
-		err = shortValueError(invalid)
+	factor := strings.ReplaceAll(wrong.Flag.Name, "-", "_")
+	hint := fmt.Sprintf("matrix run --set %s=%s measures each; it takes a --set for every factor", factor, wrong.Text)
+	if mayBeOneNumber.MatchString(wrong.Text) {
+		return cli.Usagef(hint, "%w", err)
 	}
-	return cli.Usagef(flagHint(f, args), "%w", err)
+	return cli.Usagef(hint, "--%s %s: a run has one value of it", wrong.Flag.Name, wrong.Text)
 }
 
-// shortValueError rewords err as "--flag value: cause". pflag's message would repeat the value.
-func shortValueError(err *pflag.InvalidValueError) error {
-	value := err.GetValue()
-	cause := strings.TrimPrefix(err.Unwrap().Error(), strconv.Quote(value)+": ")
-	return fmt.Errorf("--%s %s: %s", err.GetFlag().Name, value, cause)
+// mayBeOneNumber matches a comma that groups thousands, or is a decimal point.
+var mayBeOneNumber = regexp.MustCompile(`^(\d{1,3},\d{3}|0,\d+)\D*$`)
+
+// listsLevels reports whether the flag is that of a factor, and text has several of its levels with commas between them.
+func listsLevels(name, text string) bool {
+	f := cli.NewFlagSet("")
+	AddCaseFlags(f, new(workload.Case))
+	addFlags(f, slices.DeleteFunc(new(workload.Sizes).Flags(), func(s workload.Flag) bool { return s.Name != "total" && s.Name != "duration" }))
+	levels := strings.Split(text, ",")
+	hasParts := strings.ContainsAny(text, ":=") // such a level may have commas of its own
+	return len(levels) > 1 && !hasParts && !slices.ContainsFunc(levels, func(level string) bool { return f.Set(name, level) != nil })
 }
 
-// flagHint returns a hint for a parse error. For an unknown flag it suggests the most similar one.
-func flagHint(f *pflag.FlagSet, args []string) string {
-	var known []string
-	f.VisitAll(func(flag *pflag.Flag) { known = append(known, flag.Name) })
-	for _, arg := range args {
-		name := flagNameIn(arg)
-		isFlag := strings.HasPrefix(arg, "--") && name != ""
-		if !isFlag || f.Lookup(name) != nil {
-			continue
-		}
-		if suggestion := settings.Nearest(name, known); suggestion != "" {
-			return fmt.Sprintf("did you mean --%s?", suggestion)
-		}
-	}
-	return "latencydemo --help-all lists the flags and their values"
-}
-
-// With --repeat or --against, latencydemo runs each trial (benchmark run) in a child process. This
+// With --trials or --against, latencydemo runs each trial (benchmark run) in a child process. This
 // file derives the child's command line from the parent's.
 
 // OutputFlags choose where records are written.
-var OutputFlags = []string{"json", "out", "session", "label"}
+var OutputFlags = []string{"json", "out", "session", "label", "report"}
 
 // ParentFlags are handled by the parent and are not passed to children.
-var ParentFlags = append([]string{"repeat", "same-process", "no-wait"}, OutputFlags...)
+var ParentFlags = append([]string{"trials", "limit", "same-process", "no-wait"}, OutputFlags...)
 
-// WithoutFlags returns args without the named flags and their values. For example, removing "repeat"
-// from "--repeat 5 --batch 64" leaves "--batch 64". f must already have parsed args successfully.
+// WithoutFlags returns args without the named flags and their values. For example, removing "trials"
+// from "--trials 5 --batch 64" leaves "--batch 64". f must already have parsed args successfully.
 func WithoutFlags(f *pflag.FlagSet, args []string, names ...string) []string {
 	_, others := partitionFlags(f, args, names)
 	return others
@@ -112,10 +90,11 @@ func partitionFlags(f *pflag.FlagSet, args, names []string) (named, others []str
 		flagAndValue := args[:length]
 		args = args[length:]
 
-		switch first := flagAndValue[0]; {
+		first := flagAndValue[0]
+		switch flag := f.Lookup(flagNameIn(first)); { // it knows the aliases
 		case first == "--":
 			continue
-		case slices.Contains(names, flagNameIn(first)):
+		case flag != nil && strings.HasPrefix(first, "--") && slices.Contains(names, flag.Name):
 			named = append(named, flagAndValue...)
 		default:
 			others = append(others, flagAndValue...)

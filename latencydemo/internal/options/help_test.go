@@ -13,7 +13,7 @@ import (
 func TestFlagsInHelp(t *testing.T) {
 	var grouped []string
 	for _, g := range flagGroups {
-		grouped = slices.Concat(grouped, g.common, g.rare)
+		grouped = append(grouped, g.names...)
 	}
 	var want []string
 	newFlags(&Options{}).VisitAll(func(f *pflag.Flag) {

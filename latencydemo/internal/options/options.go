@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"felix/internal/cli"
 	"felix/internal/deployment"
 	"felix/internal/runrecord"
 	"felix/internal/session"
@@ -59,7 +60,11 @@ type Options struct {
 
 	Server *runrecord.Revision // the commit of the server of --serve, if BuildServer has found one
 
+	sessionID string // of a session that this command may begin
+
 	// Output.
+	Limits  Limits
+	Report  bool
 	JSONOut string // --json
 	OutDir  string // --out
 	Session string
@@ -75,7 +80,6 @@ type Options struct {
 func Parse(args, environ []string) (*Options, error) {
 	o := &Options{Args: args, environ: environ}
 	f := newFlags(o)
-	f.BoolFunc(HelpAllFlag, "", func(string) error { return pflag.ErrHelp }) // as pflag does for --help
 	if err := ParseArgs(f, args); err != nil {
 		return nil, err
 	}
@@ -87,8 +91,7 @@ func Parse(args, environ []string) (*Options, error) {
 
 // newFlags declares every flag, each storing its value in o.
 func newFlags(o *Options) *pflag.FlagSet {
-	f := NewSilentFlagSet("latencydemo")
-	f.SortFlags = false
+	f := cli.NewFlagSet("latencydemo")
 
 	AddCaseFlags(f, &o.Workload)
 	o.DeclareWorkload(f)
@@ -98,13 +101,15 @@ func newFlags(o *Options) *pflag.FlagSet {
 	o.declareHiddenFlags(f)
 	f.StringVar(&o.config, "config", "", "YAML `FILE` of settings")
 
+	f.Var(&o.Limits, "limit", "exit with 3 unless this holds, as 'p99 < 5ms'; repeatable")
+	f.BoolVar(&o.Report, "report", false, "end with an HTML page, in --session or a new session in results/")
 	f.StringVar(&o.JSONOut, "json", "", "append the record, one JSON line, to `FILE`; - prints it on stdout")
 	f.StringVar(&o.OutDir, "out", "", "`DIR` for time series, histograms and profiles")
 	f.StringVar(&o.Session, "session", "", "keep the record and its files in the session in this `DIR`")
 	f.Var(&o.Label, "label", session.LabelHelp)
 
-	f.IntVar(&o.Repeat, "repeat", 1, "trials of the case, each in a fresh process")
-	f.BoolVar(&o.SameProcess, "same-process", false, "run all trials of --repeat in one process")
+	f.IntVar(&o.Repeat, "trials", 1, "trials of the case, each in a fresh process")
+	f.BoolVar(&o.SameProcess, "same-process", false, "run all trials of --trials in one process")
 	f.Var(&o.Against, "against", "compare the case with this probe")
 	f.IntVar(&o.Pairs, "pairs", 0, "pairs to run with --against; a first extra pair is discarded")
 

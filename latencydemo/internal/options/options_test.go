@@ -22,6 +22,8 @@ type given struct {
 	Build    string
 	Check    bool
 	Hold     bool
+	Report   bool
+	Limits   string
 	Case     workload.Case
 	Sizes    plan.Sizes
 	External *plan.External
@@ -58,6 +60,7 @@ func (o *Options) given() given {
 		g.Cluster = &x
 	}
 	g.Build, g.Check, g.Hold = o.Target.Build, o.Check, o.HoldServer
+	g.Report, g.Limits = o.Report, o.Limits.String()
 	return g
 }
 
@@ -163,7 +166,9 @@ func flagRows(t *testing.T) []flagRow {
 		{"out", "dir with space", nil, func(g *given) { g.OutDir = "dir with space" }},
 		{"session", "s", nil, func(g *given) { g.Session = "s" }},
 		{"label", "v1", []string{"--session=s"}, func(g *given) { g.Label = "v1" }},
-		{"repeat", "5", nil, func(g *given) { g.Repeat = 5 }},
+		{"limit", "p99 < 5ms", nil, func(g *given) { g.Limits = "p99 < 5ms" }},
+		{"report", "true", nil, func(g *given) { g.Report = true }},
+		{"trials", "5", nil, func(g *given) { g.Repeat = 5 }},
 		{"against", "relay", pairs, func(g *given) { g.Against = workload.ProbeRelay }},
 		{"pairs", "3", pairs, func(g *given) { g.Pairs = 3 }},
 		{"same-process", "true", []string{"--repeat", "2"}, func(g *given) { g.SameProcess = true }},

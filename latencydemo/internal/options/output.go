@@ -9,9 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"felix/internal/cli"
 	"felix/internal/runrecord"
+	"felix/internal/session/builds"
 	"felix/latencydemo/internal/trial/judge"
 )
 
@@ -33,6 +35,13 @@ func (o *Options) WantsFiles() bool { return o.OutDir != "" || o.Session != "" }
 // PrepareOutputs creates the destinations. It runs before the measurement, so that a bad path does
 // not cost the user a finished run.
 func (o *Options) PrepareOutputs() error {
+	o.sessionID = runrecord.NewSessionID()
+	if o.Report {
+		if _, err := builds.Analysis(); err != nil {
+			return fmt.Errorf("--report: %w", err)
+		}
+		o.Session = cmp.Or(o.Session, filepath.Join("results", runrecord.SessionDirName(time.Now().UTC(), "single", o.sessionID)))
+	}
 	if o.OutDir != "" {
 		if err := os.MkdirAll(o.OutDir, 0o755); err != nil {
 			return cli.Usagef("give a writable directory", "--out: %w", err)

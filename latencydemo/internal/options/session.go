@@ -48,7 +48,7 @@ func hasRecords(dir string) bool {
 }
 
 // LastTrial returns the highest trial number in the session in dir, or 0 if there is none.
-// --repeat continues the numbering, because two records with the same number would be taken for a
+// --trials continues the numbering, because two records with the same number would be taken for a
 // trial and its retry.
 func LastTrial(dir string) (last int, err error) {
 	s, err := runrecord.ReadSession(dir)
@@ -96,7 +96,7 @@ func joinSession(o *Options, rec *runrecord.Record) error {
 // another process has created a session in the meantime, createSession returns that one instead.
 func createSession(o *Options, first *runrecord.Record) (*runrecord.Session, error) {
 	s := &runrecord.Session{
-		SessionID:    runrecord.NewSessionID(),
+		SessionID:    o.sessionID,
 		Kind:         runrecord.SessionKindSingle,
 		StartedAt:    first.StartedAt,
 		Label:        string(o.Label),

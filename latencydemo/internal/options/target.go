@@ -28,7 +28,7 @@ func (o *Options) DeclareTarget(f *pflag.FlagSet) {
 	o.Flags = f
 	o.Target.Declare(f)
 	// What --token means is known only once the topology is; see readTarget.
-	own := NewSilentFlagSet("")
+	own := cli.NewFlagSet("")
 	own.StringVar(&o.tokenFile, "token", "", "")
 	f.Lookup("token").Value = own.Lookup("token").Value
 }
@@ -83,7 +83,7 @@ func (o *Options) adoptCaseOfFile() error {
 			err = c.System.CheckKnown()
 		}
 		if err != nil {
-			return cli.Usagef("correct the key system", "%s: %w", t.File, err)
+			return cli.Usagef(c.System.Hint("correct the key system"), "%s: %w", t.File, err)
 		}
 	}
 	if len(t.SystemSet) == 0 {

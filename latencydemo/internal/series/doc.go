@@ -1,3 +1,3 @@
-// Package series runs the trials of one case and prints their result: a single trial, the trials of --repeat, or the pairs
+// Package series runs the trials of one case and prints their result: a single trial, the trials of --trials, or the pairs
 // of --against.
 package series

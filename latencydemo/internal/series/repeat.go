@@ -15,7 +15,7 @@ import (
 	"felix/latencydemo/internal/summary"
 )
 
-// This file prints the statistics at the end of --repeat, which measures one workload in several
+// This file prints the statistics at the end of --trials, which measures one workload in several
 // trials. Each workload has one main metric, such as its throughput or its median latency.
 
 // printStatistics prints the median of the valid trials, followed by anything unusual or, if verbose,

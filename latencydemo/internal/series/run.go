@@ -1,13 +1,17 @@
 package series
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"path/filepath"
 	"time"
 
 	"felix/internal/cli"
 	"felix/internal/display"
+	"felix/internal/runrecord"
+	"felix/internal/session/builds"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/exit"
 	"felix/latencydemo/internal/options"
@@ -17,11 +21,24 @@ import (
 	"felix/latencydemo/internal/trial/plan"
 )
 
-// Measure locks the machine, and runs a comparison with the probe, repeated trials or a single trial.
+// Measure locks the machine, and runs a comparison with the probe, repeated trials or a single trial. Then it
+// writes the page of --report.
 func Measure(stop cli.Stops, o *options.Options, plan *plan.Plan, probe workload.Case, stdout, stderr io.Writer) int {
 	if err := o.PrepareOutputs(); err != nil {
 		return exit.Fail(stderr, err)
 	}
+	code := measureAlone(stop, o, plan, probe, stdout, stderr)
+	if !o.Report || code == exit.Usage || stop.Hard.Err() != nil {
+		return code
+	}
+	if err := builds.RunAnalysis(stop.Hard, io.Discard, "report", o.Session); err != nil {
+		return exit.FailWith(stderr, cmp.Or(code, exit.Invalid), fmt.Errorf("no report: %w", err))
+	}
+	fmt.Fprintf(stderr, "%-11s %s\n", "report", filepath.Join(o.Session, "report.html"))
+	return code
+}
+
+func measureAlone(stop cli.Stops, o *options.Options, plan *plan.Plan, probe workload.Case, stdout, stderr io.Writer) int {
 	release, err := o.Lock(stop.Soft, stderr)
 	if err != nil {
 		return exit.Fail(stderr, err)
@@ -61,10 +78,11 @@ func runOnce(stop cli.Stops, o *options.Options, plan *plan.Plan, stdout, stderr
 	if writeErr != nil {
 		return exit.FailWith(stderr, exit.Invalid, writeErr)
 	}
+	code := exit.Valid
 	if !record.Valid {
-		return exit.Invalid
+		code = exit.Invalid
 	}
-	return exit.Valid
+	return judgeLimits(o.TextOutput(stdout, stderr), o.Limits, []*runrecord.Record{record}, code)
 }
 
 const progressInterval = 200 * time.Millisecond // minimum time between redraws
@@ -93,20 +111,20 @@ func showProgress(p *plan.Plan, stderr io.Writer) (clearLine func()) {
 			return
 		}
 		lastDrawn = time.Now()
-		live.Show(progressText(progress))
+		live.Show(progressText(progress, p.Case.LatencyKind() == workload.KindLatency))
 	}
 	return func() { live.Show("") }
 }
 
 // progressText describes the state of a run in one line: the current phase and, while measuring, a
-// progress bar, the time left and the message rate.
-func progressText(p plan.Progress) string {
+// progress bar, the time left, the message rate, the mean latency and the messages that are missing.
+func progressText(p plan.Progress, isLatency bool) string {
 	text := fmt.Sprintf("%-11s ", p.Phase)
 	if p.Phase != plan.PhaseMeasure {
 		return text + fmt.Sprintf("%.1f s", p.Elapsed.Seconds())
 	}
-	done := p.Share // the completed fraction of the measurement, which has taken p.Measured
-	text += display.Bar(done, summary.ProgressBarWidth)
+	done := p.Share                                       // the completed fraction of the measurement, which has taken p.Measured
+	text += display.Bar(done, summary.ProgressBarWidth/3) // the figures must fit 80 columns
 
 	const minDoneForEstimate = 0.02 // extrapolating from less would make the estimate jump
 	if done > minDoneForEstimate {
@@ -116,6 +134,13 @@ func progressText(p plan.Progress) string {
 	if p.Measured > 0 {
 		msgsPerSec := float64(p.Delivered) / p.Measured.Seconds()
 		text += fmt.Sprintf("   %s msg/s", display.Thousands(msgsPerSec))
+	}
+	if p.MeanLatency > 0 {
+		name := "queueing"
+		if isLatency {
+			name = "latency"
+		}
+		text += fmt.Sprintf("  %d missing  mean %s %s", p.Missing, name, display.Duration(int64(p.MeanLatency)))
 	}
 	return text
 }

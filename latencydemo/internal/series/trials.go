@@ -23,7 +23,7 @@ import (
 // trials runs a series of trials (benchmark runs), one after another, and prints each result as soon
 // as it is available. There are two kinds of series:
 //
-//   - --repeat runs the same workload several times.
+//   - --trials runs the same workload several times.
 //   - --against runs two workloads, the arms of a comparison, in pairs of one trial each.
 type trials struct {
 	options   *options.Options
@@ -48,7 +48,7 @@ func newTrials(o *options.Options, plan *plan.Plan, stdout, stderr io.Writer) *t
 	}
 }
 
-// repeat runs the trials of --repeat, prints their statistics and returns the exit code.
+// repeat runs the trials of --trials, prints their statistics and returns the exit code.
 func (x *trials) repeat(stop cli.Stops) int {
 	o := x.options
 	childFlags := options.WithoutFlags(o.Flags, o.Args, options.ParentFlags...)
@@ -76,7 +76,7 @@ func (x *trials) repeat(stop cli.Stops) int {
 		fmt.Fprintf(x.text, "%-11s after %d of %d trials\n", "ended early", n, o.Repeat)
 	}
 	printStatistics(x.text, records, o.Verbose)
-	return code
+	return judgeLimits(x.text, o.Limits, records, code)
 }
 
 func (x *trials) repeatHeader() string {
@@ -126,7 +126,7 @@ func (x *trials) run(stop cli.Stops, design session.Design, header string, save 
 }
 
 // addFailure prints and counts a trial that produced no record. It saves a record of the failure only
-// for --repeat, and only if neither wrong flags nor an interrupt can explain it.
+// for --trials, and only if neither wrong flags nor an interrupt can explain it.
 func (x *trials) addFailure(stop cli.Stops, t session.Trial, trialErr error, save saveFunc) error {
 	fmt.Fprintf(x.text, "%s FAILED: %v\n", x.label(t), trialErr)
 	interrupted := stop.Soft.Err() != nil
@@ -172,7 +172,7 @@ func (x *trials) label(t session.Trial) string {
 	return fmt.Sprintf("trial %-5d", x.number(t))
 }
 
-// isInPair reports whether t belongs to --against, whose arms have names. The arm of --repeat has none.
+// isInPair reports whether t belongs to --against, whose arms have names. The arm of --trials has none.
 func isInPair(t session.Trial) bool { return t.Arm.Name != "" }
 
 // newArm returns an arm that runs the single workload c with the given flags.
@@ -184,7 +184,7 @@ func newArm(name string, c workload.Case, flags []string) *session.Arm {
 	}
 }
 
-// runTrial runs one trial (benchmark run) of a --repeat or --against series. The trial gets a
+// runTrial runs one trial (benchmark run) of a --trials or --against series. The trial gets a
 // process of its own, unless --same-process is given. The error is a *cli.UsageError if the trial
 // rejects the flags or settings.
 func (x *trials) runTrial(stop cli.Stops, t session.Trial) (*judge.Outcome, error) {

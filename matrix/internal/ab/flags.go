@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"felix/internal/cli"
 	"felix/internal/gate"
 	"felix/internal/session"
 	"felix/matrix/internal/cmd"
@@ -69,7 +70,7 @@ func (o *Options) kind() string {
 // NewFlags returns the command's flags, bound to the fields of o. The help lists the rare flags in
 // the order of their definition.
 func NewFlags(o *Options) *pflag.FlagSet {
-	f := cmd.NewFlagSet("matrix " + o.kind())
+	f := cli.NewFlagSet("matrix " + o.kind())
 	o.defineSideFlags(f)
 	o.DefineServerFlags(f)
 	o.defineBuildFlags(f)
@@ -134,7 +135,7 @@ func (o *Options) defineTimingFlags(f *pflag.FlagSet) {
 
 // defineSessionFlags defines the flags for how the session starts and what it reports.
 func (o *Options) defineSessionFlags(f *pflag.FlagSet) {
-	f.StringVar(&o.SessionDir, "session-dir", "", "directory for the session (default: a new one in --results)")
+	f.StringVar(&o.SessionDir, "session", "", "keep the session in `DIR` (default: a new one in --results)")
 	f.StringVar(&o.SessionFile, "session-file", "", "write the path of the session's directory to this `FILE`")
 	f.StringVar(&o.Resume, "resume", "", "continue the session in this `DIR`; recorded pairs are kept")
 	f.StringVar(&o.Results, "results", "results", "directory that holds the sessions")
@@ -156,24 +157,29 @@ func (o *Options) defineSessionFlags(f *pflag.FlagSet) {
 // Help returns the help of matrix ab, or of matrix aa if aa is set. It lists the rare flags only if
 // all is set.
 func Help(aa, all bool) string {
-	flags := cmd.GroupedFlags(NewFlags(&Options{aa: aa}), all)
-	if aa {
-		return aaHelpIntro + flags + abHelpFooter
+	f := NewFlags(&Options{aa: aa})
+	footer := abExitCodes
+	if all {
+		footer = abHelpMethod + abExitCodes
 	}
-	return abHelpIntro + flags + abHelpSettings + abHelpFooter
+	if aa {
+		return aaHelpIntro + cmd.FlagHelp(f, all, "base pairs canary "+commonFlags+" broker") + footer
+	}
+	common := "base head head-set head-target arm canary " + commonFlags + " repo build"
+	return abHelpIntro + cmd.FlagHelp(f, all, common) + abHelpSettings + footer
 }
 
-const abHelpIntro = `matrix ab measures two builds, two servers, or two settings of one, in pairs. Then it judges whether
-head is worse than base.
+// commonFlags are in the plain help of every comparison.
+const commonFlags = "gate grid only budget session label markdown resume dry-run target system serve"
 
-usage: matrix ab --base REF|BIN [--head REF|BIN] [flags], or matrix ab BASE [HEAD] [flags]
-       matrix ab [--base-set k=v,…] --head-set k=v,… [flags]
-       matrix ab --arm before: --arm fix:k=v,… --arm reverted: [--arm …] [flags]
-       matrix ab --canary 20% [flags]
-       matrix ab --repo DIR --build COMMAND --serve COMMAND --system NAME BASE HEAD
-       matrix ab --target FILE BASE HEAD
-       matrix ab --base-target FILE|URL --head-target FILE|URL [flags]
-       matrix ab --resume DIR [--budget 20m]
+const abHelpIntro = `matrix ab measures two builds, servers or settings in pairs, and judges whether head is worse.
+
+  matrix ab main                            is this checkout worse than main?
+  matrix ab v1.2 HEAD --gate gate.yml       two commits, by your own rules
+  matrix ab --head-set broker.KEY=VALUE     two settings
+  matrix ab --base-target URL --head-target URL
+  matrix ab --repo DIR --build COMMAND --serve COMMAND --system NAME BASE HEAD
+  matrix ab --arm before: --arm fix:KEY=VALUE --arm reverted:
 
 `
 
@@ -193,12 +199,13 @@ or env.NAME. Separate several settings by commas. With --arm, every two variants
 the first one is the baseline.
 `
 
-const abHelpFooter = `
+const abHelpMethod = `
 If the measuring code has changed, base is built with that of head. With --bench own, each build
 measures itself. With --bench head, the latencydemo of head measures the brokerd of every build.
 
 Each pair is one trial of each build or setting, in balanced random order. If a case publishes one
 message at a time, or has --load saturate, both run at the same time and take turns. The first pair
 of every cell is discarded.
-exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
 `
+
+const abExitCodes = "exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive\n"

@@ -47,7 +47,7 @@ exit codes, for LAST against FIRST: 0 pass; 1 a regression; 2 cannot judge; 3 in
 
 // SweepHelp returns the help of matrix sweep. It lists the rare flags only if all is set.
 func SweepHelp(all bool) string {
-	return sweepHelpIntro + cmd.GroupedFlags(NewFlags(&Options{sweep: true}), all) + sweepHelpFooter
+	return sweepHelpIntro + cmd.FlagHelp(NewFlags(&Options{sweep: true}), all, "commits "+commonFlags+" repo build") + sweepHelpFooter
 }
 
 // SweepCommand runs matrix sweep and returns the exit code.

@@ -109,7 +109,7 @@ func (b *bisection) begin(f *pflag.FlagSet) error {
 	b.dir = b.opts.NewDir(b.StartedAt, "bisect", runrecord.NewSessionID())
 	if _, err := os.Stat(filepath.Join(b.dir, bisectFile)); err == nil {
 		return cli.Usagef("continue it with --resume "+b.dir+", or give another directory",
-			"--session-dir %s: the directory already holds a bisection", b.dir)
+			"--session %s: the directory already holds a bisection", b.dir)
 	}
 	return nil
 }
@@ -173,7 +173,7 @@ func (b *bisection) writePlan() {
 // search first determines what regressed, then which commit caused the regression. It returns the exit code.
 func (b *bisection) search() (code int, err error) {
 	if err := os.MkdirAll(b.dir, 0o755); err != nil {
-		return 0, cli.Usagef("give a writable directory", "--session-dir: %w", err)
+		return 0, cli.Usagef("give a writable directory", "--session: %w", err)
 	}
 	fmt.Fprintf(b.Stderr, "session    %s\n", b.dir)
 	if err := b.saveState(); err != nil {

@@ -3,6 +3,7 @@ package bisect
 import (
 	"github.com/spf13/pflag"
 
+	"felix/internal/cli"
 	"felix/matrix/internal/ab"
 	"felix/matrix/internal/cmd"
 )
@@ -18,7 +19,7 @@ var bisectFlags = []string{
 	"gate", "noise-floor", // what counts as worse
 	"grid", "only", // which cases are measured
 	"timeout", "cooldown", "sentinel", // the timing of a trial
-	"results", "session-dir", "session-file", "resume", // where the state is kept
+	"results", "session", "session-file", "resume", // where the state is kept
 	"markdown", "verbose", "no-explain", "no-report", // the output
 	"no-wait", "dry-run", // whether to start
 }
@@ -35,7 +36,7 @@ var resumedBisectFlags = []string{
 
 // newBisectFlags returns the flag set of matrix bisect, which stores the parsed values in o.
 func newBisectFlags(o *ab.Options) *pflag.FlagSet {
-	f := cmd.NewFlagSet("matrix bisect")
+	f := cli.NewFlagSet("matrix bisect")
 	abFlags := ab.NewFlags(o)
 	for _, name := range bisectFlags {
 		f.AddFlag(abFlags.Lookup(name))
@@ -44,8 +45,9 @@ func newBisectFlags(o *ab.Options) *pflag.FlagSet {
 	return f
 }
 
-// Help returns the help text. It always lists every flag, so --help-all makes no difference.
-func Help(_ bool) string {
+// Help returns the help text. It lists the rare flags only if all is set.
+func Help(all bool) string {
+	const common = "gate grid only session markdown resume dry-run target system serve repo build"
 	return `matrix bisect finds the commit that made something worse.
 
 usage: matrix bisect GOOD [BAD] [flags]
@@ -58,7 +60,7 @@ commit that does not build or cannot be judged is left out. Then the answer may 
 commits. In the end it measures the commit that was found against its parent, and says what became
 slower. With a target that has build and serve, the commits are those of your own server.
 
-` + newBisectFlags(&ab.Options{}).FlagUsages() + `
+` + cmd.FlagHelp(newBisectFlags(&ab.Options{}), all, common) + `
 exit codes: 0 a commit or a range was found; 2 wrong flags, or nothing can be measured; 3 BAD is not
 significantly worse, or is worse too rarely to search for, or the search was interrupted
 `

@@ -1,57 +1,18 @@
 package cmd
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
-	"felix/internal/settings"
 )
 
-// NewFlagSet returns an empty flag set that prints nothing and lists flags in the order of their definition.
-func NewFlagSet(command string) *pflag.FlagSet {
-	f := pflag.NewFlagSet(command, pflag.ContinueOnError)
-	f.SortFlags = false
-	f.Usage = func() {} // Main prints errors and the help itself
-	f.SetOutput(io.Discard)
-	return f
-}
-
-// ParseFlags parses the arguments of any subcommand. It returns pflag.ErrHelp if they ask for help, and a
-// usage error if they are wrong.
+// ParseFlags parses the arguments of any subcommand. The error is pflag.ErrHelp or a *cli.UsageError.
 func ParseFlags(f *pflag.FlagSet, args []string) error {
-	if slices.Contains(args, HelpAllFlag) {
-		return pflag.ErrHelp
-	}
-	err := cli.ParseFlags(f, args)
-	if err == nil || errors.Is(err, pflag.ErrHelp) {
-		return err
-	}
-	hint := f.Name() + " --help-all lists the flags"
-	if suggestion := suggestFlag(f, args); suggestion != "" {
-		hint = fmt.Sprintf("did you mean --%s?", suggestion)
-	}
-	return cli.Usagef(hint, "%w", err)
-}
-
-// suggestFlag returns the known flag that is closest to the first unknown flag in args, or "" if there is no
-// unknown flag or nothing is close.
-func suggestFlag(f *pflag.FlagSet, args []string) string {
-	var known []string
-	f.VisitAll(func(flag *pflag.Flag) { known = append(known, flag.Name) })
-	for _, arg := range args {
-		nameAndValue, isFlag := strings.CutPrefix(arg, "--")
-		name, _, _ := strings.Cut(nameAndValue, "=")
-		if isFlag && name != "" && !slices.Contains(known, name) {
-			return settings.Nearest(name, known)
-		}
-	}
-	return ""
+	return cli.ParseFlags(f, args, f.Name()+" --help-all lists the flags")
 }
 
 // FirstDisallowedFlag returns the name of the first given flag that allowed does not list, or "".
@@ -71,71 +32,32 @@ func GivenFlags(f *pflag.FlagSet) []*pflag.Flag {
 	return given
 }
 
-// HelpAllFlag requests the full help. The measuring commands have many flags, so plain --help lists
-// only the common flags.
-const HelpAllFlag = "--help-all"
-
-// flagGroup is a section of the help text.
-type flagGroup struct {
-	title string
-	names []string // flag names, without the leading --
+// flagGroups are the sections of --help-all. The flags that none of them lists follow as "more".
+var flagGroups = []struct{ title, names string }{
+	{"what to compare", "base head base-set head-set base-target head-target arm commits canary unequal"},
+	{"what to measure", "grid only set trials pairs gate budget"},
+	{"your own server", "broker target token tls-ca system serve build repo keep-server"},
+	{"session and output", "dry-run resume session label markdown explain no-explain no-report"},
 }
 
-// commonFlags lists the flags that plain --help shows for matrix run, ab and aa. Each flag belongs to at most
-// one group. Any flag not listed here counts as rare.
-var commonFlags = []flagGroup{
-	{"what to compare", []string{"base", "head", "base-set", "head-set", "base-target", "head-target", "arm", "commits", "canary", "unequal"}},
-	{"what to measure", []string{"grid", "only", "set", "trials", "pairs", "budget"}},
-	{"your own server", []string{"broker", "target", "token", "tls-ca", "system", "serve", "build", "repo", "keep-server"}},
-	{"session and output", []string{"dry-run", "resume", "session-dir", "label", "markdown", "explain", "no-explain", "no-report"}},
-}
-
-// GroupedFlags returns the usage text of the common flags, grouped under their headings. If includeRare is
-// set, the remaining flags follow under the heading "rare".
-func GroupedFlags(flags *pflag.FlagSet, includeRare bool) string {
+// FlagHelp lists the flags of f: all of them in sections, or else the common ones, whose names are separated by spaces.
+func FlagHelp(f *pflag.FlagSet, all bool, common string) string {
+	if !all {
+		return cli.FlagHelp(f, strings.Fields(common)...) + cli.HelpAllLine
+	}
 	var text strings.Builder
-	for _, group := range commonFlags {
-		text.WriteString(group.usage(flags))
-	}
-	if !includeRare {
-		text.WriteString(HelpAllFlag + " also lists the rare flags: timeouts, seeds, binaries and more\n")
-		return text.String()
-	}
-	text.WriteString(rareFlags(flags).usage(flags))
-	return strings.TrimSuffix(text.String(), "\n") // no blank line after the last group
-}
-
-// usage returns the group's heading, the usage of its flags and a blank line. It skips the names that flags
-// does not define, and returns "" if none is left.
-func (g flagGroup) usage(flags *pflag.FlagSet) string {
-	defined := &pflag.FlagSet{}
-	for _, name := range g.names {
-		if f := flags.Lookup(name); f != nil {
-			defined.AddFlag(f)
+	var listed, more []string
+	for _, group := range flagGroups {
+		names := strings.Fields(group.names)
+		if lines := cli.FlagHelp(f, names...); lines != "" {
+			fmt.Fprintf(&text, "%s:\n%s\n", group.title, lines)
 		}
+		listed = append(listed, names...)
 	}
-	if !defined.HasFlags() {
-		return ""
-	}
-	return fmt.Sprintf("%s:\n%s\n", g.title, defined.FlagUsages())
-}
-
-// rareFlags returns the group of all flags that commonFlags does not list.
-func rareFlags(flags *pflag.FlagSet) flagGroup {
-	rare := flagGroup{title: "rare"}
-	flags.VisitAll(func(f *pflag.Flag) {
-		if !isCommonFlag(f.Name) {
-			rare.names = append(rare.names, f.Name)
+	f.VisitAll(func(flag *pflag.Flag) {
+		if !slices.Contains(listed, flag.Name) {
+			more = append(more, flag.Name)
 		}
 	})
-	return rare
-}
-
-func isCommonFlag(name string) bool {
-	for _, group := range commonFlags {
-		if slices.Contains(group.names, name) {
-			return true
-		}
-	}
-	return false
+	return text.String() + "more:\n" + cli.FlagHelp(f, more...)
 }

@@ -86,8 +86,9 @@ func CheckGrid(g *grid.Grid, hasLaunch bool) error {
 // CheckSystems rejects a grid with a system for which neither this program nor the chosen latencydemo has a driver.
 func CheckSystems(g *grid.Grid) error {
 	for i := range g.Cells {
-		if err := g.Cells[i].Case.System.CheckKnown(); err != nil {
-			return cli.Usagef("for another system, give --bin FILE: a latencydemo that has its driver", "grid %s: %w", g.Name, err)
+		system := g.Cells[i].Case.System
+		if err := system.CheckKnown(); err != nil {
+			return cli.Usagef(system.Hint("for another system, give --bin FILE: a latencydemo that has its driver"), "grid %s: %w", g.Name, err)
 		}
 	}
 	return nil

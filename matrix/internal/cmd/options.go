@@ -87,7 +87,7 @@ func (o *Options) CheckNotEmpty() error {
 	return nil
 }
 
-// NewDir returns the directory of a new session: the value of --session-dir, or else a new directory in
+// NewDir returns the directory of a new session: the value of --session, or else a new directory in
 // --results.
 func (o *Options) NewDir(at time.Time, name, id string) string {
 	if o.SessionDir != "" {

@@ -1,20 +1,15 @@
 package cmd
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"github.com/spf13/pflag"
 
 	"felix/internal/phrase"
 	"felix/internal/session/builds"
-	"felix/internal/subprocess"
 )
 
 // NoReportEnv, if it is not empty, makes --no-report the default.
@@ -37,50 +32,20 @@ func (c *Console) Report(o *Options, dir string) {
 		c.Log("hint: install it, then run: analysis report " + phrase.Shell(dir))
 		return
 	}
-	for _, step := range []struct {
-		args []string
-		file string
-	}{
-		{[]string{"charts", "--session", asPath(dir)}, "charts/index.md"},
-		{[]string{"report", asPath(dir)}, "report.html"},
-	} {
-		if err := c.analysis(io.Discard, step.args...); err != nil {
-			c.Logf("no %s: %v", step.args[0], err)
+	for _, step := range [][2]string{{"charts", "charts/index.md"}, {"report", "report.html"}} {
+		command, file := step[0], step[1]
+		if err := builds.RunAnalysis(c.Stops.Hard, io.Discard, command, dir); err != nil {
+			c.Logf("no %s: %v", command, err)
 			continue
 		}
-		fmt.Fprintf(c.Stderr, "%-10s %s\n", step.args[0], filepath.Join(dir, step.file))
+		fmt.Fprintf(c.Stderr, "%-10s %s\n", command, filepath.Join(dir, file))
 	}
 }
 
 // Explain prints what analysis explain says about the session in dir. A failure is only a message.
 func (c *Console) Explain(dir string) {
 	fmt.Fprintln(c.Stdout)
-	if err := c.analysis(c.Stdout, "explain", asPath(dir)); err != nil {
+	if err := builds.RunAnalysis(c.Stops.Hard, c.Stdout, "explain", dir); err != nil {
 		c.Logf("no explanation: %v", err)
 	}
-}
-
-// asPath writes dir so that analysis cannot take it for a flag or for the name of a session, such as "latest".
-func asPath(dir string) string {
-	if filepath.IsAbs(dir) {
-		return dir
-	}
-	return "./" + dir
-}
-
-// analysis runs that program. If it fails, the error quotes its stderr.
-func (c *Console) analysis(stdout io.Writer, args ...string) error {
-	command, err := builds.Analysis()
-	if err != nil {
-		return err
-	}
-	var said strings.Builder
-	cmd := exec.CommandContext(c.Stops.Hard, command[0], slices.Concat(command[1:], args)...)
-	cmd.Stdout, cmd.Stderr = stdout, &said
-	cmd.WaitDelay = subprocess.OutputGrace
-	err = cmd.Run()
-	if complaint := strings.TrimSpace(said.String()); err != nil && complaint != "" {
-		return errors.New(strings.ReplaceAll(complaint, "\n", "; "))
-	}
-	return err
 }

@@ -43,13 +43,13 @@ func parseReproduce(args []string) (*options, *claim.Claim, error) {
 
 // reproduceFlags lists the flags that matrix reproduce borrows from matrix ab.
 var reproduceFlags = []string{
-	"timeout", "cooldown", "results", "session-dir", "canary", "no-wait", "dry-run",
+	"timeout", "cooldown", "results", "session", "canary", "no-wait", "dry-run",
 	"broker", "sub-broker", "target", "base-target", "head-target", "broker-admin", "broker-pprof", "tenant", "namespace", "stream",
 	"user", "token", "token-env", "creds", "nkey", "tls-ca", "tls-pin", "server-name", "tls-cert", "tls-key",
 }
 
 func newReproduceFlags(o *options) *pflag.FlagSet {
-	f := cmd.NewFlagSet("matrix reproduce")
+	f := cli.NewFlagSet("matrix reproduce")
 	f.StringVar(&o.Bin, "build", "", "commit or latencydemo (default: this checkout, or installed)")
 	f.BoolVar(&o.trust, "trust", false, "allow the claim's commands, variables, files and commits")
 	abFlags := ab.NewFlags(&o.Options)
@@ -59,7 +59,8 @@ func newReproduceFlags(o *options) *pflag.FlagSet {
 	return f
 }
 
-func Help(bool) string {
+func Help(all bool) string {
+	const common = "build trust session dry-run broker target base-target head-target token tls-ca"
 	return fmt.Sprintf(`matrix reproduce measures a claim again, on this machine.
 
 usage: matrix reproduce CLAIM.json [flags]
@@ -75,5 +76,5 @@ If it would do more on this machine than send a load, that is printed and needs 
 
 %s
 exit codes: 0 reproduced; 1 not reproduced; 2 wrong flags, or a refused claim; 3 cannot be judged
-`, claim.Looks[0], claim.Looks[len(claim.Looks)-1], newReproduceFlags(&options{}).FlagUsages())
+`, claim.Looks[0], claim.Looks[len(claim.Looks)-1], cmd.FlagHelp(newReproduceFlags(&options{}), all, common))
 }

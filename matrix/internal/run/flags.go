@@ -1,6 +1,7 @@
 package run
 
 import (
+	"strconv"
 	"strings"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/deployment"
+	"felix/internal/quantity"
 	"felix/internal/runrecord"
 	"felix/internal/session/lookup"
 	"felix/matrix/internal/cmd"
@@ -43,12 +45,15 @@ type runOptions struct {
 	launch      string        // command that starts a trial on several machines; "" means this machine
 }
 
+// defaultGrid has one cell: the case of latencydemo without flags.
+const defaultGrid = "default"
+
 // newRunFlags returns the flags of matrix run, bound to the fields of o.
 func newRunFlags(o *runOptions) *pflag.FlagSet {
-	f := cmd.NewFlagSet("matrix run")
+	f := cli.NewFlagSet("matrix run")
 
 	// What to measure.
-	f.StringVar(&o.grid, "grid", "", "built-in grid, or YAML file, that lists the cases to measure")
+	f.StringVar(&o.grid, "grid", "", "built-in `GRID`, or YAML file (default with --set: the default case)")
 	f.StringArrayVar(&o.set, "set", nil, "set `FACTOR=LEVELS` in the whole grid, as payload=0,256; repeatable")
 	f.StringArrayVar(&o.Only, "only", nil, "measure only the cells with `FACTOR=LEVELS`; repeatable")
 	f.IntVar(&o.trials, "trials", 0, "trials of every cell (default: the number in the grid)")
@@ -56,14 +61,14 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	o.DefineServerFlags(f)
 
 	// Where the results go.
-	f.StringVar(&o.SessionDir, "session-dir", "", "directory for the session (default: a new one in --results)")
+	f.StringVar(&o.SessionDir, "session", "", "keep the session in `DIR` (default: a new one in --results)")
 	f.StringVar(&o.Results, "results", "results", "directory that holds the sessions")
 	f.StringVar(&o.SessionFile, "session-file", "", "write the path of the session's directory to this `FILE`")
 	f.BoolVar(&o.explain, "explain", false, "at the end, answer the questions that the grid asks")
 	f.BoolVar(&o.capacity, "capacity", false, "at the end, search each system's highest rate with "+capacitySLO)
 	o.DefineNoReport(f)
-	f.BoolVar(&o.resume, "resume", false, "continue an earlier session; recorded trials are not run again")
-	f.StringVar(&o.name, "session", "", "with --resume: the same as the argument `SESSION`")
+	f.Var(resumeFlag{o}, "resume", "continue a session; recorded trials are not run again")
+	f.Lookup("resume").NoOptDefVal = "true"
 
 	// Order and timing of the trials.
 	f.StringVar(&o.order, "order", cmd.OrderRandom, "order of cells: random, or listed as in the grid")
@@ -86,17 +91,31 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	return f
 }
 
-// FlagUsages lists all flags, for the overview of matrix --help.
-func FlagUsages() string { return newRunFlags(&runOptions{}).FlagUsages() }
+// resumeFlag takes the name of a session, as in the other commands, or the value of a switch.
+type resumeFlag struct{ *runOptions }
+
+func (resumeFlag) Type() string     { return "SESSION" }
+func (r resumeFlag) String() string { return strconv.FormatBool(r.resume) }
+
+func (r resumeFlag) Set(value string) (err error) {
+	if r.resume, err = quantity.ParseBool(value); err != nil && value != "" {
+		r.resume, r.name, err = true, value, nil
+	}
+	return err
+}
 
 // Help returns the help text of matrix run. If all is set, it includes the rarely used flags.
 func Help(all bool) string {
+	const common = "grid set only trials budget session label resume dry-run explain no-report broker target token tls-ca system serve"
 	return `matrix run runs every cell of a grid, several trials each, and ends with a table and a report.
 
-usage: matrix run --grid NAME|FILE [flags]
-       matrix run --resume [SESSION] [flags]
+  matrix run --grid quick                        a few minutes, then the table
+  matrix run --set system=nats,redis             the default case on two systems
+  matrix run --grid fast --only fanout=1         some cells of a grid
+  matrix run --grid quick --broker nats://HOST   a server that runs already
+  matrix run --resume [SESSION]                  continues a session that was stopped
 
-` + lookup.Help + "\n\n" + cmd.GroupedFlags(newRunFlags(&runOptions{}), all) + `
+` + cmd.FlagHelp(newRunFlags(&runOptions{}), all, common) + "\n" + lookup.Help + `
 The first Ctrl-C finishes and records the running trial, and prints how to resume. The second one
 stops at once.
 --resume repeats interrupted trials, and failed ones that have retries left. All records are kept.
@@ -120,6 +139,9 @@ func parseRun(args []string) (*runOptions, error) {
 			"unexpected argument %q", args[0])
 	}
 	o.launch = strings.TrimSpace(o.launch) // so that a blank command counts as empty
+	if o.grid == "" && len(o.set) > 0 {
+		o.grid = defaultGrid
+	}
 	if err := o.checkValues(); err != nil {
 		return nil, err
 	}
@@ -157,19 +179,17 @@ func (o *runOptions) checkValues() error {
 // checkCombination rejects flags that are missing or contradictory.
 func (o *runOptions) checkCombination() error {
 	switch {
-	case o.name != "" && (!o.resume || o.SessionDir != ""):
-		return cli.Usagef("write --resume SESSION, or for a new session --session-dir DIR or --label TEXT",
-			"session %q needs --resume, and no --session-dir", o.name)
+	case o.name != "" && o.SessionDir != "":
+		return cli.Usagef("leave --session out", "--resume %s and --session %s both name the session", o.name, o.SessionDir)
 	case o.grid == "" && !o.resume:
-		return cli.Usagef(cmd.GridHint(), "--grid is missing")
-	case o.grid == "" && (len(o.set) > 0 || len(o.Only) > 0):
-		return cli.Usagef("add --grid, or leave --set and --only out to resume with the session's own grid",
-			"--set and --only need --grid")
+		return cli.Usagef(cmd.GridHint()+"; or vary the default case, as --set payload=256,1024", "--grid is missing")
+	case o.grid == "" && len(o.Only) > 0:
+		return cli.Usagef("add --grid, or leave --only out to resume with the session's own grid", "--only needs --grid")
 	case o.resume && o.Bin != "":
 		return cli.Usagef("leave --bin out",
 			"--bin cannot be used with --resume, which uses the session's own binary")
 	case o.resume && o.DryRun && o.SessionDir == "" && o.name == "":
-		return cli.Usagef("add --session-dir DIR", "--resume with --dry-run needs --session-dir")
+		return cli.Usagef("write --resume SESSION", "--resume with --dry-run needs the name of the session")
 	}
 	return nil
 }

@@ -65,11 +65,19 @@ func prepareResumed(c *cmd.Console, o *runOptions, requested *grid.Grid) (*runne
 
 // findNamedSession sets o.SessionDir to the directory of the session to resume, if the command line names one.
 func findNamedSession(c *cmd.Console, o *runOptions) error {
+	finder := lookup.Finder{Root: o.Results, Kind: runrecord.SessionKindGrid, Say: c.Logf}
 	name := cmp.Or(o.name, string(o.Label))
+	if o.resume && o.SessionDir != "" {
+		dir, err := finder.Dir(o.SessionDir)
+		if err != nil {
+			return cli.Usagef(cmd.HintFindSession, "--resume: %w", err)
+		}
+		o.SessionDir = dir
+	}
 	if !o.resume || name == "" || o.SessionDir != "" {
 		return nil
 	}
-	s, err := lookup.Finder{Root: o.Results, Kind: runrecord.SessionKindGrid, Say: c.Logf}.Session(name)
+	s, err := finder.Session(name)
 	if err != nil {
 		return cli.Usagef(cmd.HintFindSession, "--resume: %w", err)
 	}
@@ -77,7 +85,7 @@ func findNamedSession(c *cmd.Console, o *runOptions) error {
 	return nil
 }
 
-// findSession returns the session in --session-dir, or else the newest session that measures g. If g is nil,
+// findSession returns the session in --session, or else the newest session that measures g. If g is nil,
 // any grid matches.
 func findSession(o *runOptions, g *grid.Grid) (*runrecord.Session, error) {
 	if o.SessionDir != "" {

@@ -110,7 +110,7 @@ func newRunner(c *cmd.Console, o *runOptions, s *runrecord.Session, g *grid.Grid
 	r.Session = &session.Session{
 		Session:       s,
 		Arms:          []*session.Arm{a},
-		ResumeCommand: "matrix run --resume --session-dir " + phrase.Shell(slices.Concat([]string{s.Dir}, launchSecrets(s), cmd.MaskedFlags(o.target))...),
+		ResumeCommand: "matrix run --resume " + phrase.Shell(slices.Concat([]string{s.Dir}, launchSecrets(s), cmd.MaskedFlags(o.target))...),
 		Say:           r.Log,
 		Model:         presets.Model(),
 		Timeout:       o.Timeout,

@@ -81,7 +81,7 @@ type sessionsOptions struct {
 }
 
 func newSessionsFlags(o *sessionsOptions) *pflag.FlagSet {
-	f := cmd.NewFlagSet("matrix sessions")
+	f := cli.NewFlagSet("matrix sessions")
 	f.StringVar(&o.results, "results", "results", "directory that holds the sessions")
 	f.StringArrayVar(&o.names, "session", nil, "the same as the argument `SESSION`; repeatable")
 	f.BoolVar(&o.yes, "yes", false, "remove without asking")
@@ -95,7 +95,7 @@ usage: matrix sessions list [--results DIR]
        matrix sessions show SESSION [--results DIR]
        matrix sessions remove SESSION... [--yes]
 
-` + lookup.Help + "\n\n" + newSessionsFlags(&sessionsOptions{}).FlagUsages()
+` + lookup.Help + "\n\n" + cli.FlagHelp(newSessionsFlags(&sessionsOptions{}))
 }
 
 // removeSessions deletes the given sessions. Unless --yes is given, it asks for confirmation of
@@ -197,6 +197,3 @@ func megabytes(dir string) float64 {
 	})
 	return float64(size) / 1e6
 }
-
-// FlagUsages lists all flags, for the overview of matrix --help.
-func FlagUsages() string { return newSessionsFlags(&sessionsOptions{}).FlagUsages() }

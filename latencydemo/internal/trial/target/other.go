@@ -44,7 +44,7 @@ func newOtherSystem(p *plan.Plan) (*otherSystem, error) {
 	c := &p.Case
 	found := driver.Find(c.System)
 	if found == nil {
-		return nil, cli.Usagef("docs/drivers.md tells how to add a system",
+		return nil, cli.Usagef(c.System.Hint("docs/drivers.md tells how to add a system"),
 			"--system %s: this latencydemo has no such driver; want %s", c.System, enum.OneOf(workload.SystemNames()))
 	}
 	if err := c.System.Traits().Check(c); err != nil {

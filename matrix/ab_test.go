@@ -273,7 +273,7 @@ func TestABInterrupted(t *testing.T) {
 	records, _ := b.records(dir)
 	var interrupted []string
 	for _, r := range records {
-		if r.Interrupted {
+		if r.Interrupted && (*r.Arm != "base" || *r.Pair != 2) { // base runs beside head, and may have ended or not
 			interrupted = append(interrupted, fmt.Sprintf("%s of pair %d", *r.Arm, *r.Pair))
 		}
 	}

@@ -68,7 +68,7 @@ func wantNoPassword(t *testing.T, printed, dir string) {
 	}
 }
 
-const shortSizes = "sizes: {total: 50, warmup: 5, idle_timeout: 30s}\n"
+const shortSizes = "sizes: {total: 100, warmup: 5, idle_timeout: 30s}\n"
 
 // These tests need the real latencydemo, which is built once.
 func TestRealServers(t *testing.T) {
@@ -133,10 +133,11 @@ func gridFromContext(t *testing.T, bin string) {
 	wantNoPassword(t, printed, dir)
 }
 
-// shortGate writes a gate of six pairs, whose margins are so wide that the machine's speed does not matter.
+// shortGate writes a gate of six pairs, whose margins are so wide that the machine's speed does not matter. It judges
+// a tail: one trial whose p50 is three times that of the others, as on a busy machine, would deny the pass at any margin.
 func (b *bench) shortGate() []string {
 	b.file("g.yml", "why: a test\n"+shortSizes+"blocks:\n- base: {payload: 64}\n")
-	gate := b.file("gate.yml", "grids: [g.yml]\nlooks: [6]\nmetrics: [p50_ns]\nfail_margin: 10\npass_margin: 10\non_inconclusive: pass\n")
+	gate := b.file("gate.yml", "grids: [g.yml]\nlooks: [6]\nmetrics: [p90_ns]\nfail_margin: 10\npass_margin: 10\non_inconclusive: pass\n")
 	return []string{"--gate", gate, "--cooldown", "0", "--sentinel", "0", "--session-dir", filepath.Join(b.dir, "s")}
 }
 
@@ -153,8 +154,8 @@ func twoRunningServers(t *testing.T, bin, system string) {
 	records, _ := b.records(dir)
 	for _, r := range records {
 		server := map[string]*servertest.Server{"base": base, "head": head}[*r.Arm]
-		if !r.Valid || r.Counts.Delivered != 50 || !strings.Contains(r.Rerun, server.Addr) {
-			t.Errorf("%s: %d delivered by %q, reasons %q; want 50 through %s", *r.Arm, r.Counts.Delivered, r.Rerun, r.Reasons, server.Addr)
+		if !r.Valid || r.Counts.Delivered != 100 || !strings.Contains(r.Rerun, server.Addr) {
+			t.Errorf("%s: %d delivered by %q, reasons %q; want 100 through %s", *r.Arm, r.Counts.Delivered, r.Rerun, r.Reasons, server.Addr)
 		}
 	}
 	printed += b.want(0, `after 6 pairs`, "ab", "--resume", dir) // the secrets come from the file and the variable

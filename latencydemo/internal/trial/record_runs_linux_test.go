@@ -152,7 +152,6 @@ var unclaimed = map[string]string{
 	"backlog":           "TestJetStreamBacklog in nats",
 	"fault":             "TestKilledServer in systems",
 	"counts.final_read": "TestFinalReadDecidesWhatIsLost", "subscribers[].final_read": "TestFinalReadDecidesWhatIsLost",
-	"case.no_subscribers":    "alone.txtar of latencydemo",
 	"promise.failover_loses": "TestClusterFaults in kafka",
 	"promise.delivery":       "TestGroupFaults", "promise.order": "TestGroupFaults",
 	"rates.lead": "TestSaturatingLoad", "case.warmup_ns": "TestSaturatingLoad",

@@ -9,7 +9,6 @@ import (
 )
 
 // This file holds the package's Unix system calls, for terminals and disk space.
-// syscalls_other.go has the stand-ins for other systems.
 
 // WriteInBackground lets this process and its children write to a terminal from a background
 // process group, which is where Process.Run puts a benchmark. On a terminal set to "stty tostop",

@@ -45,13 +45,8 @@ const (
 // ErrLocked.
 //
 // The lock is an flock on the file machinePath, so the kernel releases it when the process exits,
-// even after a crash. The file is never removed, and stale content is harmless. On a system without
-// file locks, Lock passes a warning to notify and succeeds.
+// even after a crash. The file is never removed, and stale content is harmless.
 func Lock(ctx context.Context, wait bool, notify func(string)) (release func(), err error) {
-	if !canLock {
-		notify("warning: this system has no file locks, so another measurement can run at the same time")
-		return func() {}, nil
-	}
 	f, err := acquire(ctx, cmp.Or(os.Getenv(PathEnv), machinePath), wait, notify)
 	if err != nil {
 		return nil, err

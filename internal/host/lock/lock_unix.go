@@ -9,10 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const (
-	canLock   = true
-	openFlags = unix.O_NOFOLLOW | unix.O_NONBLOCK // follow no symlink, and do not block if the path is a named pipe
-)
+const openFlags = unix.O_NOFOLLOW | unix.O_NONBLOCK // follow no symlink, and do not block if the path is a named pipe
 
 // TryFlock tries to lock f exclusively without blocking, and reports whether it succeeded. Closing f releases the lock.
 func TryFlock(f *os.File) (bool, error) {

@@ -132,8 +132,8 @@ func TestReportHasTheSettingsOfEveryCell(t *testing.T) {
 		records = append(records, r)
 		s.Grid.Cells = append(s.Grid.Cells, runrecord.SessionCell{Name: fmt.Sprint("payload=", 100+i), Key: r.Case.Key})
 	}
-	records[cellCount-1].Config.Broker["log_capacity"] = runrecord.Setting{Value: 7, From: "flag"}
-	if _, text := reportOn(t, writeSession(t, t.TempDir(), s, records)); !strings.Contains(text, "broker.log_capacity=7") {
+	records[cellCount-1].Config.Broker["log_capacity"] = runrecord.Setting{Value: 1 << 20, From: "flag"}
+	if _, text := reportOn(t, writeSession(t, t.TempDir(), s, records)); !strings.Contains(text, "broker.log_capacity=1048576") {
 		t.Error("the page does not name the setting of the last cell")
 	}
 }

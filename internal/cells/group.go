@@ -257,7 +257,7 @@ func configDigest(c *runrecord.Config) uint64 {
 		for name, setting := range component.settings {
 			h := fnv.New64a()
 			h.Write([]byte(component.prefix + name + "="))
-			h.Write([]byte(valueText(setting.Value)))
+			h.Write([]byte(ValueText(setting.Value)))
 			digest += h.Sum64()
 		}
 	}
@@ -269,7 +269,7 @@ func flattenConfig(c *runrecord.Config) map[string]string {
 	config := map[string]string{}
 	for _, component := range componentsOf(c) {
 		for name, setting := range component.settings {
-			config[component.prefix+name] = valueText(setting.Value)
+			config[component.prefix+name] = ValueText(setting.Value)
 		}
 	}
 	return config
@@ -288,10 +288,10 @@ func componentsOf(c *runrecord.Config) [3]componentSettings {
 	}
 }
 
-// valueText formats the value of a setting, or returns "?" if it has no JSON form. The result is
+// ValueText formats the value of a setting, or returns "?" if it has no JSON form. The result is
 // the same whether the value was set by a program or decoded from JSON, which turns all numbers
 // into floats.
-func valueText(v any) string {
+func ValueText(v any) string {
 	switch v := v.(type) {
 	case string:
 		return v

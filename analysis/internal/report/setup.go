@@ -136,7 +136,7 @@ func (sr *Report) userSettings() (string, error) {
 func appendUserSettings(list []string, section string, settings map[string]runrecord.Setting) []string {
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		setting := settings[key]
-		text := fmt.Sprintf("%s.%s=%v", section, key, setting.Value)
+		text := section + "." + key + "=" + cells.ValueText(setting.Value)
 		if setByUser(setting) && !slices.Contains(list, text) {
 			list = append(list, text)
 		}

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"io"
 
-	"github.com/spf13/pflag"
-
 	"felix/analysis/internal/aggregate"
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
@@ -25,7 +23,7 @@ func runAggregate(args []string, stdout io.Writer, say func(string, ...any)) err
 	var runsPath, cellsPath string
 	format := newFormatFlag("csv", "json")
 	var describeColumns bool
-	f := pflag.NewFlagSet("aggregate", pflag.ContinueOnError)
+	f := cli.NewFlagSet("aggregate")
 	f.StringVar(&runsPath, "runs", "", "write a table with one row per run to this `FILE`; - means stdout")
 	f.StringVar(&cellsPath, "cells", "", "write a table with one row per cell to this `FILE`; - means stdout")
 	f.Var(format, "format", "format of both files")

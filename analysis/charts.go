@@ -61,7 +61,7 @@ func runCharts(args []string, stdout io.Writer, say func(string, ...any)) error 
 }
 
 func (o *chartsOptions) flagSet() *pflag.FlagSet {
-	f := pflag.NewFlagSet("charts", pflag.ContinueOnError)
+	f := cli.NewFlagSet("charts")
 	addSourceFlags(f, &o.src)
 	f.StringVar(&o.outDir, "out", "",
 		"write the pictures to this `DIR` (default: charts in the session's directory)")

@@ -65,7 +65,7 @@ func runClaim(args []string, stdout io.Writer, say func(string, ...any)) error {
 }
 
 func (o *claimOptions) flagSet() *pflag.FlagSet {
-	f := pflag.NewFlagSet("claim", pflag.ContinueOnError)
+	f := cli.NewFlagSet("claim")
 	f.StringVar(&o.outFile, "out", "", "write the claim to this `FILE` (default: stdout)")
 	f.BoolVar(&o.keepRecords, "keep", false,
 		"copy the trials beside the claim, so that the session may be deleted")

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/spf13/pflag"
-
 	"felix/internal/claim"
 	"felix/internal/cli"
 )
@@ -25,7 +23,7 @@ const exitUnverifiedFigures = 1
 //
 // Violations are printed to stdout.
 func runClaims(args []string, stdout io.Writer, say func(string, ...any)) error {
-	f := pflag.NewFlagSet("claims", pflag.ContinueOnError)
+	f := cli.NewFlagSet("claims")
 	claimsDir := f.String("claims", "results/reference", "directory that holds the claims, as NAME.json")
 	if done, err := parseFlags(f, args, claimsHelp, stdout); done || err != nil {
 		return err

@@ -78,7 +78,7 @@ func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error
 }
 
 func (o *compareOptions) flagSet() *pflag.FlagSet {
-	f := pflag.NewFlagSet("compare", pflag.ContinueOnError)
+	f := cli.NewFlagSet("compare")
 	f.Var(o.format, "format", "format of the report")
 	f.StringVar(&o.factor, "by", "", "compare the levels of this `FACTOR` within one session")
 	f.StringVar(&o.baseLevel, "against", "", "with --by: compare with this level (default: first of the grid)")

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/pflag"
-
 	"felix/internal/cli"
 	"felix/internal/cputime"
 	"felix/internal/phrase"
@@ -33,7 +31,7 @@ the runtime and the helpers of the standard library.`
 func runCPU(args []string, stdout io.Writer, say func(string, ...any)) error {
 	format := newReportFormat()
 	var perGB bool
-	f := pflag.NewFlagSet("cpu", pflag.ContinueOnError)
+	f := cli.NewFlagSet("cpu")
 	f.Var(format, "format", "format of the report")
 	f.BoolVar(&perGB, "per-gb", false, "show seconds per GB published; this needs the records of the runs")
 	if done, err := parseFlags(f, args, cpuHelp, stdout); done || err != nil {

@@ -3,8 +3,6 @@ package main
 import (
 	"io"
 
-	"github.com/spf13/pflag"
-
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/why"
 	"felix/internal/cli"
@@ -34,7 +32,7 @@ func runExplain(args []string, stdout io.Writer, say func(string, ...any)) error
 	format := newFormatFlag("text", "md", "json")
 	var resultsDir string
 	var slowVsFast bool
-	f := pflag.NewFlagSet("explain", pflag.ContinueOnError)
+	f := cli.NewFlagSet("explain")
 	f.Var(format, "format", "format of the explanation")
 	f.BoolVar(&slowVsFast, "slow", false, "compare the slow trials of a session with its fast ones")
 	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")

@@ -7,8 +7,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/spf13/pflag"
-
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/export"
 	"felix/analysis/internal/flat"
@@ -36,7 +34,7 @@ type exportPaths struct {
 func runExport(args []string, stdout io.Writer, say func(string, ...any)) error {
 	var src input.Source // which sessions to read
 	var paths exportPaths
-	f := pflag.NewFlagSet("export", pflag.ContinueOnError)
+	f := cli.NewFlagSet("export")
 	f.StringVar(&paths.bench, "bench", "", "write a Go benchmark file for benchstat to this `FILE`; - means stdout")
 	f.StringVar(&paths.hgrm, "hgrm", "", "write the percentiles of each cell, as .hgrm in us, to this `DIR`")
 	f.StringVar(&paths.hlog, "hlog", "", "write a HdrHistogram log of all trials to this `FILE`; - means stdout")

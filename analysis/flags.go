@@ -28,10 +28,6 @@ func addSourceFlags(f *pflag.FlagSet, s *input.Source) {
 // A subcommand that reads --results takes sessions as arguments. Unless it has a --session of its own, it gets one whose
 // values count as arguments.
 func parseFlags(f *pflag.FlagSet, args []string, description string, stdout io.Writer) (done bool, err error) {
-	f.SetOutput(io.Discard) // the caller reports the errors
-	f.SortFlags = false
-	f.Usage = func() {} // the usage text is printed below
-
 	var names []string // the arguments up to the last --session, with the values of that flag among them
 	taken := 0         // how many of f.Args these include
 	if f.Lookup("results") != nil {

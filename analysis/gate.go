@@ -11,8 +11,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/spf13/pflag"
-
 	"felix/analysis/internal/input"
 	"felix/internal/cli"
 	"felix/internal/gate"
@@ -40,7 +38,7 @@ func runGate(args []string, stdout io.Writer, say func(string, ...any)) error {
 	format := newFormatFlag("text", "md", "comment", "json", "junit", "github")
 	var resultsDir, gateFile string
 	var bisect, verbose bool
-	f := pflag.NewFlagSet("gate", pflag.ContinueOnError)
+	f := cli.NewFlagSet("gate")
 	f.Var(format, "format", "verdict format; comment is a short md, and github means annotations")
 	f.StringVar(&gateFile, "gate", "", "YAML file of the gate (default: the gate of the session)")
 	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")

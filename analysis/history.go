@@ -87,7 +87,7 @@ func runHistory(args []string, stdout io.Writer, say func(string, ...any)) error
 }
 
 func (o *historyOptions) flagSet() *pflag.FlagSet {
-	f := pflag.NewFlagSet("history", pflag.ContinueOnError)
+	f := cli.NewFlagSet("history")
 	f.Var(o.format, "format", "format of the report")
 	f.StringVar(&o.grid, "grid", "", "read only the sessions of this `GRID`")
 	f.IntVar(&o.lastN, "last", 0, "read only the newest `N` sessions")

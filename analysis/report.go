@@ -5,9 +5,8 @@ import (
 	"io"
 	"path/filepath"
 
-	"github.com/spf13/pflag"
-
 	"felix/analysis/internal/report"
+	"felix/internal/cli"
 )
 
 const reportHelp = `analysis report [SESSION…] writes one HTML page about a session: the verdict, the most important
@@ -19,7 +18,7 @@ compares each with the first one.`
 // recorded benchmark sessions, and prints the path of the page.
 func runReport(args []string, stdout io.Writer, say func(string, ...any)) error {
 	var resultsDir, outFile string
-	f := pflag.NewFlagSet("report", pflag.ContinueOnError)
+	f := cli.NewFlagSet("report")
 	f.StringVar(&outFile, "out", "",
 		"write the page to this `FILE` (default: report.html in the session's directory)")
 	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")

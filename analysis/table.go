@@ -3,12 +3,11 @@ package main
 import (
 	"io"
 
-	"github.com/spf13/pflag"
-
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
 	"felix/internal/cells/table"
+	"felix/internal/cli"
 	"felix/internal/display"
 )
 
@@ -17,7 +16,7 @@ import (
 func runTable(args []string, stdout io.Writer, say func(string, ...any)) error {
 	var src input.Source
 	format := newFormatFlag("text", "md")
-	f := pflag.NewFlagSet("table", pflag.ContinueOnError)
+	f := cli.NewFlagSet("table")
 	addSourceFlags(f, &src)
 	f.Var(format, "format", "format: text for a terminal, or Markdown")
 	const about = "analysis table [SESSION] prints the cells of a session: medians with intervals, the slowest trial,\n" +

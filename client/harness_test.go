@@ -207,7 +207,11 @@ func (f *fakeStream) publish() (b wire.PublishBatch, json bool, err error) {
 		return b, false, err
 	}
 	if h.Flags != 0 {
-		b, err = wire.ParsePublishBatch(h.Flags, body)
+		head, err := wire.ParsePublishHead(h.Flags, body)
+		b = wire.PublishBatch{Acked: head.Acked, RequestID: head.RequestID, AckMode: head.AckMode, Scope: head.Scope()}
+		if err == nil {
+			b.Payloads, err = wire.ParseTail(head.Tail, nil)
+		}
 		return b, false, err
 	}
 	m, err := wire.ParseMessage(body)

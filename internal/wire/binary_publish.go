@@ -10,7 +10,7 @@ import (
 )
 
 // PublishBatch is the binary frame in which a client publishes payloads. To encode one, call Check
-// and then Append. ParsePublishBatch decodes it.
+// and then Append. ParsePublishHead and ParseTail decode it.
 //
 // The frame body is, in big-endian order:
 //
@@ -141,18 +141,6 @@ type PublishHead struct {
 
 // Scope returns a copy of the tenant, namespace and stream names.
 func (h *PublishHead) Scope() Scope { return makeScope(h.Tenant, h.Namespace, h.Stream) }
-
-// ParsePublishBatch is like ParsePublishHead, including the partial result on error, but also splits the
-// tail into payloads. The payloads alias body.
-func ParsePublishBatch(flags Flags, body []byte) (PublishBatch, error) {
-	h, err := ParsePublishHead(flags, body)
-	b := PublishBatch{Acked: h.Acked, RequestID: h.RequestID, AckMode: h.AckMode, Scope: h.Scope()}
-	if err != nil {
-		return b, err
-	}
-	b.Payloads, err = ParseTail(h.Tail, nil)
-	return b, err
-}
 
 // ParsePublishHead parses and validates the body of a publish batch, without allocating on success.
 // flags comes from the frame header and must be FlagPublish, with or without FlagAcked. Errors match

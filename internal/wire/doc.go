@@ -5,7 +5,7 @@
 // has an Append function, which writes a whole frame, and a Parse function, which reads only the body:
 //
 //	JSON message   AppendMessage       ParseMessage
-//	publish batch  PublishBatch.Append ParsePublishBatch, ParsePublishHead
+//	publish batch  PublishBatch.Append ParsePublishHead, ParseTail
 //	event batch    EventBatch.Append   ParseEventBatch
 //	publish ack    PublishAck.Append   ParsePublishAck
 //

@@ -1,7 +1,0 @@
-//go:build !unix
-
-package child
-
-import "io"
-
-func pollable(in io.Reader) io.Reader { return in }

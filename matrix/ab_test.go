@@ -116,6 +116,17 @@ func TestABExitCodes(t *testing.T) {
 	}
 }
 
+// Who asks for one look wants a ratio with its interval, as for a map of two systems, however bad head is.
+func TestABWithOneLookMeasuresAllPairs(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=head:crawl")
+	dir := filepath.Join(b.dir, "s")
+	code, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--looks", "9", "--session", dir)...)
+	if code != 1 || !strings.Contains(stdout, "FAIL: a regression after 9 pairs") {
+		t.Errorf("exit code %d, want 1 after 9 pairs:\n%s%s", code, stdout, stderr)
+	}
+}
+
 // A session records both arms of every pair exactly once, with the same seed. Each arm comes first in half of the pairs.
 func TestABKeepsPairs(t *testing.T) {
 	t.Parallel()

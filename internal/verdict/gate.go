@@ -67,7 +67,7 @@ func judgeLooks(s *Spec, cells []Cell) Verdict {
 //
 //   - the trials cannot be compared, for example because they ran on different hosts,
 //   - so many pairs were dropped that the look cannot be judged, or
-//   - the look is the first, and head is grossly worse.
+//   - the look is the first, head is grossly worse, and the gate is not Patient.
 func judgeBefore(s *Spec, cells []Cell, look int) (v Verdict, decided bool) {
 	_, v, _ = newVerdict(*s) // s is resolved already, so there is no error
 	shared, _, err := s.sharedCells(cells)
@@ -82,7 +82,7 @@ func judgeBefore(s *Spec, cells []Cell, look int) (v Verdict, decided bool) {
 		}
 	}
 	decided = v.checkComparable(s, examined) ||
-		look == 0 && v.checkGrossEffects(s, examined) ||
+		look == 0 && !s.Patient && v.checkGrossEffects(s, examined) ||
 		v.checkDroppedPairs(s, examined, s.dropBase(s.Looks[look]))
 	return v, decided
 }

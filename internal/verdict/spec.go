@@ -18,6 +18,8 @@ type Spec struct {
 	// Looks are the pair counts at which the gate tries to reach a decision; default 12, 20, 30. The
 	// first pair is a warm-up and is not counted.
 	Looks []int `json:"looks"`
+	// Patient waits for the first look even if head is grossly worse, so that every ratio gets its interval.
+	Patient bool `json:"patient,omitempty"`
 
 	Alpha      float64 `json:"alpha"`       // probability of a false alarm over all looks; default 0.05
 	FailMargin float64 `json:"fail_margin"` // a metric fails if it is significantly worse than this; default 0.05 (5 %)

@@ -73,7 +73,7 @@ func loadGate(name string, now time.Time) (*gate.Gate, error) {
 // applyRuleFlags overrides the gate's rules with the flags, and fills in the defaults.
 func (x *Experiment) applyRuleFlags() (err error) {
 	if len(x.opts.looks) > 0 {
-		x.Spec.Looks = x.opts.looks
+		x.Spec.Looks, x.Spec.Patient = x.opts.looks, len(x.opts.looks) == 1
 	}
 	if x.opts.noiseFloor != "" {
 		if err := x.applyNoiseFloor(); err != nil {

@@ -2,9 +2,7 @@ package main
 
 import (
 	"bytes"
-	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -79,13 +77,8 @@ func TestNoClaimIfTheMachineChanged(t *testing.T) {
 	}
 }
 
-// The gate must judge every stored comparison, except those of which docs/performance.md says that it cannot.
+// The gate must judge every stored comparison: published figures rest on them.
 func TestReferenceSessionsAreJudged(t *testing.T) {
-	page, err := os.ReadFile("../docs/performance.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	admitted := string(regexp.MustCompile(`[^.]*lack\s+their\s+\[?speed\s+checks`).Find(page))
 	files, err := filepath.Glob("../results/reference/*/" + runrecord.ExperimentFile)
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no comparisons: %v", err)
@@ -93,11 +86,8 @@ func TestReferenceSessionsAreJudged(t *testing.T) {
 	for _, file := range files {
 		dir := filepath.Dir(file)
 		var stdout, stderr bytes.Buffer
-		judged := run([]string{"gate", dir}, &stdout, &stderr) != 2
-		unchecked := strings.Contains(stdout.String(), "no speed check")
-		named := strings.Contains(admitted, "`"+filepath.Base(dir)+"`")
-		if named != unchecked || !judged && !named {
-			t.Errorf("%s: named on the page: %v, but the gate says:\n%s%s", dir, named, &stdout, &stderr)
+		if run([]string{"gate", dir}, &stdout, &stderr) == 2 || strings.Contains(stdout.String(), "no speed check") {
+			t.Errorf("%s: the gate says:\n%s%s", dir, &stdout, &stderr)
 		}
 	}
 }

@@ -78,6 +78,7 @@ type Record struct {
 
 	// How many messages arrived, and how fast.
 	Counts      Counts       `json:"counts"`
+	Anomalies   *Anomalies   `json:"anomalies,omitempty"` // missing in older records; see AllAnomalies
 	Flow        Flow         `json:"flow"`
 	Rates       Rates        `json:"rates"`
 	Latency     Latency      `json:"latency"`

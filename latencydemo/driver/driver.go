@@ -5,13 +5,14 @@ import (
 	"crypto/tls"
 	"net/url"
 	"slices"
+	"time"
 )
 
 // Driver adapts a third-party messaging system, such as NATS or Redis, to the benchmark. It defines how to start the
 // server, which guarantees the system gives, and how clients connect.
 //
 // A Driver must be stateless, because one trial (a single run of the benchmark) calls its methods in several processes.
-// It may also implement Describer, Preparer, Inspector, DropCounter and FinalReader.
+// It may also implement Describer, Preparer, Inspector, DropCounter, Windowed and FinalReader.
 type Driver interface {
 	// Settings lists the options that users can change with --system-set.
 	Settings() []Setting
@@ -95,6 +96,10 @@ type Server struct {
 	// TimedOut is nil except for the clients of a case with a fault. Any goroutine calls it when a client stops waiting for a
 	// silent server, with the settings that decided how long it waited, as "request_timeout=10s".
 	TimedOut func(settings string)
+	// FaultDue is nil except for the same clients. It reports whether the time of the fault has come.
+	FaultDue func() bool
+	// RoundTrip is what NoteRoundTrip calls. It may be nil.
+	RoundTrip func(time.Duration)
 
 	// For Prepare and Inspect.
 	StreamsNamed bool     // whether the user chose the names in Streams, with --stream

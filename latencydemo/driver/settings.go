@@ -18,6 +18,9 @@ type Setting struct {
 	// ByClient is true if the clients apply the setting, so that it holds on any server. The value of any other setting
 	// is only assumed on the user's server, unless Inspect reports it.
 	ByClient bool
+	// Fault, if not empty, replaces both defaults in a case with a fault. Use it to shorten a timeout of the clients, which would
+	// otherwise decide how long an outage seems to last.
+	Fault string
 }
 
 // Configure returns the effective value of every setting in s.Settings() and extra, by name. A value in

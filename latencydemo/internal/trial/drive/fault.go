@@ -51,6 +51,7 @@ func (f *faultTime) watching(a *role.Access) *role.Access {
 	}
 	const maxTimeouts = 1 << 12
 	watched := *a
+	watched.FaultDue = f.reached
 	watched.TimedOut = func(settings string) {
 		f.mu.Lock()
 		defer f.mu.Unlock()

@@ -35,6 +35,8 @@ type Subscribers struct {
 	feedback *feedback                             // nil unless the load is saturating
 	report   atomic.Pointer[func([]role.Position)] // receives the feedback; nil until ReportTo
 
+	roundTrip shortestRoundTrip
+
 	board *progressBoard
 	pause *pause     // nil without a backlog
 	fault *faultTime // nil without a fault
@@ -52,7 +54,7 @@ func OpenSubscribers(
 		return nil, err
 	}
 	s.fault = newFaultTime(p, clock)
-	a = s.fault.watching(a)
+	a = s.roundTrip.watching(s.fault.watching(a))
 	if p.Case.Alone() {
 		s.system = nobody{}
 	} else if s.system, err = t.Subscribers(ctx, a, s.monitor, target.SubscriberTrace(s.tracer, clock)); err != nil {
@@ -202,7 +204,7 @@ func (s *Subscribers) Mark(_ context.Context, startNs int64) error {
 
 // Stop ends all subscriptions and returns what they recorded.
 func (s *Subscribers) Stop(ctx context.Context) (*role.Result, error) {
-	r := &role.Result{Conns: s.monitor.Timelines(), Timeouts: s.fault.timeoutsSoFar()}
+	r := &role.Result{Conns: s.monitor.Timelines(), Timeouts: s.fault.timeoutsSoFar(), RoundTripNs: s.roundTrip.ns.Load()}
 	s.cancel()
 	s.wg.Wait()
 	for _, sub := range s.subs {

@@ -3,6 +3,7 @@ package role
 import (
 	"encoding/json"
 	"slices"
+	"time"
 
 	"felix/internal/optional"
 	"felix/internal/phrase"
@@ -76,7 +77,10 @@ type Access struct {
 
 	Listen *BrokerDoc `json:"listen,omitempty"` // the subscribers' own listener in a one-hop probe
 
-	TimedOut func(settings string) `json:"-"` // see driver.Server
+	// See driver.Server.
+	TimedOut  func(settings string) `json:"-"`
+	FaultDue  func() bool           `json:"-"`
+	RoundTrip func(time.Duration)   `json:"-"`
 }
 
 // AllNodes returns the addresses that publishers and subscribers dial.

@@ -30,7 +30,8 @@ type Result struct {
 	Timeouts    []Timeout      `json:"timeouts,omitempty"` // the first few thousand
 
 	// Set by the subscribers.
-	Receivers []ReceiverResult `json:"receivers,omitempty"`
+	Receivers   []ReceiverResult `json:"receivers,omitempty"`
+	RoundTripNs int64            `json:"round_trip_ns,omitempty"` // the shortest that the driver has noted; 0 for none
 
 	// Set by the roles between publishers and subscribers.
 	Server *ServerCounts `json:"server,omitempty"` // nil if unknown

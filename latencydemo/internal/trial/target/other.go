@@ -95,6 +95,11 @@ func (o *otherSystem) configure() error {
 		return cli.Usagef("latencydemo --dry-run --system NAME lists the settings of a system",
 			"--system-set: %w", err)
 	}
+	for _, s := range o.system.Settings() {
+		if o.setByFault(s) {
+			values[s.Name] = s.Fault
+		}
+	}
 	if name, value := o.impliedByNoAcks(); name != "" {
 		values[name] = value
 	}
@@ -123,6 +128,12 @@ func (o *otherSystem) configure() error {
 		o.promise.Order = runrecord.OrderPerPublisher // the same guarantee, and comparable with that of other systems
 	}
 	return nil
+}
+
+// setByFault reports whether s has the value of s.Fault.
+func (o *otherSystem) setByFault(s driver.Setting) bool {
+	_, givenByUser := o.trial.Case.SystemSet[s.Name]
+	return s.Fault != "" && !givenByUser && o.trial.Case.Fault.Planned()
 }
 
 // impliedByNoAcks returns the setting that --acks none stands for in this case, if there is one.
@@ -239,6 +250,8 @@ func (o *otherSystem) sourceOf(s driver.Setting, serve plan.Serve) string {
 		return "flag --serve"
 	case givenByUser:
 		return "flag --system-set"
+	case o.setByFault(s):
+		return "flag --fault, default " + s.Default
 	case o.limitsPolicy == workload.PolicyLossless && s.Lossless != "":
 		return "policy lossless, default " + cmp.Or(s.Default, "none")
 	}

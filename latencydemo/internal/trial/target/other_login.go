@@ -33,7 +33,7 @@ type logins struct {
 
 // server converts the address and the credentials in a to the form that a driver uses.
 func (o *otherSystem) server(a *role.Access) (*driver.Server, error) {
-	s := &driver.Server{Addr: a.Addr, Path: a.Path, Creds: a.Creds, TimedOut: a.TimedOut}
+	s := &driver.Server{Addr: a.Addr, Path: a.Path, Creds: a.Creds, TimedOut: a.TimedOut, FaultDue: a.FaultDue, RoundTrip: a.RoundTrip}
 	s.User, s.Password = a.UserAndPassword()
 	for _, scope := range a.Scopes {
 		s.Streams = append(s.Streams, scope.Stream)

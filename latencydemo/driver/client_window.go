@@ -1,0 +1,28 @@
+package driver
+
+import "time"
+
+// ClientWindow is a limit that the benchmark's own clients put on what is under way between them and the server. No more than
+// that passes in one round trip, however fast the server is.
+type ClientWindow struct {
+	Setting string // the name of the setting that raises it
+	// Receiving is true for a limit on deliveries, such as a prefetch, and false for one on publishes that wait for their acks.
+	Receiving bool
+	// The size of one window, in messages or else in bytes. If both are 0, there is no limit.
+	Messages, Bytes int64
+	Count           int // how many such windows carry the load together, such as one for each connection in use
+}
+
+// Windowed is an optional interface for a Driver whose clients have windows. The benchmark names one that has bounded the rate.
+type Windowed interface {
+	// Windows returns those that apply to the trial. It is called after Promise has accepted t.
+	Windows(t *Trial) []ClientWindow
+}
+
+// NoteRoundTrip tells how long the server took to answer a subscriber's cheapest request, such as a ping. The shortest time
+// decides what a ClientWindow on deliveries can carry. Without any, the shortest latency of a message stands in.
+func (s *Server) NoteRoundTrip(d time.Duration) {
+	if s.RoundTrip != nil {
+		s.RoundTrip(d)
+	}
+}

@@ -51,6 +51,7 @@ func (core) Settings() []driver.Setting {
 			Default:  "10s",
 			Lossless: "60s",
 		},
+		clients.PingTimeout,
 	}
 }
 

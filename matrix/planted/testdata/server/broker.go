@@ -22,6 +22,7 @@ import (
 var (
 	port      = flag.String("port", "", "port at which to listen, on 127.0.0.1")
 	pprofPort = flag.String("pprof", "", "port of a pprof endpoint (default: none)")
+	stores    = flag.Bool("store", false, "keep all messages, and answer LRANGE CHANNEL with them, for the final read of ../bench")
 )
 
 type client struct {
@@ -33,6 +34,7 @@ var (
 	mu          sync.Mutex // guards these and every client
 	subscribers = map[string][]*client{}
 	unflushed   []*client
+	stored      = map[string][][]byte{}
 )
 
 func main() {
@@ -116,11 +118,16 @@ func (c *client) execute(args [][]byte) {
 	switch name := strings.ToLower(string(args[0])); {
 	case name == "publish" && len(args) == 3:
 		if publishBadly(args[1], args[2]) {
-			fmt.Fprintf(c.writer(), ":%d\r\n", len(subscribers[string(args[1])]))
+			c.acknowledgeBadly(len(subscribers[string(args[1])]), args[2])
 		} else {
 			fmt.Fprint(c.writer(), "-ERR planted refusal\r\n")
 		}
+	case name == "lrange" && len(args) > 1 && *stores:
+		if *fault != "unreadable" {
+			c.list(stored[string(args[1])])
+		}
 	case name == "subscribe":
+		sinceSubscription = 0
 		for i, channel := range args[1:] {
 			subscribers[string(channel)] = append(subscribers[string(channel)], c)
 			fmt.Fprintf(c.writer(), "*3\r\n$9\r\nsubscribe\r\n$%d\r\n%s\r\n:%d\r\n", len(channel), channel, i+1)
@@ -132,9 +139,24 @@ func (c *client) execute(args [][]byte) {
 	}
 }
 
-func publish(channel, payload []byte) {
+func (c *client) acknowledge(receivers int) { fmt.Fprintf(c.writer(), ":%d\r\n", receivers) }
+
+func (c *client) list(payloads [][]byte) {
+	fmt.Fprintf(c.writer(), "*%d\r\n", len(payloads))
+	for _, payload := range payloads {
+		fmt.Fprintf(c.writer(), "$%d\r\n%s\r\n", len(payload), payload)
+	}
+}
+
+func publish(channel, payload []byte) { publishAs(channel, channel, payload) }
+
+// publishAs sends a message to the subscribers of channel, and tells them that it is of the channel name.
+func publishAs(name, channel, payload []byte) {
+	if *stores && faultFor(payload) != "forget" && *fault != "unreadable" {
+		stored[string(name)] = append(stored[string(name)], slices.Clone(payload))
+	}
 	for _, c := range subscribers[string(channel)] {
-		fmt.Fprintf(c.writer(), "*3\r\n$7\r\nmessage\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(channel), channel, len(payload), payload)
+		fmt.Fprintf(c.writer(), "*3\r\n$7\r\nmessage\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(name), name, len(payload), payload)
 	}
 }
 

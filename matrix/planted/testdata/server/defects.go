@@ -24,13 +24,20 @@ var (
 // The defects.
 var (
 	fault  = flag.String("fault", "", "one of "+strings.Join(faults, ", "))
+	in     = flag.String("in", "", "warmup or measurement: only the messages of this phase have the fault (default: both)")
+	share  = flag.Int("share", 5, "percentage of the messages that are lost, doubled, corrupt, refused or misaddressed")
 	slower = flag.Float64("slower", 1, "multiply --cost by this, as 1.02 or 16")
 	drain  = flag.Float64("drain", 0, "messages pass a write-behind buffer of 1 MB that drains so many MB/s, without CPU")
 	hold   = flag.Int("hold", 0, "MB of memory to hold")
 )
 
 var faults = []string{
-	"lose", "double", "corrupt", "reorder", "refuse", // one message in faultPeriod
+	"lose", "double", "corrupt", "refuse", "misaddress", // --share of the messages
+	"reorder",              // one message in faultPeriod
+	"lose-first",           // the first lostAtFirst messages after the start or a subscription
+	"late-ack",             // by ackDelay; the delivery is on time
+	"forget", "unreadable", // with --store: stores nothing; and does not answer the final read either
+	"sanitizer", "exit-1", "ignore-sigterm", // at SIGTERM
 	"crash", "hang", // at message faultAt
 	"no-start", "crash-after-last", "crash-at-shutdown",
 	"stall", // for 100 ms in each second
@@ -39,13 +46,25 @@ var faults = []string{
 const (
 	faultPeriod = 20
 	faultAt     = 100
+	lostAtFirst = 10
+	ackDelay    = 80 * time.Millisecond
 	bufferBytes = 1e6
 	workerEnv   = "PLANTED_WORKER"
 )
 
+// The byte at phaseOffset of a message of the bench tells its phase.
+const phaseOffset = 8
+
+var phases = map[string]byte{"warmup": 1, "measurement": 2}
+
+const sanitizerReport = `==1==ERROR: LeakSanitizer: detected memory leaks
+
+SUMMARY: AddressSanitizer: 64 byte(s) leaked in 1 allocation(s).`
+
 // mu guards these.
 var (
-	messages  int
+	messages, sinceSubscription int // those that can have the fault
+
 	held      []byte    // the memory of --hold
 	overtaken []byte    // the message that waits for the next one
 	drainedAt time.Time // when the write-behind buffer will be empty
@@ -56,6 +75,10 @@ func plant() {
 	switch {
 	case *fault != "" && !slices.Contains(faults, *fault):
 		log.Fatalf("--fault %s: want one of %s", *fault, strings.Join(faults, ", "))
+	case *in != "" && phases[*in] == 0:
+		log.Fatalf("--in %s: want warmup or measurement", *in)
+	case *share < 1 || *share > 100:
+		log.Fatal("--share needs a number from 1 to 100")
 	case *every < 1 || *every > 1 && *starts == "":
 		log.Fatal("--every needs a number from 1 on, and --starts")
 	case *slower != 1 && *cost == 0:
@@ -76,12 +99,13 @@ func plant() {
 	case "no-start":
 		log.Fatal("planted: cannot start")
 	case "crash-at-shutdown":
-		terminated := make(chan os.Signal, 1)
-		signal.Notify(terminated, syscall.SIGTERM)
-		go func() {
-			<-terminated
-			panic("planted: crash at shutdown")
-		}()
+		atSIGTERM(func() { panic("planted: crash at shutdown") })
+	case "sanitizer":
+		atSIGTERM(func() { log.Fatal("planted:\n", sanitizerReport) })
+	case "exit-1":
+		atSIGTERM(func() { log.Fatal("planted: cannot write its state") })
+	case "ignore-sigterm":
+		signal.Ignore(syscall.SIGTERM)
 	case "stall":
 		go func() {
 			for range time.Tick(time.Second) {
@@ -91,6 +115,15 @@ func plant() {
 			}
 		}()
 	}
+}
+
+func atSIGTERM(do func()) {
+	terminated := make(chan os.Signal, 1)
+	signal.Notify(terminated, syscall.SIGTERM)
+	go func() {
+		<-terminated
+		do()
+	}()
 }
 
 // superviseWorker runs this program again, and exits as it does. At SIGTERM it closes the worker's input.
@@ -139,15 +172,23 @@ func publishBadly(channel, payload []byte) bool {
 	if *drain > 0 {
 		writeBehind(len(payload))
 	}
+	if faultFor(payload) == "" {
+		publish(channel, payload)
+		return true
+	}
 	messages++
-	switch chosen := messages%faultPeriod == 0; {
+	sinceSubscription++
+	switch chosen := messages*(*share)%100 < *share; {
 	case *fault == "crash" && messages == faultAt:
 		panic("planted: crash")
 	case *fault == "hang" && messages == faultAt:
 		time.Sleep(24 * time.Hour)
 	case *fault == "refuse" && chosen:
 		return false
-	case *fault == "lose" && chosen:
+	case *fault == "lose" && chosen, *fault == "lose-first" && sinceSubscription <= lostAtFirst:
+		return true
+	case *fault == "misaddress" && chosen:
+		publishAs([]byte("elsewhere"), channel, payload)
 		return true
 	case *fault == "double" && chosen:
 		publish(channel, payload)
@@ -163,6 +204,32 @@ func publishBadly(channel, payload []byte) bool {
 		overtaken = nil
 	}
 	return true
+}
+
+// faultFor returns the fault that a message can have. The message with which the bench tests a server has none.
+func faultFor(payload []byte) string {
+	if *fault == "" {
+		return ""
+	}
+	for name, phase := range phases {
+		if len(payload) > phaseOffset && payload[phaseOffset] == phase && (*in == "" || *in == name) {
+			return *fault
+		}
+	}
+	return ""
+}
+
+func (c *client) acknowledgeBadly(receivers int, payload []byte) {
+	if faultFor(payload) != "late-ack" {
+		c.acknowledge(receivers)
+		return
+	}
+	time.AfterFunc(ackDelay, func() {
+		mu.Lock()
+		defer mu.Unlock()
+		c.acknowledge(receivers)
+		flush()
+	})
 }
 
 func busyUntil(end time.Time) {

@@ -29,7 +29,7 @@ func TestRealWorkloadFilesPlan(t *testing.T) {
 	for _, file := range files {
 		code, output := runBench("--system", "kafka", "--workload", file, "--dry-run")
 		if strings.HasPrefix(filepath.Base(file), "1m-topic") {
-			if code != exit.Usage || !strings.Contains(output, "topics 1000000: the limit is 16384") {
+			if code != exit.Usage || !strings.Contains(output, "topics 1000000: the limit is 131072") {
 				t.Errorf("%s: exit code %d, want a refusal with the limit:\n%s", file, code, output)
 			}
 			continue

@@ -100,14 +100,14 @@ type Broker struct {
 // Client contains the settings of the client library. Fill it with [LoadAll] or [Defaults].
 type Client struct {
 	// Publishing.
-	PublishConnPool       int    `key:"publish_conn_pool" env:"FELIX_PUB_CONN_POOL" default:"4" unit:"connections" min:"1" max:"16384" help:"connections of a publisher"`
+	PublishConnPool       int    `key:"publish_conn_pool" env:"FELIX_PUB_CONN_POOL" default:"4" unit:"connections" min:"1" max:"131072" help:"connections of a publisher"`
 	PublishStreamsPerConn int    `key:"publish_streams_per_conn" env:"FELIX_PUB_STREAMS_PER_CONN" default:"2" unit:"QUIC streams" min:"1" max:"1024" help:"publish streams on each connection of a publisher; each has its own worker"`
 	PublishQueueDepth     int    `key:"publish_queue_depth" env:"FELIX_PUBLISH_QUEUE_DEPTH" default:"64" unit:"batches" min:"1" max:"1048576" help:"checkpoint 2: batches queued per publish worker"`
 	PublishInflightBytes  int64  `key:"publish_inflight_bytes" env:"FELIX_PUBLISH_INFLIGHT_BYTES" default:"4MiB" unit:"bytes" min:"1" help:"checkpoint 1: bytes admitted over all workers"`
 	PublishSharding       string `key:"publish_sharding" env:"FELIX_PUB_SHARDING" default:"hash_stream" choices:"hash_stream,rr" help:"hash_stream keeps a stream's order; rr promises none"`
 
 	// Subscribing.
-	EventConnPool          int    `key:"event_conn_pool" env:"FELIX_EVENT_CONN_POOL" default:"8" unit:"connections" min:"1" max:"16384" help:"connections that subscriptions are spread over"`
+	EventConnPool          int    `key:"event_conn_pool" env:"FELIX_EVENT_CONN_POOL" default:"8" unit:"connections" min:"1" max:"131072" help:"connections that subscriptions are spread over"`
 	ClientSubQueueCapacity int    `key:"client_sub_queue_capacity" env:"FELIX_CLIENT_SUB_QUEUE_CAPACITY" default:"256" unit:"frames" min:"1" max:"1048576" help:"checkpoint 7: frames queued per subscription in the client"`
 	ClientSubQueuePolicy   string `key:"client_sub_queue_policy" env:"FELIX_CLIENT_SUB_QUEUE_POLICY" default:"drop_new" choices:"block,drop_new,drop_old" help:"checkpoint 7: what happens when the queue is full"`
 

@@ -86,10 +86,10 @@ const StampBytes = 32
 const MaxPayload = 16<<20 - 1024
 
 // MaxClients is the most streams, subscribers of a stream, or connections of the publishers.
-const MaxClients = 16384
+const MaxClients = 1 << 17
 
-// MaxPublishers is the most publishers, which is as many as a stamp can tell apart.
-const MaxPublishers = 1 << 16
+// MaxPublishers is the most publishers.
+const MaxPublishers = MaxClients
 
 // DefaultProfile is used if a case names no profile. It leaves every setting at its default.
 const DefaultProfile = "balanced"

@@ -33,7 +33,7 @@ func TestGroupsInKeys(t *testing.T) {
 
 func TestGroupLimits(t *testing.T) {
 	for want, c := range map[string]workload.Case{
-		"--group-size 9000: want 1 to 8192":     {Fanout: 2, GroupSize: 9000},
+		"--group-size 90000: want 1 to 65536":   {Fanout: 2, GroupSize: 90000},
 		"--partitions 1000000: want 1 to 65536": {Partitions: 1_000_000},
 		"--keys -1: want 0 to 1048576":          {Keys: -1},
 	} {

@@ -25,7 +25,7 @@ func translateClients(t *translation) {
 	}
 	levels := []Level{whole("publishers", publishers)}
 	if t.Given("pub_conns") == "" { // each producer of OMB is a client of its own
-		levels = append(levels, whole("pub_conns", min(publishers, workload.MaxClients)))
+		levels = append(levels, whole("pub_conns", publishers))
 	}
 	t.set(key, "", levels...)
 }

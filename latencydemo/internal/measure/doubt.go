@@ -29,8 +29,8 @@ func (a *SubscriberAccount) allowForDoubt(senders []sentBy, serverFailed bool) {
 }
 
 // receivedFrom returns what has arrived from a publisher. Its Head is 0 if nothing has.
-func (r *ReceiverResult) receivedFrom(publisher uint16) Received {
-	byPublisher := func(got Received, publisher uint16) int { return cmp.Compare(got.Publisher, publisher) }
+func (r *ReceiverResult) receivedFrom(publisher uint32) Received {
+	byPublisher := func(got Received, publisher uint32) int { return cmp.Compare(got.Publisher, publisher) }
 	if i, found := slices.BinarySearchFunc(r.Publishers, publisher, byPublisher); found {
 		return r.Publishers[i]
 	}

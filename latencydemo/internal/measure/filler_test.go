@@ -73,7 +73,7 @@ func TestBodiesDoNotCompress(t *testing.T) {
 		f := measure.NewFiller(1, size)
 		var bodies []byte
 		for i := 0; len(bodies) < 1<<20; i++ {
-			s := measure.Stamp{Tag: tag, Publisher: uint16(i % 4), Stream: uint16(i / 4 % 2), Phase: measure.PhaseMeasure, Seq: uint64(i / 8)}
+			s := measure.Stamp{Tag: tag, Publisher: uint32(i % 4), Stream: uint32(i / 4 % 2), Phase: measure.PhaseMeasure, Seq: uint64(i / 8)}
 			bodies = append(bodies, message(s, f)[measure.StampLen:]...)
 		}
 		var packed bytes.Buffer

@@ -10,7 +10,7 @@ type GroupConfig struct {
 
 // KeyOf returns which of its keys a publisher gives to a message. Publishers use the keys in turn, and begin far apart. So a
 // message need not carry its key, and the one before it with the same key is number seq - keys.
-func KeyOf(publisher uint16, seq uint64, keys int) int {
+func KeyOf(publisher uint32, seq uint64, keys int) int {
 	const stride = 2654435761 // a prime near 2^32 divided by the golden ratio
 	return int((seq + uint64(publisher)*stride) % uint64(keys))
 }

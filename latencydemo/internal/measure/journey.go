@@ -9,7 +9,7 @@ import (
 // where its latency was spent. Journeys exist only for the sample of messages that are traced.
 // Times are nanoseconds on the machine's monotonic clock.
 type Journey struct {
-	Publisher, Stream uint16
+	Publisher, Stream uint32
 	Seq               uint64
 	Subscription      uint64 // the id assigned by the broker
 	Due               int64  // scheduled send time, read from the message's Stamp

@@ -53,7 +53,7 @@ type Reported struct {
 	// Ingress counts, by stream, the messages that the broker dropped on arrival (checkpoints 3 and 4 in
 	// docs/broker.md). Every subscriber of the stream misses these messages. Drops that were reported to the
 	// publisher in an ack are not included. The map is nil if the counts are unknown.
-	Ingress map[uint16]uint64
+	Ingress map[uint32]uint64
 	// Subscribers holds the drops of each subscription, by ReceiverResult.ID. It excludes the drops counted in Ingress.
 	Subscribers map[string]runrecord.Dropped
 	// Discarded counts the messages discarded on close, by ReceiverResult.ID.
@@ -65,7 +65,7 @@ type Reported struct {
 // Account builds the Ledger by comparing what was sent with what arrived. If a subscriber produced no result, pass the
 // result of a new Receiver in its place, so that all its messages are listed as missing.
 func Account(senders []SenderResult, receivers []ReceiverResult, reported Reported) Ledger {
-	sentTo := map[uint16][]sentBy{} // by stream
+	sentTo := map[uint32][]sentBy{} // by stream
 	for _, sender := range senders {
 		for _, sent := range sender.Streams {
 			sentTo[sent.Stream] = append(sentTo[sent.Stream], sentBy{sender.Publisher, sent})
@@ -80,7 +80,7 @@ func Account(senders []SenderResult, receivers []ReceiverResult, reported Report
 
 // sentBy is what one publisher sent to a stream.
 type sentBy struct {
-	publisher uint16
+	publisher uint32
 	SentStream
 }
 
@@ -182,7 +182,7 @@ func (a *SubscriberAccount) setExpectedAndMissing(senders []sentBy) (exact bool)
 }
 
 // appendRanges appends ranges of one publisher's messages to a list of the record.
-func (a *SubscriberAccount) appendRanges(list []runrecord.Missing, publisher uint16, ranges []SeqRange) []runrecord.Missing {
+func (a *SubscriberAccount) appendRanges(list []runrecord.Missing, publisher uint32, ranges []SeqRange) []runrecord.Missing {
 	for _, r := range ranges {
 		list = append(list, runrecord.Missing{Publisher: int(publisher), Stream: a.Stream, FirstSeq: r.First, LastSeq: r.Last})
 	}

@@ -47,7 +47,7 @@ func TestAccount(t *testing.T) {
 		{
 			name: "dropped at named checkpoints", arrived: due[:80], lost: 10, missing: missing(90, 99),
 			reported: measure.Reported{
-				Ingress:     map[uint16]uint64{0: 1},
+				Ingress:     map[uint32]uint64{0: 1},
 				Subscribers: map[string]runrecord.Dropped{"a": {Subscriber: ptr(2), Writer: ptr(3), Client: ptr(0)}},
 				Discarded:   map[string]uint64{"a": 4},
 			},
@@ -121,17 +121,17 @@ func TestTrialAgainstModel(t *testing.T) {
 		publishers := 1 + r.IntN(3)
 		type key struct {
 			publisher int
-			stream    uint16
+			stream    uint32
 		}
 		senders := make([]*measure.Sender, publishers)
 		sent := map[key][][]byte{}
 		refused := map[key]map[uint64]bool{}
 		var publishedAll uint64
 		for p := range senders {
-			senders[p] = newSender(t, uint16(p), streams, payload)
+			senders[p] = newSender(t, uint32(p), streams, payload)
 			senders[p].Mark()
 			for i := range 60 {
-				k := key{p, uint16(r.IntN(streams))}
+				k := key{p, uint32(r.IntN(streams))}
 				buffers := payloads(1+r.IntN(4), payload)
 				b := write(senders[p], k.stream, buffers, start+int64(i)*ms, start+int64(i)*ms)
 				senders[p].Published(b, start+int64(i)*ms)
@@ -157,7 +157,7 @@ func TestTrialAgainstModel(t *testing.T) {
 		var rr []measure.ReceiverResult
 		wantMissing := map[string]map[runrecord.Missing]bool{}
 		var wantDelivered, wantDuplicate uint64
-		for stream := range uint16(streams) {
+		for stream := range uint32(streams) {
 			for f := range fanout {
 				id := fmt.Sprintf("%d.%d", stream, f)
 				rec := newReceiver(t, id, stream, publishers, payload)

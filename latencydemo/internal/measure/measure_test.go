@@ -14,7 +14,7 @@ const (
 	start    = 5_000 * ms // on the clock; a multiple of the interval
 )
 
-func newSender(t testing.TB, publisher uint16, streams, payload int) *measure.Sender {
+func newSender(t testing.TB, publisher uint32, streams, payload int) *measure.Sender {
 	t.Helper()
 	s, err := measure.NewSender(measure.SenderConfig{Tag: tag, Publisher: publisher, Streams: streams, PayloadLen: payload})
 	if err != nil {
@@ -23,7 +23,7 @@ func newSender(t testing.TB, publisher uint16, streams, payload int) *measure.Se
 	return s
 }
 
-func newReceiver(t testing.TB, id string, stream uint16, publishers, payload int) *measure.Receiver {
+func newReceiver(t testing.TB, id string, stream uint32, publishers, payload int) *measure.Receiver {
 	t.Helper()
 	r, err := measure.NewReceiver(measure.ReceiverConfig{
 		ID: id, Tag: tag, Stream: stream, Publishers: publishers, OrderPromised: true,
@@ -55,7 +55,7 @@ func fillerOf(payload []byte) *measure.Filler {
 }
 
 // write stamps and fills a batch of payloads of one length, as a publisher does.
-func write(s *measure.Sender, stream uint16, batch [][]byte, intended, sent int64) measure.Batch {
+func write(s *measure.Sender, stream uint32, batch [][]byte, intended, sent int64) measure.Batch {
 	b := s.Stamp(stream, batch, intended, sent)
 	f := fillerOf(batch[0])
 	for _, p := range batch {
@@ -80,14 +80,14 @@ func cross[T any](t testing.TB, v T) T {
 
 func TestConfigsAreChecked(t *testing.T) {
 	for _, c := range []measure.SenderConfig{
-		{Streams: 0}, {Streams: 65_537}, {Streams: 1, PayloadLen: 5}, {Streams: 1, PayloadLen: -1},
+		{Streams: 0}, {Streams: 1<<20 + 1}, {Streams: 1, PayloadLen: 5}, {Streams: 1, PayloadLen: -1},
 	} {
 		if _, err := measure.NewSender(c); err == nil {
 			t.Errorf("NewSender(%+v) succeeds", c)
 		}
 	}
 	for _, c := range []measure.ReceiverConfig{
-		{Publishers: 0}, {Publishers: 65_537}, {Publishers: 1, PayloadLen: 31},
+		{Publishers: 0}, {Publishers: 1<<20 + 1}, {Publishers: 1, PayloadLen: 31},
 		{Publishers: 1, PayloadLen: 64, Fillers: []*measure.Filler{measure.NewFiller(1, 65)}},
 	} {
 		if _, err := measure.NewReceiver(c); err == nil {

@@ -16,8 +16,8 @@ import (
 type ReceiverConfig struct {
 	ID         string // name of the subscriber in the results
 	Tag        uint32 // identifies the run; messages with a different tag count as foreign
-	Stream     uint16 // the subscribed stream (topic)
-	Publishers int    // number of publishers in the run, 1 to 65,536
+	Stream     uint32 // the subscribed stream (topic)
+	Publishers int    // number of publishers in the run, 1 to 1,048,576
 	// OrderPromised is true if the system guarantees that each publisher's messages arrive in order. Reordered messages are
 	// always counted, but invalidate the run only if OrderPromised is set.
 	OrderPromised bool
@@ -83,7 +83,7 @@ type Receiver struct {
 type lane struct {
 	seqSet                  // in a group, only its head and its counts of late and duplicate messages are used
 	group        *groupLane // nil without a GroupConfig
-	publisher    uint16
+	publisher    uint32
 	listed       bool
 	progressHead atomic.Uint64 // a copy of head, for Heads
 
@@ -211,7 +211,7 @@ func (r *Receiver) record(payload []byte, now int64) {
 	}
 }
 
-func (r *Receiver) switchLane(publisher uint16) {
+func (r *Receiver) switchLane(publisher uint32) {
 	r.current.storeProgress()
 	r.current = r.lanes.at(publisher)
 	if r.current.listed {
@@ -335,7 +335,7 @@ func (r *Receiver) sortedLanes() []*lane {
 // Times are nanoseconds on the machine's monotonic clock.
 type ReceiverResult struct {
 	ID            string `json:"id"`
-	Stream        uint16 `json:"stream"`
+	Stream        uint32 `json:"stream"`
 	OrderPromised bool   `json:"order_promised"`
 	PayloadLen    int    `json:"payload_len"`
 
@@ -367,7 +367,7 @@ type ReceiverResult struct {
 // Received says which messages of one publisher arrived in the measure phase: every sequence number below Head,
 // except those in Gaps.
 type Received struct {
-	Publisher uint16     `json:"publisher"`
+	Publisher uint32     `json:"publisher"`
 	Head      uint64     `json:"head"` // the highest sequence number that arrived, plus 1
 	Gaps      []SeqRange `json:"gaps,omitempty"`
 	// Untracked counts the missing messages omitted from Gaps; see ReceiverConfig.ListMore.
@@ -430,7 +430,7 @@ func (l *lane) received(maxRanges int) Received {
 
 // missingOf returns the publisher's sequence numbers in [0, offered) that did not arrive, in order. Messages counted in
 // Received.Untracked are not included.
-func (r ReceiverResult) missingOf(publisher uint16, offered uint64) []SeqRange {
+func (r ReceiverResult) missingOf(publisher uint32, offered uint64) []SeqRange {
 	got := r.receivedFrom(publisher)
 	var out []SeqRange
 	for _, g := range got.Gaps {

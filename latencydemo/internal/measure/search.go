@@ -14,9 +14,9 @@ type Search struct {
 	Complete bool // the caller sets it when the server has handed out all that it holds
 
 	tag     uint32
-	stream  uint16
+	stream  uint32
 	fillers []*Filler
-	lanes   map[uint16]*searchLane // by publisher
+	lanes   map[uint32]*searchLane // by publisher
 	wanted  int64
 	found   int64
 }
@@ -28,12 +28,12 @@ type searchLane struct {
 
 // NewSearch returns a Search for a.Missing. A message counts only with the tag, and if one of the fillers accepts its content.
 func NewSearch(a *SubscriberAccount, tag uint32, fillers []*Filler) *Search {
-	s := &Search{tag: tag, stream: a.Result.Stream, fillers: fillers, lanes: map[uint16]*searchLane{}, wanted: a.missingCount()}
+	s := &Search{tag: tag, stream: a.Result.Stream, fillers: fillers, lanes: map[uint32]*searchLane{}, wanted: a.missingCount()}
 	for _, m := range a.Missing {
-		l := s.lanes[uint16(m.Publisher)]
+		l := s.lanes[uint32(m.Publisher)]
 		if l == nil {
 			l = &searchLane{found: newSeqBitmap()}
-			s.lanes[uint16(m.Publisher)] = l
+			s.lanes[uint32(m.Publisher)] = l
 		}
 		l.missing = append(l.missing, SeqRange{First: m.FirstSeq, Last: m.LastSeq})
 	}

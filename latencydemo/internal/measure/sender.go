@@ -12,8 +12,8 @@ import (
 // SenderConfig configures a Sender, which stamps and counts the messages of one publisher in a benchmark run.
 type SenderConfig struct {
 	Tag       uint32 // identifies the run; written into every message
-	Publisher uint16 // index of the publisher, unique in the run
-	Streams   int    // number of streams (topics) in the run, 1 to 65,536; the publisher may use any stream
+	Publisher uint32 // index of the publisher, unique in the run
+	Streams   int    // number of streams (topics) in the run, 1 to 1,048,576; the publisher may use any stream
 	// PayloadLen is the message length in bytes, or the mean length if lengths vary. It must be at least StampLen, or 0 to
 	// mean StampLen. Byte counts use the actual length of each message.
 	PayloadLen int
@@ -109,7 +109,7 @@ func (s *Sender) Mark() {
 // Batch identifies the messages of one publish call.
 type Batch struct {
 	Phase    Phase
-	Stream   uint16
+	Stream   uint32
 	FirstSeq uint64
 	Count    int
 	Bytes    int64 // total payload size
@@ -120,7 +120,7 @@ type Batch struct {
 // Stamp assigns sequence numbers to a batch of payloads and writes their stamps. The bytes after each stamp are left
 // unchanged: call Filler.Fill next. All messages of a batch share the same intended and sent times. If stream is out of range,
 // Stamp does nothing and returns an empty Batch.
-func (s *Sender) Stamp(stream uint16, payloads [][]byte, intended, sent int64) Batch {
+func (s *Sender) Stamp(stream uint32, payloads [][]byte, intended, sent int64) Batch {
 	bytes := int64(0)
 	for _, p := range payloads {
 		bytes += int64(len(p))
@@ -147,7 +147,7 @@ func (s *Sender) Stamp(stream uint16, payloads [][]byte, intended, sent int64) B
 
 // Reserve assigns sequence numbers to a batch that the client rejected before its payloads were written, so that the
 // messages still count as offered. Pass the result to Unsent to record the cause.
-func (s *Sender) Reserve(stream uint16, sizes []int, intended, sent int64) Batch {
+func (s *Sender) Reserve(stream uint32, sizes []int, intended, sent int64) Batch {
 	bytes := int64(0)
 	for _, n := range sizes {
 		bytes += int64(n)
@@ -156,10 +156,10 @@ func (s *Sender) Reserve(stream uint16, sizes []int, intended, sent int64) Batch
 }
 
 // NextSeq returns the sequence number that the next message to stream gets. Only the publishing goroutine may call it.
-func (s *Sender) NextSeq(stream uint16) uint64 { return *s.nextSeq[s.phase].at(stream) }
+func (s *Sender) NextSeq(stream uint32) uint64 { return *s.nextSeq[s.phase].at(stream) }
 
 // takeSeqs returns a Batch with the next count sequence numbers of stream.
-func (s *Sender) takeSeqs(stream uint16, count int, bytes, intended, sent int64) Batch {
+func (s *Sender) takeSeqs(stream uint32, count int, bytes, intended, sent int64) Batch {
 	if int(stream) >= s.cfg.Streams {
 		return Batch{}
 	}
@@ -282,7 +282,7 @@ func (s *Sender) AddExpected(phase Phase, perStream []int64, inDoubt bool) {
 // SenderResult is what one publisher sent in the measure phase of a benchmark run, as recorded by its
 // Sender. Times are nanoseconds on the machine's monotonic clock.
 type SenderResult struct {
-	Publisher  uint16 `json:"publisher"`
+	Publisher  uint32 `json:"publisher"`
 	PayloadLen int    `json:"payload_len"`
 
 	// Offered counts the stamped messages. Published = Offered - Refused - Failed.
@@ -310,7 +310,7 @@ type SenderResult struct {
 // SentStream is what one publisher sent to one stream in the measure phase. The messages have the sequence numbers 0
 // to Offered-1.
 type SentStream struct {
-	Stream  uint16 `json:"stream"`
+	Stream  uint32 `json:"stream"`
 	Offered uint64 `json:"offered"`
 	Refused uint64 `json:"refused"`
 	Failed  uint64 `json:"failed"`
@@ -365,7 +365,7 @@ func (s *Sender) Result() SenderResult {
 }
 
 // sentStream returns the result for one stream, to which offered messages were sent.
-func (s *Sender) sentStream(stream uint16, offered uint64) SentStream {
+func (s *Sender) sentStream(stream uint32, offered uint64) SentStream {
 	unsent := s.unsent.seqs[PhaseMeasure].get(stream)
 	refused := s.refused.seqs[PhaseMeasure].get(stream)
 	failed := s.failed.seqs[PhaseMeasure].get(stream)

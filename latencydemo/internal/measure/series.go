@@ -155,7 +155,7 @@ func (s *receiverSeries) flushBins() {
 type senderSeries struct {
 	packedIntervals
 	byStream      sparse[volume] // the current interval
-	activeStreams []uint16       // streams with messages in the current interval
+	activeStreams []uint32       // streams with messages in the current interval
 }
 
 // volume is the amount published to one stream in one interval.
@@ -166,7 +166,7 @@ func newSenderSeries() *senderSeries {
 }
 
 // record counts messages that were published to stream at time now.
-func (s *senderSeries) record(now int64, stream uint16, messages, bytes uint64) {
+func (s *senderSeries) record(now int64, stream uint32, messages, bytes uint64) {
 	if now >= s.end {
 		s.flush()
 		s.begin(now)
@@ -187,7 +187,7 @@ func (s *senderSeries) flush() {
 	slices.Sort(s.activeStreams)
 	s.packNumber()
 	s.pack(uint64(len(s.activeStreams)))
-	previous := uint16(0)
+	previous := uint32(0)
 	for _, stream := range s.activeStreams {
 		s.pack(uint64(stream - previous))
 		total := s.byStream.at(stream)

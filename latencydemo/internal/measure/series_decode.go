@@ -11,8 +11,8 @@ import (
 // every count and index is checked.
 
 // maxPacked is the largest message or byte count accepted in a packed interval. It ensures that the
-// sum over 65,536 publishers fits into an int64.
-const maxPacked = math.MaxInt64 >> 16
+// sum over all publishers fits into an int64.
+const maxPacked = math.MaxInt64 / maxStampPublishers
 
 // maxIntervalNumber is low enough that the end time of an interval of any length fits into an int64.
 const maxIntervalNumber = math.MaxInt64 / intervalNs / 2
@@ -38,7 +38,7 @@ type senderInterval struct {
 
 // streamCount is the amount published to one stream in a senderInterval.
 type streamCount struct {
-	stream uint16
+	stream uint32
 	volume
 }
 
@@ -121,7 +121,7 @@ func (d *seriesDecoder) readStreamCounts() []streamCount {
 			d.fail()
 			return nil
 		}
-		counts = append(counts, streamCount{stream: uint16(stream), volume: published})
+		counts = append(counts, streamCount{stream: uint32(stream), volume: published})
 	}
 	return counts
 }

@@ -137,7 +137,7 @@ func TestSeriesRoundTrip(t *testing.T) {
 			c.got++
 			c.skipped = skipped
 		} else {
-			stream := uint16(r.IntN(5))
+			stream := uint32(r.IntN(5))
 			p.record(at, stream, 3, 3*uint64(stream+1))
 			c.sent[stream] += 3
 		}
@@ -182,7 +182,7 @@ func FuzzParseSeries(f *testing.F) {
 	p := newSenderSeries()
 	for i := range int64(40) {
 		s.record(i*intervalNs*7/10, i*i, i%5, uint64(i))
-		p.record(i*intervalNs*7/10, uint16(i%3), 2, 9)
+		p.record(i*intervalNs*7/10, uint32(i%3), 2, 9)
 	}
 	s.flush()
 	p.flush()

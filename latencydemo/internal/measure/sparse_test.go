@@ -9,7 +9,7 @@ import (
 
 // exchange makes one publisher and one subscriber of a run with so many of each, passes one message, and reads the results.
 func exchange(tb testing.TB, clients int) {
-	last := uint16(clients - 1)
+	last := uint32(clients - 1)
 	s, err := measure.NewSender(measure.SenderConfig{Publisher: last, Streams: clients})
 	if err != nil {
 		tb.Fatal(err)
@@ -36,7 +36,7 @@ func TestClientsAreSmallInAnyRun(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for range pairs {
-		exchange(t, 60_000)
+		exchange(t, 130_000)
 	}
 	runtime.ReadMemStats(&after)
 	if got := (after.TotalAlloc - before.TotalAlloc) / pairs; got > most {

@@ -9,16 +9,17 @@ import (
 // lost, duplicate and reordered messages. It occupies the first 32 bytes of each payload, big-endian:
 //
 //	offset 0  4 bytes  Tag        identifies the run, to detect messages from other runs
-//	       4  2        Publisher  index of the publisher
-//	       6  2        Stream     logical stream (topic) of the message
+//	       4  2        Publisher  index of the publisher, the low 16 bits
+//	       6  2        Stream     logical stream (topic) of the message, the low 16 bits
 //	       8  1        Phase      warm-up or measurement
-//	       9  7        Seq        counts from 0 per (publisher, stream, phase)
+//	       9  1                   the high 4 bits of Publisher, then those of Stream
+//	      10  6        Seq        counts from 0 per (publisher, stream, phase)
 //	      16  8        Intended   scheduled send time, in ns on the machine's monotonic clock
 //	      24  8        Sent       time of the hand-over to the client library, on the same clock
 type Stamp struct {
 	Tag       uint32
-	Publisher uint16
-	Stream    uint16
+	Publisher uint32
+	Stream    uint32
 	Phase     Phase
 	Seq       uint64 // at most MaxSeq; higher bits are lost
 	Intended  int64
@@ -28,35 +29,43 @@ type Stamp struct {
 // StampLen is the size of a stamp in bytes, and therefore the smallest payload.
 const StampLen = 32
 
-// Offsets of the fields in an encoded stamp. Phase and Seq share one 64-bit word, in which Seq takes
+// Offsets of the fields in an encoded stamp. Bytes 8 to 15 are one 64-bit word, in which Seq takes
 // the low seqBits bits.
 const (
 	tagOffset       = 0
 	publisherOffset = 4
 	streamOffset    = 6
 	phaseSeqOffset  = 8
+	highBitsOffset  = 9
 	intendedOffset  = 16
 	sentOffset      = 24
 
-	seqBits = 56
+	seqBits    = 48
+	phaseShift = 56
+
+	// The two parts of the number of a publisher or stream.
+	lowBits  = 16
+	highBits = 4
+	highMask = 1<<highBits - 1
 )
 
 // MaxSeq is the largest sequence number that fits into a stamp.
 const MaxSeq = 1<<seqBits - 1
 
-// The number of publishers and streams that the 16-bit fields of a stamp can tell apart.
+// The number of publishers and streams that a stamp can tell apart.
 const (
-	maxStampPublishers = 1 << 16
-	maxStampStreams    = 1 << 16
+	maxStampPublishers = 1 << (lowBits + highBits)
+	maxStampStreams    = 1 << (lowBits + highBits)
 )
 
 // Put writes s into the first StampLen bytes of dst. It panics if dst is shorter.
 func (s Stamp) Put(dst []byte) {
 	_ = dst[StampLen-1] // early bounds check
 	binary.BigEndian.PutUint32(dst[tagOffset:], s.Tag)
-	binary.BigEndian.PutUint16(dst[publisherOffset:], s.Publisher)
-	binary.BigEndian.PutUint16(dst[streamOffset:], s.Stream)
-	binary.BigEndian.PutUint64(dst[phaseSeqOffset:], uint64(s.Phase)<<seqBits|(s.Seq&MaxSeq))
+	binary.BigEndian.PutUint16(dst[publisherOffset:], uint16(s.Publisher))
+	binary.BigEndian.PutUint16(dst[streamOffset:], uint16(s.Stream))
+	high := s.Publisher>>lowBits&highMask<<highBits | s.Stream>>lowBits&highMask
+	binary.BigEndian.PutUint64(dst[phaseSeqOffset:], uint64(s.Phase)<<phaseShift|uint64(high)<<seqBits|(s.Seq&MaxSeq))
 	binary.BigEndian.PutUint64(dst[intendedOffset:], uint64(s.Intended))
 	binary.BigEndian.PutUint64(dst[sentOffset:], uint64(s.Sent))
 }
@@ -73,12 +82,13 @@ func ParseStamp(src []byte) (Stamp, error) {
 	if len(src) < StampLen {
 		return Stamp{}, ErrStampShort
 	}
+	high := uint32(src[highBitsOffset])
 	s := Stamp{
 		Tag:       binary.BigEndian.Uint32(src[tagOffset:]),
-		Publisher: binary.BigEndian.Uint16(src[publisherOffset:]),
-		Stream:    binary.BigEndian.Uint16(src[streamOffset:]),
+		Publisher: high>>highBits<<lowBits | uint32(binary.BigEndian.Uint16(src[publisherOffset:])),
+		Stream:    high&highMask<<lowBits | uint32(binary.BigEndian.Uint16(src[streamOffset:])),
 		Phase:     Phase(src[phaseSeqOffset]),
-		Seq:       binary.BigEndian.Uint64(src[phaseSeqOffset:]) & MaxSeq, // masks out the phase byte
+		Seq:       binary.BigEndian.Uint64(src[phaseSeqOffset:]) & MaxSeq,
 		Intended:  int64(binary.BigEndian.Uint64(src[intendedOffset:])),
 		Sent:      int64(binary.BigEndian.Uint64(src[sentOffset:])),
 	}

@@ -12,12 +12,12 @@ import (
 
 func TestStampLayout(t *testing.T) {
 	s := measure.Stamp{
-		Tag: 0x01020304, Publisher: 0x0506, Stream: 0x0708, Phase: measure.PhaseMeasure,
-		Seq: 0x090a0b0c0d0e0f, Intended: 0x1112131415161718, Sent: 0x2122232425262728,
+		Tag: 0x01020304, Publisher: 0xa0506, Stream: 0x90708, Phase: measure.PhaseMeasure,
+		Seq: 0x0a0b0c0d0e0f, Intended: 0x1112131415161718, Sent: 0x2122232425262728,
 	}
 	got := make([]byte, measure.StampLen)
 	s.Put(got)
-	const want = "0102030405060708" + "02090a0b0c0d0e0f" + "1112131415161718" + "2122232425262728"
+	const want = "0102030405060708" + "02a90a0b0c0d0e0f" + "1112131415161718" + "2122232425262728"
 	if h := hex.EncodeToString(got); h != want {
 		t.Errorf("stamp = %s, want %s", h, want)
 	}
@@ -26,7 +26,7 @@ func TestStampLayout(t *testing.T) {
 func TestStampRoundTrip(t *testing.T) {
 	for _, s := range []measure.Stamp{
 		{Phase: measure.PhaseWarmup},
-		{Tag: math.MaxUint32, Publisher: math.MaxUint16, Stream: math.MaxUint16, Phase: measure.PhaseMeasure, Seq: measure.MaxSeq, Intended: math.MaxInt64, Sent: math.MinInt64},
+		{Tag: math.MaxUint32, Publisher: 1<<20 - 1, Stream: 1<<20 - 1, Phase: measure.PhaseMeasure, Seq: measure.MaxSeq, Intended: math.MaxInt64, Sent: math.MinInt64},
 	} {
 		b := make([]byte, measure.StampLen+3)
 		s.Put(b)

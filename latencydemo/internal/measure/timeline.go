@@ -80,7 +80,7 @@ func (t *timeline) decodeSenders(senders []SenderResult) ([]senderInterval, erro
 
 // subscriberTraffic is the decoded time series of one subscriber.
 type subscriberTraffic struct {
-	stream    uint16
+	stream    uint32
 	intervals []receiverInterval // oldest first
 }
 
@@ -250,7 +250,7 @@ func (t *timeline) joinIntervals(first, last int) Interval {
 // summed over all streams.
 func (t *timeline) setBacklog(sent []senderInterval, received []subscriberTraffic) {
 	publishedByStream := t.cumulativePublished(sent)
-	maxLagByStream := map[uint16][]int64{} // in bytes, one element per interval
+	maxLagByStream := map[uint32][]int64{} // in bytes, one element per interval
 	for _, subscriber := range received {
 		published := publishedByStream[subscriber.stream]
 		if published == nil {
@@ -273,8 +273,8 @@ func (t *timeline) setBacklog(sent []senderInterval, received []subscriberTraffi
 }
 
 // cumulativePublished returns, for each stream, the bytes published by the end of each interval.
-func (t *timeline) cumulativePublished(sent []senderInterval) map[uint16][]int64 {
-	byStream := map[uint16][]int64{}
+func (t *timeline) cumulativePublished(sent []senderInterval) map[uint32][]int64 {
+	byStream := map[uint32][]int64{}
 	for _, interval := range sent {
 		i := t.indexOf(interval.number)
 		for _, s := range interval.byStream {

@@ -157,22 +157,23 @@ func (t *Tracer) halveSample() {
 
 // A trace id identifies a traced message within a run. It is laid out as
 //
-//	publisher (16 bits) | stream (16 bits) | index = Seq / Every (32 bits)
+//	publisher (17 bits) | stream (17 bits) | index = Seq / Every (30 bits)
 const (
-	idPublisherShift = 48
-	idStreamShift    = 32
-	maxTraceIndex    = math.MaxUint32
+	idPublisherShift = 47
+	idStreamShift    = 30
+	maxTraceIndex    = 1<<idStreamShift - 1
+	maxTracedNumber  = 1<<(idPublisherShift-idStreamShift) - 1 // of a publisher or stream
 
 	// maxHalvings is the width of the index. After this many halvings only index 0 remains, the first
 	// message of each publisher and stream.
-	maxHalvings = 32
+	maxHalvings = idStreamShift
 )
 
-// traceID returns the id of a message whose sequence number is a multiple of Every. ok is false if the
-// index overflows, or if halving has removed the message from the sample.
+// traceID returns the id of a message whose sequence number is a multiple of Every. ok is false if a
+// part overflows, or if halving has removed the message from the sample.
 func (t *Tracer) traceID(s Stamp) (id uint64, ok bool) {
 	index := s.Seq / t.every.value
-	if index > maxTraceIndex {
+	if index > maxTraceIndex || max(s.Publisher, s.Stream) > maxTracedNumber {
 		return 0, false
 	}
 	id = uint64(s.Publisher)<<idPublisherShift | uint64(s.Stream)<<idStreamShift | index
@@ -183,15 +184,15 @@ func (t *Tracer) traceID(s Stamp) (id uint64, ok bool) {
 }
 
 // splitID splits a trace id into its parts.
-func splitID(id uint64) (publisher, stream uint16, index uint64) {
-	return uint16(id >> idPublisherShift), uint16(id >> idStreamShift), id & maxTraceIndex
+func splitID(id uint64) (publisher, stream uint32, index uint64) {
+	return uint32(id >> idPublisherShift), uint32(id>>idStreamShift) & maxTracedNumber, id & maxTraceIndex
 }
 
 // kept reports whether a message is still in the sample after the given number of halvings. After n
 // halvings, only indexes that are multiples of 2^n remain, so the lowest n bits of the id must be zero.
 func kept(id uint64, halvings uint32) bool {
-	lowBits := uint64(1)<<halvings - 1
-	return id&lowBits == 0
+	mask := uint64(1)<<halvings - 1
+	return id&mask == 0
 }
 
 // TraceResult holds the times at which sampled messages passed through one process, as recorded by its

@@ -38,7 +38,7 @@ func TestTracesTheMultiples(t *testing.T) {
 				seq = r.Uint64N(1 << 40)
 			}
 			_, ok := tr.Sample(stamped(measure.Stamp{Tag: tag, Phase: measure.PhaseMeasure, Seq: seq}))
-			if want := seq%every == 0 && seq/every < 1<<32; ok != want {
+			if want := seq%every == 0 && seq/every < 1<<30; ok != want {
 				t.Fatalf("every %d: seq %d traced %v, want %v", every, seq, ok, want)
 			}
 		}
@@ -48,7 +48,7 @@ func TestTracesTheMultiples(t *testing.T) {
 func TestOnlyMeasuredMessagesOfThisRunAreTraced(t *testing.T) {
 	tr := newTracer(t, 4, 1)
 	good := measure.Stamp{Tag: tag, Publisher: 3, Stream: 5, Phase: measure.PhaseMeasure, Seq: 8}
-	if id, ok := tr.Sample(stamped(good)); !ok || id != 3<<48|5<<32|2 {
+	if id, ok := tr.Sample(stamped(good)); !ok || id != 3<<47|5<<30|2 {
 		t.Errorf("id %#x, traced %v, want publisher 3, stream 5, index 2", id, ok)
 	}
 	foreign, warm, odd := good, good, good

@@ -52,7 +52,7 @@ func (p *Publishers) addPublisher(ctx context.Context, cfg PublishersConfig, log
 	pub := &Publisher{streams: map[int]*publisherStream{}}
 	p.publishers = append(p.publishers, pub)
 	for _, logical := range logicalStreams {
-		conn, err := p.dialer.open(ctx, hello{from: fromPublisher, logicalStream: uint16(logical)})
+		conn, err := p.dialer.open(ctx, hello{from: fromPublisher, logicalStream: uint32(logical)})
 		if err != nil {
 			return err
 		}

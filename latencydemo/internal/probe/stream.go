@@ -61,12 +61,12 @@ func (s tcpStream) connID() string    { return s.LocalAddr().String() }
 // hello is the handshake at the start of every stream. The dialling side sends it to announce whether it is a publisher or
 // a subscriber, and which logical stream (topic) it wants. The encoding is big-endian:
 //
-//	helloMagic (4 bytes) | party (1 byte) | logical stream (2 bytes)
+//	helloMagic (4 bytes) | party (1 byte) | logical stream (4 bytes)
 //
 // The accepting side replies with readyByte as soon as it can receive or deliver messages.
 type hello struct {
 	from          party
-	logicalStream uint16
+	logicalStream uint32
 }
 
 // party is the kind of client that dialled.
@@ -84,7 +84,7 @@ const (
 	// The layout of an encoded hello. The magic number is at offset 0.
 	helloPartyOffset  = 4
 	helloStreamOffset = 5
-	helloLen          = 7
+	helloLen          = 9
 
 	// helloTimeout is how long a new stream may take to send its hello.
 	helloTimeout = 10 * time.Second
@@ -94,14 +94,14 @@ const (
 func (h hello) append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint32(dst, helloMagic)
 	dst = append(dst, byte(h.from))
-	return binary.BigEndian.AppendUint16(dst, h.logicalStream)
+	return binary.BigEndian.AppendUint32(dst, h.logicalStream)
 }
 
 // parseHello parses the first helloLen bytes of b.
 func parseHello(b []byte) (hello, error) {
 	h := hello{
 		from:          party(b[helloPartyOffset]),
-		logicalStream: binary.BigEndian.Uint16(b[helloStreamOffset:]),
+		logicalStream: binary.BigEndian.Uint32(b[helloStreamOffset:]),
 	}
 	hasMagic := binary.BigEndian.Uint32(b) == helloMagic
 	knownParty := h.from == fromPublisher || h.from == fromSubscriber

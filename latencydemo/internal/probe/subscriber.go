@@ -66,7 +66,7 @@ func OpenSubscribers(ctx context.Context, cfg SubscribersConfig) (*Subscribers, 
 func (s *Subscribers) dialRelay(ctx context.Context) error {
 	s.dial = newDialer(s.cfg.Config)
 	for i, sub := range s.subs {
-		logicalStream := uint16(i / s.cfg.Fanout)
+		logicalStream := uint32(i / s.cfg.Fanout)
 		st, err := s.dial.open(ctx, hello{from: fromSubscriber, logicalStream: logicalStream})
 		if err != nil {
 			s.dial.close()

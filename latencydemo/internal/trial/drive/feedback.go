@@ -27,7 +27,7 @@ type feedback struct {
 
 // feedbackStream holds the lanes to one stream, and the positions of its subscribers in them.
 type feedbackStream struct {
-	slots    map[uint16]int // by publisher, the index in the slices below
+	slots    map[uint32]int // by publisher, the index in the slices below
 	lanes    []int
 	reported []position
 	cursors  []*cursor
@@ -67,9 +67,9 @@ func newFeedback(c *workload.Case, maxBacklog int64, tag uint32) *feedback {
 		for _, stream := range c.StreamsOf(publisher) {
 			s := &f.streams[stream]
 			if s.slots == nil {
-				s.slots = map[uint16]int{}
+				s.slots = map[uint32]int{}
 			}
-			s.slots[uint16(publisher)] = len(s.lanes)
+			s.slots[uint32(publisher)] = len(s.lanes)
 			s.lanes = append(s.lanes, lane)
 			s.reported = append(s.reported, 0)
 			lane++
@@ -81,7 +81,7 @@ func newFeedback(c *workload.Case, maxBacklog int64, tag uint32) *feedback {
 // cursor holds the positions of one subscriber.
 type cursor struct {
 	*feedback
-	stream    uint16
+	stream    uint32
 	positions []atomic.Uint64 // by slot
 	unhurried int64           // bytes since its last urgent signal
 }
@@ -89,7 +89,7 @@ type cursor struct {
 // newCursor adds a subscriber of stream. It must not be called after run.
 func (f *feedback) newCursor(stream int) *cursor {
 	s := &f.streams[stream]
-	c := &cursor{feedback: f, stream: uint16(stream), positions: make([]atomic.Uint64, len(s.lanes))}
+	c := &cursor{feedback: f, stream: uint32(stream), positions: make([]atomic.Uint64, len(s.lanes))}
 	s.cursors = append(s.cursors, c)
 	return c
 }

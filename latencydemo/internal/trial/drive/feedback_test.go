@@ -31,7 +31,7 @@ func stamped(stamps ...measure.Stamp) (payloads [][]byte) {
 
 func TestPositions(t *testing.T) {
 	const warmup, measured = measure.PhaseWarmup, measure.PhaseMeasure
-	of := func(publisher uint16, phase measure.Phase, seq uint64) measure.Stamp {
+	of := func(publisher uint32, phase measure.Phase, seq uint64) measure.Stamp {
 		return measure.Stamp{Tag: 1, Publisher: publisher, Phase: phase, Seq: seq}
 	}
 	unordered := workload.Case{Sharding: workload.ShardingRR, PubConns: 2}

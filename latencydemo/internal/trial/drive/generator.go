@@ -279,7 +279,7 @@ func (g *generator) send(ctx context.Context, sizes []int, acks workload.Acks) e
 	ack, err := g.pub.PublishFunc(ctx, b.stream, sizes, g.fill, acks)
 	if err != nil {
 		if b.stamped.Count == 0 { // the client never called write
-			b.stamped = g.sender.Reserve(uint16(b.stream), sizes, b.intended, b.sent)
+			b.stamped = g.sender.Reserve(uint32(b.stream), sizes, b.intended, b.sent)
 		}
 		g.sender.Unsent(b.stamped, publishFailureCause(err))
 		return err
@@ -297,7 +297,7 @@ func (g *generator) send(ctx context.Context, sizes []int, acks workload.Acks) e
 // write timestamps and fills the payloads of the current batch. Like a real application, it builds every message afresh.
 func (g *generator) write(payloads [][]byte) {
 	b := &g.current
-	b.stamped = g.sender.Stamp(uint16(b.stream), payloads, b.intended, b.sent)
+	b.stamped = g.sender.Stamp(uint32(b.stream), payloads, b.intended, b.sent)
 	for _, p := range payloads {
 		b.filler.Fill(p)
 	}

@@ -31,7 +31,7 @@ func (t keyTable) key(i int) []byte { return t.text[i*t.width : (i+1)*t.width : 
 type keyedPublisher struct {
 	client driver.KeyedPublisher
 	table  keyTable
-	index  uint16
+	index  uint32
 	sender *measure.Sender
 	keys   [][]byte // of the current batch
 }
@@ -39,7 +39,7 @@ type keyedPublisher struct {
 func (p *keyedPublisher) PublishFunc(
 	ctx context.Context, stream int, sizes []int, fill func([][]byte), acks workload.Acks,
 ) (driver.Ack, error) {
-	first := p.sender.NextSeq(uint16(stream))
+	first := p.sender.NextSeq(uint32(stream))
 	p.keys = p.keys[:0]
 	for i := range sizes {
 		p.keys = append(p.keys, p.table.key(measure.KeyOf(p.index, first+uint64(i), p.table.count)))
@@ -56,5 +56,5 @@ func (t keyTable) withKeys(client driver.Publisher, publisher int, sender *measu
 	if !ok {
 		return nil, fmt.Errorf("the driver states that it has keys, but %T is no KeyedPublisher", client)
 	}
-	return &keyedPublisher{client: keyed, table: t, index: uint16(publisher), sender: sender}, nil
+	return &keyedPublisher{client: keyed, table: t, index: uint32(publisher), sender: sender}, nil
 }

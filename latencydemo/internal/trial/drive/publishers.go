@@ -85,7 +85,7 @@ func (s *publishers) addGenerator(publisher int, tag uint32) error {
 	c, sizes := &s.plan.Case, &s.plan.Sizes
 	sender, err := measure.NewSender(measure.SenderConfig{
 		Tag:        tag,
-		Publisher:  uint16(publisher),
+		Publisher:  uint32(publisher),
 		Streams:    c.AllStreams(),
 		PayloadLen: c.MessageBytes(),
 		Alone:      c.Alone(),

@@ -173,7 +173,7 @@ func (s *Subscribers) newSubscriber(
 	sub.receiver, err = measure.NewReceiver(measure.ReceiverConfig{
 		ID:            fmt.Sprintf("%d.%d", stream, index),
 		Tag:           tag,
-		Stream:        uint16(stream),
+		Stream:        uint32(stream),
 		Publishers:    c.AllPublishers(),
 		OrderPromised: s.plan.PromisesOrder(),
 		Group:         groupConfig(s.plan),

@@ -35,7 +35,7 @@ func recordAlone(j *judgement, r *runrecord.Record) {
 func unreadStreams(j *judgement) measure.Ledger {
 	streams := make([]measure.ReceiverResult, j.Case.AllStreams())
 	for i := range streams {
-		streams[i] = measure.ReceiverResult{ID: strconv.Itoa(i), Stream: uint16(i)}
+		streams[i] = measure.ReceiverResult{ID: strconv.Itoa(i), Stream: uint32(i)}
 	}
 	return measure.Account(j.Results.Pubs.Senders, streams, measure.Reported{})
 }

@@ -279,7 +279,7 @@ func (j *judgement) reconstructReceiver(i int) measure.ReceiverResult {
 	indexInStream := i % j.Case.Fanout
 	result := measure.ReceiverResult{
 		ID:         fmt.Sprintf("%d.%d", stream, indexInStream),
-		Stream:     uint16(stream),
+		Stream:     uint32(stream),
 		PayloadLen: j.Case.MessageBytes(),
 		EndToEnd:   hist.New(),
 		Network:    hist.New(),
@@ -311,10 +311,10 @@ func (j *judgement) senderResults(receivers []role.ReceiverResult) []measure.Sen
 
 // publishedAtLeast returns a lower bound for the published messages, indexed by publisher and
 // stream: the highest sequence number that reached any subscriber, plus 1.
-func (j *judgement) publishedAtLeast(receivers []role.ReceiverResult) []map[uint16]uint64 {
-	counts := make([]map[uint16]uint64, j.Case.AllPublishers())
+func (j *judgement) publishedAtLeast(receivers []role.ReceiverResult) []map[uint32]uint64 {
+	counts := make([]map[uint32]uint64, j.Case.AllPublishers())
 	for publisher := range counts {
-		counts[publisher] = map[uint16]uint64{}
+		counts[publisher] = map[uint32]uint64{}
 	}
 	for _, r := range receivers {
 		for _, got := range r.Publishers {
@@ -326,9 +326,9 @@ func (j *judgement) publishedAtLeast(receivers []role.ReceiverResult) []map[uint
 }
 
 // reconstructSender returns the result of a publisher that sent PerStream[i] messages to stream i.
-func (j *judgement) reconstructSender(publisher int, perStream map[uint16]uint64) measure.SenderResult {
+func (j *judgement) reconstructSender(publisher int, perStream map[uint32]uint64) measure.SenderResult {
 	sender := measure.SenderResult{
-		Publisher:    uint16(publisher),
+		Publisher:    uint32(publisher),
 		PayloadLen:   j.Case.MessageBytes(),
 		PublishDelay: hist.New(),
 		AckRTT:       hist.New(),

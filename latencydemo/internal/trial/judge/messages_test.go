@@ -17,7 +17,7 @@ func TestFaultsHaveTheirOwnCounts(t *testing.T) {
 		[]measure.SenderResult{{Streams: []measure.SentStream{{Offered: 25}}}},
 		[]measure.ReceiverResult{{ID: "0.0", Duplicate: 9, Reordered: 10, Foreign: 11, Corrupt: 12, LateWarmup: 13}},
 		measure.Reported{
-			Ingress:     map[uint16]uint64{0: 1},
+			Ingress:     map[uint32]uint64{0: 1},
 			Subscribers: map[string]runrecord.Dropped{"0.0": {Subscriber: n(2), Writer: n(3), Client: n(4)}},
 			Discarded:   map[string]uint64{"0.0": 7},
 		})

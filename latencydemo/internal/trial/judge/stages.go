@@ -120,8 +120,8 @@ func BrokerTraced(p *plan.Plan, machines *ranks.Map) bool {
 
 // journeyLine is one traced delivery as JSON.
 type journeyLine struct {
-	Publisher    uint16 `json:"publisher"`
-	Stream       uint16 `json:"stream"`
+	Publisher    uint32 `json:"publisher"`
+	Stream       uint32 `json:"stream"`
 	Seq          uint64 `json:"seq"`
 	Subscription uint64 `json:"subscription"`
 	AtNs         int64  `json:"at_ns"` // when the message was due, relative to the start of the measurement

@@ -63,7 +63,7 @@ type ServerCounts struct {
 	Flow runrecord.Flow `json:"flow"`
 	// Ingress counts, per stream index, the messages that the broker dropped before passing them on
 	// to the subscriptions.
-	Ingress map[uint16]uint64 `json:"ingress"`
+	Ingress map[uint32]uint64 `json:"ingress"`
 	// Subscriptions may include subscriptions that have ended.
 	Subscriptions []BrokerSubscription `json:"subscriptions"`
 	// Checkpoints describes the broker's checkpoints, 3 to 6.
@@ -119,8 +119,8 @@ func (c *ServerCounts) WriteNsByClient() map[string]int64 {
 }
 
 // IngressDropsSince returns the increase of Ingress since the snapshot base, per stream index.
-func (c *ServerCounts) IngressDropsSince(base *ServerCounts) map[uint16]uint64 {
-	out := map[uint16]uint64{}
+func (c *ServerCounts) IngressDropsSince(base *ServerCounts) map[uint32]uint64 {
+	out := map[uint32]uint64{}
 	for stream, n := range c.Ingress {
 		out[stream] = n - base.Ingress[stream]
 	}

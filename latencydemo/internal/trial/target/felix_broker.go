@@ -125,14 +125,14 @@ func flowOf(f broker.Flow) runrecord.Flow {
 
 // ingressDropsOf returns, per index in scopes, how many messages the broker dropped before they
 // reached that stream.
-func ingressDropsOf(s *broker.Stats, scopes []wire.Scope) map[uint16]uint64 {
+func ingressDropsOf(s *broker.Stats, scopes []wire.Scope) map[uint32]uint64 {
 	byScope := map[string]uint64{}
 	for _, stream := range s.Streams {
 		byScope[stream.Scope] = stream.IngressDroppedMsgs
 	}
-	byIndex := map[uint16]uint64{}
+	byIndex := map[uint32]uint64{}
 	for i, scope := range scopes {
-		byIndex[uint16(i)] = byScope[scope.String()]
+		byIndex[uint32(i)] = byScope[scope.String()]
 	}
 	return byIndex
 }

@@ -268,14 +268,14 @@ func (s *Sender) AddExpected(phase Phase, perStream []int64, inDoubt bool) {
 	if !phase.valid() {
 		return
 	}
-	for stream, offered := range s.nextSeq[phase].byKey {
+	for stream, offered := range s.nextSeq[phase].all() {
 		unsent := s.unsent.seqs[phase].get(stream).count
 		refused := s.refused.seqs[phase].get(stream).count - s.partly.seqs[phase].get(stream).count
 		failed := s.failed.seqs[phase].get(stream).count
 		if inDoubt {
 			failed = 0
 		}
-		perStream[stream] += int64(*offered - unsent - refused - failed)
+		perStream[stream] += int64(offered - unsent - refused - failed)
 	}
 }
 
@@ -351,8 +351,7 @@ func (s *Sender) Result() SenderResult {
 	for cause, n := range s.unsent.causes {
 		addCause(r.Failed, cause, n)
 	}
-	for _, stream := range slices.Sorted(maps.Keys(s.nextSeq[PhaseMeasure].byKey)) {
-		offered := s.nextSeq[PhaseMeasure].get(stream)
+	for stream, offered := range s.nextSeq[PhaseMeasure].all() {
 		if offered == 0 {
 			continue
 		}

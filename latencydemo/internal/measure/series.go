@@ -68,28 +68,38 @@ func (s *packedIntervals) packSigned(n int64) { s.packed = binary.AppendVarint(s
 // is packed as these varints, where a delta is the difference from the previous value:
 //
 //	interval number (delta), messages, bytes, missing messages (signed delta), bin count
-//	for each non-empty bin of the histogram: bin number (delta), sample count
+//	for each non-empty bin of the histogram: bin number (delta), sample count; a bin may repeat
 type receiverSeries struct {
 	packedIntervals
 
 	// The current interval.
-	messages   uint64
-	bytes      uint64
-	bins       [binCount]uint64 // latency histogram, indexed by binOf
-	lowestBin  int              // lowest non-empty bin, or binCount if there is none
-	highestBin int              // highest non-empty bin, or -1 if there is none
+	messages uint64
+	bytes    uint64
+	// The latencies are a list of their bins, until an interval has more than maxListedBins. From then on they are counted.
+	listed  []uint16
+	counted *binCounts
 
 	missing           int64 // messages missing as of the latest delivery
 	lastPackedMissing int64 // value of missing in the last packed interval
 }
 
-func newReceiverSeries() *receiverSeries {
-	return &receiverSeries{
-		packedIntervals: packedIntervals{packed: make([]byte, 0, 4096)},
-		lowestBin:       binCount,
-		highestBin:      -1,
-	}
+// maxListedBins spares a subscriber with up to 320 messages a second the 10 kB of a binCounts.
+const maxListedBins = 32
+
+// binCounts is the latency histogram of one interval.
+type binCounts struct {
+	lowest  int              // lowest non-empty bin, or binCount if there is none
+	highest int              // highest non-empty bin, or -1 if there is none
+	counts  [binCount]uint64 // indexed by binOf
 }
+
+func (c *binCounts) add(bin int) {
+	c.counts[bin]++
+	c.lowest = min(c.lowest, bin)
+	c.highest = max(c.highest, bin)
+}
+
+func newReceiverSeries() *receiverSeries { return &receiverSeries{} }
 
 // record counts one delivery with the given latency and size. missing is the subscriber's current number of missing
 // messages.
@@ -101,10 +111,22 @@ func (s *receiverSeries) record(now, latency, missing int64, bytes uint64) {
 	s.messages++
 	s.bytes += bytes
 	s.missing = missing
-	bin := binOf(latency)
-	s.bins[bin]++
-	s.lowestBin = min(s.lowestBin, bin)
-	s.highestBin = max(s.highestBin, bin)
+	if s.counted != nil {
+		s.counted.add(binOf(latency))
+	} else {
+		s.list(binOf(latency))
+	}
+}
+
+func (s *receiverSeries) list(bin int) {
+	if s.listed = append(s.listed, uint16(bin)); len(s.listed) <= maxListedBins {
+		return
+	}
+	s.counted = &binCounts{lowest: binCount, highest: -1}
+	for _, listed := range s.listed {
+		s.counted.add(int(listed))
+	}
+	s.listed = nil
 }
 
 // flush packs the current interval and clears the counters.
@@ -116,35 +138,53 @@ func (s *receiverSeries) flush() {
 	s.pack(s.messages)
 	s.pack(s.bytes)
 	s.packSigned(s.missing - s.lastPackedMissing)
-	s.flushBins()
+	if s.counted != nil {
+		s.flushCounted()
+	} else {
+		s.flushListed()
+	}
 
 	s.lastPackedMissing = s.missing
 	s.messages = 0
 	s.bytes = 0
 }
 
-// flushBins packs the non-empty bins and clears the histogram.
-func (s *receiverSeries) flushBins() {
+// flushListed packs each listed latency as a bin with one sample, and clears the list.
+func (s *receiverSeries) flushListed() {
+	slices.Sort(s.listed)
+	s.pack(uint64(len(s.listed)))
+	previous := uint16(0)
+	for _, bin := range s.listed {
+		s.pack(uint64(bin - previous))
+		s.pack(1)
+		previous = bin
+	}
+	s.listed = s.listed[:0]
+}
+
+// flushCounted packs the non-empty bins and clears the histogram.
+func (s *receiverSeries) flushCounted() {
+	c := s.counted
 	nonEmpty := 0
-	for bin := s.lowestBin; bin <= s.highestBin; bin++ {
-		if s.bins[bin] != 0 {
+	for bin := c.lowest; bin <= c.highest; bin++ {
+		if c.counts[bin] != 0 {
 			nonEmpty++
 		}
 	}
 	s.pack(uint64(nonEmpty))
 
 	previous := 0
-	for bin := s.lowestBin; bin <= s.highestBin; bin++ {
-		if s.bins[bin] == 0 {
+	for bin := c.lowest; bin <= c.highest; bin++ {
+		if c.counts[bin] == 0 {
 			continue
 		}
 		s.pack(uint64(bin - previous))
-		s.pack(s.bins[bin])
+		s.pack(c.counts[bin])
 		previous = bin
-		s.bins[bin] = 0
+		c.counts[bin] = 0
 	}
-	s.lowestBin = binCount
-	s.highestBin = -1
+	c.lowest = binCount
+	c.highest = -1
 }
 
 // senderSeries counts one publisher's messages and bytes per interval and stream. Each interval is packed as these
@@ -161,9 +201,7 @@ type senderSeries struct {
 // volume is the amount published to one stream in one interval.
 type volume struct{ messages, bytes uint64 }
 
-func newSenderSeries() *senderSeries {
-	return &senderSeries{packedIntervals: packedIntervals{packed: make([]byte, 0, 1024)}}
-}
+func newSenderSeries() *senderSeries { return &senderSeries{} }
 
 // record counts messages that were published to stream at time now.
 func (s *senderSeries) record(now int64, stream uint32, messages, bytes uint64) {

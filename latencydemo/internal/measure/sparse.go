@@ -1,9 +1,15 @@
 package measure
 
+import (
+	"iter"
+	"maps"
+	"slices"
+)
+
 // sparse holds a value for each stream or publisher that is in use. A slice with room for all of them would make every
 // client cost as much as there are others. The zero value is empty.
 type sparse[T any] struct {
-	byKey   map[uint32]*T
+	several map[uint32]*T // nil until there is a second key, which most clients never have
 	lastKey uint32
 	last    *T // the value of lastKey, which saves most messages the lookup
 }
@@ -17,21 +23,40 @@ func (s *sparse[T]) at(key uint32) *T {
 }
 
 func (s *sparse[T]) lookUp(key uint32) {
-	v := s.byKey[key]
+	if s.last != nil && s.several == nil {
+		s.several = map[uint32]*T{s.lastKey: s.last}
+	}
+	v := s.several[key]
 	if v == nil {
-		if s.byKey == nil {
-			s.byKey = map[uint32]*T{}
+		if v = new(T); s.several != nil {
+			s.several[key] = v
 		}
-		v = new(T)
-		s.byKey[key] = v
 	}
 	s.lastKey, s.last = key, v
 }
 
 // get returns a copy of the value of key, or the zero value if it is not in use.
 func (s *sparse[T]) get(key uint32) (v T) {
-	if p := s.byKey[key]; p != nil {
+	if s.last != nil && s.lastKey == key {
+		return *s.last
+	}
+	if p := s.several[key]; p != nil {
 		v = *p
 	}
 	return v
+}
+
+// all yields the keys in use in ascending order, with copies of their values.
+func (s *sparse[T]) all() iter.Seq2[uint32, T] {
+	return func(yield func(uint32, T) bool) {
+		if s.last != nil && s.several == nil {
+			yield(s.lastKey, *s.last)
+			return
+		}
+		for _, key := range slices.Sorted(maps.Keys(s.several)) {
+			if !yield(key, *s.several[key]) {
+				return
+			}
+		}
+	}
 }

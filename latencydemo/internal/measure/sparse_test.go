@@ -32,7 +32,7 @@ func exchange(tb testing.TB, clients int) {
 
 // A pair of clients once took 1 MB, and 400 bytes more for every other client of the run.
 func TestClientsAreSmallInAnyRun(t *testing.T) {
-	const pairs, most = 100, 40 << 10
+	const pairs, most = 100, 4 << 10
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for range pairs {

@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -30,21 +31,13 @@ type timeline struct {
 // ErrMismatch is returned for results that cannot come from the same run.
 var ErrMismatch = errors.New("results of different trials")
 
-// newTimeline decodes the time series of all senders and receivers and adds them up.
+// newTimeline adds up the time series of all senders and receivers. Decoded, they would take ten times their memory. So it
+// holds only one at a time, and decodes each twice.
 func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (timeline, error) {
 	t := timeline{window: w}
-	sent, err := t.decodeSenders(senders)
-	if err != nil {
-		return timeline{}, err
-	}
-	received, err := t.decodeReceivers(receivers)
-	if err != nil {
-		return timeline{}, err
-	}
-
-	first, last, hasTraffic := intervalRange(sent, received)
-	if !hasTraffic {
-		return t, nil
+	first, last, err := t.survey(senders, receivers)
+	if err != nil || last < 0 {
+		return t, err
 	}
 	t.doublings = doublingsAt(last - first) // no single series is older, so none has longer intervals
 	t.firstNumber = first >> t.doublings
@@ -56,47 +49,32 @@ func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (
 	t.latencies = make([]latencyBins, intervals)
 	t.backlog = make([]int64, intervals)
 
-	t.addSent(sent)
-	t.addReceived(received)
-	t.setBacklog(sent, received)
+	t.addReceived(receivers, t.addSent(senders))
 	return t, nil
 }
 
-// decodeSenders returns the intervals of all publishers in one list, in no particular order.
-func (t *timeline) decodeSenders(senders []SenderResult) ([]senderInterval, error) {
-	var sent []senderInterval
+// survey checks all results, and returns the lowest and the highest interval number. last is negative if there is none.
+func (t *timeline) survey(senders []SenderResult, receivers []ReceiverResult) (first, last int64, err error) {
+	first, last = math.MaxInt64, -1
 	for _, s := range senders {
-		if err := t.setPayloadLen(s.PayloadLen); err != nil {
-			return nil, fmt.Errorf("publisher %d: %w", s.Publisher, err)
-		}
 		intervals, err := parseSenderSeries(s.Series)
-		if err != nil {
-			return nil, fmt.Errorf("publisher %d: %w", s.Publisher, err)
+		if err := cmp.Or(t.setPayloadLen(s.PayloadLen), err); err != nil {
+			return 0, 0, fmt.Errorf("publisher %d: %w", s.Publisher, err)
 		}
-		sent = append(sent, intervals...)
+		if n := len(intervals); n > 0 {
+			first, last = min(first, intervals[0].number), max(last, intervals[n-1].number)
+		}
 	}
-	return sent, nil
-}
-
-// subscriberTraffic is the decoded time series of one subscriber.
-type subscriberTraffic struct {
-	stream    uint32
-	intervals []receiverInterval // oldest first
-}
-
-func (t *timeline) decodeReceivers(receivers []ReceiverResult) ([]subscriberTraffic, error) {
-	var received []subscriberTraffic
 	for _, r := range receivers {
-		if err := t.setPayloadLen(r.PayloadLen); err != nil {
-			return nil, fmt.Errorf("subscriber %s: %w", r.ID, err)
-		}
 		intervals, err := parseReceiverSeries(r.Series)
-		if err != nil {
-			return nil, fmt.Errorf("subscriber %s: %w", r.ID, err)
+		if err := cmp.Or(t.setPayloadLen(r.PayloadLen), err); err != nil {
+			return 0, 0, fmt.Errorf("subscriber %s: %w", r.ID, err)
 		}
-		received = append(received, subscriberTraffic{stream: r.Stream, intervals: intervals})
+		if n := len(intervals); n > 0 {
+			first, last = min(first, intervals[0].number), max(last, intervals[n-1].number)
+		}
 	}
-	return received, nil
+	return first, last, nil
 }
 
 // setPayloadLen records the payload length of a result. It returns an error if an earlier result had a different length.
@@ -111,43 +89,65 @@ func (t *timeline) setPayloadLen(n int) error {
 	return nil
 }
 
-// intervalRange returns the lowest and the highest interval number. ok is false if there is none.
-func intervalRange(sent []senderInterval, received []subscriberTraffic) (first, last int64, ok bool) {
-	first, last = math.MaxInt64, -1
-	for _, interval := range sent {
-		first = min(first, interval.number)
-		last = max(last, interval.number)
-	}
-	for _, subscriber := range received {
-		for _, interval := range subscriber.intervals {
-			first = min(first, interval.number)
-			last = max(last, interval.number)
-		}
-	}
-	return first, last, last >= 0
+// sentBytes is what one publisher sent to a stream in the interval with the given index.
+type sentBytes struct {
+	index int
+	bytes int64
 }
 
-func (t *timeline) addSent(sent []senderInterval) {
-	for _, interval := range sent {
-		i := t.indexOf(interval.number)
-		for _, stream := range interval.byStream {
-			t.published[i] += stream.messages
-			t.publishedBytes[i] += stream.bytes
-		}
-	}
-}
-
-func (t *timeline) addReceived(received []subscriberTraffic) {
-	for _, subscriber := range received {
-		for _, interval := range subscriber.intervals {
+// addSent adds the traffic of the publishers, and returns it by stream.
+func (t *timeline) addSent(senders []SenderResult) map[uint32][]sentBytes {
+	byStream := map[uint32][]sentBytes{}
+	for _, sender := range senders {
+		intervals, _ := parseSenderSeries(sender.Series) // survey has checked it
+		for _, interval := range intervals {
 			i := t.indexOf(interval.number)
-			t.delivered[i] += interval.messages
-			t.deliveredBytes[i] += interval.bytes
-			if t.latencies[i] == nil {
-				t.latencies[i] = latencyBins{}
+			for _, s := range interval.byStream {
+				t.published[i] += s.messages
+				t.publishedBytes[i] += s.bytes
+				byStream[s.stream] = append(byStream[s.stream], sentBytes{i, int64(s.bytes)})
 			}
-			t.latencies[i].add(interval.packedBins)
 		}
+	}
+	return byStream
+}
+
+// addReceived adds the traffic of the subscribers, and computes the backlog at the end of each interval. That is the number
+// of bytes by which the slowest subscriber of a stream lags behind the publishers, summed over all streams.
+func (t *timeline) addReceived(receivers []ReceiverResult, sent map[uint32][]sentBytes) {
+	seriesOf := map[uint32][][]byte{} // by stream
+	for _, r := range receivers {
+		seriesOf[r.Stream] = append(seriesOf[r.Stream], r.Series)
+	}
+	n := t.numIntervals()
+	published, maxLag := make([]int64, n), make([]int64, n) // of one stream
+	settled, missing := make([]int64, n), make([]int64, n)  // of one subscriber
+	for stream, subscribers := range seriesOf {
+		accumulate(published, sent[stream])
+		clear(maxLag)
+		for _, packed := range subscribers {
+			intervals, _ := parseReceiverSeries(packed) // survey has checked it
+			t.addDeliveries(intervals)
+			t.setSettled(settled, missing, intervals)
+			for i := range maxLag {
+				maxLag[i] = max(maxLag[i], published[i]-settled[i])
+			}
+		}
+		for i, bytes := range maxLag {
+			t.backlog[i] += bytes
+		}
+	}
+}
+
+func (t *timeline) addDeliveries(intervals []receiverInterval) {
+	for _, interval := range intervals {
+		i := t.indexOf(interval.number)
+		t.delivered[i] += interval.messages
+		t.deliveredBytes[i] += interval.bytes
+		if t.latencies[i] == nil {
+			t.latencies[i] = latencyBins{}
+		}
+		t.latencies[i].add(interval.packedBins)
 	}
 }
 
@@ -245,59 +245,20 @@ func (t *timeline) joinIntervals(first, last int) Interval {
 	return joined
 }
 
-// setBacklog computes the backlog of a benchmark run at the end of each interval. The backlog
-// is the number of bytes by which the slowest subscriber of a stream lags behind the publishers,
-// summed over all streams.
-func (t *timeline) setBacklog(sent []senderInterval, received []subscriberTraffic) {
-	publishedByStream := t.cumulativePublished(sent)
-	maxLagByStream := map[uint32][]int64{} // in bytes, one element per interval
-	for _, subscriber := range received {
-		published := publishedByStream[subscriber.stream]
-		if published == nil {
-			continue // nothing was published to this stream
-		}
-		maxLag := maxLagByStream[subscriber.stream]
-		if maxLag == nil {
-			maxLag = make([]int64, t.numIntervals())
-			maxLagByStream[subscriber.stream] = maxLag
-		}
-		for i, settled := range t.settledBytes(subscriber.intervals) {
-			maxLag[i] = max(maxLag[i], published[i]-settled)
-		}
+// accumulate sets published to the bytes that were sent by the end of each interval.
+func accumulate(published []int64, sent []sentBytes) {
+	clear(published)
+	for _, s := range sent {
+		published[s.index] += s.bytes
 	}
-	for _, maxLag := range maxLagByStream {
-		for i, bytes := range maxLag {
-			t.backlog[i] += bytes
-		}
+	for i := 1; i < len(published); i++ {
+		published[i] += published[i-1]
 	}
 }
 
-// cumulativePublished returns, for each stream, the bytes published by the end of each interval.
-func (t *timeline) cumulativePublished(sent []senderInterval) map[uint32][]int64 {
-	byStream := map[uint32][]int64{}
-	for _, interval := range sent {
-		i := t.indexOf(interval.number)
-		for _, s := range interval.byStream {
-			if byStream[s.stream] == nil {
-				byStream[s.stream] = make([]int64, t.numIntervals())
-			}
-			byStream[s.stream][i] += int64(s.bytes)
-		}
-	}
-	for _, bytes := range byStream {
-		for i := 1; i < len(bytes); i++ {
-			bytes[i] += bytes[i-1]
-		}
-	}
-	return byStream
-}
-
-// settledBytes returns, for the end of each interval, the cumulative bytes that one subscriber is no
-// longer waiting for because they were delivered or lost. Lost messages are assumed to have the mean
-// length.
-func (t *timeline) settledBytes(intervals []receiverInterval) []int64 {
-	settled := make([]int64, t.numIntervals())
-	missing := make([]int64, t.numIntervals()) // messages
+// setSettled sets, for the end of each interval, the messages that one subscriber is missing, and the cumulative bytes that it
+// is no longer waiting for because they were delivered or lost. Lost messages are assumed to have the mean length.
+func (t *timeline) setSettled(settled, missing []int64, intervals []receiverInterval) {
 	var deliveredSoFar, missingNow int64
 	unread := intervals // has no element for an interval without deliveries
 	for i := range settled {
@@ -317,7 +278,6 @@ func (t *timeline) settledBytes(intervals []receiverInterval) []int64 {
 		lost = min(lost, missingThen)
 		settled[i] += max(lost, 0) * int64(t.payloadLen)
 	}
-	return settled
 }
 
 // minSteadyIntervals is the minimum length of a steady period.

@@ -27,7 +27,7 @@ func stamped(s measure.Stamp) []byte {
 // divisor.
 func TestTracesTheMultiples(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for _, every := range []uint64{1, 2, 3, 7, 8, 64, 100, 256, 1000, 1024, 3072, 1<<20 + 2, 1<<40 - 1} {
+	for _, every := range []uint64{1, 2, 3, 7, 8, 64, 100, 256, 1000, 1024, 3072, 1<<20 + 2, 1<<33 - 1} {
 		tr := newTracer(t, every, 1)
 		for i := range uint64(5000) {
 			seq := i

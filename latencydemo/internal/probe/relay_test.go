@@ -279,7 +279,7 @@ func TestCloseWhileBlocked(t *testing.T) {
 
 func TestHelloOfStrangers(t *testing.T) {
 	b := open(t, shape{network: TCP, publishers: 1, fanout: 1})
-	for _, text := range []string{"GET / HTTP/1.1\r\n\r\n", "FPRB\x01\x00\x09", "FPRB\x03\x00\x00"} {
+	for _, text := range []string{"GET / HTTP/1.1\r\n\r\n", "FPRB\x01\x00\x00\x00\x09", "FPRB\x03\x00\x00\x00\x00"} {
 		c, err := net.Dial("tcp", b.relay.Addr())
 		if err != nil {
 			t.Fatal(err)

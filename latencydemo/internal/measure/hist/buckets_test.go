@@ -1,6 +1,7 @@
 package hist
 
 import (
+	"maps"
 	"math/rand/v2"
 	"testing"
 
@@ -30,6 +31,31 @@ func TestBucketsAreThoseOfTheLibrary(t *testing.T) {
 		want := theirs.ValueAtPercentile((float64(rank) - 0.25) / float64(ours.N()) * 100)
 		if got := ours.bucketTopAt(rank); got != want {
 			t.Fatalf("rank %d: %d, want %d", rank, got, want)
+		}
+	}
+}
+
+func TestListAndPagesCountAlike(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	for _, calls := range []int{0, 1, 100, maxListed, maxListed + 1} {
+		for _, largest := range []int64{1, 1<<16 - 1, 1 << 17} {
+			var b buckets
+			want := map[int]int64{}
+			for range calls {
+				bucket, n := bucketCount-1-100*random.IntN(300), 1+random.Int64N(largest)
+				b.add(bucket, n)
+				want[bucket] += n
+			}
+			if !maps.Equal(maps.Collect(b.all()), want) {
+				t.Errorf("%d calls with up to %d samples: wrong counts", calls, largest)
+			}
+			previous := -1
+			for bucket := range b.all() {
+				if bucket <= previous {
+					t.Fatalf("%d calls: bucket %d follows %d", calls, bucket, previous)
+				}
+				previous = bucket
+			}
 		}
 	}
 }

@@ -173,7 +173,7 @@ func fakePair(args []string) int {
 		Host:  runrecord.Host{Fingerprint: "one", Noise: &runrecord.Noise{Grade: "quiet"}},
 	}
 	if does["link"] {
-		r.Warnings = []string{runrecord.SlowLinkWarning}
+		r.Warnings = []string{"the link could not keep up"}
 	}
 	if does["elsewhere"] {
 		r.Host.Fingerprint = "another"

@@ -106,7 +106,7 @@ func TestGroupMarks(t *testing.T) {
 		{"dirty", all(func(r *runrecord.Record) { r.Build.Dirty = to(true) }), 5, nil, []cells.Mark{cells.CaveatDirty}},
 		{"unknown tree", all(func(r *runrecord.Record) { r.Build = runrecord.Build{Optimized: true} }), 5, nil, []cells.Mark{cells.CaveatNoBuild}},
 		{"only a clean commit", all(func(r *runrecord.Record) { r.Build.TreeDigest = nil }), 5, nil, nil},
-		{"slow link", edit(func(r *runrecord.Record) { r.Warnings = []string{runrecord.SlowLinkWarning + ": late"} }), 5, nil, []cells.Mark{cells.CaveatLink}},
+		{"slow link", edit(func(r *runrecord.Record) { r.Warn(runrecord.CodeSlowLink.Warning("late")) }), 5, nil, []cells.Mark{cells.CaveatLink}},
 		{"not covered", edit(func(r *runrecord.Record) { r.Uncalibrated = true }), 5, nil, []cells.Mark{cells.CaveatRange}},
 		{"another size", edit(func(r *runrecord.Record) { r.Case.Total = to(int64(10)) }), 5, nil, []cells.Mark{cells.CaveatSizes}},
 		{"all invalid", all(cellstest.Invalid("lost")), 0, []cells.Mark{cells.MarkFew, cells.MarkInvalid}, nil},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -74,13 +73,14 @@ func (t *Trials) worseSide() (invalidTrials []*runrecord.Record, p float64) {
 	return t.HeadInvalid, min(1, 2*pHeadWorse)
 }
 
-// countReasons counts the reasons why the trials are invalid, by kind. A reason has the form
-// "kind: details", and the details differ in each trial.
+// countReasons counts the reasons why the trials are invalid, by kind.
 func countReasons(trials []*runrecord.Record) map[string]int {
 	counts := map[string]int{}
 	for _, r := range trials {
-		for _, reason := range r.Reasons {
-			kind, _, _ := strings.Cut(reason, ":")
+		if r.Valid {
+			continue
+		}
+		for _, kind := range r.ReasonKinds() {
 			counts[kind]++
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/cputime"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -178,10 +177,8 @@ func serverProfiles(all []Profile) []Profile {
 func (t *Trials) serverUnprofiled() string {
 	lastPair := t.Profiled[max(0, len(t.Profiled)-2):] // what an earlier attempt lacked may have been installed since
 	for _, r := range slices.Concat(lastPair, t.Head, t.Base) {
-		for _, warning := range r.Warnings {
-			if strings.HasPrefix(warning, cputime.ServerWarning) {
-				return warning
-			}
+		if f := r.AllFindings().First(runrecord.CodeServerUnprofiled); f.Found() {
+			return f.Text
 		}
 	}
 	return ""

@@ -1,17 +1,15 @@
 package runrecord
 
 import (
-	"regexp"
+	"cmp"
 	"slices"
 	"strings"
-
-	"felix/internal/optional"
 )
 
 // Cause says why a trial is not valid. It is a disturbance, which says nothing about the system, or else a fault.
 type Cause string
 
-// Faults of the system. A trial that shows several has the first: a crash explains the messages that went with it.
+// Faults of the system.
 const (
 	CauseNoStart     Cause = "no start"
 	CauseCrash       Cause = "crash"
@@ -23,128 +21,101 @@ const (
 	CauseLost        Cause = "lost messages"
 	CauseUndelivered Cause = "undelivered messages" // missing, but not shown to be lost
 	CauseCutOff      Cause = "client cut off"
-	CauseBehind      Cause = "fell behind" // the system did not carry the load
-	// CauseUnexplained counts as a fault, because nothing shows that the system was sound.
+	CauseBehind      Cause = "fell behind"         // the system did not carry the load
+	CauseUnexpected  Cause = "unexpected messages" // delivered, although refused or never sent
+	// CauseUnexplained is for records of other releases. It counts as a fault, because nothing shows that the system was sound.
 	CauseUnexplained Cause = "unexplained"
 )
 
 // Disturbances.
 const (
-	CauseInterrupted   Cause = "interrupted"
-	CauseSuspended     Cause = "suspension"
-	CauseUnfairSlices  Cause = "unfair slices"
-	CauseLateGenerator Cause = "late generator"
-	CauseUnchecked     Cause = "no final read" // nothing is known to be missing, or to be there
+	CauseInterrupted    Cause = "interrupted"
+	CauseSuspended      Cause = "suspension"
+	CauseUnfairSlices   Cause = "unfair slices"
+	CauseLateGenerator  Cause = "late generator"
+	CauseUnchecked      Cause = "no final read" // nothing is known to be missing, or to be there
+	CauseBenchFailed    Cause = "bench failure"
+	CauseUndersized     Cause = "undersized"
+	CauseUnsuitableCase Cause = "unsuitable case"
 )
 
-// causeSigns lists the causes in order of precedence, each with a pattern of its reasons. Stored records hold the wording of
-// their release, so a pattern is never removed.
-var causeSigns = []causeSign{
-	sign(CauseNoStart, `did not start|before clients could connect|no client could connect to the server`),
-	sign(CauseNoStart, `(?s)^no result: attempt [^\n]*exit code 2: .*\n[^\n]*hint: `), // latencydemo has refused the server
-	sign(CauseCrash, `^the [^:]* ended: |server was lost|broker died|failed while stopping`),
-	sign(CauseHang, `(^|: )stalled:|^not-recovered:|it hangs|killed at the timeout|did not end within`),
-	sign(CauseCrash, `^(no result|after its record):`),
-	sign(CauseCorrupt, `corrupt messages|messages of another run or stream`),
-	sign(CauseDoubled, `duplicate messages|late or duplicate`),
-	sign(CauseReordered, `messages reordered`),
-	sign(CauseRefused, `^refused:`),
-	sign(CauseCutOff, `^(publishing failed|unconfirmed):|^[^:]* ended: `),
-	sign(CauseBehind, `^stopped waiting for`),
-	sign(CauseLost, `messages (lost|unaccounted)`),
-	sign(CauseUndelivered, `^(not-delivered|not-verified):|^nothing was (delivered|acked|written)|messages missing|an unknown number of messages`),
-	sign(CauseBehind, `^(rate-not-achieved|rate-not-sustained|buffer-absorbed|backlog-[a-z-]+):`),
-	{cause: CauseUnexplained}, // whatever matches no pattern
-	sign(CauseInterrupted, `^interrupted$`),
-	sign(CauseSuspended, `^suspended:`),
-	sign(CauseUnfairSlices, `^unfair slices:`),
-	sign(CauseLateGenerator, `^(generator-bound|busy machine):`),
-	sign(CauseUnchecked, `^not-checked:`),
-}
-
-type causeSign struct {
-	cause   Cause
-	pattern *regexp.Regexp
-}
-
-func sign(cause Cause, pattern string) causeSign {
-	return causeSign{cause, regexp.MustCompile(pattern)}
-}
+const noReason = "no reason given"
 
 // IsFault reports whether c is a fault of the system. That includes any cause that this build does not know.
 func (c Cause) IsFault() bool {
-	return !slices.Contains([]Cause{"", CauseInterrupted, CauseSuspended, CauseUnfairSlices, CauseLateGenerator, CauseUnchecked}, c)
+	return !slices.ContainsFunc(codeInfos, func(row CodeInfo) bool { return row.Cause == c && row.Blame != BlameServer })
 }
 
-// Why returns the cause of a trial that is not valid, and the reason that shows it. The cause is "" for a valid trial. A
-// disturbance never hides a fault. But an interruption stops processes and leaves messages under way, so then only what
-// has arrived wrongly counts.
-func (r *Record) Why() (cause Cause, reason string) {
+// arrivedWrongly reports whether c is about messages that the bench has seen, and not about ones that it misses.
+func (c Cause) arrivedWrongly() bool {
+	return c == CauseCorrupt || c == CauseDoubled || c == CauseReordered
+}
+
+// MainFinding returns the finding that explains best why the trial is not valid, and the zero value for a valid trial. A
+// disturbance never hides a fault.
+func (r *Record) MainFinding() Finding {
 	if r.Outcome() == Valid {
-		return "", ""
+		return Finding{}
 	}
-	cause, reason = CauseUnexplained, "no reason given"
-	reasons := r.Reasons
-	if r.Error != nil {
-		reasons = append(slices.Clip(reasons), *r.Error)
-	}
-	best := len(causeSigns)
+	reasons := r.AllFindings().Reasons()
 	if r.Interrupted {
-		cause, reason = CauseInterrupted, string(CauseInterrupted)
+		reasons = append(reasons, Interruption())
 	}
-	for _, text := range reasons {
-		i := signOf(text)
-		c := causeSigns[i].cause
-		if arrived := c == CauseCorrupt || c == CauseDoubled || c == CauseReordered; i < best && (arrived || !r.Interrupted) {
-			best, cause = i, c
-			reason, _, _ = strings.Cut(text, "\n")
-		}
+	if len(reasons) == 0 {
+		return CodeUnexplained.Reason(noReason)
 	}
-	return cause, reason
+	return slices.MinFunc(reasons, func(a, b Finding) int { return cmp.Compare(a.rank(), b.rank()) })
+}
+
+// rank is that of the code, but what only follows from another finding comes last.
+func (f Finding) rank() int {
+	if f.Blame != f.Code.Info().Blame && !f.IsFault() {
+		return len(codeInfos)
+	}
+	return f.Code.rank()
+}
+
+// Cause returns the cause of a trial that f makes invalid, and "" for a warning. It is a fault exactly if f is one.
+func (f Finding) Cause() Cause {
+	switch cause := f.Code.Info().Cause; {
+	case !f.Invalidates:
+		return ""
+	case cause != "" && cause.IsFault() == f.IsFault():
+		return cause
+	case f.IsFault():
+		return CauseUnexplained
+	}
+	return CauseBenchFailed
+}
+
+// Why returns the cause and the first line of MainFinding. The cause is "" for a valid trial.
+func (r *Record) Why() (Cause, string) {
+	f := r.MainFinding()
+	return f.Cause(), firstLine(f.Text)
+}
+
+func firstLine(text string) string {
+	line, _, _ := strings.Cut(text, "\n")
+	return line
 }
 
 // HasFault reports whether the trial shows a fault of the system. A nil r stands for a missing trial, and shows none.
-func (r *Record) HasFault() bool {
-	if r == nil {
-		return false
-	}
-	cause, _ := r.Why()
-	return cause.IsFault()
-}
-
-// signOf returns the index in causeSigns of the entry that a reason belongs to.
-func signOf(reason string) (index int) {
-	for i, s := range causeSigns {
-		if s.pattern == nil {
-			index = i
-		} else if s.pattern.MatchString(reason) {
-			return i
-		}
-	}
-	return index
-}
-
-// CrashAtEnd begins the reason for a server that has crashed after its last message.
-const CrashAtEnd = "the server failed while stopping: "
-
-// LastLinesWarning begins the warning that holds the end of the output of a server that has ended by itself.
-const LastLinesWarning = "the last lines that the server printed: "
+func (r *Record) HasFault() bool { return r != nil && r.MainFinding().IsFault() }
 
 // LastOutput returns what the server, or the trial that left no record, printed last. It is "" if the record holds none of it.
 func (r *Record) LastOutput() string {
-	if r.ServerOutput != "" {
+	if r.ServerOutput != "" || len(r.Findings) > 0 {
 		return r.ServerOutput
 	}
-	for _, w := range r.Warnings {
-		if lines, found := strings.CutPrefix(w, LastLinesWarning); found {
-			return strings.ReplaceAll(lines, " | ", "\n")
-		}
+	return r.oldOutput()
+}
+
+// ServersPart returns what latencydemo quotes of its server in output, or all of output if it quotes nothing.
+func ServersPart(output string) string {
+	if _, ofServer, found := strings.Cut(output, "output of the server:\n"); found {
+		output, _, _ = strings.Cut(ofServer, "\nlatencydemo: ")
 	}
-	_, printed, _ := strings.Cut(optional.OrZero(r.Error), "\n")
-	if _, ofServer, found := strings.Cut(printed, "output of the server:\n"); found {
-		printed, _, _ = strings.Cut(ofServer, "\nlatencydemo: ")
-	}
-	return printed
+	return output
 }
 
 // Outcome returns how the trial ended.
@@ -160,38 +131,22 @@ func (r *Record) Outcome() Outcome {
 	return Valid
 }
 
-// ReasonKinds returns the distinct reasons why a record is not valid, sorted. It strips the
-// details, so that the same reason can be counted across trials.
+// ReasonKinds returns the distinct codes of the reasons why a record is not valid, sorted, so that they can be counted across
+// trials.
 func (r *Record) ReasonKinds() []string {
 	var kinds []string
-	for _, reason := range r.Reasons {
-		kind := kindOfReason(reason)
-		if strings.HasPrefix(kind, "subscriber ") || strings.HasPrefix(kind, "group ") { // names only the witness
-			kind = string(causeSigns[signOf(reason)].cause)
-		}
-		kinds = append(kinds, kind)
-	}
-	if len(kinds) == 0 && r.Error != nil {
-		kinds = append(kinds, kindOfReason(*r.Error))
+	for _, f := range r.Findings.Reasons() {
+		kinds = append(kinds, f.Code.String())
 	}
 	if len(kinds) == 0 {
-		kinds = append(kinds, "no reason given")
+		kinds = r.oldReasonKinds()
+	}
+	if len(kinds) == 0 {
+		return []string{noReason}
 	}
 	slices.Sort(kinds)
 	return slices.Compact(kinds)
 }
 
-// kindOfReason returns the first line of a reason, up to the first colon if there is one. For
-// example, "undersized: 12.0 MB published" becomes "undersized".
-func kindOfReason(reason string) string {
-	reason, _, _ = strings.Cut(reason, "\n")
-	if kind, _, ok := strings.Cut(reason, ":"); ok && kind != "" {
-		return kind
-	}
-	return reason
-}
-
 // LinkWasSlow reports whether the emulated link added more delay or loss than configured.
-func (r *Record) LinkWasSlow() bool {
-	return slices.ContainsFunc(r.Warnings, func(w string) bool { return strings.HasPrefix(w, SlowLinkWarning) })
-}
+func (r *Record) LinkWasSlow() bool { return r.Has(CodeSlowLink) }

@@ -34,7 +34,9 @@ func TestWhy(t *testing.T) {
 		{runrecord.CauseCutOff, []string{"subscriber 0.0 ended: EOF", lost}, ""},
 		{runrecord.CauseBehind, []string{"rate-not-achieved: only 5 of 9 messages/s were published"}, ""},
 		{runrecord.CauseUnexplained, nil, ""},
-		{runrecord.CauseUnexplained, []string{suspended, "undersized: lasted 1s, want at least 2 s"}, ""},
+		{runrecord.CauseUnexplained, []string{suspended, "something else"}, ""},
+		{runrecord.CauseUndersized, []string{"undersized: lasted 1s, want at least 2 s"}, ""},
+		{runrecord.CauseUnsuitableCase, []string{"no capacity: the system followed until the end: give the ramp more time"}, ""},
 		{runrecord.CauseSuspended, []string{suspended}, ""},
 		{runrecord.CauseLateGenerator, []string{"generator-bound: only 5 of 9 messages/s were published"}, ""},
 		{runrecord.CauseUnfairSlices, []string{"unfair slices: head: the server used 50 % of a CPU between slices"}, ""},
@@ -46,7 +48,7 @@ func TestWhy(t *testing.T) {
 			r.Error = &tt.failure
 		}
 		disturbance := slices.Contains([]runrecord.Cause{runrecord.CauseSuspended, runrecord.CauseLateGenerator,
-			runrecord.CauseUnfairSlices, runrecord.CauseInterrupted}, tt.want)
+			runrecord.CauseUnfairSlices, runrecord.CauseInterrupted, runrecord.CauseUndersized, runrecord.CauseUnsuitableCase}, tt.want)
 		if got, reason := r.Why(); got != tt.want || reason == "" || r.HasFault() == disturbance {
 			t.Errorf("%q: cause %q by %q, fault: %v; want %q", tt.reasons, got, reason, r.HasFault(), tt.want)
 		}
@@ -63,7 +65,7 @@ func TestLastOutput(t *testing.T) {
 	const want = "listening\nno such file"
 	for _, r := range []runrecord.Record{
 		{ServerOutput: want},
-		{Warnings: []string{runrecord.LastLinesWarning + "listening | no such file"}},
+		{Warnings: []string{"the last lines that the server printed: listening | no such file"}},
 		{Error: new("no result: exit code 3\n" + want)},
 		{Error: new("no result: exit code 2\noutput of the server:\n" + want + "\nlatencydemo: the server ended\nlatencydemo: hint: look")},
 	} {

@@ -71,6 +71,8 @@ type Record struct {
 	Promise     *Promise `json:"promise"` // delivery guarantees; null for a probe and in older records
 	Interrupted bool     `json:"interrupted"`
 	Error       *string  `json:"error"`
+	// Findings holds Reasons and Warnings as values. Older records lack it, so read it with AllFindings.
+	Findings Findings `json:"findings,omitempty"`
 	// Cause is the result of Why, for those who read the file. It is missing in a valid record and in older ones.
 	Cause Cause `json:"cause,omitempty"`
 	// ServerOutput is the end of what the server printed. It is kept only if the trial has a fault.

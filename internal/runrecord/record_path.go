@@ -145,6 +145,3 @@ type LinkDirection struct {
 	DelayNs       *int64 `json:"delay_ns"` // mean time that a datagram spent in the link
 	LateNs        *int64 `json:"late_ns"`  // mean delay beyond the delay that --link specifies
 }
-
-// SlowLinkWarning is the prefix of the warnings that a run gets if the emulator had too little CPU time.
-const SlowLinkWarning = "the link could not keep up"

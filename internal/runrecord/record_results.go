@@ -37,9 +37,6 @@ type Rates struct {
 	WireBytesPerSec *float64 `json:"wire_bytes_per_sec"`
 }
 
-// RateNotSustained is the kind of a reason or a warning: the queues of an open loop kept growing.
-const RateNotSustained = "rate-not-sustained"
-
 // Lead tells how far the publishers of a saturating load were ahead of the slowest subscribers, as far as they knew.
 type Lead struct {
 	MeanBytes   int64   `json:"mean_bytes"`    // the limit, averaged over the batches

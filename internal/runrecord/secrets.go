@@ -13,6 +13,10 @@ import (
 func (r *Record) HideSecrets() {
 	r.Reasons = hideEach(r.Reasons, r.Command)
 	r.Warnings = hideEach(r.Warnings, r.Command)
+	r.Findings = slices.Clone(r.Findings)
+	for i, f := range r.Findings {
+		r.Findings[i].Text = secret.Hide(f.Text, r.Command...)
+	}
 	r.ServerOutput = secret.Hide(r.ServerOutput, r.Command...)
 	if r.Error != nil {
 		r.Error = new(secret.Hide(*r.Error, r.Command...))

@@ -177,7 +177,7 @@ func (s *Session) tryBroker(
 	defer func() { _ = os.RemoveAll(dir) }() // if this fails, the first trial removes the directory
 	b, err := startBroker(ctx, a.Broker.Binary, dir, cell.yaml(a.Broker.Without), cell.streams, a.Environ())
 	if err == nil {
-		if failure := b.stop(s.Stop.Hard.Done()); failure != "" {
+		if failure := b.stop(s.Stop.Hard.Done()); failure.Found() {
 			return "", cli.Usagef("fix the brokerd, or use --bench own", "%s", failure)
 		}
 		return "", nil
@@ -261,7 +261,7 @@ func (b *Broker) runTrial(s *Session, t Trial, p *Process) (*Ending, error) {
 		return nil, err
 	}
 	e.BrokerFailure = failure
-	if failure != "" {
+	if failure.Found() {
 		e.Output = slices.Concat(e.Output, []byte("\noutput of the broker:\n"), running.printed.Bytes())
 	}
 	return e, nil
@@ -300,7 +300,7 @@ func neverStarted(began time.Time, cause *startError) *Ending {
 		StartedAt:     began,
 		Took:          time.Since(began),
 		ExitCode:      -1,
-		BrokerFailure: cause.Error(),
+		BrokerFailure: runrecord.CodeNoStart.Reason("%v", cause),
 		NoRecord:      errors.New("the trial did not start"),
 		Output:        cause.printed,
 	}

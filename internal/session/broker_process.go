@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 	"felix/internal/subprocess"
 )
@@ -114,27 +115,27 @@ func (b *brokerd) waitUntilListening(ctx context.Context) (failure string) {
 }
 
 // stop sends the broker SIGTERM, waits for it to exit and removes its files. It returns a
-// description of the failure if the broker had already died, had to be killed or exited abnormally,
-// and "" otherwise. Closing quit kills the broker at once, which does not count as a failure.
-func (b *brokerd) stop(quit <-chan struct{}) (failure string) {
+// finding if the broker had already died, had to be killed or exited abnormally,
+// and else the zero value. Closing quit kills the broker at once, which does not count as a failure.
+func (b *brokerd) stop(quit <-chan struct{}) runrecord.Finding {
 	defer b.cleanUp()
 	select {
 	case <-b.exited:
-		return "its broker died during the trial (" + b.exitStatus() + ")"
+		return runrecord.CodeCrash.Reason("its broker died during the trial (%s)", b.exitStatus())
 	default:
 	}
 	_ = b.cmd.Process.Signal(syscall.SIGTERM) // fails if the broker has just exited, which the select below notices
 	select {
 	case <-b.exited:
 	case <-time.After(b.stopTimeout):
-		return fmt.Sprintf("its broker did not end within %v of SIGTERM: killed", b.stopTimeout)
+		return runrecord.CodeHang.Reason("its broker did not end within %v of SIGTERM: killed", b.stopTimeout)
 	case <-quit:
-		return ""
+		return runrecord.Finding{}
 	}
 	if !b.cmd.ProcessState.Success() && !b.onlyLeftUndelivered() {
-		return "its broker failed while stopping (" + b.exitStatus() + ")"
+		return runrecord.CodeCrashAtEnd.Reason("its broker failed while stopping (%s)", b.exitStatus())
 	}
-	return ""
+	return runrecord.Finding{}
 }
 
 // onlyLeftUndelivered reports whether undelivered messages are the only reason for the broker's exit

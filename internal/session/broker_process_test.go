@@ -51,7 +51,7 @@ func TestBrokerThatWillNotEnd(t *testing.T) {
 		if tt.trap == "" {
 			b.stopTimeout = 100 * time.Millisecond
 		}
-		wrong := b.stop(nil)
+		wrong := b.stop(nil).Text
 		if (wrong == "") != (tt.want == "") || !strings.Contains(wrong, tt.want) {
 			t.Errorf("trap %q: %q, want %q", tt.trap, wrong, tt.want)
 		}

@@ -18,6 +18,7 @@ import (
 	"felix/internal/secret"
 	"felix/internal/session/builds"
 	"felix/internal/subprocess"
+	"felix/internal/workload"
 )
 
 // Process describes one invocation of latencydemo. The process runs one trial and prints the trial's record, a
@@ -49,19 +50,21 @@ type Ending struct {
 	Output   []byte            // the last 64 KiB of the process's output
 
 	// Why it ended.
-	ExitCode      int    // -1 if a signal ended the process
-	Signal        string // the name of that signal
-	TimedOut      bool   // killed at the timeout
-	Quit          bool   // killed because the user quit
-	BrokerFailure string // failure of a broker that the caller started for the trial; "" = none
+	ExitCode int    // -1 if a signal ended the process
+	Signal   string // the name of that signal
+	TimedOut bool   // killed at the timeout
+	Quit     bool   // killed because the user quit
+
+	Failure       runrecord.Finding // what the process has reported in place of a record, if anything
+	BrokerFailure runrecord.Finding // of a broker that the caller started for the trial, if any
 }
 
 // Describe returns a short description of how the process ended, such as "exit code 1". Pass the
 // process's Timeout as timeout.
 func (e *Ending) Describe(timeout time.Duration) string {
 	switch {
-	case e.BrokerFailure != "":
-		return e.BrokerFailure
+	case e.BrokerFailure.Found():
+		return e.BrokerFailure.Text
 	case e.TimedOut:
 		return fmt.Sprintf("killed at the timeout of %v (%s)", timeout, e.Signal)
 	case e.Signal != "":
@@ -70,11 +73,33 @@ func (e *Ending) Describe(timeout time.Duration) string {
 	return fmt.Sprintf("exit code %d", e.ExitCode)
 }
 
+// wantFailure is in the environment of a latencydemo whose stderr goes to runrecord.CutFailure.
+const wantFailure = runrecord.FailureEnv + "=1"
+
+// Code returns the code for a trial of system that has left no record, or has failed after it. If latencydemo itself crashes,
+// that counts only against Felix, whose code it runs.
+func (e *Ending) Code(system workload.System) runrecord.Code {
+	const errorCode = 1 // with which latencydemo reports what its clients have run into
+	switch {
+	case e.BrokerFailure.Found():
+		return e.BrokerFailure.Code
+	case e.TimedOut:
+		return runrecord.CodeHang
+	case e.Failure.Found():
+		return e.Failure.Code
+	case e.refused():
+		return runrecord.CodeNoStart
+	case system != workload.SystemFelix && e.ExitCode != errorCode:
+		return runrecord.CodeBenchFailed
+	}
+	return runrecord.CodeNoResult
+}
+
 // refused reports whether latencydemo ended with a usage error in place of a record. The hint tells that from a panic, which
 // has the same exit code.
 func (e *Ending) refused() bool {
 	const usageCode, neverStarted = 2, -1
-	ofItsOwnAccord := e.ExitCode == usageCode && e.BrokerFailure == "" || e.ExitCode == neverStarted && e.Signal == ""
+	ofItsOwnAccord := e.ExitCode == usageCode && !e.BrokerFailure.Found() || e.ExitCode == neverStarted && e.Signal == ""
 	return e.Record == nil && ofItsOwnAccord && lastHint(e.Output) != ""
 }
 
@@ -91,6 +116,7 @@ func (p Process) Run(stop cli.Stops) (*Ending, error) {
 	cmd.Stderr = p.Stderr
 	if p.Stderr == nil {
 		cmd.Stderr = &printed
+		cmd.Env = append(cmd.Env, wantFailure)
 	}
 	e := &Ending{StartedAt: time.Now()}
 	exited, err := subprocess.Start(cmd)
@@ -104,7 +130,7 @@ func (p Process) Run(stop cli.Stops) (*Ending, error) {
 	e.Took = time.Since(e.StartedAt)
 	e.ExitCode = cmd.ProcessState.ExitCode()
 	e.Signal = subprocess.SignalName(cmd.ProcessState)
-	e.Output = []byte(secret.Hide(string(printed.Bytes()), p.Args...))
+	e.Output, e.Failure = runrecord.CutFailure([]byte(secret.Hide(string(printed.Bytes()), p.Args...)))
 	e.Record, e.NoRecord = parseRecord(recordLine.Line(), e.Output)
 	return e, nil
 }

@@ -60,7 +60,7 @@ func (s sentinelReading) record(c runrecord.Case, host runrecord.Host) *runrecor
 	if s.err != nil {
 		text := "sentinel: " + s.err.Error()
 		r.Error = &text
-		r.Reasons = []string{text}
+		r.Invalidate(runrecord.CodeBenchFailed.Reason("%s", text))
 	}
 	return r
 }

@@ -130,7 +130,7 @@ func (s *Session) warmUp(k *keptServer, t Trial) error {
 	if err != nil || s.Stop.Soft.Err() != nil || e.Record != nil && e.Record.Valid {
 		return err
 	}
-	why := cmp.Or(e.BrokerFailure, lastErrorLine(e.Output), e.Describe(p.Timeout))
+	why := cmp.Or(e.BrokerFailure.Text, lastErrorLine(e.Output), e.Describe(p.Timeout))
 	if e.Record != nil {
 		why = strings.Join(e.Record.Reasons, "; ")
 	}
@@ -146,8 +146,8 @@ func (s *Session) endBlock(t *endedTrial) error {
 		return nil
 	}
 	err := k.stop(s.Stop)
-	if last := lastErrorLine(k.output()); t.BrokerFailure == "" && strings.HasPrefix(last, runrecord.CrashAtEnd) {
-		t.BrokerFailure, t.Output = last, append(t.Output, k.output()...)
+	if output, failure := k.output(); !t.BrokerFailure.Found() && failure.Code == runrecord.CodeCrashAtEnd {
+		t.BrokerFailure, t.Output = failure, append(t.Output, output...)
 	}
 	return err
 }
@@ -159,12 +159,12 @@ func (s *Session) stopServers() {
 	s.kept = nil
 }
 
-// leftRunning returns an error if the server of t has outlived it. Further trials would pile servers up.
+// leftRunning returns an error if the server of t has outlived it.
 func (t *endedTrial) leftRunning() error {
 	if t.Record != nil {
-		return subprocess.LeftRunningError(t.Record.Warnings...)
+		return t.Record.AllFindings().LeftRunning()
 	}
-	return subprocess.LeftRunningError(string(t.Output))
+	return runrecord.Findings{t.Failure}.LeftRunning()
 }
 
 // startServer starts the server of t and waits until it is ready. A server that does not start is no error, because the
@@ -173,6 +173,7 @@ func (s *Session) startServer(t Trial) (*keptServer, error) {
 	k := &keptServer{cell: t.Cell, block: t.Block, id: runrecord.NewSessionID()}
 	k.args = slices.Concat(t.Arm.flags(t.gridCell(), t.Slot.Trial), t.Arm.targetArgs(t.gridCell()), []string{"--" + HoldFlag})
 	cmd := Process{Binary: t.Arm.Binary, Args: k.args, Env: t.Arm.Environ()}.command()
+	cmd.Env = append(cmd.Env, wantFailure)
 	lines, stdout := io.Pipe()
 	cmd.Stdout, cmd.Stderr = stdout, &k.printed
 	var err error
@@ -217,7 +218,8 @@ func (k *keptServer) stop(stop cli.Stops) error {
 	_ = k.stdin.Close()               // fails if the process has ended
 	select {
 	case <-k.exited:
-		return subprocess.LeftRunningError(string(k.output()))
+		_, failure := k.output()
+		return runrecord.Findings{failure}.LeftRunning()
 	case <-time.After(patience):
 	case <-stop.Hard.Done():
 	}
@@ -226,27 +228,31 @@ func (k *keptServer) stop(stop cli.Stops) error {
 	return nil
 }
 
-// output returns what the process has printed.
-func (k *keptServer) output() []byte {
-	return []byte(secret.Hide(string(k.printed.Bytes()), k.args...))
+// output returns what the process has printed, and the failure that it has reported, if any.
+func (k *keptServer) output() ([]byte, runrecord.Finding) {
+	return runrecord.CutFailure([]byte(secret.Hide(string(k.printed.Bytes()), k.args...)))
 }
 
 // runTrial runs the latencydemo process p against the server. A failure of the server is reported in Ending.BrokerFailure.
 func (k *keptServer) runTrial(stop cli.Stops, p *Process) (*Ending, error) {
 	if k.line == "" {
-		output := k.output()
+		output, failure := k.output()
 		reason := "its server did not start: " + cmp.Or(lastErrorLine(output), "no answer")
 		e := neverStarted(time.Now(), &startError{reason: reason})
 		e.Output = output
+		if failure.Found() {
+			e.BrokerFailure = failure.Code.Reason("%s", reason)
+		}
 		return e, nil
 	}
 	p.Env, p.Lost = append(p.Env, HeldEnv+"="+k.line), k.exited
 	e, err := p.Run(stop)
 	if err == nil && e.Record != nil && k.cold != "" {
-		e.Record.Warnings = append(e.Record.Warnings, k.cold)
+		e.Record.Warn(runrecord.CodeColdServer.Warning("%s", k.cold))
 	}
 	if err == nil && k.hasEnded() {
-		e.BrokerFailure = "its server was lost: " + cmp.Or(lastErrorLine(k.output()), "the process that held it has ended")
+		output, _ := k.output()
+		e.BrokerFailure = runrecord.CodeCrash.Reason("its server was lost: %s", cmp.Or(lastErrorLine(output), "the process that held it has ended"))
 	}
 	return e, err
 }

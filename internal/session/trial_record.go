@@ -33,10 +33,9 @@ func (s *Session) recordOf(t *endedTrial) (*runrecord.Record, error) {
 		r = s.substitute(t, fmt.Sprintf("%s: latencydemo recorded another case: %s", ending, r.Case.Key))
 	case t.failedAfterRecord():
 		failure := "after its record: " + ending
-		r.Interrupted = r.Interrupted || r.Valid && s.stoppedByUser(t) // our own signal is no crash
-		r.Valid = false
-		r.Error = &failure
-		r.Reasons = append(r.Reasons, failure)
+		stopped := r.Valid && s.stoppedByUser(t) // our own signal is no crash
+		r.Invalidate(t.code().Reason("%s", failure))
+		r.Interrupted, r.Error = r.Interrupted || stopped, &failure
 	}
 	if cause, _ := r.Why(); cause == runrecord.CauseCrash && r.LastOutput() == "" { // Felix's broker prints to the trial's output
 		r.ServerOutput = excerpt(recordLines.ReplaceAll(t.Output, nil))
@@ -58,8 +57,11 @@ func (s *Session) stoppedByUser(t *endedTrial) bool {
 // t.Record must not be nil.
 func (t *endedTrial) failedAfterRecord() bool {
 	unexplainedExit := t.Record.Valid && t.ExitCode != 0
-	return t.TimedOut || t.BrokerFailure != "" || unexplainedExit
+	return t.TimedOut || t.BrokerFailure.Found() || unexplainedExit
 }
+
+// code returns the code for a failure of t that is in no record.
+func (t *endedTrial) code() runrecord.Code { return t.Code(t.gridCell().Case.System) }
 
 // setBuilds handles an arm with a separate broker or server, where two programs take part. It makes
 // r.Build describe the program under test, and r.BenchBuild the latencydemo that measured it.
@@ -85,7 +87,14 @@ func (s *Session) substitute(t *endedTrial, failure string) *runrecord.Record {
 	}
 	r := newRecord(t.StartedAt, t.Took)
 	r.Error = &message
-	r.Reasons = []string{"no result: " + t.Describe(t.process.Timeout)}
+	why := t.Describe(t.process.Timeout)
+	if t.refused() && !t.BrokerFailure.Found() || t.Failure.Found() {
+		why = failure
+	}
+	r.SetFindings(runrecord.Findings{t.code().Reason("no result: %s", why)})
+	if r.HasFault() {
+		r.ServerOutput = runrecord.ServersPart(excerpt(t.Output))
+	}
 	r.SizeGrade = string(workload.GradeNone)
 
 	r.Command = t.process.Args

@@ -87,8 +87,7 @@ func noteBias(ended []endedTrial) {
 // find that out.
 func (t *endedTrial) invalidateIfBiased(r *runrecord.Record) {
 	if t.bias != "" && t.Pair > 0 {
-		r.Valid = false
-		r.Reasons = append(r.Reasons, "unfair slices: "+t.bias)
+		r.Invalidate(runrecord.CodeUnfairSlices.Reason("unfair slices: %s", t.bias))
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"felix/internal/cli"
 	"felix/internal/host"
 )
 
@@ -22,20 +21,8 @@ import (
 // stay below it, even in another process group or session. It ends them when the command ends, and when its stdin closes.
 // That happens however its parent ends, and the keeper is not in its parent's process group.
 
-// LeftRunning begins a message that names what could not be ended.
-const LeftRunning = "the server was left running: "
-
-// LeftRunningError returns the first such message in texts as an error, or nil if there is none.
-func LeftRunningError(texts ...string) error {
-	for _, text := range texts {
-		if _, rest, found := strings.Cut(text, LeftRunning); found {
-			what, _, _ := strings.Cut(rest, "\n")
-			const hint = "end it, and let the command run the server in the foreground, as this user, until SIGTERM"
-			return cli.Usagef(hint, "%s%s", LeftRunning, what)
-		}
-	}
-	return nil
-}
+// leftRunning begins the line in which the keeper reports what it could not end.
+const leftRunning = "left running: "
 
 const (
 	reportFD    = 3               // on which the keeper says how the command has ended, and in a second line what is left
@@ -101,7 +88,7 @@ func keep(args []string, report io.Writer) {
 		case <-time.After(10 * time.Millisecond):
 		}
 		if time.Since(began) > killTimeout && len(left) > 0 {
-			fmt.Fprintln(report, LeftRunning+strings.Join(left, ", "))
+			fmt.Fprintln(report, leftRunning+strings.Join(left, ", "))
 			return
 		}
 	}
@@ -146,7 +133,7 @@ func Keep(cmd *exec.Cmd) (*Kept, error) {
 		report, _ := io.ReadAll(reports) // empty if the keeper was killed
 		KillGroup(cmd.Process)           // for that case, and other systems; until Wait, no other group can have this id
 		_ = cmd.Wait()                   // the keeper's own status says nothing
-		ended, left, _ := strings.Cut(string(report), LeftRunning)
+		ended, left, _ := strings.Cut(string(report), leftRunning)
 		k.ended, k.left = cmp.Or(strings.TrimSpace(ended), "SIGKILL"), strings.TrimSpace(left)
 	}()
 	return k, nil

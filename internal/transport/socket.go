@@ -148,6 +148,8 @@ type SocketInfo struct {
 	RecvBufferGranted int `json:"recv_buffer_granted"`
 	// Warnings describe requested settings that could not be applied, and possible remedies.
 	Warnings []string `json:"warnings,omitempty"`
+	// IgnoredSettings is how many of Warnings are about a setting without effect. They come before those about buffers.
+	IgnoredSettings int `json:"ignored_settings,omitempty"`
 	// GSO reports whether a send call may carry several packets (UDP_SEGMENT). It is nil if unknown.
 	GSO *bool `json:"gso"`
 	// GRO reports whether the kernel may merge received packets (UDP_GRO). It is nil if unknown.
@@ -172,6 +174,7 @@ func (s *socket) info() SocketInfo {
 		SendBufferGranted: unknown,
 		RecvBufferGranted: unknown,
 		Warnings:          slices.Clone(s.warnings),
+		IgnoredSettings:   len(s.warnings),
 		GSO:               s.gso,
 		GRO:               s.gro,
 		Shared:            s.shared,

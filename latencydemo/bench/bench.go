@@ -17,6 +17,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/cli/completion"
 	"felix/internal/host/sched"
+	"felix/internal/runrecord"
 	"felix/internal/secret"
 	"felix/internal/session"
 	"felix/internal/workload"
@@ -210,10 +211,10 @@ func holdServer(stop cli.Stops, plan *plan.Plan, stdout, stderr io.Writer) int {
 // setTimerSlack sets how late Linux may wake a sleeping thread of this process and its future
 // children. Doing so may restart the program. A failure yields a warning only if the user gave
 // --timer-slack.
-func setTimerSlack(c workload.Case) (warnings []string) {
+func setTimerSlack(c workload.Case) runrecord.Findings {
 	err := sched.RestartWithTimerSlack(c.EffectiveTimerSlack())
 	if err != nil && c.TimerSlack != 0 {
-		return []string{fmt.Sprintf("--timer-slack %v has no effect: %v", c.TimerSlack, err)}
+		return runrecord.Findings{runrecord.CodeNoEffect.Warning("--timer-slack %v has no effect: %v", c.TimerSlack, err)}
 	}
 	return nil
 }

@@ -33,13 +33,6 @@ var tailFractions = map[runrecord.Metric]float64{
 	runrecord.P999: 0.001,
 }
 
-// The first words of some violations. The first two are copied from a trial's warnings.
-const (
-	rateNotAchieved = "rate-not-achieved" // the publishers missed the target rate
-	generatorBound  = "generator-bound"   // the benchmark's own load generator was too slow
-	fallsBehind     = "falls behind"      // the backlog grew during the trial
-)
-
 func (p *promise) String() string { return fmt.Sprintf("%s=%v", p.metric.Label(), p.limit) }
 
 func (p *promise) Type() string { return "p50|p90|p99|p99.9=TIME" }
@@ -86,8 +79,8 @@ func (p *promise) violation(r *runrecord.Record) string {
 	if n := summary.RefusedOrFailed(&r.Counts); n > 0 {
 		return fmt.Sprintf("%d messages refused", n)
 	}
-	if warning := warningOf(r, rateNotAchieved, generatorBound); warning != "" {
-		return warning
+	if missed := r.AllFindings().First(runrecord.CodeRateNotAchieved, runrecord.CodeGeneratorBound); missed.Found() {
+		return missed.Text
 	}
 	latencyNs := p.metric.Value(r)
 	if math.IsNaN(latencyNs) || latencyNs > float64(p.limit) { // NaN if the percentile is unknown
@@ -96,25 +89,18 @@ func (p *promise) violation(r *runrecord.Record) string {
 	if r.Backlog != nil && r.Backlog.CatchUpNs == nil {
 		return "the subscribers do not catch up with the backlog"
 	}
-	// A slowly growing backlog needs its own check, because latency would exceed the limit only
-	// after the short trial has ended.
-	if growth := warningOf(r, runrecord.RateNotSustained); growth != "" {
-		return fallsBehind + strings.TrimPrefix(growth, runrecord.RateNotSustained)
+	return fallsBehind(r)
+}
+
+// fallsBehind describes a backlog that grew during the trial, or returns "". A slow growth needs this check, because the latency
+// would exceed the limit only after the short trial has ended.
+func fallsBehind(r *runrecord.Record) string {
+	if growth := r.AllFindings().First(runrecord.CodeRateNotSustained); growth.Found() {
+		return growth.Text
 	}
 	maxLag := time.Duration(r.Rates.WindowNs / 100) // 1 % of the measured time
 	if lag := lagAtEnd(r); lag > maxLag {
-		return fmt.Sprintf("%s: by %s at the end", fallsBehind, display.Duration(int64(lag)))
-	}
-	return ""
-}
-
-// warningOf returns the trial's first warning of one of the kinds, or "" if there is none.
-func warningOf(r *runrecord.Record, kinds ...string) string {
-	for _, warning := range r.Warnings {
-		kind, _, _ := strings.Cut(warning, ":")
-		if slices.Contains(kinds, kind) {
-			return warning
-		}
+		return fmt.Sprintf("falls behind: by %s at the end", display.Duration(int64(lag)))
 	}
 	return ""
 }
@@ -148,14 +134,14 @@ func (p *promise) causeOf(r *runrecord.Record) (text string, checkpoint int) {
 
 // causeOutsideQueues explains why a trial broke the promise although none of its queues was full.
 func (p *promise) causeOutsideQueues(r *runrecord.Record) string {
-	violation := p.violation(r)
+	complete := r.Valid && r.Counts.Lost == 0 && summary.RefusedOrFailed(&r.Counts) == 0
 	switch {
-	case strings.HasPrefix(violation, generatorBound):
+	case complete && r.Has(runrecord.CodeGeneratorBound):
 		return "the generator of the bench is too slow"
 	case p.metric.Value(r) > float64(p.limit):
 		return fmt.Sprintf("the %s exceeds %v, though no queue is full", p.metric.Label(), p.limit)
-	case strings.HasPrefix(violation, fallsBehind):
+	case complete && !r.Has(runrecord.CodeRateNotAchieved) && fallsBehind(r) != "":
 		return "the deliveries fall behind, though no queue is full"
 	}
-	return violation
+	return p.violation(r)
 }

@@ -38,7 +38,7 @@ func TestViolation(t *testing.T) {
 		{"or not", func(r *runrecord.Record) { r.Backlog = &runrecord.Backlog{} }, "the subscribers do not catch up"},
 		{"refused", func(r *runrecord.Record) { r.Counts.Failed = map[string]int64{"timeout": 2} }, "2 messages refused"},
 		{"the rate was missed", func(r *runrecord.Record) { r.Warnings = []string{"other", "rate-not-achieved: x"} }, "rate-not-achieved: x"},
-		{"the backlog grew, and the end looks well", func(r *runrecord.Record) { r.Warnings = []string{"rate-not-sustained: x"} }, "falls behind: x"},
+		{"the backlog grew, and the end looks well", func(r *runrecord.Record) { r.Warnings = []string{"rate-not-sustained: x"} }, "rate-not-sustained: x"},
 		{"the bench was too slow", func(r *runrecord.Record) { r.Warnings = []string{"generator-bound: x"} }, "generator-bound: x"},
 	} {
 		r := &runrecord.Record{Valid: true, Rates: runrecord.Rates{WindowNs: 2e9, DrainShare: new(0.05)}}

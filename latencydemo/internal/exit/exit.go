@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/runrecord"
 )
 
 const (
@@ -24,6 +25,7 @@ func Fail(stderr io.Writer, err error) int {
 	if errors.Is(err, context.Canceled) && !IsUsageError(err) {
 		err = errors.New("interrupted before anything was measured")
 	}
+	runrecord.WriteFailure(stderr, err)
 	if cli.PrintError(stderr, "latencydemo", err) {
 		return Usage
 	}

@@ -58,7 +58,7 @@ func TestRedeliveriesAndDoubt(t *testing.T) {
 			}
 			l := measure.Account([]measure.SenderResult{s.Result()}, []measure.ReceiverResult{r.Result()}, measure.Reported{ServerFailed: tt.failed})
 			l.MayLose = tt.failed
-			if got := l.Faults(true); len(got) > 1 || (len(got) == 0) != (tt.fault == "") || !strings.Contains(strings.Join(got, ""), tt.fault) {
+			if got := l.Faults(true).Texts(); len(got) > 1 || (len(got) == 0) != (tt.fault == "") || !strings.Contains(strings.Join(got, ""), tt.fault) {
 				t.Errorf("%s, group %v: faults %q, want %q", tt.why, group, got, tt.fault)
 			}
 		}

@@ -232,8 +232,8 @@ func (k *knownSum) total() *int64 {
 
 // Faults returns one sentence for each problem that makes the run invalid, or nil if there is none.
 // If lossless is true, every lost message is a fault, even if its drop was reported.
-func (l Ledger) Faults(lossless bool) []string {
-	var faults []string
+func (l Ledger) Faults(lossless bool) runrecord.Findings {
+	var faults runrecord.Findings
 	for _, a := range l.Subscribers {
 		var found faultList
 		switch lost := a.Lost + a.Unexpected; {
@@ -242,10 +242,10 @@ func (l Ledger) Faults(lossless bool) []string {
 		case l.MayLose:
 			found.addUnexpected(a)
 		case l.AtLeastOnce && l.Acknowledged && lost > 0:
-			found.addIfNonzero(lost, fmt.Sprintf("of %d acknowledged messages lost, though delivery is at least once", a.Expected))
+			found.addIfNonzero(runrecord.CodeLost, lost, fmt.Sprintf("of %d acknowledged messages lost, though delivery is at least once", a.Expected))
 			found.addUnexpected(a)
 		case a.FinalRead != nil:
-			found.addIfNonzero(lost, fmt.Sprintf("of %d expected messages lost", a.Expected))
+			found.addIfNonzero(runrecord.CodeLost, lost, fmt.Sprintf("of %d expected messages lost", a.Expected))
 			found.addUnexpected(a)
 		default:
 			found.addWrongTotals(a, lossless)
@@ -254,55 +254,59 @@ func (l Ledger) Faults(lossless bool) []string {
 		switch {
 		case l.AtLeastOnce:
 		case l.MayLose: // a server that has failed cannot know what has arrived, and says so
-			found.addIfNonzero(a.Duplicate-int64(a.Result.Redelivered), "duplicate messages")
+			found.addIfNonzero(runrecord.CodeDoubled, a.Duplicate-int64(a.Result.Redelivered), "duplicate messages")
 		default:
-			found.addIfNonzero(a.Duplicate, "duplicate messages")
+			found.addIfNonzero(runrecord.CodeDoubled, a.Duplicate, "duplicate messages")
 		}
 		found.addBadDeliveries(a)
 
-		for _, text := range found {
-			faults = append(faults, a.Name()+": "+text)
+		for _, f := range found {
+			f.Text = a.Name() + ": " + f.Text
+			if !l.ExpectedUnknown {
+				f.Counts.Of = a.Expected
+			}
+			faults = append(faults, f)
 		}
 	}
 	return faults
 }
 
 // faultList collects the faults of one subscriber, such as "3 corrupt messages".
-type faultList []string
+type faultList runrecord.Findings
 
 // addUnknownTotal adds the faults of a run that was cut short, in which the number of expected
 // messages is only a lower bound.
 func (f *faultList) addUnknownTotal(a SubscriberAccount) {
-	*f = append(*f, fmt.Sprintf("delivered %d of an unknown number of messages", a.Delivered))
-	f.addIfNonzero(max(0, a.Lost), "or more messages missing")
+	*f = append(*f, runrecord.CodeCutShort.Reason("delivered %d of an unknown number of messages", a.Delivered))
+	f.addIfNonzero(runrecord.CodeCutShort, max(0, a.Lost), "or more messages missing")
 }
 
 // addWrongTotals adds the differences between what was expected and what arrived.
 func (f *faultList) addWrongTotals(a SubscriberAccount, lossless bool) {
 	ofExpected := fmt.Sprintf("of %d expected messages", a.Expected)
 	if a.Unaccounted != 0 {
-		f.addIfNonzero(a.Unaccounted, ofExpected+" unaccounted")
+		f.addIfNonzero(runrecord.CodeUnaccounted, a.Unaccounted, ofExpected+" unaccounted")
 	} else if lossless {
-		f.addIfNonzero(a.Lost, ofExpected+" lost in a lossless run")
+		f.addIfNonzero(runrecord.CodeLost, a.Lost, ofExpected+" lost in a lossless run")
 	}
 }
 
 func (f *faultList) addUnexpected(a SubscriberAccount) {
-	f.addIfNonzero(a.Unexpected, "messages delivered that were refused, failed or never sent")
+	f.addIfNonzero(runrecord.CodeUnexpected, a.Unexpected, "messages delivered that were refused, failed or never sent")
 }
 
 // addBadDeliveries adds what was wrong with the messages that did arrive.
 func (f *faultList) addBadDeliveries(a SubscriberAccount) {
 	if a.Result.OrderPromised {
-		f.addIfNonzero(int64(a.Result.Reordered), "messages reordered, though their order is promised")
+		f.addIfNonzero(runrecord.CodeReordered, int64(a.Result.Reordered), "messages reordered, though their order is promised")
 	}
-	f.addIfNonzero(int64(a.Result.Foreign), "messages of another run or stream")
-	f.addIfNonzero(int64(a.Result.Corrupt), "corrupt messages")
-	f.addIfNonzero(int64(a.Result.Ambiguous), "messages that were late or duplicate (too many gaps to tell which)")
+	f.addIfNonzero(runrecord.CodeForeign, int64(a.Result.Foreign), "messages of another run or stream")
+	f.addIfNonzero(runrecord.CodeCorrupt, int64(a.Result.Corrupt), "corrupt messages")
+	f.addIfNonzero(runrecord.CodeLateOrDoubled, int64(a.Result.Ambiguous), "messages that were late or duplicate (too many gaps to tell which)")
 }
 
-func (f *faultList) addIfNonzero(n int64, what string) {
+func (f *faultList) addIfNonzero(code runrecord.Code, n int64, what string) {
 	if n != 0 {
-		*f = append(*f, fmt.Sprintf("%d %s", n, what))
+		*f = append(*f, code.Reason("%d %s", n, what).Counting(n, 0))
 	}
 }

@@ -20,7 +20,7 @@ import (
 func (o *Options) PrintDryRun(w io.Writer, plan *plan.Plan, probe workload.Case) {
 	if o.JSONToStdout() {
 		described := plan.Describe()
-		described.Warnings = plan.Warnings
+		described.Warnings = plan.Warnings.Texts()
 		_ = json.NewEncoder(w).Encode(described) // Main checks whether stdout could be written
 		return
 	}
@@ -45,7 +45,7 @@ func printPlan(w io.Writer, p *plan.Plan) {
 		fmt.Fprintf(w, "guarantee  %s\n", described.Promise)
 	}
 	fmt.Fprintf(w, "sizes      %s\n", sizesText(&p.Sizes))
-	for _, text := range p.Warnings {
+	for _, text := range p.Warnings.Texts() {
 		fmt.Fprintf(w, "warning    %s\n", text)
 	}
 	if p.Case.System != workload.SystemFelix { // the settings of our own broker do not apply

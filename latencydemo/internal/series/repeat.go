@@ -5,8 +5,6 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strings"
-	"unicode"
 
 	"felix/internal/cells"
 	"felix/internal/display"
@@ -182,34 +180,24 @@ func driftText(c *cells.Cell) (text string, significant bool) {
 	return "later trials were FASTER " + evidence, true
 }
 
-// countWarnings returns each kind of warning once, with the number of trials that gave it. Warnings
-// that differ only in their numbers are of the same kind.
-func countWarnings(trials []*runrecord.Record) []string {
-	var firstOfEachKind []string
-	countByKind := map[string]int{}
+// countWarnings returns, for each code, the warnings of the first trial that has it, with the number of trials that have it.
+func countWarnings(trials []*runrecord.Record) runrecord.Findings {
+	var first runrecord.Findings
+	affected := map[runrecord.Code]int{}
 	for _, r := range trials {
-		for _, warning := range r.Warnings {
-			kind := withoutNumbers(warning)
-			if countByKind[kind] == 0 {
-				firstOfEachKind = append(firstOfEachKind, warning)
+		codes := map[runrecord.Code]bool{}
+		for _, warning := range r.AllFindings().Warnings() {
+			if affected[warning.Code] == 0 {
+				first = append(first, warning)
 			}
-			countByKind[kind]++
+			codes[warning.Code] = true
+		}
+		for code := range codes {
+			affected[code]++
 		}
 	}
-	var texts []string
-	for _, warning := range firstOfEachKind {
-		count := countByKind[withoutNumbers(warning)]
-		affected := min(count, len(trials)) // one trial may give several warnings of a kind
-		texts = append(texts, fmt.Sprintf("%s (%d of %d trials)", warning, affected, len(trials)))
+	for i, warning := range first {
+		first[i].Text += fmt.Sprintf(" (%d of %d trials)", affected[warning.Code], len(trials))
 	}
-	return texts
-}
-
-func withoutNumbers(text string) string {
-	return strings.Map(func(c rune) rune {
-		if unicode.IsDigit(c) || c == '.' {
-			return -1
-		}
-		return c
-	}, text)
+	return first
 }

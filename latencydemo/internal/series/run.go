@@ -45,7 +45,7 @@ func measureAlone(stop cli.Stops, o *options.Options, plan *plan.Plan, probe wor
 	}
 	defer release()
 	if !o.HasParent() { // a parent finds the warnings in the record
-		for _, text := range plan.Warnings {
+		for _, text := range plan.Warnings.Texts() {
 			fmt.Fprintf(stderr, "latencydemo: warning: %s\n", text)
 		}
 	}

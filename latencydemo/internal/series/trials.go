@@ -238,7 +238,7 @@ func (x *trials) runInChildProcess(stop cli.Stops, t session.Trial) (*judge.Outc
 	}
 	if ending.Record == nil {
 		const noTimeout = 0
-		err := fmt.Errorf("the runner left no record: %s: %w", ending.Describe(noTimeout), ending.NoRecord)
+		err := ending.Code(x.plan.Case.System).Errorf("the runner left no record: %s: %w", ending.Describe(noTimeout), ending.NoRecord)
 		if ending.ExitCode == exit.Usage {
 			err = &cli.UsageError{Err: err}
 		}

@@ -251,7 +251,7 @@ func (s *summary) briefWarnings() {
 		machineNotes = append(machineNotes, NoiseText(noise))
 	}
 	const verbose = false
-	PrintWarnings(s.Page, s.run.Warnings, machineNotes, verbose)
+	PrintWarnings(s.Page, s.run.AllFindings().Warnings(), machineNotes, verbose)
 }
 
 // briefCase identifies the workload.

@@ -70,7 +70,7 @@ func (s *summary) details() {
 	s.link()
 	s.cost()
 	const verbose = true
-	PrintWarnings(s.Page, s.run.Warnings, nil, verbose)
+	PrintWarnings(s.Page, s.run.AllFindings().Warnings(), nil, verbose)
 }
 
 // head identifies the case, which is the workload, and the system under test. That is either Felix,

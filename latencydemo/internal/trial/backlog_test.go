@@ -58,9 +58,9 @@ func TestBacklogPhases(t *testing.T) {
 			x.measurePhase(t.Context())
 
 			near := func(got, want float64) bool { return math.Abs(got-want) < 0.1 }
-			finding, _, _ := strings.Cut(x.Backlog.Finding, ":")
-			if end := f.since().Seconds(); !near(end, tt.end) || finding != tt.finding || len(x.Reasons) > 0 {
-				t.Errorf("%s: ended after %.2f s with %q and %q, want %.2f s and %q", tt.why, end, x.Backlog.Finding, x.Reasons, tt.end, tt.finding)
+			finding, _, _ := strings.Cut(x.Backlog.Finding.Text, ":")
+			if end := f.since().Seconds(); !near(end, tt.end) || finding != tt.finding || len(x.Findings.Reasons().Texts()) > 0 {
+				t.Errorf("%s: ended after %.2f s with %q and %q, want %.2f s and %q", tt.why, end, x.Backlog.Finding.Text, x.Findings.Reasons().Texts(), tt.end, tt.finding)
 			}
 			if f.phase != role.Draining {
 				t.Errorf("%s: the subscriber is left in phase %d", tt.why, f.phase)
@@ -85,8 +85,8 @@ func TestBacklogNeedsSubscribersThatKeepUp(t *testing.T) {
 		x := flowTrial(t, workload.Case{Payload: 1000, Rate: 1000}, plan.Sizes{Duration: 10 * time.Second}, f.steadyFlow)
 		x.Case.Backlog, x.subs, x.pubs, x.MeasureStart = 1e6, f, f, x.proc.Clock.Now()
 		x.measurePhase(t.Context())
-		if !strings.HasPrefix(x.Backlog.Finding, "backlog-too-small") || f.since() != 10*time.Second {
-			t.Errorf("%q after %v", x.Backlog.Finding, f.since())
+		if !strings.HasPrefix(x.Backlog.Finding.Text, "backlog-too-small") || f.since() != 10*time.Second {
+			t.Errorf("%q after %v", x.Backlog.Finding.Text, f.since())
 		}
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"felix/internal/cli"
-	"felix/internal/subprocess"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
@@ -28,7 +27,7 @@ func Check(ctx context.Context, p *plan.Plan) (plan.Description, error) {
 	defer cancel()
 	err = t.startServer(ctx)
 	if r := t.stopSide("broker", t.broker); r != nil {
-		err = cmp.Or(subprocess.LeftRunningError(r.Warn...), err)
+		err = cmp.Or(r.Warn.LeftRunning(), err)
 	}
 	return t.Description, target.Explain(t.Plan, t.RunnerName(), err)
 }

@@ -1,12 +1,15 @@
 package trial
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"felix/internal/runrecord"
+	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/judge"
 	"felix/latencydemo/internal/trial/plan"
@@ -78,7 +81,7 @@ func (t *trial) abortIfProcessLost() bool {
 	lost := false
 	for _, c := range t.children() {
 		if err := c.KillIfHung(t.Sizes.IdleTimeout); err != nil {
-			t.Invalidate("%v", err)
+			t.Invalidate(t.codeOfLoss(c, err), "%v", err)
 			lost = true
 			t.Aborted = true
 			t.ClientCutOff = false // the lost process explains any errors that the clients saw
@@ -88,6 +91,16 @@ func (t *trial) abortIfProcessLost() bool {
 		}
 	}
 	return lost
+}
+
+// codeOfLoss returns the code for a process that has ended or hangs. That counts against the system under test only if the
+// process runs its code: the server, or a client of Felix.
+func (t *trial) codeOfLoss(c *child.Handle, err error) runrecord.Code {
+	felixClient := t.Case.System == workload.SystemFelix && (c == t.pubs || c == t.subs)
+	if c != t.broker && !felixClient {
+		return runrecord.CodeBenchProcessLost
+	}
+	return cmp.Or(runrecord.CodeOf(err), runrecord.CodeCrash)
 }
 
 // awaitLostProcess polls abortIfProcessLost for up to two seconds and reports whether a process was lost. Call it after an error

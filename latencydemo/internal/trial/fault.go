@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"felix/internal/phrase"
+	"felix/internal/runrecord"
 	"felix/internal/secret"
 	"felix/internal/subprocess"
 	"felix/internal/workload"
@@ -39,22 +40,22 @@ func (s *saboteur) follow(pub role.Progress, subs []role.SubscriberProgress) (ov
 	if w.Over {
 		return true
 	}
-	if finding := s.step(s.trial.proc.Clock.Now(), pub, subs); finding != "" {
-		s.trial.Invalidate("%s", finding)
+	if finding := s.step(s.trial.proc.Clock.Now(), pub, subs); finding.Found() {
+		s.trial.Add(finding)
 		w.Over = true
 	}
 	return w.Over
 }
 
-// step begins the fault, notes its end, or follows the recovery. It returns why the trial cannot go on, or "".
-func (s *saboteur) step(now int64, pub role.Progress, subs []role.SubscriberProgress) (finding string) {
+// step begins the fault, notes its end, or follows the recovery. It returns why the trial cannot go on, if so.
+func (s *saboteur) step(now int64, pub role.Progress, subs []role.SubscriberProgress) runrecord.Finding {
 	t, w := s.trial, s.trial.Fault
 	if w.Due(now) {
-		if text := s.earlierLosses(subs); text != "" {
+		if losses := s.earlierLosses(subs); losses.Found() {
 			if t.PromisesLossless() {
-				return text
+				return losses
 			}
-			t.Warn("%s", text)
+			t.Add(losses.Allowed())
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan error, 1)
@@ -64,7 +65,10 @@ func (s *saboteur) step(now int64, pub role.Progress, subs []role.SubscriberProg
 	select {
 	case err := <-s.done:
 		if s.done = nil; err != nil {
-			return "fault: " + err.Error()
+			if t.Case.Fault.Kills() {
+				return runrecord.CodeNoStart.Reason("fault: %v", err)
+			}
+			return runrecord.CodeFaultCommand.Reason("fault: %v", err)
 		}
 		w.EndedAt = now
 	default:
@@ -72,21 +76,21 @@ func (s *saboteur) step(now int64, pub role.Progress, subs []role.SubscriberProg
 	return w.Update(now, pub, subs)
 }
 
-// earlierLosses describes the messages that are missing already, which the fault must not excuse. It returns "" for none.
-func (s *saboteur) earlierLosses(subs []role.SubscriberProgress) string {
+// earlierLosses describes the messages that are missing already, which the fault must not excuse.
+func (s *saboteur) earlierLosses(subs []role.SubscriberProgress) runrecord.Finding {
 	var skipped int64
 	for _, sub := range subs {
 		skipped += sub.Passed - sub.Measured
 	}
 	mayStillCome := s.trial.Case.Interleaved() || !s.trial.PromisesOrder()
 	if skipped == 0 || mayStillCome {
-		return ""
+		return runrecord.Finding{}
 	}
-	fate := "lost"
+	code, fate := runrecord.CodeLostBeforeFault, "lost"
 	if s.trial.Traits.Stores { // nobody has looked for them yet
-		fate = "skipped"
+		code, fate = runrecord.CodeSkippedBeforeFault, "skipped"
 	}
-	return phrase.Plural(skipped, "delivery was ", "deliveries were ") + fate + " before the fault"
+	return code.Reason("%s %s before the fault", phrase.Plural(skipped, "delivery was", "deliveries were"), fate).Counting(skipped, 0)
 }
 
 // cause returns when the server accepts clients again, or the user's command has ended.
@@ -112,7 +116,7 @@ func (s *saboteur) stop() {
 		s.cancel()
 	}
 	if s.done != nil && <-s.done != nil && !s.trial.Case.Fault.Kills() {
-		s.trial.Warn("fault: the command was stopped before its end: check the state of the server")
+		s.trial.Warn(runrecord.CodeFaultCommand, "fault: the command was stopped before its end: check the state of the server")
 	}
 }
 

@@ -79,7 +79,7 @@ func TestFaultEndsTheMeasurement(t *testing.T) {
 			x.broker, x.subs, x.pubs, x.MeasureStart = f, f, f, x.proc.Clock.Now()
 			x.measurePhase(t.Context())
 
-			reasons := strings.Join(x.Reasons, "; ")
+			reasons := strings.Join(x.Findings.Reasons().Texts(), "; ")
 			if end := f.since().Seconds(); math.Abs(end-tt.end) > 0.15 || !strings.HasPrefix(reasons, tt.reason) {
 				t.Errorf("%s: ended after %.2f s with %q, want %.0f s and %q", tt.why, end, reasons, tt.end, tt.reason)
 			}

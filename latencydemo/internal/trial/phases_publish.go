@@ -1,10 +1,12 @@
 package trial
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
 
+	"felix/internal/runrecord"
 	"felix/latencydemo/internal/trial/role"
 )
 
@@ -55,9 +57,9 @@ func (t *trial) publishPhase(
 				o := <-done
 				return o.counts // any error is a consequence of the lost process
 			}
-			reasonsBefore := len(t.Reasons)
+			foundBefore := len(t.Findings)
 			phaseOver := step()
-			failed := phaseOver && len(t.Reasons) > reasonsBefore
+			failed := phaseOver && len(t.Findings[foundBefore:].Reasons()) > 0
 			if failed || t.EndSignal != "" {
 				cutShort()
 			} else if phaseOver {
@@ -73,7 +75,7 @@ func (t *trial) judgePublishError(err error) {
 	if err == nil || t.awaitLostProcess() {
 		return
 	}
-	t.Invalidate("publishing failed: %v", err)
+	t.Invalidate(cmp.Or(runrecord.CodeOf(err), runrecord.CodePublishFailed), "publishing failed: %v", err)
 	t.Aborted = true
 	t.ClientCutOff = true
 }

@@ -110,8 +110,8 @@ func TestAutoEndsByTheSizeRule(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				x.measurePhase(ctx)
-				if took := f.since(); took < tt.want || took > tt.want+2*role.PollEvery || len(x.Reasons) > 0 {
-					t.Errorf("%s, probe %v: ended after %v with reasons %q, want %v", tt.why, probe, took, x.Reasons, tt.want)
+				if took := f.since(); took < tt.want || took > tt.want+2*role.PollEvery || len(x.Findings.Reasons().Texts()) > 0 {
+					t.Errorf("%s, probe %v: ended after %v with reasons %q, want %v", tt.why, probe, took, x.Findings.Reasons().Texts(), tt.want)
 				}
 			})
 		}
@@ -148,12 +148,12 @@ func TestIdleTimeoutSaysWhatIsMissing(t *testing.T) {
 			{x.drainWarmup, "warm-up: stopped waiting for missing messages after 3s without a delivery"},
 			{x.drain, "drain: stopped waiting for 10 missing deliveries after 3s without any"},
 		} {
-			x.RunWarnings = nil
+			x.Findings = nil
 			f.start()
 			wait.phase(t.Context())
 			// The last message arrives after 900 ms.
-			if took, want := f.since(), 3900*time.Millisecond; !slices.Equal(x.RunWarnings, []string{wait.want}) || took < want || took > want+3*role.PollEvery {
-				t.Errorf("after %v: warnings %q, want %q after %v", took, x.RunWarnings, wait.want, want)
+			if took, want := f.since(), 3900*time.Millisecond; !slices.Equal(x.Findings.Warnings().Texts(), []string{wait.want}) || took < want || took > want+3*role.PollEvery {
+				t.Errorf("after %v: warnings %q, want %q after %v", took, x.Findings.Warnings().Texts(), wait.want, want)
 			}
 		}
 	})
@@ -187,8 +187,8 @@ func TestDrainGivesUp(t *testing.T) {
 			}
 			f.start()
 			x.drain(ctx)
-			if took := f.since(); took < tt.want || took > tt.want+3*role.PollEvery || strings.Join(x.Reasons, "; ") != tt.reason {
-				t.Errorf("%d messages: after %v reasons %q, want %q after %v", tt.published, took, x.Reasons, tt.reason, tt.want)
+			if took := f.since(); took < tt.want || took > tt.want+3*role.PollEvery || strings.Join(x.Findings.Reasons().Texts(), "; ") != tt.reason {
+				t.Errorf("%d messages: after %v reasons %q, want %q after %v", tt.published, took, x.Findings.Reasons().Texts(), tt.reason, tt.want)
 			}
 		})
 	}
@@ -210,8 +210,8 @@ func TestDrainKnowsTheDropsOfClients(t *testing.T) {
 		x.broker, x.measuredPublished = counting{}, &role.Published{Counts: []int64{100}}
 		f.start()
 		x.drain(t.Context())
-		if took := f.since(); took > 900*time.Millisecond+role.AskDropsEvery+2*role.PollEvery || len(x.RunWarnings) > 0 {
-			t.Errorf("drained for %v with warnings %q, want 900 ms: 90 arrived by then, and 10 were dropped", took, x.RunWarnings)
+		if took := f.since(); took > 900*time.Millisecond+role.AskDropsEvery+2*role.PollEvery || len(x.Findings.Warnings().Texts()) > 0 {
+			t.Errorf("drained for %v with warnings %q, want 900 ms: 90 arrived by then, and 10 were dropped", took, x.Findings.Warnings().Texts())
 		}
 	})
 }

@@ -188,7 +188,7 @@ func (t *trial) connectRanks(ctx context.Context) error {
 	}
 	if !t.ranks.ClientsShareClock() { // tracing needs publishers and subscribers to read the same clock
 		if t.Sizes.TraceEvery > 0 {
-			t.Warn("--trace-every %d has no effect: publishers and subscribers have different clocks", t.Sizes.TraceEvery)
+			t.Warn(runrecord.CodeNoEffect, "--trace-every %d has no effect: publishers and subscribers have different clocks", t.Sizes.TraceEvery)
 		}
 		t.Sizes.TraceEvery = -1 // trace nothing
 	}

@@ -59,7 +59,7 @@ func Run(ctx context.Context, p *plan.Plan) (*judge.Outcome, error) {
 	t.serverProfiler.End()
 	t.tearDown(ctx) // also stops whatever a failed setUp has started
 	if warning := t.serverProfiler.Finish(); warning != "" {
-		t.Warn("%s", warning)
+		t.Warn(runrecord.CodeServerUnprofiled, "%s", warning)
 	}
 
 	t.judgeEndSignal(ctx)
@@ -115,7 +115,7 @@ func newTrial(p *plan.Plan) *trial {
 func Failed(p *plan.Plan, why error) (*judge.Outcome, error) {
 	t := newTrial(p)
 	t.Aborted = true
-	t.Invalidate("no result: %v", why)
+	t.Invalidate(cmp.Or(runrecord.CodeOf(why), runrecord.CodeNoResult), "no result: %v", why)
 	out, err := t.outcome()
 	if err != nil {
 		return nil, err
@@ -160,7 +160,7 @@ func (t *trial) tearDown(ctx context.Context) {
 		t.Results.Counters = r.Server
 	}
 	if r := t.Results.Broker; r != nil && r.Crash != "" && !t.WasCutShort() {
-		t.Invalidate("%s%s", runrecord.CrashAtEnd, r.Crash)
+		t.Invalidate(runrecord.CodeCrashAtEnd, "%v", r.CrashAtEnd())
 	}
 	t.Results.Link = t.stopSide("link", t.link)
 	if t.ranks != nil {
@@ -181,7 +181,7 @@ func (t *trial) stopSide(name string, s role.Side) *role.Result {
 	defer cancel()
 	r, err := s.Stop(ctx)
 	if err != nil && !t.Aborted {
-		t.Warn("stopping the %s: %v", name, err)
+		t.Warn(runrecord.CodeCleanUp, "stopping the %s: %v", name, err)
 	}
 	return r
 }
@@ -195,7 +195,7 @@ func (t *trial) judgeEndSignal(ctx context.Context) {
 		t.interrupt()
 		return
 	}
-	t.Invalidate("%s", t.EndSignal)
+	t.Invalidate(runrecord.CodeSignalled, "%s", t.EndSignal)
 }
 
 // judgeSetupError decides whether a trial whose setup failed with err still produces a record. If
@@ -208,7 +208,7 @@ func (t *trial) judgeSetupError(ctx context.Context, err error) error {
 	var usage *cli.UsageError
 	if t.ranks != nil && !errors.As(err, &usage) {
 		// Another machine failed: treat that like a failure during the trial.
-		t.Invalidate("%v", err)
+		t.Invalidate(cmp.Or(runrecord.CodeOf(err), runrecord.CodeBenchProcessLost), "%v", err)
 		t.Aborted = true
 		return nil
 	}
@@ -219,7 +219,7 @@ func (t *trial) judgeSetupError(ctx context.Context, err error) error {
 func (t *trial) interrupt() {
 	if !t.Interrupted {
 		t.Interrupted = true
-		t.Reasons = append(t.Reasons, "interrupted")
+		t.Add(runrecord.Interruption())
 	}
 }
 
@@ -238,7 +238,7 @@ func (t *trial) startProfiles() error {
 		t.proc.Profiler = usage.NewProfiler(t.proc.Name, t.profiling)
 	}
 	if !t.Traits.OwnServer && !slices.Equal(t.Pprof, plan.Profiles{plan.ProfileCPU}) {
-		t.Warn("--pprof takes only a CPU profile of the server, because it is no process of ours")
+		t.Warn(runrecord.CodeUnobserved, "--pprof takes only a CPU profile of the server, because it is no process of ours")
 	}
 	return nil
 }

@@ -307,7 +307,7 @@ func TestFewMessagesHaveNoRate(t *testing.T) {
 
 func TestShallowLoopIsSaid(t *testing.T) {
 	s := small(workload.Case{Payload: 64 << 10, Inflight: 1000})
-	if p := resolve(t, s); len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "only 63 of 1000") {
+	if p := resolve(t, s); len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0].Text, "only 63 of 1000") {
 		t.Errorf("warnings %v, want one that says that 63 of 1000 fit", p.Warnings)
 	}
 }

@@ -173,7 +173,7 @@ func TestRefusalsOfAFullStream(t *testing.T) {
 			if i < 0 || r.Valid || !strings.Contains(r.Reasons[i], "maximum messages exceeded") {
 				t.Fatalf("reasons %q, want the server's", r.Reasons)
 			}
-			r.Reasons = slices.Delete(r.Reasons, i, i+1)
+			r.SetFindings(slices.Delete(r.Findings.Reasons(), i, i+1))
 		}
 		trialtest.MustBeComplete(t, r)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/runrecord"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -102,7 +103,7 @@ func (c *Handle) waitUntilReady(ctx context.Context, timeout time.Duration) (*ro
 	case l := <-c.ready:
 		if l.Error != nil {
 			c.dismiss()
-			return nil, &cli.UsageError{Err: errors.New(l.Error.Text), Hint: l.Error.Hint}
+			return nil, &cli.UsageError{Err: l.Error.Code.Errorf("%s", l.Error.Text), Hint: l.Error.Hint}
 		}
 		return l.Ready, nil
 	case <-c.gone:
@@ -150,7 +151,7 @@ func (c *Handle) handleLine(text []byte) {
 		c.signal = l.Signal
 		c.mu.Unlock()
 	case l.Error != nil && c.readySent: // the role failed after it became ready
-		c.setExit(errors.New(l.Error.Text))
+		c.setExit(l.Error.Code.Errorf("%s", l.Error.Text))
 	case l.Ready != nil || l.Error != nil:
 		c.readySent = true
 		c.ready <- l
@@ -270,7 +271,7 @@ func (c *Handle) KillIfHung(idleTimeout time.Duration) error {
 		c.silence = role.NewIdleWatch(hangTime)
 	}
 	if c.silence.Stalled(c.linesRead.Load()) {
-		c.broken = fmt.Errorf("the %v printed nothing for %v: it hangs, or a signal stopped it", c, hangTime)
+		c.broken = runrecord.CodeHang.Errorf("the %v printed nothing for %v: it hangs, or a signal stopped it", c, hangTime)
 		c.process.Kill()
 	}
 	return c.broken

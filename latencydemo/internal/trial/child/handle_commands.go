@@ -84,7 +84,7 @@ func (c *Handle) Ask(ctx context.Context, command string) (role.DoneLine, error)
 				continue
 			}
 			if answer.Error != "" {
-				return answer, fmt.Errorf("%v: %s", c, answer.Error)
+				return answer, answer.Code.Errorf("%v: %s", c, answer.Error)
 			}
 			return answer, nil
 		case <-ctx.Done():

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/runrecord"
 	"felix/internal/settings"
 	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/plan"
@@ -285,13 +286,13 @@ type reportedError struct{ error }
 // failToStart tells the runner why the role cannot start, and returns the error as a reportedError.
 func (r *player) failToStart(err error) error {
 	err = target.Explain(r.plan, r.name, err)
-	r.print(role.Line{Error: &role.ErrorLine{Text: err.Error(), Hint: target.HintFor(err)}})
+	r.print(role.Line{Error: &role.ErrorLine{Code: runrecord.CodeOf(err), Text: err.Error(), Hint: target.HintFor(err)}})
 	return reportedError{err}
 }
 
 // endWithError tells the runner that the role cannot go on, and ends the role.
 func (r *player) endWithError(err error) {
-	r.print(role.Line{Error: &role.ErrorLine{Text: err.Error()}})
+	r.print(role.Line{Error: &role.ErrorLine{Code: runrecord.CodeOf(err), Text: err.Error()}})
 	r.quit()
 }
 

@@ -84,7 +84,7 @@ func (r *player) answer(ctx context.Context, worker role.Side, word string, arg 
 		err = errors.New("unknown word")
 	}
 	if err != nil {
-		done.Error = err.Error()
+		done.Error, done.Code = err.Error(), runrecord.CodeOf(err)
 	}
 	r.print(role.Line{Done: &done})
 }

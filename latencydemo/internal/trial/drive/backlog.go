@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"felix/internal/runrecord"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/hist"
 	"felix/latencydemo/internal/trial/role"
@@ -45,11 +46,12 @@ func (s *subscriber) pauseWhenDue(ctx context.Context, m *member, changed func()
 }
 
 // pauseWarning returns a warning if the backlog is not known to lie in the server.
-func (s *Subscribers) pauseWarning() []string {
+func (s *Subscribers) pauseWarning() runrecord.Findings {
 	if s.pause == nil || s.subs[0].members[0].pausing != nil {
 		return nil
 	}
-	return []string{"backlog: the driver cannot pause its subscriptions, so what they prefetch counts as backlog, and is drained at once"}
+	return runrecord.CodePrefetched.Warnings(
+		"backlog: the driver cannot pause its subscriptions, so what they prefetch counts as backlog, and is drained at once")
 }
 
 // Enter makes the subscribers pause or read on. Latencies end with the pause: those after it would be times in the backlog.

@@ -3,7 +3,6 @@ package drive
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -320,7 +319,7 @@ func (l *lead) tick() {
 		l.silence += leadTick
 	}
 	if oldest := oldestLane(l.lanes); oldest >= 0 && l.silence > l.patience {
-		l.stalled = fmt.Errorf("stalled: a subscriber of stream %d received nothing for %v",
+		l.stalled = runrecord.CodeStalled.Errorf("stalled: a subscriber of stream %d received nothing for %v",
 			l.lanes[oldest].stream, l.patience)
 	}
 	l.dismissStopped()

@@ -286,7 +286,7 @@ func (s *publishers) Stop(ctx context.Context) (*role.Result, error) {
 		r.Publisher = new(counts.Since(s.atMark))
 	}
 	r.Conns = s.monitor.Timelines()
-	r.Warn = append(s.warnings, closeWarning("publishers", s.system.Close(ctx))...)
+	r.Warn = append(runrecord.CodeShortWarmup.Warnings(s.warnings...), closeWarning("publishers", s.system.Close(ctx))...)
 	r.Traces = s.tracer.Result()
 	for _, g := range s.generators {
 		r.Senders = append(r.Senders, g.sender.Result())
@@ -317,11 +317,11 @@ func (s *publishers) streamsInUse() []int {
 }
 
 // closeWarning turns an error from Close into a one-line warning. It returns nil if err is nil.
-func closeWarning(what string, err error) []string {
+func closeWarning(what string, err error) runrecord.Findings {
 	if err == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("closing the %s: %s", what, strings.ReplaceAll(err.Error(), "\n", "; "))}
+	return runrecord.Findings{runrecord.CodeCleanUp.Warning("closing the %s: %s", what, strings.ReplaceAll(err.Error(), "\n", "; "))}
 }
 
 // Conns returns the present state of the publishers' connections.

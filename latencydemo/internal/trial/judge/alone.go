@@ -23,11 +23,11 @@ func recordAlone(j *judgement, r *runrecord.Record) {
 	l, c := afterFinalRead(j, unreadStreams(j)), &r.Counts
 	c.Expected, c.Lost, c.Unaccounted, c.FinalRead = l.Expected, l.Lost, l.Unaccounted, l.FinalRead
 	if c.Lost > 0 {
-		j.Invalidate("not-stored: %d of %d %s messages lost: the server was read to its end", c.Lost, c.Expected, j.Case.Outcome())
+		j.Add(runrecord.CodeNotStored.Reason("not-stored: %d of %d %s messages lost: the server was read to its end", c.Lost, c.Expected, j.Case.Outcome()).Counting(c.Lost, c.Expected))
 	}
 	if n := c.FinalRead.Unknown; n > 0 {
-		j.Invalidate("not-checked: the final read could not look for %d of %d messages: %s",
-			n, c.Expected, cmp.Or(j.SearchFailure, "the publishers' lists of refused ones are incomplete"))
+		j.Add(runrecord.CodeNotChecked.Reason("not-checked: the final read could not look for %d of %d messages: %s",
+			n, c.Expected, cmp.Or(j.SearchFailure, "the publishers' lists of refused ones are incomplete")).Counting(n, c.Expected))
 	}
 }
 

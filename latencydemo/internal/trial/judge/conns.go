@@ -206,16 +206,16 @@ func (j *judgement) droppedByKernel(e *connEnd) (n int64, known bool) {
 func (j *judgement) warnAboutConn(e *connEnd) {
 	id := e.record.ID
 	if e.Final.NoProgress {
-		j.Warn("connection %s ended because its full packets did not arrive (MTU black hole?): "+
+		j.Warn(runrecord.CodeNetwork, "connection %s ended because its full packets did not arrive (MTU black hole?): "+
 			"try --transport-set packet_size=1200 --transport-set mtu_discovery=false", id)
 	}
 	atClient := e.Final.Role != "broker"
 	if silent := silence(&e.Timeline); silent >= minSilence && atClient {
-		j.Warn("connection %s received nothing for %v, although it sent packets: the broker or the network failed",
+		j.Warn(runrecord.CodeNetwork, "connection %s received nothing for %v, although it sent packets: the broker or the network failed",
 			id, silent.Round(100*time.Millisecond))
 	}
 	for name, n := range e.record.SendErrors {
-		j.Warn("connection %s: %d send calls failed with %s", id, n, name)
+		j.Warn(runrecord.CodeNetwork, "connection %s: %d send calls failed with %s", id, n, name)
 	}
 }
 

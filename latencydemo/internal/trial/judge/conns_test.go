@@ -134,8 +134,8 @@ func TestFailedSendCallsAreSaid(t *testing.T) {
 	})
 	r := &runrecord.Record{}
 	x.recordConnections(r, 0)
-	if want := "connection publisher/p2: 4 send calls failed with EMSGSIZE"; !slices.Equal(x.RunWarnings, []string{want}) {
-		t.Errorf("warnings %q, want %q", x.RunWarnings, want)
+	if want := "connection publisher/p2: 4 send calls failed with EMSGSIZE"; !slices.Equal(x.Findings.Warnings().Texts(), []string{want}) {
+		t.Errorf("warnings %q, want %q", x.Findings.Warnings().Texts(), want)
 	}
 	if got := connOf(t, r, "p2").SendErrors; len(got) != 1 || got["EMSGSIZE"] != 4 {
 		t.Errorf("send errors since the mark: %v, want 4 of EMSGSIZE", got)
@@ -159,10 +159,10 @@ func TestHeldBackRecord(t *testing.T) {
 	if !slices.Equal(r.Perturbed, []string{"diagnose"}) || connOf(t, r, "p1").Held != nil {
 		t.Errorf("perturbed %q, want that only p2 was diagnosed", r.Perturbed)
 	}
-	x.Diagnose, x.External, x.RunWarnings = true, &plan.External{}, nil
+	x.Diagnose, x.External, x.Findings = true, &plan.External{}, nil
 	x.recordConnections(r, 0)
-	if len(x.RunWarnings) != 1 || !strings.Contains(x.RunWarnings[0], "brokerd --set diagnose=true") {
-		t.Errorf("a broker that runs already was not diagnosed: warnings %q", x.RunWarnings)
+	if len(x.Findings.Warnings().Texts()) != 1 || !strings.Contains(x.Findings.Warnings().Texts()[0], "brokerd --set diagnose=true") {
+		t.Errorf("a broker that runs already was not diagnosed: warnings %q", x.Findings.Warnings().Texts())
 	}
 }
 
@@ -187,7 +187,7 @@ func TestPacketsThatNeverLeftAreSaid(t *testing.T) {
 		x.Machine.UDP = host.UDP{InDatagrams: n(0), OutDatagrams: n(tt.kernel), InErrors: n(0), RcvbufErrors: n(0), SndbufErrors: n(0)}
 		r := &runrecord.Record{}
 		x.recordConnections(r, 0)
-		if got := strings.Join(x.RunWarnings, "; "); got != tt.want {
+		if got := strings.Join(x.Findings.Warnings().Texts(), "; "); got != tt.want {
 			t.Errorf("%s: warnings %q, want %q", tt.why, got, tt.want)
 		}
 		if r.UDP == nil || r.UDP.SendCalls == nil || *r.UDP.SendCalls != 1000 {

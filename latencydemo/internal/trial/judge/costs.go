@@ -33,7 +33,7 @@ func (j *judgement) recordCosts(r *runrecord.Record) {
 func (j *judgement) recordProcesses(r *runrecord.Record) {
 	r.Processes = []runrecord.Process{}
 	for _, p := range j.Processes {
-		j.RunWarnings = append(j.RunWarnings, p.Warn...)
+		j.Add(p.Warn...)
 		record := processRecord(p)
 		record.Gaps = j.gapRecords(p)
 		r.Processes = append(r.Processes, record)
@@ -78,7 +78,7 @@ func (j *judgement) recordClock(r *runrecord.Record) {
 	}
 	r.Clock = &worst
 	if drift := time.Duration(worst.DriftNs); drift > time.Millisecond {
-		j.Warn("the bench's clock drifted by %v from the system's: latencies can be wrong by as much", drift)
+		j.Warn(runrecord.CodeClock, "the bench's clock drifted by %v from the system's: latencies can be wrong by as much", drift)
 	}
 }
 

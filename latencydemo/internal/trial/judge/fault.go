@@ -61,9 +61,9 @@ func (w *FaultWatch) Disturbed() bool { return w != nil && w.StruckAt != 0 && !w
 func (w *FaultWatch) Down() bool { return w != nil && w.StruckAt != 0 && w.EndedAt == 0 }
 
 // Update takes the clients' progress. If it gives up on the system, it returns why.
-func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.SubscriberProgress) (finding string) {
+func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.SubscriberProgress) runrecord.Finding {
 	if w.EndedAt == 0 {
-		return ""
+		return runrecord.Finding{}
 	}
 	if w.received == nil {
 		w.received, w.steadySince = make([]int64, len(subs)), now
@@ -98,13 +98,13 @@ func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.Subscriber
 	}
 	w.Over = w.Recovered || outOfPatience
 	if w.Recovered || !w.Over {
-		return ""
+		return runrecord.Finding{}
 	}
 	who := fmt.Sprintf("%d of %d subscribers", waiting, len(subs))
 	if stuck {
 		who = "a publisher and " + who
 	}
-	return fmt.Sprintf("not-recovered: %v after the fault, messages did not flow steadily; %s waited for %v",
+	return runrecord.CodeNotRecovered.Reason("not-recovered: %v after the fault, messages did not flow steadily; %s waited for %v",
 		time.Duration(now-w.StruckAt).Round(time.Second), who, time.Duration(now-w.roundStart).Round(time.Second))
 }
 
@@ -156,13 +156,13 @@ func recordFault(j *judgement, r *runrecord.Record, ledger measure.Ledger, first
 	r.Fault.PublishStop, r.Fault.DeliveryStop = stopOf(j.Results.Pubs), stopOf(j.Results.Subs)
 	for _, stop := range []*runrecord.Stop{r.Fault.DeliveryStop, r.Fault.PublishStop} {
 		if stop != nil && stop.ClientTimeout != "" {
-			j.Warn("client-timeout: a stop ended soon after our client gave up a request (%s): the server may have been ready before",
+			j.Warn(runrecord.CodeClientTimeout, "client-timeout: a stop ended soon after our client gave up a request (%s): the server may have been ready before",
 				stop.ClientTimeout)
 		}
 	}
 	if timer := quicTimerOf(j.Plan, r.Fault); timer != "" {
 		r.Fault.DeliveryStop.ClientTimeout = timer
-		j.Warn("client-timeout: the broker was back, but idle subscribers notice that only by a timer (--transport-set %s)", timer)
+		j.Warn(runrecord.CodeClientTimeout, "client-timeout: the broker was back, but idle subscribers notice that only by a timer (--transport-set %s)", timer)
 	}
 
 	var lines bytes.Buffer
@@ -177,7 +177,7 @@ func recordFault(j *judgement, r *runrecord.Record, ledger measure.Ledger, first
 			}
 		}
 		if !a.Listed {
-			j.Warn("%s: %s leaves out some ranges of messages, because there are too many", a.Name(), runrecord.FaultFile)
+			j.Warn(runrecord.CodeRangesLeftOut, "%s: %s leaves out some ranges of messages, because there are too many", a.Name(), runrecord.FaultFile)
 		}
 	}
 	j.faultRanges = lines.Bytes()

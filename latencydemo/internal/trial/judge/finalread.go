@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 
+	"felix/internal/runrecord"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
@@ -54,11 +55,11 @@ func judgeFinalRead(j *judgement, l measure.Ledger) {
 		return
 	}
 	if n := l.FinalRead.Stored; n > 0 {
-		j.Invalidate("not-delivered: %d of %d deliveries are stored in the server, but %s",
-			n, l.Expected, cmp.Or(j.GaveUp, "the run ended without them"))
+		j.Add(runrecord.CodeNotDelivered.Reason("not-delivered: %d of %d deliveries are stored in the server, but %s",
+			n, l.Expected, cmp.Or(j.GaveUp, "the run ended without them")).Counting(n, l.Expected))
 	}
 	if n := l.FinalRead.Unknown; n > 0 {
-		j.Invalidate("not-verified: %d of %d deliveries are missing, and the final read could not look for them: %s",
-			n, l.Expected, cmp.Or(j.SearchFailure, "the subscribers' lists of them are incomplete"))
+		j.Add(runrecord.CodeNotVerified.Reason("not-verified: %d of %d deliveries are missing, and the final read could not look for them: %s",
+			n, l.Expected, cmp.Or(j.SearchFailure, "the subscribers' lists of them are incomplete")).Counting(n, l.Expected))
 	}
 }

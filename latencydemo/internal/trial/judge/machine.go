@@ -26,7 +26,11 @@ func (j *judgement) recordBuildAndHost(r *runrecord.Record) {
 	id := j.Build
 	r.Build = buildRecord(id)
 	r.Perturbed = append(r.Perturbed, slowBuildOptions(id)...)
-	j.RunWarnings = append(j.RunWarnings, id.Warnings...)
+	code := runrecord.CodeBuild
+	if id.Source == build.SourceNone {
+		code = runrecord.CodeBuildUnknown
+	}
+	j.Add(code.Warnings(id.Warnings...)...)
 
 	r.Host = j.hostRecord(j.Facts, &j.Machine)
 	r.Host.Fingerprint = j.Machines.Fingerprint(r.Host.Fingerprint) // covers the other machines, if any
@@ -67,7 +71,7 @@ func slowBuildOptions(id build.Identity) []string {
 // hostRecord converts the observations of a machine, except its noise, to the record format. It also adds the machine's warnings
 // to the trial.
 func (j *judgement) hostRecord(facts host.Info, m *role.MachineResult) runrecord.Host {
-	j.RunWarnings = append(j.RunWarnings, m.Warn...)
+	j.Add(m.Warn...)
 	h := runrecord.Host{Fingerprint: facts.Fingerprint, WakeNs: m.WakeNs, AwakeBy: optional.NonZero(m.AwakeBy)}
 	h.Facts, _ = json.Marshal(facts) // cannot fail: plain data
 	return h
@@ -115,7 +119,7 @@ func (j *judgement) recordNoise(r *runrecord.Record, processes []role.ProcessRes
 		return
 	}
 	local := slices.DeleteFunc(slices.Clone(processes), func(p role.ProcessResult) bool { return p.Elsewhere })
-	r.Host.Noise = j.noiseOf("the machine", otherPrograms(j.Machine.Noise, local))
+	r.Host.Noise = j.noiseOf(runrecord.CodeNoise, "the machine", otherPrograms(j.Machine.Noise, local))
 }
 
 // otherPrograms returns the part of a machine's load that is noise: what ran on the CPUs of the trial, apart from
@@ -163,15 +167,15 @@ func onlyLeads(process string) bool {
 }
 
 // noiseOf returns the record of a machine's noise, and warns if the machine was not quiet.
-func (j *judgement) noiseOf(machine string, n host.Noise) *runrecord.Noise {
+func (j *judgement) noiseOf(code runrecord.Code, machine string, n host.Noise) *runrecord.Noise {
 	if n.Grade == nil {
-		j.Warn("it is unknown how much other programs used %s: %s", machine, n.Unavailable)
+		j.Warn(runrecord.CodeNoiseUnknown, "it is unknown how much other programs used %s: %s", machine, n.Unavailable)
 		return nil
 	}
 	if *n.Grade != host.Quiet {
 		othersPercent := *n.OthersCPU * 100
 		stealPercent := *n.Steal * 100
-		j.Warn("%s was %s: other programs used %.0f %% of its CPU time, and other virtual machines %.0f %%",
+		j.Warn(code, "%s was %s: other programs used %.0f %% of its CPU time, and other virtual machines %.0f %%",
 			machine, *n.Grade, othersPercent, stealPercent)
 	}
 	return &runrecord.Noise{
@@ -188,7 +192,7 @@ func (j *judgement) throttlingOf(machine string, th *host.Throttling) *runrecord
 		return nil
 	}
 	if th.Periods > 0 {
-		j.Warn("%s was throttled: its cgroup reached the limit of %.3g CPUs in %s, and threads waited for %v; "+
+		j.Warn(runrecord.CodeThrottled, "%s was throttled: its cgroup reached the limit of %.3g CPUs in %s, and threads waited for %v; "+
 			"raise the limit, or use a cpuset instead",
 			machine, th.LimitCores, phrase.Count(th.Periods, "period"), time.Duration(th.Ns).Round(time.Microsecond))
 	}
@@ -237,7 +241,7 @@ func (j *judgement) invalidateIfSuspended(processes []role.ProcessResult) {
 	}
 	if len(suspended) > 0 {
 		j.suspended = true
-		j.Invalidate("suspended: a process did not run for a while: %s", strings.Join(suspended, ", "))
+		j.Invalidate(runrecord.CodeSuspended, "suspended: a process did not run for a while: %s", strings.Join(suspended, ", "))
 	}
 }
 
@@ -261,8 +265,8 @@ func (j *judgement) warnAboutPauses(processes []role.ProcessResult) {
 		}
 	}
 	if pauses > 0 {
-		j.Warn("%d pauses in which a process did not run for %v or more; the longest: %s for %v",
-			pauses, pause.MinGap, longestProcess, roundToMillis(longestNs))
+		j.Add(runrecord.CodePauses.Warning("%d pauses in which a process did not run for %v or more; the longest: %s for %v",
+			pauses, pause.MinGap, longestProcess, roundToMillis(longestNs)).Counting(int64(pauses), 0))
 	}
 }
 
@@ -334,7 +338,7 @@ func (j *judgement) machineRecord(h cluster.Host, process string) runrecord.Mach
 	m.Host = j.hostRecord(result.Facts, result)
 	if j.ReachedMeasuring() {
 		m.UDP = udpRecord(result.UDP)
-		m.Noise = j.noiseOf(h.Name, otherPrograms(result.Noise, j.processesOn(h)))
+		m.Noise = j.noiseOf(runrecord.CodeRemoteNoise, h.Name, otherPrograms(result.Noise, j.processesOn(h)))
 		m.Throttling = j.throttlingOf(h.Name, result.Throttling)
 	}
 	return m
@@ -386,12 +390,12 @@ func (j *judgement) removeTimesAcrossClocks(r *runrecord.Record) {
 	case isEcho:
 		// No warning, because the round-trip times are the result.
 	case known:
-		j.Warn("no one-way times: publishers and subscribers run on different machines, "+
+		j.Warn(runrecord.CodeClock, "no one-way times: publishers and subscribers run on different machines, "+
 			"whose clocks are compared to within %v. "+
 			"That is more than 10 %% of the median. Run them on one machine to measure latency",
 			time.Duration(errorNs).Round(time.Microsecond))
 	default:
-		j.Warn("no one-way times: the clocks of the machines could not be compared after the run")
+		j.Warn(runrecord.CodeClock, "no one-way times: the clocks of the machines could not be compared after the run")
 	}
 }
 

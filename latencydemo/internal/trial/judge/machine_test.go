@@ -60,7 +60,7 @@ func TestThrottlingIsReported(t *testing.T) {
 		if !reflect.DeepEqual((*host.Throttling)(r.Host.Throttling), tt.throttling) {
 			t.Errorf("recorded %+v, want %+v", r.Host.Throttling, tt.throttling)
 		}
-		if got := strings.Join(x.RunWarnings, "\n"); !strings.Contains(got, tt.warning) || (got == "") != (tt.warning == "") {
+		if got := strings.Join(x.Findings.Warnings().Texts(), "\n"); !strings.Contains(got, tt.warning) || (got == "") != (tt.warning == "") {
 			t.Errorf("%+v: warnings %q, want %q", tt.throttling, got, tt.warning)
 		}
 	}
@@ -74,7 +74,7 @@ func TestExternalBrokerIsNoNoise(t *testing.T) {
 	var r runrecord.Record
 	x.recordNoise(&r, []role.ProcessResult{broker})
 	if n := r.Host.Noise; n == nil || n.Grade != string(host.Quiet) {
-		t.Errorf("noise %+v, warnings %q; want a quiet machine", n, x.RunWarnings)
+		t.Errorf("noise %+v, warnings %q; want a quiet machine", n, x.Findings.Warnings().Texts())
 	}
 }
 
@@ -94,8 +94,8 @@ func TestWhichGapsMakeARunInvalid(t *testing.T) {
 		x.Processes = []role.ProcessResult{{Name: "subscriber", Gaps: []role.GapLine{tt.gap}}}
 		x.judgeGaps()
 		names := func(texts []string) bool { return len(texts) == 1 && strings.Contains(texts[0], "subscriber for ") }
-		if names(x.Reasons) != tt.invalid || names(x.RunWarnings) != tt.warned {
-			t.Errorf("%s: reasons %q, warnings %q; want a reason: %v, a warning: %v", tt.name, x.Reasons, x.RunWarnings, tt.invalid, tt.warned)
+		if names(x.Findings.Reasons().Texts()) != tt.invalid || names(x.Findings.Warnings().Texts()) != tt.warned {
+			t.Errorf("%s: reasons %q, warnings %q; want a reason: %v, a warning: %v", tt.name, x.Findings.Reasons().Texts(), x.Findings.Warnings().Texts(), tt.invalid, tt.warned)
 		}
 	}
 }

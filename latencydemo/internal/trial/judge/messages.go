@@ -26,7 +26,7 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	received := measured(receivers)
 	merged, err := measure.Merge(senders, received)
 	if err != nil {
-		j.Invalidate("the results of the processes do not fit together: %v", err)
+		j.Invalidate(runrecord.CodeBenchFailed, "the results of the processes do not fit together: %v", err)
 		return nil
 	}
 	judgeRefusals(j, &merged)
@@ -37,7 +37,7 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	ledger.AtLeastOnce = j.Plan.Promise().Delivery == runrecord.AtLeastOnce
 	ledger.Acknowledged = j.Case.Acks != workload.AcksNone && j.Plan.Promise().Ack != runrecord.AckNone
 	ledger.MayLose = j.struck() && mayLoseToFault(&j.Case, j.Plan.Promise())
-	j.Reasons = append(j.Reasons, ledger.Faults(j.PromisesLossless())...)
+	j.Add(ledger.Faults(j.PromisesLossless())...)
 	judgeFinalRead(j, ledger)
 
 	r.Counts = countsRecord(merged, ledger)
@@ -49,7 +49,7 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	j.recordLatency(r, merged)
 	recordIntervals(r, merged.Series(maxIntervals))
 	if merged.Delivered == 0 {
-		j.Invalidate("nothing was %s", j.Case.Outcome())
+		j.Invalidate(runrecord.CodeNothingArrived, "nothing was %s", j.Case.Outcome())
 	}
 	j.judgeOpenLoop(r, merged)
 	j.warnAboutFigures(r, merged.Window)
@@ -79,17 +79,17 @@ func recordIntervals(r *runrecord.Record, series []measure.Interval) {
 // warnAboutFigures warns about conditions that could mislead a reader of the results.
 func (j *judgement) warnAboutFigures(r *runrecord.Record, w measure.Window) {
 	if r.Counts.Lost > 0 && r.Counts.Expected > 0 && r.Fault == nil {
-		j.Warn("latencies cover only delivered messages: %.1f %% of the expected deliveries were lost",
-			100*float64(r.Counts.Lost)/float64(r.Counts.Expected))
+		j.Add(runrecord.CodeSurvivorsOnly.Warning("latencies cover only delivered messages: %.1f %% of the expected deliveries were lost",
+			100*float64(r.Counts.Lost)/float64(r.Counts.Expected)).Counting(r.Counts.Lost, r.Counts.Expected))
 	}
 	lasted := time.Duration(max(w.LastPublishAt, w.LastDeliveryAt) - w.FirstPublishAt)
 	for _, s := range j.Case.Stall { // deliberate subscriber pauses
 		if s.At >= lasted {
-			j.Warn("--stall %v had no effect: the run was over %v after its first publish", s, lasted.Round(time.Millisecond))
+			j.Warn(runrecord.CodeNoEffect, "--stall %v had no effect: the run was over %v after its first publish", s, lasted.Round(time.Millisecond))
 		}
 	}
 	if r.Counts.LateWarmup > 0 {
-		j.Warn("%d warm-up deliveries arrived after the measurement had begun", r.Counts.LateWarmup)
+		j.Add(runrecord.CodeLateWarmup.Warning("%d warm-up deliveries arrived after the measurement had begun", r.Counts.LateWarmup).Counting(r.Counts.LateWarmup, 0))
 	}
 }
 
@@ -137,7 +137,7 @@ func (j *judgement) subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
 		}
 		if excess := len(a.Missing) - maxMissingRanges; excess > 0 {
 			if !j.struck() { // otherwise a file has them
-				j.Warn("%s: the record leaves out %d more ranges of missing messages", a.Name(), excess)
+				j.Warn(runrecord.CodeRangesLeftOut, "%s: the record leaves out %d more ranges of missing messages", a.Name(), excess)
 			}
 			a.Missing = a.Missing[:maxMissingRanges]
 		}
@@ -301,7 +301,7 @@ func (j *judgement) senderResults(receivers []role.ReceiverResult) []measure.Sen
 	if j.Results.Pubs != nil {
 		return j.Results.Pubs.Senders
 	}
-	j.Warn("the publishers' process is gone: only messages that reached a subscriber are counted as published")
+	j.Warn(runrecord.CodeUnobserved, "the publishers' process is gone: only messages that reached a subscriber are counted as published")
 	var senders []measure.SenderResult
 	for publisher, perStream := range j.publishedAtLeast(receivers) {
 		senders = append(senders, j.reconstructSender(publisher, perStream))
@@ -353,7 +353,7 @@ func (j *judgement) tenantRecords(senders []measure.SenderResult, ledger measure
 	for i, tenant := range j.Case.Tenants {
 		record, err := j.tenantRecord(tenant, j.sendersOfTenant(i, senders), j.accountsOfTenant(i, ledger))
 		if err != nil {
-			j.Invalidate("tenant %s: %v", tenant.Name, err)
+			j.Invalidate(runrecord.CodeBenchFailed, "tenant %s: %v", tenant.Name, err)
 			continue
 		}
 		records = append(records, record)

@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"fmt"
 	"net/netip"
 	"time"
 
@@ -59,9 +58,7 @@ type Observed struct {
 	Processes []role.ProcessResult // the runner first
 	Profiles  map[string][]byte    // by file name
 
-	// What the runner has found already.
-	Reasons     []string // why the result is invalid
-	RunWarnings []string // in addition to those of the plan
+	Findings runrecord.Findings // what the runner has found already, in addition to the warnings of the plan
 }
 
 // results holds the final reports of the sides.
@@ -73,13 +70,16 @@ type results struct {
 func (o *Observed) ReachedMeasuring() bool { return o.MeasureStart != 0 }
 
 // Invalidate marks the result of the trial as untrustworthy, for the given reason. It does not end the trial.
-func (o *Observed) Invalidate(format string, args ...any) {
-	o.Reasons = append(o.Reasons, fmt.Sprintf(format, args...))
+func (o *Observed) Invalidate(code runrecord.Code, format string, args ...any) {
+	o.Add(code.Reason(format, args...))
 }
 
-func (o *Observed) Warn(format string, args ...any) {
-	o.RunWarnings = append(o.RunWarnings, fmt.Sprintf(format, args...))
+func (o *Observed) Warn(code runrecord.Code, format string, args ...any) {
+	o.Add(code.Warning(format, args...))
 }
+
+// Add takes reasons and warnings alike.
+func (o *Observed) Add(found ...runrecord.Finding) { o.Findings = append(o.Findings, found...) }
 
 // WasCutShort reports whether the user, a failure or a signal to a child process has ended the trial.
 func (o *Observed) WasCutShort() bool {

@@ -41,7 +41,7 @@ func TestCapacityOfComputedRamps(t *testing.T) {
 		x.recordCapacity(r, series)
 		x.judgeCapacity(r, r.Host.Noise)
 
-		got, reasons := runrecord.CapacityMsgsPerSec.Value(r), strings.Join(x.Reasons, "; ")
+		got, reasons := runrecord.CapacityMsgsPerSec.Value(r), strings.Join(x.Findings.Reasons().Texts(), "; ")
 		if tt.reason == "" && (reasons != "" || !(math.Abs(got/tt.want-1) < 0.1)) {
 			t.Errorf("%s: capacity %.0f, reasons %q; want a valid %.0f", tt.name, got, reasons, tt.want)
 		}
@@ -66,8 +66,8 @@ func TestWhenARampIsGeneratorBound(t *testing.T) {
 		for i, n := range tt.published {
 			late = append(late, measure.Interval{AtNs: int64(i+1) * int64(100*time.Millisecond), Published: n})
 		}
-		if x.judgeRamp(late); (len(x.Reasons) > 0) != tt.tooSlow {
-			t.Errorf("%v: reasons %q", tt.published, x.Reasons)
+		if x.judgeRamp(late); (len(x.Findings.Reasons().Texts()) > 0) != tt.tooSlow {
+			t.Errorf("%v: reasons %q", tt.published, x.Findings.Reasons().Texts())
 		}
 	}
 }
@@ -100,8 +100,8 @@ func TestBacklogAtTheCapNamesTheCap(t *testing.T) {
 	tr := &judgement{Plan: resolved(t, workload.Case{Batch: 64, Publishers: 8, PubConns: 4, PubStreamsPerConn: 2, Sharding: workload.ShardingRR})}
 	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 96e6, PeakBacklogBytes: 80e6, WindowNs: 3e9}}
 	tr.judgeSize(r, tr.Sizing(nil), workload.DefaultMaxDeliveries)
-	if len(tr.Reasons) != 1 || !strings.HasSuffix(tr.Reasons[0], "after 3000000 deliveries: raise --max-deliveries") {
-		t.Errorf("reasons %q, want one that names the cap", tr.Reasons)
+	if len(tr.Findings.Reasons().Texts()) != 1 || !strings.HasSuffix(tr.Findings.Reasons().Texts()[0], "after 3000000 deliveries: raise --max-deliveries") {
+		t.Errorf("reasons %q, want one that names the cap", tr.Findings.Reasons().Texts())
 	}
 }
 
@@ -154,10 +154,10 @@ func TestOpenLoopIntoQueues(t *testing.T) {
 		}
 		rates := runrecord.Rates{WindowNs: int64(tt.window), PublishedMsgsPerSec: new(messages / tt.publishing.Seconds())}
 		x.judgeOpenLoop(&runrecord.Record{Rates: rates}, m)
-		reason, _, _ := strings.Cut(strings.Join(x.Reasons, ""), ":")
-		warning, _, _ := strings.Cut(strings.Join(x.RunWarnings, ""), ":")
+		reason, _, _ := strings.Cut(strings.Join(x.Findings.Reasons().Texts(), ""), ":")
+		warning, _, _ := strings.Cut(strings.Join(x.Findings.Warnings().Texts(), ""), ":")
 		if reason != tt.reason || warning != tt.warning {
-			t.Errorf("%s: reasons %q, warnings %q; want %q and %q", tt.name, x.Reasons, x.RunWarnings, tt.reason, tt.warning)
+			t.Errorf("%s: reasons %q, warnings %q; want %q and %q", tt.name, x.Findings.Reasons().Texts(), x.Findings.Warnings().Texts(), tt.reason, tt.warning)
 		}
 	}
 }
@@ -169,7 +169,7 @@ func TestClimbDuringTheMeasurement(t *testing.T) {
 	} {
 		x := &judgement{}
 		x.judgeTrend(rates, 2*time.Second)
-		if got := strings.Join(x.RunWarnings, ""); !strings.Contains(got, want) || want == "" && got != "" {
+		if got := strings.Join(x.Findings.Warnings().Texts(), ""); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%v: warning %q, want %q", rates, got, want)
 		}
 	}

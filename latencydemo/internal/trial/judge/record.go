@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/internal/workload"
@@ -20,8 +19,7 @@ import (
 // Record returns the record of a trial, which says what was measured and whether the result is valid, and the files that
 // go with it. It depends only on its arguments, and changes neither.
 func Record(p *plan.Plan, o Observed) (*Outcome, error) {
-	o.Reasons = slices.Clone(o.Reasons)
-	o.RunWarnings = slices.Concat(p.Warnings, o.RunWarnings)
+	o.Findings = slices.Concat(p.Warnings, o.Findings)
 	j := &judgement{Plan: p, Observed: o}
 	r, merged := j.record()
 	j.recordVerdict(r)
@@ -61,8 +59,8 @@ func (j *judgement) record() (*runrecord.Record, *measure.Merged) {
 // recordMeasurePhase records counts, rates and latencies. It returns the merged measurements, or nil if there are none.
 func (j *judgement) recordMeasurePhase(r *runrecord.Record) *measure.Merged {
 	if !j.ReachedMeasuring() {
-		if len(j.Reasons) == 0 {
-			j.Invalidate("nothing was measured")
+		if len(j.Findings.Reasons()) == 0 {
+			j.Invalidate(runrecord.CodeBenchFailed, "nothing was measured")
 		}
 		return nil
 	}
@@ -116,12 +114,10 @@ func (j *judgement) newRecord() *runrecord.Record {
 func (j *judgement) recordVerdict(r *runrecord.Record) {
 	for _, side := range []*role.Result{j.Results.Broker, j.Results.Subs, j.Results.Pubs, j.Results.Link} {
 		if side != nil {
-			j.RunWarnings = append(j.RunWarnings, side.Warn...)
+			j.Add(side.Warn...)
 		}
 	}
-	r.Reasons = phrase.Distinct(j.Reasons)
-	r.Warnings = phrase.Distinct(j.RunWarnings)
-	r.Valid = len(r.Reasons) == 0
+	r.SetFindings(j.Findings)
 
 	// A system that disconnects its clients is a result, not a failure.
 	cutOffBySystem := j.ClientCutOff && j.ReachedMeasuring()
@@ -130,7 +126,7 @@ func (j *judgement) recordVerdict(r *runrecord.Record) {
 	if failed || signalled || j.suspended {
 		r.Error = new(strings.Join(r.Reasons, "; "))
 	}
-	if r.Cause, _ = r.Why(); r.Cause.IsFault() && j.Results.Broker != nil {
+	if r.HasFault() && j.Results.Broker != nil {
 		r.ServerOutput = j.Results.Broker.Printed
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/internal/host"
+	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/plan"
@@ -70,9 +71,13 @@ func TestRulesOfValidity(t *testing.T) {
 		{why: "the rate is kept, but late", c: open, behind: 15 * time.Microsecond, reason: "generator-bound: half of the messages"},
 		{why: "never began", c: open, reason: "nothing was measured", edit: func(o *Observed) { *o = Observed{} }},
 		{why: "a process died", c: open, reason: "it died", failed: true,
-			edit: func(o *Observed) { o.Aborted, o.Reasons = true, []string{"it died"} }},
+			edit: func(o *Observed) {
+				o.Aborted, o.Findings = true, runrecord.Findings{runrecord.CodeCrash.Reason("it died")}
+			}},
 		{why: "the system disconnected a client", c: open, reason: "too slow",
-			edit: func(o *Observed) { o.Aborted, o.ClientCutOff, o.Reasons = true, true, []string{"too slow"} }},
+			edit: func(o *Observed) {
+				o.Aborted, o.ClientCutOff, o.Findings = true, true, runrecord.Findings{runrecord.CodeSubscriberEnded.Reason("too slow")}
+			}},
 	} {
 		p, o := resolved(t, tt.c), ran(t, 1000, ms, tt.behind)
 		p.Sizes.TraceEvery = -1

@@ -20,11 +20,11 @@ func judgeRefusals(j *judgement, m *measure.Merged) {
 		return
 	}
 	if n := runrecord.OfAllCauses(m.Refused); n > 0 {
-		j.Invalidate("refused: the server did not accept %d of %d messages: %s; --overload allows that",
-			n, m.Offered, commonestCause(m.Refused))
+		j.Add(runrecord.CodeRefused.Reason("refused: the server did not accept %d of %d messages: %s; --overload allows that",
+			n, m.Offered, commonestCause(m.Refused)).Counting(n, int64(m.Offered)))
 	}
 	if n := runrecord.OfAllCauses(m.Failed); n > 0 && !j.WasCutShort() { // or the end of the trial may be the cause
-		j.Invalidate("unconfirmed: the publishers gave up on %d of %d messages: %s", n, m.Offered, commonestCause(m.Failed))
+		j.Add(runrecord.CodeUnconfirmed.Reason("unconfirmed: the publishers gave up on %d of %d messages: %s", n, m.Offered, commonestCause(m.Failed)).Counting(n, int64(m.Offered)))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
 )
@@ -32,7 +33,7 @@ func TestRefusals(t *testing.T) {
 		{why: "in doubt", c: open, failed: counts{"timeout": 3},
 			reason: "unconfirmed: the publishers gave up on 3 of 1000 messages: timeout"},
 		{why: "in doubt because it was interrupted", c: open, failed: counts{"interrupted": 3}, reason: "interrupted",
-			edit: func(o *Observed) { o.Interrupted, o.Reasons = true, []string{"interrupted"} }},
+			edit: func(o *Observed) { o.Interrupted, o.Findings = true, runrecord.Findings{runrecord.Interruption()} }},
 		{why: "overload", c: workload.Case{Rate: 1000, Overload: true}, refused: most, failed: counts{"timeout": 3}},
 		{why: "a policy that drops", c: workload.Case{Rate: 1000, Policy: workload.PolicyProduction}, refused: most},
 		{why: "a fault", c: open, refused: most, edit: func(o *Observed) { o.Fault = &FaultWatch{StruckAt: 1} }},

@@ -34,7 +34,7 @@ func (j *judgement) recordStages(r *runrecord.Record, merged *measure.Merged) {
 		return
 	}
 	if id, found := repeatedSubscription(j.Results.Subs.Receivers); found {
-		j.Warn("stages: several subscriptions have the id %d: their deliveries cannot be told apart", id)
+		j.Warn(runrecord.CodeStages, "stages: several subscriptions have the id %d: their deliveries cannot be told apart", id)
 		return
 	}
 
@@ -45,15 +45,15 @@ func (j *judgement) recordStages(r *runrecord.Record, merged *measure.Merged) {
 	r.Stages = summary.Stages
 	r.Traces = tracesRecord(summary, finalEvery, doubts)
 
-	j.RunWarnings = append(j.RunWarnings, doubts...)
+	j.Add(runrecord.CodeStages.Warnings(doubts...)...)
 	for _, stage := range summary.Missing() {
-		j.Invalidate("stages: none of %d traced deliveries has %q: a trace is missing", summary.Deliveries, stage)
+		j.Invalidate(runrecord.CodeTraceMissing, "stages: none of %d traced deliveries has %q: a trace is missing", summary.Deliveries, stage)
 	}
 	if summary.Deliveries == 0 && merged.Delivered > 0 {
-		j.Warn("stages: none of the traced messages was delivered")
+		j.Warn(runrecord.CodeStages, "stages: none of the traced messages was delivered")
 	}
 	if lostEvents > 0 {
-		j.Warn("stages: %d events were lost, because the buffer for traces was full", lostEvents)
+		j.Warn(runrecord.CodeStages, "stages: %d events were lost, because the buffer for traces was full", lostEvents)
 	}
 }
 

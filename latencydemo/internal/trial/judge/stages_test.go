@@ -38,8 +38,8 @@ func TestARunWithoutADeclaredStageIsInvalid(t *testing.T) {
 	}}}
 	var r runrecord.Record
 	tr.recordStages(&r, &measure.Merged{EndToEnd: recv.Result().EndToEnd, Delivered: 1})
-	if want := "stages: none of 1 traced deliveries has \"broker ingress\": a trace is missing"; !slices.Contains(tr.Reasons, want) || len(tr.Reasons) != 5 {
-		t.Errorf("reasons %q, want the broker's three and both networks, as in %q", tr.Reasons, want)
+	if want := "stages: none of 1 traced deliveries has \"broker ingress\": a trace is missing"; !slices.Contains(tr.Findings.Reasons().Texts(), want) || len(tr.Findings.Reasons().Texts()) != 5 {
+		t.Errorf("reasons %q, want the broker's three and both networks, as in %q", tr.Findings.Reasons().Texts(), want)
 	}
 	if len(r.Stages) != 8 || r.Stages[3].N != 0 || r.Stages[3].MeanNs != nil || r.Traces.Reconciled || r.Traces.Whole != 0 {
 		t.Errorf("stages %+v, traces %+v, want nothing of the broker", r.Stages, r.Traces)
@@ -47,10 +47,10 @@ func TestARunWithoutADeclaredStageIsInvalid(t *testing.T) {
 
 	// If two subscriptions have the same id, the stages must be left out with a warning. Two connections to an
 	// external broker may have such subscriptions.
-	tr.Reasons, r = nil, runrecord.Record{}
+	tr.Findings, r = nil, runrecord.Record{}
 	tr.Results.Subs.Receivers = append(tr.Results.Subs.Receivers, role.ReceiverResult{Subscription: 1})
 	tr.recordStages(&r, &measure.Merged{EndToEnd: recv.Result().EndToEnd, Delivered: 1})
-	if len(r.Stages) > 0 || r.Traces != nil || len(tr.Reasons) > 0 || len(tr.RunWarnings) == 0 {
-		t.Errorf("stages %+v, reasons %q, warnings %q; want a warning alone", r.Stages, tr.Reasons, tr.RunWarnings)
+	if len(r.Stages) > 0 || r.Traces != nil || len(tr.Findings.Reasons().Texts()) > 0 || len(tr.Findings.Warnings().Texts()) == 0 {
+		t.Errorf("stages %+v, reasons %q, warnings %q; want a warning alone", r.Stages, tr.Findings.Reasons().Texts(), tr.Findings.Warnings().Texts())
 	}
 }

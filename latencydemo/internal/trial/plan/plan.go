@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -55,7 +56,7 @@ type Plan struct {
 	Client      settings.Client
 	Transport   settings.Transport // the clients' transport; see BrokerTransport for the listening end
 	Lossless    runrecord.Lossless // whether messages may be dropped
-	Warnings    []string
+	Warnings    runrecord.Findings
 	// The system under test. Package target fills in both.
 	Traits      Traits
 	Description Description
@@ -139,11 +140,10 @@ func (p *Plan) Complete() error {
 	if err := p.loadSettings(); err != nil {
 		return err
 	}
-	for _, text := range []string{p.Sizes.Canary.warning(), p.inflightWarning(), p.windowWarning(), p.idleNodesWarning(), p.placeholderWarning()} {
-		if text != "" {
-			p.Warnings = append(p.Warnings, text)
-		}
-	}
+	p.Warnings = slices.Concat(p.Warnings,
+		runrecord.CodeCanary.Warnings(p.Sizes.Canary.warning()),
+		runrecord.CodeSmallWindow.Warnings(p.inflightWarning(), p.windowWarning()),
+		runrecord.CodeNoEffect.Warnings(p.idleNodesWarning(), p.placeholderWarning()))
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/optional"
 	"felix/internal/phrase"
+	"felix/internal/runrecord"
 	"felix/internal/wire"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -188,16 +189,18 @@ type ReadyLine struct {
 
 // DoneLine reports that the command Word has ended.
 type DoneLine struct {
-	Word      string        `json:"word"`
-	Error     string        `json:"error,omitempty"`
-	Published *Published    `json:"published,omitempty"` // answers warmup and measure
-	Counters  *ServerCounts `json:"counters,omitempty"`
+	Word      string         `json:"word"`
+	Error     string         `json:"error,omitempty"`
+	Code      runrecord.Code `json:"code,omitzero"`       // of Error, if it has one
+	Published *Published     `json:"published,omitempty"` // answers warmup and measure
+	Counters  *ServerCounts  `json:"counters,omitempty"`
 }
 
 // ErrorLine holds an error and advice for the user, which may be empty.
 type ErrorLine struct {
-	Text string `json:"text"`
-	Hint string `json:"hint"`
+	Code runrecord.Code `json:"code,omitzero"`
+	Text string         `json:"text"`
+	Hint string         `json:"hint"`
 }
 
 // Published counts the messages that the publishers of one process handed to the client during the

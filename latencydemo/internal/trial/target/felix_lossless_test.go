@@ -60,7 +60,7 @@ func TestPoliciesAreWhatTheyAreCalled(t *testing.T) {
 			t.Fatal(err)
 		}
 		const text = "not lossless: unacked publishes can be dropped at checkpoint 4; set pub_ingress_wait"
-		if p.Lossless != tt.want || slices.Contains(p.Warnings, text) != tt.warn {
+		if p.Lossless != tt.want || slices.Contains(p.Warnings.Texts(), text) != tt.warn {
 			t.Errorf("%s: %s, warnings %q, want %s and the warning %v", tt.why, p.Lossless, p.Warnings, tt.want, tt.warn)
 		}
 		if p.Client.ClientSubQueuePolicy != "block" {

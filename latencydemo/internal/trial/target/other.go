@@ -362,8 +362,8 @@ func (s *runningServer) Stop(ctx context.Context) (*role.Result, error) {
 	const noHint = ""
 	r := &role.Result{Server: counts, Process: s.process.Result(noHint)}
 	if s.dropsUnknown != nil {
-		r.Warn = append(r.Warn, fmt.Sprintf("the server's drops are unknown: %v", s.dropsUnknown))
+		r.Warn = append(r.Warn, runrecord.CodeUnobserved.Warning("the server's drops are unknown: %v", s.dropsUnknown))
 	}
-	r.Warn = append(r.Warn, s.cleanUp(ctx)...)
+	r.Warn = append(r.Warn, runrecord.CodeCleanUp.Warnings(s.cleanUp(ctx)...)...)
 	return r, err
 }

@@ -11,7 +11,6 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/runrecord"
-	"felix/internal/subprocess"
 	"felix/internal/wire"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
@@ -42,7 +41,7 @@ func Hold(ctx context.Context, p *plan.Plan, stdout io.Writer) error {
 		server, _ = side.(*serverProcess)
 		return side, ready, err
 	}
-	_, a, err := o.Start(ctx, Runner{StartChild: startHere, Warn: func(string, ...any) {}}) // each trial has the warnings
+	_, a, err := o.Start(ctx, Runner{StartChild: startHere, Warn: func(runrecord.Code, string, ...any) {}}) // each trial has the warnings
 	if server == nil {
 		return err
 	}
@@ -60,9 +59,9 @@ func Hold(ctx context.Context, p *plan.Plan, stdout io.Writer) error {
 	r, stopErr := server.Stop(stopCtx)
 	if err == nil && r.Crash != "" {
 		server.printOutput()
-		err = errors.New(runrecord.CrashAtEnd + r.Crash)
+		err = r.CrashAtEnd()
 	}
-	return cmp.Or(subprocess.LeftRunningError(r.Warn...), err, stopErr)
+	return cmp.Or(r.Warn.LeftRunning(), err, stopErr)
 }
 
 // useHeldServer is Start for a server that another process holds.

@@ -83,7 +83,7 @@ func (o *otherSystem) adoptFacts(runner Runner, a *role.Access, p *role.Prepared
 	a.Prepared = p
 	o.describe()
 	for _, warning := range slices.Concat(p.Facts.Warnings, o.contradictions()) {
-		runner.Warn("%s", warning)
+		runner.Warn(runrecord.CodeServerSetting, "%s", warning)
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func startServerProcess(
 	if err != nil {
 		r, _ := s.Stop(ctx) // the first error is the informative one
 		if r != nil {
-			err = cmp.Or(subprocess.LeftRunningError(r.Warn...), err)
+			err = cmp.Or(r.Warn.LeftRunning(), err)
 		}
 		return nil, err
 	}
@@ -413,10 +413,10 @@ func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 		s.kept.Stop(serverStopTimeout)
 		if killedOnPurpose := s.killed != nil && s.killed.Load(); !killedOnPurpose && (endedFirst || s.crashed()) {
 			r.Crash, r.Printed = s.howEnded(), s.lastOutput()
-			r.Warn = append(r.Warn, runrecord.LastLinesWarning+strings.Join(s.lastLines(), " | "))
+			r.Warn = append(r.Warn, runrecord.CodeServerOutput.Warning("the last lines that the server printed: %s", strings.Join(s.lastLines(), " | ")))
 		}
 		if left := s.leftOver(); left != "" {
-			r.Warn = append(r.Warn, subprocess.LeftRunning+left)
+			r.Warn = append(r.Warn, runrecord.CodeLeftRunning.Warning("the server was left running: %s", left))
 		}
 	}
 	for _, reservation := range s.reservations {

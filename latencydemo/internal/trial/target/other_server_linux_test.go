@@ -54,7 +54,7 @@ func TestLastLinesOfAServerWithAChild(t *testing.T) {
 	}
 	<-s.kept.Exited
 	r, err := s.Stop(t.Context())
-	if err != nil || r == nil || !strings.Contains(strings.Join(r.Warn, "\n"), "the cause") {
+	if err != nil || r == nil || !strings.Contains(strings.Join(r.Warn.Texts(), "\n"), "the cause") {
 		t.Errorf("stop = %+v, %v; want a warning with the last lines", r, err)
 	}
 }

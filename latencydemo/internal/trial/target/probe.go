@@ -139,7 +139,7 @@ func (r *localRelay) Stop(context.Context) (*role.Result, error) {
 	result := &role.Result{Relay: &stats, Conns: r.monitor.Timelines()}
 	if stats.UnheardMsgs > 0 {
 		result.Warn = append(result.Warn,
-			fmt.Sprintf("relay: %d deliveries were lost because their subscriber was missing", stats.UnheardMsgs))
+			runrecord.CodeSurvivorsOnly.Warning("relay: %d deliveries were lost because their subscriber was missing", stats.UnheardMsgs))
 	}
 	return result, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"felix/client"
+	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -36,7 +37,7 @@ type Runner struct {
 	TCPLink *role.ReadyLine // the addresses of the simulated network if it carries TCP, otherwise nil
 	// StartChild starts a process for the named role, which calls Target.Serve with doc.
 	StartChild func(ctx context.Context, name string, doc role.Doc) (role.BrokerSide, *role.ReadyLine, error)
-	Warn       func(format string, args ...any)
+	Warn       func(code runrecord.Code, format string, args ...any)
 }
 
 // For chooses the system under test of p, and sets p.Traits. No other code asks which system it is. The target keeps p.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -61,12 +60,10 @@ func MustBeComplete(t *testing.T, r *runrecord.Record) {
 
 // faultsOf leaves out the reasons for an invalid run that are not the system's fault: a run this small may fit entirely into
 // buffers, and a busy machine may stall a process or not sustain the requested rate.
-func faultsOf(r *runrecord.Record) []string {
-	tolerated := []string{"buffer-absorbed", "generator-bound", "rate-not-achieved", "rate-not-sustained", "suspended"}
-	return slices.DeleteFunc(slices.Clone(r.Reasons), func(reason string) bool {
-		kind, _, _ := strings.Cut(reason, ":")
-		return slices.Contains(tolerated, kind)
-	})
+func faultsOf(r *runrecord.Record) runrecord.Findings {
+	tolerated := []runrecord.Code{runrecord.CodeBufferAbsorbed, runrecord.CodeGeneratorBound, runrecord.CodeRateNotAchieved,
+		runrecord.CodeRateNotSustained, runrecord.CodeSuspended}
+	return slices.DeleteFunc(r.AllFindings().Reasons(), func(f runrecord.Finding) bool { return slices.Contains(tolerated, f.Code) })
 }
 
 // Kill runs c at 500 messages a second, and kills its server for half a second. It fails the test unless messages flow again,

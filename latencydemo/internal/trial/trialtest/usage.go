@@ -1,8 +1,6 @@
 package trialtest
 
 import (
-	"slices"
-	"strings"
 	"testing"
 
 	"felix/internal/runrecord"
@@ -11,7 +9,7 @@ import (
 // MustKnowUsage fails the test unless r has the server's CPU time and memory, or else says that the server has several nodes.
 func MustKnowUsage(t *testing.T, r *runrecord.Record, known bool) {
 	t.Helper()
-	explained := slices.ContainsFunc(r.Warnings, func(w string) bool { return strings.Contains(w, "several nodes") })
+	explained := r.Has(runrecord.CodeUsageUnknown)
 	if s := r.Server(); (s.UserNs != nil) != known || (s.MaxRSSBytes != nil) != known || explained == known {
 		t.Errorf("%s: server %+v, warnings %q; want its usage known: %t", r.Case.System, s, r.Warnings, known)
 	}

@@ -9,6 +9,7 @@ import (
 	"felix/internal/host"
 	"felix/internal/host/lock"
 	"felix/internal/host/sched"
+	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/cluster"
 	"felix/latencydemo/internal/trial/plan"
@@ -36,11 +37,11 @@ func (m *MachineWatch) Prepare(p *plan.Plan, onlyRank bool) {
 	if mustKeepAwake(p) {
 		if err := m.awake.start(onlyRank); err != nil {
 			m.result.Warn = append(m.result.Warn,
-				fmt.Sprintf("idle processors may halt, so latencies can include their wake-up time: %v", err))
+				runrecord.CodeMayHalt.Warning("idle processors may halt, so latencies can include their wake-up time: %v", err))
 		}
 	}
 	if warning := cluster.SlurmCPUWarning(os.Getenv, runtime.NumCPU()); warning != "" {
-		m.result.Warn = append(m.result.Warn, warning)
+		m.result.Warn = append(m.result.Warn, runrecord.CodeFewCPUs.Warning("%s", warning))
 	}
 	m.result.AwakeBy = m.awake.how
 	m.result.WakeNs = measureWakeNs()

@@ -9,6 +9,7 @@ import (
 	"felix/internal/host"
 	"felix/internal/host/pause"
 	"felix/internal/host/sched"
+	"felix/internal/runrecord"
 	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -87,7 +88,7 @@ func (p *Process) Result() role.ProcessResult {
 		Usage:      p.after.Sub(p.before),
 		Clock:      p.Clock.Check(),
 		Gaps:       p.gaps,
-		Warn:       p.Profiler.warnings(),
+		Warn:       runrecord.CodeUnobserved.Warnings(p.Profiler.warnings()...),
 		Machine:    p.Machine.ResultIfAny(),
 	}
 }

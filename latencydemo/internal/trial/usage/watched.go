@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/host"
 	"felix/internal/host/sched"
+	"felix/internal/runrecord"
 	"felix/latencydemo/internal/trial/role"
 )
 
@@ -129,7 +130,7 @@ func (w *WatchedProcess) Result(hint string) role.ProcessResult {
 	r := role.ProcessResult{Name: "broker", Pid: w.PID, FromOutside: true}
 	now, err := w.usage()
 	if err != nil {
-		r.Warn = []string{fmt.Sprintf("the broker's CPU time is unknown: %v%s", err, hint)}
+		r.Warn = runrecord.CodeUsageUnknown.Warnings(fmt.Sprintf("the broker's CPU time is unknown: %v%s", err, hint))
 		return r
 	}
 	r.Usage, r.CPUs = now.Sub(w.atMark), w.CPUs()
@@ -139,7 +140,7 @@ func (w *WatchedProcess) Result(hint string) role.ProcessResult {
 		}
 	}
 	if w.PID != 0 && r.Usage.MaxRSSBytes == nil {
-		r.Warn = []string{"the broker's memory is unknown: one of its processes could not be read, or came and went unseen"}
+		r.Warn = runrecord.CodeUsageUnknown.Warnings("the broker's memory is unknown: one of its processes could not be read, or came and went unseen")
 	}
 	return r
 }

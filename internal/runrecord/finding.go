@@ -1,0 +1,183 @@
+package runrecord
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Blame says whose doing a finding is.
+type Blame string
+
+const (
+	BlameServer  Blame = "server" // the system under test, which for Felix includes its client
+	BlameBench   Blame = "bench"
+	BlameMachine Blame = "machine"
+	BlameCase    Blame = "case" // what the user has asked for
+)
+
+// Finding is one thing that a trial has found. Programs decide on Code, Blame and Counts. Text and Hint are for people.
+type Finding struct {
+	Code  Code  `json:"code"`
+	Blame Blame `json:"blame"`
+	// Invalidates tells a reason why the trial is not valid from a warning.
+	Invalidates bool          `json:"invalidates"`
+	Counts      FindingCounts `json:"counts,omitzero"`
+	Text        string        `json:"text"`
+	Hint        string        `json:"hint,omitempty"` // in a record, only the first finding of a code has it
+}
+
+// FindingCounts says how many messages, deliveries or events a finding is about.
+type FindingCounts struct {
+	N  int64 `json:"n"`
+	Of int64 `json:"of,omitempty"` // 0 if there is no total, or it is unknown
+}
+
+// Reason returns a finding that makes a trial invalid.
+func (c Code) Reason(format string, args ...any) Finding {
+	f := c.Warning(format, args...)
+	f.Invalidates = true
+	return f
+}
+
+// Warning returns a finding that leaves a trial valid.
+func (c Code) Warning(format string, args ...any) Finding {
+	info := c.Info()
+	return Finding{Code: c, Blame: info.Blame, Text: fmt.Sprintf(format, args...), Hint: info.Hint}
+}
+
+// Warnings returns a warning for each text that is not empty.
+func (c Code) Warnings(texts ...string) Findings {
+	var found Findings
+	for _, text := range texts {
+		if text != "" {
+			found = append(found, c.Warning("%s", text))
+		}
+	}
+	return found
+}
+
+// Counting returns f with its counts.
+func (f Finding) Counting(n, of int64) Finding {
+	f.Counts = FindingCounts{N: n, Of: of}
+	return f
+}
+
+// Allowed returns f as a warning.
+func (f Finding) Allowed() Finding {
+	f.Invalidates = false
+	return f
+}
+
+// Found reports whether f is a finding, and not the zero value, which stands for none.
+func (f Finding) Found() bool { return f.Code != Code{} }
+
+// IsFault reports whether f counts against the system under test.
+func (f Finding) IsFault() bool { return f.Invalidates && f.Blame == BlameServer }
+
+func (f Finding) String() string { return f.Text }
+
+// Findings are in the order in which they were made.
+type Findings []Finding
+
+// Reasons returns the findings that make a trial invalid.
+func (all Findings) Reasons() Findings {
+	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !f.Invalidates })
+}
+
+// Warnings returns the findings that leave a trial valid.
+func (all Findings) Warnings() Findings {
+	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return f.Invalidates })
+}
+
+// Texts never returns nil, so that the result is encoded as a list.
+func (all Findings) Texts() []string {
+	texts := make([]string, len(all))
+	for i, f := range all {
+		texts[i] = f.Text
+	}
+	return texts
+}
+
+// First returns the first finding with one of the codes, or the zero value.
+func (all Findings) First(codes ...Code) Finding {
+	for _, f := range all {
+		if slices.Contains(codes, f.Code) {
+			return f
+		}
+	}
+	return Finding{}
+}
+
+// Has reports whether a finding has one of the codes.
+func (all Findings) Has(codes ...Code) bool { return all.First(codes...).Found() }
+
+// distinct returns each finding once, and each hint once, because thousands of subscribers may have the same complaint.
+func (all Findings) distinct() Findings {
+	var kept Findings
+	seen, hinted := map[Finding]bool{}, map[Code]bool{}
+	for _, f := range all {
+		bare := f
+		bare.Hint = ""
+		switch {
+		case seen[bare]:
+		case hinted[f.Code]:
+			kept = append(kept, bare)
+		default:
+			kept = append(kept, f)
+		}
+		seen[bare], hinted[f.Code] = true, true
+	}
+	return kept
+}
+
+// excused takes from the server the blame for what follows if the user or the bench breaks a trial off: messages stay under
+// way and connections end. What has arrived wrongly still counts.
+func (all Findings) excused(interrupted bool) Findings {
+	ending := all.First(CodeBenchProcessLost, CodeSignalled)
+	if interrupted {
+		ending = Interruption()
+	}
+	if !ending.Found() {
+		return all
+	}
+	all = slices.Clone(all)
+	for i, f := range all {
+		cause := f.Code.Info().Cause
+		ownCrash := cause == CauseCrash && !interrupted // an interruption stops the server too
+		if f.IsFault() && !cause.arrivedWrongly() && !ownCrash {
+			all[i].Blame = ending.Blame
+		}
+	}
+	return all
+}
+
+// Interruption returns the finding of a trial that the user has stopped.
+func Interruption() Finding { return CodeInterrupted.Reason("interrupted") }
+
+// SetFindings stores all that the trial has found, and the fields that follow from it. Set Interrupted first.
+func (r *Record) SetFindings(all Findings) {
+	r.Findings = all.excused(r.Interrupted).distinct()
+	r.Reasons, r.Warnings = r.Findings.Reasons().Texts(), r.Findings.Warnings().Texts()
+	r.Valid = len(r.Reasons) == 0
+	r.Cause, _ = r.Why()
+}
+
+// Invalidate adds f as a reason why the trial is not valid.
+func (r *Record) Invalidate(f Finding) {
+	f.Invalidates = true
+	r.SetFindings(append(slices.Clip(r.AllFindings()), f))
+}
+
+// Warn adds f as a warning.
+func (r *Record) Warn(f Finding) { r.SetFindings(append(slices.Clip(r.AllFindings()), f.Allowed())) }
+
+// AllFindings returns the findings of a record of any release. The caller must not change them.
+func (r *Record) AllFindings() Findings {
+	if len(r.Findings) == 0 {
+		return r.oldFindings().excused(r.Interrupted)
+	}
+	return r.Findings.excused(r.Interrupted)
+}
+
+// Has reports whether a finding of the trial has one of the codes.
+func (r *Record) Has(codes ...Code) bool { return r.AllFindings().Has(codes...) }

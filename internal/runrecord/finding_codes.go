@@ -1,0 +1,116 @@
+package runrecord
+
+// This file is the table of all findings. Records store the names, so a name never changes.
+
+// Faults of the system under test. A trial that shows several has the cause of the first row: a crash explains the messages
+// that went with it.
+var (
+	CodeNoStart            = reason("no-start", BlameServer, CauseNoStart, "read the server's output, and try its command by hand")
+	CodeCrash              = reason("crash", BlameServer, CauseCrash, "read the server's output in the record")
+	CodeCrashAtEnd         = reason("crash-at-end", BlameServer, CauseCrash, "read the server's output in the record")
+	CodeHang               = reason("hang", BlameServer, CauseHang, "look at the stacks of the server, or raise the timeout")
+	CodeStalled            = reason("stalled", BlameServer, CauseHang, "if the server may pause for that long, raise --idle-timeout")
+	CodeNotRecovered       = reason("not-recovered", BlameServer, CauseHang, "if the recovery may take longer, raise --idle-timeout")
+	CodeNoResult           = reason("no-result", BlameServer, CauseCrash, "repeat the trial with the command in the record's field rerun")
+	CodeCorrupt            = reason("corrupt", BlameServer, CauseCorrupt, "check whether the server or a proxy changes payloads")
+	CodeForeign            = reason("foreign", BlameServer, CauseCorrupt, "check the routing, and that nobody else publishes to the stream")
+	CodeDoubled            = reason("doubled", BlameServer, CauseDoubled, "the record's field subscribers lists the messages")
+	CodeLateOrDoubled      = reason("late-or-doubled", BlameServer, CauseDoubled, "lower the load until there are fewer gaps")
+	CodeReordered          = reason("reordered", BlameServer, CauseReordered, "the record's field subscribers lists the messages")
+	CodeRefused            = reason("refused", BlameServer, CauseRefused, "lower the load, or allow refusals with --overload")
+	CodePublishFailed      = reason("publish-failed", BlameServer, CauseCutOff, "look for the client in the server's log")
+	CodeUnconfirmed        = reason("unconfirmed", BlameServer, CauseCutOff, "look for the client in the server's log")
+	CodeSubscriberEnded    = reason("subscriber-ended", BlameServer, CauseCutOff, "check the server's limits for slow readers")
+	CodeDrainTooSlow       = reason("drain-too-slow", BlameServer, CauseBehind, "lower the load, or use --load saturate")
+	CodeLost               = reason("lost", BlameServer, CauseLost, "the record's field subscribers lists the messages")
+	CodeUnaccounted        = reason("unaccounted", BlameServer, CauseLost, "the record's field subscribers lists the messages")
+	CodeNotStored          = reason("not-stored", BlameServer, CauseLost, "check what the server promises with an ack")
+	CodeLostBeforeFault    = reason("lost-before-fault", BlameServer, CauseLost, "run the case without --fault first")
+	CodeSkippedBeforeFault = reason("skipped-before-fault", BlameServer, CauseUndelivered, "run the case without --fault first")
+	CodeNotDelivered       = reason("not-delivered", BlameServer, CauseUndelivered, "if the server may pause for that long, raise --idle-timeout")
+	CodeNotVerified        = reason("not-verified", BlameServer, CauseUndelivered, "let the user of the bench read the stream")
+	CodeNothingArrived     = reason("nothing-arrived", BlameServer, CauseUndelivered, "try the server with --check")
+	CodeRateNotAchieved    = reason("rate-not-achieved", BlameServer, CauseBehind, "lower --rate, or allow it with --overload")
+	CodeRateNotSustained   = reason("rate-not-sustained", BlameServer, CauseBehind, "lower --rate, or allow it with --overload")
+	CodeBufferAbsorbed     = reason("buffer-absorbed", BlameServer, CauseBehind, "make the run longer, or use --load saturate")
+	CodeBacklogTooSmall    = reason("backlog-too-small", BlameServer, CauseBehind, "lower --rate, or raise --backlog")
+	CodeBacklogNotStored   = reason("backlog-not-stored", BlameServer, CauseBehind, "lower --rate or --backlog")
+	CodeBacklogNotDrained  = reason("backlog-not-drained", BlameServer, CauseBehind, "lower --rate")
+	CodeRampLate           = reason("ramp-late", BlameServer, CauseBehind, "begin the ramp with a lower --rate")
+	CodeUnexpected         = reason("unexpected", BlameServer, CauseUnexpected, "check whether the server delivers what it has refused")
+	CodeUnexplained        = reason("unexplained", BlameServer, CauseUnexplained, "the record is of another release: measure again with this one")
+)
+
+// Reasons that say nothing about the system under test.
+var (
+	CodeInterrupted      = reason("interrupted", BlameCase, CauseInterrupted, "run it again, or resume the session")
+	CodeSignalled        = reason("signalled", BlameMachine, CauseInterrupted, "find out which program sends the signal")
+	CodeBenchProcessLost = reason("bench-process-lost", BlameBench, CauseBenchFailed, "check the memory and the limits of the bench's machines")
+	CodeSuspended        = reason("suspended", BlameMachine, CauseSuspended, "run it again on a machine that does not pause")
+	CodeUnfairSlices     = reason("unfair-slices", BlameBench, CauseUnfairSlices, "measure the case without time slices")
+	CodeGeneratorBound   = reason("generator-bound", BlameBench, CauseLateGenerator, "lower --rate, or give the bench more CPUs")
+	CodeBusyMachine      = reason("busy-machine", BlameMachine, CauseLateGenerator, "run it again on a quiet machine")
+	CodeNotChecked       = reason("not-checked", BlameBench, CauseUnchecked, "let the user of the bench read the stream")
+	CodeBenchFailed      = reason("bench-failed", BlameBench, CauseBenchFailed, "run it again, and report it if it recurs")
+	CodeCutShort         = reason("cut-short", BlameBench, CauseBenchFailed, "another finding says what has ended the trial")
+	CodeTraceMissing     = reason("trace-missing", BlameBench, CauseBenchFailed, "check that the broker reports every stage")
+	CodeFaultCommand     = reason("fault-command", BlameCase, CauseUnsuitableCase, "try the command of --fault by hand")
+	CodeUndersized       = reason("undersized", BlameCase, CauseUndersized, "raise total or duration, or leave both out")
+	CodeRampTooShort     = reason("ramp-too-short", BlameCase, CauseUnsuitableCase, "give the ramp more time, or begin it with a higher --rate")
+)
+
+// Warnings about the system under test.
+var (
+	CodeServerOutput   = warning("server-output", BlameServer, "look for the cause of the crash in these lines")
+	CodeLeftRunning    = warning("left-running", BlameServer, "end it, and let the command run the server in the foreground, as this user, until SIGTERM")
+	CodeColdServer     = warning("cold-server", BlameServer, "run the case alone to see why its warm-up fails")
+	CodeSurvivorsOnly  = warning("survivors-only", BlameServer, "compare latencies only at equal losses")
+	CodeStoppedWaiting = warning("stopped-waiting", BlameServer, "if the server may pause for that long, raise --idle-timeout")
+	CodeLateWarmup     = warning("late-warmup", BlameServer, "raise --idle-timeout, so that the warm-up can drain")
+	CodeLongDrain      = warning("long-drain", BlameServer, "make the run longer")
+	CodeUnsteadyFlow   = warning("unsteady-flow", BlameServer, "look at the time line of --report")
+)
+
+// Warnings about the bench.
+var (
+	CodeClientTimeout    = warning("client-timeout", BlameBench, "shorten the setting that the text names")
+	CodeLeadBound        = warning("lead-bound", BlameBench, "raise --lead")
+	CodeSlowLink         = warning("slow-link", BlameBench, "lower the load, or give the link a CPU of its own")
+	CodeUnobserved       = warning("unobserved", BlameBench, "do not take a figure that is missing for 0")
+	CodeUsageUnknown     = warning("usage-unknown", BlameBench, "run the bench on the machine of the server, as its user")
+	CodeServerUnprofiled = warning("server-unprofiled", BlameBench, "give the server a pprof endpoint, or install perf")
+	CodeStages           = warning("stages", BlameBench, "read the stages with care, or change --trace-every")
+	CodeRangesLeftOut    = warning("ranges-left-out", BlameBench, "rely on the counts, which are complete")
+	CodeCleanUp          = warning("clean-up", BlameBench, "check whether the run has left something on the server")
+	CodePrefetched       = warning("prefetched", BlameBench, "make --backlog much larger than what the clients prefetch")
+	CodeBuild            = warning("build", BlameBench, "build with scripts/build")
+	CodeBuildUnknown     = warning("build-unknown", BlameBench, "build with scripts/build")
+)
+
+// Warnings about the machine and the network.
+var (
+	CodeNoise         = warning("noise", BlameMachine, "stop the other programs")
+	CodeRemoteNoise   = warning("remote-noise", BlameMachine, "stop the other programs on that machine")
+	CodeNoiseUnknown  = warning("noise-unknown", BlameMachine, "make sure that nothing else runs")
+	CodeThrottled     = warning("throttled", BlameMachine, "raise the limit of the cgroup, or use a cpuset")
+	CodePauses        = warning("pauses", BlameMachine, "run it again on a quiet machine")
+	CodeMayHalt       = warning("may-halt", BlameMachine, "compare only with runs whose processors could halt too")
+	CodeFewCPUs       = warning("few-cpus", BlameMachine, "give each task of the job more CPUs")
+	CodeClock         = warning("clock", BlameMachine, "run publishers and subscribers on one machine with a steady clock")
+	CodeSocketBuffer  = warning("socket-buffer", BlameMachine, "raise the kernel's limits for socket buffers")
+	CodeSocketSetting = warning("socket-setting", BlameMachine, "leave the setting out")
+	CodeNetwork       = warning("network", BlameMachine, "check the path between the clients and the server")
+)
+
+// Warnings about the case.
+var (
+	CodeServerSetting = warning("server-setting", BlameCase, "check that the server is set up as you mean it to be")
+	CodeMayDrop       = warning("may-drop", BlameCase, "make every queue of the broker block")
+	CodeNoEffect      = warning("no-effect", BlameCase, "change the flag that the text names, or leave it out")
+	CodeSmallWindow   = warning("small-window", BlameCase, "raise the setting that the text names")
+	CodeCanary        = warning("canary", BlameCase, "use the run only to try a gate")
+	CodeCapped        = warning("capped", BlameCase, "raise --max-deliveries")
+	CodeTooShort      = warning("too-short", BlameCase, "make the run larger")
+	CodeShortWarmup   = warning("short-warmup", BlameCase, "raise --warmup")
+	CodeOldWarning    = warning("old-warning", BlameCase, "the record is of an older release: read the text")
+)

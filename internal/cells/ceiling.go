@@ -107,7 +107,7 @@ func comparableWith(c, probe *Cell) bool {
 		c.Case.Fanout == probe.Case.Fanout &&
 		c.Case.Topology == probe.Case.Topology &&
 		c.MainIsRate == probe.MainIsRate &&
-		!c.Case.Fault.Planned()
+		workload.Refuses(&c.Case.Case, workload.UseCeiling) == nil
 	return sameWorkload && c.Host == probe.Host && len(commonSessions(c, probe)) > 0
 }
 

@@ -33,10 +33,10 @@ const (
 )
 
 // CanKeepServer reports whether the server of a case can stay up between trials. Felix's broker is a part of the trial's own
-// processes, an emulated link ends with its trial, and a fault must not reach the next one.
+// processes, and an emulated link ends with its trial.
 func CanKeepServer(c *workload.Case) bool {
 	startsHere := c.Topology != workload.TopologyExternal && c.Topology != workload.TopologyCluster
-	return c.System != workload.SystemFelix && startsHere && c.Link == (workload.Link{}) && !c.Fault.Planned()
+	return c.System != workload.SystemFelix && startsHere && c.Link == (workload.Link{}) && workload.Refuses(c, workload.UseKeptServer) == nil
 }
 
 // KeepsServer reports whether the server of c stays up between the trials of s.

@@ -140,9 +140,7 @@ func (s *Session) timeout(t Trial) time.Duration {
 	estimate := s.Model.Trial(t.gridCell()).Round(time.Second)
 	estimate *= time.Duration(max(1, len(s.Arms)/2)) // it may have to wait for the turns of all arms
 	d := max(minTimeout, safetyFactor*estimate) + t.Arm.Target.ReadyWithin() + s.ColdWarmup(t.gridCell())
-	if t.gridCell().Case.Fault.Planned() { // the trial itself says whether the server has come back
-		d += workload.MaxFaultTime + workload.FaultPatience
-	}
+	d += workload.KindOf(&t.gridCell().Case).Overtime
 	if len(s.Launch) > 0 {
 		d += launchAllowance
 	}

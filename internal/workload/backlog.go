@@ -2,10 +2,29 @@ package workload
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"time"
 )
+
+// BacklogRun pauses its subscribers, and measures how they catch up.
+var BacklogRun = &RunKind{
+	Name:     "backlog",
+	has:      func(c *Case) bool { return c.Backlog > 0 },
+	excludes: []exclusion{{[]string{"ramp"}, "--backlog cannot be used with %s: subscribers catch up with a constant --rate"}},
+	refuses: map[Use]Refusal{
+		UseTotal: {
+			"--backlog cannot be used with --total: the run ends when the subscribers have caught up",
+			"leave --total out; --duration sets the time before the pause",
+		},
+		UseCanary: {"it slows publishers, not the drain", "leave --canary out"},
+	},
+	check:        checkBacklog,
+	measuresRate: true,
+	Length: func(c *Case, duration time.Duration) time.Duration {
+		return LeadInOf(duration) + 2*c.Backlog.FillTime(c) // assuming that the drain takes as long as the fill
+	},
+	Shorten: "lower --backlog, or raise --rate",
+}
 
 // Backlog is how many payload bytes the system must store, over all streams, before paused subscribers read on. A message
 // counts once, whatever the fanout. 0 means that subscribers do not pause.
@@ -55,12 +74,8 @@ func (b Backlog) FillTime(c *Case) time.Duration {
 func checkBacklog(c *Case) error {
 	batchBytes := int64(c.Batch * c.LargestMessage())
 	switch {
-	case c.Backlog == 0:
-		return nil
 	case c.Load != LoadOpen:
 		return fmt.Errorf("--backlog %s needs --rate: subscribers cannot catch up with --load %s", c.Backlog, c.Load)
-	case c.Ramp > 0:
-		return errors.New("--backlog cannot be used with --ramp: subscribers catch up with a constant --rate")
 	case int64(c.Backlog) < batchBytes:
 		return fmt.Errorf("--backlog %s: want at least one batch, %s", c.Backlog, shortSize(batchBytes))
 	case c.Backlog.FillTime(c) > maxFillTime:

@@ -151,7 +151,7 @@ func (c Case) LatencyKind() LatencyKind {
 // CanTakeTurns reports whether several runs of the case can share the machine by publishing
 // alternately. This requires that a run leaves the machine idle as soon as it stops publishing.
 func (c Case) CanTakeTurns() bool {
-	return c.Load == LoadClosed && c.LatencyKind() == KindLatency && !c.Fault.Planned()
+	return c.Load == LoadClosed && c.LatencyKind() == KindLatency && Refuses(&c, UseTurns) == nil
 }
 
 // MeasuresThroughput reports whether the main result of the case is its throughput.
@@ -165,7 +165,7 @@ func (c Case) Unpaced() bool { return c.Load == LoadFlood || c.Load == LoadSatur
 
 // MeasuresRate reports whether the main result of the case is a rate rather than a latency: the throughput,
 // with a Ramp the highest rate that the system can sustain, or with a Backlog the rate at which it drains.
-func (c Case) MeasuresRate() bool { return c.MeasuresThroughput() || c.Ramp > 0 || c.Backlog > 0 }
+func (c Case) MeasuresRate() bool { return KindOf(&c).measuresRate }
 
 // Key returns a string that identifies a resolved case, for example
 //
@@ -292,21 +292,3 @@ func (c Case) PayloadSizes() []int {
 
 // LargestMessage returns the size of the largest message of the resolved case, in bytes.
 func (c Case) LargestMessage() int { return max(c.MessageBytes(), c.PayloadMix.Largest()) }
-
-// Alone reports whether the case has publishers and no subscribers. A message then ends with its ack, or without acks with its
-// write, and that takes the place of its delivery in rates and latencies.
-func (c Case) Alone() bool { return c.NoSubscribers && c.Fanout == 0 }
-
-// OnlyWrites reports whether the publishers of a resolved case get neither an ack nor a sign from a subscriber.
-func (c Case) OnlyWrites() bool { return c.Alone() && c.Acks == AcksNone }
-
-// Outcome returns the word for a message of a resolved case that has reached its end.
-func (c Case) Outcome() string {
-	switch {
-	case c.OnlyWrites():
-		return "written"
-	case c.Alone():
-		return "acked"
-	}
-	return "delivered"
-}

@@ -17,7 +17,7 @@ func (c Case) Resolve() (Case, error) {
 	steps := []func(*Case) error{
 		(*Case).resolveCounts,
 		resolveMaxRate,
-		resolveAlone,
+		resolveKinds,
 		resolveGroups,
 		resolveContent,
 		(*Case).resolveOverload,
@@ -28,9 +28,7 @@ func (c Case) Resolve() (Case, error) {
 		(*Case).resolveSystem,
 		(*Case).resolveProbe,
 		(*Case).resolveLoad,
-		checkOnlyWrites,
-		checkBacklog,
-		checkFault,
+		checkKinds,
 		(*Case).checkLink,
 		(*Case).resolvePlacement,
 	}
@@ -115,10 +113,11 @@ func (c *Case) checkRate() error {
 func (c *Case) resolveLoad() error {
 	if c.Acks == AcksAuto {
 		c.Acks = AcksNone
+		for _, k := range KindsOf(c) {
+			c.Acks = cmp.Or(k.batchAcks, c.Acks)
+		}
 		if c.Batch == 1 {
 			c.Acks = AcksPerMessage
-		} else if c.Alone() {
-			c.Acks = AcksPerBatch
 		}
 	}
 	if c.Load == LoadAuto {

@@ -109,6 +109,9 @@ func (f *Factor) resolveRange(c *Case) error {
 		return nil
 	}
 	n := f.Int(c)
+	if f.Zero != nil && *n != 0 {
+		*f.Zero(c) = false
+	}
 	if *n == 0 && f.Min > 0 {
 		if f.Level(c) == "" {
 			f.setInitial(c)

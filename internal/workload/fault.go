@@ -14,6 +14,33 @@ import (
 	"felix/internal/secret"
 )
 
+// FaultRun breaks its server, and measures how long the messages stop.
+var FaultRun = &RunKind{
+	Name:     "fault",
+	has:      func(c *Case) bool { return c.Fault.Planned() },
+	excludes: []exclusion{{[]string{ProbeWord, "ramp", "backlog", "burst"}, "--fault cannot be used with %s"}},
+	refuses: map[Use]Refusal{
+		UseTotal: {
+			"--fault cannot be used with --total: the run ends when messages flow again",
+			"leave --total out; --duration sets the shortest length",
+		},
+		// A trace does not follow a client to its next connection.
+		UseTracing:    {"--trace-every cannot be used with --fault", "leave --trace-every out"},
+		UseCanary:     {"it slows publishers, not the recovery", "leave --canary out"},
+		UseSearch:     {"a search for the capacity cannot have a --fault", "find the capacity first, and then use --fault with --rate"},
+		UseTurns:      {Text: "a fault follows the wall clock"},
+		UseKeptServer: {Text: "a fault must not reach the next trial"},
+		UseCeiling:    {Text: "a probe has no fault"},
+	},
+	check: checkFault,
+	Length: func(c *Case, duration time.Duration) time.Duration {
+		const recovery = 10 * time.Second // a guess
+		return max(duration, c.Fault.At+c.Fault.Down+recovery+FaultSettleTime)
+	},
+	Overtime: MaxFaultTime + FaultPatience,
+	Shorten:  "lower at and down in --fault",
+}
+
 // Fault is a failure of the server during the measurement. It is the value of a flag:
 //
 //	--fault at=10s,kill
@@ -147,15 +174,9 @@ func checkFault(c *Case) error {
 	f := c.Fault
 	ownProcess := c.Topology == TopologyProcesses || c.Topology == TopologySplit
 	switch {
-	case !f.Planned():
-		return nil
 	case secret.Command(f.Run) != f.Run:
 		return errors.New(`--fault: the command holds a secret, which would be part of every record: write it as "$NAME"`)
-	case c.Probe != ProbeNone:
-		return fmt.Errorf("--fault cannot be used with probe %s", c.Probe)
-	case c.Ramp > 0 || c.Backlog > 0 || c.Burst > 0:
-		return errors.New("--fault cannot be used with --ramp, --backlog or --burst")
-	case c.MeasuresRate():
+	case c.MeasuresThroughput():
 		return fmt.Errorf("--fault needs --rate, or a closed loop of single messages; this is --load %s --batch %d", c.Load, c.Batch)
 	case f.Kills() && !ownProcess:
 		return fmt.Errorf("--fault %s: with --topology %s the bench has no server to kill: use run=COMMAND", f, c.Topology)

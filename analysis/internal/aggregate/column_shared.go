@@ -112,20 +112,7 @@ func changedSettings(c *runrecord.Case) string {
 	return joined(all)
 }
 
-func measuredQuantity(c *runrecord.Case) string {
-	switch {
-	case c.Ramp > 0: // the rate rises during the run, to find the limit
-		return "capacity"
-	case c.Backlog > 0:
-		return "backlog"
-	case c.Fault.Planned():
-		return "fault"
-	case c.MeasuresThroughput():
-		return "throughput"
-	default:
-		return "latency"
-	}
-}
+func measuredQuantity(c *runrecord.Case) string { return workload.KindOf(&c.Case).Name }
 
 // buildColumns identify the measured build.
 var buildColumns = []column[*runrecord.Build]{

@@ -194,12 +194,9 @@ func warmupSeconds(c *workload.Cell) float64 {
 // publishSeconds estimates how long the publishers need to send the measured messages.
 func (m *DurationModel) publishSeconds(c *workload.Cell) float64 {
 	rate := messagesPerSec(&c.Case)
-	switch {
-	case c.Case.Backlog > 0: // assuming that the drain takes as long as the fill
-		return (workload.LeadInOf(c.Sizes.Duration) + 2*c.Case.Backlog.FillTime(&c.Case)).Seconds()
-	case c.Case.Fault.Planned():
-		const recovery = 10 * time.Second // a guess
-		return max(c.Sizes.Duration, c.Case.Fault.At+c.Case.Fault.Down+recovery+workload.FaultSettleTime).Seconds()
+	switch length := workload.KindOf(&c.Case).Length; {
+	case length != nil:
+		return length(&c.Case, c.Sizes.Duration).Seconds()
 	case c.Case.Burst > 0:
 		return float64(c.Case.Burst) / rate
 	case c.Case.Ramp > 0:

@@ -142,8 +142,8 @@ func (s *capacitySearch) resolveWorkload(rate float64) (*plan.Plan, error) {
 	if err != nil {
 		return nil, cli.Usagef("the variable must name a YAML file of settings", "%w", err)
 	}
-	if o.Workload.Fault.Planned() {
-		return nil, cli.Usagef("find the capacity first, and then use --fault with --rate", "a search for the capacity cannot have a --fault")
+	if no := workload.Refuses(&o.Workload, workload.UseSearch); no != nil {
+		return nil, cli.Usagef(no.Hint, "%s", no.Text)
 	}
 	o.Layers = layers
 	o.Workload.Rate = rate

@@ -24,10 +24,9 @@ const probeChoiceHint = "use --against relay for a throughput case, " +
 // checkComparable returns a *cli.UsageError if the probe cannot measure what the case measures.
 func checkComparable(c workload.Case, probe workload.Probe, transport workload.Transport) error {
 	waitsForAcks := !c.MeasuresThroughput() && c.Load != workload.LoadOpen
-	switch {
-	case c.Ramp > 0:
-		return cli.Usagef("measure the probe with --ramp too, in a run of its own",
-			"--against cannot be used with --ramp")
+	switch no := workload.Refuses(&c, workload.UseAgainst); {
+	case no != nil:
+		return cli.Usagef(no.Hint, "%s", no.Text)
 	case probe.Echo() && c.LatencyKind() != workload.KindLatency:
 		return cli.Usagef(probeChoiceHint,
 			"--against %s needs a latency case, but load %s with batch %d measures queueing delay",

@@ -63,12 +63,8 @@ func shorteningHint(p *plan.Plan, measuring time.Duration) string {
 	switch c, sizes := &p.Case, &p.Sizes; {
 	case sizes.Duration > measuring/2 && sizes.Duration <= measuring:
 		return "lower --duration"
-	case c.Backlog > 0:
-		return "lower --backlog, or raise --rate"
-	case c.Fault.Planned():
-		return "lower at and down in --fault"
-	case c.Ramp > 0:
-		return "lower --ramp, or raise --rate"
+	case workload.KindOf(c).Shorten != "":
+		return workload.KindOf(c).Shorten
 	case c.Stall.Until() > measuring/2 || len(c.Slow) > 0:
 		return "the run waits for the subscribers of --stall or --slow"
 	case c.Burst > 0:

@@ -8,6 +8,7 @@ import (
 	"felix/internal/quantity"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/workload"
 )
 
 // This file implements --canary, a self-test of the regression check. With --canary 20%, base and head
@@ -53,11 +54,8 @@ func (x *Experiment) isCanaryReference(trial session.Done) bool {
 // canaryFlags returns the benchmark flags that make head slower than the reference trial by the given share,
 // such as 0.2 for 20 %. baseFlags is either empty, or one flag and its value.
 func canaryFlags(reference *runrecord.Record, share float64) (headFlags, baseFlags []string, err error) {
-	if reference.Case.Backlog > 0 {
-		return nil, nil, cli.Usagef("leave --canary out", "canary: it slows publishers, not the drain of %s", reference.Case.Key)
-	}
-	if reference.Case.Fault.Planned() {
-		return nil, nil, cli.Usagef("leave --canary out", "canary: it slows publishers, not the recovery of %s", reference.Case.Key)
+	if no := workload.Refuses(&reference.Case.Case, workload.UseCanary); no != nil {
+		return nil, nil, cli.Usagef(no.Hint, "canary: %s of %s", no.Text, reference.Case.Key)
 	}
 	if reference.Case.MeasuresRate() {
 		// Cap the publish rate. A delay would have no effect, because publishers already block on full

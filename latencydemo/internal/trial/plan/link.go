@@ -69,7 +69,7 @@ func (p *Plan) windowWarning() string {
 		connWindow:   p.Transport.ConnRecvWindow,
 		streamWindow: p.Transport.StreamRecvWindow,
 	}
-	if warning := broker.windowWarning(c); warning != "" || c.Alone() {
+	if warning := broker.windowWarning(c); warning != "" {
 		return warning
 	}
 	return subscribers.windowWarning(c)
@@ -89,7 +89,7 @@ type linkReceiver struct {
 func (r linkReceiver) windowWarning(c *workload.Case) string {
 	w := r.limitingWindows()
 	bytesPerSecEach := float64(w.bytes) / c.Link.RTT.Seconds()
-	if float64(w.count)*bytesPerSecEach >= r.neededBytesPerSec(c) {
+	if w.count == 0 || float64(w.count)*bytesPerSecEach >= r.neededBytesPerSec(c) {
 		return ""
 	}
 	return fmt.Sprintf("a %s window of %s carries at most %.0f MB/s at %v: "+

@@ -162,9 +162,8 @@ func (s *Spec) checkAgainstCase() error {
 		return cli.Usagef("leave --total and --duration out",
 			"--burst %d cannot be used with --total or --duration", c.Burst)
 	}
-	if c.Backlog > 0 && s.Sizes.Total > 0 {
-		return cli.Usagef("leave --total out; --duration sets the time before the pause",
-			"--backlog cannot be used with --total: the run ends when the subscribers have caught up")
+	if no := workload.Refuses(c, workload.UseTotal); no != nil && s.Sizes.Total > 0 {
+		return cli.Usagef(no.Hint, "%s", no.Text)
 	}
 	if err := s.checkFault(); err != nil {
 		return err
@@ -172,9 +171,9 @@ func (s *Spec) checkAgainstCase() error {
 	if err := checkPlacement(c); err != nil {
 		return err
 	}
-	if c.Alone() {
+	if no := workload.Refuses(c, workload.UseTracing); no != nil {
 		if s.Sizes.TraceEvery > 0 {
-			return cli.Usagef("leave --trace-every out", "--trace-every follows a message to a subscriber, and --fanout 0 has none")
+			return cli.Usagef(no.Hint, "%s", no.Text)
 		}
 		s.Sizes.TraceEvery = -1
 	}
@@ -183,27 +182,6 @@ func (s *Spec) checkAgainstCase() error {
 		return cli.Usagef("leave --trace-every out",
 			"--trace-every %d: only Felix reports its stages", s.Sizes.TraceEvery)
 	}
-	return nil
-}
-
-// checkFault returns an error if the case has a fault that the rest of s rules out.
-func (s *Spec) checkFault() error {
-	switch fault := s.Case.Fault; {
-	case !fault.Planned():
-		return nil
-	case s.Sizes.Total > 0:
-		return cli.Usagef("leave --total out; --duration sets the shortest length",
-			"--fault cannot be used with --total: the run ends when messages flow again")
-	case s.Sizes.Duration > 0 && s.Sizes.Duration <= fault.At:
-		return cli.Usagef("raise --duration, or leave it out", "--duration %v ends before the fault at %v", s.Sizes.Duration, fault.At)
-	case s.Sizes.TraceEvery > 0:
-		return cli.Usagef("leave --trace-every out", "--trace-every cannot be used with --fault")
-	case fault.Kills() && len(s.Pprof) > 0:
-		return cli.Usagef("leave --pprof out", "--pprof cannot be used with --fault %s: a killed server leaves no profile", fault)
-	case fault.Kills() && s.Held != nil:
-		return cli.Usagef("let the run start its own server", "--fault %s: another process holds this server", fault)
-	}
-	s.Sizes.TraceEvery = -1 // a trace does not follow a client to its next connection
 	return nil
 }
 

@@ -77,7 +77,7 @@ func (l PhaseLimits) OpenEnded() bool {
 
 // MeasureLimits returns the limits that the user has set. A latency trial without any gets defaults.
 func (p *Plan) MeasureLimits() PhaseLimits {
-	if p.Case.Backlog > 0 || p.Case.Fault.Planned() { // Duration is the time before the pause, or the shortest length
+	if workload.KindOf(&p.Case).Length != nil { // the kind has its own use for Duration
 		return PhaseLimits{}
 	}
 	limits := PhaseLimits{MaxMessages: p.Sizes.Total, Duration: p.Sizes.Duration}

@@ -1,0 +1,140 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// RunKind holds the rules of one kind of run: which cases have it, what it cannot be combined with, and how long it takes.
+// Package runrecord adds its results, and package trial its behaviour.
+type RunKind struct {
+	Name string // in exports
+	// Joins says that the kind changes a run of another kind. Of the kinds that do not, a case has exactly one, which leads.
+	Joins bool
+
+	has       func(*Case) bool
+	excludes  []exclusion
+	refuses   map[Use]Refusal
+	resolve   func(*Case)       // sets defaults before the load is resolved; may be nil
+	check     func(*Case) error // of the resolved case; may be nil
+	batchAcks Acks              // the default for batches of several messages; zero = none
+
+	// The rest counts only in the kind that leads.
+	measuresRate bool
+	// Length estimates the time of a measurement that only the kind's own course ends, given --duration or 0. It is nil if
+	// --total and --duration end it.
+	Length   func(c *Case, duration time.Duration) time.Duration
+	Overtime time.Duration // how much longer a trial may wait before it gives up by itself
+	Shorten  string        // tells the user how to get a shorter run; "" if the usual flags do that
+}
+
+// RunKinds lists every kind of run. The first one that a case has, and that does not join another, leads.
+var RunKinds = []*RunKind{FaultRun, BacklogRun, RampRun, ThroughputRun, LatencyRun, AloneRun}
+
+// ThroughputRun publishes as fast as the system allows.
+var ThroughputRun = &RunKind{Name: "throughput", has: (*Case).MeasuresThroughput, measuresRate: true}
+
+// LatencyRun times the messages of any other load.
+var LatencyRun = &RunKind{Name: "latency", has: func(*Case) bool { return true }}
+
+// RampRun raises its rate until the system falls behind.
+var RampRun = &RunKind{
+	Name: "capacity",
+	has:  func(c *Case) bool { return c.Ramp > 0 },
+	refuses: map[Use]Refusal{
+		UseAgainst: {"--against cannot be used with --ramp", "measure the probe with --ramp too, in a run of its own"},
+	},
+	measuresRate: true,
+	Shorten:      "lower --ramp, or raise --rate",
+}
+
+// KindOf returns the kind that leads in c.
+func KindOf(c *Case) *RunKind {
+	return RunKinds[slices.IndexFunc(RunKinds, func(k *RunKind) bool { return !k.Joins && k.has(c) })]
+}
+
+// KindsOf returns the kind that leads in c, followed by those that join it.
+func KindsOf(c *Case) []*RunKind {
+	kinds := []*RunKind{KindOf(c)}
+	for _, k := range RunKinds {
+		if k.Joins && k.has(c) {
+			kinds = append(kinds, k)
+		}
+	}
+	return kinds
+}
+
+// Use is something outside a case that a kind of run may rule out.
+type Use int
+
+const (
+	UseTotal      Use = iota // --total
+	UseTracing               // following messages through their stages
+	UseAgainst               // --against
+	UseCanary                // --canary
+	UseSearch                // a search for the capacity
+	UseTurns                 // trials that publish alternately
+	UseKeptServer            // one server for several trials
+	UseCeiling               // giving the result as a share of a probe's
+)
+
+// Refusal says why a Use is ruled out. It has a hint if the user can ask for that use.
+type Refusal struct{ Text, Hint string }
+
+// Refuses returns why a kind of c rules out the use, or nil if none does.
+func Refuses(c *Case, use Use) *Refusal {
+	for _, k := range KindsOf(c) {
+		if refusal, found := k.refuses[use]; found {
+			return &refusal
+		}
+	}
+	return nil
+}
+
+// exclusion names factors that a kind of run cannot have.
+type exclusion struct {
+	factors []string
+	format  string // of the error; %s is the factor as the user gives it
+}
+
+func (e exclusion) check(c *Case) error {
+	for _, name := range e.factors {
+		switch f := FindFactor(name); {
+		case f.Level(c) == f.Level(&zeroCase):
+		case name == ProbeWord:
+			return fmt.Errorf(e.format, ProbeWord+" "+f.Level(c))
+		default:
+			return fmt.Errorf(e.format, "--"+f.FlagName())
+		}
+	}
+	return nil
+}
+
+// resolveKinds refuses the factors that the kinds of c exclude, and lets the kinds set their defaults.
+func resolveKinds(c *Case) error {
+	for _, k := range KindsOf(c) {
+		for _, e := range k.excludes {
+			if err := e.check(c); err != nil {
+				return err
+			}
+		}
+		if k.resolve != nil {
+			k.resolve(c)
+		}
+	}
+	return nil
+}
+
+// checkKinds lets the kinds of c check it, once its load is resolved.
+func checkKinds(c *Case) error {
+	for _, k := range KindsOf(c) {
+		if k.check == nil {
+			continue
+		}
+		if err := k.check(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}

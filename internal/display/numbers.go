@@ -186,3 +186,15 @@ func ChangeText(ratio float64) string {
 func withDecimals(v float64, n int) string { return strconv.FormatFloat(v, 'f', n, 64) }
 
 func withSignificantDigits(v float64, n int) string { return strconv.FormatFloat(v, 'g', n, 64) }
+
+// Percentile formats a percentile of n samples. A nil ns means that there were too few samples, and
+// gives "n/a (n=...)".
+func Percentile(ns *int64, n int64) string {
+	if ns == nil {
+		return fmt.Sprintf("n/a (n=%d)", n)
+	}
+	return Duration(*ns)
+}
+
+// InMB formats a rate in MB/s, without the unit.
+func InMB(bytesPerSec float64) string { return fmt.Sprintf("%.1f", bytesPerSec/1e6) }

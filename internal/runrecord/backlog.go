@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"felix/internal/optional"
-	"felix/internal/workload"
 )
 
 // Backlog holds the results of a case whose subscribers pause. Its measurement has three phases: before the pause, the
@@ -37,11 +36,8 @@ const (
 	PublishP99Drain  Metric = "publish_p99_drain_ns"
 )
 
-func hasBacklog(c *Case) bool { return c.Backlog > 0 }
-
 // publishP99Metric defines the p99 of the publish latency in one phase.
 func publishP99Metric(m Metric, phase, when string, field func(*Backlog) *Distribution) MetricInfo {
-	hasAcks := func(c *Case) bool { return hasBacklog(c) && c.Acks != workload.AcksNone }
 	name := "p99 publish latency " + when
 	return MetricInfo{
 		Metric: m, Kind: LatencyMetric, Label: "publish-" + phase, PlainName: name, Unit: "ns",
@@ -51,7 +47,7 @@ func publishP99Metric(m Metric, phase, when string, field func(*Backlog) *Distri
 			}
 			return optional.OrNaN(field(r.Backlog).P99Ns)
 		},
-		Compared: hasAcks, Meaningful: hasAcks,
+		Meaningful: resultOfKind(m),
 		Export: MetricExport{
 			Column: string(m), Doc: "with a backlog: " + name,
 			BenchUnit: "p99-publish-" + phase + "-ns", QueueingBenchUnit: "p99-publish-" + phase + "-queueing-ns",

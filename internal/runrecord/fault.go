@@ -51,8 +51,6 @@ const (
 	PublishStop  Metric = "publish_stop_ns"
 )
 
-func hasFault(c *Case) bool { return c.Fault.Planned() }
-
 // stopMetric defines how long delivery or publishing stopped.
 func stopMetric(m Metric, what string, field func(Fault) *Stop) MetricInfo {
 	name := what + " stop"
@@ -64,7 +62,7 @@ func stopMetric(m Metric, what string, field func(Fault) *Stop) MetricInfo {
 			}
 			return math.NaN()
 		},
-		Compared: hasFault, Meaningful: hasFault,
+		Meaningful: resultOfKind(m),
 		Export: MetricExport{
 			Column: string(m), Doc: "with a fault: the longest " + name + " of any client",
 			BenchUnit: what + "-stop-ns", QueueingBenchUnit: what + "-stop-queueing-ns",

@@ -48,8 +48,8 @@ type MetricInfo struct {
 	Unit      string
 	Value     func(*Record) float64 // returns NaN if the record lacks the metric
 
-	// Compared reports whether the metric is a result of the case. Tables, comparisons and exports then show it, and a
-	// gate judges it by default. If nil, the metric is the result of no case.
+	// Compared reports whether the metric is a further result of the case, after RunKind.Metrics. It is for a metric that
+	// belongs to no kind of run, and may be nil.
 	Compared func(*Case) bool
 	// Meaningful reports whether a gate may set the metric of two builds side by side in the case.
 	Meaningful func(*Case) bool
@@ -76,19 +76,18 @@ type MetricExport struct {
 	Divisor    float64
 }
 
-// MetricInfos defines every Metric. A new metric is one more row. The first row that is Compared in a case is the
-// primary metric of the case.
+// MetricInfos defines every Metric. A new metric is one more row.
 var MetricInfos = []MetricInfo{
 	{
 		Metric: DeliveredBytesPerSec, Kind: RateMetric, Label: "delivered", PlainName: "delivered rate", Unit: "B/s",
-		Value:    func(r *Record) float64 { return optional.OrNaN(r.Rates.DeliveredBytesPerSec) },
-		Compared: delivering(movesPayload), Meaningful: delivering(movesBatches),
-		Export: MetricExport{BenchUnit: "B/s", Name: "delivered bytes", Unit: "MB/s", Divisor: 1e6},
+		Value:      func(r *Record) float64 { return optional.OrNaN(r.Rates.DeliveredBytesPerSec) },
+		Meaningful: rateAtEnd(DeliveredBytesPerSec, movesBatches),
+		Export:     MetricExport{BenchUnit: "B/s", Name: "delivered bytes", Unit: "MB/s", Divisor: 1e6},
 	},
 	{
 		Metric: DeliveredMsgsPerSec, Kind: RateMetric, Label: "delivered", PlainName: "delivered rate", Unit: "msg/s",
-		Value:    func(r *Record) float64 { return optional.OrNaN(r.Rates.DeliveredMsgsPerSec) },
-		Compared: delivering(movesOnlyStamps), Meaningful: delivering(movesBatches),
+		Value:      func(r *Record) float64 { return optional.OrNaN(r.Rates.DeliveredMsgsPerSec) },
+		Meaningful: rateAtEnd(DeliveredMsgsPerSec, movesBatches),
 		Export: MetricExport{
 			Column: "delivered_msgs_per_sec", Doc: "all subscribers together",
 			BenchUnit: "msgs/s", Name: "delivered messages", Unit: "msg/s", Divisor: 1,
@@ -96,26 +95,26 @@ var MetricInfos = []MetricInfo{
 	},
 	{
 		Metric: PublishedBytesPerSec, Kind: RateMetric, Label: "published", PlainName: "publish rate", Unit: "B/s",
-		Value:    func(r *Record) float64 { return optional.OrNaN(r.Rates.PublishedBytesPerSec) },
-		Compared: alone(movesPayload), Meaningful: alone((*Case).MeasuresThroughput),
-		Export: MetricExport{BenchUnit: "published-B/s", Name: "published bytes", Unit: "MB/s", Divisor: 1e6},
+		Value:      func(r *Record) float64 { return optional.OrNaN(r.Rates.PublishedBytesPerSec) },
+		Meaningful: rateAtEnd(PublishedBytesPerSec, (*Case).MeasuresThroughput),
+		Export:     MetricExport{BenchUnit: "published-B/s", Name: "published bytes", Unit: "MB/s", Divisor: 1e6},
 	},
 	{
 		Metric: PublishedMsgsPerSec, Kind: RateMetric, Label: "published", PlainName: "publish rate", Unit: "msg/s",
-		Value:    func(r *Record) float64 { return optional.OrNaN(r.Rates.PublishedMsgsPerSec) },
-		Compared: alone(movesOnlyStamps), Meaningful: alone((*Case).MeasuresThroughput),
-		Export: MetricExport{BenchUnit: "published-msgs/s", Name: "published messages", Unit: "msg/s", Divisor: 1},
+		Value:      func(r *Record) float64 { return optional.OrNaN(r.Rates.PublishedMsgsPerSec) },
+		Meaningful: rateAtEnd(PublishedMsgsPerSec, (*Case).MeasuresThroughput),
+		Export:     MetricExport{BenchUnit: "published-msgs/s", Name: "published messages", Unit: "msg/s", Divisor: 1},
 	},
 	{
 		Metric: CapacityMsgsPerSec, Kind: RateMetric, Label: "capacity", PlainName: "capacity", Unit: "msg/s",
-		Value:    func(r *Record) float64 { return optional.OrNaN(r.Rates.CapacityMsgsPerSec) },
-		Compared: ramps, Meaningful: ramps,
-		Export: MetricExport{BenchUnit: "capacity-msgs/s", Name: "capacity", Unit: "msg/s", Divisor: 1},
+		Value:      func(r *Record) float64 { return optional.OrNaN(r.Rates.CapacityMsgsPerSec) },
+		Meaningful: resultOfKind(CapacityMsgsPerSec),
+		Export:     MetricExport{BenchUnit: "capacity-msgs/s", Name: "capacity", Unit: "msg/s", Divisor: 1},
 	},
 	{
 		Metric: CPUSecondsPerGB, Kind: CostMetric, Label: "CPU", PlainName: "CPU time per GB", Unit: "s/GB",
-		Value:    cpuSecondsPerGB,
-		Compared: movesPayload, Meaningful: hasPayload, NeedsServerCPU: true,
+		Value:      cpuSecondsPerGB,
+		Meaningful: hasPayload, NeedsServerCPU: true,
 		Export: MetricExport{
 			Column: "cpu_seconds_per_gb", Doc: "CPU of all processes per 10^9 delivered bytes",
 			BenchUnit: "cpu-sec/GB", Name: "CPU", Unit: "CPU s/GB", Divisor: 1,
@@ -140,8 +139,8 @@ var MetricInfos = []MetricInfo{
 	},
 	{
 		Metric: DrainBytesPerSec, Kind: RateMetric, Label: "drain", PlainName: "drain rate", Unit: "B/s",
-		Value:    func(r *Record) float64 { return optional.OrNaN(optional.OrZero(r.Backlog).DrainBytesPerSec) },
-		Compared: hasBacklog, Meaningful: hasBacklog,
+		Value:      func(r *Record) float64 { return optional.OrNaN(optional.OrZero(r.Backlog).DrainBytesPerSec) },
+		Meaningful: resultOfKind(DrainBytesPerSec),
 		Export: MetricExport{
 			Column: "drain_bytes_per_sec", Doc: "with a backlog: delivered while it drains, all subscribers together",
 			BenchUnit: "drain-B/s", Name: "drain rate", Unit: "MB/s", Divisor: 1e6,
@@ -149,8 +148,8 @@ var MetricInfos = []MetricInfo{
 	},
 	{
 		Metric: CatchUp, Kind: LatencyMetric, Label: "catch-up", PlainName: "time to catch up", Unit: "ns",
-		Value:    func(r *Record) float64 { return optional.OrNaN(optional.OrZero(r.Backlog).CatchUpNs) },
-		Compared: hasBacklog, Meaningful: hasBacklog,
+		Value:      func(r *Record) float64 { return optional.OrNaN(optional.OrZero(r.Backlog).CatchUpNs) },
+		Meaningful: resultOfKind(CatchUp),
 		Export: MetricExport{
 			Column: "catch_up_ns", Doc: "with a backlog: from the end of the pause until the subscribers have caught up",
 			BenchUnit: "catch-up-ns", QueueingBenchUnit: "catch-up-queueing-ns",
@@ -187,9 +186,8 @@ func latencyMetric(m Metric, label, plainName string, field func(*Distribution) 
 	}
 }
 
-// asResult makes a latency a result of the cases that measure no rate and have no fault.
+// asResult gives a latency the exported columns of a result.
 func (i MetricInfo) asResult() MetricInfo {
-	i.Compared = func(c *Case) bool { return !c.MeasuresRate() && !hasFault(c) }
 	i.Export.Column = "end_to_end_" + string(i.Metric)
 	i.Export.Doc = i.Label + " end to end of each trial"
 	return i
@@ -201,32 +199,23 @@ func (i MetricInfo) asExtreme() MetricInfo {
 	return i
 }
 
-// alone and delivering narrow a condition to the cases without subscribers, and to those with some.
-func alone(is func(*Case) bool) func(*Case) bool {
-	return func(c *Case) bool { return c.Alone() && is(c) }
-}
-
-func delivering(is func(*Case) bool) func(*Case) bool {
-	return func(c *Case) bool { return !c.Alone() && is(c) }
+// rateAtEnd narrows a condition to the cases that have m among their RateMetrics.
+func rateAtEnd(m Metric, is func(*Case) bool) func(*Case) bool {
+	return func(c *Case) bool {
+		messages, bytes := c.RateMetrics()
+		return (m == messages || m == bytes) && is(c)
+	}
 }
 
 // RateMetrics returns the metrics that tell how fast messages reach their end: their subscribers, or else their acks.
 func (c *Case) RateMetrics() (messages, bytes Metric) {
-	if c.Alone() {
-		return PublishedMsgsPerSec, PublishedBytesPerSec
-	}
-	return DeliveredMsgsPerSec, DeliveredBytesPerSec
+	end := c.RunKind().End
+	return end.messages, end.bytes
 }
-
-// ramps reports whether the rate rises until the system falls behind. Only such a case finds the capacity.
-func ramps(c *Case) bool { return c.Ramp > 0 }
 
 // hasPayload reports whether there are bytes to divide by. Without payload, messages carry only the benchmark's time stamp,
 // so per-byte figures would mislead.
 func hasPayload(c *Case) bool { return c.Payload > 0 }
-
-func movesPayload(c *Case) bool    { return !ramps(c) && c.MeasuresThroughput() && hasPayload(c) }
-func movesOnlyStamps(c *Case) bool { return !ramps(c) && c.MeasuresThroughput() && !hasPayload(c) }
 
 // movesBatches leaves out batch size 1, at which the rate only mirrors the latency, with more noise. That does not hold
 // for a saturating load, which has many messages in flight.
@@ -237,7 +226,8 @@ func movesBatches(c *Case) bool {
 // timesSingleMessages leaves out overload, under which latencies mostly measure queueing, and larger batches, with which
 // they describe only the last message of each batch. With a fault they depend on the length of the run.
 func timesSingleMessages(c *Case) bool {
-	return !c.MeasuresThroughput() && c.LatencyKind() == workload.KindLatency && c.Batch == 1 && !hasFault(c) && !c.OnlyWrites()
+	k := c.RunKind()
+	return !c.MeasuresThroughput() && c.LatencyKind() == workload.KindLatency && c.Batch == 1 && !k.Outage && !k.End.Untimed
 }
 
 // hasServerProcess reports whether a broker runs in a process of its own, whose memory is not that of the clients.
@@ -347,7 +337,7 @@ func (v Values) Of(m Metric) float64 {
 
 // ComparedMetrics returns the metrics by which trials of the case are compared, primary metric first.
 func (c *Case) ComparedMetrics() []Metric {
-	var compared []Metric
+	compared := c.RunKind().Metrics
 	for i := range MetricInfos {
 		if info := &MetricInfos[i]; info.Compared != nil && info.Compared(c) {
 			compared = append(compared, info.Metric)
@@ -359,12 +349,13 @@ func (c *Case) ComparedMetrics() []Metric {
 // Label is like m.Label, but returns for example "queueing p50" if the publishers of this case keep the queues full. Such a
 // latency is mostly time spent waiting in queues. Without subscribers, it says where a message ends.
 func (c *Case) Label(m Metric) string {
+	end := c.RunKind().End
 	switch latency := m.Info().Kind == LatencyMetric; {
 	case latency && c.LatencyKind() == workload.KindQueueingDelay:
 		return "queueing " + m.Label()
-	case latency && c.Alone():
-		return "ack " + m.Label()
-	case c.Alone() && (m == PublishedBytesPerSec || m == PublishedMsgsPerSec):
+	case latency && m != PublishStop:
+		return end.Prefix + m.Label()
+	case m == end.bytes || m == end.messages:
 		return c.Outcome()
 	}
 	return m.Label()

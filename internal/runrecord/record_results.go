@@ -59,18 +59,12 @@ type Interval struct {
 
 // Completed returns the number of deliveries or, without subscribers, of messages that were published with success.
 func (r *Record) Completed() int64 {
-	if r.Case.Alone() {
-		return r.Counts.Published - OfAllCauses(r.Counts.Refused) - OfAllCauses(r.Counts.Failed)
-	}
-	return r.Counts.Delivered
+	return r.Case.RunKind().End.count(&r.Counts)
 }
 
 // CompletedRates returns the values of Case.RateMetrics, each nil if it is unknown.
 func (r *Record) CompletedRates() (msgsPerSec, bytesPerSec *float64) {
-	if r.Case.Alone() {
-		return r.Rates.PublishedMsgsPerSec, r.Rates.PublishedBytesPerSec
-	}
-	return r.Rates.DeliveredMsgsPerSec, r.Rates.DeliveredBytesPerSec
+	return r.Case.RunKind().End.rates(&r.Rates)
 }
 
 // DeliveredBytes returns the payload bytes of the Completed messages, or NaN if there were none.

@@ -10,7 +10,7 @@ var AloneRun = &RunKind{
 	excludes: []exclusion{
 		{[]string{ProbeWord}, "%s measures deliveries, and --fanout 0 has none"},
 		{
-			[]string{"group_size", "sub_conns", "lead", "backlog", "fault", "burst", "tenants", "stall", "slow"},
+			[]string{"group_size", "sub_conns", "lead", "backlog", "burst", "tenants", "stall", "slow"},
 			"%s needs subscribers: leave it out, or raise --fanout 0",
 		},
 	},

@@ -283,7 +283,9 @@ func (s *cellSet) distributions(g *gallery) {
 	}
 }
 
-func (c cell) hasLatencySamples() bool { return c.metricKind() == latencies && c.pooled.N > 0 }
+func (c cell) hasLatencySamples() bool {
+	return c.metricKind().Panel == runrecord.LatencyPanel && c.pooled.N > 0
+}
 
 // armsByCase groups the cells that have latency samples by benchmark case, in the order of the session.
 //

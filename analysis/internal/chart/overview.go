@@ -13,52 +13,25 @@ import (
 
 // metricKind classifies the main metric of a cell, such as latency or throughput. Different kinds cannot share an axis.
 type metricKind struct {
-	measure string // panel heading
-	short   string // short name for use in titles
-	unit    Unit
-}
-
-var (
-	latencies         = metricKind{"Latency, median", "latency", Nanoseconds}
-	queueingDelays    = metricKind{"Queueing delay, median", "queueing delay", Nanoseconds}
-	deliveryStops     = metricKind{"Stop of delivery after a fault", "delivery stop", Nanoseconds}
-	capacities        = metricKind{"Capacity", "capacity", MsgsPerSec}
-	drainRates        = metricKind{"Drain rate of a backlog", "drain rate", BytesPerSec}
-	byteRates         = metricKind{"Delivered to all subscribers", "delivered", BytesPerSec}
-	messageRates      = metricKind{"Delivered to all subscribers", "delivered", MsgsPerSec}
-	ackLatencies      = metricKind{"Latency to the ack, median", "ack latency", Nanoseconds}
-	publishedBytes    = metricKind{"Published without subscribers", "published", BytesPerSec}
-	publishedMessages = metricKind{"Published without subscribers", "published", MsgsPerSec}
-)
-
-// metricKinds lists all kinds, in the order of their panels.
-var metricKinds = []metricKind{
-	latencies, ackLatencies, queueingDelays, deliveryStops, capacities, drainRates, byteRates, messageRates,
-	publishedBytes, publishedMessages,
+	runrecord.Panel
+	unit Unit
 }
 
 func (c cell) metricKind() metricKind {
-	switch {
-	case c.Case.Fault.Planned():
-		return deliveryStops
-	case c.Main.Metric == runrecord.PublishedBytesPerSec:
-		return publishedBytes
-	case c.Main.Metric == runrecord.PublishedMsgsPerSec:
-		return publishedMessages
-	case !c.MainIsRate && c.Case.Alone():
-		return ackLatencies
-	case !c.MainIsRate && c.shape.Queueing:
-		return queueingDelays
-	case !c.MainIsRate:
-		return latencies
-	case c.Case.Ramp > 0: // the offered rate rose until the system could not follow
-		return capacities
-	case c.Case.Backlog > 0:
-		return drainRates
-	case c.Case.Payload > 0:
-		return byteRates
+	kind := c.Case.RunKind()
+	return metricKind{kind.Panel, unitOfMetric(kind.Metrics[0])}
+}
+
+// metricKinds returns the kinds that the cells have, in the order of their panels.
+func metricKinds(list []cell) []metricKind {
+	var kinds []metricKind
+	for _, c := range list {
+		if kind := c.metricKind(); !slices.Contains(kinds, kind) {
+			kinds = append(kinds, kind)
+		}
 	}
-	return messageRates // empty messages carry only a time stamp, so bytes/s would mislead
+	slices.SortStableFunc(kinds, func(a, b metricKind) int { return cmp.Or(cmp.Compare(a.Place, b.Place), cmp.Compare(a.unit, b.unit)) })
+	return kinds
 }
 
 // overview adds the picture that shows every trial of every cell. Its title gives the range of each kind of metric.
@@ -68,15 +41,12 @@ func (s *cellSet) overview(g *gallery) {
 	}
 	f := &Trials{About: About{Title: "Every trial", Caption: s.overviewCaption(), Source: s.source()}}
 	var ranges []string
-	for _, kind := range metricKinds {
+	for _, kind := range metricKinds(s.cells) {
 		list := slices.DeleteFunc(slices.Clone(s.cells), func(c cell) bool { return c.metricKind() != kind })
-		if len(list) == 0 {
-			continue
-		}
 		if len(list) > MostRows {
 			f.Notes = append(f.Notes, fmt.Sprintf(
 				"%s: %d of %d cells, from the lowest to the highest. The table has all of them.",
-				kind.measure, MostRows, len(list)))
+				kind.Heading, MostRows, len(list)))
 			list = sampleEvenly(list, MostRows)
 		}
 		f.Panels = append(f.Panels, kind.panelOf(list, s.varies))
@@ -103,7 +73,7 @@ func (s *cellSet) overviewCaption() string {
 
 // panelOf returns a panel of the overview, with one row per cell.
 func (k metricKind) panelOf(list []cell, varying []string) TrialPanel {
-	panel := TrialPanel{Shape: sharedShape(list), Measure: k.measure, Unit: k.unit}
+	panel := TrialPanel{Shape: sharedShape(list), Measure: k.Heading, Unit: k.unit}
 	names := namesOf(list, varying)
 	for i, c := range list {
 		panel.Rows = append(panel.Rows, TrialRow{Name: names[i], Cell: c.Cell, Ceiling: c.ceiling})
@@ -164,9 +134,9 @@ func (k metricKind) rangeOf(list []cell) string {
 	}
 	low, high := k.unit.text(slices.Min(medians)), k.unit.text(slices.Max(medians))
 	if low == high {
-		return k.short + " " + low
+		return k.Short + " " + low
 	}
-	return fmt.Sprintf("%s %s to %s", k.short, low, high)
+	return fmt.Sprintf("%s %s to %s", k.Short, low, high)
 }
 
 // preferBrokers returns the cells that measure a broker rather than a probe, which is a minimal
@@ -202,7 +172,7 @@ func (s *cellSet) againstFactor(g *gallery) {
 	}
 	lineFactor := s.lineFactor()
 	shapeKey := func(c cell) string { return fmt.Sprint(c.shape) }
-	for _, kind := range metricKinds {
+	for _, kind := range metricKinds(s.cells) {
 		isOfKind := func(c cell) bool { return c.metricKind() == kind }
 		for _, grp := range s.groups(isOfKind, shapeKey, s.xFactor, lineFactor) {
 			f := s.levelsChart(grp, kind, lineFactor)
@@ -225,13 +195,13 @@ func (s *cellSet) levelsChart(grp *group, kind metricKind, lineFactor string) *L
 	first := grp.cells[0]
 	f := &Levels{
 		About: About{
-			Title:   kind.measure + ", against " + s.xFactor,
+			Title:   kind.Heading + ", against " + s.xFactor,
 			Caption: grp.caption,
 			Source:  first.source,
 			Shape:   first.shape,
 			Notes:   promiseNotes(grp.cells),
 		},
-		Measure: strings.ToLower(kind.measure),
+		Measure: strings.ToLower(kind.Heading),
 		Unit:    kind.unit,
 		Factor:  s.xFactor,
 		XUnit:   s.xUnit(),

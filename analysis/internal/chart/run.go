@@ -48,11 +48,9 @@ func (r Run) addTo(g *gallery) {
 
 // timelineOf returns the picture of the run over time. It is usable even if there is an error.
 func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error) {
-	f := Timeline{About: about, Trial: trialText(r), Unit: BytesPerSec, Backlog: r.Backlog, Shaded: spanOf(r)}
+	f := Timeline{About: about, Trial: trialText(r), Unit: BytesPerSec, Course: r.Course(), Shaded: spanOf(r)}
 	f.Title = timelineTitle(r)
-	if r.Case.Alone() {
-		f.Outcome = r.Case.Outcome()
-	}
+	f.Outcome = r.Case.RunKind().End.Mark
 	if r.Case.Payload == 0 {
 		f.Unit = MsgsPerSec
 	}
@@ -75,27 +73,18 @@ func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error)
 
 // spanOf returns the period of the run's fault or pause, or nil. One that has not ended lasts to the end of the run.
 func spanOf(r *runrecord.Record) *Span {
-	span := func(name string, from int64, to *int64) *Span {
-		return &Span{Name: name, From: float64(from) / nsPerSecond, To: float64(optional.Or(to, max(from, r.Rates.WindowNs))) / nsPerSecond}
+	c := r.Course()
+	if c.Event == "" {
+		return nil
 	}
-	switch {
-	case r.Fault != nil && r.Case.Fault.Kills():
-		return span("server killed, until it accepted clients again", r.Fault.AtNs, r.Fault.EndedAtNs)
-	case r.Fault != nil:
-		return span("the fault's command", r.Fault.AtNs, r.Fault.EndedAtNs)
-	case r.Backlog != nil && r.Backlog.PausedAtNs != nil:
-		return span("the subscribers pause", *r.Backlog.PausedAtNs, r.Backlog.ResumedAtNs)
-	}
-	return nil
+	to := optional.Or(c.ToNs, max(c.FromNs, r.Rates.WindowNs))
+	return &Span{Name: c.Event, From: float64(c.FromNs) / nsPerSecond, To: float64(to) / nsPerSecond}
 }
 
 func timelineTitle(r *runrecord.Record) string {
 	const title = "A run over time"
-	if r.Fault != nil && r.Fault.DeliveryStop != nil {
-		return title + ": delivery stopped for " + Nanoseconds.text(float64(r.Fault.DeliveryStop.Ns))
-	}
-	if r.Backlog != nil && r.Backlog.CatchUpNs != nil {
-		return title + ": the subscribers caught up in " + Nanoseconds.text(float64(*r.Backlog.CatchUpNs))
+	if c := r.Course(); c.Result != "" {
+		return title + ": " + c.Result + " " + Nanoseconds.text(float64(c.ResultNs))
 	}
 	_, rate := r.CompletedRates()
 	if rate != nil && r.Case.MeasuresThroughput() && r.Case.Payload > 0 {
@@ -169,8 +158,8 @@ func lossesOf(r *runrecord.Record) []Loss {
 	failed := runrecord.OfAllCauses(c.Failed)
 	refused := runrecord.OfAllCauses(c.Refused)
 	rest := Loss{Name: "UNACCOUNTED", After: atSent, Count: c.Known(c.Unaccounted), Whole: c.Expected, Bad: true}
-	if r.Fault.ExcusesLosses() {
-		rest.Name, rest.Bad = "lost to the fault", false
+	if excuse := r.Course().Excuse; excuse != "" {
+		rest.Name, rest.Bad = excuse, false
 	}
 	losses := []Loss{
 		// Counted in messages.

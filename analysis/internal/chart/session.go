@@ -230,23 +230,23 @@ func (g *gallery) addCells(in *SessionData) {
 	all := cellsOf(in, g.skip)
 	var overloaded, others []cell // overloaded cells exceed the system's capacity on purpose
 	for _, c := range all {
-		if c.Case.Overload && !hasFault(c) {
+		if c.Case.Overload && !hasOutage(c) {
 			overloaded = append(overloaded, c)
 		} else {
 			others = append(others, c)
 		}
 	}
-	g.addOutcomesAndLoads(newCellSet(overloaded), newCellSet(slices.DeleteFunc(all, hasFault)))
+	g.addOutcomesAndLoads(newCellSet(overloaded), newCellSet(slices.DeleteFunc(all, hasOutage)))
 
 	newCellSet(others).overview(g)
-	regular := newCellSet(slices.DeleteFunc(others, hasFault))
+	regular := newCellSet(slices.DeleteFunc(others, hasOutage))
 	regular.distributions(g)
 	g.stages(in.Stages)
 	regular.againstFactor(g)
 }
 
-// hasFault reports whether the latencies of c mostly show how long its server was gone.
-func hasFault(c cell) bool { return c.Case.Fault.Planned() }
+// hasOutage reports whether the latencies of c mostly show how long its messages stopped.
+func hasOutage(c cell) bool { return c.Case.RunKind().Outage }
 
 // addOutcomesAndLoads adds the outcomes picture, which shows the shares of delivered and dropped
 // messages, and the loads pictures, which show the behaviour at several rates. For a single overload

@@ -35,8 +35,8 @@ type Timeline struct {
 	Unit    Unit   // unit of the rates: BytesPerSec, or MsgsPerSec at payload 0
 	Conn    string // name of the busiest connection; "" if unknown
 
-	Backlog *runrecord.Backlog // nil unless the subscribers paused
-	Shaded  *Span              // the fault, or the pause of the subscribers; else nil
+	Course runrecord.Course // zero for a steady load
+	Shaded *Span            // the fault, or the pause of the subscribers; else nil
 
 	Intervals []Interval   // consecutive, starting at the end of the warm-up
 	Samples   []ConnSample // states of the busiest connection; the first is at the end of the warm-up
@@ -246,9 +246,9 @@ func (f *Timeline) intervalPanels() []Panel {
 		backlog.add(middle, optional.OrNaN(interval.BacklogBytes))
 		startNs = endNs
 	}
-	latencyName, backlogLines := f.Shape.quantity(), []PanelLine{backlog}
-	if f.Backlog != nil {
-		latencyName, backlogLines = "age at delivery, with the time in the backlog", splitByPhase(backlog, f.Backlog)
+	latencyName, backlogLines := cmp.Or(f.Course.LatencyName, f.Shape.quantity()), []PanelLine{backlog}
+	if phases := f.Course.Phases; len(phases) > 0 {
+		backlogLines = splitByPhase(backlog, phases)
 	}
 	backlogName := "backlog of the slowest subscriber"
 	if f.Outcome != "" {
@@ -261,15 +261,18 @@ func (f *Timeline) intervalPanels() []Panel {
 	}
 }
 
-// splitByPhase divides a line over time into one line for each phase of a backlog. Neighbours share a point.
-func splitByPhase(whole PanelLine, b *runrecord.Backlog) []PanelLine {
-	lines := []PanelLine{{Name: "before the pause", area: true}, {Name: "fill", area: true}, {Name: "drain", area: true}}
+// splitByPhase divides a line over time into one line for each phase. Neighbours share a point.
+func splitByPhase(whole PanelLine, phases []runrecord.Period) []PanelLine {
+	var lines []PanelLine
+	for _, p := range phases {
+		lines = append(lines, PanelLine{Name: p.Name, area: true})
+	}
 	previous := 0
 	for _, point := range whole.Points {
 		phase := 0
-		for _, begins := range []*int64{b.PausedAtNs, b.ResumedAtNs} {
-			if begins != nil && point[pointX]*nsPerSecond >= float64(*begins) {
-				phase++
+		for i, p := range phases {
+			if p.FromNs != nil && point[pointX]*nsPerSecond >= float64(*p.FromNs) {
+				phase = i
 			}
 		}
 		for i := range lines {

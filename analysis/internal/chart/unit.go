@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/display"
 	"felix/internal/optional"
+	"felix/internal/runrecord"
 )
 
 // Unit is the unit of the values on an axis, and determines how they are formatted. A rate has the same
@@ -25,6 +26,21 @@ const (
 	Count
 	Percent // share of the expected deliveries
 )
+
+// unitOfMetric returns the unit of an axis that shows m.
+func unitOfMetric(m runrecord.Metric) Unit {
+	switch m.Unit() {
+	case "ns":
+		return Nanoseconds
+	case "B/s":
+		return BytesPerSec
+	case "msg/s":
+		return MsgsPerSec
+	case "B":
+		return Bytes
+	}
+	return Count
+}
 
 // higherIsBetter reports whether u is a rate. All other units measure times or costs.
 func (u Unit) higherIsBetter() bool { return u == BytesPerSec || u == MsgsPerSec }

@@ -159,8 +159,7 @@ func groupCells(s Side, factor string) (groups []*group, levels []string) {
 func groupKey(c *cells.Cell, groupName, factor string) string {
 	parts := []string{
 		groupName,
-		strconv.FormatBool(c.MainIsRate),
-		strconv.FormatBool(c.Case.Fault.Planned()),
+		workload.KindOf(&c.Case.Case).Name,
 		string(c.Case.LatencyKind()),
 		c.Host,
 		strings.Join(c.Perturbed, "+"),

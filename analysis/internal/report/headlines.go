@@ -21,10 +21,9 @@ func mainFigures(s *view.Session) []Figure {
 	if onlyOverload(s.Cells) {
 		return overloadFigures(all)
 	}
-	latencyCells, rateCells, capacityCells := splitByMainMetric(all)
+	latencyCells, rateCells, highlighted := splitByMainMetric(all)
 	fastest, slowest := extremes(latencyCells)
 	lowestRate, highestRate := extremes(rateCells)
-	_, highestCapacity := extremes(capacityCells)
 
 	var figures []Figure
 	addIfMeasured := func(label string, c namedCell, f cells.Figure) {
@@ -38,20 +37,20 @@ func mainFigures(s *view.Session) []Figure {
 	// In order of importance. The later numbers appear only if earlier ones were not measured.
 	addIfMeasured("lowest median latency", fastest, fastest.Main)
 	addIfMeasured("99 of 100 messages within", fastest, fastest.P99)
-	addIfMeasured("capacity", highestCapacity, highestCapacity.Main)
-	_, fastestDrain := extremes(slices.DeleteFunc(slices.Clone(all), func(c namedCell) bool {
-		return c.Case.Backlog == 0 || c.Main.N == 0
-	}))
-	addIfMeasured("drain rate", fastestDrain, fastestDrain.Main)
-	addIfMeasured("time to catch up", fastestDrain, fastestDrain.Figure(runrecord.CatchUp))
-	shortestStop, longestStop := extremes(slices.DeleteFunc(slices.Clone(all), func(c namedCell) bool {
-		return !hasFault(*c.Cell) || c.Main.N == 0
-	}))
-	addIfMeasured("delivery stopped", shortestStop, shortestStop.Main)
-	if longestStop != shortestStop {
-		addIfMeasured("delivery stopped", longestStop, longestStop.Main)
+	for _, kind := range kindsOf(s.Cells) {
+		if len(kind.Highlights) == 0 {
+			continue
+		}
+		first := kind.Highlights[0]
+		lowest, highest := extremes(highlighted[first.Metric])
+		delete(highlighted, first.Metric) // other cells have the same kind
+		if lowest != highest && !first.Metric.HigherIsBetter() {
+			addIfMeasured(first.Name, lowest, lowest.Figure(first.Metric))
+		}
+		for _, h := range kind.Highlights {
+			addIfMeasured(h.Name, highest, highest.Figure(h.Metric))
+		}
 	}
-	addIfMeasured("publishing stopped", longestStop, longestStop.Figure(runrecord.PublishStop))
 	addIfMeasured("highest rate", highestRate, highestRate.Main)
 	if slowest != fastest {
 		addIfMeasured("highest median latency", slowest, slowest.Main)
@@ -85,7 +84,8 @@ func withShortNames(s *view.Session) []namedCell {
 
 // splitByMainMetric groups the cells that have a result by what they measure. Probes, which are
 // minimal stand-ins for the broker, are included only if no real broker was measured.
-func splitByMainMetric(all []namedCell) (latencies, rates, capacities []namedCell) {
+func splitByMainMetric(all []namedCell) (latencies, rates []namedCell, byFirstHighlight map[runrecord.Metric][]namedCell) {
+	byFirstHighlight = map[runrecord.Metric][]namedCell{}
 	isRealBroker := func(c namedCell) bool { return c.Case.Probe == workload.ProbeNone }
 	skipProbes := slices.ContainsFunc(all, isRealBroker)
 	for _, c := range all {
@@ -95,17 +95,16 @@ func splitByMainMetric(all []namedCell) (latencies, rates, capacities []namedCel
 		if c.Main.N == 0 {
 			continue
 		}
-		switch {
-		case c.Case.Ramp > 0: // the rate grew until the broker could not follow
-			capacities = append(capacities, c)
-		case c.Case.Backlog > 0 || c.Case.Fault.Planned(): // a drain rate or a stop belongs to none of them
+		switch own := c.Case.RunKind().Highlights; {
+		case len(own) > 0:
+			byFirstHighlight[own[0].Metric] = append(byFirstHighlight[own[0].Metric], c)
 		case c.MainIsRate:
 			rates = append(rates, c)
 		default:
 			latencies = append(latencies, c)
 		}
 	}
-	return latencies, rates, capacities
+	return latencies, rates, byFirstHighlight
 }
 
 // extremes returns the cells with the lowest and the highest median of their main metric. For an

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -23,7 +24,7 @@ func (sr *Report) addTable(p *Page) {
 		p.Columns = append(p.Columns, Column{Text: column.heading, Minor: column.hideOnPhones})
 	}
 
-	p.Faults = slices.ContainsFunc(all, hasFault)
+	p.Faults = slices.ContainsFunc(all, hasOutage)
 
 	shortNames := sr.rowNames()
 	for i := range all {
@@ -60,7 +61,7 @@ func trialsOf(c *cells.Cell) []Trial {
 			Main: withUnit(c.Main.Metric, c.MainOf(t)),
 			Note: trialRemarks(t),
 		}
-		if !c.MainIsRate && !hasFault(*c) {
+		if c.Case.RunKind().Has(runrecord.P99) {
 			row.Tail = "p99 " + withUnit(runrecord.P99, t.Values.Of(runrecord.P99))
 		}
 		list = append(list, row)
@@ -108,11 +109,30 @@ var noValue = Value{Text: "–"}
 
 // tableColumnsFor returns the columns that follow the case name, chosen by what the cells measured.
 func tableColumnsFor(all []cells.Cell) []tableColumn {
+	var own, brief, ofOutages []tableColumn
+	var seen []runrecord.Metric
+	for _, kind := range kindsOf(all) {
+		for _, c := range kind.Columns {
+			if slices.Contains(seen, c.Metric) {
+				continue
+			}
+			column := tableColumn{heading: c.Heading, value: metricValue(c.Metric), hideOnPhones: c.Minor}
+			switch {
+			case c.Detail:
+				column.value = medianValue(c.Metric)
+			case kind.Outage:
+				ofOutages = append(ofOutages, column)
+			default:
+				brief = append(brief, column)
+			}
+			seen, own = append(seen, c.Metric), append(own, column)
+		}
+	}
 	switch {
-	case slices.ContainsFunc(all, hasFault):
-		return slices.Concat(backlogColumns[:2], mainColumns, faultColumns)
-	case slices.ContainsFunc(all, hasBacklog):
-		return slices.Concat(backlogColumns, multiSystemColumns)
+	case len(ofOutages) > 0:
+		return slices.Concat(brief, mainColumns, ofOutages, lossColumns)
+	case len(own) > 0:
+		return slices.Concat(own, multiSystemColumns)
 	case onlyOverload(all):
 		return overloadColumns
 	case cells.MeasuresOtherSystems(all):
@@ -145,15 +165,13 @@ var multiSystemColumns = []tableColumn{
 	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},
 }
 
-// mainColumns leave room for faultColumns.
+// mainColumns leave room for lossColumns.
 var mainColumns = []tableColumn{
 	{heading: "latency, median", value: unlessThroughput(p50Value)},
 	{heading: "delivered", value: deliveredValue, hideOnPhones: true},
 }
 
-var faultColumns = []tableColumn{
-	{heading: "delivery stopped", value: metricValue(runrecord.DeliveryStop)},
-	{heading: "publishing stopped", value: metricValue(runrecord.PublishStop), hideOnPhones: true},
+var lossColumns = []tableColumn{
 	{heading: "lost", value: lostValue},
 	{heading: "doubled", value: duplicatesValue, hideOnPhones: true},
 	{heading: "in doubt", value: inDoubtValue, hideOnPhones: true},
@@ -162,19 +180,20 @@ var faultColumns = []tableColumn{
 	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},
 }
 
-var backlogColumns = []tableColumn{
-	{heading: "drain rate", value: metricValue(runrecord.DrainBytesPerSec)},
-	{heading: "time to catch up", value: metricValue(runrecord.CatchUp)},
-	{heading: "publish p99, before", value: medianValue(runrecord.PublishP99Before), hideOnPhones: true},
-	{heading: "publish p99, fill", value: medianValue(runrecord.PublishP99Fill), hideOnPhones: true},
-	{heading: "publish p99, drain", value: medianValue(runrecord.PublishP99Drain), hideOnPhones: true},
+// kindsOf returns the kind of run of each cell, in the order of their sections.
+func kindsOf(all []cells.Cell) []*runrecord.RunKind {
+	kinds := make([]*runrecord.RunKind, len(all))
+	for i := range all {
+		kinds[i] = all[i].Case.RunKind()
+	}
+	slices.SortStableFunc(kinds, func(a, b *runrecord.RunKind) int { return cmp.Compare(a.Section.Place, b.Section.Place) })
+	return kinds
 }
 
-func hasFault(c cells.Cell) bool   { return c.Case.Fault.Planned() }
-func hasBacklog(c cells.Cell) bool { return c.Case.Backlog > 0 }
+func hasOutage(c cells.Cell) bool { return c.Case.RunKind().Outage }
 
 // isDisrupted reports whether the result of c is a course of events, which only a time line shows.
-func isDisrupted(c cells.Cell) bool { return hasFault(c) || hasBacklog(c) }
+func isDisrupted(c cells.Cell) bool { return c.Case.RunKind().Timeline != "" }
 
 func metricValue(m runrecord.Metric) func(*cells.Cell) Value {
 	return func(c *cells.Cell) Value { return figureValue(c.Figure(m)) }
@@ -224,7 +243,7 @@ func countValue(n int64) Value {
 // fault, where it depends on the length of the run.
 func unlessThroughput(latency func(*cells.Cell) Value) func(*cells.Cell) Value {
 	return func(c *cells.Cell) Value {
-		if c.MainIsRate || hasFault(*c) {
+		if !c.Case.RunKind().Has(runrecord.P50) {
 			return noValue
 		}
 		return latency(c)
@@ -233,22 +252,22 @@ func unlessThroughput(latency func(*cells.Cell) Value) func(*cells.Cell) Value {
 
 // deliveredValue returns the rate at which messages reached the subscribers.
 func deliveredValue(c *cells.Cell) Value {
-	if hasBacklog(*c) {
-		return noValue // the drain rate has its own column
+	if slices.ContainsFunc(c.Case.RunKind().Columns, func(own runrecord.Column) bool { return own.Metric == c.Main.Metric }) {
+		return noValue // the main result has its own column
 	}
 	if c.MainIsRate {
 		return withOutcome(c, figureValue(c.Main))
 	}
-	if c.Case.Load == workload.LoadClosed || hasFault(*c) {
-		return noValue // the rate only mirrors the latency, or the stop
+	if c.Case.Load == workload.LoadClosed {
+		return noValue // the rate only mirrors the latency
 	}
 	return rateValue(c)
 }
 
 // withOutcome marks a figure of a case without subscribers, which the heading of its column does not describe.
 func withOutcome(c *cells.Cell, v Value) Value {
-	if c.Case.Alone() && v != noValue {
-		v.Text += " (" + c.Case.Outcome() + ")"
+	if mark := c.Case.RunKind().End.Mark; mark != "" && v != noValue {
+		v.Text += " (" + mark + ")"
 	}
 	return v
 }

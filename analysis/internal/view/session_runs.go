@@ -112,10 +112,8 @@ func (s *Session) NotableRuns() []Run {
 			continue
 		}
 		trial := cmp.Or(c.TypicalTrial(), &c.Trials[0]) // if none is valid, the first one shows what went wrong
-		if c.Case.Fault.Planned() {
-			runs = append(runs, s.runOfTrial(trial, "A run with a fault"))
-		} else if c.Case.Backlog > 0 {
-			runs = append(runs, s.runOfTrial(trial, "A run with a backlog"))
+		if heading := c.Case.RunKind().Timeline; heading != "" {
+			runs = append(runs, s.runOfTrial(trial, heading))
 		}
 	}
 	if c := s.fastestCell(); c != nil {
@@ -149,7 +147,7 @@ func (s *Session) fastestCell() *cells.Cell {
 func hasComparableRate(c *cells.Cell) bool {
 	hasRate := c.MainIsRate && c.Main.N > 0
 	realBroker := c.Case.Probe == workload.ProbeNone // a probe is a minimal stand-in for the broker
-	ordinaryLoad := c.Case.Ramp == 0 && c.Case.Backlog == 0 && !c.Case.Overload && c.Case.Payload > 0
+	ordinaryLoad := c.Case.MeasuresThroughput() && !c.Case.Overload && c.Case.Payload > 0
 	return hasRate && realBroker && ordinaryLoad
 }
 

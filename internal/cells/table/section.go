@@ -8,7 +8,7 @@ import (
 
 	"felix/internal/cells"
 	"felix/internal/display"
-	"felix/internal/workload"
+	"felix/internal/runrecord"
 )
 
 // section is one part of a results Table, such as all throughput results or all latency results:
@@ -16,7 +16,7 @@ import (
 //	payload  fanout  p50 [95 %]         ...
 //	    256       1  182 us [170, 195]  ...
 type section struct {
-	kind  sectionKind
+	runrecord.Section
 	cells []cells.Cell
 
 	// The same in every section of a Table.
@@ -25,66 +25,26 @@ type section struct {
 	ceilings      map[string]cells.Ceiling // comparison with the best possible result, by cell ID; may be nil
 }
 
-type sectionKind int
-
-// The sections are printed in this order.
-const (
-	throughputSection sectionKind = iota
-	latencySection
-	queueingSection
-	overloadSection
-	capacitySection
-	backlogSection
-	faultSection
-)
-
-var sectionTitles = [...]string{
-	throughputSection: "throughput: median payload delivered, all subscribers together",
-	latencySection:    "latency: end to end, median of trials",
-	queueingSection:   "queueing delay, end to end (NOT per-message latency: the generator keeps the queues full)",
-	overloadSection:   "overload: deliveries/s, share that arrived or was dropped (at checkpoint), latency of arrivals",
-	capacitySection:   "capacity: the highest rate that the system followed, of all publishers together",
-	backlogSection:    "backlog: drain rate of all subscribers together, time to catch up, and p99 of publishes",
-	faultSection:      "fault: how long delivery and publishing stopped, and the deliveries lost in all trials",
-}
-
-// aloneTitles replace sectionTitles for the cases without subscribers, which have sections of their own.
-var aloneTitles = map[sectionKind]string{
-	throughputSection: "publishing alone: median payload acked; with acks=none, only written to a socket",
-	latencySection:    "publishing alone: latency to the ack, median of trials",
-	capacitySection:   "publishing alone: the highest rate that the acks followed",
-}
-
-// sections divides the cells into sections by kind, omitting empty sections.
+// sections divides the cells into sections by their kind of run.
 func sections(list []cells.Cell) []section {
-	all := make([]section, 2*len(sectionTitles))
+	var all []section
 	for i := range list {
-		kind := kindOf(&list[i])
-		s := &all[2*kind]
-		if list[i].Case.Alone() {
-			s = &all[2*kind+1]
+		own := sectionOf(&list[i])
+		at := slices.IndexFunc(all, func(s section) bool { return s.Section == own })
+		if at < 0 {
+			at, all = len(all), append(all, section{Section: own})
 		}
-		s.kind, s.cells = kind, append(s.cells, list[i])
+		all[at].cells = append(all[at].cells, list[i])
 	}
-	return slices.DeleteFunc(all, func(s section) bool { return len(s.cells) == 0 })
+	slices.SortStableFunc(all, func(a, b section) int { return cmp.Compare(a.Place, b.Place) })
+	return all
 }
 
-func kindOf(c *cells.Cell) sectionKind {
-	switch {
-	case c.Case.Backlog > 0:
-		return backlogSection
-	case c.Case.Fault.Planned():
-		return faultSection
-	case c.Case.Overload && !c.Case.Alone():
-		return overloadSection
-	case c.Case.Ramp > 0: // the offered rate rises until the system can't follow
-		return capacitySection
-	case c.MainIsRate:
-		return throughputSection
-	case c.Case.LatencyKind() == workload.KindLatency:
-		return latencySection
+func sectionOf(c *cells.Cell) runrecord.Section {
+	if own := c.Case.RunKind().Section; !own.Overload {
+		return own
 	}
-	return queueingSection
+	return runrecord.OverloadSection
 }
 
 // write writes the section's title, table and footnotes. The given factors are those that differ
@@ -93,7 +53,7 @@ func kindOf(c *cells.Cell) sectionKind {
 func (s *section) write(p *display.Document, factors []factor) {
 	shared, varying := sharedAndVarying(s.cells, factors)
 	p.Title(s.title(shared))
-	if s.kind == overloadSection {
+	if s.Overload {
 		s.writeOverload(p, varying)
 		return
 	}
@@ -107,14 +67,10 @@ func (s *section) write(p *display.Document, factors []factor) {
 
 // title returns the section's title, followed by the shared factors that have an unusual level.
 func (s *section) title(shared []factor) string {
-	title := sectionTitles[s.kind]
-	if s.cells[0].Case.Alone() {
-		title = aloneTitles[s.kind]
-	}
 	if unusual := unusualLevels(&s.cells[0], shared); len(unusual) > 0 {
-		return title + " (" + unusual.String() + ")"
+		return s.Title + " (" + unusual.String() + ")"
 	}
-	return title
+	return s.Title
 }
 
 // promiseFactor names the factor for a system's delivery guarantee. Its levels are full sentences.

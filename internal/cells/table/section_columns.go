@@ -25,8 +25,9 @@ const spreadHead = "spread"
 
 // figureColumns returns the columns of measured results, from left to right.
 func (s *section) figureColumns() []column {
+	kind := s.cells[0].Case.RunKind()
 	otherSystems := cells.MeasuresOtherSystems(s.cells)
-	columns := []column{{head: s.mainHead(), left: true, text: mainText}, {head: "n", text: validCountText}}
+	columns := []column{{head: kind.Metrics[0].Label() + " [95 %]", left: true, text: mainText}, {head: "n", text: validCountText}}
 	if s.ceilings != nil {
 		columns = append(columns, column{head: "of relay", text: s.ceilingText})
 	}
@@ -34,20 +35,20 @@ func (s *section) figureColumns() []column {
 		column{head: "slowest", droppable: true, text: slowestText},
 		column{head: spreadHead, droppable: true, text: mainSpreadText},
 	)
-	if s.kind == latencySection || s.kind == queueingSection {
+	if kind.Has(runrecord.P99) {
 		columns = append(columns, column{head: "p99", text: p99Text})
 	}
-	if s.kind != capacitySection && s.kind != backlogSection && s.kind != faultSection {
+	if s.Rate {
 		columns = append(columns, column{head: "msg/s", droppable: true, text: rateText})
 	}
-	if s.kind == throughputSection || otherSystems && s.kind != faultSection {
+	if s.CPU || otherSystems && !kind.Outage {
 		columns = append(columns, column{head: "CPU s/GB", text: cpuText})
 	}
 	columns = append(columns, s.furtherMetricColumns()...)
-	if otherSystems || s.kind == faultSection {
+	if otherSystems || kind.Outage {
 		columns = append(columns, column{head: "broker MB", text: (*cells.Cell).BrokerMBText})
 	}
-	if otherSystems || s.kind == faultSection || slices.ContainsFunc(s.cells, func(c cells.Cell) bool { return c.Lost() > 0 }) {
+	if otherSystems || kind.Outage || slices.ContainsFunc(s.cells, func(c cells.Cell) bool { return c.Lost() > 0 }) {
 		columns = append(columns, column{head: "lost", text: (*cells.Cell).LostText})
 	}
 	if slices.ContainsFunc(s.cells, func(c cells.Cell) bool { return c.Duplicates() > 0 }) {
@@ -73,21 +74,6 @@ func (s *section) furtherMetricColumns() []column {
 		}
 	}
 	return columns
-}
-
-// mainHead returns the heading of the main figure and its confidence interval.
-func (s *section) mainHead() string {
-	switch s.kind {
-	case throughputSection:
-		return s.cells[0].Main.Metric.Label() + " [95 %]"
-	case backlogSection:
-		return "drain [95 %]"
-	case faultSection:
-		return "delivery-stop [95 %]"
-	case capacitySection:
-		return "capacity [95 %]"
-	}
-	return "p50 [95 %]"
 }
 
 func mainText(c *cells.Cell) string       { return c.Main.String() }

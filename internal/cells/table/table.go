@@ -152,7 +152,7 @@ func (t Table) writeLegend(p *display.Document, hasCeilings bool) {
 	var legend []string
 	var confidences []float64
 	for i := range t.Cells {
-		if c := &t.Cells[i]; kindOf(c) != overloadSection && c.Main.N > 1 && c.Main.Coverage < cells.Confidence {
+		if c := &t.Cells[i]; !sectionOf(c).Overload && c.Main.N > 1 && c.Main.Coverage < cells.Confidence {
 			confidences = append(confidences, 100*c.Main.Coverage)
 		}
 	}

@@ -88,14 +88,14 @@ func addBriefStatistics(p *display.Page, c *cells.Cell) {
 		highest := unit.Number(slices.Max(values))
 		p.Line("trials", "%s   from %s to %s %s, in their order", sparkline, lowest, highest, unit.Name)
 	}
-	if !c.MainIsRate && !c.Case.Fault.Planned() && c.P99.N > 0 {
+	kind := c.Case.RunKind()
+	if kind.Has(runrecord.P99) && c.P99.N > 0 {
 		p.Line("p99", "%s", figureText(c.P99))
 	}
-	if c.Case.Backlog > 0 {
-		p.Line("catch-up", "%s", figureText(c.Figure(runrecord.CatchUp)))
-	}
-	if c.Case.Fault.Planned() {
-		p.Line("publishing", "%s", figureText(c.Figure(runrecord.PublishStop)))
+	for _, h := range kind.Highlights {
+		if h.Metric != c.Main.Metric {
+			p.Line(h.Label, "%s", figureText(c.Figure(h.Metric)))
+		}
 	}
 	if hasSlowTrials := c.SlowModes.K > 0; hasSlowTrials {
 		p.Toned(display.Doubtful, "slow modes", "%s", slowText(c))
@@ -107,7 +107,7 @@ func addBriefStatistics(p *display.Page, c *cells.Cell) {
 
 // addAllStatistics adds every statistic, whether unusual or not.
 func addAllStatistics(p *display.Page, c *cells.Cell) {
-	if c.MainIsRate || c.Case.Fault.Planned() {
+	if c.Main.Metric != runrecord.P50 {
 		p.Line(c.Main.Metric.Label(), "%s", figureText(c.Main))
 	} else {
 		p.Line("p50", "%s", figureText(c.P50))

@@ -34,8 +34,7 @@ func (s *summary) brief() {
 	measured := s.run.Counts.Published > 0 || s.run.Counts.Delivered > 0
 	if measured {
 		s.rateOverTime()
-		printBacklog(s.Page, s.run.Backlog)
-		printFault(s.Page, s.run)
+		s.kindDetails()
 		s.briefLatency()
 		s.closedLoopRate()
 		s.lead()
@@ -57,10 +56,10 @@ func (s *summary) brief() {
 	s.Limit(briefLines, verboseHint)
 }
 
-// rateOverTime adds a sparkline of the delivery rate, if the main result of the run is a rate, or it has a fault.
+// rateOverTime adds a sparkline of the delivery rate, if the main result of the run is a rate, or an event interrupts it.
 func (s *summary) rateOverTime() {
 	const minIntervals = 3 // fewer intervals show no trend
-	if !s.run.Case.MeasuresRate() && s.run.Fault == nil || len(s.run.Intervals) < minIntervals {
+	if !s.run.Case.MeasuresRate() && s.run.Course().Event == "" || len(s.run.Intervals) < minIntervals {
 		return
 	}
 	rates, baseUnit := deliveryRates(s.run)
@@ -111,19 +110,15 @@ func Downsample(values []float64, n int) []float64 {
 // briefLatency adds a line of percentiles. If they are latencies rather than times in full queues,
 // it also draws their distribution.
 func (s *summary) briefLatency() {
-	d, name := s.mainLatency()
+	d, name := s.run.MainLatency()
 	if d == nil || d.N == 0 {
 		return
 	}
-	parts := knownPercentiles(d)
+	parts := d.KnownPercentiles()
 	if s.run.Latency.Kind == workload.KindQueueingDelay {
 		const maxParts = 3 // p50, p90 and p99, if they are known
 		shown := parts[:min(maxParts, len(parts))]
-		label := "queueing"
-		if s.run.Case.Alone() {
-			label = "to the ack"
-		}
-		s.Line(label, "%s   time in full queues, NOT per-message latency", strings.Join(shown, "  "))
+		s.Line(s.end().Queueing, "%s   time in full queues, NOT per-message latency", strings.Join(shown, "  "))
 		return
 	}
 	s.Line(name, "%s  n=%d", strings.Join(parts, "  "), d.N)
@@ -138,22 +133,6 @@ func (s *summary) closedLoopRate() {
 		s.Line("published", "%s msg/s  n=%d%s",
 			display.Thousands(*rate), s.run.Counts.Published, rateCaveat(workload.Grade(s.run.SizeGrade)))
 	}
-}
-
-// knownPercentiles returns a text such as "p50 115 us" for each percentile that has enough samples.
-func knownPercentiles(d *runrecord.Distribution) []string {
-	var parts []string
-	addIfKnown := func(name string, ns *int64) {
-		if ns != nil {
-			parts = append(parts, name+" "+display.Duration(*ns))
-		}
-	}
-	addIfKnown("p50", d.P50Ns)
-	addIfKnown("p90", d.P90Ns)
-	addIfKnown("p99", d.P99Ns)
-	addIfKnown("p99.9", d.P999Ns)
-	addIfKnown("max", d.MaxNs)
-	return parts
 }
 
 // latencySparkline draws the histogram of d, from the fastest message to the slowest.
@@ -177,7 +156,7 @@ func (s *summary) latencySparkline(d *runrecord.Distribution) {
 func (s *summary) briefTenants() {
 	for i := range s.run.Tenants {
 		t := &s.run.Tenants[i]
-		text := fmt.Sprintf("p50 %s  p99 %s", quantile(t.P50Ns, t.Delivered), quantile(t.P99Ns, t.Delivered))
+		text := fmt.Sprintf("p50 %s  p99 %s", display.Percentile(t.P50Ns, t.Delivered), display.Percentile(t.P99Ns, t.Delivered))
 		if t.DeliveredMsgsPerSec != nil {
 			text = fmt.Sprintf("%s msg/s  %s", display.Thousands(*t.DeliveredMsgsPerSec), text)
 		}
@@ -230,7 +209,7 @@ func (s *summary) briefStages() {
 			restNs -= ns
 		}
 	}
-	_, name := s.mainLatency()
+	_, name := s.run.MainLatency()
 	mean := preciseDuration(s.run.Traces.MeanEndToEndNs)
 	s.Line("stages", "%s  the rest %s   of the mean %s, %s%s",
 		strings.Join(parts, "  "), share(restNs), name, mean, doubtSuffix(s.run.Traces))

@@ -74,9 +74,9 @@ func (s *summary) costPerDelivery(cpu cpuTally) {
 		return
 	}
 	micros := float64(cpu.totalNs) / 1e3 / deliveries
-	text := fmt.Sprintf("%.1f us CPU per %s", micros, s.unitOfWork())
+	text := fmt.Sprintf("%.1f us CPU per %s", micros, s.end().Unit)
 	if switches := cpu.contextSwitches / deliveries; !math.IsNaN(switches) {
-		text = fmt.Sprintf("%.1f us CPU and %.2f context switches per %s", micros, switches, s.unitOfWork())
+		text = fmt.Sprintf("%.1f us CPU and %.2f context switches per %s", micros, switches, s.end().Unit)
 	}
 	if seconds, ok := s.cpuSecondsPerGB(); ok {
 		text += fmt.Sprintf("   %.1f CPU s per GB %s", seconds, s.run.Case.Outcome())
@@ -97,15 +97,8 @@ func (s *summary) briefCost() {
 	cpuNs := s.run.UserNs() + s.run.SystemNs() // NaN if unknown
 	deliveries := float64(s.run.Completed())
 	if deliveries > 0 && !math.IsNaN(cpuNs) {
-		s.Line("cost", "%.1f us CPU per %s", cpuNs/1e3/deliveries, s.unitOfWork())
+		s.Line("cost", "%.1f us CPU per %s", cpuNs/1e3/deliveries, s.end().Unit)
 	}
-}
-
-func (s *summary) unitOfWork() string {
-	if s.run.Case.Alone() {
-		return "message"
-	}
-	return "delivery"
 }
 
 // cpuSecondsPerGB returns the CPU time per GB delivered. The figure applies only to a throughput

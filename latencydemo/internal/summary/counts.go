@@ -51,7 +51,7 @@ func (s *summary) flow() {
 
 // ledger adds how many deliveries were expected, and what became of them.
 func (s *summary) ledger() {
-	if s.run.Case.Alone() {
+	if s.end().Account != nil {
 		return
 	}
 	c := &s.run.Counts
@@ -82,7 +82,7 @@ func RefusedOrFailed(c *runrecord.Counts) int64 {
 // refusedShare says how much of the load the server has not accepted, and so is missing from the figures; or it returns "".
 func refusedShare(r *runrecord.Record) string {
 	n, what := runrecord.OfAllCauses(r.Counts.Refused), "REFUSED"
-	if failed := runrecord.OfAllCauses(r.Counts.Failed); failed > 0 && r.Fault == nil { // printFault has those in doubt
+	if failed := runrecord.OfAllCauses(r.Counts.Failed); failed > 0 && r.Course().RangesFile == "" { // or the details have them
 		n, what = n+failed, "REFUSED or unconfirmed"
 	}
 	if n == 0 {
@@ -100,19 +100,19 @@ func droppedText(d *runrecord.Dropped) string {
 // deliveredAndDropped adds a line with the numbers of expected, delivered and dropped messages, and
 // the places of the drops. The line appears only if messages were lost or the workload is a burst.
 func (s *summary) deliveredAndDropped() {
-	if s.run.Case.Alone() {
-		s.held()
+	if account := s.end().Account; account != nil {
+		account(s.Page, s.run)
 		return
 	}
 	c := &s.run.Counts
 	notable := c.Delivered != c.Expected || s.run.Case.Burst != 0
-	if c.ExpectedUnknown || !notable || s.run.Fault != nil { // printFault has these counts
+	if c.ExpectedUnknown || !notable || s.run.Course().RangesFile != "" { // the details of its kind have these counts
 		return
 	}
 	text := fmt.Sprintf("%d expected", c.Expected)
 	if s.run.Case.Fanout > 1 {
 		accepted := c.Published - RefusedOrFailed(c)
-		text += fmt.Sprintf(" (each of %d messages once per %s of its stream)", accepted, s.receiverWord())
+		text += fmt.Sprintf(" (each of %d messages once per %s of its stream)", accepted, s.run.Case.ReceiverWord())
 	}
 	dropped, places := dropsByPlace(s.run)
 	text += fmt.Sprintf(", %d delivered, %d dropped", c.Delivered, dropped)
@@ -125,19 +125,6 @@ func (s *summary) deliveredAndDropped() {
 		text += fmt.Sprintf("; %d UNACCOUNTED", c.Unaccounted)
 	}
 	s.Line("through", "%s", text)
-}
-
-// held says what shows that the server has got the messages of a run without subscribers.
-func (s *summary) held() {
-	switch c := &s.run.Counts; {
-	case c.FinalRead != nil:
-		s.Line("final read", "the server holds %d of %d %s messages; %d lost, %d unknown",
-			c.FinalRead.Stored, c.Expected, s.run.Case.Outcome(), c.Lost, c.FinalRead.Unknown)
-	case s.run.Case.OnlyWrites():
-		s.Toned(display.Doubtful, "unchecked", "only writes to a socket were measured: nothing shows what the server got")
-	default:
-		s.Line("unchecked", "only its acks show that the server got the messages: none was read back")
-	}
 }
 
 // dropsByPlace returns the total of the known drops, and a text such as "12 at the writer (6)" for
@@ -184,14 +171,6 @@ func (s *summary) anomalies() {
 	if len(parts) > 0 {
 		s.Line("anomalies", "%s", strings.Join(parts, "   "))
 	}
-}
-
-// receiverWord names what gets each message of a stream once.
-func (s *summary) receiverWord() string {
-	if s.run.Case.Members() > 1 {
-		return "group"
-	}
-	return "subscriber"
 }
 
 // members adds how evenly the members of the groups were served.
@@ -242,8 +221,8 @@ func (s *summary) ranges(label string, maxRanges int, of func(*runrecord.Subscri
 		}
 	}
 	if ranges > maxRanges {
-		if s.run.Fault != nil {
-			s.Line("", "and more ranges: --out DIR or --session DIR keeps them in %s", runrecord.FaultFile)
+		if file := s.run.Course().RangesFile; file != "" {
+			s.Line("", "and more ranges: --out DIR or --session DIR keeps them in %s", file)
 		} else {
 			s.Line("", "and %d more ranges, in the record", ranges-maxRanges)
 		}
@@ -257,14 +236,14 @@ func (s *summary) rates() {
 	caveat := rateCaveat(workload.Grade(s.run.SizeGrade))
 	if r.PublishedMsgsPerSec != nil && r.PublishedBytesPerSec != nil {
 		s.Line("published", "%s msg/s  %s MB/s   %d messages, %s%s",
-			display.Thousands(*r.PublishedMsgsPerSec), inMB(*r.PublishedBytesPerSec),
+			display.Thousands(*r.PublishedMsgsPerSec), display.InMB(*r.PublishedBytesPerSec),
 			s.run.Counts.Published, workload.MB(r.RunBytes), caveat)
 	}
 	if r.DeliveredMsgsPerSec != nil && r.DeliveredBytesPerSec != nil {
 		seconds := float64(r.WindowNs) / 1e9
 		s.Line("delivered", "%s msg/s  %s MB/s   to %d %s(s) in all, over %.2f s%s",
-			display.Thousands(*r.DeliveredMsgsPerSec), inMB(*r.DeliveredBytesPerSec),
-			len(s.run.Subscribers), s.receiverWord(), seconds, caveat)
+			display.Thousands(*r.DeliveredMsgsPerSec), display.InMB(*r.DeliveredBytesPerSec),
+			len(s.run.Subscribers), s.run.Case.ReceiverWord(), seconds, caveat)
 	}
 	if s.run.Case.MeasuresThroughput() {
 		s.steadiness()
@@ -300,10 +279,10 @@ func (s *summary) steadiness() {
 	r := &s.run.Rates
 	var parts []string
 	if r.SteadyBytesPerSec != nil { // while the backlog no longer grew
-		parts = append(parts, "steady "+inMB(*r.SteadyBytesPerSec)+" MB/s")
+		parts = append(parts, "steady "+display.InMB(*r.SteadyBytesPerSec)+" MB/s")
 	}
 	if r.LastHalfBytesPerSec != nil {
-		parts = append(parts, "last half "+inMB(*r.LastHalfBytesPerSec)+" MB/s")
+		parts = append(parts, "last half "+display.InMB(*r.LastHalfBytesPerSec)+" MB/s")
 	}
 	if r.DrainShare != nil { // the drain is the time after the last publish, while the queues empty
 		parts = append(parts, fmt.Sprintf("drain %.1f %% of the time", *r.DrainShare*100))
@@ -318,7 +297,7 @@ func (s *summary) wireTraffic() {
 		return
 	}
 	s.Line("wire", "%s MB/s   %s sent by all ends of all connections",
-		inMB(*r.WireBytesPerSec), workload.MB(*r.WireBytesSent))
+		display.InMB(*r.WireBytesPerSec), workload.MB(*r.WireBytesSent))
 }
 
 // runSize compares the size of the run with its backlog and with the buffers on the path.

@@ -23,18 +23,6 @@ func preciseDuration(ns *int64) string {
 	return display.Duration(*ns)
 }
 
-// quantile formats a percentile of n samples. A nil ns means that there were too few samples, and
-// gives "n/a (n=...)".
-func quantile(ns *int64, n int64) string {
-	if ns == nil {
-		return fmt.Sprintf("n/a (n=%d)", n)
-	}
-	return display.Duration(*ns)
-}
-
-// inMB formats a rate in MB/s, without the unit.
-func inMB(bytesPerSec float64) string { return fmt.Sprintf("%.1f", bytesPerSec/1e6) }
-
 // rateText is like thousands, but formats nil as "n/a".
 func rateText(msgsPerSec *float64) string {
 	if msgsPerSec == nil {

@@ -13,7 +13,7 @@ import (
 
 // latency adds the percentiles of every latency distribution that was measured.
 func (s *summary) latency() {
-	if d, _ := s.mainLatency(); d == nil {
+	if d, _ := s.run.MainLatency(); d == nil {
 		return // no times were measured
 	}
 	s.latencyHeading()
@@ -25,15 +25,12 @@ func (s *summary) latency() {
 	// "network" equals "end to end".
 	scheduled := s.run.Case.Load == workload.LoadOpen
 
-	switch {
-	case echo:
+	if echo {
 		s.distribution("round trip", times.EndToEnd)
 		s.distribution("one way", times.Network)
-	case s.run.Case.Alone():
-		s.distribution("to the ack", times.EndToEnd)
-	default:
-		s.distribution("end to end", times.EndToEnd)
-		if scheduled {
+	} else {
+		s.distribution(s.end().Span, times.EndToEnd)
+		if scheduled && !s.run.Case.Alone() {
 			s.distribution("network", times.Network)
 		}
 	}
@@ -65,7 +62,7 @@ func (s *summary) distribution(name string, d *runrecord.Distribution) {
 	if d == nil {
 		return
 	}
-	text := func(ns *int64) string { return quantile(ns, d.N) }
+	text := func(ns *int64) string { return display.Percentile(ns, d.N) }
 	s.Line("", "%-13s p50 %s  p90 %s  p99 %s  p99.9 %s  max %s  n=%d",
 		name, text(d.P50Ns), text(d.P90Ns), text(d.P99Ns), text(d.P999Ns), text(d.MaxNs), d.N)
 }

@@ -48,8 +48,7 @@ func (s *summary) details() {
 	s.head()
 	measured := s.run.Counts.Expected > 0 || s.run.Counts.Published > 0
 	if measured {
-		printBacklog(s.Page, s.run.Backlog)
-		printFault(s.Page, s.run)
+		s.kindDetails()
 		s.latency()
 		s.rates()
 		s.flow()
@@ -72,6 +71,16 @@ func (s *summary) details() {
 	const verbose = true
 	PrintWarnings(s.Page, s.run.AllFindings().Warnings(), nil, verbose)
 }
+
+// kindDetails adds the lines that only this kind of run has.
+func (s *summary) kindDetails() {
+	for _, add := range s.run.Case.RunKind().Details {
+		add(s.Page, s.run)
+	}
+}
+
+// end tells where the messages of the run end.
+func (s *summary) end() runrecord.Ending { return s.run.Case.RunKind().End }
 
 // head identifies the case, which is the workload, and the system under test. That is either Felix,
 // our own broker, or a third-party system, or a probe: a minimal stand-in for a broker that shows
@@ -108,8 +117,8 @@ func (s *summary) tenants() {
 		published := rateText(t.PublishedMsgsPerSec)
 		target := display.Thousands(t.RateMsgsPerSec)
 		delivered := rateText(t.DeliveredMsgsPerSec)
-		p50 := quantile(t.P50Ns, t.Delivered)
-		p99 := quantile(t.P99Ns, t.Delivered)
+		p50 := display.Percentile(t.P50Ns, t.Delivered)
+		p99 := display.Percentile(t.P99Ns, t.Delivered)
 		s.Line("tenant "+t.Name, "published %s of %s msg/s   delivered %s msg/s   p50 %s  p99 %s  n=%d",
 			published, target, delivered, p50, p99, t.Delivered)
 		s.Line("", "offered %d   dropped: %s", t.Offered, droppedText(&t.Dropped))
@@ -170,26 +179,6 @@ func ProbeText(c *workload.Case) string {
 	// The remaining probe is echo-relay.
 	return "two hops " + overTransport + " through a minimal relay, and back: latencies are round trips, " +
 		"and half a round trip is a lower limit for a broker's latency"
-}
-
-// mainLatency returns the latency distribution to feature in the summary of a run, and its label. Normally this is the
-// end-to-end latency, from publisher to subscriber. A run with publishers and subscribers on different machines may lack that
-// distribution, and falls back to the one-way latency or the round-trip time of acknowledgements.
-func (s *summary) mainLatency() (d *runrecord.Distribution, label string) {
-	l := &s.run.Latency
-	switch {
-	case s.run.Case.Probe.Echo(): // messages return to their publisher
-		return l.EndToEnd, "round trip"
-	case s.run.Case.Alone():
-		return l.EndToEnd, "ack latency"
-	case l.EndToEnd == nil && l.OneWay != nil:
-		return l.OneWay, "one way"
-	case l.EndToEnd == nil && l.AckRTT != nil:
-		return l.AckRTT, "ack rtt"
-	case l.Kind == workload.KindQueueingDelay:
-		return l.EndToEnd, "queueing delay"
-	}
-	return l.EndToEnd, "latency"
 }
 
 // nodes says which nodes the clients were connected to, if there are several.

@@ -16,7 +16,7 @@ import (
 // would hide a few slow trials.
 func PrintTrial(w io.Writer, label string, r *runrecord.Record, verbose bool) {
 	tone := display.Plain
-	columns := []string{trialFigures(r)}
+	columns := []string{r.Line()}
 	switch {
 	case r.Interrupted:
 		tone = display.Doubtful
@@ -58,51 +58,6 @@ func trialCaveats(r *runrecord.Record, verbose bool) []string {
 		caveats = append(caveats, "perturbed by "+strings.Join(r.Perturbed, ", "))
 	}
 	return caveats
-}
-
-// trialFigures formats the main result of a trial, which depends on the kind of workload.
-func trialFigures(r *runrecord.Record) string {
-	switch {
-	case r.Case.MeasuresThroughput() || r.Case.OnlyWrites():
-		return trialThroughputText(r)
-	case r.Case.Backlog > 0:
-		figure, text := backlogFigure(r.Backlog)
-		return fmt.Sprintf("%12s %s", figure, text)
-	case r.Case.Fault.Planned():
-		figure, text := faultFigure(r)
-		return fmt.Sprintf("%12s %s", figure, text)
-	case r.Case.Ramp > 0: // the rate rises until the system cannot follow
-		return trialCapacityText(r)
-	default:
-		return trialLatencyText(r)
-	}
-}
-
-func trialThroughputText(r *runrecord.Record) string {
-	msgsPerSec, bytesPerSec := r.CompletedRates()
-	if bytesPerSec == nil || msgsPerSec == nil {
-		return r.Case.Outcome() + " n/a"
-	}
-	return fmt.Sprintf("%7s MB/s  %8s msg/s", inMB(*bytesPerSec), display.Thousands(*msgsPerSec))
-}
-
-func trialCapacityText(r *runrecord.Record) string {
-	if r.Rates.CapacityMsgsPerSec == nil {
-		return "capacity n/a"
-	}
-	return fmt.Sprintf("capacity %8s msg/s", display.Thousands(*r.Rates.CapacityMsgsPerSec))
-}
-
-func trialLatencyText(r *runrecord.Record) string {
-	d := r.Latency.EndToEnd
-	if d == nil {
-		return "p50 n/a"
-	}
-	text := fmt.Sprintf("p50 %s  p99 %s  n=%d", quantile(d.P50Ns, d.N), quantile(d.P99Ns, d.N), d.N)
-	if r.Latency.Kind == workload.KindQueueingDelay {
-		text = "queueing delay " + text
-	}
-	return text
 }
 
 // IsNoisy reports whether the load on the machine was recorded, and not graded as quiet.

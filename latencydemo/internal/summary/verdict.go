@@ -6,7 +6,6 @@ import (
 
 	"felix/internal/display"
 	"felix/internal/optional"
-	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -77,59 +76,8 @@ func (s *summary) mainFigure() (figure, text string) {
 		return "", ""
 	case s.run.Case.Burst > 0 && !counts.ExpectedUnknown:
 		return fmt.Sprintf("%d of %d", counts.Delivered, counts.Expected), "deliveries of a burst arrived"
-	case s.run.Case.Backlog > 0:
-		return backlogFigure(s.run.Backlog)
-	case s.run.Case.Fault.Planned():
-		return faultFigure(s.run)
-	case s.run.Case.Ramp > 0:
-		return s.rampFigure()
-	case s.run.Case.MeasuresThroughput() || s.run.Case.OnlyWrites():
-		return s.throughputFigure()
 	}
-	return s.latencyFigure()
-}
-
-// rampFigure returns the result of a run whose publish rate rises.
-func (s *summary) rampFigure() (figure, text string) {
-	capacity := s.run.Rates.CapacityMsgsPerSec
-	if capacity == nil {
-		return "no capacity", "of " + s.deliveriesText()
-	}
-	return display.Thousands(*capacity) + " messages/s", "is the highest rate that the system followed"
-}
-
-func (s *summary) throughputFigure() (figure, text string) {
-	msgsPerSec, bytesPerSec := s.run.CompletedRates()
-	if msgsPerSec == nil || bytesPerSec == nil {
-		return "no rate", "of only " + s.deliveriesText()
-	}
-	messages := display.Thousands(*msgsPerSec) + " msg/s"
-	text = "delivered to " + phrase.Count(len(s.run.Subscribers), s.receiverWord())
-	if s.run.Case.Alone() {
-		text = s.run.Case.Outcome() + ", without subscribers"
-	}
-	if workload.Grade(s.run.SizeGrade) == workload.GradeCapped { // ended by --max-deliveries
-		text += "   [capped]"
-	}
-	if s.run.Case.Payload == 0 { // empty messages have no meaningful byte rate
-		return messages, text
-	}
-	return inMB(*bytesPerSec) + " MB/s", messages + " " + text
-}
-
-func (s *summary) latencyFigure() (figure, text string) {
-	latency, name := s.mainLatency()
-	if latency == nil || latency.P50Ns == nil {
-		return "no median", "of only " + s.deliveriesText()
-	}
-	return display.Duration(*latency.P50Ns), "median " + name + " of " + phrase.Count(latency.N, "message")
-}
-
-func (s *summary) deliveriesText() string {
-	if s.run.Case.Alone() {
-		return phrase.Count(s.run.Completed(), "message")
-	}
-	return phrase.Plural(s.run.Counts.Delivered, "delivery", "deliveries")
+	return s.run.Case.RunKind().Headline(s.run)
 }
 
 // PrintPromise adds the delivery guarantee of a third-party system, if known. It adds nothing for

@@ -183,22 +183,7 @@ func describeResult(r *runrecord.Record) string {
 // mainResults formats the headline figures of a trial: throughput, capacity or latency, depending on what
 // the case measures. For example: "43.5k msg/s  178.0 MB/s".
 func mainResults(r *runrecord.Record) string {
-	var results []string
-	capacity := runrecord.CapacityMsgsPerSec.Value(r) // NaN if the trial did not measure it
-	switch {
-	case r.Case.MeasuresThroughput() || r.Case.OnlyWrites():
-		results = throughputResults(r)
-	case runrecord.CatchUp.Value(r) > 0:
-		results = []string{fmt.Sprintf("drain %.1f MB/s  caught up in %.2f s",
-			runrecord.DrainBytesPerSec.Value(r)/1e6, runrecord.CatchUp.Value(r)/1e9)}
-	case runrecord.DeliveryStop.Value(r) > 0:
-		results = []string{fmt.Sprintf("delivery stopped %.0f ms  lost %d%s",
-			runrecord.DeliveryStop.Value(r)/1e6, r.Counts.Lost, r.Counts.FinalRead.Suffix())}
-	case capacity > 0:
-		results = []string{fmt.Sprintf("capacity %.1fk messages/s", capacity/1e3)}
-	case r.Latency.EndToEnd != nil:
-		results = latencyResults(r.Latency.EndToEnd)
-	}
+	results := r.ProgressText()
 	if r.SizeGrade == string(workload.GradeCapped) { // the trial ended early, at its delivery limit
 		results = append(results, "capped")
 	}
@@ -206,28 +191,4 @@ func mainResults(r *runrecord.Record) string {
 		return "no figures"
 	}
 	return strings.Join(results, "  ")
-}
-
-// throughputResults formats the delivery rates that the trial has.
-func throughputResults(r *runrecord.Record) []string {
-	var results []string
-	if rate, _ := r.CompletedRates(); rate != nil {
-		results = append(results, fmt.Sprintf("%.1fk msg/s", *rate/1e3))
-	}
-	if _, rate := r.CompletedRates(); rate != nil && r.Case.Payload > 0 {
-		results = append(results, fmt.Sprintf("%.1f MB/s", *rate/1e6))
-	}
-	return results
-}
-
-// latencyResults formats the median and the 99th percentile, where the trial has them.
-func latencyResults(latency *runrecord.Distribution) []string {
-	var results []string
-	if latency.P50Ns != nil {
-		results = append(results, fmt.Sprintf("p50 %.0f us", float64(*latency.P50Ns)/1e3))
-	}
-	if latency.P99Ns != nil {
-		results = append(results, fmt.Sprintf("p99 %.0f us", float64(*latency.P99Ns)/1e3))
-	}
-	return results
 }

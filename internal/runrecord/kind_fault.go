@@ -1,0 +1,133 @@
+package runrecord
+
+import (
+	"fmt"
+
+	"felix/internal/display"
+	"felix/internal/optional"
+	"felix/internal/phrase"
+	"felix/internal/workload"
+)
+
+func describeFault(_ *Case, k *RunKind) {
+	k.Metrics = []Metric{DeliveryStop, PublishStop}
+	k.Headline, k.progress, k.course = faultHeadline, faultProgress, faultCourse
+	k.Details = append(k.Details, printFault)
+	k.Section = Section{Place: 70, Title: "fault: how long delivery and publishing stopped, and the deliveries lost in all trials"}
+	k.Panel = Panel{30, "Stop of delivery after a fault", "delivery stop"}
+	k.Highlights = []Highlight{{Metric: DeliveryStop, Name: "delivery stopped"}, {PublishStop, "publishing stopped", "publishing"}}
+	k.Columns = []Column{
+		{Metric: DeliveryStop, Heading: "delivery stopped"},
+		{Metric: PublishStop, Heading: "publishing stopped", Minor: true},
+	}
+	k.Timeline = "A run with a fault"
+	k.Outage = true
+}
+
+// mainStop returns what has stopped according to the main metric, and that stop, which is nil if it is unknown.
+func mainStop(r *Record) (what string, stop *Stop) {
+	f := optional.OrZero(r.Fault)
+	if r.Case.RunKind().Has(DeliveryStop) {
+		return "delivery", f.DeliveryStop
+	}
+	return "publishing", f.PublishStop
+}
+
+// lostText says how many messages were lost, unless nobody has looked.
+func lostText(r *Record) string {
+	if r.Case.RunKind().End.Account != nil {
+		if read := r.Counts.FinalRead; read == nil || read.Unknown > 0 && r.Counts.Lost == 0 {
+			return "losses unknown"
+		}
+		return fmt.Sprintf("%d lost", r.Counts.Lost)
+	}
+	return fmt.Sprintf("%d lost%s", r.Counts.Lost, r.Counts.FinalRead.Suffix())
+}
+
+// faultHeadline returns the main result of a run with a fault.
+func faultHeadline(r *Record) (figure, text string) {
+	f := r.Fault
+	what, stop := mainStop(r)
+	switch {
+	case f == nil:
+		return "no fault", "the run ended before it"
+	case stop == nil || f.PublishStop == nil:
+		return "no recovery", "the run ended before one was confirmed"
+	}
+	text = what + " stopped"
+	if stop.ClientTimeout != "" {
+		text += ", until our client's timeout"
+	}
+	if r.Case.RunKind().Has(DeliveryStop) {
+		text += "; publishing " + display.Duration(f.PublishStop.Ns)
+	}
+	return display.Duration(stop.Ns), text + "; " + lostText(r)
+}
+
+// printFault adds the course of the fault, and what it did to the messages.
+func printFault(p *display.Page, r *Record) {
+	f, c := r.Fault, &r.Counts
+	if f == nil {
+		return
+	}
+	began, ended := "server killed", "it accepted clients again"
+	if !r.Case.Fault.Kills() {
+		began, ended = "command started", "it ended"
+	}
+	text := fmt.Sprintf("%s at %s", began, display.Duration(f.AtNs))
+	if f.EndedAtNs != nil {
+		text += fmt.Sprintf("; %s after %s", ended, display.Duration(*f.EndedAtNs-f.AtNs))
+	}
+	p.Line("fault", "%s", text)
+	if c.ExpectedUnknown {
+		return
+	}
+	which, allowed := "acked", "no loss"
+	if r.Case.Acks == workload.AcksNone {
+		which = "expected"
+	}
+	if f.MayLose {
+		allowed = "losses"
+	}
+	if r.Case.RunKind().End.Account != nil { // which has the other counts
+		p.Line("", "%s in doubt and not sent again; the guarantee allows %s", phrase.Count(OfAllCauses(c.Failed), "message"), allowed)
+		return
+	}
+	p.Line("", "%d %s deliveries: %d lost%s, %d doubled, %d reordered; the guarantee allows %s",
+		c.Expected-f.InDoubtDelivered, which, c.Lost, c.FinalRead.Suffix(), c.Duplicate, c.Reordered, allowed)
+	if c.FinalRead != nil && c.Lost > 0 {
+		p.Line("", "a final read did not find the lost messages in the server")
+	}
+	if n := OfAllCauses(c.Failed); n > 0 {
+		p.Line("", "%s in doubt and not sent again; %s without an ack", phrase.Count(n, "message"),
+			phrase.Plural(f.InDoubtDelivered, "delivery", "deliveries"))
+	}
+}
+
+func faultProgress(r *Record) []string {
+	if stop := DeliveryStop.Value(r); stop > 0 {
+		return []string{fmt.Sprintf("delivery stopped %.0f ms  lost %d%s", stop/1e6, r.Counts.Lost, r.Counts.FinalRead.Suffix())}
+	}
+	if stop := PublishStop.Value(r); stop > 0 {
+		return []string{fmt.Sprintf("publishing stopped %.0f ms", stop/1e6), lostText(r)}
+	}
+	return latencyProgress(r)
+}
+
+func faultCourse(r *Record) Course {
+	f := r.Fault
+	if f == nil {
+		return Course{}
+	}
+	course := Course{Event: "the fault's command", FromNs: f.AtNs, ToNs: f.EndedAtNs, RangesFile: FaultFile}
+	if r.Case.Fault.Kills() {
+		course.Event = "server killed, until it accepted clients again"
+	}
+	if what, stop := mainStop(r); stop != nil {
+		course.Result, course.ResultNs = what+" stopped for", stop.Ns
+	}
+	if f.ExcusesLosses() {
+		course.Excuse = "lost to the fault"
+	}
+	return course
+}

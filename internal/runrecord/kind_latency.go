@@ -1,0 +1,94 @@
+package runrecord
+
+import (
+	"fmt"
+
+	"felix/internal/display"
+	"felix/internal/optional"
+	"felix/internal/phrase"
+	"felix/internal/workload"
+)
+
+// LatencyPanel shows the times of single messages from publisher to subscriber.
+var LatencyPanel = Panel{10, "Latency, median", "latency"}
+
+func describeLatency(c *Case, k *RunKind) {
+	k.Metrics = []Metric{P50, P99}
+	k.Headline, k.line, k.progress = latencyHeadline, latencyLine, latencyProgress
+	k.Section = Section{Place: 20, Title: "latency: end to end, median of trials", Rate: true, Overload: c.Overload}
+	k.Panel = LatencyPanel
+	if c.LatencyKind() == workload.KindQueueingDelay {
+		k.Section.Place = 30
+		k.Section.Title = "queueing delay, end to end (NOT per-message latency: the generator keeps the queues full)"
+		k.Panel = Panel{20, "Queueing delay, median", "queueing delay"}
+	}
+}
+
+func latencyHeadline(r *Record) (figure, text string) {
+	latency, name := r.MainLatency()
+	if latency == nil || latency.P50Ns == nil {
+		return "no median", "of only " + r.completedText()
+	}
+	return display.Duration(*latency.P50Ns), "median " + name + " of " + phrase.Count(latency.N, "message")
+}
+
+func latencyLine(r *Record) string {
+	d := r.Latency.EndToEnd
+	if d == nil {
+		return "p50 n/a"
+	}
+	text := fmt.Sprintf("p50 %s  p99 %s  n=%d", display.Percentile(d.P50Ns, d.N), display.Percentile(d.P99Ns, d.N), d.N)
+	if r.Latency.Kind == workload.KindQueueingDelay {
+		text = "queueing delay " + text
+	}
+	return text
+}
+
+// latencyProgress formats the median and the 99th percentile, where the trial has them.
+func latencyProgress(r *Record) []string {
+	latency := optional.OrZero(r.Latency.EndToEnd)
+	var results []string
+	if latency.P50Ns != nil {
+		results = append(results, fmt.Sprintf("p50 %.0f us", float64(*latency.P50Ns)/1e3))
+	}
+	if latency.P99Ns != nil {
+		results = append(results, fmt.Sprintf("p99 %.0f us", float64(*latency.P99Ns)/1e3))
+	}
+	return results
+}
+
+// MainLatency returns the latency distribution to feature in the summary of a run, and its label. Normally this is the
+// end-to-end latency, from publisher to subscriber. A run with publishers and subscribers on different machines may lack that
+// distribution, and falls back to the one-way latency or the round-trip time of acknowledgements.
+func (r *Record) MainLatency() (d *Distribution, label string) {
+	l, prefix := &r.Latency, r.Case.RunKind().End.Prefix
+	switch {
+	case r.Case.Probe.Echo(): // messages return to their publisher
+		return l.EndToEnd, "round trip"
+	case prefix != "":
+		return l.EndToEnd, prefix + "latency"
+	case l.EndToEnd == nil && l.OneWay != nil:
+		return l.OneWay, "one way"
+	case l.EndToEnd == nil && l.AckRTT != nil:
+		return l.AckRTT, "ack rtt"
+	case l.Kind == workload.KindQueueingDelay:
+		return l.EndToEnd, "queueing delay"
+	}
+	return l.EndToEnd, "latency"
+}
+
+// KnownPercentiles returns a text such as "p50 115 us" for each percentile that has enough samples.
+func (d *Distribution) KnownPercentiles() []string {
+	var parts []string
+	addIfKnown := func(name string, ns *int64) {
+		if ns != nil {
+			parts = append(parts, name+" "+display.Duration(*ns))
+		}
+	}
+	addIfKnown("p50", d.P50Ns)
+	addIfKnown("p90", d.P90Ns)
+	addIfKnown("p99", d.P99Ns)
+	addIfKnown("p99.9", d.P999Ns)
+	addIfKnown("max", d.MaxNs)
+	return parts
+}

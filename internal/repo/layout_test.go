@@ -52,6 +52,7 @@ var places = map[string]place{
 	"latencydemo/internal/probe":   {floor: system, quic: true},
 	"latencydemo/internal/cluster": {floor: system, quic: true},
 	"latencydemo/internal/measure": {floor: system},
+	"latencydemo/internal/hedge":   {floor: system},
 	"latencydemo/driver":           {floor: system},
 
 	"broker/brokertest":                       {floor: assembly, quic: true},

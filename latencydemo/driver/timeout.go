@@ -3,6 +3,7 @@ package driver
 import (
 	"fmt"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,6 +34,9 @@ type TimeoutError struct {
 }
 
 func (e *TimeoutError) Error() string { return "our client stopped waiting (" + e.Setting + ")" }
+
+// Unwrap makes it a timeout for those who know only the errors of sockets.
+func (e *TimeoutError) Unwrap() error { return os.ErrDeadlineExceeded }
 
 // Expired tells the benchmark that a client has stopped waiting, and returns the *TimeoutError for that client.
 func (s *Server) Expired(timeout Timeout) error {

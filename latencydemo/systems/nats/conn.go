@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -21,6 +22,8 @@ type connHooks struct {
 	wrap     func(net.Conn) net.Conn // replaces the TCP connection; may be nil
 	// reconnect lets the library connect again, to any node of the cluster, and keep its subscriptions.
 	reconnect bool
+	// ping replaces the library's own pings, unless it is zero.
+	ping driver.Timeout
 }
 
 // Dial implements nats.CustomDialer.
@@ -42,6 +45,10 @@ func dial(s *driver.Server, hooks connHooks) (*nats.Conn, error) {
 	opts.MaxReconnect, opts.ReconnectWait, opts.ReconnectJitter, opts.ReconnectJitterTLS = -1, 20*time.Millisecond, 0, 0
 	opts.Timeout = clients.ConnectTimeout
 	opts.CustomDialer = hooks
+	watching := &watchingDialer{server: s, timeout: hooks.ping}
+	if hooks.ping.After > 0 {
+		opts.CustomDialer, opts.PingInterval = watching, 0
+	}
 	opts.Secure = s.TLS != nil
 	opts.TLSConfig = s.TLS
 	if err := setLogin(&opts, s); err != nil {
@@ -58,7 +65,30 @@ func dial(s *driver.Server, hooks connHooks) (*nats.Conn, error) {
 			hooks.onError(err)
 		}
 	}
-	return connect(opts, s)
+	conn, err := connect(opts, s)
+	watching.conn.Store(conn)
+	return conn, err
+}
+
+// watchingDialer is a nats.CustomDialer whose sockets end when the server falls silent.
+type watchingDialer struct {
+	server  *driver.Server
+	timeout driver.Timeout
+	conn    atomic.Pointer[nats.Conn] // nil during the first handshake
+}
+
+func (d *watchingDialer) Dial(network, addr string) (net.Conn, error) {
+	socket, err := net.DialTimeout(network, addr, min(clients.ConnectTimeout, d.server.Patience(d.timeout)))
+	if err != nil {
+		return nil, err
+	}
+	return d.server.WatchConn(socket, d.timeout, d.ping), nil
+}
+
+func (d *watchingDialer) ping() {
+	if conn := d.conn.Load(); conn != nil {
+		_ = conn.FlushTimeout(d.timeout.After) // the socket notices whether an answer comes
+	}
 }
 
 // lastError returns the latest error of c, unless it only says that the client library has dropped messages.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,7 +13,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"felix/latencydemo/driver"
-	"felix/latencydemo/systems/internal/clients"
 )
 
 // jetStreamConn publishes asynchronously over one connection and matches each ack to the batch of
@@ -26,28 +27,69 @@ type jetStreamConn struct {
 	window  driver.Window // limits the number of unacknowledged messages
 	enterMu sync.Mutex    // serialises window.Enter: two batches that each hold part of the window could deadlock
 
-	mu      sync.Mutex                   // guards unacked
-	unacked map[*nats.Msg]*driver.Answer // maps each message to the Answer of its batch
+	stopWatch func()
+
+	mu      sync.Mutex // guards the following fields
+	sent    uint64     // messages
+	unacked map[*nats.Msg]unackedMessage
 }
 
-// newJetStreamConn wraps an open connection for publishing batches of batchSize messages.
-func newJetStreamConn(conn *nats.Conn, batchSize int, failure *driver.Failure) (*jetStreamConn, error) {
-	const defaultWindow = 4000                  // the client library's default
-	windowSize := max(defaultWindow, batchSize) // a whole batch must fit
-	c := &jetStreamConn{
-		failure: failure,
-		window:  make(driver.Window, windowSize),
-		unacked: map[*nats.Msg]*driver.Answer{},
+type unackedMessage struct {
+	number uint64         // on its connection
+	answer *driver.Answer // of its batch
+}
+
+// dialJetStream opens a connection for publishing, which reports its errors to failure.
+func dialJetStream(s *driver.Server, o *jetStreamOptions, failure *driver.Failure) (*jetStreamConn, error) {
+	conn, err := dial(s, connHooks{
+		ping:     o.ping,
+		onError:  failure.Fail,
+		onClosed: func(err error) { failure.Fail(fmt.Errorf("the connection to the server ended: %w", err)) },
+	})
+	if err != nil {
+		return nil, err
 	}
+	c := &jetStreamConn{failure: failure, window: make(driver.Window, o.window), unacked: map[*nats.Msg]unackedMessage{}}
 	onAck := func(_ jetstream.JetStream, m *nats.Msg, _ *jetstream.PubAck) { c.resolve(m, nil) }
 	onError := func(_ jetstream.JetStream, m *nats.Msg, err error) { c.resolve(m, err) }
-	var err error
 	c.js, err = jetstream.New(conn,
-		jetstream.WithPublishAsyncMaxPending(2*windowSize),       // high enough that c.window is the effective limit
-		jetstream.WithPublishAsyncTimeout(clients.ServerTimeout), // without it, a dead server would go unnoticed
+		jetstream.WithPublishAsyncMaxPending(2*o.window), // high enough that c.window is the effective limit
 		jetstream.WithPublishAsyncAckHandler(onAck),
 		jetstream.WithPublishAsyncErrHandler(onError))
-	return c, err
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	c.stopWatch = s.Watch(o.ack, driver.Watched{State: c.oldestUnacked, Expire: c.giveUp})
+	return c, nil
+}
+
+func (c *jetStreamConn) close() {
+	c.stopWatch()
+	c.js.Conn().Close()
+}
+
+// oldestUnacked is what the ack timeout watches. A message that went to a failed leader gets no answer, even if later ones do.
+// The time that a message waits behind others does not count.
+func (c *jetStreamConn) oldestUnacked() (number uint64, waiting bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	number = c.sent
+	for _, m := range c.unacked {
+		number = min(number, m.number)
+	}
+	return number, len(c.unacked) > 0
+}
+
+// giveUp fails the connection, and every message that waits for its ack.
+func (c *jetStreamConn) giveUp(err error) {
+	c.failure.Fail(fmt.Errorf("no ack: %w", err))
+	c.mu.Lock()
+	waiting := slices.Collect(maps.Keys(c.unacked))
+	c.mu.Unlock()
+	for _, m := range waiting {
+		c.resolve(m, err)
+	}
 }
 
 // enter reserves room for n messages in the window, blocking until enough acks have arrived.
@@ -60,7 +102,8 @@ func (c *jetStreamConn) enter(ctx context.Context, n int) error {
 // publish sends m without waiting for its ack. The outcome is reported to answer.
 func (c *jetStreamConn) publish(m *nats.Msg, answer *driver.Answer) {
 	c.mu.Lock()
-	c.unacked[m] = answer
+	c.sent++
+	c.unacked[m] = unackedMessage{c.sent, answer}
 	c.mu.Unlock()
 	// Disable retries, because the next batch overwrites the payload.
 	_, err := c.js.PublishMsgAsync(m, jetstream.WithRetryAttempts(0), jetstream.WithStallWait(time.Minute))
@@ -72,11 +115,11 @@ func (c *jetStreamConn) publish(m *nats.Msg, answer *driver.Answer) {
 // resolve reports the outcome of m to its batch and frees its slot in the window. err is nil if the server stored m.
 func (c *jetStreamConn) resolve(m *nats.Msg, err error) {
 	c.mu.Lock()
-	answer := c.unacked[m]
+	answer := c.unacked[m].answer
 	delete(c.unacked, m)
 	c.mu.Unlock()
 	if answer == nil {
-		return // already resolved by a failed publish
+		return // already resolved by a failed publish, or by giveUp
 	}
 	if errors.Is(err, jetstream.ErrNoStreamResponse) { // the stream is gone, so every later message would fail too
 		c.failure.Fail(fmt.Errorf("publish to %s: %w", m.Subject, err))

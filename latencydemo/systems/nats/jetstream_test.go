@@ -258,9 +258,14 @@ func TestJetStreamPromiseOfSync(t *testing.T) {
 		{"tmpfs", nil, "ack stored,"},
 		{"ramfs", []string{"sync_interval"}, "ack stored,"},
 	} {
+		set, err := driver.Configure(driver.Find(workload.SystemJetStream), workload.PolicyProduction, map[string]string{"sync_interval": "always"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		set["file_system"] = tt.fileSystem
 		p, err := driver.Find(workload.SystemJetStream).Promise(&driver.Trial{
 			Case: workload.Case{Acks: workload.AcksPerBatch}, UsersServer: true, Unconfirmed: tt.unconfirmed,
-			Set: map[string]string{"storage": "file", "sync_interval": "always", "file_system": tt.fileSystem},
+			Set: set,
 		})
 		if err != nil || !strings.HasPrefix(p.String(), tt.want) {
 			t.Errorf("on %q, with %q assumed: promise %v, %v; want %s", tt.fileSystem, tt.unconfirmed, &p, err, tt.want)

@@ -12,6 +12,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/hedge"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/trial/plan"
@@ -49,17 +50,28 @@ func (f *faultTime) watching(a *role.Access) *role.Access {
 	if f == nil {
 		return a
 	}
-	const maxTimeouts = 1 << 12
 	watched := *a
-	watched.FaultDue = f.reached
-	watched.TimedOut = func(settings string) {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		if len(f.timeouts) < maxTimeouts {
-			f.timeouts = append(f.timeouts, role.Timeout{At: f.clock.Now(), Settings: settings})
+	watched.FaultDue, watched.TimedOut = f.reached, f.noteTimeout
+	return &watched
+}
+
+// noteTimeout keeps the first of the equal timeouts that many clients have at about the same time.
+func (f *faultTime) noteTimeout(settings string) {
+	const maxTimeouts, sameTime = 1 << 12, 100 * time.Millisecond
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	now := f.clock.Now()
+	for _, earlier := range slices.Backward(f.timeouts) {
+		if now-earlier.At > int64(sameTime) {
+			break
+		}
+		if earlier.Settings == settings {
+			return
 		}
 	}
-	return &watched
+	if len(f.timeouts) < maxTimeouts {
+		f.timeouts = append(f.timeouts, role.Timeout{At: now, Settings: settings})
+	}
 }
 
 func (f *faultTime) timeoutsSoFar() []role.Timeout {
@@ -105,22 +117,28 @@ func unusedFirst(inUse, all []string) []string {
 	return append(unused, inUse...)
 }
 
-// dialInTurn returns a function that calls open for one node after the other.
-func dialInTurn[C any](
+// dialInTurn returns a function that calls open for one node after the other. A frozen node accepts connections and says nothing,
+// so the next is tried beside one that takes long.
+func dialInTurn[C redial.Closer](
 	p *plan.Plan, a *role.Access, nodes []string, open func(context.Context, target.Target, *role.Access) (C, error),
 ) func(context.Context) (C, error) {
-	base, attempts := *p, 0
-	return func(ctx context.Context) (none C, err error) {
-		own := base // a target changes its plan and itself, while earlier clients still read theirs
-		t, err := target.For(&own)
-		if err != nil {
-			return none, err
+	const leastStagger, staggerPerConn = 200 * time.Millisecond, 2 * time.Millisecond
+	stagger := leastStagger + time.Duration(max(p.Case.PubConns, p.Case.SubConns))*staggerPerConn
+	base, calls := *p, 0
+	return func(ctx context.Context) (C, error) {
+		first := calls
+		calls++
+		try := func(ctx context.Context, i int) (none C, err error) {
+			own := base // a target changes its plan and itself, while earlier clients still read theirs
+			t, err := target.For(&own)
+			if err != nil {
+				return none, err
+			}
+			ctx, cancel := context.WithTimeout(ctx, role.StartTimeout+plan.ConnectTime(&own.Case))
+			defer cancel()
+			return open(ctx, t, a.At(nodes[(first+i)%len(nodes)]))
 		}
-		ctx, cancel := context.WithTimeout(ctx, role.StartTimeout+plan.ConnectTime(&own.Case))
-		defer cancel()
-		node := nodes[attempts%len(nodes)]
-		attempts++
-		return open(ctx, t, a.At(node))
+		return hedge.Attempts[C]{Count: len(nodes), Stagger: stagger, Try: try, Discard: redial.Discard[C]}.First(ctx)
 	}
 }
 

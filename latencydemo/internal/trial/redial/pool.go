@@ -16,17 +16,18 @@ import (
 const retryPause = 20 * time.Millisecond
 
 // Policy says how to get new clients, which are driver.Publishers or driver.Subscribers.
-type Policy[C closer] struct {
+type Policy[C Closer] struct {
 	// Allowed reports whether the fault has begun. Until then, the errors of clients are passed on.
 	Allowed func() bool
 	// Dial opens a new set. Calls do not overlap.
 	Dial func(context.Context) (C, error)
 }
 
-type closer interface{ Close(context.Context) error }
+// Closer is a set of clients.
+type Closer interface{ Close(context.Context) error }
 
 // set is what one call of a driver has opened.
-type set[C closer] struct {
+type set[C Closer] struct {
 	clients C
 
 	// Guarded by pool.mu.
@@ -35,7 +36,7 @@ type set[C closer] struct {
 }
 
 // pool holds the sets that are in use.
-type pool[C closer] struct {
+type pool[C Closer] struct {
 	Policy[C]
 	first    *set[C]
 	dialling driver.Window // of one slot
@@ -46,7 +47,7 @@ type pool[C closer] struct {
 	dialErr error     // of the latest attempt
 }
 
-func newPool[C closer](first C, policy Policy[C]) *pool[C] {
+func newPool[C Closer](first C, policy Policy[C]) *pool[C] {
 	s := &set[C]{clients: first}
 	return &pool[C]{Policy: policy, first: s, open: []*set[C]{s}, dialling: make(driver.Window, 1)}
 }
@@ -106,11 +107,13 @@ func (p *pool[C]) leave(s *set[C]) {
 	}
 }
 
-// discard closes clients whose server has failed, so that an error would tell nothing new.
-func (s *set[C]) discard() {
+func (s *set[C]) discard() { Discard(s.clients) }
+
+// Discard closes clients that were never used or whose server has failed, so that an error would tell nothing new.
+func Discard[C Closer](clients C) {
 	ctx, cancel := context.WithTimeout(context.Background(), role.EndGrace)
 	defer cancel()
-	_ = s.clients.Close(ctx)
+	_ = clients.Close(ctx)
 }
 
 // intact returns the clients of the sets in which none has failed.

@@ -1,7 +1,6 @@
 package target
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,13 +23,12 @@ import (
 
 // otherSystem is a third-party messaging system, such as NATS, that a trial measures in place of Felix.
 type otherSystem struct {
-	plan         *plan.Plan
-	system       driver.Driver       // starts the server and connects clients
-	trial        driver.Trial        // the input for system: the load and the value of each setting
-	promise      runrecord.Promise   // the delivery guarantees that apply to this trial
-	limitsPolicy workload.LossPolicy // selects the server's default limits; PolicyLossless raises some of them
-	facts        *driver.Facts       // what the running server has told; nil until it was asked
-	logins       logins              // what the connections of this process have shown
+	plan    *plan.Plan
+	system  driver.Driver     // starts the server and connects clients
+	trial   driver.Trial      // the input for system: the load and the value of each setting
+	promise runrecord.Promise // the delivery guarantees that apply to this trial
+	facts   *driver.Facts     // what the running server has told; nil until it was asked
+	logins  logins            // what the connections of this process have shown
 }
 
 // tlsSetting is a setting that all other systems have. Felix always uses TLS.
@@ -50,10 +48,7 @@ func newOtherSystem(p *plan.Plan) (*otherSystem, error) {
 	if err := c.System.Traits().Check(c); err != nil {
 		return nil, cli.Usagef("docs/systems.md says what each system can do", "%w", err)
 	}
-	o := &otherSystem{plan: p, system: found, trial: driver.Trial{Case: *c, Seed: p.Sizes.Seed, UsersServer: p.UsersServer}, limitsPolicy: c.Policy}
-	if p.UsersServer {
-		o.limitsPolicy = workload.PolicyProduction // the trial cannot raise the limits of this server
-	}
+	o := &otherSystem{plan: p, system: found, trial: driver.Trial{Case: *c, Seed: p.Sizes.Seed, UsersServer: p.UsersServer}}
 	if err := o.configure(); err != nil {
 		return nil, err
 	}
@@ -90,14 +85,14 @@ func (o *otherSystem) told() map[string]string { return optional.OrZero(o.facts)
 
 // configure gives every setting its value, and then asks the system what it guarantees with those values.
 func (o *otherSystem) configure() error {
-	values, err := driver.Configure(o.system, o.limitsPolicy, o.trial.Case.SystemSet, tlsSetting)
+	values, err := driver.Configure(o.system, o.trial.Case.Policy, o.trial.Case.SystemSet, tlsSetting)
 	if err != nil {
 		return cli.Usagef("latencydemo --dry-run --system NAME lists the settings of a system",
 			"--system-set: %w", err)
 	}
 	for _, s := range o.system.Settings() {
-		if o.setByFault(s) {
-			values[s.Name] = s.Fault
+		if _, givenByUser := o.trial.Case.SystemSet[s.Name]; !givenByUser {
+			values[s.Name], _ = o.defaultOf(s)
 		}
 	}
 	if name, value := o.impliedByNoAcks(); name != "" {
@@ -128,12 +123,6 @@ func (o *otherSystem) configure() error {
 		o.promise.Order = runrecord.OrderPerPublisher // the same guarantee, and comparable with that of other systems
 	}
 	return nil
-}
-
-// setByFault reports whether s has the value of s.Fault.
-func (o *otherSystem) setByFault(s driver.Setting) bool {
-	_, givenByUser := o.trial.Case.SystemSet[s.Name]
-	return s.Fault != "" && !givenByUser && o.trial.Case.Fault.Planned()
 }
 
 // impliedByNoAcks returns the setting that --acks none stands for in this case, if there is one.
@@ -250,12 +239,9 @@ func (o *otherSystem) sourceOf(s driver.Setting, serve plan.Serve) string {
 		return "flag --serve"
 	case givenByUser:
 		return "flag --system-set"
-	case o.setByFault(s):
-		return "flag --fault, default " + s.Default
-	case o.limitsPolicy == workload.PolicyLossless && s.Lossless != "":
-		return "policy lossless, default " + cmp.Or(s.Default, "none")
 	}
-	return "default"
+	_, from := o.defaultOf(s)
+	return from
 }
 
 // runningServer is a running server of an otherSystem. Its resource usage is known only through the kernel.

@@ -12,6 +12,6 @@ var (
 	// AckTimeout finds a server that answers pings, but no publishes.
 	AckTimeout = driver.Setting{
 		Name: "ack_timeout", Default: "30s", Fault: "1s", ByClient: true,
-		Help: "time without any ack after which a publisher that waits for one gives up",
+		Help: "how long a publisher waits for the next ack that is due",
 	}
 )

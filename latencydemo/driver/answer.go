@@ -23,12 +23,12 @@ type Answer struct {
 	at         time.Time     // when the last outcome became known
 	err        error         // the first error passed to Resolve
 	mayArrive  bool          // a message was not refused outright
-	done       chan struct{} // closed when unresolved reaches 0
+	done       chan struct{} // closed when unresolved reaches 0; nil unless somebody has had to wait
 }
 
 // NewAnswer returns an Answer for a batch with the given number of messages. Resolve must be called once per message.
 func NewAnswer(messages int) *Answer {
-	return &Answer{unresolved: messages, done: make(chan struct{})}
+	return &Answer{unresolved: messages}
 }
 
 // Resolve records the outcome of one message; err is nil if the server accepted the message. The first non-nil error
@@ -46,7 +46,9 @@ func (a *Answer) Resolve(err error) {
 			a.err = &PublishError{Cause: refusal.Cause, Refused: true, Partly: true, Err: a.err}
 		}
 		a.at = time.Now()
-		close(a.done)
+		if a.done != nil {
+			close(a.done)
+		}
 	}
 }
 
@@ -64,10 +66,27 @@ func (a *Answer) At() time.Time {
 
 // Wait blocks until every message is resolved or ctx is done, and returns the outcome of the batch or the context's error.
 func (a *Answer) Wait(ctx context.Context) error {
+	done := a.pending()
+	if done == nil {
+		return a.err
+	}
 	select {
-	case <-a.done:
+	case <-done:
 		return a.err // needs no lock: the last Resolve has set it before closing done
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// pending returns a channel that is closed when every message is resolved, or nil if they are.
+func (a *Answer) pending() <-chan struct{} {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.at.IsZero() {
+		return nil
+	}
+	if a.done == nil {
+		a.done = make(chan struct{})
+	}
+	return a.done
 }

@@ -126,9 +126,7 @@ func (g *generator) run(ctx context.Context, phase measure.Phase, lim limit) err
 	if g.lead != nil {
 		g.lead.retire()
 	}
-	for g.pending.len() > 0 {
-		g.settleOldest(ctx)
-	}
+	g.settleAll(ctx)
 	return err
 }
 
@@ -153,22 +151,34 @@ type publishState struct {
 	mix      *workload.MixDraw  // draws the message sizes
 	brake    brake              // applies the generator's canary
 
+	start     int64 // of the phase, from which the schedule counts
 	published int64 // messages so far
 	lastSent  int64 // when the latest batch was sent; at first, when the phase began
 }
 
+// newPublishState prepares a phase with the load of c. Call begin next.
+func (g *generator) newPublishState(c *workload.Case, lim limit) publishState {
+	state := publishState{limit: lim, acks: c.Acks, mix: g.plan.NewMixDraw(g.index, g.seed), brake: g.newBrake()}
+	if c.Load == workload.LoadOpen {
+		state.schedule = c.NewSchedule(g.index, 0, g.seed)
+	}
+	return state
+}
+
+func (s *publishState) begin(now int64) {
+	s.start, s.lastSent = now, now
+	if s.limit.duration > 0 {
+		s.limit.endAt = now + int64(s.limit.duration)
+	}
+}
+
+// nextDue returns when the next batch of an open loop is due, and advances the schedule.
+func (s *publishState) nextDue() int64 { return s.start + s.schedule.Next() }
+
 // publish sends batches one by one until the phase ends. c is the result of caseIn.
 func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) error {
-	state := &publishState{limit: lim, acks: c.Acks}
-	if c.Load == workload.LoadOpen {
-		state.schedule = c.NewSchedule(g.index, g.clock.Now(), g.seed)
-	}
-	state.mix = g.plan.NewMixDraw(g.index, g.seed)
-	state.brake = g.newBrake()
-	state.lastSent = g.clock.Now()
-	if lim.duration > 0 {
-		state.limit.endAt = state.lastSent + int64(lim.duration)
-	}
+	state := new(g.newPublishState(&c, lim))
+	state.begin(g.clock.Now())
 
 	// The limit is compared with lastSent rather than the current time. So the final batch is sent at
 	// or after endAt, and the phase is never shorter than requested.
@@ -176,7 +186,7 @@ func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) err
 		var intended int64
 		switch c.Load {
 		case workload.LoadOpen:
-			intended = state.schedule.Next()
+			intended = state.nextDue()
 			if due, err := g.sleepUntilDue(ctx, state, intended); !due {
 				return err
 			}

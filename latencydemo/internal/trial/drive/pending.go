@@ -29,6 +29,13 @@ func (g *generator) settleFinished(ctx context.Context) {
 	}
 }
 
+// settleAll waits for the outcome of every pending publish.
+func (g *generator) settleAll(ctx context.Context) {
+	for g.pending.len() > 0 {
+		g.settleOldest(ctx)
+	}
+}
+
 // settleOldest waits for the outcome of the oldest pending publish and records the outcome. If ctx
 // ends the wait, the publish counts as failed and settleOldest returns false.
 func (g *generator) settleOldest(ctx context.Context) bool {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"felix/internal/alarm"
 	"felix/internal/runrecord"
@@ -33,7 +34,8 @@ type publishers struct {
 	shapes     []batchShape
 	keys       keyTable
 	alarms     alarms
-	changed    changeFlags // by publisher
+	timetable  atomic.Pointer[timetable] // of the latest phase that had one
+	changed    changeFlags               // by publisher
 	sent       sentTotals
 	tracer     *measure.Tracer      // nil if tracing is off
 	atMark     role.PublisherCounts // the clients' counters at the mark
@@ -186,16 +188,16 @@ func (s *publishers) runGenerators(ctx context.Context, phase measure.Phase, tot
 		defer end()
 	}
 	awaitSlicer := s.slicer.start(ctx, phase)
-	errs := make([]error, len(s.generators))
-	var wg sync.WaitGroup
-	for i, g := range s.generators {
-		own := total
-		own.maxMessages = s.share(total.maxMessages, i)
-		own.minMessages = s.share(total.minMessages, i)
-		wg.Go(func() { errs[i] = g.run(ctx, phase, own) })
+	run := s.runApart
+	if s.plan.Case.Load == workload.LoadOpen && len(s.generators) >= minForTimetable {
+		run = s.runByTimetable
 	}
-	wg.Wait()
-	s.alarms.close()
+	errs := run(ctx, phase, func(publisher int) limit {
+		own := total
+		own.maxMessages = s.share(total.maxMessages, publisher)
+		own.minMessages = s.share(total.minMessages, publisher)
+		return own
+	})
 	if err := awaitSlicer(); err != nil {
 		return s.publishedIn(phase), err
 	}
@@ -218,6 +220,37 @@ func (s *publishers) runGenerators(ctx context.Context, phase measure.Phase, tot
 	return done, nil
 }
 
+// runApart runs each generator in a goroutine of its own, and returns the error of each.
+func (s *publishers) runApart(ctx context.Context, phase measure.Phase, limitOf func(publisher int) limit) []error {
+	defer s.alarms.close()
+	errs := make([]error, len(s.generators))
+	var wg sync.WaitGroup
+	for i, g := range s.generators {
+		wg.Go(func() { errs[i] = g.run(ctx, phase, limitOf(i)) })
+	}
+	wg.Wait()
+	return errs
+}
+
+// runByTimetable is runApart for an open loop of many publishers.
+func (s *publishers) runByTimetable(ctx context.Context, phase measure.Phase, limitOf func(publisher int) limit) []error {
+	run := func(c workload.Case, limitOf func(int) limit) []error {
+		t := newTimetable(s.clock, s.alarms.open())
+		s.timetable.Store(t)
+		return t.run(ctx, s.generators, &c, limitOf)
+	}
+	if coldTime := s.generators[0].coldTime; coldTime > 0 {
+		for _, g := range s.generators {
+			g.coldTime = 0
+		}
+		errs := run(workload.Warming(s.plan.Case), func(int) limit { return limit{maxMessages: unlimited, duration: coldTime} })
+		if errors.Join(errs...) != nil {
+			return errs
+		}
+	}
+	return run(s.generators[0].caseIn(phase), limitOf)
+}
+
 // share returns the part of a total number of messages that one publisher sends.
 func (s *publishers) share(messages int64, publisher int) int64 {
 	return int64(s.plan.Case.Share(int(messages), publisher))
@@ -236,6 +269,9 @@ func (s *publishers) publishedIn(phase measure.Phase) *role.Published {
 func (s *publishers) End() {
 	for _, g := range s.generators {
 		g.end()
+	}
+	if t := s.timetable.Load(); t != nil {
+		t.interrupt()
 	}
 }
 

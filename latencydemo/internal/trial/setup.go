@@ -20,7 +20,7 @@ import (
 // setUp gets a trial ready for its warm-up: it waits for the other machines, if any, prepares this
 // machine, and starts every participant. The caller must call tearDown even if setUp fails.
 func (t *trial) setUp(ctx context.Context) error {
-	if err := t.CheckFileLimit(); err != nil {
+	if err := t.CheckConnLimits(); err != nil {
 		return err
 	}
 	if err := t.connectRanks(ctx); err != nil { // t.ranks stays nil for a local trial

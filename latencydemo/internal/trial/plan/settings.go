@@ -73,7 +73,8 @@ func caseLayers(c *workload.Case, profile *presets.Profile) []settings.Layer {
 	}
 	const defaultConnsPerAddr = 4096
 	if conns := connsOf(c); conns > defaultConnsPerAddr && c.Topology != workload.TopologyExternal {
-		room := fmt.Sprint(4 * conns) // a tenant has only a part of max_conns
+		const mostConns = 1 << 20                   // that the settings allow
+		room := fmt.Sprint(min(4*conns, mostConns)) // a tenant has only a part of max_conns
 		layers = append(layers, namedLayer("many connections", map[string]string{"max_conns": room, "max_conns_per_addr": room}))
 	}
 	return append(layers, namedLayer("profile "+c.Profile, profile.Broker, profile.Client, profile.Transport))

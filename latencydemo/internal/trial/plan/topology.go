@@ -89,8 +89,8 @@ func ConnectTime(c *workload.Case) time.Duration {
 	return time.Duration(connsOf(c)+c.Subscribers())*(each+roundTrips*c.Link.RTT) + time.Duration(c.AllStreams()*c.Partitions)*eachPartition
 }
 
-// CheckFileLimit returns a *host.FilesError if this process, or a TCP server that it starts, could not open its sockets.
-func (p *Plan) CheckFileLimit() error {
+// checkFileLimit returns a *host.FilesError if a process of this machine, or a TCP server that it starts, could not open its sockets.
+func (p *Plan) checkFileLimit() error {
 	const few, serverOverhead = 256, 40
 	if p.Conns() < few {
 		return nil // the estimate is too rough here, and a client that fails is explained just as soon
@@ -100,10 +100,14 @@ func (p *Plan) CheckFileLimit() error {
 			return err
 		}
 	}
-	return host.CheckFileLimit(fmt.Sprintf("with %d connections, the clients", p.Conns()), p.OpenFiles(p.RunnerName()))
+	if p.Cluster != nil { // the clients run on other machines
+		return nil
+	}
+	most := max(p.OpenFiles(p.ProcessOf(ProcessPublisher)), p.OpenFiles(p.ProcessOf(ProcessSubscriber)))
+	return host.CheckFileLimit(fmt.Sprintf("with %d connections, the clients", p.Conns()), most)
 }
 
-// CheckPeakSockets is CheckFileLimit for clients that have several sockets each, some only for a while. Such a trial may well
+// CheckPeakSockets is checkFileLimit for clients that have several sockets each, some only for a while. Such a trial may well
 // run, so its error only explains a failure.
 func (p *Plan) CheckPeakSockets() error {
 	each := p.Case.System.Traits().Sockets

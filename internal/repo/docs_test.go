@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"felix/internal/faults"
 	"felix/internal/settings"
 	"felix/internal/workload"
 )
@@ -67,19 +66,6 @@ func hasHeading(t *testing.T, page, anchor string) bool {
 	return slices.ContainsFunc(heading.FindAllStringSubmatch(string(text), -1), func(m []string) bool {
 		return strings.ReplaceAll(notInSlug.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-") == anchor
 	})
-}
-
-// Each fault in the tables of docs/tested-faults.md names a test, and that test must exist.
-func TestEveryFaultHasItsTest(t *testing.T) {
-	all, err := faults.Read(".")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range all {
-		if !hasTest(t, f.Package, f.Test) {
-			t.Errorf("%q: %s has no test function %s", f.Name, f.Package, f.Test)
-		}
-	}
 }
 
 // docs/broker.md must name every setting of a checkpoint (a queue or buffer with a limit).

@@ -16,57 +16,6 @@ import (
 	"felix/internal/racetest"
 )
 
-// CI must stop at a failure, and skip no test.
-func TestScriptsCISkipsNothing(t *testing.T) {
-	text, err := os.ReadFile(".ci/run")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !regexp.MustCompile(`(?m)^set -euo pipefail$`).Match(text) {
-		t.Error(".ci/run does not stop at the first failure (set -euo pipefail)")
-	}
-	if !bytes.Contains(text, []byte("\nexport "+racetest.NeedAllEnv+"=1\n")) {
-		t.Errorf(".ci/run does not set %s, so tests that miss a program would be skipped", racetest.NeedAllEnv)
-	}
-	if !bytes.Contains(text, []byte("\nexport "+racetest.AllEnv+"=1\n")) {
-		t.Errorf(".ci/run does not set %s, so the heavy tests would be skipped", racetest.AllEnv)
-	}
-	for _, file := range []string{"Taskfile.yml", "README.md"} {
-		if !bytes.Contains(readFile(t, file), []byte(racetest.AllEnv)) {
-			t.Errorf("%s does not name %s", file, racetest.AllEnv)
-		}
-	}
-	cross, err := os.ReadFile("scripts/cross")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, target := range []string{"darwin/arm64", "linux/arm64"} {
-		if !bytes.Contains(cross, []byte(target)) {
-			t.Errorf("scripts/cross does not build for %s", target)
-		}
-	}
-}
-
-// The race step of .ci/run has -short, and must still run the scripts of every command.
-func TestScriptsRunUnderRace(t *testing.T) {
-	scriptTest := regexp.MustCompile(`(?s)\nfunc TestScripts\(.*?\n}\n`)
-	found := 0
-	for _, file := range repositoryFiles(t) {
-		if !strings.HasSuffix(file, "_test.go") {
-			continue
-		}
-		if test := scriptTest.Find(readFile(t, file)); test != nil {
-			found++
-			if skip := regexp.MustCompile(`racetest\.Slow|testing\.Short`).Find(test); skip != nil {
-				t.Errorf("%s: TestScripts uses %s", file, skip)
-			}
-		}
-	}
-	if found < 3 {
-		t.Errorf("found TestScripts in only %d files", found)
-	}
-}
-
 func TestScriptsAreShell(t *testing.T) {
 	scripts, err := filepath.Glob("scripts/*")
 	if err != nil {

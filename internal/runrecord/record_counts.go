@@ -22,7 +22,7 @@ type Counts struct {
 	Dropped          Dropped `json:"dropped"`
 	DiscardedOnClose *int64  `json:"discarded_on_close"` // still queued when a subscription ended
 	Lost             int64   `json:"lost"`               // Expected minus Delivered and FinalRead
-	Unaccounted      int64   `json:"unaccounted"`        // Lost minus Dropped and DiscardedOnClose; can be negative
+	Unaccounted      int64   `json:"unaccounted"`        // Lost minus Dropped and DiscardedOnClose; negative only in older records
 	// FinalRead is nil unless a system that stores ended with missing messages, or had no subscribers. Then all that it
 	// has accepted is Expected, and should be Stored.
 	FinalRead *FinalRead `json:"final_read,omitempty"`
@@ -30,7 +30,7 @@ type Counts struct {
 	// Deliveries that arrived, but not as expected.
 	Duplicate  int64 `json:"duplicate"`
 	Reordered  int64 `json:"reordered"`
-	Foreign    int64 `json:"foreign"` // belonged to another trial or stream
+	Foreign    int64 `json:"foreign"` // misaddressed: of another trial or stream, or under a wrong name
 	Corrupt    int64 `json:"corrupt"`
 	LateWarmup int64 `json:"late_warmup"` // warm-up messages that arrived after the warm-up
 

@@ -26,10 +26,10 @@ type group struct {
 	fresh    [][]byte // the result of RecordFrom
 }
 
-// groupLane holds what has arrived at a group from one publisher.
+// groupLane holds what has arrived at a group from one publisher in one phase.
 type groupLane struct {
-	warmup, measured seqBitmap
-	heads            map[int]uint64 // by member or partition: the highest number, plus 1
+	arrived seqBitmap
+	heads   map[int]uint64 // by member or partition: the highest number, plus 1
 	// overtakers holds, by key, the highest number that arrived before the previous one of its key. It stays empty while keys
 	// are in order, however many there are.
 	overtakers map[uint64]uint64
@@ -37,7 +37,7 @@ type groupLane struct {
 
 func newGroupLane() *groupLane {
 	return &groupLane{
-		warmup: newSeqBitmap(), measured: newSeqBitmap(), heads: map[int]uint64{}, overtakers: map[uint64]uint64{},
+		arrived: newSeqBitmap(), heads: map[int]uint64{}, overtakers: map[uint64]uint64{},
 	}
 }
 
@@ -48,8 +48,8 @@ func (r *Receiver) RecordFrom(origin Origin, payloads [][]byte, now int64) (fres
 	g.origin, g.fresh = origin, g.fresh[:0]
 	delivered, lastAt := r.delivered, r.lastAt
 	for _, p := range payloads {
-		before := r.warmup + r.delivered
-		if r.record(p, now); r.warmup+r.delivered != before {
+		before := r.warmup.Delivered + r.delivered
+		if r.record(p, now); r.warmup.Delivered+r.delivered != before {
 			g.fresh = append(g.fresh, p)
 		}
 	}
@@ -62,7 +62,7 @@ func (r *Receiver) RecordFrom(origin Origin, payloads [][]byte, now int64) (fres
 // recordInGroup notes a measured message in the current lane, and reports whether it is new to the group.
 func (r *Receiver) recordInGroup(seq uint64) (isNew bool) {
 	l := r.current
-	set := &l.group.measured
+	set := &l.group.arrived
 	missingBefore := set.missing()
 	if !set.add(seq) {
 		l.duplicates++
@@ -97,7 +97,7 @@ func (g *group) overtaken(l *groupLane, seq uint64) (late bool) {
 	if seq < l.overtakers[seq%keys] {
 		return true
 	}
-	if seq >= keys && !l.measured.has(seq-keys) {
+	if seq >= keys && !l.arrived.has(seq-keys) {
 		l.overtakers[seq%keys] = seq
 	}
 	return late

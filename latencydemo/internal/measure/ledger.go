@@ -29,14 +29,15 @@ type Ledger struct {
 //	lost        = expected - delivered
 //	unaccounted = lost - reported drops - discarded on close
 //
-// Lost is negative if more messages arrived than were expected. Unaccounted is negative if more drops are reported than
-// messages are missing.
+// No count is negative: what would make it so is in Unexpected and Overreported.
 type SubscriberAccount struct {
 	runrecord.Subscriber
 	Discarded *int64 // messages discarded on close; nil if unknown
-	// Unexpected counts messages that arrived although they were refused, failed or never sent. Each unexpected message
-	// masks one lost message in the formulas above.
+	// Unexpected counts messages that arrived although they were refused, failed or never sent. They are part of Expected,
+	// so that they make up for no loss.
 	Unexpected int64
+	// Overreported counts the reported drops that exceed the missing messages.
+	Overreported int64
 	// InDoubtDelivered counts messages that might or might not have arrived, and did; see allowForDoubt.
 	InDoubtDelivered int64
 	Listed           bool           // Missing, Duplicated and Reordered are complete
@@ -143,15 +144,15 @@ func accountOf(r ReceiverResult, senders []sentBy, reported Reported) Subscriber
 	a.Listed = missingIsExact && !slices.ContainsFunc(r.Publishers, func(got Received) bool { return got.Truncated })
 	a.allowForDoubt(senders, reported.ServerFailed)
 
-	a.Lost = a.Expected - a.Delivered
-	a.Unaccounted = a.Lost - a.explainedLosses()
+	shortfall := a.Expected - a.Delivered
+	a.Lost = max(0, shortfall) // only a lower bound
 	if missingIsExact {
-		// Delivered includes the unexpected messages. If 3 messages are missing but Lost is only 2,
-		// then 1 unexpected message arrived.
-		a.Unexpected = max(0, a.missingCount()-a.Lost)
-	} else {
-		a.Unexpected = max(0, -a.Lost) // only a lower bound
+		a.Lost = max(a.Lost, a.missingCount())
 	}
+	// Delivered includes the unexpected messages. If 3 messages are missing but the shortfall is only 2, then 1 has arrived.
+	a.Unexpected = a.Lost - shortfall
+	a.Expected += a.Unexpected
+	a.Unaccounted, a.Overreported = max(0, a.Lost-a.explainedLosses()), max(0, a.explainedLosses()-a.Lost)
 	return a
 }
 
@@ -235,40 +236,64 @@ func (k *knownSum) total() *int64 {
 func (l Ledger) Faults(lossless bool) runrecord.Findings {
 	var faults runrecord.Findings
 	for _, a := range l.Subscribers {
-		var found faultList
-		switch lost := a.Lost + a.Unexpected; {
-		case l.ExpectedUnknown:
-			found.addUnknownTotal(a)
-		case l.MayLose:
-			found.addUnexpected(a)
-		case l.AtLeastOnce && l.Acknowledged && lost > 0:
-			found.addIfNonzero(runrecord.CodeLost, lost, fmt.Sprintf("of %d acknowledged messages lost, though delivery is at least once", a.Expected))
-			found.addUnexpected(a)
-		case a.FinalRead != nil:
-			found.addIfNonzero(runrecord.CodeLost, lost, fmt.Sprintf("of %d expected messages lost", a.Expected))
-			found.addUnexpected(a)
-		default:
-			found.addWrongTotals(a, lossless)
-			found.addUnexpected(a)
-		}
-		switch {
-		case l.AtLeastOnce:
-		case l.MayLose: // a server that has failed cannot know what has arrived, and says so
-			found.addIfNonzero(runrecord.CodeDoubled, a.Duplicate-int64(a.Result.Redelivered), "duplicate messages")
-		default:
-			found.addIfNonzero(runrecord.CodeDoubled, a.Duplicate, "duplicate messages")
-		}
-		found.addBadDeliveries(a)
-
-		for _, f := range found {
+		for _, f := range l.faultsOf(a, lossless) {
 			f.Text = a.Name() + ": " + f.Text
-			if !l.ExpectedUnknown {
-				f.Counts.Of = a.Expected
-			}
 			faults = append(faults, f)
 		}
 	}
 	return faults
+}
+
+// TotalFaults is Faults for all subscribers together. It does not mind Overreported drops.
+func (l Ledger) TotalFaults(lossless bool) runrecord.Findings {
+	all := SubscriberAccount{
+		Subscriber: runrecord.Subscriber{
+			Expected: l.Expected, Delivered: l.Delivered, Lost: l.Lost, Unaccounted: l.Unaccounted, Duplicate: l.Duplicate, FinalRead: l.FinalRead,
+		},
+		Unexpected: l.Unexpected,
+		Result:     ReceiverResult{Reordered: uint64(l.Reordered), Foreign: uint64(l.Foreign), Corrupt: uint64(l.Corrupt)},
+	}
+	for i := range l.Subscribers {
+		r := &l.Subscribers[i].Result
+		all.Result.OrderPromised = r.OrderPromised
+		all.Result.Redelivered += r.Redelivered
+		all.Result.Ambiguous += r.Ambiguous
+	}
+	return l.faultsOf(all, lossless)
+}
+
+func (l Ledger) faultsOf(a SubscriberAccount, lossless bool) runrecord.Findings {
+	var found faultList
+	switch {
+	case l.ExpectedUnknown:
+		found.addUnknownTotal(a)
+	case l.MayLose:
+		found.addUnexpected(a)
+	case l.AtLeastOnce && l.Acknowledged && a.Lost > 0:
+		found.addIfNonzero(runrecord.CodeLost, a.Lost, fmt.Sprintf("of %d acknowledged messages lost, though delivery is at least once", a.Expected))
+		found.addUnexpected(a)
+	case a.FinalRead != nil:
+		found.addIfNonzero(runrecord.CodeLost, a.Lost, fmt.Sprintf("of %d expected messages lost", a.Expected))
+		found.addUnexpected(a)
+	default:
+		found.addWrongTotals(a, lossless)
+		found.addUnexpected(a)
+	}
+	switch {
+	case l.AtLeastOnce:
+	case l.MayLose: // a server that has failed cannot know what has arrived, and says so
+		found.addIfNonzero(runrecord.CodeDoubled, a.Duplicate-int64(a.Result.Redelivered), "duplicate messages")
+	default:
+		found.addIfNonzero(runrecord.CodeDoubled, a.Duplicate, "duplicate messages")
+	}
+	found.addBadDeliveries(a)
+
+	if !l.ExpectedUnknown {
+		for i := range found {
+			found[i].Counts.Of = a.Expected
+		}
+	}
+	return runrecord.Findings(found)
 }
 
 // faultList collects the faults of one subscriber, such as "3 corrupt messages".
@@ -278,12 +303,13 @@ type faultList runrecord.Findings
 // messages is only a lower bound.
 func (f *faultList) addUnknownTotal(a SubscriberAccount) {
 	*f = append(*f, runrecord.CodeCutShort.Reason("delivered %d of an unknown number of messages", a.Delivered))
-	f.addIfNonzero(runrecord.CodeCutShort, max(0, a.Lost), "or more messages missing")
+	f.addIfNonzero(runrecord.CodeCutShort, a.Lost, "or more messages missing")
 }
 
 // addWrongTotals adds the differences between what was expected and what arrived.
 func (f *faultList) addWrongTotals(a SubscriberAccount, lossless bool) {
 	ofExpected := fmt.Sprintf("of %d expected messages", a.Expected)
+	f.addIfNonzero(runrecord.CodeUnaccounted, a.Overreported, "more drops reported than messages are missing")
 	if a.Unaccounted != 0 {
 		f.addIfNonzero(runrecord.CodeUnaccounted, a.Unaccounted, ofExpected+" unaccounted")
 	} else if lossless {
@@ -300,7 +326,7 @@ func (f *faultList) addBadDeliveries(a SubscriberAccount) {
 	if a.Result.OrderPromised {
 		f.addIfNonzero(runrecord.CodeReordered, int64(a.Result.Reordered), "messages reordered, though their order is promised")
 	}
-	f.addIfNonzero(runrecord.CodeForeign, int64(a.Result.Foreign), "messages of another run or stream")
+	f.addIfNonzero(runrecord.CodeForeign, int64(a.Result.Foreign), "misaddressed messages: of another run or stream, or under a wrong name")
 	f.addIfNonzero(runrecord.CodeCorrupt, int64(a.Result.Corrupt), "corrupt messages")
 	f.addIfNonzero(runrecord.CodeLateOrDoubled, int64(a.Result.Ambiguous), "messages that were late or duplicate (too many gaps to tell which)")
 }

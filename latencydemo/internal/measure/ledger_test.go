@@ -57,13 +57,14 @@ func TestAccount(t *testing.T) {
 			reported: measure.Reported{Subscribers: map[string]runrecord.Dropped{"a": {Subscriber: ptr(10)}}},
 		},
 		{
-			name: "more drops than missing", arrived: due[:80], lost: 10, unaccounted: -5, missing: missing(90, 99), faults: 1,
+			name: "more drops than missing", arrived: due[:80], lost: 10, missing: missing(90, 99), faults: 1,
 			reported: measure.Reported{Subscribers: map[string]runrecord.Dropped{"a": {Subscriber: ptr(15)}}},
 		},
 		{
 			// 10 messages got lost, and 10 refused ones arrived anyway. The sums agree, but the run is wrong.
-			name: "refused messages hide lost ones", arrived: all[:90], unexpected: 10, missing: missing(90, 99), faults: 1,
+			name: "refused messages hide no lost ones", arrived: all[:90], lost: 10, unaccounted: 10, unexpected: 10, missing: missing(90, 99), faults: 2,
 		},
+		{name: "more arrive than were accepted", arrived: all, unexpected: 10, faults: 1},
 		{name: "the subscriber died", lost: 90, unaccounted: 90, missing: []runrecord.Missing{{FirstSeq: 0, LastSeq: 9}, {FirstSeq: 20, LastSeq: 99}}, faults: 1},
 		{name: "a duplicate", arrived: append(append([][]byte{}, due...), due[3]), faults: 1},
 		{name: "order broken", arrived: append(append([][]byte{}, due[1:]...), due[0]), faults: 1},
@@ -73,7 +74,7 @@ func TestAccount(t *testing.T) {
 		r.RecordBatch(tt.arrived, start+ms)
 		l := measure.Account(senders, []measure.ReceiverResult{cross(t, r.Result())}, tt.reported)
 		a := l.Subscribers[0]
-		if a.Expected != 90 || a.Lost != tt.lost || a.Unaccounted != tt.unaccounted || a.Unexpected != tt.unexpected {
+		if a.Expected != 90+tt.unexpected || a.Lost != tt.lost || a.Unaccounted != tt.unaccounted || a.Unexpected != tt.unexpected {
 			t.Errorf("%s: expected %d lost %d unaccounted %d unexpected %d, want 90 %d %d %d", tt.name,
 				a.Expected, a.Lost, a.Unaccounted, a.Unexpected, tt.lost, tt.unaccounted, tt.unexpected)
 		}
@@ -92,7 +93,7 @@ func TestAccount(t *testing.T) {
 	}
 }
 
-// 5 unaccounted messages at one subscriber and -5 at another are two faults. They must not cancel out.
+// 5 unaccounted messages at one subscriber and 5 drops too many at another are two faults. They must not cancel out.
 func TestUnaccountedDoesNotCancel(t *testing.T) {
 	s := newSender(t, 0, 1, 0)
 	s.Mark()
@@ -104,8 +105,8 @@ func TestUnaccountedDoesNotCancel(t *testing.T) {
 	l := measure.Account([]measure.SenderResult{s.Result()}, []measure.ReceiverResult{x.Result(), y.Result()}, measure.Reported{
 		Subscribers: map[string]runrecord.Dropped{"y": {Subscriber: ptr(5)}},
 	})
-	if l.Unaccounted != 0 || len(l.Faults(false)) != 2 {
-		t.Errorf("unaccounted %d, faults %q, want 0 and two", l.Unaccounted, l.Faults(false))
+	if l.Unaccounted != 5 || len(l.Faults(false)) != 2 {
+		t.Errorf("unaccounted %d, faults %q, want 5 and two", l.Unaccounted, l.Faults(false))
 	}
 	if l.Dropped.Subscriber != nil {
 		t.Errorf("dropped = %d, want null: not known for x", *l.Dropped.Subscriber)
@@ -246,7 +247,7 @@ func TestAccountAfterAFailureOfTheServer(t *testing.T) {
 		{name: "some in doubt arrive", arrived: slices.Concat(all[:10], all[20:25], all[40:]), inDoubt: 5},
 		{name: "they make up for no loss", arrived: slices.Concat(all[:10], all[20:25], all[45:]), inDoubt: 5, lost: 5, faults: 1},
 		{name: "a loss that is allowed", arrived: slices.Concat(all[:10], all[45:]), mayLose: true, lost: 5},
-		{name: "a refused one is not in doubt", arrived: slices.Concat(all[:11], all[40:]), mayLose: true, lost: -1, unexpected: 1, faults: 1},
+		{name: "a refused one is not in doubt", arrived: slices.Concat(all[:11], all[40:]), mayLose: true, unexpected: 1, faults: 1},
 	} {
 		r, err := measure.NewReceiver(measure.ReceiverConfig{ID: "a", Tag: tag, Publishers: 1})
 		if err != nil {

@@ -12,6 +12,7 @@ func TestMarkersAreNotCounted(t *testing.T) {
 		t.Errorf("ParseMarker = %d, %v; want 7", origin, ok)
 	}
 	r := newReceiver(t, "s", 2, 2, 64)
+	r.Mark(start)
 	r.RecordBatch([][]byte{measure.Marker(0), append(measure.Marker(0), 0)}, start)
 	if got := r.Result(); got.Foreign != 1 || got.Corrupt != 0 || got.Delivered != 0 {
 		t.Errorf("%d foreign, %d corrupt, %d delivered; want only the longer one as foreign", got.Foreign, got.Corrupt, got.Delivered)

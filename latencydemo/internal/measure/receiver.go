@@ -57,10 +57,10 @@ type Receiver struct {
 	series    *receiverSeries // deliveries over time
 
 	// Counts of all other messages. Owned by the same goroutine.
-	warmup     uint64
-	lateWarmup uint64 // the warm-up messages that arrived after Mark
-	foreign    uint64 // from another run or stream, or from an unknown publisher
-	corrupt    uint64 // wrong length, unreadable stamp or wrong content
+	warmup     WarmupReceived // without Publishers
+	lateWarmup uint64         // the warm-up messages that arrived after Mark
+	foreign    uint64         // from another run or stream, or from an unknown publisher
+	corrupt    uint64         // wrong length, unreadable stamp or wrong content
 
 	redelivering bool   // see SetRedelivered
 	redelivered  uint64 // duplicates among such messages
@@ -88,6 +88,7 @@ type lane struct {
 	progressHead atomic.Uint64 // a copy of head, for Heads
 
 	duplicated, reordered rangeList
+	warmup                warmupLane
 }
 
 func (l *lane) storeProgress() {
@@ -159,28 +160,26 @@ func (r *Receiver) TakeNews() (news Span, ok bool) {
 func (r *Receiver) record(payload []byte, now int64) {
 	stamp, err := ParseStamp(payload)
 	if errors.Is(err, ErrStampShort) {
-		r.corrupt++
+		r.countBad(stamp, &r.warmup.Corrupt, &r.corrupt)
 		return
 	}
 	// Any other error is ErrStampPhase. It leaves the fields set, so a foreign message is recognised.
 	knownPublisher := int(stamp.Publisher) < r.cfg.Publishers
 	if stamp.Tag != r.cfg.Tag || stamp.Stream != r.cfg.Stream || !knownPublisher {
 		if _, isMarker := ParseMarker(payload); !isMarker {
-			r.foreign++
+			r.countBad(stamp, &r.warmup.Foreign, &r.foreign)
 		}
 		return
 	}
 	if err != nil || !r.intact(payload) {
-		r.corrupt++
+		r.countBad(stamp, &r.warmup.Corrupt, &r.corrupt)
 		return
 	}
 	if r.current == nil || r.current.publisher != stamp.Publisher { // also in the warm-up, which then pays for new lanes
 		r.switchLane(stamp.Publisher)
 	}
 	if stamp.Phase == PhaseWarmup {
-		if r.group == nil || r.current.group.warmup.add(stamp.Seq) {
-			r.recordWarmup(now)
-		}
+		r.recordWarmup(stamp.Seq, now)
 		return
 	}
 
@@ -234,13 +233,6 @@ func (r *Receiver) maxRanges() int {
 	return maxResultRanges
 }
 
-func (r *Receiver) recordWarmup(now int64) {
-	r.warmup++
-	if mark := r.markAt.Load(); mark != 0 && now >= mark {
-		r.lateWarmup++
-	}
-}
-
 // recordOutOfSequence is the slow path for a message that follows a gap, is late or is a duplicate. It
 // reports whether the message has certainly not arrived before.
 func (r *Receiver) recordOutOfSequence(set *lane, seq uint64) (isNew bool) {
@@ -289,7 +281,7 @@ func anyAccepts(fillers []*Filler, payload []byte) bool {
 // storeProgress updates the atomic copies read by Progress and Heads. It skips unchanged values, because an atomic store
 // costs ten times as much as a load.
 func (r *Receiver) storeProgress() {
-	if n := int64(r.warmup); r.progressWarmup.Load() != n {
+	if n := int64(r.warmup.Delivered); r.progressWarmup.Load() != n {
 		r.progressWarmup.Store(n)
 	}
 	if n := int64(r.delivered); r.progressMeasured.Load() != n {
@@ -301,7 +293,7 @@ func (r *Receiver) storeProgress() {
 	r.current.storeProgress()
 }
 
-// Progress returns the totals received so far. Duplicates of measured messages are not counted.
+// Progress returns the totals received so far. Duplicates are not counted.
 func (r *Receiver) Progress() Progress {
 	return Progress{
 		Warmup:   r.progressWarmup.Load(),
@@ -353,7 +345,8 @@ type ReceiverResult struct {
 
 	Members []uint64 `json:"members,omitempty"` // Delivered by member; nil unless there are several
 
-	LateWarmup uint64 `json:"late_warmup"` // warm-up messages that arrived after Receiver.Mark
+	Warmup     WarmupReceived `json:"warmup,omitzero"`
+	LateWarmup uint64         `json:"late_warmup"` // warm-up messages that arrived after Receiver.Mark
 
 	LastAt int64 `json:"last_at"` // time of the last measured delivery, or 0 if there was none
 
@@ -391,6 +384,7 @@ func (r *Receiver) Result() ReceiverResult {
 		Redelivered:    r.redelivered,
 		Foreign:        r.foreign,
 		Corrupt:        r.corrupt,
+		Warmup:         r.warmupResult(),
 		LateWarmup:     r.lateWarmup,
 		LastAt:         r.lastAt,
 		EndToEnd:       r.endToEnd,
@@ -415,7 +409,7 @@ func (r *Receiver) Result() ReceiverResult {
 func (l *lane) received(maxRanges int) Received {
 	gaps, missing := slices.Clone(l.gaps[:min(len(l.gaps), maxRanges)]), l.missing()
 	if l.group != nil {
-		gaps, missing = l.group.measured.gaps(maxRanges), l.group.measured.missing()
+		gaps, missing = l.group.arrived.gaps(maxRanges), l.group.arrived.missing()
 	}
 	return Received{
 		Publisher:  l.publisher,

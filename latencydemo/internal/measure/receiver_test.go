@@ -42,16 +42,14 @@ func TestReceiverSortsMessages(t *testing.T) {
 		{"empty", nil, func(r *measure.ReceiverResult) *uint64 { return &r.Corrupt }},
 		{"damaged", damaged, func(r *measure.ReceiverResult) *uint64 { return &r.Corrupt }},
 		{"of no phase", phaseless, func(r *measure.ReceiverResult) *uint64 { return &r.Corrupt }},
-		{"warm-up", with(func(s *measure.Stamp) { s.Phase = measure.PhaseWarmup }), nil}, // only Progress counts it
+		{"warm-up", with(func(s *measure.Stamp) { s.Phase = measure.PhaseWarmup }), func(r *measure.ReceiverResult) *uint64 { return &r.Warmup.Delivered }},
 	} {
 		want := r.Result()
-		if step.count != nil {
-			*step.count(&want)++
-		}
+		*step.count(&want)++
 		r.RecordBatch([][]byte{step.payload}, start+ms)
 		got := r.Result()
 		for _, x := range []*measure.ReceiverResult{&got, &want} { // these fields follow from the counters
-			x.DeliveredBytes, x.Publishers, x.Series = 0, nil, nil
+			x.DeliveredBytes, x.Publishers, x.Warmup.Publishers, x.Series = 0, nil, nil, nil
 			x.EndToEnd, x.Network, x.LastAt = nil, nil, 0
 		}
 		if d := cmp.Diff(want, got); d != "" {

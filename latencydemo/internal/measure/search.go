@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"sort"
@@ -9,10 +10,13 @@ import (
 )
 
 // Search looks for the missing messages of one subscriber among those that a server hands out after the run. It takes at most
-// about a bit for each missing message.
+// about two bits for each message.
 type Search struct {
 	Complete bool // the caller sets it when the server has handed out all that it holds
 
+	phase   Phase
+	warmup  *Search // nil until AddWarmup
+	census  census
 	tag     uint32
 	stream  uint32
 	fillers []*Filler
@@ -28,7 +32,9 @@ type searchLane struct {
 
 // NewSearch returns a Search for a.Missing. A message counts only with the tag, and if one of the fillers accepts its content.
 func NewSearch(a *SubscriberAccount, tag uint32, fillers []*Filler) *Search {
-	s := &Search{tag: tag, stream: a.Result.Stream, fillers: fillers, lanes: map[uint32]*searchLane{}, wanted: a.missingCount()}
+	s := &Search{
+		phase: PhaseMeasure, tag: tag, stream: a.Result.Stream, fillers: fillers, lanes: map[uint32]*searchLane{}, wanted: a.missingCount(),
+	}
 	for _, m := range a.Missing {
 		l := s.lanes[uint32(m.Publisher)]
 		if l == nil {
@@ -40,15 +46,61 @@ func NewSearch(a *SubscriberAccount, tag uint32, fillers []*Filler) *Search {
 	return s
 }
 
+// AddWarmup makes s look for the missing messages of the same subscriber's warm-up too.
+func (s *Search) AddWarmup(a *SubscriberAccount) {
+	s.warmup = NewSearch(a, s.tag, s.fillers)
+	s.warmup.phase, s.warmup.stream = PhaseWarmup, s.stream
+}
+
+// Of returns the part of a finished Search that is about one phase, or nil if there is none. s may be nil.
+func (s *Search) Of(phase Phase) *Search {
+	switch {
+	case s == nil || s.phase == phase:
+		return s
+	case s.warmup == nil:
+		return nil
+	}
+	part := *s.warmup
+	part.Complete = s.Complete
+	return &part
+}
+
+// Rewind says that the server begins to hand out its messages, perhaps not for the first time.
+func (s *Search) Rewind() {
+	s.census.rewind()
+	if s.warmup != nil {
+		s.warmup.Rewind()
+	}
+}
+
 // Offer takes any message of the server, and reports whether it is a missing one that had not been found yet.
 func (s *Search) Offer(payload []byte) (isNew bool) {
 	stamp, err := ParseStamp(payload)
+	switch {
+	case errors.Is(err, ErrStampShort) || stamp.Tag != s.tag: // others may use the stream too
+	case stamp.Phase == PhaseWarmup && s.phase != PhaseWarmup:
+		return s.warmup != nil && s.warmup.Offer(payload)
+	case stamp.Stream != s.stream:
+		s.OfferMisaddressed()
+	case err != nil || !anyAccepts(s.fillers, payload):
+		s.census.reading.Corrupt++
+	default:
+		isNew = s.find(stamp)
+		s.census.count(stamp, isNew)
+	}
+	return isNew
+}
+
+// OfferMisaddressed takes the place of Offer for a message that has come under a wrong name.
+func (s *Search) OfferMisaddressed() { s.census.reading.Misaddressed++ }
+
+func (s *Search) find(stamp Stamp) (isNew bool) {
 	l := s.lanes[stamp.Publisher]
-	if err != nil || stamp.Tag != s.tag || stamp.Stream != s.stream || stamp.Phase != PhaseMeasure || l == nil {
+	if l == nil {
 		return false
 	}
 	i := sort.Search(len(l.missing), func(i int) bool { return l.missing[i].Last >= stamp.Seq })
-	if i == len(l.missing) || l.missing[i].First > stamp.Seq || !anyAccepts(s.fillers, payload) || !l.found.add(stamp.Seq) {
+	if i == len(l.missing) || l.missing[i].First > stamp.Seq || !l.found.add(stamp.Seq) {
 		return false
 	}
 	s.found++
@@ -56,14 +108,17 @@ func (s *Search) Offer(payload []byte) (isNew bool) {
 }
 
 // Done reports whether every message has been found.
-func (s *Search) Done() bool { return s.found == s.wanted }
+func (s *Search) Done() bool { return s.found == s.wanted && (s.warmup == nil || s.warmup.Done()) }
+
+// Flaws returns what was wrong with the messages that the server has handed out.
+func (s *Search) Flaws() Flaws { return s.census.flaws() }
 
 // NeedsSearch reports whether messages are missing that nobody has reported as dropped.
-func (a *SubscriberAccount) NeedsSearch() bool { return a.Unaccounted+a.Unexpected > 0 }
+func (a *SubscriberAccount) NeedsSearch() bool { return a.Unaccounted > 0 }
 
 // Apply takes out of a's losses what s has found, and what it could not look for. a must equal the account of NewSearch.
 func (a *SubscriberAccount) Apply(s *Search) {
-	missing := a.Lost + a.Unexpected
+	missing := a.Lost
 	stored, lost := min(s.found, missing), a.explainedLosses()
 	if s.Complete { // the list may lack messages, and have some that were not expected
 		lost = max(lost, s.wanted-s.found-a.excludedUnlisted)
@@ -71,7 +126,7 @@ func (a *SubscriberAccount) Apply(s *Search) {
 	a.FinalRead = &runrecord.FinalRead{Stored: stored, Unknown: max(0, missing-stored-lost)}
 	notLost := a.FinalRead.Stored + a.FinalRead.Unknown
 	a.Lost -= notLost
-	a.Unaccounted = max(a.Unaccounted-notLost, -a.Unexpected) // a client that has dropped a message has left it in the server
+	a.Unaccounted = max(a.Unaccounted-notLost, 0) // a client that has dropped a message has left it in the server
 
 	rest := &a.Unknown
 	if s.Complete {

@@ -217,7 +217,7 @@ func (s *Sender) Completed(b Batch, now int64) {
 	r := s.ends
 	defer r.storeProgress()
 	if b.Phase == PhaseWarmup {
-		r.warmup += uint64(b.Count)
+		r.warmup.Delivered += uint64(b.Count)
 		return
 	}
 	r.delivered += uint64(b.Count)
@@ -304,10 +304,11 @@ type SenderResult struct {
 	Streams []SentStream `json:"streams"` // streams with at least one message
 	Series  []byte       `json:"series"`  // encoded time series, read by Merge
 
+	Warmup    WarmupSent      `json:"warmup,omitzero"`
 	Completed *ReceiverResult `json:"completed,omitempty"` // nil unless the Sender is Alone
 }
 
-// SentStream is what one publisher sent to one stream in the measure phase. The messages have the sequence numbers 0
+// SentStream is what one publisher sent to one stream in one phase. The messages have the sequence numbers 0
 // to Offered-1.
 type SentStream struct {
 	Stream  uint32 `json:"stream"`
@@ -339,6 +340,8 @@ func (s *Sender) Result() SenderResult {
 		Refused:        maps.Clone(s.refused.causes),
 		Failed:         maps.Clone(s.failed.causes),
 		PublishedBytes: uint64(max(0, s.offeredBytes-excludedBytes)),
+		Streams:        s.sentStreams(PhaseMeasure),
+		Warmup:         s.warmupResult(),
 		FirstAt:        s.firstAt,
 		LastAt:         s.lastAt,
 		PublishDelay:   s.publishDelay,
@@ -351,23 +354,28 @@ func (s *Sender) Result() SenderResult {
 	for cause, n := range s.unsent.causes {
 		addCause(r.Failed, cause, n)
 	}
-	for stream, offered := range s.nextSeq[PhaseMeasure].all() {
-		if offered == 0 {
-			continue
-		}
-		sent := s.sentStream(stream, offered)
-		r.Offered += offered
+	for _, sent := range r.Streams {
+		r.Offered += sent.Offered
 		r.Published += sent.Expected()
-		r.Streams = append(r.Streams, sent)
 	}
 	return r
 }
 
+// sentStreams returns the results for the streams that have got a message in a phase.
+func (s *Sender) sentStreams(phase Phase) (streams []SentStream) {
+	for stream, offered := range s.nextSeq[phase].all() {
+		if offered > 0 {
+			streams = append(streams, s.sentStream(phase, stream, offered))
+		}
+	}
+	return streams
+}
+
 // sentStream returns the result for one stream, to which offered messages were sent.
-func (s *Sender) sentStream(stream uint32, offered uint64) SentStream {
-	unsent := s.unsent.seqs[PhaseMeasure].get(stream)
-	refused := s.refused.seqs[PhaseMeasure].get(stream)
-	failed := s.failed.seqs[PhaseMeasure].get(stream)
+func (s *Sender) sentStream(phase Phase, stream uint32, offered uint64) SentStream {
+	unsent := s.unsent.seqs[phase].get(stream)
+	refused := s.refused.seqs[phase].get(stream)
+	failed := s.failed.seqs[phase].get(stream)
 	return SentStream{
 		Stream:           stream,
 		Offered:          offered,
@@ -376,7 +384,7 @@ func (s *Sender) sentStream(stream uint32, offered uint64) SentStream {
 		Excluded:         normalize(slices.Concat(unsent.ranges, refused.ranges, failed.ranges)),
 		ExcludedUnlisted: unsent.unlisted + refused.unlisted + failed.unlisted,
 		InDoubt:          normalize(slices.Concat(unsent.ranges, failed.ranges)),
-		Partly:           normalize(s.partly.seqs[PhaseMeasure].get(stream).ranges),
+		Partly:           normalize(s.partly.seqs[phase].get(stream).ranges),
 	}
 }
 
@@ -388,14 +396,15 @@ type exclusions struct {
 	causes  map[string]uint64                // measured messages by cause
 	bytes   int64                            // payload bytes of the measured messages
 
-	maxRanges int // see rangeList.limit
+	warmupCauses map[string]uint64 // nil while it is empty
+	maxRanges    int               // see rangeList.limit
 }
 
 func newExclusions(streams int) exclusions {
 	return exclusions{streams: streams, causes: map[string]uint64{}}
 }
 
-// add excludes the messages of b. The cause and the size are recorded only in the measure phase.
+// add excludes the messages of b. The size is recorded only in the measure phase.
 func (e *exclusions) add(b Batch, cause string) {
 	if b.Count <= 0 || !b.Phase.valid() || int(b.Stream) >= e.streams {
 		return // not a batch that Stamp or Reserve has filled in
@@ -407,6 +416,8 @@ func (e *exclusions) add(b Batch, cause string) {
 	if b.Phase == PhaseMeasure {
 		addCause(e.causes, cause, uint64(b.Count))
 		e.bytes += b.Bytes
+	} else {
+		e.warmupCauses = withCause(e.warmupCauses, cause, uint64(b.Count))
 	}
 }
 

@@ -150,29 +150,6 @@ func dropsByPlace(r *runrecord.Record) (total int64, texts []string) {
 	return total, texts
 }
 
-// anomalies adds the non-zero counts of mishandled messages, such as duplicates.
-func (s *summary) anomalies() {
-	var parts []string
-	addIfNonzero := func(name string, n int64) {
-		if n != 0 {
-			parts = append(parts, fmt.Sprintf("%s %d", name, n))
-		}
-	}
-	c := &s.run.Counts
-	addIfNonzero("refused", runrecord.OfAllCauses(c.Refused))
-	addIfNonzero("failed", runrecord.OfAllCauses(c.Failed))
-	addIfNonzero("duplicate", c.Duplicate)
-	addIfNonzero("reordered", c.Reordered)
-	addIfNonzero("foreign", c.Foreign) // of another run or stream
-	addIfNonzero("corrupt", c.Corrupt)
-	if p := s.run.Promise; c.Duplicate > 0 && p != nil && p.Delivery == runrecord.AtLeastOnce {
-		parts = append(parts, "(at least once allows duplicates)")
-	}
-	if len(parts) > 0 {
-		s.Line("anomalies", "%s", strings.Join(parts, "   "))
-	}
-}
-
 // members adds how evenly the members of the groups were served.
 func (s *summary) members() {
 	least, most := runrecord.MemberShares(s.run.Subscribers)

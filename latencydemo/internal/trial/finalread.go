@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -43,11 +44,14 @@ func readBack(ctx context.Context, t *trial) {
 	}
 	fillers := drive.Fillers(t.Plan)
 	t.Searches = map[string]*measure.Search{}
-	for i, a := range accounts {
+	_, t.ReadExactly = driver.Find(t.Case.System).(driver.ExactReader)
+	for i, both := range accounts {
+		a := both.Measured
 		if r.streams[a.Stream] == nil {
 			r.streams[a.Stream] = map[int]*measure.Search{}
 		}
 		t.Searches[a.ID] = measure.NewSearch(&a, t.tag, fillers)
+		t.Searches[a.ID].AddWarmup(&both.Warmup)
 		r.streams[a.Stream][i%max(1, t.Case.Fanout)] = t.Searches[a.ID]
 	}
 	if server, ours := t.broker.(*child.Handle); ours && (!server.Healthy() || t.Case.Fault.Kills() && t.Fault.Down()) {
@@ -107,13 +111,15 @@ func (r *finalRead) run(ctx context.Context) (failure error) {
 	return failure
 }
 
-// read makes one attempt, which ends when all is found, or when the node has sent nothing for a third of the patience.
+// read makes one attempt. It goes on after all is found, since the rest may be duplicates. It gives up a third of the patience
+// after that, or after the node's latest message.
 func (r *finalRead) read(ctx context.Context, stream int, node string) error {
 	searches, open := r.streams[stream], 0
 	reading := driver.Reading{Stream: stream}
 	for _, group := range slices.Sorted(maps.Keys(searches)) {
 		if !searches[group].Done() {
 			reading.Groups = append(reading.Groups, group)
+			searches[group].Rewind()
 			open++
 		}
 	}
@@ -122,22 +128,28 @@ func (r *finalRead) read(ctx context.Context, stream int, node string) error {
 	silence := time.AfterFunc(r.patience/3, cancel)
 	defer silence.Stop()
 	reading.Found = func(from int, payload []byte) {
-		silence.Reset(r.patience / 3)
+		if open > 0 {
+			silence.Reset(r.patience / 3)
+		}
 		for _, group := range reading.Groups {
-			if s := searches[group]; (from == group || from == driver.AllGroups) && s.Offer(payload) {
+			switch s := searches[group]; {
+			case from != group && from != driver.AllGroups:
+			case bytes.Equal(payload, driver.Misaddressed()):
+				s.OfferMisaddressed()
+			case s.Offer(payload):
 				if r.progressAt = time.Now(); s.Done() {
 					open--
 				}
 			}
 		}
-		if open == 0 {
-			cancel()
-		}
 	}
-	if err := r.store.ReadBack(ctx, r.access.At(node), reading); err != nil && open > 0 {
-		if errors.Is(err, context.Canceled) {
-			return fmt.Errorf("no answer through %s: %w", node, err)
-		}
+	switch err := r.store.ReadBack(ctx, r.access.At(node), reading); {
+	case err == nil:
+	case open == 0: // nothing is missing, but the searches are not complete
+		return nil
+	case errors.Is(err, context.Canceled):
+		return fmt.Errorf("no answer through %s: %w", node, err)
+	default:
 		return err
 	}
 	const lateWrites = 2 * time.Second

@@ -31,6 +31,7 @@ func (t *trial) arrivals() []role.SubscriberProgress {
 // warmupPhase publishes until QUIC has settled on a packet size and a congestion window. It reports
 // whether the trial can continue.
 func (t *trial) warmupPhase(ctx context.Context) bool {
+	t.awaitHiddenNodes(ctx)
 	idle := t.watchPhase()
 	rest := restPolls{slicer: t.slicer}
 	var stalledSince time.Time
@@ -56,6 +57,15 @@ func (t *trial) warmupPhase(ctx context.Context) bool {
 	}
 	t.warmupPublished = t.publishPhase(ctx, t.pubs.Warmup, endIfStalled)
 	return !t.WasCutShort() && t.warmupPublished != nil
+}
+
+// awaitHiddenNodes gives a cluster behind one address time to tell all its nodes of the subscriptions, which a node confirms
+// before that. Where the nodes are named, markers have proved it.
+func (t *trial) awaitHiddenNodes(ctx context.Context) {
+	const spreadTime = 500 * time.Millisecond
+	if a := t.access; a.Nodes == nil && a.Prepared != nil && a.Prepared.Facts.Clustered && !t.Traits.Stores {
+		role.Sleep(ctx, spreadTime)
+	}
 }
 
 // abortIfServerEndedSubscriber ends the warm-up of a third-party system if a subscription has ended, for example

@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -60,18 +59,7 @@ func (t *trial) dropsEqualMissing(counters *role.ServerCounts, subs []role.Subsc
 
 // droppedInPhase returns how many deliveries the broker dropped in the current phase. current holds the broker's counters.
 func (t *trial) droppedInPhase(current *role.ServerCounts) int64 {
-	before := cmp.Or(t.WarmupCounters, &role.ServerCounts{}) // nil in the warm-up, or if the counts were unknown
-	n := int64(current.Dropped - before.Dropped)
-	for _, dropped := range current.IngressDropsSince(before) {
-		n += int64(dropped) * int64(t.Case.Fanout) // dropped before the fanout, so lost to every subscriber
-	}
-	for _, s := range current.Subscriptions {
-		n += int64(s.DroppedQueue + s.DroppedWriter)
-	}
-	for _, s := range before.Subscriptions {
-		n -= int64(s.DroppedQueue + s.DroppedWriter)
-	}
-	return n
+	return current.DroppedDeliveries(t.Case.Fanout) - t.WarmupCounters.DroppedDeliveries(t.Case.Fanout) // nil in the warm-up
 }
 
 // The functions below sum up the progress of the subscribers. subs is ordered by stream, with

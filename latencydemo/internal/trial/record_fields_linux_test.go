@@ -105,7 +105,7 @@ func findings(t *testing.T, identity runrecord.Build) map[string]string {
 // a machine with a CPU limit reports throttling.
 func isUnclaimed(path string) bool {
 	for key := range unclaimed {
-		if path == key || strings.HasPrefix(path, key+"[].") || key == "host.throttling" && strings.HasPrefix(path, key+".") {
+		if path == key || strings.HasPrefix(path, key+"[].") || (key == "host.throttling" || key == "anomalies") && strings.HasPrefix(path, key+".") {
 			return true
 		}
 	}

@@ -151,6 +151,7 @@ var unclaimed = map[string]string{
 	"probe.against": "against.txtar of latencydemo", "probe.ratio": "against.txtar of latencydemo", "probe.paired": "against.txtar of latencydemo",
 	"backlog":           "TestJetStreamBacklog in nats",
 	"fault":             "TestKilledServer in systems",
+	"anomalies":         "TestAnomaliesCountInEveryPhase in judge",
 	"counts.final_read": "TestFinalReadDecidesWhatIsLost", "subscribers[].final_read": "TestFinalReadDecidesWhatIsLost",
 	"promise.failover_loses": "TestClusterFaults in kafka",
 	"promise.delivery":       "TestGroupFaults", "promise.order": "TestGroupFaults",

@@ -15,6 +15,9 @@ import (
 	"felix/latencydemo/driver"
 )
 
+// ReadsExactly implements driver.ExactReader.
+func (system) ReadsExactly() {}
+
 // ReadBack reads every partition up to the end of its leader's log. That can lie beyond the high watermark, at which a consumer
 // waits while a replica that has died still counts as in sync.
 func (system) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server, r driver.Reading) error {

@@ -13,6 +13,9 @@ import (
 	"felix/latencydemo/driver"
 )
 
+// ReadsExactly implements driver.ExactReader.
+func (jetStream) ReadsExactly() {}
+
 // ReadBack reads the subject with an ordered consumer, which changes nothing in the stream.
 func (jetStream) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server, r driver.Reading) error {
 	subject := s.Streams[r.Stream]

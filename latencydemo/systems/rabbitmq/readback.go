@@ -11,6 +11,9 @@ import (
 	"felix/latencydemo/driver"
 )
 
+// ReadsExactly implements driver.ExactReader.
+func (rabbitMQ) ReadsExactly() {}
+
 // ReadBack empties the queues of the groups. They are always the trial's own.
 func (rabbitMQ) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server, r driver.Reading) error {
 	c, err := dial(ctx, s, nil)

@@ -272,6 +272,7 @@ func (s *subscriber) result() role.ReceiverResult {
 		Subscription:   id,
 		LocalAddr:      localAddr,
 		Counts:         counts,
+		WarmupDropped:  s.warmupDropped.Load(),
 	}
 }
 

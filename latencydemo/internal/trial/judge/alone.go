@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strconv"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/measure"
 )
@@ -20,22 +21,48 @@ func recordAlone(j *judgement, r *runrecord.Record) {
 	if j.Searches == nil {
 		return
 	}
-	l, c := afterFinalRead(j, unreadStreams(j)), &r.Counts
-	c.Expected, c.Lost, c.Unaccounted, c.FinalRead = l.Expected, l.Lost, l.Unaccounted, l.FinalRead
-	if c.Lost > 0 {
-		j.Add(runrecord.CodeNotStored.Reason("not-stored: %d of %d %s messages lost: the server was read to its end", c.Lost, c.Expected, j.Case.Outcome()).Counting(c.Lost, c.Expected))
+	l, c := afterFinalRead(j, measure.PhaseMeasure, unreadStreams(j, j.Results.Pubs.Senders)), &r.Counts
+	c.Expected, c.Lost, c.Unaccounted, c.FinalRead = l.Expected, l.Lost, l.Unaccounted, cmp.Or(l.FinalRead, &runrecord.FinalRead{})
+	read := readAnomalies(j, measure.PhaseMeasure, l)
+	r.Anomalies.FinalRead = read
+	c.Duplicate, c.Reordered = optional.OrZero(read.Doubled), optional.OrZero(read.Reordered)
+	c.Corrupt, c.Foreign = optional.OrZero(read.Corrupt), optional.OrZero(read.Misaddressed)
+	j.Add(storedWrongly(j, l, read)...)
+	for i := range l.Subscribers {
+		l.Subscribers[i].Stored = nil // where they belong
 	}
+	keepFaultRanges(j, l)
 	if n := c.FinalRead.Unknown; n > 0 {
 		j.Add(runrecord.CodeNotChecked.Reason("not-checked: the final read could not look for %d of %d messages: %s",
 			n, c.Expected, cmp.Or(j.SearchFailure, "the publishers' lists of refused ones are incomplete")).Counting(n, c.Expected))
 	}
 }
 
+// judgeWarmupAlone adds to seen what the final read has found of the warm-up, and returns the findings about that.
+func judgeWarmupAlone(j *judgement, l measure.Ledger, seen *runrecord.PhaseAnomalies) runrecord.Findings {
+	read := readAnomalies(j, measure.PhaseWarmup, l)
+	if read == nil {
+		return nil
+	}
+	read.Published, read.Refused, read.InDoubt = seen.Published, seen.Refused, seen.InDoubt
+	*seen = *read
+	return storedWrongly(j, l, read)
+}
+
+// storedWrongly returns the findings about the messages of a phase that only the final read has seen.
+func storedWrongly(j *judgement, l measure.Ledger, read *runrecord.PhaseAnomalies) (found runrecord.Findings) {
+	if l.Lost > 0 && !l.MayLose {
+		found = append(found, runrecord.CodeNotStored.Reason("not-stored: %d of %d %s messages lost: the server was read to its end",
+			l.Lost, l.Expected, j.Case.Outcome()).Counting(l.Lost, l.Expected))
+	}
+	return append(found, heldWrongly(j, read)...)
+}
+
 // unreadStreams returns a ledger with an account for each stream, in which every message is missing.
-func unreadStreams(j *judgement) measure.Ledger {
+func unreadStreams(j *judgement, senders []measure.SenderResult) measure.Ledger {
 	streams := make([]measure.ReceiverResult, j.Case.AllStreams())
 	for i := range streams {
 		streams[i] = measure.ReceiverResult{ID: strconv.Itoa(i), Stream: uint32(i)}
 	}
-	return measure.Account(j.Results.Pubs.Senders, streams, measure.Reported{})
+	return measure.Account(senders, streams, measure.Reported{})
 }

@@ -164,7 +164,14 @@ func recordFault(j *judgement, r *runrecord.Record, ledger measure.Ledger, first
 		r.Fault.DeliveryStop.ClientTimeout = timer
 		j.Warn(runrecord.CodeClientTimeout, "client-timeout: the broker was back, but idle subscribers notice that only by a timer (--transport-set %s)", timer)
 	}
+	keepFaultRanges(j, ledger)
+}
 
+// keepFaultRanges keeps all ranges of a ledger for their file, if the trial has had a fault.
+func keepFaultRanges(j *judgement, ledger measure.Ledger) {
+	if !j.struck() {
+		return
+	}
 	var lines bytes.Buffer
 	encoder := json.NewEncoder(&lines)
 	for _, a := range ledger.Subscribers {

@@ -3,28 +3,38 @@ package judge
 import (
 	"cmp"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
+	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 )
 
+// Accounts are those of one subscriber.
+type Accounts struct{ Warmup, Measured measure.SubscriberAccount }
+
 // Unexplained returns the accounts that miss messages which nobody has reported as dropped, by their index in the order of
 // streams and groups. It needs the results of the clients, and returns nil if it is unknown what they have published.
-func Unexplained(p *plan.Plan, o Observed) map[int]measure.SubscriberAccount {
+func Unexplained(p *plan.Plan, o Observed) map[int]Accounts {
 	if o.Results.Pubs == nil {
 		return nil
 	}
 	j := &judgement{Plan: p, Observed: o}
 	receivers := j.receiverResults()
 	ledger := measure.Account(o.Results.Pubs.Senders, measured(receivers), j.reportedDrops(receivers))
-	if p.Case.Alone() {
-		ledger = unreadStreams(j)
+	if len(receivers) == 0 {
+		ledger = unreadStreams(j, o.Results.Pubs.Senders)
 	}
-	accounts := map[int]measure.SubscriberAccount{}
+	warmup := warmupLedger(j).Subscribers
+	accounts := map[int]Accounts{}
 	for i, a := range ledger.Subscribers {
-		if a.NeedsSearch() {
-			accounts[i] = a
+		both := Accounts{Measured: a}
+		if warmup != nil {
+			both.Warmup = warmup[i]
+		}
+		if a.NeedsSearch() || both.Warmup.NeedsSearch() {
+			accounts[i] = both
 		}
 	}
 	return accounts
@@ -39,27 +49,90 @@ func measured(receivers []role.ReceiverResult) []measure.ReceiverResult {
 	return results
 }
 
-// afterFinalRead returns the ledger in which only what the server does not hold is lost.
-func afterFinalRead(j *judgement, ledger measure.Ledger) measure.Ledger {
+// afterFinalRead returns the ledger of a phase in which only what the server does not hold is lost, with the guarantee.
+func afterFinalRead(j *judgement, phase measure.Phase, ledger measure.Ledger) measure.Ledger {
 	for i := range ledger.Subscribers {
-		if a := &ledger.Subscribers[i]; j.Searches[a.ID] != nil && a.NeedsSearch() {
-			a.Apply(j.Searches[a.ID])
+		a := &ledger.Subscribers[i]
+		if s := j.Searches[a.ID].Of(phase); s != nil && a.NeedsSearch() {
+			a.Apply(s)
 		}
 	}
-	return measure.LedgerOf(ledger.Subscribers)
+	ledger = measure.LedgerOf(ledger.Subscribers)
+	promise := j.Plan.Promise()
+	ledger.AtLeastOnce = promise.Delivery == runrecord.AtLeastOnce
+	ledger.Acknowledged = j.Case.Acks != workload.AcksNone && promise.Ack != runrecord.AckNone
+	ledger.MayLose = j.struck() && mayLoseToFault(&j.Case, promise)
+	return ledger
 }
 
-// judgeFinalRead invalidates a trial with missing messages that are not lost. Neither kind accuses the server of a loss.
-func judgeFinalRead(j *judgement, l measure.Ledger) {
+// undelivered returns the findings about missing messages that are not lost. Neither kind accuses the server of a loss.
+func undelivered(j *judgement, l measure.Ledger, gaveUp string) (found runrecord.Findings) {
 	if l.FinalRead == nil || l.ExpectedUnknown {
-		return
+		return nil
 	}
 	if n := l.FinalRead.Stored; n > 0 {
-		j.Add(runrecord.CodeNotDelivered.Reason("not-delivered: %d of %d deliveries are stored in the server, but %s",
-			n, l.Expected, cmp.Or(j.GaveUp, "the run ended without them")).Counting(n, l.Expected))
+		found = append(found, runrecord.CodeNotDelivered.Reason("not-delivered: %d of %d deliveries are stored in the server, but %s",
+			n, l.Expected, cmp.Or(gaveUp, "the run ended without them")).Counting(n, l.Expected))
 	}
 	if n := l.FinalRead.Unknown; n > 0 {
-		j.Add(runrecord.CodeNotVerified.Reason("not-verified: %d of %d deliveries are missing, and the final read could not look for them: %s",
+		found = append(found, runrecord.CodeNotVerified.Reason(
+			"not-verified: %d of %d deliveries are missing, and the final read could not look for them: %s",
 			n, l.Expected, cmp.Or(j.SearchFailure, "the subscribers' lists of them are incomplete")).Counting(n, l.Expected))
 	}
+	return found
+}
+
+// readAnomalies returns what the final read has seen of the messages of a phase, or nil if there was none. l comes from
+// afterFinalRead. If the server was not read to its end, only the counts above 0 are known.
+func readAnomalies(j *judgement, phase measure.Phase, l measure.Ledger) *runrecord.PhaseAnomalies {
+	if j.Searches == nil || l.ExpectedUnknown {
+		return nil
+	}
+	var flaws measure.Flaws
+	var expected, lost int64
+	complete := true
+	for i := range l.Subscribers {
+		a := &l.Subscribers[i]
+		if s := j.Searches[a.ID].Of(phase); s != nil {
+			flaws, complete = flaws.Plus(s.Flaws()), complete && s.Complete
+			expected, lost = expected+a.Expected, lost+a.Lost
+		}
+	}
+	counted := func(n int64, sawAll bool) *int64 {
+		if sawAll {
+			return &n
+		}
+		return optional.NonZero(n)
+	}
+	unknown := optional.OrZero(l.FinalRead).Unknown
+	p := &runrecord.PhaseAnomalies{
+		Published: expected, Expected: expected, Lost: counted(lost, unknown == 0), InDoubt: &unknown,
+		Corrupt: counted(flaws.Corrupt, complete), Misaddressed: counted(flaws.Misaddressed, complete),
+	}
+	if j.ReadExactly {
+		p.Doubled = counted(flaws.Doubled, complete)
+		// The read does not tell partitions apart, and a queue may put back anywhere what its consumers have held.
+		if j.Case.PartitionCount() == 1 && j.Case.Subscribers() == 0 {
+			p.Reordered = counted(flaws.Reordered, complete)
+		}
+	}
+	return p
+}
+
+// heldWrongly returns the findings about what the server holds against its guarantee. read may be nil.
+func heldWrongly(j *judgement, read *runrecord.PhaseAnomalies) (found runrecord.Findings) {
+	add := func(kind runrecord.AnomalyKind, code runrecord.Code) {
+		if t := read.Tally(kind); t.Count > 0 {
+			found = append(found, code.Reason("final read: %d of %d messages are %s", t.Count, t.Of, kind).Counting(t.Count, t.Of))
+		}
+	}
+	add(runrecord.AnomalyCorrupt, runrecord.CodeCorrupt)
+	add(runrecord.AnomalyMisaddressed, runrecord.CodeForeign)
+	if j.Plan.Promise().Delivery != runrecord.AtLeastOnce {
+		add(runrecord.AnomalyDoubled, runrecord.CodeDoubled)
+	}
+	if j.PromisesOrder() && j.Plan.Promise().Order == runrecord.OrderPerPublisher {
+		add(runrecord.AnomalyReordered, runrecord.CodeReordered)
+	}
+	return found
 }

@@ -29,18 +29,20 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 		j.Invalidate(runrecord.CodeBenchFailed, "the results of the processes do not fit together: %v", err)
 		return nil
 	}
-	judgeRefusals(j, &merged)
-	ledger := afterFinalRead(j, j.ledger(senders, received, j.reportedDrops(receivers)))
+	ledger := afterFinalRead(j, measure.PhaseMeasure, j.ledger(senders, received, j.reportedDrops(receivers)))
 	// A publish that was cut off may or may not have arrived. So the number of expected messages is unknown.
 	cutOffMayHaveArrived := j.WasCutShort() && ledger.Unexpected > 0
 	ledger.ExpectedUnknown = j.Results.Pubs == nil || cutOffMayHaveArrived
-	ledger.AtLeastOnce = j.Plan.Promise().Delivery == runrecord.AtLeastOnce
-	ledger.Acknowledged = j.Case.Acks != workload.AcksNone && j.Plan.Promise().Ack != runrecord.AckNone
-	ledger.MayLose = j.struck() && mayLoseToFault(&j.Case, j.Plan.Promise())
-	j.Add(ledger.Faults(j.PromisesLossless())...)
-	judgeFinalRead(j, ledger)
-
 	r.Counts = countsRecord(merged, ledger)
+	j.Add(refusals(j, &r.Counts)...)
+	j.Add(ledger.Faults(j.PromisesLossless())...)
+	j.Add(undelivered(j, ledger, j.GaveUp)...)
+	r.Anomalies.Measurement = seenAnomalies(j, r.Counts)
+	if len(receivers) > 0 {
+		r.Anomalies.FinalRead = readAnomalies(j, measure.PhaseMeasure, ledger)
+		j.Add(heldWrongly(j, r.Anomalies.FinalRead)...)
+	}
+
 	recordFault(j, r, ledger, merged.Window.FirstPublishAt)
 	r.Flow = j.flowRecord(merged)
 	r.Subscribers = j.subscriberRecords(ledger)
@@ -104,6 +106,18 @@ func countsRecord(m measure.Merged, l measure.Ledger) runrecord.Counts {
 	return c
 }
 
+// seenAnomalies returns the anomalies among the counts of a phase, without those that only a process which has died could tell.
+func seenAnomalies(j *judgement, c runrecord.Counts) *runrecord.PhaseAnomalies {
+	p := c.Anomalies(j.Results.Subs != nil && len(j.Results.Subs.Receivers) > 0)
+	if j.Results.Pubs == nil {
+		p.Refused, p.InDoubt = nil, nil
+	}
+	if c.Lost == 0 && optional.OrZero(c.FinalRead).Unknown > 0 {
+		p.Lost = nil
+	}
+	return p
+}
+
 // flowRecord returns the number of messages that reached each point on the path to the subscribers, excluding the warm-up.
 func (j *judgement) flowRecord(m measure.Merged) runrecord.Flow {
 	f := runrecord.Flow{Offered: int64(m.Offered), Delivered: int64(m.Delivered)}
@@ -130,11 +144,6 @@ const maxMissingRanges = 8
 func (j *judgement) subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
 	out := make([]runrecord.Subscriber, 0, len(l.Subscribers))
 	for _, a := range l.Subscribers {
-		if l.ExpectedUnknown { // record lower bounds: every delivered message must have been expected
-			a.Expected = max(a.Expected, a.Delivered)
-			a.Lost = max(0, a.Lost)
-			a.Unaccounted = max(0, a.Unaccounted)
-		}
 		if excess := len(a.Missing) - maxMissingRanges; excess > 0 {
 			if !j.struck() { // otherwise a file has them
 				j.Warn(runrecord.CodeRangesLeftOut, "%s: the record leaves out %d more ranges of missing messages", a.Name(), excess)

@@ -45,6 +45,7 @@ type Observed struct {
 	// The final read.
 	GaveUp        string                     // why the wait for the last deliveries ended without them; may be ""
 	Searches      map[string]*measure.Search // by subscriber; nil unless a system that stores has missing messages
+	ReadExactly   bool                       // the driver is a driver.ExactReader
 	SearchFailure string                     // why a search is not complete
 
 	// Ways in which a trial can go wrong.

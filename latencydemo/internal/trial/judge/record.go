@@ -44,6 +44,7 @@ func (j *judgement) record() (*runrecord.Record, *measure.Merged) {
 	j.recordBuildAndHost(r)
 
 	merged := j.recordMeasurePhase(r)
+	recordWarmup(j, r)
 	j.recordConnections(r, r.Rates.WindowNs)
 	j.recordLink(r)
 	j.recordCosts(r)
@@ -95,6 +96,7 @@ func (j *judgement) newRecord() *runrecord.Record {
 		Env:         j.Env,
 		Rerun:       runrecord.Rerun(argsAlone(j.Plan)),
 		Lossless:    j.Lossless,
+		Anomalies:   &runrecord.Anomalies{},
 		Interrupted: j.Interrupted,
 		SizeGrade:   string(workload.GradeNone),
 

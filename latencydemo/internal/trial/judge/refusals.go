@@ -8,24 +8,25 @@ import (
 
 	"felix/internal/runrecord"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/measure"
 )
 
-// judgeRefusals invalidates a trial whose load the server has not accepted in full. One message is enough, as for a loss: those
+// refusals returns the findings about a load that the server has not accepted in full. One message is enough, as for a loss: those
 // that a server turns away are those that would have waited longest. A case that overloads or breaks the system on purpose, or
 // whose policy is to shed load, has them as a result.
-func judgeRefusals(j *judgement, m *measure.Merged) {
+func refusals(j *judgement, sent *runrecord.Counts) (found runrecord.Findings) {
 	c := &j.Case
 	if c.Overload || c.Ramp > 0 || c.Policy != workload.PolicyLossless || j.struck() {
-		return
+		return nil
 	}
-	if n := runrecord.OfAllCauses(m.Refused); n > 0 {
-		j.Add(runrecord.CodeRefused.Reason("refused: the server did not accept %d of %d messages: %s; --overload allows that",
-			n, m.Offered, commonestCause(m.Refused)).Counting(n, int64(m.Offered)))
+	if n := runrecord.OfAllCauses(sent.Refused); n > 0 {
+		found = append(found, runrecord.CodeRefused.Reason("refused: the server did not accept %d of %d messages: %s; --overload allows that",
+			n, sent.Published, commonestCause(sent.Refused)).Counting(n, sent.Published))
 	}
-	if n := runrecord.OfAllCauses(m.Failed); n > 0 && !j.WasCutShort() { // or the end of the trial may be the cause
-		j.Add(runrecord.CodeUnconfirmed.Reason("unconfirmed: the publishers gave up on %d of %d messages: %s", n, m.Offered, commonestCause(m.Failed)).Counting(n, int64(m.Offered)))
+	if n := runrecord.OfAllCauses(sent.Failed); n > 0 && !j.WasCutShort() { // or the end of the trial may be the cause
+		found = append(found, runrecord.CodeUnconfirmed.Reason("unconfirmed: the publishers gave up on %d of %d messages: %s",
+			n, sent.Published, commonestCause(sent.Failed)).Counting(n, sent.Published))
 	}
+	return found
 }
 
 // commonestCause names the cause of the most messages. byCause must not be empty.

@@ -122,9 +122,24 @@ func (c *ServerCounts) WriteNsByClient() map[string]int64 {
 func (c *ServerCounts) IngressDropsSince(base *ServerCounts) map[uint32]uint64 {
 	out := map[uint32]uint64{}
 	for stream, n := range c.Ingress {
-		out[stream] = n - base.Ingress[stream]
+		out[stream] = n - min(n, base.Ingress[stream]) // a server that has restarted counts from 0
 	}
 	return out
+}
+
+// DroppedDeliveries returns the total of all drops, with fanout subscribers to each stream. c may be nil.
+func (c *ServerCounts) DroppedDeliveries(fanout int) int64 {
+	if c == nil {
+		return 0
+	}
+	n := c.Dropped
+	for _, dropped := range c.Ingress {
+		n += dropped * uint64(fanout) // dropped before the fanout, so lost to every subscriber
+	}
+	for _, s := range c.Subscriptions {
+		n += s.DroppedQueue + s.DroppedWriter
+	}
+	return int64(n)
 }
 
 // These functions return by how much a counter has grown between two readings. They differ in how
@@ -141,9 +156,9 @@ func IncreasePtr(now, was *uint64) *int64 {
 	return new(Increase(*now, optional.OrZero(was)))
 }
 
-// Minus returns now-was, or nil if either value is nil (unknown).
+// Minus returns now-was, or nil if either value is nil (unknown), or if the counter has been reset.
 func Minus(now, was *int64) *int64 {
-	if now == nil || was == nil {
+	if now == nil || was == nil || *now < *was {
 		return nil
 	}
 	return new(*now - *was)

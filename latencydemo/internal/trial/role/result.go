@@ -63,6 +63,8 @@ type ReceiverResult struct {
 	Subscription uint64             `json:"subscription"` // the broker's id; 0 for a third-party system
 	LocalAddr    string             `json:"local_addr"`   // of the connection; "" for a third-party system
 	Counts       SubscriptionCounts `json:"counts"`       // since the warm-up
+	// WarmupDropped is Counts.Dropped of the warm-up.
+	WarmupDropped uint64 `json:"warmup_dropped,omitempty"`
 }
 
 // ProcessResult holds the resource usage and the environment of one process.

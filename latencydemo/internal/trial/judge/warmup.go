@@ -1,0 +1,104 @@
+package judge
+
+import (
+	"felix/internal/runrecord"
+	"felix/latencydemo/internal/measure"
+)
+
+// recordWarmup counts the anomalies of the warm-up, and judges them as those of the measurement are judged. A message that
+// arrives at any time before the end of the trial is not lost.
+func recordWarmup(j *judgement, r *runrecord.Record) {
+	l := warmupLedger(j)
+	if l.Subscribers == nil {
+		return
+	}
+	l = afterFinalRead(j, measure.PhaseWarmup, l)
+	addSent(&l.Counts, warmupSenders(j))
+	if l.Published == 0 && l.Foreign == 0 && l.Corrupt == 0 {
+		return
+	}
+	var found runrecord.Findings
+	if j.ReachedMeasuring() {
+		found = refusals(j, &l.Counts)
+	} else { // messages were under way when the trial ended
+		l.Lost, l.Unaccounted, l.Unexpected = 0, 0, 0
+	}
+	seen := seenAnomalies(j, l.Counts)
+	if len(j.Results.Subs.Receivers) == 0 {
+		found = append(found, judgeWarmupAlone(j, l, seen)...)
+	} else {
+		found = append(found, warmupFaults(j, l)...)
+	}
+	if !j.ReachedMeasuring() {
+		seen.Lost = nil
+	}
+	r.Anomalies.Warmup = seen
+	for _, f := range found {
+		f.Text = "warm-up: " + f.Text
+		j.Add(f)
+	}
+}
+
+// warmupFaults returns the findings about the deliveries of the warm-up.
+func warmupFaults(j *judgement, l measure.Ledger) runrecord.Findings {
+	found := append(l.TotalFaults(j.PromisesLossless()), undelivered(j, l, "")...)
+	if l.MayLose && l.Lost > 0 && j.PromisesLossless() { // a later failure of the server excuses nothing
+		found = append(found, runrecord.CodeLostBeforeFault.Reason("%d of %d deliveries were lost before the fault",
+			l.Lost, l.Expected).Counting(l.Lost, l.Expected))
+	}
+	return found
+}
+
+// warmupLedger returns the accounts of the warm-up, in the order of those of the measurement. It has none if the publishers or
+// the subscribers have left no result.
+func warmupLedger(j *judgement) measure.Ledger {
+	if j.Results.Pubs == nil || j.Results.Subs == nil {
+		return measure.Ledger{}
+	}
+	results := j.Results.Subs.Receivers
+	if len(results) == 0 {
+		return unreadStreams(j, warmupSenders(j))
+	}
+	receivers := make([]measure.ReceiverResult, len(results))
+	drops := measure.Reported{Subscribers: map[string]runrecord.Dropped{}, ServerFailed: j.struck()}
+	for i := range results {
+		r := &results[i]
+		receivers[i] = r.OfWarmup()
+		if r.WarmupDropped > 0 {
+			drops.Subscribers[r.ID] = runrecord.Dropped{Client: new(int64(r.WarmupDropped))}
+		}
+	}
+	l := measure.Account(warmupSenders(j), receivers, drops)
+	// Nobody reads the server's counters before the warm-up, so they may hold earlier drops too.
+	dropped := j.WarmupCounters.DroppedDeliveries(j.Case.Fanout)
+	for i := range l.Subscribers {
+		a := &l.Subscribers[i]
+		explained := min(dropped, a.Unaccounted)
+		a.Dropped.Subscriber = &explained
+		a.Unaccounted, dropped = a.Unaccounted-explained, dropped-explained
+	}
+	return measure.LedgerOf(l.Subscribers)
+}
+
+func warmupSenders(j *judgement) []measure.SenderResult {
+	senders := make([]measure.SenderResult, len(j.Results.Pubs.Senders))
+	for i := range senders {
+		senders[i] = j.Results.Pubs.Senders[i].OfWarmup()
+	}
+	return senders
+}
+
+// addSent fills in the counts that the publishers know.
+func addSent(c *runrecord.Counts, senders []measure.SenderResult) {
+	c.Refused, c.Failed = map[string]int64{}, map[string]int64{}
+	for i := range senders {
+		s := &senders[i]
+		c.Published += int64(s.Offered)
+		for cause, n := range s.Refused {
+			c.Refused[cause] += int64(n)
+		}
+		for cause, n := range s.Failed {
+			c.Failed[cause] += int64(n)
+		}
+	}
+}

@@ -28,19 +28,25 @@ type saboteur struct {
 	done   chan error         // nil unless the fault is under way
 }
 
-// newSaboteur also starts the watch.
-func newSaboteur(t *trial) *saboteur {
+// faultHook causes the fault, and ends the measurement once messages flow again.
+func faultHook(t *trial) hook {
 	t.Fault = judge.NewFaultWatch(t.Plan, t.MeasureStart)
-	return &saboteur{trial: t}
+	s := &saboteur{trial: t}
+	shortest := max(t.Sizes.Duration, t.Case.Fault.At+t.Case.Fault.Down+workload.FaultSettleTime)
+	return hook{
+		follow: s.follow,
+		share:  func(p *polled) float64 { return fraction(p.reached.Elapsed, shortest) },
+		stop:   s.stop,
+	}
 }
 
 // follow gives the clients' progress to the watch. It reports whether the measurement is over.
-func (s *saboteur) follow(pub role.Progress, subs []role.SubscriberProgress) (over bool) {
+func (s *saboteur) follow(p *polled) (over bool) {
 	w := s.trial.Fault
 	if w.Over {
 		return true
 	}
-	if finding := s.step(s.trial.proc.Clock.Now(), pub, subs); finding.Found() {
+	if finding := s.step(s.trial.proc.Clock.Now(), p.pub, p.subs); finding.Found() {
 		s.trial.Add(finding)
 		w.Over = true
 	}

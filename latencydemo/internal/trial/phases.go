@@ -7,7 +7,6 @@ import (
 
 	"felix/internal/runrecord"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial/judge"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -135,34 +134,23 @@ func (t *trial) startMeasuring() bool {
 }
 
 // measurePhase publishes the messages to measure. The publishers stop at the limit that the user has
-// set. Without a limit, a throughput trial ends once it is large enough, and a trial with a rising
-// rate ends once the system falls behind. A trial with a backlog ends once its subscribers have caught up, and one
-// with a fault once messages flow again.
+// set, or when the kind of run says so.
 func (t *trial) measurePhase(ctx context.Context) {
 	idle := role.NewIdleWatch(t.phaseTimeout() + t.LongestGap())
 	rest := restPolls{slicer: t.slicer}
-	sizing := t.sizingAhead()
-	ramp := judge.RampWatch{Case: &t.Case}
-	meter := newSizeMeter(t.Plan, sizing.WindowBytes)
-	if t.Case.Backlog > 0 {
-		t.Backlog = judge.NewBacklogWatch(t.Plan)
-		defer t.subs.Enter(role.Draining) // the run may end during the pause
-	}
-	var fault *saboteur
-	if t.Case.Fault.Planned() {
-		fault = newSaboteur(t)
-		defer fault.stop()
-	}
+	meter := newSizeMeter(t.Plan, t.sizingAhead().WindowBytes)
+	kinds := startHooks(t)
+	defer kinds.stop()
 
 	poll := func() (end bool) {
 		pub, subs := t.pubs.Progress(), t.arrivals()
 		t.LastSubs = subs
-		reached := meter.update(pub, subs, t.proc.Clock.Now())
+		now := &polled{pub: pub, subs: subs, reached: meter.update(pub, subs, t.proc.Clock.Now()), finished: meter.finished(subs)}
 		t.report(plan.Progress{
 			Phase:     plan.PhaseMeasure,
 			Published: pub.Published,
-			Measured:  reached.Elapsed,
-			Share:     t.measuredShare(sizing, reached, pub.Published),
+			Measured:  now.reached.Elapsed,
+			Share:     kinds.share(t.MeasureLimits(), now),
 		})
 		if t.invalidateIfSubscriberEnded(subs) {
 			t.Aborted = true
@@ -173,17 +161,7 @@ func (t *trial) measurePhase(ctx context.Context) {
 			t.Invalidate(runrecord.CodeStalled, "stalled: nothing could be published for %v", t.Sizes.IdleTimeout)
 			return true
 		}
-		if t.Backlog != nil {
-			return followBacklog(t, pub, subs)
-		}
-		if fault != nil {
-			return fault.follow(pub, subs)
-		}
-		largeEnough := t.EndsBySize() && sizing.MayStop(reached)
-		if !t.FellBehind {
-			t.FellBehind = ramp.FellBehind(reached.Elapsed, meter.finished(subs))
-		}
-		return largeEnough || t.FellBehind
+		return kinds.follow(now)
 	}
 	t.measuredPublished = t.publishPhase(ctx, t.pubs.Measure, poll)
 

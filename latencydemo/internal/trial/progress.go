@@ -26,26 +26,8 @@ func (t *trial) report(p plan.Progress) {
 	t.Progress(p)
 }
 
-// measuredShare estimates the fraction of the measure phase that is complete. Where either of two
-// conditions ends the phase, the larger fraction counts. Where both must hold, the smaller one counts.
-func (t *trial) measuredShare(sizing workload.Sizing, reached workload.RunProgress, published int64) float64 {
-	limits := t.MeasureLimits()
-	switch {
-	case t.Backlog != nil:
-		return t.Backlog.Share(reached.Elapsed)
-	case t.Fault != nil: // as if the system recovered at once
-		return fraction(reached.Elapsed, max(t.Sizes.Duration, t.Case.Fault.At+t.Case.Fault.Down+workload.FaultSettleTime))
-	case !limits.OpenEnded():
-		return shareDone(limits, published, reached.Elapsed)
-	case t.Case.Ramp > 0:
-		// The rate doubles every Case.Ramp until the system falls behind, so the end can only be guessed.
-		const usualDoublings = 6
-		return fraction(reached.Elapsed, usualDoublings*time.Duration(t.Case.Ramp))
-	default:
-		return throughputShareDone(sizing, reached)
-	}
-}
-
+// shareDone estimates how much is done of a phase with limits. Where either of two conditions ends the phase, the larger
+// fraction counts. Where both must hold, the smaller one counts.
 func shareDone(l plan.PhaseLimits, published int64, elapsed time.Duration) float64 {
 	var byCount, byTime float64
 	if l.MaxMessages > 0 {

@@ -12,6 +12,22 @@ import (
 	"felix/latencydemo/internal/trial/role"
 )
 
+// publishBacklog makes the publishers report what the system takes, and how soon.
+func publishBacklog(s *publishers) {
+	s.intake = newIntake()
+	took := func(done success) { s.intake.took(done.batch, done.at, done.acked) }
+	s.hooks.added.add(func(g *generator) { g.succeeded.add(took) })
+	s.polled.add(func(p *role.Progress) { p.TakenBytes = s.intake.taken() })
+	s.hooks.stopped.add(func(r *role.Result) { r.PublishLatencies = s.intake.latencies })
+}
+
+// subscribeBacklog lets the subscribers pause.
+func subscribeBacklog(s *Subscribers) {
+	s.pause = newPause()
+	s.hooks.added.add(func(sub *subscriber) { sub.pause = s.pause })
+	s.hooks.stopped.add(func(r *role.Result) { r.Warn = append(r.Warn, s.pauseWarning()...) })
+}
+
 // pause stops the subscribers of a process while a backlog is stored. It happens once.
 type pause struct {
 	active         atomic.Bool
@@ -47,7 +63,7 @@ func (s *subscriber) pauseWhenDue(ctx context.Context, m *member, changed func()
 
 // pauseWarning returns a warning if the backlog is not known to lie in the server.
 func (s *Subscribers) pauseWarning() runrecord.Findings {
-	if s.pause == nil || s.subs[0].members[0].pausing != nil {
+	if s.subs[0].members[0].pausing != nil {
 		return nil
 	}
 	return runrecord.CodePrefetched.Warnings(

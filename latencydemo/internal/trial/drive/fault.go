@@ -3,6 +3,7 @@ package drive
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,29 +28,68 @@ type faultTime struct {
 	clock *clock.Clock
 	at    atomic.Int64 // 0 during the warm-up
 
+	watches []*stopWatch // one for each client
+
 	mu       sync.Mutex
 	timeouts []role.Timeout
 }
 
-// newFaultTime returns nil for a case without a fault.
-func newFaultTime(p *plan.Plan, clock *clock.Clock) *faultTime {
-	if !p.Case.Fault.Planned() {
-		return nil
-	}
-	return &faultTime{after: p.Case.Fault.At, clock: clock}
+// publishThroughFault makes the publishers reconnect, and times their stops.
+func publishThroughFault(s *publishers) {
+	f := &faultTime{after: s.plan.Case.Fault.At, clock: s.clock}
+	outlast(f, &s.hooks, func(first driver.Publishers, a *role.Access) driver.Publishers {
+		return f.reconnectPublishers(first, s.plan, a, s.monitor)
+	})
+	s.awaitInDoubt = true // or one in doubt could stand in for one that is late
+	s.hooks.added.add(func(g *generator) { g.succeeded.add(f.newStopWatch().published) })
+	s.polled.add(func(p *role.Progress) {
+		p.AllSucceededAt = math.MaxInt64
+		for _, w := range f.watches {
+			p.AllSucceededAt = min(p.AllSucceededAt, w.last.Load())
+		}
+	})
 }
 
-func (f *faultTime) mark(startNs int64) {
-	if f != nil {
-		f.at.Store(startNs + int64(f.after))
-	}
+// subscribeThroughFault does the same for the subscribers.
+func subscribeThroughFault(s *Subscribers) {
+	c := &s.plan.Case
+	f := &faultTime{after: c.Fault.At, clock: s.clock}
+	outlast(f, &s.hooks, func(first driver.Subscribers, a *role.Access) driver.Subscribers {
+		return f.reconnectSubscribers(first, s.plan, a, s.monitor)
+	})
+	s.listMore = true
+	s.hooks.added.add(func(sub *subscriber) {
+		sub.stops = f.newStopWatch()
+		if sub.members[0].partitioned != nil {
+			sub.partitions, sub.keyed = make(partitionTimes, c.PartitionCount()), c.Keys > 0
+		}
+	})
 }
 
-// watching returns an access whose clients tell f of their timeouts. f may be nil.
+// outlast sets the hooks that both sides need.
+func outlast[Clients, One any](f *faultTime, h *hooks[Clients, One], reconnecting func(Clients, *role.Access) Clients) {
+	dial := h.dial
+	h.dial = func(a *role.Access) (Clients, error) {
+		a = f.watching(a)
+		first, err := dial(a)
+		if err != nil {
+			return first, err
+		}
+		return reconnecting(first, a), nil
+	}
+	h.marked.add(f.mark)
+	h.stopped.add(func(r *role.Result) {
+		r.Timeouts = f.timeoutsSoFar()
+		for _, w := range f.watches {
+			r.LongestStop = longerStop(r.LongestStop, w.longest)
+		}
+	})
+}
+
+func (f *faultTime) mark(startNs int64) { f.at.Store(startNs + int64(f.after)) }
+
+// watching returns an access whose clients tell f of their timeouts.
 func (f *faultTime) watching(a *role.Access) *role.Access {
-	if f == nil {
-		return a
-	}
 	watched := *a
 	watched.FaultDue, watched.TimedOut = f.reached, f.noteTimeout
 	return &watched
@@ -75,9 +115,6 @@ func (f *faultTime) noteTimeout(settings string) {
 }
 
 func (f *faultTime) timeoutsSoFar() []role.Timeout {
-	if f == nil {
-		return nil
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Clone(f.timeouts)
@@ -151,12 +188,15 @@ type stopWatch struct {
 	longest runrecord.Stop
 }
 
-// newStopWatch returns nil if f is nil.
+// newStopWatch returns the watch of one more client. It must not be called concurrently.
 func (f *faultTime) newStopWatch() *stopWatch {
-	if f == nil {
-		return nil
-	}
-	return &stopWatch{fault: f}
+	w := &stopWatch{fault: f}
+	f.watches = append(f.watches, w)
+	return w
+}
+
+func (w *stopWatch) published(done success) {
+	w.progress(done.at, measure.Span{Oldest: done.batch.Intended, Newest: done.batch.Intended})
 }
 
 // progress notes that messages were acknowledged, or delivered for the first time, at the given time.

@@ -15,7 +15,8 @@ func TestStopWithoutAcksIsBetweenWrites(t *testing.T) {
 		g, _, clock := newFlood(t, 256, 1, &taker{})
 		fault := &faultTime{after: time.Second, clock: clock}
 		fault.mark(clock.Now())
-		g.stops = fault.newStopWatch()
+		stops := fault.newStopWatch()
+		g.succeeded.add(stops.published)
 
 		var answers []*driver.Answer
 		for i := range 10 { // one a second; the client writes the first two at once, and the others after 10 s
@@ -30,7 +31,7 @@ func TestStopWithoutAcksIsBetweenWrites(t *testing.T) {
 			a.Resolve(nil)
 		}
 		g.settleFinished(t.Context())
-		if got := time.Duration(g.stops.longest.Ns); got != 9*time.Second {
+		if got := time.Duration(stops.longest.Ns); got != 9*time.Second {
 			t.Errorf("a stop of %v, want 9s", got)
 		}
 	})

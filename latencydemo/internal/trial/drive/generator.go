@@ -40,9 +40,8 @@ type generator struct {
 	alarms *alarms          // precise timers for sleepUntil, shared by all generators
 	fill   func([][]byte)   // g.write, cached because creating the method value would allocate per batch
 
-	lead   *leadClient // nil unless the load is saturating
-	intake *intake     // nil without a backlog
-	stops  *stopWatch  // nil without a fault
+	lead      *leadClient    // nil unless the load is saturating
+	succeeded calls[success] // for the kinds of run
 
 	// Progress.
 	nextStream int         // index in streams

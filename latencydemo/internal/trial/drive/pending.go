@@ -59,14 +59,8 @@ func (g *generator) settleOldest(ctx context.Context) bool {
 	if oldest.wantsAck {
 		g.sender.Acked(oldest.batch, g.clock.At(oldest.ack.At()))
 	}
-	if g.plan.NoSubscribers {
-		g.sender.Completed(oldest.batch, g.completedAt(&oldest))
-	}
-	if g.stops != nil {
-		g.stops.progress(g.completedAt(&oldest), measure.Span{Oldest: oldest.batch.Intended, Newest: oldest.batch.Intended})
-	}
-	if g.intake != nil {
-		g.intake.took(oldest.batch, g.clock.At(oldest.ack.At()), oldest.wantsAck)
+	if len(g.succeeded) > 0 {
+		g.succeeded.call(success{oldest.batch, g.completedAt(&oldest), oldest.wantsAck})
 	}
 	return true
 }

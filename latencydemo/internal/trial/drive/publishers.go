@@ -40,11 +40,16 @@ type publishers struct {
 	tracer     *measure.Tracer      // nil if tracing is off
 	atMark     role.PublisherCounts // the clients' counters at the mark
 	lead       *lead                // nil unless the load is saturating
-	intake     *intake              // nil without a backlog
-	fault      *faultTime           // nil without a fault
 	slicer     *Slicer              // nil unless the trial runs in slices
 	leadResult *runrecord.Lead      // of the measurement
 	warnings   []string             // of the warm-up
+
+	// What the kinds of run set.
+	hooks        hooks[driver.Publishers, *generator]
+	polled       calls[*role.Progress]
+	intake       *intake // for Enter
+	completing   bool    // the senders take each success for the end of its messages
+	awaitInDoubt bool    // the subscribers wait for the messages in doubt too
 }
 
 // OpenPublishers connects and authenticates every publisher. tag is embedded in every message to identify the trial.
@@ -56,9 +61,6 @@ func OpenPublishers(
 		s.lead = newLead(&p.Case, p.Sizes.MaxBacklog, p.Sizes.IdleTimeout+p.LongestPause(), clock.Now)
 	}
 	s.shapes = batchShapes(&p.Case, p.Sizes.Seed, p.Payload)
-	if p.Case.Backlog > 0 {
-		s.intake = newIntake()
-	}
 	s.keys = newKeyTable(p.Case.Keys)
 	s.changed = make(changeFlags, p.Case.AllPublishers())
 	s.alarms.open = alarm.New
@@ -66,13 +68,16 @@ func OpenPublishers(
 	if s.tracer, err = p.NewTracer(tag); err != nil {
 		return nil, err
 	}
-	s.fault = newFaultTime(p, clock)
-	a = s.fault.watching(a)
-	if s.system, err = t.Publishers(ctx, a, s.monitor, target.PublisherTrace(s.tracer, clock)); err != nil {
-		return nil, err
+	s.hooks.dial = func(a *role.Access) (driver.Publishers, error) {
+		return t.Publishers(ctx, a, s.monitor, target.PublisherTrace(s.tracer, clock))
 	}
-	if s.fault != nil {
-		s.system = s.fault.reconnectPublishers(s.system, p, a, s.monitor)
+	for _, kind := range workload.KindsOf(&p.Case) {
+		if stepIn := clientKinds[kind].publishers; stepIn != nil {
+			stepIn(s)
+		}
+	}
+	if s.system, err = s.hooks.dial(a); err != nil {
+		return nil, err
 	}
 	for i := range p.Case.AllPublishers() {
 		if err := s.addGenerator(i, tag); err != nil {
@@ -90,7 +95,7 @@ func (s *publishers) addGenerator(publisher int, tag uint32) error {
 		Publisher:  uint32(publisher),
 		Streams:    c.AllStreams(),
 		PayloadLen: c.MessageBytes(),
-		Alone:      c.Alone(),
+		Alone:      s.completing,
 	})
 	if err != nil {
 		return err
@@ -103,7 +108,7 @@ func (s *publishers) addGenerator(publisher int, tag uint32) error {
 	g.shapes, g.alarms, g.changed = s.shapes, &s.alarms, s.changed
 	g.canary = sizes.Canary
 	g.turn = sizes.Turn
-	g.intake, g.stops = s.intake, s.fault.newStopWatch()
+	s.hooks.added.call(g)
 	if s.lead != nil {
 		g.lead = s.lead.join(g.streams, &g.stop)
 	}
@@ -122,7 +127,7 @@ var endless = limit{maxMessages: unlimited, endAt: noDeadline}
 
 // Mark ends the warm-up. Everything counted so far is excluded from the results.
 func (s *publishers) Mark(_ context.Context, startNs int64) error {
-	s.fault.mark(startNs)
+	s.hooks.marked.call(startNs)
 	for _, g := range s.generators {
 		g.sender.Mark()
 		g.blocked = 0
@@ -260,7 +265,7 @@ func (s *publishers) share(messages int64, publisher int) int64 {
 func (s *publishers) publishedIn(phase measure.Phase) *role.Published {
 	p := &role.Published{Counts: make([]int64, s.plan.Case.AllStreams()), StreamsUse: s.streamsInUse()}
 	for _, g := range s.generators {
-		g.sender.AddExpected(phase, p.Counts, s.fault != nil) // or one in doubt could stand in for one that is late
+		g.sender.AddExpected(phase, p.Counts, s.awaitInDoubt)
 	}
 	return p
 }
@@ -289,32 +294,13 @@ func (s *publishers) Progress() role.Progress {
 	if s.lead != nil {
 		p.PeakLead = s.lead.peak()
 	}
-	if s.plan.Case.Alone() {
-		for _, g := range s.generators {
-			done, sum := g.sender.Completions(), &p.Completed
-			sum.Warmup, sum.Measured, sum.Bytes = sum.Warmup+done.Warmup, sum.Measured+done.Measured, sum.Bytes+done.Bytes
-			sum.Passed = sum.Measured
-			sum.Latency += int64(float64(done.Latency-sum.Latency) * float64(done.Measured) / float64(max(1, sum.Measured)))
-		}
-	}
-	if s.intake != nil {
-		p.TakenBytes = s.intake.taken()
-	}
-	if s.fault != nil {
-		p.AllSucceededAt = math.MaxInt64
-		for _, g := range s.generators {
-			p.AllSucceededAt = min(p.AllSucceededAt, g.stops.last.Load())
-		}
-	}
+	s.polled.call(&p)
 	return p
 }
 
 // Stop closes the publishers, which waits until the broker has read everything, and returns their result.
 func (s *publishers) Stop(ctx context.Context) (*role.Result, error) {
-	r := &role.Result{Lead: s.leadResult, Timeouts: s.fault.timeoutsSoFar()}
-	if s.intake != nil {
-		r.PublishLatencies = s.intake.latencies
-	}
+	r := &role.Result{Lead: s.leadResult}
 	if s.slicer != nil {
 		r.Slices = &s.slicer.result
 	}
@@ -327,10 +313,8 @@ func (s *publishers) Stop(ctx context.Context) (*role.Result, error) {
 	for _, g := range s.generators {
 		r.Senders = append(r.Senders, g.sender.Result())
 		r.BlockedNs += g.blocked
-		if g.stops != nil {
-			r.LongestStop = longerStop(r.LongestStop, g.stops.longest)
-		}
 	}
+	s.hooks.stopped.call(r)
 	return r, nil
 }
 

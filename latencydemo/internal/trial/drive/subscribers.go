@@ -25,6 +25,7 @@ import (
 // Mark at the end of the warm-up, Progress periodically, and Stop to collect the results.
 type Subscribers struct {
 	plan    *plan.Plan
+	clock   *clock.Clock
 	system  driver.Subscribers
 	monitor *transport.Monitor
 	subs    []*subscriber
@@ -38,8 +39,11 @@ type Subscribers struct {
 	roundTrip shortestRoundTrip
 
 	board *progressBoard
-	pause *pause     // nil without a backlog
-	fault *faultTime // nil without a fault
+
+	// What the kinds of run set.
+	hooks    hooks[driver.Subscribers, *subscriber]
+	pause    *pause // for Enter
+	listMore bool   // see measure.ReceiverConfig
 }
 
 // OpenSubscribers connects, makes every subscription, and starts receiving. tag
@@ -47,30 +51,28 @@ type Subscribers struct {
 func OpenSubscribers(
 	ctx context.Context, p *plan.Plan, t target.Target, a *role.Access, tag uint32, clock *clock.Clock,
 ) (*Subscribers, error) {
-	s := &Subscribers{plan: p, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
+	s := &Subscribers{plan: p, clock: clock, monitor: transport.NewMonitor(p.Sizes.ConnStats), listMore: p.Traits.Stores}
 	var err error
 	s.tracer, err = p.NewTracer(tag)
 	if err != nil {
 		return nil, err
 	}
-	s.fault = newFaultTime(p, clock)
-	a = s.roundTrip.watching(s.fault.watching(a))
-	if p.Case.Alone() {
-		s.system = nobody{}
-	} else if s.system, err = t.Subscribers(ctx, a, s.monitor, target.SubscriberTrace(s.tracer, clock)); err != nil {
-		return nil, err
+	s.hooks.dial = func(a *role.Access) (driver.Subscribers, error) {
+		return t.Subscribers(ctx, a, s.monitor, target.SubscriberTrace(s.tracer, clock))
 	}
-	if s.fault != nil {
-		s.system = s.fault.reconnectSubscribers(s.system, p, a, s.monitor)
+	for _, kind := range workload.KindsOf(&p.Case) {
+		if stepIn := clientKinds[kind].subscribers; stepIn != nil {
+			stepIn(s)
+		}
+	}
+	if s.system, err = s.hooks.dial(s.roundTrip.watching(a)); err != nil {
+		return nil, err
 	}
 	if p.Case.Load == workload.LoadSaturate {
 		s.feedback = newFeedback(&p.Case, p.Sizes.MaxBacklog, tag)
 		if p.Case.Interleaved() || p.Promise().Order != runrecord.OrderPerPublisher {
 			s.feedback.byCount = p.SkippedWillArrive()
 		}
-	}
-	if p.Case.Backlog > 0 {
-		s.pause = newPause()
 	}
 	if err := s.subscribeAll(ctx, tag); err != nil {
 		return nil, errors.Join(err, s.system.Close(ctx))
@@ -97,11 +99,6 @@ func OpenSubscribers(
 	}
 	return s, nil
 }
-
-// nobody stands in for the driver's clients in a case without subscribers, which never subscribes.
-type nobody struct{ driver.Subscribers }
-
-func (nobody) Close(context.Context) error { return nil }
 
 // ReportTo names the receiver of the feedback of a saturating load. It must be called before anything is published.
 func (s *Subscribers) ReportTo(report func([]role.Position)) { s.report.Store(&report) }
@@ -162,10 +159,8 @@ func (s *Subscribers) newSubscriber(
 	if err != nil {
 		return nil, err
 	}
-	sub := &subscriber{members: members, pause: s.pause, stops: s.fault.newStopWatch(), interleaved: c.Interleaved()}
-	if s.fault != nil && members[0].partitioned != nil {
-		sub.partitions, sub.keyed = make(partitionTimes, c.PartitionCount()), c.Keys > 0
-	}
+	sub := &subscriber{members: members, interleaved: c.Interleaved()}
+	s.hooks.added.call(sub)
 	if s.feedback != nil {
 		sub.cursor = s.feedback.newCursor(stream)
 	}
@@ -179,7 +174,7 @@ func (s *Subscribers) newSubscriber(
 		Group:         groupConfig(s.plan),
 		PayloadLen:    c.MessageBytes(),
 		Fillers:       fillers,
-		ListMore:      s.fault != nil || s.plan.Traits.Stores,
+		ListMore:      s.listMore,
 		Tracer:        s.tracer,
 		Subscription:  id,
 	})
@@ -191,7 +186,7 @@ func (s *Subscribers) newSubscriber(
 
 // Mark ends the warm-up. startNs is the time at which the measurement began.
 func (s *Subscribers) Mark(_ context.Context, startNs int64) error {
-	s.fault.mark(startNs)
+	s.hooks.marked.call(startNs)
 	for i, sub := range s.subs {
 		sub.mark(startNs)
 		if sub.warmupDropped.Load() > 0 {
@@ -204,17 +199,15 @@ func (s *Subscribers) Mark(_ context.Context, startNs int64) error {
 
 // Stop ends all subscriptions and returns what they recorded.
 func (s *Subscribers) Stop(ctx context.Context) (*role.Result, error) {
-	r := &role.Result{Conns: s.monitor.Timelines(), Timeouts: s.fault.timeoutsSoFar(), RoundTripNs: s.roundTrip.ns.Load()}
+	r := &role.Result{Conns: s.monitor.Timelines(), RoundTripNs: s.roundTrip.ns.Load()}
 	s.cancel()
 	s.wg.Wait()
 	for _, sub := range s.subs {
 		r.Receivers = append(r.Receivers, sub.result())
-		if sub.stops != nil {
-			r.LongestStop = longerStop(r.LongestStop, sub.stops.longest)
-		}
 	}
+	s.hooks.stopped.call(r)
 	r.Traces = s.tracer.Result()
-	r.Warn = append(s.pauseWarning(), closeWarning("subscribers", s.system.Close(ctx))...)
+	r.Warn = append(r.Warn, closeWarning("subscribers", s.system.Close(ctx))...)
 	return r, nil
 }
 

@@ -30,9 +30,6 @@ type RampWatch struct {
 // FellBehind reports whether the system has been behind for long enough to end the trial. It must be called frequently. elapsed
 // is the time since the first message. delivered is the number of messages that have reached all their subscribers.
 func (w *RampWatch) FellBehind(elapsed time.Duration, delivered int64) bool {
-	if w.Case.Ramp == 0 {
-		return false
-	}
 	oneBatchEach := int64(w.Case.Batch * w.Case.AllPublishers()) // allows for one more batch per publisher
 	nextDue := w.Case.Due(delivered + oneBatchEach)
 	if elapsed < nextDue+maxLateness {

@@ -1,0 +1,45 @@
+package drive
+
+import (
+	"felix/internal/workload"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// clientKinds has a row for each kind of run that changes the clients, which may run in processes of their own. Its functions
+// are called before the clients connect, and add to their hooks.
+var clientKinds = map[*workload.RunKind]struct {
+	publishers  func(*publishers)
+	subscribers func(*Subscribers)
+}{
+	workload.BacklogRun: {publishBacklog, subscribeBacklog},
+	workload.FaultRun:   {publishThroughFault, subscribeThroughFault},
+	workload.AloneRun:   {publishAlone, subscribeNobody},
+}
+
+// hooks are the points at which a kind of run steps into one side. Clients are those of the driver, and One is a single
+// publisher or subscriber.
+type hooks[Clients, One any] struct {
+	dial    func(*role.Access) (Clients, error) // a kind may wrap or replace it
+	added   calls[One]
+	marked  calls[int64] // with the start of the measurement
+	stopped calls[*role.Result]
+}
+
+// calls are functions that wait for the same event.
+type calls[T any] []func(T)
+
+func (c *calls[T]) add(f func(T)) { *c = append(*c, f) }
+
+func (c calls[T]) call(arg T) {
+	for _, f := range c {
+		f(arg)
+	}
+}
+
+// success is a publish that was acknowledged or, without acks, written.
+type success struct {
+	batch measure.Batch
+	at    int64
+	acked bool
+}

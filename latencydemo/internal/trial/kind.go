@@ -1,0 +1,97 @@
+package trial
+
+import (
+	"time"
+
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/judge"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// hook is what a kind of run does during the measurement. Any of its functions may be nil.
+type hook struct {
+	// follow takes each poll, and reports whether the measurement is over.
+	follow func(*polled) (over bool)
+	// share estimates how much is done of a measurement that has no limits.
+	share func(*polled) float64
+	// stop is called when the publishers have stopped, for whatever reason.
+	stop func()
+}
+
+// polled is the state of the measurement at one moment.
+type polled struct {
+	pub      role.Progress
+	subs     []role.SubscriberProgress
+	reached  workload.RunProgress
+	finished int64 // messages that all their subscribers are done with
+}
+
+// kindHooks has a row for each of workload.RunKinds. It is called when the measurement begins.
+var kindHooks = map[*workload.RunKind]func(*trial) hook{
+	workload.LatencyRun:    func(*trial) hook { return hook{} }, // the publishers stop at their limits
+	workload.ThroughputRun: throughputHook,
+	workload.RampRun:       rampHook,
+	workload.BacklogRun:    backlogHook,
+	workload.FaultRun:      faultHook,
+	workload.AloneRun:      func(*trial) hook { return hook{} },
+}
+
+// hooks are those of all kinds of a case, the leading one first.
+type hooks []hook
+
+func startHooks(t *trial) (all hooks) {
+	for _, kind := range workload.KindsOf(&t.Case) {
+		all = append(all, kindHooks[kind](t))
+	}
+	return all
+}
+
+func (all hooks) follow(p *polled) (over bool) {
+	for _, h := range all {
+		if h.follow != nil && h.follow(p) {
+			over = true
+		}
+	}
+	return over
+}
+
+// share estimates the fraction of the measurement that is complete.
+func (all hooks) share(limits plan.PhaseLimits, p *polled) float64 {
+	if own := all[0].share; own != nil && limits.OpenEnded() {
+		return own(p)
+	}
+	return shareDone(limits, p.pub.Published, p.reached.Elapsed)
+}
+
+func (all hooks) stop() {
+	for _, h := range all {
+		if h.stop != nil {
+			h.stop()
+		}
+	}
+}
+
+// throughputHook ends a measurement without limits once it is large enough.
+func throughputHook(t *trial) hook {
+	sizing := t.sizingAhead()
+	return hook{
+		follow: func(p *polled) bool { return t.EndsBySize() && sizing.MayStop(p.reached) },
+		share:  func(p *polled) float64 { return throughputShareDone(sizing, p.reached) },
+	}
+}
+
+// rampHook ends the measurement once the system has fallen behind.
+func rampHook(t *trial) hook {
+	watch := judge.RampWatch{Case: &t.Case}
+	return hook{
+		follow: func(p *polled) bool {
+			t.FellBehind = t.FellBehind || watch.FellBehind(p.reached.Elapsed, p.finished)
+			return t.FellBehind
+		},
+		share: func(p *polled) float64 {
+			const usualDoublings = 6 // the end can only be guessed
+			return fraction(p.reached.Elapsed, usualDoublings*time.Duration(t.Case.Ramp))
+		},
+	}
+}

@@ -1,0 +1,101 @@
+package runrecord_test
+
+import (
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"felix/internal/display"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+var killAtOneSecond = workload.Fault{At: time.Second}
+
+// Every kind of run needs a case here. What its row lacks would be an empty title or a panic in some command.
+func TestEveryRunKindIsDescribed(t *testing.T) {
+	type metrics = []runrecord.Metric
+	const ramp = workload.Ramp(time.Second)
+	seen, titles := map[*workload.RunKind]bool{}, map[int]string{}
+	for _, tt := range []struct {
+		c    workload.Case
+		want metrics
+	}{
+		{workload.Case{}, metrics{runrecord.P50, runrecord.P99}},
+		{workload.Case{Burst: 10}, metrics{runrecord.P50, runrecord.P99}},
+		{workload.Case{Batch: 64}, metrics{runrecord.DeliveredMsgsPerSec}},
+		{workload.Case{Batch: 64, Payload: 64}, metrics{runrecord.DeliveredBytesPerSec, runrecord.CPUSecondsPerGB}},
+		{workload.Case{Rate: 9, Ramp: ramp}, metrics{runrecord.CapacityMsgsPerSec}},
+		{workload.Case{Rate: 9, Fault: killAtOneSecond}, metrics{runrecord.DeliveryStop, runrecord.PublishStop}},
+		{
+			workload.Case{System: workload.SystemJetStream, Rate: 9, Backlog: 1e4, Acks: workload.AcksPerMessage},
+			metrics{runrecord.DrainBytesPerSec, runrecord.CatchUp, runrecord.PublishP99Before, runrecord.PublishP99Fill, runrecord.PublishP99Drain},
+		},
+		{workload.Case{NoSubscribers: true}, metrics{runrecord.PublishedMsgsPerSec}},
+		{workload.Case{NoSubscribers: true, Payload: 64}, metrics{runrecord.PublishedBytesPerSec, runrecord.CPUSecondsPerGB}},
+		{workload.Case{NoSubscribers: true, Rate: 9}, metrics{runrecord.P50, runrecord.P99}},
+		{workload.Case{NoSubscribers: true, Rate: 9, Ramp: ramp}, metrics{runrecord.CapacityMsgsPerSec}},
+		{workload.Case{NoSubscribers: true, Rate: 9, Fault: killAtOneSecond}, metrics{runrecord.PublishStop}},
+	} {
+		c, err := tt.c.Resolve()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, kind := range workload.KindsOf(&c) {
+			seen[kind] = true
+		}
+		r := &runrecord.Record{Case: runrecord.Case{Case: c}} // of a trial that ended before it had results
+		k := r.Case.RunKind()
+		if !slices.Equal(k.Metrics, tt.want) {
+			t.Errorf("%s: metrics %v, want %v", c.Key(), k.Metrics, tt.want)
+		}
+		figure, text := k.Headline(r)
+		if texts := []string{figure, text, r.Line(), k.Section.Title, k.Panel.Heading, k.Panel.Short}; slices.Contains(texts, "") {
+			t.Errorf("%s: a text is missing in %q", c.Key(), texts)
+		}
+		page := display.NewPage(io.Discard)
+		for _, add := range k.Details {
+			add(page, r)
+		}
+		if got := page.String() + strings.Join(r.ProgressText(), "") + r.Course().Event; got != "" {
+			t.Errorf("%s: a trial without results shows %q", c.Key(), got)
+		}
+		if other, taken := titles[k.Section.Place]; taken && other != k.Section.Title {
+			t.Errorf("sections %q and %q have the same place", other, k.Section.Title)
+		}
+		titles[k.Section.Place] = k.Section.Title
+		if slices.ContainsFunc(k.Columns, func(c runrecord.Column) bool { return !k.Has(c.Metric) }) ||
+			slices.ContainsFunc(k.Highlights, func(h runrecord.Highlight) bool { return !k.Has(h.Metric) }) {
+			t.Errorf("%s: %v and %v show more than the results", c.Key(), k.Columns, k.Highlights)
+		}
+	}
+	for _, kind := range workload.RunKinds {
+		if !seen[kind] {
+			t.Errorf("no case has the kind %s", kind.Name)
+		}
+	}
+}
+
+func TestFaultWithoutSubscribersLeadsWithThePublishStop(t *testing.T) {
+	r := &runrecord.Record{Fault: &runrecord.Fault{PublishStop: &runrecord.Stop{Ns: 2e9}}}
+	r.Case.Case = workload.Case{NoSubscribers: true, Fault: killAtOneSecond}
+	if runrecord.DeliveryStop.Info().Meaningful(&r.Case) || !runrecord.PublishStop.Info().Meaningful(&r.Case) {
+		t.Error("a gate must judge the stop of publishing, and not that of delivery")
+	}
+	for _, tt := range []struct {
+		counts runrecord.Counts
+		want   string
+	}{
+		{runrecord.Counts{}, "losses unknown"},
+		{runrecord.Counts{FinalRead: &runrecord.FinalRead{Stored: 5, Unknown: 4}}, "losses unknown"},
+		{runrecord.Counts{FinalRead: &runrecord.FinalRead{Stored: 9}}, "0 lost"},
+		{runrecord.Counts{Lost: 3, FinalRead: &runrecord.FinalRead{Stored: 6}}, "3 lost"},
+	} {
+		r.Counts = tt.counts
+		if figure, text := r.Case.RunKind().Headline(r); figure != display.Duration(2e9) || text != "publishing stopped; "+tt.want {
+			t.Errorf("headline %q, %q, want %q", figure, text, tt.want)
+		}
+	}
+}

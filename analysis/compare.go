@@ -25,7 +25,8 @@ default the latest. FACTOR is a flag that describes the case, such as payload, o
 client.KEY, transport.KEY, system.KEY, an environment variable, a word in the names of the grid's
 cells, or arm.
 
-The exit code does not depend on the differences.`
+The exit code does not depend on the figures. It is 1 if a head session or arm is to blame for
+faults, or loses, refuses or doubles significantly more messages than base.`
 
 // compareOptions holds the flags of "analysis compare".
 type compareOptions struct {
@@ -68,13 +69,11 @@ func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error
 			return err
 		}
 	}
-	if err := writeReport(stdout, opts.format, report); err != nil {
-		return err
-	}
-	if !hasRatio(report) {
+	err = writeReport(stdout, opts.format, report)
+	if err == nil && report.ExitCode() == exitError {
 		return errors.New("nothing to compare: no cell has valid trials on both sides")
 	}
-	return nil
+	return withExitCode(report.ExitCode(), err)
 }
 
 func (o *compareOptions) flagSet() *pflag.FlagSet {
@@ -162,18 +161,6 @@ func requireEqualGuarantees(r *compare.Report) error {
 		}
 	}
 	return nil
-}
-
-// hasRatio reports whether at least one metric was measured on both sides of a comparison.
-func hasRatio(r *compare.Report) bool {
-	for _, c := range r.Comparisons {
-		for i := range c.Rows {
-			if c.Rows[i].Finding != compare.NoRatio {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // drawComparisons draws each comparison in the report as a forest plot, in a file under dir.

@@ -149,7 +149,7 @@ func writeAnnotations(w io.Writer, r gate.Result) error {
 func annotationLevel(r gate.Result) string {
 	outcome, _ := r.Why()
 	switch {
-	case slices.ContainsFunc(r.Evidence(), func(f verdict.Fault) bool { return f.Head > 0 && f.Metric == "" }):
+	case slices.ContainsFunc(r.Evidence(), func(f verdict.Fault) bool { return f.Head > 0 && f.Metric == "" && f.Shares == nil }):
 		return "error" // noise can make one trial slow, but it loses no message
 	case outcome == verdict.Pass:
 		return "notice"

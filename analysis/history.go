@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/pflag"
 
@@ -34,11 +33,9 @@ session, in the order of the commits, and finds steps and slopes of at least 5 %
 sessions. By default it reads all that measured a grid.
 
 Exit codes with --fail-on: 0 no regression found; 1 a metric has become that much worse, and still
-is, or the last session has several faults that are new; 3 a series has too few sessions, or the
-last one has a fault or too few valid trials.`
-
-// historyExitCodes holds the verdicts whose exit code is not 0. The codes are those of the gate.
-var historyExitCodes = map[history.Verdict]exitCodeError{history.Regression: 1, history.Inconclusive: 3}
+is, or the last session has several new faults, or loses, refuses or doubles more messages; 3 a
+series has too few sessions, its last two are several times worse, or the last one has a fault or
+too few valid trials.`
 
 // historyOptions holds the flags of "analysis history".
 type historyOptions struct {
@@ -79,11 +76,7 @@ func runHistory(args []string, stdout io.Writer, say func(string, ...any)) error
 			return err
 		}
 	}
-	err = writeReport(stdout, opts.format, report)
-	if code, failed := historyExitCodes[report.Verdict()]; failed && (err == nil || errors.Is(err, syscall.EPIPE)) {
-		return code
-	}
-	return err
+	return withExitCode(report.ExitCode(), writeReport(stdout, opts.format, report))
 }
 
 func (o *historyOptions) flagSet() *pflag.FlagSet {

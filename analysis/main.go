@@ -226,3 +226,12 @@ func helpText() string {
 	b.WriteString(helpFooter)
 	return b.String()
 }
+
+// withExitCode returns the error of a command whose verdict has this exit code, and whose output has ended with writeErr. The
+// code must carry the verdict even if the reader has closed the pipe.
+func withExitCode(code int, writeErr error) error {
+	if code != exitOK && (writeErr == nil || errors.Is(writeErr, syscall.EPIPE)) {
+		return exitCodeError(code)
+	}
+	return writeErr
+}

@@ -179,7 +179,7 @@ const helpText = `matrix runs every cell of a grid, several trials each, and end
 
 matrix COMMAND --help lists its flags. --version identifies this build.
 
-exit codes of run: 0 all trials valid; 1 one is not, or interrupted; 2 wrong flags, grid or session
+exit codes of run: 0 all trials valid; 1 one is not, or interrupted; 2 usage; 3 beyond a --limit
 exit codes of ab, aa and sweep: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
 exit codes of bisect: 0 found; 2 cannot measure; 3 the bad commit is not significantly worse
 exit codes of reproduce: 0 reproduced; 1 not reproduced; 2 no claim; 3 cannot be judged here

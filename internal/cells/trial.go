@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"felix/internal/cells/hist"
+	"felix/internal/evidence"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -20,9 +21,8 @@ type Trial struct {
 
 	// How far it can be trusted.
 	Outcome      runrecord.Outcome
-	Valid        bool            // Outcome == Valid
-	Cause        runrecord.Cause // why it is not valid
-	Noise        string          // "quiet", "noisy" or "contaminated"; "" if unknown
+	Valid        bool   // Outcome == Valid
+	Noise        string // "quiet", "noisy" or "contaminated"; "" if unknown
 	SizeGrade    workload.Grade
 	Superseded   bool // noisy, and repeated on a quiet machine; not part of the figures
 	Slow         bool // much slower than the fastest trials of the cell; see stat.SlowModes
@@ -47,6 +47,7 @@ type Trial struct {
 	LeastShare, MostShare float64
 	BrokerPeakRSS         float64 // peak resident memory of the broker process; NaN if unknown
 
+	found     evidence.Trial
 	histogram *hist.Histogram // end-to-end latency; nil if the record has no histogram or it was not kept
 }
 
@@ -105,7 +106,7 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		// A trial that failed before it published had nothing to lose, and one that was cut short has counted nothing.
 		CouldLose: (r.Error == nil || r.Counts.Published > 0) && !r.Counts.ExpectedUnknown,
 	}
-	t.Cause, _ = r.Why()
+	t.found = evidence.Of(r)
 	if r.Case.Alone() { // only a final read can find a loss, and what is stored is where it belongs
 		t.CouldLose, t.FinalRead = t.FinalRead != nil, &runrecord.FinalRead{Unknown: optional.OrZero(t.FinalRead).Unknown}
 	}

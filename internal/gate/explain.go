@@ -125,7 +125,7 @@ func (in *explainInput) addVerdict(result Result) {
 		}
 	}
 	for _, f := range v.Faults {
-		if cell := in.cell(f.Cell); f.Head > 0 && len(cell.HeadInvalid) > 0 && v.Faults.BlameHead() {
+		if cell := in.cell(f.Cell); f.Head > 0 && f.Shares == nil && !f.Unread && len(cell.HeadInvalid) > 0 && v.Faults.BlameHead() {
 			cell.OnlyHeadInvalid = true
 		}
 	}

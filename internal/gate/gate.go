@@ -120,6 +120,7 @@ type waiver struct {
 func (f *file) spec(now time.Time) (verdict.Spec, error) {
 	s := verdict.Spec{
 		Memory:           bool(f.Memory),
+		Acks:             len(f.Metrics) == 0,
 		Retire:           bool(f.Retire),
 		Overtime:         bool(f.Retire),
 		AllowMissing:     f.AllowMissing,

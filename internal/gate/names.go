@@ -25,6 +25,9 @@ func NamesOf(verdicts ...*verdict.Verdict) CaseNames {
 		for i := range v.Dropped {
 			full = append(full, v.Dropped[i].Cell)
 		}
+		for i := range v.Anomalies {
+			full = append(full, v.Anomalies[i].Case)
+		}
 		for i := range v.Faults {
 			full = append(full, v.Faults[i].Cell)
 		}

@@ -31,6 +31,13 @@ type Capacity struct {
 	Low   *float64 `json:"low"`
 	High  *float64 `json:"high"`
 	Exact bool     `json:"exact"` // false if the search ended before the interval was at most 5 % wide
+	// AtLeast says that no trial has shown the server to fail at MsgsPerSec or above.
+	AtLeast bool `json:"at_least,omitempty"`
+
+	// These describe what the trials have found, and are missing if there is nothing to say.
+	Faults     string `json:"faults,omitempty"`     // of the server, which no rate explains; the search has then failed
+	Overloaded string `json:"overloaded,omitempty"` // the faults that too high a rate explains
+	Allowed    string `json:"allowed,omitempty"`    // the anomalies of valid trials up to MsgsPerSec
 
 	Trials    int `json:"trials"`    // number of trials evaluated
 	Disturbed int `json:"disturbed"` // trials that missed the objective while other programs used the machine
@@ -69,4 +76,12 @@ func ReadCapacities(s *Session) ([]*Capacity, error) {
 		}
 	}
 	return capacities, nil
+}
+
+// RatePrefix returns the words that belong before MsgsPerSec: "at least ", or none.
+func (c *Capacity) RatePrefix() string {
+	if c.AtLeast {
+		return "at least "
+	}
+	return ""
 }

@@ -57,6 +57,10 @@ type MetricInfo struct {
 	OnlyShown bool
 	// NeedsServerCPU says that Value includes the CPU time of the server. Where that cannot be had, a gate leaves the metric out.
 	NeedsServerCPU bool
+	// Percentile is set for a percentile of a latency: 99 for p99, and 100 for the maximum.
+	Percentile float64
+	// OfAcks says that this latency ends with the ack, not with the delivery.
+	OfAcks bool
 
 	Export MetricExport
 }
@@ -120,11 +124,12 @@ var MetricInfos = []MetricInfo{
 			BenchUnit: "cpu-sec/GB", Name: "CPU", Unit: "CPU s/GB", Divisor: 1,
 		},
 	},
-	latencyMetric(P50, "p50", "median latency", func(d *Distribution) *int64 { return d.P50Ns }).asResult(),
-	latencyMetric(P90, "p90", "p90 latency", func(d *Distribution) *int64 { return d.P90Ns }),
-	latencyMetric(P99, "p99", "p99 latency", func(d *Distribution) *int64 { return d.P99Ns }).asResult(),
-	latencyMetric(P999, "p99.9", "p99.9 latency", func(d *Distribution) *int64 { return d.P999Ns }).asExtreme(),
-	latencyMetric(MaxLatency, "max", "max latency", func(d *Distribution) *int64 { return d.MaxNs }).asExtreme(),
+	latencyMetric(P50, 50, "p50", "median latency", func(d *Distribution) *int64 { return d.P50Ns }).asResult(),
+	latencyMetric(P90, 90, "p90", "p90 latency", func(d *Distribution) *int64 { return d.P90Ns }),
+	latencyMetric(P99, 99, "p99", "p99 latency", func(d *Distribution) *int64 { return d.P99Ns }).asResult(),
+	latencyMetric(P999, 99.9, "p99.9", "p99.9 latency", func(d *Distribution) *int64 { return d.P999Ns }).asExtreme(),
+	latencyMetric(MaxLatency, 100, "max", "max latency", func(d *Distribution) *int64 { return d.MaxNs }).asExtreme(),
+	ackMetric,
 	{
 		Metric: PeakRSSBytes, Kind: MemoryMetric, Label: "RSS", PlainName: "peak RSS of the server", Unit: "B",
 		Value:      func(r *Record) float64 { return optional.OrNaN(r.Server().MaxRSSBytes) },
@@ -169,7 +174,7 @@ var MetricInfos = []MetricInfo{
 }
 
 // latencyMetric defines a metric that is a field of Record.Latency.EndToEnd.
-func latencyMetric(m Metric, label, plainName string, field func(*Distribution) *int64) MetricInfo {
+func latencyMetric(m Metric, percentile float64, label, plainName string, field func(*Distribution) *int64) MetricInfo {
 	value := func(r *Record) float64 {
 		if r.Latency.EndToEnd == nil {
 			return math.NaN()
@@ -178,7 +183,7 @@ func latencyMetric(m Metric, label, plainName string, field func(*Distribution) 
 	}
 	return MetricInfo{
 		Metric: m, Kind: LatencyMetric, Label: label, PlainName: plainName, Unit: "ns",
-		Value: value, Meaningful: timesSingleMessages,
+		Value: value, Meaningful: timesSingleMessages, Percentile: percentile,
 		Export: MetricExport{
 			BenchUnit: label + "-latency-ns", QueueingBenchUnit: label + "-queueing-ns",
 			Name: label, Unit: "us", Divisor: 1e3,
@@ -265,6 +270,9 @@ func (m Metric) Info() *MetricInfo {
 			return &MetricInfos[i]
 		}
 	}
+	if info := percentileInfo(string(m)); info != nil && info.Metric == m {
+		return info
+	}
 	return &MetricInfo{
 		Metric: m, Label: string(m), PlainName: string(m),
 		Value:      func(*Record) float64 { return math.NaN() },
@@ -276,10 +284,11 @@ func (m Metric) Info() *MetricInfo {
 func (m Metric) Value(r *Record) float64 { return m.Info().Value(r) }
 
 // Unobtainable reports whether the trial lacks the metric through no fault of its own: the metric needs the CPU time or the
-// memory of a server that cannot be watched, or that an older build did not record.
+// memory of a server that cannot be watched, or that an older build did not record, or acks that were not timed.
 func (m Metric) Unobtainable(r *Record) bool {
 	info := m.Info()
-	return info.NeedsServerCPU && r.LacksServerCPU() || info.Kind == MemoryMetric && math.IsNaN(info.Value(r))
+	return info.NeedsServerCPU && r.LacksServerCPU() || info.Kind == MemoryMetric && math.IsNaN(info.Value(r)) ||
+		m == AckP50 && r.Latency.AckRTT == nil
 }
 
 // Label returns the metric's human-readable name. The two delivered rates share a label, because their units tell them

@@ -131,6 +131,8 @@ type Distribution struct {
 	P999Ns *int64  `json:"p999_ns"`
 	MaxNs  *int64  `json:"max_ns"`
 	HDR    *string `json:"hdr"` // the whole histogram: HdrHistogram V2, compressed, base64
+	// CoarseHDR replaces the HDR of Latency.EndToEnd in a record that was too large. It has two significant digits.
+	CoarseHDR string `json:"coarse_hdr,omitempty"`
 }
 
 // Probe describes a baseline trial, in which a minimal program replaces the broker to show what the transport can carry. In

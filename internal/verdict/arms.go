@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"felix/internal/enum"
+	"felix/internal/evidence"
 	"felix/internal/stat"
 )
 
@@ -95,7 +96,7 @@ func decideArms(spec Spec, arms []string, cells []ArmCell, ended bool) ArmsVerdi
 		v.endBeforeLastLook()
 	}
 	for _, arm := range arms[1:] {
-		v.addFaults(arm, faults[arm])
+		v.addFaults(arm, faults[arm], compareShares(&s, between(cells, arms[0], arm)))
 	}
 	return v
 }
@@ -122,17 +123,15 @@ func (v *ArmsVerdict) judgeLooks(s *Spec, cells []ArmCell) {
 }
 
 // addFaults lets the faults of an arm overrule its comparison with the first arm, and the outcome.
-func (v *ArmsVerdict) addFaults(arm string, faults Faults) {
-	if len(faults) == 0 {
+func (v *ArmsVerdict) addFaults(arm string, faults Faults, shares []evidence.Shares) {
+	if len(faults)+len(shares) == 0 {
 		return
 	}
 	i := slices.IndexFunc(v.Comparisons, func(c Comparison) bool { return c.A == v.Arms[0] && c.B == arm })
 	if i < 0 {
 		i, v.Comparisons = len(v.Comparisons), append(v.Comparisons, Comparison{A: v.Arms[0], B: arm})
 	}
-	c := &v.Comparisons[i].Verdict
-	c.Faults, c.Notes = faults, append(faults.mended(), c.Notes...)
-	c.Outcome, c.Reasons = faults.overrule(c.Outcome, c.Reasons)
+	v.Comparisons[i].Verdict.addEvidence(faults, shares)
 
 	outcome, reasons := faults.overrule(v.Outcome, nil)
 	if outcome != v.Outcome && v.Outcome == CannotJudge { // the faults explain why
@@ -218,11 +217,15 @@ func (v *ArmsVerdict) compareAll(s *Spec, cells []ArmCell) (problems []string) {
 // correctPValues applies Holm's correction across all comparisons. It returns an error if there are so
 // many tests that no metric could ever fail.
 func (v *ArmsVerdict) correctPValues(s *Spec) error {
-	var metrics []*ArmMetric
+	var metrics, beside []*ArmMetric
 	var uncorrected []float64 // two per metric: worse, then better
 	for i := range v.Comparisons {
 		for k := range v.Comparisons[i].Metrics {
 			m := &v.Comparisons[i].Metrics[k]
+			if s.isBeside(m.Result.Metric) {
+				beside = append(beside, m)
+				continue
+			}
 			metrics = append(metrics, m)
 			uncorrected = append(uncorrected, float64(m.Result.PWorseRaw), float64(m.pBetterRaw))
 		}
@@ -233,6 +236,10 @@ func (v *ArmsVerdict) correctPValues(s *Spec) error {
 	}
 	if err := s.CheckFeasible(v.Tests); err != nil {
 		return err
+	}
+	for _, m := range beside {
+		m.Result.PWorse, m.PBetter = correctBeside(m.Result.PWorseRaw, v.Tests), correctBeside(m.pBetterRaw, v.Tests)
+		s.setMDE(&m.Result, v.Tests)
 	}
 	corrected := stat.Holm(uncorrected)
 	for i, m := range metrics {

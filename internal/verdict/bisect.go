@@ -127,7 +127,7 @@ func (r *Regression) CanBeRuledOut(pairs int, level float64) bool {
 // kept away from 0 and 1, where a single trial would decide the test.
 func (r *Regression) faultRates() (good, bad float64) {
 	minRate, maxRate := 0.05, 0.95
-	if r.SlowFrom == 0 { // unlike a slow trial, a fault is not the machine's doing
+	if r.SlowFrom == 0 && r.Anomaly == "" { // unlike a slow trial or a share, a fault is not the machine's doing
 		minRate = 0.005
 	}
 	return max(r.FaultyGood, minRate), min(r.FaultyBad, maxRate)
@@ -141,7 +141,8 @@ func (r *Regression) countFaulty(e *examinedCell) (faulty, total int) {
 	for _, p := range e.cell.Pairs {
 		trial := p.Head
 		switch {
-		case r.SlowFrom == 0 && trial.HasFault():
+		case r.Anomaly != "" && !isValid(trial):
+		case r.Anomaly != "" && trial.Anomaly(r.Anomaly).Share() > r.ShareFrom, r.SlowFrom == 0 && trial.HasFault():
 			all.Add(trial.ServerID)
 			faults.Add(trial.ServerID)
 		case r.SlowFrom == 0 && isValid(trial):
@@ -159,13 +160,14 @@ func (r *Regression) countFaulty(e *examinedCell) (faulty, total int) {
 // Regression describes the difference between a good and a bad commit, so that a bisection can look
 // for it in the commits between them. Verdict.Regression creates one, and SideOf tests a commit for it.
 //
-// There are three kinds:
+// There are four kinds:
 //
 //   - Metric is set: that metric got worse.
 //   - SlowFrom is set: more trials are unusually slow.
-//   - Neither is set: more trials have a fault of the system.
+//   - Anomaly is set: more trials have a share of it above ShareFrom.
+//   - None is set: more trials have a fault of the system.
 //
-// In the last two kinds, such a trial is called faulty.
+// In the last three kinds, such a trial is called faulty.
 type Regression struct {
 	Cell   string           `json:"cell"` // the benchmark case that shows the regression
 	Metric runrecord.Metric `json:"metric,omitempty"`
@@ -176,6 +178,9 @@ type Regression struct {
 	SlowFrom   float64 `json:"slow_from,omitempty"`   // value of the case's main metric beyond which a trial is slow
 
 	SlowIn runrecord.Metric `json:"slow_in,omitempty"` // replaces the main metric for SlowFrom
+
+	Anomaly   runrecord.AnomalyKind `json:"anomaly,omitempty"`
+	ShareFrom float64               `json:"share_from,omitempty"`
 }
 
 // Check returns an error if a regression that was read from a file is none that Verdict.Regression returns.
@@ -187,6 +192,8 @@ func (r *Regression) Check() error {
 		return fmt.Errorf("regression: worse %v: want more than 0", r.Worse)
 	case r.Metric != "":
 		return checkGateable(r.Metric)
+	case r.Anomaly != "" && !slices.Contains(runrecord.AnomalyKinds, r.Anomaly):
+		return fmt.Errorf("regression: anomaly %q: want one of %q", r.Anomaly, runrecord.AnomalyKinds)
 	case r.SlowFrom < 0:
 		return fmt.Errorf("regression: slow_from %v: want at least 0", r.SlowFrom)
 	case r.FaultyGood < 0 || r.FaultyGood >= r.FaultyBad || r.FaultyBad > 1:
@@ -199,6 +206,9 @@ func (r *Regression) String() string {
 	switch {
 	case r.Metric != "":
 		return fmt.Sprintf("%s: %s is %s", r.Cell, r.Metric.Label(), MarginText(r.Metric, r.Worse))
+	case r.Anomaly != "":
+		return fmt.Sprintf("%s: %s of the trials have over %s of their messages %s, and %s before",
+			r.Cell, percent3(r.FaultyBad), percent(r.ShareFrom), r.Anomaly, percent3(r.FaultyGood))
 	case r.SlowFrom > 0:
 		return fmt.Sprintf("%s: %s of the trials are slow, and %s before",
 			r.Cell, percent3(r.FaultyBad), percent3(r.FaultyGood))
@@ -262,8 +272,11 @@ func firstNewSlowMode(modes []SlowModeResult) (r Regression, found bool) {
 func mostFaults(faults Faults) (r Regression, found bool) {
 	for _, f := range faults {
 		good, bad := float64(f.Base)/float64(f.Trials), float64(f.Head)/float64(f.Trials)
-		if bad-good > r.FaultyBad-r.FaultyGood {
+		if !f.Unread && bad-good > r.FaultyBad-r.FaultyGood {
 			r, found = Regression{Cell: f.Cell, FaultyBad: bad, FaultyGood: good, SlowFrom: f.Limit, SlowIn: f.Metric}, true
+			if f.Shares != nil {
+				r.Anomaly, r.ShareFrom = f.Shares.Kind, f.Shares.Divide
+			}
 		}
 	}
 	return r, found

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/evidence"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
@@ -20,7 +21,6 @@ const (
 	chaseTime  = 2 * time.Minute
 
 	certainFaults = 5 // in head and none in base: by chance, 1 in 32. Measuring ends at once
-	BlamedFaults  = 2 // in head and none in base, when base has had its chance
 
 	// A valid trial of head is treated like a fault if it is outlierFactor times worse than every trial of base, of which
 	// there must be outlierWitnesses.
@@ -38,6 +38,10 @@ type Fault struct {
 	// Metric is set if the trials are valid, but beyond Limit in it: several times worse than any of base.
 	Metric runrecord.Metric `json:"metric,omitempty"`
 	Limit  float64          `json:"limit,omitempty"`
+	// Shares is set if the trials are valid, but have more than Shares.Divide of an anomaly that the guarantee allows.
+	Shares *evidence.Shares `json:"shares,omitempty"`
+	// Unread is set if the trials have no known fault, but their final read has failed. That never blames head.
+	Unread bool `json:"unread,omitempty"`
 
 	// These describe the faults of head or, if it has none, those of base.
 	Causes []runrecord.Cause `json:"causes,omitempty"` // in order of first appearance
@@ -54,9 +58,14 @@ type Faults []Fault
 
 // findFaults collects the evidence. Outliers are none if the outcome on the measured values says that these cannot be judged.
 func findFaults(s *Spec, cells []Cell, o Outcome) (faults Faults) {
+	shares := compareShares(s, cells)
 	for i := range cells {
 		c := &cells[i]
 		if f, found := countFaults(c, (*runrecord.Record).HasFault); found {
+			faults = append(faults, f)
+		}
+		faults = append(faults, higherShares(c, shares)...)
+		if f, found := findUnread(c); found {
 			faults = append(faults, f)
 		}
 		if f, found := findOutliers(s, c); found && o != CannotJudge {
@@ -124,7 +133,7 @@ func (f *Fault) describe(trials []*runrecord.Record) {
 // pause of the machine multiplies them.
 func findOutliers(s *Spec, c *Cell) (f Fault, found bool) {
 	for _, m := range s.Gated(&c.Case) {
-		if m.Info().Kind == runrecord.LatencyMetric && m != c.Case.ComparedMetrics()[0] {
+		if m.Info().Kind == runrecord.LatencyMetric && m != c.Case.ComparedMetrics()[0] && m != runrecord.AckP50 {
 			continue
 		}
 		speed := func(r *runrecord.Record) (speed float64, known bool) {
@@ -164,32 +173,54 @@ func (fs Faults) InHead() bool {
 	return slices.ContainsFunc(fs, func(f Fault) bool { return f.Head > 0 })
 }
 
-// totals adds up the cells, apart for trials with a fault and for outliers: one kind in base does not excuse the other in head.
-func (fs Faults) totals() (totals [2]Fault) {
+// found adds up the cells, apart for each kind of evidence: one kind in base does not excuse another in head.
+func (fs Faults) found() evidence.Found {
+	found := evidence.Found{Level: DefaultAlpha}
 	for _, f := range fs {
-		t := &totals[min(len(f.Metric), 1)]
-		t.Head, t.Base, t.onlyHead, t.onlyBase = t.Head+f.Head, t.Base+f.Base, t.onlyHead+f.onlyHead, t.onlyBase+f.onlyBase
+		t := &found.Faults
+		switch {
+		case f.Shares != nil:
+			found.Shares = append(found.Shares, *f.Shares)
+			continue
+		case f.Unread:
+			t = &found.Unread
+		case f.Metric != "":
+			t = &found.Outliers
+		}
+		t.Head, t.Base, t.OnlyHead, t.OnlyBase = t.Head+f.Head, t.Base+f.Base, t.OnlyHead+f.onlyHead, t.OnlyBase+f.onlyBase
 	}
-	return totals
+	return found
 }
 
-func (fs Faults) inTotal(holds func(Fault) bool) bool {
-	totals := fs.totals()
-	return slices.ContainsFunc(totals[:], holds)
+// inTotal reports whether something holds for all trials with a fault, or for all outliers.
+func (fs Faults) inTotal(holds func(evidence.Count) bool) bool {
+	found := fs.found()
+	return holds(found.Faults) || holds(found.Outliers)
 }
 
-// BlameHead reports whether head has several faults and base none, or head significantly more.
-//
-// Source: the exact test on the discordant pairs; McNemar, Note on the Sampling Error of the Difference between Correlated
-// Proportions or Percentages, Psychometrika 12 (1947).
-func (fs Faults) BlameHead() bool {
-	return fs.inTotal(func(t Fault) bool {
-		return t.Head >= BlamedFaults && t.Base == 0 ||
-			t.onlyHead > t.onlyBase && stat.BinomialCDF(t.onlyBase, t.onlyHead+t.onlyBase, 0.5) <= DefaultAlpha
-	})
+// weight weighs all cells together. What is suspect in one cell stays so, whatever base shows in the others.
+func (fs Faults) weight() evidence.Weight {
+	if !fs.InHead() {
+		return evidence.Clear
+	}
+	return max(evidence.Suspect, fs.found().Weight())
 }
 
-// LeaveNoFigures reports whether head is to blame, and only for trials that ended without figures to explain.
+// BlameHead reports whether the evidence makes head guilty.
+func (fs Faults) BlameHead() bool { return fs.weight() == evidence.Guilty }
+
+// guiltyShares returns the first shares that make head guilty, or nil.
+func (fs Faults) guiltyShares() *evidence.Shares {
+	for _, f := range fs {
+		if f.Shares != nil && f.Shares.Weight == evidence.Guilty {
+			return f.Shares
+		}
+	}
+	return nil
+}
+
+// LeaveNoFigures reports whether head is to blame, and only for trials that ended without figures to explain, or for
+// shares, which no profile explains.
 func (fs Faults) LeaveNoFigures() bool {
 	hasFigures := func(c runrecord.Cause) bool { return c != runrecord.CauseNoStart && c != runrecord.CauseCrash }
 	return fs.BlameHead() && !slices.ContainsFunc(fs, func(f Fault) bool {
@@ -199,12 +230,12 @@ func (fs Faults) LeaveNoFigures() bool {
 
 // certain reports whether head is to blame, whatever base may still show.
 func (fs Faults) certain() bool {
-	return fs.inTotal(func(t Fault) bool { return t.Head >= certainFaults && t.Base == 0 })
+	return fs.guiltyShares() != nil || fs.inTotal(func(t evidence.Count) bool { return t.Head >= certainFaults && t.Base == 0 })
 }
 
 // wanted returns the cells that need more pairs, given the outcome on the measured values and the cells that it has not decided.
 func (fs Faults) wanted(o Outcome, undecided []string) (cells []string) {
-	headLeads := fs.inTotal(func(t Fault) bool { return t.onlyHead > t.onlyBase })
+	headLeads := fs.inTotal(func(t evidence.Count) bool { return t.OnlyHead > t.OnlyBase })
 	if o == Fail || fs.certain() || o == CannotJudge && !headLeads {
 		return nil
 	}
@@ -230,10 +261,10 @@ func (fs Faults) overrule(o Outcome, reasons []string) (Outcome, []string) {
 			}
 		}
 	}
-	switch {
-	case fs.BlameHead() && o != Fail:
+	switch answer := evidence.Decide(fs.weight(), o.answer()); {
+	case answer == evidence.Broken && o != Fail:
 		return Fail, first
-	case fs.InHead() && o == Pass:
+	case answer == evidence.Uncertain && o == Pass:
 		return Inconclusive, append(first, "too few to blame head, but no pass: the measured values are within their margins")
 	}
 	return o, append(first, reasons...)
@@ -251,17 +282,25 @@ func (fs Faults) mended() (notes []string) {
 
 // Summary returns both counts for a headline, given the names of the arms: "lost messages in 5 trials of head, 0 of base".
 func (fs Faults) Summary(head, base string) string {
-	totals := fs.totals()
+	found := fs.found()
 	var causes []runrecord.Cause
 	for _, f := range fs {
-		if f.Head > 0 {
+		if f.Head > 0 && !f.Unread {
 			causes = append(causes, f.Causes...)
 		}
 	}
-	what, total := "faults", totals[0]
+	shares := fs.guiltyShares()
+	if shares == nil && found.Faults.Head+found.Outliers.Head == 0 && len(found.Shares) > 0 {
+		shares = &found.Shares[0]
+	}
+	what, total := "faults", found.Faults
 	switch causes = slices.Compact(causes); {
+	case shares != nil:
+		return fmt.Sprintf("more messages %s in %s than in %s", shares.Kind, head, base)
+	case total.Head == 0 && found.Outliers.Head == 0:
+		what, total = string(runrecord.CauseUnchecked), found.Unread
 	case total.Head == 0:
-		what, total = "several times worse", totals[1]
+		what, total = "several times worse", found.Outliers
 	case len(causes) == 1:
 		what = string(causes[0])
 	}
@@ -269,6 +308,9 @@ func (fs Faults) Summary(head, base string) string {
 }
 
 func (f *Fault) String() string {
+	if f.Shares != nil {
+		return f.Cell + ": " + f.Shares.Text(Head, Base)
+	}
 	counts := fmt.Sprintf("%d of %d trials of head, %d of base", f.Head, f.Trials, f.Base)
 	if f.Metric != "" {
 		return fmt.Sprintf("%s: %s is over %d times worse than in any trial of base: %s", f.Cell, f.Metric.Label(), outlierFactor, counts)

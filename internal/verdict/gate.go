@@ -28,9 +28,7 @@ func decide(spec Spec, cells []Cell, ended bool) Verdict {
 	if v.Outcome == Continue {
 		v.endUndecided(s, cells)
 	}
-	v.Faults = faults
-	v.Outcome, v.Reasons = faults.overrule(v.Outcome, v.Reasons)
-	v.Notes = append(faults.mended(), v.Notes...)
+	v.addEvidence(faults, compareShares(s, cells))
 	return v
 }
 

@@ -127,26 +127,32 @@ func (v *Verdict) isLastLook() bool { return v.Look == v.Looks }
 // testMetrics tests every metric, and corrects the p-values of metrics and limits for the number of tests. Retired cells
 // stay in that number: a family that shrinks with the results would raise the rate of false alarms.
 func (v *Verdict) testMetrics(s *Spec, values []pairedValues) {
-	v.Tests = len(values) + len(v.Limits)
-	uncorrected := make([]float64, len(values))
+	var uncorrected []float64
+	var corrected []*Number
+	v.Metrics = make([]MetricResult, len(values))
 	for i := range values {
-		result := s.testMetric(&values[i])
-		s.setMDE(&result, v.Tests)
-		uncorrected[i] = float64(result.PWorseRaw)
-		v.Metrics = append(v.Metrics, result)
-		if own, ok := s.Margins[result.Metric]; ok {
-			v.Margins = v.Margins.with(result.Metric, own)
+		r := &v.Metrics[i]
+		*r = s.testMetric(&values[i])
+		if !s.isBeside(r.Metric) {
+			uncorrected, corrected = append(uncorrected, float64(r.PWorseRaw)), append(corrected, &r.PWorse)
+		}
+		if _, own := s.Margins[r.Metric]; own || s.isBeside(r.Metric) {
+			v.Margins = v.Margins.with(r.Metric, s.margin(r.Metric))
 		}
 	}
 	for i := range v.Limits {
-		uncorrected = append(uncorrected, float64(v.Limits[i].PBeyondRaw))
+		uncorrected, corrected = append(uncorrected, float64(v.Limits[i].PBeyondRaw)), append(corrected, &v.Limits[i].PBeyond)
 	}
-	corrected := stat.Holm(uncorrected)
+	v.Tests = len(uncorrected)
+	for i, p := range stat.Holm(uncorrected) {
+		*corrected[i] = Number(p)
+	}
 	for i := range v.Metrics {
-		v.Metrics[i].PWorse = Number(corrected[i])
-	}
-	for i := range v.Limits {
-		v.Limits[i].PBeyond = Number(corrected[len(v.Metrics)+i])
+		r := &v.Metrics[i]
+		s.setMDE(r, v.Tests)
+		if s.isBeside(r.Metric) {
+			r.PWorse = correctBeside(r.PWorseRaw, v.Tests)
+		}
 	}
 }
 
@@ -184,7 +190,8 @@ func (v *Verdict) addShownMetrics(s *Spec, examined []examinedCell) {
 	for i := range examined {
 		e := &examined[i]
 		for _, m := range runrecord.Metrics() {
-			if slices.Contains(e.gated, m) || isMemory(m) && !s.Memory || !m.Info().Meaningful(&e.cell.Case) {
+			unwanted := isMemory(m) && !s.Memory || m == runrecord.AckP50 && !s.Acks
+			if slices.Contains(e.gated, m) || unwanted || !m.Info().Meaningful(&e.cell.Case) {
 				continue
 			}
 			if values := valuesOf(e, m); len(values.changes) > 0 {

@@ -51,7 +51,7 @@ func (v *Verdict) checkTestCount(s *Spec, examined []examinedCell) (decided bool
 			v.cannotJudge(fmt.Sprintf("%s: %v", e.cell.Name, errNothingGated))
 			return true
 		}
-		v.Tests += len(e.gated)
+		v.Tests += len(s.withoutBeside(e.gated))
 	}
 	limits, err := countLimits(s.Limits, cases)
 	v.Tests += limits
@@ -310,7 +310,7 @@ func (b armBuilds) differentToolchains() []string {
 func (s *Spec) differentMetrics(trials []armTrial) []string {
 	reasons := map[string]bool{} // a set, because many trials give the same reason
 	for _, t := range trials {
-		if !slices.Equal(withoutMemory(GatedMetrics(s.Metrics, &t.Case)), withoutMemory(t.gated)) {
+		if !slices.Equal(withoutMemory(GatedMetrics(s.Metrics, &t.Case)), withoutMemory(s.withoutBeside(t.gated))) {
 			reason := fmt.Sprintf("%s: %s measured a case with other metrics (%s)", t.cell, t.arm, t.Case.Key)
 			reasons[reason] = true
 		}

@@ -2,9 +2,11 @@ package verdict
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
+	"felix/internal/phrase"
 	"felix/internal/quantity"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
@@ -85,6 +87,9 @@ type LimitResult struct {
 	Low  Number `json:"low"`  // Low and High bound its confidence interval
 	High Number `json:"high"`
 
+	// Incomplete counts the trials that are beyond the limit whatever their value, because not every message arrived.
+	Incomplete int `json:"incomplete,omitempty"`
+
 	PBeyond    Number  `json:"p_beyond"`     // "head is beyond Bound", corrected for the number of tests
 	PBeyondRaw Number  `json:"p_beyond_raw"` // PBeyond before the correction
 	PWithin    Number  `json:"p_within"`     // "head is within Bound", uncorrected
@@ -100,8 +105,22 @@ func (r *LimitResult) String() string {
 		}
 		return fmt.Sprintf("%.4g", value)
 	}
-	return fmt.Sprintf("%s: %s: head has %s %s [%s, %s] n=%d",
-		r.Cell, r.Text, text(r.Head), export.Unit, text(r.Low), text(r.High), r.N)
+	line := fmt.Sprintf("%s: %s: head has %s %s [%s, %s] n=%d", r.Cell, r.Text, text(r.Head), export.Unit, text(r.Low), text(r.High), r.N)
+	if r.Incomplete > 0 {
+		line += ", but not every message arrived in " + phrase.Count(r.Incomplete, "trial")
+	}
+	return line
+}
+
+// leavesOut reports whether the trial breaks the limit whatever its value. A latency describes only the messages that arrived,
+// so one that did not breaks a limit on it. A stop covers the missing messages too, and so is judged by its length.
+func (l *Limit) leavesOut(r *runrecord.Record) bool {
+	if l.Metric.Info().Kind != runrecord.LatencyMetric || l.Metric == runrecord.DeliveryStop || l.Metric == runrecord.PublishStop {
+		return false
+	}
+	all := r.AllAnomalies()
+	return all.Measured(runrecord.AnomalyLost).Count+all.Measured(runrecord.AnomalyRefused).Count+
+		all.Measurement.Tally(runrecord.AnomalyInDoubt).Count > 0
 }
 
 // testLimits fills v.Limits, but for the correction and the outcomes. It decides the verdict if head lacks a metric.
@@ -112,13 +131,13 @@ func (v *Verdict) testLimits(s *Spec, examined []examinedCell) (decided bool) {
 			if !l.AppliesTo(&e.cell.Case) {
 				continue
 			}
-			values := l.values(e)
+			values := l.values(e, l.Metric.Value)
 			missing := len(e.validPairs) - values.Len()
 			problem := fmt.Sprintf("%s: limit %s: %d of %d trials of head lack the metric",
 				e.cell.Name, l.Text, missing, len(e.validPairs))
 			switch {
 			case values.Len() > 0 && !s.exceedsMaxDropped(missing, len(e.validPairs)):
-				v.Limits = append(v.Limits, l.test(&values))
+				v.Limits = append(v.Limits, l.test(e, &values))
 			case s.mayBeMissing(e.cell.Name, l.Metric):
 				v.Notes = append(v.Notes, "not judged: "+problem+" (allowed by allow_missing)")
 			default:
@@ -131,22 +150,30 @@ func (v *Verdict) testLimits(s *Spec, examined []examinedCell) (decided bool) {
 }
 
 // values pairs each value of head with the bound in the place of base.
-func (l *Limit) values(e *examinedCell) pairedValues {
+func (l *Limit) values(e *examinedCell, valueOf func(*runrecord.Record) float64) pairedValues {
 	values := pairedValues{cell: e.cell.Name, metric: l.Metric}
 	for _, p := range e.validPairs {
-		values.AddPositive(l.Bound, l.Metric.Value(p.Head), p.Head.ServerID)
+		values.AddPositive(l.Bound, valueOf(p.Head), p.Head.ServerID)
 	}
 	values.setChanges(l.Metric.HigherIsBetter())
 	return values
 }
 
-func (l *Limit) test(values *pairedValues) LimitResult {
+func (l *Limit) test(e *examinedCell, values *pairedValues) LimitResult {
+	incomplete := 0
+	tested := l.values(e, func(r *runrecord.Record) float64 {
+		if l.leavesOut(r) {
+			incomplete++
+			return math.MaxInt64 // ranks beyond every latency
+		}
+		return l.Metric.Value(r)
+	})
 	ratio, low, high, _ := values.ratio()
 	bound := Number(l.Bound)
 	return LimitResult{
 		Limit: *l, Cell: values.cell, Unit: l.Metric.Unit(), N: len(values.changes),
-		Head: ratio * bound, Low: low * bound, High: high * bound,
-		PBeyond: unknown, PBeyondRaw: values.pWorse(0), PWithin: values.pLess(0),
+		Head: ratio * bound, Low: low * bound, High: high * bound, Incomplete: incomplete,
+		PBeyond: unknown, PBeyondRaw: tested.pWorse(0), PWithin: tested.pLess(0),
 	}
 }
 

@@ -42,8 +42,10 @@ func ParseLimit(text string) (Limit, error) {
 	}
 	name, relation, value, where := parts[1], parts[2], parts[3], parts[4]
 	metrics, err := MetricsNamed(name)
-	if err != nil {
-		return Limit{}, err
+	if m, ok := runrecord.PercentileMetric(strings.ToLower(name)); ok {
+		metrics = []runrecord.Metric{m}
+	} else if err != nil {
+		return Limit{}, fmt.Errorf("%w, or a percentile such as p95", err)
 	}
 	if isFloor := relation == ">"; relation != "=" && isFloor != metrics[0].HigherIsBetter() {
 		return Limit{}, fmt.Errorf("%s is better for %s: turn the %s round", metrics[0].Better(), name, relation)

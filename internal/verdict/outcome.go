@@ -1,6 +1,9 @@
 package verdict
 
-import "felix/internal/enum"
+import (
+	"felix/internal/enum"
+	"felix/internal/evidence"
+)
 
 // Outcome is the result of a gate. The zero value is CannotJudge, so that an empty result never passes.
 type Outcome uint8
@@ -21,27 +24,21 @@ var outcomeTexts = enum.Names[Outcome]{
 	Continue:     "continue",
 }
 
-// Exit codes of a process that runs the gate.
-const (
-	exitPass        = 0
-	exitFail        = 1
-	exitCannotJudge = 2
-	exitUndecided   = 3
-)
-
-// ExitCode returns 0 for Pass, 1 for Fail, 2 for CannotJudge, and 3 for Inconclusive and Continue.
-func (o Outcome) ExitCode() int {
+func (o Outcome) answer() evidence.Answer {
 	switch o {
 	case Pass:
-		return exitPass
+		return evidence.Good
 	case Fail:
-		return exitFail
+		return evidence.Bad
 	case Inconclusive, Continue:
-		return exitUndecided
+		return evidence.Uncertain
 	default:
-		return exitCannotJudge
+		return evidence.NoAnswer
 	}
 }
+
+// ExitCode returns 0 for Pass, 1 for Fail, 2 for CannotJudge, and 3 for Inconclusive and Continue.
+func (o Outcome) ExitCode() int { return Neutral.ExitCode(o, nil) }
 
 func (o Outcome) String() string { return outcomeTexts.Name(o) }
 
@@ -76,11 +73,12 @@ func (p *OnInconclusive) UnmarshalText(text []byte) error {
 
 // ExitCode is like Outcome.ExitCode, but applies the policy p to an inconclusive outcome. No policy passes a fault of head.
 func (p OnInconclusive) ExitCode(o Outcome, faults Faults) int {
+	weight := evidence.Clear // the faults have overruled o already, so they matter only if the policy changes it
 	switch {
 	case o == Inconclusive && p == FailInconclusive:
-		return exitFail
-	case o == Inconclusive && p == PassInconclusive && !faults.InHead():
-		return exitPass
+		o = Fail
+	case o == Inconclusive && p == PassInconclusive:
+		o, weight = Pass, min(faults.weight(), evidence.Suspect)
 	}
-	return o.ExitCode()
+	return evidence.ExitCode(evidence.Judging, weight, o.answer())
 }

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -30,7 +31,7 @@ const allPairs = -1
 
 // examine checks the first n pairs of a cell, not counting the warm-up pair.
 func (s *Spec) examine(c *Cell, n int) examinedCell {
-	e := examinedCell{cell: c, pairs: c.complete(), gated: s.Gated(&c.Case)}
+	e := examinedCell{cell: c, pairs: c.complete(), gated: s.gatedIn(c)}
 	if n != allPairs && n < len(e.pairs) {
 		e.pairs = e.pairs[:n]
 	}
@@ -73,9 +74,25 @@ func (s *Spec) tooManyDropped(cells []examinedCell, planned int) []string {
 		if why := d.Head.String(); why != "" {
 			text += "; head: " + why
 		}
+		if hint := cells[i].commonestHint(); hint != "" {
+			text += "; hint: " + hint
+		}
 		out = append(out, text)
 	}
 	return out
+}
+
+// commonestHint says what to do about most of the trials that were dropped through no fault of the server, or returns "".
+func (e *examinedCell) commonestHint() string {
+	trials := map[string]int{}
+	for _, p := range e.pairs {
+		for _, r := range []*runrecord.Record{p.Base, p.Head} {
+			if r != nil && !isValid(r) && !r.HasFault() {
+				trials[r.MainFinding().Hint]++
+			}
+		}
+	}
+	return cmp.Or(phrase.MostFrequentFirst(trials)...)
 }
 
 // exceedsMaxDropped reports whether dropped/total is above s.MaxDropped.

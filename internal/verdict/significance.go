@@ -76,7 +76,7 @@ func (s *Spec) gatedValues(cells []examinedCell) (all []pairedValues, notes, err
 				all = append(all, values)
 			case values.unobtainable && m.Info().Kind == runrecord.MemoryMetric:
 				notes = append(notes, fmt.Sprintf("not judged: %s: the server's memory is unknown", name))
-			case values.unobtainable:
+			case values.unobtainable && m.Info().NeedsServerCPU:
 				notes = append(notes, fmt.Sprintf("not judged: %s: the server's CPU time is unknown", name))
 			case s.mayBeMissing(values.cell, m):
 				note := fmt.Sprintf("not judged: %s: %s (allowed by allow_missing)", name, problem)

@@ -31,6 +31,8 @@ type Spec struct {
 
 	// Memory adds the memory of the server to the metrics, in the cases in which it is steady.
 	Memory bool `json:"memory,omitempty"`
+	// Acks adds the latency of acks, in the cases that have one. Sessions of older releases were judged without it.
+	Acks bool `json:"acks,omitempty"`
 
 	Margins Margins `json:"margins,omitempty"` // replace FailMargin and PassMargin for single metrics
 	Limits  []Limit `json:"limits,omitempty"`  // absolute bounds that head must keep
@@ -160,6 +162,9 @@ func (s *Spec) margin(m runrecord.Metric) Margin {
 	if own, ok := s.Margins[m]; ok {
 		return own
 	}
+	if s.isBeside(m) {
+		return Margin{Fail: max(s.FailMargin, ackMargin.Fail), Pass: max(s.PassMargin, ackMargin.Pass)}
+	}
 	return Margin{Fail: s.FailMargin, Pass: s.PassMargin}
 }
 
@@ -204,7 +209,7 @@ func (s *Spec) CheckFeasible(tests int) error {
 // metric, or if a limit applies to no case.
 func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
 	for i := range cases {
-		n := len(s.Gated(&cases[i]))
+		n := len(s.withoutBeside(s.Gated(&cases[i])))
 		if n == 0 {
 			return 0, fmt.Errorf("%s: %w", cases[i].Key, errNothingGated)
 		}
@@ -214,9 +219,12 @@ func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
 	return tests + limits, err
 }
 
-// Gated returns the metrics that the gate judges in the case: its GatedMetrics and, with s.Memory, the server's memory.
+// Gated returns the metrics that the gate judges in the case: its GatedMetrics, and what s.Acks and s.Memory add.
 func (s *Spec) Gated(c *runrecord.Case) []runrecord.Metric {
 	gated := GatedMetrics(s.Metrics, c)
+	if ack := runrecord.AckP50; len(gated) > 0 && s.isBeside(ack) && ack.Info().Meaningful(c) {
+		gated = append(gated, ack)
+	}
 	if !s.Memory || len(gated) == 0 {
 		return gated
 	}

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"felix/internal/display"
+	"felix/internal/evidence"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
@@ -21,6 +22,9 @@ type Verdict struct {
 
 	// Faults lists the cells in which a trial of either arm had a fault, or one of head was several times worse than all of base.
 	Faults Faults `json:"faults,omitempty"`
+
+	// Anomalies has the shares of both arms, for each anomaly that a valid trial of either had.
+	Anomalies []evidence.Shares `json:"anomalies,omitempty"`
 
 	// Wanted names the cells that need more pairs. It is set only with Continue.
 	Wanted []string `json:"-"`

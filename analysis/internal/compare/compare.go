@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/cells"
+	"felix/internal/evidence"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 )
@@ -32,6 +33,9 @@ type Comparison struct {
 	// Unequal describes how the systems' delivery guarantees differ, or is "" if they are comparable.
 	// The text is also included in Differences.
 	Unequal string
+
+	found  evidence.Found
+	causes string // of the faults of head
 }
 
 // Missing is a cell that could not be compared, because it has no unique counterpart on the other side.
@@ -65,6 +69,7 @@ func Sessions(base, head Side) (*Comparison, error) {
 	c.notePromises(matched)
 	c.sortRows()
 	c.shortenNames()
+	c.weigh()
 	return c, nil
 }
 

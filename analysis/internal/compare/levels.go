@@ -98,6 +98,7 @@ func compareLevels(session Side, groups []*group, factor, baseLevel, headLevel s
 	c.notePromises(matched)
 	c.sortRows()
 	c.shortenNames()
+	c.weigh()
 	return c
 }
 

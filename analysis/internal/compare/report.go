@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/cells"
 	"felix/internal/display"
+	"felix/internal/evidence"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -42,6 +43,10 @@ func (r *Report) write(w io.Writer, layOut func(display.Screen) string) error {
 
 // Conclusion sums the comparison up, for example "head is worse than base in 2 of 8 figures".
 func (c *Comparison) Conclusion() string {
+	faults := c.faultConclusion()
+	if c.found.Weight() == evidence.Guilty || faults != "" && c.count(Worse) == 0 {
+		return faults
+	}
 	base, head := c.Names()
 	worse, better, unclear, figures := c.count(Worse), c.count(Better), c.count(Unclear), len(c.Rows)
 	switch {

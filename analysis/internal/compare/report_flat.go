@@ -6,6 +6,7 @@ import (
 
 	"felix/analysis/internal/flat"
 	"felix/internal/cells"
+	"felix/internal/evidence"
 )
 
 // Schema is the format version of the JSON document.
@@ -54,6 +55,9 @@ type jsonComparison struct {
 	Shared      string     `json:"shared"`
 	Rows        []flat.Row `json:"rows"`
 	Missing     []Missing  `json:"missing"`
+
+	Weight    evidence.Weight   `json:"weight,omitempty"` // of the faults and anomalies of head
+	Anomalies []evidence.Shares `json:"anomalies,omitempty"`
 }
 
 type jsonSide struct {
@@ -72,6 +76,8 @@ func jsonComparisonOf(c *Comparison) jsonComparison {
 		Shared:      c.Shared,
 		Rows:        c.flatRows(),
 		Missing:     emptyIfNil(c.Missing),
+		Weight:      c.found.Weight(),
+		Anomalies:   c.found.Shares,
 	}
 }
 

@@ -61,7 +61,7 @@ func (c *Comparison) methodRemarks(significant, judged int) []display.Remark {
 func (c *Comparison) screen() display.Screen {
 	s := display.Screen{
 		Headline: c.Headline(c.Conclusion()),
-		Reasons:  c.warnings(),
+		Reasons:  append(c.Evidence(), c.warnings()...),
 		Table:    display.Table{Header: []string{"metric", "base -> head", "change", "95 % interval", "n", "finding"}},
 	}
 	var cases []string

@@ -61,7 +61,11 @@ const (
 // newRows returns one row per metric, main metric first. The caller fills in the ratio and the finding.
 func (m *Matched) newRows() []Row {
 	var rows []Row
-	for i, metric := range m.Base.Case.ComparedMetrics() {
+	metrics := m.Base.Case.ComparedMetrics()
+	if ack := runrecord.AckP50; ack.Info().Meaningful(&m.Base.Case) && len(m.Base.Values(ack)) > 0 && len(m.Head.Values(ack)) > 0 {
+		metrics = append(slices.Clip(metrics), ack)
+	}
+	for i, metric := range metrics {
 		rows = append(rows, Row{
 			Cell:   m.Name,
 			Key:    m.Base.Key,

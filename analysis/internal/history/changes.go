@@ -1,9 +1,11 @@
 package history
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
+	"felix/internal/evidence"
 	"felix/internal/stat"
 )
 
@@ -38,6 +40,9 @@ func (r *Report) findChanges() {
 		s.keepLarge(moves, math.Log1p(r.least()))
 		if r.FailOn > 0 && !s.Ended && len(moves) > 0 {
 			s.findRegression(moves, math.Log1p(r.FailOn))
+		}
+		if r.FailOn > 0 && !s.Ended && s.Regression == nil {
+			s.findJump(max(jumpFactor, 1+r.FailOn))
 		}
 	}
 }
@@ -99,6 +104,33 @@ func (s *Series) findRegression(moves []stat.Change, limit float64) {
 	}
 }
 
+// A step needs stat.MinLevel sessions or more to be significant. Until then, jumpSessions that are all jumpFactor times worse
+// than the sessions before them forbid a pass.
+const (
+	jumpSessions = 2
+	jumpFactor   = 2
+)
+
+// findJump sets s.jump if the last sessions are worse by the factor than the median of up to stat.MinSeries before them.
+func (s *Series) findJump(factor float64) {
+	var logs []float64
+	for _, f := range s.measured() {
+		logs = append(logs, math.Log(f.Median))
+	}
+	first := len(logs) - jumpSessions
+	if first < 1 {
+		return
+	}
+	before, least := stat.Median(logs[max(0, first-stat.MinSeries):first]), math.Inf(1)
+	for _, after := range logs[first:] {
+		least = min(least, s.worseBy(before, after))
+	}
+	if least >= math.Log(factor) {
+		s.jump = fmt.Sprintf("%s is at least %.1f times worse in the last %d sessions than before (%s), which is not yet significant",
+			s.Label(), math.Exp(least), jumpSessions, s.fromTo(math.Exp(before), math.Exp(logs[len(logs)-1])))
+	}
+}
+
 // worseBy returns by how much the logarithm after is worse than before.
 func (s *Series) worseBy(before, after float64) float64 {
 	if s.Metric.HigherIsBetter() {
@@ -130,19 +162,42 @@ const (
 
 // Verdict judges the series that have not ended.
 func (r *Report) Verdict() Verdict {
-	switch {
-	case r.FailOn == 0:
+	if r.FailOn == 0 {
 		return NotJudged
-	case r.blamed || r.count(func(s *Series) bool { return s.Regression != nil }) > 0:
+	}
+	switch evidence.Decide(r.found.Weight(), r.figures()) {
+	case evidence.Good:
+		return NoRegression
+	case evidence.Bad, evidence.Broken:
 		return Regression
-	case r.count((*Series).blind) > 0 || r.count(func(s *Series) bool { return !s.Ended }) == 0:
+	default:
 		return Inconclusive
 	}
-	return NoRegression
+}
+
+// ExitCode returns the exit code for the Verdict.
+func (r *Report) ExitCode() int {
+	if r.FailOn == 0 {
+		return 0
+	}
+	return evidence.ExitCode(evidence.Judging, r.found.Weight(), r.figures())
+}
+
+// figures returns what the medians say.
+func (r *Report) figures() evidence.Answer {
+	switch {
+	case r.count(func(s *Series) bool { return s.Regression != nil }) > 0:
+		return evidence.Bad
+	case r.count((*Series).blind) > 0 || r.count(func(s *Series) bool { return !s.Ended }) == 0:
+		return evidence.Uncertain
+	}
+	return evidence.Good
 }
 
 // blind reports whether a series goes on, but cannot tell how things stand.
-func (s *Series) blind() bool { return !s.Ended && (s.tooShort() || s.lacksLast() || s.doubt != "") }
+func (s *Series) blind() bool {
+	return !s.Ended && (s.tooShort() || s.lacksLast() || s.doubt != "" || s.jump != "")
+}
 
 // count returns the number of series that match.
 func (r *Report) count(matches func(*Series) bool) int {

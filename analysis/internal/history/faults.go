@@ -2,64 +2,116 @@ package history
 
 import (
 	"fmt"
-	"strings"
+	"math"
+	"slices"
 
-	"felix/internal/cells"
-	"felix/internal/phrase"
+	"felix/internal/evidence"
+	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/verdict"
 )
 
-// tally counts the trials of cells that have a fault of the system. Trials that share a server process count as one.
-type tally struct{ faulty, trials int }
-
-func (t *tally) add(c *cells.Cell) (causes []string) {
-	var faulty, all stat.Blocks
-	for i := range c.Trials {
-		trial := &c.Trials[i]
-		all.Add(trial.ServerID)
-		if trial.Cause.IsFault() {
-			faulty.Add(trial.ServerID)
-			causes = append(causes, string(trial.Cause))
+// findFaults weighs what the medians leave out, as the gate does, with the last session as head and the earlier ones as base.
+// Too many disturbed trials forbid a pass as well.
+func (r *Report) findFaults() {
+	var current []*Series
+	for i := range r.Series {
+		if s := &r.Series[i]; !s.Ended && !s.Missed && s.Metric == s.last().Main.Metric { // the other metrics have the same trials
+			current = append(current, s)
 		}
 	}
-	t.faulty, t.trials = t.faulty+faulty.Len(), t.trials+all.Len()
-	return causes
+	r.found.Level = r.Level
+	for _, s := range current {
+		sessions := s.trialsBySession()
+		sides := splitAt(sessions, len(sessions)-1)
+		own := evidence.Found{Level: r.Level}
+		own.Add(sides)
+		s.doubtTrials(own, sides.Head)
+		if own.Faults.BaseOf >= own.Faults.HeadOf { // base has had its chance
+			r.found.Add(sides)
+		}
+		for _, kind := range runrecord.AnomalyKinds {
+			if sides.Head.Anomaly(kind).Count > 0 {
+				r.found.Shares = append(r.found.Shares, s.weighShares(sessions, kind, r.Level/float64(len(current))))
+			}
+		}
+	}
 }
 
-// findFaults judges the trials that the medians leave out, as the gate does, with the last session as head and the earlier ones
-// as base. A fault forbids a pass, and so do too many disturbed trials. Several faults are a regression if the earlier
-// sessions have none, or significantly fewer.
-func (r *Report) findFaults() {
-	var head, base tally
-	for i := range r.Series {
-		s := &r.Series[i]
-		if s.Ended || s.Missed || s.Metric != s.last().Main.Metric { // the other metrics have the same trials
-			continue
+func (s *Series) trialsBySession() (sessions []evidence.Trials) {
+	for i, p := range s.Points {
+		if i == 0 || p.Session != s.Points[i-1].Session {
+			sessions = append(sessions, nil)
 		}
-		var last, earlier tally
-		var causes []string
-		var valid, notValid int
-		for _, p := range s.Points {
-			if p.Session != s.last().Session {
-				earlier.add(p.Cell)
-				continue
-			}
-			causes = append(causes, last.add(p.Cell)...)
+		sessions[len(sessions)-1] = append(sessions[len(sessions)-1], p.Evidence()...)
+	}
+	return sessions
+}
+
+// splitAt takes the sessions from first on as head.
+func splitAt(sessions []evidence.Trials, first int) evidence.Case {
+	return evidence.Case{Base: slices.Concat(sessions[:first]...), Head: slices.Concat(sessions[first:]...)}
+}
+
+// doubtTrials sets s.doubt if the trials of the last session that are not valid forbid a pass.
+func (s *Series) doubtTrials(found evidence.Found, last evidence.Trials) {
+	var valid, notValid int
+	for _, p := range s.Points {
+		if p.Session == s.last().Session {
 			valid, notValid = valid+p.N, notValid+p.Invalid+p.Failed
 		}
-		switch {
-		case last.faulty > 0:
-			s.doubt = fmt.Sprintf("%s: %d of %d trials of the last session, %d of %d before",
-				strings.Join(phrase.Distinct(causes), ", "), last.faulty, last.trials, earlier.faulty, earlier.trials)
-		case float64(notValid) > verdict.DefaultMaxDropped*float64(valid+notValid):
-			s.doubt = fmt.Sprintf("%d of %d trials of the last session are not valid", notValid, valid+notValid)
-		}
-		if earlier.trials >= last.trials { // base has had its chance
-			head = tally{head.faulty + last.faulty, head.trials + last.trials}
-			base = tally{base.faulty + earlier.faulty, base.trials + earlier.trials}
+	}
+	counts := func(c evidence.Count) string {
+		return fmt.Sprintf(": %d of %d trials of the last session, %d of %d before", c.Head, c.HeadOf, c.Base, c.BaseOf)
+	}
+	switch {
+	case found.Faults.Head > 0:
+		s.doubt = last.Causes() + counts(found.Faults)
+	case found.Weight() != evidence.Clear:
+		s.doubt = string(runrecord.CauseUnchecked) + counts(found.Unread)
+	case float64(notValid) > verdict.DefaultMaxDropped*float64(valid+notValid):
+		s.doubt = fmt.Sprintf("%d of %d trials of the last session are not valid", notValid, valid+notValid)
+	}
+}
+
+// shareJump is the factor by which a share must rise to count before it has lasted for stat.MinLevel sessions.
+const shareJump = 3
+
+// weighShares compares an anomaly that the last session has with the time before it rose, and notes both shares. The trials of a
+// session have its day in common, so that their number alone proves nothing: the rise must also be large, or have lasted.
+func (s *Series) weighShares(sessions []evidence.Trials, kind runrecord.AnomalyKind, level float64) evidence.Shares {
+	risen, factor := riseOf(sessions, kind)
+	all := evidence.CompareShares([]evidence.Case{splitAt(sessions, len(sessions)-max(1, risen))}, level)
+	shares := all[slices.IndexFunc(all, func(s evidence.Shares) bool { return s.Kind == kind })]
+	if proven := risen >= stat.MinLevel || factor > shareJump; !proven {
+		shares.Weight = min(shares.Weight, evidence.Suspect)
+		if risen == 0 && shares.Head.Tally().Share() <= shareJump*shares.Base.Tally().Share() {
+			shares.Weight = evidence.Clear
 		}
 	}
-	r.blamed = head.faulty >= verdict.BlamedFaults &&
-		(base.faulty == 0 || stat.FisherExact(head.faulty, head.trials, base.faulty, base.trials) <= r.Level)
+	shares.Case = s.Cell
+	head := "the last session"
+	if risen > 1 {
+		head = fmt.Sprintf("the last %d sessions", risen)
+	}
+	s.anomalies = append(s.anomalies, shares.Text(head, "those before"))
+	return shares
+}
+
+// riseOf returns the greatest number of last sessions that all have a higher share than any of at least stat.MinLevel before
+// them, and the least factor between the two groups. Both are 0 if there are none.
+func riseOf(sessions []evidence.Trials, kind runrecord.AnomalyKind) (risen int, factor float64) {
+	var shares []float64
+	var places []int
+	for i, trials := range sessions {
+		if share := trials.Anomaly(kind).Share(); !math.IsNaN(share) {
+			shares, places = append(shares, share), append(places, i)
+		}
+	}
+	for first := stat.MinLevel; first < len(shares); first++ {
+		if before, after := slices.Max(shares[:first]), slices.Min(shares[first:]); after > evidence.Tolerated(before) {
+			return len(sessions) - places[first], after / before
+		}
+	}
+	return 0, 0
 }

@@ -13,6 +13,7 @@ import (
 
 	"felix/analysis/internal/compare"
 	"felix/internal/cells"
+	"felix/internal/evidence"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
@@ -34,7 +35,7 @@ type Report struct {
 	Hosts     int      // number of distinct machines
 	Disturbed int      // number of cells omitted because an instrument, such as a profiler, slowed them
 
-	blamed bool // the last session has more faults than chance explains
+	found evidence.Found // in the last session, against the earlier ones
 }
 
 // Series is one metric of one cell over time. Its points may differ in build and settings, but share
@@ -52,7 +53,9 @@ type Series struct {
 	Ended  bool // it measures other cases, or on another machine
 	Missed bool // it planned the cell, and did not record it
 
-	doubt string // why the trials of the last session forbid a pass; "" if they do not
+	doubt     string   // why the trials of the last session forbid a pass; "" if they do not
+	jump      string   // says how much worse the last sessions are, if that forbids a pass before it is significant
+	anomalies []string // the shares of those that the last session has
 }
 
 // Label returns the human-readable name of the series' metric.
@@ -192,11 +195,12 @@ func (col *collector) addCell(session compare.Side, c *cells.Cell) {
 	}
 }
 
-// followedMetrics returns the results of a case, and the memory of its server.
+// followedMetrics returns the results of a case, the latency of its acks, and the memory of its server.
 func followedMetrics(c *runrecord.Case) []runrecord.Metric {
 	metrics := c.ComparedMetrics()
 	for _, info := range runrecord.MetricInfos {
-		if info.Kind == runrecord.MemoryMetric && info.Meaningful(c) && !slices.Contains(metrics, info.Metric) {
+		followed := info.Kind == runrecord.MemoryMetric || info.Metric == runrecord.AckP50
+		if followed && info.Meaningful(c) && !slices.Contains(metrics, info.Metric) {
 			metrics = append(metrics, info.Metric)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"felix/analysis/internal/flat"
 	"felix/internal/cells"
 	"felix/internal/display"
+	"felix/internal/evidence"
 	"felix/internal/markup"
 	"felix/internal/optional"
 	"felix/internal/phrase"
@@ -48,8 +49,10 @@ func (r *Report) screen() display.Screen {
 		s := &r.Series[i]
 		name := short[names[i]]
 		screen.Table.Rows = append(screen.Table.Rows, display.Row{Case: name, Columns: s.columns()})
-		if s.doubt != "" {
-			screen.Reasons = append(screen.Reasons, name+": "+s.doubt)
+		for _, text := range append([]string{s.doubt, s.jump}, s.anomalies...) {
+			if text != "" {
+				screen.Reasons = append(screen.Reasons, name+": "+text)
+			}
 		}
 		if s.Regression != nil {
 			screen.Reasons = append(screen.Reasons, "regression: "+name+": "+s.changeText(s.Regression))
@@ -83,12 +86,17 @@ func (r *Report) headline() string {
 	sessions := phrase.Count(len(r.Sessions), "session")
 	changed := r.count(func(s *Series) bool { return len(s.Changes) > 0 })
 	limit := display.Percent(r.FailOn) + " %"
+	guiltyShares := slices.IndexFunc(r.found.Shares, func(s evidence.Shares) bool { return s.Weight == evidence.Guilty })
 	switch v := r.Verdict(); {
-	case v == Regression && r.blamed:
+	case v == Regression && guiltyShares >= 0:
+		return fmt.Sprintf("REGRESSION after %s: more messages %s than before", sessions, r.found.Shares[guiltyShares].Kind)
+	case v == Regression && r.found.Weight() == evidence.Guilty:
 		return fmt.Sprintf("REGRESSION after %s: faults of the system in the last one", sessions)
 	case v == Regression:
 		regressions := r.count(func(s *Series) bool { return s.Regression != nil })
 		return fmt.Sprintf("REGRESSION in %d %s after %s: at least %s worse, and still so", regressions, of, sessions, limit)
+	case v == Inconclusive && r.count(func(s *Series) bool { return s.jump != "" }) > 0:
+		return fmt.Sprintf("INCONCLUSIVE after %s: the last %d are several times worse", sessions, jumpSessions)
 	case v == Inconclusive:
 		return fmt.Sprintf("INCONCLUSIVE after %s: not every series can show a regression", sessions)
 	case v == NoRegression:
@@ -156,6 +164,8 @@ func (s *Series) columns() []string {
 		result = string(Regression)
 	case s.lacksLast():
 		result = "no valid result"
+	case s.jump != "":
+		result = "worse of late"
 	case s.tooShort():
 		result = "too few sessions"
 	case len(s.Changes) == 1:
@@ -227,13 +237,14 @@ func (r *Report) WriteCSV(w io.Writer) error {
 // WriteJSON writes the history as one JSON document.
 func (r *Report) WriteJSON(w io.Writer) error {
 	return flat.WriteJSON(w, jsonReport{
-		Schema:   Schema,
-		Sessions: len(r.Sessions),
-		FailOn:   r.FailOn,
-		Verdict:  r.Verdict(),
-		Level:    r.Level,
-		Caveat:   caveat,
-		Points:   r.pointRows(),
+		Schema:    Schema,
+		Sessions:  len(r.Sessions),
+		FailOn:    r.FailOn,
+		Verdict:   r.Verdict(),
+		Level:     r.Level,
+		Caveat:    caveat,
+		Points:    r.pointRows(),
+		Anomalies: r.found.Shares,
 	})
 }
 
@@ -245,6 +256,8 @@ type jsonReport struct {
 	Verdict  Verdict    `json:"verdict,omitempty"`
 	Caveat   string     `json:"caveat"`
 	Points   []flat.Row `json:"points"`
+
+	Anomalies []evidence.Shares `json:"anomalies,omitempty"` // with the last sessions as head
 }
 
 // pointRows returns one row for each point of each series.

@@ -98,6 +98,6 @@ func withoutHDR(d *runrecord.Distribution) *runrecord.Distribution {
 		return nil
 	}
 	stripped := *d
-	stripped.HDR = nil
+	stripped.HDR, stripped.CoarseHDR = nil, ""
 	return &stripped
 }

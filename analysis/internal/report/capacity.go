@@ -33,11 +33,17 @@ func addCapacityVerdict(p *Page, search *runrecord.Capacity) {
 	} else {
 		p.Verdict = fmt.Sprintf("Up to %s messages/s, the %s", result.Rate, objective)
 	}
+	if search.Faults != "" {
+		p.Verdict, p.Tone = "The server is faulty: "+search.Faults, Bad
+	}
 
 	p.Trust = fmt.Sprintf("The 95 %% interval of the highest rate is %s messages/s, n=%d trials.",
 		result.Interval, search.Trials)
 	if result.Beyond != "" {
 		p.Trust += " At higher rates, " + result.Beyond + "."
+	}
+	if search.Allowed != "" {
+		p.Trust += " Up to that rate: " + search.Allowed + "."
 	}
 	if search.Disturbed > 0 {
 		p.Trust += fmt.Sprintf(
@@ -68,6 +74,9 @@ func (sr *Report) addCapacityRanking(p *Page) error {
 		if objective := objectiveText(search); objective != notedObjective {
 			row.Name += ", if the " + objective
 		}
+		if search.Faults != "" {
+			row.Name += " (FAULT: " + search.Faults + ")"
+		}
 		p.Limits = append(p.Limits, row)
 		caseNames = append(caseNames, search.Case)
 	}
@@ -89,7 +98,7 @@ func objectiveText(search *runrecord.Capacity) string {
 func formatCapacity(search *runrecord.Capacity) Limit {
 	return Limit{
 		Name:     filepath.Base(search.Dir), // the directory is named after the system
-		Rate:     rateText(search.MsgsPerSec, "none"),
+		Rate:     search.RatePrefix() + rateText(search.MsgsPerSec, "none"),
 		Interval: rateText(search.Low, "?") + " to " + rateText(search.High, "?"),
 		Promise:  search.SystemPromise.String(),
 		Beyond:   optional.OrZero(search.LimitingCause),

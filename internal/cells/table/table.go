@@ -97,6 +97,9 @@ func (t Table) writeConclusion(p *display.Document, common []cells.Mark) {
 	say(len(missing) > 0, "missing: %s of the grid, with no trial: %s", phrase.Count(len(missing), "cell"),
 		strings.Join(phrase.FirstFew(missing, maxListed), "; "))
 	say(lost > 0, "lost: %s in all trials, including invalid ones", phrase.Plural(lost, "delivery", "deliveries"))
+	for _, line := range phrase.FirstFew(t.allowedAnomalies(), maxListed) {
+		p.Paragraph(bullet, line)
+	}
 	say(slow > 0, "slow: %s, more than %g x slower than the fastest tenth of the cell", phrase.Count(slow, "trial"), stat.SlowFactor)
 	say(interrupted > 0, "not in the figures: %s that the user interrupted", phrase.Count(interrupted, "trial"))
 	say(superseded > 0, "not in the figures: %s, repeated on a quiet machine", phrase.Count(superseded, "noisy trial"))

@@ -105,7 +105,7 @@ func (c *Capacity) replay(done []session.Done) (limitBelief, searchHistory) {
 			belief.update(keptEvidence(r))
 			continue
 		}
-		if disturbed(r) {
+		if disturbed(r) && !r.HasFault() {
 			history.disturbed++
 		}
 		belief.update(brokenEvidence(r))

@@ -25,17 +25,18 @@ type promise struct {
 	limit  time.Duration    // maximum latency at that percentile
 }
 
-// tailFractions maps each supported percentile to the fraction of messages that are slower.
-var tailFractions = map[runrecord.Metric]float64{
-	runrecord.P50:  0.5,
-	runrecord.P90:  0.1,
-	runrecord.P99:  0.01,
-	runrecord.P999: 0.001,
+// tailFraction returns the fraction of messages that are slower than a percentile of the end-to-end latency, and 0 for any
+// other metric.
+func tailFraction(m runrecord.Metric) float64 {
+	if info := m.Info(); info.Percentile > 0 && !info.OfAcks {
+		return 1 - info.Percentile/100
+	}
+	return 0
 }
 
 func (p *promise) String() string { return fmt.Sprintf("%s=%v", p.metric.Label(), p.limit) }
 
-func (p *promise) Type() string { return "p50|p90|p99|p99.9=TIME" }
+func (p *promise) Type() string { return "PERCENTILE=TIME" }
 
 // Set parses a promise such as "p99=5ms" or "p99 < 5ms".
 func (p *promise) Set(s string) error {
@@ -43,8 +44,8 @@ func (p *promise) Set(s string) error {
 	if quantity.IsAmbiguous(err) {
 		return err
 	}
-	if err != nil || tailFractions[l.Metric] == 0 || len(l.Where) > 0 {
-		return fmt.Errorf("%q: want a percentile and a time, as p99=5ms; there are p50, p90, p99 and p99.9", s)
+	if err != nil || tailFraction(l.Metric) == 0 || len(l.Where) > 0 {
+		return fmt.Errorf("%q: want a percentile and a time, as p99=5ms", s)
 	}
 	*p = promise{metric: l.Metric, limit: time.Duration(l.Bound)}
 	return nil
@@ -55,7 +56,7 @@ func (p *promise) Set(s string) error {
 // messages, or 1,100 with the safety factor.
 func (p *promise) messagesNeeded() float64 {
 	const safetyFactor = 1.1
-	return math.Round(safetyFactor * runrecord.MinSamplesBeyond / tailFractions[p.metric])
+	return math.Round(safetyFactor * runrecord.MinSamplesBeyond / tailFraction(p.metric))
 }
 
 // measuredText returns the percentile that a trial measured, such as "p99 480 us".
@@ -66,6 +67,9 @@ func (p *promise) measuredText(r *runrecord.Record) string {
 	}
 	return p.metric.Label() + " " + display.Duration(int64(value))
 }
+
+// keptBy reports whether a trial kept the promise.
+func (p *promise) keptBy(r *runrecord.Record) bool { return r.Valid && p.violation(r) == "" }
 
 // violation describes the first way in which a trial broke the promise. It returns "" if the trial
 // kept the promise.

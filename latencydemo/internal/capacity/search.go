@@ -130,7 +130,7 @@ func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer
 		First:   startRate,
 		Lowest:  minRate,
 		HasTime: s.hasTime,
-		Kept:    func(r *runrecord.Record) bool { return s.promise.violation(r) == "" },
+		Kept:    s.promise.keptBy,
 	}
 	return nil
 }

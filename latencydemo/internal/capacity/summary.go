@@ -15,6 +15,7 @@ import (
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session/design"
+	"felix/internal/verdict"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/exit"
 	"felix/latencydemo/internal/summary"
@@ -50,10 +51,7 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 	if err := s.options.WriteJSON(result, stdout); err != nil {
 		return exit.FailWith(s.stderr, exit.Invalid, err)
 	}
-	if result.MsgsPerSec == nil || ctx.Err() != nil {
-		return exit.Invalid
-	}
-	return exit.Valid
+	return verdict.SearchExitCode(result, ctx.Err() != nil)
 }
 
 // result combines the rate that the search found with the reason why higher rates break the promise.
@@ -79,6 +77,7 @@ func (s *capacitySearch) result(found design.CapacityFound) (*runrecord.Capacity
 	if err != nil {
 		return nil, err
 	}
+	verdict.WeighSearch(result, records, s.promise.keptBy)
 	var tooFast []*runrecord.Record // trials above the found rate that broke the promise
 	for _, r := range records {
 		if r.Promise != nil { // what the measured system itself guarantees, not the latency promise
@@ -130,15 +129,30 @@ func saveCapacity(c *runrecord.Capacity) error {
 // printCapacity prints the result in human-readable form.
 func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
 	p := display.NewPage(w)
+	tone := display.Good
+	if c.Faults != "" {
+		tone = display.Doubtful
+		p.Toned(display.Bad, "FAULT", "%s", c.Faults)
+	}
 	if c.MsgsPerSec == nil {
 		p.Toned(display.Bad, "capacity", "no trial met the SLO, n=%d", c.Trials)
 	} else {
-		p.Verdict(display.Good, "capacity", display.Thousands(*c.MsgsPerSec)+" messages/s", "95 %% interval [%s, %s], n=%s",
+		p.Verdict(tone, "capacity", c.RatePrefix()+display.Thousands(*c.MsgsPerSec)+" messages/s", "95 %% interval [%s, %s], n=%s",
 			rateBoundText(c.Low), rateBoundText(c.High), phrase.Count(c.Trials, "trial"))
 	}
-	p.Line("limit", "%s at most %v, and no message lost or refused", c.Metric.Label(), time.Duration(c.LatencyLimitNs))
+	objective := fmt.Sprintf("%s at most %v", c.Metric.Label(), time.Duration(c.LatencyLimitNs))
+	if c.Faults == "" && c.Allowed == "" { // or it would read as a finding
+		objective += ", and no message lost or refused"
+	}
+	p.Line("limit", "%s", objective)
+	if c.Allowed != "" {
+		p.Toned(display.Doubtful, "up to that", "%s, warm-up included", c.Allowed)
+	}
 	if c.LimitingCause != nil {
 		p.Line("beyond that", "%s", *c.LimitingCause)
+	}
+	if c.Overloaded != "" {
+		p.Toned(display.Doubtful, "overloaded", "%s", c.Overloaded)
 	}
 	if c.Disturbed > 0 {
 		p.Toned(display.Doubtful, "noise", "%d of %d trials exceeded the limit on a busy machine, and count less",

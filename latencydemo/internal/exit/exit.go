@@ -11,12 +11,11 @@ import (
 	"felix/internal/runrecord"
 )
 
+// These are the codes for errors, and for commands that judge no trials. The others get theirs from package evidence.
 const (
 	Valid   = 0
 	Invalid = 1
 	Usage   = 2
-
-	BeyondLimit = 3 // the run is valid, but breaks a --limit
 )
 
 // Fail prints the error and its hint, one line each. It returns Usage for a *cli.UsageError, and

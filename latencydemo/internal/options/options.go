@@ -10,6 +10,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/settings"
+	"felix/internal/verdict"
 	"felix/internal/workload"
 	"felix/internal/workload/omb"
 	"felix/latencydemo/internal/trial/plan"
@@ -63,7 +64,7 @@ type Options struct {
 	sessionID string // of a session that this command may begin
 
 	// Output.
-	Limits  Limits
+	Limits  verdict.Limits
 	Report  bool
 	JSONOut string // --json
 	OutDir  string // --out

@@ -56,13 +56,27 @@ func (x *comparison) run(stop cli.Stops) int {
 	}
 	summary := summarize(x.plan.Case, x.probe, pairs)
 	x.printResult(summary)
-	if summary.Pairs < x.options.Pairs {
-		code = exit.Invalid
-	}
+	v := x.judge(code != exit.Valid || summary.Pairs < x.options.Pairs)
+	printLines(x.text, v.AddFaults, v.AddAllowed)
 	if err := x.writePending(summary); err != nil {
 		return exit.FailWith(x.stderr, exit.Invalid, err)
 	}
-	return code
+	return v.ExitCode()
+}
+
+// judge judges the trials of the case, for which a fault in the warm-up pair counts too. Those of the probe only complete pairs.
+func (x *comparison) judge(incomplete bool) *verdict.RunVerdict {
+	run := verdict.Run{Incomplete: incomplete}
+	for _, d := range x.done {
+		switch {
+		case d.Arm.Name != caseArm:
+		case d.Pair == warmupPairIndex:
+			run.Spare = append(run.Spare, d.Record)
+		default:
+			run.Trials = append(run.Trials, d.Record)
+		}
+	}
+	return run.Judge()
 }
 
 // design returns the sequence of trials, with the command line for each side of a pair.

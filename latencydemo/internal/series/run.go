@@ -12,6 +12,7 @@ import (
 	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
+	"felix/internal/verdict"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/exit"
 	"felix/latencydemo/internal/options"
@@ -78,11 +79,18 @@ func runOnce(stop cli.Stops, o *options.Options, plan *plan.Plan, stdout, stderr
 	if writeErr != nil {
 		return exit.FailWith(stderr, exit.Invalid, writeErr)
 	}
-	code := exit.Valid
-	if !record.Valid {
-		code = exit.Invalid
+	v := verdict.Run{Trials: []*runrecord.Record{record}, Limits: o.Limits}.Judge()
+	printLines(o.TextOutput(stdout, stderr), v.AddLimits) // the summary has the rest
+	return v.ExitCode()
+}
+
+// printLines prints what the functions add to a page.
+func printLines(w io.Writer, adders ...func(*display.Page)) {
+	page := display.NewPage(w)
+	for _, add := range adders {
+		add(page)
 	}
-	return judgeLimits(o.TextOutput(stdout, stderr), o.Limits, []*runrecord.Record{record}, code)
+	fmt.Fprint(w, page.String())
 }
 
 const progressInterval = 200 * time.Millisecond // minimum time between redraws

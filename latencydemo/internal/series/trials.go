@@ -10,6 +10,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/session/design"
+	"felix/internal/verdict"
 	"felix/internal/workload"
 	"felix/internal/workload/grid"
 	"felix/latencydemo/internal/exit"
@@ -67,16 +68,14 @@ func (x *trials) repeat(stop cli.Stops) int {
 	var records []*runrecord.Record
 	for _, d := range x.done {
 		records = append(records, d.Record)
-		if !d.Record.Valid {
-			code = exit.Invalid
-		}
 	}
 	if n := len(records); n < o.Repeat {
-		code = exit.Invalid
 		fmt.Fprintf(x.text, "%-11s after %d of %d trials\n", "ended early", n, o.Repeat)
 	}
 	printStatistics(x.text, records, o.Verbose)
-	return judgeLimits(x.text, o.Limits, records, code)
+	v := verdict.Run{Trials: records, Incomplete: code != exit.Valid || len(records) < o.Repeat, Limits: o.Limits}.Judge()
+	printLines(x.text, v.AddFaults, v.AddAllowed, v.AddLimits)
+	return v.ExitCode()
 }
 
 func (x *trials) repeatHeader() string {
@@ -131,8 +130,9 @@ func (x *trials) addFailure(stop cli.Stops, t session.Trial, trialErr error, sav
 	fmt.Fprintf(x.text, "%s FAILED: %v\n", x.label(t), trialErr)
 	interrupted := stop.Soft.Err() != nil
 	if isInPair(t) || exit.IsUsageError(trialErr) || interrupted {
-		message := trialErr.Error()
-		x.done = append(x.done, session.Done{Trial: t, Record: &runrecord.Record{Error: &message}})
+		failed := &runrecord.Record{Error: new(trialErr.Error()), Interrupted: interrupted}
+		failed.SetFindings(runrecord.Findings{runrecord.CodeOf(trialErr).Reason("%v", trialErr)})
+		x.done = append(x.done, session.Done{Trial: t, Record: failed})
 		return nil
 	}
 	out, err := trial.Failed(x.plan, trialErr)

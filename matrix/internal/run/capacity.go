@@ -11,6 +11,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/runrecord"
+	"felix/internal/verdict"
 	"felix/internal/workload"
 )
 
@@ -33,9 +34,11 @@ func (r *runner) checkCapacity() error {
 	return nil
 }
 
-// searchCapacities searches the capacity of each system of the grid, and prints the results. The searches stay in the
-// session's directory, where its report finds them. They lock the machine, so the session must have released it.
-func (r *runner) searchCapacities() {
+// searchCapacities searches the capacity of each system of the grid, prints the results, and adds their faults to v. The
+// searches stay in the session's directory, where its report finds them.
+//
+// They lock the machine, so the session must have released it.
+func (r *runner) searchCapacities(v *verdict.RunVerdict) {
 	var systems []string
 	for _, c := range r.grid.Cells {
 		systems = append(systems, c.Case.System.String())
@@ -53,6 +56,10 @@ func (r *runner) searchCapacities() {
 			continue
 		}
 		text += fmt.Sprintf("%-10s %s\n", system, capacityText(found))
+		if found.Faults != "" {
+			text += fmt.Sprintf("%-10s FAULT: %s\n", "", found.Faults)
+		}
+		v.CountSearch(found)
 	}
 	fmt.Fprint(r.Stdout, text)
 }
@@ -89,6 +96,6 @@ func capacityText(c *runrecord.Capacity) string {
 		}
 		return fmt.Sprintf("%.0f", *rate)
 	}
-	return fmt.Sprintf("%.0f messages/s   95 %% interval [%s, %s], n=%d trials",
+	return c.RatePrefix() + fmt.Sprintf("%.0f messages/s   95 %% interval [%s, %s], n=%d trials",
 		*c.MsgsPerSec, bound(c.Low), bound(c.High), c.Trials)
 }

@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/runrecord"
+	"felix/internal/verdict"
 	"felix/matrix/internal/cmd"
 )
 
@@ -51,7 +52,7 @@ func TestSearchCapacities(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.Stop.Soft, r.Arms[0].Binary = t.Context(), "s/latencydemo"
-	r.searchCapacities()
+	r.searchCapacities(&verdict.RunVerdict{})
 	const want = `
 Highest rate at which 99 % of the messages arrive within 5 ms
 felix      9140 messages/s   95 % interval [9140, 9530], n=39 trials

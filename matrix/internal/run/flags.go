@@ -12,6 +12,7 @@ import (
 	"felix/internal/quantity"
 	"felix/internal/runrecord"
 	"felix/internal/session/lookup"
+	"felix/internal/verdict"
 	"felix/matrix/internal/cmd"
 )
 
@@ -34,6 +35,7 @@ type runOptions struct {
 	// What follows the table.
 	explain  bool // answer the grid's questions
 	capacity bool // search the capacity of each system
+	limits   verdict.Limits
 
 	target deployment.Target // Options.Target with its file, or the target of the resumed session
 
@@ -66,6 +68,7 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	f.StringVar(&o.SessionFile, "session-file", "", "write the path of the session's directory to this `FILE`")
 	f.BoolVar(&o.explain, "explain", false, "at the end, answer the questions that the grid asks")
 	f.BoolVar(&o.capacity, "capacity", false, "at the end, search each system's highest rate with "+capacitySLO)
+	f.Var(&o.limits, "limit", "exit with 3 unless this holds, as 'p99 < 5ms'; repeatable")
 	o.DefineNoReport(f)
 	f.Var(resumeFlag{o}, "resume", "continue a session; recorded trials are not run again")
 	f.Lookup("resume").NoOptDefVal = "true"

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"felix/internal/session"
 	"felix/internal/session/builds"
 	"felix/internal/session/design"
+	"felix/internal/verdict"
 	"felix/internal/workload/grid"
 	"felix/matrix/internal/cmd"
 )
@@ -23,7 +25,7 @@ func Command(c *cmd.Console, args []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := r.checkCapacity(); err != nil {
+	if err := cmp.Or(r.checkCapacity(), r.checkLimits()); err != nil {
 		return 0, err
 	}
 	if o.DryRun {
@@ -32,7 +34,7 @@ func Command(c *cmd.Console, args []string) (int, error) {
 	release := c.WatchStops()
 	defer release()
 	r.Stop = c.Stops
-	code, err := r.run()
+	v, err := r.run()
 	if err != nil {
 		return 0, err
 	}
@@ -40,10 +42,10 @@ func Command(c *cmd.Console, args []string) (int, error) {
 		c.Explain(r.Dir)
 	}
 	if o.capacity && !r.stopRequested() {
-		r.searchCapacities()
+		r.searchCapacities(v)
 	}
 	c.Report(&o.Options, r.Dir)
-	return code, nil
+	return v.ExitCode(), nil
 }
 
 // runner holds the state of one invocation of matrix run.
@@ -75,30 +77,30 @@ func (r *runner) dryRun() error {
 	return nil
 }
 
-// run measures the trials and prints the table. Failed or invalid trials are reported through the exit code. An error means
+// run measures the trials and prints the table. Failed or invalid trials are reported through the verdict. An error means
 // that the session itself cannot be used or written.
-func (r *runner) run() (code int, err error) {
+func (r *runner) run() (*verdict.RunVerdict, error) {
 	release, err := r.openSession()
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer release()
 	if err := cmd.WriteSessionFile(r.opts.SessionFile, r.Dir); err != nil {
-		return 0, err
+		return nil, err
 	}
 	r.planTrials()
 	if err := r.runTrials(); err != nil {
 		r.summarise() // the error decides the exit code
-		return 0, r.WithDiskHint(err)
+		return nil, r.WithDiskHint(err)
 	}
 	aborted := r.Stop.Hard.Err() != nil // by a second Ctrl-C
 	if !aborted {
 		metadata := r.Session.Session // the contents of session.json
 		if err := cmd.WriteTable(r.Stdout, metadata); err != nil {
-			return 0, err
+			return nil, err
 		}
 	}
-	return r.summarise(), nil
+	return r.judge(r.summarise()), nil
 }
 
 // OpenSession locks the session's directory and the machine, and creates or reopens the session.
@@ -146,8 +148,8 @@ func (r *runner) trialEnded(trial session.Done) {
 func (r *runner) stopRequested() bool { return r.Stop.Soft.Err() != nil }
 
 // summarise prints how many trials were valid, invalid or failed, and how many of them were noisy:
-// disturbed by other programs. It returns the exit code.
-func (r *runner) summarise() (code int) {
+// disturbed by other programs. It reports whether an interruption has left trials out.
+func (r *runner) summarise() (incomplete bool) {
 	r.design.Count(r.Done)
 	trials, attempts, failedAttempts := r.design.Totals()
 	trialsPerCell := *r.Trials
@@ -165,11 +167,7 @@ func (r *runner) summarise() (code int) {
 		r.Log(r.ResumeHint())
 	}
 	// Missing trials are a failure only after an interruption, not if the budget dropped them.
-	interrupted := r.stopRequested() && recorded < planned
-	if interrupted || trials.Invalid > 0 || trials.Failed > 0 {
-		return cmd.ExitFailed
-	}
-	return cmd.ExitOK
+	return r.stopRequested() && recorded < planned
 }
 
 // addNote adds text to the notes in session.json. If the write fails, the session stops and Run returns the error.

@@ -106,11 +106,15 @@ func newRunner(c *cmd.Console, o *runOptions, s *runrecord.Session, g *grid.Grid
 		// The processes of a trial run on several machines, and authenticate each other with a shared secret.
 		a.Env = []string{secret.ClusterTokenEnv + "=" + rand.Text()}
 	}
+	resumeArgs := slices.Concat([]string{s.Dir}, launchSecrets(s), cmd.MaskedFlags(o.target))
+	for _, l := range o.limits {
+		resumeArgs = append(resumeArgs, "--limit", l.Text)
+	}
 	r := &runner{Console: c, opts: o, grid: g}
 	r.Session = &session.Session{
 		Session:       s,
 		Arms:          []*session.Arm{a},
-		ResumeCommand: "matrix run --resume " + phrase.Shell(slices.Concat([]string{s.Dir}, launchSecrets(s), cmd.MaskedFlags(o.target))...),
+		ResumeCommand: "matrix run --resume " + phrase.Shell(resumeArgs...),
 		Say:           r.Log,
 		Model:         presets.Model(),
 		Timeout:       o.Timeout,

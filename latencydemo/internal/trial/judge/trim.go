@@ -14,7 +14,7 @@ var trimSteps = []struct {
 	{"histograms of network, publish_delay and ack_rtt: " + histogramsFile, dropSecondaryHistograms},
 	{"intervals joined in twos: " + intervalsFile, joinIntervals},
 	{"connections beyond the 12 busiest: " + connsFile, keepBusiestConns},
-	{"histogram of end_to_end: " + histogramsFile, func(r *runrecord.Record) { dropHistogram(r.Latency.EndToEnd) }},
+	{"histogram of end_to_end: " + histogramsFile, func(r *runrecord.Record) { r.Latency.EndToEnd.Coarsen() }},
 	{"intervals joined in fours: " + intervalsFile, joinIntervals}, // joins the twos from above
 	{"missing ranges beyond the first of each subscriber", keepFirstMissingRanges},
 }

@@ -1,0 +1,92 @@
+package compare
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"felix/internal/evidence"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+)
+
+// evidenceLevel is the significance level for faults and shares. Three trials on each side can reach it.
+const evidenceLevel = 0.02
+
+// weigh compares what the figures leave out: the faults of the sides, and the anomalies that their guarantee allows. The rows
+// must have their final names.
+func (c *Comparison) weigh() {
+	c.found.Level = evidenceLevel
+	var cases []evidence.Case
+	var ofHead evidence.Trials
+	for i := range c.Rows {
+		if r := &c.Rows[i]; r.Main {
+			sides := evidence.Case{Name: r.Cell, Base: r.Base.Evidence(), Head: r.Head.Evidence()}
+			cases, ofHead = append(cases, sides), append(ofHead, sides.Head...)
+			c.found.Add(sides)
+		}
+	}
+	c.found.Shares, c.causes = evidence.CompareShares(cases, evidenceLevel), ofHead.Causes()
+}
+
+// faultConclusion returns the conclusion if the evidence speaks against head, and otherwise "".
+func (c *Comparison) faultConclusion() string {
+	weight := c.found.Weight()
+	if weight == evidence.Clear {
+		return ""
+	}
+	var what []string
+	if c.causes != "" {
+		what = append(what, c.causes)
+	}
+	if c.found.Unread.Head > 0 {
+		what = append(what, string(runrecord.CauseUnchecked))
+	}
+	for i := range c.found.Shares {
+		if s := &c.found.Shares[i]; s.Weight != evidence.Clear {
+			what = append(what, "more messages "+string(s.Kind))
+		}
+	}
+	verb := "may be"
+	if weight == evidence.Guilty {
+		verb = "is"
+	}
+	base, head := c.Names()
+	return fmt.Sprintf("%s %s worse than %s: %s", head, verb, base, strings.Join(phrase.Distinct(what), ", "))
+}
+
+// Evidence returns sentences with the faults and the shares of both sides.
+func (c *Comparison) Evidence() (sentences []string) {
+	add := func(what string, n evidence.Count) {
+		if n.Head > 0 {
+			sentences = append(sentences, fmt.Sprintf("%s: %d of %d trials of head, %d of %d of base", what, n.Head, n.HeadOf, n.Base, n.BaseOf))
+		}
+	}
+	add(c.causes, c.found.Faults)
+	add(string(runrecord.CauseUnchecked), c.found.Unread)
+	for i := range c.found.Shares {
+		s := &c.found.Shares[i]
+		sentences = append(sentences, strings.TrimPrefix(s.Case+": ", ": ")+s.Text("head", "base"))
+	}
+	return sentences
+}
+
+// hasRatio reports whether at least one metric was measured on both sides of a comparison.
+func (r *Report) hasRatio() bool {
+	return slices.ContainsFunc(r.Comparisons, func(c *Comparison) bool { return c.count(NoRatio) < len(c.Rows) })
+}
+
+// ExitCode returns the exit code of the command. Only a head that should behave as base does can be guilty: between the levels
+// of a factor, or unequal guarantees, a loss is a result.
+func (r *Report) ExitCode() int {
+	weight, figures := evidence.Clear, evidence.NoAnswer
+	for _, c := range r.Comparisons {
+		if c.Unequal == "" && (c.Factor == "" || c.Factor == ArmFactor) {
+			weight = max(weight, c.found.Weight())
+		}
+	}
+	if r.hasRatio() {
+		figures = evidence.Good
+	}
+	return evidence.ExitCode(evidence.Describing, weight, figures)
+}

@@ -1,0 +1,24 @@
+package runrecord
+
+import (
+	"felix/internal/optional"
+	"felix/internal/workload"
+)
+
+// AckP50 is the median time from a publish to its ack.
+const AckP50 Metric = "ack_p50_ns"
+
+var ackMetric = MetricInfo{
+	Metric: AckP50, Kind: LatencyMetric, Label: "ack", PlainName: "median ack latency", Unit: "ns",
+	Percentile: 50, OfAcks: true,
+	Value:      func(r *Record) float64 { return optional.OrNaN(optional.OrZero(r.Latency.AckRTT).P50Ns) },
+	Meaningful: timesAcks,
+	Export:     MetricExport{BenchUnit: "ack-latency-ns", QueueingBenchUnit: "ack-queueing-ns", Name: "ack", Unit: "us", Divisor: 1e3},
+}
+
+// timesAcks reports whether the case has a latency of acks beside that of deliveries.
+func timesAcks(c *Case) bool {
+	messages, _ := c.RateMetrics()
+	hasBoth := c.Acks != workload.AcksNone && messages == DeliveredMsgsPerSec && c.Probe == workload.ProbeNone
+	return hasBoth && timesSingleMessages(c) && !c.MeasuresRate()
+}

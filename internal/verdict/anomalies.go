@@ -1,0 +1,60 @@
+package verdict
+
+import (
+	"felix/internal/evidence"
+	"felix/internal/runrecord"
+)
+
+const (
+	// sharesOfAlpha is the part of Spec.Alpha at which shares are tested. It is small, because they are tested after every pair.
+	sharesOfAlpha = 0.06
+	// sharePairs is the number of pairs that a higher share gets to become significant, however long they take.
+	sharePairs = 16
+)
+
+// compareShares compares the anomalies that the guarantee allows, in all valid trials. The warm-up pair counts too.
+func compareShares(s *Spec, cells []Cell) []evidence.Shares {
+	var cases []evidence.Case
+	for i := range cells {
+		var base, head []*runrecord.Record
+		for _, p := range cells[i].Pairs {
+			base, head = append(base, p.Base), append(head, p.Head)
+		}
+		cases = append(cases, evidence.Case{Name: cells[i].Name, Base: evidence.OfAll(base), Head: evidence.OfAll(head)})
+	}
+	return evidence.CompareShares(cases, sharesOfAlpha*s.Alpha)
+}
+
+// higherShares returns those shares of the cell that speak against head.
+func higherShares(c *Cell, all []evidence.Shares) (faults Faults) {
+	for i := range all {
+		shares := &all[i]
+		if shares.Case != c.Name || shares.Weight == evidence.Clear {
+			continue
+		}
+		f, _ := countFaults(c, func(r *runrecord.Record) bool { return isValid(r) && r.Anomaly(shares.Kind).Share() > shares.Divide })
+		f.Shares, f.chased = shares, f.chased && f.Trials > sharePairs
+		faults = append(faults, f)
+	}
+	return faults
+}
+
+// findUnread counts the trials whose final read has failed, unless base has about as many.
+func findUnread(c *Cell) (f Fault, found bool) {
+	f, _ = countFaults(c, evidence.IsUnread)
+	f.Unread = true
+	return f, Faults{f}.found().Weight() != evidence.Clear
+}
+
+// addEvidence lets the faults overrule the outcome on the measured values, and notes the shares that are none of them.
+func (v *Verdict) addEvidence(faults Faults, shares []evidence.Shares) {
+	v.Faults, v.Anomalies = faults, shares
+	v.Outcome, v.Reasons = faults.overrule(v.Outcome, v.Reasons)
+	notes := faults.mended()
+	for i := range shares {
+		if s := &shares[i]; s.Weight == evidence.Clear {
+			notes = append(notes, s.Case+": "+s.Text(Head, Base)+": allowed, and not significantly more in head")
+		}
+	}
+	v.Notes = append(notes, v.Notes...)
+}

@@ -1,0 +1,59 @@
+package verdict
+
+import (
+	"slices"
+	"strings"
+
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// Limits is the value of --limit.
+type Limits []Limit
+
+func (l *Limits) Type() string { return "LIMIT" }
+
+func (l *Limits) String() string {
+	var texts []string
+	for _, limit := range *l {
+		texts = append(texts, limit.Text)
+	}
+	return strings.Join(texts, ", ")
+}
+
+func (l *Limits) Set(text string) error {
+	limit, err := ParseLimit(text)
+	*l = append(*l, limit)
+	return err
+}
+
+// Check refuses a limit that fits none of the resolved cases.
+func (l *Limits) Check(cases ...runrecord.Case) error {
+	for _, limit := range *l {
+		if len(cases) > 0 && !slices.ContainsFunc(cases, func(c runrecord.Case) bool { return limit.misfit(&c) == nil }) {
+			selected := slices.IndexFunc(cases, func(c runrecord.Case) bool { return limit.Selects(&c) })
+			return limit.misfit(&cases[max(0, selected)])
+		}
+	}
+	return nil
+}
+
+// misfit returns a usage error if a run of the case could say nothing of the limit. That excludes less than a gate does, which
+// also needs a metric to be fit for comparing builds.
+func (l *Limit) misfit(c *runrecord.Case) error {
+	info := l.Metric.Info()
+	messages, bytes := c.RateMetrics()
+	isAck, isEndToEnd := l.Metric == runrecord.AckP50, info.Percentile > 0 && !info.OfAcks
+	timed := isAck && c.Acks != workload.AcksNone || isEndToEnd && !c.RunKind().End.Untimed
+	switch {
+	case !l.Selects(c):
+		return cli.Usagef("the case is "+c.Key, "--limit %s: it is meant for another case", l.Text)
+	case (isAck || isEndToEnd) && c.LatencyKind() != workload.KindLatency:
+		return cli.Usagef("add --rate, or limit the throughput, as 'delivered > 100MB/s'",
+			"--limit %s: with load %s the time of a message is queueing delay, not latency", l.Text, c.Load)
+	case !info.Meaningful(c) && l.Metric != messages && l.Metric != bytes && !timed:
+		return cli.Usagef("docs/gate.md lists the metrics", "--limit %s: this case has no %s", l.Text, info.PlainName)
+	}
+	return nil
+}

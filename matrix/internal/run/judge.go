@@ -1,0 +1,37 @@
+package run
+
+import (
+	"fmt"
+
+	"felix/internal/display"
+	"felix/internal/runrecord"
+	"felix/internal/verdict"
+)
+
+// checkLimits refuses a --limit that fits no cell of the grid.
+func (r *runner) checkLimits() error {
+	var cases []runrecord.Case
+	for _, c := range r.grid.Cells {
+		cases = append(cases, runrecord.Case{Key: c.Key(), Case: c.Case})
+	}
+	return r.opts.limits.Check(cases...)
+}
+
+// judge judges every attempt of the session, also those before it was resumed, and prints what the table does not say.
+func (r *runner) judge(incomplete bool) *verdict.RunVerdict {
+	var attempts []*runrecord.Record
+	for _, d := range r.Done {
+		attempts = append(attempts, d.Record)
+	}
+	run := verdict.OfAttempts(attempts)
+	run.Incomplete, run.Limits = incomplete, r.opts.limits
+	if len(r.grid.Cells) > 1 {
+		run.Names = r.Grid.Names()
+	}
+	v := run.Judge()
+	page := display.NewPage(r.Stdout)
+	v.AddFaults(page)
+	v.AddLimits(page)
+	fmt.Fprint(r.Stdout, page.String())
+	return v
+}

@@ -149,6 +149,7 @@ func (o *compareOptions) compareLevels(names []string, say load.Say) (*compare.R
 	}
 	if byArm {
 		best = nil // analysis gate decides which arm is better
+		input.FollowGate(side.Session, comparisons)
 	}
 	return &compare.Report{Comparisons: comparisons, Best: best}, nil
 }

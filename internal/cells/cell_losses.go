@@ -34,28 +34,31 @@ func (c *Cell) BrokerMBText() string {
 	return fmt.Sprintf("%.0f", stat.Median(peaks)/bytesPerMB)
 }
 
-// LostText returns the text of the "lost" column, which covers all trials, including invalid ones:
-//
-//   - "?" if any trial ended too early to count its losses;
-//   - "-" if every trial failed before it published anything, or was interrupted before it could count;
-//   - otherwise the total number of lost deliveries, and of the missing ones that are not lost.
-func (c *Cell) LostText() string {
-	var notLost *runrecord.FinalRead
-	couldLose := false
+// Losses says what is known of the missing deliveries of all trials, including invalid ones.
+type Losses struct {
+	Unknown bool // a trial ended too early to count its losses
+	Counted bool // false if every trial failed before it published anything, or was interrupted before it could count
+	NotLost *runrecord.FinalRead
+}
+
+func (c *Cell) Losses() (l Losses) {
 	for i := range c.Trials {
 		t := &c.Trials[i]
-		if t.LostUnknown {
-			return "?"
-		}
-		notLost = notLost.Plus(t.FinalRead)
-		if t.CouldLose {
-			couldLose = true
-		}
+		l = Losses{Unknown: l.Unknown || t.LostUnknown, Counted: l.Counted || t.CouldLose, NotLost: l.NotLost.Plus(t.FinalRead)}
 	}
-	if !couldLose {
+	return l
+}
+
+// LostText returns the text of the "lost" column: the total of lost deliveries, and of the missing ones that are not lost.
+func (c *Cell) LostText() string {
+	l := c.Losses()
+	switch {
+	case l.Unknown:
+		return "?"
+	case !l.Counted:
 		return "-"
 	}
-	return fmt.Sprint(c.Lost()) + notLost.Suffix()
+	return fmt.Sprint(c.Lost()) + l.NotLost.Suffix()
 }
 
 // Lost returns the total number of lost deliveries in the trials that could count them, including invalid ones.

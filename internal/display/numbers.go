@@ -172,17 +172,6 @@ func SignedPercent(share float64) string {
 	return Percent(share)
 }
 
-// ChangeText formats head/base in words, such as "35.4 % lower".
-func ChangeText(ratio float64) string {
-	switch {
-	case !optional.Finite(ratio):
-		return "not known"
-	case ratio < 1:
-		return Percent(1-ratio) + " % lower"
-	}
-	return Percent(ratio-1) + " % higher"
-}
-
 func withDecimals(v float64, n int) string { return strconv.FormatFloat(v, 'f', n, 64) }
 
 func withSignificantDigits(v float64, n int) string { return strconv.FormatFloat(v, 'g', n, 64) }

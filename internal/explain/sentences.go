@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/contrast"
 	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
@@ -256,9 +257,9 @@ func (c *Change) relativeChange() string {
 		return c.medians()
 	}
 	if c.smallestP > 1-confidence { // the interval is then only the range of the values
-		return display.ChangeText(float64(c.Ratio)) + ": " + c.medians()
+		return contrast.By(c.Ratio).Words() + ": " + c.medians()
 	}
-	return verdict.EffectText(c.Ratio, c.RatioLow, c.RatioHigh) + ": " + c.medians()
+	return contrast.Within(c.Ratio, c.RatioLow, c.RatioHigh).String() + ": " + c.medians()
 }
 
 // largerUnits maps a unit to its larger units, each 1000 times the previous one.

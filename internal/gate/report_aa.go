@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"felix/internal/contrast"
 	"felix/internal/display"
 	"felix/internal/verdict"
 )
@@ -28,8 +29,8 @@ func AAScreen(r *verdict.AAResult, exitCode int) display.Screen {
 		tooFew = tooFew || noise.N < 2
 		s.Table.Rows = append(s.Table.Rows, display.Row{
 			Case: names.Of(noise.Cell),
-			Columns: []string{noise.Metric.Label(), percentText(noise.SD), changeText(noise.Ratio),
-				intervalText(noise.Low, noise.High), slotText(noise.Slot), strconv.Itoa(noise.N)},
+			Columns: []string{noise.Metric.Label(), percentText(noise.SD), contrast.By(noise.Ratio).Percent(),
+				contrast.Within(noise.Ratio, noise.Low, noise.High).Interval(), slotText(noise.Slot), strconv.Itoa(noise.N)},
 			Weight: float64(noise.SD),
 		})
 	}
@@ -53,5 +54,5 @@ func slotText(slot *verdict.SlotEffect) string {
 	if slot == nil {
 		return "-"
 	}
-	return intervalText(slot.Low, slot.High)
+	return contrast.Within(slot.Ratio, slot.Low, slot.High).Interval()
 }

@@ -44,7 +44,7 @@ func textChart(v *verdict.Verdict, names CaseNames) string {
 	axis := newAxis(metrics, v.FailMargin)
 	for i := range metrics {
 		m := &metrics[i]
-		writeLine(labels[i], axis.draw(m)+"  "+display.ChangeText(float64(m.Ratio)))
+		writeLine(labels[i], axis.draw(m)+"  "+m.Change().Words())
 	}
 	writeLine("", "┊ the gate fails if head is significantly worse than this")
 	if omitted > 0 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/contrast"
 	"felix/internal/display"
 	"felix/internal/verdict"
 )
@@ -150,7 +151,7 @@ func slowModeText(m *verdict.SlowModeResult) string {
 // machineSpeedText says whether the machine itself ran at a different speed for head than for base.
 func machineSpeedText(s *verdict.SentinelResult) string {
 	return fmt.Sprintf("%s speed for head: %s, n=%d, changed: %v",
-		s.Name, verdict.EffectText(s.Ratio, s.Low, s.High), s.N, s.SpeedChanged)
+		s.Name, contrast.Within(s.Ratio, s.Low, s.High), s.N, s.SpeedChanged)
 }
 
 // droppedPairsText says how many pairs of trials could not be used, and why.

@@ -1,12 +1,10 @@
 package gate
 
 import (
-	"fmt"
-	"math"
 	"strconv"
-	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/contrast"
 	"felix/internal/display"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
@@ -19,11 +17,12 @@ func estimateHeader(last ...string) []string {
 }
 
 func estimateRow(name string, m *verdict.MetricResult, last ...string) display.Row {
-	interval := intervalText(m.Low, m.High)
+	change := m.Change()
+	interval := change.Interval()
 	if m.Coverage > 0 && m.Coverage < cells.Confidence { // as after a gross failure
 		interval = "too few pairs"
 	}
-	columns := []string{m.Metric.Label(), mediansText(m), changeText(m.Ratio), interval, strconv.Itoa(m.N)}
+	columns := []string{m.Metric.Label(), change.Values(), change.Percent(), interval, strconv.Itoa(m.N)}
 	return display.Row{Case: name, Columns: append(columns, last...), Weight: weightOf(m)}
 }
 
@@ -31,7 +30,7 @@ func estimateRow(name string, m *verdict.MetricResult, last ...string) display.R
 func weightOf(m *verdict.MetricResult) float64 {
 	const rank = 1000 // more than the logarithm of any ratio
 	weight := 0.0
-	if size := math.Abs(math.Log(float64(m.Ratio))); optional.Finite(size) {
+	if size := m.Change().Size(); optional.Finite(size) {
 		weight = size
 	}
 	switch {
@@ -51,8 +50,8 @@ func resultText(m *verdict.MetricResult) string {
 		return "FAIL"
 	case m.Outcome != verdict.Pass:
 		return "undecided"
-	case m.Improved:
-		return "better"
+	case m.Change().Direction() == contrast.Better:
+		return string(contrast.Better)
 	case m.Waived:
 		return "waived"
 	}
@@ -73,31 +72,9 @@ func testRow(name string, m *verdict.MetricResult, lastP verdict.Number) display
 	}}
 }
 
-// mediansText gives both medians in one readable unit, such as "85.0 -> 29.0 MB/s".
-func mediansText(m *verdict.MetricResult) string {
-	base, head := float64(m.BaseMedian), float64(m.HeadMedian)
-	unit := display.UnitOf(m.Unit, max(base, head))
-	if max(base, head) > 1000*min(base, head) { // the smaller would need an exponent
-		unit = display.UnitOf(m.Unit, min(base, head))
-	}
-	return strings.TrimSpace(fmt.Sprintf("%s -> %s %s", unit.Number(base), unit.Number(head), unit.Name))
-}
-
-// changeText formats head/base as a change, such as "-35.4 %".
-func changeText(ratio verdict.Number) string {
-	if !optional.Finite(float64(ratio)) {
-		return display.NotAvailable
-	}
-	return display.SignedPercent(float64(ratio-1)) + " %"
-}
-
 // worseText formats a share by which a metric is worse, such as a margin, as a change.
 func worseText(m runrecord.Metric, worse float64) string {
-	return changeText(verdict.Number(verdict.RatioOf(m, worse)))
-}
-
-func intervalText(low, high verdict.Number) string {
-	return fmt.Sprintf("[%s, %s]", display.SignedPercent(float64(low-1)), display.SignedPercent(float64(high-1)))
+	return contrast.By(verdict.RatioOf(m, worse)).Percent()
 }
 
 func percentText(share verdict.Number) string {

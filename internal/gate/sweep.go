@@ -115,7 +115,7 @@ func (w Sweep) Names() CaseNames {
 
 // Story says how the metric of c changed from the first commit to the last.
 func (w Sweep) Story(c *verdict.Course) string {
-	effect := func(r *verdict.MetricResult) string { return verdict.EffectText(r.Ratio, r.Low, r.High) }
+	effect := func(r *verdict.MetricResult) string { return r.Change().String() }
 	total := &c.Total().Result
 	text := fmt.Sprintf("%s is %s, n=%d", total.Metric.Label(), effect(total), total.N)
 	switch c.Shape {
@@ -231,7 +231,7 @@ func (w Sweep) commitTables(names CaseNames) (tables []display.Table) {
 			row := display.Row{Case: display.Cut(w.Range.Title(shown[0].Points[i].To), titleWidth)}
 			for k := range shown {
 				r := &shown[k].Points[i].Result
-				row.Columns = append(row.Columns, changeText(r.Ratio), intervalText(r.Low, r.High))
+				row.Columns = append(row.Columns, r.Change().Percent(), r.Change().Interval())
 			}
 			row.Columns = append(row.Columns, strconv.Itoa(shown[0].Points[i].Result.N))
 			t.Rows = append(t.Rows, row)

@@ -52,3 +52,6 @@ func (c *Code) UnmarshalText(text []byte) error {
 	c.name = string(text)
 	return nil
 }
+
+// Equal is ==, for packages that compare records without access to unexported fields.
+func (c Code) Equal(other Code) bool { return c == other }

@@ -100,7 +100,7 @@ func (r *Record) oldFindings() Findings {
 				all = append(all, code.Reason("%s", firstLine(text)))
 			}
 		}
-		if len(all) == 0 {
+		if len(all) == 0 && !r.Interrupted {
 			all = append(all, CodeUnexplained.Reason(noReason))
 		}
 	}

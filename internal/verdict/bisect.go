@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"felix/internal/display"
+	"felix/internal/contrast"
 	"felix/internal/enum"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
@@ -71,7 +71,7 @@ func (r *Regression) SideOf(cells []Cell, level float64) (side Side, summary str
 func (r *Regression) sideOfMetric(e *examinedCell, level float64) (side Side, summary string) {
 	values := valuesOf(e, r.Metric)
 	ratio := float64(values.untestedResult().Ratio)
-	summary = fmt.Sprintf("%s %s, n=%d", r.Metric.Label(), display.ChangeText(ratio), len(values.changes))
+	summary = fmt.Sprintf("%s %s, n=%d", r.Metric.Label(), contrast.By(ratio).Words(), len(values.changes))
 
 	halfway := math.Log1p(r.Worse) / 2 // changes are on a logarithmic scale
 	test := stat.SignedRank(values.changes, halfway)

@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"felix/internal/display"
-	"felix/internal/optional"
+	"felix/internal/contrast"
 	"felix/internal/runrecord"
 )
 
@@ -20,23 +19,18 @@ func RatioOf(m runrecord.Metric, worse float64) float64 {
 	return 1 + worse
 }
 
-// EffectText formats head/base and its interval, such as "35.4 % lower [31.0, 39.2]". An unknown interval is left out.
-func EffectText(ratio, low, high Number) string {
-	text := display.ChangeText(float64(ratio))
-	from, to := float64(low-1), float64(high-1)
-	if !optional.Finite(from) || !optional.Finite(to) {
-		return text
-	}
-	if ratio < 1 { // a decrease is given as a positive amount, so its interval is mirrored
-		from, to = -to, -from
-	}
-	return fmt.Sprintf("%s [%s, %s]", text, display.Percent(from), display.Percent(to))
+// Change returns what r has found. It is significant only beyond the fail margin, and after the correction for all tests.
+func (r *MetricResult) Change() contrast.Change {
+	c := contrast.Within(r.Ratio, r.Low, r.High)
+	c.Base, c.Head, c.Unit = float64(r.BaseMedian), float64(r.HeadMedian), r.Unit
+	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Outcome == Fail || r.Improved
+	return c
 }
 
-// MarginText formats a share by which a metric is worse in the terms of ChangeText. For 0.05, that is "5.0 % higher"
+// MarginText formats a share by which a metric is worse as a change. For 0.05, that is "5.0 % higher"
 // for a latency, and "4.8 % lower" for a rate.
 func MarginText(m runrecord.Metric, worse float64) string {
-	return display.ChangeText(RatioOf(m, worse))
+	return contrast.By(RatioOf(m, worse)).Words()
 }
 
 // PValueText formats a p-value with two significant digits and without an exponent.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"felix/internal/contrast"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 )
@@ -60,7 +61,7 @@ type SentinelResult struct {
 
 func (r *SentinelResult) String() string {
 	return fmt.Sprintf("the machine did not run base and head at the same speed: %s speed for head is %s, n=%d",
-		r.Name, EffectText(r.Ratio, r.Low, r.High), r.N)
+		r.Name, contrast.Within(r.Ratio, r.Low, r.High), r.N)
 }
 
 // sentinelReadings pools the readings of all valid pairs by probe. It mixes the benchmark cases,

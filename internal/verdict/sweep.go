@@ -135,7 +135,7 @@ func follow(s *Spec, total *pairedValues, commits []SweptCommit, cell *ArmCell) 
 			gaps, before = append(gaps, g), commit
 		}
 	}
-	if r := &c.Total().Result; r.Low > 1 || r.High < 1 {
+	if c.Total().Result.Change().ExcludesOne() {
 		c.findShape(gaps)
 	}
 	return c

@@ -107,7 +107,7 @@ type MetricResult struct {
 
 // String returns the metric in one line, with its change, interval and number of pairs.
 func (r *MetricResult) String() string {
-	return fmt.Sprintf("%s: %s is %s, n=%d", r.Cell, r.Metric.Label(), EffectText(r.Ratio, r.Low, r.High), r.N)
+	return fmt.Sprintf("%s: %s is %s, n=%d", r.Cell, r.Metric.Label(), r.Change(), r.N)
 }
 
 // Number is a float64 that may be unknown. NaN and infinities are encoded as null in JSON.

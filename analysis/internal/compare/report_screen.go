@@ -11,7 +11,6 @@ import (
 	"felix/internal/cells"
 	"felix/internal/display"
 	"felix/internal/gate"
-	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/verdict"
 )
@@ -130,21 +129,11 @@ func (c *Comparison) warnings() []string {
 	return warnings
 }
 
-// Medians formats the medians of both sides, as "200 -> 224 us".
-func (r *Row) Medians() string {
-	base, head := r.Base.Figure.Median, r.Head.Figure.Median
-	unit := display.UnitOf(r.Metric.Unit(), slices.MaxFunc([]float64{base, head}, cmp.Compare)) // NaN is the least
-	return strings.TrimSpace(fmt.Sprintf("%s -> %s %s", unit.Number(base), unit.Number(head), unit.Name))
-}
-
 // columns formats the row. It has no interval if that would cover less than the heading says.
 func (r *Row) columns(paired bool) []string {
-	change, interval := display.NotAvailable, display.NotAvailable
-	if optional.Finite(r.Ratio) {
-		change = display.SignedPercent(r.Ratio-1) + " %"
-	}
+	change, interval := r.Change(), display.NotAvailable
 	if r.HasEnoughTrials {
-		interval = fmt.Sprintf("[%s, %s]", display.SignedPercent(r.Interval.Low-1), display.SignedPercent(r.Interval.High-1))
+		interval = change.Interval()
 	}
 	n := strconv.Itoa(r.Pairs)
 	switch {
@@ -153,7 +142,7 @@ func (r *Row) columns(paired bool) []string {
 	case r.DroppedPairs > 0:
 		n += fmt.Sprintf(" (%d dropped)", r.DroppedPairs)
 	}
-	return []string{r.Label, r.Medians(), change, interval, n, string(r.Finding)}
+	return []string{r.Label, change.Values(), change.Percent(), interval, n, string(r.Finding)}
 }
 
 // doubts returns the reasons to distrust the row: why it is not judged, and the problems with each side's trials.

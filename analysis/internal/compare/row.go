@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/cells"
+	"felix/internal/contrast"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 )
@@ -50,9 +51,10 @@ type SideResult struct {
 type Finding string
 
 const (
-	Worse     Finding = "worse"       // the interval excludes 1, on the worse side
-	Better    Finding = "better"      // the interval excludes 1, on the better side
-	Unclear   Finding = "unclear"     // the interval includes 1
+	Worse   = Finding(contrast.Worse)
+	Better  = Finding(contrast.Better)
+	Unclear = Finding(contrast.Unclear)
+
 	Few       Finding = "n too small" // too few trials for a 95 % interval
 	NotJudged Finding = "not judged"  // for example because the hosts differ
 	NoRatio   Finding = "no ratio"
@@ -136,23 +138,18 @@ func (r *Row) setFinding(whyNotJudged string) {
 	case !r.HasEnoughTrials:
 		r.Finding = Few
 	default:
-		r.Finding = r.findingOfInterval()
+		change := r.Change()
+		change.Significant = change.ExcludesOne() // the only test there is without a gate; see FollowGate
+		r.Finding = Finding(change.Direction())
 	}
 }
 
-// findingOfInterval says on which side of 1 the confidence interval lies.
-func (r *Row) findingOfInterval() Finding {
-	ifHigher, ifLower := Worse, Better
-	if r.Metric.HigherIsBetter() {
-		ifHigher, ifLower = Better, Worse
-	}
-	switch {
-	case r.Interval.Low > 1:
-		return ifHigher
-	case r.Interval.High < 1:
-		return ifLower
-	}
-	return Unclear
+// Change returns what the row has found.
+func (r *Row) Change() contrast.Change {
+	c := contrast.Within(r.Ratio, r.Interval.Low, r.Interval.High)
+	c.Base, c.Head, c.Unit = r.Base.Figure.Median, r.Head.Figure.Median, r.Metric.Unit()
+	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Finding == Worse || r.Finding == Better
+	return c
 }
 
 func (r *Row) whyNoRatio() string {
@@ -273,17 +270,12 @@ const unknownEffect = -1
 // For a significant finding it uses the end of the confidence interval that is closest to 1. A precise
 // ratio of 1.2 [1.18, 1.22] thus outranks a larger but uncertain one of 1.5 [1.05, 2.1].
 func (r *Row) effectSize() float64 {
-	size := distanceFromOne(r.Ratio)
+	size := contrast.By(r.Ratio).Size()
 	if r.rank() == rankSignificant {
-		size = min(distanceFromOne(r.Interval.Low), distanceFromOne(r.Interval.High))
+		size = min(contrast.By(r.Interval.Low).Size(), contrast.By(r.Interval.High).Size())
 	}
 	if math.IsNaN(size) {
 		return unknownEffect
 	}
 	return size
-}
-
-// distanceFromOne measures a ratio on a logarithmic scale, so that halving and doubling count equally.
-func distanceFromOne(ratio float64) float64 {
-	return math.Abs(math.Log(ratio))
 }

@@ -12,6 +12,7 @@ import (
 
 	"felix/analysis/internal/flat"
 	"felix/internal/cells"
+	"felix/internal/contrast"
 	"felix/internal/display"
 	"felix/internal/evidence"
 	"felix/internal/markup"
@@ -200,7 +201,7 @@ func (s *Series) changeText(c *Change) string {
 	if c.Slope {
 		shape = "over " + phrase.Count(c.At-c.From, "session")
 	}
-	text := fmt.Sprintf("%s %s (%s, p %s) %s from %s to %s", s.Label(), display.ChangeText(c.Ratio),
+	text := fmt.Sprintf("%s %s (%s, p %s) %s from %s to %s", s.Label(), contrast.By(c.Ratio).Words(),
 		s.fromTo(c.Before, c.After), display.PValue(c.P), shape, before.Name(), after.Name())
 	if server := after.Session.Server; server != nil && server.Subject != "" {
 		text += fmt.Sprintf(" %q", server.Subject)

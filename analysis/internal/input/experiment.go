@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/analysis/internal/compare"
 	"felix/internal/cli"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
@@ -45,6 +46,17 @@ func Judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Re
 		return nil, err
 	}
 	return gate.Judge(experiment, spec, records), nil
+}
+
+// FollowGate lets the gate of s, if it has one, decide which of its arms the comparisons call better or worse.
+func FollowGate(s *runrecord.Session, comparisons []*compare.Comparison) {
+	result, err := Judge("", s.Dir, "", func(string, ...any) {}) // whoever has read the records has told of their flaws
+	if err != nil {
+		return // as for a session of latencydemo --against
+	}
+	for _, c := range comparisons {
+		c.FollowGate(result)
+	}
 }
 
 // FindABSession returns the named session and its experiment, which describes the arms and the gate.

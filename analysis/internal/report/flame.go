@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"felix/internal/contrast"
 	"felix/internal/display"
 	"felix/internal/explain"
 )
@@ -107,7 +108,7 @@ func (d *flameDrawing) add(f *explain.Frame, x float64, depth int) {
 			display.Digits(f.Base), display.Digits(f.Head), d.unit),
 	}
 	if f.Base > 0 && f.Head > 0 {
-		box.Tip += ", " + display.ChangeText(f.Head/f.Base)
+		box.Tip += ", " + contrast.By(f.Head/f.Base).Words()
 	}
 	if width >= minLabelWidth {
 		box.Label = f.Name

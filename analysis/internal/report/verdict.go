@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -12,7 +11,7 @@ import (
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
-	"felix/internal/display"
+	"felix/internal/contrast"
 	"felix/internal/gate"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -82,13 +81,11 @@ func addLosses(p *Page, all []cells.Cell) {
 			total.Trials = append(total.Trials, c.Trials...)
 		}
 	}
-	switch lost := total.LostText(); lost {
-	case "-": // no such trial came as far as a count
-	case "?":
+	switch losses := total.Losses(); {
+	case losses.Unknown:
 		p.Verdict += "; losses unknown"
-	default:
-		notLost := strings.TrimLeft(lost, "0123456789") // as ", 5 unknown"
-		p.Verdict += fmt.Sprintf("; %d lost%s, %d doubled, %d in doubt", total.Lost(), notLost, total.Duplicates(), total.InDoubt())
+	case losses.Counted:
+		p.Verdict += fmt.Sprintf("; %d lost%s, %d doubled, %d in doubt", total.Lost(), losses.NotLost.Suffix(), total.Duplicates(), total.InDoubt())
 		p.Trust += fmt.Sprintf(" The counts are totals of %s. In doubt are messages whose publisher never learnt their fate.",
 			phrase.Count(len(total.Trials), "trial"))
 	}
@@ -130,20 +127,14 @@ func addComparison(p *Page, c *compare.Comparison, trust string) {
 
 // comparisonFigure formats the change in one metric as a headline number, such as "38 % higher".
 func comparisonFigure(row *compare.Row) Figure {
-	figure := Figure{
-		What:  row.Metric.Info().PlainName,
-		Case:  row.Cell,
-		Value: display.ChangeText(row.Ratio),
-		Interval: fmt.Sprintf("95 %% interval %s to %s, n=%d and %d trials",
-			percentChange(row.Interval.Low), percentChange(row.Interval.High), row.Base.Figure.N, row.Head.Figure.N),
+	change := row.Change()
+	return Figure{
+		What:     row.Metric.Info().PlainName,
+		Case:     row.Cell,
+		Value:    change.Words(),
+		Interval: fmt.Sprintf("95 %% interval %s, n=%d and %d trials", change.Span(), row.Base.Figure.N, row.Head.Figure.N),
+		Tone:     toneOf(change),
 	}
-	switch row.Finding {
-	case compare.Worse:
-		figure.Tone = Bad
-	case compare.Better:
-		figure.Tone = Good
-	}
-	return figure
 }
 
 // warnOfUnequalPromises extends the verdict with a warning if the compared systems give different
@@ -208,7 +199,7 @@ func addTwoArmDetails(p *Page, v *verdict.Verdict) {
 	anyFailed := len(metrics) > 0 && metrics[0].Outcome == verdict.Fail
 	if anyFailed {
 		worst := metrics[0]
-		change := display.ChangeText(float64(worst.Ratio))
+		change := worst.Change().Words()
 		p.Verdict = fmt.Sprintf("Head is worse: the %s is %s", worst.Metric.Info().PlainName, change)
 	}
 
@@ -225,7 +216,7 @@ func addTwoArmDetails(p *Page, v *verdict.Verdict) {
 }
 
 // failedThenLargestFirst orders failed metrics before the others, and each group by the size of the
-// change. Size is measured on a logarithmic scale, where halving and doubling are equally large.
+// change.
 func failedThenLargestFirst(a, b verdict.MetricResult) int {
 	aFailed := a.Outcome == verdict.Fail
 	bFailed := b.Outcome == verdict.Fail
@@ -235,9 +226,7 @@ func failedThenLargestFirst(a, b verdict.MetricResult) int {
 	case bFailed && !aFailed:
 		return 1
 	}
-	aSize := math.Abs(math.Log(float64(a.Ratio)))
-	bSize := math.Abs(math.Log(float64(b.Ratio)))
-	return cmp.Compare(bSize, aSize)
+	return cmp.Compare(b.Change().Size(), a.Change().Size())
 }
 
 // gateFigures formats the first maxFigures metrics as headline numbers. With too few pairs for an interval, only a gross
@@ -245,7 +234,7 @@ func failedThenLargestFirst(a, b verdict.MetricResult) int {
 func gateFigures(metrics []verdict.MetricResult, names gate.CaseNames) []Figure {
 	var figures []Figure
 	for _, m := range metrics[:min(maxFigures, len(metrics))] {
-		interval := fmt.Sprintf("95 %% interval %s to %s", percentChange(float64(m.Low)), percentChange(float64(m.High)))
+		interval := "95 % interval " + m.Change().Span()
 		if m.N < stat.FewestPairs {
 			if m.Outcome != verdict.Fail {
 				continue
@@ -255,25 +244,19 @@ func gateFigures(metrics []verdict.MetricResult, names gate.CaseNames) []Figure 
 		figures = append(figures, Figure{
 			What:     m.Metric.Info().PlainName,
 			Case:     names.Of(m.Cell),
-			Value:    display.ChangeText(float64(m.Ratio)),
+			Value:    m.Change().Words(),
 			Interval: fmt.Sprintf("%s, n=%d pairs", interval, m.N),
-			Tone:     metricTone(m),
+			Tone:     toneOf(m.Change()),
 		})
 	}
 	return figures
 }
 
-// metricTone returns Bad for a failed metric and Good for a significant improvement, which means that
-// the whole interval of the head/base ratio lies on the better side of 1.
-func metricTone(m verdict.MetricResult) Tone {
-	if m.Outcome == verdict.Fail {
+func toneOf(change contrast.Change) Tone {
+	switch change.Direction() {
+	case contrast.Worse:
 		return Bad
-	}
-	improved := m.High < 1
-	if m.Metric.HigherIsBetter() {
-		improved = m.Low > 1
-	}
-	if improved {
+	case contrast.Better:
 		return Good
 	}
 	return Plain

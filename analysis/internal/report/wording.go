@@ -10,9 +10,6 @@ import (
 	"felix/internal/runrecord"
 )
 
-// percentChange formats a ratio as a signed percentage: 1.38 becomes "+38.0 %".
-func percentChange(ratio float64) string { return display.SignedPercent(ratio-1) + " %" }
-
 // withUnit formats a value of a metric with a suitable unit.
 func withUnit(m runrecord.Metric, value float64) string {
 	return withSymbols(display.Quantity(m.Unit(), value))

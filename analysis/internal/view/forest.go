@@ -141,7 +141,7 @@ func forestRowOf(r *compare.Row, paired bool) chart.ForestRow {
 		sampleSize = min(r.Base.Figure.N, r.Head.Figure.N)
 	}
 	return chart.ForestRow{
-		Medians:        r.Medians(),
+		Medians:        r.Change().Values(),
 		Metric:         r.Label,
 		HigherIsBetter: r.Metric.HigherIsBetter(),
 		Ratio:          r.Ratio,

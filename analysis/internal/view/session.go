@@ -138,5 +138,6 @@ func (s *Session) CompareArms(say load.Say) []*compare.Comparison {
 	if err != nil {
 		say("not compared: %v", err)
 	}
+	input.FollowGate(s.Session, comparisons)
 	return comparisons
 }

@@ -1,0 +1,50 @@
+package compare
+
+import (
+	"slices"
+
+	"felix/internal/gate"
+	"felix/internal/verdict"
+)
+
+// FollowGate makes a comparison of two arms call better or worse exactly what the verdict of their session does. A verdict
+// that has tested no metric of these arms changes nothing.
+func (c *Comparison) FollowGate(result gate.Result) {
+	base, head := c.Names()
+	tested := testedBetween(result, base, head)
+	if len(tested) == 0 {
+		return
+	}
+	for i := range c.Rows {
+		r := &c.Rows[i]
+		at := slices.IndexFunc(tested, func(m verdict.MetricResult) bool {
+			return m.Metric == r.Metric && (m.Cell == r.Key || m.Cell == c.Base.Names[r.Key])
+		})
+		differs := r.Change().Significant
+		switch {
+		case at >= 0 && (differs || r.Finding == Unclear || r.Finding == Few && tested[at].Change().Significant):
+			r.Finding = Finding(tested[at].Change().Direction())
+		case differs:
+			r.Finding, r.Why = NotJudged, "not tested by the gate"
+		}
+	}
+	c.sortRows()
+}
+
+func testedBetween(result gate.Result, base, head string) (tested []verdict.MetricResult) {
+	switch r := result.(type) {
+	case gate.TwoArms:
+		if base == verdict.Base && head == verdict.Head {
+			return r.Metrics
+		}
+	case gate.ManyArms:
+		for _, pair := range r.Comparisons {
+			if pair.A == base && pair.B == head {
+				for _, m := range pair.Metrics {
+					tested = append(tested, m.Result)
+				}
+			}
+		}
+	}
+	return tested
+}

@@ -1,0 +1,110 @@
+// Package contrast holds the comparison of two values, base and head, as every table, sentence and page shows it.
+package contrast
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"felix/internal/display"
+	"felix/internal/optional"
+)
+
+// Change compares head with base. A figure that is unknown is NaN.
+type Change struct {
+	Base, Head     float64
+	Unit           string
+	HigherIsBetter bool
+
+	Ratio     float64 // the estimate of head/base
+	Low, High float64 // its interval
+
+	// Significant is the result of the test that belongs to the data, with its margin and its correction for many tests. An
+	// interval that excludes 1 is not enough where there is such a test.
+	Significant bool
+}
+
+// Within returns a change of which only the ratio and its interval are known.
+func Within[F ~float64](ratio, low, high F) Change {
+	return Change{Base: math.NaN(), Head: math.NaN(), Ratio: float64(ratio), Low: float64(low), High: float64(high)}
+}
+
+// By returns a change of which only the ratio is known.
+func By[F ~float64](ratio F) Change { return Within(float64(ratio), math.NaN(), math.NaN()) }
+
+// Direction says how head stands against base.
+type Direction string
+
+const (
+	Unclear Direction = "unclear"
+	Better  Direction = "better"
+	Worse   Direction = "worse"
+)
+
+// Direction is the one rule for calling head better or worse.
+func (c Change) Direction() Direction {
+	switch {
+	case !c.Significant || c.Ratio == 1 || math.IsNaN(c.Ratio):
+		return Unclear
+	case (c.Ratio > 1) == c.HigherIsBetter:
+		return Better
+	}
+	return Worse
+}
+
+// ExcludesOne reports whether the whole interval lies on one side of equality.
+func (c Change) ExcludesOne() bool { return c.Low > 1 || c.High < 1 }
+
+// Size is the distance of the ratio from 1 on a logarithmic scale, on which halving and doubling are equally large.
+func (c Change) Size() float64 { return math.Abs(math.Log(c.Ratio)) }
+
+// Values gives both values in one readable unit, as "85.0 -> 29.0 MB/s".
+func (c Change) Values() string {
+	scale := slices.MaxFunc([]float64{c.Base, c.Head}, cmp.Compare) // NaN is the least
+	if smaller := min(c.Base, c.Head); smaller > 0 && scale > 1000*smaller {
+		scale = smaller // or it would need an exponent
+	}
+	unit := display.UnitOf(c.Unit, scale)
+	return strings.TrimSpace(fmt.Sprintf("%s -> %s %s", unit.Number(c.Base), unit.Number(c.Head), unit.Name))
+}
+
+// Percent gives the change for a table, as "-35.4 %".
+func (c Change) Percent() string {
+	if !optional.Finite(c.Ratio) {
+		return display.NotAvailable
+	}
+	return display.SignedPercent(c.Ratio-1) + " %"
+}
+
+// Interval goes with Percent, as "[-39.2, -31.0]".
+func (c Change) Interval() string {
+	return fmt.Sprintf("[%s, %s]", display.SignedPercent(c.Low-1), display.SignedPercent(c.High-1))
+}
+
+// Span gives the interval for a sentence, as "-39.2 % to -31.0 %".
+func (c Change) Span() string { return By(c.Low).Percent() + " to " + By(c.High).Percent() }
+
+// Words gives the change for a sentence, as "35.4 % lower".
+func (c Change) Words() string {
+	switch {
+	case !optional.Finite(c.Ratio):
+		return "not known"
+	case c.Ratio < 1:
+		return display.Percent(1-c.Ratio) + " % lower"
+	}
+	return display.Percent(c.Ratio-1) + " % higher"
+}
+
+// String is Words with the interval if that is known, as "35.4 % lower [31.0, 39.2]".
+func (c Change) String() string {
+	from, to := c.Low-1, c.High-1
+	if !optional.Finite(from) || !optional.Finite(to) {
+		return c.Words()
+	}
+	if c.Ratio < 1 { // a decrease is given as a positive amount, so its interval is mirrored
+		from, to = -to, -from
+	}
+	return fmt.Sprintf("%s [%s, %s]", c.Words(), display.Percent(from), display.Percent(to))
+}

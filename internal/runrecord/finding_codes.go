@@ -75,6 +75,7 @@ var (
 var (
 	CodeClientTimeout    = warning("client-timeout", BlameBench, "shorten the setting that the text names")
 	CodeLeadBound        = warning("lead-bound", BlameBench, "raise --lead")
+	CodeOwnDelays        = warning("own-delays", BlameBench, "give the clients CPUs of their own with --cpus, or another machine")
 	CodeSlowLink         = warning("slow-link", BlameBench, "lower the load, or give the link a CPU of its own")
 	CodeUnobserved       = warning("unobserved", BlameBench, "do not take a figure that is missing for 0")
 	CodeUsageUnknown     = warning("usage-unknown", BlameBench, "run the bench on the machine of the server, as its user")
@@ -108,6 +109,7 @@ var (
 	CodeMayDrop       = warning("may-drop", BlameCase, "make every queue of the broker block")
 	CodeNoEffect      = warning("no-effect", BlameCase, "change the flag that the text names, or leave it out")
 	CodeSmallWindow   = warning("small-window", BlameCase, "raise the setting that the text names")
+	CodeSharedDelays  = warning("shared-delays", BlameCase, "use --topology processes, which tells bench and broker apart")
 	CodeCanary        = warning("canary", BlameCase, "use the run only to try a gate")
 	CodeCapped        = warning("capped", BlameCase, "raise --max-deliveries")
 	CodeTooShort      = warning("too-short", BlameCase, "make the run larger")

@@ -96,6 +96,7 @@ type Record struct {
 	Stages      []Stage      `json:"stages"`
 	Traces      *Traces      `json:"traces"` // the sample on which Stages is based; null without tracing
 	Processes   []Process    `json:"processes"`
+	OwnDelays   *OwnDelays   `json:"own_delays,omitempty"` // missing in older records
 	// ServerMemory is null with fewer than 100 connections, or unless the server is one node on this machine.
 	ServerMemory *ServerMemory `json:"server_memory"`
 	CostNs       *int64        `json:"cost_ns"` // time that Processes and UDP cover: measurement plus drain

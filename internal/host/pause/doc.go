@@ -1,2 +1,3 @@
-// Package pause notices the periods in which this whole process did not run, and tells them from waits for a CPU.
+// Package pause notices when this process is held up. A GapWatch finds the periods in which it did not run at all. A
+// DelayWatch finds the shorter ones in which it would have been late for a message, whatever the reason.
 package pause

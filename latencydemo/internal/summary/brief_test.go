@@ -7,6 +7,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"felix/internal/cells/cellstest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -43,6 +44,10 @@ func TestBriefSummary(t *testing.T) {
 		{
 			"latency", latency, func(*runrecord.Record) {}, "valid       212 us   median latency of 10000 messages",
 			[]string{"█", "stages      network out 60 %", "p99 884 us", "\npublished   5372 msg/s "}, []string{"lost", "ledger", "flow", "waited", "NOT per-message"},
+		},
+		{
+			"own delays", latency, cellstest.ObscureP99,
+			"valid       212 us   median latency of 10000 messages; 50.0 ms of p99 may be the bench's", nil, nil,
 		},
 		{
 			"throughput", flood, func(*runrecord.Record) {}, "valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber",

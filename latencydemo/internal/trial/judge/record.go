@@ -48,6 +48,7 @@ func (j *judgement) record() (*runrecord.Record, *measure.Merged) {
 	j.recordConnections(r, r.Rates.WindowNs)
 	j.recordLink(r)
 	j.recordCosts(r)
+	j.recordOwnDelays(r, merged)
 	j.judgeCapacity(r, r.Host.Noise)
 	r.Nodes = j.NodesInUse()
 	r.Machines = j.machineRecords(r.Host, r.UDP)
@@ -241,6 +242,7 @@ func (j *judgement) extraFiles(r *runrecord.Record, merged *measure.Merged) (map
 	if files[histogramsFile], err = json.Marshal(r.Latency); err != nil {
 		return nil, fmt.Errorf("histograms: %w", err)
 	}
+	j.addDelaysFile(files)
 	maps.Copy(files, j.Profiles)
 	return files, nil
 }

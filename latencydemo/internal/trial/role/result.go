@@ -2,6 +2,7 @@ package role
 
 import (
 	"felix/internal/host"
+	"felix/internal/host/pause"
 	"felix/internal/link"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
@@ -77,6 +78,7 @@ type ProcessResult struct {
 	Usage      host.Usage         `json:"usage"` // since the warm-up
 	Clock      clock.Check        `json:"clock"`
 	Gaps       []GapLine          `json:"gaps"`              // periods in which the process did not run
+	Delays     *pause.Delays      `json:"delays,omitempty"`  // nil for a server
 	Machine    *MachineResult     `json:"machine,omitempty"` // nil if another process monitors the machine
 	Warn       runrecord.Findings `json:"warn,omitempty"`
 

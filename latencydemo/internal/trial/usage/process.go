@@ -11,6 +11,7 @@ import (
 	"felix/internal/host/sched"
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/measure/clock"
+	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 )
 
@@ -26,11 +27,13 @@ type Process struct {
 	Machine  *MachineWatch // nil if another process monitors the machine; its methods accept that
 	Profiler *profiler     // nil if profiling is off; its methods accept that
 
-	mu       sync.Mutex      // guards the fields below
-	before   host.Usage      // usage at the time of mark; until then, at the start of the process
-	gapWatch *pause.GapWatch // detects periods in which the process does not run; nil before mark
+	mu         sync.Mutex        // guards the fields below
+	before     host.Usage        // usage at the time of mark; until then, at the start of the process
+	gapWatch   *pause.GapWatch   // detects periods in which the process does not run; nil before mark
+	delayWatch *pause.DelayWatch // nil before mark, and in a server
 
 	// Set by freeze.
+	delays     *pause.Delays  // what delayWatch found
 	after      *host.Usage    // nil until then
 	gaps       []role.GapLine // what gapWatch found
 	gomaxprocs int
@@ -50,6 +53,9 @@ func (p *Process) Mark() {
 	p.Machine.mark()
 	p.Profiler.mark()
 	p.gapWatch = pause.WatchGaps()
+	if p.Name != plan.ProcessBroker && p.Name != plan.ProcessRelay { // their delays are what the trial measures
+		p.delayWatch = pause.WatchDelays(p.Clock.Now)
+	}
 	p.before = host.ReadUsage()
 }
 
@@ -67,6 +73,9 @@ func (p *Process) Freeze() {
 	p.cpus, _ = sched.Affinity()
 	if slack, err := sched.TimerSlack(); err == nil {
 		p.timerSlack = new(slack.Nanoseconds())
+	}
+	if p.delayWatch != nil {
+		p.delays = p.delayWatch.Stop()
 	}
 	if p.gapWatch != nil {
 		p.gaps = p.gapLines(p.gapWatch.Stop())
@@ -88,6 +97,7 @@ func (p *Process) Result() role.ProcessResult {
 		Usage:      p.after.Sub(p.before),
 		Clock:      p.Clock.Check(),
 		Gaps:       p.gaps,
+		Delays:     p.delays,
 		Warn:       runrecord.CodeUnobserved.Warnings(p.Profiler.warnings()...),
 		Machine:    p.Machine.ResultIfAny(),
 	}

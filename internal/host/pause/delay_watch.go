@@ -1,0 +1,103 @@
+package pause
+
+import (
+	"runtime"
+	"runtime/metrics"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"felix/internal/alarm"
+)
+
+// wakeupsPerSample is how often a DelayWatch reads the counters that cost more than a clock, while it is on time.
+const wakeupsPerSample = 5
+
+// DelayWatch measures how late this process reacts, as jHiccup does: a goroutine sleeps again and again, and notes when it
+// wakes up late. On Linux its alarm takes the way of a message, through the kernel's scheduler, the network poller and Go's
+// run queue. So it meets whatever would have held up a message.
+type DelayWatch struct {
+	now     func() int64
+	quit    atomic.Bool
+	running sync.WaitGroup
+
+	// These fields belong to the goroutine while it runs.
+	alarm      *alarm.Alarm
+	threads    *threadWaits
+	processors int
+	cycles     [1]metrics.Sample // of the collector
+	sampledAt  int64
+	wokeAt     int64
+	ran        time.Duration // the CPU time at wokeAt
+	carried    time.Duration // waits for a CPU that were read too early
+	seen       Delays
+}
+
+// WatchDelays starts a watch whose times are those of now, in ns. It needs real time, and so cannot run in testing/synctest.
+func WatchDelays(now func() int64) *DelayWatch {
+	w := newDelayWatch(now)
+	w.alarm.Set(WakeEvery)
+	w.running.Go(func() {
+		for {
+			w.alarm.Wait()
+			w.wake()
+			if w.quit.Load() {
+				return
+			}
+		}
+	})
+	return w
+}
+
+func newDelayWatch(now func() int64) *DelayWatch {
+	w := &DelayWatch{
+		now: now, alarm: alarm.New(), threads: openThreadWaits(), processors: min(runtime.GOMAXPROCS(0), runtime.NumCPU()),
+		cycles: [1]metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}},
+	}
+	metrics.Read(w.cycles[:])
+	w.threads.sinceLastCall()
+	w.wokeAt, w.ran = now(), cpuTime()
+	return w
+}
+
+// Stop ends the watch at its next wake-up, and returns what it has seen.
+func (w *DelayWatch) Stop() *Delays {
+	w.quit.Store(true)
+	w.running.Wait()
+	w.alarm.Close()
+	w.threads.close()
+	return &w.seen
+}
+
+// wake notes a wake-up and sets the alarm for the next. Each is due WakeEvery after the one before, so a delay that strikes
+// while the watch is awake is seen too.
+func (w *DelayWatch) wake() {
+	due, ranBefore := w.wokeAt+int64(WakeEvery), w.ran
+	w.wokeAt = w.now()
+	w.alarm.Set(WakeEvery)
+	w.seen.Wakeups++
+	late := time.Duration(w.wokeAt - due)
+	w.ran = cpuTime()
+	if late < MinDelay && w.seen.Wakeups%wakeupsPerSample != 0 {
+		return
+	}
+	waited := w.threads.sinceLastCall()
+	if late >= MinDelay {
+		w.seen.add(due, w.wokeAt, causeOf(late, w.ran-ranBefore, waited+w.carried, w.processors))
+	}
+	w.carried = 0
+	if w.now()-w.wokeAt >= int64(MinDelay) { // held up just now, which only the next wake-up shows
+		w.carried = waited
+	}
+	w.noteCollection()
+}
+
+// noteCollection puts a recent delay of a busy process down to the collector, if a cycle has ended since the previous call.
+func (w *DelayWatch) noteCollection() {
+	before := w.cycles[0].Value.Uint64()
+	metrics.Read(w.cycles[:])
+	if last := w.seen.lastSince(w.sampledAt); last != nil && last.Cause == Busy && w.cycles[0].Value.Uint64() > before {
+		last.Cause = Collecting
+	}
+	w.sampledAt = w.wokeAt
+}

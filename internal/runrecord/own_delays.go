@@ -1,0 +1,99 @@
+package runrecord
+
+import (
+	"fmt"
+	"time"
+
+	"felix/internal/display"
+)
+
+// OwnDelays holds the delays that the processes of the bench have measured in themselves, and their part in the latencies.
+type OwnDelays struct {
+	Processes []ProcessDelays `json:"processes"`
+	// Shared says that the broker ran in the process of the clients, so that the delays may be of either.
+	Shared bool `json:"shared,omitempty"`
+	// EndToEnd and AckRTT have the percentiles of these latencies, in ascending order. They are missing if no delay counts,
+	// and if the latencies are queueing delays.
+	EndToEnd []OwnShare `json:"end_to_end,omitempty"`
+	AckRTT   []OwnShare `json:"ack_rtt,omitempty"`
+}
+
+// ProcessDelays tells how often a process woke up at least 2 ms late, during the measurement and the drain.
+type ProcessDelays struct {
+	Name    string `json:"name"`
+	Wakeups int64  `json:"wakeups"`
+	Count   int64  `json:"count"`
+	// NsByCause is the length of all delays, by "collector", "busy", "waiting" and "stopped".
+	NsByCause map[string]int64 `json:"ns_by_cause,omitempty"`
+	// WaitsCount says that waits for a CPU count as delays of the bench, because they cannot be put down to the server.
+	WaitsCount bool       `json:"waits_count,omitempty"`
+	Longest    []OwnDelay `json:"longest,omitempty"` // ten at most, in chronological order; OwnDelaysFile has thousands
+}
+
+// OwnDelaysFile holds the OwnDelay values of each process, by its name. It is stored only if the record lacks some.
+const OwnDelaysFile = "delays.json"
+
+// OwnDelay is a period in which a process of the bench was late.
+type OwnDelay struct {
+	AtNs  int64  `json:"at_ns"` // since the end of the warm-up
+	Ns    int64  `json:"ns"`
+	Cause string `json:"cause"`
+}
+
+// OwnShare tells how much of a percentile the delays of the bench could explain.
+type OwnShare struct {
+	Percentile float64 `json:"percentile"` // 100 for the maximum
+	Ns         int64   `json:"ns"`         // as measured
+	OwnNs      int64   `json:"own_ns"`     // how much lower it is without the messages that the delays may have held up
+}
+
+// A percentile is obscured if the bench could explain one part in GoodPart of it, and at least minOwn. Any hiccup of the
+// machine moves the maximum, so that takes more.
+const (
+	GoodPart    = 3
+	minOwn      = 2 * time.Millisecond
+	minOwnOfMax = 30 * time.Millisecond
+
+	maxPercentile = 100
+)
+
+// Obscured reports whether the bench's share is so large that the percentile says little of the server.
+func (s OwnShare) Obscured() bool {
+	least := minOwn
+	if s.Percentile == maxPercentile {
+		least = minOwnOfMax
+	}
+	return s.OwnNs >= int64(least) && GoodPart*s.OwnNs >= s.Ns
+}
+
+// Label returns "p99" or "max".
+func (s OwnShare) Label() string {
+	if s.Percentile == maxPercentile {
+		return "max"
+	}
+	return fmt.Sprintf("p%g", s.Percentile)
+}
+
+func (s OwnShare) String() string {
+	return fmt.Sprintf("delays in the bench's process could explain %s of the %s of %s",
+		display.Duration(s.OwnNs), s.Label(), display.Duration(s.Ns))
+}
+
+// LowestObscured returns the lowest percentile that is obscured, with a label such as "p99". It turns to the acks, as
+// "ack p99", only if the deliveries have none. The label is "" if there is none at all. d may be nil.
+func (d *OwnDelays) LowestObscured() (label string, share OwnShare) {
+	if d == nil {
+		return "", share
+	}
+	for _, s := range d.EndToEnd {
+		if s.Obscured() {
+			return s.Label(), s
+		}
+	}
+	for _, s := range d.AckRTT {
+		if s.Obscured() {
+			return "ack " + s.Label(), s
+		}
+	}
+	return "", share
+}

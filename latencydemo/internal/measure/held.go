@@ -1,0 +1,94 @@
+package measure
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"felix/latencydemo/internal/measure/hist"
+)
+
+// Held describes the messages that a delay of the bench may have held up. Times are in ns.
+type Held struct {
+	From, To   int64  // when they arrived
+	Count      uint64 // how many they are, at most
+	MinExtra   int64  // they took at least this much longer than the fastest message of the run
+	MaxLatency int64  // and at most this long
+}
+
+// Unheld compares the latencies of a run with those that remain without the Held messages. Which messages those were is
+// unknown, so it takes the slowest that fit the description.
+type Unheld struct{ all, rest latencyBins }
+
+// WithoutHeld returns the Unheld of the end-to-end latencies.
+func (m *Merged) WithoutHeld(held []Held) Unheld {
+	t := &m.timeline
+	timed := 0 // the intervals before Receiver.EndLatencies
+	for n := uint64(0); timed < len(t.latencies) && n < uint64(m.EndToEnd.N()); timed++ {
+		n += t.latencies[timed].sampleCount()
+	}
+	return withoutHeld(t.latencies[:timed], held, func(at int64) int { return t.indexOf(at / intervalNs) })
+}
+
+// WithoutHeldAtAnyTime returns the Unheld of latencies whose times are unknown.
+func WithoutHeldAtAnyTime(h *hist.Histogram, held []Held) Unheld {
+	bins := latencyBins{}
+	for ns, n := range h.All() {
+		bins[binOf(ns)] += uint64(n)
+	}
+	return withoutHeld([]latencyBins{bins}, held, func(int64) int { return 0 })
+}
+
+func withoutHeld(intervals []latencyBins, held []Held, indexAt func(int64) int) Unheld {
+	all := latencyBins{}
+	for _, bins := range intervals {
+		for bin, n := range bins {
+			all[bin] += n
+		}
+	}
+	type place struct{ interval, bin int }
+	rest, fastest, taken := maps.Clone(all), all.valueAt(0), map[place]uint64{}
+	var places []place
+	for _, h := range held {
+		places = places[:0]
+		above, upTo := binOf(fastest+h.MinExtra), binOf(h.MaxLatency)
+		for i := max(0, indexAt(h.From)); i <= min(len(intervals)-1, indexAt(h.To)); i++ {
+			for bin := range intervals[i] {
+				if above < bin && bin <= upTo {
+					places = append(places, place{i, bin})
+				}
+			}
+		}
+		slices.SortFunc(places, func(a, b place) int { return cmp.Or(b.bin-a.bin, a.interval-b.interval) })
+		for _, p := range places {
+			if n := min(h.Count, intervals[p.interval][p.bin]-taken[p]); n > 0 {
+				taken[p] += n
+				rest[p.bin] -= n
+				h.Count -= n
+			}
+		}
+	}
+	return Unheld{all: all, rest: rest}
+}
+
+// ShareOf returns the fraction by which the p/1000 quantile is lower without the held messages.
+func (u Unheld) ShareOf(p int64) float64 {
+	with, without := u.all.valueAt(p), u.rest.valueAt(p)
+	if without >= with {
+		return 0
+	}
+	return float64(with-without) / float64(with)
+}
+
+// valueAt is perMille for any number of samples: 0 gives the minimum and 1000 the maximum. It returns 0 without samples.
+func (b latencyBins) valueAt(p int64) int64 {
+	const scale = 1000
+	rank := max(1, (b.sampleCount()*uint64(p)+scale-1)/scale)
+	var seen uint64
+	for bin := range binCount {
+		if seen += b[bin]; seen >= rank {
+			return binValue(bin)
+		}
+	}
+	return 0
+}

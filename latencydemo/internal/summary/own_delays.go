@@ -1,0 +1,18 @@
+package summary
+
+import (
+	"fmt"
+
+	"felix/internal/display"
+	"felix/internal/runrecord"
+)
+
+// withOwnDelays adds to the text of the first line the percentile that the bench's own delays could explain, if there is one.
+// It is so short that the line need not be wrapped.
+func withOwnDelays(text string, own *runrecord.OwnDelays) string {
+	label, share := own.LowestObscured()
+	if label == "" {
+		return text
+	}
+	return fmt.Sprintf("%s; %s of %s may be the bench's", text, display.Duration(share.OwnNs), label)
+}

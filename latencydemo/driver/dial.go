@@ -27,6 +27,11 @@ func (s *Server) Dial(ctx context.Context) (net.Conn, error) {
 	if err != nil || s.TLS == nil {
 		return conn, err
 	}
+	return s.Secure(ctx, conn)
+}
+
+// Secure begins TLS on a connection to s.Addr, for a driver that cannot use Dial. It closes conn if that fails.
+func (s *Server) Secure(ctx context.Context, conn net.Conn) (net.Conn, error) {
 	conf := s.TLS
 	if conf.ServerName == "" {
 		conf = conf.Clone()

@@ -9,11 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eclipse/paho.golang/paho"
-
 	"felix/internal/runrecord"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
+	"felix/latencydemo/systems/internal/socket"
 )
 
 // Topics on which mosquitto publishes facts about itself, as retained messages. They are no part of MQTT.
@@ -25,44 +24,42 @@ const (
 
 // inspection is a connection for questions to the server.
 type inspection struct {
-	client
-	limits   paho.ConnackProperties // what the server announced in CONNACK
-	messages chan *paho.Publish
+	*conn
+	messages chan *message
+	ended    chan struct{}
 	patience time.Duration // how long a retained message may take after its SUBACK
 }
 
+type message struct{ topic, payload string }
+
 func dialInspection(ctx context.Context, t *driver.Trial, s *driver.Server) (*inspection, error) {
-	in := &inspection{messages: make(chan *paho.Publish, 64), patience: clients.ServerTimeout}
+	in := &inspection{messages: make(chan *message, 64), ended: make(chan struct{}), patience: clients.ServerTimeout}
 	if t.UsersServer { // it may never send one; Nagle's algorithm can delay one by a delayed ACK and a round trip
 		in.patience = time.Second
 	}
-	onMessage := func(topic string, payload []byte) {
+	onMessage := func(topic, payload []byte) {
 		select {
-		case in.messages <- &paho.Publish{Topic: topic, Payload: payload}:
+		case in.messages <- &message{string(topic), string(payload)}:
 		default: // nobody waits for a message
 		}
 	}
 	var err error
-	if in.client, err = dial(ctx, t, s, connHooks{onMessage, func(error) {}}); err == nil {
-		_, _, in.limits = in.describe()
-	}
+	in.conn, err = dial(ctx, t, s, connHooks{onMessage: onMessage, onEnd: func(error) { close(in.ended) }})
 	return in, err
 }
 
-func (in *inspection) close() { _ = in.disconnect() } // every answer has arrived
-
 // next waits for a message on topic. If none arrives within the given time, it returns driver.ErrUnknown.
-func (in *inspection) next(ctx context.Context, topic string, within time.Duration) (*paho.Publish, error) {
+func (in *inspection) next(ctx context.Context, topic string, within time.Duration) (*message, error) {
 	timeout := time.After(within)
 	for {
 		select {
 		case m := <-in.messages:
-			if m.Topic == topic {
+			if m.topic == topic {
 				return m, nil
 			}
 		case <-timeout:
 			return nil, fmt.Errorf("%w: no message on %s within %v", driver.ErrUnknown, topic, within)
-		case <-in.Done():
+		case <-in.ended:
 			return nil, fmt.Errorf("%w: it closed the connection that subscribed to %s", driver.ErrUnknown, topic)
 		case <-ctx.Done():
 			return nil, ctx.Err()
@@ -83,7 +80,7 @@ func (in *inspection) retained(ctx context.Context, topic string) (string, error
 	if err != nil {
 		return "", err
 	}
-	return string(m.Payload), nil
+	return m.payload, nil
 }
 
 // Inspect implements driver.Inspector. It reads the limits in CONNACK and mosquitto's version. On the user's server it also
@@ -99,11 +96,13 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	if err != nil {
 		return facts, err
 	}
-	defer in.close()
-	protocol, library, _ := in.describe()
-	facts.Client = driver.ModuleVersion(library)
-	facts.Set = map[string]string{runrecord.ProtocolKey: protocol, "receive_maximum": strconv.Itoa(sendQuota(&in.limits))}
-	if protocol == protocol311 { // neither side can tell the other its limit
+	defer in.Close()
+	facts.Client = socket.ClientName(in.version.codec(), "logging in and subscribing")
+	facts.Set = map[string]string{runrecord.ProtocolKey: string(in.version), "receive_maximum": strconv.Itoa(in.limits.sendQuota())}
+	if seconds := in.limits.keepAlive; seconds != nil {
+		facts.Set["server_keep_alive"] = fmt.Sprintf("%ds", *seconds)
+	}
+	if in.version == version311 { // neither side can tell the other its limit
 		facts.Set["receive_maximum"], facts.Set[setMaxInflight] = "", ""
 	}
 	if err := in.checkLimits(t, s.Streams); err != nil {
@@ -127,12 +126,12 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 
 // checkLimits returns an error if the limits in CONNACK rule the trial out.
 func (in *inspection) checkLimits(t *driver.Trial, topics []string) error {
-	if most := in.limits.MaximumQoS; most != nil && *most < qos(t) {
+	if most := in.limits.qos; most != nil && *most < qos(t) {
 		return &lowQoSError{granted: *most, wanted: qos(t)}
 	}
 	// The smallest header of a PUBLISH: type, remaining length, length of the topic, length of the properties.
 	packet := 1 + 1 + 2 + 1 + len(topics[0]) + t.Case.LargestMessage()
-	if most := in.limits.MaximumPacketSize; most != nil && packet > int(*most) {
+	if most := in.limits.packetSize; most != nil && packet > int(*most) {
 		return &driver.HintError{
 			Err:  fmt.Errorf("the server takes packets of at most %d bytes, and a message needs %d or more", *most, packet),
 			Hint: "choose a smaller --payload, or raise the server's limit",
@@ -150,7 +149,7 @@ func checkTopics(ctx context.Context, t *driver.Trial, s *driver.Server) error {
 		if err != nil {
 			return err
 		}
-		defer in.close()
+		defer in.Close()
 		for _, topic := range shares[i] {
 			if err := in.checkTopic(ctx, topic, qos(t)); err != nil {
 				return err
@@ -166,26 +165,13 @@ func (in *inspection) checkTopic(ctx context.Context, topic string, qos byte) er
 	if err := in.subscribeTo(ctx, topic, qos, skipRetained); err != nil {
 		return err
 	}
-	if most := in.limits.MaximumQoS; most == nil || *most > 0 {
+	if most := in.limits.qos; most == nil || *most > 0 {
 		qos = 1 // so that the server answers
 	}
-	wait, err := in.publish(ctx, topic, qos, func() [][]byte { return [][]byte{nil} })
-	if err != nil {
-		return err
+	if err := in.probe(ctx, topic, qos); err != nil {
+		return fmt.Errorf("topic %s: %w", topic, err)
 	}
-	answered := make(chan error, 1)
-	go func() { answered <- wait() }() // ends with the connection at the latest
-	select {
-	case err := <-answered:
-		if err != nil {
-			return fmt.Errorf("topic %s: %w", topic, err)
-		}
-	case <-time.After(clients.ServerTimeout):
-		return fmt.Errorf("topic %s: no ack within %v", topic, clients.ServerTimeout)
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	_, err = in.next(ctx, topic, clients.ConnectTimeout)
+	_, err := in.next(ctx, topic, clients.ConnectTimeout)
 	if errors.Is(err, driver.ErrUnknown) {
 		return &driver.HintError{
 			Err:  fmt.Errorf("topic %s: the server took a subscription and a message, but delivered nothing in %v", topic, clients.ConnectTimeout),
@@ -193,6 +179,21 @@ func (in *inspection) checkTopic(ctx context.Context, topic string, qos byte) er
 		}
 	}
 	return err
+}
+
+// probe publishes an empty message, and waits for its outcome.
+func (in *inspection) probe(ctx context.Context, topic string, qos byte) error {
+	in.Lock()
+	defer in.Unlock()
+	in.qos = qos
+	ack, err := in.AddBatch(ctx, topic, [][]byte{nil}, driver.AcksPerMessage)
+	if err != nil {
+		return err
+	}
+	if err := in.AwaitAnswer(ctx, func() bool { return !ack.At().IsZero() }); err != nil {
+		return fmt.Errorf("no ack: %w", err)
+	}
+	return ack.Wait(ctx)
 }
 
 const aclHint = "allow the user to read and write the topic, or name another topic with --stream"
@@ -215,7 +216,7 @@ func (system) Dropped(ctx context.Context, t *driver.Trial, s *driver.Server) (u
 	if err != nil {
 		return 0, err
 	}
-	defer in.close()
+	defer in.Close()
 	if _, err := in.retained(ctx, sysUptime); err != nil {
 		return 0, err
 	}

@@ -9,7 +9,7 @@ import (
 	"os/user"
 	"slices"
 	"strconv"
-	"sync"
+	"time"
 
 	"github.com/eclipse/paho.golang/packets"
 
@@ -17,6 +17,7 @@ import (
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
+	"felix/latencydemo/systems/internal/socket"
 )
 
 func init() { driver.Register("mqtt", system{}) }
@@ -37,10 +38,11 @@ func (system) Describe() driver.Traits {
 	}
 }
 
-// Names of settings. All but the first two are also keys of mosquitto's configuration file.
+// Names of settings. All but the first three are also keys of mosquitto's configuration file.
 const (
 	setVersion     = "version"
 	setQoS         = "qos"
+	setKeepAlive   = "keep_alive"
 	setMaxQueued   = "max_queued_messages"
 	setMaxInflight = "max_inflight_messages"
 	setNoDelay     = "set_tcp_nodelay"
@@ -72,7 +74,7 @@ func (system) Settings() []driver.Setting {
 		},
 		{
 			Name:     setMaxInflight,
-			Help:     "messages to a subscriber that wait for its acks; 0 = as many as fit into its buffer",
+			Help:     "messages to a subscriber that wait for its acks; 0 = as many as make up to 8 MiB",
 			Default:  "20",
 			Lossless: "0",
 			ByClient: true, // see receiveMaximum
@@ -84,6 +86,13 @@ func (system) Settings() []driver.Setting {
 			Lossless: "true",
 			Values:   []string{"true", "false"},
 		},
+		{
+			Name:     setKeepAlive,
+			Help:     "the Keep Alive that clients announce; an idle one pings after half of it",
+			Default:  "60s",
+			ByClient: true,
+		},
+		clients.PingTimeout,
 	}
 }
 
@@ -114,8 +123,14 @@ func (system) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	if _, err := strconv.ParseUint(t.Set[setMaxInflight], 10, 16); err != nil {
 		return p, fmt.Errorf("%s=%s: want 0 to %d", setMaxInflight, t.Set[setMaxInflight], math.MaxUint16)
 	}
+	if _, err := keepAlive(t); err != nil {
+		return p, err
+	}
+	if _, err := t.Timeout(clients.PingTimeout.Name); err != nil {
+		return p, err
+	}
 	if t.Case.Members() > 1 {
-		if t.Set[setVersion] == "3.1.1" || t.Set[runrecord.ProtocolKey] == protocol311 {
+		if versionOf(t) == version311 {
 			return p, errors.New("--group-size needs the shared subscriptions of MQTT 5, which 3.1.1 does not have")
 		}
 		p.Order = driver.OrderNone // section 4.6 orders only the messages of subscriptions that are not shared
@@ -133,19 +148,51 @@ func (system) MaxBacklog(t *driver.Trial) int64 {
 }
 
 // receiveMaximum returns the Receive Maximum that the clients send in CONNECT: the number of messages that the server may
-// send ahead of their acks. Paho makes its queue of received messages that long, for QoS 0 too, and stops reading when the
-// queue is full. So the value also bounds the benchmark's memory.
+// send ahead of their acks.
 //
 // mosquitto takes it in place of max_inflight_messages. Without it, max_inflight_messages 0 would leave every message in
 // flight, and max_queued_messages would never apply.
-//
-// MQTT 3.1.1 has no Receive Maximum. There the value limits the messages that a publisher's connection sends ahead.
 func receiveMaximum(t *driver.Trial) uint16 {
 	if n, err := strconv.ParseUint(t.Set[setMaxInflight], 10, 16); err == nil && n > 0 {
 		return uint16(n)
 	}
-	const overhead = 256 // bytes of Paho's structures for a message
+	const overhead = 256 // bytes allowed for the topic and the server's note of a message
 	return uint16(min(max(1, t.InboxBytes()/(t.Case.MessageBytes()+overhead)), math.MaxUint16))
+}
+
+// sendQuota311 returns how many messages a publisher's connection sends ahead in MQTT 3.1.1, where the server cannot tell its limit.
+func sendQuota311(t *driver.Trial) int {
+	// mosquitto does not take more messages with QoS 2 than its own max_inflight_messages.
+	const mosquittoDefault = 20
+	if t.UsersServer && qos(t) == 2 && t.Case.SystemSet[setMaxInflight] == "" {
+		return mosquittoDefault
+	}
+	own := *t
+	if t.UsersServer || qos(t) < 2 { // or else the limit of our mosquitto holds, which follows from the subscribers
+		own.Case.SubConns = t.Case.PubConns
+	}
+	return min(int(receiveMaximum(&own)), maxInFlight)
+}
+
+// Windows implements driver.Windowed. In MQTT 5 the window of the publishers is the server's, and in 3.1.1 that of the subscribers.
+func (system) Windows(t *driver.Trial) []driver.ClientWindow {
+	switch c := &t.Case; {
+	case qos(t) == 0:
+		return nil
+	case versionOf(t) == version311:
+		return []driver.ClientWindow{{Setting: setMaxInflight, Messages: int64(sendQuota311(t)), Count: min(c.PubConns, c.Publishers)}}
+	default:
+		return []driver.ClientWindow{{Setting: setMaxInflight, Receiving: true, Messages: int64(receiveMaximum(t)), Count: c.Subscribers()}}
+	}
+}
+
+// keepAlive returns the Keep Alive of CONNECT, in seconds.
+func keepAlive(t *driver.Trial) (uint16, error) {
+	timeout, err := t.Timeout(setKeepAlive)
+	if err != nil || timeout.After%time.Second != 0 {
+		return 0, fmt.Errorf("%s=%s: want whole seconds from 1s to 1h", setKeepAlive, t.Set[setKeepAlive])
+	}
+	return uint16(timeout.After / time.Second), nil
 }
 
 func (system) Serve(t *driver.Trial, at driver.Listen) driver.Command {
@@ -185,130 +232,19 @@ func mosquittoConfig(t *driver.Trial, at driver.Listen) string {
 }
 
 func (system) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Publishers, error) {
-	p := &publishers{topics: s.Streams, qos: qos(t), Failure: driver.NewFailure()}
-	ignoreMessage := func(string, []byte) {} // publishers subscribe to nothing
-	onDisconnect := func(err error) {
-		// Publishes and acks report a broken connection, but not the reason in a DISCONNECT packet.
-		if _, hasReason := errors.AsType[*refusalError](err); hasReason {
-			p.Fail(err)
-		}
-	}
-	own := *t
-	own.Case.SubConns = t.Case.PubConns // Paho allocates a queue for each connection, whose size follows from their number
-	var err error
-	p.conns, err = clients.DialAll(ctx, t.Case.PubConns, func() (client, error) {
-		return dial(ctx, &own, s, connHooks{ignoreMessage, onDisconnect})
+	return socket.DialPublishers(ctx, t, s, func(failure *driver.Failure) (socket.Client, error) {
+		return dial(ctx, t, s, connHooks{
+			onRefusal: func(err error) {
+				if refusal, ok := errors.AsType[*refusalError](err); ok && refusal.code == packets.PubackNotAuthorized {
+					failure.Fail(err) // every later publish would be refused too
+				}
+			},
+			onEnd: func(err error) {
+				// Publishes and acks count a broken connection, but not by the reason in a DISCONNECT packet.
+				if _, hasReason := errors.AsType[*refusalError](err); hasReason {
+					failure.Fail(err)
+				}
+			},
+		})
 	})
-	if err != nil {
-		return nil, errors.Join(err, p.Close(ctx))
-	}
-	return p, nil
 }
-
-// publishers spreads the publishers of one process over its connections, round-robin.
-type publishers struct {
-	*driver.Failure
-	topics     []string // by stream
-	qos        byte
-	conns      []client
-	ackWaiters sync.WaitGroup // one goroutine per unacknowledged batch
-}
-
-func (p *publishers) Publisher(i int) driver.Publisher {
-	return &publisher{publishers: p, conn: p.conns[i%len(p.conns)]}
-}
-
-// Flush waits for all outstanding acks. With QoS 0 it returns immediately, because PublishFunc writes synchronously.
-func (p *publishers) Flush(ctx context.Context) error {
-	done := make(chan struct{})
-	go func() {
-		p.ackWaiters.Wait()
-		close(done)
-	}()
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (p *publishers) Close(ctx context.Context) error {
-	err := p.Flush(ctx)
-	for _, c := range p.conns {
-		err = errors.Join(err, c.disconnect())
-	}
-	return err
-}
-
-type publisher struct {
-	*publishers
-	conn     client
-	payloads driver.Batch
-}
-
-// PublishFunc sends each payload as a separate PUBLISH packet, and collects the acks in a background goroutine.
-func (p *publisher) PublishFunc(
-	ctx context.Context, stream int, sizes []int, fill func([][]byte), _ workload.Acks,
-) (driver.Ack, error) {
-	wait, err := p.conn.publish(ctx, p.topics[stream], p.qos, func() [][]byte { return p.payloads.Make(sizes, fill) })
-	if err != nil {
-		return nil, err
-	}
-	if p.qos == 0 {
-		return driver.Accepted, nil
-	}
-	answer := driver.NewAnswer(1)
-	p.ackWaiters.Go(func() {
-		err := wait()
-		if refusal, ok := errors.AsType[*refusalError](err); ok && refusal.code == packets.PubackNotAuthorized {
-			p.Fail(err)
-		}
-		answer.Resolve(err)
-	})
-	return answer, nil
-}
-
-func (system) Subscribers(_ context.Context, t *driver.Trial, s *driver.Server) (driver.Subscribers, error) {
-	return &subscribers{trial: t, server: s}, nil
-}
-
-type subscribers struct {
-	trial  *driver.Trial
-	server *driver.Server
-
-	mu    sync.Mutex
-	conns []client // one for each subscription
-}
-
-// Subscribe opens a connection for the new subscription. Close closes it.
-func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.Subscription, error) {
-	inbox := driver.NewInbox()
-	onDisconnect := func(err error) { inbox.End(fmt.Errorf("the subscriber lost its connection: %w", err)) }
-	onMessage := func(_ string, payload []byte) { inbox.Put(payload) }
-	c, err := dial(ctx, subs.trial, subs.server, connHooks{onMessage, onDisconnect})
-	if err != nil {
-		return nil, err
-	}
-	subs.mu.Lock()
-	subs.conns = append(subs.conns, c)
-	subs.mu.Unlock()
-	filter := subs.server.Streams[stream]
-	if load := &subs.trial.Case; load.Members() > 1 {
-		filter = "$share/" + clients.GroupName(stream, load.GroupOf(i)) + "/" + filter
-	}
-	err = c.subscribeTo(ctx, filter, qos(subs.trial), skipRetained)
-	return subscription{inbox}, err
-}
-
-func (subs *subscribers) Close(context.Context) error {
-	var errs []error
-	for _, c := range subs.conns {
-		errs = append(errs, c.disconnect())
-	}
-	return errors.Join(errs...)
-}
-
-type subscription struct{ *driver.Inbox }
-
-func (subscription) Dropped() uint64 { return 0 } // only the server drops

@@ -19,7 +19,11 @@ import (
 
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
+	"felix/latencydemo/systems/internal/socket"
 )
+
+// library is the module of the client library.
+const library = "github.com/nats-io/nats.go"
 
 // ownPrefix begins the name of every stream and subject that a trial makes up.
 const ownPrefix = "latencydemo-"
@@ -72,6 +76,7 @@ func (core) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (fac
 	if err != nil {
 		return facts, err
 	}
+	facts.Client = socket.ClientName(library, "questions")
 	if stream, subject := storingStream(ctx, t, s); stream != "" {
 		stored := fmt.Sprintf("the JetStream stream %s stores what is published to %s", stream, subject)
 		if !s.StreamsNamed {
@@ -110,7 +115,7 @@ func storingStream(ctx context.Context, t *driver.Trial, s *driver.Server) (stre
 // every client, and its other limits only on its monitoring page. The page is nil unless the user gave its address.
 func serverFacts(ctx context.Context, t *driver.Trial, s *driver.Server, conn *nats.Conn) (driver.Facts, *varz, error) {
 	facts := driver.Facts{
-		Client: driver.ModuleVersion("github.com/nats-io/nats.go"),
+		Client: driver.ModuleVersion(library),
 		Set:    map[string]string{"max_payload": formatSize(conn.MaxPayload())},
 
 		Clustered: conn.ConnectedClusterName() != "",

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -14,6 +13,7 @@ import (
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
+	"felix/latencydemo/systems/internal/socket"
 )
 
 func init() { driver.Register("nats", core{}) }
@@ -59,11 +59,14 @@ func (core) Settings() []driver.Setting {
 func (core) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	p := runrecord.Promise{Ack: runrecord.AckNone, SlowReader: runrecord.SlowThrottles, Batch: t.Batch()}
 	if t.Case.Policy == workload.PolicyProduction {
-		// The client library drops messages before the server notices a slow subscriber.
+		// The client drops messages as nats.go does, before the server notices a slow subscriber.
 		p.SlowReader = runrecord.SlowDrops
 	} else {
 		// With the option no_fast_producer_stall, the server drops messages instead. It does not report that option.
 		p.SlowReaderAssumed = t.UsersServer
+	}
+	if _, err := t.Timeout(clients.PingTimeout.Name); err != nil {
+		return p, err
 	}
 	if t.Case.Acks == workload.AcksNone {
 		return p, nil
@@ -114,99 +117,16 @@ func serverCommand(t *driver.Trial, at driver.Listen, extraConfig string) driver
 }
 
 func (core) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Publishers, error) {
-	failure := driver.NewFailure()
-	conns, err := dialPublishers(ctx, t, s, failure)
-	return publishers{Failure: failure, conns: conns, subjects: s.Streams}, err
-}
-
-// publishers spreads the publishers of one process over its connections, round-robin.
-type publishers struct {
-	*driver.Failure
-	conns    []*nats.Conn
-	subjects []string // by stream
-}
-
-func (p publishers) Publisher(i int) driver.Publisher {
-	return &publisher{conn: p.conns[i%len(p.conns)], subjects: p.subjects}
-}
-
-func (p publishers) Flush(ctx context.Context) error {
-	for _, c := range p.conns {
-		if err := flush(ctx, c); err != nil {
-			return err
+	return socket.DialPublishers(ctx, t, s, func(failure *driver.Failure) (socket.Client, error) {
+		c := &coreConn{
+			onMessage: func(int, []byte, []byte) {}, // publishers subscribe to nothing
+			onEnd: func(err error) {
+				if !isDenial(err) {
+					err = fmt.Errorf("the connection to the server ended: %w", err)
+				}
+				failure.Fail(err)
+			},
 		}
-	}
-	return nil
-}
-
-func (p publishers) Close(ctx context.Context) error {
-	defer closeAll(p.conns)
-	if p.Err() != nil {
-		return nil // the trial has reported the failure
-	}
-	return p.Flush(ctx)
-}
-
-// publisher numbers its batches, so that one flush can acknowledge all that were sent before it.
-// Only one goroutine may use a publisher and its acks.
-type publisher struct {
-	conn     *nats.Conn
-	subjects []string // by stream
-	payloads driver.Batch
-
-	sent        int       // number of batches sent
-	confirmed   int       // number of batches that the server is known to have read
-	confirmedAt time.Time // when the latest flush completed
-}
-
-// PublishFunc hands each payload to the client library, which buffers it. The flush that emulates
-// the ack is left to flushAck.Wait.
-func (p *publisher) PublishFunc(
-	_ context.Context, stream int, sizes []int, fill func([][]byte), acks workload.Acks,
-) (driver.Ack, error) {
-	for _, payload := range p.payloads.Make(sizes, fill) {
-		if err := p.conn.Publish(p.subjects[stream], payload); err != nil {
-			return nil, err
-		}
-	}
-	if acks == workload.AcksNone {
-		return driver.Accepted, nil
-	}
-	p.sent++
-	return flushAck{publisher: p, batch: p.sent}, nil
-}
-
-// flushAck is the emulated ack of a batch.
-type flushAck struct {
-	publisher *publisher
-	batch     int // 1-based number of the batch
-}
-
-// At returns the time of the latest flush, or the zero time if no flush has covered the batch yet.
-func (a flushAck) At() time.Time {
-	if a.publisher.confirmed < a.batch {
-		return time.Time{}
-	}
-	return a.publisher.confirmedAt
-}
-
-// Wait flushes the connection, unless an earlier flush has covered the batch. The flush confirms all
-// of the publisher's batches so far.
-func (a flushAck) Wait(context.Context) error {
-	p := a.publisher
-	if p.confirmed >= a.batch {
-		return nil
-	}
-	sent := p.sent // read before the flush, which may not cover later batches
-	// Unlike flush, this makes no context for each message of a closed loop.
-	if err := p.conn.FlushTimeout(clients.ServerTimeout); err != nil {
-		return err
-	}
-	answeredAt := time.Now()
-	if err := lastError(p.conn); err != nil { // the server answers the PING even if it has refused the message
-		return err
-	}
-	p.confirmed = sent
-	p.confirmedAt = answeredAt
-	return nil
+		return c, c.dial(ctx, t, s)
+	})
 }

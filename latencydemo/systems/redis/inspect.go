@@ -11,13 +11,14 @@ import (
 
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
+	"felix/latencydemo/systems/internal/socket"
 )
 
 // Inspect implements driver.Inspector. It asks for the version and the limit of a subscriber's output buffer, which a
 // server may refuse to tell. On the user's server it also checks that the user may publish and subscribe.
 func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Facts, error) {
-	facts := driver.Facts{Client: driver.ModuleVersion("github.com/redis/go-redis/v9")}
-	c, _, err := dial(ctx, s)
+	facts := driver.Facts{Client: socket.ClientName("github.com/redis/go-redis/v9", "questions")}
+	c, err := dial(ctx, s)
 	if err != nil {
 		return facts, err
 	}

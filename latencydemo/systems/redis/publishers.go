@@ -1,155 +1,117 @@
 package redis
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"fmt"
 
-	"github.com/redis/go-redis/v9"
-
-	"felix/internal/workload"
+	"felix/internal/fifo"
 	"felix/latencydemo/driver"
-	"felix/latencydemo/systems/internal/clients"
+	"felix/latencydemo/systems/internal/socket"
 )
 
-// Redis has two implementations of driver.Publishers. Both spread the publishers of one process
-// over its connections, round-robin.
-//
-//   - A synchronous publisher sends a batch through go-redis and waits for the replies itself. It
-//     needs no background goroutines.
-//   - An asynchronous publisher queues the batch on a asyncConn and returns, so that several
-//     batches can be in flight.
-
-type syncPublishers struct {
-	*driver.Failure
-	channels []string        // by stream
-	clients  []*redis.Client // one per connection
-}
-
-func dialSyncPublishers(ctx context.Context, s *driver.Server, conns int) (driver.Publishers, error) {
-	p := &syncPublishers{channels: s.Streams, Failure: driver.NewFailure()}
-	var err error
-	p.clients, err = clients.DialAll(ctx, conns, func() (*redis.Client, error) {
-		client, _, err := dial(ctx, s)
-		return client, err
-	})
-	if err != nil {
-		return nil, errors.Join(err, p.Close(ctx))
-	}
-	return p, nil
-}
-
-func (p *syncPublishers) Publisher(i int) driver.Publisher {
-	return &syncPublisher{channels: p.channels, client: p.clients[i%len(p.clients)], failure: p.Failure}
-}
-
-// Flush has nothing to wait for, because PublishFunc leaves no batch unanswered.
-func (p *syncPublishers) Flush(context.Context) error { return nil }
-
-func (p *syncPublishers) Close(context.Context) error {
-	var err error
-	for _, client := range p.clients {
-		err = errors.Join(err, client.Close())
-	}
-	return err
-}
-
-type syncPublisher struct {
-	channels []string // by stream
-	client   *redis.Client
-	failure  *driver.Failure
-	payloads driver.Batch
-}
-
-// PublishFunc sends the batch as one go-redis pipeline and waits for all replies.
-func (p *syncPublisher) PublishFunc(
-	ctx context.Context, stream int, sizes []int, fill func([][]byte), _ workload.Acks,
-) (driver.Ack, error) {
-	payloads := p.payloads.Make(sizes, fill)
-	_, err := p.client.Pipelined(ctx, func(pipe redis.Pipeliner) error {
-		for _, payload := range payloads {
-			pipe.Publish(ctx, p.channels[stream], payload)
-		}
-		return nil
-	})
-	if _, replied := errors.AsType[redis.Error](err); replied {
-		err = refusalOf(err, p.failure)
-	} else if err != nil {
-		return nil, err
-	}
-	answer := driver.NewAnswer(1)
-	answer.Resolve(err)
-	return answer, nil
-}
-
-type asyncPublishers struct {
-	*driver.Failure
-	channels []string // by stream
-	conns    []*asyncConn
-}
-
-func dialAsyncPublishers(ctx context.Context, s *driver.Server, conns int) (driver.Publishers, error) {
-	p := &asyncPublishers{channels: s.Streams, Failure: driver.NewFailure()}
-	var err error
-	p.conns, err = clients.DialAll(ctx, conns, func() (*asyncConn, error) {
-		client, conn, err := dial(ctx, s)
+func (pubSub) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Publishers, error) {
+	return socket.DialPublishers(ctx, t, s, func(failure *driver.Failure) (socket.Client, error) {
+		conn, err := connect(ctx, t, s)
 		if err != nil {
 			return nil, err
 		}
-		return startAsyncConn(client, conn, p.Failure, conns), nil
+		c := &publisherConn{Conn: conn, failure: failure}
+		c.Start(c)
+		return c, nil
 	})
-	if err != nil {
-		return nil, errors.Join(err, p.Close(ctx))
-	}
-	return p, nil
 }
 
-func (p *asyncPublishers) Publisher(i int) driver.Publisher {
-	return &asyncPublisher{channels: p.channels, conn: p.conns[i%len(p.conns)]}
+// publisherConn sends commands without waiting for the replies to earlier ones. Only the socket limits how many are under way.
+type publisherConn struct {
+	*socket.Conn
+	failure *driver.Failure // receives a refusal for lack of permission
+
+	// Guarded by the lock of Conn.
+	unanswered fifo.Queue[request]
+	refused    error // a refusal that had no ack to carry it, and so fails the next publish
 }
 
-func (p *asyncPublishers) Flush(ctx context.Context) error {
-	for _, c := range p.conns {
-		if err := c.flush(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
+// request is a batch or a ping that waits for replies.
+type request struct {
+	replies int
+	answer  *driver.Answer // nil if nobody asked for an ack
+	ping    bool
 }
 
-// Close flushes and closes the connections. After an error it no longer waits for replies.
-func (p *asyncPublishers) Close(ctx context.Context) error {
-	err := p.Flush(ctx)
-	for _, c := range p.conns {
-		if err != nil {
-			c.abort(err)
-		}
-		err = errors.Join(err, c.shutDown())
+func (c *publisherConn) AddBatch(_ context.Context, channel string, payloads [][]byte, acks driver.Acks) (driver.Ack, error) {
+	if c.refused != nil {
+		return nil, c.refused
 	}
-	return err
+	for _, payload := range payloads {
+		c.Commit(appendPublish(c.Space(publishOverhead+len(channel)+len(payload)), channel, payload))
+	}
+	if acks == driver.AcksNone {
+		c.unanswered.Push(request{replies: len(payloads)})
+		return driver.Accepted, nil
+	}
+	answer := driver.NewAnswer(len(payloads))
+	c.unanswered.Push(request{replies: len(payloads), answer: answer})
+	return answer, nil
 }
 
-type asyncPublisher struct {
-	channels []string // by stream
-	conn     *asyncConn
+func (c *publisherConn) Ping() {
+	c.Add(pingCommand)
+	c.unanswered.Push(request{replies: 1, ping: true})
 }
 
-// PublishFunc writes the payloads into a free batch of the connection and queues the batch. It
-// blocks while no batch is free.
-func (p *asyncPublisher) PublishFunc(
-	ctx context.Context, stream int, sizes []int, fill func([][]byte), acks workload.Acks,
-) (driver.Ack, error) {
-	b, err := p.conn.freeBatch(ctx)
-	if err != nil {
-		return nil, err
+func (c *publisherConn) Handle(data []byte) (int, error) {
+	var r reply
+	n, err := r.read(data)
+	if n == 0 {
+		return 0, err
 	}
-	b.channel = p.channels[stream]
-	b.payloads = b.buffer.Make(sizes, fill)
-	b.answer = nil
-	ack := driver.Accepted
-	if acks != workload.AcksNone {
-		b.answer = driver.NewAnswer(1)
-		ack = b.answer
+	c.Lock()
+	defer c.Unlock()
+	switch {
+	case c.unanswered.Len() == 0:
+		return 0, cmp.Or(r.err(), socket.Garbled(data))
+	case r.kind == kindInteger, c.unanswered.Front().ping: // even a refused ping is a sign of life
+		c.resolve(nil)
+	case r.kind == kindError:
+		c.resolve(c.refusalOf(r.err()))
+	default: // a PONG must not pass for the ack that the server has left out
+		return 0, socket.Garbled(data)
 	}
-	p.conn.queue <- b // never blocks: the queue has room for all batches
-	return ack, nil
+	return n, nil
+}
+
+// resolve gives the oldest unanswered command its outcome.
+func (c *publisherConn) resolve(outcome error) {
+	oldest := c.unanswered.Front()
+	if oldest.answer != nil {
+		oldest.answer.Resolve(outcome)
+	} else if c.refused == nil {
+		c.refused = outcome
+	}
+	if oldest.replies--; oldest.replies == 0 {
+		c.unanswered.Pop()
+	}
+}
+
+// refusalOf returns the outcome of a message to which the server replied with an error. If a permission is missing, every
+// later publish would be refused too, so it also ends the trial.
+func (c *publisherConn) refusalOf(reply error) error {
+	if isNoPerm(reply) {
+		c.failure.Fail(fmt.Errorf("the server refused a publish: %w", reply))
+	}
+	return &driver.PublishError{Cause: reply.Error(), Refused: true, Err: reply}
+}
+
+func (c *publisherConn) Ended(err error) {
+	for lost := socket.Lost(err); c.unanswered.Len() > 0; {
+		c.resolve(lost)
+	}
+}
+
+func (c *publisherConn) Flush(ctx context.Context) error {
+	c.Lock()
+	defer c.Unlock()
+	err := c.Await(ctx, func() bool { return c.unanswered.Len() == 0 })
+	return cmp.Or(err, c.refused)
 }

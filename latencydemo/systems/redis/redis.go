@@ -47,7 +47,7 @@ func (pubSub) Settings() []driver.Setting {
 		Help:     "bytes that may wait for a subscriber before it is cut off, as HARD or 'HARD SOFT SECONDS'; 0 = no limit",
 		Default:  "32mb 8mb 60",
 		Lossless: "0",
-	}}
+	}, clients.PingTimeout}
 }
 
 // Promise reports that a slow subscriber is cut off, unless its output buffer is unlimited.
@@ -64,6 +64,9 @@ func (pubSub) Promise(t *driver.Trial) (runrecord.Promise, error) {
 		p.SlowReader = runrecord.SlowCatchUp
 	}
 	p.SlowReaderAssumed = t.Assumed(setOutputBuffer)
+	if _, err := t.Timeout(clients.PingTimeout.Name); err != nil {
+		return p, err
+	}
 	return p, clients.CheckSubConns(t)
 }
 
@@ -171,34 +174,19 @@ func (l bufferLimit) String() string {
 	return fmt.Sprintf("%s %s %d", size(l.hard), size(l.soft), l.seconds)
 }
 
-// dial connects to s and pings it. It returns the client and the client's underlying connection.
-func dial(ctx context.Context, s *driver.Server) (*redis.Client, net.Conn, error) {
-	// go-redis does not expose its connections, so the dialer remembers the first one, which the
-	// ping below opens. Later dials open one connection per subscription.
-	var first net.Conn
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		conn, err := s.Dial(ctx)
-		if first == nil {
-			first = conn
-		}
-		return conn, err
-	}
-	password := s.Password
-	if s.User != "" && password == "" {
-		password = "nopass" // such a user takes any password; without one, go-redis would stay the default user
-	}
+// dial connects go-redis to s, for the questions before a trial.
+func dial(ctx context.Context, s *driver.Server) (*redis.Client, error) {
 	c := redis.NewClient(&redis.Options{
-		Dialer:           dial,
-		Addr:             s.Addr,
-		Username:         s.User,
-		Password:         password,
-		Protocol:         2,
-		DisableIdentity:  true,
-		PoolSize:         1,
-		PipelinePoolSize: -1,                                   // otherwise pipelines open up to ten more connections
-		DialTimeout:      clients.ConnectTimeout - time.Second, // ends first, so that the error of the dial is the one reported
-		DialerRetries:    1,
-		MaxRetries:       -1, // never retry: a repeated publish would be a duplicate
+		Dialer:          func(ctx context.Context, _, _ string) (net.Conn, error) { return s.Dial(ctx) },
+		Addr:            s.Addr,
+		Username:        s.User,
+		Password:        password(s),
+		Protocol:        2,
+		DisableIdentity: true,
+		PoolSize:        1,
+		DialTimeout:     clients.ConnectTimeout - time.Second, // ends first, so that the error of the dial is the one reported
+		DialerRetries:   1,
+		MaxRetries:      -1, // never retry
 		// go-redis ignores context cancellation, so calls need timeouts in case the server stops answering.
 		ReadTimeout:           clients.ServerTimeout,
 		WriteTimeout:          clients.ServerTimeout,
@@ -212,66 +200,10 @@ func dial(ctx context.Context, s *driver.Server) (*redis.Client, net.Conn, error
 		if redis.IsAuthError(err) {
 			err = fmt.Errorf("%w: %w", driver.ErrLogin, err)
 		}
-		return nil, nil, err
+		return nil, err
 	}
-	return c, first, nil
+	return c, nil
 }
-
-// isNoPerm reports whether err is the server's reply to a command or channel that the user's ACL does not allow.
-func isNoPerm(err error) bool { return err != nil && strings.HasPrefix(err.Error(), "NOPERM") }
-
-// Publishers returns synchronous publishers if each has a connection of its own and only one batch in flight, and so waits
-// for the replies anyway. Otherwise it returns asynchronous publishers.
-func (pubSub) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Publishers, error) {
-	oneBatchInFlight := t.Case.Load == workload.LoadClosed && t.Case.Inflight == 1
-	if oneBatchInFlight && t.Case.Publishers <= t.Case.PubConns {
-		return dialSyncPublishers(ctx, s, t.Case.PubConns)
-	}
-	return dialAsyncPublishers(ctx, s, t.Case.PubConns)
-}
-
-func (pubSub) Subscribers(ctx context.Context, _ *driver.Trial, s *driver.Server) (driver.Subscribers, error) {
-	c, _, err := dial(ctx, s)
-	return &subscribers{client: c, channels: s.Streams}, err
-}
-
-type subscribers struct {
-	client   *redis.Client // each subscription opens a connection of its own
-	channels []string      // by stream
-}
-
-// Subscribe returns once the server has confirmed the subscription.
-func (subs *subscribers) Subscribe(ctx context.Context, stream, _ int) (driver.Subscription, error) {
-	sub := subs.client.Subscribe(ctx, subs.channels[stream])
-	if _, err := sub.Receive(ctx); err != nil {
-		return nil, errors.Join(err, sub.Close())
-	}
-	return subscription{sub}, nil
-}
-
-func (subs *subscribers) Close(context.Context) error { return subs.client.Close() }
-
-type subscription struct{ sub *redis.PubSub }
-
-// Run calls Receive directly instead of using PubSub.Channel, which drops messages when its buffer is full.
-func (s subscription) Run(ctx context.Context, deliver func([][]byte)) error {
-	// Receive ignores cancellation, but returns when the subscription is closed.
-	stopWatching := context.AfterFunc(ctx, func() { _ = s.sub.Close() })
-	defer stopWatching()
-	var payload []byte
-	for {
-		received, err := s.sub.Receive(ctx)
-		if err != nil {
-			return fmt.Errorf("the server cut the subscriber off: %w", err)
-		}
-		if m, ok := received.(*redis.Message); ok { // skip replies to commands
-			payload = append(payload[:0], m.Payload...)
-			deliver([][]byte{payload})
-		}
-	}
-}
-
-func (s subscription) Dropped() uint64 { return 0 } // the client drops nothing
 
 // noLog is a go-redis logger that discards its input.
 type noLog struct{}

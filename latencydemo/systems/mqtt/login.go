@@ -1,0 +1,192 @@
+package mqtt
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"syscall"
+	"time"
+
+	"github.com/eclipse/paho.golang/packets"
+	packets311 "github.com/eclipse/paho.mqtt.golang/packets"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/socket"
+)
+
+// version is a version of MQTT, as the record names it.
+type version string
+
+const (
+	version5   version = "MQTT 5"
+	version311 version = "MQTT 3.1.1"
+)
+
+// versionOf returns the version that a setting or an earlier connection has decided, or "".
+func versionOf(t *driver.Trial) version {
+	if number := t.Set[setVersion]; number != anyVersion {
+		return version("MQTT " + number)
+	}
+	return version(t.Set[runrecord.ProtocolKey])
+}
+
+// codec returns the module whose packets a client uses to log in and to subscribe.
+func (v version) codec() string {
+	if v == version311 {
+		return "github.com/eclipse/paho.mqtt.golang"
+	}
+	return "github.com/eclipse/paho.golang"
+}
+
+// serverLimits is what a server has announced in CONNACK. One of MQTT 3.1.1 cannot announce any.
+type serverLimits struct {
+	receiveMaximum *uint16
+	keepAlive      *uint16 // in seconds; it replaces that of the client
+	qos            *byte
+	packetSize     *uint32
+}
+
+// sendQuota returns how many publishes with QoS 1 or 2 the server allows to be unacknowledged.
+func (l serverLimits) sendQuota() int { return int(optional.Or(l.receiveMaximum, math.MaxUint16)) }
+
+// dial opens a connection. Unless the version is decided, it tries MQTT 5 and then 3.1.1.
+func dial(ctx context.Context, t *driver.Trial, s *driver.Server, hooks connHooks) (*conn, error) {
+	if versionOf(t) == version311 {
+		return dialAs(ctx, version311, t, s, hooks)
+	}
+	c, err := dialAs(ctx, version5, t, s, hooks)
+	switch {
+	case !refusesVersion5(err):
+		return c, err
+	case versionOf(t) == "":
+		return dialAs(ctx, version311, t, s, hooks)
+	}
+	if c, err311 := dialAs(ctx, version311, t, s, connHooks{}); err311 == nil {
+		c.Close()
+		return nil, &driver.HintError{
+			Err: errors.New("the server speaks MQTT 3.1.1, and not MQTT 5"), Hint: "use --system-set version=3.1.1",
+		}
+	}
+	return nil, err
+}
+
+// dialAs opens a connection in one version of MQTT.
+func dialAs(ctx context.Context, v version, t *driver.Trial, s *driver.Server, hooks connHooks) (_ *conn, err error) {
+	c := &conn{version: v, hooks: hooks, qos: qos(t), inFlight: map[uint16]*driver.Answer{}, unreleased: map[uint16]bool{}}
+	seconds, _ := keepAlive(t) // Promise has checked it
+	connect, err := v.connectPacket(s, seconds, receiveMaximum(t))
+	if err != nil {
+		return nil, err
+	}
+	c.Conn, err = socket.Dial(ctx, t, s, func(ctx context.Context, conn *socket.Conn) error {
+		if err := conn.Secure(ctx, s); err != nil {
+			return err
+		}
+		return conn.Ask(ctx, connect, c.handleConnack)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if c.quota = min(c.limits.sendQuota(), maxInFlight); v == version311 {
+		c.quota = sendQuota311(t)
+	}
+	c.Start(c)
+	if seconds = optional.Or(c.limits.keepAlive, seconds); seconds > 0 {
+		c.KeepAlive(time.Duration(seconds) * time.Second / 2)
+	}
+	return c, nil
+}
+
+func (v version) connectPacket(s *driver.Server, keepAlive, receiveMaximum uint16) (_ []byte, err error) {
+	var b bytes.Buffer
+	if v == version5 {
+		p := packets.Connect{
+			ProtocolName: "MQTT", ProtocolVersion: 5, ClientID: newClientID(), CleanStart: true, KeepAlive: keepAlive,
+			Username: s.User, UsernameFlag: s.User != "", Password: []byte(s.Password), PasswordFlag: s.Password != "",
+			Properties: &packets.Properties{ReceiveMaximum: &receiveMaximum},
+		}
+		_, err = p.WriteTo(&b)
+	} else {
+		p := packets311.NewControlPacket(packets311.Connect).(*packets311.ConnectPacket)
+		p.ProtocolName, p.ProtocolVersion = "MQTT", 4
+		p.ClientIdentifier, p.CleanSession, p.Keepalive = newClientID(), true, keepAlive
+		// A password needs a user name (section 3.1.2.9). Servers that take a token as the password ignore the name.
+		p.Username, p.UsernameFlag = cmp.Or(s.User, "latencydemo"), s.User != "" || s.Password != ""
+		p.Password, p.PasswordFlag = []byte(s.Password), s.Password != ""
+		err = p.Write(&b)
+	}
+	return b.Bytes(), err
+}
+
+// handleConnack takes the answer to CONNECT. An error includes the server's reason, if it gave one.
+func (c *conn) handleConnack(data []byte) (int, error) {
+	if data[0]>>typeShift != packets.CONNACK {
+		// The alert of a port with TLS is such an answer, and counts as hanging up.
+		return 0, fmt.Errorf("the server did not answer CONNECT with CONNACK: %w", io.ErrUnexpectedEOF)
+	}
+	p, err := cutPacket(data)
+	switch {
+	case len(p.whole) == 0:
+	case c.version == version5:
+		c.limits, err = readConnack5(p)
+	default:
+		err = readConnack311(p)
+	}
+	return len(p.whole), err
+}
+
+func readConnack5(p packet) (serverLimits, error) {
+	content, err := decode(p.whole)
+	connack, ok := content.(*packets.Connack)
+	if !ok {
+		return serverLimits{}, err
+	}
+	if told := connack.Properties; connack.ReasonCode < minErrorCode {
+		return serverLimits{told.ReceiveMaximum, told.ServerKeepAlive, told.MaximumQOS, told.MaximumPacketSize}, nil
+	}
+	refusal := newRefusal("refused the client", connack.ReasonCode, connack.Properties, connack.Reason())
+	if refusal.code == packets.ConnackBadUsernameOrPassword || refusal.code == packets.ConnackNotAuthorized {
+		return serverLimits{}, fmt.Errorf("%w: %s (reason code 0x%02X)", driver.ErrLogin, refusal.reason, refusal.code)
+	}
+	return serverLimits{}, refusal
+}
+
+func readConnack311(p packet) error {
+	if len(p.body) < 2 {
+		return socket.Garbled(p.whole)
+	}
+	code := p.body[1] // behind the flags
+	if code == packets311.Accepted {
+		return nil
+	}
+	reason := fmt.Errorf("%w (return code %d)", cmp.Or(packets311.ConnErrors[code], errors.New("no reason")), code)
+	if code == packets311.ErrRefusedBadUsernameOrPassword || code == packets311.ErrRefusedNotAuthorised {
+		return fmt.Errorf("%w: %w", driver.ErrLogin, reason)
+	}
+	return fmt.Errorf("the server refused the client: %w", reason)
+}
+
+// refusesVersion5 reports whether err may be the answer of an older server to CONNECT. Such a server hangs up, or sends a
+// CONNACK that is too short for MQTT 5.
+func refusesVersion5(err error) bool {
+	const unsupportedVersion = 0x84
+	if refusal, ok := errors.AsType[*refusalError](err); ok {
+		return refusal.code == unsupportedVersion
+	}
+	hungUp := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
+	return hungUp && !errors.Is(err, driver.ErrNoTLS)
+}
+
+// newClientID returns an identifier that every server must accept: at most 23 letters and digits (section 3.1.3.1 in
+// both versions).
+func newClientID() string {
+	const maxLength = 23
+	return ("latencydemo" + rand.Text())[:maxLength]
+}

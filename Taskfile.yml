@@ -82,6 +82,13 @@ tasks:
     cmds:
       - scripts/nats-bench {{.CLI_ARGS}}
 
+  perf:connections:
+    desc: 'Compares what many connections cost us and a minimal client in Python (-- mqtt 5 10000 15: system, pairs, connections, seconds)'
+    deps: [servers]
+    interactive: true
+    cmds:
+      - scripts/connections/compare.py {{.CLI_ARGS}}
+
   perf:kafka-bench:
     desc: 'Compares the rate of our Kafka publishers with ProducerPerformance on one server, in 6 pairs (-- 2 100000: pairs and messages)'
     interactive: true

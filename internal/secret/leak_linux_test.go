@@ -74,7 +74,7 @@ func testRunningServer(u *user) {
 	u.run(2, "***@", "latencydemo alice:"+password+"@"+addr)
 	u.run(0, `"valid":true`, fmt.Sprintf(`echo alice:%s >"$PRIVATE/token"; %s --token "$PRIVATE/token" --json -`, password, demo+addr))
 	// Only a real binary knows the versions of its libraries.
-	u.run(0, `"client":"github.com/nats-io/nats.go v`, demo+"alice:"+password+"@"+addr+" --json -")
+	u.run(0, `"client":"latencydemo's own, with github.com/nats-io/nats.go v`, demo+"alice:"+password+"@"+addr+" --json -")
 	u.run(0, "***@", "matrix sessions show twice")
 	u.run(0, "", "analysis report twice")
 }

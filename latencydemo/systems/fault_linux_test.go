@@ -64,6 +64,7 @@ func TestFaultCommandPausesTheServer(t *testing.T) {
 	t.Parallel()
 	const pause = `kill -STOP $LATENCYDEMO_SERVER_PID; sleep 1; kill -CONT $LATENCYDEMO_SERVER_PID`
 	c := workload.Case{System: workload.SystemRedis, Topology: workload.TopologySplit, Fault: workload.Fault{At: 300 * time.Millisecond, Run: pause}}
+	c.SystemSet = map[string]string{"ping_timeout": "1m"} // longer than the pause
 	r := trialtest.Run(t, c, func(s *plan.Spec) { s.Sizes.Total = 0 })
 	trialtest.MustBeComplete(t, r)
 	if f := r.Fault; min(f.DeliveryStop.Ns, f.PublishStop.Ns, *f.EndedAtNs-f.AtNs) < 0.9e9 || len(r.Counts.Failed) > 0 {

@@ -80,6 +80,9 @@ func TestSettingsThatAreNoNumbers(t *testing.T) {
 	}{
 		{workload.SystemMQTT, "max_queued_messages", "-1"},
 		{workload.SystemMQTT, "max_inflight_messages", "65536"},
+		{workload.SystemMQTT, "keep_alive", "1500ms"},
+		{workload.SystemMQTT, "ping_timeout", "0"},
+		{workload.SystemRedis, "ping_timeout", "soon"},
 		{workload.SystemRedis, "output_buffer", "32mb 8mb"},
 		{workload.SystemRedis, "output_buffer", "lots"},
 		{workload.SystemJetStream, "replicas", "6"},

@@ -2,28 +2,15 @@ package mqtt
 
 import (
 	"errors"
-	"net"
+	"fmt"
 	"regexp"
 	"strconv"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/eclipse/paho.golang/paho"
-
-	"felix/internal/racetest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/driver/drivertest"
 )
-
-// countingConn counts the calls that reach a socket.
-type countingConn struct {
-	net.Conn
-	reads, writes atomic.Int64
-}
-
-func (c *countingConn) Read(b []byte) (int, error)  { c.reads.Add(1); return c.Conn.Read(b) }
-func (c *countingConn) Write(b []byte) (int, error) { c.writes.Add(1); return c.Conn.Write(b) }
 
 // StartMosquitto starts a server with the given lines in its configuration, and with an ACL file unless acl is empty.
 func StartMosquitto(t *testing.T, lines, acl string) *driver.Server {
@@ -39,101 +26,62 @@ func StartMosquitto(t *testing.T, lines, acl string) *driver.Server {
 	})
 }
 
-// dialCounting connects in a version of MQTT. quota is the server's limit of messages in flight.
-func dialCounting(t *testing.T, s *driver.Server, protocol string, quota int, onMessage func(string, []byte)) (client, *countingConn) {
+// mustDial connects in a version of MQTT. quota is the server's limit of messages in flight.
+func mustDial(t *testing.T, s *driver.Server, v version, quota int, onMessage func(topic, payload []byte)) *conn {
 	t.Helper()
-	conn, err := s.Dial(t.Context())
+	trial := &driver.Trial{Set: map[string]string{setMaxInflight: strconv.Itoa(quota), setKeepAlive: "60s"}}
+	c, err := dialAs(t.Context(), v, trial, s, connHooks{onMessage: onMessage})
 	if err != nil {
 		t.Fatal(err)
 	}
-	counting, hooks := &countingConn{Conn: conn}, connHooks{onMessage, func(error) {}}
-	var c client
-	if protocol == protocol311 {
-		c, err = newConn311(t.Context(), counting, s, quota, hooks)
-	} else {
-		conn := newConn5(counting, hooks)
-		c, err = conn, conn.logIn(t.Context(), s, 100)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.disconnect() })
-	return c, counting
+	t.Cleanup(c.Close)
+	return c
 }
 
-// Paho once reached the socket with three writes and three reads for each packet.
-func TestMQTTWritesAndReadsWholePackets(t *testing.T) {
-	racetest.Heavy(t)
+func mustPublish(t *testing.T, c *conn, qos byte, payloads ...[]byte) {
+	t.Helper()
+	c.Lock()
+	c.qos = qos
+	ack, err := c.AddBatch(t.Context(), "latency", payloads, driver.AcksPerBatch)
+	c.Send()
+	c.Unlock()
+	if err == nil {
+		err = ack.Wait(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestMQTTBatchBeyondTheQuota(t *testing.T) {
 	t.Parallel()
-	for _, protocol := range []string{protocol5, protocol311} {
-		t.Run(protocol, func(t *testing.T) { testWholePackets(t, protocol) })
+	const quota, messages, step = 5, 64, 1100
+	var payloads [][]byte
+	for i := range messages {
+		payloads = append(payloads, make([]byte, i*step))
 	}
-}
-
-func testWholePackets(t *testing.T, protocol string) {
-	const messages = 640
-	for _, tt := range []struct {
-		name        string
-		qos         byte
-		batch, size int
-		quota       int     // the server's Receive Maximum
-		perMessage  float64 // packets that each client sends for a message, and receives
-		maxWrites   float64 // of the publisher, per packet
-	}{
-		{"QoS 0", 0, 1, 256, 20, 1, 1.2},
-		{"QoS 1", 1, 1, 256, 20, 1, 1.2},
-		{"QoS 2", 2, 1, 256, 20, 2, 1.2},
-		{"a batch shares a write", 0, 64, 256, 20, 1, 1.2 / 64},
-		{"also with acks", 1, 16, 256, 20, 1, 1.2 / 16},
-		{"a batch beyond the quota", 1, 64, 256, 5, 1, 1.2},
-		{"the same with QoS 2", 2, 64, 256, 5, 2, 1.2},
-		{"packets beyond the buffer", 1, 2, packetBufferSize + 1000, 20, 1, 1.2},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			s := StartMosquitto(t, "max_inflight_messages "+strconv.Itoa(tt.quota), "")
-			received := make(chan int, messages)
-			sub, subSocket := dialCounting(t, s, protocol, tt.quota, func(_ string, payload []byte) { received <- len(payload) })
-			if err := sub.subscribeTo(t.Context(), "latency", tt.qos, skipRetained); err != nil {
-				t.Fatal(err)
-			}
-			pub, pubSocket := dialCounting(t, s, protocol, tt.quota, func(string, []byte) {})
-			pubSocket.writes.Store(0) // CONNECT
-			pubs := &publishers{Failure: driver.NewFailure(), topics: []string{"latency"}, qos: tt.qos, conns: []client{pub}}
-			publisher, sizes := pubs.Publisher(0), make([]int, tt.batch)
-			for i := range sizes {
-				sizes[i] = tt.size
-			}
-			for range messages / tt.batch {
-				ack, err := publisher.PublishFunc(t.Context(), 0, sizes, func([][]byte) {}, 0)
-				if err == nil {
-					err = ack.Wait(t.Context())
-				}
-				if err != nil {
+	s := StartMosquitto(t, "max_inflight_messages "+strconv.Itoa(quota), "")
+	for _, v := range []version{version5, version311} {
+		for qos := range byte(3) {
+			t.Run(fmt.Sprintf("%s, QoS %d", v, qos), func(t *testing.T) {
+				received := make(chan int, messages)
+				sub := mustDial(t, s, v, quota, func(_, payload []byte) { received <- len(payload) })
+				if err := sub.subscribeTo(t.Context(), "latency", qos, skipRetained); err != nil {
 					t.Fatal(err)
 				}
-				for range tt.batch {
+				mustPublish(t, mustDial(t, s, v, quota, nil), qos, payloads...)
+				for _, want := range payloads {
 					select {
 					case size := <-received:
-						if size != tt.size {
-							t.Fatalf("received %d bytes, want %d", size, tt.size)
+						if size != len(want) {
+							t.Fatalf("received %d bytes, want %d", size, len(want))
 						}
 					case <-time.After(time.Minute):
 						t.Fatal("a message did not arrive")
 					}
 				}
-			}
-			packets := messages * tt.perMessage
-			if got := float64(pubSocket.writes.Load()) / packets; got > tt.maxWrites {
-				t.Errorf("the publisher made %.3f writes a packet, want at most %.3f", got, tt.maxWrites)
-			}
-			if got := float64(subSocket.writes.Load()) / packets; got > 1.2 {
-				t.Errorf("the subscriber made %.3f writes a packet, want at most 1.2", got)
-			}
-			if got := float64(subSocket.reads.Load()) / packets; got > 1.2 && tt.size < packetBufferSize {
-				t.Errorf("the subscriber made %.3f reads a packet, want at most 1.2", got)
-			}
-		})
+			})
+		}
 	}
 }
 
@@ -141,8 +89,8 @@ func testWholePackets(t *testing.T, protocol string) {
 func TestMQTTGrantedQoS(t *testing.T) {
 	t.Parallel()
 	s := StartMosquitto(t, "max_qos 1", "")
-	for _, protocol := range []string{protocol5, protocol311} {
-		c, _ := dialCounting(t, s, protocol, 20, func(string, []byte) {})
+	for _, protocol := range []version{version5, version311} {
+		c := mustDial(t, s, protocol, 20, nil)
 		if err := c.subscribeTo(t.Context(), "latency", 1, skipRetained); err != nil {
 			t.Errorf("%s, QoS 1: %v", protocol, err)
 		}
@@ -157,19 +105,19 @@ func TestMQTTGrantedQoS(t *testing.T) {
 func TestMQTTSkipsRetained(t *testing.T) {
 	t.Parallel()
 	s := StartMosquitto(t, "", "")
-	earlier, _ := dialCounting(t, s, protocol5, 20, nil)
-	if _, err := earlier.(*conn5).Publish(t.Context(), &paho.Publish{Topic: "latency", QoS: 1, Retain: true, Payload: []byte("old")}); err != nil {
-		t.Fatal(err)
-	}
-	for _, protocol := range []string{protocol5, protocol311} {
+	earlier, old := mustDial(t, s, version5, 20, nil), appendPublish(nil, version5, "latency", 0, 0, []byte("old"))
+	old[0] |= retainFlag
+	earlier.Lock()
+	earlier.Add(string(old))
+	earlier.Unlock()
+	mustPublish(t, earlier, 1, nil) // whose ack shows that the server has both
+	for _, protocol := range []version{version5, version311} {
 		received := make(chan string, 4)
-		c, _ := dialCounting(t, s, protocol, 20, func(_ string, payload []byte) { received <- string(payload) })
+		c := mustDial(t, s, protocol, 20, func(_, payload []byte) { received <- string(payload) })
 		if err := c.subscribeTo(t.Context(), "latency", 1, skipRetained); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.publish(t.Context(), "latency", 1, func() [][]byte { return [][]byte{[]byte("new")} }); err != nil {
-			t.Fatal(err)
-		}
+		mustPublish(t, c, 1, []byte("new"))
 		if got := <-received; got != "new" {
 			t.Errorf("%s: the first message is %q, want the new one", protocol, got)
 		}

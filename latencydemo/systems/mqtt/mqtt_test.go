@@ -139,7 +139,7 @@ func TestMQTTFallsBack(t *testing.T) {
 		set := map[string]string{"qos": tt.qos, "max_queued_messages": "0"}
 		r := systemtest.MustRunOn(t, s, "open-sesame", workload.Case{System: workload.SystemMQTT, Batch: 50, Fanout: 2, Acks: tt.acks, SystemSet: set})
 		trialtest.MustBeComplete(t, r)
-		systemtest.WantSettings(t, r, map[string]string{"protocol": "MQTT 3.1.1, server", "max_inflight_messages": "20, assumed: default"})
+		systemtest.WantSettings(t, r, map[string]string{"protocol": "MQTT 3.1.1, server", "max_inflight_messages": "0, assumed: policy lossless, default 20"})
 		if r.Promise.Ack != tt.ack || !r.Promise.SlowReaderAssumed {
 			t.Errorf("promise %v, want ack %s, and an assumption about slow readers", r.Promise, tt.ack)
 		}
@@ -158,4 +158,19 @@ func TestMQTTVersions(t *testing.T) {
 		trialtest.MustBeComplete(t, r)
 		systemtest.WantSettings(t, r, map[string]string{"protocol": want + ", server"})
 	}
+}
+
+// The clients announced a Receive Maximum of 20, which behind a distance decided the rate.
+func TestMQTTRaisesItsWindowOnUsersServer(t *testing.T) {
+	t.Parallel()
+	s := mqtt.StartMosquitto(t, "max_keepalive 30", "")
+	c := workload.Case{System: workload.SystemMQTT, SystemSet: map[string]string{"max_queued_messages": "0"}}
+	systemtest.WantSettings(t, systemtest.MustRunOn(t, s, "", c), map[string]string{
+		"max_inflight_messages": "0, policy lossless, default 20", "keep_alive": "60s, default", "server_keep_alive": "30s, server",
+	})
+
+	// Here a wider window than the server's would lose messages.
+	c.Batch, c.Acks = 100, workload.AcksPerBatch
+	c.SystemSet = map[string]string{"max_queued_messages": "0", "version": "3.1.1", "qos": "2", "keep_alive": "30s"}
+	trialtest.MustBeComplete(t, systemtest.MustRunOn(t, s, "", c))
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"sync/atomic"
 	"time"
@@ -17,25 +16,15 @@ import (
 
 // connHooks customises a connection to nats-server.
 type connHooks struct {
-	onError  func(error)             // gets an error that the server reports on an open connection, such as a denied subject
-	onClosed func(error)             // gets the reason when the connection closes
-	wrap     func(net.Conn) net.Conn // replaces the TCP connection; may be nil
+	onError  func(error) // gets an error that the server reports on an open connection, such as a denied subject
+	onClosed func(error) // gets the reason when the connection closes
 	// reconnect lets the library connect again, to any node of the cluster, and keep its subscriptions.
 	reconnect bool
 	// ping replaces the library's own pings, unless it is zero.
 	ping driver.Timeout
 }
 
-// Dial implements nats.CustomDialer.
-func (h connHooks) Dial(network, addr string) (net.Conn, error) {
-	conn, err := net.DialTimeout(network, addr, clients.ConnectTimeout)
-	if err != nil || h.wrap == nil {
-		return conn, err
-	}
-	return h.wrap(conn), nil
-}
-
-// dial opens a connection, for core NATS or for JetStream. Reconnection is disabled unless hooks ask for it, because
+// dial opens a connection of nats.go, for JetStream or a question. Reconnection is disabled unless hooks ask for it, because
 // messages would be lost silently during a reconnect.
 func dial(s *driver.Server, hooks connHooks) (*nats.Conn, error) {
 	opts := nats.GetDefaultOptions()
@@ -44,7 +33,6 @@ func dial(s *driver.Server, hooks connHooks) (*nats.Conn, error) {
 	// The library's pause of 2 s would count as the time that the server needs to recover.
 	opts.MaxReconnect, opts.ReconnectWait, opts.ReconnectJitter, opts.ReconnectJitterTLS = -1, 20*time.Millisecond, 0, 0
 	opts.Timeout = clients.ConnectTimeout
-	opts.CustomDialer = hooks
 	watching := &watchingDialer{server: s, timeout: hooks.ping}
 	if hooks.ping.After > 0 {
 		opts.CustomDialer, opts.PingInterval = watching, 0
@@ -99,21 +87,6 @@ func lastError(c *nats.Conn) error {
 	return nil
 }
 
-// dialPublishers opens the publishers' connections, which report their errors to failure. If any attempt fails, it
-// closes the connections already opened.
-func dialPublishers(ctx context.Context, t *driver.Trial, s *driver.Server, failure *driver.Failure) ([]*nats.Conn, error) {
-	hooks := connHooks{
-		onError:  failure.Fail,
-		onClosed: func(err error) { failure.Fail(fmt.Errorf("the connection to the server ended: %w", err)) },
-	}
-	conns, err := clients.DialAll(ctx, t.Case.PubConns, func() (*nats.Conn, error) { return dial(s, hooks) })
-	if err != nil {
-		closeAll(conns)
-		return nil, err
-	}
-	return conns, nil
-}
-
 // askServer calls ask with a connection of its own. The server answers a request that the user may not make with an error
 // on the connection, and never with a reply. So such an error cancels the context of ask, and askServer returns it.
 func askServer(ctx context.Context, s *driver.Server, ask func(context.Context, *nats.Conn) error) error {
@@ -133,21 +106,4 @@ func causeOf(ctx context.Context, err error) error {
 		return context.Cause(ctx)
 	}
 	return err
-}
-
-func closeAll(conns []*nats.Conn) {
-	for _, c := range conns {
-		c.Close()
-	}
-}
-
-// flush waits until the server has read everything sent on c. It returns any error that the server has reported by
-// then, which the connection's hooks may not have seen yet.
-func flush(ctx context.Context, c *nats.Conn) error {
-	ctx, cancel := context.WithTimeout(ctx, clients.ServerTimeout)
-	defer cancel()
-	if err := c.FlushWithContext(ctx); err != nil {
-		return err
-	}
-	return lastError(c)
 }

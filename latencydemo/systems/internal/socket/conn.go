@@ -8,6 +8,7 @@ package socket
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"sync"
 	"time"
@@ -51,22 +52,26 @@ type Conn struct {
 }
 
 // Dial connects to s without TLS, and calls greet to log in, which may use Secure and Ask. Together they get
-// clients.ConnectTimeout. The caller must then call Start.
+// clients.ConnectTimeout, or the timeout of pings if that is shorter. The caller must then call Start.
 func Dial(ctx context.Context, t *driver.Trial, s *driver.Server, greet func(context.Context, *Conn) error) (*Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, clients.ConnectTimeout)
-	defer cancel()
-	tcp, err := dialStream(ctx, s.Addr)
-	if err != nil {
-		return nil, err
-	}
-	c := &Conn{tcp: tcp, conn: tcp, in: newInput(t.Case.PubConns + t.Case.SubConns)}
+	c := &Conn{in: newInput(t.Case.PubConns + t.Case.SubConns)}
 	c.alive.server = s
 	c.alive.timeout, _ = t.Timeout(clients.PingTimeout.Name) // Promise has checked it
-	if err := greet(ctx, c); err != nil {
-		_ = tcp.Close() // err says more
-		return nil, err
+	patience := min(clients.ConnectTimeout, cmp.Or(s.Patience(c.alive.timeout), clients.ConnectTimeout))
+	limited, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	var err error
+	if c.tcp, err = dialStream(limited, s.Addr); err == nil {
+		c.conn = c.tcp
+		if err = greet(limited, c); err == nil {
+			return c, nil
+		}
+		_ = c.tcp.Close() // err says more
 	}
-	return c, nil
+	if patience == c.alive.timeout.After && limited.Err() != nil && ctx.Err() == nil {
+		err = fmt.Errorf("%w: %w", s.Expired(c.alive.timeout), err)
+	}
+	return nil, err
 }
 
 // Secure begins TLS, if s has it. It must precede Start.

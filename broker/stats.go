@@ -223,6 +223,23 @@ func (b *Broker) writerQueueStats(c Checkpoint) Checkpoint {
 	return c
 }
 
+// Clients counts what is connected to a broker. Its fields mean the same as in Stats.
+type Clients struct{ Connections, Subscribers, ClientStreams, Subscriptions int }
+
+// Clients returns the present counts. Unlike Stats, it allocates nothing and locks no subscription, so that polling it does
+// not delay the messages of thousands of clients.
+func (b *Broker) Clients() Clients {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	n := Clients{Connections: len(b.open), ClientStreams: int(b.clientStreams.Load()), Subscriptions: len(b.liveSubs)}
+	for c := range b.open {
+		if c.egress.live.Load() > 0 {
+			n.Subscribers++
+		}
+	}
+	return n
+}
+
 // fillClientStats fills in the connection and subscription fields of st. It returns the totals over
 // all connections and subscriptions, live or ended.
 func (b *Broker) fillClientStats(st *Stats) totals {

@@ -16,6 +16,8 @@ const (
 	eventBufferBytes = 64 << 10
 	// replyBufferBytes is the buffer size for acks and control messages, which are tens of bytes long.
 	replyBufferBytes = 4 << 10
+	// firstBufferBytes is the size with which both begin. A buffer grows only if its stream fills it.
+	firstBufferBytes = 512
 )
 
 // jsonFlags are the header flags of a frame whose body is JSON. Binary frames have a flag set.
@@ -27,7 +29,9 @@ const jsonFlags wire.Flags = 0
 type frameReader struct {
 	src     io.Reader
 	maxBody int // maximum size of a frame's body
+	maxBuf  int // the size to which buf may grow
 	buf     []byte
+	full    bool   // the last read reached the end of buf
 	unread  []byte // the part of buf that is filled but not yet returned by next
 	large   largeFrame
 	stats   readStats
@@ -50,7 +54,7 @@ type readStats struct {
 }
 
 func newFrameReader(src io.Reader, bufSize, maxFrameBytes int) *frameReader {
-	return &frameReader{src: src, maxBody: maxFrameBytes, buf: make([]byte, bufSize)}
+	return &frameReader{src: src, maxBody: maxFrameBytes, maxBuf: bufSize, buf: make([]byte, min(bufSize, firstBufferBytes))}
 }
 
 // measure starts recording statistics in m. Each later read from the stream counts as one wake-up of
@@ -73,7 +77,7 @@ func (f *frameReader) next() (wire.Header, []byte, error) {
 		return wire.Header{}, nil, err
 	}
 	size := wire.HeaderLen + h.Length
-	if size > len(f.buf) {
+	if size > f.maxBuf {
 		f.startLarge(h)
 		return f.finishLarge()
 	}
@@ -122,9 +126,12 @@ func (f *frameReader) finishLarge() (wire.Header, []byte, error) {
 	return f.large.header, f.large.body, nil
 }
 
-// fill reads until unread holds at least n bytes. n must not exceed len(f.buf).
+// fill reads until unread holds at least n bytes. n must not exceed f.maxBuf.
 func (f *frameReader) fill(n int) error {
 	if len(f.unread) == 0 || cap(f.unread) < n {
+		if (f.full || n > len(f.buf)) && len(f.buf) < f.maxBuf {
+			f.buf, f.full = make([]byte, min(2*max(n, len(f.buf)), f.maxBuf)), false
+		}
 		// Make room by moving the unread bytes to the start of buf.
 		moved := copy(f.buf, f.unread)
 		f.unread = f.buf[:moved]
@@ -133,6 +140,7 @@ func (f *frameReader) fill(n int) error {
 		free := f.unread[len(f.unread):cap(f.unread)] // the rest of buf, after the unread bytes
 		got, err := f.read(free)
 		f.unread = f.unread[:len(f.unread)+got]
+		f.full = got == len(free)
 		if err != nil && len(f.unread) < n {
 			if len(f.unread) == 0 {
 				return err // between two frames, where io.EOF is a clean end

@@ -112,3 +112,31 @@ func FuzzFrames(f *testing.F) {
 		}
 	})
 }
+
+// A quiet stream keeps a small buffer, and a busy one gets the large one without losing a byte.
+func TestFrameReaderGrowsWithItsStream(t *testing.T) {
+	small, large := events(1, "a"), events(1, string(bytes.Repeat([]byte("abc"), 1000)))
+	for _, tt := range []struct {
+		frame, reads []byte
+		want         int
+	}{
+		{small, []byte{byte(len(small) - 1)}, firstBufferBytes},
+		{small, nil, eventBufferBytes},
+		{large, nil, eventBufferBytes},
+	} {
+		frames := 4 * eventBufferBytes / len(tt.frame)
+		in := newFrameReader(&chunked{data: bytes.Repeat(tt.frame, frames), sizes: tt.reads}, eventBufferBytes, wire.DefaultMaxFrameBytes)
+		for frames > 0 {
+			_, body, err := in.next()
+			if errors.Is(err, errPause) {
+				continue
+			}
+			if frames--; err != nil || !bytes.Equal(body, tt.frame[wire.HeaderLen:]) {
+				t.Fatalf("%d frames before the end: a wrong body, or %v", frames, err)
+			}
+		}
+		if len(in.buf) != tt.want {
+			t.Errorf("frames of %d bytes in reads of %v: a buffer of %d bytes, want %d", len(tt.frame), tt.reads, len(in.buf), tt.want)
+		}
+	}
+}

@@ -256,6 +256,10 @@ func (c *Client) openPublisher(ctx context.Context) (*Publisher, error) {
 	return p, nil
 }
 
+// maxDials is how many connections a Publisher opens at once. A QUIC listener refuses a connection if 32 others wait to be
+// accepted, and a thousand handshakes at once would run into their timeout.
+const maxDials = 16
+
 // openPublishStreams opens the connections and streams of a Publisher concurrently. The streams are
 // grouped by connection. If any of them fails, it closes all the connections.
 func (c *Client) openPublishStreams(ctx context.Context) ([]*transport.Conn, []*authStream, error) {
@@ -263,9 +267,15 @@ func (c *Client) openPublishStreams(ctx context.Context) ([]*transport.Conn, []*
 	conns := make([]*transport.Conn, c.cfg.PublishConnPool)
 	streams := make([]*authStream, len(conns)*perConn)
 	group, groupCtx := errgroup.WithContext(ctx)
+	dialing := semaphore.NewWeighted(maxDials)
 	for i := range conns {
+		if err := dialing.Acquire(groupCtx, 1); err != nil {
+			group.Go(func() error { return err }) // counts only if no connection has failed
+			break
+		}
 		connStreams := streams[i*perConn : (i+1)*perConn]
 		group.Go(func() error {
+			defer dialing.Release(1)
 			first, err := c.takeConn(groupCtx, "publisher") // a connection comes with its first stream
 			if err != nil {
 				return err

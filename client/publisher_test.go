@@ -7,6 +7,7 @@ import (
 	"math"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -473,4 +474,26 @@ func TestManyPublishers(t *testing.T) {
 	if s.WriterWakeups.Items != s.Batches || s.AckWakeups.Items != s.AckedBatches {
 		t.Errorf("wake-ups %+v, %+v do not add up", s.WriterWakeups, s.AckWakeups)
 	}
+}
+
+// A thousand handshakes at once overflowed the broker's queue of new connections.
+func TestPublisherDialsAFewAtATime(t *testing.T) {
+	bubble(t, 20*time.Millisecond, func(t *testing.T, n *network) {
+		defer n.fake(t, &fakeBroker{}, transport.Config{})()
+		c := n.dial(t, n.config())
+		defer c.Close(within(t, time.Minute))
+		var inFirstSecond atomic.Int32
+		began, noSocket := time.Now(), errors.New("no socket")
+		c.cfg.PublishConnPool = 1000
+		c.cfg.Transport.ListenPacket = func(string, string) (net.PacketConn, error) {
+			if time.Since(began) < time.Second {
+				inFirstSecond.Add(1)
+			}
+			time.Sleep(time.Second)
+			return nil, noSocket
+		}
+		if _, err := c.NewPublisher(within(t, time.Minute)); !errors.Is(err, noSocket) || inFirstSecond.Load() != maxDials {
+			t.Errorf("%d dials at once, and the error %v; want %d, and that of a dial", inFirstSecond.Load(), err, maxDials)
+		}
+	})
 }

@@ -89,7 +89,7 @@ func newWorker(p *Publisher, index int, s *authStream) *worker {
 		queue:     make(chan *Ack, p.cfg.PublishQueueDepth),
 		ended:     make(chan struct{}),
 	}
-	w.outstanding = fifo.WithRoom[*Ack](64) // initial capacity; the byte budget bounds its growth
+	w.outstanding = fifo.WithRoom[*Ack](4) // initial capacity; the byte budget bounds its growth
 	w.in.measure(&w.ackWakeups)
 	w.ackTimer = time.AfterFunc(time.Hour, w.checkAckTimeout)
 	w.ackTimer.Stop() // created stopped; setAckTimer starts the timer

@@ -158,15 +158,13 @@ func (s *Service) Memory() MemoryUse {
 // currentBudget returns the memory budget for the current clients. The listener is nil before Start.
 func (s *Service) currentBudget(l *transport.Listener) MemoryUse {
 	m := s.Memory()
-	stats := s.broker.Stats()
-	m.Connections = stats.Connections
-	m.Subscribers = stats.Subscribers
-	m.Streams = stats.ClientStreams
+	clients := s.broker.Clients()
+	m.Connections = clients.Connections
+	m.Subscribers = clients.Subscribers
+	m.Streams = clients.ClientStreams
+	m.Subscriptions = clients.Subscriptions
 	if l != nil {
 		m.Handshakes = l.Handshakes()
-	}
-	for _, stream := range stats.Streams {
-		m.Subscriptions += stream.Subscriptions
 	}
 	return m
 }

@@ -56,6 +56,7 @@ type Config struct {
 	// long although the peer still responds. quic-go cannot recover from such an MTU black hole.
 	// IsNoProgress recognizes the resulting error. The timeout applies only to connections that may
 	// send packets larger than 1200 bytes. If zero, 10 s; if negative, there is no timeout.
+	// On a connection that was quiet before, the detection can take up to a third longer.
 	ProgressTimeout time.Duration
 
 	// IdleTimeout closes a connection that has received nothing for this long. The smaller of the two

@@ -141,14 +141,15 @@ func (c *Conn) sampleUntilDone() {
 	}
 
 	var (
-		progressTick <-chan time.Time // stays nil without a watchdog
-		progress     *watchdog
+		progressTick  <-chan time.Time // stays nil without a watchdog
+		progress      *watchdog
+		progressTimer *time.Timer
 	)
 	if c.cfg.watched(c.sock) {
 		progress = newWatchdog(c.cfg.ProgressTimeout)
-		progressTicker := time.NewTicker(progress.interval())
-		defer progressTicker.Stop()
-		progressTick = progressTicker.C
+		progressTimer = time.NewTimer(progress.interval())
+		defer progressTimer.Stop()
+		progressTick = progressTimer.C
 	}
 
 	for {
@@ -160,6 +161,7 @@ func (c *Conn) sampleUntilDone() {
 				c.closeForNoProgress()
 				return
 			}
+			progressTimer.Reset(progress.interval())
 		case <-monitorTick:
 			// The monitor lengthens the sampling interval as the connection ages.
 			if next := c.cfg.Monitor.add(c.timeline, c.Stats()); next != interval {

@@ -3,6 +3,7 @@ package transport
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -22,7 +23,7 @@ import (
 // A path that carries no packets at all is left to the idle timeout.
 type watchdog struct {
 	timeout    time.Duration
-	samples    []watchSample // sliding window that covers one timeout, oldest first
+	samples    []watchSample // sliding window that covers at least one timeout, oldest first
 	badSamples int           // number of consecutive samples that showed a symptom
 
 	lastAck   watchSample // the sample that detected the latest ack, or the first sample
@@ -49,6 +50,10 @@ const (
 	samplesPerTimeout = 10
 	windowSamples     = samplesPerTimeout + 1 // a sample at each end of the timeout
 
+	// quietFactor is how much less often a quiet connection is sampled. With thousands of them, the samples would otherwise
+	// wake more goroutines than the messages do.
+	quietFactor = 4
+
 	minUnanswered = 3  // unacked full packets needed to call a connection unanswered
 	minLost       = 16 // lost packets needed to call a connection lossy
 
@@ -57,20 +62,35 @@ const (
 	minBadSamples = 2
 )
 
-func newWatchdog(timeout time.Duration) *watchdog { return &watchdog{timeout: timeout} }
+func newWatchdog(timeout time.Duration) *watchdog {
+	return &watchdog{timeout: timeout, samples: make([]watchSample, 0, windowSamples)}
+}
 
-// interval returns the time between two samples.
+// interval returns the time until the next sample.
 func (w *watchdog) interval() time.Duration {
-	return max(w.timeout/samplesPerTimeout, time.Millisecond)
+	interval := max(w.timeout/samplesPerTimeout, time.Millisecond)
+	if w.quiet() {
+		return quietFactor * interval
+	}
+	return interval
+}
+
+// quiet reports whether the connection has lost nothing and sent next to no full packets for at least the timeout.
+func (w *watchdog) quiet() bool {
+	if len(w.samples) < windowSamples {
+		return false
+	}
+	first, last := w.samples[0], w.samples[windowSamples-1]
+	return last.lostPackets == first.lostPackets && max(last.minFullSince(first), last.minFullSince(w.lastAck)) < minUnanswered
 }
 
 // addSample records the next sample and reports whether the connection is stuck.
 func (w *watchdog) addSample(s watchSample) (stuck bool) {
 	w.trackAcks(s)
-	w.samples = append(w.samples, s)
-	if len(w.samples) > windowSamples {
-		w.samples = w.samples[1:]
+	if len(w.samples) == windowSamples {
+		w.samples = slices.Delete(w.samples, 0, 1)
 	}
+	w.samples = append(w.samples, s)
 	if w.unanswered(s) || w.lossy(s) {
 		w.badSamples++
 	} else {

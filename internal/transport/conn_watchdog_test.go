@@ -260,3 +260,28 @@ func TestNarrowPath(t *testing.T) {
 		}
 	}
 }
+
+// A quiet connection is sampled seldom, and its black hole is still found soon after the timeout.
+func TestWatchdogOfAQuietConnection(t *testing.T) {
+	w := newWatchdog(defaultProgressTimeout)
+	s, busyInterval := watchSample{at: time.Now()}, w.interval()
+	send := func(packets, size uint64) (stuck bool) {
+		s.at = s.at.Add(w.interval())
+		s.sentPackets, s.sentBytes, s.receivedPackets = s.sentPackets+packets, s.sentBytes+packets*size, s.receivedPackets+1
+		return w.addSample(s)
+	}
+	for range 2 * windowSamples {
+		if s.rtt.latest++; send(1, 300) {
+			t.Fatal("a quiet connection is stuck")
+		}
+	}
+	if w.interval() != quietFactor*busyInterval {
+		t.Errorf("a quiet connection is sampled every %v", w.interval())
+	}
+	began := s.at
+	for s.rtt.latest++; !send(10, maxPacketSize); {
+		if s.at.Sub(began) >= w.timeout*3/2 {
+			t.Fatalf("not stuck after %v without an ack", s.at.Sub(began))
+		}
+	}
+}

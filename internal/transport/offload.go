@@ -1,6 +1,8 @@
 package transport
 
 import (
+	"sync"
+
 	"golang.org/x/net/ipv4"
 
 	"felix/internal/enum"
@@ -162,10 +164,11 @@ func ParseOffload(s string) (Offload, error) { return offloadTexts.Parse(s) }
 // In an ipv4.Message, N is the length of the payload, and NN that of the control messages in OOB.
 type groReader struct {
 	source batchReader
-	msg    [1]ipv4.Message // result of the latest read: one datagram, or several of the same size
+	msg    [1]ipv4.Message  // result of the latest read: one datagram, or several of the same size
+	buffer *[groBuffer]byte // from groBuffers; holds the payload of msg
 
 	remaining int    // number of datagrams not yet returned by take
-	data      []byte // payload of the remaining datagrams; aliases msg
+	data      []byte // payload of the remaining datagrams; aliases buffer
 	segment   int    // size of each datagram; the last one may be smaller
 	control   []byte // control messages, copied to every datagram
 }
@@ -174,6 +177,14 @@ type groReader struct {
 type batchReader interface {
 	ReadBatch(ms []ipv4.Message, flags int) (int, error)
 }
+
+// borrowingReader is a batchReader that needs no buffer while it waits, so that thousands of quiet sockets share a few.
+type borrowingReader interface {
+	// readBorrowed reads one message into a buffer of groBuffers, in place of that of ms[0]. The caller must put it back.
+	readBorrowed(ms []ipv4.Message, flags int) (*[groBuffer]byte, error)
+}
+
+var groBuffers = sync.Pool{New: func() any { return new([groBuffer]byte) }}
 
 const (
 	// groBuffer is the maximum number of bytes that the kernel merges. A smaller buffer would lose
@@ -186,18 +197,18 @@ const (
 
 func newGROReader(source batchReader) *groReader {
 	g := &groReader{source: source, control: make([]byte, 0, groControlSize)}
-	g.msg[0].Buffers = [][]byte{make([]byte, groBuffer)}
+	g.msg[0].Buffers = make([][]byte, 1)
 	g.msg[0].OOB = make([]byte, groControlSize)
 	return g
 }
 
 // read blocks until datagrams arrive and buffers them for take. It returns their number and total size.
 func (g *groReader) read(flags int) (datagrams, bytes int, err error) {
-	if _, err := g.source.ReadBatch(g.msg[:], flags); err != nil {
+	if err := g.receive(flags); err != nil {
 		return 0, 0, err
 	}
 	m := &g.msg[0]
-	g.data = m.Buffers[0][:m.N]
+	g.data = g.buffer[:m.N]
 	// Extract the segment size from the control messages, and keep the other messages for quic-go.
 	g.segment, g.control = splitControl(g.control[:0], m.OOB[:m.NN])
 	merged := g.segment > 0 && g.segment <= m.N
@@ -208,6 +219,22 @@ func (g *groReader) read(flags int) (datagrams, bytes int, err error) {
 		g.remaining = 1
 	}
 	return g.remaining, m.N, nil
+}
+
+// receive sets g.msg and g.buffer.
+func (g *groReader) receive(flags int) (err error) {
+	if g.buffer != nil {
+		groBuffers.Put(g.buffer)
+		g.buffer, g.data = nil, nil
+	}
+	if source, ok := g.source.(borrowingReader); ok {
+		g.buffer, err = source.readBorrowed(g.msg[:], flags)
+		return err
+	}
+	g.buffer = groBuffers.Get().(*[groBuffer]byte)
+	g.msg[0].Buffers[0] = g.buffer[:]
+	_, err = g.source.ReadBatch(g.msg[:], flags)
+	return err
 }
 
 // take copies one buffered datagram into each element of ms, along with the sender's address and the

@@ -26,8 +26,11 @@ type rawCalls struct {
 	read    rawCall
 	slots   []datagramSlot
 	headers []mmsghdr
-	senders [64]sender // recent senders, by port, so that a read allocates no address
+	senders []sender // recent senders, by port, so that a read allocates no address
 	zones   map[uint32]string
+
+	borrowing func(fd uintptr) bool // the method tryBorrowing, allocated once
+	borrowed  *[groBuffer]byte      // its result
 
 	writeMu sync.Mutex // package net also allows one write at a time
 	write   rawCall
@@ -98,11 +101,36 @@ func newRawCalls(conn *net.UDPConn, raw syscall.RawConn) (socketCalls, error) {
 	c := &rawCalls{conn: conn, raw: raw, ipv6: family == unix.AF_INET6, zones: map[uint32]string{0: ""}}
 	c.read = rawCall{trap: unix.SYS_RECVMMSG, attempt: c.read.try}
 	c.write = rawCall{trap: unix.SYS_SENDMSG, attempt: c.write.try, header: &c.header}
+	c.borrowing, c.senders = c.tryBorrowing, make([]sender, sendersPerPort)
 	return c, nil
 }
 
 // ReadBatch reads at least one datagram, each into the first buffer of its message. The addresses must not be changed.
 func (c *rawCalls) ReadBatch(ms []ipv4.Message, flags int) (int, error) {
+	return c.readBy(c.read.attempt, ms, flags)
+}
+
+func (c *rawCalls) readBorrowed(ms []ipv4.Message, flags int) (buffer *[groBuffer]byte, err error) {
+	_, err = c.readBy(c.borrowing, ms[:1], flags)
+	buffer, c.borrowed = c.borrowed, nil
+	return buffer, err
+}
+
+// tryBorrowing is rawCall.try for readBorrowed.
+func (c *rawCalls) tryBorrowing(fd uintptr) bool {
+	buffer, iov := groBuffers.Get().(*[groBuffer]byte), &c.slots[0].iov
+	iov.Base = &buffer[0]
+	iov.SetLen(len(buffer))
+	done := c.read.try(fd)
+	if iov.Base = nil; done {
+		c.borrowed = buffer
+	} else {
+		groBuffers.Put(buffer)
+	}
+	return done
+}
+
+func (c *rawCalls) readBy(attempt func(fd uintptr) bool, ms []ipv4.Message, flags int) (int, error) {
 	if len(ms) > len(c.slots) {
 		c.slots, c.headers = make([]datagramSlot, len(ms)), make([]mmsghdr, len(ms))
 	}
@@ -110,7 +138,7 @@ func (c *rawCalls) ReadBatch(ms []ipv4.Message, flags int) (int, error) {
 		c.headers[i] = c.slots[i].header(ms[i].Buffers[0], ms[i].OOB)
 	}
 	c.read.header, c.read.arg2, c.read.arg3 = unsafe.SliceData(c.headers), uintptr(len(ms)), uintptr(flags)
-	if err := c.raw.Read(c.read.attempt); err != nil {
+	if err := c.raw.Read(attempt); err != nil {
 		return 0, err
 	}
 	if c.read.errno != 0 {
@@ -129,14 +157,21 @@ type sender struct {
 	addr *net.UDPAddr
 }
 
+// A socket begins with the places of one port, which is all that a client needs.
+const sendersPerPort, maxSenders = 2, 64
+
 func (c *rawCalls) senderOf(s *datagramSlot) *net.UDPAddr {
 	port := int(binary.BigEndian.Uint16(s.port()))
 	// Two places for each port, the newer sender first: two senders that alternate never evict each other.
-	places := c.senders[2*port%len(c.senders):][:2]
+	places := c.senders[sendersPerPort*port%len(c.senders):][:sendersPerPort]
 	for i := range places {
 		if places[i].raw == s.addr {
 			return places[i].addr
 		}
+	}
+	if len(c.senders) < maxSenders && places[1].addr != nil {
+		c.senders = make([]sender, maxSenders)
+		return c.senderOf(s)
 	}
 	addr := &net.UDPAddr{Port: port}
 	if c.ipv6 {

@@ -226,3 +226,26 @@ func TestRawCallsDoNotAllocate(t *testing.T) {
 		}
 	}
 }
+
+// A socket holds a buffer from the arrival of a datagram to its next read, and no other socket gets it meanwhile.
+func TestRawCallsBorrowTheirBuffer(t *testing.T) {
+	open := func() testSocket { return openTestSocket(t, "udp", "127.0.0.1:0", true) }
+	sockets := []testSocket{open(), open()}
+	var readers []*groReader
+	for i, s := range sockets {
+		readers = append(readers, newGROReader(s.socketCalls))
+		open().send(t, []byte{byte(i)}, nil, s.at("127.0.0.1"))
+		if _, _, err := readers[i].read(0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i, g := range readers {
+		if ms := emptyMessages(1); g.take(ms) != 1 || ms[0].N != 1 || ms[0].Buffers[0][0] != byte(i) {
+			t.Errorf("socket %d has read %v", i, ms[0].Buffers[0][:ms[0].N])
+		}
+		_ = sockets[i].conn.SetDeadline(time.Now().Add(10 * time.Millisecond))
+		if _, _, err := g.read(0); !errors.Is(err, os.ErrDeadlineExceeded) || g.buffer != nil {
+			t.Errorf("socket %d: %v, want a wait without a buffer", i, err)
+		}
+	}
+}

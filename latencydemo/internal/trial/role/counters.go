@@ -73,6 +73,8 @@ type ServerCounts struct {
 	Dropped uint64 `json:"dropped"`
 	// Loops counts the wake-ups of the broker's goroutines.
 	Loops []LoopCounts `json:"loops"`
+
+	byID map[uint64][]*BrokerSubscription // made by the first call of Subscription
 }
 
 // BrokerSubscription holds the broker's counters for one subscription, in messages.
@@ -94,12 +96,19 @@ type LoopCounts struct {
 
 // Subscription looks up a subscription by its id and the client's address. Both are needed, because ids are unique only within a
 // broker's lifetime and addresses only within a client's. It returns nil if there is no match or c is nil.
+// c.Subscriptions must not change after the first call.
 func (c *ServerCounts) Subscription(id uint64, remote string) *BrokerSubscription {
 	if c == nil {
 		return nil
 	}
-	for i := range c.Subscriptions {
-		if s := &c.Subscriptions[i]; s.ID == id && sameSocket(s.Remote, remote) {
+	if c.byID == nil {
+		c.byID = map[uint64][]*BrokerSubscription{}
+		for i, s := range c.Subscriptions {
+			c.byID[s.ID] = append(c.byID[s.ID], &c.Subscriptions[i])
+		}
+	}
+	for _, s := range c.byID[id] {
+		if sameSocket(s.Remote, remote) {
 			return s
 		}
 	}

@@ -29,6 +29,9 @@ var (
 	ErrConnectionLost = errors.New("connection lost")
 )
 
+// ErrMisaddressed ends a subscription to which the broker has sent a batch with the id of another.
+var ErrMisaddressed = errors.New("misaddressed")
+
 // AuthError reports that the broker did not accept the tenant and token. It matches ErrAuth.
 type AuthError struct {
 	Tenant  string

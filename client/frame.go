@@ -176,7 +176,7 @@ func errorInFrame(err error) error {
 // messages that the application receives.
 type eventDecoder struct {
 	id       uint64     // subscription id
-	scope    wire.Scope // the subscribed stream, for error messages
+	scope    wire.Scope // the subscribed stream
 	payloads [][]byte   // the previous frame's payloads; reused to avoid an allocation per frame
 }
 
@@ -204,7 +204,7 @@ func (d *eventDecoder) decodeBinary(flags wire.Flags, body []byte) (Events, erro
 		return Events{}, err
 	}
 	if batch.HasSubscriptionID && batch.SubscriptionID != d.id {
-		return Events{}, fmt.Errorf("event batch of subscription %d", batch.SubscriptionID)
+		return Events{}, fmt.Errorf("%w: event batch of subscription %d", ErrMisaddressed, batch.SubscriptionID)
 	}
 	return Events{
 		Payloads:   batch.Payloads,
@@ -224,10 +224,10 @@ func (d *eventDecoder) decodeJSON(body []byte) (Events, error) {
 	switch m := m.(type) {
 	case wire.Event:
 		ev.Payloads = append(d.payloads[:0], m.Payload)
-		offset = m.Offset
+		offset, ev.Misaddressed = m.Offset, m.Scope != d.scope
 	case wire.EventMany:
 		ev.Payloads = m.Payloads
-		offset = m.BaseOffset
+		offset, ev.Misaddressed = m.BaseOffset, m.Scope != d.scope
 	default:
 		return Events{}, fmt.Errorf("%q message on an event stream", m.Type())
 	}

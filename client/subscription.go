@@ -60,6 +60,8 @@ type Events struct {
 	// BaseOffset is the stream offset of the first payload. It is valid only if HasOffset is true.
 	BaseOffset uint64
 	HasOffset  bool
+	// Misaddressed is true if the frame names another stream than the subscribed one. Only JSON frames name one.
+	Misaddressed bool
 }
 
 // ID returns the id that the broker gave to the subscription.

@@ -110,12 +110,13 @@ func (r *Record) LastOutput() string {
 	return r.oldOutput()
 }
 
-// ServersPart returns what latencydemo quotes of its server in output, or all of output if it quotes nothing.
+// ServersPart returns what latencydemo quotes of its server in output, or else output without its own messages.
 func ServersPart(output string) string {
 	if _, ofServer, found := strings.Cut(output, "output of the server:\n"); found {
 		output, _, _ = strings.Cut(ofServer, "\nlatencydemo: ")
 	}
-	return output
+	ours := func(line string) bool { return strings.HasPrefix(line, "latencydemo: ") }
+	return strings.Join(slices.DeleteFunc(strings.Split(output, "\n"), ours), "\n")
 }
 
 // Outcome returns how the trial ended.

@@ -65,6 +65,7 @@ func TestLastOutput(t *testing.T) {
 	const want = "listening\nno such file"
 	for _, r := range []runrecord.Record{
 		{ServerOutput: want},
+		{Error: new("no result: exit code 1\n" + want + "\nlatencydemo: the broker process was not ready")},
 		{Warnings: []string{"the last lines that the server printed: listening | no such file"}},
 		{Error: new("no result: exit code 3\n" + want)},
 		{Error: new("no result: exit code 2\noutput of the server:\n" + want + "\nlatencydemo: the server ended\nlatencydemo: hint: look")},

@@ -51,6 +51,7 @@ var (
 	CodeGeneratorBound   = reason("generator-bound", BlameBench, CauseLateGenerator, "lower --rate, or give the bench more CPUs")
 	CodeBusyMachine      = reason("busy-machine", BlameMachine, CauseLateGenerator, "run it again on a quiet machine")
 	CodeNotChecked       = reason("not-checked", BlameBench, CauseUnchecked, "let the user of the bench read the stream")
+	CodeSlowStart        = reason("slow-start", BlameBench, CauseBenchFailed, "run it again on a quiet machine")
 	CodeBenchFailed      = reason("bench-failed", BlameBench, CauseBenchFailed, "run it again, and report it if it recurs")
 	CodeCutShort         = reason("cut-short", BlameBench, CauseBenchFailed, "another finding says what has ended the trial")
 	CodeTraceMissing     = reason("trace-missing", BlameBench, CauseBenchFailed, "check that the broker reports every stage")
@@ -63,6 +64,7 @@ var (
 var (
 	CodeServerOutput   = warning("server-output", BlameServer, "look for the cause of the crash in these lines")
 	CodeLeftRunning    = warning("left-running", BlameServer, "end it, and let the command run the server in the foreground, as this user, until SIGTERM")
+	CodeNeededKill     = warning("needed-kill", BlameServer, "let the server, and all that its command starts, end at SIGTERM")
 	CodeColdServer     = warning("cold-server", BlameServer, "run the case alone to see why its warm-up fails")
 	CodeSurvivorsOnly  = warning("survivors-only", BlameServer, "compare latencies only at equal losses")
 	CodeStoppedWaiting = warning("stopped-waiting", BlameServer, "if the server may pause for that long, raise --idle-timeout")

@@ -148,6 +148,8 @@ func (s *Session) endBlock(t *endedTrial) error {
 	err := k.stop(s.Stop)
 	if output, failure := k.output(); !t.BrokerFailure.Found() && failure.Code == runrecord.CodeCrashAtEnd {
 		t.BrokerFailure, t.Output = failure, append(t.Output, output...)
+	} else if failure.Code == runrecord.CodeNeededKill && t.Record != nil {
+		t.Record.Warn(failure)
 	}
 	return err
 }

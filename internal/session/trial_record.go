@@ -38,7 +38,7 @@ func (s *Session) recordOf(t *endedTrial) (*runrecord.Record, error) {
 		r.Interrupted, r.Error = r.Interrupted || stopped, &failure
 	}
 	if cause, _ := r.Why(); cause == runrecord.CauseCrash && r.LastOutput() == "" { // Felix's broker prints to the trial's output
-		r.ServerOutput = excerpt(recordLines.ReplaceAll(t.Output, nil))
+		r.ServerOutput = runrecord.ServersPart(excerpt(recordLines.ReplaceAll(t.Output, nil)))
 	}
 	r.Case.Key = cell.Key() // the cell's key also names the varied sizes, which latencydemo does not know
 	t.setBuilds(r)

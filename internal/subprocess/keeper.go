@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -63,7 +64,7 @@ func keep(args []string, report io.Writer) {
 				return
 			}
 			if pid == command {
-				fmt.Fprintln(report, cmp.Or(signalName(status), fmt.Sprint("exit code ", status.ExitStatus())))
+				fmt.Fprintln(report, uint32(status))
 				command = 0 // the id may be used again
 				close(commandEnded)
 			}
@@ -102,6 +103,7 @@ type Kept struct {
 	keeper   *os.Process
 	lifeline io.Closer // the keeper's stdin
 	ended    string    // how the command has ended
+	status   int       // the same, as a shell would tell it
 	left     string
 }
 
@@ -134,19 +136,47 @@ func Keep(cmd *exec.Cmd) (*Kept, error) {
 		KillGroup(cmd.Process)           // for that case, and other systems; until Wait, no other group can have this id
 		_ = cmd.Wait()                   // the keeper's own status says nothing
 		ended, left, _ := strings.Cut(string(report), leftRunning)
-		k.ended, k.left = cmp.Or(strings.TrimSpace(ended), "SIGKILL"), strings.TrimSpace(left)
+		k.ended, k.status = endingOf(strings.TrimSpace(ended))
+		k.left = strings.TrimSpace(left)
 	}()
 	return k, nil
 }
 
-// Stop sends SIGTERM to all descendants, and kills those that are left after patience.
-func (k *Kept) Stop(patience time.Duration) {
+// BySignal plus the number of a signal is the exit status of a command that this signal has ended.
+const BySignal = 128
+
+// endingOf reads the first line of a keeper's report: the wait status of the command, or why it did not start.
+func endingOf(line string) (how string, status int) {
+	const cannotRun = 126
+	n, err := strconv.ParseUint(line, 10, 32)
+	switch wait := syscall.WaitStatus(n); {
+	case line == "":
+		return "SIGKILL", BySignal + int(syscall.SIGKILL)
+	case err != nil:
+		return line, cannotRun
+	case wait.Signaled():
+		return signalName(wait), BySignal + int(wait.Signal())
+	default:
+		return fmt.Sprint("exit code ", wait.ExitStatus()), wait.ExitStatus()
+	}
+}
+
+// Status waits for Exited, and returns the exit status of the command as a shell would tell it.
+func (k *Kept) Status() int {
+	<-k.Exited
+	return k.status
+}
+
+// Stop sends SIGTERM to all descendants, and kills those that are left after patience. It reports whether any was.
+func (k *Kept) Stop(patience time.Duration) (killed bool) {
 	_ = k.keeper.Signal(syscall.SIGTERM) // fails if it has ended
 	select {
 	case <-k.Exited:
 	case <-time.After(patience):
+		killed = true
 	}
 	k.Kill()
+	return killed
 }
 
 // Kill sends SIGKILL to all descendants, and waits for Exited.

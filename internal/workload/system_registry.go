@@ -60,6 +60,8 @@ type Traits struct {
 	// StartTimeout is how long a server that the bench starts may take to accept clients, unless the user gives
 	// --ready-timeout. If 0, it is 12 s. Otherwise a search for the capacity uses one server for all its trials.
 	StartTimeout time.Duration `json:"start_timeout_ns,omitempty"`
+	// StopExitCode is an exit code other than 0 and 143 with which a sound server answers SIGTERM.
+	StopExitCode int `json:"stop_exit_code,omitempty"`
 	// ColdTime is how long a server is slow under its first load, as a JVM is while it compiles. A server that the bench starts
 	// gets that load first.
 	ColdTime time.Duration `json:"cold_time_ns,omitempty"`

@@ -25,7 +25,7 @@ type jetStream struct{}
 func (jetStream) Describe() driver.Traits {
 	return driver.Traits{
 		Schemes: schemes, Acks: driver.AcksRequired, AdminPage: true, ConcurrentSubscribe: true,
-		Groups: true, Stores: true, Creds: true,
+		Groups: true, Stores: true, Creds: true, StopExitCode: oldStopExitCode,
 	}
 }
 

@@ -27,8 +27,14 @@ type core struct{}
 var schemes = []driver.Scheme{{Name: "nats", Port: nats.DefaultPort}, {Name: "tls", TLS: true, Port: nats.DefaultPort}}
 
 func (core) Describe() driver.Traits {
-	return driver.Traits{Schemes: schemes, Acks: driver.AcksEmulated, AdminPage: true, Creds: true, ConcurrentSubscribe: true, Groups: true}
+	return driver.Traits{
+		Schemes: schemes, Acks: driver.AcksEmulated, AdminPage: true, Creds: true, ConcurrentSubscribe: true, Groups: true,
+		StopExitCode: oldStopExitCode,
+	}
 }
+
+// oldStopExitCode is that of a sound nats-server before version 2.11.
+const oldStopExitCode = 1
 
 // Names of settings. They are also keys of the server's configuration file.
 const (

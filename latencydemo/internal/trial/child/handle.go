@@ -110,7 +110,7 @@ func (c *Handle) waitUntilReady(ctx context.Context, timeout time.Duration) (*ro
 		return nil, fmt.Errorf("the %v ended before it was ready: %w", c, c.exit)
 	case <-ctx.Done():
 		c.dismiss()
-		return nil, fmt.Errorf("the %v was not ready: %w", c, ctx.Err())
+		return nil, runrecord.CodeSlowStart.Errorf("the %v was not ready: %w", c, ctx.Err())
 	}
 }
 

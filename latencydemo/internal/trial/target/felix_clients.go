@@ -170,8 +170,14 @@ func (f felixSubscription) Run(ctx context.Context, deliver func([][]byte)) erro
 		if errors.Is(err, io.EOF) {
 			return errors.New("the broker finished the event stream")
 		}
+		if errors.Is(err, client.ErrMisaddressed) {
+			deliver([][]byte{driver.Misaddressed()})
+		}
 		if err != nil {
 			return err
+		}
+		for i := 0; events.Misaddressed && i < len(events.Payloads); i++ {
+			events.Payloads[i] = driver.Misaddressed()
 		}
 		deliver(events.Payloads)
 	}

@@ -24,6 +24,9 @@ func Explain(p *plan.Plan, process string, err error) error {
 			err = fmt.Errorf("%w; %w", err, cause)
 		}
 	}
+	if p.External == nil { // otherwise the address may be wrong
+		err = excuseTimeout(err, shareOfCPU)
+	}
 	if hint := HintFor(err); hint != "" {
 		return &cli.UsageError{Err: err, Hint: hint}
 	}

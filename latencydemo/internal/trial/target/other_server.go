@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -185,7 +184,7 @@ type serverProcess struct {
 
 	kept   *subprocess.Kept // nil if the server was not started
 	dir    string           // temporary directory for the server's files
-	output subprocess.Tail  // the end of the server's stdout and stderr
+	output serverOutput     // the server's stdout and stderr
 
 	pprofURL string // of the server's pprof endpoint; "" if it has none
 
@@ -344,10 +343,9 @@ func (s *serverProcess) waitUntilReady(ctx context.Context) error {
 		}
 		select {
 		case <-s.kept.Exited:
-			return s.startFailed("the server ended before clients could connect: " + s.howEnded())
+			return s.startFailed(fmt.Errorf("the server ended before clients could connect: %s", s.howEnded()))
 		case <-ctx.Done():
-			text := fmt.Sprintf("no client could connect to the server within %v (--ready-timeout): %v", timeout, err)
-			return s.startFailed(text)
+			return s.startFailed(lateError{fmt.Errorf("no client could connect to the server within %v (--ready-timeout): %w", timeout, err)})
 		case <-time.After(readyInterval):
 		}
 	}
@@ -357,11 +355,11 @@ func (s *serverProcess) printOutput() {
 	fmt.Fprintf(os.Stderr, "output of the server:\n%s\n", strings.Join(s.lastLines(), "\n"))
 }
 
-// startFailed prints the last lines of the server's output, and returns text as a usage error.
-func (s *serverProcess) startFailed(text string) error {
+// startFailed prints the last lines of the server's output, and returns err as a usage error.
+func (s *serverProcess) startFailed(err error) error {
 	s.printOutput()
 	const hint = "see what the server printed; it must listen on 127.0.0.1 at the port that it is given"
-	return cli.Usagef(hint, "%s", text)
+	return cli.Usagef(hint, "%w", err)
 }
 
 // lastLines returns the tail of the server's output. The result has at least one line, which may be empty.
@@ -409,12 +407,7 @@ func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 			r.Printed = s.lastOutput()
 		}
 		r = cmp.Or(r, &role.Result{})
-		endedFirst := s.hasEnded()
-		s.kept.Stop(serverStopTimeout)
-		if killedOnPurpose := s.killed != nil && s.killed.Load(); !killedOnPurpose && (endedFirst || s.crashed()) {
-			r.Crash, r.Printed = s.howEnded(), s.lastOutput()
-			r.Warn = append(r.Warn, runrecord.CodeServerOutput.Warning("the last lines that the server printed: %s", strings.Join(s.lastLines(), " | ")))
-		}
+		s.end(ctx, r)
 		if left := s.leftOver(); left != "" {
 			r.Warn = append(r.Warn, runrecord.CodeLeftRunning.Warning("the server was left running: %s", left))
 		}
@@ -429,20 +422,6 @@ func (s *serverProcess) lastOutput() string {
 	printed := strings.Join(s.lastLines(), "\n")
 	return strings.ToValidUTF8(printed[max(0, len(printed)-2<<10):], "")
 }
-
-// crashed reports whether a server that was asked to end has died of a fault of its own: of a signal, which a shell reports as
-// 128 plus its number, or of a panic of Go or Rust. An exit code alone says nothing, since sound servers answer SIGTERM with 1.
-func (s *serverProcess) crashed() bool {
-	switch how, _ := s.kept.Ending(); strings.TrimPrefix(how, "exit code ") {
-	case "SIGILL", "132", "SIGTRAP", "133", "SIGABRT", "134", "SIGBUS", "135", "SIGFPE", "136", "SIGSEGV", "139":
-		return true
-	case "0":
-		return false
-	}
-	return panicLine.Match(s.output.Bytes()) // of any of its processes
-}
-
-var panicLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |thread '.*panicked at )`)
 
 // leftOver describes what still runs of a server whose command has ended, or returns "". A listener that the command has not
 // started itself, such as a container, is not ours to kill.

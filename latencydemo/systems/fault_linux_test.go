@@ -46,6 +46,7 @@ func TestKilledServer(t *testing.T) {
 		{"nats-server", workload.Case{System: workload.SystemJetStream, GroupSize: 2}, false},
 		{"mosquitto", workload.Case{System: workload.SystemMQTT}, true},
 		{"redis-server", workload.Case{System: workload.SystemRedis}, true},
+		{"nats-server", workload.Case{System: workload.SystemJetStream, NoSubscribers: true}, false},
 	} {
 		t.Run(tt.c.System.String(), func(t *testing.T) {
 			needServer(t, tt.server)

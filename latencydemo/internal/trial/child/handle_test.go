@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"felix/internal/runrecord"
 	"felix/latencydemo/internal/trial/role"
 )
 
@@ -55,6 +56,17 @@ func TestShortIdleTimeoutIsNotForRoles(t *testing.T) {
 			if err := c.KillIfHung(100 * time.Millisecond); err != nil {
 				t.Fatalf("after %v: %v", time.Since(began), err)
 			}
+		}
+	})
+}
+
+// A process of ours that was slow to start counted as a crash of the server.
+func TestLateStartIsOurs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := fakeChild()
+		time.AfterFunc(2*childStartTimeout, func() { close(c.gone) })
+		if _, err := c.waitUntilReady(t.Context(), childStartTimeout); runrecord.CodeOf(err) != runrecord.CodeSlowStart {
+			t.Errorf("error %v with the code %v", err, runrecord.CodeOf(err))
 		}
 	})
 }

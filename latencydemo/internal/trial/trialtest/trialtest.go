@@ -83,7 +83,14 @@ func Kill(t *testing.T, c workload.Case, mayLose bool) {
 	if f.AtNs <= 0 || *f.EndedAtNs-f.AtNs < int64(down) || r.Rates.WindowNs < *f.EndedAtNs+int64(workload.FaultSettleTime/2) {
 		t.Errorf("the fault lasted from %d to %d ns, the run %d ns", f.AtNs, *f.EndedAtNs, r.Rates.WindowNs)
 	}
-	for _, stop := range []*runrecord.Stop{f.PublishStop, f.DeliveryStop} {
+	stops := []*runrecord.Stop{f.PublishStop}
+	if len(r.Subscribers) > 0 {
+		stops = append(stops, f.DeliveryStop)
+	}
+	if lost := r.AllAnomalies().Measured(runrecord.AnomalyLost); !mayLose && (!lost.Known || lost.Of == 0) {
+		t.Errorf("lost: %v", lost)
+	}
+	for _, stop := range stops {
 		if stop.Ns < int64(down/2) || stop.AtNs+stop.Ns < f.AtNs {
 			t.Errorf("a stop of %d ns from %d ns, after a fault at %d ns", stop.Ns, stop.AtNs, f.AtNs)
 		}

@@ -15,6 +15,7 @@ type Trial struct {
 	fault     runrecord.Cause // "" if it has none
 	unread    bool
 	anomalies []runrecord.Tally // by runrecord.AnomalyKinds; nil unless the trial is valid
+	warnings  []runrecord.Code  // about the server, if the trial is valid
 }
 
 // Of returns what a record has found. Anomalies count only in a valid trial, where the guarantee allows them. In any other
@@ -28,6 +29,12 @@ func Of(r *runrecord.Record) Trial {
 		t.anomalies = make([]runrecord.Tally, len(runrecord.AnomalyKinds))
 		for i, kind := range runrecord.AnomalyKinds {
 			t.anomalies[i] = r.Anomaly(kind)
+		}
+		for _, f := range r.AllFindings() {
+			saysMore := f.Code != runrecord.CodeSurvivorsOnly // than the anomalies do
+			if f.Blame == runrecord.BlameServer && saysMore && !slices.Contains(t.warnings, f.Code) {
+				t.warnings = append(t.warnings, f.Code)
+			}
 		}
 	}
 	return t
@@ -103,6 +110,29 @@ func (ts Trials) Allowed() string {
 		if sum := ts.Anomaly(kind); sum.Count > 0 {
 			parts = append(parts, string(kind)+" "+sum.String())
 		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Warnings counts the warnings about the server in the valid trials, as "long-drain in 3 trials". It is "" if they have none.
+func (ts Trials) Warnings() string { return Case{Head: ts}.NewWarnings() }
+
+// NewWarnings is like Warnings for the trials of head, but leaves out what a trial of base has too. A warning has no weight.
+func (c Case) NewWarnings() string {
+	trials := map[string]int{}
+	for _, t := range c.Head {
+		for _, code := range t.warnings {
+			trials[code.String()]++
+		}
+	}
+	for _, t := range c.Base {
+		for _, code := range t.warnings {
+			delete(trials, code.String())
+		}
+	}
+	var parts []string
+	for _, name := range phrase.MostFrequentFirst(trials) {
+		parts = append(parts, name+" in "+phrase.Count(trials[name], "trial"))
 	}
 	return strings.Join(parts, ", ")
 }

@@ -38,6 +38,7 @@ type Capacity struct {
 	Faults     string `json:"faults,omitempty"`     // of the server, which no rate explains; the search has then failed
 	Overloaded string `json:"overloaded,omitempty"` // the faults that too high a rate explains
 	Allowed    string `json:"allowed,omitempty"`    // the anomalies of valid trials up to MsgsPerSec
+	Warnings   string `json:"warnings,omitempty"`   // about the server, in the same trials
 
 	Trials    int `json:"trials"`    // number of trials evaluated
 	Disturbed int `json:"disturbed"` // trials that missed the objective while other programs used the machine

@@ -12,9 +12,13 @@ const (
 	sharePairs = 16
 )
 
-// compareShares compares the anomalies that the guarantee allows, in all valid trials. The warm-up pair counts too.
-func compareShares(s *Spec, cells []Cell) []evidence.Shares {
-	var cases []evidence.Case
+// compareShares compares the anomalies that the guarantee allows.
+func compareShares(s *Spec, cases []evidence.Case) []evidence.Shares {
+	return evidence.CompareShares(cases, sharesOfAlpha*s.Alpha)
+}
+
+// evidenceOf returns what all trials have found. The warm-up pair counts too.
+func evidenceOf(cells []Cell) (cases []evidence.Case) {
 	for i := range cells {
 		var base, head []*runrecord.Record
 		for _, p := range cells[i].Pairs {
@@ -22,7 +26,7 @@ func compareShares(s *Spec, cells []Cell) []evidence.Shares {
 		}
 		cases = append(cases, evidence.Case{Name: cells[i].Name, Base: evidence.OfAll(base), Head: evidence.OfAll(head)})
 	}
-	return evidence.CompareShares(cases, sharesOfAlpha*s.Alpha)
+	return cases
 }
 
 // higherShares returns those shares of the cell that speak against head.
@@ -46,14 +50,20 @@ func findUnread(c *Cell) (f Fault, found bool) {
 	return f, Faults{f}.found().Weight() != evidence.Clear
 }
 
-// addEvidence lets the faults overrule the outcome on the measured values, and notes the shares that are none of them.
-func (v *Verdict) addEvidence(faults Faults, shares []evidence.Shares) {
-	v.Faults, v.Anomalies = faults, shares
+// addEvidence lets the faults overrule the outcome on the measured values, and notes what else the trials have found.
+func (v *Verdict) addEvidence(s *Spec, cells []Cell, faults Faults) {
+	cases := evidenceOf(cells)
+	v.Faults, v.Anomalies = faults, compareShares(s, cases)
 	v.Outcome, v.Reasons = faults.overrule(v.Outcome, v.Reasons)
 	notes := faults.mended()
-	for i := range shares {
-		if s := &shares[i]; s.Weight == evidence.Clear {
-			notes = append(notes, s.Case+": "+s.Text(Head, Base)+": allowed, and not significantly more in head")
+	for i := range v.Anomalies {
+		if shares := &v.Anomalies[i]; shares.Weight == evidence.Clear {
+			notes = append(notes, shares.Case+": "+shares.Text(Head, Base)+": allowed, and not significantly more in head")
+		}
+	}
+	for _, c := range cases {
+		if warnings := c.NewWarnings(); warnings != "" {
+			notes = append(notes, c.Name+": warnings about head alone: "+warnings)
 		}
 	}
 	v.Notes = append(notes, v.Notes...)

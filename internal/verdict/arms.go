@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"felix/internal/enum"
-	"felix/internal/evidence"
 	"felix/internal/stat"
 )
 
@@ -96,7 +95,7 @@ func decideArms(spec Spec, arms []string, cells []ArmCell, ended bool) ArmsVerdi
 		v.endBeforeLastLook()
 	}
 	for _, arm := range arms[1:] {
-		v.addFaults(arm, faults[arm], compareShares(&s, between(cells, arms[0], arm)))
+		v.addFaults(&s, arm, between(cells, arms[0], arm), faults[arm])
 	}
 	return v
 }
@@ -123,15 +122,15 @@ func (v *ArmsVerdict) judgeLooks(s *Spec, cells []ArmCell) {
 }
 
 // addFaults lets the faults of an arm overrule its comparison with the first arm, and the outcome.
-func (v *ArmsVerdict) addFaults(arm string, faults Faults, shares []evidence.Shares) {
-	if len(faults)+len(shares) == 0 {
+func (v *ArmsVerdict) addFaults(s *Spec, arm string, cells []Cell, faults Faults) {
+	i := slices.IndexFunc(v.Comparisons, func(c Comparison) bool { return c.A == v.Arms[0] && c.B == arm })
+	if i < 0 && len(faults) == 0 {
 		return
 	}
-	i := slices.IndexFunc(v.Comparisons, func(c Comparison) bool { return c.A == v.Arms[0] && c.B == arm })
 	if i < 0 {
 		i, v.Comparisons = len(v.Comparisons), append(v.Comparisons, Comparison{A: v.Arms[0], B: arm})
 	}
-	v.Comparisons[i].Verdict.addEvidence(faults, shares)
+	v.Comparisons[i].Verdict.addEvidence(s, cells, faults)
 
 	outcome, reasons := faults.overrule(v.Outcome, nil)
 	if outcome != v.Outcome && v.Outcome == CannotJudge { // the faults explain why

@@ -58,7 +58,7 @@ type Faults []Fault
 
 // findFaults collects the evidence. Outliers are none if the outcome on the measured values says that these cannot be judged.
 func findFaults(s *Spec, cells []Cell, o Outcome) (faults Faults) {
-	shares := compareShares(s, cells)
+	shares := compareShares(s, evidenceOf(cells))
 	for i := range cells {
 		c := &cells[i]
 		if f, found := countFaults(c, (*runrecord.Record).HasFault); found {

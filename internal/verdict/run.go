@@ -31,7 +31,7 @@ type RunVerdict struct {
 	weight  evidence.Weight
 	figures evidence.Answer
 	faults  string // names them, and is "" if there are none
-	allowed string // likewise for the anomalies of valid trials
+	trials  evidence.Trials
 	limits  []heldLimit
 }
 
@@ -46,7 +46,7 @@ type heldLimit struct {
 func (r Run) Judge() *RunVerdict {
 	all := slices.Concat(r.Trials, r.Spare)
 	trials := evidence.OfAll(all)
-	v := &RunVerdict{weight: evidence.Alone(trials).Weight(), figures: evidence.Good, allowed: trials.Allowed()}
+	v := &RunVerdict{weight: evidence.Alone(trials).Weight(), figures: evidence.Good, trials: trials}
 	v.faults = faultsText(where(all, (*runrecord.Record).HasFault), len(all))
 	if r.Incomplete || len(r.Trials) == 0 || len(where(r.Trials, isValid)) < len(r.Trials) {
 		v.figures = evidence.NoAnswer
@@ -147,8 +147,15 @@ func (v *RunVerdict) AddFaults(p *display.Page) {
 
 // AddAllowed adds a line with the anomalies of the valid trials, if there are any.
 func (v *RunVerdict) AddAllowed(p *display.Page) {
-	if v.allowed != "" {
-		p.Toned(display.Doubtful, "allowed", "%s, warm-up included", v.allowed)
+	if allowed := v.trials.Allowed(); allowed != "" {
+		p.Toned(display.Doubtful, "allowed", "%s, warm-up included", allowed)
+	}
+}
+
+// AddWarnings adds a line with the warnings about the server in the valid trials, if there are any.
+func (v *RunVerdict) AddWarnings(p *display.Page) {
+	if warnings := v.trials.Warnings(); warnings != "" {
+		p.Toned(display.Doubtful, "warning", "about the server: %s", warnings)
 	}
 }
 

@@ -30,7 +30,8 @@ func WeighSearch(c *runrecord.Capacity, trials []*runrecord.Record, kept func(*r
 	c.Overloaded = faultsText(where(trials, func(r *runrecord.Record) bool { return r.HasFault() && !unexcused(r) }), len(trials))
 
 	found := optional.OrZero(c.MsgsPerSec)
-	c.Allowed = evidence.OfAll(where(trials, func(r *runrecord.Record) bool { return r.Case.Rate <= found })).Allowed()
+	within := evidence.OfAll(where(trials, func(r *runrecord.Record) bool { return r.Case.Rate <= found }))
+	c.Allowed, c.Warnings = within.Allowed(), within.Warnings()
 	c.AtLeast = found > 0 && !slices.ContainsFunc(trials, func(r *runrecord.Record) bool {
 		return r.Case.Rate >= found && !kept(r) && showsServer(r)
 	})

@@ -34,8 +34,9 @@ type Comparison struct {
 	// The text is also included in Differences.
 	Unequal string
 
-	found  evidence.Found
-	causes string // of the faults of head
+	found       evidence.Found
+	causes      string // of the faults of head
+	newWarnings string // about the server, that only head has
 }
 
 // Missing is a cell that could not be compared, because it has no unique counterpart on the other side.

@@ -18,15 +18,17 @@ const evidenceLevel = 0.02
 func (c *Comparison) weigh() {
 	c.found.Level = evidenceLevel
 	var cases []evidence.Case
-	var ofHead evidence.Trials
+	var all evidence.Case
 	for i := range c.Rows {
 		if r := &c.Rows[i]; r.Main {
 			sides := evidence.Case{Name: r.Cell, Base: r.Base.Evidence(), Head: r.Head.Evidence()}
-			cases, ofHead = append(cases, sides), append(ofHead, sides.Head...)
+			cases = append(cases, sides)
+			all.Base, all.Head = append(all.Base, sides.Base...), append(all.Head, sides.Head...)
 			c.found.Add(sides)
 		}
 	}
-	c.found.Shares, c.causes = evidence.CompareShares(cases, evidenceLevel), ofHead.Causes()
+	c.found.Shares = evidence.CompareShares(cases, evidenceLevel)
+	c.causes, c.newWarnings = all.Head.Causes(), all.NewWarnings()
 }
 
 // faultConclusion returns the conclusion if the evidence speaks against head, and otherwise "".
@@ -67,6 +69,9 @@ func (c *Comparison) Evidence() (sentences []string) {
 	for i := range c.found.Shares {
 		s := &c.found.Shares[i]
 		sentences = append(sentences, strings.TrimPrefix(s.Case+": ", ": ")+s.Text("head", "base"))
+	}
+	if c.newWarnings != "" {
+		sentences = append(sentences, "warnings about head alone: "+c.newWarnings)
 	}
 	return sentences
 }

@@ -30,6 +30,9 @@ func (r *Report) findFaults() {
 		if own.Faults.BaseOf >= own.Faults.HeadOf { // base has had its chance
 			r.found.Add(sides)
 		}
+		if warnings := sides.Head.Warnings(); warnings != "" {
+			s.remarks = append(s.remarks, "warnings about the server in the last session: "+warnings)
+		}
 		for _, kind := range runrecord.AnomalyKinds {
 			if sides.Head.Anomaly(kind).Count > 0 {
 				r.found.Shares = append(r.found.Shares, s.weighShares(sessions, kind, r.Level/float64(len(current))))
@@ -94,7 +97,7 @@ func (s *Series) weighShares(sessions []evidence.Trials, kind runrecord.AnomalyK
 	if risen > 1 {
 		head = fmt.Sprintf("the last %d sessions", risen)
 	}
-	s.anomalies = append(s.anomalies, shares.Text(head, "those before"))
+	s.remarks = append(s.remarks, shares.Text(head, "those before"))
 	return shares
 }
 

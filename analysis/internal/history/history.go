@@ -53,9 +53,9 @@ type Series struct {
 	Ended  bool // it measures other cases, or on another machine
 	Missed bool // it planned the cell, and did not record it
 
-	doubt     string   // why the trials of the last session forbid a pass; "" if they do not
-	jump      string   // says how much worse the last sessions are, if that forbids a pass before it is significant
-	anomalies []string // the shares of those that the last session has
+	doubt   string   // why the trials of the last session forbid a pass; "" if they do not
+	jump    string   // says how much worse the last sessions are, if that forbids a pass before it is significant
+	remarks []string // on the anomalies and warnings of the last session
 }
 
 // Label returns the human-readable name of the series' metric.

@@ -50,7 +50,7 @@ func (r *Report) screen() display.Screen {
 		s := &r.Series[i]
 		name := short[names[i]]
 		screen.Table.Rows = append(screen.Table.Rows, display.Row{Case: name, Columns: s.columns()})
-		for _, text := range append([]string{s.doubt, s.jump}, s.anomalies...) {
+		for _, text := range append([]string{s.doubt, s.jump}, s.remarks...) {
 			if text != "" {
 				screen.Reasons = append(screen.Reasons, name+": "+text)
 			}

@@ -148,6 +148,9 @@ func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
 	if c.Allowed != "" {
 		p.Toned(display.Doubtful, "up to that", "%s, warm-up included", c.Allowed)
 	}
+	if c.Warnings != "" {
+		p.Toned(display.Doubtful, "warning", "about the server, up to that rate: %s", c.Warnings)
+	}
 	if c.LimitingCause != nil {
 		p.Line("beyond that", "%s", *c.LimitingCause)
 	}

@@ -57,7 +57,7 @@ func (x *comparison) run(stop cli.Stops) int {
 	summary := summarize(x.plan.Case, x.probe, pairs)
 	x.printResult(summary)
 	v := x.judge(code != exit.Valid || summary.Pairs < x.options.Pairs)
-	printLines(x.text, v.AddFaults, v.AddAllowed)
+	printLines(x.text, v.AddFaults, v.AddAllowed, v.AddWarnings)
 	if err := x.writePending(summary); err != nil {
 		return exit.FailWith(x.stderr, exit.Invalid, err)
 	}

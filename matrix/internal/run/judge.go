@@ -31,6 +31,7 @@ func (r *runner) judge(incomplete bool) *verdict.RunVerdict {
 	v := run.Judge()
 	page := display.NewPage(r.Stdout)
 	v.AddFaults(page)
+	v.AddWarnings(page)
 	v.AddLimits(page)
 	fmt.Fprint(r.Stdout, page.String())
 	return v

@@ -25,8 +25,8 @@ default the latest. FACTOR is a flag that describes the case, such as payload, o
 client.KEY, transport.KEY, system.KEY, an environment variable, a word in the names of the grid's
 cells, or arm.
 
-The exit code does not depend on the figures. It is 1 if a head session or arm is to blame for
-faults, or loses, refuses or doubles significantly more messages than base.`
+The exit code does not depend on the figures. It is 1 if a head session or arm has significantly
+more faults than base, or loses, refuses or doubles significantly more messages.`
 
 // compareOptions holds the flags of "analysis compare".
 type compareOptions struct {

@@ -98,7 +98,7 @@ func TestFailedTrials(t *testing.T) {
 	}{
 		{"64:crash", 1, []string{"attempt 1 of 3: exit code 3: latencydemo printed no record\npanic: the trial broke", "attempt 2 of 3", "attempt 3 of 3"}, true},
 		{"64:no-server", 1, []string{"attempt 1 of 3: exit code 2: --system nats: no nats-server\n"}, true},
-		{"64:crash-once", 0, []string{"attempt 1 of 3: exit code 3", ""}, true},
+		{"64:crash-once", 1, []string{"attempt 1 of 3: exit code 3", ""}, true},
 		{"64:killed", 1, []string{"ended by SIGKILL", "attempt 2", "attempt 3"}, false},
 		{"64:garbage", 1, []string{"exit code 0: the last line that latencydemo printed is not a record", "attempt 2", "attempt 3"}, true},
 		{"64:other", 1, []string{"latencydemo recorded another case: payload=1 of another case", "attempt 2", "attempt 3"}, true},

@@ -28,6 +28,8 @@ func (w *Weight) UnmarshalText(text []byte) error {
 type Found struct {
 	NoBase bool    // the command compares nothing, so no base can excuse a fault
 	Level  float64 // at which head has significantly more trials of a Count than base
+	// Cautious says that a base without faults proves nothing by itself, because it has had no further trials to show them.
+	Cautious bool
 
 	Faults   Count    // trials with a finding that invalidates them and is blamed on the server
 	Outliers Count    // valid trials that are several times worse than any of base
@@ -55,13 +57,13 @@ func (f Found) Weight() Weight {
 	for _, c := range []Count{f.Faults, f.Outliers} {
 		switch {
 		case c.Head == 0:
-		case f.NoBase || c.Head >= blamedTrials && c.headHasMore(f.Level):
+		case f.NoBase || c.Head >= blamedTrials && (c.Base == 0 && !f.Cautious || c.headHasMore(f.Level)):
 			return Guilty
 		default:
 			w = Suspect
 		}
 	}
-	if f.Unread.headHasMore(f.Level) {
+	if f.Unread.Head > 0 && f.Unread.Base == 0 || f.Unread.headHasMore(f.Level) {
 		w = Suspect
 	}
 	for i := range f.Shares {
@@ -87,17 +89,12 @@ func (c *Count) add(sides Case, matches func(Trial) bool) {
 	c.Head, c.HeadOf, c.Base, c.BaseOf = c.Head+head, c.HeadOf+headOf, c.Base+base, c.BaseOf+baseOf
 }
 
-// headHasMore reports whether head alone has such trials, or significantly more than base.
+// headHasMore reports whether head has significantly more such trials than base.
 //
 // Source: the exact test on the discordant pairs; McNemar, Note on the Sampling Error of the Difference between Correlated
 // Proportions or Percentages, Psychometrika 12 (1947).
 func (c *Count) headHasMore(level float64) bool {
-	switch {
-	case c.Head == 0:
-		return false
-	case c.Base == 0 && c.BaseOf >= c.HeadOf-c.Head: // base has had its chance, not counting the retries of head
-		return true
-	case c.HeadOf > 0:
+	if c.HeadOf > 0 && c.BaseOf > 0 {
 		return stat.FisherExact(c.Head, c.HeadOf, c.Base, c.BaseOf) <= level
 	}
 	return c.OnlyHead > c.OnlyBase && stat.BinomialCDF(c.OnlyBase, c.OnlyHead+c.OnlyBase, 0.5) <= level

@@ -121,7 +121,7 @@ func (t TwoArms) Screen() display.Screen {
 		shown.Rows = append(shown.Rows, estimateRow(names.Of(m.Cell), m, percentText(m.SD)))
 	}
 	s.Details = []display.Table{tests, shown}
-	s.Remarks = slices.Concat(marginRemarks(t.Metrics, "fails if", "passes if"), keptLimits(t.Limits),
+	s.Remarks = slices.Concat(seenRemarks("", t.Verdict, names), marginRemarks(t.Metrics, "fails if", "passes if"), keptLimits(t.Limits),
 		retiredRemarks(t.Retired, names), remarks(t.Verdict, names), names.Remarks())
 	for i := range t.Limits {
 		s.Remarks = append(s.Remarks, display.Remark{Label: "limit", Text: t.Limits[i].String(), Detail: true})
@@ -139,7 +139,7 @@ func (t TwoArms) tellsOfKeptLimit(reason string) bool {
 // WriteComment writes the outcome, its reasons and a chart.
 func (t TwoArms) WriteComment(w io.Writer) error {
 	names := NamesOf(t.Verdict)
-	return markdownSummary(w, t.Headline(), names.Shorten(t.Reasons), textChart(t.Verdict, names))
+	return markdownSummary(w, t.Headline(), names.Shorten(slices.Concat(t.Reasons, t.Seen)), textChart(t.Verdict, names))
 }
 
 // ManyArms is the Result of comparing each of three or more arms with every other. The first arm is
@@ -185,7 +185,7 @@ func (a ManyArms) Screen() display.Screen {
 		Header: testHeader("p_better"),
 	}
 	var metrics []verdict.MetricResult
-	var footnotes []display.Remark
+	var seen, footnotes []display.Remark
 	for i := range a.Comparisons {
 		c := &a.Comparisons[i]
 		arms := c.A + " -> " + c.B + ": "
@@ -196,13 +196,14 @@ func (a ManyArms) Screen() display.Screen {
 			s.Table.Rows = append(s.Table.Rows, estimateRow(name, &m.Result, m.Finding.String()))
 			tests.Rows = append(tests.Rows, testRow(name, &m.Result, m.PBetter))
 		}
+		seen = append(seen, seenRemarks(arms, &c.Verdict, names)...)
 		for _, r := range remarks(&c.Verdict, names) {
 			r.Text = arms + r.Text
 			footnotes = append(footnotes, r)
 		}
 	}
 	s.Details = []display.Table{tests}
-	s.Remarks = slices.Concat(marginRemarks(metrics, "worse if", "alike if"), footnotes, names.Remarks())
+	s.Remarks = slices.Concat(seen, marginRemarks(metrics, "worse if", "alike if"), footnotes, names.Remarks())
 	return s
 }
 

@@ -104,6 +104,14 @@ func retiredRemarks(retired []verdict.Retired, names CaseNames) []display.Remark
 	return []display.Remark{{Label: "retired", Text: strings.Join(parts, "; ")}}
 }
 
+// seenRemarks states what the trials have found without harm to the outcome. It belongs first, where no screen cuts it off.
+func seenRemarks(prefix string, v *verdict.Verdict, names CaseNames) (seen []display.Remark) {
+	for _, text := range names.Shorten(v.Seen) {
+		seen = append(seen, display.Remark{Label: "seen", Text: prefix + text})
+	}
+	return seen
+}
+
 // remarks returns the footnotes of a verdict. Slow modes and changes of the machine are details, because they are among
 // the reasons if they matter.
 func remarks(v *verdict.Verdict, names CaseNames) []display.Remark {

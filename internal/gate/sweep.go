@@ -208,7 +208,7 @@ func (w Sweep) Screen() display.Screen {
 	if tables := w.commitTables(names); len(tables) > 0 {
 		s.Second, s.Details = tables[0], append(tables[1:], s.Details...)
 	}
-	s.Remarks = append(w.remarks(), s.Remarks...)
+	s.Remarks = slices.Insert(s.Remarks, len(w.Seen), w.remarks()...)
 	return s
 }
 

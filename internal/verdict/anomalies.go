@@ -55,16 +55,15 @@ func (v *Verdict) addEvidence(s *Spec, cells []Cell, faults Faults) {
 	cases := evidenceOf(cells)
 	v.Faults, v.Anomalies = faults, compareShares(s, cases)
 	v.Outcome, v.Reasons = faults.overrule(v.Outcome, v.Reasons)
-	notes := faults.mended()
+	v.Notes = append(faults.mended(), v.Notes...)
 	for i := range v.Anomalies {
 		if shares := &v.Anomalies[i]; shares.Weight == evidence.Clear {
-			notes = append(notes, shares.Case+": "+shares.Text(Head, Base)+": allowed, and not significantly more in head")
+			v.Seen = append(v.Seen, shares.Case+": "+shares.Text(Head, Base)+": allowed, and not significantly more in head")
 		}
 	}
 	for _, c := range cases {
 		if warnings := c.NewWarnings(); warnings != "" {
-			notes = append(notes, c.Name+": warnings about head alone: "+warnings)
+			v.Seen = append(v.Seen, c.Name+": warnings about head alone: "+warnings)
 		}
 	}
-	v.Notes = append(notes, v.Notes...)
 }

@@ -25,6 +25,8 @@ type Verdict struct {
 
 	// Anomalies has the shares of both arms, for each anomaly that a valid trial of either had.
 	Anomalies []evidence.Shares `json:"anomalies,omitempty"`
+	// Seen has a sentence for each of them that does not speak against head, and for the warnings that only head has.
+	Seen []string `json:"seen,omitempty"`
 
 	// Wanted names the cells that need more pairs. It is set only with Continue.
 	Wanted []string `json:"-"`

@@ -52,6 +52,10 @@ var brokenHeads = []brokenHead{
 	{name: "corrupt", head: "--fault corrupt --every 2", grid: latencyCase, exits: fails, says: "corrupt"},
 	{name: "reorder", head: "--fault reorder --every 2", grid: rateCase, exits: fails, says: "reordered|out of order"},
 	{name: "refuse", head: "--fault refuse --every 2", grid: latencyCase, exits: fails, says: "refus"},
+	{
+		name: "sheds", head: "--fault refuse --share 75", grid: latencyCase, flags: "--base-set policy=production --head-set policy=production",
+		exits: fails, says: "more messages refused", early: true,
+	},
 	{name: "hang", head: "--fault hang --every 2", grid: latencyCase, exits: fails},
 	{name: "no-start", head: "--fault no-start --every 2", grid: latencyCase, exits: fails, says: "planted: cannot start"},
 	{name: "last-crash", head: "--fault crash-after-last --every 2", grid: latencyCase, exits: fails, says: "planted: crash"},
@@ -81,6 +85,7 @@ func TestBrokenHeads(t *testing.T) {
 		p.build(p.file(name), "felix/"+name, nil)
 	}
 	p.buildServer()
+	t.Run("commands", func(t *testing.T) { checkBrokenRuns(t, p) })
 	for _, b := range brokenHeads {
 		if b.quick {
 			// On a busy machine, a budget or the time in which a fault must come again would end too soon.

@@ -8,15 +8,16 @@ import (
 	"felix/internal/evidence"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
+	"felix/internal/verdict"
 )
 
-// evidenceLevel is the significance level for faults and shares. Three trials on each side can reach it.
-const evidenceLevel = 0.02
+// sharesLevel is the significance level for shares. Three trials on each side can reach it.
+const sharesLevel = 0.02
 
 // weigh compares what the figures leave out: the faults of the sides, and the anomalies that their guarantee allows. The rows
 // must have their final names.
 func (c *Comparison) weigh() {
-	c.found.Level = evidenceLevel
+	c.found = evidence.Found{Level: verdict.DefaultAlpha, Cautious: true}
 	var cases []evidence.Case
 	var all evidence.Case
 	for i := range c.Rows {
@@ -27,7 +28,7 @@ func (c *Comparison) weigh() {
 			c.found.Add(sides)
 		}
 	}
-	c.found.Shares = evidence.CompareShares(cases, evidenceLevel)
+	c.found.Shares = evidence.CompareShares(cases, sharesLevel)
 	c.causes, c.newWarnings = all.Head.Causes(), all.NewWarnings()
 }
 
@@ -84,14 +85,14 @@ func (r *Report) hasRatio() bool {
 // ExitCode returns the exit code of the command. Only a head that should behave as base does can be guilty: between the levels
 // of a factor, or unequal guarantees, a loss is a result.
 func (r *Report) ExitCode() int {
-	weight, figures := evidence.Clear, evidence.NoAnswer
+	if !r.hasRatio() {
+		return evidence.ExitCode(evidence.Describing, evidence.Clear, evidence.NoAnswer)
+	}
+	weight := evidence.Clear
 	for _, c := range r.Comparisons {
 		if c.Unequal == "" && (c.Factor == "" || c.Factor == ArmFactor) {
 			weight = max(weight, c.found.Weight())
 		}
 	}
-	if r.hasRatio() {
-		figures = evidence.Good
-	}
-	return evidence.ExitCode(evidence.Describing, weight, figures)
+	return evidence.ExitCode(evidence.Describing, weight, evidence.Good)
 }

@@ -1,6 +1,8 @@
 package crossing_test
 
-import "felix/internal/runrecord"
+import (
+	"felix/internal/runrecord"
+)
 
 // classes says how the commands must treat each code. It repeats the blame on purpose: who adds a code, or changes its blame,
 // states here what that does to every exit code.
@@ -47,6 +49,7 @@ var classes = map[runrecord.Code]class{
 	runrecord.CodeGeneratorBound:     innocent,
 	runrecord.CodeBusyMachine:        innocent,
 	runrecord.CodeNotChecked:         unread,
+	runrecord.CodeSlowStart:          innocent,
 	runrecord.CodeBenchFailed:        innocent,
 	runrecord.CodeCutShort:           innocent,
 	runrecord.CodeTraceMissing:       innocent,
@@ -55,14 +58,16 @@ var classes = map[runrecord.Code]class{
 	runrecord.CodeRampTooShort:       innocent,
 	runrecord.CodeServerOutput:       remarkable,
 	runrecord.CodeLeftRunning:        remarkable,
+	runrecord.CodeNeededKill:         remarkable,
 	runrecord.CodeColdServer:         remarkable,
-	runrecord.CodeSurvivorsOnly:      remarkable,
+	runrecord.CodeSurvivorsOnly:      harmless, // it comes with lost messages, which have their own rows
 	runrecord.CodeStoppedWaiting:     remarkable,
 	runrecord.CodeLateWarmup:         remarkable,
 	runrecord.CodeLongDrain:          remarkable,
 	runrecord.CodeUnsteadyFlow:       remarkable,
 	runrecord.CodeClientTimeout:      harmless,
 	runrecord.CodeLeadBound:          harmless,
+	runrecord.CodeOwnDelays:          harmless,
 	runrecord.CodeSlowLink:           harmless,
 	runrecord.CodeUnobserved:         harmless,
 	runrecord.CodeUsageUnknown:       harmless,
@@ -88,6 +93,7 @@ var classes = map[runrecord.Code]class{
 	runrecord.CodeMayDrop:            harmless,
 	runrecord.CodeNoEffect:           harmless,
 	runrecord.CodeSmallWindow:        harmless,
+	runrecord.CodeSharedDelays:       harmless,
 	runrecord.CodeCanary:             harmless,
 	runrecord.CodeCapped:             harmless,
 	runrecord.CodeTooShort:           harmless,

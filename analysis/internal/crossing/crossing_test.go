@@ -29,27 +29,30 @@ const (
 	allowed                 // an anomaly that the guarantee allows
 	missing                 // likewise, and measured messages have not arrived
 	slower                  // the trial is valid, and its latency beyond the limit
+	stalling                // likewise, but only in the tail
 	costlier                // the trial is valid, and another figure is worse
 )
 
 // exits has the exit code of each of commands, if every start of the server has the defect, and if every second one has. A
-// bisection exits with 0 if it finds the commit. Several digits are alternatives.
-var exits = map[class][2]string{
+// bisection exits with 0 if it finds the commit. Three trials of five prove too little for compare, which only states them.
+// Several digits are alternatives.
+var exits = map[class][]string{
 	//          single, trials, against, limit, capacity, run; ab, arms, sweep, bisect; compare, history
-	harmless:   {"0 0 0 0 0 0  0 0 0 3  0 0", "0 0 0 0 0 0  0 0 0 3  0 0"},
+	harmless:   {"0 0 0 0 0 0  0 0 0 3  0 0"},
 	remarkable: {"0 0 0 0 0 0  0 0 0 3  0 0", "0 0 0 0 0 0  0 0 0 3  0 0"},
-	fault:      {"1 1 1 1 1 1  1 1 1 0  1 1", "1 1 1 1 1 1  1 1 1 0  1 1"},
-	overload:   {"1 1 1 1 1 1  1 1 1 0  1 1", "1 1 1 1 0 1  1 1 1 0  1 1"},
+	fault:      {"1 1 1 1 1 1  1 1 1 0  2 1", "1 1 1 1 1 1  1 1 1 0  0 1"},
+	overload:   {"1 1 1 1 1 1  1 1 1 0  2 1", "1 1 1 1 0 1  1 1 1 0  0 1"},
 	innocent:   {"1 1 1 1 1 1  2 2 2 3  2 3", "1 1 1 1 0 01  2 2 2 3  0 3"},
 	unread:     {"1 1 1 1 1 1  2 2 2 3  2 3", "1 1 1 1 0 1  2 2 2 3  0 3"},
-	allowed:    {"0 0 0 0 0 0  1 1 1 0  1 1", "0 0 0 0 0 0  1 1 1 0  01 1"},
-	missing:    {"0 0 0 3 1 0  1 1 1 0  1 1", "0 0 0 3 0 0  1 1 1 0  01 1"},
+	allowed:    {"0 0 0 0 0 0  1 1 1 0  1 1", "0 0 0 0 0 0  1 1 1 0  0 1"},
+	missing:    {"0 0 0 3 1 0  1 1 1 0  1 1", "0 0 0 3 0 0  1 1 1 0  0 1"},
 	slower:     {"0 0 0 3 1 0  1 1 1 0  0 3", "0 0 0 3 0 0  1 1 1 0  0 3"},
+	stalling:   {"0 0 0 3 1 0  1 1 1 0  0 3", "0 0 0 3 0 0  13 13 13 03  0 3"},
 	costlier:   {"0 0 0 0 0 0  1 1 1 0  0 3", "0 0 0 0 0 0  1 1 1 0  0 3"},
 }
 
 // blames matches what any command prints against a server.
-var blames = regexp.MustCompile(`FAULT|FAIL|REGRESSION|is broken|is worse|"faults"`)
+var blames = regexp.MustCompile(`FAULT|FAIL|^REGRESSION|is broken|is worse|"faults"`)
 
 func TestEveryDefectReachesEveryCommand(t *testing.T) {
 	if racetest.Enabled {
@@ -107,7 +110,7 @@ func (c command) mustName(defect class, code int) bool {
 		return true
 	case remarkable, allowed, missing:
 		return code == 0
-	case slower, costlier: // without a base, nobody knows that a figure is worse
+	case slower, stalling, costlier: // without a base, nobody knows that a figure is worse
 		return c.compares && code != 0
 	default:
 		return false

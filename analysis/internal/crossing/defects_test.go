@@ -24,10 +24,10 @@ var defects = map[string]defect{
 	"crash-at-shutdown": always(runrecord.CodeCrashAtEnd),
 	"sanitizer":         always(runrecord.CodeCrashAtEnd),
 	"exit-1":            always(runrecord.CodeCrashAtEnd),
-	"ignore-sigterm":    always(runrecord.CodeLeftRunning),
+	"ignore-sigterm":    always(runrecord.CodeNeededKill),
 	"late-ack":          figure(costlier, "ack", func(r *runrecord.Record) { *r.Latency.AckRTT.P50Ns += 80e6 }),
 	"--hold":            figure(costlier, "RSS", func(r *runrecord.Record) { *r.Processes[0].MaxRSSBytes += 200e6 }),
-	"stall":             figure(slower, "p99", slowDown),
+	"stall":             figure(stalling, "p99", func(r *runrecord.Record) { *r.Latency.EndToEnd.P99Ns += 100e6 }),
 	"--slower":          figure(slower, "p50", slowDown),
 	"--drain":           figure(slower, "p50", slowDown),
 }

@@ -53,3 +53,30 @@ func TestTrialsThatAreNotValidForbidAPass(t *testing.T) {
 		}
 	}
 }
+
+func TestSharesFromSessionToSession(t *testing.T) {
+	for _, tt := range []struct {
+		why     string
+		refused []int64 // in each trial of a session
+		want    history.Verdict
+	}{
+		{"new", []int64{0, 0, 0, 0, 0, 0, 0, 0, 0, 750}, history.Regression},
+		{"in most sessions by now", []int64{0, 0, 0, 750, 750, 750, 750, 750, 750, 750}, history.Regression},
+		{"mended", []int64{0, 0, 0, 750, 750, 750, 750, 750, 750, 0}, history.NoRegression},
+		{"as on other bad days", []int64{50, 90, 40, 60, 100, 30, 70, 50, 40, 110}, history.NoRegression},
+		{"one day that is worse than all", []int64{50, 90, 40, 60, 100, 30, 70, 50, 40, 200}, history.Inconclusive},
+		{"three such days", []int64{50, 90, 40, 60, 100, 30, 70, 210, 190, 200}, history.Regression},
+	} {
+		var sessions []compare.Side
+		for n, refused := range tt.refused {
+			records := cellstest.Floods(100, 101, 99, 102, 98)
+			for _, r := range records {
+				cellstest.Anomaly(runrecord.PhaseMeasurement, runrecord.AnomalyRefused, refused)(r)
+			}
+			sessions = append(sessions, compare.Side{Session: &runrecord.Session{SessionID: fmt.Sprint(n)}, Cells: cells.Group(records)})
+		}
+		if got := history.Build(sessions, history.Options{Level: history.DefaultLevel, FailOn: 0.1}).Verdict(); got != tt.want {
+			t.Errorf("%s: %s, want %s", tt.why, got, tt.want)
+		}
+	}
+}

@@ -115,6 +115,7 @@ func (sr *Report) addABVerdict(p *Page, say load.Say) error {
 // addComparison sets the verdict and the headline numbers from c, without deciding on pass or fail.
 func addComparison(p *Page, c *compare.Comparison, trust string) {
 	p.Verdict, p.Trust = c.Conclusion(), trust
+	p.Notes = slices.Concat(p.Notes, c.Evidence())
 	if few := c.TooFew(); few != "" {
 		p.Trust = asSentence(few) + " " + trust
 	}
@@ -207,11 +208,11 @@ func addTwoArmDetails(p *Page, v *verdict.Verdict) {
 	// numbers, so the notes take their place. Otherwise the notes join those of the page.
 	if v.Outcome == verdict.Pass || anyFailed {
 		p.Trust = fmt.Sprintf("Judged from %d pairs of trials, measured close together.", v.Pairs)
-		for _, note := range v.Notes {
+		for _, note := range slices.Concat(v.Seen, v.Notes) {
 			p.Trust += " " + strings.ToUpper(note[:1]) + note[1:] + "."
 		}
 	} else {
-		p.Notes = append(slices.Clone(p.Notes), v.Notes...)
+		p.Notes = slices.Concat(p.Notes, v.Seen, v.Notes)
 	}
 }
 

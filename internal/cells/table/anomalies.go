@@ -17,14 +17,14 @@ func (t Table) allowedAnomalies() (lines []string) {
 		}
 		names = append(names, name)
 	}
-	short, _ := cells.ShortNames(names)
+	short := cells.ShortestNames(names)
 	for i := range t.Cells {
 		switch allowed := t.Cells[i].Evidence().Allowed(); {
 		case allowed == "":
 		case len(t.Cells) == 1:
 			lines = append(lines, "in valid trials: "+allowed)
 		default:
-			lines = append(lines, "in valid trials of "+short[i]+": "+allowed)
+			lines = append(lines, "in valid trials of "+short[names[i]]+": "+allowed)
 		}
 	}
 	return lines

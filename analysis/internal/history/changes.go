@@ -127,7 +127,7 @@ func (s *Series) findJump(factor float64) {
 	}
 	if least >= math.Log(factor) {
 		s.jump = fmt.Sprintf("%s is at least %.1f times worse in the last %d sessions than before (%s), which is not yet significant",
-			s.Label(), math.Exp(least), jumpSessions, s.fromTo(math.Exp(before), math.Exp(logs[len(logs)-1])))
+			s.Metric.Label(), math.Exp(least), jumpSessions, s.fromTo(math.Exp(before), math.Exp(logs[len(logs)-1])))
 	}
 }
 

@@ -179,6 +179,8 @@ func TestVerdicts(t *testing.T) {
 	}{
 		{"too few sessions", times(flat(9), 2, 5), Inconclusive, 0, 0, 0},
 		{"no result in the last session", append(flat(12), math.NaN()), Inconclusive, 0, 0, 0},
+		{"the last two are five times worse", times(flat(30), 5, 28), Inconclusive, 0, 0, 0},
+		{"the last two are five times better", times(flat(30), 0.2, 28), NoRegression, 0, 0, 0},
 		{"below the least size", times(flat(30), 1.03, 15), NoRegression, 0, 0, 0},
 		{"below the limit", times(flat(30), 1.08, 15), NoRegression, 1, 0, 0},
 		{"better", times(flat(30), 0.5, 15), NoRegression, 1, 0, 0},

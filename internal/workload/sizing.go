@@ -182,10 +182,11 @@ const (
 // MinWarmupMessages returns how many messages an automatic warm-up publishes at least, within MaxWarmupFillTime.
 func (c Case) MinWarmupMessages() int64 {
 	const minMessages, bytesToFillQueues = 500, 16 << 20
+	messages := int64(minMessages)
 	if c.MeasuresThroughput() && c.Load != LoadSaturate {
-		return int64(bytesToFillQueues / c.MessageBytes())
+		messages = int64(bytesToFillQueues / c.MessageBytes())
 	}
-	return minMessages
+	return min(messages, messagesDelivering(&c, warmupBytes))
 }
 
 // WarmupWatchTime returns how long an automatic warm-up watches the rate at least. Within MinWarmupTime, noise hides all but a

@@ -34,7 +34,12 @@ func (s *publishers) Warmup(ctx context.Context) (*role.Published, error) {
 	defer watching.Wait()
 	defer stopWatching()
 	watching.Go(func() { s.endWhenWarm(watchCtx) })
-	return s.run(ctx, measure.PhaseWarmup, endless)
+	bound := endless
+	if !s.plan.Sizes.Turn.ByClock() { // see newAutoWarmup
+		_, most := workload.WarmupBounds(&s.plan.Case, s.plan.Sizes.Total)
+		bound.maxMessages = min(most, unlimited)
+	}
+	return s.run(ctx, measure.PhaseWarmup, bound)
 }
 
 // warnIfCold warns if the user's warm-up, which has just ended, gave a cold server less than the automatic one does.
@@ -65,7 +70,8 @@ func (s *publishers) endWhenWarm(ctx context.Context) {
 func (s *publishers) newAutoWarmup() *autoWarmup {
 	// Trials that take turns by the clock must begin to measure together.
 	byClock := s.plan.Sizes.Turn.ByClock()
-	return &autoWarmup{minMessages: s.plan.Case.MinWarmupMessages(), followsRate: !byClock}
+	least, _ := workload.WarmupBounds(&s.plan.Case, s.plan.Sizes.Total)
+	return &autoWarmup{minMessages: least, followsRate: !byClock}
 }
 
 // isWarm tells w what was published in the time elapsed, and reports whether the warm-up may end.

@@ -119,3 +119,16 @@ func TestNoiseRarelyHidesAClimb(t *testing.T) {
 		t.Errorf("%d of %d warm-ups lasted for the climb, want 80 %%", followed, runs)
 	}
 }
+
+// The warm-up of a small run sent all that the server took in half a second, which were gigabytes.
+func TestWarmupOfASmallRunIsSmall(t *testing.T) {
+	const total = 70
+	synctest.Test(t, func(t *testing.T) {
+		p := &pipe{rate: steady(1e9)}
+		pubs := p.connect(t, workload.Case{Payload: 1 << 20, Load: workload.LoadOpen, Rate: 400}, plan.Sizes{Warmup: -1, Total: total})
+		if _, err := pubs.Warmup(t.Context()); err != nil || pubs.accepted() != total {
+			t.Errorf("%d messages, error %v; want %d", pubs.accepted(), err, total)
+		}
+		time.Sleep(time.Second)
+	})
+}

@@ -224,10 +224,8 @@ func (s markerSender) publish(ctx context.Context, listeners []*listener) error 
 			return err
 		}
 	}
-	if err := last.Wait(ctx); err != nil {
-		return err
-	}
-	return s.pubs.Flush(ctx)
+	flushErr := s.pubs.Flush(ctx) // first, because a client may hold a message back until its batch is full
+	return cmp.Or(last.Wait(ctx), flushErr)
 }
 
 // failure returns an error that the server has reported to the publisher or to a listener, or nil.

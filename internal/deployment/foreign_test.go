@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	asJava = "batch.size=16384 linger.ms=5 max.in.flight.requests.per.connection=5"
+	asJava = "batch.size=16384 linger.ms=5 max.in.flight.requests.per.connection=5 request.timeout.ms=30000"
 	login  = "bootstrap.servers=h:1\nsecurity.protocol=SASL_SSL\n"
 	plain  = login + "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
 	omb    = "name : K\ndriverClass: io.openmessaging.benchmark.driver.kafka.KafkaBenchmarkDriver\n"
@@ -49,8 +49,8 @@ func TestForeignFiles(t *testing.T) {
 	for _, tt := range []struct{ file, flags, want string }{
 		{"! one\n# two\nbootstrap.servers : SSL://a:1, \\\r\n   b:2,\r\n  client.id x\nacks=1\nacks = ALL ", "",
 			"--system kafka acks=all JAVA tls=off --broker a:1,b:2"},
-		{"linger.ms=010\nbatch.size 65536\nmax.in.flight.requests.per.connection:1\nretries=3\nkey.serializer=x", "",
-			"--system kafka batch.size=65536 linger.ms=10 max.in.flight.requests.per.connection=1 tls=off"},
+		{"linger.ms=010\nbatch.size 65536\nmax.in.flight.requests.per.connection:1\nretries=3\nmax.request.size=99999\nkey.serializer=x", "",
+			"--system kafka batch.size=65536 linger.ms=10 max.in.flight.requests.per.connection=1 max.request.size=99999 request.timeout.ms=30000 tls=off"},
 		{plain + "\\\n  username='u'\\\n  password=\"s3cret \\\\\"${x}:#;\";\nsasl.mechanism=PLAIN\nssl.truststore.location=t.jks", "",
 			`--system kafka JAVA sasl=plain --broker h:1 --broker-token FILE --user u --tls-ca FILE as u:s3cret "${x}:#;`},
 		{login + "sasl.username=u\nsasl.password=s3cret\xe9\nssl.ca.location=ca.pem\nsasl.mechanisms=SCRAM-SHA-256", "",
@@ -61,7 +61,7 @@ func TestForeignFiles(t *testing.T) {
 		{omb + "replicationFactor: 3\nreset: true\ntopicConfig: |\n flush.ms=0\n flush.messages=1\nconsumerConfig: |\n acks=0\n" +
 			" max.partition.fetch.bytes=4096\nproducerConfig: |\n linger.ms=5\ncommonConfig: |\n bootstrap.servers=h:1\n linger.ms=9\n", "",
 			"--system kafka batch.size=16384 flush.messages=1 linger.ms=5 max.in.flight.requests.per.connection=5 " +
-				"max.partition.fetch.bytes=4096 replicas=3 tls=off --broker h:1"},
+				"max.partition.fetch.bytes=4096 replicas=3 request.timeout.ms=30000 tls=off --broker h:1"},
 		{"{\n\t\"description\": \"\",\n\t\"url\": \"a:1, nats:\\/\\/b\", \"user\": \"u\", \"password\": \"s3cret\", \"token\": \"\", \"nsc\": null,\n" +
 			`"ca": "ca.pem", "cert": "/c", "key": "/k", "tls_first": false, "windows_ca_certs_match": null}`, "",
 			"--broker tls://a:1,tls://b --broker-token FILE --user u --tls-ca DIR/ca.pem --tls-cert /c --tls-key /k as u:s3cret"},

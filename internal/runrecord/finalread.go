@@ -9,6 +9,9 @@ import "fmt"
 type FinalRead struct {
 	Stored  int64 `json:"stored"`  // in the server, but not delivered
 	Unknown int64 `json:"unknown"` // the server could not be asked
+	// Removed counts what a retention limit has taken. A subscriber has missed these messages, so they are among the lost ones, as
+	// drops of the server. Without subscribers nobody has, and they are a further term of the sum.
+	Removed int64 `json:"removed,omitempty"`
 }
 
 // Plus returns the sum, which is nil only if both are.
@@ -19,7 +22,7 @@ func (f *FinalRead) Plus(other *FinalRead) *FinalRead {
 	case other == nil:
 		return f
 	}
-	return &FinalRead{Stored: f.Stored + other.Stored, Unknown: f.Unknown + other.Unknown}
+	return &FinalRead{Stored: f.Stored + other.Stored, Unknown: f.Unknown + other.Unknown, Removed: f.Removed + other.Removed}
 }
 
 // Suffix returns what follows a count of lost deliveries, as ", 12 stored but not delivered, 5 unknown". It leaves out zeros.
@@ -30,6 +33,9 @@ func (f *FinalRead) Suffix() (text string) {
 	}
 	if f != nil && f.Unknown > 0 {
 		text += fmt.Sprintf(", %d unknown", f.Unknown)
+	}
+	if f != nil && f.Removed > 0 {
+		text += fmt.Sprintf(", %d removed by retention", f.Removed)
 	}
 	return text
 }

@@ -48,8 +48,8 @@ func describeAlone(c *Case, k *RunKind) {
 func printHeld(p *display.Page, r *Record) {
 	switch c := &r.Counts; {
 	case c.FinalRead != nil:
-		p.Line("final read", "the server holds %d of %d %s messages; %d lost, %d unknown",
-			c.FinalRead.Stored, c.Expected, r.Case.Outcome(), c.Lost, c.FinalRead.Unknown)
+		p.Line("final read", "the server holds %d of %d %s messages; %d lost, %d unknown%s",
+			c.FinalRead.Stored, c.Expected, r.Case.Outcome(), c.Lost, c.FinalRead.Unknown, (&FinalRead{Removed: c.FinalRead.Removed}).Suffix())
 	case r.Case.OnlyWrites():
 		p.Toned(display.Doubtful, "unchecked", "only writes to a socket were measured: nothing shows what the server got")
 	default:

@@ -93,6 +93,10 @@ type Server struct {
 	Creds          []byte   // the content of the file of --creds, for NATS; nil if not given
 	Streams        []string // the name of each stream: its subject, topic or channel
 
+	// TrialID is a word of letters and digits that is the same in all processes of a trial, and in no other trial. If clients put
+	// it into the names of what they create, the remove of Prepare can delete that even after their process has died.
+	TrialID string
+
 	// TimedOut is nil except for the clients of a case with a fault. Any goroutine calls it when a client stops waiting for a
 	// silent server, with the settings that decided how long it waited, as "request_timeout=10s".
 	TimedOut func(settings string)

@@ -1,6 +1,9 @@
 package driver
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // FinalReader is an optional interface for a Driver whose server stores messages. If messages are missing at the end of a
 // trial, the benchmark looks for them in the server before it calls them lost.
@@ -17,7 +20,8 @@ type FinalReader interface {
 	// What Found has got counts in any case, and the other messages are unknown.
 	//
 	// ReadBack must hold only a bounded number of messages in memory. It may consume a queue that the trial has created, if
-	// it acknowledges a message only after Found has returned. It must not change a stream of the user's, or leave anything.
+	// it acknowledges a message only after Found has returned. It must not change a stream of the user's, or leave anything,
+	// although ctx may be done by the time that it cleans up.
 	ReadBack(ctx context.Context, t *Trial, s *Server, r Reading) error
 }
 
@@ -32,6 +36,30 @@ type Reading struct {
 	// Found takes a message from the queue of a group, or with AllGroups one from a log that all groups read. Order,
 	// repetitions and the messages of others do no harm. Calls must not overlap. payload need be valid only during the call.
 	Found func(group int, payload []byte)
+	// Log, unless it is nil, lets a driver show that a retention limit has removed messages. Without that, a log whose start is
+	// gone must end the reading with ErrUnknown.
+	Log LogWitness
+}
+
+// LogWitness learns where the messages of a log lie, and how much of its start is gone. From that the benchmark decides which
+// missing messages were removed, and which are lost. Calls must not overlap, with each other or with Found.
+type LogWitness interface {
+	// Holds takes each message that Found gets, once, and in the order of its partition.
+	Holds(partition int, position int64, payload []byte)
+	// Trimmed is called after the last message, for each partition that has lost its start since the trial began.
+	Trimmed(Trim)
+}
+
+// Trim says that the positions of a partition from From up to Start are gone. Each held at most one message.
+type Trim struct {
+	Partition        int
+	From, Start, End int64 // End is the position that the next message will get
+	// Full is true if the driver has seen that the log is at a limit of its size. That a limit is set is not enough.
+	Full bool
+	// MaxAge is the age at which messages are removed, or 0. If neither it nor Full explains a removal, the messages are unknown.
+	MaxAge time.Duration
+	// Unordered is true if the partition may store the messages of a publisher in another order than they were published.
+	Unordered bool
 }
 
 // AllGroups is the group of a message that the server holds for every subscriber of its stream.

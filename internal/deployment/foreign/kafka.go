@@ -52,7 +52,7 @@ var producerRules = []rule{
 	{"linger.ms batch.size buffer.memory max.in.flight.requests.per.connection", atLeast(0, setting(""))},
 	{"request.timeout.ms delivery.timeout.ms", atLeast(0, setting(""))},
 	{"retries", atLeast(1, afterFailure)}, // 0 would also end idempotence
-	{"max.request.size", atLeast(1<<20, means("unused: a request may have 100 MiB"))},
+	{"max.request.size", atLeast(1, setting(""))},
 }
 
 var consumerRules = []rule{
@@ -86,8 +86,10 @@ func allUnused(rules []rule) (others []rule) {
 	return others
 }
 
-// javaDefaults are those of the producer of Kafka 4 that differ from the bench's.
-var javaDefaults = [][2]string{{"linger.ms", "5"}, {"batch.size", "16384"}, {"max.in.flight.requests.per.connection", "5"}}
+// javaDefaults are those of the producer of Kafka 4 that differ from the bench's; the timeout does under --fault.
+var javaDefaults = [][2]string{
+	{"linger.ms", "5"}, {"batch.size", "16384"}, {"max.in.flight.requests.per.connection", "5"}, {"request.timeout.ms", "30000"},
+}
 
 // section is a text in the syntax of java.util.Properties.
 type section struct{ name, text string }

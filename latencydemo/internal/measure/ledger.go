@@ -264,16 +264,16 @@ func (l Ledger) TotalFaults(lossless bool) runrecord.Findings {
 
 func (l Ledger) faultsOf(a SubscriberAccount, lossless bool) runrecord.Findings {
 	var found faultList
-	switch {
+	switch lost := a.lostBeyondRetention(); {
 	case l.ExpectedUnknown:
 		found.addUnknownTotal(a)
 	case l.MayLose:
 		found.addUnexpected(a)
-	case l.AtLeastOnce && l.Acknowledged && a.Lost > 0:
-		found.addIfNonzero(runrecord.CodeLost, a.Lost, fmt.Sprintf("of %d acknowledged messages lost, though delivery is at least once", a.Expected))
+	case l.AtLeastOnce && l.Acknowledged && lost > 0:
+		found.addIfNonzero(runrecord.CodeLost, lost, fmt.Sprintf("of %d acknowledged messages lost, though delivery is at least once", a.Expected))
 		found.addUnexpected(a)
 	case a.FinalRead != nil:
-		found.addIfNonzero(runrecord.CodeLost, a.Lost, fmt.Sprintf("of %d expected messages lost", a.Expected))
+		found.addIfNonzero(runrecord.CodeLost, lost, fmt.Sprintf("of %d expected messages lost", a.Expected))
 		found.addUnexpected(a)
 	default:
 		found.addWrongTotals(a, lossless)

@@ -17,6 +17,7 @@ type Search struct {
 	phase   Phase
 	warmup  *Search // nil until AddWarmup
 	census  census
+	trimmed trimmed // set by AllowFor
 	tag     uint32
 	stream  uint32
 	fillers []*Filler
@@ -26,8 +27,9 @@ type Search struct {
 }
 
 type searchLane struct {
-	missing []SeqRange
-	found   seqBitmap
+	missing  []SeqRange
+	found    seqBitmap
+	keptFrom uint64 // messages before this one may be gone with the start of the log
 }
 
 // NewSearch returns a Search for a.Missing. A message counts only with the tag, and if one of the fillers accepts its content.
@@ -121,12 +123,15 @@ func (a *SubscriberAccount) Apply(s *Search) {
 	missing := a.Lost
 	stored, lost := min(s.found, missing), a.explainedLosses()
 	if s.Complete { // the list may lack messages, and have some that were not expected
-		lost = max(lost, s.wanted-s.found-a.excludedUnlisted)
+		lost = max(lost, s.wanted-s.found-a.excludedUnlisted-s.trimmed.unexplained)
 	}
 	a.FinalRead = &runrecord.FinalRead{Stored: stored, Unknown: max(0, missing-stored-lost)}
 	notLost := a.FinalRead.Stored + a.FinalRead.Unknown
 	a.Lost -= notLost
 	a.Unaccounted = max(a.Unaccounted-notLost, 0) // a client that has dropped a message has left it in the server
+	a.FinalRead.Removed = min(s.trimmed.removed, a.Lost)
+	a.countRemovedAsDropped(a.FinalRead.Removed)
+	a.Listed = a.Listed && !s.trimmed.unlisted
 
 	rest := &a.Unknown
 	if s.Complete {
@@ -142,6 +147,11 @@ func (a *SubscriberAccount) Apply(s *Search) {
 		}
 		found := subtract(listed, append(absent, SeqRange{First: l.found.head, Last: MaxSeq}))
 		a.Stored = a.appendRanges(a.Stored, publisher, found)
-		*rest = a.appendRanges(*rest, publisher, subtract(listed, found))
+		notFound := subtract(listed, found)
+		beforeStart := subtract(notFound, []SeqRange{{First: l.keptFrom, Last: MaxSeq}})
+		*rest = a.appendRanges(*rest, publisher, subtract(notFound, beforeStart))
+		if s.trimmed.unexplained > 0 {
+			a.Unknown = a.appendRanges(a.Unknown, publisher, beforeStart)
+		}
 	}
 }

@@ -37,7 +37,7 @@ func readBack(ctx context.Context, t *trial) {
 	}
 	r := &finalRead{
 		store: t.target.(target.Store), access: t.access, nodes: t.access.KnownNodes(), streams: map[int]map[int]*measure.Search{},
-		patience: max(t.Sizes.IdleTimeout, 30*time.Second), unacked: t.Case.OnlyWrites(),
+		patience: max(t.Sizes.IdleTimeout, 30*time.Second), unacked: t.Case.OnlyWrites(), retention: newRetention(t),
 	}
 	if t.Fault != nil && t.Fault.Recovered { // otherwise the server has had that time
 		r.patience = max(r.patience, workload.FaultPatience)
@@ -52,6 +52,7 @@ func readBack(ctx context.Context, t *trial) {
 		}
 		t.Searches[a.ID] = measure.NewSearch(&a, t.tag, fillers)
 		t.Searches[a.ID].AddWarmup(&both.Warmup)
+		r.retention.accounts[t.Searches[a.ID]] = both
 		r.streams[a.Stream][i%max(1, t.Case.Fanout)] = t.Searches[a.ID]
 	}
 	if server, ours := t.broker.(*child.Handle); ours && (!server.Healthy() || t.Case.Fault.Kills() && t.Fault.Down()) {
@@ -78,12 +79,13 @@ func readBack(ctx context.Context, t *trial) {
 
 // finalRead asks a server for its messages until it has an answer for each stream.
 type finalRead struct {
-	store    target.Store
-	access   *role.Access
-	nodes    []string
-	streams  map[int]map[int]*measure.Search // by stream and group
-	patience time.Duration                   // for which attempts are repeated since progressAt
-	unacked  bool                            // nothing has shown that the server has read what was written
+	store     target.Store
+	access    *role.Access
+	nodes     []string
+	streams   map[int]map[int]*measure.Search // by stream and group
+	patience  time.Duration                   // for which attempts are repeated since progressAt
+	unacked   bool                            // nothing has shown that the server has read what was written
+	retention retention
 
 	progressAt time.Time // when a missing message was found, or a stream was finished
 }
@@ -115,7 +117,8 @@ func (r *finalRead) run(ctx context.Context) (failure error) {
 // after that, or after the node's latest message.
 func (r *finalRead) read(ctx context.Context, stream int, node string) error {
 	searches, open := r.streams[stream], 0
-	reading := driver.Reading{Stream: stream}
+	log := r.retention.newLog(stream)
+	reading := driver.Reading{Stream: stream, Log: log}
 	for _, group := range slices.Sorted(maps.Keys(searches)) {
 		if !searches[group].Done() {
 			reading.Groups = append(reading.Groups, group)
@@ -159,5 +162,5 @@ func (r *finalRead) read(ctx context.Context, stream int, node string) error {
 	for _, s := range searches {
 		s.Complete = true
 	}
-	return nil
+	return r.retention.settle(log, searches)
 }

@@ -7,8 +7,12 @@ import (
 	"felix/latencydemo/internal/trial/plan"
 )
 
-// report fills in p.Elapsed and what has arrived, and passes p to the progress callback, if there is one.
+// report fills in p.Elapsed and what has arrived, and passes p to the progress callback, if there is one. It also
+// keeps the history for the final read.
 func (t *trial) report(p plan.Progress) {
+	if p.Phase == plan.PhaseMeasure && t.Traits.Stores {
+		t.history.note(time.Now(), p.Published)
+	}
 	if t.Progress == nil {
 		return
 	}

@@ -96,6 +96,7 @@ type trial struct {
 	// What the publishers reported at the end of each phase.
 	warmupPublished   *role.Published
 	measuredPublished *role.Published
+	history           publishHistory // and during the measurement
 
 	judge.Observed // filled in as the trial goes on
 }

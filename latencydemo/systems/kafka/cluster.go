@@ -124,19 +124,6 @@ func (c *cluster) newClient(options ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(slices.Concat(c.options, options)...)
 }
 
-// freshClient returns a client whose seeds are the brokers of the moment, because the first seed may be gone.
-func (c *cluster) freshClient(ctx context.Context) (*kgo.Client, error) {
-	metadata, _ := c.admin.BrokerMetadata(ctx) // without an answer, the first seed has to do
-	var seeds []string
-	for _, broker := range metadata.Brokers {
-		seeds = append(seeds, addrOf(broker))
-	}
-	if len(seeds) == 0 {
-		return c.newClient()
-	}
-	return c.newClient(kgo.SeedBrokers(seeds...))
-}
-
 func login(s *driver.Server, mechanism string) sasl.Mechanism {
 	switch mechanism {
 	case saslSCRAM256:

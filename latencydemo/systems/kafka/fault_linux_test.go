@@ -175,8 +175,8 @@ func (c *threeNodes) testSeedFrozen(t *testing.T) {
 	trialtest.MustBeComplete(t, r)
 	// A busy machine may elect so slowly that no timeout is near the end.
 	stop := r.Fault.DeliveryStop
-	if wait := time.Duration(stop.Ns); wait < 19*time.Second || wait < 22*time.Second && stop.ClientTimeout == "" {
-		t.Errorf("delivery stopped for %v, until %q: want the 20 s of a produce request", wait, stop.ClientTimeout)
+	if wait := time.Duration(stop.Ns); wait < 9*time.Second || wait < 11*time.Second && stop.ClientTimeout == "" {
+		t.Errorf("delivery stopped for %v, until %q: want the 10 s of a request", wait, stop.ClientTimeout)
 	}
 	c.nodes[3].kill()
 	admin := c.admin(t)
@@ -188,16 +188,17 @@ func (c *threeNodes) testSeedFrozen(t *testing.T) {
 
 func (c *threeNodes) testCoordinatorKilled(t *testing.T) {
 	topic, admin := c.createTopic(t, []int32{1, 2, 3}, []int32{2, 3, 1}), c.admin(t)
-	group := groupName(topic, 0)
-	var coordinator int32
-	eventually(t, "groups have a coordinator", func(ctx context.Context) bool {
-		found := admin.FindGroupCoordinators(ctx, group)
-		coordinator = found[group].NodeID
-		return found.Ok()
-	})
+	eventually(t, "groups have a coordinator", func(ctx context.Context) bool { return admin.FindGroupCoordinators(ctx, "any").Ok() })
 	load := caseWith(t, "")
 	load.Partitions, load.GroupSize = 2, 2
-	r := c.withFault(t, load, coordinator, topic, c.nodes[coordinator].kill)
+	r := c.withFault(t, load, 1, topic, func() {
+		groups, err := admin.ListGroups(t.Context())
+		if len(groups) != 1 {
+			t.Errorf("groups %v, %v; want the trial's", groups, err)
+			return
+		}
+		c.nodes[groups.Sorted()[0].Coordinator].kill()
+	})
 	trialtest.MustBeComplete(t, r)
 	if groups, err := c.admin(t).ListGroups(t.Context()); err != nil || len(groups) > 0 {
 		t.Errorf("groups %v are left, %v; warnings %q", groups, err, r.Warnings)

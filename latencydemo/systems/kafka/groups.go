@@ -13,14 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 )
 
-// groupPrefix is the same for all subscribers, which share a process. It keeps a run on a topic of the user's from joining
-// the groups of another run.
-var groupPrefix = sync.OnceValue(newPrefix)
-
-func groupName(topic string, group int) string {
-	return fmt.Sprintf("%s%s-%d", groupPrefix(), topic, group)
+// groupName keeps a run on a topic of the user's from joining the groups of another run.
+func groupName(s *driver.Server, topic string, group int) string {
+	return fmt.Sprintf("%s%s-%d", clients.TrialPrefix(s), topic, group)
 }
 
 // groupOptions make c a member of its group. Heartbeats go on while deliveries are blocked, so a member keeps its partitions
@@ -113,24 +113,45 @@ func partitionsOf(g kadm.DescribedGroup, memberID string) int {
 	return n
 }
 
-// dissolveGroups makes the consumers leave, and deletes the groups with their offsets.
-func (s *subscribers) dissolveGroups(ctx context.Context) error {
-	names := s.groups()
-	if len(names) == 0 {
-		return nil
-	}
-	const leaveTimeout, deleteTimeout = 3 * time.Second, 5 * time.Second // the server may be gone
-	leaveCtx, cancel := context.WithTimeout(ctx, leaveTimeout)
+// leaveGroups takes the consumers out of their groups. deleteGroups expels a member that stays.
+func (s *subscribers) leaveGroups(ctx context.Context) {
+	const leaveTimeout = 3 * time.Second // the server may be gone
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
 	var leaving sync.WaitGroup
 	for _, c := range s.consumers {
-		leaving.Go(func() { _ = c.client.LeaveGroupContext(leaveCtx) }) // a member that stays is expelled
+		if c.group != "" {
+			leaving.Go(func() { _ = c.client.LeaveGroupContext(ctx) })
+		}
 	}
 	leaving.Wait()
+}
 
-	ctx, cancel = context.WithTimeout(ctx, deleteTimeout)
-	defer cancel()
-	client, err := s.cluster.freshClient(ctx) // an old one keeps dialling a coordinator that has died
+// deleteGroups deletes every group that the trial may have formed on the topics, with its offsets.
+func deleteGroups(ctx context.Context, t *driver.Trial, s *driver.Server, topics []string) error {
+	if t.Case.Members() <= 1 {
+		return nil
+	}
+	var names []string
+	for _, topic := range topics {
+		for group := range t.Case.Fanout {
+			names = append(names, groupName(s, topic, group))
+		}
+	}
+	c, err := connect(ctx, t, s)
+	if err == nil {
+		defer c.admin.Close()
+		err = c.dissolve(ctx, names)
+	}
+	if err != nil {
+		return fmt.Errorf("groups %s* may be left until their offsets expire: %w", clients.TrialPrefix(s), err)
+	}
+	return nil
+}
+
+// dissolve empties and deletes those of the named groups that exist.
+func (c *cluster) dissolve(ctx context.Context, names []string) error {
+	client, err := c.newClient()
 	if err != nil {
 		return err
 	}
@@ -149,10 +170,10 @@ func (s *subscribers) dissolveGroups(ctx context.Context) error {
 			}
 			return gone
 		})
-		return len(names) == 0 || isDenied(cause), nil // a user without that right leaves the groups to expire
+		return len(names) == 0 || isDenied(cause), nil
 	})
-	if err != nil {
-		return fmt.Errorf("groups are left until their offsets expire, from %s on: %w", names[0], cmp.Or(cause, err))
+	if len(names) > 0 {
+		return cmp.Or(cause, err)
 	}
 	return nil
 }

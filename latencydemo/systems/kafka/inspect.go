@@ -37,6 +37,7 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	facts.Set[setReplicas] = strconv.Itoa(replicas)
 	facts.Server, facts.Clustered = serverVersion(ctx, c, t), len(metadata.Brokers) > 1
 	if len(metadata.Brokers) > 1 {
+		facts.Set[factBrokers] = strconv.Itoa(len(metadata.Brokers))
 		for _, broker := range metadata.Brokers {
 			facts.Nodes = append(facts.Nodes, addrOf(broker))
 		}

@@ -71,6 +71,8 @@ func TestPromise(t *testing.T) {
 		{"replicas=0", "", "replicas=0: want auto, or 1 to"},
 		{"linger=2m", "", "linger=2m: want a time"},
 		{"batch_size=1GB", "", "batch_size=1GB: want 1KiB to 16MiB"},
+		{"max.request.size=100", "", "request_size=100: want auto, or 1KiB to"},
+		{"max.request.size=2147483647", "", "ack stored,"},
 		{"flush=often", "", "flush=often: want never, always"},
 	} {
 		trial := trialOf(t, caseWith(t, tt.settings))

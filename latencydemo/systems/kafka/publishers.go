@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,9 +20,6 @@ import (
 	"felix/latencydemo/systems/internal/clients"
 )
 
-// bufferBytes is the default of buffer.memory in Kafka's Java producer.
-const bufferBytes = 32 << 20
-
 // publishers has one producer for each connection of the case. A producer connects to every broker that leads a partition.
 type publishers struct {
 	*driver.Failure
@@ -37,6 +33,7 @@ type publishers struct {
 type producer struct {
 	client  *kgo.Client
 	failure *driver.Failure
+	expired func() error // reports that delivery_timeout has ended the retries
 	// room limits the bytes without an outcome. The library's own limit would block in the middle of a batch.
 	room     *semaphore.Weighted
 	capacity int64
@@ -55,14 +52,18 @@ func (system) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 	defer c.admin.Close()
 
 	p := &publishers{Failure: driver.NewFailure(), topics: s.Streams, trial: t, config: config}
-	capacity := cmp.Or(config.buffer, int64(min(bufferBytes, (1<<30)/t.Case.PubConns)))
+	capacity := bufferOf(t, config)
+	timeouts, _ := parseTimeouts(t) // Promise has checked the settings
+	expired := func() error { return s.Expired(timeouts.delivery) }
 	for range t.Case.PubConns {
-		client, err := c.newClient(producerOptions(t, config)...)
+		client, err := c.newClient(append(producerOptions(t, config), producerDialer(t, s))...)
 		if err != nil {
 			p.disconnect()
 			return nil, err
 		}
-		p.producers = append(p.producers, &producer{client: client, failure: p.Failure, room: semaphore.NewWeighted(capacity), capacity: capacity})
+		p.producers = append(p.producers, &producer{
+			client: client, failure: p.Failure, expired: expired, room: semaphore.NewWeighted(capacity), capacity: capacity,
+		})
 	}
 	open := func(ctx context.Context, i int) error { return p.producers[i].open(ctx, config) }
 	if err := clients.ForEach(ctx, len(p.producers), driver.MaxDials(len(p.producers)), open); err != nil {
@@ -90,6 +91,7 @@ func producerOptions(t *driver.Trial, c producerConfig) []kgo.Opt {
 		kgo.ProducerBatchCompression(codecs[t.Set[setCompression]]),
 		kgo.ProducerLinger(c.linger),
 		kgo.ProducerBatchMaxBytes(int32(c.batchBytes)),
+		kgo.BrokerMaxWriteBytes(int32(c.requestBytes)),
 		kgo.RecordPartitioner(partitioner),
 		kgo.MaxBufferedRecords(math.MaxInt32),
 		kgo.UnknownTopicRetries(-1), // a broker that has just restarted knows no topics
@@ -166,7 +168,6 @@ func (p *publisher) PublishFunc(ctx context.Context, stream int, sizes []int, fi
 func (p *publisher) PublishKeyed(
 	ctx context.Context, stream int, keys [][]byte, sizes []int, fill func([][]byte), _ driver.Acks,
 ) (driver.Ack, error) {
-	const recordOverhead = 256 // what the library and a batch keep for each message
 	var weight int64
 	for _, size := range sizes {
 		weight += int64(size + recordOverhead)
@@ -241,7 +242,9 @@ func (b *batch) resolve(r *kgo.Record, err error) {
 
 func (b *batch) fail(r *kgo.Record, err error) {
 	if b.err == nil {
-		b.err = err
+		if b.err = err; errors.Is(err, kgo.ErrRecordTimeout) {
+			b.err = fmt.Errorf("%w: %w", b.producer.expired(), err)
+		}
 	}
 	if isFinal(err) {
 		b.refused++

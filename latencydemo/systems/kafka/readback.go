@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 )
 
 // ReadsExactly implements driver.ExactReader.
@@ -41,22 +42,31 @@ func (c *cluster) readBack(ctx context.Context, t *driver.Trial, topic string, r
 	if err = cmp.Or(err, oldest.Error()); err != nil {
 		return err
 	}
-	starts, deleted := map[int32]kgo.Offset{}, false
+	starts := map[int32]kgo.Offset{}
+	var trims []driver.Trim
 	for partition, end := range ends {
 		var from int64
 		if int(partition) < len(r.From) && r.From[partition] <= end { // otherwise the log has been cut
 			from = r.From[partition]
 		}
-		deleted = deleted || oldest[topic][partition].Offset > from
+		if start := oldest[topic][partition].Offset; start > from {
+			trims = append(trims, driver.Trim{Partition: int(partition), From: from, Start: start, End: end})
+		}
 		if from = max(from, oldest[topic][partition].Offset); from < end {
 			starts[partition] = kgo.NewOffset().At(from)
 		}
 	}
-	if err := c.consume(ctx, topic, starts, ends, r.Found); err != nil {
+	sizes := &logSizes{bytes: map[int]int64{}}
+	if err := c.consume(ctx, topic, starts, ends, r, sizes); err != nil || len(trims) == 0 {
 		return err
 	}
-	if deleted && (!retentionDrops(t) || t.Case.Alone()) { // no subscriber has counted what retention or a purge took
-		return fmt.Errorf("%w: the start of topic %s has been deleted, as by --system-set %s", driver.ErrUnknown, topic, setMaxBytes)
+	if err := c.explainTrims(ctx, t, topic, trims, sizes); err != nil {
+		return err
+	}
+	for _, trim := range trims {
+		if err := clients.ReportTrim(r, "topic "+topic, trim); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -105,7 +115,7 @@ func (c *cluster) logEnds(ctx context.Context, topic string) (map[int32]int64, e
 
 // consume reads each partition of starts up to its end, and takes it out of starts.
 func (c *cluster) consume(
-	ctx context.Context, topic string, starts map[int32]kgo.Offset, ends map[int32]int64, found func(int, []byte),
+	ctx context.Context, topic string, starts map[int32]kgo.Offset, ends map[int32]int64, r driver.Reading, sizes *logSizes,
 ) error {
 	if len(starts) == 0 {
 		return nil
@@ -115,6 +125,7 @@ func (c *cluster) consume(
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: maps.Clone(starts)}),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.KeepControlRecords(), // the marker of somebody's transaction may be the last record
+		kgo.WithHooks(sizes),
 		kgo.FetchMaxBytes(fetchBytes),
 		kgo.FetchMaxWait(500*time.Millisecond),
 	)
@@ -126,7 +137,7 @@ func (c *cluster) consume(
 		fetches := client.PollFetches(ctx)
 		for record := range fetches.RecordsAll() {
 			if _, open := starts[record.Partition]; open {
-				found(driver.AllGroups, record.Value)
+				clients.FoundInLog(r, int(record.Partition), record.Offset, record.Value)
 			}
 			if record.Offset+1 >= ends[record.Partition] {
 				delete(starts, record.Partition)

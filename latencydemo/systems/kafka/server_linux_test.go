@@ -30,8 +30,25 @@ func needServer(t *testing.T) {
 
 func TestContract(t *testing.T) {
 	needServer(t)
-	drivertest.ShareServer(t, "kafka")
+	s := drivertest.ShareServer(t, "kafka")
 	drivertest.Contract(t, "kafka")
+
+	u := &usersServer{open: s.Addr, admin: adminOf(t, s)}
+	t.Run("leaves nothing", u.testLeavesNothing)
+	t.Run("check does not linger", u.testCheckDoesNotLinger)
+	t.Run("retention", u.testRetention)
+	t.Run("request size", u.testRequestSize)
+	t.Run("produce timeout", func(t *testing.T) { testProduceTimeout(t, s) })
+}
+
+// adminOf waits until the server answers.
+func adminOf(t *testing.T, s *driver.Server) *kadm.Client {
+	trial := trialOf(t, caseWith(t, ""))
+	trial.UsersServer = false
+	c, err := connect(t.Context(), trial, s)
+	must(t, err)
+	t.Cleanup(c.admin.Close)
+	return c.admin
 }
 
 // usersServer is one node with a listener for each way to connect.
@@ -75,13 +92,7 @@ func startUsersServer(t *testing.T) *usersServer {
 			u.tls, addr(at.Port), u.plain, u.scram, u.misled, addr(at.SparePorts[1]), addr(at.SparePorts[0]), free(), u.mutual)
 		return c
 	})
-	u.open = s.Addr
-	trial := trialOf(t, caseWith(t, ""))
-	trial.UsersServer = false // waits until it answers
-	c, err := connect(t.Context(), trial, s)
-	must(t, err)
-	t.Cleanup(c.admin.Close)
-	u.admin = c.admin
+	u.open, u.admin = s.Addr, adminOf(t, s)
 	users, err := u.admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{
 		{User: "bob", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "of-bob"},
 		{User: "carol", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "of-carol"},

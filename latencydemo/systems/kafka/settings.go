@@ -17,6 +17,7 @@ const (
 	setInFlight    = "max_in_flight"
 	setLinger      = "linger"
 	setBatchSize   = "batch_size"
+	setRequestSize = "request_size"
 	setCompression = "compression"
 	setReplicas    = "replicas"
 	setMinInSync   = "min.insync.replicas"
@@ -31,6 +32,7 @@ const (
 	setDeliveryTimeout = "delivery_timeout"
 
 	factFileSystem = "file_system"
+	factBrokers    = "brokers"
 	factRetention  = "retention"
 	factMaxBatch   = "max.message.bytes"
 )
@@ -51,6 +53,7 @@ var javaNames = map[string]string{
 	"linger.ms":                             setLinger + "=*ms",
 	"linger.ms=0":                           setLinger + "=0s",
 	"batch.size":                            setBatchSize + "=*",
+	"max.request.size":                      setRequestSize + "=*",
 	"compression.type":                      setCompression + "=*",
 	"buffer.memory":                         setBuffer + "=*",
 	"max.partition.fetch.bytes":             setFetchBytes + "=*",
@@ -66,6 +69,7 @@ func (system) Settings() []driver.Setting {
 		{Name: setInFlight, Default: auto, Help: "unanswered requests to a broker; auto: 5 with idempotence, else 1"},
 		{Name: setLinger, Default: "0s", Help: "how long a producer waits to fill a record batch"},
 		{Name: setBatchSize, Default: "1MB", Help: "largest record batch, before compression"},
+		{Name: setRequestSize, Default: auto, Help: "largest produce request; auto: 1MiB, or one record batch"},
 		{Name: setCompression, Default: none, Values: []string{none, "gzip", "snappy", "lz4", "zstd"}, Help: "codec of the producers"},
 		{Name: setBuffer, Default: auto, Help: "what a producer holds without an ack; auto: 32MiB, and 1GiB for all"},
 		{Name: setFetchBytes, Default: auto, Help: "what a consumer fetches of a partition at once; auto: at most 4MiB"},
@@ -74,8 +78,8 @@ func (system) Settings() []driver.Setting {
 		{Name: setFlush, Default: auto, Help: "never, always (before each ack), or every N messages; auto: the server's"},
 		{Name: setMaxBytes, Default: auto, Help: "what all new topics retain together, as 10GiB, or none"},
 		{Name: setSASL, Default: auto, Values: []string{auto, saslPlain, saslSCRAM256, saslSCRAM512}, Help: "mechanism of the login"},
-		{Name: setRequestTimeout, Default: "10s", Help: "wait for an answer, beyond the time that the request grants"},
-		{Name: setProduceTimeout, Default: "10s", Help: "time that a produce request grants the broker"},
+		{Name: setRequestTimeout, Default: auto, Help: "wait beyond the time that another request grants; auto: produce_timeout"},
+		{Name: setProduceTimeout, Default: "30s", Fault: "10s", Help: "how long a producer waits for an answer"},
 		{Name: setDeliveryTimeout, Default: "2m", Help: "how long a producer retries a message"},
 	}
 	for i := range settings {
@@ -86,12 +90,13 @@ func (system) Settings() []driver.Setting {
 
 // producerConfig holds the settings of the producers, with "auto" resolved.
 type producerConfig struct {
-	acks       string
-	idempotent bool
-	inFlight   int
-	linger     time.Duration
-	batchBytes int // has room for the largest message
-	buffer     int64
+	acks         string
+	idempotent   bool
+	inFlight     int
+	linger       time.Duration
+	batchBytes   int // has room for the largest message
+	requestBytes int // has room for a record batch
+	buffer       int64
 }
 
 const (
@@ -142,7 +147,28 @@ func parseProducer(t *driver.Trial) (c producerConfig, err error) {
 		return c, badValue(t, setBatchSize, err, "1KiB to 16MiB")
 	}
 	c.batchBytes = max(int(size), t.Case.LargestMessage()+batchOverhead)
+	if c.requestBytes, err = parseRequestSize(t, c.batchBytes); err != nil {
+		return c, err
+	}
+	c.batchBytes = min(c.batchBytes, c.requestBytes)
 	return c, nil
+}
+
+// parseRequestSize returns the size of the largest produce request. As in Java, a size of the user's refuses a larger message,
+// and only the headers around a single message may exceed it.
+func parseRequestSize(t *driver.Trial, batchBytes int) (int, error) {
+	const javasDefault, librarysLimit = 1 << 20, 1 << 30
+	size, err := parseSize(t, setRequestSize, 2<<30)
+	switch largest := t.Case.LargestMessage(); {
+	case err != nil:
+		return 0, err
+	case size == 0:
+		return max(javasDefault, batchBytes+batchOverhead), nil
+	case size < int64(largest):
+		return 0, badValue(t, setRequestSize, nil, fmt.Sprintf("room for a message of %d bytes", largest))
+	default:
+		return max(int(min(size, librarysLimit)), largest+batchOverhead), nil
+	}
 }
 
 // topicConfig holds the settings of the topics. A zero leaves the choice to the server.

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +25,7 @@ const maxFetchBytes = 64 << 20
 type subscribers struct {
 	cluster *cluster
 	trial   *driver.Trial
-	topics  []string
+	server  *driver.Server
 	starts  kadm.ListedOffsets // the end of each partition before the first subscription
 
 	ctx    context.Context // of the consumers' own requests
@@ -42,7 +41,7 @@ func (system) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Server
 	if err != nil {
 		return nil, err
 	}
-	subs := &subscribers{cluster: c, trial: t, topics: s.Streams, failed: driver.NewFailure()}
+	subs := &subscribers{cluster: c, trial: t, server: s, failed: driver.NewFailure()}
 	if subs.starts, err = endOffsets(ctx, c, t, s.Streams); err != nil {
 		c.admin.Close()
 		return nil, err
@@ -53,25 +52,23 @@ func (system) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Server
 
 // Subscribe starts a consumer. It begins at offsets that are known already, so it misses nothing while it connects.
 func (s *subscribers) Subscribe(_ context.Context, stream, i int) (driver.Subscription, error) {
-	topic := s.topics[stream]
+	topic := s.server.Streams[stream]
 	c := &consumer{topic: topic, failed: s.failed, mayDrop: retentionDrops(s.trial), next: map[int32]int64{}}
 	starts := map[int32]kgo.Offset{}
 	for partition, end := range s.starts[topic] {
 		starts[partition] = kgo.NewOffset().At(end.Offset)
 	}
-	// One response is being delivered while the next one waits. A consumer that is paused fetches no further.
-	fetchBytes := int32(s.trial.InboxBytes() / 2)
-	ofPartition, _ := parseSize(s.trial, setFetchBytes, maxFetchBytes) // Promise has checked the settings
+	ofPartition, ofBroker := fetchSizes(s.trial)
 	options := []kgo.Opt{
 		kgo.WithContext(s.ctx),
-		kgo.WithHooks(c),
-		kgo.FetchMaxBytes(max(fetchBytes, int32(ofPartition))),
-		kgo.FetchMaxPartitionBytes(cmp.Or(int32(ofPartition), fetchBytes)),
+		kgo.WithHooks(c, roundTripHook{s.server}),
+		kgo.FetchMaxBytes(int32(ofBroker)),
+		kgo.FetchMaxPartitionBytes(int32(ofPartition)),
 		kgo.FetchMaxWait(500 * time.Millisecond), // as the Java consumer
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 	}
 	if s.trial.Case.Members() > 1 {
-		c.group = groupName(topic, s.trial.Case.GroupOf(i))
+		c.group = groupName(s.server, topic, s.trial.Case.GroupOf(i))
 		options = append(options, c.groupOptions(starts, heartbeatInterval(s.trial.Case.Subscribers()))...)
 	} else {
 		for partition, end := range s.starts[topic] {
@@ -119,14 +116,14 @@ func (s *subscribers) Settle(ctx context.Context) error {
 
 func (s *subscribers) Close(ctx context.Context) error {
 	defer s.cluster.admin.Close()
-	err := s.dissolveGroups(ctx)
+	s.leaveGroups(ctx)
 	s.cancel()
 	var closing sync.WaitGroup
 	for _, c := range s.consumers {
 		closing.Go(c.client.Close)
 	}
 	closing.Wait()
-	return err
+	return nil
 }
 
 // consumer implements driver.PartitionedSubscription.
@@ -202,9 +199,10 @@ func (c *consumer) take(p *kgo.FetchPartition, deliver func([][]byte)) error {
 	if len(p.Records) == 0 {
 		return nil
 	}
-	// Only in a topic of the user's can a gap have another reason than retention: the markers of transactions have offsets.
-	if next, known := c.next[p.Partition]; known && p.Records[0].Offset > next {
-		switch deleted := p.Records[0].Offset - next; {
+	// Retention takes only the start of a log. A gap after that holds the markers of transactions, or is a loss.
+	kept := min(p.Records[0].Offset, p.LogStartOffset)
+	if next, known := c.next[p.Partition]; known && kept > next {
+		switch deleted := kept - next; {
 		case c.mayDrop:
 			c.dropped.Add(uint64(deleted))
 		case strings.HasPrefix(c.topic, ownPrefix) && !c.outlasts.Load():

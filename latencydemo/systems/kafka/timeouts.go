@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"errors"
 	"math"
 	"net"
@@ -13,50 +14,83 @@ import (
 	"felix/latencydemo/driver"
 )
 
-// timeouts decide how long a client waits for a broker that is silent. A request waits for request, and for the time that it
-// grants the broker.
-type timeouts struct{ request, produce, delivery time.Duration }
+// timeouts decide how long a client waits for a broker that is silent. A produce request grants the broker the time produce, and
+// waits no longer, as in Java. Any other waits for request, and for the time that it grants the broker.
+type timeouts struct{ request, produce, delivery driver.Timeout }
 
 func parseTimeouts(t *driver.Trial) (c timeouts, err error) {
-	for name, value := range map[string]*time.Duration{
-		setRequestTimeout: &c.request, setProduceTimeout: &c.produce, setDeliveryTimeout: &c.delivery,
-	} {
-		most := math.MaxInt32 * time.Millisecond // as in Java
-		if name == setRequestTimeout {
-			most = 15 * time.Minute
-		}
-		if *value, err = quantity.ParseDuration(t.Set[name]); err != nil || *value < time.Second || *value > most {
-			return c, badValue(t, name, err, "a time from 1s to "+most.Truncate(time.Minute).String())
-		}
+	const javasLongest, longestRequest = math.MaxInt32 * time.Millisecond, 15 * time.Minute // the second is the library's limit
+	if c.produce, err = parseTimeout(t, setProduceTimeout, javasLongest); err != nil {
+		return c, err
 	}
-	return c, nil
+	if c.delivery, err = parseTimeout(t, setDeliveryTimeout, javasLongest); err != nil {
+		return c, err
+	}
+	c.request = driver.Timeout{Setting: c.produce.Setting, After: min(c.produce.After, longestRequest)}
+	if t.Set[setRequestTimeout] != auto {
+		c.request, err = parseTimeout(t, setRequestTimeout, longestRequest)
+	}
+	return c, err
 }
 
-// timeoutOptions apply the settings, and tell s.TimedOut of the requests that expire.
+func parseTimeout(t *driver.Trial, name string, most time.Duration) (driver.Timeout, error) {
+	after, err := quantity.ParseDuration(t.Set[name])
+	if err != nil || after < time.Second || after > most {
+		return driver.Timeout{}, badValue(t, name, err, "a time from 1s to "+most.Truncate(time.Minute).String())
+	}
+	return driver.Timeout{Setting: name + "=" + t.Set[name], After: after}, nil
+}
+
+// timeoutOptions apply the settings, and tell s of the requests that expire.
 func timeoutOptions(t *driver.Trial, s *driver.Server) []kgo.Opt {
 	c, _ := parseTimeouts(t) // Promise has checked the settings
 	options := []kgo.Opt{
-		kgo.RequestTimeoutOverhead(c.request), kgo.ProduceRequestTimeout(c.produce), kgo.RecordDeliveryTimeout(c.delivery),
+		kgo.RequestTimeoutOverhead(c.request.After), kgo.ProduceRequestTimeout(c.produce.After), kgo.RecordDeliveryTimeout(c.delivery.After),
 	}
 	if s.TimedOut != nil {
-		options = append(options, kgo.WithHooks(expiryHook{t.Set, s.TimedOut}))
+		options = append(options, kgo.WithHooks(expiryHook{c, s.TimedOut}))
 	}
 	return options
 }
 
+// producerDialer keeps the library from waiting for the sum of two timeouts. Without acks, no request waits.
+func producerDialer(t *driver.Trial, s *driver.Server) kgo.Opt {
+	c, _ := parseTimeouts(t) // Promise has checked the settings
+	dial := dialer(t, s)
+	return kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, network, addr)
+		if err != nil || t.Case.Acks == driver.AcksNone {
+			return conn, err
+		}
+		return impatientConn{conn, c.produce.After}, nil
+	})
+}
+
+// impatientConn shortens the deadlines for reading that lie further ahead than its patience.
+type impatientConn struct {
+	net.Conn
+	patience time.Duration
+}
+
+func (c impatientConn) SetReadDeadline(deadline time.Time) error {
+	if latest := time.Now().Add(c.patience); deadline.After(latest) {
+		deadline = latest
+	}
+	return c.Conn.SetReadDeadline(deadline)
+}
+
 // expiryHook implements kgo.HookBrokerE2E.
 type expiryHook struct {
-	set      map[string]string
+	timeouts
 	timedOut func(string)
 }
 
 func (h expiryHook) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
-	if failure, ok := errors.AsType[net.Error](e2e.Err()); !ok || !failure.Timeout() {
-		return
+	switch failure, ok := errors.AsType[net.Error](e2e.Err()); {
+	case !ok || !failure.Timeout():
+	case key == kmsg.Produce.Int16() && e2e.WriteErr == nil:
+		h.timedOut(h.produce.Setting)
+	default:
+		h.timedOut(h.request.Setting)
 	}
-	settings := setRequestTimeout + "=" + h.set[setRequestTimeout]
-	if key == kmsg.Produce.Int16() {
-		settings += " + " + setProduceTimeout + "=" + h.set[setProduceTimeout]
-	}
-	h.timedOut(settings)
 }

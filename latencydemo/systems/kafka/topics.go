@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 )
 
 // ownPrefix begins the names of the bench's topics and groups, so that one prefixed ACL covers them.
@@ -26,7 +27,7 @@ func newPrefix() string { return ownPrefix + strings.ToLower(rand.Text()[:8]) + 
 var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
 // Prepare creates topics with names of the trial's own. If the user has named the topics, it creates only those that are
-// missing. It returns when every partition has a leader. remove deletes only what was created.
+// missing. It returns when every partition has a leader. remove deletes only what was created, and the groups.
 func (system) Prepare(
 	ctx context.Context, t *driver.Trial, s *driver.Server,
 ) (topics []string, remove func(context.Context) error, err error) {
@@ -57,7 +58,12 @@ func (system) Prepare(
 	if err == nil {
 		_, err = endOffsets(ctx, c, t, topics)
 	}
-	return topics, func(ctx context.Context) error { return deleteTopics(ctx, t, s, created) }, err
+	if err != nil { // no group will form
+		return topics, func(ctx context.Context) error { return deleteTopics(ctx, t, s, created) }, err
+	}
+	return topics, func(ctx context.Context) error {
+		return errors.Join(deleteTopics(ctx, t, s, created), deleteGroups(ctx, t, s, topics))
+	}, nil
 }
 
 func addrOf(broker kadm.BrokerDetail) string {
@@ -129,8 +135,13 @@ func createTopics(ctx context.Context, c *cluster, t *driver.Trial, topics []str
 	properties := topicProperties(&t.Case, config, producer.batchBytes)
 	partitions := t.Case.PartitionCount()
 	first := min(partitions, recordsPerRequest)
+	lasting, cancel := clients.UntilAnswered(ctx)
+	defer cancel()
 	for chunk := range slices.Chunk(topics, max(1, recordsPerRequest/(1+first+len(properties)))) {
-		answers, err := c.admin.CreateTopics(ctx, int32(first), int16(cmp.Or(config.replicas, -1)), properties, chunk...)
+		if err := ctx.Err(); err != nil {
+			return created, err
+		}
+		answers, err := c.admin.CreateTopics(lasting, int32(first), int16(cmp.Or(config.replicas, -1)), properties, chunk...)
 		if err != nil {
 			if !named { // the server may yet create them, and nobody else has such names
 				created = append(created, chunk...)

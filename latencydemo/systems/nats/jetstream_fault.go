@@ -2,7 +2,6 @@ package nats
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"math"
 	"strings"
@@ -74,7 +73,7 @@ func (s *resumingSubscription) newConfig() jetstream.ConsumerConfig {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	config := jetstream.ConsumerConfig{
-		Name: ownPrefix + rand.Text(), DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: s.next,
+		Name: newConsumerName(s.subs.server), DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: s.next,
 		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: keptIdle,
 	}
 	if !strings.HasPrefix(s.stream, ownPrefix) {

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 )
 
 // ReadsExactly implements driver.ExactReader.
@@ -32,33 +33,18 @@ func (jetStream) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server
 			return fmt.Errorf("stream %s has no leader", info.Config.Name)
 		}
 		info.Config.AllowDirect = false // then the library asks the leader, and no replica that may lag
-		last, err := stream.GetLastMsgForSubject(ctx, subject)
 		first := uint64(1)
 		if r.From != nil {
 			first = uint64(r.From[0])
 		}
-		var purged error
-		if discards := streamsDiscard(t); discards && t.Case.Alone() { // no subscriber has counted what the limits took
-			purged = fmt.Errorf("%w: the limits of stream %s delete old messages", driver.ErrUnknown, info.Config.Name)
-		} else if info.State.FirstSeq > first && !discards {
-			purged = fmt.Errorf("%w: somebody has deleted the start of stream %s", driver.ErrUnknown, info.Config.Name)
-		}
-		if errors.Is(err, jetstream.ErrMsgNotFound) || err == nil && last.Sequence < first {
-			return purged
-		} else if err != nil {
+		if err := readSubject(ctx, t, s, stream, first, r); err != nil {
 			return err
 		}
-		consumer, err := stream.OrderedConsumer(ctx, jetstream.OrderedConsumerConfig{
-			FilterSubjects: []string{subject}, DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: first,
-		})
+		trim, err := trimOf(ctx, stream, subject, first, t.Case.LargestMessage()) // only now, since limits act during the read
 		if err != nil {
 			return err
 		}
-		err = readUpTo(ctx, consumer, last.Sequence, prefetch(&t.Case), r.Found)
-		if own := consumer.CachedInfo(); own != nil {
-			_ = stream.DeleteConsumer(ctx, own.Name) // if that fails, the server deletes it after 5 minutes
-		}
-		return cmp.Or(err, purged)
+		return clients.ReportTrim(r, "stream "+info.Config.Name, trim)
 	})
 	if errors.Is(err, nats.ErrPermissionViolation) {
 		return fmt.Errorf("%w: %w", driver.ErrUnknown, err)
@@ -86,22 +72,85 @@ func awaitStream(ctx context.Context, js jetstream.JetStream, subject string) (j
 	}
 }
 
-// readUpTo passes messages to found until it has passed the one with the stream sequence last.
-func readUpTo(ctx context.Context, consumer jetstream.Consumer, last uint64, prefetch int, found func(int, []byte)) error {
-	messages, err := consumer.Messages(jetstream.PullMaxMessages(prefetch))
+// readSubject passes on the messages of r.Stream, from the stream sequence first to the one that is the last at the moment.
+func readSubject(ctx context.Context, t *driver.Trial, s *driver.Server, stream jetstream.Stream, first uint64, r driver.Reading) error {
+	subject := s.Streams[r.Stream]
+	last, err := stream.GetLastMsgForSubject(ctx, subject)
+	if errors.Is(err, jetstream.ErrMsgNotFound) || err == nil && last.Sequence < first {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	lasting, cancel := clients.UntilAnswered(ctx)
+	defer cancel()
+	consumer, err := stream.OrderedConsumer(lasting, jetstream.OrderedConsumerConfig{
+		NamePrefix:     newConsumerName(s),
+		FilterSubjects: []string{subject}, DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: first,
+	})
+	if err != nil {
+		return cmp.Or(ctx.Err(), err)
+	}
+	defer func() {
+		if own := consumer.CachedInfo(); own != nil {
+			_ = stream.DeleteConsumer(lasting, own.Name) // sweepConsumers tries again, and reports a failure
+		}
+	}()
+	messages, err := consumer.Messages(jetstream.PullMaxMessages(prefetch(&t.Case)))
 	if err != nil {
 		return err
 	}
 	defer messages.Stop()
 	defer context.AfterFunc(ctx, messages.Stop)()
+	return readUpTo(ctx, stream, messages, last.Sequence, r)
+}
+
+// readUpTo passes messages on until it has passed the one with the stream sequence last, or that has expired.
+func readUpTo(ctx context.Context, stream jetstream.Stream, messages jetstream.MessagesContext, last uint64, r driver.Reading) error {
 	for {
-		m, err := messages.Next()
+		m, err := messages.Next(jetstream.NextMaxWait(time.Second))
+		if errors.Is(err, nats.ErrTimeout) {
+			if info, err := stream.Info(ctx); err != nil || info.State.FirstSeq > last {
+				return err
+			}
+			continue
+		}
 		if err != nil {
 			return errors.Join(ctx.Err(), err)
 		}
-		found(driver.AllGroups, m.Data())
-		if at, err := m.Metadata(); err != nil || at.Sequence.Stream >= last {
+		at, err := m.Metadata()
+		if err != nil {
 			return err
 		}
+		if clients.FoundInLog(r, 0, int64(at.Sequence.Stream), m.Data()); at.Sequence.Stream >= last {
+			return nil
+		}
 	}
+}
+
+// trimOf tells how much of a subject is gone from the stream sequence first on, and whether the stream is at one of its limits.
+func trimOf(ctx context.Context, stream jetstream.Stream, subject string, first uint64, largestMessage int) (driver.Trim, error) {
+	info, err := stream.Info(ctx, jetstream.WithSubjectFilter(subject))
+	if err != nil {
+		return driver.Trim{}, err
+	}
+	const recordOverhead = 64 // more than a store adds to subject and payload
+	c, state := &info.Config, &info.State
+	noRoom := c.MaxMsgs > 0 && int64(state.Msgs) >= c.MaxMsgs ||
+		c.MaxBytes > 0 && int64(state.Bytes)+int64(largestMessage+len(subject)+recordOverhead) > c.MaxBytes
+	trim := driver.Trim{
+		From: int64(first), Start: int64(state.FirstSeq), End: int64(state.LastSeq + 1),
+		Full: noRoom && c.Discard == jetstream.DiscardOld, MaxAge: c.MaxAge,
+	}
+	held := int64(state.Subjects[subject])
+	if c.MaxMsgsPerSubject <= 0 || c.DiscardNewPerSubject || held == 0 || held < c.MaxMsgsPerSubject && trim.Start > trim.From {
+		return trim, nil
+	}
+	// The limit of a subject leaves the start of the stream to the older messages of other subjects.
+	stream.CachedInfo().Config.AllowDirect = false // as in ReadBack
+	oldest, err := stream.GetMsg(ctx, state.FirstSeq, jetstream.WithGetMsgSubject(subject))
+	if err != nil {
+		return trim, err
+	}
+	trim.Start, trim.Full = int64(oldest.Sequence), held >= c.MaxMsgsPerSubject
+	return trim, nil
 }

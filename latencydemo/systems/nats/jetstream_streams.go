@@ -100,7 +100,8 @@ func checkRoomForBacklog(t *driver.Trial) error {
 }
 
 // Prepare creates streams with names of the trial's own. If the user has named streams or subjects, it creates only the
-// streams that are missing. It returns the subject for each stream, and a function that deletes the created streams.
+// streams that are missing. It returns the subject for each stream, and a function that deletes the created streams
+// and the trial's consumers on the others.
 func (jetStream) Prepare(
 	ctx context.Context, t *driver.Trial, s *driver.Server,
 ) (subjects []string, remove func(context.Context) error, err error) {
@@ -112,17 +113,24 @@ func (jetStream) Prepare(
 		return nil, nil, err
 	}
 	var created []string
-	err = askJetStream(ctx, s, func(ctx context.Context, js jetstream.JetStream) error {
+	visited := map[string]bool{} // the user's streams
+	lasting, cancel := clients.UntilAnswered(ctx)
+	defer cancel()
+	interruption := ctx.Err
+	err = askJetStream(lasting, s, func(ctx context.Context, js jetstream.JetStream) error {
 		for i, name := range ownNames(len(s.Streams)) {
+			if err := interruption(); err != nil {
+				return err
+			}
 			subject := name
 			if s.StreamsNamed {
 				subject = s.Streams[i]
-				stored, err := storedSubject(ctx, js, t, subject)
+				stream, stored, err := storedSubject(ctx, js, t, subject)
 				if err != nil {
 					return err
 				}
 				if stored != "" {
-					subjects = append(subjects, stored)
+					subjects, visited[stream] = append(subjects, stored), true
 					continue
 				}
 				if isStreamName(subject) {
@@ -144,17 +152,19 @@ func (jetStream) Prepare(
 		}
 		return nil
 	})
-	return subjects, func(ctx context.Context) error { return deleteStreams(ctx, s, created) }, err
+	return subjects, func(ctx context.Context) error {
+		return errors.Join(deleteStreams(ctx, s, created), sweepConsumers(ctx, s, visited))
+	}, err
 }
 
 // isStreamName reports whether a subject without wildcards can also be the name of a stream.
 func isStreamName(subject string) bool { return !strings.ContainsAny(subject, `./\*>`) }
 
-// storedSubject returns the subject with which the trial publishes into an existing stream: one that has the given name,
-// or else one that stores the given subject. It returns "" if there is no such stream.
-func storedSubject(ctx context.Context, js jetstream.JetStream, t *driver.Trial, given string) (string, error) {
+// storedSubject returns an existing stream, and the subject with which the trial publishes into it. The stream has the given
+// name, or else stores the given subject. It returns "" if there is no such stream.
+func storedSubject(ctx context.Context, js jetstream.JetStream, t *driver.Trial, given string) (name, subject string, err error) {
 	var stream jetstream.Stream
-	name, err := given, error(jetstream.ErrStreamNotFound)
+	name, err = given, jetstream.ErrStreamNotFound
 	if isStreamName(given) {
 		stream, err = js.Stream(ctx, name)
 	}
@@ -165,39 +175,19 @@ func storedSubject(ctx context.Context, js jetstream.JetStream, t *driver.Trial,
 		}
 	}
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
-		return "", nil
+		return "", "", nil
 	}
 	if err != nil {
-		return "", streamError(ctx, "look up", given, err)
+		return "", "", streamError(ctx, "look up", given, err)
 	}
-	subject, err := subjectOf(t, &stream.CachedInfo().Config)
+	subject, err = subjectOf(t, &stream.CachedInfo().Config)
 	if err != nil {
-		return "", &driver.HintError{Err: fmt.Errorf("stream %s: %w", name, err), Hint: "leave --stream out"}
+		return "", "", &driver.HintError{Err: fmt.Errorf("stream %s: %w", name, err), Hint: "leave --stream out"}
 	}
 	if isSubject {
-		return given, nil
+		return name, given, nil
 	}
-	return subject, nil
-}
-
-// deleteStreams removes the streams and their messages.
-func deleteStreams(ctx context.Context, s *driver.Server, names []string) error {
-	if len(names) == 0 {
-		return nil
-	}
-	left := names
-	err := askJetStream(ctx, s, func(ctx context.Context, js jetstream.JetStream) error {
-		for ; len(left) > 0; left = left[1:] {
-			if err := js.DeleteStream(ctx, left[0]); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("%d of %d streams are left, from %s on: %w", len(left), len(names), left[0], err)
-	}
-	return nil
+	return name, subject, nil
 }
 
 // subjectOf returns the subject with which the trial publishes into an existing stream: the stream's first subject, with

@@ -93,7 +93,8 @@ type jetStreamSubscribers struct {
 	guests []jetstream.Consumer
 }
 
-// Close deletes the consumers on the user's streams, which the server would otherwise keep for a while.
+// Close deletes the consumers on the user's streams, so that those of a check burden no measurement. What it misses is
+// left to sweepConsumers.
 func (subs *jetStreamSubscribers) Close(ctx context.Context) error {
 	for _, c := range subs.conns {
 		c.Close()
@@ -118,6 +119,11 @@ func (subs *jetStreamSubscribers) Close(ctx context.Context) error {
 // Subscribe receives every message stored from now on through an ordered consumer, or a share of them through the durable
 // consumer of its group.
 func (subs *jetStreamSubscribers) Subscribe(ctx context.Context, stream, i int) (driver.Subscription, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	ctx, answered := clients.UntilAnswered(ctx)
+	defer answered()
 	conn := subs.conns[(stream*subs.trial.Case.SubscribersPerStream()+i)%len(subs.conns)]
 	inbox := conn.newInbox()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -195,6 +201,7 @@ func (subs *jetStreamSubscribers) newConsumer(
 	isGuest := !strings.HasPrefix(stream, ownPrefix)
 	// With DeliverNewPolicy, a consumer that the library replaces before its first message would skip what was stored meanwhile.
 	config := jetstream.OrderedConsumerConfig{
+		NamePrefix:    newConsumerName(subs.server),
 		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: cmp.Or(next, info.State.LastSeq+1),
 	}
 	if c := &subs.trial.Case; c.Backlog > 0 { // a paused consumer does not pull, and the server would delete it
@@ -205,7 +212,7 @@ func (subs *jetStreamSubscribers) newConsumer(
 	}
 	var consumer jetstream.Consumer
 	if c := &subs.trial.Case; c.Members() > 1 {
-		durable := subs.durableConfig(c, clients.GroupName(subjectIndex, c.GroupOf(i)))
+		durable := subs.durableConfig(c, groupConsumerName(subs.server, subjectIndex, c.GroupOf(i)))
 		if isGuest {
 			durable.FilterSubject = subject
 		}

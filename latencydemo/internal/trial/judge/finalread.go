@@ -33,11 +33,18 @@ func Unexplained(p *plan.Plan, o Observed) map[int]Accounts {
 		if warmup != nil {
 			both.Warmup = warmup[i]
 		}
-		if a.NeedsSearch() || both.Warmup.NeedsSearch() {
+		if needsSearch(j, &a) || needsSearch(j, &both.Warmup) {
 			accounts[i] = both
 		}
 	}
 	return accounts
+}
+
+// needsSearch reports whether messages are missing without a report, or with one that does not yet excuse them: a server that
+// delivers at least once may drop only what a retention limit takes.
+func needsSearch(j *judgement, a *measure.SubscriberAccount) bool {
+	promise := j.Plan.Promise()
+	return a.NeedsSearch() || a.Lost > 0 && promise.Delivery == runrecord.AtLeastOnce && promise.SlowReader == runrecord.SlowDrops
 }
 
 // measured returns the results without the clients' own counters.
@@ -53,8 +60,10 @@ func measured(receivers []role.ReceiverResult) []measure.ReceiverResult {
 func afterFinalRead(j *judgement, phase measure.Phase, ledger measure.Ledger) measure.Ledger {
 	for i := range ledger.Subscribers {
 		a := &ledger.Subscribers[i]
-		if s := j.Searches[a.ID].Of(phase); s != nil && a.NeedsSearch() {
-			a.Apply(s)
+		if s := j.Searches[a.ID].Of(phase); s != nil && needsSearch(j, a) {
+			if a.Apply(s); j.Case.Subscribers() == 0 { // then nobody has missed them
+				a.Lost -= a.FinalRead.Removed
+			}
 		}
 	}
 	ledger = measure.LedgerOf(ledger.Subscribers)

@@ -265,7 +265,8 @@ type SubscriberProgress struct {
 
 // Prepared is the outcome of runningServer.prepare, which the other processes of the trial need.
 type Prepared struct {
-	Streams []string     `json:"streams"` // replace the names of access.Scopes
+	TrialID string       `json:"trial_id"` // see driver.Server
+	Streams []string     `json:"streams"`  // replace the names of access.Scopes
 	Facts   driver.Facts `json:"facts"`
 	Profile Profiled     `json:"profile"`
 }

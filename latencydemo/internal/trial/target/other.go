@@ -2,11 +2,13 @@ package target
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"felix/client"
 	"felix/internal/cli"
@@ -260,7 +262,7 @@ type runningServer struct {
 // must call stop or cleanUp even if prepare fails.
 func (s *runningServer) prepare(ctx context.Context) (err error) {
 	s.process.Find("tcp", s.target.Addr)
-	s.target.Pid = s.process.PID
+	s.target.Pid, s.target.TrialID = s.process.PID, strings.ToLower(rand.Text()[:12])
 	if preparer, ok := s.system.(driver.Preparer); ok {
 		var streams []string
 		if streams, s.remove, err = preparer.Prepare(ctx, &s.trial, s.target); err != nil {
@@ -268,7 +270,7 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 		}
 		s.target.Streams = streams
 	}
-	s.prepared = &role.Prepared{Streams: s.target.Streams}
+	s.prepared = &role.Prepared{TrialID: s.target.TrialID, Streams: s.target.Streams}
 	if inspector, ok := s.system.(driver.Inspector); ok {
 		if s.prepared.Facts, err = inspector.Inspect(ctx, &s.trial, s.target); err != nil {
 			return s.prepareError(err)
@@ -294,8 +296,10 @@ func (s *runningServer) cleanUp(ctx context.Context) []string {
 	if s.remove == nil {
 		return nil
 	}
+	const perObject = 20 * time.Millisecond // a server may sync its disk for each
+	objects := s.trial.Case.AllStreams() + s.trial.Case.Groups()
 	remove := func() error {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), role.CloseTimeout)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), role.CloseTimeout+time.Duration(objects)*perObject)
 		defer cancel()
 		return s.remove(ctx)
 	}

@@ -39,7 +39,7 @@ func (o *otherSystem) server(a *role.Access) (*driver.Server, error) {
 		s.Streams = append(s.Streams, scope.Stream)
 	}
 	if a.Prepared != nil {
-		s.Streams = a.Prepared.Streams
+		s.Streams, s.TrialID = a.Prepared.Streams, a.Prepared.TrialID
 	}
 	o.logins.hasCredentials.Store(a.Token != "" || len(a.Creds) > 0)
 	if !o.trial.TLS {

@@ -1,0 +1,110 @@
+package measure
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// Log follows one reading of a stream whose oldest messages may be gone. It tells which missing messages can have lain in the
+// part that is gone: no more than that part had positions, and none that follows a message of its publisher that is still there.
+type Log struct {
+	tag, stream uint32
+	partitions  map[int]*logPartition
+	trimmed     []*logPartition
+
+	oldest, newest int64 // times at which the messages that were read had been sent
+}
+
+type logPartition struct {
+	held      int64               // messages of the trial that were read
+	runs      map[uint32][]logRun // the first maxRuns of each publisher
+	start     int64               // the first position that is left
+	gone      int64               // positions before it, which were not read
+	unordered bool
+}
+
+// logRun is a publisher's messages without a gap. A reading may begin with several whose positions are gone by its end.
+type logRun struct {
+	first, last rank
+	position    int64 // of the last
+}
+
+const maxRuns = 8
+
+// rank orders the messages of both phases that a publisher sends to a stream.
+type rank uint64
+
+func rankOf(phase Phase, seq uint64) rank {
+	if phase == PhaseWarmup {
+		return rank(seq)
+	}
+	return rank(MaxSeq + 1 + seq)
+}
+
+// NewLog returns a Log for the messages with this tag and stream.
+func NewLog(tag, stream uint32) *Log {
+	return &Log{tag: tag, stream: stream, partitions: map[int]*logPartition{}, oldest: math.MaxInt64}
+}
+
+func (l *Log) partition(i int) *logPartition {
+	p := l.partitions[i]
+	if p == nil {
+		p = &logPartition{runs: map[uint32][]logRun{}}
+		l.partitions[i] = p
+	}
+	return p
+}
+
+// Holds takes the next message of a partition.
+func (l *Log) Holds(partition int, position int64, payload []byte) {
+	p := l.partition(partition)
+	stamp, err := ParseStamp(payload)
+	if err != nil || stamp.Tag != l.tag || stamp.Stream != l.stream {
+		if _, ours := ParseMarker(payload); ours {
+			p.held++
+		}
+		return
+	}
+	p.held++
+	l.oldest, l.newest = min(l.oldest, stamp.Sent), max(l.newest, stamp.Sent)
+	r, runs := rankOf(stamp.Phase, stamp.Seq), p.runs[stamp.Publisher]
+	if n := len(runs); n > 0 && runs[n-1].last+1 == r {
+		runs[n-1].last, runs[n-1].position = r, position
+	} else if n < maxRuns {
+		p.runs[stamp.Publisher] = append(runs, logRun{first: r, last: r, position: position})
+	}
+}
+
+// Trim notes, after the last message, that of a partition's positions from from to end those before start are gone.
+func (l *Log) Trim(partition int, from, start, end int64, unordered bool) {
+	p := l.partition(partition)
+	p.start, p.gone, p.unordered = start, max(0, min(start-from, end-from-p.held)), unordered
+	l.trimmed = append(l.trimmed, p)
+}
+
+// Span returns the time between the oldest and the newest message that the log has held.
+func (l *Log) Span() time.Duration { return time.Duration(max(0, l.newest-l.oldest)) }
+
+// room returns how many messages of the trial the log has ever had, at most.
+func (l *Log) room() (n int64) {
+	for _, p := range l.partitions {
+		n += p.held + p.gone
+	}
+	return n
+}
+
+// keptFrom returns the sequence number from which on no message of a publisher and phase has lain in a part that is gone.
+func (l *Log) keptFrom(publisher uint32, phase Phase) uint64 {
+	base := rankOf(phase, 0)
+	from := base
+	for _, p := range l.trimmed {
+		runs := p.runs[publisher]
+		i := slices.IndexFunc(runs, func(r logRun) bool { return r.position >= p.start })
+		if i < 0 || p.unordered {
+			return MaxSeq
+		}
+		from = max(from, runs[i].first)
+	}
+	return min(uint64(from-base), MaxSeq)
+}

@@ -1,0 +1,67 @@
+package measure
+
+import "felix/internal/optional"
+
+// Allowance is how many messages of each phase the limits of a log explain, at most.
+type Allowance struct{ Warmup, Measured int64 }
+
+// trimmed counts the missing messages of a phase that can have lain in the part of a log that is gone.
+type trimmed struct {
+	removed     int64 // by a limit
+	unexplained int64 // by a purge, or by a loss
+	unlisted    bool  // the ranges below searchLane.keptFrom are not all of one kind
+}
+
+// AllowFor divides the messages that s has not found in a log whose start is gone. accepted is the number of messages that
+// the server has taken for the log, in all phases. It returns how many measured messages were removed by a limit, and how many of
+// any phase are gone with the start although no limit explains that. All others are lost.
+func (s *Search) AllowFor(log *Log, accepted int64, limits Allowance) (removed, unexplained int64) {
+	phases, allowed := []*Search{s}, []int64{limits.Measured, limits.Warmup}
+	if s.warmup != nil {
+		phases = append(phases, s.warmup)
+	}
+	neverStored := accepted - log.room()
+	before := make([]int64, len(phases))
+	for i, part := range phases {
+		before[i] = part.missingBeforeStart(log)
+		neverStored -= part.wanted - part.found - before[i] // these are lost in any case
+	}
+	for i, part := range phases {
+		lost := min(before[i], max(0, neverStored))
+		neverStored -= lost
+		t := &part.trimmed
+		t.removed = min(before[i]-lost, allowed[i])
+		t.unexplained = before[i] - lost - t.removed
+		t.unlisted = max(t.removed, t.unexplained) < before[i]
+		unexplained += t.unexplained
+	}
+	return s.trimmed.removed, unexplained
+}
+
+// missingBeforeStart counts the messages that were not found and are older than what the log has kept.
+func (s *Search) missingBeforeStart(log *Log) (n int64) {
+	for publisher, l := range s.lanes {
+		l.keptFrom = log.keptFrom(publisher, s.phase)
+		for _, r := range l.missing {
+			for seq := r.First; seq <= r.Last && seq < l.keptFrom; seq++ {
+				if !l.found.has(seq) {
+					n++
+				}
+			}
+		}
+	}
+	return n
+}
+
+// countRemovedAsDropped makes drops of the server of the removed messages, unless the client has counted them already.
+func (a *SubscriberAccount) countRemovedAsDropped(removed int64) {
+	if n := min(a.Unaccounted, removed-a.explainedLosses()); n > 0 {
+		a.Dropped.Subscriber = new(optional.OrZero(a.Dropped.Subscriber) + n)
+		a.Unaccounted -= n
+	}
+}
+
+// lostBeyondRetention returns the losses that no retention limit explains.
+func (a *SubscriberAccount) lostBeyondRetention() int64 {
+	return max(0, a.Lost-optional.OrZero(a.FinalRead).Removed)
+}

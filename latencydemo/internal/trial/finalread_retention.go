@@ -1,0 +1,131 @@
+package trial
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"sort"
+	"time"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/trial/judge"
+)
+
+// ageTolerance is by how much a message may seem too young for an age limit: clocks differ, and progress is reported late.
+const ageTolerance = time.Second
+
+// retention decides how much of what is gone from the start of a log the log's limits explain.
+type retention struct {
+	tag      uint32
+	started  time.Time // before the first message
+	history  publishHistory
+	checked  bool // whether the check of a user's server has put a marker into the first stream
+	unread   bool // the trial has no subscribers
+	mayDrop  bool // the guarantee lets a slow subscriber miss messages
+	accounts map[*measure.Search]judge.Accounts
+
+	expired map[time.Duration]int64 // measured messages of the streams so far, by the age limit that has explained them
+}
+
+func newRetention(t *trial) retention {
+	return retention{
+		tag: t.tag, started: t.Started, history: t.history, checked: t.UsersServer, unread: t.Case.Subscribers() == 0,
+		mayDrop:  t.Plan.Promise().SlowReader == runrecord.SlowDrops,
+		accounts: map[*measure.Search]judge.Accounts{}, expired: map[time.Duration]int64{},
+	}
+}
+
+// witnessedLog implements driver.LogWitness for one reading of a stream.
+type witnessedLog struct {
+	*measure.Log
+	markers     int64         // that the server has accepted, at least
+	full, other int64         // positions that are gone from partitions that are at a limit of their size, and from the others
+	maxAge      time.Duration // of the others
+}
+
+func (r *retention) newLog(stream int) *witnessedLog {
+	log := &witnessedLog{Log: measure.NewLog(r.tag, uint32(stream))}
+	if r.checked && stream == 0 {
+		log.markers = 1
+	}
+	return log
+}
+
+func (l *witnessedLog) Trimmed(trim driver.Trim) {
+	l.Trim(trim.Partition, trim.From, trim.Start, trim.End, trim.Unordered)
+	if trim.Full {
+		l.full += trim.Start - trim.From
+	} else {
+		l.other, l.maxAge = l.other+trim.Start-trim.From, trim.MaxAge
+	}
+}
+
+// settle tells the searches of a stream what was removed. If messages are gone without a reason, its error wraps ErrUnknown.
+func (r *retention) settle(log *witnessedLog, searches map[int]*measure.Search) (err error) {
+	if log.full+log.other == 0 {
+		return nil
+	}
+	limits, mostRemoved := r.allowance(log), int64(0)
+	for _, s := range searches {
+		both, allowed, why := r.accounts[s], limits, "no limit of the stream was due"
+		switch {
+		case r.unread:
+		case !r.mayDrop:
+			allowed, why = measure.Allowance{}, "the guarantee lets no subscriber miss messages"
+		case !wasBehind(&both, cmp.Or(log.maxAge, log.Span())):
+			allowed, why = measure.Allowance{}, "nothing shows that the subscriber was that far behind"
+		}
+		removed, unexplained := s.AllowFor(log.Log, log.markers+both.Warmup.Expected+both.Measured.Expected, allowed)
+		if mostRemoved = max(mostRemoved, removed); unexplained > 0 {
+			err = fmt.Errorf("%w: the start of the stream is gone, but %s", driver.ErrUnknown, why)
+		}
+	}
+	r.expired[log.maxAge] += max(0, mostRemoved-log.full)
+	return err
+}
+
+// allowance returns how many messages the limits of a log can have removed by now.
+func (r *retention) allowance(log *witnessedLog) measure.Allowance {
+	a := measure.Allowance{Warmup: log.full, Measured: log.full}
+	if oldEnough := time.Now().Add(ageTolerance - log.maxAge); log.maxAge > 0 && oldEnough.After(r.started) {
+		a.Warmup += log.other
+		a.Measured += min(log.other, max(0, r.history.publishedBy(oldEnough)-r.expired[log.maxAge]))
+	}
+	return a
+}
+
+// wasBehind reports whether a subscriber was slow enough to miss messages that a log keeps for about the time kept. Otherwise the
+// server may have skipped them while it had them. Half that time is enough, because the rate varies.
+func wasBehind(both *judge.Accounts, kept time.Duration) bool {
+	a := &both.Measured
+	if a.Lost > a.Unaccounted || both.Warmup.Lost > both.Warmup.Unaccounted { // its client has seen the start of the log pass it
+		return true
+	}
+	return a.Result.EndToEnd != nil && time.Duration(optional.OrZero(a.Result.EndToEnd.Summary().MaxNs)) >= kept/2
+}
+
+// publishHistory has the number of measured messages at some moments, in order.
+type publishHistory []publishedAt
+
+type publishedAt struct {
+	at       time.Time
+	messages int64
+}
+
+func (h *publishHistory) note(now time.Time, messages int64) {
+	if n := len(*h); n == 0 || now.Sub((*h)[n-1].at) >= ageTolerance/4 {
+		*h = append(*h, publishedAt{now, messages})
+	}
+}
+
+// publishedBy returns how many measured messages had been published at a time, at most.
+func (h publishHistory) publishedBy(at time.Time) int64 {
+	i := sort.Search(len(h), func(i int) bool { return !h[i].at.Before(at) })
+	if i == len(h) {
+		return math.MaxInt64
+	}
+	return h[i].messages
+}

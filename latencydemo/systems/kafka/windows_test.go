@@ -1,0 +1,56 @@
+package kafka
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"felix/latencydemo/driver"
+)
+
+func TestWindows(t *testing.T) {
+	for _, tt := range []struct {
+		settings, brokers string
+		partitions        int
+		want              driver.ClientWindow
+	}{
+		{"batch.size=16384", "", 2, driver.ClientWindow{Setting: setBatchSize, Bytes: 5 * 2 * 16384}},
+		{"", "", 16, driver.ClientWindow{Setting: setRequestSize, Bytes: 5 << 20}},
+		{"", "3", 16, driver.ClientWindow{Setting: setRequestSize, Bytes: 15 << 20}},
+		{"acks=1", "3", 1, driver.ClientWindow{Setting: setInFlight, Bytes: 1e6}},
+		{"buffer.memory=51200", "", 1, driver.ClientWindow{Setting: setBuffer, Messages: 100}},
+		{"acks=0 fetch_size=1MiB", "", 2, driver.ClientWindow{Setting: setFetchBytes, Receiving: true, Bytes: 2 << 20}},
+	} {
+		c := caseWith(t, tt.settings)
+		c.Partitions = tt.partitions
+		trial := trialOf(t, c)
+		trial.Set[factBrokers], tt.want.Count = tt.brokers, 1
+		if got := (system{}).Windows(trial); !slices.Contains(got, tt.want) {
+			t.Errorf("%+v: got %+v", tt, got)
+		}
+	}
+}
+
+func TestRequestSizeAndLargeMessages(t *testing.T) {
+	for settings, fits := range map[string]bool{"": true, "max.request.size=1048576": false} {
+		c := caseWith(t, settings)
+		c.Payload = 2 << 20
+		if config, err := parseProducer(trialOf(t, c)); (err == nil) != fits || fits && config.requestBytes <= c.Payload {
+			t.Errorf("%q: requests of %d bytes, error %v", settings, config.requestBytes, err)
+		}
+	}
+}
+
+func TestTimeouts(t *testing.T) {
+	for settings, want := range map[string][2]time.Duration{
+		"":                           {30 * time.Second, 30 * time.Second},
+		"request.timeout.ms=2000":    {2 * time.Second, 2 * time.Second},
+		"request.timeout.ms=1200000": {20 * time.Minute, 15 * time.Minute},
+		"request_timeout=3s":         {30 * time.Second, 3 * time.Second},
+	} {
+		c, err := parseTimeouts(trialOf(t, caseWith(t, settings)))
+		if got := [2]time.Duration{c.produce.After, c.request.After}; err != nil || got != want {
+			t.Errorf("%q: %v, error %v; want %v", settings, got, err, want)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"felix/internal/optional"
 	"felix/latencydemo/driver"
 )
 
@@ -55,6 +56,9 @@ func (p *publishers) awaitConfirms(ch *channel, closed <-chan *amqp.Error) {
 		case reason := <-closed:
 			if reason != nil && reason.Server {
 				p.Fail(fmt.Errorf("the server closed a publisher's channel: %s", reason.Reason))
+			}
+			if silent, ok := errors.AsType[*driver.TimeoutError](optional.OrZero(ch.conn.socket.readErr.Load())); ok {
+				p.Fail(silent)
 			}
 			_ = ch.turn.Drain(context.Background()) // a batch that is being written is the last one; never fails
 			for len(ch.unconfirmed) > 0 {

@@ -29,6 +29,11 @@ type conn struct {
 
 // dial connects and logs in to the virtual host of s. wrap, unless it is nil, wraps the socket.
 func dial(ctx context.Context, s *driver.Server, wrap func(net.Conn) net.Conn) (*conn, error) {
+	return dialBeating(ctx, s, 0, wrap)
+}
+
+// dialBeating is dial with a heartbeat of the client's choice. 0 accepts that of the server.
+func dialBeating(ctx context.Context, s *driver.Server, beat time.Duration, wrap func(net.Conn) net.Conn) (*conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	raw, err := s.Dial(ctx)
@@ -41,7 +46,7 @@ func dial(ctx context.Context, s *driver.Server, wrap func(net.Conn) net.Conn) (
 	c := &conn{socket: &socket{Conn: raw}}
 	properties := amqp.NewConnectionProperties()
 	properties.SetClientConnectionName("latencydemo")
-	config := amqp.Config{SASL: mechanisms(s), Vhost: cmp.Or(s.Path, "/"), Locale: "en_US", Properties: properties}
+	config := amqp.Config{SASL: mechanisms(s), Vhost: cmp.Or(s.Path, "/"), Locale: "en_US", Properties: properties, Heartbeat: beat}
 	err = c.ask(ctx, func() (err error) {
 		c.Connection, err = amqp.Open(c.socket, config)
 		return err

@@ -56,7 +56,7 @@ func (rabbitMQ) Publishers(ctx context.Context, t *driver.Trial, s *driver.Serve
 	p := &publishers{Failure: driver.NewFailure(), options: o, exchanges: s.Streams, channels: make([][]*channel, t.Case.PubConns)}
 	p.nacked, p.renews = nackError(&t.Case), o.quorum && t.Case.Fault.Planned()
 	p.conns, err = dialAll(ctx, t.Case.PubConns, func(ctx context.Context, i int) (*conn, error) {
-		c, err := dial(ctx, s, nil)
+		c, err := o.dialClient(ctx, s, nil)
 		if err != nil {
 			return nil, err
 		}

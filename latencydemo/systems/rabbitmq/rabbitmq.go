@@ -44,6 +44,7 @@ const (
 	consumerAcks   = "consumer_acks"
 	prefetch       = "prefetch"
 	maxUnconfirmed = "max_unconfirmed"
+	heartbeat      = "heartbeat"
 )
 
 // fileSystem names the fact that says where the server keeps its queues.
@@ -86,6 +87,13 @@ func (rabbitMQ) Settings() []driver.Setting {
 			Default:  "1000",
 			ByClient: true,
 		},
+		{
+			Name:     heartbeat,
+			Help:     "a client gives up after a silence of 1.5 times this; the server may lower it",
+			Default:  "60s",
+			Fault:    "1s",
+			ByClient: true,
+		},
 	}
 }
 
@@ -98,6 +106,7 @@ type options struct {
 	prefetch     int           // 0 means no limit
 	window       int           // unconfirmed messages of one channel
 	expiry       time.Duration // of a queue without a consumer
+	heartbeat    driver.Timeout
 }
 
 func parseOptions(t *driver.Trial) (options, error) {
@@ -118,6 +127,9 @@ func parseOptions(t *driver.Trial) (options, error) {
 		return o, fmt.Errorf("%s=%s: want 1 to %d", maxUnconfirmed, t.Set[maxUnconfirmed], largestWindow)
 	}
 	o.window = max(int(window), t.Case.Batch)
+	if o.heartbeat, err = parseHeartbeat(t); err != nil {
+		return o, err
+	}
 
 	if t.Set[prefetch] == auto {
 		if o.consumerAcks {
@@ -142,6 +154,17 @@ func autoPrefetch(t *driver.Trial) int {
 	const recommended = 300
 	sharing := ceilDiv(t.Case.Subscribers(), t.Case.SubConns)
 	return max(1, min(recommended, t.InboxBytes()/sharing/t.Case.LargestMessage()))
+}
+
+// Windows implements driver.Windowed.
+func (rabbitMQ) Windows(t *driver.Trial) []driver.ClientWindow {
+	o, _ := parseOptions(t) // Promise has checked the settings
+	windows := []driver.ClientWindow{{Setting: prefetch, Receiving: true, Messages: int64(o.prefetch), Count: t.Case.Subscribers()}}
+	if o.confirms {
+		channels := min(t.Case.Publishers, t.Case.PubConns*maxChannels)
+		windows = append(windows, driver.ClientWindow{Setting: maxUnconfirmed, Messages: int64(o.window), Count: channels})
+	}
+	return windows
 }
 
 func ceilDiv(a, b int) int { return max(1, (a+b-1)/max(1, b)) }
@@ -177,9 +200,9 @@ func (rabbitMQ) Promise(t *driver.Trial) (driver.Promise, error) {
 	return p, nil
 }
 
-// Inspect takes the version from the server's greeting. AMQP has no way to ask for limits.
+// Inspect takes the version and the heartbeat from the server's greeting. AMQP has no way to ask for limits.
 func (rabbitMQ) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Facts, error) {
-	facts := driver.Facts{Client: driver.ModuleVersion("github.com/rabbitmq/amqp091-go")}
+	facts := driver.Facts{Client: driver.ModuleVersion("github.com/rabbitmq/amqp091-go"), Set: map[string]string{}}
 	c, err := dial(ctx, s, nil)
 	if err != nil {
 		return facts, err
@@ -189,8 +212,11 @@ func (rabbitMQ) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) 
 	facts.Server = strings.TrimSpace(product + " " + version)
 	const distributionPort = 25672 // by default. AMQP does not tell of a cluster, but its nodes are always connected
 	facts.Clustered = t.UsersServer && s.Pid != 0 && host.HasPeer(s.Pid, distributionPort)
+	if ours, _ := parseHeartbeat(t); 0 < c.Config.Heartbeat && c.Config.Heartbeat < ours.After {
+		facts.Set[heartbeat] = fmt.Sprintf("%.0fs", c.Config.Heartbeat.Seconds())
+	}
 	if t.Set[queueType] == "quorum" {
-		facts.Set = map[string]string{fileSystem: ""}
+		facts.Set[fileSystem] = ""
 		if s.Dir != "" {
 			facts.Set[fileSystem] = disk.FileSystemOf(s.Dir)
 		}

@@ -8,16 +8,18 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 )
 
 // subscribers spreads the consumers of one process over its connections, round-robin, with a channel for each.
 type subscribers struct {
 	options
+	server    *driver.Server
+	timing    sync.Once // of the round trip
 	load      *driver.Case
 	exchanges []string // by stream
 	conns     []*conn
@@ -30,14 +32,14 @@ func (rabbitMQ) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Serv
 	if err != nil {
 		return nil, err
 	}
-	subs := &subscribers{options: o, load: &t.Case, exchanges: s.Streams, queued: make([]atomic.Int64, t.Case.SubConns)}
+	subs := &subscribers{options: o, server: s, load: &t.Case, exchanges: s.Streams, queued: make([]atomic.Int64, t.Case.SubConns)}
 	subs.conns, err = dialAll(ctx, t.Case.SubConns, func(ctx context.Context, i int) (*conn, error) {
 		if o.prefetch > 0 {
-			return dial(ctx, s, nil)
+			return o.dialClient(ctx, s, nil)
 		}
 		// Without a prefetch the server sends all that it has, and the library reads all that arrives.
-		return dial(ctx, s, func(c net.Conn) net.Conn {
-			return patientConn{driver.LimitReads(c, t.InboxBytes(), func() int { return int(subs.queued[i].Load()) })}
+		return o.dialClient(ctx, s, func(c net.Conn) net.Conn {
+			return driver.LimitReads(c, t.InboxBytes(), func() int { return int(subs.queued[i].Load()) })
 		})
 	})
 	if err != nil {
@@ -45,12 +47,6 @@ func (rabbitMQ) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Serv
 	}
 	return subs, nil
 }
-
-// patientConn ignores the deadline for the server's heartbeats, which a connection misses while it is not read. TCP's
-// keep-alive still finds a server that is gone.
-type patientConn struct{ net.Conn }
-
-func (patientConn) SetReadDeadline(time.Time) error { return nil }
 
 // Subscribe adds a consumer to the queue of its group.
 func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.Subscription, error) {
@@ -61,17 +57,18 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 		options: subs.options, conn: c, queue: queueName(exchange, subs.load.GroupOf(i)), readers: &subs.readers,
 		queued: &subs.queued[subscriber%len(subs.conns)], arrived: make(chan struct{}, 1),
 	}
-	err := c.ask(ctx, func() (err error) {
-		if s.ch, err = c.Channel(); errors.Is(err, amqp.ErrChannelMax) {
-			return fmt.Errorf("the server allows %d consumers on a connection: raise --sub-conns", c.Config.ChannelMax)
-		} else if err != nil {
+	err := c.ask(ctx, func() error {
+		// A declaration may need every node of a cluster, and then waits until a frozen one is given up.
+		if due := subs.server.FaultDue; due != nil && due() {
+			if err := s.openChannel(); err != nil || s.consume() == nil {
+				return err
+			}
+		}
+		if err := s.openChannel(); err != nil {
 			return err
 		}
-		s.closed = s.ch.NotifyClose(make(chan *amqp.Error, 1))
+		subs.timing.Do(func() { clients.TimeRoundTrips(subs.server, s.setPrefetch) })
 		if err := declare(s.ch, exchange, s.queue, s.options); err != nil {
-			return err
-		}
-		if err := s.ch.Qos(s.prefetch, 0, false); err != nil {
 			return err
 		}
 		return s.consume()
@@ -118,6 +115,18 @@ type message struct {
 
 // size returns about the memory that m takes.
 func (m message) size() int64 { return int64(cap(m.body)) + 64 }
+
+func (s *subscription) openChannel() (err error) {
+	if s.ch, err = s.conn.Channel(); errors.Is(err, amqp.ErrChannelMax) {
+		return fmt.Errorf("the server allows %d consumers on a connection: raise --sub-conns", s.conn.Config.ChannelMax)
+	} else if err != nil {
+		return err
+	}
+	s.closed = s.ch.NotifyClose(make(chan *amqp.Error, 1))
+	return s.setPrefetch()
+}
+
+func (s *subscription) setPrefetch() error { return s.ch.Qos(s.prefetch, 0, false) }
 
 // consume starts the consumer.
 func (s *subscription) consume() error {

@@ -50,6 +50,7 @@ var (
 	CodeUnfairSlices     = reason("unfair-slices", BlameBench, CauseUnfairSlices, "measure the case without time slices")
 	CodeGeneratorBound   = reason("generator-bound", BlameBench, CauseLateGenerator, "lower --rate, or give the bench more CPUs")
 	CodeBusyMachine      = reason("busy-machine", BlameMachine, CauseLateGenerator, "run it again on a quiet machine")
+	CodeTimeoutTooShort  = reason("timeout-too-short", BlameBench, CauseBenchFailed, "raise the setting that the text names")
 	CodeNotChecked       = reason("not-checked", BlameBench, CauseUnchecked, "let the user of the bench read the stream")
 	CodeSlowStart        = reason("slow-start", BlameBench, CauseBenchFailed, "run it again on a quiet machine")
 	CodeBenchFailed      = reason("bench-failed", BlameBench, CauseBenchFailed, "run it again, and report it if it recurs")
@@ -76,6 +77,8 @@ var (
 // Warnings about the bench.
 var (
 	CodeClientTimeout    = warning("client-timeout", BlameBench, "shorten the setting that the text names")
+	CodeTimeoutExpired   = warning("timeout-expired", BlameBench, "to let the clients sit out a pause, raise the setting that the text names")
+	CodeWindowLimited    = warning("window-limited", BlameBench, "raise the setting that the text names")
 	CodeLeadBound        = warning("lead-bound", BlameBench, "raise --lead")
 	CodeOwnDelays        = warning("own-delays", BlameBench, "give the clients CPUs of their own with --cpus, or another machine")
 	CodeSlowLink         = warning("slow-link", BlameBench, "lower the load, or give the link a CPU of its own")

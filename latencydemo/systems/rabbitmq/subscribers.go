@@ -54,7 +54,7 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 	exchange := subs.exchanges[stream]
 	c := subs.conns[subscriber%len(subs.conns)]
 	s := &subscription{
-		options: subs.options, conn: c, queue: queueName(exchange, subs.load.GroupOf(i)), readers: &subs.readers,
+		options: subs.options, conn: c, exchange: exchange, queue: queueName(exchange, subs.load.GroupOf(i)), readers: &subs.readers,
 		queued: &subs.queued[subscriber%len(subs.conns)], arrived: make(chan struct{}, 1),
 	}
 	err := c.ask(ctx, func() error {
@@ -88,13 +88,14 @@ func (subs *subscribers) Close(ctx context.Context) error {
 // subscription is one consumer. It takes messages out of the library's queue, whose length nobody can tell, into its own.
 type subscription struct {
 	options
-	conn    *conn
-	ch      *amqp.Channel
-	closed  <-chan *amqp.Error // of ch
-	queue   string
-	readers *sync.WaitGroup // of all subscriptions
-	queued  *atomic.Int64   // of its connection
-	arrived chan struct{}   // of one slot: waiting or err has changed
+	conn     *conn
+	ch       *amqp.Channel
+	closed   <-chan *amqp.Error // of ch
+	exchange string
+	queue    string
+	readers  *sync.WaitGroup // of all subscriptions
+	queued   *atomic.Int64   // of its connection
+	arrived  chan struct{}   // of one slot: waiting or err has changed
 
 	tag         string        // of the consumer
 	pausing     atomic.Bool   // Pause is cancelling the consumer
@@ -160,7 +161,7 @@ func (s *subscription) read(deliveries <-chan amqp.Delivery) {
 	defer close(s.ended)
 	for d := range deliveries {
 		s.update(func() {
-			if m := (message{d.Body, d.DeliveryTag, d.Redelivered}); !s.stopped {
+			if m := (message{driver.Addressed(d.Body, d.Exchange, s.exchange), d.DeliveryTag, d.Redelivered}); !s.stopped {
 				s.waiting = append(s.waiting, m)
 				s.queued.Add(m.size())
 			}

@@ -41,8 +41,15 @@ func publishThroughFault(s *publishers) {
 		return f.reconnectPublishers(first, s.plan, a, s.monitor)
 	})
 	s.awaitInDoubt = true // or one in doubt could stand in for one that is late
-	s.hooks.added.add(func(g *generator) { g.succeeded.add(f.newStopWatch().published) })
+	var failures measure.Failures
+	s.hooks.added.add(func(g *generator) {
+		g.succeeded.add(f.newStopWatch().published)
+		if s.plan.Traits.Stores {
+			g.failures = &failures
+		}
+	})
 	s.polled.add(func(p *role.Progress) {
+		p.Failed = failures.ByStream()
 		p.AllSucceededAt = math.MaxInt64
 		for _, w := range f.watches {
 			p.AllSucceededAt = min(p.AllSucceededAt, w.last.Load())
@@ -60,10 +67,20 @@ func subscribeThroughFault(s *Subscribers) {
 	s.listMore = true
 	s.hooks.added.add(func(sub *subscriber) {
 		sub.stops = f.newStopWatch()
+		if mayHoldBack(s.plan, sub.members[0].subscription) {
+			sub.skips = &measure.Skips{Tag: s.tag}
+		}
 		if sub.members[0].partitioned != nil {
 			sub.partitions, sub.keyed = make(partitionTimes, c.PartitionCount()), c.Keys > 0
 		}
 	})
+}
+
+// mayHoldBack reports whether the server owes a subscription its messages, and may send some after later ones.
+func mayHoldBack(p *plan.Plan, s driver.Subscription) bool {
+	promise := p.Promise()
+	return p.Traits.Stores && promise.Delivery == runrecord.AtLeastOnce && promise.Ack != runrecord.AckReceived &&
+		(promise.Order == runrecord.OrderNone || redial.MarksRedeliveries(s))
 }
 
 // outlast sets the hooks that both sides need.

@@ -43,6 +43,9 @@ func (g *generator) settleOldest(ctx context.Context) bool {
 	err := oldest.ack.Wait(ctx)
 	g.pending.pop()
 	if err != nil {
+		if g.failures != nil {
+			g.failures.Record(g.index, oldest.batch)
+		}
 		if failed, ok := errors.AsType[*driver.PublishError](err); ok && failed.Refused {
 			g.sender.Refused(oldest.batch, failed.Cause)
 			if failed.Partly {

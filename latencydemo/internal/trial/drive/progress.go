@@ -127,6 +127,7 @@ func (s *subscriber) progress(askForDrops bool) role.SubscriberProgress {
 		Latency:  received.Latency,
 
 		AllPartitionsAt: s.partitions.oldest(s.keyed),
+		Skipped:         s.skips.Missing(),
 	}
 	if askForDrops {
 		s.dropped = s.droppedByClients()

@@ -26,6 +26,7 @@ import (
 type Subscribers struct {
 	plan    *plan.Plan
 	clock   *clock.Clock
+	tag     uint32
 	system  driver.Subscribers
 	monitor *transport.Monitor
 	subs    []*subscriber
@@ -51,7 +52,7 @@ type Subscribers struct {
 func OpenSubscribers(
 	ctx context.Context, p *plan.Plan, t target.Target, a *role.Access, tag uint32, clock *clock.Clock,
 ) (*Subscribers, error) {
-	s := &Subscribers{plan: p, clock: clock, monitor: transport.NewMonitor(p.Sizes.ConnStats), listMore: p.Traits.Stores}
+	s := &Subscribers{plan: p, tag: tag, clock: clock, monitor: transport.NewMonitor(p.Sizes.ConnStats), listMore: p.Traits.Stores}
 	var err error
 	s.tracer, err = p.NewTracer(tag)
 	if err != nil {
@@ -230,6 +231,7 @@ type subscriber struct {
 	recording   sync.Mutex     // guards receiver, cursor and stops if interleaved
 	stops       *stopWatch     // nil without a fault
 	partitions  partitionTimes // nil without a fault, or if the driver does not tell partitions
+	skips       *measure.Skips // nil unless a fault may make the server hold messages back
 	keyed       bool
 	receiver    *measure.Receiver     // verifies the messages and records their latencies
 	cursor      *cursor               // nil unless the load is saturating

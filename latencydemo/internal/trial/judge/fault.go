@@ -18,7 +18,8 @@ import (
 // FaultWatch decides when the fault of a case is due, and when the measurement is over. Times are those of the trial's clock.
 //
 // After the fault it counts rounds. A round ends when every subscriber has received a new message, and no publisher is stuck.
-// The system has recovered when the rounds have been short for workload.FaultSettleTime, and no partition has stood still.
+// The system has recovered when the rounds have been short for workload.FaultSettleTime, no partition has stood still, and no
+// message was held back.
 type FaultWatch struct {
 	StruckAt        int64 // set by the caller when it begins the fault
 	EndedAt         int64 // likewise, when the server accepts clients again or the user's command has ended
@@ -35,7 +36,11 @@ type FaultWatch struct {
 
 	partitioned  bool
 	partitions   []partitionRound // by subscriber; nil unless partitioned
-	allFlowSince int64            // when a partition last stood still
+	allFlowSince int64            // when a partition last stood still, or a message was held back
+
+	fanout int
+	held   []heldRound // by subscriber
+	arrivalWatch
 }
 
 // NewFaultWatch returns the watch for a plan with a fault, whose measurement began at start.
@@ -46,6 +51,7 @@ func NewFaultWatch(p *plan.Plan, start int64) *FaultWatch {
 		dueAt:        start + int64(p.Case.Fault.At),
 		minEnd:       start + int64(p.Sizes.Duration),
 		longestRound: int64(longestRound),
+		fanout:       p.Case.Fanout,
 		partitioned:  p.Case.PartitionCount() > 1,
 		patience:     int64(max(workload.FaultPatience, p.Sizes.IdleTimeout) + longestRound),
 	}
@@ -68,6 +74,7 @@ func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.Subscriber
 	if w.received == nil {
 		w.received, w.steadySince = make([]int64, len(subs)), now
 		w.beginRound(now, pub, subs)
+		w.held = make([]heldRound, len(subs))
 		if w.partitioned {
 			w.partitions = make([]partitionRound, len(subs))
 		}
@@ -77,6 +84,12 @@ func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.Subscriber
 			w.allFlowSince = now
 		}
 	}
+	for i := range w.held {
+		if owed := subs[i].Skipped.Without(pub.Failed[i/max(1, w.fanout)]); w.held[i].update(now, owed) > w.longestRound {
+			w.allFlowSince = now
+		}
+	}
+	w.noteArrivals(now, subs)
 	waiting := 0
 	for i, s := range subs {
 		if s.Measured == w.received[i] {
@@ -92,7 +105,8 @@ func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.Subscriber
 		w.beginRound(now, pub, subs)
 		w.Recovered = now-max(w.steadySince, w.allFlowSince) >= int64(workload.FaultSettleTime) && now >= w.minEnd
 	}
-	// A partition that seldom gets a message looks like one that stands still. The final read tells them apart.
+	// A partition that seldom gets a message looks like one that stands still, and a lost message like one that is held.
+	// The final read tells them apart.
 	if outOfPatience && now-w.roundStart <= w.longestRound && now-w.steadySince >= int64(workload.FaultSettleTime) {
 		w.Recovered = true
 	}
@@ -160,6 +174,7 @@ func recordFault(j *judgement, r *runrecord.Record, ledger measure.Ledger, first
 				stop.ClientTimeout)
 		}
 	}
+	judgeTimeouts(j, r.Fault)
 	if timer := quicTimerOf(j.Plan, r.Fault); timer != "" {
 		r.Fault.DeliveryStop.ClientTimeout = timer
 		j.Warn(runrecord.CodeClientTimeout, "client-timeout: the broker was back, but idle subscribers notice that only by a timer (--transport-set %s)", timer)

@@ -46,6 +46,7 @@ func (j *judgement) record() (*runrecord.Record, *measure.Merged) {
 	merged := j.recordMeasurePhase(r)
 	recordWarmup(j, r)
 	j.recordConnections(r, r.Rates.WindowNs)
+	judgeWindows(j, r, merged)
 	j.recordLink(r)
 	j.recordCosts(r)
 	j.recordOwnDelays(r, merged)

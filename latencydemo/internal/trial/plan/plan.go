@@ -89,6 +89,7 @@ type Description struct {
 	Buffers  *PathBuffers        // without the send window and the sockets; nil if their sizes are unknown
 	// MaxBacklog is how many payload bytes can safely wait for one subscriber, without a drop or a disconnect; 0 = any.
 	MaxBacklog int64
+	Windows    []Window // of the clients
 }
 
 // New validates s as far as that is possible without its system under test. The plan needs its Traits and a call of

@@ -77,6 +77,7 @@ func caseLayers(c *workload.Case, profile *presets.Profile) []settings.Layer {
 		room := fmt.Sprint(min(4*conns, mostConns)) // a tenant has only a part of max_conns
 		layers = append(layers, namedLayer("many connections", map[string]string{"max_conns": room, "max_conns_per_addr": room}))
 	}
+	layers = append(layers, faultLayers(c)...)
 	return append(layers, namedLayer("profile "+c.Profile, profile.Broker, profile.Client, profile.Transport))
 }
 

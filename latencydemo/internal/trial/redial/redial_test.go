@@ -67,7 +67,7 @@ type server struct {
 	sets   []*fakeSet
 }
 
-func policyOf[C closer](s *server) Policy[C] {
+func policyOf[C Closer](s *server) Policy[C] {
 	return Policy[C]{Allowed: s.struck.Load, Dial: func(context.Context) (none C, _ error) {
 		if time.Now().Before(s.upAt) {
 			return none, errors.New("connection refused")

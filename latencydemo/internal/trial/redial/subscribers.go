@@ -49,6 +49,12 @@ type partitionedSubscription struct{ *subscription }
 
 func (s partitionedSubscription) Partition() int { return target.Partitioned(s.current).Partition() }
 
+// MarksRedeliveries reports whether s stands for a driver.RedeliveringSubscription. It must be called before Run.
+func MarksRedeliveries(s driver.Subscription) bool {
+	own, ok := s.(*subscription)
+	return ok && target.Optional[driver.RedeliveringSubscription](own.current) != nil
+}
+
 func (s *subscription) Redelivered() bool {
 	marking := target.Optional[driver.RedeliveringSubscription](s.current)
 	return marking != nil && marking.Redelivered()

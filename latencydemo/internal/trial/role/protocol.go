@@ -226,6 +226,7 @@ type Progress struct {
 	AllSucceededAt int64                `json:"all_succeeded_at,omitempty"` // with a fault: the latest success of the publisher that has waited longest
 	Completed      SubscriberProgress   `json:"completed,omitzero"`         // without subscribers: the publishes that have succeeded
 	Subs           []SubscriberProgress `json:"-"`
+	Failed         map[int]measure.Seqs `json:"failed,omitempty"` // with a fault: what was refused or is in doubt, by stream
 
 	// Between processes, Subs travels as its length and the elements that have changed, by index.
 	Subscribers int                        `json:"subscribers,omitempty"`
@@ -256,6 +257,8 @@ type SubscriberProgress struct {
 	Latency  int64 `json:"latency,omitempty"` // mean of the messages of Measured, in ns; only for display
 	// AllPartitionsAt is, in a case with a fault, the latest delivery of the partition that has waited longest.
 	AllPartitionsAt int64 `json:"all_partitions_at,omitempty"`
+	// Skipped is, in a case with a fault, what has been overtaken, if the server may still send it.
+	Skipped measure.Seqs `json:"skipped,omitempty"`
 	// Heads is set only in reports to another process, which needs it if the subscribers' process dies.
 	Heads []measure.Received `json:"heads,omitempty"`
 	// Dropped counts messages that the client's own queue dropped since the mark. Before the mark, it counts from the start.

@@ -45,6 +45,7 @@ func (t felixTarget) traits() plan.Traits {
 
 // describe leaves the settings of a broker that is already running unknown, until Start has read its admin page.
 func (t felixTarget) describe() {
+	t.Description.Windows = t.FelixWindows()
 	t.Description.Config = runrecord.Config{
 		Client:    settingRecords(t.Settings.Sections["client"]),
 		Transport: transportSettingRecords(t.Plan, " (broker)"),

@@ -68,6 +68,9 @@ func (o *otherSystem) describe() {
 		Promise:  new(o.promise),
 		Versions: o.versions(),
 	}
+	if windowed, ok := o.system.(driver.Windowed); ok {
+		o.plan.Description.Windows = plan.WindowsUnder("--system-set", windowed.Windows(&o.trial)...)
+	}
 	if limiter, ok := o.system.(driver.BacklogLimiter); ok {
 		o.plan.Description.MaxBacklog = limiter.MaxBacklog(&o.trial)
 	}

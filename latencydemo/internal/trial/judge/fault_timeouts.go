@@ -1,0 +1,70 @@
+package judge
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// judgeTimeouts names the timeouts of our clients that have expired, unless a stop of f does.
+func judgeTimeouts(j *judgement, f *runrecord.Fault) {
+	timeouts := slices.Concat(optional.OrZero(j.Results.Pubs).Timeouts, optional.OrZero(j.Results.Subs).Timeouts)
+	named := func(t role.Timeout) bool {
+		return t.Settings == optional.OrZero(f.PublishStop).ClientTimeout || t.Settings == optional.OrZero(f.DeliveryStop).ClientTimeout
+	}
+	if settings := settingsOf(timeouts, named); settings != "" {
+		j.Warn(runrecord.CodeTimeoutExpired, "timeout-expired: our clients stopped waiting for a silent server (%s)", settings)
+	}
+	excuseSlowRecovery(j, timeouts)
+}
+
+// excuseSlowRecovery takes the blame for a missing recovery if messages still arrived at the end, while our clients kept giving up. The
+// server may then only have been slower than their timeouts allow.
+func excuseSlowRecovery(j *judgement, timeouts []role.Timeout) {
+	const lately = 20 * time.Second
+	since := j.Fault.updatedAt - int64(lately)
+	settings := settingsOf(timeouts, func(t role.Timeout) bool { return t.At < since })
+	i := slices.IndexFunc(j.Findings, func(f runrecord.Finding) bool { return f.Code == runrecord.CodeNotRecovered })
+	if i < 0 || settings == "" || j.Fault.allReceivedSince < since {
+		return
+	}
+	j.Findings = slices.Clone(j.Findings)
+	j.Findings[i] = runrecord.CodeTimeoutTooShort.Reason(
+		"timeout-too-short: messages arrived again after the fault, but our clients kept giving up (%s)", settings)
+}
+
+// settingsOf lists each setting once.
+func settingsOf(timeouts []role.Timeout, leaveOut func(role.Timeout) bool) string {
+	var settings []string
+	for _, t := range timeouts {
+		if !leaveOut(t) && !slices.Contains(settings, t.Settings) {
+			settings = append(settings, t.Settings)
+		}
+	}
+	slices.Sort(settings)
+	return strings.Join(settings, ", ")
+}
+
+// arrivalWatch knows whether every subscriber still gets messages, whatever the publishers see.
+type arrivalWatch struct {
+	updatedAt        int64
+	allReceivedSince int64 // the latest delivery to the subscriber that has waited longest
+	counts, times    []int64
+}
+
+func (w *arrivalWatch) noteArrivals(now int64, subs []role.SubscriberProgress) {
+	if w.counts == nil {
+		w.counts, w.times = make([]int64, len(subs)), make([]int64, len(subs))
+	}
+	w.updatedAt, w.allReceivedSince = now, now
+	for i := range subs {
+		if subs[i].Measured != w.counts[i] {
+			w.counts[i], w.times[i] = subs[i].Measured, now
+		}
+		w.allReceivedSince = min(w.allReceivedSince, w.times[i])
+	}
+}

@@ -96,13 +96,14 @@ tasks:
       - scripts/kafka-bench {{.CLI_ARGS}}
 
   perf:faults:
-    desc: 'Kills and freezes nodes of Kafka and RabbitMQ clusters, and compares the counts with what the console consumer of Kafka reads'
+    desc: 'Kills and freezes nodes of Kafka, JetStream and RabbitMQ clusters, and compares counts and outages with those of independent clients'
     deps: [servers]
     interactive: true
     env: {TEST_ALL: 1, TEST_NEED_ALL: 1}
     cmds:
       - go test -v -count=1 -timeout 30m ./latencydemo/systems/kafka -run '^TestClusterFaults$' -all-faults
       - go test -v -count=1 ./latencydemo/systems/rabbitmq -run '^TestClusterQuorumKill$'
+      - go test -v -count=1 -timeout 30m -p 1 ./latencydemo/systems/nats ./latencydemo/systems/rabbitmq -run '^TestOutages$' -outages
 
   perf:saturate:
     desc: 'Checks --load saturate on five systems, a lossy link, a known rate and against a flood (-- flood: one part)'

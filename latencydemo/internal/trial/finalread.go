@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"felix/internal/runrecord"
-	"felix/internal/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/child"
@@ -37,10 +36,7 @@ func readBack(ctx context.Context, t *trial) {
 	}
 	r := &finalRead{
 		store: t.target.(target.Store), access: t.access, nodes: t.access.KnownNodes(), streams: map[int]map[int]*measure.Search{},
-		patience: max(t.Sizes.IdleTimeout, 30*time.Second), unacked: t.Case.OnlyWrites(), retention: newRetention(t),
-	}
-	if t.Fault != nil && t.Fault.Recovered { // otherwise the server has had that time
-		r.patience = max(r.patience, workload.FaultPatience)
+		patience: max(t.Sizes.IdleTimeout, 30*time.Second, t.excused().SlowAnswer), unacked: t.Case.OnlyWrites(), retention: newRetention(t),
 	}
 	fillers := drive.Fillers(t.Plan)
 	t.Searches = map[string]*measure.Search{}
@@ -55,7 +51,7 @@ func readBack(ctx context.Context, t *trial) {
 		r.retention.accounts[t.Searches[a.ID]] = both
 		r.streams[a.Stream][i%max(1, t.Case.Fanout)] = t.Searches[a.ID]
 	}
-	if server, ours := t.broker.(*child.Handle); ours && (!server.Healthy() || t.Case.Fault.Kills() && t.Fault.Down()) {
+	if server, ours := t.broker.(*child.Handle); ours && (!server.Healthy() || t.excused().NoServer) {
 		t.SearchFailure = "the server is gone"
 		return
 	}

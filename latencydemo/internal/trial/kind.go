@@ -72,6 +72,8 @@ func (all hooks) stop() {
 	}
 }
 
+func (t *trial) excused() judge.Excuses { return t.Excuses(t.Plan) }
+
 // throughputHook ends a measurement without limits once it is large enough.
 func throughputHook(t *trial) hook {
 	sizing := t.sizingAhead()

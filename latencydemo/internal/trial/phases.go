@@ -157,7 +157,7 @@ func (t *trial) measurePhase(ctx context.Context) {
 			t.ClientCutOff = true
 			return true
 		}
-		if idle.Stalled(pub.Published+arrived(subs)+rest.poll()) && !t.Fault.Disturbed() {
+		if idle.Stalled(pub.Published+arrived(subs)+rest.poll()) && !t.excused().Standstill {
 			t.Invalidate(runrecord.CodeStalled, "stalled: nothing could be published for %v", t.Sizes.IdleTimeout)
 			return true
 		}
@@ -210,7 +210,7 @@ func (t *trial) drain(ctx context.Context) {
 		}
 		if idle.Stalled(arrived(subs)) {
 			t.GaveUp = fmt.Sprintf("the bench stopped waiting after %v without a delivery (--idle-timeout)", t.Sizes.IdleTimeout)
-			if t.Fault == nil { // otherwise that is how losses are found
+			if !t.excused().Missing { // otherwise that is how losses are found
 				t.Warn(runrecord.CodeStoppedWaiting, "drain: stopped waiting for %d missing deliveries after %v without any", missing, t.Sizes.IdleTimeout)
 			}
 			return

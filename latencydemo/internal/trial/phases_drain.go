@@ -17,7 +17,7 @@ import (
 // deliveries missing in this phase. It does not ask the broker if the settings forbid drops. idle is
 // the IdleWatch of the phase, and published holds the messages of each stream.
 func (t *trial) missingWereDropped(idle *role.IdleWatch, subs []role.SubscriberProgress, published []int64) bool {
-	if t.Lossless == runrecord.LosslessYes || t.Fault != nil { // a fault may have reset the counters
+	if t.Lossless == runrecord.LosslessYes || t.excused().Counters {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), t.Sizes.IdleTimeout)

@@ -157,7 +157,7 @@ func (t *trial) tearDown(ctx context.Context) {
 	t.Results.Subs = t.stopSide("subscribers", t.subs)
 	readBack(ctx, t)
 	t.Results.Broker = t.stopSide("broker", t.broker)
-	if r := t.Results.Broker; r != nil && t.Fault == nil { // a fault may have reset the counters
+	if r := t.Results.Broker; r != nil && !t.excused().Counters {
 		t.Results.Counters = r.Server
 	}
 	if r := t.Results.Broker; r != nil && r.Crash != "" && !t.WasCutShort() {

@@ -10,7 +10,7 @@ import (
 )
 
 // recordAlone completes the record of a trial without subscribers, whose completed publishes have been judged as deliveries.
-func recordAlone(j *judgement, r *runrecord.Record) {
+func recordAlone(j *judgement, r *runrecord.Record, _ *measure.Merged, _ measure.Ledger) {
 	rates := &r.Rates
 	rates.PublishedMsgsPerSec, rates.PublishedBytesPerSec = rates.DeliveredMsgsPerSec, rates.DeliveredBytesPerSec
 	rates.DeliveredMsgsPerSec, rates.DeliveredBytesPerSec, r.Flow.Delivered = nil, nil, 0

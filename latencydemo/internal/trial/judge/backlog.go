@@ -5,6 +5,7 @@ import (
 
 	"felix/internal/runrecord"
 	"felix/internal/workload"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -127,8 +128,11 @@ func (w *BacklogWatch) Share(at time.Duration) float64 {
 	return done / float64(w.leadIn+2*w.fillTime)
 }
 
+// excuseBacklog leaves the growth of the queues to BacklogWatch.
+func excuseBacklog(_ *plan.Plan, _ *Watched, e *Excuses) { e.Growth = true }
+
 // recordBacklog adds the results of a case with a backlog to r, and judges them.
-func recordBacklog(j *judgement, r *runrecord.Record) {
+func recordBacklog(j *judgement, r *runrecord.Record, _ *measure.Merged, _ measure.Ledger) {
 	if j.Backlog == nil {
 		return
 	}

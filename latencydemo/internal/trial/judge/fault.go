@@ -60,11 +60,8 @@ func NewFaultWatch(p *plan.Plan, start int64) *FaultWatch {
 // Due reports whether the fault must begin now.
 func (w *FaultWatch) Due(now int64) bool { return w.StruckAt == 0 && now >= w.dueAt }
 
-// Disturbed reports whether a standstill is to be expected. w may be nil.
-func (w *FaultWatch) Disturbed() bool { return w != nil && w.StruckAt != 0 && !w.Recovered }
-
-// Down reports whether the fault has begun and not ended. w may be nil.
-func (w *FaultWatch) Down() bool { return w != nil && w.StruckAt != 0 && w.EndedAt == 0 }
+// Disturbed reports whether a standstill is to be expected.
+func (w *FaultWatch) Disturbed() bool { return w.StruckAt != 0 && !w.Recovered }
 
 // Update takes the clients' progress. If it gives up on the system, it returns why.
 func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.SubscriberProgress) runrecord.Finding {
@@ -130,7 +127,21 @@ func (w *FaultWatch) beginRound(now int64, pub role.Progress, subs []role.Subscr
 }
 
 // struck reports whether the trial has had its fault.
-func (o *Observed) struck() bool { return o.Fault != nil && o.Fault.StruckAt != 0 }
+func (w *Watched) struck() bool { return w.Fault != nil && w.Fault.StruckAt != 0 }
+
+// excuseFault excuses nothing until the fault has begun.
+func excuseFault(p *plan.Plan, w *Watched, e *Excuses) {
+	if !w.struck() {
+		return
+	}
+	e.Refusals, e.Lag, e.Missing, e.Counters = true, true, true, true
+	e.Losses = mayLoseToFault(&p.Case, p.Promise())
+	e.Standstill = w.Fault.Disturbed()
+	e.NoServer = p.Case.Fault.Kills() && w.Fault.EndedAt == 0
+	if w.Fault.Recovered { // otherwise the server has had that time
+		e.SlowAnswer = workload.FaultPatience
+	}
+}
 
 // mayLoseToFault reports whether the guarantee allows that a failure of the server loses messages. It does unless they are
 // acknowledged, in a file of every server that can take over, and delivered at least once.
@@ -152,11 +163,11 @@ func timeoutThatEnded(j *judgement, stop runrecord.Stop) (settings string) {
 }
 
 // recordFault adds the results of a fault to r, and keeps all ranges of its ledger for their file.
-func recordFault(j *judgement, r *runrecord.Record, ledger measure.Ledger, firstPublishAt int64) {
+func recordFault(j *judgement, r *runrecord.Record, m *measure.Merged, ledger measure.Ledger) {
 	if !j.struck() {
 		return
 	}
-	w := j.Fault
+	w, firstPublishAt := j.Fault, m.Window.FirstPublishAt
 	r.Fault = &runrecord.Fault{AtNs: w.StruckAt - firstPublishAt, MayLose: ledger.MayLose, InDoubtDelivered: ledger.InDoubtDelivered}
 	if w.EndedAt != 0 {
 		r.Fault.EndedAtNs = new(w.EndedAt - firstPublishAt)

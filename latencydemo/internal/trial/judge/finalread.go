@@ -70,7 +70,7 @@ func afterFinalRead(j *judgement, phase measure.Phase, ledger measure.Ledger) me
 	promise := j.Plan.Promise()
 	ledger.AtLeastOnce = promise.Delivery == runrecord.AtLeastOnce
 	ledger.Acknowledged = j.Case.Acks != workload.AcksNone && promise.Ack != runrecord.AckNone
-	ledger.MayLose = j.struck() && mayLoseToFault(&j.Case, promise)
+	ledger.MayLose = j.excused().Losses
 	return ledger
 }
 

@@ -43,7 +43,6 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 		j.Add(heldWrongly(j, r.Anomalies.FinalRead)...)
 	}
 
-	recordFault(j, r, ledger, merged.Window.FirstPublishAt)
 	r.Flow = j.flowRecord(merged)
 	r.Subscribers = j.subscriberRecords(ledger)
 	r.Tenants = j.tenantRecords(senders, ledger)
@@ -55,9 +54,7 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	}
 	j.judgeOpenLoop(r, merged)
 	j.warnAboutFigures(r, merged.Window)
-	if j.Case.Alone() {
-		recordAlone(j, r)
-	}
+	recordKinds(j, r, &merged, ledger)
 	return &merged
 }
 
@@ -80,7 +77,7 @@ func recordIntervals(r *runrecord.Record, series []measure.Interval) {
 
 // warnAboutFigures warns about conditions that could mislead a reader of the results.
 func (j *judgement) warnAboutFigures(r *runrecord.Record, w measure.Window) {
-	if r.Counts.Lost > 0 && r.Counts.Expected > 0 && r.Fault == nil {
+	if r.Counts.Lost > 0 && r.Counts.Expected > 0 && !j.excused().Missing {
 		j.Add(runrecord.CodeSurvivorsOnly.Warning("latencies cover only delivered messages: %.1f %% of the expected deliveries were lost",
 			100*float64(r.Counts.Lost)/float64(r.Counts.Expected)).Counting(r.Counts.Lost, r.Counts.Expected))
 	}
@@ -145,7 +142,7 @@ func (j *judgement) subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
 	out := make([]runrecord.Subscriber, 0, len(l.Subscribers))
 	for _, a := range l.Subscribers {
 		if excess := len(a.Missing) - maxMissingRanges; excess > 0 {
-			if !j.struck() { // otherwise a file has them
+			if !j.excused().Missing { // otherwise a file has them
 				j.Warn(runrecord.CodeRangesLeftOut, "%s: the record leaves out %d more ranges of missing messages", a.Name(), excess)
 			}
 			a.Missing = a.Missing[:maxMissingRanges]
@@ -223,7 +220,7 @@ func (j *judgement) dropTotalExplains(unaccounted int64) bool {
 //	Client      in the subscriber's client
 //	Discarded   still queued in the broker when the subscription ended
 func (j *judgement) reportedDrops(receivers []role.ReceiverResult) measure.Reported {
-	all := measure.Reported{Subscribers: map[string]runrecord.Dropped{}, Discarded: map[string]uint64{}, ServerFailed: j.struck()}
+	all := measure.Reported{Subscribers: map[string]runrecord.Dropped{}, Discarded: map[string]uint64{}, ServerFailed: j.excused().Counters}
 	if final, warmup := j.Results.Counters, j.WarmupCounters; final != nil && warmup != nil {
 		all.Ingress = final.IngressDropsSince(warmup)
 	}

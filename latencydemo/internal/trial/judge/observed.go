@@ -35,9 +35,7 @@ type Observed struct {
 	StreamsUsed    []int                     // per connection, the QUIC streams that carried a batch
 	WarmupCounters *role.ServerCounts        // the broker's counters at the end of the warm-up; nil if unknown
 	LastSubs       []role.SubscriberProgress // the most recent progress of the subscribers
-	FellBehind     bool                      // a ramp ended because the system could no longer follow it
-	Backlog        *BacklogWatch             // nil unless the case has a backlog
-	Fault          *FaultWatch               // nil unless the case has a fault, and the measurement has begun
+	Watched
 	// PeakBacklog is the maximum of the bytes published but not yet delivered. It is 0 unless all
 	// clients run in the runner.
 	PeakBacklog int64

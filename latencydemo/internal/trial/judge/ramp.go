@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // A ramp finds the capacity of a system: the highest message rate that the system can keep up with. The publishers send faster
@@ -37,3 +38,6 @@ func (w *RampWatch) FellBehind(elapsed time.Duration, delivered int64) bool {
 	}
 	return elapsed > w.lastOnTime+maxTimeBehind
 }
+
+// excuseRamp allows refusals, since a ramp goes beyond the capacity.
+func excuseRamp(_ *plan.Plan, _ *Watched, e *Excuses) { e.Refusals = true }

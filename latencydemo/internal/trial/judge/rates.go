@@ -174,7 +174,7 @@ func (j *judgement) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
 		return
 	}
 	report := j.Invalidate
-	if j.Case.Overload || j.struck() {
+	if j.excused().Lag {
 		report = j.Warn
 	}
 	rate := *r.Rates.PublishedMsgsPerSec * float64(m.Offered) / float64(m.Published) // a refused message has kept the schedule

@@ -69,7 +69,6 @@ func (j *judgement) recordMeasurePhase(r *runrecord.Record) *measure.Merged {
 	}
 	j.judgeGaps()
 	merged := j.recordMeasurements(r)
-	recordBacklog(j, r)
 	j.removeTimesAcrossClocks(r)
 	j.recordStages(r, merged)
 	return merged

@@ -14,8 +14,7 @@ import (
 // that a server turns away are those that would have waited longest. A case that overloads or breaks the system on purpose, or
 // whose policy is to shed load, has them as a result.
 func refusals(j *judgement, sent *runrecord.Counts) (found runrecord.Findings) {
-	c := &j.Case
-	if c.Overload || c.Ramp > 0 || c.Policy != workload.PolicyLossless || j.struck() {
+	if j.excused().Refusals || j.Case.Policy != workload.PolicyLossless {
 		return nil
 	}
 	if n := runrecord.OfAllCauses(sent.Refused); n > 0 {

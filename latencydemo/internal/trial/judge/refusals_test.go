@@ -15,6 +15,7 @@ func TestRefusals(t *testing.T) {
 	type counts = map[string]uint64
 	const ms = time.Millisecond
 	open, most := workload.Case{Rate: 1000}, counts{"too large": 700}
+	faulty := workload.Case{Rate: 1000, Fault: workload.Fault{At: time.Second}}
 	const mostRefused = "refused: the server did not accept 700 of 1000 messages: too large; --overload allows that"
 	for _, tt := range []struct {
 		why             string
@@ -36,7 +37,8 @@ func TestRefusals(t *testing.T) {
 			edit: func(o *Observed) { o.Interrupted, o.Findings = true, runrecord.Findings{runrecord.Interruption()} }},
 		{why: "overload", c: workload.Case{Rate: 1000, Overload: true}, refused: most, failed: counts{"timeout": 3}},
 		{why: "a policy that drops", c: workload.Case{Rate: 1000, Policy: workload.PolicyProduction}, refused: most},
-		{why: "a fault", c: open, refused: most, edit: func(o *Observed) { o.Fault = &FaultWatch{StruckAt: 1} }},
+		{why: "a fault that has not begun", c: faulty, refused: most, reason: mostRefused, edit: func(o *Observed) { o.Fault = &FaultWatch{} }},
+		{why: "a fault", c: faulty, refused: most, edit: func(o *Observed) { o.Fault = &FaultWatch{StruckAt: 1} }},
 	} {
 		// The messages that were not accepted come last, and are on schedule.
 		var refused, failed uint64

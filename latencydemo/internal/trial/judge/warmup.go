@@ -60,7 +60,7 @@ func warmupLedger(j *judgement) measure.Ledger {
 		return unreadStreams(j, warmupSenders(j))
 	}
 	receivers := make([]measure.ReceiverResult, len(results))
-	drops := measure.Reported{Subscribers: map[string]runrecord.Dropped{}, ServerFailed: j.struck()}
+	drops := measure.Reported{Subscribers: map[string]runrecord.Dropped{}, ServerFailed: j.excused().Counters}
 	for i := range results {
 		r := &results[i]
 		receivers[i] = r.OfWarmup()

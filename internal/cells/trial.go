@@ -107,7 +107,7 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		CouldLose: (r.Error == nil || r.Counts.Published > 0) && !r.Counts.ExpectedUnknown,
 	}
 	t.found = evidence.Of(r)
-	if r.Case.Alone() { // only a final read can find a loss, and what is stored is where it belongs
+	if !r.Case.RunKind().End.HasLedger() { // only a final read can find a loss, and what is stored is where it belongs
 		t.CouldLose, t.FinalRead = t.FinalRead != nil, &runrecord.FinalRead{Unknown: optional.OrZero(t.FinalRead).Unknown}
 	}
 	t.LeastShare, t.MostShare = runrecord.MemberShares(r.Subscribers)

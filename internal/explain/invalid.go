@@ -117,8 +117,7 @@ func lossySteps(trials []*runrecord.Record) []Step {
 // stepsOf compares each known counter of a trial with the one before it. For example, if 100
 // messages were published to 10 subscribers and 990 were queued, that step misses 10 of 1000.
 func stepsOf(r *runrecord.Record) []Step {
-	fanout := int64(max(1, r.Case.Fanout))
-	counters := slices.DeleteFunc(knownCounters(&r.Flow), func(c flowCounter) bool { return c.perSubscriber && r.Case.Alone() })
+	fanout, counters := int64(r.Case.Fanout), knownCounters(&r.Flow)
 	var steps []Step
 	for i := 1; i < len(counters); i++ {
 		from, to := counters[i-1], counters[i]

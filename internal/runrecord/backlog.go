@@ -36,6 +36,31 @@ const (
 	PublishP99Drain  Metric = "publish_p99_drain_ns"
 )
 
+var backlogMetrics = []MetricInfo{
+	{
+		Metric: DrainBytesPerSec, Kind: RateMetric, Label: "drain", PlainName: "drain rate", Unit: "B/s",
+		Value:      func(r *Record) float64 { return optional.OrNaN(optional.OrZero(r.Backlog).DrainBytesPerSec) },
+		Meaningful: resultOfKind(DrainBytesPerSec),
+		Export: MetricExport{
+			Column: "drain_bytes_per_sec", Doc: "with a backlog: delivered while it drains, all subscribers together",
+			BenchUnit: "drain-B/s", Name: "drain rate", Unit: "MB/s", Divisor: 1e6,
+		},
+	},
+	{
+		Metric: CatchUp, Kind: LatencyMetric, Label: "catch-up", PlainName: "time to catch up", Unit: "ns",
+		Value:      func(r *Record) float64 { return optional.OrNaN(optional.OrZero(r.Backlog).CatchUpNs) },
+		Meaningful: resultOfKind(CatchUp),
+		Export: MetricExport{
+			Column: "catch_up_ns", Doc: "with a backlog: from the end of the pause until the subscribers have caught up",
+			BenchUnit: "catch-up-ns", QueueingBenchUnit: "catch-up-queueing-ns",
+			Name: "time to catch up", Unit: "ms", Divisor: 1e6,
+		},
+	},
+	publishP99Metric(PublishP99Before, "before", "before the pause", func(b *Backlog) *Distribution { return b.PublishBefore }),
+	publishP99Metric(PublishP99Fill, "fill", "during the fill", func(b *Backlog) *Distribution { return b.PublishFill }),
+	publishP99Metric(PublishP99Drain, "drain", "during the drain", func(b *Backlog) *Distribution { return b.PublishDrain }),
+}
+
 // publishP99Metric defines the p99 of the publish latency in one phase.
 func publishP99Metric(m Metric, phase, when string, field func(*Backlog) *Distribution) MetricInfo {
 	name := "p99 publish latency " + when

@@ -51,6 +51,11 @@ const (
 	PublishStop  Metric = "publish_stop_ns"
 )
 
+var faultMetrics = []MetricInfo{
+	stopMetric(DeliveryStop, "delivery", func(f Fault) *Stop { return f.DeliveryStop }),
+	stopMetric(PublishStop, "publish", func(f Fault) *Stop { return f.PublishStop }),
+}
+
 // stopMetric defines how long delivery or publishing stopped.
 func stopMetric(m Metric, what string, field func(Fault) *Stop) MetricInfo {
 	name := what + " stop"

@@ -46,6 +46,8 @@ type Ending struct {
 	Queueing    string // labels such a time if the queues are full
 	Prefix      string // of the name of a latency, as "ack "
 	Untimed     bool   // nobody learns when a message gets there, so it has no latency
+	// AtOtherClient says that the way leads through all buffers to a second client, which may have another clock.
+	AtOtherClient bool
 	// Mark follows a figure under a heading that speaks of deliveries, if it is about something else.
 	Mark string
 	// Account replaces the ledger of deliveries in a summary. If it is nil, the trial has that ledger.
@@ -56,6 +58,9 @@ type Ending struct {
 	rates           func(*Rates) (msgsPerSec, bytesPerSec *float64)
 	where           func(*Record) string // as "delivered to 2 subscribers"
 }
+
+// HasLedger reports whether a trial compares what was published with what was delivered.
+func (e Ending) HasLedger() bool { return e.Account == nil }
 
 // Section describes the part of the table on the terminal that holds the cells of a kind.
 type Section struct {
@@ -133,6 +138,9 @@ func init() { // the rows use metrics, which use the rows
 	}
 }
 
+// kindMetrics are the rows of MetricInfos that only one kind of run has.
+var kindMetrics = slices.Concat(backlogMetrics, faultMetrics)
+
 // RunKind returns the description of the case's results.
 func (c *Case) RunKind() *RunKind {
 	k := &RunKind{End: atSubscribers}
@@ -152,7 +160,7 @@ func resultOfKind(m Metric) func(*Case) bool {
 
 // atSubscribers is the usual Ending.
 var atSubscribers = Ending{
-	Unit: "delivery", Units: "deliveries", Span: "end to end", Queueing: "queueing",
+	Unit: "delivery", Units: "deliveries", Span: "end to end", Queueing: "queueing", AtOtherClient: true,
 	messages: DeliveredMsgsPerSec, bytes: DeliveredBytesPerSec,
 	count: func(c *Counts) int64 { return c.Delivered },
 	rates: func(r *Rates) (_, _ *float64) { return r.DeliveredMsgsPerSec, r.DeliveredBytesPerSec },

@@ -35,7 +35,7 @@ func mainStop(r *Record) (what string, stop *Stop) {
 
 // lostText says how many messages were lost, unless nobody has looked.
 func lostText(r *Record) string {
-	if r.Case.RunKind().End.Account != nil {
+	if !r.Case.RunKind().End.HasLedger() {
 		if read := r.Counts.FinalRead; read == nil || read.Unknown > 0 && r.Counts.Lost == 0 {
 			return "losses unknown"
 		}
@@ -89,7 +89,7 @@ func printFault(p *display.Page, r *Record) {
 	if f.MayLose {
 		allowed = "losses"
 	}
-	if r.Case.RunKind().End.Account != nil { // which has the other counts
+	if !r.Case.RunKind().End.HasLedger() { // Ending.Account has the other counts
 		p.Line("", "%s in doubt and not sent again; the guarantee allows %s", phrase.Count(OfAllCauses(c.Failed), "message"), allowed)
 		return
 	}

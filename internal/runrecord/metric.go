@@ -2,6 +2,7 @@ package runrecord
 
 import (
 	"math"
+	"slices"
 
 	"felix/internal/optional"
 	"felix/internal/workload"
@@ -81,7 +82,7 @@ type MetricExport struct {
 }
 
 // MetricInfos defines every Metric. A new metric is one more row.
-var MetricInfos = []MetricInfo{
+var MetricInfos = slices.Concat([]MetricInfo{
 	{
 		Metric: DeliveredBytesPerSec, Kind: RateMetric, Label: "delivered", PlainName: "delivered rate", Unit: "B/s",
 		Value:      func(r *Record) float64 { return optional.OrNaN(r.Rates.DeliveredBytesPerSec) },
@@ -142,36 +143,13 @@ var MetricInfos = []MetricInfo{
 		Meaningful: func(c *Case) bool { return hasServerProcess(c) && c.System == workload.SystemFelix },
 		Export:     MetricExport{BenchUnit: "alloc-B/delivery", Name: "allocated", Unit: "B/delivery", Divisor: 1},
 	},
-	{
-		Metric: DrainBytesPerSec, Kind: RateMetric, Label: "drain", PlainName: "drain rate", Unit: "B/s",
-		Value:      func(r *Record) float64 { return optional.OrNaN(optional.OrZero(r.Backlog).DrainBytesPerSec) },
-		Meaningful: resultOfKind(DrainBytesPerSec),
-		Export: MetricExport{
-			Column: "drain_bytes_per_sec", Doc: "with a backlog: delivered while it drains, all subscribers together",
-			BenchUnit: "drain-B/s", Name: "drain rate", Unit: "MB/s", Divisor: 1e6,
-		},
-	},
-	{
-		Metric: CatchUp, Kind: LatencyMetric, Label: "catch-up", PlainName: "time to catch up", Unit: "ns",
-		Value:      func(r *Record) float64 { return optional.OrNaN(optional.OrZero(r.Backlog).CatchUpNs) },
-		Meaningful: resultOfKind(CatchUp),
-		Export: MetricExport{
-			Column: "catch_up_ns", Doc: "with a backlog: from the end of the pause until the subscribers have caught up",
-			BenchUnit: "catch-up-ns", QueueingBenchUnit: "catch-up-queueing-ns",
-			Name: "time to catch up", Unit: "ms", Divisor: 1e6,
-		},
-	},
-	publishP99Metric(PublishP99Before, "before", "before the pause", func(b *Backlog) *Distribution { return b.PublishBefore }),
-	publishP99Metric(PublishP99Fill, "fill", "during the fill", func(b *Backlog) *Distribution { return b.PublishFill }),
-	publishP99Metric(PublishP99Drain, "drain", "during the drain", func(b *Backlog) *Distribution { return b.PublishDrain }),
-	stopMetric(DeliveryStop, "delivery", func(f Fault) *Stop { return f.DeliveryStop }),
-	stopMetric(PublishStop, "publish", func(f Fault) *Stop { return f.PublishStop }),
+}, kindMetrics, []MetricInfo{
 	{
 		Metric: "switches_per_delivery", Kind: CostMetric, Label: "switches", PlainName: "context switches", Unit: "a delivery",
 		Value: PerDelivery("", (*Process).Switches), Meaningful: func(*Case) bool { return false }, OnlyShown: true,
 		Export: MetricExport{BenchUnit: "switches/delivery", Name: "context switches", Unit: "per delivery", Divisor: 1},
 	},
-}
+})
 
 // latencyMetric defines a metric that is a field of Record.Latency.EndToEnd.
 func latencyMetric(m Metric, percentile float64, label, plainName string, field func(*Distribution) *int64) MetricInfo {

@@ -29,7 +29,7 @@ func FromRecord(session, name string, r *runrecord.Record, files fs.FS) (Run, er
 		Shape:   ShapeOf(&r.Case.Case),
 	}
 	timeline, err := timelineOf(about, r, files)
-	if r.Case.Alone() { // a flow ends at subscribers
+	if !r.Case.RunKind().End.HasLedger() { // which is what a flow shows
 		return Run{Timeline: timeline}, err
 	}
 	return Run{Timeline: timeline, Flow: flowOf(about, r)}, err
@@ -64,7 +64,7 @@ func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error)
 	}
 	fillPublishedBytes(f.Intervals, int64(r.Case.MessageBytes()))
 
-	if len(f.Intervals) > 0 && r.Rates.PeakBacklogBytes > 0 && !r.Case.Alone() {
+	if len(f.Intervals) > 0 && r.Rates.PeakBacklogBytes > 0 && r.Case.RunKind().End.AtOtherClient {
 		peak := Bytes.text(float64(r.Rates.PeakBacklogBytes))
 		f.Notes = append(f.Notes, "Peak backlog of the slowest subscriber: "+peak+".")
 	}

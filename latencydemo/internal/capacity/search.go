@@ -152,7 +152,7 @@ func (s *capacitySearch) resolveWorkload(rate float64) (*plan.Plan, error) {
 	if err != nil {
 		return nil, o.Blame(err)
 	}
-	if plan.Case.OnlyWrites() {
+	if c := plan.CaseRecord(); c.RunKind().End.Untimed {
 		return nil, cli.Usagef("ask for acks, or raise --fanout", "--fanout 0 without acks has no latency that could meet an SLO")
 	}
 	o.Workload = plan.Case

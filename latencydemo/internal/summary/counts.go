@@ -51,7 +51,7 @@ func (s *summary) flow() {
 
 // ledger adds how many deliveries were expected, and what became of them.
 func (s *summary) ledger() {
-	if s.end().Account != nil {
+	if !s.end().HasLedger() {
 		return
 	}
 	c := &s.run.Counts
@@ -283,7 +283,7 @@ func (s *summary) runSize() {
 	backlogPercent := 100 * float64(r.PeakBacklogBytes) / float64(max(1, r.RunBytes))
 	text := fmt.Sprintf("%s   peak backlog %s (%.0f %% of the run)   send window %s",
 		s.run.SizeGrade, workload.MB(r.PeakBacklogBytes), backlogPercent, workload.MB(r.SendWindowBytes))
-	if r.AbsorptionBytes != nil && !s.run.Case.Alone() {
+	if r.AbsorptionBytes != nil && s.end().AtOtherClient {
 		text += fmt.Sprintf(", all buffers hold %s", workload.MB(*r.AbsorptionBytes))
 	}
 	s.Line("size", "%s", text)

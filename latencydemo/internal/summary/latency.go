@@ -30,7 +30,7 @@ func (s *summary) latency() {
 		s.distribution("one way", times.Network)
 	} else {
 		s.distribution(s.end().Span, times.EndToEnd)
-		if scheduled && !s.run.Case.Alone() {
+		if scheduled && s.end().AtOtherClient {
 			s.distribution("network", times.Network)
 		}
 	}

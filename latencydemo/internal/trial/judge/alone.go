@@ -18,10 +18,24 @@ func recordAlone(j *judgement, r *runrecord.Record, _ *measure.Merged, _ measure
 		r.Latency.EndToEnd = nil
 		removeLatencyBreakdowns(r)
 	}
+}
+
+// byFinalRead are the books of a trial without subscribers, which have an account for each stream.
+type byFinalRead struct{}
+
+func (byFinalRead) measured(j *judgement) measure.Ledger {
+	return unreadStreams(j, j.Results.Pubs.Senders)
+}
+
+func (byFinalRead) warmup(j *judgement) measure.Ledger { return unreadStreams(j, warmupSenders(j)) }
+
+func (byFinalRead) readsInOrder() bool { return true }
+
+func (b byFinalRead) recordRead(j *judgement, r *runrecord.Record, _ measure.Ledger) {
 	if j.Searches == nil {
 		return
 	}
-	l, c := afterFinalRead(j, measure.PhaseMeasure, unreadStreams(j, j.Results.Pubs.Senders)), &r.Counts
+	l, c := afterFinalRead(j, measure.PhaseMeasure, b.measured(j)), &r.Counts
 	c.Expected, c.Lost, c.Unaccounted, c.FinalRead = l.Expected, l.Lost, l.Unaccounted, cmp.Or(l.FinalRead, &runrecord.FinalRead{})
 	read := readAnomalies(j, measure.PhaseMeasure, l)
 	r.Anomalies.FinalRead = read
@@ -38,8 +52,8 @@ func recordAlone(j *judgement, r *runrecord.Record, _ *measure.Merged, _ measure
 	}
 }
 
-// judgeWarmupAlone adds to seen what the final read has found of the warm-up, and returns the findings about that.
-func judgeWarmupAlone(j *judgement, l measure.Ledger, seen *runrecord.PhaseAnomalies) runrecord.Findings {
+// judgeWarmup adds to seen what the final read has found of the warm-up, and returns the findings about that.
+func (byFinalRead) judgeWarmup(j *judgement, l measure.Ledger, seen *runrecord.PhaseAnomalies) runrecord.Findings {
 	read := readAnomalies(j, measure.PhaseWarmup, l)
 	if read == nil {
 		return nil

@@ -21,11 +21,7 @@ func Unexplained(p *plan.Plan, o Observed) map[int]Accounts {
 		return nil
 	}
 	j := &judgement{Plan: p, Observed: o}
-	receivers := j.receiverResults()
-	ledger := measure.Account(o.Results.Pubs.Senders, measured(receivers), j.reportedDrops(receivers))
-	if len(receivers) == 0 {
-		ledger = unreadStreams(j, o.Results.Pubs.Senders)
-	}
+	ledger := j.books().measured(j)
 	warmup := warmupLedger(j).Subscribers
 	accounts := map[int]Accounts{}
 	for i, a := range ledger.Subscribers {
@@ -46,6 +42,22 @@ func needsSearch(j *judgement, a *measure.SubscriberAccount) bool {
 	promise := j.Plan.Promise()
 	return a.NeedsSearch() || a.Lost > 0 && promise.Delivery == runrecord.AtLeastOnce && promise.SlowReader == runrecord.SlowDrops
 }
+
+// bySubscribers are the usual books, which have an account for each subscriber.
+type bySubscribers struct{}
+
+func (bySubscribers) measured(j *judgement) measure.Ledger {
+	receivers := j.receiverResults()
+	return measure.Account(j.Results.Pubs.Senders, measured(receivers), j.reportedDrops(receivers))
+}
+
+func (bySubscribers) recordRead(j *judgement, r *runrecord.Record, l measure.Ledger) {
+	r.Anomalies.FinalRead = readAnomalies(j, measure.PhaseMeasure, l)
+	j.Add(heldWrongly(j, r.Anomalies.FinalRead)...)
+}
+
+// readsInOrder is false, because a queue may put back anywhere what its consumers have held.
+func (bySubscribers) readsInOrder() bool { return false }
 
 // measured returns the results without the clients' own counters.
 func measured(receivers []role.ReceiverResult) []measure.ReceiverResult {
@@ -120,8 +132,8 @@ func readAnomalies(j *judgement, phase measure.Phase, l measure.Ledger) *runreco
 	}
 	if j.ReadExactly {
 		p.Doubled = counted(flaws.Doubled, complete)
-		// The read does not tell partitions apart, and a queue may put back anywhere what its consumers have held.
-		if j.Case.PartitionCount() == 1 && j.Case.Subscribers() == 0 {
+		// The read does not tell partitions apart.
+		if j.Case.PartitionCount() == 1 && j.books().readsInOrder() {
 			p.Reordered = counted(flaws.Reordered, complete)
 		}
 	}

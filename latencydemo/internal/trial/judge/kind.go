@@ -16,19 +16,40 @@ type Watched struct {
 	Fault      *FaultWatch
 }
 
-// kindJudges has a row for each kind of run that has rules or results of its own. Either function may be nil.
+// kindJudges has a row for each kind of run that has rules or results of its own. Any part may be nil.
 func kindJudges() map[*workload.RunKind]kindJudge {
 	return map[*workload.RunKind]kindJudge{
 		workload.RampRun:    {excuse: excuseRamp},
-		workload.BacklogRun: {excuseBacklog, recordBacklog},
-		workload.FaultRun:   {excuseFault, recordFault},
-		workload.AloneRun:   {record: recordAlone},
+		workload.BacklogRun: {excuse: excuseBacklog, record: recordBacklog},
+		workload.FaultRun:   {excuse: excuseFault, record: recordFault},
+		workload.AloneRun:   {record: recordAlone, books: byFinalRead{}},
 	}
 }
 
 type kindJudge struct {
 	excuse func(*plan.Plan, *Watched, *Excuses)
 	record func(*judgement, *runrecord.Record, *measure.Merged, measure.Ledger) // after counts, rates and latencies
+	books  books
+}
+
+// books know what has become of the published messages. The first two methods need the results of the publishers.
+type books interface {
+	measured(*judgement) measure.Ledger // before the final read
+	warmup(*judgement) measure.Ledger   // likewise
+	judgeWarmup(*judgement, measure.Ledger, *runrecord.PhaseAnomalies) runrecord.Findings
+	// recordRead adds what the final read has seen of the measurement, given the ledger of its deliveries.
+	recordRead(*judgement, *runrecord.Record, measure.Ledger)
+	readsInOrder() bool // the final read finds the messages of a partition in the order in which they were stored
+}
+
+// books returns those of the subscribers, unless a kind of the case has its own.
+func (j *judgement) books() books {
+	for _, kind := range workload.KindsOf(&j.Case) {
+		if own := kindJudges()[kind].books; own != nil {
+			return own
+		}
+	}
+	return bySubscribers{}
 }
 
 // Excuses lists what a trial has brought about on purpose, so that the usual rules do not hold it against the system.

@@ -367,7 +367,7 @@ const maxClockErrorShare = 0.1
 // subscribers read different clocks, because such a latency includes the error between the clocks.
 // If that error is small enough, the distribution is kept as Latency.OneWay.
 func (j *judgement) removeTimesAcrossClocks(r *runrecord.Record) {
-	if j.Machines == nil || j.Machines.ClientsShareClock() || j.Case.Alone() {
+	if j.Machines == nil || j.Machines.ClientsShareClock() || !r.Case.RunKind().End.AtOtherClient {
 		return
 	}
 	// An echo probe sends each message back. Its EndToEnd is a round trip, which needs only one clock.

@@ -38,10 +38,6 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	j.Add(ledger.Faults(j.PromisesLossless())...)
 	j.Add(undelivered(j, ledger, j.GaveUp)...)
 	r.Anomalies.Measurement = seenAnomalies(j, r.Counts)
-	if len(receivers) > 0 {
-		r.Anomalies.FinalRead = readAnomalies(j, measure.PhaseMeasure, ledger)
-		j.Add(heldWrongly(j, r.Anomalies.FinalRead)...)
-	}
 
 	r.Flow = j.flowRecord(merged)
 	r.Subscribers = j.subscriberRecords(ledger)
@@ -55,6 +51,7 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	j.judgeOpenLoop(r, merged)
 	j.warnAboutFigures(r, merged.Window)
 	recordKinds(j, r, &merged, ledger)
+	j.books().recordRead(j, r, ledger)
 	return &merged
 }
 

@@ -24,11 +24,7 @@ func recordWarmup(j *judgement, r *runrecord.Record) {
 		l.Lost, l.Unaccounted, l.Unexpected = 0, 0, 0
 	}
 	seen := seenAnomalies(j, l.Counts)
-	if len(j.Results.Subs.Receivers) == 0 {
-		found = append(found, judgeWarmupAlone(j, l, seen)...)
-	} else {
-		found = append(found, warmupFaults(j, l)...)
-	}
+	found = append(found, j.books().judgeWarmup(j, l, seen)...)
 	if !j.ReachedMeasuring() {
 		seen.Lost = nil
 	}
@@ -39,8 +35,8 @@ func recordWarmup(j *judgement, r *runrecord.Record) {
 	}
 }
 
-// warmupFaults returns the findings about the deliveries of the warm-up.
-func warmupFaults(j *judgement, l measure.Ledger) runrecord.Findings {
+// judgeWarmup returns the findings about the deliveries of the warm-up.
+func (bySubscribers) judgeWarmup(j *judgement, l measure.Ledger, _ *runrecord.PhaseAnomalies) runrecord.Findings {
 	found := append(l.TotalFaults(j.PromisesLossless()), undelivered(j, l, "")...)
 	if l.MayLose && l.Lost > 0 && j.PromisesLossless() { // a later failure of the server excuses nothing
 		found = append(found, runrecord.CodeLostBeforeFault.Reason("%d of %d deliveries were lost before the fault",
@@ -55,10 +51,11 @@ func warmupLedger(j *judgement) measure.Ledger {
 	if j.Results.Pubs == nil || j.Results.Subs == nil {
 		return measure.Ledger{}
 	}
+	return j.books().warmup(j)
+}
+
+func (bySubscribers) warmup(j *judgement) measure.Ledger {
 	results := j.Results.Subs.Receivers
-	if len(results) == 0 {
-		return unreadStreams(j, warmupSenders(j))
-	}
 	receivers := make([]measure.ReceiverResult, len(results))
 	drops := measure.Reported{Subscribers: map[string]runrecord.Dropped{}, ServerFailed: j.excused().Counters}
 	for i := range results {

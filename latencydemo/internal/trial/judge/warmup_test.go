@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -136,7 +137,11 @@ func TestLossInTheWarmup(t *testing.T) {
 	} {
 		o, _ := mishaps[0].happened(t, runrecord.PhaseWarmup, nil)
 		tt.edit(&o)
-		r := recorded(t, resolved(t, workload.Case{Policy: tt.policy}), o)
+		c := workload.Case{Policy: tt.policy}
+		if o.Fault != nil {
+			c.Fault.At = time.Second
+		}
+		r := recorded(t, resolved(t, c), o)
 		lost := r.Anomalies.Warmup.Tally(runrecord.AnomalyLost)
 		if r.HasFault() != tt.fault || lost.Known != tt.counted || (lost.Count == 1) != tt.counted {
 			t.Errorf("%s: lost %v, reasons %q", tt.why, lost, r.Reasons)

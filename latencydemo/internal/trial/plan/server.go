@@ -50,7 +50,8 @@ func (p *Plan) idleNodesWarning() string {
 		return ""
 	}
 	given, used := p.External.Nodes, p.NodesInUse()
-	if len(used.Publishers) == len(given.Publishers) && (len(used.Subscribers) == len(given.Subscribers) || p.Case.Alone()) {
+	leavesOut := func(used, given []string) bool { return 0 < len(used) && len(used) < len(given) }
+	if !leavesOut(used.Publishers, given.Publishers) && !leavesOut(used.Subscribers, given.Subscribers) {
 		return ""
 	}
 	return fmt.Sprintf("publishers use %d of their %d nodes, subscribers %d of %d: "+

@@ -107,9 +107,8 @@ func (p *Plan) Sizing(streamsUsed []int) workload.Sizing {
 		MessageBytes:    p.Case.MessageBytes(),
 		MaxDeliveries:   p.Sizes.MaxDeliveries,
 		UnlimitedQueues: p.Traits.UnlimitedQueues,
-		Saturating:      p.Case.Load == workload.LoadSaturate || p.Case.Alone() && !p.Case.OnlyWrites(),
-		Alone:           p.Case.Alone(),
-	}
+		Saturating:      p.Case.Load == workload.LoadSaturate,
+	}.For(&p.Case)
 }
 
 // LongestGap returns the longest pause between publishes that is plausible at the configured rate: 20 times the mean gap between

@@ -31,7 +31,7 @@ type RunKind struct {
 }
 
 // RunKinds lists every kind of run. The first one that a case has, and that does not join another, leads.
-var RunKinds = []*RunKind{FaultRun, BacklogRun, RampRun, ThroughputRun, LatencyRun, AloneRun}
+var RunKinds = []*RunKind{RampRun, BacklogRun, FaultRun, ThroughputRun, LatencyRun, AloneRun}
 
 // ThroughputRun publishes as fast as the system allows.
 var ThroughputRun = &RunKind{Name: "throughput", has: (*Case).MeasuresThroughput, measuresRate: true}
@@ -124,7 +124,10 @@ func (e exclusion) check(c *Case) error {
 
 // resolveKinds refuses the factors that the kinds of c exclude, and lets the kinds set their defaults.
 func resolveKinds(c *Case) error {
-	for _, k := range KindsOf(c) {
+	for _, k := range RunKinds {
+		if !k.has(c) { // of two that would lead, either may exclude the other
+			continue
+		}
 		for _, e := range k.excludes {
 			if err := e.check(c); err != nil {
 				return err

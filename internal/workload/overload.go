@@ -28,9 +28,8 @@ func (c *Case) resolveOverload() error {
 	if err := c.resolveTenants(); err != nil {
 		return err
 	}
-	const maxInStamp = 1 << 16
-	if n := max(c.AllPublishers(), c.AllStreams()); n > maxInStamp {
-		return fmt.Errorf("--tenants: together they have %d publishers or streams, want at most %d", n, maxInStamp)
+	if n := max(c.AllPublishers(), c.AllStreams()); n > MaxClients {
+		return fmt.Errorf("--tenants: together they have %d publishers or streams, want at most %d", n, MaxClients)
 	}
 	return c.checkSlowSubscribersExist()
 }

@@ -146,7 +146,12 @@ func (m *runningMean) value() float64 { return m.sum / float64(m.count) }
 //   - closed loops of single messages: 80 us with one subscriber, 260 us with ten.
 const (
 	startTime = 400 * time.Millisecond // process start-up and shutdown, handshakes, writing the result
-	connTime  = 5 * time.Millisecond   // additional time per connection
+
+	// Additional time per connection. Beyond the first few, the handshakes overlap, and only their CPU time counts.
+	fewConns     = 64
+	connTime     = 5 * time.Millisecond
+	quicConnTime = 3 * time.Millisecond
+	tcpConnTime  = time.Millisecond // with TLS
 
 	// Seconds per frame; a frame carries one batch. Frames cost more in a closed loop, where
 	// publishers wait for acks, because every process has to wake up for each frame.
@@ -174,8 +179,16 @@ func (m *DurationModel) assumedSeconds(c *workload.Cell) float64 {
 
 // setupSeconds estimates the time to start and to end a trial.
 func setupSeconds(c *workload.Cell) float64 {
-	conns := (c.Case.PubConns + c.Case.SubConns) * c.Case.TenantCount()
-	return startTime.Seconds() + connTime.Seconds()*float64(conns)
+	return (startTime + ConnectTime(&c.Case)).Seconds()
+}
+
+// ConnectTime estimates the part of a trial in which the clients of c connect and disconnect.
+func ConnectTime(c *workload.Case) time.Duration {
+	conns, each := (c.PubConns+c.SubConns)*c.TenantCount(), tcpConnTime
+	if c.System == workload.SystemFelix {
+		each = quicConnTime
+	}
+	return time.Duration(min(conns, fewConns))*connTime + time.Duration(max(0, conns-fewConns))*each
 }
 
 // warmupSeconds estimates the duration of the warm-up.

@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/phrase"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/presets"
 )
@@ -34,12 +35,13 @@ func estimate(o *Options, p *plan.Plan) (total time.Duration, hint string) {
 	cell := workload.Cell{Case: p.Case, Sizes: o.givenSizes}
 	plain := model.Trial(&cell) // with a server that needs no time to start and to warm up
 	cell.Sizes.Warmup, cell.Sizes.WarmupTime = new(int64(0)), 0
-	measuring := model.Trial(&cell)
+	connecting := grid.ConnectTime(&p.Case)
+	measuring := model.Trial(&cell) - connecting
 	trial := plain
 	if o.givenSizes.Warmup == nil && o.givenSizes.WarmupTime == 0 {
 		trial += p.Sizes.ColdTime
 	}
-	warmup := trial - measuring
+	warmup := trial - connecting - measuring
 	if p.External == nil && p.Case.System.Traits().StartTimeout > 0 {
 		trial += slowStart
 	}
@@ -52,6 +54,8 @@ func estimate(o *Options, p *plan.Plan) (total time.Duration, hint string) {
 	switch {
 	case trials > 1 && trial <= longRun:
 		return total, fmt.Sprintf("%d trials take about %s each: lower %s", trials, phrase.About(trial), countFlag)
+	case connecting > max(warmup, measuring):
+		return total, fmt.Sprintf("opening %d connections takes about %s: lower --pub-conns or --sub-conns", p.Conns(), phrase.About(connecting))
 	case warmup > measuring:
 		return total, fmt.Sprintf("the warm-up takes about %s: set a shorter --warmup", phrase.About(warmup))
 	}

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"felix/internal/runrecord"
+	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/role"
 )
 
 // publishPhase calls run, which publishes for one phase, and monitors the trial until run returns.
 // It returns the published counts, or nil if the publisher process was lost.
 //
-// publishPhase calls step every PollEvery. It can end the phase in two ways:
+// publishPhase calls step at the pollInterval. It can end the phase in two ways:
 //
 //   - Normally, if step returns true. The publishers may still flush their queues.
 //   - By cutting it short, which cancels the publishers after EndGrace. That happens if step calls
@@ -39,7 +40,7 @@ func (t *trial) publishPhase(
 		time.AfterFunc(role.EndGrace, cancel)
 	})
 
-	tick := time.NewTicker(role.PollEvery)
+	tick := time.NewTicker(pollInterval(&t.Case))
 	defer tick.Stop()
 	interrupted := ctx.Done()
 	for {
@@ -67,6 +68,16 @@ func (t *trial) publishPhase(
 			}
 		}
 	}
+}
+
+// pollInterval returns the time between two looks at the progress of c. Each visits all subscribers, on a processor for which
+// their messages then wait. So a trial that measures the latency of thousands looks less often.
+func pollInterval(c *workload.Case) time.Duration {
+	const groupsPerStep, maxSteps = 1000, 6 // well below the gap that a role.IdleWatch takes for a pause
+	if c.LatencyKind() != workload.KindLatency {
+		return role.PollEvery
+	}
+	return role.PollEvery * time.Duration(min(1+c.Groups()/groupsPerStep, maxSteps))
 }
 
 // judgePublishError aborts the trial if the publishers failed. It blames err only if no lost process

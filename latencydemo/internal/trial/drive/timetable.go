@@ -3,6 +3,7 @@ package drive
 import (
 	"container/heap"
 	"context"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -93,8 +94,12 @@ func (t *timetable) dispatch(ctx context.Context) {
 				continue
 			}
 		}
+		if t.idle.Load() == 0 { // after a delay, thousands may be due, and the workers are not blocked but have yet to run
+			runtime.Gosched()
+		}
 		select {
 		case t.due <- d:
+			t.idle.Add(-1)
 		default:
 			t.workers.Go(func() { t.work(ctx, d) })
 		}
@@ -124,12 +129,12 @@ func (t *timetable) next(ctx context.Context) *departure {
 }
 
 func (t *timetable) work(ctx context.Context, d *departure) {
-	for d != nil {
+	for ; d != nil; d = <-t.due {
 		t.serve(ctx, d)
-		if d = nil; t.idle.Add(1) <= maxIdleWorkers {
-			d = <-t.due
+		if t.idle.Load() >= maxIdleWorkers {
+			return
 		}
-		t.idle.Add(-1)
+		t.idle.Add(1)
 	}
 }
 

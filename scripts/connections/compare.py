@@ -35,7 +35,8 @@ def fail(text):
 
 
 def output_of(*command, may_fail=False):
-    done = subprocess.run([str(word) for word in command], cwd=ROOT, capture_output=True, text=True)
+    # A direct child would begin with the peak memory of this process as its own.
+    done = subprocess.run(["sh", "-c", '"$@"; exit $?', "sh", *map(str, command)], cwd=ROOT, capture_output=True, text=True)
     if done.returncode and not (may_fail and done.stdout):
         fail(f"{command[0]} failed: {done.stderr.strip()}")
     return done.stdout.strip()
@@ -122,7 +123,7 @@ def spread(runs, key):
 
 
 def row(name, cells):
-    print((f"{name:18}" + "".join(f"{cell:27}" for cell in cells)).rstrip())
+    print((f"{name:18}" + "".join(f"{cell:26} " for cell in cells)).rstrip())
 
 
 def costs(runs, alone, connections, seconds):

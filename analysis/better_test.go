@@ -8,7 +8,7 @@ import (
 
 // A change of 2 % has an interval that excludes 1, but lies within the margins.
 func TestBetterMeansTheSameEverywhere(t *testing.T) {
-	saysBetter := regexp.MustCompile(`(?m)\d +better$|head is better`)
+	saysBetter := regexp.MustCompile(`(?m)\d +better$|is better than|class="value good"`)
 	for worse, want := range map[float64]bool{-0.02: false, -0.40: true} {
 		dir := writePairs(t, t.TempDir(), worse, nil).Dir
 		for _, args := range [][]string{{"gate", dir}, {"compare", "--by", "arm", dir}} {

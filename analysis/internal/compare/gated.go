@@ -5,11 +5,12 @@ import (
 
 	"felix/internal/gate"
 	"felix/internal/verdict"
+	"felix/internal/workload"
 )
 
 // FollowGate makes a comparison of two arms call better or worse exactly what the verdict of their session does. A verdict
 // that has tested no metric of these arms changes nothing.
-func (c *Comparison) FollowGate(result gate.Result) {
+func (c *Comparison) FollowGate(result gate.Result, armFactors []string) {
 	base, head := c.Names()
 	tested := testedBetween(result, base, head)
 	if len(tested) == 0 {
@@ -17,9 +18,8 @@ func (c *Comparison) FollowGate(result gate.Result) {
 	}
 	for i := range c.Rows {
 		r := &c.Rows[i]
-		at := slices.IndexFunc(tested, func(m verdict.MetricResult) bool {
-			return m.Metric == r.Metric && (m.Cell == r.Key || m.Cell == c.Base.Names[r.Key])
-		})
+		cell := workload.ParseKey(r.Key).Without(armFactors...).String() // as verdict.CellName
+		at := slices.IndexFunc(tested, func(m verdict.MetricResult) bool { return m.Metric == r.Metric && m.Cell == cell })
 		differs := r.Change().Significant
 		switch {
 		case at >= 0 && (differs || r.Finding == Unclear || r.Finding == Few && tested[at].Change().Significant):

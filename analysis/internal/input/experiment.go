@@ -50,12 +50,16 @@ func Judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Re
 
 // FollowGate lets the gate of s, if it has one, decide which of its arms the comparisons call better or worse.
 func FollowGate(s *runrecord.Session, comparisons []*compare.Comparison) {
-	result, err := Judge("", s.Dir, "", func(string, ...any) {}) // whoever has read the records has told of their flaws
+	experiment, err := gate.ReadExperiment(s.Dir)
 	if err != nil {
 		return // as for a session of latencydemo --against
 	}
+	result, err := Judge("", s.Dir, "", func(string, ...any) {}) // whoever has read the records has told of their flaws
+	if err != nil {
+		return
+	}
 	for _, c := range comparisons {
-		c.FollowGate(result)
+		c.FollowGate(result, experiment.ArmFactors)
 	}
 }
 

@@ -79,6 +79,9 @@ type Figure struct {
 	// Coverage is the actual confidence of that interval. It is below Confidence if N is so small
 	// that the interval spans all trials.
 	Coverage float64
+
+	// Obscured says that the bench's own delays could explain the figure. It is shown with a mark, and nothing judges it.
+	Obscured bool
 }
 
 // CaseID returns an identifier that all cells of one case share, regardless of build, host and
@@ -123,6 +126,7 @@ func (c *Cell) trialNearest(target float64) *Trial {
 func (c *Cell) summarise(mixedSizes bool) {
 	supersede(c.Trials)
 	c.countOutcomes()
+	c.setAsideObscured()
 	c.computeFigures()
 	c.markSlowTrials()
 	c.setMarks(mixedSizes)
@@ -201,6 +205,7 @@ func (c *Cell) Figure(m runrecord.Metric) Figure {
 	}
 	return Figure{
 		Metric:   m,
+		Obscured: c.isObscured(m),
 		N:        len(values),
 		Median:   median,
 		Low:      interval.Low,

@@ -14,7 +14,7 @@ func (f Figure) String() string {
 		return display.NotAvailable
 	}
 	u := f.Unit()
-	return strings.TrimSpace(u.Number(f.Median) + " " + u.Name + " " + f.IntervalText())
+	return f.Marked(strings.TrimSpace(u.Number(f.Median) + " " + u.Name + " " + f.IntervalText()))
 }
 
 // IntervalText returns the confidence interval, as "[170, 195]", or "" if there are fewer than two

@@ -31,6 +31,7 @@ const (
 	MarkMissing    Mark = "missing"    // a valid trial lacks the main metric
 	MarkUndersized Mark = "undersized" // a trial was so short that its rate only shows how fast buffers fill
 	MarkPerturbed  Mark = "perturbed"  // something slowed the trials down, such as a profiler
+	MarkObscured   Mark = "bench"      // the bench's own delays could explain the main metric; as a caveat, another result
 	MarkBuild      Mark = "build"      // built with -race, with coverage or without optimisation
 )
 
@@ -67,6 +68,7 @@ func (c *Cell) forbiddingMarks() []Mark {
 	marks.addIf(MarkMissing, c.anyUsedTrial(c.lacksMain))
 	marks.addIf(MarkUndersized, c.anyUsedTrial(wasUndersized))
 	marks.addIf(MarkPerturbed, len(c.Perturbed) > 0)
+	marks.addIf(MarkObscured, c.Main.Obscured)
 	marks.addIf(MarkBuild, len(DistortingFlags(&c.Build)) > 0)
 	return marks
 }
@@ -81,6 +83,7 @@ func (c *Cell) caveatMarks(mixedSizes bool) []Mark {
 	marks.addIf(CaveatSizes, mixedSizes)
 	marks.addIf(CaveatRange, c.anyUsedTrial(wasUncalibrated))
 	marks.addIf(CaveatLink, c.anyUsedTrial(hadSlowLink))
+	marks.addIf(MarkObscured, !c.Main.Obscured && slices.ContainsFunc(c.Case.ComparedMetrics(), c.isObscured))
 	marks.addIf(CaveatBlocks, c.Blocks < c.N)
 	return marks
 }
@@ -209,6 +212,7 @@ var markWords = map[Mark]string{
 	MarkMissing:    "some trials lack the figure",
 	MarkUndersized: "runs were too short",
 	MarkPerturbed:  "profiling slowed the runs down",
+	MarkObscured:   "the bench's own delays could explain the figure",
 	MarkBuild:      "the build is not optimized",
 }
 

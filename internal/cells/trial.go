@@ -2,6 +2,7 @@ package cells
 
 import (
 	"math"
+	"slices"
 
 	"felix/internal/cells/hist"
 	"felix/internal/evidence"
@@ -47,7 +48,10 @@ type Trial struct {
 	LeastShare, MostShare float64
 	BrokerPeakRSS         float64 // peak resident memory of the broker process; NaN if unknown
 
-	found     evidence.Trial
+	found    evidence.Trial
+	obscured []runrecord.Metric // see Obscured
+	setAside []runrecord.Metric // the part of obscured that the figures leave out
+
 	histogram *hist.Histogram // end-to-end latency; nil if the record has no histogram or it was not kept
 }
 
@@ -57,10 +61,11 @@ func (t *Trial) Noisy() bool { return t.Noise == "noisy" || t.Noise == "contamin
 // Used reports whether the trial is part of the cell's figures.
 func (t *Trial) Used() bool { return t.Valid && !t.Superseded }
 
-// Value returns the trial's value of m. The boolean is false if the trial is not Used or lacks the metric.
+// Value returns the trial's value of m. The boolean is false if the trial is not Used or lacks the metric,
+// or if its value is one of a few obscured ones.
 func (t *Trial) Value(m runrecord.Metric) (value float64, ok bool) {
 	value = t.Values.Of(m)
-	return value, t.Used() && optional.Finite(value)
+	return value, t.Used() && optional.Finite(value) && !slices.Contains(t.setAside, m)
 }
 
 // Dropped returns the total fraction of the expected deliveries that was dropped. Unknown counts are ignored.
@@ -94,6 +99,7 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		SlowLink:     r.LinkWasSlow(),
 
 		Values:         r.Values(),
+		obscured:       obscuredMetrics(r),
 		DroppedShare:   droppedShare(&r.Counts),
 		DeliveredShare: optional.OrNaN(r.Rates.DeliveredGoodputShare),
 		BrokerPeakRSS:  optional.OrNaN(r.Server().MaxRSSBytes),

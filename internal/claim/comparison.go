@@ -86,6 +86,9 @@ func (c *comparison) claim(metric runrecord.Metric) (*Claim, error) {
 		return nil, err
 	}
 	fair, _ := verdict.WithFairRates(c.pairs, valid)
+	if fair, err = withoutObscured(fair, metric); err != nil {
+		return nil, fmt.Errorf("%s: %w", c.key, err)
+	}
 	for _, pair := range fair {
 		out.addPair(*pair)
 	}

@@ -66,6 +66,7 @@ func publishP99Metric(m Metric, phase, when string, field func(*Backlog) *Distri
 	name := "p99 publish latency " + when
 	return MetricInfo{
 		Metric: m, Kind: LatencyMetric, Label: "publish-" + phase, PlainName: name, Unit: "ns",
+		Percentile: 99, OfAcks: true,
 		Value: func(r *Record) float64 {
 			if r.Backlog == nil || field(r.Backlog) == nil {
 				return math.NaN()

@@ -80,7 +80,7 @@ func slotEffect(e *examinedCell, m runrecord.Metric) *SlotEffect {
 		if *second.Order < *first.Order {
 			first, second = second, first
 		}
-		values.AddPositive(m.Value(first), m.Value(second))
+		values.AddPositive(m.Judged(first), m.Judged(second))
 	}
 	values.setChanges(false)
 	if len(values.changes) < 2 {

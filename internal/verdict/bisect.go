@@ -149,7 +149,7 @@ func (r *Regression) countFaulty(e *examinedCell) (faulty, total int) {
 			all.Add(trial.ServerID)
 		case isValid(trial) && !p.Discarded: // only the speed of a valid trial counts
 			all.Add(trial.ServerID)
-			if metric.Speed(metric.Value(trial)) < metric.Speed(r.SlowFrom) {
+			if metric.Speed(metric.Judged(trial)) < metric.Speed(r.SlowFrom) {
 				faults.Add(trial.ServerID)
 			}
 		}

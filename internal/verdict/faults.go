@@ -137,7 +137,7 @@ func findOutliers(s *Spec, c *Cell) (f Fault, found bool) {
 			continue
 		}
 		speed := func(r *runrecord.Record) (speed float64, known bool) {
-			if !isValid(r) || !stat.Positive(m.Value(r)) || isWarmUpOfServer(r) {
+			if !isValid(r) || !stat.Positive(m.Judged(r)) || isWarmUpOfServer(r) {
 				return 0, false
 			}
 			return m.Speed(m.Value(r)), true

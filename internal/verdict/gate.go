@@ -28,6 +28,7 @@ func decide(spec Spec, cells []Cell, ended bool) Verdict {
 	if v.Outcome == Continue {
 		v.endUndecided(s, cells)
 	}
+	v.concludeObscured()
 	v.addEvidence(s, cells, faults)
 	return v
 }

@@ -99,6 +99,7 @@ func (v *Verdict) cannotJudge(reasons ...string) Verdict {
 
 // judgeMetrics tests the metrics of cells that examineCells has accepted, and sets the outcome.
 func (v *Verdict) judgeMetrics(s *Spec, examined []examinedCell) {
+	v.setAsideObscured(s, examined)
 	values, decided := v.collectValues(s, examined)
 	if decided || v.testLimits(s, examined) {
 		return
@@ -232,7 +233,7 @@ func (v *Verdict) setOutcomes(s *Spec) {
 	switch {
 	case anyFailed || v.hasNewSlowMode():
 		v.Outcome = Fail
-	case anyUndecided:
+	case anyUndecided || len(v.Obscured) > 0:
 		v.Outcome = undecided
 	default:
 		v.Outcome = Pass

@@ -140,6 +140,8 @@ func (v *Verdict) testLimits(s *Spec, examined []examinedCell) (decided bool) {
 				v.Limits = append(v.Limits, l.test(e, &values))
 			case s.mayBeMissing(e.cell.Name, l.Metric):
 				v.Notes = append(v.Notes, "not judged: "+problem+" (allowed by allow_missing)")
+			case values.obscured.n > 0:
+				v.addObscured(&values, e.cell.Name+": limit "+l.Text, len(e.validPairs))
 			default:
 				v.cannotJudge(problem)
 				decided = true
@@ -153,6 +155,10 @@ func (v *Verdict) testLimits(s *Spec, examined []examinedCell) (decided bool) {
 func (l *Limit) values(e *examinedCell, valueOf func(*runrecord.Record) float64) pairedValues {
 	values := pairedValues{cell: e.cell.Name, metric: l.Metric}
 	for _, p := range e.validPairs {
+		if share := l.Obscured(p.Head); share != nil {
+			values.obscured.add(share)
+			continue
+		}
 		values.AddPositive(l.Bound, valueOf(p.Head), p.Head.ServerID)
 	}
 	values.setChanges(l.Metric.HigherIsBetter())

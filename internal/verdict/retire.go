@@ -38,7 +38,7 @@ func (v *Verdict) retire(s *Spec) {
 	for i := range v.Dropped {
 		d := &v.Dropped[i]
 		switch {
-		case v.HasRetired(d.Cell):
+		case v.HasRetired(d.Cell) || v.hasObscured(d.Cell):
 		case s.exceedsMaxDropped(d.Dropped, d.Pairs):
 			v.Outcome = Continue
 		case v.passes(d.Cell):

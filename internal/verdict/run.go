@@ -128,6 +128,9 @@ func (l *Limit) hold(trials []*runrecord.Record) (answer evidence.Answer, shown 
 			unit.Number(slices.Min(values)), unit.Number(slices.Max(values)))
 	}
 	if l.Metric.Speed(median) < l.Metric.Speed(l.Bound) {
+		if share := l.excuse(trials); share != nil {
+			return evidence.NoAnswer, shown + "; " + share.String()
+		}
 		return evidence.Bad, shown
 	}
 	return evidence.Good, shown

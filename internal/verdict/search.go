@@ -32,9 +32,12 @@ func WeighSearch(c *runrecord.Capacity, trials []*runrecord.Record, kept func(*r
 	found := optional.OrZero(c.MsgsPerSec)
 	within := evidence.OfAll(where(trials, func(r *runrecord.Record) bool { return r.Case.Rate <= found }))
 	c.Allowed, c.Warnings = within.Allowed(), within.Warnings()
+	objective := &Limit{Metric: c.Metric, Bound: float64(c.LatencyLimitNs)}
 	c.AtLeast = found > 0 && !slices.ContainsFunc(trials, func(r *runrecord.Record) bool {
-		return r.Case.Rate >= found && !kept(r) && showsServer(r)
+		return r.Case.Rate >= found && !kept(r) && showsServer(r) && ObscuredMiss(objective, r) == nil
 	})
+	missed := where(trials, func(r *runrecord.Record) bool { return r.Case.Rate >= found && !r.Interrupted && !kept(r) })
+	c.AtLeast = c.AtLeast || found > 0 && endedByBench(objective, missed)
 }
 
 // loadExplains reports whether a fault may be the answer of a sound server to the rate of its trial. On a busy machine a

@@ -23,6 +23,7 @@ type pairedValues struct {
 
 	missingInBase, missingInHead int  // the numbers of pairs in which that arm lacks the metric
 	unobtainable                 bool // a trial lacks it because the server does not show it
+	obscured                     obscuredPairs
 }
 
 // setChanges derives the changes, once all pairs are added.
@@ -40,7 +41,8 @@ func (pv *pairedValues) setChanges(higherIsBetter bool) {
 func valuesOf(e *examinedCell, m runrecord.Metric) pairedValues {
 	values := pairedValues{cell: e.cell.Name, metric: m}
 	for _, p := range e.validPairs {
-		base, head := m.Value(p.Base), m.Value(p.Head)
+		base, head := m.Judged(p.Base), m.Judged(p.Head)
+		values.obscured.add(m.Obscured(p.Base), m.Obscured(p.Head))
 		values.AddPositive(base, head, p.Base.ServerID, p.Head.ServerID)
 		if !stat.Positive(base) {
 			values.missingInBase++
@@ -103,6 +105,8 @@ func (s *Spec) whyNotJudgeable(pv *pairedValues, validPairs int) string {
 	switch {
 	case validPairs == 0:
 		return "no pair is left"
+	case s.exceedsMaxDropped(pv.obscured.n, validPairs):
+		return pv.obscured.text(validPairs)
 	case noneInBase && noneInHead:
 		return "no trial measured it"
 	case noneInHead:

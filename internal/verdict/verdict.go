@@ -43,6 +43,8 @@ type Verdict struct {
 
 	NotJudged int `json:"not_judged,omitempty"` // gated metrics that could not be tested; Notes says why
 
+	Obscured []Obscured `json:"obscured,omitempty"` // metrics and limits that the bench's own delays keep from being judged
+
 	Limits []LimitResult `json:"limits,omitempty"` // absolute limits, by cell
 
 	// How far the measurement has got.

@@ -304,7 +304,7 @@ func outcomeRow(c cell) BarRow {
 		Text:  fmt.Sprintf("n=%d", c.N),
 	}
 	if c.P99.Median > 0 {
-		row.Text = "p99 " + duration(c.P99.Median) + "  " + row.Text
+		row.Text = "p99 " + c.P99.Marked(duration(c.P99.Median)) + "  " + row.Text
 	}
 	unexplained := 100 - arrived
 	for place := range cells.DropPlaces {

@@ -29,7 +29,7 @@ type Value struct {
 // valueOf returns f, which is one metric of c, as a Value with the trial counts of c.
 func valueOf(c *cells.Cell, f cells.Figure) Value {
 	f.N = max(f.N, c.N)
-	return Value{Figure: f, Invalid: c.Invalid + c.Failed, Doubtful: !c.Publishable}
+	return Value{Figure: f, Invalid: c.Invalid + c.Failed, Doubtful: !c.Publishable || f.Obscured}
 }
 
 // withoutInterval returns a cells.Figure that has a median but no confidence interval.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 
 	"felix/internal/cells"
 	"felix/internal/display"
@@ -54,6 +55,10 @@ func answerQuestion(q grid.Question, session Side) Answer {
 	}
 	if len(a.Levels) < 2 {
 		a.Text = "Too few cases have a valid trial."
+		return a
+	}
+	if i := slices.IndexFunc(a.Levels, func(l AnswerLevel) bool { return l.Figure.Obscured }); i >= 0 {
+		a.Text = fmt.Sprintf("not judged: at %s, %s", a.describe(&a.Levels[i]), cells.MarkObscured.Words())
 		return a
 	}
 	e := extremesOf(a.Levels)

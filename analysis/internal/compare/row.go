@@ -135,6 +135,9 @@ func (r *Row) setFinding(whyNotJudged string) {
 	case whyNotJudged != "":
 		r.Finding = NotJudged
 		r.Why = whyNotJudged
+	case r.Base.Figure.Obscured || r.Head.Figure.Obscured:
+		r.Finding, r.Why = NotJudged, r.Label+": "+cells.MarkObscured.Words()
+		r.P, r.SlowP = math.NaN(), math.NaN()
 	case !r.HasEnoughTrials:
 		r.Finding = Few
 	default:

@@ -100,7 +100,7 @@ func (s *Set) writeBenchUnits(b *bufio.Writer) {
 func benchFigures(c *cells.Cell, t *cells.Trial) []string {
 	var figures []string
 	for _, col := range columnsOf(c) {
-		if value, ok := t.Value(col.metric); ok {
+		if value, ok := t.Value(col.metric); ok && !t.Obscured(col.metric) {
 			figures = append(figures, strconv.FormatFloat(value, 'g', -1, 64)+" "+col.BenchUnit)
 		}
 	}

@@ -34,12 +34,13 @@ func (s *Set) Tracker() (bigger, smaller []TrackerEntry) {
 	return bigger, smaller
 }
 
-// eachFigure visits each exported metric of each cell, if a valid trial has it.
+// eachFigure visits each exported metric of each cell, if a valid trial has it. A tracker judges what it gets, so an
+// obscured figure is left out.
 func (s *Set) eachFigure(visit func(c *cells.Cell, name string, col column, figure cells.Figure)) {
 	for i, name := range s.uniqueNames() {
 		c := &s.Cells[i]
 		for _, col := range columnsOf(c) {
-			if figure := c.Figure(col.metric); figure.N > 0 && optional.Finite(figure.Median) {
+			if figure := c.Figure(col.metric); figure.N > 0 && optional.Finite(figure.Median) && !figure.Obscured {
 				visit(c, name, col, figure)
 			}
 		}

@@ -31,7 +31,7 @@ func (r *Report) findChanges() {
 		s := &r.Series[i]
 		logs := make([]float64, len(s.Points)) // so that halving and doubling are equal steps
 		for k := range s.Points {
-			logs[k] = math.Log(s.Points[k].Figure.Median)
+			logs[k] = s.Points[k].logValue()
 		}
 		moves := stat.Changes(logs, r.Level/float64(max(1, searched)))
 		for k := range moves {

@@ -89,7 +89,15 @@ type Point struct {
 	NewVersions []runrecord.VersionChange
 }
 
-func (p *Point) hasValue() bool { return optional.Finite(math.Log(p.Figure.Median)) }
+func (p *Point) hasValue() bool { return optional.Finite(p.logValue()) }
+
+// logValue returns the logarithm of the median, or NaN if that must not be judged.
+func (p *Point) logValue() float64 {
+	if p.Figure.Obscured {
+		return math.NaN()
+	}
+	return math.Log(p.Figure.Median)
+}
 
 // Build creates the report for the sessions, which are in the order of Sort.
 func Build(sessions []compare.Side, opts Options) *Report {
@@ -107,7 +115,7 @@ func Build(sessions []compare.Side, opts Options) *Report {
 	r.Disturbed = collected.disturbed
 	for _, s := range collected.series {
 		// A metric may be beyond reach, as is the memory of a remote server. A cell that never worked keeps its main one.
-		if len(s.measured()) > 0 || s.Metric == s.last().Main.Metric {
+		if len(s.measured()) > 0 || s.last().Figure.Obscured || s.Metric == s.last().Main.Metric {
 			if last := lastOfGrid[gridOf(s.last().Session)]; last.Session != s.last().Session {
 				s.Missed = misses(last, s.last())
 				s.Ended = !s.Missed

@@ -163,6 +163,8 @@ func (s *Series) columns() []string {
 	switch {
 	case s.Regression != nil:
 		result = string(Regression)
+	case s.last().Figure.Obscured:
+		result = "the bench was late"
 	case s.lacksLast():
 		result = "no valid result"
 	case s.jump != "":

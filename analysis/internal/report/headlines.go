@@ -130,7 +130,10 @@ func figureOf(label, caseName string, f cells.Figure) Figure {
 		unit := display.UnitOf(f.Metric.Unit(), f.Median)
 		interval = fmt.Sprintf("%s; %s %s to %s", interval, kind, unit.Number(f.Low), unit.Number(f.High))
 	}
-	return Figure{What: label, Case: caseName, Value: withUnit(f.Metric, f.Median), Interval: interval}
+	if f.Obscured {
+		interval += "; do not quote it: " + cells.MarkObscured.Words()
+	}
+	return Figure{What: label, Case: caseName, Value: f.Marked(withUnit(f.Metric, f.Median)), Interval: interval}
 }
 
 // medianOf says where a figure comes from, because the chart of the distribution pools all messages and so has other values.

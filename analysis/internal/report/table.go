@@ -63,6 +63,9 @@ func trialsOf(c *cells.Cell) []Trial {
 		}
 		if c.Case.RunKind().Has(runrecord.P99) {
 			row.Tail = "p99 " + withUnit(runrecord.P99, t.Values.Of(runrecord.P99))
+			if t.Obscured(runrecord.P99) {
+				row.Tail += " " + cells.ObscuredText
+			}
 		}
 		list = append(list, row)
 	}
@@ -307,6 +310,9 @@ func trialCountValue(c *cells.Cell) Value {
 
 // quotableValue says whether the cell's results are fit to publish and, if not, why.
 func quotableValue(c *cells.Cell) Value {
+	if c.Publishable && slices.Contains(c.Caveats, cells.MarkObscured) {
+		return Value{Text: "yes, but no figure marked " + cells.ObscuredText + ": " + cells.MarkObscured.Words()}
+	}
 	if c.Publishable {
 		return Value{Text: "yes"}
 	}
@@ -328,7 +334,7 @@ func figureValue(f cells.Figure) Value {
 		return noValue
 	}
 	return Value{
-		Text:  withUnit(f.Metric, f.Median),
+		Text:  f.Marked(withUnit(f.Metric, f.Median)),
 		Extra: f.IntervalText(),
 		Sort:  strconv.FormatFloat(f.Median, 'g', 6, 64),
 	}

@@ -60,6 +60,6 @@ func trendAxis(s *history.Series) (chart.Unit, string) {
 func trendPointOf(p *history.Point) chart.TrendPoint {
 	const maxName = 12
 	label := p.Session.StartedAt.UTC().Format("01-02 ") + display.Cut(p.Name(), maxName)
-	value := chart.Value{Figure: p.Figure, Invalid: p.Invalid + p.Failed, Doubtful: len(p.Marks) > 0}
+	value := chart.Value{Figure: p.Figure, Invalid: p.Invalid + p.Failed, Doubtful: len(p.Marks) > 0 || p.Figure.Obscured}
 	return chart.TrendPoint{Label: label, Value: value}
 }

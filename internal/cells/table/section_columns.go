@@ -144,6 +144,7 @@ func medianWithUnit(f cells.Figure, validTrials int) string {
 // withCount appends the sample size to text if only some of the valid trials measured f. It
 // returns "n/a" if no trial did.
 func withCount(text string, f cells.Figure, validTrials int) string {
+	text = f.Marked(text)
 	switch {
 	case f.N == 0:
 		return display.NotAvailable

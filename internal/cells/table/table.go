@@ -186,5 +186,6 @@ var caveatTexts = []struct {
 	{cells.CaveatSizes, "the trials differ in --total, --duration or another size"},
 	{cells.CaveatRange, "latency too low or rate too high for the bench, according to its calibration"},
 	{cells.CaveatBlocks, "trials that shared a server process count as one, in medians and intervals"},
+	{cells.MarkObscured, "the bench's own delays could explain a percentile with this mark: do not quote it"},
 	{cells.CaveatLink, "the emulated link was overloaded, so it delayed or dropped more than --link says"},
 }

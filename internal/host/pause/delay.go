@@ -33,13 +33,14 @@ type Delay struct {
 	To        int64 `json:"to"`
 	Cause     Cause `json:"cause"`
 	Count     int64 `json:"count"`
+	Wakeups   int64 `json:"wakeups"` // that were late
 	TotalNs   int64 `json:"total_ns"`
 	LongestNs int64 `json:"longest_ns"`
 }
 
 // NewDelay returns a single delay.
 func NewDelay(from, to int64, cause Cause) Delay {
-	return Delay{From: from, To: to, Cause: cause, Count: 1, TotalNs: to - from, LongestNs: to - from}
+	return Delay{From: from, To: to, Cause: cause, Count: 1, Wakeups: 1, TotalNs: to - from, LongestNs: to - from}
 }
 
 // Delays is what a DelayWatch has seen.
@@ -49,10 +50,12 @@ type Delays struct {
 	Summed  []Delay `json:"summed,omitempty"` // the shortest ones, if there were thousands: one element for each cause
 }
 
-// add notes a late wake-up. If the one before it was late for the same reason, the two are one delay.
+// add notes a late wake-up. If the process was too busy for the one before as well, the two are one delay, because work
+// piles up throughout. A process that was kept from running catches up in between.
 func (d *Delays) add(due, woke int64, cause Cause) {
-	if last := d.lastSince(due - int64(WakeEvery+MinDelay)); last != nil && last.Cause == cause {
-		*last = NewDelay(last.From, woke, cause)
+	if last := d.lastSince(due - int64(WakeEvery+MinDelay)); last != nil && last.Cause == Busy && cause == Busy {
+		last.To, last.TotalNs, last.LongestNs = woke, woke-last.From, woke-last.From
+		last.Wakeups++
 		return
 	}
 	if len(d.Listed) == maxListed {
@@ -80,6 +83,7 @@ func (d *Delays) sumShorterHalf() {
 		sum := &d.Summed[i]
 		sum.From, sum.To = min(sum.From, short.From), max(sum.To, short.To)
 		sum.Count++
+		sum.Wakeups += short.Wakeups
 		sum.TotalNs += short.TotalNs
 		sum.LongestNs = max(sum.LongestNs, short.LongestNs)
 	}

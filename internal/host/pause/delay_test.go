@@ -29,13 +29,14 @@ func TestCauseOfADelay(t *testing.T) {
 	}
 }
 
-func TestSuccessiveLateWakeupsAreOneDelay(t *testing.T) {
+func TestSuccessiveBusyWakeupsAreOneDelay(t *testing.T) {
 	var d Delays
 	d.add(0, 10*milli, Busy)
 	d.add(15*milli, 25*milli, Busy)
 	d.add(35*milli, 40*milli, Busy) // after one on time
 	d.add(45*milli, 50*milli, Waiting)
 	want := []Delay{NewDelay(0, 25*milli, Busy), NewDelay(35*milli, 40*milli, Busy), NewDelay(45*milli, 50*milli, Waiting)}
+	want[0].Wakeups = 2
 	if !slices.Equal(d.Listed, want) {
 		t.Errorf("%+v, want %+v", d.Listed, want)
 	}

@@ -86,6 +86,9 @@ func (p *promise) violation(r *runrecord.Record) string {
 	if missed := r.AllFindings().First(runrecord.CodeRateNotAchieved, runrecord.CodeGeneratorBound); missed.Found() {
 		return missed.Text
 	}
+	if share := p.obscuredMiss(r); share != nil {
+		return share.String()
+	}
 	latencyNs := p.metric.Value(r)
 	if math.IsNaN(latencyNs) || latencyNs > float64(p.limit) { // NaN if the percentile is unknown
 		return p.measuredText(r)
@@ -94,6 +97,11 @@ func (p *promise) violation(r *runrecord.Record) string {
 		return "the subscribers do not catch up with the backlog"
 	}
 	return fallsBehind(r)
+}
+
+// obscuredMiss returns nil unless the bench's own delays may be why the trial broke the promise.
+func (p *promise) obscuredMiss(r *runrecord.Record) *runrecord.OwnShare {
+	return verdict.ObscuredMiss(&verdict.Limit{Metric: p.metric, Bound: float64(p.limit)}, r)
 }
 
 // fallsBehind describes a backlog that grew during the trial, or returns "". A slow growth needs this check, because the latency
@@ -123,6 +131,9 @@ func lagAtEnd(r *runrecord.Record) time.Duration {
 // subscriber are called checkpoints and are numbered from 1. If one of them is the cause, causeOf
 // also returns its number, and otherwise 0.
 func (p *promise) causeOf(r *runrecord.Record) (text string, checkpoint int) {
+	if p.obscuredMiss(r) != nil {
+		return "unknown: the bench's own delays could explain the " + p.metric.Label(), 0
+	}
 	// A full queue backs up all queues upstream, so search from the subscriber's end.
 	for _, queue := range slices.Backward(r.Checkpoints) {
 		shed := optional.OrZero(queue.Dropped) + optional.OrZero(queue.Rejected)

@@ -31,6 +31,10 @@ func TestViolation(t *testing.T) {
 		{"a lag of 1 % of the trial", func(r *runrecord.Record) { r.Rates.DrainShare = new(0.0599) }, ""},
 		{"a queue grows, though the median is low", func(r *runrecord.Record) { r.Rates.DrainShare = new(0.0625) }, "falls behind: by 25"},
 		{"too slow", func(r *runrecord.Record) { r.Latency.EndToEnd.P50Ns = new(int64(501e6)) }, "p50 501"},
+		{"the bench was late", func(r *runrecord.Record) {
+			r.Latency.EndToEnd.P50Ns = new(int64(501e6))
+			r.OwnDelays = &runrecord.OwnDelays{EndToEnd: []runrecord.OwnShare{{Percentile: 50, Ns: 501e6, OwnNs: 400e6}}}
+		}, "delays in the bench's process"},
 		{"no median", func(r *runrecord.Record) { r.Latency.EndToEnd = nil }, "p50 unknown"},
 		{"invalid", func(r *runrecord.Record) { r.Valid, r.Reasons = false, []string{"a", "b"} }, "a; b"},
 		{"lost", func(r *runrecord.Record) { r.Counts.Lost, r.Counts.Expected = 1, 9 }, "1 of 9 deliveries lost"},

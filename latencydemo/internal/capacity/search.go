@@ -211,7 +211,9 @@ func (s *capacitySearch) trialEnded(d session.Done) {
 // trialText says in one line at which rate a trial ran, and whether it kept the promise.
 func (s *capacitySearch) trialText(r *runrecord.Record) string {
 	text := "kept: " + s.promise.measuredText(r)
-	if violation := s.promise.violation(r); violation != "" {
+	if share := s.promise.obscuredMiss(r); share != nil {
+		text = "not judged: " + share.String()
+	} else if violation := s.promise.violation(r); violation != "" {
 		text = "broken: " + violation
 	}
 	if r.Host.Noisy() {

@@ -63,7 +63,7 @@ func latencyFigure(m runrecord.Metric, probe workload.Case) figure {
 	return figure{
 		name:      m.Label(),
 		unit:      m.Unit(),
-		read:      m.Value,
+		read:      m.Judged,
 		roundTrip: probe.Probe.Echo(),
 		display:   displayUnit{name: "us", scale: 1e-3, format: "%.1f"},
 	}

@@ -48,7 +48,7 @@ func addMedianHeadline(p *display.Page, c *cells.Cell) {
 		return
 	}
 	unit := display.UnitOf(f.Metric.Unit(), f.Median)
-	median := unit.Number(f.Median) + " " + unit.Name
+	median := f.Marked(unit.Number(f.Median) + " " + unit.Name)
 	p.Verdict(display.Good, "valid", median, "%s, %s", c.Case.Label(f.Metric), medianIntervalText(f))
 	summary.PrintPromise(p, c.Case.System, c.Promise)
 }

@@ -141,7 +141,7 @@ func (j *judgement) heldBy(delays []ownDelay, m *measure.Merged, latency *runrec
 	}
 	held := make([]measure.Held, len(delays))
 	for i, d := range delays {
-		count := float64(d.Count) * inFlight
+		count := float64(d.Wakeups) * inFlight
 		if !closed || d.process == plan.ProcessSubscriber {
 			count += catchUp * float64(d.TotalNs) * perNs
 		}

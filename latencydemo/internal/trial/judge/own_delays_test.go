@@ -133,7 +133,7 @@ func TestWhosePausesTheyAre(t *testing.T) {
 		}}, ""},
 		"too many to list": {pausedTrial{rate: 3000, sub: long, edit: func(_ *plan.Plan, o *Observed) {
 			o.Processes[2].Delays = &pause.Delays{Summed: []pause.Delay{
-				{From: o.MeasureStart, To: o.DrainEnd, Cause: pause.Busy, Count: 4, TotalNs: 200e6, LongestNs: 50e6},
+				{From: o.MeasureStart, To: o.DrainEnd, Cause: pause.Busy, Count: 4, Wakeups: 4, TotalNs: 200e6, LongestNs: 50e6},
 			}}
 		}}, tail},
 	} {

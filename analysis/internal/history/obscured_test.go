@@ -1,0 +1,27 @@
+package history
+
+import (
+	"testing"
+
+	"felix/analysis/internal/compare"
+	"felix/internal/cells"
+	"felix/internal/cells/cellstest"
+	"felix/internal/runrecord"
+)
+
+func TestObscuredSessionsNeitherPassNorFail(t *testing.T) {
+	const sessions = 24
+	for from, want := range map[int]Verdict{0: Inconclusive, sessions / 2: Inconclusive, sessions: NoRegression} {
+		var all []compare.Side
+		for i := range sessions {
+			obscured := 0
+			if i >= from {
+				obscured = 5
+			}
+			all = append(all, compare.Side{Session: &runrecord.Session{}, Cells: cells.Group(cellstest.WithObscuredP99(obscured, 5))})
+		}
+		if got := Build(all, Options{Level: DefaultLevel, FailOn: 0.1}).Verdict(); got != want {
+			t.Errorf("p99 is obscured from session %d on: %q, want %q", from, got, want)
+		}
+	}
+}

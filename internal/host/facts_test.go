@@ -168,7 +168,7 @@ func FuzzParsers(f *testing.F) {
 		parseCPUMax(b)
 		parseCounters(b)
 		parseIRQOption(b)
-		for port := range dropsByPort(parseSocketTable(b)) {
+		for port := range dropsByPort(parseSocketTable(strings.NewReader(string(b)))) {
 			if port < 0 || port > 65535 {
 				t.Errorf("port %d", port)
 			}

@@ -1,11 +1,15 @@
 package host
 
 import (
+	"bufio"
+	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -25,17 +29,19 @@ const tcpListening, tcpEstablished = "0A", "01"
 func readSockets(root fs.FS, network string) []socketRow {
 	var rows []socketRow
 	for _, file := range []string{"proc/net/" + network, "proc/net/" + network + "6"} {
-		table, err := fs.ReadFile(root, file)
+		table, err := root.Open(file)
 		if err != nil {
 			continue // without IPv6 the second file is missing
 		}
 		rows = append(rows, parseSocketTable(table)...)
+		_ = table.Close() // it was only read
 	}
 	return rows
 }
 
-// parseSocketTable parses one table, which has a heading and then one line per socket.
-func parseSocketTable(table []byte) []socketRow {
+// parseSocketTable parses one table, which has a heading and then one line per socket. After a run with many connections
+// it has megabytes of closed ones, which must not count as the peak memory of the next run.
+func parseSocketTable(table io.Reader) []socketRow {
 	const (
 		localColumn  = 1
 		remoteColumn = 2
@@ -44,22 +50,23 @@ func parseSocketTable(table []byte) []socketRow {
 		minColumns   = 13
 	)
 	var rows []socketRow
-	for line := range strings.Lines(string(table)) {
-		columns := strings.Fields(line)
+	var columns [][]byte
+	for lines := bufio.NewScanner(table); lines.Scan(); {
+		columns = slices.AppendSeq(columns[:0], bytes.FieldsSeq(lines.Bytes()))
 		if len(columns) < minColumns {
-			continue // not a socket
+			continue // not an open socket
 		}
-		local, err := parseSocketAddr(columns[localColumn])
+		local, err := parseSocketAddr(string(columns[localColumn]))
 		if err != nil {
 			continue // the heading
 		}
-		remote, _ := parseSocketAddr(columns[remoteColumn]) // has the same form
+		remote, _ := parseSocketAddr(string(columns[remoteColumn])) // has the same form
 		rows = append(rows, socketRow{
 			local:  local,
 			remote: remote,
-			state:  columns[stateColumn],
-			inode:  columns[inodeColumn],
-			drops:  columns[len(columns)-1],
+			state:  string(columns[stateColumn]),
+			inode:  string(columns[inodeColumn]),
+			drops:  string(columns[len(columns)-1]),
 		})
 	}
 	return rows

@@ -48,6 +48,9 @@ var (
 // tidy removes the white space around s and makes each run of it inside, of whatever kind, one plain space.
 func tidy(s string) string { return strings.Join(strings.Fields(s), " ") }
 
+// noSeparators removes what may stand between groups of digits.
+var noSeparators = strings.NewReplacer(",", "", "_", "", "'", "", " ", "")
+
 // cut splits s into its exact number and the unit that follows: "1.5 MiB" gives 3/2 and "MiB".
 func cut(s string) (number *big.Rat, digits, unit string, err error) {
 	const maxLength = 400 // the longest float64 without an exponent is shorter
@@ -62,7 +65,7 @@ func cut(s string) (number *big.Rat, digits, unit string, err error) {
 	if !decimal.MatchString(digits) && !grouped.MatchString(digits) {
 		return nil, "", "", errNotNumber
 	}
-	digits = strings.NewReplacer(",", "", "_", "", "'", "", " ", "").Replace(digits)
+	digits = noSeparators.Replace(digits)
 	number, ok := new(big.Rat).SetString(digits)
 	if !ok {
 		return nil, "", "", errNotNumber

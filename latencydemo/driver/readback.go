@@ -33,8 +33,9 @@ type Reading struct {
 	// Groups lists the groups that miss messages, as numbered by Case.GroupOf; a lone subscriber is a group of one. It matters
 	// only where each group has a queue of its own: then these queues are read.
 	Groups []int
-	// Found takes a message from the queue of a group, or with AllGroups one from a log that all groups read. Order,
-	// repetitions and the messages of others do no harm. Calls must not overlap. payload need be valid only during the call.
+	// Found takes a message from the queue of a group, or with AllGroups one from a log that all groups read. The messages
+	// of others do no harm, nor do order and repetitions unless the driver is an ExactReader.
+	// Calls must not overlap. payload need be valid only during the call.
 	Found func(group int, payload []byte)
 	// Log, unless it is nil, lets a driver show that a retention limit has removed messages. Without that, a log whose start is
 	// gone must end the reading with ErrUnknown.

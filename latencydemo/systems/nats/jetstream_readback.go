@@ -101,11 +101,13 @@ func readSubject(ctx context.Context, t *driver.Trial, s *driver.Server, stream 
 	}
 	defer messages.Stop()
 	defer context.AfterFunc(ctx, messages.Stop)()
-	return readUpTo(ctx, stream, messages, last.Sequence, r)
+	return readUpTo(ctx, stream, messages, subject, last.Sequence, r)
 }
 
 // readUpTo passes messages on until it has passed the one with the stream sequence last, or that has expired.
-func readUpTo(ctx context.Context, stream jetstream.Stream, messages jetstream.MessagesContext, last uint64, r driver.Reading) error {
+func readUpTo(
+	ctx context.Context, stream jetstream.Stream, messages jetstream.MessagesContext, subject string, last uint64, r driver.Reading,
+) error {
 	for {
 		m, err := messages.Next(jetstream.NextMaxWait(time.Second))
 		if errors.Is(err, nats.ErrTimeout) {
@@ -121,7 +123,8 @@ func readUpTo(ctx context.Context, stream jetstream.Stream, messages jetstream.M
 		if err != nil {
 			return err
 		}
-		if clients.FoundInLog(r, 0, int64(at.Sequence.Stream), m.Data()); at.Sequence.Stream >= last {
+		clients.FoundInLog(r, 0, int64(at.Sequence.Stream), driver.Addressed(m.Data(), m.Subject(), subject))
+		if at.Sequence.Stream >= last {
 			return nil
 		}
 	}

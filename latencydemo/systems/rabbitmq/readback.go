@@ -24,7 +24,9 @@ func (rabbitMQ) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server,
 	defer context.AfterFunc(ctx, c.socket.abort)() // the library can give up on no request
 	for _, group := range r.Groups {
 		queue := queueName(s.Streams[r.Stream], group)
-		err := emptyQueue(c, queue, autoPrefetch(t), func(payload []byte) { r.Found(group, payload) })
+		err := emptyQueue(c, queue, autoPrefetch(t), func(d *amqp.Delivery) {
+			r.Found(group, driver.Addressed(d.Body, d.Exchange, s.Streams[r.Stream]))
+		})
 		refusal, _ := errors.AsType[*amqp.Error](err)
 		switch {
 		case err == nil:
@@ -43,7 +45,7 @@ func (rabbitMQ) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server,
 //
 // A quorum queue without a leader counts 0 messages and 0 consumers, whereas basic.get needs the leader. So the counts are
 // believed only between two calls of basic.get that find nothing.
-func emptyQueue(c *conn, queue string, prefetch int, found func([]byte)) error {
+func emptyQueue(c *conn, queue string, prefetch int, found func(*amqp.Delivery)) error {
 	ch, err := c.Channel()
 	if err != nil {
 		return err
@@ -53,7 +55,7 @@ func emptyQueue(c *conn, queue string, prefetch int, found func([]byte)) error {
 		return err
 	}
 	take := func(d *amqp.Delivery) error {
-		found(d.Body)
+		found(d)
 		return d.Ack(false)
 	}
 	for wasEmpty := false; ; {

@@ -31,6 +31,7 @@ func describeAlone(c *Case, k *RunKind) {
 		title = "the highest rate that the acks followed"
 	case workload.FaultRun:
 		k.Metrics, k.Highlights, k.Columns = k.Metrics[1:], k.Highlights[1:], k.Columns[1:] // no delivery can stop
+		k.Columns[0].Minor = false
 		title = "how long a fault stopped it, and the messages lost in all trials"
 		k.Panel = Panel{next, "Stop of publishing after a fault", "publish stop"}
 	}

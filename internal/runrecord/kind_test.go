@@ -66,6 +66,9 @@ func TestEveryRunKindIsDescribed(t *testing.T) {
 			t.Errorf("sections %q and %q have the same place", other, k.Section.Title)
 		}
 		titles[k.Section.Place] = k.Section.Title
+		if slices.ContainsFunc(k.Columns, func(c runrecord.Column) bool { return c.Minor && c.Metric == k.Metrics[0] }) {
+			t.Errorf("%s: a narrow window hides the main result", c.Key())
+		}
 		if slices.ContainsFunc(k.Columns, func(c runrecord.Column) bool { return !k.Has(c.Metric) }) ||
 			slices.ContainsFunc(k.Highlights, func(h runrecord.Highlight) bool { return !k.Has(h.Metric) }) {
 			t.Errorf("%s: %v and %v show more than the results", c.Key(), k.Columns, k.Highlights)

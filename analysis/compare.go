@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"io"
 
@@ -70,8 +71,8 @@ func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error
 		}
 	}
 	err = writeReport(stdout, opts.format, report)
-	if err == nil && report.ExitCode() == exitError {
-		return errors.New("nothing to compare: no cell has valid trials on both sides")
+	if report.ExitCode() == exitError {
+		return cmp.Or(err, errors.New("nothing to compare: no cell has valid trials on both sides"))
 	}
 	return withExitCode(report.ExitCode(), err)
 }

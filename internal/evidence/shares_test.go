@@ -21,7 +21,7 @@ func refusing(server string, counts ...int64) (trials evidence.Trials) {
 	return trials
 }
 
-const level = 0.003 // of the default gate
+const level = 0.001 // of the default gate
 
 func weigh(base, head evidence.Trials) evidence.Weight {
 	return evidence.Found{Shares: evidence.CompareShares([]evidence.Case{{Base: base, Head: head}}, level)}.Weight()
@@ -44,7 +44,7 @@ func TestWeightOfShares(t *testing.T) {
 		{"fewer", times(12, 750), times(12, 0), evidence.Clear},
 		{"a few messages, once", times(12, 0), append(times(11, 0), times(1, 3)...), evidence.Clear},
 		{"many, once", times(12, 0), append(times(11, 0), times(1, 750)...), evidence.Suspect},
-		{"many, in every fifth start", times(40, 0), times(8, 0, 0, 0, 0, 750), evidence.Guilty},
+		{"many, in every fourth start", times(40, 0), times(10, 0, 0, 0, 750), evidence.Guilty},
 		{"what base has not looked for is not 0", notLooked, times(12, 750), evidence.Clear},
 	} {
 		if got := weigh(tt.base, tt.head); got != tt.want {

@@ -7,7 +7,7 @@ import (
 
 const (
 	// sharesOfAlpha is the part of Spec.Alpha at which shares are tested. It is small, because they are tested after every pair.
-	sharesOfAlpha = 0.06
+	sharesOfAlpha = 0.02
 	// sharePairs is the number of pairs that a higher share gets to become significant, however long they take.
 	sharePairs = 16
 )

@@ -32,7 +32,7 @@ func TestEvidenceBesideTheFigures(t *testing.T) {
 		says        string
 	}{
 		{"head refuses", sound, refuses, 1, nil, 1, 4, "refused: 3750 of 10000"},
-		{"now and then", sound, refuses, 15, nil, 3, 40, "refused: 1500 of"},
+		{"now and then", sound, refuses, 10, nil, 3, 40, "refused: 3000 of"},
 		{"both shed alike", sheds, sheds, 1, nil, 0, 12, "not significantly more in head"},
 		{"which breaks a limit", refuses, refuses, 1, limited, 1, 12, "not every message arrived in 12 trials"},
 		{"only head cannot be read", sound, unread, 6, nil, 3, 40, "no final read: 6 of 41 trials of head, 0 of base"},

@@ -95,6 +95,11 @@ tasks:
     cmds:
       - scripts/kafka-bench {{.CLI_ARGS}}
 
+  perf:pauses:
+    desc: 'Stops publishers, subscribers and the broker for 50 ms at a time, and checks who is blamed; half a minute on a quiet machine'
+    cmds:
+      - go test -v -count=1 ./latencydemo/internal/trial -run '^TestPlantedPauses$' -pauses
+
   perf:faults:
     desc: 'Kills and freezes nodes of Kafka, JetStream and RabbitMQ clusters, and compares counts and outages with those of independent clients'
     deps: [servers]

@@ -16,8 +16,8 @@ type Held struct {
 	MaxLatency int64  // and at most this long
 }
 
-// Unheld compares the latencies of a run with those that remain without the Held messages. Which messages those were is
-// unknown, so it takes the slowest that fit the description.
+// Unheld compares the latencies of a run with those that it would have if the Held messages had taken the median time of
+// the others. Which messages were held is unknown, so it takes the slowest that fit the description.
 type Unheld struct{ all, rest latencyBins }
 
 // WithoutHeld returns the Unheld of the end-to-end latencies.
@@ -46,6 +46,7 @@ func withoutHeld(intervals []latencyBins, held []Held, indexAt func(int64) int) 
 			all[bin] += n
 		}
 	}
+	const medianPerMille = 500
 	type place struct{ interval, bin int }
 	rest, fastest, taken := maps.Clone(all), all.valueAt(0), map[place]uint64{}
 	var places []place
@@ -68,10 +69,11 @@ func withoutHeld(intervals []latencyBins, held []Held, indexAt func(int64) int) 
 			}
 		}
 	}
+	rest[binOf(rest.valueAt(medianPerMille))] += all.sampleCount() - rest.sampleCount()
 	return Unheld{all: all, rest: rest}
 }
 
-// ShareOf returns the fraction by which the p/1000 quantile is lower without the held messages.
+// ShareOf returns the fraction by which the p/1000 quantile would be lower if no message had been held.
 func (u Unheld) ShareOf(p int64) float64 {
 	with, without := u.all.valueAt(p), u.rest.valueAt(p)
 	if without >= with {

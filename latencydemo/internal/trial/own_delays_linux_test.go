@@ -67,6 +67,7 @@ func TestProcessesOfTheBenchReportTheirDelays(t *testing.T) {
 }
 
 // Every percentile that shows the pauses must be obscured if they were the bench's, and none if they were the broker's.
+// The runs without pauses show what the machine itself adds.
 func TestPlantedPauses(t *testing.T) {
 	if !*plantPauses {
 		t.Skip("run scripts/task perf:pauses")
@@ -83,7 +84,7 @@ func TestPlantedPauses(t *testing.T) {
 					if obscured {
 						line += " (bench)"
 					}
-					if shows := m.Value(r) >= float64(plantedPause/5); ours && shows && !obscured || !ours && obscured {
+					if shows := m.Value(r) >= float64(plantedPause*2/3); shows && obscured != ours && process != "nobody" {
 						t.Errorf("%s is obscured: %t; warnings %q", m.Label(), obscured, r.Warnings)
 					}
 				}

@@ -186,6 +186,9 @@ func (c Case) MinWarmupMessages() int64 {
 	if c.MeasuresThroughput() && c.Load != LoadSaturate {
 		messages = int64(bytesToFillQueues / c.MessageBytes())
 	}
+	if c.Load == LoadOpen { // the first message of a connection costs both ends more than the others
+		messages = max(messages, int64(c.AllPublishers())*int64(c.Batch))
+	}
 	return min(messages, messagesDelivering(&c, warmupBytes))
 }
 

@@ -16,6 +16,7 @@ func TestWarmupBounds(t *testing.T) {
 		"a short run of it":          {Case{Payload: 5000, Fanout: 2000}, 10, 10, 10},
 		"every publisher has a turn": {Case{Payload: 5000, Fanout: 2000, Publishers: 40}, 100, 26, 40},
 		"a high rate keeps its time": {Case{Payload: 1 << 20, Rate: 1000}, 0, 256, 500},
+		"thousands at a fixed rate":  {Case{Payload: 256, Rate: 5000, Publishers: 5000}, 0, 5000, 1 << 20},
 		"a flood":                    {Case{Payload: 4096, Load: LoadFlood}, 0, 4096, math.MaxInt64},
 		"a flood of a given size":    {Case{Payload: 4096, Load: LoadFlood}, 50_000, 4096, 50_000},
 		"a saturating load":          {Case{Payload: 4096, Load: LoadSaturate}, 50_000, 500, math.MaxInt64},

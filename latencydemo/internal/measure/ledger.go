@@ -72,7 +72,7 @@ func Account(senders []SenderResult, receivers []ReceiverResult, reported Report
 			sentTo[sent.Stream] = append(sentTo[sent.Stream], sentBy{sender.Publisher, sent})
 		}
 	}
-	var accounts []SubscriberAccount
+	accounts := make([]SubscriberAccount, 0, len(receivers))
 	for _, r := range receivers {
 		accounts = append(accounts, accountOf(r, sentTo[r.Stream], reported))
 	}

@@ -310,6 +310,7 @@ func (s *publishers) Stop(ctx context.Context) (*role.Result, error) {
 	r.Conns = s.monitor.Timelines()
 	r.Warn = append(runrecord.CodeShortWarmup.Warnings(s.warnings...), closeWarning("publishers", s.system.Close(ctx))...)
 	r.Traces = s.tracer.Result()
+	r.Senders = slices.Grow(r.Senders, len(s.generators))
 	for _, g := range s.generators {
 		r.Senders = append(r.Senders, g.sender.Result())
 		r.BlockedNs += g.blocked

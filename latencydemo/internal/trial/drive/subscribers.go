@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -203,6 +204,7 @@ func (s *Subscribers) Stop(ctx context.Context) (*role.Result, error) {
 	r := &role.Result{Conns: s.monitor.Timelines(), RoundTripNs: s.roundTrip.ns.Load()}
 	s.cancel()
 	s.wg.Wait()
+	r.Receivers = slices.Grow(r.Receivers, len(s.subs))
 	for _, sub := range s.subs {
 		r.Receivers = append(r.Receivers, sub.result())
 	}

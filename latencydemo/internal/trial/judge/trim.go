@@ -22,17 +22,23 @@ var trimSteps = []struct {
 // trim applies trimSteps to r until its JSON line fits in runrecord.MaxBytes.
 func trim(r *runrecord.Record) error {
 	for _, step := range trimSteps {
-		line, err := r.Encode()
-		if err != nil {
+		if ok, err := fits(r); ok || err != nil {
 			return err
-		}
-		if len(line) <= runrecord.MaxBytes {
-			return nil
 		}
 		step.remove(r)
 		r.Trimmed = append(r.Trimmed, step.note)
 	}
 	return nil // the line may still be too long, because subscribers are never removed
+}
+
+// fits reports whether the JSON line of r is within runrecord.MaxBytes. It does not encode megabytes to find that out.
+func fits(r *runrecord.Record) (bool, error) {
+	const minSubscriberBytes = 64 // less than the names of its fields
+	if len(r.Subscribers)*minSubscriberBytes > runrecord.MaxBytes {
+		return false, nil
+	}
+	line, err := r.Encode()
+	return len(line) <= runrecord.MaxBytes, err
 }
 
 func dropSecondaryHistograms(r *runrecord.Record) {

@@ -23,7 +23,15 @@ type Inbox struct {
 	deliver func([][]byte) // non-nil only while Run is active
 	batch   [1][]byte      // reused as the argument of deliver, to avoid an allocation per message
 
-	ended *Failure // holds the argument of the first call to End
+	ended *Failure                    // holds the argument of the first call to End
+	onEnd atomic.Pointer[func(error)] // of Attach, until it is called
+}
+
+// PassiveSubscription is a Subscription whose Run is that of an Inbox, and so only waits. The benchmark may call Attach
+// instead, which saves a goroutine for each subscriber.
+type PassiveSubscription interface {
+	Subscription
+	PassiveInbox() *Inbox
 }
 
 // NewInbox returns an Inbox whose Put method blocks until Run is called.
@@ -45,23 +53,38 @@ func (b *Inbox) Put(payload []byte) {
 }
 
 // End makes Run return err. Later calls do nothing.
-func (b *Inbox) End(err error) { b.ended.Fail(err) }
+func (b *Inbox) End(err error) {
+	b.ended.Fail(err)
+	b.reportEnd()
+}
 
-// Run passes messages from Put to deliver until End is called or ctx is done. It must be called at most once.
-func (b *Inbox) Run(ctx context.Context, deliver func([][]byte)) error {
+func (b *Inbox) reportEnd() {
+	if err := b.ended.Err(); err != nil {
+		if onEnd := b.onEnd.Swap(nil); onEnd != nil {
+			(*onEnd)(err)
+		}
+	}
+}
+
+// Attach takes the place of Run, and returns at once. Messages go to deliver until detach is called. ended gets the error of
+// End, once, and must not block.
+func (b *Inbox) Attach(deliver func([][]byte), ended func(error)) (detach func()) {
 	b.deliver = deliver
 	b.mu.Unlock() // locked by NewInbox
+	b.onEnd.Store(&ended)
+	b.reportEnd()
+	return b.detach
+}
 
-	err := b.waitForEnd(ctx)
-
+func (b *Inbox) detach() {
 	b.mu.Lock() // wait for any Put that is still in progress
 	defer b.mu.Unlock()
 	b.deliver = nil
-	return err
 }
 
-// waitForEnd blocks until End is called or ctx is done, and returns the reason.
-func (b *Inbox) waitForEnd(ctx context.Context) error {
+// Run passes messages from Put to deliver until End is called or ctx is done. It must be called at most once.
+func (b *Inbox) Run(ctx context.Context, deliver func([][]byte)) error {
+	defer b.Attach(deliver, func(error) {})()
 	select {
 	case <-ctx.Done():
 		return ctx.Err()

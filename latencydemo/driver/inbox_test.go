@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"errors"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -57,6 +58,28 @@ func TestInboxBytes(t *testing.T) {
 	for conns, want := range map[int]int{1: 8 << 20, 32: 8 << 20, 1024: 256 << 10, 100_000: 64 << 10} {
 		if got := (&Trial{Case: Case{SubConns: conns}}).InboxBytes(); got != want {
 			t.Errorf("InboxBytes with %d connections = %d, want %d", conns, got, want)
+		}
+	}
+}
+
+func TestAttachedInboxReportsItsFirstEnd(t *testing.T) {
+	for _, endsBefore := range []bool{false, true} {
+		inbox, first := NewInbox(), errors.New("first")
+		if endsBefore {
+			inbox.End(first)
+		}
+		var got string
+		detach := inbox.Attach(func(p [][]byte) { got += string(p[0]) }, func(err error) { got += err.Error() })
+		want := "first"
+		if !endsBefore {
+			want = "message first"
+			inbox.Put([]byte("message "))
+			inbox.End(first)
+			inbox.End(errors.New("second"))
+		}
+		detach()
+		if inbox.Put([]byte("late")); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 
 	"felix/internal/runrecord"
 	"felix/latencydemo/driver"
@@ -63,10 +64,11 @@ func newMembers(p *plan.Plan, subscriptions []driver.Subscription, stream, group
 	return members, nil
 }
 
-// receive records every message of m until its subscription ends. The clock is read once per frame, right after the frame
-// arrived. It calls changed after each change of the subscriber's progress.
-func (s *subscriber) receive(ctx context.Context, m *member, clock *clock.Clock, changed func()) {
-	err := m.subscription.Run(ctx, func(payloads [][]byte) {
+// receive starts to record every message of m, until its subscription ends or ctx is done. Once ctx is done, await waits for
+// the last one. The clock is read once per frame, right after the frame arrived. changed is called after each change of the
+// subscriber's progress.
+func (s *subscriber) receive(ctx context.Context, m *member, clock *clock.Clock, changed func()) (await func()) {
+	deliver := func(payloads [][]byte) {
 		if s.pause != nil && m.pausing == nil && !s.pause.wait(ctx) {
 			return
 		}
@@ -76,8 +78,14 @@ func (s *subscriber) receive(ctx context.Context, m *member, clock *clock.Clock,
 			s.recordSlowly(ctx, m, clock, payloads)
 		}
 		changed()
-	})
-	s.noteEnd(ctx, m, err, changed)
+	}
+	ended := func(err error) { s.noteEnd(ctx, m, err, changed) }
+	if passive, ok := m.subscription.(driver.PassiveSubscription); ok {
+		return passive.PassiveInbox().Attach(deliver, ended)
+	}
+	var running sync.WaitGroup
+	running.Go(func() { ended(m.subscription.Run(ctx, deliver)) })
+	return running.Wait
 }
 
 // noteEnd keeps the reason for which the subscription of m has ended, unless the trial has ended it.

@@ -22,7 +22,7 @@ import (
 )
 
 // Subscribers runs all subscriptions of a trial in one process, and records the latency of every
-// message that they receive. Each subscription is read by a goroutine of its own. The trial calls
+// message that they receive. The trial calls
 // Mark at the end of the warm-up, Progress periodically, and Stop to collect the results.
 type Subscribers struct {
 	plan    *plan.Plan
@@ -34,6 +34,7 @@ type Subscribers struct {
 	tracer  *measure.Tracer // nil if tracing is off
 	wg      sync.WaitGroup
 	cancel  context.CancelFunc // ends every read
+	awaits  []func()           // the results of subscriber.receive
 
 	feedback *feedback                             // nil unless the load is saturating
 	report   atomic.Pointer[func([]role.Position)] // receives the feedback; nil until ReportTo
@@ -86,7 +87,7 @@ func OpenSubscribers(
 	for i, sub := range s.subs {
 		for m := range sub.members {
 			member, changed := &sub.members[m], func() { s.board.changed.touch(i) }
-			s.wg.Go(func() { sub.receive(readCtx, member, clock, changed) })
+			s.awaits = append(s.awaits, sub.receive(readCtx, member, clock, changed))
 			if s.pause != nil && member.pausing != nil {
 				s.wg.Go(func() { sub.pauseWhenDue(readCtx, member, changed) })
 			}
@@ -203,6 +204,9 @@ func (s *Subscribers) Mark(_ context.Context, startNs int64) error {
 func (s *Subscribers) Stop(ctx context.Context) (*role.Result, error) {
 	r := &role.Result{Conns: s.monitor.Timelines(), RoundTripNs: s.roundTrip.ns.Load()}
 	s.cancel()
+	for _, await := range s.awaits {
+		await()
+	}
 	s.wg.Wait()
 	r.Receivers = slices.Grow(r.Receivers, len(s.subs))
 	for _, sub := range s.subs {
@@ -258,7 +262,7 @@ func (s *subscriber) mark(startNs int64) {
 	s.warmupDropped.Store(counts.Dropped)
 }
 
-// result returns the measurements since the warm-up. Call it after receive has returned.
+// result returns the measurements since the warm-up. Call it after the last message.
 func (s *subscriber) result() role.ReceiverResult {
 	counts := s.counts()
 	counts.Dropped -= s.warmupDropped.Load()

@@ -12,6 +12,9 @@ import (
 // Subscription delivers straight from the buffer of its connection.
 type Subscription struct{ *driver.Inbox }
 
+// PassiveInbox implements driver.PassiveSubscription.
+func (s Subscription) PassiveInbox() *driver.Inbox { return s.Inbox }
+
 // Dropped returns 0, since there is no queue that could overflow.
 func (Subscription) Dropped() uint64 { return 0 }
 

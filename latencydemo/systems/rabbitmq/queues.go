@@ -20,8 +20,16 @@ import (
 // exchange goes with its last queue. A backlog adds the time for which its consumers are away.
 const queueExpiry = 30 * time.Minute
 
-// expiryOf returns the expiry of the queues of a case. Those without subscribers must outlast the whole run.
-func expiryOf(c *driver.Case) time.Duration {
+// factExpiry carries an expiry other than queueExpiry to the check of a user's server. That has a case of its own, but declares
+// one of the trial's queues, and the server refuses a second declaration that differs.
+const factExpiry = "queue_expiry"
+
+// expiryOf returns the expiry of the queues of a trial. Those without subscribers must outlast the whole run.
+func expiryOf(t *driver.Trial) time.Duration {
+	if expiry, err := time.ParseDuration(t.Set[factExpiry]); err == nil {
+		return expiry
+	}
+	c := &t.Case
 	if c.Alone() {
 		return 24 * time.Hour
 	}
@@ -57,7 +65,7 @@ func (rabbitMQ) Prepare(
 	queuesEach := max(1, t.Case.Fanout) // the check of a server has one subscriber
 	remove = func(ctx context.Context) error {
 		if err := deleteAll(ctx, s, exchanges, queuesEach); err != nil {
-			return fmt.Errorf("delete the queues %s-*, which expire after %v: %w", prefix, expiryOf(&t.Case), err)
+			return fmt.Errorf("delete the queues %s-*, which expire after %v: %w", prefix, expiryOf(t), err)
 		}
 		return nil
 	}

@@ -114,7 +114,7 @@ func parseOptions(t *driver.Trial) (options, error) {
 		quorum:       t.Set[queueType] == "quorum",
 		confirms:     t.Case.Acks != driver.AcksNone,
 		consumerAcks: t.Set[consumerAcks] == "on",
-		expiry:       expiryOf(&t.Case),
+		expiry:       expiryOf(t),
 	}
 	o.persistent = o.quorum || t.Set[deliveryMode] == "persistent"
 	if o.quorum && t.Set[deliveryMode] == "transient" {
@@ -212,6 +212,9 @@ func (rabbitMQ) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) 
 	facts.Server = strings.TrimSpace(product + " " + version)
 	const distributionPort = 25672 // by default. AMQP does not tell of a cluster, but its nodes are always connected
 	facts.Clustered = t.UsersServer && s.Pid != 0 && host.HasPeer(s.Pid, distributionPort)
+	if expiry := expiryOf(t); t.UsersServer && expiry != queueExpiry {
+		facts.Set[factExpiry] = expiry.String()
+	}
 	if ours, _ := parseHeartbeat(t); 0 < c.Config.Heartbeat && c.Config.Heartbeat < ours.After {
 		facts.Set[heartbeat] = fmt.Sprintf("%.0fs", c.Config.Heartbeat.Seconds())
 	}

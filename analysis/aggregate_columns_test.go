@@ -193,7 +193,7 @@ func TestRunColumnsHoldTheirFields(t *testing.T) {
 		from("host", "", "host<fingerprint")
 		from("host noise", "", "noise<grade others_cpu steal load1<load")
 		from("counts", "", "published expected delivered discarded_on_close lost unaccounted duplicate reordered foreign corrupt late_warmup")
-		from("counts final_read", "", "stored_not_delivered<stored fate_unknown<unknown")
+		from("counts final_read", "", "stored_not_delivered<stored fate_unknown<unknown removed_by_retention<removed")
 		from("counts dropped", "dropped_", "ingress subscriber writer client")
 		from("flow", "flow_", "offered written received accepted published queued sent delivered")
 		from("rates", "", "window_ns published_msgs_per_sec published_bytes_per_sec delivered_msgs_per_sec delivered_bytes_per_sec steady_bytes_per_sec "+

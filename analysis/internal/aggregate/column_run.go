@@ -189,6 +189,8 @@ var countColumns = []column[run]{
 		func(r run) int64 { return optional.OrZero(r.Counts.FinalRead).Stored }),
 	integer("fate_unknown", "deliveries", "missing, and the final read could not look for them",
 		func(r run) int64 { return optional.OrZero(r.Counts.FinalRead).Unknown }),
+	integer("removed_by_retention", "deliveries", "missing, because a retention limit had removed them",
+		func(r run) int64 { return optional.OrZero(r.Counts.FinalRead).Removed }),
 	integer("duplicate", "deliveries", "delivered more than once",
 		func(r run) int64 { return r.Counts.Duplicate }),
 	integer("reordered", "deliveries", "delivered after a later message",

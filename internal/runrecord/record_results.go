@@ -174,4 +174,5 @@ type PairedMetric struct {
 	Probe       *float64 `json:"probe"`
 	CaseSpread  *float64 `json:"case_spread"` // p90 / p10 of the case's trials
 	ProbeSpread *float64 `json:"probe_spread"`
+	Obscured    bool     `json:"obscured,omitempty"` // the bench's own delays could explain it in many pairs
 }

@@ -18,7 +18,8 @@ type figure struct {
 	name      string
 	unit      string // of the values that read returns
 	read      recordReader
-	roundTrip bool // the probe measures round trips, so its value must be halved
+	latency   runrecord.Metric // "" for any other figure
+	roundTrip bool             // the probe measures round trips, so its value must be halved
 	display   displayUnit
 }
 
@@ -63,7 +64,8 @@ func latencyFigure(m runrecord.Metric, probe workload.Case) figure {
 	return figure{
 		name:      m.Label(),
 		unit:      m.Unit(),
-		read:      m.Judged,
+		read:      m.Value,
+		latency:   m,
 		roundTrip: probe.Probe.Echo(),
 		display:   displayUnit{name: "us", scale: 1e-3, format: "%.1f"},
 	}
@@ -139,7 +141,14 @@ func summarize(c, probe workload.Case, pairs []verdict.Pair) *runrecord.Paired {
 // there is no such pair, the result has only a name and a unit.
 func (f figure) compare(pairs []verdict.Pair) runrecord.PairedMetric {
 	var values stat.Pairs
-	for _, p := range pairs {
+	usable := slices.DeleteFunc(slices.Clone(pairs), func(p verdict.Pair) bool {
+		return f.latency.Obscured(p.Base) != nil || f.latency.Obscured(p.Head) != nil
+	})
+	obscured := cells.TooManyObscured(len(pairs)-len(usable), len(pairs))
+	if obscured {
+		usable = pairs
+	}
+	for _, p := range usable {
 		values.AddPositive(f.values(p))
 	}
 	if values.Len() == 0 {
@@ -152,6 +161,7 @@ func (f figure) compare(pairs []verdict.Pair) runrecord.PairedMetric {
 		Name:        f.name,
 		Unit:        f.unit,
 		N:           values.Len(),
+		Obscured:    obscured,
 		Ratio:       optional.Number(ratio),
 		Low:         optional.Number(interval.Low),
 		High:        optional.Number(interval.High),

@@ -90,6 +90,9 @@ func (p pairedPage) addFootnotes(c workload.Case) {
 	if slices.ContainsFunc(p.result.Metrics, tooFewPairs) {
 		p.Line("", "*: too few pairs for a 95 %% interval: [ ] is the range of all ratios")
 	}
+	if slices.ContainsFunc(p.result.Metrics, func(m runrecord.PairedMetric) bool { return m.Obscured }) {
+		p.Line("", "%s: do not quote it: %s", cells.ObscuredText, cells.MarkObscured.Words())
+	}
 	switch {
 	case p.probe.Hops() == 1:
 		p.Line("one hop", "only wire bytes are comparable: through a broker every message crosses the wire twice")
@@ -108,6 +111,9 @@ func (p pairedPage) mediansText(f figure, m *runrecord.PairedMetric) string {
 	text := fmt.Sprintf("case %s  %s %s %s", caseMedian, p.probe, probeMedian, unit.name)
 	if f.roundTrip {
 		text += " (half the round trip)"
+	}
+	if m.Obscured {
+		text += " " + cells.ObscuredText
 	}
 	return text
 }

@@ -48,7 +48,7 @@ func addMedianHeadline(p *display.Page, c *cells.Cell) {
 		return
 	}
 	unit := display.UnitOf(f.Metric.Unit(), f.Median)
-	median := f.Marked(unit.Number(f.Median) + " " + unit.Name)
+	median := unit.Number(f.Median) + " " + unit.Name
 	p.Verdict(display.Good, "valid", median, "%s, %s", c.Case.Label(f.Metric), medianIntervalText(f))
 	summary.PrintPromise(p, c.Case.System, c.Promise)
 }
@@ -140,7 +140,7 @@ func figureText(f cells.Figure) string {
 	unit := display.UnitOf(f.Metric.Unit(), f.Median)
 	median := unit.Number(f.Median) + " " + unit.Name
 	if f.N == 1 {
-		return median + " n=1: one trial has no interval"
+		return f.Marked(median + " n=1: one trial has no interval")
 	}
 	intervalKind := "interval"
 	if f.Coverage < cells.Confidence {
@@ -148,7 +148,7 @@ func figureText(f cells.Figure) string {
 	}
 	interval := fmt.Sprintf("[%s, %s] n=%d (%s; confidence %.1f %%)",
 		unit.Number(f.Low), unit.Number(f.High), f.N, intervalKind, 100*f.Coverage)
-	return fmt.Sprintf("median %s  %s   slowest %s", median, interval, unit.Number(f.Worst))
+	return f.Marked(fmt.Sprintf("median %s  %s   slowest %s", median, interval, unit.Number(f.Worst)))
 }
 
 // minTrialsForDrift is the smallest sample in which drift can be significant at the 5 % level. The

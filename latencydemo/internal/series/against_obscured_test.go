@@ -1,0 +1,24 @@
+package series
+
+import (
+	"strings"
+	"testing"
+
+	"felix/internal/cells/cellstest"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+)
+
+func TestObscuredPercentileIsMarkedBesideAProbe(t *testing.T) {
+	for obscured, want := range map[int]string{1: "us   n=4", 5: "us (bench)"} {
+		var pairs []verdict.Pair
+		for _, r := range cellstest.WithObscuredP99(obscured, 5) {
+			pairs = append(pairs, verdict.Pair{Base: cellstest.WithObscuredP99(0, 1)[0], Head: r})
+		}
+		c, probe := pairs[0].Head.Case.Case, workload.Case{Probe: workload.ProbeRelay}
+		var b strings.Builder
+		if printPaired(&b, c, probe, summarize(c, probe, pairs), false); !strings.Contains(b.String(), want) {
+			t.Errorf("%d of 5 pairs are obscured: want %q in\n%s", obscured, want, &b)
+		}
+	}
+}

@@ -13,7 +13,7 @@ import (
 
 const (
 	smallRun  = " --awake off --total 400 --warmup 200"
-	smallGrid = " --no-report --cooldown 0s --set awake=off --set total=400 --set warmup=200"
+	smallGrid = " --no-report --cooldown 0s --set awake=off --set total=400"
 )
 
 // brokenRuns are rows of the crossing in analysis/internal/crossing, with real servers and programs. They run in this order, and
@@ -25,8 +25,8 @@ var brokenRuns = []struct {
 	says          string // regular expression
 }{
 	{"single", "latencydemo --policy production" + smallRun, "--fault refuse --in warmup", 0, "refused"},
-	{"trials", "latencydemo --trials 2" + smallRun, "--fault corrupt --every 2", 1, "FAULT corrupt messages in 1 of 2"},
-	{"capacity", "latencydemo capacity --awake off --slo p95=1s --budget 2s", "--fault corrupt", 1, "FAULT corrupt messages"},
+	{"trials", "latencydemo --trials 2" + smallRun, "--fault double --every 2", 1, "FAULT doubled messages in 1 of 2"},
+	{"capacity", "latencydemo capacity --awake off --slo p95=1s --budget 2s", "--fault double", 1, "FAULT doubled messages"},
 	{"retry", "matrix run --trials 2" + smallGrid, "--fault crash --every 2", 1, "FAULT crash in"},
 	{"sound", "matrix run --session sound --trials 3 --set policy=production --limit p95<1h" + smallGrid, "--every 1", 0, "p95<1h holds"},
 	{

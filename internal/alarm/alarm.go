@@ -2,15 +2,12 @@
 // wake-up while the goroutine waits.
 package alarm
 
-import (
-	"os"
-	"time"
-)
+import "time"
 
 // An Alarm is a resettable one-shot timer. Only one goroutine may call Wait.
 type Alarm struct {
 	// Exactly one of the two timers is non-nil.
-	kernelTimer *os.File // a read blocks until the timer expires
+	kernelTimer *kernelTimer
 	goTimer     *time.Timer
 }
 
@@ -36,7 +33,7 @@ func NewPlain() *Alarm {
 // Wait has not yet consumed. Any goroutine may call Set, even while another is in Wait.
 func (a *Alarm) Set(d time.Duration) {
 	if a.kernelTimer != nil {
-		setKernelTimer(a.kernelTimer, d)
+		a.kernelTimer.set(d)
 	} else {
 		a.goTimer.Reset(max(0, d))
 	}
@@ -45,7 +42,7 @@ func (a *Alarm) Set(d time.Duration) {
 // Wait blocks until the alarm rings. It may return early, so the caller must check the clock.
 func (a *Alarm) Wait() {
 	if a.kernelTimer != nil {
-		awaitKernelTimer(a.kernelTimer)
+		a.kernelTimer.wait()
 	} else {
 		<-a.goTimer.C
 	}
@@ -54,7 +51,7 @@ func (a *Alarm) Wait() {
 // Close releases the alarm's resources. Wait must not be in progress or be called afterwards.
 func (a *Alarm) Close() {
 	if a.kernelTimer != nil {
-		_ = a.kernelTimer.Close() // a timer has no data to lose
+		a.kernelTimer.close()
 	} else {
 		a.goTimer.Stop()
 	}

@@ -2,16 +2,14 @@
 
 package alarm
 
-import (
-	"os"
-	"time"
-)
+import "time"
+
+// kernelTimer is never made on this system.
+type kernelTimer struct{}
 
 // newKernelTimer returns nil, because timerfd is specific to Linux. New then falls back to a time.Timer.
-func newKernelTimer() *os.File { return nil }
+func newKernelTimer() *kernelTimer { return nil }
 
-// setKernelTimer is never called on this system.
-func setKernelTimer(*os.File, time.Duration) {}
-
-// awaitKernelTimer is never called on this system.
-func awaitKernelTimer(*os.File) {}
+func (*kernelTimer) set(time.Duration) {}
+func (*kernelTimer) wait()             {}
+func (*kernelTimer) close()            {}

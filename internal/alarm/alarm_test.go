@@ -70,3 +70,12 @@ func TestSetWhileWaiting(t *testing.T) {
 		a.Close()
 	}
 }
+
+// An alarm is set for every message of a fixed rate.
+func TestAlarmDoesNotAllocate(t *testing.T) {
+	a := alarm.New()
+	defer a.Close()
+	if allocs := testing.AllocsPerRun(100, func() { a.Set(0); a.Wait() }); allocs != 0 {
+		t.Errorf("%v allocations for a ring, want none", allocs)
+	}
+}

@@ -42,7 +42,7 @@ func TestAloneIsHeldToTheFinalRead(t *testing.T) {
 		{name: "all in a queue", read: handOut(0, keep, nil), stored: 320},
 		{name: "healthy after a while", read: late(failing(errors.New("no leader"))), stored: 320},
 		{name: "one lost, the others twice", read: handOut(0, erase, nil), stored: 319, lost: 1, cause: runrecord.CauseLost},
-		{name: "one damaged", read: handOut(0, damage, nil), stored: 319, lost: 1, cause: runrecord.CauseLost},
+		{name: "one damaged", read: handOut(0, damage, nil), stored: 319, lost: 1, cause: runrecord.CauseCorrupt},
 		{name: "all lost", read: failing(nil), lost: 320, cause: runrecord.CauseLost},
 		{name: "denied", read: failing(denied), unknown: 320, cause: runrecord.CauseUnchecked},
 		{name: "denied at the end", read: handOut(0, erase, denied), stored: 319, unknown: 1, cause: runrecord.CauseUnchecked},

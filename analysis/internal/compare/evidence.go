@@ -69,7 +69,11 @@ func (c *Comparison) Evidence() (sentences []string) {
 	add(string(runrecord.CauseUnchecked), c.found.Unread)
 	for i := range c.found.Shares {
 		s := &c.found.Shares[i]
-		sentences = append(sentences, strings.TrimPrefix(s.Case+": ", ": ")+s.Text("head", "base"))
+		text := s.Text(verdict.Head, verdict.Base)
+		if hasOthers := slices.ContainsFunc(c.Rows, func(r Row) bool { return r.Cell != s.Case }); hasOthers {
+			text = s.Case + ": " + text
+		}
+		sentences = append(sentences, text)
 	}
 	if c.newWarnings != "" {
 		sentences = append(sentences, "warnings about head alone: "+c.newWarnings)

@@ -101,12 +101,13 @@ func TestOutages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			nodes := startWithStream(t)
+			const every = 50 * time.Millisecond
 			js := nodes[bystander].jetStream()
-			writing := systemtest.Probe(t, func(ctx context.Context) error {
+			writing := systemtest.Probe(t, every, func(ctx context.Context) error {
 				_, err := js.Publish(ctx, witnessSubject, nil, jetstream.WithRetryAttempts(0))
 				return err
 			})
-			reading := systemtest.Probe(t, func(ctx context.Context) error { return readLatest(ctx, js) })
+			reading := systemtest.Probe(t, every, func(ctx context.Context) error { return readLatest(ctx, js) })
 			r := o.run(t, nodes)
 			systemtest.WantOutages(t, r, writing(), reading())
 		})

@@ -149,7 +149,7 @@ func TestClusterWithNodesDown(t *testing.T) {
 
 	// A classic queue lives on the node of its first subscriber. While that is down, the other nodes return or nack its messages.
 	// They counted as acknowledged and lost, or as in doubt.
-	c := caseWith(t, "delivery_mode=persistent")
+	c := caseWith(t, "delivery_mode=persistent", "heartbeat=60s", "first_confirm=1m") // a busy machine must put nothing in doubt
 	c.Rate, c.Publishers, c.PubConns = 500, 2, 2
 	r := runKilling(t, c, nodes[0], true, nodes[1:], nodes[:1])
 	trialtest.MustBeComplete(t, r)

@@ -69,10 +69,27 @@ func (p *publishers) awaitConfirms(ch *channel, closed <-chan *amqp.Error) {
 	}
 }
 
+// watchFirstConfirm ends the connection if a new channel gets no answer. In RabbitMQ 3.10, one that began while the leader of a
+// quorum queue was frozen keeps asking that node, for seconds with each message. A channel that has worked follows the queue to
+// its next leader, long before a new one can, so it is never given up.
+func (p *publishers) watchFirstConfirm(ch *channel) (stop func()) {
+	ch.answered.Store(false)
+	return p.server.Watch(p.firstConfirm, driver.Watched{
+		State: func() (uint64, bool) { return 0, len(ch.window) > 0 && !ch.answered.Load() },
+		Expire: func(err error) {
+			p.Fail(fmt.Errorf("no confirm: %w", err))
+			ch.conn.socket.abort()
+		},
+	})
+}
+
 // resolve waits for the confirms of b. The library completes them also when the channel ends.
 func (p *publishers) resolve(ch *channel, b batch) {
 	for _, m := range b.messages {
 		acked := ch.await(m.confirm)
+		if !ch.answered.Load() {
+			ch.answered.Store(true)
+		}
 		err := ch.returned[m.id]
 		switch {
 		case err != nil:

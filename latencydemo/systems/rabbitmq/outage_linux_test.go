@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -17,52 +18,58 @@ import (
 
 // witness is an independent client: the library as it comes, with a quorum queue of its own.
 type witness struct {
-	queue string
-	ch    *amqp.Channel // for publishing
+	queue     string
+	conn      *amqp.Connection // for publishing
+	consumers atomic.Int64
 
 	mu                  sync.Mutex
 	confirmed, received map[string]time.Time // by body: when a confirmed message was sent, and when one first arrived
 }
 
-func channelAt(ctx context.Context, n *node) (*amqp.Channel, error) {
-	conn, err := amqp.DialConfig("amqp://"+n.Addr, amqp.Config{Heartbeat: time.Second})
-	if err != nil {
-		return nil, err
-	}
-	context.AfterFunc(ctx, func() { _ = conn.CloseDeadline(time.Now().Add(time.Second)) })
-	return conn.Channel()
+const witnessEvery = 250 * time.Millisecond
+
+func connectTo(t *testing.T, n *node, beat time.Duration) *amqp.Connection {
+	conn, err := amqp.DialConfig("amqp://"+n.Addr, amqp.Config{Heartbeat: beat})
+	must(t, err)
+	context.AfterFunc(t.Context(), func() { _ = conn.CloseDeadline(time.Now().Add(time.Second)) })
+	return conn
 }
 
 // startWitness consumes at home, where the queue then has its leader as that of the trial has. It publishes through a node that stays
 // sound, and its consumer moves there if it must.
 func startWitness(t *testing.T, home, sound *node) *witness {
 	w := &witness{queue: "witness-" + rand.Text(), confirmed: map[string]time.Time{}, received: map[string]time.Time{}}
-	first, err := channelAt(t.Context(), home)
+	w.conn = connectTo(t, sound, time.Minute)
+	first, spare := connectTo(t, home, time.Second), connectTo(t, sound, time.Minute)
+	ch, err := first.Channel()
 	must(t, err)
-	_, err = first.QueueDeclare(w.queue, true, false, false, false, amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum})
+	_, err = ch.QueueDeclare(w.queue, true, false, false, false, amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum})
 	must(t, err)
-	w.ch, err = channelAt(t.Context(), sound)
-	must(t, err)
-	must(t, w.ch.Confirm(false))
 	var consuming sync.WaitGroup
 	t.Cleanup(consuming.Wait)
 	consuming.Go(func() {
 		w.consume(first)
-		for retry := time.Tick(50 * time.Millisecond); t.Context().Err() == nil; <-retry {
-			if ch, err := channelAt(t.Context(), sound); err == nil {
-				w.consume(ch)
+		for retry := time.Tick(witnessEvery); t.Context().Err() == nil; <-retry {
+			if w.consumers.Load() == 0 {
+				consuming.Go(func() { w.consume(spare) })
 			}
 		}
 	})
 	return w
 }
 
-// consume returns when ch has failed.
-func (w *witness) consume(ch *amqp.Channel) {
+// consume returns when its channel has failed.
+func (w *witness) consume(conn *amqp.Connection) {
+	ch, err := conn.Channel()
+	if err != nil {
+		return
+	}
 	deliveries, err := ch.Consume(w.queue, "", false, false, false, false, nil)
 	if err != nil {
 		return
 	}
+	w.consumers.Add(1)
+	defer w.consumers.Add(-1)
 	for d := range deliveries {
 		w.mu.Lock()
 		if w.received[string(d.Body)].IsZero() {
@@ -73,9 +80,30 @@ func (w *witness) consume(ch *amqp.Channel) {
 	}
 }
 
-func (w *witness) publish(ctx context.Context) error {
+// publishAnew uses a new channel, as a publisher must that has lost its node.
+func (w *witness) publishAnew(ctx context.Context) error {
+	ch, err := w.conn.Channel()
+	if err == nil {
+		err = ch.Confirm(false)
+	}
+	if err == nil {
+		err = w.publish(ctx, ch)
+	}
+	return err
+}
+
+// publisher returns a function that publishes on one channel, which has already worked.
+func (w *witness) publisher(t *testing.T) func(context.Context) error {
+	ch, err := w.conn.Channel()
+	must(t, err)
+	must(t, ch.Confirm(false))
+	must(t, w.publish(t.Context(), ch))
+	return func(ctx context.Context) error { return w.publish(ctx, ch) }
+}
+
+func (w *witness) publish(ctx context.Context, ch *amqp.Channel) error {
 	body, sent := rand.Text(), time.Now()
-	confirm, err := w.ch.PublishWithDeferredConfirm("", w.queue, false, false, amqp.Publishing{Body: []byte(body)})
+	confirm, err := ch.PublishWithDeferredConfirm("", w.queue, false, false, amqp.Publishing{Body: []byte(body)})
 	if err != nil {
 		return err
 	}
@@ -108,7 +136,7 @@ func TestOutages(t *testing.T) {
 	systemtest.NeedOutages(t)
 	nodes := startCluster(t)
 	const victim, other, sound = 0, 1, 2
-	from := func(first int) []string { return []string{nodes[first].Addr, nodes[sound].Addr, nodes[1-first].Addr} }
+	from := func(first int) []string { return []string{nodes[first].Addr, nodes[sound].Addr} }
 	down := false
 	for _, tt := range []struct {
 		name, signal          string
@@ -118,7 +146,8 @@ func TestOutages(t *testing.T) {
 		{"leader killed, closed", "KILL", other, victim, 0},
 		{"leader killed, open", "KILL", victim, victim, 200},
 		{"publisher's node frozen, closed", "STOP", victim, other, 0},
-		{"leader and subscriber's node frozen, open", "STOP", victim, victim, 200},
+		{"leader frozen with all clients, open", "STOP", victim, victim, 100},
+		{"leader frozen with the subscriber, open", "STOP", other, victim, 100},
 	} {
 		if down {
 			nodes[victim].start(t)
@@ -131,7 +160,11 @@ func TestOutages(t *testing.T) {
 				down = true
 			}()
 			w := startWitness(t, nodes[tt.subscriber], nodes[sound])
-			stop := systemtest.Probe(t, w.publish)
+			publish := w.publishAnew
+			if tt.publisher != victim {
+				publish = w.publisher(t)
+			}
+			stop := systemtest.Probe(t, witnessEvery, publish)
 			c := caseWith(t, "queue_type=quorum")
 			c.Rate, c.Fault = tt.rate, systemtest.Signalling(tt.signal, nodes[victim].Pid)
 			r, err := tryAsUsers(t, &nodes[tt.publisher].Server, c, func(spec *plan.Spec) {

@@ -21,6 +21,7 @@ const maxChannels = 64
 type publishers struct {
 	*driver.Failure
 	options
+	server    *driver.Server
 	exchanges []string // by stream
 	nacked    error    // the outcome of a message with a basic.nack
 	renews    bool     // whether a channel that nacks is renewed
@@ -40,6 +41,7 @@ type channel struct {
 	unconfirmed chan batch    // as long as window, so it is never full; read by awaitConfirms
 
 	openedAt time.Time
+	answered atomic.Bool   // a message has had its outcome since then
 	stale    atomic.Bool   // the next publisher must renew the channel
 	ended    chan struct{} // closed when awaitConfirms has returned
 
@@ -53,7 +55,8 @@ func (rabbitMQ) Publishers(ctx context.Context, t *driver.Trial, s *driver.Serve
 	if err != nil {
 		return nil, err
 	}
-	p := &publishers{Failure: driver.NewFailure(), options: o, exchanges: s.Streams, channels: make([][]*channel, t.Case.PubConns)}
+	p := &publishers{Failure: driver.NewFailure(), options: o, server: s, exchanges: s.Streams}
+	p.channels = make([][]*channel, t.Case.PubConns)
 	p.nacked, p.renews = nackError(&t.Case), o.quorum && t.Case.Fault.Planned()
 	p.conns, err = dialAll(ctx, t.Case.PubConns, func(ctx context.Context, i int) (*conn, error) {
 		c, err := o.dialClient(ctx, s, nil)
@@ -103,6 +106,7 @@ func (p *publishers) start(ch *channel) error {
 	closed := ch.NotifyClose(make(chan *amqp.Error, 1))
 	p.watchers.Go(func() {
 		defer close(ch.ended)
+		defer p.watchFirstConfirm(ch)()
 		p.awaitConfirms(ch, closed)
 	})
 	return nil

@@ -45,6 +45,7 @@ const (
 	prefetch       = "prefetch"
 	maxUnconfirmed = "max_unconfirmed"
 	heartbeat      = "heartbeat"
+	firstConfirm   = "first_confirm"
 )
 
 // fileSystem names the fact that says where the server keeps its queues.
@@ -94,6 +95,13 @@ func (rabbitMQ) Settings() []driver.Setting {
 			Fault:    "1s",
 			ByClient: true,
 		},
+		{
+			Name:     firstConfirm,
+			Help:     "how long a publisher waits for the first confirm of a new channel",
+			Default:  "1m",
+			Fault:    "1s",
+			ByClient: true,
+		},
 	}
 }
 
@@ -107,6 +115,7 @@ type options struct {
 	window       int           // unconfirmed messages of one channel
 	expiry       time.Duration // of a queue without a consumer
 	heartbeat    driver.Timeout
+	firstConfirm driver.Timeout
 }
 
 func parseOptions(t *driver.Trial) (options, error) {
@@ -127,6 +136,9 @@ func parseOptions(t *driver.Trial) (options, error) {
 		return o, fmt.Errorf("%s=%s: want 1 to %d", maxUnconfirmed, t.Set[maxUnconfirmed], largestWindow)
 	}
 	o.window = max(int(window), t.Case.Batch)
+	if o.firstConfirm, err = t.Timeout(firstConfirm); err != nil {
+		return o, err
+	}
 	if o.heartbeat, err = parseHeartbeat(t); err != nil {
 		return o, err
 	}

@@ -8,10 +8,12 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/hedge"
 	"felix/latencydemo/systems/internal/clients"
 )
 
@@ -53,17 +55,19 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 	subscriber := stream*subs.load.SubscribersPerStream() + i // index among those of all streams
 	exchange := subs.exchanges[stream]
 	c := subs.conns[subscriber%len(subs.conns)]
-	s := &subscription{
-		options: subs.options, conn: c, exchange: exchange, queue: queueName(exchange, subs.load.GroupOf(i)), readers: &subs.readers,
-		queued: &subs.queued[subscriber%len(subs.conns)], arrived: make(chan struct{}, 1),
-	}
-	err := c.ask(ctx, func() error {
-		// A declaration may need every node of a cluster, and then waits until a frozen one is given up.
-		if due := subs.server.FaultDue; due != nil && due() {
-			if err := s.openChannel(); err != nil || s.consume() == nil {
-				return err
-			}
+	fresh := func() *subscription {
+		return &subscription{
+			options: subs.options, conn: c, exchange: exchange, queue: queueName(exchange, subs.load.GroupOf(i)), readers: &subs.readers,
+			queued: &subs.queued[subscriber%len(subs.conns)], arrived: make(chan struct{}, 1),
 		}
+	}
+	if due := subs.server.FaultDue; due != nil && due() {
+		if s := rejoin(ctx, fresh); s != nil {
+			return s, nil
+		}
+	}
+	s := fresh()
+	err := c.ask(ctx, func() error {
 		if err := s.openChannel(); err != nil {
 			return err
 		}
@@ -77,6 +81,26 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 		return nil, err
 	}
 	return s, nil
+}
+
+// rejoin consumes from a queue without declaring it, which may need every node of a cluster. A channel that asks a frozen leader
+// stays stuck when the queue has another, so further channels try beside it. It returns nil at the first refusal.
+func rejoin(ctx context.Context, fresh func() *subscription) *subscription {
+	const stagger, attempts = time.Second, 120
+	try := func(context.Context, int) (s *subscription, _ error) {
+		if s = fresh(); s.openChannel() != nil || s.consume() != nil {
+			s = nil
+		}
+		return s, nil
+	}
+	discard := func(s *subscription) {
+		if s != nil {
+			s.stop()
+			_ = s.ch.Close() // the queue takes its messages back, also if the connection has ended
+		}
+	}
+	s, _ := hedge.Attempts[*subscription]{Count: attempts, Stagger: stagger, Try: try, Discard: discard}.First(ctx) // only ctx can fail
+	return s
 }
 
 func (subs *subscribers) Close(ctx context.Context) error {
@@ -195,11 +219,7 @@ func (s *subscription) update(change func()) {
 
 // Run delivers the messages that have arrived together in one call, and acknowledges them with one ack.
 func (s *subscription) Run(ctx context.Context, deliver func([][]byte)) error {
-	defer s.update(func() {
-		s.stopped = true
-		s.forget(s.waiting)
-		s.waiting = nil
-	})
+	defer s.stop()
 	most := 64
 	if s.prefetch > 0 {
 		most = max(1, min(most, s.prefetch/2)) // the server refills one half while the other is delivered
@@ -230,6 +250,15 @@ func (s *subscription) Run(ctx context.Context, deliver func([][]byte)) error {
 		clear(payloads)
 	}
 	return ctx.Err()
+}
+
+// stop discards the messages that wait, and all later ones.
+func (s *subscription) stop() {
+	s.update(func() {
+		s.stopped = true
+		s.forget(s.waiting)
+		s.waiting = nil
+	})
 }
 
 // Redelivered implements driver.RedeliveringSubscription.

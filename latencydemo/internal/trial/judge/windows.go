@@ -17,8 +17,8 @@ import (
 // the messages wait in the server, and the rate is far below what the window carries at the shortest round trip.
 
 const (
-	// A window is named if the rate was at least this share of what it carries. Clients often refill a window by halves.
-	leastWindowShare = 0.5
+	// A window is named if the rate was at least this share of what it carries. Subscribers often refill theirs by halves.
+	leastSendingShare, leastReceivingShare = 1.0 / 2, 1.0 / 3
 	// A rate beyond this share shows that the window has a shorter round trip than the one that is known.
 	mostWindowShare = 1.5
 )
@@ -86,15 +86,15 @@ func windowFinding(c *workload.Case, w plan.Window, through traffic) runrecord.F
 		each, size = float64(w.Bytes)/float64(c.MessageBytes()), quantity.FormatSize(w.Bytes)
 	}
 	room := each * float64(w.Count)
-	inFlight := c.AllPublishers() * c.Inflight * c.Batch
+	inFlight, leastShare := c.AllPublishers()*c.Inflight*c.Batch, leastSendingShare
 	if w.Receiving {
-		inFlight *= c.Fanout
+		inFlight, leastShare = inFlight*c.Fanout, leastReceivingShare
 	}
 	if room == 0 || through.roundTrip <= 0 || c.Load == workload.LoadClosed && float64(inFlight) <= room {
 		return runrecord.Finding{}
 	}
 	carries := room / through.roundTrip.Seconds()
-	if share := through.msgsPerSec / carries; share < leastWindowShare || share > mostWindowShare {
+	if share := through.msgsPerSec / carries; share < leastShare || share > mostWindowShare {
 		return runrecord.Finding{}
 	}
 	return runrecord.CodeWindowLimited.Warning(

@@ -33,7 +33,7 @@ func TestWindowThatBoundsTheRateIsNamed(t *testing.T) {
 		{why: "no limit", window: driver.ClientWindow{Count: 1}, rate: 767},
 		{why: "the rate refutes the round trip", window: receiving, rate: 5000},
 		{why: "the latency is that of a disk", window: receiving, rate: 767, noted: time.Millisecond},
-		{why: "only the subscribers are far away", window: receiving, rate: 400, noted: 40 * time.Millisecond, named: true},
+		{why: "only the subscribers are far away", window: receiving, rate: 250, noted: 40 * time.Millisecond, named: true},
 		{why: "the offered rate was delivered", window: receiving, rate: 767, offered: 770},
 		{why: "the offered rate was published", window: sending, rate: 767, offered: 770},
 		{why: "the offered rate was missed", window: sending, rate: 767, offered: 2000, named: true},

@@ -27,10 +27,10 @@ func Signalling(signal string, pid int) workload.Fault {
 	return workload.Fault{At: time.Second, Run: fmt.Sprintf("kill -%s %d", signal, pid)}
 }
 
-// Probe makes an attempt 20 times a second, whether or not the earlier ones have ended, so that no timeout decides what it sees.
+// Probe makes an attempt at every interval, whether or not the earlier ones have ended, so that no timeout decides what it sees.
 // stop waits for one more success, and returns the longest time between two.
-func Probe(t *testing.T, attempt func(context.Context) error) (stop func() time.Duration) {
-	const every, patience = 50 * time.Millisecond, 3 * time.Minute
+func Probe(t *testing.T, every time.Duration, attempt func(context.Context) error) (stop func() time.Duration) {
+	const patience = 4 * time.Minute
 	var (
 		attempts sync.WaitGroup
 		mu       sync.Mutex

@@ -300,7 +300,7 @@ func neverStarted(began time.Time, cause *startError) *Ending {
 		StartedAt:     began,
 		Took:          time.Since(began),
 		ExitCode:      -1,
-		BrokerFailure: runrecord.CodeNoStart.Reason("%v", cause),
+		BrokerFailure: cause.finding(),
 		NoRecord:      errors.New("the trial did not start"),
 		Output:        cause.printed,
 	}

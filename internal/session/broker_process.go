@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"felix/internal/host"
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 	"felix/internal/subprocess"
@@ -76,9 +77,15 @@ func startBroker(
 		exited:      exited,
 		stopTimeout: defaultStopTimeout,
 	}
+	began := time.Now()
 	if failure := b.waitUntilListening(ctx); failure != "" {
+		timedOut := time.Since(began) >= startTimeout
 		b.cleanUp()
-		return nil, &startError{reason: failure, printed: printed.Bytes()}
+		failed := &startError{reason: failure, printed: printed.Bytes()}
+		if timedOut { // only now, so that a broker which spins does not excuse itself
+			failed.crowding = host.Crowding(host.ShareOfCPU())
+		}
+		return nil, failed
 	}
 	return b, nil
 }
@@ -163,8 +170,16 @@ func (b *brokerd) exitStatus() string {
 
 // startError means that a broker did not begin to listen.
 type startError struct {
-	reason  string
-	printed []byte
+	reason   string
+	printed  []byte
+	crowding string // see host.Crowding
+}
+
+func (e *startError) finding() runrecord.Finding {
+	if e.crowding != "" {
+		return runrecord.CodeSlowStart.Reason("%v; %s", e, e.crowding)
+	}
+	return runrecord.CodeNoStart.Reason("%v", e)
 }
 
 func (e *startError) Error() string {

@@ -25,7 +25,7 @@ func Explain(p *plan.Plan, process string, err error) error {
 		}
 	}
 	if p.External == nil { // otherwise the address may be wrong
-		err = excuseTimeout(err, shareOfCPU)
+		err = excuseTimeout(err, host.ShareOfCPU)
 	}
 	if hint := HintFor(err); hint != "" {
 		return &cli.UsageError{Err: err, Hint: hint}

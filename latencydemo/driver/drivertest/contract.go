@@ -6,7 +6,6 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -133,7 +132,7 @@ func testLostServer(t *testing.T, c workload.Case) {
 		t.Fatalf("the trial ended before its server was killed: %q", r.Reasons)
 	}
 	elapsed := time.Since(*killed.Load())
-	blamesServer := strings.Contains(strings.Join(r.Reasons, "\n"), "server")
+	blamesServer := r.Has(runrecord.CodeCrash)
 	if r.Valid || !blamesServer || elapsed > maxElapsed {
 		t.Errorf("after %v: valid %v, reasons %q; want an invalid run soon, which blames the server",
 			elapsed, r.Valid, r.Reasons)

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -38,6 +39,7 @@ var releases = []struct {
 	{"741da2b", []string{"record.jsonl", "run/session.json", "aa/ab.json", "aa/noise-floor.yml", "grid.yml", "gate.yml"}},
 	{"08e7ace", []string{"claim.json", "run/calibration.json", "capacity/capacity.json", "bisection/bisect.json"}},
 	{"ee3ae07", []string{"targets/built.yml", "server-gate.yml", "server/ab.json", "stored/records.jsonl"}},
+	{"5c6593f", []string{"sweep/ab.json", "run/runs/*/traces.jsonl.gz"}},
 }
 
 var (
@@ -94,7 +96,9 @@ func TestReleasesAreComplete(t *testing.T) {
 	for _, r := range releases {
 		formats = append(formats, r.formats...)
 		for _, file := range formats {
-			readFile(t, releasesDir, r.commit, file)
+			if found, _ := filepath.Glob(filepath.Join(releasesDir, r.commit, file)); len(found) == 0 {
+				t.Errorf("%s has no %s", r.commit, file)
+			}
 		}
 	}
 }
@@ -238,6 +242,8 @@ func TestReleasedDataIsReadWhole(t *testing.T) {
 					r, err := runrecord.Parse(line)
 					check(line, r, err)
 				}
+			case "traces.jsonl.gz", "connections.jsonl.gz":
+				checkCompressed(t, file)
 			case "session.json":
 				check(readFile(t, file), session(), nil)
 			case "ab.json":
@@ -259,6 +265,25 @@ func TestReleasedDataIsReadWhole(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
+}
+
+// checkCompressed opens a compressed file of a run by its plain name, and reads every line.
+func checkCompressed(t *testing.T, file string) {
+	t.Helper()
+	plain, err := runrecord.OpenFile(os.DirFS(filepath.Dir(file)), strings.TrimSuffix(filepath.Base(file), ".gz"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer plain.Close()
+	text, err := io.ReadAll(plain)
+	if err != nil || len(text) == 0 {
+		t.Errorf("%s: %d bytes, error %v", file, len(text), err)
+	}
+	for line := range bytes.Lines(text) {
+		if !json.Valid(line) {
+			t.Errorf("%s: not JSON: %q", file, line)
+		}
+	}
 }
 
 // lostValues returns the paths of the values in the JSON text stored that the JSON encoding of read lacks or changes.
@@ -359,6 +384,8 @@ func TestReleasedDataOpens(t *testing.T) {
 			{"targets", "matrix run --grid server-grid.yml --target targets/built.yml --dry-run", "system=nats", 0},
 			{"stored", "analysis table --session stored", "backlog", 0},
 			{"stored", "analysis report stored --out stored.html", "stored.html", 0},
+			{"sweep", "analysis gate sweep", "commits", sameVerdict("sweep")},
+			{"sweep", "analysis report sweep --out sweep.html", "sweep.html", 0},
 		}
 		for _, file := range yamlFiles(t, filepath.Join(dir, "presets")) {
 			if file != "gate.yml" && file != "publishers.yml" {

@@ -33,7 +33,6 @@ type outage struct {
 	signal                        string
 	victim, publisher, subscriber int
 	rate                          float64 // 0 for a closed loop
-	members                       int
 }
 
 // startWithStream returns leader, follower and bystander.
@@ -65,7 +64,7 @@ func (o outage) run(t *testing.T, nodes []*usersNATS) *runrecord.Record {
 		return addrs
 	}
 	c := jetStreamWith("replicas", "3")
-	c.Rate, c.GroupSize, c.Fault = o.rate, o.members, systemtest.Signalling(o.signal, pids[0])
+	c.Rate, c.Fault = o.rate, systemtest.Signalling(o.signal, pids[0])
 	r, err := nodes[o.publisher].try(c, func(s *plan.Spec) {
 		systemtest.WithStream(trialSubject)(s)
 		s.External.Nodes = &plan.Nodes{Publishers: from(o.publisher), Subscribers: from(o.subscriber)}

@@ -49,7 +49,13 @@ func addMedianHeadline(p *display.Page, c *cells.Cell) {
 	}
 	unit := display.UnitOf(f.Metric.Unit(), f.Median)
 	median := unit.Number(f.Median) + " " + unit.Name
-	p.Verdict(display.Good, "valid", median, "%s, %s", c.Case.Label(f.Metric), medianIntervalText(f))
+	text := medianIntervalText(f)
+	if f.Obscured {
+		text += "; may be the bench's own delay"
+	} else if c.P99.Obscured {
+		text += "; p99 may be the bench's"
+	}
+	p.Verdict(display.Good, "valid", median, "%s, %s", c.Case.Label(f.Metric), text)
 	summary.PrintPromise(p, c.Case.System, c.Promise)
 }
 

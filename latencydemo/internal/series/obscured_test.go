@@ -22,3 +22,11 @@ func TestObscuredPercentileIsMarkedBesideAProbe(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstLineOfSeveralTrialsNamesAnObscuredPercentile(t *testing.T) {
+	var b strings.Builder
+	printStatistics(&b, cellstest.WithObscuredP99(3, 3), false)
+	if first, _, _ := strings.Cut(b.String(), "\n"); !strings.HasSuffix(first, "p99 may be the bench's") {
+		t.Errorf("the first line hides it:\n%s", &b)
+	}
+}

@@ -66,7 +66,7 @@ func TestProcessesOfTheBenchReportTheirDelays(t *testing.T) {
 	}
 }
 
-// Every percentile that shows the pauses must be obscured if they were the bench's, and none if they were the broker's.
+// Every percentile that shows the pauses must be obscured if they were the bench's, and none at all if the broker's.
 // The runs without pauses show what the machine itself adds.
 func TestPlantedPauses(t *testing.T) {
 	if !*plantPauses {
@@ -84,7 +84,7 @@ func TestPlantedPauses(t *testing.T) {
 					if obscured {
 						line += " (bench)"
 					}
-					if shows := m.Value(r) >= float64(plantedPause*2/3); shows && obscured != ours && process != "nobody" {
+					if shows := m.Value(r) >= float64(plantedPause*2/3); ours && shows && !obscured || process == "broker" && obscured {
 						t.Errorf("%s is obscured: %t; warnings %q", m.Label(), obscured, r.Warnings)
 					}
 				}

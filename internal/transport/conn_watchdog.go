@@ -107,6 +107,9 @@ func (w *watchdog) trackAcks(s watchSample) {
 		w.peerAlive = false
 		return
 	}
+	if s.minFullSince(w.lastAck) <= 0 && !w.peerAlive { // the time in which no full packet waits for an ack does not count
+		w.lastAck.at = s.at
+	}
 	previous := w.samples[len(w.samples)-1]
 	ackWasDue := previous.minFullSince(w.lastAck) >= minUnanswered
 	heardFromPeer := s.receivedPackets > previous.receivedPackets

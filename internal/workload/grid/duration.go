@@ -147,11 +147,10 @@ func (m *runningMean) value() float64 { return m.sum / float64(m.count) }
 const (
 	startTime = 400 * time.Millisecond // process start-up and shutdown, handshakes, writing the result
 
-	// Additional time per connection. Beyond the first few, the handshakes overlap, and only their CPU time counts.
-	fewConns     = 64
-	connTime     = 5 * time.Millisecond
-	quicConnTime = 3 * time.Millisecond
-	tcpConnTime  = time.Millisecond // with TLS
+	// Additional time per connection. Beyond the first few, those of TCP overlap, and only their CPU time counts.
+	fewConns    = 64
+	connTime    = 5 * time.Millisecond
+	tcpConnTime = time.Millisecond // with TLS
 
 	// Seconds per frame; a frame carries one batch. Frames cost more in a closed loop, where
 	// publishers wait for acks, because every process has to wake up for each frame.
@@ -186,7 +185,7 @@ func setupSeconds(c *workload.Cell) float64 {
 func ConnectTime(c *workload.Case) time.Duration {
 	conns, each := (c.PubConns+c.SubConns)*c.TenantCount(), tcpConnTime
 	if c.System == workload.SystemFelix {
-		each = quicConnTime
+		each = connTime
 	}
 	return time.Duration(min(conns, fewConns))*connTime + time.Duration(max(0, conns-fewConns))*each
 }

@@ -70,7 +70,7 @@ func TestAPauseOfTheBenchIsNoSilence(t *testing.T) {
 		}
 		resumed := time.Now().Add(time.Minute)
 		defer new(Server).Watch(oneSecond, Watched{State: state, Expire: func(err error) { expired <- err }})()
-		if <-expired; time.Since(resumed) < time.Second {
+		if err := <-expired; err == nil || time.Since(resumed) < time.Second {
 			t.Errorf("expired %v after the pause", time.Since(resumed))
 		}
 	})

@@ -13,7 +13,7 @@ const milli = int64(time.Millisecond)
 func TestCauseOfADelay(t *testing.T) {
 	for _, tt := range []struct {
 		name              string
-		late, ran, waited time.Duration // in ms
+		late, ran, waited int64 // in ms
 		want              Cause
 	}{
 		{"frozen", 50, 3, 2, Stopped},
@@ -23,7 +23,7 @@ func TestCauseOfADelay(t *testing.T) {
 		{"another process has the CPUs", 50, 5, 48, Waiting},
 		{"the work before the delay does not explain it", 3, 8, 3, Waiting},
 	} {
-		if got := causeOf(tt.late*time.Millisecond, tt.ran*time.Millisecond, tt.waited*time.Millisecond, 2); got != tt.want {
+		if got := causeOf(time.Duration(tt.late*milli), time.Duration(tt.ran*milli), time.Duration(tt.waited*milli), 2); got != tt.want {
 			t.Errorf("%s: %s, want %s", tt.name, got, tt.want)
 		}
 	}

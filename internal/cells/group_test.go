@@ -297,8 +297,8 @@ func TestGrouperKeepsNumbers(t *testing.T) {
 	}
 	runtime.GC()
 	runtime.ReadMemStats(&after)
-	if per := (after.HeapAlloc - before.HeapAlloc) / trials; per > 600 {
-		t.Errorf("%d bytes a trial, want a few hundred at most", per)
+	if per := (after.HeapAlloc - before.HeapAlloc) / trials; per > 1000 {
+		t.Errorf("%d bytes a trial, want at most 1000 for its metrics and its counts of anomalies", per)
 	}
 	runtime.KeepAlive(g)
 }

@@ -1,6 +1,7 @@
 package measure_test
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -281,6 +282,16 @@ func TestListMore(t *testing.T) {
 			if a.Listed != more || (len(a.Missing) == gaps) != more || (len(a.Duplicated) == gaps) != more {
 				t.Errorf("more %t: listed %t, %d missing and %d duplicate ranges", more, a.Listed, len(a.Missing), len(a.Duplicated))
 			}
+		}
+	}
+}
+
+func TestFindingsCount(t *testing.T) {
+	account := measure.SubscriberAccount{Subscriber: runrecord.Subscriber{Expected: 100, Delivered: 97, Lost: 3, Unaccounted: 3, Duplicate: 2}}
+	faults := measure.Ledger{Subscribers: []measure.SubscriberAccount{account}}.Faults(true)
+	for code, n := range map[runrecord.Code]int64{runrecord.CodeUnaccounted: 3, runrecord.CodeDoubled: 2} {
+		if got := faults.First(code).Counts; got != (runrecord.FindingCounts{N: n, Of: 100}) {
+			t.Errorf("%v counts %+v, want %d of 100", code, got, n)
 		}
 	}
 }

@@ -65,9 +65,9 @@ func TestPrintStatistics(t *testing.T) {
 	}
 	bad := rateTrial(big, 9000)
 	bad.Valid = false
-	warned := func(text string) *runrecord.Record {
+	warned := func(code runrecord.Code, text string) *runrecord.Record {
 		r := rateTrial(big, 100)
-		r.Warnings = []string{text}
+		r.Warn(code.Warning("%s", text))
 		return r
 	}
 	for _, tt := range []struct {
@@ -120,7 +120,8 @@ func TestPrintStatistics(t *testing.T) {
 			}, "",
 		},
 		{
-			"warnings that differ in figures are one", []*runrecord.Record{warned("late by 1.5 s"), warned("late by 12 s"), warned("odd")},
+			"warnings with the same code are one",
+			[]*runrecord.Record{warned(runrecord.CodeLongDrain, "late by 1.5 s"), warned(runrecord.CodeLongDrain, "late by 12 s"), warned(runrecord.CodePauses, "odd")},
 			[]string{`^warning     late by 1.5 s \(2 of 3 trials\)$`, `^warning     odd \(1 of 3 trials\)$`}, "12 s",
 		},
 		{"nothing", nil, []string{`^$`}, "delivered"},

@@ -49,6 +49,13 @@ func (w *witness) identity(c *claims) {
 func (w *witness) verdict(c *claims) {
 	r := w.r
 	c.claim(r.Valid == (len(r.Reasons) == 0), "valid %v, reasons %q", r.Valid, r.Reasons)
+	c.claim(slices.Equal(r.Findings.Reasons().Texts(), r.Reasons) && slices.Equal(r.Findings.Warnings().Texts(), r.Warnings), "findings %q", r.Findings)
+	hinted := map[runrecord.Code]bool{}
+	for _, f := range r.Findings {
+		row := f.Code.Info()
+		c.claim(row.Code == f.Code && (f.Blame == row.Blame || r.Interrupted) && (hinted[f.Code] || f.Hint == row.Hint), "finding %#v", f)
+		hinted[f.Code] = true
+	}
 	interrupted := w.interrupt > 0
 	c.claim(r.Interrupted == interrupted && slices.Contains(r.Reasons, "interrupted") == interrupted, "interrupted %v, reasons %q", r.Interrupted, r.Reasons)
 	if interrupted {

@@ -105,12 +105,14 @@ func findings(t *testing.T, identity runrecord.Build) map[string]string {
 // a machine with a CPU limit reports throttling.
 func isUnclaimed(path string) bool {
 	for key := range unclaimed {
-		if path == key || strings.HasPrefix(path, key+"[].") || (key == "host.throttling" || key == "anomalies") && strings.HasPrefix(path, key+".") {
+		if path == key || strings.HasPrefix(path, key+"[].") || slices.Contains(unclaimedWhole, key) && strings.HasPrefix(path, key+".") {
 			return true
 		}
 	}
 	return false
 }
+
+var unclaimedWhole = []string{"host.throttling", "anomalies", "own_delays"}
 
 // field is one field of the record. Its values are those in every element of the lists that contain it.
 type field struct {
@@ -119,7 +121,7 @@ type field struct {
 }
 
 // undivided lists structs that are compared as a whole.
-var undivided = []reflect.Type{reflect.TypeFor[workload.Case](), reflect.TypeFor[time.Time]()}
+var undivided = []reflect.Type{reflect.TypeFor[workload.Case](), reflect.TypeFor[time.Time](), reflect.TypeFor[runrecord.Code]()}
 
 // fieldsOf returns the fields of a struct, and of everything inside it. An empty list has no fields.
 func fieldsOf(record reflect.Value) []*field {

@@ -138,9 +138,11 @@ func recordedRuns(t *testing.T) []recordedRun {
 // unclaimed lists the fields of a record that these runs cannot check: no run fills them, or a wrong value would not be
 // noticed. The text names another test that checks the field, or says why none can.
 var unclaimed = map[string]string{
-	"server_memory": "TestManyConnections in latencydemo/systems",
-	"nodes":         "TestNATSClusterOfThree in latencydemo",
-	"machines":      "TestClusterOfTwo in latencydemo", "latency.one_way": "TestClusterClocks in latencydemo",
+	"findings[].counts.n":  "TestFindingsCount in package measure",
+	"findings[].counts.of": "TestFindingsCount in package measure",
+	"server_memory":        "TestManyConnections in latencydemo/systems",
+	"nodes":                "TestNATSClusterOfThree in latencydemo",
+	"machines":             "TestClusterOfTwo in latencydemo", "latency.one_way": "TestClusterClocks in latencydemo",
 	"processes[].gaps": "TestSuspendedProcessIsNamed: here only chance makes gaps",
 	"session_id":       "TestABKeepsPairs in matrix", "trial": "TestABKeepsPairs in matrix", "arm": "TestABKeepsPairs in matrix",
 	"pair": "TestABKeepsPairs in matrix", "order": "TestABKeepsPairs in matrix", "together": "TestABKeepsPairs in matrix",
@@ -152,6 +154,7 @@ var unclaimed = map[string]string{
 	"backlog":           "TestJetStreamBacklog in nats",
 	"fault":             "TestKilledServer in systems",
 	"anomalies":         "TestAnomaliesCountInEveryPhase in judge",
+	"own_delays":        "TestWhosePausesTheyAre in judge",
 	"counts.final_read": "TestFinalReadDecidesWhatIsLost", "subscribers[].final_read": "TestFinalReadDecidesWhatIsLost",
 	"promise.failover_loses": "TestClusterFaults in kafka",
 	"promise.delivery":       "TestGroupFaults", "promise.order": "TestGroupFaults",

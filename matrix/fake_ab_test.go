@@ -137,8 +137,11 @@ func fakePair(args []string) int {
 		pid, _ := strconv.Atoi(string(text))
 		_ = syscall.Kill(pid, syscall.SIGKILL)
 		select {}
+	case does["bench-dies"]:
+		return 3
 	case does["crash"], does["crash-once"] && *seed == 3, does["crash-often"] && *seed%5 == 0:
 		fmt.Fprintln(os.Stderr, "panic: it broke")
+		runrecord.WriteFailure(os.Stderr, runrecord.CodeCrash.Errorf("the server has ended"))
 		return 3
 	}
 	if does["tell-pass"] {

@@ -61,6 +61,7 @@ func TestSweep(t *testing.T) {
 		{"trouble on the way", "usual crash slow usual", 0, []string{
 			"PASS", "{crash1} against {usual0}: crash", "panic: it broke", "worse on the way, in {slow2}",
 		}},
+		{"the bench fails on the way", "usual bench-dies usual", 0, []string{"PASS", "pairs dropped", "bench-failed"}},
 		{"the last loses messages", "usual usual lose", 1, []string{"FAIL: lost messages in 5 trials of head, 0 of base"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

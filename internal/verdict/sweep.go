@@ -86,6 +86,9 @@ func Follow(spec Spec, commits []SweptCommit, cells []ArmCell) (w Sweep) {
 		}
 		if i < last {
 			_, faults := findFaults(&s, paired, Continue).overrule(Continue, nil)
+			if len(faults) == 0 { // or nothing would say why a commit has no figures
+				faults = s.tooManyDropped(examineAll(&s, paired), 0)
+			}
 			w.Problems = append(w.Problems, withArmNames(first, commits[i].Arm, append(faults, v.Reasons...))...)
 		}
 	}

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"net"
 	"net/url"
 	"regexp"
 	"strings"
@@ -24,6 +25,19 @@ type External struct {
 	Pprof     string   // the URL of its pprof endpoint, or deployment.Perf; "" if it is not to be profiled
 
 	StreamNamed bool // whether the user chose Stream; only then may a trial write to an existing JetStream stream
+}
+
+// SharingWithServer returns 2, for clients and server, if a paced load goes to a running server on loopback. Otherwise it
+// returns 0: the clients may use every processor.
+func (p *Plan) SharingWithServer() int {
+	if p.External == nil || p.Case.Unpaced() {
+		return 0
+	}
+	host, _, _ := net.SplitHostPort(p.External.Addr) // a wrong address is refused elsewhere
+	if strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback() {
+		return 2
+	}
+	return 0
 }
 
 // Nodes are the addresses over which the connections of the clients are spread.

@@ -20,8 +20,8 @@ type Placement struct {
 // Place applies the placement that c specifies for this process, and returns the previous values of
 // whatever it changed. Call it before the process starts any work.
 //
-// process is the name of this process, such as "broker". In a trial on several machines, sharing is the
-// number of the trial's processes that run on the same processors as this one. Otherwise it is 0.
+// process is the name of this process, such as "broker". In a trial on several machines or with a running server, sharing
+// is the number of the trial's processes that run on the same processors as this one. Otherwise it is 0.
 func Place(c *workload.Case, process string, sharing int) (before Placement, err error) {
 	want := Placement{cpus: assignedCPUs(c, process), procs: int(c.Procs)}
 	if want.procs == 0 {
@@ -103,7 +103,7 @@ func processorShares(c *workload.Case, sharing int) int {
 			return 2 // publishers and subscribers, connected directly
 		}
 		return 3 // publishers, subscribers, and the broker or relay
-	case workload.TopologyCluster:
+	case workload.TopologyCluster, workload.TopologyExternal:
 		return sharing
 	case workload.TopologyInprocess:
 		if c.LatencyKind() == workload.KindLatency {
@@ -113,5 +113,5 @@ func processorShares(c *workload.Case, sharing int) int {
 			return 2
 		}
 	}
-	return 0 // one process carries the whole load, or the broker runs elsewhere
+	return 0 // one process carries the whole load
 }

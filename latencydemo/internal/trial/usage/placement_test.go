@@ -1,0 +1,30 @@
+package usage
+
+import (
+	"testing"
+
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+func TestARunningServerOnLoopbackGetsItsShare(t *testing.T) {
+	t.Setenv("GOMAXPROCS", "")
+	const cpus, all = 8, 0
+	for _, tt := range []struct {
+		addr string
+		load workload.Load
+		want int
+	}{
+		{"127.0.0.1:1883", workload.LoadOpen, 4},
+		{"[::1]:1883", workload.LoadClosed, 4},
+		{"localhost:1883", workload.LoadOpen, 4},
+		{"localhost:1883", workload.LoadFlood, all},
+		{"broker.example.com:1883", workload.LoadOpen, all},
+	} {
+		var p plan.Plan
+		p.Case, p.External = workload.Case{Topology: workload.TopologyExternal, Load: tt.load}, &plan.External{Addr: tt.addr}
+		if got := autoProcs(&p.Case, 0, cpus, p.SharingWithServer()); got != tt.want {
+			t.Errorf("%s under the load %v: GOMAXPROCS %d, want %d", tt.addr, tt.load, got, tt.want)
+		}
+	}
+}

@@ -75,9 +75,13 @@ def serving(system, connections):
                 server.kill()
 
 
-def run_reference(args, connections):
+def run_reference(args, connections, *options):
     with serving(args.system, connections) as port:
-        return json.loads(output_of(sys.executable, reference.__file__, args.system, port, connections, args.seconds))
+        return json.loads(output_of(sys.executable, reference.__file__, args.system, port, connections, args.seconds, *options))
+
+
+def run_punctual(args, connections):
+    return run_reference(args, connections, "punctual")
 
 
 def run_latencydemo(args, connections):
@@ -105,7 +109,7 @@ def run_latencydemo(args, connections):
 
 
 def run(client, args, connections):
-    result = {"latencydemo": run_latencydemo, "reference": run_reference}[client](args, connections)
+    result = {"latencydemo": run_latencydemo, "reference": run_reference, "punctual": run_punctual}[client](args, connections)
     figures = "p99 {p99_ms:7.2f} ms  CPU {cpu_s:6.2f} s  peak {peak_mb:5.0f} MB".format(**result)
     print(f"{client:12}{connections:6} connections  {figures}", file=sys.stderr)
     if result.get("invalid"):
@@ -126,6 +130,10 @@ def row(name, cells):
     print((f"{name:18}" + "".join(f"{cell:26} " for cell in cells)).rstrip())
 
 
+def ratios_of(ours, theirs):
+    return [{key: a[key] / b[key] for key in COLUMNS} for a, b in zip(ours, theirs)]
+
+
 def costs(runs, alone, connections, seconds):
     return [{
         "kb": 1e3 * (r["peak_mb"] - alone["peak_mb"]) / (connections - FEWEST),
@@ -136,7 +144,7 @@ def costs(runs, alone, connections, seconds):
 
 def compare(args):
     """Prints the tables, and returns whether all bars hold."""
-    runs = {"latencydemo": []} if args.system == "felix" else {"latencydemo": [], "reference": []}
+    runs = {"latencydemo": []} if args.system == "felix" else {"latencydemo": [], "punctual": [], "reference": []}
     for pair in range(args.pairs):
         for client in sorted(runs, reverse=pair % 2 == 1):
             runs[client].append(run(client, args, args.connections))
@@ -150,8 +158,9 @@ def compare(args):
         row(client, [spread(results, key) for key in COLUMNS])
     bars = [("invalid runs", sum(bool(r["invalid"]) for r in ours + fewer), 0)]
     if "reference" in runs:
-        ratios = [{key: a[key] / b[key] for key in COLUMNS} for a, b in zip(ours, runs["reference"])]
-        row("ratio in a pair", [spread(ratios, key) for key in COLUMNS])
+        for other in "punctual", "reference":
+            row(f"ours / {other}", [spread(ratios_of(ours, runs[other]), key) for key in COLUMNS])
+        ratios = ratios_of(ours, runs["reference"])
         bars += [
             ("ratio of p99", median(ratios, "p99_ms"), MAX_P99_RATIO),
             ("ratio of CPU time", median(ratios, "cpu_s"), MAX_CPU_RATIO),

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """A minimal client with one thread and epoll, which shares no code with the bench.
 
-    reference.py mqtt|nats|redis PORT CONNECTIONS SECONDS
+    reference.py mqtt|nats|redis PORT CONNECTIONS SECONDS [punctual]
 
 Half of the connections to 127.0.0.1 publish 256 bytes a second each, with QoS 1 in MQTT, and each has a topic and a subscriber
 of its own. As in latencydemo, latency counts from the intended time, and CPU time leaves out connecting. It prints JSON.
+
+epoll waits in whole milliseconds, so the messages leave late and in bunches. A punctual client wakes up for each of them.
 """
 import json
 import os
@@ -107,7 +109,7 @@ class Redis:
 PROTOCOLS = {"mqtt": MQTT(), "nats": NATS(), "redis": Redis()}
 
 
-def measure(protocol, port, connections, seconds):
+def measure(protocol, port, connections, seconds, punctual):
     poller, conns, unread = select.epoll(), {}, {}
 
     def connect(topic=None):
@@ -127,6 +129,11 @@ def measure(protocol, port, connections, seconds):
         connect(topic)
     publishers = [connect() for _ in topics]
 
+    def readable(timeout):
+        if not punctual:
+            return poller.poll(timeout)
+        return poller.poll(0) if select.select([poller], [], [], timeout)[0] else []
+
     def load(total):
         latencies, sent, start = [], 0, time.monotonic()
         while len(latencies) < total:
@@ -137,7 +144,7 @@ def measure(protocol, port, connections, seconds):
                 payload = struct.pack("d", due).ljust(PAYLOAD)
                 publishers[sent % rate].sendall(protocol.publish(topics[sent % rate], sent // rate, payload))
                 sent += 1
-            for fd, _ in poller.poll(max(0, due - time.monotonic()) if sent < total else 1):
+            for fd, _ in readable(max(0, due - time.monotonic()) if sent < total else 1):
                 more = conns[fd].recv(4096)
                 if not more:
                     sys.exit("reference: the server hung up")
@@ -161,6 +168,6 @@ def measure(protocol, port, connections, seconds):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 5 or sys.argv[1] not in PROTOCOLS:
+    if len(sys.argv) < 5 or sys.argv[5:] not in ([], ["punctual"]) or sys.argv[1] not in PROTOCOLS:
         sys.exit(__doc__)
-    print(json.dumps(measure(PROTOCOLS[sys.argv[1]], *map(int, sys.argv[2:]))))
+    print(json.dumps(measure(PROTOCOLS[sys.argv[1]], *map(int, sys.argv[2:5]), punctual=len(sys.argv) > 5)))

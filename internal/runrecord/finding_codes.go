@@ -65,6 +65,7 @@ var (
 var (
 	CodeServerOutput   = warning("server-output", BlameServer, "look for the cause of the crash in these lines")
 	CodeLeftRunning    = warning("left-running", BlameServer, "end it, and let the command run the server in the foreground, as this user, until SIGTERM")
+	CodeUncleanExit    = warning("unclean-exit", BlameServer, "let the server exit with 0 at SIGTERM")
 	CodeNeededKill     = warning("needed-kill", BlameServer, "let the server, and all that its command starts, end at SIGTERM")
 	CodeColdServer     = warning("cold-server", BlameServer, "run the case alone to see why its warm-up fails")
 	CodeSurvivorsOnly  = warning("survivors-only", BlameServer, "compare latencies only at equal losses")

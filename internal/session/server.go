@@ -148,7 +148,7 @@ func (s *Session) endBlock(t *endedTrial) error {
 	err := k.stop(s.Stop)
 	if output, failure := k.output(); !t.BrokerFailure.Found() && failure.Code == runrecord.CodeCrashAtEnd {
 		t.BrokerFailure, t.Output = failure, append(t.Output, output...)
-	} else if failure.Code == runrecord.CodeNeededKill && t.Record != nil {
+	} else if (failure.Code == runrecord.CodeNeededKill || failure.Code == runrecord.CodeUncleanExit) && t.Record != nil {
 		t.Record.Warn(failure)
 	}
 	return err

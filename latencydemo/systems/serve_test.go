@@ -85,7 +85,7 @@ timeout 60 redis-server --bind {host} --port {port}`
 
 // The trial has all its messages by then, and was valid.
 func TestServerThatCrashesWhileStopping(t *testing.T) {
-	for end, crashed := range map[string]bool{"exit 143": false, "exit 1": true, "ulimit -c 0; kill -SEGV $$": true, "echo panic: late; exit 2": true} {
+	for end, crashed := range map[string]bool{"exit 143": false, "exit 1": false, "ulimit -c 0; kill -SEGV $$": true, "echo panic: late; exit 2": true} {
 		r := runServed(t, "redis-server --bind {host} --port {port} --dir {dir}; "+end, plan.Sizes{Total: 50}, nil)
 		if cause, _ := r.Why(); r.Valid == crashed || crashed && cause != runrecord.CauseCrash {
 			t.Errorf("%s: cause %q, reasons %q, want a crash: %v", end, cause, r.Reasons, crashed)

@@ -59,6 +59,7 @@ var classes = map[runrecord.Code]class{
 	runrecord.CodeRampTooShort:       innocent,
 	runrecord.CodeServerOutput:       remarkable,
 	runrecord.CodeLeftRunning:        remarkable,
+	runrecord.CodeUncleanExit:        remarkable,
 	runrecord.CodeNeededKill:         remarkable,
 	runrecord.CodeColdServer:         remarkable,
 	runrecord.CodeSurvivorsOnly:      harmless, // it comes with lost messages, which have their own rows

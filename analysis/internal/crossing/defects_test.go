@@ -23,7 +23,7 @@ var defects = map[string]defect{
 	"crash-after-last":  always(runrecord.CodeCrashAtEnd),
 	"crash-at-shutdown": always(runrecord.CodeCrashAtEnd),
 	"sanitizer":         always(runrecord.CodeCrashAtEnd),
-	"exit-1":            always(runrecord.CodeCrashAtEnd),
+	"exit-1":            always(runrecord.CodeUncleanExit),
 	"ignore-sigterm":    always(runrecord.CodeNeededKill),
 	"late-ack":          figure(costlier, "ack", func(r *runrecord.Record) { *r.Latency.AckRTT.P50Ns += 80e6 }),
 	"--hold":            figure(costlier, "RSS", func(r *runrecord.Record) { *r.Processes[0].MaxRSSBytes += 200e6 }),

@@ -61,8 +61,8 @@ func Hold(ctx context.Context, p *plan.Plan, stdout io.Writer) error {
 		server.printOutput()
 		err = r.CrashAtEnd()
 	}
-	if killed := r.Warn.First(runrecord.CodeNeededKill); killed.Found() {
-		runrecord.WriteFailure(p.Stderr, killed.Code.Errorf("%s", killed.Text)) // that of an error follows, and takes its place
+	if unclean := r.Warn.First(runrecord.CodeNeededKill, runrecord.CodeUncleanExit); unclean.Found() {
+		runrecord.WriteFailure(p.Stderr, unclean.Code.Errorf("%s", unclean.Text)) // that of an error follows, and takes its place
 	}
 	return cmp.Or(r.Warn.LeftRunning(), err, stopErr)
 }

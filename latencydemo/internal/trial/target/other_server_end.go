@@ -32,6 +32,9 @@ func (s *serverProcess) end(ctx context.Context, r *role.Result) {
 		r.Crash = how + ", and a sanitizer has reported: " + strings.ToValidUTF8(secret.Hide(*report), "?")
 	case endedFirst || s.crashed(neededKill):
 		r.Crash = s.howEnded()
+	case !s.obeyed(neededKill):
+		r.Warn = append(r.Warn, runrecord.CodeUncleanExit.Warning("after SIGTERM the server ended with %s", s.howEnded()))
+		return
 	default:
 		return
 	}
@@ -51,14 +54,26 @@ func (s *serverProcess) stopTimeout(ctx context.Context) (patience time.Duration
 	return serverStopTimeout, false
 }
 
-// crashed reports whether a server that was asked to end has failed. A JVM or a shell that obeys a signal exits with the
-// status of that signal. A wrapper may pass SIGTERM on as SIGINT, and it may end the reader of the server's output first.
+// crashed reports whether a server that was asked to end has died of another signal, or of a panic in any of its processes. An
+// exit code alone proves nothing, since some sound servers answer SIGTERM with 1 or 255.
 func (s *serverProcess) crashed(neededKill bool) bool {
+	const lastSignal = 64
 	status := s.kept.Status()
-	signal := syscall.Signal(status - subprocess.BySignal)
-	obeyed := signal == syscall.SIGTERM || signal == syscall.SIGINT || signal == syscall.SIGPIPE ||
-		signal == syscall.SIGKILL && neededKill || status == s.trial.Case.System.Traits().StopExitCode
-	return status != 0 && (!obeyed || panicLine.Match(s.output.Bytes())) // of any of its processes
+	bySignal := status > subprocess.BySignal && status <= subprocess.BySignal+lastSignal
+	return bySignal && !s.obeyed(neededKill) || status != 0 && panicLine.Match(s.output.Bytes())
+}
+
+// obeyed reports whether the server's status is one that our signals explain. A JVM or a shell exits with the status of the
+// signal. A wrapper may pass SIGTERM on as SIGINT, and it may end the reader of the server's output first.
+func (s *serverProcess) obeyed(neededKill bool) bool {
+	status := s.kept.Status()
+	switch syscall.Signal(status - subprocess.BySignal) {
+	case syscall.SIGTERM, syscall.SIGINT, syscall.SIGPIPE:
+		return true
+	case syscall.SIGKILL:
+		return neededKill
+	}
+	return status == 0 || status == s.trial.Case.System.Traits().StopExitCode
 }
 
 var (

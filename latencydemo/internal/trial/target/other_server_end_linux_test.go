@@ -20,12 +20,13 @@ func TestHowAServerEnds(t *testing.T) {
 		name, atSIGTERM string
 		system          workload.System
 		crash           string // a part of it; "" for none
+		unclean         bool
 	}{
 		{name: "sound", atSIGTERM: "exit 0"},
 		{name: "a JVM", atSIGTERM: "exit 143"},
 		{name: "no handler", atSIGTERM: "trap - TERM; kill $$"},
 		{name: "an older NATS", atSIGTERM: "exit 1", system: workload.SystemNATS},
-		{name: "an error", atSIGTERM: "echo disk full; exit 1", crash: "exit code 1: disk full"},
+		{name: "an error", atSIGTERM: "echo disk full; exit 1", unclean: true},
 		{name: "a signal", atSIGTERM: "kill -KILL $$", crash: "SIGKILL"},
 		{name: "a worker panics", atSIGTERM: "echo panic: x; exit 143", crash: "panic: x"},
 		{name: "a leak", atSIGTERM: leak + "exit 1", system: workload.SystemNATS, crash: "LeakSanitizer"},
@@ -49,7 +50,7 @@ func TestHowAServerEnds(t *testing.T) {
 			if (r.Crash == "") != (tt.crash == "") || !strings.Contains(r.Crash, tt.crash) {
 				t.Errorf("crash %q, want %q", r.Crash, tt.crash)
 			}
-			if r.Warn.Has(runrecord.CodeNeededKill) != (tt.atSIGTERM == "") {
+			if r.Warn.Has(runrecord.CodeNeededKill) != (tt.atSIGTERM == "") || r.Warn.Has(runrecord.CodeUncleanExit) != tt.unclean {
 				t.Errorf("warnings %q", r.Warn)
 			}
 		})

@@ -78,8 +78,9 @@ func Adopt(ctx context.Context, name, host string, process role.Process, doc rol
 	}
 	go c.readLines()
 	if err := json.NewEncoder(c.process).Encode(doc); err != nil {
+		err = c.whyUnwritable(err)
 		c.dismiss()
-		return nil, nil, fmt.Errorf("%s: %w", name, err)
+		return nil, nil, err
 	}
 	ready, err := c.waitUntilReady(ctx, childStartTimeout+doc.Serve.ReadyTimeout+plan.ConnectTime(&doc.Case))
 	if err != nil {

@@ -60,9 +60,20 @@ func (c *Handle) Restart(ctx context.Context, down time.Duration) error {
 // say sends a command without waiting for an answer.
 func (c *Handle) say(command string) error {
 	if _, err := io.WriteString(c.process, command+"\n"); err != nil {
-		return fmt.Errorf("%v: %w", c, err)
+		return c.whyUnwritable(err)
 	}
 	return nil
+}
+
+// whyUnwritable explains an error of writing to the process. A write can notice the end of the process before readLines does,
+// which alone learns why it ended.
+func (c *Handle) whyUnwritable(err error) error {
+	select {
+	case <-c.gone:
+		return c.waitForEnd()
+	case <-time.After(childKillDelay):
+		return fmt.Errorf("the %v ended, or closed its input: %w", c, err)
+	}
 }
 
 // Ask sends a command and waits for the answer. It must not be called concurrently.

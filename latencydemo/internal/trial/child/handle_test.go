@@ -3,6 +3,8 @@ package child
 import (
 	"context"
 	"io"
+	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -69,4 +71,24 @@ func TestLateStartIsOurs(t *testing.T) {
 			t.Errorf("error %v with the code %v", err, runrecord.CodeOf(err))
 		}
 	})
+}
+
+// lost is a role whose machine has gone away.
+type lost struct{ deaf }
+
+func (lost) Write([]byte) (int, error) { return 0, syscall.EPIPE }
+func (lost) Read([]byte) (int, error)  { return 0, io.EOF }
+
+// If a write was the first to notice a lost machine, the reason was a broken pipe, and named no machine.
+func TestFailedWriteNamesTheMachine(t *testing.T) {
+	const want = "subscriber process on h1 ended"
+	if _, _, err := Adopt(t.Context(), "subscriber", "h1", lost{}, role.Doc{}); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("at the start: %v, want %q", err, want)
+	}
+	c := fakeChild()
+	c.name, c.host, c.process = "subscriber", "h1", lost{}
+	go c.readLines()
+	if err := c.Mark(t.Context(), 5); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("at a command: %v, want %q", err, want)
+	}
 }

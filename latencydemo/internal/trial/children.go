@@ -53,7 +53,7 @@ func (t *trial) startRole(name string) (role.Process, error) {
 	return role.StartLocal(name, t.Stderr)
 }
 
-// freezeAll freezes this process and, at the same time, those that monitor other machines or take profiles.
+// freezeAll freezes this process and, at the same time, the server and those that monitor other machines or take profiles.
 func (t *trial) freezeAll() {
 	if !t.ReachedMeasuring() {
 		return
@@ -61,6 +61,9 @@ func (t *trial) freezeAll() {
 	ctx, cancel := context.WithTimeout(context.Background(), role.CloseTimeout)
 	defer cancel()
 	children := t.ranks.Children() // any other process freezes when it is told to stop
+	if c, ok := t.broker.(*child.Handle); ok && c.Healthy() && !t.Aborted && !slices.Contains(children, c) {
+		children = append(children, c)
+	}
 	if t.profiling != nil {
 		children = t.children()
 	}
@@ -71,6 +74,9 @@ func (t *trial) freezeAll() {
 		})
 	}
 	t.proc.Freeze()
+	if watched, ok := t.broker.(role.Freezer); ok {
+		watched.Freeze()
+	}
 	wg.Wait()
 }
 

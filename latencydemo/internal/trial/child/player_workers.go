@@ -66,6 +66,9 @@ func (r *player) answer(ctx context.Context, worker role.Side, word string, arg 
 		err = worker.Mark(ctx, arg)
 	case word == role.WordFreeze:
 		r.proc.Freeze()
+		if watched, ok := worker.(role.Freezer); ok {
+			watched.Freeze()
+		}
 	case word == role.WordWarmup && isPublisher:
 		done.Published, err = pubs.Warmup(ctx)
 	case word == role.WordMeasure && isPublisher:

@@ -48,6 +48,11 @@ type Restarter interface {
 	Restart(ctx context.Context, down time.Duration) error
 }
 
+// Freezer is a BrokerSide that watches the usage of its server from outside.
+type Freezer interface {
+	Freeze() // ends the accounting, so that it leaves out the departure of the clients and the final read
+}
+
 // LocalServer is a BrokerSide whose server may be a process of this machine.
 type LocalServer interface {
 	ServerPID() int // 0 if it is unknown

@@ -34,6 +34,7 @@ type externalBroker struct {
 	// Learnt from the admin page, and nil without one.
 	remotes    map[string]bool   // addresses of our connections as the broker sees them
 	pageAtMark *service.Document // the page at the end of the warm-up; nil until then
+	pageAtEnd  *service.Document // the page at the end of the drain; nil until then
 	lastPage   *service.Document // the most recent page that counters fetched
 
 	connected string               // the broker's address, as AfterConnect has found it
@@ -106,6 +107,14 @@ func (b *externalBroker) Mark(ctx context.Context, _ int64) (err error) {
 	return err
 }
 
+// Freeze implements role.Freezer.
+func (b *externalBroker) Freeze() {
+	b.process.Freeze()
+	ctx, cancel := context.WithTimeout(context.Background(), role.EndGrace)
+	defer cancel()
+	b.pageAtEnd, _ = b.fetch(ctx) // without it, the page that Stop fetches will do
+}
+
 // Counters fetches the admin page into lastPage and returns the broker's counters since its start, or nil if there is no admin
 // page. Messages held for unrelated clients are left out, because the trial must not wait for them.
 func (b *externalBroker) Counters(ctx context.Context) (*role.ServerCounts, error) {
@@ -173,7 +182,7 @@ func (b *externalBroker) processUsage() role.ProcessResult {
 		GOMAXPROCS: b.lastPage.Process.GOMAXPROCS,
 		CPUs:       b.process.CPUs(),
 		Elsewhere:  !b.runsOnThisMachine(),
-		Usage:      usageBetween(b.pageAtMark.Process, b.lastPage.Process),
+		Usage:      usageBetween(b.pageAtMark.Process, cmp.Or(b.pageAtEnd, b.lastPage).Process),
 	}
 }
 

@@ -329,6 +329,9 @@ func (s *runningServer) Mark(context.Context, int64) error {
 	return nil
 }
 
+// Freeze implements role.Freezer.
+func (s *runningServer) Freeze() { s.process.Freeze() }
+
 // Counters asks the server for its number of dropped messages. It returns nil if the server never drops or does not tell.
 func (s *runningServer) Counters(ctx context.Context) (*role.ServerCounts, error) {
 	counting, ok := s.system.(driver.DropCounter)

@@ -20,9 +20,26 @@ type WatchedProcess struct {
 
 	family       *host.Family // nil until it is needed
 	lookupErr    error        // why the process or its usage is unavailable
-	atMark       host.Usage
+	atMark       reading
 	handedOver   *host.Usage // of the processes that were killed; nil if there are none
+	frozen       *reading    // nil until Freeze has read it
 	stopSampling func()      // nil unless Sample is at work
+}
+
+// reading is the usage of a server since its start.
+type reading struct {
+	host.Usage       // its CPU times are whole ticks of 10 ms, too coarse for a second of a light load
+	exactNs    int64 // their sum; 0 if it is unknown
+}
+
+// since returns the usage between two readings.
+func (now reading) since(before reading) host.Usage {
+	u := now.Sub(before.Usage)
+	if total := now.exactNs - before.exactNs; before.exactNs > 0 && total >= 0 && u.SystemNs != nil {
+		system := min(*u.SystemNs, total)
+		u.UserNs, u.SystemNs = new(total-system), &system
+	}
+	return u
 }
 
 // lookupTimeout is how long Find waits for the addresses of a name.
@@ -67,11 +84,11 @@ func (w *WatchedProcess) Family() *host.Family {
 
 // Mark records the current usage as the baseline for result.
 func (w *WatchedProcess) Mark() {
-	if w.PID == 0 {
+	if w.frozen = nil; w.PID == 0 {
 		return
 	}
 	var err error
-	if w.atMark, err = w.Family().Usage(); err != nil {
+	if w.atMark, err = w.read(); err != nil {
 		w.Forget(err) // without a baseline, result must not report a usage
 	}
 }
@@ -96,23 +113,44 @@ func (w *WatchedProcess) Sample() {
 	}()
 }
 
+func (w *WatchedProcess) read() (r reading, err error) {
+	if ns, known := w.Family().ExactCPUNs(); known {
+		r.exactNs = ns
+	}
+	r.Usage, err = w.Family().Usage()
+	return r, err
+}
+
 // usage ends the sampling, and returns the usage since the start of the processes.
-func (w *WatchedProcess) usage() (host.Usage, error) {
+func (w *WatchedProcess) usage() (reading, error) {
 	if w.stopSampling != nil {
 		w.stopSampling()
 		w.stopSampling = nil
 	}
-	if w.PID == 0 {
-		return host.Usage{}, w.lookupErr
+	switch {
+	case w.PID == 0:
+		return reading{}, w.lookupErr
+	case w.frozen != nil:
+		return *w.frozen, nil
 	}
-	return w.Family().Usage()
+	return w.read()
+}
+
+// Freeze makes Result report the usage until now. It does nothing after HandOver, when the new process may be unknown yet.
+func (w *WatchedProcess) Freeze() {
+	if w.handedOver != nil {
+		return
+	}
+	if now, err := w.usage(); err == nil { // otherwise Result tries again, and says why it fails
+		w.frozen = &now
+	}
 }
 
 // HandOver keeps the usage of a process that is about to be killed. Result adds it to the usage of the process that PID
 // names by then, since the start of that one.
 func (w *WatchedProcess) HandOver() {
 	last, _ := w.usage() // after an error, the sum is unknown too
-	w.atMark, w.handedOver, w.family = w.atMark.Sub(last), &last, nil
+	w.atMark, w.handedOver, w.family = reading{Usage: w.atMark.Sub(last.Usage)}, &last.Usage, nil
 }
 
 // CPUs returns the processors that the process may use, or nil if they are unknown.
@@ -133,7 +171,7 @@ func (w *WatchedProcess) Result(hint string) role.ProcessResult {
 		r.Warn = runrecord.CodeUsageUnknown.Warnings(fmt.Sprintf("the broker's CPU time is unknown: %v%s", err, hint))
 		return r
 	}
-	r.Usage, r.CPUs = now.Sub(w.atMark), w.CPUs()
+	r.Usage, r.CPUs = now.since(w.atMark), w.CPUs()
 	if before, peak := w.handedOver, r.Usage.MaxRSSBytes; before != nil && peak != nil {
 		if r.Usage.MaxRSSBytes = before.MaxRSSBytes; before.MaxRSSBytes != nil {
 			r.Usage.MaxRSSBytes = new(max(*peak, *before.MaxRSSBytes))

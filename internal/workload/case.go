@@ -30,6 +30,12 @@ type Case struct {
 	GroupSize  int `json:"group_size,omitempty"` // subscribers that share a subscription; 0 = 1, see Members
 	Partitions int `json:"partitions,omitempty"` // of each stream; 0 = 1, see PartitionCount
 	Keys       int `json:"keys,omitempty"`       // distinct keys, which a publisher uses in turn; 0 = messages have none
+	Subjects   int `json:"subjects,omitempty"`   // of each stream, read through a wildcard; 0 = the stream is one subject
+
+	// Clients beside those of the load.
+	IdleConns   int     `json:"idle_conns,omitempty"`   // connections that subscribe to a silent topic
+	ConnectRate float64 `json:"connect_rate,omitempty"` // clients/s that connect on a schedule; 0 = as fast as they can
+	Churn       float64 `json:"churn,omitempty"`        // clients/s that connect, subscribe, get one message and leave
 
 	// When publishers send.
 	Load     Load    `json:"load"`              // zero = auto

@@ -100,6 +100,34 @@ var Factors = []Factor{
 		Max:    MaxKeys,
 		Int:    func(c *Case) *int { return &c.Keys },
 	},
+	{
+		Name:   "subjects",
+		Help:   "spread each stream over so many subjects, read through a wildcard",
+		Column: Column{Doc: "subjects per stream, which subscribers read through one wildcard; 0: a stream is one subject"},
+		Max:    MaxSubjects,
+		Int:    func(c *Case) *int { return &c.Subjects },
+	},
+
+	// Clients beside those of the load.
+	{
+		Name:   "idle_conns",
+		Help:   "further connections, each subscribed to a silent topic",
+		Column: Column{Doc: "connections that only subscribe to a silent topic and keep alive", Heading: "idle"},
+		Max:    MaxClients,
+		Int:    func(c *Case) *int { return &c.IdleConns },
+	},
+	{
+		Name:   "connect_rate",
+		Help:   "clients that connect each second, on a schedule",
+		Column: Column{Unit: "1/s", Doc: "clients that connect each second, on a schedule; empty if they do not follow one"},
+		Value:  func(c *Case) Value { return (*perSecond)(&c.ConnectRate) },
+	},
+	{
+		Name:   "churn",
+		Help:   "clients a second that connect, subscribe, get a message and leave",
+		Column: Column{Unit: "1/s", Doc: "clients a second that connect, subscribe, get one message and leave; empty if none"},
+		Value:  func(c *Case) Value { return (*perSecond)(&c.Churn) },
+	},
 
 	// When publishers send.
 	{

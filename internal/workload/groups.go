@@ -5,10 +5,11 @@ import (
 	"strconv"
 )
 
-// Limits of Case.Partitions and Case.Keys.
+// Limits of Case.Partitions, Case.Keys and Case.Subjects.
 const (
 	MaxPartitions = 1 << 16
 	MaxKeys       = 1 << 20
+	MaxSubjects   = 1 << 20
 )
 
 // resolveGroups checks the numbers of members and partitions, and gives 1 its stored form.
@@ -31,7 +32,7 @@ func resolveGroups(c *Case) error {
 	return nil
 }
 
-// Check returns an error if the case needs groups, partitions, keys or storage, and the system has none.
+// Check returns an error if the case needs groups, partitions, keys, wildcards or storage, and the system has none.
 func (t Traits) Check(c *Case) error {
 	const format = "--%s %d: %s has no %s"
 	switch {
@@ -41,6 +42,8 @@ func (t Traits) Check(c *Case) error {
 		return fmt.Errorf(format, "partitions", c.Partitions, c.System, "partitions")
 	case c.Keys > 0 && !t.Keys:
 		return fmt.Errorf(format, "keys", c.Keys, c.System, "message keys")
+	case c.Subjects > 0 && !t.Subjects:
+		return fmt.Errorf(format, "subjects", c.Subjects, c.System, "wildcard subscriptions")
 	case c.Backlog > 0 && !t.Stores:
 		return fmt.Errorf("--backlog %s: %s does not store messages for subscribers that pause", c.Backlog, c.System)
 	}

@@ -52,6 +52,11 @@ type Traits struct {
 	Groups     bool `json:"groups,omitempty"`
 	Partitions bool `json:"partitions,omitempty"`
 	Keys       bool `json:"keys,omitempty"`
+	// Subjects is true if the driver honours Case.Subjects.
+	Subjects bool `json:"subjects,omitempty"`
+	// StoreLimit is a setting with its value, such as "max_msgs_per_subject=1", with which a few thousand messages over as many
+	// subjects fill the server's store, so that each further one displaces an old one. The gate's crowded case has it.
+	StoreLimit string `json:"store_limit,omitempty"`
 	// Stores is true if the server keeps the messages of a subscriber that pauses, as Case.Backlog requires. The subscription
 	// must outlast a pause of minutes. Unless it is a driver.PausingSubscription, the pause is a call of deliver that blocks.
 	Stores bool `json:"stores,omitempty"`

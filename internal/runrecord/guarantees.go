@@ -77,6 +77,7 @@ const (
 	OrderPerPublisher = ""              // all of them; in a group, those that one member gets
 	OrderPerPartition = "per partition" // those of one partition, and so those of one key
 	OrderPerKey       = "per key"       // those of one key, whichever members get them
+	OrderPerSubject   = "per subject"   // those of one subject
 	OrderNone         = "none"
 )
 

@@ -40,6 +40,8 @@ type Trial struct {
 	UsersServer bool
 	// Unconfirmed names the values of Set that are assumptions about the user's server.
 	Unconfirmed []string
+	// Whole is the case of the whole trial if Case has only the clients of one node, and otherwise nil.
+	Whole *Case
 }
 
 // Assumed reports whether any of the named settings is only assumed to have the value that t.Set holds.

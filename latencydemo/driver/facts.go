@@ -45,6 +45,9 @@ type Facts struct {
 	Nodes []string `json:"nodes,omitempty"`
 	// Clustered is true if the server is one node of several. Its CPU time, memory and drops are then not those of the system.
 	Clustered bool `json:"clustered,omitempty"`
+	// KeptPerSubject is how many messages the server keeps for each subject, or 0 if it has no such limit. An automatic warm-up
+	// fills the subjects of Case.Subjects.
+	KeptPerSubject int64 `json:"kept_per_subject,omitempty"`
 }
 
 // DropCounter is an optional interface for a Driver whose server counts the messages that it drops.

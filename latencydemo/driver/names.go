@@ -80,6 +80,7 @@ const (
 	OrderPerPublisher = runrecord.OrderPerPublisher // all of them; in a group, those that one member gets. The zero value
 	OrderPerPartition = runrecord.OrderPerPartition // those of one partition; see PartitionedSubscription
 	OrderPerKey       = runrecord.OrderPerKey       // those of one key, whichever members get them
+	OrderPerSubject   = runrecord.OrderPerSubject   // those of one subject; see Spread.OrderOfSubjects
 	OrderNone         = runrecord.OrderNone
 )
 

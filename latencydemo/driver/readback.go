@@ -47,7 +47,8 @@ type Reading struct {
 type LogWitness interface {
 	// Holds takes each message that Found gets, once, and in the order of its partition.
 	Holds(partition int, position int64, payload []byte)
-	// Trimmed is called after the last message, for each partition that has lost its start since the trial began.
+	// Trimmed is called after the last message, for each partition that has lost its start since the trial began, or with
+	// Trim.PerSubject any message.
 	Trimmed(Trim)
 }
 
@@ -61,6 +62,9 @@ type Trim struct {
 	MaxAge time.Duration
 	// Unordered is true if the partition may store the messages of a publisher in another order than they were published.
 	Unordered bool
+	// PerSubject is how many messages the log keeps for each subject of Case.Subjects, or 0. Positions after Start may then be
+	// gone too.
+	PerSubject int64
 }
 
 // AllGroups is the group of a message that the server holds for every subscriber of its stream.

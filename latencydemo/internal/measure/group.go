@@ -6,6 +6,8 @@ type GroupConfig struct {
 	// Order is checked among the messages of one publisher that share any of the following. At least one must be set.
 	ByMember, ByPartition bool
 	Keys                  int // 0 = not by key; see KeyOf
+	// KeysOf, unless it is nil, gives Keys for each publisher. Subjects are such keys.
+	KeysOf func(publisher int) int
 }
 
 // KeyOf returns which of its keys a publisher gives to a message. Publishers use the keys in turn, and begin far apart. So a

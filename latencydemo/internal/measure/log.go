@@ -12,6 +12,7 @@ type Log struct {
 	tag, stream uint32
 	partitions  map[int]*logPartition
 	trimmed     []*logPartition
+	subjects    *subjectCensus // nil without FollowSubjects
 
 	oldest, newest int64 // times at which the messages that were read had been sent
 }
@@ -67,6 +68,7 @@ func (l *Log) Holds(partition int, position int64, payload []byte) {
 		return
 	}
 	p.held++
+	l.subjects.holds(stamp)
 	l.oldest, l.newest = min(l.oldest, stamp.Sent), max(l.newest, stamp.Sent)
 	r, runs := rankOf(stamp.Phase, stamp.Seq), p.runs[stamp.Publisher]
 	if n := len(runs); n > 0 && runs[n-1].last+1 == r {

@@ -213,6 +213,9 @@ func (r *Receiver) record(payload []byte, now int64) {
 func (r *Receiver) switchLane(publisher uint32) {
 	r.current.storeProgress()
 	r.current = r.lanes.at(publisher)
+	if g := r.group; g != nil && g.KeysOf != nil {
+		g.Keys = g.KeysOf(int(publisher))
+	}
 	if r.current.listed {
 		return
 	}

@@ -27,9 +27,10 @@ type Search struct {
 }
 
 type searchLane struct {
-	missing  []SeqRange
-	found    seqBitmap
-	keptFrom uint64 // messages before this one may be gone with the start of the log
+	missing   []SeqRange
+	found     seqBitmap
+	keptFrom  uint64     // messages before this one may be gone with the start of the log
+	displaced []SeqRange // those that later messages of their subjects have replaced
 }
 
 // NewSearch returns a Search for a.Missing. A message counts only with the tag, and if one of the fillers accepts its content.
@@ -147,7 +148,7 @@ func (a *SubscriberAccount) Apply(s *Search) {
 		}
 		found := subtract(listed, append(absent, SeqRange{First: l.found.head, Last: MaxSeq}))
 		a.Stored = a.appendRanges(a.Stored, publisher, found)
-		notFound := subtract(listed, found)
+		notFound := subtract(subtract(listed, found), l.displaced)
 		beforeStart := subtract(notFound, []SeqRange{{First: l.keptFrom, Last: MaxSeq}})
 		*rest = a.appendRanges(*rest, publisher, subtract(notFound, beforeStart))
 		if s.trimmed.unexplained > 0 {

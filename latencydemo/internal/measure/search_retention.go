@@ -1,9 +1,16 @@
 package measure
 
-import "felix/internal/optional"
+import (
+	"math"
+
+	"felix/internal/optional"
+)
 
 // Allowance is how many messages of each phase the limits of a log explain, at most.
-type Allowance struct{ Warmup, Measured int64 }
+type Allowance struct {
+	Warmup, Measured int64
+	Displaced        bool // beyond these, a limit for each subject explains what it has displaced
+}
 
 // trimmed counts the missing messages of a phase that can have lain in the part of a log that is gone.
 type trimmed struct {
@@ -23,7 +30,11 @@ func (s *Search) AllowFor(log *Log, accepted int64, limits Allowance) (removed, 
 	neverStored := accepted - log.room()
 	before := make([]int64, len(phases))
 	for i, part := range phases {
-		before[i] = part.missingBeforeStart(log)
+		displaced := part.missingDisplaced(log)
+		before[i] = part.missingBeforeStart(log) + displaced
+		if limits.Displaced {
+			allowed[i] += displaced
+		}
 		neverStored -= part.wanted - part.found - before[i] // these are lost in any case
 	}
 	for i, part := range phases {
@@ -32,17 +43,37 @@ func (s *Search) AllowFor(log *Log, accepted int64, limits Allowance) (removed, 
 		t := &part.trimmed
 		t.removed = min(before[i]-lost, allowed[i])
 		t.unexplained = before[i] - lost - t.removed
-		t.unlisted = max(t.removed, t.unexplained) < before[i]
+		t.unlisted = max(t.removed, t.unexplained) < before[i] || t.unexplained > 0 && log.subjects.limited()
 		unexplained += t.unexplained
 	}
 	return s.trimmed.removed, unexplained
 }
 
-// missingBeforeStart counts the messages that were not found and are older than what the log has kept.
+// missingDisplaced lists and counts the messages that were not found and have made room for later ones of their subjects.
+func (s *Search) missingDisplaced(log *Log) (n int64) {
+	if !log.subjects.limited() {
+		return 0
+	}
+	for publisher, l := range s.lanes {
+		list := rangeList{limit: math.MaxInt}
+		for _, r := range l.missing {
+			for seq := r.First; seq <= r.Last; seq++ {
+				if !l.found.has(seq) && log.subjects.displaced(publisher, s.phase, seq) {
+					list.addOne(seq)
+					n++
+				}
+			}
+		}
+		l.displaced = list.ranges
+	}
+	return n
+}
+
+// missingBeforeStart counts the other messages that were not found and are older than what the log has kept.
 func (s *Search) missingBeforeStart(log *Log) (n int64) {
 	for publisher, l := range s.lanes {
 		l.keptFrom = log.keptFrom(publisher, s.phase)
-		for _, r := range l.missing {
+		for _, r := range subtract(l.missing, l.displaced) {
 			for seq := r.First; seq <= r.Last && seq < l.keptFrom; seq++ {
 				if !l.found.has(seq) {
 					n++

@@ -88,7 +88,7 @@ func (s *saboteur) earlierLosses(subs []role.SubscriberProgress) runrecord.Findi
 	for _, sub := range subs {
 		skipped += sub.Passed - sub.Measured
 	}
-	mayStillCome := s.trial.Case.Interleaved() || !s.trial.PromisesOrder()
+	mayStillCome := s.trial.Case.Interleaved() || !s.trial.PromisesOrder() || s.trial.Promise().Order == runrecord.OrderPerSubject
 	if skipped == 0 || mayStillCome {
 		return runrecord.Finding{}
 	}

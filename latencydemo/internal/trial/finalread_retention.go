@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/optional"
 	"felix/internal/runrecord"
+	"felix/internal/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/judge"
@@ -25,6 +26,7 @@ type retention struct {
 	checked  bool // whether the check of a user's server has put a marker into the first stream
 	unread   bool // the trial has no subscribers
 	mayDrop  bool // the guarantee lets a slow subscriber miss messages
+	subjects workload.SubjectLayout
 	accounts map[*measure.Search]judge.Accounts
 
 	expired map[time.Duration]int64 // measured messages of the streams so far, by the age limit that has explained them
@@ -33,7 +35,7 @@ type retention struct {
 func newRetention(t *trial) retention {
 	return retention{
 		tag: t.tag, started: t.Started, history: t.history, checked: t.UsersServer, unread: t.Case.Subscribers() == 0,
-		mayDrop:  t.Plan.Promise().SlowReader == runrecord.SlowDrops,
+		mayDrop: t.Plan.Promise().SlowReader == runrecord.SlowDrops, subjects: t.Case.SubjectLayout(),
 		accounts: map[*measure.Search]judge.Accounts{}, expired: map[time.Duration]int64{},
 	}
 }
@@ -44,10 +46,14 @@ type witnessedLog struct {
 	markers     int64         // that the server has accepted, at least
 	full, other int64         // positions that are gone from partitions that are at a limit of their size, and from the others
 	maxAge      time.Duration // of the others
+	perSubject  bool          // a limit for each subject has removed messages
 }
 
 func (r *retention) newLog(stream int) *witnessedLog {
 	log := &witnessedLog{Log: measure.NewLog(r.tag, uint32(stream))}
+	if r.subjects.Subjects > 0 {
+		log.FollowSubjects(r.subjects)
+	}
 	if r.checked && stream == 0 {
 		log.markers = 1
 	}
@@ -55,6 +61,13 @@ func (r *retention) newLog(stream int) *witnessedLog {
 }
 
 func (l *witnessedLog) Trimmed(trim driver.Trim) {
+	if trim.PerSubject > 0 {
+		l.perSubject = true
+		defer l.LimitSubjects(trim.Partition, trim.From, trim.End, trim.PerSubject)
+		if trim.Start <= trim.From {
+			return
+		}
+	}
 	l.Trim(trim.Partition, trim.From, trim.Start, trim.End, trim.Unordered)
 	if trim.Full {
 		l.full += trim.Start - trim.From
@@ -65,7 +78,7 @@ func (l *witnessedLog) Trimmed(trim driver.Trim) {
 
 // settle tells the searches of a stream what was removed. If messages are gone without a reason, its error wraps ErrUnknown.
 func (r *retention) settle(log *witnessedLog, searches map[int]*measure.Search) (err error) {
-	if log.full+log.other == 0 {
+	if log.full+log.other == 0 && !log.perSubject {
 		return nil
 	}
 	limits, mostRemoved := r.allowance(log), int64(0)
@@ -89,7 +102,7 @@ func (r *retention) settle(log *witnessedLog, searches map[int]*measure.Search) 
 
 // allowance returns how many messages the limits of a log can have removed by now.
 func (r *retention) allowance(log *witnessedLog) measure.Allowance {
-	a := measure.Allowance{Warmup: log.full, Measured: log.full}
+	a := measure.Allowance{Warmup: log.full, Measured: log.full, Displaced: true}
 	if oldEnough := time.Now().Add(ageTolerance - log.maxAge); log.maxAge > 0 && oldEnough.After(r.started) {
 		a.Warmup += log.other
 		a.Measured += min(log.other, max(0, r.history.publishedBy(oldEnough)-r.expired[log.maxAge]))

@@ -165,7 +165,8 @@ func (c *conn) AddBatch(ctx context.Context, topic string, payloads [][]byte, _ 
 	return answer, nil
 }
 
-func (c *conn) addPublish(topic string, id uint16, payload []byte) {
+func (c *conn) addPublish(stream string, id uint16, payload []byte) {
+	topic := c.SubjectOf(stream, payload)
 	c.Commit(appendPublish(c.Space(publishOverhead+len(topic)+len(payload)), c.version, topic, c.qos, id, payload))
 }
 

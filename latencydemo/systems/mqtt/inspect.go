@@ -150,6 +150,7 @@ func checkTopics(ctx context.Context, t *driver.Trial, s *driver.Server) error {
 			return err
 		}
 		defer in.Close()
+		in.Spread = spreadOf(t)
 		for _, topic := range shares[i] {
 			if err := in.checkTopic(ctx, topic, qos(t)); err != nil {
 				return err
@@ -159,16 +160,17 @@ func checkTopics(ctx context.Context, t *driver.Trial, s *driver.Server) error {
 	})
 }
 
-// checkTopic sends an empty message through topic. A server says nothing when it discards a message with QoS 0, or when
-// its ACL keeps a message from a subscriber. So only such a probe shows a missing permission before the trial.
-func (in *inspection) checkTopic(ctx context.Context, topic string, qos byte) error {
-	if err := in.subscribeTo(ctx, topic, qos, skipRetained); err != nil {
+// checkTopic sends an empty message through the first topic of a stream. A server says nothing when it discards a message with
+// QoS 0, or when its ACL keeps a message from a subscriber. So only such a probe shows a missing permission before the trial.
+func (in *inspection) checkTopic(ctx context.Context, stream string, qos byte) error {
+	topic := in.Spread.Subject(stream, nil)
+	if err := in.subscribeTo(ctx, in.Spread.Filter(stream, anyLevel), qos, skipRetained); err != nil {
 		return err
 	}
 	if most := in.limits.qos; most == nil || *most > 0 {
 		qos = 1 // so that the server answers
 	}
-	if err := in.probe(ctx, topic, qos); err != nil {
+	if err := in.probe(ctx, stream, qos); err != nil {
 		return fmt.Errorf("topic %s: %w", topic, err)
 	}
 	_, err := in.next(ctx, topic, clients.ConnectTimeout)

@@ -35,8 +35,14 @@ func (system) Describe() driver.Traits {
 		NoAcks: setQoS + "=0", OmitNoAcks: true,
 		ConcurrentSubscribe: true,
 		Groups:              true,
+		Subjects:            true,
 	}
 }
+
+// anyLevel is the wildcard for one level of a topic.
+const anyLevel = "+"
+
+func spreadOf(t *driver.Trial) driver.Spread { return t.Spread('/') }
 
 // Names of settings. All but the first three are also keys of mosquitto's configuration file.
 const (
@@ -129,6 +135,7 @@ func (system) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	if _, err := t.Timeout(clients.PingTimeout.Name); err != nil {
 		return p, err
 	}
+	p.Order = spreadOf(t).OrderOfSubjects() // section 4.6 orders only the messages of one topic
 	if t.Case.Members() > 1 {
 		if versionOf(t) == version311 {
 			return p, errors.New("--group-size needs the shared subscriptions of MQTT 5, which 3.1.1 does not have")
@@ -233,7 +240,7 @@ func mosquittoConfig(t *driver.Trial, at driver.Listen) string {
 
 func (system) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Publishers, error) {
 	return socket.DialPublishers(ctx, t, s, func(failure *driver.Failure) (socket.Client, error) {
-		return dial(ctx, t, s, connHooks{
+		c, err := dial(ctx, t, s, connHooks{
 			onRefusal: func(err error) {
 				if refusal, ok := errors.AsType[*refusalError](err); ok && refusal.code == packets.PubackNotAuthorized {
 					failure.Fail(err) // every later publish would be refused too
@@ -246,5 +253,9 @@ func (system) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 				}
 			},
 		})
+		if err == nil {
+			c.Spread = spreadOf(t)
+		}
+		return c, err
 	})
 }

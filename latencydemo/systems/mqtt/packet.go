@@ -89,7 +89,7 @@ func (p packet) message(v version) (topic, payload []byte, id uint16, ok bool) {
 // publishOverhead is the most that a PUBLISH adds to topic and payload.
 const publishOverhead = 1 + binary.MaxVarintLen32 + stringPrefix + idBytes + 1
 
-func appendPublish(b []byte, v version, topic string, qos byte, id uint16, payload []byte) []byte {
+func appendPublish[Name string | []byte](b []byte, v version, topic Name, qos byte, id uint16, payload []byte) []byte {
 	between := make([]byte, 0, idBytes+1)
 	if qos > 0 {
 		between = binary.BigEndian.AppendUint16(between, id)

@@ -26,16 +26,16 @@ type subscribers struct {
 
 // Subscribe opens a connection for the new subscription. Close closes it.
 func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.Subscription, error) {
-	inbox, topic := driver.NewInbox(), subs.server.Streams[stream]
+	inbox, topic, spread := driver.NewInbox(), subs.server.Streams[stream], spreadOf(subs.trial)
 	c, err := dial(ctx, subs.trial, subs.server, connHooks{
-		onMessage: func(got, payload []byte) { inbox.Put(driver.Addressed(payload, got, topic)) },
+		onMessage: func(got, payload []byte) { inbox.Put(spread.Addressed(payload, got, topic)) },
 		onEnd:     func(err error) { inbox.End(fmt.Errorf("the subscriber lost its connection: %w", err)) },
 	})
 	if err != nil {
 		return nil, err
 	}
 	subs.Keep(c)
-	filter := topic
+	filter := spread.Filter(topic, anyLevel)
 	if load := &subs.trial.Case; load.Members() > 1 {
 		filter = "$share/" + clients.GroupName(stream, load.GroupOf(i)) + "/" + filter
 	}

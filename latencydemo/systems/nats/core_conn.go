@@ -118,9 +118,10 @@ func (c *coreConn) Ended(err error) {
 }
 
 // AddBatch emulates an ack with a PING in the same write.
-func (c *coreConn) AddBatch(_ context.Context, subject string, payloads [][]byte, acks driver.Acks) (driver.Ack, error) {
+func (c *coreConn) AddBatch(_ context.Context, stream string, payloads [][]byte, acks driver.Acks) (driver.Ack, error) {
 	const start = "PUB "
 	for _, payload := range payloads {
+		subject := c.SubjectOf(stream, payload)
 		b := c.Space(len(start) + len(subject) + 1 + socket.PayloadOverhead + len(payload))
 		b = append(append(append(b, start...), subject...), ' ')
 		c.Commit(socket.AppendPayload(b, payload))

@@ -19,7 +19,7 @@ func (core) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Server) 
 		c := &routingConn{queues: newQueues(t)}
 		c.routes.Store(new([]route))
 		c.onMessage, c.onEnd = c.route, c.end
-		return c, c.dial(ctx, t, s)
+		return c, c.dialForLoad(ctx, t, s)
 	})
 	if err != nil {
 		return nil, errors.Join(err, subs.Close(ctx))
@@ -83,14 +83,14 @@ func (c *routingConn) subscribe(subject, group string) (sub mailbox) {
 	defer c.Unlock()
 	routes := append(*c.routes.Load(), route{subject, sub})
 	c.routes.Store(&routes)
-	c.Add(fmt.Sprintf("SUB %s %s %d%s", subject, group, len(routes), socket.LineEnd))
+	c.Add(fmt.Sprintf("SUB %s %s %d%s", c.Spread.Filter(subject, anyToken), group, len(routes), socket.LineEnd))
 	return sub
 }
 
 func (c *routingConn) route(sid int, subject, payload []byte) {
 	if routes := *c.routes.Load(); 1 <= sid && sid <= len(routes) {
 		r := &routes[sid-1]
-		r.to.Put(driver.Addressed(payload, subject, r.subject))
+		r.to.Put(c.Spread.Addressed(payload, subject, r.subject))
 	} else if len(routes) > 0 {
 		routes[0].to.Put(driver.Misaddressed())
 	}

@@ -99,14 +99,14 @@ func storingStream(ctx context.Context, t *driver.Trial, s *driver.Server) (stre
 		return clients.ForEach(ctx, len(s.Streams), clients.ChecksAtOnce, func(ctx context.Context, i int) (err error) {
 			ctx, cancel := context.WithTimeout(ctx, clients.ConnectTimeout) // a cluster without a leader never answers
 			defer cancel()
-			if storing[i], err = js.StreamNameBySubject(ctx, s.Streams[i]); errors.Is(err, jetstream.ErrStreamNotFound) {
+			if storing[i], err = js.StreamNameBySubject(ctx, filterOf(t, s.Streams[i])); errors.Is(err, jetstream.ErrStreamNotFound) {
 				return nil
 			}
 			return err
 		})
 	})
 	if i := slices.IndexFunc(storing, func(name string) bool { return name != "" }); i >= 0 {
-		return storing[i], s.Streams[i]
+		return storing[i], filterOf(t, s.Streams[i])
 	}
 	return "", ""
 }

@@ -26,6 +26,7 @@ func (jetStream) Describe() driver.Traits {
 	return driver.Traits{
 		Schemes: schemes, Acks: driver.AcksRequired, AdminPage: true, ConcurrentSubscribe: true,
 		Groups: true, Stores: true, Creds: true, StopExitCode: oldStopExitCode,
+		Subjects: true, StoreLimit: jetStreamMaxSubject + "=1",
 	}
 }
 
@@ -35,7 +36,11 @@ const (
 	jetStreamSyncInterval = "sync_interval"
 	jetStreamReplicas     = "replicas"
 	jetStreamMaxBytes     = "max_bytes"
+	jetStreamMaxMsgs      = "max_msgs"
+	jetStreamMaxSubject   = "max_msgs_per_subject"
 )
+
+const defaultSyncInterval = "2m"
 
 func (jetStream) Settings() []driver.Setting {
 	storage := driver.Setting{
@@ -49,7 +54,7 @@ func (jetStream) Settings() []driver.Setting {
 	syncInterval := driver.Setting{
 		Name:    jetStreamSyncInterval,
 		Help:    "how often files are synced to the disk, or always: before each ack",
-		Default: "2m",
+		Default: defaultSyncInterval,
 	}
 	replicas := driver.Setting{
 		Name:     jetStreamReplicas,
@@ -64,7 +69,20 @@ func (jetStream) Settings() []driver.Setting {
 		Default:  noLimit,
 		ByClient: true,
 	}
-	return slices.Concat(core{}.Settings(), []driver.Setting{storage, syncInterval, replicas, maxBytes}, jetStreamClientSettings)
+	maxMsgs := driver.Setting{
+		Name:     jetStreamMaxMsgs,
+		Help:     "messages of a stream, beyond which it discards its oldest",
+		Default:  noLimit,
+		ByClient: true,
+	}
+	maxPerSubject := driver.Setting{
+		Name:     jetStreamMaxSubject,
+		Help:     "messages of a subject, beyond which it discards its oldest",
+		Default:  noLimit,
+		ByClient: true,
+	}
+	ofStreams := []driver.Setting{storage, syncInterval, replicas, maxBytes, maxMsgs, maxPerSubject}
+	return slices.Concat(core{}.Settings(), ofStreams, jetStreamClientSettings)
 }
 
 // Promise derives the meaning of an ack from the streams' storage and the file system, and the fate of a slow subscriber
@@ -112,8 +130,11 @@ func (jetStream) Promise(t *driver.Trial) (runrecord.Promise, error) {
 }
 
 func (jetStream) Serve(t *driver.Trial, at driver.Listen) driver.Command {
-	conf := fmt.Sprintf("jetstream { store_dir: %q, sync_interval: %q }\n", at.Dir, t.Set[jetStreamSyncInterval])
-	return serverCommand(t, at, conf)
+	conf := fmt.Sprintf("store_dir: %q", at.Dir)
+	if interval := t.Set[jetStreamSyncInterval]; interval != defaultSyncInterval { // a server before 2.10 refuses the key
+		conf += fmt.Sprintf(", sync_interval: %q", interval)
+	}
+	return serverCommand(t, at, "jetstream { "+conf+" }\n")
 }
 
 func (jetStream) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Publishers, error) {
@@ -121,7 +142,7 @@ func (jetStream) Publishers(ctx context.Context, t *driver.Trial, s *driver.Serv
 	if err != nil {
 		return nil, err
 	}
-	p := &jetStreamPublishers{Failure: driver.NewFailure(), subjects: s.Streams}
+	p := &jetStreamPublishers{Failure: driver.NewFailure(), subjects: s.Streams, spread: spreadOf(t)}
 	p.conns, err = clients.DialAll(ctx, t.Case.PubConns, func() (*jetStreamConn, error) { return dialJetStream(s, &o, p.Failure) })
 	if err != nil {
 		p.closeConns()
@@ -135,10 +156,11 @@ type jetStreamPublishers struct {
 	*driver.Failure
 	conns    []*jetStreamConn
 	subjects []string // by stream
+	spread   driver.Spread
 }
 
 func (p *jetStreamPublishers) Publisher(i int) driver.Publisher {
-	return &jetStreamPublisher{conn: p.conns[i%len(p.conns)], subjects: p.subjects}
+	return &jetStreamPublisher{conn: p.conns[i%len(p.conns)], subjects: p.subjects, spread: p.spread}
 }
 
 func (p *jetStreamPublishers) Flush(ctx context.Context) error {
@@ -167,6 +189,7 @@ func (p *jetStreamPublishers) closeConns() {
 type jetStreamPublisher struct {
 	conn     *jetStreamConn
 	subjects []string
+	spread   driver.Spread
 	payloads driver.Batch
 }
 
@@ -180,7 +203,7 @@ func (p *jetStreamPublisher) PublishFunc(
 	}
 	answer := driver.NewAnswer(len(sizes))
 	for _, payload := range p.payloads.Make(sizes, fill) {
-		p.conn.publish(&nats.Msg{Subject: p.subjects[stream], Data: payload}, answer)
+		p.conn.publish(&nats.Msg{Subject: p.spread.Subject(p.subjects[stream], payload), Data: payload}, answer)
 	}
 	return answer, nil
 }

@@ -77,7 +77,7 @@ func (s *resumingSubscription) newConfig() jetstream.ConsumerConfig {
 		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: keptIdle,
 	}
 	if !strings.HasPrefix(s.stream, ownPrefix) {
-		config.FilterSubject = s.subject
+		config.FilterSubject = s.subs.filter(s.subject)
 	}
 	return config
 }
@@ -113,7 +113,7 @@ func (s *resumingSubscription) pull(ctx context.Context) error {
 			return
 		}
 		received, s.next = received+1, at.Sequence.Stream+1
-		s.Put(driver.Addressed(m.Data(), m.Subject(), s.subject))
+		s.Put(s.subs.addressed(m, s.subject))
 	}
 	onError := jetstream.ConsumeErrHandler(func(_ jetstream.ConsumeContext, err error) {
 		if errors.Is(err, jetstream.ErrNoHeartbeat) {

@@ -19,7 +19,7 @@ func (jetStream) ReadsExactly() {}
 
 // ReadBack reads the subject with an ordered consumer, which changes nothing in the stream.
 func (jetStream) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server, r driver.Reading) error {
-	subject := s.Streams[r.Stream]
+	subject := filterOf(t, s.Streams[r.Stream])
 	err := askJetStream(ctx, s, func(ctx context.Context, js jetstream.JetStream) error {
 		stream, err := awaitStream(ctx, js, subject)
 		if stream == nil {
@@ -40,7 +40,7 @@ func (jetStream) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server
 		if err := readSubject(ctx, t, s, stream, first, r); err != nil {
 			return err
 		}
-		trim, err := trimOf(ctx, stream, subject, first, t.Case.LargestMessage()) // only now, since limits act during the read
+		trim, err := trimOf(ctx, stream, subject, first, &t.Case) // only now, since limits act during the read
 		if err != nil {
 			return err
 		}
@@ -74,7 +74,7 @@ func awaitStream(ctx context.Context, js jetstream.JetStream, subject string) (j
 
 // readSubject passes on the messages of r.Stream, from the stream sequence first to the one that is the last at the moment.
 func readSubject(ctx context.Context, t *driver.Trial, s *driver.Server, stream jetstream.Stream, first uint64, r driver.Reading) error {
-	subject := s.Streams[r.Stream]
+	subject := filterOf(t, s.Streams[r.Stream])
 	last, err := stream.GetLastMsgForSubject(ctx, subject)
 	if errors.Is(err, jetstream.ErrMsgNotFound) || err == nil && last.Sequence < first {
 		return nil
@@ -101,12 +101,15 @@ func readSubject(ctx context.Context, t *driver.Trial, s *driver.Server, stream 
 	}
 	defer messages.Stop()
 	defer context.AfterFunc(ctx, messages.Stop)()
-	return readUpTo(ctx, stream, messages, subject, last.Sequence, r)
+	spread := spreadOf(t)
+	return readUpTo(ctx, stream, messages, last.Sequence, func(m jetstream.Msg, position uint64) {
+		clients.FoundInLog(r, 0, int64(position), spread.Addressed(m.Data(), []byte(m.Subject()), s.Streams[r.Stream]))
+	})
 }
 
 // readUpTo passes messages on until it has passed the one with the stream sequence last, or that has expired.
 func readUpTo(
-	ctx context.Context, stream jetstream.Stream, messages jetstream.MessagesContext, subject string, last uint64, r driver.Reading,
+	ctx context.Context, stream jetstream.Stream, messages jetstream.MessagesContext, last uint64, found func(jetstream.Msg, uint64),
 ) error {
 	for {
 		m, err := messages.Next(jetstream.NextMaxWait(time.Second))
@@ -123,7 +126,7 @@ func readUpTo(
 		if err != nil {
 			return err
 		}
-		clients.FoundInLog(r, 0, int64(at.Sequence.Stream), driver.Addressed(m.Data(), m.Subject(), subject))
+		found(m, at.Sequence.Stream)
 		if at.Sequence.Stream >= last {
 			return nil
 		}
@@ -131,18 +134,28 @@ func readUpTo(
 }
 
 // trimOf tells how much of a subject is gone from the stream sequence first on, and whether the stream is at one of its limits.
-func trimOf(ctx context.Context, stream jetstream.Stream, subject string, first uint64, largestMessage int) (driver.Trim, error) {
-	info, err := stream.Info(ctx, jetstream.WithSubjectFilter(subject))
+func trimOf(ctx context.Context, stream jetstream.Stream, subject string, first uint64, load *driver.Case) (driver.Trim, error) {
+	var counts []jetstream.StreamInfoOpt
+	if load.Subjects == 0 { // otherwise the benchmark counts the messages of each subject
+		counts = append(counts, jetstream.WithSubjectFilter(subject))
+	}
+	info, err := stream.Info(ctx, counts...)
 	if err != nil {
 		return driver.Trim{}, err
 	}
 	const recordOverhead = 64 // more than a store adds to subject and payload
 	c, state := &info.Config, &info.State
 	noRoom := c.MaxMsgs > 0 && int64(state.Msgs) >= c.MaxMsgs ||
-		c.MaxBytes > 0 && int64(state.Bytes)+int64(largestMessage+len(subject)+recordOverhead) > c.MaxBytes
+		c.MaxBytes > 0 && int64(state.Bytes)+int64(load.LargestMessage()+len(subject)+recordOverhead) > c.MaxBytes
 	trim := driver.Trim{
 		From: int64(first), Start: int64(state.FirstSeq), End: int64(state.LastSeq + 1),
 		Full: noRoom && c.Discard == jetstream.DiscardOld, MaxAge: c.MaxAge,
+	}
+	if load.Subjects > 0 {
+		if anyGone := trim.Start > trim.From || state.NumDeleted > 0; anyGone && !c.DiscardNewPerSubject {
+			trim.PerSubject = max(0, c.MaxMsgsPerSubject)
+		}
+		return trim, nil
 	}
 	held := int64(state.Subjects[subject])
 	if c.MaxMsgsPerSubject <= 0 || c.DiscardNewPerSubject || held == 0 || held < c.MaxMsgsPerSubject && trim.Start > trim.From {

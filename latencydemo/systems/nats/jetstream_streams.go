@@ -26,8 +26,6 @@ const (
 	jetStreamPersistMode = "persist_mode"
 	jetStreamDiscard     = "discard"
 	jetStreamMaxAge      = "max_age"
-	jetStreamMaxMsgs     = "max_msgs"
-	jetStreamMaxSubject  = "max_msgs_per_subject"
 
 	noLimit = "none" // the value of a limit that is not set
 )
@@ -81,7 +79,24 @@ func newStreamConfig(t *driver.Trial) (c jetstream.StreamConfig, err error) {
 			return c, fmt.Errorf("%s=%s: want %s, or more than a message of %d bytes", jetStreamMaxBytes, size, noLimit, largest)
 		}
 	}
-	return c, nil
+	if c.MaxMsgs, err = messageLimit(t, jetStreamMaxMsgs); err != nil {
+		return c, err
+	}
+	c.MaxMsgsPerSubject, err = messageLimit(t, jetStreamMaxSubject)
+	return c, err
+}
+
+// messageLimit parses a setting that limits a number of messages. It returns 0 for no limit.
+func messageLimit(t *driver.Trial, name string) (int64, error) {
+	value := cmp.Or(t.Set[name], noLimit)
+	if value == noLimit {
+		return 0, nil
+	}
+	n, err := quantity.ParseCount(value)
+	if err != nil || n < 1 {
+		return 0, fmt.Errorf("%s=%s: want %s, or a number of messages from 1", name, value, noLimit)
+	}
+	return n, nil
 }
 
 // checkRoomForBacklog returns an error if a stream is too small for its share of the backlog.
@@ -96,7 +111,14 @@ func checkRoomForBacklog(t *driver.Trial) error {
 			return fmt.Errorf("%s=%s: a stream cannot hold its %d bytes of --backlog %s", jetStreamMaxBytes, limit, share, c.Backlog)
 		}
 	}
-	return nil
+	messages := share / int64(c.MessageBytes())
+	room := func(name string, needed int64) error {
+		if limit, _ := messageLimit(t, name); limit > 0 && limit <= needed { // streams that differ are not checked
+			return fmt.Errorf("%s=%d: a stream cannot hold its %d messages of --backlog %s", name, limit, messages, c.Backlog)
+		}
+		return nil
+	}
+	return cmp.Or(room(jetStreamMaxMsgs, messages), room(jetStreamMaxSubject, messages/int64(max(1, c.Subjects))))
 }
 
 // Prepare creates streams with names of the trial's own. If the user has named streams or subjects, it creates only the
@@ -137,7 +159,7 @@ func (jetStream) Prepare(
 					name = subject
 				}
 			}
-			config.Name, config.Subjects = name, []string{subject}
+			config.Name, config.Subjects = name, []string{filterOf(t, subject)}
 			_, err := js.CreateStream(ctx, config)
 			// Only an answer proves that there is no stream: after an interrupt, the server may still create it.
 			_, answered := errors.AsType[*jetstream.APIError](err)
@@ -170,7 +192,7 @@ func storedSubject(ctx context.Context, js jetstream.JetStream, t *driver.Trial,
 	}
 	isSubject := errors.Is(err, jetstream.ErrStreamNotFound)
 	if isSubject {
-		if name, err = js.StreamNameBySubject(ctx, given); err == nil {
+		if name, err = js.StreamNameBySubject(ctx, filterOf(t, given)); err == nil {
 			stream, err = js.Stream(ctx, name)
 		}
 	}
@@ -184,8 +206,17 @@ func storedSubject(ctx context.Context, js jetstream.JetStream, t *driver.Trial,
 	if err != nil {
 		return "", "", &driver.HintError{Err: fmt.Errorf("stream %s: %w", name, err), Hint: "leave --stream out"}
 	}
-	if isSubject {
-		return name, given, nil
+	stores := func(subject string) bool {
+		return !spreadOf(t).Wide() || covers(stream.CachedInfo().Config.Subjects, filterOf(t, subject))
+	}
+	if isSubject || !stores(subject) && stores(given) {
+		subject = given
+	}
+	if !stores(subject) {
+		return "", "", &driver.HintError{
+			Err:  fmt.Errorf("--subjects %d: stream %s does not store all of %s", t.Case.Subjects, name, filterOf(t, subject)),
+			Hint: "give --stream what precedes the last wildcard of one of its subjects, or leave --stream out",
+		}
 	}
 	return name, subject, nil
 }
@@ -214,10 +245,10 @@ func subjectOf(t *driver.Trial, c *jetstream.StreamConfig) (string, error) {
 	return strings.Join(tokens, "."), nil
 }
 
-// streamStoring returns the stream that stores a subject from Prepare.
+// streamStoring returns the stream that stores a subject from Prepare, or its filterOf.
 func streamStoring(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.Stream, error) {
-	if strings.HasPrefix(subject, ownPrefix) && isStreamName(subject) {
-		return js.Stream(ctx, subject)
+	if name := strings.TrimSuffix(subject, "."+anyToken); strings.HasPrefix(name, ownPrefix) && isStreamName(name) {
+		return js.Stream(ctx, name)
 	}
 	name, err := js.StreamNameBySubject(ctx, subject)
 	if err != nil {
@@ -236,7 +267,7 @@ func (jetStream) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server)
 		var name string
 		infos := make([]*jetstream.StreamInfo, len(s.Streams))
 		err = clients.ForEach(ctx, len(infos), clients.ChecksAtOnce, func(ctx context.Context, i int) error {
-			stream, err := streamStoring(ctx, js, s.Streams[i])
+			stream, err := streamStoring(ctx, js, filterOf(t, s.Streams[i]))
 			if err != nil {
 				return streamError(ctx, "look up", s.Streams[i], err)
 			}
@@ -250,6 +281,12 @@ func (jetStream) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server)
 			name = info.Config.Name
 			addStreamFacts(facts.Set, &info.Config)
 			facts.Ends = append(facts.Ends, []int64{int64(info.State.LastSeq + 1)})
+			facts.KeptPerSubject = max(facts.KeptPerSubject, info.Config.MaxMsgsPerSubject)
+		}
+		for _, limit := range []string{jetStreamMaxMsgs, jetStreamMaxSubject} {
+			if n, _ := messageLimit(t, limit); facts.Set[limit] == strconv.FormatInt(n, 10) {
+				facts.Set[limit] = t.Set[limit] // as below
+			}
 		}
 		given := t.Set[jetStreamMaxBytes]
 		if size, err := quantity.ParseSize(given); err == nil && facts.Set[jetStreamMaxBytes] == strconv.FormatInt(size, 10) {

@@ -23,7 +23,7 @@ func (jetStream) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Ser
 	if err != nil {
 		return nil, err
 	}
-	subs := &jetStreamSubscribers{jetStreamOptions: o, trial: t, subjects: s.Streams, server: s}
+	subs := &jetStreamSubscribers{jetStreamOptions: o, trial: t, subjects: s.Streams, spread: spreadOf(t), server: s}
 	if subs.conns, err = clients.DialAll(ctx, t.Case.SubConns, subs.dial); err != nil {
 		return nil, errors.Join(err, subs.Close(ctx))
 	}
@@ -83,6 +83,7 @@ type jetStreamSubscribers struct {
 	jetStreamOptions
 	trial    *driver.Trial
 	subjects []string // by stream
+	spread   driver.Spread
 	conns    []*consumerConn
 	timing   sync.Once // of the round trip
 	server   *driver.Server
@@ -153,14 +154,14 @@ func (s *jetStreamSubscription) consume(ctx context.Context, next uint64) error 
 		return err
 	}
 	onMessage := func(m jetstream.Msg) {
-		s.Put(driver.Addressed(m.Data(), m.Subject(), s.subs.subjects[s.stream]))
+		s.Put(s.subs.addressed(m, s.subs.subjects[s.stream]))
 		s.last.Store(m)
 	}
 	options := []jetstream.PullConsumeOpt{jetstream.PullMaxMessages(s.subs.prefetch)}
 	if s.subs.trial.Case.Members() > 1 {
 		onMessage = func(m jetstream.Msg) {
 			s.subs.noteRedelivery(m)
-			s.Put(driver.Addressed(m.Data(), m.Subject(), s.subs.subjects[s.stream]))
+			s.Put(s.subs.addressed(m, s.subs.subjects[s.stream]))
 			_ = m.Ack() // fails if the connection has ended, which ends the inbox
 		}
 		options = append(options, s.subs.pullHeartbeat(), jetstream.ConsumeErrHandler(func(_ jetstream.ConsumeContext, err error) {
@@ -208,13 +209,13 @@ func (subs *jetStreamSubscribers) newConsumer(
 		config.InactiveThreshold = longestPause(c)
 	}
 	if isGuest {
-		config.FilterSubjects = []string{subject} // the user's stream may have other subjects too
+		config.FilterSubjects = []string{subs.filter(subject)} // the user's stream may have other subjects too
 	}
 	var consumer jetstream.Consumer
 	if c := &subs.trial.Case; c.Members() > 1 {
 		durable := subs.durableConfig(c, groupConsumerName(subs.server, subjectIndex, c.GroupOf(i)))
 		if isGuest {
-			durable.FilterSubject = subject
+			durable.FilterSubject = subs.filter(subject)
 		}
 		consumer, err = js.CreateOrUpdateConsumer(ctx, stream, durable) // every member asks for the same one
 	} else {
@@ -226,6 +227,15 @@ func (subs *jetStreamSubscribers) newConsumer(
 		subs.guests = append(subs.guests, consumer)
 	}
 	return consumer, err
+}
+
+func (subs *jetStreamSubscribers) filter(subject string) string {
+	return subs.spread.Filter(subject, anyToken)
+}
+
+// addressed returns what a subscriber of a subject from Prepare delivers for m.
+func (subs *jetStreamSubscribers) addressed(m jetstream.Msg, subject string) []byte {
+	return subs.spread.Addressed(m.Data(), []byte(m.Subject()), subject)
 }
 
 // longestPause is how long consumers may be silent. Afterwards the server also deletes what a killed trial has left.
@@ -248,7 +258,7 @@ func (o *jetStreamOptions) durableConfig(c *workload.Case, name string) jetstrea
 func (subs *jetStreamSubscribers) streamOf(ctx context.Context, js jetstream.JetStream, subject string) (*jetstream.StreamInfo, error) {
 	info, known := subs.streams.Load(subject)
 	if !known {
-		stream, err := streamStoring(ctx, js, subject)
+		stream, err := streamStoring(ctx, js, subs.filter(subject))
 		if err != nil {
 			return nil, err
 		}

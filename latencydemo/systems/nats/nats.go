@@ -29,7 +29,7 @@ var schemes = []driver.Scheme{{Name: "nats", Port: nats.DefaultPort}, {Name: "tl
 func (core) Describe() driver.Traits {
 	return driver.Traits{
 		Schemes: schemes, Acks: driver.AcksEmulated, AdminPage: true, Creds: true, ConcurrentSubscribe: true, Groups: true,
-		StopExitCode: oldStopExitCode,
+		Subjects: true, StopExitCode: oldStopExitCode,
 	}
 }
 
@@ -133,6 +133,6 @@ func (core) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server) (
 				failure.Fail(err)
 			},
 		}
-		return c, c.dial(ctx, t, s)
+		return c, c.dialForLoad(ctx, t, s)
 	})
 }

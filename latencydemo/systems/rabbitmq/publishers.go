@@ -245,7 +245,7 @@ func (p *publisher) write(ctx context.Context, exchange string, payloads [][]byt
 	socket.hold()
 	for _, message.Body = range payloads {
 		var confirm *amqp.DeferredConfirmation
-		if confirm, err = p.ch.PublishWithDeferredConfirm(exchange, "", mandatory, false, message); err != nil {
+		if confirm, err = p.ch.PublishWithDeferredConfirm(exchange, p.routingKey(message.Body), mandatory, false, message); err != nil {
 			break
 		}
 		if p.confirms {

@@ -108,10 +108,11 @@ func declare(ch *amqp.Channel, exchange, queue string, o options) error {
 	if _, err := ch.QueueDeclare(queue, durable, !autoDelete, exclusive, noWait, args); err != nil {
 		return fmt.Errorf("declare queue %s: %w", queue, err)
 	}
-	if err := ch.ExchangeDeclare(exchange, amqp.ExchangeFanout, durable, autoDelete, internal, noWait, nil); err != nil {
+	kind, key := o.routing()
+	if err := ch.ExchangeDeclare(exchange, kind, durable, autoDelete, internal, noWait, nil); err != nil {
 		return fmt.Errorf("declare exchange %s: %w", exchange, err)
 	}
-	if err := ch.QueueBind(queue, "", exchange, noWait, nil); err != nil {
+	if err := ch.QueueBind(queue, key, exchange, noWait, nil); err != nil {
 		return fmt.Errorf("bind queue %s: %w", queue, err)
 	}
 	return nil

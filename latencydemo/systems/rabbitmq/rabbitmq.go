@@ -1,7 +1,7 @@
 // Package rabbitmq is the driver of --system rabbitmq, over AMQP 0-9-1. Importing it registers the driver.
 //
 // Each stream of a trial is a fanout exchange, and each subscription is a queue that is bound to it. The members of a group
-// are the consumers of one queue. All of them have names of the trial's own.
+// are the consumers of one queue. All of them have names of the trial's own. A stream with subjects is a topic exchange.
 package rabbitmq
 
 import (
@@ -32,6 +32,7 @@ func (rabbitMQ) Describe() driver.Traits {
 		},
 		Groups:              true,
 		Stores:              true,
+		Subjects:            true,
 		ConcurrentSubscribe: true,
 		StartTimeout:        90 * time.Second,
 	}
@@ -116,6 +117,7 @@ type options struct {
 	expiry       time.Duration // of a queue without a consumer
 	heartbeat    driver.Timeout
 	firstConfirm driver.Timeout
+	spread       driver.Spread
 }
 
 func parseOptions(t *driver.Trial) (options, error) {
@@ -124,6 +126,7 @@ func parseOptions(t *driver.Trial) (options, error) {
 		confirms:     t.Case.Acks != driver.AcksNone,
 		consumerAcks: t.Set[consumerAcks] == "on",
 		expiry:       expiryOf(t),
+		spread:       t.Spread('.'),
 	}
 	o.persistent = o.quorum || t.Set[deliveryMode] == "persistent"
 	if o.quorum && t.Set[deliveryMode] == "transient" {

@@ -16,6 +16,10 @@ func (rabbitMQ) ReadsExactly() {}
 
 // ReadBack empties the queues of the groups. They are always the trial's own.
 func (rabbitMQ) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server, r driver.Reading) error {
+	o, err := parseOptions(t)
+	if err != nil {
+		return err
+	}
 	c, err := dial(ctx, s, nil)
 	if err != nil {
 		return err
@@ -25,7 +29,7 @@ func (rabbitMQ) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server,
 	for _, group := range r.Groups {
 		queue := queueName(s.Streams[r.Stream], group)
 		err := emptyQueue(c, queue, autoPrefetch(t), func(d *amqp.Delivery) {
-			r.Found(group, driver.Addressed(d.Body, d.Exchange, s.Streams[r.Stream]))
+			r.Found(group, o.addressed(d, s.Streams[r.Stream]))
 		})
 		refusal, _ := errors.AsType[*amqp.Error](err)
 		switch {

@@ -185,7 +185,7 @@ func (s *subscription) read(deliveries <-chan amqp.Delivery) {
 	defer close(s.ended)
 	for d := range deliveries {
 		s.update(func() {
-			if m := (message{driver.Addressed(d.Body, d.Exchange, s.exchange), d.DeliveryTag, d.Redelivered}); !s.stopped {
+			if m := (message{s.addressed(&d, s.exchange), d.DeliveryTag, d.Redelivered}); !s.stopped {
 				s.waiting = append(s.waiting, m)
 				s.queued.Add(m.size())
 			}

@@ -34,6 +34,9 @@ func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		}
 		facts.Set = map[string]string{setOutputBuffer: value}
 	}
+	if spread := spreadOf(t); spread.Wide() {
+		return facts, checkPatterns(ctx, c, spread, s.Streams)
+	}
 	return facts, checkChannels(ctx, c, s.Streams)
 }
 
@@ -80,6 +83,23 @@ func checkChannels(ctx context.Context, c *redis.Client, channels []string) erro
 		err = &driver.HintError{
 			Err:  fmt.Errorf("the server refused the subscription to %s: %w", channels[0], err),
 			Hint: "allow the user +subscribe, +publish and the channel, or name another channel with --stream",
+		}
+	}
+	return errors.Join(err, sub.Close())
+}
+
+// checkPatterns is checkChannels for streams that are spread.
+func checkPatterns(ctx context.Context, c *redis.Client, spread driver.Spread, streams []string) error {
+	patterns := make([]string, len(streams))
+	for i, stream := range streams {
+		patterns[i] = patternOf(spread, stream)
+	}
+	sub := c.PSubscribe(ctx, patterns...)
+	_, err := sub.ReceiveTimeout(ctx, clients.ServerTimeout)
+	if isNoPerm(err) {
+		err = &driver.HintError{
+			Err:  fmt.Errorf("the server refused the subscription to %s: %w", patterns[0], err),
+			Hint: "allow the user +psubscribe, +publish and exactly this pattern, or choose another with --stream",
 		}
 	}
 	return errors.Join(err, sub.Close())

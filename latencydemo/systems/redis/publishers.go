@@ -17,6 +17,7 @@ func (pubSub) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 			return nil, err
 		}
 		c := &publisherConn{Conn: conn, failure: failure}
+		c.Spread = spreadOf(t)
 		c.Start(c)
 		return c, nil
 	})
@@ -39,11 +40,12 @@ type request struct {
 	ping    bool
 }
 
-func (c *publisherConn) AddBatch(_ context.Context, channel string, payloads [][]byte, acks driver.Acks) (driver.Ack, error) {
+func (c *publisherConn) AddBatch(_ context.Context, stream string, payloads [][]byte, acks driver.Acks) (driver.Ack, error) {
 	if c.refused != nil {
 		return nil, c.refused
 	}
 	for _, payload := range payloads {
+		channel := c.SubjectOf(stream, payload)
 		c.Commit(appendPublish(c.Space(publishOverhead+len(channel)+len(payload)), channel, payload))
 	}
 	if acks == driver.AcksNone {

@@ -35,6 +35,7 @@ func (pubSub) Describe() driver.Traits {
 			{Name: "redis", Port: 6379, HasPath: true}, {Name: "rediss", TLS: true, Port: 6379, HasPath: true},
 		},
 		ConcurrentSubscribe: true,
+		Subjects:            true,
 	}
 }
 

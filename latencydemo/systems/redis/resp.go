@@ -67,6 +67,9 @@ func cutValue(data []byte) (kind byte, value []byte, n int, err error) {
 // isEvent reports whether r tells a subscriber of the named event. The channel and a value then follow the name.
 func (r *reply) isEvent(name string) bool { return r.count == 3 && string(r.items[0]) == name }
 
+// isPatternMessage reports whether r is a message for a pattern. The pattern, the channel and the payload then follow the name.
+func (r *reply) isPatternMessage() bool { return r.count == 4 && string(r.items[0]) == "pmessage" }
+
 // err returns the error that r is, or nil.
 func (r *reply) err() error {
 	if r.kind != kindError {
@@ -94,7 +97,7 @@ const (
 	publishOverhead = len(publishStart) + 2*(1+socket.PayloadOverhead)
 )
 
-func appendPublish(b []byte, channel string, payload []byte) []byte {
+func appendPublish[Name string | []byte](b []byte, channel Name, payload []byte) []byte {
 	b = socket.AppendPayload(append(append(b, publishStart...), kindString), channel)
 	return socket.AppendPayload(append(b, kindString), payload)
 }

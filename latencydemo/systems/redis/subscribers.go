@@ -30,11 +30,16 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, _ int) (driver.S
 		return nil, err
 	}
 	c := &subscriberConn{Conn: conn, channel: subs.server.Streams[stream], inbox: driver.NewInbox()}
+	c.Spread = spreadOf(subs.trial)
 	subs.Keep(c)
 	c.Start(c)
 	c.Lock()
 	defer c.Unlock()
-	c.Add(string(command("SUBSCRIBE", c.channel)))
+	if c.Spread.Wide() {
+		c.Add(string(command("PSUBSCRIBE", patternOf(c.Spread, c.channel))))
+	} else {
+		c.Add(string(command("SUBSCRIBE", c.channel)))
+	}
 	return socket.Subscription{Inbox: c.inbox}, c.AwaitAnswer(ctx, func() bool { return c.subscribed })
 }
 
@@ -56,13 +61,17 @@ func (c *subscriberConn) Handle(data []byte) (int, error) {
 		return 0, err
 	}
 	if r.isEvent("message") {
-		c.inbox.Put(driver.Addressed(r.items[2], r.items[1], c.channel))
+		c.inbox.Put(c.Spread.Addressed(r.items[2], r.items[1], c.channel))
+		return n, nil
+	}
+	if r.isPatternMessage() {
+		c.inbox.Put(c.Spread.Addressed(r.items[3], r.items[2], c.channel))
 		return n, nil
 	}
 	c.Lock()
 	defer c.Unlock()
 	switch {
-	case r.isEvent("subscribe"):
+	case r.isEvent("subscribe"), r.isEvent("psubscribe"):
 		c.subscribed = true
 		c.Wake()
 	case c.subscribed && c.pings > 0: // even a refused ping is a sign of life

@@ -191,7 +191,7 @@ func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) err
 				return err
 			}
 		case workload.LoadClosed:
-			if !g.waitForInflightRoom(ctx) {
+			if !g.waitForInflightRoom(ctx, c.Inflight) {
 				return ctx.Err()
 			}
 		}
@@ -217,10 +217,10 @@ func (g *generator) sleepUntilDue(ctx context.Context, state *publishState, inte
 	return !stoppedEarly, nil
 }
 
-// waitForInflightRoom waits until fewer than plan.Inflight batches are pending. It returns false if
+// waitForInflightRoom waits until fewer than inflight batches are pending. It returns false if
 // ctx ended the wait.
-func (g *generator) waitForInflightRoom(ctx context.Context) bool {
-	for g.pending.len() >= g.plan.Inflight {
+func (g *generator) waitForInflightRoom(ctx context.Context, inflight int) bool {
+	for g.pending.len() >= inflight {
 		if !g.settleOldest(ctx) {
 			return false
 		}

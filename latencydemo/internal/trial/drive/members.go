@@ -31,7 +31,7 @@ func (m *member) redelivered() bool { return m.redelivering != nil && m.redelive
 // Where the system promises no order, each member counts what it gets out of order.
 func groupConfig(p *plan.Plan) *measure.GroupConfig {
 	c := &p.Case
-	if !c.Interleaved() {
+	if !c.Interleaved() && p.Promise().Order != runrecord.OrderPerSubject {
 		return nil
 	}
 	g := &measure.GroupConfig{Members: c.Members()}
@@ -40,6 +40,8 @@ func groupConfig(p *plan.Plan) *measure.GroupConfig {
 		g.ByPartition, g.Keys = true, c.Keys
 	case order == runrecord.OrderPerKey && c.Keys > 0:
 		g.Keys = c.Keys
+	case order == runrecord.OrderPerSubject && c.Subjects > 0:
+		g.KeysOf = c.SubjectLayout().Owned
 	default:
 		g.ByMember = true
 	}

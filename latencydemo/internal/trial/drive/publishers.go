@@ -44,6 +44,10 @@ type publishers struct {
 	leadResult *runrecord.Lead      // of the measurement
 	warnings   []string             // of the warm-up
 
+	keptPerSubject int64 // see driver.Facts
+	filling        bool  // fillSubjects runs
+	filled         int64 // messages that it has published
+
 	// What the kinds of run set.
 	hooks        hooks[driver.Publishers, *generator]
 	polled       calls[*role.Progress]
@@ -61,6 +65,7 @@ func OpenPublishers(
 		s.lead = newLead(&p.Case, p.Sizes.MaxBacklog, p.Sizes.IdleTimeout+p.LongestPause(), clock.Now)
 	}
 	s.shapes = batchShapes(&p.Case, p.Sizes.Seed, p.Payload)
+	s.keptPerSubject = keptPerSubject(&p.Case, a)
 	s.keys = newKeyTable(p.Case.Keys)
 	s.changed = make(changeFlags, p.Case.AllPublishers())
 	s.alarms.open = alarm.New
@@ -128,6 +133,7 @@ var endless = limit{maxMessages: unlimited, endAt: noDeadline}
 // Mark ends the warm-up. Everything counted so far is excluded from the results.
 func (s *publishers) Mark(_ context.Context, startNs int64) error {
 	s.hooks.marked.call(startNs)
+	s.warnings = append(s.warnings, s.unfilledWarnings()...)
 	for _, g := range s.generators {
 		g.sender.Mark()
 		g.blocked = 0
@@ -194,7 +200,10 @@ func (s *publishers) runGenerators(ctx context.Context, phase measure.Phase, tot
 	}
 	awaitSlicer := s.slicer.start(ctx, phase)
 	run := s.runApart
-	if s.plan.Case.Load == workload.LoadOpen && len(s.generators) >= minForTimetable {
+	switch {
+	case s.filling:
+		run = s.runFill
+	case s.plan.Case.Load == workload.LoadOpen && len(s.generators) >= minForTimetable:
 		run = s.runByTimetable
 	}
 	errs := run(ctx, phase, func(publisher int) limit {

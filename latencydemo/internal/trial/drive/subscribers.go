@@ -162,7 +162,8 @@ func (s *Subscribers) newSubscriber(
 	if err != nil {
 		return nil, err
 	}
-	sub := &subscriber{members: members, interleaved: c.Interleaved()}
+	group := groupConfig(s.plan)
+	sub := &subscriber{members: members, interleaved: group != nil}
 	s.hooks.added.call(sub)
 	if s.feedback != nil {
 		sub.cursor = s.feedback.newCursor(stream)
@@ -174,7 +175,7 @@ func (s *Subscribers) newSubscriber(
 		Stream:        uint32(stream),
 		Publishers:    c.AllPublishers(),
 		OrderPromised: s.plan.PromisesOrder(),
-		Group:         groupConfig(s.plan),
+		Group:         group,
 		PayloadLen:    c.MessageBytes(),
 		Fillers:       fillers,
 		ListMore:      s.listMore,
@@ -233,7 +234,7 @@ func (s *Subscribers) Conns() []transport.Timeline { return s.monitor.Finals() }
 type subscriber struct {
 	members     []member
 	pause       *pause         // of all subscribers; nil without a backlog
-	interleaved bool           // see Case.Interleaved
+	interleaved bool           // see groupConfig
 	recording   sync.Mutex     // guards receiver, cursor and stops if interleaved
 	stops       *stopWatch     // nil without a fault
 	partitions  partitionTimes // nil without a fault, or if the driver does not tell partitions

@@ -29,6 +29,9 @@ func (s *publishers) Warmup(ctx context.Context) (*role.Published, error) {
 	case sizes.Warmup >= 0:
 		return s.run(ctx, measure.PhaseWarmup, limit{maxMessages: sizes.Warmup, endAt: noDeadline})
 	}
+	if done, err := s.fillSubjects(ctx); done != nil {
+		return done, err
+	}
 	watchCtx, stopWatching := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -71,7 +74,7 @@ func (s *publishers) newAutoWarmup() *autoWarmup {
 	// Trials that take turns by the clock must begin to measure together.
 	byClock := s.plan.Sizes.Turn.ByClock()
 	least, _ := workload.WarmupBounds(&s.plan.Case, s.plan.Sizes.Total)
-	return &autoWarmup{minMessages: least, followsRate: !byClock}
+	return &autoWarmup{minMessages: least, followsRate: !byClock, before: s.filled}
 }
 
 // isWarm tells w what was published in the time elapsed, and reports whether the warm-up may end.
@@ -85,6 +88,9 @@ func (s *publishers) isWarm(w *autoWarmup, elapsed time.Duration) bool {
 		w.minTime = max(s.plan.Case.WarmupWatchTime(), roundTrips*s.lead.roundTrip())
 	}
 	if !w.over(elapsed, s.accepted()-w.before) || s.lead.climbs() && elapsed < workload.MaxWarmupTime {
+		return false
+	}
+	if !s.hasGiven(s.fillRounds()) {
 		return false
 	}
 	s.warnings = w.warnings()
@@ -106,7 +112,7 @@ type autoWarmup struct {
 	minTime     time.Duration // in addition to workload.MinWarmupTime
 	followsRate bool
 
-	before    int64 // messages that have warmed a cold server, which count for nothing here
+	before    int64 // messages that have warmed a cold server or filled its subjects, which count for nothing here
 	samples   []warmupSample
 	climbedAt time.Duration // when the rate was last seen to climb; 0 = never
 	rate      float64       // messages/s at that time

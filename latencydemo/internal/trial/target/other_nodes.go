@@ -52,6 +52,7 @@ func (o *otherSystem) spreadPublishers(ctx context.Context, a *role.Access) (dri
 	}
 	for node, addr := range a.Nodes.Publishers {
 		part := o.trial
+		part.Whole = c
 		part.Seed += uint64(node) << 32 // each node numbers its publishers from 0
 		part.Case.Publishers, part.Case.PubConns = publishers[node], spread{c.PubConns, p.nodes}.connsOf(node)
 		pubs, err := o.publishersAt(ctx, &part, a.At(addr))

@@ -37,6 +37,9 @@ type Protocol interface {
 
 // Conn is a connection to a server, which never reconnects. Its lock also guards the state of its Protocol.
 type Conn struct {
+	// Spread names the subjects of the load. It stays zero for other messages, and must be set before the first of the load.
+	Spread driver.Spread
+
 	tcp      *stream
 	conn     net.Conn // tcp, or TLS on it
 	protocol Protocol
@@ -45,6 +48,7 @@ type Conn struct {
 
 	sync.Mutex
 	out     output
+	subject []byte // the result of SubjectOf
 	alive   liveness
 	err     error         // why nothing more can be sent
 	aborted error         // why this side has closed the connection

@@ -23,6 +23,12 @@ type Client interface {
 
 func (c *Conn) base() *Conn { return c }
 
+// SubjectOf returns the subject of a payload for the named stream. It is valid until the next call. c must be locked.
+func (c *Conn) SubjectOf(name string, payload []byte) []byte {
+	c.subject = c.Spread.AppendSubject(c.subject[:0], name, payload)
+	return c.subject
+}
+
 // Lost returns the outcome of a batch whose connection has ended with err.
 func Lost(err error) error { return &driver.PublishError{Cause: "connection lost", Err: err} }
 

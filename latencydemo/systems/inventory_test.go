@@ -32,7 +32,7 @@ func TestRedisIsLeftAsItWas(t *testing.T) {
 	}
 	ask(t, "SET orders 1\n")
 	drivertest.LeavesNothing(t, "redis", drivertest.Inventory{Addr: s.Addr, Existing: "orders", List: func(t *testing.T) []string {
-		return ask(t, "KEYS *\nPUBSUB CHANNELS\nCONFIG GET client-output-buffer-limit\n")
+		return ask(t, "KEYS *\nPUBSUB CHANNELS\nPUBSUB NUMPAT\nCONFIG GET client-output-buffer-limit\n")
 	}})
 }
 

@@ -88,6 +88,8 @@ func TestSettingsThatAreNoNumbers(t *testing.T) {
 		{workload.SystemJetStream, "replicas", "6"},
 		{workload.SystemJetStream, "max_bytes", "lots"},
 		{workload.SystemJetStream, "max_bytes", "0"},
+		{workload.SystemJetStream, "max_msgs", "0"},
+		{workload.SystemJetStream, "max_msgs_per_subject", "few"},
 	} {
 		_, err := target.Resolve(plan.Spec{Case: workload.Case{System: tt.system, SystemSet: map[string]string{tt.name: tt.value}}})
 		if want := tt.name + "=" + tt.value + ": want "; err == nil || !strings.Contains(err.Error(), want) {

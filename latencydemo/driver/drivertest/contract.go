@@ -33,6 +33,9 @@ func Contract(t *testing.T, system string) {
 	t.Run("order", func(t *testing.T) { testOrder(t, name) })
 	t.Run("publish alone", func(t *testing.T) { testAlone(t, name) })
 	testSharing(t, name)
+	if name.Traits().Subjects {
+		t.Run("subjects", func(t *testing.T) { testSubjects(t, name) })
+	}
 	if name.Traits().Stores {
 		t.Run("backlog", func(t *testing.T) { testBacklog(t, name) })
 	}

@@ -21,6 +21,7 @@ import (
 type Inventory struct {
 	Addr string
 	// Existing is a name for --stream under which the test has created something. It must outlast every run.
+	// With Traits.Subjects, it must also take the subjects below that name.
 	Existing string
 	// List names, in any order, all that a client can leave on the server: streams, queues, consumers, groups or sessions.
 	List func(t *testing.T) []string
@@ -96,6 +97,12 @@ func visitsOf(traits driver.Traits) []visit {
 		visits = append(visits,
 			visit{name: "group", c: group, run: toTheEnd, slow: true},
 			visit{name: "no time to close a group", c: group, run: closeTooLate, slow: true})
+	}
+	if traits.Subjects {
+		visits = append(visits,
+			visit{name: "subjects", c: workload.Case{Subjects: 10}, run: toTheEnd},
+			visit{name: "subjects alone", c: workload.Case{Subjects: 10, NoSubscribers: true}, run: toTheEnd, slow: true},
+			visit{name: "interrupted subjects", c: workload.Case{Subjects: 10, Rate: 500}, run: interruptedIn(plan.PhaseMeasure), slow: true})
 	}
 	if traits.Stores {
 		visits = append(visits, visit{name: "backlog", c: workload.Case{Rate: 500, Backlog: 200_000}, run: briefly, slow: true})

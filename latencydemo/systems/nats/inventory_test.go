@@ -13,7 +13,7 @@ func TestLeavesNothing(t *testing.T) {
 	t.Parallel()
 	s := startNATS(t, "")
 	js := s.jetStream()
-	s.addStream(jetstream.StreamConfig{Name: "orders"})
+	s.addStream(jetstream.StreamConfig{Name: "orders", Subjects: []string{"orders", "orders.*"}})
 	for _, name := range []string{"billing", "latencydemo-ofanotherrun-0-0"} {
 		if _, err := js.CreateConsumer(t.Context(), "orders", jetstream.ConsumerConfig{Durable: name}); err != nil {
 			t.Fatal(err)

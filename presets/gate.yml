@@ -1,11 +1,15 @@
 # The gate that a change is judged by: matrix ab runs it, analysis gate judges its records again. A file given with
 # --gate replaces all of it. It must name the grids. Without looks it judges after 12, 20 and 30 pairs, and it has retire,
-# memory and margins only if it says so. The other keys have the values below as defaults.
+# memory, margins, cost_grids and early_look only if it says so.
+# The other keys have the values below as defaults.
 # The noise of a machine is no part of it: matrix aa measures that, and --noise-floor FILE makes it the least margin.
 why: >-
   Whether a change made a message slower or a byte cost more CPU, told from pairs in a few minutes. It judges p50 and
-  p99 of single messages, and the rate and the CPU of batches; it says nothing of large payloads or many publishers.
+  p99 of single messages, the rate and the CPU of batches, and what a crowd of clients and subjects costs the server; it
+  says nothing of large payloads or many publishers.
 grids: [ci-latency, ci-saturate]
+cost_grids: [ci-crowded] # judged on the server's CPU time, its memory and p50, with margins of at least 20 and 30 %
+early_look: 8           # pairs after which the cases that are clearly equal retire
 looks: [12, 16, 20]     # pairs at each analysis, which has its part of alpha; the first can fail with two pairs dropped
 retire: true            # a case that passes an analysis, with estimates below the fail margins, leaves its pairs to the others
 memory: true            # also judge the server's peak RSS, and what Felix allocates per delivery

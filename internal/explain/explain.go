@@ -55,6 +55,9 @@ type Cell struct {
 	Effects []Effect `json:"effects"` // one per result, such as p50 and p99
 	Invalid *Invalid `json:"invalid"` // nil if both sides have about as many invalid trials
 
+	// Needs says which ingredients of a crowded case the regression needs.
+	Needs []Need `json:"needs,omitempty"`
+
 	// Step 2: what is responsible. The bottlenecks are known only for a rate that changed.
 	Where          []Change    `json:"where"`     // places that can account for the effect, most likely first
 	BaseBottleneck *Bottleneck `json:"base_busy"` // nil if nothing is blocked for long
@@ -144,6 +147,7 @@ func newCell(t *Trials, base, head string, alphaPerResult float64) Cell {
 		SetupDifferences:  t.differences(),
 		Effects:           t.effects(alphaPerResult),
 		Invalid:           t.invalid(),
+		Needs:             t.needs(),
 		Switches:          t.switches(t.onlyServersDiffer()),
 		OnlyServersDiffer: t.onlyServersDiffer(),
 		fanout:            max(1, float64(t.Case.Fanout)),

@@ -54,6 +54,7 @@ func (c *Cell) resultParagraphs() []Paragraph {
 		{"compared", c.comparedSentences()},
 		{"invalid", c.invalidSentences()},
 		{"effect", c.effectSentences()},
+		{"needs", c.needSentences()},
 		{"differs", firstFew(c.SetupDifferences, (*Difference).sentence)},
 		{switchesLabel, firstFew(c.Switches, (*Switches).sentence)},
 	}
@@ -87,7 +88,7 @@ func (x *Explanation) summaryParagraphs() []Paragraph {
 	var paragraphs []Paragraph
 	for i := 1; i < len(x.Cells); i++ {
 		if c := &x.Cells[i]; c.Explained() {
-			paragraphs = append(paragraphs, Paragraph{"likewise", []string{c.summary(short[c.Name])}})
+			paragraphs = append(paragraphs, Paragraph{"likewise", []string{c.summary(short[c.Name])}}, Paragraph{"needs", c.needSentences()})
 		}
 	}
 	return paragraphs

@@ -29,6 +29,8 @@ type Trials struct {
 	Profiled                   []*runrecord.Record // those extra trials
 	TakeProfiles               []string            // commands that would profile this case; not set for an A/B session
 
+	Ablations []Ablation // optional; one for each ingredient of a crowded case
+
 	// Findings of an earlier test, which Explain accepts as significant.
 	KnownWorse      []runrecord.Metric // metrics that are worse in head
 	OnlyHeadInvalid bool               // head has invalid trials and base has none

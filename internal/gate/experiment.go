@@ -53,6 +53,12 @@ type Experiment struct {
 	// messages to disk. It is "" if the guarantees are equal.
 	Unequal string `json:"unequal,omitempty"`
 
+	// Fitted says what was taken out of the cost cells, because the arms cannot run it.
+	Fitted []string `json:"fitted,omitempty"`
+
+	// Ablated names the cell that was measured again without each of its ingredients. See AblationFile.
+	Ablated string `json:"ablated,omitempty"`
+
 	// BenchInBase is set if base was built with the measuring code of head.
 	BenchInBase bool `json:"bench_in_base,omitempty"`
 	// Unjudged says what part of the change the trials cannot see. If there is one, the gate does not pass.
@@ -232,6 +238,7 @@ func (x *Experiment) judge(
 	many func(verdict.Spec, []string, []verdict.ArmCell) verdict.ArmsVerdict,
 ) Result {
 	records = x.Counted(records)
+	spec.Cost = x.Spec.Cost // which another gate file cannot know
 	if x.Range != nil {
 		return x.judgeSweep(spec, records, two)
 	}
@@ -258,6 +265,7 @@ func (x *Experiment) Counted(records []*runrecord.Record) []*runrecord.Record {
 // withNotes returns v as a Result, annotated with any caveats about how base and head were measured.
 func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 	v.Unequal = x.Unequal
+	v.Notes = append(v.Notes, x.Fitted...)
 	if x.Bench == BenchHead {
 		v.Notes = append(v.Notes, "the latencydemo of head measured the broker of each arm; clients were not compared")
 	}

@@ -34,6 +34,9 @@ func Explain(s *runrecord.Session, base, head string, logf func(format string, a
 	if err := in.addProfiles(); err != nil {
 		return nil, err
 	}
+	if err := in.addAblations(); err != nil {
+		return nil, err
+	}
 	in.addVerdict(Judge(experiment, experiment.Spec, records))
 
 	explanation := explain.Explain(base, head, in.cells)

@@ -18,7 +18,6 @@ import (
 	"felix/internal/optional"
 	"felix/internal/settings"
 	"felix/internal/verdict"
-	"felix/internal/workload/grid"
 )
 
 // Gate is a parsed gate file, which says what to measure and when to fail. For example:
@@ -27,11 +26,14 @@ import (
 //	looks: [20]       # judge after 20 pairs of measurements
 //	fail_margin: 0.05 # fail if head is more than 5 % worse
 type Gate struct {
-	Name  string       // path of the file
-	Why   string       // purpose of the gate; may be empty
-	Grids []string     // the lists of workloads to measure, by built-in name or file path
-	Only  []string     // optional workload filters, such as "fanout=10" or "fanout=1,10"
-	Spec  verdict.Spec // how to judge the results
+	Name  string   // path of the file
+	Why   string   // purpose of the gate; may be empty
+	Grids []string // the lists of workloads to measure, by built-in name or file path
+	// CostGrids are measured too, as far as the server can run them. Their cells are marked with Cost.
+	CostGrids []string
+	Budget    time.Duration // the default of --budget; 0 = none
+	Only      []string      // optional workload filters, such as "fanout=10" or "fanout=1,10"
+	Spec      verdict.Spec  // how to judge the results
 }
 
 // Load reads and parses the named gate file. See Parse.
@@ -41,6 +43,16 @@ func Load(name string, now time.Time) (*Gate, error) {
 		return nil, fmt.Errorf("gate: %w", err)
 	}
 	return Parse(name, text, now)
+}
+
+// Find is Load, but falls back on builtIn if there is no file of that name.
+func Find(name string, builtIn func(name string) (file string, text []byte), now time.Time) (*Gate, error) {
+	if info, err := os.Stat(name); err != nil || info.IsDir() {
+		if file, text := builtIn(name); text != nil {
+			return Parse(file, text, now)
+		}
+	}
+	return Load(name, now)
 }
 
 // Parse parses a gate from YAML. Missing keys get the defaults of package verdict. Unknown keys and
@@ -69,7 +81,7 @@ func parse(root *yaml.Node, now time.Time) (*Gate, error) {
 	if err := root.Decode(&f); err != nil {
 		return nil, err
 	}
-	if len(f.Grids) == 0 {
+	if len(f.Grids)+len(f.CostGrids) == 0 {
 		return nil, errors.New("grids is missing: want the names of the grids to measure")
 	}
 	spec, err := f.spec(now)
@@ -77,10 +89,12 @@ func parse(root *yaml.Node, now time.Time) (*Gate, error) {
 		return nil, err
 	}
 	return &Gate{
-		Why:   strings.Join(strings.Fields(f.Why), " "), // on one line
-		Grids: f.Grids,
-		Only:  f.Only,
-		Spec:  spec,
+		Why:       strings.Join(strings.Fields(f.Why), " "), // on one line
+		Grids:     f.Grids,
+		CostGrids: f.CostGrids,
+		Budget:    time.Duration(f.Budget),
+		Only:      f.Only,
+		Spec:      spec,
 	}, nil
 }
 
@@ -89,7 +103,10 @@ func parse(root *yaml.Node, now time.Time) (*Gate, error) {
 type file struct {
 	Why              string             `yaml:"why"`
 	Grids            []string           `yaml:"grids"`
+	CostGrids        []string           `yaml:"cost_grids"`
 	Only             []string           `yaml:"only"`
+	Budget           duration           `yaml:"budget"`
+	EarlyLook        count              `yaml:"early_look"`
 	Looks            []count            `yaml:"looks"`
 	Alpha            *share             `yaml:"alpha"`
 	FailMargin       *share             `yaml:"fail_margin"`
@@ -119,6 +136,7 @@ type waiver struct {
 // spec converts the file's pass/fail rules to a verdict.Spec and validates them.
 func (f *file) spec(now time.Time) (verdict.Spec, error) {
 	s := verdict.Spec{
+		Early:            int(f.EarlyLook),
 		Memory:           bool(f.Memory),
 		Acks:             len(f.Metrics) == 0,
 		Retire:           bool(f.Retire),
@@ -232,58 +250,6 @@ func keysOf[T any]() []string {
 		keys = append(keys, t.Field(i).Tag.Get("yaml"))
 	}
 	return keys
-}
-
-// Grid returns the cells that the gate measures. It merges the gate's grids into one, and keeps the
-// cells that match g.Only. It fails if no cell matches.
-//
-// find loads a grid by name or path. set holds overrides for all cells, such as "payload=256".
-func (g *Gate) Grid(find func(name string) (*grid.Grid, error), set ...string) (*grid.Grid, error) {
-	merged := &grid.Grid{Name: "gate", Why: g.Why}
-	noMatch := errors.New("no cell matches the key only")
-	for _, name := range g.Grids {
-		grid, err := find(g.gridPath(name))
-		if err != nil {
-			return nil, err
-		}
-		if err := grid.Select(set, nil); err != nil {
-			return nil, err
-		}
-		if err := grid.Select(nil, g.Only); err != nil {
-			noMatch = err // reported only if no other grid has a cell that matches
-			continue
-		}
-		merged.LeftOut = append(merged.LeftOut, grid.LeftOut...)
-		for _, c := range grid.Cells {
-			if len(g.Grids) > 1 { // cells of different grids may have the same name
-				c.Name = grid.Name + " " + c.Name
-			}
-			merged.Cells = append(merged.Cells, c)
-		}
-	}
-	if len(merged.Cells) == 0 {
-		return nil, noMatch
-	}
-	merged.Digest = grid.Digest(merged.Cells)
-	return merged, nil
-}
-
-// gridPath resolves the name of a grid file, first against the working directory and then against
-// the gate file's directory. If neither file exists, it returns name unchanged, because name may
-// refer to a built-in grid.
-func (g *Gate) gridPath(name string) string {
-	if filepath.IsAbs(name) || exists(name) {
-		return name
-	}
-	if nextToGate := filepath.Join(filepath.Dir(g.Name), name); exists(nextToGate) {
-		return nextToGate
-	}
-	return name
-}
-
-func exists(name string) bool {
-	_, err := os.Stat(name)
-	return err == nil
 }
 
 // NoiseFloorFile is the name of the file that records how much each metric varies on a machine when

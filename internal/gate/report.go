@@ -121,8 +121,8 @@ func (t TwoArms) Screen() display.Screen {
 		shown.Rows = append(shown.Rows, estimateRow(names.Of(m.Cell), m, percentText(m.SD)))
 	}
 	s.Details = []display.Table{tests, shown}
-	s.Remarks = slices.Concat(seenRemarks("", t.Verdict, names), marginRemarks(t.Metrics, "fails if", "passes if"), keptLimits(t.Limits),
-		retiredRemarks(t.Retired, names), remarks(t.Verdict, names), names.Remarks())
+	s.Remarks = slices.Concat(seenRemarks("", t.Verdict, names), coveredRemarks(t.Verdict), marginRemarks(t.Metrics, "fails if", "passes if"),
+		keptLimits(t.Limits), retiredRemarks(t.Retired, names), remarks(t.Verdict, names), names.Remarks())
 	for i := range t.Limits {
 		s.Remarks = append(s.Remarks, display.Remark{Label: "limit", Text: t.Limits[i].String(), Detail: true})
 	}

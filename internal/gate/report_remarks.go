@@ -88,6 +88,14 @@ func keptLimits(limits []verdict.LimitResult) []display.Remark {
 	return remarks
 }
 
+// coveredRemarks says what a pass is about.
+func coveredRemarks(v *verdict.Verdict) []display.Remark {
+	if v.Outcome != verdict.Pass || len(v.Covered) == 0 {
+		return nil
+	}
+	return []display.Remark{{Label: "covered", Text: strings.Join(v.Covered, ", ")}}
+}
+
 // retiredRemarks names the cases that passed at an earlier analysis.
 func retiredRemarks(retired []verdict.Retired, names CaseNames) []display.Remark {
 	if len(retired) == 0 {

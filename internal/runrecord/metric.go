@@ -25,6 +25,7 @@ const (
 	P999                 Metric = "p999_ns"
 	MaxLatency           Metric = "max_ns"
 
+	ServerCPUPerMessage   Metric = "server_cpu_ns_per_msg"    // of the server alone, for each published message
 	PeakRSSBytes          Metric = "peak_rss_bytes"           // of the server, since it started
 	AllocBytesPerDelivery Metric = "alloc_bytes_per_delivery" // by the Felix broker
 )
@@ -132,6 +133,12 @@ var MetricInfos = slices.Concat([]MetricInfo{
 	latencyMetric(MaxLatency, 100, "max", "max latency", func(d *Distribution) *int64 { return d.MaxNs }).asExtreme(),
 	ackMetric,
 	{
+		Metric: ServerCPUPerMessage, Kind: CostMetric, Label: "server-CPU", PlainName: "server's CPU time per message", Unit: "ns",
+		Value:      serverCPUPerMessage,
+		Meaningful: func(c *Case) bool { return hasServerProcess(c) && !c.RunKind().Outage }, NeedsServerCPU: true,
+		Export: MetricExport{BenchUnit: "server-cpu-ns/msg", Name: "server CPU", Unit: "us/msg", Divisor: 1e3},
+	},
+	{
 		Metric: PeakRSSBytes, Kind: MemoryMetric, Label: "RSS", PlainName: "peak RSS of the server", Unit: "B",
 		Value:      func(r *Record) float64 { return optional.OrNaN(r.Server().MaxRSSBytes) },
 		Meaningful: hasServerProcess,
@@ -224,6 +231,11 @@ func allocBytesPerDelivery(r *Record) float64 {
 	}
 	// A broker that allocates nothing counts as one byte a trial, so that it has a ratio to one that does.
 	return max(1, optional.OrNaN(r.Server().AllocBytes)) / float64(r.Completed())
+}
+
+func serverCPUPerMessage(r *Record) float64 {
+	server := r.Server()
+	return (optional.OrNaN(server.UserNs) + optional.OrNaN(server.SystemNs)) / optional.OrNaN(optional.NonZero(r.Counts.Published))
 }
 
 func cpuSecondsPerGB(r *Record) float64 {

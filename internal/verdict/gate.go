@@ -45,6 +45,7 @@ func cellNames(cells []Cell) (names []string) {
 func judgeLooks(s *Spec, cells []Cell) Verdict {
 	_, v, _ := newVerdict(*s) // s is resolved already, so there is no error
 	v.Outcome = Continue
+	v = judgeEarly(s, cells, v)
 	plan := s
 	for look := 0; v.Outcome == Continue; look++ {
 		if look >= len(s.Looks)-1 {

@@ -118,6 +118,9 @@ func (v *Verdict) judgeMetrics(s *Spec, examined []examinedCell) {
 	if s.Retire {
 		v.retire(s)
 	}
+	if v.Outcome == Pass {
+		v.Covered = coveredBy(examined)
+	}
 	if v.Outcome != Continue {
 		v.finish(s)
 	}
@@ -163,7 +166,7 @@ func (v *Verdict) addImprovements(s *Spec, values []pairedValues) {
 	for i := range values {
 		uncorrected[i] = 1
 		if pv := &values[i]; v.Metrics[i].Worse < 0 {
-			uncorrected[i] = float64(pv.pBetter(max(s.margin(pv.metric).Fail, s.NoiseFloor.At(pv.cell, pv.metric))))
+			uncorrected[i] = float64(pv.pBetter(max(s.marginIn(pv.key, pv.metric).Fail, s.NoiseFloor.At(pv.cell, pv.metric))))
 		}
 	}
 	for i, p := range stat.Holm(uncorrected) {
@@ -223,12 +226,11 @@ func (v *Verdict) setOutcomes(s *Spec) {
 	}
 	for i := range v.Metrics {
 		r := &v.Metrics[i]
-		mayStillFail := s.Retire && !v.isLastLook() && (float64(r.Worse) >= r.FailMargin || r.N < s.MinPairs(v.Tests))
-		r.Outcome = outcome(s.significant(r.PWorse), s.significant(r.PLess) && !mayStillFail || v.HasRetired(r.Cell))
+		r.Outcome = outcome(s.significant(r.PWorse), s.provesPass(r.PLess) && !v.mayStillFail(s, r) || v.HasRetired(r.Cell))
 	}
 	for i := range v.Limits {
 		r := &v.Limits[i]
-		r.Outcome = outcome(s.significant(r.PBeyond), s.significant(r.PWithin) || v.HasRetired(r.Cell))
+		r.Outcome = outcome(s.significant(r.PBeyond), s.provesPass(r.PWithin) || v.HasRetired(r.Cell))
 	}
 	switch {
 	case anyFailed || v.hasNewSlowMode():

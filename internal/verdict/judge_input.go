@@ -310,7 +310,7 @@ func (b armBuilds) differentToolchains() []string {
 func (s *Spec) differentMetrics(trials []armTrial) []string {
 	reasons := map[string]bool{} // a set, because many trials give the same reason
 	for _, t := range trials {
-		if !slices.Equal(withoutMemory(GatedMetrics(s.Metrics, &t.Case)), withoutMemory(s.withoutBeside(t.gated))) {
+		if !slices.Equal(withoutMemory(s.mainMetrics(&t.Case)), withoutMemory(s.withoutBeside(t.gated))) {
 			reason := fmt.Sprintf("%s: %s measured a case with other metrics (%s)", t.cell, t.arm, t.Case.Key)
 			reasons[reason] = true
 		}

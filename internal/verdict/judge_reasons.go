@@ -19,13 +19,13 @@ func (v *Verdict) finish(s *Spec) {
 		case r.Outcome == Fail:
 			v.Reasons = append(v.Reasons, v.failedMetricReason(r))
 		case r.Outcome == Inconclusive && v.Outcome == Inconclusive:
-			v.Reasons = append(v.Reasons, inconclusiveMetricReason(r, v.Level))
+			v.Reasons = append(v.Reasons, inconclusiveMetricReason(r, v.passLevel(s)))
 		}
 	}
 	v.addLimitReasons()
 	v.addSlowModeReasons()
 	if v.Outcome == Pass {
-		reason := fmt.Sprintf("all %d metrics are significantly within their pass margins, each at level %.3g", len(v.Metrics), v.Level)
+		reason := fmt.Sprintf("all %d metrics are significantly within their pass margins, each at level %.3g", len(v.Metrics), v.passLevel(s))
 		if v.NotJudged > 0 {
 			reason += fmt.Sprintf("; %d more could not be judged", v.NotJudged)
 		}
@@ -138,6 +138,6 @@ func (v *Verdict) endUndecided(s *Spec, cells []Cell) {
 	}
 	first := s.Looks[0]
 	if _, worseProblem := v.examineCells(s, cells, first, s.dropBase(first)); !worseProblem {
-		v.cannotJudge(fmt.Sprintf("too few pairs: %d, but the first analysis needs %d", completePairs(cells), first))
+		v.cannotJudge(fmt.Sprintf("too few pairs: %d, but the first analysis needs %d", completePairs(v.active(cells)), first))
 	}
 }

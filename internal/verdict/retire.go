@@ -6,7 +6,7 @@ import "slices"
 // pairs that it had then.
 type Retired struct {
 	Cell  string `json:"cell"`
-	Look  int    `json:"look"` // at which it passed, from 1
+	Look  int    `json:"look"` // at which it passed, from 1; 0 for the early look
 	Pairs int    `json:"pairs"`
 }
 

@@ -94,6 +94,7 @@ func TestBuiltInGateSimulated(t *testing.T) {
 		{"every metric at its fail margin", ratios{{1.05, 1.2, 1.2, 1.2}, {1.05, 1.2, 1.2, 1.2}, atMargin, atMargin},
 			shares{0, 0.05}, free, free, free},
 		{"one metric at its fail margin, alone after the others retire", ratios{2: {1.05}}, shares{0, 0.02}, free, free, free},
+		{"a quiet metric at its pass margin", ratios{{1.1}}, free, free, shares{0, 0.05}, free},
 		{"the noisiest metric at its pass margin", ratios{1: {1: 1.3}}, free, free, shares{0, 0.05}, free},
 		{"harmless" + disturbed, ratios{}, never, never, free, free},
 		{"every metric at its fail margin" + disturbed, ratios{{1.05, 1.2, 1.2, 1.2}, {1.05, 1.2, 1.2, 1.2}, atMargin, atMargin},
@@ -164,7 +165,7 @@ func between(c *verdict.Cell) {
 
 func TestRetiredCellsNeedNoMorePairs(t *testing.T) {
 	spec, g := builtInSpec(t), quiet(ratios{})
-	spec.Overtime = false
+	spec.Overtime, spec.Early = false, 0
 	between(&g.cells[1])
 	whole := verdict.Gate(spec, g.cells)
 	outcome(t, whole, verdict.Pass)
@@ -194,7 +195,7 @@ func TestRetiredCellsNeedNoMorePairs(t *testing.T) {
 // Six pairs can pass, but cannot fail after the correction.
 func TestNoPassBeforeALookCanFail(t *testing.T) {
 	spec := builtInSpec(t)
-	spec.Looks = []int{6, 12, 20}
+	spec.Looks, spec.Early = []int{6, 12, 20}, 0
 	if v := verdict.Gate(spec, quiet(ratios{}).cells); v.Outcome != verdict.Pass || v.Pairs != 12 || v.Retired != nil {
 		t.Errorf("%v after %d pairs, retired %v; want a pass after 12", v.Outcome, v.Pairs, v.Retired)
 	}
@@ -207,6 +208,7 @@ func sameNumber(a, b verdict.Number) bool {
 // One noisy metric once left a harmless commit undecided at 20 pairs, while the time of the three retired cases went unused.
 func TestOvertime(t *testing.T) {
 	spec, g := builtInSpec(t), newBuiltIn(44)
+	spec.Early = 0
 	g.fillBuiltIn(&ratios{}, 0.1, rand.New(rand.NewPCG(1, 2)))
 	rng := rand.New(rand.NewPCG(3, 4))
 	for i, p := range g.cells[1].Pairs { // p99 is unlucky in the planned pairs

@@ -17,6 +17,7 @@ import (
 type pairedValues struct {
 	stat.Pairs
 	cell    string
+	key     string // of the case
 	metric  runrecord.Metric
 	sign    float64   // 1, or -1 if higher is better
 	changes []float64 // sign * log(head/base), one per block of pairs
@@ -39,7 +40,7 @@ func (pv *pairedValues) setChanges(higherIsBetter bool) {
 
 // valuesOf reads a metric from the valid pairs of a cell.
 func valuesOf(e *examinedCell, m runrecord.Metric) pairedValues {
-	values := pairedValues{cell: e.cell.Name, metric: m}
+	values := pairedValues{cell: e.cell.Name, key: e.cell.Case.Key, metric: m}
 	for _, p := range e.validPairs {
 		base, head := m.Judged(p.Base), m.Judged(p.Head)
 		values.obscured.add(m.Obscured(p.Base), m.Obscured(p.Head))
@@ -134,8 +135,8 @@ func (s *Spec) mayBeMissing(cell string, m runrecord.Metric) bool {
 func (s *Spec) testMetric(pv *pairedValues) MetricResult {
 	r := pv.untestedResult()
 	// A noise floor raises only the fail margin, so that it never makes passing easier.
-	r.FailMargin = max(s.margin(pv.metric).Fail, s.NoiseFloor.At(pv.cell, pv.metric))
-	r.PassMargin = s.margin(pv.metric).Pass
+	margin := s.marginIn(pv.key, pv.metric)
+	r.FailMargin, r.PassMargin = max(margin.Fail, s.NoiseFloor.At(pv.cell, pv.metric)), margin.Pass
 	if w := waiverOf(s, pv.cell, pv.metric); w != nil {
 		r.Unneeded = s.passes(pv, r.FailMargin, r.PassMargin)
 		if r.Waived = !r.Unneeded; r.Waived {
@@ -150,7 +151,7 @@ func (s *Spec) testMetric(pv *pairedValues) MetricResult {
 // passes reports whether the metric passes with the given margins. The pass margin is usually above
 // the fail margin, so a change between the two can satisfy both tests. That counts as a failure.
 func (s *Spec) passes(pv *pairedValues, failMargin, passMargin float64) bool {
-	belowPassMargin := s.significant(pv.pLess(passMargin))
+	belowPassMargin := s.provesPass(pv.pLess(passMargin))
 	aboveFailMargin := s.significant(pv.pWorse(failMargin))
 	return belowPassMargin && !aboveFailMargin
 }

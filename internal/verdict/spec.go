@@ -18,6 +18,8 @@ type Spec struct {
 	// Looks are the pair counts at which the gate tries to reach a decision; default 12, 20, 30. The
 	// first pair is a warm-up and is not counted.
 	Looks []int `json:"looks"`
+	// Early is the number of pairs, below the first of Looks, after which cases that are clearly equal retire; 0 = none do.
+	Early int `json:"early_look,omitempty"`
 	// Patient waits for the first look even if head is grossly worse, so that every ratio gets its interval.
 	Patient bool `json:"patient,omitempty"`
 
@@ -33,6 +35,9 @@ type Spec struct {
 	Memory bool `json:"memory,omitempty"`
 	// Acks adds the latency of acks, in the cases that have one. Sessions of older releases were judged without it.
 	Acks bool `json:"acks,omitempty"`
+
+	// Cost holds the keys, in all arms, of the cases that are judged on the server's CPU time, its memory and p50.
+	Cost []string `json:"cost,omitempty"`
 
 	Margins Margins `json:"margins,omitempty"` // replace FailMargin and PassMargin for single metrics
 	Limits  []Limit `json:"limits,omitempty"`  // absolute bounds that head must keep
@@ -80,7 +85,7 @@ func (s Spec) Resolve() (Spec, error) {
 	if err := s.resolveFractions(); err != nil {
 		return s, err
 	}
-	if err := cmp.Or(s.checkMetrics(), s.Margins.check()); err != nil {
+	if err := cmp.Or(s.checkEarly(), s.checkMetrics(), s.Margins.check()); err != nil {
 		return s, err
 	}
 	for i := range s.Limits {
@@ -221,7 +226,10 @@ func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
 
 // Gated returns the metrics that the gate judges in the case: its GatedMetrics, and what s.Acks and s.Memory add.
 func (s *Spec) Gated(c *runrecord.Case) []runrecord.Metric {
-	gated := GatedMetrics(s.Metrics, c)
+	gated := s.mainMetrics(c)
+	if s.isOnCost(c.Key) && len(s.Metrics) == 0 {
+		return gated
+	}
 	if ack := runrecord.AckP50; len(gated) > 0 && s.isBeside(ack) && ack.Info().Meaningful(c) {
 		gated = append(gated, ack)
 	}

@@ -119,7 +119,8 @@ func follow(s *Spec, total *pairedValues, commits []SweptCommit, cell *ArmCell) 
 		values := valuesOf(&examined, total.metric)
 		change := Change{From: from.Arm, To: to.Arm, Result: values.untestedResult()}
 		r, others := &change.Result, Number(len(commits)-1)
-		r.FailMargin, r.PassMargin = s.margin(r.Metric).Fail, s.margin(r.Metric).Pass
+		margin := s.marginIn(values.key, r.Metric)
+		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
 		if s.significant(others * values.pWorse(r.FailMargin)) {
 			change.Finding = Worse
 		} else if s.significant(others * values.pBetter(r.FailMargin)) {

@@ -17,6 +17,9 @@ type Verdict struct {
 	Reasons []string `json:"reasons"` // sentences that explain the outcome
 	Notes   []string `json:"notes"`   // warnings that did not affect the outcome
 
+	// Covered lists, with a pass, what the cases have put the server through.
+	Covered []string `json:"covered,omitempty"`
+
 	// Improvements has a sentence for each of Metrics that is Improved.
 	Improvements []string `json:"improvements,omitempty"`
 

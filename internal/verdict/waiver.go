@@ -42,7 +42,7 @@ func checkWaivers(s *Spec) error {
 		if w.Cell == "" || w.Metric == "" {
 			return fmt.Errorf("waiver %d: want a cell and a metric", i+1)
 		}
-		if err := w.checkTerms(s.margin(w.Metric).Pass); err != nil {
+		if err := w.checkTerms(s.marginIn(w.Cell, w.Metric).Pass); err != nil {
 			return fmt.Errorf("waiver of %s: %w", w.name(), err)
 		}
 		if s.Now.IsZero() {

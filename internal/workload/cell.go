@@ -18,6 +18,8 @@ type Cell struct {
 	Sizes  Sizes  `json:"sizes"`            // run length and timeouts; the block's values override the grid's
 	Preset string `json:"preset,omitempty"` // level of the "preset" factor; "" = none
 	Why    string `json:"why,omitempty"`    // the purpose of the cell's block
+	// Cost marks a cell that a gate judges on what it costs the server, and fits to what the server can do.
+	Cost bool `json:"cost,omitempty"`
 	// Varied names the fields of Sizes that the grid uses as factors, for example "duration". Key includes them.
 	Varied []string `json:"varied,omitempty"`
 }

@@ -164,6 +164,14 @@ func Window(connWindow, streamWindow int64, streamsInUse []int) int64 {
 	return window
 }
 
+// AutoLatencyTotal returns the most messages of a latency run of automatic length. maxDeliveries is 0 for no limit.
+func AutoLatencyTotal(c *Case, maxDeliveries int64) int64 {
+	if maxDeliveries <= 0 {
+		return AutoLatencyMessages
+	}
+	return min(max(maxDeliveries/int64(max(1, c.Fanout)), MinLatencyMessages), AutoLatencyMessages)
+}
+
 // A latency run of automatic length ends after AutoLatencyMessages or AutoLatencyMeasureTime,
 // whichever comes first, but never before MinLatencyMessages.
 const (

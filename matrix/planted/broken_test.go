@@ -18,15 +18,16 @@ import (
 	"felix/internal/verdict"
 )
 
-// brokenHead is a head with a defect of testdata/server, and what the built-in gate must say about it on one case.
+// brokenHead is a head with a defect of testdata/server, and what the built-in gate must say about it.
 type brokenHead struct {
 	name       string
 	both, head string // flags of the server
-	grid       string
+	grid       string // its case with one subscriber is measured; "" for the whole gate, with its explanation
 	flags      string // of matrix ab
 
 	exits []int
 	says  string // regular expression
+	needs string // the one ingredient that the explanation must name
 	early bool   // the verdict must come before the first analysis
 	quick bool   // go test runs it too
 }
@@ -73,6 +74,9 @@ var brokenHeads = []brokenHead{
 	{name: "slow-start", both: "--cost 100us", head: "--slower 20 --every 10", grid: latencyCase, exits: doesNotPass, says: "times worse"},
 	{name: "buffer", both: "--cost 341us", head: "--drain 7", grid: rateCase, exits: fails},
 	{name: "worker", both: "--master", head: "--hold 200", grid: latencyCase, exits: fails, says: "RSS"},
+	{name: "idle-work", head: "--poll 50ms", exits: fails, says: "server-CPU", needs: "idle_conns"},
+	{name: "scan", head: "--scan", exits: fails, says: "server-CPU", needs: "subjects"},
+	{name: "conn-leak", head: "--leak 200", exits: fails, says: "RSS", needs: "churn"},
 	// Both sides are far slower than the plan expects.
 	{name: "budget", both: "--cost 5ms", grid: latencyCase, flags: "--budget 45s", exits: cannotJudge},
 }
@@ -102,8 +106,10 @@ func (p *plantation) buildServer() { p.build(p.file("server"), "./testdata/serve
 func (b *brokenHead) check(t *testing.T, p plantation, name string) {
 	p.T = t
 	session, dir := p.session(name), t.TempDir()
-	args := []string{"ab", "--bin", p.file("latencydemo"), "--grid", b.grid, "--only", "fanout=1",
-		"--session-dir", session, "--no-explain", "--no-report"}
+	args := []string{"ab", "--bin", p.file("latencydemo"), "--session-dir", session, "--no-report"}
+	if b.grid != "" {
+		args = append(args, "--grid", b.grid, "--only", "fanout=1", "--no-explain")
+	}
 	for side, flags := range map[string]string{"base": b.both, "head": b.both + " " + b.head} {
 		serve := fmt.Sprintf("'%s' --port {port} --starts '%s' %s", p.file("server"), filepath.Join(dir, side+".starts"), flags)
 		target := filepath.Join(dir, side+".yml")
@@ -129,6 +135,19 @@ func (b *brokenHead) check(t *testing.T, p plantation, name string) {
 	}
 	if b.early && v.Pairs >= firstLook {
 		t.Errorf("the verdict came after %d pairs, no sooner than for a small effect", v.Pairs)
+	}
+	if b.needs != "" {
+		var needed []string
+		for _, cell := range p.explain(session).Cells {
+			for _, need := range cell.Needs {
+				if need.Needed != nil && *need.Needed {
+					needed = append(needed, need.Ingredient)
+				}
+			}
+		}
+		if !slices.Equal(needed, []string{b.needs}) {
+			t.Errorf("the regression needs %q, want only %s", needed, b.needs)
+		}
 	}
 	// The stored session must give the same verdict. Its text has no lines of progress, which name faults too.
 	text, err := p.run("analysis", "gate", session)

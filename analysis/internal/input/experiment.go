@@ -11,6 +11,7 @@ import (
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/session/lookup"
+	"felix/presets"
 )
 
 // ErrNoABSession means that nothing was measured, for example because the commit does not build.
@@ -27,7 +28,7 @@ func Judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Re
 	}
 	spec := experiment.Spec
 	if gateFile != "" {
-		g, err := gate.Load(gateFile, time.Now())
+		g, err := gate.Find(gateFile, presets.GateNamed, time.Now())
 		if err != nil {
 			return nil, &cli.UsageError{Err: err, Hint: "see the example presets/gate.yml"}
 		}

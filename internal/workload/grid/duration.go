@@ -89,7 +89,7 @@ func secondsInTurns(c *workload.Cell, n int) float64 {
 	case total > 0 || limit > 0:
 		return total + limit
 	}
-	auto := min(workload.AutoLatencyMessages*perMessage, workload.AutoLatencyMeasureTime.Seconds())
+	auto := min(float64(workload.AutoLatencyTotal(&c.Case, c.Sizes.MaxDeliveries))*perMessage, workload.AutoLatencyMeasureTime.Seconds())
 	return max(auto, workload.MinLatencyMessages*perMessage)
 }
 
@@ -222,7 +222,7 @@ func (m *DurationModel) publishSeconds(c *workload.Cell) float64 {
 	case c.Case.MeasuresThroughput():
 		return max(m.throughputMessages(c)/rate, workload.MinThroughputTime.Seconds())
 	default: // a latency trial of automatic length
-		autoSeconds := min(workload.AutoLatencyMessages/rate, workload.AutoLatencyMeasureTime.Seconds())
+		autoSeconds := min(float64(workload.AutoLatencyTotal(&c.Case, c.Sizes.MaxDeliveries))/rate, workload.AutoLatencyMeasureTime.Seconds())
 		return max(autoSeconds, workload.MinLatencyMessages/rate)
 	}
 }

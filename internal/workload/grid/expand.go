@@ -54,7 +54,7 @@ func (s *gridSpec) expand(afterSelect bool) (cells []expandedCell, leftOut []str
 		for _, chosen := range s.blocks[block].combinations() {
 			cell, err := s.newCell(block, chosen)
 			if err != nil {
-				if s.excludedByFilter(chosen) {
+				if errors.Is(err, errOtherSystem) || s.excludedByFilter(chosen) {
 					continue // the cell will not run, so it need not be valid
 				}
 				if _, ok := errors.AsType[meaningless](err); ok {
@@ -76,6 +76,9 @@ func (s *gridSpec) expand(afterSelect bool) (cells []expandedCell, leftOut []str
 	}
 	if len(cells) == 0 && len(leftOut) > 0 {
 		return nil, nil, s.noCellLeft(leftOut)
+	}
+	if len(cells) == 0 && len(s.only) == 0 && afterSelect {
+		return nil, nil, errorIn(s.file, "choose another system, or add a block for this one", "the key when of every block rules the system out")
 	}
 	s.nameCells(cells)
 	return cells, leftOut, nil
@@ -140,6 +143,9 @@ func (s *gridSpec) newCell(block int, chosen combination) (expandedCell, error) 
 		return expandedCell{}, err
 	}
 	stated := func(factor string) bool { _, ok := setBy[factor]; return ok }
+	if !b.when.adapt(&cell.Case, s.server.systemOf(&cell.Case, stated)) {
+		return expandedCell{}, errOtherSystem
+	}
 	cell.Case, err = s.server.resolve(cell.Case, stated)
 	if _, ok := errors.AsType[meaningless](err); ok {
 		return expandedCell{}, err

@@ -28,6 +28,7 @@ import (
 //	levels: {preset: {P2: {publishers: 2}}}  # named levels, which set other factors
 //	blocks:                                  # required; each stands for all combinations of its levels
 //	  - why: what this block adds
+//	    when: {subjects: true}               # only for the systems that have this; see abilities
 //	    sizes: {total: auto}                 # overrides the sizes of the grid
 //	    base: {batch: 64}                    # factors with one level
 //	    factors: {preset: [P2], payload: [256, 4096], broker.subscriber_queue_capacity: [8, 512]}
@@ -217,6 +218,7 @@ func (d document) sizes(n *yaml.Node, z workload.Sizes) (workload.Sizes, error) 
 type blockSpec struct {
 	line    int // line number in the file
 	why     string
+	when    condition      // nil if the block is for every system
 	sizes   workload.Sizes // run length and timeouts
 	factors []factorSpec   // those of `base`, then those of `factors`
 
@@ -242,7 +244,7 @@ const (
 // parseBlock parses one block. The block inherits gridSizes and can override them. Its factors and
 // levels must be among those that valid accepts.
 func (d document) parseBlock(n *yaml.Node, gridSizes workload.Sizes, valid Levels) (blockSpec, error) {
-	entries, err := d.mapping(n, "block", []string{"why", "sizes", baseKey, factorsKey, "answers"})
+	entries, err := d.mapping(n, "block", []string{"why", "when", "sizes", baseKey, factorsKey, "answers"})
 	if err != nil {
 		return blockSpec{}, err
 	}
@@ -262,6 +264,8 @@ func (d document) parseBlock(n *yaml.Node, gridSizes workload.Sizes, valid Level
 		switch e.key {
 		case "why":
 			b.why, err = d.prose(e)
+		case "when":
+			b.when, err = d.parseCondition(e)
 		case "sizes":
 			b.sizes, err = d.sizes(e.value, gridSizes)
 		case "answers":

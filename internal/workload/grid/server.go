@@ -69,10 +69,16 @@ func (server *Server) resolve(c workload.Case, stated func(factor string) bool) 
 	return fitted, err
 }
 
-func (server *Server) fit(c workload.Case, stated func(factor string) bool) (workload.Case, error) {
-	if len(server.Systems) > 0 && !stated("system") {
-		c.System = server.Systems[0]
+// systemOf returns the system of a cell against the server, which may be nil.
+func (server *Server) systemOf(c *workload.Case, stated func(factor string) bool) workload.System {
+	if server != nil && len(server.Systems) > 0 && !stated("system") {
+		return server.Systems[0]
 	}
+	return c.System
+}
+
+func (server *Server) fit(c workload.Case, stated func(factor string) bool) (workload.Case, error) {
+	c.System = server.systemOf(&c, stated)
 	tls := workload.SystemSection + ".tls"
 	switch {
 	case c.Probe != workload.ProbeNone:

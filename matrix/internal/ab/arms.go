@@ -49,6 +49,9 @@ func (x *Experiment) setArms() error {
 		}
 		x.arms = append(x.arms, a)
 	}
+	if err := x.dropUnlikeCostCells(); err != nil {
+		return err
+	}
 	if err := x.opts.CheckKeepServer(x.arms[0].Grid, x.head().Grid); err != nil {
 		return err
 	}
@@ -118,7 +121,7 @@ func (x *Experiment) useFloods() (err error) {
 			return err
 		}
 	}
-	return nil
+	return x.dropUnlikeCostCells()
 }
 
 // resolveBuild sets a.source and, with --repo, a.commit.
@@ -285,7 +288,10 @@ func (x *Experiment) KeepOnlyCell(key string, looks []int) error {
 			return err
 		}
 	}
-	x.Spec.Looks = nil
+	if err := x.fitAs(key); err != nil {
+		return err
+	}
+	x.Spec.Looks, x.Spec.Early = nil, 0
 	for _, blocks := range looks {
 		x.Pairs = blocks * x.blockPairs()
 		x.Spec.Looks = append(x.Spec.Looks, x.Pairs)
@@ -295,26 +301,34 @@ func (x *Experiment) KeepOnlyCell(key string, looks []int) error {
 			return err
 		}
 	}
+	x.Spec.Cost = x.costKeys()
 	return nil
+}
+
+// hasKey reports whether the cell is recorded under key. That has awake=off with a build too old to keep processors awake.
+func hasKey(c workload.Cell, key string) bool {
+	asPlanned := c.Key()
+	c.Case.Awake = workload.AwakeOff
+	return key == asPlanned || key == c.Key()
 }
 
 // KeepOnlyCell reduces the arm's grid to the cell with the given key. bench is the value of --bench.
 func (a *arm) keepOnlyCell(key, bench string) error {
 	i := a.findCell(key)
 	if i < 0 {
-		// The key has awake=off if it was recorded with a build too old to keep processors awake.
-		i = slices.IndexFunc(a.Grid.Cells, func(c workload.Cell) bool {
-			c.Case.Awake = workload.AwakeOff
-			return c.Key() == key
-		})
+		i = slices.IndexFunc(a.Grid.Cells, func(c workload.Cell) bool { return hasKey(c, key) })
 	}
 	if i < 0 {
 		return fmt.Errorf("%s: its grid has no cell %s", a.Name, key)
 	}
-	reduced := *a.fullGrid
-	reduced.Cells = reduced.Cells[i : i+1]
-	reduced.Digest = grid.Digest(reduced.Cells)
-	a.fullGrid = &reduced
+	return a.setCells(a.fullGrid.Cells[i:i+1], bench)
+}
+
+// setCells replaces the cells of the arm's grid. bench is the value of --bench.
+func (a *arm) setCells(cells []workload.Cell, bench string) error {
+	changed := *a.fullGrid
+	changed.Cells, changed.Digest = cells, grid.Digest(cells)
+	a.Arm, a.fullGrid = a.Copy(), &changed
 	return a.setGrid(bench)
 }
 

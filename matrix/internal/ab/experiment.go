@@ -37,6 +37,7 @@ type Experiment struct {
 	model   *grid.DurationModel // estimates how long a trial takes
 	resumed bool                // set by --resume
 	bench   benchChoice
+	fitted  []string // see gate.Experiment.Fitted
 
 	// StopAfter, if not nil, replaces the gate as the stopping rule: it reports whether to stop after
 	// the given pair. Commands that set it, such as matrix reproduce, print their own progress, so

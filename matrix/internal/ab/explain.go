@@ -27,6 +27,9 @@ import (
 // profiles. Profiling distorts measurements, so it runs in extra trials that never count towards the verdict.
 func (x *Experiment) ExplainVerdict(v gate.Result) error {
 	base, head := x.armsToExplain(v)
+	if err := x.ablate(v); err != nil {
+		return err
+	}
 	explanation, err := gate.Explain(x.Session.Session, base, head, x.Logf)
 	if err != nil {
 		return err
@@ -116,7 +119,7 @@ func (x *Experiment) profileCell(name, base, head string, onlyServersDiffer bool
 		return fmt.Errorf("the grid has no cell %q", name)
 	}
 	pairs := x.profiledPairs(cell)
-	s := x.newProfilingSession(x.profiledArms(cell, base, head), pairs)
+	s := x.newExplainingSession(x.profiledArms(cell, base, head), pairs, runrecord.ProfiledFile, "with CPU profiles")
 	if err := s.ReadDone(nil); err != nil { // nil: exclude no records
 		return err
 	}
@@ -184,6 +187,9 @@ func (x *Experiment) profiledArms(cell int, base, head string) []*session.Arm {
 // unchanged. Throughput trials are long enough already.
 func (x *Experiment) longerTrialFlags(cell int) []string {
 	c := &x.arms[0].Grid.Cells[cell]
+	if c.Cost && c.Sizes.Duration > 0 && c.Sizes.Duration < profiledTime {
+		return []string{"--duration", profiledTime.String()}
+	}
 	hasExplicitSize := c.Sizes.Total > 0 || c.Sizes.Duration > 0
 	if c.Case.MeasuresThroughput() || hasExplicitSize {
 		return nil
@@ -207,28 +213,28 @@ func (x *Experiment) medianPublishRate(cell int) float64 {
 	return stat.Median(rates)
 }
 
-// newProfilingSession returns a session that shares the comparison's directory, but records its trials in a
-// separate file.
-func (x *Experiment) newProfilingSession(arms []*session.Arm, pairs int) *session.Session {
+// newExplainingSession returns a session that shares the comparison's directory, but records its trials in a
+// separate file. how tells the user what sets them apart.
+func (x *Experiment) newExplainingSession(arms []*session.Arm, pairs int, file, how string) *session.Session {
 	return &session.Session{
 		Session:       x.Session.Session,
 		Arms:          arms,
-		File:          runrecord.ProfiledFile,
+		File:          file,
 		ResumeCommand: x.ResumeCommand,
 		Stop:          x.Stop,
 		Say:           x.Log,
 		Model:         x.model,
 		Timeout:       x.opts.Timeout,
 		Cooldown:      x.opts.Cooldown,
-		Started:       func(t session.Trial) { x.showProfiledTrial(t, pairs) },
+		Started:       func(t session.Trial) { x.showExplainingTrial(t, pairs, how) },
 	}
 }
 
-// showProfiledTrial updates the terminal's status line when a profiled trial starts.
-func (x *Experiment) showProfiledTrial(t session.Trial, pairs int) {
+// showExplainingTrial updates the terminal's status line when a trial of such a session starts.
+func (x *Experiment) showExplainingTrial(t session.Trial, pairs int, how string) {
 	shareDone := float64(t.Pair) / float64(pairs)
-	x.Live.Show(fmt.Sprintf("%-11s %s  pair %d of %d, with CPU profiles   %s",
-		"explain", display.Bar(shareDone, cmd.ProgressBarWidth), t.Pair+1, pairs, t.Arm.Name))
+	x.Live.Show(fmt.Sprintf("%-11s %s  pair %d of %d, %s   %s",
+		"explain", display.Bar(shareDone, cmd.ProgressBarWidth), t.Pair+1, pairs, how, t.Arm.Name))
 }
 
 // profiledPairs returns the number of pairs in which a cell is profiled.

@@ -117,7 +117,7 @@ func (o *Options) defineBuildFlags(f *pflag.FlagSet) {
 
 // defineGateFlags defines the flags that select the gate or override parts of it.
 func (o *Options) defineGateFlags(f *pflag.FlagSet) {
-	f.StringVar(&o.gate, "gate", "", "YAML file of the gate (default: the built-in presets/gate.yml)")
+	f.StringVar(&o.gate, "gate", "", "YAML file of the gate, or thorough (default: presets/gate.yml)")
 	f.StringVar(&o.noiseFloor, "noise-floor", "", "tolerate the noise in this `FILE`, which matrix aa has written")
 	f.StringArrayVar(&o.grids, "grid", nil, "measure this `GRID` instead of the gate's; repeatable")
 	f.StringArrayVar(&o.Only, "only", nil, "measure only the cells with `FACTOR=LEVELS`; repeatable")

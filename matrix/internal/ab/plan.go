@@ -28,7 +28,12 @@ func Prepare(c *cmd.Console, o *Options) (*Experiment, error) {
 		return nil, cli.Usagef("see the example presets/gate.yml", "%w", err)
 	}
 	if len(o.grids) > 0 {
-		g.Grids = o.grids
+		g.UseGrids(o.grids)
+	} else if o.SlowBy > 0 && len(g.Grids) > 0 { // a canary slows the clients, which costs the server nothing
+		g.CostGrids = nil
+	}
+	if !o.Flags.Changed("budget") {
+		o.Budget = cmp.Or(o.Budget, g.Budget)
 	}
 	g.Only = append(slices.Clone(g.Only), o.Only...)
 	o.coolAlone = !o.Flags.Changed("cooldown")
@@ -62,18 +67,21 @@ func Prepare(c *cmd.Console, o *Options) (*Experiment, error) {
 	return x, x.checkPlan()
 }
 
-// loadGate reads the gate from a file, or the built-in gate if name is empty.
+// loadGate reads the gate from a file, or the built-in one of that name. The default gate has none.
 func loadGate(name string, now time.Time) (*gate.Gate, error) {
 	if name == "" {
 		return gate.Parse(presets.GateFileName, presets.Gate(), now)
 	}
-	return gate.Load(name, now)
+	return gate.Find(name, presets.GateNamed, now)
 }
 
 // applyRuleFlags overrides the gate's rules with the flags, and fills in the defaults.
 func (x *Experiment) applyRuleFlags() (err error) {
 	if len(x.opts.looks) > 0 {
 		x.Spec.Looks, x.Spec.Patient = x.opts.looks, len(x.opts.looks) == 1
+	}
+	if len(x.opts.looks) > 0 || x.blockPairs() > 1 || len(x.opts.arms) > 0 || x.opts.sweep {
+		x.Spec.Early = 0
 	}
 	if x.opts.noiseFloor != "" {
 		if err := x.applyNoiseFloor(); err != nil {
@@ -185,6 +193,7 @@ func (x *Experiment) checkPlan() error {
 
 // countTests sets x.tests. The gate makes one test per metric and cell. The more tests, the more pairs it needs.
 func (x *Experiment) countTests() (err error) {
+	x.Spec.Cost = x.costKeys()
 	x.tests, err = x.Spec.Tests(x.cases())
 	if x.manyArms() {
 		n := len(x.arms)
@@ -218,6 +227,11 @@ func (x *Experiment) writePlannedGate(w io.Writer) {
 		verdict.MarginText(runrecord.DeliveredBytesPerSec, x.Spec.PassMargin))
 	if len(x.Spec.Margins) > 0 {
 		fmt.Fprintf(w, "margins    %s\n", x.Spec.Margins)
+	}
+	if len(x.Spec.Cost) > 0 {
+		margin := x.Spec.CostMargin()
+		fmt.Fprintf(w, "cost       %d of the cells judge the server's CPU time (margins %.3g %% and %.3g %%), its memory and p50\n",
+			len(x.Spec.Cost)/len(x.arms), 100*margin.Fail, 100*margin.Pass)
 	}
 	for _, l := range x.Spec.Limits {
 		fmt.Fprintf(w, "limit      %s\n", l.Text)
@@ -272,6 +286,10 @@ func (x *Experiment) writePlannedPairs(w io.Writer) {
 // writePlannedTimes prints when the gate will try to decide, and what can make the experiment longer
 // or shorter.
 func (x *Experiment) writePlannedTimes(w io.Writer) {
+	if x.Spec.Early > 0 {
+		fmt.Fprintf(w, "early look at %d pairs: after about %s, cells that are clearly equal retire\n",
+			x.Spec.Early, cmd.About(x.TimeFor(x.Spec.Early)))
+	}
 	for i, pairs := range x.Spec.Looks {
 		fmt.Fprintf(w, "analysis %d at %d pairs: after about %s\n", i+1, pairs, cmd.About(x.TimeFor(pairs)))
 	}

@@ -42,7 +42,11 @@ func (x *Experiment) trialEnded(trial session.Done) {
 		x.pairLine = x.pairHeading(trial.Cell, trial.Pair)
 	}
 	if !trial.Arm.Aside || !trial.Record.Valid { // a sweep has too many arms for a line
-		x.pairLine += fmt.Sprintf("  %s %s", trial.Arm.Name, trialSummary(trial.Record))
+		summary := trialSummary(trial.Record)
+		if ns := runrecord.ServerCPUPerMessage.Value(trial.Record); trial.Arm.Grid.Cells[trial.Cell].Cost && trial.Record.Valid && ns > 0 {
+			summary = fmt.Sprintf("CPU %.1f us", ns/1e3)
+		}
+		x.pairLine += fmt.Sprintf("  %s %s", trial.Arm.Name, summary)
 	}
 
 	// With --canary, the first trial determines how much head is slowed down. An error ends the session.

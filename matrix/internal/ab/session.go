@@ -140,6 +140,9 @@ func (x *Experiment) prepareArms() error {
 		return err
 	}
 	x.equaliseAwake()
+	if err := x.fitCostCells(x.tryPlanning); err != nil {
+		return err
+	}
 	if err := prepareEach(x, x.loadPlans); err != nil {
 		return UnmeasurableError{err}
 	}
@@ -148,7 +151,7 @@ func (x *Experiment) prepareArms() error {
 	} else if err != nil {
 		return err
 	}
-	return nil
+	return x.rehearseCostCells()
 }
 
 // floodIfOld makes the default gate measure floods if an arm's latencydemo has no saturating load.
@@ -185,14 +188,16 @@ func (x *Experiment) equaliseAwake() {
 
 // loadPlans asks the arm's binaries for the effective settings of each cell, and stores the answers in
 // a.Plans. This catches unknown settings before the first trial.
-func (x *Experiment) loadPlans(a *arm) error {
+func (x *Experiment) loadPlans(a *arm) error { return x.askForPlans(a, x.sayAndNote) }
+
+func (x *Experiment) askForPlans(a *arm, say func(string)) error {
 	fullArm := a.Arm // work on a copy with the full grid, because a.Grid may omit the broker settings
 	fullArm.Grid = a.fullGrid
 	if err := fullArm.DryRun(x.Stop.Soft); err != nil {
 		return fmt.Errorf("%s: %w", a.Name, cmd.GridUsageError(err))
 	}
 	if a.Broker != nil {
-		if err := x.PrepareBroker(x.Stop.Soft, &fullArm, x.opts.allowUnknown, x.sayAndNote); err != nil {
+		if err := x.PrepareBroker(x.Stop.Soft, &fullArm, x.opts.allowUnknown, say); err != nil {
 			return fmt.Errorf("%s: %w", a.Name, err)
 		}
 	}
@@ -245,6 +250,7 @@ func (x *Experiment) newDescription(promiseDifference string) *gate.Experiment {
 		Canary:     x.opts.SlowBy,
 		Bench:      x.opts.Bench,
 		Unequal:    promiseDifference,
+		Fitted:     x.fitted,
 
 		BenchInBase: x.arms[0].source.BenchOf != nil,
 		Unjudged:    x.bench.unjudged,

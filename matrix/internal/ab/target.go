@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/deployment"
+	"felix/internal/gate"
 	"felix/internal/git"
 	"felix/internal/workload/grid"
 	"felix/matrix/internal/cmd"
@@ -135,7 +136,11 @@ func (a *arm) resolveTarget(o *Options, f armFlags) (err error) {
 // findGrid returns the named grid for the arm's server.
 func (a *arm) findGrid(name string) (*grid.Grid, error) {
 	// The cases of --repo keep their keys, by which gate files name them.
-	return cmd.FindGridFor(name, a.Target, a.commit == "")
+	g, err := cmd.FindGridFor(name, a.Target, a.commit == "")
+	if err != nil && g != nil {
+		return nil, gate.UnfitError{Err: err}
+	}
+	return g, err
 }
 
 // subdirOf returns where dir lies in the repository, or "" if it lies outside.

@@ -86,7 +86,7 @@ func (p *Plan) MeasureLimits() PhaseLimits {
 	}
 	if limits.OpenEnded() && !p.Case.MeasuresRate() {
 		return PhaseLimits{
-			MaxMessages: workload.AutoLatencyMessages,
+			MaxMessages: workload.AutoLatencyTotal(&p.Case, p.Sizes.MaxDeliveries),
 			MinMessages: workload.MinLatencyMessages,
 			Duration:    workload.AutoLatencyMeasureTime,
 		}

@@ -1,4 +1,4 @@
-// A minimal server for Redis's PUBLISH and SUBSCRIBE, on which the gate is tested. Without more flags it is sound, and
+// A minimal server for Redis's PUBLISH, SUBSCRIBE and PSUBSCRIBE PREFIX*, on which the gate is tested. Without more flags it is sound, and
 // defects.go has what can be planted in it:
 //
 //	server --port PORT --fault lose --every 5 --starts /tmp/starts
@@ -26,13 +26,15 @@ var (
 )
 
 type client struct {
-	out     *bufio.Writer
-	pending bool // whether it is in unflushed
+	out                *bufio.Writer
+	pending            bool // whether it is in unflushed
+	channels, patterns []string
 }
 
 var (
 	mu          sync.Mutex // guards these and every client
 	subscribers = map[string][]*client{}
+	byPattern   = map[string][]*client{}
 	unflushed   []*client
 	stored      = map[string][][]byte{}
 )
@@ -59,6 +61,7 @@ func main() {
 func serve(conn net.Conn) {
 	defer conn.Close()
 	c, in := &client{out: bufio.NewWriterSize(conn, 64<<10)}, bufio.NewReaderSize(flushFirst{conn}, 64<<10)
+	defer poll()()
 	var args [][]byte
 	for {
 		var err error
@@ -118,7 +121,7 @@ func (c *client) execute(args [][]byte) {
 	switch name := strings.ToLower(string(args[0])); {
 	case name == "publish" && len(args) == 3:
 		if publishBadly(args[1], args[2]) {
-			c.acknowledgeBadly(len(subscribers[string(args[1])]), args[2])
+			c.acknowledgeBadly(receivers(args[1]), args[2])
 		} else {
 			fmt.Fprint(c.writer(), "-ERR planted refusal\r\n")
 		}
@@ -127,16 +130,39 @@ func (c *client) execute(args [][]byte) {
 			c.list(stored[string(args[1])])
 		}
 	case name == "subscribe":
-		sinceSubscription = 0
-		for i, channel := range args[1:] {
-			subscribers[string(channel)] = append(subscribers[string(channel)], c)
-			fmt.Fprintf(c.writer(), "*3\r\n$9\r\nsubscribe\r\n$%d\r\n%s\r\n:%d\r\n", len(channel), channel, i+1)
-		}
+		c.channels = c.subscribe(name, subscribers, c.channels, args[1:])
+	case name == "psubscribe":
+		c.patterns = c.subscribe(name, byPattern, c.patterns, args[1:])
 	case name == "ping":
 		fmt.Fprint(c.writer(), "+PONG\r\n")
 	default:
 		fmt.Fprint(c.writer(), "-ERR unknown command\r\n")
 	}
+}
+
+// subscribe enters the client in table under each of the names, and returns own with them.
+func (c *client) subscribe(command string, table map[string][]*client, own []string, names [][]byte) []string {
+	sinceSubscription = 0
+	for _, name := range names {
+		own, table[string(name)] = append(own, string(name)), append(table[string(name)], c)
+		fmt.Fprintf(c.writer(), "*3\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n:%d\r\n", len(command), command, len(name), name, len(own))
+	}
+	return own
+}
+
+func matches(pattern string, channel []byte) bool {
+	prefix := strings.TrimSuffix(pattern, "*")
+	return len(channel) >= len(prefix) && string(channel[:len(prefix)]) == prefix
+}
+
+func receivers(channel []byte) int {
+	n := len(subscribers[string(channel)])
+	for pattern, all := range byPattern {
+		if matches(pattern, channel) {
+			n += len(all)
+		}
+	}
+	return n
 }
 
 func (c *client) acknowledge(receivers int) { fmt.Fprintf(c.writer(), ":%d\r\n", receivers) }
@@ -158,6 +184,15 @@ func publishAs(name, channel, payload []byte) {
 	for _, c := range subscribers[string(channel)] {
 		fmt.Fprintf(c.writer(), "*3\r\n$7\r\nmessage\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(name), name, len(payload), payload)
 	}
+	for pattern, all := range byPattern {
+		if !matches(pattern, channel) {
+			continue
+		}
+		for _, c := range all {
+			fmt.Fprintf(c.writer(), "*4\r\n$8\r\npmessage\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n",
+				len(pattern), pattern, len(name), name, len(payload), payload)
+		}
+	}
 }
 
 func (c *client) writer() *bufio.Writer {
@@ -169,8 +204,15 @@ func (c *client) writer() *bufio.Writer {
 
 func (c *client) leave() {
 	clientLeft()
-	for channel, all := range subscribers {
-		subscribers[channel] = slices.DeleteFunc(all, func(other *client) bool { return other == c })
+	c.unsubscribe(subscribers, c.channels)
+	c.unsubscribe(byPattern, c.patterns)
+}
+
+func (c *client) unsubscribe(table map[string][]*client, names []string) {
+	for _, name := range names {
+		if table[name] = slices.DeleteFunc(table[name], func(other *client) bool { return other == c }); len(table[name]) == 0 {
+			delete(table, name)
+		}
 	}
 }
 

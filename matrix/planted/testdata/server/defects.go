@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -29,6 +30,11 @@ var (
 	slower = flag.Float64("slower", 1, "multiply --cost by this, as 1.02 or 16")
 	drain  = flag.Float64("drain", 0, "messages pass a write-behind buffer of 1 MB that drains so many MB/s, without CPU")
 	hold   = flag.Int("hold", 0, "MB of memory to hold")
+
+	// These cost next to nothing with a few clients and one channel.
+	pollEvery = flag.Duration("poll", 0, "each connection wakes up this often")
+	scan      = flag.Bool("scan", false, "each message looks for its channel in a list of all that were ever used")
+	leak      = flag.Int("leak", 0, "kB that each closed connection leaves behind")
 )
 
 var faults = []string{
@@ -64,6 +70,9 @@ SUMMARY: AddressSanitizer: 64 byte(s) leaked in 1 allocation(s).`
 // mu guards these.
 var (
 	messages, sinceSubscription int // those that can have the fault
+
+	usedChannels []string // of --scan
+	leaked       [][]byte // by --leak
 
 	held      []byte    // the memory of --hold
 	overtaken []byte    // the message that waits for the next one
@@ -169,6 +178,9 @@ func publishBadly(channel, payload []byte) bool {
 	if *cost > 0 { // the work below is part of the cost, so that --slower is exact
 		defer busyUntil(time.Now().Add(time.Duration(float64(*cost) * *slower)))
 	}
+	if *scan && !slices.Contains(usedChannels, string(channel)) {
+		usedChannels = append(usedChannels, string(channel))
+	}
 	if *drain > 0 {
 		writeBehind(len(payload))
 	}
@@ -250,7 +262,24 @@ func writeBehind(n int) {
 	}
 }
 
+// poll does the work of --poll for one connection, until stop is called.
+func poll() (stop func()) {
+	if *pollEvery == 0 {
+		return func() {}
+	}
+	var stopped atomic.Bool
+	go func() {
+		for !stopped.Load() {
+			time.Sleep(*pollEvery)
+		}
+	}()
+	return func() { stopped.Store(true) }
+}
+
 func clientLeft() {
+	if *leak > 0 {
+		leaked = append(leaked, slices.Repeat([]byte{1}, *leak*1e3))
+	}
 	if *fault == "crash-after-last" && messages >= faultAt { // not after the message that tests the server
 		flush()
 		panic("planted: crash after the last message")

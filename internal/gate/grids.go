@@ -1,0 +1,88 @@
+package gate
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"felix/internal/workload/grid"
+)
+
+// UseGrids replaces the grids of the gate. One of g.CostGrids among them stays that.
+func (g *Gate) UseGrids(names []string) {
+	isCost := func(name string) bool { return slices.Contains(g.CostGrids, name) }
+	g.Grids = slices.DeleteFunc(slices.Clone(names), isCost)
+	g.CostGrids = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !isCost(name) })
+}
+
+// UnfitError says that a grid is sound, but cannot be run against the server.
+type UnfitError struct{ Err error }
+
+func (e UnfitError) Error() string { return e.Err.Error() }
+func (e UnfitError) Unwrap() error { return e.Err }
+
+// Grid returns the cells that the gate measures. It merges the gate's grids into one, and keeps the
+// cells that match g.Only. It fails if no cell matches. A cost grid that does not fit the server or set is left out.
+//
+// find loads a grid by name or path. set holds overrides for all cells, such as "payload=256".
+func (g *Gate) Grid(find func(name string) (*grid.Grid, error), set ...string) (*grid.Grid, error) {
+	merged := &grid.Grid{Name: "gate", Why: g.Why}
+	noMatch := errors.New("no cell matches the key only")
+	names := slices.Concat(g.Grids, g.CostGrids)
+	for i, name := range names {
+		isCost := i >= len(g.Grids)
+		grid, err := find(g.gridPath(name))
+		_, unfit := errors.AsType[UnfitError](err)
+		if err == nil {
+			err = grid.Select(set, nil)
+			unfit = err != nil
+		}
+		if unfit && isCost && len(merged.Cells) > 0 {
+			merged.LeftOut = append(merged.LeftOut, fmt.Sprintf("grid %s: it does not fit the server or the settings", name))
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		if err := grid.Select(nil, g.Only); err != nil {
+			if !isCost || len(g.Grids) == 0 {
+				noMatch = err // reported only if no other grid has a cell that matches
+			}
+			continue
+		}
+		merged.LeftOut = append(merged.LeftOut, grid.LeftOut...)
+		for _, c := range grid.Cells {
+			switch c.Cost = isCost; {
+			case isCost && len(grid.Cells) == 1: // its own name is its whole key
+				c.Name = grid.Name
+			case len(names) > 1: // cells of different grids may have the same name
+				c.Name = grid.Name + " " + c.Name
+			}
+			merged.Cells = append(merged.Cells, c)
+		}
+	}
+	if len(merged.Cells) == 0 {
+		return nil, noMatch
+	}
+	merged.Digest = grid.Digest(merged.Cells)
+	return merged, nil
+}
+
+// gridPath resolves the name of a grid file, first against the working directory and then against
+// the gate file's directory. If neither file exists, it returns name unchanged, because name may
+// refer to a built-in grid.
+func (g *Gate) gridPath(name string) string {
+	if filepath.IsAbs(name) || exists(name) {
+		return name
+	}
+	if nextToGate := filepath.Join(filepath.Dir(g.Name), name); exists(nextToGate) {
+		return nextToGate
+	}
+	return name
+}
+
+func exists(name string) bool {
+	_, err := os.Stat(name)
+	return err == nil
+}

@@ -1,0 +1,30 @@
+package verdict
+
+import (
+	"slices"
+
+	"felix/internal/phrase"
+	"felix/internal/workload"
+)
+
+// coveredBy lists what the cells have put a server through: their kinds of run, and the most of each ingredient.
+func coveredBy(examined []examinedCell) (covered []string) {
+	var cases []*workload.Case
+	for i := range examined {
+		cases = append(cases, &examined[i].cell.Case.Case)
+	}
+	for _, c := range cases {
+		for _, kind := range workload.KindsOf(c) {
+			if !kind.Joins || len(workload.IngredientsOf(c)) == 0 {
+				covered = append(covered, kind.Name)
+			}
+		}
+	}
+	slices.Sort(covered)
+	for _, ingredient := range workload.Ingredients {
+		if most := ingredient.Most(cases); most != "" {
+			covered = append(covered, most)
+		}
+	}
+	return phrase.Distinct(covered)
+}

@@ -1,0 +1,88 @@
+package ab
+
+import (
+	"slices"
+
+	"felix/internal/gate"
+	"felix/internal/session"
+	"felix/internal/session/design"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+)
+
+// ablatedPairs is enough, because the question is only whether most of a proved regression is gone.
+const ablatedPairs = 3
+
+// ablate measures a failed cost cell again without each of its ingredients in turn. Pairs of an earlier invocation are reused.
+func (x *Experiment) ablate(result gate.Result) error {
+	v, ok := result.(gate.TwoArms)
+	if !ok {
+		return nil
+	}
+	name, cell := x.failedCrowdedCell(v.Verdict)
+	if cell < 0 {
+		return nil
+	}
+	x.Description.Ablated = name
+	if err := x.Description.Write(x.Dir); err != nil {
+		return err
+	}
+	for _, ingredient := range workload.IngredientsOf(&x.head().Grid.Cells[cell].Case) {
+		if x.interrupted() {
+			break
+		}
+		if err := x.measureWithout(cell, ingredient); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// failedCrowdedCell returns the reported name and the index of a cost cell with ingredients in which head has failed, or -1.
+// Of several it takes the one with the fewest.
+func (x *Experiment) failedCrowdedCell(v *verdict.Verdict) (name string, cell int) {
+	var failed []string
+	for i := range v.Metrics {
+		if v.Metrics[i].Outcome == verdict.Fail {
+			failed = append(failed, v.Metrics[i].Cell)
+		}
+	}
+	for _, f := range v.Faults {
+		if f.Head > 0 && v.Faults.BlameHead() {
+			failed = append(failed, f.Cell)
+		}
+	}
+	ingredients := func(name string) int {
+		if i := x.indexOfReportedCell(name); i >= 0 && x.head().Grid.Cells[i].Cost {
+			return len(workload.IngredientsOf(&x.head().Grid.Cells[i].Case))
+		}
+		return 0
+	}
+	if failed = slices.DeleteFunc(failed, func(name string) bool { return ingredients(name) == 0 }); len(failed) == 0 {
+		return "", -1
+	}
+	name = slices.MinFunc(failed, func(a, b string) int { return ingredients(a) - ingredients(b) })
+	return name, x.indexOfReportedCell(name)
+}
+
+func (x *Experiment) measureWithout(cell int, ingredient *workload.Ingredient) error {
+	var arms []*session.Arm
+	for _, a := range x.arms {
+		reduced, err := x.reducedArm(a, cell, reduction{without: []*workload.Ingredient{ingredient}})
+		if err != nil {
+			return err
+		}
+		arms = append(arms, &reduced.Arm)
+	}
+	s := x.newExplainingSession(arms, ablatedPairs, gate.AblationFile(ingredient), "without "+ingredient.Name)
+	if err := s.ReadDone(nil); err != nil { // nil: exclude no records
+		return err
+	}
+	order := &design.Pairs{Arms: arms, Pairs: ablatedPairs - 1, Seed: x.opts.Seed} // the machine is warm, so pair 0 counts
+	if order.CompletePairs(s.Done) < ablatedPairs {
+		x.Logf("measuring %s without %s, in %d pairs", arms[0].Grid.Cells[0].Name, ingredient.Name, ablatedPairs)
+	}
+	err := s.Run(order)
+	x.Live.Show("") // clear the status line
+	return s.WithDiskHint(err)
+}

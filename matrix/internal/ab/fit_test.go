@@ -1,0 +1,43 @@
+package ab
+
+import (
+	"slices"
+	"testing"
+
+	"felix/internal/workload"
+)
+
+func TestFindReduction(t *testing.T) {
+	crowded := workload.Cell{Case: workload.Case{System: workload.SystemNATS, Rate: 4000, IdleConns: 1000, Subjects: 4000, Churn: 100}}
+	for _, tt := range []struct {
+		name           string
+		broken, behind func(c *workload.Case) bool
+		want           string // "" if the case does not fit
+	}{
+		{name: "no wildcards", broken: func(c *workload.Case) bool { return c.Subjects > 0 }, want: "without many subjects"},
+		{name: "few connections", broken: func(c *workload.Case) bool { return c.IdleConns > 0 }, want: "without idle connections"},
+		{name: "not both", broken: func(c *workload.Case) bool { return c.IdleConns > 0 && c.Churn > 0 }, want: "without churn"},
+		{name: "slow", behind: func(c *workload.Case) bool { return c.Rate > 1500 }, want: "at 1/4 of its rate"},
+		{name: "far too slow", behind: func(*workload.Case) bool { return true }},
+		{name: "broken", broken: func(*workload.Case) bool { return true }},
+		{name: "no crowd at all", broken: func(c *workload.Case) bool { return len(workload.IngredientsOf(c)) > 0 }},
+	} {
+		try := func(r reduction) (obstacle, error) {
+			c := r.of(crowded).Case
+			if behind := tt.behind != nil && tt.behind(&c); behind || tt.broken != nil && tt.broken(&c) {
+				return obstacle{why: tt.name, behind: behind}, nil
+			}
+			return obstacle{}, nil
+		}
+		first, _ := try(reduction{})
+		r, fits, err := findReduction(&crowded.Case, first, try)
+		if err != nil || fits != (tt.want != "") || fits && r.String() != tt.want {
+			t.Errorf("%s: %q, fits %v, %v; want %q", tt.name, r, fits, err, tt.want)
+		}
+		reduced := r.of(crowded)
+		leadsThere := func(other reduction) bool { return hasKey(other.of(crowded), reduced.Key()) }
+		if !slices.ContainsFunc(allReductions(&crowded.Case), leadsThere) {
+			t.Errorf("%s: a bisection would not find the case %s", tt.name, reduced.Key())
+		}
+	}
+}

@@ -1,0 +1,19 @@
+why: >-
+  What a crowd costs the server, at a fixed rate: idle connections, clients that come and go and, as far as the system has them,
+  many subjects under one wildcard and a store at its limit. A system that stores also gets a case without readers. It shows
+  work or memory that grows with any of these, but not which of them it is.
+trials: 5
+sizes: {duration: 1s}
+blocks:
+  - why: The crowd of a system without subjects.
+    when: {subjects: false}
+    base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart, rate: 2000, idle_conns: 1000, churn: 100}
+  - why: The crowd of a system with subjects.
+    when: {subjects: true, limit: false}
+    base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart, rate: 4000, idle_conns: 1000, churn: 100, subjects: 4000}
+  - why: The crowd of a system that can keep one message for each subject, so that every write removes one.
+    when: {subjects: true, limit: true}
+    base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart, rate: 4000, idle_conns: 1000, churn: 50, subjects: 10000}
+  - why: A store that nobody reads.
+    when: {stores: true}
+    base: {preset: P1_hash, batch: 1, payload: 4096, cpus: apart, rate: 4000, fanout: 0}

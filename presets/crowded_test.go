@@ -1,0 +1,58 @@
+package presets_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"felix/internal/gate"
+	"felix/internal/workload"
+	"felix/internal/workload/grid"
+	"felix/presets"
+)
+
+// Each system gets the ingredients that it has, in one case, and a case without readers if it stores.
+func TestCrowdedAdapts(t *testing.T) {
+	for system, want := range map[workload.System][]string{
+		workload.SystemFelix:     {"idle_conns", "churn"},
+		workload.SystemNATS:      {"idle_conns", "subjects", "churn"},
+		workload.SystemMQTT:      {"idle_conns", "subjects", "churn"},
+		workload.SystemJetStream: {"idle_conns", "subjects", "churn", "limit"},
+	} {
+		g := mustGrid(t, "ci-crowded")
+		if err := g.Against(grid.Server{Systems: []workload.System{system}}); err != nil {
+			t.Fatalf("%s: %v", system, err)
+		}
+		var got []string
+		for _, ingredient := range workload.IngredientsOf(&g.Cells[0].Case) {
+			got = append(got, ingredient.ID)
+			if left := ingredient.Without(g.Cells[0].Case); slices.Contains(workload.IngredientsOf(&left), ingredient) {
+				t.Errorf("%s: %s cannot be left out", system, ingredient.Name)
+			}
+		}
+		if !slices.Equal(got, want) || len(workload.IngredientsOf(&g.Cells[0].Case)) != len(want) {
+			t.Errorf("%s: %q in %s, want %q", system, got, g.Cells[0].Key(), want)
+		}
+		if alone := len(g.Cells) == 2 && g.Cells[1].Case.Fanout == 0; alone != system.Traits().Stores || len(g.Cells) > 2 {
+			t.Errorf("%s has %d cases", system, len(g.Cells))
+		}
+	}
+}
+
+func TestThoroughGate(t *testing.T) {
+	g, err := gate.Find("thorough", presets.GateNamed, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	merged, err := g.Grid(presets.Grid)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const arms = 2
+	if first := arms * presets.Model().Grid(merged, g.Spec.Looks[0]+1); first > g.Budget || g.Budget != 30*time.Minute {
+		t.Errorf("the first analysis comes after %v, with a budget of %v", first, g.Budget)
+	}
+	if _, err := gate.Find("thorugh", presets.GateNamed, time.Now()); err == nil {
+		t.Error("a misspelt name is accepted")
+	}
+}

@@ -135,11 +135,14 @@ func init() { // the rows use metrics, which use the rows
 		workload.BacklogRun:    describeBacklog,
 		workload.FaultRun:      describeFault,
 		workload.AloneRun:      describeAlone,
+		workload.IdleRun:       describeIdle,
+		workload.ChurnRun:      describeChurn,
+		workload.ConnectRun:    describeConnecting,
 	}
 }
 
 // kindMetrics are the rows of MetricInfos that only one kind of run has.
-var kindMetrics = slices.Concat(backlogMetrics, faultMetrics)
+var kindMetrics = slices.Concat(backlogMetrics, faultMetrics, crowdMetrics)
 
 // RunKind returns the description of the case's results.
 func (c *Case) RunKind() *RunKind {

@@ -33,6 +33,11 @@ func TestEveryRunKindIsDescribed(t *testing.T) {
 			workload.Case{System: workload.SystemJetStream, Rate: 9, Backlog: 1e4, Acks: workload.AcksPerMessage},
 			metrics{runrecord.DrainBytesPerSec, runrecord.CatchUp, runrecord.PublishP99Before, runrecord.PublishP99Fill, runrecord.PublishP99Drain},
 		},
+		{workload.Case{IdleConns: 9, Churn: 9}, metrics{runrecord.P50, runrecord.P99}},
+		{
+			workload.Case{ConnectRate: 9},
+			metrics{runrecord.ConnectP50, runrecord.ConnectP99, runrecord.ServerCPUPerConn, runrecord.ServerBytesPerConn},
+		},
 		{workload.Case{NoSubscribers: true}, metrics{runrecord.PublishedMsgsPerSec}},
 		{workload.Case{NoSubscribers: true, Payload: 64}, metrics{runrecord.PublishedBytesPerSec, runrecord.CPUSecondsPerGB}},
 		{workload.Case{NoSubscribers: true, Rate: 9}, metrics{runrecord.P50, runrecord.P99}},

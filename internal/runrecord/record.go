@@ -37,6 +37,8 @@ type Record struct {
 	Backlog *Backlog `json:"backlog,omitempty"`
 	// Fault is set only once the fault of a case has begun. The latencies then include the time in which messages waited.
 	Fault *Fault `json:"fault,omitempty"`
+	// Crowd is set only for a case with idle connections, a connect rate or churn.
+	Crowd *Crowd `json:"crowd,omitempty"`
 	// ServerID is equal in trials that measured one server process, which matrix --keep-server left running between them.
 	// Such trials form a block and are not independent. It is missing in all other records.
 	ServerID string `json:"server_id,omitempty"`

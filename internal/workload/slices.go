@@ -40,5 +40,5 @@ func LongSlice(duration time.Duration, thorough bool) time.Duration {
 func CanSlice(c *Case) bool {
 	clientsInOneProcess := c.Topology == TopologyProcesses || c.Topology == TopologyExternal
 	everythingArrivesSoon := c.Policy == PolicyLossless && c.Link == (Link{}) && len(c.Slow) == 0 && len(c.Stall) == 0
-	return c.Load == LoadSaturate && c.Probe == ProbeNone && clientsInOneProcess && everythingArrivesSoon
+	return c.Load == LoadSaturate && c.Probe == ProbeNone && clientsInOneProcess && everythingArrivesSoon && !c.HasCrowd()
 }

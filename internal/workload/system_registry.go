@@ -54,6 +54,8 @@ type Traits struct {
 	Keys       bool `json:"keys,omitempty"`
 	// Subjects is true if the driver honours Case.Subjects.
 	Subjects bool `json:"subjects,omitempty"`
+	// Crowds is true if the system can have Case.IdleConns, Case.ConnectRate and Case.Churn. Registering a driver fills it in.
+	Crowds bool `json:"crowds,omitempty"`
 	// StoreLimit is a setting with its value, such as "max_msgs_per_subject=1", with which a few thousand messages over as many
 	// subjects fill the server's store, so that each further one displaces an old one. The gate's crowded case has it.
 	StoreLimit string `json:"store_limit,omitempty"`
@@ -109,7 +111,7 @@ var systems = struct {
 	sync.RWMutex
 	entries []systemEntry
 }{entries: []systemEntry{
-	SystemFelix:     {"felix", Traits{Schemes: []Scheme{{Name: "felix", TLS: true, Port: 5000}}, AdminPage: true}, true},
+	SystemFelix:     {"felix", Traits{Schemes: []Scheme{{Name: "felix", TLS: true, Port: 5000}}, AdminPage: true, Crowds: true}, true},
 	SystemNATS:      {"nats", Traits{Acks: AcksEmulated}, true},
 	SystemJetStream: {"jetstream", Traits{Acks: AcksRequired}, true},
 	SystemMQTT:      {"mqtt", Traits{}, true},

@@ -25,6 +25,7 @@ func Register(name string, d Driver) {
 	if describer, ok := d.(Describer); ok {
 		traits = describer.Describe()
 	}
+	traits.Crowds = CrowderOf(d) != nil
 	traits.Choices = map[string][]string{}
 	for _, setting := range d.Settings() {
 		if len(setting.Values) > 0 {

@@ -34,6 +34,9 @@ var kindHooks = map[*workload.RunKind]func(*trial) hook{
 	workload.RampRun:       rampHook,
 	workload.BacklogRun:    backlogHook,
 	workload.FaultRun:      faultHook,
+	workload.ConnectRun:    connectHook,
+	workload.IdleRun:       func(*trial) hook { return hook{} }, // the crowd has begun before the warm-up
+	workload.ChurnRun:      func(*trial) hook { return hook{} },
 	workload.AloneRun:      func(*trial) hook { return hook{} },
 }
 

@@ -114,12 +114,18 @@ func (t *trial) startMeasuring() bool {
 		return false
 	}
 	t.WarmupCounters = counters
+	if t.crowd != nil {
+		t.Crowd.ServerBytesBefore = t.serverBytes()
+	}
 	t.serverProfiler.Mark()
 	t.MeasureStart = t.proc.Clock.Now()
 	t.proc.Mark()
 	sides := []role.Side{t.broker, t.subs, t.pubs}
 	if t.link != nil {
 		sides = append(sides, t.link)
+	}
+	if t.crowd != nil {
+		sides = append(sides, t.crowd)
 	}
 	for _, c := range t.ranks.Children() {
 		sides = append(sides, c)

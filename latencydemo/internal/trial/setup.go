@@ -58,10 +58,16 @@ func (t *trial) startSides(ctx context.Context) error {
 		return err
 	}
 	t.Sizes.MaxBacklog = t.Description.MaxBacklog
+	if err := t.startCrowd(ctx); err != nil {
+		return err
+	}
 	if err := t.startSubscribers(ctx); err != nil {
 		return err
 	}
 	if err := t.startPublishers(ctx); err != nil {
+		return err
+	}
+	if err := t.gatherCrowd(ctx); err != nil {
 		return err
 	}
 	connected()
@@ -247,10 +253,26 @@ const minConnsForMemory = 100
 // watchServerMemory reads the resident memory of the server, to which no client is connected yet. The returned function
 // reads it again once all are, and notes the result. Nothing is noted unless the server is one node on this machine.
 func (t *trial) watchServerMemory() (connected func()) {
-	conns := t.Conns()
+	conns := t.ConnsAtStart()
 	if conns < minConnsForMemory {
 		return func() {}
 	}
+	resident := t.findServerMemory()
+	before := resident()
+	return func() {
+		after := resident()
+		if before != nil && after != nil {
+			t.ServerMemory = &runrecord.ServerMemory{
+				Conns: conns, BeforeBytes: *before, ConnectedBytes: *after, BytesPerConn: (*after - *before) / int64(conns),
+			}
+		}
+		runtime.GC() // so that the garbage of the handshakes is not collected during the measurement
+	}
+}
+
+// findServerMemory returns a function that reads the resident memory of the server. Its result is nil unless the server is one
+// node on this machine, in a process of its own.
+func (t *trial) findServerMemory() (resident func() *int64) {
 	var server usage.WatchedProcess
 	clustered := t.access.Prepared != nil && t.access.Prepared.Facts.Clustered
 	if severalNodes := t.External != nil && (t.External.Nodes != nil || clustered); !severalNodes {
@@ -260,14 +282,8 @@ func (t *trial) watchServerMemory() (connected func()) {
 		}
 		server.Find(network, t.access.Addr)
 	}
-	before := server.Family().ResidentBytes()
-	return func() {
-		after := server.Family().ResidentBytes()
-		if before != nil && after != nil && server.PID != os.Getpid() {
-			t.ServerMemory = &runrecord.ServerMemory{
-				Conns: conns, BeforeBytes: *before, ConnectedBytes: *after, BytesPerConn: (*after - *before) / int64(conns),
-			}
-		}
-		runtime.GC() // so that the garbage of the handshakes is not collected during the measurement
+	if server.PID == os.Getpid() {
+		return func() *int64 { return nil }
 	}
+	return server.Family().ResidentBytes
 }

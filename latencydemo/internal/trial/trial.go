@@ -18,6 +18,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/host"
 	"felix/internal/runrecord"
+	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/judge"
 	"felix/latencydemo/internal/trial/plan"
@@ -92,6 +93,9 @@ type trial struct {
 	pubs    role.PublisherSide
 	link    role.Side       // simulates a slow network; nil if none was requested
 	tcpLink *role.ReadyLine // the addresses of the link if it carries TCP, otherwise nil
+	crowd   *child.Handle   // the clients beside those of the load; nil if the case has none
+
+	serverBytes func() *int64 // reads the resident memory of the server; set with crowd
 
 	// What the publishers reported at the end of each phase.
 	warmupPublished   *role.Published
@@ -148,11 +152,12 @@ func (t *trial) runPhases(ctx context.Context) {
 	t.ranks.CompareClocks()
 }
 
-// tearDown closes publishers, subscribers, the broker and the link, in this order, and keeps their results. ctx ends only
+// tearDown closes the crowd, publishers, subscribers, the broker and the link, in this order, and keeps their results. ctx ends only
 // the final read.
 func (t *trial) tearDown(ctx context.Context) {
 	t.proc.Freeze()        // in case the trial ended before freezeAll
 	t.abortIfProcessLost() // a process may have ended since the drain
+	t.stopCrowd()
 	t.Results.Pubs = t.stopSide("publishers", t.pubs)
 	t.Results.Subs = t.stopSide("subscribers", t.subs)
 	readBack(ctx, t)
@@ -308,7 +313,7 @@ func (t *trial) outcome() (*judge.Outcome, error) {
 // processResults returns the resource usage of this process and of every other process that reported its usage.
 func (t *trial) processResults() []role.ProcessResult {
 	processes := []role.ProcessResult{t.proc.Result()}
-	for _, r := range []*role.Result{t.Results.Broker, t.Results.Pubs, t.Results.Subs, t.Results.Link} {
+	for _, r := range []*role.Result{t.Results.Broker, t.Results.Pubs, t.Results.Subs, t.Results.Link, t.Results.Crowd} {
 		if r != nil && r.Process.Name != "" {
 			processes = append(processes, r.Process)
 		}

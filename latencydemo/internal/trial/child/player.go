@@ -18,6 +18,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/settings"
+	"felix/latencydemo/internal/trial/crowd"
 	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
@@ -254,7 +255,11 @@ func (r *player) reportProgress(worker role.Side, lastReport time.Time) bool {
 	if time.Since(lastReport) < aliveEvery {
 		return false
 	}
-	r.print(role.Line{Progress: &role.Progress{}})
+	var progress role.Progress
+	if guests, ok := worker.(*crowd.Crowd); ok {
+		progress.Arrived = guests.Arrived()
+	}
+	r.print(role.Line{Progress: &progress})
 	return true
 }
 

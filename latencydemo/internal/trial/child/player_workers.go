@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"felix/internal/runrecord"
+	"felix/latencydemo/internal/trial/crowd"
 	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/usage"
 )
 
@@ -25,6 +27,12 @@ func (r *player) openWorker(ctx context.Context) (role.Side, *role.ReadyLine, er
 		return r.target.Serve(ctx, &r.doc, r.proc.Clock, r.endWithError)
 	case runrecord.LinkProcess:
 		return r.openLink()
+	case plan.ProcessCrowd:
+		clients, err := target.Crowd(ctx, r.target, r.doc.Access)
+		if err != nil {
+			return nil, nil, err
+		}
+		return crowd.New(r.plan, clients, r.doc.Access, r.proc.Clock), &role.ReadyLine{}, nil
 	case plan.ProcessPublisher:
 		pubs, err := drive.OpenPublishers(ctx, r.plan, r.target, r.doc.Access, r.doc.Tag, r.proc.Clock)
 		if err != nil {
@@ -55,6 +63,7 @@ func (r *player) answer(ctx context.Context, worker role.Side, word string, arg 
 	broker, isBroker := worker.(role.BrokerSide)
 	server, canRestart := worker.(role.Restarter)
 	keeper, isKeeper := worker.(*usage.MachineKeeper)
+	guests, isCrowd := worker.(*crowd.Crowd)
 	done := role.DoneLine{Word: word}
 	var err error
 	switch {
@@ -80,6 +89,10 @@ func (r *player) answer(ctx context.Context, worker role.Side, word string, arg 
 		done.Counters, err = broker.Counters(ctx)
 	case word == role.WordRestart && canRestart:
 		err = server.Restart(ctx, time.Duration(arg))
+	case word == role.WordGather && isCrowd:
+		err = guests.Gather(ctx, arg == 1)
+	case word == role.WordDisperse && isCrowd:
+		guests.Disperse(ctx)
 	case word == role.WordReserve && isKeeper:
 		aloneOnMachine := arg == 1 // no other instance of this program shares the machine
 		err = keeper.Reserve(ctx, aloneOnMachine)

@@ -14,6 +14,7 @@ type Watched struct {
 	FellBehind bool // a ramp ended because the system could no longer follow it
 	Backlog    *BacklogWatch
 	Fault      *FaultWatch
+	Crowd      CrowdWatch
 }
 
 // kindJudges has a row for each kind of run that has rules or results of its own. Any part may be nil.

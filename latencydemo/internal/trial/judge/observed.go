@@ -63,6 +63,7 @@ type Observed struct {
 // results holds the final reports of the sides.
 type results struct {
 	Broker, Subs, Pubs, Link *role.Result       // nil if the process was lost or the trial has no such side
+	Crowd                    *role.Result       // likewise
 	Counters                 *role.ServerCounts // read after publishers and subscribers were closed
 }
 

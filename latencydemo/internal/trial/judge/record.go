@@ -49,6 +49,7 @@ func (j *judgement) record() (*runrecord.Record, *measure.Merged) {
 	judgeWindows(j, r, merged)
 	j.recordLink(r)
 	j.recordCosts(r)
+	recordCrowd(j, r)
 	j.recordOwnDelays(r, merged)
 	j.judgeCapacity(r, r.Host.Noise)
 	r.Nodes = j.NodesInUse()

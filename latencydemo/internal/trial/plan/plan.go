@@ -109,7 +109,7 @@ func New(s Spec) (*Plan, error) {
 		s.Stderr = io.Discard
 	}
 
-	s.Sizes.setConnStats(connsOf(&c))
+	s.Sizes.setConnStats(connsOf(&c) + c.CrowdConns(s.Sizes.Duration))
 	p := &Plan{Spec: s, UsersServer: s.Serve.Command != "" || s.External != nil}
 	if p.Payload, err = c.PayloadFile.Read(); err != nil {
 		return nil, cli.Usagef("give the file that the case was made with", "--payload-file: %w", err)
@@ -167,6 +167,9 @@ func (s *Spec) checkAgainstCase() error {
 		return cli.Usagef(no.Hint, "%s", no.Text)
 	}
 	if err := s.checkFault(); err != nil {
+		return err
+	}
+	if err := s.checkCrowd(); err != nil {
 		return err
 	}
 	if err := checkPlacement(c); err != nil {

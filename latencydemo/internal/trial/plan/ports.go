@@ -16,10 +16,16 @@ func (p *Plan) CheckConnLimits() error { return p.checkPorts(host.SourcePorts(),
 func (p *Plan) checkPorts(ports int, filesErr error) error {
 	const widestRange = 65535 - 1024 + 1
 	needed := p.sourcePorts()
+	if p.Case.HasCrowd() {
+		needed += p.crowdPorts()
+	}
 	if ports == 0 || needed <= ports {
 		return filesErr
 	}
 	hint := "spread the clients over several addresses of the server, with a list in --broker"
+	if p.Case.HasCrowd() { // it connects to one address
+		hint = "lower " + p.Case.CrowdFlag()
+	}
 	if p.Traits.QUIC {
 		hint = "let the connections share a socket, with --transport-set sockets=shared"
 	}
@@ -42,7 +48,7 @@ func (p *Plan) sourcePorts() int {
 	case p.Traits.QUIC:
 		return p.clientSockets(c.PubConns) + p.clientSockets(c.SubConns)
 	case nodes == nil:
-		return p.Conns()
+		return connsOf(c)
 	}
 	most, byNode := 0, map[string]int{}
 	spread := func(conns int, addrs []string) {

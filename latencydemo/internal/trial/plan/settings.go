@@ -163,6 +163,10 @@ func (p *Plan) ownSettings() []settings.Set {
 		for _, s := range p.Scopes() {
 			streams = append(streams, s.String())
 		}
+		if c.HasCrowd() {
+			idle, churn := CrowdScopes(p.Scopes()[0])
+			streams = append(streams, idle.String(), churn.String())
+		}
 	}
 	eventConns := max(1, p.Case.SubConns)
 	if p.Case.System != workload.SystemFelix { // the limit of Felix's client does not bind another

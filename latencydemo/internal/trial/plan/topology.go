@@ -77,8 +77,16 @@ func (p *Plan) OneHop() bool {
 	return p.Case.Probe != workload.ProbeNone && p.Case.Probe.Hops() == 1
 }
 
-// Conns returns the number of connections of all clients.
-func (p *Plan) Conns() int { return connsOf(&p.Case) }
+// Conns returns the number of connections of all clients, the crowd included.
+func (p *Plan) Conns() int { return connsOf(&p.Case) + p.crowdSockets() }
+
+// ConnsAtStart returns the number of connections that are open when the warm-up begins, and stay.
+func (p *Plan) ConnsAtStart() int {
+	if p.Case.ConnectRate > 0 {
+		return connsOf(&p.Case)
+	}
+	return connsOf(&p.Case) + p.Case.IdleConns
+}
 
 func connsOf(c *workload.Case) int { return (c.PubConns + c.SubConns) * c.TenantCount() }
 
@@ -86,7 +94,7 @@ func connsOf(c *workload.Case) int { return (c.PubConns + c.SubConns) * c.Tenant
 func ConnectTime(c *workload.Case) time.Duration {
 	const roundTrips, each = 8, 50 * time.Millisecond // handshakes, login and subscription; and the work for them
 	const eachPartition = 20 * time.Millisecond       // for the server to make its files
-	return time.Duration(connsOf(c)+c.Subscribers())*(each+roundTrips*c.Link.RTT) + time.Duration(c.AllStreams()*c.Partitions)*eachPartition
+	return time.Duration(connsOf(c)+c.Subscribers()+c.IdleConns)*(each+roundTrips*c.Link.RTT) + time.Duration(c.AllStreams()*c.Partitions)*eachPartition
 }
 
 // checkFileLimit returns a *host.FilesError if a process of this machine, or a TCP server that it starts, could not open its sockets.
@@ -103,7 +111,7 @@ func (p *Plan) checkFileLimit() error {
 	if p.Cluster != nil { // the clients run on other machines
 		return nil
 	}
-	most := max(p.OpenFiles(p.ProcessOf(ProcessPublisher)), p.OpenFiles(p.ProcessOf(ProcessSubscriber)))
+	most := max(p.OpenFiles(p.ProcessOf(ProcessPublisher)), p.OpenFiles(p.ProcessOf(ProcessSubscriber)), p.OpenFiles(ProcessCrowd))
 	return host.CheckFileLimit(fmt.Sprintf("with %d connections, the clients", p.Conns()), most)
 }
 
@@ -128,6 +136,9 @@ func (p *Plan) OpenFiles(process string) int {
 	}
 	if p.ProcessOf("subscriber") == process {
 		files += p.clientSockets(p.Case.SubConns)
+	}
+	if process == ProcessCrowd {
+		files += p.clientSockets(p.crowdSockets())
 	}
 	return files
 }

@@ -225,6 +225,7 @@ type Progress struct {
 	TakenBytes     int64                `json:"taken_bytes,omitempty"`      // with a backlog: of the publishes that have succeeded
 	AllSucceededAt int64                `json:"all_succeeded_at,omitempty"` // with a fault: the latest success of the publisher that has waited longest
 	Completed      SubscriberProgress   `json:"completed,omitzero"`         // without subscribers: the publishes that have succeeded
+	Arrived        int64                `json:"arrived,omitempty"`          // of the crowd: idle clients that have subscribed or failed
 	Subs           []SubscriberProgress `json:"-"`
 	Failed         map[int]measure.Seqs `json:"failed,omitempty"` // with a fault: what was refused or is in doubt, by stream
 

@@ -34,6 +34,8 @@ type Result struct {
 	Receivers   []ReceiverResult `json:"receivers,omitempty"`
 	RoundTripNs int64            `json:"round_trip_ns,omitempty"` // the shortest that the driver has noted; 0 for none
 
+	Crowd *CrowdResult `json:"crowd,omitempty"` // set by the crowd
+
 	// Set by the roles between publishers and subscribers.
 	Server *ServerCounts `json:"server,omitempty"` // nil if unknown
 	Relay  *probe.Stats  `json:"relay,omitempty"`  // since the warm-up

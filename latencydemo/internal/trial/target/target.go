@@ -69,6 +69,9 @@ func Resolve(s plan.Spec) (*plan.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkCrowd(p); err != nil {
+		return nil, err
+	}
 	if err := p.Complete(); err != nil {
 		return nil, err
 	}

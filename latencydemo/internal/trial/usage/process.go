@@ -53,7 +53,8 @@ func (p *Process) Mark() {
 	p.Machine.mark()
 	p.Profiler.mark()
 	p.gapWatch = pause.WatchGaps()
-	if p.Name != plan.ProcessBroker && p.Name != plan.ProcessRelay { // their delays are what the trial measures
+	// The delays of a server are what the trial measures, and those of the crowd hold up no message of the load.
+	if p.Name != plan.ProcessBroker && p.Name != plan.ProcessRelay && p.Name != plan.ProcessCrowd {
 		p.delayWatch = pause.WatchDelays(p.Clock.Now)
 	}
 	p.before = host.ReadUsage()

@@ -1,0 +1,84 @@
+package trial
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/target"
+)
+
+// startCrowd starts the process of the crowd, if the case has one. Its clients wait for gatherCrowd.
+func (t *trial) startCrowd(ctx context.Context) (err error) {
+	if !t.Case.HasCrowd() {
+		return nil
+	}
+	t.serverBytes = t.findServerMemory()
+	if t.crowd, _, err = t.startChild(ctx, plan.ProcessCrowd, role.Doc{Access: t.access}); err != nil {
+		return fmt.Errorf("crowd: %w", err)
+	}
+	return nil
+}
+
+// gatherCrowd lets the crowd connect. It follows the clients of the load, so that a server with a limit refuses the crowd.
+func (t *trial) gatherCrowd(ctx context.Context) error {
+	if t.crowd == nil {
+		return nil
+	}
+	command := role.WordGather
+	if t.External != nil { // there, a refusal of the first client tells of a missing permission
+		command += " 1"
+	}
+	answer, err := t.crowd.Ask(ctx, command)
+	switch {
+	case answer.Error != "":
+		return cli.Usagef("docs/crowds.md names the topics that the user must be allowed to use",
+			"%s: the first client failed: %s", t.Case.CrowdFlag(), answer.Error)
+	case err != nil:
+		return runrecord.CodeSlowStart.Errorf("%w", err)
+	}
+	return nil
+}
+
+// stopCrowd keeps the result of the crowd, and removes what it has made on the server.
+func (t *trial) stopCrowd() {
+	if t.crowd == nil {
+		return
+	}
+	if t.DrainEnd != 0 && !t.WasCutShort() {
+		t.Crowd.ServerBytesAfter = t.serverBytes()
+		ctx, cancel := context.WithTimeout(context.Background(), 3*t.Sizes.IdleTimeout+role.CloseTimeout) // to arrive, and twice to leave
+		defer cancel()
+		_, _ = t.crowd.Ask(ctx, role.WordDisperse) // a process that cannot answer has no result either
+	}
+	if t.Results.Crowd = t.stopSide("crowd", t.crowd); t.Results.Crowd == nil && t.UsersServer {
+		t.cleanUpAfterCrowd()
+	}
+}
+
+func (t *trial) cleanUpAfterCrowd() {
+	ctx, cancel := context.WithTimeout(context.Background(), role.CloseTimeout)
+	defer cancel()
+	clients, err := target.Crowd(ctx, t.target, t.access)
+	if err == nil {
+		err = clients.Close(ctx)
+	}
+	if err != nil {
+		t.Warn(runrecord.CodeCleanUp, "cleaning up after the crowd: %v", err)
+	}
+}
+
+// connectHook ends the measurement once all clients have arrived, and --duration has passed.
+func connectHook(t *trial) hook {
+	length, conns := workload.ConnectRun.Length(&t.Case, t.Sizes.Duration), int64(t.CrowdConns())
+	elapsed := func() time.Duration { return time.Duration(t.proc.Clock.Now() - t.MeasureStart) }
+	return hook{
+		follow: func(*polled) bool { return elapsed() >= length && t.crowd.Progress().Arrived >= conns },
+		share:  func(*polled) float64 { return fraction(elapsed(), length) },
+	}
+}

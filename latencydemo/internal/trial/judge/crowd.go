@@ -1,0 +1,98 @@
+package judge
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// CrowdWatch is what the runner has seen of the server's memory in a case with a crowd. See runrecord.Crowd.
+type CrowdWatch struct{ ServerBytesBefore, ServerBytesAfter *int64 }
+
+// recordCrowd records and judges the clients beside the load. Their failures count even if the measurement never began.
+func recordCrowd(j *judgement, r *runrecord.Record) {
+	seen := optional.OrZero(j.Results.Crowd).Crowd
+	if seen == nil {
+		if j.Case.HasCrowd() && j.ReachedMeasuring() && !j.WasCutShort() {
+			j.Invalidate(runrecord.CodeBenchFailed, "the crowd left no result")
+		}
+		return
+	}
+	j.Add(j.Results.Crowd.Warn...)
+	r.Crowd = &runrecord.Crowd{
+		Dropped: seen.Dropped.N, Misaddressed: seen.Misaddressed,
+		ServerBytesBefore: j.Crowd.ServerBytesBefore, ServerBytesAfter: j.Crowd.ServerBytesAfter,
+	}
+	if j.CrowdConns() > 0 {
+		r.Crowd.Idle = arrivalsRecord(&seen.Idle)
+		judgeArrivals(j, r, &seen.Idle, "idle clients")
+	}
+	if j.Case.Churn > 0 {
+		r.Crowd.Churn = arrivalsRecord(&seen.Churn)
+		judgeArrivals(j, r, &seen.Churn, "clients of the churn")
+		if r.Crowd.Churn.Latency == nil && len(seen.Churn.Failed) == 0 && !j.WasCutShort() {
+			j.Warn(runrecord.CodeTooShort, "no client of the churn was due during the measurement")
+		}
+	}
+	if d := seen.Dropped; d.N > 0 {
+		j.Add(runrecord.CodeIdleDropped.Reason("idle-dropped: %d of %d idle connections ended: %s", d.N, seen.Idle.Done, d.First).
+			Counting(d.N, seen.Idle.Done))
+	}
+	if n := seen.Misaddressed; n > 0 {
+		j.Add(runrecord.CodeForeign.Reason("misaddressed: clients of the crowd got %d messages that were not for them", n).Counting(n, 0))
+	}
+}
+
+func arrivalsRecord(a *role.Arrivals) *runrecord.Arrivals {
+	record := &runrecord.Arrivals{Tried: a.Tried, Done: a.Done, Failed: map[runrecord.CrowdFailure]int64{}}
+	for cause, f := range a.Failed {
+		record.Failed[cause] = f.N
+	}
+	if a.Latency != nil {
+		record.Latency = new(a.Latency.Summary())
+		record.PerSec = new(float64(a.Latency.N()) / time.Duration(a.SpanNs).Seconds())
+	}
+	return record
+}
+
+// crowdCodes has the finding for each cause of failures.
+var crowdCodes = map[runrecord.CrowdFailure]runrecord.Code{
+	runrecord.CrowdRefused:    runrecord.CodeClientFailed,
+	runrecord.CrowdHungUp:     runrecord.CodeClientFailed,
+	runrecord.CrowdTimeout:    runrecord.CodeClientFailed,
+	runrecord.CrowdNotLeft:    runrecord.CodeClientFailed,
+	runrecord.CrowdNotSent:    runrecord.CodeClientFailed,
+	runrecord.CrowdNoMessage:  runrecord.CodeChurnUndelivered,
+	runrecord.CrowdNotStarted: runrecord.CodeCrowdBehind,
+	runrecord.CrowdNoFiles:    runrecord.CodeCrowdLimit,
+	runrecord.CrowdNoPorts:    runrecord.CodeCrowdLimit,
+}
+
+// judgeArrivals adds a finding for each cause of failures. What only took too long is not held against the server if the crowd
+// was itself short of CPU time.
+func judgeArrivals(j *judgement, r *runrecord.Record, a *role.Arrivals, who string) {
+	const lateOneIn, fewLate = 10, 5
+	late := a.Late > max(fewLate, a.Tried/lateOneIn)
+	if late {
+		j.Add(runrecord.CodeCrowdLate.Reason("crowd-late: the bench started %d of %d %s late", a.Late, a.Tried, who).Counting(a.Late, a.Tried))
+	}
+	slowness := []runrecord.CrowdFailure{runrecord.CrowdTimeout, runrecord.CrowdNoMessage, runrecord.CrowdNotStarted}
+	for _, cause := range slices.Sorted(maps.Keys(a.Failed)) {
+		code, f := crowdCodes[cause], a.Failed[cause]
+		if slices.Contains(slowness, cause) && (late || crowdWasBusiest(j, r)) {
+			code = runrecord.CodeCrowdLate
+		}
+		j.Add(code.Reason("%s: %d of %d %s failed (%s): %s", code, f.N, a.Tried, who, cause, f.First).Counting(f.N, a.Tried))
+	}
+}
+
+// crowdWasBusiest reports whether the crowd took more than half a CPU, and more than the server.
+func crowdWasBusiest(j *judgement, r *runrecord.Record) bool {
+	crowdNs, server := j.Results.Crowd.Process.Usage.CPUNs(), r.Server()
+	serverNs := optional.OrZero(server.UserNs) + optional.OrZero(server.SystemNs)
+	return j.DrainEnd != 0 && crowdNs > max(serverNs, (j.DrainEnd-j.MeasureStart)/2)
+}

@@ -1,0 +1,107 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"felix/latencydemo/driver"
+)
+
+// Crowd needs nothing of Prepare, since its subjects are the trial's own.
+func (c core) Crowd(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Crowd, error) {
+	return driver.PlainCrowd{Publishers: c.Publishers, Subscribers: c.Subscribers}.Crowd(ctx, t, s)
+}
+
+// Crowd gives each visitor a consumer, on a stream that only visitors use. Idle clients are those of core NATS, because a
+// consumer that pulls is not idle.
+func (jetStream) Crowd(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Crowd, error) {
+	const keptMessages = 4096 // more than visitors can be under way
+	plain, err := core{}.Crowd(ctx, t, s)
+	if err != nil || t.Case.Churn == 0 {
+		return plain, err
+	}
+	c := &jetStreamCrowd{Crowd: plain, server: s, stream: s.CrowdName("churn")}
+	if c.sender, err = dialGuest(s, func(error) {}); err != nil { // each publish reports a lost connection
+		return nil, err
+	}
+	config := jetstream.StreamConfig{Name: c.stream, Subjects: []string{c.stream + ".*"}, MaxMsgs: keptMessages, MaxBytes: 1 << 20}
+	if anyStream(t, jetStreamStorage, "memory") {
+		config.Storage = jetstream.MemoryStorage
+	}
+	if _, err := c.sender.CreateStream(ctx, config); err != nil {
+		c.sender.Conn().Close()
+		return nil, streamError(ctx, "create", c.stream, err)
+	}
+	return c, nil
+}
+
+func dialGuest(s *driver.Server, onEnd func(error)) (jetstream.JetStream, error) {
+	conn, err := dial(s, connHooks{onError: onEnd, onClosed: onEnd})
+	if err != nil {
+		return nil, err
+	}
+	js, err := jetstream.New(conn)
+	if err != nil {
+		conn.Close()
+	}
+	return js, err
+}
+
+type jetStreamCrowd struct {
+	driver.Crowd
+	server *driver.Server
+	stream string
+	sender jetstream.JetStream
+}
+
+func (c *jetStreamCrowd) Visit(ctx context.Context, n int) (_ driver.Visitor, err error) {
+	v := &jetStreamVisitor{Inbox: driver.NewInbox(), crowd: c, name: "visitor-" + strconv.Itoa(n)}
+	v.subject = c.stream + "." + v.name
+	if v.js, err = dialGuest(c.server, v.End); err != nil {
+		return nil, err
+	}
+	consumer, err := v.js.CreateConsumer(ctx, c.stream, jetstream.ConsumerConfig{
+		Name: v.name, FilterSubject: v.subject, DeliverPolicy: jetstream.DeliverNewPolicy, AckPolicy: jetstream.AckNonePolicy,
+		InactiveThreshold: time.Minute,
+	})
+	if err == nil {
+		v.pulling, err = consumer.Consume(func(m jetstream.Msg) { v.Put(driver.Addressed(m.Data(), m.Subject(), v.subject)) })
+	}
+	if err != nil {
+		v.js.Conn().Close()
+		return nil, fmt.Errorf("create a consumer: %w", err)
+	}
+	return v, nil
+}
+
+// Close deletes the stream, and with it the consumers of visitors that have failed.
+func (c *jetStreamCrowd) Close(ctx context.Context) error {
+	c.sender.Conn().Close()
+	return errors.Join(c.Crowd.Close(ctx), deleteStreams(ctx, c.server, []string{c.stream}))
+}
+
+type jetStreamVisitor struct {
+	*driver.Inbox
+	crowd         *jetStreamCrowd
+	name, subject string
+	js            jetstream.JetStream
+	pulling       jetstream.ConsumeContext
+}
+
+func (v *jetStreamVisitor) Dropped() uint64 { return 0 }
+
+func (v *jetStreamVisitor) Send(ctx context.Context, payload []byte) error {
+	_, err := v.crowd.sender.Publish(ctx, v.subject, payload)
+	return err
+}
+
+func (v *jetStreamVisitor) Leave(ctx context.Context) error {
+	defer v.js.Conn().Close()
+	v.pulling.Stop()
+	return v.js.DeleteConsumer(ctx, v.crowd.stream, v.name)
+}

@@ -34,6 +34,8 @@ type RunKind struct {
 	// Timeline is the heading of a run's time line, if that is the first thing to show. Otherwise it is "".
 	Timeline string
 
+	// OfCrowd says that the main result is about the crowd, and not about the messages of the load.
+	OfCrowd bool
 	// Outage says that messages stop on purpose. Their losses are then a result. Their mean rate and their latencies are
 	// none, because they depend on the length of the run.
 	Outage bool

@@ -15,7 +15,7 @@ func describeChurn(_ *Case, k *RunKind) { k.Details = append(k.Details, printChu
 
 func describeConnecting(_ *Case, k *RunKind) {
 	k.Metrics = []Metric{ConnectP50, ConnectP99, ServerCPUPerConn, ServerBytesPerConn}
-	k.Headline = connectingHeadline
+	k.Headline, k.OfCrowd = connectingHeadline, true
 	k.Details = append(k.Details, printConnecting)
 	k.Section = Section{Place: 90, Title: "connecting: time until a client has subscribed, and what it costs the server"}
 	k.Panel = Panel{90, "Time to connect, median", "time to connect"}

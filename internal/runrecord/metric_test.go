@@ -26,6 +26,11 @@ func measured() *runrecord.Record {
 			P50Ns: to(int64(50)), P90Ns: to(int64(90)), P99Ns: to(int64(99)), P999Ns: to(int64(999)), MaxNs: to(int64(1000)),
 		}},
 	}
+	r.Crowd = &runrecord.Crowd{
+		Idle:              &runrecord.Arrivals{Latency: &runrecord.Distribution{N: 96, P50Ns: to(int64(11)), P99Ns: to(int64(12))}},
+		Churn:             &runrecord.Arrivals{Latency: &runrecord.Distribution{P50Ns: to(int64(13))}},
+		ServerBytesBefore: to(int64(400)), ServerBytesAfter: to(int64(10_000)),
+	}
 	r.Latency.AckRTT = &runrecord.Distribution{P50Ns: to(int64(40))}
 	r.Rates.PublishedBytesPerSec, r.Rates.PublishedMsgsPerSec = to(40e6), to(10e3)
 	r.Processes = append(r.Processes, runrecord.Process{Name: "subscriber", UserNs: to(int64(0)), SystemNs: to(int64(0))})
@@ -41,6 +46,7 @@ func TestMetricValues(t *testing.T) {
 		runrecord.P50: 50, runrecord.P90: 90, runrecord.P99: 99, runrecord.P999: 999, runrecord.MaxLatency: 1000,
 		runrecord.PeakRSSBytes: 30e6, runrecord.AllocBytesPerDelivery: 200,
 		runrecord.DrainBytesPerSec: 5e6, runrecord.CatchUp: 4e9, runrecord.PublishP99Before: 1, runrecord.PublishP99Fill: 2, runrecord.PublishP99Drain: 3,
+		runrecord.ConnectP50: 11, runrecord.ConnectP99: 12, runrecord.ChurnP50: 13, runrecord.ServerCPUPerConn: 1e6, runrecord.ServerBytesPerConn: 100,
 		runrecord.DeliveryStop: 7e9, runrecord.PublishStop: 6e9, runrecord.AckP50: 40,
 		"switches_per_delivery": 10, runrecord.PublishedBytesPerSec: 40e6, runrecord.PublishedMsgsPerSec: 10e3,
 	}

@@ -72,6 +72,9 @@ const (
 	connectingTime = 10 * time.Second
 )
 
+// MaxUnderWay is how many clients of a crowd may have started and not finished.
+const MaxUnderWay = 2048
+
 // CrowdFlag returns a flag by which the case asks for a crowd, or "" if it has none.
 func (c Case) CrowdFlag() string {
 	switch {

@@ -104,6 +104,12 @@ func visitsOf(traits driver.Traits) []visit {
 			visit{name: "subjects alone", c: workload.Case{Subjects: 10, NoSubscribers: true}, run: toTheEnd, slow: true},
 			visit{name: "interrupted subjects", c: workload.Case{Subjects: 10, Rate: 500}, run: interruptedIn(plan.PhaseMeasure), slow: true})
 	}
+	if traits.Crowds {
+		crowded := workload.Case{Rate: 500, IdleConns: 4, Churn: 20}
+		visits = append(visits,
+			visit{name: "crowd", c: crowded, run: briefly, slow: true},
+			visit{name: "interrupted crowd", c: crowded, run: interruptedIn(plan.PhaseMeasure), slow: true})
+	}
 	if traits.Stores {
 		visits = append(visits, visit{name: "backlog", c: workload.Case{Rate: 500, Backlog: 200_000}, run: briefly, slow: true})
 	}

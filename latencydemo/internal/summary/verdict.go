@@ -17,7 +17,9 @@ import (
 // For an invalid run, the reasons come first and the result is labelled "do not use".
 func (s *summary) verdict(verbose bool) {
 	figure, text := s.mainFigure()
-	text = withOwnDelays(text, s.run.OwnDelays)
+	if !s.run.Case.RunKind().OfCrowd {
+		text = withOwnDelays(text, s.run.OwnDelays)
+	}
 	if share := refusedShare(s.run); share != "" {
 		text = share + "; " + text // first, because a long text is wrapped
 	}

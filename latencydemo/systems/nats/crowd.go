@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"felix/internal/workload"
 	"felix/latencydemo/driver"
 )
 
@@ -20,7 +21,7 @@ func (c core) Crowd(ctx context.Context, t *driver.Trial, s *driver.Server) (dri
 // Crowd gives each visitor a consumer, on a stream that only visitors use. Idle clients are those of core NATS, because a
 // consumer that pulls is not idle.
 func (jetStream) Crowd(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Crowd, error) {
-	const keptMessages = 4096 // more than visitors can be under way
+	const keptMessages = 2 * workload.MaxUnderWay
 	plain, err := core{}.Crowd(ctx, t, s)
 	if err != nil || t.Case.Churn == 0 {
 		return plain, err

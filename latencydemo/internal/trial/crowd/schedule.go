@@ -9,8 +9,8 @@ import (
 
 	"felix/internal/alarm"
 	"felix/internal/runrecord"
+	"felix/internal/workload"
 	"felix/latencydemo/driver"
-	"felix/latencydemo/internal/trial/plan"
 )
 
 // client plays the client with number n. It returns when the client has got what it came for, and the time of that.
@@ -39,7 +39,7 @@ func (c *Crowd) follow(rate float64, count int, into *tally, play client) {
 		}
 		marked := c.markedAt.Load()
 		o := outcome{due: due, nextDue: due + int64(interval), measured: marked != 0 && due >= marked}
-		if underWay.Load() >= plan.MaxUnderWay {
+		if underWay.Load() >= workload.MaxUnderWay {
 			o.late, o.failed = c.isLate(due), &failure{runrecord.CrowdNotStarted, errTooMany}
 			into.add(o)
 			continue

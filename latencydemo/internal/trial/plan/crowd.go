@@ -14,15 +14,12 @@ import (
 // ProcessCrowd is the process of the clients beside those of the load. It exists in every topology.
 const ProcessCrowd = "crowd"
 
-// MaxUnderWay is how many clients of a crowd may have started and not finished.
-const MaxUnderWay = 2048
-
 // CrowdConns returns how many connections of the crowd stay until the end of the trial.
 func (p *Plan) CrowdConns() int { return p.Case.CrowdConns(p.Sizes.Duration) }
 
 // crowdSockets estimates the most connections that the crowd has open, if a client of the churn stays for up to a second.
 func (p *Plan) crowdSockets() int {
-	return p.CrowdConns() + min(MaxUnderWay, int(math.Ceil(p.Case.Churn)))
+	return p.CrowdConns() + min(workload.MaxUnderWay, int(math.Ceil(p.Case.Churn)))
 }
 
 // crowdPorts estimates the source ports of the crowd. A TCP port stays taken for a minute after its connection has closed, but

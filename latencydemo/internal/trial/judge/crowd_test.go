@@ -1,0 +1,34 @@
+package judge
+
+import (
+	"testing"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+func TestLimitsOfTheCrowdAreNotTheServers(t *testing.T) {
+	for _, tt := range []struct {
+		cause runrecord.CrowdFailure
+		late  int64
+		want  runrecord.Blame
+	}{
+		{runrecord.CrowdNoFiles, 0, runrecord.BlameBench},
+		{runrecord.CrowdNoPorts, 0, runrecord.BlameBench},
+		{runrecord.CrowdTimeout, 50, runrecord.BlameBench},
+		{runrecord.CrowdNotStarted, 50, runrecord.BlameBench},
+		{runrecord.CrowdTimeout, 3, runrecord.BlameServer},
+		{runrecord.CrowdRefused, 50, runrecord.BlameServer},
+	} {
+		j := &judgement{Plan: &plan.Plan{Spec: plan.Spec{Case: workload.Case{Churn: 10}}}}
+		j.Results.Crowd = &role.Result{Crowd: &role.CrowdResult{Churn: role.Arrivals{
+			Tried: 100, Done: 93, Late: tt.late, Failed: map[runrecord.CrowdFailure]role.Failures{tt.cause: {N: 7}},
+		}}}
+		recordCrowd(j, &runrecord.Record{})
+		if last := j.Findings[len(j.Findings)-1]; !last.Invalidates || last.Blame != tt.want || last.Counts.N != 7 {
+			t.Errorf("%s with %d late: %+v, want the blame %s", tt.cause, tt.late, last, tt.want)
+		}
+	}
+}

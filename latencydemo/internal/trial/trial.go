@@ -135,6 +135,12 @@ func (t *trial) runPhases(ctx context.Context) {
 		return
 	}
 	t.drainWarmup(ctx)
+	for t.warmupPublished.Continues && ctx.Err() == nil && !t.WasCutShort() {
+		if !t.warmupPhase(ctx) {
+			return
+		}
+		t.drainWarmup(ctx)
+	}
 	if ctx.Err() != nil {
 		t.interrupt()
 		return

@@ -45,8 +45,7 @@ type publishers struct {
 	warnings   []string             // of the warm-up
 
 	keptPerSubject int64 // see driver.Facts
-	filling        bool  // fillSubjects runs
-	filled         int64 // messages that it has published
+	fillTo         int64 // if not 0, Warmup goes on until each subject has got so many messages
 
 	// What the kinds of run set.
 	hooks        hooks[driver.Publishers, *generator]
@@ -133,6 +132,7 @@ var endless = limit{maxMessages: unlimited, endAt: noDeadline}
 // Mark ends the warm-up. Everything counted so far is excluded from the results.
 func (s *publishers) Mark(_ context.Context, startNs int64) error {
 	s.hooks.marked.call(startNs)
+	s.fillTo = 0
 	s.warnings = append(s.warnings, s.unfilledWarnings()...)
 	for _, g := range s.generators {
 		g.sender.Mark()
@@ -201,7 +201,7 @@ func (s *publishers) runGenerators(ctx context.Context, phase measure.Phase, tot
 	awaitSlicer := s.slicer.start(ctx, phase)
 	run := s.runApart
 	switch {
-	case s.filling:
+	case s.fillTo > 0:
 		run = s.runFill
 	case s.plan.Case.Load == workload.LoadOpen && len(s.generators) >= minForTimetable:
 		run = s.runByTimetable

@@ -14,6 +14,10 @@ import (
 
 // Warmup publishes for the number of messages or the time that the user asked for, or else until an autoWarmup is over.
 func (s *publishers) Warmup(ctx context.Context) (*role.Published, error) {
+	if s.fillTo > 0 {
+		done, err := s.run(ctx, measure.PhaseWarmup, endless)
+		return s.planFill(done), err
+	}
 	if sizes := &s.plan.Sizes; sizes.WarmupTime > 0 || sizes.Warmup >= 0 {
 		defer s.warnIfCold(time.Now())
 	} else {
@@ -29,9 +33,12 @@ func (s *publishers) Warmup(ctx context.Context) (*role.Published, error) {
 	case sizes.Warmup >= 0:
 		return s.run(ctx, measure.PhaseWarmup, limit{maxMessages: sizes.Warmup, endAt: noDeadline})
 	}
-	if done, err := s.fillSubjects(ctx); done != nil {
-		return done, err
-	}
+	done, err := s.runUntilWarm(ctx)
+	return s.planFill(done), err
+}
+
+// runUntilWarm publishes the load of the case until an autoWarmup is over.
+func (s *publishers) runUntilWarm(ctx context.Context) (*role.Published, error) {
 	watchCtx, stopWatching := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -74,7 +81,7 @@ func (s *publishers) newAutoWarmup() *autoWarmup {
 	// Trials that take turns by the clock must begin to measure together.
 	byClock := s.plan.Sizes.Turn.ByClock()
 	least, _ := workload.WarmupBounds(&s.plan.Case, s.plan.Sizes.Total)
-	return &autoWarmup{minMessages: least, followsRate: !byClock, before: s.filled}
+	return &autoWarmup{minMessages: least, followsRate: !byClock}
 }
 
 // isWarm tells w what was published in the time elapsed, and reports whether the warm-up may end.
@@ -90,7 +97,7 @@ func (s *publishers) isWarm(w *autoWarmup, elapsed time.Duration) bool {
 	if !w.over(elapsed, s.accepted()-w.before) || s.lead.climbs() && elapsed < workload.MaxWarmupTime {
 		return false
 	}
-	if !s.hasGiven(s.fillRounds()) {
+	if s.lead != nil && !s.hasGiven(s.fillRounds()) { // a saturating load fills the subjects by itself
 		return false
 	}
 	s.warnings = w.warnings()
@@ -112,7 +119,7 @@ type autoWarmup struct {
 	minTime     time.Duration // in addition to workload.MinWarmupTime
 	followsRate bool
 
-	before    int64 // messages that have warmed a cold server or filled its subjects, which count for nothing here
+	before    int64 // messages that have warmed a cold server, which count for nothing here
 	samples   []warmupSample
 	climbedAt time.Duration // when the rate was last seen to climb; 0 = never
 	rate      float64       // messages/s at that time

@@ -12,7 +12,8 @@ import (
 )
 
 // A server that keeps a limited number of messages for each subject works differently once they are full: every write removes a
-// message. So an automatic warm-up fills them first.
+// message. Some put off a part of that work until the next write to the subject. So an automatic warm-up fills the subjects, and
+// then replaces one message of each.
 
 const (
 	// maxFill is the most messages with which a warm-up fills a stream. If its subjects keep more, each gets one.
@@ -29,12 +30,18 @@ func keptPerSubject(c *workload.Case, a *role.Access) int64 {
 	return a.Prepared.Facts.KeptPerSubject
 }
 
+// fillable reports whether an automatic warm-up brings the subjects to their limit.
+func (s *publishers) fillable() bool { return s.keptPerSubject <= int64(maxFill/s.plan.Case.Subjects) }
+
 // fillRounds returns how many messages an automatic warm-up gives to each subject at least.
 func (s *publishers) fillRounds() int64 {
-	if s.keptPerSubject > 0 && s.keptPerSubject > int64(maxFill/s.plan.Case.Subjects) {
-		return 1
+	switch {
+	case s.keptPerSubject == 0:
+		return 0
+	case s.fillable():
+		return s.keptPerSubject + 1
 	}
-	return s.keptPerSubject
+	return 1
 }
 
 // messagesFor returns after how many messages g has given so many to each of its subjects.
@@ -49,21 +56,22 @@ func (s *publishers) hasGiven(rounds int64) bool {
 	return rounds == 0 || !slices.ContainsFunc(s.generators, func(g *generator) bool { return g.accepted.Load() < g.messagesFor(rounds) })
 }
 
-// fillSubjects begins an automatic warm-up. It returns nil if that may go on. A saturating load fills the subjects by itself.
-func (s *publishers) fillSubjects(ctx context.Context) (*role.Published, error) {
-	if s.keptPerSubject == 0 || s.lead != nil {
-		return nil, nil
+// planFill decides whether another part of an automatic warm-up follows the one that has published done. The first fills the
+// subjects, and the second replaces a message of each. The subscribers catch up before each, so the haste costs them no message.
+//
+// Both end with a whole round, because the measurement begins with the first subject again.
+func (s *publishers) planFill(done *role.Published) *role.Published {
+	s.fillTo = 0
+	if rounds := s.fillRounds(); s.lead == nil && !s.hasGiven(rounds) {
+		s.fillTo, done.Continues = rounds, true
+		if !s.hasGiven(rounds - 1) {
+			s.fillTo--
+		}
 	}
-	s.filling = true
-	done, err := s.run(ctx, measure.PhaseWarmup, endless)
-	s.filling, s.filled = false, s.accepted()
-	if ended := s.generators[0].stop.Load(); ended || err != nil || ctx.Err() != nil {
-		return done, err
-	}
-	return nil, nil
+	return done
 }
 
-// runFill takes the place of runApart in fillSubjects.
+// runFill takes the place of runApart after planFill.
 func (s *publishers) runFill(ctx context.Context, phase measure.Phase, _ func(publisher int) limit) []error {
 	defer s.alarms.close()
 	errs := make([]error, len(s.generators))
@@ -72,7 +80,7 @@ func (s *publishers) runFill(ctx context.Context, phase measure.Phase, _ func(pu
 		wg.Go(func() {
 			c := g.caseIn(phase)
 			c.Load, c.Inflight = workload.LoadClosed, max(c.Inflight, fillInflight)
-			errs[i] = g.publish(ctx, c, limit{maxMessages: g.messagesFor(s.fillRounds()), endAt: noDeadline})
+			errs[i] = g.publish(ctx, c, limit{maxMessages: g.messagesFor(s.fillTo) - g.accepted.Load(), endAt: noDeadline})
 			g.settleAll(ctx)
 		})
 	}
@@ -82,14 +90,16 @@ func (s *publishers) runFill(ctx context.Context, phase measure.Phase, _ func(pu
 
 // unfilledWarnings says so if the warm-up, which has just ended, has left room in the subjects.
 func (s *publishers) unfilledWarnings() []string {
-	fillable := s.fillRounds() == s.keptPerSubject
-	c := &s.plan.Case
-	if fillable && s.hasGiven(s.keptPerSubject) || !fillable && s.accepted()/int64(c.Subjects*c.AllStreams()) >= s.keptPerSubject {
+	if s.keptPerSubject == 0 {
 		return nil
 	}
-	hint := "--warmup auto fills them"
-	if !fillable {
-		hint = "give --warmup enough messages to fill them"
+	c := &s.plan.Case
+	hint, full := "give --warmup enough messages to fill them", s.accepted()/int64(c.Subjects*c.AllStreams()) >= s.keptPerSubject
+	if s.fillable() {
+		hint, full = "--warmup auto fills them", s.hasGiven(s.keptPerSubject)
+	}
+	if full {
+		return nil
 	}
 	return []string{fmt.Sprintf("warm-up: %d messages did not fill %d subjects that keep %d each, so not every measured write "+
 		"is at that limit: %s", s.accepted(), c.Subjects*c.AllStreams(), s.keptPerSubject, hint)}

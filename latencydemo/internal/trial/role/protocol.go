@@ -208,6 +208,8 @@ type ErrorLine struct {
 type Published struct {
 	Counts     []int64 `json:"counts"`      // by stream, summed over the publishers
 	StreamsUse []int   `json:"streams_use"` // per connection, the number of QUIC streams used
+	// Continues says that the warm-up has a further part, for which the trial must ask again once the subscribers have caught up.
+	Continues bool `json:"continues,omitempty"`
 }
 
 // PerStream returns Counts with an element for each stream, even if nothing was published.

@@ -2,6 +2,7 @@ package target
 
 import (
 	"context"
+	"crypto/tls"
 
 	"felix/internal/cli"
 	"felix/latencydemo/driver"
@@ -28,6 +29,14 @@ func Crowd(ctx context.Context, t Target, a *role.Access) (driver.Crowd, error) 
 	return t.(crowded).crowd(ctx, a)
 }
 
+// lightenHandshakes chooses the cheapest key exchange that every server of TLS 1.3 must have, unless connecting is what the case
+// measures. conf may be nil.
+func lightenHandshakes(c *driver.Case, conf *tls.Config) {
+	if conf != nil && c.ConnectRate == 0 {
+		conf.CurvePreferences = []tls.CurveID{tls.CurveP256}
+	}
+}
+
 func (o *otherSystem) crowd(ctx context.Context, a *role.Access) (driver.Crowd, error) {
 	if err := o.learn(a.Prepared); err != nil {
 		return nil, err
@@ -36,6 +45,7 @@ func (o *otherSystem) crowd(ctx context.Context, a *role.Access) (driver.Crowd, 
 	if err != nil {
 		return nil, err
 	}
+	lightenHandshakes(&o.trial.Case, s.TLS)
 	single := o.trial
 	c := &single.Case
 	c.Publishers, c.PubConns, c.Streams, c.Fanout, c.SubConns, c.NoSubscribers = 1, 1, 1, 1, 1, false

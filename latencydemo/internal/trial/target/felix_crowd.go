@@ -28,6 +28,7 @@ func (t felixTarget) crowd(ctx context.Context, a *role.Access) (driver.Crowd, e
 	if err != nil {
 		return nil, err
 	}
+	lightenHandshakes(&t.Case, config.TLS)
 	config.Tenant, config.Token = a.Tenant, a.Token
 	config.PublishConnPool, config.PublishStreamsPerConn, config.EventConnPool = 1, 1, 1
 	config.SubQueuePolicy = client.PolicyBlock // which needs no queue

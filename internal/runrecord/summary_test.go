@@ -76,7 +76,7 @@ func fill(v reflect.Value) {
 		v.Set(reflect.MakeMap(v.Type()))
 		value := reflect.New(v.Type().Elem()).Elem()
 		fill(value)
-		v.SetMapIndex(reflect.ValueOf("k"), value)
+		v.SetMapIndex(reflect.ValueOf("k").Convert(v.Type().Key()), value)
 	case reflect.Interface:
 		v.Set(reflect.ValueOf("x"))
 	case reflect.String:

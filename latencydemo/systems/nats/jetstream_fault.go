@@ -76,7 +76,7 @@ func (s *resumingSubscription) newConfig() jetstream.ConsumerConfig {
 		Name: newConsumerName(s.subs.server), DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: s.next,
 		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: keptIdle,
 	}
-	if !strings.HasPrefix(s.stream, ownPrefix) {
+	if !strings.HasPrefix(s.stream, ownPrefix) || s.subs.spread.Wide() {
 		config.FilterSubject = s.subs.filter(s.subject)
 	}
 	return config

@@ -208,13 +208,15 @@ func (subs *jetStreamSubscribers) newConsumer(
 	if c := &subs.trial.Case; c.Backlog > 0 { // a paused consumer does not pull, and the server would delete it
 		config.InactiveThreshold = longestPause(c)
 	}
-	if isGuest {
-		config.FilterSubjects = []string{subs.filter(subject)} // the user's stream may have other subjects too
+	// The user's stream may have other subjects too. With --subjects, matching the wildcard is a part of the server's work.
+	filtered := isGuest || subs.spread.Wide()
+	if filtered {
+		config.FilterSubjects = []string{subs.filter(subject)}
 	}
 	var consumer jetstream.Consumer
 	if c := &subs.trial.Case; c.Members() > 1 {
 		durable := subs.durableConfig(c, groupConsumerName(subs.server, subjectIndex, c.GroupOf(i)))
-		if isGuest {
+		if filtered {
 			durable.FilterSubject = subs.filter(subject)
 		}
 		consumer, err = js.CreateOrUpdateConsumer(ctx, stream, durable) // every member asks for the same one

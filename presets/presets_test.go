@@ -116,6 +116,7 @@ func TestGrids(t *testing.T) {
 		{"ceiling", 13, 5, 10 * time.Minute},
 		{"brokers", 7 * 5, 5, 25 * time.Minute},
 		{"map", 2*2*4 + 4, 5, 10 * time.Minute},
+		{"mqtt-suite", 4, 5, 40 * time.Minute},
 		{"ci-capacity", 2, 5, 2 * time.Minute},
 		{"ci-latency", 2, 5, time.Minute},
 		{"ci-saturate", 2, 5, time.Minute},
@@ -156,8 +157,8 @@ func TestGrids(t *testing.T) {
 			t.Errorf("%s: %d of %d cells belong to a question", name, asked, len(g.Cells))
 		}
 	}
-	if n := len(presets.GridNames()); n != 12+6 || investigations != 6 {
-		t.Errorf("%d grids, %d of them investigations: want 12 and 6", n, investigations)
+	if n := len(presets.GridNames()); n != 15+6 || investigations != 6 {
+		t.Errorf("%d grids, %d of them investigations: want 15 and 6", n, investigations)
 	}
 
 	g := mustGrid(t, "latency-matrix")

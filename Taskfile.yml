@@ -247,6 +247,13 @@ tasks:
     cmds:
       - go test ./matrix/planted -run '^TestBars$' -count 1 -timeout 3h -v -bars . {{.CLI_ARGS}}
 
+  gate:shipped:
+    desc: 'Tries the gates on regressions that releases of nats-server have shipped (-- limits unread: only these rows)'
+    deps: [build:measure]
+    interactive: true
+    cmds:
+      - scripts/shipped {{.CLI_ARGS}}
+
   gate:sweep:
     desc: 'Tries matrix sweep on three planted histories, in 10 minutes (-- -sweeps slope, step or equal: one; -- -build: only builds)'
     cmds:

@@ -373,6 +373,7 @@ func (c *comparison) side(name string, r *runrecord.Record) (Side, error) {
 		checkNoFileSettings("broker", r.Config.Broker),
 		checkNoFileSettings("client", r.Config.Client),
 		checkNoFileSettings("transport", r.Config.Transport),
+		checkSetupStandsAlone(r),
 	); err != nil {
 		return Side{}, err
 	}
@@ -400,6 +401,19 @@ func checkNoFileSettings(component string, settings map[string]runrecord.Setting
 		if strings.HasPrefix(s.From, "yaml ") {
 			return fmt.Errorf("%s comes from a file (%s), which other machines lack: use --%s-set %s=… instead",
 				key, s.From, component, key)
+		}
+	}
+	return nil
+}
+
+// checkSetupStandsAlone fails if the setup of r may depend on a flag that is no part of the case.
+func checkSetupStandsAlone(r *runrecord.Record) error {
+	if r.Case.Setup == "" {
+		return nil
+	}
+	for _, arg := range r.Command {
+		if flag, _, _ := strings.Cut(arg, "="); flag == "--stream" || flag == "--target" {
+			return fmt.Errorf("a claim cannot repeat --setup with %s: measure without it, and let the command prepare {stream}", flag)
 		}
 	}
 	return nil

@@ -57,6 +57,9 @@ func (c *Claim) Demands() []string {
 
 func (s *Side) demands() (all []string) {
 	add := func(what, text string) { all = append(all, fmt.Sprintf("%s %q", what, text)) }
+	if command := s.Case.Setup; command != "" {
+		add("run the command", command.String())
+	}
 	if command := s.Case.Fault.Run; command != "" {
 		add("run the command", command)
 	}

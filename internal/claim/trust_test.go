@@ -15,6 +15,7 @@ import (
 
 func TestDemands(t *testing.T) {
 	base := claim.Side{Env: map[string]string{"LD_PRELOAD": "/tmp/x.so"}}
+	base.Case.Setup = "./load {port}"
 	base.Case.Fault.Run = `echo "hi"`
 	base.Case.PayloadFile = workload.PayloadFile{Path: "/home/me/notes"}
 	c := claim.Claim{Base: &base, Head: claim.Side{Env: base.Env}}
@@ -30,6 +31,7 @@ func TestDemands(t *testing.T) {
 		`apply --system-set "max_pending=1MB; log_file: x"`,
 		`apply --system-set "peer=example.org:4222"`,
 		`apply --system-set "write_deadline=$SECRET"`,
+		`run the command "./load {port}"`,
 		`run the command "echo \"hi\""`,
 		`read and send the file "/home/me/notes"`,
 	}

@@ -18,6 +18,7 @@ type option struct {
 	help   string
 	field  func(*Target) *string
 	isPath bool
+	ofCase bool     // a factor, whose flag a latencydemo gets with its case
 	needs  []string // flags of which one must be given too
 	check  func(string) error
 }
@@ -26,6 +27,8 @@ var (
 	broker        = []string{"broker"}
 	serve         = []string{"serve"}
 	brokerOrServe = []string{"broker", "serve"}
+	serveOrSetup  = []string{"serve", "setup"}
+	anyServer     = []string{"broker", "serve", "setup"}
 )
 
 var options = []option{
@@ -59,11 +62,15 @@ var options = []option{
 	},
 	{
 		name: "stream", help: "first stream's `NAME`; more are NAME-1, NAME-2 … (default latency)",
-		field: func(t *Target) *string { return &t.Stream }, needs: broker,
+		field: func(t *Target) *string { return &t.Stream }, needs: anyServer,
 	},
 	{
 		name: "serve", help: "`COMMAND` that starts a server: {port} {pprof} {dir} {cert} {key}",
 		field: func(t *Target) *string { return &t.Serve },
+	},
+	{
+		name: "setup", help: "`COMMAND` that prepares each server: {host} {port} {cert} {stream}",
+		field: func(t *Target) *string { return &t.Setup }, ofCase: true, check: notEmpty,
 	},
 	{
 		name: "build", help: "shell `COMMAND` that builds the server of --serve",
@@ -71,7 +78,7 @@ var options = []option{
 	},
 	{
 		name: "serve-dir", help: "`DIR` in which --serve runs (default: this one, or the target's)",
-		field: func(t *Target) *string { return &t.ServeDir }, isPath: true, needs: serve,
+		field: func(t *Target) *string { return &t.ServeDir }, isPath: true, needs: serveOrSetup,
 	},
 	{
 		name: "ready-timeout", help: "`TIME` that a server may take to accept clients (default 12s)",
@@ -141,9 +148,12 @@ func FlagNames() []string {
 	return names
 }
 
-// Declare adds the flags of a target to f. They store their values in t.
+// Declare adds the flags of a target to f, except those that f has as factors of a case. They store their values in t.
 func (t *Target) Declare(f *pflag.FlagSet) {
 	for _, o := range options {
+		if o.ofCase && f.Lookup(o.name) != nil {
+			continue
+		}
 		f.Var(flagValue{o, t}, o.name, o.help)
 		if o.alias != "" {
 			f.Var(flagValue{o, t}, o.alias, o.help)

@@ -39,6 +39,7 @@ type Target struct {
 	// A server to start.
 	Build        string `json:"build,omitempty"`
 	Serve        string `json:"serve,omitempty"`
+	Setup        string `json:"setup,omitempty"`         // of the cases that have none of their own
 	ServeDir     string `json:"serve_dir,omitempty"`     // see Dir
 	ReadyTimeout string `json:"ready_timeout,omitempty"` // see ReadyWithin
 
@@ -66,7 +67,7 @@ func (t Target) IsZero() bool { return reflect.ValueOf(t).IsZero() }
 // Running reports whether t names a server that runs already.
 func (t Target) Running() bool { return t.Broker != "" }
 
-// Dir returns the directory in which Build and Serve run: ServeDir, or that of the file. "" is the current one.
+// Dir returns the directory in which Build, Serve and Setup run: ServeDir, or that of the file. "" is the current one.
 func (t Target) Dir() string {
 	if t.ServeDir == "" && t.File != "" {
 		return filepath.Dir(t.File)
@@ -97,7 +98,8 @@ func (t Target) Load(environ []string) (Target, error) {
 		if err != nil {
 			return Target{}, err
 		}
-		if t.Serve != "" && t.ServeDir == "" { // a command that was typed runs where it was typed
+		typed := t.Serve != "" || t.Setup != "" && file.Serve == ""
+		if typed && t.ServeDir == "" { // a command that was typed runs where it was typed
 			t.ServeDir, _ = filepath.Abs(".") // makeAbsolute has succeeded
 		}
 		t = file.overriddenBy(t)
@@ -126,7 +128,7 @@ func (t *Target) makeAbsolute(dir string) error {
 // starts a server, and credentials of one kind those of another.
 func (t Target) overriddenBy(flags Target) Target {
 	if flags.Broker != "" {
-		t.Build, t.Serve, t.ServeDir, t.ReadyTimeout, t.SubBroker = "", "", "", "", ""
+		t.Build, t.Serve, t.Setup, t.ServeDir, t.ReadyTimeout, t.SubBroker = "", "", "", "", "", ""
 	}
 	if strings.Contains(flags.Broker, "://") { // the scheme says whether there is TLS
 		delete(t.SystemSet, "tls")
@@ -154,13 +156,13 @@ func (t Target) overriddenBy(flags Target) Target {
 // Args returns the flags that tell a child latencydemo of the server. They stand alone: the child reads no target file and
 // builds nothing. They may hold secrets, so they must pass through secret.Pack, as those of a session.Process do.
 func (t Target) Args() []string {
-	if t.Serve != "" {
+	if t.Serve != "" || t.Setup != "" {
 		t.ServeDir = t.Dir()
 	}
 	t.File, t.Build = "", ""
 	var args []string
 	for _, o := range options {
-		if value := *o.field(&t); value != "" {
+		if value := *o.field(&t); value != "" && !o.ofCase {
 			args = append(args, "--"+cmp.Or(o.alias, o.name), value)
 		}
 	}
@@ -217,6 +219,10 @@ func (t Target) Includes(given Target) bool {
 
 // check refuses what contradicts itself, whatever the system.
 func (t Target) check() error {
+	if t.Setup != "" && t.Running() {
+		return cli.Usagef("prepare that server yourself, and name its stream with --stream",
+			"--setup cannot be used with --broker: only a server that the bench starts is prepared")
+	}
 	for _, pair := range exclusive {
 		if t.has(pair[0]) && t.has(pair[1]) {
 			return cli.Usagef("leave one of them out", "--%s cannot be used with --%s", pair[0], pair[1])

@@ -63,6 +63,7 @@ var (
 	CodeCutShort         = reason("cut-short", BlameBench, CauseBenchFailed, "another finding says what has ended the trial")
 	CodeTraceMissing     = reason("trace-missing", BlameBench, CauseBenchFailed, "check that the broker reports every stage")
 	CodeFaultCommand     = reason("fault-command", BlameCase, CauseUnsuitableCase, "try the command of --fault by hand")
+	CodeSetupCommand     = reason("setup-command", BlameCase, CauseUnsuitableCase, "try the command of --setup by hand")
 	CodeUndersized       = reason("undersized", BlameCase, CauseUndersized, "raise total or duration, or leave both out")
 	CodeRampTooShort     = reason("ramp-too-short", BlameCase, CauseUnsuitableCase, "give the ramp more time, or begin it with a higher --rate")
 )

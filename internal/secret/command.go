@@ -39,7 +39,7 @@ func (f *finder) args(args []string) []string {
 // flagValue masks the value of one of our own flags.
 func (f *finder) flagValue(flag, value string) string {
 	switch flag {
-	case "--serve", "--build", "--launch", "--fault":
+	case "--serve", "--setup", "--build", "--launch", "--fault":
 		return f.command(value)
 	case "--broker", "--sub-broker", "--broker-admin", "--broker-pprof", "--base-target", "--head-target":
 		addresses := SplitAddresses(value)

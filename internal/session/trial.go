@@ -141,6 +141,9 @@ func (s *Session) timeout(t Trial) time.Duration {
 	estimate *= time.Duration(max(1, len(s.Arms)/2)) // it may have to wait for the turns of all arms
 	d := max(minTimeout, safetyFactor*estimate) + t.Arm.Target.ReadyWithin() + s.ColdWarmup(t.gridCell())
 	d += workload.KindOf(&t.gridCell().Case).Overtime
+	if t.gridCell().Case.Setup != "" {
+		d += max(t.Arm.Target.ReadyWithin(), workload.DefaultSetupTime)
+	}
 	if len(s.Launch) > 0 {
 		d += launchAllowance
 	}

@@ -14,6 +14,8 @@ type Case struct {
 	Transport Transport `json:"transport,omitempty"` // network protocol of a probe; zero = QUIC
 	System    System    `json:"system,omitempty"`    // messaging system under test; zero = Felix
 
+	Setup Setup `json:"setup,omitempty"` // prepares the server; "" = none
+
 	// The messages.
 	Payload int `json:"payload"` // bytes per message; 0 = StampBytes
 	Batch   int `json:"batch"`   // messages per publish frame; 0 = 1

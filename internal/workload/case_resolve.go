@@ -30,6 +30,7 @@ func (c Case) Resolve() (Case, error) {
 		(*Case).resolveLoad,
 		checkKinds,
 		(*Case).checkLink,
+		(*Case).checkSetup,
 		(*Case).resolvePlacement,
 	}
 	for _, step := range steps {

@@ -195,6 +195,12 @@ var Factors = []Factor{
 		Column: Column{Doc: "failure of the server, as at=10s,kill, or none"},
 		Value:  func(c *Case) Value { return &c.Fault },
 	},
+	{
+		Name:   "setup",
+		Help:   "prepares a server that the bench starts: {host} {port} {cert} {stream}",
+		Column: Column{Doc: "command that prepared the server, or none"},
+		Value:  func(c *Case) Value { return &c.Setup },
+	},
 
 	// The clients and how they talk to the broker.
 	{

@@ -91,7 +91,7 @@ const spaceMark = "·"
 
 // Word returns NAME=LEVEL as it stands in the key of a case or the name of a cell.
 func Word(factor, level string) string {
-	if factor == "fault" {
+	if factor == "fault" || factor == "setup" {
 		level = strings.ReplaceAll(level, " ", spaceMark)
 	}
 	return factor + "=" + level
@@ -150,15 +150,24 @@ func (f *Fault) Set(s string) error {
 var misplacedTime = regexp.MustCompile(`(?i),\s*(at|down)\s*=\s*\d[\w.]*$`)
 
 func checkFaultCommand(command string) error {
+	if err := checkCommandOfKey(command); err != nil {
+		return fmt.Errorf("run: %w", err)
+	}
+	if misplacedTime.MatchString(command) {
+		return errors.New("run=COMMAND must come last, as at=10s,run=./restart")
+	}
+	return nil
+}
+
+// checkCommandOfKey rejects a shell command that cannot be one word of a key.
+func checkCommandOfKey(command string) error {
 	breaksWord := func(r rune) bool { return unicode.IsControl(r) || unicode.IsSpace(r) && r != ' ' }
 	isOneLine := utf8.ValidString(command) && !strings.ContainsFunc(command, breaksWord)
 	switch {
 	case command == "" || len(command) > maxFaultCommand || !isOneLine:
-		return fmt.Errorf("run: want a shell command of one line, with plain spaces and at most %d bytes; it may name a script", maxFaultCommand)
+		return fmt.Errorf("want a shell command of one line, with plain spaces and at most %d bytes; it may name a script", maxFaultCommand)
 	case strings.Contains(command, spaceMark): // it may be copied from a key, but also be meant
-		return fmt.Errorf("run: a key has %s for a space: write the space, or put the command into a script", spaceMark)
-	case misplacedTime.MatchString(command):
-		return errors.New("run=COMMAND must come last, as at=10s,run=./restart")
+		return fmt.Errorf("a key has %s for a space: write the space, or put the command into a script", spaceMark)
 	}
 	return nil
 }

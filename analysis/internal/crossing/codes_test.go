@@ -61,6 +61,7 @@ var classes = map[runrecord.Code]class{
 	runrecord.CodeCutShort:           innocent,
 	runrecord.CodeTraceMissing:       innocent,
 	runrecord.CodeFaultCommand:       innocent,
+	runrecord.CodeSetupCommand:       innocent,
 	runrecord.CodeUndersized:         innocent,
 	runrecord.CodeRampTooShort:       innocent,
 	runrecord.CodeServerOutput:       remarkable,

@@ -14,6 +14,8 @@ type Server struct {
 	Systems []workload.System
 	// Set holds settings of the system, for the cells that lack them. If it has the key tls, a cell cannot differ.
 	Set map[string]string
+	// Setup prepares the server, for the cells that have no setup of their own.
+	Setup workload.Setup
 	// Running is true if the server runs already, so that a cell can neither place nor configure it.
 	Running bool
 	// Nodes is the number of nodes over which the publishers' connections are spread.
@@ -79,6 +81,9 @@ func (server *Server) systemOf(c *workload.Case, stated func(factor string) bool
 
 func (server *Server) fit(c workload.Case, stated func(factor string) bool) (workload.Case, error) {
 	c.System = server.systemOf(&c, stated)
+	if !stated("setup") {
+		c.Setup = server.Setup
+	}
 	tls := workload.SystemSection + ".tls"
 	switch {
 	case c.Probe != workload.ProbeNone:

@@ -36,6 +36,9 @@ func (o *Options) DeclareTarget(f *pflag.FlagSet) {
 // GivenTarget returns the target as the flags describe it, without its file.
 func (o *Options) GivenTarget() deployment.Target {
 	t := o.Target
+	if o.Flags.Changed("setup") {
+		t.Setup = string(o.Workload.Setup)
+	}
 	if o.Workload.Topology != workload.TopologyCluster { // there, --token is the secret of the ranks
 		t.TokenFile = cmp.Or(o.tokenFile, t.TokenFile)
 	}
@@ -65,8 +68,8 @@ func (o *Options) UseTarget(t deployment.Target, environ []string) error {
 		CAPEM: credentials.CAPEM, PinSHA256: credentials.PinSHA256, ServerName: credentials.ServerName,
 	}
 	o.serve = plan.Serve{Command: t.Serve, ReadyTimeout: t.ReadyWithin()}
-	if t.Serve != "" {
-		o.serve.Dir = t.Dir()
+	if t.Serve != "" || t.Setup != "" {
+		o.serve.Dir, o.serve.Stream = t.Dir(), t.Stream
 	}
 	if !t.Running() {
 		return nil
@@ -74,7 +77,7 @@ func (o *Options) UseTarget(t deployment.Target, environ []string) error {
 	return o.readExternal()
 }
 
-// adoptCaseOfFile takes the system and its settings from the target file, where no flag overrides them.
+// adoptCaseOfFile takes the system, its setup and its settings from the target file, where no flag overrides them.
 func (o *Options) adoptCaseOfFile() error {
 	t, c := &o.Target, &o.Workload
 	if t.System != "" && !o.Flags.Changed("system") {
@@ -84,6 +87,11 @@ func (o *Options) adoptCaseOfFile() error {
 		}
 		if err != nil {
 			return cli.Usagef(c.System.Hint("correct the key system"), "%s: %w", t.File, err)
+		}
+	}
+	if t.Setup != "" && !o.Flags.Changed("setup") {
+		if err := c.Setup.Set(t.Setup); err != nil {
+			return cli.Usagef("correct the key setup", "%s: setup: %w", t.File, err)
 		}
 	}
 	if len(t.SystemSet) == 0 {

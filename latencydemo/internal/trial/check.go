@@ -23,7 +23,7 @@ func Check(ctx context.Context, p *plan.Plan) (plan.Description, error) {
 	if t.target, err = target.For(t.Plan); err != nil {
 		return plan.Description{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, role.StartTimeout+t.Serve.ReadyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, role.StartTimeout+t.Serve.StartTime())
 	defer cancel()
 	err = t.startServer(ctx)
 	if r := t.stopSide("broker", t.broker); r != nil {

@@ -42,7 +42,7 @@ func (t *trial) setUp(ctx context.Context) error {
 // last child. That moment depends on which roles this process plays itself. Each call of
 // placeRunnerIf marks the moment for one such arrangement, and does nothing in the others.
 func (t *trial) startSides(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, role.StartTimeout+t.Serve.ReadyTimeout+plan.ConnectTime(&t.Case))
+	ctx, cancel := context.WithTimeout(ctx, role.StartTimeout+t.Serve.StartTime()+plan.ConnectTime(&t.Case))
 	defer cancel()
 	if err := t.placeRunnerIf("all"); err != nil { // broker and clients run in this process
 		return err

@@ -12,7 +12,7 @@ import (
 // commits, so all flags are borrowed from matrix ab and defined in NewFlags. The help lists them in
 // this order.
 var bisectFlags = []string{
-	"target", "repo", "build", "serve", "system", "serve-dir", "ready-timeout", "keep-server", "bin", // the user's server
+	"target", "repo", "build", "serve", "setup", "system", "serve-dir", "ready-timeout", "keep-server", "bin", // the user's server
 	"user", "token", "token-env", "creds", "nkey", "tls-ca", "tls-pin", "server-name", "tls-cert", "tls-key",
 	"broker",                 // only to say why it has no meaning
 	"bench", "allow-unknown", // which benchmark binary measures

@@ -42,7 +42,7 @@ func LoadTarget(given deployment.Target) (deployment.Target, error) {
 // a load that is valid without backpressure.
 func FindGridFor(name string, t deployment.Target, saturate bool) (*grid.Grid, error) {
 	g, err := FindGrid(name)
-	if err != nil || !t.Running() && t.Serve == "" && t.System == "" && len(t.SystemSet) == 0 {
+	if err != nil || !t.Running() && t.Serve == "" && t.Setup == "" && t.System == "" && len(t.SystemSet) == 0 {
 		return g, err
 	}
 	server, err := serverOf(t)
@@ -60,6 +60,11 @@ func serverOf(t deployment.Target) (grid.Server, error) {
 	if t.Serve != "" && (t.System == "" || strings.EqualFold(t.System, workload.SystemFelix.String())) {
 		return server, cli.Usagef("add --system NAME for the protocol that the server speaks",
 			"--serve needs --system: Felix starts its own broker")
+	}
+	if t.Setup != "" {
+		if err := server.Setup.Set(t.Setup); err != nil {
+			return server, cli.Usagef("correct the command", "--setup: %w", err)
+		}
 	}
 	nodes, err := t.Nodes()
 	if err != nil {
@@ -144,6 +149,8 @@ func ResumeTarget(stored, given deployment.Target) (deployment.Target, error) {
 		return stored, KeepsSettings("target")
 	case given.System != "" && !strings.EqualFold(given.System, stored.System):
 		return stored, KeepsSettings("system")
+	case given.Setup != "" && given.Setup != stored.Setup:
+		return stored, KeepsSettings("setup")
 	}
 	repeated := given.WithoutSecrets()
 	repeated.File = ""

@@ -118,6 +118,7 @@ func New(s Spec) (*Plan, error) {
 	if err := p.checkServe(); err != nil {
 		return nil, err
 	}
+	p.Serve.allowForSetup(p.Case.Setup)
 	if p.Serve.ReadyTimeout == 0 && p.External == nil {
 		p.Serve.ReadyTimeout = p.Case.System.Traits().StartTimeout
 	}
@@ -220,7 +221,7 @@ const (
 
 // Scopes returns the full name of each stream, for example t1/default/latency, t1/default/latency-1 and so on.
 func (p *Plan) Scopes() []wire.Scope {
-	first := wire.Scope{Tenant: OwnTenant, Namespace: OwnNamespace, Stream: OwnStream}
+	first := wire.Scope{Tenant: OwnTenant, Namespace: OwnNamespace, Stream: cmp.Or(p.Serve.Stream, OwnStream)}
 	if x := p.External; x != nil {
 		first = wire.Scope{Tenant: x.Tenant, Namespace: x.Namespace, Stream: x.Stream}
 	}

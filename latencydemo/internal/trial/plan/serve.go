@@ -1,9 +1,12 @@
 package plan
 
 import (
+	"cmp"
 	"maps"
 	"strings"
 	"time"
+
+	"felix/internal/workload"
 )
 
 // Serve is a user-supplied command that starts the server, for example "./server --port {port}". The zero value selects the
@@ -17,6 +20,21 @@ type Serve struct {
 	// ReadyTimeout is how long any server but Felix may take to accept clients. If 0, a server that the trial starts has 12 s,
 	// and one that runs already must be ready.
 	ReadyTimeout time.Duration `json:"ready_timeout,omitempty"`
+	// SetupTimeout is how long the setup of the case may take after that. New sets it.
+	SetupTimeout time.Duration `json:"setup_timeout,omitempty"`
+	// Stream names the first stream, which the server may have already. If "", the trial chooses the names.
+	Stream string `json:"stream,omitempty"`
+}
+
+// StartTime returns the time that the server and its setup may take together, beyond that of any role.
+func (serve Serve) StartTime() time.Duration { return serve.ReadyTimeout + serve.SetupTimeout }
+
+// allowForSetup gives a setup its time, and the name of the stream that it may create. ReadyTimeout must still be the user's.
+func (serve *Serve) allowForSetup(setup workload.Setup) {
+	if setup != "" {
+		serve.SetupTimeout = cmp.Or(serve.ReadyTimeout, workload.DefaultSetupTime)
+		serve.Stream = cmp.Or(serve.Stream, OwnStream)
+	}
 }
 
 // Held is a server that one latencydemo has started for the trials of others.

@@ -206,13 +206,16 @@ func (o *otherSystem) settings(serve plan.Serve) map[string]runrecord.Setting {
 		switch {
 		case o.trial.Assumed(s.Name):
 			from = "assumed: " + from
-		case o.trial.UsersServer && o.told()[s.Name] != "":
+		case o.usersChoice() && o.told()[s.Name] != "":
 			from = "server"
 		}
 		records[s.Name] = runrecord.Setting{Value: o.trial.Set[s.Name], From: from}
 	}
 	return records
 }
+
+// usersChoice reports whether the user has configured the server, or may have done so with a setup.
+func (o *otherSystem) usersChoice() bool { return o.trial.UsersServer || o.trial.Case.Setup != "" }
 
 // versions returns the versions of server and client library. It returns nil if the server was not asked.
 func (o *otherSystem) versions() *runrecord.Versions {
@@ -227,7 +230,7 @@ func (o *otherSystem) contradictions() []string {
 	var warnings []string
 	given := o.trial.Case.SystemSet
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		if told := o.told()[name]; o.trial.UsersServer && told != "" && !strings.EqualFold(told, given[name]) {
+		if told := o.told()[name]; o.usersChoice() && told != "" && !strings.EqualFold(told, given[name]) {
 			warnings = append(warnings, fmt.Sprintf("--system-set %s=%s: the server reports %s", name, given[name], told))
 		}
 	}

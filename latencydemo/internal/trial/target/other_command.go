@@ -11,16 +11,20 @@ import (
 
 // shellCommand fills in the placeholders of the user's command, and wraps the result in "sh -c".
 func shellCommand(serve plan.Serve, listen driver.Listen) driver.Command {
-	placeholders := strings.NewReplacer(
+	script, env := secret.Script(placeholdersOf(listen).Replace(serve.Command))
+	return driver.Command{Args: []string{"sh", "-c", shellPrelude + script}, Env: env}
+}
+
+// placeholdersOf returns what fills in the placeholders that describe a server. more holds further pairs of name and value.
+func placeholdersOf(listen driver.Listen, more ...string) *strings.Replacer {
+	return strings.NewReplacer(append(more,
 		"{host}", listen.Host,
 		"{port}", strconv.Itoa(listen.Port),
 		"{pprof}", strconv.Itoa(listen.PprofPort),
 		"{dir}", quoteForShell(listen.Dir),
 		"{cert}", quoteForShell(listen.CertFile),
 		"{key}", quoteForShell(listen.KeyFile),
-	)
-	script, env := secret.Script(placeholders.Replace(serve.Command))
-	return driver.Command{Args: []string{"sh", "-c", shellPrelude + script}, Env: env}
+	)...)
 }
 
 // quoteForShell puts s in single quotes, so that the shell reads it as one literal word.

@@ -45,6 +45,12 @@ func Hold(ctx context.Context, p *plan.Plan, stdout io.Writer) error {
 	if server == nil {
 		return err
 	}
+	if err == nil && server.target.StreamsNamed { // or the trials would take the streams made here for those of the user
+		if failures := server.cleanUp(ctx); len(failures) > 0 {
+			err = errors.New(failures[0])
+		}
+		server.remove = nil
+	}
 	if err == nil {
 		err = json.NewEncoder(stdout).Encode(plan.Held{Addr: a.Addr, CAPEM: a.CAPEM, Dir: server.target.Dir, Profile: server.prepared.Profile})
 	}
@@ -70,13 +76,17 @@ func Hold(ctx context.Context, p *plan.Plan, stdout io.Writer) error {
 // useHeldServer is Start for a server that another process holds.
 func (o *otherSystem) useHeldServer(ctx context.Context, runner Runner) (role.BrokerSide, *role.Access, error) {
 	held := o.plan.Held
-	a := &role.Access{Scopes: freshScopes(o.plan.Scopes(), runner.Tag), Addr: held.Addr, Login: o.plan.Login}
+	a := &role.Access{Scopes: o.plan.Scopes(), Addr: held.Addr, Login: o.plan.Login}
+	named := o.plan.Serve.Stream != ""
+	if !named {
+		a.Scopes = freshScopes(a.Scopes, runner.Tag)
+	}
 	a.CAPEM = held.CAPEM
 	target, err := o.server(a)
 	if err != nil {
 		return nil, nil, err
 	}
-	target.Dir = held.Dir
+	target.Dir, target.StreamsNamed = held.Dir, named
 	s := &runningServer{otherSystem: o, target: target}
 	if err := s.prepare(ctx); err != nil {
 		for _, warning := range s.cleanUp(ctx) {

@@ -23,6 +23,7 @@ func (o *otherSystem) ReadBack(ctx context.Context, a *role.Access, r driver.Rea
 	if err != nil {
 		return err
 	}
+	s.StreamsNamed = o.plan.Serve.Stream != ""
 	if external := o.plan.External; external != nil {
 		s.StreamsNamed, s.Admin = external.StreamNamed, external.Admin
 	}

@@ -176,6 +176,7 @@ func (o *otherSystem) awaitNodes(ctx context.Context, a *role.Access) error {
 type serverProcess struct {
 	runningServer
 	serve     plan.Serve
+	listen    driver.Listen
 	command   driver.Command
 	access    *role.Access
 	onExit    func(error)
@@ -210,7 +211,11 @@ func startServerProcess(
 		if !o.trial.UsersServer {
 			s.target.Dir = s.dir
 		}
+		s.target.StreamsNamed = serve.Stream != ""
 		err = s.waitUntilReady(ctx)
+	}
+	if err == nil {
+		err = s.runSetup(ctx)
 	}
 	if err == nil {
 		err = s.prepare(ctx)
@@ -223,7 +228,7 @@ func startServerProcess(
 		return nil, err
 	}
 	s.prepared.Profile = role.Profiled{PprofURL: s.pprofURL, PID: s.kept.PID, Listener: s.process.PID}
-	if !o.trial.UsersServer {
+	if !o.trial.UsersServer && !s.target.StreamsNamed { // see Hold for named streams
 		s.remove = nil // everything that this server stores goes with s.dir
 	}
 	s.watch()
@@ -272,6 +277,7 @@ func (s *serverProcess) prepareCommand(serve plan.Serve, doc *role.BrokerDoc, li
 		listen.CertFile = filepath.Join(s.dir, certFile)
 		listen.KeyFile = filepath.Join(s.dir, keyFile)
 	}
+	s.listen = listen
 	var command driver.Command
 	if serve.Command != "" {
 		command = shellCommand(serve, listen)
@@ -363,9 +369,11 @@ func (s *serverProcess) startFailed(err error) error {
 }
 
 // lastLines returns the tail of the server's output. The result has at least one line, which may be empty.
-func (s *serverProcess) lastLines() []string {
+func (s *serverProcess) lastLines() []string { return lastLinesOf(s.output.Bytes()) }
+
+func lastLinesOf(printed []byte) []string {
 	const maxLines = 20
-	output := strings.ToValidUTF8(secret.Hide(string(s.output.Bytes())), "?")
+	output := strings.ToValidUTF8(secret.Hide(string(printed)), "?")
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	if len(lines) > maxLines {
 		return append([]string{"…"}, lines[len(lines)-maxLines:]...)

@@ -17,6 +17,10 @@ type (
 	Load = workload.Load
 	// LossPolicy says whether limits are raised so that no message is lost.
 	LossPolicy = workload.LossPolicy
+	// SubjectLayout says which subjects each publisher has. A driver needs only Spread.
+	SubjectLayout = workload.SubjectLayout
+	// Setup is the command that prepares a server once it is ready.
+	Setup = workload.Setup
 )
 
 // Values of the fields of Case.

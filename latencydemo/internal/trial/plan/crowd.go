@@ -48,6 +48,16 @@ func CrowdScopes(first wire.Scope) (idle, churn wire.Scope) {
 	return idle, churn
 }
 
+// crowdLimitWarning lets --dry-run say what a trial with a crowd would be refused for. It returns "" if there is nothing.
+func (p *Plan) crowdLimitWarning() string {
+	if p.Case.HasCrowd() {
+		if err := p.CheckConnLimits(); err != nil {
+			return err.Error()
+		}
+	}
+	return ""
+}
+
 // checkCrowd refuses a schedule with too many connections.
 func (s *Spec) checkCrowd() error {
 	if n := s.Case.CrowdConns(s.Sizes.Duration); n > workload.MaxClients {

@@ -144,6 +144,7 @@ func (p *Plan) Complete() error {
 	}
 	p.Warnings = slices.Concat(p.Warnings,
 		runrecord.CodeCanary.Warnings(p.Sizes.Canary.warning()),
+		runrecord.CodeCrowdLimit.Warnings(p.crowdLimitWarning()),
 		runrecord.CodeSmallWindow.Warnings(p.inflightWarning(), p.windowWarning()),
 		runrecord.CodeNoEffect.Warnings(p.idleNodesWarning(), p.placeholderWarning()))
 	return nil

@@ -5,8 +5,10 @@ why: >-
 trials: 5
 sizes: {duration: 1m}
 blocks:
-  - why: 10,000 connections, of which 100 are opened each second. One publisher and one subscriber show that messages still pass.
-    sizes: {duration: 1m, allow_undersized: true}
+  - why: >-
+      10,000 connections, of which 100 are opened each second, and which then stay for a minute. One publisher and one subscriber
+      show that messages still pass.
+    sizes: {duration: 160s, allow_undersized: true}
     base: {system: mqtt, system.qos: 1, payload: 32, rate: 1, idle_conns: 10000, connect_rate: 100}
   - why: Fan-out from one publisher to 1,000 subscribers.
     sizes: {duration: 1m, allow_undersized: true}

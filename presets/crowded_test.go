@@ -8,6 +8,7 @@ import (
 	"felix/internal/gate"
 	"felix/internal/workload"
 	"felix/internal/workload/grid"
+	_ "felix/latencydemo/systems" // for their traits
 	"felix/presets"
 )
 

@@ -118,6 +118,8 @@ func TestGrids(t *testing.T) {
 		{"map", 2*2*4 + 4, 5, 10 * time.Minute},
 		{"mqtt-suite", 4, 5, 40 * time.Minute},
 		{"ci-capacity", 2, 5, 2 * time.Minute},
+		{"ci-crowded", 1, 5, time.Minute},
+		{"ci-thorough", 3, 5, 5 * time.Minute},
 		{"ci-latency", 2, 5, time.Minute},
 		{"ci-saturate", 2, 5, time.Minute},
 		{"ci-throughput", 2, 5, 2 * time.Minute},

@@ -13,9 +13,9 @@ func withServerRSS(bytes int64) *runrecord.Record {
 }
 
 func TestNeeds(t *testing.T) {
-	crashed := &runrecord.Record{}
+	crashed := &runrecord.Record{Valid: true}
 	crashed.Invalidate(runrecord.CodeCrash.Reason("planted"))
-	disturbed := &runrecord.Record{}
+	disturbed := &runrecord.Record{Valid: true}
 	disturbed.Invalidate(runrecord.CodeBusyMachine.Reason("planted"))
 	base, worse, asBad := withServerRSS(100), withServerRSS(400), withServerRSS(300)
 	idle, subjects := workload.Ingredients[0], workload.Ingredients[1]

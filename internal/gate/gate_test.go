@@ -24,20 +24,21 @@ func TestBuiltInGate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(grid.Cells) != 4 || grid.Digest == "" {
+	if len(grid.Cells) != 5 || !grid.Cells[4].Cost || grid.Cells[3].Cost || grid.Digest == "" {
 		t.Fatalf("%d cells, digest %q", len(grid.Cells), grid.Digest)
 	}
 	names := map[string]bool{}
 	for _, c := range grid.Cells {
 		names[c.Name] = true
 	}
-	if len(names) != 4 || !names["ci-saturate fanout=10"] {
+	if len(names) != 5 || !names["ci-crowded"] || !names["ci-saturate fanout=10"] {
 		t.Errorf("names %v", names)
 	}
 	s, err := g.Spec.Resolve()
 	if err != nil || s.Alpha != 0.05 || s.FailMargin != 0.05 || s.PassMargin != 0.10 || !s.Retire || !s.Memory {
 		t.Errorf("spec %+v, %v", s, err)
 	}
+	s.Cost = []string{grid.Cells[4].Key()}
 	var cases []runrecord.Case
 	for _, c := range grid.Cells {
 		cases = append(cases, runrecord.Case{Key: c.Key(), Case: c.Case})

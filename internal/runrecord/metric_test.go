@@ -14,7 +14,7 @@ func to[T any](v T) *T { return &v }
 func measured() *runrecord.Record {
 	r := &runrecord.Record{
 		Case:      runrecord.Case{Case: workload.Case{Payload: 4096}},
-		Counts:    runrecord.Counts{Delivered: 1e6},
+		Counts:    runrecord.Counts{Published: 1e6, Delivered: 1e6},
 		Rates:     runrecord.Rates{DeliveredBytesPerSec: to(400e6), DeliveredMsgsPerSec: to(100e3), CapacityMsgsPerSec: to(70e3), WindowNs: 2e9},
 		Processes: []runrecord.Process{{UserNs: to(int64(3e9)), SystemNs: to(int64(1e9))}, {Name: "broker", UserNs: to(int64(0)), SystemNs: to(int64(96e6)), MaxRSSBytes: to(int64(30e6)), AllocBytes: to(int64(200e6))}, {Name: runrecord.LinkProcess, UserNs: to(int64(5e9))}},
 		Backlog: &runrecord.Backlog{
@@ -44,7 +44,7 @@ func TestMetricValues(t *testing.T) {
 	want := map[runrecord.Metric]float64{
 		runrecord.DeliveredBytesPerSec: 400e6, runrecord.DeliveredMsgsPerSec: 100e3, runrecord.CapacityMsgsPerSec: 70e3, runrecord.CPUSecondsPerGB: 1,
 		runrecord.P50: 50, runrecord.P90: 90, runrecord.P99: 99, runrecord.P999: 999, runrecord.MaxLatency: 1000,
-		runrecord.PeakRSSBytes: 30e6, runrecord.AllocBytesPerDelivery: 200,
+		runrecord.PeakRSSBytes: 30e6, runrecord.AllocBytesPerDelivery: 200, runrecord.ServerCPUPerMessage: 96,
 		runrecord.DrainBytesPerSec: 5e6, runrecord.CatchUp: 4e9, runrecord.PublishP99Before: 1, runrecord.PublishP99Fill: 2, runrecord.PublishP99Drain: 3,
 		runrecord.ConnectP50: 11, runrecord.ConnectP99: 12, runrecord.ChurnP50: 13, runrecord.ServerCPUPerConn: 1e6, runrecord.ServerBytesPerConn: 100,
 		runrecord.DeliveryStop: 7e9, runrecord.PublishStop: 6e9, runrecord.AckP50: 40,

@@ -90,6 +90,7 @@ func TestBrokenHeads(t *testing.T) {
 	}
 	p.buildServer()
 	t.Run("commands", func(t *testing.T) { checkBrokenRuns(t, p) })
+	t.Run("crowded", func(t *testing.T) { checkCrowded(t, *p) })
 	for _, b := range brokenHeads {
 		if b.quick {
 			// On a busy machine, a budget or the time in which a fault must come again would end too soon.

@@ -22,6 +22,7 @@ import (
 var (
 	port      = flag.String("port", "", "port at which to listen, on 127.0.0.1")
 	pprofPort = flag.String("pprof", "", "port of a pprof endpoint (default: none)")
+	patterns  = flag.Bool("patterns", true, "know PSUBSCRIBE")
 	stores    = flag.Bool("store", false, "keep all messages, and answer LRANGE CHANNEL with them, for the final read of ../bench")
 )
 
@@ -131,7 +132,7 @@ func (c *client) execute(args [][]byte) {
 		}
 	case name == "subscribe":
 		c.channels = c.subscribe(name, subscribers, c.channels, args[1:])
-	case name == "psubscribe":
+	case name == "psubscribe" && *patterns:
 		c.patterns = c.subscribe(name, byPattern, c.patterns, args[1:])
 	case name == "ping":
 		fmt.Fprint(c.writer(), "+PONG\r\n")

@@ -5,15 +5,15 @@ why: >-
 trials: 5
 sizes: {duration: 1s}
 blocks:
-  - why: The crowd of a system without subjects.
+  - why: The crowd of a system without subjects. A connection over QUIC costs each side milliseconds, so the churn is low.
     when: {subjects: false}
-    base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart, rate: 2000, idle_conns: 1000, churn: 100}
+    base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart, rate: 2000, idle_conns: 1000, churn: 25}
   - why: The crowd of a system with subjects.
     when: {subjects: true, limit: false}
-    base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart, rate: 4000, idle_conns: 1000, churn: 100, subjects: 4000}
+    base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart, rate: 2000, idle_conns: 1000, churn: 100, subjects: 4000}
   - why: The crowd of a system that can keep one message for each subject, so that every write removes one.
     when: {subjects: true, limit: true}
-    base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart, rate: 4000, idle_conns: 1000, churn: 50, subjects: 10000}
+    base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart, rate: 2000, idle_conns: 1000, churn: 25, subjects: 10000}
   - why: A store that nobody reads.
     when: {stores: true}
-    base: {preset: P1_hash, batch: 1, payload: 4096, cpus: apart, rate: 4000, fanout: 0}
+    base: {preset: P1_hash, batch: 1, payload: 4096, cpus: apart, rate: 2000, fanout: 0}

@@ -104,6 +104,8 @@ var crowdMetrics = []MetricInfo{
 	},
 }
 
+func (m Metric) isOfCrowd() bool { return m == ConnectP50 || m == ConnectP99 || m == ChurnP50 }
+
 func crowdTimeExport(m Metric, label, doc string) MetricExport {
 	return MetricExport{
 		Column: string(m), Doc: doc, BenchUnit: label + "-ns", QueueingBenchUnit: label + "-queueing-ns",

@@ -349,7 +349,7 @@ func (c *Case) ComparedMetrics() []Metric {
 // latency is mostly time spent waiting in queues. Without subscribers, it says where a message ends.
 func (c *Case) Label(m Metric) string {
 	end := c.RunKind().End
-	switch latency := m.Info().Kind == LatencyMetric; {
+	switch latency := m.Info().Kind == LatencyMetric && !m.isOfCrowd(); {
 	case latency && c.LatencyKind() == workload.KindQueueingDelay:
 		return "queueing " + m.Label()
 	case latency && m != PublishStop:

@@ -106,14 +106,14 @@ type systemEntry struct {
 }
 
 // systems is indexed by System, and only grows. The ack models here are part of stored keys, which programs without any
-// driver must derive too.
+// driver must derive too. They also need StoreLimit, to see that a stored case had it.
 var systems = struct {
 	sync.RWMutex
 	entries []systemEntry
 }{entries: []systemEntry{
 	SystemFelix:     {"felix", Traits{Schemes: []Scheme{{Name: "felix", TLS: true, Port: 5000}}, AdminPage: true, Crowds: true}, true},
 	SystemNATS:      {"nats", Traits{Acks: AcksEmulated}, true},
-	SystemJetStream: {"jetstream", Traits{Acks: AcksRequired}, true},
+	SystemJetStream: {"jetstream", Traits{Acks: AcksRequired, StoreLimit: "max_msgs_per_subject=1"}, true},
 	SystemMQTT:      {"mqtt", Traits{}, true},
 	SystemRedis:     {"redis", Traits{}, true},
 }}

@@ -187,6 +187,9 @@ func ConnectTime(c *workload.Case) time.Duration {
 	if c.System == workload.SystemFelix {
 		each = connTime
 	}
+	if c.ConnectRate == 0 { // otherwise they connect during the measurement
+		conns += c.IdleConns
+	}
 	return time.Duration(min(conns, fewConns))*connTime + time.Duration(max(0, conns-fewConns))*each
 }
 

@@ -7,13 +7,13 @@ sizes: {duration: 1s}
 blocks:
   - why: The crowd of a system without subjects. A connection over QUIC costs each side milliseconds, so the churn is low.
     when: {subjects: false}
-    base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart, rate: 2000, idle_conns: 1000, churn: 25}
+    base: {payload: 256, cpus: apart, arrival: poisson, rate: 1000, idle_conns: 1000, churn: 25}
   - why: The crowd of a system with subjects.
     when: {subjects: true, limit: false}
-    base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart, rate: 2000, idle_conns: 1000, churn: 100, subjects: 4000}
+    base: {payload: 256, cpus: apart, arrival: poisson, rate: 1000, idle_conns: 1000, churn: 100, subjects: 4000}
   - why: The crowd of a system that can keep one message for each subject, so that every write removes one.
     when: {subjects: true, limit: true}
-    base: {preset: P1_hash, batch: 1, payload: 256, cpus: apart, rate: 2000, idle_conns: 1000, churn: 25, subjects: 10000}
+    base: {payload: 256, cpus: apart, arrival: poisson, rate: 1000, idle_conns: 1000, churn: 25, subjects: 10000}
   - why: A store that nobody reads.
     when: {stores: true}
-    base: {preset: P1_hash, batch: 1, payload: 4096, cpus: apart, rate: 2000, fanout: 0}
+    base: {payload: 4096, cpus: apart, arrival: poisson, rate: 1500, fanout: 0}

@@ -18,15 +18,27 @@ func (a *Arm) Copy() Arm {
 	return c
 }
 
-// Rehearse runs the first cell of the arm once, and records nothing. It returns why the trial is not valid, if it is not.
-func (s *Session) Rehearse(a *Arm) (runrecord.Finding, error) {
-	ended, err := s.runProcess(Trial{Arm: a, Slot: Slot{Trial: 1}, Attempt: 1, Attempts: 1}, place{})
-	if err != nil {
-		return runrecord.Finding{}, err
+// Rehearse runs the first cell of the arm once, and records nothing. With twin, a second trial of the arm runs at the same time.
+// Rehearse returns why a trial is not valid, if one is not.
+func (s *Session) Rehearse(a *Arm, twin bool) (found runrecord.Finding, err error) {
+	trials := []Trial{{Arm: a, Slot: Slot{Trial: 1}, Attempt: 1, Attempts: 1}}
+	if twin {
+		second := trials[0]
+		second.Arm = new(*a)
+		second.Arm.Name += "-twin" // which keeps their files apart
+		trials = append(trials, second)
 	}
-	r, err := s.recordOf(&ended)
-	if err = cmp.Or(err, ended.leftRunning(), s.Stop.Soft.Err(), os.RemoveAll(s.inFlightDir(a))); err != nil || r == nil || r.Valid {
-		return runrecord.Finding{}, err
+	ended, err := s.runTogether(trials)
+	for i := range ended {
+		if err != nil {
+			break
+		}
+		var r *runrecord.Record
+		r, err = s.recordOf(&ended[i])
+		err = cmp.Or(err, ended[i].leftRunning(), os.RemoveAll(s.inFlightDir(ended[i].Arm)))
+		if r != nil && !r.Valid {
+			found = r.MainFinding()
+		}
 	}
-	return r.MainFinding(), nil
+	return found, cmp.Or(err, s.Stop.Soft.Err())
 }

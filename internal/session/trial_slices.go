@@ -24,8 +24,8 @@ const slicesFlag = "--slices"
 // inSlices reports whether trials of c that take turns do so in slices.
 func inSlices(c *workload.Cell) bool { return workload.CanSlice(&c.Case) && c.Sizes.Total == 0 }
 
-// conductSlices connects the places to a conductor, which ends when all of them have been left.
-func conductSlices(places []place, thorough bool) error {
+// connect connects the places to a conductor, which ends when all of them have been left. flag tells the trials of it.
+func connect(places []place, flag string, conduct func(lines ...io.ReadWriter)) error {
 	var lines []io.ReadWriter
 	for i := range places {
 		ours, theirs, err := baton.NewLine()
@@ -37,10 +37,10 @@ func conductSlices(places []place, thorough bool) error {
 		}
 		lines = append(lines, ours)
 		p := &places[i]
-		p.flags, p.files = append(p.flags, slicesFlag), theirs.Files()
+		p.flags, p.files = append(p.flags, flag), theirs.Files()
 		p.leave = func() { _, _ = theirs.Close(), ours.Close() } // nothing is buffered
 	}
-	go baton.Conduct(thorough, lines...)
+	go conduct(lines...)
 	return nil
 }
 

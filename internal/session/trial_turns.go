@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"sync"
 
+	"felix/internal/baton"
 	"felix/internal/host"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
@@ -29,6 +31,9 @@ const turnFlag = "--turn"
 //   - 11 % over 20 pairs that took turns, and
 //   - 0.7 % if, in addition, broker and clients each had their own CPU.
 func CanTakeTurns(ctx context.Context, cell int, arms ...*Arm) bool {
+	if abreast(&arms[0].Grid.Cells[cell]) {
+		return canRunAbreast(ctx, cell, arms)
+	}
 	for i, a := range arms {
 		if !TakeTurns(&arms[0].Grid.Cells[cell], &a.Grid.Cells[cell]) {
 			return false
@@ -56,7 +61,7 @@ func TakeTurns(a, b *workload.Cell) bool {
 	if inSlices(a) && inSlices(b) {
 		return workload.Slices(a.Sizes.Duration) == workload.Slices(b.Sizes.Duration)
 	}
-	return a.Case.CanTakeTurns() && b.Case.CanTakeTurns()
+	return a.Case.CanTakeTurns() && b.Case.CanTakeTurns() || abreast(a) && abreast(b)
 }
 
 // place tells a latencydemo its place among concurrent trials. The zero value is a trial that runs alone.
@@ -74,7 +79,10 @@ func (s *Session) placesOf(trials []Trial) ([]place, error) {
 	}
 	if inSlices(trials[0].gridCell()) {
 		_, suspect := weighSlices(s.Done, trials[0].Cell)
-		return places, conductSlices(places, suspect)
+		return places, connect(places, slicesFlag, func(lines ...io.ReadWriter) { baton.Conduct(suspect, lines...) })
+	}
+	if abreast(trials[0].gridCell()) {
+		return places, connect(places, abreastFlag, baton.Convene)
 	}
 	return places, nil
 }

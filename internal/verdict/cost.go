@@ -11,8 +11,8 @@ import (
 
 var costMetrics = []runrecord.Metric{runrecord.P50, runrecord.ServerCPUPerMessage, runrecord.PeakRSSBytes}
 
-// costMargin is the least default margin in those cases. Their trials run one after the other, so their pairs differ by as much
-// as the speed of the machine does.
+// costMargin is the least default margin in those cases. In a short trial, one more collection of a large heap can add a fifth to
+// the CPU time.
 var costMargin = Margin{Fail: 0.2, Pass: 0.3}
 
 func (s *Spec) isOnCost(key string) bool { return slices.Contains(s.Cost, key) }

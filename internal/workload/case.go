@@ -156,6 +156,13 @@ func (c Case) LatencyKind() LatencyKind {
 	return KindQueueingDelay
 }
 
+// CanRunAbreast reports whether two trials of the case can publish on the same CPUs at the same time. At constant intervals, one of
+// them could always come just after the other.
+func (c Case) CanRunAbreast() bool {
+	steady := c.Load == LoadOpen && KindOf(&c) == LatencyRun
+	return steady && c.Arrival == ArrivalPoisson && c.Topology != TopologyCluster
+}
+
 // CanTakeTurns reports whether several runs of the case can share the machine by publishing
 // alternately. This requires that a run leaves the machine idle as soon as it stops publishing.
 func (c Case) CanTakeTurns() bool {

@@ -162,6 +162,7 @@ func flagRows(t *testing.T) []flagRow {
 		{"pprof", "heap,cpu", []string{"--out", "o"}, func(g *given) { g.Pprof = plan.Profiles{plan.ProfileCPU, plan.ProfileHeap} }},
 		{"diagnose", "true", nil, func(g *given) { g.Diagnose = true }},
 		{"turn", "1/2", nil, func(g *given) { g.Sizes.Turn = plan.Turn{Number: 1, Of: 2} }},
+		{"abreast", "true", nil, func(g *given) { g.Sizes.Turn.Abreast = true }},
 		{"slices", "true", nil, func(g *given) { g.Sizes.Turn.Sliced = true }},
 		{"canary-delay", "30µs", nil, func(g *given) { g.Sizes.Canary.Delay = 30 * time.Microsecond }},
 		{"canary-pause", "30µs", nil, func(g *given) { g.Sizes.Canary.Pause = 30 * time.Microsecond }},

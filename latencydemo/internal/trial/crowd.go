@@ -8,6 +8,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/target"
@@ -41,6 +42,9 @@ func (t *trial) gatherCrowd(ctx context.Context) error {
 			"%s: the first client failed: %s", t.Case.CrowdFlag(), answer.Error)
 	case err != nil:
 		return runrecord.CodeSlowStart.Errorf("%w", err)
+	}
+	if broker, ok := t.broker.(*child.Handle); ok && t.Traits.OwnServer && t.Case.ConnectRate == 0 && t.Case.IdleConns > 0 {
+		_, _ = broker.Ask(ctx, role.WordCollect) // the warm-up notices a broker that has ended
 	}
 	return nil
 }

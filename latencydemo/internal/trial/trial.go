@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"felix/internal/baton"
 	"felix/internal/cli"
 	"felix/internal/host"
 	"felix/internal/runrecord"
@@ -44,6 +45,9 @@ func Run(ctx context.Context, p *plan.Plan) (*judge.Outcome, error) {
 	if t.slicer, err = newSlicer(t.Plan); err != nil {
 		return nil, err
 	}
+	if err := t.joinOthers(); err != nil {
+		return nil, err
+	}
 	if err := t.startProfiles(); err != nil {
 		return nil, err
 	}
@@ -57,6 +61,7 @@ func Run(ctx context.Context, p *plan.Plan) (*judge.Outcome, error) {
 		t.attachToServer(ctx)
 		t.runPhases(ctx)
 	}
+	t.leaveOthers()
 	t.serverProfiler.End()
 	t.tearDown(ctx) // also stops whatever a failed setUp has started
 	if warning := t.serverProfiler.Finish(); warning != "" {
@@ -86,6 +91,7 @@ type trial struct {
 	ranks             *ranks.Leader         // the other machines; nil for a local trial
 	originalPlacement usage.Placement       // the previous values of any CPU settings that the trial changed
 	slicer            *drive.Slicer         // nil unless the trial shares the machine in slices
+	others            *baton.Seat           // nil unless the trial runs abreast of others
 
 	// The participants, which setUp starts and tearDown stops.
 	broker  role.BrokerSide
@@ -131,6 +137,7 @@ func Failed(p *plan.Plan, why error) (*judge.Outcome, error) {
 
 // runPhases runs the warm-up, the measurement and the drain. A failure invalidates the trial and ends it early.
 func (t *trial) runPhases(ctx context.Context) {
+	t.meetOthers(ctx)
 	if !t.warmupPhase(ctx) {
 		return
 	}
@@ -141,6 +148,7 @@ func (t *trial) runPhases(ctx context.Context) {
 		}
 		t.drainWarmup(ctx)
 	}
+	t.lineUp(ctx)
 	if ctx.Err() != nil {
 		t.interrupt()
 		return
@@ -156,6 +164,7 @@ func (t *trial) runPhases(ctx context.Context) {
 	t.DrainEnd = t.proc.Clock.Now()
 	t.freezeAll() // stop the CPU accounting, to exclude the cost of shutting down
 	t.ranks.CompareClocks()
+	t.meetOthers(ctx)
 }
 
 // tearDown closes the crowd, publishers, subscribers, the broker and the link, in this order, and keeps their results. ctx ends only

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"felix/internal/runrecord"
+	"felix/internal/session"
 	"felix/internal/workload"
 )
 
@@ -88,9 +89,10 @@ func (x *Experiment) tryOnBase(cell int, r reduction) (obstacle, error) {
 	if err != nil {
 		return obstacle{}, err
 	}
+	twin := session.CanTakeTurns(x.Stop.Soft, cell, x.Arms...) // base must keep up while it shares the CPUs
 	var f runrecord.Finding
 	for range 2 {
-		if f, err = x.Rehearse(&base.Arm); err != nil || !f.Found() || f.Blame == runrecord.BlameMachine {
+		if f, err = x.Rehearse(&base.Arm, twin); err != nil || !f.Found() || f.Blame == runrecord.BlameMachine {
 			return obstacle{}, err
 		}
 	}

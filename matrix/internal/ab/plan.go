@@ -29,8 +29,8 @@ func Prepare(c *cmd.Console, o *Options) (*Experiment, error) {
 	}
 	if len(o.grids) > 0 {
 		g.UseGrids(o.grids)
-	} else if o.SlowBy > 0 && len(g.Grids) > 0 { // a canary slows the clients, which costs the server nothing
-		g.CostGrids = nil
+	} else if (o.SlowBy > 0 || o.sweep || len(o.arms) > 0) && o.gate == "" {
+		g.CostGrids = nil // a canary costs the server nothing, and only two servers can run abreast
 	}
 	if !o.Flags.Changed("budget") {
 		o.Budget = cmp.Or(o.Budget, g.Budget)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"time"
 
 	"felix/internal/runrecord"
@@ -73,6 +74,8 @@ func (r *player) answer(ctx context.Context, worker role.Side, word string, arg 
 			r.proc.Mark()
 		}
 		err = worker.Mark(ctx, arg)
+	case word == role.WordCollect:
+		runtime.GC()
 	case word == role.WordFreeze:
 		r.proc.Freeze()
 		if watched, ok := worker.(role.Freezer); ok {

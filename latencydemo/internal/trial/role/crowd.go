@@ -49,3 +49,6 @@ func (f Failures) With(err error) Failures {
 	}
 	return f
 }
+
+// WordCollect makes Felix's broker collect the garbage of the crowd's handshakes, which it would otherwise do in some measurements.
+const WordCollect = "collect"

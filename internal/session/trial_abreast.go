@@ -1,0 +1,23 @@
+package session
+
+import (
+	"context"
+	"slices"
+
+	"felix/internal/workload"
+)
+
+// abreastFlag tells latencydemo to meet the other trials between its phases, through the files that it inherits.
+const abreastFlag = "--abreast"
+
+// abreast reports whether concurrent trials of c publish at the same time. The kernel counts the CPU time of each server apart, so
+// that of both can be taken on the same CPU in the same second. One after the other, it varies as the speed of the machine does.
+func abreast(c *workload.Cell) bool { return c.Cost && c.Case.CanRunAbreast() }
+
+// canRunAbreast is CanTakeTurns for such a cell. More than two servers would not fit on a CPU, and two that are running already
+// may be the same.
+func canRunAbreast(ctx context.Context, cell int, arms []*Arm) bool {
+	return len(arms) == 2 && !slices.ContainsFunc(arms, func(a *Arm) bool {
+		return !abreast(&a.Grid.Cells[cell]) || a.Target.Running() || !a.Knows(ctx, abreastFlag, "--version")
+	})
+}

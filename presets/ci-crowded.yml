@@ -14,6 +14,6 @@ blocks:
   - why: The crowd of a system that can keep one message for each subject, so that every write removes one.
     when: {subjects: true, limit: true}
     base: {payload: 256, cpus: apart, arrival: poisson, rate: 1000, idle_conns: 1000, churn: 25, subjects: 10000}
-  - why: A store that nobody reads.
+  - why: A store that nobody reads. It gets more bytes than a fresh server has memory, so that keeping them shows.
     when: {stores: true}
-    base: {payload: 4096, cpus: apart, arrival: poisson, rate: 1500, fanout: 0}
+    base: {payload: 32KiB, cpus: apart, arrival: poisson, rate: 1000, fanout: 0}

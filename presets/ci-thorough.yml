@@ -19,7 +19,7 @@ blocks:
     base: {payload: 256, cpus: apart, arrival: poisson, rate: 1000, subjects: 20000, fanout: 0}
   - why: A store that nobody reads.
     when: {stores: true}
-    base: {payload: 4096, cpus: apart, arrival: poisson, rate: 2000, fanout: 0}
+    base: {payload: 32KiB, cpus: apart, arrival: poisson, rate: 1500, fanout: 0}
   - why: A server that has lived through hundreds of clients, for a system without subjects.
     when: {subjects: false}
     sizes: {duration: 20s}

@@ -10,7 +10,8 @@ blocks:
     base: {payload: 256, cpus: apart, arrival: poisson, rate: 400, churn: 100}
   - why: Many subjects under one wildcard.
     when: {subjects: true}
-    base: {payload: 256, cpus: apart, arrival: poisson, rate: 2000, subjects: 100000}
+    sizes: {warmup: 15000} # so that the server has seen every subject
+    base: {payload: 256, cpus: apart, arrival: poisson, rate: 3000, subjects: 15000}
   - why: A reader of many stored subjects that bursts keep behind.
     when: {subjects: true, stores: true}
     base: {payload: 256, cpus: apart, arrival: poisson, rate: 8000, batch: 1024, subjects: 200}

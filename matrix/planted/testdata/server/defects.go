@@ -33,7 +33,7 @@ var (
 
 	// These cost next to nothing with a few clients and one channel.
 	pollEvery = flag.Duration("poll", 0, "each connection wakes up this often")
-	scan      = flag.Bool("scan", false, "each message looks for its channel in a list of all that were ever used")
+	scan      = flag.Bool("scan", false, "each message makes it match all channels that were ever used against the patterns")
 	leak      = flag.Int("leak", 0, "kB that each closed connection leaves behind")
 )
 
@@ -71,8 +71,8 @@ SUMMARY: AddressSanitizer: 64 byte(s) leaked in 1 allocation(s).`
 var (
 	messages, sinceSubscription int // those that can have the fault
 
-	usedChannels []string // of --scan
-	leaked       [][]byte // by --leak
+	usedChannels = map[string]bool{} // of --scan: whether each has a reader
+	leaked       [][]byte            // by --leak
 
 	held      []byte    // the memory of --hold
 	overtaken []byte    // the message that waits for the next one
@@ -178,8 +178,8 @@ func publishBadly(channel, payload []byte) bool {
 	if *cost > 0 { // the work below is part of the cost, so that --slower is exact
 		defer busyUntil(time.Now().Add(time.Duration(float64(*cost) * *slower)))
 	}
-	if *scan && !slices.Contains(usedChannels, string(channel)) {
-		usedChannels = append(usedChannels, string(channel))
+	if *scan {
+		scanChannels(string(channel))
 	}
 	if *drain > 0 {
 		writeBehind(len(payload))
@@ -259,6 +259,17 @@ func writeBehind(n int) {
 	if wait := time.Until(drainedAt) - timeFor(bufferBytes); wait > 0 {
 		flush()
 		time.Sleep(wait)
+	}
+}
+
+func scanChannels(latest string) {
+	usedChannels[latest] = false
+	for pattern := range byPattern {
+		for channel, read := range usedChannels {
+			if !read && strings.HasPrefix(channel, strings.TrimSuffix(pattern, "*")) {
+				usedChannels[channel] = true
+			}
+		}
 	}
 }
 

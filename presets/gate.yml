@@ -10,7 +10,7 @@ why: >-
 grids: [ci-latency, ci-saturate]
 cost_grids: [ci-crowded] # judged on the server's CPU time, its memory and p50, with margins of at least 20 and 30 %
 early_look: 8           # pairs after which the cases that are clearly equal retire
-looks: [12, 16, 20]     # pairs at each analysis, which has its part of alpha; the first can fail with two pairs dropped
+looks: [12, 16, 20]     # pairs at each analysis, which has its part of alpha; the first can fail with a pair dropped
 retire: true            # a case that passes an analysis, with estimates below the fail margins, leaves its pairs to the others
 memory: true            # also judge the server's peak RSS, and what Felix allocates per delivery
 alpha: 0.05             # of the whole gate

@@ -50,6 +50,9 @@ const minAblatedPairs = 2
 
 // needs returns a Need for each ablation, if a gate has found a regression or a fault in the case.
 func (t *Trials) needs() (needs []Need) {
+	if len(t.Ablations) == 0 { // only paired trials have any
+		return nil
+	}
 	var worst runrecord.Metric
 	var full float64
 	for _, m := range t.KnownWorse {

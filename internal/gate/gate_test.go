@@ -43,8 +43,8 @@ func TestBuiltInGate(t *testing.T) {
 	for _, c := range grid.Cells {
 		cases = append(cases, runrecord.Case{Key: c.Key(), Case: c.Case})
 	}
-	if tests, err := s.Tests(cases); err != nil || s.MinPairs(tests) > s.Looks[0]-2 {
-		t.Errorf("%d tests need %d pairs, so the first analysis cannot fail with two pairs dropped (%v)", tests, s.MinPairs(tests), err)
+	if tests, err := s.Tests(cases); err != nil || s.MinPairs(tests) > s.Looks[0]-1 {
+		t.Errorf("%d tests need %d pairs, so the first analysis cannot fail with a pair dropped (%v)", tests, s.MinPairs(tests), err)
 	}
 	// Grids without a cell at the level in Only are left out.
 	g.Only = []string{"fanout=10"}

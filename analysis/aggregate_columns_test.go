@@ -137,7 +137,7 @@ func TestRunColumnsHoldTheirFields(t *testing.T) {
 			Reasons: []string{fmt.Sprint("reason", i), "more"}, Warnings: make([]string, 3+i), Perturbed: []string{fmt.Sprint("qlog", i), "pprof"},
 			Processes: make([]runrecord.Process, 2), Subscribers: []runrecord.Subscriber{{Delivered: 8, Members: []int64{1, 7}}},
 		}
-		r.Host.Facts = []byte("{}")
+		r.Host.Facts, r.Processes[0].Name = []byte("{}"), "broker"
 		r.Build.Dirty, r.Build.Race, r.Build.Coverage = ptr(true), i == 0, true
 		r.Case.Case = workload.Case{
 			Probe: workload.ProbeRelay, Transport: workload.TransportTLS, Load: workload.LoadOpen, Arrival: workload.ArrivalPoisson, Acks: workload.AcksPerBatch,
@@ -213,6 +213,11 @@ func TestRunColumnsHoldTheirFields(t *testing.T) {
 		for _, what := range []string{"delivery", "publish"} {
 			from("fault "+what+"_stop", "", what+"_stop_ns<ns")
 		}
+		from("crowd idle latency", "connect_", "p50_ns p99_ns")
+		from("crowd churn latency", "churn_", "p50_ns")
+		conns, server := float64(r.Crowd.Idle.Latency.N), r.Server()
+		c.put("server_cpu_ns_per_conn", float64(*server.UserNs+*server.SystemNs)/conns)
+		c.put("server_bytes_per_conn", float64(*r.Crowd.ServerBytesAfter-*r.Crowd.ServerBytesBefore)/conns)
 		from("udp", "udp_", "rcvbuf_errors")
 		c.put("member_share_min", 0.25)
 		c.put("member_share_max", 1.75)
@@ -299,6 +304,12 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 				return &runrecord.Stop{Ns: *ns}
 			}
 			r.Fault = &runrecord.Fault{DeliveryStop: stop(until(8, 600)), PublishStop: stop(until(7, 700))}
+			r.Crowd = &runrecord.Crowd{
+				Idle:  &runrecord.Arrivals{Latency: &runrecord.Distribution{N: 10, P50Ns: until(6, 800), P99Ns: until(5, 900)}},
+				Churn: &runrecord.Arrivals{Latency: &runrecord.Distribution{P50Ns: until(4, 1000)}},
+
+				ServerBytesBefore: ptr(int64(0)), ServerBytesAfter: until(3, 11000),
+			}
 			if trial <= 9 {
 				r.Backlog.DrainBytesPerSec = ptr(500 + float64(trial))
 			}
@@ -381,6 +392,8 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 			"drain_bytes_per_sec": x.Figure(runrecord.DrainBytesPerSec), "catch_up_ns": x.Figure(runrecord.CatchUp), "publish_p99_before_ns": x.Figure(runrecord.PublishP99Before),
 			"publish_p99_fill_ns": x.Figure(runrecord.PublishP99Fill), "publish_p99_drain_ns": x.Figure(runrecord.PublishP99Drain),
 			"delivery_stop_ns": x.Figure(runrecord.DeliveryStop), "publish_stop_ns": x.Figure(runrecord.PublishStop),
+			"connect_p50_ns": x.Figure(runrecord.ConnectP50), "connect_p99_ns": x.Figure(runrecord.ConnectP99), "churn_p50_ns": x.Figure(runrecord.ChurnP50),
+			"server_cpu_ns_per_conn": x.Figure(runrecord.ServerCPUPerConn), "server_bytes_per_conn": x.Figure(runrecord.ServerBytesPerConn),
 		} {
 			k.put(name+"_n", f.N)
 			k.put(name+"_median", f.Median)
@@ -405,5 +418,8 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 	// A coverage follows from n alone, and there are too few trials to give each figure its own n.
 	aliases = append(aliases, "drain_bytes_per_sec_coverage", "publish_p99_before_ns_coverage", "publish_p99_fill_ns_coverage", "publish_p99_drain_ns_coverage",
 		"delivery_stop_ns_coverage", "publish_stop_ns_coverage")
+	for _, name := range []string{"connect_p50_ns", "connect_p99_ns", "churn_p50_ns", "server_cpu_ns_per_conn", "server_bytes_per_conn"} {
+		aliases = append(aliases, name+"_n", name+"_coverage", name+"_low", name+"_high", name+"_worst") // of so few, these are the range
+	}
 	check(t, aggregate.CellColumns(), aggregated(t, root, "cells", "csv"), want, aliases...)
 }

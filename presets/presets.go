@@ -156,3 +156,15 @@ const GateName = GateFileName
 
 // Gate returns the YAML text of the built-in gate, which package gate parses.
 func Gate() []byte { return slices.Clone(gateYAML) }
+
+//go:embed thorough.yml
+var thoroughYAML []byte
+
+// GateNamed returns the file name and the YAML text of a built-in gate other than the default one. There is one: "thorough".
+// For any other name the text is nil.
+func GateNamed(name string) (file string, text []byte) {
+	if name != "thorough" {
+		return "", nil
+	}
+	return "presets/thorough.yml", slices.Clone(thoroughYAML)
+}

@@ -45,6 +45,7 @@ func TestEvidenceBesideTheFigures(t *testing.T) {
 	} {
 		t.Run(tt.why, func(t *testing.T) {
 			spec, g := builtInSpec(t), newSimulated(40, latencyCase)
+			spec.Early = 0 // some rows begin after it
 			if spec.Inconclusive = verdict.PassInconclusive; tt.spec != nil {
 				tt.spec(&spec)
 			}

@@ -12,6 +12,7 @@ const earlyShare = 0.25
 
 func (s *Spec) checkEarly() error {
 	switch {
+	case s.AtEarlyLook:
 	case s.Early < 0 || s.Early >= s.Looks[0]:
 		return fmt.Errorf("early_look %d: want fewer pairs than the %d of the first look", s.Early, s.Looks[0])
 	case s.Early > 0 && !s.Retire:
@@ -20,15 +21,12 @@ func (s *Spec) checkEarly() error {
 	return nil
 }
 
-// atEarlyLook reports whether s is the copy by which judgeEarly judges.
-func (s *Spec) atEarlyLook() bool { return s.Early == s.Looks[0] }
-
 // passLevel returns the significance level of the tests for a pass at one look.
 func (s *Spec) passLevel() float64 {
 	switch {
 	case s.Early == 0:
 		return s.level()
-	case s.atEarlyLook():
+	case s.AtEarlyLook:
 		return s.Alpha * earlyShare
 	}
 	return s.level() * (1 - earlyShare)
@@ -39,8 +37,9 @@ func (s *Spec) provesPass(p Number) bool { return float64(p) <= s.passLevel() }
 
 // mayStillFail reports whether a metric that is significantly within its pass margin must go on all the same.
 func (v *Verdict) mayStillFail(s *Spec, r *MetricResult) bool {
-	if s.atEarlyLook() {
-		return float64(r.Worse) >= r.FailMargin/2
+	if s.AtEarlyLook {
+		mayHaveImproved := float64(r.Worse) <= -r.FailMargin && (r.Low > 1 || r.High < 1) // which takes more pairs to prove
+		return float64(r.Worse) >= r.FailMargin/2 || mayHaveImproved
 	}
 	return s.Retire && !v.isLastLook() && (float64(r.Worse) >= r.FailMargin || r.N < s.MinPairs(v.Tests))
 }
@@ -52,7 +51,7 @@ func judgeEarly(s *Spec, cells []Cell, v Verdict) Verdict {
 		return v
 	}
 	plan := *s
-	plan.Looks = slices.Concat([]int{s.Early}, s.Looks[1:], []int{s.lastLook()})
+	plan.AtEarlyLook, plan.Looks = true, slices.Concat([]int{s.Early}, s.Looks)
 	early := plan.judge(cells, 0, nil)
 	switch early.Outcome {
 	case Pass:

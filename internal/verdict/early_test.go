@@ -19,6 +19,7 @@ func TestEarlyLook(t *testing.T) {
 	}{
 		{"equal", ratios{}, verdict.Pass, []int{8, 8, 8, 8}},
 		{"one case over half its fail margin", ratios{2: {1.035}}, verdict.Pass, []int{8, 8, 12, 8}},
+		{"one case faster", ratios{2: {0.8}}, verdict.Pass, []int{8, 8, 12, 8}},
 		{"one case slower", ratios{2: {1.15}}, verdict.Fail, []int{8, 8, 12, 8}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -26,6 +27,9 @@ func TestEarlyLook(t *testing.T) {
 			outcome(t, v, tt.want)
 			if !slices.Equal(pairs, tt.pairs) {
 				t.Errorf("pairs %v, want %v", pairs, tt.pairs)
+			}
+			if len(v.Reasons) != 1 {
+				t.Errorf("reasons %q, want one", v.Reasons)
 			}
 			if covered := len(v.Covered) > 0; covered != (tt.want == verdict.Pass) {
 				t.Errorf("%v, and covered %q", v.Outcome, v.Covered)

@@ -81,6 +81,7 @@ func TestBrokenHeads(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			spec, g := builtInSpec(t), newSimulated(40, latencyCase)
+			spec.Early = 0                               // some rows begin after it
 			spec.Inconclusive = verdict.PassInconclusive // which must not pass a fault
 			g.fillBuiltIn(&ratios{}, 0.1, rand.New(rand.NewPCG(1, 2)))
 			for i, p := range g.cells[0].Pairs {

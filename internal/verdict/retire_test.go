@@ -104,7 +104,7 @@ func TestBuiltInGateSimulated(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			spec, n := builtInSpec(t), min(300, gates(false))
-			g, rng := newBuiltIn(44), rand.New(rand.NewPCG(42, 5))
+			g, rng := newBuiltIn(56), rand.New(rand.NewPCG(42, 5))
 			var fail, failFirst, pass, passEarly, pairs int
 			count := func(counter *int, yes bool) {
 				if yes {

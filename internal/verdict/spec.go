@@ -20,6 +20,8 @@ type Spec struct {
 	Looks []int `json:"looks"`
 	// Early is the number of pairs, below the first of Looks, after which cases that are clearly equal retire; 0 = none do.
 	Early int `json:"early_look,omitempty"`
+	// AtEarlyLook is set only in the copy by which that look is judged, as the first of Looks.
+	AtEarlyLook bool `json:"-"`
 	// Patient waits for the first look even if head is grossly worse, so that every ratio gets its interval.
 	Patient bool `json:"patient,omitempty"`
 

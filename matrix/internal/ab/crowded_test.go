@@ -1,4 +1,4 @@
-package presets_test
+package ab
 
 import (
 	"slices"
@@ -20,8 +20,11 @@ func TestCrowdedAdapts(t *testing.T) {
 		workload.SystemMQTT:      {"idle_conns", "subjects", "churn"},
 		workload.SystemJetStream: {"idle_conns", "subjects", "churn", "limit"},
 	} {
-		g := mustGrid(t, "ci-crowded")
-		if err := g.Against(grid.Server{Systems: []workload.System{system}}); err != nil {
+		g, err := presets.Grid("ci-crowded")
+		if err == nil {
+			err = g.Against(grid.Server{Systems: []workload.System{system}})
+		}
+		if err != nil {
 			t.Fatalf("%s: %v", system, err)
 		}
 		var got []string

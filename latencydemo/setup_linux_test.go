@@ -42,8 +42,9 @@ setup: redis-cli --tls --cacert {cert} -h {host} -p {port} incr {stream} >>count
 
 // The record must have the limit that only the stream of the setup has.
 func TestSetupCreatesTheStream(t *testing.T) {
-	t.Parallel()
-	needPrograms(t, "nats-server", "bash")
+	needPrograms(t, "bash")
+	server := servertest.Path(t, "nats-server", "scripts/tool nats-server")
+	t.Setenv("PATH", filepath.Dir(server)+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	script := filepath.Join(t.TempDir(), "create")
 	const create = `exec 3<>"/dev/tcp/${LATENCYDEMO_SERVER_ADDR/://}"
 body='{"name":"'$1'","subjects":["orders"],"max_bytes":12345678}'
@@ -53,14 +54,13 @@ grep -q did_create <&3
 	if err := os.WriteFile(script, []byte(create), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for name, server := range map[string][]string{
+	for name, started := range map[string][]string{
 		"built in": {"--system-set", "tls=off"},
 		"served":   {"--serve", "nats-server -a 127.0.0.1 -p {port} -js -sd {dir}", "--stream", "ORDERS"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			flags := []string{"--system", "jetstream", "--setup", "bash " + script + " {stream}", "--json", "-"}
-			out, _ := start(t, slices.Concat(flags, server, shortRun)...).finish(t, exit.Valid)
+			out, _ := start(t, slices.Concat(flags, started, shortRun)...).finish(t, exit.Valid)
 			r, err := runrecord.Parse([]byte(out))
 			if err != nil {
 				t.Fatal(err)

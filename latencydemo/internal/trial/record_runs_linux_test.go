@@ -141,6 +141,7 @@ var unclaimed = map[string]string{
 	"findings[].counts.n":  "TestFindingsCount in package measure",
 	"findings[].counts.of": "TestFindingsCount in package measure",
 	"server_memory":        "TestManyConnections in latencydemo/systems",
+	"crowd":                "TestCrowdsOfEverySystem in latencydemo/systems",
 	"nodes":                "TestNATSClusterOfThree in latencydemo",
 	"machines":             "TestClusterOfTwo in latencydemo", "latency.one_way": "TestClusterClocks in latencydemo",
 	"processes[].gaps": "TestSuspendedProcessIsNamed: here only chance makes gaps",

@@ -186,7 +186,7 @@ func fakePair(args []string) int {
 		r.Build.BenchDigest = &other
 	}
 	r.Latency.Kind = c.LatencyKind()
-	r.Counts.Delivered = 1 << 20
+	r.Counts.Published, r.Counts.Delivered = 1<<20, 1<<20
 	if !does["no-percentiles"] {
 		p50, p99 := int64(200e3*worse), int64(900e3*worse)
 		r.Latency.EndToEnd = &runrecord.Distribution{N: 10_000, P50Ns: &p50, P99Ns: &p99}

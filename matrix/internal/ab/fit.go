@@ -227,8 +227,12 @@ func (x *Experiment) dropUnlikeCostCells() error {
 	if !slices.ContainsFunc(x.arms, unlikeBase) || !slices.ContainsFunc(x.arms[0].Grid.Cells, ordinary) {
 		return nil
 	}
+	return x.dropCostCells("which are not the same for all sides")
+}
+
+func (x *Experiment) dropCostCells(why string) error {
 	base := x.arms[0].fullGrid
-	base.LeftOut = append(base.LeftOut, "the crowded cases, which are not the same for all sides")
+	base.LeftOut = append(base.LeftOut, "the crowded cases, "+why)
 	return x.changeCells(func(cells []workload.Cell) []workload.Cell {
 		return slices.DeleteFunc(cells, func(c workload.Cell) bool { return c.Cost })
 	})

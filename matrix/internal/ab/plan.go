@@ -168,6 +168,19 @@ func (x *Experiment) cases() []runrecord.Case {
 // checkPlan rejects an experiment that cannot succeed: there are too few pairs ever to detect a
 // regression, the budget ends before any verdict, or the directory already holds a session.
 func (x *Experiment) checkPlan() error {
+	err := x.checkPairs()
+	cells := x.arms[0].Grid.Cells
+	endsInCostCells := !cells[0].Cost && cells[len(cells)-1].Cost
+	if err != nil && endsInCostCells && x.hasDefaultGrids() { // --looks may have been chosen for fewer cells
+		err = cmp.Or(x.dropCostCells("for which --looks has too few pairs"), x.checkPairs())
+	}
+	if err != nil {
+		return err
+	}
+	return x.checkBudgetAndDir()
+}
+
+func (x *Experiment) checkPairs() error {
 	if err := x.countTests(); err != nil {
 		return cli.Usagef("choose other cells with --grid or --only, or other metrics in the gate's file", "%w", err)
 	}
@@ -177,6 +190,10 @@ func (x *Experiment) checkPlan() error {
 	if err := x.Spec.CheckFeasible(x.tests); err != nil {
 		return cli.Usagef("give the last look more pairs, or use fewer looks or fewer cells", "%w", err)
 	}
+	return nil
+}
+
+func (x *Experiment) checkBudgetAndDir() error {
 	if firstLook := min(x.Spec.Looks[0], x.Pairs); x.opts.Budget > 0 && x.TimeFor(firstLook) > x.opts.Budget {
 		short := fmt.Sprintf("budget %v is too short: the first look takes about %s", x.opts.Budget, cmd.About(x.TimeFor(firstLook)))
 		const grossPairs = 4 // in which a head can fail before that

@@ -10,7 +10,7 @@ import (
 const smallCrowd = `why: A crowd that a busy machine can carry.
 sizes: {duration: 500ms, warmup: 20}
 blocks:
-  - base: {payload: 256, awake: off, rate: 200, arrival: poisson, idle_conns: 10, subjects: 10, churn: 20}
+  - base: {system: redis, payload: 256, awake: off, rate: 200, arrival: poisson, idle_conns: 10, subjects: 10, churn: 20}
 `
 
 // The gate must take the subjects out for a server without wildcards, fail a head that leaks, and name the churn.

@@ -8,9 +8,9 @@ import (
 )
 
 const smallCrowd = `why: A crowd that a busy machine can carry.
-sizes: {duration: 500ms, warmup: 20}
+sizes: {duration: 1s, warmup: 20}
 blocks:
-  - base: {system: redis, payload: 256, awake: off, rate: 200, arrival: poisson, idle_conns: 10, subjects: 10, churn: 20}
+  - base: {system: redis, payload: 256, awake: off, rate: 200, arrival: poisson, idle_conns: 10, subjects: 10, churn: 50}
 `
 
 // The gate must take the subjects out for a server without wildcards, fail a head that leaks, and name the churn.
@@ -21,7 +21,7 @@ func checkCrowded(t *testing.T, p plantation) {
 	p.write(filepath.Join(dir, "crowd.yml"), smallCrowd, 0o644)
 	p.write(gate, "cost_grids: [crowd.yml]\nmetrics: [rss]\nlooks: [8, 16]\nmax_dropped: 0.5\n", 0o644)
 	b := brokenHead{
-		name: "crowded", both: "--patterns=false", head: "--leak 8000", flags: "--gate " + gate + " --sentinel 0",
+		name: "crowded", both: "--patterns=false", head: "--leak 500", flags: "--gate " + gate + " --sentinel 0",
 		exits: fails, says: `(?s)RSS.*runs\s+without\s+many\s+subjects`, needs: "churn",
 	}
 	b.check(t, p, b.name)

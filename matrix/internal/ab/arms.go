@@ -380,6 +380,9 @@ func (x *Experiment) checkServers() error {
 		if i > 0 && !x.resumed && a.Target.Serve != "" && a.Target.Serve == x.arms[0].Target.Serve {
 			check = x.RecordCheck // the command works for the first arm, so a failure is a fault of this one
 		}
+		if a.Grid.Cells[0].Cost {
+			check = func(*session.Arm) error { return x.checkWithoutCrowd(a) }
+		}
 		if err := check(&a.Arm); err != nil {
 			return fmt.Errorf("%s: %w", a.Name, err)
 		}

@@ -73,6 +73,15 @@ func (x *Experiment) reducedArm(a *arm, cell int, r reduction) (*arm, error) {
 	return &reduced, x.askForPlans(&reduced, func(string) {}) // the arm itself has the same notes
 }
 
+// checkWithoutCrowd checks the server of an arm whose first cell is a cost cell, and so may not fit the server yet.
+func (x *Experiment) checkWithoutCrowd(a *arm) error {
+	bare, err := x.reducedArm(a, 0, reduction{without: workload.Ingredients})
+	if err != nil {
+		return err
+	}
+	return x.CheckServer(&bare.Arm)
+}
+
 // tryPlanning finds what the latencydemo of an arm refuses, for its age or for the target.
 func (x *Experiment) tryPlanning(cell int, r reduction) (obstacle, error) {
 	for _, a := range x.arms {

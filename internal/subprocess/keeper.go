@@ -26,7 +26,7 @@ import (
 const leftRunning = "left running: "
 
 const (
-	reportFD    = 3               // on which the keeper says how the command has ended, and in a second line what is left
+	reportFD    = 3               // on which an empty line says that the keeper is ready, a second how the command has ended, a third what is left
 	killTimeout = 5 * time.Second // after which the keeper gives up on a process that it cannot kill
 )
 
@@ -43,6 +43,7 @@ func init() {
 func keep(args []string, report io.Writer) {
 	terminate, orphaned := make(chan os.Signal, 1), make(chan struct{})
 	signal.Notify(terminate, syscall.SIGTERM, syscall.SIGHUP)
+	fmt.Fprintln(report)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = os.Stdout, os.Stderr, &syscall.SysProcAttr{}
 	dieWithParent(cmd.SysProcAttr) // init runs on the main thread
@@ -101,9 +102,10 @@ type Kept struct {
 	Exited <-chan struct{} // closed when all descendants have ended and their output was read
 
 	keeper   *os.Process
-	lifeline io.Closer // the keeper's stdin
-	ended    string    // how the command has ended
-	status   int       // the same, as a shell would tell it
+	ready    chan struct{} // closed when SIGTERM can no longer kill the keeper itself
+	lifeline io.Closer     // the keeper's stdin
+	ended    string        // how the command has ended
+	status   int           // the same, as a shell would tell it
 	left     string
 }
 
@@ -128,10 +130,12 @@ func Keep(cmd *exec.Cmd) (*Kept, error) {
 		return nil, errors.Join(err, reports.Close())
 	}
 	exited := make(chan struct{})
-	k := &Kept{PID: cmd.Process.Pid, Exited: exited, keeper: cmd.Process, lifeline: lifeline}
+	k := &Kept{PID: cmd.Process.Pid, Exited: exited, keeper: cmd.Process, ready: make(chan struct{}), lifeline: lifeline}
 	go func() {
 		defer close(exited)
 		defer reports.Close()
+		_, _ = reports.Read(make([]byte, len("\n"))) // fails if the keeper was killed
+		close(k.ready)
 		report, _ := io.ReadAll(reports) // empty if the keeper was killed
 		KillGroup(cmd.Process)           // for that case, and other systems; until Wait, no other group can have this id
 		_ = cmd.Wait()                   // the keeper's own status says nothing
@@ -169,14 +173,18 @@ func (k *Kept) Status() int {
 
 // Stop sends SIGTERM to all descendants, and kills those that are left after patience. It reports whether any was.
 func (k *Kept) Stop(patience time.Duration) (killed bool) {
-	_ = k.keeper.Signal(syscall.SIGTERM) // fails if it has ended
-	select {
-	case <-k.Exited:
-	case <-time.After(patience):
-		killed = true
+	defer k.Kill()
+	for ready, timeout := k.ready, time.After(patience); ; {
+		select {
+		case <-ready:
+			_ = k.keeper.Signal(syscall.SIGTERM) // fails if it has ended
+			ready = nil
+		case <-k.Exited:
+			return false
+		case <-timeout:
+			return true
+		}
 	}
-	k.Kill()
-	return killed
 }
 
 // Kill sends SIGKILL to all descendants, and waits for Exited.

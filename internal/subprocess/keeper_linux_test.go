@@ -110,6 +110,15 @@ func TestKeeperTellsTheEnding(t *testing.T) {
 	}
 }
 
+// The keeper's own death would look like a server that was killed.
+func TestKeeperThatIsStoppedAtOnce(t *testing.T) {
+	k, _ := keepScript(t, "exec sleep 60")
+	killed := k.Stop(time.Minute)
+	if how, _ := k.Ending(); killed || how != "SIGTERM" {
+		t.Errorf("ended with %s, killed: %t; want SIGTERM", how, killed)
+	}
+}
+
 // A worker that ends in its own way may need longer than its master.
 func TestKeeperWaitsForAllAfterSIGTERM(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "flushed")

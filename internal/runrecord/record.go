@@ -90,6 +90,9 @@ type Record struct {
 	Tenants     []Tenant     `json:"tenants,omitempty"` // only for a case with several tenants
 	IntervalNs  int64        `json:"interval_ns"`       // length of each interval
 	Intervals   []Interval   `json:"intervals"`
+	// TimeZero is the clock time of t=0, from which every at_ns counts. It is missing in older records.
+	TimeZero time.Time `json:"time_zero,omitzero"`
+	Episodes []Episode `json:"episodes,omitempty"` // in chronological order; missing for an even run
 
 	// Where the time went, and under which conditions.
 	Conns       []Conn       `json:"conns"`

@@ -55,6 +55,7 @@ type Interval struct {
 	PublishedBytes int64  `json:"published_bytes,omitempty"`
 	P50Ns          *int64 `json:"p50_ns"`
 	P99Ns          *int64 `json:"p99_ns"`
+	MaxNs          *int64 `json:"max_ns,omitempty"` // missing in older records
 }
 
 // Completed returns the number of deliveries or, without subscribers, of messages that were published with success.

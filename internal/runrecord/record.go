@@ -90,7 +90,8 @@ type Record struct {
 	Tenants     []Tenant     `json:"tenants,omitempty"` // only for a case with several tenants
 	IntervalNs  int64        `json:"interval_ns"`       // length of each interval
 	Intervals   []Interval   `json:"intervals"`
-	// TimeZero is the clock time of t=0, from which every at_ns counts. It is missing in older records.
+	// TimeZero is the clock time of t=0, the first measured publish, from which intervals, episodes and samples count. It is
+	// missing in older records.
 	TimeZero time.Time `json:"time_zero,omitzero"`
 	Episodes []Episode `json:"episodes,omitempty"` // in chronological order; missing for an even run
 

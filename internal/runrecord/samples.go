@@ -1,33 +1,84 @@
 package runrecord
 
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+)
+
 // SamplesFile holds the Sample values of a run as JSON lines, in chronological order.
 const SamplesFile = "samples.jsonl"
 
-// Sample tells what server, bench and machine did in about 100 ms, or in a multiple of that in a long run. What is unknown is nil.
+// Sample tells what server, bench and machine did in about 100 ms. It is longer if the process that takes it was held up, and
+// in the ordinary stretches of a long run. Each begins where the one before ends, and the first just before t=0. What is
+// unknown is nil.
 type Sample struct {
 	AtNs int64 `json:"at_ns"` // its end, since Record.TimeZero
 	Ns   int64 `json:"ns"`    // its length
 
-	ServerCPUNs    *int64      `json:"server_cpu_ns,omitempty"`
-	ServerWaitNs   *int64      `json:"server_wait_ns,omitempty"` // for which its threads were ready to run, but had no CPU
-	ServerRSSBytes *int64      `json:"server_rss_bytes,omitempty"`
-	ServerState    ServerState `json:"server_state,omitempty"` // at the end
-	ThrottledNs    *int64      `json:"throttled_ns,omitempty"` // by the server's cgroup
+	// These are of all processes and nodes of the server. They are unknown for one in the process of the bench.
+	ServerCPUNs *int64 `json:"server_cpu_ns,omitempty"`
+	// ServerIdleNs is the longest stretch without CPU time that reaches into the sample. It counts from the start of the
+	// stretch, which may lie in an earlier sample, and is up to 20 ms too short. A server that gets no messages is idle too.
+	ServerIdleNs *int64 `json:"server_idle_ns,omitempty"`
+	// ServerWaitNs is how long its 32 busiest threads were ready to run, but had no CPU, together. A wait counts when it ends.
+	ServerWaitNs   *int64 `json:"server_wait_ns,omitempty"`
+	ServerRSSBytes *int64 `json:"server_rss_bytes,omitempty"`
+	// ServerState is that in the stretch of ServerIdleNs. It is ServerFrozen or ServerGone even if only one node was.
+	ServerState ServerState `json:"server_state,omitempty"`
+	ThrottledNs *int64      `json:"throttled_ns,omitempty"` // by the server's cgroup; nil if that has no limit
 
-	OwnDelayNs *int64 `json:"own_delay_ns,omitempty"` // for which the latest process of the bench was late
+	// OwnDelayNs is how long the latest of the processes that carry messages was late. The other two are set unless it is 0.
+	OwnDelayNs    *int64 `json:"own_delay_ns,omitempty"`
+	OwnDelayCause string `json:"own_delay_cause,omitempty"` // of most of it; see ProcessDelays.NsByCause
+	OwnProcess    string `json:"own_process,omitempty"`
 
+	// These are summed over the CPUs that the trial may use, and are exact to about 20 ms.
 	OthersCPUNs *int64 `json:"others_cpu_ns,omitempty"` // of other programs
 	StealNs     *int64 `json:"steal_ns,omitempty"`
 
-	LostPackets *int64 `json:"lost_packets,omitempty"` // that the trial's connections have lost or sent again
+	// LostPackets are those that the trial's connections have lost or sent again. A sender notices a loss late, and for QUIC
+	// the count is spread over the time between two statistics of the connection, which is usually 250 ms.
+	LostPackets *int64 `json:"lost_packets,omitempty"`
+	// WindowShare is the congestion window of a QUIC connection as a share of its median, for the connection with the lowest.
+	WindowShare *float64 `json:"window_share,omitempty"`
+	LinkDropped *int64   `json:"link_dropped,omitempty"` // packets that the emulated link has dropped
 }
 
 // ServerState is what the kernel says about the threads of a server.
 type ServerState string
 
 const (
-	ServerRunning ServerState = "running"
+	ServerRunning ServerState = "running" // or ready to run
 	ServerAsleep  ServerState = "asleep"
 	ServerFrozen  ServerState = "frozen" // by a signal, a debugger or a cgroup
 	ServerOnDisk  ServerState = "disk"   // it waits for the disk
+	ServerGone    ServerState = "gone"   // its processes have ended, and no new ones have been found yet
 )
+
+// ReadSamples reads the SamplesFile among the files of a run. It returns nil, nil if there is none, as with older runs.
+func ReadSamples(dir fs.FS) ([]Sample, error) {
+	file, err := OpenFile(dir, SamplesFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	var samples []Sample
+	for lines := json.NewDecoder(file); ; {
+		var s Sample
+		switch err := lines.Decode(&s); {
+		case errors.Is(err, io.EOF):
+			return samples, nil
+		case err != nil:
+			return nil, fmt.Errorf("%s: sample %d: %w", SamplesFile, len(samples)+1, err)
+		case s.Ns <= 0 || len(samples) > 0 && s.AtNs <= samples[len(samples)-1].AtNs:
+			return nil, fmt.Errorf("%s: sample %d has no length, or is out of order", SamplesFile, len(samples)+1)
+		}
+		samples = append(samples, s)
+	}
+}

@@ -118,7 +118,7 @@ func newTrial(p *plan.Plan) *trial {
 		proc:     usage.NewProcess(p.RunnerName()),
 		Observed: judge.Observed{Started: time.Now()},
 	}
-	t.proc.Machine = &usage.MachineWatch{}
+	t.proc.Machine, t.proc.Sliced = &usage.MachineWatch{}, p.Sizes.Turn.Sliced
 	return t
 }
 

@@ -26,6 +26,7 @@ type Process struct {
 	Clock    *clock.Clock
 	Machine  *MachineWatch // nil if another process monitors the machine; its methods accept that
 	Profiler *profiler     // nil if profiling is off; its methods accept that
+	Sliced   bool          // it must rest between its slices, in which it measures no latency
 
 	mu         sync.Mutex        // guards the fields below
 	before     host.Usage        // usage at the time of mark; until then, at the start of the process
@@ -54,7 +55,7 @@ func (p *Process) Mark() {
 	p.Profiler.mark()
 	p.gapWatch = pause.WatchGaps()
 	// The delays of a server are what the trial measures, and those of the crowd hold up no message of the load.
-	if p.Name != plan.ProcessBroker && p.Name != plan.ProcessRelay && p.Name != plan.ProcessCrowd {
+	if p.Name != plan.ProcessBroker && p.Name != plan.ProcessRelay && p.Name != plan.ProcessCrowd && !p.Sliced {
 		p.delayWatch = pause.WatchDelays(p.Clock.Now)
 	}
 	p.before = host.ReadUsage()

@@ -1,8 +1,16 @@
 package runrecord
 
-import "time"
+import (
+	"cmp"
+	"slices"
+	"time"
+)
 
-// Episode is a stretch of a run that makes its tail, with latencies far above the run's own or a rate far below.
+// EpisodesFile holds the Episode values of a run as a JSON list. It is stored only if the record may lack some.
+const EpisodesFile = "episodes.json"
+
+// Episode is a stretch of a run that makes its tail, with latencies far above the run's own or a rate far below. It lasts from
+// when the first delayed message was due until the messages arrived in time again.
 type Episode struct {
 	AtNs       int64        `json:"at_ns"` // its start, since Record.TimeZero
 	Time       time.Time    `json:"time"`  // the same by the clock
@@ -10,12 +18,51 @@ type Episode struct {
 	Cause      EpisodeCause `json:"cause"`
 	Evidence   Evidence     `json:"evidence"`
 
-	Messages int64 `json:"messages"`            // that it has delayed
+	Messages int64 `json:"messages"`            // that it has delayed, counted once for each subscriber
 	MaxNs    int64 `json:"max_ns,omitempty"`    // the highest latency among them
 	AboveP99 int64 `json:"above_p99"`           // how many of them lie above the run's p99
 	PeriodNs int64 `json:"period_ns,omitempty"` // set if it recurs
 
+	Slowest  *EpisodeMessage `json:"slowest,omitempty"`
+	SilentNs int64           `json:"silent_ns,omitempty"` // for which a subscriber got nothing, if that was unusual
+	Rate     *EpisodeRate    `json:"rate,omitempty"`      // set if the rate stayed far below the usual one
+	Hit      *EpisodeHit     `json:"hit,omitempty"`       // set if the run has several subscribers
+
 	ServerLines []string `json:"server_lines,omitempty"` // what a server that the bench has started printed meanwhile
+}
+
+// EpisodeMessage identifies a message.
+type EpisodeMessage struct {
+	Publisher uint32 `json:"publisher"`
+	Stream    uint32 `json:"stream"`
+	Seq       uint64 `json:"seq"`
+	DueNs     int64  `json:"due_ns"` // since Record.TimeZero
+}
+
+// EpisodeRate compares the deliveries of an Episode with those of the whole run.
+type EpisodeRate struct {
+	MsgsPerSec      float64 `json:"msgs_per_sec"`
+	UsualMsgsPerSec float64 `json:"usual_msgs_per_sec"`
+}
+
+// EpisodeHit tells which subscribers an Episode has delayed. A group counts as one.
+type EpisodeHit struct {
+	Count int      `json:"count"`
+	Of    int      `json:"of"`
+	IDs   []string `json:"ids,omitempty"` // the first few, unless all were hit
+	// OthersMaxNs is the highest latency of the other subscribers, while those of Count were held back on purpose.
+	OthersMaxNs *int64 `json:"others_max_ns,omitempty"`
+}
+
+// EpisodeTotals covers all episodes of a run, of which the record keeps only the worst.
+type EpisodeTotals struct {
+	Count    int   `json:"count"`
+	Messages int64 `json:"messages"`
+	// TailShare is the share of the messages above p99 that they hold. It is missing unless the run has a p99 of latencies.
+	TailShare *float64 `json:"tail_share,omitempty"`
+	// Recurring is how many of them belong to the largest series, and PeriodNs is its period.
+	Recurring int   `json:"recurring,omitempty"`
+	PeriodNs  int64 `json:"period_ns,omitempty"`
 }
 
 // EpisodeCause tells who has caused an Episode.
@@ -30,13 +77,80 @@ const (
 	EpisodeUnknown       EpisodeCause = "unknown"
 )
 
-// Evidence holds what was seen during an Episode. What was not looked for is nil.
+// EpisodeSign is the observation that has decided the cause of an Episode.
+type EpisodeSign string
+
+const (
+	SignFrozen    EpisodeSign = "frozen"
+	SignThrottled EpisodeSign = "throttled"
+	SignAsleep    EpisodeSign = "asleep"
+	SignDisk      EpisodeSign = "disk"
+	SignGone      EpisodeSign = "gone"
+	SignKilled    EpisodeSign = "killed" // by --fault
+
+	SignCPU      EpisodeSign = "cpu"      // far above the usual
+	SignSpinning EpisodeSign = "spinning" // it used a CPU, and delivered nothing
+
+	SignOwnDelay EpisodeSign = "own delay"
+	SignPlanned  EpisodeSign = "planned"
+
+	SignOthers EpisodeSign = "other programs"
+	SignSteal  EpisodeSign = "steal"
+	SignPause  EpisodeSign = "pause" // of both server and bench
+
+	SignLoss   EpisodeSign = "loss"
+	SignWindow EpisodeSign = "window"
+
+	// These leave the cause unknown.
+	SignShared EpisodeSign = "shared" // the process of both bench and broker was late
+	SignShort  EpisodeSign = "short"  // a hiccup of the machine would look the same
+)
+
+// Evidence holds what was seen while the slowest message of an Episode waited. What was not looked for is nil.
 type Evidence struct {
+	Sign    EpisodeSign `json:"sign,omitempty"`
+	Planned string      `json:"planned,omitempty"` // the flag that has disturbed the run at that time, such as "--stall"
+
 	ServerCPU      *float64 `json:"server_cpu,omitempty"`       // in CPUs
 	UsualServerCPU *float64 `json:"usual_server_cpu,omitempty"` // in the rest of the run
+	OthersCPU      *float64 `json:"others_cpu,omitempty"`
+	UsualOthersCPU *float64 `json:"usual_others_cpu,omitempty"`
+
+	// Sample explains the next fields. The first three count only what exceeds the usual.
+	ServerWaitNs *int64 `json:"server_wait_ns,omitempty"`
+	ThrottledNs  *int64 `json:"throttled_ns,omitempty"`
+	StealNs      *int64 `json:"steal_ns,omitempty"`
+
+	ServerIdleNs *int64   `json:"server_idle_ns,omitempty"`
+	LostPackets  *int64   `json:"lost_packets,omitempty"`
+	WindowShare  *float64 `json:"window_share,omitempty"` // the lowest, if it was below the usual
+
+	// The process of the bench that was late for the longest time, and why: see ProcessDelays.NsByCause.
+	OwnDelayNs    *int64 `json:"own_delay_ns,omitempty"`
+	Process       string `json:"process,omitempty"`
+	OwnDelayCause string `json:"own_delay_cause,omitempty"`
+
+	// Only an unknown cause has these.
+	RuledOut []EpisodeCause `json:"ruled_out,omitempty"`
+	Unseen   []string       `json:"unseen,omitempty"` // "server", "bench", "machine" or "network"
 
 	Inside *Inside `json:"inside,omitempty"`
 }
 
-// Explanation returns the cause with its evidence, as "server busy: 1.0 CPU, usually 0.1".
-func (e *Episode) Explanation() string { return string(e.Cause) }
+// Weight returns the longest time for which e has held messages up, in ns.
+func (e *Episode) Weight() int64 {
+	weight := max(e.MaxNs, e.SilentNs)
+	if r := e.Rate; r != nil && r.UsualMsgsPerSec > 0 {
+		weight = max(weight, int64(float64(e.DurationNs)*(1-r.MsgsPerSec/r.UsualMsgsPerSec)))
+	}
+	return weight
+}
+
+// WorstEpisodes returns the n episodes with the highest Weight, in chronological order.
+func WorstEpisodes(episodes []Episode, n int) []Episode {
+	worst := slices.Clone(episodes)
+	slices.SortStableFunc(worst, func(a, b Episode) int { return cmp.Compare(b.Weight(), a.Weight()) })
+	worst = worst[:min(n, len(worst))]
+	slices.SortStableFunc(worst, func(a, b Episode) int { return cmp.Compare(a.AtNs, b.AtNs) })
+	return worst
+}

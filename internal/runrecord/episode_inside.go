@@ -1,6 +1,92 @@
 package runrecord
 
-// Inside tells what a server did during an Episode, as far as its profile or Felix's own counters show it.
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"felix/internal/display"
+	"felix/internal/phrase"
+)
+
+// Inside tells what a server did during an Episode, as far as its profile or Felix's own counters show it. What is unknown or
+// unclear is missing.
 type Inside struct {
 	Function string `json:"function,omitempty"` // that has used the most CPU time beyond its usual share
+	// FunctionSamples is the number of samples with Function on their stack, in the pieces of the profile that cover the episode.
+	FunctionSamples int64 `json:"function_samples,omitempty"`
+
+	Stage      *InsideStage      `json:"stage,omitempty"`
+	Checkpoint *InsideCheckpoint `json:"checkpoint,omitempty"`
+	Collector  *InsideCollector  `json:"collector,omitempty"`
+}
+
+// InsideStage is the Stage in which the traced deliveries of an episode have lost most of their time.
+type InsideStage struct {
+	Name  string  `json:"name"`
+	Share float64 `json:"share"` // of the time by which all stages exceeded their medians
+	N     int64   `json:"n"`     // traced deliveries
+}
+
+// InsideCheckpoint is the broker's last Checkpoint that held up or dropped far more during an episode than otherwise.
+type InsideCheckpoint struct {
+	Number    int    `json:"number"`
+	Name      string `json:"name"`
+	BlockedNs int64  `json:"blocked_ns"` // summed over all that waited
+	Dropped   int64  `json:"dropped"`    // or rejected
+}
+
+// InsideCollector is the work of the broker's garbage collector in the cycles that ended during an episode.
+type InsideCollector struct {
+	Cycles  int64   `json:"cycles"`
+	CPUNs   int64   `json:"cpu_ns"` // without the work on idle processors
+	PauseNs int64   `json:"pause_ns"`
+	Share   float64 `json:"share"` // CPUNs over the length of the episode
+}
+
+// notableCollector is the InsideCollector.Share from which the collector is mentioned.
+const notableCollector = 0.25
+
+// String returns a text such as "in (*Store).compact", or "" if in is nil or has nothing to tell.
+func (in *Inside) String() string {
+	if in == nil {
+		return ""
+	}
+	var parts []string
+	if in.Function != "" {
+		parts = append(parts, "in "+shortFunction(in.Function))
+	}
+	if s := in.Stage; s != nil {
+		parts = append(parts, fmt.Sprintf("stage %s %.0f %% (n=%d)", s.Name, 100*s.Share, s.N))
+	}
+	if c := in.Checkpoint; c != nil {
+		what := "blocked for " + display.Duration(c.BlockedNs)
+		if c.Dropped > 0 {
+			what = "dropped " + phrase.Count(c.Dropped, "message")
+		}
+		parts = append(parts, fmt.Sprintf("%s (%d) %s", c.Name, c.Number, what))
+	}
+	if c := in.Collector; c != nil && c.Share >= notableCollector {
+		parts = append(parts, fmt.Sprintf("%s used %s of CPU", phrase.Count(c.Cycles, "collection"), display.Duration(c.CPUNs)))
+	}
+	return strings.Join(parts, "; ")
+}
+
+// shortFunction removes the path from the name of a Go function, and the package too if it has a pointer receiver.
+func shortFunction(name string) string {
+	const maxWidth = 60
+	if pkg, _, isGo := strings.Cut(name, ".(*"); isGo {
+		name = name[len(pkg)+len("."):]
+	} else if beforeTypes, _, _ := strings.Cut(name, "["); !strings.Contains(name, "::") {
+		name = name[strings.LastIndexByte(beforeTypes, '/')+1:]
+	}
+	return display.Cut(name, maxWidth)
+}
+
+// hideServerLines masks the secrets in the lines of the episodes. It replaces the slices that it changes.
+func (r *Record) hideServerLines() {
+	r.Episodes = slices.Clone(r.Episodes)
+	for i, e := range r.Episodes {
+		r.Episodes[i].ServerLines = hideEach(e.ServerLines, r.Command)
+	}
 }

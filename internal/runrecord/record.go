@@ -94,6 +94,9 @@ type Record struct {
 	// missing in older records.
 	TimeZero time.Time `json:"time_zero,omitzero"`
 	Episodes []Episode `json:"episodes,omitempty"` // in chronological order; missing for an even run
+	// EpisodeTotals is set if there are Episodes.
+	EpisodeTotals *EpisodeTotals `json:"episode_totals,omitempty"`
+	Drift         []Drift        `json:"drift,omitempty"`
 
 	// Where the time went, and under which conditions.
 	Conns       []Conn       `json:"conns"`

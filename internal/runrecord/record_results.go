@@ -117,6 +117,8 @@ type Traces struct {
 	MeanSumNs      *int64 `json:"mean_sum_ns"` // mean of the summed stages
 	P50EndToEndNs  *int64 `json:"p50_end_to_end_ns"`
 	Reconciled     bool   `json:"reconciled"` // whether the sums and the median agree with EndToEnd
+	// HeldBack is the number of subscribers that are left out, because --stall or --slow holds them back.
+	HeldBack int `json:"held_back,omitempty"`
 }
 
 // MinSamplesBeyond is the minimum number of samples that must lie beyond a percentile for the percentile to be reported. For

@@ -18,6 +18,7 @@ func (r *Record) HideSecrets() {
 		r.Findings[i].Text = secret.Hide(f.Text, r.Command...)
 	}
 	r.ServerOutput = secret.Hide(r.ServerOutput, r.Command...)
+	r.hideServerLines()
 	if r.Error != nil {
 		r.Error = new(secret.Hide(*r.Error, r.Command...))
 	}

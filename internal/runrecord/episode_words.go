@@ -1,0 +1,87 @@
+package runrecord
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"felix/internal/display"
+	"felix/internal/phrase"
+)
+
+// When returns the start of e, as "6.3 s (08:34:30.1)". The clock is the local one, as in the log of a server.
+func (e *Episode) When() string {
+	return fmt.Sprintf("%.1f s (%s)", time.Duration(e.AtNs).Seconds(), e.Time.Local().Format("15:04:05.0"))
+}
+
+// Length returns the duration of e, as "405 ms".
+func (e *Episode) Length() string {
+	if d := time.Duration(e.DurationNs).Round(time.Millisecond); d < time.Second {
+		return fmt.Sprintf("%d ms", d.Milliseconds())
+	}
+	return display.Duration(e.DurationNs)
+}
+
+// MessagesText says which messages e has delayed. It returns "" if only the rate has fallen.
+func (e *Episode) MessagesText() string {
+	var parts []string
+	if e.Messages > 0 {
+		parts = append(parts, fmt.Sprintf("%s, max %s", phrase.Count(e.Messages, "message"), display.Duration(e.MaxNs)))
+	}
+	if m := e.Slowest; m != nil {
+		parts = append(parts, fmt.Sprintf("the slowest is seq %d of publisher %d on stream %d", m.Seq, m.Publisher, m.Stream))
+	}
+	if e.SilentNs > 0 {
+		parts = append(parts, "none arrived for "+display.Duration(e.SilentNs))
+	}
+	return strings.Join(parts, "; ")
+}
+
+// EpisodeCount returns the number of episodes in the run, of which Episodes may have only the worst.
+func (r *Record) EpisodeCount() int {
+	if r.EpisodeTotals == nil {
+		return len(r.Episodes)
+	}
+	return r.EpisodeTotals.Count
+}
+
+// EpisodesEffect continues a sentence that begins with EpisodeCount: "hold 97 % of the messages above p99". It returns ""
+// without EpisodeTotals.
+func (r *Record) EpisodesEffect() string {
+	t := r.EpisodeTotals
+	if t == nil {
+		return ""
+	}
+	var text string
+	switch {
+	case t.TailShare != nil && t.Count == 1:
+		text = "holds " + wholePercent(*t.TailShare) + " of the messages above p99"
+	case t.TailShare != nil:
+		text = "hold " + wholePercent(*t.TailShare) + " of the messages above p99"
+	case t.Messages > 0 && !r.Case.MeasuresThroughput():
+		text = fmt.Sprintf("delayed %d of %s", t.Messages, phrase.Count(r.Completed(), "message"))
+	default:
+		text = "in which the rate was far below the usual"
+	}
+	if t.Recurring > 0 {
+		text += fmt.Sprintf("; %d recur every %s", t.Recurring, display.Duration(t.PeriodNs))
+	}
+	return text
+}
+
+// wholePercent rounds a share, but never up to all.
+func wholePercent(share float64) string {
+	if share > 0 && share < 0.01 {
+		return "less than 1 %"
+	}
+	return fmt.Sprintf("%.0f %%", math.Floor(100*share))
+}
+
+// Sentence is String, followed by the start of d unless that is the start of the run.
+func (d Drift) Sentence() string {
+	if d.SinceNs <= 0 {
+		return d.String()
+	}
+	return fmt.Sprintf("%s, since %.0f s", d, time.Duration(d.SinceNs).Seconds())
+}

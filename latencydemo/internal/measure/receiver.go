@@ -205,6 +205,12 @@ func (r *Receiver) record(payload []byte, now int64) {
 		r.network.Record(now - stamp.Sent)
 	}
 	r.series.record(now, latency, r.missing, size)
+	if latency > r.series.slowest.LatencyNs {
+		r.series.slowest = Message{
+			DueNs: stamp.Intended, LatencyNs: latency, SentLateNs: stamp.Sent - stamp.Intended,
+			Publisher: stamp.Publisher, Stream: stamp.Stream, Seq: stamp.Seq,
+		}
+	}
 	if r.cfg.Tracer != nil {
 		r.cfg.Tracer.recordDelivery(stamp, r.cfg.Subscription, now)
 	}

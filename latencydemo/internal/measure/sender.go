@@ -229,6 +229,12 @@ func (s *Sender) Completed(b Batch, now int64) {
 		r.series.record(now, now-b.Intended, 0, uint64(b.Bytes))
 		b.Bytes = 0
 	}
+	if latency := now - b.Intended; b.Count > 0 && latency > r.series.slowest.LatencyNs {
+		r.series.slowest = Message{
+			DueNs: b.Intended, LatencyNs: latency, SentLateNs: b.Sent - b.Intended,
+			Publisher: s.cfg.Publisher, Stream: b.Stream, Seq: b.FirstSeq,
+		}
+	}
 }
 
 // Completions is Progress for what was passed to Completed.

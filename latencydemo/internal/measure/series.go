@@ -69,6 +69,7 @@ func (s *packedIntervals) packSigned(n int64) { s.packed = binary.AppendVarint(s
 //
 //	interval number (delta), messages, bytes, missing messages (signed delta), bin count
 //	for each non-empty bin of the histogram: bin number (delta), sample count; a bin may repeat
+//	the extremes; see packExtremes
 type receiverSeries struct {
 	packedIntervals
 
@@ -78,7 +79,9 @@ type receiverSeries struct {
 	// The latencies are a list of their bins, until an interval has more than maxListedBins. From then on they are counted.
 	listed  []uint16
 	counted *binCounts
+	extremes
 
+	lastAt            int64 // time of the latest delivery; 0 before the first
 	missing           int64 // messages missing as of the latest delivery
 	lastPackedMissing int64 // value of missing in the last packed interval
 }
@@ -111,6 +114,10 @@ func (s *receiverSeries) record(now, latency, missing int64, bytes uint64) {
 	s.messages++
 	s.bytes += bytes
 	s.missing = missing
+	if silence := now - s.lastAt; silence > s.silenceNs && s.lastAt != 0 {
+		s.silenceNs, s.silenceEnd = silence, now
+	}
+	s.lastAt = now
 	if s.counted != nil {
 		s.counted.add(binOf(latency))
 	} else {
@@ -143,6 +150,7 @@ func (s *receiverSeries) flush() {
 	} else {
 		s.flushListed()
 	}
+	s.packExtremes()
 
 	s.lastPackedMissing = s.missing
 	s.messages = 0

@@ -28,6 +28,8 @@ type receiverInterval struct {
 	missing  int64 // messages missing as of the interval's last delivery
 	// packedBins is the latency histogram, checked but still packed: unpacked, it would take eight times the memory.
 	packedBins []byte
+	highest    int64 // latency
+	extremes
 }
 
 // senderInterval is an unpacked interval of a senderSeries.
@@ -54,8 +56,11 @@ func parseReceiverSeries(packed []byte) ([]receiverInterval, error) {
 		interval.bytes = d.readAtMost(maxPacked)
 		interval.missing = previous.missing + d.readSigned()
 		atBins := d.unread
-		d.readBins(func(int, uint64) {})
+		d.readBins(func(bin int, _ uint64) { interval.highest = binValue(bin) })
 		interval.packedBins = atBins[:len(atBins)-len(d.unread)]
+		if interval.extremes = d.readExtremes(interval.number); interval.slowest.LatencyNs > 0 {
+			interval.highest = interval.slowest.LatencyNs
+		}
 		if d.malformed || len(intervals) >= maxIntervals {
 			return nil, errSeries
 		}

@@ -25,7 +25,10 @@ type timeline struct {
 	delivered      []uint64 // messages, all subscribers
 	deliveredBytes []uint64 // all subscribers
 	latencies      []latencyBins
+	highest        []int64 // latency
 	backlog        []int64 // bytes published but not yet received at the end of the interval
+
+	receivers []ReceiverResult
 }
 
 // ErrMismatch is returned for results that cannot come from the same run.
@@ -34,7 +37,7 @@ var ErrMismatch = errors.New("results of different trials")
 // newTimeline adds up the time series of all senders and receivers. Decoded, they would take ten times their memory. So it
 // holds only one at a time, and decodes each twice.
 func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (timeline, error) {
-	t := timeline{window: w}
+	t := timeline{window: w, receivers: receivers}
 	first, last, err := t.survey(senders, receivers)
 	if err != nil || last < 0 {
 		return t, err
@@ -47,6 +50,7 @@ func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (
 	t.delivered = make([]uint64, intervals)
 	t.deliveredBytes = make([]uint64, intervals)
 	t.latencies = make([]latencyBins, intervals)
+	t.highest = make([]int64, intervals)
 	t.backlog = make([]int64, intervals)
 
 	t.addReceived(receivers, t.addSent(senders))
@@ -148,6 +152,7 @@ func (t *timeline) addDeliveries(intervals []receiverInterval) {
 			t.latencies[i] = latencyBins{}
 		}
 		t.latencies[i].add(interval.packedBins)
+		t.highest[i] = max(t.highest[i], interval.highest)
 	}
 }
 
@@ -202,6 +207,7 @@ type Interval struct {
 	// fewer than 10 samples lie beyond it.
 	P50Ns *int64 `json:"p50_ns"`
 	P99Ns *int64 `json:"p99_ns"`
+	MaxNs *int64 `json:"max_ns"` // nil without deliveries
 	// BacklogBytes is how many published bytes the slowest subscriber of a stream has yet to receive at the end of the
 	// interval, summed over the streams. Messages that are known to be lost do not count.
 	BacklogBytes int64 `json:"backlog_bytes"`
@@ -223,6 +229,9 @@ func (m *Merged) Series(limit int) []Interval {
 	return series
 }
 
+// Joined returns Intervals[first:end] as one interval. They must not be empty.
+func (m *Merged) Joined(first, end int) Interval { return m.timeline.joinIntervals(first, end-1) }
+
 // joinIntervals returns the intervals first to last, inclusive, as one. It adds their counts and
 // takes the percentiles of their merged latencies.
 func (t *timeline) joinIntervals(first, last int) Interval {
@@ -242,6 +251,9 @@ func (t *timeline) joinIntervals(first, last int) Interval {
 	}
 	joined.P50Ns = latencies.perMille(500)
 	joined.P99Ns = latencies.perMille(990)
+	if joined.Delivered > 0 {
+		joined.MaxNs = new(slices.Max(t.highest[first : last+1]))
+	}
 	return joined
 }
 

@@ -1,0 +1,207 @@
+package episode
+
+import (
+	"math"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+const (
+	// minToBlame is the shortest wait for which the server's CPU time alone can blame it. The host of a virtual machine takes
+	// single CPUs away for less without a trace, and the server then seems busy or asleep.
+	minToBlame = 35 * ms
+	// muchCPU is the load, in CPUs, from which a program is at work.
+	muchCPU = 0.5
+	// collapsedWindow is the share of its usual size at which a congestion window explains a low rate.
+	collapsedWindow = 0.25
+)
+
+// explain returns the cause of a stretch. It looks at the time in which the slowest message waited, since the rest is spent
+// on catching up. If that tells nothing, it looks at the whole of a stretch with a low rate or raised latencies.
+func (d *detective) explain(st *stretch) (runrecord.EpisodeCause, runrecord.Evidence) {
+	var s scene
+	cause, sign := runrecord.EpisodeUnknown, runrecord.EpisodeSign("")
+	if st.worst.excessNs > 0 {
+		s = d.sceneOf(st.worst)
+		s.standstill = d.stoodStill(st)
+		cause, sign = d.decide(&s)
+	}
+	if cause == runrecord.EpisodeUnknown && st.lostNs > st.worst.excessNs {
+		s = d.sceneOf(wait{Span: st.Span, excessNs: st.lostNs})
+		s.lowRate = st.rate != nil
+		cause, sign = d.decide(&s)
+	}
+	e := d.evidence(&s)
+	if fault, ok := d.faultSpan(); ok && fault.widened(joinWithin).touches(st.Span) {
+		e.Planned = "--fault"
+		if d.Case.Fault.Kills() {
+			cause, sign = runrecord.EpisodeServerStopped, runrecord.SignKilled
+		}
+	}
+	if e.Sign = sign; cause == runrecord.EpisodeUnknown {
+		e.RuledOut, e.Unseen = d.ruledOut(&s), d.unseen(&s)
+	}
+	return cause, e
+}
+
+// stoodStill reports whether the worst wait of st has hit all who were due a message.
+func (d *detective) stoodStill(st *stretch) bool {
+	const trickle = 0.1
+	share, ok := d.deliveredShare(Span{st.worst.To - st.worst.excessNs, st.worst.To})
+	return st.hit >= max(1, d.Case.Fanout) && (!ok || share < trickle)
+}
+
+// decide tries the direct observations first. A server that merely had nothing to do comes last, because every other cause
+// leaves it idle too.
+func (d *detective) decide(s *scene) (runrecord.EpisodeCause, runrecord.EpisodeSign) {
+	shared := d.Case.Topology == workload.TopologyInprocess
+	benchLate := s.explainedBy(float64(s.late.ns))
+	throttled := s.explainedBy(s.throttled.excess)
+	switch {
+	case s.explainedBy(s.steal.excess) && !s.frozen:
+		return runrecord.EpisodeMachine, runrecord.SignSteal
+	case !shared && (s.frozen && s.explainedBy(float64(s.late.stoppedNs)) || throttled && benchLate):
+		return runrecord.EpisodeMachine, runrecord.SignPause
+	case !shared && s.frozen:
+		return runrecord.EpisodeServerStopped, runrecord.SignFrozen
+	case s.gone:
+		return runrecord.EpisodeServerStopped, runrecord.SignGone
+	case !shared && throttled:
+		return runrecord.EpisodeServerStopped, runrecord.SignThrottled
+	case d.othersCame(s) && d.starved(s):
+		return runrecord.EpisodeMachine, runrecord.SignOthers
+	case shared && benchLate:
+		return runrecord.EpisodeUnknown, runrecord.SignShared
+	case s.explainedBy(float64(s.late.ns - s.late.waitingNs)):
+		return runrecord.EpisodeBench, runrecord.SignOwnDelay
+	case !shared && d.burnedCPU(s):
+		return runrecord.EpisodeServerBusy, runrecord.SignCPU
+	case s.others.meanRate() >= muchCPU && d.starved(s):
+		return runrecord.EpisodeMachine, runrecord.SignOthers
+	case benchLate && s.late.process.WaitsCount:
+		return runrecord.EpisodeBench, runrecord.SignOwnDelay
+	case d.lossExplains(s):
+		return runrecord.EpisodeNetwork, runrecord.SignLoss
+	case s.lowRate && s.window <= collapsedWindow:
+		return runrecord.EpisodeNetwork, runrecord.SignWindow
+	case s.excessNs < minToBlame && s.cpu.known:
+		return runrecord.EpisodeUnknown, runrecord.SignShort
+	case shared || !s.standstill || !d.benchOnTime(s) || !d.machineCalm(s):
+	case s.cpu.inside && s.cpu.rate >= muchCPU:
+		return runrecord.EpisodeServerBusy, runrecord.SignSpinning
+	case d.idle(s) && d.networkSound(s) && s.onDisk:
+		return runrecord.EpisodeServerStopped, runrecord.SignDisk
+	case d.idle(s) && d.networkSound(s):
+		return runrecord.EpisodeServerStopped, runrecord.SignAsleep
+	}
+	return runrecord.EpisodeUnknown, ""
+}
+
+// othersCame reports whether other programs used far more CPU time than usual.
+func (d *detective) othersCame(s *scene) bool {
+	return s.others.known && s.others.meanRate() >= d.others.usual+muchCPU/2 && s.others.rate >= d.others.usual+muchCPU
+}
+
+// starved reports whether server and bench waited for a CPU. A short delay of the bench may be such a wait whatever it is called,
+// because the kernel reports waits late.
+func (d *detective) starved(s *scene) bool {
+	const short = 100 * ms
+	benchNs := s.late.waitingNs
+	if s.excessNs < short {
+		benchNs = s.late.ns
+	}
+	return !s.negligible(float64(benchNs) + max(0, s.cpuWait.excess))
+}
+
+// burnedCPU reports whether the server used far more CPU time than usual. Catching up does not count: it takes no more than the
+// pause has saved, and a pause that is long enough to have samples of its own shows in them.
+func (d *detective) burnedCPU(s *scene) bool {
+	const noises, leastRise = 2, 0.3
+	c := &s.cpu
+	if !c.known || s.excessNs < minToBlame || d.seenIdle(s) {
+		return false
+	}
+	return s.explainedBy(c.excess) && c.excess > noises*c.noise && c.rate >= d.cpu.usual+leastRise
+}
+
+// seenIdle reports whether the server went without any CPU time for most of the wait, which it does not at other times.
+func (d *detective) seenIdle(s *scene) bool {
+	const tooShortBy = 20 * ms // at most
+	return s.idleNs >= max(2*d.usualIdleNs, s.excessNs/2, s.excessNs*3/4-tooShortBy)
+}
+
+// idle reports whether the server used next to no CPU time.
+func (d *detective) idle(s *scene) bool {
+	const little = 0.1 // CPUs, for its timers and for reading what it cannot pass on
+	c := &s.cpu
+	if d.seenIdle(s) {
+		return true
+	}
+	if c.inside {
+		return c.rate <= max(little, min(d.cpu.usual, muchCPU))
+	}
+	return c.known && c.rate < muchCPU && s.negligible(c.excess) && c.noise < float64(s.excessNs)
+}
+
+// lossExplains reports whether lost packets explain the wait. On a path that loses some all the time, they explain only the few
+// round trips that sending them again takes.
+func (d *detective) lossExplains(s *scene) bool {
+	const deviations, roundTrips = 4, 4
+	if s.lost.amount == 0 {
+		return false
+	}
+	expected := d.lost.mean * s.lost.length
+	return s.lost.amount > expected+deviations*math.Sqrt(expected) || s.excessNs <= roundTrips*int64(d.Case.Link.RTT)
+}
+
+func (d *detective) benchOnTime(s *scene) bool {
+	return s.late.known && s.negligible(float64(s.late.ns)) && s.negligible(float64(s.sentLateNs))
+}
+
+func (d *detective) machineCalm(s *scene) bool {
+	if !s.others.known || !s.negligible(s.steal.excess) || !s.negligible(s.throttled.excess) {
+		return false
+	}
+	if s.cpuWait.known {
+		return !d.starved(s)
+	}
+	return s.others.meanRate() < muchCPU
+}
+
+// networkSound reports whether nothing was lost, and neither the jitter nor the queues of --link can hold a message that long.
+func (d *detective) networkSound(s *scene) bool {
+	link := d.Case.Link
+	eachWayNs := int64(link.Jitter)
+	if link.Rate > 0 {
+		eachWayNs += link.QueueBytes() * 1000 * ms / link.BytesPerSec()
+	}
+	return s.lost.known && s.lost.amount == 0 && !s.explainedBy(float64(eachWayNs))
+}
+
+// ruledOut returns the causes that the wait cannot have. Those of the server need its samples.
+func (d *detective) ruledOut(s *scene) (causes []runrecord.EpisodeCause) {
+	add := func(cause runrecord.EpisodeCause, is bool) {
+		if is {
+			causes = append(causes, cause)
+		}
+	}
+	add(runrecord.EpisodeServerBusy, s.cpu.known && s.cpu.rate < muchCPU && s.negligible(s.cpu.excess))
+	add(runrecord.EpisodeBench, s.late.known && s.negligible(float64(s.late.ns)))
+	add(runrecord.EpisodeMachine, d.machineCalm(s))
+	add(runrecord.EpisodeNetwork, d.networkSound(s))
+	return causes
+}
+
+func (d *detective) unseen(s *scene) (parts []string) {
+	add := func(part string, seen bool) {
+		if !seen {
+			parts = append(parts, part)
+		}
+	}
+	add("server", s.cpu.known)
+	add("bench", s.late.known)
+	add("machine", s.others.known)
+	add("network", s.lost.known)
+	return parts
+}

@@ -1,0 +1,216 @@
+package episode
+
+import (
+	"cmp"
+	"slices"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/measure"
+)
+
+// MaxEpisodes is the most episodes that Find returns.
+const MaxEpisodes = 200
+
+// Find returns the worst episodes of r in chronological order, without their clock times, and the totals of all. An even run
+// has neither.
+func Find(r *Run) ([]runrecord.Episode, *runrecord.EpisodeTotals) {
+	if r.Case.Load == workload.LoadBurst || r.Turns && r.Case.MeasuresThroughput() {
+		return nil, nil // their queues fill and drain by design
+	}
+	latency, ok := r.usualLatency()
+	if !ok {
+		return nil, nil
+	}
+	f := finder{Run: r, usualNs: latency.typical, lateNs: latency.limit(minLate), raisedNs: latency.limit(minRaised)}
+	if r.Untimed {
+		f.lateNs, f.raisedNs = forever, forever
+	}
+	f.findStretches()
+	if len(f.planned)+len(f.unplanned) == 0 {
+		return nil, nil
+	}
+	f.countMessages()
+	episodes := f.episodes()
+	totals := &runrecord.EpisodeTotals{Count: len(episodes)}
+	totals.Recurring, totals.PeriodNs = markRecurring(episodes)
+	var aboveP99 int64
+	for i := range episodes {
+		totals.Messages += episodes[i].Messages
+		aboveP99 += episodes[i].AboveP99
+	}
+	if f.allAboveP99 > 0 {
+		totals.TailShare = new(float64(aboveP99) / float64(f.allAboveP99))
+	}
+	return runrecord.WorstEpisodes(episodes, MaxEpisodes), totals
+}
+
+// finder is the state of one call of Find.
+type finder struct {
+	*Run
+	usualNs, raisedNs, lateNs int64 // latencies
+
+	planned, unplanned []stretch // each joined; the planned ones are those of subscribers that are held back
+	subscribers        int
+	allAboveP99        int64
+}
+
+// lateWait returns the wait of the slowest message, if that was late.
+func (f *finder) lateWait(a *measure.Arrivals) (w wait, ok bool) {
+	m := &a.Slowest
+	return wait{Span: Span{m.DueNs, m.DueNs + m.LatencyNs}, excessNs: m.LatencyNs - f.usualNs, sentLateNs: m.SentLateNs}, m.LatencyNs > f.lateNs
+}
+
+// silentWait returns the longest time without a delivery, if it exceeds limit and began under the full load.
+func (f *finder) silentWait(a *measure.Arrivals, typical, limit int64) (w wait, ok bool) {
+	w = wait{Span: Span{a.SilenceEndNs - a.SilenceNs, a.SilenceEndNs}, excessNs: a.SilenceNs - typical, silent: true}
+	return w, a.SilenceNs > limit && w.From < f.LoadEndNs
+}
+
+// findStretches sets planned and unplanned.
+func (f *finder) findStretches() {
+	var planned, unplanned pile
+	var own []stretch
+	byLatency := !f.Case.MeasuresThroughput() // otherwise the latencies are those of full queues
+	counts := make([]raisedCount, len(f.Merged.Intervals))
+	for id, arrivals := range f.Merged.Subscribers() {
+		f.subscribers++
+		holds := f.holdsOf(id)
+		typical, limit := f.silenceLimit(arrivals)
+		own = own[:0]
+		for i := range arrivals {
+			a := &arrivals[i]
+			if w, ok := f.lateWait(a); ok && byLatency {
+				own = append(own, stretch{Span: w.Span, worst: w})
+			}
+			if w, ok := f.silentWait(a, typical, limit); ok {
+				own = append(own, stretch{Span: w.Span, worst: w})
+			}
+			if c := &counts[a.Index]; byLatency && flagAt(holds, f.waitingTime(a)) == "" {
+				c.all, c.raised, c.late = c.all+a.Messages, c.raised+a.Above(f.raisedNs), c.late || a.MaxNs > f.lateNs
+			}
+		}
+		for _, s := range joined(own) {
+			if s.flag = flagAt(holds, s.Span); s.flag != "" {
+				planned.add(s)
+			} else {
+				unplanned.add(s)
+			}
+		}
+	}
+	unplanned.add(f.raisedStretches(counts)...)
+	unplanned.add(f.lowRateStretches()...)
+	f.planned, f.unplanned = planned.join(), unplanned.join()
+	if f.Case.Ramp > 0 { // it is meant to overload the system in the end
+		lastDoubling := f.LoadEndNs - int64(f.Case.Ramp)
+		f.unplanned = slices.DeleteFunc(f.unplanned, func(s stretch) bool { return s.To > lastDoubling })
+	}
+}
+
+// countMessages tells each stretch which messages and subscribers it has delayed.
+func (f *finder) countMessages() {
+	number := 0
+	for id, arrivals := range f.Merged.Subscribers() {
+		number++
+		holds := f.holdsOf(id)
+		typical, limit := f.silenceLimit(arrivals)
+		for i := range arrivals {
+			a := &arrivals[i]
+			if w, ok := f.silentWait(a, typical, limit); ok {
+				if s := f.stretchAt(w.Span, holds); s != nil {
+					s.silentNs = max(s.silentNs, w.length())
+					s.noteHit(number, id)
+				}
+			}
+			if s := f.countDelayed(a, holds); s != nil {
+				s.noteHit(number, id)
+			}
+			if s := touching(f.planned, f.waitingTime(a)); s != nil && flagAt(holds, s.Span) == "" && !f.Untimed {
+				s.othersMaxNs = new(max(optional.OrZero(s.othersMaxNs), a.MaxNs))
+			}
+		}
+	}
+}
+
+// countDelayed adds the messages of a to the stretch that has delayed them. It returns that stretch if they were delayed as much
+// as those that make it one.
+func (f *finder) countDelayed(a *measure.Arrivals, holds []hold) *stretch {
+	if f.P99Ns > 0 {
+		f.allAboveP99 += a.Above(f.P99Ns)
+	}
+	if a.MaxNs <= f.raisedNs {
+		return nil
+	}
+	w, late := f.lateWait(a)
+	if a.Slowest.LatencyNs == 0 {
+		w.Span = f.interval(a.Index)
+	}
+	s := f.stretchAt(w.Span, holds)
+	if s == nil {
+		return nil
+	}
+	s.messages += a.Above(f.raisedNs)
+	if f.P99Ns > 0 {
+		s.aboveP99 += a.Above(max(f.P99Ns, f.raisedNs))
+	}
+	if a.MaxNs > s.maxNs {
+		s.maxNs, s.slowest = a.MaxNs, a.Slowest
+	}
+	if !late && !s.raised {
+		return nil
+	}
+	return s
+}
+
+// stretchAt returns the stretch to which a wait of a subscriber with the given holds belongs, or nil.
+func (f *finder) stretchAt(wait Span, holds []hold) *stretch {
+	if s := touching(f.planned, wait); s != nil && flagAt(holds, s.Span) != "" {
+		return s
+	}
+	return touching(f.unplanned, wait)
+}
+
+// episodes gives each stretch its cause. A subscriber that does not read can hold up the others, and the server then has nothing
+// to do. So what happens during a hold is part of it, unless there is proof of another cause.
+func (f *finder) episodes() (episodes []runrecord.Episode) {
+	d := newDetective(f)
+	for i := range f.unplanned {
+		s := &f.unplanned[i]
+		cause, evidence := d.explain(s)
+		held := touching(f.planned, s.Span)
+		if held != nil && (cause == runrecord.EpisodeUnknown || evidence.Sign == runrecord.SignAsleep) {
+			held.messages += s.messages
+			held.aboveP99 += s.aboveP99
+			continue
+		}
+		episodes = append(episodes, f.episode(s, cause, evidence))
+	}
+	for i := range f.planned {
+		s := &f.planned[i]
+		episodes = append(episodes, f.episode(s, runrecord.EpisodeBench, runrecord.Evidence{Sign: runrecord.SignPlanned, Planned: s.flag}))
+	}
+	slices.SortStableFunc(episodes, func(a, b runrecord.Episode) int { return cmp.Compare(a.AtNs, b.AtNs) })
+	return episodes
+}
+
+func (f *finder) episode(s *stretch, cause runrecord.EpisodeCause, evidence runrecord.Evidence) runrecord.Episode {
+	from := max(0, s.From)
+	e := runrecord.Episode{
+		AtNs: from, DurationNs: s.To - from, Cause: cause, Evidence: evidence,
+		Messages: s.messages, MaxNs: s.maxNs, AboveP99: s.aboveP99, SilentNs: s.silentNs,
+	}
+	if 2*s.silentNs < s.length() { // otherwise the silence says it all
+		e.Rate = s.rate
+	}
+	if m := s.slowest; m.LatencyNs > 0 {
+		e.Slowest = &runrecord.EpisodeMessage{Publisher: m.Publisher, Stream: m.Stream, Seq: m.Seq, DueNs: m.DueNs}
+	}
+	if f.subscribers > 1 && !f.Case.NoSubscribers && s.hit > 0 && (e.Rate == nil || s.flag != "") {
+		e.Hit = &runrecord.EpisodeHit{Count: s.hit, Of: f.subscribers}
+		if s.hit < f.subscribers {
+			e.Hit.IDs, e.Hit.OthersMaxNs = s.hitIDs, s.othersMaxNs
+		}
+	}
+	return e
+}

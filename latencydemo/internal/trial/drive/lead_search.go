@@ -135,3 +135,12 @@ func (l *lead) climbs() bool {
 	s := l.searcher
 	return s != nil && l.limit.floor > 0 && s.failures < 2 && s.rounds < roundsToRetry
 }
+
+// settle ends the search, and keeps an automatic limit from exceeding most, unless that is only a few batches.
+func (l *lead) settle(most int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.searcher = nil
+	l.limit.most = min(l.limit.most, max(most, 4*l.limit.least))
+	l.limit.setFloor(min(l.limit.floor, l.limit.most))
+}

@@ -40,6 +40,11 @@ type Slicer struct {
 	longCPU  cpuMeter
 }
 
+// longestDrain bounds the lead of the short slices. The search may have mistaken a server that warms up for one that needs a
+// long lead, and a path that does need it is too slow for slices anyway. A tighter bound would throttle a trial whose long slice
+// was slow by chance.
+const longestDrain = workload.SliceTime
+
 // Attach makes the publishers run in the slices of z. Call it before the warm-up.
 func (s *publishers) Attach(z *Slicer) {
 	s.slicer, z.pubs = z, s
@@ -117,6 +122,7 @@ func (z *Slicer) longSlice(ctx context.Context) error {
 	took, _, err := z.finishSlice(ctx, workload.LongSlice(sizes.Duration, z.Turns.Thorough()))
 	z.longCPU.stop()
 	z.result.LongNs, z.longRate = int64(took), float64(lead.passedBytes()-before)/took.Seconds()
+	lead.settle(int64(z.longRate * longestDrain.Seconds()))
 	return err
 }
 

@@ -143,6 +143,20 @@ func TestSlicesShareTheMachinesSpeed(t *testing.T) {
 	}
 }
 
+// A server that starts slowly makes the lead grow. The slices must not spend their time on draining it.
+func TestSlicesDrainInTime(t *testing.T) {
+	warming := func(at time.Duration) float64 {
+		return 10e6 * min(1, 0.02*math.Exp2(float64(at/(250*time.Millisecond))))
+	}
+	arm := autoArm(warming)
+	arm.sizes.WarmupTime = 3 * time.Second
+	share(t, arm, autoArm(steady(10e6)))
+	wantNear(t, "rate", arm.rate(), 10e6, 0.02)
+	if drain := time.Duration(arm.slices.DrainNs) / time.Duration(arm.slices.Count); drain > workload.SliceTime*5/4 {
+		t.Errorf("a slice took %v to drain, with %+v", drain, arm.lead)
+	}
+}
+
 // An arm that needs long for its last messages pays for that itself, and the other loses nothing.
 func TestSliceThatOverruns(t *testing.T) {
 	const stall = 4 * time.Second

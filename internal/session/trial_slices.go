@@ -144,3 +144,15 @@ func SliceObstacle(done []Done, cell int) string {
 	unfair, _ := weighSlices(done, cell)
 	return unfair
 }
+
+// restsGainNothing reports whether some of the cells have run in slices, and all of those may go on so. A saturating load fills
+// a buffer before a closed loop of single messages does, and leaves more work to put off.
+func restsGainNothing(done []Done, cells int) (seen bool) {
+	for cell := range cells {
+		if SliceObstacle(done, cell) != "" {
+			return false
+		}
+		seen = seen || len(slicedPairs(done, cell)) > 0
+	}
+	return seen
+}

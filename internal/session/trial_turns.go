@@ -20,7 +20,7 @@ import (
 const turnFlag = "--turn"
 
 // CanTakeTurns reports whether the arms can run their trials of one cell of the grid concurrently,
-// taking turns to publish. Both the workload and each arm's latencydemo must support that.
+// taking turns to publish. Both the workload and each arm's latencydemo must support that. done holds the trials so far.
 //
 // Taking turns exposes all arms of a comparison to the same machine speed. A machine can become
 // half as fast from one second to the next, for example because another virtual machine uses the
@@ -30,7 +30,7 @@ const turnFlag = "--turn"
 //   - 15 % over 12 pairs of trials that ran one after the other,
 //   - 11 % over 20 pairs that took turns, and
 //   - 0.7 % if, in addition, broker and clients each had their own CPU.
-func CanTakeTurns(ctx context.Context, cell int, arms ...*Arm) bool {
+func CanTakeTurns(ctx context.Context, done []Done, cell int, arms ...*Arm) bool {
 	if abreast(&arms[0].Grid.Cells[cell]) {
 		return canRunAbreast(ctx, cell, arms)
 	}
@@ -44,9 +44,9 @@ func CanTakeTurns(ctx context.Context, cell int, arms ...*Arm) bool {
 		if a.Target.Running() && fixedNames && slices.ContainsFunc(arms[:i], func(b *Arm) bool { return b.Target.Running() }) {
 			return false
 		}
-		// Turns by the clock cannot prove that a disk or a replica does not catch up in the other's turn.
+		// Turns by the clock cannot prove that a disk or a replica does not catch up in the other's turn. Slices can.
 		stores := a.Grid.Cells[cell].Case.System.Traits().Stores || cell < len(a.Plans) && a.Plans[cell].Promise.Stores()
-		if stores && !inSlices(&a.Grid.Cells[cell]) {
+		if stores && !inSlices(&a.Grid.Cells[cell]) && !restsGainNothing(done, len(a.Grid.Cells)) {
 			return false
 		}
 		if !a.Knows(ctx, turnFlag, "1/2") || inSlices(&a.Grid.Cells[cell]) && !a.Knows(ctx, slicesFlag, "--version") {

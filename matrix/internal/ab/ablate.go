@@ -79,7 +79,7 @@ func (x *Experiment) measureWithout(cell int, ingredient *workload.Ingredient) e
 		return err
 	}
 	order := &design.Pairs{Arms: arms, Pairs: ablatedPairs - 1, Seed: x.opts.Seed} // the machine is warm, so pair 0 counts
-	order.InTurns = func(cell int) bool { return session.CanTakeTurns(x.Stop.Soft, cell, arms...) }
+	order.InTurns = func(cell int) bool { return session.CanTakeTurns(x.Stop.Soft, nil, cell, arms...) }
 	if order.CompletePairs(s.Done) < ablatedPairs {
 		x.Logf("measuring %s without %s, in %d pairs", arms[0].Grid.Cells[0].Name, ingredient.Name, ablatedPairs)
 	}

@@ -98,7 +98,7 @@ func (x *Experiment) tryOnBase(cell int, r reduction) (obstacle, error) {
 	if err != nil {
 		return obstacle{}, err
 	}
-	twin := session.CanTakeTurns(x.Stop.Soft, cell, x.Arms...) // base must keep up while it shares the CPUs
+	twin := session.CanTakeTurns(x.Stop.Soft, nil, cell, x.Arms...) // base must keep up while it shares the CPUs
 	var f runrecord.Finding
 	for range 2 {
 		if f, err = x.Rehearse(&base.Arm, twin); err != nil || !f.Found() || f.Blame == runrecord.BlameMachine {

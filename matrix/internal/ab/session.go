@@ -96,7 +96,7 @@ func (x *Experiment) runsInTurns(cell int) bool {
 		}
 		return false
 	}
-	return session.CanTakeTurns(x.Stops.Soft, cell, x.Arms...)
+	return session.CanTakeTurns(x.Stops.Soft, x.Done, cell, x.Arms...)
 }
 
 // createSession prepares the arms of a new session, and writes ab.json and session.json.

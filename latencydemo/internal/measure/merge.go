@@ -65,6 +65,7 @@ func Merge(senders []SenderResult, receivers []ReceiverResult) (Merged, error) {
 	}
 	m.timeline = traffic
 	m.Intervals = m.Series(traffic.numIntervals())
+	traffic.addJoinedPercentiles(m.Intervals)
 	m.setRates()
 	return m, nil
 }

@@ -211,6 +211,9 @@ type Interval struct {
 	// BacklogBytes is how many published bytes the slowest subscriber of a stream has yet to receive at the end of the
 	// interval, summed over the streams. Messages that are known to be lost do not count.
 	BacklogBytes int64 `json:"backlog_bytes"`
+	// In Merged.Intervals, these stand in for a percentile that is nil. They are of several adjacent intervals together.
+	JoinedP50Ns *int64 `json:"joined_p50_ns,omitempty"`
+	JoinedP99Ns *int64 `json:"joined_p99_ns,omitempty"`
 }
 
 // Series returns the time series of the whole run in at most limit intervals; a limit below 1 is

@@ -85,6 +85,10 @@ type Session struct {
 
 	// Dir is the session's directory. It is not stored in the file.
 	Dir string `json:"-"`
+	// OnlyRun limits a SessionReader to the run with this id. OnlyFile is the path of records that take the place of
+	// RecordsFile, and that may come from any session. Neither is stored.
+	OnlyRun  string `json:"-"`
+	OnlyFile string `json:"-"`
 }
 
 // Revision is a commit of a git repository.
@@ -155,7 +159,12 @@ func (g *SessionGrid) Names() map[string]string {
 }
 
 // RecordsPath returns the path of the session's records. The file may not exist yet.
-func (s *Session) RecordsPath() string { return filepath.Join(s.Dir, RecordsFile) }
+func (s *Session) RecordsPath() string {
+	if s.OnlyFile != "" {
+		return s.OnlyFile
+	}
+	return filepath.Join(s.Dir, RecordsFile)
+}
 
 // RunDir returns the directory for the files of one trial. The directory may not exist.
 func (s *Session) RunDir(runID string) string { return filepath.Join(s.Dir, RunsDir, runID) }

@@ -56,7 +56,11 @@ func (rd *SessionReader) Records(s *Session, path string, onRecord func(line int
 // All returns the complete records in one file of the session's directory, such as RecordsFile. A missing file is treated as
 // empty.
 func (rd *SessionReader) All(s *Session, file string) (records []*Record, err error) {
-	_, err = rd.Records(s, filepath.Join(s.Dir, file), func(_ int, r *Record) error {
+	path := filepath.Join(s.Dir, file)
+	if file == RecordsFile {
+		path = s.RecordsPath()
+	}
+	_, err = rd.Records(s, path, func(_ int, r *Record) error {
 		records = append(records, r)
 		return nil
 	})
@@ -148,10 +152,16 @@ type lineFilter struct {
 // accept reports whether r belongs to the session and has not been read before. A record without a
 // session id gets the id of the session that stores it.
 func (f *lineFilter) accept(line int, r *Record) bool {
+	if id := f.session.OnlyRun; id != "" && id != r.RunID {
+		return false
+	}
+	if f.session.IsPart() {
+		r.Pair = nil
+	}
 	if r.SessionID == nil {
 		r.SessionID = &f.session.SessionID
 	}
-	if *r.SessionID != f.session.SessionID {
+	if *r.SessionID != f.session.SessionID && f.session.OnlyFile == "" {
 		f.tally.OtherSessions++
 		if f.tally.OtherSessions == 1 {
 			f.reader.logf("%s:%d: left out: the record belongs to session %s", f.path, line, *r.SessionID)

@@ -1,0 +1,29 @@
+package runrecord
+
+import "path/filepath"
+
+// Only returns a session for reading that holds only the run of s with this id. A run alone has no plan, arms or pairs.
+func (s *Session) Only(runID string) *Session {
+	part := *s
+	part.OnlyRun, part.Kind, part.Grid, part.Trials = runID, SessionKindSingle, nil, nil
+	return &part
+}
+
+// IsPart reports whether s stands for one run or one file, and not for a directory with a SessionFile.
+func (s *Session) IsPart() bool { return s.OnlyRun != "" || s.OnlyFile != "" }
+
+// Name returns what pages and pictures call s: the name of its directory, or of the file for which it stands.
+func (s *Session) Name() string {
+	if s.OnlyFile != "" {
+		return filepath.Base(s.OnlyFile)
+	}
+	return filepath.Base(s.Dir)
+}
+
+// OutputDir returns where pages and pictures of s belong. Those of one run do not replace those of its session.
+func (s *Session) OutputDir() string {
+	if s.OnlyRun != "" {
+		return s.RunDir(s.OnlyRun)
+	}
+	return s.Dir
+}

@@ -76,9 +76,9 @@ func chartsHelp() string {
 information, such as distributions and stages. The page %s shows all pictures.
 
 --run chooses the runs to draw over time. By default it is a typical run of the highest rate, and
-runs that had a fault or a backlog, were slow or lost messages. --run %s draws the most typical
-trial of each of the first %d cells, and --run %s the slowest. Part of an id is enough. Stdout
-lists the files. With --session all, each session gets a directory of its own below --out.`
+runs that had episodes, a fault or a backlog, were slow or lost messages. --run %s draws the
+most typical trial of each of the first %d cells, and --run %s the slowest. Part of an id is
+enough. Stdout lists the files. With --session all, each session gets a directory below --out.`
 	return fmt.Sprintf(text, chart.IndexFile, view.RunsMedian, view.MaxTimelineRuns, view.RunsSlowest)
 }
 
@@ -130,7 +130,7 @@ func (o *chartsOptions) drawSession(
 func (o *chartsOptions) dirFor(s *runrecord.Session) string {
 	switch {
 	case o.outDir == "":
-		return filepath.Join(s.Dir, "charts")
+		return filepath.Join(s.OutputDir(), "charts")
 	case o.src.Session == load.All: // all sessions use the same file names, so each needs a subdirectory
 		return filepath.Join(o.outDir, filepath.Base(s.Dir))
 	default:

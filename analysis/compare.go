@@ -123,7 +123,8 @@ func (o *compareOptions) compareSessions(names []string, say load.Say) (*compare
 // of a side share one build or variant, so checking the first cell is enough.
 func holdSameTrials(a, b compare.Side) bool {
 	sameState := compare.StateOf(&a.Cells[0]) == compare.StateOf(&b.Cells[0])
-	return sameState && a.Session.SessionID == b.Session.SessionID
+	sameRuns := a.Session.SessionID == b.Session.SessionID && a.Session.OnlyRun == b.Session.OnlyRun
+	return sameState && sameRuns
 }
 
 // compareLevels compares the values of one parameter, such as the payload sizes, within the named

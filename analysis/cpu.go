@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/analysis/internal/load"
 	"felix/internal/cli"
 	"felix/internal/cputime"
 	"felix/internal/phrase"
@@ -17,11 +18,11 @@ import (
 
 const cpuHint = "run analysis cpu results/SESSION/runs/RUN_ID; latencydemo --pprof cpu --session DIR records profiles"
 
-const cpuHelp = `analysis cpu FILE|DIR… shows what the CPU time in profiles was spent on, with a column for each
-process. A directory means all its *.cpu.pprof files. Profiles of several runs are added up, so
-these runs should have done the same work. Each sample counts in one group: allocation and GC;
-memory copies; scheduling, with timers and polling; or the package of the innermost function outside
-the runtime and the helpers of the standard library.`
+const cpuHelp = `analysis cpu FILE|DIR|SESSION… shows what the CPU time in profiles was spent on, with a column for
+each process. A directory means all its *.cpu.pprof files, and a session those of all its runs.
+Profiles of several runs are added up, so these runs should have done the same work. Each sample
+counts in one group: allocation and GC; memory copies; scheduling, with timers and polling; or the
+package of the innermost function outside the runtime and the helpers of the standard library.`
 
 // runCPU implements "analysis cpu". It adds up the CPU profiles of benchmark runs and breaks the time
 // down by process and by category, such as garbage collection or memory copies. It expects this layout:
@@ -31,16 +32,18 @@ the runtime and the helpers of the standard library.`
 func runCPU(args []string, stdout io.Writer, say func(string, ...any)) error {
 	format := newReportFormat()
 	var perGB bool
+	var resultsDir string
 	f := cli.NewFlagSet("cpu")
 	f.Var(format, "format", "format of the report")
 	f.BoolVar(&perGB, "per-gb", false, "show seconds per GB published; this needs the records of the runs")
+	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")
 	if done, err := parseFlags(f, args, cpuHelp, stdout); done || err != nil {
 		return err
 	}
 	if f.NArg() == 0 {
 		return cli.Usagef(cpuHint, "nothing to read: want profiles, or the directory of a run")
 	}
-	files, err := cpuFiles(f.Args())
+	files, err := cpuFiles(resultsDir, f.Args(), say)
 	if err != nil {
 		return err
 	}
@@ -63,11 +66,11 @@ func runCPU(args []string, stdout io.Writer, say func(string, ...any)) error {
 	return writeReport(stdout, format, report)
 }
 
-// cpuFiles expands file and directory names to the absolute paths of CPU profiles, without duplicates.
-func cpuFiles(names []string) ([]string, error) {
+// cpuFiles expands the names of files, directories, runs and sessions to the absolute paths of CPU profiles, without duplicates.
+func cpuFiles(resultsDir string, names []string, say load.Say) ([]string, error) {
 	var files []string
 	for _, name := range names {
-		profiles, err := profilesAt(name)
+		profiles, err := profilesNamed(resultsDir, name, say)
 		if err != nil {
 			return nil, err
 		}
@@ -84,30 +87,53 @@ func cpuFiles(names []string) ([]string, error) {
 	return files, nil
 }
 
-// profilesAt returns path itself if it is a file, and otherwise the CPU profiles in that directory.
-// A directory without a profile is an error.
-func profilesAt(path string) ([]string, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, &cli.UsageError{Err: err, Hint: cpuHint}
+// profilesNamed returns the CPU profiles in the directory of this name, or else those of the session or run, or else the
+// file itself. It is an error if there are none.
+func profilesNamed(resultsDir, name string, say load.Say) ([]string, error) {
+	info, statErr := os.Stat(name)
+	isFile := statErr == nil && !info.IsDir()
+	if isFile && strings.HasSuffix(name, cputime.Suffix) {
+		return []string{name}, nil
 	}
-	if !info.IsDir() {
-		return []string{path}, nil
+	profiles := profilesIn(name)
+	if len(profiles) > 0 {
+		return profiles, nil
 	}
-	entries, err := os.ReadDir(path)
-	if err != nil {
-		return nil, err
-	}
-	var profiles []string
-	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), cputime.Suffix) {
-			profiles = append(profiles, filepath.Join(path, e.Name()))
-		}
+	s, err := load.Whole(resultsDir, name, say)
+	switch {
+	case err == nil:
+		profiles = profilesOfRuns(s)
+	case isFile:
+		return []string{name}, nil
+	case statErr != nil:
+		return nil, cli.Usagef(cpuHint, "%w, and %w", statErr, err)
 	}
 	if len(profiles) == 0 {
-		return nil, cli.Usagef(cpuHint, "%s has no CPU profile (*%s)", path, cputime.Suffix)
+		return nil, cli.Usagef(cpuHint, "%s has no CPU profile (*%s)", name, cputime.Suffix)
 	}
 	return profiles, nil
+}
+
+// profilesOfRuns returns the CPU profiles of the runs that count as records of s. That leaves out the extra trials of a
+// comparison, whose arms must not be added up.
+func profilesOfRuns(s *runrecord.Session) (profiles []string) {
+	reader := runrecord.NewSessionReader(load.SayNothing)
+	_, _ = reader.Summaries(s, s.RecordsPath(), func(_ int, r *runrecord.Record) error { // no records, no profiles
+		profiles = append(profiles, profilesIn(s.RunDir(r.RunID))...)
+		return nil
+	})
+	return profiles
+}
+
+// profilesIn returns the CPU profiles in dir, which need not exist.
+func profilesIn(dir string) (profiles []string) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), cputime.Suffix) {
+			profiles = append(profiles, filepath.Join(dir, e.Name()))
+		}
+	}
+	return profiles
 }
 
 // distinctParentDirs returns the directories that hold the files, without duplicates.

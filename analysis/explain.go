@@ -1,11 +1,14 @@
 package main
 
 import (
+	"errors"
 	"io"
 
+	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/why"
 	"felix/internal/cli"
+	"felix/internal/runrecord"
 )
 
 const explainHelp = `analysis explain [A] [B] says why B is slower or faster than A: where, and what changed there.
@@ -17,10 +20,12 @@ analysis explain --slow [SESSION] compares the slow trials of each case with the
 analysis explain SESSION answers the questions of a grid, if the session's grid has any, as the
 grids under investigate/ do.
 
-analysis explain RUN shows the context switches of each process of one run.
+analysis explain RUN says what happened in one run: its episodes with their causes, its drift, and
+the context switches of each process. For any other session it takes the run with the worst
+episode, and names the others that have some.
 
-Apart from context switches, only significant differences are reported. The exit code does not
-depend on them.`
+Of two sides, only significant differences and context switches are reported. The exit code does
+not depend on them.`
 
 // runExplain implements "analysis explain", which says why one set of benchmark trials is slower than
 // another. The arguments select the two sets:
@@ -80,20 +85,36 @@ func writeExplanation(w io.Writer, format *formatFlag, e explanation) error {
 	return e.WriteText(w)
 }
 
-// explainSession explains a single session. If the session was set up to answer questions, such as how
-// latency changes with payload size, the result is their answers. Otherwise it compares the A/B arms.
+// explainSession explains a single session or run. If the session was set up to answer questions, such as how
+// latency changes with payload size, the result is their answers. If it has arms, it compares those. Otherwise it tells
+// what happened in its runs.
 func explainSession(resultsDir, name string, say load.Say) (explanation, error) {
-	if run := why.Run(resultsDir, name); run != nil {
-		return run, nil
+	if name == "" {
+		return explainNewest(resultsDir, say)
 	}
-	if name != "" {
+	s, err := load.Whole(resultsDir, name, load.SayNothing) // if it has no arms, the next search tells what it finds
+	if err != nil || s.Kind == runrecord.SessionKindAB {
+		return why.Arms(resultsDir, name, say) // which prefers a comparison among several sessions, or reports the bad name
+	}
+	if s, err = load.Whole(resultsDir, name, say); err != nil {
+		return nil, err
+	}
+	if !s.IsPart() {
 		gridAnswers, err := why.AnswerGrid(resultsDir, name, say)
-		if err != nil {
-			return nil, err
-		}
-		if gridAnswers != nil {
-			return gridAnswers, nil
+		if err != nil || gridAnswers != nil {
+			return gridAnswers, err
 		}
 	}
-	return why.Arms(resultsDir, name, say)
+	return why.Runs(s, say)
+}
+
+// explainNewest explains the newest comparison or, if there is none, the newest session.
+func explainNewest(resultsDir string, say load.Say) (explanation, error) {
+	arms, err := why.Arms(resultsDir, "", say)
+	if errors.Is(err, input.ErrNoABSession) {
+		if newestFirst, _, _ := runrecord.Sessions(resultsDir); len(newestFirst) > 0 { // Arms has listed them without an error
+			return explainSession(resultsDir, newestFirst[0].Dir, say)
+		}
+	}
+	return arms, err
 }

@@ -19,7 +19,7 @@ import (
 
 // explainedSession writes a session of matrix ab. In head a message takes extra us longer in the broker's ingress. The last
 // four pairs are slow on the way to the broker.
-func explainedSession(t *testing.T, name string, number int, extra float64) *runrecord.Session {
+func explainedSession(t *testing.T, name string, number int, extra float64, edits ...func(*runrecord.Record)) *runrecord.Session {
 	t.Helper()
 	s := &runrecord.Session{SessionID: sampleID(number, 0), Kind: runrecord.SessionKindAB, StartedAt: time.Unix(int64(number), 0)}
 	if err := runrecord.WriteSession(filepath.Join("results", name), s); err != nil {
@@ -47,6 +47,9 @@ func explainedSession(t *testing.T, name string, number int, extra float64) *run
 				r.Stages = append(r.Stages, runrecord.Stage{Name: name, N: 100, P50Ns: ptr(int64(1e3 * stages[name])), P99Ns: ptr(int64(3e3 * stages[name]))})
 			}
 			r.Latency.EndToEnd.P50Ns, r.Latency.EndToEnd.P99Ns = ptr(int64(1e3*whole)), ptr(int64(3e3*whole))
+			for _, edit := range edits {
+				edit(r)
+			}
 			if err := runrecord.Append(s.RecordsPath(), r); err != nil {
 				t.Fatal(err)
 			}
@@ -84,7 +87,7 @@ func TestExplain(t *testing.T) {
 		{"--format md", 0, "- **where** broker ingress"},
 		{"--format json", 0, `"schema": "felix.explain/1"`},
 		{"results/old results/new", 2, "has 2 different builds or arms"},
-		{"results/grid", 2, "not a session of matrix ab"},
+		{"results/grid", 2, "grid: no record could be read"},
 		{"a b c", 2, "3 arguments are too many"},
 		{"nowhere", 2, "no such session"},
 		{"--format xml", 2, "want one of text, md, json"},

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/analysis/internal/input"
+	"felix/analysis/internal/load"
 	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/session/lookup"
@@ -31,7 +32,7 @@ func parseFlags(f *pflag.FlagSet, args []string, description string, stdout io.W
 	var names []string // the arguments up to the last --session, with the values of that flag among them
 	taken := 0         // how many of f.Args these include
 	if f.Lookup("results") != nil {
-		description += "\n\n" + lookup.Help
+		description += "\n\n" + lookup.Help + "\n" + load.PartHelp
 		if f.Lookup("session") == nil {
 			f.Func("session", "`NAME` of a session, in place of an argument; repeatable", func(name string) error {
 				names, taken = append(append(names, f.Args()[taken:]...), name), f.NArg()

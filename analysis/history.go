@@ -175,6 +175,9 @@ func namedSessions(resultsDir string, names []string, say load.Say) ([]*runrecor
 		if found.State != "" { // the name selects only one of the session's builds
 			return nil, cli.Usagef(historyHint, "%s: want a whole session, without @STATE", name)
 		}
+		if err := input.RequireWhole(name, found.Session); err != nil {
+			return nil, &cli.UsageError{Err: err, Hint: historyHint}
+		}
 		if found.Session.Kind == runrecord.SessionKindAB {
 			return nil, cli.Usagef("analysis compare shows the difference between its arms",
 				"%s: an A/B session compares arms, not dates", name)

@@ -173,7 +173,7 @@ func commands() []command {
 		},
 		{
 			name:    "cpu",
-			args:    "FILE|DIR… [--per-gb] [--format text|md|csv|json]",
+			args:    "FILE|DIR|SESSION… [--per-gb] [--format text|md|csv|json]",
 			summary: "shows what the CPU time of a run was spent on",
 			run:     runCPU,
 		},
@@ -186,7 +186,7 @@ func commands() []command {
 		{
 			name:    "explain",
 			args:    "[A] [B] [--slow] [--format text|md|json]",
-			summary: "says why one side is slower than the other: where, and what changed",
+			summary: "says why one side is slower than the other, or what happened in one run",
 			run:     runExplain,
 		},
 		{

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 
 	"felix/analysis/internal/report"
@@ -36,6 +37,9 @@ func runReport(args []string, stdout io.Writer, say func(string, ...any)) error 
 	}
 
 	if outFile == "" {
+		if err := os.MkdirAll(sr.Dir(), 0o755); err != nil { // a run may have no directory yet
+			return err
+		}
 		outFile = filepath.Join(sr.Dir(), "report.html")
 	}
 	writePage := func(w io.Writer) error { return page.Write(w, chartCSS) }

@@ -35,6 +35,7 @@ func TestReportInABrowser(t *testing.T) {
 	checkLargePage(t, b)
 	checkPageOfBrokers(t, b)
 	checkPageOfFaults(t, b)
+	checkPageOfEpisodes(t, b)
 	if all := b.complaints(); len(all) > 0 {
 		t.Errorf("the browser complains: %q", all)
 	}
@@ -320,5 +321,26 @@ func checkPageOfFaults(t *testing.T, b *browser) {
 	svg, err := os.ReadFile(filepath.Join(dir, "charts", "timeline.svg"))
 	if err != nil || !bytes.Contains(svg, []byte("Shaded, from 1.00 to 2.00 s")) {
 		t.Errorf("the chart does not mark the fault: %v", err)
+	}
+}
+
+// The label of an episode stands at its start, and a line of the server stays text.
+func checkPageOfEpisodes(t *testing.T, b *browser) {
+	dir, _ := unevenSession(t, t.TempDir())
+	path, _ := reportOn(t, dir)
+	checkNothingIsTooWide(t, b, path)
+
+	b.open(path, 800, "light")
+	var page struct {
+		Label, Log string
+		Seconds    float64
+	}
+	b.run(`while (!document.querySelector('#panels canvas')) await new Promise(requestAnimationFrame);
+		await new Promise(requestAnimationFrame);
+		const flag = document.querySelector('.marks span'), area = document.querySelector('#panels .u-over').getBoundingClientRect();
+		const seconds = 14 * (flag.getBoundingClientRect().left - area.left) / area.width;
+		return { label: flag.textContent, log: document.querySelector('.episodes pre').textContent, seconds }`, &page)
+	if page.Label != "server stopped, 405 ms" || page.Log != hostileLine || math.Abs(page.Seconds-6.3) > 0.1 {
+		t.Errorf("the page shows %+v", page)
 	}
 }

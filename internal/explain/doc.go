@@ -12,5 +12,6 @@
 //     a process. It is named only if its change is statistically significant.
 //  3. What else changed?
 //
-// Each step corrects for multiple comparisons. Only ReadProfiles reads files.
+// Each step corrects for multiple comparisons. OfRuns tells what happened in a single run instead. Only it,
+// AllEpisodes and ReadProfiles read files.
 package explain

@@ -21,13 +21,12 @@ const (
 // Explanation says what changed between two sides.
 type Explanation struct {
 	Schema string `json:"schema"`
-	Base   string `json:"base"`  // name of the reference side
-	Head   string `json:"head"`  // name of the side compared with it
-	Cells  []Cell `json:"cells"` // one per benchmark case, clearest difference first
+	Run    *Run   `json:"run,omitempty"` // set by OfRuns
+	Base   string `json:"base"`          // name of the reference side
+	Head   string `json:"head"`          // name of the side compared with it
+	Cells  []Cell `json:"cells"`         // one per benchmark case, clearest difference first
 	// ProfileCommand is the command that takes CPU profiles of both sides; "" if there is none.
 	ProfileCommand string `json:"profile"`
-
-	oneRun bool // see OfRun
 }
 
 // Cell is the explanation for one benchmark case, that is, for one workload.
@@ -57,6 +56,9 @@ type Cell struct {
 
 	// Needs says which ingredients of a crowded case the regression needs.
 	Needs []Need `json:"needs,omitempty"`
+
+	// Episodes is set if a percentile above the median has changed, and all trials have looked for episodes.
+	Episodes *EpisodeSides `json:"episodes,omitempty"`
 
 	// Step 2: what is responsible. The bottlenecks are known only for a rate that changed.
 	Where          []Change    `json:"where"`     // places that can account for the effect, most likely first
@@ -129,6 +131,9 @@ func Explain(base, head string, cases []Trials) *Explanation {
 	for i := range cells {
 		cells[i].acceptRegressions(cases[i].KnownWorse)
 		cells[i].findCauses(&cases[i], len(cases))
+		if cells[i].tailChanged() {
+			cells[i].Episodes = cases[i].episodes()
+		}
 	}
 	slices.SortStableFunc(cells, func(a, b Cell) int { return cmp.Compare(b.sortScore(), a.sortScore()) })
 	return &Explanation{Schema: Schema, Base: base, Head: head, Cells: cells}

@@ -36,8 +36,8 @@ func (x *Explanation) Paragraphs() []Paragraph {
 		return []Paragraph{{"effect", []string{nothing}}}
 	}
 	first := &x.Cells[0]
-	if x.oneRun {
-		return first.runParagraphs()
+	if x.Run != nil {
+		return x.Run.paragraphs(first)
 	}
 	paragraphs := first.resultParagraphs()
 	if first.Explained() {
@@ -54,6 +54,7 @@ func (c *Cell) resultParagraphs() []Paragraph {
 		{"compared", c.comparedSentences()},
 		{"invalid", c.invalidSentences()},
 		{"effect", c.effectSentences()},
+		{episodesLabel, c.episodeSentences()},
 		{"needs", c.needSentences()},
 		{"differs", firstFew(c.SetupDifferences, (*Difference).sentence)},
 		{switchesLabel, firstFew(c.Switches, (*Switches).sentence)},
@@ -88,7 +89,8 @@ func (x *Explanation) summaryParagraphs() []Paragraph {
 	var paragraphs []Paragraph
 	for i := 1; i < len(x.Cells); i++ {
 		if c := &x.Cells[i]; c.Explained() {
-			paragraphs = append(paragraphs, Paragraph{"likewise", []string{c.summary(short[c.Name])}}, Paragraph{"needs", c.needSentences()})
+			paragraphs = append(paragraphs, Paragraph{"likewise", []string{c.summary(short[c.Name])}},
+				Paragraph{episodesLabel, c.episodeSentences()}, Paragraph{"needs", c.needSentences()})
 		}
 	}
 	return paragraphs

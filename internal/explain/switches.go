@@ -53,18 +53,8 @@ func (s *Switches) sentence() string {
 		strings.TrimSuffix(s.Involuntary.medians(), " a delivery"), s.All.N)
 }
 
-// OfRun describes a run that has nothing to be compared with. It stands on both sides of the only cell.
-func OfRun(r *runrecord.Record) *Explanation {
-	t := Trials{Base: []*runrecord.Record{r}, Head: []*runrecord.Record{r}}
-	name := fmt.Sprintf("%s, n=%d deliveries", r.Case.Key, r.Counts.Delivered)
-	if !r.Valid {
-		name += ", NOT valid"
-	}
-	cell := Cell{Name: name, BaseTrials: 1, HeadTrials: 1, Switches: t.switches(false)}
-	return &Explanation{Schema: Schema, Base: r.RunID, Head: r.RunID, Cells: []Cell{cell}, oneRun: true}
-}
-
-func (c *Cell) runParagraphs() []Paragraph {
+// switchSentences gives the context switches of a run that stands on both sides of c.
+func (c *Cell) switchSentences() []string {
 	var lines []string
 	for _, s := range c.Switches {
 		text := "unknown"
@@ -77,5 +67,5 @@ func (c *Cell) runParagraphs() []Paragraph {
 	if lines == nil {
 		lines = []string{"unknown"}
 	}
-	return []Paragraph{{"run", []string{c.Name}}, {switchesLabel, lines}}
+	return lines
 }

@@ -133,9 +133,10 @@ func figures() map[string]chart.Figure {
 			&cells.Cell{Main: between(51e3, 51e3, 51e3, 1).Figure, Trials: []cells.Trial{trial(51e3)}, Marks: []cells.Mark{cells.MarkFew}}),
 		"trials-invalid": oneTrialRow(chart.TrialPanel{Shape: flood, Measure: "Delivered", Unit: chart.BytesPerSec},
 			&cells.Cell{Main: absent(nan, 0, 0).Figure, Invalid: 3, Trials: []cells.Trial{invalid(51e6), invalid(49e6), failed()}, Marks: []cells.Mark{cells.MarkInvalid}}),
-		"stages":        stages(45e3, 60e3, 190e3),
-		"stages-shares": stages(45e3, 900e3),
-		"timeline":      timeline(),
+		"stages":            stages(45e3, 60e3, 190e3),
+		"stages-shares":     stages(45e3, 900e3),
+		"timeline":          timeline(),
+		"timeline-episodes": unevenTimeline(),
 		"timeline-poor": &chart.Timeline{
 			About: chart.About{Title: "A run over time", Caption: "payload=0 batch=1", Source: source, Shape: single},
 			Trial: "trial 0, INVALID: nothing was delivered", Unit: chart.MsgsPerSec,

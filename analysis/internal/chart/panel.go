@@ -22,6 +22,9 @@ type Panel struct {
 	// By default the y axis is linear and includes 0. Log takes precedence over zoomed.
 	Log    bool // make the axis logarithmic
 	zoomed bool // fit the linear axis to the values instead of including 0
+
+	// LeastTop is a value that the default axis reaches in any case, so that noise does not look like an event.
+	LeastTop float64
 }
 
 // PanelLine is one line of a Panel.
@@ -66,7 +69,7 @@ func (p Panel) scale() scale {
 	case p.zoomed:
 		return zoomedScale(p.values())
 	}
-	return signedScale(p.values())
+	return signedScale(append(p.values(), p.LeastTop))
 }
 
 // zoomedScale returns a linear scale from slightly below the lowest value to slightly above the highest.
@@ -123,6 +126,10 @@ func (p Panel) tick(v float64) string {
 			return allDigits(int64(math.Round(v))) + " B" // "1,452 B"
 		}
 		return withPrefix(v) + "B" // "12.5 kB"
+	case Nanoseconds:
+		if v == 0 {
+			return "0"
+		}
 	case Count:
 		if v != math.Trunc(v) {
 			return "" // packet counts are whole numbers

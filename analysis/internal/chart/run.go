@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"strings"
 
+	"felix/internal/explain"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
@@ -14,13 +15,14 @@ import (
 type Run struct {
 	Timeline Timeline
 	Flow     Flow
+	Leads    bool // its pictures come before those of the cells, as a course of events explains their figures
 }
 
 // FromRecord builds the pictures of one run from its record, the run's JSON result. name becomes the
 // caption. files is the directory with the run's detail files, usually os.DirFS of Session.RunDir.
 //
-// The detail files are optional: if files is nil or a file is missing, the timeline lacks the backlog
-// or the busiest connection. If a file exists but cannot be read, FromRecord returns an error together
+// The detail files are optional: if files is nil or a file is missing, the timeline lacks the backlog,
+// the samples or the busiest connection. If a file exists but cannot be read, FromRecord returns an error together
 // with a usable Run that lacks the file's data.
 func FromRecord(session, name string, r *runrecord.Record, files fs.FS) (Run, error) {
 	about := About{
@@ -29,10 +31,11 @@ func FromRecord(session, name string, r *runrecord.Record, files fs.FS) (Run, er
 		Shape:   ShapeOf(&r.Case.Case),
 	}
 	timeline, err := timelineOf(about, r, files)
-	if !r.Case.RunKind().End.HasLedger() { // which is what a flow shows
-		return Run{Timeline: timeline}, err
+	run := Run{Timeline: timeline, Leads: timeline.Shaded != nil || len(r.Episodes) > 0}
+	if r.Case.RunKind().End.HasLedger() { // which is what a flow shows
+		run.Flow = flowOf(about, r)
 	}
-	return Run{Timeline: timeline, Flow: flowOf(about, r)}, err
+	return run, err
 }
 
 // Drawable reports whether the run has intervals or losses to show.
@@ -49,9 +52,9 @@ func (r Run) addTo(g *gallery) {
 // timelineOf returns the picture of the run over time. It is usable even if there is an error.
 func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error) {
 	f := Timeline{About: about, Trial: trialText(r), Unit: BytesPerSec, Course: r.Course(), Shaded: spanOf(r)}
-	f.Title = timelineTitle(r)
+	f.Zero, f.WindowNs, f.Episodes = r.TimeZero.Local(), r.Rates.WindowNs, r.Episodes // local, as the log of a server
 	f.Outcome = r.Case.RunKind().End.Mark
-	if r.Case.Payload == 0 {
+	if r.Case.Payload == 0 || !r.Case.MeasuresThroughput() && r.Case.Backlog == 0 { // a rate or a window was given in messages
 		f.Unit = MsgsPerSec
 	}
 	for _, interval := range r.Intervals {
@@ -61,6 +64,10 @@ func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error)
 	var err error
 	if files != nil {
 		err = f.readDetailFiles(r, files)
+	}
+	f.Title, f.Unmarked = timelineTitle(r, f.Episodes), r.EpisodeCount()-len(f.Episodes)
+	for _, d := range r.Drift {
+		f.Notes = append(f.Notes, "Drift: "+inSymbols(d.Sentence())+".")
 	}
 	fillPublishedBytes(f.Intervals, int64(r.Case.MessageBytes()))
 
@@ -81,10 +88,13 @@ func spanOf(r *runrecord.Record) *Span {
 	return &Span{Name: c.Event, From: float64(c.FromNs) / nsPerSecond, To: float64(to) / nsPerSecond}
 }
 
-func timelineTitle(r *runrecord.Record) string {
+func timelineTitle(r *runrecord.Record, episodes []runrecord.Episode) string {
 	const title = "A run over time"
 	if c := r.Course(); c.Result != "" {
 		return title + ": " + c.Result + " " + Nanoseconds.text(float64(c.ResultNs))
+	}
+	if len(episodes) > 0 {
+		return inSymbols(explain.Headline(episodes))
 	}
 	_, rate := r.CompletedRates()
 	if rate != nil && r.Case.MeasuresThroughput() && r.Case.Payload > 0 {

@@ -173,7 +173,7 @@ func PicturesOf(in SessionData) ([]Picture, []Skipped) {
 		}
 	}
 	runs := in.Runs
-	for ; len(runs) > 0 && runs[0].Timeline.Shaded != nil; runs = runs[1:] { // a fault or a backlog is a course of events
+	for ; len(runs) > 0 && runs[0].Leads; runs = runs[1:] {
 		runs[0].addTo(g)
 	}
 	if len(in.Cells) > 0 {

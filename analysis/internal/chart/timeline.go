@@ -1,15 +1,9 @@
 package chart
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"image/color"
-	"io"
-	"io/fs"
 	"math"
 	"slices"
 	"strings"
@@ -19,27 +13,34 @@ import (
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 
-	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
 // Timeline plots one benchmark run over time, as stacked panels with a common time axis: rates, latency,
-// subscriber backlog, and the state of the busiest QUIC connection. Time 0 is the end of the warm-up,
-// when measuring starts.
+// what server, bench and machine did, subscriber backlog, and the state of the busiest QUIC connection. Time 0 is the end of
+// the warm-up, when measuring starts.
 //
 // A panel is left out, and named in a footnote, if it has no values or shows steps that never change.
 type Timeline struct {
 	About
 	Outcome string // without subscribers, "acked" or "written"; else ""
 	Trial   string // describes the run: "trial 3, valid"
-	Unit    Unit   // unit of the rates: BytesPerSec, or MsgsPerSec at payload 0
+	Unit    Unit   // unit of the rates: BytesPerSec, or MsgsPerSec if the case counts in messages
 	Conn    string // name of the busiest connection; "" if unknown
 
 	Course runrecord.Course // zero for a steady load
 	Shaded *Span            // the fault, or the pause of the subscribers; else nil
 
-	Intervals []Interval   // consecutive, starting at the end of the warm-up
-	Samples   []ConnSample // states of the busiest connection; the first is at the end of the warm-up
+	Zero     time.Time // the clock time of time 0; unknown in older records
+	WindowNs int64     // the time of the last delivery; 0 if unknown
+	Episodes []runrecord.Episode
+	Unmarked int // the number of milder episodes that were not kept
+
+	Usage     []runrecord.Sample // of server, bench and machine
+	Intervals []Interval         // consecutive, starting at the end of the warm-up
+	Samples   []ConnSample       // states of the busiest connection; the first is at the end of the warm-up
+
+	merged bool // each of Intervals stands for several
 }
 
 // Span is a period that is shaded in every panel, in seconds.
@@ -61,11 +62,15 @@ func (s *Span) draw(c draw.Canvas, x scale) {
 
 var spanFill, spanEdge = color.NRGBA{R: 213, G: 94, A: 36}, color.NRGBA{R: 213, G: 94, A: 255}
 
-// Interval holds the statistics of one time slice of the run, as stored in intervals.json. It adds the
-// backlog to the fields that the run's record has.
+// Interval holds the statistics of one time slice of the run, as stored in intervals.json. It adds
+// to the fields that the run's record has.
 type Interval struct {
 	runrecord.Interval
 	BacklogBytes *int64 `json:"backlog_bytes"` // backlog of the slowest subscriber at the end of the interval
+
+	// An interval with too few messages for a percentile has that of itself and its neighbours together.
+	JoinedP50Ns *int64 `json:"joined_p50_ns"`
+	JoinedP99Ns *int64 `json:"joined_p99_ns"`
 }
 
 // ConnSample is the state of a connection at one moment, as stored in connections.jsonl.
@@ -93,15 +98,16 @@ func (f *Timeline) frame(width vg.Length) (frame, string) {
 	if len(panels) == 0 {
 		return frame{}, "no time series was recorded"
 	}
-	end := f.endSeconds()
+	end := f.EndSeconds()
 	if end == 0 {
 		return frame{}, "the time series covers no time"
 	}
 	fr := frame{
+		legend:     f.episodeLegend(),
 		notes:      f.footnotes(),
 		sampleSize: "n = 1 trial",
-		height:     timelineHeight(panels, width),
-		draw:       func(c draw.Canvas) { drawOverTime(c, panels, end, f.Shaded) },
+		height:     f.height(panels, width),
+		draw:       func(c draw.Canvas) { f.drawOverTime(c, panels, end) },
 	}
 	if f.Trial != "" {
 		fr.sampleSize += ": " + f.Trial
@@ -110,25 +116,58 @@ func (f *Timeline) frame(width vg.Length) (frame, string) {
 	return fr, ""
 }
 
-// timelineHeight returns the height of the panels and the time axis in a picture of the given width.
-func timelineHeight(panels []Panel, width vg.Length) vg.Length {
-	const timeAxisHeight = 30
-	const heightWithoutHeading = panelHeight - shortHead
+// height returns the height of the labels, the panels and the time axes in a picture of the given width.
+func (f *Timeline) height(panels []Panel, width vg.Length) vg.Length {
+	const timeAxisHeight, clockHeight, upperAxisHeight = 30, 10, 14
+	const heightWithoutHeading, manyPanels = panelHeight - shortHead, 6
+	const lowerBy = 14 // each of many panels
 	heightPerPanel := heightWithoutHeading + headRoom(panels, width-2*margin)
-	return vg.Length(len(panels))*heightPerPanel + timeAxisHeight
+	if len(panels) > manyPanels {
+		heightPerPanel -= lowerBy
+	}
+	perAxis := vg.Length(0)
+	if !f.Zero.IsZero() {
+		perAxis = clockHeight
+	}
+	height := f.labelRoom() + vg.Length(len(panels))*heightPerPanel + timeAxisHeight + perAxis
+	if hasUpperAxis(len(panels)) {
+		height += upperAxisHeight + perAxis
+	}
+	return height
 }
 
+// upperAxisPanel is the index of the panel below which a long stack repeats the labels of the time axis: that of the latency.
+const upperAxisPanel = 1
+
+func hasUpperAxis(panels int) bool { return panels > upperAxisPanel+3 }
+
 func (f *Timeline) footnotes() []string {
-	var notes []string
+	notes := f.episodeNotes()
 	if s := f.Shaded; s != nil {
 		notes = append(notes, fmt.Sprintf("Shaded, from %.2f to %.2f s: %s.", s.From, s.To, s.Name))
 	}
+	return append(notes, f.Remarks()...)
+}
+
+// Remarks returns the sentences that tell how to read the panels, and which are missing.
+func (f *Timeline) Remarks() []string {
+	var notes []string
 	if f.Conn != "" {
 		notes = append(notes,
 			"Congestion window, round trip, MTU and loss are those of the busiest connection end, "+f.Conn+".")
 	}
 	notes = append(notes, "Time counts from the first measured message. "+
 		"A gap in a line is an interval with too few samples, or none.")
+	if slices.ContainsFunc(f.Intervals, func(i Interval) bool { return i.JoinedP50Ns != nil || i.JoinedP99Ns != nil }) {
+		notes = append(notes, "A percentile needs 10 messages beyond it. Where an interval has too few, "+
+			"the line shows the percentile of several intervals together, which may exceed the maximum of one.")
+	}
+	if f.Unmarked > 0 {
+		notes = append(notes, fmt.Sprintf("Only the %d worst of %d episodes are marked.", len(f.Episodes), len(f.Episodes)+f.Unmarked))
+	}
+	if f.merged {
+		notes = append(notes, "Each point stands for several intervals, and shows the highest latencies among them.")
+	}
 	notes = append(notes, f.omittedPanelNotes()...)
 	if f.lossDecreased() {
 		notes = append(notes, "Loss below 0: packets that were counted as lost arrived after all.")
@@ -146,6 +185,9 @@ func (f *Timeline) omittedPanelNotes() []string {
 			missing = append(missing, p.Name)
 		}
 	}
+	if f.Zero.IsZero() {
+		missing = append(missing, "episodes", "clock time")
+	}
 	if len(constant) > 0 {
 		notes = append(notes, "The same all the time: "+strings.Join(constant, ", ")+".")
 	}
@@ -155,9 +197,9 @@ func (f *Timeline) omittedPanelNotes() []string {
 	return notes
 }
 
-// endSeconds returns the length of the time axis: up to the end of the last interval or, without
+// EndSeconds returns the length of the time axis: up to the end of the last interval or, without
 // intervals, up to the last sample.
-func (f *Timeline) endSeconds() float64 {
+func (f *Timeline) EndSeconds() float64 {
 	var end float64
 	for _, interval := range f.Intervals {
 		end = max(end, float64(interval.AtNs)/nsPerSecond)
@@ -185,28 +227,60 @@ func (p Panel) constant() (value float64, ok bool) {
 	return values[0], true
 }
 
-// drawOverTime draws the panels with a common time axis from 0 to endSeconds.
-func drawOverTime(c draw.Canvas, panels []Panel, endSeconds float64, span *Span) {
+// drawOverTime draws the panels with a common time axis from 0 to endSeconds, and the labels of the episodes above them.
+func (f *Timeline) drawOverTime(c draw.Canvas, panels []Panel, endSeconds float64) {
 	x := scale{low: 0, high: endSeconds, from: 0, to: 1}
+	ticks, marks := f.timeTicks(x, c.Max.X-c.Min.X), f.Marks()
 	var plots []*plot.Plot
 	for i, panel := range panels {
 		y := panel.scale()
 		p := axes()
-		p.X.Tick.Marker = plot.ConstantTicks(x.ticks(number, maxPlotLabels))
+		p.X.Tick.Marker = plot.ConstantTicks(ticks)
 		p.Y.Tick.Marker = plot.ConstantTicks(y.ticks(panel.tick, maxPanelLabels))
-		isLowest := i == len(panels)-1
-		if isLowest {
-			p.X.Label.Text = "time (s, linear scale)"
-		} else {
+		switch isLowest := i == len(panels)-1; {
+		case isLowest:
+			p.X.Label.Text = f.timeLabel()
+		case i != upperAxisPanel || !hasUpperAxis(len(panels)):
 			hideTickLabels(&p.X)
 		}
-		p.Add(grid(p), onPlot(func(c draw.Canvas) {
-			span.draw(c, x)
-			panel.draw(c, x, y)
+		p.Add(grid(p), onPlot(func(area draw.Canvas) {
+			f.Shaded.draw(area, x)
+			shadeMarks(area, x, marks)
+			if i == 0 {
+				labelMarks(area, c.Max.Y-f.labelRoom(), x, marks)
+			}
+			panel.draw(area, x, y)
 		}))
 		plots = append(plots, p)
 	}
-	drawPanels(c, panels, plots)
+	drawPanels(draw.Crop(c, 0, 0, 0, -f.labelRoom()), panels, plots)
+}
+
+// timeTicks returns the ticks of the time axis. If the clock time is known, it stands below the seconds.
+func (f *Timeline) timeTicks(x scale, width vg.Length) []plot.Tick {
+	if f.Zero.IsZero() {
+		return x.ticks(number, maxPlotLabels)
+	}
+	const roomPerLabel, preciseBelowSeconds = 64, 120
+	layout := time.TimeOnly
+	if x.high < preciseBelowSeconds {
+		layout += ".0"
+	}
+	return x.ticks(func(seconds float64) string {
+		return number(seconds) + " s\n" + f.Zero.Add(time.Duration(seconds*nsPerSecond)).Format(layout)
+	}, max(2, int(width/roomPerLabel)))
+}
+
+func (f *Timeline) timeLabel() string {
+	if f.Zero.IsZero() {
+		return "time (s, linear scale)"
+	}
+	return "time (linear scale), and " + f.ClockName()
+}
+
+// ClockName tells the day and the zone of the clock times, as "clock time from 1 March 2026, UTC+01:00".
+func (f *Timeline) ClockName() string {
+	return strings.TrimSuffix(f.Zero.Format("clock time from 2 January 2006, UTC-07:00"), "+00:00")
 }
 
 // hideTickLabels makes the labels of an axis invisible, and shortens its ticks. It cannot remove the
@@ -218,290 +292,3 @@ func hideTickLabels(a *plot.Axis) {
 }
 
 const nsPerSecond = 1e9
-
-// allPanels returns every panel, from top to bottom, including empty and constant ones. The x of every
-// point is in seconds since the end of the warm-up.
-func (f *Timeline) allPanels() []Panel {
-	return append(f.intervalPanels(), f.connPanels()...)
-}
-
-// intervalPanels returns the panels of rate, latency and backlog, with a point in the middle of each
-// interval.
-func (f *Timeline) intervalPanels() []Panel {
-	delivered := PanelLine{Name: "delivered (all subscribers)"}
-	published := PanelLine{Name: "published"}
-	p99 := PanelLine{Name: "p99"}
-	p50 := PanelLine{Name: "p50"}
-	backlog := PanelLine{area: true}
-
-	var startNs int64
-	for _, interval := range f.Intervals {
-		endNs := interval.AtNs
-		seconds := float64(endNs-startNs) / nsPerSecond
-		middle := float64(startNs+endNs) / (2 * nsPerSecond)
-		delivered.add(middle, f.rate(interval.Delivered, interval.DeliveredBytes, seconds))
-		published.add(middle, f.rate(interval.Published, interval.PublishedBytes, seconds))
-		p99.add(middle, optional.OrNaN(interval.P99Ns))
-		p50.add(middle, optional.OrNaN(interval.P50Ns))
-		backlog.add(middle, optional.OrNaN(interval.BacklogBytes))
-		startNs = endNs
-	}
-	latencyName, backlogLines := cmp.Or(f.Course.LatencyName, f.Shape.quantity()), []PanelLine{backlog}
-	if phases := f.Course.Phases; len(phases) > 0 {
-		backlogLines = splitByPhase(backlog, phases)
-	}
-	backlogName := "backlog of the slowest subscriber"
-	if f.Outcome != "" {
-		delivered.Name, backlogName = f.Outcome, "not yet "+f.Outcome
-	}
-	return []Panel{
-		{Name: "rate", Unit: f.Unit, Lines: []PanelLine{delivered, published}},
-		{Name: latencyName, Unit: Nanoseconds, Log: true, Lines: []PanelLine{p99, p50}},
-		{Name: backlogName, Unit: Bytes, Lines: backlogLines},
-	}
-}
-
-// splitByPhase divides a line over time into one line for each phase. Neighbours share a point.
-func splitByPhase(whole PanelLine, phases []runrecord.Period) []PanelLine {
-	var lines []PanelLine
-	for _, p := range phases {
-		lines = append(lines, PanelLine{Name: p.Name, area: true})
-	}
-	previous := 0
-	for _, point := range whole.Points {
-		phase := 0
-		for i, p := range phases {
-			if p.FromNs != nil && point[pointX]*nsPerSecond >= float64(*p.FromNs) {
-				phase = i
-			}
-		}
-		for i := range lines {
-			y := math.NaN()
-			if i == phase || i == previous {
-				y = point[pointY]
-			}
-			lines[i].add(point[pointX], y)
-		}
-		previous = phase
-	}
-	return lines
-}
-
-// rate returns messages or bytes per second, depending on f.Unit, or NaN if seconds is not positive.
-func (f *Timeline) rate(messages, bytes int64, seconds float64) float64 {
-	switch {
-	case seconds <= 0:
-		return math.NaN()
-	case f.Unit == MsgsPerSec:
-		return float64(messages) / seconds
-	}
-	return float64(bytes) / seconds
-}
-
-// connPanels returns the panels of the busiest connection, with a point at each sample.
-func (f *Timeline) connPanels() []Panel {
-	var cwnd, mtu PanelLine
-	smoothedRTT := PanelLine{Name: "smoothed"}
-	minRTT := PanelLine{Name: "minimum"}
-	for _, s := range f.Samples {
-		at := f.secondsOf(s)
-		cwnd.add(at, float64(s.CwndBytes))
-		smoothedRTT.add(at, float64(s.RTTSmoothedNs))
-		minRTT.add(at, float64(s.RTTMinNs))
-		mtu.add(at, optional.OrNaN(s.MTUBytes))
-	}
-	return []Panel{
-		{Name: "congestion window", Unit: Bytes, Lines: []PanelLine{cwnd}},
-		{Name: "round trip", Unit: Nanoseconds, Log: true, Lines: []PanelLine{smoothedRTT, minRTT}},
-		{Name: "MTU", Unit: Bytes, Steps: true, zoomed: true, Lines: []PanelLine{mtu}},
-		{Name: "packets lost between samples", Unit: Count, Steps: true, Lines: []PanelLine{f.lossLine()}},
-	}
-}
-
-// lossLine returns a step from each sample to the next, as high as the number of packets lost between
-// the two.
-func (f *Timeline) lossLine() PanelLine {
-	line := PanelLine{area: true}
-	for i := 1; i < len(f.Samples); i++ {
-		from, to := f.Samples[i-1], f.Samples[i]
-		lost := float64(to.PacketsLost - from.PacketsLost)
-		line.add(f.secondsOf(from), lost)
-		if i == len(f.Samples)-1 { // the last step has no successor that would end it
-			line.add(f.secondsOf(to), lost)
-		}
-	}
-	return line
-}
-
-// secondsOf returns the time of a sample since the end of the warm-up.
-func (f *Timeline) secondsOf(s ConnSample) float64 { return s.At.Sub(f.Samples[0].At).Seconds() }
-
-func (l *PanelLine) add(x, y float64) { l.Points = append(l.Points, [2]float64{x, y}) }
-
-// The detail files of a run. They hold the time series that a Timeline needs beyond the run's record.
-const (
-	intervalsFile = "intervals.json"    // an array of Interval
-	connsFile     = "connections.jsonl" // one connLine per line
-)
-
-// readDetailFiles adds the data of both files to the timeline. A missing file is not an error, and an
-// error in one file does not keep the other from being read.
-func (f *Timeline) readDetailFiles(r *runrecord.Record, files fs.FS) error {
-	intervalsErr := f.readIntervals(files)
-	connErr := f.readBusiestConn(r, files)
-
-	var errs []error
-	for _, err := range []error{intervalsErr, connErr} {
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			errs = append(errs, fmt.Errorf("run %s: %w", r.RunID, err))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// readIntervals replaces f.Intervals by those in intervalsFile, which include the subscriber backlog.
-func (f *Timeline) readIntervals(files fs.FS) error {
-	b, err := fs.ReadFile(files, intervalsFile)
-	if err != nil {
-		return err
-	}
-	var all []Interval
-	if err := json.Unmarshal(b, &all); err != nil {
-		return fmt.Errorf("%s: %w", intervalsFile, err)
-	}
-	if len(all) > 0 {
-		f.Intervals = downsample(all)
-	}
-	return nil
-}
-
-// maxIntervals is the number of intervals that can be told apart at the width of a picture.
-const maxIntervals = 600
-
-// downsample merges neighbouring intervals pairwise until at most maxIntervals remain.
-func downsample(intervals []Interval) []Interval {
-	for len(intervals) > maxIntervals {
-		var merged []Interval
-		for pair := range slices.Chunk(intervals, 2) {
-			interval := pair[0]
-			if len(pair) == 2 {
-				interval.extendBy(pair[1])
-			}
-			merged = append(merged, interval)
-		}
-		intervals = merged
-	}
-	return intervals
-}
-
-// extendBy merges the following interval into i. Percentiles cannot be merged without their histograms,
-// so the larger value is kept, which preserves peaks. The backlog is treated likewise.
-func (i *Interval) extendBy(next Interval) {
-	i.AtNs = next.AtNs // AtNs is the end of an interval
-	i.Published += next.Published
-	i.PublishedBytes += next.PublishedBytes
-	i.Delivered += next.Delivered
-	i.DeliveredBytes += next.DeliveredBytes
-	i.P50Ns = larger(i.P50Ns, next.P50Ns)
-	i.P99Ns = larger(i.P99Ns, next.P99Ns)
-	i.BacklogBytes = larger(i.BacklogBytes, next.BacklogBytes)
-}
-
-// larger returns the larger of two optional numbers, or nil if both are nil.
-func larger(a, b *int64) *int64 {
-	if a == nil || (b != nil && *b > *a) {
-		return b
-	}
-	return a
-}
-
-// connLine is a line of connsFile, with only the fields that are drawn.
-type connLine struct {
-	ID      string       `json:"id"`
-	Samples []ConnSample `json:"samples"` // covers the whole run
-	Marked  *ConnSample  `json:"marked"`  // at the end of the warm-up; nil if the connection began later
-	Final   ConnSample   `json:"final"`
-}
-
-// readBusiestConn sets f.Conn and f.Samples from the busiest connection of the run.
-func (f *Timeline) readBusiestConn(r *runrecord.Record, files fs.FS) error {
-	var conn runrecord.Conn
-	for _, c := range r.Conns {
-		if c.Busiest {
-			conn = c
-		}
-	}
-	if conn.ID == "" {
-		return nil
-	}
-	file, err := runrecord.OpenFile(files, connsFile)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	line, err := findConn(file, conn.ID)
-	if err != nil {
-		return err
-	}
-	if line == nil || line.Marked == nil { // without Marked, the end of the warm-up is unknown
-		return nil
-	}
-	f.Conn = fmt.Sprintf("%s (%s to %s)", conn.ID, conn.Role, conn.Remote)
-	f.Samples = line.samplesSinceWarmup()
-	return nil
-}
-
-// samplesSinceWarmup returns l.Marked and the samples after it, with strictly increasing times.
-func (l *connLine) samplesSinceWarmup() []ConnSample {
-	samples := []ConnSample{*l.Marked}
-	for _, s := range append(l.Samples, l.Final) {
-		previous := samples[len(samples)-1]
-		if s.At.After(previous.At) {
-			samples = append(samples, s)
-		}
-	}
-	return samples
-}
-
-// maxLineBytes is the maximum length of a line of connsFile. A line has up to 2,048 samples of 700 bytes.
-const maxLineBytes = 8 << 20
-
-// findConn returns the line of file that describes the connection id, or nil if there is none.
-func findConn(file io.Reader, id string) (*connLine, error) {
-	lines := bufio.NewScanner(file)
-	lines.Buffer(make([]byte, 64<<10), maxLineBytes)
-	for n := 1; lines.Scan(); n++ {
-		line, err := decodeIfConn(lines.Bytes(), id)
-		if err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", connsFile, n, err)
-		}
-		if line != nil {
-			return line, nil
-		}
-	}
-	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("%s: %w", connsFile, err)
-	}
-	return nil, nil
-}
-
-// decodeIfConn decodes a line of connsFile if it describes the connection id, and returns nil otherwise.
-func decodeIfConn(text []byte, id string) (*connLine, error) {
-	// The wanted line usually starts with its ID. Checking that first saves decoding it twice.
-	if !bytes.HasPrefix(text, fmt.Appendf(nil, `{"id":%q`, id)) {
-		var header struct {
-			ID string `json:"id"`
-		}
-		if err := json.Unmarshal(text, &header); err != nil {
-			return nil, err
-		}
-		if header.ID != id {
-			return nil, nil
-		}
-	}
-	var line connLine
-	if err := json.Unmarshal(text, &line); err != nil {
-		return nil, err
-	}
-	return &line, nil
-}

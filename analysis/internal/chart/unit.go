@@ -25,6 +25,7 @@ const (
 	Bytes
 	Count
 	Percent // share of the expected deliveries
+	CPUs    // CPU time per time
 )
 
 // unitOfMetric returns the unit of an axis that shows m.
@@ -54,6 +55,8 @@ func (u Unit) axis(scale string) string {
 		return "MB/s, " + scale
 	case MsgsPerSec:
 		return "msg/s, " + scale
+	case CPUs:
+		return "CPUs, " + scale
 	}
 	return "% of the expected deliveries, " + scale
 }

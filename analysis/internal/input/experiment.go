@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"felix/analysis/internal/compare"
+	"felix/analysis/internal/load"
 	"felix/internal/cli"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
@@ -70,8 +71,15 @@ func FindABSession(resultsDir, name string, say func(string, ...any)) (*runrecor
 	if name == "" {
 		return newestABSession(resultsDir)
 	}
+	// A label or a commit may also refer to sessions of other kinds, which count only if it refers to no other.
 	s, err := lookup.Finder{Root: resultsDir, Kind: runrecord.SessionKindAB, Say: say}.Session(name)
+	if err != nil && !errors.Is(err, runrecord.ErrAmbiguousSession) {
+		s, err = load.Whole(resultsDir, name, load.SayNothing)
+	}
 	if err != nil {
+		return nil, nil, err
+	}
+	if err := RequireWhole(name, s); err != nil {
 		return nil, nil, err
 	}
 	experiment, err := gate.ReadExperiment(s.Dir)

@@ -2,73 +2,44 @@ package input
 
 import (
 	"errors"
-	"slices"
-	"strings"
 
 	"felix/analysis/internal/load"
 	"felix/internal/cli"
 	"felix/internal/runrecord"
-	"felix/internal/session/lookup"
 )
 
 const findRecordsHint = "give a session of latencydemo --against or matrix ab, or the ids of runs"
 
 // FindRecords resolves command-line names to benchmark records and the session that holds them. The names
-// are either a single session, which selects all its records, or the ids of runs from one session.
+// are either a single session, which selects all its records, or runs from one session, which then count as unpaired.
 func FindRecords(resultsDir string, names []string, say load.Say) (*runrecord.Session, []*runrecord.Record, error) {
 	if len(names) == 0 {
 		return nil, nil, cli.Usagef(findRecordsHint, "no session and no run given")
 	}
-	s, err := lookup.Finder{Root: resultsDir, Say: say}.Session(names[0])
-	if errors.Is(err, runrecord.ErrNoSession) {
-		return findRunsInAnySession(resultsDir, names)
-	}
-	if err != nil {
-		return nil, nil, &cli.UsageError{Err: err, Hint: findRecordsHint}
-	}
-	if len(names) > 1 {
-		return nil, nil, cli.Usagef(findRecordsHint, "%d sessions: want one", len(names))
-	}
-	records, err := runrecord.NewSessionReader(say).All(s, runrecord.RecordsFile)
-	return s, records, err
-}
-
-// findRunsInAnySession returns the newest session that holds all the given runs, and their records.
-func findRunsInAnySession(resultsDir string, ids []string) (*runrecord.Session, []*runrecord.Record, error) {
-	sessions, _, err := runrecord.Sessions(resultsDir)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, s := range sessions {
-		runs, err := findRuns(s, ids)
+	var dir string
+	var records []*runrecord.Record
+	reader := runrecord.NewSessionReader(say)
+	for _, name := range names {
+		s, err := load.Whole(resultsDir, name, say)
+		switch {
+		case errors.Is(err, runrecord.ErrNoSession):
+			return nil, nil, cli.Usagef(findRecordsHint,
+				"%s: no session in %s has this name, and none has runs with these ids", name, resultsDir)
+		case err != nil:
+			return nil, nil, &cli.UsageError{Err: err, Hint: findRecordsHint}
+		case s.OnlyFile != "":
+			return nil, nil, cli.Usagef("measure with --session DIR", "%s is a file of records: want a whole session, or its runs", name)
+		case len(names) > 1 && s.OnlyRun == "", dir != "" && !load.SameFile(dir, s.Dir):
+			return nil, nil, cli.Usagef(findRecordsHint, "%d sessions: want one", len(names))
+		}
+		found, err := reader.All(s, runrecord.RecordsFile)
 		if err != nil {
 			return nil, nil, err
 		}
-		if len(runs) == len(ids) {
-			return s, runs, nil
-		}
+		dir, records = s.Dir, append(records, found...)
 	}
-	return nil, nil, cli.Usagef(findRecordsHint,
-		"%s: no session in %s has this name, and none has runs with these ids",
-		strings.Join(ids, " "), resultsDir)
-}
-
-// findRuns returns the records of s whose run id is in ids. It clears their pair numbers, so that runs
-// from an A/B comparison count as individual runs.
-func findRuns(s *runrecord.Session, ids []string) ([]*runrecord.Record, error) {
-	// s may be unrelated to the ids, so its warnings would only confuse.
-	records, err := runrecord.NewSessionReader(load.SayNothing).All(s, runrecord.RecordsFile)
-	if err != nil {
-		return nil, err
-	}
-	var runs []*runrecord.Record
-	for _, r := range records {
-		if slices.Contains(ids, r.RunID) {
-			r.Pair = nil
-			runs = append(runs, r)
-		}
-	}
-	return runs, nil
+	s, err := runrecord.ReadSession(dir)
+	return s, records, err
 }
 
 // RecordsByRunID reads the full records of a session whose cells have already been read. It logs nothing,

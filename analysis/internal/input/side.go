@@ -51,6 +51,17 @@ func FindSession(resultsDir, name string, say load.Say) (load.Found, error) {
 	return found, err
 }
 
+// RequireWhole fails if s, which the user has called name, stands for one run or a file of records.
+func RequireWhole(name string, s *runrecord.Session) error {
+	switch {
+	case s.OnlyRun != "":
+		return fmt.Errorf("%s is one run of session %s: want a whole session", name, runrecord.ShortID(s.SessionID))
+	case s.OnlyFile != "":
+		return fmt.Errorf("%s is a file of records: want a whole session", name)
+	}
+	return nil
+}
+
 // ReadSide reads a side whose session has already been found. It fails if the side has no cells.
 func ReadSide(label string, found load.Found, say load.Say) (compare.Side, error) {
 	side, err := ReadSideWithGrouper(cells.NewGrouper(), label, found, IgnoreRecord, say)

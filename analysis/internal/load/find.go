@@ -6,12 +6,14 @@
 package load
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"felix/internal/cli"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session/lookup"
@@ -24,16 +26,16 @@ const All = "all"
 type Say func(format string, args ...any)
 
 // Select returns the sessions below root that name refers to, and reports the sessions that it
-// leaves out. The name is "all", for every session, oldest first, or one that package lookup accepts.
+// leaves out. The name is "all", for every session, oldest first, or one that Whole accepts.
 func Select(root, name string, say Say) ([]*runrecord.Session, error) {
 	if name == All {
 		return selectAll(root, say)
 	}
-	chosen, err := lookup.Finder{Root: root, Say: say}.Session(name)
+	chosen, err := Whole(root, name, say)
 	if err != nil {
 		return nil, err
 	}
-	if others := otherSessions(root, chosen); len(others) > 0 {
+	if others := otherSessions(root, chosen); len(others) > 0 && !chosen.IsPart() {
 		count := phrase.Count(len(others), "other session")
 		say("left out %s of %s: %s", count, root, listSessions(others))
 	}
@@ -91,7 +93,7 @@ func listSessions(sessions []*runrecord.Session) string {
 // Describe returns a one-line summary of a session: what it measured and when it started.
 func Describe(s *runrecord.Session) string {
 	started := s.StartedAt.UTC().Format("2006-01-02 15:04 UTC")
-	summary := fmt.Sprintf("%s: %s, started %s", filepath.Base(s.Dir), describePlan(s), started)
+	summary := fmt.Sprintf("%s: %s, started %s", s.Name(), describePlan(s), started)
 	if s.Server != nil && s.Kind != runrecord.SessionKindAB { // the arms of a comparison may differ
 		summary += ", commit " + s.Server.Short()
 	}
@@ -104,6 +106,9 @@ func Describe(s *runrecord.Session) string {
 // describePlan returns a text such as "grid smoke, 4 cells x 5 trials". For a session without a
 // grid it returns the session's kind.
 func describePlan(s *runrecord.Session) string {
+	if s.OnlyRun != "" {
+		return "only run " + s.OnlyRun
+	}
 	if s.Grid == nil {
 		return fmt.Sprintf("kind %s", s.Kind)
 	}
@@ -117,9 +122,42 @@ func describePlan(s *runrecord.Session) string {
 // Found is the session that a command-line argument refers to, or one state of it.
 type Found = lookup.Found
 
-// Find resolves name to a session below root, or to one state of it.
+// Find resolves name to a session below root, to one state of it, to one run, or to a file of records. Every subcommand
+// finds its input with Find or Whole, so that all take the same names.
 func Find(root, name string, say Say) (Found, error) {
-	return lookup.Finder{Root: root, Say: say}.State(name)
+	found, err := lookup.Finder{Root: root, Say: say}.State(name)
+	if err != nil {
+		found = Found{}
+		found.Session, err = orPart(root, name, err)
+	}
+	return found, err
+}
+
+// Whole is Find for a subcommand that cannot select a state. A commit refers to all of the session that measured it.
+func Whole(root, name string, say Say) (*runrecord.Session, error) {
+	s, err := lookup.Finder{Root: root, Say: say}.Session(name)
+	if err == nil {
+		return s, nil
+	}
+	if strings.Contains(name, "@") {
+		finder := lookup.Finder{Root: root, Say: SayNothing}
+		if found, err := finder.State(name); err == nil && found.State != "" {
+			return nil, cli.Usagef("compare, explain A B and report take SESSION@STATE", "%s: want a whole session, without @STATE", name)
+		}
+	}
+	return orPart(root, name, err)
+}
+
+// orPart returns the run or the file that a name refers to, after the search for a session has failed with noSession.
+func orPart(root, name string, noSession error) (*runrecord.Session, error) {
+	if errors.Is(noSession, runrecord.ErrAmbiguousSession) {
+		return nil, noSession
+	}
+	part, err := findPart(root, name)
+	if part == nil && err == nil {
+		return nil, noSession
+	}
+	return part, err
 }
 
 // SayNothing discards messages. It is for reading records a second time, when their problems have been reported.

@@ -51,7 +51,8 @@ type templateData struct {
 }
 
 // Write renders the page to w, with as many records as fit in MaxBytes. chartCSS is the style sheet
-// of the charts. Write fails if the page is too large even without records.
+// of the charts. A page that is too large even without records loses time lines from the end. Write fails
+// if that is not enough.
 func (p *Page) Write(w io.Writer, chartCSS string) error {
 	scriptData, err := compressedJSON(map[string]any{"cells": p.Trials, "runs": p.Runs})
 	if err != nil {
@@ -67,12 +68,26 @@ func (p *Page) Write(w io.Writer, chartCSS string) error {
 			_, err = w.Write(html)
 			return err
 		}
+		if numRecords == 0 && len(p.Runs) > 1 {
+			return p.withFewerRuns().Write(w, chartCSS)
+		}
 		if numRecords == 0 {
 			return fmt.Errorf("the page would have %d bytes, more than %d: choose fewer sessions",
 				len(html), MaxBytes)
 		}
 		numRecords -= recordsToDrop(numRecords, len(html), len(scriptData))
 	}
+}
+
+// withFewerRuns returns a copy of p with the first half of its time lines.
+func (p *Page) withFewerRuns() *Page {
+	const note = "This page has no room for all time lines. analysis report RUN shows that of any run."
+	smaller := *p
+	smaller.Runs = p.Runs[:len(p.Runs)/2]
+	if !slices.Contains(p.Notes, note) {
+		smaller.Notes = append(slices.Clone(p.Notes), note)
+	}
+	return &smaller
 }
 
 // recordsToDrop estimates how many of its numRecords records an oversized page must lose. It assumes

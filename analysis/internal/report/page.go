@@ -65,6 +65,7 @@ type Explanation struct {
 type Part struct {
 	Label string // heading or question
 	Lines []string
+	Log   string // what a server has printed; only for an episode
 }
 
 // Figure is a headline number, shown below the verdict.
@@ -94,26 +95,40 @@ type Chart struct {
 
 // Run is the timeline of a single trial, plotted by the page's script.
 type Run struct {
-	Name   string      `json:"-"`
-	End    float64     `json:"end"` // in seconds
-	Panels []Panel     `json:"panels"`
-	Shaded *chart.Span `json:"shaded,omitempty"`
+	Name   string           `json:"-"`
+	Title  string           `json:"title"` // of the section, while it shows this run
+	End    float64          `json:"end"`   // in seconds
+	Panels []Panel          `json:"panels"`
+	Shaded *chart.Span      `json:"shaded,omitempty"`
+	Marks  []chart.Mark     `json:"marks,omitempty"`
+	Causes []chart.CauseKey `json:"causes,omitempty"`
+	// Clock is the time of day of second 0, in seconds since midnight. It is nil if it is unknown.
+	Clock *float64 `json:"clock,omitempty"`
+
+	// The text around the panels.
+	Which   string   `json:"-"` // names the trial
+	Summary []string `json:"-"` // of its episodes and its drift
+	Worst   []Part   `json:"-"` // the worst episodes
+	Others  []Part   `json:"-"`
+	Remarks []string `json:"-"`
 }
 
 // Panel holds the lines of a run that share an axis.
 type Panel struct {
 	Name  string    `json:"name"`
-	Unit  string    `json:"unit"`  // ns, B/s, msg/s, B, or "" for a count
+	Unit  string    `json:"unit"`  // ns, B/s, msg/s, B, CPUs, or "" for a count
 	Log   bool      `json:"log"`   // the axis is logarithmic
 	Steps bool      `json:"steps"` // each value holds until the next one
+	Top   float64   `json:"top"`   // the axis reaches at least this value
 	X     []float64 `json:"x"`     // in seconds
 	Lines []Line    `json:"lines"`
 }
 
 // Line is one curve of a Panel. It has a value for each X of the panel. Unknown values are nil.
 type Line struct {
-	Name string     `json:"name"`
-	Y    []*float64 `json:"y"`
+	Name  string     `json:"name"`
+	Style int        `json:"style"` // selects colour and dashes, which stay the same if another line is missing
+	Y     []*float64 `json:"y"`
 }
 
 // Column is a heading in the results table. Minor columns are hidden on phones.

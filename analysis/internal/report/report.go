@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"html/template"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -112,8 +111,8 @@ func (sr *Report) labelCellsAndRuns() {
 	}
 }
 
-// Dir returns the directory of the first session.
-func (sr *Report) Dir() string { return sr.sessions[0].Session.Dir }
+// Dir returns the directory for the page, which is that of the first session or run.
+func (sr *Report) Dir() string { return sr.sessions[0].Session.OutputDir() }
 
 // cells returns the cells of all sessions.
 func (sr *Report) cells() []cells.Cell {
@@ -138,7 +137,7 @@ func (sr *Report) Page(say load.Say) (p *Page, chartCSS string, err error) {
 	p = &Page{
 		When:      sr.subtitle(),
 		Measured:  sr.measured(),
-		RunsFirst: len(sr.comparisons) == 0 && slices.ContainsFunc(sr.cells(), isDisrupted),
+		RunsFirst: len(sr.comparisons) == 0 && (slices.ContainsFunc(sr.cells(), isDisrupted) || sr.sessions[0].BeginsWithEpisodes()),
 		Notes:     sr.sessions[0].Session.Notes,
 		TableNote: "Times and rates are medians of the trials. [ ] is the 95 % interval of the median, or with * the range of all trials.",
 	}
@@ -191,7 +190,7 @@ func (sr *Report) pictures(say load.Say) ([]chart.Picture, error) {
 func (sr *Report) subtitle() string {
 	var names []string
 	for _, s := range sr.sessions {
-		names = append(names, filepath.Base(s.Session.Dir))
+		names = append(names, s.DirName())
 	}
 	first := sr.sessions[0]
 	started := first.Session.StartedAt.Format("2 January 2006, 15:04 MST")
@@ -219,7 +218,7 @@ func (sr *Report) addSummary(p *Page, pictures []chart.Picture, say load.Say) er
 	for i := range p.Figures {
 		p.Figures[i].Case = sr.ownPart(p.Figures[i].Case)
 	}
-	p.Title = p.Verdict + " · " + filepath.Base(sr.sessions[0].Session.Dir)
+	p.Title = p.Verdict + " · " + sr.sessions[0].DirName()
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"felix/analysis/internal/chart"
 	"felix/analysis/internal/input"
@@ -75,8 +76,8 @@ func (sr *Report) pageTimelines(s *view.Session, runs []view.Run, records view.R
 
 	var timelines []Run
 	for i, run := range runs {
-		files := os.DirFS(s.Session.RunDir(run.ID))
-		charts, err := chart.FromRecord(s.DirName(), run.Name, records[run.Line], files)
+		record, files := records[run.Line], os.DirFS(s.Session.RunDir(run.ID))
+		charts, err := chart.FromRecord(s.DirName(), run.Name, record, files)
 		if err != nil {
 			say("%v", err) // the run is still shown, without the file that cannot be read
 		}
@@ -84,8 +85,18 @@ func (sr *Report) pageTimelines(s *view.Session, runs []view.Run, records view.R
 		if run.Reason != "" {
 			reason = strings.ToLower(run.Reason)
 		}
-		timeline := pageTimeline(strings.TrimSuffix(reason+": "+sr.ownPart(shortNames[i]), ": "), &charts.Timeline)
-		if len(timeline.Panels) > 0 {
+		timeline := pageTimeline(&charts.Timeline)
+		if len(record.Episodes) > 0 && charts.Timeline.Shaded == nil { // a fault says more than the episodes that it makes
+			timeline.Title = charts.Timeline.Title
+			reason = timeline.Title
+		}
+		timeline.Name = strings.TrimSuffix(reason+": "+sr.ownPart(shortNames[i]), ": ")
+		timeline.Which = asSentence(strings.TrimSuffix(charts.Timeline.Trial+": "+sr.ownPart(shortNames[i]), ": "))
+		if run.Among != "" {
+			timeline.Which += " " + run.Among
+		}
+		timeline.addEpisodes(record, charts.Timeline.Episodes)
+		if len(timeline.Panels) > 0 || len(timeline.Worst) > 0 {
 			timelines = append(timelines, timeline)
 		}
 	}
@@ -106,14 +117,19 @@ func embedRecords(p *Page, records []*runrecord.Record) error {
 
 // pageTimeline converts the timeline of a benchmark run to the data that the script of the HTML
 // report plots: a stack of panels, such as rates and latencies, on a common time axis.
-func pageTimeline(name string, timeline *chart.Timeline) Run {
-	run := Run{Name: name, Shaded: timeline.Shaded}
+func pageTimeline(timeline *chart.Timeline) Run {
+	run := Run{
+		Title: "Single runs over time", End: timeline.EndSeconds(), Shaded: timeline.Shaded, Marks: timeline.Marks(),
+		Causes: timeline.Causes(), Remarks: timeline.Remarks(),
+	}
 	for _, src := range timeline.Panels() {
-		panel := pagePanel(src)
-		for _, seconds := range panel.X {
-			run.End = max(run.End, seconds)
-		}
-		run.Panels = append(run.Panels, panel)
+		run.Panels = append(run.Panels, pagePanel(src))
+	}
+	if zero := timeline.Zero; !zero.IsZero() {
+		h, m, s := zero.Clock()
+		run.Clock = new((time.Duration(h)*time.Hour + time.Duration(m)*time.Minute + time.Duration(s)*time.Second +
+			time.Duration(zero.Nanosecond())).Seconds())
+		run.Remarks = append([]string{"Below the seconds stands the " + timeline.ClockName() + "."}, run.Remarks...)
 	}
 	return run
 }
@@ -124,6 +140,7 @@ var scriptUnits = map[chart.Unit]string{
 	chart.BytesPerSec: "B/s",
 	chart.MsgsPerSec:  "msg/s",
 	chart.Bytes:       "B",
+	chart.CPUs:        "CPUs",
 }
 
 // pagePanel converts one panel. In src, each line is a list of {time, value} points, and all lines
@@ -135,12 +152,13 @@ func pagePanel(src chart.Panel) Panel {
 		Unit:  scriptUnits[src.Unit],
 		Log:   src.Log,
 		Steps: src.Steps,
+		Top:   src.LeastTop,
 	}
 	for _, point := range src.Lines[0].Points {
 		panel.X = append(panel.X, roundForChart(point[timeIndex]))
 	}
-	for _, srcLine := range src.Lines {
-		line := Line{Name: cmp.Or(srcLine.Name, src.Name)}
+	for i, srcLine := range src.Lines {
+		line := Line{Name: cmp.Or(srcLine.Name, src.Name), Style: i}
 		for _, point := range srcLine.Points {
 			line.Y = append(line.Y, plottableOrNil(point[valueIndex], src.Log))
 		}

@@ -35,7 +35,8 @@
     'ns': v => v === 0 ? '0' : scaled(v, [[1e9, ' s'], [1e6, ' ms'], [1e3, ' µs'], [1, ' ns']]),
     'B/s': v => digits(v / 1e6) + ' MB/s',
     'msg/s': v => scaled(v, [[1e6, 'M msg/s'], [1e3, 'k msg/s'], [1, ' msg/s']]),
-    'B': v => scaled(v, [[1e6, ' MB'], [1e3, ' kB'], [1, ' B']]),
+    'B': v => scaled(v, [[1e9, ' GB'], [1e6, ' MB'], [1e3, ' kB'], [1, ' B']]),
+    'CPUs': v => +v.toFixed(2) + ' CPU',
     '': v => scaled(v, [[1e6, 'M'], [1e3, 'k'], [1, '']]),
   };
 
@@ -119,54 +120,120 @@
   if (!select) return;
   const color = name => getComputedStyle(document.documentElement).getPropertyValue('--' + name).trim();
   const decade = v => { const d = v / 10 ** Math.floor(Math.log10(v) + 1e-9); return d < 1.001; };
+  const clock = (seconds, precise) => new Date(seconds * 1000).toISOString().slice(11, precise ? 21 : 19);
+  const axisWidth = 76, rightPadding = 32;
+
+  const shade = (u, run, span, tint) => {
+    const [from, to] = [span.from, span.to].map(at => u.valToPos(Math.max(0, Math.min(at, run.end)), 'x', true));
+    u.ctx.save();
+    u.ctx.fillStyle = tint;
+    u.ctx.fillRect(from, u.bbox.top, span.edge === false ? 0 : devicePixelRatio, u.bbox.height);
+    u.ctx.globalAlpha = 0.18;
+    u.ctx.fillRect(from, u.bbox.top, Math.max(to - from, 2 * devicePixelRatio), u.bbox.height);
+    u.ctx.restore();
+  };
+
+  // The key to the colours of the episodes.
+  const keyOf = causes => {
+    const key = make('div');
+    key.className = 'panel causes';
+    for (const cause of causes) {
+      const swatch = make('i');
+      swatch.style.color = cause.color;
+      key.append(make('span', '', swatch, cause.text));
+    }
+    return key;
+  };
+
+  // Labels stand like flags above their episodes. The marks come worst first, and a label without room is left out.
+  const label = (strip, run) => {
+    const rowHeight = 18, rows = 3, gap = 6, placed = [];
+    for (const mark of run.marks.filter(m => m.label)) {
+      const flag = make('span', mark.label);
+      strip.append(flag);
+      const pole = axisWidth + Math.max(0, Math.min(1, mark.from / run.end)) * (strip.clientWidth - axisWidth - rightPadding);
+      const width = flag.offsetWidth + 2;
+      const covers = (f, x) => f.left - gap < x && x < f.left + f.width + gap;
+      const collide = (a, b) => a.row === b.row ? a.left < b.left + b.width + gap && b.left < a.left + a.width + gap
+        : a.row < b.row ? covers(a, b.pole) : covers(b, a.pole);
+      const place = [...Array(rows).keys()].flatMap(row => [pole, pole - width].map(left => ({ row, left, width, pole })))
+        .find(f => f.left >= 0 && f.left + width <= strip.clientWidth && !placed.some(other => collide(f, other)));
+      if (!place) {
+        flag.remove();
+        continue;
+      }
+      placed.push(place);
+      const { row, left } = place, flipped = left < pole;
+      Object.assign(flag.style, {
+        left: left + 'px', height: (row + 1) * rowHeight + 'px', borderColor: mark.color,
+        [flipped ? 'borderRightWidth' : 'borderLeftWidth']: '2px',
+      });
+    }
+    strip.style.height = Math.max(0, ...placed.map(f => f.row + 1)) * rowHeight + 'px';
+  };
+
   let plots = [];
   const draw = async () => {
     const run = (await data()).runs[select.value];
-    const box = find('panels');
+    const box = find('panels'), panels = run.panels ?? [], marks = run.marks ?? [], hasClock = run.clock !== undefined;
+    find('time').querySelector('h2').textContent = run.title;
+    for (const text of find('time').querySelectorAll('[data-of]')) text.hidden = text.dataset.of !== select.value;
     for (const plot of plots) plot.destroy();
     box.replaceChildren();
     if (run.shaded) box.append(make('p', `Shaded, from ${run.shaded.from.toFixed(2)} to ${run.shaded.to.toFixed(2)} s: ${run.shaded.name}.`));
+    if (marks.length && panels.length) box.append(keyOf(run.causes));
     const axis = { stroke: color('grey'), ticks: { stroke: color('light'), width: 1, size: 5 }, font: '12px Liberation Sans, Arial, Helvetica, sans-serif' };
     const grid = { stroke: color('faint'), width: 1 };
-    plots = run.panels.map((panel, i) => {
-      const unit = units[panel.unit], last = i === run.panels.length - 1;
-      const colors = panel.lines.map((line, k) => color(['blue', 'vermillion', 'green'][k]));
+    const tick = v => v + ' s' + (hasClock ? '\n' + clock(run.clock + v, run.end < 120) : '');
+    plots = panels.map((panel, i) => {
+      // A long stack repeats the time axis below the latency, and its further panels are lower.
+      const unit = units[panel.unit], main = i < 2, labelled = i === panels.length - 1 || i === 1 && panels.length > 4;
+      const colors = panel.lines.map(line => color(['blue', 'vermillion', 'green'][line.style % 3]));
       const values = panel.lines.map(() => make('span'));
       const tell = at => panel.lines.forEach((line, k) => {
         const swatch = make('i');
         swatch.style.color = colors[k];
+        swatch.style.borderTopStyle = ['solid', 'dashed', 'dotted'][line.style % 3];
         const v = at === null || at === undefined ? null : line.y[at];
         const name = line.name === panel.name ? '' : line.name + ' ';
+        values[k].className = name ? '' : 'unnamed';
         values[k].replaceChildren(swatch, name + (v === null ? '' : unit(v)));
       });
       tell(null);
-      const head = make('div', '', make('b', panel.name), ...values);
+      const cursor = make('output');
+      const head = make('div', '', cursor, make('b', panel.name), ...values);
       head.className = 'panel';
       box.append(head);
+      if (i === 0 && marks.length) {
+        const strip = make('div');
+        strip.className = 'marks';
+        box.append(strip);
+        label(strip, run);
+      }
       const only = panel.log ? { filter: (u, at) => at.map(v => v !== null && decade(v) ? v : null) } : {};
+      const timeAxis = !labelled ? 6 : hasClock ? 46 : 30;
       return new uPlot({
-        width: box.clientWidth, height: last ? 124 : 100, legend: { show: false }, padding: [6, 8, 0, 0],
+        width: box.clientWidth, height: (main ? 104 : 62) + timeAxis, legend: { show: false }, padding: [6, rightPadding, 0, 0],
         cursor: { sync: { key: 'runs' }, y: false },
         hooks: { drawAxes: [u => {
-          if (!run.shaded) return;
-          const [from, to] = [run.shaded.from, run.shaded.to].map(at => u.valToPos(Math.min(at, run.end), 'x', true));
-          u.ctx.save();
-          u.ctx.fillStyle = 'rgba(213, 94, 0, 0.15)';
-          u.ctx.fillRect(from, u.bbox.top, to - from, u.bbox.height);
-          u.ctx.fillStyle = 'rgb(213, 94, 0)';
-          u.ctx.fillRect(from, u.bbox.top, devicePixelRatio, u.bbox.height);
-          u.ctx.restore();
+          if (run.shaded) shade(u, run, run.shaded, 'rgb(213, 94, 0)');
+          for (const mark of marks) shade(u, run, { ...mark, edge: Boolean(mark.label) }, mark.color);
         }], setCursor: [u => {
           tell(u.cursor.idx);
-          find('at').textContent = u.cursor.idx === null || u.cursor.idx === undefined ? '' : 'at ' + panel.x[u.cursor.idx].toFixed(2) + ' s';
+          const at = panel.x[u.cursor.idx];
+          cursor.textContent = at === undefined ? '' : `at ${at.toFixed(2)} s` + (hasClock ? ` (${clock(run.clock + at, true)})` : '');
         }] },
-        scales: { x: { time: false, range: [0, run.end] }, y: panel.log ? { distr: 3 } : { range: (u, low, high) => [Math.min(0, low), high > 0 ? high * 1.05 : 1] } },
+        scales: {
+          x: { time: false, range: [0, run.end] },
+          y: panel.log ? { distr: 3, range: (u, low, high) => uPlot.rangeLog(low, high, 10, true) }
+            : { range: (u, low, high) => [Math.min(0, low), Math.max(high * 1.05, panel.top) || 1] },
+        },
         axes: [
-          { ...axis, grid, size: last ? 30 : 6, values: (u, at) => last ? at.map(v => v + ' s') : at.map(() => '') },
-          { ...axis, ...only, grid: { ...grid, ...only }, ticks: { ...axis.ticks, ...only }, size: 66, space: 22, values: (u, at) => at.map(v => v === null ? '' : unit(v)) },
+          { ...axis, grid, size: timeAxis, space: hasClock ? 80 : 50, lineGap: 1.3, values: (u, at) => at.map(v => labelled ? tick(v) : '') },
+          { ...axis, ...only, grid: { ...grid, ...only }, ticks: { ...axis.ticks, ...only }, size: axisWidth, space: 20, values: (u, at) => at.map(v => v === null ? '' : unit(v)) },
         ],
         series: [{}, ...panel.lines.map((line, k) => ({
-          stroke: colors[k], width: 1.6, dash: k ? [6, 3] : [],
+          stroke: colors[k], width: 1.6, dash: [[], [6, 3], [2, 2]][line.style % 3],
           // A value between two gaps is part of no line, so it gets a dot.
           points: { show: false, size: 4, fill: colors[k], filter: () => [...line.y.keys()].filter(at => line.y[at] !== null && (line.y[at - 1] ?? line.y[at + 1] ?? null) === null) },
           paths: panel.steps ? uPlot.paths.stepped({ align: 1 }) : undefined,

@@ -5,7 +5,6 @@ package view
 import (
 	"cmp"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
+	"felix/internal/explain"
 	"felix/internal/runrecord"
 )
 
@@ -30,13 +30,18 @@ type Run struct {
 	Line   int    // line number in the session's records file
 	Name   string // name of the run's cell
 	Reason string // why NotableRuns chose the run, such as "A slow run"; empty for all other runs
+	Among  string // for a run that was chosen for its episodes: a sentence on the other trials of its cell
+
+	weight int64 // see explain.WorstWeight
+	drifts bool
+	leads  bool // see BeginsWithEpisodes
 }
 
 // LoadSession reads the runs of a session, including their latency histograms.
 func LoadSession(found load.Found, say load.Say) (*Session, error) {
 	grouper := cells.NewGrouper()
 	grouper.KeepHistograms = true
-	label := filepath.Base(found.Session.Dir)
+	label := found.Session.Name()
 	s := &Session{}
 	side, err := input.ReadSideWithGrouper(grouper, label, found, s.addRun, say)
 	s.Side = side
@@ -49,7 +54,10 @@ func (s *Session) addRun(r *load.Record) {
 	if r.Arm != nil { // in an A/B session: "base", "head" or another variant
 		name += " " + *r.Arm
 	}
-	s.Runs = append(s.Runs, Run{ID: r.RunID, Line: r.Line, Name: name})
+	s.Runs = append(s.Runs, Run{
+		ID: r.RunID, Line: r.Line, Name: name,
+		weight: explain.WorstWeight(r.Record), drifts: len(r.Drift) > 0,
+	})
 }
 
 // ChartData collects the data for all charts of the session. runSelectors holds the values of the --run
@@ -78,7 +86,7 @@ func (s *Session) ChartData(runSelectors []string, say load.Say) (chart.SessionD
 }
 
 // DirName returns the name by which charts refer to the session.
-func (s *Session) DirName() string { return filepath.Base(s.Session.Dir) }
+func (s *Session) DirName() string { return s.Session.Name() }
 
 // RecordsByLine holds full records, keyed by Run.line.
 type RecordsByLine = map[int]*runrecord.Record
@@ -121,7 +129,14 @@ func (s *Session) timelineCharts(runs []Run, records RecordsByLine, say load.Say
 				continue
 			}
 			// The reason replaces the title's opening words: "A run ..." becomes "A slow run ...".
-			runChart.Timeline.Title = run.Reason + strings.TrimPrefix(runChart.Timeline.Title, "A run")
+			// A title that tells of episodes stays.
+			if rest, ok := strings.CutPrefix(runChart.Timeline.Title, "A run"); ok {
+				runChart.Timeline.Title = run.Reason + rest
+			}
+			runChart.Leads = runChart.Timeline.Shaded != nil || run.leads
+			if run.Among != "" {
+				runChart.Timeline.Notes = append(runChart.Timeline.Notes, run.Among)
+			}
 		}
 		charts = append(charts, runChart)
 	}

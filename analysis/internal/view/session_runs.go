@@ -102,8 +102,9 @@ func (s *Session) runPerCell(limit int, pick func(*cells.Cell) *cells.Trial) []R
 	return runs
 }
 
-// NotableRuns returns the runs whose timelines are most worth plotting: runs with a fault or a backlog, a typical
-// run at the highest rate, a slow outlier, and the runs that dropped the largest share of messages.
+// NotableRuns returns the runs whose timelines are most worth plotting: runs with a fault or a backlog, runs
+// with episodes or drift, a typical run at the highest rate, a slow outlier, and the runs that dropped the largest share
+// of messages.
 func (s *Session) NotableRuns() []Run {
 	var runs []Run
 	for i := range s.Cells {
@@ -116,6 +117,7 @@ func (s *Session) NotableRuns() []Run {
 			runs = append(runs, s.runOfTrial(trial, heading))
 		}
 	}
+	runs = append(runs, s.unevenRuns()...)
 	if c := s.fastestCell(); c != nil {
 		runs = append(runs, s.runOfTrial(c.TypicalTrial(), "A typical run"))
 	}
@@ -124,6 +126,9 @@ func (s *Session) NotableRuns() []Run {
 	}
 	for _, trial := range s.lossiestTrials() {
 		runs = append(runs, s.runOfTrial(trial, "A run with losses"))
+	}
+	if len(runs) == 0 && s.Session.OnlyRun != "" { // the user has named it
+		return s.Runs
 	}
 	return runs
 }

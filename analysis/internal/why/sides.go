@@ -41,12 +41,17 @@ func Arms(resultsDir, name string, say load.Say) (*explain.Explanation, error) {
 	return gate.Explain(s, arms[0], arms[1], say)
 }
 
-// Run describes the run with this id. It returns nil if there is none.
-func Run(resultsDir, id string) *explain.Explanation {
-	if side, ok := readSingleRun(resultsDir, id, load.SayNothing); ok {
-		return explain.OfRun(side.records[id])
+// Runs tells what happened in the runs of a session, which may stand for one run or a file.
+func Runs(s *runrecord.Session, say load.Say) (*explain.Explanation, error) {
+	say("%s", load.Describe(s))
+	records, err := runrecord.NewSessionReader(say).All(s, runrecord.RecordsFile)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	if len(records) == 0 {
+		return nil, fmt.Errorf("%s: %w", s.Name(), input.ErrNoRecord)
+	}
+	return explain.OfRuns(s, records, say), nil
 }
 
 // explainSide is one of the two sets of benchmark trials that "analysis explain A B" compares: a single
@@ -98,9 +103,6 @@ func Two(resultsDir, baseName, headName string, say load.Say) (*explain.Explanat
 
 // readExplainSide reads the run or session that name selects.
 func readExplainSide(resultsDir, name string, say load.Say) (explainSide, error) {
-	if side, ok := readSingleRun(resultsDir, name, say); ok {
-		return side, nil
-	}
 	side, err := input.ReadSingleStateSide(resultsDir, name, say)
 	if err != nil {
 		return explainSide{}, err
@@ -109,30 +111,12 @@ func readExplainSide(resultsDir, name string, say load.Say) (explainSide, error)
 	return explainSide{Side: side, records: records}, err
 }
 
-// readSingleRun returns a side that holds only the run with this id. It reports false if it finds no such
-// run, for whatever reason: the caller then tries id as the name of a session.
-func readSingleRun(resultsDir, id string, say load.Say) (explainSide, bool) {
-	const uuidLength = 36 // run ids and session ids are both UUIDs
-	if len(id) != uuidLength {
-		return explainSide{}, false
-	}
-	session, found, err := input.FindRecords(resultsDir, []string{id}, say)
-	if err != nil || len(found) != 1 || found[0].RunID != id {
-		return explainSide{}, false
-	}
-	return explainSide{
-		Side:    compare.Side{Label: id, Session: session, Cells: cells.Group(found)},
-		records: map[string]*runrecord.Record{id: found[0]},
-	}, true
-}
-
 // ranInPairs reports whether base and head are two whole arms of one A/B session.
 func ranInPairs(base, head explainSide) bool {
 	sameSession := base.Session.SessionID == head.Session.SessionID
-	isAB := base.Session.Kind == runrecord.SessionKindAB
+	isAB := base.Session.Kind == runrecord.SessionKindAB && head.Session.Kind == runrecord.SessionKindAB
 	differentArms := base.arm() != head.arm()
-	singleTrial := len(base.Cells[0].Trials) == 1 // probably a run that the user named, not a whole arm
-	return sameSession && isAB && differentArms && !singleTrial
+	return sameSession && isAB && differentArms
 }
 
 // arm returns the variant of an A/B session that the side measured. All its cells have the same one.

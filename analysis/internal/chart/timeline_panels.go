@@ -1,0 +1,237 @@
+package chart
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+)
+
+// allPanels returns every panel, from top to bottom, including empty and constant ones. The x of every
+// point is in seconds since the end of the warm-up.
+func (f *Timeline) allPanels() []Panel {
+	rate, latency, backlog := f.intervalPanels()
+	if f.Shaded != nil { // after a fault or a pause, the backlog is a result
+		return slices.Concat([]Panel{rate, latency, backlog}, f.usagePanels(), f.connPanels())
+	}
+	return slices.Concat([]Panel{rate, latency}, f.usagePanels(), []Panel{backlog}, f.connPanels())
+}
+
+// intervalPanels returns the panels of rate, latency and backlog, with a point in the middle of each
+// interval.
+func (f *Timeline) intervalPanels() (rate, latency, lag Panel) {
+	delivered := PanelLine{Name: "delivered (all subscribers)"}
+	published := PanelLine{Name: "published"}
+	p50 := PanelLine{Name: "p50"}
+	p99 := PanelLine{Name: "p99"}
+	highest := PanelLine{Name: "max"}
+	backlog := PanelLine{area: true}
+
+	var startNs int64
+	for i, interval := range f.Intervals {
+		endNs := interval.AtNs
+		seconds := f.coveredSeconds(i)
+		middle := float64(startNs+endNs) / (2 * nsPerSecond)
+		delivered.add(middle, f.rate(interval.Delivered, interval.DeliveredBytes, seconds))
+		published.add(middle, f.rate(interval.Published, interval.PublishedBytes, seconds))
+		p99.add(middle, optional.OrNaN(larger(interval.P99Ns, interval.JoinedP99Ns)))
+		p50.add(middle, optional.OrNaN(larger(interval.P50Ns, interval.JoinedP50Ns)))
+		highest.add(middle, optional.OrNaN(interval.MaxNs))
+		backlog.add(middle, optional.OrNaN(interval.BacklogBytes))
+		startNs = endNs
+	}
+	latencyName, backlogLines := cmp.Or(f.Course.LatencyName, f.Shape.quantity()), []PanelLine{backlog}
+	if phases := f.Course.Phases; len(phases) > 0 {
+		backlogLines = splitByPhase(backlog, phases)
+	}
+	backlogName := "backlog of the slowest subscriber"
+	if f.Outcome != "" {
+		delivered.Name, backlogName = f.Outcome, "not yet "+f.Outcome
+	}
+	return Panel{Name: "rate", Unit: f.Unit, Lines: []PanelLine{delivered, published}},
+		Panel{Name: latencyName, Unit: Nanoseconds, Log: true, Lines: []PanelLine{p50, p99, highest}},
+		Panel{Name: backlogName, Unit: Bytes, Lines: backlogLines}
+}
+
+// coveredSeconds returns for how much of interval i the run lasted. It returns 0 if the run covers only a sliver of its first or
+// last interval, in which one batch would look like an enormous rate.
+func (f *Timeline) coveredSeconds(i int) float64 {
+	const sliver = 0.25 // of the usual length
+	var startNs int64
+	if i > 0 {
+		startNs = f.Intervals[i-1].AtNs
+	}
+	endNs, isLast := f.Intervals[i].AtNs, i == len(f.Intervals)-1
+	if isLast && startNs < f.WindowNs {
+		endNs = min(endNs, f.WindowNs)
+	}
+	ns := float64(endNs - startNs)
+	if (i == 0 || isLast) && len(f.Intervals) > 2 && ns < sliver*float64(f.Intervals[1].AtNs-f.Intervals[0].AtNs) {
+		return 0
+	}
+	return ns / nsPerSecond
+}
+
+// usagePanels returns the panels of server, bench and machine, with a point in the middle of each sample. A long run gets one
+// point for several samples.
+func (f *Timeline) usagePanels() []Panel {
+	type sample = runrecord.Sample
+	endNs := int64(f.EndSeconds() * nsPerSecond)
+	during := slices.DeleteFunc(slices.Clone(f.Usage), func(s sample) bool {
+		middle := s.AtNs - s.Ns/2
+		return s.Ns <= 0 || middle < 0 || middle > endNs
+	})
+	groups := groupSamples(during, endNs/maxIntervals)
+	line := func(name string, join func([]sample, func(*sample) *int64) float64, field func(*sample) *int64) PanelLine {
+		l := PanelLine{Name: name}
+		for _, group := range groups {
+			fromNs, toNs := group[0].AtNs-group[0].Ns, group[len(group)-1].AtNs
+			l.add((float64(fromNs)+float64(toNs))/(2*nsPerSecond), join(group, field))
+		}
+		return l
+	}
+	panels := []Panel{
+		{Name: "server's CPU", Unit: CPUs, LeastTop: 0.1, Lines: []PanelLine{
+			line("used", perTime, func(s *sample) *int64 { return s.ServerCPUNs }),
+			line("waited for", perTime, func(s *sample) *int64 { return s.ServerWaitNs }),
+		}},
+		{Name: "server's memory", Unit: Bytes, Lines: []PanelLine{
+			line("", highestOf, func(s *sample) *int64 { return s.ServerRSSBytes }),
+		}},
+		{Name: "bench's own delay", Unit: Nanoseconds, LeastTop: 10e6, Lines: []PanelLine{
+			line("", highestOf, func(s *sample) *int64 { return s.OwnDelayNs }),
+		}},
+		{Name: "other programs", Unit: CPUs, LeastTop: 1, Lines: []PanelLine{
+			line("on this machine", perTime, func(s *sample) *int64 { return s.OthersCPUNs }),
+			line("steal", perTime, func(s *sample) *int64 { return s.StealNs }),
+		}},
+	}
+	lost := Panel{Name: "losses of all connections", Unit: Count, Lines: []PanelLine{
+		line("lost or sent again", sumOf, func(s *sample) *int64 { return s.LostPackets }),
+		line("dropped by the link", sumOf, func(s *sample) *int64 { return s.LinkDropped }),
+	}}
+	if slices.ContainsFunc(lost.values(), func(packets float64) bool { return packets > 0 }) {
+		panels = append(panels, lost)
+	}
+	return panels
+}
+
+// groupSamples divides samples, whose lengths vary, into groups that cover at least leastNs each, apart from the last.
+func groupSamples(samples []runrecord.Sample, leastNs int64) (groups [][]runrecord.Sample) {
+	first, coveredNs := 0, int64(0)
+	for i := range samples {
+		if coveredNs += samples[i].Ns; coveredNs >= leastNs || i == len(samples)-1 {
+			groups = append(groups, samples[first:i+1])
+			first, coveredNs = i+1, 0
+		}
+	}
+	return groups
+}
+
+// perTime returns the sum of a field, divided by the length of the samples that have it. Like sumOf and highestOf, it returns
+// NaN if none has.
+func perTime(samples []runrecord.Sample, field func(*runrecord.Sample) *int64) float64 {
+	return sumOf(samples, field) / sumOf(samples, func(s *runrecord.Sample) *int64 {
+		if field(s) == nil {
+			return nil
+		}
+		return &s.Ns
+	})
+}
+
+func sumOf(samples []runrecord.Sample, field func(*runrecord.Sample) *int64) float64 {
+	var sum *float64
+	for i := range samples {
+		if v := field(&samples[i]); v != nil {
+			sum = new(optional.OrZero(sum) + float64(*v))
+		}
+	}
+	return optional.OrNaN(sum)
+}
+
+func highestOf(samples []runrecord.Sample, field func(*runrecord.Sample) *int64) float64 {
+	var highest *int64
+	for i := range samples {
+		highest = larger(highest, field(&samples[i]))
+	}
+	return optional.OrNaN(highest)
+}
+
+// splitByPhase divides a line over time into one line for each phase. Neighbours share a point.
+func splitByPhase(whole PanelLine, phases []runrecord.Period) []PanelLine {
+	var lines []PanelLine
+	for _, p := range phases {
+		lines = append(lines, PanelLine{Name: p.Name, area: true})
+	}
+	previous := 0
+	for _, point := range whole.Points {
+		phase := 0
+		for i, p := range phases {
+			if p.FromNs != nil && point[pointX]*nsPerSecond >= float64(*p.FromNs) {
+				phase = i
+			}
+		}
+		for i := range lines {
+			y := math.NaN()
+			if i == phase || i == previous {
+				y = point[pointY]
+			}
+			lines[i].add(point[pointX], y)
+		}
+		previous = phase
+	}
+	return lines
+}
+
+// rate returns messages or bytes per second, depending on f.Unit, or NaN if seconds is not positive.
+func (f *Timeline) rate(messages, bytes int64, seconds float64) float64 {
+	switch {
+	case seconds <= 0:
+		return math.NaN()
+	case f.Unit == MsgsPerSec:
+		return float64(messages) / seconds
+	}
+	return float64(bytes) / seconds
+}
+
+// connPanels returns the panels of the busiest connection, with a point at each sample.
+func (f *Timeline) connPanels() []Panel {
+	var cwnd, mtu PanelLine
+	smoothedRTT := PanelLine{Name: "smoothed"}
+	minRTT := PanelLine{Name: "minimum"}
+	for _, s := range f.Samples {
+		at := f.secondsOf(s)
+		cwnd.add(at, float64(s.CwndBytes))
+		smoothedRTT.add(at, float64(s.RTTSmoothedNs))
+		minRTT.add(at, float64(s.RTTMinNs))
+		mtu.add(at, optional.OrNaN(s.MTUBytes))
+	}
+	return []Panel{
+		{Name: "congestion window", Unit: Bytes, Lines: []PanelLine{cwnd}},
+		{Name: "round trip", Unit: Nanoseconds, Log: true, Lines: []PanelLine{smoothedRTT, minRTT}},
+		{Name: "MTU", Unit: Bytes, Steps: true, zoomed: true, Lines: []PanelLine{mtu}},
+		{Name: "packets lost between samples", Unit: Count, Steps: true, Lines: []PanelLine{f.lossLine()}},
+	}
+}
+
+// lossLine returns a step from each sample to the next, as high as the number of packets lost between
+// the two.
+func (f *Timeline) lossLine() PanelLine {
+	line := PanelLine{area: true}
+	for i := 1; i < len(f.Samples); i++ {
+		from, to := f.Samples[i-1], f.Samples[i]
+		lost := float64(to.PacketsLost - from.PacketsLost)
+		line.add(f.secondsOf(from), lost)
+		if i == len(f.Samples)-1 { // the last step has no successor that would end it
+			line.add(f.secondsOf(to), lost)
+		}
+	}
+	return line
+}
+
+// secondsOf returns the time of a sample since the end of the warm-up.
+func (f *Timeline) secondsOf(s ConnSample) float64 { return s.At.Sub(f.Samples[0].At).Seconds() }
+
+func (l *PanelLine) add(x, y float64) { l.Points = append(l.Points, [2]float64{x, y}) }

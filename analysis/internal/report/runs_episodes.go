@@ -1,0 +1,41 @@
+package report
+
+import (
+	"slices"
+	"strings"
+
+	"felix/internal/explain"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+)
+
+// The list of a run's episodes shows the worst at once, and others on a click.
+const shownEpisodes, listedEpisodes = 5, 100
+
+// addEpisodes lists the drift of r and its episodes, which are more than r may have.
+func (run *Run) addEpisodes(r *runrecord.Record, episodes []runrecord.Episode) {
+	if len(episodes) > 0 {
+		run.Summary = append(run.Summary, asSentence(withSymbols(explain.EpisodesSentence(r))))
+	}
+	for _, d := range r.Drift {
+		run.Summary = append(run.Summary, asSentence("drift: "+withSymbols(d.Sentence())))
+	}
+	worst, listed := runrecord.WorstEpisodes(episodes, shownEpisodes), runrecord.WorstEpisodes(episodes, listedEpisodes)
+	for i := range listed {
+		e := &listed[i]
+		part := Part{
+			Label: e.When(), Lines: []string{e.Length() + ", " + withSymbols(e.Explanation())}, Log: strings.Join(e.ServerLines, "\n"),
+		}
+		if text := e.MessagesText(); text != "" {
+			part.Lines = append(part.Lines, withSymbols(text))
+		}
+		if slices.ContainsFunc(worst, func(w runrecord.Episode) bool { return w.AtNs == e.AtNs }) {
+			run.Worst = append(run.Worst, part)
+		} else {
+			run.Others = append(run.Others, part)
+		}
+	}
+	if milder := r.EpisodeCount() - len(listed); milder > 0 {
+		run.Remarks = slices.Insert(run.Remarks, 0, "The list leaves out "+phrase.Count(milder, "milder episode")+".")
+	}
+}

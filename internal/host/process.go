@@ -16,6 +16,9 @@ import (
 // This file finds the processes of a server from its network address. It relies on Linux's /proc, which the helpers read
 // through an fs.FS so that tests can fake it.
 
+// ErrElsewhere says that a server runs on another machine.
+var ErrElsewhere = errors.New("not an address of this machine")
+
 // SocketOwners returns the processes that listen on addr, in the order of their ids. There are several if they have inherited
 // one socket, or share the port by SO_REUSEPORT. network is "udp" or "tcp". It scans the open files of every process, which
 // takes a few milliseconds.
@@ -27,7 +30,7 @@ func SocketOwners(network string, addr netip.AddrPort) (pids []int, err error) {
 		return nil, errors.New(onlyLinux)
 	}
 	if _, err := InterfaceOf(addr.Addr()); err != nil && !addr.Addr().IsLoopback() {
-		return nil, fmt.Errorf("%s is not an address of this machine", addr.Addr())
+		return nil, fmt.Errorf("%s is %w", addr.Addr(), ErrElsewhere)
 	}
 	return socketOwners(os.DirFS("/"), network, addr)
 }

@@ -128,6 +128,9 @@ func (d *Device) Stats() Stats {
 	}
 }
 
+// Dropped returns the sum of Counts.Dropped of both directions. Unlike Stats it is cheap.
+func (d *Device) Dropped() uint64 { return d.up.stats().Dropped() + d.down.stats().Dropped() }
+
 // Reset zeroes the counters. Packets still in flight are counted as received.
 func (d *Device) Reset() {
 	d.up.reset()

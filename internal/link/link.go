@@ -173,6 +173,9 @@ func (l *Link) Stats() Stats {
 	return s
 }
 
+// Dropped returns the sum of Counts.Dropped of both directions. Unlike Stats it is cheap.
+func (l *Link) Dropped() uint64 { return l.up.stats().Dropped() + l.down.stats().Dropped() }
+
 // Reset zeroes the counters. Datagrams still in flight are counted as received.
 func (l *Link) Reset() {
 	l.up.reset()

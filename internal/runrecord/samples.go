@@ -21,7 +21,8 @@ type Sample struct {
 	// These are of all processes and nodes of the server. They are unknown for one in the process of the bench.
 	ServerCPUNs *int64 `json:"server_cpu_ns,omitempty"`
 	// ServerIdleNs is the longest stretch without CPU time that reaches into the sample. It counts from the start of the
-	// stretch, which may lie in an earlier sample, and is up to 20 ms too short. A server that gets no messages is idle too.
+	// stretch, which may lie in an earlier sample, and is up to 20 ms too short: more for a server with hundreds of threads, and
+	// in a trial in slices. A server that gets no messages is idle too.
 	ServerIdleNs *int64 `json:"server_idle_ns,omitempty"`
 	// ServerWaitNs is how long its 32 busiest threads were ready to run, but had no CPU, together. A wait counts when it ends.
 	ServerWaitNs   *int64 `json:"server_wait_ns,omitempty"`

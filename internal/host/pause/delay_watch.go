@@ -34,13 +34,18 @@ type DelayWatch struct {
 }
 
 // WatchDelays starts a watch whose times are those of now, in ns. It needs real time, and so cannot run in testing/synctest.
-func WatchDelays(now func() int64) *DelayWatch {
+//
+// It calls the followers at each wake-up, so that they need none of their own. They must not block.
+func WatchDelays(now func() int64, followers ...func(now int64)) *DelayWatch {
 	w := newDelayWatch(now)
 	w.alarm.Set(WakeEvery)
 	w.running.Go(func() {
 		for {
 			w.alarm.Wait()
 			w.wake()
+			for _, follow := range followers {
+				follow(now())
+			}
 			if w.quit.Load() {
 				return
 			}

@@ -76,7 +76,7 @@ func (t *trial) freezeAll() {
 			_, _ = c.Ask(ctx, role.WordFreeze) // the failure of a process that cannot answer is reported elsewhere
 		})
 	}
-	t.proc.Freeze()
+	t.freezeOwn()
 	if watched, ok := t.broker.(role.Freezer); ok {
 		watched.Freeze()
 	}

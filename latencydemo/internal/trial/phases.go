@@ -118,7 +118,9 @@ func (t *trial) startMeasuring() bool {
 		t.Crowd.ServerBytesBefore = t.serverBytes()
 	}
 	t.serverProfiler.Mark()
-	t.MeasureStart = t.proc.Clock.Now()
+	t.sampler.Start(t.proc.Clock.Now())
+	t.MeasureStartTime = time.Now()
+	t.MeasureStart = t.proc.Clock.At(t.MeasureStartTime)
 	t.proc.Mark()
 	sides := []role.Side{t.broker, t.subs, t.pubs}
 	if t.link != nil {

@@ -21,6 +21,8 @@ func (w *witness) identity(c *claims) {
 	id, err := uuid.Parse(r.RunID)
 	c.claim(r.Schema == runrecord.Schema && err == nil && id.Version() == 7, "schema %q, run %q", r.Schema, r.RunID)
 	c.claim(!r.StartedAt.Before(w.began) && r.StartedAt.Before(w.began.Add(w.took)), "started at %v, the test at %v", r.StartedAt, w.began)
+	c.claim(r.TimeZero.After(r.StartedAt) && r.TimeZero.Add(time.Duration(r.Rates.WindowNs)).Before(w.began.Add(w.took)),
+		"t=0 at %v, started at %v", r.TimeZero, r.StartedAt)
 	c.claim(time.Duration(r.DurationNs) <= w.took && float64(r.DurationNs) >= num(r.CostNs), "%v of the trial, %v by the test's clock", time.Duration(r.DurationNs), w.took)
 	c.claim(r.Kind == w.plan.Case.Kind(), "kind %q", r.Kind)
 

@@ -53,6 +53,7 @@ func (t *trial) startSides(ctx context.Context) error {
 	if err := t.startServer(ctx); err != nil {
 		return err
 	}
+	t.findServerNodes()
 	connected := t.watchServerMemory()
 	if err := t.routeThroughLink(ctx); err != nil {
 		return err
@@ -276,11 +277,7 @@ func (t *trial) findServerMemory() (resident func() *int64) {
 	var server usage.WatchedProcess
 	clustered := t.access.Prepared != nil && t.access.Prepared.Facts.Clustered
 	if severalNodes := t.External != nil && (t.External.Nodes != nil || clustered); !severalNodes {
-		network := "tcp"
-		if t.Traits.QUIC {
-			network = "udp"
-		}
-		server.Find(network, t.access.Addr)
+		server.Find(t.network(), t.access.Addr)
 	}
 	if server.PID == os.Getpid() {
 		return func() *int64 { return nil }

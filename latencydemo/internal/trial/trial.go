@@ -101,6 +101,9 @@ type trial struct {
 	tcpLink *role.ReadyLine // the addresses of the link if it carries TCP, otherwise nil
 	crowd   *child.Handle   // the clients beside those of the load; nil if the case has none
 
+	serverNodes *usage.ServerNodes // its processes on this machine
+	sampler     *usage.Sampler     // nil except from the end of the warm-up until that of the drain
+
 	serverBytes func() *int64 // reads the resident memory of the server; set with crowd
 
 	// What the publishers reported at the end of each phase.
@@ -148,6 +151,7 @@ func (t *trial) runPhases(ctx context.Context) {
 		}
 		t.drainWarmup(ctx)
 	}
+	t.openSampler()
 	t.lineUp(ctx)
 	if ctx.Err() != nil {
 		t.interrupt()
@@ -170,7 +174,7 @@ func (t *trial) runPhases(ctx context.Context) {
 // tearDown closes the crowd, publishers, subscribers, the broker and the link, in this order, and keeps their results. ctx ends only
 // the final read.
 func (t *trial) tearDown(ctx context.Context) {
-	t.proc.Freeze()        // in case the trial ended before freezeAll
+	t.freezeOwn()          // in case the trial ended before freezeAll
 	t.abortIfProcessLost() // a process may have ended since the drain
 	t.stopCrowd()
 	t.Results.Pubs = t.stopSide("publishers", t.pubs)

@@ -95,6 +95,14 @@ func Adopt(ctx context.Context, name, host string, process role.Process, doc rol
 // ServerPID implements role.LocalServer.
 func (c *Handle) ServerPID() int { return c.serverPID }
 
+// PID returns the id of the process, or 0 if another rank has started it.
+func (c *Handle) PID() int {
+	if local, ok := c.process.(*role.LocalProcess); ok {
+		return local.PID()
+	}
+	return 0
+}
+
 // waitUntilReady waits for the role to report that it has started. If it returns an error, the process
 // has ended.
 func (c *Handle) waitUntilReady(ctx context.Context, timeout time.Duration) (*role.ReadyLine, error) {

@@ -9,11 +9,15 @@ import (
 )
 
 // linkWorker runs the simulated network inside the link process.
-type linkWorker struct{ simulatedNetwork }
+type linkWorker struct {
+	simulatedNetwork
+	drops *dropLog
+}
 
 // simulatedNetwork is a *link.Link over QUIC, or a *link.Device over TCP.
 type simulatedNetwork interface {
 	Stats() link.Stats
+	Dropped() uint64
 	Reset()
 	Close() error
 }
@@ -28,13 +32,19 @@ func (r *player) openLink() (role.Side, *role.ReadyLine, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		return linkWorker{proxy}, &role.ReadyLine{Addr: proxy.Addr()}, nil
+		return r.newLinkWorker(proxy), &role.ReadyLine{Addr: proxy.Addr()}, nil
 	}
 	device, err := link.OpenDevice(path, path, seed)
 	if err != nil {
 		return nil, nil, err
 	}
-	return linkWorker{device}, &role.ReadyLine{Addr: device.Far().String(), Listen: device.Near().String()}, nil
+	return r.newLinkWorker(device), &role.ReadyLine{Addr: device.Far().String(), Listen: device.Near().String()}, nil
+}
+
+func (r *player) newLinkWorker(network simulatedNetwork) linkWorker {
+	w := linkWorker{network, &dropLog{}}
+	r.proc.Followers = append(r.proc.Followers, func(now int64) { w.drops.note(now, network.Dropped()) })
+	return w
 }
 
 // oneWayPath returns the properties of each of the two directions of l.
@@ -54,8 +64,8 @@ func (p linkWorker) Mark(context.Context, int64) error {
 	return nil
 }
 
-// Stop closes the link and returns its statistics since the mark.
+// Stop closes the link and returns its statistics since the mark. The process must have been frozen.
 func (p linkWorker) Stop(context.Context) (*role.Result, error) {
 	stats := p.Stats()
-	return &role.Result{Link: &stats}, p.Close()
+	return &role.Result{Link: &stats, LinkDrops: p.drops.list}, p.Close()
 }

@@ -30,7 +30,10 @@ type Observed struct {
 	MeasureStart int64         // in ns on the clock that all processes share; 0 until the warm-up is over
 	DrainEnd     int64         // when the wait for the last deliveries (the drain) ended, in ns on the same clock
 
+	MeasureStartTime time.Time // MeasureStart as a clock time
+
 	// What the phases observed.
+	Readings       []host.Reading            // of the sampler, on the shared clock
 	ServerMemory   *runrecord.ServerMemory   // nil if unknown
 	StreamsUsed    []int                     // per connection, the QUIC streams that carried a batch
 	WarmupCounters *role.ServerCounts        // the broker's counters at the end of the warm-up; nil if unknown

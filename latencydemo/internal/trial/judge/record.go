@@ -35,6 +35,7 @@ type judgement struct {
 	suspended   bool              // a process did not run for a while
 	journeys    []measure.Journey // the stages of each traced delivery
 	faultRanges []byte            // the content of runrecord.FaultFile
+	zero        int64             // t=0 on the shared clock; set by recordTimeZero
 }
 
 // record returns the record without its verdict. It also returns the merged measurements of publishers and subscribers,
@@ -70,6 +71,7 @@ func (j *judgement) recordMeasurePhase(r *runrecord.Record) *measure.Merged {
 	}
 	j.judgeGaps()
 	merged := j.recordMeasurements(r)
+	j.recordTimeZero(r, merged)
 	j.removeTimesAcrossClocks(r)
 	j.recordStages(r, merged)
 	return merged
@@ -244,6 +246,9 @@ func (j *judgement) extraFiles(r *runrecord.Record, merged *measure.Merged) (map
 		return nil, fmt.Errorf("histograms: %w", err)
 	}
 	j.addDelaysFile(files)
+	if err := j.addSamplesFile(files); err != nil {
+		return nil, err
+	}
 	maps.Copy(files, j.Profiles)
 	return files, nil
 }

@@ -41,6 +41,8 @@ type Result struct {
 	Relay  *probe.Stats  `json:"relay,omitempty"`  // since the warm-up
 	Link   *link.Stats   `json:"link,omitempty"`   // since the warm-up
 
+	LinkDrops []Drops `json:"link_drops,omitempty"` // since the warm-up, in chronological order
+
 	Printed string `json:"printed,omitempty"` // the end of the output of a server that the role has started
 	Crash   string `json:"crash,omitempty"`   // how that server has ended, if not as it was told to
 
@@ -52,6 +54,13 @@ type Result struct {
 // CrashAtEnd returns Crash as the error of a server that has crashed after its last message.
 func (r *Result) CrashAtEnd() error {
 	return runrecord.CodeCrashAtEnd.Errorf("the server failed while stopping: %s", r.Crash)
+}
+
+// Drops are packets that the link has dropped between two times of the trial's clock.
+type Drops struct {
+	From    int64 `json:"from"`
+	To      int64 `json:"to"`
+	Packets int64 `json:"packets"`
 }
 
 // Timeout is a call of driver.Server.TimedOut.

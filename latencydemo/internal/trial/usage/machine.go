@@ -47,6 +47,14 @@ func (m *MachineWatch) Prepare(p *plan.Plan, onlyRank bool) {
 	m.result.WakeNs = measureWakeNs()
 }
 
+// LoopsPID returns the process that keeps the processors awake, or 0 if there is none.
+func (m *MachineWatch) LoopsPID() int {
+	if m.awake.loops == nil {
+		return 0
+	}
+	return m.awake.loops.PID()
+}
+
 // Release lets the processors halt again.
 func (m *MachineWatch) Release() { m.awake.stop() }
 

@@ -4,6 +4,7 @@ import (
 	"os"
 	"runtime"
 	"sync"
+	"time"
 
 	"felix/internal/build"
 	"felix/internal/host"
@@ -27,11 +28,16 @@ type Process struct {
 	Machine  *MachineWatch // nil if another process monitors the machine; its methods accept that
 	Profiler *profiler     // nil if profiling is off; its methods accept that
 	Sliced   bool          // it must rest between its slices, in which it measures no latency
+	// Followers are called every few milliseconds from Mark until Freeze, or every SampleEvery if the process is Sliced. They must
+	// not block.
+	Followers []func(now int64)
 
 	mu         sync.Mutex        // guards the fields below
 	before     host.Usage        // usage at the time of mark; until then, at the start of the process
 	gapWatch   *pause.GapWatch   // detects periods in which the process does not run; nil before mark
 	delayWatch *pause.DelayWatch // nil before mark, and in a server
+
+	stopFollowers func() // nil unless they run without delayWatch
 
 	// Set by freeze.
 	delays     *pause.Delays  // what delayWatch found
@@ -56,9 +62,31 @@ func (p *Process) Mark() {
 	p.gapWatch = pause.WatchGaps()
 	// The delays of a server are what the trial measures, and those of the crowd hold up no message of the load.
 	if p.Name != plan.ProcessBroker && p.Name != plan.ProcessRelay && p.Name != plan.ProcessCrowd && !p.Sliced {
-		p.delayWatch = pause.WatchDelays(p.Clock.Now)
+		p.delayWatch = pause.WatchDelays(p.Clock.Now, p.Followers...)
+	} else if len(p.Followers) > 0 {
+		p.stopFollowers = p.callFollowers()
 	}
 	p.before = host.ReadUsage()
+}
+
+// callFollowers calls them at each multiple of SampleEvery, until stop is called.
+func (p *Process) callFollowers() (stop func()) {
+	untilDue := func() time.Duration { return SampleEvery - time.Duration(p.Clock.Now())%SampleEvery }
+	quit, timer := make(chan struct{}), time.NewTimer(untilDue())
+	go func() {
+		for {
+			select {
+			case <-quit:
+				return
+			case <-timer.C:
+				for _, follow := range p.Followers {
+					follow(p.Clock.Now())
+				}
+				timer.Reset(untilDue())
+			}
+		}
+	}()
+	return func() { quit <- struct{}{} }
 }
 
 // Freeze ends the accounting and the profiles, so that the trial is not charged for shutting down or for writing profiles. Only
@@ -78,6 +106,9 @@ func (p *Process) Freeze() {
 	}
 	if p.delayWatch != nil {
 		p.delays = p.delayWatch.Stop()
+	}
+	if p.stopFollowers != nil {
+		p.stopFollowers()
 	}
 	if p.gapWatch != nil {
 		p.gaps = p.gapLines(p.gapWatch.Stop())

@@ -1,0 +1,74 @@
+package trial
+
+import (
+	"os"
+	"runtime"
+	"slices"
+
+	"felix/latencydemo/internal/trial/child"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/usage"
+)
+
+// network returns the kind of socket at which the server listens.
+func (t *trial) network() string {
+	if t.Traits.QUIC {
+		return "udp"
+	}
+	return "tcp"
+}
+
+// findServerNodes must be called while t.access has the server's own address, and not that of a link.
+func (t *trial) findServerNodes() {
+	a := *t.access
+	clustered := a.Prepared != nil && a.Prepared.Facts.Clustered
+	if !clustered {
+		a.Prepared = nil // a single node may advertise the address of a link
+	}
+	addrs := slices.DeleteFunc(a.KnownNodes(), func(addr string) bool { return addr == "" }) // a probe may have no server
+	t.serverNodes = usage.FindServer(t.network(), addrs, clustered)
+}
+
+// openSampler is called after the warm-up, when the clients have all their connections and the server all its threads.
+func (t *trial) openSampler() {
+	what := usage.Sampled{
+		Server:        t.serverNodes,
+		Ours:          []int{os.Getpid(), t.proc.Machine.LoopsPID()},
+		SharedMachine: t.Sizes.Turn.Of > 1 || t.ranks != nil && !t.ranks.OnlyRankOn(t.ranks.HostOf(plan.RankName(0))),
+	}
+	for _, c := range t.children() {
+		what.Ours = append(what.Ours, c.PID())
+	}
+	if !t.Traits.QUIC && t.access.Addr != "" {
+		what.TCPClients = existing(pidOf(t.pubs), pidOf(t.subs))
+	}
+	what.Ours = existing(what.Ours...)
+	t.sampler = usage.OpenSampler(what)
+	t.proc.Followers = append(t.proc.Followers, t.sampler.Follow)
+	if t.ConnsAtStart() >= minConnsForMemory && !t.Traits.QUIC {
+		runtime.GC() // so that the table of sockets is not collected during the measurement
+	}
+}
+
+// pidOf returns the process of a side, or 0 if another rank has started it.
+func pidOf(side role.Side) int {
+	if c, ok := side.(*child.Handle); ok {
+		return c.PID()
+	}
+	return os.Getpid()
+}
+
+// existing returns each process once, and leaves out 0.
+func existing(pids ...int) []int {
+	slices.Sort(pids)
+	return slices.DeleteFunc(slices.Compact(pids), func(pid int) bool { return pid == 0 })
+}
+
+// freezeOwn ends the accounting of this process, and with it the sampling.
+func (t *trial) freezeOwn() {
+	t.proc.Freeze()
+	if t.sampler != nil {
+		t.Readings, t.sampler = t.sampler.Stop(t.proc.Clock.Now()), nil
+	}
+}

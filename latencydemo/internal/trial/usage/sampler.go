@@ -1,0 +1,213 @@
+package usage
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"felix/internal/host"
+)
+
+// SampleEvery is the length of a reading. Readings end at its multiples on the machine's clock, as the intervals of a run do.
+const SampleEvery = 100 * time.Millisecond
+
+// A Sampler reads what server, machine and TCP connections do while a trial measures. Call Start, then Follow every few
+// milliseconds, and Stop in any case.
+//
+// Follow has the frequent work, which takes microseconds and never blocks. Whatever takes longer or makes garbage, such as
+// finding new processes, is left to a goroutine, the keeper, which sleeps unless something has changed.
+type Sampler struct {
+	mu          sync.Mutex // guards these; the keeper holds it only to exchange a meter
+	server      host.ServerMeter
+	others      *host.OthersMeter
+	retransmits *host.RetransmitMeter // nil without TCP
+	births      *host.Births
+	readAt, due int64
+	blind       bool // CPU time that is not ours may yet belong to the measurement
+
+	taken       chan host.Reading // that the keeper has yet to store
+	call        chan struct{}     // wakes the keeper
+	keeper      sync.WaitGroup
+	serverDue   atomic.Bool // its processes or threads may have changed
+	serverGone  atomic.Bool
+	connsStale  atomic.Bool
+	manyThreads atomic.Bool // of which the busiest must be chosen again and again
+
+	// These belong to the keeper.
+	nodes    *ServerNodes
+	survey   host.ServerSurvey
+	clients  []int
+	readings []host.Reading
+}
+
+// Sampled says what a Sampler reads.
+type Sampled struct {
+	Server     *ServerNodes
+	Ours       []int // the processes of the bench on this machine; any that is the server counts as that
+	TCPClients []int // those of them whose TCP connections carry the messages
+	// SharedMachine says that other trials or ranks use the machine too, and would pass for other programs.
+	SharedMachine bool
+}
+
+// OpenSampler opens all files. The clients must have connected.
+func OpenSampler(what Sampled) *Sampler {
+	const room = 1024 // for 100 s in which the keeper is held up
+	s := &Sampler{
+		births: host.OpenBirths(), blind: what.SharedMachine || what.Server.hidden,
+		taken: make(chan host.Reading, room), call: make(chan struct{}, 1), nodes: what.Server, clients: what.TCPClients,
+	}
+	server := s.surveyServer()
+	ours := slices.DeleteFunc(slices.Clone(what.Ours), func(pid int) bool { return slices.Contains(server, pid) })
+	s.others = host.OpenOthersMeter(ours, server)
+	if len(s.clients) > 0 {
+		s.retransmits = host.OpenRetransmitMeter(s.clients)
+	}
+	s.keeper.Go(s.keep)
+	return s
+}
+
+// Start begins the first reading. Times are those of the trial's clock.
+func (s *Sampler) Start(now int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.server.Start(now)
+	s.read(now)
+}
+
+// Follow takes a reading if one is due.
+func (s *Sampler) Follow(now int64) {
+	if !s.mu.TryLock() {
+		return
+	}
+	defer s.mu.Unlock()
+	if now < s.due || len(s.taken) == cap(s.taken) {
+		s.server.Step(now)
+		return
+	}
+	r := s.read(now)
+	s.taken <- r
+
+	const readingsPerChoice, readingsPerStore = 10, 256
+	gone := r.State == host.StateGone
+	s.serverGone.Store(gone)
+	mayHaveGrown := r.ServerCPUNs != host.Unknown && s.births.Any()
+	choiceDue := s.manyThreads.Load() && now/int64(SampleEvery)%readingsPerChoice == 0
+	if gone || mayHaveGrown || choiceDue {
+		s.serverDue.Store(true)
+	}
+	s.connsStale.Store(s.retransmits != nil && s.retransmits.Stale() && !gone)
+	if s.serverDue.Load() || s.connsStale.Load() || len(s.taken) >= readingsPerStore {
+		select {
+		case s.call <- struct{}{}:
+		default: // it has been called already
+		}
+	}
+}
+
+// read ends a reading and begins the next, which is at least half as long as usual.
+func (s *Sampler) read(now int64) host.Reading {
+	const every = int64(SampleEvery)
+	r := host.NewReading(s.readAt, now)
+	s.readAt, s.due = now, (now+every/2)/every*every+every
+	s.server.Read(&r)
+	serverNs := max(0, r.ServerCPUNs) // none for a server on another machine, or in a process of ours
+	if s.blind || r.State == host.StateGone {
+		serverNs = host.Unknown
+	}
+	s.others.Read(&r, serverNs)
+	if s.retransmits != nil {
+		s.retransmits.Read(&r)
+	}
+	return r
+}
+
+// keep is the keeper's loop.
+func (s *Sampler) keep() {
+	const urgent, usual = time.Second, 10 * time.Second
+	var ofServer, ofConns search
+	for range s.call {
+		s.store()
+		if s.serverGone.Load() {
+			ofServer.repeat(urgent, func() { s.surveyServer() })
+		} else if s.serverDue.Load() {
+			ofServer.repeat(usual, func() { s.surveyServer() })
+		}
+		if s.connsStale.Load() {
+			ofConns.repeat(usual, s.findConns)
+		}
+	}
+}
+
+// search limits the share of the time that some work of the keeper takes.
+type search struct {
+	ended time.Time
+	took  time.Duration
+}
+
+// repeat does the work if it has rested long enough since the last time. The rest has a limit, because the work may only have
+// waited for a CPU.
+func (s *search) repeat(longestRest time.Duration, work func()) {
+	const restPerWork = 500
+	if began := time.Now(); began.Sub(s.ended) >= min(longestRest, restPerWork*s.took) {
+		work()
+		*s = search{time.Now(), time.Since(began)}
+	}
+}
+
+// surveyServer lets the meter read the present processes of the server, and returns them.
+func (s *Sampler) surveyServer() []int {
+	s.serverDue.Store(false)
+	nodes := s.nodes.processes()
+	if files := s.survey.Open(nodes); files != nil {
+		s.mu.Lock()
+		previous := s.server.Use(files)
+		s.mu.Unlock()
+		previous.Close()
+	}
+	s.manyThreads.Store(s.survey.Chooses())
+	return slices.Concat(nodes...)
+}
+
+func (s *Sampler) findConns() {
+	fresh := host.OpenRetransmitMeter(s.clients)
+	s.mu.Lock()
+	stale := s.retransmits
+	s.retransmits = fresh
+	s.connsStale.Store(false)
+	s.mu.Unlock()
+	stale.Close()
+}
+
+func (s *Sampler) store() {
+	for len(s.taken) > 0 {
+		if s.readings = append(s.readings, <-s.taken); len(s.readings) == maxReadings {
+			s.readings = thinOut(s.readings)
+		}
+	}
+}
+
+// Stop closes the files, and returns the readings in chronological order. There are none without Start. Follow must not be
+// called any more.
+func (s *Sampler) Stop(now int64) []host.Reading {
+	s.mu.Lock()
+	started := s.readAt != 0
+	last := s.read(now)
+	s.mu.Unlock()
+	close(s.call)
+	s.keeper.Wait()
+	s.store()
+
+	s.server.Use(nil).Close()
+	s.others.Close()
+	s.births.Close()
+	if s.retransmits != nil {
+		s.retransmits.Close()
+	}
+	if n := len(s.readings); n > 0 && last.Ns < int64(SampleEvery/2) { // alone, its figures would be too rough
+		s.readings[n-1] = s.readings[n-1].Join(last)
+	} else if started {
+		s.readings = append(s.readings, last)
+	}
+	return s.readings
+}

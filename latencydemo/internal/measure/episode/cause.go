@@ -28,7 +28,7 @@ func (d *detective) explain(st *stretch) (runrecord.EpisodeCause, runrecord.Evid
 		cause, sign = d.decide(&s)
 	}
 	if cause == runrecord.EpisodeUnknown && st.lostNs > st.worst.excessNs {
-		s = d.sceneOf(wait{Span: st.Span, excessNs: st.lostNs})
+		s = d.sceneOf(wait{Span: st.Span, excessNs: st.lostNs, many: true})
 		s.lowRate = st.rate != nil
 		cause, sign = d.decide(&s)
 	}
@@ -77,7 +77,7 @@ func (d *detective) decide(s *scene) (runrecord.EpisodeCause, runrecord.EpisodeS
 		return runrecord.EpisodeBench, runrecord.SignOwnDelay
 	case !shared && d.burnedCPU(s):
 		return runrecord.EpisodeServerBusy, runrecord.SignCPU
-	case s.others.meanRate() >= muchCPU && d.starved(s):
+	case s.others.meanRate() >= muchCPU && s.explainedBy(d.starvedNs(s)):
 		return runrecord.EpisodeMachine, runrecord.SignOthers
 	case benchLate && s.late.process.WaitsCount:
 		return runrecord.EpisodeBench, runrecord.SignOwnDelay
@@ -103,26 +103,29 @@ func (d *detective) othersCame(s *scene) bool {
 	return s.others.known && s.others.meanRate() >= d.others.usual+muchCPU/2 && s.others.rate >= d.others.usual+muchCPU
 }
 
-// starved reports whether server and bench waited for a CPU. A short delay of the bench may be such a wait whatever it is called,
-// because the kernel reports waits late.
-func (d *detective) starved(s *scene) bool {
+// starvedNs returns for how long server and bench waited for a CPU. A short delay of the bench may be such a wait whatever it is
+// called, because the kernel reports waits late.
+func (d *detective) starvedNs(s *scene) float64 {
 	const short = 100 * ms
 	benchNs := s.late.waitingNs
 	if s.excessNs < short {
 		benchNs = s.late.ns
 	}
-	return !s.negligible(float64(benchNs) + max(0, s.cpuWait.excess))
+	return float64(benchNs) + max(0, s.cpuWait.excess)
 }
+
+func (d *detective) starved(s *scene) bool { return !s.negligible(d.starvedNs(s)) }
 
 // burnedCPU reports whether the server used far more CPU time than usual. Catching up does not count: it takes no more than the
 // pause has saved, and a pause that is long enough to have samples of its own shows in them.
 func (d *detective) burnedCPU(s *scene) bool {
-	const noises, leastRise = 2, 0.3
+	const noises, leastRise = 2, 0.2
 	c := &s.cpu
 	if !c.known || s.excessNs < minToBlame || d.seenIdle(s) {
 		return false
 	}
-	return s.explainedBy(c.excess) && c.excess > noises*c.noise && c.rate >= d.cpu.usual+leastRise
+	wantedNs := c.excess + min(max(0, s.cpuWait.excess), 2*c.excess) // a busy server on a busy machine also waits
+	return s.explainedBy(wantedNs) && c.excess > noises*c.noise && c.rate >= d.cpu.usual+leastRise
 }
 
 // seenIdle reports whether the server went without any CPU time for most of the wait, which it does not at other times.
@@ -160,7 +163,7 @@ func (d *detective) benchOnTime(s *scene) bool {
 }
 
 func (d *detective) machineCalm(s *scene) bool {
-	if !s.others.known || !s.negligible(s.steal.excess) || !s.negligible(s.throttled.excess) {
+	if !s.others.known || d.othersCame(s) || !s.negligible(s.steal.excess) || !s.negligible(s.throttled.excess) {
 		return false
 	}
 	if s.cpuWait.known {

@@ -64,7 +64,7 @@ func (f *finder) lateWait(a *measure.Arrivals) (w wait, ok bool) {
 
 // silentWait returns the longest time without a delivery, if it exceeds limit and began under the full load.
 func (f *finder) silentWait(a *measure.Arrivals, typical, limit int64) (w wait, ok bool) {
-	w = wait{Span: Span{a.SilenceEndNs - a.SilenceNs, a.SilenceEndNs}, excessNs: a.SilenceNs - typical, silent: true}
+	w = wait{Span: Span{a.SilenceEndNs - a.SilenceNs, a.SilenceEndNs}, excessNs: a.SilenceNs - typical}
 	return w, a.SilenceNs > limit && w.From < f.LoadEndNs
 }
 

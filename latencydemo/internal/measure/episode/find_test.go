@@ -287,3 +287,24 @@ func TestManySubscribers(t *testing.T) {
 		t.Errorf("%s, %+v", e.Explanation(), e.Hit)
 	}
 }
+
+// On a machine that is always crowded, the bench waits for a CPU half of the time, but never for long.
+func TestASteadyNeighbourDoesNotExplainALongWait(t *testing.T) {
+	crowded := func(r *Run) {
+		for _, s := range every(10*ms, 6*ms, 6*second) {
+			r.Clients[0].Delays = append(r.Clients[0].Delays, Delay{s, pause.Waiting})
+		}
+		for i := range r.Samples {
+			r.Samples[i].OthersCPUNs = new(130 * ms)
+		}
+	}
+	planted := spans(3*second, 100*ms)
+	for want, w := range map[runrecord.EpisodeCause]world{
+		runrecord.EpisodeServerStopped: {Case: open, asleep: planted, edit: crowded},
+		runrecord.EpisodeServerBusy:    {Case: open, busy: planted, edit: crowded},
+	} {
+		if e := only(t, w.run(t, 1)); e.Cause != want {
+			t.Errorf("%s, want %s", e.Explanation(), want)
+		}
+	}
+}

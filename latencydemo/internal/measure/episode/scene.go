@@ -1,7 +1,9 @@
 package episode
 
 import (
+	"cmp"
 	"math"
+	"slices"
 	"sort"
 
 	"felix/internal/host/pause"
@@ -106,13 +108,9 @@ func (d *detective) latenessIn(w wait) lateness {
 		p := &d.Clients[i]
 		var total int64
 		byCause := map[pause.Cause]int64{}
-		first := sort.Search(len(p.Delays), func(k int) bool { return p.Delays[k].To > w.From })
-		for _, delay := range p.Delays[first:] {
-			if delay.From >= w.To {
-				break
-			}
-			byCause[delay.Cause] += delay.overlap(w.Span)
-			total += delay.overlap(w.Span)
+		for _, delay := range p.delaysOf(w) {
+			byCause[delay.Cause] += delay.length()
+			total += delay.length()
 		}
 		latest.known = latest.known && p.UnlistedNs < w.excessNs/3
 		if total <= latest.ns {
@@ -126,6 +124,24 @@ func (d *detective) latenessIn(w wait) lateness {
 		}
 	}
 	return latest
+}
+
+// delaysOf returns the delays that can account for w, cut to its length. A process passes a message on when it gets to run, and a
+// message passes it twice. So many short delays do not explain one long wait.
+func (p *Process) delaysOf(w wait) (delays []Delay) {
+	const passes, long = 2, 60 * ms
+	first := sort.Search(len(p.Delays), func(i int) bool { return p.Delays[i].To > w.From })
+	for _, d := range p.Delays[first:] {
+		if d.From >= w.To {
+			break
+		}
+		delays = append(delays, Delay{Span{max(d.From, w.From), min(d.To, w.To)}, d.Cause})
+	}
+	if w.many || w.excessNs < long {
+		return delays
+	}
+	slices.SortStableFunc(delays, func(a, b Delay) int { return cmp.Compare(b.length(), a.length()) })
+	return delays[:min(passes, len(delays))]
 }
 
 // evidence returns the figures of s for the record.

@@ -14,7 +14,7 @@ type wait struct {
 	Span
 	excessNs   int64 // beyond the usual
 	sentLateNs int64
-	silent     bool // no message arrived in all that time
+	many       bool // it stands for the short waits of many messages
 }
 
 // stretch is an episode in the making.

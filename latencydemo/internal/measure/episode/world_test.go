@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"felix/internal/host/pause"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
@@ -74,6 +75,7 @@ func sampleAt(at int64) int { return int((at + sampleNs*2/3) / sampleNs) }
 
 func (w world) run(t *testing.T, seed uint64) *Run {
 	t.Helper()
+	racetest.Slow(t) // nothing here runs concurrently
 	const tag = 7
 	random := rand.New(rand.NewPCG(seed, 53))
 	origin := 1000*second + random.Int64N(second) // t=0 on the monotonic clock
@@ -116,7 +118,7 @@ func (w world) run(t *testing.T, seed uint64) *Run {
 			due = sent
 		}
 		served = after(max(served, after(sent, w.loss)+hop), w.frozen, w.asleep, w.busy, w.onDisk, w.throttled, w.stolen, hiccups)
-		if after(served, w.neighbour) > served && random.Int64N(w.sliceNs) < 4*w.gapNs()/5 {
+		if after(served, w.neighbour) > served && (len(waited) == 0 || random.Int64N(w.sliceNs) < 4*w.gapNs()/5) {
 			slice := w.sliceNs/2 + random.Int64N(w.sliceNs/2)
 			served += slice
 			waited[sampleAt(served)] += slice

@@ -21,7 +21,7 @@ import (
 //	case        payload=4096 batch=64 fanout=1 load=flood acks=none
 //	cost        10.6 CPU s per GB delivered
 
-// briefLines is the maximum number of lines in the short summary.
+// briefLines is the maximum number of lines in the short summary, without those of episodes and drift.
 const briefLines = 18
 
 // verboseHint is shown wherever the short summary omits something.
@@ -32,11 +32,13 @@ const verboseHint = "-v shows everything"
 func (s *summary) brief() {
 	const maxMissingRanges = 2
 	measured := s.run.Counts.Published > 0 || s.run.Counts.Delivered > 0
+	extraLines := 0
 	if measured {
 		s.rateOverTime()
 		s.kindDetails()
 		s.briefLatency()
 		s.closedLoopRate()
+		extraLines = s.briefEpisodes()
 		s.lead()
 		s.deliveredAndDropped()
 		s.members()
@@ -53,7 +55,7 @@ func (s *summary) brief() {
 	s.nodes()
 	s.machines()
 	s.briefCost()
-	s.Limit(briefLines, verboseHint)
+	s.Limit(briefLines+extraLines, verboseHint)
 }
 
 // rateOverTime adds a sparkline of the delivery rate, if the main result of the run is a rate, or an event interrupts it.
@@ -195,7 +197,7 @@ func (s *summary) briefStages() {
 		minPercent = 5
 	)
 	totalNs := sumOfMeansNs(s.run.Stages)
-	if !s.hasWholeTraces() || totalNs == 0 {
+	if !s.hasWholeTraces() || totalNs == 0 || s.stagesIncludeHolds() {
 		return
 	}
 	share := func(ns int64) string { return fmt.Sprintf("%.0f %%", 100*float64(ns)/float64(totalNs)) }
@@ -211,6 +213,9 @@ func (s *summary) briefStages() {
 	}
 	_, name := s.run.MainLatency()
 	mean := preciseDuration(s.run.Traces.MeanEndToEndNs)
+	if s.run.Traces.HeldBack > 0 {
+		name += " of the other subscribers"
+	}
 	s.Line("stages", "%s  the rest %s   of the mean %s, %s%s",
 		strings.Join(parts, "  "), share(restNs), name, mean, doubtSuffix(s.run.Traces))
 }

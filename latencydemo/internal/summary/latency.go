@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/display"
 	"felix/internal/optional"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -105,6 +106,16 @@ func (s *summary) stages() {
 	if slices.ContainsFunc(s.run.Stages, func(stage runrecord.Stage) bool { return stage.Name == untracedBrokerStage }) {
 		s.Line("", "(%q includes the broker, which was not traced)", untracedBrokerStage)
 	}
+	if n := s.run.Traces.HeldBack; n > 0 {
+		s.Line("", "(without the %s that --stall or --slow holds back)", phrase.Count(n, "subscriber"))
+	} else if s.stagesIncludeHolds() {
+		s.Line("", "(the stages include the time in which --stall or --slow keeps subscribers from reading)")
+	}
+}
+
+// stagesIncludeHolds reports whether the traced subscribers were held back on purpose, which makes the network look slow.
+func (s *summary) stagesIncludeHolds() bool {
+	return len(s.run.Case.Stall)+len(s.run.Case.Slow) > 0 && s.run.Traces.HeldBack == 0
 }
 
 // hasWholeTraces reports whether any delivery was traced through all stages.

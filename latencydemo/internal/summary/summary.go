@@ -50,6 +50,7 @@ func (s *summary) details() {
 	if measured {
 		s.kindDetails()
 		s.latency()
+		s.episodes()
 		s.rates()
 		s.flow()
 		s.ledger()

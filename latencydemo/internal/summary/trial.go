@@ -54,6 +54,12 @@ func trialCaveats(r *runrecord.Record, verbose bool) []string {
 	if verbose || IsNoisy(r.Host.Noise) {
 		caveats = append(caveats, NoiseText(r.Host.Noise))
 	}
+	if text := worstEpisodeText(r); text != "" {
+		caveats = append(caveats, text)
+	}
+	if len(r.Drift) > 0 {
+		caveats = append(caveats, "drifts")
+	}
 	if len(r.Perturbed) > 0 {
 		caveats = append(caveats, "perturbed by "+strings.Join(r.Perturbed, ", "))
 	}

@@ -311,6 +311,9 @@ func (w *witness) intervals(c *claims) {
 			c.claim(iv.Delivered < 1200 || iv.P99Ns != nil, "interval %d: no p99 of %d deliveries", i, iv.Delivered)
 		}
 		c.claim(iv.P50Ns == nil || *iv.P50Ns > 0, "interval %d: p50 0", i)
+		const binWidth = 1.04
+		highest := num(iv.MaxNs) * binWidth
+		c.claim(iv.Delivered == 0 || highest > 0 && !(num(iv.P50Ns) > highest) && !(num(iv.P99Ns) > highest), "interval %d: max %v", i, num(iv.MaxNs))
 		c.claim(iv.P99Ns == nil || *iv.P99Ns >= int64(num(iv.P50Ns)), "interval %d: p50 %v, p99 %v", i, num(iv.P50Ns), num(iv.P99Ns))
 	}
 	c.claim(sum.Published == r.Counts.Published && sum.PublishedBytes == sum.Published*payload, "intervals hold %+v, published were %d", sum, r.Counts.Published)

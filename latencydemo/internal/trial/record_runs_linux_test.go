@@ -189,6 +189,9 @@ var unclaimed = map[string]string{
 	"intervals[].p99_ns": "claimed of every interval with 1,200 deliveries, but a busy machine may have none",
 	"tenants[].p99_ns":   "it takes 1,000 deliveries, which an overloaded tenant does not get here",
 
+	"episodes": "chance decides whether a run has any; TestEachCauseUnderEachLoad in measure/episode", "episode_totals": "likewise",
+	"drift": "it takes a long run; TestDrifts in measure/episode", "traces.held_back": "TestStagesLeaveOutAStalledSubscriber",
+
 	"clock.drift_ns": "the clocks agree to some nanoseconds, and may agree to all; latencydemo/internal/measure tests the check",
 	"clock.base_error_ns: swapped with clock.drift_ns": "both are some nanoseconds",
 	"host.awake_by":                    "TestAwake",

@@ -408,6 +408,7 @@ func removeLatencyBreakdowns(r *runrecord.Record) {
 	for i := range r.Intervals {
 		r.Intervals[i].P50Ns = nil
 		r.Intervals[i].P99Ns = nil
+		r.Intervals[i].MaxNs = nil
 	}
 	for i := range r.Tenants {
 		r.Tenants[i].P50Ns = nil

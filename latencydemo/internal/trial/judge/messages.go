@@ -65,6 +65,7 @@ func recordIntervals(r *runrecord.Record, series []measure.Interval) {
 			DeliveredBytes: int64(iv.DeliveredBytes),
 			P50Ns:          iv.P50Ns,
 			P99Ns:          iv.P99Ns,
+			MaxNs:          iv.MaxNs,
 		})
 	}
 	if len(r.Intervals) > 1 {

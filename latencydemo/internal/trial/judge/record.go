@@ -52,6 +52,7 @@ func (j *judgement) record() (*runrecord.Record, *measure.Merged) {
 	j.recordCosts(r)
 	recordCrowd(j, r)
 	j.recordOwnDelays(r, merged)
+	j.recordEpisodes(r, merged)
 	j.judgeCapacity(r, r.Host.Noise)
 	r.Nodes = j.NodesInUse()
 	r.Machines = j.machineRecords(r.Host, r.UDP)
@@ -237,6 +238,11 @@ func (j *judgement) extraFiles(r *runrecord.Record, merged *measure.Merged) (map
 	if len(j.journeys) > 0 {
 		if files[tracesFile], err = j.tracesLines(); err != nil {
 			return nil, err
+		}
+	}
+	if len(r.Episodes) > minEpisodes {
+		if files[runrecord.EpisodesFile], err = json.Marshal(r.Episodes); err != nil {
+			return nil, fmt.Errorf("episodes: %w", err)
 		}
 	}
 	if len(j.faultRanges) > 0 {

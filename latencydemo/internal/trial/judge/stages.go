@@ -5,10 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/episode"
+	"felix/latencydemo/internal/measure/hist"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/ranks"
 	"felix/latencydemo/internal/trial/role"
@@ -40,10 +43,12 @@ func (j *judgement) recordStages(r *runrecord.Record, merged *measure.Merged) {
 
 	journeys, finalEvery, lostEvents := measure.JoinTraces(uint64(every), traces...)
 	j.journeys = journeys
+	journeys, latencies, heldBack := j.withoutHeldBack(journeys, merged.EndToEnd)
 	summary := measure.SummariseStages(j.stages(), journeys)
-	doubts := summary.Doubts(merged.EndToEnd)
+	doubts := summary.Doubts(latencies)
 	r.Stages = summary.Stages
 	r.Traces = tracesRecord(summary, finalEvery, doubts)
+	r.Traces.HeldBack = heldBack
 
 	j.Add(runrecord.CodeStages.Warnings(doubts...)...)
 	for _, stage := range summary.Missing() {
@@ -55,6 +60,26 @@ func (j *judgement) recordStages(r *runrecord.Record, merged *measure.Merged) {
 	if lostEvents > 0 {
 		j.Warn(runrecord.CodeStages, "stages: %d events were lost, because the buffer for traces was full", lostEvents)
 	}
+}
+
+// withoutHeldBack leaves out the subscribers that --stall or --slow holds back, unless there are no others, and returns their
+// number. The time in which they do not read would pass for that of the network.
+func (j *judgement) withoutHeldBack(journeys []measure.Journey, all *hist.Histogram) ([]measure.Journey, *hist.Histogram, int) {
+	if len(j.Case.Stall)+len(j.Case.Slow) == 0 {
+		return journeys, all, 0
+	}
+	held, others := map[uint64]bool{}, hist.New()
+	for _, r := range j.Results.Subs.Receivers {
+		if episode.HeldBack(&j.Case, r.ID) {
+			held[r.Subscription] = true
+		} else {
+			_ = others.Merge(r.EndToEnd) // all has taken it without an error
+		}
+	}
+	if others.N() == 0 {
+		return journeys, all, 0
+	}
+	return slices.DeleteFunc(slices.Clone(journeys), func(x measure.Journey) bool { return held[x.Subscription] }), others, len(held)
 }
 
 // tracesOfAllSides returns the traces of the publishers, the subscribers and the broker. complete

@@ -1,8 +1,10 @@
 package judge
 
 import (
+	"fmt"
 	"slices"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -21,6 +23,9 @@ var trimSteps = []struct {
 
 // trim applies trimSteps to r until its JSON line fits in runrecord.MaxBytes.
 func trim(r *runrecord.Record) error {
+	if err := trimEpisodes(r); err != nil {
+		return err
+	}
 	for _, step := range trimSteps {
 		if ok, err := fits(r); ok || err != nil {
 			return err
@@ -29,6 +34,28 @@ func trim(r *runrecord.Record) error {
 		r.Trimmed = append(r.Trimmed, step.note)
 	}
 	return nil // the line may still be too long, because subscribers are never removed
+}
+
+// A record has up to maxEpisodes, and at least minEpisodes if there are that many.
+const maxEpisodes, minEpisodes = 32, 8
+
+// trimEpisodes leaves the worst episodes in r. The others give way before its time series does.
+func trimEpisodes(r *runrecord.Record) error {
+	found := len(r.Episodes)
+	r.Episodes = runrecord.WorstEpisodes(r.Episodes, maxEpisodes)
+	for len(r.Episodes) > minEpisodes {
+		ok, err := fits(r)
+		if err != nil {
+			return err
+		} else if ok {
+			break
+		}
+		r.Episodes = runrecord.WorstEpisodes(r.Episodes, max(minEpisodes, len(r.Episodes)*3/4))
+	}
+	if len(r.Episodes) < found {
+		r.Trimmed = append(r.Trimmed, fmt.Sprintf("episodes beyond the %d worst: %s", len(r.Episodes), runrecord.EpisodesFile))
+	}
+	return nil
 }
 
 // fits reports whether the JSON line of r is within runrecord.MaxBytes. It does not encode megabytes to find that out.
@@ -81,6 +108,9 @@ func joinIntervals(r *runrecord.Record) {
 			iv.Delivered += next.Delivered
 			iv.DeliveredBytes += next.DeliveredBytes
 			iv.P50Ns, iv.P99Ns = nil, nil
+			if iv.MaxNs == nil || optional.OrZero(next.MaxNs) > *iv.MaxNs {
+				iv.MaxNs = next.MaxNs
+			}
 		}
 		out = append(out, iv)
 	}

@@ -1,0 +1,90 @@
+package summary
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"felix/internal/display"
+	"felix/internal/runrecord"
+)
+
+// briefEpisodes adds the three worst episodes and the drift, and returns the number of lines.
+func (s *summary) briefEpisodes() (lines int) {
+	const shown = 3
+	before := strings.Count(s.String(), "\n")
+	s.episodesHeading()
+	worst := runrecord.WorstEpisodes(s.run.Episodes, shown)
+	for i, head := range episodeHeads(worst) {
+		s.episodeRow(head, worst[i].Explanation())
+	}
+	s.drift()
+	return strings.Count(s.String(), "\n") - before
+}
+
+// episodes adds every episode of the record with its messages, and the drift.
+func (s *summary) episodes() {
+	s.episodesHeading()
+	for i, head := range episodeHeads(s.run.Episodes) {
+		e := &s.run.Episodes[i]
+		s.episodeRow(head, e.Explanation())
+		indent := strings.Repeat(" ", len(head))
+		if text := e.MessagesText(); text != "" {
+			s.episodeRow(indent, text)
+		}
+		for _, line := range e.ServerLines {
+			s.Line("", "%s| %s", indent, line)
+		}
+	}
+	if milder := s.run.EpisodeCount() - len(s.run.Episodes); milder > 0 {
+		s.Line("", "and %d milder", milder)
+	}
+	s.drift()
+}
+
+func (s *summary) episodesHeading() {
+	if n := s.run.EpisodeCount(); n > 0 {
+		s.Line("episodes", "%d %s", n, s.run.EpisodesEffect())
+	}
+}
+
+// episodeHeads returns when each episode began and how long it lasted, in texts of equal width.
+func episodeHeads(episodes []runrecord.Episode) []string {
+	rows := make([][]string, len(episodes))
+	for i := range episodes {
+		rows[i] = []string{"at " + episodes[i].When(), episodes[i].Length()}
+	}
+	var heads []string
+	for _, row := range rows {
+		widths := display.ColumnWidths(rows)
+		heads = append(heads, fmt.Sprintf("%-*s  %*s  ", widths[0], row[0], widths[1], row[1]))
+	}
+	return heads
+}
+
+// episodeRow adds text after head, and wraps it within its own column.
+func (s *summary) episodeRow(head, text string) {
+	const labelColumn = len("INVALID RUN ")
+	for _, line := range display.Wrap(text, display.Columns-labelColumn-len(head), "") {
+		s.Line("", "%s%s", head, line)
+		head = strings.Repeat(" ", len(head))
+	}
+}
+
+func (s *summary) drift() {
+	label := "drift"
+	for _, d := range s.run.Drift {
+		s.Line(label, "%s", d.Sentence())
+		label = ""
+	}
+}
+
+// worstEpisodeText describes the worst episode of r in a few words, or returns "".
+func worstEpisodeText(r *runrecord.Record) string {
+	worst := runrecord.WorstEpisodes(r.Episodes, 1)
+	if len(worst) == 0 {
+		return ""
+	}
+	e := &worst[0]
+	return fmt.Sprintf("episode of %s at %.1f s: %s", e.Length(), time.Duration(e.AtNs).Seconds(), e.Cause)
+}

@@ -242,6 +242,12 @@ tasks:
     cmds:
       - go test ./matrix/planted -run '^Test(Planted|TwoCauses|NoFalseStories|FirstInvestigation)$' -count 1 -timeout 2h -v -plant . {{.CLI_ARGS}}
 
+  explain:episodes:
+    desc: 'Plants 8 kinds of pause, and checks that each is placed and gets its cause, in 8 minutes (-- -episodes freeze -tries 3: some)'
+    deps: [servers]
+    cmds:
+      - go test ./matrix/planted -run '^TestEpisodes$' -count 1 -timeout 1h -v -episodes . {{.CLI_ARGS}}
+
   gate:planted:
     desc: 'Tries the default gate on planted defects, in 90 minutes (-- -bars broken, or -bars loop: some; -- -build: only builds)'
     cmds:

@@ -174,9 +174,11 @@ func BenchmarkReading(b *testing.B) {
 		b.Run(size.name, func(b *testing.B) {
 			read := metersOfSelf(b, size.threads, size.conns)
 			b.ReportAllocs()
+			before := cpuNsOf(os.Getpid())
 			for b.Loop() {
 				read()
 			}
+			b.ReportMetric(float64(cpuNsOf(os.Getpid())-before)/float64(b.N), "cpu-ns/op")
 		})
 	}
 }

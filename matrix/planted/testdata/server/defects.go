@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"flag"
+	"fmt"
 	"io"
 	"log"
 	"os"
@@ -30,6 +32,7 @@ var (
 	slower = flag.Float64("slower", 1, "multiply --cost by this, as 1.02 or 16")
 	drain  = flag.Float64("drain", 0, "messages pass a write-behind buffer of 1 MB that drains so many MB/s, without CPU")
 	hold   = flag.Int("hold", 0, "MB of memory to hold")
+	stalls = flag.String("stalls", "", "`file` to which the start of each stall and spin is added, in Unix nanoseconds")
 
 	// These cost next to nothing with a few clients and one channel.
 	pollEvery = flag.Duration("poll", 0, "each connection wakes up this often")
@@ -47,6 +50,7 @@ var faults = []string{
 	"crash", "hang", // at message faultAt
 	"no-start", "crash-after-last", "crash-at-shutdown",
 	"stall", // for 100 ms in each second
+	"spin",  // for spinTime at each SIGUSR1
 }
 
 const (
@@ -54,6 +58,7 @@ const (
 	faultAt     = 100
 	lostAtFirst = 10
 	ackDelay    = 80 * time.Millisecond
+	spinTime    = 300 * time.Millisecond
 	bufferBytes = 1e6
 	workerEnv   = "PLANTED_WORKER"
 )
@@ -118,11 +123,36 @@ func plant() {
 	case "stall":
 		go func() {
 			for range time.Tick(time.Second) {
-				mu.Lock()
-				time.Sleep(100 * time.Millisecond)
-				mu.Unlock()
+				holdLock(func() { time.Sleep(100 * time.Millisecond) })
 			}
 		}()
+	case "spin":
+		asked := make(chan os.Signal, 1)
+		signal.Notify(asked, syscall.SIGUSR1)
+		go func() {
+			for range asked {
+				holdLock(func() { busyUntil(time.Now().Add(spinTime)) })
+			}
+		}()
+	}
+}
+
+// holdLock holds up all clients while it does something.
+func holdLock(do func()) {
+	mu.Lock()
+	began := time.Now()
+	do()
+	mu.Unlock()
+	if *stalls == "" {
+		return
+	}
+	f, err := os.OpenFile(*stalls, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	if err == nil {
+		_, err = fmt.Fprintln(f, began.UnixNano())
+		err = errors.Join(err, f.Close())
+	}
+	if err != nil {
+		log.Fatal(err)
 	}
 }
 

@@ -165,6 +165,8 @@ type Config struct {
 	Verifier Verifier
 	// Trace receives timestamps of sampled batches as they pass through the broker. If nil, tracing is off.
 	Trace Trace
+	// TraceWrites chooses subscriptions whose every write is reported. If nil, there are none.
+	TraceWrites TraceWrites
 	// Logger receives warnings about refused clients, and debug messages. If nil, nothing is
 	// logged.
 	Logger *slog.Logger

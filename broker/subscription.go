@@ -75,6 +75,7 @@ type subscription struct {
 	steps        transport.Wakeups // feeder steps
 	wakes        transport.Wakeups // wake-ups of the writer goroutine
 	writes       transport.Wakeups // successful writes
+	writeWatch   *writeWatch       // nil unless Config.TraceWrites has chosen the subscription
 
 	// Scratch buffers. head belongs to the writer goroutine; the others are guarded by mu.
 	evicted      []queued
@@ -119,7 +120,8 @@ func newSubscription(c *conn, st *stream, id uint64, send sink, offsets bool) *s
 			depth:  cfg.SubscriberLaneQueueDepth,
 			policy: cfg.SubscriberLaneQueuePolicy,
 		},
-		watchDone: make(chan struct{}),
+		writeWatch: newWriteWatch(cfg.TraceWrites, id, st),
+		watchDone:  make(chan struct{}),
 	}
 	s.work.L = &s.mu
 	return s
@@ -312,7 +314,8 @@ type SubscriptionStats struct {
 // stats returns the statistics, except for Live. The caller must hold s.mu.
 func (s *subscription) stats() SubscriptionStats {
 	q, o := &s.queue, &s.outbox
-	st := SubscriptionStats{
+	inQueue, inWriter := s.blockedTimes()
+	return SubscriptionStats{
 		ID:     s.id,
 		Remote: s.conn.remote,
 		Scope:  s.stream.scope.String(),
@@ -335,16 +338,22 @@ func (s *subscription) stats() SubscriptionStats {
 		WriterHighWaterFrames: o.highFrames,
 		WriterHighWaterBytes:  s.egressHigh,
 
-		BlockedNs:       int64(q.blockedFor),
-		WriterBlockedNs: o.blocked.SumNs,
+		BlockedNs:       int64(inQueue),
+		WriterBlockedNs: int64(inWriter),
 		WriteNs:         int64(s.writeTime),
 		WrittenBytes:    s.writtenBytes,
 	}
+}
+
+// blockedTimes returns the waits at checkpoints 5 and 6. The caller must hold s.mu.
+func (s *subscription) blockedTimes() (inQueue, inWriter time.Duration) {
+	q, o := &s.queue, &s.outbox
+	inQueue, inWriter = q.blockedFor, time.Duration(o.blocked.SumNs)
 	if q.blocked != nil { // a publish is waiting now
-		st.BlockedNs += int64(time.Since(q.blockedSince))
+		inQueue += time.Since(q.blockedSince)
 	}
 	if o.stalled { // the feeder is waiting now
-		st.WriterBlockedNs += int64(time.Since(o.stalledSince))
+		inWriter += time.Since(o.stalledSince)
 	}
-	return st
+	return inQueue, inWriter
 }

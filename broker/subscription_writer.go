@@ -67,6 +67,9 @@ func (s *subscription) timedWrite() (wrote int, elapsed time.Duration, err error
 	if err == nil && s.groupTraced() {
 		s.traceWrite(began, began.Add(elapsed))
 	}
+	if err == nil && s.writeWatch != nil {
+		s.writeWatch.wrote(&s.group, Write{At: began, Took: elapsed, Bytes: wrote})
+	}
 	return wrote, elapsed, err
 }
 
@@ -81,7 +84,9 @@ func (s *subscription) awaitGroup() bool {
 			return false
 		}
 		s.idle = true
+		s.writeWatch.fallAsleep()
 		s.work.Wait()
+		s.writeWatch.wakeUp()
 		s.idle = false
 		batchesFound := len(s.group.entries) + s.outbox.entries.Len()
 		s.wakes.Record(uint64(batchesFound), uint64(s.egress))
@@ -230,11 +235,11 @@ func (s *subscription) writeInline() bool {
 }
 
 // tryWrite writes out, the encoded group, if QUIC accepts it without waiting. It reads the clock
-// only for a traced batch.
+// only for a traced batch or subscription.
 func (s *subscription) tryWrite(out []byte) bool {
 	traced := s.groupTraced()
 	var began time.Time
-	if traced {
+	if traced || s.writeWatch != nil {
 		began = time.Now()
 	}
 	if s.send.TryWriteAll(out) != nil {
@@ -242,6 +247,9 @@ func (s *subscription) tryWrite(out []byte) bool {
 	}
 	if traced {
 		s.traceWrite(began, time.Now())
+	}
+	if s.writeWatch != nil {
+		s.writeWatch.wrote(&s.group, Write{At: began, Took: time.Since(began), Bytes: len(out), Inline: true})
 	}
 	return true
 }

@@ -44,6 +44,8 @@ type Options struct {
 	ListenPacket func(network, addr string) (net.PacketConn, error)
 	// Trace receives timestamps for individual batches; see broker.Config.
 	Trace broker.Trace
+	// TraceWrites chooses subscriptions whose every write is reported; see broker.Config.
+	TraceWrites broker.TraceWrites
 	// Logger receives the messages of the broker and of its listener. If nil, nothing is logged.
 	Logger *slog.Logger
 }
@@ -89,7 +91,7 @@ func (o *Options) ensureCertificate() error {
 	return err
 }
 
-// brokerConfig converts settings to a broker.Config. The caller adds Verifier, Logger and Trace.
+// brokerConfig converts settings to a broker.Config. The caller adds Verifier, Logger and the traces.
 func brokerConfig(s *settings.Broker) (broker.Config, error) {
 	// Two settings limit the events of a frame. With fanout_batch_size 0 or 1, each event is sent in
 	// a frame of its own.

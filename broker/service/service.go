@@ -74,6 +74,7 @@ func New(o Options) (*Service, error) {
 	conf.Verifier = creds.keyring
 	conf.Logger = o.Logger
 	conf.Trace = o.Trace
+	conf.TraceWrites = o.TraceWrites
 
 	s := &Service{opts: o, log: o.Logger, served: make(chan struct{})}
 	s.drainCtx, s.cancelDrain = context.WithCancel(context.Background())
@@ -112,6 +113,9 @@ func (s *Service) Monitor() *endpoint.Monitor { return s.monitor }
 
 // Stats returns the statistics of the broker.
 func (s *Service) Stats() broker.Stats { return s.broker.Stats() }
+
+// Pressure returns what the broker's checkpoints have held up. It is cheap enough to poll.
+func (s *Service) Pressure() broker.Pressure { return s.broker.Pressure() }
 
 // Ready holds the addresses of a started broker. A broker that runs as a child process sends this value
 // to its parent as one line of JSON.

@@ -9,13 +9,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/google/pprof/profile"
 	"github.com/ianlancetaylor/demangle"
 )
 
 // PerfScriptFlags make perf script print what ReadPerfScript reads. Whether perf can demangle depends on how it was built.
-var PerfScriptFlags = []string{"--fields", "period,ip,sym,dso", "--no-inline", "--no-demangle"}
+var PerfScriptFlags = []string{"--fields", "time,period,ip,sym,dso", "--no-inline", "--no-demangle"}
 
 const (
 	kernelObject  = "[kernel.kallsyms]"
@@ -26,7 +27,7 @@ const (
 var perfFrame = regexp.MustCompile(`^\t *([0-9a-f]+) (.*?)(?:\+0x[0-9a-f]+)? \(([/\[].*?)(?: \(deleted\))?\)$`)
 
 // ReadPerfScript converts the output of perf script for samples of a software clock. A sample is a line with its period in
-// nanoseconds, and then one line for each frame, innermost first.
+// nanoseconds, and then one line for each frame, innermost first. A time before the period is kept for TakeTimeline.
 func ReadPerfScript(in io.Reader) (*ServerProfile, error) {
 	b := newProfileBuilder()
 	var sample *profile.Sample
@@ -37,9 +38,9 @@ func ReadPerfScript(in io.Reader) (*ServerProfile, error) {
 		if line == "" {
 			continue
 		}
-		if period, err := strconv.ParseInt(strings.TrimSpace(line), 10, 64); err == nil && period > 0 {
-			sample = &profile.Sample{Value: []int64{1, period}}
-			b.p.Sample, b.p.Period = append(b.p.Sample, sample), period
+		if next := perfSample(line); next != nil {
+			sample = next
+			b.p.Sample, b.p.Period = append(b.p.Sample, sample), sample.Value[1]
 			continue
 		}
 		// A caller's address is the one after its call, which may belong to another line.
@@ -58,6 +59,24 @@ func ReadPerfScript(in io.Reader) (*ServerProfile, error) {
 		return nil, err
 	}
 	return &ServerProfile{b.p.Compact()}, nil
+}
+
+// perfSample returns the sample that a line such as " 4711.000250:   1003009" begins, or nil if it is no such line.
+func perfSample(line string) *profile.Sample {
+	sample := &profile.Sample{}
+	if seconds, rest, found := strings.Cut(line, ":"); found {
+		at, err := time.ParseDuration(strings.TrimSpace(seconds) + "s")
+		if err != nil {
+			return nil
+		}
+		sample.NumLabel, line = map[string][]int64{timeLabel: {int64(at)}}, rest
+	}
+	period, err := strconv.ParseInt(strings.TrimSpace(line), 10, 64)
+	if err != nil || period <= 0 {
+		return nil
+	}
+	sample.Value = []int64{1, period}
+	return sample
 }
 
 // profileBuilder gives each location, function and mapping of a profile one entry.

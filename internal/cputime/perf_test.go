@@ -71,15 +71,22 @@ func TestServerHasNoGroupsOfFelix(t *testing.T) {
 	}
 	var part bytes.Buffer
 	_, _ = part.ReadFrom(stored(t, p))
-	if p, err = MergeServerProfiles([][]byte{part.Bytes(), part.Bytes()}); err != nil {
+	const parts = 100 // more than are merged at once
+	joiner := Joiner{OfServer: true}
+	for range parts {
+		if err := joiner.Add(part.Bytes(), Span{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if p, err = joiner.ServerProfile(); err != nil {
 		t.Fatal(err)
 	}
 	var r Report
 	if err := r.Add("broker", stored(t, p)); err != nil {
 		t.Fatal(err)
 	}
-	if got := r.Processes[0].ByGroup[Server].Samples; got != 4 || len(r.groups()) != len(Groups)+1 {
-		t.Errorf("%d samples in the server's code, rows %q; want all 4, in a row of their own", got, r.groups())
+	if got := r.Processes[0].ByGroup[Server].Samples; got != 2*parts || len(r.groups()) != len(Groups)+1 {
+		t.Errorf("%d samples in the server's code, rows %q; want all, in a row of their own", got, r.groups())
 	}
 }
 

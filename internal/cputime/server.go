@@ -2,7 +2,6 @@ package cputime
 
 import (
 	"bytes"
-	"errors"
 	"path"
 	"slices"
 	"strings"
@@ -22,30 +21,6 @@ const ServerWarning = "the server's functions are unknown: "
 
 // ServerProfile is the CPU profile of a server that is a program of its own.
 type ServerProfile struct{ p *profile.Profile }
-
-// MergeServerProfiles returns the sum of consecutive CPU profiles from a server's pprof endpoint.
-func MergeServerProfiles(parts [][]byte) (*ServerProfile, error) {
-	var profiles []*profile.Profile
-	for _, part := range parts {
-		p, err := profile.ParseData(part)
-		if err != nil {
-			return nil, err
-		}
-		if valueIndex(p, "samples", "count") < 0 || valueIndex(p, "cpu", "nanoseconds") < 0 {
-			return nil, errors.New("not a CPU profile")
-		}
-		profiles = append(profiles, p)
-	}
-	merged, err := profile.Merge(profiles)
-	if err != nil {
-		return nil, err
-	}
-	for _, f := range merged.Function {
-		f.Name = plainName(f.Name)
-	}
-	merged.Comments = append(merged.Comments, serverComment)
-	return &ServerProfile{merged}, nil
-}
 
 // Bytes returns the profile in the format of pprof.
 func (s *ServerProfile) Bytes() ([]byte, error) {

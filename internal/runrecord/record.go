@@ -103,7 +103,8 @@ type Record struct {
 	Checkpoints []Checkpoint `json:"checkpoints"`
 	Wakeups     []Wakeup     `json:"wakeups"`
 	Stages      []Stage      `json:"stages"`
-	Traces      *Traces      `json:"traces"` // the sample on which Stages is based; null without tracing
+	Traces      *Traces      `json:"traces"`                // the sample on which Stages is based; null without tracing
+	WriteTrace  *WriteTrace  `json:"write_trace,omitempty"` // only with --trace-writes
 	Processes   []Process    `json:"processes"`
 	OwnDelays   *OwnDelays   `json:"own_delays,omitempty"` // missing in older records
 	// ServerMemory is null with fewer than 100 connections, or unless the server is one node on this machine.

@@ -228,6 +228,9 @@ func (o *Options) readAgainst() error {
 	case o.diagnose:
 		return cli.Usagef("diagnose the case in a run of its own",
 			"--diagnose cannot be used with --against %s: it would slow the case alone", o.Against)
+	case o.Sizes.TraceWrites:
+		return cli.Usagef("trace the case in a run of its own",
+			"--trace-writes cannot be used with --against %s: it would slow the case alone", o.Against)
 	case o.Repeat > 1:
 		return cli.Usagef("set the number of trials with --pairs",
 			"--trials %d cannot be used with --against %s", o.Repeat, o.Against)

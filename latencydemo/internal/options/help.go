@@ -63,7 +63,7 @@ var flagGroups = []struct {
 	{"the case; the first of several values is the default",
 		slices.Concat(workload.FlagNames(workload.GroupShape, workload.GroupCommon), WorkloadFlags, workload.FlagNames(workload.GroupRare))},
 	{"sizes", strings.Fields("total duration warmup allow-undersized max-deliveries send-window idle-timeout seed")},
-	{"output", strings.Fields("limit report verbose json session dry-run version label out pprof diagnose trace-every conn-stats")},
+	{"output", strings.Fields("limit report verbose json session dry-run version label out pprof diagnose trace-every trace-writes conn-stats")},
 	{"your own server: a running one, or with --system NAME one to start", strings.Fields(`broker target serve token tls-ca check
 		sub-broker broker-admin broker-pprof stream tenant namespace user token-env creds nkey tls-cert tls-key tls-pin server-name
 		build serve-dir ready-timeout`)},

@@ -99,6 +99,7 @@ func newFlags(o *Options) *pflag.FlagSet {
 	addFlags(f, o.givenSizes.Flags())
 	f.Var(&o.pprof, "pprof", "profile every process; marks the run as perturbed")
 	f.BoolVar(&o.diagnose, "diagnose", false, "tell what held each sender back; marks the run as perturbed")
+	f.BoolVar(&o.Sizes.TraceWrites, "trace-writes", false, "trace Felix's writes to one subscriber; marks the run as perturbed")
 	o.declareHiddenFlags(f)
 	f.StringVar(&o.config, "config", "", "YAML `FILE` of settings")
 

@@ -161,6 +161,7 @@ func flagRows(t *testing.T) []flagRow {
 		{"trace-every", "0", nil, func(g *given) { g.Sizes.TraceEvery = -1 }},
 		{"pprof", "heap,cpu", []string{"--out", "o"}, func(g *given) { g.Pprof = plan.Profiles{plan.ProfileCPU, plan.ProfileHeap} }},
 		{"diagnose", "true", nil, func(g *given) { g.Diagnose = true }},
+		{"trace-writes", "true", nil, func(g *given) { g.Sizes.TraceWrites = true }},
 		{"turn", "1/2", nil, func(g *given) { g.Sizes.Turn = plan.Turn{Number: 1, Of: 2} }},
 		{"abreast", "true", nil, func(g *given) { g.Sizes.Turn.Abreast = true }},
 		{"slices", "true", nil, func(g *given) { g.Sizes.Turn.Sliced = true }},

@@ -48,6 +48,7 @@ func (s *summary) brief() {
 		s.briefWaits()
 		s.briefStages()
 		s.heldBack()
+		s.writeTrace()
 	}
 	s.briefWarnings()
 	s.briefCase()

@@ -67,6 +67,7 @@ func (s *summary) details() {
 	s.machines()
 	s.busiestConnection()
 	s.heldBack()
+	s.writeTrace()
 	s.link()
 	s.cost()
 	const verbose = true

@@ -168,6 +168,7 @@ var unclaimed = map[string]string{
 	"config.system":         "TestContract in latencydemo/systems",
 	"build.quic_go":         "TestBuiltBinaries in internal/build: the binary of a test does not name its modules",
 	"subscribers[].members": "TestGroupFaults in latencydemo/driver/drivertest", "subscribers[].duplicated": "TestGroupFaults", "subscribers[].reordered": "TestGroupFaults",
+	"write_trace":   "TestTracedWritesAddUp",
 	"trimmed":       "TestTrimmedRecordSaysWhatIsMissing",
 	"counts.failed": "TestFaultsHaveTheirOwnCounts", "counts.discarded_on_close": "TestFaultsHaveTheirOwnCounts",
 	"counts.unaccounted": "TestFaultsHaveTheirOwnCounts", "counts.duplicate": "TestFaultsHaveTheirOwnCounts",

@@ -67,6 +67,7 @@ func Run(ctx context.Context, p *plan.Plan) (*judge.Outcome, error) {
 	if warning := t.serverProfiler.Finish(); warning != "" {
 		t.Warn(runrecord.CodeServerUnprofiled, "%s", warning)
 	}
+	t.lookInside()
 
 	t.judgeEndSignal(ctx)
 	if setupErr != nil {
@@ -103,6 +104,7 @@ type trial struct {
 
 	serverNodes *usage.ServerNodes // its processes on this machine
 	sampler     *usage.Sampler     // nil except from the end of the warm-up until that of the drain
+	brokerLines usage.LineLog      // what the process of a Felix broker has printed
 
 	serverBytes func() *int64 // reads the resident memory of the server; set with crowd
 

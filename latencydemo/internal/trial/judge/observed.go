@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"felix/internal/build"
+	"felix/internal/cputime"
 	"felix/internal/host"
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/measure"
@@ -59,6 +60,10 @@ type Observed struct {
 	Results   results
 	Processes []role.ProcessResult // the runner first
 	Profiles  map[string][]byte    // by file name
+
+	// What was seen within the server.
+	ServerLines   []role.PrintedLine
+	ServerProfile cputime.Timeline // nil without a CPU profile
 
 	Findings runrecord.Findings // what the runner has found already, in addition to the warnings of the plan
 }

@@ -58,6 +58,10 @@ func (j *judgement) record() (*runrecord.Record, *measure.Merged) {
 	r.Machines = j.machineRecords(r.Host, r.UDP)
 	j.recordSystem(r)
 	r.Perturbed = append(r.Perturbed, j.Pprof.Perturbed()...)
+	j.recordWrites(r)
+	if merged != nil {
+		j.recordInside(r, merged.Window.FirstPublishAt)
+	}
 	j.recordDurations(r)
 	return r, merged
 }
@@ -234,6 +238,7 @@ func (j *judgement) extraFiles(r *runrecord.Record, merged *measure.Merged) (map
 		if files[intervalsFile], err = json.Marshal(merged.Intervals); err != nil {
 			return nil, fmt.Errorf("intervals: %w", err)
 		}
+		j.addWritesFile(files, r, merged.Window.FirstPublishAt)
 	}
 	if len(j.journeys) > 0 {
 		if files[tracesFile], err = j.tracesLines(); err != nil {

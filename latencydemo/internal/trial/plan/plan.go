@@ -139,6 +139,9 @@ func (p *Plan) Complete() error {
 	if p.Diagnose && !p.Traits.QUIC {
 		return cli.Usagef("leave it out", "--diagnose: this run does not use QUIC")
 	}
+	if err := p.checkTraceWrites(); err != nil {
+		return err
+	}
 	if err := p.loadSettings(); err != nil {
 		return err
 	}

@@ -44,6 +44,7 @@ type Held struct {
 	Dir   string `json:"dir"`    // see driver.Server.Dir
 
 	Profile Profiled `json:"profile"`
+	Lines   string   `json:"lines,omitempty"` // the socket that tells what it has printed; "" for none
 }
 
 // WithoutTLS reports whether the user's command gives the server no certificate.

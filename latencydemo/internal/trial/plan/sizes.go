@@ -21,13 +21,14 @@ type Sizes struct {
 	Seed            uint64        // seeds the payloads and the random arrival times
 	ConnStats       time.Duration // sampling interval of connection statistics; 0 = 250 ms, < 0 = only at the end
 	TraceEvery      int64         // trace one in every TraceEvery messages; 0 = auto, < 0 = none
+	TraceWrites     bool          // trace every write to one subscriber
 	Canary          Canary        // a deliberate slowdown; zero value = none
 	Turn            Turn          // the time slice for publishing, if trials run concurrently; zero value = always
 	MaxBacklog      int64         // Description.MaxBacklog of the running server, for the clients; set by the trial
 	ColdTime        time.Duration // for which the server is still cold; set by target.Resolve
 }
 
-// SetFrom copies the user's sizes into z, leaving Canary and Turn unchanged.
+// SetFrom copies the user's sizes into z, leaving TraceWrites, Canary and Turn unchanged.
 //
 // The two types say "default" and "none" differently:
 //

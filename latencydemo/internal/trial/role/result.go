@@ -46,6 +46,10 @@ type Result struct {
 	Printed string `json:"printed,omitempty"` // the end of the output of a server that the role has started
 	Crash   string `json:"crash,omitempty"`   // how that server has ended, if not as it was told to
 
+	Lines  []PrintedLine `json:"lines,omitempty"`  // of that server, with their times
+	Work   *BrokerWork   `json:"work,omitempty"`   // of a Felix broker
+	Writes *TracedWrites `json:"writes,omitempty"` // of a Felix broker, with --trace-writes
+
 	Traces *measure.TraceResult `json:"traces,omitempty"` // nil if tracing is off
 	Conns  []transport.Timeline `json:"conns"`            // the statistics of each QUIC connection
 	Warn   runrecord.Findings   `json:"warn,omitempty"`

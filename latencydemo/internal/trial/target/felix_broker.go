@@ -22,6 +22,8 @@ type localBroker struct {
 	addr   string
 	scopes []wire.Scope    // the streams of the trial
 	tracer *measure.Tracer // nil if tracing is off
+	writes *writeTracer    // nil without --trace-writes
+	work   *workWatch
 }
 
 // openBroker starts a broker in this process. tag identifies the messages of the trial, so that the broker can trace them.
@@ -37,6 +39,12 @@ func openBroker(
 	if tracer != nil {
 		trace = brokerTrace{tracer, clock}
 	}
+	var writes *writeTracer
+	var traceWrites broker.TraceWrites
+	if p.Sizes.TraceWrites {
+		writes = &writeTracer{stream: p.Scopes()[0], clock: clock}
+		traceWrites = writes.choose
+	}
 	brokerSettings := p.Broker
 	brokerSettings.QUICBind = cmp.Or(doc.Addr, brokerSettings.QUICBind)
 	transportSettings := p.BrokerTransport()
@@ -49,6 +57,7 @@ func openBroker(
 		JWKS:        doc.JWKS,
 		LimitMemory: ownProcess,
 		Trace:       trace,
+		TraceWrites: traceWrites,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)
@@ -57,12 +66,15 @@ func openBroker(
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)
 	}
-	return &localBroker{svc: svc, addr: ready.Addr, scopes: p.Scopes(), tracer: tracer}, nil
+	work := newWorkWatch(p, svc.Pressure, clock, ownProcess)
+	return &localBroker{svc: svc, addr: ready.Addr, scopes: p.Scopes(), tracer: tracer, writes: writes, work: work}, nil
 }
 
 // Mark takes a snapshot of the connection statistics at the end of the warm-up.
 func (b *localBroker) Mark(context.Context, int64) error {
 	b.svc.Monitor().Mark()
+	b.writes.mark()
+	b.work.mark()
 	return nil
 }
 
@@ -74,12 +86,15 @@ func (b *localBroker) Counters(context.Context) (*role.ServerCounts, error) {
 
 // Stop shuts the broker down and returns its final statistics, even if the shutdown fails.
 func (b *localBroker) Stop(ctx context.Context) (*role.Result, error) {
+	work := b.work.stop()
 	_, err := b.svc.Stop(ctx)
 	stats := b.svc.Stats() // read after Stop to include the messages that Stop discarded
 	result := &role.Result{
 		Server: countsOf(&stats, b.scopes),
 		Conns:  b.svc.Monitor().Timelines(),
 		Traces: b.tracer.Result(),
+		Work:   work,
+		Writes: b.writes.result(),
 	}
 	return result, err
 }

@@ -360,6 +360,9 @@ func (s *runningServer) Stop(ctx context.Context) (*role.Result, error) {
 	counts, err := s.Counters(ctx)
 	const noHint = ""
 	r := &role.Result{Server: counts, Process: s.process.Result(noHint)}
+	if held := s.plan.Held; held != nil && held.Lines != "" {
+		r.Lines = heldLines(ctx, held.Lines)
+	}
 	if s.dropsUnknown != nil {
 		r.Warn = append(r.Warn, runrecord.CodeUnobserved.Warning("the server's drops are unknown: %v", s.dropsUnknown))
 	}

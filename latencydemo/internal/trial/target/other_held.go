@@ -51,8 +51,11 @@ func Hold(ctx context.Context, p *plan.Plan, stdout io.Writer) error {
 		}
 		server.remove = nil
 	}
+	lines, stopOffering := server.offerLines()
 	if err == nil {
-		err = json.NewEncoder(stdout).Encode(plan.Held{Addr: a.Addr, CAPEM: a.CAPEM, Dir: server.target.Dir, Profile: server.prepared.Profile})
+		err = json.NewEncoder(stdout).Encode(plan.Held{
+			Addr: a.Addr, CAPEM: a.CAPEM, Dir: server.target.Dir, Profile: server.prepared.Profile, Lines: lines,
+		})
 	}
 	if err == nil {
 		select {
@@ -60,6 +63,7 @@ func Hold(ctx context.Context, p *plan.Plan, stdout io.Writer) error {
 		case <-ctx.Done():
 		}
 	}
+	stopOffering()
 	stopCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), role.CloseTimeout)
 	defer cancel()
 	r, stopErr := server.Stop(stopCtx)

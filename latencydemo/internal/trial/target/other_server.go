@@ -89,12 +89,13 @@ func (o *otherSystem) adoptFacts(runner Runner, a *role.Access, p *role.Prepared
 
 // Serve starts the server as a child of this process.
 func (o *otherSystem) Serve(
-	ctx context.Context, doc *role.Doc, _ *clock.Clock, onExit func(error),
+	ctx context.Context, doc *role.Doc, clock *clock.Clock, onExit func(error),
 ) (role.BrokerSide, *role.ReadyLine, error) {
 	server, err := startServerProcess(ctx, o, doc.Serve, doc.Broker, *doc.Access, onExit)
 	if err != nil {
 		return nil, nil, err
 	}
+	server.clock = clock
 	return server, &role.ReadyLine{Addr: server.target.Addr, ServerPID: server.ServerPID(), Prepared: server.prepared}, nil
 }
 
@@ -186,6 +187,7 @@ type serverProcess struct {
 	kept   *subprocess.Kept // nil if the server was not started
 	dir    string           // temporary directory for the server's files
 	output serverOutput     // the server's stdout and stderr
+	clock  *clock.Clock     // of the trial; nil for a held server
 
 	pprofURL string // of the server's pprof endpoint; "" if it has none
 
@@ -415,6 +417,9 @@ func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 			r.Printed = s.lastOutput()
 		}
 		r = cmp.Or(r, &role.Result{})
+		if s.clock != nil {
+			r.Lines = s.output.lines.Lines(s.clock)
+		}
 		s.end(ctx, r)
 		if left := s.leftOver(); left != "" {
 			r.Warn = append(r.Warn, runrecord.CodeLeftRunning.Warning("the server was left running: %s", left))

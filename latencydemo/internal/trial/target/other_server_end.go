@@ -13,6 +13,7 @@ import (
 	"felix/internal/secret"
 	"felix/internal/subprocess"
 	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/usage"
 )
 
 // end stops the server's processes, and notes in r if they did not end as those of a sound server do.
@@ -86,6 +87,7 @@ var (
 // serverOutput keeps the end of what a server prints. A sanitizer may report long before that, and let the server go on.
 type serverOutput struct {
 	subprocess.Tail
+	lines  usage.LineLog
 	line   []byte                 // the start of the unfinished one
 	report atomic.Pointer[string] // the first sanitizerLine
 }
@@ -103,5 +105,6 @@ func (o *serverOutput) Write(p []byte) (int, error) {
 		}
 		o.line = o.line[:0]
 	}
+	_, _ = o.lines.Write(p) // never fails
 	return o.Tail.Write(p)
 }

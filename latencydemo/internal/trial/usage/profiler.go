@@ -20,12 +20,13 @@ import (
 //
 // A nil profiler takes none. The methods must not be called concurrently.
 type profiler struct {
-	process  string
-	doc      role.ProfileDoc
-	running  bool     // true between mark and end
-	cpu      *os.File // open while the CPU profile is being taken
-	trace    *os.File // open while the execution trace is being taken
-	failures []string // warnings about profiles that failed
+	process   string
+	doc       role.ProfileDoc
+	running   bool         // true between mark and end
+	cpu       *os.File     // open while the CPU profile is being taken
+	endPieces func() error // set while cpu takes the profile in pieces
+	trace     *os.File     // open while the execution trace is being taken
+	failures  []string     // warnings about profiles that failed
 }
 
 // Rates of the sampled profiles.
@@ -67,8 +68,30 @@ func (p *profiler) mark() {
 		p.trace = p.startFile(plan.ProfileTrace, trace.Start)
 	}
 	if p.wants(plan.ProfileCPU) { // last, so that the CPU profile excludes starting the other profiles
-		p.cpu = p.startFile(plan.ProfileCPU, pprof.StartCPUProfile)
+		p.startCPU()
 	}
+}
+
+func (p *profiler) startCPU() {
+	if p.process != plan.ProcessBroker {
+		p.cpu = p.startFile(plan.ProfileCPU, pprof.StartCPUProfile)
+		return
+	}
+	p.cpu = p.startFile(profilePieces, func(w io.Writer) (err error) {
+		p.endPieces, err = startPieces(w)
+		return err
+	})
+}
+
+func (p *profiler) endCPU() error {
+	if p.endPieces == nil {
+		pprof.StopCPUProfile()
+		return p.finishFile(plan.ProfileCPU, p.cpu)
+	}
+	if err := p.endPieces(); err != nil {
+		return errors.Join(err, p.cpu.Close())
+	}
+	return p.finishFile(profilePieces, p.cpu)
 }
 
 // end stops all profiles and writes their files. It does nothing unless the profiles are running.
@@ -78,8 +101,7 @@ func (p *profiler) end() {
 	}
 	p.running = false
 	if p.cpu != nil {
-		pprof.StopCPUProfile()
-		p.keepError(plan.ProfileCPU, p.finishFile(plan.ProfileCPU, p.cpu))
+		p.keepError(plan.ProfileCPU, p.endCPU())
 	}
 	if p.trace != nil {
 		trace.Stop()

@@ -19,17 +19,18 @@ import (
 //
 // A nil ServerProfiler takes none. The methods must not be called concurrently.
 type ServerProfiler struct {
-	dir     string
-	sampler sampler // nil if there is none
-	err     error   // the first failure
-	marked  bool
+	dir      string
+	sampler  sampler // nil if there is none
+	err      error   // the first failure
+	marked   bool
+	timeline cputime.Timeline // set by Finish
 }
 
 // sampler is a way to get a profile.
 type sampler interface {
 	begin() error
 	end() // stops sampling, and returns when the server may be stopped; works at any time and more than once
-	profile() (*cputime.ServerProfile, error)
+	profile() (*cputime.ServerProfile, cputime.Timeline, error)
 }
 
 // NewServerProfiler prepares a profile that goes into dir. planned is the length of the measurement, or 0 if unknown. The
@@ -80,11 +81,20 @@ func (p *ServerProfiler) Finish() (warning string) {
 	return cputime.ServerWarning + secret.Hide(p.err.Error())
 }
 
+// Timeline tells when the server's functions ran. It is nil before Finish, and if that is unknown.
+func (p *ServerProfiler) Timeline() cputime.Timeline {
+	if p == nil {
+		return nil
+	}
+	return p.timeline
+}
+
 func (p *ServerProfiler) write() error {
-	profile, err := p.sampler.profile()
+	profile, timeline, err := p.sampler.profile()
 	if err != nil {
 		return err
 	}
+	p.timeline = timeline
 	data, err := profile.Bytes()
 	if err != nil {
 		return err

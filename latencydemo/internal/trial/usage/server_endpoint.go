@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"felix/internal/cputime"
+	"felix/latencydemo/internal/measure/clock"
 )
 
 const (
@@ -32,7 +33,7 @@ type endpoint struct {
 	asking  sync.WaitGroup
 
 	// The result, which is complete when asking is done.
-	parts [][]byte
+	parts []profilePiece
 	err   error
 }
 
@@ -60,13 +61,14 @@ func (e *endpoint) begin() error {
 		return err
 	}
 	e.asking.Go(func() {
-		for {
+		for now := clock.New().Now; ; {
+			from := now()
 			part, err := e.fetch(u)
 			if err != nil {
 				e.err = fmt.Errorf("the pprof endpoint at %s%s: %w", u.Host, u.Path, err)
 				return
 			}
-			e.parts = append(e.parts, part)
+			e.parts = append(e.parts, profilePiece{cputime.Span{From: from, To: now()}, part})
 			select {
 			case <-e.ended:
 				return
@@ -113,13 +115,20 @@ func (e *endpoint) end() {
 	e.asking.Wait()
 }
 
-func (e *endpoint) profile() (*cputime.ServerProfile, error) {
+func (e *endpoint) profile() (*cputime.ServerProfile, cputime.Timeline, error) {
 	if e.err != nil {
-		return nil, e.err
+		return nil, nil, e.err
 	}
-	p, err := cputime.MergeServerProfiles(e.parts)
+	const what = "the answer of the pprof endpoint"
+	joiner := cputime.Joiner{OfServer: true}
+	for _, part := range e.parts {
+		if err := joiner.Add(part.Data, part.During); err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", what, err)
+		}
+	}
+	p, err := joiner.ServerProfile()
 	if err != nil {
-		return nil, fmt.Errorf("the answer of the pprof endpoint: %w", err)
+		return nil, nil, fmt.Errorf("%s: %w", what, err)
 	}
-	return p, nil
+	return p, joiner.Timeline(), nil
 }

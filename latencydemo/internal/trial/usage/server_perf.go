@@ -20,6 +20,7 @@ import (
 	"felix/internal/host"
 	"felix/internal/secret"
 	"felix/internal/subprocess"
+	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/trial/role"
 )
 
@@ -39,7 +40,8 @@ type perf struct {
 	control *os.File // takes commands
 	acks    *os.File // has a line for each command
 	ended   bool
-	early   bool // perf had exited before end
+	early   bool         // perf had exited before end
+	sampled cputime.Span // from begin to end
 }
 
 // startPerf attaches to the server and all that it has started. Sampling waits for begin, because attaching takes a while.
@@ -60,7 +62,7 @@ func startPerf(ctx context.Context, server role.Profiled, dir string, planned ti
 	p.cmd = exec.Command(program, "record", "--event", "cpu-clock", "--freq", strconv.Itoa(perfFrequency(planned)),
 		"--call-graph", unwinding(server.Listener, pids), "--pid", strings.Trim(strings.ReplaceAll(fmt.Sprint(pids), " ", ","), "[]"),
 		"--no-buildid", "--no-buildid-cache", "--no-bpf-event", "--max-size", perfMaxSize, "--output", p.file,
-		"--delay=-1", "--control", "fd:3,4")
+		"--clockid", "monotonic", "--delay=-1", "--control", "fd:3,4")
 	if err := p.start(); err != nil {
 		return nil, err
 	}
@@ -146,13 +148,16 @@ func perfError(output string) error {
 	return errors.New("perf failed without a message")
 }
 
-func (p *perf) begin() error { return p.command("enable") }
+func (p *perf) begin() error {
+	p.sampled.From = clock.New().Now()
+	return p.command("enable")
+}
 
 func (p *perf) end() {
 	if p.ended {
 		return
 	}
-	p.ended = true
+	p.ended, p.sampled.To = true, clock.New().Now()
 	select {
 	case <-p.exited:
 		p.early = true
@@ -168,9 +173,9 @@ func (p *perf) end() {
 	_, _ = p.control.Close(), p.acks.Close() // nothing is buffered
 }
 
-func (p *perf) profile() (*cputime.ServerProfile, error) {
+func (p *perf) profile() (*cputime.ServerProfile, cputime.Timeline, error) {
 	if p.early { // a part of the time would pass for all of it
-		return nil, errors.New("perf ended before the trial did: the server has ended, or the recording has reached " + perfMaxSize + "B")
+		return nil, nil, errors.New("perf ended before the trial did: the server has ended, or the recording has reached " + perfMaxSize + "B")
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, perfScriptTimeout)
 	defer cancel()
@@ -178,15 +183,15 @@ func (p *perf) profile() (*cputime.ServerProfile, error) {
 	cmd := exec.CommandContext(ctx, p.cmd.Path, append([]string{"script", "--input", p.file}, cputime.PerfScriptFlags...)...)
 	cmd.Stdout, cmd.Stderr, cmd.Env = &printed, &complaints, perfEnviron()
 	if err := cmd.Run(); err != nil {
-		return nil, perfError(complaints.String() + "\n" + err.Error())
+		return nil, nil, perfError(complaints.String() + "\n" + err.Error())
 	}
 	profile, err := cputime.ReadPerfScript(&printed)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if profile.Samples() == 0 {
-		return nil, errors.New("perf took no samples; measure for longer")
+		return nil, nil, errors.New("perf took no samples; measure for longer")
 	}
 	profile.AddLines()
-	return profile, nil
+	return profile, profile.TakeTimeline(p.sampled), nil
 }

@@ -1,0 +1,104 @@
+package usage
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime/pprof"
+	"time"
+
+	"felix/internal/cputime"
+	"felix/latencydemo/internal/measure/clock"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+// The Felix broker takes its CPU profile in pieces, so that a slow moment can be looked up in it. The runner joins them after
+// the trial, because that takes long after hours.
+
+// profilePieces names the file of the pieces.
+const profilePieces plan.Profile = "cpu-pieces"
+
+// pieceLength is as long as the parts from an endpoint. Each piece costs the broker a few milliseconds, which no piece covers.
+const pieceLength = partSeconds * time.Second
+
+// profilePiece is a CPU profile with the period of its samples.
+type profilePiece struct {
+	During cputime.Span
+	Data   []byte
+}
+
+// startPieces begins to write pieces to w. stop writes the last one.
+func startPieces(w io.Writer) (stop func() error, err error) {
+	var taken bytes.Buffer
+	if err := pprof.StartCPUProfile(&taken); err != nil {
+		return nil, err
+	}
+	now, encoder := clock.New().Now, json.NewEncoder(w)
+	from := now()
+	stopped, result := make(chan struct{}), make(chan error, 1)
+	go func() {
+		var err error
+		for last := false; !last && err == nil; {
+			select {
+			case <-stopped:
+				last = true
+			case <-time.After(pieceLength):
+			}
+			piece := profilePiece{During: cputime.Span{From: from, To: now()}}
+			pprof.StopCPUProfile()
+			piece.Data = taken.Bytes()
+			err = encoder.Encode(piece)
+			if taken.Reset(); !last && err == nil {
+				from, err = now(), pprof.StartCPUProfile(&taken)
+			}
+		}
+		result <- err
+	}()
+	return func() error {
+		close(stopped)
+		return <-result
+	}, nil
+}
+
+// JoinBrokerProfile replaces the pieces that a Felix broker has left in dir by its CPU profile. It returns nil if there are none.
+func JoinBrokerProfile(dir string) (cputime.Timeline, error) {
+	name := filepath.Join(dir, profilePieces.FileName(plan.ProcessBroker))
+	file, err := os.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	joiner, err := readPieces(bufio.NewReader(file))
+	if err = errors.Join(err, file.Close(), os.Remove(name)); err != nil {
+		return nil, err
+	}
+	data, err := joiner.Bytes()
+	if err != nil {
+		return nil, err
+	}
+	return joiner.Timeline(), os.WriteFile(filepath.Join(dir, plan.ProfileCPU.FileName(plan.ProcessBroker)), data, 0o600)
+}
+
+func readPieces(r io.Reader) (*cputime.Joiner, error) {
+	joiner := &cputime.Joiner{}
+	for decoder := json.NewDecoder(r); ; {
+		var piece profilePiece
+		err := decoder.Decode(&piece)
+		if errors.Is(err, io.EOF) {
+			return joiner, nil
+		}
+		if err == nil {
+			err = joiner.Add(piece.Data, piece.During)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}

@@ -26,6 +26,7 @@ type SessionData struct {
 	Runs        []Run             // single runs to draw over time
 	Comparisons []*Forest         // ratios between two sets of results
 	Sweeps      []Picture         // commits against the first; only Kind and Figure are set
+	Writes      []*Writes         // of runs with --trace-writes
 	Trends      []*Trend          // histories over several sessions
 }
 
@@ -175,6 +176,9 @@ func PicturesOf(in SessionData) ([]Picture, []Skipped) {
 	runs := in.Runs
 	for ; len(runs) > 0 && runs[0].Leads; runs = runs[1:] {
 		runs[0].addTo(g)
+	}
+	for _, f := range in.Writes {
+		g.add("writes", f)
 	}
 	if len(in.Cells) > 0 {
 		g.addCells(&in)

@@ -173,6 +173,7 @@ func (sr *Report) pictures(say load.Say) ([]chart.Picture, error) {
 		merged.Cells = append(merged.Cells, data.Cells...)
 		merged.Sweeps = append(merged.Sweeps, data.Sweeps...)
 		merged.Stages = append(merged.Stages, data.Stages...)
+		merged.Writes = append(merged.Writes, data.Writes...)
 		maps.Copy(merged.Names, data.Names)
 	}
 	for _, c := range sr.comparisons {

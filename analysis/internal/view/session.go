@@ -35,6 +35,8 @@ type Run struct {
 	weight int64 // see explain.WorstWeight
 	drifts bool
 	leads  bool // see BeginsWithEpisodes
+
+	hasWrites bool // a trace of one subscriber's writes
 }
 
 // LoadSession reads the runs of a session, including their latency histograms.
@@ -56,7 +58,7 @@ func (s *Session) addRun(r *load.Record) {
 	}
 	s.Runs = append(s.Runs, Run{
 		ID: r.RunID, Line: r.Line, Name: name,
-		weight: explain.WorstWeight(r.Record), drifts: len(r.Drift) > 0,
+		weight: explain.WorstWeight(r.Record), drifts: len(r.Drift) > 0, hasWrites: r.WriteTrace != nil,
 	})
 }
 
@@ -75,6 +77,9 @@ func (s *Session) ChartData(runSelectors []string, say load.Say) (chart.SessionD
 	}
 	data.Stages = s.stageCharts(typical, records)
 	data.Runs = s.timelineCharts(chosen, records, say)
+	if data.Writes, err = s.writeCharts(chosen, say); err != nil {
+		return data, err
+	}
 	if s.isSweep() {
 		data.Sweeps, err = s.sweepPictures()
 	} else if s.Session.Kind == runrecord.SessionKindAB {

@@ -1,6 +1,8 @@
 package summary
 
 import (
+	"fmt"
+
 	"felix/internal/display"
 )
 
@@ -10,7 +12,7 @@ func (s *summary) writeTrace() {
 	if t == nil || t.Writes == 0 {
 		return
 	}
-	size := func(bytes int64) string { return display.Thousands(float64(bytes)) + " B" }
+	size := func(bytes int64) string { return fmt.Sprintf("%d B", bytes) }
 	median := ""
 	if t.P50Bytes != nil {
 		median = "  p50 " + size(*t.P50Bytes)

@@ -23,6 +23,14 @@ func (s Span) Ns() int64 { return s.To - s.From }
 // pieces. They are in chronological order.
 type Timeline []Piece
 
+// GapsNs returns how much of a period lies between two pieces.
+func (t Timeline) GapsNs(during Span) (ns int64) {
+	for i := 1; i < len(t); i++ {
+		ns += max(0, min(during.To, t[i].From)-max(during.From, t[i-1].To))
+	}
+	return ns
+}
+
 // Piece holds the samples of one period.
 type Piece struct {
 	Span

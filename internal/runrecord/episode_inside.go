@@ -19,6 +19,9 @@ type Inside struct {
 	Stage      *InsideStage      `json:"stage,omitempty"`
 	Checkpoint *InsideCheckpoint `json:"checkpoint,omitempty"`
 	Collector  *InsideCollector  `json:"collector,omitempty"`
+
+	// ProfilerNs is how long Felix was storing a piece of its own CPU profile. It is set only if that is much of the episode.
+	ProfilerNs int64 `json:"profiler_ns,omitempty"`
 }
 
 // InsideStage is the Stage in which the traced deliveries of an episode have lost most of their time.
@@ -68,6 +71,9 @@ func (in *Inside) String() string {
 	}
 	if c := in.Collector; c != nil && c.Share >= notableCollector {
 		parts = append(parts, fmt.Sprintf("%s used %s of CPU", phrase.Count(c.Cycles, "collection"), display.Duration(c.CPUNs)))
+	}
+	if in.ProfilerNs > 0 {
+		parts = append(parts, "--pprof stored a piece for "+display.Duration(in.ProfilerNs))
 	}
 	return strings.Join(parts, "; ")
 }

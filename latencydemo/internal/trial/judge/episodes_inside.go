@@ -37,6 +37,9 @@ func (j *judgement) recordInside(r *runrecord.Record, zero int64) {
 		mayBeBusy := e.Cause == runrecord.EpisodeServerBusy || e.Cause == runrecord.EpisodeUnknown
 		if mayBeBusy {
 			inside.Function, inside.FunctionSamples = culprits[i].Function, culprits[i].Samples
+			if ns := j.ServerProfile.GapsNs(during); float64(ns) >= minOfEpisode*float64(e.Weight()) {
+				inside.ProfilerNs = ns
+			}
 		}
 		if mayBeBusy || e.Cause == runrecord.EpisodeServerStopped { // otherwise a stage would seem to be the cause
 			inside.Stage = j.holdingStage(r.Stages, during, e.MaxNs)

@@ -59,6 +59,19 @@ func TestInsideNamesTheFunctionOnlyIfTheServerMayBeBusy(t *testing.T) {
 	}
 }
 
+func TestInsideOwnsUpToTheProfiler(t *testing.T) {
+	for gapMs, want := range map[int64]string{5: "", 300: "--pprof stored a piece for 300.0 ms"} {
+		e := insideOf(t, runrecord.EpisodeServerBusy, func(j *judgement, _ *runrecord.Record) {
+			j.ServerProfile = cputime.Timeline{
+				{Span: cputime.Span{From: insideZero, To: insideAt(2000)}}, {Span: cputime.Span{From: insideAt(2000 + gapMs), To: insideAt(4000)}},
+			}
+		})
+		if got := e.Evidence.Inside.String(); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
 func TestInsideNamesTheCheckpointAndTheCollector(t *testing.T) {
 	for want, alwaysBlocked := range map[string]bool{
 		"subscriber queue (5) blocked for 300.0 ms; 1 collection used 200.0 ms of CPU": false,

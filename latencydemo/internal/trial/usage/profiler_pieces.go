@@ -54,7 +54,8 @@ func startPieces(w io.Writer) (stop func() error, err error) {
 			piece.Data = taken.Bytes()
 			err = encoder.Encode(piece)
 			if taken.Reset(); !last && err == nil {
-				from, err = now(), pprof.StartCPUProfile(&taken)
+				err = pprof.StartCPUProfile(&taken)
+				from = now()
 			}
 		}
 		result <- err

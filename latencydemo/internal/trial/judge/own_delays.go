@@ -172,13 +172,6 @@ func longestDelay(delays []ownDelay) ownDelay {
 	return slices.MaxFunc(delays, func(a, b ownDelay) int { return cmp.Compare(a.LongestNs, b.LongestNs) })
 }
 
-var delayWords = map[pause.Cause]string{
-	pause.Collecting: "collected garbage",
-	pause.Busy:       "was busy",
-	pause.Waiting:    "waited for a CPU",
-	pause.Stopped:    "did not run",
-}
-
 func (j *judgement) warnIfObscured(own *runrecord.OwnDelays, delays []ownDelay) {
 	labels := slices.Concat(obscuredLabels("", own.EndToEnd), obscuredLabels("ack ", own.AckRTT))
 	if len(labels) == 0 {
@@ -194,7 +187,7 @@ func (j *judgement) warnIfObscured(own *runrecord.OwnDelays, delays []ownDelay) 
 	}
 	longest := longestDelay(delays)
 	j.Warn(code, "own delays: %s was late %s, for %s in all; the longest: process %q %s for %s. Do not judge the server by %s",
-		who, phrase.Count(count, "time"), display.Duration(totalNs), longest.process, delayWords[longest.Cause],
+		who, phrase.Count(count, "time"), display.Duration(totalNs), longest.process, runrecord.DelayWords(string(longest.Cause)),
 		display.Duration(longest.LongestNs), strings.Join(labels, ", "))
 }
 

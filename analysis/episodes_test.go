@@ -82,7 +82,7 @@ func TestARunWithEpisodesBeginsWithItsTimeLine(t *testing.T) {
 	wantAll(t, "the page", page, "<h2>"+title+"</h2>", "Trial 2, run ", among, "6.3 s ("+clock, "frozen by a signal",
 		"&lt;/pre&gt;&lt;script&gt;alert(1)", "memory rises by 12 MB a minute", "Not recorded in this run: server&#39;s CPU")
 	_, page = reportOn(t, "--results", root, ids[3])
-	wantAll(t, "the page of trial 3", page, "<h2>Every 330.0 ms the server was busy for up to 30 ms</h2>", "35 more")
+	wantAll(t, "the page of trial 3", page, "<h2>Every 330.0 ms the server was busy for up to 30 ms</h2>", "38 more")
 
 	out := t.TempDir()
 	files, pictures := drawn(t, out, "charts", dir, "--out", out)
@@ -126,7 +126,7 @@ func TestExplainBeginsWithTheEpisodesOfARun(t *testing.T) {
 	}
 	wantAll(t, "the session", explainText(t, dir), "trial 2, run ", "worst of the 2 among n=3 trials", runrecord.ShortID(ids[3]))
 	wantAll(t, "an even run", explainText(t, ids[1]), "episodes   none")
-	wantAll(t, "a run with many", explainText(t, ids[3]), "30 milder episodes")
+	wantAll(t, "a run with many", explainText(t, ids[3]), "38 more episodes")
 	if md := explainText(t, ids[2], "--format", "md"); !strings.Contains(md, "- **at** 6.3 s") || strings.Contains(md, "<script>") {
 		t.Errorf("Markdown:\n%s", md)
 	}

@@ -64,7 +64,7 @@ func OfRuns(s *runrecord.Session, records []*runrecord.Record, logf func(format 
 func (run *Run) paragraphs(c *Cell) []Paragraph {
 	const shown = 10
 	paragraphs := []Paragraph{{episodesLabel, run.headingSentences()}}
-	worst := runrecord.WorstEpisodes(run.Episodes, shown)
+	worst := NotableEpisodes(run.Episodes, shown)
 	for i := range worst {
 		e := &worst[i]
 		lines := []string{e.When() + " for " + e.Length() + ", " + e.Explanation()}
@@ -76,8 +76,8 @@ func (run *Run) paragraphs(c *Cell) []Paragraph {
 		}
 		paragraphs = append(paragraphs, Paragraph{"at", lines})
 	}
-	if milder := run.record.EpisodeCount() - len(worst); milder > 0 {
-		text := phrase.Count(milder, "milder episode")
+	if more := run.record.EpisodeCount() - len(worst); more > 0 {
+		text := phrase.Count(more, "more episode")
 		if kept := len(run.Episodes) - len(worst); kept > 0 {
 			text += fmt.Sprintf("; --format json has %d of them", kept)
 		}

@@ -71,6 +71,19 @@ func GroupEpisodes(episodes []runrecord.Episode) (groups []EpisodeGroup) {
 	return groups
 }
 
+// NotableEpisodes returns up to n of the worst episodes, in chronological order. Two stand for all that recur with them, so
+// that those do not crowd out an episode of another kind.
+func NotableEpisodes(episodes []runrecord.Episode, n int) []runrecord.Episode {
+	const perGroup = 2
+	var candidates []runrecord.Episode
+	for _, g := range GroupEpisodes(episodes) {
+		for _, e := range g[:min(len(g), perGroup)] {
+			candidates = append(candidates, *e)
+		}
+	}
+	return runrecord.WorstEpisodes(candidates, n)
+}
+
 // length returns the duration of the only episode, or "up to" that of the longest.
 func (g EpisodeGroup) length() string {
 	if len(g) == 1 {

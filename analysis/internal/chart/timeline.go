@@ -119,12 +119,8 @@ func (f *Timeline) frame(width vg.Length) (frame, string) {
 // height returns the height of the labels, the panels and the time axes in a picture of the given width.
 func (f *Timeline) height(panels []Panel, width vg.Length) vg.Length {
 	const timeAxisHeight, clockHeight, upperAxisHeight = 30, 10, 14
-	const heightWithoutHeading, manyPanels = panelHeight - shortHead, 6
-	const lowerBy = 14 // each of many panels
+	const heightWithoutHeading = panelHeight - shortHead
 	heightPerPanel := heightWithoutHeading + headRoom(panels, width-2*margin)
-	if len(panels) > manyPanels {
-		heightPerPanel -= lowerBy
-	}
 	perAxis := vg.Length(0)
 	if !f.Zero.IsZero() {
 		perAxis = clockHeight
@@ -160,7 +156,7 @@ func (f *Timeline) Remarks() []string {
 		"A gap in a line is an interval with too few samples, or none.")
 	if slices.ContainsFunc(f.Intervals, func(i Interval) bool { return i.JoinedP50Ns != nil || i.JoinedP99Ns != nil }) {
 		notes = append(notes, "A percentile needs 10 messages beyond it. Where an interval has too few, "+
-			"the line shows the percentile of several intervals together, which may exceed the maximum of one.")
+			"the line shows that of several intervals together, up to the interval's own maximum.")
 	}
 	if f.Unmarked > 0 {
 		notes = append(notes, fmt.Sprintf("Only the %d worst of %d episodes are marked.", len(f.Episodes), len(f.Episodes)+f.Unmarked))

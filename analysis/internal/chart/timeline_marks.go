@@ -143,22 +143,15 @@ func (f *Timeline) labelRoom() vg.Length {
 	return vg.Length(min(len(explain.GroupEpisodes(f.Episodes)), maxFlagRows)) * flagRowHeight
 }
 
-// labelFlag is the place of a label. It hangs on a pole, which stands at the start of its episode.
+// labelFlag is the place of a label, which begins or ends at a stroke above the start of its episode.
 type labelFlag struct {
-	row               int // from the bottom
-	pole, left, width vg.Length
+	row         int // from the bottom
+	left, width vg.Length
 }
 
-// collides reports whether the flags overlap, or the pole of the upper one would cross the lower one.
 func (a labelFlag) collides(b labelFlag) bool {
 	const gap = 4
-	if a.row > b.row {
-		a, b = b, a
-	}
-	if a.row < b.row {
-		b.left, b.width = b.pole, 0
-	}
-	return a.left < b.left+b.width+gap && b.left < a.left+a.width+gap
+	return a.row == b.row && a.left < b.left+b.width+gap && b.left < a.left+a.width+gap
 }
 
 // labelMarks draws the labels above the height bottom. It leaves out those that find no room.
@@ -172,7 +165,7 @@ func labelMarks(area draw.Canvas, bottom vg.Length, x scale, marks []Mark) {
 		pole, width := area.X(clampToAxis(x.at(m.From))), labelStyle.width(m.Label)+2*padding
 		var places []labelFlag
 		for row := range min(len(placed)+1, maxFlagRows) {
-			places = append(places, labelFlag{row, pole, pole, width}, labelFlag{row, pole, pole - width, width})
+			places = append(places, labelFlag{row, pole, width}, labelFlag{row, pole - width, width})
 		}
 		i := slices.IndexFunc(places, func(f labelFlag) bool {
 			return f.left >= margin && f.left+width <= area.Max.X+margin && !slices.ContainsFunc(placed, f.collides)
@@ -182,7 +175,7 @@ func labelMarks(area draw.Canvas, bottom vg.Length, x scale, marks []Mark) {
 		}
 		placed = append(placed, places[i])
 		base := bottom + vg.Length(places[i].row)*flagRowHeight
-		area.StrokeLine2(draw.LineStyle{Color: colorOf(m.cause), Width: 1.5}, pole, bottom, pole, base+flagRowHeight-1)
+		area.StrokeLine2(draw.LineStyle{Color: colorOf(m.cause), Width: 1.5}, pole, base+1, pole, base+flagRowHeight-1)
 		labelStyle.draw(area, places[i].left+padding, base+baselineRise, left, m.Label)
 	}
 }

@@ -36,8 +36,8 @@ func (f *Timeline) intervalPanels() (rate, latency, lag Panel) {
 		middle := float64(startNs+endNs) / (2 * nsPerSecond)
 		delivered.add(middle, f.rate(interval.Delivered, interval.DeliveredBytes, seconds))
 		published.add(middle, f.rate(interval.Published, interval.PublishedBytes, seconds))
-		p99.add(middle, optional.OrNaN(larger(interval.P99Ns, interval.JoinedP99Ns)))
-		p50.add(middle, optional.OrNaN(larger(interval.P50Ns, interval.JoinedP50Ns)))
+		p99.add(middle, interval.percentile(interval.P99Ns, interval.JoinedP99Ns))
+		p50.add(middle, interval.percentile(interval.P50Ns, interval.JoinedP50Ns))
 		highest.add(middle, optional.OrNaN(interval.MaxNs))
 		backlog.add(middle, optional.OrNaN(interval.BacklogBytes))
 		startNs = endNs
@@ -53,6 +53,16 @@ func (f *Timeline) intervalPanels() (rate, latency, lag Panel) {
 	return Panel{Name: "rate", Unit: f.Unit, Lines: []PanelLine{delivered, published}},
 		Panel{Name: latencyName, Unit: Nanoseconds, Log: true, Lines: []PanelLine{p50, p99, highest}},
 		Panel{Name: backlogName, Unit: Bytes, Lines: backlogLines}
+}
+
+// percentile returns the value to draw, or NaN. It stays below the maximum of i, so that a slow neighbour with which i was
+// joined does not make it look slow.
+func (i *Interval) percentile(own, joined *int64) float64 {
+	ns := optional.OrNaN(larger(own, joined))
+	if i.MaxNs != nil {
+		ns = min(ns, float64(*i.MaxNs))
+	}
+	return ns
 }
 
 // coveredSeconds returns for how much of interval i the run lasted. It returns 0 if the run covers only a sliver of its first or
@@ -95,7 +105,7 @@ func (f *Timeline) usagePanels() []Panel {
 	panels := []Panel{
 		{Name: "server's CPU", Unit: CPUs, LeastTop: 0.1, Lines: []PanelLine{
 			line("used", perTime, func(s *sample) *int64 { return s.ServerCPUNs }),
-			line("waited for", perTime, func(s *sample) *int64 { return s.ServerWaitNs }),
+			line("waiting for a CPU", perTime, func(s *sample) *int64 { return s.ServerWaitNs }),
 		}},
 		{Name: "server's memory", Unit: Bytes, Lines: []PanelLine{
 			line("", highestOf, func(s *sample) *int64 { return s.ServerRSSBytes }),
@@ -108,11 +118,11 @@ func (f *Timeline) usagePanels() []Panel {
 			line("steal", perTime, func(s *sample) *int64 { return s.StealNs }),
 		}},
 	}
-	lost := Panel{Name: "losses of all connections", Unit: Count, Lines: []PanelLine{
+	lost := Panel{Name: "losses of all connections", Unit: Count, Steps: true, Lines: []PanelLine{
 		line("lost or sent again", sumOf, func(s *sample) *int64 { return s.LostPackets }),
 		line("dropped by the link", sumOf, func(s *sample) *int64 { return s.LinkDropped }),
 	}}
-	if slices.ContainsFunc(lost.values(), func(packets float64) bool { return packets > 0 }) {
+	if lost.hasValues() {
 		panels = append(panels, lost)
 	}
 	return panels

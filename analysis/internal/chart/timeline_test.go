@@ -64,6 +64,14 @@ func TestTheUnknownIsNotDrawnAsZero(t *testing.T) {
 	}
 }
 
+func TestAJoinedPercentileStaysBelowTheMaximum(t *testing.T) {
+	lines := panelNamed(unevenTimeline(), "end-to-end latency").Lines
+	p99, highest := lines[1].Points, lines[2].Points
+	if p99[67][1] != 6e7 || p99[60][1] != highest[60][1] || !math.IsNaN(p99[64][1]) {
+		t.Errorf("p99 after the stop %v, before it %v, without messages %v", p99[67], p99[60], p99[64])
+	}
+}
+
 // The run ends inside its last interval, and began just before the end of the first.
 func TestTheEndsOfARunHaveNoFalseRate(t *testing.T) {
 	f := &chart.Timeline{Unit: chart.MsgsPerSec, WindowNs: 251e6}

@@ -129,7 +129,7 @@ func pageTimeline(timeline *chart.Timeline) Run {
 		h, m, s := zero.Clock()
 		run.Clock = new((time.Duration(h)*time.Hour + time.Duration(m)*time.Minute + time.Duration(s)*time.Second +
 			time.Duration(zero.Nanosecond())).Seconds())
-		run.Remarks = append([]string{"Below the seconds stands the " + timeline.ClockName() + "."}, run.Remarks...)
+		run.Remarks = append([]string{"The axis shows seconds and the " + timeline.ClockName() + "."}, run.Remarks...)
 	}
 	return run
 }

@@ -20,7 +20,8 @@ func (run *Run) addEpisodes(r *runrecord.Record, episodes []runrecord.Episode) {
 	for _, d := range r.Drift {
 		run.Summary = append(run.Summary, asSentence("drift: "+withSymbols(d.Sentence())))
 	}
-	worst, listed := runrecord.WorstEpisodes(episodes, shownEpisodes), runrecord.WorstEpisodes(episodes, listedEpisodes)
+	listed := runrecord.WorstEpisodes(episodes, listedEpisodes)
+	worst := explain.NotableEpisodes(listed, shownEpisodes)
 	for i := range listed {
 		e := &listed[i]
 		part := Part{

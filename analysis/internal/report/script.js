@@ -9,9 +9,10 @@
     return e;
   };
 
-  // A line of the headline does not end between a number and what it counts.
+  // A line of the headline or of an episode does not end between a number and what it counts.
   const headline = document.querySelector('h1');
   headline.textContent = headline.textContent.replace(/(\d|\bin(?= doubt)) /g, '$1\u00a0');
+  for (const line of document.querySelectorAll('.episodes p, .summary')) line.textContent = line.textContent.replace(/(\d) /g, '$1\u00a0');
 
   // Trials and time lines are gzipped JSON, so that the file stays small.
   const unpack = async id => {
@@ -153,10 +154,8 @@
       strip.append(flag);
       const pole = axisWidth + Math.max(0, Math.min(1, mark.from / run.end)) * (strip.clientWidth - axisWidth - rightPadding);
       const width = flag.offsetWidth + 2;
-      const covers = (f, x) => f.left - gap < x && x < f.left + f.width + gap;
-      const collide = (a, b) => a.row === b.row ? a.left < b.left + b.width + gap && b.left < a.left + a.width + gap
-        : a.row < b.row ? covers(a, b.pole) : covers(b, a.pole);
-      const place = [...Array(rows).keys()].flatMap(row => [pole, pole - width].map(left => ({ row, left, width, pole })))
+      const collide = (a, b) => a.row === b.row && a.left < b.left + b.width + gap && b.left < a.left + a.width + gap;
+      const place = [...Array(rows).keys()].flatMap(row => [pole, pole - width].map(left => ({ row, left, width })))
         .find(f => f.left >= 0 && f.left + width <= strip.clientWidth && !placed.some(other => collide(f, other)));
       if (!place) {
         flag.remove();
@@ -165,7 +164,7 @@
       placed.push(place);
       const { row, left } = place, flipped = left < pole;
       Object.assign(flag.style, {
-        left: left + 'px', height: (row + 1) * rowHeight + 'px', borderColor: mark.color,
+        left: left + 'px', bottom: row * rowHeight + 'px', borderColor: mark.color,
         [flipped ? 'borderRightWidth' : 'borderLeftWidth']: '2px',
       });
     }
@@ -187,7 +186,7 @@
     const tick = v => v + ' s' + (hasClock ? '\n' + clock(run.clock + v, run.end < 120) : '');
     plots = panels.map((panel, i) => {
       // A long stack repeats the time axis below the latency, and its further panels are lower.
-      const unit = units[panel.unit], main = i < 2, labelled = i === panels.length - 1 || i === 1 && panels.length > 4;
+      const unit = units[panel.unit], labelled = i === panels.length - 1 || i === 1 && panels.length > 4;
       const colors = panel.lines.map(line => color(['blue', 'vermillion', 'green'][line.style % 3]));
       const values = panel.lines.map(() => make('span'));
       const tell = at => panel.lines.forEach((line, k) => {
@@ -213,7 +212,7 @@
       const only = panel.log ? { filter: (u, at) => at.map(v => v !== null && decade(v) ? v : null) } : {};
       const timeAxis = !labelled ? 6 : hasClock ? 46 : 30;
       return new uPlot({
-        width: box.clientWidth, height: (main ? 104 : 62) + timeAxis, legend: { show: false }, padding: [6, rightPadding, 0, 0],
+        width: box.clientWidth, height: ([96, 150][i] ?? 62) + timeAxis, legend: { show: false }, padding: [6, rightPadding, 0, 0],
         cursor: { sync: { key: 'runs' }, y: false },
         hooks: { drawAxes: [u => {
           if (run.shaded) shade(u, run, run.shaded, 'rgb(213, 94, 0)');

@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -126,18 +127,29 @@ func (r *pausedRun) readStalls() error {
 func (r *pausedRun) crowdTheCPUs() error {
 	threads := 32 * runtime.NumCPU()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(threads))
-	began := time.Now()
-	r.planted = append(r.planted, began)
-	var busy sync.WaitGroup
+	var gate [2]int // a pipe, because the kernel wakes all its readers at once, and Go would start one thread after the other
+	if err := syscall.Pipe2(gate[:], syscall.O_CLOEXEC); err != nil {
+		return err
+	}
+	var ready, busy sync.WaitGroup
+	var over atomic.Bool
+	ready.Add(threads)
 	for range threads {
 		busy.Go(func() {
-			for time.Since(began) < 2*pauseLength {
+			ready.Done()
+			_, _ = syscall.Read(gate[0], make([]byte, 1)) // returns when the other end is closed
+			for !over.Load() {
 				continue
 			}
 		})
 	}
+	ready.Wait()
+	r.planted = append(r.planted, time.Now())
+	err := syscall.Close(gate[1])
+	<-time.After(2 * pauseLength)
+	over.Store(true)
 	busy.Wait()
-	return nil
+	return errors.Join(err, syscall.Close(gate[0]))
 }
 
 // fillLink makes the link drop all packets towards the broker for 200 ms. An empty queue accepts a datagram of any size, and is

@@ -75,6 +75,17 @@ func TestServerMeterTellsTheStates(t *testing.T) {
 		return r.State == StateAsleep && r.ServerCPUNs == 0 && r.ServerIdleNs > r.Ns && r.ServerRSSBytes > 0
 	})
 
+	signal(first, syscall.SIGSTOP)
+	awaitReading(t, &m, "frozen", func(r Reading) bool { return r.State == StateFrozen && r.ServerIdleNs > r.Ns })
+	for range 3 { // the stop may have taken CPU time only just now
+		m.Step(m.steppedAt + int64(shortestStep))
+	}
+	signal(first, syscall.SIGCONT)
+	r := NewReading(m.steppedAt, m.steppedAt)
+	if m.Read(&r); r.State != StateFrozen {
+		t.Errorf("%+v, although the reading began in a freeze", r)
+	}
+
 	m.Use(survey.Open([][]int{{first.Pid}, {second.Pid, busy.Pid}})).Close()
 	awaitReading(t, &m, "a new process is busy", func(r Reading) bool { return r.State == StateRunning && r.ServerCPUNs > 0 })
 	signal(first, syscall.SIGSTOP)

@@ -113,6 +113,9 @@ func (m *ServerMeter) step(now int64) {
 	m.seen.longestIdleNs = m.idleNs
 	if m.idleNs >= int64(minPause) && !m.stateRead {
 		m.seen.paused, m.seen.pauseState, m.stateRead = true, m.threadState(), true
+		for i := range m.files.processes { // a freeze may have begun before this reading, and end in it
+			m.checkFrozen(&m.files.processes[i])
+		}
 	}
 }
 

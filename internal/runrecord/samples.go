@@ -56,7 +56,7 @@ const (
 	ServerAsleep  ServerState = "asleep"
 	ServerFrozen  ServerState = "frozen" // by a signal, a debugger or a cgroup
 	ServerOnDisk  ServerState = "disk"   // it waits for the disk
-	ServerGone    ServerState = "gone"   // its processes have ended, and no new ones have been found yet
+	ServerGone    ServerState = "gone"   // its processes have ended in this sample; it is unknown until new ones are found
 )
 
 // ReadSamples reads the SamplesFile among the files of a run. It returns nil, nil if there is none, as with older runs.

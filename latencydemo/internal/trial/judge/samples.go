@@ -45,7 +45,10 @@ func (j *judgement) samples() []runrecord.Sample {
 		return &n
 	}
 	var samples []runrecord.Sample
-	for _, r := range j.Readings {
+	for i, r := range j.Readings {
+		if i > 0 && r.State == host.StateGone && j.Readings[i-1].State == host.StateGone {
+			r.State = host.StateUnknown // a successor may be at work long before it is found
+		}
 		samples = append(samples, runrecord.Sample{
 			AtNs: r.End - j.zero, Ns: r.Ns,
 			ServerCPUNs: known(r.ServerCPUNs), ServerIdleNs: known(r.ServerIdleNs), ServerWaitNs: known(r.ServerWaitNs),

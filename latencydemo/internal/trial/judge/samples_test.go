@@ -32,6 +32,7 @@ func TestSamplesJoinAllProcessesOnOneAxis(t *testing.T) {
 			o.Readings = append(o.Readings, host.NewReading(at(100*ms*i), at(100*ms*(i+1))))
 		}
 		o.Readings[1].ServerCPUNs, o.Readings[1].State = 0, host.StateFrozen
+		o.Readings[2].State, o.Readings[3].State = host.StateGone, host.StateGone
 		delay := func(from, to time.Duration, cause pause.Cause) *pause.Delays {
 			return &pause.Delays{Listed: []pause.Delay{pause.NewDelay(at(from), at(to), cause)}}
 		}
@@ -58,7 +59,7 @@ func TestSamplesJoinAllProcessesOnOneAxis(t *testing.T) {
 	want := []string{
 		"100ms: server <nil> ; own 40ms publisher stopped; lost 0, window 1, dropped 0",
 		"200ms: server 0 frozen; own 30ms subscriber collector; lost 4, window 0.25, dropped 9",
-		"300ms: server <nil> ; own 0s  ; lost 4, window 0.25, dropped 0",
+		"300ms: server <nil> gone; own 0s  ; lost 4, window 0.25, dropped 0",
 		"400ms: server <nil> ; own 0s  ; lost 0, window 1, dropped 0",
 	}
 	if !slices.Equal(got, want) {

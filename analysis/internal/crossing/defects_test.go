@@ -28,6 +28,7 @@ var defects = map[string]defect{
 	"late-ack":          figure(costlier, "ack", func(r *runrecord.Record) { *r.Latency.AckRTT.P50Ns += 80e6 }),
 	"--hold":            figure(costlier, "RSS", func(r *runrecord.Record) { *r.Processes[0].MaxRSSBytes += 200e6 }),
 	"stall":             figure(stalling, "p99", func(r *runrecord.Record) { *r.Latency.EndToEnd.P99Ns += 100e6 }),
+	"spin":              figure(stalling, "p99", func(r *runrecord.Record) { *r.Latency.EndToEnd.P99Ns += 300e6 }),
 	"--slower":          figure(slower, "p50", slowDown),
 	"--drain":           figure(slower, "p50", slowDown),
 }

@@ -301,12 +301,11 @@ func TestMetersTakeAnyText(t *testing.T) {
 			b.WriteString(words[random.IntN(len(words))])
 		}
 		text := b.String()
-		sumCPULines(text, []int{0})
-		stateLetter(text)
+		_, _ = sumCPULines(text, []int{0}), stateLetter(text)
 		answer := append(make([]byte, unix.NLMSG_HDRLEN+diagMessageBytes), text...)
 		binary.NativeEndian.PutUint16(answer[4:], unix.SOCK_DIAG_BY_FAMILY)
 		answer[unix.NLMSG_HDRLEN+1] = unix.BPF_TCP_ESTABLISHED
-		parseDiagAnswer(answer[:random.IntN(len(answer)+1)])
+		_, _ = parseDiagAnswer(answer[:random.IntN(len(answer)+1)])
 		if n := min(numberAt(text, 2), machineRetransmits(text)); n < Unknown {
 			t.Fatalf("%q gives %d", text, n)
 		}

@@ -189,18 +189,18 @@ func throttledNs(stat string) int64 {
 
 // readMemory returns the sum of the resident memory. It notes if a node has no process left, or a process is still frozen.
 func (m *ServerMeter) readMemory() (bytes int64) {
-	const residentField = 1
+	const sizeField, residentField = 0, 1
 	livingNodes, lastNode := 0, -1
 	for i := range m.files.processes {
 		p := &m.files.processes[i]
-		pages := numberAt(p.statm.read(m.buf[:]), residentField) // 0 once it has ended, even if nobody has waited for it
-		if living := pages > 0 || p.statm == nil && p.cpu.known; living && p.node != lastNode {
+		pages := p.statm.read(m.buf[:]) // zeros once it has ended, even if nobody has waited for it
+		if living := numberAt(pages, sizeField) > 0 || p.statm == nil && p.cpu.known; living && p.node != lastNode {
 			livingNodes, lastNode = livingNodes+1, p.node
 		}
 		if p.statm == nil {
 			bytes = Unknown
 		} else if bytes != Unknown {
-			bytes += max(0, pages) * int64(os.Getpagesize())
+			bytes += max(0, numberAt(pages, residentField)) * int64(os.Getpagesize())
 		}
 		if p.idleSteps > 0 {
 			m.checkFrozen(p)

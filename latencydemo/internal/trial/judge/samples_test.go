@@ -28,8 +28,8 @@ func TestSamplesJoinAllProcessesOnOneAxis(t *testing.T) {
 	trial := pausedTrial{rate: 100}
 	observe := func(_ *plan.Plan, o *Observed) {
 		o.MeasureStart, o.MeasureStartTime = at(-30*ms), zero.Add(-30*ms)
-		for i := range time.Duration(4) {
-			o.Readings = append(o.Readings, host.NewReading(at(100*ms*i), at(100*ms*(i+1))))
+		for start := time.Duration(0); start < 400*ms; start += 100 * ms {
+			o.Readings = append(o.Readings, host.NewReading(at(start), at(start+100*ms)))
 		}
 		o.Readings[1].ServerCPUNs, o.Readings[1].State = 0, host.StateFrozen
 		o.Readings[2].State, o.Readings[3].State = host.StateGone, host.StateGone

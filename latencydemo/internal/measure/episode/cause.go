@@ -13,6 +13,8 @@ const (
 	minToBlame = 35 * ms
 	// muchCPU is the load, in CPUs, from which a program is at work.
 	muchCPU = 0.5
+	// littleCPU is what an idle server may use, for its timers and for reading what it cannot pass on.
+	littleCPU = 0.1
 	// collapsedWindow is the share of its usual size at which a congestion window explains a low rate.
 	collapsedWindow = 0.25
 )
@@ -124,6 +126,11 @@ func (d *detective) burnedCPU(s *scene) bool {
 	if !c.known || s.excessNs < minToBlame || d.seenIdle(s) {
 		return false
 	}
+	// On a crowded machine, a busy server gets only a part of a CPU.
+	const timesUsual = 5
+	if c.inside && s.standstill && c.rate >= max(timesUsual*d.cpu.usual, d.cpu.usual+littleCPU) && c.excess > noises*c.noise {
+		return true
+	}
 	wantedNs := c.excess + min(max(0, s.cpuWait.excess), 2*c.excess) // a busy server on a busy machine also waits
 	return s.explainedBy(wantedNs) && c.excess > noises*c.noise && c.rate >= d.cpu.usual+leastRise
 }
@@ -136,13 +143,12 @@ func (d *detective) seenIdle(s *scene) bool {
 
 // idle reports whether the server used next to no CPU time.
 func (d *detective) idle(s *scene) bool {
-	const little = 0.1 // CPUs, for its timers and for reading what it cannot pass on
 	c := &s.cpu
 	if d.seenIdle(s) {
 		return true
 	}
 	if c.inside {
-		return c.rate <= max(little, min(d.cpu.usual, muchCPU))
+		return c.rate <= max(littleCPU, min(d.cpu.usual, muchCPU))
 	}
 	return c.known && c.rate < muchCPU && s.negligible(c.excess) && c.noise < float64(s.excessNs)
 }
@@ -189,7 +195,7 @@ func (d *detective) ruledOut(s *scene) (causes []runrecord.EpisodeCause) {
 			causes = append(causes, cause)
 		}
 	}
-	add(runrecord.EpisodeServerBusy, s.cpu.known && s.cpu.rate < muchCPU && s.negligible(s.cpu.excess))
+	add(runrecord.EpisodeServerBusy, s.cpu.known && d.idle(s))
 	add(runrecord.EpisodeBench, s.late.known && s.negligible(float64(s.late.ns)))
 	add(runrecord.EpisodeMachine, d.machineCalm(s))
 	add(runrecord.EpisodeNetwork, d.networkSound(s))

@@ -308,3 +308,14 @@ func TestASteadyNeighbourDoesNotExplainALongWait(t *testing.T) {
 		}
 	}
 }
+
+func TestABusyServerWithAQuarterOfACPU(t *testing.T) {
+	w := world{Case: workload.Case{Rate: 100}, busy: spans(3*second, 300*ms), edit: func(r *Run) {
+		for _, s := range r.Samples {
+			*s.ServerCPUNs /= 4
+		}
+	}}
+	if e := only(t, w.run(t, 1)); e.Cause != runrecord.EpisodeServerBusy {
+		t.Error(e.Explanation())
+	}
+}

@@ -46,7 +46,7 @@ func (v *Evidence) signText() string {
 	case SignCPU:
 		return cpus(v.ServerCPU, v.UsualServerCPU)
 	case SignSpinning:
-		return "no delivery at " + cpus(v.ServerCPU, v.UsualServerCPU)
+		return "no progress at " + cpus(v.ServerCPU, v.UsualServerCPU)
 	case SignOwnDelay:
 		return fmt.Sprintf("process %q %s for %s", v.Process, DelayWords(v.OwnDelayCause), duration(v.OwnDelayNs))
 	case SignPlanned:

@@ -27,8 +27,8 @@ const hostileLine = `[WRN] </pre><script>alert(1)</script> | *slow*`
 func unevenSession(t *testing.T, root string) (dir string, ids [4]string) {
 	t.Helper()
 	var recurring []runrecord.Episode
-	for i := range time.Duration(40) {
-		e := episodeAt(i*330*time.Millisecond, 30*time.Millisecond, runrecord.EpisodeServerBusy)
+	for i := range 40 {
+		e := episodeAt(time.Duration(330*i)*time.Millisecond, 30*time.Millisecond, runrecord.EpisodeServerBusy)
 		e.PeriodNs = 330e6
 		recurring = append(recurring, e)
 	}
@@ -155,8 +155,8 @@ func TestAWorseTailComparesEpisodes(t *testing.T) {
 				if *r.Arm != "head" {
 					return
 				}
-				for i := range time.Duration(2) {
-					e := episodeAt(i*time.Second, (50+20*i)*time.Millisecond, runrecord.EpisodeServerBusy)
+				for i := range 2 {
+					e := episodeAt(time.Duration(i)*time.Second, time.Duration(50+20*i)*time.Millisecond, runrecord.EpisodeServerBusy)
 					e.PeriodNs, e.Evidence.Inside = 1e9, &runrecord.Inside{Function: "(*Store).compact"}
 					r.Episodes = append(r.Episodes, e)
 				}

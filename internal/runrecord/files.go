@@ -57,7 +57,7 @@ func compress(dir, name string) (File, error) {
 	}
 	defer plain.Close()
 	var packed bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed) // it runs between trials; the level is valid
+	w := gzip.NewWriter(&packed)
 	_, err = io.Copy(w, plain)
 	if err = errors.Join(err, w.Close()); err != nil {
 		return File{}, err

@@ -15,11 +15,12 @@ func TestConfigResolve(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Every field must have a default, except those whose zero value has a meaning: the lists,
-	// SingleEvent, the policies and Trace.
+	// SingleEvent, the policies and the traces.
 	v := reflect.ValueOf(zero)
 	for i := range v.NumField() {
 		switch name := v.Type().Field(i).Name; name {
-		case "Streams", "Caches", "SingleEvent", "SubscriberQueuePolicy", "SubscriberLaneQueuePolicy", "PubIngressWait", "AckOnCommit", "CoreShards", "Trace":
+		case "Streams", "Caches", "SingleEvent", "SubscriberQueuePolicy", "SubscriberLaneQueuePolicy", "PubIngressWait", "AckOnCommit", "CoreShards",
+			"Trace", "TraceWrites":
 		default:
 			if v.Field(i).IsZero() {
 				t.Errorf("%s has no default", name)

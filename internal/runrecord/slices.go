@@ -45,9 +45,9 @@ const (
 	maxFillTime = 0.1
 )
 
-// SliceBias says why the slices of r may have distorted its rate or those of the other trials. It returns "" if they have
-// not, or if r has no slices.
-func SliceBias(r *Record) string {
+// RestBias says why r may have put work off until its rests, which would distort its rate or those of the other trials. It
+// returns "" if it has not, or if r has no slices.
+func RestBias(r *Record) string {
 	s := r.Slices
 	if s == nil || s.Count == 0 {
 		return ""
@@ -67,11 +67,19 @@ func SliceBias(r *Record) string {
 	if ns := s.ClientsRestCPUNs; ns != nil && float64(*ns)/rest > maxRestCPU {
 		return fmt.Sprintf(tooBusy, "the clients", 100*float64(*ns)/rest, 100*maxRestCPU, s.Count)
 	}
-	slice := float64(s.OwnNs) / float64(s.Count)
 	if publishing := s.OwnNs - s.DrainNs; s.DrainNs-s.LongestNs > 2*publishing { // as with a producer that lingers
 		return fmt.Sprintf("the last messages of a slice took %v", time.Duration(s.DrainNs/int64(s.Count)).Round(time.Millisecond))
 	}
-	if fillNs(r) > maxFillTime*slice {
+	return ""
+}
+
+// FillBias says why the path of r is too slow for slices, or returns "".
+func FillBias(r *Record) string {
+	s := r.Slices
+	if s == nil || s.Count == 0 {
+		return ""
+	}
+	if slice := float64(s.OwnNs) / float64(s.Count); fillNs(r) > maxFillTime*slice {
 		return fmt.Sprintf("a round trip of %v is too long for slices of %v",
 			time.Duration(r.Rates.Lead.RoundTripNs).Round(100*time.Microsecond), time.Duration(slice).Round(time.Millisecond))
 	}

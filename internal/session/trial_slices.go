@@ -46,6 +46,11 @@ func connect(places []place, flag string, conduct func(lines ...io.ReadWriter)) 
 
 // pairBias says why the slices of one pair may have distorted its result, or returns "". records holds its trials by arm.
 func pairBias(records map[string]*runrecord.Record) string {
+	return cmp.Or(restBias(records), firstBias(records, runrecord.FillBias))
+}
+
+// restBias is the part of pairBias that may mean work which was put off until a rest.
+func restBias(records map[string]*runrecord.Record) string {
 	servers := map[int]bool{}
 	for _, r := range records {
 		if pid := slicedServer(r); pid != 0 && servers[pid] {
@@ -53,12 +58,23 @@ func pairBias(records map[string]*runrecord.Record) string {
 		}
 		servers[slicedServer(r)] = true
 	}
+	return firstBias(records, runrecord.RestBias)
+}
+
+func firstBias(records map[string]*runrecord.Record, biasOf func(*runrecord.Record) string) string {
 	for _, arm := range slices.Sorted(maps.Keys(records)) {
-		if bias := runrecord.SliceBias(records[arm]); bias != "" {
+		if bias := biasOf(records[arm]); bias != "" {
 			return arm + ": " + bias
 		}
 	}
 	return ""
+}
+
+// maybeChance reports whether the only bias of a pair is a long round trip that some arm does not have. Every slice begins
+// with a burst, so even the shortest round trip of a trial can hold a queue.
+func maybeChance(records map[string]*runrecord.Record) bool {
+	quick := func(r *runrecord.Record) bool { return runrecord.FillBias(r) == "" }
+	return restBias(records) == "" && slices.ContainsFunc(slices.Collect(maps.Values(records)), quick)
 }
 
 // slicedServer returns the process id of the server of a trial in slices, or 0.
@@ -131,12 +147,14 @@ func weighSlices(done []Done, cell int) (unfair string, suspect bool) {
 }
 
 // SliceObstacle says why a cell must not run in slices any longer, given the trials so far, or returns "". It tolerates one
-// biased pair after a fair one, because any process is busy now and then.
-func SliceObstacle(done []Done, cell int) string {
+// biased pair, because any process is busy now and then, but as the first only one that may be chance.
+func SliceObstacle(done []Done, cell int) string { return obstacle(done, cell, pairBias) }
+
+func obstacle(done []Done, cell int, biasOf func(map[string]*runrecord.Record) string) string {
 	pairs, tolerated := slicedPairs(done, cell), false
 	for i, pair := range pairs {
-		bias := pairBias(pair)
-		if bias != "" && (i == 0 || tolerated) {
+		bias := biasOf(pair)
+		if bias != "" && (tolerated || i == 0 && !maybeChance(pair)) {
 			return bias
 		}
 		tolerated = tolerated || bias != ""
@@ -145,14 +163,14 @@ func SliceObstacle(done []Done, cell int) string {
 	return unfair
 }
 
-// restsGainNothing reports whether some of the cells have run in slices, and all of those may go on so. A saturating load fills
-// a buffer before a closed loop of single messages does, and leaves more work to put off.
+// restsGainNothing reports whether some of the cells go on in slices, and none has shown work that is put off. A saturating load
+// fills a buffer before a closed loop of single messages does, and leaves more work to put off.
 func restsGainNothing(done []Done, cells int) (seen bool) {
 	for cell := range cells {
-		if SliceObstacle(done, cell) != "" {
+		if obstacle(done, cell, restBias) != "" {
 			return false
 		}
-		seen = seen || len(slicedPairs(done, cell)) > 0
+		seen = seen || len(slicedPairs(done, cell)) > 0 && SliceObstacle(done, cell) == ""
 	}
 	return seen
 }

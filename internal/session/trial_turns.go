@@ -19,6 +19,9 @@ import (
 // turnFlag tells latencydemo its place among concurrent trials: "--turn 1/2" is the first of two.
 const turnFlag = "--turn"
 
+// lingerFlag tells a latencydemo that takes turns by the clock to shut down only when the others have measured.
+const lingerFlag = "--linger"
+
 // CanTakeTurns reports whether the arms can run their trials of one cell of the grid concurrently,
 // taking turns to publish. Both the workload and each arm's latencydemo must support that. done holds the trials so far.
 //
@@ -84,7 +87,10 @@ func (s *Session) placesOf(trials []Trial) ([]place, error) {
 	if abreast(trials[0].gridCell()) {
 		return places, connect(places, abreastFlag, baton.Convene)
 	}
-	return places, nil
+	if slices.ContainsFunc(trials, func(t Trial) bool { return !t.Arm.Knows(s.Stop.Soft, lingerFlag, "--version") }) {
+		return places, nil
+	}
+	return places, connect(places, lingerFlag, baton.Convene)
 }
 
 // runTogether runs the trials concurrently. Each trial publishes for a while and then waits for the

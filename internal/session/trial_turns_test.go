@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"testing"
 
 	"felix/internal/runrecord"
@@ -43,5 +44,45 @@ func TestStoresTakeTurnsWhileTheirSlicesAreFair(t *testing.T) {
 	}
 	if CanTakeTurns(t.Context(), append(fair, pair(2, busy)...), 0, a, a) {
 		t.Error("turns, although the server works while it rests")
+	}
+
+	far := slicedRecord(2)
+	far.Rates.Lead.RoundTripNs = 1e7
+	once, again := pair(2, far), pair(2, far)
+	again[0].Pair, again[1].Pair = 1, 1
+	if obstacle := SliceObstacle(once, 2); obstacle != "" {
+		t.Errorf("one long round trip of one arm ends the slices: %s", obstacle)
+	}
+	twice := append(once, again...)
+	if SliceObstacle(twice, 2) == "" {
+		t.Error("slices go on after two long round trips")
+	}
+	if CanTakeTurns(t.Context(), twice, 0, a, a) {
+		t.Error("turns, although no case has slices that could prove them fair")
+	}
+	if !CanTakeTurns(t.Context(), append(fair, twice...), 0, a, a) {
+		t.Error("no turns, although a long round trip says nothing of work that is put off")
+	}
+}
+
+// A trial that shut down while the other still measured made that one's p99.
+func TestTurnsLingerIfAllArmsCan(t *testing.T) {
+	c, err := workload.Case{Payload: 256, Batch: 1}.Resolve()
+	if err != nil {
+		t.Fatal(err)
+	}
+	trialOf := func(knows bool) Trial {
+		return Trial{Arm: &Arm{Grid: &grid.Grid{Cells: []workload.Cell{{Case: c}}}, knownFlags: map[string]bool{lingerFlag: knows}}}
+	}
+	for _, baseKnows := range []bool{false, true} {
+		places, err := new(Session).placesOf([]Trial{trialOf(baseKnows), trialOf(true)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range places {
+			if p.leave(); slices.Contains(p.flags, lingerFlag) != baseKnows {
+				t.Errorf("base knows the flag: %v, but a trial gets %q", baseKnows, p.flags)
+			}
+		}
 	}
 }

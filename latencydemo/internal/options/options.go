@@ -134,11 +134,12 @@ func (o *Options) declareHiddenFlags(f *pflag.FlagSet) {
 	f.Var(&o.Sizes.Turn, "turn", "publish in turn with other trials that run at the same time")
 	f.BoolVar(&o.Sizes.Turn.Sliced, "slices", false, "with --turn: publish in the slices that the parent hands out")
 	f.BoolVar(&o.Sizes.Turn.Abreast, "abreast", false, "with --turn: publish all the time, and begin each phase with the others")
+	f.BoolVar(&o.Sizes.Turn.Lingers, "linger", false, "with --turn: shut down only when the others have measured")
 	f.DurationVar(&canary.Delay, "canary-delay", 0, "wait after the stamp of every publish (latency cases)")
 	f.DurationVar(&canary.Pause, "canary-pause", 0, "wait before the stamp of every publish (latency cases)")
 	f.Float64Var(&canary.Rate, "canary-rate", 0, "most messages/s of all publishers (throughput cases)")
 	f.BoolVar(&o.HoldServer, session.HoldFlag, false, "start the server, and leave it up until the end of stdin")
-	for _, name := range []string{session.HoldFlag, "turn", "slices", "abreast", "canary-delay", "canary-pause", "canary-rate"} {
+	for _, name := range []string{session.HoldFlag, "turn", "slices", "abreast", "linger", "canary-delay", "canary-pause", "canary-rate"} {
 		f.Lookup(name).Hidden = true
 	}
 }

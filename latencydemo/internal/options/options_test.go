@@ -164,6 +164,7 @@ func flagRows(t *testing.T) []flagRow {
 		{"trace-writes", "true", nil, func(g *given) { g.Sizes.TraceWrites = true }},
 		{"turn", "1/2", nil, func(g *given) { g.Sizes.Turn = plan.Turn{Number: 1, Of: 2} }},
 		{"abreast", "true", nil, func(g *given) { g.Sizes.Turn.Abreast = true }},
+		{"linger", "true", nil, func(g *given) { g.Sizes.Turn.Lingers = true }},
 		{"slices", "true", nil, func(g *given) { g.Sizes.Turn.Sliced = true }},
 		{"canary-delay", "30µs", nil, func(g *given) { g.Sizes.Canary.Delay = 30 * time.Microsecond }},
 		{"canary-pause", "30µs", nil, func(g *given) { g.Sizes.Canary.Pause = 30 * time.Microsecond }},

@@ -16,14 +16,17 @@ import (
 // stagger separates the starts of their measurements. They have the same seed, and would otherwise publish at the same moments.
 const stagger = 20 * time.Millisecond
 
-// joinOthers takes the trial's seat, if it runs abreast. It must be called before the trial starts a process.
+// longestLinger bounds the wait of a trial that takes turns by the clock, so that it does not time out with one that hangs.
+const longestLinger = 10 * time.Second
+
+// joinOthers takes the trial's seat, if it runs abreast or lingers. It must be called before the trial starts a process.
 func (t *trial) joinOthers() error {
-	if !t.Sizes.Turn.Abreast {
+	if !t.Sizes.Turn.Abreast && !t.Sizes.Turn.Lingers {
 		return nil
 	}
 	line, err := baton.Inherited()
 	if err != nil {
-		return cli.Usagef("leave it out: it is for matrix ab", "--abreast: %w", err)
+		return cli.Usagef("leave it out: it is for matrix ab", "--abreast or --linger: %w", err)
 	}
 	t.others = baton.NewSeat(line)
 	return nil
@@ -42,11 +45,31 @@ func (t *trial) meetOthers(ctx context.Context) {
 	}
 }
 
-// lineUp is meetOthers before the measurement.
+// meetAbreast is meetOthers for a trial that runs abreast. It reports whether the trial has met any.
+func (t *trial) meetAbreast(ctx context.Context) bool {
+	if !t.Sizes.Turn.Abreast {
+		return false
+	}
+	t.meetOthers(ctx)
+	return t.others != nil
+}
+
+// lineUp is meetAbreast before the measurement.
 func (t *trial) lineUp(ctx context.Context) {
-	if t.meetOthers(ctx); t.others != nil {
+	if t.meetAbreast(ctx) {
 		role.Sleep(ctx, time.Duration(t.Sizes.Turn.Number-1)*stagger)
 	}
+}
+
+// linger is meetOthers after the measurement. To shut down and to write the record takes enough CPU time to make the p99 of a trial
+// that still measures.
+func (t *trial) linger(ctx context.Context) {
+	if t.Sizes.Turn.Lingers {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, longestLinger)
+		defer cancel()
+	}
+	t.meetOthers(ctx)
 }
 
 func (t *trial) leaveOthers() {

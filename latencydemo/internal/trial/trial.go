@@ -142,7 +142,7 @@ func Failed(p *plan.Plan, why error) (*judge.Outcome, error) {
 
 // runPhases runs the warm-up, the measurement and the drain. A failure invalidates the trial and ends it early.
 func (t *trial) runPhases(ctx context.Context) {
-	t.meetOthers(ctx)
+	t.meetAbreast(ctx)
 	if !t.warmupPhase(ctx) {
 		return
 	}
@@ -170,7 +170,7 @@ func (t *trial) runPhases(ctx context.Context) {
 	t.DrainEnd = t.proc.Clock.Now()
 	t.freezeAll() // stop the CPU accounting, to exclude the cost of shutting down
 	t.ranks.CompareClocks()
-	t.meetOthers(ctx)
+	t.linger(ctx)
 }
 
 // tearDown closes the crowd, publishers, subscribers, the broker and the link, in this order, and keeps their results. ctx ends only

@@ -37,10 +37,10 @@ func useOwnTime(r *runrecord.Record, s *runrecord.Slices, published uint64) {
 
 // argsAlone returns the arguments with which the trial can run again. Slices need the process that hands out the turns.
 func argsAlone(p *plan.Plan) []string {
-	if !p.Sizes.Turn.Sliced && !p.Sizes.Turn.Abreast {
+	if !p.Sizes.Turn.Sliced && !p.Sizes.Turn.Abreast && !p.Sizes.Turn.Lingers {
 		return p.Args
 	}
-	args := slices.DeleteFunc(slices.Clone(p.Args), func(arg string) bool { return arg == "--slices" || arg == "--abreast" })
+	args := slices.DeleteFunc(slices.Clone(p.Args), func(arg string) bool { return arg == "--slices" || arg == "--abreast" || arg == "--linger" })
 	if i := slices.Index(args, "--turn"); i >= 0 {
 		args = slices.Delete(args, i, i+2)
 	}

@@ -28,6 +28,7 @@ type Turn struct {
 	Of      int  `json:"of"`                // number of trials that take turns
 	Sliced  bool `json:"sliced,omitempty"`  // the flag --slices
 	Abreast bool `json:"abreast,omitempty"` // the flag --abreast
+	Lingers bool `json:"lingers,omitempty"` // the flag --linger
 }
 
 // ByClock reports whether the trial shares the machine, and the clock tells its turns.

@@ -1,0 +1,40 @@
+package trial
+
+import (
+	"io"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"felix/internal/baton"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+// A trial that takes turns by the clock waits only after its measurement, and not for ever.
+func TestLinger(t *testing.T) {
+	for otherNeeds, want := range map[time.Duration]time.Duration{time.Second: time.Second, time.Hour: longestLinger} {
+		synctest.Test(t, func(t *testing.T) {
+			var seats []*baton.Seat
+			var lines []io.ReadWriter
+			for range 2 {
+				ours, theirs := net.Pipe()
+				seats, lines = append(seats, baton.NewSeat(theirs)), append(lines, ours)
+			}
+			first := &trial{Plan: &plan.Plan{}, others: seats[0]}
+			first.Sizes.Turn = plan.Turn{Number: 1, Of: 2, Lingers: true}
+			time.AfterFunc(otherNeeds, seats[1].Leave)
+			go func() {
+				began := time.Now()
+				defer first.leaveOthers()
+				if first.lineUp(t.Context()); time.Since(began) != 0 {
+					t.Errorf("waited for %v before the measurement", time.Since(began))
+				}
+				if first.linger(t.Context()); time.Since(began) != want {
+					t.Errorf("lingered for %v, want %v", time.Since(began), want)
+				}
+			}()
+			baton.Convene(lines...)
+		})
+	}
+}

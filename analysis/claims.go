@@ -47,7 +47,7 @@ func runClaims(args []string, stdout io.Writer, say func(string, ...any)) error 
 	if len(problems) > 0 {
 		say("hint: write <!-- claim NAME --> after a figure, " +
 			"and <!-- run ID --> or <!-- example --> above a code block.\n" +
-			`Begin a limit with "at most" or "at least". See docs/methodology.md#claims.`)
+			`Begin a limit with "at most" or "at least". See docs/reference/claims.md.`)
 		return exitCodeError(exitUnverifiedFigures)
 	}
 	say("every measured figure has its claim; claims checked: %d", numChecked)

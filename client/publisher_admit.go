@@ -12,7 +12,7 @@ import (
 
 // admission bounds the memory of a Publisher. Each batch acquires its size in bytes from a fixed
 // budget before it is encoded, and releases the bytes when it is finished. It is safe for concurrent
-// use. docs/broker.md describes this limit as checkpoint 1.
+// use. docs/reference/broker.md describes this limit as checkpoint 1.
 type admission struct {
 	budget *semaphore.Weighted // one unit per byte
 

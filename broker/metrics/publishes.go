@@ -49,7 +49,7 @@ func batchesOutsideRings(stats broker.Stats) int64 {
 //   - checkpoint 4 is the queue of publishes that wait to be executed.
 //
 // A message that finds no room there is rejected if the publisher asked for an acknowledgement,
-// and otherwise silently dropped. See docs/broker.md.
+// and otherwise silently dropped. See docs/reference/broker.md.
 var (
 	ingressDropped = newMetric(counter, "felix_broker_ingress_dropped_total",
 		"Unacked messages dropped at checkpoint 3 or 4. "+
@@ -87,7 +87,7 @@ func collectIngress(ch chan<- prometheus.Metric, stats broker.IngressStats) {
 }
 
 // The broker numbers the places where a message can wait or be dropped, and calls them checkpoints.
-// See docs/broker.md.
+// See docs/reference/broker.md.
 const (
 	inflightBytesCheckpoint   = 3 // bytes that have been read but not yet passed to subscribers
 	publishQueueCheckpoint    = 4 // publishes that wait to be executed

@@ -216,7 +216,7 @@ const NotLossless = "not lossless: unacked publishes can be dropped at checkpoin
 
 // AlmostLossless reports whether the settings look lossless but are not: both subscriber queues block
 // when full, yet publishes sent without acks are still dropped when the broker's ingress is full
-// (checkpoints 3 and 4 in docs/broker.md). Such messages are lost before they reach a subscriber
+// (checkpoints 3 and 4 in docs/reference/broker.md). Such messages are lost before they reach a subscriber
 // queue, so the blocking policy cannot save them.
 func AlmostLossless(b *BrokerSettings) bool {
 	subscriberQueuesBlock := b.SubscriberQueuePolicy == "block" && b.SubscriberLanePolicy == "block"

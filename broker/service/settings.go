@@ -2,7 +2,7 @@ package service
 
 import "felix/internal/settings"
 
-// BrokerSettings has a field for each key of the section "broker" in docs/configuration.md. Its zero value
+// BrokerSettings has a field for each key of the section "broker" in docs/reference/configuration.md. Its zero value
 // is not the default: get one from [Request.Options], and change that.
 type BrokerSettings = settings.Broker
 

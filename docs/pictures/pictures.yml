@@ -1,4 +1,4 @@
-why: The charts of docs/grids.md and docs/broker.md.
+why: The charts of docs/reference/grids.md and docs/reference/broker.md.
 trials: 5
 blocks:
   - why: The subscriber carries 20 MB/s; 10, 50, 100, 200 and 400 % of that are offered.

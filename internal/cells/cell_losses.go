@@ -99,7 +99,7 @@ func (c *Cell) MemberShareText() string {
 }
 
 // DropPlaces names the places where messages can be dropped, in the order of Trial.DroppedShare.
-// The numbers in parentheses refer to the checkpoints in docs/broker.md.
+// The numbers in parentheses refer to the checkpoints in docs/reference/broker.md.
 var DropPlaces = [4]string{"ingress (3, 4)", "subscriber queue (5)", "writer (6)", "client (7)"}
 
 // Offered returns the deliveries per second that a fixed-rate case demands, or 0 if the case has no fixed rate.

@@ -1,4 +1,4 @@
-// Package faults keeps docs/tested-faults.md consistent with the tests. The tables of that page list the faults
+// Package faults keeps docs/how-it-works/tested-faults.md consistent with the tests. The tables of that page list the faults
 // that can affect the broker, its clients and the benchmark, each with the symptom that a user sees and
 // the test that demonstrates it.
 //
@@ -23,7 +23,7 @@ type Fault struct {
 }
 
 const (
-	page = "docs/tested-faults.md"
+	page = "docs/how-it-works/tested-faults.md"
 	head = "| fault | what you see | test |\n|---|---|---|\n"
 )
 

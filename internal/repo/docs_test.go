@@ -23,12 +23,12 @@ var (
 
 // The documents may only name and link to files and headings that exist.
 func TestDocsNameWhatThereIs(t *testing.T) {
-	pages, err := filepath.Glob(filepath.Join("docs", "*.md"))
+	pages, err := filepath.Glob(filepath.Join("docs", "*", "*.md"))
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("no pages: %v", err)
 	}
 	files := 0
-	for _, page := range append(pages, "README.md") {
+	for _, page := range append(pages, "README.md", "docs/README.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
@@ -68,9 +68,9 @@ func hasHeading(t *testing.T, page, anchor string) bool {
 	})
 }
 
-// docs/broker.md must name every setting of a checkpoint (a queue or buffer with a limit).
+// docs/reference/broker.md must name every setting of a checkpoint (a queue or buffer with a limit).
 func TestBackpressureNamesEveryKey(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join("docs", "broker.md"))
+	text, err := os.ReadFile(filepath.Join("docs", "reference", "broker.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func TestBackpressureNamesEveryKey(t *testing.T) {
 		}
 		named++
 		if !strings.Contains(string(text), "`"+k.Name) {
-			t.Errorf("docs/broker.md does not name %s: %s", k.Name, k.Help)
+			t.Errorf("docs/reference/broker.md does not name %s: %s", k.Name, k.Help)
 		}
 	}
 	if named < 10 {
@@ -89,9 +89,9 @@ func TestBackpressureNamesEveryKey(t *testing.T) {
 	}
 }
 
-// The tables of docs/running.md must have the flag of every factor.
+// The tables of docs/reference/running.md must have the flag of every factor.
 func TestRunningNamesEveryFactor(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join("docs", "running.md"))
+	text, err := os.ReadFile(filepath.Join("docs", "reference", "running.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func TestRunningNamesEveryFactor(t *testing.T) {
 			continue
 		}
 		if !regexp.MustCompile("(?m)^\\|[^|]*`" + flag + "[` ]").Match(text) {
-			t.Errorf("docs/running.md has no row for %s", flag)
+			t.Errorf("docs/reference/running.md has no row for %s", flag)
 		}
 	}
 }

@@ -214,7 +214,7 @@ func TestLayoutTopLevelFolders(t *testing.T) {
 	}
 }
 
-// docs/contributing.md leaves it to the comments of the packages to say what each does.
+// docs/how-it-works/contributing.md leaves it to the comments of the packages to say what each does.
 func TestLayoutPackagesHaveComments(t *testing.T) {
 	for _, p := range listPackages(t, "linux") {
 		if p.Doc == "" && len(p.GoFiles) > 0 {

@@ -21,12 +21,12 @@ func TestOutsideEmbed(t *testing.T) {
 	if out, code := runScript(t, ".", nil, "outside", "embed", dir); code != 0 {
 		t.Fatalf("scripts/outside: exit code %d\n%s", code, out)
 	}
-	m := regexp.MustCompile("(?s)```go\n(package main\n.*?)```").FindSubmatch(readFile(t, "docs/broker.md"))
+	m := regexp.MustCompile("(?s)```go\n(package main\n.*?)```").FindSubmatch(readFile(t, "docs/reference/broker.md"))
 	if m == nil {
-		t.Fatal("docs/broker.md shows no program")
+		t.Fatal("docs/reference/broker.md shows no program")
 	}
 	if lines := strings.Count(string(m[1]), "\n"); lines > 30 {
-		t.Errorf("the program in docs/broker.md has %d lines, want at most 30", lines)
+		t.Errorf("the program in docs/reference/broker.md has %d lines, want at most 30", lines)
 	}
 	writeFiles(t, dir, map[string]string{"manual/main.go": string(m[1])})
 

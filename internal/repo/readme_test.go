@@ -44,7 +44,7 @@ var foreign = []string{"gh", "benchstat", "srun", "docker", "kubectl", "scp"}
 func TestReadme(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	pages, err := filepath.Glob(filepath.Join("docs", "*.md"))
+	pages, err := filepath.Glob(filepath.Join("docs", "*", "*.md"))
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("no pages: %v", err)
 	}

@@ -11,7 +11,7 @@ import (
 	"felix/internal/quantity"
 )
 
-// MarkdownTables generates the tables of docs/configuration.md, by their headings: one of the settings
+// MarkdownTables generates the tables of docs/reference/configuration.md, by their headings: one of the settings
 // in each section, and one of the unsupported names. TestMarkdownIsTheTable checks that they are up to
 // date, and regenerates them when run with -rewrite.
 func MarkdownTables() map[string]string {

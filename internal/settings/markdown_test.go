@@ -13,11 +13,11 @@ import (
 	"felix/internal/settings"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the tables of docs/configuration.md anew")
+var rewrite = flag.Bool("rewrite", false, "write the tables of docs/reference/configuration.md anew")
 
-// docs/configuration.md must contain every setting and be up to date.
+// docs/reference/configuration.md must contain every setting and be up to date.
 func TestMarkdownIsTheTable(t *testing.T) {
-	file := filepath.Join("..", "..", "docs", "configuration.md")
+	file := filepath.Join("..", "..", "docs", "reference", "configuration.md")
 	got, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

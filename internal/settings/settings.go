@@ -5,7 +5,7 @@
 //	var broker settings.Broker
 //	resolved, err := settings.LoadAll(settings.Layers{Environ: os.Environ()}, &broker)
 //
-// Each setting is one field of the structs below. Parsing, validation and docs/configuration.md are
+// Each setting is one field of the structs below. Parsing, validation and docs/reference/configuration.md are
 // all derived from the field's tags:
 //
 //	key       name in YAML and in flags
@@ -17,14 +17,14 @@
 //	choices   the valid strings
 //	form      required format of a string, list or map
 //	secret    the value is hidden in output and errors
-//	help      description, also used for docs/configuration.md
+//	help      description, also used for docs/reference/configuration.md
 //
 // After adding or changing a field, regenerate that page:
 //
 //	go test ./internal/settings -run TestMarkdown -rewrite
 //
 // Some help texts mention a checkpoint. That is a bounded place on a message's path where the
-// message waits or is dropped under load. docs/broker.md explains them:
+// message waits or is dropped under load. docs/reference/broker.md explains them:
 //
 //	1, 2  publishing client: admitted bytes, then the queue of a publish worker
 //	3, 4  broker ingress: admitted bytes, then the publish queue

@@ -53,7 +53,7 @@ func (l *Limit) misfit(c *runrecord.Case) error {
 		return cli.Usagef("add --rate, or limit the throughput, as 'delivered > 100MB/s'",
 			"--limit %s: with load %s the time of a message is queueing delay, not latency", l.Text, c.Load)
 	case !info.Meaningful(c) && l.Metric != messages && l.Metric != bytes && !timed:
-		return cli.Usagef("docs/gate.md lists the metrics", "--limit %s: this case has no %s", l.Text, info.PlainName)
+		return cli.Usagef("docs/reference/gate.md lists the metrics", "--limit %s: this case has no %s", l.Text, info.PlainName)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func TestUnfairSlicesCarryNoPass(t *testing.T) {
 	mentions(t, verdict.Gate(verdict.Spec{}, givenUp.cells).Notes, "9 pairs count with their long slices")
 }
 
-// The rates that docs/methodology.md gives, for long slices that differ by 10 % in a pair.
+// The rates that docs/how-it-works/time-slices.md gives, for long slices that differ by 10 % in a pair.
 func TestSliceProofSimulated(t *testing.T) {
 	const gates, sd = 300, 0.10
 	rng := rand.New(rand.NewPCG(3, 4))

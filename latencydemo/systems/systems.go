@@ -1,4 +1,4 @@
-// Package systems registers the drivers of all third-party messaging systems. Each has a folder below. See docs/drivers.md
+// Package systems registers the drivers of all third-party messaging systems. Each has a folder below. See docs/reference/drivers.md
 // for how to add one.
 package systems
 

@@ -18,14 +18,14 @@ var (
 	nextStep = regexp.MustCompile(`(?m)^next +(go tool pprof (?:.*\\\n)*.*)$`)
 )
 
-// The first investigation in docs/diagnosing.md must do what the page says: the gate fails, the explanation names the
+// The first investigation in docs/reference/diagnosing.md must do what the page says: the gate fails, the explanation names the
 // stage, the function and its line, and the next command shows that function. The last command must take back the first.
 func TestFirstInvestigation(t *testing.T) {
 	if !chosen(t, "first investigation") {
 		t.Skip("measures for some minutes: run scripts/task explain:planted")
 	}
 	dir := clone(t)
-	page, err := os.ReadFile(filepath.Join(dir, "docs/diagnosing.md"))
+	page, err := os.ReadFile(filepath.Join(dir, "docs/reference/diagnosing.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

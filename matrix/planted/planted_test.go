@@ -47,7 +47,7 @@ func TestCausesBuild(t *testing.T) {
 	p.build(os.DevNull, "felix/broker", p.replaced(&all))
 }
 
-// The patch of docs/diagnosing.md must still fit the source.
+// The patch of docs/reference/diagnosing.md must still fit the source.
 func TestPatchApplies(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "git", "apply", "--check", "docs/first-investigation.patch")
 	cmd.Dir = "../.."

@@ -209,6 +209,6 @@ if __name__ == "__main__":
     try:
         sys.exit(main())
     except FileNotFoundError as missing:
-        fail(f"{missing.filename} is missing; docs/systems.md says how to install the servers")
+        fail(f"{missing.filename} is missing; docs/reference/systems.md says how to install the servers")
     except KeyboardInterrupt:
         sys.exit(130)

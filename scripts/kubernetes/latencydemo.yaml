@@ -1,4 +1,4 @@
-# Measures a broker on three machines. docs/networks.md explains it.
+# Measures a broker on three machines. docs/reference/networks.md explains it.
 #
 #   head -c 24 /dev/urandom | base64 > token
 #   kubectl create secret generic latencydemo --from-file=token
@@ -47,7 +47,7 @@ spec:
                   job-name: latencydemo
       containers:
         - name: latencydemo
-          image: latencydemo:latest # docs/networks.md builds it; name your registry here
+          image: latencydemo:latest # docs/reference/networks.md builds it; name your registry here
           args:
             - cluster
             - --coordinator=latencydemo-0.latencydemo:7420

@@ -53,7 +53,7 @@ func TestLatencydemo(t *testing.T) {
 
 // The index alone matches the first pod of every Indexed Job in the namespace.
 func TestSelectorsNameTheJob(t *testing.T) {
-	for _, file := range []string{"latencydemo.yaml", "../../docs/networks.md"} {
+	for _, file := range []string{"latencydemo.yaml", "../../docs/reference/networks.md"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

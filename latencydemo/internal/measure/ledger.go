@@ -52,7 +52,7 @@ type SubscriberAccount struct {
 // Reported holds the drops that the broker and the clients counted after the warm-up.
 type Reported struct {
 	// Ingress counts, by stream, the messages that the broker dropped on arrival (checkpoints 3 and 4 in
-	// docs/broker.md). Every subscriber of the stream misses these messages. Drops that were reported to the
+	// docs/reference/broker.md). Every subscriber of the stream misses these messages. Drops that were reported to the
 	// publisher in an ack are not included. The map is nil if the counts are unknown.
 	Ingress map[uint32]uint64
 	// Subscribers holds the drops of each subscription, by ReceiverResult.ID. It excludes the drops counted in Ingress.

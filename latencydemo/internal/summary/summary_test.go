@@ -76,7 +76,7 @@ func TestReadmeTranscripts(t *testing.T) {
 		records[r.RunID] = r
 	}
 	const readme = "../../../README.md"
-	pages, err := filepath.Glob("../../../docs/*.md")
+	pages, err := filepath.Glob("../../../docs/*/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +88,7 @@ func TestReadmeTranscripts(t *testing.T) {
 		want, n := printAgain(t, page, string(text), records)
 		switch {
 		case n == 0 && filepath.Base(page) == "running.md":
-			t.Error("docs/running.md shows no run")
+			t.Error("docs/reference/running.md shows no run")
 		case want == string(text):
 		case *rewrite:
 			if err := os.WriteFile(page, []byte(want), 0o644); err != nil {

@@ -38,7 +38,7 @@ func (t *trial) gatherCrowd(ctx context.Context) error {
 	answer, err := t.crowd.Ask(ctx, command)
 	switch {
 	case answer.Error != "":
-		return cli.Usagef("docs/crowds.md names the topics that the user must be allowed to use",
+		return cli.Usagef("docs/reference/crowds.md names the topics that the user must be allowed to use",
 			"%s: the first client failed: %s", t.Case.CrowdFlag(), answer.Error)
 	case err != nil:
 		return runrecord.CodeSlowStart.Errorf("%w", err)

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// docs/configuration.md gave only defaults, although a trial runs with other values.
+// docs/reference/configuration.md gave only defaults, although a trial runs with other values.
 func TestPageHasTrialSettings(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/configuration.md")
+	page, err := os.ReadFile("../../../../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func TestPageHasTrialSettings(t *testing.T) {
 	}
 	for _, text := range want {
 		if !strings.Contains(section, text) {
-			t.Errorf("docs/configuration.md lacks %s among the settings in a trial", text)
+			t.Errorf("docs/reference/configuration.md lacks %s among the settings in a trial", text)
 		}
 	}
 }

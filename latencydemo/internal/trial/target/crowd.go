@@ -18,7 +18,7 @@ type crowded interface {
 // checkCrowd refuses a crowd on a system that has none.
 func checkCrowd(p *plan.Plan) error {
 	if c := &p.Case; c.HasCrowd() && (!c.System.Traits().Crowds || p.Simulated != nil) {
-		return cli.Usagef("docs/crowds.md says which systems have crowds",
+		return cli.Usagef("docs/reference/crowds.md says which systems have crowds",
 			"%s: a client of %s cannot subscribe to a topic of its own", c.CrowdFlag(), c.System)
 	}
 	return nil

@@ -44,11 +44,11 @@ func newOtherSystem(p *plan.Plan) (*otherSystem, error) {
 	c := &p.Case
 	found := driver.Find(c.System)
 	if found == nil {
-		return nil, cli.Usagef(c.System.Hint("docs/drivers.md tells how to add a system"),
+		return nil, cli.Usagef(c.System.Hint("docs/reference/drivers.md tells how to add a system"),
 			"--system %s: this latencydemo has no such driver; want %s", c.System, enum.OneOf(workload.SystemNames()))
 	}
 	if err := c.System.Traits().Check(c); err != nil {
-		return nil, cli.Usagef("docs/systems.md says what each system can do", "%w", err)
+		return nil, cli.Usagef("docs/reference/systems.md says what each system can do", "%w", err)
 	}
 	o := &otherSystem{plan: p, system: found, trial: driver.Trial{Case: *c, Seed: p.Sizes.Seed, UsersServer: p.UsersServer}}
 	if err := o.configure(); err != nil {
@@ -120,7 +120,7 @@ func (o *otherSystem) configure() error {
 
 	o.promise, err = o.system.Promise(&o.trial)
 	if err != nil {
-		return cli.Usagef("docs/systems.md says what each system can do",
+		return cli.Usagef("docs/reference/systems.md says what each system can do",
 			"--system %s: %w", o.trial.Case.System, err)
 	}
 	o.promise.TLS = o.trial.TLS

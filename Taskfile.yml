@@ -41,7 +41,7 @@ tasks:
       - .bin/matrix run --grid fast {{.CLI_ARGS}}
 
   perf:quick:
-    desc: Measures a handful of cells in a few minutes and ends with their table, charts and report
+    desc: Measures a handful of cases in a few minutes and ends with their table, charts and report
     deps: [build:measure]
     interactive: true
     cmds:
@@ -228,7 +228,7 @@ tasks:
       - go test ./broker/soak -run '^TestSoak$' -count 1 -timeout 0 -v -soak {{.CLI_ARGS | default "5m"}}
 
   large:
-    desc: Checks the CPU time and memory of analysis on 100,000 records and on charts of 500 cells; writes 1 GB
+    desc: Checks the CPU time and memory of analysis on 100,000 records and on charts of 500 cases; writes 1 GB
     cmds:
       - go test ./analysis -run 'Large$' -count 1 -v -full
 

@@ -82,7 +82,7 @@ func TestAggregateLarge(t *testing.T) {
 	if rows := lines(t, filepath.Join(out, "runs.csv")); rows != records+1 {
 		t.Errorf("runs.csv has %d lines, want %d", rows, records+1)
 	}
-	if want := fmt.Sprintf("%d cells of %d valid trials\n", largeCells, records); !strings.HasSuffix(stderr.String(), want) {
+	if want := fmt.Sprintf("%d cases of %d valid trials\n", largeCells, records); !strings.HasSuffix(stderr.String(), want) {
 		t.Errorf("stderr %q, want it to end in %q", stderr.String(), want)
 	}
 }

@@ -77,7 +77,7 @@ information, such as distributions and stages. The page %s shows all pictures.
 
 --run chooses the runs to draw over time. By default it is a typical run of the highest rate, and
 runs that had episodes, a fault or a backlog, were slow or lost messages. --run %s draws the
-most typical trial of each of the first %d cells, and --run %s the slowest. Part of an id is
+most typical trial of each of the first %d cases, and --run %s the slowest. Part of an id is
 enough. Stdout lists the files. With --session all, each session gets a directory below --out.`
 	return fmt.Sprintf(text, chart.IndexFile, view.RunsMedian, view.MaxTimelineRuns, view.RunsSlowest)
 }

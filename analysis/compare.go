@@ -16,7 +16,7 @@ import (
 	"felix/internal/runrecord"
 )
 
-const compareHelp = `analysis compare BASE HEAD [HEAD…] compares each head with the base, cell by cell: the change in
+const compareHelp = `analysis compare BASE HEAD [HEAD…] compares each head with the base, case by case: the change in
 per cent with its interval, the clearest differences first. BASE and HEAD are sessions (see analysis
 table --help), or commits that a session measured. SESSION@STATE chooses one of several builds or
 arms of a session: by the beginning of its tree, commit or binary, or by the arm's name.
@@ -24,7 +24,7 @@ arms of a session: by the beginning of its tree, commit or binary, or by the arm
 analysis compare [SESSION] --by FACTOR compares the levels of a factor within one session, by
 default the latest. FACTOR is a flag that describes the case, such as payload, or broker.KEY,
 client.KEY, transport.KEY, system.KEY, an environment variable, a word in the names of the grid's
-cells, or arm.
+cases, or arm.
 
 The exit code does not depend on the figures. It is 1 if a head session or arm has significantly
 more faults than base, or loses, refuses or doubles significantly more messages.`
@@ -72,7 +72,7 @@ func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error
 	}
 	err = writeReport(stdout, opts.format, report)
 	if report.ExitCode() == exitError {
-		return cmp.Or(err, errors.New("nothing to compare: no cell has valid trials on both sides"))
+		return cmp.Or(err, errors.New("nothing to compare: no case has valid trials on both sides"))
 	}
 	return withExitCode(report.ExitCode(), err)
 }

@@ -36,7 +36,7 @@ func runExport(args []string, stdout io.Writer, say func(string, ...any)) error 
 	var paths exportPaths
 	f := cli.NewFlagSet("export")
 	f.StringVar(&paths.bench, "bench", "", "write a Go benchmark file for benchstat to this `FILE`; - means stdout")
-	f.StringVar(&paths.hgrm, "hgrm", "", "write the percentiles of each cell, as .hgrm in us, to this `DIR`")
+	f.StringVar(&paths.hgrm, "hgrm", "", "write the percentiles of each case, as .hgrm in us, to this `DIR`")
 	f.StringVar(&paths.hlog, "hlog", "", "write a HdrHistogram log of all trials to this `FILE`; - means stdout")
 	f.StringVar(&paths.tracker, "tracker", "", "write JSON files for github-action-benchmark to this `DIR`")
 	f.StringVar(&paths.bencher, "bencher", "", "write the Bencher Metric Format to this `FILE`; - means stdout")

@@ -86,7 +86,7 @@ func TestGateExitCodes(t *testing.T) {
 		{"one arm", 0, func(r *runrecord.Record) bool { return *r.Arm == "base" }, nil, 2, "only in base"},
 		{"too few pairs", 0, func(r *runrecord.Record) bool { return *r.Pair < 5 }, nil, 2, "too few pairs"},
 		{"no common metric", 0, headOnly(func(r *runrecord.Record) { r.Latency.EndToEnd = nil }), nil, 2, "p50: only base measured it"},
-		{"a renamed cell", 0, headOnly(func(r *runrecord.Record) { r.Case.Key += " new=1" }), nil, 2, "different cells"},
+		{"a renamed cell", 0, headOnly(func(r *runrecord.Record) { r.Case.Key += " new=1" }), nil, 2, "different cases"},
 		{"two hosts", 0, headOnly(func(r *runrecord.Record) { r.Host.Fingerprint = "i" }), nil, 2, "different hosts"},
 		{"a -race build", 0, headOnly(func(r *runrecord.Record) { r.Build.Race = true }), nil, 2, "-race"},
 		{"a build by a profile", 0, headOnly(func(r *runrecord.Record) { r.Build.PGO = true }), nil, 0, "compiled with PGO"},

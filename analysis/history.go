@@ -86,7 +86,7 @@ func (o *historyOptions) flagSet() *pflag.FlagSet {
 	f.IntVar(&o.lastN, "last", 0, "read only the newest `N` sessions")
 	f.StringVar(&o.failOn, "fail-on", "", "fail on a lasting regression of this `SIZE`, such as 10%")
 	f.Float64Var(&o.judge.Level, "level", history.DefaultLevel, "significance level for all series together")
-	f.StringVar(&o.chartsDir, "charts", "", "also draw each cell and metric, as SVG files, in this `DIR`")
+	f.StringVar(&o.chartsDir, "charts", "", "also draw each case and metric, as SVG files, in this `DIR`")
 	f.StringVar(&o.resultsDir, "results", "results", "directory that holds the sessions")
 	return f
 }

@@ -132,7 +132,7 @@ func commands() []command {
 		{
 			name:    "table",
 			args:    "[SESSION|all] [--format text|md]",
-			summary: "prints the cells of a session as a table",
+			summary: "prints the cases of a session as a table",
 			run:     runTable,
 		},
 		{
@@ -168,7 +168,7 @@ func commands() []command {
 		{
 			name:    "aggregate",
 			args:    "[SESSION|all] [--runs FILE] [--cells FILE] [--format csv|json]",
-			summary: "writes tables of runs and cells for other programs",
+			summary: "writes tables of runs and cases for other programs",
 			run:     runAggregate,
 		},
 		{

@@ -11,7 +11,7 @@ import (
 )
 
 const reportHelp = `analysis report [SESSION…] writes one HTML page about a session: the verdict, the most important
-figures, charts, single runs over time, every cell and trial, and how it was measured. The page
+figures, charts, single runs over time, every case and trial, and how it was measured. The page
 needs no network. By default it is about the newest session. With several sessions, the page
 compares each with the first one.`
 

@@ -251,7 +251,7 @@ func checkLargePage(t *testing.T, b *browser) {
 		if dark := page.Paper != "rgb(255, 255, 255)"; dark != (scheme == "dark") {
 			t.Errorf("%s: the page is %s", scheme, page.Paper)
 		}
-		if n := len(page.Sorted); n != 20 || page.Count != "20 of 200 cells" || !slices.IsSortedFunc(page.Sorted, func(a, b float64) int { return int(b - a) }) {
+		if n := len(page.Sorted); n != 20 || page.Count != "20 of 200 cases" || !slices.IsSortedFunc(page.Sorted, func(a, b float64) int { return int(b - a) }) {
 			t.Errorf("sorted and filtered: %d rows, %q: %v", n, page.Count, page.Sorted)
 		}
 		if page.Trials != 5 || !strings.Contains(page.Record, `"run_id": "`) && !strings.Contains(page.Record, "no room for the record") {

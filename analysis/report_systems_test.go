@@ -85,7 +85,7 @@ func TestReportOfABacklog(t *testing.T) {
 			r.Counts.Duplicate = 3
 		}}
 	_, page := reportOn(t, s.write(t, root))
-	_, table, _ := strings.Cut(page, "All cells")
+	_, table, _ := strings.Cut(page, "All cases")
 	texts := func(pattern string) (found []string) {
 		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(table, -1) {
 			found = append(found, strings.TrimSpace(match[1]))

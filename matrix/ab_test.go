@@ -226,8 +226,8 @@ func TestABPlan(t *testing.T) {
 		t.Fatalf("exit code %d", code)
 	}
 	for _, want := range []string{
-		`gate +presets/gate.yml: fails if head is significantly more than 5 % worse,\s+passes if significantly less than 10 % \(alpha 0.05, 19 tests\)`, `head +binary .* env.ARM=head`, `cells +5`,
-		`ci-saturate fanout=10`, `pairs +30 of every cell`, `analysis 1 at 12 pairs: after about`, `analysis 3 at 30 pairs: after about \d+m`, `at least +11 valid pairs`,
+		`gate +presets/gate.yml: fails if head is significantly more than 5 % worse,\s+passes if significantly less than 10 % \(alpha 0.05, 19 tests\)`, `head +binary .* env.ARM=head`, `cases +5`,
+		`ci-saturate fanout=10`, `pairs +30 of every case`, `analysis 1 at 12 pairs: after about`, `analysis 3 at 30 pairs: after about \d+m`, `at least +11 valid pairs`,
 	} {
 		wantMatch(t, stdout, want)
 	}

@@ -162,11 +162,11 @@ func versionCommand(c *cmd.Console, _ []string) (int, error) {
 	return cmd.ExitOK, nil
 }
 
-const helpText = `matrix runs every cell of a grid, several trials each, and ends with a table and a report.
+const helpText = `matrix runs every case of a grid, several trials each, and ends with a table and a report.
 
   matrix run --grid quick                 a few minutes, then the table and a report
   matrix run --set system=nats,redis      the default case on two systems
-  matrix run --grid fast --dry-run        the cells and their estimated duration; runs nothing
+  matrix run --grid fast --dry-run        the cases and their estimated duration; runs nothing
   matrix run --resume SESSION             continues a session that was stopped
   matrix ab main                          is this checkout worse than main?
   matrix ab --head-set broker.KEY=VALUE   is this setting worse?

@@ -250,7 +250,7 @@ func TestBudgetIsKeptOnTheWay(t *testing.T) {
 	if records, _ := b.records(dir); len(records) == 0 || len(records) > 2 {
 		t.Errorf("%d records in 4 s, want 1 or 2 of 1.5 s", len(records))
 	}
-	wantMatch(t, stderr, `matrix: budget 4s: \S+ are used, and one more trial of every cell takes about (1\.[5-9]|[2-9]\.\d|\d\d+)s: the last \d of 4 trials of every cell are dropped\n`)
+	wantMatch(t, stderr, `matrix: budget 4s: \S+ are used, and one more trial of every case takes about (1\.[5-9]|[2-9]\.\d|\d\d+)s: the last \d of 4 trials of every case are dropped\n`)
 	wantMatch(t, stderr, `resume with: `)
 	s, err := runrecord.ReadSession(dir)
 	if err != nil || !strings.Contains(strings.Join(s.Notes, " "), "budget 4s") {

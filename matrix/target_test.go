@@ -235,7 +235,7 @@ func keptServers(t *testing.T, bin string) {
 	b.env = append(b.env, "PATH="+filepath.Dir(nats)+":"+os.Getenv("PATH"))
 	grid := b.file("g.yml", "why: a test\ntrials: 3\n"+shortSizes+"blocks:\n- factors: {system: [felix, jetstream, redis]}\n")
 	dir := filepath.Join(b.dir, "s")
-	b.want(0, `(?s)blocks: trials that shared a server.*in blocks of 2 on one server`,
+	b.want(0, `(?s)blocks: trials that shared a server.*in stints of 2 on one server`,
 		"run", "--cooldown", "0", "--bin", bin, "--grid", grid, "--session-dir", dir, "--keep-server", "2")
 	records, _ := b.records(dir)
 	records = slices.DeleteFunc(records, func(r *runrecord.Record) bool {
@@ -254,7 +254,7 @@ func keptInPairs(t *testing.T, bin string) {
 	b.file("password", servertest.Password)
 	target := b.file("t.yml", "system: redis\ntoken: password\nbuild: echo built >>builds\n"+
 		"serve: redis-server --bind 127.0.0.1 --port {port} --save '' --requirepass "+servertest.Password+"\n")
-	printed := b.want(0, `\] +5\n(?s:.*)blocks of 2 pairs; a block counts as one, so n=5`,
+	printed := b.want(0, `\] +5\n(?s:.*)stints of 2 pairs; a stint counts as one, so n=5`,
 		slices.Concat([]string{"aa", "--bin", bin, "--target", target, "--keep-server", "2"}, b.shortGate())...)
 	dir := filepath.Join(b.dir, "s")
 	records, _ := b.records(dir)
@@ -306,22 +306,22 @@ func TestTargetsInPlans(t *testing.T) {
 		args, want string
 	}{
 		{0, "run --grid brokers --broker nats://127.0.0.1", `(?s)for another system.*system=nats.*system=jetstream`},
-		{0, "run --grid fast --broker mqtts://127.0.0.1", `left out   \d+ cells: `},
+		{0, "run --grid fast --broker mqtts://127.0.0.1", `left out   \d+ cases: `},
 		{0, "run --grid overload --broker felix://127.0.0.1", `left out .*--tenants`},
-		{0, "ab --base-target redis://127.0.0.1:1 --head-target redis://a:s3cret@127.0.0.1:2", `head +redis://\*\*\*@127.0.0.1:2(?s:.*)cells      5`},
-		{0, "aa --system nats --keep-server 5", `pairs      50 of every cell`},
-		{0, "aa --system nats --keep-server 5 --looks 40", `left out.*crowded cases(?s:.*)cells      4`},
-		{2, "aa --system nats --keep-server 5 --looks 20", `needs 8 blocks of 5 pairs, but has 4\n.*--looks 40`},
+		{0, "ab --base-target redis://127.0.0.1:1 --head-target redis://a:s3cret@127.0.0.1:2", `head +redis://\*\*\*@127.0.0.1:2(?s:.*)cases      5`},
+		{0, "aa --system nats --keep-server 5", `pairs      50 of every case`},
+		{0, "aa --system nats --keep-server 5 --looks 40", `left out.*crowded cases(?s:.*)cases      4`},
+		{2, "aa --system nats --keep-server 5 --looks 20", `needs 8 stints of 5 pairs, but has 4\n.*--looks 40`},
 		{0, "run --grid quick --system mqtt --only fanout=1 --set system.qos=0,1", `system.qos=0`},
 		{2, "run --grid quick --keep-server 2", `--keep-server needs a third-party server`},
 		{2, "run --grid quick --keep-server 2 --broker nats://127.0.0.1", `--keep-server needs a third-party server`},
 		{2, "run --grid quick --keep-server 0 --system nats", `--keep-server 0: want 1 to`},
 		{2, "run --grid quick --broker ftp://127.0.0.1", `ftp:// does not name a system`},
 		{2, "run --grid quick --broker tcp://127.0.0.1", `tcp:// does not name a system\n.*--system`},
-		{0, "run --grid quick --broker ssl://127.0.0.1 --system mqtt", `cells +\d`},
+		{0, "run --grid quick --broker ssl://127.0.0.1 --system mqtt", `cases +\d`},
 		{0, "ab --base-target SASL_SSL://127.0.0.1:1 --head-target SASL_SSL://a:s3cret@127.0.0.1:2", `head +SASL_SSL://\*\*\*@127.0.0.1:2`},
 		{2, "run --grid quick --broker nats://127.0.0.1 --system redis", `nats:// does not name redis`},
-		{2, "run --grid quick --broker nats://127.0.0.1 --set broker.log_capacity=9", `no cell has a meaning`},
+		{2, "run --grid quick --broker nats://127.0.0.1 --set broker.log_capacity=9", `no case has a meaning`},
 		{2, "run --grid brokers --broker 127.0.0.1:1", `has several systems`},
 		{2, "run --grid quick --serve x{port}", `--serve needs --system`},
 		{2, "run --grid quick --serve x{port} --system nats --capacity", `--capacity starts each system's own server`},

@@ -25,7 +25,7 @@ blocks:
       preset: [P1_hash, P2_hash, P4_hash, P8_hash, P8_hash_1stream, P8_rr, P8_rrN]
   - why: >-
       What publishing as JSON costs. Delivery is binary in any case, so one publisher and one subscriber show all of
-      it, against the same cells in binary.
+      it, against the same cases in binary.
     sizes: {max_deliveries: 600000000}
     base: {encoding: json, fanout: 1, preset: P1_hash}
     factors:

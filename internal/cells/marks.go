@@ -165,10 +165,10 @@ func QuotabilitySummary(list []Cell) string {
 	case len(judged) == 1:
 		return "The figure may not be quoted: " + WordsOf(phrase.MostFrequentFirst(cellsWith))
 	case rejected == 0:
-		return fmt.Sprintf("All %d cells may be quoted", len(judged))
+		return fmt.Sprintf("All %d cases may be quoted", len(judged))
 	}
 	reasons := rejectionReasons(cellsWith, rejected)
-	return fmt.Sprintf("%d of %d cells may not be quoted: %s", rejected, len(judged), reasons)
+	return fmt.Sprintf("%d of %d cases may not be quoted: %s", rejected, len(judged), reasons)
 }
 
 // rejectionReasons spells out the marks, most frequent first. A mark is followed by its count unless

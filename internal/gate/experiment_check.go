@@ -56,7 +56,7 @@ func (a *Arm) check(first *Arm) error {
 		return nil
 	}
 	if len(a.Grid.Cells) != len(first.Grid.Cells) {
-		return fmt.Errorf("%d cells, but %s has %d", len(a.Grid.Cells), first.Name, len(first.Grid.Cells))
+		return fmt.Errorf("%d cases, but %s has %d", len(a.Grid.Cells), first.Name, len(first.Grid.Cells))
 	}
 	for i := range a.Grid.Cells {
 		if err := a.Grid.Cells[i].Check(); err != nil {

@@ -29,7 +29,7 @@ func (e UnfitError) Unwrap() error { return e.Err }
 // find loads a grid by name or path. set holds overrides for all cells, such as "payload=256".
 func (g *Gate) Grid(find func(name string) (*grid.Grid, error), set ...string) (*grid.Grid, error) {
 	merged := &grid.Grid{Name: "gate", Why: g.Why}
-	noMatch := errors.New("no cell matches the key only")
+	noMatch := errors.New("no case matches the key only")
 	names := slices.Concat(g.Grids, g.CostGrids)
 	for i, name := range names {
 		isCost := i >= len(g.Grids)

@@ -42,7 +42,7 @@ func TestGoldenTables(t *testing.T) {
 	two := verdict.Verdict{
 		Outcome: verdict.Fail, Look: 1, Looks: 1, Pairs: 20, Tests: 4, Level: 0.05, Alpha: 0.05, FailMargin: 0.05, PassMargin: 0.1,
 		Reasons: []string{"payload=4096 batch=64: delivered is 20.0 % lower [17.6, 22.4], n=20: significantly more than 4.8 % lower"},
-		Notes:   []string{"not judged: cell \"payload=1024\" only in base (allowed by allow_missing)"},
+		Notes:   []string{"not judged: case \"payload=1024\" only in base (allowed by allow_missing)"},
 		Metrics: []verdict.MetricResult{
 			metric("payload=4096 batch=64", runrecord.DeliveredBytesPerSec, "B/s", 250e6, 0.8, verdict.Fail),
 			metric("payload=4096 batch=64", runrecord.CPUSecondsPerGB, "s/GB", 7.2, 1.01, verdict.Pass), one, odd,

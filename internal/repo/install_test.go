@@ -78,7 +78,7 @@ const (
 trials: 2
 sizes: {total: 300, warmup: 20}
 blocks:
-  - why: two small cells
+  - why: two small cases
     factors: {payload: [64, 256]}
 `
 	// The margins are the widest that a gate may have.

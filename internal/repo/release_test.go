@@ -389,7 +389,7 @@ func TestReleasedDataOpens(t *testing.T) {
 		}
 		for _, file := range yamlFiles(t, filepath.Join(dir, "presets")) {
 			if file != "gate.yml" && file != "publishers.yml" {
-				uses = append(uses, use{"presets", "matrix run --dry-run --grid presets/" + file, "cells", 0})
+				uses = append(uses, use{"presets", "matrix run --dry-run --grid presets/" + file, "cases", 0})
 			}
 		}
 		for _, u := range uses {

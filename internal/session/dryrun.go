@@ -84,7 +84,7 @@ func (a *Arm) plan(ctx context.Context, c *workload.Cell) (runrecord.Plan, error
 // message, it uses err.
 func dryRunError(cell string, err error, stderr string) error {
 	message := err.Error()
-	hint := "see the cells with matrix run --dry-run"
+	hint := "see the cases with matrix run --dry-run"
 	for line := range strings.Lines(stderr) {
 		line = strings.TrimPrefix(strings.TrimSpace(line), builds.BenchFile+": ")
 		if printedHint, isHint := strings.CutPrefix(line, "hint: "); isHint {

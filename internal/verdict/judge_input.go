@@ -173,17 +173,17 @@ func (s *Spec) sharedCells(cells []Cell) (shared []*Cell, notes []string, err er
 		case problem == "":
 			shared = append(shared, c)
 		case slices.Contains(s.AllowMissing, c.Name):
-			notes = append(notes, "not judged: cell "+problem+" (allowed by allow_missing)")
+			notes = append(notes, "not judged: case "+problem+" (allowed by allow_missing)")
 		default:
 			unshared = append(unshared, problem)
 		}
 	}
 	if len(unshared) > 0 {
-		return nil, notes, fmt.Errorf("base and head have different cells: %s; "+
-			"to leave a cell out, name it in allow_missing", strings.Join(unshared, ", "))
+		return nil, notes, fmt.Errorf("base and head have different cases: %s; "+
+			"to leave a case out, name it in allow_missing", strings.Join(unshared, ", "))
 	}
 	if len(shared) == 0 {
-		return nil, notes, errors.New("no cells: nothing was measured")
+		return nil, notes, errors.New("no cases: nothing was measured")
 	}
 	return shared, notes, nil
 }

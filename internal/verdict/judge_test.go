@@ -41,7 +41,7 @@ func TestGateBrokenInput(t *testing.T) {
 		words []string
 	}{
 		{name: "no cells", words: []string{"nothing was measured"}},
-		{name: "a cell without pairs", cells: []verdict.Cell{{Name: "empty", Case: throughputCase}}, words: []string{"empty", "neither arm"}},
+		{name: "a case without pairs", cells: []verdict.Cell{{Name: "empty", Case: throughputCase}}, words: []string{"empty", "neither arm"}},
 		{name: "base crashed", cells: plain().each(func(_ int, p *verdict.Pair) { crash(p.Base) }).cells,
 			words: []string{"12 of 12 pairs dropped", "base: no result x12"}},
 		{name: "one arm left nothing", cells: plain().each(func(_ int, p *verdict.Pair) { p.Head = nil }).cells[:1],
@@ -168,7 +168,7 @@ func TestGateVerdicts(t *testing.T) {
 			cells: shifted(30, math.Log(1.2), throughputCase).cells, want: verdict.Inconclusive, exit: 1},
 		{name: "missing metric allow-listed", spec: verdict.Spec{AllowMissing: []string{"cpu_s_per_gb"}},
 			cells: shifted(30, 0, throughputCase).each(func(_ int, p *verdict.Pair) { p.Base.Processes = nil }).cells, want: verdict.Pass, exit: 0, words: []string{"all 1 metrics"}},
-		{name: "missing cell allow-listed", spec: verdict.Spec{AllowMissing: []string{latencyCase.Key}}, cells: func() []verdict.Cell {
+		{name: "missing case allow-listed", spec: verdict.Spec{AllowMissing: []string{latencyCase.Key}}, cells: func() []verdict.Cell {
 			g := shifted(30, 0, throughputCase, latencyCase)
 			for i := range g.cells[1].Pairs {
 				g.cells[1].Pairs[i].Base = nil

@@ -90,7 +90,7 @@ func (s *Spec) gatedValues(cells []examinedCell) (all []pairedValues, notes, err
 		}
 	}
 	if slices.ContainsFunc(all, func(pv pairedValues) bool { return len(pv.changes) < pv.Len() }) {
-		notes = append(notes, "servers stayed up for blocks of pairs: tests, intervals and n take each block as one pair")
+		notes = append(notes, "servers stayed up for stints of pairs: tests, intervals and n take each stint as one pair")
 	}
 	if len(all) == 0 && len(errs) == 0 {
 		errs = append(errs, "nothing to judge: base and head have no judged metric in common")

@@ -40,7 +40,7 @@ func checkWaivers(s *Spec) error {
 	for i := range s.Waivers {
 		w := &s.Waivers[i]
 		if w.Cell == "" || w.Metric == "" {
-			return fmt.Errorf("waiver %d: want a cell and a metric", i+1)
+			return fmt.Errorf("waiver %d: want a case and a metric", i+1)
 		}
 		if err := w.checkTerms(s.marginIn(w.Cell, w.Metric).Pass); err != nil {
 			return fmt.Errorf("waiver of %s: %w", w.name(), err)

@@ -45,7 +45,7 @@ func (s *cellSet) overview(g *gallery) {
 		list := slices.DeleteFunc(slices.Clone(s.cells), func(c cell) bool { return c.metricKind() != kind })
 		if len(list) > MostRows {
 			f.Notes = append(f.Notes, fmt.Sprintf(
-				"%s: %d of %d cells, from the lowest to the highest. The table has all of them.",
+				"%s: %d of %d cases, from the lowest to the highest. The table has all of them.",
 				kind.Heading, MostRows, len(list)))
 			list = sampleEvenly(list, MostRows)
 		}
@@ -66,7 +66,7 @@ func (s *cellSet) overviewCaption() string {
 	caption := quotableText(s.cells)
 	sharedFactors := s.cells[0].text(s.varies...)
 	if sharedFactors != "" {
-		caption += " All cells: " + sharedFactors + "."
+		caption += " All cases: " + sharedFactors + "."
 	}
 	return caption
 }

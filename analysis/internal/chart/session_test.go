@@ -194,7 +194,7 @@ func TestEmpty(t *testing.T) {
 		figure chart.Figure
 		want   string
 	}{
-		"no cells":            {&chart.Levels{}, "no cells"},
+		"no cells":            {&chart.Levels{}, "no cases"},
 		"all invalid":         {levels(chart.Point{X: 1, Value: absent(nan, 0, 5)}), "1 value: all trials invalid"},
 		"all zero":            {levels(chart.Point{X: 1, Value: absent(0, 5, 0)}, chart.Point{X: 2, Value: absent(0, 5, 0)}), "2 values: measured, and zero"},
 		"too many lines":      {&chart.Levels{Lines: make([]chart.Line, 9)}, "9 lines, more than the 8 that can be told apart"},

@@ -61,7 +61,7 @@ func (c *Comparison) Paired() bool { return c.Factor != "" }
 func Sessions(base, head Side) (*Comparison, error) {
 	matched, missing := matchByCase(base, head)
 	if len(matched) == 0 {
-		return nil, fmt.Errorf("%s and %s have no cell in common", base.Label, head.Label)
+		return nil, fmt.Errorf("%s and %s have no case in common", base.Label, head.Label)
 	}
 	c := &Comparison{Base: base, Head: head, Missing: missing, Differences: differences(matched)}
 	for _, m := range matched {

@@ -121,7 +121,7 @@ func (a attribute) describeChange(matched []Matched) string {
 	}
 	sentence := a.title + ": " + joinFirst(phrase.Distinct(changes), "; ")
 	if len(changes) < len(matched) {
-		sentence += fmt.Sprintf(" (%d of %d cells)", len(changes), len(matched))
+		sentence += fmt.Sprintf(" (%d of %d cases)", len(changes), len(matched))
 	}
 	if a.consequence != "" {
 		sentence += ": " + a.consequence

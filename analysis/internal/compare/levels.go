@@ -42,7 +42,7 @@ func Levels(session Side, factor, reference string) (comparisons []*Comparison, 
 	}
 	if reference = spelledAsIn(levels, factor, reference); !slices.Contains(levels, reference) {
 		available := strings.Join(levels, ", ")
-		return nil, nil, fmt.Errorf("no cell has %s=%s: there is %s", factor, reference, available)
+		return nil, nil, fmt.Errorf("no case has %s=%s: there is %s", factor, reference, available)
 	}
 	for _, level := range levels {
 		if level != reference {
@@ -122,7 +122,7 @@ func (g *group) add(level string, c *cells.Cell) {
 // whyMissing explains why the group has no cell at a level. The label is "factor=level".
 func (g *group) whyMissing(level, label string) string {
 	if g.ambiguous[level] {
-		return "two cells with different settings at " + label
+		return "two cases with different settings at " + label
 	}
 	return "not at " + label
 }

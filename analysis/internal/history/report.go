@@ -129,7 +129,7 @@ func (r *Report) remarks() []display.Remark {
 		add("ended", "%d series, not judged: the last session of their grid measures other cases, or on another machine", n)
 	}
 	if r.Disturbed > 0 {
-		add("left out", "%s that instruments disturbed", phrase.Count(r.Disturbed, "cell"))
+		add("left out", "%s that instruments disturbed", phrase.Count(r.Disturbed, "case"))
 	}
 	add("note", "%s", caveat)
 	return remarks

@@ -142,7 +142,7 @@ func SayTrialCounts(all []cells.Cell, say load.Say) {
 		interrupted += c.Interrupted
 		repeated += c.Superseded
 	}
-	text := fmt.Sprintf("%d cells of %d valid trials", len(all), valid)
+	text := fmt.Sprintf("%d cases of %d valid trials", len(all), valid)
 	add := func(n int, label string) {
 		if n > 0 {
 			text += fmt.Sprintf(", %d %s", n, label)

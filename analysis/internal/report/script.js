@@ -76,7 +76,7 @@
       row.hidden = !words.every(word => text.includes(word));
       if (!row.hidden) shown++;
     }
-    find('count').textContent = `${shown} of ${rows.length} cells`;
+    find('count').textContent = `${shown} of ${rows.length} cases`;
   };
 
   // A click on a case lists its trials. A click on a trial shows its record.

@@ -93,7 +93,7 @@ func trialsPerCellText(s *runrecord.Session) string {
 	if s.Trials == nil {
 		return ""
 	}
-	return fmt.Sprintf("%d of each cell, each in a fresh process", *s.Trials)
+	return fmt.Sprintf("%d of each case, each in a fresh process", *s.Trials)
 }
 
 // commandLines returns the shell commands that started the sessions, one per line.

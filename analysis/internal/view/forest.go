@@ -182,7 +182,7 @@ func timingCaption(c *compare.Comparison) string {
 func comparisonNotes(c *compare.Comparison) []string {
 	var notes []string
 	if c.Shared != "" {
-		notes = append(notes, "All cells: "+c.Shared+".")
+		notes = append(notes, "All cases: "+c.Shared+".")
 	}
 	for _, d := range c.Differences {
 		notes = append(notes, d+".")

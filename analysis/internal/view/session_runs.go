@@ -64,7 +64,7 @@ func (s *Session) runsForSelector(selector string, say load.Say) ([]Run, error) 
 
 func (s *Session) warnIfTooManyCells(say load.Say) {
 	if len(s.Cells) > MaxTimelineRuns {
-		say("drawing runs of the first %d of %d cells over time; choose others with --run",
+		say("drawing runs of the first %d of %d cases over time; choose others with --run",
 			MaxTimelineRuns, len(s.Cells))
 	}
 }

@@ -34,7 +34,7 @@ const maxListed = 12
 func (t Table) Write(w io.Writer) error {
 	p := display.Document{Format: t.Format}
 	if len(t.Cells) == 0 {
-		p.Line("no cells: nothing was measured")
+		p.Line("no cases: nothing was measured")
 	} else {
 		t.writeCells(&p)
 	}
@@ -92,9 +92,9 @@ func (t Table) writeConclusion(p *display.Document, common []cells.Mark) {
 		}
 	}
 	missing := t.missingCells()
-	say(true, "valid: %d of %s, in %s", valid, phrase.Count(valid+notValid, "trial"), phrase.Count(len(t.Cells), "cell"))
+	say(true, "valid: %d of %s, in %s", valid, phrase.Count(valid+notValid, "trial"), phrase.Count(len(t.Cells), "case"))
 	say(len(reasons) > 0, "not valid: %s", strings.Join(phrase.FirstFew(reasons, maxListed), "; "))
-	say(len(missing) > 0, "missing: %s of the grid, with no trial: %s", phrase.Count(len(missing), "cell"),
+	say(len(missing) > 0, "missing: %s of the grid, with no trial: %s", phrase.Count(len(missing), "case"),
 		strings.Join(phrase.FirstFew(missing, maxListed), "; "))
 	say(lost > 0, "lost: %s in all trials, including invalid ones", phrase.Plural(lost, "delivery", "deliveries"))
 	for _, line := range phrase.FirstFew(t.allowedAnomalies(), maxListed) {
@@ -126,7 +126,7 @@ func (t Table) writeShared(p *display.Document, shared []factor) {
 		}
 	}
 	if len(caseItems) > 0 {
-		p.List("all cells: ", caseItems, " ")
+		p.List("all cases: ", caseItems, " ")
 	}
 	if len(otherItems) > 0 {
 		p.List("measured:  ", otherItems, "   ")

@@ -106,11 +106,11 @@ func (s *gridSpec) checkDuplicate(first, second *expandedCell, afterSelect bool)
 	if !afterSelect {
 		firstLine := s.blocks[first.block].line
 		return errorIn(s.where(second.block), "remove the level from one of the blocks",
-			"a cell occurs twice, first in the block of line %d: %s", firstLine, second.Key())
+			"a case occurs twice, first in the block of line %d: %s", firstLine, second.Key())
 	}
 	if !slices.Equal(first.Sizes.Args(), second.Sizes.Args()) {
-		return errorIn(s.where(second.block), "write a grid file in which the cell occurs once",
-			"two blocks define the same cell with different sizes: %s", second.Key())
+		return errorIn(s.where(second.block), "write a grid file in which the case occurs once",
+			"two blocks define the same case with different sizes: %s", second.Key())
 	}
 	return nil
 }
@@ -154,7 +154,7 @@ func (s *gridSpec) newCell(block int, chosen combination) (expandedCell, error) 
 		err = reading.Blame(err)
 	}
 	if err != nil {
-		return expandedCell{}, errorIn(s.whereInvalid(block, setBy, err), "move the cell to a block of its own, with levels that fit together",
+		return expandedCell{}, errorIn(s.whereInvalid(block, setBy, err), "move the case to a block of its own, with levels that fit together",
 			"cell %s: %v", chosen, err)
 	}
 	return expandedCell{Cell: cell, block: block, stated: chosen.levelsByFactor()}, nil

@@ -107,7 +107,7 @@ func TestDigestIsOfWhatIsMeasured(t *testing.T) {
 		{"prose", "why: latency", "why: delay", true},
 		{"a name for the same levels", "P4", "P5", true},
 		{"another payload", "[0, 4096]", "[0, 4095]", false},
-		{"one cell less", "[8, 512]", "[8]", false},
+		{"one case less", "[8, 512]", "[8]", false},
 		{"another size", "10s", "11s", false},
 		{"another setting", "[8, 512]", "[8, 511]", false},
 	} {

@@ -24,7 +24,7 @@ func TestLintFindsAFactorWithoutEffect(t *testing.T) {
 			[]string{"g.yml:5:", "broker.log_capacity has no effect", "8 and 9", "fanout=1"}},
 		{"a factor that nobody reads", func(c *workload.Cell) (string, error) { return fmt.Sprint(c.Case.BrokerSet), nil },
 			[]string{"g.yml:4:", "fanout has no effect", "1 and 2"}},
-		{"a cell that cannot be resolved", func(*workload.Cell) (string, error) { return "", errors.New("refused") },
+		{"a case that cannot be resolved", func(*workload.Cell) (string, error) { return "", errors.New("refused") },
 			[]string{"g.yml:3:", "refused"}},
 	} {
 		g, err := grid.Parse("g.yml", []byte(text))

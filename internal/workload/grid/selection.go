@@ -112,7 +112,7 @@ func (s *gridSpec) parseSelection(arg string) (factor string, levels []string, e
 
 // flagError attributes err to a flag, such as "--only fanout=1,10".
 func flagError(flag string, err error) error {
-	return errorIn(flag, "matrix run --dry-run lists the cells of a grid", "%v", err)
+	return errorIn(flag, "matrix run --dry-run lists the cases of a grid", "%v", err)
 }
 
 // filtered returns the cells of a grid that pass one --only flag. For "--only fanout=1,10", these are
@@ -167,8 +167,8 @@ func (s *gridSpec) match(f filter, level string) (wanted string, ok bool) {
 func missingLevelError(factor, wanted string, existing []string) error {
 	choices := slices.DeleteFunc(slices.Clone(existing), func(level string) bool { return level == "" })
 	if len(choices) == 0 {
-		return fmt.Errorf("no cell has the factor %s", factor)
+		return fmt.Errorf("no case has the factor %s", factor)
 	}
-	message := fmt.Sprintf("no cell has %s=%s: there are %s", factor, wanted, strings.Join(choices, ", "))
+	message := fmt.Sprintf("no case has %s=%s: there are %s", factor, wanted, strings.Join(choices, ", "))
 	return errors.New(withSuggestion(message, wanted, choices))
 }

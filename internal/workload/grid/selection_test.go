@@ -38,7 +38,7 @@ func TestSelect(t *testing.T) {
 		{why: "what cannot be", set: []string{"inflight=8"}, err: "--inflight 8"},
 		{why: "what a preset decides", set: []string{"publishers=2"}, err: "set twice"},
 		{why: "a level nobody has", only: []string{"payload=4069"}, err: "there are 0, 4096, 256 (nearest: 4096)"},
-		{why: "a factor nobody has", only: []string{"broker.log_capacity=9"}, err: "no cell has the factor"},
+		{why: "a factor nobody has", only: []string{"broker.log_capacity=9"}, err: "no case has the factor"},
 		{why: "a named level nobody knows", set: []string{"preset=P5"}, err: `preset "P5"`},
 		{why: "a typo", set: []string{"palyoad=1"}, err: "nearest: payload"},
 		{why: "a typo", only: []string{"presets=P1"}, err: "nearest: preset"},

@@ -125,5 +125,5 @@ func (server *Server) fit(c workload.Case, stated func(factor string) bool) (wor
 // noCellLeft is the error of a grid in which no cell has a meaning against the server.
 func (s *gridSpec) noCellLeft(leftOut []string) error {
 	return errorIn(s.file, "choose another grid, or leave out the settings that only a server started by the bench has",
-		"no cell has a meaning against this server: %s", leftOut[0])
+		"no case has a meaning against this server: %s", leftOut[0])
 }

@@ -178,7 +178,7 @@ func (a *arm) setGrid(bench string) error {
 // checkHasBrokerProcess rejects a cell that has no broker process for --bench head to replace.
 func checkHasBrokerProcess(cell *workload.Cell) error {
 	if cell.Case.Probe != workload.ProbeNone {
-		return cli.Usagef("leave the cell out with --only, or use --bench own",
+		return cli.Usagef("leave the case out with --only, or use --bench own",
 			"cell %q is a probe without a broker, and --bench head can only measure a broker", cell.Name)
 	}
 	if cell.Case.Topology != workload.TopologyProcesses {
@@ -203,7 +203,7 @@ func (x *Experiment) checkArms() error {
 	for _, a := range x.arms[1:] {
 		if len(a.Grid.Cells) != len(base.Grid.Cells) {
 			return cli.Usagef("set only factors that the gate's grids do not vary, or choose one level with --only",
-				"%s has %d cells, but %s has %d: a setting of one replaces a factor that the grid varies",
+				"%s has %d cases, but %s has %d: a setting of one replaces a factor that the grid varies",
 				base.Name, len(base.Grid.Cells), a.Name, len(a.Grid.Cells))
 		}
 	}
@@ -319,7 +319,7 @@ func (a *arm) keepOnlyCell(key, bench string) error {
 		i = slices.IndexFunc(a.Grid.Cells, func(c workload.Cell) bool { return hasKey(c, key) })
 	}
 	if i < 0 {
-		return fmt.Errorf("%s: its grid has no cell %s", a.Name, key)
+		return fmt.Errorf("%s: its grid has no case %s", a.Name, key)
 	}
 	return a.setCells(a.fullGrid.Cells[i:i+1], bench)
 }

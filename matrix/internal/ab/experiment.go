@@ -182,10 +182,10 @@ func (x *Experiment) checkBudget(pair int) (more bool) {
 	}
 	unit := "pair"
 	if x.blockPairs() > 1 {
-		unit = "block"
+		unit = "stint"
 	}
 	x.sayAndNote(fmt.Sprintf(
-		"budget %v: stopping, because %s are used and one more %s of every cell takes about %s",
+		"budget %v: stopping, because %s are used and one more %s of every case takes about %s",
 		x.opts.Budget, cmd.About(used), unit, cmd.About(cost)))
 	return false
 }

@@ -116,7 +116,7 @@ const (
 func (x *Experiment) profileCell(name, base, head string, onlyServersDiffer bool) error {
 	cell := x.indexOfReportedCell(name)
 	if cell < 0 {
-		return fmt.Errorf("the grid has no cell %q", name)
+		return fmt.Errorf("the grid has no case %q", name)
 	}
 	pairs := x.profiledPairs(cell)
 	s := x.newExplainingSession(x.profiledArms(cell, base, head), pairs, runrecord.ProfiledFile, "with CPU profiles")

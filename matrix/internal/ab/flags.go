@@ -120,7 +120,7 @@ func (o *Options) defineGateFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.gate, "gate", "", "YAML file of the gate, or thorough (default: presets/gate.yml)")
 	f.StringVar(&o.noiseFloor, "noise-floor", "", "tolerate the noise in this `FILE`, which matrix aa has written")
 	f.StringArrayVar(&o.grids, "grid", nil, "measure this `GRID` instead of the gate's; repeatable")
-	f.StringArrayVar(&o.Only, "only", nil, "measure only the cells with `FACTOR=LEVELS`; repeatable")
+	f.StringArrayVar(&o.Only, "only", nil, "measure only the cases with `FACTOR=LEVELS`; repeatable")
 	f.IntSliceVar(&o.looks, "looks", nil, "judge after so many pairs, as 12,20 (default: the gate's)")
 }
 
@@ -205,7 +205,7 @@ measures itself. With --bench head, the latencydemo of head measures the brokerd
 
 Each pair is one trial of each build or setting, in balanced random order. If a case publishes one
 message at a time, or has --load saturate, both run at the same time and take turns. The first pair
-of every cell is discarded.
+of every case is discarded.
 `
 
 const abExitCodes = "exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive\n"

@@ -182,7 +182,7 @@ func (x *Experiment) checkPlan() error {
 
 func (x *Experiment) checkPairs() error {
 	if err := x.countTests(); err != nil {
-		return cli.Usagef("choose other cells with --grid or --only, or other metrics in the gate's file", "%w", err)
+		return cli.Usagef("choose other cases with --grid or --only, or other metrics in the gate's file", "%w", err)
 	}
 	if err := x.fitPlanToBlocks(); err != nil {
 		return err
@@ -198,7 +198,7 @@ func (x *Experiment) checkBudgetAndDir() error {
 		short := fmt.Sprintf("budget %v is too short: the first look takes about %s", x.opts.Budget, cmd.About(x.TimeFor(firstLook)))
 		const grossPairs = 4 // in which a head can fail before that
 		if x.opts.aa || x.TimeFor(grossPairs*x.blockPairs()) > x.opts.Budget {
-			return cli.Usagef("give a larger --budget, or select fewer cells with --only", "%s", short)
+			return cli.Usagef("give a larger --budget, or select fewer cases with --only", "%s", short)
 		}
 		x.Logf("%s, so only a gross effect may be found", short)
 	}
@@ -247,7 +247,7 @@ func (x *Experiment) writePlannedGate(w io.Writer) {
 	}
 	if len(x.Spec.Cost) > 0 {
 		margin := x.Spec.CostMargin()
-		fmt.Fprintf(w, "cost       %d of the cells judge the server's CPU time (margins %.3g %% and %.3g %%), its memory and p50\n",
+		fmt.Fprintf(w, "cost       %d of the cases judge the server's CPU time (margins %.3g %% and %.3g %%), its memory and p50\n",
 			len(x.Spec.Cost)/len(x.arms), 100*margin.Fail, 100*margin.Pass)
 	}
 	for _, l := range x.Spec.Limits {
@@ -293,10 +293,10 @@ func (x *Experiment) writePlannedPairs(w io.Writer) {
 			fmt.Fprintf(w, "recorded   %d of %d pairs already\n", done, total)
 		}
 	}
-	fmt.Fprintf(w, "pairs      %d of every cell, after one that is discarded, in balanced random order, seed %d\n",
+	fmt.Fprintf(w, "pairs      %d of every case, after one that is discarded, in balanced random order, seed %d\n",
 		x.Pairs, x.opts.Seed)
 	if size := x.blockPairs(); size > 1 {
-		fmt.Fprintf(w, "servers    stay up for blocks of %d pairs; a block counts as one, so n=%d\n", size, x.Pairs/size)
+		fmt.Fprintf(w, "servers    stay up for stints of %d pairs; a stint counts as one, so n=%d\n", size, x.Pairs/size)
 	}
 }
 
@@ -304,14 +304,14 @@ func (x *Experiment) writePlannedPairs(w io.Writer) {
 // or shorter.
 func (x *Experiment) writePlannedTimes(w io.Writer) {
 	if x.Spec.Early > 0 {
-		fmt.Fprintf(w, "early look at %d pairs: after about %s, cells that are clearly equal retire\n",
+		fmt.Fprintf(w, "early look at %d pairs: after about %s, cases that are clearly equal retire\n",
 			x.Spec.Early, cmd.About(x.TimeFor(x.Spec.Early)))
 	}
 	for i, pairs := range x.Spec.Looks {
 		fmt.Fprintf(w, "analysis %d at %d pairs: after about %s\n", i+1, pairs, cmd.About(x.TimeFor(pairs)))
 	}
 	if x.Spec.Retire && len(x.Spec.Looks) > 1 && !x.manyArms() {
-		fmt.Fprintln(w, "retires    a cell that passes an analysis; one that stays undecided gets its pairs")
+		fmt.Fprintln(w, "retires    a case that passes an analysis; one that stays undecided gets its pairs")
 	}
 	if x.explainsFailures() && x.head().Grid.Cells[0].Case.System != workload.SystemFelix {
 		fmt.Fprintln(w, "explains   a failure, from the CPU time and memory of the server (not with --no-explain)")
@@ -389,7 +389,7 @@ func (x *Experiment) fitPlanToBlocks() error {
 	last, blocks := &x.Spec.Looks[len(x.Spec.Looks)-1], x.Spec.MinPairs(x.tests)
 	if *last < blocks*size && len(x.opts.looks) > 0 || blocks*size > runrecord.MaxTrials {
 		return cli.Usagef(fmt.Sprintf("give --looks %d, or a smaller --keep-server", blocks*size),
-			"too few blocks to find a regression: the last analysis needs %d blocks of %d pairs, but has %d",
+			"too few stints to find a regression: the last analysis needs %d stints of %d pairs, but has %d",
 			blocks, size, *last/size)
 	}
 	*last = max(*last, blocks*size)

@@ -54,14 +54,14 @@ func GridUsageError(err error) error {
 	if errors.As(err, &setting) && setting.Hint != "" {
 		return &cli.UsageError{Err: err, Hint: setting.Hint}
 	}
-	return &cli.UsageError{Err: err, Hint: GridHint() + "; --dry-run shows the cells of a grid"}
+	return &cli.UsageError{Err: err, Hint: GridHint() + "; --dry-run shows the cases of a grid"}
 }
 
 // CheckGrid rejects a grid that matrix cannot measure. hasLaunch reports whether --launch was given,
 // which is required to start cells that span several machines.
 func CheckGrid(g *grid.Grid, hasLaunch bool) error {
 	if len(g.Cells) == 0 {
-		return cli.Usagef("give --only more levels, or leave it out", "grid %s: no cell is left to measure", g.Name)
+		return cli.Usagef("give --only more levels, or leave it out", "grid %s: no case is left to measure", g.Name)
 	}
 	nameByKey := map[string]string{}
 	for i := range g.Cells {
@@ -72,12 +72,12 @@ func CheckGrid(g *grid.Grid, hasLaunch bool) error {
 			// includes the size of a trial (message count or duration) only if the grid varies the
 			// size.
 			return cli.Usagef("remove one of them; to vary the size, make total or duration a factor",
-				"grid %s: cells %q and %q are the same case", g.Name, other, c.Name)
+				"grid %s: cases %q and %q are the same case", g.Name, other, c.Name)
 		}
 		nameByKey[key] = c.Name
 		if c.Case.Topology == workload.TopologyCluster && !hasLaunch {
 			return cli.Usagef("say how to start its processes: matrix run --launch 'srun -N2 -n3 -O'",
-				"grid %s: cell %q needs several machines", g.Name, c.Name)
+				"grid %s: case %q needs several machines", g.Name, c.Name)
 		}
 	}
 	return nil

@@ -131,7 +131,7 @@ func WriteLeftOut(w io.Writer, g *grid.Grid) {
 		cells[reason]++
 	}
 	for _, reason := range phrase.MostFrequentFirst(cells) {
-		fmt.Fprintf(w, "left out   %s: %s\n", phrase.Count(cells[reason], "cell"), reason)
+		fmt.Fprintf(w, "left out   %s: %s\n", phrase.Count(cells[reason], "case"), reason)
 	}
 }
 

@@ -57,8 +57,8 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	// What to measure.
 	f.StringVar(&o.grid, "grid", "", "built-in `GRID`, or YAML file (default with --set: the default case)")
 	f.StringArrayVar(&o.set, "set", nil, "set `FACTOR=LEVELS` in the whole grid, as payload=0,256; repeatable")
-	f.StringArrayVar(&o.Only, "only", nil, "measure only the cells with `FACTOR=LEVELS`; repeatable")
-	f.IntVar(&o.trials, "trials", 0, "trials of every cell (default: the number in the grid)")
+	f.StringArrayVar(&o.Only, "only", nil, "measure only the cases with `FACTOR=LEVELS`; repeatable")
+	f.IntVar(&o.trials, "trials", 0, "trials of every case (default: the number in the grid)")
 
 	o.DefineServerFlags(f)
 
@@ -74,12 +74,12 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	f.Lookup("resume").NoOptDefVal = "true"
 
 	// Order and timing of the trials.
-	f.StringVar(&o.order, "order", cmd.OrderRandom, "order of cells: random, or listed as in the grid")
+	f.StringVar(&o.order, "order", cmd.OrderRandom, "order of cases: random, or listed as in the grid")
 	f.Uint64Var(&o.Seed, "seed", 0, "seed of the random order (default: a new one)")
 	f.DurationVar(&o.Timeout, "timeout", 0, "kill a trial after this time (default: 4 x estimate, at least 2m)")
 	f.DurationVar(&o.Cooldown, "cooldown", 500*time.Millisecond, "pause before each trial")
 	f.DurationVar(&o.waitQuiet, "wait-quiet", 0, "before each trial, wait up to this long for a quiet machine")
-	f.DurationVar(&o.Budget, "budget", 0, "limit for the total time; if short, every cell gets fewer trials")
+	f.DurationVar(&o.Budget, "budget", 0, "limit for the total time; if short, every case gets fewer trials")
 
 	// Protection against unreliable trials.
 	f.IntVar(&o.retries, "retries", 2, "retries of a trial that crashed, hung or left no record")
@@ -88,7 +88,7 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 
 	// Whether, where and with which binary to start.
 	f.BoolVar(&o.NoWait, "no-wait", false, "fail if another measurement is running, instead of waiting for it")
-	f.BoolVar(&o.DryRun, "dry-run", false, "print the cells and the estimated duration, but run nothing")
+	f.BoolVar(&o.DryRun, "dry-run", false, "print the cases and the estimated duration, but run nothing")
 	f.StringVar(&o.launch, "launch", "", "`COMMAND` that starts multi-machine trials, as 'srun -N2 -n2 -c8'")
 	f.StringVar(&o.Bin, "bin", "", "latencydemo to use (default: this checkout, or the installed one)")
 	return f
@@ -110,11 +110,11 @@ func (r resumeFlag) Set(value string) (err error) {
 // Help returns the help text of matrix run. If all is set, it includes the rarely used flags.
 func Help(all bool) string {
 	const common = "grid set only trials budget session label resume dry-run explain no-report broker target token tls-ca system serve"
-	return `matrix run runs every cell of a grid, several trials each, and ends with a table and a report.
+	return `matrix run runs every case of a grid, several trials each, and ends with a table and a report.
 
   matrix run --grid quick                        a few minutes, then the table
   matrix run --set system=nats,redis             the default case on two systems
-  matrix run --grid fast --only fanout=1         some cells of a grid
+  matrix run --grid fast --only fanout=1         some cases of a grid
   matrix run --grid quick --broker nats://HOST   a server that runs already
   matrix run --resume [SESSION]                  continues a session that was stopped
 

@@ -149,15 +149,15 @@ func (p *plan) writeCells(w io.Writer) {
 func (p *plan) writeOrder(w io.Writer) {
 	if p.perBlock > 1 {
 		blocks := (p.trials + p.perBlock - 1) / p.perBlock
-		fmt.Fprintf(w, "trials     %d of every cell, in blocks of %d on one server; a block counts as one, so n=%d\n",
+		fmt.Fprintf(w, "trials     %d of every case, in stints of %d on one server; a stint counts as one, so n=%d\n",
 			p.trials, p.perBlock, blocks)
 	} else {
-		fmt.Fprintf(w, "trials     %d of every cell, in blocks: trial 1 of all cells, then trial 2 …\n", p.trials)
+		fmt.Fprintf(w, "trials     %d of every case, in rounds: trial 1 of all cases, then trial 2 …\n", p.trials)
 	}
 	if p.seed != nil {
-		fmt.Fprintf(w, "order      random within each block, seed %d\n", *p.seed)
+		fmt.Fprintf(w, "order      random within each round, seed %d\n", *p.seed)
 	} else {
-		fmt.Fprintf(w, "order      as listed: if the machine gets slower, the same cells suffer each time\n")
+		fmt.Fprintf(w, "order      as listed: if the machine gets slower, the same cases suffer each time\n")
 	}
 }
 
@@ -168,11 +168,11 @@ func (p *plan) writeDuration(w io.Writer) {
 	duration := cmd.About(p.duration())
 	fmt.Fprintf(w, "duration   about %s for %d trials\n", duration, len(p.slots()))
 	if p.dropped > 0 {
-		fmt.Fprintf(w, "budget     %v: the last %d of %d trials of every cell are dropped\n",
+		fmt.Fprintf(w, "budget     %v: the last %d of %d trials of every case are dropped\n",
 			p.opts.Budget, p.dropped, p.trials)
 	}
 	if p.exceedsBudget() {
-		fmt.Fprintf(w, "budget     %v: will be exceeded, because one trial of every cell takes about %s\n",
+		fmt.Fprintf(w, "budget     %v: will be exceeded, because one trial of every case takes about %s\n",
 			p.opts.Budget, duration)
 	}
 }

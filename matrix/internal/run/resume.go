@@ -186,7 +186,7 @@ func checkSameOrder(s *runrecord.Session, o *runOptions) error {
 // applyResumeFlags applies what a resumed session may change: the number of trials and the launch command.
 func applyResumeFlags(s *runrecord.Session, o *runOptions) error {
 	if o.trials > 0 && o.trials != *s.Trials {
-		s.Notes = append(s.Notes, fmt.Sprintf("resumed at %s with %d trials of every cell instead of %d",
+		s.Notes = append(s.Notes, fmt.Sprintf("resumed at %s with %d trials of every case instead of %d",
 			time.Now().UTC().Format(time.RFC3339), o.trials, *s.Trials))
 		s.Trials = &o.trials
 	}

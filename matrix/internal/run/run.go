@@ -181,7 +181,7 @@ func (r *runner) dropTrialsBeyondPlan() {
 	if r.plan.dropped == 0 {
 		return
 	}
-	r.addNote(fmt.Sprintf("budget %v: the last %d of %d trials of every cell were dropped before the start",
+	r.addNote(fmt.Sprintf("budget %v: the last %d of %d trials of every case were dropped before the start",
 		r.opts.Budget, r.plan.dropped, r.plan.trials))
 	r.design.Trials = r.plan.lastTrial()
 }
@@ -221,8 +221,8 @@ func (r *runner) announceRepeats(noisy []session.Slot, enoughTime bool) {
 // dropTrials tells the user that the trials numbered firstDropped and higher do not fit the budget. needed is the estimated
 // time for one more trial of every cell.
 func (r *runner) dropTrials(firstDropped int, needed time.Duration) {
-	text := fmt.Sprintf("budget %v: %s are used, and one more trial of every cell takes about %s: "+
-		"the last %d of %d trials of every cell are dropped",
+	text := fmt.Sprintf("budget %v: %s are used, and one more trial of every case takes about %s: "+
+		"the last %d of %d trials of every case are dropped",
 		r.opts.Budget, cmd.About(time.Since(r.began)), cmd.About(needed), r.plan.countTrialsFrom(firstDropped), r.plan.trials)
 	r.Log(text)
 	r.progress.dropRest()

@@ -123,6 +123,7 @@ var (
 	CodeNoEffect      = warning("no-effect", BlameCase, "change the flag that the text names, or leave it out")
 	CodeSmallWindow   = warning("small-window", BlameCase, "raise the setting that the text names")
 	CodeSharedDelays  = warning("shared-delays", BlameCase, "use --topology processes, which tells bench and broker apart")
+	CodeStamped       = warning("stamped", BlameCase, "use a stream that none of your consumers reads")
 	CodeCanary        = warning("canary", BlameCase, "use the run only to try a gate")
 	CodeCapped        = warning("capped", BlameCase, "raise --max-deliveries")
 	CodeTooShort      = warning("too-short", BlameCase, "make the run larger")

@@ -2,6 +2,7 @@ package runrecord
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -52,6 +53,7 @@ const (
 	SlowDrops   = "dropped"         // the subscriber misses messages
 	SlowCutOff  = "cut off"         // the server closes the connection
 	SlowCatchUp = "read it later"   // the server has stored the messages
+	SlowUnknown = "unknown"         // the protocol leaves it open, and the server is not recognized
 
 	// SlowThrottles means that the server pauses the publishers, but only for a limited time per message. It closes the
 	// connection of a subscriber that still falls behind.
@@ -136,11 +138,24 @@ func (r *Record) PromiseAs(side string) SidePromise {
 // measure Felix, this project's broker, are always comparable, because the user chose the settings in which they differ.
 func PromiseDifference(base, head SidePromise) string {
 	bothFelix := base.System == workload.SystemFelix && head.System == workload.SystemFelix
-	stated := func(s SidePromise) string { return strings.ReplaceAll(s.Text, assumedSuffix, "") }
-	if bothFelix || stated(base) == stated(head) {
+	if bothFelix || base.stated() == head.stated() {
 		return ""
 	}
+	if base.System == head.System && (base.forgetting().stated() == head.stated() || head.forgetting().stated() == base.stated()) {
+		return "" // an assumption and an unknown are no evidence of a difference
+	}
 	return base.describe() + "; " + head.describe()
+}
+
+// stated returns the text without the marks of assumptions.
+func (s SidePromise) stated() string { return strings.ReplaceAll(s.Text, assumedSuffix, "") }
+
+var assumedSlowReader = regexp.MustCompile(`slow readers: [^(]*` + regexp.QuoteMeta(assumedSuffix))
+
+// forgetting returns s with an unknown guarantee for slow readers in place of an assumed one.
+func (s SidePromise) forgetting() SidePromise {
+	s.Text = assumedSlowReader.ReplaceAllLiteralString(s.Text, "slow readers: "+SlowUnknown)
+	return s
 }
 
 // describe returns a text such as "base guarantees: ack stored, slow readers: buffered".

@@ -26,3 +26,24 @@ func TestAssumedPromise(t *testing.T) {
 		t.Error("stored and synced do not differ")
 	}
 }
+
+// What nobody has seen is no evidence of a difference between two servers of one system, and none of equality with what is known.
+func TestUnknownPromise(t *testing.T) {
+	side := func(system workload.System, ack, slow string, assumed bool) runrecord.SidePromise {
+		p := runrecord.Promise{Ack: ack, SlowReader: slow, SlowReaderAssumed: assumed}
+		return runrecord.SidePromise{System: system, Text: p.String()}
+	}
+	unknown := side(workload.SystemMQTT, runrecord.AckReceived, runrecord.SlowUnknown, false)
+	for other, equal := range map[runrecord.SidePromise]bool{
+		unknown: true,
+		side(workload.SystemMQTT, runrecord.AckReceived, runrecord.SlowDrops, true):    true,
+		side(workload.SystemMQTT, runrecord.AckReceived, runrecord.SlowCatchUp, false): false,
+		side(workload.SystemMQTT, runrecord.AckNone, runrecord.SlowDrops, true):        false,
+		side(workload.SystemRedis, runrecord.AckReceived, runrecord.SlowCutOff, true):  false,
+	} {
+		there, back := runrecord.PromiseDifference(unknown, other), runrecord.PromiseDifference(other, unknown)
+		if (there == "") != equal || (back == "") != equal {
+			t.Errorf("%+v: differences %q and %q, want comparable: %t", other, there, back, equal)
+		}
+	}
+}

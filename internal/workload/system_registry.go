@@ -206,8 +206,11 @@ func (v System) CheckKnown() error {
 	return fmt.Errorf("system %q: want %s", v, enum.OneOf(SystemNames()))
 }
 
-// Hint suggests the known system that an unknown one misspells, and otherwise returns the given advice.
+// Hint suggests the system for a well-known server, or the one that an unknown name misspells. Otherwise it returns the given advice.
 func (v System) Hint(otherwise string) string {
+	if system := systemOfServer(v.String()); system != "" {
+		return fmt.Sprintf("the system for %s is %s; name your server by its URL, or start it with --serve", v, system)
+	}
 	if nearest := settings.Nearest(v.String(), SystemNames()); nearest != "" {
 		return "did you mean " + nearest + "?"
 	}

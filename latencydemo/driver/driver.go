@@ -40,6 +40,8 @@ type Trial struct {
 	UsersServer bool
 	// Unconfirmed names the values of Set that are assumptions about the user's server.
 	Unconfirmed []string
+	// Facts is what the running server has told, such as its name. It is nil until Inspect has returned.
+	Facts *Facts
 	// Whole is the case of the whole trial if Case has only the clients of one node, and otherwise nil.
 	Whole *Case
 }

@@ -77,6 +77,7 @@ const (
 	SlowCutOff    = runrecord.SlowCutOff    // the server closes the connection
 	SlowCatchUp   = runrecord.SlowCatchUp   // the server has stored the messages
 	SlowThrottles = runrecord.SlowThrottles // the publishers wait for a limited time, then the connection closes
+	SlowUnknown   = runrecord.SlowUnknown   // the protocol leaves it open, and the server is not recognized
 )
 
 // Values of Promise.Order: which messages of one publisher arrive in the order of publishing.

@@ -105,6 +105,7 @@ var classes = map[runrecord.Code]class{
 	runrecord.CodeNoEffect:           harmless,
 	runrecord.CodeSmallWindow:        harmless,
 	runrecord.CodeSharedDelays:       harmless,
+	runrecord.CodeStamped:            harmless,
 	runrecord.CodeCanary:             harmless,
 	runrecord.CodeCapped:             harmless,
 	runrecord.CodeTooShort:           harmless,

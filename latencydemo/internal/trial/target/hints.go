@@ -12,6 +12,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/host"
 	"felix/internal/transport"
+	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/trial/plan"
 )
 
@@ -41,6 +42,9 @@ func HintFor(err error) string {
 	}
 	if usage, ok := errors.AsType[*cli.UsageError](err); ok {
 		return usage.Hint
+	}
+	if hinted, ok := errors.AsType[*driver.HintError](err); ok {
+		return hinted.Hint
 	}
 	if hint := cmp.Or(credentialsHint(err), connectHint(err)); hint != "" {
 		return hint

@@ -81,7 +81,7 @@ func (o *otherSystem) learn(p *role.Prepared) error {
 	if p == nil {
 		return nil
 	}
-	o.facts = &p.Facts
+	o.facts, o.trial.Facts = &p.Facts, &p.Facts
 	return o.configure()
 }
 

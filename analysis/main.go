@@ -24,6 +24,7 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/cli/completion"
 )
 
@@ -42,6 +43,7 @@ func (c exitCodeError) Error() string { return fmt.Sprintf("exit code %d", int(c
 func main() {
 	// A write to a closed pipe should fail with EPIPE, which run handles, and not kill the process.
 	signal.Ignore(syscall.SIGPIPE)
+	display.FitTo(os.Stdout)
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 

@@ -26,6 +26,7 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/cli/completion"
 	"felix/internal/gate"
 	"felix/internal/secret"
@@ -39,7 +40,10 @@ import (
 	"felix/matrix/internal/sessions"
 )
 
-func main() { os.Exit(Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
+func main() {
+	display.FitTo(os.Stdout)
+	os.Exit(Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+}
 
 // Main runs matrix and returns its exit code. A failed write to stdout, for example to a full disk, makes the
 // code non-zero.

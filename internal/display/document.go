@@ -12,7 +12,7 @@ import (
 type Format int
 
 const (
-	Text     Format = iota // aligned columns, at most Columns characters wide
+	Text     Format = iota // aligned columns, at most Width characters wide
 	Markdown               // for a web page or a CI summary
 )
 
@@ -49,13 +49,13 @@ func (p *Document) Line(format string, args ...any) {
 	p.WriteString(text + "\n")
 }
 
-// Paragraph writes indent followed by text. Plain text is wrapped at spaces to fit Columns.
+// Paragraph writes indent followed by text. Plain text is wrapped at spaces to fit Width.
 func (p *Document) Paragraph(indent, text string) {
 	p.List(indent, []string{strings.Join(strings.Fields(text), " ")}, "")
 }
 
 // List writes a label followed by the items. Markdown is not wrapped. Plain text is wrapped between
-// items to fit Columns, and continuation lines are aligned with the first item:
+// items to fit Width, and continuation lines are aligned with the first item:
 //
 //	label: first item; second item;
 //	       third item
@@ -65,14 +65,14 @@ func (p *Document) List(label string, items []string, separator string) {
 		return
 	}
 	const leastText = 10 // a line must have room for something besides its indent
-	indent := strings.Repeat(" ", min(textWidth(label), Columns-leastText))
+	indent := strings.Repeat(" ", min(textWidth(label), Width()-leastText))
 	line := label
 	for i, rawItem := range items {
 		item := markup.Clean(rawItem)
 		switch {
 		case i == 0:
 			line += item
-		case textWidth(line+separator+item+strings.TrimSpace(separator)) <= Columns:
+		case textWidth(line+separator+item+strings.TrimSpace(separator)) <= Width():
 			line += separator + item
 		default:
 			p.writeWrapped(line+separator, indent)
@@ -83,7 +83,7 @@ func (p *Document) List(label string, items []string, separator string) {
 }
 
 func (p *Document) writeWrapped(line, indent string) {
-	p.WriteString(strings.Join(Wrap(strings.TrimRight(line, " "), Columns, indent), "\n") + "\n")
+	p.WriteString(strings.Join(Wrap(strings.TrimRight(line, " "), Width(), indent), "\n") + "\n")
 }
 
 // textWidth returns the length of text in characters, as opposed to bytes.
@@ -141,7 +141,7 @@ func (p *Document) markdownTable(t TextTable) {
 	p.WriteString("\n")
 }
 
-// Fits reports whether the table fits into Columns as plain text. The last column can wrap, so it
+// Fits reports whether the table fits into Width as plain text. The last column can wrap, so it
 // counts as at most lastColumnWidth characters.
 func (t TextTable) Fits(lastColumnWidth int) bool {
 	widths := t.columnWidths()
@@ -150,7 +150,7 @@ func (t TextTable) Fits(lastColumnWidth int) bool {
 	for _, w := range widths[:last] {
 		width += w + len(columnGap)
 	}
-	return width <= Columns
+	return width <= Width()
 }
 
 func (t TextTable) columnWidths() []int { return ColumnWidths(append([][]string{t.Heads}, t.Rows...)) }

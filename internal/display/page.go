@@ -10,10 +10,10 @@ import (
 	"golang.org/x/term"
 )
 
-// Widths of the two columns of a Page.
+// Widths of the left column of a Page, without and with the gap after it.
 const (
 	labelWidth = len("INVALID RUN") // the longest label
-	entryWidth = Columns - labelWidth - len(" ")
+	entryStart = labelWidth + len(" ")
 )
 
 // Page lays out a command's report for the terminal, with labels in the left column and text in
@@ -21,11 +21,12 @@ const (
 //
 //	valid       115 us   median latency of 10000 messages
 type Page struct {
-	// Wide disables wrapping at Columns.
+	// Wide disables wrapping at Width.
 	Wide bool
 
 	colour bool
 	lines  []string
+	extra  int // lines that only a Width below Columns has caused
 }
 
 // NewPage returns an empty page for w. The page uses colour if w is a terminal that supports colour.
@@ -79,7 +80,8 @@ func (p *Page) add(t Tone, label, figure, text string) {
 	entry = strings.ToValidUTF8(entry, "?")
 	lines := []string{entry}
 	if !p.Wide {
-		lines = WrapWords(entry, entryWidth)
+		lines = WrapWords(entry, Width()-entryStart)
+		p.extra += max(0, len(lines)-len(WrapWords(entry, Columns-entryStart)))
 	}
 
 	p.addRow(p.labelColumn(t, label), p.boldPrefix(lines[0], figure))
@@ -114,8 +116,9 @@ func (p *Page) boldPrefix(line, figure string) string {
 }
 
 // Limit truncates the page to n lines. If lines are cut, the last line gives their number, followed
-// by hint, which should tell the user how to see the rest.
+// by hint, which should tell the user how to see the rest. A narrow terminal gets more lines, so that it shows no less.
 func (p *Page) Limit(n int, hint string) {
+	n += p.extra
 	if len(p.lines) <= n {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 	"felix/internal/phrase"
 )
 
-// A verdict takes at most Columns columns. Unless it is verbose, it also keeps within these limits.
+// A verdict takes at most Width columns. Unless it is verbose, it also keeps within these limits.
 const (
 	maxPassLines = 25
 	maxReasons   = 8
@@ -23,6 +23,7 @@ const (
 type Screen struct {
 	Headline string
 	Passed   bool
+	Chart    []string // optional; lines that must not be wrapped, so it is left out if they are too wide
 	Reasons  []string
 	Table    Table
 	Second   Table   // optional; never cut
@@ -65,7 +66,7 @@ func (s Screen) Text(verbose bool) string {
 	p := portion{min(len(s.Reasons), maxReasons), min(len(s.Table.Rows), maxRows), min(len(s.Remarks), maxRemarks)}
 	for {
 		lines := s.lines(p)
-		if !s.Passed || len(lines) <= maxPassLines || !p.shrink() {
+		if !s.Passed || len(lines) <= maxPassLines+len(s.Chart) || !p.shrink() {
 			return joinLines(lines)
 		}
 	}
@@ -96,12 +97,18 @@ func (p *portion) shrink() bool {
 
 func (s Screen) lines(p portion) []string {
 	lines := wrap("", s.Headline)
+	if len(s.Chart) > 0 && !slices.ContainsFunc(s.Chart, tooWide) {
+		lines = slices.Concat(lines, []string{""}, s.Chart, []string{""})
+	}
 	for _, reason := range s.Reasons[:p.reasons] {
 		lines = append(lines, wrap("  - ", reason)...)
 	}
 	for _, t := range slices.Concat([]Table{s.Table.heaviest(p.rows), s.Second}, s.Details) {
 		if len(t.Rows) > 0 {
-			lines = append(append(lines, ""), t.lines()...)
+			if lines[len(lines)-1] != "" {
+				lines = append(lines, "")
+			}
+			lines = append(lines, t.lines()...)
 		}
 	}
 	for _, r := range s.Remarks[:p.remarks] {
@@ -134,7 +141,7 @@ func (r Remark) lines() []string {
 
 // wrap returns the lines of text, which hang beside the prefix.
 func wrap(prefix, text string) []string {
-	return Wrap(prefix+markup.Clean(text), Columns, strings.Repeat(" ", max(2, len(prefix))))
+	return Wrap(prefix+markup.Clean(text), Width(), strings.Repeat(" ", max(2, len(prefix))))
 }
 
 func joinLines(lines []string) string { return strings.Join(lines, "\n") + "\n" }
@@ -167,11 +174,39 @@ func (t Table) lines() []string {
 	for _, r := range t.Rows {
 		rows = append(rows, slices.Concat([]string{""}, r.Columns))
 	}
-	for i, line := range align(rows) {
+	for i, parts := range fold(rows) {
 		if i > 0 && t.beginsCase(i-1) {
 			lines = append(lines, wrap("", t.Rows[i-1].Case)...)
 		}
-		lines = append(lines, wrap("", line)...) // only absurd figures are too wide
+		for _, line := range parts {
+			lines = append(lines, wrap("", line)...) // only absurd figures are too wide
+		}
+	}
+	return lines
+}
+
+// fold aligns the rows, and returns the lines of each. The columns that do not fit into the first line form a second,
+// which is indented further.
+func fold(rows [][]string) [][]string {
+	const leastKept = 2 // the indent and one column
+	var first, second []string
+	for kept := len(rows[0]); ; kept-- {
+		var left, right [][]string
+		for _, row := range rows {
+			at := min(kept, len(row))
+			left, right = append(left, row[:at]), append(right, slices.Concat([]string{"", ""}, row[at:]))
+		}
+		first, second = align(left), align(right)
+		if kept <= leastKept || !slices.ContainsFunc(first, tooWide) {
+			break
+		}
+	}
+	lines := make([][]string, len(rows))
+	for i := range rows {
+		lines[i] = []string{first[i]}
+		if second[i] != "" {
+			lines[i] = append(lines[i], second[i])
+		}
 	}
 	return lines
 }
@@ -197,7 +232,7 @@ func (t Table) cells() [][]string {
 	return rows
 }
 
-func tooWide(line string) bool { return utf8.RuneCountInString(line) > Columns }
+func tooWide(line string) bool { return utf8.RuneCountInString(line) > Width() }
 
 // align pads the columns to equal widths. Those of percentages are aligned to the right.
 func align(rows [][]string) (lines []string) {

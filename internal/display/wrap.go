@@ -5,9 +5,6 @@ import (
 	"unicode/utf8"
 )
 
-// Columns is the width that text for a terminal may take.
-const Columns = 100
-
 // Cut shortens text to at most width characters, of which the last is then "…".
 func Cut(text string, width int) string {
 	if utf8.RuneCountInString(text) <= width {
@@ -38,6 +35,14 @@ func wrapAt(text string, width int, indent string, lineEnd func(text []rune, wid
 	rest := []rune(text)
 	for len(rest) > width {
 		end := lineEnd(rest, width, len(indent))
+		if start, stop := wordAround(rest, end); start < end && end < stop && stop-start <= width {
+			// The word does not fit beside the indent. It gets a line of its own, with less of the indent.
+			if before := strings.TrimRight(string(rest[:start]), " "); before != "" {
+				lines = append(lines, before)
+			}
+			margin := min(len(indent), width-(stop-start))
+			rest, end = []rune(indent[:margin]+string(rest[start:])), margin+stop-start
+		}
 		lines = append(lines, strings.TrimRight(string(rest[:end]), " "))
 		rest = []rune(indent + strings.TrimLeft(string(rest[end:]), " "))
 	}
@@ -45,6 +50,18 @@ func wrapAt(text string, width int, indent string, lineEnd func(text []rune, wid
 		lines = append(lines, last)
 	}
 	return lines
+}
+
+// wordAround returns the bounds of the word that a break before text[at] would touch.
+func wordAround(text []rune, at int) (start, stop int) {
+	start, stop = at, at
+	for start > 0 && text[start-1] != ' ' {
+		start--
+	}
+	for stop < len(text) && text[stop] != ' ' {
+		stop++
+	}
+	return start, stop
 }
 
 // breakPoint returns where to end the first line of a text that is longer than width.
@@ -57,11 +74,11 @@ func breakPoint(text []rune, width, indent int) int {
 	return width
 }
 
-// Fit wraps every line of text at Columns. Continued lines are indented.
+// Fit wraps every line of text at Width. Continued lines are indented.
 func Fit(text string) string {
 	var lines []string
 	for line := range strings.SplitSeq(text, "\n") {
-		lines = append(lines, Wrap(line, Columns, "    ")...)
+		lines = append(lines, Wrap(line, Width(), "    ")...)
 	}
 	return strings.Join(lines, "\n")
 }
@@ -70,14 +87,14 @@ func Fit(text string) string {
 // columns; the others bring their own indentation, which is none after a break inside a word. A comment after " # " that
 // does not fit moves to lines of its own.
 func WrapCommand(command string, margin int) []string {
-	if utf8.RuneCountInString(command) <= Columns-margin {
+	if utf8.RuneCountInString(command) <= Width()-margin {
 		return []string{command}
 	}
 	command, comment, _ := strings.Cut(command, " # ")
 	indent := strings.Repeat(" ", margin+2)
 	var lines []string
 	prefix, rest := "", []rune(command)
-	for width := Columns - margin; len(rest) > width; width = Columns - len(prefix) {
+	for width := Width() - margin; len(rest) > width; width = Width() - len(prefix) {
 		end, quoted, betweenWords := commandBreak(rest, width)
 		line := prefix + string(rest[:end])
 		prefix, rest = "", rest[end:]
@@ -92,7 +109,7 @@ func WrapCommand(command string, margin int) []string {
 	}
 	lines = append(lines, prefix+string(rest))
 	if comment != "" {
-		for _, line := range Wrap(comment, Columns-len(indent+"# "), "") {
+		for _, line := range Wrap(comment, Width()-len(indent+"# "), "") {
 			lines = append(lines, indent+"# "+line)
 		}
 	}

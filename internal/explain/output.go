@@ -32,7 +32,7 @@ func (x *Explanation) WriteText(w io.Writer) error {
 
 // terminalLines returns the paragraph's text, wrapped to fit beside the label. A wrapped command can be pasted whole.
 func (p Paragraph) terminalLines() []string {
-	const textWidth = display.Columns - labelWidth
+	textWidth := display.Width() - labelWidth
 	var lines []string
 	label := p.Label
 	beside := func(text string) {

@@ -16,6 +16,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/cli/completion"
+	"felix/internal/display"
 	"felix/internal/host/sched"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
@@ -39,6 +40,7 @@ import (
 func Main() {
 	// Go samples allocations in every program that can write a heap profile. Only --pprof heap needs the samples.
 	runtime.MemProfileRate = 0
+	display.FitTo(os.Stdout)
 	os.Exit(Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 

@@ -65,7 +65,7 @@ func episodeHeads(episodes []runrecord.Episode) []string {
 // episodeRow adds text after head, and wraps it within its own column.
 func (s *summary) episodeRow(head, text string) {
 	const labelColumn = len("INVALID RUN ")
-	for _, line := range display.Wrap(text, display.Columns-labelColumn-len(head), "") {
+	for _, line := range display.Wrap(text, display.Width()-labelColumn-len(head), "") {
 		s.Line("", "%s%s", head, line)
 		head = strings.Repeat(" ", len(head))
 	}

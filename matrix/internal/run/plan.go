@@ -125,7 +125,7 @@ func (p *plan) writeCells(w io.Writer) {
 	fmt.Fprintf(w, "grid       %s (%s)\n", g.Name, phrase.ShortHash(g.Digest))
 	if g.Why != "" {
 		const indent = "           "
-		lines := display.WrapWords(strings.Join(strings.Fields(g.Why), " "), display.Columns-len(indent))
+		lines := display.WrapWords(strings.Join(strings.Fields(g.Why), " "), display.Width()-len(indent))
 		fmt.Fprintf(w, "why        %s\n", strings.Join(lines, "\n"+indent))
 	}
 	if server := p.opts.target.String(); server != "" {

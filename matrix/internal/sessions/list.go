@@ -37,7 +37,7 @@ func listSessions(o *sessionsOptions, stdout, stderr io.Writer) error {
 	}
 	err = w.Flush()
 	for line := range strings.Lines(table.String()) {
-		fmt.Fprintln(stdout, display.Cut(strings.TrimSpace(line), display.Columns))
+		fmt.Fprintln(stdout, display.Cut(strings.TrimSpace(line), display.Width()))
 	}
 	return err
 }

@@ -43,24 +43,24 @@ var Phases = []Phase{PhaseWarmup, PhaseMeasurement, PhaseFinalRead}
 // Anomalies counts all that happened to the messages of a trial, whether the guarantee allows it or not. A phase that did not
 // take place is null. The final read looks at the messages of the measurement again, so those two must not be added.
 type Anomalies struct {
-	Warmup      *PhaseAnomalies `json:"warmup"`
-	Measurement *PhaseAnomalies `json:"measurement"`
-	FinalRead   *PhaseAnomalies `json:"final_read"`
+	Warmup      *PhaseAnomalies `json:"warmup"`      // in the warm-up
+	Measurement *PhaseAnomalies `json:"measurement"` // in the measurement
+	FinalRead   *PhaseAnomalies `json:"final_read"`  // in the final read
 }
 
 // PhaseAnomalies holds the counts of one phase. What was not looked for is null, and no count is negative.
 type PhaseAnomalies struct {
 	// The denominators. In the final read, both are the number of messages that the streams which it read should hold.
-	Published int64 `json:"published"` // messages that were offered: of Refused and InDoubt
-	Expected  int64 `json:"expected"`  // deliveries that were due: of the other counts
+	Published int64 `json:"published"` // messages that were offered; the total for Refused and InDoubt
+	Expected  int64 `json:"expected"`  // deliveries that were due; the total for the other counts
 
-	Lost         *int64 `json:"lost"`
-	Refused      *int64 `json:"refused"`
-	Doubled      *int64 `json:"doubled"`
-	Reordered    *int64 `json:"reordered"`
-	Corrupt      *int64 `json:"corrupt"`
-	Misaddressed *int64 `json:"misaddressed"`
-	InDoubt      *int64 `json:"in_doubt"`
+	Lost         *int64 `json:"lost"`         // deliveries that never arrived
+	Refused      *int64 `json:"refused"`      // messages that the server did not accept
+	Doubled      *int64 `json:"doubled"`      // deliveries that arrived again
+	Reordered    *int64 `json:"reordered"`    // deliveries that broke the order
+	Corrupt      *int64 `json:"corrupt"`      // deliveries with a changed payload
+	Misaddressed *int64 `json:"misaddressed"` // deliveries of another trial or stream, or under a wrong name
+	InDoubt      *int64 `json:"in_doubt"`     // messages whose publisher never learnt their fate
 }
 
 // Tally is a count with its denominator. The zero value stands for what was not looked for.

@@ -12,8 +12,8 @@ import (
 // The lag is the payload that the system has taken, less what the slowest subscriber of each stream has received. The
 // subscribers have caught up when it is at most UsualLagBytes plus 1 % of the case's backlog.
 type Backlog struct {
-	PausedAtNs    *int64 `json:"paused_at_ns"`    // since the end of the warm-up
-	ResumedAtNs   *int64 `json:"resumed_at_ns"`   // likewise; set once the backlog was stored
+	PausedAtNs    *int64 `json:"paused_at_ns"`    // when the subscribers paused, since the end of the warm-up
+	ResumedAtNs   *int64 `json:"resumed_at_ns"`   // when they went on; set once the backlog was stored
 	UsualLagBytes int64  `json:"usual_lag_bytes"` // the mean lag before the pause
 	StoredBytes   int64  `json:"stored_bytes"`    // the lag at the end of the fill
 	LeftBytes     int64  `json:"left_bytes"`      // the lag at the end of the run
@@ -22,9 +22,9 @@ type Backlog struct {
 	DrainBytesPerSec *float64 `json:"drain_bytes_per_sec"` // delivered to all subscribers in the drain, new messages included
 
 	// From when a publish was due until its ack, by the phase in which it was due. Null without acks.
-	PublishBefore *Distribution `json:"publish_before"`
-	PublishFill   *Distribution `json:"publish_fill"`
-	PublishDrain  *Distribution `json:"publish_drain"`
+	PublishBefore *Distribution `json:"publish_before"` // time to the ack before the pause; null without acks
+	PublishFill   *Distribution `json:"publish_fill"`   // time to the ack during the pause
+	PublishDrain  *Distribution `json:"publish_drain"`  // time to the ack after the pause
 }
 
 // The metrics of a case with a backlog.

@@ -9,27 +9,26 @@ import (
 // Crowd holds what happened to the clients beside those of the load. A part that the case does not have is missing.
 type Crowd struct {
 	Idle  *Arrivals `json:"idle,omitempty"`  // the clients of --idle-conns and --connect-rate, which stay
-	Churn *Arrivals `json:"churn,omitempty"` // those of --churn
+	Churn *Arrivals `json:"churn,omitempty"` // the clients of --churn
 
 	Dropped      int64 `json:"dropped"`      // idle connections that ended before the trial did
 	Misaddressed int64 `json:"misaddressed"` // messages that reached a client of the crowd, and were not its own
 
-	// The resident memory of the server at the start of the measurement, and after the drain. Null unless the server is one
-	// node on this machine.
-	ServerBytesBefore *int64 `json:"server_bytes_before"`
-	ServerBytesAfter  *int64 `json:"server_bytes_after"`
+	// These are null unless the server is one node on this machine.
+	ServerBytesBefore *int64 `json:"server_bytes_before"` // resident memory of the server at the start of the measurement
+	ServerBytesAfter  *int64 `json:"server_bytes_after"`  // resident memory of the server after the drain
 }
 
 // Arrivals describes one kind of clients. The counts include the setup and the warm-up.
 type Arrivals struct {
-	Tried  int64                  `json:"tried"`
-	Done   int64                  `json:"done"` // have subscribed; with churn, have also got their message and left
-	Failed map[CrowdFailure]int64 `json:"failed,omitempty"`
+	Tried  int64                  `json:"tried"`            // clients that were due
+	Done   int64                  `json:"done"`             // clients that have subscribed; with churn, have also got their message and left
+	Failed map[CrowdFailure]int64 `json:"failed,omitempty"` // the other clients, by what went wrong
 
 	// The rest covers the clients that were due in the measurement, and is null if there were none.
 	// Latency runs from the time at which a client was due to the confirmation of its subscription, or with churn to its message.
-	Latency *Distribution `json:"latency"`
-	PerSec  *float64      `json:"per_sec"`
+	Latency *Distribution `json:"latency"` // from when a client was due until it had subscribed or, with churn, had its message
+	PerSec  *float64      `json:"per_sec"` // clients per second in the measurement
 }
 
 // CrowdFailure says why a client of the crowd has failed. Its value is the word for it.

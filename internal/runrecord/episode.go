@@ -12,19 +12,19 @@ const EpisodesFile = "episodes.json"
 // Episode is a stretch of a run that makes its tail, with latencies far above the run's own or a rate far below. It lasts from
 // when the first delayed message was due until the messages arrived in time again.
 type Episode struct {
-	AtNs       int64        `json:"at_ns"` // its start, since Record.TimeZero
-	Time       time.Time    `json:"time"`  // the same by the clock
-	DurationNs int64        `json:"duration_ns"`
-	Cause      EpisodeCause `json:"cause"`
-	Evidence   Evidence     `json:"evidence"`
+	AtNs       int64        `json:"at_ns"`       // its start, since Record.TimeZero
+	Time       time.Time    `json:"time"`        // its start by the clock
+	DurationNs int64        `json:"duration_ns"` // its length
+	Cause      EpisodeCause `json:"cause"`       // what the evidence points to
+	Evidence   Evidence     `json:"evidence"`    // what was seen meanwhile
 
-	Messages int64 `json:"messages"`            // that it has delayed, counted once for each subscriber
+	Messages int64 `json:"messages"`            // messages that it has delayed, counted once for each subscriber
 	MaxNs    int64 `json:"max_ns,omitempty"`    // the highest latency among them
 	AboveP99 int64 `json:"above_p99"`           // how many of them lie above the run's p99
-	PeriodNs int64 `json:"period_ns,omitempty"` // set if it recurs
+	PeriodNs int64 `json:"period_ns,omitempty"` // its period, if it recurs
 
-	Slowest  *EpisodeMessage `json:"slowest,omitempty"`
-	SilentNs int64           `json:"silent_ns,omitempty"` // for which a subscriber got nothing, if that was unusual
+	Slowest  *EpisodeMessage `json:"slowest,omitempty"`   // the message that waited longest
+	SilentNs int64           `json:"silent_ns,omitempty"` // for how long a subscriber got nothing, if that was unusual
 	Rate     *EpisodeRate    `json:"rate,omitempty"`      // set if the rate stayed far below the usual one
 	Hit      *EpisodeHit     `json:"hit,omitempty"`       // set if the run has several subscribers
 
@@ -33,22 +33,22 @@ type Episode struct {
 
 // EpisodeMessage identifies a message.
 type EpisodeMessage struct {
-	Publisher uint32 `json:"publisher"`
-	Stream    uint32 `json:"stream"`
-	Seq       uint64 `json:"seq"`
-	DueNs     int64  `json:"due_ns"` // since Record.TimeZero
+	Publisher uint32 `json:"publisher"` // number of its publisher
+	Stream    uint32 `json:"stream"`    // number of its stream
+	Seq       uint64 `json:"seq"`       // its sequence number
+	DueNs     int64  `json:"due_ns"`    // when it was due, since Record.TimeZero
 }
 
 // EpisodeRate compares the deliveries of an Episode with those of the whole run.
 type EpisodeRate struct {
-	MsgsPerSec      float64 `json:"msgs_per_sec"`
-	UsualMsgsPerSec float64 `json:"usual_msgs_per_sec"`
+	MsgsPerSec      float64 `json:"msgs_per_sec"`       // during the episode
+	UsualMsgsPerSec float64 `json:"usual_msgs_per_sec"` // in the whole run
 }
 
 // EpisodeHit tells which subscribers an Episode has delayed. A group counts as one.
 type EpisodeHit struct {
-	Count int      `json:"count"`
-	Of    int      `json:"of"`
+	Count int      `json:"count"`         // subscribers that were delayed
+	Of    int      `json:"of"`            // all subscribers
 	IDs   []string `json:"ids,omitempty"` // the first few, unless all were hit
 	// OthersMaxNs is the highest latency of the other subscribers, while those of Count were held back on purpose.
 	OthersMaxNs *int64 `json:"others_max_ns,omitempty"`
@@ -56,13 +56,13 @@ type EpisodeHit struct {
 
 // EpisodeTotals covers all episodes of a run, of which the record keeps only the worst.
 type EpisodeTotals struct {
-	Count    int   `json:"count"`
-	Messages int64 `json:"messages"`
+	Count    int   `json:"count"`    // number of episodes
+	Messages int64 `json:"messages"` // messages that they have delayed
 	// TailShare is the share of the messages above p99 that they hold. It is missing unless the run has a p99 of latencies.
 	TailShare *float64 `json:"tail_share,omitempty"`
 	// Recurring is how many of them belong to the largest series, and PeriodNs is its period.
 	Recurring int   `json:"recurring,omitempty"`
-	PeriodNs  int64 `json:"period_ns,omitempty"`
+	PeriodNs  int64 `json:"period_ns,omitempty"` // the period of the largest series
 }
 
 // EpisodeCause tells who has caused an Episode.
@@ -108,33 +108,31 @@ const (
 
 // Evidence holds what was seen while the slowest message of an Episode waited. What was not looked for is nil.
 type Evidence struct {
-	Sign    EpisodeSign `json:"sign,omitempty"`
+	Sign    EpisodeSign `json:"sign,omitempty"`    // the observation that has decided the cause
 	Planned string      `json:"planned,omitempty"` // the flag that has disturbed the run at that time, such as "--stall"
 
-	ServerCPU      *float64 `json:"server_cpu,omitempty"`       // in CPUs
-	UsualServerCPU *float64 `json:"usual_server_cpu,omitempty"` // in the rest of the run
-	OthersCPU      *float64 `json:"others_cpu,omitempty"`
-	UsualOthersCPU *float64 `json:"usual_others_cpu,omitempty"`
+	ServerCPU      *float64 `json:"server_cpu,omitempty"`       // CPUs that the server used
+	UsualServerCPU *float64 `json:"usual_server_cpu,omitempty"` // the same in the rest of the run
+	OthersCPU      *float64 `json:"others_cpu,omitempty"`       // CPUs that other programs used
+	UsualOthersCPU *float64 `json:"usual_others_cpu,omitempty"` // the same in the rest of the run
 
-	// Sample explains the next fields. The first three count only what exceeds the usual.
-	ServerWaitNs *int64 `json:"server_wait_ns,omitempty"`
-	ThrottledNs  *int64 `json:"throttled_ns,omitempty"`
-	StealNs      *int64 `json:"steal_ns,omitempty"`
+	// Sample explains the next fields.
+	ServerWaitNs *int64 `json:"server_wait_ns,omitempty"` // how much longer than usual the server's threads waited for a CPU
+	ThrottledNs  *int64 `json:"throttled_ns,omitempty"`   // how much longer than usual the server's cgroup was throttled
+	StealNs      *int64 `json:"steal_ns,omitempty"`       // how much more CPU time than usual the hypervisor withheld
 
-	ServerIdleNs *int64   `json:"server_idle_ns,omitempty"`
-	LostPackets  *int64   `json:"lost_packets,omitempty"`
-	WindowShare  *float64 `json:"window_share,omitempty"` // the lowest, if it was below the usual
+	ServerIdleNs *int64   `json:"server_idle_ns,omitempty"` // the longest stretch in which the server used no CPU time
+	LostPackets  *int64   `json:"lost_packets,omitempty"`   // packets that the connections lost or sent again
+	WindowShare  *float64 `json:"window_share,omitempty"`   // the lowest congestion window over the usual one, if it was below that
 
-	// The process of the bench that was late for the longest time, and why: see ProcessDelays.NsByCause.
-	OwnDelayNs    *int64 `json:"own_delay_ns,omitempty"`
-	Process       string `json:"process,omitempty"`
-	OwnDelayCause string `json:"own_delay_cause,omitempty"`
+	OwnDelayNs    *int64 `json:"own_delay_ns,omitempty"`    // for how long the latest process of the bench was late
+	Process       string `json:"process,omitempty"`         // name of that process
+	OwnDelayCause string `json:"own_delay_cause,omitempty"` // why it was late: collector | busy | waiting | stopped
 
-	// Only an unknown cause has these.
-	RuledOut []EpisodeCause `json:"ruled_out,omitempty"`
-	Unseen   []string       `json:"unseen,omitempty"` // "server", "bench", "machine" or "network"
+	RuledOut []EpisodeCause `json:"ruled_out,omitempty"` // for an unknown cause, the causes that the evidence excludes
+	Unseen   []string       `json:"unseen,omitempty"`    // for an unknown cause, what could not be observed: server | bench | machine | network
 
-	Inside *Inside `json:"inside,omitempty"`
+	Inside *Inside `json:"inside,omitempty"` // what the server did meanwhile
 }
 
 // Weight returns the longest time for which e has held messages up, in ns.

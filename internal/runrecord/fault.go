@@ -9,13 +9,13 @@ import (
 // Fault holds the results of a case whose server fails during the measurement. Times count from the first measured message,
 // as those of Record.Intervals do. What was lost, doubled or reordered is in Counts and Subscribers, and in FaultFile.
 type Fault struct {
-	AtNs      int64  `json:"at_ns"`
+	AtNs      int64  `json:"at_ns"`       // when the outage began
 	EndedAtNs *int64 `json:"ended_at_ns"` // the server accepted clients again, or the command ended; null if neither
 
 	// The longest time after AtNs that a message waited for its ack, and for its delivery to one subscriber or group. If messages
 	// are missing, it counts from the latest earlier one that got through. Both are null unless the messages flowed again.
-	PublishStop  *Stop `json:"publish_stop"`
-	DeliveryStop *Stop `json:"delivery_stop"`
+	PublishStop  *Stop `json:"publish_stop"`  // the longest wait for an ack after AtNs
+	DeliveryStop *Stop `json:"delivery_stop"` // the longest wait for a delivery after AtNs
 
 	// MayLose is true if the guarantee allows that the failure loses messages. Counts.Unaccounted is then no error.
 	MayLose bool `json:"may_lose"`
@@ -27,7 +27,7 @@ type Fault struct {
 // Stop is a period in which a client made no progress.
 type Stop struct {
 	AtNs int64 `json:"at_ns"` // its start
-	Ns   int64 `json:"ns"`
+	Ns   int64 `json:"ns"`    // its length
 	// ClientTimeout names the settings of a client's timeout that expired shortly before the end, and so may have decided it.
 	ClientTimeout string `json:"client_timeout,omitempty"`
 }

@@ -15,9 +15,9 @@ import (
 
 // File identifies a file that is stored next to the records.
 type File struct {
-	Name   string `json:"name"`
-	Bytes  int64  `json:"bytes"`
-	SHA256 string `json:"sha256"`
+	Name   string `json:"name"`   // its name in the directory of the run
+	Bytes  int64  `json:"bytes"`  // its size
+	SHA256 string `json:"sha256"` // SHA-256 of its content
 }
 
 // WriteFile stores an attachment of a record in dir, creating dir if needed. It returns the entry for Record.Files.

@@ -7,8 +7,8 @@ import "fmt"
 //
 //	expected = delivered + lost + stored + unknown
 type FinalRead struct {
-	Stored  int64 `json:"stored"`  // in the server, but not delivered
-	Unknown int64 `json:"unknown"` // the server could not be asked
+	Stored  int64 `json:"stored"`  // deliveries that are in the server, but were not delivered
+	Unknown int64 `json:"unknown"` // deliveries about which the server could not be asked
 	// Removed counts what a retention limit has taken. A subscriber has missed these messages, so they are among the lost ones, as
 	// drops of the server. Without subscribers nobody has, and they are a further term of the sum.
 	Removed int64 `json:"removed,omitempty"`

@@ -17,19 +17,19 @@ const (
 
 // Finding is one thing that a trial has found. Programs decide on Code, Blame and Counts. Text and Hint are for people.
 type Finding struct {
-	Code  Code  `json:"code"`
-	Blame Blame `json:"blame"`
+	Code  Code  `json:"code"`  // the kind of finding
+	Blame Blame `json:"blame"` // whose doing it is
 	// Invalidates tells a reason why the trial is not valid from a warning.
-	Invalidates bool          `json:"invalidates"`
-	Counts      FindingCounts `json:"counts,omitzero"`
-	Text        string        `json:"text"`
-	Hint        string        `json:"hint,omitempty"` // in a record, only the first finding of a code has it
+	Invalidates bool          `json:"invalidates"`     // true for a reason why the trial is not valid, false for a warning
+	Counts      FindingCounts `json:"counts,omitzero"` // set if there is something to count
+	Text        string        `json:"text"`            // what has happened
+	Hint        string        `json:"hint,omitempty"`  // what to do; in a record, only the first finding of a code has it
 }
 
 // FindingCounts says how many messages, deliveries or events a finding is about.
 type FindingCounts struct {
-	N  int64 `json:"n"`
-	Of int64 `json:"of,omitempty"` // 0 if there is no total, or it is unknown
+	N  int64 `json:"n"`            // how many
+	Of int64 `json:"of,omitempty"` // out of how many; missing if there is no total, or it is unknown
 }
 
 // Reason returns a finding that makes a trial invalid.

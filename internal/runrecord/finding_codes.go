@@ -1,132 +1,237 @@
 package runrecord
 
-// This file is the table of all findings. Records store the names, so a name never changes.
+// This file is the table of all findings. Records store the names, so a name never changes. The comment above a row is
+// its meaning in docs/reference/findings.md.
 
 // Faults of the system under test. A trial that shows several has the cause of the first row: a crash explains the messages
 // that went with it.
 var (
-	CodeNoStart            = reason("no-start", BlameServer, CauseNoStart, "read the server's output, and try its command by hand")
-	CodeCrash              = reason("crash", BlameServer, CauseCrash, "read the server's output in the record")
-	CodeCrashAtEnd         = reason("crash-at-end", BlameServer, CauseCrash, "read the server's output in the record")
-	CodeHang               = reason("hang", BlameServer, CauseHang, "look at the stacks of the server, or raise the timeout")
-	CodeStalled            = reason("stalled", BlameServer, CauseHang, "if the server may pause for that long, raise --idle-timeout")
-	CodeNotRecovered       = reason("not-recovered", BlameServer, CauseHang, "if the recovery may take longer, raise --idle-timeout")
-	CodeNoResult           = reason("no-result", BlameServer, CauseCrash, "repeat the trial with the command in the record's field rerun")
-	CodeCorrupt            = reason("corrupt", BlameServer, CauseCorrupt, "check whether the server or a proxy changes payloads")
-	CodeForeign            = reason("foreign", BlameServer, CauseCorrupt, "check the routing, and that nobody else publishes to the stream")
-	CodeDoubled            = reason("doubled", BlameServer, CauseDoubled, "the record's field subscribers lists the messages")
-	CodeLateOrDoubled      = reason("late-or-doubled", BlameServer, CauseDoubled, "lower the load until there are fewer gaps")
-	CodeReordered          = reason("reordered", BlameServer, CauseReordered, "the record's field subscribers lists the messages")
-	CodeRefused            = reason("refused", BlameServer, CauseRefused, "lower the load, or allow refusals with --overload")
-	CodePublishFailed      = reason("publish-failed", BlameServer, CauseCutOff, "look for the client in the server's log")
-	CodeUnconfirmed        = reason("unconfirmed", BlameServer, CauseCutOff, "look for the client in the server's log")
-	CodeSubscriberEnded    = reason("subscriber-ended", BlameServer, CauseCutOff, "check the server's limits for slow readers")
-	CodeIdleDropped        = reason("idle-dropped", BlameServer, CauseCutOff, "check the server's timeouts and limits for connections")
-	CodeClientFailed       = reason("client-failed", BlameServer, CauseCutOff, "check the server's limits for connections and subscriptions")
-	CodeDrainTooSlow       = reason("drain-too-slow", BlameServer, CauseBehind, "lower the load, or use --load saturate")
-	CodeLost               = reason("lost", BlameServer, CauseLost, "the record's field subscribers lists the messages")
-	CodeUnaccounted        = reason("unaccounted", BlameServer, CauseLost, "the record's field subscribers lists the messages")
-	CodeNotStored          = reason("not-stored", BlameServer, CauseLost, "check what the server promises with an ack")
-	CodeLostBeforeFault    = reason("lost-before-fault", BlameServer, CauseLost, "run the case without --fault first")
+	// The server did not start, or did not come back after an outage.
+	CodeNoStart = reason("no-start", BlameServer, CauseNoStart, "read the server's output, and try its command by hand")
+	// The server's process ended during the trial.
+	CodeCrash = reason("crash", BlameServer, CauseCrash, "read the server's output in the record")
+	// The server crashed while it was being stopped.
+	CodeCrashAtEnd = reason("crash-at-end", BlameServer, CauseCrash, "read the server's output in the record")
+	// The server, or a process that holds it, no longer answered or did not end.
+	CodeHang = reason("hang", BlameServer, CauseHang, "look at the stacks of the server, or raise the timeout")
+	// Nothing could be published, or nothing arrived, for the whole idle timeout.
+	CodeStalled = reason("stalled", BlameServer, CauseHang, "if the server may pause for that long, raise --idle-timeout")
+	// After an outage, the messages did not flow steadily again in time.
+	CodeNotRecovered = reason("not-recovered", BlameServer, CauseHang, "if the recovery may take longer, raise --idle-timeout")
+	// The trial ended without a result, and nothing shows that the bench was the cause.
+	CodeNoResult = reason("no-result", BlameServer, CauseCrash, "repeat the trial with the command in the record's field rerun")
+	// Messages arrived with a changed payload.
+	CodeCorrupt = reason("corrupt", BlameServer, CauseCorrupt, "check whether the server or a proxy changes payloads")
+	// Messages arrived that belong to another run or stream, or under a wrong name.
+	CodeForeign = reason("foreign", BlameServer, CauseCorrupt, "check the routing, and that nobody else publishes to the stream")
+	// Messages arrived twice, although the guarantee rules that out.
+	CodeDoubled = reason("doubled", BlameServer, CauseDoubled, "the record's field subscribers lists the messages")
+	// Messages arrived late or twice. There were too many gaps to tell which.
+	CodeLateOrDoubled = reason("late-or-doubled", BlameServer, CauseDoubled, "lower the load until there are fewer gaps")
+	// Messages broke the order that the guarantee promises.
+	CodeReordered = reason("reordered", BlameServer, CauseReordered, "the record's field subscribers lists the messages")
+	// The server answered publishes with a negative ack.
+	CodeRefused = reason("refused", BlameServer, CauseRefused, "lower the load, or allow refusals with --overload")
+	// A publisher ended with an error.
+	CodePublishFailed = reason("publish-failed", BlameServer, CauseCutOff, "look for the client in the server's log")
+	// The publishers gave up waiting for acks.
+	CodeUnconfirmed = reason("unconfirmed", BlameServer, CauseCutOff, "look for the client in the server's log")
+	// A subscription ended before the trial did.
+	CodeSubscriberEnded = reason("subscriber-ended", BlameServer, CauseCutOff, "check the server's limits for slow readers")
+	// Idle connections ended before the trial did.
+	CodeIdleDropped = reason("idle-dropped", BlameServer, CauseCutOff, "check the server's timeouts and limits for connections")
+	// Clients of the crowd were refused, cut off or left without an answer.
+	CodeClientFailed = reason("client-failed", BlameServer, CauseCutOff, "check the server's limits for connections and subscriptions")
+	// The last deliveries came so slowly that the bench stopped waiting for them.
+	CodeDrainTooSlow = reason("drain-too-slow", BlameServer, CauseBehind, "lower the load, or use --load saturate")
+	// Messages were lost, although the guarantee or the settings rule that out.
+	CodeLost = reason("lost", BlameServer, CauseLost, "the record's field subscribers lists the messages")
+	// The missing messages do not match the drops that the server has counted.
+	CodeUnaccounted = reason("unaccounted", BlameServer, CauseLost, "the record's field subscribers lists the messages")
+	// The final read did not find messages that the server had taken.
+	CodeNotStored = reason("not-stored", BlameServer, CauseLost, "check what the server promises with an ack")
+	// Messages were lost before the outage began.
+	CodeLostBeforeFault = reason("lost-before-fault", BlameServer, CauseLost, "run the case without --fault first")
+	// Subscribers missed messages before the outage began. It is not shown that the server has lost them.
 	CodeSkippedBeforeFault = reason("skipped-before-fault", BlameServer, CauseUndelivered, "run the case without --fault first")
-	CodeNotDelivered       = reason("not-delivered", BlameServer, CauseUndelivered, "if the server may pause for that long, raise --idle-timeout")
-	CodeNotVerified        = reason("not-verified", BlameServer, CauseUndelivered, "let the user of the bench read the stream")
-	CodeNothingArrived     = reason("nothing-arrived", BlameServer, CauseUndelivered, "try the server with --check")
-	CodeChurnUndelivered   = reason("churn-undelivered", BlameServer, CauseUndelivered, "if the server may take that long, raise --idle-timeout")
-	CodeCrowdBehind        = reason("crowd-behind", BlameServer, CauseBehind, "lower --churn or --connect-rate")
-	CodeRateNotAchieved    = reason("rate-not-achieved", BlameServer, CauseBehind, "lower --rate, or allow it with --overload")
-	CodeRateNotSustained   = reason("rate-not-sustained", BlameServer, CauseBehind, "lower --rate, or allow it with --overload")
-	CodeBufferAbsorbed     = reason("buffer-absorbed", BlameServer, CauseBehind, "make the run longer, or use --load saturate")
-	CodeBacklogTooSmall    = reason("backlog-too-small", BlameServer, CauseBehind, "lower --rate, or raise --backlog")
-	CodeBacklogNotStored   = reason("backlog-not-stored", BlameServer, CauseBehind, "lower --rate or --backlog")
-	CodeBacklogNotDrained  = reason("backlog-not-drained", BlameServer, CauseBehind, "lower --rate")
-	CodeRampLate           = reason("ramp-late", BlameServer, CauseBehind, "begin the ramp with a lower --rate")
-	CodeUnexpected         = reason("unexpected", BlameServer, CauseUnexpected, "check whether the server delivers what it has refused")
-	CodeUnexplained        = reason("unexplained", BlameServer, CauseUnexplained, "the record is of another release: measure again with this one")
+	// Messages are stored in the server, but did not reach a subscriber.
+	CodeNotDelivered = reason("not-delivered", BlameServer, CauseUndelivered, "if the server may pause for that long, raise --idle-timeout")
+	// Deliveries are missing, and the final read could not look for them in the server.
+	CodeNotVerified = reason("not-verified", BlameServer, CauseUndelivered, "let the user of the bench read the stream")
+	// Not one measured message got through.
+	CodeNothingArrived = reason("nothing-arrived", BlameServer, CauseUndelivered, "try the server with --check")
+	// Clients of the churn did not get their message in time.
+	CodeChurnUndelivered = reason("churn-undelivered", BlameServer, CauseUndelivered, "if the server may take that long, raise --idle-timeout")
+	// Clients of the crowd could not start, because too many earlier ones were still under way.
+	CodeCrowdBehind = reason("crowd-behind", BlameServer, CauseBehind, "lower --churn or --connect-rate")
+	// Full queues blocked the publishers, so that they fell short of the rate.
+	CodeRateNotAchieved = reason("rate-not-achieved", BlameServer, CauseBehind, "lower --rate, or allow it with --overload")
+	// The deliveries fell further and further behind, so the latencies depend on the length of the run.
+	CodeRateNotSustained = reason("rate-not-sustained", BlameServer, CauseBehind, "lower --rate, or allow it with --overload")
+	// So much of the run waited in buffers that its rate is not one that the system can keep up.
+	CodeBufferAbsorbed = reason("buffer-absorbed", BlameServer, CauseBehind, "make the run longer, or use --load saturate")
+	// The subscribers were too far behind even before they paused.
+	CodeBacklogTooSmall = reason("backlog-too-small", BlameServer, CauseBehind, "lower --rate, or raise --backlog")
+	// The server did not take the whole backlog in time.
+	CodeBacklogNotStored = reason("backlog-not-stored", BlameServer, CauseBehind, "lower --rate or --backlog")
+	// The subscribers did not catch up after their pause.
+	CodeBacklogNotDrained = reason("backlog-not-drained", BlameServer, CauseBehind, "lower --rate")
+	// The system was late from the start of the ramp, so no capacity was found.
+	CodeRampLate = reason("ramp-late", BlameServer, CauseBehind, "begin the ramp with a lower --rate")
+	// Messages were delivered that had been refused, had failed or were never sent.
+	CodeUnexpected = reason("unexpected", BlameServer, CauseUnexpected, "check whether the server delivers what it has refused")
+	// The record is not valid for a reason that this release does not know.
+	CodeUnexplained = reason("unexplained", BlameServer, CauseUnexplained, "the record is of another release: measure again with this one")
 )
 
 // Reasons that say nothing about the system under test.
 var (
-	CodeInterrupted      = reason("interrupted", BlameCase, CauseInterrupted, "run it again, or resume the session")
-	CodeSignalled        = reason("signalled", BlameMachine, CauseInterrupted, "find out which program sends the signal")
+	// The user stopped the trial, for example with Ctrl-C.
+	CodeInterrupted = reason("interrupted", BlameCase, CauseInterrupted, "run it again, or resume the session")
+	// A signal from another program ended the trial.
+	CodeSignalled = reason("signalled", BlameMachine, CauseInterrupted, "find out which program sends the signal")
+	// A process of the bench died, or could no longer be reached.
 	CodeBenchProcessLost = reason("bench-process-lost", BlameBench, CauseBenchFailed, "check the memory and the limits of the bench's machines")
-	CodeSuspended        = reason("suspended", BlameMachine, CauseSuspended, "run it again on a machine that does not pause")
-	CodeUnfairSlices     = reason("unfair-slices", BlameBench, CauseUnfairSlices, "measure the case without time slices")
-	CodeGeneratorBound   = reason("generator-bound", BlameBench, CauseLateGenerator, "lower --rate, or give the bench more CPUs")
-	CodeCrowdLate        = reason("crowd-late", BlameBench, CauseLateGenerator, "lower --churn or --connect-rate, or give the bench more CPUs")
-	CodeCrowdLimit       = reason("crowd-limit", BlameBench, CauseBenchFailed, "raise ulimit -n or net.ipv4.ip_local_port_range, or use fewer clients")
-	CodeBusyMachine      = reason("busy-machine", BlameMachine, CauseLateGenerator, "run it again on a quiet machine")
-	CodeTimeoutTooShort  = reason("timeout-too-short", BlameBench, CauseBenchFailed, "raise the setting that the text names")
-	CodeNotChecked       = reason("not-checked", BlameBench, CauseUnchecked, "let the user of the bench read the stream")
-	CodeSlowStart        = reason("slow-start", BlameBench, CauseBenchFailed, "run it again on a quiet machine")
-	CodeBenchFailed      = reason("bench-failed", BlameBench, CauseBenchFailed, "run it again, and report it if it recurs")
-	CodeCutShort         = reason("cut-short", BlameBench, CauseBenchFailed, "another finding says what has ended the trial")
-	CodeTraceMissing     = reason("trace-missing", BlameBench, CauseBenchFailed, "check that the broker reports every stage")
-	CodeFaultCommand     = reason("fault-command", BlameCase, CauseUnsuitableCase, "try the command of --fault by hand")
-	CodeSetupCommand     = reason("setup-command", BlameCase, CauseUnsuitableCase, "try the command of --setup by hand")
-	CodeUndersized       = reason("undersized", BlameCase, CauseUndersized, "raise total or duration, or leave both out")
-	CodeRampTooShort     = reason("ramp-too-short", BlameCase, CauseUnsuitableCase, "give the ramp more time, or begin it with a higher --rate")
+	// A process did not run for a long time, as when it is stopped or the machine sleeps.
+	CodeSuspended = reason("suspended", BlameMachine, CauseSuspended, "run it again on a machine that does not pause")
+	// Taking turns with another trial has distorted the rate.
+	CodeUnfairSlices = reason("unfair-slices", BlameBench, CauseUnfairSlices, "measure the case without time slices")
+	// The bench published too slowly or too late, although no queue was full.
+	CodeGeneratorBound = reason("generator-bound", BlameBench, CauseLateGenerator, "lower --rate, or give the bench more CPUs")
+	// The bench started clients of the crowd too late.
+	CodeCrowdLate = reason("crowd-late", BlameBench, CauseLateGenerator, "lower --churn or --connect-rate, or give the bench more CPUs")
+	// The bench has too few open files or source ports for the crowd.
+	CodeCrowdLimit = reason("crowd-limit", BlameBench, CauseBenchFailed, "raise ulimit -n or net.ipv4.ip_local_port_range, or use fewer clients")
+	// Messages of a ramp were late at a rate that the system later exceeded. Other programs may have delayed them.
+	CodeBusyMachine = reason("busy-machine", BlameMachine, CauseLateGenerator, "run it again on a quiet machine")
+	// The server was back after an outage, but the clients of the bench kept giving up on it.
+	CodeTimeoutTooShort = reason("timeout-too-short", BlameBench, CauseBenchFailed, "raise the setting that the text names")
+	// The run has no subscribers, and the final read could not look for the messages.
+	CodeNotChecked = reason("not-checked", BlameBench, CauseUnchecked, "let the user of the bench read the stream")
+	// A process was not ready in time, and a busy machine may be the reason.
+	CodeSlowStart = reason("slow-start", BlameBench, CauseBenchFailed, "run it again on a quiet machine")
+	// The bench itself ran into an error.
+	CodeBenchFailed = reason("bench-failed", BlameBench, CauseBenchFailed, "run it again, and report it if it recurs")
+	// The trial ended early, so it is unknown how many messages were published.
+	CodeCutShort = reason("cut-short", BlameBench, CauseBenchFailed, "another finding says what has ended the trial")
+	// One of the stages is missing in all traced deliveries.
+	CodeTraceMissing = reason("trace-missing", BlameBench, CauseBenchFailed, "check that the broker reports every stage")
+	// The command that should cause the outage failed.
+	CodeFaultCommand = reason("fault-command", BlameCase, CauseUnsuitableCase, "try the command of --fault by hand")
+	// The command that should prepare the server failed.
+	CodeSetupCommand = reason("setup-command", BlameCase, CauseUnsuitableCase, "try the command of --setup by hand")
+	// The run is too small, compared with the buffers on the path, to measure a throughput.
+	CodeUndersized = reason("undersized", BlameCase, CauseUndersized, "raise total or duration, or leave both out")
+	// The system followed the ramp to its end, so no capacity was found.
+	CodeRampTooShort = reason("ramp-too-short", BlameCase, CauseUnsuitableCase, "give the ramp more time, or begin it with a higher --rate")
 )
 
 // Warnings about the system under test.
 var (
-	CodeServerOutput   = warning("server-output", BlameServer, "look for the cause of the crash in these lines")
-	CodeLeftRunning    = warning("left-running", BlameServer, "end it, and let the command run the server in the foreground, as this user, until SIGTERM")
-	CodeUncleanExit    = warning("unclean-exit", BlameServer, "let the server exit with 0 at SIGTERM")
-	CodeNeededKill     = warning("needed-kill", BlameServer, "let the server, and all that its command starts, end at SIGTERM")
-	CodeColdServer     = warning("cold-server", BlameServer, "run the case alone to see why its warm-up fails")
-	CodeSurvivorsOnly  = warning("survivors-only", BlameServer, "compare latencies only at equal losses")
+	// The text holds the last lines that the server printed.
+	CodeServerOutput = warning("server-output", BlameServer, "look for the cause of the crash in these lines")
+	// A process of the server still runs after the trial.
+	CodeLeftRunning = warning("left-running", BlameServer, "end it, and let the command run the server in the foreground, as this user, until SIGTERM")
+	// The server ended with an error when it was asked to stop.
+	CodeUncleanExit = warning("unclean-exit", BlameServer, "let the server exit with 0 at SIGTERM")
+	// The server did not end at SIGTERM, and was killed.
+	CodeNeededKill = warning("needed-kill", BlameServer, "let the server, and all that its command starts, end at SIGTERM")
+	// A server that is kept between trials could not be warmed up.
+	CodeColdServer = warning("cold-server", BlameServer, "run the case alone to see why its warm-up fails")
+	// Messages were lost, and the latencies cover only those that arrived.
+	CodeSurvivorsOnly = warning("survivors-only", BlameServer, "compare latencies only at equal losses")
+	// The bench stopped waiting for missing messages, because none had arrived for the whole idle timeout.
 	CodeStoppedWaiting = warning("stopped-waiting", BlameServer, "if the server may pause for that long, raise --idle-timeout")
-	CodeLateWarmup     = warning("late-warmup", BlameServer, "raise --idle-timeout, so that the warm-up can drain")
-	CodeLongDrain      = warning("long-drain", BlameServer, "make the run longer")
-	CodeUnsteadyFlow   = warning("unsteady-flow", BlameServer, "look at the time line of --report")
+	// Messages of the warm-up arrived during the measurement.
+	CodeLateWarmup = warning("late-warmup", BlameServer, "raise --idle-timeout, so that the warm-up can drain")
+	// The last delivery came long after the last publish.
+	CodeLongDrain = warning("long-drain", BlameServer, "make the run longer")
+	// The rate changed much during the run, so its mean says little.
+	CodeUnsteadyFlow = warning("unsteady-flow", BlameServer, "look at the time line of --report")
 )
 
 // Warnings about the bench.
 var (
-	CodeClientTimeout    = warning("client-timeout", BlameBench, "shorten the setting that the text names")
-	CodeTimeoutExpired   = warning("timeout-expired", BlameBench, "to let the clients sit out a pause, raise the setting that the text names")
-	CodeWindowLimited    = warning("window-limited", BlameBench, "raise the setting that the text names")
-	CodeLeadBound        = warning("lead-bound", BlameBench, "raise --lead")
-	CodeOwnDelays        = warning("own-delays", BlameBench, "give the clients CPUs of their own with --cpus, or another machine")
-	CodeSlowLink         = warning("slow-link", BlameBench, "lower the load, or give the link a CPU of its own")
-	CodeUnobserved       = warning("unobserved", BlameBench, "do not take a figure that is missing for 0")
-	CodeUsageUnknown     = warning("usage-unknown", BlameBench, "run the bench on the machine of the server, as its user")
+	// A timeout of the bench's client may have decided how long an outage seemed to last.
+	CodeClientTimeout = warning("client-timeout", BlameBench, "shorten the setting that the text names")
+	// The clients of the bench stopped waiting for a silent server.
+	CodeTimeoutExpired = warning("timeout-expired", BlameBench, "to let the clients sit out a pause, raise the setting that the text names")
+	// The window of the bench's clients may have set the rate. The system may carry more.
+	CodeWindowLimited = warning("window-limited", BlameBench, "raise the setting that the text names")
+	// The lead of the saturating load has set the rate. The system may carry more.
+	CodeLeadBound = warning("lead-bound", BlameBench, "raise --lead")
+	// Delays of the bench itself could explain much of a percentile.
+	CodeOwnDelays = warning("own-delays", BlameBench, "give the clients CPUs of their own with --cpus, or another machine")
+	// The emulated network could not keep up, and added delays or losses of its own.
+	CodeSlowLink = warning("slow-link", BlameBench, "lower the load, or give the link a CPU of its own")
+	// The bench could not observe something. The text says what.
+	CodeUnobserved = warning("unobserved", BlameBench, "do not take a figure that is missing for 0")
+	// The CPU time or the memory of the server could not be read.
+	CodeUsageUnknown = warning("usage-unknown", BlameBench, "run the bench on the machine of the server, as its user")
+	// A profile of the server was asked for, but could not be taken.
 	CodeServerUnprofiled = warning("server-unprofiled", BlameBench, "give the server a pprof endpoint, or install perf")
-	CodeStages           = warning("stages", BlameBench, "read the stages with care, or change --trace-every")
-	CodeRangesLeftOut    = warning("ranges-left-out", BlameBench, "rely on the counts, which are complete")
-	CodeCleanUp          = warning("clean-up", BlameBench, "check whether the run has left something on the server")
-	CodePrefetched       = warning("prefetched", BlameBench, "make --backlog much larger than what the clients prefetch")
-	CodeBuild            = warning("build", BlameBench, "build with scripts/build")
-	CodeBuildUnknown     = warning("build-unknown", BlameBench, "build with scripts/build")
+	// The traced deliveries may not represent all deliveries.
+	CodeStages = warning("stages", BlameBench, "read the stages with care, or change --trace-every")
+	// There are too many ranges of missing or wrong messages to list them all.
+	CodeRangesLeftOut = warning("ranges-left-out", BlameBench, "rely on the counts, which are complete")
+	// Closing the clients, or deleting what the run had created, failed.
+	CodeCleanUp = warning("clean-up", BlameBench, "check whether the run has left something on the server")
+	// The driver cannot pause its subscriptions, so what they prefetch counts as backlog.
+	CodePrefetched = warning("prefetched", BlameBench, "make --backlog much larger than what the clients prefetch")
+	// The identity of the build is incomplete or in doubt.
+	CodeBuild = warning("build", BlameBench, "build with scripts/build")
+	// The binary does not tell from which commit it was built.
+	CodeBuildUnknown = warning("build-unknown", BlameBench, "build with scripts/build")
 )
 
 // Warnings about the machine and the network.
 var (
-	CodeNoise         = warning("noise", BlameMachine, "stop the other programs")
-	CodeRemoteNoise   = warning("remote-noise", BlameMachine, "stop the other programs on that machine")
-	CodeNoiseUnknown  = warning("noise-unknown", BlameMachine, "make sure that nothing else runs")
-	CodeThrottled     = warning("throttled", BlameMachine, "raise the limit of the cgroup, or use a cpuset")
-	CodePauses        = warning("pauses", BlameMachine, "run it again on a quiet machine")
-	CodeMayHalt       = warning("may-halt", BlameMachine, "compare only with runs whose processors could halt too")
-	CodeFewCPUs       = warning("few-cpus", BlameMachine, "give each task of the job more CPUs")
-	CodeClock         = warning("clock", BlameMachine, "run publishers and subscribers on one machine with a steady clock")
-	CodeSocketBuffer  = warning("socket-buffer", BlameMachine, "raise the kernel's limits for socket buffers")
+	// Other programs or virtual machines used much of the CPU time.
+	CodeNoise = warning("noise", BlameMachine, "stop the other programs")
+	// Other programs or virtual machines used much of the CPU time of another machine of the trial.
+	CodeRemoteNoise = warning("remote-noise", BlameMachine, "stop the other programs on that machine")
+	// The load from other programs could not be measured.
+	CodeNoiseUnknown = warning("noise-unknown", BlameMachine, "make sure that nothing else runs")
+	// The kernel stopped threads of the trial, because their cgroup had used up its CPU quota.
+	CodeThrottled = warning("throttled", BlameMachine, "raise the limit of the cgroup, or use a cpuset")
+	// A whole process did not run for a moment.
+	CodePauses = warning("pauses", BlameMachine, "run it again on a quiet machine")
+	// Idle processors could not be kept awake, so latencies can include their wake-up time.
+	CodeMayHalt = warning("may-halt", BlameMachine, "compare only with runs whose processors could halt too")
+	// A machine of the job has too few CPUs for its processes.
+	CodeFewCPUs = warning("few-cpus", BlameMachine, "give each task of the job more CPUs")
+	// The clock has drifted, or the clocks of several machines could not be compared well enough.
+	CodeClock = warning("clock", BlameMachine, "run publishers and subscribers on one machine with a steady clock")
+	// The kernel granted smaller socket buffers than were asked for.
+	CodeSocketBuffer = warning("socket-buffer", BlameMachine, "raise the kernel's limits for socket buffers")
+	// A socket setting has no effect on this system.
 	CodeSocketSetting = warning("socket-setting", BlameMachine, "leave the setting out")
-	CodeNetwork       = warning("network", BlameMachine, "check the path between the clients and the server")
+	// A connection lost its path, or the kernel did not send all of its packets.
+	CodeNetwork = warning("network", BlameMachine, "check the path between the clients and the server")
 )
 
 // Warnings about the case.
 var (
+	// A setting of the server bears on the result. The text names it.
 	CodeServerSetting = warning("server-setting", BlameCase, "check that the server is set up as you mean it to be")
-	CodeMayDrop       = warning("may-drop", BlameCase, "make every queue of the broker block")
-	CodeNoEffect      = warning("no-effect", BlameCase, "change the flag that the text names, or leave it out")
-	CodeSmallWindow   = warning("small-window", BlameCase, "raise the setting that the text names")
-	CodeSharedDelays  = warning("shared-delays", BlameCase, "use --topology processes, which tells bench and broker apart")
-	CodeStamped       = warning("stamped", BlameCase, "use a stream that none of your consumers reads")
-	CodeCanary        = warning("canary", BlameCase, "use the run only to try a gate")
-	CodeCapped        = warning("capped", BlameCase, "raise --max-deliveries")
-	CodeTooShort      = warning("too-short", BlameCase, "make the run larger")
-	CodeShortWarmup   = warning("short-warmup", BlameCase, "raise --warmup")
-	CodeOldWarning    = warning("old-warning", BlameCase, "the record is of an older release: read the text")
+	// The run should be lossless, but the settings of the broker let a queue drop messages.
+	CodeMayDrop = warning("may-drop", BlameCase, "make every queue of the broker block")
+	// A flag has no effect, or not the one that you may expect.
+	CodeNoEffect = warning("no-effect", BlameCase, "change the flag that the text names, or leave it out")
+	// A window of the case is too small for the round trip, and will hold the rate down.
+	CodeSmallWindow = warning("small-window", BlameCase, "raise the setting that the text names")
+	// The process that holds both bench and broker was late, so the delay may be of either.
+	CodeSharedDelays = warning("shared-delays", BlameCase, "use --topology processes, which tells bench and broker apart")
+	// The bench writes its stamp into every message, so your own consumers of the stream may be unable to read them.
+	CodeStamped = warning("stamped", BlameCase, "use a stream that none of your consumers reads")
+	// The run was made worse on purpose.
+	CodeCanary = warning("canary", BlameCase, "use the run only to try a gate")
+	// The run ended at the maximum number of deliveries, before it was large enough.
+	CodeCapped = warning("capped", BlameCase, "raise --max-deliveries")
+	// The run is too short for one of its figures.
+	CodeTooShort = warning("too-short", BlameCase, "make the run larger")
+	// The warm-up ended before the system had settled.
+	CodeShortWarmup = warning("short-warmup", BlameCase, "raise --warmup")
+	// The warning is from a record that was written before findings had codes.
+	CodeOldWarning = warning("old-warning", BlameCase, "the record is of an older release: read the text")
 )

@@ -10,21 +10,21 @@ import (
 )
 
 // Promise describes the delivery guarantees that a messaging system gives for a workload. Results of two systems are
-// comparable only if their promises are equal. Each string field holds one of the constants below.
+// comparable only if their promises are equal.
 type Promise struct {
-	Ack        string `json:"ack"`         // meaning of an ack: one of the Ack constants
-	SlowReader string `json:"slow_reader"` // handling of a slow subscriber: one of the Slow constants
-	Batch      string `json:"batch"`       // encoding of a batch: BatchOne or BatchMany
+	Ack        string `json:"ack"`         // what an ack means: none | received | received once | stored | synced | replicated | replicated and synced
+	SlowReader string `json:"slow_reader"` // what happens to a slow subscriber, such as "dropped" or "cut off"
+	Batch      string `json:"batch"`       // whether a batch travels as one frame or as many messages
 	TLS        bool   `json:"tls"`         // whether the connections are encrypted
 
-	Order    string `json:"order,omitempty"`    // which messages arrive in the order of publishing: one of the Order constants
-	Delivery string `json:"delivery,omitempty"` // AtMostOnce or AtLeastOnce
+	Order    string `json:"order,omitempty"`    // which messages arrive in the order of publishing
+	Delivery string `json:"delivery,omitempty"` // whether a message arrives at most once or at least once
 	// FailoverLoses is true if a replica that lacks acknowledged messages may replace a leader that has failed.
 	FailoverLoses bool `json:"failover_loses,omitempty"`
 
 	// A guarantee is assumed if it follows from a setting that the user's server does not tell.
-	AckAssumed        bool `json:"ack_assumed,omitempty"`
-	SlowReaderAssumed bool `json:"slow_reader_assumed,omitempty"`
+	AckAssumed        bool `json:"ack_assumed,omitempty"`         // whether Ack is assumed, because the server does not tell
+	SlowReaderAssumed bool `json:"slow_reader_assumed,omitempty"` // whether SlowReader is assumed, likewise
 }
 
 // assumedSuffix marks an assumed guarantee in the text of a Promise.

@@ -9,25 +9,25 @@ import (
 
 // OwnDelays holds the delays that the processes of the bench have measured in themselves, and their part in the latencies.
 type OwnDelays struct {
-	Processes []ProcessDelays `json:"processes"`
+	Processes []ProcessDelays `json:"processes"` // the delays of each process
 	// Shared says that the broker ran in the process of the clients, so that the delays may be of either.
 	Shared bool `json:"shared,omitempty"`
 	// EndToEnd and AckRTT have the percentiles of these latencies, in ascending order. They are missing if no delay counts,
 	// and if the latencies are queueing delays.
 	EndToEnd []OwnShare `json:"end_to_end,omitempty"`
-	AckRTT   []OwnShare `json:"ack_rtt,omitempty"`
+	AckRTT   []OwnShare `json:"ack_rtt,omitempty"` // the same for the time to the ack
 }
 
 // ProcessDelays tells how often a process woke up at least 2 ms late, during the measurement and the drain.
 type ProcessDelays struct {
-	Name    string `json:"name"`
-	Wakeups int64  `json:"wakeups"`
-	Count   int64  `json:"count"`
+	Name    string `json:"name"`    // name of the process
+	Wakeups int64  `json:"wakeups"` // how often it woke up to check
+	Count   int64  `json:"count"`   // how often it was late
 	// NsByCause is the length of all delays, by "collector", "busy", "waiting" and "stopped".
 	NsByCause map[string]int64 `json:"ns_by_cause,omitempty"`
 	// WaitsCount says that waits for a CPU count as delays of the bench, because they cannot be put down to the server.
 	WaitsCount bool       `json:"waits_count,omitempty"`
-	Longest    []OwnDelay `json:"longest,omitempty"` // ten at most, in chronological order; OwnDelaysFile has thousands
+	Longest    []OwnDelay `json:"longest,omitempty"` // the longest delays, ten at most, in chronological order; OwnDelaysFile has thousands
 }
 
 // OwnDelaysFile holds the OwnDelay values of each process, by its name. It is stored only if the record lacks some.
@@ -35,15 +35,15 @@ const OwnDelaysFile = "delays.json"
 
 // OwnDelay is a period in which a process of the bench was late.
 type OwnDelay struct {
-	AtNs  int64  `json:"at_ns"` // since the end of the warm-up
-	Ns    int64  `json:"ns"`
-	Cause string `json:"cause"`
+	AtNs  int64  `json:"at_ns"` // its start, since the end of the warm-up
+	Ns    int64  `json:"ns"`    // its length
+	Cause string `json:"cause"` // collector | busy | waiting | stopped
 }
 
 // OwnShare tells how much of a percentile the delays of the bench could explain.
 type OwnShare struct {
-	Percentile float64 `json:"percentile"` // 100 for the maximum
-	Ns         int64   `json:"ns"`         // as measured
+	Percentile float64 `json:"percentile"` // which percentile; 100 for the maximum
+	Ns         int64   `json:"ns"`         // its value as measured
 	OwnNs      int64   `json:"own_ns"`     // how much lower it is without the messages that the delays may have held up
 }
 

@@ -18,14 +18,14 @@ const MaxBytes = 32 << 10
 
 // Record holds the results of one trial. Append stores a record, and Read reads records back.
 type Record struct {
-	Schema     string    `json:"schema"`
-	RunID      string    `json:"run_id"`     // UUIDv7
-	SessionID  *string   `json:"session_id"` // the series of trials to which this trial belongs
-	StartedAt  time.Time `json:"started_at"`
-	DurationNs int64     `json:"duration_ns"` // includes starting and stopping the processes
+	Schema     string    `json:"schema"`      // the version of the format: "felix.run/1"
+	RunID      string    `json:"run_id"`      // identifies the trial; a UUIDv7
+	SessionID  *string   `json:"session_id"`  // the series of trials to which this trial belongs
+	StartedAt  time.Time `json:"started_at"`  // when the trial began
+	DurationNs int64     `json:"duration_ns"` // length of the trial, including the start and the end of the processes
 
 	// The place of the trial in its session.
-	Trial *int    `json:"trial"` // 1-based; set by matrix and by latencydemo --trials
+	Trial *int    `json:"trial"` // number of the trial within its case, from 1; set by matrix and by latencydemo --trials
 	Arm   *string `json:"arm"`   // side of a comparison: the name of a build or a configuration
 	Pair  *int    `json:"pair"`  // trials with equal pair numbers are compared across arms
 	Order *int    `json:"order"` // chronological position in the session
@@ -35,27 +35,27 @@ type Record struct {
 	Slices *Slices `json:"slices,omitempty"`
 	// Backlog is set only for a case with a backlog. The latencies of deliveries then cover only the time before the pause.
 	Backlog *Backlog `json:"backlog,omitempty"`
-	// Fault is set only once the fault of a case has begun. The latencies then include the time in which messages waited.
+	// Fault is set only once the outage of a case has begun. The latencies then include the time in which messages waited.
 	Fault *Fault `json:"fault,omitempty"`
 	// Crowd is set only for a case with idle connections, a connect rate or churn.
 	Crowd *Crowd `json:"crowd,omitempty"`
 	// ServerID is equal in trials that measured one server process, which matrix --keep-server left running between them.
-	// Such trials form a block and are not independent. It is missing in all other records.
+	// Such trials form a stint and are not independent. It is missing in all other records.
 	ServerID string `json:"server_id,omitempty"`
-	Kind     string `json:"kind"` // "case", or raw | relay | echo for a baseline trial (see Probe)
+	Kind     string `json:"kind"` // "case", or raw | relay | echo for a trial of a Probe
 
 	// What was asked for.
-	Case    Case              `json:"case"`
-	Command []string          `json:"command"`
-	Env     map[string]string `json:"env"`   // the FELIX_*, GO* and QUIC_GO_* variables that were set
-	Rerun   string            `json:"rerun"` // shell command that runs the trial again
+	Case    Case              `json:"case"`    // the workload
+	Command []string          `json:"command"` // the command line of the trial
+	Env     map[string]string `json:"env"`     // the FELIX_*, GO* and QUIC_GO_* variables that were set
+	Rerun   string            `json:"rerun"`   // shell command that runs the trial again
 
-	Build Build `json:"build"`
+	Build Build `json:"build"` // the measured binary
 	// Bench is "head" if the benchmark program of the newer version measured this arm, and null if the arm used its own.
 	// With "head", Build describes the broker and BenchBuild the benchmark program.
 	Bench      *string `json:"bench"`
-	BenchBuild *Build  `json:"bench_build"`
-	Host       Host    `json:"host"`
+	BenchBuild *Build  `json:"bench_build"` // the benchmark program, if Bench is "head"
+	Host       Host    `json:"host"`        // the machine, and what else it did during the trial
 	// Versions is set only for a third-party system, and is missing in older records.
 	Versions *Versions `json:"versions,omitempty"`
 	// Nodes is set only for a server that was running already, and is missing in older records.
@@ -64,57 +64,57 @@ type Record struct {
 	Machines []Machine `json:"machines,omitempty"`
 
 	// Whether the results can be trusted.
-	Valid       bool     `json:"valid"`
-	Reasons     []string `json:"reasons"` // why the trial is not valid
-	Warnings    []string `json:"warnings"`
-	Perturbed   []string `json:"perturbed"`  // instrumentation that distorts the results, such as "race"
-	SizeGrade   string   `json:"size_grade"` // workload.Grade: whether a throughput run was long enough
-	Lossless    Lossless `json:"lossless"`
-	Promise     *Promise `json:"promise"` // delivery guarantees; null for a probe and in older records
-	Interrupted bool     `json:"interrupted"`
-	Error       *string  `json:"error"`
+	Valid       bool     `json:"valid"`       // whether the trial passed every check
+	Reasons     []string `json:"reasons"`     // why the trial is not valid
+	Warnings    []string `json:"warnings"`    // what may have distorted the results, but leaves the trial valid
+	Perturbed   []string `json:"perturbed"`   // instrumentation that distorts the results, such as "race"
+	SizeGrade   string   `json:"size_grade"`  // whether a throughput run was long enough: sized | capped | undersized | buffer-absorbed | n/a
+	Lossless    Lossless `json:"lossless"`    // whether the settings rule out drops; with "almost", some checkpoint can still drop
+	Promise     *Promise `json:"promise"`     // delivery guarantees; null for a probe and in older records
+	Interrupted bool     `json:"interrupted"` // whether the trial was stopped from outside, for example by Ctrl-C
+	Error       *string  `json:"error"`       // what has ended the trial early; null if nothing did
 	// Findings holds Reasons and Warnings as values. Older records lack it, so read it with AllFindings.
-	Findings Findings `json:"findings,omitempty"`
-	// Cause is the result of Why, for those who read the file. It is missing in a valid record and in older ones.
+	Findings Findings `json:"findings,omitempty"` // the reasons and warnings as values; missing in older records
+	// Cause sums up why the trial is not valid. It is missing in a valid record and in older ones.
 	Cause Cause `json:"cause,omitempty"`
 	// ServerOutput is the end of what the server printed. It is kept only if the trial has a fault.
 	ServerOutput string `json:"server_output,omitempty"`
 
 	// How many messages arrived, and how fast.
-	Counts      Counts       `json:"counts"`
-	Anomalies   *Anomalies   `json:"anomalies,omitempty"` // missing in older records; see AllAnomalies
-	Flow        Flow         `json:"flow"`
-	Rates       Rates        `json:"rates"`
-	Latency     Latency      `json:"latency"`
-	Subscribers []Subscriber `json:"subscribers"`
-	Tenants     []Tenant     `json:"tenants,omitempty"` // only for a case with several tenants
-	IntervalNs  int64        `json:"interval_ns"`       // length of each interval
-	Intervals   []Interval   `json:"intervals"`
+	Counts      Counts       `json:"counts"`              // what became of every message
+	Anomalies   *Anomalies   `json:"anomalies,omitempty"` // what went wrong with messages, by phase; missing in older records
+	Flow        Flow         `json:"flow"`                // how many messages passed each step
+	Rates       Rates        `json:"rates"`               // messages and bytes per second
+	Latency     Latency      `json:"latency"`             // the distributions of the latencies
+	Subscribers []Subscriber `json:"subscribers"`         // counts and latencies of each subscription
+	Tenants     []Tenant     `json:"tenants,omitempty"`   // results of each tenant; only for a case with several
+	IntervalNs  int64        `json:"interval_ns"`         // length of each interval
+	Intervals   []Interval   `json:"intervals"`           // the time series
 	// TimeZero is the clock time of t=0, the first measured publish, from which intervals, episodes and samples count. It is
 	// missing in older records.
 	TimeZero time.Time `json:"time_zero,omitzero"`
-	Episodes []Episode `json:"episodes,omitempty"` // in chronological order; missing for an even run
+	Episodes []Episode `json:"episodes,omitempty"` // the worst slow moments, in chronological order; missing for an even run
 	// EpisodeTotals is set if there are Episodes.
 	EpisodeTotals *EpisodeTotals `json:"episode_totals,omitempty"`
-	Drift         []Drift        `json:"drift,omitempty"`
+	Drift         []Drift        `json:"drift,omitempty"` // figures that kept getting worse until the end
 
 	// Where the time went, and under which conditions.
-	Conns       []Conn       `json:"conns"`
-	Checkpoints []Checkpoint `json:"checkpoints"`
-	Wakeups     []Wakeup     `json:"wakeups"`
-	Stages      []Stage      `json:"stages"`
+	Conns       []Conn       `json:"conns"`                 // both ends of every connection
+	Checkpoints []Checkpoint `json:"checkpoints"`           // the bounded queues of Felix
+	Wakeups     []Wakeup     `json:"wakeups"`               // how often the loops of Felix woke up
+	Stages      []Stage      `json:"stages"`                // where the traced deliveries spent their time
 	Traces      *Traces      `json:"traces"`                // the sample on which Stages is based; null without tracing
-	WriteTrace  *WriteTrace  `json:"write_trace,omitempty"` // only with --trace-writes
-	Processes   []Process    `json:"processes"`
-	OwnDelays   *OwnDelays   `json:"own_delays,omitempty"` // missing in older records
+	WriteTrace  *WriteTrace  `json:"write_trace,omitempty"` // the broker's writes to one subscriber; only with --trace-writes
+	Processes   []Process    `json:"processes"`             // CPU time and memory of each process
+	OwnDelays   *OwnDelays   `json:"own_delays,omitempty"`  // how late the bench itself was; missing in older records
 	// ServerMemory is null with fewer than 100 connections, or unless the server is one node on this machine.
 	ServerMemory *ServerMemory `json:"server_memory"`
 	CostNs       *int64        `json:"cost_ns"` // time that Processes and UDP cover: measurement plus drain
-	UDP          *UDP          `json:"udp"`
-	Link         *Link         `json:"link"` // statistics of the emulated network; null without --link
-	Config       Config        `json:"config"`
-	Clock        *Clock        `json:"clock"`
-	Probe        *Probe        `json:"probe"`
+	UDP          *UDP          `json:"udp"`     // the kernel's UDP counters
+	Link         *Link         `json:"link"`    // statistics of the emulated network; null without --link
+	Config       Config        `json:"config"`  // every effective setting
+	Clock        *Clock        `json:"clock"`   // the error of the time stamps
+	Probe        *Probe        `json:"probe"`   // set for a trial of a probe, and for one that was paired with a probe
 
 	Trimmed []string `json:"trimmed"` // data left out to keep the record small, and where it is stored
 	Files   []File   `json:"files"`   // files stored next to the records, with their digests
@@ -125,17 +125,17 @@ type Record struct {
 
 // Case describes the workload, with all defaults filled in, and the limits of the trial.
 type Case struct {
-	Key string `json:"key"` // workload.Case.Key, which identifies the workload
+	Key string `json:"key"` // identifies the workload, as the line "case" of the summary does
 	workload.Case
 
 	Total         *int64 `json:"total"`               // messages to measure, as requested; null = automatic
-	DurationNs    *int64 `json:"duration_ns"`         // as requested; null = none
-	Warmup        *int64 `json:"warmup"`              // as requested; null = automatic
-	WarmupNs      int64  `json:"warmup_ns,omitempty"` // as requested, in place of Warmup
+	DurationNs    *int64 `json:"duration_ns"`         // length of the measurement, as requested; null = none
+	Warmup        *int64 `json:"warmup"`              // messages of the warm-up, as requested; null = automatic
+	WarmupNs      int64  `json:"warmup_ns,omitempty"` // length of the warm-up, as requested in place of Warmup
 	SendWindow    int64  `json:"send_window"`         // receive window of the broker's connections, in bytes
-	MaxDeliveries int64  `json:"max_deliveries"`      // 0 = no limit
+	MaxDeliveries int64  `json:"max_deliveries"`      // the measurement ends after this many deliveries; 0 = no cap
 	IdleTimeoutNs int64  `json:"idle_timeout_ns"`     // the trial ends after this long without a delivery
-	Seed          uint64 `json:"seed"`
+	Seed          uint64 `json:"seed"`                // of all that is drawn at random
 }
 
 // WarmupText returns the requested warm-up as --warmup spells it, or "" if it was automatic.

@@ -12,15 +12,15 @@ import (
 // so 10 messages to 3 subscribers are 30 expected deliveries.
 type Counts struct {
 	// Messages, as the publishers saw them.
-	Published int64            `json:"published"`
-	Refused   map[string]int64 `json:"refused"` // negative acks, by cause
-	Failed    map[string]int64 `json:"failed"`  // send errors, by cause
+	Published int64            `json:"published"` // messages that were published
+	Refused   map[string]int64 `json:"refused"`   // messages with a negative ack, by cause
+	Failed    map[string]int64 `json:"failed"`    // messages with a send error, by cause
 
 	// Deliveries. Dropped and DiscardedOnClose are the known causes of those that are Lost.
-	Expected         int64   `json:"expected"`
-	Delivered        int64   `json:"delivered"` // without duplicates
-	Dropped          Dropped `json:"dropped"`
-	DiscardedOnClose *int64  `json:"discarded_on_close"` // still queued when a subscription ended
+	Expected         int64   `json:"expected"`           // deliveries that were due; null if the trial was cut short
+	Delivered        int64   `json:"delivered"`          // deliveries that arrived, without duplicates
+	Dropped          Dropped `json:"dropped"`            // deliveries that were dropped and counted, by place
+	DiscardedOnClose *int64  `json:"discarded_on_close"` // deliveries that were still queued when a subscription ended
 	Lost             int64   `json:"lost"`               // Expected minus Delivered and FinalRead
 	Unaccounted      int64   `json:"unaccounted"`        // Lost minus Dropped and DiscardedOnClose; negative only in older records
 	// FinalRead is nil unless a system that stores ended with missing messages, or had no subscribers. Then all that it
@@ -28,10 +28,10 @@ type Counts struct {
 	FinalRead *FinalRead `json:"final_read,omitempty"`
 
 	// Deliveries that arrived, but not as expected.
-	Duplicate  int64 `json:"duplicate"`
-	Reordered  int64 `json:"reordered"`
-	Foreign    int64 `json:"foreign"` // misaddressed: of another trial or stream, or under a wrong name
-	Corrupt    int64 `json:"corrupt"`
+	Duplicate  int64 `json:"duplicate"`   // deliveries that arrived again
+	Reordered  int64 `json:"reordered"`   // deliveries that broke the promised order
+	Foreign    int64 `json:"foreign"`     // misaddressed deliveries: of another trial or stream, or under a wrong name
+	Corrupt    int64 `json:"corrupt"`     // deliveries with a changed payload
 	LateWarmup int64 `json:"late_warmup"` // warm-up messages that arrived after the warm-up
 
 	// ExpectedUnknown is set if the trial was cut short, so that the number of published messages is unknown. Expected, Lost
@@ -42,10 +42,10 @@ type Counts struct {
 // Dropped counts the deliveries dropped at each Checkpoint. A count is null if it could not be read, or if the measured
 // broker has no such counter.
 type Dropped struct {
-	Ingress    *int64 `json:"ingress"`    // checkpoints 3 and 4
-	Subscriber *int64 `json:"subscriber"` // checkpoint 5
-	Writer     *int64 `json:"writer"`     // checkpoint 6
-	Client     *int64 `json:"client"`     // checkpoint 7
+	Ingress    *int64 `json:"ingress"`    // on entering the broker: checkpoints 3 and 4
+	Subscriber *int64 `json:"subscriber"` // in the subscriber's queue in the broker: checkpoint 5
+	Writer     *int64 `json:"writer"`     // in the broker's writer: checkpoint 6
+	Client     *int64 `json:"client"`     // in the subscribing client: checkpoint 7
 }
 
 // Flow counts the messages at each step from publisher to application. A difference between two steps shows where messages
@@ -114,25 +114,24 @@ func (c *Counts) UnmarshalJSON(text []byte) error {
 
 // Subscriber accounts for the deliveries to one subscription.
 type Subscriber struct {
-	ID          string    `json:"id"`
-	Stream      int       `json:"stream"`
-	Expected    int64     `json:"expected"`
-	Delivered   int64     `json:"delivered"`
-	Lost        int64     `json:"lost"`
-	Duplicate   int64     `json:"duplicate"`
-	Dropped     Dropped   `json:"dropped"`
-	Unaccounted int64     `json:"unaccounted"`
-	Missing     []Missing `json:"missing"`
-	P50Ns       *int64    `json:"p50_ns"`
-	P99Ns       *int64    `json:"p99_ns"`
+	ID          string    `json:"id"`          // identifies the subscription
+	Stream      int       `json:"stream"`      // number of its stream
+	Expected    int64     `json:"expected"`    // deliveries that were due
+	Delivered   int64     `json:"delivered"`   // deliveries that arrived, without duplicates
+	Lost        int64     `json:"lost"`        // deliveries that never arrived
+	Duplicate   int64     `json:"duplicate"`   // deliveries that arrived again
+	Dropped     Dropped   `json:"dropped"`     // deliveries that were dropped and counted, by place
+	Unaccounted int64     `json:"unaccounted"` // lost deliveries that no counter explains
+	Missing     []Missing `json:"missing"`     // the first ranges of the messages that never arrived
+	P50Ns       *int64    `json:"p50_ns"`      // its median latency
+	P99Ns       *int64    `json:"p99_ns"`      // the 99th percentile of its latency
 
-	FinalRead *FinalRead `json:"final_read,omitempty"` // as in Counts
+	FinalRead *FinalRead `json:"final_read,omitempty"` // its missing deliveries that are not lost
 
 	// Members holds Delivered by member if this is a group, and is nil otherwise.
-	Members []int64 `json:"members,omitempty"`
-	// The first ranges of the messages that arrived again, and of those that broke the promised order.
-	Duplicated []Missing `json:"duplicated,omitempty"`
-	Reordered  []Missing `json:"reordered,omitempty"`
+	Members    []int64   `json:"members,omitempty"`
+	Duplicated []Missing `json:"duplicated,omitempty"` // the first ranges of the messages that arrived again
+	Reordered  []Missing `json:"reordered,omitempty"`  // the first ranges of the messages that broke the promised order
 }
 
 // Name returns "subscriber 0.1" or "group 0.1".
@@ -163,27 +162,27 @@ func MemberShares(subscribers []Subscriber) (least, most float64) {
 
 // Missing is a range of messages that one subscriber never received, or received wrongly. FirstSeq and LastSeq are inclusive.
 type Missing struct {
-	Publisher int    `json:"publisher"`
-	Stream    int    `json:"stream"`
-	FirstSeq  uint64 `json:"first_seq"`
-	LastSeq   uint64 `json:"last_seq"`
+	Publisher int    `json:"publisher"` // number of the publisher
+	Stream    int    `json:"stream"`    // number of the stream
+	FirstSeq  uint64 `json:"first_seq"` // sequence number of the first message
+	LastSeq   uint64 `json:"last_seq"`  // sequence number of the last message
 }
 
 // Tenant holds the results of one of several tenants that share the broker during the measurement. Expected, Delivered,
 // Lost, Dropped and Unaccounted count deliveries.
 type Tenant struct {
-	Name                 string   `json:"name"`
-	RateMsgsPerSec       float64  `json:"rate_msgs_per_sec"` // target rate
-	Offered              int64    `json:"offered"`
-	Published            int64    `json:"published"`
-	Expected             int64    `json:"expected"`
-	Delivered            int64    `json:"delivered"`
-	Lost                 int64    `json:"lost"`
-	Dropped              Dropped  `json:"dropped"`
-	Unaccounted          int64    `json:"unaccounted"`
-	PublishedMsgsPerSec  *float64 `json:"published_msgs_per_sec"`
-	DeliveredMsgsPerSec  *float64 `json:"delivered_msgs_per_sec"`
-	DeliveredBytesPerSec *float64 `json:"delivered_bytes_per_sec"`
-	P50Ns                *int64   `json:"p50_ns"`
-	P99Ns                *int64   `json:"p99_ns"`
+	Name                 string   `json:"name"`                    // its name in --tenants
+	RateMsgsPerSec       float64  `json:"rate_msgs_per_sec"`       // target rate
+	Offered              int64    `json:"offered"`                 // messages that were passed to the client
+	Published            int64    `json:"published"`               // messages that were published
+	Expected             int64    `json:"expected"`                // deliveries that were due
+	Delivered            int64    `json:"delivered"`               // deliveries that arrived
+	Lost                 int64    `json:"lost"`                    // deliveries that never arrived
+	Dropped              Dropped  `json:"dropped"`                 // deliveries that were dropped and counted, by place
+	Unaccounted          int64    `json:"unaccounted"`             // lost deliveries that no counter explains
+	PublishedMsgsPerSec  *float64 `json:"published_msgs_per_sec"`  // rate of its publishes
+	DeliveredMsgsPerSec  *float64 `json:"delivered_msgs_per_sec"`  // rate of its deliveries
+	DeliveredBytesPerSec *float64 `json:"delivered_bytes_per_sec"` // rate of its delivered payload
+	P50Ns                *int64   `json:"p50_ns"`                  // its median latency
+	P99Ns                *int64   `json:"p99_ns"`                  // the 99th percentile of its latency
 }

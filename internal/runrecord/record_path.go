@@ -1,64 +1,63 @@
 package runrecord
 
 // Conn holds the statistics of one end of a QUIC connection in a benchmark run. Counters start at the end of the warm-up.
-// Gauges, such as the congestion window, hold their value at the end of the run. A nil pointer, which is
-// null in JSON, means that the value is unknown.
+// Gauges, such as the congestion window, hold their value at the end of the run. An unknown value is null.
 type Conn struct {
 	// Which end this is.
-	ID      string  `json:"id"`
-	Process string  `json:"process"`
-	Role    string  `json:"role"`   // broker | publisher | subscriber
-	Local   string  `json:"local"`  // host:port
-	Remote  string  `json:"remote"` // host:port
-	Peer    *string `json:"peer"`   // ID of the other end
+	ID      string  `json:"id"`      // identifies this end
+	Process string  `json:"process"` // name of the process that owns it
+	Role    string  `json:"role"`    // broker | publisher | subscriber
+	Local   string  `json:"local"`   // its own address, as host:port
+	Remote  string  `json:"remote"`  // the address of the other end
+	Peer    *string `json:"peer"`    // ID of the other end
 
 	// The state of the path at the end of the run.
-	MTUBytes      *int  `json:"mtu_bytes"`  // UDP payload of a full packet
-	CwndBytes     int64 `json:"cwnd_bytes"` // congestion window
-	RTTMinNs      int64 `json:"rtt_min_ns"`
-	RTTSmoothedNs int64 `json:"rtt_smoothed_ns"`
-	RTTLatestNs   int64 `json:"rtt_latest_ns"`
+	MTUBytes      *int  `json:"mtu_bytes"`       // UDP payload of a full packet
+	CwndBytes     int64 `json:"cwnd_bytes"`      // congestion window
+	RTTMinNs      int64 `json:"rtt_min_ns"`      // shortest round trip
+	RTTSmoothedNs int64 `json:"rtt_smoothed_ns"` // smoothed round trip
+	RTTLatestNs   int64 `json:"rtt_latest_ns"`   // latest round trip
 
 	// QUIC packets and their bytes.
-	PacketsSent     int64   `json:"packets_sent"`
-	PacketsReceived int64   `json:"packets_received"`
-	PacketsLost     int64   `json:"packets_lost"` // can decrease, because quic-go subtracts spurious losses
-	LostBy          *LostBy `json:"lost_by"`
-	LinkDropped     *int64  `json:"link_dropped"` // sent packets that the emulated network (--link) dropped
-	BytesSent       int64   `json:"bytes_sent"`
-	BytesReceived   int64   `json:"bytes_received"`
+	PacketsSent     int64   `json:"packets_sent"`     // packets that this end sent
+	PacketsReceived int64   `json:"packets_received"` // packets that it received
+	PacketsLost     int64   `json:"packets_lost"`     // sent packets that were lost; can decrease, because quic-go subtracts spurious losses
+	LostBy          *LostBy `json:"lost_by"`          // where they were lost
+	LinkDropped     *int64  `json:"link_dropped"`     // sent packets that the emulated network (--link) dropped
+	BytesSent       int64   `json:"bytes_sent"`       // bytes of the sent packets
+	BytesReceived   int64   `json:"bytes_received"`   // bytes of the received packets
 
 	// The UDP socket, and the time spent sending.
-	DatagramsSent  *int64            `json:"datagrams_sent"`
+	DatagramsSent  *int64            `json:"datagrams_sent"`   // datagrams that the kernel accepted
 	SendCalls      *int64            `json:"send_calls"`       // successful system calls; each can carry many datagrams
-	SendErrors     map[string]uint64 `json:"send_errors"`      // errno name -> count
+	SendErrors     map[string]uint64 `json:"send_errors"`      // failed send calls, by the name of the error
 	SharedSocket   bool              `json:"shared_socket"`    // other connections may use the same socket
 	WriteBlockedNs *int64            `json:"write_blocked_ns"` // time in stream writes, which is mostly waiting
 	SendCallsNs    *int64            `json:"send_calls_ns"`    // time in send calls
 
-	// The means are weighted by the bytes that this end sent. Unlike the final values above, they show the state under load.
-	RTTMeanNs     *int64 `json:"rtt_mean_ns"`
-	CwndMeanBytes *int64 `json:"cwnd_mean_bytes"`
+	// Unlike the final values above, the means show the state under load.
+	RTTMeanNs     *int64 `json:"rtt_mean_ns"`     // mean round trip, weighted by the bytes sent
+	CwndMeanBytes *int64 `json:"cwnd_mean_bytes"` // mean congestion window, weighted likewise
 	// StandingQueueBytes is the average number of bytes queued on the path to the other end. It is estimated as the send
 	// rate times the excess of the round-trip time over the minimum round-trip time.
 	StandingQueueBytes *int64 `json:"standing_queue_bytes"`
 	CongestionEvents   *int64 `json:"congestion_events"` // number of times the congestion window shrank
 	Held               *Held  `json:"held"`              // what limited the sender; null without --diagnose
 
-	Busiest     bool   `json:"busiest"` // this end sent the most bytes in the run
-	Samples     int    `json:"samples"` // number of samples in the connection's timeline
-	CloseReason string `json:"close_reason,omitempty"`
+	Busiest     bool   `json:"busiest"`                // this end sent the most bytes in the run
+	Samples     int    `json:"samples"`                // number of samples in the connection's timeline
+	CloseReason string `json:"close_reason,omitempty"` // why the connection ended, if it did
 }
 
 // Held breaks down a sender's time by what was limiting the sender, from the end of the warm-up to the last data sent. The
 // durations do not overlap.
 type Held struct {
-	NothingToSendNs int64 `json:"nothing_to_send_ns"`
-	CongestionNs    int64 `json:"congestion_ns"`    // full congestion window, or pacing
-	ConnCreditNs    int64 `json:"conn_credit_ns"`   // blocked by connection-level flow control
-	StreamCreditNs  int64 `json:"stream_credit_ns"` // blocked by stream-level flow control
-	SocketNs        int64 `json:"socket_ns"`        // waiting for a send call to return
-	WorkingNs       int64 `json:"working_ns"`       // not blocked: packing packets, or waiting for a CPU
+	NothingToSendNs int64 `json:"nothing_to_send_ns"` // the application had no data
+	CongestionNs    int64 `json:"congestion_ns"`      // full congestion window, or pacing
+	ConnCreditNs    int64 `json:"conn_credit_ns"`     // blocked by connection-level flow control
+	StreamCreditNs  int64 `json:"stream_credit_ns"`   // blocked by stream-level flow control
+	SocketNs        int64 `json:"socket_ns"`          // waiting for a send call to return
+	WorkingNs       int64 `json:"working_ns"`         // not blocked: packing packets, or waiting for a CPU
 
 	DataBlocked       int64 `json:"data_blocked"`        // number of DATA_BLOCKED frames sent
 	StreamDataBlocked int64 `json:"stream_data_blocked"` // number of STREAM_DATA_BLOCKED frames sent
@@ -81,34 +80,34 @@ type LostBy struct {
 // Checkpoints 1 and 2 are in the publishing client, 3 to 6 in the broker, and 7 in the subscribing client. The statistics
 // cover the measurement.
 type Checkpoint struct {
-	Number    int    `json:"number"`
-	Name      string `json:"name"`
-	Bound     string `json:"bound"`      // the limits as text, such as "64 batches"
+	Number    int    `json:"number"`     // its place on the path, from 1 to 7
+	Name      string `json:"name"`       // its name
+	Bound     string `json:"bound"`      // its capacity as text, such as "64 batches"
 	Policy    string `json:"policy"`     // what happens when the checkpoint is full
 	HighWater *int64 `json:"high_water"` // maximum length of any of its queues since the process started
-	BlockedNs *int64 `json:"blocked_ns"`
-	Dropped   *int64 `json:"dropped"` // messages at checkpoints 1 to 4, deliveries from 5 on
+	BlockedNs *int64 `json:"blocked_ns"` // time spent waiting for room in it
+	Dropped   *int64 `json:"dropped"`    // what it dropped: messages at checkpoints 1 to 4, deliveries from 5 on
 
 	// The limits of each queue. Null means that there is no such limit.
-	BoundItems     *int64 `json:"bound_items,omitempty"`
-	BoundBytes     *int64 `json:"bound_bytes,omitempty"`
-	HighWaterBytes *int64 `json:"high_water_bytes,omitempty"`
+	BoundItems     *int64 `json:"bound_items,omitempty"`      // capacity of each queue in items
+	BoundBytes     *int64 `json:"bound_bytes,omitempty"`      // capacity of each queue in bytes
+	HighWaterBytes *int64 `json:"high_water_bytes,omitempty"` // the most bytes that any of its queues held
 
 	// At checkpoint 3 each connection has its own limit, which may be reached first.
-	ConnBoundBytes     *int64 `json:"conn_bound_bytes,omitempty"`
-	ConnHighWaterBytes *int64 `json:"conn_high_water_bytes,omitempty"` // maximum over all connections
+	ConnBoundBytes     *int64 `json:"conn_bound_bytes,omitempty"`      // capacity for each connection
+	ConnHighWaterBytes *int64 `json:"conn_high_water_bytes,omitempty"` // the most bytes that any connection held
 
 	Rejected *int64 `json:"rejected,omitempty"` // messages that the broker refused as `overloaded`
 }
 
 // Wakeup counts how often a loop woke up, and how much work it found.
 type Wakeup struct {
-	Place          string    `json:"place"` // name of the loop, such as "writer_wake"
-	Count          int64     `json:"count"`
-	ItemsPerWakeup *float64  `json:"items_per_wakeup"` // mean
-	BytesPerWakeup *float64  `json:"bytes_per_wakeup"` // mean
-	ItemsHist      Histogram `json:"items_hist"`
-	BytesHist      Histogram `json:"bytes_hist"`
+	Place          string    `json:"place"`            // name of the loop, such as "writer_wake"
+	Count          int64     `json:"count"`            // number of wake-ups
+	ItemsPerWakeup *float64  `json:"items_per_wakeup"` // mean number of items found
+	BytesPerWakeup *float64  `json:"bytes_per_wakeup"` // mean number of bytes found
+	ItemsHist      Histogram `json:"items_hist"`       // pairs of a bucket's lowest number of items and its wake-ups
+	BytesHist      Histogram `json:"bytes_hist"`       // the same for bytes
 }
 
 // Histogram counts wake-ups by the amount of work found. Each element is {lower bound of a bucket, number of wake-ups}. The
@@ -137,11 +136,11 @@ type Link struct {
 
 // LinkDirection holds the statistics of one direction of a Link.
 type LinkDirection struct {
-	Datagrams     int64  `json:"datagrams"`     // datagrams that entered the link
-	Bytes         int64  `json:"bytes"`         // UDP payload bytes that left the link
-	DroppedLoss   int64  `json:"dropped_loss"`  // datagrams dropped at random to emulate packet loss
-	DroppedQueue  int64  `json:"dropped_queue"` // datagrams dropped because the queue was full
-	MaxQueueBytes int64  `json:"max_queue_bytes"`
-	DelayNs       *int64 `json:"delay_ns"` // mean time that a datagram spent in the link
-	LateNs        *int64 `json:"late_ns"`  // mean delay beyond the delay that --link specifies
+	Datagrams     int64  `json:"datagrams"`       // datagrams that entered the link
+	Bytes         int64  `json:"bytes"`           // UDP payload bytes that left the link
+	DroppedLoss   int64  `json:"dropped_loss"`    // datagrams dropped at random to emulate packet loss
+	DroppedQueue  int64  `json:"dropped_queue"`   // datagrams dropped because the queue was full
+	MaxQueueBytes int64  `json:"max_queue_bytes"` // the most that the queue held
+	DelayNs       *int64 `json:"delay_ns"`        // mean time that a datagram spent in the link
+	LateNs        *int64 `json:"late_ns"`         // mean delay beyond the delay that --link specifies
 }

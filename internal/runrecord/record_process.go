@@ -9,10 +9,10 @@ import (
 // Process holds the resource usage of one process during the measurement and the drain. For a server that is observed through
 // the kernel, it is that of all its processes, and Pid is the first that listens.
 type Process struct {
-	Name string `json:"name"`
+	Name string `json:"name"` // such as "broker", which is the server of any system
 	// For a broker that was already running, only the values from its admin page or from the kernel are known.
-	Pid        *int `json:"pid"`
-	GOMAXPROCS *int `json:"gomaxprocs"`
+	Pid        *int `json:"pid"`        // its process ID
+	GOMAXPROCS *int `json:"gomaxprocs"` // threads that may run Go code at once
 	// CPUs are the processors on which the process may run, as "0-1". Null if the system does not tell.
 	CPUs *string `json:"cpus"`
 	// TimerSlackNs is how late the kernel may wake the threads. Null if the system has no such setting, and in older
@@ -20,19 +20,19 @@ type Process struct {
 	TimerSlackNs *int64 `json:"timer_slack_ns"`
 
 	// From the kernel.
-	UserNs              *int64 `json:"user_ns"`
-	SystemNs            *int64 `json:"system_ns"`
-	VoluntarySwitches   *int64 `json:"voluntary_switches"`
-	InvoluntarySwitches *int64 `json:"involuntary_switches"`
-	MaxRSSBytes         *int64 `json:"max_rss_bytes"` // peak over the life of the process
+	UserNs              *int64 `json:"user_ns"`              // CPU time in user space
+	SystemNs            *int64 `json:"system_ns"`            // CPU time in the kernel
+	VoluntarySwitches   *int64 `json:"voluntary_switches"`   // context switches in which a thread waited
+	InvoluntarySwitches *int64 `json:"involuntary_switches"` // context switches in which a thread was preempted
+	MaxRSSBytes         *int64 `json:"max_rss_bytes"`        // peak resident memory over the life of the process
 
 	// From the Go runtime.
-	GCCycles          *int64 `json:"gc_cycles"`
-	GCPauseNs         *int64 `json:"gc_pause_ns"`
-	Allocs            *int64 `json:"allocs"`
-	AllocBytes        *int64 `json:"alloc_bytes"`
-	SchedLatencyP99Ns *int64 `json:"sched_latency_p99_ns"`
-	MutexWaitNs       *int64 `json:"mutex_wait_ns"`
+	GCCycles          *int64 `json:"gc_cycles"`            // garbage collections
+	GCPauseNs         *int64 `json:"gc_pause_ns"`          // for how long they stopped the program
+	Allocs            *int64 `json:"allocs"`               // objects allocated
+	AllocBytes        *int64 `json:"alloc_bytes"`          // bytes allocated
+	SchedLatencyP99Ns *int64 `json:"sched_latency_p99_ns"` // 99th percentile of the time that a goroutine waited to run
+	MutexWaitNs       *int64 `json:"mutex_wait_ns"`        // time that goroutines waited for locks
 
 	// Gaps lists the ten longest pauses of the whole process that lasted at least 50 ms. Null in older records.
 	Gaps []Gap `json:"gaps"`
@@ -61,9 +61,9 @@ func PerDelivery(name string, count func(*Process) *int64) func(*Record) float64
 // ServerMemory is the resident memory of the server before the clients connect, and once they have subscribed but not yet
 // published. It leaves out the kernel's memory for sockets.
 type ServerMemory struct {
-	Conns          int   `json:"conns"` // of publishers and subscribers
-	BeforeBytes    int64 `json:"before_bytes"`
-	ConnectedBytes int64 `json:"connected_bytes"`
+	Conns          int   `json:"conns"`           // connections of publishers and subscribers
+	BeforeBytes    int64 `json:"before_bytes"`    // before the clients connect
+	ConnectedBytes int64 `json:"connected_bytes"` // once they have subscribed
 	// BytesPerConn is the growth divided by Conns. It is too low if the server reuses the memory of earlier clients.
 	BytesPerConn int64 `json:"bytes_per_conn"`
 }
@@ -71,18 +71,18 @@ type ServerMemory struct {
 // Gap is a period in which a whole process did not run: the process was stopped by a signal, frozen or starved by the
 // hypervisor, or the machine was suspended.
 type Gap struct {
-	AtNs      int64 `json:"at_ns"` // since the end of the warm-up
-	Ns        int64 `json:"ns"`
+	AtNs      int64 `json:"at_ns"`     // its start, since the end of the warm-up
+	Ns        int64 `json:"ns"`        // its length
 	Continued bool  `json:"continued"` // whether SIGCONT ended the pause
 }
 
 // UDP holds the kernel's machine-wide UDP counters for the measurement and the drain.
 type UDP struct {
-	InDatagrams  int64 `json:"in_datagrams"`
-	OutDatagrams int64 `json:"out_datagrams"`
-	InErrors     int64 `json:"in_errors"`
-	RcvbufErrors int64 `json:"rcvbuf_errors"`
-	SndbufErrors int64 `json:"sndbuf_errors"`
+	InDatagrams  int64 `json:"in_datagrams"`  // datagrams received
+	OutDatagrams int64 `json:"out_datagrams"` // datagrams sent
+	InErrors     int64 `json:"in_errors"`     // datagrams that could not be received
+	RcvbufErrors int64 `json:"rcvbuf_errors"` // datagrams dropped at a full receive buffer
+	SndbufErrors int64 `json:"sndbuf_errors"` // datagrams dropped at a full send buffer
 	// SendCalls is the number of successful send calls of all connections on this machine, and so a lower bound for
 	// OutDatagrams. The kernel counts a call as one datagram, however many packets the call carries.
 	SendCalls *int64 `json:"send_calls"`

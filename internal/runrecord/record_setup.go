@@ -9,54 +9,54 @@ import (
 
 // Build identifies the measured binary.
 type Build struct {
-	Commit       *string `json:"commit"`
-	Dirty        *bool   `json:"dirty"`        // built with uncommitted changes
-	TreeDigest   *string `json:"tree_digest"`  // git tree id of the sources, including such changes
-	BenchDigest  *string `json:"bench_digest"` // SHA-256 of the packages that do the measuring
-	BinarySHA256 *string `json:"binary_sha256"`
+	Commit       *string `json:"commit"`        // the git commit of the sources
+	Dirty        *bool   `json:"dirty"`         // built with uncommitted changes
+	TreeDigest   *string `json:"tree_digest"`   // git tree id of the sources, including such changes
+	BenchDigest  *string `json:"bench_digest"`  // SHA-256 of the packages that do the measuring
+	BinarySHA256 *string `json:"binary_sha256"` // SHA-256 of the binary
 	// CodeSHA256 is the SHA-256 of the binary built without its commit and digests, so identical code gives identical
 	// hashes. Only matrix ab sets the field, for the arms that it builds itself.
 	CodeSHA256 *string `json:"code_sha256,omitempty"`
-	Source     string  `json:"source"` // origin of Commit: ldflags | stamp | git | none
-	Go         string  `json:"go"`
-	QuicGo     *string `json:"quic_go"`
-	Race       bool    `json:"race"`
-	Optimized  bool    `json:"optimized"`
-	PGO        bool    `json:"pgo"` // optimised with a CPU profile; false in older records, which lack the field
-	Coverage   bool    `json:"coverage"`
+	Source     string  `json:"source"`    // origin of Commit: ldflags | stamp | git | none
+	Go         string  `json:"go"`        // version of Go
+	QuicGo     *string `json:"quic_go"`   // version of quic-go
+	Race       bool    `json:"race"`      // built with the race detector
+	Optimized  bool    `json:"optimized"` // built with the compiler's optimisations
+	PGO        bool    `json:"pgo"`       // optimised with a CPU profile; false in older records, which lack the field
+	Coverage   bool    `json:"coverage"`  // built with coverage counters
 }
 
 // Host describes the machine. Fingerprint identifies the machine by the facts that do not change between trials.
 type Host struct {
-	Fingerprint string          `json:"fingerprint"`
-	Facts       json.RawMessage `json:"facts"`
-	Noise       *Noise          `json:"noise"`
-	Interface   *Interface      `json:"interface"` // carried the clients' datagrams; null if unknown
-	AwakeBy     *string         `json:"awake_by"`  // what kept idle CPUs from halting: kernel | busy loops | null
-	WakeNs      *int64          `json:"wake_ns"`   // median cross-CPU thread wake-up time, measured before the trial
+	Fingerprint string          `json:"fingerprint"` // hash of the facts that do not change between trials
+	Facts       json.RawMessage `json:"facts"`       // system, kernel, CPU, memory and kernel settings
+	Noise       *Noise          `json:"noise"`       // load from other programs
+	Interface   *Interface      `json:"interface"`   // the network interface that carried the clients' datagrams; null if unknown
+	AwakeBy     *string         `json:"awake_by"`    // what kept idle CPUs from halting: kernel | busy loops | null
+	WakeNs      *int64          `json:"wake_ns"`     // median cross-CPU thread wake-up time, measured before the trial
 	// Throttling is absent unless the cgroup of the trial has a CPU limit.
 	Throttling *Throttling `json:"throttling,omitempty"`
 }
 
 // Throttling tells how the kernel enforced a cgroup's CPU limit during the trial.
 type Throttling struct {
-	LimitCores float64 `json:"limit_cores"`
-	Periods    int64   `json:"periods"`      // in which the cgroup reached its limit
-	Ns         int64   `json:"throttled_ns"` // for which its threads were stopped, summed over the CPUs
+	LimitCores float64 `json:"limit_cores"`  // the CPU quota of the cgroup, in CPUs
+	Periods    int64   `json:"periods"`      // number of periods in which the cgroup used up its quota
+	Ns         int64   `json:"throttled_ns"` // for how long its threads were stopped, summed over the CPUs
 }
 
 // Interface is a network interface.
 type Interface struct {
-	Name     string `json:"name"`
-	MTUBytes int    `json:"mtu_bytes"`
+	Name     string `json:"name"`      // its name, such as "lo"
+	MTUBytes int    `json:"mtu_bytes"` // its largest packet
 }
 
 // Noise is the load from unrelated processes during the trial, as fractions of the CPUs that the trial may use.
 type Noise struct {
-	Grade     string   `json:"grade"` // quiet | noisy | contaminated
-	OthersCPU *float64 `json:"others_cpu"`
-	Steal     *float64 `json:"steal"`
-	Load      *float64 `json:"load"` // one-minute load average at the end of the trial
+	Grade     string   `json:"grade"`      // quiet | noisy | contaminated: the larger of the next two is up to 5 %, up to 15 %, or more
+	OthersCPU *float64 `json:"others_cpu"` // share of the CPU time that other programs used
+	Steal     *float64 `json:"steal"`      // share of the CPU time that the hypervisor withheld
+	Load      *float64 `json:"load"`       // one-minute load average at the end of the trial
 }
 
 // Noisy reports whether other programs kept the machine busy.
@@ -66,11 +66,11 @@ func (h *Host) Noisy() bool {
 
 // Machine describes one machine of a trial that ran on several machines.
 type Machine struct {
-	Name      string   `json:"name"`
-	Ranks     []int    `json:"ranks"` // numbers of its processes, unique across machines
-	Processes []string `json:"processes"`
+	Name      string   `json:"name"`      // its host name
+	Ranks     []int    `json:"ranks"`     // numbers of its processes, unique across machines
+	Processes []string `json:"processes"` // names of its processes
 	Host
-	UDP *UDP `json:"udp"`
+	UDP *UDP `json:"udp"` // the UDP counters of its kernel
 	// ClockAheadNs is the offset of this machine's clock from the first machine's clock. All times in the record are already
 	// corrected for the offset.
 	ClockAheadNs int64 `json:"clock_ahead_ns"`
@@ -81,8 +81,8 @@ type Machine struct {
 // Clock bounds the error of the time stamps.
 type Clock struct {
 	Source      string `json:"source"`        // name of the machine's clock that was read
-	BaseErrorNs int64  `json:"base_error_ns"` // at the start of the process, for the worst process
-	DriftNs     int64  `json:"drift_ns"`      // added since the start, for the worst process
+	BaseErrorNs int64  `json:"base_error_ns"` // error at the start of the process, for the worst process
+	DriftNs     int64  `json:"drift_ns"`      // error added since the start, for the worst process
 }
 
 // hostFacts is the subset of Host.Facts that identifies a machine to a human reader.
@@ -123,34 +123,34 @@ func (h *Host) String() string {
 
 // Config holds every effective setting and its origin.
 type Config struct {
-	Broker    map[string]Setting `json:"broker"`
-	Client    map[string]Setting `json:"client"`
-	Transport map[string]Setting `json:"transport"`
+	Broker    map[string]Setting `json:"broker"`           // settings of Felix's broker, by name
+	Client    map[string]Setting `json:"client"`           // settings of Felix's client, by name
+	Transport map[string]Setting `json:"transport"`        // settings of QUIC and its sockets, by name
 	System    map[string]Setting `json:"system,omitempty"` // replaces the three maps above for a third-party system
 	Sockets   []Socket           `json:"sockets"`          // buffer sizes that the kernel granted
 }
 
 // Setting is the effective value of one setting.
 type Setting struct {
-	Value any    `json:"value"`
-	From  string `json:"from"` // where it was set, such as a flag, or "default"
+	Value any    `json:"value"` // the value that was in effect
+	From  string `json:"from"`  // where it was set, such as a flag, or "default"
 }
 
 // Socket describes the sockets of one role (broker, publisher or subscriber) as the kernel configured them. Values that
 // cannot be read are -1 or null.
 type Socket struct {
-	Process         string `json:"process"`
-	Role            string `json:"role"`
-	SendBufferBytes *int   `json:"send_buffer_bytes"`
-	RecvBufferBytes *int   `json:"recv_buffer_bytes"`
-	GSO             *bool  `json:"gso"`    // one system call can send several packets
-	GRO             *bool  `json:"gro"`    // one system call can read several packets
-	Shared          bool   `json:"shared"` // the socket may carry several connections
-	// The receive gate leaves packets in the kernel while a connection has more than RecvGateBytes unread; 0 = no gate.
-	RecvGateBytes int64 `json:"recv_gate_bytes"`
+	Process         string `json:"process"`           // name of the process that owns them
+	Role            string `json:"role"`              // broker | publisher | subscriber
+	SendBufferBytes *int   `json:"send_buffer_bytes"` // size of the send buffer
+	RecvBufferBytes *int   `json:"recv_buffer_bytes"` // size of the receive buffer
+	GSO             *bool  `json:"gso"`               // one system call can send several packets
+	GRO             *bool  `json:"gro"`               // one system call can read several packets
+	Shared          bool   `json:"shared"`            // the socket may carry several connections
+	// The receive gate.
+	RecvGateBytes int64 `json:"recv_gate_bytes"` // packets stay in the kernel while a connection has more than this unread; 0 = no gate
 	// How often and how long the gate of the role's first socket held packets back after the warm-up.
-	GateWaits  int64 `json:"gate_waits"`
-	GateWaitNs int64 `json:"gate_wait_ns"`
+	GateWaits  int64 `json:"gate_waits"`   // how often the receive gate held packets back
+	GateWaitNs int64 `json:"gate_wait_ns"` // for how long it did
 }
 
 // Keys of Config.System that tell how the clients of a third-party system were connected. Each may be missing.
@@ -195,6 +195,6 @@ func (v Versions) Or(other Versions) Versions {
 
 // Nodes holds the addresses, as HOST:PORT, over which the connections of the clients were spread.
 type Nodes struct {
-	Publishers  []string `json:"publishers"`
-	Subscribers []string `json:"subscribers"`
+	Publishers  []string `json:"publishers"`  // addresses that the publishers used
+	Subscribers []string `json:"subscribers"` // addresses that the subscribers used
 }

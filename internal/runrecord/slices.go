@@ -9,21 +9,20 @@ import (
 // until everything had arrived. Then it rested during the slices of the others. Its rates and Record.CostNs refer to OwnNs.
 // The CPU time of its processes includes the rests, so work that was put off is paid for.
 type Slices struct {
-	Count     int   `json:"count"`
-	OwnNs     int64 `json:"own_ns"`     // of all slices, from the first publish to the last delivery
+	Count     int   `json:"count"`      // number of slices
+	OwnNs     int64 `json:"own_ns"`     // length of all slices, each from its first publish to its last delivery
 	DrainNs   int64 `json:"drain_ns"`   // the part of OwnNs in which the trial waited for the last deliveries
-	LongestNs int64 `json:"longest_ns"` // of one slice
-	RestNs    int64 `json:"rest_ns"`    // of all rests; one follows each slice
+	LongestNs int64 `json:"longest_ns"` // length of the longest slice
+	RestNs    int64 `json:"rest_ns"`    // length of all rests; one follows each slice
 
-	// The CPU time that was used in the rests; null if it is unknown.
-	ServerRestCPUNs  *int64 `json:"server_rest_cpu_ns"`
-	ClientsRestCPUNs *int64 `json:"clients_rest_cpu_ns"`
+	ServerRestCPUNs  *int64 `json:"server_rest_cpu_ns"`  // CPU time of the server in the rests
+	ClientsRestCPUNs *int64 `json:"clients_rest_cpu_ns"` // CPU time of the clients in the rests
 
 	// The warm-up ran without a rest, and so did the LongNs after it, in which the rate was LongRateShare of that in the
 	// slices. LongBusyShare compares the CPU time per second of server and clients in the same way. They are 0 if unknown.
-	LongNs        int64   `json:"long_ns,omitempty"`
-	LongRateShare float64 `json:"long_rate_share,omitempty"`
-	LongBusyShare float64 `json:"long_busy_share,omitempty"`
+	LongNs        int64   `json:"long_ns,omitempty"`         // length of the long slice after the warm-up
+	LongRateShare float64 `json:"long_rate_share,omitempty"` // its rate over that of the other slices
+	LongBusyShare float64 `json:"long_busy_share,omitempty"` // its CPU time per second over theirs
 }
 
 // AtLongSliceRate returns a copy of r whose delivered rates are those of its long slice, which it must have.

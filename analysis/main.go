@@ -24,8 +24,8 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/cli"
-	"felix/internal/display"
 	"felix/internal/cli/completion"
+	"felix/internal/display"
 )
 
 // Exit codes common to all subcommands.

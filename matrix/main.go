@@ -26,8 +26,8 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/cli"
-	"felix/internal/display"
 	"felix/internal/cli/completion"
+	"felix/internal/display"
 	"felix/internal/gate"
 	"felix/internal/secret"
 	"felix/internal/settings"

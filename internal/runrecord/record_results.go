@@ -98,7 +98,7 @@ type Latency struct {
 }
 
 // Stage is one section of a message's path from intended to received, over the traced deliveries. Each stage begins
-// where the previous one ends, so the means of all stages add up to the mean EndToEnd.
+// where the previous one ends, so the means of all stages add up to the mean Latency.EndToEnd.
 type Stage struct {
 	Name   string `json:"name"`    // name of the stage
 	N      int64  `json:"n"`       // number of traced deliveries
@@ -125,7 +125,7 @@ type Traces struct {
 // example, p99 needs about 1000 samples in total.
 const MinSamplesBeyond = 10
 
-// Distribution summarises a latency histogram. A percentile is null if fewer than MinSamplesBeyond samples lie beyond it.
+// Distribution summarises a latency histogram. A percentile is null if fewer than ten samples lie beyond it.
 type Distribution struct {
 	N      int64   `json:"n"`       // number of samples
 	P50Ns  *int64  `json:"p50_ns"`  // the median

@@ -21,9 +21,9 @@ const MaxPayloadPool = 1 << 30
 // PayloadFile is a file whose bytes every message carries, except for those that its stamp covers. The content identifies it:
 // copies in two places give the same Case.Key. The zero value means no file.
 type PayloadFile struct {
-	SHA256 string `json:"sha256"` // of the content, in hex
-	Bytes  int    `json:"bytes"`
-	Path   string `json:"path,omitempty"` // absolute; where the file was when the case was made
+	SHA256 string `json:"sha256"`         // SHA-256 of the content, in hex
+	Bytes  int    `json:"bytes"`          // its size
+	Path   string `json:"path,omitempty"` // the absolute path that the file had when the case was made
 }
 
 const digestPrefix = "sha256:"

@@ -17,10 +17,10 @@ import (
 
 var fence = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
 
-// ciBlocks returns the fenced blocks of docs/reference/gate.md in one language.
+// ciBlocks returns the fenced blocks of docs/reference/history.md in one language.
 func ciBlocks(t *testing.T, language string) []string {
 	t.Helper()
-	text, err := os.ReadFile("../docs/reference/gate.md")
+	text, err := os.ReadFile("../docs/reference/history.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func ciBlocks(t *testing.T, language string) []string {
 	return blocks
 }
 
-// ciYAML returns the workflows that docs/reference/gate.md links to, and the steps that it shows.
+// ciYAML returns the workflows that docs/how-it-works/testing-the-gate.md links to, and the steps that history.md shows.
 func ciYAML(t *testing.T) []string {
 	t.Helper()
 	texts := slices.DeleteFunc(ciBlocks(t, "yaml"), func(block string) bool { return !strings.HasPrefix(block, "- ") })

@@ -125,7 +125,7 @@ func TestTexts(t *testing.T) {
 	}
 }
 
-// docs/reference/gate.md shows a verdict that was really reached, and whose figures are kept.
+// docs/how-it-works/statistics.md shows a verdict that was really reached, and whose figures are kept.
 func TestPageVerdict(t *testing.T) {
 	text, err := os.ReadFile("../../results/reference/verdict.json")
 	if err != nil {
@@ -135,11 +135,11 @@ func TestPageVerdict(t *testing.T) {
 	if err := json.Unmarshal(text, &v); err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile("../../docs/reference/gate.md")
+	page, err := os.ReadFile("../../docs/how-it-works/statistics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if want := "<!-- verdict -->\n```text\n" + (gate.TwoArms{Verdict: &v}).Screen().Text(false) + "```\n"; !strings.Contains(string(page), want) {
-		t.Errorf("docs/reference/gate.md does not show this verdict of results/reference:\n%s", want)
+		t.Errorf("docs/how-it-works/statistics.md does not show this verdict of results/reference:\n%s", want)
 	}
 }

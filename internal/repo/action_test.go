@@ -59,14 +59,14 @@ func TestActionWiring(t *testing.T) {
 			t.Errorf("the script never sets %s", m[0])
 		}
 	}
-	page := string(readFile(t, "docs/reference/gate.md"))
+	page := string(readFile(t, "docs/reference/ci.md"))
 	for name := range action.Inputs {
 		if !strings.Contains(string(text), "${{ inputs."+name+" }}") || !strings.Contains(page, "\n| `"+name+"` |") {
-			t.Errorf("the input %s is not used, or has no row in docs/reference/gate.md", name)
+			t.Errorf("the input %s is not used, or has no row in docs/reference/ci.md", name)
 		}
 	}
 	if !strings.Contains(page, string(readFile(t, "scripts/github-workflows/your-broker.yml"))) {
-		t.Error("docs/reference/gate.md does not show the workflow that actionlint checks, your-broker.yml")
+		t.Error("docs/reference/ci.md does not show the workflow that actionlint checks, your-broker.yml")
 	}
 }
 

@@ -27,10 +27,14 @@ type Experiment struct {
 	Schema string `json:"schema"`
 
 	// What is compared.
-	Kind string `json:"kind"` // KindAB, KindAA or KindSweep
+	Kind string `json:"kind"` // KindAB, KindAA, KindSweep or KindRank
 	Arms []Arm  `json:"arms"` // base and head, or three or more
 	// Range is set with KindSweep.
 	Range *Range `json:"range,omitempty"`
+	// ByCapacity is set if a KindRank searches the highest rate at which each server keeps Spec.Limits[0]. Each record is then
+	// one step of its arm's search: it has a rate of its own, its Pair is its round, and no round is discarded. The result of
+	// each search is in Arm.Capacity. Without ByCapacity, Spec.Limits are to be judged at the load of the case.
+	ByCapacity bool `json:"by_capacity,omitempty"`
 	// ArmFactors names the workload parameters in which the arms differ on purpose, such as "batch".
 	ArmFactors []string `json:"arm_factors"`
 	// Canary is a deliberate slowdown of head that tests the gate: 0.2 for 20 %, or 0 for none.
@@ -71,6 +75,7 @@ const (
 	KindAA = "aa" // compares an arm with itself, to measure the machine's noise
 
 	KindSweep = "sweep" // follows a range of commits, and judges the last against the first
+	KindRank  = "rank"  // ranks two or more servers in one case; each arm is a server, in the order of the arguments
 )
 
 // Values of Experiment.Bench. The program latencydemo generates the load and measures the result,
@@ -112,6 +117,17 @@ type Arm struct {
 	ServeDir   string           `json:"serve_dir,omitempty"`   // working directory of the server, if it was built from a commit
 
 	Target *deployment.Target `json:"target,omitempty"` // the server that the user has named, without secrets
+
+	// The fields of a ranking.
+
+	// Dropped says why the server left the ranking, in which it then comes last. Its records end there. If it left before the
+	// first trial, because it is down or refuses the case, it has no records, and Grid is nil.
+	Dropped string `json:"dropped,omitempty"`
+	// OneProcess is set if all trials measure one process of the server: it runs already, or it starts so slowly that it
+	// stays up for the session. The records of the latter share their ServerID, and n still counts trials.
+	OneProcess bool `json:"one_process,omitempty"`
+	// Capacity is what the search has found so far, with Experiment.ByCapacity. It is nil before the first trial.
+	Capacity *runrecord.Capacity `json:"capacity,omitempty"`
 }
 
 // runsAt returns the address of the running server that the arm measures, or "" if its trials start their own.

@@ -11,8 +11,10 @@ import (
 // check returns an error for a value that matrix does not write. Fields that older versions leave out may be empty.
 func (x *Experiment) check() error {
 	switch {
-	case x.Kind != "" && x.Kind != KindAB && x.Kind != KindAA && x.Kind != KindSweep:
-		return fmt.Errorf("kind %q: want %s, %s or %s", x.Kind, KindAB, KindAA, KindSweep)
+	case x.Kind != "" && !slices.Contains([]string{KindAB, KindAA, KindSweep, KindRank}, x.Kind):
+		return fmt.Errorf("kind %q: want %s, %s, %s or %s", x.Kind, KindAB, KindAA, KindSweep, KindRank)
+	case x.ByCapacity && (x.Kind != KindRank || len(x.Spec.Limits) != 1):
+		return fmt.Errorf("by_capacity: want kind %s and one limit", KindRank)
 	case (x.Kind == KindSweep) != (x.Range != nil):
 		return fmt.Errorf("kind %q: want a range in a sweep, and only there", x.Kind)
 	case x.Bench != "" && x.Bench != BenchOwn && x.Bench != BenchHead:

@@ -98,7 +98,7 @@ func (r Run) holdCases(l *Limit) (held []heldLimit) {
 		if name := r.Names[key]; name != "" {
 			h.name = name + ": " + l.Text
 		}
-		h.answer, h.shown = l.hold(trials)
+		h.answer, h.shown = l.Hold(trials)
 		if allowed := evidence.OfAll(trials).Allowed(); allowed != "" {
 			h.shown += "; " + allowed
 		}
@@ -107,8 +107,8 @@ func (r Run) holdCases(l *Limit) (held []heldLimit) {
 	return held
 }
 
-// hold holds the median of the valid trials of one case to the limit.
-func (l *Limit) hold(trials []*runrecord.Record) (answer evidence.Answer, shown string) {
+// Hold holds the median of the valid trials of one case to the limit.
+func (l *Limit) Hold(trials []*runrecord.Record) (answer evidence.Answer, shown string) {
 	var values []float64
 	var samples int64
 	for _, r := range trials {

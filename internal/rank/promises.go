@@ -1,0 +1,128 @@
+package rank
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// aspect is a part of a guarantee.
+type aspect struct {
+	name string
+	of   func(*runrecord.Promise) string
+	// remedy says how to make the servers equal in it, or returns "" if no setting does. It may be nil.
+	remedy func([]Server) string
+}
+
+var aspects = []aspect{
+	{name: "acks", of: func(p *runrecord.Promise) string { return p.Ack }, remedy: equalAcks},
+	{name: "TLS", of: func(p *runrecord.Promise) string { return either(p.TLS, "on", "off") }, remedy: equalTLS},
+	{name: "slow readers", of: slowReaderText},
+	{name: "delivery", of: func(p *runrecord.Promise) string { return cmp.Or(p.Delivery, "at most once") }},
+	{name: "order", of: func(p *runrecord.Promise) string { return cmp.Or(p.Order, "per publisher") }},
+	{name: "failover", of: func(p *runrecord.Promise) string {
+		return either(p.FailoverLoses, "may lose messages", "no loss known")
+	}},
+	{name: "batches", of: func(p *runrecord.Promise) string {
+		return either(p.Batch == runrecord.BatchMany, "each message by itself", "as one message")
+	}},
+}
+
+// slowReaderText returns the words that the whole guarantee has for it.
+func slowReaderText(p *runrecord.Promise) string {
+	alone := runrecord.Promise{SlowReader: p.SlowReader, TLS: true}
+	_, text, _ := strings.Cut(alone.String(), ": ")
+	return text
+}
+
+func either(condition bool, yes, no string) string {
+	if condition {
+		return yes
+	}
+	return no
+}
+
+// unequalPromises returns a sentence for each aspect in which the servers differ, as
+// "unequal acks: none for a; stored for b and c. --acks none makes them equal".
+func unequalPromises(servers []Server) (sentences []string) {
+	servers = slices.DeleteFunc(slices.Clone(servers), func(s Server) bool { return s.Promise == nil })
+	for _, a := range aspects {
+		var values []string
+		names := map[string][]string{}
+		for i := range servers {
+			value := a.of(servers[i].Promise)
+			if names[value] = append(names[value], servers[i].Name); len(names[value]) == 1 {
+				values = append(values, value)
+			}
+		}
+		if len(values) < 2 {
+			continue
+		}
+		for i, value := range values {
+			values[i] = value + " for " + listOf(names[value])
+		}
+		sentence := "unequal " + a.name + ": " + strings.Join(values, "; ")
+		if a.remedy != nil {
+			if remedy := a.remedy(servers); remedy != "" {
+				sentence += ". " + remedy
+			}
+		}
+		sentences = append(sentences, sentence)
+	}
+	return sentences
+}
+
+// equalAcks knows that JetStream cannot do without acks, but can keep its messages in memory.
+func equalAcks(servers []Server) string {
+	jetStreams := namesOf(servers, func(s *Server) bool { return s.system() == workload.SystemJetStream })
+	unlike := namesOf(servers, func(s *Server) bool { return s.Promise.Ack != runrecord.AckReceived })
+	switch {
+	case len(jetStreams) == 0:
+		return "--acks none makes them equal"
+	case !slices.ContainsFunc(unlike, func(name string) bool { return !slices.Contains(jetStreams, name) }):
+		return "The setting storage=memory for " + listOf(unlike) + " makes them equal"
+	}
+	return ""
+}
+
+// equalTLS knows that Felix always uses TLS, and that the address of a running server decides whether it does.
+func equalTLS(servers []Server) string {
+	keepsTLS := func(s *Server) bool { return s.Promise.TLS && (s.system() == workload.SystemFelix || s.wasRunning()) }
+	if len(namesOf(servers, keepsTLS)) == 0 {
+		return "--system-set tls=off makes them equal"
+	}
+	return "TLS for " + listOf(namesOf(servers, func(s *Server) bool { return !s.Promise.TLS })) + " makes them equal"
+}
+
+// system is that of a server that has trials.
+func (s *Server) system() workload.System { return s.trials[0].Case.System }
+
+func (s *Server) wasRunning() bool { return s.arm.Target != nil && s.arm.Target.Broker != "" }
+
+// shortPromise returns what an ack means, and whether the connections are encrypted.
+func shortPromise(p *runrecord.Promise) string {
+	if p == nil {
+		return nothing
+	}
+	return either(p.Ack == runrecord.AckNone, "no ack", p.Ack) + either(p.TLS, ", TLS", "")
+}
+
+func namesOf(servers []Server, matches func(*Server) bool) (names []string) {
+	for i := range servers {
+		if matches(&servers[i]) {
+			names = append(names, servers[i].Name)
+		}
+	}
+	return names
+}
+
+// listOf returns "a, b and c".
+func listOf(words []string) string {
+	if last := len(words) - 1; last > 0 {
+		return strings.Join(words[:last], ", ") + " and " + words[last]
+	}
+	return strings.Join(words, "")
+}

@@ -27,7 +27,7 @@ const gateHelp = `analysis gate [SESSION] judges the records of matrix ab or swe
 the newest session. It repeats every look (interim analysis) for which there are enough pairs.
 Exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive, unless the gate's file says
 otherwise. With --bisect-exit, a wrong flag, session name or gate file gives 128, which stops
-git bisect.`
+git bisect. For a SESSION of matrix rank it prints the ranking again, with its exit code.`
 
 // runGate implements "analysis gate", which decides from recorded trials whether a change caused a
 // performance regression.

@@ -14,8 +14,8 @@ import (
 //
 // Regressions for which the benchmark failed are taken as established. If the session has CPU
 // profiles, the explanation also names the functions responsible. Skipped input is reported through
-// logf.
-func Explain(s *runrecord.Session, base, head string, logf func(format string, args ...any)) (*explain.Explanation, error) {
+// logf. knownWorse names further metrics in which head is known to be worse, as a ranking has found.
+func Explain(s *runrecord.Session, base, head string, logf func(format string, args ...any), knownWorse ...runrecord.Metric) (*explain.Explanation, error) {
 	experiment, err := ReadExperiment(s.Dir)
 	if err != nil {
 		return nil, err
@@ -36,6 +36,12 @@ func Explain(s *runrecord.Session, base, head string, logf func(format string, a
 	}
 	if err := in.addAblations(); err != nil {
 		return nil, err
+	}
+	for i := range in.cells {
+		in.cells[i].KnownWorse = slices.Clone(knownWorse)
+	}
+	if experiment.Kind == KindRank { // it has no gate, and takes no profiles
+		return explain.Explain(base, head, in.cells), nil
 	}
 	in.addVerdict(Judge(experiment, experiment.Spec, records))
 

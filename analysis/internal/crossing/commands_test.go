@@ -13,6 +13,7 @@ import (
 	"felix/internal/cells/table"
 	"felix/internal/display"
 	"felix/internal/gate"
+	"felix/internal/rank"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 	"felix/presets"
@@ -50,6 +51,7 @@ var commands = []command{
 	{"matrix bisect", true, bisect},
 	{"analysis compare", true, compareSessions},
 	{"analysis history", true, followHistory},
+	{"matrix rank", false, ranking},
 }
 
 func must(t *testing.T, err error) {
@@ -165,6 +167,16 @@ func sweep(t *testing.T, base, head *server) (int, string) {
 		x.Range.Commits = append(x.Range.Commits, gate.Commit{Arm: arm.Name, Position: i})
 	}
 	return screen(measure(t, x, base, base, head))
+}
+
+func ranking(_ *testing.T, base, head *server) (int, string) {
+	x := threeArms()
+	x.Kind, x.Spec.Looks = gate.KindRank, rank.Looks(len(x.Arms))
+	var records []*runrecord.Record
+	for pair := range x.Spec.Looks[len(x.Spec.Looks)-1] + 1 {
+		records = append(records, round(x, pair, base, base, head)...)
+	}
+	return screen(rank.Of(x, records))
 }
 
 // bisect confirms the regression, and must then take no commit for the wrong side.

@@ -37,22 +37,22 @@ const (
 // bisection exits with 0 if it finds the commit. Three trials of five prove too little for compare, which only states them.
 // Several digits are alternatives.
 var exits = map[class][]string{
-	//          single, trials, against, limit, capacity, run; ab, arms, sweep, bisect; compare, history
-	harmless:   {"0 0 0 0 0 0  0 0 0 3  0 0"},
-	remarkable: {"0 0 0 0 0 0  0 0 0 3  0 0", "0 0 0 0 0 0  0 0 0 3  0 0"},
-	fault:      {"1 1 1 1 1 1  1 1 1 0  2 1", "1 1 1 1 1 1  1 1 1 0  0 1"},
-	overload:   {"1 1 1 1 1 1  1 1 1 0  2 1", "1 1 1 1 0 1  1 1 1 0  0 1"},
-	innocent:   {"1 1 1 1 1 1  2 2 2 3  2 3", "1 1 1 1 0 01  2 2 2 3  0 3"},
-	unread:     {"1 1 1 1 1 1  2 2 2 3  2 3", "1 1 1 1 0 1  2 2 2 3  0 3"},
-	allowed:    {"0 0 0 0 0 0  1 1 1 0  1 1", "0 0 0 0 0 0  1 1 1 0  0 1"},
-	missing:    {"0 0 0 3 1 0  1 1 1 0  1 1", "0 0 0 3 0 0  1 1 1 0  0 1"},
-	slower:     {"0 0 0 3 1 0  1 1 1 0  0 3", "0 0 0 3 0 0  1 1 1 0  0 3"},
-	stalling:   {"0 0 0 3 1 0  1 1 1 0  0 3", "0 0 0 3 0 0  13 13 13 03  0 3"},
-	costlier:   {"0 0 0 0 0 0  1 1 1 0  0 3", "0 0 0 0 0 0  1 1 1 0  0 3"},
+	//          single, trials, against, limit, capacity, run; ab, arms, sweep, bisect; compare, history; rank
+	harmless:   {"0 0 0 0 0 0  0 0 0 3  0 0  0"},
+	remarkable: {"0 0 0 0 0 0  0 0 0 3  0 0  0", "0 0 0 0 0 0  0 0 0 3  0 0  0"},
+	fault:      {"1 1 1 1 1 1  1 1 1 0  2 1  1", "1 1 1 1 1 1  1 1 1 0  0 1  1"},
+	overload:   {"1 1 1 1 1 1  1 1 1 0  2 1  1", "1 1 1 1 0 1  1 1 1 0  0 1  1"},
+	innocent:   {"1 1 1 1 1 1  2 2 2 3  2 3  1", "1 1 1 1 0 01  2 2 2 3  0 3  0"},
+	unread:     {"1 1 1 1 1 1  2 2 2 3  2 3  1", "1 1 1 1 0 1  2 2 2 3  0 3  0"},
+	allowed:    {"0 0 0 0 0 0  1 1 1 0  1 1  0", "0 0 0 0 0 0  1 1 1 0  0 1  0"},
+	missing:    {"0 0 0 3 1 0  1 1 1 0  1 1  0", "0 0 0 3 0 0  1 1 1 0  0 1  0"},
+	slower:     {"0 0 0 3 1 0  1 1 1 0  0 3  0", "0 0 0 3 0 0  1 1 1 0  0 3  0"},
+	stalling:   {"0 0 0 3 1 0  1 1 1 0  0 3  0", "0 0 0 3 0 0  13 13 13 03  0 3  0"},
+	costlier:   {"0 0 0 0 0 0  1 1 1 0  0 3  0", "0 0 0 0 0 0  1 1 1 0  0 3  0"},
 }
 
 // blames matches what any command prints against a server.
-var blames = regexp.MustCompile(`FAULT|FAIL|^REGRESSION|is broken|is worse|"faults"`)
+var blames = regexp.MustCompile(`FAULT|FAIL|^REGRESSION|is broken|is worse|"faults"|comes last`)
 
 func TestEveryDefectReachesEveryCommand(t *testing.T) {
 	if racetest.Enabled {

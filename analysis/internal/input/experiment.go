@@ -10,6 +10,7 @@ import (
 	"felix/analysis/internal/load"
 	"felix/internal/cli"
 	"felix/internal/gate"
+	"felix/internal/rank"
 	"felix/internal/runrecord"
 	"felix/internal/session/lookup"
 	"felix/presets"
@@ -47,13 +48,19 @@ func Judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Re
 	if err != nil {
 		return nil, err
 	}
+	if experiment.Kind == gate.KindRank {
+		if gateFile != "" {
+			return nil, cli.Usagef("leave out --gate", "%s is a ranking, which has no gate", s.Dir)
+		}
+		return rank.Of(experiment, records), nil
+	}
 	return gate.Judge(experiment, spec, records), nil
 }
 
 // FollowGate lets the gate of s, if it has one, decide which of its arms the comparisons call better or worse.
 func FollowGate(s *runrecord.Session, comparisons []*compare.Comparison) {
 	experiment, err := gate.ReadExperiment(s.Dir)
-	if err != nil {
+	if err != nil || experiment.Kind == gate.KindRank {
 		return // as for a session of latencydemo --against
 	}
 	result, err := Judge("", s.Dir, "", func(string, ...any) {}) // whoever has read the records has told of their flaws

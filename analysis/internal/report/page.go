@@ -20,6 +20,8 @@ type Page struct {
 	Trust   string // whether the verdict can be trusted, and why
 	Figures []Figure
 
+	Standings *Standings // nil unless the session is a ranking
+
 	// The sections between the summary and the results table.
 	Explanation Explanation
 	Flames      *Flames // nil without CPU profiles

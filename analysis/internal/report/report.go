@@ -261,6 +261,11 @@ func addCharts(p *Page, pictures []chart.Picture, say load.Say) (css string, err
 // withoutVerdict gives the chart of all trials a neutral title, because its own title and caption
 // would repeat the verdict of the page. Other figures are returned unchanged.
 func withoutVerdict(figure chart.Figure) chart.Figure {
+	if standings, ok := figure.(*chart.Standings); ok {
+		retitled := *standings
+		retitled.Title = "The servers by " + standings.Metric.Info().PlainName
+		return &retitled
+	}
 	trials, ok := figure.(*chart.Trials)
 	if !ok {
 		return figure

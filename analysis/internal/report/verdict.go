@@ -35,6 +35,12 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 	case len(sr.sessions) > 1:
 		addComparison(p, sr.comparisons[0], "The sessions ran at different times, so the machine may have changed between them. "+
 			"matrix ab decides with pairs of trials.")
+	case input.IsRanking(first.Session):
+		ranking, err := first.Ranking()
+		if ranking != nil {
+			addRanking(p, ranking)
+		}
+		return err
 	case first.Session.Kind == runrecord.SessionKindAB:
 		return sr.addABVerdict(p, say)
 	case first.Session.Kind == runrecord.SessionKindCapacity:

@@ -80,7 +80,10 @@ func (s *Session) ChartData(runSelectors []string, say load.Say) (chart.SessionD
 	if data.Writes, err = s.writeCharts(chosen, say); err != nil {
 		return data, err
 	}
-	if s.isSweep() {
+	ranking, err := s.Ranking()
+	if ranking != nil {
+		data.Sweeps = s.rankingPictures(ranking)
+	} else if s.isSweep() {
 		data.Sweeps, err = s.sweepPictures()
 	} else if s.Session.Kind == runrecord.SessionKindAB {
 		for _, c := range s.CompareArms(say) {
@@ -149,9 +152,9 @@ func (s *Session) timelineCharts(runs []Run, records RecordsByLine, say load.Say
 }
 
 // CompareArms compares the arms of an A/B session: the builds or settings that it measured alternately.
-// A failure is only logged, so that the other charts can still be drawn. A sweep has pictures of its own instead.
+// A failure is only logged, so that the other charts can still be drawn. Sweeps and rankings have pictures of their own.
 func (s *Session) CompareArms(say load.Say) []*compare.Comparison {
-	if s.isSweep() {
+	if s.isSweep() || input.IsRanking(s.Session) {
 		return nil
 	}
 	comparisons, _, err := compare.Levels(s.Side, compare.ArmFactor, "")

@@ -29,6 +29,9 @@ func Arms(resultsDir, name string, say load.Say) (*explain.Explanation, error) {
 	for _, a := range experiment.Arms {
 		arms = append(arms, a.Name)
 	}
+	if experiment.Kind == gate.KindRank {
+		return firstAndLast(s, say)
+	}
 	if len(arms) < 2 {
 		return nil, cli.Usagef(Hint, "%s has %d arms: want two", s.Dir, len(arms))
 	}

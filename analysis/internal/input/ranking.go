@@ -1,0 +1,33 @@
+package input
+
+import (
+	"felix/internal/gate"
+	"felix/internal/rank"
+	"felix/internal/runrecord"
+)
+
+// IsRanking reports whether s is a session of matrix rank.
+func IsRanking(s *runrecord.Session) bool { return rankedExperiment(s) != nil }
+
+func rankedExperiment(s *runrecord.Session) *gate.Experiment {
+	if s.Kind != runrecord.SessionKindAB {
+		return nil
+	}
+	if x, err := gate.ReadExperiment(s.Dir); err == nil && x.Kind == gate.KindRank {
+		return x
+	}
+	return nil
+}
+
+// Ranking returns the ranking of a session of matrix rank, and nil for any other session.
+func Ranking(s *runrecord.Session) (*rank.Ranking, error) {
+	x := rankedExperiment(s)
+	if x == nil {
+		return nil, nil
+	}
+	records, err := gate.ReadRecords(s, func(string, ...any) {}) // whoever has read the records has told of their flaws
+	if err != nil {
+		return nil, err
+	}
+	return rank.Of(x, records), nil
+}

@@ -1,0 +1,48 @@
+package report
+
+import (
+	"felix/internal/rank"
+)
+
+// Standings is the table of a ranking, with what stands above and below it.
+type Standings struct {
+	Reasons []string
+	Columns []Column // after the rank and the name
+	Rows    []StandingsRow
+	Remarks []Fact
+}
+
+// StandingsRow is the row of one server.
+type StandingsRow struct {
+	Rank, Name string
+	Entries    []string
+}
+
+// addRanking makes a ranking the top of the page.
+func addRanking(p *Page, r *rank.Ranking) {
+	p.Verdict, p.RunsFirst = withSymbols(r.Headline()), false
+	s := &Standings{}
+	_, reasons := r.Why()
+	for _, reason := range reasons {
+		s.Reasons = append(s.Reasons, withSymbols(reason)+".") // not capitalised, since it may begin with the name of a server
+	}
+	columns := r.Columns()
+	for _, c := range columns {
+		s.Columns = append(s.Columns, Column{Text: withSymbols(c.Heading), Minor: c.Minor})
+	}
+	for i := range r.Servers {
+		row := StandingsRow{Rank: r.Servers[i].RankText(), Name: r.Servers[i].Name}
+		for _, c := range columns {
+			row.Entries = append(row.Entries, c.Entries[i])
+		}
+		s.Rows = append(s.Rows, row)
+	}
+	for _, remark := range r.Remarks() {
+		if fact := (Fact{Name: remark.Label, Value: withSymbols(remark.Text)}); remark.Detail {
+			p.Facts = append(p.Facts, Fact{Name: "Guarantee", Value: fact.Value})
+		} else {
+			s.Remarks = append(s.Remarks, fact)
+		}
+	}
+	p.Standings = s
+}

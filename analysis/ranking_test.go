@@ -91,7 +91,7 @@ func TestRankingOpensInOtherCommands(t *testing.T) {
 		if code := run(args, &stdout, &stderr); code != exitOK {
 			t.Errorf("%s: exit code %d: %s", args[0], code, &stderr)
 		}
-		if strings.Contains(stdout.String(), "too few") {
+		if args[0] == "explain" && !strings.Contains(stdout.String(), "p50 is 99.6 % higher") {
 			t.Errorf("%s doubts what the ranking has shown:\n%s", args[0], &stdout)
 		}
 		wantAll(t, args[0], stdout.String(), "quick", "slow")

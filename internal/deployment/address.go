@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"felix/internal/cli"
+	"felix/internal/deployment/foreign"
 	"felix/internal/secret"
 )
 
@@ -33,6 +34,7 @@ type Nodes struct {
 	Path        string // what follows the slash after the host, such as a virtual host
 	Publishers  []Address
 	Subscribers []Address // nil without --sub-broker
+	MayUpgrade  bool      // the scheme has no TLS, but its clients begin TLS if the server demands it
 
 	token string // see Credentials.Token
 }
@@ -51,6 +53,7 @@ func (t Target) Nodes() (Nodes, error) {
 	if n.Subscribers, err = n.parseList(t.SubBroker); err != nil {
 		return Nodes{}, addressError("--sub-broker", t.SubBroker, err)
 	}
+	n.Scheme, n.MayUpgrade = foreign.ResolveScheme(n.Scheme, cmp.Or(t.CAFile, t.Pin, t.ServerName, t.CertFile) != "")
 	return n, nil
 }
 

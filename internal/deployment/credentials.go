@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"felix/internal/cli"
+	"felix/internal/deployment/foreign"
 	"felix/internal/secret"
 )
 
@@ -28,48 +29,55 @@ type Credentials struct {
 // Credentials reads the files and the variable that t names. Errors are of type *cli.UsageError.
 func (t Target) Credentials(environ []string) (Credentials, error) {
 	c := Credentials{PinSHA256: t.Pin, ServerName: t.ServerName}
+	var refused foreign.Refusals
 	for _, file := range []struct {
 		flag, name, hint string
 		content          *[]byte
 	}{
 		{"tls-ca", t.CAFile, "give the server's certificate; brokerd --dev DIR writes it to DIR/cert.pem", &c.CAPEM},
 		{"tls-cert", t.CertFile, "give the clients' certificate as a PEM file", &c.CertPEM},
-		{"tls-key", cmp.Or(t.KeyFile, t.CertFile), "give the key of --tls-cert as a PEM file", &c.KeyPEM},
+		{"tls-key", t.KeyFile, "give the key of --tls-cert as a PEM file", &c.KeyPEM},
 		{"creds", t.CredsFile, "give the user's .creds file", &c.Creds},
 		{"nkey", t.NKeyFile, "give the file with the user's seed", &c.Creds},
 	} {
-		if file.name == "" {
-			continue
-		}
-		f, err := readForeign(file.name)
-		if f != nil && err == nil {
-			*file.content, err = f.PEM(file.flag == "tls-ca")
-		}
-		if err != nil {
-			return Credentials{}, err
-		}
-		if f != nil {
-			continue
-		}
-		if *file.content, err = secret.ReadText(file.name); err != nil {
-			return Credentials{}, cli.Usagef(file.hint, "--%s: %w", file.flag, err)
-		}
-		if len(*file.content) == 0 {
-			return Credentials{}, cli.Usagef(file.hint, "--%s %s: the file is empty", file.flag, file.name)
+		switch {
+		case file.flag == "tls-key" && t.KeyFile == "":
+			c.KeyPEM = c.CertPEM
+		case file.name != "":
+			var err error
+			*file.content, err = readCredentialFile(file.flag, file.name, file.hint)
+			refused.Include(err)
 		}
 	}
 	f, err := readForeign(t.TokenFile)
 	if f != nil {
 		c.Token = cmp.Or(t.User, f.Flags["user"]) + ":" + f.Password
-		return c, err
-	}
-	if c.Token, err = t.readToken(environ); err != nil {
-		return Credentials{}, err
-	}
-	if t.User != "" {
+	} else if c.Token, err = t.readToken(environ); t.User != "" {
 		c.Token = t.User + ":" + c.Token
 	}
+	refused.Include(err)
+	if err := refused.Err(); err != nil {
+		return Credentials{}, err
+	}
 	return c, nil
+}
+
+// readCredentialFile returns the content of a flag's file, or that of the store which it names if it is a file of another tool.
+func readCredentialFile(flag, name, hint string) ([]byte, error) {
+	switch f, err := readForeign(name); {
+	case err != nil:
+		return nil, err
+	case f != nil:
+		return f.PEM(flag == "tls-ca")
+	}
+	content, err := secret.ReadText(name)
+	if err != nil {
+		return nil, cli.Usagef(hint, "--%s: %w", flag, err)
+	}
+	if len(content) == 0 {
+		return nil, cli.Usagef(hint, "--%s %s: the file is empty", flag, name)
+	}
+	return content, nil
 }
 
 func (t Target) readToken(environ []string) (string, error) {

@@ -13,6 +13,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"felix/internal/cli"
+	"felix/internal/deployment/foreign"
 	"felix/internal/settings"
 )
 
@@ -43,9 +44,9 @@ func optionName(key string) string {
 
 // fileReader reads one target file.
 type fileReader struct {
-	name    string
 	environ []string
 	target  Target
+	refused foreign.Refusals
 }
 
 // readFile returns the target that the named file describes, with absolute paths.
@@ -67,20 +68,22 @@ func readFile(name string, environ []string) (Target, error) {
 	if root == nil || root.Kind != yaml.MappingNode || len(root.Content) == 0 {
 		return Target{}, cli.Usagef(fileHint, "%s: want keys with values", name)
 	}
-	r := fileReader{name: name, environ: environ}
-	if err := r.readKeys(root); err != nil {
+	r := fileReader{environ: environ, refused: foreign.Refusals{File: name}}
+	r.readKeys(root)
+	if err := r.refused.Err(); err != nil {
 		return Target{}, err
 	}
 	return r.target, r.target.makeAbsolute(filepath.Dir(name))
 }
 
-func (r *fileReader) readKeys(root *yaml.Node) error {
+func (r *fileReader) readKeys(root *yaml.Node) {
 	lineOf := map[string]int{}
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		key, value := root.Content[i], resolveAlias(root.Content[i+1])
 		name := optionName(key.Value)
 		if first, twice := lineOf[name]; twice {
-			return r.errorAt(key, "leave one of them out", "%s is given twice, first on line %d", key.Value, first)
+			r.refused.Add(key.Line, "leave one of them out", "%s is given twice, first on line %d", key.Value, first)
+			continue
 		}
 		lineOf[name] = key.Line
 
@@ -89,17 +92,16 @@ func (r *fileReader) readKeys(root *yaml.Node) error {
 		case name == keySystem:
 			r.target.System, err = scalar(value)
 		case name == keySystemSet:
-			r.target.SystemSet, err = pairs(value)
+			err = r.readSettings(key.Value, value)
 		case o == nil || name == "target":
-			return r.unknownKey(key, name)
+			r.refuseUnknown(key, name)
 		default:
 			err = r.readOption(o, value)
 		}
 		if err != nil {
-			return r.errorAt(key, fileHint, "%s: %w", key.Value, err)
+			r.refused.Add(key.Line, fileHint, "%s: %w", key.Value, err)
 		}
 	}
-	return nil
 }
 
 func (r *fileReader) readOption(o *option, value *yaml.Node) error {
@@ -154,7 +156,7 @@ func (r *fileReader) addresses(n *yaml.Node) (string, error) {
 	return list, err
 }
 
-func (r *fileReader) unknownKey(key *yaml.Node, name string) error {
+func (r *fileReader) refuseUnknown(key *yaml.Node, name string) {
 	known := []string{keySystem, keySystemSet}
 	for _, o := range options {
 		if o.name != "target" {
@@ -167,11 +169,7 @@ func (r *fileReader) unknownKey(key *yaml.Node, name string) error {
 	} else if nearest := settings.Nearest(name, known); nearest != "" {
 		hint = "did you mean " + strings.ReplaceAll(nearest, "-", "_") + "?"
 	}
-	return r.errorAt(key, hint, "unknown key %q", key.Value)
-}
-
-func (r *fileReader) errorAt(n *yaml.Node, hint, format string, args ...any) error {
-	return cli.Usagef(hint, "%s:%d: %w", r.name, n.Line, fmt.Errorf(format, args...))
+	r.refused.Add(key.Line, hint, "unknown key %q", key.Value)
 }
 
 func resolveAlias(n *yaml.Node) *yaml.Node { return cmp.Or(n.Alias, n) }
@@ -185,20 +183,21 @@ func scalar(n *yaml.Node) (string, error) {
 	return text, nil
 }
 
-func pairs(n *yaml.Node) (map[string]string, error) {
+// readSettings reads the mapping under the key section.
+func (r *fileReader) readSettings(section string, n *yaml.Node) error {
 	if n.Kind != yaml.MappingNode {
-		return nil, errors.New("want keys with values, as {qos: 1}")
+		return errors.New("want keys with values, as {qos: 1}")
 	}
-	values := map[string]string{}
+	r.target.SystemSet = map[string]string{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
-		key := n.Content[i].Value
-		if _, twice := values[key]; twice {
-			return nil, fmt.Errorf("%s is given twice", key)
+		key := n.Content[i]
+		value, err := scalar(resolveAlias(n.Content[i+1]))
+		if _, twice := r.target.SystemSet[key.Value]; twice {
+			r.refused.Add(key.Line, "leave one of them out", "%s: %s is given twice", section, key.Value)
+		} else if err != nil {
+			r.refused.Add(key.Line, fileHint, "%s: %s: %w", section, key.Value, err)
 		}
-		var err error
-		if values[key], err = scalar(resolveAlias(n.Content[i+1])); err != nil {
-			return nil, fmt.Errorf("%s: %w", key, err)
-		}
+		r.target.SystemSet[key.Value] = value
 	}
-	return values, nil
+	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/deployment/foreign"
 	"felix/internal/secret"
 )
 
@@ -219,32 +220,32 @@ func (t Target) Includes(given Target) bool {
 
 // check refuses what contradicts itself, whatever the system.
 func (t Target) check() error {
+	var refused foreign.Refusals
 	if t.Setup != "" && t.Running() {
-		return cli.Usagef("prepare that server yourself, and name its stream with --stream",
+		refused.Add(0, "prepare that server yourself, and name its stream with --stream",
 			"--setup cannot be used with --broker: only a server that the bench starts is prepared")
 	}
 	for _, pair := range exclusive {
 		if t.has(pair[0]) && t.has(pair[1]) {
-			return cli.Usagef("leave one of them out", "--%s cannot be used with --%s", pair[0], pair[1])
+			refused.Add(0, "leave one of them out", "--%s cannot be used with --%s", pair[0], pair[1])
 		}
 	}
 	for _, o := range options {
 		if t.has(o.name) && len(o.needs) > 0 && !slices.ContainsFunc(o.needs, t.has) {
 			needs := "--" + strings.Join(o.needs, " or --")
-			return cli.Usagef("add "+needs+", or leave --"+o.name+" out", "--%s needs %s", o.name, needs)
+			refused.Add(0, "add "+needs+", or leave --"+o.name+" out", "--%s needs %s", o.name, needs)
 		}
 	}
 	nodes, err := t.Nodes()
-	if err != nil {
-		return err
-	}
+	refused.Include(err)
 	for _, name := range []string{"token", "token-env", "user", "creds", "nkey"} {
 		if nodes.token != "" && t.has(name) {
-			return cli.Usagef("leave one of them out", "--%s cannot be used with credentials in --broker", name)
+			refused.Add(0, "leave one of them out", "--%s cannot be used with credentials in --broker", name)
 		}
 	}
 	_, err = t.AdminURL()
-	return err
+	refused.Include(err)
+	return refused.Err()
 }
 
 // exclusive lists the flags that cannot be used together.

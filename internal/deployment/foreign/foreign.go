@@ -1,6 +1,6 @@
 // Package foreign reads the files in which other tools describe a server: Kafka's client.properties, a driver file of the
-// OpenMessaging Benchmark, and a context of the nats command. It translates their keys into flags, and refuses by name every
-// key that a run cannot honour.
+// OpenMessaging Benchmark, and a context of the nats command. It translates their keys into flags, and refuses by name, and
+// all at once, the keys that a run cannot honour.
 //
 // No flag gets a secret. For a password or a key store, the flag names the foreign file, which each process reads again.
 package foreign
@@ -17,7 +17,6 @@ import (
 	"strconv"
 	"strings"
 
-	"felix/internal/cli"
 	"felix/internal/enum"
 	"felix/internal/secret"
 	"felix/internal/settings"
@@ -32,8 +31,9 @@ type File struct {
 	Password string            // or token
 	Keys     []Key
 
-	name   string
-	values map[string]string // of the keys on which others depend
+	name    string
+	values  map[string]string // of the keys on which others depend
+	refused Refusals
 }
 
 // Key says how a key was understood. It holds no secret.
@@ -50,8 +50,10 @@ func Read(name string, ours func(key string) bool) (*File, error) {
 		text, _ = secret.ReadText(name) // the caller's own attempt tells the error
 	}
 	f := &File{Flags: map[string]string{}, Settings: map[string]string{}, name: name, values: map[string]string{}}
+	f.refused.File = name
 	if context := f.natsContext(text, ours); context != nil {
-		return f, f.readNATS(context)
+		f.readNATS(context)
+		return f, f.refused.Err()
 	}
 	for _, match := range leadingKey.FindAllStringSubmatch(string(text), -1) {
 		switch key := match[1]; {
@@ -60,7 +62,8 @@ func Read(name string, ours func(key string) bool) (*File, error) {
 		case slices.Contains([]string{"driverClass", "topicConfig", "commonConfig", "producerConfig", "consumerConfig"}, key):
 			return f, f.readOMB(text)
 		case find(kafkaRules, key) != nil:
-			return f, f.readKafka("Kafka's properties", section{text: string(text)})
+			f.readKafka("Kafka's properties", section{text: string(text)})
+			return f, f.refused.Err()
 		}
 	}
 	return nil, nil
@@ -86,28 +89,44 @@ func find(rules []rule, key string) action {
 	return nil
 }
 
-func (f *File) apply(rules []rule, key, value string) error {
-	hint := "correct it, or remove it to run with the bench's own choice"
+// dottedKey matches what looks like a key of Kafka, and unlike a piece of a secret.
+var dottedKey = regexp.MustCompile(`^[a-z][a-z0-9_]*(\.[a-z0-9_-]+)+$`)
+
+// apply notes the meaning of a key, or why it is refused.
+func (f *File) apply(rules []rule, key, value string) {
+	const hint = "correct it, or remove it to run with the bench's own choice"
 	use := find(rules, key)
-	if use == nil {
-		var known []string
-		for _, r := range rules {
-			known = append(known, strings.Fields(r.keys)...)
-		}
-		switch nearest := settings.Nearest(key, known); {
-		case strings.Trim(value, "=") == "" && nearest == "": // it may be the rest of a secret
-			return cli.Usagef(`a line that goes on ends in \`, "%s: a line has a word, and no value", f.name)
-		case nearest != "":
-			hint = "did you mean " + nearest + "?"
-		}
-		return cli.Usagef(hint, "%s: %s: the bench cannot honour this key", f.name, key)
+	switch {
+	case use == nil && value == "" && dottedKey.MatchString(key):
+		f.Keys = append(f.Keys, Key{"(an unknown key)", unusedEmpty})
+		return
+	case use == nil:
+		f.refuseUnknown(rules, key, value, hint)
+		return
+	case value == "" && key != keyOfNameCheck:
+		use = means(unusedEmpty)
 	}
-	meaning, err := use(f, key, value)
-	if err != nil {
-		return cli.Usagef(hint, "%s: %s: %w", f.name, key, err)
+	if meaning, err := use(f, key, value); err != nil {
+		f.refused.Add(0, hint, "%s: %w", key, err)
+	} else {
+		f.Keys = append(f.Keys, Key{key, meaning})
 	}
-	f.Keys = append(f.Keys, Key{key, meaning})
-	return nil
+}
+
+func (f *File) refuseUnknown(rules []rule, key, value, hint string) {
+	var known []string
+	for _, r := range rules {
+		known = append(known, strings.Fields(r.keys)...)
+	}
+	known = slices.DeleteFunc(known, func(pattern string) bool { return strings.Contains(pattern, "*") })
+	switch nearest := settings.Nearest(key, known); {
+	case strings.Trim(value, "=") == "" && nearest == "": // it may be the rest of a secret
+		f.refused.Add(0, `a line that goes on ends in \`, "a line has a word, and no value")
+		return
+	case nearest != "":
+		hint = "did you mean " + nearest + "?"
+	}
+	f.refused.Add(0, hint, "%s: the bench cannot honour this key", key)
 }
 
 var errContradicts = errors.New("it contradicts an earlier key")
@@ -142,6 +161,21 @@ func means(meaning string) action {
 	return func(*File, string, string) (string, error) { return meaning, nil }
 }
 
+// cannot refuses any value, for a reason.
+func cannot(reason string) action {
+	return func(*File, string, string) (string, error) { return "", errors.New(reason) }
+}
+
+// except lets use have every value but one, which goes to special.
+func except(one string, special, use action) action {
+	return func(f *File, key, value string) (string, error) {
+		if strings.EqualFold(value, one) {
+			return special(f, key, value)
+		}
+		return use(f, key, value)
+	}
+}
+
 // fileOf takes the value for the file of a flag.
 func fileOf(flag string) action {
 	return func(f *File, _, value string) (string, error) { return f.set(flag, f.path(value)) }
@@ -155,9 +189,6 @@ func user(f *File, _, value string) (string, error) {
 }
 
 func password(f *File, _, value string) (string, error) {
-	if value == "" {
-		return unusedEmpty, nil
-	}
 	if cmp.Or(f.Password, value) != value {
 		return "", errContradicts
 	}

@@ -16,76 +16,6 @@ import (
 	"felix/internal/settings"
 )
 
-var (
-	unused       = means("unused")
-	asAlways     = means("as the bench does anyway")
-	afterFailure = means("unused: the bench has its own value, which acts only after a failure")
-)
-
-var commonRules = []rule{
-	{"bootstrap.servers metadata.broker.list", seeds},
-	{"security.protocol", oneOf(protocol, "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")},
-	{"sasl.mechanism sasl.mechanisms", oneOf(setting("sasl"), "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")},
-	{"sasl.jaas.config", jaas},
-	{"sasl.username", user},
-	{"sasl.password", password},
-	{"ssl.ca.location", fileOf("tls-ca")},
-	{"ssl.certificate.location", fileOf("tls-cert")},
-	{"ssl.key.location", fileOf("tls-key")},
-	{"ssl.truststore.location ssl.truststore.certificates", store("tls-ca", "the certificates to trust")},
-	{"ssl.keystore.location ssl.keystore.certificate.chain ssl.keystore.key", store("tls-cert", "the clients' certificate")},
-	{"ssl.truststore.password ssl.keystore.password ssl.key.password", store("", "opens the store")},
-	{"ssl.truststore.type ssl.keystore.type", oneOf(means("unused: the content tells"), "JKS", "PKCS12", "PEM")},
-	{"ssl.endpoint.identification.algorithm", means("unused: the name is always verified; --server-name gives another")},
-	{"ssl.protocol ssl.enabled.protocols", means("unused: clients offer TLS 1.2 and 1.3, and the record has the server's choice")},
-	{"send.buffer.bytes receive.buffer.bytes", oneOf(asAlways, "-1")},
-	{"retry.backoff.* reconnect.backoff.* socket.connection.setup.* default.api.timeout.ms max.block.ms", afterFailure},
-	{"session.timeout.ms heartbeat.interval.ms max.poll.interval.ms metadata.max.* metadata.recovery.*", afterFailure},
-	{"client.id client.dns.lookup connections.max.idle.ms *.serializer *.deserializer metric.reporters metrics.*", unused},
-	{"enable.metrics.push schema.registry.* basic.auth.* ssl.*manager.algorithm sasl.kerberos.*", unused},
-}
-
-var producerRules = []rule{
-	{"acks", oneOf(setting(""), "all", "-1", "0", "1")},
-	{"enable.idempotence", oneOf(setting(""), "true", "false")},
-	{"compression.type", oneOf(setting(""), "none", "gzip", "snappy", "lz4", "zstd")},
-	{"linger.ms batch.size buffer.memory max.in.flight.requests.per.connection", atLeast(0, setting(""))},
-	{"request.timeout.ms delivery.timeout.ms", atLeast(0, setting(""))},
-	{"retries", atLeast(1, afterFailure)}, // 0 would also end idempotence
-	{"max.request.size", atLeast(1, setting(""))},
-}
-
-var consumerRules = []rule{
-	{"max.partition.fetch.bytes", atLeast(1, setting(""))},
-	{"fetch.min.bytes", oneOf(asAlways, "1")},
-	{"fetch.max.wait.ms", oneOf(asAlways, "500")},
-	{"isolation.level", oneOf(asAlways, "read_uncommitted")},
-	{"enable.auto.commit auto.commit.interval.ms", means("unused: members of a group commit every 5 s, and others never")},
-	{"group.id auto.offset.reset allow.auto.create.topics max.poll.records", unused},
-}
-
-var kafkaRules = slices.Concat(commonRules, producerRules, consumerRules)
-
-// sectionRules has the rules for each string of properties in OMB's driver file. The keys of one client do not reach the other.
-var sectionRules = map[string][]rule{
-	"":               kafkaRules,
-	"commonConfig":   kafkaRules,
-	"producerConfig": slices.Concat(commonRules, producerRules, allUnused(consumerRules)),
-	"consumerConfig": slices.Concat(commonRules, allUnused(producerRules), consumerRules),
-	"topicConfig": {
-		{"min.insync.replicas flush.messages", atLeast(1, setting(""))},
-		{"flush.ms", flushTime},
-		{"cleanup.policy", oneOf(asAlways, "delete")},
-	},
-}
-
-func allUnused(rules []rule) (others []rule) {
-	for _, r := range rules {
-		others = append(others, rule{r.keys, means("unused: a key of the other client")})
-	}
-	return others
-}
-
 // javaDefaults are those of the producer of Kafka 4 that differ from the bench's; the timeout does under --fault.
 var javaDefaults = [][2]string{
 	{"linger.ms", "5"}, {"batch.size", "16384"}, {"max.in.flight.requests.per.connection", "5"}, {"request.timeout.ms", "30000"},
@@ -94,7 +24,7 @@ var javaDefaults = [][2]string{
 // section is a text in the syntax of java.util.Properties.
 type section struct{ name, text string }
 
-func (f *File) readKafka(kind string, sections ...section) error {
+func (f *File) readKafka(kind string, sections ...section) {
 	f.Kind, f.System = kind, "kafka"
 	var entries [][3]string // section, key, value
 	for _, s := range sections {
@@ -104,13 +34,17 @@ func (f *File) readKafka(kind string, sections ...section) error {
 		}
 		p, err := loader.LoadBytes([]byte(s.text + "\n"))
 		if err != nil { // it would quote the text
-			return cli.Usagef(`write a backslash as \\`, `%s: a line lacks its key, or a \u its four hex digits`, f.name)
+			f.refused.Add(0, `write a backslash as \\`, `a line lacks its key, or a \u its four hex digits`)
+			continue
 		}
 		for _, key := range p.Keys() {
 			value := strings.TrimSpace(p.GetString(key, "")) // as Kafka does, also for passwords
 			entries = append(entries, [3]string{s.name, key, value})
 			if key == "security.protocol" || key == "flush.messages" { // other keys depend on them
 				f.values[key] = cmp.Or(f.values[key], strings.ToUpper(value))
+			}
+			if key == "compression.type" && s.name != "consumerConfig" && s.name != "topicConfig" {
+				f.values[key] = value
 			}
 		}
 	}
@@ -124,9 +58,7 @@ func (f *File) readKafka(kind string, sections ...section) error {
 		idle = append(idle, rule{"sasl.*", means("unused: security.protocol has no SASL")})
 	}
 	for _, e := range entries {
-		if err := f.apply(slices.Concat(idle, sectionRules[e[0]]), e[1], e[2]); err != nil {
-			return err
-		}
+		f.apply(slices.Concat(idle, sectionRules[e[0]]), e[1], e[2])
 	}
 	for _, d := range javaDefaults {
 		if f.Settings[d[0]] == "" {
@@ -134,7 +66,6 @@ func (f *File) readKafka(kind string, sections ...section) error {
 			f.Keys = append(f.Keys, Key{"(Java's default)", meaning})
 		}
 	}
-	return nil
 }
 
 // readOMB reads a driver file of the OpenMessaging Benchmark.
@@ -154,17 +85,16 @@ func (f *File) readOMB(text []byte) error {
 		key, value := pair[0].Value, cmp.Or(pair[1].Alias, pair[1])
 		switch at := slices.IndexFunc(sections, func(s section) bool { return s.name == key }); {
 		case value.Kind != yaml.ScalarNode || value.Style&(yaml.LiteralStyle|yaml.FoldedStyle) == yaml.FoldedStyle:
-			return cli.Usagef(hint, "%s:%d: %s: want one value, or lines after |", f.name, value.Line, key)
+			f.refused.Add(value.Line, hint, "%s: want one value, or lines after |", key)
 		case value.Tag == "!!null":
 		case at >= 0:
 			sections[at].text = value.Value
 		default:
-			if err := f.apply(rules, key, strings.TrimSpace(value.Value)); err != nil {
-				return err
-			}
+			f.apply(rules, key, strings.TrimSpace(value.Value))
 		}
 	}
-	return f.readKafka("a driver file of OMB", sections...)
+	f.readKafka("a driver file of OMB", sections...)
+	return f.refused.Err()
 }
 
 func driverClass(_ *File, _, class string) (string, error) {
@@ -186,9 +116,6 @@ func setting(name string) action {
 // store keeps the value for PEM. Its flag, if it has one, names f.
 func store(flag, meaning string) action {
 	return func(f *File, key, value string) (_ string, err error) {
-		if value == "" {
-			return unusedEmpty, nil
-		}
 		if cmp.Or(f.values[key], value) != value {
 			return "", errContradicts
 		}
@@ -204,13 +131,6 @@ func protocol(f *File, key, value string) (string, error) {
 		return "", errContradicts
 	}
 	return strings.NewReplacer("sasl_", "a login, ", "ssl", "TLS", "plaintext", "no TLS").Replace(value), nil
-}
-
-func flushTime(f *File, _, _ string) (string, error) {
-	if f.values["flush.messages"] != "1" {
-		return "", errors.New("the bench can honour it only with flush.messages=1")
-	}
-	return "unused: flush.messages=1 syncs every message", nil
 }
 
 // seed matches an address. Kafka's clients ignore what stands before ://.

@@ -11,7 +11,6 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"felix/internal/cli"
 	"felix/internal/secret"
 	"felix/internal/settings"
 )
@@ -61,22 +60,40 @@ func (f *File) natsContext(text []byte, ours func(string) bool) map[string]strin
 // indirect matches a reference to a store of secrets, and a secret where the name of a file belongs.
 var indirect = regexp.MustCompile(`^(op|nsc|env|file)://|^data:|-----BEGIN|^S[A-Z2-7]{57}$`)
 
-func (f *File) readNATS(context map[string]string) error {
+func (f *File) readNATS(context map[string]string) {
 	f.Kind, f.values = "a context of the nats command", context
 	context["url"] = cmp.Or(context["url"], "nats://127.0.0.1:4222")
-	for _, key := range slices.Sorted(maps.Keys(context)) {
-		value := context[key]
-		if key == "creds" {
-			value = os.ExpandEnv(value)
-		}
-		if indirect.MatchString(value) {
-			return cli.Usagef("give a password or a token itself, and the others as files", "%s: %s: the bench cannot read this form", f.name, key)
-		}
-		if err := f.apply(natsRules, key, value); err != nil {
-			return err
+	for _, key := range []string{"creds", "nkey", "cert", "key", "ca"} {
+		if path, given := context[key]; given {
+			context[key] = expandPath(path)
 		}
 	}
-	return nil
+	for _, key := range slices.Sorted(maps.Keys(context)) {
+		if indirect.MatchString(context[key]) {
+			f.refused.Add(0, "give a password or a token itself, and the others as files", "%s: the bench cannot read this form", key)
+		} else {
+			f.apply(natsRules, key, context[key])
+		}
+	}
+}
+
+// expandPath replaces variables, and then a leading ~, as the nats command does.
+func expandPath(path string) string {
+	path = os.ExpandEnv(path)
+	home, err := os.UserHomeDir()
+	if rest, inHome := strings.CutPrefix(path, "~"); inHome && err == nil {
+		return home + rest
+	}
+	return path
+}
+
+// ResolveScheme says what a scheme means to the system's own clients. For those of NATS, nats:// does not rule TLS out: they use
+// it if they are given a certificate, and they upgrade to it if the server demands it.
+func ResolveScheme(scheme string, hasCertificates bool) (resolved string, mayUpgrade bool) {
+	if scheme == "nats" && hasCertificates {
+		return "tls", false
+	}
+	return scheme, scheme == "nats"
 }
 
 // natsURL chooses TLS where the nats command does, which is also for nats:// with a certificate.

@@ -97,6 +97,21 @@ func (s *contents) readJKS(data []byte, password, keyPassword string, trust bool
 }
 
 func (s *contents) readPKCS12(data []byte, password string, trust bool) error {
+	err := s.decodePKCS12(data, password, trust)
+	if err == nil {
+		return nil
+	}
+	waived, waiveErr := withWaivedMAC(data, password)
+	if waiveErr != nil {
+		return err
+	}
+	if again := s.decodePKCS12(waived, password, trust); again == nil || password != "" {
+		return again
+	}
+	return err // it says that the password is missing
+}
+
+func (s *contents) decodePKCS12(data []byte, password string, trust bool) error {
 	certificates, err := pkcs12.DecodeTrustStore(data, password)
 	if !trust || err != nil { // one store may serve as both
 		key, first, rest, err := pkcs12.DecodeChain(data, password)

@@ -147,6 +147,7 @@ func (o *Options) readExternal() error {
 		Pprof:     t.Pprof,
 
 		StreamNamed: t.Stream != "",
+		MayUpgrade:  nodes.MayUpgrade,
 	}
 	o.spreadClients(nodes, scheme.Port)
 	if c.System == workload.SystemFelix {

@@ -24,11 +24,18 @@ func groupName(s *driver.Server, topic string, group int) string {
 }
 
 // groupOptions make c a member of its group. Heartbeats go on while deliveries are blocked, so a member keeps its partitions
-// through any pause. It commits, every 5 s, only what it has delivered.
-func (c *consumer) groupOptions(starts map[int32]kgo.Offset, heartbeat time.Duration) []kgo.Opt {
+// through any pause. It commits only what it has delivered.
+func (c *consumer) groupOptions(starts map[int32]kgo.Offset, config consumerConfig) []kgo.Opt {
+	cooperates := config.assignor == assignCooperative // a member then keeps partitions, and is told only of changes
 	onAssigned := func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
-		c.fetching.Store(false)
-		c.assigned.Store(int64(len(partitions[c.topic])))
+		added := int64(len(partitions[c.topic]))
+		if !cooperates {
+			c.assigned.Store(0)
+		}
+		if added > 0 {
+			c.fetching.Store(false)
+		}
+		c.assigned.Add(added)
 		c.joins.Add(1)
 	}
 	startUncommitted := func(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
@@ -39,14 +46,19 @@ func (c *consumer) groupOptions(starts map[int32]kgo.Offset, heartbeat time.Dura
 		}
 		return offsets, nil
 	}
-	return []kgo.Opt{
-		kgo.ConsumerGroup(c.group),
-		kgo.ConsumeTopics(c.topic),
-		kgo.Balancers(kgo.RangeBalancer()), // assigns all partitions in one round
-		kgo.HeartbeatInterval(heartbeat),
-		kgo.OnPartitionsAssigned(onAssigned),
-		kgo.AdjustFetchOffsetsFn(startUncommitted),
+	options := append(config.memberOptions(),
+		kgo.ConsumerGroup(c.group), kgo.ConsumeTopics(c.topic), kgo.OnPartitionsAssigned(onAssigned), kgo.AdjustFetchOffsetsFn(startUncommitted))
+	if !cooperates {
+		return options
 	}
+	onLost := func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+		c.assigned.Add(-int64(len(partitions[c.topic])))
+	}
+	onRevoked := func(ctx context.Context, client *kgo.Client, partitions map[string][]int32) {
+		onLost(ctx, client, partitions)
+		client.CommitOffsetsSync(ctx, client.UncommittedOffsets(), nil) // in place of the library's own commit
+	}
+	return append(options, kgo.OnPartitionsRevoked(onRevoked), kgo.OnPartitionsLost(onLost))
 }
 
 // heartbeatInterval is short for few consumers, because a member learns of a rebalance from a heartbeat. The heartbeats of many

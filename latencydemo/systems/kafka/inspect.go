@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -34,7 +35,10 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	}
 	replicas := math.MaxInt
 	metadata.Topics.EachPartition(func(p kadm.PartitionDetail) { replicas = min(replicas, len(p.Replicas)) })
-	facts.Set[setReplicas] = strconv.Itoa(replicas)
+	facts.Set[setReplicas] = ""
+	if 0 < replicas && replicas < math.MaxInt { // or else the server has listed none
+		facts.Set[setReplicas] = strconv.Itoa(replicas)
+	}
 	facts.Server, facts.Clustered = serverVersion(ctx, c, t), len(metadata.Brokers) > 1
 	if len(metadata.Brokers) > 1 {
 		facts.Set[factBrokers] = strconv.Itoa(len(metadata.Brokers))
@@ -76,10 +80,22 @@ func serverVersion(ctx context.Context, c *cluster, t *driver.Trial) string {
 	brokers, _ := c.admin.ApiVersions(ctx) // without an answer, the version is unknown
 	for _, broker := range brokers.Sorted() {
 		if broker.Err == nil {
-			return "Kafka API " + broker.VersionGuess()
+			return apiVersion(broker.VersionGuess())
 		}
 	}
 	return ""
+}
+
+// fittingGuess matches the library's guess, which it gives only as a text, if the requests are those of a release of Kafka, or of
+// a later one than it knows.
+var fittingGuess = regexp.MustCompile(`^(at least )?v[\d.]+$`)
+
+// apiVersion returns "" for any other guess. That only says which old release has no request that the server lacks.
+func apiVersion(guess string) string {
+	if !fittingGuess.MatchString(guess) {
+		return ""
+	}
+	return "Kafka API " + guess
 }
 
 // checkTopics returns an error if the trial must not or cannot publish to one of the topics.
@@ -158,6 +174,9 @@ func addTopicFacts(set map[string]string, t *driver.Trial, configs kadm.Resource
 	default:
 		set[factRetention] = (time.Duration(ms) * time.Millisecond).String()
 	}
+	if asked.properties != nil {
+		set[setTopicConfig] = propertiesFact(t, asked.properties, configs)
+	}
 	if limit, _, known := span(configs, "max.message.bytes"); known {
 		set[factMaxBatch] = strconv.FormatInt(limit, 10)
 	}
@@ -176,6 +195,9 @@ func fileSystem(s *driver.Server, brokers int) string {
 
 func warnings(t *driver.Trial, s *driver.Server, set map[string]string) []string {
 	var texts []string
+	for _, c := range beyondBounds(t.Case.SystemSet) {
+		texts = append(texts, change{c.name, c.given, t.Set[c.name]}.String())
+	}
 	if flush := cmp.Or(set[setFlush], t.Set[setFlush]); (flush == "always" || flush == "1") && disk.InMemory(set[factFileSystem]) {
 		text := "flush=always reaches no disk: the server's files are on " + set[factFileSystem]
 		if s.Dir != "" {

@@ -39,18 +39,11 @@ func (system) Describe() driver.Traits {
 // Promise derives the guarantees from the producer's settings and from the configuration of the topics.
 func (system) Promise(t *driver.Trial) (driver.Promise, error) {
 	p := driver.Promise{Ack: driver.AckNone, SlowReader: driver.SlowCatchUp, Batch: t.Batch()}
-	producer, err := parseProducer(t)
-	if err != nil {
-		return p, err
-	}
-	topic, err := parseTopic(t)
-	if err != nil {
-		return p, err
-	}
-	if _, err := parseTimeouts(t); err != nil {
-		return p, err
-	}
-	if _, err := parseSize(t, setFetchBytes, maxFetchBytes); err != nil {
+	producer, producerErr := parseProducer(t)
+	topic, topicErr := parseTopic(t)
+	_, timeoutsErr := parseTimeouts(t)
+	_, consumerErr := parseConsumer(t)
+	if err := errors.Join(producerErr, topicErr, timeoutsErr, consumerErr); err != nil {
 		return p, err
 	}
 	if t.Case.SubConns < t.Case.Subscribers() {
@@ -70,7 +63,7 @@ func (system) Promise(t *driver.Trial) (driver.Promise, error) {
 	if retentionDrops(t) {
 		p.SlowReader = driver.SlowDrops
 	}
-	p.SlowReaderAssumed = t.Assumed(setMaxBytes)
+	p.SlowReaderAssumed = t.Assumed(setMaxBytes) || p.SlowReader != driver.SlowDrops && t.Assumed(factRetention)
 	return p, nil
 }
 

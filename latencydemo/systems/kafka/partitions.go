@@ -15,6 +15,7 @@ type stickyChooser struct {
 	random      *rand.Rand
 	partitions  int
 	stickyBytes int
+	inTurn      bool // partitioner=round_robin: each message goes to the next partition
 	byStream    map[int]stickyPartition
 }
 
@@ -28,6 +29,7 @@ func newStickyChooser(t *driver.Trial, c producerConfig, publisher int) *stickyC
 	s := &stickyChooser{
 		random:     rand.New(rand.NewPCG(t.Seed, ^uint64(publisher))), // not the numbers of its schedule
 		partitions: t.Case.PartitionCount(), stickyBytes: javaBatchBytes, byStream: map[int]stickyPartition{},
+		inTurn: t.Set[setPartitioner] == roundRobin,
 	}
 	if _, given := t.Case.SystemSet[setBatchSize]; given {
 		s.stickyBytes = c.batchBytes
@@ -41,6 +43,10 @@ func (s *stickyChooser) next(stream, bytes int) int32 {
 		return 0
 	}
 	at := s.byStream[stream]
+	if s.inTurn {
+		s.byStream[stream] = stickyPartition{partition: (at.partition + 1) % int32(s.partitions)}
+		return at.partition
+	}
 	if at.room <= 0 {
 		at = stickyPartition{partition: int32(s.random.IntN(s.partitions)), room: s.stickyBytes}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -75,25 +74,19 @@ func (system) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 
 func producerOptions(t *driver.Trial, c producerConfig) []kgo.Opt {
 	acks := map[string]kgo.Acks{"0": kgo.NoAck(), "1": kgo.LeaderAck(), "all": kgo.AllISRAcks()}
-	codecs := map[string]kgo.CompressionCodec{
-		none: kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
-		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
-	}
 	partitioner := kgo.ManualPartitioner()
 	if t.Case.Keys > 0 {
 		partitioner = kgo.StickyKeyPartitioner(nil) // hashes keys as the Java producer does
 	}
-	if limit, err := strconv.Atoi(t.Set[factMaxBatch]); err == nil { // the topic would refuse a larger batch
-		c.batchBytes = max(min(c.batchBytes, limit), t.Case.LargestMessage()+batchOverhead)
-	}
 	options := []kgo.Opt{
 		kgo.RequiredAcks(acks[c.acks]),
-		kgo.ProducerBatchCompression(codecs[t.Set[setCompression]]),
+		kgo.ProducerBatchCompression(c.codec),
 		kgo.ProducerLinger(c.linger),
-		kgo.ProducerBatchMaxBytes(int32(c.batchBytes)),
+		kgo.ProducerBatchMaxBytes(int32(c.batchWithinTopic(t))),
 		kgo.BrokerMaxWriteBytes(int32(c.requestBytes)),
 		kgo.RecordPartitioner(partitioner),
 		kgo.MaxBufferedRecords(math.MaxInt32),
+		kgo.RecordRetries(c.retries),
 		kgo.UnknownTopicRetries(-1), // a broker that has just restarted knows no topics
 	}
 	if !c.idempotent {
@@ -261,6 +254,9 @@ func causeOf(err error) string {
 	}
 	if errors.Is(err, kgo.ErrRecordTimeout) {
 		return "delivery timeout"
+	}
+	if errors.Is(err, kgo.ErrRecordRetries) {
+		return "no retries left"
 	}
 	return "connection lost"
 }

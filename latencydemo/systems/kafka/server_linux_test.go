@@ -209,7 +209,7 @@ func (u *usersServer) testLogins(t *testing.T) {
 func (u *usersServer) testUsersTopic(t *testing.T) {
 	_, err := u.admin.CreateTopic(t.Context(), 2, 1, map[string]*string{"flush.messages": new("1")}, "orders")
 	must(t, err)
-	c := caseWith(t, "flush=never")
+	c := caseWith(t, "flush=never assignor=cooperative_sticky")
 	c.Partitions, c.GroupSize = 2, 2
 	_, err = endOffsets(t.Context(), &cluster{admin: u.admin}, trialOf(t, c), []string{"orders"})
 	must(t, err)

@@ -4,7 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strconv"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"felix/internal/quantity"
 	"felix/latencydemo/driver"
@@ -25,11 +28,29 @@ const (
 	setMaxBytes    = "max_bytes"
 	setSASL        = "sasl"
 	setBuffer      = "buffer_size"
-	setFetchBytes  = "fetch_size"
+	setLevel       = "compression_level"
+	setPartitioner = "partitioner"
+	setRetries     = "retries"
+	setTopicConfig = "topic_config"
 
-	setRequestTimeout  = "request_timeout"
-	setProduceTimeout  = "produce_timeout"
-	setDeliveryTimeout = "delivery_timeout"
+	setFetchBytes     = "fetch_size"
+	setFetchTotal     = "fetch_total"
+	setFetchMin       = "fetch_min"
+	setFetchWait      = "fetch_wait"
+	setIsolation      = "isolation"
+	setCheckCRCs      = "check_crcs"
+	setRack           = "rack"
+	setAssignor       = "assignor"
+	setHeartbeat      = "heartbeat"
+	setCommitInterval = "commit_interval"
+
+	setRequestTimeout   = "request_timeout"
+	setProduceTimeout   = "produce_timeout"
+	setDeliveryTimeout  = "delivery_timeout"
+	setSessionTimeout   = "session_timeout"
+	setRebalanceTimeout = "rebalance_timeout"
+	setIdleTimeout      = "conn_idle_timeout"
+	setMetadataAge      = "metadata_age"
 
 	factFileSystem = "file_system"
 	factBrokers    = "brokers"
@@ -39,8 +60,9 @@ const (
 
 // Values that several settings have.
 const (
-	auto = "auto"
-	none = "none"
+	auto       = "auto"
+	none       = "none"
+	roundRobin = "round_robin"
 )
 
 // javaNames are the names and values that Kafka's own clients and topics have for the settings.
@@ -60,6 +82,20 @@ var javaNames = map[string]string{
 	"flush.messages":                        setFlush + "=*",
 	"request.timeout.ms":                    setProduceTimeout + "=*ms",
 	"delivery.timeout.ms":                   setDeliveryTimeout + "=*ms",
+	"fetch.max.bytes":                       setFetchTotal + "=*",
+	"fetch.min.bytes":                       setFetchMin + "=*",
+	"fetch.max.wait.ms":                     setFetchWait + "=*ms",
+	"isolation.level":                       setIsolation + "=*",
+	"check.crcs":                            setCheckCRCs + "=*",
+	"check.crcs=true":                       setCheckCRCs + "=on",
+	"check.crcs=false":                      setCheckCRCs + "=off",
+	"client.rack":                           setRack + "=*",
+	"heartbeat.interval.ms":                 setHeartbeat + "=*ms",
+	"auto.commit.interval.ms":               setCommitInterval + "=*ms",
+	"session.timeout.ms":                    setSessionTimeout + "=*ms",
+	"max.poll.interval.ms":                  setRebalanceTimeout + "=*ms",
+	"connections.max.idle.ms":               setIdleTimeout + "=*ms",
+	"metadata.max.age.ms":                   setMetadataAge + "=*ms",
 }
 
 func (system) Settings() []driver.Setting {
@@ -71,16 +107,36 @@ func (system) Settings() []driver.Setting {
 		{Name: setBatchSize, Default: "1MB", Help: "largest record batch, before compression"},
 		{Name: setRequestSize, Default: auto, Help: "largest produce request; auto: 1MiB, or one record batch"},
 		{Name: setCompression, Default: none, Values: []string{none, "gzip", "snappy", "lz4", "zstd"}, Help: "codec of the producers"},
+		{Name: setLevel, Default: auto, Help: "level of gzip, lz4 or zstd, as Java counts it"},
+		{Name: setPartitioner, Default: "sticky", Values: []string{"sticky", roundRobin}, Help: "where messages without a key go"},
+		{Name: setRetries, Default: auto, Help: "how often a producer sends a record batch again; auto: until delivery_timeout"},
 		{Name: setBuffer, Default: auto, Help: "what a producer holds without an ack; auto: 32MiB, and 1GiB for all"},
 		{Name: setFetchBytes, Default: auto, Help: "what a consumer fetches of a partition at once; auto: at most 4MiB"},
+		{Name: setFetchTotal, Default: auto, Help: "what a consumer fetches of a broker at once; auto: as of a partition"},
+		{Name: setFetchMin, Default: "1", Help: "bytes for which a broker waits before it answers a fetch"},
+		{Name: setFetchWait, Default: "500ms", Help: "how long a broker waits for them"},
+		{Name: setIsolation, Default: "read_uncommitted", Values: []string{"read_uncommitted", "read_committed"}, Help: "what consumers see of transactions"},
+		{Name: setCheckCRCs, Default: "on", Values: []string{"on", "off"}, Help: "whether consumers verify the checksum of a record batch"},
+		{Name: setRack, Default: none, Help: "rack of the consumers, which lets them fetch from a replica there"},
+		{
+			Name: setAssignor, Default: assignRange, Values: []string{assignRange, roundRobin, assignSticky, assignCooperative},
+			Help: "how a group divides the partitions",
+		},
+		{Name: setHeartbeat, Default: auto, Help: "time between the heartbeats of a member; auto: 1s, or 3s for over 100 consumers"},
+		{Name: setCommitInterval, Default: "5s", Help: "time between the commits of a member"},
 		{Name: setReplicas, Default: auto, Help: "replication factor of new topics; auto: the server's"},
 		{Name: setMinInSync, Default: auto, Help: "fewest replicas that acks=all accepts; auto: the server's"},
 		{Name: setFlush, Default: auto, Help: "never, always (before each ack), or every N messages; auto: the server's"},
 		{Name: setMaxBytes, Default: auto, Help: "what all new topics retain together, as 10GiB, or none"},
+		{Name: setTopicConfig, Default: none, Help: "further properties of new topics, as retention.ms=600000,segment.ms=60000"},
 		{Name: setSASL, Default: auto, Values: []string{auto, saslPlain, saslSCRAM256, saslSCRAM512}, Help: "mechanism of the login"},
 		{Name: setRequestTimeout, Default: auto, Help: "wait beyond the time that another request grants; auto: produce_timeout"},
 		{Name: setProduceTimeout, Default: "30s", Fault: "10s", Help: "how long a producer waits for an answer"},
 		{Name: setDeliveryTimeout, Default: "2m", Help: "how long a producer retries a message"},
+		{Name: setSessionTimeout, Default: "45s", Help: "silence after which a group expels a member"},
+		{Name: setRebalanceTimeout, Default: "1m", Help: "how long a group waits for its members to join again"},
+		{Name: setIdleTimeout, Default: "30s", Help: "how long a client keeps a connection that it does not use"},
+		{Name: setMetadataAge, Default: "5m", Help: "how often a client asks for the leaders without a reason"},
 	}
 	for i := range settings {
 		settings[i].ByClient = true // the bench creates the topics
@@ -97,17 +153,38 @@ type producerConfig struct {
 	batchBytes   int // has room for the largest message
 	requestBytes int // has room for a record batch
 	buffer       int64
+	codec        kgo.CompressionCodec
+	retries      int
 }
 
 const (
 	idempotentInFlight = 5    // the most that the protocol allows
-	batchOverhead      = 1024 // more than the headers of a record batch and the key of one record
+	batchHeaders       = 256  // more than the headers of a record batch and the key of one record
+	batchOverhead      = 1024 // more than those and the headers of a request
 )
 
 // mayReorder reports whether a retry can overtake another request.
 func (c producerConfig) mayReorder() bool { return !c.idempotent && c.inFlight > 1 && c.acks != "0" }
 
+// batchWithinTopic returns the size of the largest record batch, once the server has told what its topics accept.
+func (c producerConfig) batchWithinTopic(t *driver.Trial) int {
+	limit, err := strconv.Atoi(t.Set[factMaxBatch])
+	if err != nil {
+		return c.batchBytes
+	}
+	return max(min(c.batchBytes, limit), t.Case.LargestMessage()+batchHeaders, leastBatchBytes)
+}
+
 func parseProducer(t *driver.Trial) (c producerConfig, err error) {
+	if c.codec, err = parseCodec(t); err != nil {
+		return c, err
+	}
+	if c.retries, err = parseRetries(t); err != nil {
+		return c, err
+	}
+	if t.Set[setPartitioner] == roundRobin && t.Case.Keys > 0 {
+		return c, errors.New("partitioner=round_robin would scatter the messages of a key: leave it out, or the keys")
+	}
 	c.acks = t.Set[setAcks]
 	switch _, given := t.Case.SystemSet[setAcks]; {
 	case t.Case.Acks != driver.AcksNone && c.acks == "0":
@@ -117,9 +194,9 @@ func parseProducer(t *driver.Trial) (c producerConfig, err error) {
 	case t.Case.Acks == driver.AcksNone:
 		c.acks = "0"
 	}
-	c.idempotent = c.acks == "all" && t.Set[setIdempotence] != "off"
+	c.idempotent = c.acks == "all" && c.retries > 0 && t.Set[setIdempotence] != "off"
 	if t.Set[setIdempotence] == "on" && !c.idempotent {
-		return c, errors.New("idempotence=on needs acks=all")
+		return c, errors.New("idempotence=on needs acks=all, and retries")
 	}
 
 	if c.inFlight, err = parseCount(t, setInFlight, 1000); err != nil {
@@ -135,18 +212,19 @@ func parseProducer(t *driver.Trial) (c producerConfig, err error) {
 	case c.inFlight == 0:
 		c.inFlight = 1
 	}
-	if c.buffer, err = parseSize(t, setBuffer, 2<<30); err != nil {
+	if c.buffer, err = parseSize(t, setBuffer, mostSize); err != nil {
 		return c, err
 	}
 
-	if c.linger, err = quantity.ParseDuration(t.Set[setLinger]); err != nil || c.linger < 0 || c.linger > time.Minute {
+	if c.linger, err = quantity.ParseDuration(t.Set[setLinger]); err != nil || c.linger < 0 || c.linger > longestLinger {
 		return c, badValue(t, setLinger, err, "a time from 0 to 1m, such as 5ms")
 	}
 	size, err := quantity.ParseSize(t.Set[setBatchSize])
-	if err != nil || size < 1<<10 || size > 16<<20 {
-		return c, badValue(t, setBatchSize, err, "1KiB to 16MiB")
+	forOne := t.Case.LargestMessage() + batchHeaders
+	if err != nil || size < leastBatchBytes || size > int64(max(mostBatchBytes, forOne)) {
+		return c, badValue(t, setBatchSize, err, "512 bytes to 16MiB")
 	}
-	c.batchBytes = max(int(size), t.Case.LargestMessage()+batchOverhead)
+	c.batchBytes = max(int(size), forOne)
 	if c.requestBytes, err = parseRequestSize(t, c.batchBytes); err != nil {
 		return c, err
 	}
@@ -154,11 +232,22 @@ func parseProducer(t *driver.Trial) (c producerConfig, err error) {
 	return c, nil
 }
 
+func parseRetries(t *driver.Trial) (int, error) {
+	if t.Set[setRetries] == auto {
+		return math.MaxInt, nil
+	}
+	n, err := quantity.ParseCount(t.Set[setRetries])
+	if err != nil || n < 0 || n > math.MaxInt32 {
+		return 0, badValue(t, setRetries, err, "auto, or a number from 0")
+	}
+	return int(n), nil
+}
+
 // parseRequestSize returns the size of the largest produce request. As in Java, a size of the user's refuses a larger message,
 // and only the headers around a single message may exceed it.
 func parseRequestSize(t *driver.Trial, batchBytes int) (int, error) {
 	const javasDefault, librarysLimit = 1 << 20, 1 << 30
-	size, err := parseSize(t, setRequestSize, 2<<30)
+	size, err := parseSize(t, setRequestSize, mostSize)
 	switch largest := t.Case.LargestMessage(); {
 	case err != nil:
 		return 0, err
@@ -176,12 +265,16 @@ type topicConfig struct {
 	replicas, minInSync int
 	flushEvery          int64 // messages
 	maxBytes            int64 // of all topics; negative for no limit
+	properties          map[string]string
 }
 
 // neverFlush is Kafka's default of flush.messages.
 const neverFlush = math.MaxInt64
 
 func parseTopic(t *driver.Trial) (c topicConfig, err error) {
+	if c.properties, err = parseProperties(t); err != nil {
+		return c, err
+	}
 	if c.replicas, err = parseCount(t, setReplicas, math.MaxInt16); err != nil {
 		return c, err
 	}
@@ -241,7 +334,7 @@ func parseCount(t *driver.Trial, name string, most int64) (int, error) {
 // parseSize is like parseCount, for a number of bytes.
 func parseSize(t *driver.Trial, name string, most int64) (int64, error) {
 	n, err := quantity.ParseSize(t.Set[name])
-	if t.Set[name] != auto && (err != nil || n < 1<<10 || n > most) {
+	if t.Set[name] != auto && (err != nil || n < leastSize || n > most) {
 		return 0, badValue(t, name, err, "auto, or 1KiB to "+quantity.FormatSize(most))
 	}
 	return n, nil

@@ -17,9 +17,6 @@ import (
 	"felix/latencydemo/driver"
 )
 
-// maxFetchBytes is less than the library reads of one response.
-const maxFetchBytes = 64 << 20
-
 // subscribers has one consumer for each subscription. A lone subscriber assigns itself all partitions. The members of a
 // group get theirs from the group's leader.
 type subscribers struct {
@@ -58,18 +55,12 @@ func (s *subscribers) Subscribe(_ context.Context, stream, i int) (driver.Subscr
 	for partition, end := range s.starts[topic] {
 		starts[partition] = kgo.NewOffset().At(end.Offset)
 	}
-	ofPartition, ofBroker := fetchSizes(s.trial)
-	options := []kgo.Opt{
-		kgo.WithContext(s.ctx),
-		kgo.WithHooks(c, roundTripHook{s.server}),
-		kgo.FetchMaxBytes(int32(ofBroker)),
-		kgo.FetchMaxPartitionBytes(int32(ofPartition)),
-		kgo.FetchMaxWait(500 * time.Millisecond), // as the Java consumer
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-	}
+	config, _ := parseConsumer(s.trial) // Promise has checked the settings
+	options := append(config.fetchOptions(s.trial),
+		kgo.WithContext(s.ctx), kgo.WithHooks(c, roundTripHook{s.server}), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if s.trial.Case.Members() > 1 {
 		c.group = groupName(s.server, topic, s.trial.Case.GroupOf(i))
-		options = append(options, c.groupOptions(starts, heartbeatInterval(s.trial.Case.Subscribers()))...)
+		options = append(options, c.groupOptions(starts, config)...)
 	} else {
 		for partition, end := range s.starts[topic] {
 			c.next[partition] = end.Offset

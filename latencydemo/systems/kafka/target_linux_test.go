@@ -69,6 +69,7 @@ func (u *usersServer) testTargetFiles(t *testing.T) {
 replicationFactor: 1
 topicConfig: |
   flush.messages=1
+  retention.ms=7200000
 commonConfig: |
   bootstrap.servers=%s
   request.timeout.ms=1200000
@@ -82,7 +83,9 @@ producerConfig: |
 consumerConfig: |
   enable.auto.commit=false
   max.partition.fetch.bytes=10485760
-`, u.plain), told: "sasl=plain replicas=1 flush=1 linger=1ms compression=lz4 buffer_size=67108864 fetch_size=10485760 tls=off"},
+  fetch.max.bytes=2147483647
+`, u.plain), told: "topic_config=retention.ms=7200000 retention=2h0m0s fetch_total=67108864 " +
+			"sasl=plain replicas=1 flush=1 linger=1ms compression=lz4 buffer_size=67108864 fetch_size=10485760 tls=off"},
 
 		{file: at(u.mutual) + carol + "ssl.truststore.location=trust.jks", refusal: "wants a client certificate"},
 		{file: at(u.mutual) + jks, refusal: "ssl.key.password is wrong"},

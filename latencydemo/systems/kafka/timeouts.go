@@ -1,9 +1,9 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"math"
 	"net"
 	"time"
 
@@ -16,10 +16,18 @@ import (
 
 // timeouts decide how long a client waits for a broker that is silent. A produce request grants the broker the time produce, and
 // waits no longer, as in Java. Any other waits for request, and for the time that it grants the broker.
-type timeouts struct{ request, produce, delivery driver.Timeout }
+type timeouts struct {
+	request, produce, delivery driver.Timeout
+	idle, metadataAge          time.Duration
+}
 
 func parseTimeouts(t *driver.Trial) (c timeouts, err error) {
-	const javasLongest, longestRequest = math.MaxInt32 * time.Millisecond, 15 * time.Minute // the second is the library's limit
+	if c.idle, err = parseTime(t, setIdleTimeout); err != nil {
+		return c, err
+	}
+	if c.metadataAge, err = parseTime(t, setMetadataAge); err != nil {
+		return c, err
+	}
 	if c.produce, err = parseTimeout(t, setProduceTimeout, javasLongest); err != nil {
 		return c, err
 	}
@@ -46,6 +54,7 @@ func timeoutOptions(t *driver.Trial, s *driver.Server) []kgo.Opt {
 	c, _ := parseTimeouts(t) // Promise has checked the settings
 	options := []kgo.Opt{
 		kgo.RequestTimeoutOverhead(c.request.After), kgo.ProduceRequestTimeout(c.produce.After), kgo.RecordDeliveryTimeout(c.delivery.After),
+		kgo.ConnIdleTimeout(cmp.Or(c.idle, 30*time.Second)), kgo.MetadataMaxAge(cmp.Or(c.metadataAge, 5*time.Minute)),
 	}
 	if s.TimedOut != nil {
 		options = append(options, kgo.WithHooks(expiryHook{c, s.TimedOut}))

@@ -188,12 +188,14 @@ func topicProperties(c *driver.Case, config topicConfig, batchBytes int) map[str
 	}
 	if config.maxBytes < 0 {
 		set("retention.bytes", -1)
-		return properties
+	} else { // Kafka limits each partition, and deletes only whole segments
+		retention := max(1, config.maxBytes/filledPartitions(c))
+		set("retention.bytes", retention)
+		set("segment.bytes", min(max(retention/4, 2*int64(max(batchBytes, defaultMaxBatch))), 1<<30))
 	}
-	// Kafka limits each partition, and deletes only whole segments.
-	retention := max(1, config.maxBytes/filledPartitions(c))
-	set("retention.bytes", retention)
-	set("segment.bytes", min(max(retention/4, 2*int64(max(batchBytes, defaultMaxBatch))), 1<<30))
+	for name, value := range config.properties {
+		properties[name] = &value
+	}
 	return properties
 }
 
@@ -211,7 +213,7 @@ func topicError(verb, topic string, err error, detail string) error {
 	case errors.Is(err, kerr.InvalidReplicationFactor):
 		hint = "lower --system-set replicas"
 	case errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.InvalidConfig):
-		hint = "--system-set max_bytes=none sets no segment size; or name a topic with --stream"
+		hint = "correct topic_config; --system-set max_bytes=none sets no segment size; or name a topic with --stream"
 	}
 	if answer, ok := errors.AsType[*kerr.Error](err); ok && detail != "" {
 		err = fmt.Errorf("%s: %s", answer.Message, detail)

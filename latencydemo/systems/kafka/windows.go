@@ -23,8 +23,10 @@ func bufferOf(t *driver.Trial, c producerConfig) int64 {
 // consumer that is paused fetches no further.
 func fetchSizes(t *driver.Trial) (ofPartition, ofBroker int64) {
 	given, _ := parseSize(t, setFetchBytes, maxFetchBytes) // Promise has checked the settings
+	total, _ := parseSize(t, setFetchTotal, maxFetchBytes)
 	room := int64(t.InboxBytes() / 2)
-	return cmp.Or(given, room), max(given, room)
+	ofBroker = cmp.Or(total, max(given, room))
+	return min(cmp.Or(given, room), ofBroker), ofBroker
 }
 
 // Windows implements driver.Windowed. A client has requests under way to each broker, with one record batch of each partition.
@@ -50,8 +52,12 @@ func (system) Windows(t *driver.Trial) []driver.ClientWindow {
 	if consumers := c.Groups() * min(c.Members(), c.PartitionCount()); consumers > 0 {
 		ofPartition, ofBroker := fetchSizes(t)
 		partitions := ceilDiv(c.PartitionCount(), c.Members())
+		setting := setFetchBytes
+		if t.Set[setFetchTotal] != auto && leadersOf(partitions)*ofBroker <= int64(partitions)*ofPartition {
+			setting = setFetchTotal
+		}
 		windows = append(windows, driver.ClientWindow{
-			Setting: setFetchBytes, Receiving: true, Count: consumers,
+			Setting: setting, Receiving: true, Count: consumers,
 			// A broker sends the first record batch whatever its size.
 			Bytes: max(min(int64(partitions)*ofPartition, leadersOf(partitions)*ofBroker), int64(config.batchBytes)),
 		})

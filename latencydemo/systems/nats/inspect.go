@@ -116,14 +116,14 @@ func storingStream(ctx context.Context, t *driver.Trial, s *driver.Server) (stre
 func serverFacts(ctx context.Context, t *driver.Trial, s *driver.Server, conn *nats.Conn) (driver.Facts, *varz, error) {
 	facts := driver.Facts{
 		Client: driver.ModuleVersion(library),
-		Set:    map[string]string{"max_payload": formatSize(conn.MaxPayload())},
+		Set:    map[string]string{"max_payload": sizeFact(conn.MaxPayload())},
 
 		Clustered: conn.ConnectedClusterName() != "",
 	}
 	if version := conn.ConnectedServerVersion(); version != "" {
 		facts.Server = "nats-server " + version
 	}
-	if largest := t.Case.LargestMessage(); int64(largest) > conn.MaxPayload() {
+	if largest := t.Case.LargestMessage(); conn.MaxPayload() > 0 && int64(largest) > conn.MaxPayload() {
 		return facts, nil, &driver.HintError{
 			Err:  fmt.Errorf("messages of %d bytes: the server's max_payload is %d", largest, conn.MaxPayload()),
 			Hint: "use a smaller --payload, or raise max_payload on the server",
@@ -142,12 +142,13 @@ func serverFacts(ctx context.Context, t *driver.Trial, s *driver.Server, conn *n
 			Hint: "give the monitoring port of this server (http_port), such as http://127.0.0.1:8222",
 		}
 	}
-	facts.Set[setMaxPending] = formatSize(page.MaxPending)
-	facts.Set[setWriteDeadline] = spelledAs(t.Set[setWriteDeadline], page.WriteDeadline)
+	facts.Set[setMaxPending] = sizeFact(page.MaxPending)
+	facts.Set[setWriteDeadline] = timeFact(t.Set[setWriteDeadline], page.WriteDeadline)
 	return facts, page, nil
 }
 
-// varz is the part of the server's monitoring page /varz that the record needs.
+// varz is the part of the server's monitoring page /varz that the record needs. A size or a time of 0 is one that the
+// page lacks: a server that has such a limit never reports 0.
 type varz struct {
 	ID            string        `json:"server_id"`
 	MaxPending    int64         `json:"max_pending"`
@@ -182,8 +183,11 @@ func fetchVarz(ctx context.Context, admin *url.URL) (*varz, error) {
 	return &page, json.NewDecoder(io.LimitReader(resp.Body, maxPage)).Decode(&page)
 }
 
-// formatSize writes a number of bytes as the server's configuration does, where 1MB is 1024KB.
-func formatSize(bytes int64) string {
+// sizeFact writes a number of bytes as the server's configuration does, where 1MB is 1024KB. 0 is unknown.
+func sizeFact(bytes int64) string {
+	if bytes == 0 {
+		return ""
+	}
 	unit := ""
 	for _, larger := range []string{"KB", "MB", "GB"} {
 		if bytes <= 0 || bytes%1024 != 0 {
@@ -194,8 +198,11 @@ func formatSize(bytes int64) string {
 	return strconv.FormatInt(bytes, 10) + unit
 }
 
-// spelledAs returns d as a text. If the text given means the same, such as "60s" for "1m0s", it returns that text.
-func spelledAs(given string, d time.Duration) string {
+// timeFact returns d as a text. If the text given means the same, such as "60s" for "1m0s", it returns that text. 0 is unknown.
+func timeFact(given string, d time.Duration) string {
+	if d == 0 {
+		return ""
+	}
 	if parsed, err := time.ParseDuration(given); err == nil && parsed == d {
 		return given
 	}

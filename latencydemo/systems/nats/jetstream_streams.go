@@ -296,12 +296,22 @@ func (jetStream) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server)
 			return nil
 		}
 		facts.Set[jetStreamFileSystem] = ""
+		if lacksSyncInterval(js.Conn().ConnectedServerVersion()) {
+			facts.Set[jetStreamSyncInterval] = ""
+		}
 		if js.Conn().ConnectedClusterName() == "" { // in a cluster, other servers may hold the files
 			addFileFacts(&facts, t, s, page, name)
 		}
 		return nil
 	})
 	return facts, err
+}
+
+// lacksSyncInterval reports whether a version of nats-server is older than that setting, whose default then says nothing.
+func lacksSyncInterval(version string) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(version, "%d.%d", &major, &minor)
+	return err == nil && major == 2 && minor < 10
 }
 
 // addStreamFacts adds the configuration of one stream to set.
@@ -324,9 +334,13 @@ func addStreamFacts(set map[string]string, c *jetstream.StreamConfig) {
 	if c.PersistMode == jetstream.AsyncPersistMode {
 		persistMode = "async"
 	}
+	replicas := ""
+	if c.Replicas > 0 { // or else the server has not told
+		replicas = strconv.Itoa(c.Replicas)
+	}
 	for name, value := range map[string]string{
 		jetStreamStorage:     strings.ToLower(c.Storage.String()),
-		jetStreamReplicas:    strconv.Itoa(c.Replicas),
+		jetStreamReplicas:    replicas,
 		"retention":          strings.ToLower(c.Retention.String()),
 		jetStreamPersistMode: persistMode,
 		jetStreamDiscard:     discard,
@@ -337,7 +351,7 @@ func addStreamFacts(set map[string]string, c *jetstream.StreamConfig) {
 	} {
 		if set[name] == "" {
 			set[name] = value
-		} else if !slices.Contains(strings.Split(set[name], ","), value) {
+		} else if value != "" && !slices.Contains(strings.Split(set[name], ","), value) {
 			set[name] += "," + value
 		}
 	}
@@ -351,7 +365,7 @@ func addFileFacts(facts *driver.Facts, t *driver.Trial, s *driver.Server, page *
 	if page != nil && page.JetStream.Config != nil {
 		config := page.JetStream.Config
 		storeDir = config.StoreDir
-		syncInterval = spelledAs(syncInterval, config.SyncInterval)
+		syncInterval = timeFact(syncInterval, config.SyncInterval)
 		if config.SyncAlways {
 			syncInterval = "always"
 		}

@@ -25,6 +25,7 @@ type External struct {
 	Pprof     string   // the URL of its pprof endpoint, or deployment.Perf; "" if it is not to be profiled
 
 	StreamNamed bool // whether the user chose Stream; only then may a trial write to an existing JetStream stream
+	MayUpgrade  bool // whether clients without TLS begin it if the server demands it
 }
 
 // SharingWithServer returns 2, for clients and server, if a paced load goes to a running server on loopback. Otherwise it

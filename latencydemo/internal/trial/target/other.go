@@ -25,12 +25,13 @@ import (
 
 // otherSystem is a third-party messaging system, such as NATS, that a trial measures in place of Felix.
 type otherSystem struct {
-	plan    *plan.Plan
-	system  driver.Driver     // starts the server and connects clients
-	trial   driver.Trial      // the input for system: the load and the value of each setting
-	promise runrecord.Promise // the delivery guarantees that apply to this trial
-	facts   *driver.Facts     // what the running server has told; nil until it was asked
-	logins  logins            // what the connections of this process have shown
+	plan     *plan.Plan
+	system   driver.Driver     // starts the server and connects clients
+	trial    driver.Trial      // the input for system: the load and the value of each setting
+	promise  runrecord.Promise // the delivery guarantees that apply to this trial
+	facts    *driver.Facts     // what the running server has told; nil until it was asked
+	logins   logins            // what the connections of this process have shown
+	adjusted map[string]string // the values that the clients cannot use, by name
 }
 
 // tlsSetting is a setting that all other systems have. Felix always uses TLS.
@@ -115,7 +116,13 @@ func (o *otherSystem) configure() error {
 			o.trial.Unconfirmed = append(o.trial.Unconfirmed, s.Name)
 		}
 	}
+	for name, value := range o.told() {
+		if _, isSetting := values[name]; o.trial.UsersServer && value == "" && !isSetting {
+			o.trial.Unconfirmed = append(o.trial.Unconfirmed, name)
+		}
+	}
 	o.trial.Set = values
+	o.adjust()
 	o.trial.TLS = values[tlsSetting.Name] == "on"
 
 	o.promise, err = o.system.Promise(&o.trial)
@@ -128,6 +135,18 @@ func (o *otherSystem) configure() error {
 		o.promise.Order = runrecord.OrderPerPublisher // the same guarantee, and comparable with that of other systems
 	}
 	return nil
+}
+
+// adjust replaces the values that the clients cannot use with those that they use.
+func (o *otherSystem) adjust() {
+	adjuster, ok := o.system.(driver.Adjuster)
+	if !ok {
+		return
+	}
+	o.adjusted = map[string]string{}
+	for name, used := range adjuster.Adjust(&o.trial) {
+		o.adjusted[name], o.trial.Set[name] = o.trial.Set[name], used
+	}
 }
 
 // impliedByNoAcks returns the setting that --acks none stands for in this case, if there is one.
@@ -203,10 +222,16 @@ func (o *otherSystem) settings(serve plan.Serve) map[string]runrecord.Setting {
 	}
 	for _, s := range append(o.system.Settings(), tlsSetting) {
 		from := o.sourceOf(s, serve)
+		told, asked := o.told()[s.Name]
+		_, givenByUser := o.trial.Case.SystemSet[s.Name]
 		switch {
+		case asked && told == "" && !s.ByClient && !givenByUser: // the server lacks the setting, and so its default
+			continue
+		case o.adjusted[s.Name] != "":
+			from = "client, in place of " + o.adjusted[s.Name]
 		case o.trial.Assumed(s.Name):
 			from = "assumed: " + from
-		case o.usersChoice() && o.told()[s.Name] != "":
+		case o.usersChoice() && told != "":
 			from = "server"
 		}
 		records[s.Name] = runrecord.Setting{Value: o.trial.Set[s.Name], From: from}
@@ -230,7 +255,11 @@ func (o *otherSystem) contradictions() []string {
 	var warnings []string
 	given := o.trial.Case.SystemSet
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		if told := o.told()[name]; o.usersChoice() && told != "" && !strings.EqualFold(told, given[name]) {
+		switch told := o.told()[name]; {
+		case !o.usersChoice() || told == "" || strings.EqualFold(told, given[name]):
+		case name == tlsSetting.Name:
+			warnings = append(warnings, o.upgradeWarning())
+		default:
 			warnings = append(warnings, fmt.Sprintf("--system-set %s=%s: the server reports %s", name, given[name], told))
 		}
 	}

@@ -56,6 +56,22 @@ func (o *otherSystem) server(a *role.Access) (*driver.Server, error) {
 	return s, nil
 }
 
+// useOrUpgrade is useExternalServer. If the server demands TLS and the scheme of its URL allows that, it begins again with TLS.
+func (o *otherSystem) useOrUpgrade(ctx context.Context, runner Runner) (role.BrokerSide, *role.Access, error) {
+	server, a, err := o.useExternalServer(ctx, runner)
+	if !errors.Is(err, driver.ErrNeedsTLS) || !o.plan.External.MayUpgrade {
+		return server, a, err
+	}
+	if err := o.learn(&role.Prepared{Facts: driver.Facts{Set: map[string]string{tlsSetting.Name: "on"}}}); err != nil {
+		return nil, nil, err
+	}
+	return o.useExternalServer(ctx, runner)
+}
+
+func (o *otherSystem) upgradeWarning() string {
+	return "the server demands TLS, so the clients use it; with " + o.trial.Case.System.AddressForm(true) + " the case says so too"
+}
+
 // watch makes every handshake with conf, or with a clone of it, report to l.
 func (l *logins) watch(conf *tls.Config) {
 	verify := conf.VerifyConnection
@@ -97,6 +113,9 @@ func (s *runningServer) addTLSFacts(ctx context.Context) error {
 	if state := s.logins.state.Load(); state != nil {
 		set[runrecord.TLSVersionKey] = tls.VersionName(state.Version)
 		set[runrecord.TLSCipherKey] = tls.CipherSuiteName(state.CipherSuite)
+	}
+	if upgraded := s.told()[tlsSetting.Name]; upgraded != "" { // the other processes learn it from the facts
+		set[tlsSetting.Name] = upgraded
 	}
 	maps.Copy(set, s.prepared.Facts.Set)
 	s.prepared.Facts.Set = set
@@ -189,7 +208,7 @@ func certificateFault(err error) (hint string, cause error) {
 			names = append(names[:len(names):len(names)], ip.String())
 		}
 		if len(names) == 0 {
-			return "give the certificate that name, or trust it with --tls-pin SHA256",
+			return "trust it with --tls-pin SHA256, or give the server a certificate with that name",
 				fmt.Errorf("the server's certificate has no subject alternative name, and needs %s", wrong.Host)
 		}
 		return "use one of these names in --broker, or give it with --server-name",

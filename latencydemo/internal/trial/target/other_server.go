@@ -46,7 +46,7 @@ const (
 // that clients need. If the user named an already running server, it starts nothing.
 func (o *otherSystem) Start(ctx context.Context, runner Runner) (role.BrokerSide, *role.Access, error) {
 	if o.plan.External != nil {
-		return o.useExternalServer(ctx, runner)
+		return o.useOrUpgrade(ctx, runner)
 	}
 	if o.plan.Held != nil {
 		return o.useHeldServer(ctx, runner)

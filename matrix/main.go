@@ -27,6 +27,7 @@ import (
 	"felix/internal/build"
 	"felix/internal/cli"
 	"felix/internal/cli/completion"
+	"felix/internal/deployment"
 	"felix/internal/display"
 	"felix/internal/gate"
 	"felix/internal/secret"
@@ -54,6 +55,7 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		cli.PrintError(stderr, "matrix", err)
 		return cmd.ExitUsage
 	}
+	deployment.WarnOfRepeats(stderr, "matrix", args)
 	out := cli.NewOutput(stdout) // remembers failed writes
 	c := &cmd.Console{Stdin: stdin, Stdout: out, Stderr: stderr, Live: cli.NewLive(stderr)}
 	code, err := found.run(c, args[1:])

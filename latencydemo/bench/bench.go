@@ -16,6 +16,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/cli/completion"
+	"felix/internal/deployment"
 	"felix/internal/display"
 	"felix/internal/host/sched"
 	"felix/internal/runrecord"
@@ -72,6 +73,9 @@ func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	cancelExit := exit.AtSecondStop(stop, quitTimeout)
 	defer cancelExit()
 
+	if !isChild {
+		deployment.WarnOfRepeats(stderr, "latencydemo", args)
+	}
 	out := cli.NewOutput(stdout) // remembers a failed write
 	code := run(stop, args, out, stderr)
 	if err := out.Err(); err != nil {

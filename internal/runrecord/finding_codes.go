@@ -222,7 +222,7 @@ var (
 	CodeSmallWindow = warning("small-window", BlameCase, "raise the setting that the text names")
 	// The process that holds both bench and broker was late, so the delay may be of either.
 	CodeSharedDelays = warning("shared-delays", BlameCase, "use --topology processes, which tells bench and broker apart")
-	// The bench writes its stamp into every message, so your own consumers of the stream may be unable to read them.
+	// The stamp of the bench covers the first bytes of the payload file, in a stream that your own consumers may read.
 	CodeStamped = warning("stamped", BlameCase, "use a stream that none of your consumers reads")
 	// The run was made worse on purpose.
 	CodeCanary = warning("canary", BlameCase, "use the run only to try a gate")

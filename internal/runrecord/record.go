@@ -135,7 +135,7 @@ type Case struct {
 	SendWindow    int64  `json:"send_window"`         // receive window of the broker's connections, in bytes
 	MaxDeliveries int64  `json:"max_deliveries"`      // the measurement ends after this many deliveries; 0 = no cap
 	IdleTimeoutNs int64  `json:"idle_timeout_ns"`     // the trial ends after this long without a delivery
-	Seed          uint64 `json:"seed"`                // of all that is drawn at random
+	Seed          uint64 `json:"seed"`                // the seed of all that is drawn at random
 }
 
 // WarmupText returns the requested warm-up as --warmup spells it, or "" if it was automatic.

@@ -21,8 +21,8 @@ type Counts struct {
 	Delivered        int64   `json:"delivered"`          // deliveries that arrived, without duplicates
 	Dropped          Dropped `json:"dropped"`            // deliveries that were dropped and counted, by place
 	DiscardedOnClose *int64  `json:"discarded_on_close"` // deliveries that were still queued when a subscription ended
-	Lost             int64   `json:"lost"`               // Expected minus Delivered and FinalRead
-	Unaccounted      int64   `json:"unaccounted"`        // Lost minus Dropped and DiscardedOnClose; negative only in older records
+	Lost             int64   `json:"lost"`               // Expected minus Delivered and FinalRead; null if Expected is
+	Unaccounted      int64   `json:"unaccounted"`        // Lost minus Dropped and DiscardedOnClose, or null; negative only in older records
 	// FinalRead is nil unless a system that stores ended with missing messages, or had no subscribers. Then all that it
 	// has accepted is Expected, and should be Stored.
 	FinalRead *FinalRead `json:"final_read,omitempty"`

@@ -49,6 +49,7 @@ func TestInstall(t *testing.T) {
 		t.Parallel()
 		root := filepath.Join(u.dir, "felix-bench-"+commit[:12]+"-"+runtime.GOOS+"-"+runtime.GOARCH)
 		checkLicenses(t, root)
+		checkLinks(t, root, strings.Fields(newUser(t, root).sh(`find * -type f -not -path 'licenses/*'`)))
 		useInstalled(t, filepath.Join(root, "bin"), commit, "ldflags")
 	})
 }
@@ -166,6 +167,46 @@ func (u *user) sh(script string) string {
 		u.t.Fatalf("%s: %v\n%.3000s%s", script, err, out, &stderr)
 	}
 	return string(out)
+}
+
+// Whoever has only the archive must be able to follow every link of its pages.
+func TestArchiveHasWhatItsPagesLinkTo(t *testing.T) {
+	t.Parallel()
+	out, code := runScript(t, t.TempDir(), os.Environ(), "dist", "--list")
+	if code != 0 {
+		t.Fatalf("exit code %d\n%s", code, out)
+	}
+	checkLinks(t, ".", strings.Fields(out))
+}
+
+var (
+	relativeLink = regexp.MustCompile(`\]\(([^):#]+)(?:#[^)]*)?\)`)
+	fencedBlock  = regexp.MustCompile("(?s)```.*?```")
+)
+
+// checkLinks checks that the Markdown pages among files link only to files, or to directories that have some. The paths are
+// relative to root.
+func checkLinks(t *testing.T, root string, files []string) {
+	links := 0
+	for _, page := range files {
+		if filepath.Ext(page) != ".md" {
+			continue
+		}
+		text, err := os.ReadFile(filepath.Join(root, page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range relativeLink.FindAllStringSubmatch(fencedBlock.ReplaceAllString(string(text), ""), -1) {
+			target := filepath.Join(filepath.Dir(page), m[1])
+			if !slices.ContainsFunc(files, func(file string) bool { return file == target || strings.HasPrefix(file, target+"/") }) {
+				t.Errorf("%s links to %s, which the archive lacks", page, target)
+			}
+			links++
+		}
+	}
+	if links == 0 {
+		t.Error("the archive has no page with a link")
+	}
 }
 
 func TestScriptsDistRefusesPlatform(t *testing.T) {

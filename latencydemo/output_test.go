@@ -35,7 +35,7 @@ func TestFullDisk(t *testing.T) {
 		if !regexp.MustCompile(`latencydemo: [^\n]+ /\S+: no space left on device\nlatencydemo: hint: [^\n]+\n$`).Match(stderr.Bytes()) {
 			t.Errorf("stderr %q, want the file, the cause and a hint at its end", &stderr)
 		}
-		if !strings.HasPrefix(stdout.String(), "valid ") {
+		if !regexp.MustCompile(`(?m)^valid `).Match(stdout.Bytes()) {
 			t.Errorf("stdout %q, want the summary all the same", &stdout)
 		}
 		if kept == "" {

@@ -155,7 +155,7 @@ func TestColoursOnATerminal(t *testing.T) {
 		want     string
 	}{
 		{"", "\x1b[1;32mvalid      \x1b[0m \x1b[1m"},
-		{"1", "Kvalid       "},
+		{"1", "valid       "},
 	} {
 		t.Run("NO_COLOR="+tt.noColour, func(t *testing.T) {
 			x := startInTerminal(t, []string{"NO_COLOR=" + tt.noColour, "TERM=xterm"}, "--total", "200", "--warmup", "10", "--awake", "off")
@@ -163,6 +163,9 @@ func TestColoursOnATerminal(t *testing.T) {
 				t.Fatalf("exit code %d:\n%s", code, x.text())
 			}
 			x.waitFor(t, tt.want)
+			if text := x.text(); tt.noColour != "" && !strings.Contains(text, "Kvalid ") && !strings.Contains(text, "KNOISY ") {
+				t.Errorf("the summary does not begin in the erased line:\n%q", text)
+			}
 		})
 	}
 }

@@ -58,6 +58,7 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 		warnIfNoneIsValid(p, first.Cells)
 		addLosses(p, first.Cells)
 	}
+	sr.addHeavyNoise(p)
 	return nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
+	"felix/internal/session"
 	"felix/internal/session/design"
 	"felix/internal/verdict"
 	"felix/internal/workload"
@@ -44,7 +45,7 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 			return exit.FailWith(s.stderr, exit.Invalid, err)
 		}
 	}
-	printCapacity(s.options.TextOutput(stdout, s.stderr), s.options.Workload.System, result)
+	printCapacity(s.options.TextOutput(stdout, s.stderr), s.options.Workload.System, result, s.session.Done)
 	if !result.Exact {
 		s.say("the search is not finished; " + s.session.ResumeHint())
 	}
@@ -127,13 +128,18 @@ func saveCapacity(c *runrecord.Capacity) error {
 }
 
 // printCapacity prints the result in human-readable form.
-func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
+func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity, done []session.Done) {
 	p := display.NewPage(w)
 	tone := display.Good
 	if c.Faults != "" {
 		tone = display.Doubtful
 		p.Toned(display.Bad, "FAULT", "%s", c.Faults)
 	}
+	trials := make([]*runrecord.Record, len(done))
+	for i, d := range done {
+		trials[i] = d.Record
+	}
+	summary.PrintHeavyNoise(p, trials...)
 	if c.MsgsPerSec == nil {
 		p.Toned(display.Bad, "capacity", "no trial met the SLO, n=%d", c.Trials)
 	} else {

@@ -55,7 +55,7 @@ func (x *comparison) run(stop cli.Stops) int {
 		fmt.Fprintf(x.text, "ended early after %d of %d pairs\n", len(pairs), x.options.Pairs)
 	}
 	summary := summarize(x.plan.Case, x.probe, pairs)
-	x.printResult(summary)
+	x.printResult(summary, pairs)
 	v := x.judge(code != exit.Valid || summary.Pairs < x.options.Pairs)
 	printLines(x.text, v.AddFaults, v.AddAllowed, v.AddWarnings)
 	if err := x.writePending(summary); err != nil {
@@ -113,8 +113,9 @@ func (x *comparison) header() string {
 	return fmt.Sprintf(format, x.plan.Case.Key(), x.probe.Key(), x.options.Pairs)
 }
 
-// printResult prints the summary, followed by the system's delivery promise.
-func (x *comparison) printResult(paired *runrecord.Paired) {
+// printResult prints the summary, below any heavy noise and above the system's delivery promise.
+func (x *comparison) printResult(paired *runrecord.Paired, pairs []verdict.Pair) {
+	printNoiseOfPairs(x.text, pairs)
 	printPaired(x.text, x.plan.Case, x.probe, paired, x.options.Verbose)
 	page := display.NewPage(x.text)
 	summary.PrintPromise(page, x.plan.Case.System, x.plan.Describe().Promise.String())

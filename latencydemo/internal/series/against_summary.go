@@ -9,7 +9,9 @@ import (
 	"felix/internal/display"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
+	"felix/internal/verdict"
 	"felix/internal/workload"
+	"felix/latencydemo/internal/summary"
 )
 
 // printPaired prints the result of --against, which compares the workload c on the real broker with
@@ -36,6 +38,17 @@ func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, verbo
 	}
 	p.addFootnotes(c)
 	fmt.Fprint(w, p.String())
+}
+
+// printNoiseOfPairs says if there was heavy noise in the pairs that count.
+func printNoiseOfPairs(w io.Writer, pairs []verdict.Pair) {
+	var trials []*runrecord.Record
+	for _, pair := range pairs {
+		if pair.Head.Valid && pair.Base.Valid {
+			trials = append(trials, pair.Head, pair.Base)
+		}
+	}
+	printLines(w, func(p *display.Page) { summary.PrintHeavyNoise(p, trials...) })
 }
 
 // pairedPage collects the lines of printPaired.

@@ -26,6 +26,7 @@ func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
 
 	p := display.NewPage(w)
 	p.Wide = verbose
+	summary.PrintHeavyNoise(p, valid...)
 	for i := range groups {
 		addMedianHeadline(p, &groups[i])
 	}

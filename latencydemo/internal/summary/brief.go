@@ -229,10 +229,10 @@ func slowestStages(stages []runrecord.Stage, n int) []runrecord.Stage {
 	return sorted[:min(n, len(sorted))]
 }
 
-// briefWarnings adds the warnings, and the background load of the machine unless it was quiet.
+// briefWarnings adds the warnings, and the background load of the machine unless it was quiet or heads the summary.
 func (s *summary) briefWarnings() {
 	var machineNotes []string
-	if noise := s.run.Host.Noise; IsNoisy(noise) {
+	if noise := s.run.Host.Noise; IsNoisy(noise) && !isHeavy(noise) {
 		machineNotes = append(machineNotes, NoiseText(noise))
 	}
 	const verbose = false

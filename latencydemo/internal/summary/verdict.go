@@ -14,7 +14,7 @@ import (
 //
 //	valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber
 //
-// For an invalid run, the reasons come first and the result is labelled "do not use".
+// For an invalid run, the reasons come first and the result is labelled "do not use". Heavy noise stands above the result.
 func (s *summary) verdict(verbose bool) {
 	figure, text := s.mainFigure()
 	if !s.run.Case.RunKind().OfCrowd {
@@ -24,9 +24,12 @@ func (s *summary) verdict(verbose bool) {
 		text = share + "; " + text // first, because a long text is wrapped
 	}
 	if s.run.Valid {
+		PrintHeavyNoise(s.Page, s.run)
 		s.Verdict(display.Good, "valid", figure, "%s", text)
+	} else {
+		s.invalidReasons(verbose)
+		PrintHeavyNoise(s.Page, s.run)
 	}
-	s.invalidReasons(verbose)
 	if !s.run.Valid && figure != "" {
 		s.Line("do not use", "%s   %s", figure, text)
 	}

@@ -10,8 +10,8 @@ import (
 	"felix/internal/cli"
 )
 
-const aggregateHelp = "analysis aggregate writes tables of runs and cells for other programs. Later versions may add\n" +
-	"columns, but rename none."
+const aggregateHelp = "analysis aggregate writes tables for other programs. A row of --runs is one trial, and a row of\n" +
+	"--cells is a case with its trials. Later versions may add columns, but rename none."
 
 // runAggregate implements "analysis aggregate", which exports benchmark results as CSV or JSON for other
 // programs. It can write two tables:
@@ -25,7 +25,7 @@ func runAggregate(args []string, stdout io.Writer, say func(string, ...any)) err
 	var describeColumns bool
 	f := cli.NewFlagSet("aggregate")
 	f.StringVar(&runsPath, "runs", "", "write a table with one row per run to this `FILE`; - means stdout")
-	f.StringVar(&cellsPath, "cells", "", "write a table with one row per cell to this `FILE`; - means stdout")
+	f.StringVar(&cellsPath, "cells", "", "write a table with one row per case to this `FILE`; - means stdout")
 	f.Var(format, "format", "format of both files")
 	addSourceFlags(f, &src)
 	f.BoolVar(&describeColumns, "columns", false, "only print a description of every column, as Markdown")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -13,6 +14,7 @@ import (
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/view"
 	"felix/internal/cli"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -20,6 +22,7 @@ const compareHelp = `analysis compare BASE HEAD [HEAD…] compares each head wit
 per cent with its interval, the clearest differences first. BASE and HEAD are sessions (see analysis
 table --help), or commits that a session measured. SESSION@STATE chooses one of several builds or
 arms of a session: by the beginning of its tree, commit or binary, or by the arm's name.
+Sessions of two different systems are compared in the workloads that both have run.
 
 analysis compare [SESSION] --by FACTOR compares the levels of a factor within one session, by
 default the latest. FACTOR is a flag that describes the case, such as payload, or broker.KEY,
@@ -153,14 +156,23 @@ func (o *compareOptions) compareLevels(names []string, say load.Say) (*compare.R
 		best = nil // analysis gate decides which arm is better
 		input.FollowGate(side.Session, comparisons)
 	}
-	return &compare.Report{Comparisons: comparisons, Best: best}, nil
+	report := &compare.Report{Comparisons: comparisons, Best: best}
+	if o.factor == compare.SystemFactor {
+		report.Orders = compare.Orders(side)
+	}
+	return report, nil
 }
 
 // requireEqualGuarantees fails if the report compares systems with different delivery guarantees.
 func requireEqualGuarantees(r *compare.Report) error {
 	for _, c := range r.Comparisons {
 		if c.Unequal != "" {
-			return cli.Usagef("add --unequal to compare them all the same", "unequal guarantees: %s", c.Unequal)
+			hint := "add --unequal to compare them all the same"
+			systems := phrase.Distinct(slices.Concat(c.Base.Systems(), c.Head.Systems()))
+			if len(systems) > 1 {
+				hint += "; " + compare.RankHint(systems...)
+			}
+			return cli.Usagef(hint, "unequal guarantees: %s", c.ForPeople(c.Unequal))
 		}
 	}
 	return nil

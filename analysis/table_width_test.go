@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"felix/internal/display"
+	"felix/internal/display/displaytest"
 )
 
 func TestTablesOfRealSessionsFitATerminal(t *testing.T) {
@@ -29,5 +30,19 @@ func TestTablesOfRealSessionsFitATerminal(t *testing.T) {
 				t.Errorf("%s: a line of %d columns: %s", file, n, line)
 			}
 		}
+	}
+}
+
+func TestTablesFitEightyColumns(t *testing.T) {
+	root := filepath.Join(t.TempDir(), "results")
+	writeCompared(t, root)
+	for _, args := range []string{
+		"table eeee0002", "compare eeee0001 eeee0002", "compare eeee0007 --by publishers", "explain eeee0001 eeee0002", "history",
+	} {
+		displaytest.WantFit(t, 80, func() string {
+			var stdout, stderr bytes.Buffer
+			run(append(strings.Fields(args), "--results", root), &stdout, &stderr)
+			return stdout.String()
+		})
 	}
 }

@@ -132,14 +132,14 @@ func (c *Cell) Levels() workload.Key {
 	return slices.Concat(parameters, others.Except(func(t workload.Term) bool { return t.Bare }), settings)
 }
 
+// DefaultLevel is what every report calls the level of a factor, setting or variable that nobody has set.
+const DefaultLevel = "default"
+
 // LevelIfUnset returns the level of a setting or environment variable in the cells that do not set it, and "" for any
 // other factor.
 func LevelIfUnset(factor string) string {
-	if section, _ := workload.SettingFactor(factor); section != nil {
-		return "default"
-	}
-	if factor == strings.ToUpper(factor) {
-		return "unset"
+	if section, _ := workload.SettingFactor(factor); section != nil || factor == strings.ToUpper(factor) {
+		return DefaultLevel
 	}
 	return ""
 }

@@ -245,7 +245,12 @@ func (t *Trials) compareStages(effect *Effect) []Change {
 			slower:   ifHigher,
 			minDelta: minDelta,
 		}
-		changes = append(changes, compare(q, s))
+		change := compare(q, s)
+		change.percentile = runrecord.P50.Label()
+		if useP99 {
+			change.percentile = runrecord.P99.Label()
+		}
+		changes = append(changes, change)
 	}
 	return changes
 }

@@ -45,6 +45,7 @@ type Change struct {
 	Finding Finding `json:"finding"`
 
 	quantity   quantity
+	percentile string // of a stage: "p50" or "p99"
 	paired     bool
 	smallestP  float64 // the P, before correction, of sides that differ as clearly as so many values can
 	needed     int     // the N that a significant difference needs; 0 if there are enough values

@@ -113,8 +113,11 @@ func (f facts) addSettings(component string, settings map[string]runrecord.Setti
 	}
 }
 
+// socketInfix is part of the name of every fact about a socket.
+const socketInfix = " socket: "
+
 func (f facts) addSocket(s *runrecord.Socket) {
-	prefix := s.Role + " socket: "
+	prefix := s.Role + socketInfix
 	f.set(settingFact, prefix+"granted send buffer", optional.Any(s.SendBufferBytes))
 	f.set(settingFact, prefix+"granted receive buffer", optional.Any(s.RecvBufferBytes))
 	f.set(settingFact, prefix+"gso", optional.Any(s.GSO))

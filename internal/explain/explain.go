@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/contrast"
 	"felix/internal/runrecord"
 )
 
@@ -27,6 +28,8 @@ type Explanation struct {
 	Cells  []Cell `json:"cells"`         // one per benchmark case, clearest difference first
 	// ProfileCommand is the command that takes CPU profiles of both sides; "" if there is none.
 	ProfileCommand string `json:"profile"`
+	// Sides is what the text calls the arms base and head.
+	Sides contrast.Sides `json:"-"`
 }
 
 // Cell is the explanation for one benchmark case, that is, for one workload.
@@ -90,6 +93,8 @@ type Effect struct {
 	Metric runrecord.Metric `json:"metric"`
 	Change
 	Detectable Number `json:"detectable"` // minimum relative change that is detected with 80 % probability
+
+	knownBetter bool // see Trials.KnownBetter
 }
 
 // Certain reports whether any result of the cell changed significantly.
@@ -191,7 +196,7 @@ func (t *Trials) effects(alpha float64) []Effect {
 		if m.HigherIsBetter() {
 			q.slower = ifLower
 		}
-		e := Effect{Metric: m, Change: compare(q, s), Detectable: Number(math.NaN())}
+		e := Effect{Metric: m, Change: compare(q, s), Detectable: Number(math.NaN()), knownBetter: slices.Contains(t.KnownBetter, m)}
 		if s.positive() {
 			logRatio := s.logs().detectable(alpha)
 			e.Detectable = Number(math.Expm1(logRatio))

@@ -18,7 +18,7 @@ const labelWidth = 11
 //
 //	effect     p50 is 11.4 % higher [9.6, 13.4]: 202.8 -> 226.2 us
 //	           p99 is 15.5 % higher [11.3, 20.5]: 455.6 -> 542.5 us
-//	where      broker ingress takes 20.3 us longer [20.2, 20.3], of 23.1 us in all: 1.06 -> 21.3 us
+//	where      broker ingress takes 20.3 us longer [20.2, 20.3], of 23.1 us in all: 1.06 -> 21.3 us at p50
 func (x *Explanation) WriteText(w io.Writer) error {
 	var b strings.Builder
 	for _, p := range x.Paragraphs() {

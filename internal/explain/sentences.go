@@ -13,6 +13,7 @@ import (
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
+	"felix/internal/workload"
 )
 
 // Paragraph is one labelled section of the text that explains why a benchmark got slower or faster.
@@ -45,6 +46,11 @@ func (x *Explanation) Paragraphs() []Paragraph {
 		paragraphs = append(paragraphs, x.summaryParagraphs()...)
 		paragraphs = append(paragraphs, Paragraph{nextLabel, x.nextCommands(first)})
 	}
+	for i, p := range paragraphs {
+		if !p.holdsCommands() {
+			paragraphs[i].Lines = x.Sides.RenameAll(p.Lines)
+		}
+	}
 	return slices.DeleteFunc(paragraphs, func(p Paragraph) bool { return len(p.Lines) == 0 })
 }
 
@@ -56,7 +62,7 @@ func (c *Cell) resultParagraphs() []Paragraph {
 		{"effect", c.effectSentences()},
 		{episodesLabel, c.episodeSentences()},
 		{"needs", c.needSentences()},
-		{"differs", firstFew(c.SetupDifferences, (*Difference).sentence)},
+		{"differs", firstFew(c.tellingDifferences(), (*Difference).sentence)},
 		{switchesLabel, firstFew(c.Switches, (*Switches).sentence)},
 	}
 }
@@ -138,16 +144,36 @@ func (c *Cell) summary(name string) string {
 	if effect := c.mainEffect(); effect.Finding == Moved {
 		text += fmt.Sprintf(": %s is %s", effect.Name, effect.relativeChange())
 	}
+	for i := range c.Effects {
+		if e := &c.Effects[i]; e.knownBetter && e.Finding == Unclear {
+			text += fmt.Sprintf("; %s is %s", e.Name, e.relativeChange())
+		}
+	}
 	if len(c.Where) > 0 {
 		text += "; " + c.placeSentences()[0]
 	}
 	return text
 }
 
+// tellingDifferences returns the differences of the setups. Between two systems, it leaves out the settings that only one has.
+func (c *Cell) tellingDifferences() []Difference {
+	if !slices.ContainsFunc(c.SetupDifferences, func(d Difference) bool { return d.isSystem() }) {
+		return c.SetupDifferences
+	}
+	return slices.DeleteFunc(slices.Clone(c.SetupDifferences), func(d Difference) bool {
+		return d.Kind == settingFact && (d.Base == "" || d.Head == "")
+	})
+}
+
+func (d *Difference) isSystem() bool { return d.Kind == caseFact && d.Name == "system" }
+
 func (d *Difference) sentence() string {
-	absent := "none"
-	if d.Kind == caseFact { // the key of a case omits the parameters that have their default value
-		absent = "default"
+	absent := "unknown"
+	switch {
+	case d.isSystem():
+		absent = workload.SystemFelix.String()
+	case d.Kind == caseFact, d.Kind == settingFact && !strings.Contains(d.Name, socketInfix):
+		absent = cells.DefaultLevel // the key of a case omits the parameters that have their default value
 	}
 	return fmt.Sprintf("%s %s: %s -> %s", d.Kind, d.Name, cmp.Or(d.Base, absent), cmp.Or(d.Head, absent))
 }
@@ -209,7 +235,7 @@ func (c *Cell) effectSentences() []string {
 	for i := range c.Effects {
 		e := &c.Effects[i]
 		switch {
-		case e.Finding == Moved:
+		case e.Finding == Moved, e.knownBetter && e.Finding != Same:
 			lines = append(lines, e.Name+" is "+e.relativeChange())
 		case e.Finding == Same:
 			same = append(same, e.Name+" "+e.relativeChange())

@@ -45,7 +45,7 @@ func shiftText(delta, low, high Number, up, down string) (size, interval string)
 
 // stageSentence gives a stage's part of the change in latency. For example:
 //
-//	broker ingress takes 20.3 us longer [20.2, 20.3], of 23.1 us in all: 1.06 -> 21.3 us
+//	broker ingress takes 20.3 us longer [20.2, 20.3], of 23.1 us in all: 1.06 -> 21.3 us at p50
 func stageSentence(stage *Change, latency *Effect) string {
 	size, interval := shiftText(stage.Delta, stage.DeltaLow, stage.DeltaHigh, "longer", "shorter")
 	text := fmt.Sprintf("%s takes %s %s", stage.At, size, interval)
@@ -55,7 +55,7 @@ func stageSentence(stage *Change, latency *Effect) string {
 		totalUs := math.Abs(float64(latency.Delta)) / 1e3 // a latency is in nanoseconds
 		text += fmt.Sprintf(", of %s us in all", display.Digits(totalUs))
 	}
-	return text + ": " + stage.medians()
+	return text + ": " + stage.medians() + " at " + stage.percentile
 }
 
 // workOrWait says whether the extra time is spent computing or waiting. It returns nil if the

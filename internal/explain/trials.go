@@ -34,6 +34,10 @@ type Trials struct {
 	// Findings of an earlier test, which Explain accepts as significant.
 	KnownWorse      []runrecord.Metric // metrics that are worse in head
 	OnlyHeadInvalid bool               // head has invalid trials and base has none
+
+	// KnownBetter lists the metrics that an earlier test has found better in head. The text states them, but looks for no
+	// cause of them, so that the cause of a regression stays first.
+	KnownBetter []runrecord.Metric
 }
 
 // PairsOf returns the trials of one workload of an A/B session, which runs base and head in

@@ -300,7 +300,7 @@ func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 			v.Notes = append(v.Notes, note)
 		}
 	}
-	return TwoArms{&v}
+	return TwoArms{Verdict: &v, Sides: x.Sides(), SystemsDiffer: x.systems().Named()}
 }
 
 // armsWithNotes is like withNotes for three or more arms. It adds only the differences in delivery guarantees.

@@ -46,6 +46,7 @@ func Explain(s *runrecord.Session, base, head string, logf func(format string, a
 	in.addVerdict(Judge(experiment, experiment.Spec, records))
 
 	explanation := explain.Explain(base, head, in.cells)
+	explanation.Sides = experiment.Sides()
 	explanation.ProfileCommand = "matrix ab --explain --resume " + s.Dir // the command that would add CPU profiles
 	return explanation, nil
 }
@@ -131,6 +132,9 @@ func (in *explainInput) addVerdict(result Result) {
 		if m.Outcome == verdict.Fail {
 			cell := in.cell(m.Cell)
 			cell.KnownWorse = append(cell.KnownWorse, m.Metric)
+		} else if m.Improved {
+			cell := in.cell(m.Cell)
+			cell.KnownBetter = append(cell.KnownBetter, m.Metric)
 		}
 	}
 	for _, f := range v.Faults {

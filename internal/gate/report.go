@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/contrast"
 	"felix/internal/display"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -77,10 +78,21 @@ func newScreen(r Result, names CaseNames) display.Screen {
 }
 
 // TwoArms is the Result of comparing base with head.
-type TwoArms struct{ *verdict.Verdict }
+type TwoArms struct {
+	*verdict.Verdict
+	Sides         contrast.Sides `json:"-"` // see Experiment.Sides
+	SystemsDiffer bool           `json:"-"`
+}
 
 // Headline implements Result.
 func (t TwoArms) Headline() string {
+	if t.Sides.Named() {
+		look := lookText(t.Look, t.Looks, t.Pairs, "pairs")
+		if look != "" {
+			look = "," + look
+		}
+		return t.Standing() + look + runrecord.UnequalWarning(t.Sides.Rename(t.Unequal))
+	}
 	if t.Faults.InHead() {
 		return faultHeadline(t, verdict.Head, verdict.Base) + runrecord.UnequalWarning(t.Unequal)
 	}
@@ -106,13 +118,23 @@ func (t TwoArms) Screen() display.Screen {
 	s := newScreen(t, names)
 	s.Reasons = names.Shorten(slices.DeleteFunc(slices.Clone(t.Reasons), t.tellsOfKeptLimit))
 	s.Table.Header = estimateHeader("result")
+	resultOf, failLabel, passLabel := resultText, "fails if", "passes if"
+	if t.Sides.Named() {
+		s.Chart = t.sidesChart(names)
+	}
+	if t.SystemsDiffer {
+		resultOf, failLabel, passLabel = serverResultText, "worse if", "not worse"
+		s.Reasons = names.Shorten(slices.DeleteFunc(slices.Clone(t.Reasons), func(reason string) bool {
+			return t.tellsOfKeptLimit(reason) || t.tellsOfWorseMetric(reason)
+		}))
+	}
 	tests := display.Table{
 		Title:  fmt.Sprintf("tests: p_worse is corrected for %d tests (Holm); level of each analysis %.3g", t.Tests, t.Level),
 		Header: testHeader("p_less"),
 	}
 	for i := range t.Metrics {
 		m := &t.Metrics[i]
-		s.Table.Rows = append(s.Table.Rows, estimateRow(names.Of(m.Cell), m, resultText(m)))
+		s.Table.Rows = append(s.Table.Rows, estimateRow(names.Of(m.Cell), m, resultOf(m)))
 		tests.Rows = append(tests.Rows, testRow(names.Of(m.Cell), m, m.PLess))
 	}
 	shown := display.Table{Title: "shown, but not judged", Header: estimateHeader("sd")}
@@ -121,12 +143,19 @@ func (t TwoArms) Screen() display.Screen {
 		shown.Rows = append(shown.Rows, estimateRow(names.Of(m.Cell), m, percentText(m.SD)))
 	}
 	s.Details = []display.Table{tests, shown}
-	s.Remarks = slices.Concat(seenRemarks("", t.Verdict, names), coveredRemarks(t.Verdict), marginRemarks(t.Metrics, "fails if", "passes if"),
+	s.Remarks = slices.Concat(seenRemarks("", t.Verdict, names), coveredRemarks(t.Verdict), marginRemarks(t.Metrics, failLabel, passLabel),
 		keptLimits(t.Limits), retiredRemarks(t.Retired, names), remarks(t.Verdict, names), names.Remarks())
 	for i := range t.Limits {
 		s.Remarks = append(s.Remarks, display.Remark{Label: "limit", Text: t.Limits[i].String(), Detail: true})
 	}
-	return s
+	return t.Sides.RenameScreen(s)
+}
+
+// tellsOfWorseMetric reports whether the reason only repeats a failed row of the table.
+func (t TwoArms) tellsOfWorseMetric(reason string) bool {
+	return slices.ContainsFunc(t.Metrics, func(m verdict.MetricResult) bool {
+		return m.Outcome == verdict.Fail && strings.Contains(reason, m.String())
+	})
 }
 
 // tellsOfKeptLimit reports whether the reason is one that keptLimits sums up.
@@ -139,7 +168,11 @@ func (t TwoArms) tellsOfKeptLimit(reason string) bool {
 // WriteComment writes the outcome, its reasons and a chart.
 func (t TwoArms) WriteComment(w io.Writer) error {
 	names := NamesOf(t.Verdict)
-	return markdownSummary(w, t.Headline(), names.Shorten(slices.Concat(t.Reasons, t.Seen)), textChart(t.Verdict, names))
+	chart := textChart(t.Verdict, names)
+	if t.Sides.Named() && chart != "" {
+		chart = strings.Join(t.sidesChart(names), "\n") + "\n"
+	}
+	return markdownSummary(w, t.Headline(), t.Sides.RenameAll(names.Shorten(slices.Concat(t.Reasons, t.Seen))), chart)
 }
 
 // ManyArms is the Result of comparing each of three or more arms with every other. The first arm is

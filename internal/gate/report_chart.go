@@ -15,6 +15,7 @@ import (
 const (
 	axisWidth    = 41 // in characters; odd, so that "no difference" is the centre column
 	maxChartRows = 8
+	marginMark   = '┊'
 	maxNameWidth = 30 // leaves room for the metric, the axis and the change
 )
 
@@ -112,7 +113,7 @@ func (a chartAxis) draw(m *verdict.MetricResult) string {
 
 	row := []rune(strings.Repeat(" ", axisWidth))
 	row[a.column(0)] = '│'
-	row[a.column(margin)] = '┊'
+	row[a.column(margin)] = marginMark
 	for i := a.column(low); i <= a.column(high); i++ {
 		row[i] = '─'
 	}

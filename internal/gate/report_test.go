@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/display/displaytest"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
@@ -69,6 +70,7 @@ func TestGoldenTables(t *testing.T) {
 	for name, r := range map[string]gate.Result{"two": gate.TwoArms{Verdict: &two}, "arms": gate.ManyArms{ArmsVerdict: &arms}, "nothing": gate.TwoArms{Verdict: &nothing}, "no-arms": gate.ManyArms{ArmsVerdict: &noArms}} {
 		var text, md bytes.Buffer
 		text.WriteString(r.Screen().Text(true))
+		displaytest.WantFit(t, 80, func() string { return r.Screen().Text(true) })
 		if err := gate.WriteMarkdown(&md, r); err != nil {
 			t.Fatal(err)
 		}

@@ -128,7 +128,7 @@ func mergeLatencies(all []cells.Cell, say load.Say) []*runrecord.Distribution {
 func mergedLatency(c *cells.Cell) (*runrecord.Distribution, error) {
 	latency, err := c.EndToEnd()
 	if err != nil {
-		return nil, fmt.Errorf("cell %s: no merged histogram: %w", c.Key, err)
+		return nil, fmt.Errorf("case %s: no merged histogram: %w", c.Key, err)
 	}
 	if latency.N <= 0 {
 		return nil, nil

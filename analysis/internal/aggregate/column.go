@@ -128,7 +128,7 @@ func WriteColumns(w io.Writer) error {
 	const (
 		intro      = "A value that is not known is an empty field in CSV and null in JSON, never 0.\n"
 		aboutRuns  = "One row per run, in the order of the records."
-		aboutCells = "One row per cell. A cell has all runs with the same case, build, host, settings, " +
+		aboutCells = "One row per case, with all its runs that have the same build, host, settings, " +
 			"environment variables, instruments and arm."
 	)
 	var b strings.Builder

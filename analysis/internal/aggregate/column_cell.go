@@ -135,7 +135,7 @@ var mainMetricColumns = []column[cell]{
 // statisticColumns summarise each metric across the valid trials: the main metric, the latencies, then the others.
 func statisticColumns() []column[cell] {
 	main := partColumns(figureColumns("main", "",
-		"main figure of the cell: delivered payload (at payload 0: messages), capacity, or p50 end to end"),
+		"main figure of the case: delivered payload (at payload 0: messages), capacity, or p50 end to end"),
 		func(c cell) *cells.Figure { return &c.Main })
 	var latencies, others []column[cell]
 	for _, info := range runrecord.MetricInfos {

@@ -85,7 +85,7 @@ var runIdentityColumns = []column[run]{
 		func(r run) string { return r.Cell }),
 	text("kind", "case, or a probe: raw, relay, echo",
 		func(r run) string { return r.Kind }),
-	maybeInteger("trial", "", "number of the trial within its cell",
+	maybeInteger("trial", "", "number of the trial within its case",
 		func(r run) *int { return r.Trial }),
 	text("arm", "base, head or the name of another arm, in a session of matrix ab",
 		func(r run) string { return optional.OrZero(r.Arm) }),

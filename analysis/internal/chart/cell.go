@@ -115,12 +115,12 @@ const (
 )
 
 // factorsOf splits the name of a case, such as "payload=256 batch=64", into factors. A word without
-// "=" becomes a level of the factor "cell". If the name lacks the payload, factorsOf puts it first.
+// "=" becomes a level of the factor "case". If the name lacks the payload, factorsOf puts it first.
 func factorsOf(caseName string, payload int) workload.Key {
 	factors := workload.ParseKey(caseName)
 	for i, t := range factors {
 		if t.Bare {
-			factors[i] = workload.Term{Factor: "cell", Level: t.Factor}
+			factors[i] = workload.Term{Factor: "case", Level: t.Factor}
 		}
 	}
 	if factors.Level(payloadFactor) == "" {

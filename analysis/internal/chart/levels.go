@@ -67,7 +67,7 @@ func (f *Levels) frame(width vg.Length) (frame, string) {
 	}
 	values := f.values()
 	if len(values) == 0 {
-		return frame{}, "no cells"
+		return frame{}, "no cases"
 	}
 	if !slices.ContainsFunc(values, Value.plottable) {
 		return frame{}, whyEmpty(values, "value")

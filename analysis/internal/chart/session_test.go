@@ -40,6 +40,24 @@ func grid(t *testing.T, batches, presets int) chart.SessionData {
 	return in
 }
 
+// The text of a report gives percentiles of a stage over all trials. A title once gave the mean of one trial under the same name.
+func TestStagesTitleHasNoTimes(t *testing.T) {
+	var in chart.SessionData
+	for i, arm := range []string{"base", "head"} {
+		r := record(t, workload.Case{Payload: 256}, 0)
+		r.Arm, r.Traces = &arm, &runrecord.Traces{Whole: 222}
+		r.Stages = []runrecord.Stage{{Name: "network in", MeanNs: ptr(int64(3e4))}, {Name: "network out", MeanNs: ptr(int64(6e4) << i)}}
+		run, _ := chart.StagesOf("s", arm, r)
+		in.Stages = append(in.Stages, run)
+	}
+	in.Cells = grid(t, 2, 2).Cells
+	pictures, _ := chart.PicturesOf(in)
+	i := slices.IndexFunc(pictures, func(p chart.Picture) bool { return p.Kind == "stages" })
+	if want := "Network out takes 67 to 80 % of the mean latency"; i < 0 || pictures[i].Title != want {
+		t.Errorf("want the title %q among %v", want, pictures)
+	}
+}
+
 // A session gets an overview first, and then few pictures that tell more. The page shows them all.
 func TestSession(t *testing.T) {
 	in := grid(t, 2, 2)

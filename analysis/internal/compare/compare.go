@@ -2,10 +2,10 @@ package compare
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"felix/internal/cells"
+	"felix/internal/contrast"
 	"felix/internal/evidence"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
@@ -23,6 +23,8 @@ type Side struct {
 type Comparison struct {
 	Base, Head Side
 	Factor     string // the factor whose levels are compared; "" if two sessions are compared
+	// Sides is set if two systems or targets are compared. The text then uses their names for "base" and "head".
+	Sides contrast.Sides
 
 	Rows    []Row // statistically significant findings first, then by size of the difference
 	Missing []Missing
@@ -61,12 +63,16 @@ func (c *Comparison) Paired() bool { return c.Factor != "" }
 func Sessions(base, head Side) (*Comparison, error) {
 	matched, missing := matchByCase(base, head)
 	if len(matched) == 0 {
-		return nil, fmt.Errorf("%s and %s have no case in common", base.Label, head.Label)
+		return nil, noCommonCase(base, head)
 	}
 	c := &Comparison{Base: base, Head: head, Missing: missing, Differences: differences(matched)}
 	for _, m := range matched {
 		c.Rows = append(c.Rows, m.compareUnpaired()...)
 	}
+	if ofTwoSystems(base, head) {
+		c.noteConfounders(matched, SystemFactor)
+	}
+	c.nameSystems(matched)
 	c.notePromises(matched)
 	c.sortRows()
 	c.shortenNames()

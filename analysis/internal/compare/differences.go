@@ -162,6 +162,9 @@ func changedKeys(matched []Matched, mapOf func(*cells.Cell) map[string]string) [
 		for _, key := range keysOfEither(base, head) {
 			baseValue, inBase := base[key]
 			headValue, inHead := head[key]
+			if inBase != inHead && m.Base.Case.System != m.Head.Case.System && key != strings.ToUpper(key) {
+				continue // a setting that the other system lacks, and no environment variable
+			}
 			if baseValue != headValue || inBase != inHead {
 				change := valueText(baseValue, inBase) + " -> " + valueText(headValue, inHead)
 				changesByKey[key] = append(changesByKey[key], change)
@@ -190,7 +193,7 @@ func keysOfEither[K cmp.Ordered, V any](a, b map[K]V) []K {
 func valueText(value string, isSet bool) string {
 	switch {
 	case !isSet:
-		return "unset"
+		return cells.DefaultLevel
 	case value == "":
 		return `""`
 	}

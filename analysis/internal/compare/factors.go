@@ -30,6 +30,9 @@ func (s Side) levelOf(c *cells.Cell, factor string) (level string, ok bool) {
 func spelledAsIn(levels []string, factor, text string) string {
 	canonical := func(level string) workload.Term { return workload.Term{Factor: factor, Level: level}.Canonical() }
 	i := slices.IndexFunc(levels, func(level string) bool { return canonical(level) == canonical(text) })
+	if meansDefault := text == "none" || text == "unset"; i < 0 && meansDefault {
+		i = slices.Index(levels, cells.DefaultLevel)
+	}
 	if i < 0 || slices.Contains(levels, text) {
 		return text
 	}
@@ -43,7 +46,7 @@ func caseLevels(c *cells.Cell) workload.Key {
 		if f := workload.FindFactor(t.Factor); f != nil && f.Type() == "bool" {
 			t.Level = cmp.Or(t.Level, "false")
 		}
-		levels[i].Level = cmp.Or(t.Level, "none")
+		levels[i].Level = cmp.Or(t.Level, cells.DefaultLevel)
 	}
 	return levels
 }
@@ -96,7 +99,7 @@ func confoundingFactors(matched []Matched, comparedFactor string) []string {
 			if section, _ := workload.SettingFactor(factor); section != nil && section.Name != workload.SystemSection {
 				continue
 			}
-			word := func(k workload.Key) string { return workload.Word(factor, cmp.Or(k.Level(factor), "default")) }
+			word := func(k workload.Key) string { return workload.Word(factor, cmp.Or(k.Level(factor), cells.DefaultLevel)) }
 			change := word(base) + " -> " + word(head)
 			if earlier, seen := changes[factor]; seen && earlier != change {
 				change = factor

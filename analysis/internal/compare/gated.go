@@ -2,16 +2,22 @@ package compare
 
 import (
 	"slices"
+	"strings"
 
 	"felix/internal/gate"
 	"felix/internal/verdict"
 	"felix/internal/workload"
 )
 
+// Arms returns the names of the arms that c compares.
+func (c *Comparison) Arms() (base, head string) {
+	return strings.TrimPrefix(c.Base.Label, ArmFactor+"="), strings.TrimPrefix(c.Head.Label, ArmFactor+"=")
+}
+
 // FollowGate makes a comparison of two arms call better or worse exactly what the verdict of their session does. A verdict
 // that has tested no metric of these arms changes nothing.
 func (c *Comparison) FollowGate(result gate.Result, armFactors []string) {
-	base, head := c.Names()
+	base, head := c.Arms()
 	tested := testedBetween(result, base, head)
 	if len(tested) == 0 {
 		return

@@ -90,16 +90,25 @@ func compareLevels(session Side, groups []*group, factor, baseLevel, headLevel s
 		}
 	}
 
-	if others := confoundingFactors(matched, factor); len(others) > 0 {
-		sentence := "other factors change together with " + factor + ": " + strings.Join(others, ", ")
-		c.Differences = append(c.Differences, sentence)
+	c.nameSystems(matched)
+	if factor == ArmFactor && c.Sides.Named() && c.Sides.Base == matched[0].Base.Case.System.String() {
+		factor = SystemFactor // the names of the sides say that the system changes
 	}
+	c.noteConfounders(matched, factor)
 	c.Differences = append(c.Differences, differences(matched)...)
 	c.notePromises(matched)
 	c.sortRows()
 	c.shortenNames()
 	c.weigh()
 	return c
+}
+
+// noteConfounders adds to c.Differences the factors that change together with the compared one.
+func (c *Comparison) noteConfounders(matched []Matched, factor string) {
+	if others := confoundingFactors(matched, factor); len(others) > 0 {
+		sentence := "other factors change together with " + factor + ": " + strings.Join(others, ", ")
+		c.Differences = append(c.Differences, sentence)
+	}
 }
 
 // group holds the cells that differ only in the compared factor.

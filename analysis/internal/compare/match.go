@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,14 +44,18 @@ type matcher struct {
 }
 
 func (m *matcher) matchAllCases() {
-	basesByCase, baseCaseIDs := byCase(m.base.Cells)
-	headsByCase, _ := byCase(m.head.Cells)
+	idOf := (*cells.Cell).CaseID
+	if ofTwoSystems(m.base, m.head) {
+		idOf = workloadID
+	}
+	basesByCase, baseCaseIDs := byCase(m.base.Cells, idOf)
+	headsByCase, _ := byCase(m.head.Cells, idOf)
 	for _, caseID := range baseCaseIDs {
 		m.matchCase(basesByCase[caseID], headsByCase[caseID])
 	}
 	for i := range m.head.Cells {
 		c := &m.head.Cells[i]
-		if basesByCase[c.CaseID()] == nil {
+		if basesByCase[idOf(c)] == nil {
 			m.addMissing(c, "not in "+m.base.Label)
 		}
 	}
@@ -93,6 +98,9 @@ func (m *matcher) matchBySettings(bases, heads []*cells.Cell) {
 
 func (m *matcher) addMatch(base, head *cells.Cell) {
 	name := commonName(base, m.base, m.head)
+	if base.Case.System != head.Case.System {
+		name = cmp.Or(withoutServer(name), name)
+	}
 	m.matched = append(m.matched, Matched{Name: name, Base: base, Head: head})
 }
 
@@ -101,11 +109,11 @@ func (m *matcher) addMissing(c *cells.Cell, why string) {
 	m.missing = append(m.missing, Missing{Cell: name, Key: c.Key, Why: why})
 }
 
-// byCase groups cells by CaseID. It also returns the IDs in order of first appearance.
-func byCase(all []cells.Cell) (groups map[string][]*cells.Cell, caseIDs []string) {
+// byCase groups cells by idOf. It also returns the IDs in order of first appearance.
+func byCase(all []cells.Cell, idOf func(*cells.Cell) string) (groups map[string][]*cells.Cell, caseIDs []string) {
 	groups = map[string][]*cells.Cell{}
 	for i := range all {
-		id := all[i].CaseID()
+		id := idOf(&all[i])
 		if groups[id] == nil {
 			caseIDs = append(caseIDs, id)
 		}

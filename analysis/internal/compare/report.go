@@ -21,7 +21,8 @@ import (
 // with the same baseline, base.
 type Report struct {
 	Comparisons []*Comparison
-	Best        []Best // one for each group of cells, if levels are compared
+	Best        []Best  // one for each group of cells, if levels are compared
+	Orders      []Order // if these levels are systems
 }
 
 // WriteText writes the report for a terminal, in the layout of the gate. It leaves nothing out.
@@ -66,7 +67,7 @@ func (c *Comparison) Conclusion() string {
 	case c.count(Few) > 0:
 		return fmt.Sprintf("Too few trials to compare %s with %s", head, base)
 	}
-	return fmt.Sprintf("%s and %s are not judged: %s", base, head, c.Rows[0].Why)
+	return fmt.Sprintf("%s and %s are not judged: %s", base, head, c.Sides.Rename(c.Rows[0].Why))
 }
 
 // TooFew says how many trials the rows need that cannot show any difference, or returns "" if there are no such rows.
@@ -96,11 +97,14 @@ func (c *Comparison) count(finding Finding) (n int) {
 	return n
 }
 
-// Names returns what sentences call the sides: the labels of the sessions or the commits of their servers, if these differ,
-// and else what the user called them. An arm goes by its own name: "arm=head" is "head".
+// Names returns what sentences call the sides: c.Sides, or the labels of the sessions or the commits of their servers, if
+// these differ, and else what the user called them. An arm goes by its own name: "arm=head" is "head".
 func (c *Comparison) Names() (base, head string) {
+	if c.Sides.Named() {
+		return c.Sides.Base, c.Sides.Head
+	}
 	if base, head = c.Base.name(), c.Head.name(); base == head || c.Paired() {
-		return strings.TrimPrefix(c.Base.Label, ArmFactor+"="), strings.TrimPrefix(c.Head.Label, ArmFactor+"=")
+		return c.Arms()
 	}
 	return base, head
 }
@@ -193,5 +197,5 @@ func describeTrialCounts(all []cells.Cell) string {
 		valid += all[i].N
 		total += len(all[i].Trials)
 	}
-	return fmt.Sprintf("n=%d valid of %d trials in %d cells", valid, total, len(all))
+	return fmt.Sprintf("n=%d valid of %d trials in %s", valid, total, phrase.Count(len(all), "case"))
 }

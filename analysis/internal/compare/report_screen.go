@@ -18,6 +18,9 @@ import (
 // screens returns the best levels, if any, and then each comparison. What holds for all comparisons follows the last.
 func (r *Report) screens() []display.Screen {
 	var screens []display.Screen
+	if len(r.Orders) > 0 {
+		screens = append(screens, ordersScreen(r.Orders))
+	}
 	if len(r.Best) > 0 {
 		s := display.Screen{Headline: "The best level"}
 		for _, best := range r.Best {
@@ -33,7 +36,7 @@ func (r *Report) screens() []display.Screen {
 		if i == len(r.Comparisons)-1 {
 			s.Remarks = append(s.Remarks, c.methodRemarks(significant, judged)...)
 		}
-		screens = append(screens, s)
+		screens = append(screens, c.Sides.RenameScreen(s))
 	}
 	return screens
 }
@@ -92,7 +95,7 @@ func (c *Comparison) screen() display.Screen {
 		remark(doubt.Label, doubt.Text)
 	}
 	for _, m := range c.Missing {
-		remark("missing", m.Cell+": "+m.Why)
+		remark("missing", m.Cell+": "+c.ForPeople(m.Why))
 	}
 	s.Remarks = append(s.Remarks, names.Remarks()...)
 	if c.Shared != "" {
@@ -101,7 +104,7 @@ func (c *Comparison) screen() display.Screen {
 	if !c.Paired() {
 		remark("base", c.Base.source())
 		remark("head", c.Head.source())
-	} else if base, head := c.Names(); base != verdict.Base || head != verdict.Head {
+	} else if base, head := c.Names(); !c.Sides.Named() && (base != verdict.Base || head != verdict.Head) {
 		s.Table.Title = "base is " + base + ", head is " + head
 	}
 	return s
@@ -109,7 +112,10 @@ func (c *Comparison) screen() display.Screen {
 
 // warnings returns what a reader must know before believing the conclusion.
 func (c *Comparison) warnings() []string {
-	warnings := slices.Clone(c.Differences)
+	var warnings []string
+	for _, d := range c.Differences {
+		warnings = append(warnings, c.ForPeople(d))
+	}
 	if few := c.TooFew(); few != "" {
 		warnings = slices.Insert(warnings, 0, few)
 	}
@@ -122,7 +128,10 @@ func (c *Comparison) warnings() []string {
 	if base+head > 0 {
 		warnings = append(warnings, fmt.Sprintf("the figures leave out invalid and failed trials: %d of base, %d of head", base, head))
 	}
-	if !c.Paired() {
+	if !c.Paired() && c.Sides.Named() {
+		warnings = append(warnings, "the sessions ran at different times, so a difference can come from the machine: "+
+			RankHint(c.Sides.Base, c.Sides.Head))
+	} else if !c.Paired() {
 		warnings = append(warnings, "the sessions ran at different times, so a difference can come from the machine: "+
 			"if its speed changes, a test tells 21 to 44 % of identical builds apart. To be sure, use matrix ab")
 	}

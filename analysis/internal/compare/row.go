@@ -45,6 +45,7 @@ type SideResult struct {
 	Slow   int       // number of slow trials; see countSlow
 	SlowOf int       // number of trials that were checked for slowness
 	values []float64 // one per valid trial that has the metric
+	median float64   // of the trials that the ratio rests on
 }
 
 // Finding summarises a row for the reader. It is not a pass/fail verdict.
@@ -84,7 +85,8 @@ func (m *Matched) newRows() []Row {
 }
 
 func resultOf(c *cells.Cell, m runrecord.Metric) SideResult {
-	return SideResult{Cell: c, Figure: c.Figure(m), values: c.Values(m)}
+	figure := c.Figure(m)
+	return SideResult{Cell: c, Figure: figure, values: c.Values(m), median: figure.Median}
 }
 
 // countSlow counts the trials of each side that are much slower than the side's fastest trials.
@@ -150,7 +152,7 @@ func (r *Row) setFinding(whyNotJudged string) {
 // Change returns what the row has found.
 func (r *Row) Change() contrast.Change {
 	c := contrast.Within(r.Ratio, r.Interval.Low, r.Interval.High)
-	c.Base, c.Head, c.Unit = r.Base.Figure.Median, r.Head.Figure.Median, r.Metric.Unit()
+	c.Base, c.Head, c.Unit = r.Base.median, r.Head.median, r.Metric.Unit()
 	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Finding == Worse || r.Finding == Better
 	return c
 }
@@ -186,7 +188,12 @@ func (m *Matched) compareInPairs(factor string) []Row {
 	rows := m.newRows()
 	for i := range rows {
 		r := &rows[i]
-		logs, dropped := logRatios(m.Base, m.Head, r.Metric)
+		pairs, dropped := pairsOf(m.Base, m.Head, r.Metric)
+		logs := pairs.LogRatios()
+		if len(logs) > 0 { // the medians of the pairs, as in the verdict and its explanation
+			base, head := pairs.Sides(stat.Median)
+			r.Base.median, r.Head.median = stat.Median(base), stat.Median(head)
+		}
 		r.Pairs = len(logs)
 		r.DroppedPairs = dropped
 		r.Ratio, r.Interval, r.HasEnoughTrials = stat.PairedRatio(logs, cells.Confidence)
@@ -200,17 +207,17 @@ func (m *Matched) compareInPairs(factor string) []Row {
 	return rows
 }
 
-// logRatios returns log(head/base) for each block of pairs, in the order of the pair numbers. It drops and counts
-// the pairs that lack a positive value on either side, because they have no such logarithm.
-func logRatios(base, head *cells.Cell, metric runrecord.Metric) (logs []float64, dropped int) {
+// pairsOf returns the pairs in the order of their numbers. It drops and counts the pairs that lack a positive value on
+// either side, because their ratio has no logarithm.
+func pairsOf(base, head *cells.Cell, metric runrecord.Metric) (pairs *stat.Pairs, dropped int) {
 	baseValues, headValues := valuesByPair(base, metric), valuesByPair(head, metric)
 	numbers := keysOfEither(baseValues, headValues)
-	var pairs stat.Pairs
+	pairs = &stat.Pairs{}
 	for _, number := range numbers {
 		b, h := baseValues[number], headValues[number]
 		pairs.AddPositive(b.value, h.value, b.serverID, h.serverID)
 	}
-	return pairs.LogRatios(), len(numbers) - pairs.Len()
+	return pairs, len(numbers) - pairs.Len()
 }
 
 // trialValue is one metric of a trial, and the server process on which it depends.

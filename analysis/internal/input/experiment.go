@@ -9,6 +9,7 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/load"
 	"felix/internal/cli"
+	"felix/internal/contrast"
 	"felix/internal/gate"
 	"felix/internal/rank"
 	"felix/internal/runrecord"
@@ -69,6 +70,10 @@ func FollowGate(s *runrecord.Session, comparisons []*compare.Comparison) {
 	}
 	for _, c := range comparisons {
 		c.FollowGate(result, experiment.ArmFactors)
+		if sides := experiment.Sides(); sides.Named() {
+			base, head := c.Arms()
+			c.Sides = contrast.Sides{Base: sides.Rename(base), Head: sides.Rename(head)}
+		}
 	}
 }
 

@@ -28,6 +28,7 @@ func (sr *Report) addExplanation(p *Page, say load.Say) {
 		if err := sr.addAnswers(p); err != nil {
 			say("no answers: %v", err)
 		}
+		addOrders(p, sr.sessions[0])
 	}
 }
 

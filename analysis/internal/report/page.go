@@ -15,9 +15,10 @@ type Page struct {
 	Measured string // the systems, and what all cases share
 
 	// The summary at the top of the page.
-	Verdict string // the result in a sentence
-	Tone    Tone   // whether the verdict is good or bad news
-	Trust   string // whether the verdict can be trusted, and why
+	Verdict string  // the result in a sentence
+	Tone    Tone    // whether the verdict is good or bad news
+	Trust   string  // whether the verdict can be trusted, and why
+	Leading []Chart // the comparison of two servers
 	Figures []Figure
 
 	Standings *Standings // nil unless the session is a ranking

@@ -118,7 +118,7 @@ func (sr *Report) Dir() string { return sr.sessions[0].Session.OutputDir() }
 func (sr *Report) cells() []cells.Cell {
 	var all []cells.Cell
 	for _, s := range sr.sessions {
-		all = append(all, s.Cells...)
+		all = append(all, s.NamedCells()...)
 	}
 	return all
 }
@@ -150,6 +150,9 @@ func (sr *Report) Page(say load.Say) (p *Page, chartCSS string, err error) {
 	chartCSS, err = addCharts(p, pictures, say)
 	if err != nil {
 		return nil, "", err
+	}
+	for sr.sides().Named() && len(p.Charts) > 0 && p.Charts[0].Kind == "comparison" {
+		p.Leading, p.Charts = append(p.Leading, p.Charts[0]), p.Charts[1:]
 	}
 	sr.addTable(p)
 	if err := sr.addRuns(p, say); err != nil {

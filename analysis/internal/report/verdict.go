@@ -33,8 +33,11 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 	first := sr.sessions[0]
 	switch {
 	case len(sr.sessions) > 1:
-		addComparison(p, sr.comparisons[0], "The sessions ran at different times, so the machine may have changed between them. "+
-			"matrix ab decides with pairs of trials.")
+		next := "matrix ab decides with pairs of trials."
+		if sides := sr.comparisons[0].Sides; sides.Named() {
+			next = asSentence(compare.RankHint(sides.Base, sides.Head))
+		}
+		addComparison(p, sr.comparisons[0], "The sessions ran at different times, so the machine may have changed between them. "+next)
 	case input.IsRanking(first.Session):
 		ranking, err := first.Ranking()
 		if ranking != nil {
@@ -54,6 +57,9 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 			p.Verdict = pictures[0].Title // the first picture sums up the session
 		}
 		p.Trust = cells.QuotabilitySummary(first.Cells) + "."
+		if len(pictures) > 0 && pictures[0].Kind == "overview" && first.Session.Kind == runrecord.SessionKindGrid {
+			addOrdersVerdict(p, first)
+		}
 		p.Figures = mainFigures(first)
 		warnIfNoneIsValid(p, first.Cells)
 		addLosses(p, first.Cells)
@@ -122,7 +128,7 @@ func (sr *Report) addABVerdict(p *Page, say load.Say) error {
 // addComparison sets the verdict and the headline numbers from c, without deciding on pass or fail.
 func addComparison(p *Page, c *compare.Comparison, trust string) {
 	p.Verdict, p.Trust = c.Conclusion(), trust
-	p.Notes = slices.Concat(p.Notes, c.Evidence())
+	p.Notes = slices.Concat(p.Notes, c.Sides.RenameAll(c.Evidence()))
 	if few := c.TooFew(); few != "" {
 		p.Trust = asSentence(few) + " " + trust
 	}
@@ -151,7 +157,7 @@ func (sr *Report) warnOfUnequalPromises(p *Page) {
 	differences := ""
 	for _, c := range sr.comparisons {
 		if c.Unequal != "" {
-			differences += c.Unequal + ". "
+			differences += c.ForPeople(c.Unequal) + ". "
 		}
 	}
 	if differences != "" {
@@ -169,7 +175,11 @@ func addGateResult(p *Page, result gate.Result) {
 
 	switch r := result.(type) {
 	case gate.TwoArms:
-		addTwoArmDetails(p, r.Verdict)
+		if r.Sides.Named() {
+			addServersVerdict(p, r)
+		} else {
+			addTwoArmDetails(p, r.Verdict)
+		}
 	case gate.Sweep:
 		addTwoArmDetails(p, r.Verdict)
 		p.Trust = fmt.Sprintf("Head is the last commit, %s, and base the first, %s. %s.",

@@ -39,7 +39,7 @@ func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 		},
 		BaseSource: sideSource(&c.Base),
 	}
-	if base, head := armNames(&c); base != head {
+	if base, head := armNames(&c); base != head && !c.Sides.Named() {
 		plot.Caption += fmt.Sprintf(" %s is %s, %s is %s.", c.Base.Label, base, c.Head.Label, head)
 		c.Base.Label, c.Head.Label = base, head
 	}
@@ -64,12 +64,12 @@ func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 		short, shared := rowNames(byLabel[label])
 		for i := range byLabel[label] {
 			row := forestRowOf(&byLabel[label][i], c.Paired())
-			row.Cell, row.Shared = short[i], shared
+			row.Cell, row.Shared, row.Note = short[i], shared, c.Sides.Rename(row.Note)
 			plot.Rows = append(plot.Rows, row)
 		}
 	}
 	for _, m := range slices.Concat(c.Missing, casesWithoutTrials(&c)) {
-		plot.Rows = append(plot.Rows, chart.ForestRow{Cell: m.Cell, Metric: chart.NoResult, Ratio: math.NaN(), Note: m.Why})
+		plot.Rows = append(plot.Rows, chart.ForestRow{Cell: m.Cell, Metric: chart.NoResult, Ratio: math.NaN(), Note: c.ForPeople(m.Why)})
 	}
 	return plot
 }
@@ -109,7 +109,7 @@ func armNames(c *compare.Comparison) (base, head string) {
 		baseLevels, headLevels := r.Base.Levels(), r.Head.Levels()
 		sameCode := optional.OrZero(r.Base.Build.BinarySHA256) == optional.OrZero(r.Head.Build.BinarySHA256)
 		if f := workload.Differing(baseLevels, headLevels); b == h && len(f) == 1 && sameCode && maps.Equal(r.Base.Env, r.Head.Env) {
-			word := func(k workload.Key) string { return workload.Word(f[0], cmp.Or(k.Level(f[0]), "default")) }
+			word := func(k workload.Key) string { return workload.Word(f[0], cmp.Or(k.Level(f[0]), cells.DefaultLevel)) }
 			b, h = word(baseLevels), word(headLevels)
 		}
 		if c.Factor != compare.ArmFactor || i > 0 && (b != base || h != head) {
@@ -185,7 +185,7 @@ func comparisonNotes(c *compare.Comparison) []string {
 		notes = append(notes, "All cases: "+c.Shared+".")
 	}
 	for _, d := range c.Differences {
-		notes = append(notes, d+".")
+		notes = append(notes, c.ForPeople(d)+".")
 	}
 	return notes
 }

@@ -13,7 +13,9 @@ import (
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
+	"felix/internal/contrast"
 	"felix/internal/explain"
+	"felix/internal/gate"
 	"felix/internal/runrecord"
 )
 
@@ -22,6 +24,7 @@ import (
 type Session struct {
 	compare.Side // the runs, grouped into cells
 	Runs         []Run
+	Sides        contrast.Sides // what charts and tables call the arms base and head
 }
 
 // Run locates the full record of one run. Package cells calls a run a trial.
@@ -45,6 +48,9 @@ func LoadSession(found load.Found, say load.Say) (*Session, error) {
 	grouper.KeepHistograms = true
 	label := found.Session.Name()
 	s := &Session{}
+	if experiment, err := gate.ReadExperiment(found.Session.Dir); err == nil { // other sessions have no arms to name
+		s.Sides = experiment.Sides()
+	}
 	side, err := input.ReadSideWithGrouper(grouper, label, found, s.addRun, say)
 	s.Side = side
 	return s, err
@@ -54,7 +60,7 @@ func LoadSession(found load.Found, say load.Say) (*Session, error) {
 func (s *Session) addRun(r *load.Record) {
 	name := cmp.Or(r.Cell, r.Case.Key)
 	if r.Arm != nil { // in an A/B session: "base", "head" or another variant
-		name += " " + *r.Arm
+		name += " " + s.Sides.Rename(*r.Arm)
 	}
 	s.Runs = append(s.Runs, Run{
 		ID: r.RunID, Line: r.Line, Name: name,
@@ -65,7 +71,7 @@ func (s *Session) addRun(r *load.Record) {
 // ChartData collects the data for all charts of the session. runSelectors holds the values of the --run
 // flag, which select the runs to plot as timelines.
 func (s *Session) ChartData(runSelectors []string, say load.Say) (chart.SessionData, error) {
-	data := chart.SessionData{Name: s.DirName(), Cells: s.Cells, Names: s.Names}
+	data := chart.SessionData{Name: s.DirName(), Cells: s.NamedCells(), Names: s.Names}
 	chosen, err := s.chooseRuns(runSelectors, say)
 	if err != nil {
 		return data, err
@@ -91,6 +97,15 @@ func (s *Session) ChartData(runSelectors []string, say load.Say) (chart.SessionD
 		}
 	}
 	return data, err
+}
+
+// NamedCells returns a copy of the cells in which the arms go by s.Sides.
+func (s *Session) NamedCells() []cells.Cell {
+	named := slices.Clone(s.Cells)
+	for i := range named {
+		named[i].Arm = s.Sides.Rename(named[i].Arm)
+	}
+	return named
 }
 
 // DirName returns the name by which charts refer to the session.

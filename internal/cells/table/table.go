@@ -100,13 +100,13 @@ func (t Table) writeConclusion(p *display.Document, common []cells.Mark) {
 	for _, line := range phrase.FirstFew(t.allowedAnomalies(), maxListed) {
 		p.Paragraph(bullet, line)
 	}
-	say(slow > 0, "slow: %s, more than %g x slower than the fastest tenth of the cell", phrase.Count(slow, "trial"), stat.SlowFactor)
+	say(slow > 0, "slow: %s, more than %g x slower than the fastest tenth of the case", phrase.Count(slow, "trial"), stat.SlowFactor)
 	say(interrupted > 0, "not in the figures: %s that the user interrupted", phrase.Count(interrupted, "trial"))
 	say(superseded > 0, "not in the figures: %s, repeated on a quiet machine", phrase.Count(superseded, "noisy trial"))
 	for _, c := range caveatTexts {
 		scope := ""
 		if len(t.Cells) > 1 && slices.Contains(common, c.caveat) {
-			scope = ", all cells"
+			scope = ", all cases"
 		}
 		say(slices.Contains(caveats, c.caveat), "%s%s: %s", c.caveat, scope, c.text)
 	}

@@ -16,6 +16,7 @@ import (
 	"felix/internal/cells/cellstest"
 	"felix/internal/cells/table"
 	"felix/internal/display"
+	"felix/internal/display/displaytest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -195,6 +196,13 @@ func TestTableGolden(t *testing.T) {
 			if bytes.Contains(got.Bytes(), []byte("NaN")) || bytes.Contains(got.Bytes(), []byte("Inf")) {
 				t.Errorf("%s: a number that is none", tt.name)
 			}
+			displaytest.WantFit(t, 80, func() string {
+				var narrow strings.Builder
+				if err := (table.Table{Cells: cells.Group(tt.records), Names: tt.names}).Write(&narrow); err != nil {
+					t.Fatal(err)
+				}
+				return narrow.String()
+			})
 		}
 	}
 }

@@ -1,0 +1,107 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"felix/analysis/internal/compare"
+	"felix/analysis/internal/view"
+	"felix/internal/contrast"
+	"felix/internal/gate"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/verdict"
+)
+
+// sides returns the names of the two servers that the report compares, or the zero value if it does something else.
+func (sr *Report) sides() contrast.Sides {
+	if len(sr.comparisons) != 1 {
+		return contrast.Sides{}
+	}
+	return sr.comparisons[0].Sides
+}
+
+// addServersVerdict puts the comparison of two servers at the top of the page. Its figures are the largest leads of both.
+func addServersVerdict(p *Page, t gate.TwoArms) {
+	p.Verdict = t.Standing()
+	metrics := slices.Clone(t.Metrics)
+	slices.SortStableFunc(metrics, largestLeadFirst)
+	if len(metrics) > 0 {
+		leader := metrics[0].Change().Direction()
+		isOthersLead := func(m verdict.MetricResult) bool { return m.Change().Significant && m.Change().Direction() != leader }
+		if i := slices.IndexFunc(metrics, isOthersLead); i > 1 {
+			metrics[1], metrics[i] = metrics[i], metrics[1]
+		}
+	}
+	names := gate.NamesOf(t.Verdict)
+	p.Figures = gateFigures(metrics, names)
+	for i := range p.Figures {
+		p.Figures[i].What = t.Sides.Head + ": " + p.Figures[i].What
+	}
+	p.Notes = slices.Concat(p.Notes, t.Sides.RenameAll(names.Shorten(slices.Concat(t.Seen, t.Notes))))
+
+	metricFailed := slices.ContainsFunc(metrics, func(m verdict.MetricResult) bool { return m.Outcome == verdict.Fail })
+	if t.Faults.InHead() {
+		p.Tone = Bad
+	} else if t.Outcome == verdict.Pass || metricFailed { // the reasons would only repeat the chart
+		p.Trust = fmt.Sprintf("Judged from %d pairs of trials, measured close together.", t.Pairs)
+		if t.SystemsDiffer {
+			p.Tone = Plain
+		}
+	}
+}
+
+// largestLeadFirst orders significant differences before the others, and each group by size.
+func largestLeadFirst(a, b verdict.MetricResult) int {
+	switch first, second := a.Change(), b.Change(); {
+	case first.Significant == second.Significant:
+		return cmp.Compare(second.Size(), first.Size())
+	case first.Significant:
+		return -1
+	}
+	return 1
+}
+
+// addOrdersVerdict heads the page of a session that has run several systems through the same cases with their order.
+func addOrdersVerdict(p *Page, s *view.Session) {
+	orders := compare.Orders(s.Side)
+	if len(orders) == 0 {
+		return
+	}
+	if len(orders) == 1 {
+		p.Verdict = withSymbols(orders[0].String())
+	} else {
+		p.Verdict = winnersText(orders)
+	}
+	if slices.ContainsFunc(orders, func(o compare.Order) bool { return o.Unequal }) {
+		p.Verdict += runrecord.UnequalSuffix
+	}
+	p.Trust += " The order of the medians does not show that the systems differ: " + compare.RankHint(s.Systems()...) + "."
+}
+
+// winnersText says how often each system comes first, as "The best median of 4 cases: nats in 3, redis in 1".
+func winnersText(orders []compare.Order) string {
+	wins := map[string]int{}
+	for _, o := range orders {
+		wins[o.Systems[0]]++
+	}
+	var winners []string
+	for _, system := range phrase.MostFrequentFirst(wins) {
+		winners = append(winners, fmt.Sprintf("%s in %d", system, wins[system]))
+	}
+	return fmt.Sprintf("The best median of %d cases: %s", len(orders), strings.Join(winners, ", "))
+}
+
+// addOrders lists the order of the systems in each of several cases, unless the page has an explanation already.
+func addOrders(p *Page, s *view.Session) {
+	orders := compare.Orders(s.Side)
+	if len(orders) < 2 || len(p.Explanation.Parts) > 0 {
+		return
+	}
+	p.Explanation.Title = "The systems in the order of their medians"
+	for _, o := range orders {
+		p.Explanation.Parts = append(p.Explanation.Parts, Part{Label: o.Case, Lines: []string{withSymbols(o.String())}})
+	}
+}

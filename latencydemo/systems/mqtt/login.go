@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"syscall"
 	"time"
 
 	"github.com/eclipse/paho.golang/packets"
@@ -55,27 +54,6 @@ type serverLimits struct {
 
 // sendQuota returns how many publishes with QoS 1 or 2 the server allows to be unacknowledged.
 func (l serverLimits) sendQuota() int { return int(optional.Or(l.receiveMaximum, math.MaxUint16)) }
-
-// dial opens a connection. Unless the version is decided, it tries MQTT 5 and then 3.1.1.
-func dial(ctx context.Context, t *driver.Trial, s *driver.Server, hooks connHooks) (*conn, error) {
-	if versionOf(t) == version311 {
-		return dialAs(ctx, version311, t, s, hooks)
-	}
-	c, err := dialAs(ctx, version5, t, s, hooks)
-	switch {
-	case !refusesVersion5(err):
-		return c, err
-	case versionOf(t) == "":
-		return dialAs(ctx, version311, t, s, hooks)
-	}
-	if c, err311 := dialAs(ctx, version311, t, s, connHooks{}); err311 == nil {
-		c.Close()
-		return nil, &driver.HintError{
-			Err: errors.New("the server speaks MQTT 3.1.1, and not MQTT 5"), Hint: "use --system-set version=3.1.1",
-		}
-	}
-	return nil, err
-}
 
 // dialAs opens a connection in one version of MQTT.
 func dialAs(ctx context.Context, v version, t *driver.Trial, s *driver.Server, hooks connHooks) (_ *conn, err error) {
@@ -143,12 +121,13 @@ func (c *conn) handleConnack(data []byte) (int, error) {
 }
 
 func readConnack5(p packet) (serverLimits, error) {
-	content, err := decode(p.whole)
+	content, _ := decode(p.whole)
 	connack, ok := content.(*packets.Connack)
-	if !ok {
-		return serverLimits{}, err
+	// The return codes of 3.1.1 are no reason codes of MQTT 5. Some servers send one in a packet that has properties.
+	if !ok || connack.ReasonCode != packets.ConnackSuccess && connack.ReasonCode < minErrorCode {
+		return serverLimits{}, fmt.Errorf("%w: %w", errOlderConnack, socket.Garbled(p.whole))
 	}
-	if told := connack.Properties; connack.ReasonCode < minErrorCode {
+	if told := connack.Properties; connack.ReasonCode == packets.ConnackSuccess {
 		return serverLimits{told.ReceiveMaximum, told.ServerKeepAlive, told.MaximumQOS, told.MaximumPacketSize}, nil
 	}
 	refusal := newRefusal("refused the client", connack.ReasonCode, connack.Properties, connack.Reason())
@@ -171,17 +150,6 @@ func readConnack311(p packet) error {
 		return fmt.Errorf("%w: %w", driver.ErrLogin, reason)
 	}
 	return fmt.Errorf("the server refused the client: %w", reason)
-}
-
-// refusesVersion5 reports whether err may be the answer of an older server to CONNECT. Such a server hangs up, or sends a
-// CONNACK that is too short for MQTT 5.
-func refusesVersion5(err error) bool {
-	const unsupportedVersion = 0x84
-	if refusal, ok := errors.AsType[*refusalError](err); ok {
-		return refusal.code == unsupportedVersion
-	}
-	hungUp := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
-	return hungUp && !errors.Is(err, driver.ErrNoTLS)
 }
 
 // newClientID returns an identifier that every server must accept: at most 23 letters and digits (section 3.1.3.1 in

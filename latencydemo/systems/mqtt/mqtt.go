@@ -9,6 +9,7 @@ import (
 	"os/user"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/eclipse/paho.golang/packets"
@@ -60,7 +61,7 @@ func (system) Settings() []driver.Setting {
 	return []driver.Setting{
 		{
 			Name:     setVersion,
-			Help:     "of MQTT; auto is 5, or 3.1.1 if the server refuses 5",
+			Help:     "of MQTT; auto is 5, or 3.1.1 if the server refuses or ignores 5",
 			Default:  anyVersion,
 			Values:   []string{anyVersion, "5", "3.1.1"},
 			ByClient: true,
@@ -113,8 +114,8 @@ func qos(t *driver.Trial) byte {
 	return 1
 }
 
-// Promise derives the meaning of an ack from the QoS. A slow subscriber loses messages unless the
-// length of its queue is unlimited.
+// Promise derives the meaning of an ack from the QoS. MQTT leaves open what happens to a slow subscriber. With mosquitto it
+// loses messages, unless the length of its queue is unlimited.
 func (system) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	ackByQoS := [...]string{runrecord.AckNone, runrecord.AckReceived, runrecord.AckOnce}
 	p := runrecord.Promise{Ack: ackByQoS[qos(t)], SlowReader: runrecord.SlowDrops, Batch: t.Batch()}
@@ -125,6 +126,9 @@ func (system) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	}
 	if maxQueued == 0 {
 		p.SlowReader = runrecord.SlowCatchUp
+	}
+	if _, statedByUser := t.Case.SystemSet[setMaxQueued]; !statedByUser && !isMosquitto(t) {
+		p.SlowReader, p.SlowReaderAssumed = runrecord.SlowUnknown, false
 	}
 	if _, err := strconv.ParseUint(t.Set[setMaxInflight], 10, 16); err != nil {
 		return p, fmt.Errorf("%s=%s: want 0 to %d", setMaxInflight, t.Set[setMaxInflight], math.MaxUint16)
@@ -141,11 +145,16 @@ func (system) Promise(t *driver.Trial) (runrecord.Promise, error) {
 			return p, errors.New("--group-size needs the shared subscriptions of MQTT 5, which 3.1.1 does not have")
 		}
 		p.Order = driver.OrderNone // section 4.6 orders only the messages of subscriptions that are not shared
-		if qos(t) == 1 && p.SlowReader != runrecord.SlowDrops {
+		if qos(t) == 1 && p.SlowReader == runrecord.SlowCatchUp {
 			p.Delivery = driver.AtLeastOnce
 		}
 	}
 	return p, clients.CheckSubConns(t)
+}
+
+// isMosquitto reports whether the server is the bench's own, or has said that it is mosquitto.
+func isMosquitto(t *driver.Trial) bool {
+	return !t.UsersServer || t.Facts != nil && strings.HasPrefix(t.Facts.Server, "mosquitto ")
 }
 
 // MaxBacklog stays a tenth below the length of the queue, even if all messages have the smallest size.

@@ -29,6 +29,9 @@ func TestMQTTWithoutSYS(t *testing.T) {
 		t.Errorf("valid %v, drops %v, version %v: want a valid run with unknown drops and version",
 			r.Valid, r.Counts.Dropped.Subscriber, r.Versions.Server)
 	}
+	if r.Promise.SlowReader != runrecord.SlowUnknown {
+		t.Errorf("promise %v of a server that has not told its name", r.Promise)
+	}
 	if !slices.ContainsFunc(r.Warnings, func(w string) bool { return strings.Contains(w, "drops are unknown") }) {
 		t.Errorf("warnings %q: want one about the drops", r.Warnings)
 	}

@@ -20,7 +20,7 @@ func (rabbitMQ) Crowd(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	}
 	c := &crowd{options: o, server: s}
 	if t.Case.Churn > 0 {
-		c.sender, c.sending, err = c.open(ctx, func(*amqp.Channel) error { return nil })
+		c.sender, c.sending, err = c.open(ctx, func(*conn, *amqp.Channel) error { return nil })
 	}
 	return c, err
 }
@@ -33,7 +33,7 @@ type crowd struct {
 }
 
 // open connects, opens a channel and calls use.
-func (c *crowd) open(ctx context.Context, use func(*amqp.Channel) error) (*conn, *amqp.Channel, error) {
+func (c *crowd) open(ctx context.Context, use func(*conn, *amqp.Channel) error) (*conn, *amqp.Channel, error) {
 	client, err := c.dialClient(ctx, c.server, nil)
 	if err != nil {
 		return nil, nil, err
@@ -43,7 +43,7 @@ func (c *crowd) open(ctx context.Context, use func(*amqp.Channel) error) (*conn,
 		if ch, err = client.Channel(); err != nil {
 			return err
 		}
-		return use(ch)
+		return use(client, ch)
 	})
 	if err != nil {
 		client.socket.abort()
@@ -63,8 +63,8 @@ func (c *crowd) Visit(ctx context.Context, n int) (driver.Visitor, error) {
 func (c *crowd) join(ctx context.Context, kind string, n int) (_ driver.Visitor, err error) {
 	const durable, autoDelete, exclusive, autoAck, noLocal, noWait = false, false, true, true, false, false
 	g := &guest{crowd: c, queue: c.server.CrowdName(kind + strconv.Itoa(n))}
-	g.conn, _, err = c.open(ctx, func(ch *amqp.Channel) (err error) {
-		args := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeClassic}
+	g.conn, _, err = c.open(ctx, func(client *conn, ch *amqp.Channel) (err error) {
+		args := client.extensions(amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeClassic})
 		if _, err := ch.QueueDeclare(g.queue, durable, autoDelete, exclusive, noWait, args); err != nil {
 			return fmt.Errorf("declare queue %s: %w", g.queue, err)
 		}

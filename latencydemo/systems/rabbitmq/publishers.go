@@ -96,7 +96,9 @@ func (p *publishers) open(c *conn, n int) ([]*channel, error) {
 func (p *publishers) start(ch *channel) error {
 	opened, err := ch.conn.Channel()
 	if err == nil && p.confirms {
-		err = opened.Confirm(false)
+		if err = opened.Confirm(false); err != nil && !ch.conn.toRabbitMQ() {
+			err = &driver.HintError{Err: err, Hint: "confirms are an extension of RabbitMQ: --acks none does without them"}
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("open a channel: %w", err)

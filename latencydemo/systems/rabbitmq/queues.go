@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 	"time"
@@ -36,13 +37,16 @@ func expiryOf(t *driver.Trial) time.Duration {
 	return queueExpiry + 2*c.Backlog.FillTime(c)
 }
 
+// ownPrefix begins the names of the trial's exchanges and queues, or follows the name from --stream.
+const ownPrefix = "latencydemo-"
+
 // Prepare chooses names that nothing on the server has, and returns those of the exchanges. The subscribers declare them, with
 // their queues. A name from --stream only begins them, for a user whose permissions cover certain names.
 func (rabbitMQ) Prepare(
 	ctx context.Context, t *driver.Trial, s *driver.Server,
 ) (exchanges []string, remove func(context.Context) error, err error) {
 	const maxPrefix = 200 // of the 255 bytes that a name can have
-	prefix := "latencydemo-" + strings.ToLower(rand.Text()[:12])
+	prefix := ownPrefix + strings.ToLower(rand.Text()[:12])
 	if s.StreamsNamed {
 		if name := s.Streams[0]; len(name) > maxPrefix || strings.HasPrefix(name, "amq.") {
 			return nil, nil, &driver.HintError{
@@ -59,20 +63,78 @@ func (rabbitMQ) Prepare(
 	if err := c.close(ctx); err != nil {
 		return nil, nil, err
 	}
+	expires := c.toRabbitMQ()
+	if !c.toRabbitMQ() && t.Set[queueType] == "quorum" {
+		return nil, nil, &driver.HintError{
+			Err:  fmt.Errorf("%s=quorum needs RabbitMQ, and the server is %s", queueType, cmp.Or(c.server(), "nameless")),
+			Hint: "leave it out; --system-set " + queueArguments + " takes the arguments that this server knows",
+		}
+	}
 	for i := range s.Streams {
 		exchanges = append(exchanges, prefix+"-"+strconv.Itoa(i))
 	}
 	queuesEach := max(1, t.Case.Fanout) // the check of a server has one subscriber
 	remove = func(ctx context.Context) error {
-		if err := deleteAll(ctx, s, exchanges, queuesEach); err != nil {
+		switch err := deleteAll(ctx, s, exchanges, queuesEach); {
+		case err == nil:
+			return nil
+		case expires:
 			return fmt.Errorf("delete the queues %s-*, which expire after %v: %w", prefix, expiryOf(t), err)
+		default:
+			return fmt.Errorf("delete the queues %s-*: %w", prefix, err)
 		}
-		return nil
 	}
 	if t.Case.Alone() {
 		err = declareUnread(ctx, t, s, exchanges)
 	}
 	return exchanges, remove, err
+}
+
+// givenName returns the name from --stream with which Prepare has begun that of an exchange.
+func givenName(exchange string) string {
+	return exchange[:max(0, strings.LastIndex(exchange, "-"+ownPrefix))]
+}
+
+// namesakeWarnings says so if the server has a queue or an exchange with the name from --stream, because the user may take the
+// result for theirs. AMQP does not tell the type or the arguments of a queue.
+func (c *conn) namesakeWarnings(ctx context.Context, t *driver.Trial, name string) []string {
+	const durable = true
+	exists := func(lookUp func(*amqp.Channel) error) bool {
+		err := c.onChannel(ctx, lookUp)
+		refusal, refused := errors.AsType[*amqp.Error](err)
+		return err == nil || refused && refusal.Code == amqp.ResourceLocked // the exclusive queue of another client
+	}
+	var theirs string
+	switch {
+	case exists(func(ch *amqp.Channel) error {
+		_, err := ch.QueueDeclarePassive(name, durable, false, false, false, nil)
+		return err
+	}):
+		theirs = "queue"
+	case exists(func(ch *amqp.Channel) error {
+		return ch.ExchangeDeclarePassive(name, amqp.ExchangeFanout, durable, false, false, false, nil)
+	}):
+		theirs = "exchange"
+	default:
+		return nil
+	}
+	ours, settings := "queues", queueArguments
+	if c.toRabbitMQ() {
+		ours, settings = t.Set[queueType]+" queues", queueType+" and "+queueArguments
+	}
+	return []string{fmt.Sprintf("your %s %s is not measured: the run uses %s of its own, %s-%s*; give them the type and the "+
+		"arguments of yours with --system-set %s", theirs, name, ours, name, ownPrefix, settings)}
+}
+
+// onChannel makes a request on a channel of its own, because the server closes one on which it refuses something.
+func (c *conn) onChannel(ctx context.Context, request func(*amqp.Channel) error) error {
+	return c.ask(ctx, func() error {
+		ch, err := c.Channel()
+		if err != nil {
+			return err
+		}
+		return errors.Join(request(ch), ch.Close())
+	})
 }
 
 // declareUnread gives each exchange a queue that nobody consumes. Without one, the server would return or drop every message.
@@ -88,7 +150,7 @@ func declareUnread(ctx context.Context, t *driver.Trial, s *driver.Server, excha
 	return errors.Join(c.ask(ctx, func() error {
 		ch, err := c.Channel()
 		for i := 0; i < len(exchanges) && err == nil; i++ {
-			err = declare(ch, exchanges[i], queueName(exchanges[i], 0), o)
+			err = c.declare(ch, exchanges[i], queueName(exchanges[i], 0), o)
 		}
 		return err
 	}), c.close(ctx))
@@ -99,14 +161,16 @@ func queueName(exchange string, i int) string { return exchange + "-" + strconv.
 
 // declare creates an exchange and a queue that gets its messages, unless they exist. Both are durable, because RabbitMQ 4
 // has deprecated transient queues.
-func declare(ch *amqp.Channel, exchange, queue string, o options) error {
+func (c *conn) declare(ch *amqp.Channel, exchange, queue string, o options) error {
 	const durable, autoDelete, internal, exclusive, noWait = true, true, false, false, false
 	args := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeClassic, amqp.QueueTTLArg: o.expiry.Milliseconds()}
 	if o.quorum {
 		args[amqp.QueueTypeArg] = amqp.QueueTypeQuorum
 	}
+	args = c.extensions(args)
+	maps.Copy(args, o.arguments)
 	if _, err := ch.QueueDeclare(queue, durable, !autoDelete, exclusive, noWait, args); err != nil {
-		return fmt.Errorf("declare queue %s: %w", queue, err)
+		return o.declareError(queue, err)
 	}
 	kind, key := o.routing()
 	if err := ch.ExchangeDeclare(exchange, kind, durable, autoDelete, internal, noWait, nil); err != nil {
@@ -118,7 +182,8 @@ func declare(ch *amqp.Channel, exchange, queue string, o options) error {
 	return nil
 }
 
-// deleteAll deletes the exchanges and their queues. The server accepts the name of one that was never declared.
+// deleteAll deletes the exchanges and their queues. RabbitMQ accepts the name of one that does not exist, and other servers
+// refuse it.
 func deleteAll(ctx context.Context, s *driver.Server, exchanges []string, queuesEach int) error {
 	const atOnce = 16 // each deletion waits for the disk
 	c, err := dial(ctx, s, nil)
@@ -126,15 +191,12 @@ func deleteAll(ctx context.Context, s *driver.Server, exchanges []string, queues
 		return err
 	}
 	onChannel := func(ctx context.Context, request func(*amqp.Channel) error) error {
-		err := c.ask(ctx, func() error {
-			ch, err := c.Channel()
-			if err != nil {
-				return err
-			}
-			return errors.Join(request(ch), ch.Close())
-		})
-		if refusal, ok := errors.AsType[*amqp.Error](err); ok && refusal.Code == amqp.AccessRefused {
+		err := c.onChannel(ctx, request)
+		switch refusal, refused := errors.AsType[*amqp.Error](err); {
+		case refused && refusal.Code == amqp.AccessRefused:
 			return nil // then the user could not declare it either
+		case refused && refusal.Code == amqp.NotFound && !c.toRabbitMQ():
+			return nil
 		}
 		return err
 	}

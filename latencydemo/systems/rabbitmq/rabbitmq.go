@@ -11,8 +11,9 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"strings"
 	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 
 	"felix/internal/host"
 	"felix/internal/quantity"
@@ -30,6 +31,7 @@ func (rabbitMQ) Describe() driver.Traits {
 			{Name: "amqp", Port: 5672, HasPath: true},
 			{Name: "amqps", TLS: true, Port: 5671, HasPath: true},
 		},
+		Aliases:             map[string]string{amqp.QueueTypeArg: queueType + "=*"},
 		Groups:              true,
 		Stores:              true,
 		Subjects:            true,
@@ -41,6 +43,7 @@ func (rabbitMQ) Describe() driver.Traits {
 // Names of settings.
 const (
 	queueType      = "queue_type"
+	queueArguments = "queue_arguments"
 	deliveryMode   = "delivery_mode"
 	consumerAcks   = "consumer_acks"
 	prefetch       = "prefetch"
@@ -61,6 +64,12 @@ func (rabbitMQ) Settings() []driver.Setting {
 			Help:     "a quorum queue syncs each message on most of its replicas before the confirm",
 			Default:  "classic",
 			Values:   []string{"classic", "quorum"},
+			ByClient: true,
+		},
+		{
+			Name:     queueArguments,
+			Help:     "further arguments of the queues, as x-max-length=100000,x-overflow=reject-publish",
+			Default:  noArguments,
 			ByClient: true,
 		},
 		{
@@ -109,6 +118,7 @@ func (rabbitMQ) Settings() []driver.Setting {
 // options are the settings of a trial, parsed.
 type options struct {
 	quorum       bool
+	arguments    arguments
 	persistent   bool
 	confirms     bool
 	consumerAcks bool
@@ -139,6 +149,9 @@ func parseOptions(t *driver.Trial) (options, error) {
 		return o, fmt.Errorf("%s=%s: want 1 to %d", maxUnconfirmed, t.Set[maxUnconfirmed], largestWindow)
 	}
 	o.window = max(int(window), t.Case.Batch)
+	if o.arguments, err = parseArguments(t.Set[queueArguments]); err != nil {
+		return o, fmt.Errorf("%s: %w", queueArguments, err)
+	}
 	if o.firstConfirm, err = t.Timeout(firstConfirm); err != nil {
 		return o, err
 	}
@@ -188,6 +201,7 @@ func ceilDiv(a, b int) int { return max(1, (a+b-1)/max(1, b)) }
 // queue first writes a persistent message to a file, unless a consumer has finished with it, which without acks is when it is
 // sent. Not every version syncs that file. A quorum queue syncs its log.
 // Each consumer of a queue gets its share of a channel's messages in order, except those that are marked as redelivered.
+// Of another server, a confirm says only that it has the message.
 func (rabbitMQ) Promise(t *driver.Trial) (driver.Promise, error) {
 	p := driver.Promise{SlowReader: driver.SlowCatchUp, Batch: t.Batch()}
 	p.SlowReaderAssumed = t.UsersServer // a policy may limit the length of queues or the age of messages, and AMQP does not tell
@@ -195,7 +209,13 @@ func (rabbitMQ) Promise(t *driver.Trial) (driver.Promise, error) {
 	if err != nil {
 		return p, err
 	}
-	if o.confirms && o.consumerAcks {
+	foreign := t.Facts != nil && !isRabbitMQ(t.Facts.Server)
+	switch {
+	case foreign:
+		p.SlowReader, p.SlowReaderAssumed = driver.SlowUnknown, false
+	case o.dropsSilently():
+		p.SlowReader, p.SlowReaderAssumed = driver.SlowDrops, false
+	case o.confirms && o.consumerAcks:
 		p.Delivery = driver.AtLeastOnce
 	}
 	files := t.Set[fileSystem]
@@ -205,7 +225,7 @@ func (rabbitMQ) Promise(t *driver.Trial) (driver.Promise, error) {
 	switch {
 	case !o.confirms:
 		p.Ack = driver.AckNone
-	case !o.persistent || !o.quorum && !o.consumerAcks:
+	case foreign || !o.persistent || !o.quorum && !o.consumerAcks:
 		p.Ack = driver.AckReceived
 	case !o.quorum || disk.InMemory(files):
 		p.Ack = driver.AckStored
@@ -222,12 +242,16 @@ func (rabbitMQ) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) 
 	if err != nil {
 		return facts, err
 	}
-	product, _ := c.Properties["product"].(string)
-	version, _ := c.Properties["version"].(string)
-	facts.Server = strings.TrimSpace(product + " " + version)
+	facts.Server = c.server()
+	if s.StreamsNamed {
+		facts.Warnings = c.namesakeWarnings(ctx, t, givenName(s.Streams[0]))
+	}
+	if !c.toRabbitMQ() {
+		facts.Set[queueType] = "" // the clients do not send it
+	}
 	const distributionPort = 25672 // by default. AMQP does not tell of a cluster, but its nodes are always connected
 	facts.Clustered = t.UsersServer && s.Pid != 0 && host.HasPeer(s.Pid, distributionPort)
-	if expiry := expiryOf(t); t.UsersServer && expiry != queueExpiry {
+	if expiry := expiryOf(t); t.UsersServer && c.toRabbitMQ() && expiry != queueExpiry {
 		facts.Set[factExpiry] = expiry.String()
 	}
 	if ours, _ := parseHeartbeat(t); 0 < c.Config.Heartbeat && c.Config.Heartbeat < ours.After {

@@ -57,6 +57,13 @@ func TestPromise(t *testing.T) {
 		{settings: "queue_type=quorum", users: true, want: "ack synced (assumed), slow readers: buffered (assumed), at least once"},
 		{settings: "queue_type=quorum delivery_mode=transient", want: "delivery_mode=transient: a quorum queue stores every message"},
 		{settings: "consumer_acks=off prefetch=10", want: "prefetch=10: the server ignores it with consumer_acks=off"},
+		{settings: "x-queue-type=quorum", files: "ext4", want: "ack synced, slow readers: buffered, at least once"},
+		{settings: "queue_arguments=x-max-length=10", want: "ack received, slow readers: dropped"},
+		{settings: "queue_arguments=x-message-ttl=10", users: true, want: "ack received, slow readers: dropped"},
+		{settings: "queue_arguments=x-max-length=10,x-overflow=reject-publish", want: "ack received, slow readers: buffered, at least once"},
+		{settings: "queue_arguments=x-max-length-bytes=9+x-overflow=reject-publish", noConfirms: true, want: "ack none, slow readers: dropped"},
+		{settings: "queue_arguments=x-queue-type=quorum", want: "queue_arguments: give x-queue-type as a setting of its own: queue_type=quorum"},
+		{settings: "queue_arguments=a=1,a=2", want: "queue_arguments: a is given twice"},
 		{settings: "prefetch=65536", want: "prefetch=65536: want auto, or 0 to 65535"},
 		{settings: "max_unconfirmed=0", want: "max_unconfirmed=0: want 1 to 1000000"},
 	} {

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,13 +27,18 @@ func (rabbitMQ) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server,
 	}
 	defer c.socket.abort()
 	defer context.AfterFunc(ctx, c.socket.abort)() // the library can give up on no request
+	var unsure error
 	for _, group := range r.Groups {
+		var messages, bytes int64
 		queue := queueName(s.Streams[r.Stream], group)
 		err := emptyQueue(c, queue, autoPrefetch(t), func(d *amqp.Delivery) {
+			messages, bytes = messages+1, bytes+int64(len(d.Body))
 			r.Found(group, o.addressed(d, s.Streams[r.Stream]))
 		})
 		refusal, _ := errors.AsType[*amqp.Error](err)
 		switch {
+		case err == nil && o.mayHaveDropped(&t.Case, messages, bytes):
+			unsure = fmt.Errorf("%w what the limits in %s have removed", driver.ErrUnknown, queueArguments)
 		case err == nil:
 		case refusal != nil && refusal.Code == amqp.NotFound && strings.Contains(refusal.Reason, "no queue"):
 			// It is gone. The code is the same for one whose node is down.
@@ -42,7 +48,7 @@ func (rabbitMQ) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server,
 			return fmt.Errorf("read queue %s: %w", queue, err)
 		}
 	}
-	return c.close(ctx)
+	return cmp.Or(c.close(ctx), unsure)
 }
 
 // emptyQueue passes the messages of a queue to found, until it has none and no other consumer can hold any.

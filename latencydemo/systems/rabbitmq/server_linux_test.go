@@ -96,7 +96,7 @@ func testQueues(t *testing.T, shared *driver.Server) {
 	must(t, err)
 	must(t, users.Publish("", "orders", false, false, amqp.Publishing{Body: []byte("the user's")}))
 
-	load := caseWith(t, "queue_type=quorum")
+	load := caseWith(t, "queue_type=quorum", "queue_arguments=x-delivery-limit=7")
 	load.Fanout, load.GroupSize = 2, 3
 	trial := trialOf(t, load)
 	s := *shared
@@ -104,6 +104,10 @@ func testQueues(t *testing.T, shared *driver.Server) {
 	var remove func(context.Context) error
 	s.Streams, remove, err = rabbitMQ{}.Prepare(ctx, trial, &s)
 	must(t, err)
+	facts, err := rabbitMQ{}.Inspect(ctx, trial, &s)
+	if err != nil || len(facts.Warnings) != 1 || !strings.HasPrefix(facts.Warnings[0], "your queue orders is not measured") {
+		t.Errorf("warnings %q, %v; want one about the user's queue", facts.Warnings, err)
+	}
 	subs, err := rabbitMQ{}.Subscribers(ctx, trial, &s)
 	must(t, err)
 	var last driver.Subscription
@@ -112,7 +116,7 @@ func testQueues(t *testing.T, shared *driver.Server) {
 		must(t, err)
 	}
 	queue := queueName(s.Streams[0], 1)
-	args := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum, amqp.QueueTTLArg: queueExpiry.Milliseconds()}
+	args := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum, amqp.QueueTTLArg: queueExpiry.Milliseconds(), "x-delivery-limit": int64(7)}
 	if q, err := channel().QueueDeclare(queue, true, false, false, false, args); err != nil || q.Consumers != 3 {
 		t.Errorf("queue %+v, %v; want a quorum queue with 3 consumers", q, err)
 	}

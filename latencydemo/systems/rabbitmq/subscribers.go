@@ -72,7 +72,7 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 			return err
 		}
 		subs.timing.Do(func() { clients.TimeRoundTrips(subs.server, s.setPrefetch) })
-		if err := declare(s.ch, exchange, s.queue, s.options); err != nil {
+		if err := c.declare(s.ch, exchange, s.queue, s.options); err != nil {
 			return err
 		}
 		return s.consume()

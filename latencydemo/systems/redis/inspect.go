@@ -64,9 +64,14 @@ func serverVersion(ctx context.Context, c *redis.Client) (version string, cluste
 // pubSubLimit asks for the output buffer limit of subscribers. Hosted servers often refuse CONFIG.
 func pubSubLimit(ctx context.Context, c *redis.Client) (limit bufferLimit, told bool) {
 	const key = "client-output-buffer-limit"
-	// The value has a class and three numbers for each kind of client.
-	for class := range slices.Chunk(strings.Fields(c.ConfigGet(ctx, key).Val()[key]), 4) {
-		if class[0] == "pubsub" {
+	return pubSubLimitIn(c.ConfigGet(ctx, key).Val()[key])
+}
+
+// pubSubLimitIn reads the value of client-output-buffer-limit, which has a class and three numbers for each kind of client.
+func pubSubLimitIn(value string) (limit bufferLimit, told bool) {
+	const fieldsOfClass = 4
+	for class := range slices.Chunk(strings.Fields(value), fieldsOfClass) {
+		if len(class) == fieldsOfClass && class[0] == "pubsub" {
 			limit, err := parseLimit(strings.Join(class[1:], " "))
 			return limit, err == nil
 		}

@@ -114,6 +114,9 @@ func (o *Options) adoptCaseOfFile() error {
 // readExternal sets o.external for a server that runs already.
 func (o *Options) readExternal() error {
 	t, c := &o.Target, &o.Workload
+	if err := c.System.CheckKnown(); err != nil {
+		return cli.Usagef(c.System.Hint("docs/reference/drivers.md tells how to add a system"), "%w", err)
+	}
 	switch {
 	case c.Topology == workload.TopologyCluster:
 	case o.Flags.Changed("topology") && c.Topology != workload.TopologyExternal:

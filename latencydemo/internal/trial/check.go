@@ -25,7 +25,7 @@ func Check(ctx context.Context, p *plan.Plan) (plan.Description, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, role.StartTimeout+t.Serve.StartTime())
 	defer cancel()
-	err = t.startServer(ctx)
+	err = target.OutOfTime(ctx, t.Plan, t.startServer(ctx))
 	if r := t.stopSide("broker", t.broker); r != nil {
 		err = cmp.Or(r.Warn.LeftRunning(), err)
 	}

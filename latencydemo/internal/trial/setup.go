@@ -41,9 +41,10 @@ func (t *trial) setUp(ctx context.Context) error {
 // Children inherit the CPU affinity, so this process may set its own only after it has started its
 // last child. That moment depends on which roles this process plays itself. Each call of
 // placeRunnerIf marks the moment for one such arrangement, and does nothing in the others.
-func (t *trial) startSides(ctx context.Context) error {
+func (t *trial) startSides(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, role.StartTimeout+t.Serve.StartTime()+plan.ConnectTime(&t.Case))
 	defer cancel()
+	defer func() { err = target.OutOfTime(ctx, t.Plan, err) }()
 	if err := t.placeRunnerIf("all"); err != nil { // broker and clients run in this process
 		return err
 	}
@@ -102,7 +103,7 @@ func (t *trial) asRunner() target.Runner {
 // startSubscribers sets t.subs to subscribers in a child process or in this process.
 func (t *trial) startSubscribers(ctx context.Context) error {
 	if !t.ClientsInRunner() {
-		c, ready, err := t.startChild(ctx, "subscriber", role.Doc{Access: t.access})
+		c, ready, err := t.startChild(ctx, "subscriber", role.Doc{Access: t.access, Serve: plan.Serve{ReadyTimeout: t.Serve.ReadyTimeout}})
 		if err != nil {
 			return fmt.Errorf("subscribers: %w", err)
 		}
@@ -225,6 +226,9 @@ func (t *trial) routeThroughLink(ctx context.Context) error {
 	a.ServerName = a.NameAt(a.Addr) // the certificate names the server, not the link
 	if t.tcpLink != nil {
 		a.Addr = net.JoinHostPort(t.tcpLink.Addr, port)
+		if t.External != nil {
+			return target.CheckBehindLink(t.Plan, t.tcpLink.Listen, port)
+		}
 		return nil
 	}
 	ready, err := t.startLinkProcess(ctx, a.Addr)

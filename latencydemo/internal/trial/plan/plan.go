@@ -147,6 +147,7 @@ func (p *Plan) Complete() error {
 	}
 	p.Warnings = slices.Concat(p.Warnings,
 		runrecord.CodeCanary.Warnings(p.Sizes.Canary.warning()),
+		runrecord.CodeStamped.Warnings(p.stampWarning()),
 		runrecord.CodeCrowdLimit.Warnings(p.crowdLimitWarning()),
 		runrecord.CodeSmallWindow.Warnings(p.inflightWarning(), p.windowWarning()),
 		runrecord.CodeNoEffect.Warnings(p.idleNodesWarning(), p.placeholderWarning()))

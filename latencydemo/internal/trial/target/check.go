@@ -37,8 +37,11 @@ func Check(ctx context.Context, p *plan.Plan, a *role.Access) error {
 	if _, named := errors.AsType[*cli.UsageError](Explain(p, p.RunnerName(), err)); err == nil || named {
 		return err
 	}
-	return cli.Usagef("the user must be allowed to publish and to subscribe; --stream NAME chooses the topic",
-		"check %s at %s: %w", p.Case.System, a.Addr, err)
+	hint := "the user must be allowed to publish and to subscribe; --stream NAME chooses the topic"
+	if isTimeout(err) {
+		hint = moreTimeHint
+	}
+	return cli.Usagef(hint, "check %s at %s: %w", p.Case.System, a.Addr, err)
 }
 
 func check(ctx context.Context, p *plan.Plan, a *role.Access) error {
@@ -182,9 +185,12 @@ type markerSender struct {
 	interval  time.Duration
 }
 
+// errMarkerLate tells the end of markerTimeout from that of the time for the whole start.
+var errMarkerLate = errors.New("no marker has arrived")
+
 // reach repeats markers until the waiting listeners have all heard one.
 func (s markerSender) reach(ctx context.Context, waiting []*listener) error {
-	ctx, cancel := context.WithTimeout(ctx, markerTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, markerTimeout, errMarkerLate)
 	defer cancel()
 	var sent time.Time
 	for {
@@ -195,8 +201,10 @@ func (s markerSender) reach(ctx context.Context, waiting []*listener) error {
 		if err := s.failure(waiting); err != nil {
 			return err
 		}
-		if ctx.Err() != nil {
+		if cause := context.Cause(ctx); errors.Is(cause, errMarkerLate) {
 			return s.nothingArrived(waiting[0])
+		} else if cause != nil {
+			return fmt.Errorf("wait for a message: %w", cause)
 		}
 		if time.Since(sent) >= s.interval {
 			if err := s.publish(ctx, waiting); err != nil && ctx.Err() == nil {

@@ -320,7 +320,11 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 // prepareError adds advice to an error of Prepare or Inspect.
 func (s *runningServer) prepareError(err error) error {
 	if hinted, ok := errors.AsType[*driver.HintError](err); ok {
-		return cli.Usagef(hinted.Hint, "%s at %s: %w", s.trial.Case.System, s.target.Addr, err)
+		hint := hinted.Hint
+		if isTimeout(err) { // the server has refused nothing
+			hint = moreTimeHint
+		}
+		return cli.Usagef(hint, "%s at %s: %w", s.trial.Case.System, s.target.Addr, err)
 	}
 	return s.connectError(&role.Access{Addr: s.target.Addr}, err)
 }

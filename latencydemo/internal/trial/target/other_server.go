@@ -114,7 +114,7 @@ func (o *otherSystem) useExternalServer(ctx context.Context, runner Runner) (rol
 	}
 	target.StreamsNamed = o.plan.External.StreamNamed
 	target.Admin = o.plan.External.Admin
-	if err := o.awaitNodes(ctx, a); err != nil {
+	if err := o.awaitNodes(ctx, a, target); err != nil {
 		return nil, nil, err
 	}
 	s := &runningServer{otherSystem: o, target: target}
@@ -144,8 +144,9 @@ var errSeveralNodes = errors.New("it has several nodes")
 // readyInterval is the time between two attempts to reach a server that is not ready yet.
 const readyInterval = 20 * time.Millisecond
 
-// awaitNodes gives a running server the time of --ready-timeout, for example while its container starts.
-func (o *otherSystem) awaitNodes(ctx context.Context, a *role.Access) error {
+// awaitNodes gives a running server the time of --ready-timeout, for example while its container starts. first is the node
+// at a.Addr, about which a driver may keep what it learns.
+func (o *otherSystem) awaitNodes(ctx context.Context, a *role.Access, first *driver.Server) error {
 	timeout := o.plan.Serve.ReadyTimeout
 	if timeout == 0 {
 		return nil
@@ -157,6 +158,9 @@ func (o *otherSystem) awaitNodes(ctx context.Context, a *role.Access) error {
 		s, err := o.server(a.At(node))
 		if err != nil {
 			return err
+		}
+		if s.Addr == first.Addr {
+			s = first
 		}
 		for {
 			pubs, err := o.system.Publishers(ctx, &single, s)
@@ -353,6 +357,12 @@ func (s *serverProcess) waitUntilReady(ctx context.Context) error {
 		case <-s.kept.Exited:
 			return s.startFailed(fmt.Errorf("the server ended before clients could connect: %s", s.howEnded()))
 		case <-ctx.Done():
+			if host := s.listen.Host; !net.ParseIP(host).IsLoopback() {
+				port := strconv.Itoa(s.listen.Port)
+				if refuses(s.access.Addr) && !refuses(net.JoinHostPort("127.0.0.1", port)) {
+					return loopbackOnlyError(s.plan, port)
+				}
+			}
 			return s.startFailed(lateError{fmt.Errorf("no client could connect to the server within %v (--ready-timeout): %w", timeout, err)})
 		case <-time.After(readyInterval):
 		}
@@ -366,7 +376,7 @@ func (s *serverProcess) printOutput() {
 // startFailed prints the last lines of the server's output, and returns err as a usage error.
 func (s *serverProcess) startFailed(err error) error {
 	s.printOutput()
-	const hint = "see what the server printed; it must listen on 127.0.0.1 at the port that it is given"
+	hint := "see what the server printed; it must listen on " + s.listen.Host + " at the port that it is given"
 	return cli.Usagef(hint, "%w", err)
 }
 

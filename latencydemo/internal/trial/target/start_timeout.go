@@ -1,11 +1,17 @@
 package target
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"time"
 
+	"felix/internal/cli"
 	"felix/internal/host"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // timeoutError is what the errors of contexts and connections have in common.
@@ -18,6 +24,24 @@ type timeoutError interface {
 type lateError struct{ error }
 
 func (lateError) Timeout() bool { return true }
+
+const moreTimeHint = "--ready-timeout gives a slow or busy server more time"
+
+// OutOfTime names --ready-timeout if err says that the time for starting a trial is up. That is the deadline of ctx, or that of a
+// child process. Whatever a driver was asking just then, its advice is about another cause.
+func OutOfTime(ctx context.Context, p *plan.Plan, err error) error {
+	if !errors.Is(err, context.DeadlineExceeded) || p.Case.System == workload.SystemFelix {
+		return err
+	}
+	deadline, limited := ctx.Deadline()
+	if up := limited && !time.Now().Before(deadline); !up && runrecord.CodeOf(err) != runrecord.CodeSlowStart {
+		return err
+	}
+	if _, advised := errors.AsType[*cli.UsageError](err); advised {
+		return &cli.UsageError{Err: err, Hint: moreTimeHint}
+	}
+	return fmt.Errorf("%w; %s", err, moreTimeHint)
+}
 
 // excuseTimeout takes from the server the blame for a start that has run out of our time on a crowded machine. The processes
 // of the trial should have ended, so that a server which spins does not excuse itself.

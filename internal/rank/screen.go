@@ -153,10 +153,8 @@ func (r *Ranking) Remarks() []display.Remark {
 	if slices.ContainsFunc(r.Servers, func(s Server) bool { return s.Main.Known() }) {
 		add("figures", r.legend())
 	}
-	for i := range r.Servers {
-		if s := &r.Servers[i]; s.Promise != nil {
-			remarks = append(remarks, display.Remark{Label: "guarantee", Text: s.Name + ": " + s.Promise.String(), Detail: true})
-		}
+	if promises := r.eachServer(func(s *Server) string { return s.Promise.String() }); promises != "" {
+		remarks = append(remarks, display.Remark{Label: "guarantees", Text: promises, Detail: true})
 	}
 	return remarks
 }

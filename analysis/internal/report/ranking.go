@@ -1,6 +1,8 @@
 package report
 
 import (
+	"strings"
+
 	"felix/internal/rank"
 )
 
@@ -38,8 +40,9 @@ func addRanking(p *Page, r *rank.Ranking) {
 		s.Rows = append(s.Rows, row)
 	}
 	for _, remark := range r.Remarks() {
-		if fact := (Fact{Name: remark.Label, Value: withSymbols(remark.Text)}); remark.Detail {
-			p.Facts = append(p.Facts, Fact{Name: "Guarantee", Value: fact.Value})
+		fact := Fact{Name: strings.ToUpper(remark.Label[:1]) + remark.Label[1:], Value: withSymbols(remark.Text)}
+		if remark.Detail {
+			p.Facts = append(p.Facts, fact)
 		} else {
 			s.Remarks = append(s.Remarks, fact)
 		}

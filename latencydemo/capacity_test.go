@@ -17,6 +17,7 @@ import (
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/servertest"
+	"felix/internal/session/design"
 	"felix/internal/workload"
 	"felix/latencydemo/bench"
 	"felix/latencydemo/internal/capacity"
@@ -124,7 +125,7 @@ func TestCapacityKeepsASlowServerWarm(t *testing.T) {
 		t.Fatalf("%v\n%s", err, &stderr)
 	}
 	first, second := &trials[0], &trials[1]
-	if first.ServerID == "" || first.ServerID != second.ServerID || first.Case.Rate != capacity.FirstRate || second.Case.Rate == first.Case.Rate {
+	if first.ServerID == "" || first.ServerID != second.ServerID || first.Case.Rate != design.FirstRate || second.Case.Rate == first.Case.Rate {
 		t.Errorf("servers %q and %q at %v and %v messages/s", first.ServerID, second.ServerID, first.Case.Rate, second.Case.Rate)
 	}
 	if strings.Count(stderr.String(), "warming redis up for 300ms") != 1 {

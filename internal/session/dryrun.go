@@ -93,8 +93,13 @@ func dryRunError(cell string, err error, stderr string) error {
 			message = line
 		}
 	}
-	return cli.Usagef(hint, "cell %q: latencydemo cannot run it: %s", cell, message)
+	return cli.Usagef(hint, "cell %q: latencydemo cannot run it: %w", cell, RefusalError(message))
 }
+
+// RefusalError is the message with which latencydemo has refused a dry run.
+type RefusalError string
+
+func (e RefusalError) Error() string { return string(e) }
 
 // checkParametersHaveEffect returns an error if two cells differ in one parameter but would run
 // identically.

@@ -41,7 +41,7 @@ func CanKeepServer(c *workload.Case) bool {
 
 // KeepsServer reports whether the server of c stays up between the trials of s.
 func (s *Session) KeepsServer(c *workload.Case) bool {
-	asked := s.OneServer || s.KeepServer > 1 && (s.KeptSystems == nil || slices.Contains(s.KeptSystems, c.System))
+	asked := (s.OneServer || s.KeepServer > 1) && (s.KeptSystems == nil || slices.Contains(s.KeptSystems, c.System))
 	return asked && CanKeepServer(c)
 }
 
@@ -303,7 +303,7 @@ func (s *Session) check(a *Arm, failed func(endedTrial) error) error {
 // goneServerError returns an error if t found no server at the address of a running one. All further trials would fail in
 // the same way, and say nothing about the system.
 func (s *Session) goneServerError(t *endedTrial) error {
-	if !t.Arm.Target.Running() || !t.refused() {
+	if !t.Arm.Target.Running() || !t.refused() || s.RecordGone {
 		return nil
 	}
 	where := strings.TrimSpace(t.Arm.Name + " " + t.gridCell().Name)

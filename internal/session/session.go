@@ -36,6 +36,8 @@ type Session struct {
 	File      string              // name of the file for the records; "" = runrecord.RecordsFile
 	OneServer bool                // a server stays up for the trials of all cells, which must differ only in their rates
 
+	RecordGone bool // a running server that is gone leaves a record, and does not end the session
+
 	// Progress callbacks.
 	Started func(Trial) // called before a trial's process starts; may be nil
 	Ended   func(Done)  // called after a trial's record was written; may be nil

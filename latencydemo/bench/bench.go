@@ -22,6 +22,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/secret"
 	"felix/internal/session"
+	"felix/internal/session/design"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/calibrate"
 	"felix/latencydemo/internal/capacity"
@@ -144,7 +145,7 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 		recordedArgs = options.WithoutFlags(o.Flags, o.Args, options.OutputFlags...)
 	}
 	if o.SearchesCapacity() { // a trial of the search stands for it
-		o.Workload.Rate = capacity.FirstRate
+		o.Workload.Rate = design.FirstRate
 	}
 	plan, err := target.Resolve(o.Spec(recordedArgs, stderr))
 	if err != nil {

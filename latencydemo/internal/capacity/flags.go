@@ -9,9 +9,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/cli/caseflags"
 	"felix/internal/deployment"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/session/design"
 	"felix/internal/session/lookup"
 	"felix/latencydemo/internal/options"
 )
@@ -64,13 +66,13 @@ func readArgs(args []string, stderr io.Writer) (*capacitySearch, error) {
 func (s *capacitySearch) newFlags() *pflag.FlagSet {
 	f := cli.NewFlagSet("latencydemo capacity")
 	options.AddCaseFlags(f, &s.options.Workload)
-	s.options.DeclareWorkload(f)
+	caseflags.AddWorkload(f)
 	s.options.DeclareTarget(f)
 	f.VisitAll(func(flag *pflag.Flag) { // latencydemo --help-all lists them
 		flag.Hidden = !slices.Contains([]string{"broker", "serve", "target", "workload"}, flag.Name)
 	})
 
-	s.promise = promise{metric: runrecord.P99, limit: 5 * time.Millisecond}
+	s.promise = promise{design.Objective{Metric: runrecord.P99, Limit: 5 * time.Millisecond}}
 	f.Var(&s.promise, "slo", "a latency percentile and its highest value")
 	f.DurationVar(&s.budget, "budget", 2*time.Minute, "time for the search")
 	f.StringVar(&s.dir, "session", "", "keep the trials in `DIR` (default: a new one in results/)")
@@ -108,7 +110,7 @@ func (s *capacitySearch) checkFlags(f *pflag.FlagSet) error {
 			return cli.Usagef("leave the flag out", "--%s: the search chooses the load itself", name)
 		}
 	}
-	if err := options.CheckPayloadFlags(f); err != nil {
+	if err := caseflags.CheckPayload(f); err != nil {
 		return err
 	}
 	if s.budget <= 0 {

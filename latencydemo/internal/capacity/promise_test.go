@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"felix/internal/runrecord"
+	"felix/internal/session/design"
 )
 
 // A full queue also fills those before it, so the last full one limits the capacity.
@@ -21,7 +22,7 @@ func TestQueueThatLimitsTheCapacity(t *testing.T) {
 }
 
 func TestViolation(t *testing.T) {
-	p := promise{metric: runrecord.P50, limit: 500 * time.Millisecond}
+	p := design.Objective{Metric: runrecord.P50, Limit: 500 * time.Millisecond}
 	for _, tt := range []struct {
 		name string
 		edit func(*runrecord.Record)
@@ -48,7 +49,7 @@ func TestViolation(t *testing.T) {
 		r := &runrecord.Record{Valid: true, Rates: runrecord.Rates{WindowNs: 2e9, DrainShare: new(0.05)}}
 		r.Latency.EndToEnd = &runrecord.Distribution{P50Ns: new(int64(100e6))}
 		tt.edit(r)
-		if got := p.violation(r); !strings.HasPrefix(got, tt.want) || (got == "") != (tt.want == "") {
+		if got := p.Violation(r); !strings.HasPrefix(got, tt.want) || (got == "") != (tt.want == "") {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 	}

@@ -29,17 +29,6 @@ import (
 // Word is the name of the subcommand.
 const Word = "capacity"
 
-// The lower the rate, the longer a trial takes to send enough messages for a percentile. The search
-// skips rates that would need more than maxTrialDuration, or more than maxFillTime to store a backlog.
-const (
-	minTrialDuration = 1500 * time.Millisecond
-	maxTrialDuration = 10 * time.Second
-	maxFillTime      = time.Minute
-)
-
-// FirstRate is the rate at which a search begins, in messages/s, unless its percentile needs more.
-const FirstRate = 1000
-
 // capacitySearch implements `latencydemo capacity`, which finds the highest message rate at which a
 // system keeps a latency promise, such as a p99 of at most 5 ms.
 //
@@ -103,21 +92,18 @@ func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer
 	s.stderr = stderr
 	s.live = cli.NewLive(stderr)
 
-	minRate := s.promise.messagesNeeded() / maxTrialDuration.Seconds()
-	plan, err := s.resolveWorkload(max(FirstRate, minRate))
+	startRate, _ := s.promise.Rates(&s.options.Workload)
+	plan, err := s.resolveWorkload(startRate)
 	if err != nil {
 		return err
 	}
-	backlog := float64(plan.Case.Backlog) / float64(plan.Case.MessageBytes()) // in messages
-	minRate = max(minRate, backlog/maxFillTime.Seconds())
-	startRate := max(FirstRate, minRate, backlog/maxTrialDuration.Seconds())
 	if err := s.checkServer(stop.Soft, plan); err != nil {
 		return err
 	}
 	arm := &session.Arm{ // an arm is one side of a comparison; a search has only one
 		Grid:   &grid.Grid{},
 		Plans:  []runrecord.Plan{plan.Describe()},
-		AtRate: s.trialAt,
+		AtRate: func(rate float64) workload.Cell { return s.promise.TrialAt(s.options.Workload, rate) },
 		Target: s.options.Target,
 	}
 	if err := s.prepareSession(stop, args, arm); err != nil {
@@ -125,13 +111,7 @@ func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer
 	}
 	// A server that starts slowly would be cold in every trial, and few trials would fit into the budget.
 	s.session.OneServer = plan.Case.System.Traits().StartTimeout > 0 && os.Getenv(session.HeldEnv) == ""
-	s.rates = &design.Capacity{
-		Arm:     arm,
-		First:   startRate,
-		Lowest:  minRate,
-		HasTime: s.hasTime,
-		Kept:    s.promise.keptBy,
-	}
+	s.rates = s.promise.Search(arm, &plan.Case, s.hasTime)
 	return nil
 }
 
@@ -172,19 +152,6 @@ func (s *capacitySearch) runTrials() error {
 	return errors.Join(runErr, endErr)
 }
 
-// trialAt returns the workload and the duration of a trial at the given rate.
-func (s *capacitySearch) trialAt(rate float64) workload.Cell {
-	c := s.options.Workload
-	c.Rate = rate
-	secondsNeeded := s.promise.messagesNeeded() / rate
-	needed := time.Duration(secondsNeeded * float64(time.Second))
-	return workload.Cell{
-		Name:  display.Thousands(rate) + " messages/s",
-		Case:  c,
-		Sizes: workload.Sizes{Duration: max(minTrialDuration, needed)},
-	}
-}
-
 // hasTime reports whether another trial fits in the budget, if it takes as long as the previous one.
 func (s *capacitySearch) hasTime() bool {
 	var expected time.Duration
@@ -210,12 +177,7 @@ func (s *capacitySearch) trialEnded(d session.Done) {
 
 // trialText says in one line at which rate a trial ran, and whether it kept the promise.
 func (s *capacitySearch) trialText(r *runrecord.Record) string {
-	text := "kept: " + s.promise.measuredText(r)
-	if share := s.promise.obscuredMiss(r); share != nil {
-		text = "not judged: " + share.String()
-	} else if violation := s.promise.violation(r); violation != "" {
-		text = "broken: " + violation
-	}
+	text := s.promise.Describe(r)
 	if r.Host.Noisy() {
 		text += "   " + summary.NoiseText(r.Host.Noise)
 	}

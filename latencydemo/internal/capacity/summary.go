@@ -57,34 +57,16 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 
 // result combines the rate that the search found with the reason why higher rates break the promise.
 func (s *capacitySearch) result(found design.CapacityFound) (*runrecord.Capacity, error) {
-	withoutRate := s.options.Workload
-	withoutRate.Rate = 0
-	result := &runrecord.Capacity{
-		Schema:         runrecord.CapacitySchema,
-		SessionID:      s.session.SessionID,
-		Dir:            s.session.Dir,
-		Case:           withoutRate.Key(),
-		Metric:         s.promise.metric,
-		LatencyLimitNs: int64(s.promise.limit),
-		MsgsPerSec:     optional.NonZero(found.Rate),
-		Low:            optional.NonZero(found.Low),
-		High:           optional.NonZero(found.High),
-		Exact:          found.Exact,
-		Trials:         found.Trials,
-		Disturbed:      found.Disturbed,
-	}
 	ignoreSkippedLines := func(string, ...any) {}
 	records, err := runrecord.NewSessionReader(ignoreSkippedLines).All(s.session.Session, runrecord.RecordsFile)
 	if err != nil {
 		return nil, err
 	}
-	verdict.WeighSearch(result, records, s.promise.keptBy)
+	result := s.promise.Result(s.options.Workload, found, records)
+	result.SessionID, result.Dir = s.session.SessionID, s.session.Dir
 	var tooFast []*runrecord.Record // trials above the found rate that broke the promise
 	for _, r := range records {
-		if r.Promise != nil { // what the measured system itself guarantees, not the latency promise
-			result.SystemPromise = r.Promise
-		}
-		if !r.Interrupted && r.Case.Rate > found.Rate && s.promise.violation(r) != "" {
+		if !r.Interrupted && r.Case.Rate > found.Rate && s.promise.Violation(r) != "" {
 			tooFast = append(tooFast, r)
 		}
 	}

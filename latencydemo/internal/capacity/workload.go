@@ -7,17 +7,14 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/session/design"
 	"felix/internal/workload/omb"
 	"felix/latencydemo/internal/exit"
 	"felix/latencydemo/internal/options"
 )
 
-const (
-	// workloadSLO is loose, because OMB asks only whether the consumers keep up.
-	workloadSLO = "p99=250ms"
-	// minWorkloadBudget leaves a search enough trials, however small the scale.
-	minWorkloadBudget = time.Minute
-)
+// minWorkloadBudget leaves a search enough trials, however small the scale.
+const minWorkloadBudget = time.Minute
 
 // readWorkload applies the workload file, if there is one, and sets s.command.
 func (s *capacitySearch) readWorkload(f *pflag.FlagSet, args []string) error {
@@ -29,7 +26,7 @@ func (s *capacitySearch) readWorkload(f *pflag.FlagSet, args []string) error {
 		return nil
 	}
 	budget := max(minWorkloadBudget, s.options.Reading.Budget)
-	for _, flag := range [][2]string{{"slo", workloadSLO}, {"budget", budget.String()}} {
+	for _, flag := range [][2]string{{"slo", design.WorkloadObjective}, {"budget", budget.String()}} {
 		if name, value := flag[0], flag[1]; !f.Changed(name) {
 			s.command = append(s.command, "--"+name, value)
 			if err := f.Set(name, value); err != nil {

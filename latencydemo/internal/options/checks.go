@@ -4,12 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/spf13/pflag"
-
 	"felix/internal/cli"
+	"felix/internal/cli/caseflags"
 	"felix/internal/session"
 	"felix/internal/settings"
 	"felix/internal/workload"
@@ -30,7 +28,7 @@ func (o *Options) validate() error {
 		o.checkLabel,
 		o.checkRepeat,
 		o.readLockHeld,
-		func() error { return CheckPayloadFlags(o.Flags) },
+		func() error { return caseflags.CheckPayload(o.Flags) },
 		o.readAgainst,
 		o.readSizes,
 		o.checkPprof,
@@ -124,18 +122,6 @@ func (o *Options) checkRepeat() error {
 		return cli.Usagef("leave it out for one trial", "--trials %d: want at least 1", o.Repeat)
 	case o.SameProcess && o.Repeat == 1:
 		return cli.Usagef("add --trials N, or leave --same-process out", "--same-process needs --trials 2 or more")
-	}
-	return nil
-}
-
-func CheckPayloadFlags(f *pflag.FlagSet) error {
-	if f.Changed("payload") && f.Changed("payload-mix") {
-		return cli.Usagef("leave one of them out", "--payload cannot be used with --payload-mix")
-	}
-	if file := f.Lookup("payload-file").Value.(*workload.PayloadFile); f.Changed("payload") && f.Changed("payload-file") {
-		if size := f.Lookup("payload").Value.String(); size != strconv.Itoa(file.Bytes) {
-			return cli.Usagef("leave --payload out", "--payload %s: the file of --payload-file has %d bytes", size, file.Bytes)
-		}
 	}
 	return nil
 }

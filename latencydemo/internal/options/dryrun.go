@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/cli/caseflags"
 	"felix/internal/runrecord"
 	"felix/internal/settings"
 	"felix/internal/workload"
@@ -27,7 +28,7 @@ func (o *Options) PrintDryRun(w io.Writer, plan *plan.Plan, probe workload.Case)
 	// Write everything at once. If the reader exits early, as head(1) does, a second write would raise SIGPIPE.
 	var b strings.Builder
 	o.Target.WriteReading(&b)
-	o.printReading(&b)
+	caseflags.WriteReading(&b, o.Flags, o.Reading)
 	printPlan(&b, plan)
 	if o.Against != workload.ProbeNone {
 		fmt.Fprintf(&b, "against    %s\n", probe.Key())

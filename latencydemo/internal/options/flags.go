@@ -10,22 +10,14 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/cli/caseflags"
 	"felix/internal/workload"
 )
 
 // AddCaseFlags declares the flags that describe a workload, and resets c to their defaults.
 func AddCaseFlags(f *pflag.FlagSet, c *workload.Case) {
 	*c = workload.NewCase()
-	addFlags(f, c.Flags())
-}
-
-func addFlags(f *pflag.FlagSet, flags []workload.Flag) {
-	for _, v := range flags {
-		f.Var(v.Value, v.Name, v.Help)
-		if v.Value.Type() == "bool" {
-			f.Lookup(v.Name).NoOptDefVal = "true" // the flag needs no value
-		}
-	}
+	caseflags.Add(f, c.Flags())
 }
 
 // ParseArgs parses args. The error is pflag.ErrHelp or a *cli.UsageError.
@@ -50,7 +42,7 @@ var mayBeOneNumber = regexp.MustCompile(`^(\d{1,3},\d{3}|0,\d+)\D*$`)
 func listsLevels(name, text string) bool {
 	f := cli.NewFlagSet("")
 	AddCaseFlags(f, new(workload.Case))
-	addFlags(f, slices.DeleteFunc(new(workload.Sizes).Flags(), func(s workload.Flag) bool { return s.Name != "total" && s.Name != "duration" }))
+	caseflags.Add(f, slices.DeleteFunc(new(workload.Sizes).Flags(), func(s workload.Flag) bool { return s.Name != "total" && s.Name != "duration" }))
 	levels := strings.Split(text, ",")
 	hasParts := strings.ContainsAny(text, ":=") // such a level may have commas of its own
 	return len(levels) > 1 && !hasParts && !slices.ContainsFunc(levels, func(level string) bool { return f.Set(name, level) != nil })

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/cli/caseflags"
 	"felix/internal/deployment"
 	"felix/internal/runrecord"
 	"felix/internal/session"
@@ -27,15 +28,14 @@ type Options struct {
 	Flags   *pflag.FlagSet
 
 	// What to measure.
-	Workload            workload.Case
-	givenSizes          workload.Sizes  // raw values of the size flags
-	Sizes               plan.Sizes      // number of messages, duration and warm-up; includes givenSizes
-	config              string          // name of a YAML file with settings
-	Layers              settings.Layers // settings from that file and the environment
-	workloadFile, scale string
-	Reading             *omb.Reading // of the workload file; nil if there is none
-	pprof               plan.Profiles
-	diagnose            bool
+	Workload   workload.Case
+	givenSizes workload.Sizes  // raw values of the size flags
+	Sizes      plan.Sizes      // number of messages, duration and warm-up; includes givenSizes
+	config     string          // name of a YAML file with settings
+	Layers     settings.Layers // settings from that file and the environment
+	Reading    *omb.Reading    // of the workload file; nil if there is none
+	pprof      plan.Profiles
+	diagnose   bool
 
 	// Where the broker runs, if latencydemo does not simply start it on this machine.
 	Target       deployment.Target
@@ -95,8 +95,8 @@ func newFlags(o *Options) *pflag.FlagSet {
 	f := cli.NewFlagSet("latencydemo")
 
 	AddCaseFlags(f, &o.Workload)
-	o.DeclareWorkload(f)
-	addFlags(f, o.givenSizes.Flags())
+	caseflags.AddWorkload(f)
+	caseflags.Add(f, o.givenSizes.Flags())
 	f.Var(&o.pprof, "pprof", "profile every process; marks the run as perturbed")
 	f.BoolVar(&o.diagnose, "diagnose", false, "tell what held each sender back; marks the run as perturbed")
 	f.BoolVar(&o.Sizes.TraceWrites, "trace-writes", false, "trace Felix's writes to one subscriber; marks the run as perturbed")

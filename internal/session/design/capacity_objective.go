@@ -1,0 +1,176 @@
+package design
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"felix/internal/display"
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+)
+
+// Objective is what a search for the capacity tests at each rate, such as a p99 of at most 5 ms. It also requires that no
+// message is lost or refused.
+type Objective struct {
+	Metric runrecord.Metric // a percentile of the end-to-end latency
+	Limit  time.Duration    // its highest value
+}
+
+// WorkloadObjective is the limit for a workload file that asks for a search. It is loose, because the OpenMessaging Benchmark
+// asks only whether the consumers keep up.
+const WorkloadObjective = "p99=250ms"
+
+// ObjectiveOf returns the objective for which a limit stands, or false if no search can test the limit.
+func ObjectiveOf(l verdict.Limit) (Objective, bool) {
+	info := l.Metric.Info()
+	return Objective{Metric: l.Metric, Limit: time.Duration(l.Bound)}, info.Percentile > 0 && !info.OfAcks && len(l.Where) == 0
+}
+
+// The lower the rate, the longer a trial takes to send enough messages for a percentile. The search
+// skips rates that would need more than maxTrialDuration, or more than maxFillTime to store a backlog.
+const (
+	minTrialDuration = 1500 * time.Millisecond
+	maxTrialDuration = 10 * time.Second
+	maxFillTime      = time.Minute
+)
+
+// FirstRate is the rate at which a search begins, in messages/s, unless its percentile needs more.
+const FirstRate = 1000
+
+// MessagesFor returns how many messages a trial must send to have enough samples beyond a percentile. For p99, one message in
+// 100 lies beyond, so 10 samples take 1,000 messages, or 1,100 with the safety factor.
+func MessagesFor(percentile runrecord.Metric) float64 {
+	const safetyFactor = 1.1
+	return math.Round(safetyFactor * runrecord.MinSamplesBeyond / (1 - percentile.Info().Percentile/100))
+}
+
+// Rates returns the first and the lowest rate of a search in the case, in messages/s.
+func (o Objective) Rates(c *workload.Case) (first, lowest float64) {
+	backlog := float64(c.Backlog) / float64(c.MessageBytes()) // in messages
+	lowest = max(MessagesFor(o.Metric)/maxTrialDuration.Seconds(), backlog/maxFillTime.Seconds())
+	return max(FirstRate, lowest, backlog/maxTrialDuration.Seconds()), lowest
+}
+
+// TrialAt returns the workload and the duration of a trial of the resolved case at the given rate.
+func (o Objective) TrialAt(c workload.Case, rate float64) workload.Cell {
+	c.Rate = rate
+	needed := time.Duration(MessagesFor(o.Metric) / rate * float64(time.Second))
+	return workload.Cell{
+		Name:  display.Thousands(rate) + " messages/s",
+		Case:  c,
+		Sizes: workload.Sizes{Duration: max(minTrialDuration, needed)},
+	}
+}
+
+// Search returns the search for the capacity of the arm in the resolved case.
+func (o Objective) Search(a *session.Arm, c *workload.Case, hasTime func() bool) *Capacity {
+	first, lowest := o.Rates(c)
+	return &Capacity{Arm: a, First: first, Lowest: lowest, HasTime: hasTime, Kept: o.KeptBy}
+}
+
+// Result returns what a search in the case has found with these trials. It has neither a session nor a limiting cause.
+func (o Objective) Result(c workload.Case, found CapacityFound, trials []*runrecord.Record) *runrecord.Capacity {
+	c.Rate = 0
+	result := &runrecord.Capacity{
+		Schema:         runrecord.CapacitySchema,
+		Case:           c.Key(),
+		Metric:         o.Metric,
+		LatencyLimitNs: int64(o.Limit),
+		MsgsPerSec:     optional.NonZero(found.Rate),
+		Low:            optional.NonZero(found.Low),
+		High:           optional.NonZero(found.High),
+		Exact:          found.Exact,
+		Trials:         found.Trials,
+		Disturbed:      found.Disturbed,
+	}
+	verdict.WeighSearch(result, trials, o.KeptBy)
+	for _, r := range trials {
+		if r.Promise != nil { // what the measured system itself guarantees
+			result.SystemPromise = r.Promise
+		}
+	}
+	return result
+}
+
+// Describe says whether a trial has kept the objective, and with what figure or why not.
+func (o Objective) Describe(r *runrecord.Record) string {
+	if share := o.ObscuredMiss(r); share != nil {
+		return "not judged: " + share.String()
+	}
+	if violation := o.Violation(r); violation != "" {
+		return "broken: " + violation
+	}
+	return "kept: " + o.measuredText(r)
+}
+
+// measuredText returns the percentile that a trial measured, such as "p99 480 us".
+func (o Objective) measuredText(r *runrecord.Record) string {
+	value := o.Metric.Value(r)
+	if math.IsNaN(value) {
+		return o.Metric.Label() + " unknown"
+	}
+	return o.Metric.Label() + " " + display.Duration(int64(value))
+}
+
+// KeptBy reports whether a trial kept the objective.
+func (o Objective) KeptBy(r *runrecord.Record) bool { return r.Valid && o.Violation(r) == "" }
+
+// Violation describes the first way in which a trial broke the objective. It returns "" if the trial kept it.
+func (o Objective) Violation(r *runrecord.Record) string {
+	if !r.Valid {
+		return strings.Join(r.Reasons, "; ")
+	}
+	if r.Counts.Lost > 0 {
+		return fmt.Sprintf("%d of %d deliveries lost", r.Counts.Lost, r.Counts.Expected)
+	}
+	if n := runrecord.OfAllCauses(r.Counts.Refused) + runrecord.OfAllCauses(r.Counts.Failed); n > 0 {
+		return fmt.Sprintf("%d messages refused", n)
+	}
+	if missed := r.AllFindings().First(runrecord.CodeRateNotAchieved, runrecord.CodeGeneratorBound); missed.Found() {
+		return missed.Text
+	}
+	if share := o.ObscuredMiss(r); share != nil {
+		return share.String()
+	}
+	latencyNs := o.Metric.Value(r)
+	if math.IsNaN(latencyNs) || latencyNs > float64(o.Limit) { // NaN if the percentile is unknown
+		return o.measuredText(r)
+	}
+	if r.Backlog != nil && r.Backlog.CatchUpNs == nil {
+		return "the subscribers do not catch up with the backlog"
+	}
+	return FallsBehind(r)
+}
+
+// ObscuredMiss returns nil unless the bench's own delays may be why the trial broke the objective.
+func (o Objective) ObscuredMiss(r *runrecord.Record) *runrecord.OwnShare {
+	return verdict.ObscuredMiss(&verdict.Limit{Metric: o.Metric, Bound: float64(o.Limit)}, r)
+}
+
+// FallsBehind describes a backlog that grew during the trial, or returns "". A slow growth needs this check, because the latency
+// would exceed the limit only after the short trial has ended.
+func FallsBehind(r *runrecord.Record) string {
+	if growth := r.AllFindings().First(runrecord.CodeRateNotSustained); growth.Found() {
+		return growth.Text
+	}
+	maxLag := time.Duration(r.Rates.WindowNs / 100) // 1 % of the measured time
+	if lag := lagAtEnd(r); lag > maxLag {
+		return fmt.Sprintf("falls behind: by %s at the end", display.Duration(int64(lag)))
+	}
+	return ""
+}
+
+// lagAtEnd estimates the backlog at the end of a trial: the time from the last publish to the last
+// delivery, minus the median latency. The result is about 0 if no queue was growing.
+func lagAtEnd(r *runrecord.Record) time.Duration {
+	if r.Rates.DrainShare == nil {
+		return 0
+	}
+	drainNs := *r.Rates.DrainShare * float64(r.Rates.WindowNs)
+	return time.Duration(drainNs - runrecord.P50.Value(r))
+}

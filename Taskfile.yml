@@ -265,6 +265,11 @@ tasks:
     cmds:
       - go test ./matrix/planted -run '^TestSweeps$' -count 1 -timeout 1h -v -sweeps . {{.CLI_ARGS}}
 
+  rank:planted:
+    desc: 'Ranks servers with delays of 1, 1 and 2 ms ten times, and wants 1, 1 and 3 in nine (-- -rankings 3: fewer; -- -build: only builds)'
+    cmds:
+      - go test ./matrix/planted -run '^TestRankings$' -count 1 -timeout 1h -v -rankings 10 {{.CLI_ARGS}}
+
   check:
     desc: Checks the sources (gofmt, vet, layout and import directions, golangci-lint), in a minute
     cmds:

@@ -359,8 +359,8 @@ func TestABCannotJudge(t *testing.T) {
 		{"a gate's typo", "", []string{"--base", "BIN", "--head", "OTHER", "--gate", "typo.yml"}, `typo.yml: line 2: unknown key "loks" of a gate (nearest: looks)`},
 		{"no gate", "", []string{"--base", "BIN", "--head", "OTHER", "--gate", "none.yml"}, "no such file"},
 		{"an unknown metric", "", []string{"--base", "BIN", "--head", "OTHER", "--gate", "metric.yml"}, "unknown metric"},
-		{"head refuses a cell", "head:refuse", []string{"--base", "BIN", "--head", "OTHER"}, "head: cell"},
-		{"base refuses a cell", "base:refuse", []string{"--base", "BIN", "--head", "OTHER"}, "base: cell"},
+		{"head refuses a cell", "head:refuse", []string{"--base", "BIN", "--head", "OTHER"}, "head: case"},
+		{"base refuses a cell", "base:refuse", []string{"--base", "BIN", "--head", "OTHER"}, "base: case"},
 		{"three words", "", []string{"BIN", "OTHER", "more"}, `unexpected argument "more"`},
 		{"a metric that no trial has", "all:no-percentiles", []string{"--base", "BIN", "--head", "OTHER"}, "no valid trial has a value of p50_ns"},
 		{"a canary of nothing", "", []string{"--canary", "0"}, "want a share"},
@@ -440,7 +440,11 @@ func TestABBuildsCommits(t *testing.T) {
 	if text, err := os.ReadFile(where); string(text) != dir+"\n" {
 		t.Errorf("the session file has %q, %v; want %s", text, err, dir)
 	}
+	calls := installAnalysis(b)
 	says(0, "the binaries of base and head are equal", "second", "third")
+	if calls() != "" {
+		t.Errorf("a session without records was drawn: %s", calls())
+	}
 	says(0, "base       is the same commit as head", "--base", "HEAD")
 	if list := git("worktree", "list"); strings.Contains(list, "\n") {
 		t.Errorf("worktrees are left: %s", list)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"felix/internal/cli/caseflags"
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 	"felix/internal/workload"
@@ -30,13 +31,14 @@ func init() {
 	}
 }
 
+// fakeCapacity is the rate above which the latency of a fake search soars, in messages/s.
+const fakeCapacity = 8000.0
+
 func fakePair(args []string) int {
 	f := pflag.NewFlagSet("fake", pflag.ContinueOnError)
 	f.ParseErrorsAllowlist.UnknownFlags = true
 	c := workload.NewCase()
-	for _, x := range c.Flags() {
-		f.Var(x.Value, x.Name, "")
-	}
+	caseflags.Add(f, c.Flags())
 	seed := f.Uint64("seed", 0, "")
 	out := f.String("out", "", "")
 	profiles := f.String("pprof", "", "")
@@ -159,6 +161,9 @@ func fakePair(args []string) int {
 		worse = (200e3 + float64(*delay)) / 200e3
 	case *rate > 0:
 		worse = 100e3 / *rate
+	}
+	if c.Overload && c.Rate > fakeCapacity/worse {
+		worse *= 100
 	}
 	// Add noise of about 1 %. It differs between trials, but is the same whenever a test runs. With other noise each time,
 	// a gate whose margin is below the noise would sometimes fail by chance.

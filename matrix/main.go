@@ -100,6 +100,7 @@ func (found command) fail(stderr io.Writer, err error) (code int) {
 
 var commands = []command{
 	{name: "run", run: run.Command, help: run.Help},
+	{name: "rank", run: ab.RankCommand, help: ab.RankHelp},
 	abCommand(gate.KindAB),
 	abCommand(gate.KindAA),
 	{name: "sweep", run: ab.SweepCommand, help: ab.SweepHelp, judges: true},
@@ -112,7 +113,7 @@ var commands = []command{
 
 // findCommand returns the command that the first argument names, or a usage error.
 func findCommand(args []string) (command, error) {
-	const want = "run, ab, aa, sweep, bisect, reproduce or sessions"
+	const want = "run, rank, ab, aa, sweep, bisect, reproduce or sessions"
 	hint := "matrix --help shows the commands"
 	if len(args) == 0 {
 		return command{}, cli.Usagef(hint, "no command given: want %s", want)
@@ -171,9 +172,9 @@ func versionCommand(c *cmd.Console, _ []string) (int, error) {
 const helpText = `matrix runs every case of a grid, several trials each, and ends with a table and a report.
 
   matrix run --grid quick                 a few minutes, then the table and a report
-  matrix run --set system=nats,redis      the default case on two systems
   matrix run --grid fast --dry-run        the cases and their estimated duration; runs nothing
   matrix run --resume SESSION             continues a session that was stopped
+  matrix rank nats redis --rate 1000      which of these servers is best for a workload?
   matrix ab main                          is this checkout worse than main?
   matrix ab --head-set broker.KEY=VALUE   is this setting worse?
   matrix aa                               how often does the gate fail without a cause?
@@ -186,6 +187,7 @@ const helpText = `matrix runs every case of a grid, several trials each, and end
 matrix COMMAND --help lists its flags. --version identifies this build.
 
 exit codes of run: 0 all trials valid; 1 one is not, or interrupted; 2 usage; 3 beyond a --limit
+exit codes of rank: 0 ranked; 1 a server has failed, or too few trials; 2 usage; 3 beyond a --limit
 exit codes of ab, aa and sweep: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
 exit codes of bisect: 0 found; 2 cannot measure; 3 the bad commit is not significantly worse
 exit codes of reproduce: 0 reproduced; 1 not reproduced; 2 no claim; 3 cannot be judged here

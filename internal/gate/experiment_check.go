@@ -62,7 +62,7 @@ func (a *Arm) check(first *Arm) error {
 	}
 	for i := range a.Grid.Cells {
 		if err := a.Grid.Cells[i].Check(); err != nil {
-			return fmt.Errorf("cell %d: %w", i+1, err)
+			return fmt.Errorf("case %d: %w", i+1, err)
 		}
 	}
 	return nil

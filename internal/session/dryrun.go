@@ -93,7 +93,7 @@ func dryRunError(cell string, err error, stderr string) error {
 			message = line
 		}
 	}
-	return cli.Usagef(hint, "cell %q: latencydemo cannot run it: %w", cell, RefusalError(message))
+	return cli.Usagef(hint, "case %q: latencydemo cannot run it: %w", cell, RefusalError(message))
 }
 
 // RefusalError is the message with which latencydemo has refused a dry run.

@@ -154,6 +154,14 @@ func (s *Session) endBlock(t *endedTrial) error {
 	return err
 }
 
+// StopServer stops the server that stays up for the arm, if there is one. Call it if the arm gets no further trial.
+func (s *Session) StopServer(a *Arm) {
+	if k := s.kept[a]; k != nil {
+		delete(s.kept, a)
+		s.FailOn(k.stop(s.Stop))
+	}
+}
+
 func (s *Session) stopServers() {
 	for _, k := range s.kept {
 		s.FailOn(k.stop(s.Stop))

@@ -31,6 +31,7 @@ type arm struct {
 	source   builds.Source // the commit or file that the arm's programs come from
 	settings []string      // applied to every cell, for example "payload=256"
 	commit   string        // with --repo: the commit whose server is measured
+	dropped  string        // in a ranking: why the server has left it; "" if it has not
 
 	// fullGrid is the grid with all settings, from which setGrid derives Arm.Grid.
 	fullGrid *grid.Grid
@@ -58,7 +59,8 @@ func (x *Experiment) setArms() error {
 	return x.checkArms()
 }
 
-// newArm resolves the arm's build, parses its settings and applies them to the gate's grid.
+// newArm resolves the arm's build, parses its settings and applies them to the gate's grid. If only the grid fails,
+// the arm is returned with the error.
 func (x *Experiment) newArm(f armFlags) (*arm, error) {
 	a := &arm{Arm: session.Arm{Name: f.name}}
 	if err := a.resolveBuild(x.opts, f); err != nil {
@@ -74,9 +76,9 @@ func (x *Experiment) newArm(f armFlags) (*arm, error) {
 	if a.settings, a.Env, err = parseSettings(f.settingsFlag, f.settings); err != nil {
 		return nil, err
 	}
-	grid, err := x.gate.Grid(a.findGrid, a.settings...)
+	grid, err := x.gridOf(a)
 	if err != nil {
-		return nil, cmd.GridUsageError(fmt.Errorf("%s: %w", a.Name, err))
+		return a, cmd.GridUsageError(fmt.Errorf("%s: %w", a.Name, err))
 	}
 	const hasLaunch = false // all trials run on this machine
 	if err := cmd.CheckGrid(grid, hasLaunch); err != nil {
@@ -92,6 +94,14 @@ func (x *Experiment) newArm(f armFlags) (*arm, error) {
 	}
 	a.fullGrid = grid
 	return a, a.setGrid(x.opts.Bench)
+}
+
+// gridOf returns the cases of the arm: that of the flags, or else those of the gate.
+func (x *Experiment) gridOf(a *arm) (*grid.Grid, error) {
+	if x.opts.hasOwnCase() {
+		return x.gridOfCase(a)
+	}
+	return x.gate.Grid(a.findGrid, a.settings...)
 }
 
 // The default gate measures throughput with saturatingGrid, or with floodGrid if a latencydemo is too old for that.
@@ -165,7 +175,7 @@ func (a *arm) setGrid(bench string) error {
 		key := cell.Key()
 		if other, duplicate := nameByKey[key]; duplicate {
 			return cli.Usagef("use --bench own",
-				"cells %q and %q differ only in settings of the broker, which --bench head cannot tell apart",
+				"cases %q and %q differ only in settings of the broker, which --bench head cannot tell apart",
 				other, cell.Name)
 		}
 		nameByKey[key] = cell.Name
@@ -179,11 +189,11 @@ func (a *arm) setGrid(bench string) error {
 func checkHasBrokerProcess(cell *workload.Cell) error {
 	if cell.Case.Probe != workload.ProbeNone {
 		return cli.Usagef("leave the case out with --only, or use --bench own",
-			"cell %q is a probe without a broker, and --bench head can only measure a broker", cell.Name)
+			"case %q is a probe without a broker, and --bench head can only measure a broker", cell.Name)
 	}
 	if cell.Case.Topology != workload.TopologyProcesses {
 		return cli.Usagef("leave the topology out of the grid, or use --bench own",
-			"cell %q has topology %s, but --bench head needs the broker in a process of its own",
+			"case %q has topology %s, but --bench head needs the broker in a process of its own",
 			cell.Name, cell.Case.Topology)
 	}
 	return nil
@@ -269,6 +279,22 @@ func (a *arm) text() string {
 		words = append(words, secret.Variable(setting))
 	}
 	return strings.Join(words, " ")
+}
+
+// cellName returns the name of a cell without the settings in which the arms differ, which would be true of one side only.
+func (x *Experiment) cellName(cell int) string {
+	name, differing := x.arms[0].Grid.Cells[cell].Name, x.armFactors()
+	ofOneSide := func(word string) bool { return slices.Contains(differing, workload.ParseTerm(word).Factor) }
+	return cmp.Or(strings.Join(slices.DeleteFunc(strings.Fields(name), ofOneSide), " "), name)
+}
+
+// progressName returns the name of the arm, and its system if the sides differ in that.
+func (x *Experiment) progressName(a *session.Arm, cell int) string {
+	system := a.Grid.Cells[cell].Case.System
+	if !x.manyArms() && slices.ContainsFunc(x.arms, func(other *arm) bool { return other.Grid.Cells[cell].Case.System != system }) {
+		return a.Name + " (" + system.String() + ")"
+	}
+	return a.Name
 }
 
 // allSettings returns the arm's settings and environment variables as the user writes them.

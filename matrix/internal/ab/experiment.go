@@ -93,7 +93,7 @@ func runExperiment(c *cmd.Console, o *Options) (int, error) {
 	release := c.WatchStops()
 	defer release()
 	code, err := x.measureAndJudge()
-	if err == nil {
+	if err == nil && len(x.Done) > 0 { // identical binaries pass without a trial
 		c.Report(&o.Options, x.Dir)
 	}
 	return code, err
@@ -155,18 +155,22 @@ func (x *Experiment) Measure() error {
 	if !skipTrials {
 		runErr = x.Run(x.design)
 	}
-	x.Live.Show("") // clear the status line
-	if x.interrupted() {
-		x.Notes = append(x.Notes, "interrupted")
-	}
-	endErr := x.End()
-	if err := x.WithDiskHint(errors.Join(runErr, endErr)); err != nil {
+	if err := x.endSession(runErr); err != nil {
 		return err
 	}
 	if x.Result == nil && !x.opts.aa {
 		x.Result = gate.Judge(x.Description, x.Spec, x.Records())
 	}
 	return nil
+}
+
+// endSession notes the end of the trials in the session. runErr is the error with which they have ended, or nil.
+func (x *Experiment) endSession(runErr error) error {
+	x.Live.Show("") // clear the status line
+	if x.interrupted() {
+		x.Notes = append(x.Notes, "interrupted")
+	}
+	return x.WithDiskHint(errors.Join(runErr, x.End()))
 }
 
 // checkBudget is called before each pair. It reports whether --budget leaves time for one more pair of every
@@ -234,7 +238,7 @@ func (x *Experiment) keepOnly(wanted []string) {
 	}
 	for _, cell := range x.activeCells() {
 		if !slices.Contains(only, cell) {
-			x.Logf("%s needs no more pairs", x.arms[0].Grid.Cells[cell].Name)
+			x.Logf("%s needs no more pairs", x.cellName(cell))
 		}
 	}
 	x.design.Only = slices.Compact(slices.Sorted(slices.Values(only)))

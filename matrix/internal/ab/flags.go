@@ -8,6 +8,9 @@ import (
 	"felix/internal/cli"
 	"felix/internal/gate"
 	"felix/internal/session"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+	"felix/internal/workload/omb"
 	"felix/matrix/internal/cmd"
 )
 
@@ -19,6 +22,7 @@ type Options struct {
 	cmd.Options
 	aa    bool // the command is matrix aa
 	sweep bool // the command is matrix sweep
+	ranks bool // the command is matrix rank
 
 	// What is compared.
 	Base, Head             string   // commit or binary
@@ -36,6 +40,15 @@ type Options struct {
 	commits  int         // how many to choose
 	swept    *gate.Range // those that were chosen
 	sweptIDs []string    // their full ids
+
+	// The servers of a ranking.
+	servers    []armFlags
+	limits     verdict.Limits
+	byCapacity bool // see gate.Experiment.ByCapacity
+
+	// The case that flags describe.
+	given   workload.Cell // not yet resolved
+	reading *omb.Reading  // of the workload file; nil if there is none
 
 	// How it is measured and judged.
 	gate       string        // file with the pass/fail rules
@@ -56,13 +69,15 @@ type Options struct {
 	bisectExit bool   // use the exit codes of git bisect run
 }
 
-// kind returns the name of the subcommand: "ab", "aa" or "sweep".
+// kind returns the name of the subcommand: "ab", "aa", "sweep" or "rank".
 func (o *Options) kind() string {
 	switch {
 	case o.aa:
 		return gate.KindAA
 	case o.sweep:
 		return gate.KindSweep
+	case o.ranks:
+		return gate.KindRank
 	}
 	return gate.KindAB
 }
@@ -79,6 +94,8 @@ func NewFlags(o *Options) *pflag.FlagSet {
 	o.defineSessionFlags(f)
 	if o.sweep { // these are only there to say why they have no meaning
 		f.Lookup("broker").Hidden, f.Lookup("sub-broker").Hidden = true, true
+	} else {
+		o.defineCaseFlags(f)
 	}
 	return f
 }
@@ -177,7 +194,7 @@ const abHelpIntro = `matrix ab measures two builds, servers or settings in pairs
   matrix ab main                            is this checkout worse than main?
   matrix ab v1.2 HEAD --gate gate.yml       two commits, by your own rules
   matrix ab --head-set broker.KEY=VALUE     two settings
-  matrix ab --base-target URL --head-target URL
+  matrix ab --base-target URL --head-target URL --payload 1KiB --rate 1000
   matrix ab --repo DIR --build COMMAND --serve COMMAND --system NAME BASE HEAD
   matrix ab --arm before: --arm fix:KEY=VALUE --arm reverted:
 
@@ -200,6 +217,9 @@ the first one is the baseline.
 `
 
 const abHelpMethod = `
+The flags of a case, such as --payload or --workload, give one case to measure in place of the
+gate's grids. The rules of the gate still apply.
+
 If the measuring code has changed, base is built with that of head. With --bench own, each build
 measures itself. With --bench head, the latencydemo of head measures the brokerd of every build.
 

@@ -10,6 +10,7 @@ import (
 	"felix/internal/deployment"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
+	"felix/internal/workload/omb"
 	"felix/matrix/internal/cmd"
 )
 
@@ -34,7 +35,7 @@ func parseAB(args []string, aa bool) (*Options, error) {
 	if o.Resume != "" {
 		return o, o.checkResume()
 	}
-	if err := o.checkNewSession(); err != nil {
+	if err := cmp.Or(o.checkNewSession(), o.readCase(omb.SearchByRamp)); err != nil {
 		return nil, err
 	}
 	if o.Canary != "" {

@@ -16,7 +16,8 @@ type armFlags struct {
 	name         string
 	source       string   // a commit or the path of a latencydemo; "" means the binary given by --bin
 	sourceFlag   string   // flag that source came from, for error messages
-	target       string   // the value of --base-target or --head-target
+	target       string   // the value of --base-target or --head-target, or a URL or file of a ranking
+	system       string   // the system to start, in a ranking; target is then ""
 	settings     []string // unparsed lists of key=value
 	settingsFlag string   // flag that settings came from, for error messages
 }
@@ -25,6 +26,9 @@ type armFlags struct {
 func (o *Options) flagsOfArms() ([]armFlags, error) {
 	if o.sweep {
 		return o.sweptArms(), nil
+	}
+	if o.ranks {
+		return o.servers, nil
 	}
 	if len(o.arms) > 0 {
 		return parseArms(o.arms)

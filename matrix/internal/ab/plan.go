@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/cli/caseflags"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/session"
@@ -27,7 +28,9 @@ func Prepare(c *cmd.Console, o *Options) (*Experiment, error) {
 	if err != nil {
 		return nil, cli.Usagef("see the example presets/gate.yml", "%w", err)
 	}
-	if len(o.grids) > 0 {
+	if o.hasOwnCase() {
+		g.Grids, g.CostGrids, g.Only = nil, nil, nil
+	} else if len(o.grids) > 0 {
 		g.UseGrids(o.grids)
 	} else if (o.SlowBy > 0 || o.sweep || len(o.arms) > 0) && o.gate == "" {
 		g.CostGrids = nil // a canary costs the server nothing, and only two servers can run abreast
@@ -60,7 +63,7 @@ func Prepare(c *cmd.Console, o *Options) (*Experiment, error) {
 			return nil, err
 		}
 	}
-	if len(o.Only) > 0 || len(o.grids) > 0 {
+	if len(o.Only) > 0 || len(o.grids) > 0 || o.hasOwnCase() {
 		x.dropUnusedWaivers()
 		x.dropUnusedLimits()
 	}
@@ -150,7 +153,7 @@ func (x *Experiment) dropUnusedLimits() {
 	x.Spec.Limits = slices.DeleteFunc(slices.Clone(x.Spec.Limits), func(l verdict.Limit) bool {
 		used := slices.ContainsFunc(x.cases(), func(c runrecord.Case) bool { return l.AppliesTo(&c) })
 		if !used {
-			x.Logf("the limit %s applies to none of the chosen cells", l.Text)
+			x.Logf("the limit %s applies to none of the chosen cases", l.Text)
 		}
 		return !used
 	})
@@ -188,7 +191,7 @@ func (x *Experiment) checkPairs() error {
 		return err
 	}
 	if err := x.Spec.CheckFeasible(x.tests); err != nil {
-		return cli.Usagef("give the last look more pairs, or use fewer looks or fewer cells", "%w", err)
+		return cli.Usagef("give the last look more pairs, or use fewer looks or fewer cases", "%w", err)
 	}
 	return nil
 }
@@ -278,10 +281,11 @@ func (x *Experiment) writePlannedArms(w io.Writer) {
 func (x *Experiment) writePlannedCells(w io.Writer) {
 	cells := x.arms[0].Grid.Cells
 	cmd.WriteLeftOut(w, x.arms[0].Grid)
-	fmt.Fprintf(w, "cells      %d\n", len(cells))
+	caseflags.WriteReading(w, x.opts.Flags, x.opts.reading)
+	fmt.Fprintf(w, "cases      %d\n", len(cells))
 	for i := range cells {
 		trialTime := x.trialTime(x.arms[0], i)
-		fmt.Fprintf(w, "  %3d  %s  %s per trial\n", i+1, cells[i].Name, cmd.About(trialTime))
+		fmt.Fprintf(w, "  %3d  %s  %s per trial\n", i+1, x.cellName(i), cmd.About(trialTime))
 	}
 }
 

@@ -29,9 +29,8 @@ func (x *Experiment) showTrial(t session.Trial) {
 	shareDone := float64(t.Pair) / float64(x.Pairs+1) // x.pairs does not include the warm-up pair
 	bar := display.Bar(shareDone, cmd.ProgressBarWidth)
 	timeLeft := time.Duration(x.Pairs-t.Pair) * x.pairTime()
-	cellName := x.arms[0].Grid.Cells[t.Cell].Name
 	x.Live.Show(fmt.Sprintf("%-11s %s  at most %s left   pair %d of %d   %s %s",
-		x.opts.kind(), bar, cmd.About(timeLeft), t.Pair, x.Pairs, cellName, t.Arm.Name))
+		x.opts.kind(), bar, cmd.About(timeLeft), t.Pair, x.Pairs, x.cellName(t.Cell), x.progressName(t.Arm, t.Cell)))
 }
 
 // trialEnded adds a trial's result to the line of its pair, and prints the line once the pair is over. The
@@ -46,7 +45,7 @@ func (x *Experiment) trialEnded(trial session.Done) {
 		if ns := runrecord.ServerCPUPerMessage.Value(trial.Record); trial.Arm.Grid.Cells[trial.Cell].Cost && trial.Record.Valid && ns > 0 {
 			summary = fmt.Sprintf("CPU %.1f us", ns/1e3)
 		}
-		x.pairLine += fmt.Sprintf("  %s %s", trial.Arm.Name, summary)
+		x.pairLine += fmt.Sprintf("  %s %s", x.progressName(trial.Arm, trial.Cell), summary)
 	}
 
 	// With --canary, the first trial determines how much head is slowed down. An error ends the session.
@@ -60,7 +59,7 @@ func (x *Experiment) trialEnded(trial session.Done) {
 
 // pairHeading returns the start of a pair's line: its number and the name of its benchmark case.
 func (x *Experiment) pairHeading(cell, pair int) string {
-	cellName := x.arms[0].Grid.Cells[cell].Name
+	cellName := x.cellName(cell)
 	if pair == warmUpPair {
 		return fmt.Sprintf("pair 0, discarded  %s  ", cellName)
 	}
@@ -167,7 +166,11 @@ func (x *Experiment) reportVerdict(v gate.Result) (int, error) {
 			x.Logf("no explanation: %v", err) // not fatal: the verdict is still valid
 		}
 	}
-	x.Logf("to judge the records again: analysis gate %s", x.Dir)
+	if x.opts.ranks {
+		x.Logf("to print the ranking again: analysis gate %s", x.Dir)
+	} else {
+		x.Logf("to judge the records again: analysis gate %s", x.Dir)
+	}
 	return v.ExitCode(), nil
 }
 

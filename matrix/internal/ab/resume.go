@@ -55,14 +55,23 @@ func resumeAB(c *cmd.Console, o *Options) (*Experiment, error) {
 		x.Spec.Now = time.Now()
 	}
 	for i := range stored.Arms {
+		if a := &stored.Arms[i]; a.Dropped != "" && a.Grid == nil { // a server of a ranking that never had a trial
+			continue
+		}
 		a, err := restoreArm(s.Dir, &stored.Arms[i], stored.Bench)
 		if err != nil {
 			return nil, err
 		}
 		x.arms = append(x.arms, a)
 	}
+	if len(x.arms) == 0 {
+		return nil, cli.Usagef(cmd.HintStartAnew, "--resume %s: the session has no server to measure", dir)
+	}
 	if err := x.restoreSecrets(); err != nil {
 		return nil, err
+	}
+	if o.ranks {
+		return x, nil
 	}
 	if err := x.countTests(); err != nil {
 		return nil, cli.Usagef(cmd.HintStartAnew, "--resume: %w", err)
@@ -81,7 +90,7 @@ func readResumable(o *Options) (*gate.Experiment, error) {
 			"--resume %s: an older version of matrix began this session, and it cannot be resumed", o.Resume)
 	}
 	begunAsAA := stored.Kind == gate.KindAA
-	if o.aa != begunAsAA || o.sweep != (stored.Kind == gate.KindSweep) {
+	if o.aa != begunAsAA || o.sweep != (stored.Kind == gate.KindSweep) || o.ranks != (stored.Kind == gate.KindRank) {
 		return nil, cli.Usagef("run matrix "+stored.Kind+" --resume "+o.Resume,
 			"--resume %s: this is a session of matrix %s", o.Resume, stored.Kind)
 	}
@@ -93,6 +102,7 @@ func (o *Options) restore(dir string, stored *gate.Experiment) {
 	o.SessionDir = dir
 	o.Seed = stored.Seed
 	o.swept = stored.Range
+	o.byCapacity = stored.ByCapacity
 	o.Bench = stored.Bench
 	o.SlowBy = stored.Canary
 	o.Cooldown = time.Duration(stored.Plan.CooldownNs)
@@ -228,6 +238,7 @@ func restoreArm(dir string, stored *gate.Arm, bench string) (*arm, error) {
 			BenchBuild: stored.BenchBuild,
 		},
 		source:   builds.Source{SavedDescription: stored.From},
+		dropped:  stored.Dropped,
 		fullGrid: stored.Grid,
 	}
 	a.restoreSettings(stored.Set)
@@ -285,6 +296,9 @@ func holdsSecret(flag *pflag.Flag) bool {
 
 // secretFlags returns the flags that --resume needs again, with their secrets masked.
 func (x *Experiment) secretFlags() []string {
+	if x.opts.ranks {
+		return x.maskedServers()
+	}
 	flags := x.maskedTargetFlags()
 	for _, a := range x.arms {
 		var variables []string
@@ -313,6 +327,10 @@ func (x *Experiment) restoreSecrets() error {
 		return err
 	}
 	for _, f := range flags {
+		if x.opts.ranks && !slices.Contains(x.Description.ArmNames(), f.name) {
+			return cli.Usagef("repeat only a server with a secret, with its label, as "+x.arms[0].Name+"=URL",
+				"--resume: the session has no server %s", f.name)
+		}
 		if err := x.restoreVariables(f); err != nil {
 			return err
 		}
@@ -353,9 +371,9 @@ func (x *Experiment) restoreVariables(f armFlags) error {
 	return nil
 }
 
-// lacksSecret reports whether the arm's target or one of its variables is still masked.
+// lacksSecret reports whether the arm's target or one of its variables is still masked, although it has trials to come.
 func (a *arm) lacksSecret() bool {
-	return slices.ContainsFunc(a.Env, secret.IsMasked) || cmd.LacksSecret(a.Target)
+	return a.dropped == "" && (slices.ContainsFunc(a.Env, secret.IsMasked) || cmd.LacksSecret(a.Target))
 }
 
 // restoreTargets puts the secrets back into the targets of the resumed arms.
@@ -366,6 +384,9 @@ func (x *Experiment) restoreTargets(flags []armFlags) (err error) {
 			side = flags[i].target
 		}
 		given := x.opts.givenTarget(side)
+		if x.opts.ranks && side == "" && a.Target.String() == "" { // the bench starts it
+			given = x.opts.startedTarget("")
+		}
 		if a.commit != "" { // the server runs in the session's clone
 			given.ServeDir = ""
 		}
@@ -392,4 +413,20 @@ func (x *Experiment) maskedTargetFlags() []string {
 		}
 	}
 	return flags
+}
+
+// maskedServers is maskedTargetFlags for a ranking, in which an address is an argument.
+func (x *Experiment) maskedServers() (args []string) {
+	for _, a := range x.arms {
+		for flag := range slices.Chunk(cmd.MaskedFlags(a.Target), 2) {
+			switch {
+			case a.dropped != "":
+			case flag[0] == "--broker":
+				args = append(args, a.Name+"="+flag[1])
+			case !slices.Contains(args, flag[0]):
+				args = append(args, flag...)
+			}
+		}
+	}
+	return args
 }

@@ -89,14 +89,14 @@ func (x *Experiment) runsInTurns(cell int) bool {
 		return false
 	}
 	if obstacle := session.SliceObstacle(x.Done, cell); obstacle != "" {
-		line := x.head().Grid.Cells[cell].Name + " runs one trial after the other, so its pairs vary more: " + obstacle
+		line := x.cellName(cell) + " runs one trial after the other, so its pairs vary more: " + obstacle
 		if !slices.Contains(x.Notes, line) {
 			x.Log(line)
 			x.FailOn(x.Note(line))
 		}
 		return false
 	}
-	return session.CanTakeTurns(x.Stops.Soft, x.Done, cell, x.Arms...)
+	return session.CanTakeTurns(x.Stops.Soft, x.Done, cell, x.design.Arms...)
 }
 
 // createSession prepares the arms of a new session, and writes ab.json and session.json.

@@ -1,7 +1,6 @@
 package ab
 
 import (
-	"os"
 	"reflect"
 	"strings"
 
@@ -31,16 +30,18 @@ const repoExample = "write it as: matrix ab --repo ../mybroker --build 'make ser
 // or an address; the other flags apply to both sides.
 func (o *Options) givenTarget(side string) deployment.Target {
 	t := o.Target
-	_, statErr := os.Stat(side)
 	switch {
 	case side == "":
-	case statErr != nil && strings.Contains(side, ":"):
+	case isAddress(side):
 		t.Broker = side
 	default:
 		t.File = side
 	}
 	return t
 }
+
+// isAddress reports whether the server of a side is named by its address, and not by a file.
+func isAddress(side string) bool { return strings.Contains(side, ":") && !exists(side) }
 
 // checkSideTargets rejects an incomplete or contradictory use of --base-target and --head-target.
 func (o *Options) checkSideTargets() error {
@@ -124,7 +125,11 @@ func (o *Options) checkRepo() error {
 
 // resolveTarget sets a.Target.
 func (a *arm) resolveTarget(o *Options, f armFlags) (err error) {
-	if a.Target, err = cmd.LoadTarget(o.givenTarget(f.target)); err != nil {
+	given := o.givenTarget(f.target)
+	if f.system != "" {
+		given = o.startedTarget(f.system)
+	}
+	if a.Target, err = cmd.LoadTarget(given); err != nil {
 		return err
 	}
 	if (a.Target.Running() || a.Target.Serve != "") && o.Flags.Changed("bench") {

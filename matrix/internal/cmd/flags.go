@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/cli/caseflags"
 )
 
 // ParseFlags parses the arguments of any subcommand. The error is pflag.ErrHelp or a *cli.UsageError.
@@ -46,7 +47,7 @@ func FlagHelp(f *pflag.FlagSet, all bool, common string) string {
 		return cli.FlagHelp(f, strings.Fields(common)...) + cli.HelpAllLine
 	}
 	var text strings.Builder
-	var listed, more []string
+	var listed, ofCase, more []string
 	for _, group := range flagGroups {
 		names := strings.Fields(group.names)
 		if lines := cli.FlagHelp(f, names...); lines != "" {
@@ -55,9 +56,14 @@ func FlagHelp(f *pflag.FlagSet, all bool, common string) string {
 		listed = append(listed, names...)
 	}
 	f.VisitAll(func(flag *pflag.Flag) {
-		if !slices.Contains(listed, flag.Name) {
+		if caseflags.Is(flag) {
+			ofCase = append(ofCase, flag.Name)
+		} else if !slices.Contains(listed, flag.Name) {
 			more = append(more, flag.Name)
 		}
 	})
+	if len(ofCase) > 0 {
+		fmt.Fprintf(&text, "the case, as for latencydemo:\n%s\n", cli.FlagHelp(f, ofCase...))
+	}
 	return text.String() + "more:\n" + cli.FlagHelp(f, more...)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/cli/caseflags"
 	"felix/internal/deployment"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -80,7 +81,7 @@ func (o *Options) durationFlag(name string) time.Duration {
 // CheckNotEmpty rejects flags that were set to an empty value.
 func (o *Options) CheckNotEmpty() error {
 	for _, flag := range GivenFlags(o.Flags) {
-		if flag.Value.String() == "" {
+		if flag.Value.String() == "" && !caseflags.Is(flag) { // a factor checks its own levels, and one that is off has no text
 			return cli.Usagef(o.Flags.Name()+" --help-all lists the flags", "--%s is empty", flag.Name)
 		}
 	}

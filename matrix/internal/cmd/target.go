@@ -45,7 +45,7 @@ func FindGridFor(name string, t deployment.Target, saturate bool) (*grid.Grid, e
 	if err != nil || !t.Running() && t.Serve == "" && t.Setup == "" && t.System == "" && len(t.SystemSet) == 0 {
 		return g, err
 	}
-	server, err := serverOf(t)
+	server, err := ServerOf(t)
 	if err != nil {
 		return nil, err
 	}
@@ -53,8 +53,8 @@ func FindGridFor(name string, t deployment.Target, saturate bool) (*grid.Grid, e
 	return g, g.Against(server)
 }
 
-// serverOf derives from t what latencydemo derives for its case.
-func serverOf(t deployment.Target) (grid.Server, error) {
+// ServerOf derives from t what latencydemo derives for its case.
+func ServerOf(t deployment.Target) (grid.Server, error) {
 	server := grid.Server{Running: t.Running(), Set: map[string]string{}}
 	maps.Copy(server.Set, t.SystemSet)
 	if t.Serve != "" && (t.System == "" || strings.EqualFold(t.System, workload.SystemFelix.String())) {

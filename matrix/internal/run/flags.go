@@ -113,10 +113,11 @@ func Help(all bool) string {
 	return `matrix run runs every case of a grid, several trials each, and ends with a table and a report.
 
   matrix run --grid quick                        a few minutes, then the table
-  matrix run --set system=nats,redis             the default case on two systems
+  matrix run --set payload=256,4096              the default case with two payloads
   matrix run --grid fast --only fanout=1         some cases of a grid
   matrix run --grid quick --broker nats://HOST   a server that runs already
   matrix run --resume [SESSION]                  continues a session that was stopped
+  matrix rank nats redis                         ranks servers, which matrix run does not
 
 ` + cmd.FlagHelp(newRunFlags(&runOptions{}), all, common) + "\n" + lookup.Help + `
 The first Ctrl-C finishes and records the running trial, and prints how to resume. The second one

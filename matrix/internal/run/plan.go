@@ -135,7 +135,7 @@ func (p *plan) writeCells(w io.Writer) {
 		p.opts.target.WriteReading(w)
 	}
 	cmd.WriteLeftOut(w, g)
-	fmt.Fprintf(w, "cells      %d\n", len(g.Cells))
+	fmt.Fprintf(w, "cases      %d\n", len(g.Cells))
 	nameWidth := 0
 	for _, cell := range g.Cells {
 		nameWidth = max(nameWidth, len(cell.Name))

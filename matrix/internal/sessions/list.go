@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/display"
+	"felix/internal/gate"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
@@ -46,7 +47,7 @@ func listSessions(o *sessionsOptions, stdout, stderr io.Writer) error {
 func printSessionRow(table io.Writer, s *runrecord.Session) {
 	const gridWidth = 10
 	id := runrecord.ShortID(s.SessionID)
-	grid := "(" + s.Kind.String() + ")"
+	grid := "(" + kindOf(s) + ")"
 	if s.Kind == runrecord.SessionKindGrid {
 		grid = display.Cut(s.Grid.Name, gridWidth)
 	}
@@ -67,6 +68,14 @@ func printSessionRow(table io.Writer, s *runrecord.Session) {
 	}
 	fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%.1f MB\t%s\t%s\t%s\n", id, s.StartedAt.Local().Format("2006-01-02 15:04"),
 		grid, records, megabytes(s.Dir), cmp.Or(system, "-"), cmp.Or(commit, "-"), cmp.Or(label, "-"))
+}
+
+// kindOf returns the kind of a session. A ranking is stored as a comparison, and only its grid tells it from one.
+func kindOf(s *runrecord.Session) string {
+	if s.Kind == runrecord.SessionKindAB && s.Grid != nil && s.Grid.Name == gate.KindRank {
+		return gate.KindRank
+	}
+	return s.Kind.String()
 }
 
 // caseKeys returns the keys of the cases that s measures.

@@ -37,11 +37,11 @@ func printSessionMetadata(stdout io.Writer, s *runrecord.Session) {
 		printLine(stdout, "server", "commit %s of %s: %s", r.Short(), r.Date.Local().Format(time.DateOnly), r.Subject)
 	}
 	printLine(stdout, "directory", "%s (%.1f MB)", s.Dir, megabytes(s.Dir))
-	printLine(stdout, "kind", "%s", s.Kind)
+	printLine(stdout, "kind", "%s", kindOf(s))
 	printLine(stdout, "started", "%s", s.StartedAt.Local().Format(time.RFC3339))
 	printLine(stdout, "ended", "%s", sessionEndText(s))
 	if s.Grid != nil {
-		printLine(stdout, "grid", "%s (%s), %d cells", s.Grid.Name, phrase.ShortHash(s.Grid.Digest), len(s.Grid.Cells))
+		printLine(stdout, "grid", "%s (%s), %d cases", s.Grid.Name, phrase.ShortHash(s.Grid.Digest), len(s.Grid.Cells))
 	}
 	if s.Order != nil {
 		order := *s.Order

@@ -61,7 +61,7 @@ func main() {
 
 func serve(conn net.Conn) {
 	defer conn.Close()
-	c, in := &client{out: bufio.NewWriterSize(conn, 64<<10)}, bufio.NewReaderSize(flushFirst{conn}, 64<<10)
+	c, in := &client{out: bufio.NewWriterSize(conn, 64<<10)}, bufio.NewReaderSize(flushFirst{delayed(conn)}, 64<<10)
 	defer poll()()
 	var args [][]byte
 	for {

@@ -1,0 +1,334 @@
+package ab
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/internal/rank"
+	"felix/internal/runrecord"
+	"felix/internal/secret"
+	"felix/internal/session"
+	"felix/internal/session/design"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+	"felix/matrix/internal/cmd"
+	"felix/presets"
+)
+
+// ranking is the Experiment of matrix rank: each server is an arm, and a pair, here called a round, has one trial of each. A
+// server that fails is dropped, and the others go on.
+type ranking struct {
+	*Experiment
+	refused  []*arm            // the servers that were dropped before the first trial, which x.arms lacks
+	searches *design.Searches  // takes the place of x.design in a ranking by capacity
+	results  map[string]string // of the trials of the current round, by server
+}
+
+// RankCommand runs matrix rank and returns the exit code.
+func RankCommand(c *cmd.Console, args []string) (int, error) {
+	o, err := parseRank(args)
+	if err != nil {
+		return 0, err
+	}
+	r, err := prepareRanking(c, o)
+	if err != nil {
+		return 0, err
+	}
+	if o.DryRun {
+		return cmd.ExitOK, r.showPlan()
+	}
+	release := c.WatchStops()
+	defer release()
+	code, err := r.measureAndRank()
+	if err == nil {
+		c.Report(&o.Options, r.Dir)
+	}
+	return code, err
+}
+
+// prepareRanking plans the ranking that the flags describe, or restores an earlier one.
+func prepareRanking(c *cmd.Console, o *Options) (*ranking, error) {
+	if o.Resume != "" {
+		x, err := resumeAB(c, o)
+		return &ranking{Experiment: x}, err
+	}
+	looks, err := o.looksOfRanking(rank.Looks(len(o.servers)))
+	if err != nil {
+		return nil, err
+	}
+	spec, err := verdict.Spec{Looks: looks, Limits: o.limits, SentinelOptional: true}.Resolve()
+	if err != nil {
+		return nil, cli.Usagef("correct the limit", "%w", err)
+	}
+	o.Bench, o.unequal, o.coolAlone = gate.BenchOwn, true, !o.Flags.Changed("cooldown")
+	r := &ranking{Experiment: &Experiment{
+		Console: c,
+		opts:    o,
+		gate:    &gate.Gate{Name: gate.KindRank, Why: "Which of these servers is best for this workload."},
+		Spec:    spec,
+		Pairs:   looks[len(looks)-1],
+		model:   presets.Model(),
+	}}
+	for _, server := range o.servers {
+		a, err := r.newArm(server)
+		if unfit, ok := errors.AsType[gate.UnfitError](err); ok {
+			r.refuse(a, unfit.Error())
+		} else if err != nil {
+			return nil, err
+		} else {
+			r.arms = append(r.arms, a)
+		}
+	}
+	if err := r.checkAnyLeft("change the flags of the case; latencydemo --help-all lists them"); err != nil {
+		return nil, err
+	}
+	return r, r.checkNewRanking()
+}
+
+// checkNewRanking rejects a limit that does not fit the case, too short a budget, and a directory that holds a session.
+func (r *ranking) checkNewRanking() error {
+	var cases []runrecord.Case
+	for _, a := range r.arms {
+		cell := &a.Grid.Cells[0]
+		cases = append(cases, runrecord.Case{Key: cell.Key(), Case: cell.Case})
+	}
+	if err := r.opts.limits.Check(cases...); err != nil {
+		return err
+	}
+	if needed := r.timeFor(r.Spec.Looks[0]); r.opts.Budget > 0 && needed > r.opts.Budget {
+		return cli.Usagef("give a larger --budget, or shorter trials with --duration",
+			"budget %v is too short: %d rounds take about %s", r.opts.Budget, r.Spec.Looks[0], cmd.About(needed))
+	}
+	if r.opts.SessionDir != "" && !r.opts.DryRun {
+		return session.CheckVacant(r.opts.SessionDir)
+	}
+	return nil
+}
+
+// refuse drops a server that has no trial.
+func (r *ranking) refuse(a *arm, why string) {
+	a.dropped, a.fullGrid = oneLine(why), nil
+	r.refused = append(r.refused, a)
+	r.arms = slices.DeleteFunc(r.arms, func(other *arm) bool { return other == a })
+}
+
+// oneLine returns a reason in the form in which a ranking stores it.
+func oneLine(why string) string { return strings.Join(strings.Fields(secret.Hide(why)), " ") }
+
+// checkAnyLeft returns an error with the reasons if every server is refused.
+func (r *ranking) checkAnyLeft(hint string) error {
+	if len(r.arms) > 0 {
+		return nil
+	}
+	var reasons []string
+	for _, a := range r.refused {
+		reasons = append(reasons, a.Name+": "+a.dropped)
+	}
+	if !slices.ContainsFunc(r.refused, func(a *arm) bool { return a.dropped != r.refused[0].dropped }) {
+		return cli.Usagef(hint, "%s", r.refused[0].dropped)
+	}
+	return cli.Usagef(hint, "no server can be measured: %s", strings.Join(reasons, "; "))
+}
+
+// startsSlowly reports whether a server that the bench starts for the case stays up for the whole session. Otherwise it would be
+// cold in every trial, and few trials would fit into the budget.
+func startsSlowly(c *workload.Case) bool {
+	return c.System.Traits().StartTimeout > 0 && session.CanKeepServer(c)
+}
+
+// prepareRounds is prepareSession for a ranking. It writes no files.
+func (r *ranking) prepareRounds() {
+	r.prepareSession()
+	r.results = map[string]string{}
+	r.Started, r.Ended, r.RecordGone = r.showStatus, r.noteTrial, true
+	r.design.Before, r.design.After = r.fitsBudget, r.roundEnded
+	for _, a := range r.arms {
+		if c := &a.Grid.Cells[0].Case; startsSlowly(c) {
+			r.OneServer = true
+			if !slices.Contains(r.KeptSystems, c.System) {
+				r.KeptSystems = append(r.KeptSystems, c.System)
+			}
+		}
+	}
+	if r.opts.byCapacity {
+		r.prepareSearches()
+	}
+	r.scheduleRemaining()
+}
+
+// remaining returns the servers that have not been dropped.
+func (r *ranking) remaining() []*arm {
+	return slices.DeleteFunc(slices.Clone(r.arms), func(a *arm) bool { return a.dropped != "" })
+}
+
+// scheduleRemaining takes the dropped servers out of the rounds.
+func (r *ranking) scheduleRemaining() {
+	r.Session.Arms, r.design.Arms = nil, nil
+	for _, a := range r.arms {
+		r.Session.Arms = append(r.Session.Arms, &a.Arm) // it must know the arm of every record
+	}
+	for _, a := range r.remaining() {
+		r.design.Arms = append(r.design.Arms, &a.Arm)
+	}
+}
+
+// measureAndRank runs the rounds, prints the ranking and returns its exit code.
+func (r *ranking) measureAndRank() (int, error) {
+	r.prepareRounds()
+	begin := r.create
+	if r.resumed {
+		begin = r.reopen
+	}
+	release, err := r.Open(!r.opts.NoWait, begin)
+	if err != nil {
+		return 0, err
+	}
+	defer release()
+	if err := cmd.WriteSessionFile(r.opts.SessionFile, r.Dir); err != nil {
+		return 0, err
+	}
+	fmt.Fprintf(r.Stderr, "session    %s\n", r.Dir)
+	r.began = time.Now()
+	var rounds session.Design = r.design
+	if r.searches != nil {
+		rounds = r.searches
+	}
+	var runErr error
+	if len(r.remaining()) > 0 {
+		runErr = r.Run(rounds)
+	}
+	if err := r.endSession(runErr); err != nil {
+		return 0, err
+	}
+	if r.interrupted() {
+		r.Log(r.ResumeHint())
+	}
+	r.opts.NoExplain = true
+	return r.reportVerdict(r.current())
+}
+
+// current returns the ranking of the trials so far.
+func (r *ranking) current() *rank.Ranking { return rank.Of(r.Description, r.Records()) }
+
+// create checks each server of a new session, and writes ab.json and session.json.
+func (r *ranking) create() error {
+	r.writeRankPlan(r.Stderr)
+	if err := session.CheckVacant(r.Dir); err != nil {
+		return err
+	}
+	if err := r.provideBinaries(); err != nil {
+		return r.WithDiskHint(err)
+	}
+	hint := ""
+	for _, a := range slices.Clone(r.arms) {
+		err := r.planServer(a)
+		if err == nil {
+			err = r.CheckServer(&a.Arm)
+		}
+		refusal, isRefusal := errors.AsType[*cli.UsageError](err)
+		switch {
+		case r.interrupted():
+			return r.Stop.Soft.Err()
+		case isRefusal:
+			hint = refusal.Hint
+			r.refuse(a, reasonOf(refusal))
+			r.sayWrapped(fmt.Sprintf("%s comes last: %s (hint: %s)", a.Name, a.dropped, hint))
+		case err != nil:
+			return err
+		}
+	}
+	if err := r.checkAnyLeft(hint); err != nil {
+		return err
+	}
+	r.scheduleRemaining()
+	unequal, err := r.checkPromises()
+	if err != nil {
+		return err
+	}
+	r.SayWarnings()
+	r.Description = r.describe(unequal)
+	if err := r.Description.Write(r.Dir); err != nil {
+		return err
+	}
+	r.Grid = cmd.SessionGrid(gate.KindRank, r.gate.Why, r.Session.Arms)
+	return r.Begin(r.head().Build)
+}
+
+// planServer loads the plan of the server's case.
+func (r *ranking) planServer(a *arm) error {
+	err := r.loadPlans(a)
+	a.Flags = nil // they are by case, and a search adds cases
+	return err
+}
+
+// reasonOf returns what latencydemo has said in refusing a server.
+func reasonOf(err error) string {
+	if refusal, ok := errors.AsType[session.RefusalError](err); ok {
+		return refusal.Error()
+	}
+	return err.Error()
+}
+
+// describe returns the contents of ab.json, with the servers in the order of the arguments.
+func (r *ranking) describe(unequal string) *gate.Experiment {
+	d := r.newDescription(unequal)
+	d.ByCapacity = r.opts.byCapacity
+	for i, a := range r.arms {
+		d.Arms[i].OneProcess = a.Target.Running() || r.KeepsServer(&a.Grid.Cells[0].Case)
+	}
+	for _, a := range r.refused {
+		d.Arms = append(d.Arms, gate.Arm{Name: a.Name, From: a.source.String(), Target: new(cmd.StoredTarget(a.Target)), Dropped: a.dropped})
+	}
+	slices.SortFunc(d.Arms, func(a, b gate.Arm) int { return r.opts.indexOfServer(a.Name) - r.opts.indexOfServer(b.Name) })
+	return d
+}
+
+func (o *Options) indexOfServer(label string) int {
+	return slices.IndexFunc(o.servers, func(s armFlags) bool { return s.name == label })
+}
+
+// stored returns the entry of the server in ab.json.
+func (r *ranking) stored(a *arm) *gate.Arm {
+	return &r.Description.Arms[slices.Index(r.Description.ArmNames(), a.Name)]
+}
+
+// reopen loads the trials so far, and prepares the session to continue.
+func (r *ranking) reopen() error {
+	for _, a := range r.remaining() { // first, because a search needs the plan to read its records
+		if err := r.planServer(a); err != nil {
+			return err
+		}
+	}
+	if err := r.Resume(r.Description.Superseded); err != nil {
+		return err
+	}
+	r.writeRankPlan(r.Stderr)
+	var err error
+	if r.searches != nil {
+		err = r.storeCapacities() // the session may have ended between a record and its result
+	} else if len(r.remaining()) > 0 {
+		err = r.supersedeIncompletePairs()
+	}
+	if err != nil {
+		return err
+	}
+	r.EndedAt = nil
+	return r.Note("resumed at " + time.Now().UTC().Format(time.RFC3339))
+}
+
+// showPlan implements --dry-run.
+func (r *ranking) showPlan() error {
+	r.prepareRounds()
+	if r.resumed {
+		if err := r.ReadDone(r.Description.Superseded); err != nil {
+			return err
+		}
+	}
+	r.writeRankPlan(r.Stdout)
+	return nil
+}

@@ -1,0 +1,105 @@
+package ab
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"felix/internal/rank"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/session/design"
+	"felix/internal/workload"
+	"felix/internal/workload/grid"
+)
+
+// A ranking by capacity runs the search of latencydemo capacity on each server, one trial of each in a round.
+
+// searchTime is the default budget for each server.
+const searchTime = time.Minute
+
+// searchBudget returns the time for all searches.
+func (r *ranking) searchBudget() time.Duration {
+	return cmp.Or(r.opts.Budget, r.startTime()+time.Duration(len(r.arms))*searchTime)
+}
+
+func (r *ranking) objective() design.Objective {
+	objective, _ := design.ObjectiveOf(r.Spec.Limits[0])
+	return objective
+}
+
+// prepareSearches lets each arm take any rate, and sets r.searches.
+func (r *ranking) prepareSearches() {
+	r.searches = &design.Searches{Seed: r.opts.Seed, Before: r.searchesGoOn, Wants: func(wanted *session.Arm) bool {
+		return slices.ContainsFunc(r.remaining(), func(a *arm) bool { return &a.Arm == wanted })
+	}}
+	for _, a := range r.arms {
+		given := a.fullGrid.Cells[0]
+		a.AtRate = func(rate float64) workload.Cell {
+			cell := r.objective().TrialAt(given.Case, rate)
+			length := cell.Sizes.Duration
+			if cell.Sizes = given.Sizes; given.Sizes.Duration == 0 && given.Sizes.Total == 0 {
+				cell.Sizes.Duration = length
+			}
+			return cell
+		}
+		cells := []workload.Cell{a.AtRate(given.Case.Rate)}
+		a.Grid = &grid.Grid{Cells: cells, Digest: grid.Digest(cells)}
+		a.Plans = make([]runrecord.Plan, 1) // a dropped server is not planned again, but its records are read
+		r.searches.Of = append(r.searches.Of, r.objective().Search(&a.Arm, &given.Case, func() bool { return true }))
+	}
+}
+
+// noteStep is noteTrial for a ranking by capacity.
+func (r *ranking) noteStep(trial session.Done) {
+	if trial.Record.Interrupted {
+		return
+	}
+	r.sayWrapped(fmt.Sprintf("%s at %s: %s", trial.Arm.Name, trial.Arm.Grid.Cells[trial.Cell].Name, r.objective().Describe(trial.Record)))
+	r.FailOn(r.storeCapacities())
+	r.dropFailed()
+}
+
+// storeCapacities writes what each search has found so far into ab.json.
+func (r *ranking) storeCapacities() error {
+	for _, a := range r.arms {
+		own := design.TrialsOf(&a.Arm, r.Done)
+		search := r.searches.Of[slices.IndexFunc(r.searches.Of, func(s *design.Capacity) bool { return s.Arm == &a.Arm })]
+		found := search.Found(own)
+		if found.Trials == 0 {
+			continue
+		}
+		var records []*runrecord.Record
+		var firstMiss *runrecord.Record // the trial with the lowest rate above the capacity that broke the limit
+		for _, d := range own {
+			records = append(records, d.Record)
+			missed := !d.Record.Interrupted && d.Record.Case.Rate > found.Rate && !r.objective().KeptBy(d.Record)
+			if missed && (firstMiss == nil || d.Record.Case.Rate < firstMiss.Case.Rate) {
+				firstMiss = d.Record
+			}
+		}
+		result := r.objective().Result(a.fullGrid.Cells[0].Case, found, records)
+		if result.SessionID = r.SessionID; firstMiss != nil {
+			result.LimitingCause = new(r.objective().Violation(firstMiss))
+		}
+		r.stored(a).Capacity = result
+	}
+	return r.Description.Write(r.Dir)
+}
+
+// searchesGoOn is called before each round, and reports whether it is needed and fits into the budget.
+func (r *ranking) searchesGoOn(round int) bool {
+	return round == 0 || !capacitiesAreClear(r.current()) && r.hasTimeFor(1, r.searchBudget())
+}
+
+// capacitiesAreClear reports whether further trials would change no rank, and no capacity by much.
+func capacitiesAreClear(current *rank.Ranking) bool {
+	const widest = 1.2 // ratio of the ends of an interval
+	isVague := func(s rank.Server) bool {
+		narrow := s.Main.High <= widest*s.Main.Low // false for an unknown end
+		return s.Standing == rank.NoCapacity || s.Standing == rank.Ranked && !narrow
+	}
+	isOpen := func(p rank.Pair) bool { return p.Finding != rank.Apart && p.Finding != rank.Alike }
+	return len(current.Pairs) > 0 && !slices.ContainsFunc(current.Servers, isVague) && !slices.ContainsFunc(current.Pairs, isOpen)
+}

@@ -1,0 +1,148 @@
+package ab
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/cli"
+	"felix/internal/deployment"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/session/design"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+	"felix/internal/workload/omb"
+	"felix/matrix/internal/cmd"
+)
+
+const rankHelpIntro = `matrix rank measures 2 to 12 servers in turn with one workload, and ranks them.
+
+  matrix rank nats redis mqtt                         three systems, which it starts
+  matrix rank nats://HOST new=staging.yml kafka --payload 1KiB --fanout 3 --rate 1000
+  matrix rank nats://A nats://B --limit 'p99 < 5ms'   by the highest rate that keeps the limit
+  matrix rank --resume DIR
+
+A server is a URL, a target file, or the name of a system to start. NAME= before it labels it.
+
+`
+
+const rankHelpFooter = `
+A server that is down, refuses the case or has faults comes last, with the reason.
+exit codes: 0 ranked; 1 a server has failed, or too few trials; 2 usage; 3 beyond a --limit
+`
+
+// RankHelp returns the help of matrix rank. It lists the rare flags only if all is set.
+func RankHelp(all bool) string {
+	const common = "payload batch rate fanout publishers workload duration limit trials budget token tls-ca session resume dry-run"
+	return rankHelpIntro + cmd.FlagHelp(newRankFlags(&Options{ranks: true}), all, common) + rankHelpFooter
+}
+
+// oneServerFlags describe a single server, so a ranking refuses them.
+var oneServerFlags = []string{"broker", "sub-broker", "broker-admin", "broker-pprof", "serve", "build", "serve-dir"}
+
+// newRankFlags returns the flags of matrix rank. Most are those of matrix ab.
+func newRankFlags(o *Options) *pflag.FlagSet {
+	ofAB := cli.NewFlagSet("")
+	o.DefineServerFlags(ofAB)
+	o.defineBuildFlags(ofAB)
+	o.defineTimingFlags(ofAB)
+	o.defineSessionFlags(ofAB)
+	o.sentinel = 0 // a ranking does not read the speed checks of the machine
+
+	f := cli.NewFlagSet("matrix rank")
+	f.Var(&o.limits, "limit", "as 'p99 < 5ms': who keeps it; without a load: rank by capacity")
+	f.IntVar(&o.pairs, "trials", 0, "trials of each server (default: until the ranks are clear)")
+	f.DurationVar(&o.Budget, "budget", 0, "time for the whole ranking (default: as --dry-run says)")
+	f.DurationVar(&o.Cooldown, "cooldown", 100*time.Millisecond, "pause before each trial (in turns: if given)")
+	f.StringVar(&o.Resume, "resume", "", "continue the session in this `DIR`; recorded rounds are kept")
+	f.StringVar(&o.Markdown, "markdown", "", "append the ranking as Markdown to this `FILE`")
+	f.BoolVarP(&o.Verbose, "verbose", "v", false, "print all details of the ranking")
+	borrowed := strings.Fields("system label bin timeout seed session session-file results no-report no-wait dry-run")
+	for _, name := range append(borrowed, deployment.FlagNames()...) {
+		flag := ofAB.Lookup(name)
+		flag.Hidden = slices.Contains(oneServerFlags, name) // only there to say why it has no meaning
+		f.AddFlag(flag)
+	}
+	o.defineCaseFlags(f)
+	return f
+}
+
+// parseRank parses the command line of matrix rank.
+func parseRank(args []string) (*Options, error) {
+	o := &Options{ranks: true}
+	if err := o.Parse(newRankFlags(o), args); err != nil {
+		return nil, err
+	}
+	for _, name := range oneServerFlags {
+		if o.Flags.Changed(name) {
+			return nil, cli.Usagef("give each server as an argument: a URL, or a target file, which may have the key "+name,
+				"--%s describes one server, but a ranking has several", name)
+		}
+	}
+	if err := o.readServers(); err != nil {
+		return nil, err
+	}
+	if o.Resume != "" {
+		allowed := slices.Concat(resumeFlags, deployment.FlagNames())
+		if name := cmd.FirstDisallowedFlag(o.Flags, allowed); name != "" {
+			return nil, cmd.KeepsSettings(name)
+		}
+		return o, nil
+	}
+	if n := len(o.servers); n < minServers || n > maxServers {
+		return nil, cli.Usagef("write it as matrix rank nats://HOST redis://HOST; latencydemo measures a single server",
+			"want %d to %d servers, not %s", minServers, maxServers, phrase.Count(n, "argument"))
+	}
+	if err := cmp.Or(o.checkLoginFlags(), o.readCase(omb.SearchByTrials)); err != nil {
+		return nil, err
+	}
+	return o, o.chooseMeasure()
+}
+
+// loadFlags choose the load of a case, which leaves no rate to search.
+var loadFlags = []string{"rate", "ramp", "load", "inflight", "burst", "tenants", "overload"}
+
+// chooseMeasure decides whether the ranking is by capacity. If so, it gives the case the first rate of the search.
+func (o *Options) chooseMeasure() error {
+	fileAsks := o.reading != nil && o.reading.Search
+	if fileAsks && len(o.limits) == 0 {
+		if err := o.limits.Set(design.WorkloadObjective); err != nil {
+			return err
+		}
+	}
+	searchable := func(l verdict.Limit) bool { _, ok := design.ObjectiveOf(l); return ok }
+	o.byCapacity = fileAsks || slices.ContainsFunc(o.limits, searchable) && !slices.ContainsFunc(loadFlags, o.Flags.Changed)
+	switch {
+	case !o.byCapacity:
+		return nil
+	case len(o.limits) > 1 || !searchable(o.limits[0]):
+		return cli.Usagef("give one limit on a percentile, or add --rate to judge these at that rate",
+			"--limit %s: a ranking by capacity takes one limit, as 'p99 < 5ms'", &o.limits)
+	case o.Flags.Changed("trials"):
+		return cli.Usagef("give the searches more or less time with --budget", "--trials cannot be used in a ranking by capacity")
+	}
+	c := &o.given.Case
+	if no := workload.Refuses(c, workload.UseSearch); no != nil {
+		return cli.Usagef(no.Hint, "%s", no.Text)
+	}
+	objective, _ := design.ObjectiveOf(o.limits[0])
+	c.Rate, _ = objective.Rates(c)
+	c.Overload = true // keeps a trial valid when its rate is too high
+	return nil
+}
+
+// looksOfRanking returns the numbers of rounds after which the ranks are tested. least is the default.
+func (o *Options) looksOfRanking(least []int) ([]int, error) {
+	switch {
+	case !o.Flags.Changed("trials"):
+		return least, nil
+	case o.pairs < least[0] || o.pairs > runrecord.MaxTrials:
+		return nil, cli.Usagef("leave it out; a shorter --duration or --total makes the ranking quicker",
+			"--trials %d: want %d to %d, to tell %d servers apart", o.pairs, least[0], runrecord.MaxTrials, len(o.servers))
+	}
+	return []int{o.pairs}, nil
+}

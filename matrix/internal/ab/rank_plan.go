@@ -1,0 +1,91 @@
+package ab
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"felix/internal/cli/caseflags"
+	"felix/internal/display"
+	"felix/internal/phrase"
+	"felix/internal/workload"
+	"felix/matrix/internal/cmd"
+)
+
+// writeRankPlan prints what a ranking will measure, and how long that will take.
+func (r *ranking) writeRankPlan(w io.Writer) {
+	line := func(label, format string, args ...any) {
+		const margin = "           "
+		text := fmt.Sprintf("%-10s %s", label, fmt.Sprintf(format, args...))
+		fmt.Fprintln(w, strings.Join(display.Wrap(text, display.Columns, margin), "\n"))
+	}
+	for _, a := range slices.Concat(r.arms, r.refused) {
+		if r.opts.DryRun {
+			a.Target.WriteReading(w)
+		}
+		line("server", "%s: %s", a.Name, a.origin())
+	}
+	caseflags.WriteReading(w, r.opts.Flags, r.opts.reading)
+	line("case", "%s", r.caseText())
+	if len(r.Done) > 0 {
+		line("recorded", "%s already", phrase.Count(len(r.Done), "trial"))
+	}
+	if r.opts.byCapacity {
+		line("ranks by", "the highest rate with %s, searched in rounds of one trial of each server", r.Spec.Limits[0].Text)
+		line("duration", "up to %s (--budget)", cmd.About(r.searchBudget()))
+		return
+	}
+	for _, l := range r.Spec.Limits {
+		line("limit", "%s", l.Text)
+	}
+	first := r.Spec.Looks[0]
+	line("rounds", "%d with one trial of each server, after one that is discarded; seed %d", first, r.opts.Seed)
+	line("duration", "about %s", cmd.About(r.timeFor(first)))
+	if first < r.Pairs {
+		line("then", "up to round %d, if ranks are still open and that fits into %v (--budget)", r.Pairs, cmp.Or(r.opts.Budget, usualBudget))
+	}
+}
+
+// origin says where the server of a ranking comes from.
+func (a *arm) origin() string {
+	if a.dropped != "" {
+		return "comes last: " + a.dropped
+	}
+	c := &a.Grid.Cells[0].Case
+	what := c.System.String()
+	if named := a.Target.String(); named != "" && a.Target.Running() {
+		return what + ", running at " + named
+	} else if named != "" {
+		what += " of " + named
+	}
+	if startsSlowly(c) {
+		return what + ", started once, because it starts slowly"
+	}
+	return what + ", started for each trial"
+}
+
+// caseText returns the factors that all servers share, and the length of a trial.
+func (r *ranking) caseText() string {
+	cell := &r.arms[0].fullGrid.Cells[0]
+	hidden := []string{"system", "topology"}
+	if r.resumed { // the grids of searches have grown apart since
+		hidden = append(hidden, r.Description.ArmFactors...)
+	} else {
+		hidden = append(hidden, r.armFactors()...)
+	}
+	if r.opts.byCapacity {
+		hidden = append(hidden, "rate", "overload")
+	}
+	var words []string
+	for _, term := range workload.ParseKey(cell.Key()) {
+		if !slices.Contains(hidden, term.Factor) {
+			words = append(words, term.String())
+		}
+	}
+	if sizes := cell.Sizes.Args(); len(sizes) > 0 {
+		return strings.Join(words, " ") + "; each trial with " + strings.Join(sizes, " ")
+	}
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,161 @@
+package ab
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"felix/internal/display"
+	"felix/internal/phrase"
+	"felix/internal/session"
+	"felix/internal/session/design"
+	"felix/matrix/internal/cmd"
+)
+
+// This file follows the rounds of a ranking: it shows them, drops the servers that fail, and says when to stop.
+
+// showStatus updates the status line when a trial starts.
+func (r *ranking) showStatus(t session.Trial) {
+	share, where := float64(t.Pair)/float64(r.Pairs+1), fmt.Sprintf("round %d of %d", t.Pair, r.Pairs)
+	if r.searches != nil {
+		share, where = time.Since(r.began).Seconds()/r.searchBudget().Seconds(), t.Arm.Grid.Cells[t.Cell].Name
+	}
+	r.Live.Show(fmt.Sprintf("%-11s %s  %s   %s", r.opts.kind(), display.Bar(min(1, share), cmd.ProgressBarWidth), where, t.Arm.Name))
+}
+
+// sayWrapped is Log for a text that may be longer than a line.
+func (r *ranking) sayWrapped(text string) {
+	const prefix = len("matrix: ")
+	for _, line := range display.Wrap(text, display.Columns-prefix, "  ") {
+		r.Log(line)
+	}
+}
+
+// noteTrial is called after each trial.
+func (r *ranking) noteTrial(trial session.Done) {
+	if r.searches != nil {
+		r.noteStep(trial)
+		return
+	}
+	summary := trialSummary(trial.Record)
+	if cause, _ := trial.Record.Why(); !trial.Record.Valid {
+		summary = string(cause)
+	}
+	r.results[trial.Arm.Name] = summary
+}
+
+// roundEnded is called when every server has completed the round. It reports whether more rounds are needed.
+func (r *ranking) roundEnded(round int) (more bool) {
+	var results []string
+	for _, a := range r.arms {
+		if summary, ok := r.results[a.Name]; ok {
+			results = append(results, a.Name+" "+summary)
+		}
+	}
+	clear(r.results)
+	heading := fmt.Sprintf("round %d of %d", round, r.Pairs)
+	if round == warmUpPair {
+		heading = "round 0, discarded"
+	}
+	if len(results) > 0 { // a resumed session passes through the rounds that it has already
+		r.sayWrapped(heading + ": " + strings.Join(results, ", "))
+	}
+	r.dropFailed()
+	return len(r.remaining()) > 0 && !r.current().Settled
+}
+
+// dropFailed takes the servers out of the session whose further trials would only use up time.
+func (r *ranking) dropFailed() {
+	current := r.current()
+	for _, a := range r.remaining() {
+		why := whyDropped(design.TrialsOf(&a.Arm, r.Done), current.IsOut(a.Name))
+		if why == "" {
+			continue
+		}
+		a.dropped = oneLine(why)
+		r.stored(a).Dropped = a.dropped
+		r.sayWrapped(a.Name + " comes last, and gets no further trial: " + a.dropped)
+		r.FailOn(r.Description.Write(r.Dir))
+		r.StopServer(&a.Arm)
+	}
+	r.scheduleRemaining()
+}
+
+// hopelessAfter is the number of trials after which a server is dropped if none of them is valid, whatever is to blame.
+const hopelessAfter = 4
+
+// whyDropped returns why a server with these trials is dropped, or "". isOut tells whether its faults have decided its rank.
+func whyDropped(trials []session.Done, isOut bool) string {
+	trials = slices.DeleteFunc(trials, func(d session.Done) bool { return d.Record.Interrupted })
+	failed := slices.DeleteFunc(slices.Clone(trials), func(d session.Done) bool { return d.Record.Valid })
+	if len(failed) == 0 {
+		return ""
+	}
+	last := failed[len(failed)-1]
+	_, why := last.Record.Why()
+	switch {
+	case last.Refused: // it is gone, or not installed
+		return why
+	case isOut || len(failed) == len(trials) && len(trials) >= hopelessAfter:
+		return fmt.Sprintf("%d of %s failed; the last: %s", len(failed), phrase.Count(len(trials), "trial"), why)
+	}
+	return ""
+}
+
+// usualBudget ends a ranking that has neither --budget nor --trials, but only at a look. So the first look is always reached.
+const usualBudget = 160 * time.Second
+
+// fitsBudget is called before each round. It reports whether there is time for it, and otherwise says why the session ends.
+func (r *ranking) fitsBudget(round int) bool {
+	budget, rounds := r.opts.Budget, 1
+	if look := slices.Index(r.Spec.Looks, round-1); budget == 0 && look >= 0 && look+1 < len(r.Spec.Looks) {
+		budget, rounds = usualBudget, r.Spec.Looks[look+1]-r.Spec.Looks[look]
+	}
+	return budget == 0 || round == warmUpPair || r.hasTimeFor(rounds, budget)
+}
+
+func (r *ranking) hasTimeFor(rounds int, budget time.Duration) bool {
+	used, cost := time.Since(r.began), time.Duration(rounds)*r.roundTime()
+	if used+cost <= budget {
+		return true
+	}
+	text := fmt.Sprintf("budget %v: stopping, because %s are used and %s would take about %s",
+		budget, cmd.About(used), phrase.Count(rounds, "more round"), cmd.About(cost))
+	r.Notes = append(r.Notes, text)
+	r.sayWrapped(text + "; " + r.ResumeHint())
+	return false
+}
+
+// roundTime estimates how long a round takes: from the latest trial of each server, or else from the plan.
+func (r *ranking) roundTime() (total time.Duration) {
+	for _, a := range r.remaining() {
+		cell := &a.Grid.Cells[0]
+		took := r.model.Trial(cell)
+		if !startsSlowly(&cell.Case) {
+			took += cell.ColdWarmup()
+		}
+		if r.Session != nil {
+			if own := design.TrialsOf(&a.Arm, r.Done); len(own) > 0 && own[len(own)-1].Took > 0 {
+				took = own[len(own)-1].Took
+			}
+		}
+		total += r.opts.Cooldown + took
+	}
+	return total
+}
+
+// startTime estimates how long the servers that stay up need to become warm.
+func (r *ranking) startTime() (total time.Duration) {
+	for _, a := range r.remaining() {
+		if cell := &a.Grid.Cells[0]; startsSlowly(&cell.Case) {
+			total += session.ServerWarmUp(cell)
+		}
+	}
+	return total
+}
+
+// timeFor estimates how long the session takes up to the given round.
+func (r *ranking) timeFor(round int) time.Duration {
+	return r.startTime() + time.Duration(round+1)*r.roundTime()
+}

@@ -1,0 +1,154 @@
+package ab
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+)
+
+func init() { // the drivers belong to the command
+	for _, name := range []string{"alpha", "beta"} {
+		traits := workload.Traits{Acks: workload.AcksOptional, Schemes: []workload.Scheme{{Name: name, Port: 1000}}}
+		if _, err := workload.RegisterSystem(name, traits); err != nil {
+			panic(err)
+		}
+	}
+}
+
+func labelsOf(args []string) ([]string, *Options, error) {
+	o, err := parseRank(args)
+	if err != nil {
+		return nil, nil, err
+	}
+	var labels []string
+	for _, s := range o.servers {
+		labels = append(labels, s.name)
+	}
+	return labels, o, nil
+}
+
+func TestLabels(t *testing.T) {
+	for args, want := range map[string]string{
+		"alpha://h beta dir/staging.yml":             "alpha beta staging",
+		"alpha://h:1 alpha://h:2 alpha://h":          "alpha-1 alpha-2 alpha-1000",
+		"alpha://one alpha://two":                    "alpha-one alpha-two",
+		"alpha://h ALPHA":                            "alpha-1000 alpha-started",
+		"alpha alpha":                                "alpha-1 alpha-2",
+		"alpha=beta://h alpha://h":                   "alpha alpha-1000",
+		"a/s.yml b/s.yml s.json":                     "a-s b-s s.json",
+		"h:1 h:2":                                    "h-1 h-2",
+		"alpha://h?a=b new=alpha://u:p=q@h":          "server new",
+		"a=alpha A=beta":                             "error: two servers have the label A",
+		"a+b=alpha beta":                             "error: label \"a+b\"",
+		"a= beta":                                    "error: a server is empty",
+		"c2VjcmV0=@h:1 beta":                         "error: an argument has = before its credentials",
+		"alpha betta":                                "error: betta is no file, and system \"betta\"",
+		"alpha":                                      "error: want 2 to 12 servers",
+		strings.Repeat("alpha ", maxServers+1):       "error: want 2 to 12 servers",
+		"alpha beta --broker alpha://h":              "error: --broker describes one server",
+		"alpha beta --token f":                       "error: --token is for URLs and target files",
+		"alpha beta --limit p99<1ms --limit p50<1ms": "error: --limit p99<1ms, p50<1ms: a ranking by capacity takes one limit",
+	} {
+		labels, _, err := labelsOf(strings.Fields(args))
+		if got := strings.Join(labels, " "); err == nil && got != want || err != nil && !strings.HasPrefix("error: "+err.Error(), want) {
+			t.Errorf("%s: %q, %v; want %s", args, got, err, want)
+		}
+	}
+}
+
+// Whatever the arguments, labels are distinct and fit for file names, and a password is in neither them nor the stored command.
+func TestLabelsOfAnyArguments(t *testing.T) {
+	const password = "hunter2x"
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	accepted := 0
+	for range 500 {
+		args := make([]string, minServers+random.IntN(4))
+		for i := range args {
+			args[i] = pick("alpha", "x/../é.yml", "a.yml", "b/a.yml", strings.Repeat("long", 9)+".yml",
+				pick("alpha://", "beta://", "")+pick("", password+"@", "u:"+password+"@", "u:"+password+"=/@")+pick("h", "[::1]", "g.h")+pick(":1", ":2"))
+			if random.IntN(8) == 0 {
+				args[i] = pick("alpha=", "alpha-1=", "A=") + args[i]
+			}
+		}
+		labels, o, err := labelsOf(args)
+		if err != nil {
+			continue
+		}
+		accepted++
+		all := strings.ToLower(strings.Join(labels, " "))
+		unfit := func(label string) bool { return !armName.MatchString(label) || len(label) > maxLabel }
+		distinct := len(slices.Compact(slices.Sorted(strings.FieldsSeq(all)))) == len(args)
+		if !distinct || slices.ContainsFunc(labels, unfit) || strings.Contains(all+strings.Join(o.Args, " "), password) {
+			t.Fatalf("%q: labels %q, command %q", args, labels, o.Args)
+		}
+	}
+	if accepted < 250 {
+		t.Errorf("only %d of 500 were accepted", accepted)
+	}
+}
+
+func TestWhatRanksByCapacity(t *testing.T) {
+	for flags, want := range map[string]bool{
+		"": false, "--limit p99<5ms": true, "--slo p99=5ms --fanout 3": true, "--limit p99<5ms --rate 100": false,
+		"--limit p99<5ms --load closed": false, "--limit delivered>1MB/s --batch 64": false,
+	} {
+		if o, err := parseRank(strings.Fields("alpha beta " + flags)); err != nil || o.byCapacity != want {
+			t.Errorf("%s: %v, want by capacity: %v", flags, err, want)
+		}
+	}
+}
+
+func TestShorten(t *testing.T) {
+	far, err := verdict.ParseLimit("p99.9 < 5ms")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		why         string
+		edit        func(*workload.Case)
+		limits      []verdict.Limit
+		given, want workload.Sizes
+	}{
+		{why: "a p99", edit: func(c *workload.Case) { c.Rate = 1000 }, want: workload.Sizes{Duration: 1100 * time.Millisecond}},
+		{why: "a high rate", edit: func(c *workload.Case) { c.Rate = 1e5 }, want: workload.Sizes{Duration: time.Second}},
+		{why: "a low rate", edit: func(c *workload.Case) { c.Rate = 10 }, want: workload.Sizes{Duration: 10 * time.Second}},
+		{why: "a p50 at least", edit: func(c *workload.Case) { c.Rate = 1 }, want: workload.Sizes{Duration: 22 * time.Second}},
+		{why: "a limit", edit: func(c *workload.Case) { c.Rate = 1000 }, limits: []verdict.Limit{far}, want: workload.Sizes{Duration: 11 * time.Second}},
+		{why: "a closed loop", edit: func(c *workload.Case) { c.Fanout = 2 }, want: workload.Sizes{MaxDeliveries: 6000}},
+		{why: "the user's length", edit: func(c *workload.Case) { c.Rate = 10 }, given: workload.Sizes{Total: 5}, want: workload.Sizes{Total: 5}},
+		{why: "throughput", edit: func(c *workload.Case) { c.Batch = 64 }},
+	} {
+		cell := workload.Cell{Case: workload.NewCase(), Sizes: tt.given}
+		tt.edit(&cell.Case)
+		if cell.Case, err = cell.Case.Resolve(); err != nil {
+			t.Fatal(err)
+		}
+		if shorten(&cell, tt.limits); cell.Sizes != tt.want {
+			t.Errorf("%s: %q, want %q", tt.why, cell.Sizes.Args(), tt.want.Args())
+		}
+	}
+}
+
+func TestWhyDropped(t *testing.T) {
+	for trials, want := range map[string]bool{"vvv": false, "xxx": false, "xxxx": true, "vxxxx": false, "xxxi": false, "vr": true} {
+		var done []session.Done
+		for _, letter := range trials { // valid, invalid, interrupted or refused
+			r := &runrecord.Record{Valid: letter == 'v', Interrupted: letter == 'i'}
+			if !r.Valid {
+				r.Invalidate(runrecord.CodeGeneratorBound.Reason("too slow"))
+			}
+			done = append(done, session.Done{Record: r, Refused: letter == 'r'})
+		}
+		if why := whyDropped(done, false); (why != "") != want {
+			t.Errorf("%s: %q, want dropped: %v", trials, why, want)
+		}
+	}
+}

@@ -145,7 +145,7 @@ func startsSlowly(c *workload.Case) bool {
 func (r *ranking) prepareRounds() {
 	r.prepareSession()
 	r.results = map[string]string{}
-	r.Started, r.Ended, r.RecordGone = r.showStatus, r.noteTrial, true
+	r.Say, r.Started, r.Ended, r.RecordGone = r.sayWrapped, r.showStatus, r.noteTrial, true
 	r.design.Before, r.design.After = r.fitsBudget, r.roundEnded
 	for _, a := range r.arms {
 		if c := &a.Grid.Cells[0].Case; startsSlowly(c) {

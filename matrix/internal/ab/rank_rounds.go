@@ -123,7 +123,8 @@ func (r *ranking) hasTimeFor(rounds int, budget time.Duration) bool {
 	text := fmt.Sprintf("budget %v: stopping, because %s are used and %s would take about %s",
 		budget, cmd.About(used), phrase.Count(rounds, "more round"), cmd.About(cost))
 	r.Notes = append(r.Notes, text)
-	r.sayWrapped(text + "; " + r.ResumeHint())
+	r.sayWrapped(text)
+	r.Log(r.ResumeHint())
 	return false
 }
 

@@ -76,7 +76,7 @@ func fakePair(args []string) int {
 	}
 	head := filepath.Base(filepath.Dir(os.Args[0])) == "head" || os.Getenv("ARM") == "head"
 	if *addr != "" { // --bench head: the address of the broker tells the arm
-		head = *addr == fakeHeadAddr
+		head = strings.HasSuffix(*addr, fakeHeadAddr)
 	}
 	does := map[string]bool{}
 	for _, word := range strings.Fields(os.Getenv("FAKE_AB")) {
@@ -162,7 +162,8 @@ func fakePair(args []string) int {
 	case *rate > 0:
 		worse = 100e3 / *rate
 	}
-	if c.Overload && c.Rate > fakeCapacity/worse {
+	carried := min(c.Rate, fakeCapacity/worse)
+	if c.Overload && c.Rate > carried {
 		worse *= 100
 	}
 	// Add noise of about 1 %. It differs between trials, but is the same whenever a test runs. With other noise each time,
@@ -197,6 +198,9 @@ func fakePair(args []string) int {
 		r.Latency.EndToEnd = &runrecord.Distribution{N: 10_000, P50Ns: &p50, P99Ns: &p99}
 	}
 	bytes, msgs := 400e6/worse, 100e3/worse
+	if c.Overload && c.Rate > 0 {
+		msgs = carried
+	}
 	r.Rates.DeliveredBytesPerSec, r.Rates.DeliveredMsgsPerSec = &bytes, &msgs
 	if c.Ramp > 0 {
 		r.Rates.CapacityMsgsPerSec = &msgs

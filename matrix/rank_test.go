@@ -99,7 +99,7 @@ func TestRankResumesWithItsSecrets(t *testing.T) {
 func TestRankByCapacity(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
-	b.want(0, `slow at 1,000 messages/s: kept`, b.rank(b.server("slow", "slow"), b.server("fast", "fast"), "--limit", "p99 < 5ms", "--budget", "1h")...)
+	b.want(0, `slow at 1000 messages/s: kept`, b.rank(b.server("slow", "slow"), b.server("fast", "fast"), "--limit", "p99 < 5ms", "--budget", "2m")...)
 	trials := b.wantRanks("fast=1 slow=2")
 	x, err := gate.ReadExperiment(filepath.Join(b.dir, "s"))
 	if err != nil {
@@ -129,7 +129,7 @@ func TestPlansOfOneCase(t *testing.T) {
 	}{
 		{"rank nats://127.0.0.1:1 kafka redis --payload 1KiB --rate 1000", 0,
 			`nats: nats, running at nats://127.0.0.1:1\n.*kafka, started once.*\n.*redis, started for each trial\ncase +payload=1024 .*rate=1000`},
-		{"rank kafka nats --partitions 3", 0, `nats: comes last: .*partitions`},
+		{"rank felix nats --system-set tls=off", 0, `felix: comes last: .*system-set`},
 		{"rank kafka nats --workload w.yaml --scale 0.1", 0, `(?s)producerRate: 500 .*--rate 50.*fanout=2`},
 		{"rank redis nats --limit p99<5ms", 0, `ranks by +the highest rate with p99<5ms`},
 		{"rank redis nats --payload 3", 2, `^matrix: --payload 3: every message`},

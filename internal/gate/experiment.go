@@ -50,7 +50,8 @@ type Experiment struct {
 	Plan *Plan  `json:"plan"` // settings needed to resume; nil in sessions from older versions
 
 	// Superseded lists the run ids of trials that no longer count, because the process was killed in
-	// the middle of their pair and the whole pair was run again.
+	// the middle of their pair and the whole pair was run again. In a ranking it also lists a first trial that
+	// latencydemo has refused to begin.
 	Superseded []string `json:"superseded"`
 
 	// Unequal describes how the arms' delivery guarantees differ, for example if only one arm writes

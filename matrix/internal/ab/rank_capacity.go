@@ -63,7 +63,7 @@ func (r *ranking) noteStep(trial session.Done) {
 
 // storeCapacities writes what each search has found so far into ab.json.
 func (r *ranking) storeCapacities() error {
-	for _, a := range r.arms {
+	for _, a := range r.remaining() {
 		own := design.TrialsOf(&a.Arm, r.Done)
 		search := r.searches.Of[slices.IndexFunc(r.searches.Of, func(s *design.Capacity) bool { return s.Arm == &a.Arm })]
 		found := search.Found(own)

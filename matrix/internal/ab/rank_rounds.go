@@ -69,9 +69,14 @@ func (r *ranking) roundEnded(round int) (more bool) {
 func (r *ranking) dropFailed() {
 	current := r.current()
 	for _, a := range r.remaining() {
-		why := whyDropped(design.TrialsOf(&a.Arm, r.Done), current.IsOut(a.Name))
+		trials := design.TrialsOf(&a.Arm, r.Done)
+		why := whyDropped(trials, current.IsOut(a.Name))
 		if why == "" {
 			continue
+		}
+		if first := trials[0]; first.Refused { // as when the server is not installed, which is no fault of it
+			r.Description.Superseded = append(r.Description.Superseded, first.Record.RunID)
+			r.stored(a).Capacity = nil
 		}
 		a.dropped = oneLine(why)
 		r.stored(a).Dropped = a.dropped
@@ -87,7 +92,7 @@ const hopelessAfter = 4
 
 // whyDropped returns why a server with these trials is dropped, or "". isOut tells whether its faults have decided its rank.
 func whyDropped(trials []session.Done, isOut bool) string {
-	trials = slices.DeleteFunc(trials, func(d session.Done) bool { return d.Record.Interrupted })
+	trials = slices.DeleteFunc(slices.Clone(trials), func(d session.Done) bool { return d.Record.Interrupted })
 	failed := slices.DeleteFunc(slices.Clone(trials), func(d session.Done) bool { return d.Record.Valid })
 	if len(failed) == 0 {
 		return ""

@@ -136,6 +136,6 @@ func TestUntoldRetentionIsAssumed(t *testing.T) {
 	trial := trialOf(t, caseWith(t, ""))
 	trial.Unconfirmed = []string{factRetention}
 	if p, err := (system{}).Promise(trial); err != nil || !strings.Contains(p.String(), "buffered (assumed)") {
-		t.Errorf("guarantee %q, error %v", p, err)
+		t.Errorf("guarantee %q, error %v", p.String(), err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"felix/internal/quantity"
+	"felix/internal/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/disk"
 )
@@ -197,6 +198,10 @@ func warnings(t *driver.Trial, s *driver.Server, set map[string]string) []string
 	var texts []string
 	for _, c := range beyondBounds(t.Case.SystemSet) {
 		texts = append(texts, change{c.name, c.given, t.Set[c.name]}.String())
+	}
+	if producer, _ := parseProducer(t); producer.linger >= workload.DefaultIdleTimeout { // Promise has checked the settings
+		texts = append(texts, fmt.Sprintf("a record batch that is not full waits %v, which counts as a stall unless --idle-timeout is longer",
+			producer.linger))
 	}
 	if flush := cmp.Or(set[setFlush], t.Set[setFlush]); (flush == "always" || flush == "1") && disk.InMemory(set[factFileSystem]) {
 		text := "flush=always reaches no disk: the server's files are on " + set[factFileSystem]

@@ -40,6 +40,16 @@ func TestNearestValues(t *testing.T) {
 	}
 }
 
+func TestLongLingerWarns(t *testing.T) {
+	for settings, want := range map[string]int{"linger.ms=1000": 0, "linger.ms=10000": 1, "linger.ms=100000": 2} {
+		trial := trialOf(t, caseWith(t, settings))
+		maps.Copy(trial.Set, system{}.Adjust(trial))
+		if got := warnings(trial, &driver.Server{}, nil); len(got) != want {
+			t.Errorf("%s: warnings %q, want %d", settings, got, want)
+		}
+	}
+}
+
 // clientOf returns a client that has all the settings, and connects to nothing.
 func clientOf(t *testing.T, trial *driver.Trial) *kgo.Client {
 	t.Helper()

@@ -89,8 +89,11 @@ func ServerOf(t deployment.Target) (grid.Server, error) {
 			}
 		}
 		if server.Systems == nil {
-			return server, cli.Usagef("write the URL with the scheme of its system, or give the right --system",
-				"--broker: %s:// does not name %s", nodes.Scheme, cmp.Or(t.System, "a system"))
+			hint := "write the URL with the scheme of its system, or give the right --system"
+			if !candidates[0].Known() {
+				hint = candidates[0].Hint(hint)
+			}
+			return server, cli.Usagef(hint, "--broker: %s:// does not name %s", nodes.Scheme, cmp.Or(t.System, "a system"))
 		}
 	}
 	if !withTLS && server.Set["tls"] == "" {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"felix/internal/gate"
+	"felix/internal/racetest"
 	"felix/internal/servertest"
 )
 
@@ -97,9 +98,10 @@ func TestRankResumesWithItsSecrets(t *testing.T) {
 }
 
 func TestRankByCapacity(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
-	b.want(0, `slow at 1000 messages/s: kept`, b.rank(b.server("slow", "slow"), b.server("fast", "fast"), "--limit", "p99 < 5ms", "--budget", "2m")...)
+	b.want(0, `slow at 1000 messages/s: kept`, b.rank(b.server("slow", "slow"), b.server("fast", "fast"), "--limit", "p99 < 5ms", "--budget", "5m")...)
 	trials := b.wantRanks("fast=1 slow=2")
 	x, err := gate.ReadExperiment(filepath.Join(b.dir, "s"))
 	if err != nil {

@@ -100,7 +100,7 @@ func (r *ranking) checkNewRanking() error {
 	if err := r.opts.limits.Check(cases...); err != nil {
 		return err
 	}
-	if needed := r.timeFor(r.Spec.Looks[0]); r.opts.Budget > 0 && needed > r.opts.Budget {
+	if needed := r.timeFor(r.Spec.Looks[0]); !r.opts.byCapacity && r.opts.Budget > 0 && needed > r.opts.Budget {
 		return cli.Usagef("give a larger --budget, or shorter trials with --duration",
 			"budget %v is too short: %d rounds take about %s", r.opts.Budget, r.Spec.Looks[0], cmd.About(needed))
 	}

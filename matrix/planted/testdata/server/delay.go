@@ -8,6 +8,8 @@ import (
 
 var delay = flag.Duration("delay", 0, "all that a client sends takes effect so much later, at any rate and without CPU")
 
+var sleepUntil = func(due time.Time) { time.Sleep(time.Until(due)) }
+
 // delayed returns a reader that has the bytes of r, each --delay after its arrival.
 func delayed(r io.Reader) io.Reader {
 	if *delay == 0 {
@@ -33,7 +35,7 @@ func delayed(r io.Reader) io.Reader {
 	go func() {
 		defer w.Close()
 		for c := range onTheirWay {
-			time.Sleep(time.Until(c.due))
+			sleepUntil(c.due)
 			_, _ = w.Write(c.bytes) // it has no reader that closes
 		}
 	}()

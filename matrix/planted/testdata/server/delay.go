@@ -3,6 +3,7 @@ package main
 import (
 	"flag"
 	"io"
+	"runtime"
 	"time"
 )
 
@@ -15,6 +16,7 @@ func delayed(r io.Reader) io.Reader {
 	if *delay == 0 {
 		return r
 	}
+	runtime.GOMAXPROCS(16) // a goroutine that sleeps in the kernel must not keep the others from their processor
 	type chunk struct {
 		bytes []byte
 		due   time.Time

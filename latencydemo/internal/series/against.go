@@ -107,10 +107,8 @@ var probeFlags = []string{
 
 // header returns the lines that precede the first trial's result.
 func (x *comparison) header() string {
-	const format = "case        %s\n" +
-		"against     %s\n" +
-		"pairs       %d, each trial in a fresh process, in balanced random order; pair 0 is discarded\n"
-	return fmt.Sprintf(format, x.plan.Case.Key(), x.probe.Key(), x.options.Pairs)
+	const format = "pairs       %d, each trial in a fresh process, in balanced random order; pair 0 is discarded\n"
+	return keyLine("case", x.plan.Case.Key()) + keyLine("against", x.probe.Key()) + fmt.Sprintf(format, x.options.Pairs)
 }
 
 // printResult prints the summary, below any heavy noise and above the system's delivery promise.

@@ -5,8 +5,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"felix/internal/cli"
+	"felix/internal/display"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/session/design"
@@ -83,7 +85,14 @@ func (x *trials) repeatHeader() string {
 	if x.options.SameProcess {
 		isolation = "all in one process"
 	}
-	return fmt.Sprintf("case        %s\nrepeat      %d trials, %s\n", x.plan.Case.Key(), x.options.Repeat, isolation)
+	return keyLine("case", x.plan.Case.Key()) + fmt.Sprintf("repeat      %d trials, %s\n", x.options.Repeat, isolation)
+}
+
+// keyLine returns the key of a case behind a label, in as many lines as the screen needs.
+func keyLine(label, key string) string {
+	var text strings.Builder
+	printLines(&text, func(p *display.Page) { p.Line(label, "%s", key) })
+	return text.String()
 }
 
 // run runs trials in the order that design chooses. It prints header before the first result and

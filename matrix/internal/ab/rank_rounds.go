@@ -58,8 +58,9 @@ func (r *ranking) roundEnded(round int) (more bool) {
 	if round == warmUpPair {
 		heading = "round 0, discarded"
 	}
-	if len(results) > 0 { // a resumed session passes through the rounds that it has already
-		r.sayWrapped(heading + ": " + strings.Join(results, ", "))
+	const resultsPerLine = 3
+	for some := range slices.Chunk(results, resultsPerLine) { // a resumed session has none for the rounds that it passes through
+		r.sayWrapped(heading + ": " + strings.Join(some, ", "))
 	}
 	r.dropFailed()
 	return len(r.remaining()) > 0 && !r.current().Settled

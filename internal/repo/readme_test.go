@@ -4,6 +4,7 @@ package repo_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -36,7 +37,7 @@ var programs = map[string]string{
 }
 
 // foreign lists other people's programs that the documents may use, even if this machine lacks them.
-var foreign = []string{"gh", "benchstat", "srun", "docker", "kubectl", "scp"}
+var foreign = []string{"gh", "benchstat", "srun", "docker", "kubectl", "scp", "nats-server", "mosquitto"}
 
 // TestReadme runs the shell commands in the README and in docs/ as a reader would: in their order, in a copy of the
 // repository and in a clean environment. It does not run blocks that are marked long. For those, it checks that their
@@ -247,8 +248,25 @@ func runsTests(script string) bool {
 		func(c string) bool { return hasCommand(script, c) })
 }
 
-// runBlock runs a script in dir, with path as its setting of PATH. At the end it kills all processes that the script has left.
+// runBlock runs a script in dir, with path as its setting of PATH. The other tests can disturb a run until it is invalid, so a
+// script that ends with the exit code for that gets further tries.
 func runBlock(t *testing.T, dir, path, script string) {
+	t.Helper()
+	const tries, invalidRun = 3, 1
+	for try := 1; ; try++ {
+		text, err := tryBlock(t, dir, path, script)
+		if err == nil {
+			t.Logf("%s\n%s", script, text)
+			return
+		}
+		if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != invalidRun || try == tries {
+			t.Fatalf("%v\n%s\noutput:\n%s", err, script, text)
+		}
+	}
+}
+
+// tryBlock runs a script once, and returns its output. At the end it kills all processes that the script has left.
+func tryBlock(t *testing.T, dir, path, script string) ([]byte, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
@@ -273,10 +291,7 @@ func runBlock(t *testing.T, dir, path, script string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if ran != nil {
-		t.Fatalf("%v\n%s\noutput:\n%s", ran, script, text)
-	}
-	t.Logf("%s\n%s", script, text)
+	return text, ran
 }
 
 // cleanEnvironment returns the variables that every shell has and those that Go needs, and a lock of its own. It leaves

@@ -133,7 +133,7 @@ func TestPairsOfSettings(t *testing.T) {
 	}
 	v := verdict.Gate(verdict.Spec{}, cells)
 	outcome(t, v, verdict.CannotJudge)
-	mentions(t, v.Reasons, "different cells", "only in base", "only in head")
+	mentions(t, v.Reasons, "different cases", "only in base", "only in head")
 }
 
 func TestCellNameOfProbes(t *testing.T) {

@@ -24,7 +24,7 @@ const (
 // greeter is a server that only answers CONNECT.
 type greeter struct {
 	to5, to311 string
-	wakesAt    time.Time // until then it answers nobody
+	awake      <-chan struct{} // if not nil, it answers nobody until this is closed
 	asked5     atomic.Int64
 }
 
@@ -57,7 +57,10 @@ func (g *greeter) serve(c net.Conn) {
 		answer = g.to5
 		g.asked5.Add(1)
 	}
-	if time.Sleep(time.Until(g.wakesAt)); answer != hangUp {
+	if g.awake != nil {
+		<-g.awake
+	}
+	if answer != hangUp {
 		c.Write([]byte(answer))
 		io.Copy(io.Discard, c)
 	}
@@ -125,7 +128,9 @@ func TestMQTTWaitsOutSilenceOnce(t *testing.T) {
 
 func TestMQTTKeepsVersion5(t *testing.T) {
 	t.Parallel()
-	late := &greeter{to5: accepted5, to311: accepted311, wakesAt: time.Now().Add(1500 * time.Millisecond)}
+	awake := make(chan struct{})
+	time.AfterFunc(1500*time.Millisecond, func() { close(awake) }) // after a client has begun to try 3.1.1 too
+	late := &greeter{to5: accepted5, to311: accepted311, awake: awake}
 	wantVersion(t, trialWith(t, nil), late.start(t), version5)
 
 	refusing := &greeter{to5: "\x20\x03\x00\x86\x00", to311: accepted311}

@@ -2,6 +2,7 @@ package host
 
 import (
 	"math"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"slices"
@@ -38,11 +39,12 @@ type Usage struct {
 
 const nsPerSecond = 1e9
 
-// ReadUsage returns the usage of this process. It takes a few microseconds and does not stop the world.
+// ReadUsage returns the usage of this process. It stops the world for some microseconds, so it is not for use during a measurement.
 func ReadUsage() Usage {
 	var u Usage
 	u.readRusage() // CPU time, context switches and memory; implemented per operating system
 	u.readGCStats()
+	u.readAllocations()
 	u.readRuntimeMetrics()
 	u.summariseSchedLatency()
 	return u
@@ -55,28 +57,26 @@ func (u *Usage) readGCStats() {
 	u.GCPauseNs = int64(gc.PauseTotal)
 }
 
+// readAllocations does not use runtime/metrics, which counts a small object only when its span is full or a collection takes the
+// span back. A collection would then add some 300 kB of earlier allocations to the period in which it falls.
+func (u *Usage) readAllocations() {
+	var mem runtime.MemStats
+	runtime.ReadMemStats(&mem)
+	u.Allocs, u.AllocBytes = mem.Mallocs, mem.TotalAlloc
+}
+
 // readRuntimeMetrics sets the fields that come from runtime/metrics. A field stays zero if this
 // version of Go does not have its metric.
 func (u *Usage) readRuntimeMetrics() {
 	const (
-		allocs = iota
-		allocBytes
-		mutexWait
+		mutexWait = iota
 		schedLatency
 	)
 	samples := []metrics.Sample{
-		allocs:       {Name: "/gc/heap/allocs:objects"},
-		allocBytes:   {Name: "/gc/heap/allocs:bytes"},
 		mutexWait:    {Name: "/sync/mutex/wait/total:seconds"},
 		schedLatency: {Name: "/sched/latencies:seconds"},
 	}
 	metrics.Read(samples)
-	if v := samples[allocs].Value; v.Kind() == metrics.KindUint64 {
-		u.Allocs = v.Uint64()
-	}
-	if v := samples[allocBytes].Value; v.Kind() == metrics.KindUint64 {
-		u.AllocBytes = v.Uint64()
-	}
 	if v := samples[mutexWait].Value; v.Kind() == metrics.KindFloat64 {
 		u.MutexWaitNs = int64(v.Float64() * nsPerSecond)
 	}

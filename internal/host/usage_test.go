@@ -30,6 +30,23 @@ func TestUsage(t *testing.T) {
 	}
 }
 
+// Whether a collection falls into a trial is chance, and must not decide how much the trial has allocated.
+func TestAllocationsCountAtOnce(t *testing.T) {
+	runtime.GC() // leaves no span half used, and no collection due
+	var sink [32][]byte
+	var want uint64
+	before := ReadUsage()
+	for i := range sink { // one object each of many sizes fills no span
+		sink[i] = make([]byte, 64*(i+1))
+		want += uint64(len(sink[i]))
+	}
+	got := ReadUsage().Sub(before).AllocBytes
+	runtime.KeepAlive(sink)
+	if got < want {
+		t.Errorf("counted %d B of the %d B that were allocated", got, want)
+	}
+}
+
 func TestSchedLatencyNeedsSamples(t *testing.T) {
 	done := make(chan struct{})
 	before := ReadUsage()

@@ -139,6 +139,9 @@ func fakePair(args []string) int {
 		pid, _ := strconv.Atoi(string(text))
 		_ = syscall.Kill(pid, syscall.SIGKILL)
 		select {}
+	case does["vanish"] && *seed >= 3:
+		fmt.Fprintln(os.Stderr, "latencydemo: no route to host\nlatencydemo: hint: check the address")
+		return 2
 	case does["bench-dies"]:
 		return 3
 	case does["crash"], does["crash-once"] && *seed == 3, does["crash-often"] && *seed%5 == 0:

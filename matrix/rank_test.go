@@ -82,6 +82,22 @@ func TestRankGoesOnWithoutFailedServers(t *testing.T) {
 	b.want(0, `\(rank\)`, "sessions", "list", "--results", ".")
 }
 
+// The bench does not see why a running server is gone between two trials, so it must not call that server faulty.
+func TestRankDoesNotBlameAServerThatIsNotReached(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=head:vanish")
+	b.want(1, `far has no rank, because it could not be measured`, b.rank(b.server("fast", "fast"), "far=redis://"+fakeHeadAddr, "--rate", "1000")...)
+	if trials := b.wantRanks("fast=1 far=0"); trials["far"] < 2 {
+		t.Errorf("trials: %v, want valid ones of far before it vanishes", trials)
+	}
+	records, _ := b.records(filepath.Join(b.dir, "s"))
+	for _, r := range records {
+		if r.HasFault() {
+			t.Errorf("%s is blamed: %v", *r.Arm, r.MainFinding())
+		}
+	}
+}
+
 func TestRankResumesWithItsSecrets(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:interrupt")

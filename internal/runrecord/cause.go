@@ -31,6 +31,7 @@ const (
 const (
 	CauseInterrupted    Cause = "interrupted"
 	CauseSuspended      Cause = "suspension"
+	CauseNotReached     Cause = "not reached"
 	CauseUnfairSlices   Cause = "unfair slices"
 	CauseLateGenerator  Cause = "late generator"
 	CauseUnchecked      Cause = "no final read" // nothing is known to be missing, or to be there

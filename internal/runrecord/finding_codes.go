@@ -94,6 +94,8 @@ var (
 	CodeBenchProcessLost = reason("bench-process-lost", BlameBench, CauseBenchFailed, "check the memory and the limits of the bench's machines")
 	// A process did not run for a long time, as when it is stopped or the machine sleeps.
 	CodeSuspended = reason("suspended", BlameMachine, CauseSuspended, "run it again on a machine that does not pause")
+	// A server that the bench has not started could not be reached or used. The network may be the reason as well as the server.
+	CodeNotReached = reason("not-reached", BlameMachine, CauseNotReached, "check the server and the way to it with latencydemo --check")
 	// Taking turns with another trial has distorted the rate.
 	CodeUnfairSlices = reason("unfair-slices", BlameBench, CauseUnfairSlices, "measure the case without time slices")
 	// The bench published too slowly or too late, although no queue was full.

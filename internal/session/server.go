@@ -311,7 +311,7 @@ func (s *Session) check(a *Arm, failed func(endedTrial) error) error {
 // goneServerError returns an error if t found no server at the address of a running one. All further trials would fail in
 // the same way, and say nothing about the system.
 func (s *Session) goneServerError(t *endedTrial) error {
-	if !t.Arm.Target.Running() || !t.refused() || s.RecordGone {
+	if !t.foundNoServer() || s.RecordGone {
 		return nil
 	}
 	where := strings.TrimSpace(t.Arm.Name + " " + t.gridCell().Name)

@@ -61,7 +61,16 @@ func (t *endedTrial) failedAfterRecord() bool {
 }
 
 // code returns the code for a failure of t that is in no record.
-func (t *endedTrial) code() runrecord.Code { return t.Code(t.gridCell().Case.System) }
+func (t *endedTrial) code() runrecord.Code {
+	code := t.Code(t.gridCell().Case.System)
+	if code == runrecord.CodeNoStart && t.foundNoServer() {
+		return runrecord.CodeNotReached
+	}
+	return code
+}
+
+// foundNoServer reports whether t could not begin on a server that was said to be running.
+func (t *endedTrial) foundNoServer() bool { return t.Arm.Target.Running() && t.refused() }
 
 // setBuilds handles an arm with a separate broker or server, where two programs take part. It makes
 // r.Build describe the program under test, and r.BenchBuild the latencydemo that measured it.

@@ -51,6 +51,7 @@ var classes = map[runrecord.Code]class{
 	runrecord.CodeSignalled:          innocent,
 	runrecord.CodeBenchProcessLost:   innocent,
 	runrecord.CodeSuspended:          innocent,
+	runrecord.CodeNotReached:         innocent,
 	runrecord.CodeUnfairSlices:       innocent,
 	runrecord.CodeGeneratorBound:     innocent,
 	runrecord.CodeBusyMachine:        innocent,

@@ -21,6 +21,7 @@ import (
 	"felix/internal/claim"
 	"felix/internal/deployment"
 	"felix/internal/gate"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 )
 
@@ -339,6 +340,7 @@ func TestLostValues(t *testing.T) {
 
 // TestReleasedDataOpens gives the stored examples to the commands. The readers of grids and gates refuse unknown keys.
 func TestReleasedDataOpens(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	bin := builtPrograms(t)
 	forEachRelease(t, func(t *testing.T, stored string) {

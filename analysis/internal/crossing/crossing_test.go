@@ -55,6 +55,7 @@ var exits = map[class][]string{
 var blames = regexp.MustCompile(`FAULT|FAIL|^REGRESSION|is broken|is worse|"faults"|comes last`)
 
 func TestEveryDefectReachesEveryCommand(t *testing.T) {
+	racetest.Heavy(t)
 	if racetest.Enabled {
 		t.Skip("nothing here is concurrent")
 	}

@@ -254,12 +254,10 @@ func CheckPages(dir string, paths ...string) (problems []Problem, quoted int, er
 	if err != nil {
 		return nil, 0, err
 	}
-	claims := map[string]func() (*Claim, error){} // by name; each is read and checked once
+	sessions := onceEach[sessionRecords]{} // by directory; many claims can come from one session
+	claims := onceEach[*Claim]{}           // by file
 	find := func(name string) (*Claim, error) {
-		if claims[name] == nil {
-			claims[name] = sync.OnceValues(func() (*Claim, error) { return readChecked(filepath.Join(dir, name+".json")) })
-		}
-		return claims[name]()
+		return claims.get(filepath.Join(dir, name+".json"), func(file string) (*Claim, error) { return readChecked(file, sessions) })
 	}
 	for _, file := range files {
 		text, err := os.ReadFile(file)
@@ -270,6 +268,16 @@ func CheckPages(dir string, paths ...string) (problems []Problem, quoted int, er
 		problems = append(problems, page.Check(find)...)
 	}
 	return problems, len(claims), nil
+}
+
+// onceEach remembers what was read from each path, or why it could not be read.
+type onceEach[T any] map[string]func() (T, error)
+
+func (o onceEach[T]) get(path string, read func(path string) (T, error)) (T, error) {
+	if o[path] == nil {
+		o[path] = sync.OnceValues(func() (T, error) { return read(path) })
+	}
+	return o[path]()
 }
 
 // markdownFiles replaces each directory in paths with the *.md files in the directory. Other paths
@@ -296,7 +304,7 @@ func markdownFiles(paths []string) ([]string, error) {
 
 // readChecked reads a claim and verifies it against the records of its session. An unreadable
 // record is also an error.
-func readChecked(file string) (*Claim, error) {
+func readChecked(file string, sessions onceEach[sessionRecords]) (*Claim, error) {
 	c, err := Read(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("there is no %s", file)
@@ -304,34 +312,36 @@ func readChecked(file string) (*Claim, error) {
 	if err != nil {
 		return nil, err
 	}
-	records, skippedLines, err := readSessionRecords(c.SessionDir(file))
+	session, err := sessions.get(c.SessionDir(file), readSessionRecords)
 	if err != nil {
 		return nil, err
 	}
-	mismatch := c.Check(records)
-	unreadable := errors.Join(skippedLines...)
+	mismatch := c.Check(session.records)
+	unreadable := errors.Join(session.skippedLines...)
 	return c, errors.Join(mismatch, unreadable)
 }
 
-// readSessionRecords returns the records of the session in dir, and an error for each line that had
-// to be skipped.
-func readSessionRecords(dir string) (records []*runrecord.Record, skippedLines []error, err error) {
+// sessionRecords are the records of a session, and an error for each line that had to be skipped.
+type sessionRecords struct {
+	records      []*runrecord.Record
+	skippedLines []error
+}
+
+func readSessionRecords(dir string) (sessionRecords, error) {
 	session, err := runrecord.ReadSession(dir)
 	if err != nil {
-		return nil, nil, err
+		return sessionRecords{}, err
 	}
+	var read sessionRecords
 	onSkipped := func(format string, args ...any) {
-		skippedLines = append(skippedLines, fmt.Errorf(format, args...))
+		read.skippedLines = append(read.skippedLines, fmt.Errorf(format, args...))
 	}
 	onRecord := func(_ int, r *runrecord.Record) error {
-		records = append(records, r)
+		read.records = append(read.records, r)
 		return nil
 	}
-	reader := runrecord.NewSessionReader(onSkipped)
-	if _, err := reader.Records(session, session.RecordsPath(), onRecord); err != nil {
-		return nil, nil, err
-	}
-	return records, skippedLines, nil
+	_, err = runrecord.NewSessionReader(onSkipped).Records(session, session.RecordsPath(), onRecord)
+	return read, err
 }
 
 // Check compares the claim with the records of its session. It returns an error if a run that the

@@ -103,7 +103,7 @@ var completeIn = map[string]string{
 	"bash": `line=${1//=/ = }; read -ra COMP_WORDS <<<"$line"; [[ $1 != *' ' ]] || COMP_WORDS+=(""); COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
 		source <("${COMP_WORDS[0]}" completion bash); set -- $(complete -p "${COMP_WORDS[0]}"); "${@: -2:1}" "${COMP_WORDS[0]}"
 		for word in "${COMPREPLY[@]}"; do eval "echo $word"; done`,
-	"zsh": `autoload -Uz compinit; compinit -uD; words=("${(@s: :)1}"); CURRENT=$#words; source <($words[1] completion zsh)
+	"zsh": `autoload -Uz compinit; compinit -u -d .zcompdump; words=("${(@s: :)1}"); CURRENT=$#words; source <($words[1] completion zsh)
 		compadd() { print -rl -- "${(@P)2}"; }; $_comps[$words[1]]`,
 	"fish": `set program (string split ' ' $argv[-1])[1]; $program completion fish | source; complete -C $argv[-1] | cut -f1`,
 }

@@ -30,7 +30,8 @@ func TestSaturatingLoad(t *testing.T) {
 			r := run(t, t.Context(), s)
 			mustBeValid(t, r)
 			l, probes := r.Rates.Lead, int64(20*c.Payload) // a busy machine may pause the subscribers
-			if l == nil || l.MeanBytes != lead || l.PeakBytes > lead+probes || l.PeakBytes < r.Rates.PeakBacklogBytes {
+			inOrder := c.Sharding != workload.ShardingRR   // a batch that overtakes others releases them from the lead
+			if l == nil || l.MeanBytes != lead || l.PeakBytes > lead+probes || inOrder && l.PeakBytes < r.Rates.PeakBacklogBytes {
 				t.Fatalf("lead %+v, backlog %d; want at most %d", l, r.Rates.PeakBacklogBytes, lead)
 			}
 			if l.RoundTripNs <= int64(c.Link.RTT) || l.WaitShare < 0 || l.WaitShare > 1 {

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -69,6 +70,20 @@ func (n *node) awaitEnd(t *testing.T) {
 	eventually(t, "the node ends", func() bool {
 		_, err := os.Stat(filepath.Join("/proc", strconv.Itoa(n.Pid)))
 		return err != nil
+	})
+}
+
+// awaitStored waits until the node has the name of a quorum queue on its disk. A node that is killed before that comes back
+// without its replica.
+func (n *node) awaitStored(t *testing.T, queue string) {
+	files, err := filepath.Glob(filepath.Join(n.program.Dir, "data/node/quorum/*/names.dets"))
+	if err != nil || len(files) != 1 {
+		t.Fatalf("the node lists its quorum queues in %q, %v; want one file", files, err)
+	}
+	eventually(t, "the node has stored the queue's name", func() bool {
+		names, err := os.ReadFile(files[0])
+		must(t, err)
+		return bytes.Contains(names, []byte(queue))
 	})
 }
 
@@ -164,6 +179,7 @@ func TestClusterWithNodesDown(t *testing.T) {
 		defer cancel()
 		return q.readBack(ctx, n.Addr)
 	}
+	nodes[0].awaitStored(t, quorum.queue())
 	nodes[0].kill(t)
 	if readAt(classic, nodes[2], time.Minute) == nil {
 		t.Errorf("the final read of a classic queue whose node is down has succeeded, with %d messages", len(classic.found))

@@ -215,6 +215,9 @@ func TestKillLosesNothingOfAQuorumQueue(t *testing.T) {
 	}
 	c := caseWith(t, "queue_type=quorum")
 	c.GroupSize = 2
+	// RabbitMQ 3.10 writes the name of a new quorum queue to its disk only after about a second. If it is killed before that, the
+	// queue does not work after the restart.
+	c.Fault.At = 5 * time.Second
 	const mayLose = false
 	trialtest.Kill(t, c, mayLose)
 }

@@ -3,6 +3,7 @@
 package trialtest
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"slices"
@@ -67,11 +68,12 @@ func faultsOf(r *runrecord.Record) runrecord.Findings {
 }
 
 // Kill runs c at 500 messages a second, and kills its server for half a second. It fails the test unless messages flow again,
-// the stops cover that time, and the system keeps its guarantee, which allows losses or not.
+// the stops cover that time, and the system keeps its guarantee, which allows losses or not. The kill comes at c.Fault.At, or
+// else after a second.
 func Kill(t *testing.T, c workload.Case, mayLose bool) {
 	t.Helper()
 	const down = 500 * time.Millisecond
-	c.Rate, c.Fault = 500, workload.Fault{At: time.Second, Down: down}
+	c.Rate, c.Fault = 500, workload.Fault{At: cmp.Or(c.Fault.At, time.Second), Down: down}
 	r := Run(t, c, func(s *plan.Spec) { s.Sizes.Total, s.Sizes.IdleTimeout = 0, 0 })
 	f := r.Fault
 	if len(faultsOf(r)) > 0 || f == nil {

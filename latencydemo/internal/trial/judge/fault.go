@@ -137,6 +137,7 @@ func excuseFault(p *plan.Plan, w *Watched, e *Excuses) {
 	e.Refusals, e.Lag, e.Missing, e.Counters = true, true, true, true
 	e.Losses = mayLoseToFault(&p.Case, p.Promise())
 	e.Standstill = w.Fault.Disturbed()
+	e.Growth = e.Growth || e.Standstill // the backlog of a system that has not recovered grows at any rate
 	e.NoServer = p.Case.Fault.Kills() && w.Fault.EndedAt == 0
 	if w.Fault.Recovered { // otherwise the server has had that time
 		e.SlowAnswer = workload.FaultPatience

@@ -40,6 +40,26 @@ func TestRecoveryNeedsEveryPartition(t *testing.T) {
 	}
 }
 
+// A run whose server never came back got the advice to lower its rate.
+func TestBacklogOfAServerThatNeverRecoversIsNoOverload(t *testing.T) {
+	p := resolved(t, workload.Case{Rate: 500, Fault: workload.Fault{At: time.Second}})
+	for _, tt := range []struct {
+		name  string
+		watch FaultWatch
+		want  bool
+	}{
+		{"before the fault", FaultWatch{}, false},
+		{"not restarted", FaultWatch{StruckAt: 1}, true},
+		{"not recovered", FaultWatch{StruckAt: 1, EndedAt: 2, Over: true}, true},
+		{"recovered", FaultWatch{StruckAt: 1, EndedAt: 2, Over: true, Recovered: true}, false},
+	} {
+		w := Watched{Fault: &tt.watch}
+		if got := w.Excuses(p).Growth; got != tt.want {
+			t.Errorf("%s: a growing backlog is excused: %t, want %t", tt.name, got, tt.want)
+		}
+	}
+}
+
 func TestOnlyAFailoverThatMayLoseExcusesAStoredMessage(t *testing.T) {
 	for _, failoverLoses := range []bool{false, true} {
 		p := runrecord.Promise{Ack: runrecord.AckStored, Delivery: runrecord.AtLeastOnce, FailoverLoses: failoverLoses}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"strings"
 	"time"
 
@@ -90,10 +91,11 @@ type Process struct {
 
 // readProcess returns the current resource use of this process.
 func readProcess() Process {
-	var mem runtime.MemStats
-	// ReadMemStats stops the world for about 20 us, which is harmless because /stats is seldom read.
-	runtime.ReadMemStats(&mem)
+	// ReadUsage stops the world for about 20 us, which is harmless because /stats is seldom read. It also brings the runtime's
+	// count of the heap up to date.
 	usage := host.ReadUsage()
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(heap)
 	return Process{
 		Pid: os.Getpid(),
 
@@ -103,11 +105,11 @@ func readProcess() Process {
 		InvoluntarySwitches: usage.InvoluntarySwitches,
 		MaxRSSBytes:         usage.MaxRSSBytes,
 
-		GCCycles:         mem.NumGC,
-		GCPauseNs:        mem.PauseTotalNs,
-		Allocs:           mem.Mallocs,
-		AllocBytes:       mem.TotalAlloc,
-		HeapBytes:        mem.HeapAlloc,
+		GCCycles:         uint32(usage.GCCycles),
+		GCPauseNs:        uint64(usage.GCPauseNs),
+		Allocs:           usage.Allocs,
+		AllocBytes:       usage.AllocBytes,
+		HeapBytes:        heap[0].Value.Uint64(),
 		MutexWaitNs:      usage.MutexWaitNs,
 		MemoryLimitBytes: debug.SetMemoryLimit(-1), // -1 only reads the limit
 		Goroutines:       runtime.NumGoroutine(),

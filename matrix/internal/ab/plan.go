@@ -10,6 +10,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/cli/caseflags"
 	"felix/internal/gate"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/verdict"
@@ -250,8 +251,8 @@ func (x *Experiment) writePlannedGate(w io.Writer) {
 	}
 	if len(x.Spec.Cost) > 0 {
 		margin := x.Spec.CostMargin()
-		fmt.Fprintf(w, "cost       %d of the cases judge the server's CPU time (margins %.3g %% and %.3g %%), its memory and p50\n",
-			len(x.Spec.Cost)/len(x.arms), 100*margin.Fail, 100*margin.Pass)
+		fmt.Fprintf(w, "cost       %s the server's CPU time (margins %.3g %% and %.3g %%), its memory and p50\n",
+			phrase.Plural(len(x.Spec.Cost)/len(x.arms), "case judges", "cases judge"), 100*margin.Fail, 100*margin.Pass)
 	}
 	for _, l := range x.Spec.Limits {
 		fmt.Fprintf(w, "limit      %s\n", l.Text)

@@ -1,4 +1,4 @@
-// Package faults keeps docs/how-it-works/tested-faults.md consistent with the tests. The tables of that page list the faults
+// Package faults keeps docs/how-it-works/tested-failures.md consistent with the tests. The tables of that page list the faults
 // that can affect the broker, its clients and the benchmark, each with the symptom that a user sees and
 // the test that demonstrates it.
 //
@@ -23,8 +23,8 @@ type Fault struct {
 }
 
 const (
-	page = "docs/how-it-works/tested-faults.md"
-	head = "| fault | what you see | test |\n|---|---|---|\n"
+	page = "docs/how-it-works/tested-failures.md"
+	head = "| failure | what you see | test |\n|---|---|---|\n"
 )
 
 var row = regexp.MustCompile(`^\| ([^|]+) \| .+ \| ` + "`(Test\\w+)` in `(.+)/`" + ` \|$`)
@@ -40,7 +40,7 @@ func Read(root string) ([]Fault, error) {
 		if m := row.FindStringSubmatch(line); m != nil {
 			faults = append(faults, Fault{Name: m[1], Test: m[2], Package: m[3]})
 		} else if strings.Contains(line, "|") {
-			return nil, fmt.Errorf("%s: %q: want | FAULT | WHAT YOU SEE | `TestName` in `FOLDER/` |", page, line)
+			return nil, fmt.Errorf("%s: %q: want | FAILURE | WHAT YOU SEE | `TestName` in `FOLDER/` |", page, line)
 		}
 	}
 	return faults, nil

@@ -27,8 +27,8 @@ func TestRowsAreWhole(t *testing.T) {
 func TestNoRowIsPassedOver(t *testing.T) {
 	read := func(row string) ([]faults.Fault, error) {
 		root := t.TempDir()
-		text := "# Faults\n\n| fault | what you see | test |\n|---|---|---|\n" + row + "\n"
-		if err := os.CopyFS(root, fstest.MapFS{"docs/how-it-works/tested-faults.md": {Data: []byte(text)}}); err != nil {
+		text := "# Failures\n\n| failure | what you see | test |\n|---|---|---|\n" + row + "\n"
+		if err := os.CopyFS(root, fstest.MapFS{"docs/how-it-works/tested-failures.md": {Data: []byte(text)}}); err != nil {
 			t.Fatal(err)
 		}
 		return faults.Read(root)

@@ -4,7 +4,6 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
 	"strings"
 	"time"
 
@@ -94,8 +93,6 @@ func readProcess() Process {
 	// ReadUsage stops the world for about 20 us, which is harmless because /stats is seldom read. It also brings the runtime's
 	// count of the heap up to date.
 	usage := host.ReadUsage()
-	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-	metrics.Read(heap)
 	return Process{
 		Pid: os.Getpid(),
 
@@ -109,7 +106,7 @@ func readProcess() Process {
 		GCPauseNs:        uint64(usage.GCPauseNs),
 		Allocs:           usage.Allocs,
 		AllocBytes:       usage.AllocBytes,
-		HeapBytes:        heap[0].Value.Uint64(),
+		HeapBytes:        heapBytes(),
 		MutexWaitNs:      usage.MutexWaitNs,
 		MemoryLimitBytes: debug.SetMemoryLimit(-1), // -1 only reads the limit
 		Goroutines:       runtime.NumGoroutine(),

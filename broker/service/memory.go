@@ -238,8 +238,11 @@ func (w *memoryWatch) checkHeap() {
 }
 
 // nearlyFull reports whether the heap, with its garbage, is above three quarters of the limit.
-func (w *memoryWatch) nearlyFull() bool {
+func (w *memoryWatch) nearlyFull() bool { return int64(heapBytes()) > w.limit/4*3 }
+
+// heapBytes returns the size of the heap's objects, including those that are not collected yet.
+func heapBytes() uint64 {
 	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(heap)
-	return int64(heap[0].Value.Uint64()) > w.limit/4*3
+	return heap[0].Value.Uint64()
 }

@@ -167,20 +167,30 @@ func (x *Experiment) fitCostCells(try attempt) error {
 }
 
 // findReduction looks for the least that must be taken from a case that has met an obstacle. A case that would lose all its
-// ingredients does not fit.
-func findReduction(c *workload.Case, last obstacle, try func(reduction) (obstacle, error)) (r reduction, fits bool, err error) {
-	for err == nil && last.behind && r.halvings < maxHalvings {
-		r.halvings++
-		last, err = try(r)
+// ingredients does not fit. A lower rate always goes before the loss of an ingredient, without which a defect would go unseen.
+func findReduction(c *workload.Case, first obstacle, try func(reduction) (obstacle, error)) (r reduction, fits bool, err error) {
+	slowDown := func(tried reduction, last obstacle) (halvings int, helps bool) {
+		for err == nil && last.behind && tried.halvings < maxHalvings {
+			tried.halvings++
+			last, err = try(tried)
+		}
+		return tried.halvings, err == nil && last.why == ""
 	}
-	if err != nil || last.why == "" {
-		return r, err == nil, err
+	if r.halvings, fits = slowDown(r, first); fits || err != nil {
+		return r, fits, err
 	}
 	passes := func(without []*workload.Ingredient) bool {
-		if err == nil {
-			last, err = try(reduction{without, r.halvings})
+		if err != nil {
+			return false
 		}
-		return err == nil && last.why == ""
+		var last obstacle
+		tried := reduction{without, r.halvings}
+		last, err = try(tried)
+		halvings, helps := slowDown(tried, last)
+		if helps {
+			r.halvings = halvings
+		}
+		return helps
 	}
 	all := workload.IngredientsOf(c)
 	if len(all) < 2 || !passes(all) {

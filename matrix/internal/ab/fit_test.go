@@ -18,14 +18,26 @@ func TestFindReduction(t *testing.T) {
 		{name: "few connections", broken: func(c *workload.Case) bool { return c.IdleConns > 0 }, want: "without idle connections"},
 		{name: "not both", broken: func(c *workload.Case) bool { return c.IdleConns > 0 && c.Churn > 0 }, want: "without churn"},
 		{name: "slow", behind: func(c *workload.Case) bool { return c.Rate > 1500 }, want: "at 1/4 of its rate"},
+		{
+			name: "no wildcards, and slow to connect", want: "without many subjects and at 1/2 of its rate",
+			broken: func(c *workload.Case) bool { return c.Subjects > 0 }, behind: func(c *workload.Case) bool { return c.Churn > 50 },
+		},
+		{
+			name: "no wildcards, and too slow for any churn", want: "without many subjects and without churn",
+			broken: func(c *workload.Case) bool { return c.Subjects > 0 }, behind: func(c *workload.Case) bool { return c.Churn > 0 },
+		},
+		{
+			name: "no wildcards, and slow", want: "without many subjects and at 1/4 of its rate",
+			broken: func(c *workload.Case) bool { return c.Subjects > 0 }, behind: func(c *workload.Case) bool { return c.Rate > 1500 },
+		},
 		{name: "far too slow", behind: func(*workload.Case) bool { return true }},
 		{name: "broken", broken: func(*workload.Case) bool { return true }},
 		{name: "no crowd at all", broken: func(c *workload.Case) bool { return len(workload.IngredientsOf(c)) > 0 }},
 	} {
 		try := func(r reduction) (obstacle, error) {
 			c := r.of(crowded).Case
-			if behind := tt.behind != nil && tt.behind(&c); behind || tt.broken != nil && tt.broken(&c) {
-				return obstacle{why: tt.name, behind: behind}, nil
+			if broken := tt.broken != nil && tt.broken(&c); broken || tt.behind != nil && tt.behind(&c) {
+				return obstacle{why: tt.name, behind: !broken}, nil
 			}
 			return obstacle{}, nil
 		}

@@ -14,6 +14,7 @@ import (
 	"felix/internal/optional"
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
+	"felix/internal/servertest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/trialtest"
@@ -80,6 +81,28 @@ timeout 60 redis-server --bind {host} --port {port}`
 	}
 	if left := host.FamilyOf(*server.Pid).PIDs(); left != nil {
 		t.Errorf("still running: %v", left)
+	}
+}
+
+// The subscriber is the only one to notice the crash at once: the publisher has nothing to send, and the command ends late.
+// That was recorded as a cut-off, with a hint about slow readers.
+func TestCrashThatASubscriberSeesFirst(t *testing.T) {
+	servertest.Path(t, "redis-server", "apt-get install redis-server")
+	crash := filepath.Join(t.TempDir(), "crash")
+	r := trialtest.Run(t, workload.Case{System: workload.SystemRedis, Payload: 64, Rate: 0.1}, func(s *plan.Spec) {
+		s.Sizes.Total, s.Sizes.Warmup = 3, 0
+		s.Serve.Command = fmt.Sprintf("redis-server --bind {host} --port {port} & "+
+			"until test -e '%s'; do sleep 0.02; done; kill -9 $!; sleep 1; exit 3", crash)
+		s.Progress = func(p plan.Progress) {
+			if p.Phase == plan.PhaseMeasure && p.Published > 0 {
+				if err := os.WriteFile(crash, nil, 0o600); err != nil {
+					t.Error(err)
+				}
+			}
+		}
+	})
+	if cause, _ := r.Why(); cause != runrecord.CauseCrash {
+		t.Errorf("cause %q, reasons %q, want a crash", cause, r.Reasons)
 	}
 }
 

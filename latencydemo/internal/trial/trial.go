@@ -178,6 +178,9 @@ func (t *trial) runPhases(ctx context.Context) {
 func (t *trial) tearDown(ctx context.Context) {
 	t.freezeOwn()          // in case the trial ended before freezeAll
 	t.abortIfProcessLost() // a process may have ended since the drain
+	if t.Findings.Has(runrecord.CodeSubscriberEnded) {
+		t.awaitLostProcess() // a subscriber can see a crash before the bench does
+	}
 	t.stopCrowd()
 	t.Results.Pubs = t.stopSide("publishers", t.pubs)
 	t.Results.Subs = t.stopSide("subscribers", t.subs)

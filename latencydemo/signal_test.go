@@ -45,7 +45,12 @@ func start(t *testing.T, args ...string) *started {
 // startWith is start with more environment variables.
 func startWith(t *testing.T, env []string, args ...string) *started {
 	t.Helper()
-	args = slices.Concat(args, []string{"--awake", "off"})
+	return startAsGiven(t, env, slices.Concat(args, []string{"--awake", "off"})...)
+}
+
+// startAsGiven adds no flag to args.
+func startAsGiven(t *testing.T, env []string, args ...string) *started {
+	t.Helper()
 	exe, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -98,8 +103,7 @@ func (s *started) waitForRole(t *testing.T, role string, not int) (runner int) {
 		}
 		parent := parents()
 		for pid, runner := range parent {
-			cmdline, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-			if err != nil || !strings.HasSuffix(string(cmdline), "role\x00"+role+"\x00") || runner == not {
+			if !playsRole(pid, role) || runner == not {
 				continue
 			}
 			if ours := s.cmd.Process.Pid; (runner == ours || parent[runner] == ours) && ignoresInterrupt(pid) {
@@ -107,6 +111,11 @@ func (s *started) waitForRole(t *testing.T, role string, not int) (runner int) {
 			}
 		}
 	}
+}
+
+func playsRole(pid int, role string) bool {
+	cmdline, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	return err == nil && strings.HasSuffix(string(cmdline), "role\x00"+role+"\x00")
 }
 
 // ignoresInterrupt reports whether the process ignores SIGINT, according to /proc.
@@ -382,13 +391,16 @@ func TestEveryInterruptedRunIsRecorded(t *testing.T) {
 func TestSecondCtrlCQuitsAtOnce(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "record.jsonl")
-	s := start(t, "--warmup", "0", "--duration", "60s", "--idle-timeout", "60s", "--json", file)
-	s.waitForRole(t, "broker", 0)
+	s := start(t, "--warmup", "0", "--duration", "60s", "--idle-timeout", "60s", "--topology", "split", "--json", file)
+	s.waitForRole(t, "publisher", 0) // which starts when the broker is ready
 	var broker int
 	for pid, parent := range parents() {
-		if parent == s.cmd.Process.Pid {
+		if parent == s.cmd.Process.Pid && playsRole(pid, "broker") {
 			broker = pid
 		}
+	}
+	if broker == 0 {
+		t.Fatal("no broker process")
 	}
 	if err := syscall.Kill(broker, syscall.SIGSTOP); err != nil { // the drain waits for the stopped broker
 		t.Fatal(err)
@@ -407,7 +419,8 @@ func TestSecondCtrlCQuitsAtOnce(t *testing.T) {
 	if code := s.exitCode(t); code != exit.Invalid {
 		t.Errorf("exit code %d, want %d", code, exit.Invalid)
 	}
-	if err := syscall.Kill(broker, syscall.SIGCONT); err != nil {
+	// The kernel continues an orphaned process group, so the broker may be gone already.
+	if err := syscall.Kill(broker, syscall.SIGCONT); err != nil && !errors.Is(err, syscall.ESRCH) {
 		t.Error(err)
 	}
 	if text := s.waitUntilGone(t); strings.Count(text, "interrupted: draining") != 1 {

@@ -31,6 +31,29 @@ func (s *started) finish(t *testing.T, want int) (stdout, stderr string) {
 	return s.out.String(), said
 }
 
+// finishSearch waits for the end of a search for the capacity, whose session is dir. Each trial must have delivered messages
+// without a fault. The search need not find a rate: a pause of 15 ms at the end of a trial breaks every SLO.
+func (s *started) finishSearch(t *testing.T, dir string) {
+	t.Helper()
+	code, said := s.exitCode(t), s.waitUntilGone(t)
+	found, err := runrecord.ReadCapacity(&runrecord.Session{Dir: dir})
+	if err != nil || found == nil {
+		t.Fatalf("exit code %d and no result: %v\n%s%s", code, err, &s.out, said)
+	}
+	want := exit.Valid
+	if found.MsgsPerSec == nil {
+		want = exit.Invalid
+	}
+	if code != want {
+		t.Fatalf("exit code %d, want %d\n%s%s", code, want, &s.out, said)
+	}
+	for _, r := range recordsIn(t, filepath.Join(dir, runrecord.RecordsFile)) {
+		if r.HasFault() || r.Counts.Delivered == 0 {
+			t.Fatalf("%d delivered, reasons %q\n%s%s", r.Counts.Delivered, r.Reasons, &s.out, said)
+		}
+	}
+}
+
 func writeTarget(t *testing.T, dir, text string) string {
 	t.Helper()
 	name := filepath.Join(dir, "target.yml")
@@ -80,33 +103,27 @@ func TestCapacityOfRunningServers(t *testing.T) {
 			first, again := name(t, s)
 			dir := filepath.Join(t.TempDir(), "session")
 			search := []string{"capacity", "--budget", "1400ms", "--json", "-"}
-			start(t, slices.Concat(search, first, []string{"--slo", "p50=20s", "--session-dir", dir})...).finish(t, exit.Valid)
+			start(t, slices.Concat(search, first, []string{"--slo", "p50=20s", "--session-dir", dir})...).finishSearch(t, dir)
 
-			resume := func(flags ...string) (string, error) {
-				exe, _ := os.Executable()
-				cmd := exec.Command(exe, slices.Concat(search, []string{"--resume", dir}, flags)...)
-				cmd.Env = commandEnv(t)
-				out, err := cmd.CombinedOutput()
-				return string(out), err
+			resume := func(flags ...string) *started {
+				return startAsGiven(t, nil, slices.Concat(search, []string{"--resume", dir}, flags)...)
 			}
-			if out, _ := resume(append(again, "--stream", "other")...); !strings.Contains(out, "on the same server") {
-				t.Errorf("resumed with another stream: %s", out)
+			if _, said := resume(append(again, "--stream", "other")...).finish(t, exit.Usage); !strings.Contains(said, "on the same server") {
+				t.Errorf("resumed with another stream: %s", said)
 			}
 			if again != nil {
-				if out, _ := resume(); !strings.Contains(out, "repeat --broker") {
-					t.Errorf("resumed without the password: %s", out)
+				if _, said := resume().finish(t, exit.Usage); !strings.Contains(said, "repeat --broker") {
+					t.Errorf("resumed without the password: %s", said)
 				}
 			}
-			if out, err := resume(again...); err != nil {
-				t.Fatalf("%v: %s", err, out)
-			}
+			resume(again...).finishSearch(t, dir)
 			records := recordsIn(t, filepath.Join(dir, runrecord.RecordsFile))
 			if len(records) != 2 {
 				t.Errorf("%d records, want 2", len(records))
 			}
 			for _, r := range records {
-				if r.Case.System.String() != system || !r.Promise.TLS || r.Nodes.Publishers[0] != s.Addr || r.Counts.Delivered == 0 {
-					t.Errorf("%s at %v: TLS %v, %d delivered: %v", r.Case.Key, r.Nodes, r.Promise.TLS, r.Counts.Delivered, r.Reasons)
+				if r.Case.System.String() != system || !r.Promise.TLS || r.Nodes.Publishers[0] != s.Addr {
+					t.Errorf("%s at %v: TLS %v", r.Case.Key, r.Nodes, r.Promise.TLS)
 				}
 			}
 			mustHoldNoPassword(t, dir)
@@ -135,7 +152,7 @@ ready_timeout: 1min
 `)
 	env := []string{"REDIS_PW=" + servertest.Password}
 	session := filepath.Join(t.TempDir(), "session")
-	startWith(t, env, "capacity", "--target", file, "--budget", "1400ms", "--slo", "p50=20s", "--session-dir", session).finish(t, exit.Valid)
+	startWith(t, env, "capacity", "--target", file, "--budget", "1400ms", "--slo", "p50=20s", "--session-dir", session).finishSearch(t, session)
 	mustHoldNoPassword(t, session)
 	for name, want := range map[string]string{"builds": "built\n", "modes": "755\n644\n"} {
 		if got, err := os.ReadFile(filepath.Join(dir, name)); string(got) != want {
@@ -265,7 +282,7 @@ func TestNATSClusterOfThree(t *testing.T) {
 	n := startNATSCluster(t, 3)
 	file := filepath.Join(t.TempDir(), "record.jsonl")
 	out, _ := start(t, "--broker", n[0].URLWithLogin()+","+n[1].URL, "--sub-broker", n[1].Addr+","+n[2].Addr, "--json", file,
-		"--publishers", "2", "--streams", "2", "--fanout", "2", "--total", "2000", "--warmup", "0", "--idle-timeout", "30s",
+		"--publishers", "2", "--streams", "2", "--fanout", "2", "--total", "2000", "--warmup", "0", "--idle-timeout", "30s", "-v",
 	).finish(t, exit.Valid)
 	if want := "subscribers: " + n[1].Addr + ", " + n[2].Addr; !strings.Contains(out, want) {
 		t.Errorf("the summary lacks %q:\n%s", want, out)

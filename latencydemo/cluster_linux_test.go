@@ -83,7 +83,7 @@ func machineText(r *runrecord.Record) string {
 func TestClusterOfTwo(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	x := startRanks(t, 2, 2, "--total", "1000", "--warmup", "50", "--fanout", "2")
+	x := startRanks(t, 2, 2, "--total", "1000", "--warmup", "50", "--fanout", "2", "-v") // warnings can fill the short summary
 	if codes, said := x.end(); !slices.Equal(codes, []int{0, 0}) {
 		t.Fatalf("exit codes %v\n%s", codes, said)
 	}
@@ -128,7 +128,11 @@ func TestClusterUnderSlurm(t *testing.T) {
 	if _, err := exec.LookPath("slurmd"); err != nil {
 		racetest.Missing(t, "Slurm (apt-get install slurm-wlm iproute2)")
 	}
-	cases := []string{"--total 1000 --warmup 50", "--payload 4096 --batch 64 --total 32000 --allow-undersized", "--fanout 10 --total 500 --warmup 50"}
+	cases := []string{
+		"--total 1000 --warmup 50",
+		"--payload 4096 --batch 64 --total 32000 --allow-undersized --load saturate --lead 4MiB", // buffers could absorb a flood
+		"--fanout 10 --total 500 --warmup 50",
+	}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

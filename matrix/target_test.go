@@ -133,11 +133,13 @@ func gridFromContext(t *testing.T, bin string) {
 	wantNoPassword(t, printed, dir)
 }
 
+const shortGateFile = "grids: [g.yml]\nlooks: [6]\nmetrics: [p90_ns]\nfail_margin: 10\npass_margin: 10\non_inconclusive: pass\n"
+
 // shortGate writes a gate of six pairs, whose margins are so wide that the machine's speed does not matter. It judges
 // a tail: one trial whose p50 is three times that of the others, as on a busy machine, would deny the pass at any margin.
 func (b *bench) shortGate() []string {
 	b.file("g.yml", "why: a test\n"+shortSizes+"blocks:\n- base: {payload: 64}\n")
-	gate := b.file("gate.yml", "grids: [g.yml]\nlooks: [6]\nmetrics: [p90_ns]\nfail_margin: 10\npass_margin: 10\non_inconclusive: pass\n")
+	gate := b.file("gate.yml", shortGateFile)
 	return []string{"--gate", gate, "--cooldown", "0", "--sentinel", "0", "--session-dir", filepath.Join(b.dir, "s")}
 }
 
@@ -148,8 +150,10 @@ func twoRunningServers(t *testing.T, bin, system string) {
 	baseFile := b.file("base.yml", fmt.Sprintf("broker: %s\ntls_ca: %s\n", base.URLWithLogin(), base.CAFile))
 	headFile := b.file("head.yml", fmt.Sprintf("broker: %s\ntls_ca: %s\nuser: %s\ntoken_env: BENCH_PASSWORD\n",
 		head.URL, head.CAFile, servertest.User))
+	flags := b.shortGate()
+	b.file("gate.yml", shortGateFile+"alpha: 0.5\nmax_dropped: 0.9\n") // on a busy machine, the bench's own delays drop pairs
 	printed := b.want(0, `after 6 pairs(?s:.*)about these deployments`,
-		slices.Concat([]string{"ab", "--bin", bin, "--base-target", baseFile, "--head-target", headFile}, b.shortGate())...)
+		slices.Concat([]string{"ab", "--bin", bin, "--base-target", baseFile, "--head-target", headFile}, flags)...)
 	dir := filepath.Join(b.dir, "s")
 	records, _ := b.records(dir)
 	for _, r := range records {

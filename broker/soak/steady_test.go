@@ -224,9 +224,10 @@ func (r *steadyReader) read() {
 	}
 }
 
-// eventually calls f until it returns nil. After 30 s it returns f's last error.
+// eventually calls f until it returns nil. After a minute it returns f's last error. That outlasts the 40 s for which a
+// broker keeps a connection whose close was lost.
 func eventually(ctx context.Context, f func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, 2*patience)
 	defer cancel()
 	for tick := time.Tick(20 * time.Millisecond); ; {
 		err := f()

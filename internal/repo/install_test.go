@@ -88,6 +88,7 @@ only: [payload=64]
 metrics: [p50_ns]
 looks: [3]
 alpha: 0.5
+max_dropped: 0.7
 fail_margin: 10
 pass_margin: 10
 sentinel_optional: true

@@ -249,10 +249,13 @@ func runsTests(script string) bool {
 }
 
 // runBlock runs a script in dir, with path as its setting of PATH. The other tests can disturb a run until it is invalid, so a
-// script that ends with the exit code for that gets further tries.
+// script that ends with the exit code for that gets further tries. These have --overload, which excuses a rate that the machine
+// does not keep, but no lost message.
 func runBlock(t *testing.T, dir, path, script string) {
 	t.Helper()
 	const tries, invalidRun = 3, 1
+	sessions := filepath.Join(dir, "results", "*")
+	earlier, _ := filepath.Glob(sessions) // the pattern is well-formed
 	for try := 1; ; try++ {
 		text, err := tryBlock(t, dir, path, script)
 		if err == nil {
@@ -261,6 +264,18 @@ func runBlock(t *testing.T, dir, path, script string) {
 		}
 		if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != invalidRun || try == tries {
 			t.Fatalf("%v\n%s\noutput:\n%s", err, script, text)
+		}
+		if try == 1 {
+			script = strings.ReplaceAll(script, " --rate ", " --overload --rate ")
+		}
+		all, _ := filepath.Glob(sessions)
+		for _, session := range all {
+			if slices.Contains(earlier, session) {
+				continue
+			}
+			if err := os.RemoveAll(session); err != nil { // a later block could not tell it from the next by their label
+				t.Fatal(err)
+			}
 		}
 	}
 }

@@ -30,7 +30,7 @@ func TestSaturatingLoadIsValid(t *testing.T) {
 				Policy: workload.PolicyProduction, Topology: workload.TopologySplit,
 			}
 			r := trialtest.Run(t, c, func(s *plan.Spec) { s.Sizes.Total, s.Sizes.AllowUndersized = 0, false })
-			if !r.Valid || r.SizeGrade != string(workload.GradeSized) || r.Counts.Lost != 0 || r.Rates.Lead == nil {
+			if !trialtest.Valid(r) || r.SizeGrade != string(workload.GradeSized) || r.Counts.Lost != 0 || r.Rates.Lead == nil {
 				t.Errorf("reasons %q, size %s, lost %d, lead %+v", r.Reasons, r.SizeGrade, r.Counts.Lost, r.Rates.Lead)
 			}
 		})

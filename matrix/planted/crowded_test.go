@@ -7,10 +7,12 @@ import (
 	"testing"
 )
 
+// More than five clients that start late make a trial invalid. At 20 a second, that takes a pause of 300 ms. Fewer clients
+// would hardly leak more than the bench's other connections do.
 const smallCrowd = `why: A crowd that a busy machine can carry.
 sizes: {duration: 1s, warmup: 20}
 blocks:
-  - base: {system: redis, payload: 256, awake: off, rate: 200, arrival: poisson, idle_conns: 10, subjects: 10, churn: 50}
+  - base: {system: redis, payload: 256, awake: off, rate: 200, arrival: poisson, idle_conns: 10, subjects: 10, churn: 20, overload: true}
 `
 
 // The gate must take the subjects out for a server without wildcards, fail a head that leaks, and name the churn.

@@ -3,6 +3,7 @@ package trial_test
 import (
 	"cmp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -81,7 +82,8 @@ func TestNetworkFaults(t *testing.T) {
 		return func(l *link.Link) error { l.Cut(d); return nil }
 	}
 
-	// These runs spend most of their time waiting. So all of them run at once, not just one for each processor.
+	// These runs spend most of their time waiting. So all of them run at once, not just one for each processor. They connect
+	// one after the other, because on a busy machine all together would use up their time for that.
 	ended := map[string]func(*testing.T){}
 	for name, f := range map[string]networkFault{
 		"1 % of the datagrams get lost":                     {path: link.Path{Loss: 0.01}, hits: lost, ends: complete},
@@ -104,7 +106,8 @@ func TestNetworkFaults(t *testing.T) {
 	table.Run(t, "latencydemo/internal/trial", ended)
 }
 
-// start begins a run over a network with the fault. The returned function waits for the end of the run and checks it.
+// start begins a run over a network with the fault, and waits until it has connected. The returned function waits for the end
+// of the run and checks it.
 func (f networkFault) start(t *testing.T) (check func(*testing.T)) {
 	t.Helper()
 	x := startBroker(t)
@@ -125,15 +128,18 @@ func (f networkFault) start(t *testing.T) (check func(*testing.T)) {
 	s.External = &plan.External{Addr: l.Addr(), Tenant: x.Tenant, Namespace: x.Namespace, Stream: x.Stream}
 	s.Login = x.Login
 	then := f.then
-	connected := false
+	connected := make(chan struct{})
+	impair := sync.OnceFunc(func() {
+		close(connected)
+		if err := l.Set(f.path, f.path); err != nil {
+			t.Error(err)
+		}
+	})
 	s.Progress = func(p plan.Progress) {
 		// Not earlier than the warm-up: a handshake has 5 s, and losses on a busy machine can use them up. On a fast machine
 		// the warm-up ends before it is reported.
-		if !connected && p.Phase != "start" {
-			connected = true
-			if err := l.Set(f.path, f.path); err != nil {
-				t.Error(err)
-			}
+		if p.Phase != "start" {
+			impair()
 		}
 		if then != nil && p.Phase == "measure" && p.Delivered >= 100 {
 			if err := then(l); err != nil {
@@ -160,6 +166,10 @@ func (f networkFault) start(t *testing.T) (check func(*testing.T)) {
 			t.Error(err)
 		}
 	})
+	select {
+	case <-connected:
+	case <-done:
+	}
 	return func(t *testing.T) {
 		select {
 		case <-done:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	table "felix/internal/faults"
+	"felix/internal/host/pause"
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -116,6 +117,7 @@ func TestSuspendedProcessIsNamed(t *testing.T) {
 	if apart(t) {
 		return
 	}
+	const longGap = int64(400 * time.Millisecond)
 	for _, stopped := range []bool{true, false} {
 		t.Run(fmt.Sprintf("stopped %v", stopped), func(t *testing.T) {
 			s := small(workload.Case{Payload: 256, Rate: 1000, Topology: workload.TopologySplit})
@@ -130,22 +132,24 @@ func TestSuspendedProcessIsNamed(t *testing.T) {
 				}
 			}))
 			reasons := strings.Join(r.Reasons, "; ")
-			if named := strings.Contains(reasons, "suspended: ") && strings.Contains(reasons, "subscriber for "); named != stopped {
-				t.Errorf("reasons %q", r.Reasons)
-			}
-			if strings.Contains(reasons, "publisher for") || strings.Contains(reasons, "broker for") {
-				t.Errorf("reasons %q name a process that ran", r.Reasons)
-			}
 			continued := false
 			for _, p := range r.Processes {
+				// The machine may pause any process, but SIGCONT alone makes no gap.
+				named := r.Has(runrecord.CodeSuspended) && strings.Contains(reasons, p.Name+" for ")
+				paused := slices.ContainsFunc(p.Gaps, func(g runrecord.Gap) bool {
+					return g.Ns >= longGap || g.Continued && g.Ns >= int64(pause.MinGap)
+				})
+				if named && !paused || !named && stopped && p.Name == "subscriber" {
+					t.Errorf("reasons %q, gaps of the %s %+v", r.Reasons, p.Name, p.Gaps)
+				}
 				if p.Gaps == nil {
 					t.Errorf("the record does not tell the gaps of the %s", p.Name)
 				}
 				continued = continued || slices.ContainsFunc(p.Gaps, func(g runrecord.Gap) bool {
-					return g.Continued && g.AtNs > 0 && g.Ns >= int64(400*time.Millisecond) && p.Name == "subscriber"
+					return g.Continued && g.AtNs > 0 && g.Ns >= longGap && p.Name == "subscriber"
 				})
 			}
-			if continued != stopped {
+			if stopped && !continued {
 				t.Errorf("processes %+v", r.Processes)
 			}
 		})

@@ -2,7 +2,6 @@ package trial_test
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,8 +37,7 @@ func TestSlowPathEndsWell(t *testing.T) {
 	s := small(workload.Case{Payload: 4096, Batch: 64, Link: workload.Link{Rate: 10e6}})
 	s.Sizes.Total, s.Sizes.MaxDeliveries = 0, 2000
 	r := run(t, t.Context(), s)
-	failed := slices.ContainsFunc(r.Reasons, func(why string) bool { return !strings.HasPrefix(why, "buffer-absorbed") }) // the run is a short one
-	if failed || r.Counts.Delivered != r.Counts.Expected || time.Duration(r.Rates.WindowNs) < 5*time.Second {
+	if len(faults(r)) > 0 || r.Counts.Delivered != r.Counts.Expected || time.Duration(r.Rates.WindowNs) < 5*time.Second {
 		t.Errorf("%d of %d messages delivered in %v, reasons %q", r.Counts.Delivered, r.Counts.Expected, time.Duration(r.Rates.WindowNs), r.Reasons)
 	}
 }

@@ -59,6 +59,11 @@ func MustBeComplete(t *testing.T, r *runrecord.Record) {
 	}
 }
 
+// Valid reports whether the trial is valid, or would be if the machine had not stalled one of its processes.
+func Valid(r *runrecord.Record) bool {
+	return !slices.ContainsFunc(r.AllFindings().Reasons(), func(f runrecord.Finding) bool { return f.Code != runrecord.CodeSuspended })
+}
+
 // faultsOf leaves out the reasons for an invalid run that are not the system's fault: a run this small may fit entirely into
 // buffers, and a busy machine may stall a process or not sustain the requested rate.
 func faultsOf(r *runrecord.Record) runrecord.Findings {

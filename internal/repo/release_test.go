@@ -41,6 +41,7 @@ var releases = []struct {
 	{"08e7ace", []string{"claim.json", "run/calibration.json", "capacity/capacity.json", "bisection/bisect.json"}},
 	{"ee3ae07", []string{"targets/built.yml", "server-gate.yml", "server/ab.json", "stored/records.jsonl"}},
 	{"5c6593f", []string{"sweep/ab.json", "run/runs/*/traces.jsonl.gz"}},
+	{"85549ff", []string{"ranking/ab.json", "ranking/verdict.json", "ranking-capacity/ab.json"}},
 }
 
 var (
@@ -388,9 +389,13 @@ func TestReleasedDataOpens(t *testing.T) {
 			{"stored", "analysis report stored --out stored.html", "stored.html", 0},
 			{"sweep", "analysis gate sweep", "commits", sameVerdict("sweep")},
 			{"sweep", "analysis report sweep --out sweep.html", "sweep.html", 0},
+			{"ranking", "analysis gate ranking", "jetstream", 0},
+			{"ranking", "analysis report ranking --out ranking.html", "ranking.html", 0},
+			{"ranking-capacity", "analysis gate ranking-capacity", "capacity", 0},
+			{"presets/thorough.yml", "matrix aa --gate presets/thorough.yml --dry-run", "pairs", 0},
 		}
 		for _, file := range yamlFiles(t, filepath.Join(dir, "presets")) {
-			if file != "gate.yml" && file != "publishers.yml" {
+			if file != "gate.yml" && file != "thorough.yml" && file != "publishers.yml" {
 				uses = append(uses, use{"presets", "matrix run --dry-run --grid presets/" + file, "cases", 0})
 			}
 		}

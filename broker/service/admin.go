@@ -29,10 +29,10 @@ const (
 	adminGrace             = 2 * time.Second // how long stop waits for requests in progress
 )
 
-// startAdmin starts to serve h on addr, which must be a loopback address because the endpoints have
+// startAdmin starts to serve h on metrics_bind, which must be a loopback address because the endpoints have
 // no authentication. Errors of the server, such as too many open files, are logged as warnings.
-func startAdmin(ctx context.Context, addr string, h http.Handler, log *slog.Logger) (*admin, error) {
-	l, err := listenLoopback(ctx, addr)
+func startAdmin(ctx context.Context, o *Options, h http.Handler) (*admin, error) {
+	l, err := listenLoopback(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func startAdmin(ctx context.Context, addr string, h http.Handler, log *slog.Logg
 			WriteTimeout:      adminWriteTimeout,
 			IdleTimeout:       adminIdleTimeout,
 			MaxHeaderBytes:    adminMaxHeaderBytes,
-			ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+			ErrorLog:          slog.NewLogLogger(o.Logger.Handler(), slog.LevelWarn),
 		},
 		served: make(chan error, 1),
 	}
@@ -52,11 +52,10 @@ func startAdmin(ctx context.Context, addr string, h http.Handler, log *slog.Logg
 	return a, nil
 }
 
-// listenLoopback listens on the TCP address addr, and fails unless that is a loopback address. It
+// listenLoopback listens on the TCP address metrics_bind, and fails unless that is a loopback address. It
 // checks the bound listener, because only that shows what a name such as localhost resolves to.
-func listenLoopback(ctx context.Context, addr string) (net.Listener, error) {
-	var lc net.ListenConfig
-	l, err := lc.Listen(ctx, "tcp", addr)
+func listenLoopback(ctx context.Context, o *Options) (net.Listener, error) {
+	l, err := o.ListenAdmin(ctx, "tcp", o.Broker.MetricsBind)
 	if err != nil {
 		return nil, fmt.Errorf("admin http: %w", err)
 	}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -42,6 +43,8 @@ type Options struct {
 
 	// ListenPacket replaces the UDP socket; see endpoint.Config.
 	ListenPacket func(network, addr string) (net.PacketConn, error)
+	// ListenAdmin replaces the TCP socket of the admin server, as a simulated network must.
+	ListenAdmin func(ctx context.Context, network, addr string) (net.Listener, error)
 	// Trace receives timestamps for individual batches; see broker.Config.
 	Trace broker.Trace
 	// TraceWrites chooses subscriptions whose every write is reported; see broker.Config.
@@ -67,6 +70,9 @@ func (o Options) resolve() (Options, error) {
 	}
 	if err := o.ensureCertificate(); err != nil {
 		return o, err
+	}
+	if o.ListenAdmin == nil {
+		o.ListenAdmin = new(net.ListenConfig).Listen
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

@@ -142,7 +142,7 @@ func (s *Service) Start(ctx context.Context) (Ready, error) {
 		return Ready{}, bindError(err,
 			"set quic_bind (--quic-bind, FELIX_QUIC_BIND) to a free UDP address of this machine")
 	}
-	adminServer, err := startAdmin(ctx, s.opts.Broker.MetricsBind, s.adminHandler(), s.log)
+	adminServer, err := startAdmin(ctx, &s.opts, s.adminHandler())
 	if err != nil {
 		err = bindError(err,
 			"set metrics_bind (--metrics-bind, FELIX_BROKER_METRICS_BIND) to a free TCP address of loopback")

@@ -15,18 +15,21 @@ type Alarm struct {
 // an idle process, because epoll_wait takes its timeout in whole milliseconds. A kernel timer is late only by the
 // wake-up latency.
 func New() *Alarm {
-	if timer := newKernelTimer(); timer != nil {
-		return &Alarm{kernelTimer: timer}
+	if !TimeIsSimulated() {
+		if timer := newKernelTimer(); timer != nil {
+			return &Alarm{kernelTimer: timer}
+		}
 	}
-	return NewPlain()
-}
-
-// NewPlain returns an alarm backed by a time.Timer. Tests that use testing/synctest need it, because the fake clock
-// does not control kernel timers.
-func NewPlain() *Alarm {
 	timer := time.NewTimer(time.Hour)
 	timer.Stop() // stays stopped until Set is called
 	return &Alarm{goTimer: timer}
+}
+
+// TimeIsSimulated reports whether the caller runs in testing/synctest. There a time has no reading of the monotonic clock,
+// which kernel timers follow. Alarms are then never late, and no time passes in a busy loop.
+func TimeIsSimulated() bool {
+	now := time.Now()
+	return now == now.Round(0) //nolint:staticcheck // Equal would ignore the monotonic reading, which Round strips
 }
 
 // Set makes the alarm ring after d, or immediately if d <= 0. It replaces any earlier setting, and discards a ring that

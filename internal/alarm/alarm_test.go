@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"felix/internal/alarm"
@@ -54,7 +55,9 @@ func TestWaitWaits(t *testing.T) {
 
 // Set must reach a goroutine that waits already, and must replace the time that was set before.
 func TestSetWhileWaiting(t *testing.T) {
-	for name, a := range map[string]*alarm.Alarm{"exact": alarm.New(), "plain": alarm.NewPlain()} {
+	check := func(t *testing.T) {
+		a := alarm.New()
+		defer a.Close()
 		a.Set(time.Hour)
 		rang := make(chan struct{})
 		go func() {
@@ -65,10 +68,30 @@ func TestSetWhileWaiting(t *testing.T) {
 		select {
 		case <-rang:
 		case <-time.After(time.Minute):
-			t.Fatalf("%s: still waits for the hour that was set first", name)
+			t.Fatal("still waits for the hour that was set first")
 		}
-		a.Close()
 	}
+	t.Run("real time", check)
+	t.Run("simulated time", func(t *testing.T) { synctest.Test(t, check) })
+}
+
+// Real measurements must get the kernel's timer, and simulations one that follows their clock.
+func TestAlarmFollowsTheClock(t *testing.T) {
+	if alarm.TimeIsSimulated() {
+		t.Fatal("the real time is taken for a simulated one")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		if !alarm.TimeIsSimulated() {
+			t.Fatal("the simulated time is taken for the real one")
+		}
+		a, began := alarm.New(), time.Now()
+		defer a.Close()
+		a.Set(time.Hour)
+		a.Wait()
+		if took := time.Since(began); took != time.Hour {
+			t.Errorf("rang after %v, want an hour", took)
+		}
+	})
 }
 
 // An alarm is set for every message of a fixed rate.

@@ -27,7 +27,7 @@ func carry(t *testing.T, path Path, put func(put func(data string), l *delayQueu
 			t.Fatal(err)
 		}
 		began := time.Now()
-		l := startDelayQueue(newModel(path, 1, 0), alarm.NewPlain(), 0, func(train []datagram) int {
+		l := startDelayQueue(newModel(path, 1, 0), alarm.New(), 0, func(train []datagram) int {
 			for _, d := range train {
 				got = append(got, arrival{string(d.data), time.Since(began)})
 			}

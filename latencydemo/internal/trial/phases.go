@@ -118,7 +118,9 @@ func (t *trial) startMeasuring() bool {
 		t.Crowd.ServerBytesBefore = t.serverBytes()
 	}
 	t.serverProfiler.Mark()
-	t.sampler.Start(t.proc.Clock.Now())
+	if t.sampler != nil {
+		t.sampler.Start(t.proc.Clock.Now())
+	}
 	t.MeasureStartTime = time.Now()
 	t.MeasureStart = t.proc.Clock.At(t.MeasureStartTime)
 	t.proc.Mark()

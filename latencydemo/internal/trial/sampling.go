@@ -32,6 +32,9 @@ func (t *trial) findServerNodes() {
 
 // openSampler is called after the warm-up, when the clients have all their connections and the server all its threads.
 func (t *trial) openSampler() {
+	if t.SimulatedMachine != nil {
+		return
+	}
 	what := usage.Sampled{
 		Server:        t.serverNodes,
 		Ours:          []int{os.Getpid(), t.proc.Machine.LoopsPID()},

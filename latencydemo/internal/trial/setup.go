@@ -164,7 +164,7 @@ func (t *trial) startPublishers(ctx context.Context) error {
 
 // placeRunnerIf calls usage.Place for the process that leads the trial (the runner), if the runner has the given name.
 func (t *trial) placeRunnerIf(name string) (err error) {
-	if t.RunnerName() == name {
+	if t.RunnerName() == name && t.SimulatedMachine == nil {
 		t.originalPlacement, err = usage.Place(&t.Case, name, t.SharingWithServer())
 	}
 	return err

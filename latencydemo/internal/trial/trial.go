@@ -123,7 +123,7 @@ func newTrial(p *plan.Plan) *trial {
 		proc:     usage.NewProcess(p.RunnerName()),
 		Observed: judge.Observed{Started: time.Now()},
 	}
-	t.proc.Machine, t.proc.Sliced = &usage.MachineWatch{}, p.Sizes.Turn.Sliced
+	t.proc.Machine, t.proc.Sliced, t.proc.Simulated = &usage.MachineWatch{}, p.Sizes.Turn.Sliced, p.SimulatedMachine
 	return t
 }
 

@@ -10,8 +10,6 @@ import (
 // alarms lends precise timers to the generators that are about to publish. Each timer is an open file, so an idle
 // publisher should not hold one. alarms is safe for concurrent use.
 type alarms struct {
-	open func() *alarm.Alarm // alarm.New, unless the clock is fake
-
 	mu   sync.Mutex
 	idle []*alarm.Alarm
 }
@@ -31,7 +29,7 @@ func (p *alarms) take() *alarm.Alarm {
 	defer p.mu.Unlock()
 	last := len(p.idle) - 1
 	if last < 0 {
-		return p.open()
+		return alarm.New()
 	}
 	a := p.idle[last]
 	p.idle = p.idle[:last]

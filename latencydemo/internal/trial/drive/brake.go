@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"felix/internal/alarm"
 	"felix/latencydemo/internal/measure/clock"
 )
 
@@ -61,6 +62,9 @@ func (b *brake) pauseBefore(g *generator) {
 
 // spinUntil busy-waits until clock reaches deadline. A timer would not be precise enough.
 func spinUntil(clock *clock.Clock, deadline int64) {
+	if alarm.TimeIsSimulated() {
+		time.Sleep(time.Duration(deadline - clock.Now()))
+	}
 	for clock.Now() < deadline {
 	}
 }

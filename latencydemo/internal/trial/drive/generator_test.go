@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"felix/internal/alarm"
 	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -58,7 +57,7 @@ func newFlood(t *testing.T, payload, batch int, k *taker) (*generator, *measure.
 	}
 	clock := clock.New()
 	g := newGenerator(&c, 0, k, clock, sender, 1)
-	g.shapes, g.alarms = batchShapes(&c, 1, nil), &alarms{open: alarm.New}
+	g.shapes, g.alarms = batchShapes(&c, 1, nil), &alarms{}
 	g.changed = make(changeFlags, 1)
 	t.Cleanup(g.alarms.close)
 	return g, sender, clock
@@ -119,7 +118,7 @@ func newDiary(t *testing.T, batch int) (*generator, *diary) {
 	d := &diary{}
 	g, _, clock := newFlood(t, 256, batch, &d.taker)
 	d.clock = clock
-	g.pub, g.alarms.open = d, alarm.NewPlain
+	g.pub = d
 	return g, d
 }
 

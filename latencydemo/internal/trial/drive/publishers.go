@@ -67,7 +67,6 @@ func OpenPublishers(
 	s.keptPerSubject = keptPerSubject(&p.Case, a)
 	s.keys = newKeyTable(p.Case.Keys)
 	s.changed = make(changeFlags, p.Case.AllPublishers())
-	s.alarms.open = alarm.New
 	var err error
 	if s.tracer, err = p.NewTracer(tag); err != nil {
 		return nil, err
@@ -249,7 +248,7 @@ func (s *publishers) runApart(ctx context.Context, phase measure.Phase, limitOf 
 // runByTimetable is runApart for an open loop of many publishers.
 func (s *publishers) runByTimetable(ctx context.Context, phase measure.Phase, limitOf func(publisher int) limit) []error {
 	run := func(c workload.Case, limitOf func(int) limit) []error {
-		t := newTimetable(s.clock, s.alarms.open())
+		t := newTimetable(s.clock, alarm.New())
 		s.timetable.Store(t)
 		return t.run(ctx, s.generators, &c, limitOf)
 	}

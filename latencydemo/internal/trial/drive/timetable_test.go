@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"felix/internal/alarm"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
@@ -53,7 +52,7 @@ func newCrowd(t *testing.T, arrival workload.Arrival) (*publishers, crowd) {
 	}
 	members := make(crowd, crowdSize)
 	pubs := &publishers{plan: &plan.Plan{Spec: plan.Spec{Case: c}}, clock: clock.New(), system: members}
-	pubs.shapes, pubs.changed, pubs.alarms.open = batchShapes(&c, 1, nil), make(changeFlags, crowdSize), alarm.NewPlain
+	pubs.shapes, pubs.changed = batchShapes(&c, 1, nil), make(changeFlags, crowdSize)
 	for i := range members {
 		members[i] = &crowdMember{began: time.Now(), taker: taker{rooms: [][]byte{make([]byte, c.MessageBytes())}}}
 		if err := pubs.addGenerator(i, 1); err != nil {

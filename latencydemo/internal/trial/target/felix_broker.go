@@ -7,6 +7,7 @@ import (
 
 	"felix/broker"
 	"felix/broker/service"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/wire"
 	"felix/latencydemo/internal/measure"
@@ -48,6 +49,7 @@ func openBroker(
 	brokerSettings := p.Broker
 	brokerSettings.QUICBind = cmp.Or(doc.Addr, brokerSettings.QUICBind)
 	transportSettings := p.BrokerTransport()
+	machine := optional.OrZero(p.SimulatedMachine)
 	svc, err := service.New(service.Options{
 		Broker:      &brokerSettings,
 		Transport:   &transportSettings,
@@ -58,6 +60,9 @@ func openBroker(
 		LimitMemory: ownProcess,
 		Trace:       trace,
 		TraceWrites: traceWrites,
+
+		ListenPacket: machine.ListenPacket,
+		ListenAdmin:  machine.Listen,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)

@@ -5,6 +5,7 @@ import (
 
 	"felix/broker/service"
 	"felix/client"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/settings"
 	"felix/internal/transport"
@@ -39,6 +40,7 @@ func clientConfig(
 		Transport:             transportConfig(p.Transport, role, monitor),
 		Trace:                 trace,
 	}
+	cfg.Transport.ListenPacket = optional.OrZero(p.SimulatedMachine).ListenPacket
 	if p.Case.Sharding == workload.ShardingRR {
 		cfg.PublishSharding = client.ShardRoundRobin
 	}

@@ -165,7 +165,10 @@ func (s *simulatedStream) recordDelivery(b *simulatedBatch, at time.Time) {
 // sleepUntil waits until due and returns the current time. It is late only if the thread gets no processor: an alarm fires
 // slightly late, so the alarm is set early and a busy loop covers the rest.
 func (s *simulatedStream) sleepUntil(due time.Time) time.Time {
-	const early = 150 * time.Microsecond
+	early := 150 * time.Microsecond
+	if alarm.TimeIsSimulated() {
+		early = 0
+	}
 	now := time.Now()
 	for due.Sub(now) > early {
 		s.alarm.Set(due.Sub(now) - early)

@@ -34,6 +34,9 @@ type MachineWatch struct {
 // Prepare keeps the processors awake if the plan asks for that, and measures their wake-up time.
 // onlyRank is false if another instance of this program runs part of the trial on this machine.
 func (m *MachineWatch) Prepare(p *plan.Plan, onlyRank bool) {
+	if p.SimulatedMachine != nil {
+		return
+	}
 	if mustKeepAwake(p) {
 		if err := m.awake.start(onlyRank); err != nil {
 			m.result.Warn = append(m.result.Warn,

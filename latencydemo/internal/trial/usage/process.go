@@ -31,6 +31,7 @@ type Process struct {
 	// Followers are called every few milliseconds from Mark until Freeze, or every SampleEvery if the process is Sliced. They must
 	// not block.
 	Followers []func(now int64)
+	Simulated *plan.SimulatedMachine // if not nil, it tells the gaps, and nothing is watched
 
 	mu         sync.Mutex        // guards the fields below
 	before     host.Usage        // usage at the time of mark; until then, at the start of the process
@@ -57,6 +58,10 @@ func NewProcess(name string) *Process {
 func (p *Process) Mark() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.Simulated != nil {
+		p.before = host.ReadUsage()
+		return
+	}
 	p.Machine.mark()
 	p.Profiler.mark()
 	p.gapWatch = pause.WatchGaps()
@@ -112,6 +117,8 @@ func (p *Process) Freeze() {
 	}
 	if p.gapWatch != nil {
 		p.gaps = p.gapLines(p.gapWatch.Stop())
+	} else if p.Simulated != nil {
+		p.gaps = p.gapLines(p.Simulated.Gaps())
 	}
 	p.Profiler.end()
 }

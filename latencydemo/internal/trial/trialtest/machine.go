@@ -1,0 +1,103 @@
+package trialtest
+
+import (
+	"context"
+	"net"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/quic-go/quic-go/testutils/simnet"
+
+	"felix/internal/host/pause"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+// Hop is how long a datagram travels on a Machine. A message takes two hops to its subscriber, and so does its ack.
+const Hop = 100 * time.Microsecond
+
+// Machine is a simulated machine for trials in testing/synctest. Its processors take no time, and its network loses nothing.
+type Machine struct {
+	network simnet.Simnet
+
+	mu       sync.Mutex
+	sockets  int
+	gaps     []pause.Gap
+	resumeAt time.Time // the end of the latest gap
+}
+
+// NewMachine returns a machine that lasts until the end of the test. Call it inside the bubble.
+func NewMachine(t *testing.T) *Machine {
+	m := &Machine{network: simnet.Simnet{Router: &simnet.PerfectRouter{}}}
+	t.Cleanup(func() {
+		if err := m.network.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return m
+}
+
+// Host returns s with broker and clients on m.
+func (m *Machine) Host(s plan.Spec) plan.Spec {
+	s.Case.Topology = workload.TopologyInprocess
+	s.SimulatedMachine = &plan.SimulatedMachine{ListenPacket: m.listenPacket, Listen: listen, Gaps: m.gapsSoFar}
+	return s
+}
+
+// Pause holds up every datagram that is sent from now on until d has passed, and lets the process report that as a gap.
+// continued says that SIGCONT ends it.
+func (m *Machine) Pause(d time.Duration, continued bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.resumeAt = time.Now().Add(d)
+	if d >= pause.MinGap {
+		m.gaps = append(m.gaps, pause.Gap{End: m.resumeAt, Length: d, Continued: continued})
+	}
+}
+
+func (m *Machine) gapsSoFar() []pause.Gap {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.gaps
+}
+
+func (m *Machine) listenPacket(string, string) (net.PacketConn, error) {
+	const firstPort, loopbackMTU = 1024, 65536
+	m.mu.Lock()
+	addr := &net.UDPAddr{IP: loopback, Port: firstPort + m.sockets}
+	m.sockets++
+	m.mu.Unlock()
+	link := simnet.LinkSettings{MTU: loopbackMTU}
+	return m.network.NewEndpoint(addr, simnet.NodeBiDiLinkSettings{Uplink: link, Downlink: link, LatencyFunc: m.travelTime}), nil
+}
+
+func (m *Machine) travelTime(simnet.Packet) time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return Hop + max(0, time.Until(m.resumeAt))
+}
+
+var loopback = net.IPv4(127, 0, 0, 1)
+
+// idleListener is a TCP socket to which nobody connects.
+type idleListener struct {
+	closed chan struct{}
+	once   sync.Once
+}
+
+func listen(context.Context, string, string) (net.Listener, error) {
+	return &idleListener{closed: make(chan struct{})}, nil
+}
+
+func (l *idleListener) Accept() (net.Conn, error) {
+	<-l.closed
+	return nil, net.ErrClosed
+}
+
+func (l *idleListener) Close() error {
+	l.once.Do(func() { close(l.closed) })
+	return nil
+}
+
+func (l *idleListener) Addr() net.Addr { return &net.TCPAddr{IP: loopback} }

@@ -3,6 +3,7 @@ package design
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -159,7 +160,7 @@ func FallsBehind(r *runrecord.Record) string {
 		return growth.Text
 	}
 	maxLag := time.Duration(r.Rates.WindowNs / 100) // 1 % of the measured time
-	if lag := lagAtEnd(r); lag > maxLag {
+	if lag := lagAtEnd(r); lag > maxLag && lagHasLasted(r, maxLag/2) {
 		return fmt.Sprintf("falls behind: by %s at the end", display.Duration(int64(lag)))
 	}
 	return ""
@@ -173,4 +174,34 @@ func lagAtEnd(r *runrecord.Record) time.Duration {
 	}
 	drainNs := *r.Rates.DrainShare * float64(r.Rates.WindowNs)
 	return time.Duration(drainNs - runrecord.P50.Value(r))
+}
+
+// longestPause is the longest pause of a machine or a server that must not pass for a growing queue.
+const longestPause = 300 * time.Millisecond
+
+// lagHasLasted reports whether the deliveries were further behind than at the start, by more than least, throughout the
+// last longestPause of the publishing. A pause that strikes the last messages makes the end late too, but leaves no trace
+// before it. If the time series is too short to tell, the end decides.
+func lagHasLasted(r *runrecord.Record, least time.Duration) bool {
+	if r.Counts.Published == 0 || r.Case.Rate <= 0 {
+		return true
+	}
+	publishing := time.Duration((1 - *r.Rates.DrainShare) * float64(r.Rates.WindowNs))
+	span := longestPause + time.Duration(r.IntervalNs)
+	deliveriesPerMessage := float64(max(1, r.Case.Fanout))
+	var behind float64 // in messages
+	var atStart, atEnd []float64
+	for _, interval := range r.Intervals {
+		behind += float64(interval.Published) - float64(interval.Delivered)/deliveriesPerMessage
+		switch at := time.Duration(interval.AtNs); {
+		case at <= span:
+			atStart = append(atStart, behind)
+		case at > publishing-span && at <= publishing:
+			atEnd = append(atEnd, behind)
+		}
+	}
+	if len(atStart) == 0 || len(atEnd) == 0 {
+		return true
+	}
+	return slices.Min(atEnd)-slices.Min(atStart) > least.Seconds()*r.Case.Rate
 }

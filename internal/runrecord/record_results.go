@@ -26,7 +26,7 @@ type Rates struct {
 	RunBytes              int64    `json:"run_bytes"`                // payload published during the measurement
 	SendWindowBytes       int64    `json:"send_window_bytes"`        // receive window of a broker connection
 	AbsorptionBytes       *int64   `json:"absorption_bytes"`         // total capacity of the buffers on the path
-	DelayBoundNs          *int64   `json:"delay_bound_ns,omitempty"` // time to read AbsorptionBytes at the --slow rate
+	DelayBoundNs          *int64   `json:"delay_bound_ns,omitempty"` // longest time from the fanout to a --slow subscriber
 	DeliveredGoodputShare *float64 `json:"delivered_share"`          // delivered / expected
 
 	Lead *Lead `json:"lead,omitempty"` // how far the publishers were ahead; only for a saturating load

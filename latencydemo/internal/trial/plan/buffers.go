@@ -19,6 +19,8 @@ type PathBuffers struct {
 	EventWindow     int64 // inside QUIC, towards the subscribers: the receive windows
 	clientQueue     int64 // in the subscribing clients
 	Sockets         int64 // in the receive buffers of the kernel
+
+	frame int64 // the most that a subscriber reads at once
 }
 
 func (p PathBuffers) Total() int64 {
@@ -41,6 +43,7 @@ func (p *Plan) FelixBuffers(sendWindow int64) PathBuffers {
 		Queue:           streams * p.queueBytesPerSubscription(),
 		egress:          streams * p.egressBytesPerSubscription(),
 		EventWindow:     p.EventWindowBytes(),
+		frame:           p.largestFrameBytes(),
 	}
 	// One more limit bounds queue and egress together, because a batch counts until it is written.
 	sharedLimit := p.Broker.SubscriberQueueMaxTotal
@@ -157,7 +160,8 @@ func (p PathBuffers) DelayBound(c *workload.Case) *int64 {
 	if slowestRate == 0 { // no subscriber
 		return nil
 	}
-	bytesPerStream := float64(p.AfterFanout()) / float64(c.AllStreams())
+	const framesInHand = 2 // the subscriber still works on one, and has taken the next out of the buffers
+	bytesPerStream := float64(p.AfterFanout())/float64(c.AllStreams()) + float64(framesInHand*p.frame)
 	readSeconds := bytesPerStream / float64(slowestRate)
 	ns := int64(readSeconds*1e9) + c.Stall.Longest().Nanoseconds()
 	return &ns

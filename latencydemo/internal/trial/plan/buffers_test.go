@@ -74,8 +74,8 @@ func TestDelayBound(t *testing.T) {
 		t.Errorf("downstream of the fanout %d, want %d", x.AfterFanout(), want)
 	}
 	bound := x.DelayBound(&p.Case)
-	if bound == nil || time.Duration(*bound).Round(10*time.Millisecond) != 1470*time.Millisecond {
-		t.Errorf("bound %v, want 1.47 s at 20 MB/s", bound)
+	if bound == nil || time.Duration(*bound).Round(10*time.Millisecond) != 1480*time.Millisecond {
+		t.Errorf("bound %v, want 1.48 s at 20 MB/s, with two frames that the subscriber has in hand", bound)
 	}
 	p = planOf(t, workload.Case{Payload: 1024})
 	if b := p.FelixBuffers(0).DelayBound(&p.Case); b != nil {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// EpisodesFile holds the Episode values of a run as a JSON list. It is stored only if the record may lack some.
+// EpisodesFile holds the Episode values of a run as a JSON list. It is stored only if the record lacks some.
 const EpisodesFile = "episodes.json"
 
 // Episode is a stretch of a run that makes its tail, with latencies far above the run's own or a rate far below. It lasts from

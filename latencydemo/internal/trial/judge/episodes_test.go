@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"encoding/json"
 	"slices"
 	"testing"
 	"time"
@@ -18,9 +17,8 @@ func TestRecordHasTheEpisodesOfAPausedPublisher(t *testing.T) {
 	x := pausedTrial{rate: 1000, pub: pauses{every: 400 * time.Millisecond, length: 50 * time.Millisecond, cause: pause.Stopped}}
 	out := x.outcome(t)
 	r := out.Record
-	var stored []runrecord.Episode
-	if err := json.Unmarshal(out.Extras[runrecord.EpisodesFile], &stored); err != nil || len(stored) != 10 || r.EpisodeTotals.Count != 10 {
-		t.Fatalf("%d episodes in the file (%v), totals %+v, want 10", len(stored), err, r.EpisodeTotals)
+	if file := out.Extras[runrecord.EpisodesFile]; len(r.Episodes) != 10 || r.EpisodeTotals.Count != 10 || file != nil {
+		t.Fatalf("%d episodes, totals %+v and the file %q, want 10 and no need for a file", len(r.Episodes), r.EpisodeTotals, file)
 	}
 	for _, e := range r.Episodes {
 		began := (pausedStart + time.Duration(e.AtNs)) % x.pub.every

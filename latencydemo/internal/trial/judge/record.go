@@ -224,7 +224,16 @@ func (j *judgement) outcome(r *runrecord.Record, merged *measure.Merged) (*Outco
 	if err != nil {
 		return nil, err
 	}
-	return &Outcome{Record: r, Extras: extras}, trim(r)
+	episodes := r.Episodes
+	if err := trim(r); err != nil {
+		return nil, err
+	}
+	if len(r.Episodes) < len(episodes) {
+		if extras[runrecord.EpisodesFile], err = json.Marshal(episodes); err != nil {
+			return nil, fmt.Errorf("episodes: %w", err)
+		}
+	}
+	return &Outcome{Record: r, Extras: extras}, nil
 }
 
 // extraFiles returns the contents of the files to store beside r, by name.
@@ -243,11 +252,6 @@ func (j *judgement) extraFiles(r *runrecord.Record, merged *measure.Merged) (map
 	if len(j.journeys) > 0 {
 		if files[tracesFile], err = j.tracesLines(); err != nil {
 			return nil, err
-		}
-	}
-	if len(r.Episodes) > minEpisodes {
-		if files[runrecord.EpisodesFile], err = json.Marshal(r.Episodes); err != nil {
-			return nil, fmt.Errorf("episodes: %w", err)
 		}
 	}
 	if len(j.faultRanges) > 0 {

@@ -15,10 +15,12 @@ var trimSteps = []struct {
 }{
 	{"histograms of network, publish_delay and ack_rtt: " + histogramsFile, dropSecondaryHistograms},
 	{"intervals joined in twos: " + intervalsFile, joinIntervals},
-	{"connections beyond the 12 busiest: " + connsFile, keepBusiestConns},
+	{"connections beyond the 12 busiest: " + connsFile, keepBusiestConns(12)},
 	{"histogram of end_to_end: " + histogramsFile, func(r *runrecord.Record) { r.Latency.EndToEnd.Coarsen() }},
+	{"connections beyond the 4 busiest: " + connsFile, keepBusiestConns(4)},
 	{"intervals joined in fours: " + intervalsFile, joinIntervals}, // joins the twos from above
 	{"missing ranges beyond the first of each subscriber", keepFirstMissingRanges},
+	{"episodes beyond the worst: " + runrecord.EpisodesFile, func(r *runrecord.Record) { r.Episodes = runrecord.WorstEpisodes(r.Episodes, 1) }},
 }
 
 // trim applies trimSteps to r until its JSON line fits in runrecord.MaxBytes.
@@ -36,7 +38,7 @@ func trim(r *runrecord.Record) error {
 	return nil // the line may still be too long, because subscribers are never removed
 }
 
-// A record has up to maxEpisodes, and at least minEpisodes if there are that many.
+// A record has up to maxEpisodes. Those beyond minEpisodes are the first thing that it loses.
 const maxEpisodes, minEpisodes = 32, 8
 
 // trimEpisodes leaves the worst episodes in r. The others give way before its time series does.
@@ -58,14 +60,17 @@ func trimEpisodes(r *runrecord.Record) error {
 	return nil
 }
 
-// fits reports whether the JSON line of r is within runrecord.MaxBytes. It does not encode megabytes to find that out.
+// addedLaterBytes is kept free for what a record gets when it is stored: its place in a session, its command and its files.
+const addedLaterBytes = 2 << 10
+
+// fits reports whether the stored line of r will be within runrecord.MaxBytes. It does not encode megabytes to find that out.
 func fits(r *runrecord.Record) (bool, error) {
 	const minSubscriberBytes = 64 // less than the names of its fields
 	if len(r.Subscribers)*minSubscriberBytes > runrecord.MaxBytes {
 		return false, nil
 	}
 	line, err := r.Encode()
-	return len(line) <= runrecord.MaxBytes, err
+	return len(line) <= runrecord.MaxBytes-addedLaterBytes, err
 }
 
 func dropSecondaryHistograms(r *runrecord.Record) {
@@ -80,10 +85,9 @@ func dropHistogram(d *runrecord.Distribution) {
 	}
 }
 
-// keepBusiestConns shortens r.Conns, which is ordered with the busiest connections first.
-func keepBusiestConns(r *runrecord.Record) {
-	const keep = 12 // the note in trimSteps quotes this number
-	r.Conns = r.Conns[:min(len(r.Conns), keep)]
+// keepBusiestConns returns a step that shortens Record.Conns, which is ordered with the busiest connections first.
+func keepBusiestConns(keep int) func(*runrecord.Record) {
+	return func(r *runrecord.Record) { r.Conns = r.Conns[:min(len(r.Conns), keep)] }
 }
 
 func keepFirstMissingRanges(r *runrecord.Record) {

@@ -104,7 +104,7 @@ tasks:
     desc: 'Kills and freezes nodes of Kafka, JetStream and RabbitMQ clusters, and compares counts and outages with those of independent clients'
     deps: [servers]
     interactive: true
-    env: {TEST_ALL: 1, TEST_NEED_ALL: 1}
+    env: {TEST_NEED_ALL: 1, TEST_STEP: clusters}
     cmds:
       - go test -v -count=1 -timeout 30m ./latencydemo/systems/kafka -run '^TestClusterFaults$' -all-faults
       - go test -v -count=1 ./latencydemo/systems/rabbitmq -run '^TestClusterQuorumKill$'
@@ -213,12 +213,12 @@ tasks:
       - scripts/build ./matrix ./analysis
 
   test:
-    desc: Runs all tests
+    desc: Runs the quick and the heavy tests
     cmds:
       - go test -timeout 30m {{.CLI_ARGS}} ./...
 
   race:
-    desc: Runs all tests under the race detector
+    desc: Runs the quick and the heavy tests under the race detector
     cmds:
       - go test -race -vet=off -timeout 1h {{.CLI_ARGS}} ./...
 

@@ -122,9 +122,8 @@ func TestClusterSaturates(t *testing.T) {
 
 // Slurm starts the ranks on two hosts, which have networks of their own, and tells the ranks all that they need.
 func TestClusterUnderSlurm(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Clusters)
 	t.Parallel()
-	racetest.Slow(t)
 	if _, err := exec.LookPath("slurmd"); err != nil {
 		racetest.Missing(t, "Slurm (apt-get install slurm-wlm iproute2)")
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/servertest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/exit"
@@ -140,6 +141,7 @@ func TestHintsNameWhatTheSystemTakes(t *testing.T) {
 
 // What users of other MQTT clients type, on a real server.
 func TestHabitsOfMQTT(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for scheme, o := range map[string]servertest.Options{"tcp://": {NoTLS: true}, "ssl://": {}} {
 		s := servertest.Start(t, "mqtt", o)

@@ -99,6 +99,7 @@ func TestWaitsForTheOther(t *testing.T) {
 
 // latencydemo takes no lock if its parent process holds it, or if it only prints a plan or its version.
 func TestNoLockIsTaken(t *testing.T) {
+	racetest.Heavy(t)
 	holdMachine(t)
 	for _, tt := range []struct {
 		name string

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"felix/internal/faults"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/latencydemo/bench"
 	"felix/latencydemo/internal/exit"
@@ -78,6 +79,7 @@ func TestFullDisk(t *testing.T) {
 // If stdout cannot be written, the exit code must be 1. Otherwise a script would not notice that the plan or the version is
 // missing.
 func TestAnswersThatCannotBeWritten(t *testing.T) {
+	racetest.Heavy(t)
 	ownLock(t)
 	disk, full := io.Pipe()
 	disk.CloseWithError(syscall.ENOSPC)

@@ -27,6 +27,7 @@ func needPrograms(t *testing.T, names ...string) {
 
 // The command of a target file runs in its directory, once for each server, and reaches the server with TLS.
 func TestSetupPreparesEachServer(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	needPrograms(t, "redis-server", "redis-cli")
 	dir := t.TempDir()
@@ -42,6 +43,7 @@ setup: redis-cli --tls --cacert {cert} -h {host} -p {port} incr {stream} >>count
 
 // The record must have the limit that only the stream of the setup has.
 func TestSetupCreatesTheStream(t *testing.T) {
+	racetest.Heavy(t)
 	needPrograms(t, "bash")
 	server := servertest.Path(t, "nats-server", "scripts/tool nats-server")
 	t.Setenv("PATH", filepath.Dir(server)+string(filepath.ListSeparator)+os.Getenv("PATH"))

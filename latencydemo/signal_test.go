@@ -284,6 +284,7 @@ func TestSequenceOutlivesARunner(t *testing.T) {
 
 // If latencydemo is killed, the processes that it started must end by themselves.
 func TestKilledRunnerLeavesNothingBehind(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := start(t, "--topology", "split", "--duration", "60s")
 	s.waitForRole(t, "publisher", 0)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"felix/internal/racetest"
+	"felix/internal/racetest/calm"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
 	"felix/internal/servertest"
@@ -31,27 +32,29 @@ func (s *started) finish(t *testing.T, want int) (stdout, stderr string) {
 	return s.out.String(), said
 }
 
-// finishSearch waits for the end of a search for the capacity, whose session is dir. Each trial must have delivered messages
-// without a fault. The search need not find a rate: a pause of 15 ms at the end of a trial breaks every SLO.
-func (s *started) finishSearch(t *testing.T, dir string) {
+// finishSearch waits for the end of a search for the capacity, whose session is dir. It returns the records of the session,
+// and an error unless the search has found a rate.
+func (s *started) finishSearch(t *testing.T, dir string) ([]*runrecord.Record, error) {
 	t.Helper()
 	code, said := s.exitCode(t), s.waitUntilGone(t)
 	found, err := runrecord.ReadCapacity(&runrecord.Session{Dir: dir})
 	if err != nil || found == nil {
 		t.Fatalf("exit code %d and no result: %v\n%s%s", code, err, &s.out, said)
 	}
-	want := exit.Valid
-	if found.MsgsPerSec == nil {
-		want = exit.Invalid
+	if code != exit.Valid || found.MsgsPerSec == nil {
+		err = fmt.Errorf("exit code %d, want a rate\n%s%s", code, &s.out, said)
 	}
-	if code != want {
-		t.Fatalf("exit code %d, want %d\n%s%s", code, want, &s.out, said)
-	}
-	for _, r := range recordsIn(t, filepath.Join(dir, runrecord.RecordsFile)) {
-		if r.HasFault() || r.Counts.Delivered == 0 {
-			t.Fatalf("%d delivered, reasons %q\n%s%s", r.Counts.Delivered, r.Reasons, &s.out, said)
-		}
-	}
+	return recordsIn(t, filepath.Join(dir, runrecord.RecordsFile)), err
+}
+
+// findRate starts a search in a new session, which must find a rate. It returns the directory of the session.
+func findRate(t *testing.T, search func(dir string) *started) (dir string) {
+	t.Helper()
+	calm.Check(t, func() ([]*runrecord.Record, error) {
+		dir = filepath.Join(t.TempDir(), "session")
+		return search(dir).finishSearch(t, dir)
+	})
+	return dir
 }
 
 func writeTarget(t *testing.T, dir, text string) string {
@@ -84,9 +87,7 @@ func mustHoldNoPassword(t *testing.T, dir string) {
 // Each server has TLS and a password, which reach the search in another way. The budget is enough for one trial, and the
 // resumed search must find the password again.
 func TestCapacityOfRunningServers(t *testing.T) {
-	racetest.Heavy(t)
-	t.Parallel()
-	racetest.Slow(t)
+	racetest.Only(t, racetest.Clock)
 	for system, name := range map[string]func(*testing.T, *servertest.Server) (first, again []string){
 		"nats": func(_ *testing.T, s *servertest.Server) (first, again []string) { return s.Flags(), nil },
 		"redis": func(_ *testing.T, s *servertest.Server) (first, again []string) {
@@ -98,12 +99,12 @@ func TestCapacityOfRunningServers(t *testing.T) {
 		},
 	} {
 		t.Run(system, func(t *testing.T) {
-			t.Parallel()
 			s := servertest.Start(t, system, servertest.Options{})
 			first, again := name(t, s)
-			dir := filepath.Join(t.TempDir(), "session")
 			search := []string{"capacity", "--budget", "1400ms", "--json", "-"}
-			start(t, slices.Concat(search, first, []string{"--slo", "p50=20s", "--session-dir", dir})...).finishSearch(t, dir)
+			dir := findRate(t, func(dir string) *started {
+				return start(t, slices.Concat(search, first, []string{"--slo", "p50=20s", "--session-dir", dir})...)
+			})
 
 			resume := func(flags ...string) *started {
 				return startAsGiven(t, nil, slices.Concat(search, []string{"--resume", dir}, flags)...)
@@ -116,10 +117,9 @@ func TestCapacityOfRunningServers(t *testing.T) {
 					t.Errorf("resumed without the password: %s", said)
 				}
 			}
-			resume(again...).finishSearch(t, dir)
-			records := recordsIn(t, filepath.Join(dir, runrecord.RecordsFile))
-			if len(records) != 2 {
-				t.Errorf("%d records, want 2", len(records))
+			records, err := resume(again...).finishSearch(t, dir) // with the rate of the first trial, at the least
+			if err != nil || len(records) != 2 {
+				t.Errorf("%d records, want 2: %v", len(records), err)
 			}
 			for _, r := range records {
 				if r.Case.System.String() != system || !r.Promise.TLS || r.Nodes.Publishers[0] != s.Addr {
@@ -134,9 +134,7 @@ func TestCapacityOfRunningServers(t *testing.T) {
 // The file builds the server once, in its own directory. The server is slower than --ready-timeout at first, and another
 // user can read its key.
 func TestTargetThatIsStarted(t *testing.T) {
-	racetest.Heavy(t)
-	t.Parallel()
-	racetest.Slow(t)
+	racetest.Only(t, racetest.Clock)
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		racetest.Missing(t, "redis-server")
 	}
@@ -151,8 +149,12 @@ token_env: REDIS_PW
 ready_timeout: 1min
 `)
 	env := []string{"REDIS_PW=" + servertest.Password}
-	session := filepath.Join(t.TempDir(), "session")
-	startWith(t, env, "capacity", "--target", file, "--budget", "1400ms", "--slo", "p50=20s", "--session-dir", session).finishSearch(t, session)
+	session := findRate(t, func(session string) *started {
+		if err := os.RemoveAll(filepath.Join(dir, "builds")); err != nil { // of an earlier try
+			t.Fatal(err)
+		}
+		return startWith(t, env, "capacity", "--target", file, "--budget", "1400ms", "--slo", "p50=20s", "--session-dir", session)
+	})
 	mustHoldNoPassword(t, session)
 	for name, want := range map[string]string{"builds": "built\n", "modes": "755\n644\n"} {
 		if got, err := os.ReadFile(filepath.Join(dir, name)); string(got) != want {
@@ -166,6 +168,7 @@ ready_timeout: 1min
 }
 
 func TestContextOfNATS(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := servertest.Start(t, "nats", servertest.Options{NoTLS: true, NoLogin: true, Config: "authorization { timeout: 30, token: \"a:" + servertest.Password + "\" }"})
 	file := writeTarget(t, t.TempDir(), fmt.Sprintf(`{"url": %q, "token": "a:%s", "color_scheme": "red"}`, s.Addr, servertest.Password))
@@ -181,6 +184,7 @@ func TestContextOfNATS(t *testing.T) {
 }
 
 func TestCheck(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := servertest.Start(t, "nats", servertest.Options{NoTLS: true, NoLogin: true, Config: `authorization { timeout: 30, users: [
 		{ user: all, password: s3cret }
@@ -301,9 +305,8 @@ func TestNATSClusterOfThree(t *testing.T) {
 // A JetStream cluster without a leader answers no question about streams. Core NATS waited for that answer until the time
 // for the whole start was over.
 func TestCheckWithoutJetStreamLeader(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Clusters)
 	t.Parallel()
-	racetest.Slow(t)
 	config := fmt.Sprintf(`server_name: a
 jetstream { store_dir: store }
 cluster { name: c, listen: "127.0.0.1:%d", routes: ["nats://127.0.0.1:%d"] }`, servertest.FreePort(t), servertest.FreePort(t))
@@ -312,9 +315,8 @@ cluster { name: c, listen: "127.0.0.1:%d", routes: ["nats://127.0.0.1:%d"] }`, s
 }
 
 func TestNodesThatAreNoCluster(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Clusters)
 	t.Parallel()
-	racetest.Slow(t)
 	plain := servertest.Options{NoTLS: true, NoLogin: true}
 	a, b := servertest.Start(t, "redis", plain), servertest.Start(t, "redis", plain)
 	_, said := start(t, "--broker", a.URL, "--sub-broker", b.URL).finish(t, exit.Usage)
@@ -362,9 +364,8 @@ func TestClusterWithoutBrokerRole(t *testing.T) {
 
 // The server listens on the bridge between two hosts, which have networks of their own.
 func TestClusterAgainstNATSOverTwoHosts(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Clusters)
 	t.Parallel()
-	racetest.Slow(t)
 	if _, err := exec.LookPath("slurmd"); err != nil {
 		racetest.Missing(t, "Slurm (apt-get install slurm-wlm iproute2)")
 	}

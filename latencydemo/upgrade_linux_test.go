@@ -6,12 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/servertest"
 	"felix/latencydemo/internal/exit"
 )
 
 // With nats://, a server that demands TLS ended the run, although the clients of NATS upgrade.
 func TestNATSUpgradesToTLS(t *testing.T) {
+	racetest.Heavy(t)
 	s := servertest.Start(t, "jetstream", servertest.Options{NoLogin: true})
 	url := "nats://" + s.Addr
 	trusting := []string{"SSL_CERT_FILE=" + s.CAFile}

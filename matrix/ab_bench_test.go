@@ -64,6 +64,7 @@ func (b *bench) brokersGone() {
 
 // With --bench head, one latencydemo measures the brokers of both arms. Both brokers get the same settings.
 func TestABBenchHead(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:slow all:bench", "FELIX_KEEP_ALIVE_MS=9")
 	code, stdout, stderr := b.ab("ab", append(b.twoBuilds(), "--base-set", "broker.log_capacity=9", "--head-set", "broker.log_capacity=9", "--no-explain")...)

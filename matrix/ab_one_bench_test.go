@@ -12,7 +12,7 @@ import (
 
 // A change to the measuring code must neither hide a regression, nor let a client pass that was not measured.
 func TestABUsesOneBench(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Sessions)
 	t.Parallel()
 	const (
 		benchFile, clientFile = "latencydemo/main.go", "client/client.go"
@@ -74,7 +74,7 @@ func TestABUsesOneBench(t *testing.T) {
 
 // Every step of a bisection must have one bench too. The bench of one commit measures everything as slow.
 func TestBisectUsesOneBench(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Sessions)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	gateName := b.gateFile(oneCell)

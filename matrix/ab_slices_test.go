@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"felix/internal/gate"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/servertest"
 )
@@ -80,6 +81,7 @@ func wantSlices(t *testing.T, r *runrecord.Record) {
 
 // The default gate must work with a base that has no saturating load.
 func TestABFloodsWithAnOldBase(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=base:no-saturate")
 	dir := filepath.Join(b.dir, "s")

@@ -35,7 +35,7 @@ func (r *repo) history(broken ...int) {
 }
 
 func TestBisect(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Sessions)
 	t.Parallel()
 	for _, tt := range []struct {
 		name   string
@@ -126,7 +126,7 @@ func TestBisectRefuses(t *testing.T) {
 
 // A commit on a branch from before the good one lacks what the good one made faster. It must not be blamed for that.
 func TestBisectLeavesOlderBranchesOut(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Sessions)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	gateName := b.gateFile(oneCell)
@@ -154,6 +154,7 @@ func TestBisectLeavesOlderBranchesOut(t *testing.T) {
 
 // A full disk says nothing about a commit. The search must stop, and not leave the commit out.
 func TestBisectStopsAtAFullDisk(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	gateName := b.gateFile(oneCell)
@@ -171,7 +172,7 @@ func TestBisectStopsAtAFullDisk(t *testing.T) {
 
 // A bisection that the user interrupts goes on where it was.
 func TestBisectResumes(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Sessions)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	gateName := b.gateFile(oneCell)

@@ -16,13 +16,9 @@ import (
 
 // The developer of a broker measures two commits in its repository, and then names the sessions in every way.
 func TestCompareAcrossCommits(t *testing.T) {
-	racetest.Heavy(t)
-	racetest.Slow(t)
+	racetest.Only(t, racetest.Sessions)
 	t.Parallel()
-	bin := t.TempDir()
-	if out, err := exec.Command("go", "build", "-o", bin, ".", "../latencydemo", "../analysis").CombinedOutput(); err != nil {
-		t.Fatalf("%v:\n%s", err, out)
-	}
+	bin := racetest.Commands(t)
 	b := newBench(t, "PATH="+bin+":"+os.Getenv("PATH"), "GIT_CONFIG_GLOBAL=/dev/null",
 		"GIT_AUTHOR_NAME=a", "GIT_AUTHOR_EMAIL=a@b", "GIT_COMMITTER_NAME=a", "GIT_COMMITTER_EMAIL=a@b")
 	if err := os.CopyFS(filepath.Join(b.dir, "repo"), os.DirFS("planted/testdata/server")); err != nil {

@@ -65,9 +65,17 @@ func (n noLeaks) Run() int {
 	return code
 }
 
-// The scripts show how the command behaves. $FAKE_BIN is a latencydemo that does what the variable FAKE says. $ROOT is the
-// checkout.
-func TestScripts(t *testing.T) {
+// The scripts show how the command behaves.
+func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }
+
+// These scripts let matrix build the real commands, and measure with them.
+func TestSessionScripts(t *testing.T) {
+	racetest.Only(t, racetest.Sessions)
+	runScripts(t, "testdata/sessions")
+}
+
+// runScripts runs the scripts in dir. $FAKE_BIN is a latencydemo that does what the variable FAKE says. $ROOT is the checkout.
+func runScripts(t *testing.T, dir string) {
 	t.Parallel()
 	root, err := filepath.Abs("..")
 	if err != nil {
@@ -79,13 +87,7 @@ func TestScripts(t *testing.T) {
 		t.Fatal(err)
 	}
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata/script",
-		Condition: func(name string) (bool, error) {
-			if name != "all" {
-				return false, fmt.Errorf("unknown condition %q", name)
-			}
-			return os.Getenv(racetest.AllEnv) != "", nil
-		},
+		Dir: dir,
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("ROOT", root)
 			e.Setenv(cmd.NoReportEnv, "1")

@@ -135,6 +135,7 @@ func TestRankByCapacity(t *testing.T) {
 }
 
 func TestPlansOfOneCase(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t)
 	b.file("w.yaml", "topics: 1\npartitionsPerTopic: 1\nmessageSize: 100\nsubscriptionsPerTopic: 2\nconsumerPerSubscription: 1\n"+

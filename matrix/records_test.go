@@ -52,10 +52,7 @@ func TestAllCountTheSameTrials(t *testing.T) {
 		table = stdout
 	}
 	b.mix(dir, other)
-	analysis := filepath.Join(b.dir, "analysis")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", analysis, "felix/analysis").CombinedOutput(); err != nil {
-		t.Fatalf("build analysis: %v\n%s", err, out)
-	}
+	analysis := racetest.Command(t, "analysis")
 	for _, tt := range []struct {
 		command []string
 		want    string // on stdout

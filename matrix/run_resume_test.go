@@ -353,6 +353,7 @@ func TestResumeRefuses(t *testing.T) {
 // Two matrices cannot use the same directory at once, even if one of them resumes. In different directories, the second one
 // waits until the first has ended.
 func TestTwoAtOnce(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE=64:drain")
 	dir := filepath.Join(b.dir, "s")

@@ -260,6 +260,7 @@ func TestBudgetIsKeptOnTheWay(t *testing.T) {
 
 // matrix waits for a quiet machine, but no longer than the limit. Then the trial runs anyway.
 func TestWaitQuiet(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	if _, err := os.Stat("/proc/stat"); err != nil {
 		t.Skip("only Linux tells what else the machine does")

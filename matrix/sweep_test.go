@@ -90,6 +90,7 @@ func TestSweep(t *testing.T) {
 }
 
 func TestSweepChoosesCommits(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	r, flags := sweptRepo(b, "a", "a", "a", "a", "broken")

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -70,17 +69,11 @@ func wantNoPassword(t *testing.T, printed, dir string) {
 
 const shortSizes = "sizes: {total: 100, warmup: 5, idle_timeout: 30s}\n"
 
-// These tests need the real latencydemo, which is built once.
+// These tests need the real latencydemo.
 func TestRealServers(t *testing.T) {
-	racetest.Heavy(t)
-	if testing.Short() {
-		t.Skip("builds latencydemo and starts servers")
-	}
+	racetest.Only(t, racetest.Sessions)
 	t.Parallel()
-	bin := filepath.Join(t.TempDir(), builds.BenchFile)
-	if out, err := exec.Command("go", "build", "-o", bin, "../latencydemo").CombinedOutput(); err != nil {
-		t.Fatalf("%v:\n%s", err, out)
-	}
+	bin := racetest.Command(t, builds.BenchFile)
 	for _, system := range []string{"nats", "redis", "mqtt"} {
 		t.Run("grid "+system, func(t *testing.T) { gridOnRunningServer(t, bin, system) })
 		t.Run("ab "+system, func(t *testing.T) { twoRunningServers(t, bin, system) })
@@ -341,6 +334,7 @@ func TestTargetsInPlans(t *testing.T) {
 
 // A target file in the repository of a server is all that matrix bisect needs.
 func TestBisectAnotherRepository(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	gate := b.gateFile(oneCell)

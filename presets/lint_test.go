@@ -2,15 +2,12 @@ package presets_test
 
 import (
 	"fmt"
-	"log"
 	"maps"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"felix/internal/racetest"
@@ -19,37 +16,10 @@ import (
 	"felix/presets"
 )
 
-// binDir is a temporary folder for the command.
-var binDir string
-
-// latencydemo builds the command once, and returns its path. The test asks it what a cell really runs.
-var latencydemo = sync.OnceValues(func() (string, error) {
-	bin := filepath.Join(binDir, "latencydemo")
-	build := exec.Command("go", "build", "-ldflags=-s", "-o", bin, "felix/latencydemo")
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build: %w\n%s", err, out)
-	}
-	return bin, nil
-})
-
-func TestMain(m *testing.M) {
-	var err error
-	if binDir, err = os.MkdirTemp("", "presets"); err != nil {
-		log.Fatal(err)
-	}
-	code := m.Run()
-	os.RemoveAll(binDir)
-	os.Exit(code)
-}
-
 // dryRun returns what latencydemo would run with these flags.
 func dryRun(t *testing.T, flags []string) (string, error) {
 	t.Helper()
-	bin, err := latencydemo()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(bin, append(slices.Clone(flags), "--dry-run")...)
+	cmd := exec.Command(racetest.Command(t, "latencydemo"), append(slices.Clone(flags), "--dry-run")...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(kv string) bool { return strings.HasPrefix(kv, "FELIX_") })
 	var stderr strings.Builder
 	cmd.Stderr = &stderr

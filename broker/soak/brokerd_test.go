@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -20,39 +19,13 @@ import (
 	"time"
 
 	"felix/broker/service"
+	"felix/internal/racetest"
 	"felix/internal/transport"
 	"felix/internal/wire"
 )
 
 // patience limits how long the tests wait for something that should happen at once.
 const patience = 30 * time.Second
-
-// programs returns the directory for the programs that the tests build.
-var programs = sync.OnceValues(func() (string, error) { return os.MkdirTemp("", "felix-soak-") })
-
-// building holds a *sync.Mutex for each package, so that parallel tests build it once.
-var building sync.Map
-
-// program builds one of our commands, once, and returns its path. It builds without an optimization profile, because then
-// it can reuse the packages that were compiled for the tests.
-func program(t *testing.T, pkg string) string {
-	t.Helper()
-	dir, err := programs()
-	if err != nil {
-		t.Fatal(err)
-	}
-	mu, _ := building.LoadOrStore(pkg, new(sync.Mutex))
-	mu.(*sync.Mutex).Lock()
-	defer mu.(*sync.Mutex).Unlock()
-	file := filepath.Join(dir, path.Base(pkg))
-	if _, err := os.Stat(file); err == nil {
-		return file
-	}
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", file, pkg).CombinedOutput(); err != nil {
-		t.Fatalf("go build %s: %v\n%s", pkg, err, out)
-	}
-	return file
-}
 
 // site is a directory with the certificate, keys and tokens that brokerd and its clients share. They stay the same when
 // brokerd restarts, so clients can connect to the new process.
@@ -126,7 +99,7 @@ func (s *site) start(t *testing.T, addr string, sets ...string) *brokerd {
 	for _, set := range sets {
 		args = append(args, "--set", set)
 	}
-	b := &brokerd{cmd: exec.Command(program(t, "felix/broker/brokerd"), args...), ended: make(chan struct{})}
+	b := &brokerd{cmd: exec.Command(racetest.Command(t, "brokerd"), args...), ended: make(chan struct{})}
 	b.cmd.Env = []string{} // no FELIX_* settings from the environment of the tests
 	stderr, err := b.cmd.StderrPipe()
 	if err != nil {

@@ -15,9 +15,5 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asAttacker) != "" {
 		os.Exit(runAttack())
 	}
-	code := m.Run()
-	if dir, _ := programs(); dir != "" {
-		_ = os.RemoveAll(dir) // if this fails, the system cleans its temporary directory
-	}
-	os.Exit(code)
+	os.Exit(m.Run())
 }

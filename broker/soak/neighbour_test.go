@@ -107,7 +107,7 @@ type beside struct {
 // beside measures the guest on a new broker while x attacks that broker. If x has no name, there is no attack.
 func (s *site) beside(t *testing.T, x attack, d time.Duration) (r beside) {
 	t.Helper()
-	program(t, "felix/latencydemo") // before the deadline and the attack begin: the build may take long
+	racetest.Command(t, "latencydemo") // before the deadline and the attack begin: the build may take long
 	b := s.start(t, "127.0.0.1:0")
 	ctx, cancel := context.WithTimeout(t.Context(), d+4*patience)
 	defer cancel()
@@ -156,7 +156,7 @@ func (s *site) beside(t *testing.T, x attack, d time.Duration) (r beside) {
 // none.
 func (s *site) measure(ctx context.Context, t *testing.T, b *brokerd, d time.Duration) (broken []string, record *runrecord.Record) {
 	t.Helper()
-	cmd := exec.CommandContext(ctx, program(t, "felix/latencydemo"), "--topology", "external", "--broker", b.addr, "--broker-admin", b.admin,
+	cmd := exec.CommandContext(ctx, racetest.Command(t, "latencydemo"), "--topology", "external", "--broker", b.addr, "--broker-admin", b.admin,
 		"--tenant", guest.Tenant, "--token", s.file(guest.Tenant+".token"), "--tls-ca", s.file("cert.pem"),
 		"--rate", "200", "--duration", d.String(), "--json", "-")
 	if d < minCompared {

@@ -52,6 +52,7 @@ func TestHelpFitsAScreen(t *testing.T) {
 
 // The words of one command work in the others, and a mistake names the way out.
 func TestOneCommandLine(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	bin, dir := builtPrograms(t), t.TempDir()
 	const small = " --set total=300 --set topology=inprocess --cooldown 0 --no-report"
@@ -109,6 +110,7 @@ var completeIn = map[string]string{
 }
 
 func TestCompletionInShells(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	bin, dir := builtPrograms(t), t.TempDir()
 	const label = "a $(touch hit) b" // it must stay text

@@ -86,7 +86,7 @@ var (
 	forTests = []string{
 		"internal/racetest", "internal/servertest", "internal/faults", "internal/cells/cellstest", "broker/brokertest",
 		"latencydemo/driver/drivertest", "latencydemo/internal/trial/trialtest", "latencydemo/systems/internal/systemtest",
-		"internal/display/displaytest",
+		"internal/display/displaytest", "internal/racetest/calm",
 	}
 	everything = []string{"..."}
 )

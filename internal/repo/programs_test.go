@@ -8,22 +8,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
 	"syscall"
 	"testing"
 
 	"felix/internal/racetest"
 )
-
-// buildPrograms builds our commands into binDir, once. The build reuses the packages that go test has compiled.
-var buildPrograms = sync.OnceValue(func() error {
-	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", binDir,
-		"./latencydemo", "./matrix", "./analysis", "./broker/brokerd").CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("go build: %w\n%s", err, out)
-	}
-	return nil
-})
 
 // builtPrograms returns the directory that holds our commands.
 func builtPrograms(t *testing.T) string {
@@ -31,10 +20,7 @@ func builtPrograms(t *testing.T) string {
 	if racetest.Enabled {
 		t.Skip("the commands are built without the race detector, so this would only repeat the plain run")
 	}
-	if err := buildPrograms(); err != nil {
-		t.Fatal(err)
-	}
-	return binDir
+	return racetest.Commands(t)
 }
 
 // runProgram runs the command args[0] of the directory bin, in the directory dir and in a clean environment.
@@ -59,6 +45,17 @@ func pathWithGo(t *testing.T, script string) string {
 	dir := t.TempDir()
 	writeExecutable(t, filepath.Join(dir, "go"), fmt.Sprintf("#!/usr/bin/env bash\nGO='%s'\n%s\n", goCommand, script))
 	return "PATH=" + dir + string(filepath.ListSeparator) + os.Getenv("PATH")
+}
+
+// pathWithPlainBuilds returns a setting of PATH under which go build ignores -trimpath and -pgo, each of which would compile
+// every package again. The nightly step build uses them.
+func pathWithPlainBuilds(t *testing.T) string {
+	t.Helper()
+	return pathWithGo(t, `args=()
+for arg; do
+  case $arg in -trimpath=* | -pgo=*) ;; *) args+=("$arg") ;; esac
+done
+exec "$GO" "${args[@]}"`)
 }
 
 // writeExecutable writes a file that a parallel test can execute. A process that is forked while the file is open for

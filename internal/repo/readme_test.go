@@ -3,18 +3,15 @@
 package repo_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"gopkg.in/yaml.v3"
 
@@ -39,55 +36,46 @@ var programs = map[string]string{
 // foreign lists other people's programs that the documents may use, even if this machine lacks them.
 var foreign = []string{"gh", "benchstat", "srun", "docker", "kubectl", "scp", "nats-server", "mosquitto"}
 
-// TestReadme runs the shell commands in the README and in docs/ as a reader would: in their order, in a copy of the
-// repository and in a clean environment. It does not run blocks that are marked long. For those, it checks that their
-// programs, flags, tasks and packages exist.
-func TestReadme(t *testing.T) {
-	racetest.Heavy(t)
-	t.Parallel()
+// manualBlocks returns the blocks of the README and of docs/, by page.
+func manualBlocks(t *testing.T) map[string][]shBlock {
+	t.Helper()
 	pages, err := filepath.Glob(filepath.Join("docs", "*", "*.md"))
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("no pages: %v", err)
 	}
-	checker := &readmeChecker{t: t, bin: builtPrograms(t)}
-	copied := copyRepository(t, t.TempDir())
-	// The build cache knows packages by their directory, so go run would compile all of them again in the copy.
-	// TestReadmeCopyIsComplete checks that it could.
-	path := pathWithGo(t, fmt.Sprintf(`if [ "$1" = run ] && [ -x '%[1]s'/"${2##*/}" ] && [ -d "$2" ]; then
-  exec '%[1]s'/"${2##*/}" "${@:3}"
-fi
-exec "$GO" "$@"`, checker.bin))
-	path = strings.Replace(path, "PATH=", "PATH="+checker.bin+string(filepath.ListSeparator), 1) // as if they were installed
-	for _, page := range append([]string{"README.md"}, pages...) {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		blocks, err := shBlocks(string(text))
-		if err != nil {
+	blocks := map[string][]shBlock{}
+	for _, page := range append(pages, "README.md") {
+		if blocks[page], err = shBlocks(string(readFile(t, page))); err != nil {
 			t.Fatalf("%s: %v", page, err)
 		}
-		if page == "README.md" {
-			for _, want := range []string{"go install", "latencydemo", "go test ./..."} {
-				if !slices.ContainsFunc(blocks, func(b shBlock) bool { return hasCommand(b.script, want) }) {
-					t.Errorf("README.md has no sh block with the command %q", want)
-				}
+	}
+	return blocks
+}
+
+// forEachBlock runs a subtest for each block that is marked long, or for each that is not.
+func forEachBlock(t *testing.T, long bool, test func(*testing.T, shBlock)) {
+	blocks := manualBlocks(t)
+	for _, page := range slices.Sorted(maps.Keys(blocks)) {
+		for _, b := range blocks[page] {
+			if b.long == long {
+				t.Run(fmt.Sprintf("%s line %d", filepath.Base(page), b.line), func(t *testing.T) { test(t, b) })
 			}
 		}
-		for _, b := range blocks {
-			t.Run(fmt.Sprintf("%s line %d", filepath.Base(page), b.line), func(t *testing.T) {
-				if b.long {
-					checker.t = t
-					checker.check(b.script)
-					return
-				}
-				if runsTests(b.script) {
-					t.Fatal("this block runs the tests, hence itself: put <!-- long --> before it")
-				}
-				runBlock(t, copied, path, b.script)
-			})
+	}
+}
+
+// The programs, flags, tasks and packages of the blocks that are marked long must exist.
+func TestReadmeLongBlocks(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	readme := manualBlocks(t)["README.md"]
+	for _, want := range []string{"go install", "latencydemo", "go test ./..."} {
+		if !slices.ContainsFunc(readme, func(b shBlock) bool { return hasCommand(b.script, want) }) {
+			t.Errorf("README.md has no sh block with the command %q", want)
 		}
 	}
+	bin := builtPrograms(t)
+	forEachBlock(t, true, func(t *testing.T, b shBlock) { (&readmeChecker{t: t, bin: bin}).check(b.script) })
 }
 
 // TestReadmeCopyIsComplete checks that git ignores no file that the build needs.
@@ -240,73 +228,6 @@ func hasCommand(script, want string) bool {
 	return slices.ContainsFunc(shCommands(script), func(c []string) bool {
 		return len(c) >= len(words) && slices.Equal(c[:len(words)], words)
 	})
-}
-
-// runsTests reports whether a script runs the tests, and so would run this test again.
-func runsTests(script string) bool {
-	return slices.ContainsFunc([]string{"go test", "scripts/task test", "scripts/task race", ".ci/run", "bash .ci/run"},
-		func(c string) bool { return hasCommand(script, c) })
-}
-
-// runBlock runs a script in dir, with path as its setting of PATH. The other tests can disturb a run until it is invalid, so a
-// script that ends with the exit code for that gets further tries. These have --overload, which excuses a rate that the machine
-// does not keep, but no lost message.
-func runBlock(t *testing.T, dir, path, script string) {
-	t.Helper()
-	const tries, invalidRun = 3, 1
-	sessions := filepath.Join(dir, "results", "*")
-	earlier, _ := filepath.Glob(sessions) // the pattern is well-formed
-	for try := 1; ; try++ {
-		text, err := tryBlock(t, dir, path, script)
-		if err == nil {
-			t.Logf("%s\n%s", script, text)
-			return
-		}
-		if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != invalidRun || try == tries {
-			t.Fatalf("%v\n%s\noutput:\n%s", err, script, text)
-		}
-		if try == 1 {
-			script = strings.ReplaceAll(script, " --rate ", " --overload --rate ")
-		}
-		all, _ := filepath.Glob(sessions)
-		for _, session := range all {
-			if slices.Contains(earlier, session) {
-				continue
-			}
-			if err := os.RemoveAll(session); err != nil { // a later block could not tell it from the next by their label
-				t.Fatal(err)
-			}
-		}
-	}
-}
-
-// tryBlock runs a script once, and returns its output. At the end it kills all processes that the script has left.
-func tryBlock(t *testing.T, dir, path, script string) ([]byte, error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", script)
-	cmd.Dir = dir
-	cmd.Env = append(cleanEnvironment(t), path, "TMPDIR="+t.TempDir())
-	// Write to a file. With a pipe, Run would wait for background processes that still hold its other end.
-	output, err := os.Create(filepath.Join(t.TempDir(), "output"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer output.Close()
-	cmd.Stdout, cmd.Stderr = output, output
-	// Use a new process group, so that a broker in the background can be killed with its script.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	ran := cmd.Run()
-	if cmd.Process != nil {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // fails if no process is left, which is usual
-	}
-	text, err := os.ReadFile(output.Name())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return text, ran
 }
 
 // cleanEnvironment returns the variables that every shell has and those that Go needs, and a lock of its own. It leaves

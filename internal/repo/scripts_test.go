@@ -50,15 +50,8 @@ func TestScriptsBuildIdentity(t *testing.T) {
 	if err != nil {
 		t.Skipf("no certain identity here: %v", err)
 	}
-	// Build into another directory, and without -trimpath and PGO, each of which would compile every package again.
 	bin := t.TempDir()
-	path := pathWithGo(t, `[ "$1" = build ] || exec "$GO" "$@"
-args=()
-for arg in "${@:2}"; do
-  case $arg in -trimpath=* | -pgo=*) ;; .bin/) args+=('`+bin+`') ;; *) args+=("$arg") ;; esac
-done
-exec "$GO" build "${args[@]}"`)
-	if out, code := runScript(t, t.TempDir(), append(os.Environ(), path), "build", "./latencydemo"); code != 0 {
+	if out, code := runScript(t, t.TempDir(), append(os.Environ(), pathWithPlainBuilds(t), "BUILD_INTO="+bin), "build", "./latencydemo"); code != 0 {
 		t.Fatalf("scripts/build ./latencydemo: exit code %d\n%s", code, out)
 	}
 	version, err := exec.CommandContext(t.Context(), filepath.Join(bin, "latencydemo"), "--version").Output()
@@ -98,6 +91,7 @@ func TestScriptsTaskWithoutGo(t *testing.T) {
 // TestScriptsTaskPassesExitCodes checks that scripts/task returns the exit codes of our commands, because callers read the
 // verdict of a gate from them. go-task replaces the codes unless it gets -x.
 func TestScriptsTaskPassesExitCodes(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	task, err := filepath.Abs(".bin/task")
 	if err == nil {

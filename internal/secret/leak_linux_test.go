@@ -38,12 +38,11 @@ func TestCommandsLeakNothing(t *testing.T) {
 		}
 	}
 	bin := t.TempDir()
-	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", bin, "./latencydemo", "./matrix", "./analysis")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
+	links := map[string]string{".": "systems", server: "nats-server"}
+	for _, name := range []string{"latencydemo", "matrix", "analysis"} {
+		links[racetest.Command(t, name)] = name
 	}
-	for target, name := range map[string]string{".": "systems", server: "nats-server"} {
+	for target, name := range links {
 		if err := os.Symlink(target, filepath.Join(bin, name)); err != nil {
 			t.Fatal(err)
 		}

@@ -140,7 +140,7 @@ func TestInterruptionHidesNoFault(t *testing.T) {
 // Faults and disturbances fall on either arm, in any order. No session passes in which a trial of head has a fault, wherever
 // it ends; and none with a sound head is blamed for one.
 func TestNoSessionPassesWithAFault(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Simulations)
 	faults := []func(*runrecord.Record){crash, lose,
 		func(r *runrecord.Record) { spoil(r, "stalled: nothing could be published for 5s") },
 		func(r *runrecord.Record) { spoil(r, "subscriber 0.0: 1 duplicate messages") },

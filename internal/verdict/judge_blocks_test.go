@@ -32,7 +32,7 @@ func (g *simulated) keepServers(rng *rand.Rand, pairsPerBlock int, processSD, ef
 
 // Trials of one server process share its luck. Taken as independent, they raise false alarms far above alpha.
 func TestBlocksKeepTheErrorRates(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Simulations)
 	const pairs, pairsPerBlock, processSD = 50, 5, 0.08
 	spec := verdict.Spec{Looks: []int{pairs}}
 	for _, tt := range []struct {

@@ -41,7 +41,7 @@ func one(ratio float64) [2][2]float64 { return [2][2]float64{{math.Log(ratio), 0
 // TestGateSimulated checks the promised error rates of the gate: d has a standard deviation of 5 %, and there are three
 // looks and four metrics.
 func TestGateSimulated(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Simulations)
 	all := func(ratio float64) [2][2]float64 {
 		d := math.Log(ratio)
 		return [2][2]float64{{d, d}, {d, d}}

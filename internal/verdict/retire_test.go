@@ -75,8 +75,7 @@ func (g *simulated) fillBuiltIn(effect *ratios, scale float64, rng *rand.Rand) {
 
 // The error rates and the speed of the built-in gate, with its early passes and retired cases.
 func TestBuiltInGateSimulated(t *testing.T) {
-	racetest.Heavy(t)
-	racetest.Slow(t) // under the race detector, over ten minutes
+	racetest.Only(t, racetest.Simulations)
 	type shares struct{ least, most float64 }
 	var always, never, free = shares{0.99, 1}, shares{0, 0}, shares{0, 1}
 	const disturbed = ", a tenth of the trials disturbed"

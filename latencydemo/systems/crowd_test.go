@@ -120,6 +120,7 @@ func (s crowdedRedis) idleChannels(t *testing.T) []string {
 }
 
 func TestCrowdAgreesWithTheServersCounters(t *testing.T) {
+	racetest.Heavy(t)
 	s := startCrowdedRedis(t)
 	var channels int
 	r, err := s.try(t, workload.Case{IdleConns: 70, Churn: 10}, func() { channels = len(s.idleChannels(t)) })

@@ -33,8 +33,7 @@ func needServer(t *testing.T, program string) {
 }
 
 func TestKilledServer(t *testing.T) {
-	racetest.Heavy(t)
-	racetest.Slow(t)
+	racetest.Only(t, racetest.Clusters)
 	for _, tt := range []struct {
 		server  string
 		c       workload.Case
@@ -191,8 +190,7 @@ func (s loggedSubscription) Run(ctx context.Context, deliver func([][]byte)) err
 // The record names exactly the confirmed messages that are missing in the subscriber's own log. They make the run invalid
 // only if the guarantee rules them out.
 func TestLossesOfNATSAreThoseOfTheSubscribersLog(t *testing.T) {
-	racetest.Heavy(t)
-	racetest.Slow(t)
+	racetest.Only(t, racetest.Clusters)
 	needServer(t, "nats-server")
 	for name, log := range map[string]*loggedNATS{"logged-nats": honestNATS, "boasting-nats": boastingNATS} {
 		log.sent, log.received = map[uint64]bool{}, map[uint64]bool{}

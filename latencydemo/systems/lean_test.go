@@ -76,6 +76,7 @@ func (l leanClients) publish(p driver.Publisher) error {
 
 // With the client libraries, a connection took 38 to over 100 kB, and each delivery made garbage.
 func TestConnectionsAreLean(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	const each, maxHeap = 100, 8 << 10
 	memory := func() (m runtime.MemStats) {
@@ -104,6 +105,7 @@ func TestConnectionsAreLean(t *testing.T) {
 }
 
 func TestFrozenServerNamesThePingTimeout(t *testing.T) {
+	racetest.Heavy(t)
 	forLeanClients(t, workload.Case{SystemSet: map[string]string{"ping_timeout": "200ms"}}, func(l leanClients) {
 		var frozen atomic.Bool
 		l.server.FaultDue = frozen.Load

@@ -67,6 +67,7 @@ func runServed(t *testing.T, command string, sizes plan.Sizes, progress func(pla
 
 // timeout puts the server into a process group of its own, and a helper that does not listen holds 50 MB.
 func TestServerIsAllItsProcesses(t *testing.T) {
+	racetest.Heavy(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells the processes of a server")
 	}
@@ -87,6 +88,7 @@ timeout 60 redis-server --bind {host} --port {port}`
 // The subscriber is the only one to notice the crash at once: the publisher has nothing to send, and the command ends late.
 // That was recorded as a cut-off, with a hint about slow readers.
 func TestCrashThatASubscriberSeesFirst(t *testing.T) {
+	racetest.Heavy(t)
 	servertest.Path(t, "redis-server", "apt-get install redis-server")
 	crash := filepath.Join(t.TempDir(), "crash")
 	r := trialtest.Run(t, workload.Case{System: workload.SystemRedis, Payload: 64, Rate: 0.1}, func(s *plan.Spec) {
@@ -108,6 +110,7 @@ func TestCrashThatASubscriberSeesFirst(t *testing.T) {
 
 // The trial has all its messages by then, and was valid.
 func TestServerThatCrashesWhileStopping(t *testing.T) {
+	racetest.Heavy(t)
 	for end, crashed := range map[string]bool{"exit 143": false, "exit 1": false, "ulimit -c 0; kill -SEGV $$": true, "echo panic: late; exit 2": true} {
 		r := runServed(t, "redis-server --bind {host} --port {port} --dir {dir}; "+end, plan.Sizes{Total: 50}, nil)
 		if cause, _ := r.Why(); r.Valid == crashed || crashed && cause != runrecord.CauseCrash {

@@ -21,6 +21,7 @@ import (
 func TestMain(m *testing.M) { os.Exit(systemtest.Main(m, "../..")) }
 
 func TestContract(t *testing.T) {
+	racetest.Heavy(t)
 	for _, tt := range []struct {
 		system          workload.System
 		server, install string
@@ -41,6 +42,7 @@ func TestContract(t *testing.T) {
 
 // If the server cuts a subscriber off, the first reason must say so.
 func TestCutOffIsNamed(t *testing.T) {
+	racetest.Heavy(t)
 	for server, c := range map[string]workload.Case{
 		"redis-server": {System: workload.SystemRedis, SystemSet: map[string]string{"output_buffer": "1mb"}},
 		"nats-server":  {System: workload.SystemNATS, SystemSet: map[string]string{"max_pending": "1MB"}},
@@ -100,6 +102,7 @@ func TestSettingsThatAreNoNumbers(t *testing.T) {
 
 // The configuration names the server's directory, certificate and key, all of which lie in TMPDIR.
 func TestServersInOddDirectory(t *testing.T) {
+	racetest.Heavy(t)
 	dir := filepath.Join(t.TempDir(), `my "tmp" \n it's ä`)
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)

@@ -48,6 +48,7 @@ func asLocalhost(spec *plan.Spec) {
 
 // The server has a certificate for 127.0.0.1 only, and wants a client certificate, a user and a password.
 func TestLogin(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, client := range everyClient {
 		t.Run(client.name, func(t *testing.T) {
@@ -97,6 +98,7 @@ func TestTLSToPlainPort(t *testing.T) {
 
 // Clients demanded TLS 1.3, and a server at localhost had no CPU time.
 func TestTLS12AtLocalhost(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	const conf = "tls-protocols TLSv1.2\ntls-ciphers ECDHE-ECDSA-AES256-GCM-SHA384"
 	s := servertest.Start(t, "redis", servertest.Options{Names: []string{"localhost"}, Config: conf})
@@ -112,6 +114,7 @@ func TestTLS12AtLocalhost(t *testing.T) {
 }
 
 func TestFormsOfCredentials(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		name, conf, token string
@@ -132,6 +135,7 @@ func TestFormsOfCredentials(t *testing.T) {
 
 // A token file with a byte order mark gave "Authorization Violation".
 func TestFilesFromWindows(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := servertest.Start(t, "nats", servertest.Options{ClientCerts: true})
 	inUTF16 := func(text string) (encoded []byte) {
@@ -161,6 +165,7 @@ func TestFilesFromWindows(t *testing.T) {
 
 // Credentials needed --topology external.
 func TestLoginToUsersCommand(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	files := servertest.Start(t, "redis", servertest.Options{}) // for its certificates
 	dir := filepath.Dir(files.CAFile)
@@ -205,6 +210,7 @@ func TestLoginToUsersCommand(t *testing.T) {
 
 // --stream was checked as a stream of Felix, which has no slashes.
 func TestTopicsOfOtherSystems(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, client := range everyClient {
 		t.Run(client.name, func(t *testing.T) {

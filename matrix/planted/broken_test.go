@@ -83,7 +83,7 @@ var brokenHeads = []brokenHead{
 
 // The quick rows of scripts/task gate:planted. Their defects are far beyond the noise of a busy machine.
 func TestBrokenHeads(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Sessions)
 	p := &plantation{T: t, dir: t.TempDir(), cwd: t.TempDir()}
 	for _, name := range []string{"matrix", "analysis", "latencydemo"} {
 		p.build(p.file(name), "felix/"+name, nil)

@@ -38,7 +38,7 @@ const (
 
 // Every cause must still fit the source, and the broker with all of them must build.
 func TestCausesBuild(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Sessions)
 	p := &plantation{T: t, dir: t.TempDir()}
 	all := cause{name: "all"}
 	for i := range causes {
@@ -59,7 +59,7 @@ func TestPatchApplies(t *testing.T) {
 // A delay must show in the stage in which it was planted. The test asks only for lower bounds, which hold on a machine of
 // any speed.
 func TestDelaysShowInTheirStages(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Sessions)
 	const delay = 5 * time.Millisecond // without it, all messages together spend about 0.2 ms in either stage
 	planted := []*cause{&causes[0], &causes[1]}
 	long := cause{name: "long delays"}
@@ -154,9 +154,13 @@ type plantation struct {
 func newPlantation(t *testing.T) *plantation {
 	t.Helper()
 	p := &plantation{T: t, dir: t.TempDir()}
-	p.build(p.file("matrix"), "felix/matrix", nil)
-	p.build(p.file("analysis"), "felix/analysis", nil)
-	p.build(p.file("base/latencydemo"), "felix/latencydemo", nil)
+	for _, name := range []string{"matrix", "analysis", "base/latencydemo"} {
+		program, err := os.ReadFile(racetest.Command(t, filepath.Base(name)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.write(p.file(name), string(program), 0o755)
+	}
 	return p
 }
 

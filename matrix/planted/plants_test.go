@@ -168,7 +168,7 @@ func (p *plantation) repository(b *smallBroker) string {
 
 // The plants of the bars must still fit their sources, and build.
 func TestPlantsBuild(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Sessions)
 	p := &plantation{T: t, dir: t.TempDir()}
 	p.build(os.DevNull, "felix/broker", p.replaced(&sized))
 	p.repository(goBroker)

@@ -14,7 +14,7 @@ import (
 
 // One run of a real server must count its defect in the right phase, and blame it unless the guarantee allows it.
 func TestOneRunFindsTheDefect(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Sessions)
 	p := &plantation{T: t, dir: t.TempDir(), cwd: t.TempDir()}
 	p.build(p.file("bench"), "./testdata/bench", nil)
 	p.buildServer()

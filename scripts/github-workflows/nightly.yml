@@ -12,6 +12,20 @@ concurrency:
   group: performance-nightly
 
 jobs:
+  checks:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+
+      - name: The checks that take too long for every change
+        run: sudo env "PATH=$PATH" bash -c 'git config --global safe.directory "$PWD" && .ci/run nightly'
+
   aa:
     runs-on: ubuntu-latest
     timeout-minutes: 60

@@ -84,8 +84,7 @@ func wantShare(t *testing.T, what string, tries int, least, most float64, happen
 }
 
 func TestSimulatedAlarms(t *testing.T) {
-	racetest.Heavy(t)
-	racetest.Slow(t)
+	racetest.Only(t, racetest.Simulations)
 	for _, rho := range []float64{0, 0.7} {
 		for _, n := range []int{10, 15, 20, 50, 100} {
 			tries, found := min(1000, 30000/n), 90.0
@@ -103,8 +102,7 @@ func TestSimulatedAlarms(t *testing.T) {
 }
 
 func TestSimulatedTraps(t *testing.T) {
-	racetest.Heavy(t)
-	racetest.Slow(t)
+	racetest.Only(t, racetest.Simulations)
 	grid := func(rng *rand.Rand, n int, rho float64) (series [][]float64) {
 		for range 20 {
 			series = append(series, noise(rng, n, 0.05, rho))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -15,6 +16,7 @@ import (
 
 // The server acknowledges all 320 messages. Only the final read can tell what it has done with them.
 func TestAloneIsHeldToTheFinalRead(t *testing.T) {
+	racetest.Heavy(t)
 	type read = func(context.Context, [][]byte, driver.Reading) error
 	keep, erase, damage := func([]byte) {}, func(p []byte) { clear(p) }, func(p []byte) { p[len(p)-1]++ }
 	denied := fmt.Errorf("%w: denied", driver.ErrUnknown)

@@ -24,10 +24,7 @@ import (
 // Contract checks the adapter registered under name. The package that calls it needs a TestMain that
 // calls Main.
 func Contract(t *testing.T, system string) {
-	name, err := workload.ParseSystem(system)
-	if err != nil || driver.Find(name) == nil {
-		t.Fatalf("no driver is registered as %q", system)
-	}
+	name := registered(t, system)
 	oneAtATime := workload.Case{System: name, Payload: 256}
 	t.Run("deliver", func(t *testing.T) { testDeliver(t, oneAtATime) })
 	t.Run("order", func(t *testing.T) { testOrder(t, name) })

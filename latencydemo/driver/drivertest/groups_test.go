@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -19,6 +20,7 @@ func TestSharing(t *testing.T) { testSharing(t, memorySystem) }
 
 // One message of one of two groups is mishandled. The record must name it, and nothing else.
 func TestGroupFaults(t *testing.T) {
+	racetest.Heavy(t)
 	type set = map[string]string
 	tests := map[string]struct {
 		fault  string

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -74,6 +75,7 @@ func handOut(group int, change func([]byte), err error) func(context.Context, []
 
 // The second of two subscribers misses one acknowledged message. What that is called depends on the final read alone.
 func TestFinalReadDecidesWhatIsLost(t *testing.T) {
+	racetest.Heavy(t)
 	const (
 		lost    = "subscriber 0.1: 1 of 320 acknowledged messages lost, though delivery is at least once"
 		stored  = "not-delivered: 1 of 640 deliveries are stored in the server, but the bench stopped waiting after 1s"

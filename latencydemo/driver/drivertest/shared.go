@@ -19,19 +19,34 @@ var shared sync.Map
 // starts slowly, and whose command does not depend on the trial.
 func ShareServer(t *testing.T, system string) *driver.Server {
 	t.Helper()
-	name, err := workload.ParseSystem(system)
-	if err != nil || driver.Find(name) == nil {
-		t.Fatalf("no driver is registered as %q", system)
-	}
+	name := registered(t, system)
 	d, trial := driver.Find(name), &driver.Trial{}
+	var err error
 	trial.Case, err = workload.Case{System: name, Payload: floodPayload}.Resolve()
 	must(t, err)
 	trial.Set, err = driver.Configure(d, trial.Case.Policy, nil)
 	must(t, err)
 	s := StartServer(t, func(at driver.Listen) driver.Command { return d.Serve(trial, at) })
+	Share(t, system, s)
+	return s
+}
+
+// Share is like ShareServer for a server that the test has started, and that takes clients without TLS and login at s.Addr.
+func Share(t *testing.T, system string, s *driver.Server) {
+	t.Helper()
+	name := registered(t, system)
 	shared.Store(name, *s)
 	t.Cleanup(func() { shared.Delete(name) })
-	return s
+}
+
+// registered returns the system of a driver.
+func registered(t *testing.T, system string) workload.System {
+	t.Helper()
+	name, err := workload.ParseSystem(system)
+	if err != nil || driver.Find(name) == nil {
+		t.Fatalf("no driver is registered as %q", system)
+	}
+	return name
 }
 
 // sharedServer returns a copy of the shared server of a system, or nil.

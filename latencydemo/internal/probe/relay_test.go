@@ -14,6 +14,7 @@ import (
 
 	"github.com/quic-go/quic-go/testutils/simnet"
 
+	"felix/internal/racetest"
 	"felix/internal/transport"
 )
 
@@ -56,6 +57,7 @@ func receiveAll(ctx context.Context, s *Subscription, publishers []int, n, size 
 
 // Every subscriber receives every message once, in the order of its publisher, for all message sizes.
 func TestLossless(t *testing.T) {
+	racetest.Heavy(t)
 	for _, network := range []Network{QUIC, TLS, TCP} {
 		for _, tt := range []struct {
 			shape

@@ -130,7 +130,6 @@ func TestExternalBroker(t *testing.T) {
 // The admin page of another broker must be refused, even if both brokers have the same certificate or the clients
 // share a socket. Earlier it was accepted, and a valid record said "received 0 -> … -> delivered 601".
 func TestAdminOfAnotherBrokerIsRefused(t *testing.T) {
-	racetest.Heavy(t)
 	racetest.Slow(t)
 	if apart(t) {
 		return
@@ -161,7 +160,6 @@ func TestAdminOfAnotherBrokerIsRefused(t *testing.T) {
 // must recognise the broker behind the tunnel, match the broker's counters to our subscriptions, and record packets
 // that fit.
 func TestBrokerBehindANarrowTunnel(t *testing.T) {
-	racetest.Heavy(t)
 	racetest.Slow(t)
 	if apart(t) {
 		return
@@ -233,7 +231,6 @@ func startTunnel(t *testing.T, broker string, most int) (addr string) {
 // The CPU time of an external broker on this machine is a cost of the run. Earlier it was noise, and every such run
 // was called contaminated.
 func TestExternalBrokerIsACost(t *testing.T) {
-	racetest.Heavy(t)
 	racetest.Slow(t)
 	if apart(t) {
 		return

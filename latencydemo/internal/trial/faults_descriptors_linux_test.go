@@ -8,14 +8,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	table "felix/internal/faults"
-	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
 )
 
 // A run must open everything that it needs before it measures.
 func TestDescriptorsRunOut(t *testing.T) {
-	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}

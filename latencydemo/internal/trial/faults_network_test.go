@@ -9,12 +9,12 @@ import (
 
 	table "felix/internal/faults"
 	"felix/internal/link"
-	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
 	"felix/latencydemo/internal/trial/judge"
 	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/trialtest"
 )
 
 // outcome is one of the three ways in which a run may end.
@@ -72,7 +72,6 @@ type networkFault struct {
 
 // Whatever the network does, a run must end in time, and in one of the three ways.
 func TestNetworkFaults(t *testing.T) {
-	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}
@@ -202,10 +201,9 @@ func (f networkFault) start(t *testing.T) (check func(*testing.T)) {
 // An open loop may have nothing to publish for longer than the idle timeout. It must not count as stalled, because it
 // waits for its schedule.
 func TestSlowScheduleIsNoStall(t *testing.T) {
-	if apart(t) {
-		return
-	}
-	s := small(workload.Case{Payload: 64, Rate: 0.8, Topology: workload.TopologyInprocess})
-	s.Sizes.Total, s.Sizes.Warmup, s.Sizes.IdleTimeout = 3, 0, time.Second
-	mustBeValid(t, run(t, t.Context(), s))
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		s := small(workload.Case{Payload: 64, Rate: 0.8})
+		s.Sizes.Total, s.Sizes.Warmup, s.Sizes.IdleTimeout = 3, 0, time.Second
+		mustBeFlawless(t, run(t, t.Context(), m.Host(s)))
+	})
 }

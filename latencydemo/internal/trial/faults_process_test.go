@@ -2,15 +2,14 @@ package trial_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	table "felix/internal/faults"
-	"felix/internal/host/pause"
 	"felix/internal/racetest"
+	"felix/internal/racetest/calm"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
@@ -113,45 +112,41 @@ func send(t *testing.T, pid int, s syscall.Signal) {
 // If a process was stopped and continued, as Ctrl-Z and fg do, the run must be invalid. Earlier, a run with 4 s of
 // such silence was valid. SIGCONT alone must not count, because the command timeout sends it too.
 func TestSuspendedProcessIsNamed(t *testing.T) {
-	racetest.Heavy(t)
-	if apart(t) {
-		return
-	}
-	const longGap = int64(400 * time.Millisecond)
-	for _, stopped := range []bool{true, false} {
-		t.Run(fmt.Sprintf("stopped %v", stopped), func(t *testing.T) {
-			s := small(workload.Case{Payload: 256, Rate: 1000, Topology: workload.TopologySplit})
-			s.Sizes.Total, s.Sizes.Duration = 0, 3*time.Second
-			r := run(t, t.Context(), withOnce(s, func() {
-				for _, pid := range children(t, "role", "subscriber") {
-					if stopped {
-						send(t, pid, syscall.SIGSTOP)
-						time.Sleep(1500 * time.Millisecond) // longer than waiting for a busy CPU can explain
+	racetest.Only(t, racetest.Clock)
+	for _, stop := range []time.Duration{time.Second, 0} {
+		t.Run(fmt.Sprintf("stopped for %v", stop), func(t *testing.T) {
+			calm.Check(t, func() ([]*runrecord.Record, error) {
+				s := lasting(stop+time.Second, workload.Case{Payload: 256, Rate: 1000, Topology: workload.TopologySplit})
+				r := run(t, t.Context(), withOnce(s, func() {
+					for _, pid := range children(t, "role", "subscriber") {
+						if stop > 0 {
+							send(t, pid, syscall.SIGSTOP)
+							time.Sleep(stop)
+						}
+						send(t, pid, syscall.SIGCONT)
 					}
-					send(t, pid, syscall.SIGCONT)
-				}
-			}))
-			reasons := strings.Join(r.Reasons, "; ")
-			continued := false
-			for _, p := range r.Processes {
-				// The machine may pause any process, but SIGCONT alone makes no gap.
-				named := r.Has(runrecord.CodeSuspended) && strings.Contains(reasons, p.Name+" for ")
-				paused := slices.ContainsFunc(p.Gaps, func(g runrecord.Gap) bool {
-					return g.Ns >= longGap || g.Continued && g.Ns >= int64(pause.MinGap)
-				})
-				if named && !paused || !named && stopped && p.Name == "subscriber" {
-					t.Errorf("reasons %q, gaps of the %s %+v", r.Reasons, p.Name, p.Gaps)
-				}
-				if p.Gaps == nil {
-					t.Errorf("the record does not tell the gaps of the %s", p.Name)
-				}
-				continued = continued || slices.ContainsFunc(p.Gaps, func(g runrecord.Gap) bool {
-					return g.Continued && g.AtNs > 0 && g.Ns >= longGap && p.Name == "subscriber"
-				})
-			}
-			if stopped && !continued {
-				t.Errorf("processes %+v", r.Processes)
-			}
+				}))
+				return []*runrecord.Record{r}, onlySubscriberStopped(r, stop)
+			})
 		})
 	}
+}
+
+// onlySubscriberStopped checks that the one gap of r is that of a subscriber that was stopped for so long, or that r has none
+// if that is 0.
+func onlySubscriberStopped(r *runrecord.Record, stop time.Duration) error {
+	for _, p := range r.Processes {
+		right := p.Gaps != nil && len(p.Gaps) == 0
+		if p.Name == "subscriber" && stop > 0 {
+			right = len(p.Gaps) == 1 && p.Gaps[0].Continued && p.Gaps[0].AtNs > 0 && within(0.1, float64(p.Gaps[0].Ns), float64(stop))
+		}
+		if !right {
+			return fmt.Errorf("the gaps of the %s are %#v", p.Name, p.Gaps)
+		}
+	}
+	named := strings.Contains(r.AllFindings().First(runrecord.CodeSuspended).Text, ": subscriber for ")
+	if stopped := stop > 0; named != stopped || r.Valid == stopped {
+		return fmt.Errorf("valid %v, reasons %q", r.Valid, r.Reasons)
+	}
+	return nil
 }

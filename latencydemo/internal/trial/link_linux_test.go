@@ -43,7 +43,6 @@ func TestLinkDelaysMessages(t *testing.T) {
 
 // Goodput must stay below the rate of the link, and below one receive window in each round trip.
 func TestLinkLimitsGoodput(t *testing.T) {
-	racetest.Heavy(t)
 	racetest.Slow(t)
 	if apart(t) {
 		return
@@ -76,7 +75,6 @@ func TestLinkLimitsGoodput(t *testing.T) {
 // What the link drops of a connection, the sender must count as lost. Only acknowledgements may get lost unnoticed, so the
 // test looks at the ends that send messages.
 func TestLinkLosesPackets(t *testing.T) {
-	racetest.Heavy(t)
 	racetest.Slow(t)
 	if apart(t) {
 		return
@@ -115,7 +113,6 @@ func TestLinkLosesPackets(t *testing.T) {
 
 // The CPU time of the broker must not be that of the link, which has the address that clients dial.
 func TestLinkToExternalBroker(t *testing.T) {
-	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}
@@ -137,7 +134,6 @@ func TestLinkToExternalBroker(t *testing.T) {
 // TCP needs a network device, which only root may make. With one, each hop must take longer by half of the link's round
 // trip. Without the right, the case must be refused before the run.
 func TestLinkCarriesTCP(t *testing.T) {
-	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}

@@ -3,7 +3,6 @@ package trial_test
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"net/url"
 	"os"
@@ -35,17 +34,15 @@ func TestMain(m *testing.M) {
 		os.Exit(code)
 	}
 	racetest.EndAtOnce()
-	if err := flag.Set("test.parallel", "6"); err != nil { // these tests mostly wait; the command line can override it
-		panic(err)
-	}
 	goleak.VerifyTestMain(m)
 }
 
 // apart runs the test in a process of its own, beside other tests. A trial changes its whole process, and tests look for
 // its children, so two trials cannot share a process. apart returns true once that process has run the test, and false
-// inside that process.
+// inside that process. The test is a heavy one; the quick tests of this package are simulated.
 func apart(t *testing.T) (done bool) {
 	t.Helper()
+	racetest.Heavy(t)
 	const env = "TRIAL_TEST_APART"
 	if os.Getenv(env) != "" {
 		return false

@@ -4,13 +4,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/target"
+	"felix/latencydemo/internal/trial/trialtest"
 )
 
 // labCase sets factors of the overload lab in a case, from their texts.
@@ -54,14 +53,11 @@ func accounted(t *testing.T, r *runrecord.Record) {
 
 // A burst must publish its number of messages at once. Each of them must arrive or be counted as dropped.
 func TestBurstIsAccountedFor(t *testing.T) {
-	if apart(t) {
-		return
-	}
-	for _, policy := range []workload.LossPolicy{workload.PolicyLossless, workload.PolicyProduction} {
-		t.Run(policy.String(), func(t *testing.T) {
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		for _, policy := range []workload.LossPolicy{workload.PolicyLossless, workload.PolicyProduction} {
 			s := small(workload.Case{Payload: 1024, Burst: 400, Publishers: 2, Fanout: 2, Policy: policy, Overload: true})
 			s.Sizes.Total = 0
-			r := run(t, t.Context(), s)
+			r := run(t, t.Context(), m.Host(s))
 			accounted(t, r)
 			if r.Counts.Expected != 800 || r.Flow.Offered != 400 || r.Latency.Kind != workload.KindQueueingDelay || r.SizeGrade != string(workload.GradeNone) {
 				t.Errorf("expected %d, offered %d, kind %s, size grade %s", r.Counts.Expected, r.Flow.Offered, r.Latency.Kind, r.SizeGrade)
@@ -72,8 +68,8 @@ func TestBurstIsAccountedFor(t *testing.T) {
 			if r.Latency.AckRTT != nil {
 				t.Error("a burst is unacked: the acks of its warm-up are in the record")
 			}
-		})
-	}
+		}
+	})
 }
 
 // Publishers and subscribers in processes of their own must agree on every body, and on sizes that are drawn.
@@ -141,161 +137,70 @@ func TestMixedPayloadsAreCountedAsTheyAre(t *testing.T) {
 
 // Each tenant must have its own rate, ledger and latency.
 func TestTenantsHaveTheirOwnFigures(t *testing.T) {
-	if apart(t) {
-		return
-	}
-	s := small(labCase(t, workload.Case{Payload: 256, Batch: 2, Fanout: 2, Streams: 2, Publishers: 2, Overload: true}, map[string]string{"tenants": "loud:3000,quiet:1000"}))
-	s.Sizes.Total = 2000
-	r := run(t, t.Context(), s)
-	mustBeValid(t, r)
-	if len(r.Tenants) != 2 {
-		t.Fatalf("%d tenants in the record, want 2", len(r.Tenants))
-	}
-	var sum int64
-	for i, want := range []struct {
-		name    string
-		rate    float64
-		offered int64
-	}{{"loud", 3000, 1500}, {"quiet", 1000, 500}} {
-		got := r.Tenants[i]
-		sum += got.Delivered
-		if got.Name != want.name || got.RateMsgsPerSec != want.rate || got.Offered != want.offered || got.Expected != 2*want.offered || got.Delivered != got.Expected || got.Unaccounted != 0 {
-			t.Errorf("tenant %+v, want %+v", got, want)
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		s := small(labCase(t, workload.Case{Payload: 256, Batch: 2, Fanout: 2, Streams: 2, Publishers: 2, Overload: true}, map[string]string{"tenants": "loud:3000,quiet:1000"}))
+		s.Sizes.Total = 2000
+		r := run(t, t.Context(), m.Host(s))
+		mustBeFlawless(t, r)
+		if len(r.Tenants) != 2 {
+			t.Fatalf("%d tenants in the record, want 2", len(r.Tenants))
 		}
-		if got.PublishedMsgsPerSec == nil || *got.PublishedMsgsPerSec <= 0 || got.P50Ns == nil || got.P99Ns == nil && want.offered >= 1000 {
-			t.Errorf("tenant %s: published %v/s, p50 %v p99 %v", got.Name, got.PublishedMsgsPerSec, got.P50Ns, got.P99Ns)
+		var sum int64
+		for i, want := range []struct {
+			name    string
+			rate    float64
+			offered int64
+		}{{"loud", 3000, 1500}, {"quiet", 1000, 500}} {
+			got := r.Tenants[i]
+			sum += got.Delivered
+			if got.Name != want.name || got.RateMsgsPerSec != want.rate || got.Offered != want.offered || got.Expected != 2*want.offered || got.Delivered != got.Expected || got.Unaccounted != 0 {
+				t.Errorf("tenant %+v, want %+v", got, want)
+			}
+			if got.PublishedMsgsPerSec == nil || !within(0.01, *got.PublishedMsgsPerSec, want.rate) || got.P50Ns == nil || got.P99Ns == nil && want.offered >= 1000 {
+				t.Errorf("tenant %s: published %v/s, p50 %v p99 %v", got.Name, got.PublishedMsgsPerSec, got.P50Ns, got.P99Ns)
+			}
 		}
-	}
-	if sum != r.Counts.Delivered {
-		t.Errorf("tenants have %d deliveries, all together %d", sum, r.Counts.Delivered)
-	}
-	if len(r.Subscribers) != 8 {
-		t.Errorf("%d subscribers, want 2 of 2 streams of 2 tenants", len(r.Subscribers))
-	}
-}
-
-// If nothing may be dropped, a stalled subscriber must receive everything in the end, but nothing during its stall.
-func TestStalledSubscriberCatchesUp(t *testing.T) {
-	if apart(t) {
-		return
-	}
-	s := small(labCase(t, workload.Case{Payload: 256, Batch: 4, Fanout: 2, Rate: 4000, Overload: true}, map[string]string{"stall": "0.1:100ms:2s"}))
-	s.Sizes.Total, s.Sizes.Duration = 0, time.Second
-	r := run(t, t.Context(), s)
-	mustBeValid(t, r)
-	stalled, other := r.Subscribers[1], r.Subscribers[0]
-	if stalled.ID != "0.1" || stalled.P50Ns == nil || other.P50Ns == nil || *stalled.P50Ns < int64(100*time.Millisecond) {
-		t.Errorf("p50 of the stalled one %v, of the other %v", stalled.P50Ns, other.P50Ns)
-	}
-}
-
-// A run that ends before its stall begins must warn of it. Otherwise the record would claim a stall that never
-// happened.
-func TestStallThatNeverBegins(t *testing.T) {
-	if apart(t) {
-		return
-	}
-	s := small(labCase(t, workload.Case{Payload: 256, Rate: 200}, map[string]string{"stall": "*:10s:1s"}))
-	s.Sizes.Total, s.Sizes.Duration = 0, 200*time.Millisecond
-	r := run(t, t.Context(), s)
-	if !slices.ContainsFunc(r.Warnings, func(w string) bool { return strings.Contains(w, "had no effect") }) {
-		t.Errorf("warnings: %q", r.Warnings)
-	}
-}
-
-// A slow subscriber must receive what its rate allows. What does not fit into the queues must be counted as dropped.
-func TestSlowSubscriberHoldsTheRate(t *testing.T) {
-	racetest.Heavy(t)
-	if apart(t) {
-		return
-	}
-	const rate = 1_000_000
-	s := small(labCase(t, workload.Case{Payload: 1000, Batch: 10, Rate: 4000, Policy: workload.PolicyProduction, Overload: true,
-		BrokerSet: map[string]string{"subscriber_queue_max_bytes": "64KiB", "subscriber_egress_max_bytes": "64KiB"}, TransportSet: map[string]string{"stream_recv_window": "64KiB"}},
-		map[string]string{"slow": "*:1MB"}))
-	s.Sizes.Total = 8000 // 2 s at that rate
-	r := run(t, t.Context(), s)
-	accounted(t, r)
-	got := *r.Rates.DeliveredBytesPerSec
-	if got > 1.15*rate || got <= 0 {
-		t.Errorf("delivered %.0f B/s of 4 MB/s offered, to a subscriber that reads 1 MB/s", got)
-	}
-	if r.Counts.Lost == 0 {
-		t.Error("nothing was dropped of four times what can be carried")
-	}
-	// The bound is for the buffers on the path, at the subscriber's rate. A busy machine publishes late, and reads more slowly.
-	bound, longest := time.Duration(*r.Rates.DelayBoundNs), time.Duration(*r.Latency.Network.MaxNs)
-	if slowdown := max(1, rate/got); longest.Seconds() > slowdown*(bound+5*time.Second).Seconds() {
-		t.Errorf("the longest delay %v, bound %v, at %.0f B/s", longest, bound, got)
-	}
-}
-
-// In a case marked overload, missing the target rate must be only a warning, because overload is the point.
-func TestOverloadWarnsOfTheRate(t *testing.T) {
-	if apart(t) {
-		return
-	}
-	s := small(labCase(t, workload.Case{Payload: 4096, Batch: 16, Rate: 4000, Overload: true}, map[string]string{"slow": "*:1MB"}))
-	s.Case.BrokerSet = map[string]string{"pub_conn_inflight_bytes": "256KiB", "subscriber_queue_max_bytes": "128KiB", "subscriber_egress_max_bytes": "128KiB"}
-	s.Case.TransportSet = map[string]string{"stream_recv_window": "128KiB"}
-	s.Case.ClientSet = map[string]string{"publish_inflight_bytes": "128KiB"}
-	s.Sizes.Total, s.Sizes.Duration = 0, time.Second
-	r := run(t, t.Context(), s)
-	said := func(texts []string) bool {
-		return slices.ContainsFunc(texts, func(s string) bool {
-			return strings.HasPrefix(s, "rate-not-achieved") || strings.HasPrefix(s, "generator-bound")
-		})
-	}
-	if len(faults(r)) > 0 || said(r.Reasons) || !said(r.Warnings) {
-		t.Errorf("valid %v, reasons %q, warnings %q", r.Valid, r.Reasons, r.Warnings)
-	}
-	if r.Counts.Delivered != r.Counts.Expected || r.Counts.Unaccounted != 0 {
-		t.Errorf("lossless: %d of %d", r.Counts.Delivered, r.Counts.Expected)
-	}
-	blocked := int64(0)
-	for _, c := range r.Checkpoints {
-		if c.BlockedNs != nil {
-			blocked += *c.BlockedNs
+		if sum != r.Counts.Delivered {
+			t.Errorf("tenants have %d deliveries, all together %d", sum, r.Counts.Delivered)
 		}
-	}
-	if blocked == 0 {
-		t.Errorf("no checkpoint says where the time went: %+v", r.Checkpoints)
-	}
+		if len(r.Subscribers) != 8 {
+			t.Errorf("%d subscribers, want 2 of 2 streams of 2 tenants", len(r.Subscribers))
+		}
+	})
 }
 
 func TestCheckpointsShowTheirBounds(t *testing.T) {
-	if apart(t) {
-		return
-	}
-	r := run(t, t.Context(), small(workload.Case{Payload: 256, Batch: 8, Acks: workload.AcksPerBatch}))
-	mustBeValid(t, r)
-	numbers := []int{}
-	for _, c := range r.Checkpoints {
-		numbers = append(numbers, c.Number)
-		if c.Bound == "" || c.Policy == "" || c.Name == "" {
-			t.Errorf("checkpoint %+v", c)
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		r := run(t, t.Context(), m.Host(small(workload.Case{Payload: 256, Batch: 8, Acks: workload.AcksPerBatch})))
+		mustBeFlawless(t, r)
+		numbers := []int{}
+		for _, c := range r.Checkpoints {
+			numbers = append(numbers, c.Number)
+			if c.Bound == "" || c.Policy == "" || c.Name == "" {
+				t.Errorf("checkpoint %+v", c)
+			}
+			if c.BoundBytes != nil && c.HighWaterBytes == nil || c.BoundItems != nil && c.HighWater == nil {
+				t.Errorf("checkpoint %d has a bound and no high-water mark", c.Number)
+			}
+			if c.BoundBytes != nil && c.HighWaterBytes != nil && *c.HighWaterBytes > *c.BoundBytes {
+				t.Errorf("checkpoint %d held %d of %d bytes", c.Number, *c.HighWaterBytes, *c.BoundBytes)
+			}
 		}
-		if c.BoundBytes != nil && c.HighWaterBytes == nil || c.BoundItems != nil && c.HighWater == nil {
-			t.Errorf("checkpoint %d has a bound and no high-water mark", c.Number)
+		for _, c := range r.Checkpoints {
+			if each := c.ConnBoundBytes != nil; each != (c.Number == 3) {
+				t.Errorf("checkpoint %d has a bound for each connection: %v", c.Number, each)
+			} else if each && (*c.ConnBoundBytes != 16<<20 || *c.ConnHighWaterBytes < 8*256 || *c.ConnHighWaterBytes > *c.HighWaterBytes ||
+				c.Bound != "64MiB, 16MiB a connection") {
+				t.Errorf("checkpoint 3 of one publisher: %q, most %d in all, %d in a connection", c.Bound, *c.HighWaterBytes, *c.ConnHighWaterBytes)
+			}
 		}
-		if c.BoundBytes != nil && c.HighWaterBytes != nil && *c.HighWaterBytes > *c.BoundBytes {
-			t.Errorf("checkpoint %d held %d of %d bytes", c.Number, *c.HighWaterBytes, *c.BoundBytes)
+		if !slices.IsSorted(numbers) || !slices.Contains(numbers, 1) || !slices.Contains(numbers, 2) || !slices.Contains(numbers, 3) || !slices.Contains(numbers, 5) || !slices.Contains(numbers, 7) {
+			t.Errorf("checkpoints %v", numbers)
 		}
-	}
-	for _, c := range r.Checkpoints {
-		if each := c.ConnBoundBytes != nil; each != (c.Number == 3) {
-			t.Errorf("checkpoint %d has a bound for each connection: %v", c.Number, each)
-		} else if each && (*c.ConnBoundBytes != 16<<20 || *c.ConnHighWaterBytes < 8*256 || *c.ConnHighWaterBytes > *c.HighWaterBytes ||
-			c.Bound != "64MiB, 16MiB a connection") {
-			t.Errorf("checkpoint 3 of one publisher: %q, most %d in all, %d in a connection", c.Bound, *c.HighWaterBytes, *c.ConnHighWaterBytes)
+		if high := *r.Checkpoints[0].HighWaterBytes; high < 8*256 {
+			t.Errorf("checkpoint 1: most %d bytes, though a batch of 2 KiB was published", high)
 		}
-	}
-	if !slices.IsSorted(numbers) || !slices.Contains(numbers, 1) || !slices.Contains(numbers, 2) || !slices.Contains(numbers, 3) || !slices.Contains(numbers, 5) || !slices.Contains(numbers, 7) {
-		t.Errorf("checkpoints %v", numbers)
-	}
-	if high := *r.Checkpoints[0].HighWaterBytes; high < 8*256 {
-		t.Errorf("checkpoint 1: most %d bytes, though a batch of 2 KiB was published", high)
-	}
+	})
 }
 
 func TestLabRefuses(t *testing.T) {

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/role"
@@ -49,7 +48,6 @@ func runWithPauses(t *testing.T, process string, rate float64, length time.Durat
 }
 
 func TestProcessesOfTheBenchReportTheirDelays(t *testing.T) {
-	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}

@@ -13,7 +13,6 @@ import (
 )
 
 func TestPlacementHoldsAndIsPutBack(t *testing.T) {
-	racetest.Heavy(t)
 	racetest.Slow(t)
 	if apart(t) {
 		return

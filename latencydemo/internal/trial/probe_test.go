@@ -18,7 +18,6 @@ import (
 // Every probe must work in every topology, and over every transport in one topology. Ledger and record must be as for
 // a broker, and each role must run in the right process.
 func TestProbes(t *testing.T) {
-	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}
@@ -115,7 +114,6 @@ func TestProbeEchoLatencies(t *testing.T) {
 
 // The relay must copy each message to every subscriber of its stream, whoever published it.
 func TestProbeRelayShapes(t *testing.T) {
-	racetest.Heavy(t)
 	racetest.Slow(t)
 	if apart(t) {
 		return
@@ -145,7 +143,6 @@ func TestProbeRelayShapes(t *testing.T) {
 
 // If the relay is killed, the trial must end at once, and the ledger must say what is missing.
 func TestProbeRelayKilled(t *testing.T) {
-	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/google/pprof/profile"
 
-	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
 	"felix/latencydemo/internal/trial/plan"
@@ -72,7 +71,6 @@ func TestProfiles(t *testing.T) {
 
 // If a process is killed, its profiles are lost. The trial must still end as it would without profiles.
 func TestProfilesOfAKilledBroker(t *testing.T) {
-	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}

@@ -24,7 +24,6 @@ import (
 // tolerance. A fault of the record or of the claims shows every time. So the runs are repeated while there are findings,
 // and only a finding of every round fails the test. The exact claims get no second chance.
 func TestEveryFieldOfTheRecordIsHeld(t *testing.T) {
-	racetest.Heavy(t)
 	racetest.Slow(t)
 	if apart(t) {
 		return

@@ -8,6 +8,7 @@ import (
 
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/trialtest"
 )
 
 // The subscribers' reports reach the publishers in every arrangement of processes. Otherwise the run would stall.
@@ -49,15 +50,13 @@ func TestSaturatingLoad(t *testing.T) {
 
 // With a lead of one message, each loss is that of everything in flight.
 func TestSaturatingLoadCountsItsLosses(t *testing.T) {
-	if apart(t) {
-		return
-	}
-	s := small(workload.Case{Payload: 256, Load: workload.LoadSaturate, Lead: 256, Acks: workload.AcksNone})
-	s.Simulated, s.Sizes.Total = &plan.SimulatedBroker{LoseEvery: 100}, 250
-	s.Sizes.IdleTimeout = 2 * time.Second // the drain waits so long for what is lost
-	if r := run(t, t.Context(), s); r.Counts.Delivered != 248 || r.Counts.Lost != 2 || r.Valid {
-		t.Errorf("counts %+v, reasons %q; want an invalid run with 2 of 250 lost", r.Counts, r.Reasons)
-	}
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		s := small(workload.Case{Payload: 256, Load: workload.LoadSaturate, Lead: 256, Acks: workload.AcksNone})
+		s.Simulated, s.Sizes.Total = &plan.SimulatedBroker{LoseEvery: 100}, 250
+		if r := run(t, t.Context(), m.Host(s)); r.Counts.Delivered != 248 || r.Counts.Lost != 2 || r.Valid {
+			t.Errorf("counts %+v, reasons %q; want an invalid run with 2 of 250 lost", r.Counts, r.Reasons)
+		}
+	})
 }
 
 func hasKind(findings []string, kind string) bool {

@@ -1,69 +1,110 @@
 package trial_test
 
 import (
+	"math"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/trialtest"
 )
 
-// A SimulatedBroker loses, repeats and swaps exactly what it is told to, and the record shows it.
-func TestKnownCounts(t *testing.T) {
-	if apart(t) {
-		return
+// simulated runs a test in simulated time, beside other tests. Its trials have the real broker, clients and judge.
+func simulated(t *testing.T, test func(*testing.T, *trialtest.Machine)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { test(t, trialtest.NewMachine(t)) })
+}
+
+// delivery is the latency of a message that waits nowhere.
+const delivery = 2 * trialtest.Hop
+
+// lasting returns a trial that publishes for d.
+func lasting(d time.Duration, c workload.Case) plan.Spec {
+	s := small(c)
+	s.Sizes.Total, s.Sizes.Duration = 0, d
+	return s
+}
+
+// meanwhile returns s, in which do is called at the given times after the start of the measurement. They can be late by one
+// look of the trial at its progress.
+func meanwhile(s plan.Spec, do func(), at ...time.Duration) plan.Spec {
+	s.Progress = func(p plan.Progress) {
+		if p.Phase == plan.PhaseMeasure && len(at) > 0 && p.Measured >= at[0] {
+			at = at[1:]
+			do()
+		}
 	}
-	type counts struct{ Delivered, Lost, Unaccounted, Duplicate, Reordered int64 }
-	for _, tt := range []struct {
-		known plan.SimulatedBroker
-		want  counts
-	}{
-		{plan.SimulatedBroker{}, counts{Delivered: 2000}},
-		{plan.SimulatedBroker{LoseEvery: 100}, counts{Delivered: 1980, Lost: 20, Unaccounted: 20}},
-		{plan.SimulatedBroker{RepeatEvery: 50}, counts{Delivered: 2000, Duplicate: 40}},
-		{plan.SimulatedBroker{SwapEvery: 20}, counts{Delivered: 2000, Reordered: 100}},
-	} {
-		s := small(workload.Case{Load: workload.LoadFlood, Acks: workload.AcksNone})
-		s.Simulated, s.Sizes.Total = &tt.known, 2000
-		if tt.known.LoseEvery > 0 {
-			s.Sizes.IdleTimeout = time.Second // the drain waits so long for what is lost
-		}
-		c := run(t, t.Context(), s).Counts
-		if got := (counts{c.Delivered, c.Lost, c.Unaccounted, c.Duplicate, c.Reordered}); got != tt.want {
-			t.Errorf("%+v: counts %+v, want %+v", tt.known, got, tt.want)
-		}
+	return s
+}
+
+// mustBeFlawless allows no reason at all, because a simulated machine has no moods.
+func mustBeFlawless(t *testing.T, r *runrecord.Record) {
+	t.Helper()
+	if c := r.Counts; !r.Valid || c.Expected == 0 || c.Delivered != c.Expected {
+		t.Fatalf("delivered %d of %d, reasons %q", c.Delivered, c.Expected, r.Reasons)
 	}
 }
 
-// A SimulatedBroker never delivers too early, and the bench never reads a time or a rate as better than it was. How close
-// it comes depends on the machine: latencydemo calibrate measures that.
-func TestKnownTimes(t *testing.T) {
-	if apart(t) {
-		return
+// wantTime checks a recorded time, as far as a histogram resolves it.
+func wantTime(t *testing.T, what string, ns *int64, want time.Duration) {
+	t.Helper()
+	if ns == nil {
+		t.Errorf("%s is unknown, want %v", what, want)
+	} else if !within(0.01, float64(*ns), float64(want)) {
+		t.Errorf("%s is %v, want %v", what, time.Duration(*ns), want)
 	}
-	const messages = 200
-	delays := []time.Duration{2 * time.Millisecond, 200 * time.Microsecond}
-	s := small(workload.Case{})
-	s.Simulated, s.Sizes.Total = &plan.SimulatedBroker{Delays: delays}, messages
-	r := run(t, t.Context(), s)
-	mustBeValid(t, r)
-	served := s.Simulated.Served.Delays
-	if len(served) != messages {
-		t.Fatalf("%d deliveries, want %d", len(served), messages)
-	}
-	first, half := served[0], served[messages/2]
-	if first < delays[1] || half < delays[0] {
-		t.Errorf("the fastest delivery took %v, half up to %v; the delays were %v", first, half, delays)
-	}
-	if read, truth := time.Duration(*r.Latency.EndToEnd.P50Ns), served[messages/2-1]; read < truth-truth/50 {
-		t.Errorf("p50 %v, want at least %v", read, truth)
-	}
+}
 
-	s = small(workload.Case{Load: workload.LoadFlood, Acks: workload.AcksNone})
-	s.Simulated, s.Sizes.Total = &plan.SimulatedBroker{Rate: 10_000}, 2000
-	r = run(t, t.Context(), s)
-	read, truth := *r.Rates.DeliveredMsgsPerSec, s.Simulated.Served.PerSec
-	if truth > 10_100 || read > 1.02*truth {
-		t.Errorf("read %.0f messages/s, want at most %.0f, and 10,000", read, truth)
-	}
+func within(share, got, want float64) bool { return math.Abs(got-want) <= share*want }
+
+// A SimulatedBroker loses, repeats and swaps exactly what it is told to, and the record shows it.
+func TestKnownCounts(t *testing.T) {
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		type counts struct{ Delivered, Lost, Unaccounted, Duplicate, Reordered int64 }
+		for _, tt := range []struct {
+			known plan.SimulatedBroker
+			want  counts
+		}{
+			{plan.SimulatedBroker{}, counts{Delivered: 2000}},
+			{plan.SimulatedBroker{LoseEvery: 100}, counts{Delivered: 1980, Lost: 20, Unaccounted: 20}},
+			{plan.SimulatedBroker{RepeatEvery: 50}, counts{Delivered: 2000, Duplicate: 40}},
+			{plan.SimulatedBroker{SwapEvery: 20}, counts{Delivered: 2000, Reordered: 100}},
+		} {
+			s := small(workload.Case{Load: workload.LoadFlood, Acks: workload.AcksNone})
+			s.Simulated, s.Sizes.Total = &tt.known, 2000
+			c := run(t, t.Context(), m.Host(s)).Counts
+			if got := (counts{c.Delivered, c.Lost, c.Unaccounted, c.Duplicate, c.Reordered}); got != tt.want {
+				t.Errorf("%+v: counts %+v, want %+v", tt.known, got, tt.want)
+			}
+		}
+	})
+}
+
+// The bench reads the delays and the rate that a SimulatedBroker was given. latencydemo calibrate measures how close a real
+// machine comes.
+func TestKnownTimes(t *testing.T) {
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		const short, long = 200 * time.Microsecond, 2 * time.Millisecond
+		s := small(workload.Case{})
+		s.Simulated, s.Sizes.Total = &plan.SimulatedBroker{Delays: []time.Duration{long, short, short, short}}, 200
+		r := run(t, t.Context(), m.Host(s))
+		mustBeFlawless(t, r)
+		wantTime(t, "p50", r.Latency.EndToEnd.P50Ns, short)
+		wantTime(t, "p90", r.Latency.EndToEnd.P90Ns, long)
+		want := slices.Concat(slices.Repeat([]time.Duration{short}, 150), slices.Repeat([]time.Duration{long}, 50))
+		if served := s.Simulated.Served.Delays; !slices.Equal(served, want) {
+			t.Errorf("the broker has served %v", served)
+		}
+
+		s = small(workload.Case{Load: workload.LoadFlood, Acks: workload.AcksNone})
+		s.Simulated, s.Sizes.Total = &plan.SimulatedBroker{Rate: 10_000}, 2000
+		r = run(t, t.Context(), m.Host(s))
+		if read, served := *r.Rates.DeliveredMsgsPerSec, s.Simulated.Served.PerSec; read != 10_000 || served != 10_000 {
+			t.Errorf("read %v and served %v messages/s, want 10,000", read, served)
+		}
+	})
 }

@@ -13,9 +13,9 @@ import (
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/target"
+	"felix/latencydemo/internal/trial/trialtest"
 )
 
 func TestTopologiesAndShapesAreValid(t *testing.T) {
@@ -88,58 +88,24 @@ func checkConns(t *testing.T, r *runrecord.Record) {
 	}
 }
 
-func TestRecordIsSmallAndItsExtrasAreWhole(t *testing.T) {
-	racetest.Heavy(t)
-	if apart(t) {
-		return
-	}
-	s := small(workload.Case{Payload: 256, Batch: 8, Fanout: 10})
-	s.Sizes.Total, s.Sizes.Duration = 0, 3*time.Second
-	s.Sizes.ConnStats = 50 * time.Millisecond
-	out, err := trial.Run(t.Context(), resolve(t, s))
-	if err != nil {
-		t.Fatal(err)
-	}
-	// A busy machine adds episodes and gaps, the worst of which are never trimmed.
-	out.Record.Episodes = nil
-	for i := range out.Record.Processes {
-		out.Record.Processes[i].Gaps = nil
-	}
-	line, err := out.Record.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(line) > runrecord.MaxBytes {
-		t.Errorf("record of %d bytes at fanout 10, want at most %d", len(line), runrecord.MaxBytes)
-	}
-	if len(out.Record.Intervals) < 7 { // of 100 ms each, joined in fours at most
-		t.Errorf("%d intervals in 3 s, want at least 7", len(out.Record.Intervals))
-	}
-	if n := strings.Count(string(out.Extras["connections.jsonl"]), "\n"); n != 22 {
-		t.Errorf("%d connection ends in connections.jsonl, want both of 11", n)
-	}
-}
-
 func TestSizeRuleJudges(t *testing.T) {
-	if apart(t) {
-		return
-	}
-	s := small(workload.Case{Payload: 4096, Batch: 64, Acks: workload.AcksPerBatch})
-	s.Sizes.Total, s.Sizes.AllowUndersized = 640, false
-	r := run(t, t.Context(), s)
-	if r.Valid || r.SizeGrade != "undersized" || !strings.Contains(strings.Join(r.Reasons, " "), "undersized") {
-		t.Errorf("valid %v, grade %s, reasons %v", r.Valid, r.SizeGrade, r.Reasons)
-	}
-	s.Sizes.AllowUndersized = true
-	r = run(t, t.Context(), s)
-	if len(faults(r)) > 0 || r.SizeGrade != "undersized" || !strings.Contains(strings.Join(r.Warnings, " "), "undersized") {
-		t.Errorf("allowed: valid %v, grade %s, warnings %v", r.Valid, r.SizeGrade, r.Warnings)
-	}
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		s := small(workload.Case{Payload: 4096, Batch: 64, Acks: workload.AcksPerBatch})
+		s.Sizes.Total, s.Sizes.AllowUndersized = 640, false
+		r := run(t, t.Context(), m.Host(s))
+		if r.Valid || r.SizeGrade != "undersized" || !strings.Contains(strings.Join(r.Reasons, " "), "undersized") {
+			t.Errorf("valid %v, grade %s, reasons %v", r.Valid, r.SizeGrade, r.Reasons)
+		}
+		s.Sizes.AllowUndersized = true
+		r = run(t, t.Context(), m.Host(s))
+		if !r.Valid || r.SizeGrade != "undersized" || !strings.Contains(strings.Join(r.Warnings, " "), "undersized") {
+			t.Errorf("allowed: valid %v, grade %s, warnings %v", r.Valid, r.SizeGrade, r.Warnings)
+		}
+	})
 }
 
 // In every topology, each subscriber must receive the messages of its own stream and tenant.
 func TestSeveralStreamsInEveryTopology(t *testing.T) {
-	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}
@@ -163,16 +129,14 @@ func TestSeveralStreamsInEveryTopology(t *testing.T) {
 
 // --duration is a time of publishing. The time from the mark to the first publish must not count.
 func TestDurationIsOfPublishing(t *testing.T) {
-	if apart(t) {
-		return
-	}
-	s := small(workload.Case{Payload: 256, Batch: 8, Load: workload.LoadClosed, Acks: workload.AcksPerBatch, Publishers: 2})
-	s.Sizes.Total, s.Sizes.Duration = 0, 200*time.Millisecond
-	for range 5 {
-		if r := run(t, t.Context(), s); r.Rates.WindowNs < int64(s.Sizes.Duration) {
-			t.Errorf("asked for %v, got %v", s.Sizes.Duration, time.Duration(r.Rates.WindowNs))
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		s := small(workload.Case{Payload: 256, Batch: 8, Load: workload.LoadClosed, Acks: workload.AcksPerBatch, Publishers: 2})
+		s.Sizes.Total, s.Sizes.Duration = 0, 50*time.Millisecond
+		r := run(t, t.Context(), m.Host(s))
+		if took := time.Duration(r.Rates.WindowNs); took != s.Sizes.Duration+delivery {
+			t.Errorf("asked for %v, and the last message arrived after %v", s.Sizes.Duration, took)
 		}
-	}
+	})
 }
 
 // A broker that drops messages must count them: what is missing must equal the count of a checkpoint. The drain must
@@ -295,19 +259,18 @@ func TestKilledPublisherEndsTheRun(t *testing.T) {
 // A run with few messages must have no rates. Earlier, a run with one message showed 74,600 msg/s, and a CPU use of
 // 7.9 cores on a machine with two.
 func TestFewMessagesHaveNoRate(t *testing.T) {
-	if apart(t) {
-		return
-	}
-	s := small(workload.Case{Payload: 256, Topology: workload.TopologyInprocess})
-	s.Sizes.Total = 1
-	r := run(t, t.Context(), s)
-	mustBeValid(t, r)
-	if r.Rates.PublishedMsgsPerSec != nil || r.Rates.DeliveredBytesPerSec != nil {
-		t.Errorf("rates %+v of one message", r.Rates)
-	}
-	if r.CostNs == nil || *r.CostNs < r.Rates.WindowNs {
-		t.Errorf("cost over %v ns, the window is %d ns", r.CostNs, r.Rates.WindowNs)
-	}
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		s := small(workload.Case{Payload: 256, Topology: workload.TopologyInprocess})
+		s.Sizes.Total = 1
+		r := run(t, t.Context(), m.Host(s))
+		mustBeFlawless(t, r)
+		if r.Rates.PublishedMsgsPerSec != nil || r.Rates.DeliveredBytesPerSec != nil {
+			t.Errorf("rates %+v of one message", r.Rates)
+		}
+		if r.CostNs == nil || *r.CostNs < r.Rates.WindowNs {
+			t.Errorf("cost over %v ns, the window is %d ns", r.CostNs, r.Rates.WindowNs)
+		}
+	})
 }
 
 func TestShallowLoopIsSaid(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -29,6 +30,7 @@ import (
 var allFaults = flag.Bool("all-faults", false, "run every fault, and compare the counts with Apache's console consumer")
 
 func TestClusterFaults(t *testing.T) {
+	racetest.Only(t, racetest.Clusters)
 	c := startThreeNodes(t)
 	run := func(name string, test func(*testing.T)) {
 		t.Run(name, func(t *testing.T) {

@@ -6,16 +6,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"felix/internal/racetest"
 )
 
 // A listener is reached as the server's configuration writes it.
 func (u *usersServer) testListenerURLs(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "ca.pem")
 	must(t, os.WriteFile(ca, u.caPEM, 0o600))
-	bin := filepath.Join(t.TempDir(), "latencydemo")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", bin, "felix/latencydemo").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	bin := racetest.Command(t, "latencydemo")
 	check := func(url string) (string, error) {
 		args := []string{"--check", "--broker", url}
 		if strings.Contains(url, "SSL://") {

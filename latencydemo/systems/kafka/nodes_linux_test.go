@@ -58,8 +58,6 @@ listener.name.login.plain.sasl.jaas.config=org.apache.kafka.common.security.plai
 
 // startThreeNodes returns when all nodes serve clients. They end with the test.
 func startThreeNodes(t *testing.T) *threeNodes {
-	racetest.Heavy(t)
-	racetest.Slow(t)
 	if _, err := findInstallation(); err != nil {
 		racetest.Missing(t, "Kafka: "+installHint)
 	}

@@ -28,17 +28,19 @@ func needServer(t *testing.T) {
 	t.Setenv("KAFKA_JVM_PERFORMANCE_OPTS", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
 }
 
-func TestContract(t *testing.T) {
+// The server takes seconds to start, so all tests share one.
+func TestServer(t *testing.T) {
 	needServer(t)
-	s := drivertest.ShareServer(t, "kafka")
-	drivertest.Contract(t, "kafka")
+	u := startUsersServer(t)
+	t.Run("user's server", u.testAsUsersServer) // first, because it wants to find no topic
 
-	u := &usersServer{open: s.Addr, admin: adminOf(t, s)}
+	drivertest.Share(t, "kafka", u.server)
+	t.Run("contract", func(t *testing.T) { drivertest.Contract(t, "kafka") })
 	t.Run("leaves nothing", u.testLeavesNothing)
 	t.Run("check does not linger", u.testCheckDoesNotLinger)
 	t.Run("retention", u.testRetention)
 	t.Run("request size", u.testRequestSize)
-	t.Run("produce timeout", func(t *testing.T) { testProduceTimeout(t, s) })
+	t.Run("produce timeout", func(t *testing.T) { testProduceTimeout(t, u.server) })
 }
 
 // adminOf waits until the server answers.
@@ -57,6 +59,7 @@ type usersServer struct {
 	mutual                          string // as scram, and it wants the certificate in the stores
 	stores                          string // the directory of makeStores
 	caPEM                           []byte
+	server                          *driver.Server // at open
 	admin                           *kadm.Client
 }
 
@@ -92,7 +95,7 @@ func startUsersServer(t *testing.T) *usersServer {
 			u.tls, addr(at.Port), u.plain, u.scram, u.misled, addr(at.SparePorts[1]), addr(at.SparePorts[0]), free(), u.mutual)
 		return c
 	})
-	u.open, u.admin = s.Addr, adminOf(t, s)
+	u.server, u.open, u.admin = s, s.Addr, adminOf(t, s)
 	users, err := u.admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{
 		{User: "bob", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "of-bob"},
 		{User: "carol", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "of-carol"},
@@ -125,9 +128,7 @@ func mustBeRefused(t *testing.T, err error, want string) {
 	}
 }
 
-func TestUsersServer(t *testing.T) {
-	needServer(t)
-	u := startUsersServer(t)
+func (u *usersServer) testAsUsersServer(t *testing.T) {
 	t.Run("settings", u.testSettings)
 	t.Run("logins", u.testLogins)
 	t.Run("target files", u.testTargetFiles)
@@ -239,8 +240,7 @@ func (u *usersServer) testUsersTopic(t *testing.T) {
 }
 
 func TestKillLosesNoAcknowledgedMessage(t *testing.T) {
-	racetest.Heavy(t)
-	racetest.Slow(t)
+	racetest.Only(t, racetest.Clusters)
 	if _, err := findInstallation(); err != nil {
 		racetest.Missing(t, "Kafka")
 	}

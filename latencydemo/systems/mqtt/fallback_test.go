@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -114,6 +115,7 @@ func TestMQTTFallsBackFromEveryRefusal(t *testing.T) {
 
 // amqtt never answers MQTT 5.
 func TestMQTTWaitsOutSilenceOnce(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	g := &greeter{to5: silence, to311: accepted311}
 	s, trial := g.start(t), trialWith(t, nil)
@@ -127,6 +129,7 @@ func TestMQTTWaitsOutSilenceOnce(t *testing.T) {
 }
 
 func TestMQTTKeepsVersion5(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	awake := make(chan struct{})
 	time.AfterFunc(1500*time.Millisecond, func() { close(awake) }) // after a client has begun to try 3.1.1 too

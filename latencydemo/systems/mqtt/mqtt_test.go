@@ -22,6 +22,7 @@ func TestMain(m *testing.M) { os.Exit(systemtest.Main(m, "../../..")) }
 
 // An ACL without $SYS, which is the default of EMQX, once made a complete run invalid.
 func TestMQTTWithoutSYS(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	r := systemtest.MustRunOn(t, mqtt.StartMosquitto(t, "", "topic readwrite latency"), "", workload.Case{System: workload.SystemMQTT})
 	trialtest.MustBeComplete(t, r)
@@ -154,6 +155,7 @@ func TestMQTTFallsBack(t *testing.T) {
 }
 
 func TestMQTTVersions(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for version, want := range map[string]string{"auto": "MQTT 5", "5": "MQTT 5", "3.1.1": "MQTT 3.1.1"} {
 		set := map[string]string{"version": version, "qos": "2"}
@@ -165,6 +167,7 @@ func TestMQTTVersions(t *testing.T) {
 
 // The clients announced a Receive Maximum of 20, which behind a distance decided the rate.
 func TestMQTTRaisesItsWindowOnUsersServer(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := mqtt.StartMosquitto(t, "max_keepalive 30", "")
 	c := workload.Case{System: workload.SystemMQTT, SystemSet: map[string]string{"max_queued_messages": "0"}}

@@ -16,6 +16,7 @@ import (
 
 // The CPU time of the node that the user happened to name once passed for that of the cluster.
 func TestOneNodeOfAClusterIsNotTheServer(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	node, alone := startNATSCluster(t)[1], startNATS(t, "")
 	for _, system := range []workload.System{workload.SystemNATS, workload.SystemJetStream} {
@@ -27,8 +28,7 @@ func TestOneNodeOfAClusterIsNotTheServer(t *testing.T) {
 // A single publisher kept dialling the first node, and the stream stayed on the others because only the first was asked to
 // delete it.
 func TestFirstNodeIsGoneForGood(t *testing.T) {
-	racetest.Heavy(t)
-	racetest.Slow(t)
+	racetest.Only(t, racetest.Clusters)
 	t.Parallel()
 	nodes := startNATSCluster(t)
 	pids, err := host.SocketOwners("tcp", netip.MustParseAddrPort(nodes[0].addr))

@@ -6,10 +6,12 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"felix/internal/racetest"
 	"felix/latencydemo/driver/drivertest"
 )
 
 func TestLeavesNothing(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := startNATS(t, "")
 	js := s.jetStream()

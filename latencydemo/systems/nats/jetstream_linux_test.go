@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/target"
@@ -17,6 +18,7 @@ import (
 
 // With its files on tmpfs, the default /tmp of some distributions, JetStream was said to sync each message to the disk.
 func TestJetStreamOnTmpfs(t *testing.T) {
+	racetest.Heavy(t)
 	var fs unix.Statfs_t
 	if err := unix.Statfs("/dev/shm", &fs); err != nil || fs.Type != unix.TMPFS_MAGIC {
 		t.Skipf("/dev/shm is no tmpfs: %v", err)

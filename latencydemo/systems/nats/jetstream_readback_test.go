@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -151,6 +152,7 @@ func TestJetStreamPauseLeavesMessagesInTheServer(t *testing.T) {
 
 // The stream takes 100 messages, of which the check and the warm-up use 17. So it refuses one batch in part, and most in full.
 func TestRefusalsOfAFullStream(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := startNATS(t, "")
 	for name, overload := range map[string]bool{"plain": false, "overload": true} {

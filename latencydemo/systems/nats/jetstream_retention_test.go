@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"felix/internal/optional"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/trialtest"
@@ -17,6 +18,7 @@ import (
 
 // Publishing alone into a stream with a limit was invalid as not-checked.
 func TestJetStreamRetention(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	const total = 400
 	s := startNATS(t, "")
@@ -47,6 +49,7 @@ func TestJetStreamRetention(t *testing.T) {
 }
 
 func TestJetStreamLimitsExcuseNoLoss(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := startNATS(t, "")
 	for name, tt := range map[string]struct {

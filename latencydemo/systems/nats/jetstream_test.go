@@ -26,6 +26,7 @@ var jetStreamCase = workload.Case{System: workload.SystemJetStream, Payload: 256
 
 // A run wrote into the user's stream "latency", left its messages there, and said "stored" of a stream in memory.
 func TestJetStreamUsesOwnStreams(t *testing.T) {
+	racetest.Heavy(t)
 	s := startNATS(t, "")
 	s.addStream(jetstream.StreamConfig{Name: "latency", Storage: jetstream.MemoryStorage})
 	const untouched = "latency: 0 messages, 0 consumers"
@@ -69,6 +70,7 @@ func whileMeasuring(do func()) func(*plan.Spec) {
 }
 
 func TestJetStreamReadsNamedStream(t *testing.T) {
+	racetest.Heavy(t)
 	s := startNATS(t, "")
 	js := s.jetStream()
 	for _, tt := range []struct {
@@ -125,6 +127,7 @@ func TestJetStreamReadsNamedStream(t *testing.T) {
 
 // --stream orders.new was refused as an invalid stream name.
 func TestJetStreamSubjects(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := startNATS(t, "")
 	c := jetStreamCase
@@ -224,6 +227,7 @@ func startNATSCluster(t *testing.T) (nodes []*usersNATS) {
 
 // Without its stream, every publish fails. The run must say so instead of going on.
 func TestJetStreamDeletedStreamEndsTheRun(t *testing.T) {
+	racetest.Heavy(t)
 	s := startNATS(t, "")
 	js := s.jetStream()
 	r, err := s.try(jetStreamCase, func(spec *plan.Spec) {
@@ -294,6 +298,7 @@ func TestJetStreamOfUsersCommand(t *testing.T) {
 }
 
 func TestJetStreamBacklog(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := startNATS(t, "")
 	c := workload.Case{System: workload.SystemJetStream, Payload: 1000, Rate: 2000, Fanout: 2, Backlog: 2e6}

@@ -78,8 +78,7 @@ func (o outage) run(t *testing.T, nodes []*usersNATS) *runrecord.Record {
 
 // The library pings every two minutes, so the run once ended as not recovered.
 func TestSubscriberLeavesAFrozenNode(t *testing.T) {
-	racetest.Heavy(t)
-	racetest.Slow(t)
+	racetest.Only(t, racetest.Clusters)
 	t.Parallel()
 	r := outage{signal: "STOP", victim: follower, publisher: leader, subscriber: follower, rate: 100}.run(t, startWithStream(t))
 	trialtest.MustBeComplete(t, r)

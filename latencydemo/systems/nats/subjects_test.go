@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
@@ -17,6 +18,7 @@ import (
 
 // The server's own state agrees with the record, and the warm-up has filled every subject although few messages are measured.
 func TestJetStreamKeepsMessagesOfEachSubject(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := startNATS(t, "")
 	for i, tt := range []struct {
@@ -72,6 +74,7 @@ func TestJetStreamLimitsOfItsOwnStream(t *testing.T) {
 
 // No later message has displaced the one that is deleted here.
 func TestJetStreamLimitOfSubjectsExcusesNoLoss(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := startNATS(t, "")
 	const subjects, total, victim = 1000, 1200, 500

@@ -30,8 +30,6 @@ type node struct {
 
 // startCluster starts three nodes that share an epmd, which outlives each of them.
 func startCluster(t *testing.T) []*node {
-	racetest.Heavy(t)
-	racetest.Slow(t)
 	script, err := findScript()
 	if err != nil {
 		racetest.Missing(t, "rabbitmq-server")
@@ -136,6 +134,7 @@ func runKilling(t *testing.T, c driver.Case, victim *node, restart bool, publish
 // What a consumer on the killed node had not acknowledged comes again after later messages. That made the run invalid as
 // reordered.
 func TestClusterQuorumKill(t *testing.T) {
+	racetest.Only(t, racetest.Clusters)
 	nodes := startCluster(t)
 	for i, members := range []int{1, 3} {
 		if i > 0 {
@@ -152,6 +151,7 @@ func TestClusterQuorumKill(t *testing.T) {
 }
 
 func TestClusterWithNodesDown(t *testing.T) {
+	racetest.Only(t, racetest.Clusters)
 	nodes := startCluster(t)
 
 	t.Run("one node is not the server", func(t *testing.T) {

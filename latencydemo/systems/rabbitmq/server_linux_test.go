@@ -208,8 +208,7 @@ func TestMissingServer(t *testing.T) {
 }
 
 func TestKillLosesNothingOfAQuorumQueue(t *testing.T) {
-	racetest.Heavy(t)
-	racetest.Slow(t)
+	racetest.Only(t, racetest.Clusters)
 	if _, err := findScript(); err != nil {
 		racetest.Missing(t, "rabbitmq-server")
 	}

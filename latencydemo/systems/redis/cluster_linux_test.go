@@ -13,6 +13,7 @@ import (
 
 // The CPU time of one node is not that of the cluster.
 func TestOneNodeOfAClusterIsNotTheServer(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	for conf, known := range map[string]bool{"": true, fmt.Sprintf("cluster-enabled yes\ncluster-port %d", drivertest.FreePort(t)): false} {
 		addr := startRedis(t, conf).Addr

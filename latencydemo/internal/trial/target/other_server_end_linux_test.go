@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
@@ -15,6 +16,7 @@ import (
 
 // A server that printed a sanitizer's report and exited with 1 was valid.
 func TestHowAServerEnds(t *testing.T) {
+	racetest.Heavy(t)
 	const leak = "echo ==7==ERROR: LeakSanitizer: detected memory leaks; "
 	for _, tt := range []struct {
 		name, atSIGTERM string

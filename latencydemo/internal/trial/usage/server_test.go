@@ -50,6 +50,7 @@ func spinPast(d time.Duration) {
 
 // The work outlasts the first request, so the profile has two parts.
 func TestEndpointNamesTheFunction(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
@@ -100,6 +101,7 @@ int main(void) {
 `
 
 func TestPerfNamesTheFunction(t *testing.T) {
+	racetest.Heavy(t)
 	if runtime.GOOS != "linux" || testing.Short() {
 		t.Skip("runs perf")
 	}

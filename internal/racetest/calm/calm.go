@@ -1,0 +1,80 @@
+// Package calm lets a test that needs the real clock be strict on a machine that may pause.
+package calm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"testing"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+)
+
+const tries = 3
+
+// Check calls try, which runs real trials and returns their records, with an error if something that depends on time is
+// wrong. The test then fails, unless a record shows that the machine has disturbed its trial. In that case Check tries again,
+// and at last skips the test. A broken server always fails it.
+func Check(t testing.TB, try func() ([]*runrecord.Record, error)) {
+	t.Helper()
+	for n := 1; ; n++ {
+		records, err := try()
+		if err == nil {
+			return
+		}
+		excuse := ""
+		for _, r := range records {
+			excuse = cmp.Or(excuse, disturbance(r))
+		}
+		if excuse == "" || slices.ContainsFunc(records, isBroken) {
+			t.Fatal(err)
+			return
+		}
+		if n == tries {
+			t.Skipf("the machine disturbed all %d tries, and in the last %s: %v", tries, excuse, err)
+			return
+		}
+		t.Logf("try %d does not count, because %s: %v", n, excuse, err)
+	}
+}
+
+// isBroken reports whether r has a fault that no slow machine explains, such as a loss or a crash.
+func isBroken(r *runrecord.Record) bool {
+	return r.HasFault() && r.MainFinding().Cause() != runrecord.CauseBehind
+}
+
+// minSteal is the share of stolen time that excuses a try. Steal comes in pauses: 1 % of two CPUs for 3 s can be one of 60 ms.
+const minSteal = 0.01
+
+// disturbance says what the machine did to a trial, or returns "". A gap of one process among several is no evidence: that is
+// also how a process looks that hangs, or whose gaps are wrongly measured.
+func disturbance(r *runrecord.Record) string {
+	noise := optional.OrZero(r.Host.Noise)
+	steal := optional.OrZero(noise.Steal)
+	switch {
+	case steal >= minSteal:
+		return fmt.Sprintf("other virtual machines took %.0f %% of the CPU time", 100*steal)
+	case r.Host.Noisy():
+		return fmt.Sprintf("other programs took %.0f %% of the CPU time", 100*optional.OrZero(noise.OthersCPU))
+	case r.Has(runrecord.CodeThrottled):
+		return "its cgroup was throttled"
+	case allPaused(r.Processes):
+		return "all processes paused"
+	}
+	return ""
+}
+
+// allPaused reports whether each process that watches for gaps has had one that no signal has caused.
+func allPaused(processes []runrecord.Process) bool {
+	paused := false
+	for _, p := range processes {
+		if p.Gaps == nil {
+			continue
+		}
+		if paused = slices.ContainsFunc(p.Gaps, func(g runrecord.Gap) bool { return !g.Continued }); !paused {
+			break
+		}
+	}
+	return paused
+}

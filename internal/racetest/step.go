@@ -1,0 +1,29 @@
+package racetest
+
+import (
+	"os"
+	"testing"
+)
+
+// A Step is a step of .ci/run that has tests of its own, which run nowhere else.
+type Step string
+
+// Clock is a step of every check, and the others are nightly ones. scripts/step-tests finds their tests by these names.
+const (
+	Clock       Step = "clock"       // tests that say something about real time; they run one at a time
+	Clusters    Step = "clusters"    // servers that fail, and several nodes or machines
+	Simulations Step = "simulations" // long simulations and large inputs
+	Sessions    Step = "sessions"    // whole sessions of real trials, and the builds for them
+	Guides      Step = "guides"      // the long commands of the guides
+)
+
+// StepEnv is the environment variable that names the step whose tests run.
+const StepEnv = "TEST_STEP"
+
+// Only skips the test unless its step is running. Call it in the function Test… itself, where scripts/step-tests looks for it.
+func Only(t *testing.T, s Step) {
+	t.Helper()
+	if Step(os.Getenv(StepEnv)) != s {
+		t.Skipf("run it with .ci/run %s, or with %s=%s", s, StepEnv, s)
+	}
+}

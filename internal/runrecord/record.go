@@ -18,11 +18,12 @@ const MaxBytes = 32 << 10
 
 // Record holds the results of one trial. Append stores a record, and Read reads records back.
 type Record struct {
-	Schema     string    `json:"schema"`      // the version of the format: "felix.run/1"
-	RunID      string    `json:"run_id"`      // identifies the trial; a UUIDv7
-	SessionID  *string   `json:"session_id"`  // the series of trials to which this trial belongs
-	StartedAt  time.Time `json:"started_at"`  // when the trial began
-	DurationNs int64     `json:"duration_ns"` // length of the trial, including the start and the end of the processes
+	Schema     string      `json:"schema"`           // the version of the format: "felix.run/1"
+	RunID      string      `json:"run_id"`           // identifies the trial; a UUIDv7
+	SessionID  *string     `json:"session_id"`       // the series of trials to which this trial belongs
+	StartedAt  time.Time   `json:"started_at"`       // when the trial began
+	DurationNs int64       `json:"duration_ns"`      // length of the trial, including the start and the end of the processes
+	Phases     *PhaseTimes `json:"phases,omitempty"` // the parts of that length; missing in older records
 
 	// The place of the trial in its session.
 	Trial *int    `json:"trial"` // number of the trial within its case, from 1; set by matrix and by latencydemo --trials

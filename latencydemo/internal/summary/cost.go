@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"felix/internal/optional"
 	"felix/internal/runrecord"
@@ -106,4 +107,15 @@ func (s *summary) briefCost() {
 func (s *summary) cpuSecondsPerGB() (seconds float64, ok bool) {
 	seconds = runrecord.CPUSecondsPerGB.Value(s.run)
 	return seconds, s.run.Case.MeasuresThroughput() && !math.IsNaN(seconds)
+}
+
+// phases adds what the time of the trial was spent on.
+func (s *summary) phases() {
+	p := s.run.Phases
+	if p == nil {
+		return
+	}
+	seconds := func(ns int64) float64 { return time.Duration(ns).Seconds() }
+	s.Line("phases", "start %.2f s  warm-up %.2f s  wait %.2f s  measure %.2f s  drain %.2f s  end %.2f s",
+		seconds(p.StartNs), seconds(p.WarmupNs), seconds(p.WaitNs), seconds(p.MeasureNs), seconds(p.DrainNs), seconds(p.EndNs))
 }

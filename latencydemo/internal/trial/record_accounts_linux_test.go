@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"felix/internal/host"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -24,6 +25,8 @@ func (w *witness) identity(c *claims) {
 	c.claim(r.TimeZero.After(r.StartedAt) && r.TimeZero.Add(time.Duration(r.Rates.WindowNs)).Before(w.began.Add(w.took)),
 		"t=0 at %v, started at %v", r.TimeZero, r.StartedAt)
 	c.claim(time.Duration(r.DurationNs) <= w.took && float64(r.DurationNs) >= num(r.CostNs), "%v of the trial, %v by the test's clock", time.Duration(r.DurationNs), w.took)
+	p := optional.OrZero(r.Phases)
+	c.claim(p.StartNs+p.WarmupNs+p.WaitNs+p.MeasureNs+p.DrainNs+p.EndNs == r.DurationNs, "phases %+v of %d ns", p, r.DurationNs)
 	c.claim(r.Kind == w.plan.Case.Kind(), "kind %q", r.Kind)
 
 	want := runrecord.Case{Key: w.plan.Case.Key(), Case: w.plan.Case, SendWindow: 64 << 20, MaxDeliveries: workload.DefaultMaxDeliveries, IdleTimeoutNs: int64(z.IdleTimeout), Seed: z.Seed, Warmup: &z.Warmup}

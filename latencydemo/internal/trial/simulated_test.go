@@ -10,6 +10,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/trialtest"
 )
 
@@ -105,6 +106,28 @@ func TestKnownTimes(t *testing.T) {
 		r = run(t, t.Context(), m.Host(s))
 		if read, served := *r.Rates.DeliveredMsgsPerSec, s.Simulated.Served.PerSec; read != 10_000 || served != 10_000 {
 			t.Errorf("read %v and served %v messages/s, want 10,000", read, served)
+		}
+	})
+}
+
+func TestPhasesDivideTheTrial(t *testing.T) {
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		const warmup, measure, stallsLonger = 300 * time.Millisecond, time.Second, 500 * time.Millisecond
+		s := lasting(measure, labCase(t, workload.Case{Payload: 64, Rate: 1000}, map[string]string{"stall": "*:900ms:600ms"}))
+		s.Sizes.WarmupTime = warmup
+		r := run(t, t.Context(), m.Host(s))
+		p := r.Phases
+		for _, tt := range []struct {
+			phase string
+			ns    int64
+			want  time.Duration
+		}{{"warm-up", p.WarmupNs, warmup}, {"wait", p.WaitNs, 0}, {"measurement", p.MeasureNs, measure}, {"drain", p.DrainNs, stallsLonger}} {
+			if got := time.Duration(tt.ns); (got - tt.want).Abs() > role.PollEvery {
+				t.Errorf("the %s took %v, want %v", tt.phase, got, tt.want)
+			}
+		}
+		if p.StartNs <= 0 || p.EndNs <= 0 || p.StartNs+p.WarmupNs+p.WaitNs+p.MeasureNs+p.DrainNs+p.EndNs != r.DurationNs {
+			t.Errorf("phases %+v, want a start, an end and a sum of %d ns", p, r.DurationNs)
 		}
 	})
 }

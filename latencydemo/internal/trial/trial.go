@@ -61,6 +61,7 @@ func Run(ctx context.Context, p *plan.Plan) (*judge.Outcome, error) {
 		t.attachToServer(ctx)
 		t.runPhases(ctx)
 	}
+	t.enter(&t.Phases.EndNs)
 	t.leaveOthers()
 	t.serverProfiler.End()
 	t.tearDown(ctx) // also stops whatever a failed setUp has started
@@ -113,6 +114,8 @@ type trial struct {
 	measuredPublished *role.Published
 	history           publishHistory // and during the measurement
 
+	phaseNs *int64 // the field of Phases for the present phase
+
 	judge.Observed // filled in as the trial goes on
 }
 
@@ -124,7 +127,15 @@ func newTrial(p *plan.Plan) *trial {
 		Observed: judge.Observed{Started: time.Now()},
 	}
 	t.proc.Machine, t.proc.Sliced, t.proc.Simulated = &usage.MachineWatch{}, p.Sizes.Turn.Sliced, p.SimulatedMachine
+	t.phaseNs = &t.Phases.StartNs
 	return t
+}
+
+// enter ends the present phase, and begins the one that has the given field of t.Phases. It brings t.Took up to date.
+func (t *trial) enter(phaseNs *int64) {
+	took := time.Since(t.Started)
+	*t.phaseNs += int64(took - t.Took)
+	t.phaseNs, t.Took = phaseNs, took
 }
 
 // Failed returns an invalid record for a trial whose process ended without producing a record.
@@ -136,13 +147,14 @@ func Failed(p *plan.Plan, why error) (*judge.Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	out.Record.Processes = []runrecord.Process{} // this process was not part of the trial
+	out.Record.Processes, out.Record.Phases = []runrecord.Process{}, nil // this process was not part of the trial
 	return &judge.Outcome{Record: out.Record}, nil
 }
 
 // runPhases runs the warm-up, the measurement and the drain. A failure invalidates the trial and ends it early.
 func (t *trial) runPhases(ctx context.Context) {
 	t.meetAbreast(ctx)
+	t.enter(&t.Phases.WarmupNs)
 	if !t.warmupPhase(ctx) {
 		return
 	}
@@ -153,6 +165,7 @@ func (t *trial) runPhases(ctx context.Context) {
 		}
 		t.drainWarmup(ctx)
 	}
+	t.enter(&t.Phases.WaitNs)
 	t.openSampler()
 	t.lineUp(ctx)
 	if ctx.Err() != nil {
@@ -165,9 +178,12 @@ func (t *trial) runPhases(ctx context.Context) {
 	if !t.startMeasuring() {
 		return
 	}
+	t.enter(&t.Phases.MeasureNs)
 	t.measurePhase(ctx)
+	t.enter(&t.Phases.DrainNs)
 	t.drain(ctx)
 	t.DrainEnd = t.proc.Clock.Now()
+	t.enter(&t.Phases.EndNs)
 	t.freezeAll() // stop the CPU accounting, to exclude the cost of shutting down
 	t.ranks.CompareClocks()
 	t.linger(ctx)
@@ -324,7 +340,7 @@ func (t *trial) outcome() (*judge.Outcome, error) {
 	t.Machine = *t.proc.Machine.ResultIfAny()
 	t.Interfaces = interfacesOf(t.Results.Pubs, t.Results.Subs, t.Results.Broker)
 	t.StreamsUsed = t.streamsInUse()
-	t.Took = time.Since(t.Started)
+	t.enter(&t.Phases.EndNs)
 
 	out, err := judge.Record(t.Plan, t.Observed)
 	if err != nil {

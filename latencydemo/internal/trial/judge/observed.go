@@ -27,9 +27,10 @@ type Observed struct {
 
 	// The times of the phases.
 	Started      time.Time
-	Took         time.Duration // the whole trial
-	MeasureStart int64         // in ns on the clock that all processes share; 0 until the warm-up is over
-	DrainEnd     int64         // when the wait for the last deliveries (the drain) ended, in ns on the same clock
+	Took         time.Duration        // the whole trial
+	Phases       runrecord.PhaseTimes // the parts of Took
+	MeasureStart int64                // in ns on the clock that all processes share; 0 until the warm-up is over
+	DrainEnd     int64                // when the wait for the last deliveries (the drain) ended, in ns on the same clock
 
 	MeasureStartTime time.Time // MeasureStart as a clock time
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/internal/workload"
@@ -145,6 +146,7 @@ func (j *judgement) recordVerdict(r *runrecord.Record) {
 // recordDurations records how long the whole trial took, and the period that its CPU and memory figures cover.
 func (j *judgement) recordDurations(r *runrecord.Record) {
 	r.DurationNs = int64(j.Took)
+	r.Phases = optional.NonZero(j.Phases)
 	if j.ReachedMeasuring() && j.DrainEnd > j.MeasureStart {
 		r.CostNs = new(j.DrainEnd - j.MeasureStart)
 	}

@@ -85,6 +85,9 @@ func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
 
 		SecretsInArgs: t.Arm.secretsInArgs,
 	}
+	if dropsUntold(s.Done, t) {
+		p.Env = append(p.Env, DropsUntoldEnv+"=1")
+	}
 	var ending *Ending
 	var err error
 	if t.Arm.Broker != nil {

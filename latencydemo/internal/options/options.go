@@ -146,6 +146,7 @@ func (o *Options) declareHiddenFlags(f *pflag.FlagSet) {
 
 // Spec describes the trial that the flags ask for. The trial records args as its command line.
 func (o *Options) Spec(args []string, stderr io.Writer) plan.Spec {
+	_, dropsUntold := lookupEnv(o.environ, session.DropsUntoldEnv)
 	return plan.Spec{
 		Case:     o.Workload,
 		Sizes:    o.Sizes,
@@ -161,5 +162,7 @@ func (o *Options) Spec(args []string, stderr io.Writer) plan.Spec {
 		Cluster:  o.cluster,
 		Args:     args,
 		Stderr:   stderr,
+
+		DropsUntold: dropsUntold,
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/driver/drivertest"
+	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
 	"felix/latencydemo/systems/mqtt"
@@ -179,4 +180,19 @@ func TestMQTTRaisesItsWindowOnUsersServer(t *testing.T) {
 	c.Batch, c.Acks = 100, workload.AcksPerBatch
 	c.SystemSet = map[string]string{"max_queued_messages": "0", "version": "3.1.1", "qos": "2", "keep_alive": "30s"}
 	trialtest.MustBeComplete(t, systemtest.MustRunOn(t, s, "", c))
+}
+
+// Every trial of a gate waited 4 s for a count that a stock mosquitto does not send so soon.
+func TestMQTTIsNotAskedAgain(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	s := mqtt.StartMosquitto(t, "", "") // it would answer
+	c := workload.Case{System: workload.SystemMQTT, Topology: workload.TopologyExternal, SystemSet: map[string]string{"tls": "off"}}
+	r := trialtest.Run(t, c, func(spec *plan.Spec) {
+		spec.External, spec.DropsUntold = &plan.External{Addr: s.Addr, Stream: "latency"}, true
+	})
+	trialtest.MustBeComplete(t, r)
+	if r.Counts.Dropped.Subscriber != nil || !r.Has(runrecord.CodeUnobserved) {
+		t.Errorf("drops %v, warnings %q: want unknown drops, and a warning", r.Counts.Dropped.Subscriber, r.Warnings)
+	}
 }

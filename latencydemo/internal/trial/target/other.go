@@ -374,6 +374,10 @@ func (s *runningServer) Counters(ctx context.Context) (*role.ServerCounts, error
 	if !ok || s.lossless() != runrecord.LosslessNo || s.dropsUnknown != nil {
 		return nil, nil
 	}
+	if s.plan.DropsUntold {
+		s.dropsUnknown = errors.New("it did not tell them to earlier trials, whose warnings say why")
+		return nil, nil
+	}
 	n, err := counting.Dropped(ctx, &s.trial, s.target)
 	if errors.Is(err, driver.ErrUnknown) {
 		s.dropsUnknown = err

@@ -3,6 +3,7 @@ package trial_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -42,34 +43,42 @@ func TestGapIsPauseOrSuspension(t *testing.T) {
 
 // The record of a machine that pauses again and again must fit with its episodes and gaps, and its files must have the rest.
 func TestRecordIsSmallAndItsExtrasAreWhole(t *testing.T) {
-	simulated(t, func(t *testing.T, m *trialtest.Machine) {
-		const pauses = 11
-		var times []time.Duration
-		for i := range pauses {
-			times = append(times, time.Duration(i+1)*250*time.Millisecond)
-		}
-		s := lasting(3*time.Second, workload.Case{Payload: 256, Rate: 300, Fanout: 10})
-		s.Sizes.ConnStats = 50 * time.Millisecond
-		out, err := trial.Run(t.Context(), resolve(t, m.Host(meanwhile(s, func() { m.Pause(50*time.Millisecond, false) }, times...))))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r := out.Record
-		if line := stored(t, r, out.Extras); len(line) > runrecord.MaxBytes {
-			t.Errorf("record of %d bytes at fanout 10, want at most %d", len(line), runrecord.MaxBytes)
-		}
-		if len(r.Intervals) < 10 || len(r.Episodes) < 8 || len(r.Processes[0].Gaps) != 10 {
-			t.Errorf("%d intervals, %d episodes and %d gaps, want at least 10, at least 8 and 10; trimmed: %q",
-				len(r.Intervals), len(r.Episodes), len(r.Processes[0].Gaps), r.Trimmed)
-		}
-		if n := bytes.Count(out.Extras["connections.jsonl"], []byte("\n")); n != 22 {
-			t.Errorf("%d connection ends in connections.jsonl, want both of 11", n)
-		}
-		var episodes []runrecord.Episode
-		if err := json.Unmarshal(out.Extras[runrecord.EpisodesFile], &episodes); err != nil || len(episodes) != pauses {
-			t.Errorf("%d episodes in their file, want %d: %v", len(episodes), pauses, err)
-		}
-	})
+	const pauses = 11
+	var times []time.Duration
+	for i := range pauses {
+		times = append(times, time.Duration(i+1)*250*time.Millisecond)
+	}
+	for _, fanout := range []int{10, 24} {
+		t.Run(fmt.Sprint("fanout ", fanout), func(t *testing.T) {
+			simulated(t, func(t *testing.T, m *trialtest.Machine) {
+				s := lasting(3*time.Second, workload.Case{Payload: 256, Rate: 100, Fanout: fanout})
+				s.Sizes.ConnStats = 50 * time.Millisecond
+				out, err := trial.Run(t.Context(), resolve(t, m.Host(meanwhile(s, func() { m.Pause(50*time.Millisecond, false) }, times...))))
+				if err != nil {
+					t.Fatal(err)
+				}
+				r := out.Record
+				line := stored(t, r, out.Extras)
+				if len(line) > runrecord.MaxBytes {
+					t.Errorf("record of %d bytes, want at most %d", len(line), runrecord.MaxBytes)
+				}
+				if len(r.Intervals) < 10 || len(r.Episodes) < 8 || len(r.Processes[0].Gaps) != 10 {
+					t.Errorf("%d intervals, %d episodes and %d gaps, want at least 10, at least 8 and 10; trimmed: %q",
+						len(r.Intervals), len(r.Episodes), len(r.Processes[0].Gaps), r.Trimmed)
+				}
+				if n, want := bytes.Count(out.Extras["connections.jsonl"], []byte("\n")), 2*(1+fanout); n != want {
+					t.Errorf("%d connection ends in connections.jsonl, want %d", n, want)
+				}
+				episodes := r.Episodes
+				if len(episodes) < r.EpisodeCount() {
+					err = json.Unmarshal(out.Extras[runrecord.EpisodesFile], &episodes)
+				}
+				if err != nil || len(episodes) != pauses {
+					t.Errorf("%d episodes in the record or their file, want %d: %v", len(episodes), pauses, err)
+				}
+			})
+		})
+	}
 }
 
 // stored returns the line of r in a session, where it has a command line and a list of its files.

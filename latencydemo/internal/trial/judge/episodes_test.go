@@ -2,6 +2,7 @@ package judge
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -61,5 +62,18 @@ func TestStagesLeaveOutAStalledSubscriber(t *testing.T) {
 	journeys, latencies, held := j.withoutHeldBack([]measure.Journey{{Subscription: 7}, {Subscription: 8}}, hist.New())
 	if len(journeys) != 1 || journeys[0].Subscription != 7 || latencies.N() != 1 || held != 1 {
 		t.Errorf("journeys %+v, %d latencies, %d held back", journeys, latencies.N(), held)
+	}
+}
+
+func TestTrimLeavesOneEpisodeIfNothingElseHelps(t *testing.T) {
+	r := &runrecord.Record{Schema: runrecord.Schema, ServerOutput: strings.Repeat("x", 26<<10)}
+	for i := range int64(minEpisodes) {
+		r.Episodes = append(r.Episodes, runrecord.Episode{AtNs: i, MaxNs: i, ServerLines: slices.Repeat([]string{"a line"}, 50)})
+	}
+	if err := trim(r); err != nil {
+		t.Fatal(err)
+	}
+	if ok, err := fits(r); !ok || err != nil || len(r.Episodes) != 1 || r.Episodes[0].MaxNs != minEpisodes-1 {
+		t.Errorf("episodes %+v, fits %v (%v), trimmed %q", r.Episodes, ok, err, r.Trimmed)
 	}
 }

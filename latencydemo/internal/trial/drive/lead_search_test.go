@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -98,6 +99,7 @@ func lingersFrom(from, linger time.Duration) func(time.Duration) time.Duration {
 
 // The lead once fell below a record batch and stayed there, at a hundredth of the rate.
 func TestLeadOutgrowsALingeringBatch(t *testing.T) {
+	racetest.Heavy(t)
 	const rate, ms = 30e6, time.Millisecond
 	hiccup := func(at time.Duration) float64 { // one batch is quick, and sets the shortest round trip
 		if at > 1100*ms && at < 1400*ms {
@@ -142,6 +144,7 @@ func TestLeadThatStillBoundsTheRateIsBlamed(t *testing.T) {
 
 // A slow server holds the lead at its minimum, so steps are tried all the time. Its speed changes by chance.
 func TestSearchDoesNotGrowWithTheQueue(t *testing.T) {
+	racetest.Heavy(t)
 	for _, tt := range []struct {
 		rate, noise float64
 		most        int64

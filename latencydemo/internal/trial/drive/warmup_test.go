@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
@@ -19,6 +20,7 @@ func climbing(unit float64, over time.Duration) func(time.Duration) float64 {
 }
 
 func TestLengthOfTheWarmup(t *testing.T) {
+	racetest.Heavy(t)
 	const s, auto = time.Second, -1
 	for _, tt := range []struct {
 		name        string

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"felix/internal/host"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
@@ -159,6 +160,7 @@ func TestGrowingBacklog(t *testing.T) {
 }
 
 func TestNoiseIsNoGrowth(t *testing.T) {
+	racetest.Heavy(t)
 	for _, length := range []time.Duration{500 * time.Millisecond, time.Second, 3 * time.Second} {
 		for seed := range uint64(100) {
 			if r := queued(t, workload.Case{Rate: 1000}, length, reads(5000).noisy(seed)); !r.Valid {

@@ -24,7 +24,7 @@ const (
 )
 
 const gateHelp = `analysis gate [SESSION] judges the records of matrix ab or sweep again, by default those of
-the newest session. It repeats every look (interim analysis) for which there are enough pairs.
+the newest session. Every pair counts, also those of a session that was interrupted.
 Exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive, unless the gate's file says
 otherwise. With --bisect-exit, a wrong flag, session name or gate file gives 128, which stops
 git bisect. For a SESSION of matrix rank it prints the ranking again, with its exit code.`

@@ -11,7 +11,6 @@ import (
 
 	"felix/internal/cells/cellstest"
 	"felix/internal/gate"
-	"felix/internal/rank"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 	"felix/internal/workload"
@@ -21,7 +20,7 @@ import (
 func writeRanking(t *testing.T) (dir string) {
 	t.Helper()
 	s := &runrecord.Session{SessionID: runrecord.NewSessionID(), Kind: runrecord.SessionKindAB, StartedAt: time.Now()}
-	x := gate.Experiment{Kind: gate.KindRank, ArmFactors: []string{"system"}, Spec: verdict.Spec{Looks: rank.Looks(4)}}
+	x := gate.Experiment{Kind: gate.KindRank, ArmFactors: []string{"system"}, Spec: verdict.Spec{Looks: []int{8, 10}}}
 	var all []*runrecord.Record
 	for _, server := range []struct {
 		name   string

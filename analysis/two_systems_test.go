@@ -28,7 +28,7 @@ func TestReportOfTheMap(t *testing.T) {
 	_, page, _ = strings.Cut(page, "<main>")
 	page, _, _ = strings.Cut(page, `<section id="how">`) // the command there has --base-set
 	text := tags.ReplaceAllString(page, "\n")
-	for _, want := range []string{"Against nats, felix is ", "delivered is 166 % higher [141, 189]", "delivered is 91."} {
+	for _, want := range []string{"Against nats, felix is ", "delivered is 166 % higher [141, 189]", "delivered is 87."} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page lacks %q", want)
 		}

@@ -194,7 +194,7 @@ func TestABBenchHeadEndsItsBroker(t *testing.T) {
 		why  string
 		sig  syscall.Signal
 		code int
-	}{{"Ctrl-C", syscall.SIGINT, 2}, {"a kill", syscall.SIGKILL, -1}} {
+	}{{"Ctrl-C", syscall.SIGINT, 3}, {"a kill", syscall.SIGKILL, -1}} {
 		if _, err := os.Stat("/proc/self/stat"); err != nil && tt.sig == syscall.SIGKILL {
 			continue // only Linux can end a process together with its parent
 		}

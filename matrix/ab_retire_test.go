@@ -12,8 +12,7 @@ import (
 	"felix/internal/runrecord"
 )
 
-// The throughput case passes at the first analysis. The latency case is as slow as its limit, and so stays undecided,
-// even with the three pairs that the other one has left.
+// The throughput case passes at the first look. The latency case is as slow as its limit, and so stays undecided.
 func TestABRetiresCells(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
@@ -30,8 +29,8 @@ func TestABRetiresCells(t *testing.T) {
 		for _, r := range records {
 			trials[r.Case.Payload]++
 		}
-		if trials[256] != 2*15 || trials[4096] != 2*9 {
-			t.Errorf("trials by payload: %v, want 30 of the latency case and 18 of the retired one", trials)
+		if trials[256] != 2*12 || trials[4096] != 2*9 {
+			t.Errorf("trials by payload: %v, want 24 of the latency case and 18 of the retired one", trials)
 		}
 	}
 	wantTrials()
@@ -43,7 +42,7 @@ func TestABRetiresCells(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := strings.SplitAfter(string(text), "\n")
-	if err := os.WriteFile(name, []byte(strings.Join(lines[:44], "")), 0o644); err != nil {
+	if err := os.WriteFile(name, []byte(strings.Join(lines[:38], "")), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	noise := regexp.MustCompile(`(?m)^note .* other programs used the machine\n`) // of the real machine

@@ -27,6 +27,9 @@ func (b *bench) gateFile(more string) string {
 	b.t.Helper()
 	grid := "why: a test\nblocks:\n  - why: one\n    base: {payload: 256}\n  - why: two\n    base: {payload: 4096, batch: 64}\n"
 	text := "grids: [pairs.yml]\nlooks: [8]\nsentinel_optional: true\n" + more
+	if strings.Contains(more, noLooks) {
+		text = strings.Replace(text, "looks: [8]\n", "", 1)
+	}
 	for name, text := range map[string]string{"pairs.yml": grid, "gate.yml": text} {
 		if err := os.WriteFile(filepath.Join(b.dir, name), []byte(text), 0o644); err != nil {
 			b.t.Fatal(err)
@@ -37,6 +40,9 @@ func (b *bench) gateFile(more string) string {
 
 // oneCell leaves a gate only the latency case. Each trial costs a process, so tests that need no second cell add it.
 const oneCell = "only: [batch=1]\n"
+
+// noLooks lets a gate stop after any pair.
+const noLooks = "looks: []\n"
 
 // ab runs matrix ab or aa, without pauses between trials and without probes of the machine.
 func (b *bench) ab(command string, args ...string) (code int, stdout, stderr string) {
@@ -79,13 +85,14 @@ func TestABExitCodes(t *testing.T) {
 		{"nothing differs", "none", "", 0, "PASS after 8 pairs", 9},
 		{"throughput and latency are half as good", "head:slow", "", 1, "FAIL: a regression", 9},
 		{"and twice as good", "head:fast", oneCell, 0, "PASS", 9},
-		{"head loses messages", "head:lose", "", 1, "FAIL: lost messages in 6 trials of head, 0 of base", 3},
+		{"head loses messages", "head:lose", "", 1, "FAIL: lost messages in 5 trials of head, 0 of base", 3},
 		{"head crashes", "head:crash", "", 1, "last output: panic: it broke", 3},
 		{"head crashes in every fifth start", "head:crash-often", oneCell, 1, "FAIL: crash in 5 trials of head, 0 of base", 25},
 		{"head crashes once", "head:crash-once", oneCell + "on_inconclusive: pass\n", 3, "INCONCLUSIVE: crash in 1 trial of head, 0 of base", 41},
 		{"base crashes once", "base:crash-once", oneCell, 0, "mended in head", 9},
-		{"head is 16 times slower", "head:crawl", "", 1, "FAIL: a regression after 3 pairs", 4},
-		{"both crash", "all:crash", "", 2, "dropped", 3},
+		{"head is 16 times slower", "head:crawl", oneCell + noLooks, 1, "FAIL: a regression after 4 pairs", 5},
+		{"nothing differs, and no looks are set", "none", noLooks, 0, "PASS after 6 pairs", 7},
+		{"both crash", "all:crash", "", 2, "dropped", 9},
 		{"the arms ran on two machines", "head:elsewhere", "", 2, "different hosts", 2},
 		{"head has no percentiles", "head:no-percentiles", oneCell, 2, "p50: only base measured it", 9},
 		{"the bench differs", "head:bench base:", oneCell, 0, "do not name the measuring code", 9},
@@ -103,6 +110,9 @@ func TestABExitCodes(t *testing.T) {
 			}
 			if code != tt.code || !strings.Contains(stdout, tt.says) {
 				t.Fatalf("exit code %d, want %d and %q:\n%s%s", code, tt.code, tt.says, stdout, stderr)
+			}
+			if code == 1 && strings.Contains(stdout, "may need") {
+				t.Errorf("a failed gate wants more pairs:\n%s", stdout)
 			}
 			records, torn := b.records(dir)
 			want := tt.pairs * 4
@@ -227,21 +237,24 @@ func TestABPlan(t *testing.T) {
 	}
 	for _, want := range []string{
 		`gate +presets/gate.yml: fails if head is significantly more than 5 % worse,\s+passes if significantly less than 10 % \(alpha 0.05, 19 tests\)`, `head +binary .* env.ARM=head`, `cases +5`,
-		`ci-saturate fanout=10`, `pairs +30 of every case`, `analysis 1 at 12 pairs: after about`, `analysis 3 at 30 pairs: after about \d+m`, `at least +11 valid pairs`,
+		`ci-saturate fanout=10`, `pairs +up to 30 of every case`, `only after 12, 20 or 30 pairs`, `a pass takes at least 12 pairs, or about \d+m`,
 	} {
 		wantMatch(t, stdout, want)
 	}
 }
 
-// A budget that is too short for the first look is refused before anything runs. When a budget is used up, no other pair
+// A budget that will not do gets a warning, and the gate measures. When a budget is used up, no other pair
 // begins, and the recorded pairs are judged.
 func TestABBudget(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	args := append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--sentinel", "0", "--cooldown", "0", "--session-dir", filepath.Join(b.dir, "s"))
 	code, _, stderr := b.ab("ab", append(args, "--budget", "1ms")...)
-	if code != 2 || !strings.Contains(stderr, "the first look takes about") {
+	if code != 2 || !strings.Contains(stderr, "may be too short") || !strings.Contains(stderr, "pair 0, discarded") {
 		t.Errorf("exit code %d\n%s", code, stderr)
+	}
+	if err := os.RemoveAll(filepath.Join(b.dir, "s")); err != nil {
+		t.Fatal(err)
 	}
 
 	// A resumed session accepts any budget, and this one is used up at once.
@@ -249,8 +262,8 @@ func TestABBudget(t *testing.T) {
 	dir := filepath.Join(b.dir, "s")
 	before, _ := b.records(dir)
 	code, stdout, stderr := b.call("ab", "--resume", dir, "--budget", "1ns")
-	if after, _ := b.records(dir); code != 2 || !strings.Contains(stdout, "CANNOT JUDGE") || len(after) != len(before) {
-		t.Errorf("exit code %d, want 2; %d records, want %d\n%s%s", code, len(after), len(before), stdout, stderr)
+	if after, _ := b.records(dir); code != 3 || !strings.Contains(stdout, "resume     matrix ab --resume") || len(after) != len(before) {
+		t.Errorf("exit code %d, want 3; %d records, want %d\n%s%s", code, len(after), len(before), stdout, stderr)
 	}
 	s, err := runrecord.ReadSession(dir)
 	if err != nil {
@@ -259,7 +272,7 @@ func TestABBudget(t *testing.T) {
 	wantMatch(t, s.Notes[len(s.Notes)-1], `^budget 1ns: stopping, because \S+ are used`)
 }
 
-// Ctrl-C lets the running trial drain. Then the recorded pairs are judged. Here there are too few of them.
+// Ctrl-C lets the running trial drain. Then the recorded pairs are judged. Here there is only one.
 func TestABInterrupted(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:wait")
@@ -278,7 +291,7 @@ func TestABInterrupted(t *testing.T) {
 	}
 	_ = cmd.Wait() // the exit code says how it ended
 	s, err := runrecord.ReadSession(dir)
-	if code := cmd.ProcessState.ExitCode(); code != 2 || err != nil || s.EndedAt == nil || !strings.Contains(out.String(), "too few pairs: 1, but the first analysis needs 8") {
+	if code := cmd.ProcessState.ExitCode(); code != 3 || err != nil || s.EndedAt == nil || !strings.Contains(out.String(), "n=1: too few pairs to show a bound") {
 		t.Errorf("exit code %d, session %+v, %v\n%s%s", code, s, err, out.String(), said.String())
 	}
 	records, _ := b.records(dir)

@@ -153,7 +153,7 @@ func TestPlansOfOneCase(t *testing.T) {
 		{"rank redis nats --limit p99<5ms", 0, `ranks by +the highest rate with p99<5ms`},
 		{"rank redis nats --payload 3", 2, `^matrix: --payload 3: every message`},
 		{"rank redis nats --trials 2", 2, `--trials 2: want \d+ to`},
-		{"rank redis nats --budget 1s", 2, `budget 1s is too short`},
+		{"rank redis nats --budget 1s", 0, `rounds +6 with`},
 		{"rank redis nats --batch 64 --load saturate --limit p99<5ms", 2, `queueing delay`},
 		{"rank redis nowhere://h", 2, `nowhere:// does not name a system`},
 		{"rank redis missing.yml", 2, `missing.yml: no such file`},

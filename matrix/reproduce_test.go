@@ -48,13 +48,13 @@ func TestReproduce(t *testing.T) {
 		code   int
 		want   string
 	}{
-		{"the same machine", "none", same, "", 0, "REPRODUCED: at level 0.05, the ratio lies between 0.9"},
-		{"a planted slowdown", "none", same, "--canary 20%", 1, "NOT REPRODUCED: "},
+		{"the same machine", "none", same, "", 0, "at level 0.05, it lies between 0.9"},
+		{"a planted slowdown", "none", same, "--canary 20%", 1, "NOT REPRODUCED: the ratio here is "},
 		{"settings are unknown here", "all:refuse", same, "", 3, "unknown key; another"},
 		{"too few processors", "none", func(c *claim.Claim) { c.Host.Facts = []byte(`{"cores":9999}`) }, "", 3, "with 9999 processors"},
 		{"two builds, without commits", "none", twoBuilds, "", 3, "one of its two builds is no commit"},
 		{"two builds, and another one", "none", twoBuilds, "--build main", 2, "compares two builds"},
-		{"a plan", "none", same, "--dry-run", 0, "pairs      8 to 30"},
+		{"a plan", "none", same, "--dry-run", 0, "pairs      6 to 60"},
 		{"no such flag", "none", same, "--canery 20%", 2, "did you mean --canary?"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -119,7 +119,7 @@ func TestSweepChoosesCommits(t *testing.T) {
 		{"nowhere..last", 2, []string{"no such commit: nowhere", "hint:"}},
 		{"aside..a3", 2, []string{"aside is not an ancestor of a3", "hint: begin at the last common commit, {a1}"}},
 		{"a0..last --commits 2", 2, []string{"--commits 2: want 3 to 21"}},
-		{"a0..last --budget 1ms", 2, []string{"budget 1ms is too short"}},
+		{"a0..last --budget 1ms", 2, []string{"budget 1ms may be too short"}},
 		{"a0..broken4", 2, []string{"commit {broken4} does not build"}},
 	} {
 		code, stdout, stderr := b.ab("sweep", slices.Concat(flags, strings.Fields(tt.args))...)

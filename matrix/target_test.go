@@ -251,7 +251,7 @@ func keptInPairs(t *testing.T, bin string) {
 	b.file("password", servertest.Password)
 	target := b.file("t.yml", "system: redis\ntoken: password\nbuild: echo built >>builds\n"+
 		"serve: redis-server --bind 127.0.0.1 --port {port} --save '' --requirepass "+servertest.Password+"\n")
-	printed := b.want(0, `\] +5\n(?s:.*)stints of 2 pairs; a stint counts as one, so n=5`,
+	printed := b.want(0, `\] +5\n(?s:.*)stints of 2 pairs; a stint counts as one, so n is at most 5`,
 		slices.Concat([]string{"aa", "--bin", bin, "--target", target, "--keep-server", "2"}, b.shortGate())...)
 	dir := filepath.Join(b.dir, "s")
 	records, _ := b.records(dir)
@@ -306,7 +306,7 @@ func TestTargetsInPlans(t *testing.T) {
 		{0, "run --grid fast --broker mqtts://127.0.0.1", `left out   \d+ cases: `},
 		{0, "run --grid overload --broker felix://127.0.0.1", `left out .*--tenants`},
 		{0, "ab --base-target redis://127.0.0.1:1 --head-target redis://a:s3cret@127.0.0.1:2", `head +redis://\*\*\*@127.0.0.1:2(?s:.*)cases      5`},
-		{0, "aa --system nats --keep-server 5", `pairs      50 of every case`},
+		{0, "aa --system nats --keep-server 5", `pairs      up to 100 of every case`},
 		{0, "aa --system nats --keep-server 5 --looks 40", `left out.*crowded cases(?s:.*)cases      4`},
 		{2, "aa --system nats --keep-server 5 --looks 20", `needs 8 stints of 5 pairs, but has 4\n.*--looks 40`},
 		{0, "run --grid quick --system mqtt --only fanout=1 --set system.qos=0,1", `system.qos=0`},

@@ -5,9 +5,6 @@ why: >-
 grids: [ci-latency, ci-saturate]
 cost_grids: [ci-thorough]
 budget: 30m
-early_look: 8
-looks: [12, 16, 20]
-retire: true
 memory: true
 margins:
   p99: {fail: 20%, pass: 30%}

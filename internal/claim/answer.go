@@ -5,6 +5,7 @@ import (
 
 	"felix/internal/optional"
 	"felix/internal/stat"
+	"felix/internal/verdict"
 )
 
 // Answer is the outcome of trying to reproduce a claim.
@@ -18,14 +19,14 @@ const (
 	NotReproduced
 )
 
-// Looks lists the sample sizes, in pairs, at which to call Judge. Measuring stops at the first
-// answer other than Undecided.
-var Looks = []int{8, 12, 20, 30}
+// MaxPairs is the number of pairs after which an attempt to reproduce a claim gives up. Judge may be called after each pair, and
+// measuring stops at the first answer other than Undecided.
+const MaxPairs = verdict.DefaultMaxPairs
 
 const (
 	// margin is the maximum relative difference at which two ratios count as equivalent.
 	margin = 0.10
-	// maxErrorRate limits the probability of a wrong answer, summed over all Looks. It applies both
+	// maxErrorRate limits the probability of a wrong answer, however often Judge is called. It applies both
 	// to NotReproduced when the true ratio is inside the range and to Reproduced when it is outside.
 	maxErrorRate = 0.05
 )
@@ -34,24 +35,14 @@ const (
 // Both claims must have a base.
 func (c *Claim) Judge(remeasured *Claim) Answer {
 	low, high := c.Range()
-	logRatios := remeasured.logRatios()
-	againstLow := stat.SignedRank(logRatios, math.Log(low))
-	againstHigh := stat.SignedRank(logRatios, math.Log(high))
+	test := stat.NewSequence(remeasured.logRatios())
 
-	// Every look is a chance to be wrong, so the looks share the error rate (Bonferroni correction).
-	alpha := maxErrorRate / float64(len(Looks))
-
-	// Being inside the range requires both tests to be significant, so each may use the full alpha.
-	aboveLow := againstLow.Greater <= alpha
-	belowHigh := againstHigh.Less <= alpha
-	if aboveLow && belowHigh {
+	// Being inside the range requires both tests to be significant, so each may use the full error rate.
+	if max(test.Above(math.Log(low)), test.Below(math.Log(high))) <= maxErrorRate {
 		return Reproduced
 	}
-
-	// Being outside requires only one of the tests, so each gets half of alpha.
-	belowLow := againstLow.Less <= alpha/2
-	aboveHigh := againstHigh.Greater <= alpha/2
-	if belowLow || aboveHigh {
+	// Being outside requires only one of the tests, so each gets half of it.
+	if min(test.FarBelow(math.Log(low)), test.FarAbove(math.Log(high))) <= maxErrorRate/2 {
 		return NotReproduced
 	}
 	return Undecided

@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"felix/internal/claim"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
+	"felix/internal/stat"
 	"felix/internal/workload"
 )
 
@@ -22,8 +24,9 @@ func remeasure(t *testing.T, pairs []*runrecord.Record, rng *rand.Rand, n int, r
 // Simulates that somebody claims a ratio and somebody else measures it again. The true ratio moves by about 2 % between two
 // sittings, because a machine is never the same.
 func TestJudge(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
 	const tries = 400
-	pairs := against(batches, workload.ProbeRelay, claim.Looks[len(claim.Looks)-1], 1)
+	pairs := against(batches, workload.ProbeRelay, claim.MaxPairs, 1)
 	for _, tt := range []struct {
 		claimed int     // pairs of the claim
 		sd      float64 // of a pair
@@ -45,10 +48,8 @@ func TestJudge(t *testing.T) {
 			ratio := 0.95 / (1 + tt.slower) * math.Exp(0.02*rng.NormFloat64())
 			answer := claim.Undecided
 			remeasure(t, pairs, rng, len(pairs)/2, ratio, tt.sd)
-			for _, n := range claim.Looks {
-				if answer == claim.Undecided {
-					answer = c.Judge(claimed(t, pairs[:2*n], nil, claim.Choice{}))
-				}
+			for n := stat.FewestPairs; n <= claim.MaxPairs && answer == claim.Undecided; n++ {
+				answer = c.Judge(claimed(t, pairs[:2*n], nil, claim.Choice{}))
 			}
 			count[answer]++
 		}

@@ -85,7 +85,7 @@ func (c *comparison) claim(metric runrecord.Metric) (*Claim, error) {
 	if err != nil {
 		return nil, err
 	}
-	fair, _ := verdict.WithFairRates(c.pairs, valid)
+	fair := verdict.WithFairRates(c.pairs, valid)
 	if fair, err = withoutObscured(fair, metric); err != nil {
 		return nil, fmt.Errorf("%s: %w", c.key, err)
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"felix/internal/deployment"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
 	"felix/internal/verdict"
@@ -68,6 +69,12 @@ type Experiment struct {
 	BenchInBase bool `json:"bench_in_base,omitempty"`
 	// Unjudged says what part of the change the trials cannot see. If there is one, the gate does not pass.
 	Unjudged string `json:"unjudged,omitempty"`
+
+	// ResumeCommand continues the session. An undecided verdict gives it.
+	ResumeCommand string `json:"-"`
+
+	// EarlierOutcome is the verdict of the release that has measured the session, if that had another test.
+	EarlierOutcome verdict.Outcome `json:"-"`
 }
 
 // Values of Experiment.Kind.
@@ -88,7 +95,8 @@ const (
 
 // Plan holds the scheduling parameters that are needed to resume a session.
 type Plan struct {
-	Pairs      int    `json:"pairs"`                    // pairs per workload, not counting the discarded warm-up pair
+	Pairs      int    `json:"pairs"`                    // most pairs per workload, not counting the discarded warm-up pair
+	AllPairs   bool   `json:"all_pairs,omitempty"`      // matrix aa runs all Pairs, whatever they show
 	CooldownNs int64  `json:"cooldown_ns"`              // pause between trials
 	CoolAlone  bool   `json:"cooldown_alone,omitempty"` // no pause before trials that take turns
 	SentinelNs int64  `json:"sentinel_ns"`              // duration of each speed check of the machine; 0 disables the checks
@@ -191,6 +199,8 @@ func ReadExperiment(dir string) (*Experiment, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
+	x.ResumeCommand = phrase.Shell("matrix", cmp.Or(x.Kind, KindAB), "--resume", dir)
+	x.readEarlierOutcome(dir)
 	return &x, nil
 }
 
@@ -220,23 +230,30 @@ func (x *Experiment) SameCode() bool {
 }
 
 // Judge decides from the records of an A/B benchmark whether the new version is worse than the old,
-// by the rules in spec. Like the original session, it tests at each pair count in spec.Looks and
-// stops at the first conclusive result.
+// by the rules in spec. Every pair counts.
 func Judge(x *Experiment, spec verdict.Spec, records []*runrecord.Record) Result {
 	if len(records) == 0 && len(spec.Limits) == 0 && x.SameCode() {
 		return x.withNotes(verdict.SameCode(spec))
 	}
-	return x.judge(spec, records, verdict.Gate, verdict.GateArms)
+	return x.withoutReversal(spec, x.judge(spec, records, verdict.Gate, verdict.GateArms))
 }
 
-// Decide is Judge for a session that can go on. If more pairs could change the verdict, wanted names their cells, and result
-// is that of the last of the looks so far.
+// Decide is Judge for a session that can go on. If more pairs could change the verdict, wanted names the cells that should
+// get the next ones.
 func Decide(x *Experiment, spec verdict.Spec, records []*runrecord.Record) (result Result, wanted []string) {
 	result = x.judge(spec, records, verdict.Next, verdict.NextArms)
 	if v, ok := BaseAndHead(result); ok {
 		return result, v.Wanted
 	}
 	return result, result.(ManyArms).Wanted
+}
+
+// RestOf returns what an undecided result of Decide is likely to need still, or nil.
+func RestOf(r Result) *verdict.Rest {
+	if v, ok := BaseAndHead(r); ok {
+		return v.Rest
+	}
+	return r.(ManyArms).Rest
 }
 
 // BaseAndHead returns the verdict of a result that judges head against base, which that of a sweep does too.
@@ -262,7 +279,7 @@ func (x *Experiment) judge(
 	if names := x.ArmNames(); len(names) > 2 {
 		cells, err := verdict.Rounds(records, names, x.ArmFactors...)
 		if err != nil {
-			return x.armsWithNotes(verdict.BrokenArms(spec, names, err.Error()))
+			return x.armsWithNotes(verdict.BrokenArms(spec, names, verdict.Unusable(err)))
 		}
 		return x.armsWithNotes(many(spec, names, cells))
 	}
@@ -282,32 +299,34 @@ func (x *Experiment) Counted(records []*runrecord.Record) []*runrecord.Record {
 // withNotes returns v as a Result, annotated with any caveats about how base and head were measured.
 func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 	v.Unequal = x.Unequal
-	v.Notes = append(v.Notes, x.Fitted...)
+	note := func(text string) { v.Notes = append(v.Notes, verdict.Reason{}.Saying("%s", text)) }
+	for _, text := range x.Sides().RenameAll(x.Fitted) { // a session stores them as sentences
+		note(text)
+	}
 	if x.Bench == BenchHead {
-		v.Notes = append(v.Notes, "the latencydemo of head measured the broker of each arm; clients were not compared")
+		note("the latencydemo of head measured the broker of each arm; clients were not compared")
 	}
 	if x.BenchInBase {
-		v.Notes = append(v.Notes, "base was built with the measuring code of head")
+		note("base was built with the measuring code of head")
 	}
 	if x.Unjudged != "" && v.Outcome == verdict.Pass {
-		v.Outcome, v.Reasons = verdict.Inconclusive, append([]string{x.Unjudged}, v.Reasons...)
+		v.Outcome, v.Reasons = verdict.Inconclusive, slices.Insert(v.Reasons, 0, verdict.Reason{}.Saying("%s", x.Unjudged))
 	}
 	if len(x.Arms) == 2 && x.Arms[0].runsAt() != x.Arms[1].runsAt() {
-		v.Notes = append(v.Notes, "a running server is one process: the verdict is about these deployments, not their software")
+		note("a running server is one process: the verdict is about these deployments, not their software")
 	}
 	for _, a := range x.Arms {
 		for _, key := range a.Without {
-			note := fmt.Sprintf("the broker of %s lacks the setting %s and ran without it", a.Name, key)
-			v.Notes = append(v.Notes, note)
+			note(fmt.Sprintf("the broker of %s lacks the setting %s and ran without it", a.Name, key))
 		}
 	}
-	return TwoArms{Verdict: &v, Sides: x.Sides(), SystemsDiffer: x.systems().Named()}
+	return TwoArms{Verdict: &v, Sides: x.Sides(), SystemsDiffer: x.systems().Named(), ResumeCommand: x.ResumeCommand}
 }
 
 // armsWithNotes is like withNotes for three or more arms. It adds only the differences in delivery guarantees.
 func (x *Experiment) armsWithNotes(v verdict.ArmsVerdict) ManyArms {
 	v.Unequal = x.Unequal
-	return ManyArms{&v}
+	return ManyArms{ArmsVerdict: &v, ResumeCommand: x.ResumeCommand}
 }
 
 // ReadRecords reads all the data needed to judge an A/B benchmark from the session directory of s. It returns the records of

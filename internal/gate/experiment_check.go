@@ -44,8 +44,8 @@ func (x *Experiment) check() error {
 	if x.Plan == nil {
 		return nil
 	}
-	if len(x.Spec.Looks) == 0 {
-		return fmt.Errorf("spec: looks %v: want at least one", x.Spec.Looks)
+	if len(x.Spec.Looks) == 0 && x.Spec.MaxPairs == 0 {
+		return fmt.Errorf("spec: looks %v: want at least one, or max_pairs", x.Spec.Looks)
 	}
 	return x.Plan.check()
 }

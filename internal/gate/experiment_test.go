@@ -25,6 +25,7 @@ func TestExperimentIsReadBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	x.ResumeCommand = "matrix ab --resume " + dir
 	if d := cmp.Diff(x, back); d != "" {
 		t.Error(d)
 	}

@@ -129,6 +129,9 @@ func (in *explainInput) addVerdict(result Result) {
 		return
 	}
 	for _, m := range v.Metrics {
+		if m.Metric != m.Metric.Plain() { // the trials have no counters of their long slices
+			continue
+		}
 		if m.Outcome == verdict.Fail {
 			cell := in.cell(m.Cell)
 			cell.KnownWorse = append(cell.KnownWorse, m.Metric)

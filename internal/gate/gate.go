@@ -23,7 +23,6 @@ import (
 // Gate is a parsed gate file, which says what to measure and when to fail. For example:
 //
 //	grids: [ci-latency, ci-throughput]
-//	looks: [20]       # judge after 20 pairs of measurements
 //	fail_margin: 0.05 # fail if head is more than 5 % worse
 type Gate struct {
 	Name  string   // path of the file
@@ -115,8 +114,9 @@ type file struct {
 	Metrics          []string           `yaml:"metrics"`
 	Memory           toggle             `yaml:"memory"`
 	Margins          yaml.Node          `yaml:"margins"`
+	Guards           []string           `yaml:"guards"`
 	Limits           yaml.Node          `yaml:"limits"`
-	Retire           toggle             `yaml:"retire"`
+	Retire           *toggle            `yaml:"retire"`
 	AllowMissing     []string           `yaml:"allow_missing"`
 	Inconclusive     string             `yaml:"on_inconclusive"`
 	Waivers          []waiver           `yaml:"waivers"`
@@ -139,8 +139,7 @@ func (f *file) spec(now time.Time) (verdict.Spec, error) {
 		Early:            int(f.EarlyLook),
 		Memory:           bool(f.Memory),
 		Acks:             len(f.Metrics) == 0,
-		Retire:           bool(f.Retire),
-		Overtime:         bool(f.Retire),
+		Retire:           bool(optional.Or(f.Retire, true)),
 		AllowMissing:     f.AllowMissing,
 		NoiseFloor:       f.NoiseFloor,
 		SentinelOptional: bool(f.SentinelOptional),
@@ -167,6 +166,13 @@ func (f *file) spec(now time.Time) (verdict.Spec, error) {
 	}
 	if s.Margins, err = parseMargins(&f.Margins, common); err != nil {
 		return s, err
+	}
+	for _, text := range f.Guards {
+		guards, err := verdict.ParseGuards(text)
+		if err != nil {
+			return s, fmt.Errorf("guard %q: %w", text, err)
+		}
+		s.Guards = append(s.Guards, guards...)
 	}
 	if s.Limits, err = parseLimits(&f.Limits); err != nil {
 		return s, err

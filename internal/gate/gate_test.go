@@ -43,8 +43,8 @@ func TestBuiltInGate(t *testing.T) {
 	for _, c := range grid.Cells {
 		cases = append(cases, runrecord.Case{Key: c.Key(), Case: c.Case})
 	}
-	if tests, err := s.Tests(cases); err != nil || s.MinPairs(tests) > s.Looks[0]-1 {
-		t.Errorf("%d tests need %d pairs, so the first analysis cannot fail with a pair dropped (%v)", tests, s.MinPairs(tests), err)
+	if tests, err := s.Tests(cases); err != nil || s.CheckFeasible(tests) != nil || len(s.Looks) > 0 {
+		t.Errorf("%d tests with the looks %v, want a gate that can fail after any pair (%v)", tests, s.Looks, err)
 	}
 	// Grids without a cell at the level in Only are left out.
 	g.Only = []string{"fanout=10"}
@@ -69,6 +69,8 @@ pass_margin: 0.06
 max_dropped: 0.1
 metrics: [p50_ns]
 allow_missing: [x]
+guards: [p50 at fanout=10]
+retire: false
 on_inconclusive: fail
 sentinel_optional: true
 noise_floor: {p50_ns: 0.04}
@@ -80,6 +82,7 @@ waivers: [{metric: p50_ns, cell: c, ceiling: 0.3, reason: known, expiry: 2027-01
 	}
 	want := verdict.Spec{
 		Looks: []int{12, 20}, Alpha: 0.1, FailMargin: 0.03, PassMargin: 0.06, MaxDropped: 0.1, Metrics: []runrecord.Metric{runrecord.P50},
+		Guards:       []verdict.Guard{{Metric: runrecord.P50, Where: []string{"fanout=10"}}},
 		AllowMissing: []string{"x"}, Inconclusive: verdict.FailInconclusive, SentinelOptional: true, NoiseFloor: verdict.NoiseFloor{"p50_ns": 0.04}, Now: now,
 		Waivers: []verdict.Waiver{{Metric: runrecord.P50, Cell: "c", Ceiling: 0.3, Reason: "known", Expiry: time.Date(2027, 1, 31, 0, 0, 0, 0, time.UTC)}},
 	}
@@ -113,6 +116,7 @@ func TestBrokenFiles(t *testing.T) {
 		{"no number", "grids: [fast]\nalpha: much", "line 2"},
 		{"zero, which would mean the default", "grids: [fast]\nfail_margin: 0", "fail_margin 0: want more than 0"},
 		{"margins the wrong way round", "grids: [fast]\nfail_margin: 0.2\npass_margin: 0.1", "pass_margin 0.1: want at least fail_margin, 0.2"},
+		{"a guard that is no metric", "grids: [fast]\nguards: [speed]", "unknown metric"},
 		{"looks out of order", "grids: [fast]\nlooks: [20, 12]", "looks"},
 		{"an unknown metric", "grids: [fast]\nmetrics: [speed]", "unknown metric"},
 		{"on_inconclusive", "grids: [fast]\non_inconclusive: shrug", "neutral, fail or pass"},

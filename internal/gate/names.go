@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/contrast"
 	"felix/internal/display"
-	"felix/internal/runrecord"
 	"felix/internal/verdict"
 )
 
@@ -38,27 +37,9 @@ func NamesOf(verdicts ...*verdict.Verdict) CaseNames {
 // Of returns the short name of a case.
 func (n CaseNames) Of(full string) string { return cmp.Or(n[full], full) }
 
-// Shorten returns the sentences with short names of cases, and with the labels of the metrics that follow them. A
-// single case needs no name.
-func (n CaseNames) Shorten(sentences []string) []string {
-	longestFirst := func(a, b string) int { return cmp.Compare(len(b), len(a)) }
-	var replacements []string
-	for _, full := range slices.SortedFunc(maps.Keys(n), longestFirst) {
-		short := n[full] + ": "
-		if len(n) == 1 {
-			short = ""
-		}
-		for _, m := range runrecord.Metrics() {
-			replacements = append(replacements, verdict.CellMetric(full, m), short+m.Label())
-		}
-		replacements = append(replacements, full+": ", short)
-	}
-	replacer := strings.NewReplacer(replacements...)
-	shortened := make([]string, len(sentences))
-	for i, s := range sentences {
-		shortened[i] = replacer.Replace(s)
-	}
-	return shortened
+// Wording words reasons with these names, and with those of the sides if they have any.
+func (n CaseNames) Wording(sides contrast.Sides) verdict.Wording {
+	return verdict.Wording{Cases: n, Sides: sides}
 }
 
 // Remarks returns, as details, what each short name stands for.

@@ -24,8 +24,6 @@ type Result interface {
 	Why() (verdict.Outcome, []string)
 	// Evidence returns the faults of the arms.
 	Evidence() verdict.Faults
-	// Progress returns the number of the last look so far, that of all looks, and the pairs of the former.
-	Progress() (look, looks, pairs int)
 	// Screen lays out the report for a terminal.
 	Screen() display.Screen
 	// WriteComment writes the Markdown report without the tables, for a pull request comment.
@@ -54,26 +52,24 @@ func faultHeadline(r Result, head, base string) string {
 	return strings.TrimSuffix(outcomeText(outcome, ""), ": ") + ": " + r.Evidence().Summary(head, base)
 }
 
-// lookText describes when the gate decided, for example " after 20 pairs, analysis 2 of 3". If no pair
-// was judged, lookText returns "".
-func lookText(look, numLooks, numPairs int, pairsNoun string) string {
-	if numPairs < 1 {
+// afterText says how much the gate has measured, for example " after 20 pairs". If the cases differ, that is the most.
+func afterText(pairs int, cases []verdict.CellDrops, noun string) string {
+	switch {
+	case pairs < 1:
 		return ""
+	case slices.ContainsFunc(cases, func(c verdict.CellDrops) bool { return c.Pairs != pairs }):
+		return " after up to " + phrase.Count(pairs, noun)
 	}
-	text := fmt.Sprintf(" after %d %s", numPairs, pairsNoun)
-	if numLooks > 1 && look > 0 {
-		text += fmt.Sprintf(", analysis %d of %d", look, numLooks)
-	}
-	return text
+	return " after " + phrase.Count(pairs, noun)
 }
 
-// newScreen returns a screen with the headline and the reasons of r.
-func newScreen(r Result, names CaseNames) display.Screen {
-	outcome, reasons := r.Why()
+// newScreen returns a screen with the headline of r.
+func newScreen(r Result, headline string, reasons []string) display.Screen {
+	outcome, _ := r.Why()
 	return display.Screen{
-		Headline: fmt.Sprintf("%s (exit code %d)", r.Headline(), r.ExitCode()),
+		Headline: fmt.Sprintf("%s (exit code %d)", headline, r.ExitCode()),
 		Passed:   outcome == verdict.Pass,
-		Reasons:  names.Shorten(reasons),
+		Reasons:  reasons,
 	}
 }
 
@@ -82,87 +78,74 @@ type TwoArms struct {
 	*verdict.Verdict
 	Sides         contrast.Sides `json:"-"` // see Experiment.Sides
 	SystemsDiffer bool           `json:"-"`
+	ResumeCommand string         `json:"-"`
 }
 
 // Headline implements Result.
-func (t TwoArms) Headline() string {
+func (t TwoArms) Headline() string { return t.headline(afterText(t.Pairs, t.Dropped, "pair")) }
+
+func (t TwoArms) headline(after string) string {
+	warning := runrecord.UnequalWarning(t.Sides.Rename(t.Unequal)) // a session stores it as a sentence
 	if t.Sides.Named() {
-		look := lookText(t.Look, t.Looks, t.Pairs, "pairs")
-		if look != "" {
-			look = "," + look
+		if after != "" {
+			after = "," + after
 		}
-		return t.Standing() + look + runrecord.UnequalWarning(t.Sides.Rename(t.Unequal))
+		return t.Standing() + after + warning
 	}
 	if t.Faults.InHead() {
-		return faultHeadline(t, verdict.Head, verdict.Base) + runrecord.UnequalWarning(t.Unequal)
+		return faultHeadline(t, verdict.Head, verdict.Base) + warning
 	}
-	text := outcomeText(t.Outcome, "a regression") + lookText(t.Look, t.Looks, t.Pairs, "pairs")
+	text := outcomeText(t.Outcome, "a regression") + after
 	if n := len(t.Improvements); n > 0 {
 		text += "; significantly better in " + phrase.Count(n, "metric")
 	}
-	return text + runrecord.UnequalWarning(t.Unequal)
+	return text + warning
 }
 
 // Why implements Result.
-func (t TwoArms) Why() (verdict.Outcome, []string) { return t.Outcome, t.Reasons }
+func (t TwoArms) Why() (verdict.Outcome, []string) {
+	return t.Outcome, verdict.Wording{}.All(t.Reasons)
+}
 
 // Evidence implements Result.
 func (t TwoArms) Evidence() verdict.Faults { return t.Faults }
 
-// Progress implements Result.
-func (t TwoArms) Progress() (look, looks, pairs int) { return t.Look, t.Looks, t.Pairs }
-
 // Screen has the metrics that decide the outcome in its table. The tests, and the metrics that are only shown, are details.
 func (t TwoArms) Screen() display.Screen {
 	names := NamesOf(t.Verdict)
-	s := newScreen(t, names)
-	s.Reasons = names.Shorten(slices.DeleteFunc(slices.Clone(t.Reasons), t.tellsOfKeptLimit))
-	s.Table.Header = estimateHeader("result")
+	words := names.Wording(t.Sides)
+	saidBelow := func(r verdict.Reason) bool {
+		return r.Code == verdict.CodeWithinLimit || r.Code == verdict.CodeWorse && t.SystemsDiffer
+	}
+	s := newScreen(t, t.Headline(), words.All(slices.DeleteFunc(slices.Clone(t.Reasons), saidBelow)))
+	s.Table.Header = estimateHeader(words, "result")
 	resultOf, failLabel, passLabel := resultText, "fails if", "passes if"
 	if t.Sides.Named() {
 		s.Chart = t.sidesChart(names)
 	}
 	if t.SystemsDiffer {
 		resultOf, failLabel, passLabel = serverResultText, "worse if", "not worse"
-		s.Reasons = names.Shorten(slices.DeleteFunc(slices.Clone(t.Reasons), func(reason string) bool {
-			return t.tellsOfKeptLimit(reason) || t.tellsOfWorseMetric(reason)
-		}))
 	}
 	tests := display.Table{
-		Title:  fmt.Sprintf("tests: p_worse is corrected for %d tests (Holm); level of each analysis %.3g", t.Tests, t.Level),
+		Title:  fmt.Sprintf("tests: p_worse is corrected for %d tests (Holm), which share the level %.3g", t.Tests, t.Level),
 		Header: testHeader("p_less"),
 	}
-	for i := range t.Metrics {
-		m := &t.Metrics[i]
+	for _, m := range failuresFirst(t.Metrics) {
 		s.Table.Rows = append(s.Table.Rows, estimateRow(names.Of(m.Cell), m, resultOf(m)))
 		tests.Rows = append(tests.Rows, testRow(names.Of(m.Cell), m, m.PLess))
 	}
-	shown := display.Table{Title: "shown, but not judged", Header: estimateHeader("sd")}
+	shown := display.Table{Title: "shown, but not judged", Header: estimateHeader(words, "sd")}
 	for i := range t.Shown {
 		m := &t.Shown[i]
 		shown.Rows = append(shown.Rows, estimateRow(names.Of(m.Cell), m, percentText(m.SD)))
 	}
 	s.Details = []display.Table{tests, shown}
-	s.Remarks = slices.Concat(seenRemarks("", t.Verdict, names), coveredRemarks(t.Verdict), marginRemarks(t.Metrics, failLabel, passLabel),
-		keptLimits(t.Limits), retiredRemarks(t.Retired, names), remarks(t.Verdict, names), names.Remarks())
+	s.Remarks = slices.Concat(seenRemarks("", t.Verdict, words), restRemarks(t.Rest, t.ResumeCommand), coveredRemarks(t.Verdict),
+		marginRemarks(t.Metrics, failLabel, passLabel), guardRemarks(t.Metrics, names), keptLimits(t.Limits), remarks(t.Verdict, words), names.Remarks())
 	for i := range t.Limits {
-		s.Remarks = append(s.Remarks, display.Remark{Label: "limit", Text: t.Limits[i].String(), Detail: true})
+		s.Remarks = append(s.Remarks, display.Remark{Label: "limit", Text: verdict.Wording{Sides: t.Sides}.Of(t.Limits[i].Reason(verdict.CodeRemark, "")), Detail: true})
 	}
-	return t.Sides.RenameScreen(s)
-}
-
-// tellsOfWorseMetric reports whether the reason only repeats a failed row of the table.
-func (t TwoArms) tellsOfWorseMetric(reason string) bool {
-	return slices.ContainsFunc(t.Metrics, func(m verdict.MetricResult) bool {
-		return m.Outcome == verdict.Fail && strings.Contains(reason, m.String())
-	})
-}
-
-// tellsOfKeptLimit reports whether the reason is one that keptLimits sums up.
-func (t TwoArms) tellsOfKeptLimit(reason string) bool {
-	return slices.ContainsFunc(t.Limits, func(l verdict.LimitResult) bool {
-		return l.Outcome == verdict.Pass && strings.HasSuffix(reason, l.String())
-	})
+	return s
 }
 
 // WriteComment writes the outcome, its reasons and a chart.
@@ -172,12 +155,16 @@ func (t TwoArms) WriteComment(w io.Writer) error {
 	if t.Sides.Named() && chart != "" {
 		chart = strings.Join(t.sidesChart(names), "\n") + "\n"
 	}
-	return markdownSummary(w, t.Headline(), t.Sides.RenameAll(names.Shorten(slices.Concat(t.Reasons, t.Seen))), chart)
+	remarks := slices.Concat(restRemarks(t.Rest, t.ResumeCommand), guardRemarks(t.Metrics, names))
+	return markdownSummary(w, t.Headline(), names.Wording(t.Sides).All(slices.Concat(t.Reasons, t.Seen)), remarks, chart)
 }
 
 // ManyArms is the Result of comparing each of three or more arms with every other. The first arm is
 // the reference: the gate fails if another arm is worse than it.
-type ManyArms struct{ *verdict.ArmsVerdict }
+type ManyArms struct {
+	*verdict.ArmsVerdict
+	ResumeCommand string `json:"-"`
+}
 
 // Headline implements Result.
 func (a ManyArms) Headline() string {
@@ -189,18 +176,19 @@ func (a ManyArms) Headline() string {
 		return faultHeadline(a, "other arms", reference) + runrecord.UnequalWarning(a.Unequal)
 	}
 	outcome := outcomeText(a.Outcome, "an arm is worse than "+reference)
-	look := lookText(a.Look, a.Looks, a.Pairs, "rounds of "+strings.Join(a.Arms, ", "))
-	return outcome + look + runrecord.UnequalWarning(a.Unequal)
+	if a.Pairs > 0 {
+		outcome += afterText(a.Pairs, a.Comparisons[0].Verdict.Dropped, "round") + " of " + strings.Join(a.Arms, ", ")
+	}
+	return outcome + runrecord.UnequalWarning(a.Unequal)
 }
 
 // Why implements Result.
-func (a ManyArms) Why() (verdict.Outcome, []string) { return a.Outcome, a.Reasons }
+func (a ManyArms) Why() (verdict.Outcome, []string) {
+	return a.Outcome, verdict.Wording{}.All(a.Reasons)
+}
 
 // Evidence implements Result.
 func (a ManyArms) Evidence() verdict.Faults { return a.Faults }
-
-// Progress implements Result.
-func (a ManyArms) Progress() (look, looks, pairs int) { return a.Look, a.Looks, a.Pairs }
 
 // Screen has one row per comparison and metric. The first arm of a comparison has the role of base, and the second of head.
 func (a ManyArms) Screen() display.Screen {
@@ -209,11 +197,12 @@ func (a ManyArms) Screen() display.Screen {
 		verdicts = append(verdicts, &a.Comparisons[i].Verdict)
 	}
 	names := NamesOf(verdicts...)
-	s := newScreen(a, names)
-	s.Table.Header = estimateHeader("finding")
+	words := names.Wording(contrast.Sides{})
+	s := newScreen(a, a.Headline(), words.All(a.Reasons))
+	s.Table.Header = estimateHeader(words, "finding")
 	s.Table.Header[1] = "first -> second"
 	tests := display.Table{
-		Title: fmt.Sprintf("tests: p_worse and p_better are corrected for %d tests (Holm); level of each analysis %.3g",
+		Title: fmt.Sprintf("tests: p_worse and p_better are corrected for %d tests, which share the level %.3g",
 			a.Tests, a.Level),
 		Header: testHeader("p_better"),
 	}
@@ -229,18 +218,18 @@ func (a ManyArms) Screen() display.Screen {
 			s.Table.Rows = append(s.Table.Rows, estimateRow(name, &m.Result, m.Finding.String()))
 			tests.Rows = append(tests.Rows, testRow(name, &m.Result, m.PBetter))
 		}
-		seen = append(seen, seenRemarks(arms, &c.Verdict, names)...)
-		for _, r := range remarks(&c.Verdict, names) {
+		seen = append(seen, seenRemarks(arms, &c.Verdict, words)...)
+		for _, r := range remarks(&c.Verdict, words) {
 			r.Text = arms + r.Text
 			footnotes = append(footnotes, r)
 		}
 	}
 	s.Details = []display.Table{tests}
-	s.Remarks = slices.Concat(seen, marginRemarks(metrics, "worse if", "alike if"), footnotes, names.Remarks())
+	s.Remarks = slices.Concat(seen, restRemarks(a.Rest, a.ResumeCommand), marginRemarks(metrics, "worse if", "alike if"), footnotes, names.Remarks())
 	return s
 }
 
 // WriteComment writes only the outcome and its reasons.
 func (a ManyArms) WriteComment(w io.Writer) error {
-	return markdownSummary(w, a.Headline(), a.Screen().Reasons, "")
+	return markdownSummary(w, a.Headline(), a.Screen().Reasons, restRemarks(a.Rest, a.ResumeCommand), "")
 }

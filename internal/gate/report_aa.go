@@ -12,7 +12,7 @@ import (
 )
 
 // AAScreen lays out the result of an A/A run: the outcome, the noise of each metric, and the rate of false alarms.
-func AAScreen(r *verdict.AAResult, exitCode int) display.Screen {
+func AAScreen(r *verdict.AAResult, exitCode int, resumeCommand string) display.Screen {
 	var gates []*verdict.Verdict
 	for i := range r.Gates {
 		gates = append(gates, &r.Gates[i])
@@ -21,7 +21,7 @@ func AAScreen(r *verdict.AAResult, exitCode int) display.Screen {
 	s := display.Screen{
 		Headline: fmt.Sprintf("A/A: %s (exit code %d)", strings.ToUpper(r.Outcome.String()), exitCode),
 		Passed:   r.Outcome == verdict.Pass,
-		Reasons:  names.Shorten(r.Reasons),
+		Reasons:  names.Wording(contrast.Sides{}).All(r.Reasons),
 		Table:    display.Table{Header: []string{"metric", "sd of a pair", "change", "95 % interval", "slot", "n"}},
 	}
 	tooFew := false
@@ -33,6 +33,9 @@ func AAScreen(r *verdict.AAResult, exitCode int) display.Screen {
 				contrast.Within(noise.Ratio, noise.Low, noise.High).Interval(), slotText(noise.Slot), strconv.Itoa(noise.N)},
 			Weight: float64(noise.SD),
 		})
+	}
+	if len(r.Gates) == 1 {
+		s.Remarks = restRemarks(r.Gates[0].Rest, resumeCommand)
 	}
 	if r.Judged > 0 {
 		s.Remarks = append(s.Remarks, display.Remark{Label: "false fails", Text: fmt.Sprintf(

@@ -9,11 +9,18 @@ import (
 	"felix/internal/markup"
 )
 
-// markdownSummary writes the headline, the reasons and an optional preformatted chart.
-func markdownSummary(w io.Writer, headline string, reasons []string, chart string) error {
+// markdownSummary writes the headline, the reasons, the remarks and an optional preformatted chart.
+func markdownSummary(w io.Writer, headline string, reasons []string, remarks []display.Remark, chart string) error {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "### %s\n\n", display.Escape(headline))
 	markdownReasons(&b, reasons)
+	for _, r := range remarks {
+		text := display.Escape(r.Text)
+		if r.Command {
+			text = markup.Code(r.Text)
+		}
+		fmt.Fprintf(&b, "- **%s** %s\n", r.Label, text)
+	}
 	if chart != "" {
 		b.WriteString("\n" + markup.CodeBlock(chart))
 	}

@@ -8,6 +8,7 @@ import (
 
 	"felix/internal/contrast"
 	"felix/internal/display"
+	"felix/internal/phrase"
 	"felix/internal/verdict"
 )
 
@@ -18,6 +19,9 @@ func marginRemarks(metrics []verdict.MetricResult, failLabel, passLabel string) 
 		return nil
 	}
 	fail := marginsText(metrics, func(m *verdict.MetricResult) float64 { return m.FailMargin })
+	if unguarded := slices.DeleteFunc(slices.Clone(metrics), func(m verdict.MetricResult) bool { return m.Guard }); len(unguarded) > 0 {
+		metrics = unguarded
+	}
 	pass := marginsText(metrics, func(m *verdict.MetricResult) float64 { return m.PassMargin })
 	return []display.Remark{
 		{Label: failLabel, Text: "significantly beyond: " + fail},
@@ -96,25 +100,39 @@ func coveredRemarks(v *verdict.Verdict) []display.Remark {
 	return []display.Remark{{Label: "covered", Text: strings.Join(v.Covered, ", ")}}
 }
 
-// retiredRemarks names the cases that passed at an earlier analysis.
-func retiredRemarks(retired []verdict.Retired, names CaseNames) []display.Remark {
-	if len(retired) == 0 {
+// guardRemarks names the metrics of which a pass shows only that they have not doubled.
+func guardRemarks(metrics []verdict.MetricResult, names CaseNames) []display.Remark {
+	var guards []string
+	for i := range metrics {
+		if m := &metrics[i]; m.Guard {
+			guards = append(guards, m.Metric.Label()+" of "+names.Of(m.Cell))
+		}
+	}
+	if len(guards) == 0 {
 		return nil
 	}
-	const maxNamed = 4
-	var parts []string
-	for _, r := range retired[:min(len(retired), maxNamed)] {
-		parts = append(parts, fmt.Sprintf("%s after %d pairs", names.Of(r.Cell), r.Pairs))
+	return []display.Remark{{Label: "guards", Text: "pass if less than doubled: " + strings.Join(guards, ", ")}}
+}
+
+// restRemarks says how to go on with a gate that more pairs could decide.
+func restRemarks(rest *verdict.Rest, resumeCommand string) []display.Remark {
+	if rest == nil {
+		return nil
 	}
-	if more := len(retired) - maxNamed; more > 0 {
-		parts = append(parts, fmt.Sprintf("%d more (see n)", more))
+	text := phrase.Count(rest.Pairs, "more pair")
+	if rest.Time > 0 {
+		text += ", in about " + phrase.About(rest.Time)
 	}
-	return []display.Remark{{Label: "retired", Text: strings.Join(parts, "; ")}}
+	remarks := []display.Remark{{Label: "may need", Text: text}}
+	if resumeCommand != "" {
+		remarks = append(remarks, display.Remark{Label: "resume", Text: resumeCommand, Command: true})
+	}
+	return remarks
 }
 
 // seenRemarks states what the trials have found without harm to the outcome. It belongs first, where no screen cuts it off.
-func seenRemarks(prefix string, v *verdict.Verdict, names CaseNames) (seen []display.Remark) {
-	for _, text := range names.Shorten(v.Seen) {
+func seenRemarks(prefix string, v *verdict.Verdict, words verdict.Wording) (seen []display.Remark) {
+	for _, text := range words.All(v.Seen) {
 		seen = append(seen, display.Remark{Label: "seen", Text: prefix + text})
 	}
 	return seen
@@ -122,57 +140,36 @@ func seenRemarks(prefix string, v *verdict.Verdict, names CaseNames) (seen []dis
 
 // remarks returns the footnotes of a verdict. Slow modes and changes of the machine are details, because they are among
 // the reasons if they matter.
-func remarks(v *verdict.Verdict, names CaseNames) []display.Remark {
-	var all []display.Remark
-	var texts []string
-	add := func(label, text string, detail bool) {
-		all = append(all, display.Remark{Label: label, Detail: detail})
-		texts = append(texts, text)
+func remarks(v *verdict.Verdict, words verdict.Wording) (all []display.Remark) {
+	const base, head = verdict.BaseSide, verdict.HeadSide
+	add := func(label string, detail bool, r verdict.Reason) {
+		all = append(all, display.Remark{Label: label, Text: words.Of(r), Detail: detail})
 	}
 	for i := range v.Metrics {
 		if m := &v.Metrics[i]; m.Waived {
-			add("waived", fmt.Sprintf("%s: %s up to %s", m.Cell, m.Metric.Label(), worseText(m.Metric, m.FailMargin)), false)
+			add("waived", false, verdict.Reason{Cell: m.Cell}.Saying("%s up to %s", m.Metric, worseText(m.Metric, m.FailMargin)))
 		}
 	}
 	for _, note := range v.Notes {
-		add("note", note, false)
+		add("note", false, note)
 	}
 	for i := range v.Dropped {
-		if drops := &v.Dropped[i]; drops.Dropped != 0 {
-			add("dropped", droppedPairsText(drops), false)
+		if d := &v.Dropped[i]; d.Dropped != 0 {
+			add("dropped", false, verdict.Reason{Cell: d.Cell}.Saying("%d of %d pairs; %s: %s; %s: %s",
+				d.Dropped, d.Pairs, base, cmp.Or(d.Base.String(), "none"), head, cmp.Or(d.Head.String(), "none")))
 		}
 	}
 	for i := range v.Modes {
-		add("slow mode", slowModeText(&v.Modes[i]), true)
+		m, unjudged := &v.Modes[i], " (too few to judge)"
+		if m.Judged {
+			unjudged = ""
+		}
+		add("slow mode", true, verdict.Reason{Cell: m.Cell}.Saying("%s %d, %s %d of %d trials each, p %s%s",
+			base, m.Base, head, m.Head, m.N, verdict.PValueText(m.P), unjudged))
 	}
-	for i := range v.Sentinels {
-		add("machine", machineSpeedText(&v.Sentinels[i]), true)
-	}
-	for i, text := range names.Shorten(texts) {
-		all[i].Text = text
+	for _, s := range v.Sentinels {
+		add("machine", true, verdict.Reason{}.Saying("%s speed for %s: %s, n=%d, changed: %v",
+			s.Name, head, contrast.Within(s.Ratio, s.Low, s.High), s.N, s.SpeedChanged))
 	}
 	return all
-}
-
-// slowModeText says how many trials of each version were much slower than the rest.
-func slowModeText(m *verdict.SlowModeResult) string {
-	text := fmt.Sprintf("%s: base %d, head %d of %d trials each, p %s",
-		m.Cell, m.Base, m.Head, m.N, verdict.PValueText(m.P))
-	if !m.Judged {
-		text += " (too few to judge)"
-	}
-	return text
-}
-
-// machineSpeedText says whether the machine itself ran at a different speed for head than for base.
-func machineSpeedText(s *verdict.SentinelResult) string {
-	return fmt.Sprintf("%s speed for head: %s, n=%d, changed: %v",
-		s.Name, contrast.Within(s.Ratio, s.Low, s.High), s.N, s.SpeedChanged)
-}
-
-// droppedPairsText says how many pairs of trials could not be used, and why.
-func droppedPairsText(d *verdict.CellDrops) string {
-	baseCauses := cmp.Or(d.Base.String(), "none")
-	headCauses := cmp.Or(d.Head.String(), "none")
-	return fmt.Sprintf("%s: %d of %d pairs; base: %s; head: %s", d.Cell, d.Dropped, d.Pairs, baseCauses, headCauses)
 }

@@ -35,11 +35,11 @@ func TestTwoServersAreNamed(t *testing.T) {
 	ofVersions := regexp.MustCompile(`\b(base|head|regression)\b`)
 	slower := func(v *verdict.Verdict) {
 		m := metric(defaultCases[0], runrecord.P50, "ns", 1e5, 1.5, verdict.Fail)
-		v.Outcome, v.Metrics[0], v.Reasons = verdict.Fail, m, []string{"slower: " + m.String()}
+		v.Outcome, v.Metrics[0], v.Reasons = verdict.Fail, m, []verdict.Reason{verdict.Reason{Code: verdict.CodeWorse, Cell: m.Cell, Metric: m.Metric}.Saying("%s", m.Metric)}
 	}
 	ends := func(o verdict.Outcome) func(*verdict.Verdict) {
 		return func(v *verdict.Verdict) {
-			v.Outcome, v.Metrics[1].Improved, v.Reasons = o, false, []string{"head has too many dropped pairs"}
+			v.Outcome, v.Metrics[1].Improved, v.Reasons = o, false, about("", "%s has too many dropped pairs", verdict.HeadSide)
 		}
 	}
 	for _, tt := range []struct {

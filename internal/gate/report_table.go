@@ -12,18 +12,34 @@ import (
 )
 
 // estimateHeader names the columns of estimateRow. last names any further ones.
-func estimateHeader(last ...string) []string {
-	return append([]string{"metric", "base -> head", "change", "95 % interval", "n"}, last...)
+func estimateHeader(words verdict.Wording, last ...string) []string {
+	sides := words.Name(verdict.BaseSide) + " -> " + words.Name(verdict.HeadSide)
+	return append([]string{"metric", sides, "change", "95 % interval", "n"}, last...)
 }
 
 func estimateRow(name string, m *verdict.MetricResult, last ...string) display.Row {
 	change := m.Change()
 	interval := change.Interval()
-	if m.Coverage > 0 && m.Coverage < cells.Confidence { // as after a gross failure
+	if m.N == 1 || m.Coverage > 0 && m.Coverage < cells.Confidence {
 		interval = "too few pairs"
 	}
 	columns := []string{m.Metric.Label(), change.Values(), change.Percent(), interval, strconv.Itoa(m.N)}
 	return display.Row{Case: name, Columns: append(columns, last...), Weight: weightOf(m)}
+}
+
+// failuresFirst orders the rows of a verdict: those that have failed come first.
+func failuresFirst(metrics []verdict.MetricResult) (ordered []*verdict.MetricResult) {
+	for i := range metrics {
+		if metrics[i].Outcome == verdict.Fail {
+			ordered = append(ordered, &metrics[i])
+		}
+	}
+	for i := range metrics {
+		if metrics[i].Outcome != verdict.Fail {
+			ordered = append(ordered, &metrics[i])
+		}
+	}
+	return ordered
 }
 
 // weightOf ranks failed metrics first, then undecided ones, then improvements, and each kind by the size of its change.
@@ -54,6 +70,8 @@ func resultText(m *verdict.MetricResult) string {
 		return string(contrast.Better)
 	case m.Waived:
 		return "waived"
+	case m.Guard:
+		return "guard holds"
 	}
 	return "pass"
 }

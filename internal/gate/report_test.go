@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"felix/internal/display/displaytest"
 	"felix/internal/gate"
@@ -17,6 +18,11 @@ import (
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
+
+// about returns one reason with these words, in the given case or in none.
+func about(cell, format string, args ...any) []verdict.Reason {
+	return []verdict.Reason{verdict.Reason{Cell: cell}.Saying(format, args...)}
+}
 
 // metric returns the result of one metric, with the given ratio of head to base.
 func metric(cell string, m runrecord.Metric, unit string, base, ratio float64, o verdict.Outcome) verdict.MetricResult {
@@ -42,8 +48,8 @@ func TestGoldenTables(t *testing.T) {
 	one.N, one.SD, one.Low, one.High, one.Waived = 1, nan, one.Ratio, one.Ratio, true
 	two := verdict.Verdict{
 		Outcome: verdict.Fail, Look: 1, Looks: 1, Pairs: 20, Tests: 4, Level: 0.05, Alpha: 0.05, FailMargin: 0.05, PassMargin: 0.1,
-		Reasons: []string{"payload=4096 batch=64: delivered is 20.0 % lower [17.6, 22.4], n=20: significantly more than 4.8 % lower"},
-		Notes:   []string{"not judged: case \"payload=1024\" only in base (allowed by allow_missing)"},
+		Reasons: about("payload=4096 batch=64", "%s", "delivered is 20.0 % lower [17.6, 22.4], n=20: significantly more than 4.8 % lower"),
+		Notes:   about("", "not judged: case \"payload=1024\" only in base (allowed by allow_missing)"),
 		Metrics: []verdict.MetricResult{
 			metric("payload=4096 batch=64", runrecord.DeliveredBytesPerSec, "B/s", 250e6, 0.8, verdict.Fail),
 			metric("payload=4096 batch=64", runrecord.CPUSecondsPerGB, "s/GB", 7.2, 1.01, verdict.Pass), one, odd,
@@ -58,7 +64,7 @@ func TestGoldenTables(t *testing.T) {
 		return verdict.ArmMetric{Result: m, PBetter: better, Finding: f}
 	}
 	arms := verdict.ArmsVerdict{
-		Outcome: verdict.Fail, Arms: []string{"before", "fix", "reverted"}, Look: 1, Looks: 1, Pairs: 20, Tests: 12, Level: 0.05, Reasons: []string{"fix against before: p50 is worse"},
+		Outcome: verdict.Fail, Arms: []string{"before", "fix", "reverted"}, Look: 1, Looks: 1, Pairs: 20, Tests: 12, Level: 0.05, Reasons: about("", "fix against before: p50 is worse"),
 		Comparisons: []verdict.Comparison{
 			{A: "before", B: "fix", Metrics: []verdict.ArmMetric{finding(metric("payload=256 batch=1", runrecord.P50, "ns", 180e3, 1.2, verdict.Fail), verdict.Worse, 1)}, Verdict: two},
 			{A: "before", B: "reverted", Metrics: []verdict.ArmMetric{finding(odd, verdict.Undecided, nan)}},
@@ -66,7 +72,7 @@ func TestGoldenTables(t *testing.T) {
 		},
 	}
 	nothing := verdict.Broken(verdict.Spec{}, os.ErrNotExist)
-	noArms := verdict.BrokenArms(verdict.Spec{}, []string{"a", "b", "c"}, "no records: nothing was measured")
+	noArms := verdict.BrokenArms(verdict.Spec{}, []string{"a", "b", "c"}, about("", "no records: nothing was measured")...)
 	for name, r := range map[string]gate.Result{"two": gate.TwoArms{Verdict: &two}, "arms": gate.ManyArms{ArmsVerdict: &arms}, "nothing": gate.TwoArms{Verdict: &nothing}, "no-arms": gate.ManyArms{ArmsVerdict: &noArms}} {
 		var text, md bytes.Buffer
 		text.WriteString(r.Screen().Text(true))
@@ -104,7 +110,7 @@ func TestTexts(t *testing.T) {
 	if err := json.Unmarshal([]byte("null"), &unknown); err != nil {
 		t.Fatal(err)
 	}
-	v := verdict.Verdict{Outcome: verdict.Inconclusive, Look: 1, Looks: 1, Pairs: 20, Tests: 2, Level: 0.05, Reasons: []string{"a|b <c>"}, Notes: []string{"a note"}}
+	v := verdict.Verdict{Outcome: verdict.Inconclusive, Look: 1, Looks: 1, Pairs: 20, Tests: 2, Level: 0.05, Reasons: about("", "a|b <c>"), Notes: about("", "a note")}
 	m := verdict.MetricResult{Cell: "payload=256", Metric: runrecord.P50, Unit: "ns", N: 20, BaseMedian: 150e3, HeadMedian: 165e3, Ratio: 1.1, Low: 1.05, High: 1.15,
 		Worse: 0.1, SD: 0.05, MDE: 0.12, PWorse: 0.03, PLess: unknown, Outcome: verdict.Inconclusive}
 	v.Metrics = append(v.Metrics, m)
@@ -143,5 +149,23 @@ func TestPageVerdict(t *testing.T) {
 	}
 	if want := "<!-- verdict -->\n```text\n" + (gate.TwoArms{Verdict: &v}).Screen().Text(false) + "```\n"; !strings.Contains(string(page), want) {
 		t.Errorf("docs/how-it-works/statistics.md does not show this verdict of results/reference:\n%s", want)
+	}
+}
+
+func TestUndecidedVerdictSaysHowToGoOn(t *testing.T) {
+	v := passOf(defaultCases)
+	v.Outcome, v.Rest = verdict.Inconclusive, &verdict.Rest{Pairs: 9, Time: 45 * time.Second}
+	v.Metrics[1].Guard = true
+	r := gate.TwoArms{Verdict: v, ResumeCommand: "matrix ab --resume results/s"}
+	var comment strings.Builder
+	if err := r.WriteComment(&comment); err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range []string{r.Screen().Text(false), comment.String()} {
+		for _, want := range []string{"9 more pairs, in about 45s", r.ResumeCommand, "less than doubled: p99 of payload=256 fanout=1"} {
+			if !strings.Contains(text, want) {
+				t.Errorf("no %q in:\n%s", want, text)
+			}
+		}
 	}
 }

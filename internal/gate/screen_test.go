@@ -3,6 +3,7 @@ package gate_test
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -13,10 +14,10 @@ import (
 	"felix/internal/verdict"
 )
 
-// passOf returns a pass with four metrics in each case, an improvement, a retired case, a limit and many notes.
+// passOf returns a pass with four metrics in each case, an improvement, a limit and many notes.
 func passOf(cases []string) *verdict.Verdict {
 	v := &verdict.Verdict{Outcome: verdict.Pass, Look: 2, Looks: 3, Pairs: 16, Level: 0.0167, FailMargin: 0.05,
-		Reasons: []string{"all 16 metrics are significantly within their pass margins, each at level 0.0167"}}
+		Reasons: about("", "all 16 metrics are significantly within their pass margins, each at level 0.05")}
 	for i, c := range cases {
 		first := metric(c, runrecord.P50, "ns", 390655, 1.01, verdict.Pass)
 		second := metric(c, runrecord.P99, "ns", 2101247, 0.88, verdict.Pass)
@@ -28,13 +29,12 @@ func passOf(cases []string) *verdict.Verdict {
 		v.Metrics = append(v.Metrics, first, second, metric(c, runrecord.PeakRSSBytes, "B", 25e6, 1, verdict.Pass),
 			metric(c, runrecord.AllocBytesPerDelivery, "B", 410, 1, verdict.Pass))
 		v.Shown = append(v.Shown, metric(c, runrecord.MaxLatency, "ns", 4e9, 40, verdict.CannotJudge))
-		v.Notes = append(v.Notes, "not judged: "+verdict.CellMetric(c, runrecord.P90)+": no trial measured it")
+		v.Notes = append(v.Notes, about(c, "%s: no trial measured it", runrecord.P90)...)
 	}
-	v.Metrics[1].Improved, v.Improvements = true, []string{v.Metrics[1].String()}
-	v.Retired = []verdict.Retired{{Cell: cases[0], Look: 1, Pairs: 12}}
+	v.Metrics[1].Improved, v.Improvements = true, about("", "%s", &v.Metrics[1])
 	v.Limits = []verdict.LimitResult{{Limit: verdict.Limit{Text: "p99 < 5ms", Metric: runrecord.P99, Bound: 5e6},
 		Cell: cases[0], Unit: "ns", N: 12, Head: 2e6, Low: 1.9e6, High: 2.1e6, Outcome: verdict.Pass}}
-	v.Reasons = append([]string{"within a limit: " + v.Limits[0].String()}, v.Reasons...)
+	v.Reasons = slices.Insert(v.Reasons, 0, v.Limits[0].Reason(verdict.CodeWithinLimit, ""))
 	return v
 }
 
@@ -62,7 +62,7 @@ func TestScreenOfTheDefaultGate(t *testing.T) {
 	}
 	for _, want := range []string{
 		"significantly better in 1 metric", "\npayload=4096 fanout=10  delivered", "533.5k -> 528.2k msg/s", "p99 +20.0 %", "p99 +30.0 %",
-		"delivered -4.8 %", "p99 < 5ms holds in 1 case: 2000 us [1900, 2100], n=12", "payload=256 fanout=1 after 12 pairs", "4 more remarks",
+		"delivered -4.8 %", "p99 < 5ms holds in 1 case: 2000 us [1900, 2100], n=12", "3 more remarks",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q", want)
@@ -96,7 +96,7 @@ func TestScreenLimits(t *testing.T) {
 					Slot: &verdict.SlotEffect{N: m.N, Ratio: 1.002, Low: 0.99, High: 1.01}})
 			}
 			arms.Comparisons = []verdict.Comparison{c, c, c}
-			for _, s := range []display.Screen{gate.TwoArms{Verdict: v}.Screen(), gate.ManyArms{ArmsVerdict: &arms}.Screen(), gate.AAScreen(&aa, 0)} {
+			for _, s := range []display.Screen{gate.TwoArms{Verdict: v}.Screen(), gate.ManyArms{ArmsVerdict: &arms}.Screen(), gate.AAScreen(&aa, 0, "")} {
 				text, verbose := s.Text(false), s.Text(true)
 				wantFit(t, text+verbose)
 				if lines := strings.Count(text, "\n"); lines > 25 || !strings.Contains(text, " %  [") {
@@ -113,13 +113,13 @@ func TestScreenLimits(t *testing.T) {
 			_, chart, _ := strings.Cut(comment.String(), "```")
 			wantFit(t, chart)
 
-			// A failure is never among the rows that are left out.
+			// A failure is the first row.
 			last := &v.Metrics[len(v.Metrics)-1]
-			v.Outcome, last.Outcome, v.Reasons = verdict.Fail, verdict.Fail, []string{last.String()}
+			v.Outcome, last.Outcome, v.Reasons = verdict.Fail, verdict.Fail, about(last.Cell, "is worse")
 			text := gate.TwoArms{Verdict: v}.Screen().Text(false)
 			wantFit(t, text)
-			if !strings.Contains(text, "  FAIL\n") {
-				t.Errorf("no failed row in:\n%s", text)
+			if failed := strings.Index(text, "  FAIL\n"); failed < 0 || strings.Contains(text[:failed], "  pass\n") {
+				t.Errorf("the failed row is not the first in:\n%s", text)
 			}
 		})
 	}

@@ -73,13 +73,17 @@ func (x *Experiment) judgeSweep(spec verdict.Spec, records []*runrecord.Record, 
 	}
 	commits := x.Range.measured()
 	v, w := two(spec, verdict.Ends(commits, rounds)), verdict.Follow(spec, commits, rounds)
-	v.Wanted = append(v.Wanted, w.Wanted(&v, spec.Looks)...)
+	v.Wanted = append(v.Wanted, w.Wanted(&v, spec)...)
 	return Sweep{TwoArms: x.withNotes(v), Sweep: w, Range: x.Range}
 }
 
 // Headline implements Result.
 func (w Sweep) Headline() string {
-	return strings.Replace(w.TwoArms.Headline(), " pairs", " rounds of "+phrase.Count(len(w.Range.measured()), "commit"), 1)
+	after := afterText(w.Pairs, w.Dropped, "round")
+	if after != "" {
+		after += " of " + phrase.Count(len(w.Range.measured()), "commit")
+	}
+	return w.headline(after)
 }
 
 // Ranked returns the courses, the most important first: as the rows of the verdict are weighed.
@@ -103,7 +107,7 @@ func indexOfMetric(all []verdict.MetricResult, r *verdict.MetricResult) int {
 	return slices.IndexFunc(all, func(m verdict.MetricResult) bool { return m.Cell == r.Cell && m.Metric == r.Metric })
 }
 
-// Names returns the short names of the cases, also before the first analysis.
+// Names returns the short names of the cases, also of those without a judged metric.
 func (w Sweep) Names() CaseNames {
 	v := *w.Verdict
 	v.Shown = slices.Clone(v.Shown)
@@ -140,7 +144,7 @@ func (w Sweep) Story(c *verdict.Course) string {
 }
 
 // stories returns a sentence for each metric that has changed by its fail margin, or was worse on the way.
-func (w Sweep) stories() (stories []string) {
+func (w Sweep) stories() (stories []verdict.Reason) {
 	for _, c := range w.Ranked() {
 		total := c.Total()
 		var worse []string
@@ -152,10 +156,10 @@ func (w Sweep) stories() (stories []string) {
 		r := &total.Result
 		switch {
 		case c.Shape != verdict.ShapeNone && math.Abs(math.Log(float64(r.Ratio))) >= math.Log1p(r.FailMargin):
-			stories = append(stories, r.Cell+": "+w.Story(&c))
+			stories = append(stories, verdict.Reason{Cell: r.Cell, Metric: r.Metric}.Saying("%s", w.Story(&c)))
 		case len(worse) > 0:
-			stories = append(stories, fmt.Sprintf("%s: %s was significantly worse on the way, in %s",
-				r.Cell, r.Metric.Label(), strings.Join(phrase.FirstFew(worse, 4), ", ")))
+			stories = append(stories, verdict.Reason{Cell: r.Cell, Metric: r.Metric}.Saying("%s was significantly worse on the way, in %s",
+				r.Metric.Label(), strings.Join(phrase.FirstFew(worse, 4), ", ")))
 		}
 	}
 	return stories
@@ -184,28 +188,29 @@ func (w Sweep) Suspects() (suspects [][2]string) {
 // Screen adds to that of the gate the shape of each metric, and every commit against the first.
 func (w Sweep) Screen() display.Screen {
 	s, names := w.TwoArms.Screen(), w.Names()
-	s.Headline = newScreen(w, names).Headline
+	words := names.Wording(w.Sides)
+	s.Headline = newScreen(w, w.Headline(), nil).Headline
 	s.Passed = false // the commits need more lines than a pass may have
 
-	lead, rest := s.Reasons, names.Shorten(w.stories())
+	lead, rest := s.Reasons, words.All(w.stories())
 	if w.Outcome == verdict.Fail && !w.Faults.InHead() {
 		lead, rest = rest, lead
 	}
 	const beforeProblems = 2
 	n := min(len(lead), beforeProblems)
-	s.Reasons = slices.Concat(lead[:n], names.Shorten(w.Problems), lead[n:], rest)
+	s.Reasons = slices.Concat(lead[:n], words.All(w.Problems), lead[n:], rest)
 
 	s.Table.Header = append(s.Table.Header, "shape")
-	for i := range s.Table.Rows {
+	for i, m := range failuresFirst(w.Metrics) {
 		shape := display.NotAvailable
 		for k := range w.Courses {
-			if c := &w.Courses[k]; indexOfMetric(w.Metrics, &c.Total().Result) == i {
+			if c := &w.Courses[k]; c.Total().Result.Cell == m.Cell && c.Total().Result.Metric == m.Metric {
 				shape = c.Shape.String()
 			}
 		}
 		s.Table.Rows[i].Columns = append(s.Table.Rows[i].Columns, shape)
 	}
-	if tables := w.commitTables(names); len(tables) > 0 {
+	if tables := w.commitTables(words); len(tables) > 0 {
 		s.Second, s.Details = tables[0], append(tables[1:], s.Details...)
 	}
 	s.Remarks = slices.Insert(s.Remarks, len(w.Seen), w.remarks()...)
@@ -213,7 +218,7 @@ func (w Sweep) Screen() display.Screen {
 }
 
 // commitTables returns tables with a row for each commit, and a column for each of two metrics of one case.
-func (w Sweep) commitTables(names CaseNames) (tables []display.Table) {
+func (w Sweep) commitTables(words verdict.Wording) (tables []display.Table) {
 	const titleWidth = 36 // leaves room for the figures
 	for ranked := w.Ranked(); len(ranked) > 0; {
 		shown, cell := []verdict.Course{ranked[0]}, ranked[0].Total().Result.Cell
@@ -222,11 +227,11 @@ func (w Sweep) commitTables(names CaseNames) (tables []display.Table) {
 			shown = append(shown, ranked[i])
 			ranked = slices.Delete(ranked, i, i+1)
 		}
-		title := cell + ": each commit against base, with its 95 % interval"
+		title := "each commit against base, with its 95 % interval"
 		if total := &shown[0].Total().Result; !(total.Coverage >= 0.95) {
-			title = cell + ": each commit against base; too few rounds for a 95 % interval"
+			title = "each commit against base; too few rounds for a 95 % interval"
 		}
-		t := display.Table{Title: names.Shorten([]string{title})[0], Key: "commit"}
+		t := display.Table{Title: words.Of(verdict.Reason{Cell: cell}.Saying("%s", title)), Key: "commit"}
 		for i := range shown[0].Points {
 			row := display.Row{Case: display.Cut(w.Range.Title(shown[0].Points[i].To), titleWidth)}
 			for k := range shown {
@@ -265,5 +270,5 @@ func (w Sweep) remarks() (remarks []display.Remark) {
 
 // WriteComment writes the outcome, its reasons and a chart of the two ends.
 func (w Sweep) WriteComment(out io.Writer) error {
-	return markdownSummary(out, w.Headline(), w.Screen().Reasons, textChart(w.Verdict, w.Names()))
+	return markdownSummary(out, w.Headline(), w.Screen().Reasons, restRemarks(w.Rest, w.ResumeCommand), textChart(w.Verdict, w.Names()))
 }

@@ -1,6 +1,7 @@
 package rank
 
 import (
+	"maps"
 	"math"
 	"slices"
 
@@ -42,15 +43,18 @@ func (f Finding) MarshalText() ([]byte, error) { return []byte(f.String()), nil 
 
 func (p Pair) isOpen() bool { return p.Finding == TooFew || p.Finding == Undecided }
 
-// Looks returns the numbers of rounds, without the warm-up, after which a ranking of so many servers may end. They belong in
-// Spec.Looks. The first is enough to tell servers apart, and both are even, since the rounds come in two opposite orders.
-func Looks(servers int) []int {
-	const looks, usualLast = 2, 10
-	first := stat.FewestPairs
-	for leastP(first, first, first)*float64(testsOf(servers)) > verdict.DefaultAlpha/looks {
-		first += 2
+// MaxRounds is the number of rounds, without the warm-up, after which a ranking gives up telling servers apart.
+const MaxRounds = 20
+
+// SureRounds returns the number of rounds that tell so many servers apart if each is behind the one before in every round. A large
+// difference needs fewer. It is even, since the rounds come in two opposite orders.
+func SureRounds(servers int) int {
+	const slightly = 0.001
+	rounds := stat.FewestPairs
+	for bestP(rounds, slightly)*float64(testsOf(servers)) > verdict.DefaultAlpha {
+		rounds += 2
 	}
-	return []int{first, max(usualLast, first+2)}
+	return rounds
 }
 
 // testsOf counts both directions of every pair, because the data have chosen which server is the first.
@@ -64,10 +68,6 @@ func (r *Ranking) margin() verdict.Margin {
 	return verdict.Margin{Fail: r.spec.FailMargin, Pass: r.spec.PassMargin}
 }
 
-// level is the significance level of one look. A session that its budget or its user ends between two looks uses that of the
-// next one, which it never reaches.
-func (r *Ranking) level() float64 { return r.spec.Alpha / float64(len(r.spec.Looks)) }
-
 // listPairs fills r.Pairs, with nothing found yet.
 func (r *Ranking) listPairs() {
 	ranked := r.ranked()
@@ -80,6 +80,7 @@ func (r *Ranking) listPairs() {
 
 // comparePairs tests every two servers that are Ranked, and sets their ratios to the first.
 func (r *Ranking) comparePairs() {
+	const tenfold = math.Ln10
 	r.listPairs()
 	fail, pass := math.Log1p(r.margin().Fail), math.Log1p(r.margin().Pass)
 	var samples []sample
@@ -97,11 +98,11 @@ func (r *Ranking) comparePairs() {
 		first, second := samples[p.first], samples[p.second]
 		p.P, p.Ratio = verdict.Number(corrected[2*i]), ratioOf(r.Metric, r.Servers[p.second].counted, r.Servers[p.first].counted)
 		switch {
-		case corrected[2*i] <= r.level():
+		case corrected[2*i] <= r.spec.Alpha:
 			p.Finding = Apart
-		case max(pWithin(second, first, pass), pWithin(first, second, pass)) <= r.level():
+		case max(pWithin(second, first, pass), pWithin(first, second, pass)) <= r.spec.Alpha:
 			p.Finding = Alike
-		case leastP(len(first), len(second), len(differences(second, first, best, worst)))*float64(len(raw)) <= r.level():
+		case bestP(len(differences(second, first, best, worst)), tenfold)*float64(len(raw)) <= r.spec.Alpha:
 			p.Finding = Undecided
 		}
 		if p.first == 0 {
@@ -148,48 +149,29 @@ func badness(m runrecord.Metric, value float64) float64 {
 	return log
 }
 
-func (s sample) values(bound int, shift float64) (values []float64) {
-	for _, b := range s {
-		values = append(values, b[bound]+shift)
-	}
-	slices.Sort(values)
-	return values
-}
-
-// differences returns a - b in the rounds that both have, at the given bounds.
+// differences returns a - b in the rounds that both have, at the given bounds and in the order of the rounds.
 func differences(a, b sample, boundOfA, boundOfB int) (ds []float64) {
-	for round, ofA := range a {
+	for _, round := range slices.Sorted(maps.Keys(a)) {
 		if ofB, ok := b[round]; ok {
-			ds = append(ds, ofA[boundOfA]-ofB[boundOfB])
+			ds = append(ds, a[round][boundOfA]-ofB[boundOfB])
 		}
 	}
-	slices.Sort(ds)
 	return ds
 }
 
-// pWorse returns the p-value of "a is worse than b by more than the margin". Either of two tests may show it, and each gets
-// half of the level. The paired one sees through a machine that changes between rounds. The other needs fewer rounds, and
-// what the trials of a round have in common only makes it more cautious.
+// pWorse returns the p-value of "a is worse than b by more than the margin". It is valid after any round.
 func pWorse(a, b sample, margin float64) float64 {
-	paired := stat.SignedRank(differences(a, b, best, worst), margin).Greater
-	unpaired := stat.MannWhitney(a.values(best, 0), b.values(worst, margin)).Greater
-	return eitherP(paired, unpaired)
+	return stat.NewSequence(differences(a, b, best, worst)).FarAbove(margin)
 }
-
-func eitherP(paired, unpaired float64) float64 { return min(1, 2*paired, 2*unpaired) }
 
 // pWithin returns the p-value of "a is worse than b by less than the margin, or better".
 func pWithin(a, b sample, margin float64) float64 {
-	return stat.SignedRank(differences(a, b, worst, best), margin).Less
+	return stat.NewSequence(differences(a, b, worst, best)).Below(margin)
 }
 
-// leastP returns the least that pWorse can be, for samples of these sizes with so many rounds in common.
-func leastP(inA, inB, inBoth int) float64 {
-	rising := make([]float64, inA+inB)
-	for i := range rising {
-		rising[i] = float64(i + 1)
-	}
-	return eitherP(stat.SignedRank(rising[:inBoth], 0).Greater, stat.MannWhitney(rising[inB:], rising[:inB]).Greater)
+// bestP returns the least that pWorse can be after so many rounds, if a is that far beyond the margin in each.
+func bestP(rounds int, distance float64) float64 {
+	return stat.NewSequence(slices.Repeat([]float64{distance}, rounds)).FarAbove(0)
 }
 
 // ratioOf estimates m in the trials of a, divided by m in those of b, from the rounds that both have.

@@ -17,6 +17,7 @@ import (
 	"felix/internal/racetest"
 	"felix/internal/rank"
 	"felix/internal/runrecord"
+	"felix/internal/stat"
 	"felix/internal/verdict"
 	"felix/internal/workload"
 )
@@ -64,7 +65,7 @@ func withUsage(r *runrecord.Record) {
 }
 
 func experiment(servers ...server) *gate.Experiment {
-	x := &gate.Experiment{Kind: gate.KindRank, Spec: verdict.Spec{Looks: rank.Looks(len(servers))}}
+	x := &gate.Experiment{Kind: gate.KindRank, Spec: verdict.Spec{MaxPairs: rank.MaxRounds}}
 	for _, s := range servers {
 		x.Arms = append(x.Arms, gate.Arm{Name: s.name})
 	}
@@ -150,7 +151,7 @@ func TestRanks(t *testing.T) {
 		{"too few rounds", 3, []server{a, c}, "1? a, 1? c", 1, []string{"Too few trials", "at least 6 valid rounds"}},
 		{"a machine that drifts", 10, []server{at("a", 1000, drift), at("b", 1200, drift), at("c", 1500, drift), at("d", 2000, drift)},
 			"1 a, 2 b, 3 c, 4 d", 0, nil},
-		{"one wild trial", 10, []server{at("a", 1000, in([]int{4}, times(func(int) float64 { return 50 }))), c, at("d", 4000), at("e", 8000)},
+		{"one wild trial, which costs rounds", 16, []server{at("a", 1000, in([]int{4}, times(func(int) float64 { return 50 }))), c, at("d", 4000), at("e", 8000)},
 			"1 a, 2 c, 3 d, 4 e", 0, nil},
 		{"one process", 6, []server{at("a", 1000, func(r *runrecord.Record) { r.ServerID = "kept" }), c}, "1 a, 2 c", 0, []string{"n=6"}},
 		{"a fault in the warm-up", 6, []server{at("b", 10, in([]int{0}, reason(runrecord.CodeLost))), a, c}, "1 a, 2 c, 3 b", 1,
@@ -265,18 +266,18 @@ func TestByCapacity(t *testing.T) {
 	}
 }
 
-func TestMeasuringEndsOnlyAtALook(t *testing.T) {
+func TestMeasuringEndsWhenDecided(t *testing.T) {
 	clearly := []server{at("a", 100), at("b", 200), at("c", 400), at("d", 800, reason(runrecord.CodeCrash))}
 	unclear := []server{at("a", 100), at("b", 100, times(func(round int) float64 { return []float64{0.7, 1.4}[round%2] })), clearly[2], clearly[3]}
-	for rounds := range 11 {
+	for rounds := range rank.MaxRounds + 1 {
 		r := rank.Of(experiment(clearly...), play(rounds, clearly...))
-		if want := rounds == 8 || rounds == 10; r.Settled != want {
+		if want := rounds >= stat.FewestPairs; r.Settled != want {
 			t.Errorf("clear differences after %d rounds: settled is %t", rounds, r.Settled)
 		}
 		if r.IsOut("d") != (rounds > 0) || r.IsOut("a") {
 			t.Errorf("after %d rounds: d is out: %t, and a: %t", rounds, r.IsOut("d"), r.IsOut("a"))
 		}
-		if r := rank.Of(experiment(unclear...), play(rounds, unclear...)); r.Settled != (rounds == 10) {
+		if r := rank.Of(experiment(unclear...), play(rounds, unclear...)); r.Settled != (rounds == rank.MaxRounds) {
 			t.Errorf("an open pair after %d rounds: settled is %t", rounds, r.Settled)
 		}
 	}
@@ -285,9 +286,7 @@ func TestMeasuringEndsOnlyAtALook(t *testing.T) {
 // TestErrorRates plays whole sessions. Each process of a server has its luck, each round its state of the machine, and each
 // trial its noise, all given as the standard deviation of a logarithm.
 func TestErrorRates(t *testing.T) {
-	if racetest.Enabled {
-		t.Skip("nothing here is concurrent")
-	}
+	racetest.Only(t, racetest.Simulations)
 	const sessions, leastRight = 100, 95
 	for _, tt := range []struct {
 		name                 string
@@ -327,13 +326,12 @@ func TestErrorRates(t *testing.T) {
 	}
 }
 
-// ranksAtTheEnd returns the ranks of the servers, in their order, at the first look that settles them.
+// ranksAtTheEnd returns the ranks of the servers, in their order, after the first round that settles them.
 func ranksAtTheEnd(servers []server) (ranks []int) {
 	x := experiment(servers...)
-	records := play(slices.Max(x.Spec.Looks), servers...)
-	r := rank.Of(x, records[:(x.Spec.Looks[0]+1)*len(servers)])
-	if !r.Settled {
-		r = rank.Of(x, records)
+	records, r := play(rank.MaxRounds, servers...), &rank.Ranking{}
+	for rounds := stat.FewestPairs; !r.Settled; rounds++ {
+		r = rank.Of(x, records[:(rounds+1)*len(servers)])
 	}
 	for _, s := range servers {
 		ranks = append(ranks, r.Servers[slices.IndexFunc(r.Servers, func(row rank.Server) bool { return row.Name == s.name })].Rank)

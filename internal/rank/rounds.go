@@ -9,6 +9,7 @@ import (
 	"felix/internal/evidence"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
+	"felix/internal/stat"
 	"felix/internal/verdict"
 )
 
@@ -155,11 +156,11 @@ func (r *Ranking) completeRounds() int {
 
 func (r *Ranking) isRunning(s *Server) bool { return s.arm.Dropped == "" && !r.IsOut(s.Name) }
 
-// isSettled lets the data end the measuring only at a look. Ending whenever it seems decided would raise the error rate.
+// isSettled lets the data end the measuring after any round that gives the figures an interval, or only at the looks if there are any.
 func (r *Ranking) isSettled() bool {
-	looks := r.spec.Looks
+	mayStop := slices.Contains(r.spec.Looks, r.Rounds) || len(r.spec.Looks) == 0 && r.Rounds >= stat.FewestPairs
 	anyRunning := slices.ContainsFunc(r.Servers, func(s Server) bool { return r.isRunning(&s) })
 	mayGetRank := slices.ContainsFunc(r.Servers, func(s Server) bool { return s.Standing == Unmeasured && r.isRunning(&s) })
 	decided := !mayGetRank && !slices.ContainsFunc(r.Pairs, Pair.isOpen)
-	return !anyRunning || r.Rounds >= looks[len(looks)-1] || decided && slices.Contains(looks, r.Rounds)
+	return !anyRunning || r.Rounds >= r.spec.MaxPairs || decided && mayStop
 }

@@ -12,6 +12,7 @@ import (
 	"felix/internal/gate"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
+	"felix/internal/stat"
 	"felix/internal/verdict"
 )
 
@@ -56,16 +57,6 @@ func (r *Ranking) Why() (verdict.Outcome, []string) {
 
 // Evidence returns nothing: those faults are counted for a base and a head.
 func (r *Ranking) Evidence() verdict.Faults { return nil }
-
-// Progress implements gate.Result.
-func (r *Ranking) Progress() (look, looks, rounds int) {
-	for _, n := range r.spec.Looks {
-		if n <= r.Rounds {
-			look, rounds = look+1, n
-		}
-	}
-	return look, len(r.spec.Looks), rounds
-}
 
 // Screen implements gate.Result.
 func (r *Ranking) Screen() display.Screen {
@@ -113,7 +104,7 @@ func (r *Ranking) doubts() (sentences []string) {
 		return []string{r.Problem}
 	}
 	if names := namesOf(r.Servers, func(s *Server) bool { return s.Provisional }); len(names) > 0 {
-		advice := "Measure at least " + phrase.Count(Looks(len(r.ranked()))[0], "valid round")
+		advice := "Measure at least " + phrase.Count(stat.FewestPairs, "valid round")
 		sentences = append(sentences, fmt.Sprintf("%s have too few trials to be told apart, so theirs is no tie. %s",
 			listOf(names), either(r.Objective == "", advice, "Give the search more time")))
 	}
@@ -257,7 +248,7 @@ func (r *Ranking) legend() string {
 func (r *Ranking) pairsTable() display.Table {
 	t := display.Table{Key: "servers", Header: []string{"ratio [95 %]", "p", "finding"}}
 	if r.Objective == "" && len(r.Pairs) > 0 {
-		t.Title = fmt.Sprintf("tests: p is corrected for %d tests (Holm); level of each look %.3g", testsOf(len(r.ranked())), r.level())
+		t.Title = fmt.Sprintf("tests: p is corrected for %d tests (Holm), which share the level %.3g", testsOf(len(r.ranked())), r.spec.Alpha)
 	}
 	for _, p := range r.Pairs {
 		columns := []string{p.Ratio.String(), display.PValue(float64(p.P)), p.Finding.String()}

@@ -260,6 +260,9 @@ func (m Metric) Info() *MetricInfo {
 			return &MetricInfos[i]
 		}
 	}
+	if m.Plain() != m {
+		return sustainedInfo(m)
+	}
 	if info := percentileInfo(string(m)); info != nil && info.Metric == m {
 		return info
 	}

@@ -24,7 +24,7 @@ type AAResult struct {
 	NoiseFloor NoiseFloor `json:"noise_floor"`
 
 	Outcome Outcome  `json:"outcome"` // fail if any gate failed, pass if all passed
-	Reasons []string `json:"reasons"`
+	Reasons []Reason `json:"reasons"`
 	Faults  Faults   `json:"faults,omitempty"` // of all pairs, also those of no gate
 }
 
@@ -38,11 +38,11 @@ func (r *AAResult) ExitCode(p OnInconclusive) int {
 
 // addFaults keeps a build with a fault from passing. Base is that build too, so nothing is mended.
 func (r *AAResult) addFaults(faults Faults) {
-	var first []string
+	var first []Reason
 	for _, f := range faults {
-		first = append(first, f.String())
+		first = append(first, f.reason(CodeFault))
 	}
-	r.Reasons = append(first, slices.DeleteFunc(r.Reasons, func(reason string) bool { return slices.Contains(first, reason) })...)
+	r.Reasons = append(first, slices.DeleteFunc(r.Reasons, func(reason Reason) bool { return reason.Code == CodeFault && reason.Cell != "" })...)
 	if r.Faults = faults; len(faults) > 0 && r.Outcome == Pass {
 		r.Outcome = Inconclusive
 	}
@@ -91,24 +91,34 @@ func slotEffect(e *examinedCell, m runrecord.Metric) *SlotEffect {
 	return effect
 }
 
+// ForAA returns the rules by which a build is compared with itself.
+func (s Spec) ForAA() Spec {
+	s.NoiseFloor = nil // AA measures a new floor
+	s.Waivers = nil    // nothing got worse
+	s.Limits = nil     // a broken limit is no false alarm
+	return s
+}
+
 // AA measures the noise on this machine and how often the gate raises a false alarm. Base and head of
 // every pair must be the same build.
 //
-// It splits the pairs into as many full-length gates as possible, and at least one. For example, if
-// the last look needs 30 pairs, 70 pairs make two gates. The other 10 still count towards the noise.
-func AA(spec Spec, cells []Cell) AAResult {
-	spec.NoiseFloor = nil // AA measures a new floor
-	spec.Waivers = nil    // nothing got worse
-	spec.Limits = nil     // a broken limit is no false alarm
-	spec.Overtime = false // each gate has its pairs
+// With repeat, it runs one gate after the other on the pairs, each for as long as it would have measured. The pairs that are left
+// over still count towards the noise. Otherwise, or if the first gate would have needed more, all pairs make one gate.
+func AA(spec Spec, cells []Cell, repeat bool) AAResult {
+	spec = spec.ForAA()
 	resolved, v, err := newVerdict(spec)
 	if err != nil {
 		return AAResult{Outcome: CannotJudge, Reasons: v.Reasons}
 	}
 	r := AAResult{NoiseFloor: NoiseFloor{}}
-	pairsPerGate := resolved.Looks[len(resolved.Looks)-1]
-	for _, gateCells := range splitIntoGates(cells, pairsPerGate) {
-		r.Gates = append(r.Gates, Gate(spec, gateCells))
+	for rest := cells; repeat; {
+		if v, rest = Replay(spec, rest); v.Outcome == Continue {
+			break
+		}
+		r.Gates, repeat = append(r.Gates, v), v.Outcome != CannotJudge && v.Pairs > 0
+	}
+	if len(r.Gates) == 0 {
+		r.Gates = append(r.Gates, Gate(spec, cells))
 	}
 	r.countOutcomes()
 	r.addFaults(findFaults(&resolved, cells, r.Outcome))
@@ -116,32 +126,32 @@ func AA(spec Spec, cells []Cell) AAResult {
 	return r
 }
 
-// splitIntoGates returns the cells for each gate. If there are no more pairs than one gate needs, that
-// gate gets the cells unchanged.
-func splitIntoGates(cells []Cell, pairsPerGate int) [][]Cell {
-	pairs := completePairs(cells)
-	if pairs <= pairsPerGate {
-		return [][]Cell{cells}
+// Replay gives a gate the pairs that it wants, a stint at a time, as a session would. It returns the verdict and the pairs that
+// are left. The outcome is Continue if they have run out.
+func Replay(spec Spec, cells []Cell) (v Verdict, rest []Cell) {
+	taken, rest := slices.Clone(cells), slices.Clone(cells)
+	for i := range cells {
+		taken[i].Pairs = nil
+		rest[i].Pairs = slices.DeleteFunc(slices.Clone(cells[i].Pairs), func(p Pair) bool { return p.Discarded || !p.isWhole() })
+		v.Wanted = append(v.Wanted, cells[i].Name)
 	}
-	var gates [][]Cell
-	for from := 0; from+pairsPerGate <= pairs; from += pairsPerGate {
-		gates = append(gates, slicePairs(cells, from, from+pairsPerGate))
-	}
-	return gates
-}
-
-// slicePairs returns copies of the cells that hold only the complete pairs in the index range [from, to).
-func slicePairs(cells []Cell, from, to int) []Cell {
-	var sliced []Cell
-	for _, cell := range cells {
-		complete := cell.complete()
-		cell.Pairs = nil
-		for i := from; i < min(to, len(complete)); i++ {
-			cell.Pairs = append(cell.Pairs, *complete[i])
+	for v.Outcome = Continue; v.Outcome == Continue; v = Next(spec, taken) {
+		for i := range rest {
+			left := rest[i].Pairs
+			if !slices.Contains(v.Wanted, rest[i].Name) {
+				continue
+			}
+			if len(left) == 0 {
+				return v, nil
+			}
+			n := 1
+			for n < len(left) && left[n].Head.ServerID != "" && left[n].Head.ServerID == left[0].Head.ServerID {
+				n++
+			}
+			taken[i].Pairs, rest[i].Pairs = append(taken[i].Pairs, left[:n]...), left[n:]
 		}
-		sliced = append(sliced, cell)
 	}
-	return sliced
+	return v, rest
 }
 
 // countOutcomes tallies the outcomes of the gates and derives the overall outcome.
@@ -167,7 +177,7 @@ func (r *AAResult) countOutcomes() {
 	switch {
 	case r.FalseFails > 0:
 		r.Outcome = Fail
-		r.Reasons = append(r.Reasons, fmt.Sprintf(
+		r.Reasons = append(r.Reasons, Reason{}.Saying(
 			"%d of %d gates failed although base and head are the same build", r.FalseFails, r.Judged))
 	case unjudged > 0: // no gate failed, but one that could not be judged might have
 		r.Outcome = CannotJudge
@@ -181,7 +191,7 @@ func (r *AAResult) countOutcomes() {
 // measureNoise fills r.Floors and r.NoiseFloor from all pairs.
 func (r *AAResult) measureNoise(s *Spec, cells []Cell) {
 	for i := range cells {
-		examined := s.examine(&cells[i], allPairs)
+		examined := s.examine(&cells[i])
 		for _, metric := range examined.gated {
 			values := valuesOf(&examined, metric)
 			sd := stat.StandardDeviation(values.changes)

@@ -12,7 +12,7 @@ func TestAA(t *testing.T) {
 	g := newSimulated(75, throughputCase, latencyCase)
 	w := world{sd: 0.05}
 	g.fill(&w, rand.New(rand.NewPCG(1, 5)), 1)
-	r := verdict.AA(verdict.Spec{NoiseFloor: verdict.NoiseFloor{"p50_ns": 9}}, g.cells)
+	r := verdict.AA(verdict.Spec{NoiseFloor: verdict.NoiseFloor{"p50_ns": 9}, Looks: []int{30}}, g.cells, true)
 	if len(r.Gates) != 2 || r.Judged != 2 || r.FalseFails != 0 || r.Outcome != verdict.Pass {
 		t.Fatalf("%d gates, %d judged, %d failed, %v %q, want 2, 2, 0, pass", len(r.Gates), r.Judged, r.FalseFails, r.Outcome, r.Reasons)
 	}
@@ -47,18 +47,18 @@ func TestAAOutcomes(t *testing.T) {
 		judged int
 		want   verdict.Outcome
 	}{
-		{"one gate", shifted(30, 0, throughputCase).cells, 1, 1, verdict.Pass},
-		{"one look", shifted(12, 0, throughputCase).cells, 1, 1, verdict.Pass},
-		{"not even that", shifted(11, 0, throughputCase).cells, 1, 0, verdict.CannotJudge},
+		{"one gate", shifted(11, 0, throughputCase).cells, 1, 1, verdict.Pass},
+		{"two gates", shifted(20, 0, throughputCase).cells, 2, 2, verdict.Pass},
+		{"not even that", shifted(5, 0, throughputCase).cells, 1, 1, verdict.Inconclusive},
 		{"nothing", nil, 1, 0, verdict.CannotJudge},
-		{"a crash as base", shifted(30, 0, throughputCase).each(func(i int, p *verdict.Pair) {
+		{"a crash as base", shifted(11, 0, throughputCase).each(func(i int, p *verdict.Pair) {
 			if i == 7 {
 				crash(p.Base)
 			}
 		}).cells, 1, 1, verdict.Inconclusive},
-		{"not equal at all", shifted(60, 0.3, throughputCase).cells, 2, 2, verdict.Fail},
+		{"not equal at all", shifted(8, 0.3, throughputCase).cells, 2, 2, verdict.Fail},
 	} {
-		r := verdict.AA(verdict.Spec{}, tt.cells)
+		r := verdict.AA(verdict.Spec{}, tt.cells, true)
 		if len(r.Gates) != tt.gates || r.Judged != tt.judged || r.Outcome != tt.want {
 			t.Errorf("%s: %d gates, %d judged, %v %q, want %d, %d, %v", tt.name, len(r.Gates), r.Judged, r.Outcome, r.Reasons, tt.gates, tt.judged, tt.want)
 		}
@@ -79,7 +79,7 @@ func TestAASlotEffect(t *testing.T) {
 		first.Order, second.Order = ptr(2*i), ptr(2*i+1)
 		first.Latency.EndToEnd.P50Ns, second.Latency.EndToEnd.P50Ns = ptr(int64(100_000)), ptr(int64(103_000+i))
 	}).cells
-	p50 := verdict.AA(verdict.Spec{Looks: []int{12}}, cells).Floors[0]
+	p50 := verdict.AA(verdict.Spec{Looks: []int{12}}, cells, false).Floors[0]
 	if slot := p50.Slot; slot == nil || slot.N != 12 || slot.Low < 1.03 || slot.High > 1.031 || p50.Low > 1 || p50.High < 1 {
 		t.Errorf("%+v with slot %+v, want no effect of the arm and 3 %% of the slot", p50, slot)
 	}

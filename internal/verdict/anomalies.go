@@ -5,12 +5,8 @@ import (
 	"felix/internal/runrecord"
 )
 
-const (
-	// sharesOfAlpha is the part of Spec.Alpha at which shares are tested. It is small, because they are tested after every pair.
-	sharesOfAlpha = 0.02
-	// sharePairs is the number of pairs that a higher share gets to become significant, however long they take.
-	sharePairs = 16
-)
+// sharePairs is the number of pairs that a higher share gets to become significant, however long they take.
+const sharePairs = 16
 
 // compareShares compares the anomalies that the guarantee allows.
 func compareShares(s *Spec, cases []evidence.Case) []evidence.Shares {
@@ -44,10 +40,12 @@ func higherShares(c *Cell, all []evidence.Shares) (faults Faults) {
 }
 
 // findUnread counts the trials whose final read has failed, unless base has about as many.
-func findUnread(c *Cell) (f Fault, found bool) {
+func findUnread(c *Cell) (f Fault, suspect bool) {
 	f, _ = countFaults(c, evidence.IsUnread)
 	f.Unread = true
-	return f, Faults{f}.found().Weight() != evidence.Clear
+	found := Faults{f}.found()
+	found.Level = DefaultAlpha // such trials only forbid a pass, and so raise no false alarm
+	return f, found.Weight() != evidence.Clear
 }
 
 // addEvidence lets the faults overrule the outcome on the measured values, and notes what else the trials have found.
@@ -55,15 +53,18 @@ func (v *Verdict) addEvidence(s *Spec, cells []Cell, faults Faults) {
 	cases := evidenceOf(cells)
 	v.Faults, v.Anomalies = faults, compareShares(s, cases)
 	v.Outcome, v.Reasons = faults.overrule(v.Outcome, v.Reasons)
+	if v.Outcome == Fail {
+		v.Rest = nil
+	}
 	v.Notes = append(faults.mended(), v.Notes...)
 	for i := range v.Anomalies {
 		if shares := &v.Anomalies[i]; shares.Weight == evidence.Clear {
-			v.Seen = append(v.Seen, shares.Case+": "+shares.Text(Head, Base)+": allowed, and not significantly more in head")
+			v.Seen = append(v.Seen, Reason{Cell: shares.Case}.Saying("%s: allowed, and not significantly more in %s", shares, HeadSide))
 		}
 	}
 	for _, c := range cases {
 		if warnings := c.NewWarnings(); warnings != "" {
-			v.Seen = append(v.Seen, c.Name+": warnings about head alone: "+warnings)
+			v.Seen = append(v.Seen, Reason{Cell: c.Name}.Saying("warnings about %s alone: %s", HeadSide, warnings))
 		}
 	}
 }

@@ -37,15 +37,15 @@ func TestEvidenceBesideTheFigures(t *testing.T) {
 		{"which breaks a limit", refuses, refuses, 1, limited, 1, 12, "not every message arrived in 12 trials"},
 		{"only head cannot be read", sound, unread, 6, nil, 3, 40, "no final read: 6 of 41 trials of head, 0 of base"},
 		{"nor can base", unread, unread, 6, nil, 0, 12, "within their pass margins"},
-		{"head is too fast for total", sound, finds(runrecord.CodeUndersized), 1, nil, 2, 5, "hint: raise total"},
+		{"head is too fast for total", sound, finds(runrecord.CodeUndersized), 1, nil, 2, 9, "hint: raise total"},
 		{"equal acks", acksAfter(2e5), acksAfter(2e5), 1, nil, 0, 12, "all 5 metrics"},
 		{"slower acks", acksAfter(2e5), acksAfter(3e5), 1, nil, 1, 12, "ack is"},
-		{"acks 80 ms late", acksAfter(2e5), acksAfter(80e6), 1, nil, 1, 3, "ack is"},
+		{"acks 80 ms late", acksAfter(2e5), acksAfter(80e6), 1, nil, 1, 12, "ack is"},
 		{"in the session of an older release", acksAfter(2e5), acksAfter(80e6), 1, func(s *verdict.Spec) { s.Acks = false }, 0, 12, "all 4 metrics"},
 	} {
 		t.Run(tt.why, func(t *testing.T) {
 			spec, g := builtInSpec(t), newSimulated(40, latencyCase)
-			spec.Early = 0 // some rows begin after it
+			spec.Early = 12 // some rows begin after a pass
 			if spec.Inconclusive = verdict.PassInconclusive; tt.spec != nil {
 				tt.spec(&spec)
 			}

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 )
@@ -32,7 +33,7 @@ func rounds(t *testing.T, n int, sd float64, rng *rand.Rand, d map[string]float6
 // before.
 func TestArmsFixReverted(t *testing.T) {
 	cells := rounds(t, 20, 0.03, rand.New(rand.NewPCG(1, 1)), map[string]float64{"fix": -0.3}, threeArms...)
-	v := verdict.JudgeArms(verdict.Spec{Looks: []int{20}}, threeArms, cells, 0)
+	v := verdict.GateArms(verdict.Spec{}, threeArms, cells)
 	if v.Outcome != verdict.Pass || v.ExitCode() != 0 || v.Tests != 3*4*2 {
 		t.Fatalf("%v of %d tests, %q, want pass of 24", v.Outcome, v.Tests, v.Reasons)
 	}
@@ -51,7 +52,7 @@ func TestArmsFixReverted(t *testing.T) {
 	mentions(t, v.Reasons, "reverted against fix", "slower")
 
 	// The first arm is the reference. With the fix as the reference, the other arms are worse.
-	v = verdict.JudgeArms(verdict.Spec{Looks: []int{20}}, []string{"fix", "reverted", "before"}, cells, 0)
+	v = verdict.GateArms(verdict.Spec{}, []string{"fix", "reverted", "before"}, cells)
 	if v.Outcome != verdict.Fail || v.ExitCode() != 1 {
 		t.Errorf("against fix: %v, want fail", v.Outcome)
 	}
@@ -86,10 +87,10 @@ func TestArmsOutcomes(t *testing.T) {
 		{"an arm twice", verdict.Spec{}, []string{"fix", "fix"}, quiet(30), verdict.CannotJudge, []string{"two have the same name"}},
 		{"an arm without a name", verdict.Spec{}, []string{"fix", ""}, quiet(30), verdict.CannotJudge, []string{"arm 2 has no name"}},
 		{"an arm that never ran", verdict.Spec{}, []string{"before", "fix", "gone"}, quiet(30), verdict.CannotJudge, []string{"gone against before", "only in base"}},
-		{"too few rounds", verdict.Spec{}, threeArms, quiet(11), verdict.CannotJudge, []string{"11 of the 12 rounds"}},
+		{"too few rounds", verdict.Spec{}, threeArms, quiet(5), verdict.Inconclusive, []string{"n=5"}},
 		{"a family too large", verdict.Spec{Looks: []int{8}}, threeArms, quiet(30), verdict.CannotJudge, []string{"too few pairs to find a regression: the last look needs 9"}},
-		{"noise", verdict.Spec{}, threeArms, rounds(t, 30, 0.4, rand.New(rand.NewPCG(3, 3)), none, threeArms...), verdict.Inconclusive, []string{"undecided", "minimum detectable effect"}},
-		{"ends early", verdict.Spec{}, threeArms, rounds(t, 14, 0.3, rand.New(rand.NewPCG(3, 3)), none, threeArms...), verdict.Inconclusive, []string{"measuring ended after interim analysis 1 of 3"}},
+		{"noise", verdict.Spec{}, threeArms, rounds(t, 30, 0.4, rand.New(rand.NewPCG(3, 3)), none, threeArms...), verdict.Inconclusive, []string{"shown to be at worst"}},
+		{"ends early", verdict.Spec{}, threeArms, rounds(t, 14, 0.3, rand.New(rand.NewPCG(3, 3)), none, threeArms...), verdict.Inconclusive, []string{"measuring ended with 2 of 2 cases still open"}},
 		{"hosts", verdict.Spec{}, threeArms, change(quiet(30), func(r *runrecord.Record) { r.Host.Fingerprint = *r.Arm }), verdict.CannotJudge, []string{"different hosts"}},
 		{"losing messages in one arm", verdict.Spec{}, threeArms, change(quiet(30), func(r *runrecord.Record) { r.Valid = *r.Arm != "fix" }),
 			verdict.Fail, []string{"fix against before: ", "unexplained: 30 of 31 trials of head, 0 of base"}},
@@ -100,8 +101,8 @@ func TestArmsOutcomes(t *testing.T) {
 				crash(r)
 			}
 		}), verdict.Inconclusive, []string{"fix against before: ", "crash: 1 of 31"}},
-		{"an arm is grossly slower", verdict.Spec{}, threeArms, rounds(t, 4, 0.02, rand.New(rand.NewPCG(3, 3)), map[string]float64{"reverted": 1}, threeArms...),
-			verdict.Fail, []string{"reverted against before: slower", "times as bad"}},
+		{"an arm is grossly slower", verdict.Spec{}, threeArms, rounds(t, 5, 0.02, rand.New(rand.NewPCG(3, 3)), map[string]float64{"reverted": 1}, threeArms...),
+			verdict.Fail, []string{"reverted against before: slower", "n=5"}},
 		{"waivers", verdict.Spec{Waivers: []verdict.Waiver{{}}}, threeArms, quiet(30), verdict.CannotJudge, []string{"waiver"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -124,7 +125,8 @@ func TestArmsOutcomes(t *testing.T) {
 
 // TestArmsSimulated simulates equal arms. At most a share of alpha of the comparisons may find a difference.
 func TestArmsSimulated(t *testing.T) {
-	n := gates(false) / 5
+	racetest.Only(t, racetest.Simulations)
+	n := gates() / 5
 	rng := rand.New(rand.NewPCG(4, 4))
 	wrong := 0
 	for range n {

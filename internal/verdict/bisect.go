@@ -15,7 +15,7 @@ import (
 
 // A bisection is the search for the commit that caused a Regression. Each step measures one commit
 // against the good commit, in pairs. In each pair, base is the good commit and head is the commit
-// under test. StepLooks plans how many pairs to run, and SideOf evaluates them.
+// under test. SideOf evaluates them after each one.
 
 // Side says whether a commit is good or bad, that is, whether it has the regression.
 type Side uint8
@@ -34,21 +34,14 @@ func (s Side) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 func (s *Side) UnmarshalText(text []byte) error { return sideTexts.SetField("side", s, string(text)) }
 
-// StepLooks plans a bisection over the given number of commits. Each step is evaluated at each pair
-// count in looks, at the returned significance level.
-//
-// The whole bisection may err with a probability of 5 %, which all steps and looks share equally. The
-// bound does not hold for a commit that performs halfway between good and bad. For example, 16 commits
-// take 4 steps of 6 looks, so the level is 0.05/24 and the first look comes after 9 pairs.
-func StepLooks(commits int) (looks []int, level float64) {
-	extraPairs := []int{0, 2, 5, 9, 14, 20} // added to the first look
-	steps := math.Ceil(math.Log2(float64(max(2, commits))))
-	level = DefaultAlpha / steps / float64(len(extraPairs))
-	first := int(math.Ceil(-math.Log2(level))) // n pairs cannot give a smaller p-value than 2^-n
-	for _, n := range extraPairs {
-		looks = append(looks, first+n)
-	}
-	return looks, level
+// StepPairs is the number of pairs after which a step gives up.
+const StepPairs = 30
+
+// StepLevel returns the significance level of each step of a bisection over the given number of commits. The whole bisection may
+// err with a probability of 5 %, which the steps share equally. The bound does not hold for a commit that performs halfway between
+// good and bad.
+func StepLevel(commits int) float64 {
+	return DefaultAlpha / math.Ceil(math.Log2(float64(max(2, commits))))
 }
 
 // SideOf classifies the commit under test. The answer is wrong with a probability of at most level.
@@ -59,7 +52,7 @@ func (r *Regression) SideOf(cells []Cell, level float64) (side Side, summary str
 		return SideUnknown, "no trial"
 	}
 	var defaults Spec
-	e := defaults.examine(&cells[i], allPairs)
+	e := defaults.examine(&cells[i])
 	if r.Metric != "" {
 		return r.sideOfMetric(&e, level)
 	}
@@ -70,16 +63,18 @@ func (r *Regression) SideOf(cells []Cell, level float64) (side Side, summary str
 // below the point halfway between the good and the bad commit.
 func (r *Regression) sideOfMetric(e *examinedCell, level float64) (side Side, summary string) {
 	values := valuesOf(e, r.Metric)
-	ratio := float64(values.untestedResult().Ratio)
-	summary = fmt.Sprintf("%s %s, n=%d", r.Metric.Label(), contrast.By(ratio).Words(), len(values.changes))
+	result := values.untestedResult()
+	summary = fmt.Sprintf("%s %s, n=%d", r.Metric.Label(), contrast.By(result.Ratio).Words(), len(values.changes))
 
 	halfway := math.Log1p(r.Worse) / 2 // changes are on a logarithmic scale
-	test := stat.SignedRank(values.changes, halfway)
+	test := stat.NewSequence(values.changes)
 	switch {
-	case test.Greater <= level:
+	case test.FarAbove(halfway) <= level:
 		return SideBad, summary
-	case test.Less <= level:
+	case test.FarBelow(halfway) <= level:
 		return SideGood, summary
+	case len(e.pairs) >= StepPairs && math.Log1p(float64(result.Worse)) > halfway && test.FarAbove(0) <= level:
+		return SideBad, summary // a regression of every other trial has its pairs on both sides of halfway, but is surely not good
 	}
 	return SideUnknown, summary
 }
@@ -102,14 +97,20 @@ func (r *Regression) sideOfFaults(e *examinedCell, level float64) (side Side, su
 	perFaultyTrial := math.Log(bad / good)
 	perSoundTrial := math.Log((1 - bad) / (1 - good))
 	evidence := float64(faulty)*perFaultyTrial + float64(total-faulty)*perSoundTrial
-	threshold := -math.Log(level)
 	switch {
-	case evidence >= threshold:
+	case evidence >= -math.Log(level):
 		return SideBad, summary
-	case evidence <= -threshold:
+	case -evidence >= evidenceForGood(level) && total >= fewestStarts:
 		return SideGood, summary
 	}
 	return SideUnknown, summary
+}
+
+// evidenceForGood returns the logarithm of the likelihood ratio that clears a commit. A gate that stops at its first few faults
+// overestimates their rate, and so how surely a bad commit would have shown one.
+func evidenceForGood(level float64) float64 {
+	const allowance = 6
+	return math.Log(allowance / level)
 }
 
 // CanBeRuledOut reports whether the given number of pairs can show that a commit is good. It is false
@@ -120,7 +121,7 @@ func (r *Regression) CanBeRuledOut(pairs int, level float64) bool {
 	}
 	good, bad := r.faultRates()
 	evidenceWithoutFaults := float64(pairs) * math.Log((1-good)/(1-bad))
-	return evidenceWithoutFaults >= -math.Log(level)
+	return evidenceWithoutFaults >= evidenceForGood(level)
 }
 
 // faultRates returns the fraction of faulty trials at the good and at the bad commit. The rates are
@@ -191,7 +192,7 @@ func (r *Regression) Check() error {
 	case r.Metric != "" && r.Worse <= 0:
 		return fmt.Errorf("regression: worse %v: want more than 0", r.Worse)
 	case r.Metric != "":
-		return checkGateable(r.Metric)
+		return checkGateable(r.Metric.Plain())
 	case r.Anomaly != "" && !slices.Contains(runrecord.AnomalyKinds, r.Anomaly):
 		return fmt.Errorf("regression: anomaly %q: want one of %q", r.Anomaly, runrecord.AnomalyKinds)
 	case r.SlowFrom < 0:
@@ -216,16 +217,16 @@ func (r *Regression) String() string {
 	return fmt.Sprintf("%s: %s of the trials have a fault", r.Cell, percent3(r.FaultyBad))
 }
 
-// Regression picks the regression of a failed verdict that is easiest to detect again: preferably a
-// metric, then slow trials, then faults. It returns false if the verdict has no regression.
+// Regression picks the regression of a failed verdict that is easiest to detect again: preferably slow
+// trials, which leave the metric of their case with two modes, then a metric, then faults. It returns false if the verdict has no regression.
 func (v *Verdict) Regression() (r Regression, found bool) {
 	if v.Outcome != Fail {
 		return Regression{}, false
 	}
-	if r, found = clearestFailedMetric(v.Metrics); found {
+	if r, found = firstNewSlowMode(v.Modes); found {
 		return r, true
 	}
-	if r, found = firstNewSlowMode(v.Modes); found {
+	if r, found = clearestFailedMetric(v.Metrics); found {
 		return r, true
 	}
 	return mostFaults(v.Faults)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 )
@@ -13,6 +14,7 @@ import (
 // A bisection measures the good commit against a bad one, and then against others. It must recognise each kind of
 // regression, and on which side the others lie.
 func TestRegressionIsRecognised(t *testing.T) {
+	racetest.Heavy(t)
 	for _, tt := range []struct {
 		name   string
 		bad    world
@@ -35,7 +37,7 @@ func TestRegressionIsRecognised(t *testing.T) {
 			if !found || r.Metric != tt.metric || (r.SlowFrom > 0) != tt.slow || r.String() == "" {
 				t.Fatalf("regression %+v, %v, of %v %q", r, found, v.Outcome, v.Reasons)
 			}
-			looks, level := verdict.StepLooks(16)
+			level := verdict.StepLevel(16)
 			good := tt.bad
 			good.effect, good.faulty[1], good.slow[1] = [2][2]float64{}, good.faulty[0], good.slow[0]
 			const n = 400
@@ -43,7 +45,7 @@ func TestRegressionIsRecognised(t *testing.T) {
 				got, pairs := map[verdict.Side]int{}, 0
 				for range n {
 					g.fill(w, rng, rng.Uint64())
-					side, used := sideAt(&r, g.cells, looks, level)
+					side, used := sideAt(&r, g.cells, level)
 					got[side]++
 					pairs += used
 				}
@@ -58,20 +60,21 @@ func TestRegressionIsRecognised(t *testing.T) {
 
 // If few trials have a fault, the pairs of a step cannot show that a commit lacks it. A bisection must know that beforehand.
 func TestRareFaultsDoNotShow(t *testing.T) {
-	looks, level := verdict.StepLooks(16)
+	level := verdict.StepLevel(16)
 	for share, want := range map[float64]bool{0.13: false, 0.5: true, 1: true} {
-		if r := (verdict.Regression{FaultyBad: share}); r.CanBeRuledOut(looks[len(looks)-1], level) != want {
+		if r := (verdict.Regression{FaultyBad: share}); r.CanBeRuledOut(verdict.StepPairs, level) != want {
 			t.Errorf("%v of the trials are invalid: shows %v, want %v", share, !want, want)
 		}
 	}
-	if r := (verdict.Regression{Metric: runrecord.P50, Worse: 0.01}); !r.CanBeRuledOut(looks[0], level) {
+	if r := (verdict.Regression{Metric: runrecord.P50, Worse: 0.01}); !r.CanBeRuledOut(verdict.StepPairs, level) {
 		t.Error("a metric that became worse cannot be searched")
 	}
 }
 
-// sideAt judges the pairs at each look, as a bisection does.
-func sideAt(r *verdict.Regression, all []verdict.Cell, looks []int, level float64) (side verdict.Side, pairs int) {
-	for _, pairs = range looks {
+// sideAt judges the pairs after each one, as a bisection does.
+func sideAt(r *verdict.Regression, all []verdict.Cell, level float64) (side verdict.Side, pairs int) {
+	for pairs < verdict.StepPairs {
+		pairs++
 		some := slices.Clone(all)
 		for i := range some {
 			some[i].Pairs = some[i].Pairs[:pairs+1]

@@ -27,10 +27,18 @@ func (s *Spec) mainMetrics(c *runrecord.Case) []runrecord.Metric {
 
 // marginIn returns the margins of a metric in the case with the given key, before any noise floor or waiver.
 func (s *Spec) marginIn(key string, m runrecord.Metric) Margin {
-	if _, own := s.Margins[m]; !own && s.isOnCost(key) {
-		return Margin{Fail: max(s.FailMargin, costMargin.Fail), Pass: max(s.PassMargin, costMargin.Pass)}
+	plain := m.Plain()
+	margin := s.margin(plain)
+	if _, own := s.Margins[plain]; !own && s.isOnCost(key) {
+		margin = Margin{Fail: max(s.FailMargin, costMargin.Fail), Pass: max(s.PassMargin, costMargin.Pass)}
 	}
-	return s.margin(m)
+	if m != plain {
+		margin.Pass = max(margin.Pass, sustainedPassMargin)
+	}
+	if s.isGuard(key, plain) {
+		margin.Pass = max(margin.Pass, guardPassMargin)
+	}
+	return margin
 }
 
 // CostMargin returns the margins of the server's CPU time in the cases of s.Cost, of which there must be one.

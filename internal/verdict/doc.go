@@ -8,7 +8,7 @@
 // batch=64", with its pairs. For each metric, a pair yields one change: log(head/base), with the
 // sign chosen so that positive is worse.
 //
-// The gate evaluates the changes at planned pair counts, called looks. A metric fails if its typical
-// change is significantly above the fail margin (5 % by default), and passes if it is significantly
-// below the pass margin (10 % by default).
+// The gate judges after every pair, with a test that is valid at any moment; see stat.Sequence. A metric fails once its typical
+// change is shown to be above the fail margin (5 % by default), and passes once it is shown to be below the pass margin (10 %).
+// A case stops when all its metrics have passed, and the first regression ends the gate.
 package verdict

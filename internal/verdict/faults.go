@@ -49,8 +49,9 @@ type Fault struct {
 	Reason string            `json:"reason,omitempty"` // of that trial
 	Output string            `json:"output,omitempty"` // what its server printed last
 
-	onlyHead, onlyBase int  // the discordant pairs
-	chased             bool // base has had its chance
+	onlyHead, onlyBase int     // the discordant pairs
+	chased             bool    // base has had its chance
+	alpha              float64 // of the gate
 }
 
 // Faults is the evidence of all cells.
@@ -71,6 +72,9 @@ func findFaults(s *Spec, cells []Cell, o Outcome) (faults Faults) {
 		if f, found := findOutliers(s, c); found && o != CannotJudge {
 			faults = append(faults, f)
 		}
+	}
+	for i := range faults {
+		faults[i].alpha = s.Alpha
 	}
 	return faults
 }
@@ -175,8 +179,10 @@ func (fs Faults) InHead() bool {
 
 // found adds up the cells, apart for each kind of evidence: one kind in base does not excuse another in head.
 func (fs Faults) found() evidence.Found {
-	found := evidence.Found{Level: DefaultAlpha}
+	const kinds = 2 // of evidence that the exact test can blame head for: faults and outliers
+	var found evidence.Found
 	for _, f := range fs {
+		found.Level = faultsOfAlpha * cmp.Or(f.alpha, DefaultAlpha) / kinds
 		t := &found.Faults
 		switch {
 		case f.Shares != nil:
@@ -251,13 +257,13 @@ func (fs Faults) wanted(o Outcome, undecided []string) (cells []string) {
 }
 
 // overrule returns the final outcome and its reasons, given those on the measured values.
-func (fs Faults) overrule(o Outcome, reasons []string) (Outcome, []string) {
-	var first []string
+func (fs Faults) overrule(o Outcome, reasons []Reason) (Outcome, []Reason) {
+	var first []Reason
 	for _, f := range fs {
 		if f.Head > 0 {
-			first = append(first, f.String())
+			first = append(first, f.reason(CodeFault))
 			if f.Output != "" && len(first) == 1 {
-				first = append(first, "the server's last output: "+outputLine(f.Output))
+				first = append(first, Reason{Code: CodeFault}.Saying("the server's last output: %s", outputLine(f.Output)))
 			}
 		}
 	}
@@ -265,16 +271,17 @@ func (fs Faults) overrule(o Outcome, reasons []string) (Outcome, []string) {
 	case answer == evidence.Broken && o != Fail:
 		return Fail, first
 	case answer == evidence.Uncertain && o == Pass:
-		return Inconclusive, append(first, "too few to blame head, but no pass: the measured values are within their margins")
+		return Inconclusive, append(first,
+			Reason{Code: CodeFault}.Saying("too few to blame %s, but no pass: the measured values are within their margins", HeadSide))
 	}
 	return o, append(first, reasons...)
 }
 
 // mended returns a note for each cell in which only base has faults.
-func (fs Faults) mended() (notes []string) {
+func (fs Faults) mended() (notes []Reason) {
 	for _, f := range fs {
 		if f.Head == 0 {
-			notes = append(notes, "mended in head: "+f.String())
+			notes = append(notes, f.reason(CodeMended))
 		}
 	}
 	return notes
@@ -307,19 +314,21 @@ func (fs Faults) Summary(head, base string) string {
 	return fmt.Sprintf("%s in %s of %s, %d of %s", what, phrase.Count(total.Head, "trial"), head, total.Base, base)
 }
 
-func (f *Fault) String() string {
+func (f *Fault) reason(code Code) Reason {
+	about := Reason{Code: code, Cell: f.Cell, Metric: f.Metric}
 	if f.Shares != nil {
-		return f.Cell + ": " + f.Shares.Text(Head, Base)
+		return about.Saying("%s", f.Shares)
 	}
-	counts := fmt.Sprintf("%d of %d trials of head, %d of base", f.Head, f.Trials, f.Base)
 	if f.Metric != "" {
-		return fmt.Sprintf("%s: %s is over %d times worse than in any trial of base: %s", f.Cell, f.Metric.Label(), outlierFactor, counts)
+		return about.Saying("%s is over %d times worse than in any trial of %s: %d of %d trials of %s, %d of %s",
+			f.Metric.Label(), outlierFactor, BaseSide, f.Head, f.Trials, HeadSide, f.Base, BaseSide)
 	}
 	var causes []string
 	for _, cause := range f.Causes {
 		causes = append(causes, string(cause))
 	}
-	return fmt.Sprintf("%s: %s: %s; first: %s", f.Cell, strings.Join(causes, ", "), counts, f.Reason)
+	return about.Saying("%s: %d of %d trials of %s, %d of %s; first: %s",
+		strings.Join(causes, ", "), f.Head, f.Trials, HeadSide, f.Base, BaseSide, f.Reason)
 }
 
 // outputLine returns the part of a server's output that tells most, on one line: the start of a Go panic, or else the end.

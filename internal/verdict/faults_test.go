@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -71,18 +70,18 @@ func TestBrokenHeads(t *testing.T) {
 		{"significantly more than base", changes{1: crash}, every(2, crash), 1, 40, []string{"20 of 41 trials of head, 1 of base"}},
 		{"mended", changes{3: crash}, nil, 0, 12, []string{"mended in head", "crash: 0 of 13 trials of head, 1 of base"}},
 		{"invalid for no known reason", nil, changes{3: func(r *runrecord.Record) { spoil(r, "strange") }}, 3, 40, []string{"unexplained"}},
-		{"16 times slower", nil, every(1, slowBy(16)), 1, 3, []string{"slower", "at least 5 times as bad in 3 of 3 pairs"}},
-		{"2.5 times slower", nil, every(1, slowBy(2.5)), 1, 4, []string{"at least 2 times as bad in 4 of 4 pairs"}},
+		{"16 times slower", nil, every(1, slowBy(16)), 1, 12, []string{"slower"}},
 		{"26 % slower", nil, every(1, slowBy(1.26)), 1, 12, []string{"significantly more than"}},
 		{"10 times slower in one start of ten", nil, every(10, slowBy(10)), 1, 40, []string{"p50 is over 3 times worse", "4 of 41"}},
 		{"10 times slower once", nil, changes{5: slowBy(10)}, 3, 40, []string{"p50 is over 3 times worse", "1 of 41"}},
-		{"10 times slower once, as is base later", changes{15: slowBy(10)}, changes{5: slowBy(10)}, 0, 16, nil},
+		{"10 times slower once, as is base later", changes{15: slowBy(10)}, changes{5: slowBy(10)}, 0, 15, nil},
 		{"ten times the memory once", nil, changes{5: func(r *runrecord.Record) { setMemory(r, math.Log(10), 0) }}, 3, 40, []string{"RSS is over"}},
-		{"a long tail once", nil, changes{5: func(r *runrecord.Record) { set(r, 0, math.Log(10)) }}, 0, 16, nil},
+		{"a long tail once", nil, changes{5: func(r *runrecord.Record) { set(r, 0, math.Log(10)) }}, 0, 12, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
 			spec, g := builtInSpec(t), newSimulated(40, latencyCase)
-			spec.Early = 0                               // some rows begin after it
+			spec.Early = 12                              // some rows begin after a pass
 			spec.Inconclusive = verdict.PassInconclusive // which must not pass a fault
 			g.fillBuiltIn(&ratios{}, 0.1, rand.New(rand.NewPCG(1, 2)))
 			for i, p := range g.cells[0].Pairs {
@@ -99,7 +98,7 @@ func TestBrokenHeads(t *testing.T) {
 			if tt.words != nil {
 				mentions(t, append(v.Reasons, v.Notes...), tt.words...)
 			}
-			if v.Faults.InHead() && !strings.Contains(v.Reasons[0], "trials of head") {
+			if v.Faults.InHead() && v.Reasons[0].Code != verdict.CodeFault {
 				t.Errorf("the faults do not come first: %q", v.Reasons)
 			}
 			if _, found := v.Regression(); found != (tt.exit == 1) {
@@ -147,11 +146,10 @@ func TestNoSessionPassesWithAFault(t *testing.T) {
 		func(r *runrecord.Record) { spoil(r, "a reason of a later release") },
 	}
 	seen := map[string]int{}
-	for seed := range uint64(gates(false)) {
+	for seed := range uint64(gates()) {
 		rng := rand.New(rand.NewPCG(seed, 39))
 		g, spec := newSimulated(40, latencyCase, throughputCase), verdict.Spec{Looks: []int{12, 16, 20}}
 		spec.Retire, spec.Inconclusive = rng.IntN(2) == 0, verdict.OnInconclusive(rng.IntN(3))
-		spec.Overtime = spec.Retire
 		g.fill(&world{sd: 0.04, invalid: [2]float64{0.1 * rng.Float64(), 0.1 * rng.Float64()}}, rng, seed)
 		rate := func() float64 { return []float64{0, 0, 0.01, 0.05, 0.5}[rng.IntN(5)] }
 		baseRate, headRate := rate(), rate()

@@ -157,12 +157,20 @@ func outcome(t *testing.T, v verdict.Verdict, want verdict.Outcome) {
 	}
 }
 
-// mentions fails the test unless one of the texts contains all the words.
-func mentions(t *testing.T, texts []string, words ...string) {
+// mentions fails the test unless one of the reasons contains all the words.
+func mentions(t *testing.T, reasons []verdict.Reason, words ...string) {
 	t.Helper()
-	if !slices.ContainsFunc(texts, func(text string) bool {
-		return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(text, w) })
+	if !slices.ContainsFunc(reasons, func(r verdict.Reason) bool {
+		return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(r.String(), w) })
 	}) {
-		t.Errorf("got %q, want one with %q", texts, words)
+		t.Errorf("got %q, want one with %q", reasons, words)
 	}
+}
+
+// replayed returns the verdict of a session that takes as many of the pairs as it wants, and ends if they run out.
+func replayed(spec verdict.Spec, cells []verdict.Cell) verdict.Verdict {
+	if v, _ := verdict.Replay(spec, cells); v.Outcome != verdict.Continue {
+		return v
+	}
+	return verdict.Gate(spec, cells)
 }

@@ -1,88 +1,75 @@
 package verdict
 
-// Gate decides whether head is worse than base, once measuring has ended.
-//
-// The measured values are judged at each of spec.Looks, such as 12, 20 and 30 pairs, until one decides. If the pairs run out
-// before, for example because time is up, the outcome is Inconclusive, with the results of the last complete look. If not even
-// the first look is complete, it is CannotJudge. Faults overrule all that.
+// Gate decides whether head is worse than base, once measuring has ended. Every pair counts. If they do not decide, for example
+// because time is up, the outcome is Inconclusive, and Verdict.Rest says what it would take to go on. Faults overrule all that.
 func Gate(spec Spec, cells []Cell) Verdict { return decide(spec, cells, true) }
 
-// Next is Gate for a session that can go on. If more pairs could change the verdict, the outcome is Continue, and
-// Verdict.Wanted names their cells. Any other verdict equals that of Gate.
+// Next is Gate for a session that can go on, and may be asked after every pair. If more pairs could change the verdict, the
+// outcome is Continue, and Verdict.Wanted names the cells that should get the next ones. Any other verdict equals that of Gate.
 func Next(spec Spec, cells []Cell) Verdict { return decide(spec, cells, false) }
 
 func decide(spec Spec, cells []Cell, ended bool) Verdict {
-	resolved, v, err := newVerdict(spec)
+	s, v, err := newVerdict(spec)
 	if err != nil {
 		return v
 	}
-	s := &resolved
-	v = judgeLooks(s, cells)
-	faults := findFaults(s, cells, v.Outcome)
-	if !ended {
-		if v.Wanted = faults.wanted(v.Outcome, cellNames(v.active(cells))); len(v.Wanted) > 0 {
-			v.Outcome = Continue
-			return v
-		}
+	j := newJudge(&s, cells, ended, 1)
+	faults := findFaults(&s, cells, j.Outcome)
+	if j.Wanted = faults.wanted(j.Outcome, j.wanted()); !ended && len(j.Wanted) > 0 {
+		j.Outcome, j.Rest = Continue, j.rest()
+		return j.Verdict
+	} else if !ended {
+		return Gate(spec, cells)
 	}
-	if v.Outcome == Continue {
-		v.endUndecided(s, cells)
-	}
-	v.concludeObscured()
-	v.addEvidence(s, cells, faults)
-	return v
+	j.finish()
+	j.addEvidence(&s, cells, faults)
+	return j.Verdict
 }
 
-func cellNames(cells []Cell) (names []string) {
-	for i := range cells {
-		names = append(names, cells[i].Name)
-	}
-	return names
-}
-
-// judgeLooks returns the verdict on the measured values: that of the first look that decides, or Continue with the results
-// of the last complete look.
-func judgeLooks(s *Spec, cells []Cell) Verdict {
-	_, v, _ := newVerdict(*s) // s is resolved already, so there is no error
-	v.Outcome = Continue
-	v = judgeEarly(s, cells, v)
-	plan := s
-	for look := 0; v.Outcome == Continue; look++ {
-		if look >= len(s.Looks)-1 {
-			plan = s.withOvertime(v.Retired, len(v.active(cells)))
-		}
-		if completePairs(v.active(cells)) < plan.Looks[look] {
-			if early, decided := judgeBefore(plan, cells, look); decided {
-				return early
-			}
-			break
-		}
-		v = plan.judge(cells, look, v.Retired)
-		v.Alpha = s.Alpha
+// Broken returns the verdict CannotJudge with err as its reason, for input that cannot be judged.
+func Broken(spec Spec, err error) Verdict {
+	_, v, specErr := newVerdict(spec)
+	if specErr == nil {
+		v.cannotJudge(Unusable(err))
 	}
 	return v
 }
 
-// judgeBefore reports whether the pairs so far decide without the given look, which lacks some. They do if
-//
-//   - the trials cannot be compared, for example because they ran on different hosts,
-//   - so many pairs were dropped that the look cannot be judged, or
-//   - the look is the first, head is grossly worse, and the gate is not Patient.
-func judgeBefore(s *Spec, cells []Cell, look int) (v Verdict, decided bool) {
-	_, v, _ = newVerdict(*s) // s is resolved already, so there is no error
-	shared, _, err := s.sharedCells(cells)
+// SameCode returns the verdict Pass for a base and a head that run the same code. It is the only way
+// to pass without measuring.
+func SameCode(spec Spec) Verdict {
+	_, v, err := newVerdict(spec)
 	if err != nil {
-		return v.cannotJudge(err.Error()), true
+		return v
 	}
-	var examined []examinedCell
-	for _, c := range shared {
-		if e := s.examine(c, allPairs); len(e.pairs) > 0 {
-			examined = append(examined, e)
-			v.Dropped = append(v.Dropped, e.drops)
-		}
+	v.Outcome = Pass
+	v.Reasons = append(v.Reasons, Reason{Code: CodePassed}.Saying(
+		"nothing was measured: without their commit ids, the binaries of base and head are equal to the last byte"))
+	return v
+}
+
+// newVerdict resolves the spec and returns it with an initial verdict. If the spec is invalid, the
+// verdict is CannotJudge and gives the error as its reason.
+func newVerdict(spec Spec) (Spec, Verdict, error) {
+	resolved, err := spec.Resolve()
+	v := Verdict{
+		Looks:        len(resolved.Looks),
+		Alpha:        resolved.Alpha,
+		FailMargin:   resolved.FailMargin,
+		PassMargin:   resolved.PassMargin,
+		Inconclusive: resolved.Inconclusive,
 	}
-	decided = v.checkComparable(s, examined) ||
-		look == 0 && !s.Patient && v.checkGrossEffects(s, examined) ||
-		v.checkDroppedPairs(s, examined, s.dropBase(s.Looks[look]))
-	return v, decided
+	if err != nil {
+		v.cannotJudge(Unusable(err))
+		return resolved, v, err
+	}
+	v.Level = resolved.level()
+	v.Notes = expiredWaivers(&resolved)
+	return resolved, v, nil
+}
+
+// cannotJudge sets the outcome to CannotJudge, and appends the reasons.
+func (v *Verdict) cannotJudge(reasons ...Reason) {
+	v.Outcome = CannotJudge
+	v.Reasons = append(v.Reasons, reasons...)
 }

@@ -1,258 +1,225 @@
 package verdict
 
 import (
-	"fmt"
+	"math"
 	"slices"
 
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 )
 
-// judge returns the verdict of one look on the measured values, given the cells that have retired before it. It uses the first
-// s.Looks[lookIndex] pairs of each other cell. The first of these rules that applies decides the outcome:
+// judge holds a verdict on the measured values while it is being made. It keeps no history: its tests are valid at any moment,
+// so the pairs that exist are all that it needs.
+type judge struct {
+	Verdict
+	spec   *Spec
+	cases  []examinedCell
+	ended  bool // no more pairs follow
+	failed bool // a regression is shown, even if the looks do not let the gate stop yet
+
+	// comparisons share the level. With more than one, the arms are equals, and a metric must also be shown to be not better.
+	comparisons int
+}
+
+// newJudge judges all pairs of the cells. The first of these rules that applies decides the outcome:
 //
 //  1. The trials are not comparable, for example because they ran on different hosts: CannotJudge.
 //  2. Base and head were measured by different benchmark code: Inconclusive.
-//  3. Too many pairs were dropped: CannotJudge.
+//  3. A case has a flaw that more pairs will not mend, such as too many dropped pairs: CannotJudge.
 //  4. The machine changed speed between base and head: Inconclusive.
-//  5. A metric is significantly worse or beyond a limit, or head has significantly more slow trials: Fail.
-//  6. Every metric is significantly below the pass margin and within its limits: Pass.
-//  7. Otherwise: Continue, or Inconclusive at the last look.
-func (s *Spec) judge(cells []Cell, lookIndex int, retired []Retired) Verdict {
-	_, v, _ := newVerdict(*s) // s is resolved already, so there is no error
-	v.Retired = slices.Clone(retired)
-	lookNumber := lookIndex + 1 // verdicts and messages count from 1
-	plannedPairs := s.Looks[lookIndex]
-
-	examined, decided := v.examineCells(s, cells, plannedPairs, s.dropBase(plannedPairs))
-	if decided {
-		return v
+//  5. A metric is shown to be worse or beyond a limit, or head has more slow trials: Fail.
+//  6. Every case has passed: Pass.
+//  7. Otherwise: Continue, which finish turns into Inconclusive.
+func newJudge(s *Spec, cells []Cell, ended bool, comparisons int) *judge {
+	j := &judge{spec: s, ended: ended, comparisons: comparisons}
+	_, j.Verdict, _ = newVerdict(*s) // s is resolved already, so there is no error
+	if decided := j.examineCells(cells); decided {
+		j.cases = nil
+		return j
 	}
-	for i := range examined {
-		if n := len(examined[i].pairs); n < v.pairsOf(examined[i].cell.Name, plannedPairs) {
-			return v.cannotJudge(fmt.Sprintf("%s: has %d of the %d pairs that analysis %d needs",
-				examined[i].cell.Name, n, plannedPairs, lookNumber))
-		}
+	for i := range j.cases {
+		j.testCase(&j.cases[i])
 	}
-	v.Look = lookNumber
-	v.Pairs = plannedPairs
-	v.judgeMetrics(s, examined)
-	return v
+	j.correctPValues()
+	j.setOutcomes()
+	if decided := j.checkFlaws() || j.checkMachineSpeed(); decided {
+		j.withdrawFindings()
+	}
+	return j
 }
 
-// dropBase returns the number of pairs of which a cell may have dropped s.MaxDropped at a look of plannedPairs. If cases
-// retire, a few early drops do not end the gate: they keep their case from retiring.
-func (s *Spec) dropBase(plannedPairs int) int {
-	if s.Retire {
-		return s.lastLook()
-	}
-	return plannedPairs
-}
-
-// Broken returns the verdict CannotJudge with err as its reason, for input that cannot be judged.
-func Broken(spec Spec, err error) Verdict {
-	_, v, specErr := newVerdict(spec)
-	if specErr != nil {
-		return v
-	}
-	return v.cannotJudge(err.Error())
-}
-
-// SameCode returns the verdict Pass for a base and a head that run the same code. It is the only way
-// to pass without measuring.
-func SameCode(spec Spec) Verdict {
-	_, v, err := newVerdict(spec)
-	if err != nil {
-		return v
-	}
-	v.Outcome = Pass
-	v.Reasons = append(v.Reasons,
-		"nothing was measured: without their commit ids, the binaries of base and head are equal to the last byte")
-	return v
-}
-
-// newVerdict resolves the spec and returns it with an initial verdict. If the spec is invalid, the
-// verdict is CannotJudge and gives the error as its reason.
-func newVerdict(spec Spec) (Spec, Verdict, error) {
-	resolved, err := spec.Resolve()
-	v := Verdict{
-		Looks:        len(resolved.Looks),
-		Alpha:        resolved.Alpha,
-		FailMargin:   resolved.FailMargin,
-		PassMargin:   resolved.PassMargin,
-		Inconclusive: resolved.Inconclusive,
-	}
-	if err != nil {
-		return resolved, v.cannotJudge(err.Error()), err
-	}
-	v.Level = resolved.level()
-	v.Notes = expiredWaivers(&resolved)
-	return resolved, v, nil
-}
-
-// cannotJudge sets the outcome to CannotJudge, appends the reasons and returns a copy of v.
-func (v *Verdict) cannotJudge(reasons ...string) Verdict {
-	v.Outcome = CannotJudge
-	v.Reasons = append(v.Reasons, reasons...)
-	return *v
-}
-
-// judgeMetrics tests the metrics of cells that examineCells has accepted, and sets the outcome.
-func (v *Verdict) judgeMetrics(s *Spec, examined []examinedCell) {
-	v.setAsideObscured(s, examined)
-	values, decided := v.collectValues(s, examined)
-	if decided || v.testLimits(s, examined) {
+// testCase adds the results of a case, with uncorrected p-values.
+func (j *judge) testCase(e *examinedCell) {
+	j.Pairs = max(j.Pairs, len(e.pairs))
+	if len(e.validPairs) == 0 {
 		return
 	}
-	v.testMetrics(s, values)
-	v.addSlowModes(s, examined)
-	v.addShownMetrics(s, examined)
-	if v.checkMachineSpeed(s, examined) {
-		return
+	for _, m := range e.gated {
+		if values := valuesOf(e, m); j.isJudgeable(e, &values) {
+			j.Metrics = append(j.Metrics, j.spec.testMetric(e, &values))
+		}
 	}
-	v.addImprovements(s, values)
-	if v.isLastLook() && v.checkEnoughValidPairs(s) {
-		return
+	j.testLimits(e)
+	j.Modes = append(j.Modes, j.spec.compareSlowTrials(e, j.comparisons*len(j.cases), j.ended))
+}
+
+// correctPValues applies Holm's correction to the tests for a regression, and apart from them to those for an improvement.
+func (j *judge) correctPValues() {
+	var worse, better []float64
+	for i := range j.Metrics {
+		worse, better = append(worse, float64(j.Metrics[i].PWorseRaw)), append(better, j.Metrics[i].pBetterRaw)
 	}
-	v.setOutcomes(s)
-	if s.Retire {
-		v.retire(s)
+	for i := range j.Limits {
+		worse = append(worse, float64(j.Limits[i].PBeyondRaw))
 	}
-	if v.Outcome == Pass {
-		v.Covered = coveredBy(examined)
+	corrected := func(raw []float64) (ps []Number) {
+		untested := slices.Repeat([]float64{1}, max(0, j.Tests-len(raw))) // or the family would shrink with the results
+		for _, p := range stat.Holm(append(raw, untested...)) {
+			ps = append(ps, Number(min(1, p*float64(j.comparisons))))
+		}
+		return ps
 	}
-	if v.Outcome != Continue {
-		v.finish(s)
+	pWorse, pBetter := corrected(worse), corrected(better)
+	for i := range j.Metrics {
+		r := &j.Metrics[i]
+		r.PWorse, r.pBetter = pWorse[i], pBetter[i]
+	}
+	for i := range j.Limits {
+		j.Limits[i].PBeyond = pWorse[len(j.Metrics)+i]
 	}
 }
 
-func (v *Verdict) isLastLook() bool { return v.Look == v.Looks }
-
-// testMetrics tests every metric, and corrects the p-values of metrics and limits for the number of tests. Retired cells
-// stay in that number: a family that shrinks with the results would raise the rate of false alarms.
-func (v *Verdict) testMetrics(s *Spec, values []pairedValues) {
-	var uncorrected []float64
-	var corrected []*Number
-	v.Metrics = make([]MetricResult, len(values))
-	for i := range values {
-		r := &v.Metrics[i]
-		*r = s.testMetric(&values[i])
-		if !s.isBeside(r.Metric) {
-			uncorrected, corrected = append(uncorrected, float64(r.PWorseRaw)), append(corrected, &r.PWorse)
-		}
-		if _, own := s.Margins[r.Metric]; own || s.isBeside(r.Metric) {
-			v.Margins = v.Margins.with(r.Metric, s.margin(r.Metric))
-		}
-	}
-	for i := range v.Limits {
-		uncorrected, corrected = append(uncorrected, float64(v.Limits[i].PBeyondRaw)), append(corrected, &v.Limits[i].PBeyond)
-	}
-	v.Tests = len(uncorrected)
-	for i, p := range stat.Holm(uncorrected) {
-		*corrected[i] = Number(p)
-	}
-	for i := range v.Metrics {
-		r := &v.Metrics[i]
-		s.setMDE(r, v.Tests)
-		if s.isBeside(r.Metric) {
-			r.PWorse = correctBeside(r.PWorseRaw, v.Tests)
-		}
-	}
-}
-
-// addImprovements mirrors the test for a regression, in a family of its own. It never affects the outcome.
-func (v *Verdict) addImprovements(s *Spec, values []pairedValues) {
-	uncorrected := make([]float64, len(values))
-	for i := range values {
-		uncorrected[i] = 1
-		if pv := &values[i]; v.Metrics[i].Worse < 0 {
-			uncorrected[i] = float64(pv.pBetter(max(s.marginIn(pv.key, pv.metric).Fail, s.NoiseFloor.At(pv.cell, pv.metric))))
-		}
-	}
-	for i, p := range stat.Holm(uncorrected) {
-		if r := &v.Metrics[i]; p <= v.Level {
-			r.Improved, r.PBetter = true, Number(p)
-			v.Improvements = append(v.Improvements, fmt.Sprintf("%s (significant: %s)", r, pText(Number(p))))
-		}
-	}
-}
-
-// addSlowModes compares, for each cell, how many trials of base and of head were unusually slow.
-func (v *Verdict) addSlowModes(s *Spec, examined []examinedCell) {
-	for i := range examined {
-		v.Modes = append(v.Modes, s.compareSlowTrials(&examined[i]))
-	}
-}
-
-// hasNewSlowMode reports whether head has significantly more slow trials than base in some cell.
-func (v *Verdict) hasNewSlowMode() bool {
-	return slices.ContainsFunc(v.Modes, func(mode SlowModeResult) bool { return mode.Regression })
-}
-
-// addShownMetrics adds the metrics that are printed but not judged.
-func (v *Verdict) addShownMetrics(s *Spec, examined []examinedCell) {
-	for i := range examined {
-		e := &examined[i]
-		for _, m := range runrecord.Metrics() {
-			unwanted := isMemory(m) && !s.Memory || m == runrecord.AckP50 && !s.Acks
-			if slices.Contains(e.gated, m) || unwanted || !m.Info().Meaningful(&e.cell.Case) {
-				continue
-			}
-			if values := valuesOf(e, m); len(values.changes) > 0 {
-				v.Shown = append(v.Shown, values.untestedResult())
-			}
-		}
-	}
-}
-
-// setOutcomes sets the outcome of each metric and limit from its p-values, and the outcome of the gate from
-// these and the slow modes.
-func (v *Verdict) setOutcomes(s *Spec) {
-	undecided := Continue
-	if v.isLastLook() {
-		undecided = Inconclusive
-	}
-	var anyFailed, anyUndecided bool
-	outcome := func(fails, passes bool) Outcome {
+// setOutcomes decides the metrics, the limits, the cases and the gate.
+func (j *judge) setOutcomes() {
+	s := j.spec
+	note := func(e *examinedCell, fails, passes bool) Outcome {
 		switch {
 		case fails:
-			anyFailed = true
+			j.failed = true
 			return Fail
 		case passes:
 			return Pass
 		}
-		anyUndecided = true
-		return undecided
+		e.open = true
+		return Continue
 	}
-	for i := range v.Metrics {
-		r := &v.Metrics[i]
-		r.Outcome = outcome(s.significant(r.PWorse), s.provesPass(r.PLess) && !v.mayStillFail(s, r) || v.HasRetired(r.Cell))
+	for i := range j.Metrics {
+		r := &j.Metrics[i]
+		e := j.caseNamed(r.Cell)
+		if s.significant(r.pBetter) && r.Worse < 0 {
+			r.Improved, r.PBetter = true, r.pBetter
+		}
+		r.Outcome = note(e, s.significant(r.PWorse) && r.Worse > 0, j.passes(e, r))
+		// An improvement decides nothing, but one that is nearly proven is worth a few more pairs.
+		e.lingers = e.lingers || !r.Improved && r.pBetterRaw <= s.Alpha && !s.hasWaitedFor(e)
 	}
-	for i := range v.Limits {
-		r := &v.Limits[i]
-		r.Outcome = outcome(s.significant(r.PBeyond), s.provesPass(r.PWithin) || v.HasRetired(r.Cell))
+	for i := range j.Limits {
+		r := &j.Limits[i]
+		e := j.caseNamed(r.Cell)
+		r.Outcome = note(e, s.significant(r.PBeyond), s.provesPass(e, r.PWithin, r.N))
+	}
+	for i := range j.Modes {
+		mode := &j.Modes[i]
+		note(j.caseNamed(mode.Cell), mode.Regression, !s.suspects(mode))
+	}
+
+	allMayStop, allPass, starts := true, true, 0
+	for _, d := range j.Dropped {
+		starts += d.Pairs
+	}
+	for i := range j.cases {
+		e := &j.cases[i]
+		j.addDropFlaw(e)
+		e.lingers = (e.lingers || len(s.Looks) == 0 && starts < fewestStarts) && !s.isExhausted(e)
+		e.open = e.open || len(e.flaws) > 0 || len(e.validPairs) == 0
+		allMayStop, allPass = allMayStop && s.mayStop(len(e.pairs), j.ended), allPass && !e.open && (!e.lingers || j.ended)
 	}
 	switch {
-	case anyFailed || v.hasNewSlowMode():
-		v.Outcome = Fail
-	case anyUndecided || len(v.Obscured) > 0:
-		v.Outcome = undecided
+	case j.failed && (allMayStop || j.ended):
+		j.Outcome = Fail
+	case allPass && allMayStop:
+		j.Outcome = Pass
 	default:
-		v.Outcome = Pass
+		j.Outcome = Continue
 	}
 }
 
-// completePairs returns the minimum number of complete pairs in any cell. It skips cells that lack
-// trials of base or of head.
-func completePairs(cells []Cell) int {
-	var counts []int
-	for i := range cells {
-		if inBase, inHead := cells[i].hasTrials(); inBase && inHead {
-			counts = append(counts, len(cells[i].complete()))
+// passes reports whether a metric is shown to be within its pass margin, and may stop. One whose estimate is beyond the fail
+// margin goes on to its last pair, or a regression between the margins would pass before it can fail.
+func (j *judge) passes(e *examinedCell, r *MetricResult) bool {
+	s, change := j.spec, math.Log1p(float64(r.Worse))
+	within := s.provesPass(e, r.PLess, r.N)
+	if j.comparisons > 1 {
+		within, change = within && s.provesPass(e, r.pMore, r.N), math.Abs(change)
+		if r.Improved {
+			return true
 		}
 	}
-	if len(counts) == 0 {
-		return 0
+	bound := r.FailMargin
+	if s.isExhausted(e) {
+		bound = max(bound, r.PassMargin)
 	}
-	return slices.Min(counts)
+	return within && change < math.Log1p(bound)
+}
+
+func (j *judge) caseNamed(name string) *examinedCell {
+	return &j.cases[slices.IndexFunc(j.cases, func(e examinedCell) bool { return e.cell.Name == name })]
+}
+
+// withdrawFindings keeps the figures of a gate that cannot be judged, but none of its conclusions.
+func (j *judge) withdrawFindings() {
+	j.cases = nil
+	for i := range j.Metrics {
+		r := &j.Metrics[i]
+		r.Outcome, r.Improved, r.PBetter = CannotJudge, false, 0
+	}
+	for i := range j.Limits {
+		j.Limits[i].Outcome = CannotJudge
+	}
+}
+
+// wanted returns the cells that should get the next pairs. Those that look like a regression go first: they need their pairs
+// whatever the others show, and if they fail, the others need none.
+func (j *judge) wanted() []string {
+	const firstPairs = 2 // which every case gets before any is preferred
+	s := j.spec
+	var all, needed, suspects []string
+	inTurn := len(s.Looks) > 0 || s.Early > 0 || j.comparisons > 1
+	for i := range j.cases {
+		e := &j.cases[i]
+		if s.isExhausted(e) {
+			continue
+		}
+		all = append(all, e.cell.Name)
+		if !s.mayStop(len(e.pairs), false) || (e.open || e.lingers) && !j.failed {
+			needed = append(needed, e.cell.Name)
+		}
+		looksWorse := func(r MetricResult) bool { return r.Cell == e.cell.Name && float64(r.Worse) > r.PassMargin }
+		if e.open && !s.hasWaitedFor(e) && slices.ContainsFunc(j.Metrics, looksWorse) {
+			suspects = append(suspects, e.cell.Name)
+		}
+		inTurn = inTurn || len(e.pairs) < firstPairs
+	}
+	switch {
+	case j.failed || len(needed) == 0:
+		return needed
+	case !s.Retire:
+		return all
+	case !inTurn && len(suspects) > 0:
+		return suspects
+	}
+	return needed
+}
+
+// addShownMetrics adds the metrics that are printed but not judged.
+func (j *judge) addShownMetrics(e *examinedCell) {
+	for _, m := range runrecord.Metrics() {
+		unwanted := isMemory(m) && !j.spec.Memory || m == runrecord.AckP50 && !j.spec.Acks
+		if slices.Contains(e.gated, m) || unwanted || !m.Info().Meaningful(&e.cell.Case) {
+			continue
+		}
+		if values := valuesOf(e, m); len(values.changes) > 0 {
+			j.Shown = append(j.Shown, values.untestedResult())
+		}
+	}
 }

@@ -33,7 +33,7 @@ func (g *simulated) keepServers(rng *rand.Rand, pairsPerBlock int, processSD, ef
 // Trials of one server process share its luck. Taken as independent, they raise false alarms far above alpha.
 func TestBlocksKeepTheErrorRates(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
-	const pairs, pairsPerBlock, processSD = 50, 5, 0.08
+	const pairs, pairsPerBlock, processSD = 100, 5, 0.08 // the 20 stints that a case can get
 	spec := verdict.Spec{Looks: []int{pairs}}
 	for _, tt := range []struct {
 		name                  string
@@ -49,7 +49,7 @@ func TestBlocksKeepTheErrorRates(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			g, rng, n := newSimulated(pairs, latencyCase), rand.New(rand.NewPCG(42, 5)), float64(gates(false))
+			g, rng, n := newSimulated(pairs, latencyCase), rand.New(rand.NewPCG(42, 5)), float64(gates())
 			var failed, covered float64
 			for range int(n) {
 				g.keepServers(rng, pairsPerBlock, processSD, math.Log(tt.worse), tt.named)
@@ -86,7 +86,7 @@ func TestBlocksCountOnce(t *testing.T) {
 	}{
 		{"two disturbed processes", pairs, disturb, verdict.Pass},
 		{"two slow processes", pairs, func(r *runrecord.Record) { set(r, 1, 1) }, verdict.Inconclusive},
-		{"too few blocks", 4 * pairsPerBlock, func(*runrecord.Record) {}, verdict.CannotJudge},
+		{"too few blocks", 4 * pairsPerBlock, func(*runrecord.Record) {}, verdict.Inconclusive},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			g := newSimulated(tt.pairs, latencyCase)

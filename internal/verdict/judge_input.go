@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,53 +17,42 @@ import (
 // that finds a problem sets v.Outcome, appends to v.Reasons and returns decided = true. The verdict
 // is then final, and the caller runs no further check.
 
-// examineCells separates the usable pairs from the rest, among the first plannedPairs of each cell that has not retired.
-// It then checks that they allow a fair test. The share of dropped pairs is taken of dropBase.
-func (v *Verdict) examineCells(s *Spec, cells []Cell, plannedPairs, dropBase int) (examined []examinedCell, decided bool) {
+// examineCells separates the usable pairs from the rest, counts the tests, and checks that the trials allow a fair one.
+func (j *judge) examineCells(cells []Cell) (decided bool) {
+	s := j.spec
 	shared, notes, err := s.sharedCells(cells)
-	v.Notes = append(v.Notes, notes...)
-	if err != nil {
-		v.cannotJudge(err.Error())
-		return nil, true
-	}
-	for _, c := range shared {
-		e := s.examine(c, v.pairsOf(c.Name, plannedPairs))
-		examined = append(examined, e)
-		v.Dropped = append(v.Dropped, e.drops)
-	}
-
-	decided = v.checkTestCount(s, examined) ||
-		v.checkComparable(s, examined) ||
-		v.checkDroppedPairs(s, examined, dropBase)
-	if decided {
-		return nil, true
-	}
-	return examined, false
-}
-
-// checkTestCount counts the tests in v.Tests. Every cell needs at least one, and there must not be so
-// many that the planned pairs could never prove a regression.
-func (v *Verdict) checkTestCount(s *Spec, examined []examinedCell) (decided bool) {
+	j.Notes = append(j.Notes, notes...)
 	var cases []runrecord.Case
-	for i := range examined {
-		e := &examined[i]
-		cases = append(cases, e.cell.Case)
-		if len(e.gated) == 0 {
-			v.cannotJudge(fmt.Sprintf("%s: %v", e.cell.Name, errNothingGated))
-			return true
-		}
-		v.Tests += len(s.withoutBeside(e.gated))
+	for _, c := range shared {
+		e := s.examine(c)
+		j.cases, j.Dropped, cases = append(j.cases, e), append(j.Dropped, e.drops), append(cases, c.Case)
+		j.Tests += len(e.gated) - len(s.withoutAdded(e.gated))
 	}
-	limits, err := countLimits(s.Limits, cases)
-	v.Tests += limits
 	if err == nil {
-		err = s.CheckFeasible(v.Tests)
+		var main int
+		main, err = s.Tests(cases)
+		j.Tests += main
+		err = cmp.Or(err, s.CheckFeasible(main*j.comparisons))
 	}
 	if err != nil {
-		v.cannotJudge(err.Error())
+		j.cannotJudge(Unusable(err))
 		return true
 	}
-	return false
+	if slices.ContainsFunc(j.cases, func(e examinedCell) bool { return e.hasStints() }) {
+		j.Notes = append(j.Notes, Reason{}.Saying("servers stayed up for stints of pairs: tests, intervals and n take each stint as one pair"))
+	}
+	return j.checkComparable(s, j.cases)
+}
+
+// checkFlaws requires that no case has a flaw that more pairs will not mend.
+func (j *judge) checkFlaws() (decided bool) {
+	for i := range j.cases {
+		if e := &j.cases[i]; e.hopeless {
+			j.cannotJudge(e.flaws...)
+			decided = true
+		}
+	}
+	return decided
 }
 
 // checkComparable requires one host, comparable builds and the same benchmark code for all trials. It
@@ -76,80 +66,34 @@ func (v *Verdict) checkComparable(s *Spec, examined []examinedCell) (decided boo
 	v.Notes = append(v.Notes, trialNotes(trials)...)
 	if buildsOf(trials).differIn(benchFact) {
 		v.Outcome = Inconclusive
-		v.Reasons = append(v.Reasons, "the measuring code differs between base and head (bench_digest): "+
-			"measure both with matrix ab --bench head")
+		v.Reasons = append(v.Reasons, Reason{Code: CodeUnusable}.Saying(
+			"the measuring code differs between %s and %s (bench_digest): measure both with matrix ab --bench head", BaseSide, HeadSide))
 		return true
 	}
 	return false
 }
 
-// checkDroppedPairs requires that no cell has dropped more than s.MaxDropped of its planned pairs.
-func (v *Verdict) checkDroppedPairs(s *Spec, examined []examinedCell, plannedPairs int) (decided bool) {
-	reasons := s.tooManyDropped(examined, plannedPairs)
-	if len(reasons) == 0 {
-		return false
-	}
-	v.cannotJudge(reasons...)
-	return true
-}
-
-// collectValues returns the values of every judged metric. It decides the verdict if a required metric
-// is missing.
-func (v *Verdict) collectValues(s *Spec, examined []examinedCell) (values []pairedValues, decided bool) {
-	values, notes, problems := s.gatedValues(examined)
-	v.Notes = append(v.Notes, notes...)
-	if len(problems) > 0 {
-		v.cannotJudge(problems...)
-		return nil, true
-	}
-	for i := range examined {
-		v.NotJudged += len(examined[i].gated)
-	}
-	v.NotJudged -= len(values)
-	return values, false
-}
-
 // checkMachineSpeed requires that the machine was equally fast for base and head. The evidence comes
-// from sentinels, fixed workloads that run next to each trial. Unless s.SentinelOptional is set, enough
+// from sentinels, fixed workloads that run next to each trial. Unless Spec.SentinelOptional is set, enough
 // pairs must have one.
-func (v *Verdict) checkMachineSpeed(s *Spec, examined []examinedCell) (decided bool) {
-	readings, missing, pairs := sentinelReadings(examined)
-	speedChanged := false
+func (j *judge) checkMachineSpeed() (decided bool) {
+	readings, missing, pairs := sentinelReadings(j.cases)
 	for _, probe := range slices.Sorted(maps.Keys(readings)) {
-		r := s.testSentinel(probe, readings[probe])
-		v.Sentinels = append(v.Sentinels, r)
+		r := j.spec.testSentinel(probe, readings[probe])
+		j.Sentinels = append(j.Sentinels, r)
 		if r.SpeedChanged {
-			speedChanged = true
-			v.Reasons = append(v.Reasons, r.String())
+			j.Outcome, j.Reasons, decided = Inconclusive, append(j.Reasons, r.reason()), true
 		}
 	}
-	if speedChanged {
-		v.Outcome = Inconclusive
-		return true
+	if decided || !j.spec.exceedsMaxDropped(missing, pairs) {
+		return decided
 	}
-
-	if !s.exceedsMaxDropped(missing, pairs) {
-		return false
-	}
-	text := fmt.Sprintf("%d of %d pairs have no speed check of the machine, "+
+	unchecked := Reason{Code: CodeMachine}.Saying("%d of %d pairs have no speed check of the machine, "+
 		"so a change of the machine would go unnoticed", missing, pairs)
-	if s.SentinelOptional {
-		v.Notes = append(v.Notes, text)
-		return false
-	}
-	v.cannotJudge(text)
-	return true
-}
-
-// checkEnoughValidPairs requires that every tested metric has enough valid pairs to be able to fail.
-func (v *Verdict) checkEnoughValidPairs(s *Spec) (decided bool) {
-	need := s.MinPairs(v.Tests)
-	for i := range v.Metrics {
-		if r := &v.Metrics[i]; r.N < need && !v.HasRetired(r.Cell) {
-			v.cannotJudge(fmt.Sprintf("%s: %d valid pairs are too few to find a regression: want at least %d",
-				CellMetric(r.Cell, r.Metric), r.N, need))
-			decided = true
-		}
+	if j.spec.SentinelOptional {
+		j.Notes = append(j.Notes, unchecked)
+	} else if decided = j.Outcome != Continue || j.ended || pairs >= min(patientPairs, j.spec.MaxPairs); decided {
+		j.cannotJudge(unchecked)
 	}
 	return decided
 }
@@ -159,7 +103,7 @@ func (v *Verdict) checkEnoughValidPairs(s *Spec) (decided bool) {
 
 // sharedCells returns the cells in which both arms have trials. Any other cell is an error, or only a
 // note if s.AllowMissing names the cell.
-func (s *Spec) sharedCells(cells []Cell) (shared []*Cell, notes []string, err error) {
+func (s *Spec) sharedCells(cells []Cell) (shared []*Cell, notes []Reason, err error) {
 	var unshared []string
 	seen := map[string]bool{}
 	for i := range cells {
@@ -173,7 +117,7 @@ func (s *Spec) sharedCells(cells []Cell) (shared []*Cell, notes []string, err er
 		case problem == "":
 			shared = append(shared, c)
 		case slices.Contains(s.AllowMissing, c.Name):
-			notes = append(notes, "not judged: case "+problem+" (allowed by allow_missing)")
+			notes = append(notes, Reason{Code: CodeNotJudged}.Saying("case %s (allowed by allow_missing)", problem))
 		default:
 			unshared = append(unshared, problem)
 		}
@@ -228,7 +172,7 @@ func validTrials(cells []examinedCell) []armTrial {
 
 // whyNotComparable returns the reasons why the trials cannot be compared, whatever their results. Each
 // function that it calls looks for one kind of problem and returns nil if there is none.
-func (s *Spec) whyNotComparable(trials []armTrial) []string {
+func (s *Spec) whyNotComparable(trials []armTrial) []Reason {
 	builds := buildsOf(trials)
 	return slices.Concat(
 		differentHosts(trials),
@@ -240,7 +184,7 @@ func (s *Spec) whyNotComparable(trials []armTrial) []string {
 	)
 }
 
-func differentHosts(trials []armTrial) []string {
+func differentHosts(trials []armTrial) []Reason {
 	trialsByHost := map[string]int{}
 	for _, t := range trials {
 		if t.Host.Fingerprint != "" {
@@ -250,10 +194,10 @@ func differentHosts(trials []armTrial) []string {
 	if len(trialsByHost) <= 1 {
 		return nil
 	}
-	return []string{"the trials ran on different hosts, which cannot be compared: " + formatCounts(trialsByHost)}
+	return []Reason{Unusable(fmt.Errorf("the trials ran on different hosts, which cannot be compared: %s", formatCounts(trialsByHost)))}
 }
 
-func disturbingInstruments(trials []armTrial) []string {
+func disturbingInstruments(trials []armTrial) []Reason {
 	trialsByInstrument := map[string]int{}
 	for _, t := range trials {
 		for _, instrument := range t.Perturbed {
@@ -263,59 +207,59 @@ func disturbingInstruments(trials []armTrial) []string {
 	if len(trialsByInstrument) == 0 {
 		return nil
 	}
-	return []string{"instruments disturbed the trials: " + formatCounts(trialsByInstrument)}
+	return []Reason{Unusable(fmt.Errorf("instruments disturbed the trials: %s", formatCounts(trialsByInstrument)))}
 }
 
 // distortingBuilds finds compiler options that change the performance of the program.
-func distortingBuilds(trials []armTrial) (reasons []string) {
-	trialsByProblem := map[string]int{}
-	for _, t := range trials {
-		if t.Build.Race {
-			trialsByProblem[t.arm+" is built with -race"]++
+func distortingBuilds(trials []armTrial) (reasons []Reason) {
+	for _, arm := range []string{Base, Head} {
+		trialsByOption := map[string]int{}
+		for _, t := range trials {
+			for option, used := range map[string]bool{"-race": t.Build.Race, "coverage": t.Build.Coverage, "-N (not optimised)": !t.Build.Optimized} {
+				if used && t.arm == arm {
+					trialsByOption[option]++
+				}
+			}
 		}
-		if t.Build.Coverage {
-			trialsByProblem[t.arm+" is built with coverage"]++
+		for _, option := range slices.Sorted(maps.Keys(trialsByOption)) {
+			reasons = append(reasons, Reason{Code: CodeUnusable}.Saying("%s is built with %s, which distorts what is measured (%d trials)",
+				Role(arm == Head), option, trialsByOption[option]))
 		}
-		if !t.Build.Optimized {
-			trialsByProblem[t.arm+" is built with -N (not optimised)"]++
-		}
-	}
-	for _, problem := range slices.Sorted(maps.Keys(trialsByProblem)) {
-		reasons = append(reasons, fmt.Sprintf("%s, which distorts what is measured (%d trials)",
-			problem, trialsByProblem[problem]))
 	}
 	return reasons
 }
 
 // mixed finds arms whose trials do not all come from one build.
-func (b armBuilds) mixed() (reasons []string) {
+func (b armBuilds) mixed() (reasons []Reason) {
 	for _, arm := range []string{Base, Head} {
 		if n := len(b[arm].Only(idFact)); n > 1 {
-			reasons = append(reasons, fmt.Sprintf("%s has trials of %d different builds: %s", arm, n, b.list(arm, idFact)))
+			reasons = append(reasons, Reason{Code: CodeUnusable}.Saying("%s has trials of %d different builds: %s", Role(arm == Head), n, b.list(arm, idFact)))
 		}
 	}
 	return reasons
 }
 
-func (b armBuilds) differentToolchains() []string {
+func (b armBuilds) differentToolchains() []Reason {
 	if !b.differIn(goFact) {
 		return nil
 	}
-	return []string{fmt.Sprintf("base is built by %s and head by %s: build both with one toolchain",
-		b.list(Base, goFact), b.list(Head, goFact))}
+	return []Reason{Reason{Code: CodeUnusable}.Saying("%s is built by %s and %s by %s: build both with one toolchain",
+		BaseSide, b.list(Base, goFact), HeadSide, b.list(Head, goFact))}
 }
 
 // differentMetrics finds trials whose meaningful metrics are not those of their cell. That happens when
 // the arms differ in a setting such as the batch size. Memory may be known of one arm only; it is then not judged.
-func (s *Spec) differentMetrics(trials []armTrial) []string {
-	reasons := map[string]bool{} // a set, because many trials give the same reason
+func (s *Spec) differentMetrics(trials []armTrial) (reasons []Reason) {
+	seen := map[[3]string]bool{} // many trials have the same case
 	for _, t := range trials {
-		if !slices.Equal(withoutMemory(s.mainMetrics(&t.Case)), withoutMemory(s.withoutBeside(t.gated))) {
-			reason := fmt.Sprintf("%s: %s measured a case with other metrics (%s)", t.cell, t.arm, t.Case.Key)
-			reasons[reason] = true
+		id := [3]string{t.cell, t.arm, t.Case.Key}
+		if !seen[id] && !slices.Equal(withoutMemory(s.mainMetrics(&t.Case)), withoutMemory(s.withoutAdded(t.gated))) {
+			reasons = append(reasons, Reason{Code: CodeUnusable, Cell: t.cell}.Saying(
+				"%s measured a case with other metrics (%s)", Role(t.arm == Head), t.Case.Key))
 		}
+		seen[id] = true
 	}
-	return slices.Sorted(maps.Keys(reasons))
+	return reasons
 }
 
 // armBuilds describes the builds of each arm. A fact has a term for each value that it has in the arm's trials.
@@ -368,26 +312,4 @@ func formatCounts(trials map[string]int) string {
 		out = append(out, fmt.Sprintf("%s (%d trials)", k, trials[k]))
 	}
 	return strings.Join(out, ", ")
-}
-
-// checkGrossEffects fails the gate if a metric is so much worse, so consistently, that no look need be awaited.
-func (v *Verdict) checkGrossEffects(s *Spec, examined []examinedCell) (decided bool) {
-	values, _, _ := s.gatedValues(examined) // the first look reports what is missing
-	var results []MetricResult
-	for i := range values {
-		pv := &values[i]
-		r := s.testMetric(pv)
-		r.Outcome = Inconclusive
-		if pairs, factor := pv.grossPairs(r.FailMargin); pairs > 0 {
-			r.Outcome, v.Outcome, decided = Fail, Fail, true
-			v.Pairs = max(v.Pairs, pv.Len())
-			v.Reasons = append(v.Reasons, fmt.Sprintf("%s: %s: at least %.3g times as bad in %d of %d pairs",
-				worseWord(r.Metric), r.String(), factor, pairs, r.N))
-		}
-		results = append(results, r)
-	}
-	if decided {
-		v.Metrics, v.Tests = results, len(results)
-	}
-	return decided
 }

@@ -23,9 +23,9 @@ func random(seed uint64) (*simulated, *rand.Rand) {
 
 // TestJudgeSwapped checks that swapping the arms turns worse into better by the same amount.
 func TestJudgeSwapped(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(8) {
 		g, _ := random(seed)
-		v := verdict.Judge(verdict.Spec{}, g.cells, 2)
+		v := verdict.Gate(verdict.Spec{}, g.cells)
 		for k := range g.cells {
 			for i := range g.cells[k].Pairs {
 				p := &g.cells[k].Pairs[i]
@@ -35,7 +35,7 @@ func TestJudgeSwapped(t *testing.T) {
 				}
 			}
 		}
-		swapped := verdict.Judge(verdict.Spec{}, g.cells, 2)
+		swapped := verdict.Gate(verdict.Spec{}, g.cells)
 		if len(v.Metrics) != 4 || len(swapped.Metrics) != 4 {
 			t.Fatalf("seed %d: %d and %d metrics, want 4; %q", seed, len(v.Metrics), len(swapped.Metrics), v.Reasons)
 		}
@@ -67,27 +67,25 @@ func TestJudgeSwapped(t *testing.T) {
 // TestJudgeOrderOfInput checks that only the index of a pair matters, not its position in the input, and that cells
 // don't affect each other.
 func TestJudgeOrderOfInput(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(8) {
 		g, rng := random(seed)
-		for look := range 3 {
-			v := verdict.Judge(verdict.Spec{}, g.cells, look)
-			for k := range g.cells {
-				p := g.cells[k].Pairs
-				rng.Shuffle(len(p), func(i, j int) { p[i], p[j] = p[j], p[i] })
-			}
-			g.cells[0], g.cells[1] = g.cells[1], g.cells[0]
-			shuffled := verdict.Judge(verdict.Spec{}, g.cells, look)
-			g.cells[0], g.cells[1] = g.cells[1], g.cells[0]
-			if shuffled.Outcome != v.Outcome {
-				t.Errorf("seed %d: shuffled %v, want %v", seed, shuffled.Outcome, v.Outcome)
-			}
-			if len(v.Metrics) != 4 || len(shuffled.Metrics) != 4 {
-				t.Fatalf("seed %d: %d and %d metrics, want 4", seed, len(v.Metrics), len(shuffled.Metrics))
-			}
-			for i, m := range v.Metrics {
-				if s := shuffled.Metrics[(i+2)%4]; jsonOf(t, &s) != jsonOf(t, &m) {
-					t.Errorf("seed %d: shuffled %s, want %s", seed, jsonOf(t, &s), jsonOf(t, &m))
-				}
+		v := verdict.Gate(verdict.Spec{}, g.cells)
+		for k := range g.cells {
+			p := g.cells[k].Pairs
+			rng.Shuffle(len(p), func(i, j int) { p[i], p[j] = p[j], p[i] })
+		}
+		g.cells[0], g.cells[1] = g.cells[1], g.cells[0]
+		shuffled := verdict.Gate(verdict.Spec{}, g.cells)
+		g.cells[0], g.cells[1] = g.cells[1], g.cells[0]
+		if shuffled.Outcome != v.Outcome {
+			t.Errorf("seed %d: shuffled %v, want %v", seed, shuffled.Outcome, v.Outcome)
+		}
+		if len(v.Metrics) != 4 || len(shuffled.Metrics) != 4 {
+			t.Fatalf("seed %d: %d and %d metrics, want 4", seed, len(v.Metrics), len(shuffled.Metrics))
+		}
+		for i, m := range v.Metrics {
+			if s := shuffled.Metrics[(i+2)%4]; jsonOf(t, &s) != jsonOf(t, &m) {
+				t.Errorf("seed %d: shuffled %s, want %s", seed, jsonOf(t, &s), jsonOf(t, &m))
 			}
 		}
 	}
@@ -95,37 +93,23 @@ func TestJudgeOrderOfInput(t *testing.T) {
 
 // TestJudgeScaled checks that the unit of a metric and the speed of the host don't change any ratio.
 func TestJudgeScaled(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(8) {
 		g, _ := random(seed)
-		v := verdict.Judge(verdict.Spec{}, g.cells, 2)
+		v := verdict.Gate(verdict.Spec{}, g.cells)
 		for i := range g.cells[0].Pairs {
 			p := &g.cells[0].Pairs[i]
 			*p.Base.Rates.DeliveredBytesPerSec *= 1 << 10
 			*p.Head.Rates.DeliveredBytesPerSec *= 1 << 10
 		}
-		scaled := verdict.Judge(verdict.Spec{}, g.cells, 2)
+		scaled := verdict.Gate(verdict.Spec{}, g.cells)
 		for i, m := range v.Metrics {
 			s := scaled.Metrics[i]
-			if math.Abs(float64(s.Ratio-m.Ratio)) > 1e-12 || s.PWorse != m.PWorse || s.PLess != m.PLess || s.Outcome != m.Outcome {
+			if math.Abs(float64(s.Ratio-m.Ratio)) > 1e-12 || math.Abs(float64(s.PWorse-m.PWorse))+math.Abs(float64(s.PLess-m.PLess)) > 1e-9 || s.Outcome != m.Outcome {
 				t.Errorf("seed %d: scaled %s, want %s", seed, jsonOf(t, &s), jsonOf(t, &m))
 			}
 		}
 		if scaled.Outcome != v.Outcome || scaled.Modes[0].Base != v.Modes[0].Base || scaled.Modes[0].Head != v.Modes[0].Head {
 			t.Errorf("seed %d: scaled %v, want %v", seed, scaled.Outcome, v.Outcome)
-		}
-	}
-}
-
-// TestGateIsItsLooks checks that Gate returns the verdict of the first look that does not continue, unless there is a fault.
-func TestGateIsItsLooks(t *testing.T) {
-	for seed := range uint64(20) {
-		g, _ := random(seed)
-		want := verdict.Judge(verdict.Spec{}, g.cells, 0)
-		for look := 1; want.Outcome == verdict.Continue; look++ {
-			want = verdict.Judge(verdict.Spec{}, g.cells, look)
-		}
-		if got := verdict.Gate(verdict.Spec{}, g.cells); got.Faults == nil && jsonOf(t, &got) != jsonOf(t, &want) {
-			t.Errorf("seed %d: gate %s, want %s", seed, jsonOf(t, &got), jsonOf(t, &want))
 		}
 	}
 }

@@ -1,79 +1,138 @@
 package verdict
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"math"
+	"slices"
 
-	"felix/internal/runrecord"
+	"felix/internal/phrase"
 	"felix/internal/workload"
 )
 
-// finish completes a verdict whose metrics have been tested and after which no look follows. It adds
-// the sentences that explain the outcome, and warns of waivers that were not needed.
-func (v *Verdict) finish(s *Spec) {
-	for i := range v.Metrics {
-		r := &v.Metrics[i]
-		if r.Outcome == Continue { // measuring ended before the last look
-			r.Outcome = Inconclusive
-		}
-		switch {
-		case r.Outcome == Fail:
-			v.Reasons = append(v.Reasons, v.failedMetricReason(r))
-		case r.Outcome == Inconclusive && v.Outcome == Inconclusive:
-			v.Reasons = append(v.Reasons, inconclusiveMetricReason(r, v.passLevel(s)))
+// finish completes a verdict after which no pair follows. It adds the reasons, and the figures that decide nothing.
+func (j *judge) finish() {
+	s := j.spec
+	j.Wanted = nil
+	for _, pairs := range s.Looks {
+		if pairs <= j.Pairs {
+			j.Look++
 		}
 	}
-	v.addLimitReasons()
-	v.addSlowModeReasons()
-	if v.Outcome == Pass {
-		reason := fmt.Sprintf("all %d metrics are significantly within their pass margins, each at level %.3g", len(v.Metrics), v.passLevel(s))
-		if v.NotJudged > 0 {
-			reason += fmt.Sprintf("; %d more could not be judged", v.NotJudged)
+	if j.cases == nil { // a check has decided, and said why
+		return
+	}
+	if j.Outcome == Continue {
+		j.endUndecided()
+	}
+	for i := range j.cases {
+		e := &j.cases[i]
+		j.addShownMetrics(e)
+		if j.Outcome != Fail && !e.open && len(e.pairs) < j.Pairs {
+			j.Retired = append(j.Retired, Retired{Cell: e.cell.Name, Look: slices.Index(s.Looks, len(e.pairs)) + 1, Pairs: len(e.pairs)})
 		}
-		v.Reasons = append(v.Reasons, reason)
 	}
-	v.Notes = append(v.Notes, unneededWaivers(s, v.Metrics)...)
-}
-
-func (v *Verdict) failedMetricReason(r *MetricResult) string {
-	return fmt.Sprintf("%s: %s: significantly more than %s (%s)",
-		worseWord(r.Metric), r.String(), MarginText(r.Metric, r.FailMargin), pText(r.PWorse))
-}
-
-func inconclusiveMetricReason(r *MetricResult, level float64) string {
-	if float64(r.PLess) <= level { // measuring ended at an interim analysis
-		return fmt.Sprintf("%s: not significantly more than %s, but too high or too uncertain to pass early",
-			r.String(), MarginText(r.Metric, r.FailMargin))
+	j.addMetricReasons()
+	j.addLimitReasons()
+	j.addSlowModeReasons()
+	j.concludeObscured()
+	if j.Outcome == Pass && len(j.Metrics) == 0 {
+		j.cannotJudge(Reason{Code: CodeUnusable}.Saying("nothing to judge: %s and %s have no judged metric in common", BaseSide, HeadSide))
 	}
-	return fmt.Sprintf("%s: not significantly more than %s, nor significantly less than %s; minimum detectable effect: %s",
-		r.String(), MarginText(r.Metric, r.FailMargin), MarginText(r.Metric, r.PassMargin), MarginText(r.Metric, float64(r.MDE)))
-}
-
-// worseWord returns the words that describe a regression in m.
-func worseWord(m runrecord.Metric) string {
-	switch m.Info().Kind {
-	case runrecord.CostMetric:
-		return "costlier"
-	case runrecord.MemoryMetric:
-		return "more memory"
-	case runrecord.RateMetric, runrecord.LatencyMetric:
-		return "slower"
+	if j.Outcome == Pass {
+		j.Covered = coveredBy(j.cases)
+		text := fmt.Sprintf("all %d metrics are significantly within their pass margins, each at level %.3g", len(j.Metrics), s.Alpha)
+		if j.NotJudged > 0 {
+			text += fmt.Sprintf("; %d more could not be judged", j.NotJudged)
+		}
+		j.Reasons = append(j.Reasons, Reason{Code: CodePassed}.Saying("%s", text))
 	}
-	return "worse"
+	j.Notes = append(j.Notes, unneededWaivers(s, j.Metrics)...)
 }
 
-// addSlowModeReasons adds a reason for each cell in which head has significantly more slow trials.
-func (v *Verdict) addSlowModeReasons() {
-	for i := range v.Modes {
-		if mode := &v.Modes[i]; mode.Regression {
-			v.Reasons = append(v.Reasons, "a new slow mode: "+mode.String())
+// endUndecided makes a verdict of Continue final, because the pairs have run out.
+func (j *judge) endUndecided() {
+	j.Outcome, j.Rest = Inconclusive, j.rest()
+	if !slices.ContainsFunc(j.cases, func(e examinedCell) bool { return len(e.validPairs) > 0 }) {
+		j.cannotJudge(Unusable(errors.New("measuring ended before the first valid pair")))
+	} else if j.Rest != nil {
+		j.Reasons = append(j.Reasons, Reason{Code: CodeEnded}.Saying("measuring ended with %d of %s still open",
+			len(j.Rest.Cases), phrase.Count(len(j.cases), "case")))
+	}
+	for i := range j.cases {
+		e := &j.cases[i]
+		j.Reasons = append(j.Reasons, e.flaws...)
+		couldHaveFailed := len(e.flaws) == 0 && len(valuesOf(e, e.gated[0]).changes) >= min(j.spec.MinPairs(j.Tests), j.spec.MaxPairs)
+		if e.open && !couldHaveFailed && j.Inconclusive == PassInconclusive {
+			j.Inconclusive = Neutral
+			j.Notes = append(j.Notes, Reason{Cell: e.cell.Name}.Saying("too few valid pairs to have failed, so on_inconclusive: pass does not apply"))
+		}
+	}
+}
+
+// strictestLevel is the lowest level that the correction can demand of a test for a regression.
+func (j *judge) strictestLevel() float64 { return j.Level / float64(j.Tests*j.comparisons) }
+
+// addMetricReasons tells of the metrics that have failed, or else of those that are open, the most worrying first.
+func (j *judge) addMetricReasons() {
+	var open []*MetricResult
+	for i := range j.Metrics {
+		r := &j.Metrics[i]
+		r.setBounds(j.Alpha, j.strictestLevel())
+		switch r.Outcome {
+		case Fail:
+			j.Reasons = append(j.Reasons, r.reason(CodeWorse, fmt.Sprintf(": significantly more than %s (%s)",
+				MarginText(r.Metric, r.FailMargin), pText(r.PWorse))))
+		case Continue:
+			r.Outcome, open = Inconclusive, append(open, r)
+		}
+		if r.Improved {
+			j.Improvements = append(j.Improvements, r.reason(CodeRemark, fmt.Sprintf(" (significant: %s)", pText(r.PBetter))))
+		}
+		if _, own := j.spec.Margins[r.Metric]; own || j.spec.addsAck(r.Metric) {
+			j.Margins = j.Margins.with(r.Metric, j.spec.margin(r.Metric))
+		}
+	}
+	if j.Outcome != Inconclusive {
+		return
+	}
+	worry := func(r *MetricResult) float64 { return float64(r.Worse) / r.PassMargin }
+	slices.SortStableFunc(open, func(a, b *MetricResult) int { return cmp.Compare(worry(b), worry(a)) })
+	for _, r := range open {
+		j.Reasons = append(j.Reasons, r.reason(CodeOpen, ": "+r.whyOpen()))
+	}
+}
+
+// whyOpen says what has been shown of an undecided metric, and what has not.
+func (r *MetricResult) whyOpen() string {
+	atMost := float64(r.AtMost)
+	switch {
+	case math.IsInf(atMost, 1):
+		return "too few pairs to show a bound"
+	case r.N < stat.FewestPairs:
+		return fmt.Sprintf("shown to be at worst %s, but a pass needs %d pairs", MarginText(r.Metric, atMost), stat.FewestPairs)
+	case atMost > r.PassMargin:
+		return fmt.Sprintf("shown to be at worst %s, but a pass needs %s", MarginText(r.Metric, atMost), MarginText(r.Metric, r.PassMargin))
+	}
+	return fmt.Sprintf("shown to be at worst %s, but more pairs may still prove a change of over %s",
+		MarginText(r.Metric, atMost), percent(r.FailMargin))
+}
+
+// addSlowModeReasons adds a reason for each cell in which head has more slow trials, or may have.
+func (j *judge) addSlowModeReasons() {
+	for i := range j.Modes {
+		if mode := &j.Modes[i]; mode.Regression {
+			j.Reasons = append(j.Reasons, mode.reason(CodeSlowMode))
+		} else if j.Outcome == Inconclusive && j.spec.suspects(mode) {
+			j.Reasons = append(j.Reasons, mode.reason(CodeOpen))
 		}
 	}
 }
 
 // trialNotes returns warnings about the trials, such as "3 of 24 trials do not name their host". The
 // warnings do not affect the outcome.
-func trialNotes(trials []armTrial) []string {
-	var notes []string
+func trialNotes(trials []armTrial) (notes []Reason) {
 	for _, warning := range trialWarnings {
 		affected := 0
 		for _, t := range trials {
@@ -82,12 +141,11 @@ func trialNotes(trials []armTrial) []string {
 			}
 		}
 		if affected > 0 {
-			notes = append(notes, fmt.Sprintf("%d of %d trials %s", affected, len(trials), warning.text))
+			notes = append(notes, Reason{}.Saying("%d of %d trials %s", affected, len(trials), warning.text))
 		}
 	}
 	if buildsOf(trials).differIn(pgoFact) {
-		notes = append(notes,
-			"only one arm was compiled with PGO, which can explain a difference")
+		notes = append(notes, Reason{}.Saying("only one arm was compiled with PGO, which can explain a difference"))
 	}
 	return notes
 }
@@ -126,18 +184,4 @@ var trialWarnings = []struct {
 func tooShortForRate(t armTrial) bool {
 	grade := workload.Grade(t.SizeGrade)
 	return grade == workload.GradeUndersized || grade == workload.GradeBufferAbsorbed
-}
-
-// endUndecided makes a verdict of Continue final, because the pairs have run out.
-func (v *Verdict) endUndecided(s *Spec, cells []Cell) {
-	if v.Look > 0 {
-		v.Outcome = Inconclusive
-		v.Reasons = append(v.Reasons, fmt.Sprintf("measuring ended after interim analysis %d of %d", v.Look, v.Looks))
-		v.finish(s)
-		return
-	}
-	first := s.Looks[0]
-	if _, worseProblem := v.examineCells(s, cells, first, s.dropBase(first)); !worseProblem {
-		v.cannotJudge(fmt.Sprintf("too few pairs: %d, but the first analysis needs %d", completePairs(v.active(cells)), first))
-	}
 }

@@ -1,6 +1,7 @@
 package verdict_test
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"strings"
@@ -10,26 +11,22 @@ import (
 	"felix/internal/verdict"
 )
 
-// gates returns how many gates a simulation runs. Simulations that hold the statistics to a limit (bar) run more than
-// those that only illustrate an effect. The race detector makes each gate ten times slower.
-func gates(bar bool) int {
-	switch {
-	case racetest.Enabled || testing.Short():
+// gates returns how many gates a simulation runs. The race detector makes each gate ten times slower.
+func gates() int {
+	if racetest.Enabled || testing.Short() {
 		return 150
-	case !bar:
-		return 500
 	}
-	return 2000
+	return 500
 }
 
 // simulate runs n gates with two cells of two metrics each, from a fixed seed. It counts their outcomes.
-func simulate(spec verdict.Spec, w world, seed uint64, n int) map[verdict.Outcome]int {
-	g := newSimulated(30, throughputCase, latencyCase)
+func simulate(judge func(verdict.Spec, []verdict.Cell) verdict.Verdict, w world, seed uint64, n int) map[verdict.Outcome]int {
+	g := newSimulated(verdict.DefaultMaxPairs, throughputCase, latencyCase)
 	rng := rand.New(rand.NewPCG(seed, 4))
 	got := map[verdict.Outcome]int{}
 	for i := range n {
 		g.fill(&w, rng, rng.Uint64()+uint64(i))
-		v := verdict.Gate(spec, g.cells)
+		v := judge(verdict.Spec{Retire: true}, g.cells)
 		got[v.Outcome]++
 	}
 	return got
@@ -38,8 +35,7 @@ func simulate(spec verdict.Spec, w world, seed uint64, n int) map[verdict.Outcom
 // one returns an effect on the delivered rate of the first cell alone. Ratio is how much worse head is.
 func one(ratio float64) [2][2]float64 { return [2][2]float64{{math.Log(ratio), 0}} }
 
-// TestGateSimulated checks the promised error rates of the gate: d has a standard deviation of 5 %, and there are three
-// looks and four metrics.
+// TestGateSimulated checks the promised error rates of the gate: d has a standard deviation of 5 %, and there are four metrics.
 func TestGateSimulated(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
 	all := func(ratio float64) [2][2]float64 {
@@ -49,36 +45,39 @@ func TestGateSimulated(t *testing.T) {
 	for _, tt := range []struct {
 		name                string
 		w                   world
-		bar                 bool
+		allPairs            bool    // such a gate takes most of its pairs, and all of them fail whenever it would have on its way
 		failLeast, failMost float64 // share of gates
 		passLeast, passMost float64
 	}{
-		{name: "null", bar: true, w: world{sd: 0.05}, failMost: 0.01, passLeast: 0.99, passMost: 1},
-		{name: "linear drift of 20 %", bar: true, w: world{sd: 0.05, drift: math.Log(1.2)}, failMost: 0.01, passLeast: 0.95, passMost: 1},
-		{name: "second slot 3 %", bar: true, w: world{sd: 0.05, second: 0.03}, failMost: 0.01, passLeast: 0.95, passMost: 1},
+		{name: "null", w: world{sd: 0.05}, failMost: 0.01, passLeast: 0.99, passMost: 1},
+		{name: "linear drift of 20 %", w: world{sd: 0.05, drift: math.Log(1.2)}, failMost: 0.01, passLeast: 0.95, passMost: 1},
+		{name: "second slot 3 %", w: world{sd: 0.05, second: 0.03}, failMost: 0.01, passLeast: 0.95, passMost: 1},
 		{name: "both, noisier", w: world{sd: 0.10, second: 0.03, drift: math.Log(1.2)}, failMost: 0.01, passMost: 1},
-		{name: "+10 % in one metric", bar: true, w: world{sd: 0.05, effect: one(1.10)}, failLeast: 0.80, failMost: 1, passMost: 0.05},
-		{name: "+20 % in one metric", bar: true, w: world{sd: 0.05, effect: one(1.20)}, failLeast: 0.99, failMost: 1},
+		{name: "+10 % in one metric", w: world{sd: 0.05, effect: one(1.10)}, failLeast: 0.80, failMost: 1, passMost: 0.05},
+		{name: "+20 % in one metric", w: world{sd: 0.05, effect: one(1.20)}, failLeast: 0.99, failMost: 1},
 		{name: "20 % better in all", w: world{sd: 0.05, effect: all(1 / 1.2)}, failMost: 0, passLeast: 0.99, passMost: 1},
-		{name: "new slow mode, 30 % x 5.5", bar: true, w: world{sd: 0.05, slow: [2]float64{0, 0.3}, slowBy: math.Log(5.5)}, failLeast: 0.80, failMost: 1, passMost: 0.2},
-		// Fisher's test for slow modes is not corrected by Holm. It has its own 5 %.
+		{name: "new slow mode, 30 % x 5.5", w: world{sd: 0.05, slow: [2]float64{0, 0.3}, slowBy: math.Log(5.5)}, failLeast: 0.80, failMost: 1, passMost: 0.2},
 		{name: "the same slow mode in both arms", w: world{sd: 0.05, slow: [2]float64{0.3, 0.3}, slowBy: math.Log(5.5)}, failMost: 0.03, passMost: 1},
 		// If the true effect equals the margin, every look at every metric can reject by chance.
-		{name: "looks keep alpha: one metric at the fail margin", bar: true, w: world{sd: 0.05, effect: one(1.05)}, failMost: 0.05, passMost: 1},
-		{name: "looks keep alpha: all metrics at the fail margin", bar: true, w: world{sd: 0.05, effect: all(1.05)}, failMost: 0.05, passMost: 1},
-		{name: "looks keep alpha: one metric at the pass margin", w: world{sd: 0.10, effect: one(1.10)}, failMost: 1, passMost: 0.05},
+		{name: "one metric at the fail margin", allPairs: true, w: world{sd: 0.05, effect: one(1.05)}, failMost: 0.05, passMost: 1},
+		{name: "all metrics at the fail margin", allPairs: true, w: world{sd: 0.05, effect: all(1.05)}, failMost: 0.05, passMost: 1},
+		{name: "one metric at the pass margin", w: world{sd: 0.10, effect: one(1.10)}, failMost: 1, passMost: 0.05},
 		{name: "the sentinel moved with everything", w: world{sd: 0.05, effect: all(1.2), sentinel: math.Log(1.2)}, failMost: 0, passMost: 0},
 		{name: "invalid in both arms alike, 5 %", w: world{sd: 0.05, invalid: [2]float64{0.05, 0.05}}, failMost: 0.01, passMost: 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			n := float64(gates(tt.bar))
-			got := simulate(verdict.Spec{}, tt.w, 42, int(n))
+			n := float64(gates())
+			judge := replayed
+			if tt.allPairs {
+				judge = verdict.Gate
+			}
+			got := simulate(judge, tt.w, 42, int(n))
 			fail, pass := float64(got[verdict.Fail])/n, float64(got[verdict.Pass])/n
 			t.Logf("fail %.2f %%, pass %.2f %%, inconclusive %.2f %%, cannot judge %.2f %% of %v gates",
 				100*fail, 100*pass, 100*float64(got[verdict.Inconclusive])/n, 100*float64(got[verdict.CannotJudge])/n, n)
 			slack := 0.0
-			if n < 2000 { // with few gates, allow three standard deviations of the measured share
+			if n < 500 { // with few gates, allow three standard deviations of the measured share
 				slack = 3 * math.Sqrt(0.05*0.95/n)
 			}
 			if fail < tt.failLeast-slack || fail > tt.failMost+slack {
@@ -97,6 +96,7 @@ func TestGateSimulated(t *testing.T) {
 // A head that was slower in every trial was once reported as a new slow mode. A slow mode means that some trials are
 // slow and others are not. If all trials are slower, the test of pairs must fail and say so.
 func TestSlowerOrSlowMode(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
 	for _, tt := range []struct {
 		name         string
 		w            world
@@ -113,12 +113,12 @@ func TestSlowerOrSlowMode(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			const gates = 100
-			g := newSimulated(30, throughputCase, latencyCase)
+			g := newSimulated(verdict.DefaultMaxPairs, throughputCase)
 			rng := rand.New(rand.NewPCG(7, 4))
 			slower, mode := 0, 0
 			for range gates {
 				g.fill(&tt.w, rng, rng.Uint64())
-				reasons := strings.Join(verdict.Gate(verdict.Spec{}, g.cells).Reasons, "\n")
+				reasons := fmt.Sprint(verdict.Gate(verdict.Spec{}, g.cells).Reasons)
 				if strings.Contains(reasons, "slower: "+throughputCase.Key) {
 					slower++
 				}

@@ -33,7 +33,7 @@ func until(last int, change func(*runrecord.Record)) func(int, *verdict.Pair) {
 }
 
 func TestGateBrokenInput(t *testing.T) {
-	plain := func() *simulated { return shifted(30, 0, throughputCase) }
+	plain := func() *simulated { return shifted(12, 0, throughputCase) }
 	for _, tt := range []struct {
 		name  string
 		spec  verdict.Spec
@@ -86,10 +86,9 @@ func TestGateBrokenInput(t *testing.T) {
 		{name: "an arm of two builds", cells: plain().each(func(i int, p *verdict.Pair) { p.Head.Build.BinarySHA256 = ptr(fmt.Sprint(i % 2)) }).cells,
 			words: []string{"head has trials of 2 different builds"}},
 		{name: "perturbed", cells: plain().each(func(_ int, p *verdict.Pair) { p.Head.Perturbed = []string{"qlog"} }).cells, words: []string{"qlog (12 trials)"}},
-		{name: "unreachable alpha", spec: verdict.Spec{Alpha: 1e-9}, cells: plain().cells, words: []string{"too few pairs to find a regression: the last look needs 33"}},
+		{name: "unreachable alpha", spec: verdict.Spec{Alpha: 1e-18}, cells: plain().cells, words: []string{"too few pairs to find a regression: the last look needs 61"}},
 		{name: "too few looks", spec: verdict.Spec{Looks: []int{5}}, cells: plain().cells, words: []string{"too few pairs to find a regression: the last look needs 6"}},
-		{name: "no look complete", cells: shifted(11, 0, throughputCase).cells, words: []string{"too few pairs: 11, but the first analysis needs 12"}},
-		{name: "only the discarded pair", cells: shifted(0, 0, throughputCase).cells, words: []string{"too few pairs: 0"}},
+		{name: "only the discarded pair", cells: shifted(0, 0, throughputCase).cells, words: []string{"before the first valid pair"}},
 		{name: "single messages flooding at payload 0", cells: shifted(30, 0, resolved(workload.Case{Load: workload.LoadFlood})).cells,
 			words: []string{"none of its metrics can be judged"}},
 		{name: "open loop of batches", cells: shifted(30, 0, resolved(workload.Case{Payload: 256, Batch: 64, Rate: 1000})).cells, words: []string{"none of its metrics can be judged"}},
@@ -98,8 +97,6 @@ func TestGateBrokenInput(t *testing.T) {
 		{name: "invalid in both", cells: plain().each(func(i int, p *verdict.Pair) { p.Base.Valid, p.Head.Valid = i%2 == 0, i%2 == 1 }).cells,
 			words: []string{"12 of 12 pairs dropped", "base: no reason given x6", "head: no reason given x6"}},
 		{name: "invalid only in base", cells: plain().each(func(_ int, p *verdict.Pair) { p.Base.Valid = false }).cells, words: []string{"12 of 12 pairs dropped"}},
-		{name: "too few left to fail", spec: verdict.Spec{Looks: []int{6}},
-			cells: plain().each(func(i int, p *verdict.Pair) { p.Base.Valid = i != 3 }).cells, words: []string{"5 valid pairs are too few", "want at least 6"}},
 		{name: "negative margin", spec: verdict.Spec{FailMargin: -0.1}, cells: plain().cells, words: []string{"fail_margin -0.1"}},
 		{name: "NaN alpha", spec: verdict.Spec{Alpha: math.NaN()}, cells: plain().cells, words: []string{"alpha NaN"}},
 		{name: "margins crossed", spec: verdict.Spec{FailMargin: 0.2}, cells: plain().cells, words: []string{"pass_margin 0.1: want at least"}},
@@ -141,11 +138,11 @@ func TestGateVerdicts(t *testing.T) {
 	}{
 		{name: "nothing changed", cells: shifted(30, 0, throughputCase, latencyCase).cells, want: verdict.Pass, exit: 0, words: []string{"all 4 metrics"}},
 		{name: "throughput halves", cells: shifted(30, math.Log(2), throughputCase).cells, want: verdict.Fail, exit: 1,
-			words: []string{"delivered is ", " % lower [", "n=12", "significantly more than 4.8 % lower"}},
+			words: []string{"delivered is ", " % lower [", "n=30", "significantly more than 4.8 % lower"}},
 		{name: "throughput doubles", cells: shifted(30, -math.Log(2), throughputCase).cells, want: verdict.Pass, exit: 0},
 		{name: "latency doubles", cells: shifted(30, math.Log(2), latencyCase).cells, want: verdict.Fail, exit: 1, words: []string{"p99 is 10"}},
 		{name: "latency halves", cells: shifted(30, -math.Log(2), latencyCase).cells, want: verdict.Pass, exit: 0},
-		{name: "four of twelve may not be dropped", cells: shifted(12, 0, throughputCase).each(until(4, disturb)).cells,
+		{name: "four of twelve may not be dropped", spec: verdict.Spec{Looks: []int{12}}, cells: shifted(12, 0, throughputCase).each(until(4, disturb)).cells,
 			want: verdict.CannotJudge, exit: 2, words: []string{"4 of 12 pairs dropped", "head: suspended x4"}},
 		{name: "two of twelve may be dropped", cells: shifted(12, 0, throughputCase).each(until(2, disturb)).cells, want: verdict.Pass, exit: 0},
 		{name: "interrupted trials are nobody's", cells: shifted(12, 0, throughputCase).each(func(i int, p *verdict.Pair) { p.Head.Interrupted = i <= 2 }).cells,
@@ -160,12 +157,12 @@ func TestGateVerdicts(t *testing.T) {
 			cells: shifted(30, 0, throughputCase).each(func(_ int, p *verdict.Pair) { p.Sentinels = nil }).cells, want: verdict.Pass, exit: 0},
 		{name: "between the margins at the cap", spec: verdict.Spec{Looks: []int{12}}, cells: shifted(12, math.Log(1.075), throughputCase).cells,
 			want: verdict.Fail, exit: 1},
-		{name: "noise floor raises the margin", spec: verdict.Spec{NoiseFloor: verdict.NoiseFloor{"delivered_bytes_per_sec": 0.3, verdict.CellMetric(throughputCase.Key, runrecord.CPUSecondsPerGB): 0.3}},
-			cells: shifted(30, math.Log(1.2), throughputCase).cells, want: verdict.Inconclusive, exit: 3, words: []string{"not significantly more than 23.1 % lower", "nor significantly less than 9.1 % lower", "minimum detectable effect"}},
-		{name: "inconclusive passes if asked to", spec: verdict.Spec{Inconclusive: verdict.PassInconclusive, NoiseFloor: verdict.NoiseFloor{"delivered_bytes_per_sec": 0.3, "cpu_s_per_gb": 0.3}},
-			cells: shifted(30, math.Log(1.2), throughputCase).cells, want: verdict.Inconclusive, exit: 0},
-		{name: "inconclusive fails if asked to", spec: verdict.Spec{Inconclusive: verdict.FailInconclusive, NoiseFloor: verdict.NoiseFloor{"delivered_bytes_per_sec": 0.3, "cpu_s_per_gb": 0.3}},
-			cells: shifted(30, math.Log(1.2), throughputCase).cells, want: verdict.Inconclusive, exit: 1},
+		{name: "noise floor raises the margin", spec: verdict.Spec{NoiseFloor: verdict.NoiseFloor{"delivered_bytes_per_sec": 0.8, verdict.CellMetric(throughputCase.Key, runrecord.CPUSecondsPerGB): 0.8}},
+			cells: shifted(8, math.Log(1.2), throughputCase).cells, want: verdict.Inconclusive, exit: 3, words: []string{"shown to be at worst 1", "but a pass needs 9.1 % lower"}},
+		{name: "inconclusive passes if asked to", spec: verdict.Spec{Inconclusive: verdict.PassInconclusive, NoiseFloor: verdict.NoiseFloor{"delivered_bytes_per_sec": 0.8, "cpu_s_per_gb": 0.8}},
+			cells: shifted(8, math.Log(1.2), throughputCase).cells, want: verdict.Inconclusive, exit: 0},
+		{name: "inconclusive fails if asked to", spec: verdict.Spec{Inconclusive: verdict.FailInconclusive, NoiseFloor: verdict.NoiseFloor{"delivered_bytes_per_sec": 0.8, "cpu_s_per_gb": 0.8}},
+			cells: shifted(8, math.Log(1.2), throughputCase).cells, want: verdict.Inconclusive, exit: 1},
 		{name: "missing metric allow-listed", spec: verdict.Spec{AllowMissing: []string{"cpu_s_per_gb"}},
 			cells: shifted(30, 0, throughputCase).each(func(_ int, p *verdict.Pair) { p.Base.Processes = nil }).cells, want: verdict.Pass, exit: 0, words: []string{"all 1 metrics"}},
 		{name: "missing case allow-listed", spec: verdict.Spec{AllowMissing: []string{latencyCase.Key}}, cells: func() []verdict.Cell {
@@ -209,33 +206,6 @@ func TestGateDiscardedPair(t *testing.T) {
 	}
 }
 
-// TestGateBudget checks a gate that ends between two looks. It must be inconclusive, with the figures of the last
-// complete look.
-func TestGateBudget(t *testing.T) {
-	g := newSimulated(17, throughputCase)
-	for i := range g.cells[0].Pairs { // half of the pairs are much better and half much worse, so no look can decide
-		set(g.cells[0].Pairs[i].Head, 0.15*float64(i%2*2-1), 0)
-	}
-	v := verdict.Judge(verdict.Spec{}, g.cells, 0)
-	outcome(t, v, verdict.Continue)
-	if v.ExitCode() != 3 || len(v.Metrics) != 2 || !(v.Metrics[0].MDE > 0.15) {
-		t.Errorf("continuing: exit code %d, metrics %s", v.ExitCode(), jsonOf(t, &v.Metrics))
-	}
-	v = verdict.Gate(verdict.Spec{}, g.cells)
-	outcome(t, v, verdict.Inconclusive)
-	mentions(t, v.Reasons, "measuring ended after interim analysis 1 of 3")
-	if v.Look != 1 || v.Pairs != 12 || v.Metrics[0].Outcome != verdict.Inconclusive {
-		t.Errorf("look %d of %d pairs, metric %v, want look 1 of 12, inconclusive", v.Look, v.Pairs, v.Metrics[0].Outcome)
-	}
-	// After that look, five trials of head lose messages.
-	for i := 13; i <= 17; i++ {
-		lose(g.cells[0].Pairs[i].Head)
-	}
-	v = verdict.Gate(verdict.Spec{}, g.cells)
-	outcome(t, v, verdict.Fail)
-	mentions(t, v.Reasons, "lost messages: 5 of 18 trials of head, 0 of base")
-}
-
 func TestEarly(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
@@ -245,13 +215,14 @@ func TestEarly(t *testing.T) {
 		decided bool
 	}{
 		{"nothing yet", 0, func(int, *verdict.Pair) {}, 0, false},
-		{"all is well", 7, func(int, *verdict.Pair) {}, 0, false},
+		{"all is well", 5, func(int, *verdict.Pair) {}, 0, false},
 		{"four faults in head", 4, until(4, lose), 0, false},
 		{"five faults in head", 5, until(5, lose), verdict.Fail, true},
 		{"three crashed in head", 3, until(3, crash), 0, false},
-		{"three disturbed in head", 3, until(3, disturb), verdict.CannotJudge, true},
-		{"three crashed in both", 3, func(_ int, p *verdict.Pair) { crash(p.Base); crash(p.Head) }, verdict.CannotJudge, true},
-		{"three invalid in base", 3, func(_ int, p *verdict.Pair) { p.Base.Valid = false }, verdict.CannotJudge, true},
+		{"three disturbed in head", 3, until(3, disturb), 0, false},
+		{"nine disturbed in head", 9, until(9, disturb), verdict.CannotJudge, true},
+		{"twelve crashed in both", 12, func(_ int, p *verdict.Pair) { crash(p.Base); crash(p.Head) }, verdict.CannotJudge, true},
+		{"nine invalid in base", 9, func(_ int, p *verdict.Pair) { p.Base.Valid = false }, verdict.CannotJudge, true},
 		{"two invalid in base", 2, func(_ int, p *verdict.Pair) { p.Base.Valid = false }, 0, false},
 		{"hosts differ", 1, func(_ int, p *verdict.Pair) { p.Base.Host.Fingerprint = "x" }, verdict.CannotJudge, true},
 		{"head is under way", 1, func(_ int, p *verdict.Pair) { p.Head = nil }, 0, false},
@@ -282,17 +253,16 @@ func TestTexts(t *testing.T) {
 	}
 }
 
-// TestJudgeByHand has 12 pairs that are all worse, by 20 % and a little more each. Every p-value then follows from
-// counting the 2^12 signs.
+// TestJudgeByHand has 12 pairs that are all worse, by 20 % and by 7 %, and a little more each.
 func TestJudgeByHand(t *testing.T) {
 	g := newSimulated(12, latencyCase)
 	for i := range g.cells[0].Pairs {
 		set(g.cells[0].Pairs[i].Head, math.Log(1.2)+1e-4*float64(i), math.Log(1.07)+1e-4*float64(i))
 	}
-	v := verdict.Judge(verdict.Spec{}, g.cells, 0)
+	v := verdict.Gate(verdict.Spec{}, g.cells)
 	outcome(t, v, verdict.Fail)
-	if v.Look != 1 || v.Looks != 3 || v.Pairs != 12 || v.Tests != 2 || math.Abs(v.Level-0.05/3) > 1e-15 {
-		t.Errorf("look %d of %d, %d pairs, m = %d, level %v; want 1 of 3, 12, 2, 0.05/3", v.Look, v.Looks, v.Pairs, v.Tests, v.Level)
+	if v.Pairs != 12 || v.Tests != 2 || math.Abs(v.Level-0.04) > 1e-15 {
+		t.Errorf("%d pairs, m = %d, level %v; want 12, 2, 0.04", v.Pairs, v.Tests, v.Level)
 	}
 	near := func(what string, got verdict.Number, want, slack float64) {
 		t.Helper()
@@ -300,7 +270,7 @@ func TestJudgeByHand(t *testing.T) {
 			t.Errorf("%s = %v, want %v", what, got, want)
 		}
 	}
-	const least = 1.0 / (1 << 12)
+	allWon := 1 / (0.4*math.Pow(1.98, 12) + 0.35*math.Pow(1.85, 12) + 0.25*math.Pow(1.6, 12))
 	p50, p99 := v.Metrics[0], v.Metrics[1]
 	if p50.Metric != runrecord.P50 || p99.Metric != runrecord.P99 || p50.N != 12 {
 		t.Fatalf("metrics %s", jsonOf(t, &v.Metrics))
@@ -308,12 +278,12 @@ func TestJudgeByHand(t *testing.T) {
 	// The indices run from 1 to 12, so their centre is 6.5, and their standard deviation is the root of 13.
 	near("p50 ratio", p50.Ratio, 1.2*math.Exp(6.5e-4), 1e-5)
 	near("p50 sd", p50.SD, math.Sqrt(13)*1e-4, 5e-6)
-	near("p50 raw p", p50.PWorseRaw, least, 0)
-	near("p50 p by Holm", p50.PWorse, 2*least, 0)
+	near("p50 p by Holm", p50.PWorse, 2*float64(p50.PWorseRaw), 0)
 	near("p50 p of less", p50.PLess, 1, 0)
-	// 7 % is more than the fail margin of 5 % and less than the pass margin of 10 %. Failing takes precedence.
-	near("p99 p by Holm", p99.PWorse, 2*least, 0)
-	near("p99 p of less", p99.PLess, least, 0)
+	// 7 % is more than the fail margin of 5 % and less than the pass margin of 10 %. Failing takes precedence. As the second of
+	// Holm's steps, it needs no correction.
+	near("p99 p by Holm", p99.PWorse, allWon/0.8, 1e-9)
+	near("p99 p of less", p99.PLess, allWon, 1e-9)
 	if p99.Outcome != verdict.Fail {
 		t.Errorf("p99 is %v, want fail", p99.Outcome)
 	}
@@ -328,32 +298,5 @@ func TestJudgeByHand(t *testing.T) {
 	}
 	if len(shown) != 4 || !shown[runrecord.CPUSecondsPerGB] || !shown[runrecord.P90] || !shown[runrecord.P999] || !shown[runrecord.MaxLatency] {
 		t.Errorf("shown %v, want the CPU, p90, p999 and max", shown)
-	}
-}
-
-// TestHolmStepsDown checks Holm's steps: the worst of four metrics must be four times as certain as a single one, the
-// next one three times.
-func TestHolmStepsDown(t *testing.T) {
-	g := newSimulated(12, throughputCase, latencyCase)
-	for i := range g.cells[0].Pairs {
-		set(g.cells[0].Pairs[i].Head, 0.5+0.001*float64(i), 0)
-		d := 0.5 + 0.001*float64(i)
-		if i == 1 { // the smallest difference has the other sign, so p is 2 of 4096
-			d = -0.3
-		}
-		set(g.cells[1].Pairs[i].Head, d, 0)
-	}
-	v := verdict.Judge(verdict.Spec{}, g.cells, 0)
-	const least = 1.0 / (1 << 12)
-	want := map[string]float64{
-		verdict.CellMetric(throughputCase.Key, runrecord.DeliveredBytesPerSec): 4 * least,
-		verdict.CellMetric(latencyCase.Key, runrecord.P50):                     3 * 2 * least,
-	}
-	for _, m := range v.Metrics {
-		if p, ok := want[verdict.CellMetric(m.Cell, m.Metric)]; ok && float64(m.PWorse) != p {
-			t.Errorf("%s: p = %v, want %v (raw %v)", m.String(), m.PWorse, p, m.PWorseRaw)
-		} else if !ok && m.Outcome != verdict.Pass {
-			t.Errorf("%s: %v, want pass", m.String(), m.Outcome)
-		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // Limit is an absolute bound that head must keep, whatever base does: a floor for a rate, a ceiling for any other metric.
 //
-// It bounds the typical trial, not each one. Every valid pair gives log(head/Bound), and these get the signed-rank test
+// It bounds the typical trial, not each one. Every valid pair gives log(head/Bound), and these get the test
 // that the changes of a metric get, with a margin of 0. The limit fails if head is significantly beyond it, corrected
 // together with the metrics, and passes if head is significantly within it.
 type Limit struct {
@@ -43,9 +43,11 @@ func (l *Limit) AppliesTo(c *runrecord.Case) bool {
 }
 
 // Selects reports whether the case has the settings of Where.
-func (l *Limit) Selects(c *runrecord.Case) bool {
-	for _, wanted := range l.Where {
-		if !slices.ContainsFunc(workload.ParseKey(c.Key), func(t workload.Term) bool { return sameSetting(t, wanted) }) {
+func (l *Limit) Selects(c *runrecord.Case) bool { return hasSettings(c.Key, l.Where) }
+
+func hasSettings(key string, settings []string) bool {
+	for _, wanted := range settings {
+		if !slices.ContainsFunc(workload.ParseKey(key), func(t workload.Term) bool { return sameSetting(t, wanted) }) {
 			return false
 		}
 	}
@@ -96,7 +98,10 @@ type LimitResult struct {
 	Outcome    Outcome `json:"outcome"`      // as for a metric
 }
 
-func (r *LimitResult) String() string {
+func (r *LimitResult) String() string { return r.Reason(CodeRemark, "").String() }
+
+// Reason returns the figures of the limit, followed by more.
+func (r *LimitResult) Reason(code Code, more string) Reason {
 	export := r.Metric.Info().Export
 	text := func(n Number) string {
 		value := float64(n) / export.Divisor
@@ -105,11 +110,11 @@ func (r *LimitResult) String() string {
 		}
 		return fmt.Sprintf("%.4g", value)
 	}
-	line := fmt.Sprintf("%s: %s: head has %s %s [%s, %s] n=%d", r.Cell, r.Text, text(r.Head), export.Unit, text(r.Low), text(r.High), r.N)
 	if r.Incomplete > 0 {
-		line += ", but not every message arrived in " + phrase.Count(r.Incomplete, "trial")
+		more = ", but not every message arrived in " + phrase.Count(r.Incomplete, "trial") + more
 	}
-	return line
+	return Reason{Code: code, Cell: r.Cell, Metric: r.Metric}.Saying("%s: %s has %s %s [%s, %s] n=%d%s",
+		r.Text, HeadSide, text(r.Head), export.Unit, text(r.Low), text(r.High), r.N, more)
 }
 
 // leavesOut reports whether the trial breaks the limit whatever its value. A latency describes only the messages that arrived,
@@ -123,32 +128,23 @@ func (l *Limit) leavesOut(r *runrecord.Record) bool {
 		all.Measurement.Tally(runrecord.AnomalyInDoubt).Count > 0
 }
 
-// testLimits fills v.Limits, but for the correction and the outcomes. It decides the verdict if head lacks a metric.
-func (v *Verdict) testLimits(s *Spec, examined []examinedCell) (decided bool) {
-	for i := range examined {
-		e := &examined[i]
-		for _, l := range s.Limits {
-			if !l.AppliesTo(&e.cell.Case) {
-				continue
-			}
-			values := l.values(e, l.Metric.Value)
-			missing := len(e.validPairs) - values.Len()
-			problem := fmt.Sprintf("%s: limit %s: %d of %d trials of head lack the metric",
-				e.cell.Name, l.Text, missing, len(e.validPairs))
-			switch {
-			case values.Len() > 0 && !s.exceedsMaxDropped(missing, len(e.validPairs)):
-				v.Limits = append(v.Limits, l.test(e, &values))
-			case s.mayBeMissing(e.cell.Name, l.Metric):
-				v.Notes = append(v.Notes, "not judged: "+problem+" (allowed by allow_missing)")
-			case values.obscured.n > 0:
-				v.addObscured(&values, e.cell.Name+": limit "+l.Text, len(e.validPairs))
-			default:
-				v.cannotJudge(problem)
-				decided = true
-			}
+// testLimits adds the limits of a case to the verdict, but for the correction and the outcomes.
+func (j *judge) testLimits(e *examinedCell) {
+	for _, l := range j.spec.Limits {
+		if !l.AppliesTo(&e.cell.Case) {
+			continue
+		}
+		values, pairs := l.values(e, l.Metric.Value), len(e.validPairs)
+		about, missing := Reason{Code: CodeNotJudged, Cell: e.cell.Name, Metric: l.Metric}, pairs-values.Len()
+		switch {
+		case !j.spec.exceedsMaxDropped(missing, pairs):
+			j.Limits = append(j.Limits, l.test(e, &values))
+		case values.obscured.n > 0:
+			j.leaveOut(e, about.Saying("limit %s: %s", l.Text, values.obscured.text(pairs)), true)
+		default:
+			j.leaveOut(e, about.Saying("limit %s: %d of %d trials of %s lack the metric", l.Text, missing, pairs, HeadSide), false)
 		}
 	}
-	return decided
 }
 
 // values pairs each value of head with the bound in the place of base.
@@ -170,16 +166,20 @@ func (l *Limit) test(e *examinedCell, values *pairedValues) LimitResult {
 	tested := l.values(e, func(r *runrecord.Record) float64 {
 		if l.leavesOut(r) {
 			incomplete++
-			return math.MaxInt64 // ranks beyond every latency
+			return math.MaxInt64 // beyond every latency
 		}
 		return l.Metric.Value(r)
 	})
 	ratio, low, high, _ := values.ratio()
-	bound := Number(l.Bound)
+	bound, test := Number(l.Bound), stat.NewSequence(tested.changes)
+	pBeyond := test.FarAbove(0)
+	if incomplete > 0 { // such a trial has no size
+		pBeyond = test.Above(0)
+	}
 	return LimitResult{
 		Limit: *l, Cell: values.cell, Unit: l.Metric.Unit(), N: len(values.changes),
 		Head: ratio * bound, Low: low * bound, High: high * bound, Incomplete: incomplete,
-		PBeyond: unknown, PBeyondRaw: tested.pWorse(0), PWithin: tested.pLess(0),
+		PBeyond: unknown, PBeyondRaw: Number(pBeyond), PWithin: Number(test.Below(0)),
 	}
 }
 
@@ -187,16 +187,16 @@ func (l *Limit) test(e *examinedCell, values *pairedValues) LimitResult {
 func (v *Verdict) addLimitReasons() {
 	for i := range v.Limits {
 		r := &v.Limits[i]
-		if r.Outcome == Continue { // measuring ended before the last look
+		if r.Outcome == Continue {
 			r.Outcome = Inconclusive
 		}
 		switch {
 		case r.Outcome == Fail:
-			v.Reasons = append(v.Reasons, fmt.Sprintf("beyond a limit: %s (%s)", r, pText(r.PBeyond)))
+			v.Reasons = append(v.Reasons, r.Reason(CodeBeyondLimit, " ("+pText(r.PBeyond)+")"))
 		case r.Outcome == Inconclusive && v.Outcome == Inconclusive:
-			v.Reasons = append(v.Reasons, fmt.Sprintf("%s: neither significantly within the limit nor beyond it", r))
+			v.Reasons = append(v.Reasons, r.Reason(CodeOpen, ": neither significantly within the limit nor beyond it"))
 		case v.Outcome == Pass:
-			v.Reasons = append(v.Reasons, "within a limit: "+r.String())
+			v.Reasons = append(v.Reasons, r.Reason(CodeWithinLimit, ""))
 		}
 	}
 }

@@ -38,7 +38,7 @@ func whyStalePeak(e *examinedCell, m runrecord.Metric) string {
 	}
 	switch {
 	case sameRunningServer(last.Base, last.Head):
-		return "base and head share one running server, and so its peak"
+		return "both sides share one running server, and so its peak"
 	case sameRunningServer(first.Head, last.Head) && m.Value(last.Head) <= m.Value(first.Head):
 		return "the running server of head had its peak before these pairs"
 	}

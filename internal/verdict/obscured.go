@@ -14,7 +14,7 @@ import (
 type Obscured struct {
 	Cell   string           `json:"cell"`
 	Metric runrecord.Metric `json:"metric"`
-	Reason string           `json:"reason"`
+	Reason Reason           `json:"reason"`
 }
 
 // obscuredPairs counts the pairs that are left out of a test because their value is obscured.
@@ -34,31 +34,7 @@ func (o *obscuredPairs) text(pairs int) string {
 	return fmt.Sprintf("obscured in %d of %d pairs; in the first, %s", o.n, pairs, o.example)
 }
 
-// setAsideObscured moves the metrics that are obscured in too many pairs from the cells to v.Obscured.
-func (v *Verdict) setAsideObscured(s *Spec, examined []examinedCell) {
-	for i := range examined {
-		e := &examined[i]
-		e.gated = slices.DeleteFunc(slices.Clone(e.gated), func(m runrecord.Metric) bool {
-			values := valuesOf(e, m)
-			if !s.exceedsMaxDropped(values.obscured.n, len(e.validPairs)) || s.mayBeMissing(e.cell.Name, m) {
-				return false
-			}
-			v.addObscured(&values, CellMetric(e.cell.Name, m), len(e.validPairs))
-			return true
-		})
-	}
-}
-
-func (v *Verdict) addObscured(values *pairedValues, name string, pairs int) {
-	reason := fmt.Sprintf("not judged: %s: %s", name, values.obscured.text(pairs))
-	v.Obscured = append(v.Obscured, Obscured{Cell: values.cell, Metric: values.metric, Reason: reason})
-}
-
-func (v *Verdict) hasObscured(cell string) bool {
-	return slices.ContainsFunc(v.Obscured, func(o Obscured) bool { return o.Cell == cell })
-}
-
-// concludeObscured applies v.Obscured to a verdict on the measured values after which no look follows.
+// concludeObscured applies v.Obscured to a verdict on the measured values after which no pair follows.
 func (v *Verdict) concludeObscured() {
 	for _, o := range v.Obscured {
 		if v.Outcome == Fail {

@@ -21,7 +21,7 @@ func TestObscuredPercentileNeitherPassesNorFails(t *testing.T) {
 		want       verdict.Outcome
 	}{
 		{name: "now and then", head: 3, want: verdict.Pass},
-		{name: "too often for the first analysis", head: 5, want: verdict.Pass},
+		{name: "too often at first", head: 5, want: verdict.Pass},
 		{name: "head", head: all, want: verdict.CannotJudge},
 		{name: "base", base: all, want: verdict.CannotJudge},
 		{name: "both alike", base: all, head: all, want: verdict.CannotJudge},
@@ -31,7 +31,6 @@ func TestObscuredPercentileNeitherPassesNorFails(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			spec, g := builtInSpec(t), quiet(ratios{})
-			spec.Overtime = false
 			if tt.limit > 0 {
 				spec.Metrics = []runrecord.Metric{runrecord.P50, runrecord.DeliveredBytesPerSec}
 				spec.Limits = []verdict.Limit{{Metric: runrecord.P99, Bound: tt.limit}}

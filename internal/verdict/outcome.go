@@ -12,8 +12,8 @@ const (
 	CannotJudge  Outcome = iota // bad or missing input, arms that cannot be compared, or too few pairs to ever fail
 	Pass                        // every gated metric is significantly below the pass margin
 	Fail                        // a metric is significantly above the fail margin, or head has more slow trials or faults
-	Inconclusive                // still uncertain at the last look
-	Continue                    // still uncertain, and more looks follow
+	Inconclusive                // still uncertain when measuring ended
+	Continue                    // still uncertain, and more pairs follow
 )
 
 var outcomeTexts = enum.Names[Outcome]{

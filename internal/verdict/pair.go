@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"felix/internal/enum"
 	"felix/internal/runrecord"
@@ -34,7 +35,9 @@ type Pair struct {
 	Sentinels []Sentinel        `json:"sentinels"` // readings of the machine's own speed, taken next to the two trials
 }
 
-func (p *Pair) lacksTrial() bool { return p.Base == nil || p.Head == nil }
+func (p *Pair) isWhole() bool {
+	return p.Base != nil && p.Head != nil && !p.Base.Interrupted && !p.Head.Interrupted
+}
 
 // Cell holds all pairs that ran one benchmark case, such as one message size at one rate.
 type Cell struct {
@@ -76,7 +79,7 @@ func isProbeKind(kind string) bool {
 }
 
 // complete returns the pairs of the cell ordered by index. It omits discarded pairs, and the last pair if one of its trials
-// is still missing.
+// is still missing or was interrupted, since a resumed session repeats it.
 func (c *Cell) complete() []*Pair {
 	var out []*Pair
 	for i := range c.Pairs {
@@ -85,7 +88,7 @@ func (c *Cell) complete() []*Pair {
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *Pair) int { return cmp.Compare(a.Index, b.Index) })
-	if last := len(out) - 1; last >= 0 && out[last].lacksTrial() {
+	if last := len(out) - 1; last >= 0 && !out[last].isWhole() {
 		out = out[:last]
 	}
 	return out
@@ -271,4 +274,16 @@ func Orders(arms []string, rounds int, seed uint64) [][]string {
 		}
 	}
 	return out[:max(0, rounds)] // the last reverse may be one order too many
+}
+
+// pairTime returns the mean time that a pair of the cell has taken.
+func (c *Cell) pairTime() (mean time.Duration) {
+	whole := slices.DeleteFunc(slices.Clone(c.Pairs), func(p Pair) bool { return !p.isWhole() })
+	if len(whole) > 1 {
+		whole = whole[1:] // the warm-up pair takes longer
+	}
+	for i := range whole {
+		mean += whole[i].duration() / time.Duration(len(whole))
+	}
+	return mean
 }

@@ -3,6 +3,7 @@ package verdict
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"felix/internal/phrase"
@@ -12,29 +13,27 @@ import (
 
 // examinedCell is a cell with its usable measurements separated from the rest. A pair is dropped
 // unless both trials are valid.
-//
-// Dropped pairs can decide the gate before any metric is tested: see tooManyDropped.
 type examinedCell struct {
-	cell       *Cell
-	gated      []runrecord.Metric // the metrics that the gate judges
-	pairs      []*Pair            // all examined pairs
-	validPairs []*Pair            // the pairs that were not dropped
-	drops      CellDrops          // why the other pairs were dropped
-	sliceNote  string             // see WithFairRates
+	cell               *Cell
+	gated              []runrecord.Metric // the metrics that the gate judges
+	pairs              []*Pair            // all examined pairs
+	validPairs         []*Pair            // the pairs that were not dropped
+	drops              CellDrops          // why the other pairs were dropped
+	onlyBase, onlyHead int                // the pairs that were dropped because of one side
+
+	// What a judge has found.
+	open     bool     // something in it has neither passed nor failed
+	lingers  bool     // it needs no more pairs to pass, but gets some if there is time
+	flaws    []Reason // keep it from passing, whatever its metrics show
+	hopeless bool     // more pairs will not mend them
 }
 
 // mainMetric returns the primary metric of the cell's case, such as p50 for a latency case.
 func (e *examinedCell) mainMetric() runrecord.Metric { return e.cell.Case.ComparedMetrics()[0] }
 
-// allPairs tells examine to take every pair.
-const allPairs = -1
-
-// examine checks the first n pairs of a cell, not counting the warm-up pair.
-func (s *Spec) examine(c *Cell, n int) examinedCell {
+// examine checks the pairs of a cell, not counting the warm-up pair.
+func (s *Spec) examine(c *Cell) examinedCell {
 	e := examinedCell{cell: c, pairs: c.complete(), gated: s.gatedIn(c)}
-	if n != allPairs && n < len(e.pairs) {
-		e.pairs = e.pairs[:n]
-	}
 	e.drops = CellDrops{Cell: c.Name, Pairs: len(e.pairs)}
 	var invalidInHead stat.Blocks
 	for _, p := range e.pairs {
@@ -43,13 +42,16 @@ func (s *Spec) examine(c *Cell, n int) examinedCell {
 		}
 		e.drops.Base.countIfInvalid(p.Base)
 		e.drops.Head.countIfInvalid(p.Head)
-		if isValid(p.Base) && isValid(p.Head) {
+		switch base, head := isValid(p.Base), isValid(p.Head); {
+		case base && head:
 			e.validPairs = append(e.validPairs, p)
-		} else {
-			e.drops.Dropped++
+		case base:
+			e.onlyHead++
+		case head:
+			e.onlyBase++
 		}
 	}
-	e.validPairs, e.sliceNote = WithFairRates(c.Pairs, e.validPairs)
+	e.drops.Dropped = len(e.pairs) - len(e.validPairs)
 	return e
 }
 
@@ -58,28 +60,41 @@ func isValid(r *runrecord.Record) bool {
 	return r != nil && r.Outcome() == runrecord.Valid
 }
 
-// tooManyDropped returns a reason for each cell in which too many of the planned pairs were dropped.
-func (s *Spec) tooManyDropped(cells []examinedCell, planned int) []string {
-	var out []string
-	for i := range cells {
-		d := &cells[i].drops
-		if !s.exceedsMaxDropped(d.Dropped, max(planned, d.Pairs)) {
-			continue
-		}
-		text := fmt.Sprintf("%s: %d of %d pairs dropped, more than %s",
-			d.Cell, d.Dropped, d.Pairs, percent(s.MaxDropped))
-		if why := d.Base.String(); why != "" {
-			text += "; base: " + why
-		}
-		if why := d.Head.String(); why != "" {
-			text += "; head: " + why
-		}
-		if hint := cells[i].commonestHint(); hint != "" {
-			text += "; hint: " + hint
-		}
-		out = append(out, text)
+// hasStints reports whether some valid pairs share a server process.
+func (e *examinedCell) hasStints() bool {
+	var blocks stat.Blocks
+	return slices.ContainsFunc(e.validPairs, func(p *Pair) bool { return !blocks.Add(p.Base.ServerID, p.Head.ServerID) })
+}
+
+// addDropFlaw weighs the dropped pairs of a case, once e.open says what the others have shown. New pairs replace them, so
+// Spec.MaxDropped matters only where that cannot help: if none is valid, if the case has had its last pair, or if one side loses
+// that many more than the other. The rest may then be the trials in which that side was lucky.
+func (j *judge) addDropFlaw(e *examinedCell) {
+	const oneSidedLevel = 0.002 // small, because it is tested after every pair
+	s, fewer, more := j.spec, min(e.onlyBase, e.onlyHead), max(e.onlyBase, e.onlyHead)
+	noneValid, oneSided := len(e.validPairs) == 0, s.exceedsMaxDropped(more-fewer, len(e.pairs))
+	if !s.exceedsMaxDropped(e.drops.Dropped, len(e.pairs)) || !noneValid && !oneSided && !(e.open && s.isExhausted(e)) {
+		return
 	}
-	return out
+	e.flaws = append(e.flaws, s.tooManyDropped(e))
+	e.hopeless = e.hopeless || s.isExhausted(e) || noneValid && s.hasWaitedFor(e) ||
+		oneSided && stat.BinomialCDF(fewer, fewer+more, 0.5) <= oneSidedLevel
+}
+
+// tooManyDropped says how many pairs of a cell were dropped, and why.
+func (s *Spec) tooManyDropped(e *examinedCell) Reason {
+	d := &e.drops
+	format, args := "%d of %d pairs dropped, more than %s", []any{d.Dropped, d.Pairs, percent(s.MaxDropped)}
+	if why := d.Base.String(); why != "" {
+		format, args = format+"; %s: %s", append(args, BaseSide, why)
+	}
+	if why := d.Head.String(); why != "" {
+		format, args = format+"; %s: %s", append(args, HeadSide, why)
+	}
+	if hint := e.commonestHint(); hint != "" {
+		format, args = format+"; hint: %s", append(args, hint)
+	}
+	return Reason{Code: CodeDropped, Cell: d.Cell}.Saying(format, args...)
 }
 
 // commonestHint says what to do about most of the trials that were dropped through no fault of the server, or returns "".

@@ -1,8 +1,9 @@
 package verdict
 
 import (
-	"fmt"
+	"cmp"
 	"math"
+	"slices"
 
 	"felix/internal/contrast"
 	"felix/internal/runrecord"
@@ -59,9 +60,11 @@ type SentinelResult struct {
 	SpeedChanged bool   `json:"moved"`    // whether PSlower or PFaster is statistically significant
 }
 
-func (r *SentinelResult) String() string {
-	return fmt.Sprintf("the machine did not run base and head at the same speed: %s speed for head is %s, n=%d",
-		r.Name, contrast.Within(r.Ratio, r.Low, r.High), r.N)
+func (r *SentinelResult) String() string { return r.reason().String() }
+
+func (r *SentinelResult) reason() Reason {
+	return Reason{Code: CodeMachine}.Saying("the machine did not run %s and %s at the same speed: %s speed for %s is %s, n=%d",
+		BaseSide, HeadSide, r.Name, HeadSide, contrast.Within(r.Ratio, r.Low, r.High), r.N)
 }
 
 // sentinelReadings pools the readings of all valid pairs by probe. It mixes the benchmark cases,
@@ -69,17 +72,20 @@ func (r *SentinelResult) String() string {
 // them have no probe with both readings.
 func sentinelReadings(cells []examinedCell) (byProbe map[string]*pairedValues, missing, pairs int) {
 	byProbe = map[string]*pairedValues{}
+	var all []*Pair
 	for i := range cells {
-		for _, p := range cells[i].validPairs {
-			// Trials that ran at the same time share one reading. The resulting ratio of 1 would
-			// hide a change that the other pairs show.
-			if p.ranTogether() {
-				continue
-			}
-			pairs++
-			if added := addReadings(byProbe, p.Sentinels); added == 0 {
-				missing++
-			}
+		all = append(all, cells[i].validPairs...)
+	}
+	slices.SortStableFunc(all, func(a, b *Pair) int { return cmp.Or(a.Head.StartedAt.Compare(b.Head.StartedAt), a.Index-b.Index) })
+	for _, p := range all {
+		// Trials that ran at the same time share one reading. The resulting ratio of 1 would
+		// hide a change that the other pairs show.
+		if p.ranTogether() {
+			continue
+		}
+		pairs++
+		if added := addReadings(byProbe, p.Sentinels); added == 0 {
+			missing++
 		}
 	}
 	return byProbe, missing, pairs
@@ -107,13 +113,13 @@ func addReadings(byProbe map[string]*pairedValues, sentinels []Sentinel) (added 
 func (s *Spec) testSentinel(probe string, readings *pairedValues) SentinelResult {
 	readings.setChanges(true)   // the readings are speeds
 	changes := readings.changes // logarithms; positive if the machine was slower for head
-	margin := math.Log1p(s.FailMargin)
+	margin, test := math.Log1p(s.FailMargin), stat.NewSequence(changes)
 	r := SentinelResult{
 		Name:    probe,
 		N:       len(changes),
 		SD:      Number(stat.StandardDeviation(changes)),
-		PSlower: Number(stat.SignedRank(changes, margin).Greater),
-		PFaster: Number(stat.SignedRank(changes, -margin).Less),
+		PSlower: Number(test.FarAbove(margin)),
+		PFaster: Number(test.FarBelow(-margin)),
 	}
 	r.Ratio, r.Low, r.High, _ = readings.ratio()
 	r.SpeedChanged = s.significant(min(r.PSlower, r.PFaster))

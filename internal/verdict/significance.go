@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"fmt"
 	"math"
 	"slices"
 
@@ -59,66 +58,56 @@ func valuesOf(e *examinedCell, m runrecord.Metric) pairedValues {
 	return values
 }
 
-// gatedValues collects the values of every judged metric in every cell. A metric that cannot be
-// judged is reported in errs, or only in notes if s.AllowMissing names it or the server does not allow to measure it.
-func (s *Spec) gatedValues(cells []examinedCell) (all []pairedValues, notes, errs []string) {
-	for i := range cells {
-		e := &cells[i]
-		if e.sliceNote != "" {
-			notes = append(notes, e.cell.Name+": "+e.sliceNote)
-		}
-		for _, m := range e.gated {
-			values := valuesOf(e, m)
-			name := CellMetric(values.cell, m)
-			problem := s.whyNotJudgeable(&values, len(e.validPairs))
-			stale := whyStalePeak(e, m)
-			switch {
-			case problem == "" && stale != "":
-				notes = append(notes, fmt.Sprintf("not judged: %s: %s", name, stale))
-			case problem == "":
-				all = append(all, values)
-			case values.unobtainable && m.Info().Kind == runrecord.MemoryMetric:
-				notes = append(notes, fmt.Sprintf("not judged: %s: the server's memory is unknown", name))
-			case values.unobtainable && m.Info().NeedsServerCPU:
-				notes = append(notes, fmt.Sprintf("not judged: %s: the server's CPU time is unknown", name))
-			case s.mayBeMissing(values.cell, m):
-				note := fmt.Sprintf("not judged: %s: %s (allowed by allow_missing)", name, problem)
-				notes = append(notes, note)
-			default:
-				errs = append(errs, fmt.Sprintf("%s: %s", name, problem))
-			}
-		}
+// isJudgeable reports whether enough valid pairs of a cell have the metric. If not, it adds a flaw to the cell, or only a note if
+// s.AllowMissing names the metric or the server does not allow to measure it.
+func (j *judge) isJudgeable(e *examinedCell, pv *pairedValues) bool {
+	m, info := pv.metric, pv.metric.Info()
+	about := Reason{Code: CodeNotJudged, Cell: pv.cell, Metric: m}
+	problem, missing := j.spec.whyMissing(about, pv, len(e.validPairs))
+	stale := whyStalePeak(e, m)
+	switch {
+	case !missing && stale == "":
+		return true
+	case !missing:
+		j.Notes = append(j.Notes, about.Saying("%s: %s", m, stale))
+	case pv.unobtainable && info.Kind == runrecord.MemoryMetric:
+		j.Notes = append(j.Notes, about.Saying("%s: the server's memory is unknown", m))
+	case pv.unobtainable && info.NeedsServerCPU:
+		j.Notes = append(j.Notes, about.Saying("%s: the server's CPU time is unknown", m))
+	default:
+		j.leaveOut(e, problem, j.spec.exceedsMaxDropped(pv.obscured.n, len(e.validPairs)))
 	}
-	if slices.ContainsFunc(all, func(pv pairedValues) bool { return len(pv.changes) < pv.Len() }) {
-		notes = append(notes, "servers stayed up for stints of pairs: tests, intervals and n take each stint as one pair")
-	}
-	if len(all) == 0 && len(errs) == 0 {
-		errs = append(errs, "nothing to judge: base and head have no judged metric in common")
-	}
-	return all, notes, errs
+	j.NotJudged++
+	return false
 }
 
-// whyNotJudgeable says why too few of a cell's valid pairs have the metric, or returns "" if enough do.
-func (s *Spec) whyNotJudgeable(pv *pairedValues, validPairs int) string {
-	noneInBase := pv.missingInBase == validPairs
-	noneInHead := pv.missingInHead == validPairs
-	missing := validPairs - pv.Len()
+// leaveOut tells of a metric or a limit that too many pairs lack.
+func (j *judge) leaveOut(e *examinedCell, problem Reason, obscured bool) {
 	switch {
-	case validPairs == 0:
-		return "no pair is left"
-	case s.exceedsMaxDropped(pv.obscured.n, validPairs):
-		return pv.obscured.text(validPairs)
-	case noneInBase && noneInHead:
-		return "no trial measured it"
-	case noneInHead:
-		return "only base measured it"
-	case noneInBase:
-		return "only head measured it"
-	case s.exceedsMaxDropped(missing, validPairs):
-		return fmt.Sprintf("missing in %d of %d pairs (base %d, head %d)",
-			missing, validPairs, pv.missingInBase, pv.missingInHead)
+	case j.spec.mayBeMissing(e.cell.Name, problem.Metric.Plain()):
+		j.Notes = append(j.Notes, problem.Saying(problem.format+" (allowed by allow_missing)", problem.args...))
+	case obscured && j.spec.hasWaitedFor(e):
+		j.Obscured = append(j.Obscured, Obscured{Cell: e.cell.Name, Metric: problem.Metric, Reason: problem})
+	default:
+		e.flaws, e.hopeless = append(e.flaws, problem), j.spec.hasWaitedFor(e)
 	}
-	return ""
+}
+
+// whyMissing says why too few of a cell's valid pairs have the metric, if that is so.
+func (s *Spec) whyMissing(about Reason, pv *pairedValues, validPairs int) (why Reason, missing bool) {
+	noneInBase, noneInHead := pv.missingInBase == validPairs, pv.missingInHead == validPairs
+	switch lacking := validPairs - pv.Len(); {
+	case s.exceedsMaxDropped(pv.obscured.n, validPairs):
+		return about.Saying("%s: %s", pv.metric, pv.obscured.text(validPairs)), true
+	case noneInBase && noneInHead:
+		return about.Saying("%s: no trial measured it", pv.metric), true
+	case noneInBase || noneInHead:
+		return about.Saying("%s: only %s measured it", pv.metric, Role(noneInBase)), true
+	case s.exceedsMaxDropped(lacking, validPairs):
+		return about.Saying("%s: missing in %d of %d pairs (%s %d, %s %d)",
+			pv.metric, lacking, validPairs, BaseSide, pv.missingInBase, HeadSide, pv.missingInHead), true
+	}
+	return Reason{}, false
 }
 
 // mayBeMissing reports whether s.AllowMissing names the metric, for all cells or for this one.
@@ -130,48 +119,38 @@ func (s *Spec) mayBeMissing(cell string, m runrecord.Metric) bool {
 // Margins and results are fractions: 0.05 means 5 % worse. The statistics work on pairedValues.changes,
 // which are logarithms of ratios. math.Log1p converts a fraction to that scale, and math.Expm1 back.
 
-// testMetric returns a result with margins and p-values. The caller must then correct PWorseRaw for
-// the number of tests.
-func (s *Spec) testMetric(pv *pairedValues) MetricResult {
+// testMetric returns a result with margins and p-values. The caller must then correct these for the number of tests.
+func (s *Spec) testMetric(e *examinedCell, pv *pairedValues) MetricResult {
 	r := pv.untestedResult()
-	// A noise floor raises only the fail margin, so that it never makes passing easier.
-	margin := s.marginIn(pv.key, pv.metric)
-	r.FailMargin, r.PassMargin = max(margin.Fail, s.NoiseFloor.At(pv.cell, pv.metric)), margin.Pass
-	if w := waiverOf(s, pv.cell, pv.metric); w != nil {
-		r.Unneeded = s.passes(pv, r.FailMargin, r.PassMargin)
+	r.test, r.Guard = stat.NewSequence(pv.changes), s.isGuard(pv.key, pv.metric.Plain())
+	forPass := r.test
+	if quieter := sustainedByBusyTime(e, pv.metric); quieter != nil {
+		forPass = stat.NewSequence(quieter)
+	}
+	// A noise floor is the noise of one pair. It raises only the fail margin, and the less the more pairs there are.
+	margin, floor := s.marginIn(pv.key, pv.metric), s.NoiseFloor.At(pv.cell, pv.metric)
+	test := func(margin Margin) {
+		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
+		r.PWorseRaw, r.PLess = Number(r.test.FarAbove(math.Log1p(margin.Fail))), Number(forPass.Below(math.Log1p(margin.Pass)))
+	}
+	test(Margin{Fail: max(margin.Fail, floor/math.Sqrt(float64(r.N))), Pass: margin.Pass})
+	r.pBetterRaw, r.pMore = r.test.FarBelow(-math.Log1p(r.FailMargin)), Number(r.test.Above(-math.Log1p(r.PassMargin)))
+	if w := waiverOf(s, pv.cell, pv.metric.Plain()); w != nil {
+		r.Unneeded = s.provesPass(e, r.PLess, r.N) && float64(r.Worse) < r.FailMargin
 		if r.Waived = !r.Unneeded; r.Waived {
-			r.FailMargin, r.PassMargin = w.Ceiling, w.Ceiling
+			test(Margin{Fail: w.Ceiling, Pass: max(w.Ceiling, margin.Pass)})
 		}
 	}
-	r.PWorseRaw = pv.pWorse(r.FailMargin)
-	r.PLess = pv.pLess(r.PassMargin)
 	return r
 }
 
-// passes reports whether the metric passes with the given margins. The pass margin is usually above
-// the fail margin, so a change between the two can satisfy both tests. That counts as a failure.
-func (s *Spec) passes(pv *pairedValues, failMargin, passMargin float64) bool {
-	belowPassMargin := s.provesPass(pv.pLess(passMargin))
-	aboveFailMargin := s.significant(pv.pWorse(failMargin))
-	return belowPassMargin && !aboveFailMargin
-}
-
-// significant reports whether the p-value p is significant at one look. It is false if p is unknown.
-func (s *Spec) significant(p Number) bool { return float64(p) <= s.level() }
-
-// pWorse returns the p-value of "head is worse by more than the margin".
-func (pv *pairedValues) pWorse(margin float64) Number {
-	return Number(stat.SignedRank(pv.changes, math.Log1p(margin)).Greater)
-}
-
-// pLess returns the p-value of "head is worse by less than the margin, or better".
-func (pv *pairedValues) pLess(margin float64) Number {
-	return Number(stat.SignedRank(pv.changes, math.Log1p(margin)).Less)
-}
-
-// pBetter returns the p-value of "head is better by more than the margin".
-func (pv *pairedValues) pBetter(margin float64) Number {
-	return Number(stat.SignedRank(pv.changes, -math.Log1p(margin)).Less)
+// setBounds sets r.AtMost and r.MDE, given the levels of a pass and of a fail. A regression fails half of the time if it exceeds
+// the margin by as much as the estimate exceeds the lower bound.
+func (r *MetricResult) setBounds(passLevel, failLevel float64) {
+	const errorsForPower = 0.84 // so many standard errors more, and it fails 80 % of the time
+	r.AtMost = Number(math.Expm1(r.test.UpperBound(passLevel)))
+	uncertainty := math.Log1p(float64(r.Worse)) - r.test.LowerBound(failLevel)
+	r.MDE = Number(math.Expm1(math.Log1p(r.FailMargin) + uncertainty + errorsForPower*float64(r.SD)/math.Sqrt(float64(r.N))))
 }
 
 // untestedResult returns a result with the medians and the ratio, but without margins or p-values.
@@ -186,6 +165,7 @@ func (pv *pairedValues) untestedResult() MetricResult {
 		HeadMedian: Number(stat.Median(head)),
 		SD:         Number(stat.StandardDeviation(pv.changes)),
 		MDE:        unknown,
+		AtMost:     unknown,
 		PWorse:     unknown,
 		PWorseRaw:  unknown,
 		PLess:      unknown,
@@ -209,30 +189,4 @@ func (pv *pairedValues) ratio() (r, low, high, coverage Number) {
 		return Number(1 / ratio), Number(1 / interval.High), Number(1 / interval.Low), coverage
 	}
 	return Number(ratio), Number(interval.Low), Number(interval.High), coverage
-}
-
-// setMDE sets r.MDE, the minimum detectable effect. It assumes the strictest significance level that
-// the multiple-comparison correction can demand.
-func (s *Spec) setMDE(r *MetricResult, tests int) {
-	const power = 0.8 // probability of detecting the effect
-	strictestLevel := s.level() / float64(max(1, tests))
-	beyondMargin := stat.DetectableShift(r.N, float64(r.SD), strictestLevel, power)
-	change := math.Log1p(r.FailMargin) + beyondMargin
-	r.MDE = Number(math.Expm1(change))
-}
-
-// grossPairs returns the number of pairs in which head is worse by the factor or more, or 0 if they are no proof. Proof are
-// four at twice the value, or three at five times, if they are at least four fifths of all. A wide margin raises the factor.
-func (pv *pairedValues) grossPairs(failMargin float64) (pairs int, factor float64) {
-	for _, rule := range []struct {
-		pairs  int
-		factor float64
-	}{{3, 5}, {4, 2}} {
-		factor = max(rule.factor, rule.factor*(1+failMargin)/1.5)
-		pairs = len(slices.DeleteFunc(slices.Clone(pv.changes), func(d float64) bool { return d < math.Log(factor) }))
-		if pairs >= rule.pairs && 5*pairs >= 4*len(pv.changes) {
-			return pairs, factor
-		}
-	}
-	return 0, 0
 }

@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 
@@ -91,9 +90,32 @@ func (e *SliceEvidence) proven() bool {
 	return excludes(e.shifts) || len(e.busyShifts) > 0 && excludes(e.busyShifts) && math.Abs(stat.Median(e.shifts)) < limit
 }
 
-// WithFairRates returns valid, which are some of all pairs of a case. Unless their short slices have proved fair, the pairs get
-// the rates of their long ones, and note says so. Records without a long slice keep their rates.
-func WithFairRates(all []Pair, valid []*Pair) (fair []*Pair, note string) {
+// sustainedByBusyTime returns the changes of a sustained rate as the CPU time per second tells them: the rate in short slices, times
+// how busy the path stays without rests. It returns nil for another metric, or if a pair in slices lacks that figure.
+func sustainedByBusyTime(e *examinedCell, m runrecord.Metric) []float64 {
+	if m.Plain() == m {
+		return nil
+	}
+	rate := func(r *runrecord.Record) float64 {
+		if hasLongSlice(r) {
+			return m.Plain().Value(r) * r.Slices.LongBusyShare
+		}
+		return m.Value(r)
+	}
+	var values pairedValues
+	for _, p := range e.validPairs {
+		values.AddPositive(rate(p.Base), rate(p.Head), p.Base.ServerID, p.Head.ServerID)
+	}
+	if values.Len() < len(e.validPairs) {
+		return nil
+	}
+	values.setChanges(true)
+	return values.changes
+}
+
+// WithFairRates returns valid, which are some of all pairs of a case, for a claim, which has only one figure. Unless their short
+// slices have proved fair, the pairs get the rates of their long ones. Records without a long slice keep their rates.
+func WithFairRates(all []Pair, valid []*Pair) (fair []*Pair) {
 	var evidence SliceEvidence
 	givenUp := false
 	for _, p := range valid {
@@ -104,9 +126,8 @@ func WithFairRates(all []Pair, valid []*Pair) (fair []*Pair, note string) {
 	if sliced > 0 && all[0].Discarded {
 		evidence.Add(all[0].Base, all[0].Head)
 	}
-	unfair := evidence.Unfair(Base, Head)
-	if sliced == 0 || unfair == "" && !givenUp && evidence.proven() {
-		return valid, ""
+	if sliced == 0 || evidence.Unfair(Base, Head) == "" && !givenUp && evidence.proven() {
+		return valid
 	}
 	for _, p := range valid {
 		if hasLongSlice(p.Base) && hasLongSlice(p.Head) {
@@ -115,5 +136,5 @@ func WithFairRates(all []Pair, valid []*Pair) (fair []*Pair, note string) {
 		}
 		fair = append(fair, p)
 	}
-	return fair, fmt.Sprintf("%d pairs count with their long slices: %s", sliced, cmp.Or(unfair, "the short ones have not proved fair"))
+	return fair
 }

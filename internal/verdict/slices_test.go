@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 )
@@ -19,42 +20,41 @@ func (g *simulated) inSlices(base, head, sd float64, alone int, rng *rand.Rand) 
 	return g
 }
 
-// In short slices both sides are equally fast.
-func TestUnfairSlicesCarryNoPass(t *testing.T) {
+// In short slices both sides are equally fast. The judged rate was once that of the long slices, whenever these left doubt.
+func TestHiddenBufferHasItsOwnMetric(t *testing.T) {
 	for _, tt := range []struct {
 		name       string
 		base, head float64
 		want       verdict.Outcome
-		says       string
 	}{
-		{"fair", 1, 1, verdict.Pass, ""},
-		{"older records", 0, 0, verdict.Pass, ""},
-		{"head has a buffer", 1, 7. / 12, verdict.Fail, "rate of head by +7"},
-		{"head gains a little", 1, 0.87, verdict.Fail, "rate of head by +1"},
-		{"both have one, and head's drains more slowly", 0.6, 0.5, verdict.Fail, "long slices"},
-		{"base has one", 7. / 12, 1, verdict.Pass, "rate of base by +7"},
+		{"fair", 1, 1, verdict.Pass},
+		{"head has a buffer", 1, 7. / 12, verdict.Fail},
+		{"head gains a little", 1, 0.87, verdict.Fail},
+		{"both have one, and head's drains more slowly", 0.6, 0.5, verdict.Fail},
+		{"base has one", 7. / 12, 1, verdict.Pass},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			g := shifted(30, 0, throughputCase).inSlices(tt.base, tt.head, 0.02, 31, rand.New(rand.NewPCG(1, 2)))
-			stored := *g.cells[0].Pairs[1].Head.Rates.DeliveredBytesPerSec
-			v := verdict.Gate(verdict.Spec{}, g.cells)
+			g := shifted(30, 0, throughputCase)
+			plain := verdict.Gate(verdict.Spec{}, g.cells).Metrics[0]
+			v, _ := drive(t, verdict.Spec{}, g.inSlices(tt.base, tt.head, 0.02, 31, rand.New(rand.NewPCG(1, 2))).cells)
 			outcome(t, v, tt.want)
-			if tt.says != "" {
-				mentions(t, v.Notes, tt.says)
-			} else if len(v.Notes) > 0 {
-				t.Errorf("notes %q", v.Notes)
+			if tt.want == verdict.Fail {
+				mentions(t, v.Reasons, "slower", "sustained is")
 			}
-			if *g.cells[0].Pairs[1].Head.Rates.DeliveredBytesPerSec != stored {
-				t.Error("the verdict has changed a record")
+			if short := verdict.Gate(verdict.Spec{}, g.cells).Metrics[0]; short.Ratio != plain.Ratio {
+				t.Errorf("the delivered rate has the ratio %v, want that of the short slices, %v", short.Ratio, plain.Ratio)
 			}
 		})
 	}
-	givenUp := shifted(30, 0, throughputCase).inSlices(1, 1, 0.02, 10, rand.New(rand.NewPCG(1, 2)))
-	mentions(t, verdict.Gate(verdict.Spec{}, givenUp.cells).Notes, "9 pairs count with their long slices")
+	older := shifted(30, 0, throughputCase).inSlices(0, 0, 0, 31, rand.New(rand.NewPCG(1, 2)))
+	if v := verdict.Gate(verdict.Spec{}, older.cells); v.Outcome != verdict.Pass || len(v.Metrics) != 2 {
+		t.Errorf("records without a long slice: %v with %d metrics, want a pass with 2", v.Outcome, len(v.Metrics))
+	}
 }
 
 // The rates that docs/how-it-works/time-slices.md gives, for long slices that differ by 10 % in a pair.
 func TestSliceProofSimulated(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
 	const gates, sd = 300, 0.10
 	rng := rand.New(rand.NewPCG(3, 4))
 	lostSlices, soundPasses, bufferPasses := 0, 0, 0
@@ -67,21 +67,22 @@ func TestSliceProofSimulated(t *testing.T) {
 				break
 			}
 		}
-		if v := verdict.Gate(verdict.Spec{}, sound.cells); v.Outcome == verdict.Pass && v.Look == 1 {
+		if v := replayed(verdict.Spec{}, sound.cells); v.Outcome == verdict.Pass && v.Pairs <= 20 {
 			soundPasses++
 		}
-		if verdict.Gate(verdict.Spec{}, shifted(30, 0, throughputCase).inSlices(1, 0.8, sd, 31, rng).cells).Outcome == verdict.Pass {
+		if replayed(verdict.Spec{}, shifted(30, 0, throughputCase).inSlices(1, 0.8, sd, 31, rng).cells).Outcome == verdict.Pass {
 			bufferPasses++
 		}
 	}
 	if lostSlices > gates/100 || soundPasses < gates*98/100 || bufferPasses > gates/100 {
-		t.Errorf("of %d gates, a sound head lost its slices in %d and passed at once in %d, and a hidden loss of 20 %% passed in %d",
+		t.Errorf("of %d gates, a sound head lost its slices in %d and passed within 20 pairs in %d, and a hidden loss of 20 %% passed in %d",
 			gates, lostSlices, soundPasses, bufferPasses)
 	}
 }
 
 // The machine's speed differs by 25 % between the long slices of a pair. That changes their rates, but not how busy they are.
 func TestBusyPathProvesSlicesOnANoisyMachine(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
 	const gates = 200
 	rng := rand.New(rand.NewPCG(5, 6))
 	for _, tt := range []struct {
@@ -95,11 +96,11 @@ func TestBusyPathProvesSlicesOnANoisyMachine(t *testing.T) {
 	} {
 		passes := 0
 		for range gates {
-			g := shifted(30, 0, throughputCase).inSlices(1, tt.rate, 0.25, 31, rng)
+			g := shifted(verdict.DefaultMaxPairs, 0, throughputCase).inSlices(1, tt.rate, 0.25, verdict.DefaultMaxPairs+1, rng)
 			for _, p := range g.cells[0].Pairs {
 				p.Base.Slices.LongBusyShare, p.Head.Slices.LongBusyShare = 1, tt.busy*math.Exp(0.1*rng.NormFloat64())
 			}
-			if verdict.Gate(verdict.Spec{}, g.cells).Outcome == verdict.Pass {
+			if replayed(verdict.Spec{}, g.cells).Outcome == verdict.Pass {
 				passes++
 			}
 		}

@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"fmt"
 	"slices"
 
 	"felix/internal/runrecord"
@@ -36,14 +35,20 @@ type Rate struct {
 	High  Number `json:"high"`
 }
 
-func (r *SlowModeResult) String() string {
-	return fmt.Sprintf("%s: slow trials: head %d of %d, base %d of %d (%s)",
-		r.Cell, r.Head, r.N, r.Base, r.N, pText(r.P))
+func (r *SlowModeResult) reason(code Code) Reason {
+	return Reason{Code: code, Cell: r.Cell}.Saying("slow trials: %s %d of %d, %s %d of %d (%s)",
+		HeadSide, r.Head, r.N, BaseSide, r.Base, r.N, pText(r.P))
 }
+
+// suspects reports whether head has so many more slow trials that the case cannot pass.
+func (s *Spec) suspects(r *SlowModeResult) bool { return r.Judged && float64(r.P) <= s.Alpha }
 
 // compareSlowTrials compares the numbers of slow trials in a cell, by the main metric of the case. Trials that share a server
 // process count as one, which is slow if any of them is.
-func (s *Spec) compareSlowTrials(e *examinedCell) SlowModeResult {
+//
+// What counts as slow changes with every pair, which no bet allows. So the level is divided among the given number of cells, and
+// among all numbers of pairs at which the gate may stop.
+func (s *Spec) compareSlowTrials(e *examinedCell, cells int, ended bool) SlowModeResult {
 	const minPairs = 8 // fewer trials show no pattern
 	metric := e.mainMetric()
 	values := valuesOf(e, metric)
@@ -73,7 +78,12 @@ func (s *Spec) compareSlowTrials(e *examinedCell) SlowModeResult {
 		r.P = Number(stat.FisherExact(slowInHead, pairs, slowInBase, pairs))
 	}
 	r.Judged = pairs >= minPairs && metric.Info().Meaningful(&e.cell.Case)
-	r.Regression = r.Judged && s.significant(r.P)
+	chances := s.MaxPairs - minPairs + 1
+	if len(s.Looks) > 0 { // or where measuring ends between two of them, in place of the next
+		chances = len(s.Looks) + min(s.Early, 1)
+	}
+	atStop := s.mayStop(len(e.pairs), ended)
+	r.Regression = r.Judged && atStop && float64(r.P)*float64(cells*chances) <= slowModesOfAlpha*s.Alpha
 	return r
 }
 

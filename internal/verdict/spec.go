@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -15,17 +14,14 @@ import (
 // Spec configures a gate: the decision whether head is worse than base. A zero field selects the
 // default.
 type Spec struct {
-	// Looks are the pair counts at which the gate tries to reach a decision; default 12, 20, 30. The
-	// first pair is a warm-up and is not counted.
+	// Looks, if there are any, are the only pair counts at which the gate may stop. The warm-up pair is not counted.
 	Looks []int `json:"looks"`
-	// Early is the number of pairs, below the first of Looks, after which cases that are clearly equal retire; 0 = none do.
+	// Early is one more such count, below the first of Looks. Without Looks, it is the fewest pairs at which the gate may stop.
 	Early int `json:"early_look,omitempty"`
-	// AtEarlyLook is set only in the copy by which that look is judged, as the first of Looks.
-	AtEarlyLook bool `json:"-"`
-	// Patient waits for the first look even if head is grossly worse, so that every ratio gets its interval.
-	Patient bool `json:"patient,omitempty"`
+	// MaxPairs is the number of pairs after which a case gives up: the last of Looks, or by default DefaultMaxPairs.
+	MaxPairs int `json:"max_pairs,omitempty"`
 
-	Alpha      float64 `json:"alpha"`       // probability of a false alarm over all looks; default 0.05
+	Alpha      float64 `json:"alpha"`       // probability of a false alarm of the whole gate; default 0.05
 	FailMargin float64 `json:"fail_margin"` // a metric fails if it is significantly worse than this; default 0.05 (5 %)
 	PassMargin float64 `json:"pass_margin"` // a metric passes if its slowdown is significantly below this; default 0.10
 	MaxDropped float64 `json:"max_dropped"` // maximum fraction of pairs dropped as invalid; default 0.20
@@ -42,19 +38,20 @@ type Spec struct {
 	Cost []string `json:"cost,omitempty"`
 
 	Margins Margins `json:"margins,omitempty"` // replace FailMargin and PassMargin for single metrics
+	Guards  []Guard `json:"guards,omitempty"`  // metrics that are too noisy for their pass margins
 	Limits  []Limit `json:"limits,omitempty"`  // absolute bounds that head must keep
 
-	// Retire ends the measuring of a case at the first look at which all its metrics and limits pass. A pass before the
-	// last look then also needs an estimate below the fail margin and enough pairs to fail, or a regression between the
-	// margins would pass before it can fail.
+	// Retire ends the measuring of a case once it has passed. Otherwise all cases go on while any is open.
 	Retire bool `json:"retire,omitempty"`
-	// Overtime gives the pairs that retired cases leave unused to those that the last look does not decide.
+
+	// Patient and Overtime are in the sessions of releases that judged by a timetable. They are read, but have no effect.
+	Patient  bool `json:"patient,omitempty"`
 	Overtime bool `json:"overtime,omitempty"`
 
 	AllowMissing []string       `json:"allow_missing"`   // metrics or cells that are skipped if one version lacks them
 	Inconclusive OnInconclusive `json:"on_inconclusive"` // exit code policy for an inconclusive gate; default Neutral
 	Waivers      []Waiver       `json:"waivers"`         // accepted regressions
-	NoiseFloor   NoiseFloor     `json:"noise_floor"`     // a metric's fail margin is never below its noise floor
+	NoiseFloor   NoiseFloor     `json:"noise_floor"`     // a metric's fail margin is never below the noise of its estimate
 
 	// SentinelOptional lets the gate judge even if too many pairs lack a sentinel, a measurement of the machine's own
 	// speed. By default the gate refuses, because a change of the machine would go unnoticed.
@@ -87,7 +84,7 @@ func (s Spec) Resolve() (Spec, error) {
 	if err := s.resolveFractions(); err != nil {
 		return s, err
 	}
-	if err := cmp.Or(s.checkEarly(), s.checkMetrics(), s.Margins.check()); err != nil {
+	if err := cmp.Or(s.checkMetrics(), s.Margins.check()); err != nil {
 		return s, err
 	}
 	for i := range s.Limits {
@@ -102,23 +99,6 @@ func (s Spec) Resolve() (Spec, error) {
 		return s, err
 	}
 	return s, checkWaivers(&s)
-}
-
-func (s *Spec) resolveLooks() error {
-	if len(s.Looks) == 0 {
-		s.Looks = []int{12, 20, 30}
-	}
-	previous := 0
-	for _, pairs := range s.Looks {
-		if pairs <= previous {
-			return fmt.Errorf("looks %v: want increasing numbers of pairs", s.Looks)
-		}
-		if pairs > runrecord.MaxTrials {
-			return fmt.Errorf("looks %v: want at most %d pairs", s.Looks, runrecord.MaxTrials)
-		}
-		previous = pairs
-	}
-	return nil
 }
 
 func (s *Spec) resolveFractions() error {
@@ -169,54 +149,18 @@ func (s *Spec) margin(m runrecord.Metric) Margin {
 	if own, ok := s.Margins[m]; ok {
 		return own
 	}
-	if s.isBeside(m) {
+	if s.addsAck(m) {
 		return Margin{Fail: max(s.FailMargin, ackMargin.Fail), Pass: max(s.PassMargin, ackMargin.Pass)}
 	}
 	return Margin{Fail: s.FailMargin, Pass: s.PassMargin}
 }
 
-// lastLook returns the number of pairs at the last look.
-func (s *Spec) lastLook() int { return s.Looks[len(s.Looks)-1] }
-
-// level returns the significance level of one look. The looks share Alpha, because each can raise a false alarm.
-func (s *Spec) level() float64 { return s.Alpha / float64(len(s.Looks)) }
-
-// MinPairs returns the minimum number of pairs at which a look can fail, given the number of tests.
-// The spec must come from Resolve.
-//
-// The smallest p-value that n pairs can give is 2^-n, and the multiple-comparison correction multiplies
-// it by up to tests. For example, 4 tests at the default level of 0.05/3 need 8 pairs: 4/256 = 0.0156.
-func (s *Spec) MinPairs(tests int) int {
-	const maxPairs = 1074 // 2^-1074 is the smallest float64 above 0
-	correction := float64(max(1, tests))
-	smallestP := func(pairs int) float64 { return math.Ldexp(1, -pairs) * correction }
-	n := 1
-	for n < maxPairs && smallestP(n) > s.level() {
-		n++
-	}
-	return n
-}
-
-// CheckFeasible returns an error if the last look has too few pairs to ever prove a regression. More tests need more pairs,
-// and the error says how many. The spec must come from Resolve.
-func (s *Spec) CheckFeasible(tests int) error {
-	if tests < 1 {
-		return errors.New("nothing to judge: no metric")
-	}
-	last := s.lastLook()
-	if need := s.MinPairs(tests); last < need {
-		return fmt.Errorf("too few pairs to find a regression: "+
-			"the last look needs %d, but has %d (alpha %v, %d looks, %d tests)",
-			need, last, s.Alpha, len(s.Looks), tests)
-	}
-	return nil
-}
-
-// Tests returns the number of statistical tests: one per case and gated metric or limit. It fails if a case has no gated
-// metric, or if a limit applies to no case.
+// Tests returns the number of main tests: one per case and gated metric or limit. The latency of acks and the sustained rate are
+// not among them, because only the trials tell whether they can be judged. It fails if a case has no gated metric, or if a limit
+// applies to no case.
 func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
 	for i := range cases {
-		n := len(s.withoutBeside(s.Gated(&cases[i])))
+		n := len(s.withoutAdded(s.Gated(&cases[i])))
 		if n == 0 {
 			return 0, fmt.Errorf("%s: %w", cases[i].Key, errNothingGated)
 		}
@@ -232,7 +176,7 @@ func (s *Spec) Gated(c *runrecord.Case) []runrecord.Metric {
 	if s.isOnCost(c.Key) && len(s.Metrics) == 0 {
 		return gated
 	}
-	if ack := runrecord.AckP50; len(gated) > 0 && s.isBeside(ack) && ack.Info().Meaningful(c) {
+	if ack := runrecord.AckP50; len(gated) > 0 && s.addsAck(ack) && ack.Info().Meaningful(c) {
 		gated = append(gated, ack)
 	}
 	if !s.Memory || len(gated) == 0 {
@@ -284,27 +228,4 @@ func checkGateable(m runrecord.Metric) error {
 		return fmt.Errorf("metric %s is only shown and cannot be judged: want %s", m, enum.OneOf(names))
 	}
 	return fmt.Errorf("unknown metric %q: want %s", m, enum.OneOf(names))
-}
-
-// withOvertime returns the spec for the next look, given the cells that have retired so far. The undecided cells share the
-// pairs that those have left unused, for one more look. That look and the last planned one divide the level of the latter, so
-// the error rates stay.
-func (s *Spec) withOvertime(retired []Retired, undecided int) *Spec {
-	freed, step := 0, 0 // step divides all looks, and so is a whole number of blocks
-	for _, r := range retired {
-		freed += s.lastLook() - r.Pairs
-	}
-	for _, pairs := range s.Looks {
-		for pairs != 0 {
-			step, pairs = pairs, step%pairs
-		}
-	}
-	extra := min(freed/max(1, undecided), runrecord.MaxTrials-s.lastLook()) / step * step
-	if tooFewToPay := 5*extra < s.lastLook(); !s.Overtime || tooFewToPay {
-		return s
-	}
-	longer := *s
-	longer.Looks = append(slices.Clone(s.Looks), s.lastLook()+extra)
-	longer.Alpha = s.level() / 2 * float64(len(longer.Looks)) // only the level of these two looks is used
-	return &longer
 }

@@ -53,7 +53,7 @@ func TestWaivers(t *testing.T) {
 			mentions(t, append(v.Reasons, v.Notes...), tt.words...)
 		}
 	}
-	aa := verdict.AA(verdict.Spec{Waivers: []verdict.Waiver{good}, Now: now}, shifted(30, 0, throughputCase).cells)
+	aa := verdict.AA(verdict.Spec{Waivers: []verdict.Waiver{good}, Now: now}, shifted(30, 0, throughputCase).cells, false)
 	if aa.Outcome != verdict.Pass {
 		t.Errorf("a build and itself: %v %q: a waiver cannot be needed there", aa.Outcome, aa.Reasons)
 	}
@@ -68,14 +68,14 @@ func TestFeasible(t *testing.T) {
 		need int
 		ok   bool
 	}{
-		// The fewest pairs are ceil(log2(looks * m / alpha)).
-		{verdict.Spec{}, 4, 8, true},   // log2(240) = 7.9
-		{verdict.Spec{}, 20, 11, true}, // log2(1200) = 10.2
+		// The fewest pairs are ceil(log2(m / alpha)).
+		{verdict.Spec{}, 4, 7, true},  // log2(80) = 6.3
+		{verdict.Spec{}, 20, 9, true}, // log2(400) = 8.6
 		{verdict.Spec{Looks: []int{20}}, 4, 7, true},
 		{verdict.Spec{Looks: []int{6}}, 4, 7, false},
 		{verdict.Spec{Looks: []int{2}, Alpha: 0.5}, 2, 2, true}, // log2(4), exactly 2
 		{verdict.Spec{Looks: []int{1}, Alpha: 0.5}, 2, 2, false},
-		{verdict.Spec{Alpha: 1e-300}, 1, 999, false},
+		{verdict.Spec{Alpha: 1e-300}, 1, 997, false},
 	} {
 		spec, err := tt.spec.Resolve()
 		need := spec.MinPairs(tt.m)

@@ -20,7 +20,7 @@ type SweptCommit struct {
 // Sweep holds what the commits between the ends add to the verdict.
 type Sweep struct {
 	Courses  []Course `json:"courses"`            // by cell and judged metric
-	Problems []string `json:"problems,omitempty"` // of commits between the ends: their faults, or why they have no figures
+	Problems []Reason `json:"problems,omitempty"` // of commits between the ends: their faults, or why they have no figures
 }
 
 // Course follows one metric of one cell through the commits.
@@ -86,19 +86,22 @@ func Follow(spec Spec, commits []SweptCommit, cells []ArmCell) (w Sweep) {
 		}
 		if i < last {
 			_, faults := findFaults(&s, paired, Continue).overrule(Continue, nil)
-			if len(faults) == 0 { // or nothing would say why a commit has no figures
-				faults = s.tooManyDropped(examineAll(&s, paired), 0)
+			for _, e := range examineAll(&s, paired) { // or nothing would say why a commit has no figures
+				if len(faults) == 0 && s.exceedsMaxDropped(e.drops.Dropped, len(e.pairs)) {
+					v.Reasons = append(v.Reasons, s.tooManyDropped(&e))
+				}
 			}
-			w.Problems = append(w.Problems, withArmNames(first, commits[i].Arm, append(faults, v.Reasons...))...)
+			w.Problems = append(w.Problems, betweenArms(first, commits[i].Arm, append(faults, v.Reasons...))...)
 		}
 	}
 	for i := range cells {
-		ends := examineAll(&s, Ends(commits, cells[i:i+1]))
-		totals, _, _ := s.gatedValues(ends) // the gate reports what is missing
-		for k := range totals {
-			c := follow(&s, &totals[k], compared, &cells[i])
-			c.rounds = len(ends[0].pairs)
-			w.Courses = append(w.Courses, c)
+		ends, quiet := s.examine(&Ends(commits, cells[i:i+1])[0]), judge{spec: &s} // the gate reports what is missing
+		for _, m := range ends.gated {
+			if total := valuesOf(&ends, m); quiet.isJudgeable(&ends, &total) {
+				c := follow(&s, &total, compared, &cells[i])
+				c.rounds = len(ends.pairs)
+				w.Courses = append(w.Courses, c)
+			}
 		}
 	}
 	return w
@@ -106,7 +109,7 @@ func Follow(spec Spec, commits []SweptCommit, cells []ArmCell) (w Sweep) {
 
 func examineAll(s *Spec, cells []Cell) (examined []examinedCell) {
 	for i := range cells {
-		examined = append(examined, s.examine(&cells[i], allPairs))
+		examined = append(examined, s.examine(&cells[i]))
 	}
 	return examined
 }
@@ -115,15 +118,15 @@ func examineAll(s *Spec, cells []Cell) (examined []examinedCell) {
 func follow(s *Spec, total *pairedValues, commits []SweptCommit, cell *ArmCell) (c Course) {
 	compare := func(from, to SweptCommit) (Change, []float64) {
 		paired := cell.Between(from.Arm, to.Arm)
-		examined := s.examine(&paired, allPairs)
+		examined := s.examine(&paired)
 		values := valuesOf(&examined, total.metric)
 		change := Change{From: from.Arm, To: to.Arm, Result: values.untestedResult()}
-		r, others := &change.Result, Number(len(commits)-1)
+		r, others := &change.Result, float64(len(commits)-1)
 		margin := s.marginIn(values.key, r.Metric)
 		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
-		if s.significant(others * values.pWorse(r.FailMargin)) {
+		if test := stat.NewSequence(values.changes); others*test.FarAbove(math.Log1p(r.FailMargin)) <= s.Alpha {
 			change.Finding = Worse
-		} else if s.significant(others * values.pBetter(r.FailMargin)) {
+		} else if others*test.FarBelow(-math.Log1p(r.FailMargin)) <= s.Alpha {
 			change.Finding = Better
 		}
 		return change, values.changes
@@ -166,16 +169,16 @@ func (c *Course) findShape(gaps []gap) {
 	for i := range gaps {
 		g := &gaps[i]
 		limit := total * (g.share + (1-g.share)/3)
-		test := stat.SignedRank(g.changes, limit)
-		beyond := test.Greater
+		test := stat.NewSequence(g.changes)
+		beyond := test.FarAbove(limit)
 		if total < 0 {
-			beyond = test.Less
+			beyond = test.FarBelow(limit)
 		}
 		if beyond*float64(len(gaps)) <= level {
 			c.Steps = append(c.Steps, g.Change)
 		}
 		limit = math.Abs(limit)
-		slope = slope && max(stat.SignedRank(g.changes, limit).Less, stat.SignedRank(g.changes, -limit).Greater) <= level
+		slope = slope && max(test.Below(limit), test.Above(-limit)) <= level
 	}
 	if len(c.Steps) > 0 {
 		c.Shape = ShapeStep
@@ -185,9 +188,11 @@ func (c *Course) findShape(gaps []gap) {
 }
 
 // Wanted returns the cells that need more rounds although v, the verdict on the ends, is final: those with a failed metric, until
-// one of the looks tells its shape. A head that is to blame for faults ends a sweep as it ends a gate.
-func (w *Sweep) Wanted(v *Verdict, looks []int) (cells []string) {
-	if v.Outcome != Fail || v.Faults.BlameHead() || len(looks) == 0 {
+// its shape is told, with the rounds that give each commit an interval. A head that is to blame for faults ends a sweep as it ends a gate.
+func (w *Sweep) Wanted(v *Verdict, spec Spec) (cells []string) {
+	const shapeRounds = 20 // after which a sweep without looks leaves the shape unclear
+	s, err := spec.Resolve()
+	if v.Outcome != Fail || v.Faults.BlameHead() || err != nil {
 		return nil
 	}
 	for i := range w.Courses {
@@ -196,8 +201,8 @@ func (w *Sweep) Wanted(v *Verdict, looks []int) (cells []string) {
 		failed := slices.ContainsFunc(v.Metrics, func(m MetricResult) bool {
 			return m.Outcome == Fail && m.Cell == total.Cell && m.Metric == total.Metric
 		})
-		told := len(c.Points) < 2 || slices.Contains(looks, c.rounds) && c.Shape != ShapeUnclear
-		if failed && !told && c.rounds < slices.Max(looks) {
+		told := len(c.Points) < 2 || s.mayStop(c.rounds, false) && total.N >= stat.FewestPairs && c.Shape != ShapeUnclear
+		if failed && !told && c.rounds < s.MaxPairs && (len(s.Looks) > 0 || total.N < shapeRounds) {
 			cells = append(cells, total.Cell)
 		}
 	}

@@ -80,8 +80,13 @@ func TestSweepShapes(t *testing.T) {
 			rng := rand.New(rand.NewPCG(41, 2))
 			var right, wrong int
 			for range tries {
-				commits, cells := swept(t, 12, tt.sd, rng, tt.positions, tt.level)
-				c := verdict.Follow(sweepSpec, commits, cells).Courses[0]
+				commits, cells := swept(t, 20, tt.sd, rng, tt.positions, tt.level)
+				c, all := verdict.Course{Shape: verdict.ShapeUnclear}, cells[0].Rounds
+				for _, rounds := range sweepSpec.Looks { // a sweep goes on while the shape is unclear
+					if cells[0].Rounds = all[:rounds+1]; c.Shape == verdict.ShapeUnclear {
+						c = verdict.Follow(sweepSpec, commits, cells).Courses[0]
+					}
+				}
 				var at []string
 				for _, step := range c.Steps {
 					at = append(at, step.To)
@@ -137,7 +142,7 @@ func TestSweepWantsAShape(t *testing.T) {
 		level  func(int) float64
 		more   bool
 	}{
-		{4, 0.01, steps(1, 5), true}, // a gate would end here
+		{4, 0.01, steps(1, 5), true},
 		{12, 0.01, steps(1, 5), false},
 		{12, 0.01, slope(0), false},
 		{12, 0.001, steps(0.2, 2, 4, 4, 8, 9), true}, // the larger step is at the limit
@@ -146,7 +151,7 @@ func TestSweepWantsAShape(t *testing.T) {
 	} {
 		commits, cells := swept(t, tt.rounds, tt.sd, rand.New(rand.NewPCG(1, 1)), eleven, tt.level)
 		v, w := verdict.Next(sweepSpec, verdict.Ends(commits, cells)), verdict.Follow(sweepSpec, commits, cells)
-		if wanted := w.Wanted(&v, sweepSpec.Looks); len(wanted) > 0 != tt.more || v.Outcome == verdict.Continue {
+		if wanted := w.Wanted(&v, sweepSpec); len(append(wanted, v.Wanted...)) > 0 != tt.more {
 			t.Errorf("%d rounds, %v, shape %v: wanted %q, want more: %v", tt.rounds, v.Outcome, w.Courses[0].Shape, wanted, tt.more)
 		}
 	}

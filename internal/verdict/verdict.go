@@ -9,19 +9,20 @@ import (
 	"felix/internal/evidence"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
+	"felix/internal/stat"
 )
 
-// Verdict says whether head is worse than base, and why. It is the result of one look.
+// Verdict says whether head is worse than base, and why.
 type Verdict struct {
 	Outcome Outcome  `json:"outcome"`
-	Reasons []string `json:"reasons"` // sentences that explain the outcome
-	Notes   []string `json:"notes"`   // warnings that did not affect the outcome
+	Reasons []Reason `json:"reasons"` // what explains the outcome
+	Notes   []Reason `json:"notes"`   // warnings that did not affect the outcome
 
 	// Covered lists, with a pass, what the cases have put the server through.
 	Covered []string `json:"covered,omitempty"`
 
 	// Improvements has a sentence for each of Metrics that is Improved.
-	Improvements []string `json:"improvements,omitempty"`
+	Improvements []Reason `json:"improvements,omitempty"`
 
 	// Faults lists the cells in which a trial of either arm had a fault, or one of head was several times worse than all of base.
 	Faults Faults `json:"faults,omitempty"`
@@ -29,10 +30,12 @@ type Verdict struct {
 	// Anomalies has the shares of both arms, for each anomaly that a valid trial of either had.
 	Anomalies []evidence.Shares `json:"anomalies,omitempty"`
 	// Seen has a sentence for each of them that does not speak against head, and for the warnings that only head has.
-	Seen []string `json:"seen,omitempty"`
+	Seen []Reason `json:"seen,omitempty"`
 
-	// Wanted names the cells that need more pairs. It is set only with Continue.
+	// Wanted names the cells that should get the next pairs. It is set only with Continue.
 	Wanted []string `json:"-"`
+	// Rest is set if more pairs could decide the gate.
+	Rest *Rest `json:"rest,omitempty"`
 
 	// Unequal describes how the guarantees of the compared systems differ, for example in acks. It is empty if they match.
 	Unequal string `json:"unequal,omitempty"`
@@ -51,22 +54,28 @@ type Verdict struct {
 	Limits []LimitResult `json:"limits,omitempty"` // absolute limits, by cell
 
 	// How far the measurement has got.
-	Look  int `json:"look"`  // number of this look, from 1; 0 before the first look
-	Looks int `json:"looks"` // number of planned looks
-	Pairs int `json:"pairs"` // pairs per cell, excluding the warm-up pair; 0 before the first look
+	Look  int `json:"look"`  // how many of Spec.Looks were reached
+	Looks int `json:"looks"` // how many there are; 0 if the gate may stop after any pair
+	Pairs int `json:"pairs"` // of the cell that has most, excluding the warm-up pair
 
-	// Retired lists the cells that passed at an earlier look and so have fewer than Pairs. With Continue, it also lists
-	// those that pass at this look.
+	// Retired lists the cells that have passed with fewer than Pairs.
 	Retired []Retired `json:"retired,omitempty"`
 
 	// The thresholds that were applied; see Spec.
 	Tests        int            `json:"tests"` // number of tests that the p-values are corrected for
-	Level        float64        `json:"level"` // significance level of one look: alpha / looks
-	Alpha        float64        `json:"alpha"` // probability of a false alarm over all looks
+	Level        float64        `json:"level"` // the part of Alpha that these tests share
+	Alpha        float64        `json:"alpha"` // probability of a false alarm of the whole gate
 	FailMargin   float64        `json:"fail_margin"`
 	PassMargin   float64        `json:"pass_margin"`
 	Margins      Margins        `json:"margins,omitempty"` // of the judged metrics that have their own
 	Inconclusive OnInconclusive `json:"on_inconclusive"`
+}
+
+// Retired names a cell that needed no more pairs.
+type Retired struct {
+	Cell  string `json:"cell"`
+	Look  int    `json:"look"` // which of Spec.Looks it passed, from 1; 0 if it was none of them
+	Pairs int    `json:"pairs"`
 }
 
 // ExitCode returns the process exit code for v.Outcome. For an inconclusive outcome, v.Inconclusive chooses the code.
@@ -87,9 +96,10 @@ type MetricResult struct {
 	High       Number `json:"high"`
 	Coverage   Number `json:"coverage"` // confidence level of the interval; below 0.95 if N is too small
 	Worse      Number `json:"worse"`    // 0.10 means 10 % worse, whichever direction is better; negative means better
+	AtMost     Number `json:"at_most"`  // the least that Worse is shown to be below, at the level of a pass
 	SD         Number `json:"sd"`       // standard deviation of log(head/base) over the pairs
-	// MDE is the minimum detectable effect, 0.10 for 10 %. A regression of this size would fail this look with 80 %
-	// probability.
+	// MDE is the minimum detectable effect, 0.10 for 10 %. A regression of this size would have failed with these pairs
+	// with a probability of about 80 %.
 	MDE Number `json:"mde"`
 
 	// The metric fails if Worse is significantly above FailMargin, and passes if it is significantly
@@ -107,14 +117,27 @@ type MetricResult struct {
 	Improved bool   `json:"improved,omitempty"`
 	PBetter  Number `json:"p_better,omitempty"`
 
-	Waived   bool    `json:"waived"`   // whether a waiver's ceiling replaces the margins
-	Unneeded bool    `json:"unneeded"` // whether the metric would pass without its waiver
-	Outcome  Outcome `json:"outcome"`  // pass, fail or inconclusive; continue before the last look
+	Guard    bool    `json:"guard,omitempty"` // whether PassMargin is that of a Guard
+	Waived   bool    `json:"waived"`          // whether a waiver's ceiling replaces the margins
+	Unneeded bool    `json:"unneeded"`        // whether the metric would pass without its waiver
+	Outcome  Outcome `json:"outcome"`         // pass, fail or inconclusive; continue while measuring goes on
+
+	test           stat.Sequence // of the changes
+	pBetterRaw     float64       // PBetter before the correction
+	pBetter, pMore Number        // see ArmMetric
 }
 
 // String returns the metric in one line, with its change, interval and number of pairs.
-func (r *MetricResult) String() string {
-	return fmt.Sprintf("%s: %s is %s, n=%d", r.Cell, r.Metric.Label(), r.Change(), r.N)
+func (r *MetricResult) String() string { return r.reason(CodeRemark, "").String() }
+
+// reason returns the figures of the metric, followed by more.
+func (r *MetricResult) reason(code Code, more string) Reason {
+	change := r.Change()
+	figure := change.String()
+	if r.Coverage < intervalLevel {
+		figure = change.Words()
+	}
+	return Reason{Code: code, Cell: r.Cell, Metric: r.Metric}.Saying("%s is %s, n=%d%s", r.Metric.Label(), figure, r.N, more)
 }
 
 // Number is a float64 that may be unknown. NaN and infinities are encoded as null in JSON.

@@ -37,12 +37,14 @@ func waiverOf(s *Spec, cell string, m runrecord.Metric) *Waiver {
 
 // checkWaivers returns an error for the first waiver that is incomplete, invalid or a duplicate.
 func checkWaivers(s *Spec) error {
+	unguarded := *s // a guard still fails at its fail margin, so it may need a waiver below its pass margin
+	unguarded.Guards = nil
 	for i := range s.Waivers {
 		w := &s.Waivers[i]
 		if w.Cell == "" || w.Metric == "" {
 			return fmt.Errorf("waiver %d: want a case and a metric", i+1)
 		}
-		if err := w.checkTerms(s.marginIn(w.Cell, w.Metric).Pass); err != nil {
+		if err := w.checkTerms(unguarded.marginIn(w.Cell, w.Metric).Pass); err != nil {
 			return fmt.Errorf("waiver of %s: %w", w.name(), err)
 		}
 		if s.Now.IsZero() {
@@ -77,10 +79,10 @@ func (w *Waiver) checkTerms(passMargin float64) error {
 func (w *Waiver) expiredAt(now time.Time) bool { return !now.Before(w.Expiry) }
 
 // expiredWaivers returns a warning for each waiver that has expired.
-func expiredWaivers(s *Spec) (notes []string) {
+func expiredWaivers(s *Spec) (notes []Reason) {
 	for i := range s.Waivers {
 		if w := &s.Waivers[i]; w.expiredAt(s.Now) {
-			notes = append(notes, fmt.Sprintf("waiver of %s expired on %s, and waives nothing: renew it or remove it (%s)",
+			notes = append(notes, Reason{}.Saying("waiver of %s expired on %s, and waives nothing: renew it or remove it (%s)",
 				w.name(), w.Expiry.Format(time.DateOnly), w.Reason))
 		}
 	}
@@ -88,17 +90,17 @@ func expiredWaivers(s *Spec) (notes []string) {
 }
 
 // unneededWaivers returns a warning for each waiver that accepts a regression which does not exist.
-func unneededWaivers(s *Spec, metrics []MetricResult) (notes []string) {
+func unneededWaivers(s *Spec, metrics []MetricResult) (notes []Reason) {
 	for i := range s.Waivers {
 		w := &s.Waivers[i]
 		k := slices.IndexFunc(metrics, func(r MetricResult) bool { return r.Cell == w.Cell && r.Metric == w.Metric })
 		switch {
 		case w.expiredAt(s.Now):
 		case k < 0:
-			notes = append(notes, fmt.Sprintf("waiver of %s: the gate does not judge this metric: remove the waiver", w.name()))
+			notes = append(notes, Reason{}.Saying("waiver of %s: the gate does not judge this metric: remove the waiver", w.name()))
 		case metrics[k].Unneeded:
 			notes = append(notes,
-				fmt.Sprintf("waiver of %s is not needed, because the metric passes without it: remove the waiver", w.name()))
+				Reason{}.Saying("waiver of %s is not needed, because the metric passes without it: remove the waiver", w.name()))
 		}
 	}
 	return notes

@@ -181,8 +181,8 @@ func (g *gardener) check() {
 		switch {
 		case g.want == verdict.Pass && v.Outcome == verdict.Fail:
 			g.Errorf("a harmless commit has failed: %q", v.Reasons)
-		case g.want == verdict.Fail && v.Outcome == verdict.Pass && v.Look < v.Looks:
-			g.Errorf("a regression has passed early, at analysis %d of %d", v.Look, v.Looks)
+		case g.want == verdict.Fail && v.Outcome == verdict.Pass && v.Pairs < verdict.DefaultMaxPairs:
+			g.Errorf("a regression has passed early, after %d pairs", v.Pairs)
 		case v.Outcome == g.want && function == g.function && (g.within == 0 || took <= g.within):
 			met++
 		}

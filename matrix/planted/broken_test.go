@@ -28,20 +28,20 @@ type brokenHead struct {
 	exits []int
 	says  string // regular expression
 	needs string // the one ingredient that the explanation must name
-	early bool   // the verdict must come before the first analysis
+	early bool   // the verdict must come within fewPairs
 	quick bool   // go test runs it too
 }
 
 const (
 	latencyCase = "ci-latency"
 	rateCase    = "ci-saturate"
-	firstLook   = 12 // of the built-in gate
+	fewPairs    = 10 // a small effect needs more
 )
 
 var (
 	passes      = []int{0}
 	fails       = []int{1}
-	cannotJudge = []int{2}
+	doesNotFail = []int{0, 3}
 	doesNotPass = []int{1, 3}
 )
 
@@ -77,8 +77,8 @@ var brokenHeads = []brokenHead{
 	{name: "idle-work", head: "--poll 50ms", exits: fails, says: "server-CPU", needs: "idle_conns"},
 	{name: "scan", head: "--scan", exits: fails, says: "server-CPU", needs: "subjects"},
 	{name: "conn-leak", head: "--leak 200", exits: fails, says: "RSS", needs: "churn"},
-	// Both sides are far slower than the plan expects.
-	{name: "budget", both: "--cost 5ms", grid: latencyCase, flags: "--budget 45s", exits: cannotJudge},
+	// Both sides are far slower than the plan expects. However many pairs fit, the verdict has their figures.
+	{name: "budget", both: "--cost 5ms", grid: latencyCase, flags: "--budget 45s", exits: doesNotFail, says: `p50 +\d.* -> `},
 }
 
 // The quick rows of scripts/task gate:planted. Their defects are far beyond the noise of a busy machine.
@@ -134,7 +134,7 @@ func (b *brokenHead) check(t *testing.T, p plantation, name string) {
 	if !slices.Contains(b.exits, code) {
 		t.Errorf("exit code %d, want one of %v", code, b.exits)
 	}
-	if b.early && v.Pairs >= firstLook {
+	if b.early && v.Pairs > fewPairs {
 		t.Errorf("the verdict came after %d pairs, no sooner than for a small effect", v.Pairs)
 	}
 	if b.needs != "" {

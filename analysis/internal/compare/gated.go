@@ -19,7 +19,7 @@ func (c *Comparison) Arms() (base, head string) {
 func (c *Comparison) FollowGate(result gate.Result, armFactors []string) {
 	base, head := c.Arms()
 	tested := testedBetween(result, base, head)
-	if len(tested) == 0 {
+	if outcome, _ := result.Why(); len(tested) == 0 || outcome == verdict.CannotJudge {
 		return
 	}
 	for i := range c.Rows {

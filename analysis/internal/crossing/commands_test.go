@@ -171,7 +171,7 @@ func sweep(t *testing.T, base, head *server) (int, string) {
 
 func ranking(_ *testing.T, base, head *server) (int, string) {
 	x := threeArms()
-	x.Kind, x.Spec.Looks = gate.KindRank, rank.Looks(len(x.Arms))
+	x.Kind, x.Spec.Looks = gate.KindRank, []int{rank.SureRounds(len(x.Arms))}
 	var records []*runrecord.Record
 	for pair := range x.Spec.Looks[len(x.Spec.Looks)-1] + 1 {
 		records = append(records, round(x, pair, base, base, head)...)
@@ -189,10 +189,10 @@ func bisect(t *testing.T, base, head *server) (int, string) {
 		return notWorse, output
 	}
 	must(t, regression.Check())
-	looks, level := verdict.StepLooks(commits)
+	level := verdict.StepLevel(commits)
 	for commit, want := range map[*server]verdict.Side{base: verdict.SideGood, head: verdict.SideBad} {
 		var records []*runrecord.Record
-		for pair := range looks[len(looks)-1] + 1 {
+		for pair := range verdict.StepPairs + 1 {
 			records = append(records, round(twoArms(), pair, base, commit)...)
 		}
 		pairs, err := verdict.Pairs(records)

@@ -40,7 +40,7 @@ func addServersVerdict(p *Page, t gate.TwoArms) {
 	for i := range p.Figures {
 		p.Figures[i].What = t.Sides.Head + ": " + p.Figures[i].What
 	}
-	p.Notes = slices.Concat(p.Notes, t.Sides.RenameAll(names.Shorten(slices.Concat(t.Seen, t.Notes))))
+	p.Notes = slices.Concat(p.Notes, names.Wording(t.Sides).All(slices.Concat(t.Seen, t.Notes)))
 
 	metricFailed := slices.ContainsFunc(metrics, func(m verdict.MetricResult) bool { return m.Outcome == verdict.Fail })
 	if t.Faults.InHead() {

@@ -171,6 +171,9 @@ func (sr *Report) warnOfUnequalPromises(p *Page) {
 func addGateResult(p *Page, result gate.Result) {
 	outcome, _ := result.Why()
 	p.Verdict, p.Tone = outcomeHeadline(outcome)
+	if t, ok := gate.BaseAndHead(result); ok && outcome == verdict.Inconclusive && t.Rest != nil {
+		p.Verdict = "Not decided: measuring has ended too soon"
+	}
 	p.Trust = strings.Join(result.Screen().Reasons, ". ") + "."
 
 	switch r := result.(type) {
@@ -223,13 +226,14 @@ func addTwoArmDetails(p *Page, v *verdict.Verdict) {
 
 	// In these two cases, the gate's reasons in p.Trust only repeat the verdict and the headline
 	// numbers, so the notes take their place. Otherwise the notes join those of the page.
+	notes := verdict.Wording{}.All(slices.Concat(v.Seen, v.Notes))
 	if v.Outcome == verdict.Pass || anyFailed {
 		p.Trust = fmt.Sprintf("Judged from %d pairs of trials, measured close together.", v.Pairs)
-		for _, note := range slices.Concat(v.Seen, v.Notes) {
+		for _, note := range notes {
 			p.Trust += " " + strings.ToUpper(note[:1]) + note[1:] + "."
 		}
 	} else {
-		p.Notes = slices.Concat(p.Notes, v.Seen, v.Notes)
+		p.Notes = slices.Concat(p.Notes, notes)
 	}
 }
 
@@ -247,7 +251,7 @@ func failedThenLargestFirst(a, b verdict.MetricResult) int {
 	return cmp.Compare(b.Change().Size(), a.Change().Size())
 }
 
-// gateFigures formats the first maxFigures metrics as headline numbers. With too few pairs for an interval, only a gross
+// gateFigures formats the first maxFigures metrics as headline numbers. With too few pairs for an interval, only a large
 // failure is one.
 func gateFigures(metrics []verdict.MetricResult, names gate.CaseNames) []Figure {
 	var figures []Figure

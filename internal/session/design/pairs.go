@@ -1,6 +1,7 @@
 package design
 
 import (
+	"math"
 	"slices"
 
 	"felix/internal/session"
@@ -9,9 +10,9 @@ import (
 
 // Pairs decides the order of the trials of a comparison.
 //
-// A pair is one trial of each arm in one cell, run back to back in balanced random order. All cells
-// run pair 0, then all cells run pair 1, and so on. Pair 0 only warms up the machine and is
-// discarded later. With the arms A and B and the cells x and y, one possible order is:
+// A pair is one trial of each arm in one cell, run back to back in balanced random order. The next pair goes to the cell of Only
+// that has had the fewest. Pair 0 only warms up the machine and is discarded later. With the arms A and B and the cells x and y,
+// one possible order is:
 //
 //	pair 0: yA yB xB xA
 //	pair 1: xA xB yB yA
@@ -20,24 +21,24 @@ import (
 // If servers stay up, a cell runs a block of PerBlock pairs before the next cell has its turn.
 type Pairs struct {
 	Arms     []*session.Arm // all arms must have the same number of cells
-	Pairs    int            // number of pairs per cell, not counting pair 0
+	Pairs    int            // most pairs per cell, not counting pair 0
 	Seed     uint64         // seed of the random order
-	Only     []int          // indices of the cells to measure; nil = all
+	Only     []int          // indices of the cells to measure; nil = all. After may change it
 	PerBlock int            // pairs of a cell in one block; 0 = 1
 
 	// InTurns reports whether the trials of a pair in this cell run concurrently and take turns
 	// publishing. If InTurns is nil, all trials run one after the other.
 	InTurns func(cell int) bool
-	// Before, if not nil, is called before the first trial of a block, with its first pair. Returning false ends the session.
-	Before func(pair int) bool
-	// After, if not nil, is called when all cells have completed a block, with its last pair. Returning false
-	// ends the session.
+	// Before, if not nil, is called before a cell begins a block, with its first pair. Returning false ends the session.
+	Before func(cell, pair int) bool
+	// After, if not nil, is called when a cell has completed a block, with its last pair. A resumed session first calls it with
+	// the highest pair that is complete. Returning false ends the session.
 	After func(pair int) bool
 
-	finished     map[trialKey]bool // trials that ended without being interrupted
-	pair         int               // the first pair of the current block
-	pendingCells []int             // cells that still need the current block, in running order
-	blockBegun   bool              // whether pendingCells has been computed for the current block
+	finished map[trialKey]bool // trials that ended without being interrupted
+	begun    bool              // whether cell and lastPair are set
+	cell     int               // that runs its block
+	lastPair int               // of that block
 }
 
 // trialKey identifies one trial of the comparison.
@@ -50,73 +51,66 @@ type trialKey struct {
 // comparison is over.
 func (p *Pairs) Next(done []session.Done) (t session.Trial, more bool) {
 	p.indexFinished(done)
-	for p.pair <= p.Pairs && (p.blockBegun || p.beginBlock()) {
-		for ; len(p.pendingCells) > 0; p.pendingCells = p.pendingCells[1:] {
-			if next, found := p.nextInCell(p.pendingCells[0]); found {
-				return next, true
-			}
-		}
-		if !p.endBlock() {
-			break
-		}
+	if p.begun && p.OpenPair(p.cell) <= p.lastPair {
+		return p.nextTrial(), true
 	}
-	return session.Trial{}, false
-}
-
-// beginBlock queues the cells that need the current block, and reports whether the comparison goes on.
-func (p *Pairs) beginBlock() bool {
-	p.pendingCells = p.cellsLeft()
-	hasWork := len(p.pendingCells) > 0 // in a resumed session the pair may be complete already
-	if hasWork && p.Before != nil && !p.Before(p.pair) {
-		return false
-	}
-	p.blockBegun = true
-	return true
-}
-
-// endBlock advances to the next block, and reports whether the comparison goes on.
-func (p *Pairs) endBlock() bool {
-	if p.After != nil && !p.After(p.lastPair()) {
-		return false
-	}
-	p.pair = p.lastPair() + 1
-	p.blockBegun = false
-	return true
-}
-
-// lastPair returns the last pair of the current block.
-func (p *Pairs) lastPair() int { return min(p.Pairs, blockOf(p.pair, p.PerBlock)*max(1, p.PerBlock)) }
-
-// openPair returns the first pair of the current block that a cell has not completed.
-func (p *Pairs) openPair(cell int) (pair int, found bool) {
-	for pair = p.pair; pair <= p.lastPair(); pair++ {
-		if !p.isComplete(cell, pair) {
-			return pair, true
+	if !p.begun {
+		p.lastPair = -1
+		for cell := range p.Arms[0].Grid.Cells {
+			p.lastPair = max(p.lastPair, p.OpenPair(cell)-1)
 		}
 	}
-	return 0, false
-}
-
-// cellsLeft returns the cells that still need the current block, in random order.
-func (p *Pairs) cellsLeft() []int {
-	var left []int
-	for _, cell := range shuffledCells(p.Seed, p.pair, len(p.Arms[0].Grid.Cells)) {
-		wanted := p.Only == nil || slices.Contains(p.Only, cell)
-		if _, open := p.openPair(cell); wanted && open {
-			left = append(left, cell)
-		}
-	}
-	return left
-}
-
-// nextInCell returns the next trial of the current block in a cell, or false if the block is
-// complete. If the cell's trials take turns (see InTurns), t.Others holds the trials to start
-// together with t.
-func (p *Pairs) nextInCell(cell int) (t session.Trial, found bool) {
-	pair, found := p.openPair(cell)
-	if !found {
+	if p.lastPair >= 0 && p.After != nil && !p.After(p.lastPair) || !p.beginBlock() {
 		return session.Trial{}, false
 	}
+	return p.nextTrial(), true
+}
+
+// beginBlock chooses the cell whose turn it is, and reports whether the comparison goes on.
+func (p *Pairs) beginBlock() bool {
+	size, cells := max(1, p.PerBlock), len(p.Arms[0].Grid.Cells)
+	block, behind := math.MaxInt, []int(nil)
+	for cell := range cells {
+		open := p.OpenPair(cell)
+		if open > p.Pairs || p.Only != nil && !slices.Contains(p.Only, cell) {
+			continue
+		}
+		if own := blockOf(open, size); own < block {
+			block, behind = own, []int{cell}
+		} else if own == block {
+			behind = append(behind, cell)
+		}
+	}
+	if len(behind) == 0 {
+		return false
+	}
+	order := shuffledCells(p.Seed, max(0, (block-1)*size+1), cells)
+	p.cell = order[slices.IndexFunc(order, func(cell int) bool { return slices.Contains(behind, cell) })]
+	p.begun, p.lastPair = true, min(p.Pairs, block*size)
+	return p.Before == nil || p.Before(p.cell, p.OpenPair(p.cell))
+}
+
+// OpenPair returns the first pair that a cell has not completed.
+func (p *Pairs) OpenPair(cell int) (pair int) {
+	for p.isComplete(cell, pair) {
+		pair++
+	}
+	return pair
+}
+
+// CompleteRounds returns the number of pairs that every cell has completed, including the warm-up pair.
+func (p *Pairs) CompleteRounds() int {
+	rounds := math.MaxInt
+	for cell := range p.Arms[0].Grid.Cells {
+		rounds = min(rounds, p.OpenPair(cell))
+	}
+	return rounds
+}
+
+// nextTrial returns the next trial of the current block. If the cell's trials take turns (see InTurns), t.Others holds the trials
+// to start together with t.
+func (p *Pairs) nextTrial() (t session.Trial) {
+	cell, pair := p.cell, p.OpenPair(p.cell)
 	var left []session.Trial
 	for _, name := range p.Order(cell, pair) {
 		if p.finished[trialKey{name, cell, pair}] {
@@ -130,14 +124,14 @@ func (p *Pairs) nextInCell(cell int) (t session.Trial, found bool) {
 			Pair:     pair,
 			Block:    blockOf(pair, p.PerBlock),
 
-			EndsBlock: pair == p.lastPair(),
+			EndsBlock: pair == p.lastPair,
 		})
 	}
 	t = left[0]
 	if p.InTurns != nil && p.InTurns(cell) {
 		t.Others = left[1:]
 	}
-	return t, true
+	return t
 }
 
 // armNamed returns the arm with the given name, which must exist.
@@ -168,11 +162,7 @@ func (p *Pairs) CompletePairs(done []session.Done) int {
 	p.indexFinished(done)
 	n := 0
 	for cell := range p.Arms[0].Grid.Cells {
-		for pair := range p.Pairs + 1 {
-			if p.isComplete(cell, pair) {
-				n++
-			}
-		}
+		n += p.OpenPair(cell)
 	}
 	return n
 }

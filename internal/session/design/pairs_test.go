@@ -15,7 +15,7 @@ func TestPairs(t *testing.T) {
 		return &Pairs{Arms: arms, Pairs: 8, Seed: 5, After: func(pair int) bool { asked = append(asked, pair); return true }}
 	}
 	whole := play(pairs(), nil)
-	if len(whole) != 9*2*2 || !slices.Equal(asked, []int{0, 1, 2, 3, 4, 5, 6, 7, 8}) {
+	if len(whole) != 9*2*2 || !slices.Equal(asked, []int{0, 0, 1, 1, 2, 2, 3, 3, 4, 4, 5, 5, 6, 6, 7, 7, 8, 8}) {
 		t.Fatalf("%d trials, asked after the pairs %v", len(whole), asked)
 	}
 	first := map[string]int{}
@@ -46,6 +46,24 @@ func TestPairs(t *testing.T) {
 	}
 }
 
+// A cell that is left out for a while goes on with its own next pair, so that its orders stay balanced.
+func TestCellsKeepTheirOwnCount(t *testing.T) {
+	p := &Pairs{Arms: []*session.Arm{testArm("base", 2), testArm("head", 2)}, Pairs: 3, Only: []int{1}}
+	p.After = func(pair int) bool {
+		if pair == 2 {
+			p.Only = nil
+		}
+		return true
+	}
+	var got [][2]int
+	for _, d := range play(p, nil) {
+		got = append(got, [2]int{d.Cell, d.Pair})
+	}
+	if got, want := slices.Compact(got), [][2]int{{1, 0}, {1, 1}, {1, 2}, {0, 0}, {0, 1}, {0, 2}}; len(got) != 8 || !slices.Equal(got[:6], want) {
+		t.Errorf("cells and pairs %v, want %v and both of pair 3", got, want)
+	}
+}
+
 // If servers stay up, each must be started once: the trials of its block follow each other.
 func TestBlocksOfOneServerAreContiguous(t *testing.T) {
 	var asked []int
@@ -65,7 +83,7 @@ func TestBlocksOfOneServerAreContiguous(t *testing.T) {
 			t.Errorf("%s: %d trials in %d runs, want %d in %d", name, trials, starts, tt.trials, tt.starts)
 		}
 	}
-	if !slices.Equal(asked, []int{0, 3, 6}) {
+	if !slices.Equal(asked, []int{0, 0, 3, 3, 6, 6}) {
 		t.Errorf("asked after the pairs %v, want the ends of the blocks", asked)
 	}
 }

@@ -306,9 +306,9 @@ func (a *arm) allSettings() []string {
 	return all
 }
 
-// KeepOnlyCell reduces the experiment to the cell with the given key. The last of the looks is the maximum number of pairs.
-// If servers stay up, the looks count blocks.
-func (x *Experiment) KeepOnlyCell(key string, looks []int) error {
+// KeepOnlyCell reduces the experiment to the cell with the given key. It gets at most so many pairs, or blocks of
+// them if servers stay up.
+func (x *Experiment) KeepOnlyCell(key string, blocks int) error {
 	if x.hasDefaultGrids() && workload.ParseKey(key).Level("load") == workload.LoadFlood.String() {
 		if err := x.useFloods(); err != nil { // the key comes from a comparison with an older commit
 			return err
@@ -317,11 +317,8 @@ func (x *Experiment) KeepOnlyCell(key string, looks []int) error {
 	if err := x.fitAs(key); err != nil {
 		return err
 	}
-	x.Spec.Looks, x.Spec.Early = nil, 0
-	for _, blocks := range looks {
-		x.Pairs = blocks * x.blockPairs()
-		x.Spec.Looks = append(x.Spec.Looks, x.Pairs)
-	}
+	x.Pairs = blocks * x.blockPairs()
+	x.Spec.Looks, x.Spec.Early, x.Spec.MaxPairs = nil, 0, x.Pairs
 	for _, a := range x.arms {
 		if err := a.keepOnlyCell(key, x.opts.Bench); err != nil {
 			return err

@@ -21,7 +21,7 @@ func PrepareClaim(c *cmd.Console, o *Options, claimed *claim.Claim, base, head b
 		Console: c,
 		opts:    o,
 		model:   presets.Model(),
-		Pairs:   claim.Looks[len(claim.Looks)-1], // Looks lists the pair counts at which a claim is judged
+		Pairs:   claim.MaxPairs,
 		arms: []*arm{
 			claimArm(verdict.Base, claimed.Base, base),
 			claimArm(verdict.Head, &claimed.Head, head),

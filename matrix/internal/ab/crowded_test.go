@@ -52,9 +52,9 @@ func TestThoroughGate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const arms = 2
-	if first := arms * presets.Model().Grid(merged, g.Spec.Looks[0]+1); first > g.Budget || g.Budget != 30*time.Minute {
-		t.Errorf("the first analysis comes after %v, with a budget of %v", first, g.Budget)
+	const arms, pairs = 2, 12 // which prove a small regression
+	if first := arms * presets.Model().Grid(merged, pairs+1); first > g.Budget || g.Budget != 30*time.Minute {
+		t.Errorf("%d pairs take %v, with a budget of %v", pairs, first, g.Budget)
 	}
 	if _, err := gate.Find("thorugh", presets.GateNamed, time.Now()); err == nil {
 		t.Error("a misspelt name is accepted")

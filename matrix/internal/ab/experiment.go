@@ -48,7 +48,9 @@ type Experiment struct {
 	design      *design.Pairs    // decides which trial comes next
 	Description *gate.Experiment // saved as ab.json, so that the session can be resumed and judged again
 	began       time.Time        // when the clock for --budget started
-	look        int              // the last interim analysis that was announced
+	rest        *verdict.Rest    // what the gate is likely to need still; nil if that is unknown
+	warm        bool             // every cell has had its warm-up pair
+	estimated   bool             // the corrected estimate of the time has been printed
 	pairLine    string           // progress line of the current pair, printed when the pair ends
 	Result      gate.Result      // nil until there is a verdict
 }
@@ -151,6 +153,7 @@ func (x *Experiment) measureAndJudge() (code int, err error) {
 // or the user interrupts. On success x.Result is set, except in matrix aa.
 func (x *Experiment) Measure() error {
 	var runErr error
+	x.Description.ResumeCommand = x.ResumeCommand
 	skipTrials := x.usesGate() && x.Description.SameCode() // identical code cannot regress
 	if !skipTrials {
 		runErr = x.Run(x.design)
@@ -173,14 +176,12 @@ func (x *Experiment) endSession(runErr error) error {
 	return x.WithDiskHint(errors.Join(runErr, x.End()))
 }
 
-// checkBudget is called before each pair. It reports whether --budget leaves time for one more pair of every
-// cell. If not, it records why the session ends.
-func (x *Experiment) checkBudget(pair int) (more bool) {
+// checkBudget is called before each pair. It reports whether --budget leaves time for it. If not, it records why the session ends.
+func (x *Experiment) checkBudget(cell, pair int) (more bool) {
 	if x.opts.Budget == 0 || pair == warmUpPair { // a budget of 0 means no limit
 		return true
 	}
-	cost := x.pairTime() * time.Duration(x.blockPairs())
-	used := time.Since(x.began)
+	used, cost := time.Since(x.began), x.pairTime(cell)*time.Duration(x.blockPairs())
 	if used+cost <= x.opts.Budget {
 		return true
 	}
@@ -188,72 +189,91 @@ func (x *Experiment) checkBudget(pair int) (more bool) {
 	if x.blockPairs() > 1 {
 		unit = "stint"
 	}
-	x.sayAndNote(fmt.Sprintf(
-		"budget %v: stopping, because %s are used and one more %s of every case takes about %s",
+	x.sayAndNote(fmt.Sprintf("budget %v: stopping, because %s are used and one more %s takes about %s",
 		x.opts.Budget, cmd.About(used), unit, cmd.About(cost)))
 	return false
 }
 
-// pairEnded is called when every cell has completed the given pair. It reports whether more pairs are needed.
+// pairEnded is called when a cell has completed the given pair. It reports whether more pairs are needed.
 // If the gate reaches a verdict, pairEnded stores it in x.Result.
 func (x *Experiment) pairEnded(pair int) (more bool) {
+	rounds := x.design.CompleteRounds()
+	if rounds == 0 { // the gate knows only of the cells that have trials
+		return true
+	}
+	if !x.warm {
+		x.warm = true
+		x.FailOn(x.checkMetrics()) // ends the session if there is an error
+	}
 	switch {
 	case pair == warmUpPair:
-		x.FailOn(x.checkMetrics()) // ends the session if there is an error
-		return true
-	case x.opts.aa: // matrix aa judges only after all pairs have run
 		return true
 	case !x.usesGate():
 		return !x.StopAfter(pair)
-	}
-	result, wanted := gate.Decide(x.Description, x.Spec, x.Records())
-	if len(wanted) == 0 {
-		x.Result = result
-		return false
-	}
-	if look, looks, pairs := result.Progress(); look > x.look {
-		x.look = look
-		state := "not decided yet"
-		if outcome, _ := result.Why(); outcome == verdict.Fail {
-			state = "a regression, but not yet a step or a slope"
+	case x.opts.pairs == 0: // otherwise matrix aa runs all pairs
+		result, wanted := gate.Decide(x.Description, x.rules(), x.Records())
+		if len(wanted) == 0 {
+			x.Result = result
+			return false
 		}
-		x.Logf("interim analysis %d of %d, %d pairs: %s", look, looks, pairs, state)
+		x.schedule(wanted, gate.RestOf(result))
 	}
-	x.keepOnly(wanted)
-	if pair == x.Pairs && pair+x.blockPairs() <= runrecord.MaxTrials { // for a fault, or with the time of retired cells
-		x.Pairs += x.blockPairs()
-		x.design.Pairs = x.Pairs
+	if ranNow := x.Done[len(x.Done)-1].Took > 0; ranNow && rounds > 1 && !x.estimated {
+		x.estimated = true
+		x.sayEstimate()
 	}
 	return true
 }
 
-// keepOnly takes the cells that are not wanted out of the schedule.
-func (x *Experiment) keepOnly(wanted []string) {
+// rules returns the rules by which the gate decides when to stop.
+func (x *Experiment) rules() verdict.Spec {
+	if x.opts.aa {
+		return x.Spec.ForAA()
+	}
+	return x.Spec
+}
+
+// schedule gives the next pairs to the wanted cells. A fault is followed up even beyond x.Pairs.
+func (x *Experiment) schedule(wanted []string, rest *verdict.Rest) {
 	var only []int
 	for _, name := range wanted {
 		only = append(only, x.indexOfReportedCell(name))
 	}
-	if slices.Contains(only, -1) { // head spells a case differently, which the first analysis reports
-		return
-	}
-	for _, cell := range x.activeCells() {
-		if !slices.Contains(only, cell) {
-			x.Logf("%s needs no more pairs", x.cellName(cell))
+	if x.rest != nil && rest != nil {
+		for _, name := range x.rest.Cases {
+			if cell := x.indexOfReportedCell(name); cell >= 0 && !slices.Contains(rest.Cases, name) && !slices.Contains(wanted, name) {
+				x.Logf("%s needs no more pairs", x.cellName(cell))
+			}
 		}
 	}
-	x.design.Only = slices.Compact(slices.Sorted(slices.Values(only)))
+	x.rest = rest
+	if !slices.Contains(only, -1) { // or head spells a case differently
+		x.design.Only, x.design.Pairs = only, runrecord.MaxTrials
+	}
 }
 
-// activeCells returns the indices of the cells that have not retired.
-func (x *Experiment) activeCells() []int {
-	if x.design != nil && x.design.Only != nil {
-		return slices.Clone(x.design.Only)
+// timeLeft estimates how long the session will go on, from the trials that it has run.
+func (x *Experiment) timeLeft() (left time.Duration) {
+	if x.rest != nil {
+		return x.rest.Time
 	}
-	all := make([]int, len(x.arms[0].Grid.Cells))
-	for i := range all {
-		all[i] = i
+	pairs := x.Pairs
+	if x.usesGate() && x.opts.pairs == 0 {
+		pairs = x.fewestPairs()
 	}
-	return all
+	for cell := range x.arms[0].Grid.Cells {
+		left += time.Duration(max(0, pairs+1-x.design.OpenPair(cell))) * x.pairTime(cell)
+	}
+	return left
+}
+
+// sayEstimate corrects the time of the plan, and warns if the budget will not do.
+func (x *Experiment) sayEstimate() {
+	left := x.timeLeft()
+	x.Logf("by the trials so far, this takes about %s more", cmd.About(left))
+	if x.opts.Budget > 0 && time.Since(x.began)+left > x.opts.Budget {
+		x.Logf("budget %v will not do for that: the verdict will have the figures so far", x.opts.Budget)
+	}
 }
 
 // interrupted reports whether the user has pressed Ctrl-C.

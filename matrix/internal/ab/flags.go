@@ -54,8 +54,8 @@ type Options struct {
 	gate       string        // file with the pass/fail rules
 	noiseFloor string        // file with the noise that the gate tolerates
 	grids      []string      // lists of benchmark cases (cells)
-	looks      []int         // numbers of pairs after which the gate tries to decide
-	pairs      int           // number of pairs; 0 means up to the last look
+	looks      []int         // numbers of pairs after which alone the gate may stop
+	pairs      int           // number of pairs; 0 means as many as the gate needs
 	NoLimits   bool          // ignore the limits of the gate, which say nothing of a difference between two builds
 	coolAlone  bool          // see session.Session.CoolAlone
 	sentinel   time.Duration // duration of each speed check of the machine
@@ -138,7 +138,7 @@ func (o *Options) defineGateFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.noiseFloor, "noise-floor", "", "tolerate the noise in this `FILE`, which matrix aa has written")
 	f.StringArrayVar(&o.grids, "grid", nil, "measure this `GRID` instead of the gate's; repeatable")
 	f.StringArrayVar(&o.Only, "only", nil, "measure only the cases with `FACTOR=LEVELS`; repeatable")
-	f.IntSliceVar(&o.looks, "looks", nil, "judge after so many pairs, as 12,20 (default: the gate's)")
+	f.IntSliceVar(&o.looks, "looks", nil, "stop only after so many pairs, as 12,20 (default: after any)")
 }
 
 // defineTimingFlags defines the flags for the timing and order of the trials.

@@ -97,7 +97,7 @@ func (o *Options) checkNewSession() error {
 		}
 	}
 	if o.Flags.Changed("pairs") && o.pairs < 1 {
-		return cli.Usagef("leave --pairs out to run as many as the gate's last look needs",
+		return cli.Usagef("leave --pairs out to run as many as the gate needs",
 			"--pairs %d: want at least 1", o.pairs)
 	}
 	if o.pairs > runrecord.MaxTrials {

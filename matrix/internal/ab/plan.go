@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"time"
 
 	"felix/internal/cli"
 	"felix/internal/cli/caseflags"
+	"felix/internal/enum"
 	"felix/internal/gate"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -64,12 +66,19 @@ func Prepare(c *cmd.Console, o *Options) (*Experiment, error) {
 			return nil, err
 		}
 	}
+	if len(x.Spec.Looks) == 0 && !x.manyArms() && x.arms[0].Grid.Cells[0].Case.System != x.head().Grid.Cells[0].Case.System {
+		x.Spec.Early = max(x.Spec.Early, pairsOfTwoSystems)
+	}
 	if len(o.Only) > 0 || len(o.grids) > 0 || o.hasOwnCase() {
 		x.dropUnusedWaivers()
 		x.dropUnusedLimits()
 	}
 	return x, x.checkPlan()
 }
+
+// pairsOfTwoSystems is the fewest pairs of every case if base and head are different systems. The question is then where each is
+// better, so the first regression must not end the measuring.
+const pairsOfTwoSystems = 12
 
 // loadGate reads the gate from a file, or the built-in one of that name. The default gate has none.
 func loadGate(name string, now time.Time) (*gate.Gate, error) {
@@ -82,7 +91,7 @@ func loadGate(name string, now time.Time) (*gate.Gate, error) {
 // applyRuleFlags overrides the gate's rules with the flags, and fills in the defaults.
 func (x *Experiment) applyRuleFlags() (err error) {
 	if len(x.opts.looks) > 0 {
-		x.Spec.Looks, x.Spec.Patient = x.opts.looks, len(x.opts.looks) == 1
+		x.Spec.Looks = x.opts.looks
 	}
 	if len(x.opts.looks) > 0 || x.blockPairs() > 1 || len(x.opts.arms) > 0 || x.opts.sweep {
 		x.Spec.Early = 0
@@ -127,19 +136,22 @@ func (x *Experiment) applyNoiseFloor() error {
 	return nil
 }
 
-// setMaxPairs sets x.Pairs to --pairs or, by default, to the gate's last look.
+// setMaxPairs sets x.Pairs to --pairs or, by default, to the most that the gate gives a case.
 func (x *Experiment) setMaxPairs() error {
-	looks := x.Spec.Looks
-	if x.opts.pairs <= 0 {
-		x.Pairs = looks[len(looks)-1]
-		return nil
-	}
-	if x.opts.pairs < looks[0] {
+	if first := x.Spec.FirstStop(); x.opts.pairs > 0 && x.opts.pairs < first {
 		return cli.Usagef("give more --pairs, or an earlier first look with --looks",
-			"--pairs %d: the gate's first look needs %d", x.opts.pairs, looks[0])
+			"--pairs %d: the gate's first look needs %d", x.opts.pairs, first)
 	}
-	x.Pairs = x.opts.pairs
+	x.Pairs = cmp.Or(x.opts.pairs, x.Spec.MaxPairs)
 	return nil
+}
+
+// fewestPairs returns the pairs that a case needs at least to pass.
+func (x *Experiment) fewestPairs() int {
+	if len(x.Spec.Looks) > 0 {
+		return x.Spec.FirstStop()
+	}
+	return x.Spec.FirstStop() * x.blockPairs()
 }
 
 // dropUnusedWaivers removes the waivers of cells that will not be measured, which the gate would
@@ -170,7 +182,7 @@ func (x *Experiment) cases() []runrecord.Case {
 }
 
 // checkPlan rejects an experiment that cannot succeed: there are too few pairs ever to detect a
-// regression, the budget ends before any verdict, or the directory already holds a session.
+// regression, or the directory already holds a session.
 func (x *Experiment) checkPlan() error {
 	err := x.checkPairs()
 	cells := x.arms[0].Grid.Cells
@@ -192,19 +204,14 @@ func (x *Experiment) checkPairs() error {
 		return err
 	}
 	if err := x.Spec.CheckFeasible(x.tests); err != nil {
-		return cli.Usagef("give the last look more pairs, or use fewer looks or fewer cases", "%w", err)
+		return cli.Usagef("give the last look more pairs, or use fewer cases", "%w", err)
 	}
 	return nil
 }
 
 func (x *Experiment) checkBudgetAndDir() error {
-	if firstLook := min(x.Spec.Looks[0], x.Pairs); x.opts.Budget > 0 && x.TimeFor(firstLook) > x.opts.Budget {
-		short := fmt.Sprintf("budget %v is too short: the first look takes about %s", x.opts.Budget, cmd.About(x.TimeFor(firstLook)))
-		const grossPairs = 4 // in which a head can fail before that
-		if x.opts.aa || x.TimeFor(grossPairs*x.blockPairs()) > x.opts.Budget {
-			return cli.Usagef("give a larger --budget, or select fewer cases with --only", "%s", short)
-		}
-		x.Logf("%s, so only a gross effect may be found", short)
+	if least := x.TimeFor(x.fewestPairs()); x.opts.Budget > 0 && least > x.opts.Budget {
+		x.Logf("budget %v may be too short: a pass takes at least %s", x.opts.Budget, cmd.About(least))
 	}
 	if x.opts.SessionDir != "" && !x.opts.DryRun {
 		return session.CheckVacant(x.opts.SessionDir)
@@ -223,19 +230,17 @@ func (x *Experiment) countTests() (err error) {
 	return err
 }
 
-// writePlan prints what will be measured, how long it will take, and how many pairs are needed to
-// find a regression.
+// writePlan prints what will be measured, and how long it will take.
 func (x *Experiment) writePlan(w io.Writer) {
 	x.writePlannedGate(w)
 	x.writePlannedArms(w)
 	x.writePlannedCells(w)
 	x.writePlannedPairs(w)
-	if x.opts.aa { // matrix aa always runs all pairs
+	if x.opts.pairs > 0 { // matrix aa then runs all pairs
 		fmt.Fprintf(w, "duration   about %s\n", cmd.About(x.TimeFor(x.Pairs)))
 		return
 	}
 	x.writePlannedTimes(w)
-	fmt.Fprintf(w, "at least   %d valid pairs are needed to find a regression\n", x.Spec.MinPairs(x.tests)*x.blockPairs())
 }
 
 func (x *Experiment) writePlannedGate(w io.Writer) {
@@ -292,31 +297,37 @@ func (x *Experiment) writePlannedCells(w io.Writer) {
 
 func (x *Experiment) writePlannedPairs(w io.Writer) {
 	if x.resumed {
-		pairsPerCell := x.Pairs + 1 // with the warm-up pair
-		total := len(x.arms[0].Grid.Cells) * pairsPerCell
 		if done := x.design.CompletePairs(x.Done); done > 0 {
-			fmt.Fprintf(w, "recorded   %d of %d pairs already\n", done, total)
+			fmt.Fprintf(w, "recorded   %s already\n", phrase.Count(done, "pair"))
 		}
 	}
-	fmt.Fprintf(w, "pairs      %d of every case, after one that is discarded, in balanced random order, seed %d\n",
-		x.Pairs, x.opts.Seed)
+	pairs := strconv.Itoa(x.Pairs)
+	if x.opts.pairs == 0 && x.fewestPairs() < x.Pairs {
+		pairs = "up to " + pairs
+	}
+	fmt.Fprintf(w, "pairs      %s of every case, after one that is discarded, in random order, seed %d\n", pairs, x.opts.Seed)
 	if size := x.blockPairs(); size > 1 {
-		fmt.Fprintf(w, "servers    stay up for stints of %d pairs; a stint counts as one, so n=%d\n", size, x.Pairs/size)
+		fmt.Fprintf(w, "servers    stay up for stints of %d pairs; a stint counts as one, so n is at most %d\n", size, x.Pairs/size)
 	}
 }
 
 // writePlannedTimes prints when the gate will try to decide, and what can make the experiment longer
 // or shorter.
 func (x *Experiment) writePlannedTimes(w io.Writer) {
-	if x.Spec.Early > 0 {
-		fmt.Fprintf(w, "early look at %d pairs: after about %s, cases that are clearly equal retire\n",
-			x.Spec.Early, cmd.About(x.TimeFor(x.Spec.Early)))
+	stops := "after any pair"
+	if looks := x.Spec.Looks; len(looks) > 0 {
+		var counts []string
+		for _, pairs := range slices.Compact(slices.Concat([]int{x.Spec.FirstStop()}, looks)) {
+			counts = append(counts, strconv.Itoa(pairs))
+		}
+		stops = "only after " + enum.OneOf(counts) + " pairs"
+	} else if x.Spec.Early > 0 {
+		stops += fmt.Sprintf(" from pair %d on", x.Spec.Early)
 	}
-	for i, pairs := range x.Spec.Looks {
-		fmt.Fprintf(w, "analysis %d at %d pairs: after about %s\n", i+1, pairs, cmd.About(x.TimeFor(pairs)))
-	}
-	if x.Spec.Retire && len(x.Spec.Looks) > 1 && !x.manyArms() {
-		fmt.Fprintln(w, "retires    a case that passes an analysis; one that stays undecided gets its pairs")
+	fmt.Fprintf(w, "stops      when it is decided, %s\n", stops)
+	fmt.Fprintf(w, "duration   a pass takes at least %d pairs, or about %s\n", x.fewestPairs(), cmd.About(x.TimeFor(x.fewestPairs())))
+	if x.opts.aa {
+		return
 	}
 	if x.explainsFailures() && x.head().Grid.Cells[0].Case.System != workload.SystemFelix {
 		fmt.Fprintln(w, "explains   a failure, from the CPU time and memory of the server (not with --no-explain)")
@@ -325,7 +336,7 @@ func (x *Experiment) writePlannedTimes(w io.Writer) {
 			cmd.About(x.longestProfilingTime()))
 	}
 	if x.opts.Budget > 0 {
-		fmt.Fprintf(w, "budget     %v: undecided by then is inconclusive; before analysis 1, cannot judge\n", x.opts.Budget)
+		fmt.Fprintf(w, "budget     %v: undecided by then is inconclusive, with the figures so far\n", x.opts.Budget)
 	}
 }
 
@@ -339,19 +350,19 @@ func (x *Experiment) longestProfilingTime() time.Duration {
 }
 
 // TimeFor estimates how long the given number of pairs and the warm-up pair take for all cells.
-func (x *Experiment) TimeFor(pairs int) time.Duration {
-	return time.Duration(pairs+1) * x.pairTime()
+func (x *Experiment) TimeFor(pairs int) (total time.Duration) {
+	for cell := range x.arms[0].Grid.Cells {
+		total += time.Duration(pairs+1) * x.pairTime(cell)
+	}
+	return total
 }
 
-// pairTime estimates how long one pair takes for all cells that have not retired.
-func (x *Experiment) pairTime() time.Duration {
-	var total time.Duration
+// pairTime estimates how long one pair of a cell takes. The model learns from every trial.
+func (x *Experiment) pairTime(cell int) (total time.Duration) {
 	for _, a := range x.arms {
-		for _, i := range x.activeCells() {
-			total += x.trialTime(a, i)
-			if x.blockPairs() > 1 {
-				total += session.ServerWarmUp(&a.Grid.Cells[i]) / time.Duration(x.blockPairs())
-			}
+		total += x.trialTime(a, cell)
+		if x.blockPairs() > 1 {
+			total += session.ServerWarmUp(&a.Grid.Cells[cell]) / time.Duration(x.blockPairs())
 		}
 	}
 	return total
@@ -378,9 +389,10 @@ func (x *Experiment) trialTime(a *arm, cell int) time.Duration {
 // blockPairs returns the number of pairs for which the servers stay up.
 func (x *Experiment) blockPairs() int { return max(1, x.opts.KeepServer) }
 
-// fitPlanToBlocks rounds the numbers of pairs up to whole blocks. A block counts as one pair in the tests, so the last
-// analysis of a gate file is put off until there are enough of them. x.tests must be set.
-func (x *Experiment) fitPlanToBlocks() error {
+// fitPlanToBlocks rounds the numbers of pairs up to whole blocks. A block counts as one pair in the tests, so a case may have
+// more pairs, and the last look of a gate file is put off until there are enough blocks. x.tests must be set.
+func (x *Experiment) fitPlanToBlocks() (err error) {
+	const mostBlocks = 20
 	size := x.blockPairs()
 	if size == 1 {
 		return nil
@@ -391,13 +403,18 @@ func (x *Experiment) fitPlanToBlocks() error {
 		looks[i] = whole(looks[i])
 	}
 	x.Spec.Looks = slices.Compact(looks)
-	last, blocks := &x.Spec.Looks[len(x.Spec.Looks)-1], x.Spec.MinPairs(x.tests)
+	x.Spec.MaxPairs = min(max(whole(verdict.DefaultMaxPairs), mostBlocks*size), runrecord.MaxTrials/size*size)
+	last, blocks := &x.Spec.MaxPairs, x.Spec.MinPairs(x.tests)
+	if n := len(x.Spec.Looks); n > 0 {
+		last = &x.Spec.Looks[n-1]
+	}
 	if *last < blocks*size && len(x.opts.looks) > 0 || blocks*size > runrecord.MaxTrials {
 		return cli.Usagef(fmt.Sprintf("give --looks %d, or a smaller --keep-server", blocks*size),
-			"too few stints to find a regression: the last analysis needs %d stints of %d pairs, but has %d",
+			"too few stints to find a regression: the last look needs %d stints of %d pairs, but has %d",
 			blocks, size, *last/size)
 	}
 	*last = max(*last, blocks*size)
-	x.Pairs = max(whole(cmp.Or(x.opts.pairs, *last)), x.Spec.Looks[0])
-	return nil
+	x.Spec, err = x.Spec.Resolve()
+	x.Pairs = whole(cmp.Or(x.opts.pairs, x.Spec.MaxPairs))
+	return err
 }

@@ -57,11 +57,11 @@ func prepareRanking(c *cmd.Console, o *Options) (*ranking, error) {
 		x, err := resumeAB(c, o)
 		return &ranking{Experiment: x}, err
 	}
-	looks, err := o.looksOfRanking(rank.Looks(len(o.servers)))
+	looks, err := o.looksOfRanking()
 	if err != nil {
 		return nil, err
 	}
-	spec, err := verdict.Spec{Looks: looks, Limits: o.limits, SentinelOptional: true}.Resolve()
+	spec, err := verdict.Spec{Looks: looks, MaxPairs: rank.MaxRounds, Limits: o.limits, SentinelOptional: true}.Resolve()
 	if err != nil {
 		return nil, cli.Usagef("correct the limit", "%w", err)
 	}
@@ -71,7 +71,7 @@ func prepareRanking(c *cmd.Console, o *Options) (*ranking, error) {
 		opts:    o,
 		gate:    &gate.Gate{Name: gate.KindRank, Why: "Which of these servers is best for this workload."},
 		Spec:    spec,
-		Pairs:   looks[len(looks)-1],
+		Pairs:   spec.MaxPairs,
 		model:   presets.Model(),
 	}}
 	for _, server := range o.servers {
@@ -90,7 +90,7 @@ func prepareRanking(c *cmd.Console, o *Options) (*ranking, error) {
 	return r, r.checkNewRanking()
 }
 
-// checkNewRanking rejects a limit that does not fit the case, too short a budget, and a directory that holds a session.
+// checkNewRanking rejects a limit that does not fit the case, and a directory that holds a session.
 func (r *ranking) checkNewRanking() error {
 	var cases []runrecord.Case
 	for _, a := range r.arms {
@@ -100,9 +100,8 @@ func (r *ranking) checkNewRanking() error {
 	if err := r.opts.limits.Check(cases...); err != nil {
 		return err
 	}
-	if needed := r.timeFor(r.Spec.Looks[0]); !r.opts.byCapacity && r.opts.Budget > 0 && needed > r.opts.Budget {
-		return cli.Usagef("give a larger --budget, or shorter trials with --duration",
-			"budget %v is too short: %d rounds take about %s", r.opts.Budget, r.Spec.Looks[0], cmd.About(needed))
+	if first := r.Spec.FirstStop(); !r.opts.byCapacity && r.opts.Budget > 0 && r.timeFor(first) > r.opts.Budget {
+		r.Logf("budget %v may be too short: %d rounds take about %s", r.opts.Budget, first, cmd.About(r.timeFor(first)))
 	}
 	if r.opts.SessionDir != "" && !r.opts.DryRun {
 		return session.CheckVacant(r.opts.SessionDir)
@@ -146,7 +145,7 @@ func (r *ranking) prepareRounds() {
 	r.prepareSession()
 	r.results = map[string]string{}
 	r.Say, r.Started, r.Ended, r.RecordGone = r.sayWrapped, r.showStatus, r.noteTrial, true
-	r.design.Before, r.design.After = r.fitsBudget, r.roundEnded
+	r.design.Before, r.design.After = func(_, round int) bool { return r.fitsBudget(round) }, r.roundEnded
 	for _, a := range r.arms {
 		if c := &a.Grid.Cells[0].Case; startsSlowly(c) {
 			r.OneServer = true

@@ -13,6 +13,7 @@ import (
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session/design"
+	"felix/internal/stat"
 	"felix/internal/verdict"
 	"felix/internal/workload"
 	"felix/internal/workload/omb"
@@ -135,14 +136,14 @@ func (o *Options) chooseMeasure() error {
 	return nil
 }
 
-// looksOfRanking returns the numbers of rounds after which the ranks are tested. least is the default.
-func (o *Options) looksOfRanking(least []int) ([]int, error) {
+// looksOfRanking returns the number of rounds of --trials, or nil if the ranking may end after any.
+func (o *Options) looksOfRanking() ([]int, error) {
 	switch {
 	case !o.Flags.Changed("trials"):
-		return least, nil
-	case o.pairs < least[0] || o.pairs > runrecord.MaxTrials:
+		return nil, nil
+	case o.pairs < stat.FewestPairs || o.pairs > runrecord.MaxTrials:
 		return nil, cli.Usagef("leave it out; a shorter --duration or --total makes the ranking quicker",
-			"--trials %d: want %d to %d, to tell %d servers apart", o.pairs, least[0], runrecord.MaxTrials, len(o.servers))
+			"--trials %d: want %d to %d, to tell %d servers apart", o.pairs, stat.FewestPairs, runrecord.MaxTrials, len(o.servers))
 	}
 	return []int{o.pairs}, nil
 }

@@ -10,6 +10,7 @@ import (
 	"felix/internal/cli/caseflags"
 	"felix/internal/display"
 	"felix/internal/phrase"
+	"felix/internal/rank"
 	"felix/internal/workload"
 	"felix/matrix/internal/cmd"
 )
@@ -40,11 +41,15 @@ func (r *ranking) writeRankPlan(w io.Writer) {
 	for _, l := range r.Spec.Limits {
 		line("limit", "%s", l.Text)
 	}
-	first := r.Spec.Looks[0]
+	first := r.Spec.FirstStop()
 	line("rounds", "%d with one trial of each server, after one that is discarded; seed %d", first, r.opts.Seed)
 	line("duration", "about %s", cmd.About(r.timeFor(first)))
 	if first < r.Pairs {
-		line("then", "up to round %d, if ranks are still open and that fits into %v (--budget)", r.Pairs, cmp.Or(r.opts.Budget, usualBudget))
+		sure := ""
+		if rounds := rank.SureRounds(len(r.arms)); r.opts.Budget == 0 && rounds > first {
+			sure = fmt.Sprintf("up to round %d, and ", rounds)
+		}
+		line("then", "while ranks are open, %sup to %d within %v (--budget)", sure, r.Pairs, cmp.Or(r.opts.Budget, usualBudget))
 	}
 }
 

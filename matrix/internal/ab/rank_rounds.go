@@ -8,6 +8,7 @@ import (
 
 	"felix/internal/display"
 	"felix/internal/phrase"
+	"felix/internal/rank"
 	"felix/internal/session"
 	"felix/internal/session/design"
 	"felix/matrix/internal/cmd"
@@ -109,25 +110,25 @@ func whyDropped(trials []session.Done, isOut bool) string {
 	return ""
 }
 
-// usualBudget ends a ranking that has neither --budget nor --trials, but only at a look. So the first look is always reached.
+// usualBudget ends a ranking that has neither --budget nor --trials, but not before rank.SureRounds.
 const usualBudget = 160 * time.Second
 
 // fitsBudget is called before each round. It reports whether there is time for it, and otherwise says why the session ends.
 func (r *ranking) fitsBudget(round int) bool {
-	budget, rounds := r.opts.Budget, 1
-	if look := slices.Index(r.Spec.Looks, round-1); budget == 0 && look >= 0 && look+1 < len(r.Spec.Looks) {
-		budget, rounds = usualBudget, r.Spec.Looks[look+1]-r.Spec.Looks[look]
+	budget := r.opts.Budget
+	if budget == 0 && len(r.Spec.Looks) == 0 && round > rank.SureRounds(len(r.remaining())) {
+		budget = usualBudget
 	}
-	return budget == 0 || round == warmUpPair || r.hasTimeFor(rounds, budget)
+	return budget == 0 || round == warmUpPair || r.hasTimeForRound(budget)
 }
 
-func (r *ranking) hasTimeFor(rounds int, budget time.Duration) bool {
-	used, cost := time.Since(r.began), time.Duration(rounds)*r.roundTime()
+func (r *ranking) hasTimeForRound(budget time.Duration) bool {
+	used, cost := time.Since(r.began), r.roundTime()
 	if used+cost <= budget {
 		return true
 	}
-	text := fmt.Sprintf("budget %v: stopping, because %s are used and %s would take about %s",
-		budget, cmd.About(used), phrase.Count(rounds, "more round"), cmd.About(cost))
+	text := fmt.Sprintf("budget %v: stopping, because %s are used and 1 more round would take about %s",
+		budget, cmd.About(used), cmd.About(cost))
 	r.Notes = append(r.Notes, text)
 	r.sayWrapped(text)
 	r.Log(r.ResumeHint())

@@ -22,15 +22,14 @@ import (
 
 // A status line shows the running trial, and every pair leaves a permanent line:
 //
-//	pair 3 of 30  payload=64    base p50 41.2 us  head p50 43.0 us
+//	pair 3  payload=64    base p50 41.2 us  head p50 43.0 us
 
 // showTrial updates the status line. The session calls it when a trial starts.
 func (x *Experiment) showTrial(t session.Trial) {
-	shareDone := float64(t.Pair) / float64(x.Pairs+1) // x.pairs does not include the warm-up pair
-	bar := display.Bar(shareDone, cmd.ProgressBarWidth)
-	timeLeft := time.Duration(x.Pairs-t.Pair) * x.pairTime()
-	x.Live.Show(fmt.Sprintf("%-11s %s  at most %s left   pair %d of %d   %s %s",
-		x.opts.kind(), bar, cmd.About(timeLeft), t.Pair, x.Pairs, x.cellName(t.Cell), x.progressName(t.Arm, t.Cell)))
+	used, left := time.Since(x.began), x.timeLeft()
+	bar := display.Bar(used.Seconds()/max(time.Second, used+left).Seconds(), cmd.ProgressBarWidth)
+	x.Live.Show(fmt.Sprintf("%-11s %s  about %s left   pair %d   %s %s",
+		x.opts.kind(), bar, cmd.About(left), t.Pair, x.cellName(t.Cell), x.progressName(t.Arm, t.Cell)))
 }
 
 // trialEnded adds a trial's result to the line of its pair, and prints the line once the pair is over. The
@@ -63,7 +62,10 @@ func (x *Experiment) pairHeading(cell, pair int) string {
 	if pair == warmUpPair {
 		return fmt.Sprintf("pair 0, discarded  %s  ", cellName)
 	}
-	return fmt.Sprintf("pair %d of %d  %s  ", pair, x.Pairs, cellName)
+	if len(x.Spec.Looks) == 0 && x.opts.pairs == 0 { // x.Pairs is a limit that is rarely reached
+		return fmt.Sprintf("pair %d  %s  ", pair, cellName)
+	}
+	return fmt.Sprintf("pair %d of %d  %s  ", pair, max(pair, x.Pairs), cellName)
 }
 
 // trialSummary describes the result of a trial in a few words.
@@ -106,11 +108,11 @@ func trialSummary(r *runrecord.Record) string {
 // measured noise, for use with --noise-floor.
 func (x *Experiment) reportAA() (int, error) {
 	r := x.judgeAA()
-	if err := cmd.WriteJSON(x.Dir, "verdict.json", &r); err != nil {
+	if err := cmd.WriteJSON(x.Dir, gate.VerdictFile, &r); err != nil {
 		return 0, err
 	}
 	code := r.ExitCode(x.Spec.Inconclusive)
-	if err := cmd.PrintResult(x.Stdout, x.opts.Markdown, gate.AAScreen(&r, code).Text(x.opts.Verbose)); err != nil {
+	if err := cmd.PrintResult(x.Stdout, x.opts.Markdown, gate.AAScreen(&r, code, x.ResumeCommand).Text(x.opts.Verbose)); err != nil {
 		return 0, err
 	}
 	if len(r.NoiseFloor) == 0 {
@@ -124,9 +126,9 @@ func (x *Experiment) reportAA() (int, error) {
 func (x *Experiment) judgeAA() verdict.AAResult {
 	cells, err := verdict.Pairs(x.Records(), x.armFactors()...)
 	if err != nil {
-		return verdict.AAResult{Outcome: verdict.CannotJudge, Reasons: []string{err.Error()}}
+		return verdict.AAResult{Outcome: verdict.CannotJudge, Reasons: []verdict.Reason{verdict.Unusable(err)}}
 	}
-	return verdict.AA(x.Spec, cells)
+	return verdict.AA(x.Spec, cells, x.opts.pairs > 0)
 }
 
 // saveNoiseFloor writes the noise of each metric to a YAML file in the session directory, and prints
@@ -148,7 +150,7 @@ func (x *Experiment) saveNoiseFloor(floor verdict.NoiseFloor) error {
 
 // reportVerdict stores the verdict, prints it and returns its exit code.
 func (x *Experiment) reportVerdict(v gate.Result) (int, error) {
-	if err := cmd.WriteJSON(x.Dir, "verdict.json", v); err != nil {
+	if err := cmd.WriteJSON(x.Dir, gate.VerdictFile, v); err != nil {
 		return 0, err
 	}
 	screen := v.Screen()

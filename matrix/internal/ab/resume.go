@@ -73,6 +73,12 @@ func resumeAB(c *cmd.Console, o *Options) (*Experiment, error) {
 	if o.ranks {
 		return x, nil
 	}
+	if x.Spec, err = x.Spec.Resolve(); err != nil {
+		return nil, cli.Usagef(cmd.HintStartAnew, "--resume: %w", err)
+	}
+	if o.aa && (stored.Plan.AllPairs || x.Pairs != x.Spec.MaxPairs) { // an older matrix has not noted --pairs
+		o.pairs = x.Pairs
+	}
 	if err := x.countTests(); err != nil {
 		return nil, cli.Usagef(cmd.HintStartAnew, "--resume: %w", err)
 	}
@@ -120,7 +126,7 @@ func (x *Experiment) reopenSession() error {
 			return err
 		}
 	}
-	decided := x.usesGate() && !x.opts.aa && x.isDecided()
+	decided := x.usesGate() && x.opts.pairs == 0 && x.isDecided()
 	if complete := x.design.CompletePairs(x.Done) == len(x.head().Grid.Cells)*(x.Pairs+1); !complete && !decided {
 		if err := x.CheckSameCommit(); err != nil {
 			return err
@@ -147,7 +153,7 @@ func (x *Experiment) reopenSession() error {
 
 // isDecided reports whether the recorded pairs give a verdict that more pairs would not change.
 func (x *Experiment) isDecided() bool {
-	_, wanted := gate.Decide(x.Description, x.Spec, x.Records())
+	_, wanted := gate.Decide(x.Description, x.rules(), x.Records())
 	return len(x.Done) > 0 && len(wanted) == 0 || x.Description.SameCode()
 }
 

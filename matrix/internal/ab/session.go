@@ -167,8 +167,8 @@ func (x *Experiment) floodIfOld() error {
 	if err := x.useFloods(); err != nil {
 		return err
 	}
-	x.sayAndNote(fmt.Sprintf("%s has no --load saturate: %s replaces %s, and takes longer and varies more (up to %s)",
-		x.arms[old].Name, floodGrid, saturatingGrid, cmd.About(x.TimeFor(x.Pairs))))
+	x.sayAndNote(fmt.Sprintf("%s has no --load saturate: %s replaces %s, and takes longer and varies more (at least %s)",
+		x.arms[old].Name, floodGrid, saturatingGrid, cmd.About(x.TimeFor(x.fewestPairs()))))
 	return x.countTests()
 }
 
@@ -257,6 +257,7 @@ func (x *Experiment) newDescription(promiseDifference string) *gate.Experiment {
 
 		Plan: &gate.Plan{
 			Pairs:      x.Pairs,
+			AllPairs:   x.opts.aa && x.opts.pairs > 0,
 			CooldownNs: int64(x.opts.Cooldown),
 			CoolAlone:  x.opts.coolAlone,
 			SentinelNs: int64(x.opts.sentinel),

@@ -202,7 +202,7 @@ func (b *bisection) findRegression() (found bool, err error) {
 		return false, err
 	}
 	if result.Outcome == verdict.CannotJudge {
-		return false, fmt.Errorf("the bad commit cannot be judged: %s", strings.Join(result.Reasons, "; "))
+		return false, fmt.Errorf("the bad commit cannot be judged: %s", strings.Join(verdict.Wording{}.All(result.Reasons), "; "))
 	}
 	regression, found := result.Regression()
 	if !found {
@@ -213,12 +213,9 @@ func (b *bisection) findRegression() (found bool, err error) {
 		return false, err
 	}
 
-	// A step is judged at the looks. The last look must suffice to clear a good commit.
-	looks, significance := verdict.StepLooks(b.suspectCount)
-	maxPairs := looks[len(looks)-1]
-	if !regression.CanBeRuledOut(maxPairs, significance) {
+	if !regression.CanBeRuledOut(verdict.StepPairs, verdict.StepLevel(b.suspectCount)) {
 		fmt.Fprintln(b.Stdout, display.Fit(fmt.Sprintf(
-			"CANNOT BE SEARCHED: %s. That is too rare to see in the %d pairs of a step", &regression, maxPairs)))
+			"CANNOT BE SEARCHED: %s. That is too rare to see in the %d pairs of a step", &regression, verdict.StepPairs)))
 		return false, nil
 	}
 	b.Regression = &regression

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"felix/internal/gate"
 	"felix/internal/phrase"
@@ -20,8 +19,8 @@ import (
 // measureStep performs one step of matrix bisect: it classifies a commit as good or bad, and saves the
 // result. A commit that does not build or cannot be judged is saved as unknown.
 //
-// The commit is measured against the good commit in pairs, on the one cell that regressed. It is judged at the
-// looks.
+// The commit is measured against the good commit in pairs, on the one cell that regressed. It is judged after
+// each.
 func (b *bisection) measureStep(commit string) error {
 	step, err := b.classify(commit)
 	if b.Stops.Soft.Err() != nil { // interrupted: do not save an incomplete step
@@ -38,16 +37,15 @@ func (b *bisection) measureStep(commit string) error {
 	return b.saveState()
 }
 
-// classify measures pairs until the commit's side is certain or the last look has passed. The step names the
+// classify measures pairs until the commit's side is certain or the step has had its pairs. The step names the
 // commit even if there is an error.
 func (b *bisection) classify(commit string) (bisectStep, error) {
 	step := bisectStep{Commit: commit}
-	looks, _ := verdict.StepLooks(b.suspectCount)
-	x, err := b.planCellComparison(stepDirName(commit), b.Good, commit, looks)
+	x, err := b.planCellComparison(stepDirName(commit), b.Good, commit, verdict.StepPairs)
 	if err != nil {
 		return step, err
 	}
-	x.StopAfter = func(pair int) bool { return b.judgeStep(&step, x, pair) }
+	x.StopAfter = func(int) bool { return b.judgeStep(&step, x) }
 	if err := x.OpenAndMeasure(); err != nil {
 		return step, err
 	}
@@ -58,21 +56,18 @@ func (b *bisection) classify(commit string) (bisectStep, error) {
 }
 
 // judgeStep updates step from the pairs measured so far, and reports whether measuring can stop.
-func (b *bisection) judgeStep(step *bisectStep, x *ab.Experiment, pair int) (stop bool) {
+func (b *bisection) judgeStep(step *bisectStep, x *ab.Experiment) (stop bool) {
 	cells, err := verdict.Pairs(x.Records())
 	if err != nil {
 		step.Why = err.Error()
 		return true
 	}
-	_, significance := verdict.StepLooks(b.suspectCount)
-	if slices.Contains(x.Spec.Looks, pair) {
-		step.Side, step.Seen = b.Regression.SideOf(cells, significance)
-	}
+	step.Side, step.Seen = b.Regression.SideOf(cells, verdict.StepLevel(b.suspectCount))
 	// Give up early if too many trials are unusable. A regression without a metric is exempt: faulty or
 	// slow trials are then the very symptom being searched for.
 	if b.Regression.Metric != "" && step.Side == verdict.SideUnknown {
 		if v := verdict.Next(x.Spec, cells); v.Outcome == verdict.CannotJudge || v.Faults.BlameHead() {
-			step.Why = v.Reasons[0]
+			step.Why = v.Reasons[0].String()
 			return true
 		}
 	}
@@ -104,12 +99,11 @@ func (b *bisection) planComparison(dirName, base, head string) (*ab.Experiment, 
 	return ab.Prepare(b.Console, &o)
 }
 
-// planCellComparison is like planComparison, but only for the cell that regressed. The last of the looks is
-// the maximum number of pairs.
-func (b *bisection) planCellComparison(dirName, base, head string, looks []int) (*ab.Experiment, error) {
+// planCellComparison is like planComparison, but only for the cell that regressed.
+func (b *bisection) planCellComparison(dirName, base, head string, maxPairs int) (*ab.Experiment, error) {
 	x, err := b.planComparison(dirName, base, head)
 	if err != nil {
 		return nil, err
 	}
-	return x, x.KeepOnlyCell(b.Regression.Cell, looks)
+	return x, x.KeepOnlyCell(b.Regression.Cell, maxPairs)
 }

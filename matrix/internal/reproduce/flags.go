@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/claim"
 	"felix/internal/cli"
+	"felix/internal/stat"
 	"felix/matrix/internal/ab"
 	"felix/matrix/internal/cmd"
 )
@@ -76,5 +77,5 @@ If it would do more on this machine than send a load, that is printed and needs 
 
 %s
 exit codes: 0 reproduced; 1 not reproduced; 2 wrong flags, or a refused claim; 3 cannot be judged
-`, claim.Looks[0], claim.Looks[len(claim.Looks)-1], cmd.FlagHelp(newReproduceFlags(&options{}), all, common))
+`, stat.FewestPairs, claim.MaxPairs, cmd.FlagHelp(newReproduceFlags(&options{}), all, common))
 }

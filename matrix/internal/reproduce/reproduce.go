@@ -16,6 +16,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/session/builds"
+	"felix/internal/stat"
 	"felix/internal/verdict"
 	"felix/matrix/internal/ab"
 	"felix/matrix/internal/cmd"
@@ -92,9 +93,8 @@ func (r *reproduction) prepare(c *cmd.Console, o *ab.Options) (obstacle string, 
 	}
 	x.StopAfter = r.judge // replaces the stopping rule of matrix ab
 	r.experiment = x
-	minPairs := claim.Looks[0]
 	fmt.Fprintf(c.Stderr, "build      %s\npairs      %d to %d: at most %s\n",
-		head, minPairs, x.Pairs, cmd.About(x.TimeFor(x.Pairs)))
+		head, stat.FewestPairs, x.Pairs, cmd.About(x.TimeFor(x.Pairs)))
 	return "", session.CheckVacant(o.SessionDir)
 }
 
@@ -112,7 +112,7 @@ func (r *reproduction) machineObstacle() string {
 	return ""
 }
 
-// measure runs pairs until judge stops the experiment. On success, r.answer or r.obstacle is set.
+// measure runs pairs until judge stops the experiment. On success, r.measured or r.obstacle is set.
 func (r *reproduction) measure() error {
 	x := r.experiment
 	release, err := x.OpenSession()
@@ -129,11 +129,8 @@ func (r *reproduction) measure() error {
 	if err := x.Measure(); err != nil {
 		return err
 	}
-	switch {
-	case x.Stops.Soft.Err() != nil:
+	if r.measured == nil && x.Stops.Soft.Err() != nil {
 		r.obstacle = "the command was interrupted"
-	case r.answer == claim.Undecided && r.obstacle == "":
-		r.obstacle = fmt.Sprintf("after %d pairs the test of the ratio is undecided", r.measured.N)
 	}
 	return nil
 }
@@ -147,8 +144,7 @@ const giveUpAfterPairs = 3
 func (r *reproduction) judge(pairs int) (stop bool) {
 	x := r.experiment
 	hopeless := pairs >= giveUpAfterPairs && !hasValidTrial(x.Records())
-	timeToJudge := slices.Contains(claim.Looks, pairs)
-	if !timeToJudge && !hopeless {
+	if pairs < stat.FewestPairs && !hopeless {
 		return false
 	}
 	measured, err := claim.New(x.Records(), x.Description, claim.Choice{Metric: r.claimed.Metric})
@@ -248,11 +244,15 @@ func (r *reproduction) conclusion() (text string, code int) {
 		return "CANNOT BE JUDGED HERE: " + r.obstacle, exitClaimNotJudged
 	}
 	low, high := r.claimed.Range()
-	inRange := fmt.Sprintf("between %.3f and %.3f", low, high)
-	if r.answer == claim.NotReproduced {
-		return "NOT REPRODUCED: at level 0.05, the ratio does not lie " + inRange, cmd.ExitFailed
+	found, inRange := "the ratio here is "+r.measured.Figure(), fmt.Sprintf("between %.3f and %.3f", low, high)
+	switch r.answer {
+	case claim.Reproduced:
+		return fmt.Sprintf("REPRODUCED: %s; at level 0.05, it lies %s", found, inRange), cmd.ExitOK
+	case claim.NotReproduced:
+		return fmt.Sprintf("NOT REPRODUCED: %s; at level 0.05, it does not lie %s", found, inRange), cmd.ExitFailed
+	default:
+		return fmt.Sprintf("UNDECIDED: %s; that shows neither that it lies %s, nor that it does not", found, inRange), exitClaimNotJudged
 	}
-	return "REPRODUCED: at level 0.05, the ratio lies " + inRange, cmd.ExitOK
 }
 
 // figureRemarks gives the claimed or the measured figure, and below it the build and the machine.

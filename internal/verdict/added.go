@@ -1,0 +1,44 @@
+package verdict
+
+import (
+	"slices"
+
+	"felix/internal/runrecord"
+)
+
+// The gate adds two metrics to those that its file names, where the trials have them: the latency of acks, and the rate that a
+// case in slices sustains without rests.
+
+// ackMargin is the least default margin of the latency of acks. An ack races with the deliveries of its message, so a change in
+// the order of the server's work moves it more than it moves them.
+var ackMargin = Margin{Fail: 0.2, Pass: 0.3}
+
+// sustainedPassMargin is the least pass margin of a sustained rate. It comes from one long slice of each side, which do not see the
+// same machine, and so varies about three times as much as the rate in short slices.
+const sustainedPassMargin = 0.2
+
+// addsAck reports whether m is the latency of acks, and the gate judges it only because of s.Acks.
+func (s *Spec) addsAck(m runrecord.Metric) bool {
+	return s.Acks && m == runrecord.AckP50 && !slices.Contains(s.Metrics, m)
+}
+
+func (s *Spec) withoutAdded(metrics []runrecord.Metric) []runrecord.Metric {
+	return slices.DeleteFunc(slices.Clone(metrics), func(m runrecord.Metric) bool { return s.addsAck(m) || m.Plain() != m })
+}
+
+// gatedIn is Gated for a cell that has trials.
+func (s *Spec) gatedIn(c *Cell) []runrecord.Metric {
+	inSomePair := func(has func(*runrecord.Record) bool) bool {
+		return slices.ContainsFunc(c.Pairs, func(p Pair) bool { return !p.Discarded && has(p.Base) && has(p.Head) })
+	}
+	gated := s.Gated(&c.Case)
+	if !inSomePair(func(r *runrecord.Record) bool { return r != nil && !runrecord.AckP50.Unobtainable(r) }) {
+		gated = s.withoutAdded(gated)
+	}
+	for i, m := range gated {
+		if sustained, ok := m.Sustained(); ok && inSomePair(hasLongSlice) {
+			return slices.Insert(gated, i+1, sustained)
+		}
+	}
+	return gated
+}

@@ -71,3 +71,14 @@ func TestABExplains(t *testing.T) {
 		t.Errorf("summary %s, %v", text, err)
 	}
 }
+
+// A gate that fails after a few pairs once left its explanation too few to tell anything.
+func TestExplanationGetsItsOwnPairs(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=head:slow")
+	code, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--gate", b.gateFile(oneCell+noLooks))...)
+	if code != 1 {
+		t.Fatalf("exit code %d:\n%s%s", code, stdout, stderr)
+	}
+	wantMatch(t, unwrapped(stdout), `FAIL: a regression after [45] pairs(?s:.*)compared .*n=12\s+pairs`)
+}

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"felix/internal/explain"
@@ -72,6 +73,10 @@ func (in *explainInput) checkArms() error {
 	return nil
 }
 
+// FurtherFile is the name of the session's file with the pairs that a failed case has got after the verdict. They explain it,
+// and do not affect it.
+const FurtherFile = "further.jsonl"
+
 // addTrials groups the records into cells, and pairs the trials of base and head in each.
 func (in *explainInput) addTrials(records []*runrecord.Record) error {
 	x := in.experiment
@@ -79,8 +84,17 @@ func (in *explainInput) addTrials(records []*runrecord.Record) error {
 	if err != nil {
 		return err
 	}
+	further, err := runrecord.NewSessionReader(in.logf).All(in.session, FurtherFile)
+	if err != nil {
+		return err
+	}
 	for i := range cells {
 		pairs := cells[i].Between(in.base, in.head)
+		ofOtherCell := func(r *runrecord.Record) bool { return verdict.CellName(r, x.ArmFactors...) != pairs.Name }
+		more := pairsOf(slices.DeleteFunc(slices.Clone(further), ofOtherCell), in.base, in.head)
+		for _, index := range slices.Sorted(maps.Keys(more)) {
+			pairs.Pairs = append(pairs.Pairs, more[index])
+		}
 		in.cells = append(in.cells, explain.PairsOf(&pairs))
 	}
 	return nil

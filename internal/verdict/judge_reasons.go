@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"felix/internal/phrase"
+	"felix/internal/stat"
 	"felix/internal/workload"
 )
 

@@ -12,6 +12,7 @@ import (
 	"felix/internal/deployment"
 	"felix/internal/display"
 	"felix/internal/gate"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/session/design"
@@ -27,6 +28,9 @@ import (
 // profiles. Profiling distorts measurements, so it runs in extra trials that never count towards the verdict.
 func (x *Experiment) ExplainVerdict(v gate.Result) error {
 	base, head := x.armsToExplain(v)
+	if err := x.measureFurther(v); err != nil {
+		return err
+	}
 	if err := x.ablate(v); err != nil {
 		return err
 	}
@@ -60,6 +64,37 @@ func (x *Experiment) ExplainVerdict(v gate.Result) error {
 		return cmd.AppendMarkdown(x.opts.Markdown, explanation.WriteMarkdown)
 	}
 	return nil
+}
+
+// measureFurther gives the case that has failed the pairs that an explanation needs, as far as they fit into profilingBudget. The
+// gate stops at the first proof, but an explanation tests many more figures than the gate. Who gives looks has chosen the pairs.
+func (x *Experiment) measureFurther(v gate.Result) error {
+	const explainedPairs = 12
+	t, ok := v.(gate.TwoArms)
+	if !ok || len(x.Spec.Looks) > 0 || x.blockPairs() > 1 || x.interrupted() {
+		return nil
+	}
+	regression, _ := t.Regression()
+	cell := x.indexOfReportedCell(regression.Cell)
+	if regression.Metric == "" || cell < 0 {
+		return nil
+	}
+	counted := x.design.OpenPair(cell) - 1
+	pairs := min(explainedPairs-counted, int(profilingBudget/max(time.Second, x.pairTime(cell))))
+	if pairs < 1 {
+		return nil
+	}
+	s := x.newExplainingSession(x.design.Arms, pairs, gate.FurtherFile, "for the explanation")
+	if err := s.ReadDone(nil); err != nil { // nil: exclude no records
+		return err
+	}
+	order := &design.Pairs{Arms: s.Arms, Pairs: pairs - 1, Seed: x.opts.Seed, Only: []int{cell}, InTurns: x.runsInTurns} // pair 0 counts
+	if order.CompletePairs(s.Done) < pairs {
+		x.Logf("measuring %s of %s for the explanation", phrase.Count(pairs, "more pair"), x.cellName(cell))
+	}
+	err := s.Run(order)
+	x.Live.Show("") // clear the status line
+	return s.WithDiskHint(err)
 }
 
 // shouldExplain reports whether to print an explanation of v.

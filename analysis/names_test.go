@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -14,6 +15,7 @@ import (
 // Every subcommand that reads sessions takes every kind of name. One that cannot use what it has found says that, and not that
 // there is no such thing.
 func TestEveryCommandTakesEveryName(t *testing.T) {
+	racetest.Heavy(t)
 	t.Chdir(t.TempDir())
 	write := func(day int, letter string) (dir string) {
 		s := comparedSession{

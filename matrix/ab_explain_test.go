@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/pprof/profile"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 )
 
@@ -36,6 +37,7 @@ func fakeProfile(file string, samples map[string]int64) (err error) {
 // A gate that fails must name the stage and the function. The trials with profiles must not count in the verdict, and a
 // second call must not repeat them.
 func TestABExplains(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:slow")
 	dir, summary := filepath.Join(b.dir, "s"), filepath.Join(b.dir, "summary.md")

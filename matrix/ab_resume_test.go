@@ -172,6 +172,7 @@ func TestABResumeRefuses(t *testing.T) {
 
 // matrix aa measures the noise floor of the machine. With --noise-floor, a gate uses this as its smallest margin.
 func TestABNoiseFloor(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=all:jitter")
 	aa := filepath.Join(b.dir, "aa")
@@ -237,6 +238,7 @@ func TestABCanaryWithoutBase(t *testing.T) {
 
 // Each arm gets its own secret back, from the flag that the hint names.
 func TestABResumeTakesSecretsAgain(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t)
 	dir := filepath.Join(b.dir, "s")

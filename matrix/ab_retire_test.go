@@ -9,11 +9,13 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 )
 
 // The throughput case passes at the first look. The latency case is as slow as its limit, and so stays undecided.
 func TestABRetiresCells(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	gateName, dir := b.gateFile("retire: true\nmemory: true\nlimits: [p50 < 200us]\n"), filepath.Join(b.dir, "s")

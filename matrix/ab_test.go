@@ -334,6 +334,7 @@ func TestAA(t *testing.T) {
 }
 
 func TestCanaryFails(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	dir := filepath.Join(b.dir, "s")
@@ -350,6 +351,7 @@ func TestCanaryFails(t *testing.T) {
 
 // If the arms cannot be judged, the exit code is 2. One line says why, and a hint says what to do.
 func TestABCannotJudge(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		why  string

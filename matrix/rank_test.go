@@ -99,6 +99,7 @@ func TestRankDoesNotBlameAServerThatIsNotReached(t *testing.T) {
 }
 
 func TestRankResumesWithItsSecrets(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:interrupt")
 	url := "redis://u:" + servertest.Password + "@" + fakeHeadAddr

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/matrix/internal/cmd"
 )
 
@@ -44,6 +45,7 @@ func noteAnalysis(b *bench) (calls func() string) {
 }
 
 func TestRunEndsWithReport(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	const drawn = "charts ./latest\nreport ./latest\n"
 	const paths = "\ncharts     latest/charts/index.md\nreport     latest/report.html\n"

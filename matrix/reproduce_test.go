@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/claim"
 	"felix/internal/gate"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 )
 
@@ -83,6 +84,7 @@ func TestReproduce(t *testing.T) {
 
 // If no trial is valid, reproduce must soon give up, and say why.
 func TestReproduceGivesUp(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	session := filepath.Join(b.dir, "s")

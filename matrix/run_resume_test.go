@@ -184,6 +184,7 @@ func wantCode(t *testing.T, cmd *exec.Cmd, said *bytes.Buffer, code int) {
 // matrix and the trial. timeout sends SIGTERM to matrix and then to the whole group, which was once taken for a second
 // Ctrl-C.
 func TestCtrlCRecordsTheTrialInFlight(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for name, interrupt := range map[string]func(pid int) error{
 		"Ctrl-C":          func(pid int) error { return syscall.Kill(-pid, syscall.SIGINT) },

@@ -240,6 +240,7 @@ func TestDriftIsSpreadOverTheCells(t *testing.T) {
 
 // The budget depends on how long trials really take, not on the estimate.
 func TestBudgetIsKeptOnTheWay(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE=64:slow")
 	dir := filepath.Join(b.dir, "s")

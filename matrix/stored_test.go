@@ -7,10 +7,13 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+
+	"felix/internal/racetest"
 )
 
 // A session that was edited to -1 trials once resumed as "35 of -7 trials".
 func TestImpossibleStoredValuesAreRefused(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	b.want(0, "1 valid", "run", "--cooldown", "0", "--bin", executable(t), "--grid", b.grid(1, 64), "--session-dir", "grid")

@@ -80,6 +80,7 @@ func TestLintGrids(t *testing.T) {
 
 // TestLintSees checks that Lint finds mistakes that are planted here.
 func TestLintSees(t *testing.T) {
+	racetest.Heavy(t)
 	for _, tt := range []struct {
 		why, block, want string // want is the error; "" for none
 	}{

@@ -29,7 +29,7 @@ func New() *Alarm {
 // which kernel timers follow. Alarms are then never late, and no time passes in a busy loop.
 func TimeIsSimulated() bool {
 	now := time.Now()
-	return now == now.Round(0) //nolint:staticcheck // Equal would ignore the monotonic reading, which Round strips
+	return now == now.Round(0) // Equal would ignore the monotonic reading, which Round strips
 }
 
 // Set makes the alarm ring after d, or immediately if d <= 0. It replaces any earlier setting, and discards a ring that

@@ -5,12 +5,14 @@ import (
 	"testing/fstest"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
 )
 
 func TestSamplesCoverTheRunInEveryTopology(t *testing.T) {
+	racetest.Heavy(t)
 	for _, c := range []workload.Case{
 		{Topology: workload.TopologyInprocess},
 		{Topology: workload.TopologySplit},

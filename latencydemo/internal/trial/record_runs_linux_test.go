@@ -155,6 +155,7 @@ var unclaimed = map[string]string{
 	"backlog":           "TestJetStreamBacklog in nats",
 	"fault":             "TestKilledServer in systems",
 	"anomalies":         "TestAnomaliesCountInEveryPhase in judge",
+	"phases":            "TestPhasesDivideTheTrial",
 	"own_delays":        "TestWhosePausesTheyAre in judge",
 	"counts.final_read": "TestFinalReadDecidesWhatIsLost", "subscribers[].final_read": "TestFinalReadDecidesWhatIsLost",
 	"promise.failover_loses": "TestClusterFaults in kafka",

@@ -126,6 +126,9 @@ func TestPhasesDivideTheTrial(t *testing.T) {
 				t.Errorf("the %s took %v, want %v", tt.phase, got, tt.want)
 			}
 		}
+		if before := r.TimeZero.Sub(r.StartedAt); before != time.Duration(p.StartNs+p.WarmupNs+p.WaitNs) {
+			t.Errorf("phases %+v, but the first measured message was sent after %v", p, before)
+		}
 		if p.StartNs <= 0 || p.EndNs <= 0 || p.StartNs+p.WarmupNs+p.WaitNs+p.MeasureNs+p.DrainNs+p.EndNs != r.DurationNs {
 			t.Errorf("phases %+v, want a start, an end and a sum of %d ns", p, r.DurationNs)
 		}

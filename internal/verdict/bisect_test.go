@@ -40,9 +40,10 @@ func TestRegressionIsRecognised(t *testing.T) {
 			level := verdict.StepLevel(16)
 			good := tt.bad
 			good.effect, good.faulty[1], good.slow[1] = [2][2]float64{}, good.faulty[0], good.slow[0]
-			const n = 400
-			for want, w := range map[verdict.Side]*world{verdict.SideGood: &good, verdict.SideBad: &tt.bad} {
-				got, pairs := map[verdict.Side]int{}, 0
+			const n = 1600
+			worlds := map[verdict.Side]*world{verdict.SideGood: &good, verdict.SideBad: &tt.bad}
+			for _, want := range []verdict.Side{verdict.SideGood, verdict.SideBad} { // in a fixed order, since they share rng
+				w, got, pairs := worlds[want], map[verdict.Side]int{}, 0
 				for range n {
 					g.fill(w, rng, rng.Uint64())
 					side, used := sideAt(&r, g.cells, level)

@@ -124,6 +124,7 @@ func (f networkFault) start(t *testing.T) (check func(*testing.T)) {
 	}
 	s := small(c)
 	s.Sizes.Total, s.Sizes.IdleTimeout = 1000, cmp.Or(f.idle, time.Minute)
+	s.Sizes.WarmupTime = 500 * time.Millisecond // or the whole run could end before its progress is first reported
 	s.External = &plan.External{Addr: l.Addr(), Tenant: x.Tenant, Namespace: x.Namespace, Stream: x.Stream}
 	s.Login = x.Login
 	then := f.then
@@ -135,8 +136,7 @@ func (f networkFault) start(t *testing.T) (check func(*testing.T)) {
 		}
 	})
 	s.Progress = func(p plan.Progress) {
-		// Not earlier than the warm-up: a handshake has 5 s, and losses on a busy machine can use them up. On a fast machine
-		// the warm-up ends before it is reported.
+		// Not earlier than the warm-up: a handshake has 5 s, and losses on a busy machine can use them up.
 		if p.Phase != "start" {
 			impair()
 		}

@@ -82,6 +82,7 @@ type Cell struct {
 
 	TakeProfiles []string `json:"take_profiles,omitempty"` // commands that would profile this case
 
+	trials *Trials
 	fanout float64 // subscribers per message
 	unit   string  // unit of work for CPU times: "delivery" or "MB"
 
@@ -160,6 +161,7 @@ func newCell(t *Trials, base, head string, alphaPerResult float64) Cell {
 		Needs:             t.needs(),
 		Switches:          t.switches(t.onlyServersDiffer()),
 		OnlyServersDiffer: t.onlyServersDiffer(),
+		trials:            t,
 		fanout:            max(1, float64(t.Case.Fanout)),
 	}
 	c.Unequal = t.unequalPromises(c.Base, c.Head)

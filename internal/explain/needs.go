@@ -107,7 +107,7 @@ func (c *Cell) needSentences() []string {
 		} else if *n.Needed {
 			needed = append(needed, n.name)
 		}
-		lines = append(lines, "without "+n.name+", "+n.remainder())
+		lines = append(lines, "without "+n.name+", "+n.remainder(c.Head))
 	}
 	if len(needed) > 0 {
 		conclusion = strings.Join(needed, " and ")
@@ -115,12 +115,12 @@ func (c *Cell) needSentences() []string {
 	return append([]string{conclusion}, lines...)
 }
 
-func (n *Need) remainder() string {
+func (n *Need) remainder(head string) string {
 	switch {
 	case n.Needed == nil:
 		return fmt.Sprintf("too few pairs were valid (n=%d)", n.Pairs)
 	case n.HeadFaults > 0 || n.Metric == "":
-		return fmt.Sprintf("head has a fault in %d of %d pairs", n.HeadFaults, n.HeadFaults+n.Pairs)
+		return fmt.Sprintf("%s has a fault in %d of %d pairs", head, n.HeadFaults, n.HeadFaults+n.Pairs)
 	}
 	return fmt.Sprintf("%s is %s (n=%d pairs)", n.label, contrast.By(n.Ratio).Words(), n.Pairs)
 }

@@ -36,7 +36,7 @@ func (x *Explanation) Paragraphs() []Paragraph {
 		const nothing = "nothing to compare: no case has valid trials on both sides"
 		return []Paragraph{{"effect", []string{nothing}}}
 	}
-	first := &x.Cells[0]
+	first := x.named(0)
 	if x.Run != nil {
 		return x.Run.paragraphs(first)
 	}
@@ -46,12 +46,17 @@ func (x *Explanation) Paragraphs() []Paragraph {
 		paragraphs = append(paragraphs, x.summaryParagraphs()...)
 		paragraphs = append(paragraphs, Paragraph{nextLabel, x.nextCommands(first)})
 	}
-	for i, p := range paragraphs {
-		if !p.holdsCommands() {
-			paragraphs[i].Lines = x.Sides.RenameAll(p.Lines)
-		}
-	}
 	return slices.DeleteFunc(paragraphs, func(p Paragraph) bool { return len(p.Lines) == 0 })
+}
+
+// named returns a copy of cell number i in which the arms go by x.Sides.
+func (x *Explanation) named(i int) *Cell {
+	c := x.Cells[i]
+	c.Base, c.Head = x.Sides.Arm(c.Base), x.Sides.Arm(c.Head)
+	if c.Unequal != "" && x.Sides.Named() {
+		c.Unequal = c.trials.unequalPromises(c.Base, c.Head)
+	}
+	return &c
 }
 
 // resultParagraphs says what was compared, and how the results and the setups differ.
@@ -94,7 +99,7 @@ func (x *Explanation) summaryParagraphs() []Paragraph {
 	short := cells.ShortestNames(names)
 	var paragraphs []Paragraph
 	for i := 1; i < len(x.Cells); i++ {
-		if c := &x.Cells[i]; c.Explained() {
+		if c := x.named(i); c.Explained() {
 			paragraphs = append(paragraphs, Paragraph{"likewise", []string{c.summary(short[c.Name])}},
 				Paragraph{episodesLabel, c.episodeSentences()}, Paragraph{"needs", c.needSentences()})
 		}

@@ -300,7 +300,7 @@ func (x *Experiment) Counted(records []*runrecord.Record) []*runrecord.Record {
 func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 	v.Unequal = x.Unequal
 	note := func(text string) { v.Notes = append(v.Notes, verdict.Reason{}.Saying("%s", text)) }
-	for _, text := range x.Sides().RenameAll(x.Fitted) { // a session stores them as sentences
+	for _, text := range x.Fitted {
 		note(text)
 	}
 	if x.Bench == BenchHead {

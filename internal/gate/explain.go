@@ -161,7 +161,7 @@ func (in *explainInput) addVerdict(result Result) {
 	}
 	for _, mode := range v.Modes {
 		if mode.Regression {
-			extraCell := slowVersusFast(in.cell(mode.Cell), float64(mode.Limit))
+			extraCell := slowVersusFast(in.cell(mode.Cell), float64(mode.Limit), in.experiment.Sides().Arm(in.head))
 			in.cells = append(in.cells, extraCell)
 		}
 	}
@@ -170,7 +170,7 @@ func (in *explainInput) addVerdict(result Result) {
 // slowVersusFast returns a comparison of head's slow trials with head's fast trials. It explains an
 // intermittent regression, in which only some trials are slow and the median hardly moves. A trial
 // is slow if the cell's main metric is worse than limit.
-func slowVersusFast(cell *explain.Trials, limit float64) explain.Trials {
+func slowVersusFast(cell *explain.Trials, limit float64, head string) explain.Trials {
 	mainMetric := cell.Case.ComparedMetrics()[0]
 	minSpeed := mainMetric.Speed(limit) // Speed converts any metric so that higher is better
 	var slow, fast []*runrecord.Record
@@ -185,7 +185,7 @@ func slowVersusFast(cell *explain.Trials, limit float64) explain.Trials {
 		Name:       cell.Name,
 		Case:       cell.Case,
 		BaseName:   "its fast trials",
-		HeadName:   "the slow trials of head",
+		HeadName:   "the slow trials of " + head,
 		Base:       fast,
 		Head:       slow,
 		KnownWorse: []runrecord.Metric{mainMetric},

@@ -85,7 +85,7 @@ type TwoArms struct {
 func (t TwoArms) Headline() string { return t.headline(afterText(t.Pairs, t.Dropped, "pair")) }
 
 func (t TwoArms) headline(after string) string {
-	warning := runrecord.UnequalWarning(t.Sides.Rename(t.Unequal)) // a session stores it as a sentence
+	warning := runrecord.UnequalWarning(t.Unequal)
 	if t.Sides.Named() {
 		if after != "" {
 			after = "," + after

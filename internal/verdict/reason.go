@@ -68,10 +68,11 @@ type Wording struct {
 
 // Name returns what the side is called.
 func (w Wording) Name(side Role) string {
+	base, head := w.Sides.Words()
 	if side == HeadSide {
-		return cmp.Or(w.Sides.Head, Head)
+		return head
 	}
-	return cmp.Or(w.Sides.Base, Base)
+	return base
 }
 
 // Of puts a reason into words.

@@ -86,7 +86,7 @@ func TestFindings(t *testing.T) {
 		{"no host known", floods(fast, host("")), floods(slowly, host("")), compare.NotJudged, "a host is not known"},
 		{"race", floods(fast), floods(slowly, func(r *runrecord.Record) { r.Build.Race = true }), compare.NotJudged, "built with race"},
 		{"perturbed", floods(fast), floods(slowly, func(r *runrecord.Record) { r.Perturbed = []string{"qlog"} }), compare.NotJudged, "perturbed by instruments"},
-		{"base at zero", floods([]float64{0, 0, 0, 0, 0}), floods(fast), compare.NoRatio, "the base is zero"},
+		{"base at zero", floods([]float64{0, 0, 0, 0, 0}), floods(fast), compare.NoRatio, "the value of base is zero"},
 		{"nothing valid in head", floods(fast), floods(slowly, func(r *runrecord.Record) { r.Valid = false }), compare.NoRatio, "no valid trial of head has a value"},
 	} {
 		r := first(t, side("base", tt.base), side("head", tt.head))

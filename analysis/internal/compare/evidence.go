@@ -60,23 +60,24 @@ func (c *Comparison) faultConclusion() string {
 
 // Evidence returns sentences with the faults and the shares of both sides.
 func (c *Comparison) Evidence() (sentences []string) {
+	base, head := c.Sides.Words()
 	add := func(what string, n evidence.Count) {
 		if n.Head > 0 {
-			sentences = append(sentences, fmt.Sprintf("%s: %d of %d trials of head, %d of %d of base", what, n.Head, n.HeadOf, n.Base, n.BaseOf))
+			sentences = append(sentences, fmt.Sprintf("%s: %d of %d trials of %s, %d of %d of %s", what, n.Head, n.HeadOf, head, n.Base, n.BaseOf, base))
 		}
 	}
 	add(c.causes, c.found.Faults)
 	add(string(runrecord.CauseUnchecked), c.found.Unread)
 	for i := range c.found.Shares {
 		s := &c.found.Shares[i]
-		text := s.Text(verdict.Head, verdict.Base)
+		text := s.Text(head, base)
 		if hasOthers := slices.ContainsFunc(c.Rows, func(r Row) bool { return r.Cell != s.Case }); hasOthers {
 			text = s.Case + ": " + text
 		}
 		sentences = append(sentences, text)
 	}
 	if c.newWarnings != "" {
-		sentences = append(sentences, "warnings about head alone: "+c.newWarnings)
+		sentences = append(sentences, "warnings about "+head+" alone: "+c.newWarnings)
 	}
 	return sentences
 }

@@ -67,7 +67,7 @@ func (c *Comparison) Conclusion() string {
 	case c.count(Few) > 0:
 		return fmt.Sprintf("Too few trials to compare %s with %s", head, base)
 	}
-	return fmt.Sprintf("%s and %s are not judged: %s", base, head, c.Sides.Rename(c.Rows[0].Why))
+	return fmt.Sprintf("%s and %s are not judged: %s", base, head, c.Rows[0].WhyFor(c.Sides))
 }
 
 // TooFew says how many trials the rows need that cannot show any difference, or returns "" if there are no such rows.

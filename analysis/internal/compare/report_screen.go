@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/contrast"
 	"felix/internal/display"
 	"felix/internal/gate"
 	"felix/internal/phrase"
@@ -36,14 +37,15 @@ func (r *Report) screens() []display.Screen {
 		if i == len(r.Comparisons)-1 {
 			s.Remarks = append(s.Remarks, c.methodRemarks(significant, judged)...)
 		}
-		screens = append(screens, c.Sides.RenameScreen(s))
+		screens = append(screens, s)
 	}
 	return screens
 }
 
 // methodRemarks says how a report with this many findings came about.
 func (c *Comparison) methodRemarks(significant, judged int) []display.Remark {
-	remarks := []display.Remark{{Label: "change", Text: "of the median, with its bootstrap interval; n: valid trials of base/head"}}
+	base, head := c.Sides.Words()
+	remarks := []display.Remark{{Label: "change", Text: "of the median, with its bootstrap interval; n: valid trials of " + base + "/" + head}}
 	if c.Paired() {
 		remarks = []display.Remark{
 			{Label: "measured", Text: c.Base.source()},
@@ -61,10 +63,11 @@ func (c *Comparison) methodRemarks(significant, judged int) []display.Remark {
 
 // screen has the rows of a case together, and the case with the clearest difference first.
 func (c *Comparison) screen() display.Screen {
+	baseName, headName := c.Sides.Words()
 	s := display.Screen{
 		Headline: c.Headline(c.Conclusion()),
 		Reasons:  append(c.Evidence(), c.warnings()...),
-		Table:    display.Table{Header: []string{"metric", "base -> head", "change", "95 % interval", "n", "finding"}},
+		Table:    display.Table{Header: []string{"metric", baseName + " -> " + headName, "change", "95 % interval", "n", "finding"}},
 	}
 	var cases []string
 	rowsOf := map[string][]*Row{}
@@ -79,7 +82,7 @@ func (c *Comparison) screen() display.Screen {
 	for _, name := range cases {
 		for _, r := range rowsOf[name] {
 			s.Table.Rows = append(s.Table.Rows, display.Row{Case: names.Of(name), Columns: r.columns(c.Paired())})
-			for _, doubt := range r.doubts() {
+			for _, doubt := range r.doubts(c.Sides) {
 				if casesOf[doubt] == nil {
 					doubts = append(doubts, doubt)
 				}
@@ -102,8 +105,8 @@ func (c *Comparison) screen() display.Screen {
 		remark("all cases", c.Shared)
 	}
 	if !c.Paired() {
-		remark("base", c.Base.source())
-		remark("head", c.Head.source())
+		remark(baseName, c.Base.source())
+		remark(headName, c.Head.source())
 	} else if base, head := c.Names(); !c.Sides.Named() && (base != verdict.Base || head != verdict.Head) {
 		s.Table.Title = "base is " + base + ", head is " + head
 	}
@@ -126,7 +129,8 @@ func (c *Comparison) warnings() []string {
 		}
 	}
 	if base+head > 0 {
-		warnings = append(warnings, fmt.Sprintf("the figures leave out invalid and failed trials: %d of base, %d of head", base, head))
+		baseName, headName := c.Sides.Words()
+		warnings = append(warnings, fmt.Sprintf("the figures leave out invalid and failed trials: %d of %s, %d of %s", base, baseName, head, headName))
 	}
 	if !c.Paired() && c.Sides.Named() {
 		warnings = append(warnings, "the sessions ran at different times, so a difference can come from the machine: "+
@@ -155,22 +159,23 @@ func (r *Row) columns(paired bool) []string {
 }
 
 // doubts returns the reasons to distrust the row: why it is not judged, and the problems with each side's trials.
-func (r *Row) doubts() []display.Remark {
+func (r *Row) doubts(sides contrast.Sides) []display.Remark {
+	baseName, headName := sides.Words()
 	var doubts []display.Remark
 	add := func(label, prefix, text string) {
 		if text != "" {
 			doubts = append(doubts, display.Remark{Label: label, Text: prefix + text})
 		}
 	}
-	add(string(r.Finding), "", r.Why)
+	add(string(r.Finding), "", r.WhyFor(sides))
 	if base, head := r.Base.problems(), r.Head.problems(); base == head {
 		add("trials", "both: ", base)
 	} else {
-		add("trials", "base: ", base)
-		add("trials", "head: ", head)
+		add("trials", baseName+": ", base)
+		add("trials", headName+": ", head)
 	}
 	if r.Main && r.Base.Slow+r.Head.Slow > 0 {
-		text := fmt.Sprintf("%d of %d trials of base and %d of %d of head", r.Base.Slow, r.Base.SlowOf, r.Head.Slow, r.Head.SlowOf)
+		text := fmt.Sprintf("%d of %d trials of %s and %d of %d of %s", r.Base.Slow, r.Base.SlowOf, baseName, r.Head.Slow, r.Head.SlowOf, headName)
 		if !math.IsNaN(r.SlowP) && r.Head.Slow > r.Base.Slow {
 			text += ", p=" + display.PValue(r.SlowP)
 		}

@@ -133,7 +133,7 @@ func (r *Row) setFinding(whyNotJudged string) {
 	switch {
 	case math.IsNaN(r.Ratio):
 		r.Finding = NoRatio
-		r.Why = r.whyNoRatio()
+		r.Why = r.WhyFor(contrast.Sides{})
 	case whyNotJudged != "":
 		r.Finding = NotJudged
 		r.Why = whyNotJudged
@@ -157,20 +157,24 @@ func (r *Row) Change() contrast.Change {
 	return c
 }
 
-func (r *Row) whyNoRatio() string {
+// WhyFor returns Why with the names of the sides.
+func (r *Row) WhyFor(sides contrast.Sides) string {
+	baseName, headName := sides.Words()
 	switch base, head := len(r.Base.values), len(r.Head.values); {
+	case r.Finding != NoRatio:
+		return r.Why
 	case base == 0 && head == 0:
 		return "no valid trial has a value"
 	case base == 0:
-		return "no valid trial of base has a value"
+		return "no valid trial of " + baseName + " has a value"
 	case head == 0:
-		return "no valid trial of head has a value"
+		return "no valid trial of " + headName + " has a value"
 	case r.Pairs == 0 && r.DroppedPairs > 0:
 		return "no pair has a value on both sides"
 	case r.Base.Figure.Median > 0: // unnumbered trials cannot be paired
 		return "no trial is in a pair"
 	}
-	return "the base is zero"
+	return "the value of " + baseName + " is zero"
 }
 
 // compareInPairs compares the trials of base and head pair by pair, and returns one row per metric.

@@ -72,7 +72,7 @@ func FollowGate(s *runrecord.Session, comparisons []*compare.Comparison) {
 		c.FollowGate(result, experiment.ArmFactors)
 		if sides := experiment.Sides(); sides.Named() {
 			base, head := c.Arms()
-			c.Sides = contrast.Sides{Base: sides.Rename(base), Head: sides.Rename(head)}
+			c.Sides = contrast.Sides{Base: sides.Arm(base), Head: sides.Arm(head)}
 		}
 	}
 }

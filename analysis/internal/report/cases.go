@@ -46,7 +46,7 @@ func (sr *Report) rowNames() []string {
 	for _, s := range sr.sessions {
 		for i := range s.Cells {
 			c := &s.Cells[i]
-			names = append(names, strings.TrimSpace(fullCaseName(s, c)+" "+s.Sides.Rename(c.Arm)))
+			names = append(names, strings.TrimSpace(fullCaseName(s, c)+" "+s.Sides.Arm(c.Arm)))
 		}
 	}
 	if len(names) == 1 {

@@ -52,7 +52,7 @@ func addFlames(p *Page, x *explain.Explanation) error {
 			return err
 		}
 		if flame != nil && max(flame.Root.Base, flame.Root.Head) > 0 {
-			p.Flames = drawFlames(flame, c.Name, x.Sides.Rename(c.Base), x.Sides.Rename(c.Head))
+			p.Flames = drawFlames(flame, c.Name, x.Sides.Arm(c.Base), x.Sides.Arm(c.Head))
 			break
 		}
 	}

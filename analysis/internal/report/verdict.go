@@ -128,7 +128,7 @@ func (sr *Report) addABVerdict(p *Page, say load.Say) error {
 // addComparison sets the verdict and the headline numbers from c, without deciding on pass or fail.
 func addComparison(p *Page, c *compare.Comparison, trust string) {
 	p.Verdict, p.Trust = c.Conclusion(), trust
-	p.Notes = slices.Concat(p.Notes, c.Sides.RenameAll(c.Evidence()))
+	p.Notes = slices.Concat(p.Notes, c.Evidence())
 	if few := c.TooFew(); few != "" {
 		p.Trust = asSentence(few) + " " + trust
 	}

@@ -11,6 +11,7 @@ import (
 	"felix/analysis/internal/chart"
 	"felix/analysis/internal/compare"
 	"felix/internal/cells"
+	"felix/internal/contrast"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -63,8 +64,8 @@ func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 	for _, label := range phrase.Distinct(labels) {
 		short, shared := rowNames(byLabel[label])
 		for i := range byLabel[label] {
-			row := forestRowOf(&byLabel[label][i], c.Paired())
-			row.Cell, row.Shared, row.Note = short[i], shared, c.Sides.Rename(row.Note)
+			row := forestRowOf(&byLabel[label][i], &c)
+			row.Cell, row.Shared = short[i], shared
 			plot.Rows = append(plot.Rows, row)
 		}
 	}
@@ -134,10 +135,10 @@ func casesWithoutTrials(c *compare.Comparison) (missing []compare.Missing) {
 	return missing
 }
 
-// forestRowOf converts one ratio. paired says whether the trials of base and head ran in pairs.
-func forestRowOf(r *compare.Row, paired bool) chart.ForestRow {
+// forestRowOf converts one ratio of c.
+func forestRowOf(r *compare.Row, c *compare.Comparison) chart.ForestRow {
 	sampleSize := r.Pairs
-	if !paired {
+	if !c.Paired() {
 		sampleSize = min(r.Base.Figure.N, r.Head.Figure.N)
 	}
 	return chart.ForestRow{
@@ -149,16 +150,16 @@ func forestRowOf(r *compare.Row, paired bool) chart.ForestRow {
 		High:           r.Interval.High,
 		TooFewTrials:   !r.HasEnoughTrials,
 		N:              sampleSize,
-		Note:           findingText(r),
+		Note:           findingText(r, c.Sides),
 		Worse:          r.Finding == compare.Worse,
 		Better:         r.Finding == compare.Better,
 	}
 }
 
 // findingText returns the row's finding, or the reason why the row was not judged.
-func findingText(r *compare.Row) string {
+func findingText(r *compare.Row, sides contrast.Sides) string {
 	if r.Finding == compare.NotJudged || r.Finding == compare.NoRatio {
-		return r.Why
+		return r.WhyFor(sides)
 	}
 	if r.DroppedPairs > 0 {
 		return fmt.Sprintf("%s; %s dropped", r.Finding, phrase.Count(r.DroppedPairs, "pair"))

@@ -60,7 +60,7 @@ func LoadSession(found load.Found, say load.Say) (*Session, error) {
 func (s *Session) addRun(r *load.Record) {
 	name := cmp.Or(r.Cell, r.Case.Key)
 	if r.Arm != nil { // in an A/B session: "base", "head" or another variant
-		name += " " + s.Sides.Rename(*r.Arm)
+		name += " " + s.Sides.Arm(*r.Arm)
 	}
 	s.Runs = append(s.Runs, Run{
 		ID: r.RunID, Line: r.Line, Name: name,
@@ -103,7 +103,7 @@ func (s *Session) ChartData(runSelectors []string, say load.Say) (chart.SessionD
 func (s *Session) NamedCells() []cells.Cell {
 	named := slices.Clone(s.Cells)
 	for i := range named {
-		named[i].Arm = s.Sides.Rename(named[i].Arm)
+		named[i].Arm = s.Sides.Arm(named[i].Arm)
 	}
 	return named
 }

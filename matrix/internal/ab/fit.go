@@ -106,7 +106,7 @@ func (x *Experiment) tryOnBase(cell int, r reduction) (obstacle, error) {
 		}
 	}
 	return obstacle{
-		why:    base.Name + ": " + f.Text,
+		why:    x.nameOf(base) + ": " + f.Text,
 		behind: f.Cause() == runrecord.CauseBehind || f.Cause() == runrecord.CauseLateGenerator,
 	}, nil
 }

@@ -223,9 +223,9 @@ func (x *Experiment) checkPromises() (difference string, err error) {
 }
 
 // firstPromiseDifference describes the first cell in which the arms' guarantees differ, or returns "".
-func firstPromiseDifference(base, other *arm) string {
+func (x *Experiment) firstPromiseDifference(base, other *arm) string {
 	for cell := range other.Plans {
-		if d := runrecord.PromiseDifference(base.promise(cell), other.promise(cell)); d != "" {
+		if d := runrecord.PromiseDifference(x.promise(base, cell), x.promise(other, cell)); d != "" {
 			return d
 		}
 	}
@@ -233,10 +233,13 @@ func firstPromiseDifference(base, other *arm) string {
 }
 
 // promise returns the arm's delivery guarantee in the given cell.
-func (a *arm) promise(cell int) runrecord.SidePromise {
+func (x *Experiment) promise(a *arm, cell int) runrecord.SidePromise {
 	plan := &a.Plans[cell]
-	return runrecord.SidePromise{Side: a.Name, System: plan.Case.System, Text: plan.Promise.String()}
+	return runrecord.SidePromise{Side: x.nameOf(a), System: plan.Case.System, Text: plan.Promise.String()}
 }
+
+// nameOf returns what the verdict calls the arm.
+func (x *Experiment) nameOf(a *arm) string { return x.newDescription("").Sides().Arm(a.Name) }
 
 // newDescription returns the contents of ab.json, from which the session can be resumed or judged again.
 func (x *Experiment) newDescription(promiseDifference string) *gate.Experiment {

@@ -73,10 +73,10 @@ func TestGateBrokenInput(t *testing.T) {
 				p.Base.Processes, p.Head.Rates.DeliveredBytesPerSec = nil, nil
 			}).cells, words: []string{"no judged metric in common"}},
 		{name: "metric often missing", cells: plain().each(func(i int, p *verdict.Pair) {
-			if i%3 == 0 {
+			if i%4 != 0 {
 				p.Base.Processes = nil
 			}
-		}).cells, words: []string{"missing in 4 of 12 pairs"}},
+		}).cells, words: []string{"missing in 9 of 12 pairs"}},
 		{name: "differing hosts", cells: plain().each(func(_ int, p *verdict.Pair) { p.Head.Host.Fingerprint = "other" }).cells,
 			words: []string{"different hosts", "host (12 trials)", "other (12 trials)"}},
 		{name: "race build", cells: plain().each(func(_ int, p *verdict.Pair) { p.Head.Build.Race = true }).cells, words: []string{"head", "-race"}},

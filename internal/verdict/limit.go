@@ -137,12 +137,12 @@ func (j *judge) testLimits(e *examinedCell) {
 		values, pairs := l.values(e, l.Metric.Value), len(e.validPairs)
 		about, missing := Reason{Code: CodeNotJudged, Cell: e.cell.Name, Metric: l.Metric}, pairs-values.Len()
 		switch {
-		case !j.spec.exceedsMaxDropped(missing, pairs):
+		case !j.spec.exceedsMaxDropped(missing, pairs): // a limit has one side, so its losses are always one-sided
 			j.Limits = append(j.Limits, l.test(e, &values))
 		case values.obscured.n > 0:
-			j.leaveOut(e, about.Saying("limit %s: %s", l.Text, values.obscured.text(pairs)), true)
+			j.leaveOut(e, about.Saying("limit %s: %s", l.Text, values.obscured.text(pairs)), true, j.spec.hasWaitedFor(e))
 		default:
-			j.leaveOut(e, about.Saying("limit %s: %d of %d trials of %s lack the metric", l.Text, missing, pairs, HeadSide), false)
+			j.leaveOut(e, about.Saying("limit %s: %d of %d trials of %s lack the metric", l.Text, missing, pairs, HeadSide), false, j.spec.hasWaitedFor(e))
 		}
 	}
 }

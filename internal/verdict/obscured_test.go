@@ -12,7 +12,7 @@ import (
 )
 
 func TestObscuredPercentileNeitherPassesNorFails(t *testing.T) {
-	const all = 21
+	const all = verdict.DefaultMaxPairs + 1
 	for _, tt := range []struct {
 		name       string
 		base, head int     // in so many pairs, from the warm-up on, the p99 is obscured
@@ -22,6 +22,8 @@ func TestObscuredPercentileNeitherPassesNorFails(t *testing.T) {
 	}{
 		{name: "now and then", head: 3, want: verdict.Pass},
 		{name: "too often at first", head: 5, want: verdict.Pass},
+		{name: "both for a noisy while", base: 21, head: 18, want: verdict.Pass},
+		{name: "head far more often", base: 2, head: 21, want: verdict.CannotJudge},
 		{name: "head", head: all, want: verdict.CannotJudge},
 		{name: "base", base: all, want: verdict.CannotJudge},
 		{name: "both alike", base: all, head: all, want: verdict.CannotJudge},

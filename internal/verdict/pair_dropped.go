@@ -14,12 +14,12 @@ import (
 // examinedCell is a cell with its usable measurements separated from the rest. A pair is dropped
 // unless both trials are valid.
 type examinedCell struct {
-	cell               *Cell
-	gated              []runrecord.Metric // the metrics that the gate judges
-	pairs              []*Pair            // all examined pairs
-	validPairs         []*Pair            // the pairs that were not dropped
-	drops              CellDrops          // why the other pairs were dropped
-	onlyBase, onlyHead int                // the pairs that were dropped because of one side
+	cell       *Cell
+	gated      []runrecord.Metric // the metrics that the gate judges
+	pairs      []*Pair            // all examined pairs
+	validPairs []*Pair            // the pairs that were not dropped
+	drops      CellDrops          // why the other pairs were dropped
+	invalid    losses
 
 	// What a judge has found.
 	open     bool     // something in it has neither passed nor failed
@@ -42,13 +42,8 @@ func (s *Spec) examine(c *Cell) examinedCell {
 		}
 		e.drops.Base.countIfInvalid(p.Base)
 		e.drops.Head.countIfInvalid(p.Head)
-		switch base, head := isValid(p.Base), isValid(p.Head); {
-		case base && head:
+		if kept := e.invalid.add(isValid(p.Base), isValid(p.Head)); kept {
 			e.validPairs = append(e.validPairs, p)
-		case base:
-			e.onlyHead++
-		case head:
-			e.onlyBase++
 		}
 	}
 	e.drops.Dropped = len(e.pairs) - len(e.validPairs)
@@ -66,19 +61,43 @@ func (e *examinedCell) hasStints() bool {
 	return slices.ContainsFunc(e.validPairs, func(p *Pair) bool { return !blocks.Add(p.Base.ServerID, p.Head.ServerID) })
 }
 
-// addDropFlaw weighs the dropped pairs of a case, once e.open says what the others have shown. New pairs replace them, so
-// Spec.MaxDropped matters only where that cannot help: if none is valid, if the case has had its last pair, or if one side loses
-// that many more than the other. The rest may then be the trials in which that side was lucky.
-func (j *judge) addDropFlaw(e *examinedCell) {
-	const oneSidedLevel = 0.002 // small, because it is tested after every pair
-	s, fewer, more := j.spec, min(e.onlyBase, e.onlyHead), max(e.onlyBase, e.onlyHead)
-	noneValid, oneSided := len(e.validPairs) == 0, s.exceedsMaxDropped(more-fewer, len(e.pairs))
-	if !s.exceedsMaxDropped(e.drops.Dropped, len(e.pairs)) || !noneValid && !oneSided && !(e.open && s.isExhausted(e)) {
-		return
+// losses counts the pairs that give a test nothing, because a trial is not valid or lacks the metric.
+type losses struct{ pairs, lost, inBase, inHead int }
+
+// add counts a pair, given which of its trials are of use.
+func (l *losses) add(base, head bool) (kept bool) {
+	l.pairs++
+	if !base {
+		l.inBase++
 	}
-	e.flaws = append(e.flaws, s.tooManyDropped(e))
-	e.hopeless = e.hopeless || s.isExhausted(e) || noneValid && s.hasWaitedFor(e) ||
-		oneSided && stat.BinomialCDF(fewer, fewer+more, 0.5) <= oneSidedLevel
+	if !head {
+		l.inHead++
+	}
+	if !base || !head {
+		l.lost++
+	}
+	return base && head
+}
+
+// weigh says whether the losses keep a case from passing, and whether more pairs will not mend that. New pairs replace lost ones,
+// so Spec.MaxDropped matters only if none is left, or if one side loses that many more than the other. The rest may then be the
+// trials in which that side was lucky.
+func (s *Spec) weigh(e *examinedCell, l losses) (flaw, hopeless bool) {
+	const oneSidedLevel = 0.002                                                   // small, because it is tested after every pair
+	fewer, more := l.lost-max(l.inBase, l.inHead), l.lost-min(l.inBase, l.inHead) // the pairs that one side alone has lost
+	noneLeft, oneSided := l.lost == l.pairs, s.exceedsMaxDropped(more-fewer, l.pairs)
+	hopeless = s.isExhausted(e) || noneLeft && s.hasWaitedFor(e) || oneSided && stat.BinomialCDF(fewer, fewer+more, 0.5) <= oneSidedLevel
+	return oneSided || noneLeft && s.exceedsMaxDropped(l.lost, l.pairs), hopeless
+}
+
+// addDropFlaw weighs the dropped pairs of a case, once e.open says what the others have shown.
+func (j *judge) addDropFlaw(e *examinedCell) {
+	s := j.spec
+	flaw, hopeless := s.weigh(e, e.invalid)
+	irreplaceable := e.open && s.isExhausted(e) && s.exceedsMaxDropped(e.invalid.lost, len(e.pairs))
+	if flaw || irreplaceable {
+		e.flaws, e.hopeless = append(e.flaws, s.tooManyDropped(e)), e.hopeless || hopeless
+	}
 }
 
 // tooManyDropped says how many pairs of a cell were dropped, and why.

@@ -21,9 +21,9 @@ type pairedValues struct {
 	sign    float64   // 1, or -1 if higher is better
 	changes []float64 // sign * log(head/base), one per block of pairs
 
-	missingInBase, missingInHead int  // the numbers of pairs in which that arm lacks the metric
-	unobtainable                 bool // a trial lacks it because the server does not show it
-	obscured                     obscuredPairs
+	missing      losses
+	unobtainable bool // a trial lacks the metric because the server does not show it
+	obscured     obscuredPairs
 }
 
 // setChanges derives the changes, once all pairs are added.
@@ -44,13 +44,7 @@ func valuesOf(e *examinedCell, m runrecord.Metric) pairedValues {
 		base, head := m.Judged(p.Base), m.Judged(p.Head)
 		values.obscured.add(m.Obscured(p.Base), m.Obscured(p.Head))
 		values.AddPositive(base, head, p.Base.ServerID, p.Head.ServerID)
-		if !stat.Positive(base) {
-			values.missingInBase++
-		}
-		if !stat.Positive(head) {
-			values.missingInHead++
-		}
-		if (!stat.Positive(base) || !stat.Positive(head)) && (m.Unobtainable(p.Base) || m.Unobtainable(p.Head)) {
+		if kept := values.missing.add(stat.Positive(base), stat.Positive(head)); !kept && (m.Unobtainable(p.Base) || m.Unobtainable(p.Head)) {
 			values.unobtainable = true
 		}
 	}
@@ -63,7 +57,7 @@ func valuesOf(e *examinedCell, m runrecord.Metric) pairedValues {
 func (j *judge) isJudgeable(e *examinedCell, pv *pairedValues) bool {
 	m, info := pv.metric, pv.metric.Info()
 	about := Reason{Code: CodeNotJudged, Cell: pv.cell, Metric: m}
-	problem, missing := j.spec.whyMissing(about, pv, len(e.validPairs))
+	missing, hopeless := j.spec.weigh(e, pv.missing)
 	stale := whyStalePeak(e, m)
 	switch {
 	case !missing && stale == "":
@@ -75,39 +69,37 @@ func (j *judge) isJudgeable(e *examinedCell, pv *pairedValues) bool {
 	case pv.unobtainable && info.NeedsServerCPU:
 		j.Notes = append(j.Notes, about.Saying("%s: the server's CPU time is unknown", m))
 	default:
-		j.leaveOut(e, problem, j.spec.exceedsMaxDropped(pv.obscured.n, len(e.validPairs)))
+		obscured := 2*pv.obscured.n > pv.missing.lost
+		j.leaveOut(e, pv.whyMissing(about, obscured), obscured, hopeless)
 	}
 	j.NotJudged++
 	return false
 }
 
 // leaveOut tells of a metric or a limit that too many pairs lack.
-func (j *judge) leaveOut(e *examinedCell, problem Reason, obscured bool) {
+func (j *judge) leaveOut(e *examinedCell, problem Reason, obscured, hopeless bool) {
 	switch {
 	case j.spec.mayBeMissing(e.cell.Name, problem.Metric.Plain()):
 		j.Notes = append(j.Notes, problem.Saying(problem.format+" (allowed by allow_missing)", problem.args...))
-	case obscured && j.spec.hasWaitedFor(e):
+	case obscured && hopeless:
 		j.Obscured = append(j.Obscured, Obscured{Cell: e.cell.Name, Metric: problem.Metric, Reason: problem})
 	default:
-		e.flaws, e.hopeless = append(e.flaws, problem), j.spec.hasWaitedFor(e)
+		e.flaws, e.hopeless = append(e.flaws, problem), e.hopeless || hopeless
 	}
 }
 
-// whyMissing says why too few of a cell's valid pairs have the metric, if that is so.
-func (s *Spec) whyMissing(about Reason, pv *pairedValues, validPairs int) (why Reason, missing bool) {
-	noneInBase, noneInHead := pv.missingInBase == validPairs, pv.missingInHead == validPairs
-	switch lacking := validPairs - pv.Len(); {
-	case s.exceedsMaxDropped(pv.obscured.n, validPairs):
-		return about.Saying("%s: %s", pv.metric, pv.obscured.text(validPairs)), true
+// whyMissing says why too few of a cell's valid pairs have the metric.
+func (pv *pairedValues) whyMissing(about Reason, obscured bool) Reason {
+	m := pv.missing
+	switch noneInBase, noneInHead := m.inBase == m.pairs, m.inHead == m.pairs; {
+	case obscured:
+		return about.Saying("%s: %s", pv.metric, pv.obscured.text(m.pairs))
 	case noneInBase && noneInHead:
-		return about.Saying("%s: no trial measured it", pv.metric), true
+		return about.Saying("%s: no trial measured it", pv.metric)
 	case noneInBase || noneInHead:
-		return about.Saying("%s: only %s measured it", pv.metric, Role(noneInBase)), true
-	case s.exceedsMaxDropped(lacking, validPairs):
-		return about.Saying("%s: missing in %d of %d pairs (%s %d, %s %d)",
-			pv.metric, lacking, validPairs, BaseSide, pv.missingInBase, HeadSide, pv.missingInHead), true
+		return about.Saying("%s: only %s measured it", pv.metric, Role(noneInBase))
 	}
-	return Reason{}, false
+	return about.Saying("%s: missing in %d of %d pairs (%s %d, %s %d)", pv.metric, m.lost, m.pairs, BaseSide, m.inBase, HeadSide, m.inHead)
 }
 
 // mayBeMissing reports whether s.AllowMissing names the metric, for all cells or for this one.

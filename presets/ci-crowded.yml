@@ -10,7 +10,6 @@ blocks:
     base: {payload: 256, cpus: apart, arrival: poisson, rate: 1000, idle_conns: 1000, churn: 25}
   - why: The crowd of a system with subjects.
     when: {subjects: true, limit: false}
-    sizes: {warmup: 3000} # so that the server has seen every subject
     base: {payload: 256, cpus: apart, arrival: poisson, rate: 1000, idle_conns: 1000, churn: 100, subjects: 3000}
   - why: The crowd of a system that can keep one message for each subject, so that every write removes one.
     when: {subjects: true, limit: true}

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"time"
 )
 
 // The bytes of the protocol. A wish says what the trial is ready for, and an answer what it must do.
@@ -22,9 +23,14 @@ const (
 	warmUpThoroughly = 't' // only an answer
 )
 
-// Conduct hands out turns to the trials at the other ends of lines, until each has closed its end. They can ask
-// their seats for thorough.
-func Conduct(thorough bool, lines ...io.ReadWriter) {
+// Conductor says how the turns are handed out.
+type Conductor struct {
+	Thorough bool          // see Seat.Thorough
+	Pause    time.Duration // after the first round, in which nobody has the turn
+}
+
+// Conduct hands out turns to the trials at the other ends of lines, until each has closed its end.
+func (c Conductor) Conduct(lines ...io.ReadWriter) {
 	var trials []*trial
 	for _, line := range lines {
 		t := &trial{line: line}
@@ -32,12 +38,15 @@ func Conduct(thorough bool, lines ...io.ReadWriter) {
 		trials = append(trials, t)
 	}
 	order := byte(warmUp)
-	if thorough {
+	if c.Thorough {
 		order = warmUpThoroughly
 	}
-	for {
+	for round := 0; ; round++ {
 		if trials = slices.DeleteFunc(trials, func(t *trial) bool { return t.gone }); len(trials) == 0 {
 			return
+		}
+		if round == 1 {
+			time.Sleep(c.Pause)
 		}
 		if !slices.ContainsFunc(trials, func(t *trial) bool { return !t.warm }) {
 			order = measure

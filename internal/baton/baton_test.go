@@ -15,6 +15,7 @@ import (
 func TestConduct(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var turns strings.Builder // only who has the turn writes
+		var lastTurn time.Time
 		var lines []io.ReadWriter
 		var trials sync.WaitGroup
 		for _, trial := range []struct {
@@ -38,7 +39,10 @@ func TestConduct(t *testing.T) {
 					if err != nil {
 						t.Error(err)
 					}
-					if measuring {
+					if time.Since(lastTurn) == time.Minute {
+						turns.WriteString(" ")
+					}
+					if lastTurn = time.Now(); measuring {
 						turns.WriteString(strings.ToUpper(trial.name))
 					} else {
 						turns.WriteString(trial.name)
@@ -46,9 +50,9 @@ func TestConduct(t *testing.T) {
 				}
 			})
 		}
-		Conduct(false, lines...)
+		Conductor{Pause: time.Minute}.Conduct(lines...)
 		trials.Wait()
-		if got, want := turns.String(), "abcabABAB"; got != want {
+		if got, want := turns.String(), "abc abABAB"; got != want {
 			t.Errorf("turns %s, want %s", got, want)
 		}
 	})

@@ -80,13 +80,10 @@ func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
 		Args:    t.processArgs(at.flags),
 		Files:   at.files,
 		Out:     outDir,
-		Env:     t.Arm.Environ(),
+		Env:     append(t.Arm.Environ(), s.lessons(t)...),
 		Timeout: s.timeout(t),
 
 		SecretsInArgs: t.Arm.secretsInArgs,
-	}
-	if dropsUntold(s.Done, t) {
-		p.Env = append(p.Env, DropsUntoldEnv+"=1")
 	}
 	var ending *Ending
 	var err error

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"sync"
@@ -82,7 +81,7 @@ func (s *Session) placesOf(trials []Trial) ([]place, error) {
 	}
 	if inSlices(trials[0].gridCell()) {
 		_, suspect := weighSlices(s.Done, trials[0].Cell)
-		return places, connect(places, slicesFlag, func(lines ...io.ReadWriter) { baton.Conduct(suspect, lines...) })
+		return places, connect(places, slicesFlag, baton.Conductor{Thorough: suspect, Pause: commonRest(s.Done, trials[0].Cell)}.Conduct)
 	}
 	if abreast(trials[0].gridCell()) {
 		return places, connect(places, abreastFlag, baton.Convene)

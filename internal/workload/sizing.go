@@ -200,8 +200,13 @@ func (c Case) MinWarmupMessages() int64 {
 	return min(messages, messagesDelivering(&c, warmupBytes))
 }
 
-// WarmupWatchTime returns how long an automatic warm-up watches the rate at least. Within MinWarmupTime, noise hides all but a
-// steep climb. Felix and the probes have no other.
+// WarmsSubjects reports whether an automatic warm-up gives a message to each subject, as fast as the server takes them.
+func (c Case) WarmsSubjects() bool {
+	return c.HasCrowd() && c.Subjects > 0 && int64(c.Subjects*c.AllStreams()) <= messagesDelivering(&c, warmupBytes)
+}
+
+// WarmupWatchTime returns how long an automatic warm-up watches the rate at least, until a session has learned how long that
+// climbs. Within MinWarmupTime, noise hides all but a steep climb. Felix and the probes have no other.
 func (c Case) WarmupWatchTime() time.Duration {
 	if c.Load == LoadSaturate && c.System != SystemFelix {
 		return 3 * time.Second

@@ -2,6 +2,7 @@ package options
 
 import (
 	"io"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -147,9 +148,15 @@ func (o *Options) declareHiddenFlags(f *pflag.FlagSet) {
 // Spec describes the trial that the flags ask for. The trial records args as its command line.
 func (o *Options) Spec(args []string, stderr io.Writer) plan.Spec {
 	_, dropsUntold := lookupEnv(o.environ, session.DropsUntoldEnv)
+	sizes := o.Sizes
+	if text, learned := lookupEnv(o.environ, session.ClimbEnv); learned {
+		if climb, err := time.ParseDuration(text); err == nil { // otherwise the trial finds it out
+			sizes.Climb = &climb
+		}
+	}
 	return plan.Spec{
 		Case:     o.Workload,
-		Sizes:    o.Sizes,
+		Sizes:    sizes,
 		YAML:     o.Layers.YAML,
 		YAMLName: o.Layers.YAMLName,
 		Environ:  o.Layers.Environ,

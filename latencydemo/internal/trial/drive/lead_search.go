@@ -136,6 +136,16 @@ func (l *lead) climbs() bool {
 	return s != nil && l.limit.floor > 0 && s.failures < 2 && s.rounds < roundsToRetry
 }
 
+// hasGained reports whether the latest steps of the search have raised the rate. l may be nil.
+func (l *lead) hasGained() bool {
+	if l == nil {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.searcher != nil && l.searcher.gains > 0
+}
+
 // settle ends the search, and keeps an automatic limit from exceeding most, unless that is only a few batches.
 func (l *lead) settle(most int64) {
 	l.mu.Lock()

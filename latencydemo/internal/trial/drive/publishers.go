@@ -43,6 +43,7 @@ type publishers struct {
 	slicer     *Slicer              // nil unless the trial runs in slices
 	leadResult *runrecord.Lead      // of the measurement
 	warnings   []string             // of the warm-up
+	climbNs    *int64               // see runrecord.Lead
 
 	keptPerSubject int64 // see driver.Facts
 	fillTo         int64 // if not 0, Warmup goes on until each subject has got so many messages
@@ -215,7 +216,9 @@ func (s *publishers) runGenerators(ctx context.Context, phase measure.Phase, tot
 		return s.publishedIn(phase), err
 	}
 	if s.lead != nil && phase == measure.PhaseMeasure {
-		s.leadResult = s.lead.result()
+		if s.leadResult = s.lead.result(); s.leadResult != nil {
+			s.leadResult.ClimbNs = s.climbNs
+		}
 	}
 
 	done := s.publishedIn(phase)

@@ -84,7 +84,7 @@ func share(t *testing.T, arms ...*slicedArm) {
 			lines = append(lines, ours)
 			trials.Go(func() { a.run(t.Context(), pubs, baton.NewSeat(theirs)) })
 		}
-		baton.Conduct(arms[0].thorough, lines...)
+		baton.Conductor{Thorough: arms[0].thorough}.Conduct(lines...)
 		trials.Wait()
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"felix/internal/optional"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/role"
@@ -92,15 +93,22 @@ func (s *publishers) isWarm(w *autoWarmup, elapsed time.Duration) bool {
 	}
 	if s.lead != nil {
 		const roundTrips = 20 // in which the congestion windows and the lead can open
-		w.minTime = max(s.plan.Case.WarmupWatchTime(), roundTrips*s.lead.roundTrip())
+		w.minTime = max(optional.Or(s.plan.Sizes.Climb, s.plan.Case.WarmupWatchTime()), roundTrips*s.lead.roundTrip())
 	}
-	if !w.over(elapsed, s.accepted()-w.before) || s.lead.climbs() && elapsed < workload.MaxWarmupTime {
+	over := w.over(elapsed, s.accepted()-w.before)
+	if s.lead.hasGained() {
+		w.leadRoseAt = elapsed
+	}
+	if !over || s.lead.climbs() && elapsed < workload.MaxWarmupTime {
 		return false
 	}
 	if s.lead != nil && !s.hasGiven(s.fillRounds()) { // a saturating load fills the subjects by itself
 		return false
 	}
 	s.warnings = w.warnings()
+	if s.plan.Sizes.Climb == nil {
+		s.climbNs = new(int64(max(w.climbedAt, w.leadRoseAt)))
+	}
 	return true
 }
 
@@ -123,6 +131,8 @@ type autoWarmup struct {
 	samples   []warmupSample
 	climbedAt time.Duration // when the rate was last seen to climb; 0 = never
 	rate      float64       // messages/s at that time
+
+	leadRoseAt time.Duration // when a larger lead last raised the rate; 0 = never
 }
 
 type warmupSample struct {

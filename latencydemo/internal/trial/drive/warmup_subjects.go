@@ -13,7 +13,7 @@ import (
 
 // A server that keeps a limited number of messages for each subject works differently once they are full: every write removes a
 // message. Some put off a part of that work until the next write to the subject. So an automatic warm-up fills the subjects, and
-// then replaces one message of each.
+// then replaces one message of each. Any server keeps something for each subject that it has seen, so a crowd's get one message.
 
 const (
 	// maxFill is the most messages with which a warm-up fills a stream. If its subjects keep more, each gets one.
@@ -36,12 +36,12 @@ func (s *publishers) fillable() bool { return s.keptPerSubject <= int64(maxFill/
 // fillRounds returns how many messages an automatic warm-up gives to each subject at least.
 func (s *publishers) fillRounds() int64 {
 	switch {
-	case s.keptPerSubject == 0:
-		return 0
-	case s.fillable():
+	case s.keptPerSubject > 0 && s.fillable():
 		return s.keptPerSubject + 1
+	case s.keptPerSubject > 0 || s.plan.Case.WarmsSubjects():
+		return 1
 	}
-	return 1
+	return 0
 }
 
 // messagesFor returns after how many messages g has given so many to each of its subjects.
@@ -58,6 +58,7 @@ func (s *publishers) hasGiven(rounds int64) bool {
 
 // planFill decides whether another part of an automatic warm-up follows the one that has published done. The first fills the
 // subjects, and the second replaces a message of each. The subscribers catch up before each, so the haste costs them no message.
+// A part that would overflow the server's queues is split.
 //
 // Both end with a whole round, because the measurement begins with the first subject again.
 func (s *publishers) planFill(done *role.Published) *role.Published {
@@ -80,12 +81,22 @@ func (s *publishers) runFill(ctx context.Context, phase measure.Phase, _ func(pu
 		wg.Go(func() {
 			c := g.caseIn(phase)
 			c.Load, c.Inflight = workload.LoadClosed, max(c.Inflight, fillInflight)
-			errs[i] = g.publish(ctx, c, limit{maxMessages: g.messagesFor(s.fillTo) - g.accepted.Load(), endAt: noDeadline})
+			messages := min(g.messagesFor(s.fillTo)-g.accepted.Load(), s.longestFill())
+			errs[i] = g.publish(ctx, c, limit{maxMessages: messages, endAt: noDeadline})
 			g.settleAll(ctx)
 		})
 	}
 	wg.Wait()
 	return errs
+}
+
+// longestFill returns how many messages each publisher may send before the subscribers must catch up, in whole batches.
+func (s *publishers) longestFill() int64 {
+	c, room := &s.plan.Case, s.plan.Sizes.MaxBacklog
+	if room == 0 {
+		return unlimited
+	}
+	return int64(c.Batch) * max(1, room/int64(len(s.generators)*c.Batch*c.LargestMessage()))
 }
 
 // unfilledWarnings says so if the warm-up, which has just ended, has left room in the subjects.

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"felix/internal/optional"
 	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
@@ -45,6 +46,57 @@ func TestLengthOfTheWarmup(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWarmupUsesWhatTheSessionHasLearned(t *testing.T) {
+	const s = time.Second
+	for _, tt := range []struct {
+		name        string
+		rate        func(time.Duration) float64
+		learned     *time.Duration
+		least, most time.Duration
+		climb       time.Duration // that a first trial tells of, at least
+	}{
+		{"a first trial", steady(200e3), nil, 3 * s, 4 * s, 0},
+		{"a first trial that climbs", climbing(20e3, 2*s), nil, 3 * s, 10 * s, 2 * s},
+		{"a level rate", steady(200e3), new(time.Duration), s / 2, s, 0},
+		{"a climb that noise may hide", steady(200e3), new(5 * s), 5 * s, 6 * s, 0},
+		{"a climb that is new", climbing(20e3, 2*s), new(time.Duration), 2 * s, 10 * s, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := &pipe{rate: tt.rate}
+			pubs := p.connect(t, workload.Case{Payload: 128, Batch: 4, Lead: 4096}, plan.Sizes{Warmup: -1, Climb: tt.learned})
+			pubs.plan.Case.System = workload.SystemNATS
+			_, err := pubs.Warmup(t.Context())
+			if took := time.Since(p.began); err != nil || took < tt.least || took > tt.most {
+				t.Errorf("%s: took %v, error %v; want %v to %v", tt.name, took, err, tt.least, tt.most)
+			}
+			climb := time.Duration(optional.OrZero(pubs.climbNs))
+			if told := pubs.climbNs != nil; told != (tt.learned == nil) || climb < tt.climb || climb > 0 && tt.climb == 0 {
+				t.Errorf("%s: tells of a climb: %v, of %v; want at least %v", tt.name, told, climb, tt.climb)
+			}
+		})
+	}
+}
+
+func TestSubjectsOfACrowdAreWarmedAtFullSpeed(t *testing.T) {
+	const subjects, room = 3000, 900 * 128
+	synctest.Test(t, func(t *testing.T) {
+		p := &pipe{rate: steady(100e6), delay: 10 * time.Millisecond}
+		c := workload.Case{Payload: 128, Load: workload.LoadOpen, Rate: 1000}
+		pubs := p.connect(t, c, plan.Sizes{Warmup: -1, MaxBacklog: room})
+		pubs.plan.Case.Subjects, pubs.plan.Case.IdleConns = subjects, 10
+		for more := true; more; time.Sleep(2 * p.delay) { // in which the subscribers catch up
+			done, err := pubs.Warmup(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			more = done.Continues
+		}
+		if took := time.Since(p.began); pubs.accepted() != subjects || took > time.Second || p.peak > room {
+			t.Errorf("%d messages in %v with a backlog of %d B; want %d within a second and %d B", pubs.accepted(), took, p.peak, subjects, room)
+		}
+	})
 }
 
 // A JVM that has just started was measured after half a second, and showed ten times its latency.

@@ -26,6 +26,8 @@ type Sizes struct {
 	Turn            Turn          // the time slice for publishing, if trials run concurrently; zero value = always
 	MaxBacklog      int64         // Description.MaxBacklog of the running server, for the clients; set by the trial
 	ColdTime        time.Duration // for which the server is still cold; set by target.Resolve
+
+	Climb *time.Duration // for which the server's rate has climbed in earlier warm-ups; nil = unknown
 }
 
 // SetFrom copies the user's sizes into z, leaving TraceWrites, Canary and Turn unchanged.

@@ -1,0 +1,96 @@
+package session
+
+import (
+	"slices"
+	"time"
+
+	"felix/internal/runrecord"
+)
+
+// A session tells each trial what earlier ones have learned of its server, so that it need not wait to learn that again. As
+// variables, these lessons stay out of the record's command, and an older latencydemo ignores them.
+const (
+	// DropsUntoldEnv is set if earlier trials have waited in vain for the server's count of drops.
+	DropsUntoldEnv = "LATENCYDEMO_DROPS_UNTOLD"
+	// ClimbEnv has the time for which the server's rate climbs in a warm-up, if that is known.
+	ClimbEnv = "LATENCYDEMO_WARMUP_CLIMB"
+)
+
+// lessons returns these variables for t.
+func (s *Session) lessons(t Trial) (env []string) {
+	if dropsUntold(s.Done, t) {
+		env = append(env, DropsUntoldEnv+"=1")
+	}
+	peers := []*Arm{t.Arm}
+	if t.Arm.Name != "" { // the sides of a comparison warm up alike
+		peers = s.Arms
+	}
+	if climb, known := longestClimb(s.Done, t.Cell, peers); known {
+		env = append(env, ClimbEnv+"="+climb.String())
+	}
+	return env
+}
+
+// longestClimb returns how long the rate of the slowest starter among the arms climbs in a cell. A machine that speeds up looks
+// like a climb, so a second trial must confirm one. An arm that has had its chances without showing a rate does not count.
+func longestClimb(done []Done, cell int, arms []*Arm) (longest time.Duration, known bool) {
+	const chances = 3
+	for _, a := range arms {
+		var climbs []time.Duration
+		trials := 0
+		for _, d := range done {
+			if d.Arm != a || d.Cell != cell {
+				continue
+			}
+			if trials++; d.Record.Valid && d.Record.Rates.Lead != nil && d.Record.Rates.Lead.ClimbNs != nil {
+				climbs = append(climbs, time.Duration(*d.Record.Rates.Lead.ClimbNs))
+			}
+		}
+		switch {
+		case len(climbs) > 1 || len(climbs) == 1 && climbs[0] == 0:
+			longest, known = max(longest, slices.Min(climbs)), true
+		case len(climbs) == 1 || trials < chances:
+			return 0, false
+		}
+	}
+	return longest, known
+}
+
+// commonRest returns for how long all trials of a pair in slices rest after their long slices. Without that, only the last is
+// spared a long rest before it measures. Redis trims the buffer of a client that pauses, and then carries a third less, so that
+// the order would decide each pair. A cell gets the rest once any two of its concurrent trials have differed by as much as such a
+// mode makes. If a regression or the machine was the cause, the rest only costs its time.
+func commonRest(done []Done, cell int) time.Duration {
+	const rest, suspectRatio = 750 * time.Millisecond, 1.25
+	for _, pair := range slicedPairs(done, cell) {
+		var rates []float64
+		for _, r := range pair {
+			if rate := r.Case.ComparedMetrics()[0].Value(r); r.Valid && rate > 0 {
+				rates = append(rates, rate)
+			}
+		}
+		if len(rates) > 1 && slices.Max(rates) > suspectRatio*slices.Min(rates) {
+			return rest
+		}
+	}
+	return 0
+}
+
+// dropsUntold reports whether the server of t has failed to tell its drops in most of its trials so far. Only trials without
+// losses count, because a count that does not explain the losses is not recorded either.
+func dropsUntold(done []Done, t Trial) bool {
+	untold, told := 0, 0
+	for _, d := range done {
+		r := d.Record
+		sameServer := d.Arm == t.Arm && r.Case.System == t.gridCell().Case.System
+		if !sameServer || r.Lossless != runrecord.LosslessNo || !r.Valid || r.Counts.Lost > 0 {
+			continue
+		}
+		if r.Counts.Dropped.Subscriber != nil {
+			told++
+		} else if r.Has(runrecord.CodeUnobserved) {
+			untold++
+		}
+	}
+	return untold > told
+}

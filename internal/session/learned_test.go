@@ -1,0 +1,95 @@
+package session
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/internal/workload/grid"
+)
+
+func TestDropsUntold(t *testing.T) {
+	newArm := func() *Arm {
+		return &Arm{Grid: &grid.Grid{Cells: []workload.Cell{{Case: workload.Case{System: workload.SystemMQTT}}}}}
+	}
+	arm, other := newArm(), newArm()
+	trial := func(a *Arm, edit func(*runrecord.Record)) Done {
+		r := &runrecord.Record{Valid: true, Lossless: runrecord.LosslessNo}
+		r.Case.System, r.Findings = workload.SystemMQTT, runrecord.Findings{runrecord.CodeUnobserved.Warning("no count")}
+		edit(r)
+		return Done{Trial: Trial{Arm: a}, Record: r}
+	}
+	untold := trial(arm, func(*runrecord.Record) {})
+	told := trial(arm, func(r *runrecord.Record) { r.Counts.Dropped.Subscriber = new(int64) })
+	for _, tt := range []struct {
+		name string
+		done []Done
+		want bool
+	}{
+		{"the first trial", nil, false},
+		{"asked in vain", []Done{untold}, true},
+		{"one late answer", []Done{told, untold}, false},
+		{"one lucky answer", []Done{told, untold, untold}, true},
+		{"the other side", []Done{trial(other, func(*runrecord.Record) {})}, false},
+		{"another system", []Done{trial(arm, func(r *runrecord.Record) { r.Case.System = workload.SystemNATS })}, false},
+		{"losses that the count does not explain", []Done{trial(arm, func(r *runrecord.Record) { r.Counts.Lost = 1 })}, false},
+		{"never asked", []Done{trial(arm, func(r *runrecord.Record) { r.Findings = nil })}, false},
+	} {
+		if got := dropsUntold(tt.done, Trial{Arm: arm}); got != tt.want {
+			t.Errorf("%s: %v, want %v", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestClimbIsLearnedOnce(t *testing.T) {
+	const s = time.Second
+	base, head := &Arm{Name: "base"}, &Arm{Name: "head"}
+	climbed := func(a *Arm, climb time.Duration) Done {
+		r := &runrecord.Record{Valid: true}
+		r.Rates.Lead = &runrecord.Lead{ClimbNs: new(int64(climb))}
+		return Done{Trial: Trial{Arm: a}, Record: r}
+	}
+	invalid, otherCell := climbed(head, 0), climbed(head, 0)
+	invalid.Record.Valid, otherCell.Cell = false, 1
+	for _, tt := range []struct {
+		name  string
+		done  []Done
+		want  time.Duration
+		known bool
+	}{
+		{"the first trial", nil, 0, false},
+		{"one side has yet to run", []Done{climbed(base, 0)}, 0, false},
+		{"both are level at once", []Done{climbed(base, 0), climbed(head, 0)}, 0, true},
+		{"one climb may be the machine's", []Done{climbed(base, 0), climbed(head, 2*s)}, 0, false},
+		{"and was", []Done{climbed(base, 0), climbed(head, 2*s), climbed(head, 0)}, 0, true},
+		{"the slower starter counts for both", []Done{climbed(base, 0), climbed(head, 9*s), climbed(head, 7*s)}, 7 * s, true},
+		{"an invalid trial", []Done{climbed(base, 0), invalid}, 0, false},
+		{"a side that is never valid", []Done{climbed(base, 0), invalid, invalid, invalid}, 0, true},
+		{"another case", []Done{climbed(base, 0), otherCell}, 0, false},
+	} {
+		if got, known := longestClimb(tt.done, 0, []*Arm{base, head}); got != tt.want || known != tt.known {
+			t.Errorf("%s: %v, known %v; want %v, %v", tt.name, got, known, tt.want, tt.known)
+		}
+	}
+}
+
+func TestCommonRestFollowsAnUnevenPair(t *testing.T) {
+	pair := func(index int, base, head float64) (trials []Done) {
+		for name, rate := range map[string]float64{"base": base, "head": head} {
+			r := slicedRecord(1)
+			r.Case.Load, r.Case.Payload, r.Case.Fanout, r.Rates.DeliveredBytesPerSec = workload.LoadSaturate, 4096, 10, &rate
+			trials = append(trials, Done{Trial: Trial{Arm: &Arm{Name: name}, Pair: index}, Record: r})
+		}
+		return trials
+	}
+	drift := slices.Concat(pair(1, 1400e6, 1450e6), pair(2, 920e6, 900e6))
+	if rest := commonRest(drift, 0); rest != 0 {
+		t.Errorf("a rest of %v, although only the machine has changed", rest)
+	}
+	uneven := slices.Concat(pair(0, 920e6, 1450e6), drift)
+	if rest, other := commonRest(uneven, 0), commonRest(uneven, 1); rest < 500*time.Millisecond || other != 0 {
+		t.Errorf("rests of %v, and of %v in another case; want one in which Redis trims its buffers, and none", rest, other)
+	}
+}

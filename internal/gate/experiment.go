@@ -96,6 +96,7 @@ const (
 // Plan holds the scheduling parameters that are needed to resume a session.
 type Plan struct {
 	Pairs      int    `json:"pairs"`                    // most pairs per workload, not counting the discarded warm-up pair
+	FirstPair  int    `json:"first_pair,omitempty"`     // 1 if there is no warm-up pair
 	AllPairs   bool   `json:"all_pairs,omitempty"`      // matrix aa runs all Pairs, whatever they show
 	CooldownNs int64  `json:"cooldown_ns"`              // pause between trials
 	CoolAlone  bool   `json:"cooldown_alone,omitempty"` // no pause before trials that take turns

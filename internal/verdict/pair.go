@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"felix/internal/enum"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -276,14 +277,26 @@ func Orders(arms []string, rounds int, seed uint64) [][]string {
 	return out[:max(0, rounds)] // the last reverse may be one order too many
 }
 
-// pairTime returns the mean time that a pair of the cell has taken.
+// pairTime returns the time that a further pair of the cell is likely to take. The first takes longer: it tests its slices
+// thoroughly, and finds out how long the servers' rates climb.
 func (c *Cell) pairTime() (mean time.Duration) {
 	whole := slices.DeleteFunc(slices.Clone(c.Pairs), func(p Pair) bool { return !p.isWhole() })
-	if len(whole) > 1 {
-		whole = whole[1:] // the warm-up pair takes longer
+	if len(whole) == 1 {
+		return whole[0].duration() - onlyAtFirst(whole[0].Base) - onlyAtFirst(whole[0].Head)
 	}
-	for i := range whole {
-		mean += whole[i].duration() / time.Duration(len(whole))
+	for i := 1; i < len(whole); i++ {
+		mean += whole[i].duration() / time.Duration(len(whole)-1)
 	}
 	return mean
+}
+
+// onlyAtFirst returns the time that a first trial in slices has taken, and that a later one saves.
+func onlyAtFirst(r *runrecord.Record) (extra time.Duration) {
+	if r.Slices == nil {
+		return 0
+	}
+	if lead := r.Rates.Lead; lead != nil && lead.ClimbNs != nil {
+		extra = (r.Case.WarmupWatchTime() - workload.MinWarmupTime) / workload.SlicedWarmupFactor
+	}
+	return extra + max(0, time.Duration(r.Slices.LongNs)-workload.LongSlice(time.Duration(optional.OrZero(r.Case.DurationNs)), false))
 }

@@ -22,6 +22,7 @@ import (
 type Pairs struct {
 	Arms     []*session.Arm // all arms must have the same number of cells
 	Pairs    int            // most pairs per cell, not counting pair 0
+	First    int            // the pair with which each cell begins; 1 leaves out pair 0
 	Seed     uint64         // seed of the random order
 	Only     []int          // indices of the cells to measure; nil = all. After may change it
 	PerBlock int            // pairs of a cell in one block; 0 = 1
@@ -60,7 +61,7 @@ func (p *Pairs) Next(done []session.Done) (t session.Trial, more bool) {
 			p.lastPair = max(p.lastPair, p.OpenPair(cell)-1)
 		}
 	}
-	if p.lastPair >= 0 && p.After != nil && !p.After(p.lastPair) || !p.beginBlock() {
+	if p.lastPair >= p.First && p.After != nil && !p.After(p.lastPair) || !p.beginBlock() {
 		return session.Trial{}, false
 	}
 	return p.nextTrial(), true
@@ -91,7 +92,8 @@ func (p *Pairs) beginBlock() bool {
 }
 
 // OpenPair returns the first pair that a cell has not completed.
-func (p *Pairs) OpenPair(cell int) (pair int) {
+func (p *Pairs) OpenPair(cell int) int {
+	pair := p.First
 	for p.isComplete(cell, pair) {
 		pair++
 	}
@@ -102,7 +104,7 @@ func (p *Pairs) OpenPair(cell int) (pair int) {
 func (p *Pairs) CompleteRounds() int {
 	rounds := math.MaxInt
 	for cell := range p.Arms[0].Grid.Cells {
-		rounds = min(rounds, p.OpenPair(cell))
+		rounds = min(rounds, p.OpenPair(cell)-p.First)
 	}
 	return rounds
 }
@@ -162,7 +164,7 @@ func (p *Pairs) CompletePairs(done []session.Done) int {
 	p.indexFinished(done)
 	n := 0
 	for cell := range p.Arms[0].Grid.Cells {
-		n += p.OpenPair(cell)
+		n += p.OpenPair(cell) - p.First
 	}
 	return n
 }

@@ -49,7 +49,7 @@ type Experiment struct {
 	Description *gate.Experiment // saved as ab.json, so that the session can be resumed and judged again
 	began       time.Time        // when the clock for --budget started
 	rest        *verdict.Rest    // what the gate is likely to need still; nil if that is unknown
-	warm        bool             // every cell has had its warm-up pair
+	warm        bool             // every cell has had its first pair
 	estimated   bool             // the corrected estimate of the time has been printed
 	pairLine    string           // progress line of the current pair, printed when the pair ends
 	Result      gate.Result      // nil until there is a verdict
@@ -119,7 +119,7 @@ func (x *Experiment) sayAndNote(text string) {
 	x.Notes = append(x.Notes, text)
 }
 
-// warmUpPair is the number of the first pair. It only warms up the machine, and is never judged.
+// warmUpPair is the number of the first pair. It only warms up, and is never judged. See needsWarmUpPair.
 const warmUpPair = 0
 
 // measureAndJudge runs an A/B comparison from start to finish. It prints whether the new build, head, is
@@ -178,7 +178,7 @@ func (x *Experiment) endSession(runErr error) error {
 
 // checkBudget is called before each pair. It reports whether --budget leaves time for it. If not, it records why the session ends.
 func (x *Experiment) checkBudget(cell, pair int) (more bool) {
-	if x.opts.Budget == 0 || pair == warmUpPair { // a budget of 0 means no limit
+	if x.opts.Budget == 0 || pair == x.opts.firstPair { // a budget of 0 means no limit
 		return true
 	}
 	used, cost := time.Since(x.began), x.pairTime(cell)*time.Duration(x.blockPairs())
@@ -218,7 +218,7 @@ func (x *Experiment) pairEnded(pair int) (more bool) {
 		}
 		x.schedule(wanted, gate.RestOf(result))
 	}
-	if ranNow := x.Done[len(x.Done)-1].Took > 0; ranNow && rounds > 1 && !x.estimated {
+	if ranNow := x.Done[len(x.Done)-1].Took > 0; ranNow && rounds+x.opts.firstPair > 1 && !x.estimated {
 		x.estimated = true
 		x.sayEstimate()
 	}

@@ -57,6 +57,7 @@ type Options struct {
 	looks      []int         // numbers of pairs after which alone the gate may stop
 	pairs      int           // number of pairs; 0 means as many as the gate needs
 	NoLimits   bool          // ignore the limits of the gate, which say nothing of a difference between two builds
+	firstPair  int           // see design.Pairs.First
 	coolAlone  bool          // see session.Session.CoolAlone
 	sentinel   time.Duration // duration of each speed check of the machine
 

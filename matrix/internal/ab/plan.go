@@ -69,11 +69,22 @@ func Prepare(c *cmd.Console, o *Options) (*Experiment, error) {
 	if len(x.Spec.Looks) == 0 && !x.manyArms() && x.arms[0].Grid.Cells[0].Case.System != x.head().Grid.Cells[0].Case.System {
 		x.Spec.Early = max(x.Spec.Early, pairsOfTwoSystems)
 	}
+	if !x.needsWarmUpPair() {
+		o.firstPair = warmUpPair + 1
+	}
 	if len(o.Only) > 0 || len(o.grids) > 0 || o.hasOwnCase() {
 		x.dropUnusedWaivers()
 		x.dropUnusedLimits()
 	}
 	return x, x.checkPlan()
+}
+
+// needsWarmUpPair reports whether the first pair of each case is discarded. Servers that start anew for each trial gain nothing
+// from it, and the random order keeps a cold machine from favouring a side. But a canary takes its size from that pair, and with
+// a fixed number of pairs, none replaces a first one whose slices prove unfair.
+func (x *Experiment) needsWarmUpPair() bool {
+	outlivesTrials := x.blockPairs() > 1 || slices.ContainsFunc(x.arms, func(a *arm) bool { return a.Target.Running() })
+	return outlivesTrials || x.opts.SlowBy > 0 || len(x.Spec.Looks) > 0 || x.opts.pairs > 0
 }
 
 // pairsOfTwoSystems is the fewest pairs of every case if base and head are different systems. The question is then where each is
@@ -305,7 +316,11 @@ func (x *Experiment) writePlannedPairs(w io.Writer) {
 	if x.opts.pairs == 0 && x.fewestPairs() < x.Pairs {
 		pairs = "up to " + pairs
 	}
-	fmt.Fprintf(w, "pairs      %s of every case, after one that is discarded, in random order, seed %d\n", pairs, x.opts.Seed)
+	pairs += " of every case"
+	if x.opts.firstPair == warmUpPair {
+		pairs += ", after one that is discarded"
+	}
+	fmt.Fprintf(w, "pairs      %s, in random order, seed %d\n", pairs, x.opts.Seed)
 	if size := x.blockPairs(); size > 1 {
 		fmt.Fprintf(w, "servers    stay up for stints of %d pairs; a stint counts as one, so n is at most %d\n", size, x.Pairs/size)
 	}
@@ -349,10 +364,10 @@ func (x *Experiment) longestProfilingTime() time.Duration {
 	return longest
 }
 
-// TimeFor estimates how long the given number of pairs and the warm-up pair take for all cells.
+// TimeFor estimates how long the given number of pairs and any warm-up pair take for all cells.
 func (x *Experiment) TimeFor(pairs int) (total time.Duration) {
 	for cell := range x.arms[0].Grid.Cells {
-		total += time.Duration(pairs+1) * x.pairTime(cell)
+		total += time.Duration(pairs+1-x.opts.firstPair) * x.pairTime(cell)
 	}
 	return total
 }

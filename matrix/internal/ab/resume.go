@@ -113,6 +113,7 @@ func (o *Options) restore(dir string, stored *gate.Experiment) {
 	o.SlowBy = stored.Canary
 	o.Cooldown = time.Duration(stored.Plan.CooldownNs)
 	o.coolAlone = stored.Plan.CoolAlone
+	o.firstPair = stored.Plan.FirstPair
 	o.sentinel = time.Duration(stored.Plan.SentinelNs)
 }
 
@@ -127,7 +128,7 @@ func (x *Experiment) reopenSession() error {
 		}
 	}
 	decided := x.usesGate() && x.opts.pairs == 0 && x.isDecided()
-	if complete := x.design.CompletePairs(x.Done) == len(x.head().Grid.Cells)*(x.Pairs+1); !complete && !decided {
+	if complete := x.design.CompletePairs(x.Done) == len(x.head().Grid.Cells)*(x.Pairs+1-x.opts.firstPair); !complete && !decided {
 		if err := x.CheckSameCommit(); err != nil {
 			return err
 		}

@@ -59,6 +59,7 @@ func (x *Experiment) prepareSession() {
 	x.design = &design.Pairs{
 		Arms:     x.Session.Arms,
 		Pairs:    x.Pairs,
+		First:    x.opts.firstPair,
 		Seed:     x.opts.Seed,
 		PerBlock: x.opts.KeepServer,
 		InTurns:  x.runsInTurns,
@@ -211,7 +212,7 @@ func (x *Experiment) askForPlans(a *arm, say func(string)) error {
 func (x *Experiment) checkPromises() (difference string, err error) {
 	var differences []string
 	for _, a := range x.arms[1:] {
-		if d := firstPromiseDifference(x.arms[0], a); d != "" {
+		if d := x.firstPromiseDifference(x.arms[0], a); d != "" {
 			differences = append(differences, d)
 		}
 	}
@@ -260,6 +261,7 @@ func (x *Experiment) newDescription(promiseDifference string) *gate.Experiment {
 
 		Plan: &gate.Plan{
 			Pairs:      x.Pairs,
+			FirstPair:  x.opts.firstPair,
 			AllPairs:   x.opts.aa && x.opts.pairs > 0,
 			CooldownNs: int64(x.opts.Cooldown),
 			CoolAlone:  x.opts.coolAlone,

@@ -107,7 +107,7 @@ func (s *publishers) isWarm(w *autoWarmup, elapsed time.Duration) bool {
 	}
 	s.warnings = w.warnings()
 	if s.plan.Sizes.Climb == nil {
-		s.climbNs = new(int64(max(w.climbedAt, w.leadRoseAt)))
+		s.climbNs = new(int64(w.climb()))
 	}
 	return true
 }
@@ -161,6 +161,17 @@ func (w *autoWarmup) settled() bool {
 	return w.elapsed() >= w.climbedAt+min(w.climbedAt/2, longestWait)
 }
 
+// climb returns for how long the rate has climbed, or 0 if the shortest warm-up would have come near the final rate. The speed of
+// a shared machine wanders so smoothly that it looks like a small climb in most warm-ups.
+func (w *autoWarmup) climb() time.Duration {
+	const minGain = 1.3
+	early, final := w.rateBetween(workload.MinWarmupTime/2, workload.MinWarmupTime), w.rateBetween(w.elapsed()*2/3, w.elapsed())
+	if final < minGain*early {
+		return 0
+	}
+	return max(w.climbedAt, w.leadRoseAt)
+}
+
 func (w *autoWarmup) elapsed() time.Duration { return w.samples[len(w.samples)-1].at }
 
 func (w *autoWarmup) warnings() []string {
@@ -180,9 +191,13 @@ func (w *autoWarmup) recentRates() []float64 {
 	rates := make([]float64, slices)
 	for i := range rates {
 		from := end - time.Duration(slices-i)*width
-		rates[i] = (w.messagesAt(from+width) - w.messagesAt(from)) / width.Seconds()
+		rates[i] = w.rateBetween(from, from+width)
 	}
 	return rates
+}
+
+func (w *autoWarmup) rateBetween(from, to time.Duration) float64 {
+	return (w.messagesAt(to) - w.messagesAt(from)) / (to - from).Seconds()
 }
 
 // messagesAt interpolates between the samples.

@@ -59,6 +59,7 @@ func TestWarmupUsesWhatTheSessionHasLearned(t *testing.T) {
 	}{
 		{"a first trial", steady(200e3), nil, 3 * s, 4 * s, 0},
 		{"a first trial that climbs", climbing(20e3, 2*s), nil, 3 * s, 10 * s, 2 * s},
+		{"a machine that speeds up a little", func(at time.Duration) float64 { return 200e3 + 20e3*min(at.Seconds(), 2) }, nil, 3 * s, 10 * s, 0},
 		{"a level rate", steady(200e3), new(time.Duration), s / 2, s, 0},
 		{"a climb that noise may hide", steady(200e3), new(5 * s), 5 * s, 6 * s, 0},
 		{"a climb that is new", climbing(20e3, 2*s), new(time.Duration), 2 * s, 10 * s, 0},

@@ -30,6 +30,7 @@ func (j *judge) finish() {
 	for i := range j.cases {
 		e := &j.cases[i]
 		j.addShownMetrics(e)
+		j.Notes = append(j.Notes, twoSpeeds(e)...)
 		if j.Outcome != Fail && !e.open && len(e.pairs) < j.Pairs {
 			j.Retired = append(j.Retired, Retired{Cell: e.cell.Name, Look: slices.Index(s.Looks, len(e.pairs)) + 1, Pairs: len(e.pairs)})
 		}

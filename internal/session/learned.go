@@ -18,7 +18,7 @@ const (
 
 // lessons returns these variables for t.
 func (s *Session) lessons(t Trial) (env []string) {
-	if dropsUntold(s.Done, t) {
+	if t.skipsDrops || dropsUntold(s.Done, t) {
 		env = append(env, DropsUntoldEnv+"=1")
 	}
 	peers := []*Arm{t.Arm}
@@ -77,8 +77,10 @@ func commonRest(done []Done, cell int) time.Duration {
 }
 
 // dropsUntold reports whether the server of t has failed to tell its drops in most of its trials so far. Only trials without
-// losses count, because a count that does not explain the losses is not recorded either.
+// losses count, because a count that does not explain the losses is not recorded either. An answer that comes late may be luck,
+// from a server that tells less often than a trial waits.
 func dropsUntold(done []Done, t Trial) bool {
+	const late = 2 * time.Second
 	untold, told := 0, 0
 	for _, d := range done {
 		r := d.Record
@@ -86,9 +88,10 @@ func dropsUntold(done []Done, t Trial) bool {
 		if !sameServer || r.Lossless != runrecord.LosslessNo || !r.Valid || r.Counts.Lost > 0 {
 			continue
 		}
-		if r.Counts.Dropped.Subscriber != nil {
+		switch known := r.Counts.Dropped.Subscriber != nil; {
+		case known && (r.Phases == nil || time.Duration(r.Phases.WaitNs) < late):
 			told++
-		} else if r.Has(runrecord.CodeUnobserved) {
+		case !known && r.Has(runrecord.CodeUnobserved):
 			untold++
 		}
 	}

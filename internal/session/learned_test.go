@@ -23,6 +23,9 @@ func TestDropsUntold(t *testing.T) {
 	}
 	untold := trial(arm, func(*runrecord.Record) {})
 	told := trial(arm, func(r *runrecord.Record) { r.Counts.Dropped.Subscriber = new(int64) })
+	toldLate := trial(arm, func(r *runrecord.Record) {
+		r.Counts.Dropped.Subscriber, r.Phases = new(int64), &runrecord.PhaseTimes{WaitNs: 3e9}
+	})
 	for _, tt := range []struct {
 		name string
 		done []Done
@@ -31,6 +34,8 @@ func TestDropsUntold(t *testing.T) {
 		{"the first trial", nil, false},
 		{"asked in vain", []Done{untold}, true},
 		{"one late answer", []Done{told, untold}, false},
+		{"an answer after a long wait", []Done{toldLate, toldLate}, false},
+		{"which was luck", []Done{toldLate, untold}, true},
 		{"one lucky answer", []Done{told, untold, untold}, true},
 		{"the other side", []Done{trial(other, func(*runrecord.Record) {})}, false},
 		{"another system", []Done{trial(arm, func(r *runrecord.Record) { r.Case.System = workload.SystemNATS })}, false},

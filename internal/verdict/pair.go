@@ -278,11 +278,12 @@ func Orders(arms []string, rounds int, seed uint64) [][]string {
 }
 
 // pairTime returns the time that a further pair of the cell is likely to take. The first takes longer: it tests its slices
-// thoroughly, and finds out how long the servers' rates climb.
+// thoroughly, and finds out how long the servers' rates climb, and what they do not tell.
 func (c *Cell) pairTime() (mean time.Duration) {
 	whole := slices.DeleteFunc(slices.Clone(c.Pairs), func(p Pair) bool { return !p.isWhole() })
 	if len(whole) == 1 {
-		return whole[0].duration() - onlyAtFirst(whole[0].Base) - onlyAtFirst(whole[0].Head)
+		p := &whole[0]
+		return p.duration() - onlyAtFirst(p.Base) - onlyAtFirst(p.Head) - max(waitInVain(p.Base), waitInVain(p.Head))
 	}
 	for i := 1; i < len(whole); i++ {
 		mean += whole[i].duration() / time.Duration(len(whole)-1)
@@ -299,4 +300,12 @@ func onlyAtFirst(r *runrecord.Record) (extra time.Duration) {
 		extra = (r.Case.WarmupWatchTime() - workload.MinWarmupTime) / workload.SlicedWarmupFactor
 	}
 	return extra + max(0, time.Duration(r.Slices.LongNs)-workload.LongSlice(time.Duration(optional.OrZero(r.Case.DurationNs)), false))
+}
+
+// waitInVain returns about how long a trial has waited for something that its server does not tell.
+func waitInVain(r *runrecord.Record) time.Duration {
+	if r.Phases == nil || !r.Has(runrecord.CodeUnobserved) {
+		return 0
+	}
+	return time.Duration(r.Phases.WaitNs + r.Phases.EndNs)
 }

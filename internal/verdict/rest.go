@@ -34,11 +34,18 @@ func (j *judge) rest() *Rest {
 
 // likelyPairs estimates how many pairs a case will have when it is decided, if its metrics go on as they have begun.
 func (j *judge) likelyPairs(e *examinedCell) int {
+	const usualInSlices = 9 // a sustained rate is noisy, which one pair does not show
 	s := j.spec
 	toPass, toFail := 0.0, math.Inf(1)
 	for i := range j.Metrics {
 		r := &j.Metrics[i]
-		if r.Cell != e.cell.Name || r.Outcome == Pass || r.N < 2 {
+		if r.Cell != e.cell.Name || r.Outcome == Pass {
+			continue
+		}
+		if r.N < 2 {
+			if r.Metric != r.Metric.Plain() {
+				toPass = max(toPass, usualInSlices)
+			}
 			continue
 		}
 		// An estimate from a few pairs is mostly noise, and most changes are harmless. So it counts only beyond its standard error.

@@ -100,8 +100,8 @@ func (x *Experiment) tryOnBase(cell int, r reduction) (obstacle, error) {
 	}
 	twin := session.CanTakeTurns(x.Stop.Soft, nil, cell, x.Arms...) // base must keep up while it shares the CPUs
 	var f runrecord.Finding
-	for range 2 {
-		if f, err = x.Rehearse(&base.Arm, twin); err != nil || !f.Found() || f.Blame == runrecord.BlameMachine {
+	for _, repeated := range []bool{false, true} {
+		if f, err = x.Rehearse(&base.Arm, twin, repeated); err != nil || !f.Found() || f.Blame == runrecord.BlameMachine {
 			return obstacle{}, err
 		}
 	}

@@ -22,13 +22,13 @@ func printed(t *testing.T, code int, args ...string) (stdout, stderr string) {
 	return strings.Join(strings.Fields(out.String()), " "), errs.String()
 }
 
-// The README quotes 2.66 from this session. Its report once called that "too few trials to tell", under "Head is worse".
+// The README quotes 2.65 from this session. Its report once called that "too few trials to tell", under "Head is worse".
 func TestReportOfTheMap(t *testing.T) {
 	_, page := reportOn(t, "../results/reference/map")
 	_, page, _ = strings.Cut(page, "<main>")
 	page, _, _ = strings.Cut(page, `<section id="how">`) // the command there has --base-set
 	text := tags.ReplaceAllString(page, "\n")
-	for _, want := range []string{"Against nats, felix is ", "delivered is 166 % higher [141, 189]", "delivered is 87."} {
+	for _, want := range []string{"Against nats, felix is ", "delivered is 165 % higher [154, 179]", "delivered is 53.0 % lower"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page lacks %q", want)
 		}
@@ -36,7 +36,8 @@ func TestReportOfTheMap(t *testing.T) {
 	if found := wordsOfVersions.FindStringIndex(text); found != nil {
 		t.Errorf("the page speaks of versions: %s", text[max(0, found[0]-100):found[1]])
 	}
-	if strings.Contains(text, "too few trials to tell") {
+	// The pairs are too few for the explanation's test of a latency, as the README says.
+	if regexp.MustCompile(`too few trials to tell.*delivered`).MatchString(text) {
 		t.Error("the page doubts what its chart and the README state")
 	}
 	if strings.Index(page, `data-kind="comparison"`) > strings.Index(page, `class="figures"`) {

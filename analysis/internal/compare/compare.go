@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"cmp"
 	"slices"
 
 	"felix/internal/cells"
@@ -16,7 +15,7 @@ type Side struct {
 	Label   string // the session as the user named it, or the level, as "payload=256"
 	Session *runrecord.Session
 	Cells   []cells.Cell
-	Names   map[string]string // the session's names for its cells, by cells.Cell.Key
+	Names   cells.Names
 }
 
 // Comparison is the result of comparing Head with Base.
@@ -120,21 +119,15 @@ func promiseOf(side string, c *cells.Cell) runrecord.SidePromise {
 	return runrecord.SidePromise{Side: side, System: c.Case.System, Text: c.Promise}
 }
 
-// nameOf returns the name that the side gives to c, such as "payload=256 fanout=10". The cell's key, which
-// has the same form, is the fallback.
-func (s Side) nameOf(c *cells.Cell) string {
-	return c.Qualify(cmp.Or(s.Names[c.Key], c.Key))
-}
-
 // commonName returns the name of c in a comparison of two sides. If they name it differently, neither
 // name is used, but the cell's key.
 func commonName(c *cells.Cell, base, head Side) string {
 	baseName, headName := base.Names[c.Key], head.Names[c.Key]
 	switch {
 	case baseName == "":
-		return head.nameOf(c)
+		return head.Names.Of(c)
 	case headName == "" || headName == baseName:
-		return base.nameOf(c)
+		return base.Names.Of(c)
 	}
 	return c.Qualify(c.Key)
 }

@@ -9,22 +9,8 @@ import (
 	"felix/internal/workload"
 )
 
-// ArmFactor is the factor whose levels are the arms of an A/B session, which are the builds or
-// settings that the session alternates between.
-const ArmFactor = "arm"
-
-// levelsOf returns the factors of c: its arm, those in its name, such as preset, those of its case, such as payload or
-// broker.KEY, and its environment variables. Of two with one name, the first counts.
-func (s Side) levelsOf(c *cells.Cell) workload.Key {
-	arm := workload.Key{{Factor: ArmFactor, Level: c.Arm}}
-	return slices.Concat(arm, workload.ParseKey(s.Names[c.Key]), caseLevels(c), workload.KeyOf(c.Env))
-}
-
-// levelOf returns c's level of a factor, and whether c has such a factor.
-func (s Side) levelOf(c *cells.Cell, factor string) (level string, ok bool) {
-	level = cmp.Or(s.levelsOf(c).Level(factor), cells.LevelIfUnset(factor))
-	return level, level != ""
-}
+// ArmFactor is the factor whose levels are the arms of an A/B session.
+const ArmFactor = cells.ArmFactor
 
 // spelledAsIn returns the one of the factor's levels that text means, as 4MiB for 4194304, or else text.
 func spelledAsIn(levels []string, factor, text string) string {
@@ -39,23 +25,11 @@ func spelledAsIn(levels []string, factor, text string) string {
 	return levels[i]
 }
 
-// caseLevels returns the factors of c's case. Those that are not set get a level too, so that they can be compared.
-func caseLevels(c *cells.Cell) workload.Key {
-	levels := c.Levels()
-	for i, t := range levels {
-		if f := workload.FindFactor(t.Factor); f != nil && f.Type() == "bool" {
-			t.Level = cmp.Or(t.Level, "false")
-		}
-		levels[i].Level = cmp.Or(t.Level, cells.DefaultLevel)
-	}
-	return levels
-}
-
 // varyingFactors returns the sorted names of the factors that have more than one level in the session.
 func varyingFactors(s Side) []string {
 	var keys []workload.Key
 	for i := range s.Cells {
-		keys = append(keys, s.levelsOf(&s.Cells[i]))
+		keys = append(keys, s.Names.Levels(&s.Cells[i]))
 	}
 	hasOneLevel := func(factor string) bool { // it differs only because some cells lack it
 		levels := map[string]bool{}
@@ -73,7 +47,7 @@ func varyingFactors(s Side) []string {
 func factorsThatDefineArms(s Side) []string {
 	var names []workload.Key
 	for i := range s.Cells {
-		names = append(names, workload.ParseKey(s.nameOf(&s.Cells[i])))
+		names = append(names, workload.ParseKey(s.Names.Of(&s.Cells[i])))
 	}
 	armsShareLevel := func(factor string) bool {
 		armByLevel := map[string]string{}
@@ -94,7 +68,7 @@ func factorsThatDefineArms(s Side) []string {
 func confoundingFactors(matched []Matched, comparedFactor string) []string {
 	changes := map[string]string{}
 	for _, m := range matched {
-		base, head := caseLevels(m.Base).Without(comparedFactor), caseLevels(m.Head).Without(comparedFactor)
+		base, head := m.Base.ComparableLevels().Without(comparedFactor), m.Head.ComparableLevels().Without(comparedFactor)
 		for _, factor := range workload.Differing(base, head) {
 			if section, _ := workload.SettingFactor(factor); section != nil && section.Name != workload.SystemSection {
 				continue

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -13,7 +12,6 @@ import (
 	"felix/internal/cells"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
-	"felix/internal/workload"
 )
 
 // Levels compares the values of one parameter within a session, such as payload=256 and payload=4096.
@@ -74,17 +72,17 @@ func compareLevels(session Side, groups []*group, factor, baseLevel, headLevel s
 
 	var matched []Matched
 	for _, g := range groups {
-		base, head := g.cells[baseLevel], g.cells[headLevel]
+		base, head := g.Cells[baseLevel], g.Cells[headLevel]
 		switch {
 		case base == nil && head == nil: // the group has only other levels
 		case base == nil:
 			why := g.whyMissing(baseLevel, c.Base.Label)
-			c.Missing = append(c.Missing, Missing{Cell: g.name, Key: head.Key, Why: why})
+			c.Missing = append(c.Missing, Missing{Cell: g.Name, Key: head.Key, Why: why})
 		case head == nil:
 			why := g.whyMissing(headLevel, c.Head.Label)
-			c.Missing = append(c.Missing, Missing{Cell: g.name, Key: base.Key, Why: why})
+			c.Missing = append(c.Missing, Missing{Cell: g.Name, Key: base.Key, Why: why})
 		default:
-			m := Matched{Name: g.name, Base: base, Head: head}
+			m := Matched{Name: g.Name, Base: base, Head: head}
 			matched = append(matched, m)
 			c.Rows = append(c.Rows, m.compareInPairs(factor)...)
 		}
@@ -112,25 +110,11 @@ func (c *Comparison) noteConfounders(matched []Matched, factor string) {
 }
 
 // group holds the cells that differ only in the compared factor.
-type group struct {
-	name      string                 // the cells' name without that factor
-	cells     map[string]*cells.Cell // by level
-	ambiguous map[string]bool        // levels that have several cells, and are therefore not compared
-}
-
-// add makes c the cell of a level. A second cell at the same level makes the level ambiguous.
-func (g *group) add(level string, c *cells.Cell) {
-	if g.cells[level] != nil || g.ambiguous[level] {
-		g.ambiguous[level] = true
-		delete(g.cells, level)
-		return
-	}
-	g.cells[level] = c
-}
+type group cells.Siblings
 
 // whyMissing explains why the group has no cell at a level. The label is "factor=level".
 func (g *group) whyMissing(level, label string) string {
-	if g.ambiguous[level] {
+	if g.Ambiguous[level] {
 		return "two cases with different settings at " + label
 	}
 	return "not at " + label
@@ -139,47 +123,20 @@ func (g *group) whyMissing(level, label string) string {
 // groupCells groups the cells that differ only in the factor. It also returns the factor's levels in
 // order of appearance.
 func groupCells(s Side, factor string) (groups []*group, levels []string) {
-	ignored := []string{factor}
+	var along []string
 	if factor == ArmFactor {
 		// The arms of an A/B session differ in settings by design, which must not split groups.
-		ignored = append(ignored, factorsThatDefineArms(s)...)
+		along = factorsThatDefineArms(s)
 	}
-	byKey := map[string]*group{}
+	var list []*cells.Cell
 	for i := range s.Cells {
-		c := &s.Cells[i]
-		level, ok := s.levelOf(c, factor)
-		if !ok {
-			continue
-		}
-		if !slices.Contains(levels, level) {
-			levels = append(levels, level)
-		}
-		name := workload.ParseKey(s.nameOf(c)).Without(ignored...).String()
-		key := groupKey(c, name, factor)
-		if byKey[key] == nil {
-			byKey[key] = &group{name: name, cells: map[string]*cells.Cell{}, ambiguous: map[string]bool{}}
-			groups = append(groups, byKey[key])
-		}
-		byKey[key].add(level, c)
+		list = append(list, &s.Cells[i])
+	}
+	siblings, levels := s.Names.Siblings(list, factor, along...)
+	for _, g := range siblings {
+		groups = append(groups, (*group)(g))
 	}
 	return groups, levels
-}
-
-// groupKey returns a key that all cells of a group share, and no others.
-func groupKey(c *cells.Cell, groupName, factor string) string {
-	parts := []string{
-		groupName,
-		workload.KindOf(&c.Case.Case).Name,
-		string(c.Case.LatencyKind()),
-		c.Host,
-		strings.Join(c.Perturbed, "+"),
-	}
-	if factor != ArmFactor { // arms may differ in environment variables
-		env := maps.Clone(c.Env)
-		delete(env, factor) // the factor may itself be a variable
-		parts = append(parts, c.Arm, fmt.Sprintf("%q", env))
-	}
-	return strings.Join(parts, "\x00")
 }
 
 // Best says which level of a group is the best, if any.
@@ -197,12 +154,12 @@ func (b Best) MarshalText() ([]byte, error) { return []byte(b.Text), nil }
 // Among many levels, one often comes out on top by chance. The sentence therefore calls a level the
 // best only if it is significantly better than its rivals: its neighbours and the reference level.
 func (g *group) describeBestLevel(sessionLevels []string, factor, reference string) Best {
-	levels := slices.DeleteFunc(slices.Clone(sessionLevels), func(level string) bool { return g.cells[level] == nil })
+	levels := slices.DeleteFunc(slices.Clone(sessionLevels), func(level string) bool { return g.Cells[level] == nil })
 	if len(levels) < 2 {
 		return Best{}
 	}
 	sortIfNumeric(levels) // so that neighbours have similar values
-	first := g.cells[levels[0]]
+	first := g.Cells[levels[0]]
 	topIndex := g.indexOfBestMedian(levels, first.Main.Metric)
 	if topIndex < 0 {
 		return Best{}
@@ -212,11 +169,11 @@ func (g *group) describeBestLevel(sessionLevels []string, factor, reference stri
 
 	metricLabel := first.Case.Label(first.Main.Metric)
 	subject := factor
-	if g.name != "" {
-		subject += " of " + g.name
+	if g.Name != "" {
+		subject += " of " + g.Name
 	}
 	for _, rival := range rivals {
-		m := Matched{Base: g.cells[rival], Head: g.cells[top]}
+		m := Matched{Base: g.Cells[rival], Head: g.Cells[top]}
 		mainRow := m.compareInPairs(factor)[0]
 		if mainRow.Finding != Better {
 			text := fmt.Sprintf("no best %s: %s has the best median %s, but ", subject, top, metricLabel)
@@ -237,7 +194,7 @@ func (g *group) indexOfBestMedian(levels []string, metric runrecord.Metric) int 
 	best := -1
 	var bestMedian float64
 	for i, level := range levels {
-		median := g.cells[level].Figure(metric).Median
+		median := g.Cells[level].Figure(metric).Median
 		if math.IsNaN(median) {
 			continue
 		}

@@ -192,7 +192,7 @@ func (m *Matched) compareInPairs(factor string) []Row {
 	rows := m.newRows()
 	for i := range rows {
 		r := &rows[i]
-		pairs, dropped := pairsOf(m.Base, m.Head, r.Metric)
+		pairs, dropped := cells.PairsOf(m.Base, m.Head, r.Metric)
 		logs := pairs.LogRatios()
 		if len(logs) > 0 { // the medians of the pairs, as in the verdict and its explanation
 			base, head := pairs.Sides(stat.Median)
@@ -209,41 +209,6 @@ func (m *Matched) compareInPairs(factor string) []Row {
 		r.setFinding(whyNotJudged)
 	}
 	return rows
-}
-
-// pairsOf returns the pairs in the order of their numbers. It drops and counts the pairs that lack a positive value on
-// either side, because their ratio has no logarithm.
-func pairsOf(base, head *cells.Cell, metric runrecord.Metric) (pairs *stat.Pairs, dropped int) {
-	baseValues, headValues := valuesByPair(base, metric), valuesByPair(head, metric)
-	numbers := keysOfEither(baseValues, headValues)
-	pairs = &stat.Pairs{}
-	for _, number := range numbers {
-		b, h := baseValues[number], headValues[number]
-		pairs.AddPositive(b.value, h.value, b.serverID, h.serverID)
-	}
-	return pairs, len(numbers) - pairs.Len()
-}
-
-// trialValue is one metric of a trial, and the server process on which it depends.
-type trialValue struct {
-	value    float64
-	serverID string
-}
-
-// valuesByPair returns the metric of each of c's trials that is in a pair, by pair number. If several trials share a
-// number, the first with a positive value is used.
-func valuesByPair(c *cells.Cell, metric runrecord.Metric) map[int]trialValue {
-	values := map[int]trialValue{}
-	for i := range c.Trials {
-		if t := &c.Trials[i]; t.Pair >= 0 && values[t.Pair].value <= 0 {
-			value, ok := t.Value(metric)
-			if !ok {
-				value = 0 // the pair must still be listed, so that it counts as dropped
-			}
-			values[t.Pair] = trialValue{value, t.ServerID}
-		}
-	}
-	return values
 }
 
 // sortRows puts the most informative rows of a comparison first. It orders them by the rank of their

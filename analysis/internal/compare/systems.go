@@ -114,21 +114,21 @@ func Orders(session Side) []Order {
 	var orders []Order
 	var names []string
 	for _, g := range groups {
-		measured := slices.DeleteFunc(slices.Clone(systems), func(s string) bool { return g.cells[s] == nil || g.cells[s].Main.N == 0 })
+		measured := slices.DeleteFunc(slices.Clone(systems), func(s string) bool { return g.Cells[s] == nil || g.Cells[s].Main.N == 0 })
 		if len(measured) < 2 {
 			continue
 		}
-		first := g.cells[measured[0]]
-		speed := func(system string) float64 { return first.Main.Metric.Speed(g.cells[system].Main.Median) }
+		first := g.Cells[measured[0]]
+		speed := func(system string) float64 { return first.Main.Metric.Speed(g.Cells[system].Main.Median) }
 		slices.SortStableFunc(measured, func(a, b string) int { return cmp.Compare(speed(b), speed(a)) })
 		o := Order{Metric: first.Case.Label(first.Main.Metric), Systems: measured}
 		for _, system := range measured {
-			c := g.cells[system]
+			c := g.Cells[system]
 			median := c.Main.Marked(display.Quantity(c.Main.Metric.Unit(), c.Main.Median))
 			o.Medians = append(o.Medians, fmt.Sprintf("%s (n=%d)", median, c.Main.N))
 			o.Unequal = o.Unequal || runrecord.PromiseDifference(promiseOf("", first), promiseOf("", c)) != ""
 		}
-		orders, names = append(orders, o), append(names, g.name)
+		orders, names = append(orders, o), append(names, g.Name)
 	}
 	if len(groups) > 1 {
 		short := cells.ShortestNames(names)

@@ -22,6 +22,7 @@ type Page struct {
 	Figures []Figure
 
 	Standings *Standings // nil unless the session is a ranking
+	Effects   []Effects  // what the factors of a grid do
 
 	// The sections between the summary and the results table.
 	Explanation Explanation

@@ -57,6 +57,7 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 			p.Verdict = pictures[0].Title // the first picture sums up the session
 		}
 		p.Trust = cells.QuotabilitySummary(first.Cells) + "."
+		addEffects(p, first)
 		if len(pictures) > 0 && pictures[0].Kind == "overview" && first.Session.Kind == runrecord.SessionKindGrid {
 			addOrdersVerdict(p, first)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/cells/effect"
 	"felix/internal/display"
 	"felix/internal/phrase"
 	"felix/internal/stat"
@@ -16,8 +17,8 @@ import (
 // Table prints benchmark results. Each row shows one Cell: the median with its confidence interval,
 // the slowest trial, the spread, the number of trials, and what speaks against quoting it.
 //
-// The conclusion comes first. Throughput, latency and queueing delay get separate sections. Properties
-// that all cells share and a legend are printed below them.
+// The conclusion and the effects of a grid's factors come first. Throughput, latency and queueing delay get separate
+// sections. Properties that all cells share and a legend are printed below them.
 type Table struct {
 	Cells  []cells.Cell
 	Format display.Format
@@ -48,7 +49,12 @@ func (t Table) writeCells(p *display.Document) {
 	ceilings := cells.Ceilings(t.Cells) // comparison with the best possible result; nil if not measured
 	nameFactors := gridFactors(t.Cells, t.Names)
 
+	effects := effect.Of(t.Cells, t.Names)
+	for _, line := range effects.Headlines() {
+		p.Paragraph("", line)
+	}
 	t.writeConclusion(p, caveats)
+	effects.Write(p)
 	for _, s := range sections(t.Cells) {
 		s.nameFactors = nameFactors
 		s.commonCaveats = caveats

@@ -72,10 +72,11 @@ func RestBias(r *Record) string {
 	return ""
 }
 
-// FillBias says why the path of r is too slow for slices, or returns "".
+// FillBias says why the path of r is too slow for slices, or returns "". A long round trip can also be work, such as that for
+// many subscribers. The path is then as busy in the short slices as in the long one.
 func FillBias(r *Record) string {
 	s := r.Slices
-	if s == nil || s.Count == 0 {
+	if s == nil || s.Count == 0 || s.LongBusyShare > 0 && s.LongBusyShare <= 1+maxFillTime {
 		return ""
 	}
 	if slice := float64(s.OwnNs) / float64(s.Count); fillNs(r) > maxFillTime*slice {

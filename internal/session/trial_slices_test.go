@@ -40,6 +40,9 @@ func TestBiasedPairIsNotJudged(t *testing.T) {
 		{func(r *runrecord.Record) { r.Rates.Lead.RoundTripNs = 1e7 }, "a round trip of 10ms is too long"},
 		// This round trip is the work on the batch, and no idle time.
 		{func(r *runrecord.Record) { r.Rates.Lead.RoundTripNs, *r.Rates.PublishedMsgsPerSec = 1e7, 2e3 }, ""},
+		// So is this one, as the CPU time per second shows. JetStream lost its slices with ten subscribers.
+		{func(r *runrecord.Record) { r.Rates.Lead.RoundTripNs, r.Slices.LongBusyShare = 1e7, 1.04 }, ""},
+		{func(r *runrecord.Record) { r.Rates.Lead.RoundTripNs, r.Slices.LongBusyShare = 1e7, 1.17 }, "a round trip of 10ms is too long"},
 		// After its partner has failed, a trial hardly rests.
 		{func(r *runrecord.Record) { r.Slices.RestNs = 1e7 }, ""},
 	} {

@@ -18,7 +18,6 @@ import (
 	"felix/internal/gate"
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
-	"felix/internal/verdict"
 	"felix/matrix/internal/cmd"
 )
 
@@ -144,7 +143,7 @@ func TestABKeepsPairs(t *testing.T) {
 	dir := filepath.Join(b.dir, "s")
 	code, _, stderr := b.ab("ab", "--bin", executable(t), "--head-set", "env.ARM=head,broker.subscriber_queue_capacity=8",
 		"--gate", b.gateFile(""), "--session-dir", dir, "--seed", "5", "--sentinel", "1ms")
-	if code != 0 && code != 3 { // 3 if other tests changed the machine's speed meanwhile
+	if code != 0 {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
 	s, err := runrecord.ReadSession(dir)
@@ -156,44 +155,28 @@ func TestABKeepsPairs(t *testing.T) {
 		t.Fatalf("experiment %+v, %v", x, err)
 	}
 	records, _ := b.records(dir)
-	f, err := os.Open(filepath.Join(dir, runrecord.SentinelsFile))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	err = runrecord.Read(f, "sentinels", func(r *runrecord.Record) error {
-		records = append(records, r)
-		return nil
-	}, func(e *runrecord.SyntaxError) { t.Error(e) })
-	if err != nil {
-		t.Fatal(err)
-	}
 	type place struct {
 		pair    int
 		payload int
 		arm     string
 	}
-	trials, probes := map[place]*runrecord.Record{}, map[place]int{}
+	trials := map[place]*runrecord.Record{}
 	orders := map[int]bool{}
 	for _, r := range records {
 		at := place{*r.Pair, r.Case.Payload, *r.Arm}
 		if r.SessionID == nil || *r.SessionID != s.SessionID || *r.Trial != *r.Pair+1 {
 			t.Errorf("%v: session %v, trial %d", at, r.SessionID, *r.Trial)
 		}
-		if r.Kind == verdict.SentinelKind {
-			probes[at]++
-			if *r.Rates.DeliveredMsgsPerSec <= 0 || *r.Rates.DeliveredBytesPerSec <= 0 || r.Order != nil {
-				t.Errorf("%v: sentinel %+v, order %v", at, r.Rates, r.Order)
-			}
-			continue
+		if r.Speed == nil || r.Speed.Readings != 1000 {
+			t.Errorf("%v: speed %+v, want 1000 readings in a second", at, r.Speed)
 		}
 		if trials[at] != nil || orders[*r.Order] {
 			t.Errorf("%v, order %d: there twice", at, *r.Order)
 		}
 		trials[at], orders[*r.Order] = r, true
 	}
-	if len(trials) != 9*2*2 || len(probes) != 9*2 || !orders[1] || !orders[len(trials)] {
-		t.Errorf("%d trials and %d sentinels, want 36, and 18 for those that do not take turns", len(trials), len(probes))
+	if len(trials) != 9*2*2 || !orders[1] || !orders[len(trials)] {
+		t.Errorf("%d trials, want 36 in the orders 1 to 36", len(trials))
 	}
 	for _, payload := range []int{256, 4096} {
 		baseFirst := 0

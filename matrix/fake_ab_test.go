@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli/caseflags"
+	"felix/internal/host/sentinel"
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 	"felix/internal/workload"
@@ -183,6 +184,9 @@ func fakePair(args []string) int {
 		Case:  runrecord.Case{Key: c.Key(), Case: c, Seed: *seed},
 		Build: runrecord.Build{Source: "none", Optimized: true, Go: "go1.26"},
 		Host:  runrecord.Host{Fingerprint: "one", Noise: &runrecord.Noise{Grade: "quiet"}},
+	}
+	if every, _ := sentinel.Every(); every > 0 {
+		r.Speed = &runrecord.Speed{Version: sentinel.Version, PerSec: 250_000, Readings: int64(time.Second / every)}
 	}
 	if does["link"] {
 		r.Warnings = []string{"the link could not keep up"}

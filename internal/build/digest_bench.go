@@ -37,6 +37,7 @@ var benchPackages = []string{
 	"internal/runrecord",
 	"internal/secret",
 	"internal/session",
+	"internal/speed",
 	"internal/stat",
 	"internal/subprocess",
 	"internal/verdict",

@@ -58,6 +58,7 @@ type Cell struct {
 	CPUPerGB   Figure // CPU seconds of all processes per 10^9 delivered bytes; empty at payload 0
 
 	// Reliability of the statistics.
+	Machine     Machine
 	SlowModes   stat.Share // share of slow trials (see Trial.Slow) among the trials that Main covers
 	Publishable bool       // true if there are no Marks
 	Marks       []Mark     // reasons against publishing
@@ -120,16 +121,13 @@ func (c *Cell) trialNearest(target float64) *Trial {
 	return nearest
 }
 
-// summarise derives all statistics of the cell from its trials. Each step uses the results of the
-// steps before it. The mixedSizes flag says that the trials differ in --total, --duration or another
-// run size.
-func (c *Cell) summarise(mixedSizes bool) {
+// summarise derives the figures of the cell from its trials. Each step uses the results of the
+// steps before it.
+func (c *Cell) summarise() {
 	supersede(c.Trials)
 	c.countOutcomes()
 	c.setAsideObscured()
 	c.computeFigures()
-	c.markSlowTrials()
-	c.setMarks(mixedSizes)
 }
 
 // supersede sets Superseded on each valid trial that ran on a busy machine and was repeated on a
@@ -235,22 +233,24 @@ func (c *Cell) trialValues(m runrecord.Metric) (values []float64, blocks stat.Bl
 }
 
 // markSlowTrials flags the trials that are much slower than the fastest ones, and counts them in
-// SlowModes. The median alone would hide a system that is only sometimes slow.
-func (c *Cell) markSlowTrials() {
+// SlowModes. The median alone would hide a system that is only sometimes slow. values has the main
+// metric of each trial that counts for it.
+func (c *Cell) markSlowTrials(values []float64) {
 	metric := c.Main.Metric
 	var speeds []float64 // higher is always better: the speed of a latency x is 1/x
-	values, blocks := c.trialValues(metric)
 	for _, value := range values {
 		speeds = append(speeds, metric.Speed(value))
 	}
-	speeds = blocks.Reduce(speeds, slices.Min) // a block is slow if any of its trials is
-	c.SlowModes = stat.SlowModes(speeds)
+	_, blocks := c.trialValues(metric)
+	ofBlocks := blocks.Reduce(speeds, slices.Min) // a block is slow if any of its trials is
+	c.SlowModes = stat.SlowModes(ofBlocks)
 
-	slowBelow := stat.SlowLimit(speeds)
+	slowBelow := stat.SlowLimit(ofBlocks)
 	for i := range c.Trials {
 		t := &c.Trials[i]
-		value, ok := t.Value(metric)
-		t.Slow = ok && metric.Speed(value) < slowBelow
+		if _, ok := t.Value(metric); ok {
+			t.Slow, speeds = speeds[0] < slowBelow, speeds[1:]
+		}
 	}
 }
 

@@ -99,8 +99,14 @@ func (g *Grouper) Cells() []Cell {
 		c.Trials = slices.Clone(c.Trials)
 		c.Reasons = maps.Clone(c.Reasons)
 		c.histogramsKept = g.KeepHistograms
-		c.summarise(group.mixedSizes)
+		c.summarise()
 		cells = append(cells, c)
+	}
+	effects := NewSpeedEffects(cells)
+	for i, group := range g.order {
+		c := &cells[i]
+		c.markSlowTrials(c.allowForMachine(effects))
+		c.setMarks(group.mixedSizes)
 	}
 	return cells
 }

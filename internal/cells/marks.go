@@ -27,7 +27,7 @@ const (
 	MarkInvalid    Mark = "invalid"
 	MarkFailed     Mark = "failed"
 	MarkNoisy      Mark = "noisy"      // other programs kept the machine busy
-	MarkSpread     Mark = "spread"     // the spread is unknown, or at least MaxSpread
+	MarkSpread     Mark = "spread"     // the spread at equal speed of the machine is unknown, or at least MaxSpread
 	MarkMissing    Mark = "missing"    // a valid trial lacks the main metric
 	MarkUndersized Mark = "undersized" // a trial was so short that its rate only shows how fast buffers fill
 	MarkPerturbed  Mark = "perturbed"  // something slowed the trials down, such as a profiler
@@ -42,10 +42,11 @@ const (
 	CaveatNoBuild     Mark = "build?" // the measured source is unknown
 	CaveatNoise       Mark = "noise?" // it is unknown how busy the machine was
 	CaveatInterrupted Mark = "interrupted"
-	CaveatSizes       Mark = "sizes"  // the trials differ in --total, --duration or another run size
-	CaveatRange       Mark = "range"  // a trial was outside the range that the bench can measure accurately
-	CaveatBlocks      Mark = "blocks" // trials shared a server process, and the statistics take each such block as one
-	CaveatLink        Mark = "link"   // the emulated network link could not keep up in a trial
+	CaveatSizes       Mark = "sizes"   // the trials differ in --total, --duration or another run size
+	CaveatRange       Mark = "range"   // a trial was outside the range that the bench can measure accurately
+	CaveatBlocks      Mark = "blocks"  // trials shared a server process, and the statistics take each such block as one
+	CaveatLink        Mark = "link"    // the emulated network link could not keep up in a trial
+	CaveatMachine     Mark = "machine" // the spread is below MaxSpread only at equal speed of the machine
 )
 
 // setMarks sets the cell's Marks and Caveats. The cell is Publishable if it has no Marks.
@@ -57,7 +58,7 @@ func (c *Cell) setMarks(mixedSizes bool) {
 
 func (c *Cell) forbiddingMarks() []Mark {
 	hasSpread := c.Main.N >= 2
-	steady := c.Main.Spread < MaxSpread // false for NaN, so an unknown spread is marked too
+	steady := c.Machine.Spread < MaxSpread // false for NaN, so an unknown spread is marked too
 
 	var marks markList
 	marks.addIf(MarkFew, c.Blocks < MinTrials)
@@ -84,6 +85,7 @@ func (c *Cell) caveatMarks(mixedSizes bool) []Mark {
 	marks.addIf(CaveatRange, c.anyUsedTrial(wasUncalibrated))
 	marks.addIf(CaveatLink, c.anyUsedTrial(hadSlowLink))
 	marks.addIf(MarkObscured, !c.Main.Obscured && slices.ContainsFunc(c.Case.ComparedMetrics(), c.isObscured))
+	marks.addIf(CaveatMachine, c.Main.Spread >= MaxSpread && c.Machine.Spread < MaxSpread)
 	marks.addIf(CaveatBlocks, c.Blocks < c.N)
 	return marks
 }

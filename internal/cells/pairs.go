@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"felix/internal/runrecord"
+	"felix/internal/speed"
 	"felix/internal/stat"
 )
 
@@ -23,10 +24,23 @@ func PairsOf(base, head *Cell, metric runrecord.Metric) (pairs *stat.Pairs, drop
 	return pairs, len(numbers) - pairs.Len()
 }
 
+// LuckOf returns speed.Pairs.Luck for the pairs of PairsOf.
+func LuckOf(base, head *Cell, metric runrecord.Metric) []float64 {
+	baseValues, headValues := valuesByPair(base, metric), valuesByPair(head, metric)
+	var pairs speed.Pairs
+	for _, number := range slices.Sorted(maps.Keys(baseValues)) {
+		b, h := baseValues[number], headValues[number]
+		pairs.AddPositive(b.value, h.value, b.speed, h.speed)
+	}
+	luck, _ := pairs.Luck(metric)
+	return luck
+}
+
 // trialValue is one metric of a trial, and the server process on which it depends.
 type trialValue struct {
 	value    float64
 	serverID string
+	speed    speed.Reading // unknown if the trial did not run alone
 }
 
 // valuesByPair returns the metric of each of c's trials that is in a pair, by pair number. If several trials share a
@@ -39,7 +53,11 @@ func valuesByPair(c *Cell, metric runrecord.Metric) map[int]trialValue {
 			if !ok {
 				value = 0 // the pair must still be listed, so that it counts as dropped
 			}
-			values[t.Pair] = trialValue{value, t.ServerID}
+			v := trialValue{value: value, serverID: t.ServerID}
+			if !t.Together {
+				v.speed = t.Speed
+			}
+			values[t.Pair] = v
 		}
 	}
 	return values

@@ -8,6 +8,7 @@ import (
 	"felix/internal/evidence"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
+	"felix/internal/speed"
 	"felix/internal/workload"
 )
 
@@ -26,9 +27,12 @@ type Trial struct {
 	Noise        string // "quiet", "noisy" or "contaminated"; "" if unknown
 	SizeGrade    workload.Grade
 	Superseded   bool // noisy, and repeated on a quiet machine; not part of the figures
-	Slow         bool // much slower than the fastest trials of the cell; see stat.SlowModes
+	Slow         bool // much slower than the fastest trials of the cell, at equal speed of the machine; see stat.SlowModes
 	Uncalibrated bool // latency too low or rate too high to measure accurately, according to the session's calibration
 	SlowLink     bool // the emulated link could not keep up
+
+	Speed    speed.Reading // of the machine
+	Together bool          // it ran at the same time as the other trials of its Pair
 
 	// What it measured.
 	Values runrecord.Values
@@ -97,6 +101,8 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		SizeGrade:    workload.Grade(g.intern(r.SizeGrade)),
 		Uncalibrated: r.Uncalibrated,
 		SlowLink:     r.LinkWasSlow(),
+		Speed:        speed.Of(r),
+		Together:     r.Together != nil,
 
 		Values:         r.Values(),
 		obscured:       obscuredMetrics(r),

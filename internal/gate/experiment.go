@@ -100,7 +100,7 @@ type Plan struct {
 	AllPairs   bool   `json:"all_pairs,omitempty"`      // matrix aa runs all Pairs, whatever they show
 	CooldownNs int64  `json:"cooldown_ns"`              // pause between trials
 	CoolAlone  bool   `json:"cooldown_alone,omitempty"` // no pause before trials that take turns
-	SentinelNs int64  `json:"sentinel_ns"`              // duration of each speed check of the machine; 0 disables the checks
+	SentinelNs int64  `json:"sentinel_ns"`              // time between two readings of the machine's speed; 0 = none
 	Why        string `json:"why"`                      // purpose of the gate, from its file
 }
 
@@ -331,7 +331,7 @@ func (x *Experiment) armsWithNotes(v verdict.ArmsVerdict) ManyArms {
 }
 
 // ReadRecords reads all the data needed to judge an A/B benchmark from the session directory of s. It returns the records of
-// the trials (the measurements), followed by the sentinel records (checks of the machine's speed taken alongside the trials).
+// the trials (the measurements), followed by the sentinel records (checks of the machine's speed, which older releases took before trials).
 // Skipped input is reported through logf.
 func ReadRecords(s *runrecord.Session, logf func(format string, args ...any)) ([]*runrecord.Record, error) {
 	reader := runrecord.NewSessionReader(logf)

@@ -150,6 +150,11 @@ func remarks(v *verdict.Verdict, words verdict.Wording) (all []display.Remark) {
 			add("waived", false, verdict.Reason{Cell: m.Cell}.Saying("%s up to %s", m.Metric, worseText(m.Metric, m.FailMargin)))
 		}
 	}
+	if corrected := atEqualSpeed(v.Metrics); len(corrected) > 0 {
+		m := &corrected[0]
+		add("machine", false, verdict.Reason{}.Saying("%d of %d changes are at equal speed of the machine; that matters most for %s: "+
+			"%s, as measured %s", len(corrected), len(v.Metrics), m.Metric, contrast.By(m.Ratio).Percent(), contrast.By(m.MeasuredRatio).Percent()))
+	}
 	for _, note := range v.Notes {
 		add("note", false, note)
 	}
@@ -172,4 +177,12 @@ func remarks(v *verdict.Verdict, words verdict.Wording) (all []display.Remark) {
 			s.Name, head, contrast.Within(s.Ratio, s.Low, s.High), s.N, s.SpeedChanged))
 	}
 	return all
+}
+
+// atEqualSpeed returns the metrics that allow for the speed of the machine, the largest correction first.
+func atEqualSpeed(metrics []verdict.MetricResult) []verdict.MetricResult {
+	corrected := slices.DeleteFunc(slices.Clone(metrics), func(m verdict.MetricResult) bool { return m.MeasuredRatio == 0 })
+	size := func(m verdict.MetricResult) float64 { return contrast.By(m.Ratio / m.MeasuredRatio).Size() }
+	slices.SortStableFunc(corrected, func(a, b verdict.MetricResult) int { return cmp.Compare(size(b), size(a)) })
+	return corrected
 }

@@ -3,6 +3,8 @@ package host
 import (
 	"strconv"
 	"strings"
+
+	"felix/internal/host/sentinel"
 )
 
 // Unknown stands for a figure of a Reading that the kernel has not told.
@@ -20,6 +22,8 @@ type Reading struct {
 
 	OthersCPUNs, StealNs int64 // set by OthersMeter
 	Retransmitted        int64 // by RetransmitMeter
+
+	Sentinel sentinel.Readings
 }
 
 // ServerState is what the kernel says about the threads of a server. Of two states, the later one in this list says more.
@@ -57,7 +61,7 @@ func (r Reading) Join(next Reading) Reading {
 		ServerWaitNs: sum(r.ServerWaitNs, next.ServerWaitNs), ServerRSSBytes: max(r.ServerRSSBytes, next.ServerRSSBytes),
 		ThrottledNs: sum(r.ThrottledNs, next.ThrottledNs), State: max(r.State, next.State),
 		OthersCPUNs: sum(r.OthersCPUNs, next.OthersCPUNs), StealNs: sum(r.StealNs, next.StealNs),
-		Retransmitted: sum(r.Retransmitted, next.Retransmitted),
+		Retransmitted: sum(r.Retransmitted, next.Retransmitted), Sentinel: r.Sentinel.Plus(next.Sentinel),
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"felix/internal/cells"
 	"felix/internal/enum"
 	"felix/internal/runrecord"
+	"felix/internal/speed"
 	"felix/internal/stat"
 	"felix/internal/verdict"
 )
@@ -20,6 +21,8 @@ type Pair struct {
 	Finding Finding `json:"finding"`
 	// P is the p-value of "the second is worse by more than the margin", corrected for all pairs. A ranking by capacity has none.
 	P verdict.Number `json:"p"`
+	// AtEqualSpeed says that Ratio, Finding and P allow for the speed of the machine in each trial.
+	AtEqualSpeed bool `json:"at_equal_speed,omitempty"`
 
 	first, second int // in Ranking.Servers
 }
@@ -83,20 +86,17 @@ func (r *Ranking) comparePairs() {
 	const tenfold = math.Ln10
 	r.listPairs()
 	fail, pass := math.Log1p(r.margin().Fail), math.Log1p(r.margin().Pass)
-	var samples []sample
-	for _, s := range r.ranked() {
-		samples = append(samples, sampleOf(r.Metric, s.counted))
-	}
 	var raw []float64
-	for _, p := range r.Pairs {
-		first, second := samples[p.first], samples[p.second]
-		raw = append(raw, pWorse(second, first, fail), pWorse(first, second, fail))
+	duels := make([]duel, len(r.Pairs))
+	for i, p := range r.Pairs {
+		d := duelOf(r.Metric, r.Servers[p.first].counted, r.Servers[p.second].counted)
+		duels[i], raw = d, append(raw, pWorse(d.second, d.first, fail), pWorse(d.first, d.second, fail))
 	}
 	corrected := stat.Holm(raw)
 	for i := range r.Pairs {
 		p := &r.Pairs[i]
-		first, second := samples[p.first], samples[p.second]
-		p.P, p.Ratio = verdict.Number(corrected[2*i]), ratioOf(r.Metric, r.Servers[p.second].counted, r.Servers[p.first].counted)
+		first, second := duels[i].first, duels[i].second
+		p.P, p.Ratio, p.AtEqualSpeed = verdict.Number(corrected[2*i]), duels[i].ratio, duels[i].atEqualSpeed
 		switch {
 		case corrected[2*i] <= r.spec.Alpha:
 			p.Finding = Apart
@@ -109,7 +109,7 @@ func (r *Ranking) comparePairs() {
 			r.Servers[p.second].Ratio = p.Ratio
 		}
 	}
-	if len(samples) > 0 {
+	if len(r.ranked()) > 0 {
 		r.Servers[0].Ratio.Estimate = 1
 	}
 }
@@ -174,14 +174,34 @@ func bestP(rounds int, distance float64) float64 {
 	return stat.NewSequence(slices.Repeat([]float64{distance}, rounds)).FarAbove(0)
 }
 
-// ratioOf estimates m in the trials of a, divided by m in those of b, from the rounds that both have.
-func ratioOf(m runrecord.Metric, a, b []*runrecord.Record) Ratio {
+// duel sets the main metric of two servers side by side, at the speed that the machine had for the first in each round.
+type duel struct {
+	first, second sample
+	ratio         Ratio // second/first, from the rounds that both have
+	atEqualSpeed  bool  // otherwise the values are as they were measured
+}
+
+func duelOf(m runrecord.Metric, first, second []*runrecord.Record) duel {
 	var pairs stat.Pairs
-	for _, ofA := range a {
-		if i := slices.IndexFunc(b, func(t *runrecord.Record) bool { return *t.Pair == *ofA.Pair }); i >= 0 {
-			pairs.AddPositive(m.Value(b[i]), m.Value(ofA))
+	var speeds speed.Pairs
+	var rounds []int
+	for _, b := range second {
+		i := slices.IndexFunc(first, func(t *runrecord.Record) bool { return *t.Pair == *b.Pair })
+		if i >= 0 && stat.Positive(m.Value(first[i])) && stat.Positive(m.Value(b)) {
+			pairs.Add(m.Value(first[i]), m.Value(b))
+			speeds.AddPositive(m.Value(first[i]), m.Value(b), speed.Alone(first[i]), speed.Alone(b))
+			rounds = append(rounds, *b.Pair)
 		}
 	}
-	ratio, interval, _ := stat.PairedRatio(pairs.LogRatios(), cells.Confidence)
-	return Ratio{Estimate: verdict.Number(ratio), Interval: intervalOf(interval)}
+	luck, suspect := speeds.Luck(m)
+	if suspect { // different systems load the machine differently
+		luck = nil
+	}
+	ratio, interval, _ := stat.PairedRatio(pairs.LogRatiosLess(luck), cells.Confidence)
+	d := duel{sampleOf(m, first), sampleOf(m, second), Ratio{verdict.Number(ratio), intervalOf(interval)}, luck != nil}
+	for i, log := range luck {
+		measured, ofMachine := d.second[rounds[i]], badness(m, math.Exp(log))
+		d.second[rounds[i]] = bounds{measured[best] - ofMachine, measured[worst] - ofMachine}
+	}
+	return d
 }

@@ -144,6 +144,9 @@ func (r *Ranking) Remarks() []display.Remark {
 	if slices.ContainsFunc(r.Servers, func(s Server) bool { return s.Main.Known() }) {
 		add("figures", r.legend())
 	}
+	if slices.ContainsFunc(r.Pairs, func(p Pair) bool { return p.AtEqualSpeed }) {
+		add("machine", "ranks and ratios allow for its speed in each trial; the medians are as measured")
+	}
 	if promises := r.eachServer(func(s *Server) string { return s.Promise.String() }); promises != "" {
 		remarks = append(remarks, display.Remark{Label: "guarantees", Text: promises, Detail: true})
 	}

@@ -57,6 +57,8 @@ type Record struct {
 	Bench      *string `json:"bench"`
 	BenchBuild *Build  `json:"bench_build"` // the benchmark program, if Bench is "head"
 	Host       Host    `json:"host"`        // the machine, and what else it did during the trial
+	// Speed tells how fast the processors of Host were during the measurement. It is missing in older records, and except on Linux.
+	Speed *Speed `json:"speed,omitempty"`
 	// Versions is set only for a third-party system, and is missing in older records.
 	Versions *Versions `json:"versions,omitempty"`
 	// Nodes is set only for a server that was running already, and is missing in older records.

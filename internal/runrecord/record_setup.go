@@ -38,6 +38,14 @@ type Host struct {
 	Throttling *Throttling `json:"throttling,omitempty"`
 }
 
+// Speed is what the sentinel has measured: a fixed piece of work that no commit changes. Speeds can be compared only if their
+// versions and the fingerprints of their hosts are equal.
+type Speed struct {
+	Version  int   `json:"version"`  // of the work
+	PerSec   int64 `json:"per_sec"`  // datagrams that a processor passes to itself in a second; the mean of the readings
+	Readings int64 `json:"readings"` // on all processors of the trial together
+}
+
 // Throttling tells how the kernel enforced a cgroup's CPU limit during the trial.
 type Throttling struct {
 	LimitCores float64 `json:"limit_cores"`  // the CPU quota of the cgroup, in CPUs

@@ -39,6 +39,8 @@ type Sample struct {
 	// These are summed over the CPUs that the trial may use, and are exact to about 20 ms.
 	OthersCPUNs *int64 `json:"others_cpu_ns,omitempty"` // of other programs
 	StealNs     *int64 `json:"steal_ns,omitempty"`
+	// SpeedPerSec is Speed.PerSec for this sample.
+	SpeedPerSec *int64 `json:"speed_per_sec,omitempty"`
 
 	// LostPackets are those that the trial's connections have lost or sent again. A sender notices a loss late, and for QUIC
 	// the count is spread over the time between two statistics of the connection, which is usually 250 ms.

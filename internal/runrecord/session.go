@@ -37,7 +37,7 @@ const (
 
 	// The following files exist only in sessions that compare arms (two or more builds or configurations).
 	ExperimentFile = "ab.json"         // the arms, and how they are compared
-	SentinelsFile  = "sentinels.jsonl" // the machine's speed, measured just before each trial
+	SentinelsFile  = "sentinels.jsonl" // only of older releases: the machine's speed just before each trial
 	ProfiledFile   = "profiled.jsonl"  // extra trials with CPU profiles; they explain a verdict but do not affect it
 )
 

@@ -8,6 +8,7 @@ import (
 
 	"felix/internal/deployment"
 	"felix/internal/host/lock"
+	"felix/internal/host/sentinel"
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 	"felix/internal/workload"
@@ -51,9 +52,8 @@ type Arm struct {
 
 // Environ returns the environment of the arm's trials. It tells latencydemo that this process holds
 // the machine's lock.
-func (a *Arm) Environ() []string {
-	env := append(os.Environ(), lock.HeldEnv+"="+lock.Held)
-	return append(env, a.Env...)
+func (a *Arm) Environ(ofSession ...string) []string {
+	return slices.Concat(os.Environ(), []string{lock.HeldEnv + "=" + lock.Held}, ofSession, a.Env)
 }
 
 // targetArgs returns the flags that name the server of a cell.
@@ -141,4 +141,9 @@ func (a *Arm) Knows(ctx context.Context, flag, value string) bool {
 	}
 	a.knownFlags[flag] = known
 	return known
+}
+
+// MeasureSpeed reports whether the trials of all arms can measure the speed of the machine, which an old latencydemo cannot.
+func MeasureSpeed(ctx context.Context, arms []*Arm) bool {
+	return sentinel.Supported && !slices.ContainsFunc(arms, func(a *Arm) bool { return !a.Knows(ctx, "role", sentinel.Role) })
 }

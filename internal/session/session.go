@@ -31,7 +31,7 @@ type Session struct {
 	Cooldown  time.Duration       // pause before each trial
 	CoolAlone bool                // no pause before trials that take turns, which find the machine in the same state anyway
 	WaitQuiet time.Duration       // maximum wait for an idle machine before a trial; 0 = do not wait
-	Sentinel  time.Duration       // duration of each machine speed test before a trial; 0 = no tests
+	Env       []string            // added to the environment of every trial
 	Calibrate bool                // test latencydemo's accuracy before the first trial, unless already done
 	File      string              // name of the file for the records; "" = runrecord.RecordsFile
 	OneServer bool                // a server stays up for the trials of all cells, which must differ only in their rates
@@ -44,7 +44,7 @@ type Session struct {
 
 	// Results, filled by Resume and Run.
 	Done      []Done              // finished trials, in order, except superseded ones
-	Sentinels []*runrecord.Record // results of the machine speed tests
+	Sentinels []*runrecord.Record // the speed checks before trials, in a resumed session of an older release
 
 	calibration  *runrecord.Calibration // nil if the session is not calibrated
 	kept         map[*Arm]*keptServer   // the servers that are up, with KeepServer
@@ -70,7 +70,7 @@ func (s *Session) Run(d Design) error {
 	// Trials can run without a calibration. SessionReader reports a damaged file later.
 	s.calibration, _ = runrecord.ReadCalibration(s.Session)
 	for i := range s.failedChecks {
-		s.FailOn(s.save(&s.failedChecks[i], sentinelReading{}, 1))
+		s.FailOn(s.save(&s.failedChecks[i], 1))
 	}
 	s.failedChecks = nil
 	for s.runErr == nil && s.Stop.Soft.Err() == nil {

@@ -31,12 +31,6 @@ func (s *Session) runAndRecord(t Trial) error {
 	if err := s.keepServers(together); err != nil {
 		return err
 	}
-	// Test the machine's speed, so that a slower machine is not mistaken for a slower commit. Trials that take
-	// turns share the machine's speed, and a verdict ignores their test.
-	var speed sentinelReading
-	if len(together) == 1 {
-		speed = runSentinel(s.Sentinel)
-	}
 	if s.Started != nil {
 		s.Started(t)
 	}
@@ -47,7 +41,7 @@ func (s *Session) runAndRecord(t Trial) error {
 	var leftRunning error
 	for i := range trials {
 		leftRunning = cmp.Or(leftRunning, s.endBlock(&trials[i]))
-		if err := s.save(&trials[i], speed, len(trials)); err != nil {
+		if err := s.save(&trials[i], len(trials)); err != nil {
 			return err
 		}
 		leftRunning = cmp.Or(leftRunning, trials[i].leftRunning())
@@ -80,7 +74,7 @@ func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
 		Args:    t.processArgs(at.flags),
 		Files:   at.files,
 		Out:     outDir,
-		Env:     append(t.Arm.Environ(), s.lessons(t)...),
+		Env:     append(t.Arm.Environ(s.Env...), s.lessons(t)...),
 		Timeout: s.timeout(t),
 
 		SecretsInArgs: t.Arm.secretsInArgs,
@@ -156,9 +150,9 @@ func (s *Session) inFlightDir(a *Arm) string {
 	return filepath.Join(s.Dir, runrecord.RunsDir, "in-flight"+a.Name)
 }
 
-// save stores an ended trial: its files, the speed reading that preceded it, and its record.
+// save stores an ended trial: its files and its record.
 // numConcurrent is the number of trials that ran at the same time, including t.
-func (s *Session) save(t *endedTrial, speed sentinelReading, numConcurrent int) error {
+func (s *Session) save(t *endedTrial, numConcurrent int) error {
 	r, err := s.recordOf(t)
 	if err != nil {
 		return err
@@ -168,11 +162,6 @@ func (s *Session) save(t *endedTrial, speed sentinelReading, numConcurrent int) 
 	}
 	if err := s.saveFiles(t, r); err != nil {
 		return err
-	}
-	if !speed.startedAt.IsZero() {
-		if err := s.saveSpeed(t.Trial, speed.record(r.Case, s.Host)); err != nil {
-			return err
-		}
 	}
 	if k := s.kept[t.Arm]; k != nil {
 		r.ServerID = k.id
@@ -208,16 +197,6 @@ func (s *Session) saveFiles(t *endedTrial, r *runrecord.Record) error {
 		return err
 	}
 	r.Files = append(r.Files, file)
-	return nil
-}
-
-// saveSpeed appends the speed reading that preceded t to the session.
-func (s *Session) saveSpeed(t Trial, reading *runrecord.Record) error {
-	s.label(reading, t)
-	if err := runrecord.Append(filepath.Join(s.Dir, runrecord.SentinelsFile), reading); err != nil {
-		return err
-	}
-	s.Sentinels = append(s.Sentinels, reading)
 	return nil
 }
 

@@ -118,7 +118,7 @@ func (s *Session) runTogether(trials []Trial) ([]endedTrial, error) {
 	for i := range ended {
 		ended[i].noise = noiseForRecord(noise)
 	}
-	shareAwakeBy(ended)
+	shareMachine(ended)
 	noteBias(ended)
 	return ended, nil
 }
@@ -166,16 +166,16 @@ func noiseForRecord(n host.Noise) *runrecord.Noise {
 	}
 }
 
-// shareAwakeBy copies Host.AwakeBy from the first trial's record to the other records, because the
-// first trial keeps the CPUs from halting on behalf of all trials.
-func shareAwakeBy(ended []endedTrial) {
+// shareMachine copies Host.AwakeBy and Speed from the first trial's record to the other records, because the
+// first trial keeps the CPUs from halting, and measures them, on behalf of all trials.
+func shareMachine(ended []endedTrial) {
 	first := ended[0].Record
 	if first == nil {
 		return
 	}
 	for _, t := range ended[1:] {
 		if t.Record != nil {
-			t.Record.Host.AwakeBy = first.Host.AwakeBy
+			t.Record.Host.AwakeBy, t.Record.Speed = first.Host.AwakeBy, first.Speed
 		}
 	}
 }

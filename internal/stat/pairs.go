@@ -43,10 +43,16 @@ func (p *Pairs) Sides(summary func([]float64) float64) (base, head []float64) {
 }
 
 // LogRatios returns the median of log(head/base) in each block.
-func (p *Pairs) LogRatios() []float64 {
+func (p *Pairs) LogRatios() []float64 { return p.LogRatiosLess(nil) }
+
+// LogRatiosLess is LogRatios after subtracting a known part from each pair. parts may be nil.
+func (p *Pairs) LogRatiosLess(parts []float64) []float64 {
 	logs := make([]float64, p.Len())
 	for i := range logs {
 		logs[i] = math.Log(p.head[i]) - math.Log(p.base[i]) // the quotient could overflow
+	}
+	for i, part := range parts {
+		logs[i] -= part
 	}
 	return p.blocks.Medians(logs)
 }

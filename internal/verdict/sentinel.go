@@ -13,6 +13,8 @@ import (
 // Sentinel guards a benchmark comparison against a machine that changes speed. It holds two readings
 // of a probe, a small fixed workload. One was taken next to a trial of base and one next to the
 // paired trial of head. No commit changes the probe, so any difference comes from the machine.
+//
+// Only sessions of older releases have these. Newer trials have their own runrecord.Speed, for which valuesOf allows.
 type Sentinel struct {
 	Name string  `json:"name"` // the probe: cpuSentinel or loopbackSentinel
 	Base float64 `json:"base"` // a rate, so higher is faster; 0 or NaN if there is no reading
@@ -69,7 +71,7 @@ func (r *SentinelResult) reason() Reason {
 
 // sentinelReadings pools the readings of all valid pairs by probe. It mixes the benchmark cases,
 // because they all ran on one machine. It also returns how many pairs it considered, and how many of
-// them have no probe with both readings.
+// them have neither a probe with both readings nor a speed of their own.
 func sentinelReadings(cells []examinedCell) (byProbe map[string]*pairedValues, missing, pairs int) {
 	byProbe = map[string]*pairedValues{}
 	var all []*Pair
@@ -84,7 +86,7 @@ func sentinelReadings(cells []examinedCell) (byProbe map[string]*pairedValues, m
 			continue
 		}
 		pairs++
-		if added := addReadings(byProbe, p.Sentinels); added == 0 {
+		if added := addReadings(byProbe, p.Sentinels); added == 0 && (p.Base.Speed == nil || p.Head.Speed == nil) {
 			missing++
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"felix/internal/runrecord"
+	"felix/internal/speed"
 	"felix/internal/stat"
 )
 
@@ -15,11 +16,13 @@ import (
 // that doubles and a rate that halves are both a change of log(2).
 type pairedValues struct {
 	stat.Pairs
-	cell    string
-	key     string // of the case
-	metric  runrecord.Metric
-	sign    float64   // 1, or -1 if higher is better
-	changes []float64 // sign * log(head/base), one per block of pairs
+	cell        string
+	key         string // of the case
+	metric      runrecord.Metric
+	sign        float64   // 1, or -1 if higher is better
+	changes     []float64 // sign * log(head/base), one per block of pairs
+	luck        []float64 // the part of log(head/base) in each pair that came from the machine, and that changes leave out; may be nil
+	suspectLuck bool      // it may come from the load of one side, so a pass must not rest on it
 
 	missing      losses
 	unobtainable bool // a trial lacks the metric because the server does not show it
@@ -28,7 +31,7 @@ type pairedValues struct {
 
 // setChanges derives the changes, once all pairs are added.
 func (pv *pairedValues) setChanges(higherIsBetter bool) {
-	pv.sign, pv.changes = 1, pv.LogRatios()
+	pv.sign, pv.changes = 1, pv.LogRatiosLess(pv.luck)
 	if higherIsBetter {
 		pv.sign = -1
 	}
@@ -37,17 +40,27 @@ func (pv *pairedValues) setChanges(higherIsBetter bool) {
 	}
 }
 
+// measuredChanges returns the changes with their luck.
+func (pv *pairedValues) measuredChanges() []float64 {
+	measured := pairedValues{Pairs: pv.Pairs}
+	measured.setChanges(pv.sign < 0)
+	return measured.changes
+}
+
 // valuesOf reads a metric from the valid pairs of a cell.
 func valuesOf(e *examinedCell, m runrecord.Metric) pairedValues {
 	values := pairedValues{cell: e.cell.Name, key: e.cell.Case.Key, metric: m}
+	var speeds speed.Pairs
 	for _, p := range e.validPairs {
 		base, head := m.Judged(p.Base), m.Judged(p.Head)
+		speeds.AddPositive(base, head, speed.Alone(p.Base), speed.Alone(p.Head))
 		values.obscured.add(m.Obscured(p.Base), m.Obscured(p.Head))
 		values.AddPositive(base, head, p.Base.ServerID, p.Head.ServerID)
 		if kept := values.missing.add(stat.Positive(base), stat.Positive(head)); !kept && (m.Unobtainable(p.Base) || m.Unobtainable(p.Head)) {
 			values.unobtainable = true
 		}
 	}
+	values.luck, values.suspectLuck = speeds.Luck(m)
 	values.setChanges(m.HigherIsBetter())
 	return values
 }
@@ -118,6 +131,8 @@ func (s *Spec) testMetric(e *examinedCell, pv *pairedValues) MetricResult {
 	forPass := r.test
 	if quieter := sustainedByBusyTime(e, pv.metric); quieter != nil {
 		forPass = stat.NewSequence(quieter)
+	} else if pv.suspectLuck {
+		forPass = stat.NewSequence(pv.measuredChanges())
 	}
 	// A noise floor is the noise of one pair. It raises only the fail margin, and the less the more pairs there are.
 	margin, floor := s.marginIn(pv.key, pv.metric), s.NoiseFloor.At(pv.cell, pv.metric)
@@ -163,6 +178,10 @@ func (pv *pairedValues) untestedResult() MetricResult {
 		PLess:      unknown,
 	}
 	r.Ratio, r.Low, r.High, r.Coverage = pv.ratio()
+	if pv.luck != nil {
+		measured, _, _ := stat.PairedRatio(pv.LogRatios(), intervalLevel)
+		r.MeasuredRatio = Number(measured)
+	}
 	slowdown := math.Pow(float64(r.Ratio), pv.sign) // head/base, or base/head if higher is better
 	r.Worse = Number(slowdown - 1)
 	return r

@@ -98,6 +98,8 @@ type MetricResult struct {
 	Worse      Number `json:"worse"`    // 0.10 means 10 % worse, whichever direction is better; negative means better
 	AtMost     Number `json:"at_most"`  // the least that Worse is shown to be below, at the level of a pass
 	SD         Number `json:"sd"`       // standard deviation of log(head/base) over the pairs
+	// MeasuredRatio is set if the change is that at equal speed of the machine. It is Ratio without that correction.
+	MeasuredRatio Number `json:"measured_ratio,omitempty"`
 	// MDE is the minimum detectable effect, 0.10 for 10 %. A regression of this size would have failed with these pairs
 	// with a probability of about 80 %.
 	MDE Number `json:"mde"`

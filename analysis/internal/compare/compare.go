@@ -65,8 +65,9 @@ func Sessions(base, head Side) (*Comparison, error) {
 		return nil, noCommonCase(base, head)
 	}
 	c := &Comparison{Base: base, Head: head, Missing: missing, Differences: differences(matched)}
+	effects := cells.NewSpeedEffects(base.Cells, head.Cells)
 	for _, m := range matched {
-		c.Rows = append(c.Rows, m.compareUnpaired()...)
+		c.Rows = append(c.Rows, m.compareUnpaired(effects)...)
 	}
 	if ofTwoSystems(base, head) {
 		c.noteConfounders(matched, SystemFactor)
@@ -81,14 +82,15 @@ func Sessions(base, head Side) (*Comparison, error) {
 
 // compareUnpaired compares the base and head cells as independent samples. Trials of two sessions cannot
 // be paired, because they ran at different times.
-func (m *Matched) compareUnpaired() []Row {
+func (m *Matched) compareUnpaired(effects *cells.SpeedEffects) []Row {
 	whyNotJudged := m.whyNotJudged()
 	judged := whyNotJudged == ""
 	rows := m.newRows()
 	for i := range rows {
 		r := &rows[i]
+		r.Ratio, r.Interval, r.HasEnoughTrials = stat.RatioOfMedians(r.Base.values, r.Head.values, cells.Confidence)
+		r.allowForSpeed(effects)
 		base, head := r.Base.values, r.Head.values
-		r.Ratio, r.Interval, r.HasEnoughTrials = stat.RatioOfMedians(base, head, cells.Confidence)
 		if judged && len(base) > 0 && len(head) > 0 {
 			r.P = stat.MannWhitney(head, base).TwoSided
 		}

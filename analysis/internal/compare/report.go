@@ -88,9 +88,13 @@ func (c *Comparison) TooFew() string {
 }
 
 // count returns the number of rows with the finding.
-func (c *Comparison) count(finding Finding) (n int) {
+func (c *Comparison) count(finding Finding) int {
+	return c.countRows(func(r *Row) bool { return r.Finding == finding })
+}
+
+func (c *Comparison) countRows(matches func(*Row) bool) (n int) {
 	for i := range c.Rows {
-		if c.Rows[i].Finding == finding {
+		if matches(&c.Rows[i]) {
 			n++
 		}
 	}
@@ -139,6 +143,8 @@ func (s Side) source() string {
 // How returns a paragraph that explains how the trials were compared and how far to trust the method.
 func (c *Comparison) How() string {
 	switch {
+	case c.KnowsSpeed():
+		return "Unpaired: " + c.SpeedNote() + "."
 	case !c.Paired():
 		return "Unpaired: the sessions ran at different times, so a difference can come from the machine. " +
 			"Mann-Whitney's p is only a hint: if the speed of the machine changes, " +

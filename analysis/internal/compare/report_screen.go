@@ -61,6 +61,9 @@ func (c *Comparison) methodRemarks(significant, judged int) []display.Remark {
 	return remarks
 }
 
+// measuredColumn is the place of the change as it was measured, in a table whose changes are at equal speed.
+const measuredColumn = 2
+
 // screen has the rows of a case together, and the case with the clearest difference first.
 func (c *Comparison) screen() display.Screen {
 	baseName, headName := c.Sides.Words()
@@ -68,6 +71,10 @@ func (c *Comparison) screen() display.Screen {
 		Headline: c.Headline(c.Conclusion()),
 		Reasons:  append(c.Evidence(), c.warnings()...),
 		Table:    display.Table{Header: []string{"metric", baseName + " -> " + headName, "change", "95 % interval", "n", "finding"}},
+	}
+	corrected := c.countRows(func(r *Row) bool { return r.Machine.Corrected }) > 0
+	if corrected {
+		s.Table.Header = slices.Insert(s.Table.Header, measuredColumn, "measured")
 	}
 	var cases []string
 	rowsOf := map[string][]*Row{}
@@ -81,7 +88,11 @@ func (c *Comparison) screen() display.Screen {
 	casesOf := map[display.Remark][]string{}
 	for _, name := range cases {
 		for _, r := range rowsOf[name] {
-			s.Table.Rows = append(s.Table.Rows, display.Row{Case: names.Of(name), Columns: r.columns(c.Paired())})
+			columns := r.columns(c.Paired())
+			if corrected {
+				columns = slices.Insert(columns, measuredColumn, r.measured().Percent())
+			}
+			s.Table.Rows = append(s.Table.Rows, display.Row{Case: names.Of(name), Columns: columns})
 			for _, doubt := range r.doubts(c.Sides) {
 				if casesOf[doubt] == nil {
 					doubts = append(doubts, doubt)
@@ -131,6 +142,12 @@ func (c *Comparison) warnings() []string {
 	if base+head > 0 {
 		baseName, headName := c.Sides.Words()
 		warnings = append(warnings, fmt.Sprintf("the figures leave out invalid and failed trials: %d of %s, %d of %s", base, baseName, head, headName))
+	}
+	if note := c.SpeedNote(); note != "" {
+		warnings = append(append(warnings, note), c.MachineReasons()...)
+	}
+	if c.KnowsSpeed() {
+		return warnings
 	}
 	if !c.Paired() && c.Sides.Named() {
 		warnings = append(warnings, "the sessions ran at different times, so a difference can come from the machine: "+

@@ -8,6 +8,7 @@ import (
 	"felix/internal/cells"
 	"felix/internal/contrast"
 	"felix/internal/runrecord"
+	"felix/internal/speed"
 	"felix/internal/stat"
 )
 
@@ -21,10 +22,11 @@ type Row struct {
 
 	Base, Head SideResult
 
-	// The ratio head/base.
+	// The ratio head/base, at equal speed of the machine where the trials show its effect.
 	Ratio           float64       // NaN if unknown
 	Interval        stat.Interval // confidence interval of the ratio; all NaN if unavailable
 	HasEnoughTrials bool          // whether there are enough trials or pairs for a 95 % interval
+	Machine         Machine
 
 	// Both counts are 0 unless trials are compared in pairs.
 	Pairs        int // pairs of trials that were compared
@@ -44,7 +46,7 @@ type SideResult struct {
 	Figure cells.Figure
 	Slow   int       // number of slow trials; see countSlow
 	SlowOf int       // number of trials that were checked for slowness
-	values []float64 // one per valid trial that has the metric
+	values []float64 // one per valid trial that has the metric; at equal speed where the trials show its effect
 	median float64   // of the trials that the ratio rests on
 }
 
@@ -201,10 +203,16 @@ func (m *Matched) compareInPairs(factor string) []Row {
 		r.Pairs = len(logs)
 		r.DroppedPairs = dropped
 		r.Ratio, r.Interval, r.HasEnoughTrials = stat.PairedRatio(logs, cells.Confidence)
+		r.Machine = Machine{Faster: math.NaN(), Ratio: r.Ratio, Interval: r.Interval}
+		if luck := cells.LuckOf(m.Base, m.Head, r.Metric); luck != nil {
+			logs, r.Machine.Corrected = pairs.LogRatiosLess(luck), true
+			r.Ratio, r.Interval, _ = stat.PairedRatio(logs, cells.Confidence)
+		}
 		if judged && r.Pairs > 0 {
 			const logRatioIfEqual = 0
 			r.P = stat.SignedRank(logs, logRatioIfEqual).TwoSided
 		}
+		r.equaliseSpeed(speed.EffectOn(r.Metric, m.Base.Sample(r.Metric), m.Head.Sample(r.Metric)))
 		r.countSlow(slowAgainstBase)
 		r.setFinding(whyNotJudged)
 	}

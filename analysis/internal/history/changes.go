@@ -29,15 +29,21 @@ func (r *Report) findChanges() {
 	}
 	for i := range r.Series {
 		s := &r.Series[i]
-		logs := make([]float64, len(s.Points)) // so that halving and doubling are equal steps
-		for k := range s.Points {
-			logs[k] = s.Points[k].logValue()
+		search := func(logOf func(*Point) float64) []stat.Change {
+			logs := make([]float64, len(s.Points)) // so that halving and doubling are equal steps
+			for k := range s.Points {
+				logs[k] = logOf(&s.Points[k])
+			}
+			moves := stat.Changes(logs, r.Level/float64(max(1, searched)))
+			for k := range moves {
+				moves[k].P = min(1, moves[k].P*float64(searched))
+			}
+			return moves
 		}
-		moves := stat.Changes(logs, r.Level/float64(max(1, searched)))
-		for k := range moves {
-			moves[k].P = min(1, moves[k].P*float64(searched))
+		moves := slices.DeleteFunc(search((*Point).logValue), s.mayBeMachine)
+		if s.Changes = s.large(moves, math.Log1p(r.least())); len(s.Changes) == 0 && s.knowsSpeed() {
+			s.explained = s.large(search((*Point).measuredLog), math.Log1p(r.least()))
 		}
-		s.keepLarge(moves, math.Log1p(r.least()))
 		if r.FailOn > 0 && !s.Ended && len(moves) > 0 {
 			s.findRegression(moves, math.Log1p(r.FailOn))
 		}
@@ -57,18 +63,19 @@ func (o Options) least() float64 {
 
 func (s *Series) tooShort() bool { return len(s.measured()) < stat.MinSeries }
 
-// keepLarge sets s.Changes to the moves of at least that size. Smaller ones in one direction add up to a slope.
-func (s *Series) keepLarge(moves []stat.Change, least float64) {
+// large returns the moves of at least that size. Smaller ones in one direction add up to a slope.
+func (s *Series) large(moves []stat.Change, least float64) (changes []Change) {
 	first := 0
 	for i, m := range moves {
 		if size := m.After - m.Before; math.Abs(size) >= least || size*(moves[first].After-moves[first].Before) < 0 {
 			first = i
 		}
 		if math.Abs(m.After-moves[first].Before) >= least {
-			s.Changes = append(s.Changes, s.join(moves[first:i+1]))
+			changes = append(changes, s.join(moves[first:i+1]))
 			first = i + 1
 		}
 	}
+	return changes
 }
 
 // findRegression sets s.Regression if the last level is worse than an earlier one by the limit, in one move or in many.
@@ -92,11 +99,8 @@ func (s *Series) findRegression(moves []stat.Change, limit float64) {
 	}
 
 	// A mend shows in the newest sessions before it is significant.
-	var newest []float64
-	figures := s.measured()
-	for _, f := range figures[len(figures)-stat.MinLevel:] {
-		newest = append(newest, math.Log(f.Median))
-	}
+	logs := s.logs()
+	newest := logs[len(logs)-stat.MinLevel:]
 	if s.worseBy(moves[first].Before, stat.Median(newest)) >= limit/2 {
 		decline := slices.Clone(moves[first : last+1])
 		decline[last-first].After = now
@@ -113,10 +117,7 @@ const (
 
 // findJump sets s.jump if the last sessions are worse by the factor than the median of up to stat.MinSeries before them.
 func (s *Series) findJump(factor float64) {
-	var logs []float64
-	for _, f := range s.measured() {
-		logs = append(logs, math.Log(f.Median))
-	}
+	logs := s.logs()
 	first := len(logs) - jumpSessions
 	if first < 1 {
 		return

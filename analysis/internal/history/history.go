@@ -2,8 +2,8 @@
 //
 // A session measures a set of cells. A cell holds the repeated trials of one benchmark case on one build
 // and machine. For each cell and metric, the package builds a time series with one median per session,
-// and searches it for steps and slopes. A change need not come from the code, because the machine itself may
-// have changed between sessions.
+// and searches it for steps and slopes. The machine may have changed between sessions, so the medians are taken
+// at equal speed of the machine where the trials tell that.
 package history
 
 import (
@@ -16,6 +16,7 @@ import (
 	"felix/internal/evidence"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
+	"felix/internal/speed"
 )
 
 // DefaultLevel is the default significance level, for all series together.
@@ -53,6 +54,9 @@ type Series struct {
 	Ended  bool // it measures other cases, or on another machine
 	Missed bool // it planned the cell, and did not record it
 
+	effect    speed.Effect
+	explained []Change // of the measured medians, in a series without Changes
+
 	doubt   string   // why the trials of the last session forbid a pass; "" if they do not
 	jump    string   // says how much worse the last sessions are, if that forbids a pass before it is significant
 	remarks []string // on the anomalies and warnings of the last session
@@ -78,6 +82,16 @@ func (s *Series) measured() []cells.Figure {
 	return figures
 }
 
+// logs returns the logValue of the points that have one, oldest first.
+func (s *Series) logs() (logs []float64) {
+	for i := range s.Points {
+		if s.Points[i].hasValue() {
+			logs = append(logs, s.Points[i].logValue())
+		}
+	}
+	return logs
+}
+
 // Point is the result of one session.
 type Point struct {
 	Session *runrecord.Session
@@ -87,12 +101,19 @@ type Point struct {
 
 	// NewVersions compares the versions of another system with the last ones that the series recorded.
 	NewVersions []runrecord.VersionChange
+
+	speed      speed.Reading
+	faster     float64 // speed, divided by the typical one of the series; NaN if unknown
+	correction float64 // added to the logarithm of the median, it gives that at the typical speed
 }
 
 func (p *Point) hasValue() bool { return optional.Finite(p.logValue()) }
 
-// logValue returns the logarithm of the median, or NaN if that must not be judged.
-func (p *Point) logValue() float64 {
+// logValue is measuredLog at the typical speed of the series.
+func (p *Point) logValue() float64 { return p.measuredLog() + p.correction }
+
+// measuredLog returns the logarithm of the median, or NaN if that must not be judged.
+func (p *Point) measuredLog() float64 {
 	if p.Figure.Obscured {
 		return math.NaN()
 	}
@@ -104,7 +125,9 @@ func Build(sessions []compare.Side, opts Options) *Report {
 	r := &Report{Options: opts}
 	collected := newCollector()
 	lastOfGrid := map[string]compare.Side{}
+	var all [][]cells.Cell
 	for _, session := range sessions {
+		all = append(all, session.Cells)
 		collected.addSession(session)
 		lastOfGrid[gridOf(session.Session)] = session
 		if len(session.Cells) > 0 {
@@ -113,7 +136,9 @@ func Build(sessions []compare.Side, opts Options) *Report {
 	}
 	r.Hosts = len(collected.hosts)
 	r.Disturbed = collected.disturbed
+	effects := cells.NewSpeedEffects(all...)
 	for _, s := range collected.series {
+		s.allowForSpeed(effects)
 		// A metric may be beyond reach, as is the memory of a remote server. A cell that never worked keeps its main one.
 		if len(s.measured()) > 0 || s.last().Figure.Obscured || s.Metric == s.last().Main.Metric {
 			if last := lastOfGrid[gridOf(s.last().Session)]; last.Session != s.last().Session {

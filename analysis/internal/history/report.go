@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -22,10 +23,6 @@ import (
 	"felix/internal/stat"
 )
 
-// caveat warns the reader against attributing every change to the code.
-const caveat = "A change can come from the machine, because the sessions ran at different times. " +
-	"To be sure, compare the builds with matrix ab."
-
 // WriteText writes the conclusion, the changes, and a line for each series.
 func (r *Report) WriteText(w io.Writer) error {
 	_, err := io.WriteString(w, r.screen().Text(true))
@@ -41,7 +38,7 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 func (r *Report) screen() display.Screen {
 	screen := display.Screen{Headline: r.headline(), Remarks: r.remarks()}
 	screen.Table.Header = []string{"metric", "first -> last", "n", "sessions", "result"}
-	var names, changes []string
+	var names, changes, explained []string
 	for i := range r.Series {
 		names = append(names, r.Name(&r.Series[i]))
 	}
@@ -63,6 +60,9 @@ func (r *Report) screen() display.Screen {
 				changes = append(changes, direction(c.Worse)+": "+name+": "+s.changeText(&c))
 			}
 		}
+		for _, c := range s.explained {
+			explained = append(explained, "machine: "+name+": "+s.explainedText(&c))
+		}
 	}
 	if n := r.count(func(s *Series) bool { return !s.Ended && s.tooShort() }); n > 0 {
 		screen.Reasons = append(screen.Reasons, fmt.Sprintf("too few sessions in %d series: a change can show from %d on", n, stat.MinSeries))
@@ -70,7 +70,7 @@ func (r *Report) screen() display.Screen {
 	if n := r.count(func(s *Series) bool { return !s.Ended && s.lacksLast() }); n > 0 {
 		screen.Reasons = append(screen.Reasons, fmt.Sprintf("the last session has no valid result for %d series", n))
 	}
-	screen.Reasons = append(screen.Reasons, changes...)
+	screen.Reasons = slices.Concat(screen.Reasons, changes, explained)
 	return screen
 }
 
@@ -131,7 +131,7 @@ func (r *Report) remarks() []display.Remark {
 	if r.Disturbed > 0 {
 		add("left out", "%s that instruments disturbed", phrase.Count(r.Disturbed, "case"))
 	}
-	add("note", "%s", caveat)
+	add("note", "%s", r.caveat())
 	return remarks
 }
 
@@ -208,6 +208,9 @@ func (s *Series) changeText(c *Change) string {
 	if server := after.Session.Server; server != nil && server.Subject != "" {
 		text += fmt.Sprintf(" %q", server.Subject)
 	}
+	if machine := s.machineText(c); machine != "" {
+		text += ", " + machine
+	}
 	var also []string
 	for _, p := range s.Points[c.From+1 : c.At+1] {
 		if p.NewSettings {
@@ -245,7 +248,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		FailOn:    r.FailOn,
 		Verdict:   r.Verdict(),
 		Level:     r.Level,
-		Caveat:    caveat,
+		Caveat:    r.caveat(),
 		Points:    r.pointRows(),
 		Anomalies: r.found.Shares,
 	})
@@ -326,5 +329,7 @@ func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 		{"label", flat.Text(p.Session.Label)},
 		{"change_from_session_id", changeFrom},
 		{"regression", s.Regression != nil},
+		{"speed_ratio", flat.Number(p.faster)},
+		{"judged_median", flat.Number(p.Figure.Median * math.Exp(p.correction))},
 	}
 }

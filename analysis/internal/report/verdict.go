@@ -37,7 +37,11 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 		if sides := sr.comparisons[0].Sides; sides.Named() {
 			next = asSentence(compare.RankHint(sides.Base, sides.Head))
 		}
-		addComparison(p, sr.comparisons[0], "The sessions ran at different times, so the machine may have changed between them. "+next)
+		trust := "The sessions ran at different times, so the machine may have changed between them. " + next
+		if sr.comparisons[0].KnowsSpeed() {
+			trust = ""
+		}
+		addComparison(p, sr.comparisons[0], trust)
 	case input.IsRanking(first.Session):
 		ranking, err := first.Ranking()
 		if ranking != nil {
@@ -57,6 +61,9 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 			p.Verdict = pictures[0].Title // the first picture sums up the session
 		}
 		p.Trust = cells.QuotabilitySummary(first.Cells) + "."
+		if machine := cells.MachineSummary(first.Cells); machine != "" {
+			p.Trust += " The machine: " + machine + "."
+		}
 		addEffects(p, first)
 		if len(pictures) > 0 && pictures[0].Kind == "overview" && first.Session.Kind == runrecord.SessionKindGrid {
 			addOrdersVerdict(p, first)
@@ -128,8 +135,11 @@ func (sr *Report) addABVerdict(p *Page, say load.Say) error {
 
 // addComparison sets the verdict and the headline numbers from c, without deciding on pass or fail.
 func addComparison(p *Page, c *compare.Comparison, trust string) {
+	if note := c.SpeedNote(); note != "" {
+		trust = strings.TrimSpace(asSentence(note) + " " + trust)
+	}
 	p.Verdict, p.Trust = c.Conclusion(), trust
-	p.Notes = slices.Concat(p.Notes, c.Evidence())
+	p.Notes = slices.Concat(p.Notes, c.Evidence(), c.MachineReasons())
 	if few := c.TooFew(); few != "" {
 		p.Trust = asSentence(few) + " " + trust
 	}

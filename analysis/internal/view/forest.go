@@ -171,6 +171,8 @@ func findingText(r *compare.Row, sides contrast.Sides) string {
 // speed drifts.
 func timingCaption(c *compare.Comparison) string {
 	switch {
+	case c.KnowsSpeed():
+		return "Sessions of different times."
 	case !c.Paired():
 		return "Sessions of different times: the machine may have changed."
 	case c.Factor == compare.ArmFactor:
@@ -184,6 +186,9 @@ func comparisonNotes(c *compare.Comparison) []string {
 	var notes []string
 	if c.Shared != "" {
 		notes = append(notes, "All cases: "+c.Shared+".")
+	}
+	if note := c.SpeedNote(); note != "" {
+		notes = append(notes, note+".")
 	}
 	for _, d := range c.Differences {
 		notes = append(notes, c.ForPeople(d)+".")

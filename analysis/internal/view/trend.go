@@ -19,7 +19,7 @@ func TrendOf(s *history.Series) *chart.Trend {
 			Caption: s.Cell,
 			Source:  chart.SourceOf(filepath.Base(newest.Session.Dir), &newest.Build, newest.HostName),
 			Shape:   chart.ShapeOf(&newest.Case.Case),
-			Notes:   []string{"A change can come from the machine. To be sure, compare the builds with matrix ab."},
+			Notes:   []string{s.Caveat()},
 		},
 		Measure: measure,
 		Unit:    unit,

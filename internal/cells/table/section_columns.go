@@ -179,7 +179,7 @@ func (s *section) verdictText(c *cells.Cell) string {
 		case counts[m] > 0:
 			marks = append(marks, fmt.Sprintf("%d %s", counts[m], m))
 		case m == cells.MarkSpread:
-			marks = append(marks, fmt.Sprintf("%s %s", m, mainSpreadText(c)))
+			marks = append(marks, fmt.Sprintf("%s %s", m, spreadText(c.Machine.Spread)))
 		default:
 			marks = append(marks, string(m))
 		}

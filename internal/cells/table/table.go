@@ -107,6 +107,8 @@ func (t Table) writeConclusion(p *display.Document, common []cells.Mark) {
 		p.Paragraph(bullet, line)
 	}
 	say(slow > 0, "slow: %s, more than %g x slower than the fastest tenth of the case", phrase.Count(slow, "trial"), stat.SlowFactor)
+	machine := cells.MachineSummary(t.Cells)
+	say(machine != "", "the machine: %s", machine)
 	say(interrupted > 0, "not in the figures: %s that the user interrupted", phrase.Count(interrupted, "trial"))
 	say(superseded > 0, "not in the figures: %s, repeated on a quiet machine", phrase.Count(superseded, "noisy trial"))
 	for _, c := range caveatTexts {
@@ -193,5 +195,6 @@ var caveatTexts = []struct {
 	{cells.CaveatRange, "latency too low or rate too high for the bench, according to its calibration"},
 	{cells.CaveatBlocks, "trials that shared a server process count as one, in medians and intervals"},
 	{cells.MarkObscured, "the bench's own delays could explain a percentile with this mark: do not quote it"},
+	{cells.CaveatMachine, "the trials differ much, but the speed of the machine explains it"},
 	{cells.CaveatLink, "the emulated link was overloaded, so it delayed or dropped more than --link says"},
 }

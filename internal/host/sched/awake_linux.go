@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime"
 	"strings"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -41,19 +42,17 @@ func canPollWhenIdle() bool {
 	return err == nil && strings.TrimSpace(string(name)) == "POLL"
 }
 
-// KeepAwake is the fallback for DisableIdleHalt that needs no kernel support. It runs a busy loop on
-// each of the given processors, in a lowest-priority thread that yields at once to any other thread.
+// WhenIdle calls loop on each of the given processors, in a lowest-priority thread that yields at once to any other thread.
 //
-// KeepAwake returns when the loops have started. They cannot be stopped, so call it in a dedicated
-// process.
-func KeepAwake(cpus []int) error {
+// WhenIdle returns when the loops have started. The whole process keeps that priority, so call it in a dedicated one.
+func WhenIdle(cpus []int, loop func(cpu int)) error {
 	if err := lowerPriority(); err != nil { // first, so that the threads of the loops inherit it
 		return err
 	}
 	runtime.GOMAXPROCS(len(cpus) + 1) // one per loop, plus one for the rest of the process
 	started := make(chan error)
 	for _, cpu := range cpus {
-		go occupy(cpu, started)
+		go occupy(cpu, loop, started)
 	}
 	var errs error
 	for range cpus {
@@ -62,22 +61,27 @@ func KeepAwake(cpus []int) error {
 	return errs
 }
 
-// occupy pins its thread to cpu, sends the outcome to started and, if successful, spins forever.
-func occupy(cpu int, started chan<- error) {
+// occupy pins its thread to cpu, sends the outcome to started and, if successful, calls loop.
+func occupy(cpu int, loop func(cpu int), started chan<- error) {
 	runtime.LockOSThread()
 	err := pin(cpu)
 	started <- err
 	if err == nil {
-		spin()
+		loop(cpu)
 	}
 }
 
-// spin never returns, because x stays at sqrt(2+2) = 2. Each square root must wait for the previous
-// one, which leaves most of the core's execution units free for the sibling hardware thread.
-func spin() {
-	x := 2.0
-	for x > 0 {
-		x = math.Sqrt(x + 2)
+// Spin keeps its processor busy for d. Within WhenIdle it is the fallback for DisableIdleHalt that needs no kernel support.
+//
+// Each square root must wait for the previous one, which leaves most of the core's execution units free for the sibling hardware
+// thread.
+func Spin(d time.Duration) {
+	const rootsPerClockRead = 4096
+	x := 2.0 // and it stays at sqrt(2+2)
+	for began := time.Now(); x > 0 && time.Since(began) < d; {
+		for range rootsPerClockRead {
+			x = math.Sqrt(x + 2)
+		}
 	}
 }
 

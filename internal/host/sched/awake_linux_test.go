@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// KeepAwake must give each processor a thread that never sleeps, and that yields to all others.
+// Spin in WhenIdle must give each processor a thread that never sleeps, and that yields to all others.
 func TestKeepAwake(t *testing.T) {
 	cmd := exec.Command(os.Args[0], awakeKeeperArg)
 	in, err := cmd.StdinPipe()

@@ -14,8 +14,5 @@ var errAwake = errors.New("processors cannot be kept awake on " + runtime.GOOS)
 // DisableIdleHalt always returns an error on this system.
 func DisableIdleHalt() (io.Closer, error) { return nil, errAwake }
 
-// KeepAwake always returns an error on this system.
-func KeepAwake([]int) error { return errAwake }
-
 // WakeTime always returns an error on this system.
 func WakeTime([2]int) (time.Duration, error) { return 0, errAwake }

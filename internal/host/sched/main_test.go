@@ -45,7 +45,7 @@ const awakeKeeperArg = "keep-awake"
 func keepAwake() int {
 	cpus, err := Affinity()
 	if err == nil {
-		err = KeepAwake(cpus)
+		err = WhenIdle(cpus, func(int) { Spin(time.Hour) })
 	}
 	if err != nil {
 		fmt.Println(err)

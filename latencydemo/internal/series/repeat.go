@@ -107,6 +107,9 @@ func addBriefStatistics(p *display.Page, c *cells.Cell) {
 	if hasSlowTrials := c.SlowModes.K > 0; hasSlowTrials {
 		p.Toned(display.Doubtful, "slow modes", "%s", slowText(c))
 	}
+	if text := cells.MachineSummary([]cells.Cell{*c}); text != "" {
+		p.Line("machine", "%s", text)
+	}
 	if text, significant := driftText(c); significant {
 		p.Toned(display.Doubtful, "drift", "%s", text)
 	}

@@ -1,9 +1,7 @@
 package trial_test
 
 import (
-	"io"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -35,31 +33,5 @@ func TestAwake(t *testing.T) {
 		if to, _ := os.Readlink("/proc/self/fd/" + f.Name()); strings.Contains(to, "cpu_dma_latency") {
 			t.Error("the kernel still keeps the processors awake")
 		}
-	}
-}
-
-// Without the kernel's help, a process of its own runs busy loops. It must end when the runner is gone.
-func TestBusyLoopsEndWithTheRunner(t *testing.T) {
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "role", "awake")
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	line := make([]byte, 6)
-	if _, err := io.ReadFull(out, line); err != nil || string(line) != "awake\n" {
-		t.Errorf("%q, %v", line, err)
-	}
-	if err := in.Close(); err != nil {
-		t.Error(err)
-	}
-	if err := cmd.Wait(); err != nil {
-		t.Error(err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"felix/internal/host"
+	"felix/internal/host/sentinel"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -74,6 +75,7 @@ func (w *witness) machine(c *claims) {
 	r := w.r
 	wake := time.Duration(num(r.Host.WakeNs))
 	c.claim(runtime.NumCPU() == 1 || wake > 500*time.Nanosecond && wake < w.took, "a processor wakes another in %v", wake)
+	w.speed(c)
 	mtu, err := os.ReadFile("/sys/class/net/lo/mtu")
 	c.claim(err == nil && r.Host.Interface != nil && r.Host.Interface.Name == "lo" && fmt.Sprintln(r.Host.Interface.MTUBytes) == string(mtu), "interface %s, lo has an MTU of %s", asJSON(r.Host.Interface), mtu)
 	if n := r.Host.Noise; n != nil {
@@ -120,6 +122,24 @@ func (w *witness) machine(c *claims) {
 }
 
 // link compares what the link did with what was asked of it, and with what the connections sent.
+// speed holds the speed of the run to those of its samples, of which it is a mean.
+func (w *witness) speed(c *claims) {
+	var speeds []int64
+	for _, s := range w.samples {
+		if s.SpeedPerSec != nil {
+			speeds = append(speeds, *s.SpeedPerSec)
+		}
+	}
+	s := w.r.Speed
+	if s == nil || len(speeds) == 0 {
+		c.claim(s == nil && len(speeds) == 0, "speed %s, but %d samples have one", asJSON(s), len(speeds))
+		return
+	}
+	c.claim(s.Version == sentinel.Version && s.PerSec >= slices.Min(speeds) && s.PerSec <= slices.Max(speeds), "speed %+v, in samples %v", *s, speeds)
+	most := int64(runtime.NumCPU()) * int64(1+w.took/sentinel.DefaultEvery)
+	c.claim(s.Readings >= int64(len(speeds)) && s.Readings <= most, "%d readings, want %d to %d", s.Readings, len(speeds), most)
+}
+
 func (w *witness) link(c *claims) {
 	want, l := w.plan.Case.Link, w.r.Link
 	if c.claim((l != nil) == (want != workload.Link{}), "link %s, want %v", asJSON(l), want); l == nil {

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"felix/internal/build"
@@ -33,10 +34,11 @@ type witness struct {
 	took          time.Duration
 	build         runrecord.Build
 	facts         host.Info
-	loads         []string                          // load averages of the machine, before and after
-	before, after host.Usage                        // of this process
-	slack         time.Duration                     // timer slack of this process, which children inherit
-	cpus          string                            // processors that this process may use
+	loads         []string      // load averages of the machine, before and after
+	before, after host.Usage    // of this process
+	slack         time.Duration // timer slack of this process, which children inherit
+	cpus          string        // processors that this process may use
+	samples       []runrecord.Sample
 	lines         map[string]transport.Timeline     // of the connections, by the record's ids
 	whole         runrecord.Latency                 // including histograms for which the record may have no room
 	histograms    map[string]runrecord.Distribution // summaries of the histograms in whole, by their text
@@ -75,6 +77,9 @@ func observe(t *testing.T, run recordedRun) *witness {
 		t.Fatal(err)
 	}
 	if w.r, err = runrecord.Parse(bytes.TrimSpace(line)); err != nil {
+		t.Fatal(err)
+	}
+	if w.samples, err = runrecord.ReadSamples(fstest.MapFS{runrecord.SamplesFile: {Data: out.Extras[runrecord.SamplesFile]}}); err != nil {
 		t.Fatal(err)
 	}
 	conns := bufio.NewScanner(bytes.NewReader(out.Extras["connections.jsonl"]))

@@ -37,7 +37,8 @@ func (t *trial) openSampler() {
 	}
 	what := usage.Sampled{
 		Server:        t.serverNodes,
-		Ours:          []int{os.Getpid(), t.proc.Machine.LoopsPID()},
+		Sentinel:      t.proc.Machine.Sentinel,
+		Ours:          []int{os.Getpid()},
 		SharedMachine: t.Sizes.Turn.Of > 1 || t.ranks != nil && !t.ranks.OnlyRankOn(t.ranks.HostOf(plan.RankName(0))),
 	}
 	for _, c := range t.children() {

@@ -7,7 +7,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/gate"
-	"felix/internal/session"
+	"felix/internal/host/sentinel"
 	"felix/internal/verdict"
 	"felix/internal/workload"
 	"felix/internal/workload/omb"
@@ -59,7 +59,7 @@ type Options struct {
 	NoLimits   bool          // ignore the limits of the gate, which say nothing of a difference between two builds
 	firstPair  int           // see design.Pairs.First
 	coolAlone  bool          // see session.Session.CoolAlone
-	sentinel   time.Duration // duration of each speed check of the machine
+	sentinel   time.Duration // time between two readings of the machine's speed
 
 	// Session and output.
 	Resume     string // directory of the session to continue
@@ -147,7 +147,7 @@ func (o *Options) defineTimingFlags(f *pflag.FlagSet) {
 	f.DurationVar(&o.Budget, "budget", 0, "limit for the total time; without a verdict by then: inconclusive")
 	f.DurationVar(&o.Timeout, "timeout", 0, "kill a trial after this time (default: 4 x estimate, at least 2m)")
 	f.DurationVar(&o.Cooldown, "cooldown", 200*time.Millisecond, "pause before each trial (in turns: if given)")
-	f.DurationVar(&o.sentinel, "sentinel", session.SentinelTime, "time of each speed check of the machine; 0: none")
+	f.DurationVar(&o.sentinel, "sentinel", sentinel.DefaultEvery, "time between readings of the machine's speed; 0: none")
 	f.Uint64Var(&o.Seed, "seed", 0, "seed of the random order (default: a new one)")
 }
 

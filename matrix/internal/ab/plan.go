@@ -126,9 +126,6 @@ func (x *Experiment) applyRuleFlags() (err error) {
 	if x.opts.aa || x.opts.NoLimits {
 		x.Spec.Limits = nil
 	}
-	if x.opts.sentinel == 0 { // the machine speed checks are turned off, so the gate must not require them
-		x.Spec.SentinelOptional = true
-	}
 	return nil
 }
 
@@ -392,7 +389,7 @@ func (x *Experiment) trialTime(a *arm, cell int) time.Duration {
 		cold = 0
 	}
 	if slices.ContainsFunc(x.arms, apart) || x.Session != nil && session.SliceObstacle(x.Done, cell) != "" {
-		return x.opts.Cooldown + 2*x.opts.sentinel + cold + x.model.Trial(c) // with the two speed checks of the machine
+		return x.opts.Cooldown + cold + x.model.Trial(c)
 	}
 	share := x.model.Turn(c, len(x.arms)) + cold/time.Duration(len(x.arms))
 	if !x.opts.coolAlone {

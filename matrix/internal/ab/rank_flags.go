@@ -52,7 +52,6 @@ func newRankFlags(o *Options) *pflag.FlagSet {
 	o.defineBuildFlags(ofAB)
 	o.defineTimingFlags(ofAB)
 	o.defineSessionFlags(ofAB)
-	o.sentinel = 0 // a ranking does not read the speed checks of the machine
 
 	f := cli.NewFlagSet("matrix rank")
 	f.Var(&o.limits, "limit", "as 'p99 < 5ms': who keeps it; without a load: rank by capacity")

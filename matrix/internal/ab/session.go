@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/gate"
+	"felix/internal/host/sentinel"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
@@ -34,8 +35,8 @@ func (x *Experiment) OpenSession() (release func(), err error) {
 
 // prepareSession sets x.Session, and x.design, which chooses the order of the trials. It writes no files.
 func (x *Experiment) prepareSession() {
-	if !x.usesGate() { // only the gate reads the speed checks of the machine
-		x.opts.sentinel, x.Spec.SentinelOptional = 0, true
+	if !x.usesGate() || x.opts.sentinel == 0 {
+		x.Spec.SentinelOptional = true
 	}
 	info := x.sessionInfo()
 	x.Session = &session.Session{
@@ -47,7 +48,7 @@ func (x *Experiment) prepareSession() {
 		Timeout:       x.opts.Timeout,
 		Cooldown:      x.opts.Cooldown,
 		CoolAlone:     x.opts.coolAlone,
-		Sentinel:      x.opts.sentinel,
+		Env:           sentinel.Env(x.opts.sentinel),
 		Calibrate:     x.opts.Calibrate,
 		Started:       x.showTrial,
 		Ended:         x.trialEnded,
@@ -115,6 +116,7 @@ func (x *Experiment) createSession() error {
 	if err != nil {
 		return err
 	}
+	x.Spec.SentinelOptional = x.Spec.SentinelOptional || !session.MeasureSpeed(x.Stop.Soft, x.Session.Arms)
 	x.SayWarnings()
 	x.Description = x.newDescription(promiseDifference)
 	if err := x.Description.Write(x.Dir); err != nil {

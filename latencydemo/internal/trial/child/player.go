@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/host/sentinel"
 	"felix/internal/runrecord"
 	"felix/internal/settings"
 	"felix/latencydemo/internal/trial/crowd"
@@ -52,6 +53,14 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) (code int, i
 	if len(args) == 0 || args[0] != role.Arg {
 		return 0, false
 	}
+	if len(args) == 3 && args[1] == sentinel.Role {
+		signal.Ignore(syscall.SIGINT)
+		if err := sentinel.Main(args[2], stdin, stdout); err != nil {
+			fmt.Fprintf(stderr, "%s: %v\n", sentinel.Role, err)
+			return 1, true
+		}
+		return 0, true
+	}
 	if len(args) != 2 {
 		fmt.Fprintln(stderr, "role: want one name: broker, relay, link, publisher or subscriber")
 		return 2, true
@@ -59,9 +68,6 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) (code int, i
 	// Ctrl-C in a terminal reaches the whole process group, and so may a supervisor's SIGTERM. Roles must survive both, because
 	// the runner needs them to deliver the messages in flight. Only the runner decides when a role ends.
 	signal.Ignore(syscall.SIGINT)
-	if args[1] == usage.AwakeRole { // this role only keeps the processors from halting
-		return usage.PlayAwake(stdin, stdout, stderr), true
-	}
 	return playRole(args[1], pollable(stdin), stdout, stderr), true
 }
 

@@ -78,6 +78,7 @@ func (j *judgement) recordMeasurePhase(r *runrecord.Record) *measure.Merged {
 	j.judgeGaps()
 	merged := j.recordMeasurements(r)
 	j.recordTimeZero(r, merged)
+	j.recordSpeed(r)
 	j.removeTimesAcrossClocks(r)
 	j.recordStages(r, merged)
 	return merged

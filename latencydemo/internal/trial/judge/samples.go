@@ -11,6 +11,8 @@ import (
 
 	"felix/internal/host"
 	"felix/internal/host/pause"
+	"felix/internal/host/sentinel"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/latencydemo/internal/measure"
@@ -25,6 +27,17 @@ func (j *judgement) recordTimeZero(r *runrecord.Record, m *measure.Merged) {
 	}
 	if !j.MeasureStartTime.IsZero() {
 		r.TimeZero = j.MeasureStartTime.Add(time.Duration(j.zero - j.MeasureStart)).UTC()
+	}
+}
+
+// recordSpeed sums up the sentinel's readings.
+func (j *judgement) recordSpeed(r *runrecord.Record) {
+	var all sentinel.Readings
+	for i := range j.Readings {
+		all = all.Plus(j.Readings[i].Sentinel)
+	}
+	if all.N > 0 {
+		r.Speed = &runrecord.Speed{Version: sentinel.Version, PerSec: all.Speed(), Readings: all.N}
 	}
 }
 
@@ -54,6 +67,7 @@ func (j *judgement) samples() []runrecord.Sample {
 			ServerCPUNs: known(r.ServerCPUNs), ServerIdleNs: known(r.ServerIdleNs), ServerWaitNs: known(r.ServerWaitNs),
 			ServerRSSBytes: known(r.ServerRSSBytes), ServerState: serverStates[r.State], ThrottledNs: known(r.ThrottledNs),
 			OthersCPUNs: known(r.OthersCPUNs), StealNs: known(r.StealNs), LostPackets: known(r.Retransmitted),
+			SpeedPerSec: optional.NonZero(r.Sentinel.Speed()),
 		})
 	}
 	for _, p := range j.Processes {

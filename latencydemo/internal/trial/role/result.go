@@ -106,7 +106,7 @@ type ProcessResult struct {
 type MachineResult struct {
 	Facts      host.Info          `json:"facts"`              // set only for remote machines
 	AwakeBy    string             `json:"awake_by,omitempty"` // the method that kept the processors awake; "" for none
-	AwakeNs    map[int]int64      `json:"awake_ns,omitempty"` // CPU time of that method by CPU, counted neither as cost nor as noise
+	AwakeNs    map[int]int64      `json:"awake_ns,omitempty"` // CPU time of the sentinel and its busy loops by CPU, counted neither as cost nor as noise
 	WakeNs     *int64             `json:"wake_ns"`            // how long one processor takes to wake another; nil if unknown
 	Noise      host.Noise         `json:"noise"`              // load on the machine, including the trial's own processes
 	UDP        host.UDP           `json:"udp"`

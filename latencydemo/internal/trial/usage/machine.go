@@ -9,6 +9,7 @@ import (
 	"felix/internal/host"
 	"felix/internal/host/lock"
 	"felix/internal/host/sched"
+	"felix/internal/host/sentinel"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/cluster"
@@ -23,24 +24,42 @@ import (
 // Call Prepare before the trial, mark at the end of the warm-up, and freeze when the last messages
 // have arrived. One process per machine owns the watch. In the other processes the pointer is nil.
 type MachineWatch struct {
+	Sentinel *sentinel.Process // nil unless Prepare has started one
+
+	remote         bool                // a MachineKeeper owns it, and nothing samples the speed
 	awake          awake               // keeps the processors from halting
-	awakeBefore    map[int]int64       // CPU time, in ns by CPU, that awake had used when the measurement began
+	awakeBefore    map[int]int64       // CPU time, in ns by CPU, that the sentinel had used when the measurement began
 	udpBefore      host.UDP            // the kernel's UDP counters when the measurement began
 	throttleBefore host.ThrottleCounts // of the cgroups when the measurement began
 	noise          *host.Sampler       // samples the machine's load; nil until the measurement begins
 	result         role.MachineResult
 }
 
-// Prepare keeps the processors awake if the plan asks for that, and measures their wake-up time.
+// Prepare keeps the processors awake if the plan asks for that, starts to measure their speed, and measures their wake-up time.
 // onlyRank is false if another instance of this program runs part of the trial on this machine.
+//
+// When several trials run at once and take turns to publish, the first does the first two for all. With two
+// busy loops per processor, the kernel delayed messages by up to 4 ms, and the p99 of single messages
+// rose from 0.4 ms to 1.5 ms.
 func (m *MachineWatch) Prepare(p *plan.Plan, onlyRank bool) {
 	if p.SimulatedMachine != nil {
 		return
 	}
-	if mustKeepAwake(p) {
+	mayHalt := func(err error) {
+		m.result.Warn = append(m.result.Warn,
+			runrecord.CodeMayHalt.Warning("idle processors may halt, so latencies can include their wake-up time: %v", err))
+	}
+	firstOrOnlyTrial := p.Sizes.Turn.Number <= 1
+	if firstOrOnlyTrial && p.Case.Awake == workload.AwakeOn {
 		if err := m.awake.start(onlyRank); err != nil {
-			m.result.Warn = append(m.result.Warn,
-				runrecord.CodeMayHalt.Warning("idle processors may halt, so latencies can include their wake-up time: %v", err))
+			mayHalt(err)
+		}
+	}
+	if err := m.startSentinel(&p.Case, firstOrOnlyTrial && !m.remote); err != nil {
+		m.result.Warn = append(m.result.Warn, runrecord.CodeUnobserved.Warning("the speed of the machine is unknown: %v", err))
+		if m.awake.how == awakeByLoops {
+			m.awake.how = ""
+			mayHalt(err)
 		}
 	}
 	if warning := cluster.SlurmCPUWarning(os.Getenv, runtime.NumCPU()); warning != "" {
@@ -50,25 +69,13 @@ func (m *MachineWatch) Prepare(p *plan.Plan, onlyRank bool) {
 	m.result.WakeNs = measureWakeNs()
 }
 
-// LoopsPID returns the process that keeps the processors awake, or 0 if there is none.
-func (m *MachineWatch) LoopsPID() int {
-	if m.awake.loops == nil {
-		return 0
+// Release lets the processors halt again, and ends the sentinel.
+func (m *MachineWatch) Release() {
+	m.awake.stop()
+	if m.Sentinel != nil {
+		m.Sentinel.Stop()
+		m.Sentinel = nil
 	}
-	return m.awake.loops.PID()
-}
-
-// Release lets the processors halt again.
-func (m *MachineWatch) Release() { m.awake.stop() }
-
-// mustKeepAwake reports whether the trial with the plan p has to keep the processors awake.
-//
-// When several trials run at once and take turns to publish, the first does so for all. With two
-// busy loops per processor, the kernel delayed messages by up to 4 ms, and the p99 of single messages
-// rose from 0.4 ms to 1.5 ms.
-func mustKeepAwake(p *plan.Plan) bool {
-	firstOrOnlyTrial := p.Sizes.Turn.Number <= 1
-	return p.Case.Awake == workload.AwakeOn && firstOrOnlyTrial
 }
 
 // measureWakeNs returns how long one processor takes to wake another. It returns nil if that cannot
@@ -91,7 +98,7 @@ func (m *MachineWatch) mark() {
 		return
 	}
 	m.noise = host.StartNoise()
-	m.awakeBefore = m.awake.cpuNs()
+	m.awakeBefore = m.sentinelNs()
 	m.udpBefore = host.ReadUDP()
 	m.throttleBefore = host.ReadThrottleCounts()
 }
@@ -104,7 +111,7 @@ func (m *MachineWatch) freeze() {
 	m.result.UDP = host.ReadUDP().Sub(m.udpBefore)
 	m.result.Noise = m.noise.Stop()
 	m.result.Throttling = host.ReadThrottleCounts().Since(m.throttleBefore)
-	m.result.AwakeNs = m.awake.cpuNs()
+	m.result.AwakeNs = m.sentinelNs()
 	for cpu := range m.result.AwakeNs {
 		m.result.AwakeNs[cpu] -= m.awakeBefore[cpu]
 	}
@@ -129,7 +136,7 @@ type MachineKeeper struct {
 
 // NewMachineKeeper makes proc the process that monitors its machine.
 func NewMachineKeeper(p *plan.Plan, proc *Process) *MachineKeeper {
-	proc.Machine = &MachineWatch{result: role.MachineResult{Facts: host.Facts()}}
+	proc.Machine = &MachineWatch{remote: true, result: role.MachineResult{Facts: host.Facts()}}
 	return &MachineKeeper{plan: p, machine: proc.Machine}
 }
 

@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"slices"
 	"testing"
 
 	"felix/internal/workload"
@@ -25,6 +26,15 @@ func TestARunningServerOnLoopbackGetsItsShare(t *testing.T) {
 		p.Case, p.External = workload.Case{Topology: workload.TopologyExternal, Load: tt.load}, &plan.External{Addr: tt.addr}
 		if got := autoProcs(&p.Case, 0, cpus, p.SharingWithServer()); got != tt.want {
 			t.Errorf("%s under the load %v: GOMAXPROCS %d, want %d", tt.addr, tt.load, got, tt.want)
+		}
+	}
+}
+
+func TestCPUsInUse(t *testing.T) {
+	all := []int{0, 1, 2, 3}
+	for cpus, want := range map[workload.CPUs][]int{"": all, "broker=0": all, "broker=0,pub=2,sub=2-3": {0, 2, 3}} {
+		if got := cpusInUse(&workload.Case{CPUs: cpus}, all); !slices.Equal(got, want) {
+			t.Errorf("--cpus %q: %v, want %v", cpus, got, want)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"felix/internal/host"
+	"felix/internal/host/sentinel"
 )
 
 // SampleEvery is the length of a reading. Readings end at its multiples on the machine's clock, as the intervals of a run do.
@@ -22,6 +23,7 @@ type Sampler struct {
 	server      host.ServerMeter
 	others      *host.OthersMeter
 	retransmits *host.RetransmitMeter // nil without TCP
+	sentinel    *sentinel.Process     // may be nil
 	births      *host.Births
 	readAt, due int64
 	blind       bool // CPU time that is not ours may yet belong to the measurement
@@ -44,8 +46,9 @@ type Sampler struct {
 // Sampled says what a Sampler reads.
 type Sampled struct {
 	Server     *ServerNodes
-	Ours       []int // the processes of the bench on this machine; any that is the server counts as that
-	TCPClients []int // those of them whose TCP connections carry the messages
+	Sentinel   *sentinel.Process // may be nil
+	Ours       []int             // the processes of the bench on this machine; any that is the server counts as that
+	TCPClients []int             // those of them whose TCP connections carry the messages
 	// SharedMachine says that other trials or ranks use the machine too, and would pass for other programs.
 	SharedMachine bool
 }
@@ -54,11 +57,14 @@ type Sampled struct {
 func OpenSampler(what Sampled) *Sampler {
 	const room = 1024 // for 100 s in which the keeper is held up
 	s := &Sampler{
-		births: host.OpenBirths(), blind: what.SharedMachine || what.Server.hidden,
+		births: host.OpenBirths(), blind: what.SharedMachine || what.Server.hidden, sentinel: what.Sentinel,
 		taken: make(chan host.Reading, room), call: make(chan struct{}, 1), nodes: what.Server, clients: what.TCPClients,
 	}
 	server := s.surveyServer()
 	ours := slices.DeleteFunc(slices.Clone(what.Ours), func(pid int) bool { return slices.Contains(server, pid) })
+	if s.sentinel != nil {
+		ours = append(ours, s.sentinel.PID())
+	}
 	s.others = host.OpenOthersMeter(ours, server)
 	if len(s.clients) > 0 {
 		s.retransmits = host.OpenRetransmitMeter(s.clients)
@@ -118,6 +124,9 @@ func (s *Sampler) read(now int64) host.Reading {
 	s.others.Read(&r, serverNs)
 	if s.retransmits != nil {
 		s.retransmits.Read(&r)
+	}
+	if s.sentinel != nil {
+		r.Sentinel = s.sentinel.Take()
 	}
 	return r
 }

@@ -1,0 +1,106 @@
+package compare_test
+
+import (
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"felix/analysis/internal/compare"
+	"felix/internal/cells/cellstest"
+	"felix/internal/racetest"
+	"felix/internal/runrecord"
+)
+
+func TestChangeIsThatAtEqualSpeed(t *testing.T) {
+	const warning = "identical builds"
+	for _, tt := range []struct {
+		name         string
+		power, speed float64 // the speed is that of head
+		us           float64 // of head; base has 100
+		edit         func(*runrecord.Record)
+		want         compare.Finding
+		corrected    bool
+		says         string
+	}{
+		{name: "a slower machine", power: 2, speed: 0.9, us: 100, want: compare.Unclear, corrected: true, says: "% slower; at equal speed, "},
+		{name: "a regression that a faster machine hides", power: 2, speed: 1.1, us: 121, want: compare.Worse, corrected: true, says: "% faster; at equal"},
+		{name: "speeds far apart", power: 2, speed: 0.7, us: 100, want: compare.Unclear, corrected: true, says: "is an extrapolation"},
+		{name: "a timer, and a regression as large as a slope of 2", power: 0, speed: 0.9, us: 123, want: compare.Worse, says: "nothing is corrected"},
+		{name: "another sentinel", power: 2, speed: 0.9, us: 100, edit: func(r *runrecord.Record) { r.Speed.Version++ }, want: compare.Worse, says: warning},
+		{name: "no speed", power: 2, speed: 0.9, us: 100, edit: func(r *runrecord.Record) { r.Speed = nil }, want: compare.Worse, says: warning},
+	} {
+		m := cellstest.Machine{Rand: rand.New(rand.NewPCG(1, 2)), Speed: 1, Varies: 0.05, Power: tt.power, Rest: 0.03}
+		base := m.Trials(12, 100, 256)
+		m.Speed = tt.speed
+		head := m.Trials(12, tt.us, 256)
+		for _, r := range head {
+			if tt.edit != nil {
+				tt.edit(r)
+			}
+		}
+		r := first(t, side("a", base), side("b", head))
+		if r.Finding != tt.want || r.Machine.Corrected != tt.corrected {
+			t.Errorf("%s: %s, corrected %v, want %s and %v: %v", tt.name, r.Finding, r.Machine.Corrected, tt.want, tt.corrected, r.Change())
+		}
+		if measured := r.Head.Figure.Median / r.Base.Figure.Median; r.Machine.Ratio != measured || !tt.corrected && r.Ratio != measured {
+			t.Errorf("%s: ratio %v, as measured %v, but the medians give %v", tt.name, r.Ratio, r.Machine.Ratio, measured)
+		}
+		c, err := compare.Sessions(side("a", base), side("b", head))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var out strings.Builder
+		if err := (&compare.Report{Comparisons: []*compare.Comparison{c}}).WriteText(&out); err != nil {
+			t.Fatal(err)
+		}
+		if text := strings.Join(strings.Fields(out.String()), " "); !strings.Contains(text, tt.says) || strings.Contains(text, warning) != (tt.says == warning) {
+			t.Errorf("%s: want %q, and the warning only without a speed:\n%s", tt.name, tt.says, &out)
+		}
+	}
+}
+
+// Two sessions of five trials for each case, on a machine whose speed differs by 8 % between sessions.
+func TestErrorRatesAtEqualSpeed(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
+	const figures = 600
+	for _, tt := range []struct {
+		name          string
+		payloads      []int
+		varies, power float64
+		us            float64
+		least, most   float64 // share of the figures that are called different
+	}{
+		{"identical", []int{64, 256, 1024}, 0.07, 2, 100, 0, 0.05},
+		{"identical, one case", []int{64}, 0.07, 2, 100, 0, 0.05},
+		{"identical, steady within sessions", []int{64}, 0.01, 2, 100, 0, 0.05},
+		{"identical, bound by a timer", []int{64, 256, 1024}, 0.07, 0, 100, 0, 0.05},
+		{"20 % slower", []int{64, 256, 1024}, 0.07, 2, 120, 0.8, 1},
+		{"20 % slower, bound by a timer", []int{64, 256, 1024}, 0.07, 0, 120, 0.8, 1},
+	} {
+		rng := rand.New(rand.NewPCG(3, 4))
+		session := func(us float64) compare.Side {
+			m := cellstest.Machine{Rand: rng, Speed: math.Exp(0.08 * rng.NormFloat64()), Varies: tt.varies, Power: tt.power, Rest: 0.05}
+			return side("", m.Trials(5, us, tt.payloads...))
+		}
+		var different, asMeasured float64
+		for range figures / len(tt.payloads) {
+			c, err := compare.Sessions(session(100), session(tt.us))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, r := range c.Rows {
+				if r.Main && r.Change().Significant {
+					different += 1.0 / figures
+				}
+				if r.Main && (r.Machine.Interval.Low > 1 || r.Machine.Interval.High < 1) {
+					asMeasured += 1.0 / figures
+				}
+			}
+		}
+		t.Logf("%s: %.1f %% of %d figures differ, and %.1f %% as measured", tt.name, 100*different, figures, 100*asMeasured)
+		if different < tt.least || different > tt.most {
+			t.Errorf("%s: %.3f of the figures differ, want %v to %v", tt.name, different, tt.least, tt.most)
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package history
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"felix/internal/cells"
+	"felix/internal/contrast"
+	"felix/internal/display"
+	"felix/internal/speed"
+	"felix/internal/stat"
+)
+
+// allowForSpeed sets the correction of each point, which takes it to the typical speed of the machine in the series.
+func (s *Series) allowForSpeed(effects *cells.SpeedEffects) {
+	var own []*cells.Cell
+	for i := range s.Points {
+		p := &s.Points[i]
+		p.speed, own = p.Sample(s.Metric).Speed(), append(own, p.Cell)
+	}
+	typical := speed.Typical(speedsOf(s.Points))
+	s.effect = effects.On(s.Metric, own...)
+	for i := range s.Points {
+		p := &s.Points[i]
+		if p.faster = p.speed.Over(typical); p.hasValue() {
+			p.correction = math.Log(stat.Median(p.ValuesAt(s.Metric, s.effect, typical)) / p.Figure.Median)
+		}
+	}
+}
+
+func speedsOf(points []Point) (speeds []speed.Reading) {
+	for i := range points {
+		speeds = append(speeds, points[i].speed)
+	}
+	return speeds
+}
+
+// around returns the speeds in the last sessions before a change, and in the first after it.
+func (s *Series) around(c stat.Change) (before, after []speed.Reading) {
+	return speedsOf(s.Points[max(0, c.From+1-stat.MinLevel) : c.From+1]), speedsOf(s.Points[c.At:min(len(s.Points), c.At+stat.MinLevel)])
+}
+
+// fasterAfter returns the speed of the machine after a change divided by that before it, or NaN if that is unknown.
+func (s *Series) fasterAfter(c stat.Change) float64 {
+	before, after := s.around(c)
+	return speed.Typical(after).Over(speed.Typical(before))
+}
+
+// mayBeMachine reports whether a move of the logarithms would vanish with another slope that the trials allow.
+func (s *Series) mayBeMachine(move stat.Change) bool {
+	ratio := math.Exp(move.After - move.Before)
+	iv := s.effect.Widen(ratio, stat.Interval{Low: ratio, High: ratio}, s.fasterAfter(move))
+	return iv.Low < 1 && iv.High > 1
+}
+
+// machineText says what the machine has added to a change that was found at equal speed. It is "" if that is little.
+func (s *Series) machineText(c *Change) string {
+	const noticeable = 0.02
+	faster := s.fasterAfter(c.Change)
+	added := math.Pow(faster, s.effect.Slope)
+	if math.IsNaN(added) || contrast.By(added).Size() < noticeable {
+		return ""
+	}
+	text := fmt.Sprintf("at equal speed of the machine (as measured %s, on one %s)", contrast.By(c.Ratio*added).Words(), speed.Words(faster))
+	if speed.HardlyOverlap(s.around(c.Change)) {
+		text += ", an extrapolation"
+	}
+	return text
+}
+
+// explainedText describes a change of the measured medians that the machine explains.
+func (s *Series) explainedText(c *Change) string {
+	return fmt.Sprintf("%s %s from %s to %s, but the machine was %s; no change found at equal speed",
+		s.Label(), contrast.By(c.Ratio).Words(), s.Points[c.From].Name(), s.Points[c.At].Name(), speed.Words(s.fasterAfter(c.Change)))
+}
+
+func (s *Series) knowsSpeed() bool {
+	return !slices.ContainsFunc(s.Points, func(p Point) bool { return p.hasValue() && !stat.Positive(p.faster) })
+}
+
+// Caveat says how far a change of the series can come from the machine.
+func (s *Series) Caveat() string {
+	switch {
+	case !s.knowsSpeed():
+		return "A change can come from the machine. To be sure, compare the builds with matrix ab."
+	case s.effect.Corrects():
+		return "The points are as measured. Changes are found and drawn at equal speed of the machine."
+	}
+	return "The trials show no effect of the machine's speed, so nothing is corrected."
+}
+
+// caveat warns against attributing every change to the code, or says how the report allows for the machine.
+func (r *Report) caveat() string {
+	var notes []string
+	var speeds []float64
+	for i := range r.Series {
+		for _, p := range r.Series[i].Points {
+			speeds = append(speeds, p.faster)
+		}
+	}
+	if spread := stat.Quantile(speeds, 100) / stat.Quantile(speeds, 0); !math.IsNaN(spread) {
+		notes = append(notes, fmt.Sprintf("The machine's speed differed by up to %s %% between sessions. %d of %d series follow it, and are "+
+			"judged at equal speed.", display.Percent(spread-1), r.count(func(s *Series) bool { return s.effect.Corrects() }), len(r.Series)))
+	}
+	if len(notes) == 0 || r.count((*Series).knowsSpeed) < len(r.Series) {
+		notes = append(notes, "A change can come from the machine, because the sessions ran at different times. "+
+			"To be sure, compare the builds with matrix ab.")
+	}
+	return strings.Join(notes, " ")
+}

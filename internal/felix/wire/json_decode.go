@@ -9,7 +9,7 @@ import (
 )
 
 // decoder extracts typed fields from one JSON message. Call scan first, then one accessor (text, uint64,
-// bytes, ...) per field. Accessors for optional fields start with "opt" and return nil if the field is
+// bytes, ...) per field. Accessors for optional fields start with "opt" and return the zero value if the field is
 // missing or null.
 //
 // The first error is kept in err, so callers can decode all fields and check err once. If err is set, all
@@ -96,6 +96,21 @@ func (d *decoder) textBytes(f field) []byte {
 }
 
 func (d *decoder) text(f field) string { return string(d.textBytes(f)) }
+
+func (d *decoder) optText(f field) string {
+	if !d.has(f) {
+		return ""
+	}
+	return d.text(f)
+}
+
+func (d *decoder) optBool(f field) bool {
+	if !d.has(f) {
+		return false
+	}
+	v, ok := d.get(f, jsonBool, "true or false")
+	return ok && string(v.raw) == "true"
+}
 
 // scope decodes the tenant, namespace and stream. streamField is fieldStream or, in cache messages,
 // fieldCache.
@@ -251,6 +266,12 @@ const (
 	fieldKey
 	fieldValue
 	fieldTTLMs
+	fieldNotices
+	fieldLife
+	fieldDroppedIngress
+	fieldDroppedQueue
+	fieldDroppedWriter
+	fieldEnd
 
 	fieldCount // the number of fields above
 )
@@ -280,6 +301,12 @@ var fieldNames = [fieldCount]string{
 	fieldKey:            "key",
 	fieldValue:          "value",
 	fieldTTLMs:          "ttl_ms",
+	fieldNotices:        "notices",
+	fieldLife:           "life",
+	fieldDroppedIngress: "dropped_ingress",
+	fieldDroppedQueue:   "dropped_queue",
+	fieldDroppedWriter:  "dropped_writer",
+	fieldEnd:            "end",
 }
 
 // fieldByName is the inverse of fieldNames.

@@ -29,6 +29,22 @@ func appendOptUintField(dst []byte, f field, v *uint64) []byte {
 	return appendUintField(dst, f, *v)
 }
 
+// appendOptTextField appends nothing if s is empty.
+func appendOptTextField(dst []byte, f field, s string) []byte {
+	if s == "" {
+		return dst
+	}
+	return appendTextField(dst, f, s)
+}
+
+// appendOptBoolField appends nothing if v is false.
+func appendOptBoolField(dst []byte, f field, v bool) []byte {
+	if !v {
+		return dst
+	}
+	return append(appendFieldName(dst, f), "true"...)
+}
+
 func appendNullField(dst []byte, f field) []byte {
 	return append(appendFieldName(dst, f), "null"...)
 }

@@ -71,7 +71,7 @@ func (d *decoder) message(typ []byte) Message {
 	case typeSubscribe:
 		return parseSubscribe(d)
 	case typeSubscribed:
-		return Subscribed{SubscriptionID: d.uint64(fieldSubscriptionID)}
+		return parseSubscribed(d)
 	case typeSubscribeCursorError:
 		return parseSubscribeCursorError(d)
 	case typeEventStreamHello:
@@ -80,6 +80,8 @@ func (d *decoder) message(typ []byte) Message {
 		return parseEvent(d)
 	case typeEventMany:
 		return parseEventMany(d)
+	case typeEventNotice:
+		return parseEventNotice(d)
 	case typeCachePut:
 		return parseCachePut(d)
 	case typeCacheGet:

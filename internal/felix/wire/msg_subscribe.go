@@ -26,6 +26,11 @@ type Subscribe struct {
 	Scope          Scope
 	SubscriptionID *uint64 // if nil, the broker chooses the id
 	Start          *Start  // nil means StartLatest
+
+	// Notices asks for the extension that EventNotice describes. It needs FlagEventOffsets.
+	Notices bool
+	// Life is the Subscribed.Life that Start.Offset is from, or "" if that is unknown.
+	Life string
 }
 
 // Type returns "subscribe".
@@ -34,7 +39,9 @@ func (Subscribe) Type() string { return typeSubscribe }
 func (m Subscribe) appendFields(dst []byte) []byte {
 	dst = appendScopeFields(dst, m.Scope, fieldStream)
 	dst = appendOptUintField(dst, fieldSubscriptionID, m.SubscriptionID)
-	return appendStartField(dst, m.Start)
+	dst = appendStartField(dst, m.Start)
+	dst = appendOptBoolField(dst, fieldNotices, m.Notices)
+	return appendOptTextField(dst, fieldLife, m.Life)
 }
 
 func parseSubscribe(d *decoder) Subscribe {
@@ -42,32 +49,55 @@ func parseSubscribe(d *decoder) Subscribe {
 		Scope:          d.scope(fieldStream),
 		SubscriptionID: d.optUint64(fieldSubscriptionID),
 		Start:          parseStart(d),
+		Notices:        d.optBool(fieldNotices),
+		Life:           d.optText(fieldLife),
 	}
 }
 
 // Subscribed confirms a Subscribe. The broker then starts delivering payloads.
 type Subscribed struct {
 	SubscriptionID uint64
+
+	// Life names this run of the broker, whose offsets begin at 0. It is "" unless the broker has
+	// granted Subscribe.Notices.
+	Life string
+	// Offset is that of the subscription's first message. It is sent only with Life.
+	Offset uint64
 }
 
 // Type returns "subscribed".
 func (Subscribed) Type() string { return typeSubscribed }
 
 func (m Subscribed) appendFields(dst []byte) []byte {
-	return appendUintField(dst, fieldSubscriptionID, m.SubscriptionID)
+	dst = appendUintField(dst, fieldSubscriptionID, m.SubscriptionID)
+	if m.Life == "" {
+		return dst
+	}
+	dst = appendTextField(dst, fieldLife, m.Life)
+	return appendUintField(dst, fieldOffset, m.Offset)
+}
+
+func parseSubscribed(d *decoder) Subscribed {
+	m := Subscribed{SubscriptionID: d.uint64(fieldSubscriptionID), Life: d.optText(fieldLife)}
+	if m.Life != "" {
+		m.Offset = d.uint64(fieldOffset)
+	}
+	return m
 }
 
 // SubscribeCursorError rejects a Subscribe whose start offset, the cursor, is not available.
 type SubscribeCursorError struct {
-	Reason    string // CursorTooOld or CursorInFuture
+	Reason    string // CursorTooOld, CursorInFuture or CursorRestarted
 	Requested uint64 // the offset that the client asked for
 	Available uint64 // the nearest valid offset
+	Life      string // the broker's present life; only with CursorRestarted
 }
 
 // Values of SubscribeCursorError.Reason.
 const (
-	CursorTooOld   = "too_old"   // the broker no longer has the payload at that offset
-	CursorInFuture = "in_future" // the stream has not reached that offset yet
+	CursorTooOld    = "too_old"   // the broker no longer has the payload at that offset
+	CursorInFuture  = "in_future" // the stream has not reached that offset yet
+	CursorRestarted = "restarted" // Subscribe.Life is not the life of this broker
 )
 
 // Type returns "subscribe_cursor_error".
@@ -76,7 +106,8 @@ func (SubscribeCursorError) Type() string { return typeSubscribeCursorError }
 func (m SubscribeCursorError) appendFields(dst []byte) []byte {
 	dst = appendTextField(dst, fieldReason, m.Reason)
 	dst = appendUintField(dst, fieldRequested, m.Requested)
-	return appendUintField(dst, fieldAvailable, m.Available)
+	dst = appendUintField(dst, fieldAvailable, m.Available)
+	return appendOptTextField(dst, fieldLife, m.Life)
 }
 
 func parseSubscribeCursorError(d *decoder) SubscribeCursorError {
@@ -84,6 +115,7 @@ func parseSubscribeCursorError(d *decoder) SubscribeCursorError {
 		Reason:    d.text(fieldReason),
 		Requested: d.uint64(fieldRequested),
 		Available: d.uint64(fieldAvailable),
+		Life:      d.optText(fieldLife),
 	}
 }
 

@@ -40,6 +40,12 @@ func TestMessageText(t *testing.T) {
 		{wire.Subscribed{SubscriptionID: 3}, `{"type":"subscribed","subscription_id":3}`},
 		{wire.SubscribeCursorError{Reason: wire.CursorInFuture, Requested: 9, Available: 4},
 			`{"type":"subscribe_cursor_error","reason":"in_future","requested":9,"available":4}`},
+		{wire.Subscribe{Scope: demo, Notices: true, Life: "a"}, `{"type":"subscribe",` + scope + `,"notices":true,"life":"a"}`},
+		{wire.Subscribed{SubscriptionID: 3, Life: "a", Offset: 9}, `{"type":"subscribed","subscription_id":3,"life":"a","offset":9}`},
+		{wire.SubscribeCursorError{Reason: wire.CursorRestarted, Requested: 9, Life: "b"},
+			`{"type":"subscribe_cursor_error","reason":"restarted","requested":9,"available":0,"life":"b"}`},
+		{wire.EventNotice{Offset: 9, DroppedIngress: 1, DroppedQueue: 2, DroppedWriter: 3, End: true},
+			`{"type":"event_notice","offset":9,"dropped_ingress":1,"dropped_queue":2,"dropped_writer":3,"end":true}`},
 		{wire.EventStreamHello{SubscriptionID: 3}, `{"type":"event_stream_hello","subscription_id":3}`},
 		{wire.Event{Scope: demo, Payload: []byte("world"), Offset: ptr(uint64(41))}, `{"type":"event",` + scope + `,"payload":"d29ybGQ=","offset":41}`},
 		{wire.EventMany{Scope: demo, Payloads: [][]byte{[]byte("world")}, BaseOffset: ptr(uint64(41))},
@@ -57,6 +63,9 @@ func TestMessageText(t *testing.T) {
 	} {
 		if got := body(tt.msg); got != tt.want {
 			t.Errorf("%T\n got %s\nwant %s", tt.msg, got, tt.want)
+		}
+		if parsed, err := wire.ParseMessage([]byte(tt.want)); err != nil || body(parsed) != tt.want {
+			t.Errorf("%s parses as %+v, %v", tt.want, parsed, err)
 		}
 	}
 }

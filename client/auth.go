@@ -32,30 +32,46 @@ const authTimeout = 5 * time.Second
 
 // openStream opens a stream on conn and authenticates it.
 func (c *Client) openStream(ctx context.Context, conn *transport.Conn) (*authStream, error) {
+	token, err := c.token(ctx)
+	if err != nil {
+		return nil, err
+	}
 	timeoutErr := fmt.Errorf("%w: no answer to auth within %v", ErrUnreachable, authTimeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, authTimeout, timeoutErr)
 	defer cancel()
 	stream, err := conn.OpenStreamSync(ctx)
 	if err != nil {
-		return nil, c.openError(ctx, err)
+		return nil, c.openError(ctx, token, err)
 	}
 	s := &authStream{
 		conn:   conn,
 		stream: stream,
 		in:     newFrameReader(stream, replyBufferBytes, c.cfg.MaxFrameBytes),
 	}
-	if err := c.authenticate(ctx, s); err != nil {
+	if err := c.authenticate(ctx, s, token); err != nil {
 		abandon(stream)
-		return nil, c.openError(ctx, err)
+		return nil, c.openError(ctx, token, err)
 	}
 	return s, nil
 }
 
+// token returns the token for a new stream.
+func (c *Client) token(ctx context.Context) (string, error) {
+	if c.cfg.TokenFunc == nil {
+		return c.cfg.Token, nil
+	}
+	token, err := c.cfg.TokenFunc(ctx)
+	if err != nil {
+		return "", fmt.Errorf("get a token: %w", err)
+	}
+	return token, nil
+}
+
 // authenticate sends the token on a new stream, and sets s.flags from the answer.
-func (c *Client) authenticate(ctx context.Context, s *authStream) error {
+func (c *Client) authenticate(ctx context.Context, s *authStream, token string) error {
 	answer, err := s.ask(ctx, wire.Auth{
 		TenantID:    c.cfg.Tenant,
-		Token:       c.cfg.Token,
+		Token:       token,
 		ClientFlags: new(wire.KnownFlags),
 	})
 	if err != nil {
@@ -67,7 +83,7 @@ func (c *Client) authenticate(ctx context.Context, s *authStream) error {
 	case wire.OK: // an older broker, which ignores ClientFlags
 		s.flags = wire.OriginalV1Flags
 	case wire.Error:
-		return c.authError(m.Message)
+		return c.authError(token, m.Message)
 	default:
 		return fmt.Errorf("auth: unexpected answer %q", m.Type())
 	}
@@ -76,7 +92,7 @@ func (c *Client) authenticate(ctx context.Context, s *authStream) error {
 
 // openError converts a failure in openStream into one of this package's errors. If ctx is done, its
 // cause takes precedence, because err is then only a consequence.
-func (c *Client) openError(ctx context.Context, err error) error {
+func (c *Client) openError(ctx context.Context, token string, err error) error {
 	cause := context.Cause(ctx)
 	if errors.Is(cause, context.DeadlineExceeded) {
 		// This is the caller's deadline: authTimeout sets a different cause.
@@ -90,7 +106,7 @@ func (c *Client) openError(ctx context.Context, err error) error {
 	if closedByBroker {
 		switch closeErr.ErrorCode {
 		case transport.CodeAuth:
-			return c.authError(cmp.Or(closeErr.ErrorMessage, "connection closed"))
+			return c.authError(token, cmp.Or(closeErr.ErrorMessage, "connection closed"))
 		case transport.CodeLimit:
 			return &LimitError{Message: closeErr.ErrorMessage}
 		}
@@ -99,8 +115,8 @@ func (c *Client) openError(ctx context.Context, err error) error {
 }
 
 // authError returns the error for a token that the broker did not accept.
-func (c *Client) authError(message string) *AuthError {
-	expiredAt := tokenExpired(c.cfg.Token, time.Now())
+func (c *Client) authError(token, message string) *AuthError {
+	expiredAt := tokenExpired(token, time.Now())
 	return &AuthError{Tenant: c.cfg.Tenant, Message: message, Expired: expiredAt}
 }
 

@@ -19,6 +19,7 @@ import (
 type Client struct {
 	cfg    Config
 	events *eventPool // connections for subscriptions and cache requests
+	losses lossLog
 
 	mu         sync.Mutex              // guards the fields in this group
 	closing    bool                    // Close has begun
@@ -47,7 +48,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("client configuration: %w", err)
 	}
-	c := &Client{cfg: cfg, publishers: map[*Publisher]struct{}{}}
+	c := &Client{cfg: cfg, losses: lossLog{logger: cfg.Logger}, publishers: map[*Publisher]struct{}{}}
 	c.events = newEventPool(c)
 	c.spare, err = c.dialConn(ctx, "client")
 	if err != nil {
@@ -101,6 +102,7 @@ func (c *Client) closeAll(ctx context.Context) error {
 		spare.conn.Close(transport.CodeDone, "")
 	}
 	wg.Wait()
+	c.losses.flush()
 	return errors.Join(errs...)
 }
 

@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -14,8 +15,8 @@ import (
 	"felix/internal/small/enum"
 )
 
-// Config specifies how to reach a broker and sets the limits of a Client. Addr, Tenant and Token are
-// required. For every other field, the zero value selects a default.
+// Config specifies how to reach a broker and sets the limits of a Client. Addr, Tenant and either Token
+// or TokenFunc are required. For every other field, the zero value selects a default.
 //
 // Messages are published in batches. A Publisher sends them through workers, one per QUIC stream.
 // Each worker has a queue, a goroutine that writes batches, and a goroutine that reads the broker's
@@ -24,11 +25,17 @@ type Config struct {
 	// Addr is the broker's UDP address, host:port.
 	Addr string
 	// TLS is the client's TLS configuration; endpoint.ClientTLS creates one. If nil, the client
-	// trusts the system's root certificates and expects the server name localhost. NextProtos must
+	// trusts the system's root certificates and verifies the host of Addr. NextProtos must
 	// be empty, because Felix uses no ALPN.
 	TLS *tls.Config
 	// Tenant and Token authenticate every stream that the client opens.
 	Tenant, Token string
+	// TokenFunc, if not nil, takes the place of Token, for tokens that expire. It is called for every stream
+	// that the client opens, also concurrently, so it should keep a token that is costly to get. It must return
+	// when ctx is done.
+	TokenFunc func(ctx context.Context) (string, error)
+	// Reconnect, if not nil, makes subscriptions and publishers connect again when they lose their connection.
+	Reconnect *Reconnect
 
 	// PublishConnPool is the number of connections per Publisher. If zero, 4.
 	PublishConnPool int
@@ -70,7 +77,8 @@ type Config struct {
 	Transport endpoint.Config
 	// Trace follows individual batches through the client. If nil, tracing is off.
 	Trace Trace
-	// Logger receives warnings about failures that no call can return. If nil, they are discarded.
+	// Logger receives warnings about dropped messages, refusals that nobody waits for, and other failures that
+	// no call can return. Repeats are summed up every 10 s. If nil, slog.Default().
 	Logger *slog.Logger
 }
 
@@ -110,7 +118,10 @@ func (c *Config) setDefaults() {
 	c.AckTimeout = cmp.Or(c.AckTimeout, defaultAckTimeout)
 	c.MaxFrameBytes = cmp.Or(c.MaxFrameBytes, wire.DefaultMaxFrameBytes)
 	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
+		c.Logger = slog.Default()
+	}
+	if c.Reconnect != nil {
+		c.Reconnect = c.Reconnect.withDefaults()
 	}
 }
 
@@ -124,7 +135,11 @@ func (c *Config) validate() []error {
 	}
 	require(c.Addr != "", "no broker address")
 	require(c.Tenant != "", "no tenant")
-	require(c.Token != "", "no token")
+	require(c.Token != "" || c.TokenFunc != nil, "no token")
+	if r := c.Reconnect; r != nil {
+		require(0 < r.MinDelay && r.MinDelay <= r.MaxDelay,
+			"reconnect delays from %v to %v: want 0 < MinDelay <= MaxDelay", r.MinDelay, r.MaxDelay)
+	}
 
 	require(c.PublishConnPool > 0,
 		"publish pool of %d connections: want at least 1", c.PublishConnPool)
@@ -154,7 +169,7 @@ func (c *Config) validate() []error {
 // Policy decides what a subscription does when the application reads more slowly than messages arrive.
 //
 // Messages arrive in frames, each of which holds a batch. With the two dropping policies, frames wait
-// for Subscription.Next in a queue of Config.SubQueueCapacity frames. Subscription.Stats counts what
+// for Subscription.Next in a queue of Config.SubQueueCapacity frames. Events.Missed counts what
 // is dropped.
 type Policy uint8
 

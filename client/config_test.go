@@ -30,6 +30,7 @@ func TestConfigRefusesNonsense(t *testing.T) {
 		"no broker address":     func(c *Config) { c.Addr = "" },
 		"no tenant":             func(c *Config) { c.Tenant = "" },
 		"no token":              func(c *Config) { c.Token = "" },
+		"reconnect delays":      func(c *Config) { c.Reconnect = &Reconnect{MinDelay: 2, MaxDelay: 1} },
 		"publish pool of -1":    func(c *Config) { c.PublishConnPool = -1 },
 		"-1 publish streams":    func(c *Config) { c.PublishStreamsPerConn = -1 },
 		"publish queue of -1":   func(c *Config) { c.PublishQueueDepth = -1 },

@@ -10,8 +10,9 @@
 // Package felix/client/endpoint makes the TLS configuration, and has the options and statistics of the
 // connections.
 //
-// Every queue is bounded and has a policy for when it is full. The Stats methods count the messages
-// that were dropped, refused or failed.
+// Every queue is bounded and has a policy for when it is full. A subscriber learns of every drop from
+// Events.Missed, and a publisher of every refusal from its Ack. With Config.Reconnect, both outlast their
+// connections.
 //
 // The package reads no flags, environment variables or files. It logs only to Config.Logger.
 package client

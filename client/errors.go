@@ -105,7 +105,8 @@ const (
 )
 
 // WorkerError reports why a publish worker ended. All of the worker's queued and unacknowledged batches
-// fail with this error, as does every later Publish to that worker.
+// fail with this error, as does every later Publish to that worker. With Config.Reconnect, only the batches
+// that were written fail, unless the worker gives up.
 type WorkerError struct {
 	Worker int // index in the Publisher's pool
 	Cause  FailCause

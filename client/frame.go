@@ -99,6 +99,15 @@ func (f *frameReader) ready() bool {
 	return err == nil && len(f.unread) >= wire.HeaderLen+h.Length
 }
 
+// leaveBuffers moves to new memory, so that the body that next returned last stays valid.
+func (f *frameReader) leaveBuffers() {
+	f.buf = make([]byte, len(f.buf))
+	f.unread = f.buf[:copy(f.buf, f.unread)]
+	if !f.large.pending {
+		f.large.body = nil
+	}
+}
+
 // startLarge begins a frame that does not fit in buf, by moving the part of its body that is already
 // buffered to large.body.
 func (f *frameReader) startLarge(h wire.Header) {
@@ -175,9 +184,10 @@ func errorInFrame(err error) error {
 // eventDecoder turns the frames that the broker sends to one subscription into Events, the batches of
 // messages that the application receives.
 type eventDecoder struct {
-	id       uint64     // subscription id
-	scope    wire.Scope // the subscribed stream
-	payloads [][]byte   // the previous frame's payloads; reused to avoid an allocation per frame
+	id       uint64            // subscription id
+	scope    wire.Scope        // the subscribed stream
+	payloads [][]byte          // the previous frame's payloads; reused to avoid an allocation per frame
+	notice   *wire.EventNotice // the frame that was decoded last, if it was a notice
 }
 
 // decode decodes one frame, binary or JSON. The result is valid until the next call. The payloads
@@ -185,6 +195,7 @@ type eventDecoder struct {
 func (d *eventDecoder) decode(h wire.Header, body []byte) (Events, error) {
 	var ev Events
 	var err error
+	d.notice = nil
 	if h.Flags == jsonFlags {
 		ev, err = d.decodeJSON(body)
 	} else {
@@ -213,7 +224,7 @@ func (d *eventDecoder) decodeBinary(flags wire.Flags, body []byte) (Events, erro
 	}, nil
 }
 
-// decodeJSON decodes a JSON message that carries one event or several.
+// decodeJSON decodes a JSON message that carries one event, several, or a notice.
 func (d *eventDecoder) decodeJSON(body []byte) (Events, error) {
 	m, err := wire.ParseMessage(body)
 	if err != nil {
@@ -228,6 +239,9 @@ func (d *eventDecoder) decodeJSON(body []byte) (Events, error) {
 	case wire.EventMany:
 		ev.Payloads = m.Payloads
 		offset, ev.Misaddressed = m.BaseOffset, m.Scope != d.scope
+	case wire.EventNotice:
+		ev.Payloads = d.payloads[:0]
+		offset, d.notice = &m.Offset, &m
 	default:
 		return Events{}, fmt.Errorf("%q message on an event stream", m.Type())
 	}

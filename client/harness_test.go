@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"sync"
 	"testing"
@@ -81,7 +82,7 @@ func (n *network) listen(t *testing.T, cfg transport.Config) *transport.Listener
 func (n *network) config() Config {
 	return Config{
 		Addr: brokerAddr, TLS: n.client, Tenant: "t1", Token: "secret",
-		PublishConnPool: 1, PublishStreamsPerConn: 1, EventConnPool: 1,
+		PublishConnPool: 1, PublishStreamsPerConn: 1, EventConnPool: 1, Logger: slog.New(slog.DiscardHandler),
 		Transport: transport.Config{ListenPacket: func(string, string) (net.PacketConn, error) {
 			n.mu.Lock()
 			defer n.mu.Unlock()

@@ -24,11 +24,11 @@ var errPublisherClosed = fmt.Errorf("publisher: %w", net.ErrClosed)
 // Each QUIC stream has a worker, which queues and writes batches and reads the broker's
 // acknowledgements (acks). A failed worker does not recover (see WorkerError). With ShardHashStream,
 // Publish then fails for the logical streams assigned to that worker. With ShardRoundRobin, the other
-// workers take over. To recover, open a new Publisher.
+// workers take over. To recover, open a new Publisher, or set Config.Reconnect.
 type Publisher struct {
 	client  *Client
 	cfg     Config
-	conns   []*transport.Conn
+	slots   []publishSlot
 	workers []*worker // grouped by connection
 
 	admission    admission     // the byte budget, Config.PublishInflightBytes
@@ -37,6 +37,9 @@ type Publisher struct {
 
 	calls openCalls      // calls of Publish and Flush in progress
 	loops sync.WaitGroup // the workers' writeLoop and readLoop
+
+	unaborted context.Context // done when Close has run out of time
+	abort     context.CancelCauseFunc
 
 	closeBegun atomic.Bool
 	closing    chan struct{} // closed when Close begins
@@ -177,7 +180,8 @@ func (p *Publisher) takeBudget(ctx context.Context, n int64) error {
 // is done when it is acked or refused. A batch without acks is done when it has been written to
 // QUIC; only Close also waits until the broker has read it.
 //
-// Flush returns the errors of workers that have ended. Refusals are reported by the Acks.
+// Flush returns the errors of workers that have ended. With Config.Reconnect, it reports once each failure
+// that may have lost a batch. Refusals are reported by the Acks, and logged if nobody is waiting for them.
 func (p *Publisher) Flush(ctx context.Context) error {
 	if !p.calls.enter() {
 		return errPublisherClosed
@@ -304,7 +308,7 @@ func startPublisher(c *Client, conns []*transport.Conn, streams []*authStream) *
 	p := &Publisher{
 		client:    c,
 		cfg:       c.cfg,
-		conns:     conns,
+		slots:     make([]publishSlot, len(conns)),
 		admission: admission{budget: semaphore.NewWeighted(c.cfg.PublishInflightBytes)},
 		calls:     openCalls{idle: make(chan struct{})},
 		closing:   make(chan struct{}),
@@ -312,11 +316,16 @@ func startPublisher(c *Client, conns []*transport.Conn, streams []*authStream) *
 		refused:   map[string]uint64{},
 		failed:    map[string]uint64{},
 	}
+	p.unaborted, p.abort = context.WithCancelCause(context.Background())
+	for i, conn := range conns {
+		p.slots[i].dialling = newCtxMutex()
+		p.slots[i].conn.Store(conn)
+	}
 	for i, s := range streams {
 		w := newWorker(p, i, s)
 		p.workers = append(p.workers, w)
+		w.startReading(s)
 		p.loops.Go(w.writeLoop)
-		p.loops.Go(w.readLoop)
 	}
 	return p
 }

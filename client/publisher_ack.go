@@ -22,6 +22,7 @@ import (
 type Ack struct {
 	mu         sync.Mutex
 	resolved   bool
+	waiters    int32 // calls of Done, less the calls of Wait that have given up
 	resolvedAt time.Time
 	err        error
 	done       chan struct{} // created by the first call of Done; most acks never need it
@@ -44,6 +45,9 @@ func (a *Ack) Wait(ctx context.Context) error {
 	case <-a.Done():
 		return a.Err()
 	case <-ctx.Done():
+		a.mu.Lock()
+		a.waiters--
+		a.mu.Unlock()
 		return ctx.Err()
 	}
 }
@@ -53,6 +57,7 @@ func (a *Ack) Wait(ctx context.Context) error {
 func (a *Ack) Done() <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.waiters++
 	if a.done == nil {
 		a.done = make(chan struct{})
 		if a.resolved {
@@ -75,6 +80,13 @@ func (a *Ack) At() time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.resolvedAt
+}
+
+// awaited reports whether anybody is waiting for the outcome.
+func (a *Ack) awaited() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.waiters > 0
 }
 
 // resolve sets the outcome and wakes the waiters. Only the first call has an effect.
@@ -113,6 +125,17 @@ func (s *ackSlab) next() *Ack {
 	a := &s.unused[0]
 	s.unused = s.unused[1:]
 	return a
+}
+
+// startReading makes s the worker's stream, and starts readLoop.
+func (w *worker) startReading(s *authStream) {
+	done := make(chan struct{})
+	w.stream, w.in, w.readerDone = s.stream, s.in, done
+	w.in.measure(&w.ackWakeups)
+	w.publisher.loops.Go(func() {
+		defer close(done)
+		w.readLoop()
+	})
 }
 
 // readLoop reads the broker's acknowledgements (acks) and resolves the published batches that they
@@ -198,6 +221,9 @@ func (w *worker) resolveOldest(r reply) error {
 	now := time.Now()
 	if r.refused {
 		w.publisher.countRefused(oldest, r.refusal)
+		if !oldest.awaited() {
+			w.publisher.client.losses.add(loss{text: "publish refused", reason: r.refusal}, oldest.messages)
+		}
 		oldest.resolve(&PublishError{Message: r.refusal}, now)
 	} else {
 		w.acked.add(oldest)
@@ -216,7 +242,7 @@ func (w *worker) resolveFlushMarkers(now time.Time) {
 			return
 		}
 		w.outstanding.Pop()
-		front.resolve(nil, now)
+		front.resolve(w.flushError(), now)
 	}
 }
 

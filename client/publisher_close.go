@@ -12,7 +12,7 @@ import (
 // Close shuts the Publisher down gracefully. It sends the queued batches, closes the client's half of
 // every stream, and waits for the broker to read everything, send all acks and close the other half.
 // Then it closes the connections. If ctx is done first, the remaining batches fail. When Close returns,
-// all goroutines of the Publisher have exited.
+// all goroutines of the Publisher have exited. A worker that is reconnecting makes one more attempt.
 //
 // Close returns an *UnconfirmedError if the outcome of any batch is unknown: the batch was neither
 // acked nor refused or, without acks, the broker is not known to have read it. A second call waits for
@@ -24,7 +24,7 @@ func (p *Publisher) Close(ctx context.Context) error {
 	}
 	p.stopCalls(ctx)
 	p.drainWorkers(ctx)
-	closeConns(p.conns)
+	closeConns(p.conns())
 	for _, w := range p.workers {
 		w.ackTimer.Stop()
 	}
@@ -72,9 +72,11 @@ func (p *Publisher) waitOrAbort(ctx context.Context, done <-chan struct{}) {
 	select {
 	case <-done:
 	case <-ctx.Done():
+		err := fmt.Errorf("close: %w", context.Cause(ctx))
 		for _, w := range p.workers {
-			w.fail(CauseClosed, fmt.Errorf("close: %w", context.Cause(ctx)))
+			w.fail(CauseClosed, err)
 		}
+		p.abort(err)
 		<-done
 	}
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,21 +34,24 @@ const (
 //  3. If the batch wants an acknowledgement (ack), readLoop reads it; see publisher_ack.go.
 //
 // Throughout, a batch is represented by its *Ack, which holds the encoded frame and later the
-// outcome. If the stream fails, the worker ends for good; see fail.
+// outcome. If the stream fails, the worker ends for good or reconnects; see fail.
 //
 // Write blocks for as long as the broker does not read. Acks must be handled meanwhile, so mu is
 // never held during a Write.
 type worker struct {
 	publisher *Publisher
-	index     int // position in Publisher.workers
-	stream    *quic.Stream
+	index     int           // position in Publisher.workers
 	flags     wire.Flags    // the binary frame types that the broker supports
-	in        *frameReader  // reads the acks
 	slab      ackSlab       // creates an Ack for each batch
 	lastID    atomic.Uint64 // the most recently assigned request id
 
 	queue chan *Ack     // batches and flush markers; closed after the last Publish has returned
-	ended chan struct{} // closed when the worker fails
+	ended chan struct{} // closed when the worker has failed for good
+
+	// Replaced only by writeLoop, under mu, while no readLoop runs.
+	stream     *quic.Stream
+	in         *frameReader  // reads the acks
+	readerDone chan struct{} // closed when readLoop returns
 
 	// Owned by writeLoop.
 	group         []*Ack // the batches of the current write
@@ -65,7 +69,10 @@ type worker struct {
 // streamState is what writeLoop, readLoop and the ack timer share about a worker's stream.
 type streamState struct {
 	outstanding fifo.Queue[*Ack] // requests that wait for an ack, including those being written
-	err         *WorkerError     // why the worker ended; nil while it runs
+	err         *WorkerError     // why the stream failed; nil while it works
+	final       bool             // no other stream will follow, and ended is closed
+	firstLoss   *WorkerError     // the first failure that left batches unconfirmed
+	unflushed   *WorkerError     // the latest such failure, until Flush has reported it
 	// sentAll is true when every accepted batch is written and the client's half of the stream is
 	// about to close. Only then may the broker end its half.
 	sentAll bool
@@ -83,14 +90,11 @@ func newWorker(p *Publisher, index int, s *authStream) *worker {
 	w := &worker{
 		publisher: p,
 		index:     index,
-		stream:    s.stream,
 		flags:     s.flags,
-		in:        s.in,
 		queue:     make(chan *Ack, p.cfg.PublishQueueDepth),
 		ended:     make(chan struct{}),
 	}
 	w.outstanding = fifo.WithRoom[*Ack](4) // initial capacity; the byte budget bounds its growth
-	w.in.measure(&w.ackWakeups)
 	w.ackTimer = time.AfterFunc(time.Hour, w.checkAckTimeout)
 	w.ackTimer.Stop() // created stopped; setAckTimer starts the timer
 	return w
@@ -169,18 +173,24 @@ func (w *worker) recordWakeup() {
 // queue, and resolveOldest resolves it after the last of those acks.
 func (w *worker) passMarker(marker *Ack) {
 	w.mu.Lock()
-	if err := w.err; err != nil {
-		w.mu.Unlock()
-		marker.resolve(err, time.Now())
-		return
-	}
+	defer w.mu.Unlock()
 	if w.outstanding.Len() > 0 {
 		w.outstanding.Push(marker)
-		w.mu.Unlock()
 		return
 	}
-	w.mu.Unlock()
-	marker.resolve(nil, time.Now())
+	marker.resolve(w.flushError(), time.Now())
+}
+
+// flushError returns the outcome for a flush marker whose turn has come. The caller must hold w.mu.
+func (w *worker) flushError() error {
+	if w.final {
+		return w.err
+	}
+	if err := w.unflushed; err != nil {
+		w.unflushed = nil
+		return err
+	}
+	return nil
 }
 
 // gather builds the next write. It collects the given batch and any small batches queued behind it in
@@ -242,9 +252,14 @@ func (w *worker) write(frames []byte) {
 
 // beginWrite records the batches in w.group as sent. It must precede Write, because an ack can
 // arrive before Write returns. If the worker has ended, beginWrite records the batches as lost
-// instead and returns the worker's error.
+// instead and returns the worker's error. A worker that can reconnect does so first.
 func (w *worker) beginWrite() *WorkerError {
 	w.mu.Lock()
+	for w.err != nil && !w.final {
+		w.mu.Unlock()
+		w.reconnect()
+		w.mu.Lock()
+	}
 	workerErr := w.err
 	for _, a := range w.group {
 		switch {
@@ -304,17 +319,20 @@ func (w *worker) closeSendSide() {
 	}
 }
 
-// A worker never recovers from an error: the first error is kept in w.err,
-// and every batch that is still queued or waiting for an ack resolves with that error.
-
 // finalAckWait is how long a worker waits for the last acks and the broker's error message after
 // the broker has stopped reading. The broker sends both immediately.
 const finalAckWait = time.Second
 
-// fail ends the worker. Batches that wait for an ack fail at once. Queued batches fail when
-// writeLoop takes them. Only the first call has an effect.
+// fail ends the worker's stream, and the batches that wait for an ack fail at once. Only the first error of
+// a stream counts. Unless the worker can reconnect, it ends too, and queued batches fail when writeLoop
+// takes them.
 func (w *worker) fail(cause FailCause, err error) {
+	reconnect := w.publisher.cfg.Reconnect
+	final := reconnect == nil || cause == CauseClosed
 	w.mu.Lock()
+	if final {
+		w.endLocked()
+	}
 	if w.err != nil {
 		w.mu.Unlock()
 		return
@@ -322,25 +340,38 @@ func (w *worker) fail(cause FailCause, err error) {
 	workerErr := &WorkerError{Worker: w.index, Cause: cause, Err: err}
 	w.err = workerErr
 	w.ackTimer.Stop()
+	unconfirmed := w.noAckSent.minus(w.noAckRead)
+	flushing := false
 	var waiting []*Ack
 	for w.outstanding.Len() > 0 {
 		a := w.outstanding.Pop()
 		waiting = append(waiting, a)
+		flushing = a.flushMarker
 		if !a.flushMarker {
 			w.lost.add(a)
+			unconfirmed.add(a)
 		}
 	}
+	if unconfirmed.batches > 0 {
+		w.firstLoss = cmp.Or(w.firstLoss, workerErr)
+		w.unflushed = workerErr
+	}
+	if flushing { // a Flush behind all batches reports this failure
+		w.unflushed = nil
+	}
+	stream := w.stream
 	w.mu.Unlock()
-	close(w.ended)
 
 	code := quic.StreamErrorCode(transport.CodeProtocol)
 	if cause == CauseClosed {
 		code = quic.StreamErrorCode(transport.CodeDone)
 	}
-	w.stream.CancelWrite(code) // unblocks writeLoop
-	w.stream.CancelRead(code)  // unblocks readLoop
-	w.publisher.client.cfg.Logger.Warn("publish worker ended",
-		"worker", w.index, "cause", string(cause), "error", err, "outstanding", len(waiting))
+	stream.CancelWrite(code) // unblocks writeLoop
+	stream.CancelRead(code)  // unblocks readLoop
+	w.publisher.client.losses.add(loss{text: "publish worker ended", reason: err.Error()}, unconfirmed.messages)
+	if !final {
+		reconnect.notify(workerErr)
+	}
 
 	now := time.Now()
 	for _, a := range waiting {
@@ -349,6 +380,14 @@ func (w *worker) fail(cause FailCause, err error) {
 			w.publisher.countFailed(a, workerErr)
 		}
 		a.resolve(workerErr, now)
+	}
+}
+
+// endLocked ends the worker for good. The caller must hold w.mu, and w.err must be set when it unlocks.
+func (w *worker) endLocked() {
+	if !w.final {
+		w.final = true
+		close(w.ended)
 	}
 }
 
@@ -380,14 +419,13 @@ func (w *worker) failure() error {
 	}
 }
 
-// unconfirmed returns how many batches have an unknown outcome, and the worker's error if it has
-// ended.
+// unconfirmed returns how many batches have an unknown outcome, and the first reason.
 func (w *worker) unconfirmed() (tally, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var err error
-	if w.err != nil { // a nil *WorkerError in err would not compare equal to nil
-		err = w.err
+	if first := cmp.Or(w.firstLoss, w.err); first != nil { // a nil *WorkerError in err would not compare equal to nil
+		err = first
 	}
 	return w.noAckSent.minus(w.noAckRead).plus(w.lost), err
 }
@@ -429,7 +467,7 @@ func (w *worker) awaitFinalAcks(err error) {
 		return
 	}
 	select {
-	case <-w.ended:
+	case <-w.readerDone:
 	case <-time.After(finalAckWait):
 	}
 }

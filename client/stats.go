@@ -112,12 +112,12 @@ func (s *PublisherStats) add(c *workerCounters) {
 
 // streamsUsed counts, for each connection, the workers that have written at least one batch.
 func (p *Publisher) streamsUsed() []ConnStreams {
-	used := make([]ConnStreams, len(p.conns))
-	for i, conn := range p.conns {
+	used := make([]ConnStreams, len(p.slots))
+	for i, conn := range p.conns() {
 		used[i].ConnID = conn.ID()
 	}
 	// Every connection has the same number of workers, and they are adjacent in p.workers.
-	workersPerConn := len(p.workers) / len(p.conns)
+	workersPerConn := len(p.workers) / len(p.slots)
 	for i, w := range p.workers {
 		if w.written.batches.Load() > 0 {
 			used[i/workersPerConn].QUICStreams++
@@ -176,7 +176,7 @@ type SubscriptionStats struct {
 	DiscardedMsgs uint64 `json:"discarded_msgs"` // still queued when Close was called
 
 	// QueueHighWater is the peak number of queued frames. It is 0 under PolicyBlock, which has no
-	// queue.
+	// queue until the broker stops.
 	QueueHighWater int `json:"queue_high_water"`
 
 	// Wakeups counts how often the goroutine that reads the QUIC stream woke up, and how many frames
@@ -189,18 +189,18 @@ func (s *Subscription) Stats() SubscriptionStats {
 	s.mu.Lock()
 	st := s.stats
 	s.mu.Unlock()
-	st.ID = s.id
-	st.Local = s.localAddr
+	st.ID = s.ID()
+	st.Local = s.LocalAddr()
 	st.Scope = s.scope.String()
 	st.Wakeups = s.wakeups.Snapshot()
 	return st
 }
 
 // countFrame counts a frame that was read from the QUIC stream.
-func (c *SubscriptionStats) countFrame(ev Events) {
+func (c *SubscriptionStats) countFrame(payloads [][]byte) {
 	c.Frames++
-	c.Messages += uint64(len(ev.Payloads))
-	for _, p := range ev.Payloads {
+	c.Messages += uint64(len(payloads))
+	for _, p := range payloads {
 		c.Bytes += uint64(len(p))
 	}
 }
@@ -243,13 +243,13 @@ func (w *worker) traceWrite(a *Ack, begin, end time.Time) {
 }
 
 // traceArrival reports StageArrived for each traced payload in a frame that has just been decoded.
-func (s *Subscription) traceArrival(ev Events) {
+func (s *Subscription) traceArrival(payloads [][]byte) {
 	t := s.client.cfg.Trace
 	if t == nil {
 		return
 	}
 	var at time.Time // the clock is read only if the frame has a traced payload
-	for _, p := range ev.Payloads {
+	for _, p := range payloads {
 		id, traced := t.Sample(p)
 		if !traced {
 			continue
@@ -257,6 +257,6 @@ func (s *Subscription) traceArrival(ev Events) {
 		if at.IsZero() {
 			at = time.Now()
 		}
-		t.Event(id, StageArrived, s.id, at)
+		t.Event(id, StageArrived, s.ID(), at)
 	}
 }

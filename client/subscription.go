@@ -13,47 +13,52 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"felix/internal/felix/transport"
-	"felix/internal/felix/wire"
 )
 
 // Subscription receives the messages of one logical stream. The broker delivers them on a dedicated
 // QUIC stream, the event stream. Config.SubQueuePolicy selects one of two ways to read it:
 //
-//   - With PolicyBlock, Next reads the event stream directly (nextDirect).
+//   - With PolicyBlock, Next reads the event stream directly (nextDirect), until the broker
+//     begins to stop (readAheadToEnd).
 //   - With the other policies, a goroutine reads ahead into a bounded queue and drops frames when
 //     the queue is full (subscription_queue.go).
 //
 // Only one goroutine at a time may call Next. The other methods may be called from any goroutine.
 type Subscription struct {
-	client    *Client
-	conn      *eventConn
-	id        uint64
-	scope     wire.Scope
-	stream    *quic.ReceiveStream // the event stream
-	in        *frameReader        // reads frames from stream
-	localAddr string
-
-	// Only for reading ahead; otherwise nil.
-	queue      *frameQueue
-	readerDone chan struct{} // closed when readLoop returns
+	client *Client
+	slot   *eventSlot
+	scope  Scope
+	start  Start
+	source atomic.Pointer[eventStream] // the latest event stream
 
 	closed    atomic.Bool
+	closing   chan struct{} // closed with closed
 	closeOnce sync.Once
 
-	// Owned by Next.
-	decoder  eventDecoder
-	err      error   // why the stream ended; every later Next returns it
-	lastBody *buffer // body of the queued frame that Next returned last
+	// Owned by readLoop while it runs, and otherwise guarded by nextMu.
+	in      *frameReader // reads frames from source
+	account account
 
-	watch contextWatch // interrupts a direct read when the context of Next is done
+	nextMu      sync.Mutex // held during Next; guards the fields in this group
+	decoder     eventDecoder
+	gap         Events        // what Next must report before the first frame of source
+	err         error         // why the subscription ended; every later Next returns it
+	resuming    *resumption   // nil unless a new event stream is being sought
+	unwatchStop func() bool   // calls off readAheadToEnd; nil if that is not due
+	queue       *frameQueue   // nil unless reading ahead
+	readerDone  chan struct{} // closed when readLoop returns
+	lastBody    *buffer       // body of the queued frame that Next returned last
+	watch       contextWatch  // interrupts a direct read when the context of Next is done
 
 	wakeups transport.WakeupMeter // counts wake-ups of the goroutine that reads the event stream
 
-	mu    sync.Mutex // guards stats and the contents of queue
-	stats SubscriptionStats
+	mu       sync.Mutex // guards position, stats and the contents of queue
+	position Position
+	stats    SubscriptionStats
 }
 
-// Events holds the messages of one frame received from the broker.
+// Events holds the messages of one frame received from the broker, and says what was lost before them.
+// News of a loss does not wait for the next message, so Payloads can be empty.
 type Events struct {
 	// Payloads are valid until the next call of Next.
 	Payloads [][]byte
@@ -62,28 +67,49 @@ type Events struct {
 	HasOffset  bool
 	// Misaddressed is true if the frame names another stream than the subscribed one. Only JSON frames name one.
 	Misaddressed bool
+
+	// Restarted is true if the subscription has gone on from a Position of another life of the broker, or if
+	// the broker cannot rule that out. Whatever followed that position is lost, and nobody can count it.
+	Restarted bool
+	// Missed counts the messages since the previous Events that will never arrive: the broker or the client has
+	// dropped them, or they were too old for replay. With Restarted, it counts from the start of the new life.
+	Missed uint64
+	// Disconnected is the error with which Next would have ended without Config.Reconnect.
+	Disconnected error
 }
 
-// ID returns the id that the broker gave to the subscription.
-func (s *Subscription) ID() uint64 { return s.id }
+// nextOffset returns the offset after the last payload.
+func (e *Events) nextOffset() uint64 { return e.BaseOffset + uint64(len(e.Payloads)) }
+
+func (e *Events) reportsLoss() bool { return e.Missed > 0 || e.Restarted }
+
+// ID returns the id that the broker gave to the subscription. Like ConnID and LocalAddr, it changes when
+// the subscription reconnects.
+func (s *Subscription) ID() uint64 { return s.source.Load().id }
 
 // Scope returns the logical stream that is subscribed to.
 func (s *Subscription) Scope() Scope { return s.scope }
 
 // ConnID returns the id of the subscription's connection, as reported in endpoint.ConnStats.
-func (s *Subscription) ConnID() string { return s.conn.quicConn.ID() }
+func (s *Subscription) ConnID() string { return s.source.Load().conn.quicConn.ID() }
 
 // LocalAddr returns the local UDP address of the connection. The broker sees the same address,
 // unless a NAT changes it.
-func (s *Subscription) LocalAddr() string { return s.localAddr }
+func (s *Subscription) LocalAddr() string { return s.source.Load().localAddr }
 
 // Next returns the next event frame. It blocks until a frame arrives or ctx is done. A call that
 // ctx interrupts loses no data.
 //
-// When the stream has ended, every call returns the reason: io.EOF if the broker finished the
-// stream, a *ResetError if it reset the stream, ErrConnectionLost, or the error of a frame that
-// cannot be decoded. After Close, Next returns net.ErrClosed.
-func (s *Subscription) Next(ctx context.Context) (Events, error) {
+// When the stream has ended, every call returns the reason. io.EOF is a complete end: the broker has stopped,
+// and every message was returned or counted in Events.Missed. Any other error is a cut, which may have lost
+// more: a *ResetError, ErrConnectionLost, io.ErrUnexpectedEOF, or the error of a frame that cannot be decoded.
+// After Close, Next returns net.ErrClosed.
+//
+// With Config.Reconnect, Next reports the end in Events.Disconnected instead, and later calls wait for the
+// new connection.
+func (s *Subscription) Next(ctx context.Context) (ev Events, err error) {
+	s.nextMu.Lock()
+	defer s.nextMu.Unlock()
 	if s.closed.Load() {
 		return Events{}, net.ErrClosed
 	}
@@ -93,12 +119,18 @@ func (s *Subscription) Next(ctx context.Context) (Events, error) {
 	if s.err != nil {
 		return Events{}, s.err
 	}
-	var ev Events
-	var err error
-	if s.queue != nil {
+	if s.resuming != nil {
+		if err := s.awaitResuming(ctx); err != nil {
+			return Events{}, err
+		}
+	}
+	switch {
+	case s.gap.reportsLoss():
+		ev = s.reportGap()
+	case s.queue != nil:
 		ev, err = s.nextQueued(ctx)
-	} else {
-		ev, err = s.nextDirect(ctx)
+	default:
+		err = s.nextDirect(ctx, &ev)
 	}
 	if err == nil {
 		return ev, nil
@@ -107,11 +139,49 @@ func (s *Subscription) Next(ctx context.Context) (Events, error) {
 		return Events{}, net.ErrClosed
 	}
 	interrupted := ctx.Err() != nil && errors.Is(err, ctx.Err())
-	if !interrupted { // the stream has ended
-		s.err = err
-		s.watch.stop()
+	if interrupted {
+		return Events{}, err
 	}
+	s.detach()
+	if s.canResume(err) {
+		s.beginResuming(err)
+		return Events{Disconnected: err}, nil
+	}
+	s.err = err
 	return Events{}, err
+}
+
+// attach makes a new event stream the source of Next. The caller holds s.nextMu.
+func (s *Subscription) attach(o opening) {
+	s.source.Store(o.source)
+	s.in = o.source.in
+	s.in.measure(&s.wakeups)
+	s.decoder = eventDecoder{id: o.source.id, scope: s.scope}
+	s.account = account{next: o.gap.BaseOffset, nextKnown: o.gap.HasOffset}
+	s.gap = o.gap
+	if !s.gap.reportsLoss() { // otherwise the position stays until the application has been told
+		s.reportGap()
+	}
+	if s.client.cfg.SubQueuePolicy == PolicyBlock {
+		s.unwatchStop = context.AfterFunc(o.source.conn.brokerRunning, func() { s.readAheadToEnd(o.source) })
+	} else {
+		s.startReadingAhead()
+	}
+}
+
+// detach ends the event stream and all that reads or watches it. The caller holds s.nextMu.
+func (s *Subscription) detach() {
+	s.source.Load().cancel()
+	s.watch.stop()
+	if s.unwatchStop != nil {
+		s.unwatchStop()
+		s.unwatchStop = nil
+	}
+	if s.queue != nil {
+		<-s.readerDone
+		s.discardQueue()
+		s.queue = nil
+	}
 }
 
 // Close ends the subscription and discards the messages that Next has not returned. A blocked Next
@@ -120,11 +190,13 @@ func (s *Subscription) Next(ctx context.Context) (Events, error) {
 func (s *Subscription) Close() error {
 	s.closeOnce.Do(func() {
 		s.closed.Store(true)
-		s.stream.CancelRead(quic.StreamErrorCode(transport.CodeDone))
-		s.watch.stop()
-		if s.queue != nil {
-			<-s.readerDone
-			s.discardQueue()
+		close(s.closing)
+		s.source.Load().cancel() // makes Next return
+		s.nextMu.Lock()
+		defer s.nextMu.Unlock()
+		s.detach()
+		if s.resuming != nil {
+			s.resuming.abandon()
 		}
 		s.client.events.removeSubscription(s)
 	})
@@ -135,33 +207,39 @@ func (s *Subscription) Close() error {
 // reader any more: under the broker's block policy, an unread event stream would stall the publishers.
 // If the stream has already ended, cancelRead does nothing.
 func (s *Subscription) cancelRead() {
-	s.stream.CancelRead(quic.StreamErrorCode(transport.CodeProtocol))
+	s.source.Load().stream.CancelRead(quic.StreamErrorCode(transport.CodeProtocol))
 }
 
 // streamError converts an error of the QUIC stream into one of this package's errors.
 func (s *Subscription) streamError(err error) error {
 	var reset *quic.StreamError
 	switch {
+	case errors.Is(err, io.EOF) && s.source.Load().sendsNotices(): // its complete end is a notice
+		err = io.ErrUnexpectedEOF
 	case errors.Is(err, io.EOF):
 		return io.EOF
 	case errors.As(err, &reset):
 		if !reset.Remote { // Close has cancelled the stream
 			return net.ErrClosed
 		}
-		return &ResetError{SubscriptionID: s.id, Scope: s.scope, Code: uint64(reset.ErrorCode)}
+		return &ResetError{SubscriptionID: s.ID(), Scope: s.scope, Code: uint64(reset.ErrorCode)}
 	}
-	return fmt.Errorf("subscription %d of %s: %w", s.id, s.scope, markLost(err))
+	return fmt.Errorf("subscription %d of %s: %w", s.ID(), s.scope, markLost(err))
 }
 
 // SubscribeOptions are the options of Subscribe.
 type SubscribeOptions struct {
 	// Start selects the first message to deliver. The zero value selects the next message published.
 	Start Start
+	// From, unless it is zero, takes the place of Start and goes on where another subscription left off. If the
+	// broker has restarted or has forgotten that message, the subscription begins with the oldest one that the
+	// broker has, and the first Events says so.
+	From Position
 }
 
 // Subscribe starts a subscription. It returns when the broker has confirmed the subscription and
-// its event stream has arrived. From then on every published message is delivered, unless a queue
-// policy drops it.
+// its event stream has arrived. From then on every published message is delivered or counted in
+// Events.Missed.
 //
 // Subscribe blocks for one round trip, or longer if another Subscribe is in progress on the same
 // connection. It stops when ctx is done. If the broker refuses, the error is a *BrokerError or
@@ -174,33 +252,22 @@ func (c *Client) Subscribe(ctx context.Context, scope Scope, o SubscribeOptions)
 	return s, nil
 }
 
-func (c *Client) subscribe(ctx context.Context, scope wire.Scope, o SubscribeOptions) (*Subscription, error) {
-	conn, err := c.events.nextConn(ctx)
-	if err != nil {
-		return nil, err
+func (c *Client) subscribe(ctx context.Context, scope Scope, o SubscribeOptions) (*Subscription, error) {
+	s := &Subscription{
+		client:   c,
+		slot:     c.events.nextSlot(),
+		scope:    scope,
+		start:    o.Start,
+		position: o.From,
+		closing:  make(chan struct{}),
 	}
-	request := wire.Subscribe{Scope: scope}
-	if o.Start != (wire.Start{}) {
-		request.Start = &o.Start
-	}
-	events, err := conn.subscribe(ctx, request)
+	opened, err := s.open(ctx, o.From)
 	if err != nil {
 		return nil, c.orClosed(err)
 	}
-	s := &Subscription{
-		client:    c,
-		conn:      conn,
-		id:        events.id,
-		scope:     scope,
-		stream:    events.stream,
-		in:        events.in,
-		localAddr: conn.quicConn.LocalAddr().String(),
-		decoder:   eventDecoder{id: events.id, scope: scope},
-	}
-	s.in.measure(&s.wakeups)
-	if c.cfg.SubQueuePolicy != PolicyBlock {
-		s.startReadingAhead(c.cfg.SubQueueCapacity, c.cfg.SubQueuePolicy)
-	}
+	s.nextMu.Lock()
+	s.attach(opened)
+	s.nextMu.Unlock()
 	if !c.events.addSubscription(s) { // Client.Close was called in the meantime
 		s.Close()
 		return nil, errClientClosed
@@ -210,70 +277,59 @@ func (c *Client) subscribe(ctx context.Context, scope wire.Scope, o SubscribeOpt
 
 // nextDirect reads the next frame straight from the QUIC stream. It is how Next works under
 // PolicyBlock, which has no queue.
-func (s *Subscription) nextDirect(ctx context.Context) (Events, error) {
+func (s *Subscription) nextDirect(ctx context.Context, ev *Events) error {
 	for {
 		if !s.in.ready() { // the read below may block
-			s.watchContext(ctx)
+			s.watch.follow(ctx, s.source.Load().stream)
 		}
-		h, body, err := s.in.next()
+		_, _, err := s.readEvents(&s.decoder, ev)
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			if err := ctx.Err(); err != nil {
-				return Events{}, err
+				return err
 			}
 			continue // the deadline belonged to the context of an earlier call
 		}
 		if err != nil {
 			s.cancelRead()
-			return Events{}, s.streamError(err)
+			return err
 		}
-		ev, err := s.decoder.decode(h, body)
-		if err != nil {
-			s.cancelRead()
-			return Events{}, err
+		isNotice := s.decoder.notice != nil
+		if isNotice && ev.Missed == 0 {
+			continue
 		}
-		s.traceArrival(ev)
 		s.mu.Lock()
-		s.stats.countFrame(ev)
-		s.stats.DeliveredMsgs += uint64(len(ev.Payloads))
+		if !isNotice {
+			s.stats.countFrame(ev.Payloads)
+		}
+		s.countDelivered(spanOf(ev))
 		s.mu.Unlock()
-		return ev, nil
-	}
-}
-
-// watchContext makes reads fail when ctx is done, by setting the read deadline. The watch stays in
-// place across calls of Next, because most callers pass the same context every time.
-func (s *Subscription) watchContext(ctx context.Context) {
-	w := &s.watch
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	done := ctx.Done()
-	if done == w.done {
-		return
-	}
-	w.stopLocked()
-	w.done = done
-	if done != nil && !s.closed.Load() { // after Close, nobody would call unwatch
-		w.unwatch = interrupt(ctx, s.stream.SetReadDeadline)
+		return nil
 	}
 }
 
 // contextWatch remembers which context can interrupt a subscription's reads. The zero value watches
 // none.
 type contextWatch struct {
-	mu      sync.Mutex
 	done    <-chan struct{} // Done channel of the watched context, or nil
 	unwatch func()          // nil if no context is watched
 }
 
-// stop ends the watch, if there is one.
-func (w *contextWatch) stop() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.stopLocked()
+// follow makes reads fail when ctx is done, by setting the read deadline. The watch stays in
+// place across calls of Next, because most callers pass the same context every time.
+func (w *contextWatch) follow(ctx context.Context, stream *quic.ReceiveStream) {
+	done := ctx.Done()
+	if done == w.done {
+		return
+	}
+	w.stop()
+	w.done = done
+	if done != nil {
+		w.unwatch = interrupt(ctx, stream.SetReadDeadline)
+	}
 }
 
-// stopLocked is stop for a caller that holds w.mu.
-func (w *contextWatch) stopLocked() {
+// stop ends the watch, if there is one.
+func (w *contextWatch) stop() {
 	if w.unwatch != nil {
 		w.unwatch()
 		w.unwatch = nil

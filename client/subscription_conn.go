@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -32,15 +33,24 @@ type eventConn struct {
 	controlMu ctxMutex    // guards control; locked by subscribe until exchange has read the answer
 	control   *authStream // nil after an error, until subscribe opens a new control stream
 
+	brokerRunning context.Context // done when the broker has begun to stop
+	brokerStops   context.CancelFunc
+
 	cache cacheState // the Client's cache requests share this connection
 }
 
 // eventStream is an event stream whose hello has been read.
 type eventStream struct {
-	id     uint64 // subscription id
-	stream *quic.ReceiveStream
-	in     *frameReader
+	id        uint64 // subscription id
+	stream    *quic.ReceiveStream
+	in        *frameReader
+	conn      *eventConn
+	localAddr string
+	first     Position // of its first message; zero if the broker does not say
 }
+
+// sendsNotices reports whether the broker tells of its drops and of a complete end.
+func (s *eventStream) sendsNotices() bool { return s.first.Life != "" }
 
 // cancel tells the broker to end the subscription.
 func (s *eventStream) cancel() { s.stream.CancelRead(quic.StreamErrorCode(transport.CodeDone)) }
@@ -52,11 +62,24 @@ func newEventConn(c *Client, control *authStream) *eventConn {
 		quicConn:  control.conn,
 		matcher:   newStreamMatcher(c.cfg.Logger),
 		controlMu: newCtxMutex(),
-		control:   control,
 		cache:     cacheState{mu: newCtxMutex()},
 	}
+	e.brokerRunning, e.brokerStops = context.WithCancel(context.Background())
+	e.setControl(control)
 	e.loops.Go(e.acceptLoop)
 	return e
+}
+
+// setControl takes a new control stream. A broker shows that it has begun to stop by ceasing to read it.
+func (e *eventConn) setControl(control *authStream) {
+	e.control = control
+	writable := control.stream.Context()
+	context.AfterFunc(writable, func() {
+		stop, ok := errors.AsType[*quic.StreamError](context.Cause(writable))
+		if ok && stop.ErrorCode == quic.StreamErrorCode(transport.CodeShutdown) {
+			e.brokerStops()
+		}
+	})
 }
 
 // alive reports whether the connection is still open.
@@ -105,7 +128,7 @@ func (e *eventConn) lockControl(ctx context.Context) error {
 		e.controlMu.unlock()
 		return err
 	}
-	e.control = control
+	e.setControl(control)
 	return nil
 }
 
@@ -116,7 +139,7 @@ func (e *eventConn) exchange(m wire.Subscribe) {
 	answer, err := e.control.ask(context.Background(), m)
 	switch a := answer.(type) {
 	case wire.Subscribed:
-		e.matcher.requestAccepted(a.SubscriptionID)
+		e.matcher.requestAccepted(a.SubscriptionID, Position{Life: a.Life, Offset: a.Offset})
 	case wire.SubscribeCursorError:
 		// After this refusal the broker continues to read the control stream.
 		cursorErr := &CursorError{Reason: a.Reason, Requested: a.Requested, Available: a.Available}
@@ -127,6 +150,11 @@ func (e *eventConn) exchange(m wire.Subscribe) {
 	default:
 		e.discardControl()
 		e.matcher.requestFailed(unexpectedAnswer(answer))
+		if e.client.cfg.SubQueuePolicy == PolicyBlock { // its subscriptions rely on brokerRunning
+			if control, err := e.client.openStream(e.quicConn.Context(), e.quicConn); err == nil {
+				e.setControl(control)
+			}
+		}
 	}
 }
 
@@ -163,7 +191,7 @@ func (e *eventConn) receive(stream *quic.ReceiveStream) {
 		e.matcher.helloFailed()
 		return
 	}
-	e.matcher.streamArrived(&eventStream{id: id, stream: stream, in: in})
+	e.matcher.streamArrived(&eventStream{id: id, stream: stream, in: in, conn: e, localAddr: e.quicConn.LocalAddr().String()})
 }
 
 // readHello reads the first frame of an event stream and returns the subscription id in it.
@@ -218,13 +246,13 @@ func newEventPool(c *Client) *eventPool {
 	return p
 }
 
-// nextConn advances to the next slot and returns its connection, for a new subscription.
-func (p *eventPool) nextConn(ctx context.Context) (*eventConn, error) {
+// nextSlot returns the slot for a new subscription.
+func (p *eventPool) nextSlot() *eventSlot {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	slot := &p.slots[p.next%len(p.slots)]
 	p.next++
-	p.mu.Unlock()
-	return p.slotConn(ctx, slot)
+	return slot
 }
 
 // firstConn returns the connection in the first slot, which carries all cache requests.

@@ -35,6 +35,7 @@ type streamMatcher struct {
 // up.
 type subscribeRequest struct {
 	result    chan subscribeResult // capacity 1, so that sending never blocks
+	first     Position             // from the answer, for eventStream.first
 	abandoned bool                 // the caller gave up; guarded by streamMatcher.mu
 }
 
@@ -90,12 +91,13 @@ func (m *streamMatcher) wait(ctx context.Context, r *subscribeRequest) (*eventSt
 
 // requestAccepted handles the broker's acceptance of the pending request. The request succeeds if its event
 // stream has already arrived, and otherwise moves to awaitingStream.
-func (m *streamMatcher) requestAccepted(id uint64) {
+func (m *streamMatcher) requestAccepted(id uint64, first Position) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	stream := m.earlyStreams[id]
 	delete(m.earlyStreams, id)
 	r := m.endRequest()
+	r.first = first
 	switch {
 	case stream != nil:
 		r.succeed(stream)
@@ -195,6 +197,7 @@ func (r *subscribeRequest) succeed(s *eventStream) {
 		s.cancel()
 		return
 	}
+	s.first = r.first
 	r.result <- subscribeResult{stream: s}
 }
 

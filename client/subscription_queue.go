@@ -10,45 +10,87 @@ import (
 
 // frameQueue buffers a subscription's incoming frames, each a batch of messages, until the application
 // asks for them. readLoop fills the queue and Subscription.Next empties it. When the queue is full,
-// either the oldest or the newest frame is dropped. Subscriptions with PolicyBlock have no queue.
+// either the oldest or the newest frame is dropped. With PolicyBlock there is a queue only while the
+// broker stops, and it drops nothing.
 //
 // A frameQueue has no lock of its own. Subscription.mu guards both the queue and Subscription.stats, so
 // that the message counts always add up.
 type frameQueue struct {
-	dropOld  bool // true for PolicyDropOld, false for PolicyDropNew
-	capacity int  // in frames
+	policy   Policy
+	capacity int // in frames
 	frames   fifo.Queue[queuedFrame]
+	bytes    int   // the memory of frames
+	tail     span  // what was missed after the newest of frames
 	endErr   error // why no more frames will arrive; nil while the stream is open
 
-	// changed wakes a waiting Next when a frame arrives or the queue is ended or discarded. It has
+	// changed wakes a waiting Next when a frame arrives or the queue is ended. It has
 	// capacity 1 and needs no lock.
 	changed chan struct{}
+	// taken likewise wakes a readLoop that waits for room. It is nil except with PolicyBlock.
+	taken chan struct{}
 }
 
 // queuedFrame is a frame with its own copy of the body.
 type queuedFrame struct {
-	header   wire.Header
-	body     *buffer
-	messages uint64
+	header wire.Header
+	body   *buffer
+	span
 }
 
-func (q *frameQueue) full() bool { return q.frames.Len() == q.capacity }
+// mustDrop reports whether another frame can be queued only by dropping one.
+func (q *frameQueue) mustDrop() bool { return q.frames.Len() == q.capacity && q.policy != PolicyBlock }
 
-// wakeNext wakes a waiting Next, if any. It never blocks.
-func (q *frameQueue) wakeNext() {
+// wake wakes the goroutine that waits on a channel of capacity 1, if any. It never blocks.
+func wake(waiter chan<- struct{}) {
 	select {
-	case q.changed <- struct{}{}:
+	case waiter <- struct{}{}:
 	default: // a wake-up is already pending
 	}
 }
 
-// startReadingAhead creates the queue, with room for capacity frames, and starts readLoop.
-func (s *Subscription) startReadingAhead(capacity int, policy Policy) {
+// maxBytesAhead bounds the queue of readAheadToEnd.
+const maxBytesAhead = 64 << 20
+
+// readAheadToEnd gives a subscription with PolicyBlock a queue, because its broker has begun to stop. The broker
+// waits until the client has read the end of source, which must not depend on a call of Next.
+func (s *Subscription) readAheadToEnd(source *eventStream) {
+	s.nextMu.Lock()
+	defer s.nextMu.Unlock()
+	if detached := s.unwatchStop == nil || s.source.Load() != source; detached {
+		return
+	}
+	s.watch.stop()
+	s.in.leaveBuffers() // the application may still be using the last payloads
+	s.startReadingAhead()
+}
+
+// awaitRoom waits until the queue is below maxBytesAhead or the subscription is closed.
+func (s *Subscription) awaitRoom() {
+	for !s.closed.Load() {
+		s.mu.Lock()
+		hasRoom := s.queue.bytes < maxBytesAhead
+		s.mu.Unlock()
+		if hasRoom {
+			return
+		}
+		select {
+		case <-s.queue.taken:
+		case <-s.closing:
+		}
+	}
+}
+
+// startReadingAhead creates the queue and starts readLoop.
+func (s *Subscription) startReadingAhead() {
+	cfg := &s.client.cfg
 	s.queue = &frameQueue{
-		dropOld:  policy == PolicyDropOld,
-		capacity: capacity,
-		frames:   fifo.WithRoom[queuedFrame](capacity),
+		policy:   cfg.SubQueuePolicy,
+		capacity: cfg.SubQueueCapacity,
+		frames:   fifo.WithRoom[queuedFrame](cfg.SubQueueCapacity),
 		changed:  make(chan struct{}, 1),
+	}
+	if cfg.SubQueuePolicy == PolicyBlock {
+		s.queue.taken = make(chan struct{}, 1)
 	}
 	s.readerDone = make(chan struct{})
 	go s.readLoop()
@@ -66,52 +108,71 @@ func (s *Subscription) readLoop() {
 // fillQueue moves frames from the QUIC stream to the queue until the stream ends or a frame cannot
 // be decoded. It returns the reason.
 func (s *Subscription) fillQueue() error {
-	decoder := eventDecoder{id: s.id, scope: s.scope} // s.decoder belongs to Next's goroutine
+	decoder := eventDecoder{id: s.ID(), scope: s.scope} // s.decoder belongs to Next's goroutine
+	var ev Events
 	for {
-		header, body, err := s.in.next()
-		if err != nil {
-			return s.streamError(err)
-		}
 		// Decode now to count the messages and to keep malformed frames out of the queue. Next
 		// decodes the frame again for the payloads, which is cheaper than queueing a slice of
 		// payloads with every frame.
-		ev, err := decoder.decode(header, body)
+		header, body, err := s.readEvents(&decoder, &ev)
 		if err != nil {
 			return err
 		}
-		s.traceArrival(ev)
-		s.enqueue(header, body, ev)
+		if decoder.notice != nil {
+			s.mu.Lock()
+			s.queue.miss(spanOf(&ev))
+			s.mu.Unlock()
+		} else {
+			s.logDrop(checkpointClient, s.enqueue(header, body, &ev))
+		}
+		wake(s.queue.changed)
+		if s.queue.policy == PolicyBlock {
+			s.awaitRoom()
+		}
 	}
 }
 
+// miss counts all of a span as missed after the newest frame.
+func (q *frameQueue) miss(sp span) {
+	q.tail = span{missed: q.tail.missed + sp.missed + sp.messages, end: sp.end}
+}
+
 // enqueue counts a frame that has arrived and queues a copy of it. If the queue is full, it drops
-// the oldest frame or the new one, as the policy says.
-func (s *Subscription) enqueue(header wire.Header, body []byte, ev Events) {
-	messages := uint64(len(ev.Payloads))
+// the oldest frame or the new one, as the policy says, and returns the number of its messages.
+func (s *Subscription) enqueue(header wire.Header, body []byte, ev *Events) (dropped uint64) {
+	arrived := spanOf(ev)
 	s.mu.Lock()
-	s.stats.countFrame(ev)
+	defer s.mu.Unlock()
+	s.stats.countFrame(ev.Payloads)
 	switch {
-	case !s.queue.full():
-		s.pushCopy(header, body, messages)
-	case s.queue.dropOld:
+	case !s.queue.mustDrop():
+		s.pushCopy(header, body, arrived)
+		return 0
+	case s.queue.policy == PolicyDropOld:
 		oldest := s.popOldest()
 		putBuffer(oldest.body)
-		s.countDropped(oldest.messages)
-		s.pushCopy(header, body, messages)
+		s.pushCopy(header, body, arrived)
+		s.queue.frames.Front().missed += oldest.missed + oldest.messages
+		dropped = oldest.messages
 	default:
-		s.countDropped(messages)
+		s.queue.miss(arrived)
+		dropped = arrived.messages
 	}
-	s.mu.Unlock()
-	s.queue.wakeNext()
+	s.stats.DroppedFrames++
+	s.stats.DroppedMsgs += dropped
+	return dropped
 }
 
 // pushCopy appends a copy of a frame to the queue. The caller holds s.mu. Copying under the lock is
 // acceptable: it is quick, and Next locks only once per frame.
-func (s *Subscription) pushCopy(header wire.Header, body []byte, messages uint64) {
+func (s *Subscription) pushCopy(header wire.Header, body []byte, sp span) {
+	sp.missed += s.queue.tail.missed
+	s.queue.tail = span{}
 	bodyCopy := getBuffer(len(body))
 	bodyCopy.b = append(bodyCopy.b, body...)
-	s.queue.frames.Push(queuedFrame{header: header, body: bodyCopy, messages: messages})
-	s.stats.QueuedMsgs += messages
+	s.queue.frames.Push(queuedFrame{header: header, body: bodyCopy, span: sp})
+	s.queue.bytes += cap(bodyCopy.b)
+	s.stats.QueuedMsgs += sp.messages
 	s.stats.QueueHighWater = max(s.stats.QueueHighWater, s.queue.frames.Len())
 }
 
@@ -119,14 +180,9 @@ func (s *Subscription) pushCopy(header wire.Header, body []byte, messages uint64
 // frame's messages as delivered, dropped or discarded.
 func (s *Subscription) popOldest() queuedFrame {
 	f := s.queue.frames.Pop()
+	s.queue.bytes -= cap(f.body.b)
 	s.stats.QueuedMsgs -= f.messages
 	return f
-}
-
-// countDropped counts one dropped frame. The caller holds s.mu.
-func (s *Subscription) countDropped(messages uint64) {
-	s.stats.DroppedFrames++
-	s.stats.DroppedMsgs += messages
 }
 
 // endQueue makes Next return err once the queue is empty.
@@ -134,7 +190,7 @@ func (s *Subscription) endQueue(err error) {
 	s.mu.Lock()
 	s.queue.endErr = err
 	s.mu.Unlock()
-	s.queue.wakeNext()
+	wake(s.queue.changed)
 }
 
 // nextQueued returns the oldest queued frame. It blocks until a frame is available, the stream has
@@ -144,12 +200,16 @@ func (s *Subscription) nextQueued(ctx context.Context) (Events, error) {
 	s.lastBody = nil
 	for {
 		f, ok, endErr := s.dequeue()
+		if ok && f.body == nil {
+			return Events{Missed: f.missed, BaseOffset: f.end, HasOffset: f.end > 0}, nil
+		}
 		if ok {
 			s.lastBody = f.body
 			ev, err := s.decoder.decode(f.header, f.body.b)
 			if err != nil { // cannot happen: readLoop has decoded the same bytes
 				return Events{}, fmt.Errorf("queued frame: %w", err)
 			}
+			ev.Missed = f.missed
 			return ev, nil
 		}
 		if endErr != nil {
@@ -163,16 +223,22 @@ func (s *Subscription) nextQueued(ctx context.Context) (Events, error) {
 	}
 }
 
-// dequeue removes the oldest frame and counts its messages as delivered. If the queue is empty, ok is
-// false, and endErr is the reason why the stream ended, or nil if the stream is still open.
+// dequeue removes the oldest frame and counts its messages as delivered. After the last frame comes
+// the tail, as a frame without a body. If there is neither, ok is false,
+// and endErr is the reason why the stream ended, or nil if the stream is still open.
 func (s *Subscription) dequeue() (f queuedFrame, ok bool, endErr error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.queue.frames.Len() == 0 {
-		return queuedFrame{}, false, s.queue.endErr
+	switch q := s.queue; {
+	case q.frames.Len() > 0:
+		f = s.popOldest()
+		wake(q.taken)
+	case q.tail.missed > 0:
+		f.span, q.tail = q.tail, span{}
+	default:
+		return queuedFrame{}, false, q.endErr
 	}
-	f = s.popOldest()
-	s.stats.DeliveredMsgs += f.messages
+	s.countDelivered(f.span)
 	return f, true, nil
 }
 
@@ -186,5 +252,4 @@ func (s *Subscription) discardQueue() {
 		s.stats.DiscardedMsgs += f.messages
 	}
 	s.mu.Unlock()
-	s.queue.wakeNext()
 }

@@ -168,8 +168,14 @@ var sourceRules = []struct {
 			"broker/internal/chain", "broker/internal/shares", "broker/internal/cache", "broker/internal/frames"},
 		imports: []string{"flag", "log", "os/exec", "os/signal", "path/filepath", "embed", "testing"},
 		uses: []string{"os.*", "fmt.Print", "fmt.Printf", "fmt.Println",
-			"slog.Default", "slog.SetDefault", "slog.Debug", "slog.Info", "slog.Warn", "slog.Error", "slog.Log"},
+			"slog.SetDefault", "slog.Debug", "slog.Info", "slog.Warn", "slog.Error", "slog.Log"},
 		why: "the system under test knows no flags, environment, files or global loggers: it has a Config",
+	},
+	{
+		packages: []string{"broker", "internal/felix/fifo",
+			"broker/internal/chain", "broker/internal/shares", "broker/internal/cache", "broker/internal/frames"},
+		uses: []string{"slog.Default"},
+		why:  "only the client falls back on the program's logger, so that no loss is silent by default",
 	},
 	{
 		packages: []string{"internal/felix/wire"},

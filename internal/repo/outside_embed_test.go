@@ -30,7 +30,7 @@ func TestOutsideEmbed(t *testing.T) {
 	}
 	writeFiles(t, dir, map[string]string{"manual/main.go": string(m[1])})
 
-	for program, want := range map[string]string{"./manual": "hello\n", ".": `wrong token: true
+	for program, want := range map[string]string{"./manual": "[hello]\n", ".": `wrong token: true
 wrong pin: true true
 live: [a b c]
 replay: [b c]

@@ -1,6 +1,7 @@
 package felix
 
 import (
+	"log/slog"
 	"time"
 
 	"felix/broker/service"
@@ -40,6 +41,7 @@ func clientConfig(
 		MaxFrameBytes:         p.Client.MaxFrameBytes,
 		Transport:             TransportConfig(p.Transport, role, monitor),
 		Trace:                 trace,
+		Logger:                slog.New(slog.DiscardHandler), // the trial counts and reports every loss itself
 	}
 	cfg.Transport.ListenPacket = optional.OrZero(p.SimulatedMachine).ListenPacket
 	if n := runsize.DemandOf(&p.Case).SubscriptionsPerConn; n > plan.DefaultSubscriptionsPerConn {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
@@ -19,7 +20,11 @@ import (
 //	Go differs: go1.25 -> go1.26
 //	environment variables differ: GOGC 100 -> 200
 func differences(matched []Matched) []string {
-	sentences := versionChanges(matched)
+	var sentences []string
+	if slices.ContainsFunc(matched, measuringChanged) {
+		sentences = append(sentences, runrecord.MeasuringChanged+", so that is not judged; to judge it, measure both sides with one bench")
+	}
+	sentences = append(sentences, versionChanges(matched)...)
 	for _, a := range attributes {
 		if sentence := a.describeChange(matched); sentence != "" {
 			sentences = append(sentences, sentence)
@@ -32,6 +37,11 @@ func differences(matched []Matched) []string {
 		sentences = append(sentences, "effective settings differ: "+joinFirst(changes, "; "))
 	}
 	return sentences
+}
+
+// measuringChanged reports whether the sides of m were measured so differently that one of its results cannot be judged.
+func measuringChanged(m Matched) bool {
+	return m.Base.N > 0 && m.Head.N > 0 && !m.Base.Measuring.Comparable(m.Head.Measuring, m.Base.Case.ComparedMetrics()...)
 }
 
 // versionChanges returns a sentence for each change of the version of a server or its client library. Two different

@@ -137,6 +137,9 @@ func (r *Row) setFinding(whyNotJudged string, gate gateTests) {
 	case whyNotJudged != "":
 		r.Finding = NotJudged
 		r.Why = whyNotJudged
+	case !r.Base.Measuring.Comparable(r.Head.Measuring, r.Metric):
+		r.Finding, r.Why = NotJudged, r.Label+": "+runrecord.MeasuringChanged
+		r.P, r.SlowP = math.NaN(), math.NaN()
 	case r.Base.Figure.Obscured || r.Head.Figure.Obscured:
 		r.Finding, r.Why = NotJudged, r.Label+": "+bycase.MarkObscured.Words()
 		r.P, r.SlowP = math.NaN(), math.NaN()

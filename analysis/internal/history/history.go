@@ -41,7 +41,7 @@ type Report struct {
 }
 
 // Series is one metric of one cell over time. Its points may differ in build and settings, but share
-// the case, host and environment.
+// the case, host and environment. Values that an older bench has distorted form a series of their own.
 type Series struct {
 	Cell    string // name of the cell, from the newest session that names it
 	Metric  runrecord.Metric
@@ -52,8 +52,11 @@ type Series struct {
 	Regression *Change
 
 	// If the last session of the series' grid has no point in it, one of these is set.
-	Ended  bool // it measures other cases, or on another machine
+	Ended  bool // it measures other cases, on another machine, or in another way
 	Missed bool // it planned the cell, and did not record it
+
+	// OlderBench says that the bench has distorted these values, and that another series has those that it has not.
+	OlderBench bool
 
 	effect    speed.Effect
 	explained []Change // of the measured medians, in a series without Changes
@@ -64,7 +67,13 @@ type Series struct {
 }
 
 // Label returns the human-readable name of the series' metric.
-func (s *Series) Label() string { return s.Points[0].Case.Label(s.Metric) }
+func (s *Series) Label() string {
+	label := s.Points[0].Case.Label(s.Metric)
+	if s.OlderBench {
+		return "old " + label
+	}
+	return label
+}
 
 // last returns the newest point.
 func (s *Series) last() *Point { return &s.Points[len(s.Points)-1] }
@@ -135,6 +144,7 @@ func Build(sessions []compare.Side, opts Options) *Report {
 			r.Sessions = append(r.Sessions, session.Session)
 		}
 	}
+	collected.markOlderBench()
 	r.Hosts = len(collected.hosts)
 	r.Disturbed = collected.disturbed
 	effects := bycase.NewSpeedEffects(all...)
@@ -173,13 +183,15 @@ type collector struct {
 	seriesByKey map[seriesKey]*Series
 	latestCell  map[string]*bycase.MeasuredCase // by cellKey
 	versions    map[string]runrecord.Versions   // the latest known ones, by cellKey
+	measuring   map[string]runrecord.Measuring  // likewise
 	hosts       map[string]bool
 	disturbed   int // cells that were omitted
 }
 
 type seriesKey struct {
-	cell   string // see cellKey
-	metric runrecord.Metric
+	cell      string // see cellKey
+	metric    runrecord.Metric
+	distorted bool
 }
 
 func newCollector() *collector {
@@ -187,6 +199,7 @@ func newCollector() *collector {
 		seriesByKey: map[seriesKey]*Series{},
 		latestCell:  map[string]*bycase.MeasuredCase{},
 		versions:    map[string]runrecord.Versions{},
+		measuring:   map[string]runrecord.Measuring{},
 		hosts:       map[string]bool{},
 	}
 }
@@ -211,9 +224,12 @@ func (col *collector) addCell(session compare.Side, c *bycase.MeasuredCase) {
 	col.latestCell[key] = c
 	newVersions := col.versions[key].ChangesTo(c.Versions)
 	col.versions[key] = c.Versions.Or(col.versions[key])
+	if c.N > 0 { // a trial that fails may not get as far as the loops
+		col.measuring[key] = c.Measuring
+	}
 
 	for _, metric := range followedMetrics(&c.Case) {
-		series := col.seriesFor(seriesKey{cell: key, metric: metric})
+		series := col.seriesFor(seriesKey{cell: key, metric: metric, distorted: col.measuring[key].Distorts(metric)})
 		if name := session.Names[c.Key]; name != "" {
 			series.Cell = name
 		} else if series.Cell == "" {
@@ -226,6 +242,15 @@ func (col *collector) addCell(session compare.Side, c *bycase.MeasuredCase) {
 			NewSettings:  newSettings,
 			NewVersions:  newVersions,
 		})
+	}
+}
+
+// markOlderBench sets Series.OlderBench, once all sessions are added.
+func (col *collector) markOlderBench() {
+	for key, series := range col.seriesByKey {
+		if sound := col.seriesByKey[seriesKey{cell: key.cell, metric: key.metric}]; key.distorted && sound != nil {
+			series.OlderBench = slices.ContainsFunc(sound.Points, func(p Point) bool { return p.N > 0 })
+		}
 	}
 }
 

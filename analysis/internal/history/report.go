@@ -16,6 +16,7 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/stat"
+	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/show/display"
 	"felix/internal/show/markup"
@@ -63,6 +64,10 @@ func (r *Report) screen() display.Screen {
 		for _, c := range s.explained {
 			explained = append(explained, "machine: "+name+": "+s.explainedText(&c))
 		}
+	}
+	if n := r.count(func(s *Series) bool { return s.OlderBench }); n > 0 {
+		screen.Reasons = append(screen.Reasons, fmt.Sprintf("%s, so its values are in %d series marked \"old\", and are not compared with the new ones",
+			runrecord.MeasuringChanged, n))
 	}
 	if n := r.count(func(s *Series) bool { return !s.Ended && s.tooShort() }); n > 0 {
 		screen.Reasons = append(screen.Reasons, fmt.Sprintf("too few sessions in %d series: a change can show from %d on", n, stat.MinSeries))
@@ -125,7 +130,7 @@ func (r *Report) remarks() []display.Remark {
 	for _, change := range r.versionChanges() {
 		add("version", "%s", change)
 	}
-	if n := r.count(func(s *Series) bool { return s.Ended }); n > 0 {
+	if n := r.count(func(s *Series) bool { return s.Ended && !s.OlderBench }); n > 0 {
 		add("ended", "%d series, not judged: the last session of their grid measures other cases, or on another machine", n)
 	}
 	if r.Disturbed > 0 {
@@ -331,5 +336,6 @@ func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 		{"regression", s.Regression != nil},
 		{"speed_ratio", flat.Number(p.faster)},
 		{"judged_median", flat.Number(p.Figure.Median * math.Exp(p.correction))},
+		{"older_bench", s.OlderBench},
 	}
 }

@@ -31,10 +31,11 @@ type MeasuredCase struct {
 	Arm       string // side of a comparison, such as "base" or "head"; "" if nothing was compared
 	Build     runrecord.Build
 	Versions  runrecord.Versions // of another system, from the trials that recorded them
-	Host      string             // fingerprint of the machine
-	HostName  string             // processor, cores and kernel; the fingerprint if they are unknown
-	Env       map[string]string  // environment variables that can change the figures
-	Perturbed []string           // instruments that slowed the trials down, such as a profiler
+	Measuring runrecord.Measuring
+	Host      string            // fingerprint of the machine
+	HostName  string            // processor, cores and kernel; the fingerprint if they are unknown
+	Env       map[string]string // environment variables that can change the figures
+	Perturbed []string          // instruments that slowed the trials down, such as a profiler
 
 	// The trials, and their counts by outcome.
 	N           int            // valid trials, from which the figures are computed

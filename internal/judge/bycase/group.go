@@ -82,6 +82,7 @@ func (g *Grouper) Add(r *runrecord.Record) (id string) {
 	if sizesOf(&r.Case) != target.sizes {
 		target.mixedSizes = true
 	}
+	target.measured.Measuring.Add(r)
 	trial := g.newTrial(r)
 	if trial.Outcome == runrecord.Invalid || trial.Outcome == runrecord.Failed {
 		for _, reason := range r.ReasonKinds() {

@@ -5,6 +5,8 @@ import (
 
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
+	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
 
@@ -76,9 +78,12 @@ func marginAround(ratio float64) (low, high float64) {
 	return ratio / (1 + margin), ratio * (1 + margin)
 }
 
-// MissingOffload returns a message if c was measured with a UDP offload (GSO or GRO) that the new
-// measurement lacked, and "" otherwise. Both claims must have a base.
-func (c *Claim) MissingOffload(remeasured *Claim) string {
+// Obstacle says why the new measurement cannot judge c, or returns "" if it can. It may have been made in another way, or without
+// a UDP offload (GSO or GRO) that c had. Both claims must have a base.
+func (c *Claim) Obstacle(remeasured *Claim) string {
+	if !c.measuring().Comparable(remeasured.measuring(), c.Metric) {
+		return runrecord.MeasuringChanged
+	}
 	name := c.Head.missingOffload(&remeasured.Head)
 	if name == "" {
 		name = c.Base.missingOffload(remeasured.Base)
@@ -87,6 +92,12 @@ func (c *Claim) MissingOffload(remeasured *Claim) string {
 		return ""
 	}
 	return "this machine has no UDP offload " + name + ", which the claim was measured with"
+}
+
+// measuring returns how the claim was measured. Host is that of head, so if only base was kept awake, loops may have done it.
+func (c *Claim) measuring() runrecord.Measuring {
+	onlyBaseAwake := c.Base.Case.Awake == workload.AwakeOn && c.Head.Case.Awake != workload.AwakeOn
+	return runrecord.Measuring{Method: c.Method, Loops: c.Host.RanLoops() || onlyBaseAwake}
 }
 
 // missingOffload returns the name of an offload that was on for s and off for remeasured, or "".

@@ -39,9 +39,10 @@ type Claim struct {
 	Head Side  `json:"head"`
 	Base *Side `json:"base"` // null if nothing was compared
 
-	Host       runrecord.Host `json:"host"`
-	MeasuredAt time.Time      `json:"measured_at"`
-	Session    string         `json:"session"` // directory of the trial records, relative to the claim's directory
+	Host       runrecord.Host   `json:"host"`
+	Method     runrecord.Method `json:"method,omitempty"`
+	MeasuredAt time.Time        `json:"measured_at"`
+	Session    string           `json:"session"` // directory of the trial records, relative to the claim's directory
 }
 
 // Side holds the configuration and the results of head or base.

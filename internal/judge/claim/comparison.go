@@ -148,6 +148,7 @@ func (c *comparison) emptyClaim(metric runrecord.Metric, first pairing.Pair) (*C
 		Metric:     metric,
 		Head:       head,
 		Host:       first.Head.Host,
+		Method:     first.Head.Method,
 		MeasuredAt: first.Head.StartedAt,
 	}
 	out.Host.Noise, out.Host.Throttling = nil, nil // they apply to the first trial only
@@ -155,6 +156,9 @@ func (c *comparison) emptyClaim(metric runrecord.Metric, first pairing.Pair) (*C
 		return out, nil
 	}
 
+	if !first.MeasuredAlike(metric) {
+		return nil, fmt.Errorf("%s may not be quoted: %s", metric.Label(), runrecord.MeasuringChanged)
+	}
 	probe := first.Base.Case.Probe
 	if probe.Hops() == 1 {
 		return nil, fmt.Errorf("probe %s has one hop, and a broker has two: compare with relay or echo-relay", probe)

@@ -54,6 +54,11 @@ func (t *Trials) differences() []Difference {
 	return out
 }
 
+// measuredAlike reports whether the ways in which the sides were measured allow a comparison of the metrics.
+func (t *Trials) measuredAlike(metrics ...runrecord.Metric) bool {
+	return len(t.Base) == 0 || len(t.Head) == 0 || runrecord.MeasuringOf(t.Base...).Comparable(runrecord.MeasuringOf(t.Head...), metrics...)
+}
+
 // versionsOf returns the first versions of another system that the records know.
 func versionsOf(records []*runrecord.Record) (versions runrecord.Versions) {
 	for _, r := range records {

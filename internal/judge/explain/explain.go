@@ -49,6 +49,9 @@ type Case struct {
 	SetupDifferences []Difference `json:"differences"`       // in settings, builds and machines
 	Unequal          string       `json:"unequal,omitempty"` // in delivery guarantees
 
+	// MeasuringChanged is set if Effects lacks a result because an older bench has distorted it on one side.
+	MeasuringChanged bool `json:"measuring_changed,omitempty"`
+
 	// OnlyServersDiffer is set if both sides run the same clients against different servers. The clients are then never
 	// named as a cause, and only the server's CPU profiles are used.
 	OnlyServersDiffer bool `json:"only_servers_differ,omitempty"`
@@ -158,6 +161,7 @@ func newCase(t *Trials, base, head string, alphaPerResult float64) Case {
 		HeadTrials:        len(t.Head),
 		Throughput:        t.Case.MeasuresRate(),
 		SetupDifferences:  t.differences(),
+		MeasuringChanged:  !t.measuredAlike(t.Case.ComparedMetrics()...),
 		Effects:           t.effects(alphaPerResult),
 		Invalid:           t.invalid(),
 		Needs:             t.needs(),
@@ -193,7 +197,7 @@ func (t *Trials) effects(alpha float64) []Effect {
 	}
 	for _, m := range metrics {
 		s := t.values(m.Value)
-		if s.n() == 0 {
+		if s.n() == 0 || !t.measuredAlike(m) {
 			continue
 		}
 		q := quantity{name: t.Case.Label(m), unit: m.Unit(), slower: ifHigher}

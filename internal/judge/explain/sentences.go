@@ -42,6 +42,9 @@ func (x *Explanation) Paragraphs() []Paragraph {
 		return x.Run.paragraphs(first)
 	}
 	paragraphs := first.resultParagraphs()
+	if slices.ContainsFunc(x.Cases, func(c Case) bool { return c.MeasuringChanged }) {
+		paragraphs = append(paragraphs, Paragraph{"left out", []string{runrecord.MeasuringChanged + ", so that is not compared"}})
+	}
 	if first.Explained() {
 		paragraphs = append(paragraphs, first.causeParagraphs()...)
 		paragraphs = append(paragraphs, x.summaryParagraphs()...)

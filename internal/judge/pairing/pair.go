@@ -243,3 +243,8 @@ func ByNumber(records []*runrecord.Record, base, head string, armOf func(*runrec
 
 // ArmOf returns the arm that a record names, or "".
 func ArmOf(r *runrecord.Record) string { return optional.OrZero(r.Arm) }
+
+// MeasuredAlike reports whether the ways in which the two trials were measured allow a comparison of the metrics.
+func (p *Pair) MeasuredAlike(metrics ...runrecord.Metric) bool {
+	return runrecord.MeasuringOf(p.Base).Comparable(runrecord.MeasuringOf(p.Head), metrics...)
+}

@@ -66,6 +66,11 @@ func (v *Verdict) checkComparable(s *Spec, examined []examinedCase) (decided boo
 		return true
 	}
 	v.Notes = append(v.Notes, trialNotes(trials)...)
+	if slices.ContainsFunc(examined, measuringChanged) { // the records tell that even if a build has no digest
+		v.Outcome = Inconclusive
+		v.Reasons = append(v.Reasons, Reason{Code: CodeUnusable}.Saying("%s; measure both sides with matrix ab --bench head", runrecord.MeasuringChanged))
+		return true
+	}
 	if builds.differIn(benchFact) {
 		v.Outcome = Inconclusive
 		v.Reasons = append(v.Reasons, Reason{Code: CodeUnusable}.Saying(
@@ -73,6 +78,11 @@ func (v *Verdict) checkComparable(s *Spec, examined []examinedCase) (decided boo
 		return true
 	}
 	return false
+}
+
+// measuringChanged reports whether an older bench has distorted a judged metric on one side of the case.
+func measuringChanged(e examinedCase) bool {
+	return slices.ContainsFunc(e.validPairs, func(p *pairing.Pair) bool { return !p.MeasuredAlike(e.gated...) })
 }
 
 // checkMachineSpeed requires that the machine was equally fast for base and head. The evidence comes

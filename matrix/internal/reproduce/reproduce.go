@@ -156,7 +156,7 @@ func (r *reproduction) judge(pairs int) (stop bool) {
 		return hopeless || lastPair
 	}
 	r.measured = measured
-	r.obstacle = r.claimed.MissingOffload(measured) // a UDP feature that this machine lacks, if any
+	r.obstacle = r.claimed.Obstacle(measured)
 	if r.obstacle != "" {
 		return true
 	}

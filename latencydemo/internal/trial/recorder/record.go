@@ -101,6 +101,7 @@ func (j *job) recordSystem(r *runrecord.Record) {
 func (j *job) newRecord() *runrecord.Record {
 	r := &runrecord.Record{
 		Schema:      runrecord.Schema,
+		Method:      runrecord.CurrentMethod,
 		RunID:       j.RunID,
 		StartedAt:   j.Started.UTC(),
 		Kind:        j.Case.Kind(),

@@ -1,0 +1,54 @@
+package history
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"felix/analysis/internal/compare"
+	"felix/internal/judge/bycase"
+	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
+	"felix/internal/testkit/casetest"
+)
+
+func TestTailOfAnOlderBenchIsASeriesOfItsOwn(t *testing.T) {
+	type results map[string]string
+	const same = "no change found"
+	old, today, slower := strings.Repeat("o", 12), strings.Repeat("n", 12), strings.Repeat("s", 12)
+	for _, tt := range []struct {
+		sessions string // by the old bench, by the new one, or by the new one with a slower tail
+		verdict  Verdict
+		want     results
+	}{
+		{old, NoRegression, results{"p50": same, "p99": same}},
+		{old + today, NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
+		{today + old + today, NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
+		{old + "nnnn", Inconclusive, results{"p50": same, "old p99": same + ", ended", "p99": "too few sessions"}},
+		{old + today + slower, Regression, results{"p50": same, "old p99": same + ", ended", "p99": "regression"}},
+	} {
+		var all []compare.Side
+		for _, letter := range tt.sessions {
+			r, method := casetest.Latency(workload.Case{Payload: 256}, 200), runrecord.CurrentMethod
+			switch letter {
+			case 'o':
+				method = runrecord.MethodGreedyLoops
+			case 's':
+				*r.Latency.EndToEnd.P99Ns *= 2
+			}
+			casetest.WithLoops(r, method)
+			all = append(all, compare.Side{Session: &store.Session{}, Cells: bycase.Group([]*runrecord.Record{r})})
+		}
+		report, got := Build(all, Options{Level: DefaultLevel, FailOn: 0.1}), results{}
+		for _, s := range report.Series {
+			if columns := s.columns(); s.Metric == runrecord.P50 || s.Metric == runrecord.P99 {
+				got[s.Label()] = columns[len(columns)-1]
+			}
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" || report.Verdict() != tt.verdict {
+			t.Errorf("%s: %q, want %q (-want +got):\n%s", tt.sessions, report.Verdict(), tt.verdict, diff)
+		}
+	}
+}

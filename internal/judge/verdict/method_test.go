@@ -1,0 +1,32 @@
+package verdict_test
+
+import (
+	"testing"
+
+	"felix/internal/judge/verdict"
+	"felix/internal/record/runrecord"
+	"felix/internal/testkit/casetest"
+)
+
+// The builds have no digest of their bench, so only the method tells them apart.
+func TestGateCreditsNoTailOfAnOlderBench(t *testing.T) {
+	const old, today = runrecord.MethodGreedyLoops, runrecord.CurrentMethod
+	for _, tt := range []struct {
+		base, head runrecord.Method
+		want       verdict.Outcome
+	}{{today, today, verdict.Pass}, {old, old, verdict.Pass}, {old, today, verdict.Inconclusive}, {today, old, verdict.Inconclusive}} {
+		g := quiet(ratios{})
+		for _, p := range g.Cases[0].Pairs {
+			casetest.WithLoops(p.Base, tt.base)
+			casetest.WithLoops(p.Head, tt.head)
+			p.Base.Build.BenchDigest, p.Head.Build.BenchDigest = nil, nil
+		}
+		v := verdict.Gate(builtInSpec(t), g.Cases)
+		if v.Outcome != tt.want || len(v.Improvements) > 0 {
+			t.Errorf("methods %d and %d: %v with the improvements %v, want %v without any", tt.base, tt.head, v.Outcome, v.Improvements, tt.want)
+		}
+		if tt.base != tt.head {
+			mentions(t, v.Reasons, runrecord.MeasuringChanged)
+		}
+	}
+}

@@ -90,7 +90,7 @@ func runAttack() int {
 		fmt.Println("order:", err)
 		return 1
 	}
-	conf, err := transport.ClientTLS(transport.ClientTLSOptions{CAPEM: o.Cert})
+	conf, err := transport.ClientTLS(transport.ClientTLSOptions{CAPEM: o.Cert, ServerName: "localhost"})
 	if err != nil {
 		fmt.Println("certificate:", err)
 		return 1

@@ -86,9 +86,11 @@ func DevelopmentCertificate(now time.Time, extraIPs ...net.IP) (certPEM, keyPEM 
 
 // ClientTLSOptions says which servers a client trusts. Its fields are:
 //
-//	ServerName string // the name that the certificate must contain; if empty, "localhost"
+//	ServerName string // the name that the certificate must contain; if empty, the host that is dialled
 //	CAPEM      []byte // authorities, or the server's own certificate; if empty, the system's roots
 //	PinSHA256  string // see PinSHA256; without CAPEM it replaces the check of chain and name
+//
+// Without ServerName, a trusted [DevelopmentCertificate] is good for any host.
 type ClientTLSOptions = transport.ClientTLSOptions
 
 // ClientTLS returns a TLS 1.3 configuration for client.Config. The server's certificate is always verified.

@@ -48,7 +48,7 @@ func resolveAndConnect(ctx context.Context, addr string, tlsConf *tls.Config, cf
 	if err := cfg.checkPacketSize(remote.IP); err != nil {
 		return nil, err
 	}
-	return connectTo(ctx, remote, tlsConf, cfg)
+	return connectTo(ctx, remote, forHostOf(addr, tlsConf), cfg)
 }
 
 // connectTo obtains a socket and performs the handshake on it. On failure, it releases the socket.

@@ -29,7 +29,8 @@ func ServerTLS(certPEM, keyPEM []byte) (*tls.Config, error) {
 
 // ClientTLSOptions specifies which servers a client trusts.
 type ClientTLSOptions struct {
-	// ServerName is the name that the server's certificate must contain. If empty, "localhost".
+	// ServerName is the name that the server's certificate must contain. If empty, it is the host that is
+	// dialled, and a trusted DevelopmentCertificate is good for any host.
 	ServerName string
 	// CAPEM holds the trusted PEM-encoded certificates: certificate authorities, or the server's own
 	// certificate. If empty, the system's roots are trusted, unless PinSHA256 is set.
@@ -43,9 +44,6 @@ type ClientTLSOptions struct {
 // ClientTLS returns a TLS 1.3 configuration for Dial. The server's certificate is always verified.
 func ClientTLS(o ClientTLSOptions) (*tls.Config, error) {
 	conf := &tls.Config{ServerName: o.ServerName, MinVersion: tls.VersionTLS13}
-	if conf.ServerName == "" {
-		conf.ServerName = "localhost"
-	}
 	if len(o.CAPEM) > 0 {
 		conf.RootCAs = x509.NewCertPool()
 		if !conf.RootCAs.AppendCertsFromPEM(o.CAPEM) {
@@ -65,6 +63,52 @@ func ClientTLS(o ClientTLSOptions) (*tls.Config, error) {
 		}
 	}
 	return conf, nil
+}
+
+// forHostOf returns the configuration with which to dial addr. Unless conf names a server, it verifies the host of addr.
+func forHostOf(addr string, conf *tls.Config) *tls.Config {
+	if conf.ServerName != "" {
+		return conf
+	}
+	host, _, _ := net.SplitHostPort(addr) // it has been resolved
+	host, _, _ = strings.Cut(host, "%")   // certificates have no IPv6 zones
+	named := conf.Clone()
+	named.ServerName = host
+	if conf.InsecureSkipVerify || conf.VerifyPeerCertificate != nil {
+		return named // the caller has a check of its own
+	}
+	named.InsecureSkipVerify = true // verifyHost replaces Go's check, which cannot make an exception
+	named.VerifyConnection = func(state tls.ConnectionState) (err error) {
+		if state.VerifiedChains, err = verifyHost(state.PeerCertificates, host, conf); err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
+		}
+		if conf.VerifyConnection != nil {
+			return conf.VerifyConnection(state)
+		}
+		return nil
+	}
+	return named
+}
+
+// verifyHost checks a server's chain and name as crypto/tls does, which has already refused an empty chain. The exception is
+// a development certificate that is itself trusted: it was made without knowing by which name others reach its server.
+func verifyHost(certs []*x509.Certificate, host string, conf *tls.Config) ([][]*x509.Certificate, error) {
+	opts := x509.VerifyOptions{Roots: conf.RootCAs, Intermediates: x509.NewCertPool()}
+	if conf.Time != nil {
+		opts.CurrentTime = conf.Time()
+	}
+	for _, cert := range certs[1:] {
+		opts.Intermediates.AddCert(cert)
+	}
+	leaf := certs[0]
+	if leaf.Subject.CommonName == developmentName {
+		chains, err := leaf.Verify(opts)
+		if err != nil || len(chains[0]) == 1 {
+			return chains, err
+		}
+	}
+	opts.DNSName = host
+	return leaf.Verify(opts)
 }
 
 // checkTLS rejects configurations with which every handshake would fail, giving a clearer error than

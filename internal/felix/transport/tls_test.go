@@ -3,8 +3,15 @@ package transport
 import (
 	"bytes"
 	"context"
+	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
 	"errors"
+	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -64,6 +71,72 @@ func TestTrust(t *testing.T) {
 			}
 			if err != nil && strings.ContainsAny(err.Error(), "\n") {
 				t.Errorf("error of several lines: %q", err)
+			}
+		})
+	}
+}
+
+// certify returns a certificate for host, or that of an authority if host is "". Without a parent it signs itself.
+func certify(t *testing.T, subject, host string, parent *tls.Certificate) *tls.Certificate {
+	public, key, err := ed25519.GenerateKey(rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cert := &x509.Certificate{Subject: pkix.Name{CommonName: subject}, NotAfter: time.Now().Add(time.Hour),
+		BasicConstraintsValid: true, IsCA: host == ""}
+	if ip := net.ParseIP(host); ip != nil {
+		cert.IPAddresses = []net.IP{ip}
+	} else if host != "" {
+		cert.DNSNames = []string{host}
+	}
+	if parent == nil {
+		parent = &tls.Certificate{Leaf: cert, PrivateKey: key}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, cert, parent.Leaf, public, parent.PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if cert, err = x509.ParseCertificate(der); err != nil {
+		t.Fatal(err)
+	}
+	return &tls.Certificate{Certificate: slices.Concat([][]byte{der}, parent.Certificate), Leaf: cert, PrivateKey: key}
+}
+
+func TestDialledHostIsVerified(t *testing.T) {
+	root, dev, own := certify(t, "root", "", nil), certify(t, developmentName, "localhost", nil), certify(t, "own", "localhost", nil)
+	var trusted []byte
+	for _, cert := range []*tls.Certificate{root, dev, own} {
+		trusted = append(trusted, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Leaf.Raw})...)
+	}
+	conf, err := ClientTLS(ClientTLSOptions{CAPEM: trusted})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const ip = "127.0.0.1"
+	for _, tt := range []struct {
+		name, dialled string
+		cert          *tls.Certificate
+		want          error
+	}{
+		{"address", ip, certify(t, "b", ip, root), nil},
+		{"name", "localhost", certify(t, "b", "localhost", root), nil},
+		{"intermediate", ip, certify(t, "b", ip, certify(t, "between", "", root)), nil},
+		{"only the address of the name", "localhost", certify(t, "b", ip, root), ErrUntrusted},
+		{"other host", ip, certify(t, "b", "localhost", root), ErrUntrusted},
+		{"other host, trusted itself", ip, own, ErrUntrusted},
+		{"other authority", ip, certify(t, "b", ip, certify(t, "root", "", nil)), ErrUntrusted},
+		{"development", ip, dev, nil},
+		{"another's development", "localhost", certify(t, developmentName, "localhost", nil), ErrUntrusted},
+		{"development only by its subject", ip, certify(t, developmentName, "localhost", root), ErrUntrusted},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			l := listen(t, identity{server: &tls.Config{Certificates: []tls.Certificate{*tt.cert}}}, Config{})
+			c, err := Dial(t.Context(), strings.Replace(l.Addr().String(), ip, tt.dialled, 1), conf, Config{})
+			if err == nil {
+				closeConn(t, c)
+			}
+			if !errors.Is(err, tt.want) {
+				t.Errorf("Dial = %v, want %v", err, tt.want)
 			}
 		})
 	}

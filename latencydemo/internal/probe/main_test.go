@@ -27,7 +27,7 @@ func newIdentity(t testing.TB) identity {
 	if id.server, err = transport.ServerTLS(certPEM, keyPEM); err != nil {
 		t.Fatal(err)
 	}
-	if id.client, err = transport.ClientTLS(transport.ClientTLSOptions{CAPEM: certPEM}); err != nil {
+	if id.client, err = transport.ClientTLS(transport.ClientTLSOptions{CAPEM: certPEM, ServerName: "localhost"}); err != nil {
 		t.Fatal(err)
 	}
 	return id

@@ -28,7 +28,7 @@ func credentialsHint(err error) string {
 	var auth *client.AuthError
 	switch {
 	case errors.As(err, &certificate) && certificate.Reason == x509.Expired:
-		return "give the broker a new certificate (brokerd --dev DIR makes one at each start), " +
+		return "give the broker a new certificate (brokerd --dev DIR renews it at its start), " +
 			"and check the clocks of both machines"
 	case errors.Is(err, client.ErrCertificate):
 		return "trust the broker's certificate with --tls-ca FILE (brokerd --dev DIR writes DIR/cert.pem) " +

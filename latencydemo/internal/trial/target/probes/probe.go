@@ -172,7 +172,7 @@ func (t probeTarget) dialConfig(a *role.Access, role string, conns int, monitor 
 	var tlsConf *tls.Config
 	if t.network() != probe.TCP {
 		var err error
-		if tlsConf, err = transport.ClientTLS(transport.ClientTLSOptions{CAPEM: a.CAPEM}); err != nil {
+		if tlsConf, err = transport.ClientTLS(transport.ClientTLSOptions{CAPEM: a.CAPEM, ServerName: "localhost"}); err != nil {
 			return probe.Config{}, err
 		}
 	}

@@ -11,7 +11,9 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
+	"felix/internal/small/phrase"
 )
 
 // A Verifier authenticates clients: it checks that a token is valid for a tenant and returns what
@@ -66,6 +68,15 @@ var actionPrefixes = [...]string{
 	ActionCacheWrite: "cache.write:cache:",
 }
 
+// Permission returns the permission for the action on a path such as "acme/shop/orders" or "acme/*", for MintToken and
+// NewGrant. For an unknown action it returns "", which allows nothing.
+func (a Action) Permission(path string) string {
+	if int(a) >= len(actionPrefixes) {
+		return ""
+	}
+	return actionPrefixes[a] + path
+}
+
 // Allows reports whether the grant permits the action on the scope: a stream, or a cache for the
 // cache actions. It returns false for a scope of another tenant.
 func (g *Grant) Allows(action Action, scope Scope) bool {
@@ -79,6 +90,23 @@ func (g *Grant) Allows(action Action, scope Scope) bool {
 		}
 	}
 	return false
+}
+
+// allowed returns nil if the client may perform the action on the scope. Otherwise it returns a refusal, whose text the
+// protocol fixes, and logs what was missing.
+func (s *clientStream) allowed(action Action, scope wire.Scope) *refusal {
+	if s.grant.Allows(action, scope) {
+		return nil
+	}
+	const maxWidth, maxPerms = 256, 4 // the client chooses how long names are
+	warning, message := "permission missing", wire.MessageForbidden
+	if scope.Tenant != s.grant.Tenant() {
+		warning, message = "request for another tenant", wire.MessageTenantMismatch
+	}
+	s.conn.broker.warn(warning, "remote", s.conn.remote, "tenant", s.grant.Tenant(),
+		"needs", phrase.Cut(action.Permission(scope.String()), maxWidth),
+		"has", phrase.Cut(strings.Join(phrase.FirstFew(s.grant.perms, maxPerms), ","), maxWidth))
+	return &refusal{code: transport.CodeAuth, message: message}
 }
 
 // wildcard stands for any tenant, namespace or stream in the path of a permission.

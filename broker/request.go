@@ -327,17 +327,6 @@ func (s *clientStream) refuseMissingAuth(problem error) error {
 	return &refusal{code: transport.CodeAuth, message: "auth required"}
 }
 
-// allowed returns nil if the client may perform the action on the scope, and a refusal otherwise.
-func (s *clientStream) allowed(action Action, scope wire.Scope) *refusal {
-	switch {
-	case scope.Tenant != s.grant.Tenant():
-		return &refusal{code: transport.CodeAuth, message: wire.MessageTenantMismatch}
-	case !s.grant.Allows(action, scope):
-		return &refusal{code: transport.CodeAuth, message: wire.MessageForbidden}
-	}
-	return nil
-}
-
 // These errors end one stream but leave the connection open.
 type (
 	// A refusal ends the stream after an error message, or after a publish_error if request is set.

@@ -14,6 +14,7 @@ import (
 )
 
 const usage = `Usage: brokerd [flags]
+       brokerd token [flags]   make keys and tokens; see brokerd token --help
 
 Runs a Felix broker until SIGTERM or SIGINT. On SIGHUP it reads its certificate, key and
 JWKS files again. Settings come from the defaults, the YAML file, FELIX_* variables and

@@ -5,7 +5,7 @@
 // JWKS files.
 //
 // With --dev DIR, brokerd generates a certificate, a key and a token, writes them to DIR and prints the
-// latencydemo command that benchmarks this broker.
+// latencydemo command that benchmarks this broker. brokerd token makes keys and tokens for any other broker.
 package main
 
 import (
@@ -39,6 +39,9 @@ func main() {
 
 // run carries out the command line and returns the exit code.
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
+	if len(args) > 0 && args[0] == "token" {
+		return runToken(args[1:], stdout, stderr)
+	}
 	c, err := parse(args)
 	if err != nil {
 		return fail(stderr, exitNotStarted, err)

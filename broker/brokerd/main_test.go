@@ -62,6 +62,7 @@ func TestMain(m *testing.M) {
 //	end NAME CODE       waits until it ends, checks the exit code and writes its stderr to the file NAME.stderr
 //	get URL             prints the HTTP status and the page to stdout
 //	roundtrip NAME DIR T/N/S [TOKENFILE]   publishes one message, acked, and receives it
+//	try NAME DIR T/N/S TOKENFILE   prints the error of each action that needs a permission
 //	stick NAME DIR T/N/S   fills the queue of a subscriber that does not read
 //	crash NAME DIR T/N/S ARGS…   kills it, starts it again at its address, and prints the errors of a publisher and a subscriber
 func TestScripts(t *testing.T) {
@@ -73,7 +74,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"start": cmdStart, "signal": cmdSignal, "insist": cmdInsist, "said": cmdSaid, "end": cmdEnd,
-			"get": cmdGet, "roundtrip": cmdRoundtrip, "stick": cmdStick, "crash": cmdCrash,
+			"get": cmdGet, "roundtrip": cmdRoundtrip, "try": cmdTry, "stick": cmdStick, "crash": cmdCrash,
 		},
 	})
 }
@@ -287,6 +288,28 @@ func cmdRoundtrip(ts *testscript.TestScript, neg bool, args []string) {
 	if len(events.Payloads) != 1 || len(events.Payloads[0]) != 1024 {
 		ts.Fatalf("received %d messages, want the one that was published", len(events.Payloads))
 	}
+}
+
+func cmdTry(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 4 {
+		ts.Fatalf("usage: try NAME DIR T/N/S TOKENFILE")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	scope, err := wire.ParseScope(args[2])
+	ts.Check(err)
+	c := connect(ctx, ts, args[0], args[1], args[3], scope)
+	defer c.Close(ctx)
+	pub, err := c.NewPublisher(ctx)
+	ts.Check(err)
+	ack, err := pub.Publish(ctx, scope, [][]byte{{1}}, wire.AckPerBatch)
+	ts.Check(err)
+	fmt.Fprintln(ts.Stdout(), "publish:", ack.Wait(ctx))
+	_, err = c.Subscribe(ctx, scope, client.SubscribeOptions{})
+	fmt.Fprintln(ts.Stdout(), "subscribe:", err)
+	_, _, err = c.CacheGet(ctx, scope, "k")
+	fmt.Fprintln(ts.Stdout(), "get:", err)
+	fmt.Fprintln(ts.Stdout(), "put:", c.CachePut(ctx, scope, "k", nil, 0))
 }
 
 func cmdStick(ts *testscript.TestScript, neg bool, args []string) {

@@ -3,7 +3,6 @@ package service
 import (
 	"bytes"
 	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/tls"
 	"encoding/base64"
 	"errors"
@@ -28,12 +27,11 @@ type Dev struct {
 	Stream broker.Scope // the stream that Command measures
 }
 
-// The files in Dev.Dir.
+// The files in Dev.Dir, besides the key pair for tokens.
 const (
-	devCertFile  = "cert.pem"  // the broker's TLS certificate
-	devKeyFile   = "key.pem"   // the certificate's private key
-	devJWKSFile  = "jwks.json" // the public key that verifies the tokens
-	devTokenFile = "token"     // the token for Dev.Stream; other tenants get "token-TENANT"
+	devCertFile  = "cert.pem" // the broker's TLS certificate
+	devKeyFile   = "key.pem"  // the certificate's private key
+	devTokenFile = "token"    // the token for Dev.Stream; other tenants get "token-TENANT"
 )
 
 // Permissions of the files and of their directory.
@@ -42,6 +40,8 @@ const (
 	secretMode = 0o600
 	publicMode = 0o644
 )
+
+const otherDirHint = "name another directory; it is created if it does not exist"
 
 // devTokenTTL is how long the tokens are valid.
 const devTokenTTL = 24 * time.Hour
@@ -62,8 +62,12 @@ func newDev(dir string, o *Options) (*Dev, error) {
 		return nil, devError(err)
 	}
 
+	key, unsaved, err := signingKey(absDir) // with the key of an earlier start, its tokens stay valid
+	if err != nil {
+		return nil, &settings.Error{Err: err, What: "--dev: " + err.Error(), Hint: otherDirHint}
+	}
 	now := time.Now()
-	creds, err := NewDevCredentials(now, devTokenTTL, scopes...) // fails if scopes is empty
+	creds, err := signDevCredentials(key, now, devTokenTTL, scopes) // fails if scopes is empty
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +76,7 @@ func newDev(dir string, o *Options) (*Dev, error) {
 		return nil, err
 	}
 	d := &Dev{Dir: absDir, Stream: scopes[0]}
-	if err := writeDevFiles(d.Dir, d.files(certPEM, keyPEM, creds)); err != nil {
+	if err := writeDevFiles(d.Dir, append(unsaved, d.files(certPEM, keyPEM, creds)...)); err != nil {
 		return nil, err
 	}
 
@@ -100,7 +104,7 @@ func (d *Dev) files(certPEM, keyPEM []byte, creds *DevCredentials) []devFile {
 	files := []devFile{
 		{name: devKeyFile, mode: secretMode, data: keyPEM},
 		{name: devCertFile, mode: publicMode, data: certPEM},
-		{name: devJWKSFile, mode: publicMode, data: append(jwks, '\n')},
+		{name: jwksFile, mode: publicMode, data: append(jwks, '\n')},
 	}
 	for tenant, token := range creds.Tokens {
 		name := devTokenFile
@@ -152,14 +156,18 @@ type DevCredentials struct {
 // NewDevCredentials generates a key pair and signs a token for every tenant in scopes. The tokens are
 // valid until now+ttl. The private key is discarded, so no further tokens can be signed.
 func NewDevCredentials(now time.Time, ttl time.Duration, scopes ...broker.Scope) (*DevCredentials, error) {
+	key, _, err := newSigningKey()
+	if err != nil {
+		return nil, err
+	}
+	return signDevCredentials(key, now, ttl, scopes)
+}
+
+func signDevCredentials(private ed25519.PrivateKey, now time.Time, ttl time.Duration, scopes []broker.Scope) (*DevCredentials, error) {
 	if len(scopes) == 0 {
 		return nil, errors.New("development credentials: no tenant")
 	}
-	public, private, err := ed25519.GenerateKey(rand.Reader)
-	if err != nil {
-		return nil, fmt.Errorf("make development key: %w", err)
-	}
-	doc, err := broker.JWKS(public, developmentKeyID)
+	doc, err := broker.JWKS(private.Public().(ed25519.PublicKey), developmentKeyID)
 	if err != nil {
 		return nil, err
 	}
@@ -182,14 +190,14 @@ func NewDevCredentials(now time.Time, ttl time.Duration, scopes ...broker.Scope)
 // fullAccess returns the permissions for all streams and caches of a tenant.
 func fullAccess(tenant string) []string {
 	return []string{
-		"stream.publish:stream:" + tenant + "/*",
-		"stream.subscribe:stream:" + tenant + "/*",
-		"cache.read:cache:" + tenant + "/*",
-		"cache.write:cache:" + tenant + "/*",
+		broker.ActionPublish.Permission(tenant + "/*"),
+		broker.ActionSubscribe.Permission(tenant + "/*"),
+		broker.ActionCacheRead.Permission(tenant + "/*"),
+		broker.ActionCacheWrite.Permission(tenant + "/*"),
 	}
 }
 
-// devFile is a file that brokerd --dev writes.
+// devFile is a file that brokerd --dev or brokerd token writes.
 type devFile struct {
 	name string
 	mode fs.FileMode
@@ -225,7 +233,7 @@ func refuseForeignFile(dir, name string) error {
 	if !madeByDev(dir, name, data) {
 		return &settings.Error{
 			What: fmt.Sprintf("--dev: %s was not made by --dev and is not overwritten", path),
-			Hint: "name another directory; it is created if it does not exist",
+			Hint: otherDirHint,
 		}
 	}
 	return nil
@@ -239,7 +247,7 @@ func madeByDev(dir, name string, data []byte) bool {
 	case devKeyFile: // the key must match the certificate, which is checked separately
 		_, err := tls.LoadX509KeyPair(filepath.Join(dir, devCertFile), filepath.Join(dir, devKeyFile))
 		return err == nil
-	case devJWKSFile:
+	case jwksFile:
 		return mentionsDevKey(data)
 	default:
 		return isDevToken(data)

@@ -17,7 +17,7 @@ import (
 func TestHelpFitsAScreen(t *testing.T) {
 	t.Parallel()
 	bin := builtPrograms(t)
-	commands := [][]string{{"brokerd"}}
+	commands := [][]string{{"brokerd"}, {"brokerd", "token"}}
 	for _, program := range []string{"latencydemo", "matrix", "analysis"} {
 		commands = append(commands, []string{program})
 		subcommands, _, _ := runProgram(t, bin, "", program, "completion", "bash", "")

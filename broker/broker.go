@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -24,6 +25,7 @@ import (
 type Broker struct {
 	cfg       Config
 	startedAt time.Time
+	life      string // tells the offsets of this broker from those of any other, or of an earlier start
 
 	// Immutable after New; read without a lock.
 	streams    map[wire.Scope]*stream
@@ -72,6 +74,9 @@ type Broker struct {
 	// Counts that outlive connections and subscriptions.
 	past      totals // counters of ended connections and subscriptions
 	discarded uint64 // deliveries that were discarded since Shutdown or Close began
+
+	drained     []*subscription // have ended since then; kept until Close returns
+	unconfirmed Unconfirmed
 }
 
 // New returns a broker that does not accept connections yet; see Serve. It fails if cfg is invalid;
@@ -84,6 +89,7 @@ func New(cfg Config) (*Broker, error) {
 	b := &Broker{
 		cfg:        cfg,
 		startedAt:  time.Now(),
+		life:       rand.Text(),
 		streams:    make(map[wire.Scope]*stream, len(cfg.Streams)),
 		cache:      cache.New(cfg.Caches),
 		open:       make(map[*conn]struct{}),
@@ -395,6 +401,7 @@ func (b *Broker) removeSubscription(s *subscription) {
 	st := b.past.addSubscription(s)
 	if b.closed {
 		b.discarded += st.DiscardedClosed
+		b.drained = append(b.drained, s)
 	}
 	b.keepEnded(s.stream.tenant, st)
 }

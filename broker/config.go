@@ -101,7 +101,7 @@ type Config struct {
 	SubscriberLaneQueueDepth int
 	// SubscriberLaneQueuePolicy says what happens when the writer queue is full. The zero value
 	// drops the new batch. Nothing is dropped here until a new subscription has caught up with its
-	// replay.
+	// replay. While the client's flow-control windows have room, batches wait at checkpoint 5 instead.
 	SubscriberLaneQueuePolicy Policy
 	// SubscriberEgressMaxBytes limits the bytes of a connection that have left its subscriptions'
 	// queues and are not written yet. Each live subscription may hold an equal share. While the
@@ -167,8 +167,8 @@ type Config struct {
 	Trace Trace
 	// TraceWrites chooses subscriptions whose every write is reported. If nil, there are none.
 	TraceWrites TraceWrites
-	// Logger receives warnings about refused clients, and debug messages. If nil, nothing is
-	// logged.
+	// Logger receives warnings about dropped messages and refused clients, and debug messages. If
+	// nil, nothing is logged.
 	Logger *slog.Logger
 }
 

@@ -29,6 +29,8 @@ type conn struct {
 	gone   <-chan struct{}      // closed when the connection has ended
 	rtt    func() time.Duration // smoothed round-trip time; costs about ten atomic loads
 
+	fullUniCredit int64 // how many event streams the client allows while none is open
+
 	// Goroutines.
 	readers      group
 	writers      group
@@ -71,7 +73,8 @@ func newConn(b *Broker, q *transport.Conn) *conn {
 		gone:   q.Context().Done(),
 		rtt:    func() time.Duration { return q.ConnectionStats().SmoothedRTT },
 
-		readersEnded: make(chan struct{}),
+		fullUniCredit: q.UniStreamCredit(),
+		readersEnded:  make(chan struct{}),
 
 		verifier:  *b.verifier.Load(),
 		verifying: make(chan struct{}, 1),
@@ -173,7 +176,7 @@ func (c *conn) stopReading() <-chan struct{} {
 	return c.readers.close()
 }
 
-// drainSubscriptions makes every subscription flush its queues and finish its QUIC stream. The
+// drainSubscriptions makes every subscription flush its queues and write its end. The
 // returned channel is closed when all have done so.
 func (c *conn) drainSubscriptions() <-chan struct{} {
 	c.mu.Lock()

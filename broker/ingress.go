@@ -23,6 +23,7 @@ type ingress struct {
 	queues []*workQueue // hold the lanes; one per shard, or a single queue without shards
 
 	mu        sync.Mutex
+	closed    bool            // no more publishes are admitted
 	all       sharedBytes     // in-flight bytes of all tenants
 	pending   int             // publishes that are admitted and not finished
 	executors int             // live on-demand executor goroutines
@@ -108,6 +109,11 @@ func (in *ingress) submit(b *batch, l *lane, policy enqueuePolicy, a *admissionW
 
 	in.mu.Lock()
 	why = in.findRoom(b, l)
+	if in.closed {
+		in.mu.Unlock()
+		in.countUnsubmitted(b.count, b.payloadSize)
+		return reasonClosed, false
+	}
 	if why != reasonNone {
 		switch policy {
 		case enqueueDrop:
@@ -128,6 +134,13 @@ func (in *ingress) submit(b *batch, l *lane, policy enqueuePolicy, a *admissionW
 		in.executeInline(l, b)
 	}
 	return reasonNone, false
+}
+
+// close makes submit refuse all further publishes.
+func (in *ingress) close() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.closed = true
 }
 
 // maxHelpedPublishes limits how many publishes of others findRoom executes.
@@ -307,11 +320,16 @@ const (
 	reasonBytes                   // the budget of the tenant
 	reasonItems                   // the number of queued publishes
 	numReasons
+
+	reasonClosed // no limit, but the broker is shutting down
 )
 
 // message returns the error message for the client if its publish is refused for this reason.
 func (r reason) message() string {
-	if r == reasonItems {
+	switch r {
+	case reasonClosed:
+		return errShuttingDown.Error()
+	case reasonItems:
 		return "overloaded: publish_queue_full"
 	}
 	return "overloaded: publish_bytes_full"

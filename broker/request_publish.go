@@ -3,6 +3,7 @@ package broker
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"time"
 
 	"felix/internal/felix/wire"
@@ -112,6 +113,9 @@ func (s *clientStream) targetStream(head *wire.PublishHead) (*stream, error) {
 	return s.findStream(head.Scope())
 }
 
+// maxLoggedScope limits the characters that are logged of a name which a client has made up.
+const maxLoggedScope = 200
+
 // findStream returns the stream named by scope and caches it in s.routes. The error is a *refusal
 // if the client lacks permission, and a plain error if the stream does not exist.
 func (s *clientStream) findStream(scope wire.Scope) (*stream, error) {
@@ -120,6 +124,8 @@ func (s *clientStream) findStream(scope wire.Scope) (*stream, error) {
 	}
 	st := s.conn.broker.streams[scope]
 	if st == nil {
+		s.conn.broker.warn("publish refused: stream not found", "remote", s.conn.remote,
+			"stream", fmt.Sprintf("%.*s", maxLoggedScope, scope))
 		return nil, errors.New(streamNotFound(scope))
 	}
 	if s.routes == nil {
@@ -193,6 +199,13 @@ func (s *clientStream) admit(st *stream, b *batch, wantsAck bool) (fullLimit rea
 	fullLimit, mustWait := in.submit(b, &st.lane, policy, &s.admission)
 	if mustWait {
 		return s.awaitAdmission(policy)
+	}
+	if policy == enqueueDrop && fullLimit != reasonNone && fullLimit != reasonClosed {
+		st.reportIngressDrop(fullLimit, uint64(b.count))
+	}
+	// A reader with a backlog never blocks, and can fill every queue within one time slice.
+	if st.writerNeedsTurn.Load() && st.writerNeedsTurn.Swap(false) {
+		runtime.Gosched()
 	}
 	return fullLimit, nil
 }

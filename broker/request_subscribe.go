@@ -19,13 +19,13 @@ var (
 	errShuttingDown         = errors.New("shutting down")
 )
 
-// subscribe creates a subscription to st, with a QUIC stream of its own. chosenID is nil if the
-// client leaves the id to the broker. subscribe does not block, and leaves nothing open if it fails.
-func (c *conn) subscribe(st *stream, chosenID *uint64, start *wire.Start, offsets bool) (*subscription, error) {
-	if err := st.checkStart(start); err != nil {
+// subscribe creates a subscription to st, with a QUIC stream of its own. It does not block, and
+// leaves nothing open if it fails.
+func (c *conn) subscribe(st *stream, m wire.Subscribe, offsets bool) (*subscription, error) {
+	if err := st.checkStart(m.Start, m.Life); err != nil {
 		return nil, err // st.subscribe checks again; failing early avoids opening a QUIC stream
 	}
-	id, err := c.reserveID(chosenID)
+	id, err := c.reserveID(m.SubscriptionID)
 	if err != nil {
 		return nil, err
 	}
@@ -40,8 +40,9 @@ func (c *conn) subscribe(st *stream, chosenID *uint64, start *wire.Start, offset
 		c.abortSubscribe(id, send)
 		return nil, fmt.Errorf("write hello: %w", err)
 	}
-	sub := newSubscription(c, st, id, send, offsets)
-	if err := st.subscribe(sub, start); err != nil {
+	sub := newSubscription(c, st, id, transport.NewSendStream(send), offsets)
+	sub.notices.wanted = m.Notices && offsets
+	if err := st.subscribe(sub, m.Start); err != nil {
 		sub.close()
 		c.abortSubscribe(id, send)
 		return nil, err
@@ -65,7 +66,7 @@ func explainOpenError(err error) error {
 }
 
 // abortSubscribe frees the id and resets the QUIC stream of a subscription that could not be set up.
-func (c *conn) abortSubscribe(id uint64, send sink) {
+func (c *conn) abortSubscribe(id uint64, send *quic.SendStream) {
 	c.releaseID(id)
 	send.CancelWrite(quic.StreamErrorCode(transport.CodeProtocol))
 }
@@ -182,7 +183,7 @@ func (s *clientStream) subscribe(m wire.Subscribe) error {
 		s.replies.add(wire.Error{Message: streamNotFound(m.Scope)})
 		return nil
 	}
-	sub, err := s.conn.subscribe(st, m.SubscriptionID, m.Start, s.offsets)
+	sub, err := s.conn.subscribe(st, m, s.offsets)
 	if err != nil {
 		b.subscribesRefused.Add(1)
 		if cursor, ok := errors.AsType[*cursorError](err); ok {
@@ -193,7 +194,11 @@ func (s *clientStream) subscribe(m wire.Subscribe) error {
 		return nil
 	}
 	b.subscribesAccepted.Add(1)
-	s.replies.add(wire.Subscribed{SubscriptionID: sub.id})
+	reply := wire.Subscribed{SubscriptionID: sub.id}
+	if sub.notices.wanted {
+		reply.Life, reply.Offset = b.life, sub.firstOffset
+	}
+	s.replies.add(reply)
 	_, err = s.replies.drain()
 	if err != nil {
 		sub.close()

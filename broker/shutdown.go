@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -9,9 +10,10 @@ import (
 )
 
 // Shutdown stops the broker gracefully. It stops accepting connections and requests, fans out the
-// publishes already read, and flushes and finishes the stream of every subscription. It then gives
-// clients up to a second to read, and closes all connections with endpoint.CodeShutdown. If ctx
-// leaves too little time, Shutdown discards the remaining messages and returns the context's error.
+// publishes already read, and flushes every subscription. It then waits until the subscribers have
+// read everything (for 25 s at most if ctx has no deadline), and closes all connections with
+// endpoint.CodeShutdown. If ctx leaves too little time, Shutdown discards the remaining messages and
+// its error matches the context's. If written messages may not have arrived, it matches ErrUnconfirmed.
 //
 // discarded counts the lost deliveries: messages in a subscription's queues or in an unfinished
 // write, and messages of accepted publishes that were not fanned out.
@@ -24,9 +26,19 @@ func (b *Broker) Shutdown(ctx context.Context) (discarded uint64, err error) {
 	open := b.openConns()
 
 	err = b.drain(ctx, open)
+	b.closeConns()
+	unconfirmed := b.countUnconfirmed()
 	b.Close()
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if unconfirmed.Subscriptions > 0 {
+		b.unconfirmed = unconfirmed
+		if err == nil {
+			err = ErrUnconfirmed
+		} else {
+			err = fmt.Errorf("%w: %w", ErrUnconfirmed, err)
+		}
+	}
 	return b.discarded - before, err
 }
 
@@ -37,6 +49,21 @@ func (b *Broker) Close() error {
 	b.mu.Lock()
 	b.closed = true
 	b.mu.Unlock()
+	b.closeConns()
+	<-b.ingress.whenEmpty() // no publish can be blocked now, because all subscriptions have ended
+	b.stopShards()
+	b.awaitWatchEnd()
+	b.flushDropLogs()
+	b.warnings.close()
+	b.clearRings()
+	b.mu.Lock()
+	b.drained = nil
+	b.mu.Unlock()
+	return nil
+}
+
+// closeConns closes all connections and waits for their goroutines.
+func (b *Broker) closeConns() {
 	allServed := b.serving.close()
 	b.abandonPublishes()
 	var closing sync.WaitGroup
@@ -45,18 +72,7 @@ func (b *Broker) Close() error {
 	}
 	closing.Wait()
 	<-allServed
-	<-b.ingress.whenEmpty() // no publish can be blocked now, because all subscriptions have ended
-	b.stopShards()
-	b.awaitWatchEnd()
-	b.warnings.close()
-	b.clearRings()
-	return nil
 }
-
-// shutdownLinger is how long Shutdown keeps connections open after it has written everything. Closing
-// a connection discards data that the peer has received but not yet read, and QUIC does not report
-// when the peer has read everything. The wait ends early if the peers close their connections.
-const shutdownLinger = time.Second
 
 // maxFlushReserve caps the part of Shutdown's deadline that is reserved for flushing subscriptions.
 const maxFlushReserve = 2 * time.Second
@@ -74,6 +90,7 @@ func (b *Broker) drain(ctx context.Context, open []*conn) error {
 	publishErr := b.finishPublishes(publishCtx, open)
 	if publishErr != nil {
 		b.abandonPublishes()
+		<-b.ingress.whenEmpty() // so that the last notices count all that is abandoned
 	}
 	for _, c := range open {
 		c.drainSubscriptions() // start all before the next loop waits for any
@@ -83,7 +100,11 @@ func (b *Broker) drain(ctx context.Context, open []*conn) error {
 			return err
 		}
 	}
-	lingerForClients(ctx, open)
+	flushed := time.Now()
+	if err := awaitConfirmations(ctx, b.drainedSubscriptions()); err != nil {
+		return err
+	}
+	lingerForReplies(ctx, open, flushed)
 	return publishErr
 }
 
@@ -97,17 +118,6 @@ func withFlushReserve(ctx context.Context) (context.Context, context.CancelFunc)
 	}
 	reserved := min(maxFlushReserve, time.Until(deadline)/4)
 	return context.WithDeadline(ctx, deadline.Add(-reserved))
-}
-
-// lingerForClients waits until the clients have closed their connections, for shutdownLinger at most.
-func lingerForClients(ctx context.Context, open []*conn) {
-	linger, cancel := context.WithTimeout(ctx, shutdownLinger)
-	defer cancel()
-	for _, c := range open {
-		if await(linger, c.gone) != nil {
-			return // the time is up for all connections
-		}
-	}
 }
 
 // finishPublishes waits until every publish that was read has been fanned out.
@@ -145,8 +155,9 @@ func (b *Broker) awaitWatchEnd() {
 	}
 }
 
-// abandonPublishes makes the streams discard all further publishes, and count them as discarded.
+// abandonPublishes refuses new publishes, and makes the streams discard and count the accepted ones.
 func (b *Broker) abandonPublishes() {
+	b.ingress.close()
 	for _, s := range b.streamList {
 		s.abandon()
 	}

@@ -59,6 +59,9 @@ type Stats struct {
 	// WriterBlocked is the distribution of the times that messages in a subscriber queue waited for
 	// room in the writer's queue. Waits still in progress are not included.
 	WriterBlocked WaitHistogram `json:"writer_blocked"`
+
+	// Unconfirmed is zero until Shutdown returns ErrUnconfirmed.
+	Unconfirmed Unconfirmed `json:"unconfirmed,omitzero"`
 }
 
 // Loop counts how often one of the broker's loops woke up to work, and how much work it found. It
@@ -244,6 +247,7 @@ func (b *Broker) Clients() Clients {
 // all connections and subscriptions, live or ended.
 func (b *Broker) fillClientStats(st *Stats) totals {
 	b.mu.Lock()
+	st.Unconfirmed = b.unconfirmed
 	total := b.past
 	st.Connections = len(b.open)
 	for c := range b.open {

@@ -31,6 +31,12 @@ type stream struct {
 
 	abandoned         bool // set by abandon: nothing more is published
 	subsWhenAbandoned int  // len(subs) when abandon was first called
+
+	// These need no lock.
+	dropLogs        [numDropCauses]dropLog
+	lostAtIngress   atomic.Uint64 // messages that were dropped or abandoned before they got an offset
+	noticePlanned   atomic.Bool   // a timer will tell the subscriptions of lostAtIngress
+	writerNeedsTurn atomic.Bool   // an outbox is full although its client reads
 }
 
 func newStream(b *Broker, id uint64, scope wire.Scope, t *tenantUse) *stream {
@@ -55,6 +61,7 @@ func (s *stream) publish(b *batch, w *waiter) (parked bool) {
 	if s.abandoned {
 		deliveries := uint64(b.count * s.subsWhenAbandoned)
 		s.mu.Unlock()
+		s.lostAtIngress.Add(uint64(b.count))
 		s.broker.countDiscarded(deliveries)
 		// With AckOnCommit the client still waits for its ack, and gets an error instead.
 		b.ingress.ack.complete(errShuttingDown.Error())
@@ -100,14 +107,24 @@ func offerToAll(subs []*subscription, b *batch, w *waiter) (parked bool) {
 }
 
 // abandon makes publish discard all further batches, for shutdown. Each discarded message is counted
-// once per current subscription.
+// once per current subscription. No subscription holds up the stream any longer.
 func (s *stream) abandon() {
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	if !s.abandoned {
 		s.abandoned = true
 		s.subsWhenAbandoned = len(s.subs)
 	}
+	s.mu.Unlock()
+	for _, sub := range s.subscriptions() {
+		sub.stopBlocking()
+	}
+}
+
+// subscriptions returns the current subscriptions. The caller must not change the slice.
+func (s *stream) subscriptions() []*subscription {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.subs
 }
 
 // subscribe adds the subscription to the stream at a start position. The subscription first
@@ -128,7 +145,11 @@ func (s *stream) subscribe(sub *subscription, start *wire.Start) error {
 		if from > offset && start.Kind == wire.StartOffset {
 			return &cursorError{Reason: wire.CursorTooOld, Requested: offset, Available: from}
 		}
+		offset = from
 	}
+	sub.firstOffset = offset
+	sub.notices.known = offset
+	sub.notices.ingressBefore = s.lostAtIngress.Load()
 	s.subs = append(slices.Clip(s.subs), sub) // Clip forces append to copy
 	s.lane.subscriptions.Add(1)
 	if sub.offsets {
@@ -137,10 +158,15 @@ func (s *stream) subscribe(sub *subscription, start *wire.Start) error {
 	return nil
 }
 
-// checkStart returns the error that subscribe would return for this start position now.
-func (s *stream) checkStart(start *wire.Start) error {
+// checkStart returns the error that subscribe would return for this start position now. It also
+// refuses an offset from another life of the broker. life is "" if the client names none.
+func (s *stream) checkStart(start *wire.Start, life string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	otherLife := life != "" && life != s.broker.life
+	if otherLife && start != nil && start.Kind == wire.StartOffset {
+		return &cursorError{Reason: wire.CursorRestarted, Requested: start.Offset, Available: s.ring.first(), Life: s.broker.life}
+	}
 	_, err := s.position(start)
 	return err
 }

@@ -34,6 +34,8 @@ type subscription struct {
 	memory  *totalShare // memory budget shared by the tenant's subscriptions
 	offsets bool        // the client wants event frames with the offset of their first message
 
+	firstOffset uint64 // where the subscription begins; immutable after stream.subscribe
+
 	// Limits for one event frame, copied from Config. Immutable.
 	singleEvent bool
 	maxEvents   int
@@ -53,9 +55,10 @@ type subscription struct {
 	idle       bool // the writer waits for work and has not been woken
 	wakeOthers bool // other subscriptions may be waiting for memory just released; see unlock
 
-	queue  queue
-	outbox outbox
-	group  writeGroup
+	queue   queue
+	outbox  outbox
+	group   writeGroup
+	notices notices
 
 	// egress is the number of bytes in outbox and group. It is limited to the subscription's share
 	// of the connection's Config.SubscriberEgressMaxBytes.
@@ -86,10 +89,11 @@ type subscription struct {
 	watchDone chan struct{} // closed when watch has closed the subscription
 }
 
-// sink is the QUIC stream that a subscription writes to: a *quic.SendStream, or a fake in tests.
+// sink is the QUIC stream that a subscription writes to: a *transport.SendStream, or a fake in tests.
 type sink interface {
 	Write([]byte) (int, error)
 	TryWriteAll([]byte) error // writes everything at once without waiting, or nothing
+	HasCredit() bool          // the client's flow-control windows have room
 	Close() error
 	CancelWrite(quic.StreamErrorCode)
 	Context() context.Context
@@ -159,6 +163,7 @@ func (s *subscription) runFeeder() {
 
 // drain makes the writer end after it has written everything that is queued.
 func (s *subscription) drain() {
+	s.reportIngressLoss()
 	s.mu.Lock()
 	s.draining = true
 	s.work.Signal()
@@ -234,7 +239,9 @@ func (s *subscription) finish() {
 	drained := !s.ended // otherwise close or a failed write has stopped the writer
 	s.mu.Unlock()
 	if drained {
-		s.send.Close()
+		if !s.notices.wanted { // after a FIN, quic-go would not report the client's confirmation
+			s.send.Close()
+		}
 		s.close()
 	} else {
 		s.send.CancelWrite(quic.StreamErrorCode(transport.CodeDone))

@@ -108,10 +108,16 @@ func (s *subscription) makePlace(e queued) place {
 	if s.catchingUp {
 		return stayInQueue // whatever the policy: the client was promised its whole replay
 	}
-	switch o.policy {
-	case PolicyBlock:
+	switch {
+	case o.policy == PolicyBlock, s.draining:
 		return stayInQueue
-	case PolicyDropNew:
+	case s.queue.blocked == nil && s.send.HasCredit():
+		// The client has room, so the writer only waits for a processor or the network. The queue
+		// bridges that, unless it would hold up a publisher.
+		o.spared = true
+		s.stream.writerNeedsTurn.Store(true)
+		return stayInQueue
+	case o.policy == PolicyDropNew:
 		return dropBatch
 	default: // PolicyDropOld
 		s.dropOldest()
@@ -191,6 +197,7 @@ func (s *subscription) setOpenFrameDeadline() {
 // dropNew drops the batch e, which has left the queue but finds the outbox full.
 func (s *subscription) dropNew(e queued) {
 	s.outbox.dropped += e.msgs()
+	s.reportDrop(dropOutbox, e)
 	s.returnMemory(e.memoryBytes())
 	e.release()
 }
@@ -200,6 +207,7 @@ func (s *subscription) dropNew(e queued) {
 func (s *subscription) dropOldest() {
 	f, batches := s.outbox.pop(s.evicted[:0])
 	for _, e := range batches {
+		s.reportDrop(dropOutbox, e)
 		e.release()
 	}
 	clear(batches) // the slice is reused, and must not keep the batches in memory
@@ -226,6 +234,7 @@ func (s *subscription) endStall() {
 		return
 	}
 	o.stalled = false
+	o.spared = false
 	o.blocked.add(time.Since(o.stalledSince))
 	s.wantsShare.Store(false)
 }
@@ -253,6 +262,7 @@ type outbox struct {
 	// reruns the feeder after making room.
 	stalled      bool
 	stalledSince time.Time
+	spared       bool // the stall takes the place of a drop, because the client had room
 
 	dropped    uint64        // messages dropped because the outbox was full
 	blocked    WaitHistogram // how long the feeder was stalled

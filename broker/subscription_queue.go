@@ -31,8 +31,9 @@ type queue struct {
 	// blocked is the batch that is waiting for room under PolicyBlock, or nil. There is at most
 	// one, because a stream publishes one batch at a time.
 	blocked      *batch
-	blockedOn    *waiter // notified when the wait ends
+	blockedOn    *waiter // notified when the wait ends; nil after releaseWaiter
 	blockedSince time.Time
+	abandoned    bool // the stream publishes no further batch, so it need not wait for a blocked one
 
 	// Statistics since the subscription began.
 	published  uint64        // messages that were offered or replayed
@@ -121,16 +122,26 @@ func (q *queue) block(b *batch, w *waiter) {
 	q.blockedSince = time.Now()
 	q.msgs += uint64(b.count)
 	w.pending.Add(1)
+	if q.abandoned {
+		q.releaseWaiter()
+	}
+}
+
+// releaseWaiter lets the publish of the blocked batch finish, if there is one. The batch stays.
+func (q *queue) releaseWaiter() {
+	if q.blockedOn != nil {
+		q.blockedOn.done()
+		q.blockedOn = nil
+	}
 }
 
 // unblock ends the wait of the blocked batch and notifies its waiter.
 func (q *queue) unblock() {
 	q.msgs -= uint64(q.blocked.count)
 	q.blocked.release()
-	q.blockedOn.done()
+	q.releaseWaiter()
 	q.blockedFor += time.Since(q.blockedSince)
 	q.blocked = nil
-	q.blockedOn = nil
 }
 
 // queued is a queue entry: a batch minus its first skip payloads. skip is 0 except when a replay
@@ -168,7 +179,7 @@ func (e queued) itemBytes() int {
 // in the queue itself, and in the total budget (Config.SubscriberQueueMaxBytesTotal) that all
 // subscriptions share. If either is full, the queue's Policy applies.
 //
-// offer and startReplay lock the subscription. The other methods of subscription here need it locked.
+// offer, stopBlocking and startReplay lock the subscription. The other methods of subscription here need it locked.
 
 // offer adds the batch to the subscriber queue, or applies the policy if there is no room, and
 // then runs the feeder. offer never blocks.
@@ -186,11 +197,22 @@ func (s *subscription) offer(b *batch, w *waiter) {
 		s.discarded += uint64(b.count)
 		return
 	}
+	if s.outbox.spared {
+		s.feed() // the client's window may have filled since, and then it is the outbox that drops
+	}
 	if !s.enqueue(b, w) {
 		s.countDrop(b, b)
 		return
 	}
 	s.feed()
+}
+
+// stopBlocking keeps the subscription from holding up its stream, which must be abandoned.
+func (s *subscription) stopBlocking() {
+	s.mu.Lock()
+	defer s.unlock()
+	s.queue.abandoned = true
+	s.queue.releaseWaiter()
 }
 
 // enqueue adds the batch to the queue, or makes it wait for room. It returns false if the policy is
@@ -250,9 +272,15 @@ func (s *subscription) replaceOldest(b *batch) bool {
 func (s *subscription) countDrop(dropped, newBatch *batch) {
 	n := uint64(dropped.count)
 	s.queue.dropped += n
-	if s.queue.hasRoom(newBatch.frameBytes()) {
+	cause := dropQueueBytes
+	switch {
+	case s.queue.hasRoom(newBatch.frameBytes()):
+		cause = dropTotalBytes
 		s.stream.tenant.budgetDrops.Add(n)
+	case s.queue.items.Len() >= s.queue.capacity:
+		cause = dropQueueCapacity
 	}
+	s.reportDrop(cause, queued{batch: dropped})
 }
 
 // admitBlocked adds the blocked batch, if any, to the queue if there is room now.

@@ -92,6 +92,7 @@ func (s *testSink) TryWriteAll(b []byte) error {
 	return nil
 }
 
+func (s *testSink) HasCredit() bool                  { return false }
 func (s *testSink) Close() error                     { s.closed.Store(true); return nil }
 func (s *testSink) CancelWrite(quic.StreamErrorCode) { s.reset.Store(true) }
 func (s *testSink) Context() context.Context         { return s.ended }

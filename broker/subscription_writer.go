@@ -55,6 +55,9 @@ func (s *subscription) writeLoop() {
 		s.inlineBytes = 0
 		s.endWrite(err == nil)
 	}
+	if s.notices.wanted && !s.ended {
+		s.writeNotice(true)
+	}
 	s.unlock()
 	s.finish()
 }
@@ -73,13 +76,19 @@ func (s *subscription) timedWrite() (wrote int, elapsed time.Duration, err error
 	return wrote, elapsed, err
 }
 
-// awaitGroup waits until there is a group to write. It returns false if there is nothing more to
-// write.
+// awaitGroup waits until there is a group to write, and writes the notices that are due. It returns
+// false if there is nothing more to write.
 func (s *subscription) awaitGroup() bool {
 	for {
 		switch s.nextStep() {
 		case stepWrite:
+			if s.notices.untold {
+				s.writeNotice(false) // if this fails, so does the write of the group
+			}
 			return true
+		case stepNotice:
+			s.writeNotice(false)
+			continue
 		case stepEnd:
 			return false
 		}
@@ -97,9 +106,10 @@ func (s *subscription) awaitGroup() bool {
 type writerStep int
 
 const (
-	stepWait  writerStep = iota // there is nothing to write yet
-	stepWrite                   // write the group
-	stepEnd                     // the subscription has ended, or everything is written
+	stepWait   writerStep = iota // there is nothing to write yet
+	stepWrite                    // write the group
+	stepNotice                   // tell the client of drops that no event follows
+	stepEnd                      // the subscription has ended, or everything is written
 )
 
 // nextStep fills the group and decides what the writer does next. The previous write has freed room
@@ -121,6 +131,8 @@ func (s *subscription) nextStep() writerStep {
 			return stepWrite
 		case s.draining && s.queue.empty() && s.outbox.frames.Len() == 0:
 			return stepEnd
+		case s.notices.due() && s.queue.empty():
+			return stepNotice
 		case s.wakeOthers:
 			// Wake the subscriptions that wait for memory, which is a side effect of unlock. Sleeping
 			// in s.work.Wait would release the mutex without waking them.
@@ -161,6 +173,7 @@ func (s *subscription) fillGroup() {
 // they held. If the write failed, it ends the subscription.
 func (s *subscription) endWrite(ok bool) {
 	g := &s.group
+	s.notices.known = g.entries[len(g.entries)-1].nextOffset()
 	var payload uint64
 	for i, e := range g.entries {
 		payload += uint64(e.payloadBytes())
@@ -212,8 +225,8 @@ func (s *subscription) writeInline() bool {
 	if s.outbox.frames.Len() != 1 || s.outbox.frames.Front().size > maxInlineFrame {
 		return false
 	}
-	if s.outbox.stalled || s.draining {
-		return false // the writer has more to do after this write: run the feeder again, or end
+	if s.outbox.stalled || s.draining || s.notices.due() {
+		return false // the writer has more to do than this write: run the feeder again, send a notice, or end
 	}
 	if s.inlineBytes >= maxInlineBytes {
 		return false

@@ -125,6 +125,9 @@ func announce(stderr io.Writer, s *service.Service, r service.Ready, dev *servic
 // reportDrain prints whether the broker delivered everything before it stopped, and returns the
 // exit code.
 func reportDrain(stderr io.Writer, r service.Report) int {
+	if u := r.Broker.Unconfirmed; u.Subscriptions > 0 {
+		say(stderr, "up to %d deliveries may not have arrived (unconfirmed subscriptions: %d)", u.Written, u.Subscriptions)
+	}
 	if !r.Drained {
 		say(stderr, "stopped before the drain was complete: %d deliveries discarded on close",
 			r.DiscardedOnClose)

@@ -64,6 +64,7 @@ func TestMain(m *testing.M) {
 //	roundtrip NAME DIR T/N/S [TOKENFILE]   publishes one message, acked, and receives it
 //	try NAME DIR T/N/S TOKENFILE   prints the error of each action that needs a permission
 //	stick NAME DIR T/N/S   fills the queue of a subscriber that does not read
+//	lag NAME DIR T/N/S     publishes 1,000 messages, sends TERM, reads one every 5 ms and prints what came
 //	crash NAME DIR T/N/S ARGS…   kills it, starts it again at its address, and prints the errors of a publisher and a subscriber
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
@@ -74,7 +75,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"start": cmdStart, "signal": cmdSignal, "insist": cmdInsist, "said": cmdSaid, "end": cmdEnd,
-			"get": cmdGet, "roundtrip": cmdRoundtrip, "try": cmdTry, "stick": cmdStick, "crash": cmdCrash,
+			"get": cmdGet, "roundtrip": cmdRoundtrip, "try": cmdTry, "stick": cmdStick, "lag": cmdLag, "crash": cmdCrash,
 		},
 	})
 }

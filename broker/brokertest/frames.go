@@ -50,6 +50,7 @@ type (
 	SubscribeCursorError = wire.SubscribeCursorError
 	EventStreamHello     = wire.EventStreamHello
 	Event                = wire.Event
+	EventNotice          = wire.EventNotice
 	EventMany            = wire.EventMany
 	CacheOK              = wire.CacheOK
 	CacheValue           = wire.CacheValue

@@ -49,7 +49,7 @@ func batchesOutsideRings(stats broker.Stats) int64 {
 //   - checkpoint 4 is the queue of publishes that wait to be executed.
 //
 // A message that finds no room there is rejected if the publisher asked for an acknowledgement,
-// and otherwise silently dropped. See docs/reference/broker.md.
+// and otherwise dropped. See docs/reference/broker.md.
 var (
 	ingressDropped = newMetric(counter, "felix_broker_ingress_dropped_total",
 		"Unacked messages dropped at checkpoint 3 or 4. "+
@@ -68,18 +68,50 @@ var (
 		"Bytes held at checkpoint 3.")
 )
 
-// collectIngress sends the ingress metrics. It omits dropped and rejected counters that are 0, so that
-// unaffected tenants add no time series.
-func collectIngress(ch chan<- prometheus.Metric, stats broker.IngressStats) {
-	for _, c := range stats.Counts {
-		checkpoint := strconv.Itoa(c.Checkpoint)
-		if c.DroppedMsgs > 0 {
-			ingressDropped.send(ch, float64(c.DroppedMsgs), checkpoint, c.Reason, c.Tenant)
-		}
-		if c.RejectedMsgs > 0 {
-			ingressRejected.send(ch, float64(c.RejectedMsgs), checkpoint, c.Reason, c.Tenant)
+// An ingressLimit is a pair of the labels checkpoint and reason.
+type ingressLimit struct {
+	checkpoint int
+	reason     string
+}
+
+// reasonGone is the reason of drops only, because nobody is left to get a refusal.
+const reasonGone = "gone"
+
+var ingressLimits = []ingressLimit{
+	{inflightBytesCheckpoint, "conn_bytes"},
+	{inflightBytesCheckpoint, "bytes"},
+	{inflightBytesCheckpoint, reasonGone},
+	{publishQueueCheckpoint, "items"},
+	{publishQueueCheckpoint, reasonGone},
+}
+
+// collectIngressLosses sends the dropped and rejected messages of every tenant. It adds the counts of 0 that
+// Stats omits, because Prometheus sees no increase in a counter that begins with its first drops.
+func collectIngressLosses(ch chan<- prometheus.Metric, stats broker.Stats) {
+	type series struct {
+		ingressLimit
+		tenant string
+	}
+	counts := make(map[series]broker.IngressCount)
+	for _, t := range stats.Tenants {
+		for _, limit := range ingressLimits {
+			counts[series{limit, t.Tenant}] = broker.IngressCount{}
 		}
 	}
+	for _, c := range stats.Ingress.Counts {
+		counts[series{ingressLimit{c.Checkpoint, c.Reason}, c.Tenant}] = c
+	}
+	for s, c := range counts {
+		checkpoint := strconv.Itoa(s.checkpoint)
+		ingressDropped.send(ch, float64(c.DroppedMsgs), checkpoint, s.reason, s.tenant)
+		if s.reason != reasonGone {
+			ingressRejected.send(ch, float64(c.RejectedMsgs), checkpoint, s.reason, s.tenant)
+		}
+	}
+}
+
+// collectIngress sends the waits and the levels of the ingress.
+func collectIngress(ch chan<- prometheus.Metric, stats broker.IngressStats) {
 	ingressWaitedPublishes.send(ch, float64(stats.WaitedPublishes))
 	ingressWaitTime.sendHistogram(ch, stats.WaitHist)
 	ingressQueueDepth.send(ch, float64(stats.QueueDepth))

@@ -74,9 +74,7 @@ func collectQueueLevels(ch chan<- prometheus.Metric, stats broker.Stats) {
 // collectQueueDrops sends how many deliveries the queues have dropped.
 func collectQueueDrops(ch chan<- prometheus.Metric, stats broker.Stats) {
 	for _, t := range stats.Tenants {
-		if t.BudgetDroppedMsgs > 0 { // no time series for tenants without drops
-			budgetDropped.send(ch, float64(t.BudgetDroppedMsgs), t.Tenant)
-		}
+		budgetDropped.send(ch, float64(t.BudgetDroppedMsgs), t.Tenant)
 	}
 	for _, checkpoint := range stats.Checkpoints {
 		switch checkpoint.Number { // collectIngress covers the other checkpoints

@@ -247,7 +247,8 @@ func Run(ctx context.Context, o Options, onReady func(*Service, Ready), stopNow 
 // Report describes how a broker stopped. Before stopping, a broker drains: it tries to deliver all the
 // messages that it has accepted.
 type Report struct {
-	// Drained is true if nothing was discarded: all accepted messages were written.
+	// Drained is true if nothing was discarded and the subscribers have read all that was written.
+	// Broker.Unconfirmed counts those that may not have.
 	Drained bool `json:"drained"`
 	// DiscardedOnClose counts the deliveries that were discarded at the end of the drain. A
 	// delivery is one message for one subscription.
@@ -294,7 +295,7 @@ func (s *Service) drainAndClose() (Report, error) {
 	discarded, err := s.broker.Shutdown(ctx)
 	report := Report{DiscardedOnClose: discarded, Drained: err == nil && discarded == 0}
 	cutShort := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
-	if cutShort {
+	if cutShort || errors.Is(err, broker.ErrUnconfirmed) {
 		err = nil // report.Drained already says that the drain was not complete
 	}
 

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"felix/client"
+	"felix/internal/felix/transport"
+	"felix/internal/felix/wire"
+)
+
+// cmdLag uses the default windows, which hold all messages. So the broker has written them long before they are read.
+func cmdLag(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 3 {
+		ts.Fatalf("usage: lag NAME DIR T/N/S")
+	}
+	name, dir := args[0], args[1]
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	scope, err := wire.ParseScope(args[2])
+	ts.Check(err)
+	trust, err := transport.ClientTLS(transport.ClientTLSOptions{CAPEM: []byte(ts.ReadFile(filepath.Join(dir, "cert.pem")))})
+	ts.Check(err)
+	c, err := client.Dial(ctx, client.Config{Addr: ts.Getenv(name + "_addr"), TLS: trust, Tenant: scope.Tenant,
+		Token: strings.TrimSpace(ts.ReadFile(filepath.Join(dir, "token"))), SubQueuePolicy: client.PolicyBlock})
+	ts.Check(err)
+	defer c.Close(ctx)
+	sub, err := c.Subscribe(ctx, scope, client.SubscribeOptions{})
+	ts.Check(err)
+	publish(ctx, ts, c, scope, 1000)
+	cmdSignal(ts, false, []string{name, "TERM"})
+	for got := 0; ; {
+		events, err := sub.Next(ctx)
+		if err != nil {
+			fmt.Fprintf(ts.Stdout(), "%d messages, then %v\n", got, err)
+			break
+		}
+		got += len(events.Payloads)
+		time.Sleep(time.Duration(len(events.Payloads)) * 5 * time.Millisecond)
+	}
+	<-find(ts, name).done // the broker must not need the client to disconnect
+}

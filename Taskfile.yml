@@ -89,6 +89,12 @@ tasks:
     cmds:
       - scripts/connections/compare.py {{.CLI_ARGS}}
 
+  perf:redis-latency:
+    desc: 'Compares our latency with that of a minimal client in C, on one Redis at 5,000 a second, in 7 pairs (-- 3 --binary FILE)'
+    interactive: true
+    cmds:
+      - scripts/redis-latency/compare.py {{.CLI_ARGS}}
+
   perf:kafka-bench:
     desc: 'Compares the rate of our Kafka publishers with ProducerPerformance on one server, in 6 pairs (-- 2 100000: pairs and messages)'
     interactive: true

@@ -35,6 +35,8 @@ type Subscription struct {
 	closing   chan struct{} // closed with closed
 	closeOnce sync.Once
 
+	stopNoticed atomic.Bool // asks the holder of nextMu to call readAheadToEnd
+
 	// Owned by readLoop while it runs, and otherwise guarded by nextMu.
 	in      *frameReader // reads frames from source
 	account account
@@ -44,7 +46,7 @@ type Subscription struct {
 	gap         Events        // what Next must report before the first frame of source
 	err         error         // why the subscription ended; every later Next returns it
 	resuming    *resumption   // nil unless a new event stream is being sought
-	unwatchStop func() bool   // calls off readAheadToEnd; nil if that is not due
+	unwatchStop func() bool   // calls off noticeStop; nil if that is not due
 	queue       *frameQueue   // nil unless reading ahead
 	readerDone  chan struct{} // closed when readLoop returns
 	lastBody    *buffer       // body of the queued frame that Next returned last
@@ -109,7 +111,7 @@ func (s *Subscription) LocalAddr() string { return s.source.Load().localAddr }
 // new connection.
 func (s *Subscription) Next(ctx context.Context) (ev Events, err error) {
 	s.nextMu.Lock()
-	defer s.nextMu.Unlock()
+	defer s.unlockNext()
 	if s.closed.Load() {
 		return Events{}, net.ErrClosed
 	}
@@ -163,7 +165,7 @@ func (s *Subscription) attach(o opening) {
 		s.reportGap()
 	}
 	if s.client.cfg.SubQueuePolicy == PolicyBlock {
-		s.unwatchStop = context.AfterFunc(o.source.conn.brokerRunning, func() { s.readAheadToEnd(o.source) })
+		s.unwatchStop = context.AfterFunc(o.source.conn.brokerRunning, s.noticeStop)
 	} else {
 		s.startReadingAhead()
 	}
@@ -193,10 +195,11 @@ func (s *Subscription) Close() error {
 		close(s.closing)
 		s.source.Load().cancel() // makes Next return
 		s.nextMu.Lock()
-		defer s.nextMu.Unlock()
 		s.detach()
-		if s.resuming != nil {
-			s.resuming.abandon()
+		resuming := s.resuming
+		s.nextMu.Unlock()
+		if resuming != nil {
+			resuming.abandon()
 		}
 		s.client.events.removeSubscription(s)
 	})
@@ -267,7 +270,7 @@ func (c *Client) subscribe(ctx context.Context, scope Scope, o SubscribeOptions)
 	}
 	s.nextMu.Lock()
 	s.attach(opened)
-	s.nextMu.Unlock()
+	s.unlockNext()
 	if !c.events.addSubscription(s) { // Client.Close was called in the meantime
 		s.Close()
 		return nil, errClientClosed

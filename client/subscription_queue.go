@@ -51,12 +51,30 @@ func wake(waiter chan<- struct{}) {
 // maxBytesAhead bounds the queue of readAheadToEnd.
 const maxBytesAhead = 64 << 20
 
+// noticeStop has readAheadToEnd called, now or when Next returns. It does not wait for Next, because a wait for a
+// mutex stops the clock of testing/synctest.
+func (s *Subscription) noticeStop() {
+	s.stopNoticed.Store(true)
+	if s.nextMu.TryLock() {
+		s.unlockNext()
+	}
+}
+
+// unlockNext unlocks s.nextMu, and does what noticeStop has left to its holder.
+func (s *Subscription) unlockNext() {
+	s.nextMu.Unlock()
+	for s.stopNoticed.Load() && s.nextMu.TryLock() {
+		s.stopNoticed.Store(false)
+		s.readAheadToEnd()
+		s.nextMu.Unlock()
+	}
+}
+
 // readAheadToEnd gives a subscription with PolicyBlock a queue, because its broker has begun to stop. The broker
-// waits until the client has read the end of source, which must not depend on a call of Next.
-func (s *Subscription) readAheadToEnd(source *eventStream) {
-	s.nextMu.Lock()
-	defer s.nextMu.Unlock()
-	if detached := s.unwatchStop == nil || s.source.Load() != source; detached {
+// waits until the client has read the end of the event stream, which must not depend on a call of Next.
+func (s *Subscription) readAheadToEnd() {
+	readsDirectly := s.unwatchStop != nil && s.queue == nil
+	if !readsDirectly || s.source.Load().conn.brokerRunning.Err() == nil { // the stop was that of an earlier stream
 		return
 	}
 	s.watch.stop()

@@ -20,8 +20,8 @@ func TestConfigDefaults(t *testing.T) {
 	if want := "4 2 64 4194304 hash_stream 8 256 drop_new 30s binary 16777216"; got != want {
 		t.Errorf("defaults %s, want %s", got, want)
 	}
-	if c.TLS == nil || c.TLS.ServerName != "localhost" || c.TLS.InsecureSkipVerify || len(c.TLS.NextProtos) > 0 {
-		t.Error("the default TLS configuration must verify localhost and offer no ALPN")
+	if c.TLS == nil || c.TLS.ServerName != "" || c.TLS.InsecureSkipVerify || len(c.TLS.NextProtos) > 0 {
+		t.Error("the default TLS configuration must verify the dialled host and offer no ALPN")
 	}
 }
 

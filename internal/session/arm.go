@@ -112,6 +112,16 @@ func EqualiseAwake(ctx context.Context, arms ...*Arm) (changed bool) {
 	return changed
 }
 
+// loopsEnv returns what to add to the environment of all trials, so that either all sides have busy loops or none has. A trial
+// does without them if they could delay its own server, and knows nothing of the others.
+func loopsEnv(arms []*Arm) []string {
+	mayDiffer := func(a *Arm) bool { return a.Target.Running() || a.Target.Serve != arms[0].Target.Serve }
+	if len(arms) > 1 && slices.ContainsFunc(arms, mayDiffer) {
+		return []string{sentinel.NoLoopsEnv + "=1"}
+	}
+	return nil
+}
+
 // withoutAwake removes "--awake off" from args if the arm's latencydemo does not know the flag.
 // Such a latencydemo lets idle CPUs halt anyway.
 func (a *Arm) withoutAwake(args []string) []string {

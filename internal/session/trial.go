@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -75,7 +76,7 @@ func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
 		Args:    t.processArgs(at.flags),
 		Files:   at.files,
 		Out:     outDir,
-		Env:     append(t.Arm.Environ(s.Env...), s.lessons(t)...),
+		Env:     slices.Concat(t.Arm.Environ(s.Env...), s.lessons(t), loopsEnv(s.Arms)),
 		Timeout: s.timeout(t),
 
 		SecretsInArgs: t.Arm.secretsInArgs,

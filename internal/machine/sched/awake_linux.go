@@ -42,7 +42,7 @@ func canPollWhenIdle() bool {
 	return err == nil && strings.TrimSpace(string(name)) == "POLL"
 }
 
-// WhenIdle calls loop on each of the given processors, in a lowest-priority thread that yields at once to any other thread.
+// WhenIdle calls loop on each of the given processors, in a thread of the lowest priority. A loop waits by sleeping or with Spin.
 //
 // WhenIdle returns when the loops have started. The whole process keeps that priority, so call it in a dedicated one.
 func WhenIdle(cpus []int, loop func(cpu int)) error {
@@ -76,14 +76,21 @@ func occupy(cpu int, loop func(cpu int), started chan<- error) {
 // Each square root must wait for the previous one, which leaves most of the core's execution units free for the sibling hardware
 // thread.
 func Spin(d time.Duration) {
-	const rootsPerClockRead = 4096
-	x := 2.0 // and it stays at sqrt(2+2)
+	const rootsPerTurn = 512 // a few microseconds
+	x := 2.0                 // and it stays at sqrt(2+2)
 	for began := time.Now(); x > 0 && time.Since(began) < d; {
-		for range rootsPerClockRead {
+		for range rootsPerTurn {
 			x = math.Sqrt(x + 2)
 		}
+		giveWay()
 	}
 }
+
+// giveWay leaves the processor to any thread that waits for it. The lowest priority alone does not: it still has a share of the
+// time, and a thread that is given its share runs until the kernel's next tick, which can be 4 or 10 ms away.
+//
+// That works only within a procfs.SchedulingGroup.
+func giveWay() { _, _, _ = unix.RawSyscall(unix.SYS_SCHED_YIELD, 0, 0, 0) }
 
 // lowerPriority gives every thread of this process the lowest priority. New threads inherit it.
 func lowerPriority() error {

@@ -3,9 +3,11 @@ package sched
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"felix/internal/testkit/racetest"
 )
 
 // Spin in WhenIdle must give each processor a thread that never sleeps, and that yields to all others.
@@ -93,4 +97,31 @@ func TestWakeTime(t *testing.T) {
 		t.Errorf("%v, %v", d, err)
 	}
 	t.Logf("one thread wakes another in %v", d)
+}
+
+// Two loops on one processor must take turns within microseconds of CPU time, and not at the kernel's ticks.
+func TestSpinGivesWay(t *testing.T) {
+	racetest.Only(t, racetest.Clock)
+	cpus, err := Affinity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(3))
+	started, turns := make(chan error, 2), make(chan time.Duration)
+	for range 2 {
+		go occupy(cpus[0], func(int) {
+			var before, after unix.Rusage
+			_ = unix.Getrusage(unix.RUSAGE_THREAD, &before)
+			Spin(300 * time.Millisecond)
+			_ = unix.Getrusage(unix.RUSAGE_THREAD, &after)
+			ran := after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano()
+			turns <- time.Duration(ran) / time.Duration(1+after.Nivcsw-before.Nivcsw)
+		}, started)
+	}
+	if err := errors.Join(<-started, <-started); err != nil {
+		t.Fatal(err)
+	}
+	if turn := min(<-turns, <-turns); turn > 200*time.Microsecond {
+		t.Errorf("a loop keeps its processor for %v on average", turn)
+	}
 }

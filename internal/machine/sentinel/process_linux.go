@@ -36,7 +36,7 @@ func Start(command []string, plan Plan) (*Process, error) {
 	}
 	file := os.NewFile(uintptr(fd), "sentinel")
 	defer file.Close()
-	if err := file.Truncate(boardBytes); err != nil {
+	if err := file.Truncate(int64(boardBytes)); err != nil {
 		return nil, err
 	}
 	p := &Process{cmd: exec.Command(command[0], command[1:]...)}
@@ -75,9 +75,12 @@ func (p *Process) PID() int { return p.cmd.Process.Pid }
 // Take returns the readings since the previous call. It makes no system call. It is not safe for concurrent use.
 func (p *Process) Take() Readings {
 	before := p.taken
-	p.taken = tally(p.board.word().Load())
+	p.taken = tally(p.board.shared().tally.Load())
 	return (p.taken - before).readings()
 }
+
+// LetHalt ends the busy loops by the next reading. The readings go on.
+func (p *Process) LetHalt() { p.board.shared().letHalt.Store(true) }
 
 // Stop ends the process and waits for it. Take must not be called any more.
 func (p *Process) Stop() {
@@ -88,12 +91,18 @@ func (p *Process) Stop() {
 	_ = unix.Munmap(p.board)
 }
 
-// board is the memory that both processes share, and holds a tally. A pipe would have a lock, and the trial could come to wait for
+// board is the memory that both processes share. A pipe would have a lock, and the trial could come to wait for
 // a thread of the lowest priority.
 type board []byte
 
+// shared is the content of a board.
+type shared struct {
+	tally   atomic.Uint64
+	letHalt atomic.Bool
+}
+
 const (
-	boardBytes = 8
+	boardBytes = int(unsafe.Sizeof(shared{}))
 	boardFD    = 3 // the first of exec.Cmd.ExtraFiles
 )
 
@@ -102,7 +111,7 @@ func openBoard(fd int) (board, error) {
 	return b, os.NewSyscallError("mmap", err)
 }
 
-func (b board) word() *atomic.Uint64 { return (*atomic.Uint64)(unsafe.Pointer(&b[0])) }
+func (b board) shared() *shared { return (*shared)(unsafe.Pointer(&b[0])) }
 
 // Main is the main function of the process. It returns when stdin closes, and the process must then exit.
 func Main(arg string, stdin io.Reader, stdout io.Writer) error {
@@ -133,12 +142,15 @@ func Main(arg string, stdin io.Reader, stdout io.Writer) error {
 
 // run is the thread of one processor. It returns only with an error.
 func (p Plan) run(cpu int, b board) error {
-	wait := sleep
-	if slices.Contains(p.Awake, cpu) {
-		wait = sched.Spin
+	wait := func(d time.Duration) {
+		if slices.Contains(p.Awake, cpu) && !b.shared().letHalt.Load() {
+			sched.Spin(d)
+		} else {
+			sleep(d)
+		}
 	}
 	for p.Every == 0 || !slices.Contains(p.CPUs, cpu) {
-		wait(time.Hour)
+		wait(DefaultEvery)
 	}
 	return watch(b, func() { wait(p.Every) })
 }
@@ -158,7 +170,7 @@ func watch(b board, wait func()) error {
 				return err
 			}
 		}
-		b.word().Add(uint64(reading))
+		b.shared().tally.Add(uint64(reading))
 		wait()
 	}
 }

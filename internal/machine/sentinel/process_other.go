@@ -15,6 +15,7 @@ func Start([]string, Plan) (*Process, error) { return nil, errors.ErrUnsupported
 
 func (*Process) PID() int       { return 0 }
 func (*Process) Take() Readings { return Readings{} }
+func (*Process) LetHalt()       {}
 func (*Process) Stop()          {}
 
 // Main always returns an error on this system.

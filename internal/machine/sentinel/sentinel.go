@@ -2,7 +2,7 @@
 // others, and can lose a third of its speed from one second to the next without any counter of its kernel showing that.
 //
 // A process of its own has one thread on each processor. A hundred times a second, the thread times a few microseconds
-// of fixed work. It has the lowest priority, so any other thread takes its processor at once. The package works on Linux.
+// of fixed work. It has the lowest priority, and gives way to any other thread. The package works on Linux.
 package sentinel
 
 import (
@@ -27,6 +27,9 @@ const DefaultEvery = 10 * time.Millisecond
 
 // EveryEnv is the environment variable that replaces DefaultEvery. With 0, a trial takes no readings.
 const EveryEnv = "LATENCYDEMO_SENTINEL"
+
+// NoLoopsEnv is the environment variable with which a session forbids its trials the busy loops. Any value does.
+const NoLoopsEnv = "LATENCYDEMO_NO_LOOPS"
 
 // Env returns what to add to the environment of a trial for that time between two readings.
 func Env(every time.Duration) []string {
@@ -56,6 +59,22 @@ type Plan struct {
 	// Awake lists the processors to keep from halting. Their threads spin between the readings, and so need no timer. Threads
 	// that slept beside other busy loops raised the p99 of single messages by 6 %.
 	Awake []int
+}
+
+// Within returns the plan for a cgroup that may use the time of only so many processors. Its readings take no larger share of
+// that than they take of a whole machine. They are on fewer processors, and not just rarer, because each processor on which a
+// thread wakes up reserves milliseconds of the quota.
+func (p Plan) Within(quota float64) Plan {
+	all := p.CPUs
+	if quota >= float64(len(all)) {
+		return p
+	}
+	p.CPUs = make([]int, max(1, int(quota)))
+	for i := range p.CPUs {
+		p.CPUs[i] = all[(2*i+1)*len(all)/(2*len(p.CPUs))] // the middles of equal parts
+	}
+	p.Every = time.Duration(float64(p.Every) / min(1, quota))
+	return p
 }
 
 // Readings sums up some readings. Each is a speed, in datagrams per second.

@@ -4,6 +4,8 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 func TestTally(t *testing.T) {
@@ -21,6 +23,24 @@ func TestEvery(t *testing.T) {
 		t.Setenv(EveryEnv, text)
 		if got, err := Every(); (err != nil) != (want < 0) || err == nil && got != want {
 			t.Errorf("%q: %v, %v, want %v", text, got, err, want)
+		}
+	}
+}
+
+func TestPlanWithinAQuota(t *testing.T) {
+	host := Plan{Every: DefaultEvery}
+	for cpu := range 64 {
+		host.CPUs = append(host.CPUs, cpu)
+	}
+	for quota, want := range map[float64]Plan{
+		0.25: {Every: 4 * DefaultEvery, CPUs: []int{32}},
+		1:    {Every: DefaultEvery, CPUs: []int{32}},
+		2.5:  {Every: DefaultEvery, CPUs: []int{16, 48}},
+		64:   host,
+		100:  host,
+	} {
+		if diff := cmp.Diff(want, host.Within(quota)); diff != "" {
+			t.Errorf("%g CPUs (-want +got):\n%s", quota, diff)
 		}
 	}
 }

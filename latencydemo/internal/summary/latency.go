@@ -82,8 +82,11 @@ func (s *summary) waking() {
 	if totalWakeNs*10 < *d.P50Ns {
 		return // less than a tenth is not worth a line
 	}
-	s.Line("", "about %s of the p50 is the time that CPUs need to leave their idle state; --awake on avoids it",
-		phrase.Duration(totalWakeNs))
+	remedy := ""
+	if s.run.Case.Awake == workload.AwakeOff {
+		remedy = "; --awake on avoids it"
+	}
+	s.Line("", "about %s of the p50 is the time that CPUs need to leave their idle state%s", phrase.Duration(totalWakeNs), remedy)
 }
 
 // untracedBrokerStage is the stage that spans both network hops and the broker between them. It

@@ -31,6 +31,9 @@ func (t *trial) findServerNodes() {
 	}
 	addrs := slices.DeleteFunc(a.KnownNodes(), func(addr string) bool { return addr == "" }) // a probe may have no server
 	t.serverNodes = usage.FindServer(t.network(), addrs, clustered)
+	if t.UsersServer {
+		t.proc.Machine.Spare(t.serverNodes)
+	}
 }
 
 // openSampler is called after the warm-up, when the clients have all their connections and the server all its threads.

@@ -1,20 +1,21 @@
 package usage
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"felix/internal/machine/host"
 	"felix/internal/machine/sched"
+	"felix/internal/machine/sentinel"
+	"felix/internal/record/finding"
+	"felix/internal/record/runrecord"
 )
 
 // awake keeps idle processors from halting during a trial, so that their wake-up time does not inflate
 // the latencies. It first asks the kernel, which requires root. Otherwise the threads of the sentinel
-// must run busy loops. The p50 latency of single messages, as the median of 8 trials each:
-//
-//	halting processors   183 us
-//	kernel request       156 us
-//	busy loops           149 us, but only this method reduced throughput
+// must run busy loops, which give way only to the processes of their own procfs.SchedulingGroup.
 type awake struct {
 	how    string    // awakeByKernel, awakeByLoops, or "" if neither is in use
 	kernel io.Closer // withdraws the kernel request; nil unless that method is in use
@@ -23,7 +24,7 @@ type awake struct {
 // The names of the two methods in a trial's record.
 const (
 	awakeByKernel = "kernel"
-	awakeByLoops  = "busy loops"
+	awakeByLoops  = runrecord.AwakeByLoops
 )
 
 // start chooses the method. That of the kernel then holds until stop is called. A trial on several machines consists of
@@ -44,6 +45,9 @@ func (a *awake) start(onlyRank bool) error {
 	if quota := host.Facts().CPUQuotaCores; quota != nil {
 		return fmt.Errorf("%w; busy loops would use up this process's limit of %.1f processors", kernelErr, *quota)
 	}
+	if os.Getenv(sentinel.NoLoopsEnv) != "" {
+		return fmt.Errorf("%w; busy loops might delay one of the compared servers, and not the others", kernelErr)
+	}
 	a.how = awakeByLoops
 	return nil
 }
@@ -53,4 +57,20 @@ func (a *awake) stop() {
 	if a.kernel != nil {
 		_ = a.kernel.Close() // no buffered data can be lost
 	}
+}
+
+// Spare ends the busy loops, unless the server is seen to be among the processes to which they give way. The address of another
+// machine proves nothing, because it can be that of a container on this one.
+func (m *MachineWatch) Spare(server *ServerNodes) {
+	if m.awake.how == awakeByLoops && !server.scheduledWithUs() {
+		m.Sentinel.LetHalt()
+		m.mayHalt(errors.New("busy loops could delay a server outside the bench's cgroup or session"))
+	}
+}
+
+// mayHalt records why nothing keeps the processors awake.
+func (m *MachineWatch) mayHalt(why error) {
+	m.awake.how, m.result.AwakeBy = "", ""
+	m.result.Warn = append(m.result.Warn,
+		finding.CodeMayHalt.Warning("idle processors may halt, so latencies can include their wake-up time: %v", why))
 }

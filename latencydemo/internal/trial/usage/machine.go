@@ -40,28 +40,21 @@ type MachineWatch struct {
 // Prepare keeps the processors awake if the plan asks for that, starts to measure their speed, and measures their wake-up time.
 // onlyRank is false if another instance of this program runs part of the trial on this machine.
 //
-// When several trials run at once and take turns to publish, the first does the first two for all. With two
-// busy loops per processor, the kernel delayed messages by up to 4 ms, and the p99 of single messages
-// rose from 0.4 ms to 1.5 ms.
+// When several trials run at once and take turns to publish, the first does the first two for all.
 func (m *MachineWatch) Prepare(p *plan.Plan, onlyRank bool) {
 	if p.SimulatedMachine != nil {
 		return
 	}
-	mayHalt := func(err error) {
-		m.result.Warn = append(m.result.Warn,
-			finding.CodeMayHalt.Warning("idle processors may halt, so latencies can include their wake-up time: %v", err))
-	}
 	firstOrOnlyTrial := p.Sizes.Turn.Number <= 1
 	if firstOrOnlyTrial && p.Case.Awake == workload.AwakeOn {
 		if err := m.awake.start(onlyRank); err != nil {
-			mayHalt(err)
+			m.mayHalt(err)
 		}
 	}
 	if err := m.startSentinel(&p.Case, firstOrOnlyTrial && !m.remote); err != nil {
 		m.result.Warn = append(m.result.Warn, finding.CodeUnobserved.Warning("the speed of the machine is unknown: %v", err))
 		if m.awake.how == awakeByLoops {
-			m.awake.how = ""
-			mayHalt(err)
+			m.mayHalt(err)
 		}
 	}
 	if warning := cluster.SlurmCPUWarning(os.Getenv, runtime.NumCPU()); warning != "" {

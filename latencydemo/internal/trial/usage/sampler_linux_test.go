@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -16,6 +17,11 @@ import (
 
 // serveAt starts a process that only holds a listener at addr, and returns the address.
 func serveAt(t *testing.T, addr string) (actual string, kill func()) {
+	t.Helper()
+	return serveWith(t, addr, nil)
+}
+
+func serveWith(t *testing.T, addr string, attr *syscall.SysProcAttr) (actual string, kill func()) {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", addr)
 	if err != nil {
@@ -26,7 +32,7 @@ func serveAt(t *testing.T, addr string) (actual string, kill func()) {
 		t.Fatal(err)
 	}
 	cmd := exec.Command("sleep", "600")
-	cmd.ExtraFiles = []*os.File{file}
+	cmd.ExtraFiles, cmd.SysProcAttr = []*os.File{file}, attr
 	if err := errors.Join(cmd.Start(), file.Close(), conn.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -149,5 +155,25 @@ func TestReadingsOfHoursStayBoundedAndKeepThePauses(t *testing.T) {
 	}
 	if len(s.readings) >= maxReadings || end != n*every || cpuNs != 0 || pauses != n/pauseEvery+1 {
 		t.Errorf("%d readings until %v with %d pauses; %d ns of CPU time are missing", len(s.readings), time.Duration(end), pauses, cpuNs)
+	}
+}
+
+func TestServersToWhichTheLoopsGiveWay(t *testing.T) {
+	child, _ := serveAt(t, "127.0.0.1:0")
+	daemon, _ := serveWith(t, "127.0.0.1:0", &syscall.SysProcAttr{Setsid: true})
+	autogroups, _ := os.ReadFile("/proc/sys/kernel/sched_autogroup_enabled")
+	sessionsShare := string(autogroups) != "1\n"
+	for name, tt := range map[string]struct {
+		nodes []string
+		want  bool
+	}{
+		"a child":                 {[]string{child}, true},
+		"a daemon":                {[]string{daemon}, sessionsShare},
+		"a cluster with a daemon": {[]string{child, daemon}, sessionsShare},
+		"a node that is unseen":   {[]string{child, "127.0.0.1:1"}, false},
+	} {
+		if got := FindServer("udp", tt.nodes, len(tt.nodes) > 1).scheduledWithUs(); got != tt.want {
+			t.Errorf("%s: got %v, want %v", name, got, tt.want)
+		}
 	}
 }

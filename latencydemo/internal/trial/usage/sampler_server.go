@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/machine/meters"
 	"felix/internal/machine/netstat"
+	"felix/internal/machine/procfs"
 )
 
 // ServerNodes finds the processes of all nodes of a server, also after one has been started again.
@@ -18,6 +19,8 @@ type ServerNodes struct {
 	// hidden says that a part of the server may run on this machine without being measured, so that its CPU time cannot be
 	// told from that of other programs.
 	hidden bool
+
+	inThisProcess bool
 }
 
 // FindServer looks up the processes that listen at the addresses. network is "udp" or "tcp". clustered says that the server
@@ -29,7 +32,7 @@ func FindServer(network string, addrs []string, clustered bool) *ServerNodes {
 		var node WatchedProcess
 		node.Find(network, addr)
 		if node.PID == os.Getpid() { // its CPU time is that of the bench too
-			return &ServerNodes{}
+			return &ServerNodes{inThisProcess: true}
 		}
 		complete = complete && node.PID != 0
 		local = local || !errors.Is(node.lookupErr, netstat.ErrElsewhere)
@@ -62,4 +65,16 @@ func (s *ServerNodes) processes() (nodes [][]int) {
 		all, nodes = append(all, pids...), append(nodes, pids)
 	}
 	return nodes
+}
+
+// scheduledWithUs reports whether all processes of the server are known, and in the scheduling group of this one.
+func (s *ServerNodes) scheduledWithUs() bool {
+	root := os.DirFS("/")
+	ours, err := procfs.SchedulingGroupOf(root, os.Getpid())
+	apart := func(pid int) bool {
+		theirs, err := procfs.SchedulingGroupOf(root, pid)
+		return err != nil || theirs != ours
+	}
+	pids := slices.Concat(s.processes()...)
+	return s.inThisProcess || err == nil && len(pids) > 0 && !slices.ContainsFunc(pids, apart)
 }

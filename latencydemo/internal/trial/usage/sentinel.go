@@ -4,6 +4,7 @@ import (
 	"os"
 	"slices"
 
+	"felix/internal/machine/host"
 	"felix/internal/machine/procfs"
 	"felix/internal/machine/sched"
 	"felix/internal/machine/sentinel"
@@ -29,6 +30,9 @@ func (m *MachineWatch) startSentinel(c *workload.Case, readsSpeed bool) (err err
 	}
 	if work.CPUs = cpusInUse(c, allowed); m.awake.how == awakeByLoops {
 		work.Awake = allowed
+	}
+	if quota := host.Facts().CPUQuotaCores; quota != nil {
+		work = work.Within(*quota)
 	}
 	binary, err := os.Executable()
 	if err != nil {

@@ -13,10 +13,15 @@ import (
 	"felix/internal/testkit/casetest"
 )
 
-// referenceRecords returns the records of results/reference: a latency run and a throughput run.
+// referenceRecords returns the records of a real latency run and a real throughput run.
 func referenceRecords(t *testing.T) []*runrecord.Record {
 	t.Helper()
-	f, err := os.Open("../../../results/reference/records.jsonl")
+	return readRecords(t, "testdata/reference.jsonl")
+}
+
+func readRecords(t *testing.T, file string) []*runrecord.Record {
+	t.Helper()
+	f, err := os.Open(file)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -72,7 +72,7 @@ var rewrite = flag.Bool("rewrite", false, "write the transcripts of README.md an
 // cannot claim a result that was never measured.
 func TestReadmeTranscripts(t *testing.T) {
 	records := map[string]*runrecord.Record{}
-	for _, r := range referenceRecords(t) {
+	for _, r := range readRecords(t, "../../../results/reference/records.jsonl") {
 		records[r.RunID] = r
 	}
 	const readme = "../../../README.md"

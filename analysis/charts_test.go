@@ -147,6 +147,7 @@ func TestStampsHaveNoMegabytes(t *testing.T) {
 	_, pictures := drawn(t, dir, "charts", "--format", "svg", "--run", "none", "--results", root, "--out", dir)
 	for name, want := range map[string]struct{ has, hasNot string }{
 		"rate.svg":     {">1 KiB<", "msg/s"}, // a label of the x axis
+		"messages.svg": {">0 B<", "MB/s"},
 		"overview.svg": {"k msg/s  n=2<", ">0 MB/s"},
 	} {
 		if picture := pictures[name]; !strings.Contains(picture, want.has) || strings.Contains(picture, want.hasNot) {

@@ -384,9 +384,6 @@ func (a levelAxis) ticks(unit Unit, style text.Style, length vg.Length) []plot.T
 	previousLabelEnd := math.Inf(-1)
 	for _, level := range a.levels {
 		label := unit.tick(level)
-		if level <= 0 {
-			label = "0"
-		}
 		tick := plot.Tick{Value: a.at(level), Label: label}
 		halfWidth := float64(style.Width(label)/2/length) + labelPadding
 		if tick.Value-halfWidth < previousLabelEnd {

@@ -103,7 +103,7 @@ func TestSession(t *testing.T) {
 	}
 	want := []string{
 		"comparison.svg", "comparison-2.svg", "overview.svg", "distribution.svg", "stages.svg",
-		"latency.svg", "latency-2.svg", "rate.svg", "rate-2.svg",
+		"latency.svg", "latency-2.svg", "rate.svg", "rate-2.svg", "messages.svg", "messages-2.svg",
 		"timeline.svg", "ledger.svg", "timeline-2.svg",
 		"skipped comparison-3: nothing was compared", "skipped timeline-3: no time series was recorded",
 	}

@@ -77,6 +77,7 @@ func serve(ctx context.Context, c command, stderr io.Writer) int {
 	options.LimitMemory = true
 	options.Metrics = metrics.Handler
 	options.Logger = newLogger(stderr)
+	connLogInterval := prepareConnLog(&options)
 
 	signals := watchStopSignals(ctx, stderr)
 	defer signals.release()
@@ -84,17 +85,18 @@ func serve(ctx context.Context, c command, stderr io.Writer) int {
 	hangups := make(chan os.Signal, 1) // buffered, so that a SIGHUP during startup is handled afterwards
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
-	var reloader sync.WaitGroup
-	defer reloader.Wait()
+	var background sync.WaitGroup
+	defer background.Wait()
 
 	failureCode := exitNotStarted // until the broker is ready
 	onReady := func(s *service.Service, r service.Ready) {
 		failureCode = exitFailed
-		reloader.Go(func() { reloadOnHangup(s, hangups, stderr) })
+		background.Go(func() { reloadOnHangup(s, hangups, stderr) })
 		if c.timerSlack > 0 {
 			say(stderr, "timer slack %v", c.timerSlack)
 		}
 		announce(stderr, s, r, dev)
+		background.Go(func() { logConns(s, connLogInterval, stderr) })
 	}
 	report, err := service.Run(signals.drain, options, onReady, signals.stopNow)
 	if err != nil {

@@ -159,6 +159,9 @@ func cmdStart(ts *testscript.TestScript, neg bool, args []string) {
 	p := &process{cmd: exec.Command(bin, args...), done: make(chan struct{}), news: make(chan struct{})}
 	p.cmd.Dir = ts.Getenv("WORK")
 	p.cmd.Env = []string{"HOME=/no-home", "PATH=" + ts.Getenv("PATH"), racetest.Env + "=" + os.Getenv(racetest.Env)}
+	if ms := ts.Getenv("FELIX_CONN_STATS_MS"); ms != "" {
+		p.cmd.Env = append(p.cmd.Env, "FELIX_CONN_STATS_MS="+ms)
+	}
 	stderr, err := p.cmd.StderrPipe()
 	ts.Check(err)
 	ts.Check(p.cmd.Start())

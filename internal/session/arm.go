@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"felix/internal/felix/settings"
 	"felix/internal/machine/lock"
 	"felix/internal/machine/sentinel"
 	"felix/internal/plan/deployment"
@@ -53,7 +54,8 @@ type Arm struct {
 // Environ returns the environment of the arm's trials. It tells latencydemo that this process holds
 // the machine's lock.
 func (a *Arm) Environ(ofSession ...string) []string {
-	return slices.Concat(os.Environ(), []string{lock.HeldEnv + "=" + lock.Held}, ofSession, a.Env)
+	inherited := slices.DeleteFunc(os.Environ(), settings.OfKubernetes) // an older build would take them for misspelt settings
+	return slices.Concat(inherited, []string{lock.HeldEnv + "=" + lock.Held}, ofSession, a.Env)
 }
 
 // targetArgs returns the flags that name the server of a case.

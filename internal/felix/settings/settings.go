@@ -94,7 +94,7 @@ type Broker struct {
 	AuthJWKS map[string]string `key:"auth_jwks" env:"FELIX_AUTH_JWKS" default:"" form:"tenants" help:"tenant: file with the tenant's public keys (JWKS), read again on SIGHUP"`
 
 	// Statistics.
-	ConnStats int `key:"conn_stats_ms" env:"FELIX_CONN_STATS_MS" default:"250" unit:"ms" min:"0" max:"3600000" help:"interval of connection statistics; 0: only when a connection closes"`
+	ConnStats int `key:"conn_stats_ms" env:"FELIX_CONN_STATS_MS" default:"250" unit:"ms" min:"0" max:"3600000" help:"interval of connection statistics; 0: only when a connection closes; the variable also makes brokerd log them"`
 }
 
 // Client contains the settings of the client library. Fill it with [LoadAll] or [Defaults].

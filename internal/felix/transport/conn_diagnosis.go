@@ -33,6 +33,10 @@ type Held struct {
 	DataBlocked       uint64 `json:"data_blocked"`        // DATA_BLOCKED frames sent
 	StreamDataBlocked uint64 `json:"stream_data_blocked"` // STREAM_DATA_BLOCKED frames sent
 	Timeouts          uint64 `json:"timeouts"`            // probe timeouts: an acknowledgement was late or lost
+
+	// The frames by which the peer has said that it waits for credit, including those that it has repeated.
+	PeerDataBlocked       uint64 `json:"peer_data_blocked"`
+	PeerStreamDataBlocked uint64 `json:"peer_stream_data_blocked"`
 }
 
 // Since returns the difference between h and an earlier snapshot of the same connection.
@@ -56,6 +60,9 @@ func (h Held) Since(earlier Held) Held {
 		DataBlocked:       h.DataBlocked - earlier.DataBlocked,
 		StreamDataBlocked: h.StreamDataBlocked - earlier.StreamDataBlocked,
 		Timeouts:          h.Timeouts - earlier.Timeouts,
+
+		PeerDataBlocked:       h.PeerDataBlocked - earlier.PeerDataBlocked,
+		PeerStreamDataBlocked: h.PeerStreamDataBlocked - earlier.PeerStreamDataBlocked,
 	}
 }
 
@@ -259,6 +266,10 @@ func (d *diagnosis) newDataSent(packetSize int, blocked bool) {
 func (d *diagnosis) packetReceived(e qlog.PacketReceived) {
 	for _, f := range e.Frames {
 		switch f := f.Frame.(type) {
+		case *qlog.DataBlockedFrame:
+			d.held.PeerDataBlocked++
+		case *qlog.StreamDataBlockedFrame:
+			d.held.PeerStreamDataBlocked++
 		case *qlog.MaxDataFrame:
 			if d.connBlocked {
 				d.moreToSend = true

@@ -48,6 +48,10 @@ func diagnosed(t *testing.T, credit Config, read int, bytes int, pause time.Dura
 	held, took = dialled.Stats().Held.Since(*before), time.Since(began)
 	_ = s.Close()
 	<-ended
+	sent, seen := dialled.Stats().Held, accepted.Stats().Held
+	if seen.PeerDataBlocked != sent.DataBlocked || seen.PeerStreamDataBlocked != sent.StreamDataBlocked {
+		t.Errorf("the ends disagree about the blocked frames: sender %+v, receiver %+v", sent, seen)
+	}
 	return held, took
 }
 

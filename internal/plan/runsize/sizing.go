@@ -18,6 +18,8 @@ import (
 //
 // A saturating load cannot fill the window, because its lead bounds the backlog. It needs no number of bytes.
 //
+// A size that the user has given also suffices, however short the run, if it is givenWindows and the subscribers keep up.
+//
 // MayStop tells a run in progress when to stop, and Grade judges a finished run.
 type Sizing struct {
 	WindowBytes     int64 // the send window of all publishers together
@@ -26,6 +28,7 @@ type Sizing struct {
 	UnlimitedQueues bool  // the server may queue any number of messages for slow subscribers
 	Saturating      bool  // the load is LoadSaturate, or its rate is that of the acks
 	Alone           bool  // there is no subscriber that could fall behind
+	Given           bool  // the user has given a total or a duration
 }
 
 // For returns s as it holds for c. Publishers without subscribers are bounded by their acks, if they get any.
@@ -42,6 +45,12 @@ const (
 	MaxSaturateTime   = 30 * time.Second // of a saturating load of automatic length
 	DefaultSendWindow = 64 << 20         // bytes; smaller windows are rounded up to this size
 	MaxBacklogShare   = 0.25             // maximum backlog, as a fraction of the published bytes
+)
+
+// The send windows that a run must publish.
+const (
+	autoWindows  = 4
+	givenWindows = 3
 )
 
 // RunProgress is the progress of a run. The backlog is the data that the slowest subscriber has yet to
@@ -106,10 +115,22 @@ func (s Sizing) Grade(r RunProgress) (grade Grade, reason string) {
 	largeEnough := r.RunBytes >= s.NeedBytes()
 	stoppedByCap := longEnough && s.ReachedMaxDeliveries(r)
 
+	hasGivenSize := s.Given && r.RunBytes >= s.bytesOf(givenWindows)
+	if hasGivenSize && s.BacklogProblem(r) == "" {
+		return GradeSized, ""
+	}
+	if hasGivenSize && !(largeEnough && longEnough) && !stoppedByCap { // too short to blame the server for the backlog
+		return GradeUndersized, fmt.Sprintf("undersized: %s published, of which up to %s waited in buffers, want at most 25 %%",
+			workload.MB(r.RunBytes), workload.MB(r.PeakBacklog))
+	}
 	if !largeEnough && !stoppedByCap {
+		windows := autoWindows
+		if s.Given {
+			windows = givenWindows
+		}
 		return GradeUndersized, fmt.Sprintf("undersized: %s published, want at least %s "+
-			"(4 x max(64 MiB, send window %s)): a short run only measures how fast buffers fill",
-			workload.MB(r.RunBytes), workload.MB(s.NeedBytes()), workload.MB(s.WindowBytes))
+			"(%d x max(64 MiB, send window %s)): a short run only measures how fast buffers fill",
+			workload.MB(r.RunBytes), workload.MB(s.bytesOf(windows)), windows, workload.MB(s.WindowBytes))
 	}
 	if !longEnough {
 		return GradeUndersized, fmt.Sprintf("undersized: lasted %v, want at least %.0f s",
@@ -124,15 +145,47 @@ func (s Sizing) Grade(r RunProgress) (grade Grade, reason string) {
 	return GradeSized, ""
 }
 
-// NeedBytes returns the minimum number of payload bytes that a run must publish.
+// NeedBytes returns the minimum number of payload bytes that a run of automatic length must publish.
 func (s Sizing) NeedBytes() int64 {
-	const windowsNeeded = 4
 	// With smaller messages, filling that many windows would exceed DefaultMaxDeliveries.
 	const tinyMessageBytes = 64
 	if s.Saturating || s.MessageBytes < tinyMessageBytes {
 		return 0 // only the duration and the backlog are checked
 	}
-	return windowsNeeded * max(DefaultSendWindow, s.WindowBytes)
+	return s.bytesOf(autoWindows)
+}
+
+func (s Sizing) bytesOf(windows int) int64 {
+	return int64(windows) * max(DefaultSendWindow, s.WindowBytes)
+}
+
+// SufficientTotal returns a round number of messages with which the undersized run r would be large enough.
+// bufferBytes is what all buffers on the path can hold, or 0 if that is unknown.
+func (s Sizing) SufficientTotal(r RunProgress, bufferBytes int64) int64 {
+	const (
+		rateMargin    = 10 // a long run can be much faster than a very short one
+		backlogMargin = 2
+	)
+	bytes := float64(s.bytesOf(autoWindows))
+	if s.NeedBytes() == 0 && r.RunBytes > 0 && r.Elapsed > 0 { // time will do as well, which a slow system reaches sooner
+		byTime := rateMargin * float64(r.RunBytes) * MinThroughputTime.Seconds() / r.Elapsed.Seconds()
+		bytes = min(bytes, byTime)
+	}
+	backlog := backlogMargin * r.PeakBacklog
+	if !s.Saturating { // nothing keeps it from filling every buffer
+		backlog = max(backlog, bufferBytes)
+	}
+	bytes = max(bytes, float64(backlog)/MaxBacklogShare)
+	return roundUp(int64(bytes)/int64(s.MessageBytes) + 1)
+}
+
+// roundUp rounds n up to two significant digits.
+func roundUp(n int64) int64 {
+	step := int64(1)
+	for n > 100*step {
+		step *= 10
+	}
+	return (n + step - 1) / step * step
 }
 
 // BacklogProblem returns an explanation if the backlog was too large, otherwise "".

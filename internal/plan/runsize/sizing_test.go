@@ -69,3 +69,31 @@ func TestSizeOfASaturatingLoad(t *testing.T) {
 		}
 	}
 }
+
+func TestSizeThatTheUserGives(t *testing.T) {
+	const mib, buffers = 1 << 20, 90 << 20
+	for _, tt := range []struct {
+		why                    string
+		window, bytes, backlog int64
+		elapsed                time.Duration
+		grade                  runsize.Grade
+	}{
+		{"60,000 messages on a fast machine", 16 * mib, 60_000 * 4096, 20 * mib, time.Second / 4, runsize.GradeSized},
+		{"three windows", 16 * mib, 192 * mib, 48 * mib, time.Second, runsize.GradeSized},
+		{"a byte less", 16 * mib, 192*mib - 1, mib, time.Minute, runsize.GradeUndersized},
+		{"too short to show its backlog", 16 * mib, mib, mib, time.Millisecond, runsize.GradeUndersized},
+		{"a large window", 256 * mib, 700 * mib, mib, time.Minute, runsize.GradeUndersized},
+		{"the backlog of a short run", 16 * mib, 192 * mib, 49 * mib, time.Second, runsize.GradeUndersized},
+		{"the backlog of a long run", 16 * mib, 900 * mib, 300 * mib, time.Minute, runsize.GradeBufferAbsorbed},
+	} {
+		s := runsize.Sizing{WindowBytes: tt.window, MessageBytes: 4096, Given: true}
+		r := runsize.RunProgress{RunBytes: tt.bytes, PeakBacklog: tt.backlog, Elapsed: tt.elapsed}
+		if grade, reason := s.Grade(r); grade != tt.grade {
+			t.Errorf("%s: grade %s (%s), want %s", tt.why, grade, reason, tt.grade)
+		}
+		total := s.SufficientTotal(r, buffers)
+		if grade, reason := s.Grade(runsize.RunProgress{RunBytes: total * 4096, PeakBacklog: buffers}); grade != runsize.GradeSized {
+			t.Errorf("%s: with the advised total of %d and full buffers: %s", tt.why, total, reason)
+		}
+	}
+}

@@ -19,7 +19,7 @@ func ParseArgs(f *pflag.FlagSet, args []string) error {
 	err := cli.ParseFlags(f, args, "latencydemo --help-all lists the flags and their values")
 	wrong, ok := errors.AsType[*cli.ValueError](err)
 	if !ok || !listsLevels(wrong.Flag.Name, wrong.Text) {
-		return err
+		return explainRefused(err)
 	}
 	factor := strings.ReplaceAll(wrong.Flag.Name, "-", "_")
 	hint := fmt.Sprintf("matrix run --set %s=%s measures each; it takes a --set for every factor", factor, wrong.Text)

@@ -100,6 +100,7 @@ func newFlags(o *Options) *pflag.FlagSet {
 	f.BoolVar(&o.diagnose, "diagnose", false, "tell what held each sender back; marks the run as perturbed")
 	f.BoolVar(&o.Sizes.TraceWrites, "trace-writes", false, "trace Felix's writes to one subscriber; marks the run as perturbed")
 	o.declareHiddenFlags(f)
+	declareOriginalFlags(f)
 	f.StringVar(&o.config, "config", "", "YAML `FILE` of settings")
 
 	f.Var(&o.Limits, "limit", "exit with 3 unless this holds, as 'p99 < 5ms'; repeatable")

@@ -192,6 +192,9 @@ func flagRows(t *testing.T) []flagRow {
 		{"build", "make", serve, func(g *given) { g.Build = "make" }},
 		{"ready-timeout", "2min", nil, func(g *given) { g.Serve.ReadyTimeout = 2 * time.Minute }},
 		{"hold-server", "true", nil, func(g *given) { g.Hold = true }},
+		{"binary", "true", []string{"--encoding", "json"}, func(g *given) { g.Case.Encoding = workload.EncodingBinary }},
+		{"log-capacity", "9", nil, func(g *given) { g.Case.BrokerSet = map[string]string{"log_capacity": "9"} }},
+		{"pub-stream-count", "16", nil, func(g *given) { g.Case.Streams = 16 }},
 		{"check", "true", nil, func(g *given) { g.Check = true }},
 		{"target", file("t.yml", "stream: s9\n"), external, func(g *given) { g.External.Stream, g.External.StreamNamed = "s9", true }},
 		{"sub-broker", "127.0.0.1:9", external, func(g *given) {
@@ -279,6 +282,9 @@ func TestEveryFlagRoundTrips(t *testing.T) {
 func written(f *pflag.FlagSet) []string {
 	var args []string
 	f.Visit(func(fl *pflag.Flag) {
+		if strings.HasSuffix(fl.Value.Type(), "func") { // it has set another flag
+			return
+		}
 		if kv, ok := fl.Value.(*workload.Settings); ok {
 			for k, v := range *kv {
 				args = append(args, "--"+fl.Name, k+"="+v)

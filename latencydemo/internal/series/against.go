@@ -118,6 +118,7 @@ func (x *comparison) printResult(paired *runrecord.Paired, pairs []pairing.Pair)
 	printPaired(x.text, x.plan.Case, x.probe, paired, x.options.Verbose)
 	page := display.NewPage(x.text)
 	summary.PrintPromise(page, x.plan.Case.System, x.plan.Describe().Promise.String())
+	summary.PrintSettings(page, &x.plan.Case, x.plan.Describe().Config)
 	fmt.Fprint(x.text, page.String())
 }
 

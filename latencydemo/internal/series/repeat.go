@@ -41,6 +41,9 @@ func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
 			addBriefStatistics(p, &groups[i])
 		}
 	}
+	if len(valid) > 0 {
+		summary.PrintSettings(p, &valid[0].Case.Case, valid[0].Config)
+	}
 	summary.PrintWarnings(p, countWarnings(trials), nil, verbose)
 	fmt.Fprint(w, p.String())
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/felix/settings"
 	"felix/internal/judge/bycase/hist"
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
@@ -55,7 +56,11 @@ func (s *summary) brief() {
 	}
 	s.briefWarnings()
 	s.briefCase()
+	PrintSettings(s.Page, &s.run.Case.Case, s.run.Config)
 	s.briefClients()
+	if s.run.Env[settings.ConnStatsEnv] != "" {
+		s.busiestConnection()
+	}
 	s.nodes()
 	s.machines()
 	s.briefCost()

@@ -160,6 +160,7 @@ func (s *summary) clients() {
 	tenants := c.TenantCount()
 	s.Line("clients", "%s, %s",
 		onConns(c.AllPublishers(), "publisher", c.PubConns*tenants), onConns(c.Subscribers(), "subscriber", c.SubConns*tenants))
+	s.idlePubConns()
 	m := s.run.ServerMemory
 	switch {
 	case m == nil:
@@ -169,6 +170,20 @@ func (s *summary) clients() {
 	default:
 		s.Line("", "server memory did not grow from %.0f MB with %d connections", float64(m.BeforeBytes)/1e6, m.Conns)
 	}
+}
+
+// idlePubConns says if some of the publishers' connections carried no message.
+func (s *summary) idlePubConns() {
+	c := &s.run.Case
+	used, all := s.run.Rates.PubConnsUsed, c.PubConns*c.TenantCount()
+	if used == 0 || used >= all {
+		return
+	}
+	advice := ""
+	if c.Sharding == workload.ShardingHashStream {
+		advice = ": raise --streams, or use --sharding rr"
+	}
+	s.Line("", "%d of the %d connections carried every publish%s", used, all, advice)
 }
 
 // briefClients is clients, unless there is only one on each side.

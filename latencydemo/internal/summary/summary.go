@@ -47,6 +47,7 @@ type summary struct {
 func (s *summary) details() {
 	const maxMissingRanges = 6
 	s.head()
+	PrintSettings(s.Page, &s.run.Case.Case, s.run.Config)
 	measured := s.run.Counts.Expected > 0 || s.run.Counts.Published > 0
 	if measured {
 		s.kindDetails()

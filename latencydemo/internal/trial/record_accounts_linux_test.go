@@ -163,6 +163,7 @@ func (w *witness) rates(c *claims) {
 	stream := int64(w.plan.BrokerTransport().StreamRecvWindow)
 	window := int64(w.plan.Case.TenantCount()*w.plan.Case.PubConns) * min(stream, w.plan.BrokerTransport().ConnRecvWindow)
 	c.claim(x.SendWindowBytes == window, "send window %d, want %d", x.SendWindowBytes, window)
+	c.claim(x.PubConnsUsed == w.plan.Case.TenantCount()*w.plan.Case.PubConns, "%d connections carried publishes", x.PubConnsUsed)
 	// The path holds at least the window of the publishers, that of the subscribers, and the buffer of every socket.
 	least := float64(window)
 	for _, s := range r.Config.Sockets {

@@ -12,9 +12,8 @@ import (
 // QUIC streams unused, so then it assumes all that the case can use.
 func (t *trial) sizingAhead() runsize.Sizing {
 	sizing := t.Sizing(t.streamsInUse())
-	if usersLength := t.Sizes.Warmup >= 0 || t.Sizes.WarmupTime > 0; usersLength && !t.Traits.UnlimitedQueues {
-		largest := runsize.Window(t.BrokerConnWindow(), t.BrokerStreamWindow(), t.Case.QUICStreamsPerConn())
-		sizing.WindowBytes = max(sizing.WindowBytes, int64(t.Case.TenantCount())*largest)
+	if usersLength := t.Sizes.Warmup >= 0 || t.Sizes.WarmupTime > 0; usersLength {
+		return t.WithAllStreams(sizing)
 	}
 	return sizing
 }

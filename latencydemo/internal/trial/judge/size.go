@@ -8,6 +8,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 	"felix/latencydemo/internal/measure"
 )
 
@@ -39,7 +40,12 @@ func (j *Judgement) JudgeSize(r *runrecord.Record, sizing runsize.Sizing, offere
 	}
 	switch {
 	case tooShort:
-		j.Invalidate(finding.CodeUndersized, "%s", reason)
+		f := finding.CodeUndersized.Reason("%s", reason)
+		if sizing.Given {
+			total := j.WithAllStreams(sizing).SufficientTotal(reached, optional.OrZero(r.Rates.AbsorptionBytes))
+			f.Hint += fmt.Sprintf("; --total %d alone will do", total)
+		}
+		j.Add(f)
 	case grade == runsize.GradeUndersized:
 		j.Warn(finding.CodeUndersized, "%s (allowed by --allow-undersized)", reason)
 	case grade == runsize.GradeCapped:

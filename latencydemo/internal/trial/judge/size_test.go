@@ -35,7 +35,11 @@ func TestClimbDuringTheMeasurement(t *testing.T) {
 func TestUndersizedRunDoesNotBlameTheServer(t *testing.T) {
 	tr := &Judgement{Plan: resolved(t, workload.Case{Batch: 64, Payload: 1024})}
 	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 2e6, PeakBacklogBytes: 2e6, WindowNs: 1e7}}
+	tr.Sizes.Total = 2000
 	tr.JudgeSize(r, tr.Sizing(nil), 2000)
+	if hint := tr.Findings.First(finding.CodeUndersized).Hint; !strings.Contains(hint, "--total 270000 ") {
+		t.Errorf("hint %q, want a total of four windows", hint)
+	}
 	if r.SetFindings(tr.Findings); r.HasFault() || !r.Has(finding.CodeUndersized) {
 		t.Errorf("reasons %q, want only that the run is undersized", r.Reasons)
 	}

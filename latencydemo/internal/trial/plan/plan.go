@@ -117,7 +117,6 @@ func New(s Spec) (*Plan, error) {
 		s.Stderr = io.Discard
 	}
 
-	s.Sizes.setConnStats(connsOf(&c) + c.CrowdConns(s.Sizes.Duration))
 	p := &Plan{Spec: s, UsersServer: s.Serve.Command != "" || s.External != nil}
 	if p.Payload, err = c.PayloadFile.Read(); err != nil {
 		return nil, cli.Usagef("give the file that the case was made with", "--payload-file: %w", err)

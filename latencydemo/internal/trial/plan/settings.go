@@ -44,6 +44,7 @@ func (p *Plan) loadSettings() error {
 	if err := p.checkReserved(loaded); err != nil {
 		return err
 	}
+	p.setConnStats(loaded)
 
 	// Load again, now with the trial's own values for the reserved keys.
 	layers.Overrides = append(layers.Overrides, p.ownSettings()...)
@@ -129,7 +130,7 @@ func (p *Plan) checkReserved(loaded *settings.Resolved) error {
 		from := loaded.Origins[key].From
 		// For an external broker, credentials from the environment are allowed: p.External already holds them.
 		externalAuth := p.External != nil && strings.HasPrefix(from, "env FELIX_AUTH_")
-		if from == "default" || externalAuth {
+		if from == "default" || externalAuth || from == fromConnStatsEnv {
 			continue
 		}
 		if flag == "" {

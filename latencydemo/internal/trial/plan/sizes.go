@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"felix/internal/felix/settings"
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/small/optional"
@@ -57,11 +58,19 @@ func (z *Sizes) SetFrom(given workload.Sizes) {
 	}
 }
 
-// setConnStats chooses the interval of connection statistics, unless the user has. Sampling costs the same for an idle
-// connection, so with many connections each is sampled less often.
-func (z *Sizes) setConnStats(conns int) {
+// fromConnStatsEnv is the origin of the variable that stands for --conn-stats.
+const fromConnStatsEnv = "env " + settings.ConnStatsEnv
+
+// setConnStats chooses the interval of connection statistics, unless the flag has. Sampling costs the same for an idle
+// connection, so by default each of many connections is sampled less often.
+func (p *Plan) setConnStats(loaded *settings.Resolved) {
 	const connsAtDefault = 128
-	if z.ConnStats == 0 {
+	switch z := &p.Sizes; {
+	case z.ConnStats != 0:
+	case loaded.Origins["conn_stats_ms"].From == fromConnStatsEnv:
+		z.ConnStats = cmp.Or(time.Duration(p.Broker.ConnStats)*time.Millisecond, -1)
+	default:
+		conns := connsOf(&p.Case) + p.Case.CrowdConns(z.Duration)
 		z.ConnStats = workload.DefaultConnStats * time.Duration(1+(conns-1)/connsAtDefault)
 	}
 }
@@ -115,7 +124,17 @@ func (p *Plan) Sizing(streamsUsed []int) runsize.Sizing {
 		MaxDeliveries:   p.Sizes.MaxDeliveries,
 		UnlimitedQueues: p.Traits.UnlimitedQueues,
 		Saturating:      p.Case.Load == workload.LoadSaturate,
+		Given:           p.Sizes.Total > 0 || p.Sizes.Duration > 0,
 	}.For(&p.Case)
+}
+
+// WithAllStreams returns s for a run that uses all QUIC streams that its case can use.
+func (p *Plan) WithAllStreams(s runsize.Sizing) runsize.Sizing {
+	if !p.Traits.UnlimitedQueues {
+		largest := runsize.Window(p.BrokerConnWindow(), p.BrokerStreamWindow(), p.Case.QUICStreamsPerConn())
+		s.WindowBytes = max(s.WindowBytes, int64(p.Case.TenantCount())*largest)
+	}
+	return s
 }
 
 // LongestGap returns the longest pause between publishes that is plausible at the configured rate: 20 times the mean gap between

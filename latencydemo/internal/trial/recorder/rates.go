@@ -23,6 +23,9 @@ func (j *job) recordRates(r *runrecord.Record, m measure.Merged, ledger measure.
 	sizing := j.Sizing(j.StreamsUsed)
 	r.Rates = m.Rates
 	j.recordBuffering(r, sizing.WindowBytes)
+	if j.Traits.QUIC {
+		r.Rates.PubConnsUsed = len(j.StreamsUsed)
+	}
 	if pubs := j.Results.Pubs; pubs != nil && pubs.Lead != nil {
 		r.Rates.Lead = pubs.Lead
 		j.JudgeLead(pubs.Lead)

@@ -3,14 +3,11 @@ package main
 import (
 	"context"
 	"fmt"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"felix/client"
-	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 )
 
@@ -24,10 +21,9 @@ func cmdLag(ts *testscript.TestScript, neg bool, args []string) {
 	defer cancel()
 	scope, err := wire.ParseScope(args[2])
 	ts.Check(err)
-	trust, err := transport.ClientTLS(transport.ClientTLSOptions{CAPEM: []byte(ts.ReadFile(filepath.Join(dir, "cert.pem")))})
-	ts.Check(err)
+	trust, token := credentials(ts, dir, "token")
 	c, err := client.Dial(ctx, client.Config{Addr: ts.Getenv(name + "_addr"), TLS: trust, Tenant: scope.Tenant,
-		Token: strings.TrimSpace(ts.ReadFile(filepath.Join(dir, "token"))), SubQueuePolicy: client.PolicyBlock})
+		Token: token, SubQueuePolicy: client.PolicyBlock})
 	ts.Check(err)
 	defer c.Close(ctx)
 	sub, err := c.Subscribe(ctx, scope, client.SubscribeOptions{})

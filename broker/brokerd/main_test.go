@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,6 +21,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"go.uber.org/goleak"
 
+	"felix/broker/internal/stalltest"
 	"felix/client"
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
@@ -258,11 +260,17 @@ func cmdGet(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 }
 
-// connect dials a broker with the certificate and the token in dir.
-func connect(ctx context.Context, ts *testscript.TestScript, broker, dir, token string, scope wire.Scope) *client.Client {
+// credentials reads the certificate and a token from dir.
+func credentials(ts *testscript.TestScript, dir, token string) (*tls.Config, string) {
 	secret := strings.TrimSpace(ts.ReadFile(filepath.Join(dir, token)))
 	tlsConf, err := transport.ClientTLS(transport.ClientTLSOptions{CAPEM: []byte(ts.ReadFile(filepath.Join(dir, "cert.pem")))})
 	ts.Check(err)
+	return tlsConf, secret
+}
+
+// connect dials a broker with the certificate and the token in dir.
+func connect(ctx context.Context, ts *testscript.TestScript, broker, dir, token string, scope wire.Scope) *client.Client {
+	tlsConf, secret := credentials(ts, dir, token)
 	c, err := client.Dial(ctx, client.Config{Addr: ts.Getenv(broker + "_addr"), TLS: tlsConf, Tenant: scope.Tenant, Token: secret,
 		PublishConnPool: 1, PublishStreamsPerConn: 1, EventConnPool: 1, SubQueuePolicy: client.PolicyBlock,
 		Transport: transport.Config{KeepAlive: time.Second, StreamRecvWindow: 64 << 10, ConnRecvWindow: 128 << 10}})
@@ -330,8 +338,11 @@ func cmdStick(ts *testscript.TestScript, neg bool, args []string) {
 		cancel()
 		c.Close(ctx)
 	})
-	_, err = c.Subscribe(ctx, scope, client.SubscribeOptions{})
+	trust, token := credentials(ts, args[1], "token")
+	stalled, err := stalltest.Subscribe(ctx, ts.Getenv(args[0]+"_addr"), trust, token, scope)
 	ts.Check(err)
+	ts.Defer(func() { stalled.Close(transport.CodeDone, "") })
+	publish(ctx, ts, c, scope, 1)    // fits the window, so it is written and never read
 	publish(ctx, ts, c, scope, 2048) // 2 MiB, much more than the receive windows of 64 and 128 KiB
 }
 

@@ -110,8 +110,8 @@ func TestAdminPages(t *testing.T) {
 			t.Errorf("/metrics has no line %q", line)
 		}
 	}
-	if strings.Contains(page, "127.0.0.1") || strings.Contains(page, "t1") {
-		t.Error("/metrics has an address or a tenant for a label")
+	if strings.Contains(page, "127.0.0.1") || strings.Contains(page, latency.String()) {
+		t.Error("/metrics has an address or a stream for a label")
 	}
 
 	code, page := request(t, "GET", r.AdminURL+"/stats")

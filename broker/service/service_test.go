@@ -15,6 +15,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"felix/broker/internal/stalltest"
 	"felix/broker/metrics"
 	"felix/broker/service"
 	"felix/client"
@@ -116,12 +117,12 @@ func stuck(t *testing.T, sets ...string) (*service.Service, service.Ready) {
 	o, token := newOptions(t, sets...)
 	s, r := start(t, o)
 	c := dial(t, s, r, token, func(cfg *client.Config) {
-		// Small receive windows, so that most of the messages stay in the broker's queue.
-		cfg.Transport.StreamRecvWindow, cfg.Transport.ConnRecvWindow = 64<<10, 128<<10
+		stalled, err := stalltest.Subscribe(t.Context(), cfg.Addr, cfg.TLS, token, latency)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { stalled.Close(transport.CodeDone, "") })
 	})
-	if _, err := c.Subscribe(t.Context(), latency, client.SubscribeOptions{}); err != nil {
-		t.Fatal(err)
-	}
 	publish(t, c, 64, 64)
 	return s, r
 }

@@ -30,6 +30,8 @@ func cmdLag(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	publish(ctx, ts, c, scope, 1000)
 	cmdSignal(ts, false, []string{name, "TERM"})
+	pace := time.NewTicker(5 * time.Millisecond)
+	defer pace.Stop()
 	for got := 0; ; {
 		events, err := sub.Next(ctx)
 		if err != nil {
@@ -37,7 +39,9 @@ func cmdLag(ts *testscript.TestScript, neg bool, args []string) {
 			break
 		}
 		got += len(events.Payloads)
-		time.Sleep(time.Duration(len(events.Payloads)) * 5 * time.Millisecond)
+		for range events.Payloads {
+			<-pace.C
+		}
 	}
 	<-find(ts, name).done // the broker must not need the client to disconnect
 }

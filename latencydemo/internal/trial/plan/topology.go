@@ -88,6 +88,9 @@ func (p *Plan) ConnsAtStart() int {
 	return connsOf(&p.Case) + p.Case.IdleConns
 }
 
+// BusyConns returns the number of connections that carry the load.
+func (p *Plan) BusyConns() int { return connsOf(&p.Case) }
+
 func connsOf(c *workload.Case) int {
 	ofPublishers, ofSubscribers := c.ReplyConns()
 	return (c.PubConns+c.SubConns)*c.TenantCount() + ofPublishers + ofSubscribers

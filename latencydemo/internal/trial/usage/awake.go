@@ -27,9 +27,12 @@ const (
 	awakeByLoops  = runrecord.AwakeByLoops
 )
 
+// maxConnsWithLoops is well below 10,000 busy connections, whose p99 the loops raise by more than half although they give way.
+const maxConnsWithLoops = 1000
+
 // start chooses the method. That of the kernel then holds until stop is called. A trial on several machines consists of
 // several instances of this program, called ranks. onlyRank is true if no other rank shares this machine.
-func (a *awake) start(onlyRank bool) error {
+func (a *awake) start(onlyRank bool, busyConns int) error {
 	kernel, kernelErr := sched.DisableIdleHalt()
 	if kernelErr == nil {
 		a.how = awakeByKernel
@@ -44,6 +47,9 @@ func (a *awake) start(onlyRank bool) error {
 	}
 	if quota := host.Facts().CPUQuotaCores; quota != nil {
 		return fmt.Errorf("%w; busy loops would use up this process's limit of %.1f processors", kernelErr, *quota)
+	}
+	if busyConns > maxConnsWithLoops {
+		return fmt.Errorf("%w; busy loops would lengthen the tail of %d busy connections", kernelErr, busyConns)
 	}
 	if os.Getenv(sentinel.NoLoopsEnv) != "" {
 		return fmt.Errorf("%w; busy loops might delay one of the compared servers, and not the others", kernelErr)

@@ -47,7 +47,7 @@ func (m *MachineWatch) Prepare(p *plan.Plan, onlyRank bool) {
 	}
 	firstOrOnlyTrial := p.Sizes.Turn.Number <= 1
 	if firstOrOnlyTrial && p.Case.Awake == workload.AwakeOn {
-		if err := m.awake.start(onlyRank); err != nil {
+		if err := m.awake.start(onlyRank, p.BusyConns()); err != nil {
 			m.mayHalt(err)
 		}
 	}

@@ -278,10 +278,8 @@ type deferredAck struct {
 }
 
 // complete sets the outcome; see replies.complete. On the zero value it does nothing.
-func (a deferredAck) complete(failure string) {
-	if a.to != nil {
-		a.to.complete(a.seq, failure)
-	}
+func (a deferredAck) complete(failure string) (set bool) {
+	return a.to != nil && a.to.complete(a.seq, failure)
 }
 
 // A pendingReply cannot be written yet: its publish has not been fanned out, or an earlier reply is
@@ -321,21 +319,22 @@ func (r *replies) addBehindPending(m wire.Message) {
 
 // complete sets the outcome of a reserved reply: failure is "" if the publish succeeded. It does
 // nothing if the reply was completed before, for example by expire. It does not block.
-func (r *replies) complete(seq uint64, failure string) {
+func (r *replies) complete(seq uint64, failure string) (set bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.findIncomplete(seq)
 	if p == nil || r.closed {
-		return
+		return false
 	}
 	p.complete = true
 	p.failure = failure
 	if seq == r.firstSeq {
 		r.sendComplete()
-		return
+		return true
 	}
 	p.size = pendingReplyBytes + len(failure)
 	r.completeBytes += p.size
+	return true
 }
 
 // findIncomplete returns the reserved reply with this sequence number, or nil if it is already

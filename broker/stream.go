@@ -61,10 +61,12 @@ func (s *stream) publish(b *batch, w *waiter) (parked bool) {
 	if s.abandoned {
 		deliveries := uint64(b.count * s.subsWhenAbandoned)
 		s.mu.Unlock()
-		s.lostAtIngress.Add(uint64(b.count))
 		s.broker.countDiscarded(deliveries)
-		// With AckOnCommit the client still waits for its ack, and gets an error instead.
-		b.ingress.ack.complete(errShuttingDown.Error())
+		// With AckOnCommit the client still waits for its ack, and gets an error instead. No subscriber misses
+		// a message that was refused.
+		if refused := b.ingress.ack.complete(errShuttingDown.Error()); !refused {
+			s.lostAtIngress.Add(uint64(b.count))
+		}
 		return false
 	}
 	b.seal(s.ring.next, s.mostWantOffsets())

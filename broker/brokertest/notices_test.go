@@ -214,3 +214,21 @@ func TestAbandonedPublishesAreTold(t *testing.T) {
 		}
 	})
 }
+
+// With AckOnCommit the publisher is told instead, and may send them again.
+func TestRefusedPublishesAreNotMissed(t *testing.T) {
+	cfg := stalling(broker.Config{PubIngressWait: true, AckOnCommit: true, AckWait: time.Minute})
+	everywhere(t, "abandoned", cfg, func(t *testing.T, n *Net) {
+		p := n.Control(n.Dial())
+		stall(t, n, p, Demo)
+		a := n.accountant(narrow, nil)
+		p.PublishAcked(1, Demo, "x")
+		wait(20)
+		done := n.beginShutdown(4 * time.Second)
+		a.read()
+		<-done
+		if diff := cmp.Diff(wire.EventNotice{Offset: a.subscribed.Offset, End: true}, a.last); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
+	})
+}

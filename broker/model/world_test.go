@@ -1,0 +1,171 @@
+package model_test
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/tls"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/quic-go/quic-go/testutils/simnet"
+
+	"felix/broker"
+	"felix/client"
+	"felix/client/endpoint"
+)
+
+var (
+	orders     = broker.Scope{Tenant: "acme", Namespace: "shop", Stream: "orders"}
+	brokerAddr = &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 5000}
+	signingKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+)
+
+const (
+	keyID       = "k"
+	latency     = time.Millisecond
+	idleTimeout = 5 * time.Second
+)
+
+// router is a simulated network that can be cut.
+type router struct {
+	simnet.PerfectRouter
+	cut atomic.Bool
+}
+
+func (r *router) SendPacket(p simnet.Packet) error {
+	if r.cut.Load() {
+		return nil
+	}
+	return r.PerfectRouter.SendPacket(p)
+}
+
+// A life is the time from one start of the broker to its end.
+type life struct {
+	name        string    // as in client.Position
+	partitioned bool      // the network was cut for a while
+	stopped     time.Time // when Shutdown was called; zero after a kill
+	drained     bool      // Shutdown has said that everything arrived
+	published   uint64    // the broker's own count
+}
+
+// world is a network with a broker that comes and goes.
+type world struct {
+	t                    *testing.T
+	router               router
+	net                  simnet.Simnet
+	ports                atomic.Int32
+	serverTLS, clientTLS *tls.Config
+	config               broker.Config
+
+	lives    []*life
+	current  atomic.Int32 // index in lives, for the clients' goroutines
+	broker   *broker.Broker
+	listener *endpoint.Listener
+	served   chan error
+}
+
+func newWorld(t *testing.T, config broker.Config) *world {
+	w := &world{t: t, config: config, served: make(chan error, 1)}
+	w.net.Router = &w.router
+	t.Cleanup(func() { w.net.Close() })
+	cert, key, err := endpoint.DevelopmentCertificate(time.Now())
+	w.must(err)
+	w.serverTLS, err = endpoint.ServerTLS(cert, key)
+	w.must(err)
+	w.clientTLS, err = endpoint.ClientTLS(endpoint.ClientTLSOptions{CAPEM: cert})
+	w.must(err)
+	jwks, err := broker.JWKS(signingKey.Public().(ed25519.PublicKey), keyID)
+	w.must(err)
+	w.config.Verifier, err = broker.NewKeyring(map[string][]byte{orders.Tenant: jwks})
+	w.must(err)
+	w.config.Streams = []broker.Scope{orders}
+	return w
+}
+
+func (w *world) must(err error) {
+	w.t.Helper()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// transport has small windows, so that few messages fill every queue.
+func (w *world) transport(addr func() *net.UDPAddr) endpoint.Config {
+	return endpoint.Config{StreamRecvWindow: 16 << 10, ConnRecvWindow: 256 << 10, IdleTimeout: idleTimeout,
+		ListenPacket: func(string, string) (net.PacketConn, error) {
+			return w.net.NewEndpoint(addr(), simnet.NodeBiDiLinkSettings{Latency: latency}), nil
+		}}
+}
+
+// shortToken returns a token that the broker accepts for two seconds.
+func shortToken(context.Context) (string, error) {
+	const brokersLeeway = time.Minute
+	perms := []string{broker.ActionPublish.Permission("*"), broker.ActionSubscribe.Permission("*")}
+	return broker.MintToken(signingKey, keyID, orders.Tenant, perms, time.Now().Add(-brokersLeeway), 2*time.Second)
+}
+
+func (w *world) dial(ctx context.Context, c client.Config) (*client.Client, error) {
+	c.Addr, c.TLS, c.Tenant, c.TokenFunc = brokerAddr.String(), w.clientTLS, orders.Tenant, shortToken
+	c.PublishConnPool, c.PublishStreamsPerConn, c.EventConnPool = 1, 1, 1
+	c.Logger = slog.New(slog.DiscardHandler)
+	c.Transport = w.transport(func() *net.UDPAddr {
+		return &net.UDPAddr{IP: net.IPv4(192, 0, 2, 2), Port: int(w.ports.Add(1))}
+	})
+	return client.Dial(ctx, c)
+}
+
+func (w *world) life() *life { return w.lives[len(w.lives)-1] }
+
+// start begins a life, and learns its name from a subscription.
+func (w *world) start() {
+	ctx := w.t.Context()
+	w.current.Store(int32(len(w.lives)))
+	var err error
+	w.broker, err = broker.New(w.config)
+	w.must(err)
+	w.listener, err = endpoint.Listen(brokerAddr.String(), w.serverTLS, w.transport(func() *net.UDPAddr { return brokerAddr }))
+	w.must(err)
+	go func() { w.served <- w.broker.Serve(ctx, w.listener) }()
+
+	c, err := w.dial(ctx, client.Config{})
+	w.must(err)
+	sub, err := c.Subscribe(ctx, orders, client.SubscribeOptions{})
+	w.must(err)
+	w.lives = append(w.lives, &life{name: sub.Position().Life})
+	w.must(c.Close(ctx))
+}
+
+// stop ends the broker in an orderly way.
+func (w *world) stop(timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(w.t.Context(), timeout)
+	defer cancel()
+	w.life().stopped = time.Now()
+	discarded, err := w.broker.Shutdown(ctx)
+	w.life().drained = err == nil && discarded == 0
+	w.release()
+}
+
+// kill ends the broker so that no client hears of it.
+func (w *world) kill() {
+	w.router.cut.Store(true)
+	w.must(w.broker.Close())
+	w.release()
+	w.router.cut.Store(false)
+}
+
+func (w *world) release() {
+	w.must(<-w.served)
+	w.must(w.listener.Close())
+	w.life().published = w.broker.Stats().Streams[0].PublishedMsgs
+	time.Sleep(10 * latency) // the last acks arrive before the next life begins
+}
+
+func (w *world) partition(d time.Duration) {
+	w.life().partitioned = true
+	w.router.cut.Store(true)
+	time.Sleep(d)
+	w.router.cut.Store(false)
+}

@@ -31,6 +31,8 @@ type Subscription struct {
 	start  Start
 	source atomic.Pointer[eventStream] // the latest event stream
 
+	notices bool // Next may return Events without payloads
+
 	closed    atomic.Bool
 	closing   chan struct{} // closed with closed
 	closeOnce sync.Once
@@ -60,7 +62,6 @@ type Subscription struct {
 }
 
 // Events holds the messages of one frame received from the broker, and says what was lost before them.
-// News of a loss does not wait for the next message, so Payloads can be empty.
 type Events struct {
 	// Payloads are valid until the next call of Next.
 	Payloads [][]byte
@@ -109,7 +110,21 @@ func (s *Subscription) LocalAddr() string { return s.source.Load().localAddr }
 //
 // With Config.Reconnect, Next reports the end in Events.Disconnected instead, and later calls wait for the
 // new connection.
+//
+// Without SubscribeOptions.Notices, a loss that no message follows is in the Events that come with the error.
 func (s *Subscription) Next(ctx context.Context) (ev Events, err error) {
+	ev, err = s.next(ctx)
+	for err == nil && len(ev.Payloads) == 0 && ev.reportsLoss() && !s.notices {
+		loss := ev
+		ev, err = s.next(ctx)
+		ev.Missed += loss.Missed
+		ev.Restarted = ev.Restarted || loss.Restarted
+	}
+	return ev, err
+}
+
+// next is Next with notices.
+func (s *Subscription) next(ctx context.Context) (ev Events, err error) {
 	s.nextMu.Lock()
 	defer s.unlockNext()
 	if s.closed.Load() {
@@ -238,6 +253,9 @@ type SubscribeOptions struct {
 	// broker has restarted or has forgotten that message, the subscription begins with the oldest one that the
 	// broker has, and the first Events says so.
 	From Position
+	// Notices makes Next report a loss at once, in Events without payloads. Otherwise the news comes with the
+	// next message or error. Config.Reconnect implies it.
+	Notices bool
 }
 
 // Subscribe starts a subscription. It returns when the broker has confirmed the subscription and
@@ -262,6 +280,7 @@ func (c *Client) subscribe(ctx context.Context, scope Scope, o SubscribeOptions)
 		scope:    scope,
 		start:    o.Start,
 		position: o.From,
+		notices:  o.Notices || c.cfg.Reconnect != nil,
 		closing:  make(chan struct{}),
 	}
 	opened, err := s.open(ctx, o.From)

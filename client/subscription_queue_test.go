@@ -55,11 +55,6 @@ func TestDropPolicies(t *testing.T) {
 						t.Errorf("frame %d of %d messages, want %d of %d", ev.BaseOffset, len(ev.Payloads), i, i+1)
 					}
 				}
-				if tt.policy == PolicyDropNew { // no frame follows its drops
-					if _, ev := next(t, s); ev.Missed != tt.dropped || len(ev.Payloads) > 0 {
-						t.Errorf("after the queued frames: %+v, want only %d missed", ev, tt.dropped)
-					}
-				}
 				close(done)
 				if text, ev := next(t, s); text != "late" || ev.BaseOffset != 100 {
 					t.Errorf("after the overflow: %q at %d", text, ev.BaseOffset)

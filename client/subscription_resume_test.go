@@ -31,6 +31,12 @@ func story(t *testing.T, s *Subscription) string {
 	var words []string
 	for {
 		ev, err := s.Next(within(t, time.Minute))
+		if ev.Restarted {
+			words = append(words, "restarted")
+		}
+		if ev.Missed > 0 {
+			words = append(words, fmt.Sprint("missed:", ev.Missed))
+		}
 		switch {
 		case errors.Is(err, context.DeadlineExceeded):
 			return strings.Join(words, " ")
@@ -38,11 +44,6 @@ func story(t *testing.T, s *Subscription) string {
 			return strings.Join(append(words, ending(err)), " ")
 		case ev.Disconnected != nil:
 			words = append(words, "("+ending(ev.Disconnected)+")")
-		case ev.Restarted:
-			words = append(words, "restarted")
-		}
-		if ev.Missed > 0 {
-			words = append(words, fmt.Sprint("missed:", ev.Missed))
 		}
 		for _, p := range ev.Payloads {
 			words = append(words, string(p))
@@ -303,5 +304,24 @@ func TestLossesAreLoggedSparingly(t *testing.T) {
 		`"publish refused" messages=2 repeated=2` + why,
 	}, got); diff != "" {
 		t.Errorf("log (-want +got):\n%s", diff)
+	}
+}
+
+// A program that reads Payloads[0], and knows nothing of losses, must keep working.
+func TestEventsWithoutPayloadsAreOptional(t *testing.T) {
+	type outcome struct {
+		Missed   uint64
+		TimedOut bool
+	}
+	for notices, want := range map[bool]outcome{true: {2, false}, false: {2, true}} {
+		onSite(t, func(c *Config) { c.SubQueuePolicy, c.SubQueueCapacity = PolicyDropNew, 1 }, func(t *testing.T, s *site) {
+			sub := must(s.client.Subscribe(within(t, time.Minute), demo, SubscribeOptions{Notices: notices}))
+			s.publish(3)
+			next(t, sub)
+			ev, err := sub.Next(within(t, time.Minute))
+			if diff := cmp.Diff(want, outcome{ev.Missed, errors.Is(err, context.DeadlineExceeded)}); diff != "" {
+				t.Errorf("notices %v (-want +got):\n%s", notices, diff)
+			}
+		})
 	}
 }

@@ -118,7 +118,7 @@ func (s *subscriber) connect(ctx context.Context, from client.Position) (err err
 			return err
 		}
 	}
-	if s.sub, err = s.client.Subscribe(ctx, orders, client.SubscribeOptions{From: from}); err != nil {
+	if s.sub, err = s.client.Subscribe(ctx, orders, client.SubscribeOptions{From: from, Notices: true}); err != nil {
 		s.disconnect(ctx)
 	}
 	return err

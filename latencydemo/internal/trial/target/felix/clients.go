@@ -177,9 +177,6 @@ func (f felixSubscription) Run(ctx context.Context, deliver func([][]byte)) erro
 		if err != nil {
 			return err
 		}
-		if len(events.Payloads) == 0 { // only news of a drop, which the trial counts for itself
-			continue
-		}
 		for i := 0; events.Misaddressed && i < len(events.Payloads); i++ {
 			events.Payloads[i] = driver.Misaddressed()
 		}

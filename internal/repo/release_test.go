@@ -43,6 +43,7 @@ var releases = []struct {
 	{"ee3ae07", []string{"targets/built.yml", "server-gate.yml", "server/ab.json", "stored/records.jsonl"}},
 	{"5c6593f", []string{"sweep/ab.json", "run/runs/*/traces.jsonl.gz"}},
 	{"85549ff", []string{"ranking/ab.json", "ranking/verdict.json", "ranking-capacity/ab.json"}},
+	{"7e64a0e", []string{"kinds/records.jsonl", "limited/session.json", "guarded-gate.yml", "guarded/ab.json"}},
 }
 
 var (
@@ -397,6 +398,11 @@ func TestReleasedDataOpens(t *testing.T) {
 			{"ranking", "analysis gate ranking", "jetstream", 0},
 			{"ranking", "analysis report ranking --out ranking.html", "ranking.html", 0},
 			{"ranking-capacity", "analysis gate ranking-capacity", "capacity", 0},
+			{"kinds", "analysis table --session kinds", "reply", 0},
+			{"kinds", "analysis report kinds --out kinds.html", "kinds.html", 0},
+			{"limited", "analysis table --session limited", "p75", 0},
+			{"guarded", "analysis gate guarded", "pairs", sameVerdict("guarded")},
+			{"guarded-gate.yml", "matrix aa --gate guarded-gate.yml --dry-run", "payload=256", 0},
 			{"presets/thorough.yml", "matrix aa --gate presets/thorough.yml --dry-run", "pairs", 0},
 		}
 		for _, file := range yamlFiles(t, filepath.Join(dir, "presets")) {

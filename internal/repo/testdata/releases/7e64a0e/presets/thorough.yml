@@ -1,0 +1,12 @@
+# The gate for nights and releases: matrix ab --gate thorough. gate.yml explains the keys.
+why: >-
+  Whether a release is slower or dearer than the one before. Beside the cases of the default gate, it has a large case for each
+  thing that makes brokers slow: idle connections, churn, many subjects, a full store, no readers, and a longer life.
+grids: [ci-latency, ci-saturate]
+cost_grids: [ci-thorough]
+budget: 30m
+memory: true
+margins:
+  p99: {fail: 20%, pass: 30%}
+  rss: {fail: 20%, pass: 30%}
+  allocated: {fail: 20%, pass: 30%}

@@ -100,6 +100,8 @@ var prohibitions = []struct {
 }{
 	{from: slices.Concat(small, []string{"internal/felix/wire", "internal/judge/stat", "internal/felix/fifo", "internal/felix/settings"}), to: everything, butTo: small,
 		why: "it stands alone"},
+	{from: []string{"latencydemo/internal/witness"}, to: everything,
+		why: "a witness shares no code with the bench"},
 	{from: []string{"broker", "broker/internal/...", "client/...", "internal/felix/transport"}, to: everything,
 		butTo: slices.Concat(small, []string{"broker/internal/...", "client/endpoint", "internal/felix/fifo", "internal/felix/wire", "internal/felix/transport", "internal/felix/rawcall"}),
 		why:   "broker and client are libraries that know only the protocol"},

@@ -36,6 +36,7 @@ import (
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/ranks"
 	"felix/latencydemo/internal/trial/target"
+	"felix/latencydemo/internal/witness"
 	_ "felix/latencydemo/systems" // registers the drivers
 )
 
@@ -54,6 +55,9 @@ func Main() {
 func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	// A trial can re-execute this program to run one role, such as the broker, in a separate process.
 	if code, isRole := child.Main(args, stdin, stdout, stderr); isRole {
+		return code
+	}
+	if code, played := witness.Main(args, stdin, stdout, stderr); played {
 		return code
 	}
 	failures.WriteComplaint(stderr, nil)

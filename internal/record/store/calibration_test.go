@@ -22,6 +22,8 @@ func TestCalibrationCovers(t *testing.T) {
 		{"no latency", c, 0, 0, true},
 		{"open loop", c, 20_000, 5000, true},
 		{"too high a rate", c, 20_000, 5001, false},
+		{"a bench that adds a tail", store.Calibration{Witness: &store.Witness{Verdict: store.WitnessDisagrees}}, 20_000, 0, false},
+		{"too noisy for the witness", store.Calibration{Witness: &store.Witness{Verdict: store.WitnessTooNoisy}}, 20_000, 0, true},
 		{"a bench that reads wrongly", store.Calibration{}, 20_000, 0, false},
 	} {
 		r := &runrecord.Record{}

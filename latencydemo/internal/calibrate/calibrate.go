@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"os"
 	"path/filepath"
 	"time"
@@ -30,36 +31,42 @@ import (
 const Word = "calibrate"
 
 // calibration implements `latencydemo calibrate`, which checks how accurate this benchmark tool is
-// on this machine. It has two steps:
+// on this machine. It has three steps:
 //
 //  1. Measure simulated brokers with known behaviour, such as a fixed delay of 1 ms, and compare
 //     each reading with the truth.
 //  2. If all readings are right, find the range of latencies and rates in which the tool is usable.
+//  3. Compare whole trials with an independent client, on a real server.
 type calibration struct {
 	result store.Calibration
 
+	instruments
 	options *options.Options
-	measure func(context.Context, plan.Spec) (*runrecord.Record, error) // runs one trial
-	outFile string                                                      // name of the result file in options.OutDir; empty without --out
+	outFile string // name of the result file in options.OutDir; empty without --out
 	stderr  io.Writer
 	live    *cli.Live // progress line on stderr
 }
 
-// Run runs a calibration, prints its result and returns the exit code.
-func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	return runWith(ctx, measure, args, stdout, stderr)
+// instruments are the parts of a calibration that measure.
+type instruments struct {
+	measure func(context.Context, plan.Spec) (*runrecord.Record, error) // runs one trial of a simulated broker
+	pairs   func(context.Context) iter.Seq2[store.WitnessPair, error]   // measures until the caller has enough
 }
 
-// runWith is Run with another way to run a trial.
-func runWith(
-	ctx context.Context, measure func(context.Context, plan.Spec) (*runrecord.Record, error),
-	args []string, stdout, stderr io.Writer,
-) int {
+var errInterrupted = errors.New("interrupted: a calibration needs all its trials")
+
+// Run runs a calibration, prints its result and returns the exit code.
+func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	return runWith(ctx, instruments{measure, pairsOf(witnessJob)}, args, stdout, stderr)
+}
+
+// runWith is Run with other instruments.
+func runWith(ctx context.Context, with instruments, args []string, stdout, stderr io.Writer) int {
 	c := &calibration{
-		measure: measure,
-		options: &options.Options{LockHeld: os.Getenv(lock.HeldEnv)},
-		stderr:  stderr,
-		live:    cli.NewLive(stderr),
+		instruments: with,
+		options:     &options.Options{LockHeld: os.Getenv(lock.HeldEnv)},
+		stderr:      stderr,
+		live:        cli.NewLive(stderr),
 	}
 	flags := c.newFlags()
 	err := c.parseFlags(flags, args)
@@ -107,7 +114,10 @@ func (c *calibration) run(ctx context.Context) error {
 		return nil // an inaccurate tool has no usable range to determine
 	}
 	c.showStatus("the highest rate, and the cost of a message")
-	return c.findUsableRange(ctx)
+	if err := c.findUsableRange(ctx); err != nil || !c.result.OK {
+		return err
+	}
+	return c.hearWitness(ctx)
 }
 
 func (c *calibration) showStatus(text string) {
@@ -123,7 +133,7 @@ func (c *calibration) runTrial(
 	sizes.Seed = 1
 	record, err := c.measure(ctx, plan.Spec{Case: w, Sizes: sizes, Simulated: broker, Stderr: c.stderr})
 	if ctx.Err() != nil {
-		return nil, errors.New("interrupted: a calibration needs all its trials")
+		return nil, errInterrupted
 	}
 	if err != nil {
 		return nil, err
@@ -191,11 +201,12 @@ func (c *calibration) write(stdout io.Writer) error {
 }
 
 // calibrateHelp is the format of `latencydemo calibrate --help`. Its argument is the list of flags.
-const calibrateHelp = `latencydemo calibrate measures systems whose behaviour is known. It tells how far you can trust the
-bench on this machine. It takes about 15 s.
+const calibrateHelp = `latencydemo calibrate measures systems whose behaviour is known, and compares the bench with an
+independent client. It tells how far you can trust the bench on this machine. It takes about 45 s.
 
 %s
-exit codes: 0 every check passed; 1 a check failed, or the calibration was interrupted; 2 usage
+exit codes: 0 every check passed; 1 a check failed, the machine was too noisy to tell, or the
+calibration was interrupted; 2 usage
 `
 
 // newFlags declares the flags of `latencydemo calibrate`, which store their values in c.

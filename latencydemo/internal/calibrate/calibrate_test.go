@@ -15,20 +15,9 @@ import (
 	"felix/internal/machine/lock"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
-	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/exit"
-	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/plan"
 )
-
-// The test binary also plays the processes that a trial starts.
-func TestMain(m *testing.M) {
-	if code, isRole := child.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr); isRole {
-		os.Exit(code)
-	}
-	racetest.EndAtOnce()
-	os.Exit(m.Run())
-}
 
 // bench is a model of the bench, with known errors.
 type bench struct {
@@ -68,14 +57,12 @@ func (b bench) measure(_ context.Context, spec plan.Spec) (*runrecord.Record, er
 }
 
 // calibrated runs the command. It returns its exit code, its output, its stored result, and the names of the failed checks.
-func calibrated(
-	t *testing.T, measure func(context.Context, plan.Spec) (*runrecord.Record, error), args ...string,
-) (code int, text string, c store.Calibration, wrong []string) {
+func calibrated(t *testing.T, with instruments, args ...string) (code int, text string, c store.Calibration, wrong []string) {
 	t.Helper()
 	t.Setenv(lock.PathEnv, filepath.Join(t.TempDir(), "machine.lock"))
 	file := filepath.Join(t.TempDir(), "new", "calibration.json")
 	var stdout, stderr bytes.Buffer
-	code = runWith(t.Context(), measure, append(args, "--out", file), &stdout, &stderr)
+	code = runWith(t.Context(), with, append(args, "--out", file), &stdout, &stderr)
 	stored, err := os.ReadFile(file)
 	if err != nil || stderr.Len() > 0 {
 		t.Fatalf("%v\n%s", err, &stderr)
@@ -92,8 +79,11 @@ func calibrated(
 }
 
 func TestExactBenchIsTrusted(t *testing.T) {
-	code, text, c, wrong := calibrated(t, bench{overhead: 5 * time.Microsecond, rateError: 0.019, highestRate: 70_000}.measure)
+	exact := bench{overhead: 5 * time.Microsecond, rateError: 0.019, highestRate: 70_000}
+	code, text, c, wrong := calibrated(t, instruments{exact.measure, replay()})
 	const want = `trusted     reads 1.00 ms as 1.00 ms   n=500
+by itself   p50 40 us   p99 120 us   p99.9 400 us   n=11 runs of a minimal client
+bench adds  p50 -4 us   p99  30 us   p99.9 120 us   n=11 pairs
 p99         wrong by 0.2 %, n=2000
 on time     up to 64.0k messages/s
 costs       6.4 us CPU per message, 0.1 us in batches of 64
@@ -118,7 +108,7 @@ func TestInexactBenchIsNotTrusted(t *testing.T) {
 		{bench{miscount: 1}, "lost: reads 100 as 101", []string{"lost", "duplicate", "reordered"}},
 		{bench{highestRate: lowestRate - 1}, "publishes late even at 1000 messages/s", nil},
 	} {
-		code, text, c, wrong := calibrated(t, tt.bench.measure)
+		code, text, c, wrong := calibrated(t, instruments{tt.bench.measure, replay()})
 		if code != exit.Invalid || c.OK || !slices.Equal(wrong, tt.wrong) || !strings.HasPrefix(text, "NOT TRUSTED "+tt.first) {
 			t.Errorf("%+v: exit code %d, ok %v, wrong %q, want %q and %q\n%s", tt.bench, code, c.OK, wrong, tt.wrong, tt.first, text)
 		}
@@ -137,7 +127,7 @@ func TestRealTrials(t *testing.T) {
 		checks := slices.DeleteFunc(plannedChecks(), func(k plannedCheck) bool { return !slices.Contains(counts, k.name) })
 		return append(checks, fixedDelayCheck("delay 10us", 10*time.Microsecond, 1, 100))
 	}
-	code, text, c, wrong := calibrated(t, measure, "--canary-delay", "200us")
+	code, text, c, wrong := calibrated(t, instruments{measure, replay()}, "--canary-delay", "200us")
 	if code != exit.Invalid || len(c.Checks) != len(counts)+1 || !slices.Equal(wrong, []string{"delay 10us"}) {
 		t.Errorf("exit code %d, %d checks, wrong %q, want only the delay\n%s", code, len(c.Checks), wrong, text)
 	}
@@ -145,14 +135,15 @@ func TestRealTrials(t *testing.T) {
 
 // The trials that find the limits must run, and their records must hold what the search reads.
 func TestRealTrialsOfTheLimits(t *testing.T) {
-	c := &calibration{measure: func(ctx context.Context, spec plan.Spec) (*runrecord.Record, error) {
+	c := &calibration{stderr: t.Output()}
+	c.measure = func(ctx context.Context, spec plan.Spec) (*runrecord.Record, error) {
 		spec.Sizes.Total, spec.Sizes.Duration = 64*50, 0
 		r, err := measure(ctx, spec)
 		if err == nil && spec.Case.Rate > 0 && (r.Latency.PublishDelay == nil || r.Latency.PublishDelay.P50Ns == nil) {
 			t.Errorf("no median of the publish delay: %q", r.Reasons)
 		}
 		return r, err
-	}, stderr: t.Output()}
+	}
 	if _, err := c.publishesOnTime(t.Context(), 50_000); err != nil {
 		t.Error(err)
 	}

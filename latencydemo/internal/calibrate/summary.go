@@ -11,6 +11,8 @@ import (
 	"felix/latencydemo/internal/summary"
 )
 
+const notTrusted = "NOT TRUSTED"
+
 // printCalibration reports how accurately the benchmark measured simulated brokers with known
 // behaviour. Failures come first. Checks that passed are listed individually only if verbose is set.
 func printCalibration(w io.Writer, c *store.Calibration, verbose bool) {
@@ -19,6 +21,9 @@ func printCalibration(w io.Writer, c *store.Calibration, verbose bool) {
 	if c.OK {
 		addTrustedVerdict(page, c)
 	}
+	if c.Witness != nil {
+		addWitness(page, c.Witness)
+	}
 	addCalibrationFigures(page, c)
 	if noise := c.Host.Noise; summary.IsNoisy(noise) {
 		page.Toned(display.Doubtful, "machine",
@@ -26,25 +31,27 @@ func printCalibration(w io.Writer, c *store.Calibration, verbose bool) {
 	}
 	if verbose {
 		addPassedChecks(page, c)
+		if c.Witness != nil {
+			addPairs(page, c.Witness)
+		}
 	}
 	fmt.Fprint(w, page.String())
 }
 
 // addCalibrationFailures adds a line for each reason not to trust the benchmark.
 func addCalibrationFailures(page *display.Page, c *store.Calibration) {
-	const label = "NOT TRUSTED"
 	for _, check := range c.Checks {
 		if check.OK {
 			continue
 		}
 		truth, reading := truthAndReading(&check)
 		tolerance := amountText(&check.Tolerance, check.Unit)
-		page.Toned(display.Bad, label, "%s: reads %s as %s, which is wrong by more than %s, n=%d",
+		page.Toned(display.Bad, notTrusted, "%s: reads %s as %s, which is wrong by more than %s, n=%d",
 			check.Name, truth, reading, tolerance, check.N)
 	}
 	rateWasSearched := c.LowestLatencyNs != nil // set just before the search for the highest rate
 	if rateWasSearched && c.HighestMsgsPerSec == nil {
-		page.Toned(display.Bad, label, "publishes late even at %d messages/s", lowestRate)
+		page.Toned(display.Bad, notTrusted, "publishes late even at %d messages/s", lowestRate)
 	}
 }
 

@@ -145,6 +145,9 @@ func play(t *testing.T, seed uint64) *history {
 	lastCtx, cancel := context.WithTimeout(ctx, settle)
 	defer cancel()
 	p.burst(lastCtx, 60)
+	if overrun {
+		p.burst(lastCtx, 400) // more than all buffers hold
+	}
 	c.Close(lastCtx)
 	p.acks.Wait()
 	if !slices.ContainsFunc(p.sent[h.quietFrom:], func(b *batch) bool { return b.fate == acked }) {

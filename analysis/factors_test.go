@@ -22,7 +22,7 @@ func flatOutput(t *testing.T, args ...string) string {
 // The key of base lacks the factor, because it has the default there.
 func TestFactorOfOneArmIsNamed(t *testing.T) {
 	for against, want := range map[string]string{"base": "awake=off -> awake=on", "head": "awake=on -> awake=off"} {
-		got := flatOutput(t, "compare", "../results/reference/awake", "--by", "arm", "--against", against)
+		got := flatOutput(t, "compare", "testdata/awake", "--by", "arm", "--against", against)
 		if !strings.Contains(got, want) {
 			t.Errorf("against %s: want %q in: %s", against, want, got)
 		}

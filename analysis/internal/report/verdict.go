@@ -196,6 +196,11 @@ func addGateResult(p *Page, result gate.Result) {
 		} else {
 			addTwoArmDetails(p, r.Verdict)
 		}
+		if amounts := verdicts.Of(r).Screen.Lead; len(amounts) == 1 {
+			p.Verdict = amounts[0] + ". " + p.Verdict
+		} else {
+			p.Trust = strings.Join(append(amounts, p.Trust), ". ")
+		}
 	case gate.Sweep:
 		addTwoArmDetails(p, r.Verdict)
 		p.Trust = fmt.Sprintf("Head is the last commit, %s, and base the first, %s. %s.",

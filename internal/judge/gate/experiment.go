@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/precision"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/grid"
@@ -47,6 +48,9 @@ type Experiment struct {
 	// The gate: the rules that decide whether head is worse.
 	Gate string       `json:"gate"` // name of the gate file
 	Spec verdict.Spec `json:"spec"` // its rules
+
+	// Within asks for more pairs until the main ratio of each case, or each ratio to the best server, is known that closely.
+	Within precision.Goal `json:"within,omitempty"`
 
 	// How the trials are run.
 	Seed uint64 `json:"seed"` // decides which arm runs first in each pair of trials
@@ -218,10 +222,10 @@ func (x *Experiment) ArmNames() []string {
 
 // SameCode reports whether base and head are known to run identical code with identical settings,
 // so that measuring can be skipped. It is always false for experiments that test the gate itself, and for a
-// gate with limits, which the same code may break.
+// gate with limits, which the same code may break, and with Within, which asks for a figure.
 func (x *Experiment) SameCode() bool {
 	testsGate := x.Kind != KindAB || x.Canary > 0
-	if testsGate || len(x.Spec.Limits) > 0 || len(x.Arms) != 2 || len(x.ArmFactors) > 0 {
+	if testsGate || x.Within > 0 || len(x.Spec.Limits) > 0 || len(x.Arms) != 2 || len(x.ArmFactors) > 0 {
 		return false
 	}
 	base, head := &x.Arms[0], &x.Arms[1]
@@ -287,7 +291,7 @@ func (x *Experiment) judge(
 	if err != nil {
 		return x.withNotes(verdict.Broken(spec, err))
 	}
-	return x.withNotes(two(spec, cases))
+	return x.withAmounts(x.withNotes(two(spec, cases)), cases)
 }
 
 // Counted returns a copy of records without the superseded trials.

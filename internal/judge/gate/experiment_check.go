@@ -22,6 +22,9 @@ func (x *Experiment) check() error {
 	case x.Canary < 0:
 		return fmt.Errorf("canary %v: want at least 0", x.Canary)
 	}
+	if err := x.Within.Check(); err != nil {
+		return fmt.Errorf("within %v: %w", x.Within, err)
+	}
 	rules := x.Spec
 	rules.Waivers = nil // the verdict checks them, because they may expire
 	if _, err := rules.Resolve(); err != nil {

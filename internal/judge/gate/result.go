@@ -23,6 +23,8 @@ type TwoArms struct {
 	Sides         contrast.Sides `json:"-"` // see Experiment.Sides
 	SystemsDiffer bool           `json:"-"`
 	ResumeCommand string         `json:"-"`
+
+	Within *Amounts `json:"within,omitempty"`
 }
 
 // Why implements Result.

@@ -26,6 +26,8 @@ type Ranking struct {
 	// Pairs compares every two servers with a rank.
 	Pairs []Pair `json:"pairs"`
 
+	Within *Within `json:"within,omitempty"`
+
 	Unequal []string `json:"unequal,omitempty"` // a sentence for each way in which the guarantees differ
 	Trials  int      `json:"trials"`            // of all servers, with the warm-up
 	Noisy   int      `json:"noisy"`             // those among them in which other programs used the machine
@@ -111,6 +113,7 @@ func Of(x *gate.Experiment, records []*runrecord.Record) *Ranking {
 	if err != nil {
 		r.Problem, r.Servers, r.Settled = err.Error(), nil, true
 	}
+	r.pursue(x.Within)
 	return r
 }
 
@@ -187,7 +190,7 @@ func (r *Ranking) answer() evidence.Answer {
 	}
 	lacksFigure := func(s Server) bool { return s.Provisional || s.Standing == Unmeasured || s.Standing == NoCapacity }
 	switch {
-	case len(r.Servers) == 0 || slices.ContainsFunc(r.Servers, lacksFigure):
+	case len(r.Servers) == 0 || slices.ContainsFunc(r.Servers, lacksFigure) || r.missesGoal():
 		return evidence.NoAnswer
 	case hasLimit(evidence.Bad):
 		return evidence.Bad

@@ -21,6 +21,7 @@ const (
 
 // Screen is a verdict for a terminal. Its fields are in the order of printing, and its lists most important first.
 type Screen struct {
+	Lead     []string // optional; answers that come before the verdict, and are never cut
 	Headline string
 	Passed   bool
 	Chart    []string // optional; lines that must not be wrapped, so it is left out if they are too wide
@@ -66,7 +67,7 @@ func (s Screen) Text(verbose bool) string {
 	p := portion{min(len(s.Reasons), maxReasons), min(len(s.Table.Rows), maxRows), min(len(s.Remarks), maxRemarks)}
 	for {
 		lines := s.lines(p)
-		if !s.Passed || len(lines) <= maxPassLines+len(s.Chart) || !p.shrink() {
+		if !s.Passed || len(lines) <= maxPassLines+len(s.Lead)+len(s.Chart) || !p.shrink() {
 			return joinLines(lines)
 		}
 	}
@@ -96,7 +97,11 @@ func (p *portion) shrink() bool {
 }
 
 func (s Screen) lines(p portion) []string {
-	lines := wrap("", s.Headline)
+	var lines []string
+	for _, answer := range s.Lead {
+		lines = append(lines, wrap("", answer)...)
+	}
+	lines = append(lines, wrap("", s.Headline)...)
 	if len(s.Chart) > 0 && !slices.ContainsFunc(s.Chart, tooWide) {
 		lines = slices.Concat(lines, []string{""}, s.Chart, []string{""})
 	}

@@ -25,7 +25,7 @@ type Report struct {
 func Of(result gate.Result) Report {
 	switch r := result.(type) {
 	case gate.TwoArms:
-		return twoArmsReport(r)
+		return ledByAmounts(r, twoArmsReport(r))
 	case gate.ManyArms:
 		return manyArmsReport(r)
 	case gate.Sweep:

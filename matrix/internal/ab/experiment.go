@@ -16,6 +16,7 @@ import (
 	"felix/internal/session/design"
 	"felix/internal/show/display"
 	"felix/internal/show/verdicts"
+	"felix/internal/small/phrase"
 	"felix/matrix/internal/cmd"
 	"felix/presets"
 )
@@ -42,6 +43,7 @@ type Experiment struct {
 	design      *design.Pairs    // decides which trial comes next
 	Description *gate.Experiment // saved as ab.json, so that the session can be resumed and judged again
 	began       time.Time        // when the clock for --budget started
+	forecastAt  int              // the pair after which forecast has last spoken
 }
 
 // newExperiment returns an experiment without a mode and without a plan.
@@ -180,6 +182,24 @@ func (x *Experiment) hasTimeFor(unit string, cost, budget time.Duration) bool {
 	x.sayAndNote(fmt.Sprintf("budget %v: stopping, because %s are used and one more %s takes about %s",
 		budget, cmd.About(used), unit, cmd.About(cost)))
 	return false
+}
+
+// forecast says what --within is likely to take: once the pairs tell something of their noise, and again whenever they have doubled.
+func (x *Experiment) forecast(pair, more int, unit string, left time.Duration) {
+	const firstPair = 4
+	ranNow := x.Done[len(x.Done)-1].Took > 0
+	if !ranNow || more == 0 || pair < max(firstPair, 2*x.forecastAt) {
+		return
+	}
+	x.forecastAt = pair
+	x.Logf("by the noise so far, a result within %s takes about %s, or %s", x.opts.within, phrase.Count(more, "more "+unit), cmd.About(left))
+	x.warnOfBudget(left)
+}
+
+func (x *Experiment) warnOfBudget(left time.Duration) {
+	if x.opts.Budget > 0 && time.Since(x.began)+left > x.opts.Budget {
+		x.Logf("budget %v will not do for that: the verdict will have the figures so far", x.opts.Budget)
+	}
 }
 
 // interrupted reports whether the user has pressed Ctrl-C.

@@ -8,6 +8,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/judge/gate"
+	"felix/internal/judge/precision"
 	"felix/internal/machine/sentinel"
 	"felix/matrix/internal/cmd"
 )
@@ -41,6 +42,8 @@ type Options struct {
 	coolAlone  bool          // see session.Session.CoolAlone
 	sentinel   time.Duration // time between two readings of the machine's speed
 
+	within precision.Goal // see gate.Experiment.Within
+
 	// Session and output.
 	Resume     string // directory of the session to continue
 	Markdown   string // file to append the verdict to
@@ -61,6 +64,7 @@ func NewFlags(o *Options) *pflag.FlagSet {
 	f.StringVar(&o.BaseTarget, "base-target", "", "server of base: a target `FILE`, or a URL")
 	f.StringVar(&o.HeadTarget, "head-target", "", "server of head: a target `FILE`, or a URL")
 	f.StringArrayVar(&o.arms, "arm", nil, "one of three or more variants to compare, as `NAME:KEY=VALUE`")
+	f.Var(&o.within, "within", "go on until each case's change is known this closely, as 2%")
 	o.addSharedFlags(f)
 	o.DefineCaseFlags(f)
 	return f
@@ -124,7 +128,7 @@ func (o *Options) sharedFlags() *pflag.FlagSet {
 
 // Help returns the help of matrix ab. It lists the rare flags only if all is set.
 func Help(all bool) string {
-	const common = "base head head-set head-target arm canary " + commonFlags + " repo build"
+	const common = "base head head-set head-target arm within canary " + commonFlags + " repo build"
 	return abHelpIntro + cmd.FlagHelp(NewFlags(&Options{}), all, common) + abHelpSettings + helpFooter(all)
 }
 

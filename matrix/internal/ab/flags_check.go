@@ -155,6 +155,8 @@ func (o *Options) checkArmFlags() error {
 			"--arm cannot be used with --base, --head, --base-set or --head-set")
 	case o.Canary != "":
 		return cli.Usagef("leave --canary out", "--canary cannot be used with --arm")
+	case o.within > 0:
+		return cli.Usagef("compare two variants at a time, with --base-set and --head-set", "--within cannot be used with --arm")
 	}
 	return nil
 }

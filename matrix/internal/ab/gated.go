@@ -150,7 +150,7 @@ func (x *Gated) run() error {
 }
 
 // goesOn reports whether the gate needs more pairs. With --pairs, all are run.
-func (x *Gated) goesOn(int) bool {
+func (x *Gated) goesOn(pair int) bool {
 	if x.opts.pairs == 0 {
 		result, wanted, rest := gate.Decide(x.Description, x.forStopping(x.Spec), x.Records())
 		if len(wanted) == 0 {
@@ -159,7 +159,9 @@ func (x *Gated) goesOn(int) bool {
 		}
 		x.schedule(wanted, rest)
 	}
-	if ranNow := x.Done[len(x.Done)-1].Took > 0; ranNow && x.design.CompleteRounds()+x.opts.firstPair > 1 && !x.estimated {
+	if x.opts.within > 0 && x.rest != nil {
+		x.forecast(pair, x.rest.Pairs, "pair", x.rest.Time)
+	} else if ranNow := x.Done[len(x.Done)-1].Took > 0; ranNow && x.design.CompleteRounds()+x.opts.firstPair > 1 && !x.estimated {
 		x.estimated = true
 		x.sayEstimate()
 	}
@@ -201,9 +203,7 @@ func (x *Gated) timeLeft() time.Duration {
 func (x *Gated) sayEstimate() {
 	left := x.timeLeft()
 	x.Logf("by the trials so far, this takes about %s more", cmd.About(left))
-	if x.opts.Budget > 0 && time.Since(x.began)+left > x.opts.Budget {
-		x.Logf("budget %v will not do for that: the verdict will have the figures so far", x.opts.Budget)
-	}
+	x.warnOfBudget(left)
 }
 
 // Result returns the verdict. Call it after Measure.

@@ -10,6 +10,7 @@ import (
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/gatefile"
+	"felix/internal/judge/precision"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
@@ -126,8 +127,27 @@ func (x *Gated) applyRuleFlags() (err error) {
 		return cli.Usagef("give more --pairs, or an earlier first look with --looks",
 			"--pairs %d: the gate's first look needs %d", x.opts.pairs, first)
 	}
-	x.Pairs = cmp.Or(x.opts.pairs, x.Spec.MaxPairs)
+	if x.opts.within > 0 && len(x.Spec.Looks) > 0 {
+		return cli.Usagef("leave out --looks, and looks in the gate's file; --budget limits the time", "--within cannot be used with fixed numbers of pairs")
+	}
+	x.Pairs = x.mostPairs()
 	return nil
+}
+
+// mostPairs returns the number of pairs after which a case ends at the latest.
+func (x *Experiment) mostPairs() int {
+	if x.opts.within > 0 {
+		return max(precision.MaxPairs, x.Spec.MaxPairs)
+	}
+	return cmp.Or(x.opts.pairs, x.Spec.MaxPairs)
+}
+
+// firstStop returns the number of pairs after which a sound case ends at the earliest.
+func (x *Experiment) firstStop() int {
+	if x.opts.within > 0 {
+		return max(precision.FewestPairs, x.Spec.FirstStop())
+	}
+	return x.Spec.FirstStop()
 }
 
 // applyNoiseFloor makes the gate tolerate the noise in the file given by --noise-floor.
@@ -150,7 +170,7 @@ func (x *Gated) fewestPairs() int {
 	if len(x.Spec.Looks) > 0 {
 		return x.Spec.FirstStop()
 	}
-	return x.Spec.FirstStop() * x.opts.blockPairs()
+	return x.firstStop() * x.opts.blockPairs()
 }
 
 // dropUnusedRules removes the waivers and limits for none of the cases that the flags have chosen. The gate would warn of them.
@@ -251,7 +271,7 @@ func (x *Gated) fitPlanToBlocks() (err error) {
 	}
 	*last = max(*last, blocks*size)
 	x.Spec, err = x.Spec.Resolve()
-	x.Pairs = whole(cmp.Or(x.opts.pairs, x.Spec.MaxPairs))
+	x.Pairs = whole(x.mostPairs())
 	return err
 }
 

@@ -115,6 +115,9 @@ func (x *Gated) writePlannedTimes(w io.Writer) {
 		stops += fmt.Sprintf(" from pair %d on", x.Spec.Early)
 	}
 	fmt.Fprintf(w, "stops      when it is decided, %s\n", stops)
+	if x.opts.within > 0 {
+		fmt.Fprintf(w, "           but not before the change in each case's main figure is known within %s\n", x.opts.within)
+	}
 	fewest := x.fewestPairs()
 	fmt.Fprintf(w, "duration   a pass takes at least %d pairs, or about %s\n", fewest, cmd.About(x.Estimate().TimeFor(fewest)))
 }

@@ -91,7 +91,8 @@ func (r *ranking) plan() error {
 	}
 	o.Bench, o.unequal, o.coolAlone = gate.BenchOwn, true, !o.Flags.Changed("cooldown")
 	r.gate = &gatefile.Gate{Name: gate.KindRank, Why: "Which of these servers is best for this workload."}
-	r.Spec, r.Pairs = spec, spec.MaxPairs
+	r.Spec = spec
+	r.Pairs = r.mostPairs()
 	gridOf := func(a *arm) (*grid.Grid, error) { return o.shortCase(a, spec.Limits) }
 	if o.byCapacity { // a search sizes each trial by its rate
 		gridOf = o.ownCase
@@ -121,7 +122,7 @@ func (r *ranking) checkNewRanking() error {
 	if err := r.opts.limits.Check(cases...); err != nil {
 		return err
 	}
-	if first := r.Spec.FirstStop(); !r.opts.byCapacity && r.opts.Budget > 0 && r.timeFor(first) > r.opts.Budget {
+	if first := r.firstStop(); !r.opts.byCapacity && r.opts.Budget > 0 && r.timeFor(first) > r.opts.Budget {
 		r.Logf("budget %v may be too short: %d rounds take about %s", r.opts.Budget, first, cmd.About(r.timeFor(first)))
 	}
 	return r.checkDir()

@@ -48,7 +48,7 @@ exit codes: 0 ranked; 1 a server has failed, or too few trials; 2 usage; 3 beyon
 
 // RankHelp returns the help of matrix rank. It lists the rare flags only if all is set.
 func RankHelp(all bool) string {
-	const common = "payload batch rate fanout publishers workload duration limit trials budget token tls-ca session resume dry-run"
+	const common = "payload batch rate fanout publishers workload duration limit trials within budget token tls-ca session resume dry-run"
 	return rankHelpIntro + cmd.FlagHelp(newRankFlags(&rankOptions{}), all, common) + rankHelpFooter
 }
 
@@ -61,6 +61,7 @@ func newRankFlags(o *rankOptions) *pflag.FlagSet {
 	f := o.newFlagSet(gate.KindRank)
 	f.Var(&o.limits, "limit", "as 'p99 < 5ms': who keeps it; without a load: rank by capacity")
 	f.IntVar(&o.pairs, "trials", 0, "trials of each server (default: until the ranks are clear)")
+	f.Var(&o.within, "within", "go on until each ratio to the best is known this closely, as 2%")
 	f.DurationVar(&o.Budget, "budget", 0, "time for the whole ranking (default: as --dry-run says)")
 	f.DurationVar(&o.Cooldown, "cooldown", 100*time.Millisecond, "pause before each trial (in turns: if given)")
 	f.StringVar(&o.Resume, "resume", "", "continue the session in this `DIR`; recorded rounds are kept")
@@ -124,6 +125,8 @@ func (o *rankOptions) chooseMeasure() error {
 	switch {
 	case !o.byCapacity:
 		return nil
+	case o.within > 0:
+		return cli.Usagef("add --rate or --load, or leave --within out", "--within cannot be used in a ranking by capacity")
 	case len(o.limits) > 1 || !searchable(o.limits[0]):
 		return cli.Usagef("give one limit on a percentile, or add --rate to judge these at that rate",
 			"--limit %s: a ranking by capacity takes one limit, as 'p99 < 5ms'", &o.limits)
@@ -144,6 +147,8 @@ func (o *rankOptions) looksOfRanking() ([]int, error) {
 	switch {
 	case !o.Flags.Changed("trials"):
 		return nil, nil
+	case o.within > 0:
+		return nil, cli.Usagef("leave one of them out; --budget limits the time", "--within cannot be used with --trials")
 	case o.pairs < stat.FewestPairs || o.pairs > store.MaxTrials:
 		return nil, cli.Usagef("leave it out; a shorter --duration or --total makes the ranking quicker",
 			"--trials %d: want %d to %d, to tell %d servers apart", o.pairs, stat.FewestPairs, store.MaxTrials, len(o.servers))

@@ -41,10 +41,12 @@ func (r *ranking) writePlan(w io.Writer) {
 	for _, l := range r.Spec.Limits {
 		line("limit", "%s", l.Text)
 	}
-	first := r.Spec.FirstStop()
+	first := r.firstStop()
 	line("rounds", "%d with one trial of each server, after one that is discarded; seed %d", first, r.opts.Seed)
 	line("duration", "about %s", cmd.About(r.timeFor(first)))
-	if first < r.Pairs {
+	if r.opts.within > 0 {
+		line("then", "until each ratio to the best is known within %s, up to round %d", r.opts.within, r.Pairs)
+	} else if first < r.Pairs {
 		sure := ""
 		if rounds := rank.SureRounds(len(r.arms)); r.opts.Budget == 0 && rounds > first {
 			sure = fmt.Sprintf("up to round %d, and ", rounds)

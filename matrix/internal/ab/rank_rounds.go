@@ -70,7 +70,11 @@ func (r *ranking) roundEnded(round int) (more bool) {
 		return false
 	}
 	r.dropFailed()
-	return len(r.remaining()) > 0 && !r.current().Settled
+	current := r.current()
+	if w := current.Within; w != nil {
+		r.forecast(round, w.MoreRounds, "round", time.Duration(w.MoreRounds)*r.roundTime())
+	}
+	return len(r.remaining()) > 0 && !current.Settled
 }
 
 // unsuitableCase returns an error if a trial of the warm-up is invalid through the case itself. Further rounds would repeat that,
@@ -127,13 +131,13 @@ func whyDropped(trials []session.Done, isOut bool) string {
 	return ""
 }
 
-// usualBudget ends a ranking that has neither --budget nor --trials, but not before rank.SureRounds.
+// usualBudget ends a ranking that has none of --budget, --trials and --within, but not before rank.SureRounds.
 const usualBudget = 160 * time.Second
 
 // fitsBudget is called before each round. It reports whether there is time for it, and otherwise says why the session ends.
 func (r *ranking) fitsBudget(round int) bool {
 	budget := r.opts.Budget
-	if budget == 0 && len(r.Spec.Looks) == 0 && round > rank.SureRounds(len(r.remaining())) {
+	if budget == 0 && r.opts.within == 0 && len(r.Spec.Looks) == 0 && round > rank.SureRounds(len(r.remaining())) {
 		budget = usualBudget
 	}
 	return round == warmUpPair || r.hasTimeForRound(budget)

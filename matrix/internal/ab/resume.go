@@ -45,6 +45,7 @@ func (x *Experiment) restore() error {
 	o.SessionDir, o.KeepServer, o.Seed, o.Bench, o.SlowBy = s.Dir, s.KeepServer, stored.Seed, stored.Bench, stored.Canary
 	o.Cooldown, o.coolAlone = time.Duration(plan.CooldownNs), plan.CoolAlone
 	o.firstPair, o.sentinel = plan.FirstPair, time.Duration(plan.SentinelNs)
+	o.within = stored.Within
 	x.Session.Session, x.Description, x.resumed = s, stored, true
 	x.gate = &gatefile.Gate{Name: stored.Gate, Why: plan.Why, Spec: stored.Spec}
 	x.Spec, x.Pairs = stored.Spec, plan.Pairs

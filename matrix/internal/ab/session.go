@@ -167,6 +167,7 @@ func (x *Experiment) newDescription(promiseDifference string) *gate.Experiment {
 		Kind:       x.opts.kind,
 		Gate:       x.gate.Name,
 		Spec:       x.Spec,
+		Within:     x.opts.within,
 		Seed:       x.opts.Seed,
 		ArmFactors: x.arms.armFactors(),
 		Canary:     x.opts.SlowBy,

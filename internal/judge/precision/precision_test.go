@@ -1,0 +1,76 @@
+package precision_test
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/pairing"
+	"felix/internal/judge/precision"
+	"felix/internal/judge/stat"
+	"felix/internal/testkit/racetest"
+)
+
+const goal precision.Goal = 0.02
+
+func TestMorePairs(t *testing.T) {
+	for _, tt := range []struct {
+		why          string
+		low, high    float64
+		n, run, want int
+	}{
+		{"met", 0.99, 1.01, 10, 10, 0},
+		{"narrow, but too few", 0.99, 1.01, 7, 7, 3},
+		{"twice too wide above", 0.99, 1.04, 10, 10, 30},
+		{"twice too wide below", 1 / 1.04, 1.01, 10, 10, 30},
+		{"three pairs for each server", 0.99, 1.01, 4, 12, 18},
+		{"no interval", math.NaN(), math.NaN(), 1, 1, 9},
+		{"never a value", math.NaN(), math.NaN(), 0, 10, 0},
+		{"out of reach", 0.5, 2, 10, 10, 490},
+		{"given up", 0.5, 2, 500, 500, 0},
+	} {
+		got := goal.MorePairs(pairing.Estimate{Change: contrast.Within(1, tt.low, tt.high), Pairs: tt.n}, tt.run)
+		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.why, diff)
+		}
+	}
+}
+
+// The interval at which the rule stops has the true ratio in at least 93 % of sessions.
+func TestCoverage(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
+	const truth = 0.96
+	for _, tt := range []struct {
+		noise, wild float64 // of a pair; and the share of the trials of each side that take twice as long
+		sessions    int
+	}{{0.01, 0, 4000}, {0.02, 0, 4000}, {0.03, 0, 4000}, {0.04, 0, 4000}, {0.05, 0, 4000}, {0.12, 0, 600}, {0.03, 0.05, 4000}} {
+		rng := rand.New(rand.NewPCG(1, 2))
+		trial := func() float64 {
+			if rng.Float64() < tt.wild {
+				return math.Ln2
+			}
+			return tt.noise / math.Sqrt2 * rng.NormFloat64()
+		}
+		covered, pairs := 0, []float64{}
+		for range tt.sessions {
+			var changes []float64
+			var e pairing.Estimate
+			for goal.MorePairs(e, len(changes)) > 0 {
+				base, head := trial(), trial()
+				changes = append(changes, math.Log(truth)+head-base)
+				e = pairing.Pool(changes)
+			}
+			if pairs = append(pairs, float64(e.Pairs)); e.Low <= truth && truth <= e.High {
+				covered++
+			}
+		}
+		share := float64(covered) / float64(tt.sessions)
+		t.Logf("%+v: covered in %.1f %%, after a median of %v pairs", tt, 100*share, stat.Median(pairs))
+		if share < 0.93 {
+			t.Errorf("%+v: want at least 93 %%", tt)
+		}
+	}
+}

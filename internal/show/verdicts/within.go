@@ -1,0 +1,44 @@
+package verdicts
+
+import (
+	"fmt"
+	"strings"
+
+	"felix/internal/judge/gate"
+	"felix/internal/judge/verdict"
+	"felix/internal/show/display"
+	"felix/internal/small/phrase"
+)
+
+// amountsOf returns a sentence for each case on how much head differs, if the session has asked for that.
+func amountsOf(t gate.TwoArms) (sentences []string) {
+	if t.Within == nil {
+		return nil
+	}
+	words := NamesOf(t.Verdict).Wording(t.Sides)
+	for _, a := range t.Within.Cases {
+		doubt := phrase.Either(a.Met, "", fmt.Sprintf(": not known within %s", t.Within.Goal))
+		sentences = append(sentences, words.Of(verdict.Reason{Case: a.Case}.Saying("%s of %s is %s, n=%d%s",
+			a.Metric.Label(), verdict.HeadSide, a.Change().String(), a.N, doubt)))
+	}
+	return sentences
+}
+
+// ledByAmounts puts those sentences before the verdict, unless that tells of a fault of head, which must come first.
+func ledByAmounts(t gate.TwoArms, r Report) Report {
+	amounts := amountsOf(t)
+	if len(amounts) == 0 {
+		return r
+	}
+	if t.Faults.InHead() {
+		r.Screen.Reasons = append(r.Screen.Reasons, amounts...)
+		return r
+	}
+	r.Screen.Lead = amounts
+	var list strings.Builder
+	for _, sentence := range amounts {
+		fmt.Fprintf(&list, "- **%s**\n", display.Escape(sentence))
+	}
+	r.Comment = list.String() + "\n" + r.Comment
+	return r
+}

@@ -1,0 +1,34 @@
+//go:build unix
+
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+// A session keeps its --within, so that it goes on to the same end when it is resumed.
+func TestWithinIsResumed(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=none")
+	args := strings.Fields("ab --cooldown 0 --sentinel 0 --no-report --within 20% --budget 1ns --session s")
+	args = append(args, "--gate", b.gateFile(oneCell+noLooks))
+	b.want(3, `^p50 of head is .*, n=1: not known within 20 %\n`, append(args, twoBinaries(b)...)...)
+	b.want(0, `^p50 of head is .*\], n=10\nPASS(?s:.*)within 20 % takes about \d+ more pairs`, "ab", "--resume", "s", "--no-report")
+}
+
+func TestWithinIsRefused(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	for args, says := range map[string]string{
+		"ab main --within 0":                          "want a share above 0",
+		"ab main --within 2":                          "want a share above 0",
+		"ab main --within=-2%":                        "want a share above 0",
+		"ab main --within 2% --looks 12":              "with fixed numbers of pairs",
+		"ab --arm a: --arm b: --arm c: --within 2%":   "with --arm",
+		"rank nats redis --within 2% --trials 8":      "with --trials",
+		"rank nats redis --within 2% --limit p99<5ms": "by capacity",
+	} {
+		b.want(2, says, strings.Fields(args)...)
+	}
+}

@@ -203,8 +203,6 @@ tasks:
     cmds:
       - .bin/matrix run --grid docs/pictures/pictures.yml --session results/pictures {{.CLI_ARGS}}
       - cp results/pictures/charts/distribution.svg results/pictures/charts/overload.svg docs/pictures/
-      - .bin/analysis charts results/reference/map --run none --out results/pictures/map
-      - cp results/pictures/map/comparison.svg docs/pictures/map.svg
       - scripts/regression-chart
 
   pgo:

@@ -22,7 +22,7 @@ func printed(t *testing.T, code int, args ...string) (stdout, stderr string) {
 	return strings.Join(strings.Fields(out.String()), " "), errs.String()
 }
 
-// The README quotes 2.65 from this session. Its report once called that "too few trials to tell", under "Head is worse".
+// The manual quotes 2.65 from this session. Its report once called that "too few trials to tell", under "Head is worse".
 func TestReportOfTheMap(t *testing.T) {
 	_, page := reportOn(t, "../results/reference/map")
 	_, page, _ = strings.Cut(page, "<main>")
@@ -36,9 +36,9 @@ func TestReportOfTheMap(t *testing.T) {
 	if found := wordsOfVersions.FindStringIndex(text); found != nil {
 		t.Errorf("the page speaks of versions: %s", text[max(0, found[0]-100):found[1]])
 	}
-	// The pairs are too few for the explanation's test of a latency, as the README says.
+	// The pairs are too few for the explanation's test of a latency.
 	if regexp.MustCompile(`too few trials to tell.*delivered`).MatchString(text) {
-		t.Error("the page doubts what its chart and the README state")
+		t.Error("the page doubts what its chart and the manual state")
 	}
 	if strings.Index(page, `data-kind="comparison"`) > strings.Index(page, `class="figures"`) {
 		t.Error("the page does not lead with the chart")

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"math"
 	"slices"
 
 	"felix/internal/judge/bycase"
@@ -9,6 +10,7 @@ import (
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/small/optional"
 )
 
 // Side is base or head. If levels of a factor are compared, both sides hold the same session.
@@ -27,7 +29,8 @@ type Comparison struct {
 	// Sides is set if two systems or targets are compared. The text then uses their names for "base" and "head".
 	Sides contrast.Sides
 
-	Rows    []Row // statistically significant findings first, then by size of the difference
+	Rows    []Row  // statistically significant findings first, then by size of the difference
+	Pools   []Pool // the main metrics first
 	Missing []Missing
 	Shared  string // factors that all cells share, as "payload=4096 batch=64"; left out of Row.Cell
 
@@ -37,6 +40,7 @@ type Comparison struct {
 	// The text is also included in Differences.
 	Unequal string
 
+	decided     bool // the intervals of the judged rows and the pools hold all at once
 	found       evidence.Found
 	causes      string // of the faults of head
 	newWarnings string // about the server, that only head has
@@ -76,6 +80,7 @@ func Sessions(base, head Side) (*Comparison, error) {
 	}
 	c.nameSystems(matched)
 	c.notePromises(matched)
+	c.decide()
 	c.sortRows()
 	c.shortenNames()
 	c.weigh()
@@ -90,8 +95,7 @@ func (m *Matched) compareUnpaired(effects *bycase.SpeedEffects) []Row {
 	rows := m.newRows()
 	for i := range rows {
 		r := &rows[i]
-		r.Ratio, r.Interval, r.HasEnoughTrials = stat.RatioOfMedians(r.Base.values, r.Head.values, stat.Confidence)
-		r.allowForSpeed(effects)
+		r.estimateUnpaired(effects)
 		base, head := r.Base.values, r.Head.values
 		if judged && len(base) > 0 && len(head) > 0 {
 			r.P = stat.MannWhitney(head, base).TwoSided
@@ -100,6 +104,34 @@ func (m *Matched) compareUnpaired(effects *bycase.SpeedEffects) []Row {
 		r.setFinding(whyNotJudged, nil)
 	}
 	return rows
+}
+
+// fewestTrials is the number of trials that each of two sessions needs. Fewer say too little of their scatter.
+const fewestTrials = 5
+
+// estimateUnpaired sets the ratio of the medians and its interval, both as measured and at equal speed of the machine.
+func (r *Row) estimateUnpaired(effects *bycase.SpeedEffects) {
+	base, head := r.Base.values, r.Head.values
+	r.allowForSpeed(effects)
+	r.Machine.Ratio, r.Ratio = ratioOfMedians(base, head), ratioOfMedians(r.Base.values, r.Head.values)
+	trials := min(len(base), len(head))
+	if trials < 2 || math.IsNaN(r.Ratio) {
+		r.Interval = stat.Interval{Low: math.NaN(), High: math.NaN(), Coverage: math.NaN()}
+		r.Machine.Interval = r.Interval
+		return
+	}
+	r.HasEnoughTrials = trials >= fewestTrials
+	r.asMeasured, r.atEqualSpeed = estimateOfSessions(base, head), estimateOfSessions(r.Base.values, r.Head.values)
+	r.Interval, r.Machine.Interval = stat.Interval{Low: r.Ratio, High: r.Ratio}, stat.Interval{Low: r.Machine.Ratio, High: r.Machine.Ratio}
+	r.setInterval(1 - stat.Confidence)
+}
+
+// ratioOfMedians is NaN if a sample is empty, a value is negative, or the median of base is 0.
+func ratioOfMedians(base, head []float64) float64 {
+	if ratio := stat.Median(head) / stat.Median(base); optional.Finite(ratio) && slices.Min(base) >= 0 && slices.Min(head) >= 0 {
+		return ratio
+	}
+	return math.NaN()
 }
 
 // notePromises sets Unequal from the first case in which the sides promise different delivery guarantees.

@@ -123,8 +123,8 @@ func keyed(payload int) func(*runrecord.Record) {
 	}
 }
 
-// Certain findings come first, sorted by the smallest difference in their interval. So a vague 40 %, which may be only
-// 10 %, comes after a precise 20 %.
+// Certain findings come first, sorted by the smallest difference in their interval. So a vague 35 %, which may be only
+// 5 %, comes after a precise 20 %.
 func TestOrder(t *testing.T) {
 	scaled := func(by float64, xs []float64) []float64 {
 		out := make([]float64, len(xs))
@@ -133,7 +133,7 @@ func TestOrder(t *testing.T) {
 		}
 		return out
 	}
-	wild := []float64{60, 62, 58, 90, 61, 59, 89}
+	wild := []float64{64, 66, 57, 74, 65, 58, 76}
 	base := side("base", floods(fast, keyed(100)), floods(fast, keyed(200)), floods(fast, keyed(300)), floods(fast, keyed(400)), floods(fast, keyed(500)))
 	head := side("head", floods(fast, keyed(100)), floods(wild, keyed(200)), floods(scaled(0.8, fast), keyed(300)), floods([]float64{50}, keyed(400)), floods(scaled(2, fast), keyed(500)))
 	c, err := compare.Sessions(base, head)

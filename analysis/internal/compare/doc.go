@@ -9,7 +9,7 @@
 //     payload=4096. The parameter is called a factor, and its values levels.
 //
 // Each metric of each cell gives a Row, with the ratio head/base, its confidence interval, and any data
-// quality problems.
+// quality problems. A Pool averages one metric over the cells. All intervals of a comparison share one risk of 5 %.
 //
 // The package gives no pass/fail verdict. A verdict needs pairs of trials that ran close together, and
 // is the job of the command "analysis gate".

@@ -49,7 +49,7 @@ func Levels(session Side, factor, reference string) (comparisons []*Comparison, 
 		}
 	}
 	for _, g := range groups {
-		if b := g.describeBestLevel(levels, factor, reference); b.Text != "" {
+		if b := g.describeBestLevel(levels, factor, reference, totalRisk/float64(len(groups))); b.Text != "" {
 			best = append(best, b)
 		}
 	}
@@ -100,6 +100,9 @@ func compareLevels(session Side, groups []*group, factor, baseLevel, headLevel s
 	c.noteConfounders(matched, factor)
 	c.Differences = append(c.Differences, differences(matched)...)
 	c.notePromises(matched)
+	if tests == nil {
+		c.decide()
+	}
 	c.sortRows()
 	c.shortenNames()
 	c.weigh()
@@ -157,8 +160,9 @@ func (b Best) MarshalText() ([]byte, error) { return []byte(b.Text), nil }
 // or the zero value if the group has fewer than two levels or no median.
 //
 // Among many levels, one often comes out on top by chance. The sentence therefore calls a level the
-// best only if it is significantly better than its rivals: its neighbours and the reference level.
-func (g *group) describeBestLevel(sessionLevels []string, factor, reference string) Best {
+// best only if it is significantly better than its rivals: its neighbours and the reference level. Risk bounds
+// the chance of naming one of equal levels.
+func (g *group) describeBestLevel(sessionLevels []string, factor, reference string, risk float64) Best {
 	levels := slices.DeleteFunc(slices.Clone(sessionLevels), func(level string) bool { return g.Cases[level] == nil })
 	if len(levels) < 2 {
 		return Best{}
@@ -180,6 +184,9 @@ func (g *group) describeBestLevel(sessionLevels []string, factor, reference stri
 	for _, rival := range rivals {
 		m := Matched{Base: g.Cases[rival], Head: g.Cases[top]}
 		mainRow := m.compareInPairs(factor)[0]
+		if mainRow.judged() {
+			mainRow.decide(risk / float64(len(levels)-1))
+		}
 		if mainRow.Finding != contrast.Better {
 			text := fmt.Sprintf("no best %s: %s has the best median %s, but ", subject, top, metricLabel)
 			best := Best{Text: text + fmt.Sprintf("is not significantly better than %s (n=%d pairs)", rival, mainRow.Pairs)}

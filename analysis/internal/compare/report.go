@@ -46,18 +46,14 @@ func (r *Report) write(w io.Writer, layOut func(display.Screen) string) error {
 // Conclusion sums the comparison up, for example "head is worse than base in 2 of 8 figures".
 func (c *Comparison) Conclusion() string {
 	faults := c.faultConclusion()
-	if c.found.Weight() == evidence.Guilty || faults != "" && c.count(contrast.Worse) == 0 {
+	if c.found.Weight() == evidence.Guilty || faults != "" && c.count(contrast.Worse) == 0 && c.firstPool(contrast.Worse) == nil {
 		return faults
 	}
 	base, head := c.Names()
-	worse, better, unclear, figures := c.count(contrast.Worse), c.count(contrast.Better), c.count(contrast.Unclear), len(c.Rows)
+	difference, unclear, figures := c.difference(), c.count(contrast.Unclear), len(c.Rows)
 	switch {
-	case worse > 0 && better > 0:
-		return fmt.Sprintf("Against %s, %s is worse in %d and better in %d of %d figures", base, head, worse, better, figures)
-	case worse > 0:
-		return fmt.Sprintf("%s is worse than %s in %d of %d figures", head, base, worse, figures)
-	case better > 0:
-		return fmt.Sprintf("%s is better than %s in %d of %d figures", head, base, better, figures)
+	case difference != "":
+		return difference
 	case figures == 0:
 		return fmt.Sprintf("%s and %s have no case in common", base, head)
 	case unclear == figures:
@@ -77,7 +73,7 @@ func (c *Comparison) TooFew() string {
 	if few == 0 {
 		return ""
 	}
-	needed := fmt.Sprintf("%d valid trials on each side", stat.FewestForBootstrap)
+	needed := fmt.Sprintf("%d valid trials on each side", fewestTrials)
 	if c.Paired() {
 		needed = fmt.Sprintf("%d valid pairs", stat.FewestPairs)
 	}
@@ -148,8 +144,6 @@ func (c *Comparison) How() string {
 		return "Unpaired: " + c.SpeedNote() + "."
 	case !c.Paired():
 		return "Unpaired: the sessions ran at different times, so a difference can come from the machine. " +
-			"Mann-Whitney's p is only a hint: if the speed of the machine changes, " +
-			"it is below 0.05 for 21 to 44 % of identical builds. " +
 			"To be sure, compare the builds with matrix ab."
 	case c.Factor == ArmFactor:
 		return "Paired: the trials of a pair ran close together. Pair 0 is left out. " +

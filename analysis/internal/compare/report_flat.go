@@ -55,6 +55,9 @@ type jsonComparison struct {
 	Shared      string     `json:"shared"`
 	Rows        []flat.Row `json:"rows"`
 	Missing     []Missing  `json:"missing"`
+	Conclusion  string     `json:"conclusion"`
+	Pooled      []flat.Row `json:"pooled"`
+	Next        string     `json:"next,omitempty"`
 
 	Weight    evidence.Weight   `json:"weight,omitempty"` // of the faults and anomalies of head
 	Anomalies []evidence.Shares `json:"anomalies,omitempty"`
@@ -76,6 +79,9 @@ func jsonComparisonOf(c *Comparison) jsonComparison {
 		Shared:      c.Shared,
 		Rows:        c.flatRows(),
 		Missing:     emptyIfNil(c.Missing),
+		Conclusion:  c.Headline(c.Conclusion()),
+		Pooled:      c.flatPools(),
+		Next:        c.Next(),
 		Weight:      c.found.Weight(),
 		Anomalies:   c.found.Shares,
 	}
@@ -97,6 +103,22 @@ func (c *Comparison) flatRows() []flat.Row {
 	rows := make([]flat.Row, len(c.Rows))
 	for i := range c.Rows {
 		rows[i] = fieldsOf(c, &c.Rows[i])
+	}
+	return rows
+}
+
+func (c *Comparison) flatPools() []flat.Row {
+	rows := make([]flat.Row, len(c.Pools))
+	for i, p := range c.Pools {
+		rows[i] = flat.Row{
+			{"metric", string(p.Metric)},
+			{"label", p.Label},
+			{"cases", p.Cases},
+			{"finding", string(p.Change.Direction())},
+			{"judged_ratio", flat.Number(p.Change.Ratio)},
+			{"judged_low", flat.Number(p.Change.Low)},
+			{"judged_high", flat.Number(p.Change.High)},
+		}
 	}
 	return rows
 }

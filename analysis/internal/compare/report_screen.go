@@ -11,7 +11,6 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/stat"
 	"felix/internal/show/display"
 	"felix/internal/show/verdicts"
 	"felix/internal/small/phrase"
@@ -30,23 +29,23 @@ func (r *Report) screens() []display.Screen {
 		}
 		screens = append(screens, s)
 	}
-	significant, judged := 0, 0
 	for i, c := range r.Comparisons {
 		s := c.screen()
-		significant += c.count(contrast.Worse) + c.count(contrast.Better)
-		judged += c.count(contrast.Worse) + c.count(contrast.Better) + c.count(contrast.Unclear)
 		if i == len(r.Comparisons)-1 {
-			s.Remarks = append(s.Remarks, c.methodRemarks(significant, judged)...)
+			s.Remarks = append(s.Remarks, c.methodRemarks()...)
+		}
+		if next := c.Next(); next != "" {
+			s.Remarks = append(s.Remarks, display.Remark{Label: "next", Text: next, Command: true})
 		}
 		screens = append(screens, s)
 	}
 	return screens
 }
 
-// methodRemarks says how a report with this many findings came about.
-func (c *Comparison) methodRemarks(significant, judged int) []display.Remark {
+// methodRemarks says how the findings came about.
+func (c *Comparison) methodRemarks() []display.Remark {
 	base, head := c.Sides.Words()
-	remarks := []display.Remark{{Label: "change", Text: "of the median, with its bootstrap interval; n: valid trials of " + base + "/" + head}}
+	remarks := []display.Remark{{Label: "change", Text: "of the median, allowing for the luck of a session; n: valid trials of " + base + "/" + head}}
 	if c.Paired() {
 		remarks = []display.Remark{
 			{Label: "measured", Text: c.Base.source()},
@@ -54,10 +53,8 @@ func (c *Comparison) methodRemarks(significant, judged int) []display.Remark {
 			{Label: "method", Text: c.How()},
 		}
 	}
-	if judged > 1 {
-		remarks = append(remarks, display.Remark{Label: "chance", Text: fmt.Sprintf(
-			"%d of %d intervals exclude 0; if nothing had changed, about %.1f would still do so",
-			significant, judged, (1-stat.Confidence)*float64(judged))})
+	if c.decided {
+		remarks = append(remarks, display.Remark{Label: "chance", Text: "the 95 % hold for all judged intervals of a comparison at once"})
 	}
 	return remarks
 }
@@ -70,7 +67,7 @@ func (c *Comparison) screen() display.Screen {
 	baseName, headName := c.Sides.Words()
 	s := display.Screen{
 		Headline: c.Headline(c.Conclusion()),
-		Reasons:  append(c.Evidence(), c.warnings()...),
+		Reasons:  slices.Concat(c.Evidence(), c.Pooled(), c.warnings()),
 		Table:    display.Table{Header: []string{"metric", baseName + " -> " + headName, "change", "95 % interval", "n", "finding"}},
 	}
 	corrected := c.countRows(func(r *Row) bool { return r.Machine.Corrected }) > 0
@@ -147,7 +144,7 @@ func (c *Comparison) warnings() []string {
 	if note := c.SpeedNote(); note != "" {
 		warnings = append(append(warnings, note), c.MachineReasons()...)
 	}
-	if c.KnowsSpeed() {
+	if c.KnowsSpeed() && !c.Sides.Named() {
 		return warnings
 	}
 	if !c.Paired() && c.Sides.Named() {
@@ -155,7 +152,7 @@ func (c *Comparison) warnings() []string {
 			RankHint(c.Sides.Base, c.Sides.Head))
 	} else if !c.Paired() {
 		warnings = append(warnings, "the sessions ran at different times, so a difference can come from the machine: "+
-			"if its speed changes, a test tells 21 to 44 % of identical builds apart. To be sure, use matrix ab")
+			"a change of its speed can set identical builds apart. To be sure, use matrix ab")
 	}
 	return warnings
 }

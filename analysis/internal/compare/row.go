@@ -38,6 +38,8 @@ type Row struct {
 
 	Finding contrast.Direction // it is no verdict of pass or fail
 	Why     string             // why the row is not judged or has no ratio
+
+	asMeasured, atEqualSpeed estimate
 }
 
 // SideResult is one side's measurement of a row's metric.
@@ -150,9 +152,7 @@ func (r *Row) setFinding(whyNotJudged string, gate gateTests) {
 	case gate != nil && r.Change().ExcludesOne():
 		r.Finding, r.Why = NotJudged, "not tested by the gate"
 	default:
-		change := r.Change()
-		change.Significant = change.ExcludesOne() // the only test there is without a gate
-		r.Finding = change.Direction()
+		r.Finding = directionOf(r.Change()) // of the row alone; see Comparison.decide
 	}
 }
 
@@ -208,6 +208,8 @@ func (m *Matched) compareInPairs(factor string) []Row {
 			r.Base.median, r.Head.median = e.Base, e.Head
 		}
 		if judged && r.Pairs > 0 {
+			r.asMeasured = estimateOfPairs(r.Ratio, pairs.Changes())
+			r.atEqualSpeed = r.asMeasured
 			const logRatioIfEqual = 0
 			r.P = stat.SignedRank(pairs.Changes(), logRatioIfEqual).TwoSided
 		}

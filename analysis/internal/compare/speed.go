@@ -22,12 +22,14 @@ type Machine struct {
 	// The ratio as it was measured.
 	Ratio    float64
 	Interval stat.Interval
+
+	effect speed.Effect
 }
 
-// allowForSpeed turns an unpaired row, with its measured ratio, into one at equal speed of the machine.
+// allowForSpeed takes the values of an unpaired row to equal speed of the machine.
 func (r *Row) allowForSpeed(effects *bycase.SpeedEffects) {
 	base, head := r.Base.Sample(r.Metric), r.Head.Sample(r.Metric)
-	r.Machine = Machine{Faster: head.Speed().Over(base.Speed()), Ratio: r.Ratio, Interval: r.Interval}
+	r.Machine = Machine{Faster: head.Speed().Over(base.Speed())}
 	if math.IsNaN(r.Machine.Faster) {
 		return
 	}
@@ -35,9 +37,8 @@ func (r *Row) allowForSpeed(effects *bycase.SpeedEffects) {
 	if effect.Corrects() {
 		r.Machine.Corrected, r.Machine.Extrapolated = true, speed.HardlyOverlap(base.Readings, head.Readings)
 		r.equaliseSpeed(effect)
-		r.Ratio, r.Interval, _ = stat.RatioOfMedians(r.Base.values, r.Head.values, stat.Confidence)
 	}
-	r.Interval = effect.Widen(r.Ratio, r.Interval, r.Machine.Faster)
+	r.Machine.effect = effect
 }
 
 // equaliseSpeed takes the values of both sides to the typical speed of base.

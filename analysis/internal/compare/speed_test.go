@@ -25,7 +25,7 @@ func TestChangeIsThatAtEqualSpeed(t *testing.T) {
 		says         string
 	}{
 		{name: "a slower machine", power: 2, speed: 0.9, us: 100, want: contrast.Unclear, corrected: true, says: "% slower; at equal speed, "},
-		{name: "a regression that a faster machine hides", power: 2, speed: 1.1, us: 121, want: contrast.Worse, corrected: true, says: "% faster; at equal"},
+		{name: "a regression that a faster machine hides", power: 2, speed: 1.1, us: 121, want: contrast.Unclear, corrected: true, says: "% faster; at equal"},
 		{name: "speeds far apart", power: 2, speed: 0.7, us: 100, want: contrast.Unclear, corrected: true, says: "is an extrapolation"},
 		{name: "a timer, and a regression as large as a slope of 2", power: 0, speed: 0.9, us: 123, want: contrast.Worse, says: "nothing is corrected"},
 		{name: "another sentinel", power: 2, speed: 0.9, us: 100, edit: func(r *runrecord.Record) { r.Speed.Version++ }, want: contrast.Worse, says: warning},
@@ -64,19 +64,20 @@ func TestChangeIsThatAtEqualSpeed(t *testing.T) {
 // Two sessions of five trials for each case, on a machine whose speed differs by 8 % between sessions.
 func TestErrorRatesAtEqualSpeed(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
-	const figures = 600
+	const comparisons = 200
 	for _, tt := range []struct {
 		name          string
 		payloads      []int
 		varies, power float64
 		us            float64
-		least, most   float64 // share of the figures that are called different
+		least, most   float64 // share of the comparisons that begin with a difference
 	}{
 		{"identical", []int{64, 256, 1024}, 0.07, 2, 100, 0, 0.05},
 		{"identical, one case", []int{64}, 0.07, 2, 100, 0, 0.05},
 		{"identical, steady within sessions", []int{64}, 0.01, 2, 100, 0, 0.05},
 		{"identical, bound by a timer", []int{64, 256, 1024}, 0.07, 0, 100, 0, 0.05},
-		{"20 % slower", []int{64, 256, 1024}, 0.07, 2, 120, 0.8, 1},
+		// The measured figures must show the change too, and the machine moves their ratio by a quarter.
+		{"20 % slower", []int{64, 256, 1024}, 0.07, 2, 120, 0.2, 1},
 		{"20 % slower, bound by a timer", []int{64, 256, 1024}, 0.07, 0, 120, 0.8, 1},
 	} {
 		rng := rand.New(rand.NewPCG(3, 4))
@@ -84,24 +85,15 @@ func TestErrorRatesAtEqualSpeed(t *testing.T) {
 			m := casetest.Machine{Rand: rng, Speed: math.Exp(0.08 * rng.NormFloat64()), Varies: tt.varies, Power: tt.power, Rest: 0.05}
 			return side("", m.Trials(5, us, tt.payloads...))
 		}
-		var different, asMeasured float64
-		for range figures / len(tt.payloads) {
-			c, err := compare.Sessions(session(100), session(tt.us))
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, r := range c.Rows {
-				if r.Main && r.Change().Significant {
-					different += 1.0 / figures
-				}
-				if r.Main && (r.Machine.Interval.Low > 1 || r.Machine.Interval.High < 1) {
-					asMeasured += 1.0 / figures
-				}
+		var different float64
+		for range comparisons {
+			if beginsWithDifference(compared(t, session(100), session(tt.us))) {
+				different += 1.0 / comparisons
 			}
 		}
-		t.Logf("%s: %.1f %% of %d figures differ, and %.1f %% as measured", tt.name, 100*different, figures, 100*asMeasured)
+		t.Logf("%s: %.1f %% of %d comparisons differ", tt.name, 100*different, comparisons)
 		if different < tt.least || different > tt.most {
-			t.Errorf("%s: %.3f of the figures differ, want %v to %v", tt.name, different, tt.least, tt.most)
+			t.Errorf("%s: %.3f of the comparisons differ, want %v to %v", tt.name, different, tt.least, tt.most)
 		}
 	}
 }

@@ -39,18 +39,18 @@ func DetectableShift(n int, sd, alpha, power float64) float64 {
 // Source: the normal approximation of the noncentral t; Abramowitz and Stegun, 26.7.10.
 func tTestDetectableEffect(n int, alpha, power float64) float64 {
 	df := float64(n - 1) // degrees of freedom
-	critical := studentQuantile(1-alpha, df)
+	critical := StudentQuantile(1-alpha, df)
 	statisticSD := math.Sqrt(1 + critical*critical/(2*df))
 	margin := normalQuantile(power) * statisticSD
 	return critical + margin
 }
 
-// studentQuantile returns the p-quantile of Student's t distribution with df degrees of freedom. It
+// StudentQuantile returns the p-quantile of Student's t distribution with df degrees of freedom. It
 // inverts the incomplete beta function, which gives the two-sided tail probability (Abramowitz and
 // Stegun, 26.7.1).
-func studentQuantile(p, df float64) float64 {
+func StudentQuantile(p, df float64) float64 {
 	if p < 0.5 {
-		return -studentQuantile(1-p, df)
+		return -StudentQuantile(1-p, df)
 	}
 	bothTails := 2 * (1 - p)
 	x := mathext.InvRegIncBeta(df/2, 0.5, bothTails) // x = df / (df + t^2), solved for t below

@@ -1,0 +1,194 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/stat"
+	"felix/internal/record/runrecord"
+)
+
+// totalRisk bounds the chance that a comparison of equal sides finds any difference. All its intervals share it (Bonferroni).
+// It stays below the promised 5 %, because Student's intervals are exact only for normal values.
+const totalRisk = 0.04
+
+// scope is what an interval is about.
+type scope int
+
+const (
+	mainOfAllCases scope = iota
+	otherOfAllCases
+	oneOfSeveralCases
+)
+
+// weights divide totalRisk among the scopes that a comparison has. The intervals of a scope get equal parts.
+var weights = map[scope]float64{mainOfAllCases: 8, otherOfAllCases: 1, oneOfSeveralCases: 1}
+
+// Pool is the average change of one metric over the cases in which it is judged.
+type Pool struct {
+	Metric runrecord.Metric
+	Label  string
+	Cases  int
+	Change contrast.Change
+
+	everyCase bool // no case of the comparison is left out
+	alike     bool // the change lies within the interval of every case
+}
+
+// text returns a sentence such as "p50 is 18.0 % higher over all 60 cases".
+func (p *Pool) text() string {
+	over := "over"
+	if p.everyCase {
+		over = "over all"
+	}
+	if !p.alike {
+		over = "on average " + over
+	}
+	return fmt.Sprintf("%s is %s %s %d cases", p.Label, p.Change.Words(), over, p.Cases)
+}
+
+// Pooled returns a sentence for each pool.
+func (c *Comparison) Pooled() (sentences []string) {
+	for _, p := range c.Pools {
+		sentences = append(sentences, fmt.Sprintf("%s (%s): %s", p.text(), p.Change.Span(), p.Change.Direction()))
+	}
+	return sentences
+}
+
+// decide sets the pools, and the intervals and findings of all rows that can be judged. It is not for sides that a gate has tested.
+func (c *Comparison) decide() {
+	groups := c.judgedByMetric()
+	intervals := map[scope]float64{}
+	for _, rows := range groups {
+		intervals[scopeOf(rows)]++
+		if len(rows) > 1 {
+			intervals[oneOfSeveralCases] += float64(len(rows))
+		}
+	}
+	var totalWeight float64
+	for s := range intervals {
+		totalWeight += weights[s]
+	}
+	risk := func(s scope) float64 { return totalRisk * weights[s] / totalWeight / intervals[s] }
+
+	cases := c.countRows(func(r *Row) bool { return r.Main })
+	for _, rows := range groups {
+		first := rows[0]
+		if len(rows) == 1 {
+			first.decide(risk(scopeOf(rows)))
+			continue
+		}
+		p := Pool{Metric: first.Metric, Label: first.Label, Cases: len(rows), everyCase: len(rows) == cases, alike: true}
+		p.Change = changeOf(rows, risk(scopeOf(rows)))
+		for _, r := range rows {
+			r.decide(risk(oneOfSeveralCases))
+			p.alike = p.alike && r.Interval.Low <= p.Change.Ratio && p.Change.Ratio <= r.Interval.High
+		}
+		c.Pools = append(c.Pools, p)
+	}
+	c.decided = len(groups) > 0
+}
+
+// judgedByMetric groups the rows that can be judged, the main metrics first.
+func (c *Comparison) judgedByMetric() (groups [][]*Row) {
+	for i := range c.Rows {
+		r := &c.Rows[i]
+		if !r.judged() {
+			continue
+		}
+		at := slices.IndexFunc(groups, func(g []*Row) bool { return g[0].Metric == r.Metric && g[0].Label == r.Label && g[0].Main == r.Main })
+		if at < 0 {
+			at, groups = len(groups), append(groups, nil)
+		}
+		groups[at] = append(groups[at], r)
+	}
+	slices.SortStableFunc(groups, func(a, b []*Row) int { return cmp.Compare(scopeOf(a), scopeOf(b)) })
+	return groups
+}
+
+func scopeOf(rows []*Row) scope {
+	if rows[0].Main {
+		return mainOfAllCases
+	}
+	return otherOfAllCases
+}
+
+func (r *Row) judged() bool { return r.Finding == contrast.Unclear || r.rank() == rankSignificant }
+
+// decide sets the interval for the risk, and the finding that follows from it.
+func (r *Row) decide(risk float64) {
+	r.setInterval(risk)
+	r.Finding = directionOf(r.Change())
+}
+
+// directionOf lets the interval decide.
+func directionOf(c contrast.Change) contrast.Direction {
+	c.Significant = c.ExcludesOne()
+	return c.Direction()
+}
+
+// setInterval widens the intervals of the row to those for the risk. Pairs thus keep at least the interval of their ranks, which
+// holds whatever their distribution.
+func (r *Row) setInterval(risk float64) {
+	widened := func(iv stat.Interval, low, high float64) stat.Interval {
+		return stat.Interval{Low: min(iv.Low, low), High: max(iv.High, high), Coverage: 1 - risk}
+	}
+	change, measured := changeOf([]*Row{r}, risk), r.asMeasured.interval(risk)
+	r.Interval, r.Machine.Interval = widened(r.Interval, change.Low, change.High), widened(r.Machine.Interval, measured.Low, measured.High)
+}
+
+// changeOf returns the average change of the rows at equal speed of the machine. Its interval also holds that of the change as it
+// was measured, so the correction can take a finding away but never make one.
+func changeOf(rows []*Row, risk float64) contrast.Change {
+	var asMeasured, atEqualSpeed []estimate
+	for _, r := range rows {
+		asMeasured, atEqualSpeed = append(asMeasured, r.asMeasured), append(atEqualSpeed, r.atEqualSpeed)
+	}
+	corrected := average(atEqualSpeed)
+	measured, ifSlopesHold := average(asMeasured).interval(risk), corrected.interval(risk)
+	var lows, highs []float64
+	for _, r := range rows { // similar cases share a slope, so its error does not average out
+		iv := r.Machine.effect.Widen(corrected.ratio(), ifSlopesHold, r.Machine.Faster)
+		lows, highs = append(lows, math.Log(iv.Low)), append(highs, math.Log(iv.High))
+	}
+	c := contrast.Within(corrected.ratio(), min(measured.Low, math.Exp(mean(lows))), max(measured.High, math.Exp(mean(highs))))
+	c.HigherIsBetter, c.Significant = rows[0].Metric.HigherIsBetter(), c.ExcludesOne()
+	return c
+}
+
+// difference returns the conclusion if any row or pool has found one, and otherwise "".
+func (c *Comparison) difference() string {
+	base, head := c.Names()
+	worse, better := c.count(contrast.Worse), c.count(contrast.Better)
+	if worse > 0 && better > 0 {
+		return fmt.Sprintf("Against %s, %s is worse in %d and better in %d of %d figures", base, head, worse, better, len(c.Rows))
+	}
+	var found []string
+	for _, direction := range []contrast.Direction{contrast.Worse, contrast.Better} {
+		sentence := fmt.Sprintf("%s is %s than %s", head, direction, base)
+		switch p, rows := c.firstPool(direction), c.count(direction); {
+		case p != nil && (p.alike || rows == 0):
+			found = append(found, sentence+": "+p.text())
+		case rows > 0:
+			found = append(found, fmt.Sprintf("%s in %d of %d figures", sentence, rows, len(c.Rows)))
+		}
+	}
+	if len(found) > 1 {
+		return fmt.Sprintf("Against %s, %s is worse in some figures and better in others", base, head)
+	}
+	return cmp.Or(found...)
+}
+
+// firstPool returns the first pool with the finding, or nil. A chart of only some metrics has no use for the pools of others.
+func (c *Comparison) firstPool(finding contrast.Direction) *Pool {
+	for i := range c.Pools {
+		p := &c.Pools[i]
+		if p.Change.Direction() == finding && c.countRows(func(r *Row) bool { return r.Metric == p.Metric }) > 0 {
+			return p
+		}
+	}
+	return nil
+}

@@ -5,6 +5,7 @@ why: >-
 grids: [ci-latency, ci-saturate]
 cost_grids: [ci-thorough]
 budget: 30m
+early_look: 12 # the fewest pairs of a case, so that a server which is slow in only some starts shows it
 memory: true
 margins:
   p99: {fail: 20%, pass: 30%}

@@ -200,10 +200,9 @@ func (m *Matched) compareInPairs(factor string) []Row {
 	for i := range rows {
 		r := &rows[i]
 		pairs := bycase.PairsOf(m.Base, m.Head, r.Metric)
-		pairs.AllowForSpeed(r.Metric)
-		e, measured := pairs.Estimate(), pairs.Measured().Estimate()
+		e := pairs.Estimate()
 		r.Pairs, r.DroppedPairs, r.Ratio, r.Interval, r.HasEnoughTrials = e.Pairs, pairs.Lost, e.Ratio, e.Bounds(), e.Enough
-		r.Machine = Machine{Faster: math.NaN(), Corrected: pairs.Luck != nil, Ratio: measured.Ratio, Interval: measured.Bounds()}
+		r.Machine = Machine{Faster: math.NaN(), Ratio: e.Ratio, Interval: e.Bounds()}
 		if r.Pairs > 0 { // the medians of the pairs, as in the verdict and its explanation
 			r.Base.median, r.Head.median = e.Base, e.Head
 		}

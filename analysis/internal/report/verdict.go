@@ -13,7 +13,6 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/gate"
-	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -247,7 +246,7 @@ func addTwoArmDetails(p *Page, v *verdict.Verdict) {
 
 	// In these two cases, the gate's reasons in p.Trust only repeat the verdict and the headline
 	// numbers, so the notes take their place. Otherwise the notes join those of the page.
-	notes := verdict.Wording{}.All(slices.Concat(v.Seen, v.Notes))
+	notes := verdict.Wording{}.All(slices.Concat(v.BlindSpot(), v.Seen, v.Notes))
 	if v.Outcome == verdict.Pass || anyFailed {
 		p.Trust = fmt.Sprintf("Judged from %d pairs of trials, measured close together.", v.Pairs)
 		for _, note := range notes {
@@ -272,23 +271,19 @@ func failedThenLargestFirst(a, b verdict.MetricResult) int {
 	return cmp.Compare(b.Change().Size(), a.Change().Size())
 }
 
-// gateFigures formats the first maxFigures metrics as headline numbers. With too few pairs for an interval, only a large
-// failure is one.
+// gateFigures formats those of the first maxFigures metrics that have a bound as headline numbers.
 func gateFigures(metrics []verdict.MetricResult, names verdicts.CaseNames) []Figure {
 	var figures []Figure
 	for _, m := range metrics[:min(maxFigures, len(metrics))] {
-		interval := "95 % interval " + m.Change().Span()
-		if m.N < stat.FewestPairs {
-			if m.Outcome != verdict.Fail {
-				continue
-			}
-			interval = fmt.Sprintf("a 95 %% interval needs %d pairs", stat.FewestPairs)
+		bound := m.BoundText()
+		if bound == "" {
+			continue
 		}
 		figures = append(figures, Figure{
 			What:     m.Metric.Info().PlainName,
 			Case:     names.Of(m.Case),
 			Value:    m.Change().Words(),
-			Interval: fmt.Sprintf("%s, n=%d pairs", interval, m.N),
+			Interval: fmt.Sprintf("shown to be %s, n=%d pairs", bound, m.N),
 			Tone:     toneOf(m.Change()),
 		})
 	}

@@ -26,9 +26,6 @@ func valuesByPair(c *MeasuredCase, metric runrecord.Metric) map[int]pairing.Valu
 	for i := range c.Trials {
 		if t := &c.Trials[i]; t.Pair >= 0 && values[t.Pair].Figure <= 0 {
 			v := pairing.Value{Server: t.ServerID} // listed even without a figure, so that its pair counts as lost
-			if !t.Together {
-				v.Speed = t.Speed
-			}
 			if figure, ok := t.Value(metric); ok {
 				v.Figure = figure
 			}

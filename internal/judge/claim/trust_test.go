@@ -44,7 +44,7 @@ func TestOwnClaimsDemandNothing(t *testing.T) {
 	files, _ := filepath.Glob("../../../results/reference/*.json")
 	n := 0
 	for _, file := range files {
-		if name := claim.Name(file); name == "session" || name == "verdict" {
+		if name := claim.Name(file); name == "session" {
 			continue
 		}
 		c, err := claim.Read(file)

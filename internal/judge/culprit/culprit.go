@@ -52,10 +52,26 @@ func (r *Regression) SideOf(cases []pairing.PairedCase, level float64) (side Sid
 	if i < 0 {
 		return SideUnknown, "no trial"
 	}
+	c := &cases[i]
 	if r.Metric != "" {
-		return r.sideOfMetric(&cases[i], level)
+		return r.sideOfMetric(c, level)
 	}
-	return r.sideOfFaults(&cases[i], level)
+	side, summary = r.sideOfFaults(c, level)
+	// That test is itself about slow trials, so it has the last word.
+	if side == SideGood && r.SlowFrom > 0 && len(c.Complete()) < StepPairs && slowTrialsOf(c).HoldOpen() {
+		side = SideUnknown
+	}
+	return side, summary
+}
+
+// slowTrialsOf counts them as a gate does.
+func slowTrialsOf(c *pairing.PairedCase) verdict.SlowTrials {
+	m := c.Case.ComparedMetrics()[0]
+	if !m.Info().Meaningful(&c.Case) {
+		return verdict.SlowTrials{}
+	}
+	values := pairing.Judged(pairing.Valid(c.Complete()), m)
+	return verdict.CountSlow(&values, m)
 }
 
 // sideOfMetric is SideOf for a metric that got worse. It tests whether head is significantly above or
@@ -65,13 +81,17 @@ func (r *Regression) sideOfMetric(c *pairing.PairedCase, level float64) (side Si
 	values := pairing.Judged(pairing.Valid(pairs), r.Metric)
 	changes := values.Changes()
 	summary = fmt.Sprintf("%s %s, n=%d", r.Metric.Label(), values.Estimate().Words(), len(changes))
+	slow := slowTrialsOf(c)
+	if slow.Excess() > 0 {
+		summary += fmt.Sprintf(", %s against %d", phrase.Count(slow.Head, "slow trial"), slow.Base)
+	}
 
 	halfway := math.Log1p(r.Worse) / 2 // changes are on a logarithmic scale
 	test := stat.NewSequence(changes)
 	switch {
 	case test.FarAbove(halfway) <= level:
 		return SideBad, summary
-	case test.FarBelow(halfway) <= level:
+	case test.FarBelow(halfway) <= level && !slow.HoldOpen():
 		return SideGood, summary
 	case len(pairs) >= StepPairs && math.Log(pairing.Pool(changes).Ratio) > halfway && test.FarAbove(0) <= level:
 		return SideBad, summary // a regression of every other trial has its pairs on both sides of halfway, but is surely not good

@@ -98,3 +98,20 @@ func TestNoRegression(t *testing.T) {
 		t.Errorf("regression %+v of %v", r, v.Outcome)
 	}
 }
+
+func TestSlowTrialsKeepACommitFromBeingGood(t *testing.T) {
+	for _, tt := range []struct {
+		slow  []int
+		side  culprit.Side
+		pairs int
+	}{{[]int{3}, culprit.SideGood, 20}, {[]int{3, 18, 25}, culprit.SideUnknown, culprit.StepPairs}} {
+		g := pairtest.Shifted(culprit.StepPairs, 0, pairtest.LatencyCase)
+		for _, i := range tt.slow {
+			pairtest.Set(g.Cases[0].Pairs[i].Head, math.Ln2, 0)
+		}
+		r := culprit.Regression{Case: g.Cases[0].Name, Metric: runrecord.P50, Worse: 0.5}
+		if side, pairs := sideAt(&r, g.Cases, culprit.StepLevel(4)); side != tt.side || pairs != tt.pairs {
+			t.Errorf("slow in %v: %v after %d pairs, want %v after %d", tt.slow, side, pairs, tt.side, tt.pairs)
+		}
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/speed"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -13,17 +12,12 @@ import (
 // Value is one figure of one trial. The zero value stands for a trial that lacks it.
 type Value struct {
 	Figure float64
-	Server string        // the process that the trial may share with others, or ""
-	Speed  speed.Reading // of the machine; unknown if the trials of the pair ran together, and so at one speed
+	Server string // the process that the trial may share with others, or ""
 }
 
 // ValueOf returns a figure of the trial r.
 func ValueOf(r *runrecord.Record, figure float64) Value {
-	v := Value{Figure: figure, Server: r.ServerID}
-	if r.Together == nil {
-		v.Speed = speed.Of(r)
-	}
-	return v
+	return Value{Figure: figure, Server: r.ServerID}
 }
 
 // Values holds one figure of pairs of trials. Pairs that share a server process are not independent, so every result has one
@@ -33,11 +27,7 @@ type Values struct {
 	Signed   bool // figures of 0 and less count too. Then only Sides is of use, since a ratio has no logarithm
 	Losses
 
-	// Luck is the part of log(head/base) in each pair that came from the machine, and that Changes leaves out. It may be nil.
-	Luck    []float64
-	Suspect bool // it may come from the load of one side; see AllowForSpeed
-
-	base, head speed.Sample
+	base, head []float64
 	blocks     stat.Blocks
 }
 
@@ -49,11 +39,12 @@ func Read(pairs []*Pair, figure func(*runrecord.Record) float64) (v Values) {
 	return v
 }
 
-// Judged reads a metric as a gate judges it: without obscured values, at equal speed, and so that a positive change is worse.
+// Judged reads a metric as a gate judges it: without obscured values, and so that a positive change is worse.
+//
+// Nothing is corrected for the speed of the machine. The random order makes pairs fair, and a side's own load moves the speed check.
 func Judged(pairs []*Pair, m runrecord.Metric) Values {
 	v := Read(pairs, m.Judged)
 	v.Inverted = m.HigherIsBetter()
-	v.AllowForSpeed(m)
 	return v
 }
 
@@ -61,44 +52,10 @@ func Judged(pairs []*Pair, m runrecord.Metric) Values {
 func (v *Values) Add(base, head Value) (kept bool) {
 	usable := func(figure float64) bool { return optional.Finite(figure) && (figure > 0 || v.Signed) }
 	if kept = v.Count(usable(base.Figure), usable(head.Figure)); kept {
-		v.base.Add(base.Figure, base.Speed)
-		v.head.Add(head.Figure, head.Speed)
+		v.base, v.head = append(v.base, base.Figure), append(v.head, head.Figure)
 		v.blocks.Add(base.Server, head.Server)
 	}
 	return kept
-}
-
-// AllowForSpeed sets v.Luck if the pairs show that the speed of the machine has an effect on m, their metric.
-//
-// The order within pairs is random, so the machine favours neither side, and an error in the slope only leaves some noise. If one
-// side has the slower readings all the same, its own load may be slowing the sentinel, and to correct for that would hide a regression.
-// Once that is proven, nothing is corrected. Before, v.Suspect says that it looks so. It also looks so when chance has favoured one side,
-// and then the measured values mislead, so the caller must choose the safer of the two.
-func (v *Values) AllowForSpeed(m runrecord.Metric) {
-	const proven, likely = 0.0025, 0.05 // the first is for each direction, and is valid after any pair
-	effect := speed.EffectOn(m, v.base, v.head)
-	if !effect.Corrects() {
-		return
-	}
-	faster := make([]float64, len(v.base.Readings))
-	for i := range faster {
-		if ratio := v.head.Readings[i].Over(v.base.Readings[i]); !math.IsNaN(ratio) {
-			faster[i] = math.Log(ratio)
-		}
-	}
-	if test := stat.NewSequence(faster); min(test.FarAbove(0), test.FarBelow(0)) <= proven {
-		return
-	}
-	for _, log := range faster {
-		v.Luck = append(v.Luck, effect.Slope*log)
-	}
-	v.Suspect = stat.SignedRank(faster, 0).TwoSided <= likely
-}
-
-// Measured returns the values with their luck.
-func (v Values) Measured() *Values {
-	v.Luck, v.Suspect = nil, false
-	return &v
 }
 
 // N returns the number of blocks.
@@ -106,17 +63,14 @@ func (v Values) N() int { return v.blocks.Len() }
 
 // Sides returns the summary, such as the median, of each block of each side.
 func (v *Values) Sides(summary func([]float64) float64) (base, head []float64) {
-	return v.blocks.Reduce(v.base.Values, summary), v.blocks.Reduce(v.head.Values, summary)
+	return v.blocks.Reduce(v.base, summary), v.blocks.Reduce(v.head, summary)
 }
 
 // Changes returns the median of log(head/base) in each block.
 func (v *Values) Changes() []float64 {
-	logs := make([]float64, len(v.base.Values))
+	logs := make([]float64, len(v.base))
 	for i := range logs {
-		logs[i] = math.Log(v.head.Values[i]) - math.Log(v.base.Values[i]) // the quotient could overflow
-		if v.Luck != nil {
-			logs[i] -= v.Luck[i]
-		}
+		logs[i] = math.Log(v.head[i]) - math.Log(v.base[i]) // the quotient could overflow
 	}
 	if logs = v.blocks.Medians(logs); v.Inverted {
 		for i := range logs {

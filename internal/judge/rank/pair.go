@@ -1,6 +1,7 @@
 package rank
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -19,10 +20,19 @@ type Pair struct {
 	Finding verdict.Separation `json:"finding"`
 	// P is the p-value of "the second is worse by more than the margin", corrected for all pairs. A ranking by capacity has none.
 	P verdict.Number `json:"p"`
-	// AtEqualSpeed says that Ratio, Finding and P allow for the speed of the machine in each trial.
-	AtEqualSpeed bool `json:"at_equal_speed,omitempty"`
+	// Slow is set if one of the two has more slow trials than the other.
+	Slow *SlowExcess `json:"slow,omitempty"`
+	// RoundsNeeded is set if the two seem to differ, but the rounds were too few to prove it. So many are likely to do.
+	RoundsNeeded int `json:"rounds_needed,omitempty"`
 
 	first, second int // in Ranking.Servers
+}
+
+// SlowExcess counts slow trials with Server as head, and Other as base.
+type SlowExcess struct {
+	Server string `json:"server"`
+	Other  string `json:"other"`
+	verdict.SlowTrials
 }
 
 // IsOpen reports whether the data show neither a difference nor that there is none.
@@ -73,28 +83,22 @@ func (r *Ranking) listPairs() {
 
 // comparePairs tests every two servers that are Ranked, and sets their ratios to the first.
 func (r *Ranking) comparePairs() {
-	const tenfold = math.Ln10
 	r.listPairs()
-	fail, pass := math.Log1p(r.Margin().Fail), math.Log1p(r.Margin().Pass)
+	fail := math.Log1p(r.Margin().Fail)
+	var samples []sample
+	for _, s := range r.Ranked() {
+		samples = append(samples, sampleOf(r.Metric, s.counted))
+	}
 	var raw []float64
-	duels := make([]duel, len(r.Pairs))
-	for i, p := range r.Pairs {
-		d := duelOf(r.Metric, &r.Servers[p.first], &r.Servers[p.second])
-		duels[i], raw = d, append(raw, pWorse(d.second, d.first, fail), pWorse(d.first, d.second, fail))
+	for _, p := range r.Pairs {
+		first, second := samples[p.first], samples[p.second]
+		raw = append(raw, pWorse(second, first, fail), pWorse(first, second, fail))
 	}
 	corrected := stat.Holm(raw)
 	for i := range r.Pairs {
 		p := &r.Pairs[i]
-		first, second := duels[i].first, duels[i].second
-		p.P, p.Ratio, p.AtEqualSpeed = verdict.Number(corrected[2*i]), duels[i].ratio, duels[i].atEqualSpeed
-		switch {
-		case corrected[2*i] <= r.Spec.Alpha:
-			p.Finding = verdict.Apart
-		case max(pWithin(second, first, pass), pWithin(first, second, pass)) <= r.Spec.Alpha:
-			p.Finding = verdict.Alike
-		case bestP(len(differences(second, first, best, worst)), tenfold)*float64(len(raw)) <= r.Spec.Alpha:
-			p.Finding = verdict.Undecided
-		}
+		p.P = verdict.Number(corrected[2*i])
+		r.decide(p, samples[p.first], samples[p.second])
 		if p.first == 0 {
 			r.Servers[p.second].Ratio = p.Ratio
 		}
@@ -102,6 +106,50 @@ func (r *Ranking) comparePairs() {
 	if len(r.Ranked()) > 0 {
 		r.Servers[0].Ratio.Estimate = 1
 	}
+}
+
+// decide completes a pair that has its p-value. Two servers are alike if each would pass a gate against the other.
+func (r *Ranking) decide(p *Pair, first, second sample) {
+	const tenfold = math.Ln10
+	a, b := &r.Servers[p.first], &r.Servers[p.second]
+	e, pass := valuesOf(r.Metric, a, b).Estimate(), math.Log1p(r.Margin().Pass)
+	p.Ratio = Ratio{verdict.Number(e.Ratio), intervalOf(e.Bounds())}
+	p.Slow = cmp.Or(slowExcess(r.Metric, a, b), slowExcess(r.Metric, b, a))
+	gaps := differences(second, first, best, worst)
+	closeness := verdict.Closeness{
+		Margin: r.Margin(), P: verdict.Number(max(pWithin(second, first, pass), pWithin(first, second, pass))),
+		Change: pairing.Pool(differences(second, first, worst, worst)).Size(), N: len(gaps), Exhausted: r.Rounds >= r.Spec.MaxPairs,
+	}
+	switch {
+	case float64(p.P) <= r.Spec.Alpha:
+		p.Finding = verdict.Apart
+	case r.Spec.Passes(closeness) && (p.Slow == nil || !p.Slow.HoldOpen()):
+		p.Finding = verdict.Alike
+	case bestP(len(gaps), tenfold)*float64(r.Tests()) <= r.Spec.Alpha:
+		p.Finding, p.RoundsNeeded = verdict.Undecided, r.roundsNeeded(gaps)
+	}
+}
+
+// roundsNeeded estimates the even number of rounds that tell two servers apart if their gaps go on as they have begun. It is 0
+// if the gaps hint at no difference beyond the margin, or at one that even a gate would give up on.
+func (r *Ranking) roundsNeeded(gaps []float64) int {
+	e := pairing.Pool(gaps)
+	beyond := math.Log(e.Ratio) - math.Log1p(r.Margin().Fail)
+	likely := stat.LikelyPairs(beyond, stat.StandardDeviation(gaps), r.Spec.Alpha/float64(r.Tests()))
+	if e.Low <= 1 || likely > verdict.DefaultMaxPairs {
+		return 0
+	}
+	rounds := max(int(likely), SureRounds(len(r.Ranked())), r.Rounds+1)
+	return rounds + rounds%2
+}
+
+// slowExcess returns nil unless s has more slow trials than other.
+func slowExcess(m runrecord.Metric, s, other *Server) *SlowExcess {
+	slow := verdict.CountSlow(valuesOf(m, other, s), m)
+	if slow.Excess() == 0 {
+		return nil
+	}
+	return &SlowExcess{Server: s.Name, Other: other.Name, SlowTrials: slow}
 }
 
 // sample holds the main metric of a server by round, as logarithms in which more is worse.
@@ -164,34 +212,14 @@ func bestP(rounds int, distance float64) float64 {
 	return stat.NewSequence(slices.Repeat([]float64{distance}, rounds)).FarAbove(0)
 }
 
-// duel sets the main metric of two servers side by side, at the speed that the machine had for the first in each round.
-type duel struct {
-	first, second sample
-	ratio         Ratio // second/first, from the rounds that both have
-	atEqualSpeed  bool  // otherwise the values are as they were measured
-}
-
-func duelOf(m runrecord.Metric, first, second *Server) duel {
+// valuesOf reads m from the rounds that both servers have. Every trial counts, as in figureOf.
+func valuesOf(m runrecord.Metric, base, head *Server) *pairing.Values {
 	var values pairing.Values
-	var rounds []int
-	pairs, _ := pairing.ByNumber(slices.Concat(first.counted, second.counted), first.Name, second.Name, pairing.ArmOf)
+	pairs, _ := pairing.ByNumber(slices.Concat(base.counted, head.counted), base.Name, head.Name, pairing.ArmOf)
 	for _, p := range pairs {
-		if !p.IsWhole() {
-			continue
-		}
-		base, head := pairing.ValueOf(p.Base, m.Value(p.Base)), pairing.ValueOf(p.Head, m.Value(p.Head))
-		if base.Server, head.Server = "", ""; values.Add(base, head) { // every trial counts, as in figureOf
-			rounds = append(rounds, p.Index)
+		if p.IsWhole() {
+			values.Add(pairing.Value{Figure: m.Value(p.Base)}, pairing.Value{Figure: m.Value(p.Head)})
 		}
 	}
-	if values.AllowForSpeed(m); values.Suspect { // different systems load the machine differently
-		values.Luck = nil
-	}
-	e := values.Estimate()
-	d := duel{sampleOf(m, first.counted), sampleOf(m, second.counted), Ratio{verdict.Number(e.Ratio), intervalOf(e.Bounds())}, values.Luck != nil}
-	for i, log := range values.Luck {
-		measured, ofMachine := d.second[rounds[i]], badness(m, math.Exp(log))
-		d.second[rounds[i]] = bounds{measured[best] - ofMachine, measured[worst] - ofMachine}
-	}
-	return d
+	return &values
 }

@@ -40,9 +40,9 @@ func (r *Ranking) byRounds() error {
 		}
 	}
 	r.sort()
+	r.Rounds = r.completeRounds()
 	r.comparePairs()
 	r.assignRanks()
-	r.Rounds = r.completeRounds()
 	r.Settled = r.isSettled()
 	return nil
 }

@@ -5,31 +5,31 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/judge/rank"
-	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/testkit/casetest"
 )
 
-// The machine moves the latencies by more than the servers differ.
-func TestSpeedTellsServersApart(t *testing.T) {
+// The load of a server can move the speed check, so a ranking must not rest on it.
+func TestSpeedCheckChangesNoRank(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	restless := func(r *runrecord.Record) {
-		speed := math.Exp(0.1 * rng.NormFloat64())
-		casetest.AtSpeed(speed)(r)
-		times(func(int) float64 { return 1 / (speed * speed) })(r)
+	restless := func(load float64) edit {
+		return func(r *runrecord.Record) {
+			speed := math.Exp(0.1 * rng.NormFloat64())
+			casetest.AtSpeed(speed * load)(r)
+			times(func(int) float64 { return 1 / (speed * speed) })(r)
+		}
 	}
-	servers := []server{at("a", 100, restless), at("b", 125, restless)}
+	servers := []server{at("a", 100, restless(1)), at("b", 100, restless(1.05))}
 	records := play(10, servers...)
-	r := rank.Of(experiment(servers...), records)
-	check(t, r, "1 a, 2 b", 0, "allow for its speed")
-	if ratio := float64(r.Pairs[0].Ratio.Estimate); math.Abs(ratio-1.25) > 0.02 {
-		t.Errorf("ratio %v, want 1.25", ratio)
-	}
+	got := rank.Of(experiment(servers...), records)
+	check(t, got, "1 "+got.Servers[0].Name+", 1 "+got.Servers[1].Name, 0)
 	for _, r := range records {
 		r.Speed = nil
 	}
-	if bare := rank.Of(experiment(servers...), records); bare.Pairs[0].Finding != verdict.Undecided || bare.Servers[0].Main != r.Servers[0].Main {
-		t.Errorf("without a speed: %v and %+v, want undecided and %+v", bare.Pairs[0].Finding, bare.Servers[0].Main, r.Servers[0].Main)
+	if diff := cmp.Diff(rank.Of(experiment(servers...), records).Pairs, got.Pairs, cmp.AllowUnexported(rank.Pair{})); diff != "" {
+		t.Errorf("pairs (-without a speed +with one):\n%s", diff)
 	}
 }

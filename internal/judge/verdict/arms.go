@@ -96,6 +96,9 @@ func decideArms(spec Spec, arms []string, cases []pairing.ArmCase, ended bool) A
 	if v.Outcome == Fail || v.Outcome == Pass {
 		v.Rest = nil
 	}
+	if v.Outcome == Pass {
+		v.Reasons = append(v.Reasons, judges[0].BlindSpot()...)
+	}
 	return v
 }
 

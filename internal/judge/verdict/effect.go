@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
 
@@ -25,6 +26,19 @@ func (r *MetricResult) Change() contrast.Change {
 	c.Base, c.Head, c.Unit = float64(r.BaseMedian), float64(r.HeadMedian), r.Unit
 	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Outcome == Fail || r.Improved
 	return c
+}
+
+// BoundText gives Above and Below as changes, such as "below +4.0 %". It is "" if there is neither.
+func (r *MetricResult) BoundText() string {
+	switch above, below := stat.Positive(float64(r.Above)), stat.Positive(float64(r.Below)); {
+	case above && below:
+		return contrast.Within(r.Ratio, r.Above, r.Below).Span()
+	case above:
+		return "above " + contrast.By(r.Above).Percent()
+	case below:
+		return "below " + contrast.By(r.Below).Percent()
+	}
+	return ""
 }
 
 // MarginText formats a share by which a metric is worse as a change. For 0.05, that is "5.0 % higher"

@@ -44,7 +44,7 @@ func TestBrokenHeads(t *testing.T) {
 	type changes = map[int]change // by pair
 	every := func(n int, c change) changes {
 		m := changes{}
-		for i := n - 1; i <= 40; i += n {
+		for i := n - 1; i <= 50; i += n {
 			m[i] = c
 		}
 		return m
@@ -75,7 +75,7 @@ func TestBrokenHeads(t *testing.T) {
 		{"invalid for no known reason", nil, changes{3: func(r *runrecord.Record) { pairtest.Spoil(r, "strange") }}, 3, 40, []string{"unexplained"}},
 		{"16 times slower", nil, every(1, slowBy(16)), 1, 12, []string{"slower"}},
 		{"26 % slower", nil, every(1, slowBy(1.26)), 1, 12, []string{"significantly more than"}},
-		{"10 times slower in one start of ten", nil, every(10, slowBy(10)), 1, 40, []string{"p50 is over 3 times worse", "4 of 41"}},
+		{"10 times slower in one start of ten", nil, every(10, slowBy(10)), 1, 49, []string{"p50 is over 3 times worse", "5 of 50"}},
 		{"10 times slower once", nil, changes{5: slowBy(10)}, 3, 40, []string{"p50 is over 3 times worse", "1 of 41"}},
 		{"10 times slower once, as is base later", changes{15: slowBy(10)}, changes{5: slowBy(10)}, 0, 15, nil},
 		{"ten times the memory once", nil, changes{5: func(r *runrecord.Record) { setMemory(r, math.Log(10), 0) }}, 3, 40, []string{"RSS is over"}},
@@ -83,7 +83,7 @@ func TestBrokenHeads(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			spec, g := builtInSpec(t), pairtest.NewSimulated(40, pairtest.LatencyCase)
+			spec, g := builtInSpec(t), pairtest.NewSimulated(50, pairtest.LatencyCase)
 			spec.Early = 12                              // some rows begin after a pass
 			spec.Inconclusive = verdict.PassInconclusive // which must not pass a fault
 			fillBuiltIn(g, &ratios{}, 0.1, rand.New(rand.NewPCG(1, 2)))

@@ -117,7 +117,7 @@ func (j *judge) setOutcomes() {
 	for i := range j.Limits {
 		r := &j.Limits[i]
 		e := j.caseNamed(r.Case)
-		r.Outcome = note(e, s.significant(r.PBeyond), s.provesPass(e, r.PWithin, r.N))
+		r.Outcome = note(e, s.significant(r.PBeyond), s.provesPass(r.PWithin, r.N, s.isExhausted(e)))
 	}
 	for i := range j.Modes {
 		mode := &j.Modes[i]
@@ -145,22 +145,19 @@ func (j *judge) setOutcomes() {
 	}
 }
 
-// passes reports whether a metric is shown to be within its pass margin, and may stop. One whose estimate is beyond the fail
-// margin goes on to its last pair, or a regression between the margins would pass before it can fail.
+// passes reports whether a metric that has not failed may stop.
 func (j *judge) passes(e *examinedCase, r *MetricResult) bool {
-	s, change := j.spec, math.Log1p(float64(r.Worse))
-	within := s.provesPass(e, r.PLess, r.N)
+	c := Closeness{
+		Margin: Margin{Fail: r.FailMargin, Pass: r.PassMargin},
+		P:      r.PLess, Change: math.Log1p(float64(r.Worse)), N: r.N, Exhausted: j.spec.isExhausted(e),
+	}
 	if j.comparisons > 1 {
-		within, change = within && s.provesPass(e, r.pMore, r.N), math.Abs(change)
 		if r.Improved {
 			return true
 		}
+		c.P, c.Change = max(c.P, r.pMore), math.Abs(c.Change)
 	}
-	bound := r.FailMargin
-	if s.isExhausted(e) {
-		bound = max(bound, r.PassMargin)
-	}
-	return within && change < math.Log1p(bound)
+	return j.spec.Passes(c)
 }
 
 func (j *judge) caseNamed(name string) *examinedCase {

@@ -55,6 +55,7 @@ func (j *judge) finish() {
 			text += fmt.Sprintf("; %d more could not be judged", j.NotJudged)
 		}
 		j.Reasons = append(j.Reasons, Reason{Code: CodePassed}.Saying("%s", text))
+		j.Reasons = append(j.Reasons, j.BlindSpot()...)
 	}
 	j.Notes = append(j.Notes, unneededWaivers(s, j.Metrics)...)
 }
@@ -87,7 +88,7 @@ func (j *judge) addMetricReasons() {
 	var open []*MetricResult
 	for i := range j.Metrics {
 		r := &j.Metrics[i]
-		r.setBounds(j.Alpha, j.strictestLevel())
+		j.setBounds(r)
 		switch r.Outcome {
 		case Fail:
 			j.Reasons = append(j.Reasons, r.reason(CodeWorse, fmt.Sprintf(": significantly more than %s (%s)",
@@ -127,13 +128,17 @@ func (r *MetricResult) whyOpen() string {
 		MarginText(r.Metric, atMost), percent(r.FailMargin))
 }
 
-// addSlowModeReasons adds a reason for each case in which head has more slow trials, or may have.
+// addSlowModeReasons tells of each case in which head has more slow trials, whatever the outcome is.
 func (j *judge) addSlowModeReasons() {
 	for i := range j.Modes {
-		if mode := &j.Modes[i]; mode.Regression {
+		switch mode := &j.Modes[i]; {
+		case mode.Regression:
 			j.Reasons = append(j.Reasons, mode.reason(CodeSlowMode))
-		} else if j.Outcome == Inconclusive && j.spec.suspects(mode) {
-			j.Reasons = append(j.Reasons, mode.reason(CodeOpen))
+		case j.Outcome == Inconclusive && j.spec.suspects(mode):
+			r := mode.reason(CodeOpen)
+			j.Reasons = append(j.Reasons, r.Saying(r.format+": too few to fail, but too many for a pass", r.args...))
+		case mode.meaningful && mode.Excess() > 0:
+			j.Seen = append(j.Seen, mode.reason(CodeRemark))
 		}
 	}
 }

@@ -112,12 +112,12 @@ func TestSlowerOrSlowMode(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			const gates = 100
-			g := pairtest.NewSimulated(verdict.DefaultMaxPairs, pairtest.ThroughputCase)
+			g := pairtest.NewSimulated(verdict.DefaultMaxPairs, pairtest.ThroughputCase, pairtest.LatencyCase)
 			rng := rand.New(rand.NewPCG(7, 4))
 			slower, mode := 0, 0
 			for range gates {
 				g.Fill(&tt.w, rng, rng.Uint64())
-				reasons := fmt.Sprint(verdict.Gate(verdict.Spec{}, g.Cases).Reasons)
+				reasons := fmt.Sprint(replayed(verdict.Spec{Retire: true}, g.Cases).Reasons)
 				if strings.Contains(reasons, "slower: "+pairtest.ThroughputCase.Key) {
 					slower++
 				}

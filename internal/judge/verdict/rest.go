@@ -54,6 +54,11 @@ func (j *judge) likelyPairs(e *examinedCase) int {
 		toPass = max(toPass, pairsPerValue*stat.LikelyPairs(math.Log1p(r.PassMargin)-change, sd, s.Alpha))
 		toFail = min(toFail, pairsPerValue*stat.LikelyPairs(change-math.Log1p(r.FailMargin), sd, j.strictestLevel()))
 	}
+	for i := range j.Modes {
+		if mode := &j.Modes[i]; mode.Case == e.paired.Name && s.suspects(mode) {
+			toPass = max(toPass, float64(mode.pairsToPass()*len(e.pairs)/mode.N))
+		}
+	}
 	pairs := max(int(min(toPass, toFail, float64(s.MaxPairs))), s.FirstStop(), len(e.pairs)+1)
 	for !s.mayStop(pairs, false) {
 		pairs++

@@ -97,22 +97,20 @@ func (s *Spec) mayBeMissing(caseName string, m runrecord.Metric) bool {
 func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	r := pv.untestedResult()
 	r.test, r.Guard = stat.NewSequence(pv.Changes()), s.isGuard(pv.key, pv.metric.Plain())
-	forPass := r.test
+	r.forPass = r.test
 	if quieter := pairing.SustainedByBusyTime(e.validPairs, pv.metric); quieter != nil {
-		forPass = stat.NewSequence(quieter)
-	} else if pv.Suspect { // a pass must not rest on such luck
-		forPass = stat.NewSequence(pv.Measured().Changes())
+		r.forPass = stat.NewSequence(quieter)
 	}
 	// A noise floor is the noise of one pair. It raises only the fail margin, and the less the more pairs there are.
 	margin, floor := s.marginIn(pv.key, pv.metric), s.NoiseFloor.At(pv.caseName, pv.metric)
 	test := func(margin Margin) {
 		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
-		r.PWorseRaw, r.PLess = Number(r.test.FarAbove(math.Log1p(margin.Fail))), Number(forPass.Below(math.Log1p(margin.Pass)))
+		r.PWorseRaw, r.PLess = Number(r.test.FarAbove(math.Log1p(margin.Fail))), Number(r.forPass.Below(math.Log1p(margin.Pass)))
 	}
 	test(Margin{Fail: max(margin.Fail, floor/math.Sqrt(float64(r.N))), Pass: margin.Pass})
 	r.pBetterRaw, r.pMore = r.test.FarBelow(-math.Log1p(r.FailMargin)), Number(r.test.Above(-math.Log1p(r.PassMargin)))
 	if w := waiverOf(s, pv.caseName, pv.metric.Plain()); w != nil {
-		r.Unneeded = s.provesPass(e, r.PLess, r.N) && float64(r.Worse) < r.FailMargin
+		r.Unneeded = s.provesPass(r.PLess, r.N, s.isExhausted(e)) && float64(r.Worse) < r.FailMargin
 		if r.Waived = !r.Unneeded; r.Waived {
 			test(Margin{Fail: w.Ceiling, Pass: max(w.Ceiling, margin.Pass)})
 		}
@@ -120,13 +118,35 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	return r
 }
 
-// setBounds sets r.AtMost and r.MDE, given the levels of a pass and of a fail. A regression fails half of the time if it exceeds
-// the margin by as much as the estimate exceeds the lower bound.
-func (r *MetricResult) setBounds(passLevel, failLevel float64) {
+// setBounds sets the bounds of r and r.MDE. A regression fails half of the time if it exceeds the margin by as much as the
+// estimate exceeds the lower bound.
+func (j *judge) setBounds(r *MetricResult) {
 	const errorsForPower = 0.84 // so many standard errors more, and it fails 80 % of the time
-	r.AtMost = Number(math.Expm1(r.test.UpperBound(passLevel)))
-	uncertainty := math.Log1p(float64(r.Worse)) - r.test.LowerBound(failLevel)
+	least, most := math.Inf(-1), r.forPass.UpperBound(j.Alpha)
+	r.AtMost = Number(math.Expm1(most))
+	switch {
+	case r.Outcome == Fail:
+		least, most = r.test.LowerBound(j.levelOf(float64(r.PWorseRaw), r.PWorse)), math.Inf(1)
+	case r.Improved:
+		most = -r.test.Mirrored().LowerBound(j.levelOf(r.pBetterRaw, r.pBetter))
+	case j.comparisons > 1:
+		least = -r.test.Mirrored().UpperBound(j.Alpha)
+	}
+	if r.Metric.HigherIsBetter() {
+		least, most = -most, -least
+	}
+	r.Above, r.Below = Number(math.Exp(least)), Number(math.Exp(most))
+
+	uncertainty := math.Log1p(float64(r.Worse)) - r.test.LowerBound(j.strictestLevel())
 	r.MDE = Number(math.Expm1(math.Log1p(r.FailMargin) + uncertainty + errorsForPower*float64(r.SD)/math.Sqrt(float64(r.N))))
+}
+
+// levelOf returns the level that the correction has demanded of a significant test.
+func (j *judge) levelOf(raw float64, corrected Number) float64 {
+	if corrected == 0 {
+		return j.strictestLevel()
+	}
+	return j.Level * raw / float64(corrected)
 }
 
 // untestedResult returns a result with the medians and the ratio, but without margins or p-values.
@@ -140,11 +160,6 @@ func (pv *pairedValues) untestedResult() MetricResult {
 	}
 	if r.Ratio, r.Low, r.High = numbersOf(e); pv.Inverted {
 		r.Worse = Number(1/e.Ratio - 1)
-	}
-	if pv.Luck != nil {
-		measured := pv.Measured()
-		measured.Inverted = false
-		r.MeasuredRatio = Number(measured.Estimate().Ratio)
 	}
 	return r
 }

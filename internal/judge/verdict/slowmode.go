@@ -1,31 +1,27 @@
 package verdict
 
 import (
+	"maps"
 	"slices"
 
 	"felix/internal/judge/stat"
-	"felix/internal/record/runrecord"
 )
 
 // SlowModeResult says whether head has more unusually slow trials than base. A change that makes
 // every fifth trial slow hardly moves the median, so such a "slow mode" needs a test of its own.
-//
-// A trial is slow if the fastest tenth of the same version's trials is more than 1.5 times as fast.
-// For example, if the fastest tenth reaches 900 MB/s, trials below 600 MB/s are slow.
 type SlowModeResult struct {
 	Case string `json:"cell"` // name of the benchmark case
-	N    int    `json:"n"`    // number of trials per version
-	Base int    `json:"base"` // number of slow trials of base
-	Head int    `json:"head"` // number of slow trials of head
+	SlowTrials
 
 	// Fisher's exact test of "head has more slow trials".
 	P          Number `json:"p"`          // one-sided p-value
 	Judged     bool   `json:"judged"`     // false if there are too few trials, or the metric is not meaningful
 	Regression bool   `json:"regression"` // whether Judged is set and P is statistically significant
 
-	Limit  Number  `json:"limit"`  // value, in Unit, beyond which a trial of head is slow; see stat.SlowLimits
 	Unit   string  `json:"unit"`   // unit of the case's main metric
 	Shares [2]Rate `json:"shares"` // Base/N and Head/N
+
+	meaningful bool // the metric, in this case
 }
 
 // Rate is a fraction of trials with its exact 95 % confidence interval.
@@ -41,10 +37,11 @@ func (r *SlowModeResult) reason(code Code) Reason {
 }
 
 // suspects reports whether head has so many more slow trials that the case cannot pass.
-func (s *Spec) suspects(r *SlowModeResult) bool { return r.Judged && float64(r.P) <= s.Alpha }
+func (s *Spec) suspects(r *SlowModeResult) bool {
+	return r.meaningful && r.HoldOpen() || r.Judged && float64(r.P) <= s.Alpha
+}
 
-// compareSlowTrials compares the numbers of slow trials in a case, by its main metric. Trials that share a server
-// process count as one, which is slow if any of them is.
+// compareSlowTrials compares the numbers of slow trials in a case, by its main metric.
 //
 // What counts as slow changes with every pair, which no bet allows. So the level is divided among the given number of cases, and
 // among all numbers of pairs at which the gate may stop.
@@ -52,32 +49,19 @@ func (s *Spec) compareSlowTrials(e *examinedCase, cases int, ended bool) SlowMod
 	const minPairs = 8 // fewer trials show no pattern
 	metric := e.mainMetric()
 	values := valuesOf(e, metric)
-	pairs := values.N()
-
-	worst := slices.Max[[]float64]
-	if metric.HigherIsBetter() {
-		worst = slices.Min[[]float64]
-	}
-	base, head := values.Sides(worst)
-	baseSpeeds, headSpeeds := speeds(metric, base), speeds(metric, head)
-	baseLimit, headLimit := stat.SlowLimits(baseSpeeds, headSpeeds)
-	slowInBase := stat.CountBelow(baseSpeeds, baseLimit)
-	slowInHead := stat.CountBelow(headSpeeds, headLimit)
-
+	slow := CountSlow(&values.Values, metric)
 	r := SlowModeResult{
-		Case:   e.paired.Name,
-		N:      pairs,
-		Base:   slowInBase,
-		Head:   slowInHead,
-		P:      unknown,
-		Limit:  Number(metric.Speed(headLimit)), // back in the metric's unit: Speed is its own inverse
-		Unit:   metric.Unit(),
-		Shares: [2]Rate{rateOf(slowInBase, pairs), rateOf(slowInHead, pairs)},
+		Case:       e.paired.Name,
+		SlowTrials: slow,
+		P:          unknown,
+		Unit:       metric.Unit(),
+		Shares:     [2]Rate{rateOf(slow.Base, slow.N), rateOf(slow.Head, slow.N)},
+		meaningful: metric.Info().Meaningful(&e.paired.Case),
 	}
-	if pairs > 0 {
-		r.P = Number(stat.FisherExact(slowInHead, pairs, slowInBase, pairs))
+	if slow.N > 0 {
+		r.P = Number(stat.FisherExact(slow.Head, slow.N, slow.Base, slow.N))
 	}
-	r.Judged = pairs >= minPairs && metric.Info().Meaningful(&e.paired.Case)
+	r.Judged = slow.N >= minPairs && r.meaningful
 	chances := s.MaxPairs - minPairs + 1
 	if len(s.Looks) > 0 { // or where measuring ends between two of them, in place of the next
 		chances = len(s.Looks) + min(s.Early, 1)
@@ -87,13 +71,17 @@ func (s *Spec) compareSlowTrials(e *examinedCase, cases int, ended bool) SlowMod
 	return r
 }
 
-// speeds converts values of m so that higher is always better: latencies and costs become their reciprocals.
-func speeds(m runrecord.Metric, values []float64) []float64 {
-	out := make([]float64, len(values))
-	for i, v := range values {
-		out[i] = m.Speed(v)
+// BlindSpot says what the case with the fewest starts can have missed. It is empty unless v is a pass that rests on pairs.
+func (v *Verdict) BlindSpot() []Reason {
+	if v.Outcome != Pass || len(v.Metrics) == 0 {
+		return nil
 	}
-	return out
+	starts := map[string]int{}
+	for i := range v.Metrics {
+		r := &v.Metrics[i]
+		starts[r.Case] = max(starts[r.Case], r.N)
+	}
+	return []Reason{Reason{Code: CodePassed}.Saying("a case with %s", CanMiss(slices.Min(slices.Collect(maps.Values(starts)))))}
 }
 
 // rateOf returns k/n with its confidence interval.

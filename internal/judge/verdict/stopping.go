@@ -34,12 +34,6 @@ func (s *Spec) level() float64 { return metricsOfAlpha * s.Alpha }
 // significant reports whether p, which is corrected for the number of tests, shows a difference. It is false if p is unknown.
 func (s *Spec) significant(p Number) bool { return float64(p) <= s.level() }
 
-// provesPass reports whether p, of a test for a pass on n values of a case, is significant. While the case can get more, a pass
-// also needs those that give it an interval.
-func (s *Spec) provesPass(e *examinedCase, p Number, n int) bool {
-	return float64(p) <= s.Alpha && (n >= stat.FewestPairs || s.isExhausted(e))
-}
-
 // mayStop reports whether a case may end with so many pairs. One that has ended between two looks counts with all it has.
 func (s *Spec) mayStop(pairs int, ended bool) bool {
 	switch {

@@ -28,7 +28,8 @@ type Verdict struct {
 
 	// Anomalies has the shares of both arms, for each anomaly that a valid trial of either had.
 	Anomalies []evidence.Shares `json:"anomalies,omitempty"`
-	// Seen has a sentence for each of them that does not speak against head, and for the warnings that only head has.
+	// Seen has a sentence for each of them that does not speak against head, for the warnings that only head has, and for
+	// an excess of slow trials that is not among Reasons.
 	Seen []Reason `json:"seen,omitempty"`
 
 	// Wanted names the cases that should get the next pairs. It is set only with Continue.
@@ -97,8 +98,10 @@ type MetricResult struct {
 	Worse      Number `json:"worse"`    // 0.10 means 10 % worse, whichever direction is better; negative means better
 	AtMost     Number `json:"at_most"`  // the least that Worse is shown to be below, at the level of a pass
 	SD         Number `json:"sd"`       // standard deviation of log(head/base) over the pairs
-	// MeasuredRatio is set if the change is that at equal speed of the machine. It is Ratio without that correction.
-	MeasuredRatio Number `json:"measured_ratio,omitempty"`
+	// Above and Below bound head/base by the test that has decided the metric, or else by that for a pass. A side without a
+	// bound is 0 or unknown.
+	Above Number `json:"shown_above,omitempty"`
+	Below Number `json:"shown_below,omitempty"`
 	// MDE is the minimum detectable effect, 0.10 for 10 %. A regression of this size would have failed with these pairs
 	// with a probability of about 80 %.
 	MDE Number `json:"mde"`
@@ -124,6 +127,7 @@ type MetricResult struct {
 	Outcome  Outcome `json:"outcome"`         // pass, fail or inconclusive; continue while measuring goes on
 
 	test           stat.Sequence // of the changes
+	forPass        stat.Sequence // the same, or of a quieter measure of them
 	pBetterRaw     float64       // PBetter before the correction
 	pBetter, pMore Number        // see ArmMetric
 }

@@ -33,6 +33,8 @@ func winner(r *rank.Ranking) string {
 		return "No server can be ranked"
 	case r.Servers[0].Provisional:
 		return "Too few trials to name the best server " + by
+	case roundsNeeded(r.PairsWithin(1)) > 0:
+		return "Too few rounds to name the best server " + by
 	case len(r.Ranked()) == 1:
 		return "Only " + first[0] + " can be ranked " + by
 	case len(first) == 1:
@@ -79,6 +81,7 @@ func Remarks(r *rank.Ranking) []display.Remark {
 	for _, tie := range ties(r) {
 		add("tie", tie)
 	}
+	add("slow", slowTrials(r))
 	add("anomalies", eachServer(r, anomalyCounts))
 	add("warning", eachServer(r, func(s *rank.Server) string { return s.Warnings }))
 	add("set aside", eachServer(r, func(s *rank.Server) string { return phrase.Either(s.SetAside == s.Reason, "", s.SetAside) }))
@@ -87,9 +90,6 @@ func Remarks(r *rank.Ranking) []display.Remark {
 	}
 	if slices.ContainsFunc(r.Servers, func(s rank.Server) bool { return s.Main.Known() }) {
 		add("figures", legend(r))
-	}
-	if slices.ContainsFunc(r.Pairs, func(p rank.Pair) bool { return p.AtEqualSpeed }) {
-		add("machine", "ranks and ratios allow for its speed in each trial; the medians are as measured")
 	}
 	if promises := eachServer(r, func(s *rank.Server) string { return s.Promise.String() }); promises != "" {
 		remarks = append(remarks, display.Remark{Label: "guarantees", Text: promises, Detail: true})
@@ -156,17 +156,43 @@ func ties(r *rank.Ranking) (sentences []string) {
 				apart = append(apart, p.First+" is better than "+p.Second)
 			}
 		}
-		switch {
+		switch needed := roundsNeeded(within); {
+		case needed > 0:
+			text = fmt.Sprintf("%s are too few to put %s in order; --trials %d is likely to do", phrase.Count(r.Rounds, "round"), text, needed)
 		case len(apart) > 0:
 			text += " cannot be divided into ranks, although " + phrase.List(apart)
 		case slices.ContainsFunc(within, rank.Pair.IsOpen):
 			text += " cannot be told apart by these trials, which does not show that they are equal"
 		default:
 			text += fmt.Sprintf(" are within %.4g %% of each other", 100*r.Margin().Pass)
+			startedOnce := func(s rank.Server) bool { return s.Rank == shared && s.Arm.OneProcess }
+			if r.Objective == "" && !slices.ContainsFunc(ranked, startedOnce) {
+				text += ", but " + verdict.CanMiss(ranked[i].Main.N)
+			}
 		}
 		sentences = append(sentences, text)
 	}
 	return sentences
+}
+
+// roundsNeeded returns the most rounds that one of the pairs needs, or 0.
+func roundsNeeded(pairs []rank.Pair) (most int) {
+	for _, p := range pairs {
+		most = max(most, p.RoundsNeeded)
+	}
+	return most
+}
+
+// slowTrials names each server that has more slow trials than another, with the best such other one.
+func slowTrials(r *rank.Ranking) string {
+	var parts []string
+	for _, s := range r.Ranked() {
+		if i := slices.IndexFunc(r.Pairs, func(p rank.Pair) bool { return p.Slow != nil && p.Slow.Server == s.Name }); i >= 0 {
+			slow := r.Pairs[i].Slow
+			parts = append(parts, fmt.Sprintf("%s in %d of %s, %s in %d", s.Name, slow.Head, phrase.Count(slow.N, "trial"), slow.Other, slow.Base))
+		}
+	}
+	return strings.Join(parts, "; ")
 }
 
 // legend explains the columns and the marks that the table has.

@@ -85,7 +85,7 @@ func twoArmsScreen(t gate.TwoArms, headline string) display.Screen {
 		return r.Code == verdict.CodeWithinLimit || r.Code == verdict.CodeWorse && t.SystemsDiffer
 	}
 	s := newScreen(t, headline, words.All(slices.DeleteFunc(slices.Clone(t.Reasons), saidBelow)))
-	s.Table.Header = estimateHeader(words, "result")
+	s.Table.Header = estimateHeader(words, boundHeading, "result")
 	resultOf, failLabel, passLabel := resultText, "fails if", "passes if"
 	if t.Sides.Named() {
 		s.Chart = sidesChart(t, names)
@@ -98,13 +98,13 @@ func twoArmsScreen(t gate.TwoArms, headline string) display.Screen {
 		Header: testHeader("p_less"),
 	}
 	for _, m := range failuresFirst(t.Metrics) {
-		s.Table.Rows = append(s.Table.Rows, estimateRow(names.Of(m.Case), m, resultOf(m)))
+		s.Table.Rows = append(s.Table.Rows, estimateRow(names.Of(m.Case), m, boundText(m), resultOf(m)))
 		tests.Rows = append(tests.Rows, testRow(names.Of(m.Case), m, m.PLess))
 	}
-	shown := display.Table{Title: "shown, but not judged", Header: estimateHeader(words, "sd")}
+	shown := display.Table{Title: "shown, but not judged", Header: estimateHeader(words, intervalHeading, "sd")}
 	for i := range t.Shown {
 		m := &t.Shown[i]
-		shown.Rows = append(shown.Rows, estimateRow(names.Of(m.Case), m, percentText(m.SD)))
+		shown.Rows = append(shown.Rows, estimateRow(names.Of(m.Case), m, intervalText(m), percentText(m.SD)))
 	}
 	s.Details = []display.Table{tests, shown}
 	s.Remarks = slices.Concat(seenRemarks("", t.Verdict, words), restRemarks(t.Rest, t.ResumeCommand), coveredRemarks(t.Verdict),
@@ -146,7 +146,7 @@ func manyArmsScreen(a gate.ManyArms, headline string) display.Screen {
 	names := NamesOf(verdicts...)
 	words := names.Wording(contrast.Sides{})
 	s := newScreen(a, headline, words.All(a.Reasons))
-	s.Table.Header = estimateHeader(words, "finding")
+	s.Table.Header = estimateHeader(words, boundHeading, "finding")
 	s.Table.Header[1] = "first -> second"
 	tests := display.Table{
 		Title: fmt.Sprintf("tests: p_worse and p_better are corrected for %d tests, which share the level %.3g",
@@ -162,7 +162,7 @@ func manyArmsScreen(a gate.ManyArms, headline string) display.Screen {
 			m := &c.Metrics[k]
 			name := arms + names.Of(m.Result.Case)
 			metrics = append(metrics, m.Result)
-			s.Table.Rows = append(s.Table.Rows, estimateRow(name, &m.Result, m.Finding.String()))
+			s.Table.Rows = append(s.Table.Rows, estimateRow(name, &m.Result, boundText(&m.Result), m.Finding.String()))
 			tests.Rows = append(tests.Rows, testRow(name, &m.Result, m.PBetter))
 		}
 		seen = append(seen, seenRemarks(arms, &c.Verdict, words)...)

@@ -139,7 +139,7 @@ func seenRemarks(prefix string, v *verdict.Verdict, words verdict.Wording) (seen
 }
 
 // remarks returns the footnotes of a verdict. Slow modes and changes of the machine are details, because they are among
-// the reasons if they matter.
+// the reasons, or what was seen, if they matter.
 func remarks(v *verdict.Verdict, words verdict.Wording) (all []display.Remark) {
 	const base, head = verdict.BaseSide, verdict.HeadSide
 	add := func(label string, detail bool, r verdict.Reason) {
@@ -149,11 +149,6 @@ func remarks(v *verdict.Verdict, words verdict.Wording) (all []display.Remark) {
 		if m := &v.Metrics[i]; m.Waived {
 			add("waived", false, verdict.Reason{Case: m.Case}.Saying("%s up to %s", m.Metric, worseText(m.Metric, m.FailMargin)))
 		}
-	}
-	if corrected := atEqualSpeed(v.Metrics); len(corrected) > 0 {
-		m := &corrected[0]
-		add("machine", false, verdict.Reason{}.Saying("%d of %d changes are at equal speed of the machine; that matters most for %s: "+
-			"%s, as measured %s", len(corrected), len(v.Metrics), m.Metric, contrast.By(m.Ratio).Percent(), contrast.By(m.MeasuredRatio).Percent()))
 	}
 	for _, note := range v.Notes {
 		add("note", false, note)
@@ -177,12 +172,4 @@ func remarks(v *verdict.Verdict, words verdict.Wording) (all []display.Remark) {
 			s.Name, head, contrast.Within(s.Ratio, s.Low, s.High), s.N, s.SpeedChanged))
 	}
 	return all
-}
-
-// atEqualSpeed returns the metrics that allow for the speed of the machine, the largest correction first.
-func atEqualSpeed(metrics []verdict.MetricResult) []verdict.MetricResult {
-	corrected := slices.DeleteFunc(slices.Clone(metrics), func(m verdict.MetricResult) bool { return m.MeasuredRatio == 0 })
-	size := func(m verdict.MetricResult) float64 { return contrast.By(m.Ratio / m.MeasuredRatio).Size() }
-	slices.SortStableFunc(corrected, func(a, b verdict.MetricResult) int { return cmp.Compare(size(b), size(a)) })
-	return corrected
 }

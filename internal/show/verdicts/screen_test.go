@@ -2,20 +2,24 @@ package verdicts_test
 
 import (
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/gate"
+	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/show/display"
 	"felix/internal/show/explained"
 	"felix/internal/show/verdicts"
+	"felix/internal/testkit/pairtest"
 )
 
 // passOf returns a pass with four metrics in each case, an improvement, a limit and many notes.
@@ -103,10 +107,10 @@ func TestScreenLimits(t *testing.T) {
 			for _, s := range []display.Screen{verdicts.Of(gate.TwoArms{Verdict: v}).Screen, verdicts.Of(gate.ManyArms{ArmsVerdict: &arms}).Screen, verdicts.AAScreen(&aa, 0, "")} {
 				text, verbose := s.Text(false), s.Text(true)
 				wantFit(t, text+verbose)
-				if lines := strings.Count(text, "\n"); lines > 25 || !strings.Contains(text, " %  [") {
+				if lines := strings.Count(text, "\n"); lines > 25 || !tableRow.MatchString(text) {
 					t.Errorf("a pass of %d lines, want at most 25 with a table:\n%s", lines, text)
 				}
-				if rows := strings.Count(verbose, " %  ["); rows < len(s.Table.Rows) {
+				if rows := len(tableRow.FindAllString(verbose, -1)); rows < len(s.Table.Rows) {
 					t.Errorf("-v has %d of %d rows", rows, len(s.Table.Rows))
 				}
 			}
@@ -125,9 +129,10 @@ func TestScreenLimits(t *testing.T) {
 	}
 }
 
-// A rate was "218 % worse" in the verdict and "68.6 % lower" in the explanation below it.
-func TestOneFigureForOneEffect(t *testing.T) {
-	s, err := store.ReadSession("../../judge/gate/testdata/nats-loop-flood")
+// judgedSession returns a real session with a planted regression, and its result.
+func judgedSession(t *testing.T, name string) (*store.Session, gate.Result) {
+	t.Helper()
+	s, err := store.ReadSession("../../judge/gate/testdata/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +144,12 @@ func TestOneFigureForOneEffect(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	result := gate.Judge(x, x.Spec, records)
+	return s, gate.Judge(x, x.Spec, records)
+}
+
+// A rate was "218 % worse" in the verdict and "68.6 % lower" in the explanation below it.
+func TestOneFigureForOneEffect(t *testing.T) {
+	s, result := judgedSession(t, "nats-loop-flood")
 	explanation, err := gate.Explain(s, "base", "head", t.Logf)
 	if err != nil {
 		t.Fatal(err)
@@ -162,10 +172,41 @@ func TestOneFigureForOneEffect(t *testing.T) {
 // Four pairs have a range, but no 95 % interval.
 func TestScreenHasNoIntervalOfTooFewPairs(t *testing.T) {
 	v := passOf([]string{"payload=256"})
+	v.Shown = nil
 	for i := range v.Metrics {
 		v.Metrics[i].N, v.Metrics[i].Coverage = 4, 0.875
 	}
-	if text := verdicts.Of(gate.TwoArms{Verdict: v}).Screen.Text(false); strings.Contains(text, " %  [") || !strings.Contains(text, "too few pairs") {
+	if text := verdicts.Of(gate.TwoArms{Verdict: v}).Screen.Text(true); strings.Contains(text, "  [") || !strings.Contains(text, "too few pairs") {
 		t.Errorf("the verdict:\n%s", text)
+	}
+}
+
+// tableRow matches a change with its bound or its interval.
+var tableRow = regexp.MustCompile(` %  (above|below|\[)`)
+
+func TestRowsPrintTheBoundThatDecided(t *testing.T) {
+	noisyLongSlices := pairtest.Shifted(6, 0, pairtest.ThroughputCase).Each(func(i int, p *pairing.Pair) {
+		p.Base.Slices = &runrecord.Slices{LongRateShare: 1, LongBusyShare: 1}
+		p.Head.Slices = &runrecord.Slices{LongRateShare: []float64{0.7, 1.1, 1, 1.05, 0.95, 1}[i%6], LongBusyShare: 1}
+	})
+	for _, tt := range []struct {
+		g                    *pairtest.Simulated
+		metric, side, result string
+		from, to             float64 // the margin and the true change, in per cent
+	}{
+		{noisyLongSlices, "sustained", "above", "pass", -16.7, 0},
+		{pairtest.Shifted(6, 0, pairtest.LatencyCase), "p50", "below", "pass", 0, 10},
+		{pairtest.Shifted(5, math.Ln2, pairtest.LatencyCase), "p50", "above", "FAIL", 5, 100},
+		{pairtest.Shifted(5, math.Ln2, pairtest.ThroughputCase), "delivered", "below", "FAIL", -50, -4.8},
+		{pairtest.Shifted(6, -math.Ln2, pairtest.LatencyCase), "p50", "below", "better", -50, -4.8},
+	} {
+		v := verdict.Gate(verdict.Spec{}, tt.g.Cases)
+		text := verdicts.Of(gate.TwoArms{Verdict: &v}).Screen.Text(false)
+		row := regexp.MustCompile(tt.metric + ` .* ` + tt.side + ` (\S+) % +\d+ +` + tt.result).FindStringSubmatch(text)
+		if row == nil {
+			t.Errorf("no row has %s, %s and %s:\n%s", tt.metric, tt.side, tt.result, text)
+		} else if bound, err := strconv.ParseFloat(row[1], 64); err != nil || bound < tt.from || bound > tt.to {
+			t.Errorf("%q: want a bound from %v to %v", row[0], tt.from, tt.to)
+		}
 	}
 }

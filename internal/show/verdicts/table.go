@@ -1,6 +1,7 @@
 package verdicts
 
 import (
+	"cmp"
 	"strconv"
 
 	"felix/internal/judge/contrast"
@@ -13,20 +14,34 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// estimateHeader names the columns of estimateRow. last names any further ones.
-func estimateHeader(words verdict.Wording, last ...string) []string {
+// A judged row has the bound that decided it. Any other has the interval of its estimate, which decides nothing.
+const (
+	boundHeading    = "shown to be"
+	intervalHeading = "95 % interval"
+	tooFewPairs     = "too few pairs"
+)
+
+// estimateHeader names the columns of estimateRow.
+func estimateHeader(words verdict.Wording, certainty, last string) []string {
 	sides := words.Name(verdict.BaseSide) + " -> " + words.Name(verdict.HeadSide)
-	return append([]string{"metric", sides, "change", "95 % interval", "n"}, last...)
+	return []string{"metric", sides, "change", certainty, "n", last}
 }
 
-func estimateRow(name string, m *verdict.MetricResult, last ...string) display.Row {
+func estimateRow(name string, m *verdict.MetricResult, certainty, last string) display.Row {
 	change := m.Change()
-	interval := change.Interval()
+	columns := []string{m.Metric.Label(), change.Values(), change.Percent(), certainty, strconv.Itoa(m.N), last}
+	return display.Row{Case: name, Columns: columns, Weight: gate.Importance(m)}
+}
+
+func boundText(m *verdict.MetricResult) string {
+	return cmp.Or(m.BoundText(), phrase.Either(m.Outcome == verdict.CannotJudge, phrase.NotAvailable, tooFewPairs))
+}
+
+func intervalText(m *verdict.MetricResult) string {
 	if m.N == 1 || m.Coverage > 0 && m.Coverage < stat.Confidence {
-		interval = "too few pairs"
+		return tooFewPairs
 	}
-	columns := []string{m.Metric.Label(), change.Values(), change.Percent(), interval, strconv.Itoa(m.N)}
-	return display.Row{Case: name, Columns: append(columns, last...), Weight: gate.Importance(m)}
+	return m.Change().Interval()
 }
 
 // failuresFirst orders the rows of a verdict: those that have failed come first.
@@ -63,12 +78,12 @@ func resultText(m *verdict.MetricResult) string {
 // testHeader names the columns of testRow: sd is the standard deviation of log(head/base), and MDE is the minimum
 // detectable effect.
 func testHeader(lastP string) []string {
-	return []string{"metric", "sd", "MDE", "fail at", "pass at", "p_worse", lastP}
+	return []string{"metric", intervalHeading, "sd", "MDE", "fail at", "pass at", "p_worse", lastP}
 }
 
 func testRow(name string, m *verdict.MetricResult, lastP verdict.Number) display.Row {
 	return display.Row{Case: name, Columns: []string{
-		m.Metric.Label(), percentText(m.SD), worseText(m.Metric, float64(m.MDE)),
+		m.Metric.Label(), intervalText(m), percentText(m.SD), worseText(m.Metric, float64(m.MDE)),
 		worseText(m.Metric, m.FailMargin), worseText(m.Metric, m.PassMargin),
 		verdict.PValueText(m.PWorse), verdict.PValueText(lastP),
 	}}

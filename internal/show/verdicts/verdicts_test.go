@@ -32,10 +32,16 @@ func metric(caseName string, m runrecord.Metric, unit string, base, ratio float6
 	if m.HigherIsBetter() {
 		worse = 1/ratio - 1
 	}
-	return verdict.MetricResult{
+	r := verdict.MetricResult{
 		Case: caseName, Metric: m, Unit: unit, N: 20, BaseMedian: n(base), HeadMedian: n(base * ratio), Ratio: n(ratio), Low: n(ratio * 0.97), High: n(ratio * 1.03), Coverage: 0.95,
 		Worse: n(worse), SD: 0.04, MDE: 0.11, FailMargin: 0.05, PassMargin: 0.1, PWorse: 0.0004, PWorseRaw: 0.0001, PLess: 0.2, Outcome: o,
 	}
+	if (o == verdict.Fail) == m.HigherIsBetter() {
+		r.Below = n(ratio * 1.04)
+	} else {
+		r.Above = n(ratio * 0.96)
+	}
+	return r
 }
 
 // The golden files show every table of a verdict. Their cases have a zero, unknown numbers, a single pair and a range
@@ -44,7 +50,7 @@ func TestGoldenTables(t *testing.T) {
 	nan := verdict.Number(math.NaN())
 	odd := metric("payload=0 batch=1", runrecord.P50, "ns", 0, 1, verdict.Inconclusive)
 	odd.Ratio, odd.Low, odd.High, odd.SD, odd.MDE, odd.PWorse, odd.PLess, odd.N = nan, nan, nan, nan, nan, nan, nan, 0
-	odd.Worse, odd.HeadMedian = nan, nan
+	odd.Worse, odd.HeadMedian, odd.Below = nan, nan, nan
 	one := metric("payload=256 batch=1", runrecord.P99, "ns", 9e5, 1.02, verdict.Pass)
 	one.N, one.SD, one.Low, one.High, one.Waived = 1, nan, one.Ratio, one.Ratio, true
 	two := verdict.Verdict{
@@ -55,8 +61,9 @@ func TestGoldenTables(t *testing.T) {
 			metric("payload=4096 batch=64", runrecord.DeliveredBytesPerSec, "B/s", 250e6, 0.8, verdict.Fail),
 			metric("payload=4096 batch=64", runrecord.CPUSecondsPerGB, "s/GB", 7.2, 1.01, verdict.Pass), one, odd,
 		},
-		Shown:     []verdict.MetricResult{metric("payload=256 batch=1", runrecord.MaxLatency, "ns", 4e9, 1e-5, verdict.CannotJudge)},
-		Modes:     []verdict.SlowModeResult{{Case: "payload=4096 batch=64", N: 20, Base: 0, Head: 6, P: 0.01, Judged: true, Regression: true}, {Case: "payload=256 batch=1", N: 1, P: nan}},
+		Shown: []verdict.MetricResult{metric("payload=256 batch=1", runrecord.MaxLatency, "ns", 4e9, 1e-5, verdict.CannotJudge)},
+		Modes: []verdict.SlowModeResult{{Case: "payload=4096 batch=64", SlowTrials: verdict.SlowTrials{N: 20, Head: 6}, P: 0.01, Judged: true, Regression: true},
+			{Case: "payload=256 batch=1", SlowTrials: verdict.SlowTrials{N: 1}, P: nan}},
 		Sentinels: []verdict.SentinelResult{{Name: "cpu", N: 20, Ratio: 1.001, Low: 0.99, High: 1.01}},
 		Dropped: []verdict.CaseDrops{{Case: "payload=256 batch=1", Pairs: 20, Dropped: 3, Head: verdict.ArmDrops{Invalid: 3, Reasons: map[string]int{"shortfall": 3}}},
 			{Case: "payload=4096 batch=64", Pairs: 20}},
@@ -134,22 +141,15 @@ func TestTexts(t *testing.T) {
 	}
 }
 
-// docs/how-it-works/statistics.md shows a verdict that was really reached, and whose figures are kept.
+// docs/how-it-works/statistics.md shows a verdict that was really reached, and whose records are kept.
 func TestPageVerdict(t *testing.T) {
-	text, err := os.ReadFile("../../../results/reference/verdict.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var v verdict.Verdict
-	if err := json.Unmarshal(text, &v); err != nil {
-		t.Fatal(err)
-	}
+	_, result := judgedSession(t, "nats-loop-latency")
 	page, err := os.ReadFile("../../../docs/how-it-works/statistics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := "<!-- verdict -->\n```text\n" + verdicts.Of(gate.TwoArms{Verdict: &v}).Screen.Text(false) + "```\n"; !strings.Contains(string(page), want) {
-		t.Errorf("docs/how-it-works/statistics.md does not show this verdict of results/reference:\n%s", want)
+	if want := "<!-- verdict -->\n```text\n" + verdicts.Of(result).Screen.Text(false) + "```\n"; !strings.Contains(string(page), want) {
+		t.Errorf("docs/how-it-works/statistics.md does not show this verdict:\n%s", want)
 	}
 }
 

@@ -53,7 +53,7 @@ func (x *Gated) plan(arms []armFlags) error {
 	o.coolAlone = !o.Flags.Changed("cooldown")
 	x.gate, x.Spec, x.bench.open = g, g.Spec, o.Bench == ""
 	o.Bench = cmp.Or(o.Bench, gate.BenchOwn)
-	if several || len(o.looks) > 0 || o.blockPairs() > 1 {
+	if several && len(x.Spec.Looks) > 0 || len(o.looks) > 0 || o.blockPairs() > 1 {
 		x.Spec.Early = 0
 	}
 	if err := x.applyRuleFlags(); err != nil {

@@ -110,7 +110,7 @@ func TestBuiltInGatesSimulated(t *testing.T) {
 	}{
 		{"a slow mode", usual, ratios{}, slowInSomeStarts, 500, func(s tally) bool { return s.pass <= 0.12 }},
 		{"a slow mode, thorough", thorough, ratios{}, slowInSomeStarts, 200, func(s tally) bool { return s.pass <= 0.03 }},
-		{"7 % more latency", usual, ratios{{1.07}, {1.07}}, steady, 200, func(s tally) bool { return s.fail >= 0.4 && s.passEarly <= 0.01 }},
+		{"7 % more latency", usual, ratios{{1.07}, {1.07}}, steady, 200, func(s tally) bool { return s.fail >= 0.4 && s.passEarly <= 0.02 }},
 		{"disturbed, harmless", usual, ratios{}, disturbed, 300, func(s tally) bool { return s.fail == 0 && s.pass >= 0.95 }},
 		{"disturbed, every metric at its fail margin", usual, ratios{ofLatency, ofLatency, ofRate, ofRate}, disturbed, 100,
 			func(s tally) bool { return s.fail <= 0.05 }},

@@ -8,7 +8,7 @@ import (
 
 	"felix/broker/service"
 	"felix/client/endpoint"
-	"felix/internal/felix/settings"
+	"felix/internal/small/felixenv"
 )
 
 // prepareConnLog returns how often to log the statistics of connections, or 0 for never. Only the variable asks for the
@@ -17,7 +17,7 @@ import (
 // quic-go shows blocked frames only to a tracer, so prepareConnLog turns on diagnose unless the user has set that.
 func prepareConnLog(o *service.Options) time.Duration {
 	from := o.Config["broker"]["conn_stats_ms"].From
-	if from != "env "+settings.ConnStatsEnv || o.Broker.ConnStats == 0 {
+	if from != "env "+felixenv.ConnStats || o.Broker.ConnStats == 0 {
 		return 0
 	}
 	if transport := o.Config["transport"]; transport["diagnose"].From == "default" {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"felix/internal/felix/settings"
 	"felix/internal/machine/lock"
 	"felix/internal/machine/sentinel"
 	"felix/internal/plan/deployment"
@@ -14,6 +13,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/session/builds"
+	"felix/internal/small/felixenv"
 )
 
 // Arm is something to measure: a build of latencydemo with its environment and its workloads. A comparison has
@@ -54,7 +54,7 @@ type Arm struct {
 // Environ returns the environment of the arm's trials. It tells latencydemo that this process holds
 // the machine's lock.
 func (a *Arm) Environ(ofSession ...string) []string {
-	inherited := slices.DeleteFunc(os.Environ(), settings.OfKubernetes) // an older build would take them for misspelt settings
+	inherited := slices.DeleteFunc(os.Environ(), felixenv.OfKubernetes) // an older build would take them for misspelt settings
 	return slices.Concat(inherited, []string{lock.HeldEnv + "=" + lock.Held}, ofSession, a.Env)
 }
 

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
-)
 
-// ConnStatsEnv is the variable of conn_stats_ms. Whoever sets it also wants to see the statistics.
-const ConnStatsEnv = "FELIX_CONN_STATS_MS"
+	"felix/internal/small/felixenv"
+)
 
 // readEnviron applies the FELIX_* variables in environ, whose entries have the form "NAME=value". If a name occurs twice,
 // the last value wins. An unknown FELIX_* variable is an error, so that a typo is not silently ignored.
@@ -23,7 +21,7 @@ func (ld *loader) readEnviron(environ []string) error {
 	}
 	for _, kv := range environ {
 		name, value, _ := strings.Cut(kv, "=")
-		if !strings.HasPrefix(name, "FELIX_") || name == ConfigEnv || OfKubernetes(kv) {
+		if !strings.HasPrefix(name, "FELIX_") || name == ConfigEnv || felixenv.OfKubernetes(kv) {
 			continue
 		}
 		if reason := whyRefused(name, name); reason != "" {
@@ -52,18 +50,6 @@ func (ld *loader) readEnviron(environ []string) error {
 		}
 	}
 	return nil
-}
-
-// The variables that Kubernetes gives every pod for a Service named felix, or felix-broker and the like.
-var (
-	serviceAddress = regexp.MustCompile(`^FELIX(_\w+)?_SERVICE_(HOST|PORT(_\w+)?)=`)
-	serviceURL     = regexp.MustCompile(`^FELIX(_\w+)?_PORT=(tcp|udp|sctp)://`)
-	servicePort    = regexp.MustCompile(`^FELIX(_\w+)?_PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?=`)
-)
-
-// OfKubernetes reports whether variable, as "NAME=value", only looks like a setting, and tells where a Service is.
-func OfKubernetes(variable string) bool {
-	return serviceAddress.MatchString(variable) || serviceURL.MatchString(variable) || servicePort.MatchString(variable)
 }
 
 // variableAliases maps variables of the original Felix to ours of the same meaning.

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"time"
 
-	"felix/internal/felix/settings"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
+	"felix/internal/small/felixenv"
 	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
 )
@@ -185,7 +185,7 @@ const (
 func MeasuredEnv(environ []string) map[string]string {
 	env := map[string]string{}
 	for _, kv := range environ {
-		if name, _, _ := strings.Cut(kv, "="); isRecordedVariable(name) && !settings.OfKubernetes(kv) {
+		if name, _, _ := strings.Cut(kv, "="); isRecordedVariable(name) && !felixenv.OfKubernetes(kv) {
 			_, env[name], _ = strings.Cut(secret.Variable(kv), "=")
 		}
 	}

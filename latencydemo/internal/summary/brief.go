@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/felix/settings"
 	"felix/internal/judge/bycase/hist"
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
 	"felix/internal/show/runkind"
+	"felix/internal/small/felixenv"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
@@ -58,7 +58,7 @@ func (s *summary) brief() {
 	s.briefCase()
 	PrintSettings(s.Page, &s.run.Case.Case, s.run.Config)
 	s.briefClients()
-	if s.run.Env[settings.ConnStatsEnv] != "" {
+	if s.run.Env[felixenv.ConnStats] != "" {
 		s.busiestConnection()
 	}
 	s.nodes()

@@ -7,6 +7,7 @@ import (
 	"felix/internal/felix/settings"
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
+	"felix/internal/small/felixenv"
 	"felix/internal/small/optional"
 )
 
@@ -59,7 +60,7 @@ func (z *Sizes) SetFrom(given workload.Sizes) {
 }
 
 // fromConnStatsEnv is the origin of the variable that stands for --conn-stats.
-const fromConnStatsEnv = "env " + settings.ConnStatsEnv
+const fromConnStatsEnv = "env " + felixenv.ConnStats
 
 // setConnStats chooses the interval of connection statistics, unless the flag has. Sampling costs the same for an idle
 // connection, so by default each of many connections is sampled less often.

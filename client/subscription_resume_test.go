@@ -9,6 +9,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -88,9 +89,9 @@ func onSite(t *testing.T, change func(*Config), f func(*testing.T, *site)) {
 func (s *site) start() {
 	b := must(broker.New(broker.Config{Verifier: tokens{}, Streams: []Scope{demo}, LogCapacity: 4, AckOnCommit: true}))
 	ctx, cancel := context.WithCancel(context.Background())
-	served := make(chan error, 1)
-	go func() { served <- b.Serve(ctx, s.listener); close(served) }()
-	s.broker, s.unlisten = b, func() { cancel(); <-served }
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = b.Serve(ctx, s.listener) }) // the tests end it in every way
+	s.broker, s.unlisten = b, func() { cancel(); serving.Wait() }
 }
 
 func (s *site) crash() {

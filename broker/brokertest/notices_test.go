@@ -208,7 +208,9 @@ func TestAbandonedPublishesAreTold(t *testing.T) {
 		}
 		done := n.beginShutdown(4 * time.Second)
 		a.read()
-		<-done
+		if err := <-done; !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Shutdown: %v, want that its time ran out", err)
+		}
 		if diff := cmp.Diff(wire.EventNotice{Offset: a.subscribed.Offset, DroppedIngress: sent, End: true}, a.last); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
@@ -226,7 +228,9 @@ func TestRefusedPublishesAreNotMissed(t *testing.T) {
 		wait(20)
 		done := n.beginShutdown(4 * time.Second)
 		a.read()
-		<-done
+		if err := <-done; !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Shutdown: %v, want that its time ran out", err)
+		}
 		if diff := cmp.Diff(wire.EventNotice{Offset: a.subscribed.Offset, End: true}, a.last); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}

@@ -30,7 +30,6 @@ type Trial struct {
 	Slow         bool // much slower than the fastest trials of the case, at equal speed of the machine; see stat.SlowModes
 	Uncalibrated bool // latency too low or rate too high to measure accurately, according to the session's calibration
 	SlowLink     bool // the emulated link could not keep up
-	Together     bool // it ran at the same time as the other trials of its Pair
 	LostUnknown  bool // the trial ended too early to determine Lost
 	CouldLose    bool // false if the trial failed before it published anything, or was cut short
 
@@ -106,7 +105,6 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		Uncalibrated: r.Uncalibrated,
 		SlowLink:     r.LinkWasSlow(),
 		Speed:        speed.Of(r),
-		Together:     r.Together != nil,
 
 		Values:         r.Values(),
 		obscured:       obscuredMetrics(r, g.Percentiles),

@@ -152,6 +152,8 @@ var (
 	CodeLateWarmup = warning("late-warmup", BlameServer, "raise --idle-timeout, so that the warm-up can drain")
 	// The run had a long drain: the last delivery came long after the last publish.
 	CodeLongDrain = warning("long-drain", BlameServer, "make the run longer")
+	// In a closed loop the acks outran the deliveries, so the subscribers fell behind and the messages did not travel alone.
+	CodeAcksAhead = warning("acks-ahead", BlameServer, "use a --rate that the subscribers can follow")
 	// The rate changed much during the run, so its mean says little.
 	CodeUnsteadyFlow = warning("unsteady-flow", BlameServer, "look at the time line of --report")
 )
@@ -222,6 +224,8 @@ var (
 var (
 	// A setting of the server bears on the result. The text names it.
 	CodeServerSetting = warning("server-setting", BlameCase, "check that the server is set up as you mean it to be")
+	// Latencies over TCP gather near 40 ms, as they do when Nagle's algorithm waits for a delayed ACK.
+	CodeNagle = warning("nagle", BlameCase, "turn on TCP_NODELAY in the server, and in any proxy in front of it")
 	// Subscriptions missed a message after the server had confirmed them, as on clusters and hosted services. The bench repeated it.
 	CodeLateSubscription = warning("late-subscription", BlameCase, "expect a new subscriber of this server to miss its first messages")
 	// The run should be lossless, but the settings of the broker let a queue drop messages.

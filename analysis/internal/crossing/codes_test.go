@@ -32,6 +32,7 @@ var classes = map[finding.Code]class{
 	finding.CodeCrowdLate:          innocent,
 	finding.CodeCrowdLimit:         innocent,
 	finding.CodeDrainTooSlow:       overload,
+	finding.CodeOutOfTime:          overload,
 	finding.CodeLost:               fault,
 	finding.CodeUnaccounted:        fault,
 	finding.CodeNotStored:          fault,
@@ -117,5 +118,6 @@ var classes = map[finding.Code]class{
 	finding.CodeCapped:             harmless,
 	finding.CodeTooShort:           harmless,
 	finding.CodeShortWarmup:        harmless,
+	finding.CodeStillFalling:       harmless,
 	finding.CodeOldWarning:         harmless,
 }

@@ -44,8 +44,10 @@ var (
 	CodeIdleDropped = reason("idle-dropped", BlameServer, CauseCutOff, "check the server's timeouts and limits for connections")
 	// Clients of the crowd were refused, cut off or left without an answer.
 	CodeClientFailed = reason("client-failed", BlameServer, CauseCutOff, "check the server's limits for connections and subscriptions")
-	// The last deliveries came so slowly that the bench stopped waiting for them.
+	// The subscribers fell so far behind that the bench stopped waiting for them.
 	CodeDrainTooSlow = reason("drain-too-slow", BlameServer, CauseBehind, "lower the load, or use --load saturate")
+	// Messages still moved, but so slowly that the publishers did not finish within the time limit of a phase.
+	CodeOutOfTime = reason("out-of-time", BlameServer, CauseBehind, "make the run smaller, or raise --idle-timeout, with which the limits grow")
 	// Messages were lost, although the guarantee or the settings rule that out.
 	CodeLost = reason("lost", BlameServer, CauseLost, "the record's field subscribers lists the messages")
 	// The missing messages do not match the drops that the server has counted.
@@ -246,6 +248,8 @@ var (
 	CodeTooShort = warning("too-short", BlameCase, "make the run larger")
 	// The warm-up ended before the system had settled.
 	CodeShortWarmup = warning("short-warmup", BlameCase, "raise --warmup")
+	// The latency was still falling during the measurement, so it is not that of a warm server.
+	CodeStillFalling = warning("still-falling", BlameCase, "run it again, or raise --warmup")
 	// The warning is from a record that was written before findings had codes.
 	CodeOldWarning = warning("old-warning", BlameCase, "the record is of an older release: read the text")
 )

@@ -220,6 +220,8 @@ type Plan struct {
 	Lossless Lossless `json:"lossless"`
 	Promise  *Promise `json:"promise"`
 	Config   Config   `json:"config"` // Config.Sockets is empty, because no socket is open yet
+	// LongestNs is the time within which a trial ends, however slow the server is. Only --dry-run sets it.
+	LongestNs int64 `json:"longest_ns,omitempty"`
 	// Warnings lists problems with the workload, such as a receive window too small for the network. Only --dry-run sets it.
 	Warnings []string `json:"warnings,omitempty"`
 }

@@ -21,11 +21,13 @@ type Counts struct {
 	Delivered        int64   `json:"delivered"`          // deliveries that arrived, without duplicates
 	Dropped          Dropped `json:"dropped"`            // deliveries that were dropped and counted, by place
 	DiscardedOnClose *int64  `json:"discarded_on_close"` // deliveries that were still queued when a subscription ended
-	Lost             int64   `json:"lost"`               // Expected minus Delivered and FinalRead; null if Expected is
+	Lost             int64   `json:"lost"`               // Expected minus Delivered, FinalRead and NotAwaited; null if Expected is
 	Unaccounted      int64   `json:"unaccounted"`        // Lost minus Dropped and DiscardedOnClose, or null; negative only in older records
 	// FinalRead is nil unless a system that stores ended with missing messages, or had no subscribers. Then all that it
 	// has accepted is Expected, and should be Stored.
 	FinalRead *FinalRead `json:"final_read,omitempty"`
+	// NotAwaited counts the deliveries that may still have been on their way when the bench ran out of time.
+	NotAwaited int64 `json:"not_awaited,omitempty"`
 
 	// Deliveries that arrived, but not as expected.
 	Duplicate  int64 `json:"duplicate"`   // deliveries that arrived again
@@ -126,7 +128,8 @@ type Subscriber struct {
 	P50Ns       *int64    `json:"p50_ns"`      // its median latency
 	P99Ns       *int64    `json:"p99_ns"`      // the 99th percentile of its latency
 
-	FinalRead *FinalRead `json:"final_read,omitempty"` // its missing deliveries that are not lost
+	FinalRead  *FinalRead `json:"final_read,omitempty"`  // its missing deliveries that are not lost
+	NotAwaited int64      `json:"not_awaited,omitempty"` // deliveries for which the bench did not wait
 
 	// Members holds Delivered by member if this is a group, and is nil otherwise.
 	Members    []int64   `json:"members,omitempty"`

@@ -35,7 +35,7 @@ func checkReply(c *Case) error {
 	case c.Batch > 1:
 		return FactorErrorf("reply", "cannot be used with --batch %d: --inflight sends several requests at once", c.Batch)
 	case c.Load != LoadClosed && c.Load != LoadOpen:
-		return FactorErrorf("reply", "cannot be used with --load %s, only in a closed loop or with --rate", c.Load)
+		return FactorErrorf("reply", "cannot be used with --rate max or --load %s: raise --inflight instead", c.Load)
 	}
 	return nil
 }

@@ -41,6 +41,7 @@ type Capacity struct {
 	Overloaded string `json:"overloaded,omitempty"` // the faults that too high a rate explains
 	Allowed    string `json:"allowed,omitempty"`    // the anomalies of valid trials up to MsgsPerSec
 	Warnings   string `json:"warnings,omitempty"`   // about the server, in the same trials
+	Provisos   string `json:"provisos,omitempty"`   // what changes the meaning of their figures; of all trials if there is no MsgsPerSec
 
 	Trials    int `json:"trials"`    // number of trials evaluated
 	Disturbed int `json:"disturbed"` // trials that missed the objective while other programs used the machine

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/internal/judge/absolute"
+	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/enum"
 )
@@ -37,6 +38,12 @@ type Spec struct {
 
 	// Cost holds the keys, in all arms, of the cases that are judged on the server's CPU time, its memory and p50.
 	Cost []string `json:"cost,omitempty"`
+
+	// Scouts are the extreme loads among the cases. They have metrics and margins of their own.
+	Scouts []scout.Load `json:"scouts,omitempty"`
+	// Scouting lets the Scouts, the Guards and the sustained rates hold a pass up only while they look worse. Otherwise all of
+	// them must be proved.
+	Scouting bool `json:"scouting,omitempty"`
 
 	Margins Margins          `json:"margins,omitempty"` // replace FailMargin and PassMargin for single metrics
 	Guards  []Guard          `json:"guards,omitempty"`  // metrics that are too noisy for their pass margins

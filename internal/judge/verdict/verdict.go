@@ -17,8 +17,10 @@ type Verdict struct {
 	Reasons []Reason `json:"reasons"` // what explains the outcome
 	Notes   []Reason `json:"notes"`   // warnings that did not affect the outcome
 
-	// Covered lists, with a pass, what the cases have put the server through.
+	// Covered lists, with a pass, what the proved cases have put the server through.
 	Covered []string `json:"covered,omitempty"`
+	// Scouts lists the loads that the gate has only scouted. A gate that proves its scouts lists those that it has not measured.
+	Scouts []Scout `json:"scouts,omitempty"`
 
 	// Improvements has a sentence for each of Metrics that is Improved.
 	Improvements []Reason `json:"improvements,omitempty"`
@@ -120,6 +122,9 @@ type MetricResult struct {
 	// that test, corrected for the number of metrics.
 	Improved bool   `json:"improved,omitempty"`
 	PBetter  Number `json:"p_better,omitempty"`
+
+	// Scouted says that the metric follows the scouts' rule: its Pass means that it does not look worse, and is no proof.
+	Scouted bool `json:"scouted,omitempty"`
 
 	Guard    bool    `json:"guard,omitempty"` // whether PassMargin is that of a Guard
 	Waived   bool    `json:"waived"`          // whether a waiver's ceiling replaces the margins

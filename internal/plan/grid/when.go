@@ -13,6 +13,8 @@ import (
 var abilities = map[string]func(workload.Traits) bool{
 	"subjects":   func(t workload.Traits) bool { return t.Subjects },
 	"stores":     func(t workload.Traits) bool { return t.Stores },
+	"groups":     func(t workload.Traits) bool { return t.Groups },
+	"backlog":    func(t workload.Traits) bool { return t.Stores || t.Sessions },
 	limitAbility: func(t workload.Traits) bool { return t.StoreLimit != "" },
 }
 

@@ -20,6 +20,8 @@ type PlannedCase struct {
 	Why    string `json:"why,omitempty"`    // the purpose of the case's block
 	// Cost marks a case that a gate judges on what it costs the server, and fits to what the server can do.
 	Cost bool `json:"cost,omitempty"`
+	// Scout marks an extreme load, at which a gate takes a short look.
+	Scout bool `json:"scout,omitempty"`
 	// Varied names the fields of Sizes that the grid uses as factors, for example "duration". Key includes them.
 	Varied []string `json:"varied,omitempty"`
 }

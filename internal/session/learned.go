@@ -3,25 +3,14 @@ package session
 import (
 	"slices"
 	"time"
-
-	"felix/internal/record/finding"
-	"felix/internal/record/runrecord"
 )
 
-// A session tells each trial what earlier ones have learned of its server, so that it need not wait to learn that again. As
-// variables, these lessons stay out of the record's command, and an older latencydemo ignores them.
-const (
-	// DropsUntoldEnv is set if earlier trials have waited in vain for the server's count of drops.
-	DropsUntoldEnv = "LATENCYDEMO_DROPS_UNTOLD"
-	// ClimbEnv has the time for which the server's rate climbs in a warm-up, if that is known.
-	ClimbEnv = "LATENCYDEMO_WARMUP_CLIMB"
-)
+// ClimbEnv tells a trial for how long the server's rate climbs in a warm-up, if earlier trials have learned that. As a variable,
+// this lesson stays out of the record's command, and an older latencydemo ignores it.
+const ClimbEnv = "LATENCYDEMO_WARMUP_CLIMB"
 
-// lessons returns these variables for t.
+// lessons returns that variable for t.
 func (s *Session) lessons(t Trial) (env []string) {
-	if t.skipsDrops || dropsUntold(s.Done, t) {
-		env = append(env, DropsUntoldEnv+"=1")
-	}
 	peers := []*Arm{t.Arm}
 	if t.Arm.Name != "" { // the sides of a comparison warm up alike
 		peers = s.Arms
@@ -78,26 +67,4 @@ func commonRest(done []Done, caseIndex int) time.Duration {
 		}
 	}
 	return 0
-}
-
-// dropsUntold reports whether the server of t has failed to tell its drops in most of its trials so far. Only trials without
-// losses count, because a count that does not explain the losses is not recorded either. An answer that comes late may be luck,
-// from a server that tells less often than a trial waits.
-func dropsUntold(done []Done, t Trial) bool {
-	const late = 2 * time.Second
-	untold, told := 0, 0
-	for _, d := range done {
-		r := d.Record
-		sameServer := d.Arm == t.Arm && r.Case.System == t.gridCase().Case.System
-		if !sameServer || r.Lossless != runrecord.LosslessNo || !r.Valid || r.Counts.Lost > 0 {
-			continue
-		}
-		switch known := r.Counts.Dropped.Subscriber != nil; {
-		case known && (r.Phases == nil || time.Duration(r.Phases.WaitNs) < late):
-			told++
-		case !known && r.Has(finding.CodeUnobserved):
-			untold++
-		}
-	}
-	return untold > told
 }

@@ -20,9 +20,9 @@ func (a *Arm) Copy() Arm {
 }
 
 // Rehearse runs the first case of the arm once, and records nothing. With twin, a second trial of the arm runs at the same time.
-// Rehearse returns why a trial is not valid, if one is not. Only a repeated rehearsal waits for the server's count of drops.
-func (s *Session) Rehearse(a *Arm, twin, repeated bool) (found finding.Finding, err error) {
-	trials := []Trial{{Arm: a, Slot: Slot{Trial: 1}, Attempt: 1, Attempts: 1, skipsDrops: !repeated}}
+// Rehearse returns why a trial is not valid, if one is not.
+func (s *Session) Rehearse(a *Arm, twin bool) (found finding.Finding, err error) {
+	trials := []Trial{{Arm: a, Slot: Slot{Trial: 1}, Attempt: 1, Attempts: 1}}
 	if twin {
 		second := trials[0]
 		second.Arm = new(*a)

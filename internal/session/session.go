@@ -109,7 +109,6 @@ type Trial struct {
 
 	Others []Trial // trials that run concurrently with this trial and take turns publishing
 
-	skipsDrops bool // it does not ask its server for the count of drops
 }
 
 // Slot identifies a planned trial. If an attempt fails, a retry may fill the slot.

@@ -13,7 +13,8 @@ import (
 // server, which guarantees the system gives, and how clients connect.
 //
 // A Driver must be stateless, because one trial (a single run of the benchmark) calls its methods in several processes.
-// It may also implement Describer, Preparer, Inspector, DropCounter, Windowed, WebSocketSpeaker and FinalReader.
+// It may also implement Describer, Preparer, Inspector, DropCounter, DropWatcher, Windowed,
+// WebSocketSpeaker and FinalReader.
 type Driver interface {
 	// Settings lists the options that users can change with --system-set.
 	Settings() []Setting

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"runtime/debug"
 	"strings"
+	"time"
 )
 
 // The benchmark calls the optional interfaces of a Driver once the server runs, whoever started it:
@@ -55,6 +56,20 @@ type DropCounter interface {
 	// Dropped returns how many deliveries the server has dropped since its start. If the server does not tell, the error
 	// must wrap ErrUnknown. The benchmark then records the drops as unknown and stops asking.
 	Dropped(ctx context.Context, t *Trial, s *Server) (uint64, error)
+}
+
+// DropWatcher takes the place of DropCounter for a server that tells its count only now and then. The benchmark waits for the
+// next count only if messages are missing.
+type DropWatcher interface {
+	// WatchDrops follows Inspect. If the server does not tell, the error must wrap ErrUnknown.
+	WatchDrops(ctx context.Context, t *Trial, s *Server) (DropWatch, error)
+}
+
+// DropWatch listens to a server's count of drops.
+type DropWatch interface {
+	// Dropped returns at once how many deliveries the server has dropped from the start of the watch until age ago.
+	Dropped() (n uint64, age time.Duration)
+	Close()
 }
 
 // BacklogLimiter is an optional interface for a Driver whose server drops the messages of a subscriber that is too far behind,

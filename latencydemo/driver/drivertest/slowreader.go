@@ -78,15 +78,16 @@ func testPause(t *testing.T, name workload.System) {
 // pair is one publisher and one subscriber on a server. The subscriber reads nothing until resume is called.
 // Each message begins with its number, from 1.
 type pair struct {
-	t       *testing.T
-	system  driver.Driver
-	trial   *driver.Trial
-	server  *driver.Server
-	promise runrecord.Promise
-	pubs    driver.Publishers
-	pub     driver.Publisher
-	sub     driver.Subscription
-	resume  func()
+	t         *testing.T
+	system    driver.Driver
+	trial     *driver.Trial
+	server    *driver.Server
+	promise   runrecord.Promise
+	dropWatch driver.DropWatch // may be nil
+	pubs      driver.Publishers
+	pub       driver.Publisher
+	sub       driver.Subscription
+	resume    func()
 
 	published, received atomic.Int64
 	latest              atomic.Int64  // the number of the latest message received
@@ -122,6 +123,11 @@ func preparePair(t *testing.T, c workload.Case) *pair {
 	}
 	p.promise, err = p.system.Promise(p.trial)
 	must(t, err)
+	if watcher, ok := p.system.(driver.DropWatcher); ok && p.promise.SlowReader == runrecord.SlowDrops {
+		p.dropWatch, err = watcher.WatchDrops(ctx, p.trial, p.server)
+		must(t, err)
+		t.Cleanup(p.dropWatch.Close)
+	}
 	return p
 }
 
@@ -252,6 +258,10 @@ func (p *pair) mustCountDrops() {
 		if counter, ok := p.system.(driver.DropCounter); ok {
 			byServer, err := counter.Dropped(p.t.Context(), p.trial, p.server)
 			must(p.t, err)
+			dropped += byServer
+		}
+		if p.dropWatch != nil {
+			byServer, _ := p.dropWatch.Dropped()
 			dropped += byServer
 		}
 		return dropped == missing

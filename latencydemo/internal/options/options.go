@@ -146,7 +146,6 @@ func (o *Options) declareHiddenFlags(f *pflag.FlagSet) {
 
 // Spec describes the trial that the flags ask for. The trial records args as its command line.
 func (o *Options) Spec(args []string, stderr io.Writer) plan.Spec {
-	_, dropsUntold := lookupEnv(o.environ, session.DropsUntoldEnv)
 	sizes := o.Sizes
 	if text, learned := lookupEnv(o.environ, session.ClimbEnv); learned {
 		if climb, err := time.ParseDuration(text); err == nil { // otherwise the trial finds it out
@@ -168,7 +167,5 @@ func (o *Options) Spec(args []string, stderr io.Writer) plan.Spec {
 		Cluster:  o.cluster,
 		Args:     args,
 		Stderr:   stderr,
-
-		DropsUntold: dropsUntold,
 	}
 }

@@ -31,7 +31,6 @@ func (t *trial) startChild(ctx context.Context, name string, doc role.Doc) (*chi
 	doc.Tag = t.tag
 	doc.Profile = t.profiling
 	doc.UsersServer = t.UsersServer
-	doc.DropsUntold = t.DropsUntold
 	if name == plan.ProcessBroker && !recorder.BrokerTraced(t.Plan, t.Machines) {
 		doc.Sizes.TraceEvery = -1 // trace nothing
 	}

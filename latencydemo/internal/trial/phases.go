@@ -104,7 +104,7 @@ func (t *trial) drainWarmup(ctx context.Context) {
 		}
 		stillArriving := warmupArrived(subs) != arrivedAtPoll
 		arrivedAtPoll = warmupArrived(subs)
-		if warmupComplete(subs, published, t.Case.Fanout) || !stillArriving && t.missingWereDropped(idle, subs, published) {
+		if warmupComplete(subs, published, t.Case.Fanout) || !stillArriving && t.missingWereDropped(ctx, idle, subs, published) {
 			return
 		}
 		subs = t.deliveries() // refresh, because asking the broker for drops may have been slow
@@ -219,7 +219,7 @@ func (t *trial) drain(ctx context.Context) {
 		stillArriving := arrived(subs) != arrivedAtPoll // then asking is pointless, and some servers take seconds to answer
 		arrivedAtPoll = arrived(subs)
 		if !stillArriving && time.Now().After(nextAsk) {
-			if t.missingWereDropped(idle, subs, published) {
+			if t.missingWereDropped(ctx, idle, subs, published) {
 				return
 			}
 			nextAsk = time.Now().Add(role.AskDropsEvery)

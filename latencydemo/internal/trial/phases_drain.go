@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -16,20 +17,28 @@ import (
 // missingWereDropped reports whether the drops counted by the broker and the clients equal the
 // deliveries missing in this phase. It does not ask the broker if the settings forbid drops. idle is
 // the IdleWatch of the phase, and published holds the messages of each stream.
-func (t *trial) missingWereDropped(idle *role.IdleWatch, subs []role.SubscriberProgress, published []int64) bool {
+//
+// If the broker's count is older than the latest delivery, it waits for the next count or the next delivery.
+func (t *trial) missingWereDropped(ctx context.Context, idle *role.IdleWatch, subs []role.SubscriberProgress, published []int64) bool {
 	if t.Lossless == runrecord.LosslessYes || t.excused().Counters {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), t.Sizes.IdleTimeout)
-	defer cancel()
 	asked := time.Now()
-	counters, err := t.broker.Counters(ctx)
-	if err == nil && counters == nil && t.Traits.DropsAsTotal {
-		counters = &role.ServerCounts{} // the drops of the client library may explain everything
-	}
-	dropsKnown := err == nil && counters != nil
-	if dropsKnown && t.dropsEqualMissing(counters, subs, published) {
-		return true
+	t.lull.goesOn(subs)
+	for counters := t.askForDrops(); counters != nil; counters = t.askForDrops() {
+		if t.dropsEqualMissing(counters, subs, published) {
+			return true
+		}
+		if counters.DroppedAge <= time.Since(t.lull.began) || t.lull.untold || ctx.Err() != nil {
+			break
+		}
+		if t.lull.untold = time.Since(t.lull.began) > role.DropsRenewal; t.lull.untold {
+			t.Warn(finding.CodeUnobserved, "the server has not told its drops within %v: lower its interval for that, as mosquitto's sys_interval",
+				role.DropsRenewal)
+		}
+		if role.Sleep(ctx, role.PollEvery); !t.lull.goesOn(t.deliveries()) {
+			break
+		}
 	}
 
 	// The drain continues. An IdleWatch ignores long intervals between polls, but the time spent asking
@@ -40,6 +49,36 @@ func (t *trial) missingWereDropped(idle *role.IdleWatch, subs []role.SubscriberP
 		c.CountAsSilent(took)
 	}
 	return false
+}
+
+// lull is a time without deliveries in a drain.
+type lull struct {
+	began   time.Time
+	arrived int64
+	untold  bool // the trial has waited in vain for a count of drops
+}
+
+// goesOn reports whether nothing has arrived since the lull began. Otherwise it begins the next.
+func (l *lull) goesOn(subs []role.SubscriberProgress) bool {
+	if n := warmupArrived(subs) + arrived(subs); n != l.arrived || l.began.IsZero() {
+		*l = lull{began: time.Now(), arrived: n}
+		return false
+	}
+	return true
+}
+
+// askForDrops returns the broker's counters, or nil if they are unknown.
+func (t *trial) askForDrops() *role.ServerCounts {
+	ctx, cancel := context.WithTimeout(context.Background(), t.Sizes.IdleTimeout)
+	defer cancel()
+	counters, err := t.broker.Counters(ctx)
+	switch {
+	case err != nil:
+		return nil
+	case counters == nil && t.Traits.DropsAsTotal:
+		return &role.ServerCounts{} // the drops of the client library may explain everything
+	}
+	return counters
 }
 
 // dropsEqualMissing reports whether deliveries are missing, and exactly as many were dropped.

@@ -109,6 +109,7 @@ type trial struct {
 	measuredPublished *role.Published
 	history           publishHistory // and during the measurement
 
+	lull    lull   // the latest
 	phaseNs *int64 // the field of Phases for the present phase
 
 	judge.Observed // filled in as the trial goes on

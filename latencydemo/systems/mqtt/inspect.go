@@ -18,9 +18,10 @@ import (
 
 // Topics on which mosquitto publishes facts about itself, as retained messages. They are no part of MQTT.
 const (
-	sysVersion = "$SYS/broker/version"
-	sysUptime  = "$SYS/broker/uptime"
-	sysDropped = "$SYS/broker/publish/messages/dropped"
+	sysVersion  = "$SYS/broker/version"
+	sysUptime   = "$SYS/broker/uptime"
+	sysDropped  = "$SYS/broker/publish/messages/dropped"
+	sysDropRate = "$SYS/broker/load/publish/dropped/1min"
 )
 
 // inspection is a connection for questions to the server.
@@ -28,18 +29,22 @@ type inspection struct {
 	*conn
 	messages chan *message
 	ended    chan struct{}
-	patience time.Duration   // how long a retained message may take after its SUBACK
+	patience time.Duration   // for a retained message
 	probed   map[string]bool // the topics to which checkTopic has sent markers
 }
 
 type message struct{ topic, payload string }
 
-func dialInspection(ctx context.Context, t *driver.Trial, s *driver.Server) (*inspection, error) {
-	in := &inspection{messages: make(chan *message, 64), ended: make(chan struct{}), patience: s.AtLeast(clients.ServerTimeout).After}
-	in.probed = map[string]bool{}
+// retainedTime returns how long a retained message may take after its SUBACK.
+func retainedTime(t *driver.Trial, s *driver.Server) time.Duration {
 	if t.UsersServer { // it may never send one; Nagle's algorithm can delay one by a delayed ACK and a round trip
-		in.patience = time.Second
+		return time.Second
 	}
+	return s.AtLeast(clients.ServerTimeout).After
+}
+
+func dialInspection(ctx context.Context, t *driver.Trial, s *driver.Server) (*inspection, error) {
+	in := &inspection{messages: make(chan *message, 64), ended: make(chan struct{}), patience: retainedTime(t, s), probed: map[string]bool{}}
 	onMessage := func(topic, payload []byte) {
 		select {
 		case in.messages <- &message{string(topic), string(payload)}:
@@ -125,9 +130,6 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	}
 	version, err := in.retained(ctx, sysVersion)                 // last, because it may cost the connection
 	facts.Server = strings.Replace(version, " version ", " ", 1) // "mosquitto version 2.0.11"
-	if err == nil && t.UsersServer {
-		facts.DroppedBefore, err = in.dropped(ctx)
-	}
 	if errors.Is(err, driver.ErrUnknown) {
 		err = nil
 	}
@@ -216,42 +218,4 @@ func withHint(err error) error {
 		return &driver.HintError{Err: err, Hint: "--system-set qos=1 uses QoS 1, and --acks none uses QoS 0"}
 	}
 	return err
-}
-
-// Dropped implements driver.DropCounter. mosquitto renews its statistics together, once in each sys_interval, and the
-// uptime changes every time. So Dropped waits for the next uptime, and then reads a count that is newer than the call.
-func (system) Dropped(ctx context.Context, t *driver.Trial, s *driver.Server) (uint64, error) {
-	in, err := dialInspection(ctx, t, s)
-	if err != nil {
-		return 0, err
-	}
-	defer in.Close()
-	if _, err := in.retained(ctx, sysUptime); err != nil {
-		return 0, err
-	}
-	within := s.AtLeast(clients.ServerTimeout).After
-	if t.UsersServer {
-		// With sys_interval 1, mosquitto takes up to 2 s. A trial asks several times, so the default of 10 s is too long.
-		within = 4 * time.Second
-	}
-	if deadline, ok := ctx.Deadline(); ok { // an unknown count is better than an error
-		within = min(within, time.Until(deadline)*9/10).Round(time.Millisecond)
-	}
-	if _, err := in.next(ctx, sysUptime, within); err != nil {
-		return 0, fmt.Errorf("%w; mosquitto needs sys_interval 1", err)
-	}
-	return in.dropped(ctx)
-}
-
-// dropped returns the count that mosquitto has published last.
-func (in *inspection) dropped(ctx context.Context) (uint64, error) {
-	text, err := in.retained(ctx, sysDropped)
-	if err != nil {
-		return 0, err
-	}
-	n, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		return 0, fmt.Errorf("%w: %s is %q", driver.ErrUnknown, sysDropped, text)
-	}
-	return n, nil
 }

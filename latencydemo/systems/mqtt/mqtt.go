@@ -245,7 +245,7 @@ func mosquittoConfig(t *driver.Trial, at driver.Listen) string {
 		"log_dest stderr\n" +
 		"log_type error\n" +
 		"log_type warning\n" +
-		"sys_interval 1\n" + // publish server statistics as often as possible, for Dropped
+		"sys_interval 1\n" + // publish server statistics as often as possible, for WatchDrops
 		"max_queued_bytes 0\n" // unlimited, so that only max_queued_messages applies
 	// When started as root, mosquitto would switch to a user who cannot read the TLS key.
 	if me, err := user.Current(); err == nil {

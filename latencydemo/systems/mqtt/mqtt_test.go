@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"felix/internal/plan/workload"
-	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"
@@ -40,14 +39,17 @@ func TestMQTTWithoutSYS(t *testing.T) {
 	}
 }
 
-// A count that is older than the run says nothing about the run.
+// A run that misses nothing needs no fresh count. Each trial of a gate once waited seconds for one.
 func TestMQTTWithStaleCount(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	r := systemtest.MustRunOn(t, mqtt.StartMosquitto(t, "sys_interval 300", ""), "", workload.Case{System: workload.SystemMQTT})
-	trialtest.MustBeComplete(t, r)
-	if r.Counts.Dropped.Subscriber != nil || !strings.Contains(strings.Join(r.Warnings, "\n"), "sys_interval 1") {
-		t.Errorf("drops %v, warnings %q: want unknown drops, and advice", r.Counts.Dropped.Subscriber, r.Warnings)
+	s := mqtt.StartMosquitto(t, "sys_interval 50", "")
+	for _, alone := range []bool{false, true} {
+		r := systemtest.MustRunOn(t, s, "", workload.Case{System: workload.SystemMQTT, NoSubscribers: alone})
+		trialtest.MustBeComplete(t, r)
+		if strings.Contains(strings.Join(r.Warnings, "\n"), "drops") {
+			t.Errorf("warnings %q: want none about drops", r.Warnings)
+		}
 	}
 }
 
@@ -186,19 +188,4 @@ func TestMQTTRaisesItsWindowOnUsersServer(t *testing.T) {
 	c.Batch, c.Acks = 100, workload.AcksPerBatch
 	c.SystemSet = map[string]string{"max_queued_messages": "0", "version": "3.1.1", "qos": "2", "keep_alive": "30s"}
 	trialtest.MustBeComplete(t, systemtest.MustRunOn(t, s, "", c))
-}
-
-// Every trial of a gate waited 4 s for a count that a stock mosquitto does not send so soon.
-func TestMQTTIsNotAskedAgain(t *testing.T) {
-	racetest.Heavy(t)
-	t.Parallel()
-	s := mqtt.StartMosquitto(t, "", "") // it would answer
-	c := workload.Case{System: workload.SystemMQTT, Topology: workload.TopologyExternal, SystemSet: map[string]string{"tls": "off"}}
-	r := trialtest.Run(t, c, func(spec *plan.Spec) {
-		spec.External, spec.DropsUntold = &plan.External{Addr: s.Addr, Stream: "latency"}, true
-	})
-	trialtest.MustBeComplete(t, r)
-	if r.Counts.Dropped.Subscriber != nil || !r.Has(finding.CodeUnobserved) {
-		t.Errorf("drops %v, warnings %q: want unknown drops, and a warning", r.Counts.Dropped.Subscriber, r.Warnings)
-	}
 }

@@ -65,7 +65,7 @@ func TestMQTTOfflineBeyondTheQueue(t *testing.T) {
 	cases := map[string]workload.Case{"5": offline(backlog, "5", "1"), "3.1.1": offline(backlog, "3.1.1", "1")}
 	together(t, cases, func(t *testing.T, c workload.Case) {
 		c.Rate, c.Batch = 2500, 10
-		r := runOn(t, mqtt.StartMosquitto(t, "", "").Addr, c, briefly)
+		r := runOn(t, mqtt.StartMosquitto(t, "sys_interval 10", "").Addr, c, briefly) // the default
 		missing := r.Counts.Expected - r.Counts.Delivered
 		t.Logf("%d of %d messages are missing", missing, r.Counts.Expected)
 		if dropped := r.Counts.Dropped.Subscriber; missing < backlog-2*queue || dropped == nil || *dropped != missing {

@@ -92,8 +92,8 @@ func (x fitter) tryOnBase(caseIndex int, r reduction) (obstacle, error) {
 	}
 	twin := session.CanTakeTurns(x.Stop.Soft, nil, caseIndex, x.Arms...) // base must keep up while it shares the CPUs
 	var f finding.Finding
-	for _, repeated := range []bool{false, true} {
-		if f, err = x.Rehearse(&base.Arm, twin, repeated); err != nil || !f.Found() || f.Blame == finding.BlameMachine {
+	for range 2 {
+		if f, err = x.Rehearse(&base.Arm, twin); err != nil || !f.Found() || f.Blame == finding.BlameMachine {
 			return obstacle{}, err
 		}
 	}

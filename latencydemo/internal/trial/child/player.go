@@ -156,7 +156,6 @@ func (r *player) readDoc(in *bufio.Reader) error {
 		return fmt.Errorf("read the document: %w", err)
 	}
 	r.plan = &plan.Plan{Spec: plan.Spec{Case: r.doc.Case, Sizes: r.doc.Sizes, Stderr: os.Stderr}, Payload: r.doc.Payload, UsersServer: r.doc.UsersServer}
-	r.plan.DropsUntold = r.doc.DropsUntold
 	r.plan.Settings, err = settings.Unmarshal(r.doc.Settings, &r.plan.Broker, &r.plan.Client, &r.plan.Transport)
 	if err != nil {
 		return err

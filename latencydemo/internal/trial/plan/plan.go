@@ -32,8 +32,6 @@ type Spec struct {
 	Simulated *SimulatedBroker // a fake that replaces the broker
 	Cluster   *Cluster         // the machines of the cluster topology; Resolve does not need it
 
-	DropsUntold bool // earlier trials have waited in vain for the server's count of drops, so this one does not ask
-
 	SimulatedMachine *SimulatedMachine // nil on a real machine
 
 	Login Login // for the server of External or Serve

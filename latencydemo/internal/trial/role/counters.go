@@ -69,8 +69,9 @@ type ServerCounts struct {
 	// Checkpoints describes the broker's checkpoints, 3 to 6.
 	Checkpoints []runrecord.Checkpoint `json:"checkpoints"`
 	// Dropped is the total number of deliveries dropped by a server other than Felix. Such a server
-	// sets no other field.
-	Dropped uint64 `json:"dropped"`
+	// sets no other field but DroppedAge, the time since it has told that number.
+	Dropped    uint64        `json:"dropped"`
+	DroppedAge time.Duration `json:"dropped_age_ns,omitempty"`
 	// Loops counts the wake-ups of the broker's goroutines.
 	Loops []LoopCounts `json:"loops"`
 

@@ -43,7 +43,6 @@ type Doc struct {
 	Profile  *ProfileDoc     `json:"profile,omitempty"`
 
 	UsersServer bool `json:"users_server,omitempty"` // see driver.Trial
-	DropsUntold bool `json:"drops_untold,omitempty"` // see plan.Spec
 
 	// Set only in a trial on several machines.
 	Rank         bool  `json:"rank,omitempty"`           // the process has no role and only monitors its machine

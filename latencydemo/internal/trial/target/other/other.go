@@ -310,6 +310,7 @@ type runningServer struct {
 	prepared     *role.Prepared              // set by prepare
 	remove       func(context.Context) error // deletes what prepare has created on the server; may be nil
 	spareNodes   []*driver.Server            // through which remove is tried if the node of target has ended
+	dropWatch    driver.DropWatch            // nil unless the driver is a DropWatcher
 	dropsUnknown error                       // why the server does not tell its drops; nil if it does or was not asked
 }
 
@@ -338,7 +339,10 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 	if err := s.addTLSFacts(ctx); err != nil {
 		return s.prepareError(err)
 	}
-	return s.learn(s.prepared)
+	if err := s.learn(s.prepared); err != nil {
+		return err
+	}
+	return s.watchDrops(ctx)
 }
 
 // prepareError adds advice to an error of Prepare or Inspect.
@@ -393,33 +397,12 @@ func (s *runningServer) Mark(context.Context, int64) error {
 // Freeze implements role.Freezer.
 func (s *runningServer) Freeze() { s.process.Freeze() }
 
-// Counters asks the server for its number of dropped messages. It returns nil if the server never drops or does not tell.
-func (s *runningServer) Counters(ctx context.Context) (*role.ServerCounts, error) {
-	counting, ok := s.system.(driver.DropCounter)
-	if !ok || s.lossless() != runrecord.LosslessNo || s.dropsUnknown != nil {
-		return nil, nil
-	}
-	if s.plan.DropsUntold {
-		s.dropsUnknown = errors.New("it did not tell them to earlier trials, whose warnings say why")
-		return nil, nil
-	}
-	n, err := counting.Dropped(ctx, &s.trial, s.target)
-	if errors.Is(err, driver.ErrUnknown) {
-		s.dropsUnknown = err
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("ask the server how much it dropped: %w", err)
-	}
-	if s.facts != nil && s.facts.DroppedBefore <= n { // a lower count means that the server has restarted
-		n -= s.facts.DroppedBefore
-	}
-	return &role.ServerCounts{Dropped: n}, nil
-}
-
 // Stop returns the server's counters and resource usage, and cleans up. The server itself keeps running.
 func (s *runningServer) Stop(ctx context.Context) (*role.Result, error) {
 	counts, err := s.Counters(ctx)
+	if s.dropWatch != nil {
+		s.dropWatch.Close()
+	}
 	const noHint = ""
 	r := &role.Result{Server: counts, Process: s.process.Result(noHint)}
 	if held := s.plan.Held; held != nil && held.Lines != "" {

@@ -1,0 +1,142 @@
+package mqtt
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"felix/latencydemo/driver"
+)
+
+// mosquitto renews its statistics together, a second after each sys_interval. It sends the uptime first, and then the values that
+// have changed. Before version 2.0.16, it retains each for only a minute.
+
+const (
+	// renewalTime is allowed for the values that follow an uptime, which Nagle's algorithm delays.
+	renewalTime = 500 * time.Millisecond
+	// shortestInterval is the time between two renewals with sys_interval 1.
+	shortestInterval = 2 * time.Second
+)
+
+// dropWatch is a connection that stays subscribed to the statistics.
+type dropWatch struct {
+	*conn
+	uptimes chan struct{} // gets a value for the retained uptime, and for the next
+
+	mu               sync.Mutex
+	previous, latest statistics
+	counted          bool // a count has arrived
+	before, count    uint64
+}
+
+// statistics are those of one renewal.
+type statistics struct {
+	at       time.Time
+	uptime   time.Duration
+	dropRate float64 // a minute, as a moving average
+}
+
+// WatchDrops implements driver.DropWatcher.
+func (m system) WatchDrops(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.DropWatch, error) {
+	if t.Facts != nil && t.Facts.Server == "" {
+		return nil, fmt.Errorf("%w: no message on %s", driver.ErrUnknown, sysVersion)
+	}
+	w := &dropWatch{uptimes: make(chan struct{}, 2)}
+	var err error
+	if w.conn, err = dial(ctx, t, s, connHooks{onMessage: w.take, idle: true}); err != nil {
+		return nil, err
+	}
+	if err := w.subscribe(ctx, retainedTime(t, s), isMosquitto(t)); err != nil {
+		w.Close()
+		return nil, fmt.Errorf("%w: %w", driver.ErrUnknown, err)
+	}
+	// A run that was interrupted has not waited for the count of its drops, which must not pass for those of this one.
+	if room := m.MaxBacklog(t); t.UsersServer && int64(t.Case.Backlog) > room && w.awaitUptime(ctx, shortestInterval+renewalTime) {
+		w.awaitUptime(ctx, renewalTime)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.before = w.count
+	}
+	return w, nil
+}
+
+// subscribe asks for the uptime last, so that the other retained values have come when it does.
+func (w *dropWatch) subscribe(ctx context.Context, patience time.Duration, countMayExpire bool) error {
+	topics := []string{sysDropped, sysUptime}
+	if countMayExpire {
+		topics = []string{sysDropped, sysDropRate, sysUptime}
+	}
+	for _, topic := range topics {
+		if err := w.subscribeTo(ctx, topic, 0, sendRetained); err != nil {
+			return err
+		}
+	}
+	if !w.awaitUptime(ctx, patience) {
+		return fmt.Errorf("no message on %s within %v", sysUptime, patience)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.counted && !countMayExpire {
+		return fmt.Errorf("no message on %s", sysDropped)
+	}
+	return nil
+}
+
+func (w *dropWatch) awaitUptime(ctx context.Context, within time.Duration) (came bool) {
+	select {
+	case <-w.uptimes:
+		return true
+	case <-time.After(within):
+	case <-ctx.Done():
+	}
+	return false
+}
+
+func (w *dropWatch) take(topic, payload []byte) {
+	value, err := strconv.ParseFloat(strings.TrimSuffix(string(payload), " seconds"), 64)
+	if err != nil || value < 0 {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch string(topic) {
+	case sysUptime:
+		w.previous = w.latest
+		w.latest.at, w.latest.uptime = time.Now(), time.Duration(value)*time.Second
+		select {
+		case w.uptimes <- struct{}{}:
+		default:
+		}
+	case sysDropRate:
+		w.latest.dropRate = value
+	case sysDropped:
+		w.count = uint64(value)
+		switch {
+		case w.latest.at.IsZero(): // it was retained
+			w.before = w.count
+		case !w.counted && w.latest.dropRate > w.previous.dropRate: // the count before it has expired
+			w.before = w.count - min(w.count, dropsBetween(w.previous, w.latest))
+		}
+		w.counted = true
+	}
+}
+
+// dropsBetween undoes one step of the moving average, whose two decimals are enough for an exact result.
+func dropsBetween(from, to statistics) uint64 {
+	minutes := max(time.Second, to.uptime-from.uptime).Minutes()
+	decay := math.Exp(-minutes)
+	return uint64(math.Round((to.dropRate - decay*from.dropRate) / (1 - decay) * minutes))
+}
+
+func (w *dropWatch) Dropped() (n uint64, age time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if age = time.Since(w.latest.at); age < renewalTime && !w.previous.at.IsZero() {
+		age = time.Since(w.previous.at)
+	}
+	return w.count - min(w.count, w.before), age
+}

@@ -21,3 +21,10 @@ func TestLongRunIsAnnouncedOnce(t *testing.T) {
 		t.Errorf("stderr:\n%s", said)
 	}
 }
+
+func TestDryRunStatesTheLimits(t *testing.T) {
+	const want = "at most    16m a trial: warm-up 7m, measurement 3m, drain 5m, rest 3m\n"
+	if _, output := runBench("--dry-run", "--duration", "3s"); !strings.Contains(output, want) {
+		t.Errorf("got\n%s\nwant %q", output, want)
+	}
+}

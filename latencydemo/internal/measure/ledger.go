@@ -95,6 +95,7 @@ func LedgerOf(accounts []SubscriberAccount) Ledger {
 		l.Expected += a.Expected
 		l.Delivered += a.Delivered
 		l.Lost += a.Lost
+		l.NotAwaited += a.NotAwaited
 		l.Unaccounted += a.Unaccounted
 		l.FinalRead = l.FinalRead.Plus(a.FinalRead)
 		l.Unexpected += a.Unexpected

@@ -59,6 +59,7 @@ type Receiver struct {
 
 	// Counts of all other messages. Owned by the same goroutine.
 	warmup     WarmupReceived // without Publishers
+	warmupNs   int64          // the sum of its latencies
 	lateWarmup uint64         // the warm-up messages that arrived after Mark
 	foreign    uint64         // from another run or stream, or from an unknown publisher
 	corrupt    uint64         // wrong length, unreadable stamp or wrong content
@@ -71,6 +72,7 @@ type Receiver struct {
 
 	// Copies through which Progress and Heads read the counters from other goroutines.
 	progressWarmup   atomic.Int64
+	progressWarmupNs atomic.Int64
 	progressMeasured atomic.Int64
 	progressBytes    atomic.Int64
 	progressPassed   atomic.Int64
@@ -180,7 +182,7 @@ func (r *Receiver) record(payload []byte, now int64) {
 		r.switchLane(stamp.Publisher)
 	}
 	if stamp.Phase == stamped.PhaseWarmup {
-		r.recordWarmup(stamp.Seq, now)
+		r.recordWarmup(stamp, now)
 		return
 	}
 
@@ -292,6 +294,7 @@ func anyAccepts(fillers []*stamped.Filler, payload []byte) bool {
 // costs ten times as much as a load.
 func (r *Receiver) storeProgress() {
 	if n := int64(r.warmup.Delivered); r.progressWarmup.Load() != n {
+		r.progressWarmupNs.Store(r.warmupNs)
 		r.progressWarmup.Store(n)
 	}
 	if n := int64(r.delivered); r.progressMeasured.Load() != n {
@@ -311,6 +314,8 @@ func (r *Receiver) Progress() Progress {
 		Bytes:    r.progressBytes.Load(),
 		Passed:   r.progressPassed.Load(),
 		Latency:  r.progressLatency.Load(),
+
+		WarmupLatencies: r.progressWarmupNs.Load(),
 	}
 }
 

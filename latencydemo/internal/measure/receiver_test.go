@@ -64,7 +64,7 @@ func TestReceiverSortsMessages(t *testing.T) {
 	if res.EndToEnd.N() != 2 || res.Network.N() != 2 {
 		t.Errorf("%d and %d latencies, want those of the 2 deliveries", res.EndToEnd.N(), res.Network.N())
 	}
-	if p := r.Progress(); p != (measure.Progress{Warmup: 1, Measured: 2, Bytes: 2 * payload, Passed: 3, Latency: 1e6}) {
+	if p := r.Progress(); p != (measure.Progress{Warmup: 1, WarmupLatencies: 1_000_000, Measured: 2, Bytes: 2 * payload, Passed: 3, Latency: 1e6}) {
 		t.Errorf("Progress = %+v", p)
 	}
 }

@@ -219,6 +219,7 @@ func (s *Sender) Completed(b Batch, now int64) {
 	defer r.storeProgress()
 	if b.Phase == stamped.PhaseWarmup {
 		r.warmup.Delivered += uint64(b.Count)
+		r.warmupNs += (now - b.Intended) * int64(b.Count)
 		return
 	}
 	r.delivered += uint64(b.Count)
@@ -266,6 +267,8 @@ type Progress struct {
 	Bytes    int64 // payload bytes of the measured messages
 	Passed   int64 // measured messages that were received or skipped; always 0 for a Sender
 	Latency  int64 // mean of the measured messages, in ns; always 0 for a Sender
+
+	WarmupLatencies int64 // the sum over the messages of Warmup, in ns
 }
 
 // AddExpected adds to perStream, which has an element for each stream, how many messages of the given phase every subscriber

@@ -7,7 +7,7 @@ import (
 	"felix/latencydemo/internal/measure/stamped"
 )
 
-// The messages of the warm-up are not timed, but they are accounted for like the measured ones.
+// The messages of the warm-up enter no histogram, but they are accounted for like the measured ones.
 
 // WarmupReceived is what one subscriber received of the warm-up. Its fields mean what those of ReceiverResult do.
 type WarmupReceived struct {
@@ -78,8 +78,8 @@ func (l *warmupLane) received(publisher uint32, maxRanges int) Received {
 }
 
 // recordWarmup notes an intact message of the warm-up in the current lane.
-func (r *Receiver) recordWarmup(seq uint64, now int64) {
-	switch r.current.warmup.record(r.group, seq) {
+func (r *Receiver) recordWarmup(stamp stamped.Stamp, now int64) {
+	switch r.current.warmup.record(r.group, stamp.Seq) {
 	case outcomeDuplicate:
 		r.warmup.Duplicate++
 		if r.redelivering {
@@ -95,6 +95,7 @@ func (r *Receiver) recordWarmup(seq uint64, now int64) {
 		}
 	}
 	r.warmup.Delivered++
+	r.warmupNs += now - stamp.Intended
 	if mark := r.markAt.Load(); mark != 0 && now >= mark {
 		r.lateWarmup++
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"felix/internal/cli/caseflags"
 	"felix/internal/felix/settings"
@@ -21,7 +22,7 @@ import (
 func (o *Options) PrintDryRun(w io.Writer, plan *plan.Plan, probe workload.Case) {
 	if o.JSONToStdout() {
 		described := plan.Describe()
-		described.Warnings = plan.Warnings.Texts()
+		described.Warnings, described.LongestNs = plan.Warnings.Texts(), int64(plan.Times().Longest())
 		_ = json.NewEncoder(w).Encode(described) // Main checks whether stdout could be written
 		return
 	}
@@ -46,6 +47,7 @@ func printPlan(w io.Writer, p *plan.Plan) {
 		fmt.Fprintf(w, "guarantee  %s\n", described.Promise)
 	}
 	fmt.Fprintf(w, "sizes      %s\n", sizesText(&p.Sizes))
+	fmt.Fprintf(w, "at most    %s\n", limitsText(p.Times()))
 	for _, text := range p.Warnings.Texts() {
 		fmt.Fprintf(w, "warning    %s\n", text)
 	}
@@ -113,4 +115,17 @@ func sizesText(s *plan.Sizes) string {
 		text += fmt.Sprintf(", duration %v", s.Duration)
 	}
 	return text
+}
+
+// limitsText says how long a trial and its phases can take if the server is slow. It rounds up to minutes.
+func limitsText(t plan.Times) string {
+	minutes := func(d time.Duration) string {
+		return strings.TrimSuffix((d + time.Minute - 1).Truncate(time.Minute).String(), "0s")
+	}
+	text := fmt.Sprintf("%s a trial: warm-up %s, measurement %s, drain %s",
+		minutes(t.Longest()), minutes(t.Warmup.Limit+t.WarmupDrain.Limit), minutes(t.Measure.Limit), minutes(t.Drain.Limit))
+	if t.FinalRead.Limit > 0 {
+		text += ", final read " + minutes(t.FinalRead.Limit)
+	}
+	return text + ", rest " + minutes(t.Start.Limit+t.End.Limit)
 }

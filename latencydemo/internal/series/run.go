@@ -98,20 +98,21 @@ func printLines(w io.Writer, adders ...func(*display.Page)) {
 const progressInterval = 200 * time.Millisecond // minimum time between redraws
 
 // runWithProgress runs one trial (benchmark run) and shows its progress in a status line on stderr.
-// There is no such line if stderr is not a terminal, or if the user gave "--json -".
+// There is no such line if stderr is not a terminal, or if the user gave "--json -". A phase that overruns always gets a line.
 func runWithProgress(ctx context.Context, o *options.Options, plan *plan.Plan, stderr io.Writer) (*recorder.Outcome, error) {
+	live := cli.NewLive(stderr)
+	plan.Overrun = func(phase, text string) { live.Println(fmt.Sprintf("latencydemo: %s: %s", phase, text)) }
 	// A child process always gets "--json -" from its parent, regardless of the user's flags.
 	userWantsJSON := o.JSONToStdout() && !o.HasParent()
 	if !userWantsJSON {
-		clearLine := showProgress(plan, stderr)
+		clearLine := showProgress(plan, live)
 		defer clearLine()
 	}
 	return trial.Run(ctx, plan)
 }
 
 // showProgress sets plan.Progress to a callback that redraws the status line, if stderr is a terminal.
-func showProgress(p *plan.Plan, stderr io.Writer) (clearLine func()) {
-	live := cli.NewLive(stderr)
+func showProgress(p *plan.Plan, live *cli.Live) (clearLine func()) {
 	if !live.Shown() {
 		return func() {}
 	}

@@ -9,7 +9,6 @@ import (
 	"felix/internal/plan/levels"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/trial/plan"
-	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/target/sut"
 )
@@ -32,7 +31,7 @@ func Check(ctx context.Context, p *plan.Plan) (Checked, error) {
 	if t.target, err = target.For(t.Plan); err != nil {
 		return Checked{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, role.StartTimeout+t.Serve.StartTime()+t.Sizes.ExtraPatience())
+	ctx, cancel := context.WithTimeout(ctx, plan.StartTimeout+t.Serve.StartTime()+t.Sizes.ExtraPatience())
 	defer cancel()
 	err = sut.OutOfTime(ctx, t.Plan, t.startServer(ctx))
 	if r := t.stopSide("broker", t.broker); r != nil {

@@ -16,7 +16,9 @@
 // A trial has a broker, subscribers and publishers. The topology says which of them run in separate processes. The process that
 // drives the trial is called the runner. A trial has four phases: a warm-up; a barrier, at which publishing stops until
 // everything has arrived; the measure phase; and a drain, which waits for the last deliveries. Every wait has a timeout, so a
-// lost message never hangs a trial. What accompanies the phases, such as slices, profiles or a crowd, is a companion, which acts
+// lost message never hangs a trial, and every phase has a limit in plan.Times, so a trickle does not either.
+//
+// What accompanies the phases, such as slices, profiles or a crowd, is a companion, which acts
 // at named moments between them.
 //
 // The mark is the moment at which the warm-up ends and measuring begins. Counts since the mark leave out the warm-up.

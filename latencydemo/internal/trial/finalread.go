@@ -2,6 +2,7 @@ package trial
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
@@ -30,66 +32,114 @@ func readBack(ctx context.Context, t *trial) {
 		t.Warn(finding.CodeUnobserved, "the driver has no final read, so it is unknown whether %s holds the messages", t.Case.System)
 		return
 	}
-	accounts := recorder.Unexplained(t.Plan, t.Observed)
-	if len(accounts) == 0 {
-		return
-	}
-	r := &finalRead{
-		store: t.target.(sut.Store), access: t.access, nodes: t.access.KnownNodes(), streams: map[int]map[int]*measure.Search{},
-		patience: max(t.Sizes.IdleTimeout, 30*time.Second, t.excused().SlowAnswer), unacked: t.Case.OnlyWrites(), retention: newRetention(t),
-	}
-	fillers := drive.Fillers(t.Plan)
-	t.Searches = map[string]*measure.Search{}
-	_, t.ReadExactly = driver.Find(t.Case.System).(driver.ExactReader)
-	for i, both := range accounts {
-		a := both.Measured
-		if r.streams[a.Stream] == nil {
-			r.streams[a.Stream] = map[int]*measure.Search{}
+	legs := []leg{outwardLeg(t)}
+	for _, kind := range workload.KindsOf(&t.Case) {
+		if further := kinds[kind].leg; further != nil {
+			legs = append(legs, further(t))
 		}
-		t.Searches[a.ID] = measure.NewSearch(&a, t.tag, fillers)
-		t.Searches[a.ID].AddWarmup(&both.Warmup)
-		r.retention.accounts[t.Searches[a.ID]] = both
-		r.streams[a.Stream][i%max(1, t.Case.Fanout)] = t.Searches[a.ID]
 	}
-	if server, ours := t.broker.(*child.Handle); ours && (!server.Healthy() || t.excused().NoServer) {
-		t.SearchFailure = "the server is gone"
-		return
+	clock := t.newClock(plan.PhaseFinalRead, t.Times().FinalRead)
+	if t.OutOfTime { // the server will be no faster now
+		clock.Limit = t.Sizes.IdleTimeout
 	}
-	done := make(chan error)
-	go func() { done <- r.run(ctx) }()
-	for {
-		select {
-		case <-time.After(role.PollEvery):
-			t.report(plan.Progress{Phase: plan.PhaseFinalRead})
-		case err := <-done:
-			if err != nil {
-				t.SearchFailure = err.Error()
-			}
-			if ctx.Err() != nil {
-				t.interrupt()
-			}
-			return
+	for _, l := range legs {
+		if err := t.readLeg(ctx, l, clock); err != nil {
+			t.SearchFailure = cmp.Or(t.SearchFailure, err.Error())
 		}
 	}
 }
 
-// finalRead asks a server for its messages until it has an answer for each stream.
-type finalRead struct {
-	store     sut.Store
-	access    *role.Access
-	nodes     []string
-	streams   map[int]map[int]*measure.Search // by stream and group
-	patience  time.Duration                   // for which attempts are repeated since progressAt
-	unacked   bool                            // nothing has shown that the server has read what was written
-	retention retention
+// leg is a part of the way of a message on which the server stores it, with what is missing there.
+type leg struct {
+	streams map[int]map[int]*measure.Search // by stream and group; a search may span several streams
+	// pooled says that a stream has the messages of all groups in its only queue.
+	pooled    bool
+	retention *retention // nil if no limit of a stream can explain a missing message
+}
 
-	progressAt time.Time // when a missing message was found, or a stream was finished
+func (l *leg) add(stream, group int, s *measure.Search) {
+	if l.streams == nil {
+		l.streams = map[int]map[int]*measure.Search{}
+	}
+	if l.streams[stream] == nil {
+		l.streams[stream] = map[int]*measure.Search{}
+	}
+	l.streams[stream][group] = s
+}
+
+// outwardLeg is the way from the publishers to the subscribers.
+func outwardLeg(t *trial) leg {
+	accounts := recorder.Unexplained(t.Plan, t.Observed)
+	if len(accounts) == 0 {
+		return leg{}
+	}
+	l, fillers := leg{retention: new(newRetention(t))}, drive.Fillers(t.Plan)
+	t.Searches = map[string]*measure.Search{}
+	_, t.ReadExactly = driver.Find(t.Case.System).(driver.ExactReader)
+	for i, both := range accounts {
+		s := both.NewSearch(t.tag, fillers)
+		t.Searches[both.Measured.ID], l.retention.accounts[s] = s, both
+		l.add(both.Measured.Stream, i%max(1, t.Case.Fanout), s)
+	}
+	return l
+}
+
+// readLeg runs the final read of l until the clock expires. It returns why a search is not complete, or nil.
+func (t *trial) readLeg(ctx context.Context, l leg, clock *phaseClock) error {
+	if len(l.streams) == 0 {
+		return nil
+	}
+	if server, ours := t.broker.(*child.Handle); ours && (!server.Healthy() || t.excused().NoServer) {
+		return errors.New("the server is gone")
+	}
+	r := &finalRead{
+		leg: l, store: t.target.(sut.Store), access: t.access, nodes: t.access.KnownNodes(),
+		patience: max(t.Sizes.IdleTimeout, 30*time.Second, t.excused().SlowAnswer), unacked: t.Case.OnlyWrites(),
+	}
+	readCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan error)
+	go func() { done <- r.run(readCtx) }()
+	for clock.resume(); ; {
+		select {
+		case <-time.After(role.PollEvery):
+			t.report(plan.Progress{Phase: plan.PhaseFinalRead})
+			if clock.expired(func() string { return "the server to hand out the messages that it holds" }) {
+				cancel()
+			}
+		case err := <-done:
+			if ctx.Err() != nil {
+				t.interrupt()
+			} else if err != nil && readCtx.Err() != nil {
+				return fmt.Errorf("the server had not handed out everything after %v", clock.Limit)
+			}
+			return err
+		}
+	}
+}
+
+// finalRead asks a server for the messages of a leg until it has an answer for each stream.
+type finalRead struct {
+	leg
+	store    sut.Store
+	access   *role.Access
+	nodes    []string
+	patience time.Duration // for which attempts are repeated since progressAt
+	unacked  bool          // nothing has shown that the server has read what was written
+
+	unread     map[*measure.Search]int // the streams of each that have not been read to their end
+	progressAt time.Time               // when a missing message was found, or a stream was finished
 }
 
 // run returns why a stream could not be read to its end, or nil. Streams take turns, so that one does not hide the others.
 func (r *finalRead) run(ctx context.Context) (failure error) {
 	const retryPause = 200 * time.Millisecond
-	r.progressAt = time.Now()
+	r.progressAt, r.unread = time.Now(), map[*measure.Search]int{}
+	for _, searches := range r.streams {
+		for _, s := range searches {
+			r.unread[s]++
+		}
+	}
 	for queue, node := slices.Sorted(maps.Keys(r.streams)), 0; len(queue) > 0; queue = queue[1:] {
 		if ctx.Err() != nil {
 			return errors.New("the run was interrupted")
@@ -112,15 +162,22 @@ func (r *finalRead) run(ctx context.Context) (failure error) {
 // read makes one attempt. It goes on after all is found, since the rest may be duplicates. It gives up a third of the patience
 // after that, or after the node's latest message.
 func (r *finalRead) read(ctx context.Context, stream int, node string) error {
-	searches, open := r.streams[stream], 0
-	log := r.retention.newLog(stream)
-	reading := driver.Reading{Stream: stream, Log: log}
+	searches := r.streams[stream]
+	var groups []int
 	for _, group := range slices.Sorted(maps.Keys(searches)) {
 		if !searches[group].Done() {
-			reading.Groups = append(reading.Groups, group)
+			groups = append(groups, group)
 			searches[group].Rewind()
-			open++
 		}
+	}
+	reading, open := driver.Reading{Stream: stream, Groups: groups}, len(groups)
+	if r.pooled {
+		reading.Groups = []int{0}
+	}
+	settle := func() error { return nil }
+	if r.retention != nil {
+		log := r.retention.newLog(stream)
+		reading.Log, settle = log, func() error { return r.retention.settle(log, searches) }
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -130,9 +187,9 @@ func (r *finalRead) read(ctx context.Context, stream int, node string) error {
 		if open > 0 {
 			silence.Reset(r.patience / 3)
 		}
-		for _, group := range reading.Groups {
+		for _, group := range groups {
 			switch s := searches[group]; {
-			case from != group && from != driver.AllGroups:
+			case from != group && from != driver.AllGroups && !r.pooled:
 			case bytes.Equal(payload, driver.Misaddressed()):
 				s.OfferMisaddressed()
 			case s.Offer(payload):
@@ -156,7 +213,8 @@ func (r *finalRead) read(ctx context.Context, stream int, node string) error {
 		return errors.New("messages may still be on their way")
 	}
 	for _, s := range searches {
-		s.Complete = true
+		r.unread[s]--
+		s.Complete = r.unread[s] == 0
 	}
-	return r.retention.settle(log, searches)
+	return settle()
 }

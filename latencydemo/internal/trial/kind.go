@@ -32,7 +32,7 @@ type polled struct {
 type behaviour struct {
 	hook      func(*trial) hook // called when the measurement begins
 	companion *companion        // kinds may share one, which then acts once
-	readBack  step              // follows the final read of the streams of the load
+	leg       func(*trial) leg  // for the final read of a kind whose messages go on from the subscribers
 	// ended returns the messages that have reached their end, for a kind whose messages go on from the subscribers.
 	ended func(t *trial, subs []role.SubscriberProgress) []role.SubscriberProgress
 }
@@ -49,7 +49,7 @@ var kinds = map[*workload.RunKind]behaviour{
 	workload.IdleRun:       {companion: crowding},
 	workload.ChurnRun:      {companion: crowding},
 	workload.AloneRun:      {},
-	workload.ReplyRun:      {ended: repliesBack, readBack: readReplies},
+	workload.ReplyRun:      {ended: repliesBack, leg: replyLeg},
 }
 
 // hooks are those of all kinds of a case, the leading one first.

@@ -3,12 +3,12 @@ package trial
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
+	"felix/latencydemo/internal/trial/judge"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -40,14 +40,49 @@ func (t *trial) deliveries() []role.SubscriberProgress {
 	return subs
 }
 
-// warmupPhase publishes until QUIC has settled on a packet size and a congestion window. It reports
-// whether the trial can continue.
-func (t *trial) warmupPhase(ctx context.Context) bool {
+// warmUp runs all parts of the warm-up, each with its drain. It reports whether the publishers and the time have lasted.
+func (t *trial) warmUp(ctx context.Context) bool {
+	times := t.Times()
+	publishing, draining := t.newClock(plan.PhaseWarmup, times.Warmup), t.newClock(plan.PhaseWarmup, times.WarmupDrain)
+	for t.warmupPhase(ctx, publishing) {
+		t.drainWarmup(ctx, draining)
+		if !t.warmupPublished.Continues || ctx.Err() != nil || t.WasCutShort() {
+			return !t.OutOfTime
+		}
+	}
+	return false
+}
+
+// watchLatency returns a function that takes each poll of the warm-up, and reports whether it is over. Unless Sizes.WatchLatency is
+// set and this is the first part, that is for the publishers to say.
+func (t *trial) watchLatency() func([]role.SubscriberProgress) bool {
+	watch, began := judge.LatencyWatch{StartsCold: t.Case.System.Traits().ColdTime > 0}, time.Now()
+	watching := t.Sizes.WatchLatency && t.warmupPublished == nil
+	return func(subs []role.SubscriberProgress) (over bool) {
+		if !watching {
+			return false
+		}
+		var latencies int64
+		for _, s := range subs {
+			latencies += s.WarmupLatencies
+		}
+		watching = !watch.Settled(time.Since(began), warmupArrived(subs), latencies) || !t.pubs.Progress().Warm
+		if !watching && watch.Falling {
+			t.Warn(finding.CodeStillFalling, "the latency was still falling after %v of warm-up: give the server more time with --warmup, as 2m",
+				workload.MaxWarmupTime)
+		}
+		return !watching
+	}
+}
+
+// warmupPhase publishes one part of the warm-up. It reports whether the trial can continue.
+func (t *trial) warmupPhase(ctx context.Context, clock *phaseClock) bool {
 	t.awaitHiddenNodes(ctx)
 	idle := t.watchPhase()
 	rest := restPolls{slicer: t.slicer}
 	var stalledSince time.Time
-	endIfStalled := func() (end bool) {
+	isWarm := t.watchLatency()
+	poll := func() (end bool) {
 		t.report(plan.Progress{Phase: plan.PhaseWarmup})
 		subs := t.arrivals()
 		if t.abortIfServerEndedSubscriber(subs) {
@@ -55,7 +90,7 @@ func (t *trial) warmupPhase(ctx context.Context) bool {
 		}
 		if !idle.Stalled(warmupArrived(subs) + rest.poll()) {
 			stalledSince = time.Time{}
-			return false
+			return isWarm(subs)
 		}
 		if stalledSince.IsZero() {
 			stalledSince = time.Now()
@@ -67,7 +102,7 @@ func (t *trial) warmupPhase(ctx context.Context) bool {
 		}
 		return true
 	}
-	t.warmupPublished = t.publishPhase(ctx, t.pubs.Warmup, endIfStalled)
+	t.warmupPublished = t.publishPhase(ctx, clock, t.pubs.Warmup, poll)
 	return !t.WasCutShort() && t.warmupPublished != nil
 }
 
@@ -89,32 +124,6 @@ func (t *trial) abortIfServerEndedSubscriber(subs []role.SubscriberProgress) boo
 	t.Aborted = true
 	t.ClientCutOff = true
 	return true
-}
-
-// drainWarmup waits until every subscriber has received all its warm-up messages. It returns early if the missing messages were
-// dropped, if nothing arrives for the idle timeout, or if the trial is cut short.
-func (t *trial) drainWarmup(ctx context.Context) {
-	published := t.warmupPublished.PerStream(t.Case.AllStreams())
-	idle := t.watchPhase()
-	arrivedAtPoll := int64(-1)
-	for ctx.Err() == nil && !t.abortIfProcessLost() && t.EndSignal == "" && !t.Case.Alone() {
-		subs := t.deliveries()
-		if t.abortIfServerEndedSubscriber(subs) {
-			return
-		}
-		stillArriving := warmupArrived(subs) != arrivedAtPoll
-		arrivedAtPoll = warmupArrived(subs)
-		if warmupComplete(subs, published, t.Case.Fanout) || !stillArriving && t.missingWereDropped(ctx, idle, subs, published) {
-			return
-		}
-		subs = t.deliveries() // refresh, because asking the broker for drops may have been slow
-		if idle.Stalled(warmupArrived(subs)) {
-			t.Warn(finding.CodeStoppedWaiting, "warm-up: stopped waiting for missing messages after %v without a delivery",
-				t.Sizes.IdleTimeout)
-			return
-		}
-		role.Sleep(ctx, role.PollEvery)
-	}
 }
 
 // startMeasuring tells every process that the measurement begins, using one common start time. It reports whether it succeeded.
@@ -180,93 +189,15 @@ func (t *trial) measurePhase(ctx context.Context) {
 		}
 		return hooks.follow(now)
 	}
-	t.measuredPublished = t.publishPhase(ctx, t.pubs.Measure, poll)
+	t.measuredPublished = t.publishPhase(ctx, t.newClock(plan.PhaseMeasure, t.Times().Measure), t.pubs.Measure, poll)
 
 	if t.ClientsInRunner() { // progress reports from child processes are too infrequent to compute a backlog
 		meter.update(t.pubs.Progress(), t.arrivals(), t.proc.Clock.Now())
 		t.PeakBacklog = meter.peakBacklog
 	}
-	if t.measuredPublished == nil {
+	if t.measuredPublished == nil && !t.OutOfTime {
 		t.Aborted = true // the publisher process died or failed; any partial data arrives with its result
 	}
-}
-
-// drain waits until all measured messages have arrived. It returns early if the missing messages were dropped, if nothing
-// arrives for the idle timeout, or if the remaining deliveries would take too long.
-func (t *trial) drain(ctx context.Context) {
-	if t.Aborted || t.measuredPublished == nil { // some messages cannot arrive, or the published count is unknown
-		t.awaitSilence()
-		t.LastSubs = t.deliveries()
-		return
-	}
-	published := t.measuredPublished.PerStream(t.Case.AllStreams())
-	idle := t.watchPhase()
-	began := time.Now()
-	arrivedBefore := arrived(t.LastSubs)
-	nextAsk := began // when to ask the broker for dropped messages
-	arrivedAtPoll := int64(-1)
-	for {
-		subs := t.deliveries()
-		t.LastSubs = subs
-		if t.invalidateIfSubscriberEnded(subs) {
-			return
-		}
-		t.report(plan.Progress{Phase: plan.PhaseDrain})
-		missing := notYetArrived(subs, published, t.Case.Fanout)
-		if missing == 0 {
-			return
-		}
-		stillArriving := arrived(subs) != arrivedAtPoll // then asking is pointless, and some servers take seconds to answer
-		arrivedAtPoll = arrived(subs)
-		if !stillArriving && time.Now().After(nextAsk) {
-			if t.missingWereDropped(ctx, idle, subs, published) {
-				return
-			}
-			nextAsk = time.Now().Add(role.AskDropsEvery)
-			subs = t.deliveries() // refresh, because asking the broker may have been slow
-		}
-		if idle.Stalled(arrived(subs)) {
-			t.GaveUp = fmt.Sprintf("the bench stopped waiting after %v without a delivery (--idle-timeout)", t.Sizes.IdleTimeout)
-			if !t.excused().Missing { // otherwise that is how losses are found
-				t.Warn(finding.CodeStoppedWaiting, "drain: stopped waiting for %d missing deliveries after %v without any", missing, t.Sizes.IdleTimeout)
-			}
-			return
-		}
-		delivered := arrived(subs) - arrivedBefore
-		if t.invalidateIfDrainTooSlow(idle, time.Since(began), delivered, missing) {
-			return
-		}
-		if t.endDrainIfCutShort(ctx, began, missing) {
-			return
-		}
-		time.Sleep(role.PollEvery)
-	}
-}
-
-// invalidateIfDrainTooSlow reports whether the missing deliveries would take too long, judging by the
-// number delivered in the elapsed part of the drain. Systems other than Felix may store messages without
-// limit, so a slow subscriber can be many minutes behind.
-func (t *trial) invalidateIfDrainTooSlow(idle *role.IdleWatch, elapsed time.Duration, delivered, missing int64) bool {
-	const (
-		maxTimeLeft = 2 * time.Minute
-		maxEstimate = 1000 * time.Hour // keeps the conversion to a Duration from overflowing
-	)
-	// Under the production policy, the system may drop the messages instead.
-	mayStore := t.Traits.UnlimitedQueues && t.Case.Policy != workload.PolicyProduction
-	readingTime := elapsed - t.LongestPause()
-	tooEarlyToTell := readingTime < 2*t.Sizes.IdleTimeout || delivered <= 0
-	if !mayStore || tooEarlyToTell {
-		return false
-	}
-	secondsLeft := readingTime.Seconds() * float64(missing) / float64(delivered)
-	timeLeft := time.Duration(min(secondsLeft, maxEstimate.Seconds()) * float64(time.Second))
-	if timeLeft <= maxTimeLeft+t.excused().SlowDrain || !idle.ChangedRecently() { // if nothing arrives, the idle timeout decides
-		return false
-	}
-	t.GaveUp = "the bench stopped waiting for its slow subscribers"
-	t.Add(finding.CodeDrainTooSlow.Reason("stopped waiting for %d deliveries: at this rate they would take another %v",
-		missing, timeLeft.Round(time.Second)).Counting(missing, 0))
-	return true
 }
 
 // endDrainIfCutShort reports whether the drain must end because a process was lost or the user
@@ -280,6 +211,7 @@ func (t *trial) endDrainIfCutShort(ctx context.Context, began time.Time, missing
 		t.interrupt()
 	}
 	if t.Interrupted && time.Since(began) > t.Sizes.IdleTimeout {
+		t.OutOfTime = true
 		t.Warn(finding.CodeCutShort, "drain: stopped waiting for %d missing deliveries after the interruption", missing)
 		return true
 	}

@@ -120,27 +120,6 @@ func warmupArrived(subs []role.SubscriberProgress) (n int64) {
 	return n
 }
 
-// warmupComplete reports whether every subscriber has received all its warm-up messages.
-func warmupComplete(subs []role.SubscriberProgress, published []int64, fanout int) bool {
-	if len(subs) == 0 { // the subscribers have not reported yet
-		return false
-	}
-	for i, s := range subs {
-		if s.Warmup < published[i/fanout] {
-			return false
-		}
-	}
-	return true
-}
-
-// notYetArrived returns how many measured messages are still missing, counted once for each subscriber.
-func notYetArrived(subs []role.SubscriberProgress, published []int64, fanout int) (n int64) {
-	for i, s := range subs {
-		n += max(0, published[i/fanout]-s.Measured)
-	}
-	return n
-}
-
 // finishedByAll returns the number of messages that every subscriber of their stream has received or skipped as dropped, summed
 // over the streams. fanout is the number of subscribers per stream.
 func finishedByAll(subs []role.SubscriberProgress, fanout int) int64 {

@@ -3,11 +3,13 @@ package trial
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
+	"felix/internal/small/phrase"
 	"felix/latencydemo/internal/trial/role"
 )
 
@@ -18,9 +20,9 @@ import (
 //
 //   - Normally, if step returns true. The publishers may still flush their queues.
 //   - By cutting it short, which cancels the publishers after EndGrace. That happens if step calls
-//     invalidate and returns true, if ctx is cancelled, or if a process is lost or gets a signal.
+//     invalidate and returns true, if ctx is cancelled, if the clock expires, or if a process is lost or gets a signal.
 func (t *trial) publishPhase(
-	ctx context.Context, run func(context.Context) (*role.Published, error), step func() (end bool),
+	ctx context.Context, clock *phaseClock, run func(context.Context) (*role.Published, error), step func() (end bool),
 ) *role.Published {
 	runCtx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // an interrupted publisher finishes its batch
 	defer cancel()
@@ -42,6 +44,7 @@ func (t *trial) publishPhase(
 
 	tick := time.NewTicker(pollInterval(&t.Case))
 	defer tick.Stop()
+	clock.resume()
 	interrupted := ctx.Done()
 	for {
 		select {
@@ -61,13 +64,30 @@ func (t *trial) publishPhase(
 			foundBefore := len(t.Findings)
 			phaseOver := step()
 			failed := phaseOver && len(t.Findings[foundBefore:].Reasons()) > 0
-			if failed || t.EndSignal != "" {
+			if !t.WasCutShort() && clock.expired(t.publishersAwaited) {
+				t.OutOfTime = true
+				t.Invalidate(finding.CodeOutOfTime, "out-of-time: after %v of the %s, the bench stopped waiting for %s",
+					clock.Limit, phrase.Either(t.ReachedMeasuring(), "measurement", "warm-up"), t.publishersAwaited())
+			}
+			if failed || t.OutOfTime || t.EndSignal != "" {
 				cutShort()
 			} else if phaseOver {
 				endNormally()
 			}
 		}
 	}
+}
+
+// publishersAwaited says what a phase of publishing waits for.
+func (t *trial) publishersAwaited() string {
+	subs, pub := t.arrivals(), t.pubs.Progress()
+	switch {
+	case t.ReachedMeasuring():
+		return fmt.Sprintf("the load (%d published, %d %s)", pub.Published, arrived(subs), t.Case.Outcome())
+	case pub.Warm:
+		return "the latency to settle"
+	}
+	return fmt.Sprintf("the load (%d %s)", warmupArrived(subs), t.Case.Outcome())
 }
 
 // pollInterval returns the time between two looks at the progress of c. Each visits all subscribers, on a processor for which
@@ -83,7 +103,7 @@ func pollInterval(c *workload.Case) time.Duration {
 // judgePublishError aborts the trial if the publishers failed. It blames err only if no lost process
 // explains the failure.
 func (t *trial) judgePublishError(err error) {
-	if err == nil || t.awaitLostProcess() {
+	if err == nil || t.OutOfTime || t.awaitLostProcess() {
 		return
 	}
 	t.Invalidate(cmp.Or(finding.CodeOf(err), finding.CodePublishFailed), "publishing failed: %v", err)

@@ -145,7 +145,8 @@ func TestIdleTimeoutSaysWhatIsMissing(t *testing.T) {
 			phase func(context.Context)
 			want  string
 		}{
-			{x.drainWarmup, "warm-up: stopped waiting for missing messages after 3s without a delivery"},
+			{func(ctx context.Context) { x.drainWarmup(ctx, x.newClock(plan.PhaseWarmup, x.Times().WarmupDrain)) },
+				"warm-up: stopped waiting for missing messages after 3s without a delivery"},
 			{x.drain, "drain: stopped waiting for 10 missing deliveries after 3s without any"},
 		} {
 			x.Findings = nil
@@ -170,7 +171,7 @@ func TestDrainGivesUp(t *testing.T) {
 		reason      string
 	}{
 		{published: 11_000, arriving: 11_000, other: true, want: 110 * time.Second},
-		{published: 100_000, arriving: 100_000, other: true, want: 10 * time.Second, reason: "stopped waiting for 99000 deliveries: at this rate they would take another 16m30s"},
+		{published: 100_000, arriving: 100_000, other: true, want: 10 * time.Second, reason: "the subscribers fell behind: they read 100.0 messages/s (25.6 kB/s), and after 10s the bench stopped waiting for 99000 more"},
 		{published: 100_000, arriving: 900, other: true, want: 14 * time.Second}, // nothing has arrived for the idle timeout
 		{published: 100_000, arriving: 20_000, want: 205 * time.Second},          // our broker may have dropped the rest
 		{published: 6_000, arriving: 6_000, interrupted: true, want: 5 * time.Second, reason: "interrupted"},
@@ -178,7 +179,7 @@ func TestDrainGivesUp(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := &steadyFlow{perSec: 100, most: tt.arriving}
 			x := flowTrial(t, workload.Case{Payload: 256}, plan.Sizes{}, f)
-			x.Traits.UnlimitedQueues = tt.other
+			x.Traits.UnlimitedQueues, x.MeasureStart = tt.other, 1
 			x.measuredPublished = &role.Published{Counts: []int64{tt.published}}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()

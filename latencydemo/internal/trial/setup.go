@@ -45,7 +45,9 @@ func (t *trial) setUp(ctx context.Context) error {
 // last child. That moment depends on which roles this process plays itself. Each call of
 // placeRunnerIf marks the moment for one such arrangement, and does nothing in the others.
 func (t *trial) startSides(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, role.StartTimeout+t.Serve.StartTime()+t.Sizes.ExtraPatience()+plan.ConnectTime(&t.Case))
+	allowed := t.Times().Start
+	defer t.watchOverrun(plan.PhaseStart, allowed, "the server to be ready and the clients to connect")()
+	ctx, cancel := context.WithTimeout(ctx, allowed.Limit)
 	defer cancel()
 	defer func() { err = sut.OutOfTime(ctx, t.Plan, err) }()
 	if err := t.placeRunnerIf("all"); err != nil { // broker and clients run in this process

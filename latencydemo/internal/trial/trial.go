@@ -15,7 +15,6 @@ import (
 	"felix/internal/machine/baton"
 	"felix/internal/machine/host"
 	"felix/internal/machine/netstat"
-	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/trial/child"
@@ -124,6 +123,7 @@ func newTrial(p *plan.Plan) *trial {
 	}
 	t.proc.Machine, t.proc.Sliced, t.proc.Simulated = &usage.MachineWatch{}, p.Sizes.Turn.Sliced, p.SimulatedMachine
 	t.phaseNs = &t.Phases.StartNs
+	t.Sizes.WatchLatency = p.WatchesLatency()
 	return t
 }
 
@@ -151,15 +151,8 @@ func Failed(p *plan.Plan, why error) (*recorder.Outcome, error) {
 func (t *trial) runPhases(ctx context.Context) {
 	t.reach(ctx, beforeWarmup)
 	t.enter(&t.Phases.WarmupNs)
-	if !t.warmupPhase(ctx) {
+	if !t.warmUp(ctx) {
 		return
-	}
-	t.drainWarmup(ctx)
-	for t.warmupPublished.Continues && ctx.Err() == nil && !t.WasCutShort() {
-		if !t.warmupPhase(ctx) {
-			return
-		}
-		t.drainWarmup(ctx)
 	}
 	t.enter(&t.Phases.WaitNs)
 	t.openSampler()
@@ -197,11 +190,6 @@ func (t *trial) tearDown(ctx context.Context) {
 	t.Results.Pubs = t.stopSide("publishers", t.pubs)
 	t.Results.Subs = t.stopSide("subscribers", t.subs)
 	readBack(ctx, t)
-	for _, kind := range workload.KindsOf(&t.Case) {
-		if readOn := kinds[kind].readBack; readOn != nil {
-			readOn(t, ctx)
-		}
-	}
 	t.Results.Broker = t.stopSide("broker", t.broker)
 	if r := t.Results.Broker; r != nil && !t.excused().Counters {
 		t.Results.Counters = r.Server
@@ -226,6 +214,7 @@ func (t *trial) stopSide(name string, s role.Side) *role.Result {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
+	defer t.watchOverrun(plan.PhaseEnd, t.Times().End, "the "+name+" to close and clean up")()
 	r, err := s.Stop(ctx)
 	if err != nil && !t.Aborted {
 		t.Warn(finding.CodeCleanUp, "stopping the %s: %v", name, err)

@@ -235,3 +235,9 @@ func TestMQTTSlowConnack(t *testing.T) {
 		t.Errorf("clients %+v, reasons %q", idle, r.Reasons)
 	}
 }
+
+func TestTricklingServer(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	systemtest.CrossTrickling(t, workload.SystemMQTT, habits{}.addr)
+}

@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/systems/internal/systemtest"
 )
@@ -52,4 +53,10 @@ func TestAwkwardServerThatLosesIsBlamed(t *testing.T) {
 			t.Errorf("%s: got %v, want lost messages", h.Name, err)
 		}
 	}
+}
+
+func TestTricklingServer(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
+	t.Parallel()
+	systemtest.CrossTrickling(t, workload.SystemNATS, habit("", func(*awkward) {}).Start)
 }

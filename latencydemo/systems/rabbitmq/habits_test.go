@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"felix/internal/plan/workload"
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/systemtest"
 )
@@ -63,4 +64,10 @@ func TestPublishersRestWhenAsked(t *testing.T) {
 			t.Errorf("%d messages came on a paused channel", m.despiteFlow)
 		}
 	})
+}
+
+func TestTricklingServer(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
+	t.Parallel()
+	systemtest.CrossTrickling(t, caseWith(t).System, func(t *testing.T) string { return startMock(t, habits{product: "RabbitMQ"}).addr })
 }

@@ -10,6 +10,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/systems/internal/systemtest"
 )
@@ -90,4 +91,10 @@ func TestWrongChannelIsMisaddressed(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestTricklingServer(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
+	t.Parallel()
+	systemtest.CrossTrickling(t, workload.SystemRedis, awkward{}.start)
 }

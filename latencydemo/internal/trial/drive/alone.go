@@ -17,7 +17,7 @@ func publishAlone(s *publishers) {
 		for _, g := range s.generators {
 			done, sum := g.sender.Completions(), &p.Completed
 			sum.Warmup, sum.Measured, sum.Bytes = sum.Warmup+done.Warmup, sum.Measured+done.Measured, sum.Bytes+done.Bytes
-			sum.Passed = sum.Measured
+			sum.Passed, sum.WarmupLatencies = sum.Measured, sum.WarmupLatencies+done.WarmupLatencies
 			sum.Latency += int64(float64(done.Latency-sum.Latency) * float64(done.Measured) / float64(max(1, sum.Measured)))
 		}
 	})

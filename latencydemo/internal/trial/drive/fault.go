@@ -189,7 +189,7 @@ func dialInTurn[C redial.Closer](
 			if err != nil {
 				return none, err
 			}
-			ctx, cancel := context.WithTimeout(ctx, role.StartTimeout+own.Sizes.ExtraPatience()+plan.ConnectTime(&own.Case))
+			ctx, cancel := context.WithTimeout(ctx, plan.StartTimeout+own.Sizes.ExtraPatience()+plan.ConnectTime(&own.Case))
 			defer cancel()
 			return open(ctx, t, a.At(nodes[(first+i)%len(nodes)]))
 		}

@@ -127,6 +127,7 @@ func (s *subscriber) progress(askForDrops bool) role.SubscriberProgress {
 		Passed:   received.Passed,
 		Latency:  received.Latency,
 
+		WarmupLatencies: received.WarmupLatencies,
 		AllPartitionsAt: s.partitions.oldest(s.keyed),
 		Skipped:         s.skips.Missing(),
 	}

@@ -45,6 +45,7 @@ type publishers struct {
 	slicer     *Slicer              // nil unless the trial runs in slices
 	leadResult *runrecord.Lead      // of the measurement
 	warnings   []string             // of the warm-up
+	warm       atomic.Bool          // only the latency keeps the warm-up going
 	climbNs    *int64               // see runrecord.Lead
 
 	keptPerSubject int64 // see driver.Facts
@@ -290,6 +291,7 @@ func (s *publishers) publishedIn(phase stamped.Phase) *role.Published {
 
 // End ends the current phase. Every generator finishes its current batch first.
 func (s *publishers) End() {
+	s.warm.Store(false)
 	for _, g := range s.generators {
 		g.end()
 	}
@@ -308,7 +310,7 @@ func (s *publishers) Pass(positions []role.Position) {
 // Progress returns how much has been published since the mark. It must be called from one goroutine only.
 func (s *publishers) Progress() role.Progress {
 	s.sent.refresh(s.generators, s.changed)
-	p := role.Progress{Published: s.sent.messages, PublishedBytes: s.sent.bytes}
+	p := role.Progress{Published: s.sent.messages, PublishedBytes: s.sent.bytes, Warm: s.warm.Load()}
 	if s.lead != nil {
 		p.PeakLead = s.lead.peak()
 	}

@@ -241,7 +241,9 @@ func (r *requesters) progress(p *role.Progress) {
 	p.Replies = make([]role.SubscriberProgress, len(r.inboxes))
 	for i, inbox := range r.inboxes {
 		got := inbox.receiver.Progress()
-		p.Replies[i] = role.SubscriberProgress{Warmup: got.Warmup, Measured: got.Measured, Bytes: got.Bytes, Passed: got.Passed, Latency: got.Latency}
+		p.Replies[i] = role.SubscriberProgress{
+			Warmup: got.Warmup, WarmupLatencies: got.WarmupLatencies, Measured: got.Measured, Bytes: got.Bytes, Passed: got.Passed, Latency: got.Latency,
+		}
 		if err := inbox.err.Load(); err != nil {
 			p.Replies[i].Err = (*err).Error()
 		}

@@ -64,7 +64,7 @@ func (s *publishers) warnIfCold(began time.Time) {
 	}
 }
 
-// endWhenWarm ends the automatic warm-up, unless ctx is done first.
+// endWhenWarm ends the automatic warm-up or lets the runner end it, unless ctx is done first.
 func (s *publishers) endWhenWarm(ctx context.Context) {
 	w := s.newAutoWarmup()
 	began := time.Now()
@@ -73,9 +73,13 @@ func (s *publishers) endWhenWarm(ctx context.Context) {
 			return
 		}
 		if s.isWarm(w, time.Since(began)) {
-			s.End()
-			return
+			break
 		}
+	}
+	if s.plan.Sizes.WatchLatency {
+		s.warm.Store(true)
+	} else {
+		s.End()
 	}
 }
 

@@ -14,6 +14,7 @@ func (j *Judgement) JudgeMeasurement(r *runrecord.Record, merged measure.Merged)
 		j.Invalidate(finding.CodeNothingArrived, "nothing was %s", j.Case.Outcome())
 	}
 	j.judgeOpenLoop(r, merged)
+	j.judgeFall(&merged)
 	j.warnAboutFigures(r, merged.Window)
 }
 

@@ -50,13 +50,14 @@ type Observed struct {
 	// The final read.
 	GaveUp        string                     // why the wait for the last deliveries ended without them; may be ""
 	Searches      map[string]*measure.Search // by subscriber; nil unless a system that stores has missing messages
-	ReplySearches map[int]*measure.Search    // by the index of a group; nil unless such a system has missing replies
+	ReplySearches map[int]*measure.Search    // by the index of a group; empty unless such a system has missing replies
 	ReadExactly   bool                       // the driver is a driver.ExactReader
 	SearchFailure string                     // why a search is not complete
 
 	// Ways in which a trial can go wrong.
 	Interrupted  bool   // the user ended it
 	Aborted      bool   // a process died or failed, so the remaining messages are not awaited
+	OutOfTime    bool   // the bench stopped waiting while messages may still have been on their way
 	ClientCutOff bool   // the system ended a client's streams, although all processes are alive
 	EndSignal    string // describes the first termination signal that a child received; "" for none
 
@@ -93,7 +94,7 @@ func (o *Observed) Warn(code finding.Code, format string, args ...any) {
 // Add takes reasons and warnings alike.
 func (o *Observed) Add(found ...finding.Finding) { o.Findings = append(o.Findings, found...) }
 
-// WasCutShort reports whether the user, a failure or a signal to a child process has ended the trial.
+// WasCutShort reports whether the user, a failure, a time limit or a signal to a child process has ended the trial.
 func (o *Observed) WasCutShort() bool {
-	return o.Interrupted || o.Aborted || o.EndSignal != ""
+	return o.Interrupted || o.Aborted || o.OutOfTime || o.EndSignal != ""
 }

@@ -44,6 +44,8 @@ type Spec struct {
 	Args     []string       // the command line, for the record
 	Stderr   io.Writer      // receives the warnings of the child processes; nil = discard
 	Progress func(Progress) // called periodically while the trial runs; optional
+	// Overrun is told once what a phase waits for that takes much longer than usual. Any goroutine may call it. Optional.
+	Overrun func(phase, text string)
 
 	// Pprof and Diagnose slow the trial, so the record lists them as perturbations.
 	Pprof    Profiles // profiles to take in every process; the files are returned in Outcome.Extras
@@ -299,6 +301,7 @@ const (
 	PhaseDrain   = "drain" // waiting for the last deliveries
 
 	PhaseFinalRead = "final read" // looking for missing messages in the server
+	PhaseEnd       = "end"
 )
 
 // Progress is a snapshot of a running trial, for a progress display. The fields after Elapsed describe the measure phase.

@@ -29,6 +29,7 @@ type Sizes struct {
 	Turn            Turn          // the time slice for publishing, if trials run concurrently; zero value = always
 	MaxBacklog      int64         // Description.MaxBacklog of the running server, for the clients; set by the trial
 	ColdTime        time.Duration // for which the server is still cold; set by target.Resolve
+	WatchLatency    bool          // the runner ends the warm-up, once the publishers report Warm; set by the trial
 
 	Climb *time.Duration // for which the server's rate has climbed in earlier warm-ups; nil = unknown
 }
@@ -171,4 +172,12 @@ func (p *Plan) LongestPause() time.Duration {
 // ExtraPatience returns what a long --idle-timeout adds to the time for starting, so that it cuts no client's wait short.
 func (z Sizes) ExtraPatience() time.Duration {
 	return max(0, z.IdleTimeout-workload.DefaultIdleTimeout)
+}
+
+// WatchesLatency reports whether the warm-up goes on while the latency falls. It does at a fixed rate, on a server of which nobody
+// knows how warm it is. Trials that share the machine must warm up alike.
+func (p *Plan) WatchesLatency() bool {
+	z := &p.Sizes
+	automatic, warmed := z.Warmup < 0 && z.WarmupTime == 0, z.ColdTime > 0 || p.Held != nil
+	return automatic && p.UsersServer && !warmed && z.Turn.Of == 0 && p.Case.Load == workload.LoadOpen && !p.Case.Overload
 }

@@ -14,6 +14,13 @@ import (
 // Accounts are those of one subscriber.
 type Accounts struct{ Warmup, Measured measure.SubscriberAccount }
 
+// NewSearch returns a search for what is missing in both phases.
+func (both *Accounts) NewSearch(tag uint32, fillers []*stamped.Filler) *measure.Search {
+	s := measure.NewSearch(&both.Measured, tag, fillers)
+	s.AddWarmup(&both.Warmup)
+	return s
+}
+
 // Unexplained returns the accounts that miss messages which nobody has reported as dropped, by their index in the order of
 // streams and groups. It needs the results of the clients, and returns nil if it is unknown what they have published.
 func Unexplained(p *plan.Plan, o judge.Observed) map[int]Accounts {
@@ -78,6 +85,9 @@ func afterFinalRead(j *job, phase stamped.Phase, ledger measure.Ledger) measure.
 			}
 		}
 	}
+	if j.leftUnderWay(phase) {
+		setAsideUnawaited(j, ledger.Subscribers)
+	}
 	j.completeAccounts(phase, ledger.Subscribers)
 	ledger = measure.LedgerOf(ledger.Subscribers)
 	promise := j.Plan.Promise()
@@ -111,7 +121,7 @@ func readAnomalies(j *job, phase stamped.Phase, l measure.Ledger) *runrecord.Pha
 	}
 	unknown := optional.OrZero(l.FinalRead).Unknown
 	p := &runrecord.PhaseAnomalies{
-		Published: expected, Expected: expected, Lost: counted(lost, unknown == 0), InDoubt: &unknown,
+		Published: expected, Expected: expected, Lost: counted(lost, unknown+l.NotAwaited == 0), InDoubt: &unknown,
 		Corrupt: counted(flaws.Corrupt, complete), Misaddressed: counted(flaws.Misaddressed, complete),
 	}
 	if j.ReadExactly {

@@ -87,7 +87,7 @@ func seenAnomalies(j *job, c runrecord.Counts) *runrecord.PhaseAnomalies {
 	if j.Results.Pubs == nil {
 		p.Refused, p.InDoubt = nil, nil
 	}
-	if c.Lost == 0 && optional.OrZero(c.FinalRead).Unknown > 0 {
+	if c.Lost == 0 && optional.OrZero(c.FinalRead).Unknown+c.NotAwaited > 0 {
 		p.Lost = nil
 	}
 	return p

@@ -52,7 +52,7 @@ func storesReplies(j *job) bool {
 // MissingReplies is Unexplained for the replies that the server may hold.
 func MissingReplies(p *plan.Plan, o judge.Observed) map[int]Accounts {
 	j := &job{Judgement: judge.Judgement{Plan: p, Observed: o}}
-	if !storesReplies(j) || j.Results.Subs == nil || !j.ReachedMeasuring() {
+	if !storesReplies(j) || j.Results.Subs == nil || j.OutOfTime {
 		return nil
 	}
 	accounts, warmup := map[int]Accounts{}, roundTrips(j, stamped.PhaseWarmup)
@@ -85,6 +85,9 @@ func addReplies(j *job, phase stamped.Phase, accounts []measure.SubscriberAccoun
 		missing := max(0, a.Delivered-back.Delivered)
 		unsent := min(missing, notTaken.Refused[phase]+notTaken.Failed[phase])
 		a.Expected, missing = a.Expected-unsent, missing-unsent
+		if j.leftUnderWay(phase) {
+			a.NotAwaited, missing = a.NotAwaited+missing, 0
+		}
 		if missing > 0 && storesReplies(j) {
 			read := notLost(back, j.ReplySearches[i].Of(phase), missing)
 			a.FinalRead, missing = a.FinalRead.Plus(read), missing-read.Stored-read.Unknown

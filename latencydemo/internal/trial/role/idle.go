@@ -45,6 +45,3 @@ func (w *IdleWatch) CountAsIdle(d time.Duration) {
 		w.lastPoll = w.lastPoll.Add(d)
 	}
 }
-
-// ChangedRecently reports whether the count has changed within the last second.
-func (w *IdleWatch) ChangedRecently() bool { return time.Since(w.idleSince) < time.Second }

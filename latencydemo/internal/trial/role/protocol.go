@@ -237,6 +237,7 @@ type Progress struct {
 	AllSucceededAt int64                `json:"all_succeeded_at,omitempty"` // with a fault: the latest success of the publisher that has waited longest
 	Completed      SubscriberProgress   `json:"completed,omitzero"`         // without subscribers: the publishes that have succeeded
 	Arrived        int64                `json:"arrived,omitempty"`          // of the crowd: idle clients that have subscribed or failed
+	Warm           bool                 `json:"warm,omitempty"`             // see plan.Sizes.WatchLatency
 	Subs           []SubscriberProgress `json:"-"`
 	Replies        []SubscriberProgress `json:"replies,omitempty"` // of the publishers: what has come back from each of Subs
 	Failed         map[int]measure.Seqs `json:"failed,omitempty"`  // with a fault: what was refused or is in doubt, by stream
@@ -268,6 +269,8 @@ type SubscriberProgress struct {
 	Bytes    int64 `json:"bytes"`
 	Passed   int64 `json:"passed"`            // messages since the mark that were received or skipped
 	Latency  int64 `json:"latency,omitempty"` // mean of the messages of Measured, in ns; only for display
+	// WarmupLatencies is the sum over the messages of Warmup, in ns.
+	WarmupLatencies int64 `json:"warmup_latencies,omitempty"`
 	// AllPartitionsAt is, in a case with a fault, the latest delivery of the partition that has waited longest.
 	AllPartitionsAt int64 `json:"all_partitions_at,omitempty"`
 	// Skipped is, in a case with a fault, what has been overtaken, if the server may still send it.

@@ -62,7 +62,6 @@ const (
 	PollEvery     = 20 * time.Millisecond  // interval between progress checks
 	AskDropsEvery = 200 * time.Millisecond // interval between queries for dropped messages, which are slow
 	DropsRenewal  = 13 * time.Second       // for a server to tell its drops again; mosquitto takes 11 s by default
-	StartTimeout  = 20 * time.Second       // for starting all sides
 	CloseTimeout  = 10 * time.Second       // for a side to shut down or to answer a command
 
 	// EndGrace is how long publishers may take to finish their current batch when a trial is cut

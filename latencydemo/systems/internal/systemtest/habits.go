@@ -31,6 +31,8 @@ type Habit struct {
 	Spec    func(*testing.T, *plan.Spec) // changes the login, the stream or the sizes; it gets the t of Start
 	Skips   func(*workload.Case) bool    // reports whether a run is left out
 	Refuses func(*workload.Case) bool    // reports whether the server cannot run a case, which must then be a usage error
+
+	judge func(*runrecord.Record) error // replaces the demand that everything is delivered
 }
 
 // Cross runs every kind of run that the system supports on a server with each habit. No run may blame the server, and each must
@@ -176,6 +178,9 @@ func (r run) try(t *testing.T, h Habit) error {
 	}
 	if h.Want != nil {
 		h.Want(t, record)
+	}
+	if h.judge != nil {
+		return h.judge(record)
 	}
 	return judge(record)
 }

@@ -253,9 +253,15 @@ tasks:
       - go test ./matrix/planted -run '^TestEpisodes$' -count 1 -timeout 1h -v -episodes . {{.CLI_ARGS}}
 
   gate:planted:
-    desc: 'Tries the default gate on planted defects, in 90 minutes (-- -bars broken, or -bars loop: some; -- -build: only builds)'
+    desc: 'Tries the default gate on planted defects, in two hours (-- -bars broken, gate/, effect/ or nagle: some; -- -build: only builds)'
     cmds:
-      - go test ./matrix/planted -run '^TestBars$' -count 1 -timeout 3h -v -bars . {{.CLI_ARGS}}
+      - go test ./matrix/planted -run '^TestBars$' -count 1 -timeout 5h -v -bars . {{.CLI_ARGS}}
+
+  gate:times:
+    desc: 'Prints how long five default gates take, in 15 minutes (-- -times redis: one; -- -beside /DIR: also with the commands in DIR)'
+    deps: [servers]
+    cmds:
+      - PATH="$PWD/.bin:$PATH" go test ./matrix/planted -run '^TestTimes$' -count 1 -timeout 5h -v -times . {{.CLI_ARGS}}
 
   gate:shipped:
     desc: 'Tries the gates on regressions that releases of nats-server have shipped (-- limits unread: only these rows)'

@@ -65,7 +65,6 @@ var (
 	// The broker need not be what limits the rate, so the guess takes a copy for only half as dear as it is.
 	rate = &effect{"rate", "ci-saturate", runrecord.DeliveredBytesPerSec,
 		func(perSec, ratio float64) float64 { return 2 * copiedPerSec() / perSec * (1/ratio - 1) }}
-	memory = &effect{name: "memory", metric: runrecord.PeakRSSBytes}
 )
 
 var bars = []bar{
@@ -79,7 +78,6 @@ var bars = []bar{
 		want: verdict.Fail, function: "felix/broker.plantedCopies", within: 6 * time.Minute, tries: 1, need: 1,
 	},
 	{name: "loss", variable: copiesVariable, effect: rate, ratio: 0.90, want: verdict.Fail, tries: 3, need: 2},
-	{name: "leak", variable: leakVariable, effect: memory, ratio: 2, want: verdict.Fail, tries: 1, need: 1},
 	{
 		name: "go-broker", broker: goBroker, variable: loopVariable, effect: latency, ratio: 1.3,
 		want: verdict.Fail, function: "main.plantedLoop", tries: 1, need: 1,
@@ -93,7 +91,7 @@ var bars = []bar{
 // The default gate must come to the right verdict in time, and name the function.
 func TestBars(t *testing.T) {
 	if *chosenBars == "" {
-		t.Skip("measures for an hour: run scripts/task gate:planted")
+		t.Skip("measures for two hours: run scripts/task gate:planted")
 	}
 	only, err := regexp.Compile(*chosenBars)
 	if err != nil {
@@ -104,19 +102,14 @@ func TestBars(t *testing.T) {
 	heads := slices.DeleteFunc(slices.Clone(brokenHeads), func(b brokenHead) bool {
 		return !only.MatchString(b.name) && !only.MatchString("broken")
 	})
-	if len(chosen)+len(heads) == 0 {
-		t.Fatalf("-bars %s: no such bar; matrix/planted/bars_test.go lists them", only)
+	effects, mistakes := mistakeRows(only, "effect/"), mistakeRows(only, "gate/")
+	if len(chosen)+len(heads)+len(effects)+len(mistakes) == 0 {
+		t.Fatalf("-bars %s: no such bar; bars_test.go, broken_test.go and mistakes_test.go in matrix/planted list them", only)
 	}
-	dir, err := filepath.Abs(*workDir)
-	if err != nil {
-		t.Fatal(err)
+	p := keptPlantation(t)
+	if slices.ContainsFunc(slices.Concat(effects, mistakes), func(m mistakeRow) bool { return m.inFelix }) {
+		p.head(&sized)
 	}
-	// The go command leaves a program alone that is up to date. matrix runs outside the checkout, where it builds nothing.
-	p := &plantation{T: t, dir: dir, cwd: t.TempDir()}
-	for _, name := range []string{"matrix", "analysis", "latencydemo"} {
-		p.build(p.file(name), "felix/"+name, nil)
-	}
-	p.buildServer()
 	sides := map[string][]string{}
 	for _, b := range chosen {
 		sides[b.name] = p.sides(&b)
@@ -124,13 +117,16 @@ func TestBars(t *testing.T) {
 	if *onlyBuild {
 		return
 	}
-	began := time.Now().UTC().Format("20060102T150405Z")
+	for _, m := range effects {
+		p.row("effect/"+m.String(), m.showEffect)
+	}
+	p.score(mistakes)
 	for _, b := range heads {
-		t.Run(b.name, func(t *testing.T) { b.check(t, *p, began+"-"+b.name) })
+		t.Run(b.name, func(t *testing.T) { b.check(t, *p) })
 	}
 	for _, b := range chosen {
 		t.Run(b.name, func(t *testing.T) {
-			g := gardener{plantation: *p, bar: b, sides: sides[b.name], prefix: began + "-" + b.name}
+			g := gardener{plantation: *p, bar: b, sides: sides[b.name]}
 			g.T = t
 			g.check()
 		})
@@ -150,8 +146,7 @@ func (p *plantation) sides(b *bar) []string {
 type gardener struct {
 	plantation
 	bar
-	sides  []string
-	prefix string // of the names of its sessions
+	sides []string
 }
 
 func (g *gardener) check() {
@@ -166,18 +161,14 @@ func (g *gardener) check() {
 			fmt.Printf("%-9s try %d runs beside bursts of a fifth of one CPU\n", g.name, try)
 			go burst(beside)
 		}
-		began := time.Now()
-		session := g.compare(fmt.Sprint("try-", try), size, flags...)
-		took := time.Since(began).Round(time.Second)
+		v := g.compare(fmt.Sprint("try-", try), size, flags...)
 		stop()
 
-		var v verdict.Verdict
-		g.readJSON(session, "verdict.json", &v)
+		session, took := v.session, v.took.Round(time.Second)
 		function := g.namedFunction(session)
 		_, ratio := g.measured(session)
 		fmt.Printf("%-9s try %d: %s after %d pairs in %v; %s %+.1f %% (nominal %+.0f %%); function %s\n",
 			g.name, try, v.Outcome, v.Pairs, took, g.effect.name, 100*(ratio-1), 100*(g.ratio-1), cmp.Or(function, "none"))
-		fmt.Printf("          %s\n", session)
 
 		switch {
 		case g.want == verdict.Pass && v.Outcome == verdict.Fail:
@@ -214,8 +205,6 @@ func (g *gardener) size() float64 {
 		return 0
 	case *givenSize > 0:
 		return *givenSize
-	case g.effect.guess == nil: // the plant measures the broker itself
-		return g.ratio - 1
 	}
 	const rounds, tolerance = 3, 0.15
 	cost := func(ratio float64) float64 { // the time that is added, which grows with the size
@@ -246,26 +235,20 @@ func (g *gardener) briefly(name string, size float64, pairs int) (base, ratio fl
 	gate := filepath.Join(g.cwd, "sizing.yml")
 	g.write(gate, fmt.Sprintf("grids: [%s]\nonly: [fanout=1]\nmetrics: [%s]\nlooks: [%d]\nalpha: 0.45\n",
 		g.effect.grid, string(g.effect.metric), pairs), 0o644)
-	session := g.compare(name, size, "--gate", gate, "--no-explain", "--no-report", "--sentinel", "0")
+	session := g.compare(name, size, "--gate", gate, "--no-explain", "--sentinel", "0").session
 	if base, ratio = g.measured(session); math.IsNaN(ratio) {
 		g.Fatalf("no valid pair in %s", session)
 	}
 	return base, ratio
 }
 
-// compare runs matrix ab with a plant of this size, and returns the session. The file output.txt in it has what was printed.
-func (g *gardener) compare(name string, size float64, flags ...string) string {
-	session := g.session(g.prefix + "-" + name)
+// compare runs matrix ab with a plant of this size.
+func (g *gardener) compare(name string, size float64, flags ...string) *gateRun {
 	g.env = nil
 	if g.variable != "" {
 		g.env = []string{fmt.Sprint(g.variable, "=", size)}
 	}
-	said, _ := g.run("matrix", slices.Concat([]string{"ab", "--session-dir", session}, g.sides, flags)...) // may fail
-	if _, err := os.Stat(filepath.Join(session, "verdict.json")); err != nil {
-		g.Fatalf("no verdict:\n%s", said)
-	}
-	g.write(filepath.Join(session, "output.txt"), string(said), 0o644)
-	return session
+	return g.ab(g.name+"-"+name, slices.Concat(g.sides, flags)...)
 }
 
 // measured returns the median of base, and that of head/base, over the pairs with one subscriber in the effect's case.

@@ -6,16 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"felix/internal/judge/gate"
-	"felix/internal/judge/verdict"
-	"felix/internal/show/verdicts"
 	"felix/internal/testkit/racetest"
 )
 
@@ -75,9 +70,6 @@ var brokenHeads = []brokenHead{
 	{name: "slow-start", both: "--cost 100us", head: "--slower 20 --every 10", grid: latencyCase, exits: doesNotPass, says: "times worse"},
 	{name: "buffer", both: "--cost 341us", head: "--drain 7", grid: rateCase, exits: fails},
 	{name: "worker", both: "--master", head: "--hold 200", grid: latencyCase, exits: fails, says: "RSS"},
-	{name: "idle-work", head: "--poll 50ms", exits: fails, says: "server-CPU", needs: "idle_conns"},
-	{name: "scan", head: "--scan", exits: fails, says: "server-CPU", needs: "subjects"},
-	{name: "conn-leak", head: "--leak 200", exits: fails, says: "RSS", needs: "churn"},
 	// Both sides are far slower than the plan expects. However many pairs fit, the verdict has their figures.
 	{name: "budget", both: "--cost 5ms", grid: latencyCase, flags: "--budget 45s", exits: doesNotFail, says: `p50 +\d.* -> `},
 }
@@ -97,46 +89,34 @@ func TestBrokenHeads(t *testing.T) {
 			// On a busy machine, a budget or the time in which a fault must come again would end too soon.
 			// And the loops that keep the CPUs awake would wait long for their turn to end.
 			b.flags, b.head = strings.TrimPrefix(b.flags, "--budget 45s")+" --base-set awake=off --head-set awake=off", b.head+" --every 1"
-			t.Run(b.name, func(t *testing.T) { b.check(t, *p, b.name) })
+			t.Run(b.name, func(t *testing.T) { b.check(t, *p) })
 		}
 	}
 }
 
 func (p *plantation) buildServer() { p.build(p.file("server"), "./testdata/server", nil) }
 
-// check runs the gate in a session of this name.
-func (b *brokenHead) check(t *testing.T, p plantation, name string) {
+// check runs the gate.
+func (b *brokenHead) check(t *testing.T, p plantation) {
 	p.T = t
-	session, dir := p.session(name), t.TempDir()
-	args := []string{"ab", "--bin", p.file("latencydemo"), "--session-dir", session, "--no-report"}
+	args := append(p.targets(b.both, b.head), "--bin", p.file("latencydemo"))
 	if b.grid != "" {
 		args = append(args, "--grid", b.grid, "--only", "fanout=1", "--no-explain")
 	}
-	for side, flags := range map[string]string{"base": b.both, "head": b.both + " " + b.head} {
-		serve := fmt.Sprintf("'%s' --port {port} --starts '%s' %s", p.file("server"), filepath.Join(dir, side+".starts"), flags)
-		target := filepath.Join(dir, side+".yml")
-		p.write(target, fmt.Sprintf("system: redis\nserve: %q\n", serve), 0o644)
-		args = append(args, "--"+side+"-target", target)
-	}
-	began := time.Now()
-	said, err := p.run("matrix", slices.Concat(args, strings.Fields(b.flags), strings.Fields(*gateFlags))...)
-	code := exitCode(t, err)
+	g := p.gate(b.name, append(args, strings.Fields(b.flags)...)...)
+	session, code := g.session, g.exit
 	defer func() {
 		if t.Failed() {
-			t.Logf("%s", said)
+			t.Logf("%s", g.said)
 		}
 	}()
-	p.write(filepath.Join(session, "output.txt"), string(said), 0o644)
-	var v verdict.Verdict
-	p.readJSON(session, "verdict.json", &v)
-	fmt.Printf("%-10s exit code %d in %v: %s\n           %s\n",
-		b.name, code, time.Since(began).Round(time.Second), verdicts.Of(gate.TwoArms{Verdict: &v}).Headline, session)
+	fmt.Printf("%-20s %s\n", b.name, g)
 
 	if !slices.Contains(b.exits, code) {
 		t.Errorf("exit code %d, want one of %v", code, b.exits)
 	}
-	if b.early && v.Pairs > fewPairs {
-		t.Errorf("the verdict came after %d pairs, no sooner than for a small effect", v.Pairs)
+	if b.early && g.Pairs > fewPairs {
+		t.Errorf("the verdict came after %d pairs, no sooner than for a small effect", g.Pairs)
 	}
 	if b.needs != "" {
 		var needed []string

@@ -13,6 +13,7 @@ type cause struct {
 	beside string
 
 	helpers string // replaces the constant of this name
+	added   string // a further file for the broker
 
 	cell cell // the cause must make it slower
 	// places are the correct answers: the beginnings of the first place that the explanation may name.
@@ -106,6 +107,9 @@ var causes = []cause{
 	},
 	{name: "small packets", cell: flood, set: "transport.mtu_discovery=false", places: []string{"publishers to broker: MTU", "broker to subscribers: MTU", "publishers to broker: bytes a datagram", "broker to subscribers: bytes a datagram"}},
 }
+
+// program returns the name of the latencydemo that has the cause.
+func (c *cause) program() string { return c.file() + "/latencydemo" }
 
 // file returns the name as a file name.
 func (c *cause) file() string { return strings.ReplaceAll(c.name, " ", "-") }

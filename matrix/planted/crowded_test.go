@@ -26,5 +26,5 @@ func checkCrowded(t *testing.T, p plantation) {
 		name: "crowded", both: "--patterns=false", head: "--leak 500", flags: "--gate " + gate + " --sentinel 0",
 		exits: fails, says: `(?s)RSS.*runs\s+without\s+many\s+subjects`, needs: "churn",
 	}
-	b.check(t, p, b.name)
+	b.check(t, p)
 }

@@ -64,3 +64,28 @@ var serverMistakes = []mistake{
 	// A timer keeps each closed connection in memory. Compare nats-io/nats-server#2638.
 	{"conn-leak", peakRSS, "--churn 200 --rate 500"},
 }
+
+// mustFind are mistakes in Felix that show in none of the cases that the gate proves. Each must fail it, however small it is.
+var mustFind = []mistake{
+	// Each message takes a lock, and enters the time in a map.
+	{"bookkeeping", serverCPU, "--payload 64 --batch 64 --rate max"},
+	// Payloads above 16 KiB get a checksum.
+	{"checksum", runrecord.DeliveredBytesPerSec, "--payload 256KiB --rate max"},
+	// Publishing pauses for 25 ms once a second.
+	{"pause", runrecord.P99, "--rate 2000 --duration 2s"},
+}
+
+// mistakeEdits make Felix's broker call testdata/felix/mistakes.go.
+var mistakeEdits = []edit{
+	before("broker/stream.go", "s.broker.shrinkRings(s)", "s.mistakeInPublish(b)\n"),
+	before("broker/stream.go", "sub.offer(b, w)", "sub.mistakeInOffer(subs)\n"),
+	before("broker/subscription.go", "s.work.L = &s.mu", "s.mistakeInSubscribe()\n"),
+	before("broker/subscription_frames.go", "!s.singleEvent && items < joinBelow", `Mistake != "no-joining" && `),
+	before("broker/subscription_writer.go", "f.size >= joinBelow || size+f.size > maxJoin", `Mistake == "no-joining" || `),
+	{"broker/request_publish.go", "min(bodyLen, maxInitialBuffer)", "min(bodyLen, nextBufferSize(0, maxInitialBuffer))"},
+	{"broker/request_publish.go", "min(bodyLen, bufferGrowth*size)", "min(bodyLen, nextBufferSize(size, bufferGrowth*size))"},
+	before("broker/service/service.go", "listener, err := transport.Listen(",
+		`if broker.Mistake == "small-window" { s.listenerConfig.StreamRecvWindow = 512 << 10 }; `),
+}
+
+func before(file, old, added string) edit { return edit{file, old, added + old} }

@@ -149,6 +149,9 @@ type plantation struct {
 	dir string
 	cwd string   // in which they run; "" is the current directory
 	env []string // added to their environment
+
+	batch  string // folder of these sessions, among those of earlier runs
+	matrix string // absolute path of another matrix for the gates
 }
 
 func newPlantation(t *testing.T) *plantation {
@@ -164,7 +167,12 @@ func newPlantation(t *testing.T) *plantation {
 	return p
 }
 
-func (p *plantation) file(name string) string { return filepath.Join(p.dir, name) }
+func (p *plantation) file(name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(p.dir, name)
+}
 
 // build builds a package, with some files replaced. It uses no optimization profile, because then it can reuse the packages
 // that were compiled for the tests.
@@ -198,7 +206,7 @@ func (p *plantation) write(file, text string, mode os.FileMode) {
 // head makes a latencydemo with the cause, and returns its path.
 func (p *plantation) head(c *cause) string {
 	p.Helper()
-	base, head := p.file("base/latencydemo"), p.file(c.file()+"/latencydemo")
+	base, head := p.file("base/latencydemo"), p.file(c.program())
 	switch {
 	case len(c.edits) > 0:
 		p.build(head, "felix/latencydemo", p.replaced(c))
@@ -221,6 +229,9 @@ func (p *plantation) replaced(c *cause) map[string]string {
 	added := p.file(c.file() + "/helpers.go")
 	p.write(added, cmp.Or(c.helpers, helpers), 0o644)
 	out := map[string]string{filepath.Join(root, "broker/planted.go"): added}
+	if c.added != "" {
+		out[filepath.Join(root, "broker", filepath.Base(c.added))] = filepath.Join(root, c.added)
+	}
 	for _, e := range c.edits {
 		from := filepath.Join(root, e.file)
 		text, err := os.ReadFile(cmp.Or(out[from], from)) // which an earlier edit may have changed
@@ -239,7 +250,7 @@ func (p *plantation) session(name string) string {
 	if *sessions != "" {
 		dir = *sessions
 	}
-	return filepath.Join(dir, strings.ReplaceAll(name, " ", "-"))
+	return filepath.Join(dir, p.batch, strings.ReplaceAll(name, " ", "-"))
 }
 
 // measure compares a build without the cause with one that has it, and returns the session.

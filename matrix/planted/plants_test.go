@@ -17,7 +17,6 @@ import (
 const (
 	loopVariable   = "PLANTED_LOOP_US" // microseconds for each single small message
 	copiesVariable = "PLANTED_COPIES"  // copies of each batch; may have a fraction
-	leakVariable   = "PLANTED_LEAK"    // leaked bytes for each byte of the broker's own peak memory
 )
 
 // goLoop needs the imports os, strconv and time.
@@ -39,34 +38,27 @@ func plantedLoop() {
 // sized has all plants in Felix's broker. Without a variable it is a harmless commit.
 var sized = cause{
 	name:  "sized",
-	edits: []edit{{"broker/stream.go", "\ts.published += uint64(b.count)\n", "\ts.published += uint64(b.count)\n\tplanted(b, s.published)\n"}},
+	edits: append([]edit{before("broker/stream.go", "s.published += uint64(b.count)", "planted(b)\n")}, mistakeEdits...),
+	added: "matrix/planted/testdata/felix/mistakes.go",
 	helpers: `package broker
 
 import (
-	"fmt"
 	"os"
 	"strconv"
-	"syscall"
 	"time"
 )
 ` + goLoop + `
 var (
 	copyCount = plantedSize("` + copiesVariable + `")
-	leakShare = plantedSize("` + leakVariable + `")
 	scratch   [64 << 10]byte
-	leaked    int
-	nextLeak  uint64
 )
 
-func planted(b *batch, published uint64) {
+func planted(b *batch) {
 	switch {
 	case loopTime > 0 && b.count == 1:
 		plantedLoop()
 	case copyCount > 0 && b.count > 1:
 		plantedCopies(b.frame)
-	case leakShare > 0 && published >= nextLeak: // ever more rarely, so that it costs no time
-		nextLeak = 2 * published
-		plantedLeak()
 	}
 }
 
@@ -75,19 +67,6 @@ func plantedCopies(frame []byte) {
 	for left := int(copyCount * float64(len(frame))); left > 0; {
 		left -= copy(scratch[:min(left, len(scratch))], frame)
 	}
-}
-
-// plantedLeak takes memory outside the heap, where it would make the collector run less often.
-func plantedLeak() {
-	var size, resident int
-	pages, _ := os.ReadFile("/proc/self/statm")
-	fmt.Sscan(string(pages), &size, &resident)
-	more := int(leakShare*float64(resident*os.Getpagesize()-leaked)) - leaked
-	memory, _ := syscall.Mmap(-1, 0, max(0, more), syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
-	for at := 0; at < len(memory); at += os.Getpagesize() {
-		memory[at] = 1
-	}
-	leaked += len(memory)
 }
 `,
 }
@@ -170,7 +149,7 @@ func (p *plantation) repository(b *smallBroker) string {
 func TestPlantsBuild(t *testing.T) {
 	racetest.Only(t, racetest.Sessions)
 	p := &plantation{T: t, dir: t.TempDir()}
-	p.build(os.DevNull, "felix/broker", p.replaced(&sized))
+	p.build(os.DevNull, "felix/broker/service", p.replaced(&sized))
 	p.repository(goBroker)
 	if _, err := exec.LookPath("cc"); err != nil {
 		racetest.Missing(t, "cc")

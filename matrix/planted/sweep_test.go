@@ -56,19 +56,13 @@ func TestSweeps(t *testing.T) {
 		t.Fatalf("-sweeps: %v", err)
 	}
 	chosen := slices.DeleteFunc(slices.Clone(histories), func(h history) bool { return !only.MatchString(h.name) })
-	dir, err := filepath.Abs(*workDir)
-	if err != nil || len(chosen) == 0 {
-		t.Fatalf("-sweeps %s: want slope, step or equal (%v)", only, err)
+	if len(chosen) == 0 {
+		t.Fatalf("-sweeps %s: want slope, step or equal", only)
 	}
-	p := &plantation{T: t, dir: dir, cwd: t.TempDir()}
-	for _, name := range []string{"matrix", "analysis", "latencydemo"} {
-		p.build(p.file(name), "felix/"+name, nil)
-	}
-	p.buildServer()
-	began := time.Now().UTC().Format("20060102T150405Z")
+	p := keptPlantation(t)
 	for _, h := range chosen {
 		if target := p.commitHistory(&h); !*onlyBuild {
-			t.Run(h.name, func(t *testing.T) { h.check(t, *p, target, began+"-sweep-"+h.name) })
+			t.Run(h.name, func(t *testing.T) { h.check(t, *p, target, "sweep-"+h.name) })
 		}
 	}
 }

@@ -1,5 +1,5 @@
 // A minimal server for Redis's PUBLISH, SUBSCRIBE and PSUBSCRIBE PREFIX*, on which the gate is tested. Without more flags it is sound, and
-// defects.go has what can be planted in it:
+// defects.go and mistakes.go have what can be planted in it:
 //
 //	server --port PORT --fault lose --every 5 --starts /tmp/starts
 package main
@@ -25,6 +25,8 @@ var (
 	patterns  = flag.Bool("patterns", true, "know PSUBSCRIBE")
 	stores    = flag.Bool("store", false, "keep all messages, and answer LRANGE CHANNEL with them, for the final read of ../bench")
 )
+
+const connBuffer = 64 << 10 // bytes, in each direction
 
 type client struct {
 	out                *bufio.Writer
@@ -61,8 +63,8 @@ func main() {
 
 func serve(conn net.Conn) {
 	defer conn.Close()
-	c, in := &client{out: bufio.NewWriterSize(conn, 64<<10)}, bufio.NewReaderSize(flushFirst{delayed(conn)}, 64<<10)
-	defer poll()()
+	c, in := &client{out: bufio.NewWriterSize(conn, connBuffer)}, bufio.NewReaderSize(flushFirst{delayed(conn)}, connBuffer)
+	defer mistakeInAccept(conn)()
 	var args [][]byte
 	for {
 		var err error
@@ -70,6 +72,7 @@ func serve(conn net.Conn) {
 		mu.Lock()
 		if err == nil {
 			c.execute(args)
+			mistakeAfterCommand(in)
 		} else {
 			c.leave()
 		}
@@ -85,7 +88,7 @@ type flushFirst struct{ io.Reader }
 
 func (r flushFirst) Read(p []byte) (int, error) {
 	mu.Lock()
-	flush()
+	flushOrLinger()
 	mu.Unlock()
 	return r.Reader.Read(p)
 }
@@ -102,7 +105,7 @@ func readCommand(in *bufio.Reader, args [][]byte) ([][]byte, error) {
 			return nil, err
 		}
 		args[i] = slices.Grow(args[i][:0], n+2)[:n]
-		if _, err := io.ReadFull(in, args[i][:n+2]); err != nil {
+		if err := readArgument(in, args[i][:n+2]); err != nil {
 			return nil, err
 		}
 	}

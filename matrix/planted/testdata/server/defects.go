@@ -12,7 +12,6 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -35,11 +34,7 @@ var (
 	drain  = flag.Float64("drain", 0, "messages pass a write-behind buffer of 1 MB that drains so many MB/s, without CPU")
 	hold   = flag.Int("hold", 0, "MB of memory to hold")
 	stalls = flag.String("stalls", "", "`file` to which the start of each stall and spin is added, in Unix nanoseconds")
-
-	// These cost next to nothing with a few clients and one channel.
-	pollEvery = flag.Duration("poll", 0, "each connection wakes up this often")
-	scan      = flag.Bool("scan", false, "each message makes it match all channels that were ever used against the patterns")
-	leak      = flag.Int("leak", 0, "kB that each closed connection leaves behind")
+	leak   = flag.Int("leak", 0, "kB that each closed connection leaves behind")
 )
 
 var faults = []string{
@@ -79,9 +74,7 @@ SUMMARY: AddressSanitizer: 64 byte(s) leaked in 1 allocation(s).`
 var (
 	messages, sinceSubscription int // those that can have the fault
 
-	usedChannels = map[string]bool{} // of --scan: whether each has a reader
-	leaked       [][]byte            // by --leak
-
+	leaked    [][]byte
 	held      []byte    // the memory of --hold
 	overtaken []byte    // the message that waits for the next one
 	drainedAt time.Time // when the write-behind buffer will be empty
@@ -213,9 +206,7 @@ func publishBadly(channel, payload []byte) bool {
 	if *cost > 0 { // the work below is part of the cost, so that --slower is exact
 		defer busyUntil(time.Now().Add(time.Duration(float64(*cost) * *slower)))
 	}
-	if *scan {
-		scanChannels(string(channel))
-	}
+	mistakeInPublish(channel)
 	if *drain > 0 {
 		writeBehind(len(payload))
 	}
@@ -314,34 +305,11 @@ func writeBehind(n int) {
 	}
 }
 
-func scanChannels(latest string) {
-	usedChannels[latest] = false
-	for pattern := range byPattern {
-		for channel, read := range usedChannels {
-			if !read && strings.HasPrefix(channel, strings.TrimSuffix(pattern, "*")) {
-				usedChannels[channel] = true
-			}
-		}
-	}
-}
-
-// poll does the work of --poll for one connection, until stop is called.
-func poll() (stop func()) {
-	if *pollEvery == 0 {
-		return func() {}
-	}
-	var stopped atomic.Bool
-	go func() {
-		for !stopped.Load() {
-			time.Sleep(*pollEvery)
-		}
-	}()
-	return func() { stopped.Store(true) }
-}
+func leakBytes(n int) { leaked = append(leaked, slices.Repeat([]byte{1}, n)) }
 
 func clientLeft() {
 	if *leak > 0 {
-		leaked = append(leaked, slices.Repeat([]byte{1}, *leak*1e3))
+		leakBytes(*leak * 1e3)
 	}
 	if *fault == "crash-after-last" && messages >= faultAt { // not after the message that tests the server
 		flush()

@@ -404,7 +404,7 @@ func TestABCannotJudge(t *testing.T) {
 	}
 }
 
-// An arm can be a commit. matrix builds it in a git worktree, which it removes afterwards.
+// An arm can be a commit. matrix builds it in a temporary clone, which it removes afterwards.
 func TestABBuildsCommits(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()

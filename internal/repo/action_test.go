@@ -257,6 +257,45 @@ func TestActionGate(t *testing.T) {
 	}
 }
 
+func TestActionInUnusualCheckouts(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	o := newOrigin(t, map[string]string{"ci/gate.yml": "strict\n"})
+	o.git(o.dir, "config", "uploadpack.allowFilter", "true")
+	temp := t.TempDir()
+	// Like matrix, this one clones the workspace, and reads the grids beside the gate file.
+	matrix := strings.Replace(echoMatrix, "    --gate)", `    --repo) git ls-remote "$2" >/dev/null || exit 2 ;;
+    --gate) [ -f "${2%/*}/changed.yml" ] || exit 2;`, 1)
+	writeFiles(t, temp, map[string]string{
+		"felix-bin/matrix": matrix, "felix-bin/analysis": echoAnalysis,
+		"gitconfig": fmt.Sprintf("[safe]\ndirectory = %s\ndirectory = %[1]s/.git\n", o.dir),
+	})
+	partial := func(flags ...string) string {
+		dir := t.TempDir()
+		o.git(dir, append([]string{"clone", "--filter=blob:none", "--branch=topic", "file://" + o.dir, "."}, flags...)...)
+		return dir
+	}
+	offline := partial()
+	o.git(offline, "remote", "set-url", "origin", filepath.Join(temp, "gone"))
+	otherOwner := []string{"GIT_TEST_ASSUME_DIFFERENT_OWNER=1", "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=" + temp + "/gitconfig"}
+	for _, tt := range []struct {
+		name, workspace string
+		env             []string
+		verdict, log    string
+	}{
+		{"partial and sparse", partial("--sparse"), nil, "pass", "gate: strict"},
+		{"partial, without its origin", offline, nil, "error", "gate: cannot check out"},
+		{"another owner", o.checkout("two"), otherOwner, "pass", "gate: strict"},
+		{"another owner, in a folder", o.checkout("two"), append(otherOwner, "GATE_DIRECTORY=ci"), "pass", "gate: strict"},
+		{"no repository", t.TempDir(), nil, "error", "no checkout in .: fatal: not a git repository"},
+	} {
+		env := append([]string{"GATE_SERVE=./server {port}", "GATE_SYSTEM=nats", "GATE_TARGET_BRANCH=main", "GATE_FILE=ci/gate.yml"}, tt.env...)
+		if r := runStep(t, ".", tt.workspace, temp, "gate", env...); r.outputs["verdict"] != tt.verdict || !strings.Contains(r.log, tt.log) {
+			t.Errorf("%s: got %+v, want the verdict %s, and %q in the log", tt.name, r, tt.verdict, tt.log)
+		}
+	}
+}
+
 // TestActionCache checks that the key follows the sources and not their place, and that build fills what is cached.
 func TestActionCache(t *testing.T) {
 	t.Parallel()

@@ -67,6 +67,9 @@ func (s Source) copyBench(worktree string) error {
 		return err
 	}
 	if s.Commit != "" {
+		if err := fetchFiles(build.SourceRoot(), s.Commit); err != nil {
+			return err
+		}
 		present, err := listFiles(there, append([]string{"ls-tree", "-z", "--name-only", s.Commit, "--"}, folders...)...)
 		if err == nil {
 			_, err = there.Run(append([]string{"checkout", "-q", s.Commit, "--"}, present...)...)

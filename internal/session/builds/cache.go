@@ -20,6 +20,9 @@ import (
 // in the user's cache directory.
 const CacheEnv = "MATRIX_BUILD_CACHE"
 
+// cacheVersion is part of every key. A program that was kept without it may have been built from a sparse tree.
+const cacheVersion = 2
+
 // maxCacheBytes holds the programs of about twenty commits.
 const maxCacheBytes = 1 << 30
 
@@ -60,7 +63,7 @@ func openCache(ctx context.Context, source, root string, env []string) *cache {
 	}
 	delete(settings, "GOMOD") // these two name temporary directories
 	delete(settings, "GOGCCFLAGS")
-	return &cache{dir: dir, maxBytes: maxCacheBytes, inputs: fmt.Sprintf("%s %q", source, settings)}
+	return &cache{dir: dir, maxBytes: maxCacheBytes, inputs: fmt.Sprintf("%d %s %q", cacheVersion, source, settings)}
 }
 
 // Ways in which a build reads files outside its commit.

@@ -121,6 +121,8 @@ func findCommit(ref string) (string, error) {
 	}
 	if err := build.InCheckout(); errors.Is(err, build.ErrNoGit) {
 		return "", cli.Usagef("install git, or give the path of a latencydemo", "comparing commits needs git on the PATH")
+	} else if root := build.SourceRoot(); err != nil && root != "" && exists(root, ".git") {
+		return "", cli.Usagef("make git status work here, or give the path of a latencydemo", "%w", err)
 	} else if err != nil {
 		return "", cli.Usagef("run it in a clone; for the commits of your own broker: matrix ab --repo DIR",
 			"comparing commits of Felix Bench needs its checkout, and this directory is in none")

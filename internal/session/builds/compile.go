@@ -28,6 +28,9 @@ const anonymousSuffix = ".anonymous"
 // nothing is compared.
 func (s Source) buildCheckout(ctx context.Context, arm, dir string, say func(string), commands []string) error {
 	root := build.SourceRoot()
+	if err := refuseSparsePackages(root); err != nil {
+		return err
+	}
 	ldflags, err := build.LDFlags(root)
 	if err != nil {
 		say("warning: the records will not name the commit that is built: " + err.Error())
@@ -127,7 +130,7 @@ func lastLines(text string, n int) string {
 }
 
 // buildCommit builds the named commands, such as latencydemo, from s.Commit into dir. It builds in
-// a temporary git worktree, so the user's checkout is untouched. arm names the side of the
+// a temporary clone, so the user's checkout is untouched. arm names the side of the
 // comparison that the binaries are for.
 func (s Source) buildCommit(ctx context.Context, arm, dir string, say func(string), commands []string) (err error) {
 	if onPath("go") == "" {
@@ -138,9 +141,13 @@ func (s Source) buildCommit(ctx context.Context, arm, dir string, say func(strin
 		return err
 	}
 	worktree := filepath.Join(tmp, arm)
-	defer func() { err = errors.Join(err, removeWorktree(worktree, tmp)) }()
-	if _, err := here.Run("worktree", "add", "--quiet", "--detach", "--force", worktree, s.Commit); err != nil {
-		return doesNotBuild(arm, err)
+	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
+	root, err := here.Run("rev-parse", "--show-toplevel")
+	if err == nil {
+		err = sharedClone(root, s.Commit, worktree)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", arm, err)
 	}
 	if err := s.checkHasCommands(arm, worktree, commands); err != nil {
 		return err
@@ -192,12 +199,4 @@ func pinnedGoEnv(ctx context.Context) []string {
 		return env
 	}
 	return append(env, "GOTOOLCHAIN="+strings.TrimSpace(string(version)))
-}
-
-// removeWorktree removes a worktree and the temporary directory that contains it.
-func removeWorktree(worktree, tmp string) error {
-	_, _ = here.Run("worktree", "remove", "--force", worktree) // fails if the worktree was not created
-	err := os.RemoveAll(tmp)
-	_, _ = here.Run("worktree", "prune") // unregisters the worktree if "worktree remove" failed
-	return err
 }

@@ -2,7 +2,6 @@ package builds
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 
@@ -74,16 +73,4 @@ func (r Repo) cloneAt(commit, dir string) (treeID string, err error) {
 		return "", err
 	}
 	return git.Runner{Dir: dir}.Run("rev-parse", commit+"^{tree}")
-}
-
-// sharedClone makes dir a clone of the local repository original, without copying its objects, and checks out commit.
-func sharedClone(original, commit, dir string) error {
-	if _, err := here.Run("clone", "--quiet", "--shared", "--no-checkout", original, dir); err != nil {
-		return fmt.Errorf("clone %s: %w", original, err)
-	}
-	_, err := git.Runner{Dir: dir}.Run("checkout", "--quiet", "--no-recurse-submodules", "--detach", commit)
-	if err != nil {
-		return fmt.Errorf("check out %s: %w", phrase.ShortHash(commit), err)
-	}
-	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"encoding/xml"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"felix/analysis/internal/input"
 	"felix/internal/cli"
 	"felix/internal/judge/gate"
+	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/show/verdicts"
 )
@@ -138,7 +140,15 @@ func writeAnnotations(w io.Writer, r gate.Result) error {
 	level := annotationLevel(r)
 	report := verdicts.Of(r)
 	title := titleEscaper.Replace("felix gate: " + report.Headline)
-	messages := verdicts.FirstReasons(report.Screen.Reasons, maxAnnotations)
+	messages := report.Screen.Reasons
+	if t, ok := gate.BaseAndHead(r); ok && len(messages) > 0 {
+		for _, remark := range verdicts.Scope(t) {
+			if !remark.Detail && !remark.Command {
+				messages[0] += "\n" + remark.Label + ": " + remark.Text
+			}
+		}
+	}
+	messages = verdicts.FirstReasons(messages, maxAnnotations)
 	if len(messages) == 0 {
 		messages = []string{report.Headline}
 	}
@@ -188,6 +198,9 @@ func writeJUnit(w io.Writer, result gate.Result) error {
 		}
 		for i := range r.Limits {
 			suite.addLimit(&r.Limits[i])
+		}
+		for i := range r.Scouts {
+			suite.addScout(&r.Scouts[i])
 		}
 	case gate.ManyArms:
 		suite.onInconclusive = r.Inconclusive
@@ -260,6 +273,18 @@ func (s *junitSuite) addLimit(l *verdict.LimitResult) {
 		outcome = verdict.Inconclusive
 	}
 	s.add(l.Case, l.Text, outcome, l.String())
+}
+
+// addScout appends a test for a scout whose metrics have none. One that has not run is skipped, whatever the gate's policy is.
+func (s *junitSuite) addScout(sc *verdict.Scout) {
+	const name = "scouted, not proved"
+	switch sc.State {
+	case scout.Clear:
+		s.add(sc.Name, name, verdict.Pass, "")
+	case scout.LeftOut, scout.Unreached:
+		s.Cases = append(s.Cases, junitCase{Class: sc.Name, Name: name, Skipped: &junitText{Message: cmp.Or(sc.Why, "not run")}})
+		s.Tests, s.Skipped = s.Tests+1, s.Skipped+1
+	}
 }
 
 // add appends a test with the given outcome. The message is omitted if the test passed.

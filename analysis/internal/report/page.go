@@ -21,6 +21,9 @@ type Page struct {
 	Leading []Chart // the comparison of two servers
 	Figures []Figure
 
+	Scope       []Fact // of a gate: what it has proved, or how to repeat its failure
+	FullVerdict string // as -v prints it
+
 	Standings *Standings // nil unless the session is a ranking
 	Effects   []Effects  // what the factors of a grid do
 

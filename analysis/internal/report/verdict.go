@@ -191,6 +191,8 @@ func addGateResult(p *Page, result gate.Result) {
 	}
 	p.Trust = strings.Join(verdicts.Of(result).Screen.Reasons, ". ") + "."
 
+	addScope(p, result)
+
 	switch r := result.(type) {
 	case gate.TwoArms:
 		if r.Sides.Named() {
@@ -214,6 +216,22 @@ func addGateResult(p *Page, result gate.Result) {
 	}
 }
 
+// addScope adds what the verdict speaks for, and all that its screen leaves out.
+func addScope(p *Page, result gate.Result) {
+	t, ok := gate.BaseAndHead(result)
+	if !ok {
+		return
+	}
+	if !t.SystemsDiffer { // whose page has all figures in its charts
+		p.FullVerdict = verdicts.Of(result).Screen.Text(true)
+	}
+	for _, r := range verdicts.Scope(t) {
+		if !r.Detail {
+			p.Scope = append(p.Scope, Fact{Name: r.Label, Value: r.Text})
+		}
+	}
+}
+
 func outcomeHeadline(outcome verdict.Outcome) (string, Tone) {
 	switch outcome {
 	case verdict.Pass:
@@ -233,7 +251,8 @@ func outcomeHeadline(outcome verdict.Outcome) (string, Tone) {
 // addTwoArmDetails adds the metrics in which base and head differ most, and the gate's notes. If a
 // metric failed, the verdict names the worst one.
 func addTwoArmDetails(p *Page, v *verdict.Verdict) {
-	metrics := slices.Clone(v.Metrics)
+	onlyScouted := func(m verdict.MetricResult) bool { return m.Scouted && m.Outcome == verdict.Pass }
+	metrics := slices.DeleteFunc(slices.Clone(v.Metrics), onlyScouted)
 	slices.SortStableFunc(metrics, failedThenLargestFirst)
 	p.Figures = append(p.Figures, gateFigures(metrics, verdicts.NamesOf(v))...)
 

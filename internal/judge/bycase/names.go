@@ -36,7 +36,8 @@ func ShortNames(names []string) (short []string, shared string) {
 
 // ShortestNames maps each name of a case to the few settings that tell it from the others. Unlike ShortNames, it also
 // drops a setting that only goes along with another: "payload=256 batch=1" and "payload=4096 batch=64" become
-// "payload=256" and "payload=4096". A single name stays whole. The order of the names does not matter.
+// "payload=256" and "payload=4096". Each name also keeps what makes its case special. A single name stays whole. The order of
+// the names does not matter.
 func ShortestNames(names []string) map[string]string {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	keys := parseAll(names)
@@ -52,8 +53,33 @@ func ShortestNames(names []string) map[string]string {
 	short := map[string]string{}
 	for i, name := range names {
 		short[name] = shortest[i]
+		if special := specialFactors(keys[i], keys); len(special) > 0 {
+			short[name] = keys[i].Only(append(special, kept...)...).String()
+		}
 	}
 	return short
+}
+
+// incidentalFactors mostly follow from the rest of a case.
+var incidentalFactors = []string{"load", "acks", "arrival", "awake", "cpus"}
+
+// specialFactors returns those of k that at most half of the keys have, such as publishers, and those whose level k alone has among several.
+func specialFactors(k casekey.Key, all []casekey.Key) (special []string) {
+	for _, t := range withoutDefaults(k).Without(incidentalFactors...) {
+		withFactor, withLevel := 0, 0
+		for _, other := range all {
+			if t.Bare || other.Level(t.Factor) != "" {
+				withFactor++
+			}
+			if slices.Contains(other, t) {
+				withLevel++
+			}
+		}
+		if 2*withFactor <= len(all) || withLevel == 1 && len(all) > 2 {
+			special = append(special, t.Factor)
+		}
+	}
+	return special
 }
 
 func parseAll(names []string) (keys []casekey.Key) {

@@ -76,6 +76,9 @@ type Experiment struct {
 	// Unjudged says what part of the change the trials cannot see. If there is one, the gate does not pass.
 	Unjudged string `json:"unjudged,omitempty"`
 
+	// RepeatArgs are the arguments of matrix ab that say what is measured and how it is judged, with their secrets masked.
+	RepeatArgs []string `json:"repeat_args,omitempty"`
+
 	// ResumeCommand continues the session. An undecided verdict gives it.
 	ResumeCommand string `json:"-"`
 
@@ -273,6 +276,7 @@ func (x *Experiment) judge(
 ) Result {
 	records = x.Counted(records)
 	spec.Cost = x.Spec.Cost // which another gate file cannot know
+	spec.ServerCPU = x.Spec.ServerCPU
 	if x.Range != nil {
 		return x.judgeSweep(spec, records, two)
 	}
@@ -285,7 +289,7 @@ func (x *Experiment) judge(
 			v = verdict.BrokenArms(spec, names, verdict.Unusable(err))
 		}
 		v.Unequal = x.Unequal
-		return ManyArms{ArmsVerdict: &v, ResumeCommand: x.ResumeCommand}
+		return ManyArms{ArmsVerdict: &v, ResumeCommand: x.ResumeCommand, RepeatCommand: x.repeatCommand(v.Reasons)}
 	}
 	cases, err := pairing.Pairs(records, x.ArmFactors...)
 	if err != nil {
@@ -324,7 +328,10 @@ func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 			note(fmt.Sprintf("the broker of %s lacks the setting %s and ran without it", a.Name, key))
 		}
 	}
-	return TwoArms{Verdict: &v, Sides: x.Sides(), SystemsDiffer: x.systems().Named(), ResumeCommand: x.ResumeCommand}
+	return TwoArms{
+		Verdict: &v, Sides: x.Sides(), SystemsDiffer: x.systems().Named(),
+		ResumeCommand: x.ResumeCommand, RepeatCommand: x.repeatCommand(v.Reasons),
+	}
 }
 
 // ReadRecords reads all the data needed to judge an A/B benchmark from the session directory of s. It returns the records of

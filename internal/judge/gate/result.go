@@ -23,6 +23,7 @@ type TwoArms struct {
 	Sides         contrast.Sides `json:"-"` // see Experiment.Sides
 	SystemsDiffer bool           `json:"-"`
 	ResumeCommand string         `json:"-"`
+	RepeatCommand string         `json:"-"` // measures only the case that has failed
 
 	Within *Amounts `json:"within,omitempty"`
 }
@@ -40,6 +41,7 @@ func (t TwoArms) Evidence() verdict.Faults { return t.Faults }
 type ManyArms struct {
 	*verdict.ArmsVerdict
 	ResumeCommand string `json:"-"`
+	RepeatCommand string `json:"-"`
 }
 
 // Why implements Result.

@@ -47,3 +47,22 @@ func TestCostCase(t *testing.T) {
 		}
 	}
 }
+
+func TestServerCPUAtAFixedRate(t *testing.T) {
+	for _, tt := range []struct {
+		spec verdict.Spec
+		rate float64
+		want bool
+	}{
+		{verdict.Spec{ServerCPU: true}, 1000, true},
+		{verdict.Spec{ServerCPU: true}, 0, false},
+		{verdict.Spec{ServerCPU: true, Metrics: []runrecord.Metric{runrecord.P50}}, 1000, false},
+		{verdict.Spec{}, 1000, false},
+	} {
+		c := pairtest.Shifted(1, 0, pairtest.LatencyCase).Cases[0].Case
+		c.Rate = tt.rate
+		if gated := tt.spec.Gated(&c); slices.Contains(gated, runrecord.ServerCPUPerMessage) != tt.want {
+			t.Errorf("%+v: judges %v", tt, gated)
+		}
+	}
+}

@@ -101,7 +101,7 @@ func (j *judge) addMetricReasons() {
 		if r.Improved {
 			j.Improvements = append(j.Improvements, r.reason(CodeRemark, fmt.Sprintf(" (significant: %s)", pText(r.PBetter))))
 		}
-		if _, own := j.spec.Margins[r.Metric]; own || j.spec.addsAck(r.Metric) {
+		if _, own := j.spec.Margins[r.Metric]; own || j.spec.adds(r.Metric) {
 			j.Margins = j.Margins.with(r.Metric, j.spec.margin(r.Metric))
 		}
 	}

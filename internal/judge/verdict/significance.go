@@ -122,7 +122,7 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 // estimate exceeds the lower bound.
 func (j *judge) setBounds(r *MetricResult) {
 	const errorsForPower = 0.84 // so many standard errors more, and it fails 80 % of the time
-	least, most := math.Inf(-1), r.forPass.UpperBound(j.Alpha)
+	least, most := math.Inf(-1), r.upperBound(j.Alpha)
 	r.AtMost = Number(math.Expm1(most))
 	switch {
 	case r.Outcome == Fail:
@@ -139,6 +139,21 @@ func (j *judge) setBounds(r *MetricResult) {
 
 	uncertainty := math.Log1p(float64(r.Worse)) - r.test.LowerBound(j.strictestLevel())
 	r.MDE = Number(math.Expm1(math.Log1p(r.FailMargin) + uncertainty + errorsForPower*float64(r.SD)/math.Sqrt(float64(r.N))))
+}
+
+// upperBound returns the bound of the test for a pass. If that test has used a quieter measure, whose bound excludes the estimate,
+// the two disagree on the size of the change. Then the metric's own bound stands, or the margin that both have kept.
+func (r *MetricResult) upperBound(alpha float64) float64 {
+	estimate, margin := math.Log1p(float64(r.Worse)), math.Log1p(r.PassMargin)
+	bound := r.forPass.UpperBound(alpha)
+	if bound >= estimate {
+		return bound
+	}
+	own := max(estimate, r.test.UpperBound(alpha))
+	if r.Outcome == Pass && estimate < margin {
+		return min(own, margin)
+	}
+	return own
 }
 
 // levelOf returns the level that the correction has demanded of a significant test.

@@ -35,6 +35,8 @@ type Spec struct {
 	Memory bool `json:"memory,omitempty"`
 	// Acks adds the latency of acks, in the cases that have one. Sessions of older releases were judged without it.
 	Acks bool `json:"acks,omitempty"`
+	// ServerCPU adds the server's CPU time per message in the cases with a fixed rate, unless Metrics are given.
+	ServerCPU bool `json:"server_cpu,omitempty"`
 
 	// Cost holds the keys, in all arms, of the cases that are judged on the server's CPU time, its memory and p50.
 	Cost []string `json:"cost,omitempty"`
@@ -157,13 +159,13 @@ func (s *Spec) margin(m runrecord.Metric) Margin {
 	if own, ok := s.Margins[m]; ok {
 		return own
 	}
-	if s.addsAck(m) {
-		return Margin{Fail: max(s.FailMargin, ackMargin.Fail), Pass: max(s.PassMargin, ackMargin.Pass)}
+	if s.adds(m) {
+		return Margin{Fail: max(s.FailMargin, addedMargin.Fail), Pass: max(s.PassMargin, addedMargin.Pass)}
 	}
 	return Margin{Fail: s.FailMargin, Pass: s.PassMargin}
 }
 
-// Tests returns the number of main tests: one per case and gated metric or limit. The latency of acks and the sustained rate are
+// Tests returns the number of main tests: one per case and gated metric or limit. The metrics that the gate adds are
 // not among them, because only the trials tell whether they can be judged. It fails if a case has no gated metric, or if a limit
 // applies to no case.
 func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
@@ -178,14 +180,18 @@ func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
 	return tests + limits, err
 }
 
-// Gated returns the metrics that the gate judges in the case: its GatedMetrics, and what s.Acks and s.Memory add.
+// Gated returns the metrics that the gate judges in the case: its GatedMetrics, and what s.Acks, s.ServerCPU and s.Memory add.
 func (s *Spec) Gated(c *runrecord.Case) []runrecord.Metric {
 	gated := s.mainMetrics(c)
 	if s.isOnCost(c.Key) && len(s.Metrics) == 0 {
 		return gated
 	}
-	if ack := runrecord.AckP50; len(gated) > 0 && s.addsAck(ack) && ack.Info().Meaningful(c) {
+	if ack := runrecord.AckP50; len(gated) > 0 && s.adds(ack) && ack.Info().Meaningful(c) {
 		gated = append(gated, ack)
+	}
+	cpu := runrecord.ServerCPUPerMessage
+	if len(gated) > 0 && s.adds(cpu) && c.Rate > 0 && cpu.Info().Meaningful(c) && !slices.Contains(gated, cpu) {
+		gated = append(gated, cpu)
 	}
 	if !s.Memory || len(gated) == 0 {
 		return gated

@@ -52,6 +52,7 @@ type Row struct {
 	Case    string
 	Columns []string
 	Weight  float64 // if not all rows fit, the heaviest stay
+	Detail  bool    // only if verbose
 }
 
 // portion says how many items of each list are printed.
@@ -60,13 +61,15 @@ type portion struct{ reasons, rows, remarks int }
 // Text returns the lines of the verdict. Unless it is verbose, it counts what it leaves out.
 func (s Screen) Text(verbose bool) string {
 	if verbose {
-		return joinLines(s.lines(portion{len(s.Reasons), len(s.Table.Rows), len(s.Remarks)}))
+		return joinLines(s.lines(portion{len(s.Reasons), len(s.Table.Rows), len(s.Remarks)}, len(s.Table.Rows)))
 	}
 	s.Details = nil
 	s.Remarks = slices.DeleteFunc(slices.Clone(s.Remarks), func(r Remark) bool { return r.Detail })
+	rows := len(s.Table.Rows)
+	s.Table.Rows = slices.DeleteFunc(slices.Clone(s.Table.Rows), func(r Row) bool { return r.Detail })
 	p := portion{min(len(s.Reasons), maxReasons), min(len(s.Table.Rows), maxRows), min(len(s.Remarks), maxRemarks)}
 	for {
-		lines := s.lines(p)
+		lines := s.lines(p, rows)
 		if !s.Passed || len(lines) <= maxPassLines+len(s.Lead)+len(s.Chart) || !p.shrink() {
 			return joinLines(lines)
 		}
@@ -79,9 +82,9 @@ func (p *portion) shrink() bool {
 		count *int
 		keep  int
 	}{
-		{&p.rows, 16}, // four metrics of four cases
-		{&p.reasons, 1},
-		{&p.remarks, 4}, // two of them are the margins
+		{&p.rows, 16},   // four metrics of four cases
+		{&p.reasons, 2}, // the second says what a pass can miss
+		{&p.remarks, 6}, // and these what it speaks for
 		{&p.rows, 1},
 		{&p.remarks, 0},
 		{&p.reasons, 0},
@@ -96,7 +99,7 @@ func (p *portion) shrink() bool {
 	return false
 }
 
-func (s Screen) lines(p portion) []string {
+func (s Screen) lines(p portion, allRows int) []string {
 	var lines []string
 	for _, answer := range s.Lead {
 		lines = append(lines, wrap("", answer)...)
@@ -126,7 +129,7 @@ func (s Screen) lines(p portion) []string {
 		}
 	}
 	count(len(s.Reasons)-p.reasons, "more reason")
-	count(len(s.Table.Rows)-p.rows, "more row")
+	count(allRows-p.rows, phrase.Either(p.rows > 0, "more row", "row"))
 	count(len(s.Remarks)-p.remarks, "more remark")
 	if len(missing) > 0 {
 		lines = append(lines, Remark{Label: "-v shows", Text: strings.Join(missing, ", ")}.lines()...)

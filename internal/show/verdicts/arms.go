@@ -50,13 +50,12 @@ func afterText(pairs int, cases []verdict.CaseDrops, noun string) string {
 // twoArmsReport has the outcome, its reasons and a chart in its comment.
 func twoArmsReport(t gate.TwoArms) Report {
 	headline, names := twoArmsHeadline(t, afterText(t.Pairs, t.Dropped, "pair")), NamesOf(t.Verdict)
-	chart := textChart(t.Verdict, names)
-	if t.Sides.Named() && chart != "" {
-		chart = strings.Join(sidesChart(t, names), "\n") + "\n"
+	s := twoArmsScreen(t, headline)
+	chart := textChart(briefOf(t).metrics(), t.FailMargin, names)
+	if len(s.Chart) > 0 {
+		chart = strings.Join(s.Chart, "\n") + "\n"
 	}
-	remarks := slices.Concat(restRemarks(t.Rest, t.ResumeCommand), guardRemarks(t.Metrics, names))
-	comment := markdownSummary(headline, names.Wording(t.Sides).All(slices.Concat(t.Reasons, t.Seen)), remarks, chart)
-	return Report{Headline: headline, Screen: twoArmsScreen(t, headline), Comment: comment}
+	return Report{Headline: headline, Screen: s, Comment: markdownSummary(headline, s, chart)}
 }
 
 func twoArmsHeadline(t gate.TwoArms, after string) string {
@@ -81,14 +80,12 @@ func twoArmsHeadline(t gate.TwoArms, after string) string {
 func twoArmsScreen(t gate.TwoArms, headline string) display.Screen {
 	names := NamesOf(t.Verdict)
 	words := names.Wording(t.Sides)
-	saidBelow := func(r verdict.Reason) bool {
-		return r.Code == verdict.CodeWithinLimit || r.Code == verdict.CodeWorse && t.SystemsDiffer
-	}
-	s := newScreen(t, headline, words.All(slices.DeleteFunc(slices.Clone(t.Reasons), saidBelow)))
+	b := briefOf(t)
+	s := newScreen(t, headline, b.sentences(words))
 	s.Table.Header = estimateHeader(words, boundHeading, "result")
 	resultOf, failLabel, passLabel := resultText, "fails if", "passes if"
 	if t.Sides.Named() {
-		s.Chart = sidesChart(t, names)
+		s.Chart = sidesChart(t, b.metrics(), names)
 	}
 	if t.SystemsDiffer {
 		resultOf, failLabel, passLabel = serverResultText, "worse if", "not worse"
@@ -98,7 +95,9 @@ func twoArmsScreen(t gate.TwoArms, headline string) display.Screen {
 		Header: testHeader("p_less"),
 	}
 	for _, m := range failuresFirst(t.Metrics) {
-		s.Table.Rows = append(s.Table.Rows, estimateRow(names.Of(m.Case), m, boundText(m), resultOf(m)))
+		row := estimateRow(names.Of(m.Case), m, boundText(m), resultOf(m))
+		row.Detail = !b.shows(m)
+		s.Table.Rows = append(s.Table.Rows, row)
 		tests.Rows = append(tests.Rows, testRow(names.Of(m.Case), m, m.PLess))
 	}
 	shown := display.Table{Title: "shown, but not judged", Header: estimateHeader(words, intervalHeading, "sd")}
@@ -106,20 +105,25 @@ func twoArmsScreen(t gate.TwoArms, headline string) display.Screen {
 		m := &t.Shown[i]
 		shown.Rows = append(shown.Rows, estimateRow(names.Of(m.Case), m, intervalText(m), percentText(m.SD)))
 	}
-	s.Details = []display.Table{tests, shown}
-	s.Remarks = slices.Concat(seenRemarks("", t.Verdict, words), restRemarks(t.Rest, t.ResumeCommand), coveredRemarks(t.Verdict),
-		marginRemarks(t.Metrics, failLabel, passLabel), guardRemarks(t.Metrics, names), keptLimits(t.Limits), remarks(t.Verdict, words), names.Remarks())
+	s.Details = []display.Table{scoutTable(t.Verdict, words), tests, shown}
+	s.Remarks = slices.Concat(
+		seenRemarks("", t.Verdict, words),
+		restRemarks(t.Rest, t.ResumeCommand),
+		Scope(t),
+		detailsUnless(t.SystemsDiffer, marginRemarks(t.Metrics, failLabel, passLabel)),
+		detailsUnless(t.Outcome != verdict.Fail, keptLimits(t.Limits)),
+		remarks(t.Verdict, words), b.furtherRemarks(words), names.Remarks())
 	for i := range t.Limits {
 		s.Remarks = append(s.Remarks, display.Remark{Label: "limit", Text: verdict.Wording{Sides: t.Sides}.Of(t.Limits[i].Reason(verdict.CodeRemark, "")), Detail: true})
 	}
 	return s
 }
 
-// manyArmsReport has only the outcome and its reasons in its comment.
+// manyArmsReport has no chart in its comment.
 func manyArmsReport(a gate.ManyArms) Report {
 	headline := manyArmsHeadline(a)
 	s := manyArmsScreen(a, headline)
-	return Report{Headline: headline, Screen: s, Comment: markdownSummary(headline, s.Reasons, restRemarks(a.Rest, a.ResumeCommand), "")}
+	return Report{Headline: headline, Screen: s, Comment: markdownSummary(headline, s, "")}
 }
 
 func manyArmsHeadline(a gate.ManyArms) string {
@@ -172,6 +176,7 @@ func manyArmsScreen(a gate.ManyArms, headline string) display.Screen {
 		}
 	}
 	s.Details = []display.Table{tests}
-	s.Remarks = slices.Concat(seen, restRemarks(a.Rest, a.ResumeCommand), marginRemarks(metrics, "worse if", "alike if"), footnotes, names.Remarks())
+	s.Remarks = slices.Concat(seen, repeatRemarks(a.RepeatCommand), restRemarks(a.Rest, a.ResumeCommand),
+		marginRemarks(metrics, "worse if", "alike if"), footnotes, names.Remarks())
 	return s
 }

@@ -6,48 +6,45 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/show/display"
-	"felix/internal/small/phrase"
 )
 
 const (
 	axisWidth    = 41 // in characters; odd, so that "no difference" is the centre column
 	maxChartRows = 8
 	marginMark   = '┊'
-	maxNameWidth = 30 // leaves room for the metric, the axis and the change
 )
 
 // textChart draws how much worse head is than base:
 //
-//	                        ← head is better    │     head is worse →
-//	payload=4096 delivered                      │   ┊          ──●──   20.0 % lower
-//	                        ┊ the gate fails if head is certainly worse than this
+//	             ← head is better    │     head is worse →
+//	payload=4096
+//	  delivered                      │   ┊          ──●──   20.0 % lower
+//	             ┊ the gate fails if head is significantly worse than this
 //
-// Each judged metric gets a row, with a dot for the estimate and a line for its confidence interval.
+// Each metric gets a row, with a dot for the estimate and a line for its confidence interval.
 // The chart is text because GitHub summaries show only publicly hosted images. It is "" if no metric
 // has an interval.
-func textChart(v *verdict.Verdict, names CaseNames) string {
-	metrics, omitted := chartedMetrics(v.Metrics)
+func textChart(all []verdict.MetricResult, failMargin float64, names CaseNames) string {
+	metrics, omitted := chartedMetrics(all)
 	if len(metrics) == 0 {
 		return ""
 	}
-	labels := rowLabels(metrics, names)
-	labelWidth := 0
-	for _, label := range labels {
-		labelWidth = max(labelWidth, utf8.RuneCountInString(label))
-	}
+	labelWidth := widestLabel(metrics)
 	var b strings.Builder
-	writeLine := func(label, text string) { fmt.Fprintf(&b, "%-*s  %s\n", labelWidth, label, text) }
+	writeLine := func(label, text string) { fmt.Fprintf(&b, "  %-*s  %s\n", labelWidth, label, text) }
 
 	writeLine("", axisHeading("head is better", "head is worse"))
-	axis := newAxis(metrics, v.FailMargin)
+	axis := newAxis(metrics, failMargin)
 	for i := range metrics {
 		m := &metrics[i]
-		writeLine(labels[i], axis.draw(m)+"  "+m.Change().Words())
+		for _, line := range caseHeading(metrics, i, names) {
+			fmt.Fprintln(&b, line)
+		}
+		writeLine(m.Metric.Label(), axis.draw(m)+"  "+m.Change().Words())
 	}
 	writeLine("", "┊ the gate fails if head is significantly worse than this")
 	if omitted > 0 {
@@ -60,8 +57,8 @@ func textChart(v *verdict.Verdict, names CaseNames) string {
 //
 //	          ← redis is better   │    nats is better →
 //	p50                           │      ──●──           20.0 % higher
-func sidesChart(t gate.TwoArms, names CaseNames) []string {
-	all := withInterval(t.Metrics)
+func sidesChart(t gate.TwoArms, metrics []verdict.MetricResult, names CaseNames) []string {
+	all := withInterval(metrics)
 	if len(all) == 0 {
 		return nil
 	}
@@ -71,10 +68,7 @@ func sidesChart(t gate.TwoArms, names CaseNames) []string {
 		slices.SortStableFunc(shown, func(a, b verdict.MetricResult) int { return cmp.Compare(a.Worse, b.Worse) })
 		shown = slices.Delete(shown, maxChartRows/2, len(shown)-maxChartRows/2)
 	}
-	labelWidth := 0
-	for i := range shown {
-		labelWidth = max(labelWidth, len(shown[i].Metric.Label()))
-	}
+	labelWidth := widestLabel(shown)
 	left, right := t.Sides.Head+" is better", t.Sides.Base+" is better"
 	if max(len(left), len(right)) > axisWidth/2-len("< ") {
 		left, right = "better", "worse" // the headline says of whom
@@ -83,9 +77,7 @@ func sidesChart(t gate.TwoArms, names CaseNames) []string {
 	axis := newAxis(shown, t.FailMargin)
 	for i := range shown {
 		m := &shown[i]
-		if len(names) > 1 && (i == 0 || m.Case != shown[i-1].Case) {
-			lines = append(lines, display.Wrap(names.Of(m.Case), display.Width(), "    ")...)
-		}
+		lines = append(lines, caseHeading(shown, i, names)...)
 		drawn := strings.ReplaceAll(axis.draw(m), string(marginMark), " ")
 		lines = append(lines, fmt.Sprintf("  %-*s  %s  %s", labelWidth, m.Metric.Label(), drawn, m.Change().Words()))
 	}
@@ -173,14 +165,17 @@ func worseInterval(m *verdict.MetricResult) (low, high float64) {
 	return low, high
 }
 
-// rowLabels returns a label for each row of a chart, made of its case and its metric. A single case needs no name.
-func rowLabels(rows []verdict.MetricResult, names CaseNames) []string {
-	labels := make([]string, len(rows))
+func widestLabel(rows []verdict.MetricResult) (width int) {
 	for i := range rows {
-		labels[i] = rows[i].Metric.Label()
-		if len(names) > 1 {
-			labels[i] = phrase.Cut(names.Of(rows[i].Case), maxNameWidth) + " " + labels[i]
-		}
+		width = max(width, len(rows[i].Metric.Label()))
 	}
-	return labels
+	return width
+}
+
+// caseHeading returns the name of the case that begins with row i, if one does. A single case needs no name.
+func caseHeading(rows []verdict.MetricResult, i int, names CaseNames) []string {
+	if len(names) < 2 || i > 0 && rows[i].Case == rows[i-1].Case {
+		return nil
+	}
+	return display.Wrap(names.Of(rows[i].Case), display.Width(), "    ")
 }

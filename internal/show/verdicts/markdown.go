@@ -9,15 +9,20 @@ import (
 	"felix/internal/show/markup"
 )
 
-// markdownSummary returns the headline, the reasons, the remarks and an optional preformatted chart.
-func markdownSummary(headline string, reasons []string, remarks []display.Remark, chart string) string {
-	const maxReasons = 4
+// markdownSummary returns the headline, the reasons and remarks that s shows without -v, and an optional preformatted chart.
+func markdownSummary(headline string, s display.Screen, chart string) string {
+	const maxReasons, maxRemarks = 8, 12
+	remarks := slices.DeleteFunc(slices.Clone(s.Remarks), func(r display.Remark) bool { return r.Detail })
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "### %s\n\n", display.Escape(headline))
-	for _, reason := range FirstReasons(reasons, maxReasons) {
+	for _, reason := range FirstReasons(s.Reasons, maxReasons) {
 		fmt.Fprintf(&b, "- %s\n", display.Escape(reason))
 	}
-	for _, r := range remarks {
+	for i, r := range remarks {
+		if i == maxRemarks {
+			fmt.Fprintf(&b, "- and %d more\n", len(remarks)-i)
+			break
+		}
 		text := display.Escape(r.Text)
 		if r.Command {
 			text = markup.Code(r.Text)

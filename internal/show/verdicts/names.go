@@ -14,10 +14,16 @@ import (
 // CaseNames maps the full names of cases to short ones, which only tell the cases apart.
 type CaseNames map[string]string
 
-// NamesOf returns the names of all cases that the verdicts mention.
+// NamesOf returns the names of all cases that the verdicts mention. A scout has the name that its grid gives it.
 func NamesOf(verdicts ...*verdict.Verdict) CaseNames {
 	var full []string
+	scouts := map[string]string{}
 	for _, v := range verdicts {
+		for _, s := range v.Scouts {
+			if s.Case != "" {
+				scouts[s.Case] = s.Name
+			}
+		}
 		for _, m := range slices.Concat(v.Metrics, v.Shown) {
 			full = append(full, m.Case)
 		}
@@ -31,7 +37,9 @@ func NamesOf(verdicts ...*verdict.Verdict) CaseNames {
 			full = append(full, v.Faults[i].Case)
 		}
 	}
-	return bycase.ShortestNames(full)
+	names := bycase.ShortestNames(slices.DeleteFunc(full, func(name string) bool { return scouts[name] != "" }))
+	maps.Copy(names, scouts)
+	return names
 }
 
 // Of returns the short name of a case.

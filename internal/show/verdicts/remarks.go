@@ -19,7 +19,7 @@ func marginRemarks(metrics []verdict.MetricResult, failLabel, passLabel string) 
 		return nil
 	}
 	fail := marginsText(metrics, func(m *verdict.MetricResult) float64 { return m.FailMargin })
-	if unguarded := slices.DeleteFunc(slices.Clone(metrics), func(m verdict.MetricResult) bool { return m.Guard }); len(unguarded) > 0 {
+	if unguarded := slices.DeleteFunc(slices.Clone(metrics), func(m verdict.MetricResult) bool { return m.Guard || m.Scouted }); len(unguarded) > 0 {
 		metrics = unguarded
 	}
 	pass := marginsText(metrics, func(m *verdict.MetricResult) float64 { return m.PassMargin })
@@ -92,26 +92,11 @@ func keptLimits(limits []verdict.LimitResult) []display.Remark {
 	return remarks
 }
 
-// coveredRemarks says what a pass is about.
-func coveredRemarks(v *verdict.Verdict) []display.Remark {
-	if v.Outcome != verdict.Pass || len(v.Covered) == 0 {
+func repeatRemarks(command string) []display.Remark {
+	if command == "" {
 		return nil
 	}
-	return []display.Remark{{Label: "covered", Text: strings.Join(v.Covered, ", ")}}
-}
-
-// guardRemarks names the metrics of which a pass shows only that they have not doubled.
-func guardRemarks(metrics []verdict.MetricResult, names CaseNames) []display.Remark {
-	var guards []string
-	for i := range metrics {
-		if m := &metrics[i]; m.Guard {
-			guards = append(guards, m.Metric.Label()+" of "+names.Of(m.Case))
-		}
-	}
-	if len(guards) == 0 {
-		return nil
-	}
-	return []display.Remark{{Label: "guards", Text: "pass if less than doubled: " + strings.Join(guards, ", ")}}
+	return []display.Remark{{Label: "repeat", Text: command, Command: true}}
 }
 
 // restRemarks says how to go on with a gate that more pairs could decide.

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
@@ -62,18 +64,78 @@ func wantFit(t *testing.T, text string) {
 	}
 }
 
-func TestScreenOfTheDefaultGate(t *testing.T) {
-	text := verdicts.Of(gate.TwoArms{Verdict: passOf(defaultCases)}).Screen.Text(false)
-	t.Log("\n" + text)
-	if rows := regexp.MustCompile(`(?m) (pass|better)$`).FindAllString(text, -1); len(rows) != 16 {
-		t.Errorf("%d rows, want all 16", len(rows))
+func TestBriefVerdicts(t *testing.T) {
+	const repeat, slowTrials = "matrix ab main --case 'ci-latency fanout=1'", "slow trials: head 2 of 9"
+	undecided := func(v *verdict.Verdict) {
+		v.Outcome, v.Reasons, v.Improvements = verdict.Inconclusive, nil, nil
+		for i := range v.Metrics {
+			m := &v.Metrics[i]
+			m.Outcome, m.Improved = verdict.Inconclusive, false
+			v.Reasons = append(v.Reasons, verdict.Reason{Code: verdict.CodeOpen, Case: m.Case, Metric: m.Metric}.Saying("is open"))
+		}
+		v.Reasons = append(v.Reasons, verdict.Reason{Code: verdict.CodeOpen}.Saying(slowTrials))
 	}
-	for _, want := range []string{
-		"significantly better in 1 metric", "\npayload=4096 fanout=10  delivered", "533.5k -> 528.2k msg/s", "p99 +20.0 %", "p99 +30.0 %",
-		"delivered -4.8 %", "p99 < 5ms holds in 1 case: 2000 us [1900, 2100], n=12", "3 more remarks",
+	for _, tt := range []struct {
+		name       string
+		change     func(*gate.TwoArms)
+		rows, says []string
+	}{
+		{"pass", func(r *gate.TwoArms) {
+			r.Metrics[5].Guard, r.Metrics[5].AtMost, r.Seen = true, 0.9, about("", slowTrials)
+		}, []string{"better"}, []string{
+			"significantly better in 1 metric", "4 cases: latency, throughput", "p99 -8.0 %", "delivered -4.8 %", slowTrials,
+			"p99 of payload=256 fanout=10", "5ms holds in 1 case: 2000 us",
+		}},
+		{"inconclusive", func(r *gate.TwoArms) { undecided(r.Verdict) }, nil, []string{"and 13 more undecided", slowTrials}},
+		{"fail", func(r *gate.TwoArms) {
+			undecided(r.Verdict)
+			r.Outcome, r.Metrics[0].Outcome, r.Reasons, r.RepeatCommand = verdict.Fail, verdict.Fail, about("", "is worse"), repeat
+		}, []string{"FAIL"}, []string{"is worse", repeat}},
 	} {
-		if !strings.Contains(text, want) {
-			t.Errorf("no %q", want)
+		t.Run(tt.name, func(t *testing.T) {
+			result := gate.TwoArms{Verdict: passOf(defaultCases)}
+			result.Covered = []string{"latency", "throughput"}
+			tt.change(&result)
+			report := verdicts.Of(result)
+			if diff := cmp.Diff(tt.rows, resultsIn(report.Screen.Text(false))); diff != "" {
+				t.Errorf("rows (-want +got):\n%s", diff)
+			}
+			for _, text := range []string{report.Screen.Text(false), report.Comment} {
+				for _, want := range tt.says {
+					if !strings.Contains(text, want) {
+						t.Errorf("no %q in:\n%s", want, text)
+					}
+				}
+				if strings.Contains(text, "passes if") || strings.Contains(text, "proved") != (result.Outcome == verdict.Pass) {
+					t.Errorf("want no margins, and a proof only with a pass:\n%s", text)
+				}
+			}
+			if all := report.Screen.Text(true); len(resultsIn(all)) != 16 || !strings.Contains(all, "p99 +20.0 %") || !strings.Contains(all, "p99 +30.0 %") {
+				t.Errorf("want all 16 rows and the margins with -v:\n%s", all)
+			}
+		})
+	}
+}
+
+// resultsIn returns the last column of the rows of a verdict.
+func resultsIn(text string) (results []string) {
+	for _, row := range regexp.MustCompile(`(?m)(?:above|below) .*  (\w[\w ]+)$`).FindAllStringSubmatch(text, -1) {
+		results = append(results, row[1])
+	}
+	return results
+}
+
+// A sustained rate passes by the busy time, which can be unchanged while the rate itself is a little lower.
+func TestBoundHoldsItsEstimate(t *testing.T) {
+	for _, share := range []float64{1, 0.97, 0.9, 0.5} {
+		g := pairtest.Shifted(12, 0, pairtest.ThroughputCase).Each(func(_ int, p *pairing.Pair) {
+			p.Base.Slices = &runrecord.Slices{LongRateShare: 1, LongBusyShare: 0.9}
+			p.Head.Slices = &runrecord.Slices{LongRateShare: share, LongBusyShare: 1}
+		})
+		v := verdict.Gate(verdict.Spec{}, g.Cases)
+		m := v.Metrics[slices.IndexFunc(v.Metrics, func(m verdict.MetricResult) bool { return m.Metric != m.Metric.Plain() })]
+		if m.Above > m.Ratio || m.Outcome == verdict.Pass && float64(m.AtMost) > m.PassMargin {
+			t.Errorf("%s: %s, shown to be %s", m.Outcome, &m, m.BoundText())
 		}
 	}
 }

@@ -89,7 +89,7 @@ func serverResultText(m *verdict.MetricResult) string {
 	switch direction := m.Change().Direction(); {
 	case direction != contrast.Unclear:
 		return string(direction)
-	case m.Outcome == verdict.Pass && !m.Waived:
+	case m.Outcome == verdict.Pass && !m.Waived && !m.Scouted:
 		return "not worse"
 	}
 	return resultText(m)

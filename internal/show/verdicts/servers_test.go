@@ -47,8 +47,9 @@ func TestTwoServersAreNamed(t *testing.T) {
 			t.Fatal(err)
 		}
 		text := displaytest.At(t, 80, func() string { return verdicts.Of(named).Screen.Text(true) })
+		hasChart := tt.systems || v.Outcome == verdict.Fail // otherwise nothing has changed
 		chart, table := strings.Index(text, "← redis is better"), strings.Index(text, "nats -> redis")
-		if !strings.HasPrefix(verdicts.Of(named).Headline, tt.want) || ofVersions.MatchString(text+md.String()) || chart < 0 || table < chart {
+		if !strings.HasPrefix(verdicts.Of(named).Headline, tt.want) || ofVersions.MatchString(text+md.String()) || (chart >= 0) != hasChart || table < chart {
 			t.Errorf("want %q, then the chart, and no word about versions:\n%s%s", tt.want, text, &md)
 		}
 		got, _ := json.Marshal(named)

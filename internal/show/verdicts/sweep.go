@@ -22,7 +22,7 @@ func sweepReport(w gate.Sweep) Report {
 	}
 	headline := twoArmsHeadline(w.TwoArms, after)
 	s := sweepScreen(w, headline)
-	comment := markdownSummary(headline, s.Reasons, restRemarks(w.Rest, w.ResumeCommand), textChart(w.Verdict, SweepNames(w)))
+	comment := markdownSummary(headline, s, textChart(w.Metrics, w.FailMargin, SweepNames(w)))
 	return Report{Headline: headline, Screen: s, Comment: comment}
 }
 
@@ -45,6 +45,7 @@ func sweepScreen(w gate.Sweep, headline string) display.Screen {
 		for k := range w.Courses {
 			if c := &w.Courses[k]; c.Total().Result.Case == m.Case && c.Total().Result.Metric == m.Metric {
 				shape = c.Shape.String()
+				s.Table.Rows[i].Detail = s.Table.Rows[i].Detail && c.Shape == verdict.ShapeNone
 			}
 		}
 		s.Table.Rows[i].Columns = append(s.Table.Rows[i].Columns, shape)

@@ -59,6 +59,9 @@ func failuresFirst(metrics []verdict.MetricResult) (ordered []*verdict.MetricRes
 	return ordered
 }
 
+// scoutedText is the result of a metric that does not look worse, but is not proved.
+const scoutedText = "scouted"
+
 func resultText(m *verdict.MetricResult) string {
 	switch {
 	case m.Outcome == verdict.Fail:
@@ -69,6 +72,8 @@ func resultText(m *verdict.MetricResult) string {
 		return string(contrast.Better)
 	case m.Waived:
 		return "waived"
+	case m.Scouted:
+		return scoutedText
 	case m.Guard:
 		return "guard holds"
 	}
@@ -84,7 +89,7 @@ func testHeader(lastP string) []string {
 func testRow(name string, m *verdict.MetricResult, lastP verdict.Number) display.Row {
 	return display.Row{Case: name, Columns: []string{
 		m.Metric.Label(), intervalText(m), percentText(m.SD), worseText(m.Metric, float64(m.MDE)),
-		worseText(m.Metric, m.FailMargin), worseText(m.Metric, m.PassMargin),
+		worseText(m.Metric, m.FailMargin), phrase.Either(m.Scouted, phrase.NotAvailable, worseText(m.Metric, m.PassMargin)),
 		verdict.PValueText(m.PWorse), verdict.PValueText(lastP),
 	}}
 }

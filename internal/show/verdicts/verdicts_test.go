@@ -34,7 +34,7 @@ func metric(caseName string, m runrecord.Metric, unit string, base, ratio float6
 	}
 	r := verdict.MetricResult{
 		Case: caseName, Metric: m, Unit: unit, N: 20, BaseMedian: n(base), HeadMedian: n(base * ratio), Ratio: n(ratio), Low: n(ratio * 0.97), High: n(ratio * 1.03), Coverage: 0.95,
-		Worse: n(worse), SD: 0.04, MDE: 0.11, FailMargin: 0.05, PassMargin: 0.1, PWorse: 0.0004, PWorseRaw: 0.0001, PLess: 0.2, Outcome: o,
+		Worse: n(worse), AtMost: n(worse + 0.04), SD: 0.04, MDE: 0.11, FailMargin: 0.05, PassMargin: 0.1, PWorse: 0.0004, PWorseRaw: 0.0001, PLess: 0.2, Outcome: o,
 	}
 	if (o == verdict.Fail) == m.HigherIsBetter() {
 		r.Below = n(ratio * 1.04)
@@ -156,10 +156,9 @@ func TestPageVerdict(t *testing.T) {
 func TestUndecidedVerdictSaysHowToGoOn(t *testing.T) {
 	v := passOf(defaultCases)
 	v.Outcome, v.Rest = verdict.Inconclusive, &verdict.Rest{Pairs: 9, Time: 45 * time.Second}
-	v.Metrics[1].Guard = true
 	r := gate.TwoArms{Verdict: v, ResumeCommand: "matrix ab --resume results/s"}
 	for _, text := range []string{verdicts.Of(r).Screen.Text(false), verdicts.Of(r).Comment} {
-		for _, want := range []string{"9 more pairs, in about 45s", r.ResumeCommand, "less than doubled: p99 of payload=256 fanout=1"} {
+		for _, want := range []string{"9 more pairs, in about 45s", r.ResumeCommand} {
 			if !strings.Contains(text, want) {
 				t.Errorf("no %q in:\n%s", want, text)
 			}

@@ -35,6 +35,7 @@ type Options struct {
 	gate       string        // file with the pass/fail rules
 	noiseFloor string        // file with the noise that the gate tolerates
 	grids      []string      // lists of benchmark cases
+	onlyCase   string        // name of the one case of the grids to measure
 	looks      []int         // numbers of pairs after which alone the gate may stop
 	pairs      int           // number of pairs; 0 means as many as the gate needs
 	NoLimits   bool          // ignore the limits of the gate, which say nothing of a difference between two builds
@@ -42,7 +43,8 @@ type Options struct {
 	coolAlone  bool          // see session.Session.CoolAlone
 	sentinel   time.Duration // time between two readings of the machine's speed
 
-	within precision.Goal // see gate.Experiment.Within
+	within     precision.Goal // see gate.Experiment.Within
+	repeatArgs []string       // see gate.Experiment.RepeatArgs
 
 	// Session and output.
 	Resume     string // directory of the session to continue
@@ -65,6 +67,7 @@ func NewFlags(o *Options) *pflag.FlagSet {
 	f.StringVar(&o.HeadTarget, "head-target", "", "server of head: a target `FILE`, or a URL")
 	f.StringArrayVar(&o.arms, "arm", nil, "one of three or more variants to compare, as `NAME:KEY=VALUE`")
 	f.Var(&o.within, "within", "go on until each case's change is known this closely, as 2%")
+	f.StringVar(&o.onlyCase, "case", "", "measure only the case that the plan lists under this `NAME`")
 	o.addSharedFlags(f)
 	o.DefineCaseFlags(f)
 	return f

@@ -3,13 +3,18 @@ package ab
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/spf13/pflag"
+
+	"felix/internal/cli"
 	"felix/internal/judge/absolute"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/session/design"
+	"felix/internal/small/secret"
 	"felix/matrix/internal/cmd"
 )
 
@@ -29,6 +34,44 @@ func (x *Gated) gridOf(a *arm) (*grid.Grid, error) {
 	return x.gate.Grid(func(name string) (*grid.Grid, error) {
 		return x.opts.FindCases(cmd.Cases{Target: a.Target, Set: a.settings, Grid: name, Saturate: usersServer && cmd.IsBuiltIn(name)})
 	})
+}
+
+// keepNamedCase applies --case. Unlike --only, it can tell a case from one that has all its levels and more.
+func (x *Gated) keepNamedCase() error {
+	name := x.opts.onlyCase
+	if name == "" {
+		return nil
+	}
+	if x.hasDefaultGrids() && strings.HasPrefix(name, floodGrid) { // the name comes from a comparison with an older commit
+		if err := x.useFloods(); err != nil {
+			return err
+		}
+	}
+	for i, c := range x.arms[0].Grid.Cells {
+		if name == c.Name || name == x.arms.caseName(i) {
+			return x.arms.changeCases(func(cases []workload.PlannedCase) []workload.PlannedCase { return cases[i : i+1] })
+		}
+	}
+	return cli.Usagef("--dry-run without --case lists the cases", "--case %q: the gate has no such case", name)
+}
+
+// argsToRepeat returns the command line without the flags that belong to this one session, and with its secrets masked.
+func (o *Options) argsToRepeat() []string {
+	ofOneSession := []string{"session", "session-file", "markdown", "seed", "bisect-exit"}
+	args := slices.Clone(o.Flags.Args())
+	_ = o.Flags.ParseAll(o.Args, func(flag *pflag.Flag, text string) error { // they have been parsed before
+		switch {
+		case slices.Contains(ofOneSession, flag.Name):
+		case flag.NoOptDefVal == "":
+			args = append(args, "--"+flag.Name, text)
+		case flag.NoOptDefVal == text:
+			args = append(args, "--"+flag.Name)
+		default:
+			args = append(args, "--"+flag.Name+"="+text)
+		}
+		return nil
+	})
+	return secret.Args(args)
 }
 
 // ownCase returns the case of the flags for the arm. It saturates on every side, because a flood is valid only with backpressure.

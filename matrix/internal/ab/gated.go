@@ -45,6 +45,7 @@ func Command(c *cmd.Console, args []string) (int, error) {
 	if err := o.parseComparison(NewFlags(o), args, &o.Base, &o.Head); err != nil {
 		return codeOfWrongFlags(args), err
 	}
+	o.repeatArgs = o.argsToRepeat()
 	return o.forGitBisect(compare(c, o))
 }
 
@@ -93,7 +94,7 @@ func (x *Gated) planArms() error {
 func (x *Gated) floodIfOld() error {
 	isOld := func(a *arm) bool { return !a.Knows(x.Stop.Soft, "--load", workload.LoadSaturate.String()) }
 	saturates := func(c workload.PlannedCase) bool { return c.Case.Load == workload.LoadSaturate }
-	if !x.hasDefaultGrids() || !slices.ContainsFunc(x.arms.head().Grid.Cells, saturates) {
+	if !x.hasDefaultGrids() || x.opts.onlyCase != "" || !slices.ContainsFunc(x.arms.head().Grid.Cells, saturates) {
 		return nil
 	}
 	old := slices.IndexFunc(x.arms, isOld)

@@ -52,6 +52,7 @@ func (x *Gated) plan(arms []armFlags) error {
 	g.Only = append(slices.Clone(g.Only), o.Only...)
 	o.coolAlone = !o.Flags.Changed("cooldown")
 	x.gate, x.Spec, x.bench.open = g, g.Spec, o.Bench == ""
+	x.Spec.ServerCPU = o.FirstCaseFlag() != ""
 	o.Bench = cmp.Or(o.Bench, gate.BenchOwn)
 	if several && len(x.Spec.Looks) > 0 || len(o.looks) > 0 || o.blockPairs() > 1 {
 		x.Spec.Early = 0
@@ -60,6 +61,9 @@ func (x *Gated) plan(arms []armFlags) error {
 		return err
 	}
 	if err := x.setArms(arms); err != nil {
+		return err
+	}
+	if err := x.keepNamedCase(); err != nil {
 		return err
 	}
 	if x.bench.open {
@@ -73,7 +77,7 @@ func (x *Gated) plan(arms []armFlags) error {
 	if !x.needsWarmUpPair() {
 		o.firstPair = warmUpPair + 1
 	}
-	if len(o.Only) > 0 || len(o.grids) > 0 || o.hasOwnCase() {
+	if len(o.Only) > 0 || len(o.grids) > 0 || o.hasOwnCase() || o.onlyCase != "" {
 		x.dropUnusedRules()
 	}
 	return x.checkPlan()

@@ -174,6 +174,7 @@ func (x *Experiment) newDescription(promiseDifference string) *gate.Experiment {
 		Bench:      x.opts.Bench,
 		Unequal:    promiseDifference,
 		Fitted:     x.fitted,
+		RepeatArgs: x.opts.repeatArgs,
 
 		BenchInBase: x.arms[0].source.BenchOf != nil,
 		Unjudged:    x.bench.unjudged,

@@ -1,0 +1,31 @@
+package gate
+
+import (
+	"slices"
+
+	"felix/internal/judge/pairing"
+	"felix/internal/judge/verdict"
+	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
+)
+
+// repeatCommand returns the command that measures only the first case in which the reasons speak against head. It is "" if
+// there is none, or if the session has not stored its arguments.
+func (x *Experiment) repeatCommand(reasons []verdict.Reason) string {
+	against := []verdict.Code{verdict.CodeFault, verdict.CodeWorse, verdict.CodeBeyondLimit, verdict.CodeSlowMode}
+	first := slices.IndexFunc(reasons, func(r verdict.Reason) bool { return r.Case != "" && slices.Contains(against, r.Code) })
+	if first < 0 || len(x.RepeatArgs) == 0 || x.Arms[0].Grid == nil {
+		return ""
+	}
+	command, cases := slices.Concat([]string{"matrix", KindAB}, x.RepeatArgs), x.Arms[0].Grid.Cells
+	if len(cases) == 1 {
+		return phrase.Shell(command...)
+	}
+	for _, c := range cases {
+		asRecorded := &runrecord.Record{Case: runrecord.Case{Key: c.Key(), Case: c.Case}}
+		if pairing.CaseName(asRecorded, x.ArmFactors...) == reasons[first].Case {
+			return phrase.Shell(append(command, "--case", c.Name)...)
+		}
+	}
+	return ""
+}

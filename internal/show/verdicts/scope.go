@@ -1,0 +1,70 @@
+package verdicts
+
+import (
+	"slices"
+	"strings"
+
+	"felix/internal/judge/gate"
+	"felix/internal/judge/verdict"
+	"felix/internal/record/runrecord"
+	"felix/internal/show/display"
+	"felix/internal/small/phrase"
+)
+
+// Scope says what a pass has proved, and what it has only looked at. For a failure, it says how to repeat the case.
+func Scope(t gate.TwoArms) []display.Remark {
+	v, passed := t.Verdict, t.Outcome == verdict.Pass
+	var proved []verdict.MetricResult
+	var cases, guards, watched []string
+	names := NamesOf(v)
+	for _, m := range v.Metrics {
+		switch name := m.Metric.Label() + " of " + names.Of(m.Case); {
+		case isScout(v, m.Case):
+		case m.Scouted && m.Metric != m.Metric.Plain(): // in every case that has it
+			watched = append(watched, m.Metric.Label())
+		case m.Scouted:
+			watched = append(watched, name)
+		case m.Guard:
+			guards = append(guards, name)
+		default:
+			proved, cases = append(proved, m), append(cases, m.Case)
+		}
+	}
+	remarks := detailsUnless(!t.SystemsDiffer, repeatRemarks(t.RepeatCommand))
+	if passed {
+		remarks = slices.Concat(
+			listRemark("proved", phrase.Count(len(phrase.Distinct(cases)), "case")+": ", v.Covered, true),
+			listRemark("at worst", "", worstBounds(proved), !briefOf(t).whole))
+	}
+	return slices.Concat(remarks, listRemark("guards", "pass if less than doubled: ", guards, passed), scoutRemarks(v, phrase.Distinct(watched)))
+}
+
+// listRemark returns one remark with the items, if there are any. Unless it matters, it is a detail.
+func listRemark(label, lead string, items []string, matters bool) []display.Remark {
+	if len(items) == 0 {
+		return nil
+	}
+	return []display.Remark{{Label: label, Text: lead + strings.Join(items, ", "), Detail: !matters}}
+}
+
+// worstBounds returns for each metric the bound that holds in all its cases, as "p50 +6.1 %".
+func worstBounds(results []verdict.MetricResult) (bounds []string) {
+	var metrics []runrecord.Metric
+	worst := map[string]verdict.Number{} // by label, which the two delivered rates share
+	for i := range results {
+		m := &results[i]
+		bound, known := worst[m.Metric.Label()]
+		if !known {
+			metrics, bound = append(metrics, m.Metric), m.AtMost
+		}
+		worst[m.Metric.Label()] = max(bound, m.AtMost)
+	}
+	order := runrecord.Metrics()
+	slices.SortStableFunc(metrics, func(a, b runrecord.Metric) int {
+		return slices.Index(order, a.Plain()) - slices.Index(order, b.Plain())
+	})
+	for _, m := range metrics {
+		bounds = append(bounds, m.Label()+" "+worseText(m, float64(worst[m.Label()])))
+	}
+	return bounds
+}

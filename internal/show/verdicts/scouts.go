@@ -1,0 +1,55 @@
+package verdicts
+
+import (
+	"slices"
+	"strings"
+
+	"felix/internal/judge/scout"
+	"felix/internal/judge/verdict"
+	"felix/internal/show/display"
+)
+
+func isScout(v *verdict.Verdict, caseName string) bool {
+	return slices.ContainsFunc(v.Scouts, func(s verdict.Scout) bool { return s.Case == caseName })
+}
+
+// scoutRemarks names the scouts by what has become of them. watched are the metrics of other cases that follow the same rule.
+func scoutRemarks(v *verdict.Verdict, watched []string) []display.Remark {
+	passed, failed := v.Outcome == verdict.Pass, v.Outcome == verdict.Fail
+	inState := map[scout.State][]string{}
+	var unseen []string
+	var details []display.Remark
+	for _, s := range v.Scouts {
+		name := strings.TrimPrefix(s.Name, "scout=")
+		inState[s.State] = append(inState[s.State], name)
+		if s.Why != "" {
+			details = append(details, display.Remark{Label: "left out", Text: name + ": " + s.Why, Detail: true})
+		}
+		var labels []string
+		for _, m := range s.Unseen {
+			labels = append(labels, m.Label())
+		}
+		if len(labels) > 0 {
+			unseen = append(unseen, strings.Join(labels, " and ")+" of "+name)
+		}
+	}
+	return slices.Concat(
+		listRemark("suspected", "", slices.Concat(inState[scout.Promoted], inState[scout.Suspected]), !failed),
+		listRemark("scouted", "not proved, but no sign of a regression: ", append(inState[scout.Clear], watched...), passed),
+		listRemark("not run", "", inState[scout.Unreached], !failed),
+		listRemark("left out", "", inState[scout.LeftOut], !failed),
+		listRemark("not seen", "", unseen, passed),
+		details)
+}
+
+// scoutTable has the figures of the scouts that have raised no suspicion.
+func scoutTable(v *verdict.Verdict, words verdict.Wording) display.Table {
+	t := display.Table{Title: "scouted, but not proved", Header: estimateHeader(words, intervalHeading, "result")}
+	for _, s := range v.Scouts {
+		for i := range s.Metrics {
+			m := &s.Metrics[i]
+			t.Rows = append(t.Rows, estimateRow(s.Name, m, intervalText(m), scoutedText))
+		}
+	}
+	return t
+}

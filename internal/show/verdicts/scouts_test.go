@@ -1,0 +1,50 @@
+package verdicts_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/judge/gate"
+	"felix/internal/judge/scout"
+	"felix/internal/judge/verdict"
+	"felix/internal/record/runrecord"
+	"felix/internal/show/display"
+	"felix/internal/show/verdicts"
+)
+
+func TestScoutedIsNotProved(t *testing.T) {
+	scouted := func(caseName string, m runrecord.Metric) verdict.MetricResult {
+		r := metric(caseName, m, "ns", 1e5, 1.15, verdict.Pass)
+		r.Scouted = true
+		return r
+	}
+	result := gate.TwoArms{Verdict: &verdict.Verdict{
+		Outcome: verdict.Pass, Covered: []string{"latency"},
+		Metrics: []verdict.MetricResult{metric("fanout=1", runrecord.P50, "ns", 1e5, 1, verdict.Pass), scouted("fanout=1", runrecord.P99)},
+		Scouts: []verdict.Scout{
+			{Name: "scout=wide", Case: "fanout=200", State: scout.Clear, Unseen: []runrecord.Metric{runrecord.P50},
+				Metrics: []verdict.MetricResult{scouted("fanout=200", runrecord.ServerCPUPerMessage)}},
+			{Name: "scout=large", State: scout.LeftOut, Why: "base refuses it"},
+		},
+	}}
+	want := []display.Remark{
+		{Label: "proved", Text: "1 case: latency"},
+		{Label: "at worst", Text: "p50 +4.0 %"},
+		{Label: "scouted", Text: "not proved, but no sign of a regression: wide, p99 of fanout=1"},
+		{Label: "left out", Text: "large"},
+		{Label: "not seen", Text: "p50 of wide"},
+		{Label: "left out", Text: "large: base refuses it", Detail: true},
+	}
+	if diff := cmp.Diff(want, verdicts.Scope(result)); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	report := verdicts.Of(result)
+	if text := report.Screen.Text(true); strings.Count(text, "  pass\n") != 1 || strings.Count(text, "  scouted\n") != 2 {
+		t.Errorf("want one row that passes, and two that are scouted:\n%s", text)
+	}
+	if !strings.Contains(report.Comment, want[2].Text) {
+		t.Errorf("the comment lacks the scouts:\n%s", report.Comment)
+	}
+}

@@ -72,6 +72,6 @@ func TestRefusedUpgradeNamesItsStatus(t *testing.T) {
 	defer server.Close()
 	for _, system := range withWebSocket {
 		_, err := systemtest.TryOn(t, &driver.Server{Addr: server.Listener.Addr().String()}, "", overWebSocket(system, "off"))
-		systemtest.WantUsageError(t, err, "HTTP status 404 (Not Found)", "check the path")
+		systemtest.WantUsageError(t, err, "HTTP status 404 (Not Found)", "RabbitMQ has /ws")
 	}
 }

@@ -33,7 +33,7 @@ func mainFigures(s *view.Session) []Figure {
 			if len(all) == 1 {
 				label = strings.TrimPrefix(strings.TrimPrefix(label, "lowest "), "highest ")
 			}
-			figures = append(figures, figureOf(label, c.name, f))
+			figures = append(figures, figureOf(c.Provisos.After(label), c.name, f))
 		}
 	}
 	// In order of importance. The later numbers appear only if earlier ones were not measured.

@@ -311,13 +311,13 @@ func trialCountValue(c *bycase.MeasuredCase) Value {
 
 // quotableValue says whether the cell's results are fit to publish and, if not, why.
 func quotableValue(c *bycase.MeasuredCase) Value {
-	if c.Publishable && slices.Contains(c.Caveats, bycase.MarkObscured) {
-		return Value{Text: "yes, but no figure marked " + bycase.ObscuredText + ": " + bycase.MarkObscured.Words()}
+	text := "yes"
+	if !c.Publishable {
+		text = "no: " + bycase.WordsOf(c.Marks)
+	} else if slices.Contains(c.Caveats, bycase.MarkObscured) {
+		text = "yes, but no figure marked " + bycase.ObscuredText + ": " + bycase.MarkObscured.Words()
 	}
-	if c.Publishable {
-		return Value{Text: "yes"}
-	}
-	return Value{Text: "no: " + bycase.WordsOf(c.Marks)}
+	return Value{Text: c.UnmarkedProvisos().After(text)}
 }
 
 // textValue returns text as a table value, or noValue if text is empty or "-".

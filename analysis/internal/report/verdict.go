@@ -69,6 +69,9 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 		if len(pictures) > 0 && pictures[0].Kind == "overview" && first.Session.Kind == store.SessionKindGrid {
 			addOrdersVerdict(p, first)
 		}
+		if len(first.Cells) == 1 && !isDisrupted(first.Cells[0]) { // addLosses speaks for one that is
+			p.Verdict = first.Cells[0].Provisos.After(p.Verdict)
+		}
 		p.Figures = mainFigures(first)
 		warnIfNoneIsValid(p, first.Cells)
 		addLosses(p, first.Cells)

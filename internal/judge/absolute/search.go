@@ -6,6 +6,7 @@ import (
 
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/proviso"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -34,7 +35,11 @@ func WeighSearch(c *store.Capacity, trials []*runrecord.Record, kept func(*runre
 	c.Overloaded = faultsText(where(trials, func(r *runrecord.Record) bool { return r.HasFault() && !unexcused(r) }), len(trials))
 
 	found := optional.OrZero(c.MsgsPerSec)
-	within := evidence.OfAll(where(trials, func(r *runrecord.Record) bool { return r.Case.Rate <= found }))
+	upToFound := where(trials, func(r *runrecord.Record) bool { return r.Case.Rate <= found })
+	if c.Provisos = proviso.Of(upToFound...).Brief(); found == 0 {
+		c.Provisos = proviso.Of(trials...).Brief()
+	}
+	within := evidence.OfAll(upToFound)
 	c.Allowed, c.Warnings = within.Allowed(), within.Warnings()
 	objective := &Limit{Metric: c.Metric, Bound: float64(c.LatencyLimitNs)}
 	c.AtLeast = found > 0 && !slices.ContainsFunc(trials, func(r *runrecord.Record) bool {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase/hist"
+	"felix/internal/judge/proviso"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
@@ -59,10 +60,11 @@ type MeasuredCase struct {
 
 	// Reliability of the statistics.
 	Machine     Machine
-	SlowModes   stat.Share // share of slow trials (see Trial.Slow) among the trials that Main covers
-	Publishable bool       // true if there are no Marks
-	Marks       []Mark     // reasons against publishing
-	Caveats     []Mark     // remarks that must be published with the figure
+	SlowModes   stat.Share  // share of slow trials (see Trial.Slow) among the trials that Main covers
+	Publishable bool        // true if there are no Marks
+	Marks       []Mark      // reasons against publishing
+	Caveats     []Mark      // remarks that must be published with the figure, among them the marks of Provisos
+	Provisos    proviso.Set // of the N valid trials
 
 	histogramsKept bool // copy of Grouper.KeepHistograms
 }
@@ -166,6 +168,7 @@ func (c *MeasuredCase) countOutcomes() {
 			c.Superseded++
 		case t.Valid:
 			c.N++
+			c.Provisos = c.Provisos.Plus(t.provisos)
 			blocks.Add(t.ServerID)
 			if t.Noisy() {
 				c.Noisy++

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/proviso"
 	"felix/internal/plan/runsize"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -37,7 +38,6 @@ const (
 
 // Caveats are marks that allow publishing, but must be printed with the result.
 const (
-	CaveatCapped      Mark = "capped" // a trial reached the limit on deliveries before its planned end
 	CaveatDirty       Mark = "dirty"  // the source had uncommitted changes
 	CaveatNoBuild     Mark = "build?" // the measured source is unknown
 	CaveatNoise       Mark = "noise?" // it is unknown how busy the machine was
@@ -45,7 +45,6 @@ const (
 	CaveatSizes       Mark = "sizes"   // the trials differ in --total, --duration or another run size
 	CaveatRange       Mark = "range"   // a trial was outside the range that the bench can measure accurately
 	CaveatBlocks      Mark = "blocks"  // trials shared a server process, and the statistics take each such block as one
-	CaveatLink        Mark = "link"    // the emulated network link could not keep up in a trial
 	CaveatMachine     Mark = "machine" // the spread is below MaxSpread only at equal speed of the machine
 )
 
@@ -76,18 +75,25 @@ func (c *MeasuredCase) forbiddingMarks() []Mark {
 
 func (c *MeasuredCase) caveatMarks(mixedSizes bool) []Mark {
 	var marks markList
-	marks.addIf(CaveatCapped, c.anyUsedTrial(wasCapped))
+	for _, kind := range c.UnmarkedProvisos().Kinds() {
+		marks = append(marks, Mark(kind.Mark()))
+	}
 	marks.addIf(CaveatDirty, optional.OrZero(c.Build.Dirty))
 	marks.addIf(CaveatNoBuild, c.Build.TreeDigest == nil && !isCleanCommit(&c.Build))
 	marks.addIf(CaveatNoise, c.anyUsedTrial(hasUnknownNoise))
 	marks.addIf(CaveatInterrupted, c.Interrupted > 0)
 	marks.addIf(CaveatSizes, mixedSizes)
 	marks.addIf(CaveatRange, c.anyUsedTrial(wasUncalibrated))
-	marks.addIf(CaveatLink, c.anyUsedTrial(hadSlowLink))
 	marks.addIf(MarkObscured, !c.Main.Obscured && slices.ContainsFunc(c.Case.ComparedMetrics(), c.isObscured))
 	marks.addIf(CaveatMachine, c.Main.Spread >= MaxSpread && c.Machine.Spread < MaxSpread)
 	marks.addIf(CaveatBlocks, c.Blocks < c.N)
 	return marks
+}
+
+// UnmarkedProvisos returns the Provisos that are not among the Marks.
+func (c *MeasuredCase) UnmarkedProvisos() proviso.Set {
+	marked := slices.DeleteFunc(c.Provisos.Kinds(), func(k proviso.Kind) bool { return !slices.Contains(c.Marks, Mark(k.Mark())) })
+	return c.Provisos.Without(marked...)
 }
 
 type markList []Mark
@@ -118,10 +124,8 @@ func wasUndersized(t *Trial) bool {
 	return t.SizeGrade == runsize.GradeUndersized || t.SizeGrade == runsize.GradeBufferAbsorbed
 }
 
-func wasCapped(t *Trial) bool       { return t.SizeGrade == runsize.GradeCapped }
 func hasUnknownNoise(t *Trial) bool { return t.Noise == "" }
 func wasUncalibrated(t *Trial) bool { return t.Uncalibrated }
-func hadSlowLink(t *Trial) bool     { return t.SlowLink }
 
 // DistortingFlags returns the compiler options of b that distort measurements: "race", "coverage" and "unoptimized".
 func DistortingFlags(b *runrecord.Build) []string {
@@ -149,10 +153,13 @@ func QuotabilitySummary(list []MeasuredCase) string {
 	if len(judged) == 0 {
 		return "Overload on purpose: this shows what happens beyond the limit, not how fast the broker is"
 	}
-	rejected := 0
+	rejected, qualified := 0, 0
 	casesWith := map[Mark]int{} // number of rejected cases per mark
 	for i := range judged {
 		c := &judged[i]
+		if !c.Provisos.IsZero() {
+			qualified++
+		}
 		if c.Publishable {
 			continue
 		}
@@ -162,10 +169,14 @@ func QuotabilitySummary(list []MeasuredCase) string {
 		}
 	}
 	switch {
+	case len(judged) == 1 && rejected == 0 && qualified > 0:
+		return "The figure may be quoted only with its provisos: " + judged[0].Provisos.Brief()
 	case len(judged) == 1 && rejected == 0:
 		return "The figure may be quoted"
 	case len(judged) == 1:
 		return "The figure may not be quoted: " + WordsOf(phrase.MostFrequentFirst(casesWith))
+	case rejected == 0 && qualified > 0:
+		return fmt.Sprintf("All %d cases may be quoted, but %d only with provisos", len(judged), qualified)
 	case rejected == 0:
 		return fmt.Sprintf("All %d cases may be quoted", len(judged))
 	}

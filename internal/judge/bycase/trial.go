@@ -6,6 +6,7 @@ import (
 
 	"felix/internal/judge/bycase/hist"
 	"felix/internal/judge/evidence"
+	"felix/internal/judge/proviso"
 	"felix/internal/judge/speed"
 	"felix/internal/plan/runsize"
 	"felix/internal/record/runrecord"
@@ -29,7 +30,6 @@ type Trial struct {
 	Superseded   bool // noisy, and repeated on a quiet machine; not part of the figures
 	Slow         bool // much slower than the fastest trials of the case, at equal speed of the machine; see stat.SlowModes
 	Uncalibrated bool // latency too low or rate too high to measure accurately, according to the session's calibration
-	SlowLink     bool // the emulated link could not keep up
 	LostUnknown  bool // the trial ended too early to determine Lost
 	CouldLose    bool // false if the trial failed before it published anything, or was cut short
 
@@ -54,6 +54,7 @@ type Trial struct {
 	percentiles map[runrecord.Metric]float64 // see Grouper.Percentiles
 
 	found    evidence.Trial
+	provisos proviso.Set
 	obscured []runrecord.Metric // see Obscured
 	setAside []runrecord.Metric // the part of obscured that the figures leave out
 
@@ -103,7 +104,6 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		Valid:        outcome == runrecord.Valid,
 		SizeGrade:    runsize.Grade(g.intern(r.SizeGrade)),
 		Uncalibrated: r.Uncalibrated,
-		SlowLink:     r.LinkWasSlow(),
 		Speed:        speed.Of(r),
 
 		Values:         r.Values(),
@@ -120,7 +120,7 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		// A trial that failed before it published had nothing to lose, and one that was cut short has counted nothing.
 		CouldLose: (r.Error == nil || r.Counts.Published > 0) && !r.Counts.ExpectedUnknown,
 	}
-	t.found = evidence.Of(r)
+	t.found, t.provisos = evidence.Of(r), proviso.Of(r)
 	if len(g.Percentiles) > 0 {
 		t.percentiles = map[runrecord.Metric]float64{}
 		for _, m := range g.Percentiles {

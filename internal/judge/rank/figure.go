@@ -6,6 +6,7 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/evidence"
+	"felix/internal/judge/proviso"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -89,8 +90,9 @@ func (a Anomaly) Tally() runrecord.Tally {
 	return runrecord.Tally{Count: a.Count, Of: a.Of, Known: true}
 }
 
-// addFigures sets all figures but the main one.
+// addFigures sets all figures but the main one, and the provisos.
 func (s *Server) addFigures(tail runrecord.Metric) {
+	s.Provisos = proviso.Of(s.counted...)
 	s.Tail = figureOf(tail, s.counted)
 	s.CPU = figureOf(runrecord.ServerCPUPerMessage, s.counted)
 	s.Memory = figureOf(runrecord.PeakRSSBytes, s.counted)

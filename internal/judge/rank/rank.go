@@ -10,6 +10,7 @@ import (
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/proviso"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/enum"
@@ -56,6 +57,8 @@ type Server struct {
 	CPU    Figure `json:"cpu"`
 	Memory Figure `json:"memory"`
 	Ratio  Ratio  `json:"ratio"` // of Main to that of the first server
+
+	Provisos proviso.Set `json:"provisos,omitzero"` // of the trials that give the figures
 
 	Anomalies []Anomaly          `json:"anomalies"` // of the kinds that were looked for
 	Promise   *runrecord.Promise `json:"promise"`

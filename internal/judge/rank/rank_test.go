@@ -342,3 +342,10 @@ func ranksAtTheEnd(servers []server) (ranks []int) {
 	}
 	return ranks
 }
+
+func TestProvisosStandInTheHeadlineAndTheRow(t *testing.T) {
+	behind := func(r *runrecord.Record) { r.Warn(finding.CodeAcksAhead.Warning("planted")) }
+	servers := []server{at("a", 100, behind), at("b", 200, casetest.DropTenth)}
+	check(t, rank.Of(experiment(servers...), play(10, servers...)), "1 a, 2 b", 0,
+		"a (behind) is first", "] (behind)", "] (10.0 % dropped)", "(behind) means")
+}

@@ -23,6 +23,7 @@ func TestRepliesRefuseWhatHasNoRoundTrip(t *testing.T) {
 	for flag, c := range map[string]Case{
 		"--fanout 0": {NoSubscribers: true}, "--batch 2": {Batch: 2}, "--load flood": {Load: LoadFlood}, "probe echo": {Probe: ProbeEcho},
 		"--backlog": {System: SystemJetStream, Rate: 9, Backlog: 1e4}, "--subjects": {System: SystemNATS, Subjects: 2},
+		"raise --inflight": {Load: LoadSaturate},
 	} {
 		c.Reply = true
 		if _, err := c.Resolve(); err == nil || !strings.Contains(err.Error(), "--reply") || !strings.Contains(err.Error(), flag) {

@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/evidence"
+	"felix/internal/judge/proviso"
 	"felix/internal/judge/rank"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -23,7 +24,12 @@ func Headline(r *rank.Ranking) string {
 
 // winner is the Headline without its warning.
 func winner(r *rank.Ranking) string {
-	first := rank.NamesOf(r.Ranked(), func(s *rank.Server) bool { return s.Rank == 1 })
+	var first []string
+	for _, s := range r.Ranked() {
+		if s.Rank == 1 {
+			first = append(first, s.Provisos.After(s.Name))
+		}
+	}
 	by := "by " + r.Metric.Info().PlainName + " after " + phrase.Count(r.Rounds, "round")
 	if r.Objective != "" {
 		by = "by capacity at " + r.Objective
@@ -215,6 +221,13 @@ func legend(r *rank.Ranking) string {
 	explain("* is the range of too few trials", func(s rank.Server) bool { return s.Main.Range && s.Main.N > 1 })
 	explain(">= means that no trial has shown the server to fail", func(s rank.Server) bool { return s.Main.AtLeast })
 	explain(bycase.ObscuredText+" means that "+bycase.MarkObscured.Words(), func(s rank.Server) bool { return s.Main.Obscured || s.Tail.Obscured })
+	var provisos proviso.Set
+	for i := range r.Servers {
+		provisos = provisos.Plus(r.Servers[i].Provisos)
+	}
+	for _, kind := range provisos.Kinds() {
+		parts = append(parts, "("+kind.Mark()+") means that "+kind.Meaning())
+	}
 	return strings.Join(parts, "; ")
 }
 

@@ -30,6 +30,9 @@ type Column struct {
 func Columns(r *rank.Ranking) []Column {
 	main := figureColumn(r, MetricLabel(r), func(s *rank.Server) rank.Figure { return s.Main }, true)
 	main.Heading += " [95 %]"
+	for i := range r.Servers {
+		main.Entries[i] = r.Servers[i].Provisos.After(main.Entries[i])
+	}
 	columns := []Column{main}
 	addKnown := func(c Column) {
 		if slices.ContainsFunc(c.Entries, func(entry string) bool { return entry != nothing }) {

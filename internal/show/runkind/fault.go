@@ -3,6 +3,7 @@ package runkind
 import (
 	"fmt"
 
+	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -60,7 +61,10 @@ func faultHeadline(r *runrecord.Record) (figure, text string) {
 	if r.Case.RunKind().Has(runrecord.DeliveryStop) {
 		text += "; publishing " + phrase.Duration(f.PublishStop.Ns)
 	}
-	return phrase.Duration(stop.Ns), text + "; " + lostText(r)
+	if !proviso.Of(r).Has(proviso.Lost) { // which would stand in the same line
+		text += "; " + lostText(r)
+	}
+	return phrase.Duration(stop.Ns), text
 }
 
 // printFault adds the course of the fault, and what it did to the messages.
@@ -94,6 +98,9 @@ func printFault(p *display.Page, r *runrecord.Record) {
 	}
 	p.Line("", "%d %s deliveries: %d lost%s, %d doubled, %d reordered; the guarantee allows %s",
 		c.Expected-f.InDoubtDelivered, which, c.Lost, c.FinalRead.Suffix(), c.Duplicate, c.Reordered, allowed)
+	if c.NotAwaited > 0 {
+		p.Line("", "the bench did not wait for %d more", c.NotAwaited)
+	}
 	if c.FinalRead != nil && c.Lost > 0 {
 		p.Line("", "a final read did not find the lost messages in the server")
 	}

@@ -3,7 +3,6 @@ package runkind
 import (
 	"fmt"
 
-	"felix/internal/plan/runsize"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
 )
@@ -24,9 +23,6 @@ func throughputHeadline(r *runrecord.Record) (figure, text string) {
 	}
 	messages := phrase.Thousands(*msgsPerSec) + " msg/s"
 	text = Of(&r.Case).End.where(r)
-	if runsize.Grade(r.SizeGrade) == runsize.GradeCapped { // ended by --max-deliveries
-		text += "   [capped]"
-	}
 	if r.Case.Payload == 0 { // empty messages have no meaningful byte rate
 		return messages, text
 	}

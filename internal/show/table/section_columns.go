@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -218,12 +219,25 @@ func (s *section) verdictText(c *bycase.MeasuredCase) string {
 	return text
 }
 
-// ownCaveats returns the caveats of the case, except for the common ones.
+// ownCaveats returns the provisos of the case, and those of its other caveats that not all cases have.
 func (s *section) ownCaveats(c *bycase.MeasuredCase) (own []string) {
+	provisos := provisosOfRow(c)
+	if !provisos.IsZero() {
+		own = append(own, provisos.Brief())
+	}
 	for _, m := range c.Caveats {
-		if !slices.Contains(s.commonCaveats, m) {
+		isProviso := slices.ContainsFunc(provisos.Kinds(), func(k proviso.Kind) bool { return k.Mark() == string(m) })
+		if !isProviso && !slices.Contains(s.commonCaveats, m) {
 			own = append(own, string(m))
 		}
 	}
 	return own
+}
+
+// provisosOfRow returns those that no other part of the case's row shows.
+func provisosOfRow(c *bycase.MeasuredCase) proviso.Set {
+	if sectionOf(c).Overload { // it has the rates that were offered and delivered, and the share that arrived
+		return c.Provisos.Without(proviso.Dropped, proviso.Lost, proviso.RateMissed)
+	}
+	return c.UnmarkedProvisos()
 }

@@ -40,10 +40,11 @@ func (s *section) writeOverload(p *display.Document, varying []factor) {
 }
 
 func overloadCountText(c *bycase.MeasuredCase) string {
+	text := strconv.Itoa(c.N)
 	if n := c.Invalid + c.Failed; n > 0 {
-		return fmt.Sprintf("%d (%d not valid)", c.N, n)
+		text += fmt.Sprintf(" (%d not valid)", n)
 	}
-	return strconv.Itoa(c.N)
+	return provisosOfRow(c).After(text)
 }
 
 // hasDropsAt reports whether any case typically dropped messages at DropPlaces[place].

@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/effect"
+	"felix/internal/judge/proviso"
 	"felix/internal/judge/stat"
 	"felix/internal/show/display"
 	"felix/internal/show/effects"
@@ -76,6 +77,7 @@ func (t Table) writeConclusion(p *display.Document, common []bycase.Mark) {
 	var valid, notValid, interrupted, superseded, slow int
 	var lost int64
 	var caveats []bycase.Mark
+	var provisos proviso.Set
 	trialsByReason := map[string]int{}
 	for i := range t.Cases {
 		c := &t.Cases[i]
@@ -84,7 +86,7 @@ func (t Table) writeConclusion(p *display.Document, common []bycase.Mark) {
 		for reason, n := range c.Reasons {
 			trialsByReason[reason] += n
 		}
-		caveats = append(caveats, c.Caveats...)
+		caveats, provisos = append(caveats, c.Caveats...), provisos.Plus(provisosOfRow(c))
 		if !c.Case.Overload { // there, delay and loss are the result
 			slow, lost = slow+c.SlowModes.K, lost+c.Lost()
 		}
@@ -112,6 +114,9 @@ func (t Table) writeConclusion(p *display.Document, common []bycase.Mark) {
 	say(machine != "", "the machine: %s", machine)
 	say(interrupted > 0, "not in the figures: %s that the user interrupted", phrase.Count(interrupted, "trial"))
 	say(superseded > 0, "not in the figures: %s, repeated on a quiet machine", phrase.Count(superseded, "noisy trial"))
+	for _, kind := range provisos.Without(proviso.Dropped, proviso.Lost, proviso.Refused).Kinds() { // these have their counts above
+		say(true, "%s: %s", kind.Mark(), kind.Meaning())
+	}
 	for _, c := range caveatTexts {
 		scope := ""
 		if len(t.Cases) > 1 && slices.Contains(common, c.caveat) {
@@ -187,7 +192,6 @@ var caveatTexts = []struct {
 	caveat bycase.Mark
 	text   string
 }{
-	{bycase.CaveatCapped, "trials ended early, at the limit of --max-deliveries"},
 	{bycase.CaveatDirty, "the source had uncommitted changes"},
 	{bycase.CaveatNoBuild, "it is unknown which source was measured"},
 	{bycase.CaveatNoise, "it is unknown how much other programs used the machine"},
@@ -197,5 +201,4 @@ var caveatTexts = []struct {
 	{bycase.CaveatBlocks, "trials that shared a server process count as one, in medians and intervals"},
 	{bycase.MarkObscured, "the bench's own delays could explain a percentile with this mark: do not quote it"},
 	{bycase.CaveatMachine, "the trials differ much, but the speed of the machine explains it"},
-	{bycase.CaveatLink, "the emulated link was overloaded, so it delayed or dropped more than --link says"},
 }

@@ -352,3 +352,18 @@ func TestTableOfCeilings(t *testing.T) {
 }
 
 func to[T any](v T) *T { return &v }
+
+func TestProvisosStandInTheFirstLineAndTheRow(t *testing.T) {
+	trials := casetest.Floods(480, 481, 482, 483, 484)
+	for _, r := range trials {
+		casetest.DropTenth(r)
+	}
+	var b strings.Builder
+	if err := (table.Table{Cases: bycase.Group(trials)}).Write(&b); err != nil {
+		t.Fatal(err)
+	}
+	first, rest, _ := strings.Cut(b.String(), "\n")
+	if !strings.HasSuffix(first, "10.0 % dropped") || !strings.Contains(strings.Join(strings.Fields(rest), " "), "yes (10.0 % dropped)") {
+		t.Errorf("the drops are hidden:\n%s", &b)
+	}
+}

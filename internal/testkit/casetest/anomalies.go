@@ -24,3 +24,10 @@ func Anomaly(phase runrecord.Phase, kind runrecord.AnomalyKind, n int64) func(*r
 		*counts[kind] = n
 	}
 }
+
+// DropTenth makes a record that of a trial whose server has dropped a tenth of the messages, and counted them.
+func DropTenth(r *runrecord.Record) {
+	c := &r.Counts
+	c.Published, c.Expected, c.Lost = MessagesInPhase, MessagesInPhase, MessagesInPhase/10
+	c.Delivered, c.Dropped.Subscriber = c.Expected-c.Lost, new(c.Lost)
+}

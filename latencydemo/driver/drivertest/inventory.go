@@ -80,6 +80,7 @@ func visitsOf(traits driver.Traits) []visit {
 	paced := workload.Case{Rate: 500}
 	visits := []visit{
 		{name: "check", run: checkOnly},
+		{name: "check of publishing alone", c: workload.Case{NoSubscribers: true}, run: checkOnly, slow: true},
 		{name: "latency", c: workload.Case{Fanout: 2}, run: toTheEnd},
 		{name: "throughput", c: workload.Case{Load: workload.LoadSaturate}, run: toTheEnd, slow: true},
 		{name: "publishing alone", c: workload.Case{NoSubscribers: true}, run: toTheEnd},
@@ -108,6 +109,7 @@ func visitsOf(traits driver.Traits) []visit {
 	if traits.Crowds {
 		crowded := workload.Case{Rate: 500, IdleConns: 4, Churn: 20}
 		visits = append(visits,
+			visit{name: "check of a crowd", c: workload.Case{IdleConns: 4, Churn: 20}, run: checkOnly, slow: true},
 			visit{name: "crowd", c: crowded, run: briefly, slow: true},
 			visit{name: "interrupted crowd", c: crowded, run: interruptedIn(plan.PhaseMeasure), slow: true})
 	}

@@ -11,6 +11,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/judge/absolute"
+	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -124,9 +125,10 @@ func printCapacity(w io.Writer, system workload.System, c *store.Capacity, done 
 	}
 	summary.PrintHeavyNoise(p, trials...)
 	if c.MsgsPerSec == nil {
-		p.Toned(display.Bad, "capacity", "no trial kept the limit, n=%d", c.Trials)
+		p.Toned(display.Bad, "capacity", "%s, n=%d", proviso.Append("no trial kept the limit", c.Provisos), c.Trials)
 	} else {
-		p.Verdict(tone, "capacity", c.RatePrefix()+phrase.Thousands(*c.MsgsPerSec)+" messages/s", "95 %% interval [%s, %s], n=%s",
+		rate := c.RatePrefix() + phrase.Thousands(*c.MsgsPerSec) + " messages/s"
+		p.Verdict(tone, "capacity", proviso.Append(rate, c.Provisos), "95 %% interval [%s, %s], n=%s",
 			rateBoundText(c.Low), rateBoundText(c.High), phrase.Count(c.Trials, "trial"))
 	}
 	objective := fmt.Sprintf("%s at most %v", c.Metric.Label(), time.Duration(c.LatencyLimitNs))

@@ -27,3 +27,13 @@ func TestHeavyNoiseAboveTheCapacity(t *testing.T) {
 		t.Errorf("got\n%s\nwant it to begin with %q", &out, want)
 	}
 }
+
+func TestProvisosInTheFirstLineOfACapacity(t *testing.T) {
+	for _, rate := range []*float64{nil, new(1000.0)} {
+		var out strings.Builder
+		printCapacity(&out, workload.SystemFelix, &store.Capacity{Metric: runrecord.P99, MsgsPerSec: rate, Provisos: "10.0 % dropped"}, nil)
+		if first, _, _ := strings.Cut(out.String(), "\n"); !strings.Contains(first, "(10.0 % dropped)") {
+			t.Errorf("first line %q", first)
+		}
+	}
+}

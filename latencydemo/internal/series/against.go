@@ -6,6 +6,7 @@ import (
 
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
@@ -115,7 +116,8 @@ func (x *comparison) header() string {
 // printResult prints the summary, below any heavy noise and above the system's delivery promise.
 func (x *comparison) printResult(paired *runrecord.Paired, pairs []pairing.Pair) {
 	printNoiseOfPairs(x.text, pairs)
-	printPaired(x.text, x.plan.Case, x.probe, paired, x.options.Verbose)
+	ofCase, _ := countedTrials(pairs)
+	printPaired(x.text, x.plan.Case, x.probe, paired, proviso.Of(ofCase...), x.options.Verbose)
 	page := display.NewPage(x.text)
 	summary.PrintPromise(page, x.plan.Case.System, x.plan.Describe().Promise.String())
 	summary.PrintSettings(page, &x.plan.Case, x.plan.Describe().Config)

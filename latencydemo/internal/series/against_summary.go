@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/proviso"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -20,7 +21,7 @@ import (
 //
 // Every figure is printed as a percentage of the probe's value, the most important figure first.
 // Verbose output adds sample sizes and spreads.
-func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, verbose bool) {
+func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, provisos proviso.Set, verbose bool) {
 	p := pairedPage{Page: display.NewPage(w), probe: probe.Probe, result: s, verbose: verbose}
 	p.Wide = verbose
 	if s.Pairs+p.invalidPairs() == 0 { // the comparison ended before the first pair finished
@@ -29,7 +30,7 @@ func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, verbo
 		return
 	}
 	figures := comparedFigures(c, probe) // s.Metrics[i] is the result for figures[i]
-	p.addHeadline(figures[0], &s.Metrics[0])
+	p.addHeadline(figures[0], &s.Metrics[0], provisos)
 	p.addInvalidPairs()
 	for i, f := range figures {
 		isInHeadline := i == 0
@@ -41,15 +42,19 @@ func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, verbo
 	fmt.Fprint(w, p.String())
 }
 
-// printNoiseOfPairs says if there was heavy noise in the pairs that count.
-func printNoiseOfPairs(w io.Writer, pairs []pairing.Pair) {
-	var trials []*runrecord.Record
+// countedTrials returns the trials of the case and of the probe in the pairs that count.
+func countedTrials(pairs []pairing.Pair) (ofCase, ofProbe []*runrecord.Record) {
 	for _, pair := range pairs {
 		if pair.Head.Valid && pair.Base.Valid {
-			trials = append(trials, pair.Head, pair.Base)
+			ofCase, ofProbe = append(ofCase, pair.Head), append(ofProbe, pair.Base)
 		}
 	}
-	printLines(w, func(p *display.Page) { summary.PrintHeavyNoise(p, trials...) })
+	return ofCase, ofProbe
+}
+
+// printNoiseOfPairs says if there was heavy noise in the pairs that count.
+func printNoiseOfPairs(w io.Writer, pairs []pairing.Pair) {
+	printLines(w, func(p *display.Page) { summary.PrintHeavyNoise(p, slices.Concat(countedTrials(pairs))...) })
 }
 
 // pairedPage collects the lines of printPaired.
@@ -63,12 +68,13 @@ type pairedPage struct {
 func (p pairedPage) invalidPairs() int { return p.result.DroppedByCase + p.result.DroppedByProbe }
 
 // addHeadline adds the most important figure, if any pair measured it.
-func (p pairedPage) addHeadline(f figure, m *runrecord.PairedMetric) {
+func (p pairedPage) addHeadline(f figure, m *runrecord.PairedMetric, provisos proviso.Set) {
 	if m.N == 0 {
 		return
 	}
 	ratio := percent(*m.Ratio) + " of " + p.probe.String() + intervalText(m)
-	p.Verdict(display.Good, "valid", ratio, "%s: %s, n=%s", f.Label, p.mediansText(f, m), phrase.Count(m.N, "pair"))
+	text := fmt.Sprintf("%s: %s, n=%s", f.Label, p.mediansText(f, m), phrase.Count(m.N, "pair"))
+	p.Verdict(display.Good, "valid", provisos.After(ratio), "%s", leftOut(p.invalidPairs(), "pair")+text)
 }
 
 // addInvalidPairs counts the invalid pairs. They only merit a warning, as the figures exclude them.

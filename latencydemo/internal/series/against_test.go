@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/options"
@@ -108,7 +109,7 @@ func TestSummarizeOneHop(t *testing.T) {
 func TestPrintOnePair(t *testing.T) {
 	kase, probe := contestants(t, workload.Case{Payload: 4096, Batch: 64}, workload.ProbeRelay)
 	var b strings.Builder
-	printPaired(&b, kase, probe, summarize(kase, probe, pairsOf(kase, probe, 0.8)[:1]), false)
+	printPaired(&b, kase, probe, summarize(kase, probe, pairsOf(kase, probe, 0.8)[:1]), proviso.Set{}, false)
 	if text := b.String(); !strings.Contains(text, "n=1 pair") || strings.Contains(text, "[") {
 		t.Errorf("want n=1 and no interval:\n%s", text)
 	}
@@ -130,7 +131,7 @@ func TestPrintPaired(t *testing.T) {
 		kase, probe := contestants(t, tt.c, tt.against)
 		pairs := pairsOf(kase, probe, tt.share)
 		pairs[9].Base = &runrecord.Record{} // failed
-		printPaired(&b, kase, probe, summarize(kase, probe, pairs), i%2 == 1)
+		printPaired(&b, kase, probe, summarize(kase, probe, pairs), proviso.Set{}, i%2 == 1)
 		b.WriteByte('\n')
 	}
 	const golden = "testdata/paired.golden"

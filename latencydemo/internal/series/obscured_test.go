@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
 	"felix/internal/testkit/casetest"
 )
@@ -17,7 +18,7 @@ func TestObscuredPercentileIsMarkedBesideAProbe(t *testing.T) {
 		}
 		c, probe := pairs[0].Head.Case.Case, workload.Case{Probe: workload.ProbeRelay}
 		var b strings.Builder
-		if printPaired(&b, c, probe, summarize(c, probe, pairs), false); !strings.Contains(b.String(), want) {
+		if printPaired(&b, c, probe, summarize(c, probe, pairs), proviso.Set{}, false); !strings.Contains(b.String(), want) {
 			t.Errorf("%d of 5 pairs are obscured: want %q in\n%s", obscured, want, &b)
 		}
 	}

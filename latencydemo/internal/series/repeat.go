@@ -31,7 +31,7 @@ func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
 	p.Wide = verbose
 	summary.PrintHeavyNoise(p, valid...)
 	for i := range groups {
-		addMedianHeadline(p, &groups[i])
+		addMedianHeadline(p, &groups[i], len(trials)-len(valid))
 	}
 	addInvalidTrials(p, len(trials)-len(valid), len(trials))
 	for i := range groups {
@@ -49,21 +49,29 @@ func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
 }
 
 // addMedianHeadline adds the median of the main metric with its interval, if any trial measured it.
-func addMedianHeadline(p *display.Page, c *bycase.MeasuredCase) {
+func addMedianHeadline(p *display.Page, c *bycase.MeasuredCase, invalid int) {
 	f := c.Main
 	if f.N == 0 {
 		return
 	}
 	unit := phrase.UnitOf(f.Metric.Unit(), f.Median)
 	median := unit.Number(f.Median) + " " + unit.Name
-	text := medianIntervalText(f)
+	text := c.Case.Label(f.Metric) + ", " + medianIntervalText(f)
 	if f.Obscured {
-		text += "; may be the bench's own delay"
+		text = "may be the bench's own delay; " + text
 	} else if c.P99.Obscured {
 		text += "; p99 may be the bench's"
 	}
-	p.Verdict(display.Good, "valid", median, "%s, %s", c.Case.Label(f.Metric), text)
+	p.Verdict(display.Good, "valid", median, "%s", c.Provisos.Before(leftOut(invalid, "trial")+text))
 	summary.PrintPromise(p, c.Case.System, c.Promise.String())
+}
+
+// leftOut begins the text of a figure that is not of all trials or pairs.
+func leftOut(invalid int, what string) string {
+	if invalid == 0 {
+		return ""
+	}
+	return "without " + phrase.Count(invalid, "invalid "+what) + "; "
 }
 
 // medianIntervalText gives the number of trials and the confidence interval of their median.

@@ -8,6 +8,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/casetest"
 	"felix/latencydemo/internal/summary"
 )
 
@@ -170,5 +171,15 @@ func TestPrintTrial(t *testing.T) {
 				t.Errorf("got  %q\nwant %q", b.String(), tt.want)
 			}
 		})
+	}
+}
+
+func TestFirstLineOfASeriesHasWhatItsFigureLeavesOut(t *testing.T) {
+	var b strings.Builder
+	printStatistics(&b, []*runrecord.Record{
+		casetest.Record(casetest.Flood, 480, casetest.DropTenth), casetest.Record(casetest.Flood, 480, casetest.Invalid("crash")),
+	}, false)
+	if first, _, _ := strings.Cut(b.String(), "\n"); !strings.Contains(first, "100 of 1000 DROPPED (10.0 %); without 1 invalid trial") {
+		t.Errorf("the first line hides something:\n%s", &b)
 	}
 }

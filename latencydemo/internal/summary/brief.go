@@ -9,6 +9,7 @@ import (
 	"felix/internal/judge/bycase/hist"
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
 	"felix/internal/show/runkind"
@@ -42,6 +43,7 @@ func (s *summary) brief() {
 		s.kindDetails()
 		s.briefLatency()
 		s.closedLoopRate()
+		s.deliveredRate()
 		extraLines = s.briefEpisodes()
 		s.lead()
 		s.deliveredAndDropped()
@@ -144,6 +146,24 @@ func (s *summary) closedLoopRate() {
 		s.Line("published", "%s msg/s  n=%d%s",
 			phrase.Thousands(*rate), s.run.Counts.Published, rateCaveat(runsize.Grade(s.run.SizeGrade)))
 	}
+}
+
+// deliveredRate adds the rate at which messages reached their end, if that may be less than the load, and is not the main result.
+func (s *summary) deliveredRate() {
+	r, c := s.run, &s.run.Case
+	fellShort := r.Has(finding.CodeAcksAhead, finding.CodeRateNotAchieved, finding.CodeRateNotSustained, finding.CodeDrainTooSlow)
+	if c.MeasuresRate() || c.RunKind().Outage || !c.Overload && !fellShort {
+		return
+	}
+	text := "too few for a rate"
+	if msgsPerSec, bytesPerSec := r.CompletedRates(); msgsPerSec != nil && bytesPerSec != nil {
+		text = fmt.Sprintf("%s msg/s  %s MB/s  over %s", phrase.Thousands(*msgsPerSec), phrase.InMB(*bytesPerSec), phrase.Duration(r.Rates.WindowNs))
+	}
+	text += fmt.Sprintf("  n=%d", r.Completed())
+	if c.Rate > 0 {
+		text += fmt.Sprintf("   the load asks for %s msg/s", phrase.Thousands(c.Rate*float64(max(1, c.Fanout))))
+	}
+	s.Line(c.Outcome(), "%s", text)
 }
 
 // latencySparkline draws the histogram of d, from the fastest message to the slowest.

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/testkit/casetest"
@@ -86,8 +87,16 @@ func TestBriefSummary(t *testing.T) {
 			"valid       212 us   30000 of 40000 REFUSED (75.0 %); median latency of 10000 messages", nil, nil,
 		},
 		{
+			"delivery collapses under overload", latency, func(r *runrecord.Record) {
+				r.Case.Load, r.Case.Rate, r.Case.Overload, r.Rates.DeliveredMsgsPerSec = workload.LoadOpen, 2000, true, new(4.0)
+				r.Warn(finding.CodeRateNotSustained.Warning("the backlog kept growing"))
+			},
+			"valid       212 us   subscribers FELL BEHIND; median latency of 10000 messages",
+			[]string{"\ndelivered   4 msg/s ", "the load asks for 2000 msg/s"}, nil,
+		},
+		{
 			"perturbed", latency, func(r *runrecord.Record) { r.Perturbed = []string{"pprof cpu"} },
-			"valid       212 us   median latency of 10000 messages", []string{"\nperturbed   by pprof cpu: do not compare"}, nil,
+			"valid       212 us   perturbed; median latency of 10000 messages", []string{"\nperturbed   by pprof cpu: do not compare"}, nil,
 		},
 		{
 			"too few messages", latency, func(r *runrecord.Record) { r.Latency.EndToEnd.P50Ns, r.Counts.Delivered = nil, 3 },

@@ -61,6 +61,9 @@ func (s *summary) ledger() {
 	if f := c.FinalRead; f != nil {
 		text += fmt.Sprintf(" + stored but not delivered %d + unknown %d", f.Stored, f.Unknown)
 	}
+	if c.NotAwaited > 0 {
+		text += fmt.Sprintf(" + not waited for %d", c.NotAwaited)
+	}
 	if c.ExpectedUnknown { // the run was cut short
 		text = fmt.Sprintf("expected unknown, delivered %d", c.Delivered)
 	}
@@ -79,18 +82,6 @@ func (s *summary) ledger() {
 // RefusedOrFailed returns the number of published messages of which no delivery is expected.
 func RefusedOrFailed(c *runrecord.Counts) int64 {
 	return runrecord.OfAllCauses(c.Refused) + runrecord.OfAllCauses(c.Failed)
-}
-
-// refusedShare says how much of the load the server has not accepted, and so is missing from the figures; or it returns "".
-func refusedShare(r *runrecord.Record) string {
-	n, what := runrecord.OfAllCauses(r.Counts.Refused), "REFUSED"
-	if failed := runrecord.OfAllCauses(r.Counts.Failed); failed > 0 && runkind.CourseOf(r).RangesFile == "" { // or the details have them
-		n, what = n+failed, "REFUSED or unconfirmed"
-	}
-	if n == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%d of %d %s (%.1f %%)", n, r.Counts.Published, what, 100*float64(n)/float64(r.Counts.Published))
 }
 
 // droppedText says how many deliveries were dropped at each place.
@@ -125,6 +116,9 @@ func (s *summary) deliveredAndDropped() {
 		text += fmt.Sprintf("; final read: %d lost%s", c.Unaccounted, c.FinalRead.Suffix())
 	} else if c.Unaccounted != 0 {
 		text += fmt.Sprintf("; %d UNACCOUNTED", c.Unaccounted)
+	}
+	if c.NotAwaited > 0 {
+		text += fmt.Sprintf("; %d not waited for", c.NotAwaited)
 	}
 	s.Line("through", "%s", text)
 }

@@ -5,8 +5,8 @@ import (
 	"io"
 	"strings"
 
+	"felix/internal/judge/proviso"
 	"felix/internal/machine/noise"
-	"felix/internal/plan/runsize"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
 	"felix/internal/show/runkind"
@@ -45,11 +45,10 @@ func PrintTrial(w io.Writer, label string, r *runrecord.Record, verbose bool) {
 // the machine's noise even if they are fine.
 func trialCaveats(r *runrecord.Record, verbose bool) []string {
 	var caveats []string
-	if share := refusedShare(r); share != "" {
-		caveats = append(caveats, share)
+	if text := proviso.Of(r).Without(proviso.Drifts, proviso.Perturbed).Brief(); text != "" { // these two follow, with more detail
+		caveats = append(caveats, text)
 	}
-	wasCutShort := r.SizeGrade == string(runsize.GradeCapped) // by --max-deliveries
-	if verbose || wasCutShort {
+	if verbose {
 		caveats = append(caveats, "size "+r.SizeGrade)
 	}
 	if verbose || IsNoisy(r.Host.Noise) {

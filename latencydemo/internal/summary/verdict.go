@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"strings"
 
+	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
 	"felix/internal/show/runkind"
 	"felix/internal/small/optional"
+	"felix/internal/small/phrase"
 )
 
 // verdict adds the first lines of a summary: whether the run is valid, and its main result.
@@ -18,12 +20,7 @@ import (
 // For an invalid run, the reasons come first and the result is labelled "do not use". Heavy noise stands above the result.
 func (s *summary) verdict(verbose bool) {
 	figure, text := s.mainFigure()
-	if !s.run.Case.RunKind().OfCrowd {
-		text = withOwnDelays(text, s.run.OwnDelays)
-	}
-	if share := refusedShare(s.run); share != "" {
-		text = share + "; " + text // first, because a long text is wrapped
-	}
+	text = s.provisos().Before(s.withOwnDelays(text))
 	if s.run.Valid {
 		PrintHeavyNoise(s.Page, s.run)
 		s.Verdict(display.Good, "valid", figure, "%s", text)
@@ -45,6 +42,29 @@ func (s *summary) verdict(verbose bool) {
 		causes := strings.Join(s.run.Perturbed, ", ")
 		s.Toned(display.Doubtful, "perturbed", "by %s: do not compare this run with others", causes)
 	}
+}
+
+// provisos returns those that mainFigure does not state itself.
+func (s *summary) provisos() proviso.Set {
+	all := proviso.Of(s.run).Without(proviso.Timeout)
+	if s.run.Case.Burst > 0 {
+		return all.Without(proviso.Dropped, proviso.Lost)
+	}
+	return all
+}
+
+// withOwnDelays adds to the text of the first line the percentile that the bench's own delays could explain, if there is one.
+func (s *summary) withOwnDelays(text string) string {
+	kind := s.run.Case.RunKind()
+	label, share := s.run.OwnDelays.LowestObscured()
+	if label == "" || kind.OfCrowd {
+		return text
+	}
+	own := fmt.Sprintf("%s of %s may be the bench's", phrase.Duration(share.OwnNs), label)
+	if mayBeWrapped := !s.provisos().IsZero(); mayBeWrapped && kind.Metrics[0].Obscured(s.run) != nil {
+		return own + "; " + text
+	}
+	return text + "; " + own
 }
 
 // protocolOf returns what client and server have agreed on, such as "MQTT 5, TLS 1.3, TLS_AES_128_GCM_SHA256".

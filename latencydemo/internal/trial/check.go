@@ -19,12 +19,20 @@ type Checked struct {
 	SubscriptionDelay runrecord.SubscriptionDelay
 }
 
-// Check does what a trial on the user's server does before its load, and nothing more: it starts the server if it has to,
-// asks it about itself, and sends a message through.
+// Check does what a trial on the user's server does before its load: it starts the server if it has to,
+// asks it about itself, and sends a message through. If the case needs more than that shows, a tiny trial follows.
 func Check(ctx context.Context, p *plan.Plan) (Checked, error) {
 	if !p.UsersServer {
 		return Checked{}, cli.Usagef("name the server with --broker, --serve or --target", "--check needs a server")
 	}
+	checked, err := checkStart(ctx, p)
+	if err == nil && needsRehearsal(&p.Case) {
+		err = rehearse(ctx, p)
+	}
+	return checked, err
+}
+
+func checkStart(ctx context.Context, p *plan.Plan) (Checked, error) {
 	t := newTrial(p)
 	t.Cluster, t.Case.Link = nil, levels.Link{}
 	var err error

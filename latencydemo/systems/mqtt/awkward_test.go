@@ -37,6 +37,9 @@ type habits struct {
 	deliveryLag time.Duration // of each packet, so that messages are under way when a client leaves
 	keepsLatest int           // of the messages for a client that is offline; it drops the older ones, as EMQX does (section 4.1.1)
 
+	shedsTenth   bool // of the deliveries, and counts them as mosquitto does
+	refusesTenth bool // of the publishes
+
 	// Limits. CONNACK announces them, and a client that breaks one is disconnected (section 3.2.2.3).
 	receiveMaximum int
 	packetSize     int
@@ -67,6 +70,7 @@ type awkward struct {
 	markers map[string][]byte   // the latest, by topic
 	kept    map[string]*session // the latest connection of each persistent session, by client identifier
 	loaded  int                 // messages of the load
+	shed    int                 // deliveries
 	asked   int                 // subscriptions to the topic of the load
 
 	passedOn []byte // the properties of the message that is being routed
@@ -323,6 +327,10 @@ func (s *session) subscribe(body fields) {
 	}
 	confirm := func(code byte) { s.send(firstByte(packets.SUBACK), id, s.properties(), []byte{code}) }
 	switch {
+	case strings.HasPrefix(sub.filter, "$SYS/") && a.shedsTenth:
+		confirm(0)
+		s.keepTelling(sub.filter, 1)
+		return
 	case strings.HasPrefix(sub.filter, "$SYS/"):
 		confirm(packets.SubackUnspecifiederror)
 		return
@@ -366,6 +374,8 @@ func (s *session) publish(qos byte, body fields) {
 	case a.receiveMaximum > 0 && s.unacked > a.receiveMaximum:
 		s.disconnect(packets.DisconnectReceiveMaximumExceeded)
 		return
+	case s.refuse(topic, id, body):
+		return
 	}
 	a.route(topic, body, qos)
 	answer := func() {
@@ -401,13 +411,13 @@ func (a *awkward) route(topic string, payload []byte, qos byte) {
 		switch {
 		case !matches || time.Now().Before(sub.from):
 		case sub.group == "":
-			sub.deliver(topic, payload, min(qos, sub.qos))
+			sub.deliverOrShed(topic, payload, qos)
 		case sub.delivered <= cmp.Or(groups[sub.group], sub).delivered:
 			groups[sub.group] = sub
 		}
 	}
 	for _, sub := range groups {
-		sub.deliver(topic, payload, min(qos, sub.qos))
+		sub.deliverOrShed(topic, payload, qos)
 	}
 }
 

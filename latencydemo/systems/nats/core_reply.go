@@ -2,8 +2,16 @@ package nats
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/internal/socket"
 )
 
@@ -67,4 +75,42 @@ func (r responder) Reply(_ context.Context, payload []byte) (driver.Ack, error) 
 	b := c.Space(len(start) + len(inbox) + 1 + socket.PayloadOverhead + len(payload))
 	c.Commit(socket.AppendPayload(append(append(append(b, start...), inbox...), ' '), payload))
 	return driver.Accepted, nil
+}
+
+// checkNobodyAnswers sends a request to each subject before the trial has a responder. JetStream acks a request that it stores,
+// and a service of the user's may answer one too. Either would pass for a corrupt reply. stored says that an ack is likely.
+func checkNobodyAnswers(ctx context.Context, t *driver.Trial, s *driver.Server, stored bool) error {
+	patience := 250 * time.Millisecond // only a silent subscriber takes it up: without any, the server says so at once
+	if stored {
+		patience = clients.ConnectTimeout / 2
+	}
+	subjects, inbox := s.Streams[:t.Case.AllStreams()], s.Streams[t.Case.AllStreams()]
+	var answer *nats.Msg
+	// Whatever fails here, such as a missing permission, the clients of the trial will meet too, and report.
+	_ = askServer(ctx, t, s, func(_ context.Context, conn *nats.Conn) error {
+		answers, err := conn.SubscribeSync(inbox)
+		if err != nil {
+			return err
+		}
+		for _, subject := range subjects {
+			if err := conn.PublishRequest(subject, inbox, measure.Marker(0)); err != nil {
+				return err
+			}
+		}
+		for range subjects {
+			if answer, err = answers.NextMsg(patience); !errors.Is(err, nats.ErrNoResponders) {
+				break
+			}
+		}
+		return err
+	})
+	if answer == nil {
+		return nil
+	}
+	who := "another client answers the requests"
+	var ack struct{ Stream string }
+	if json.Unmarshal(answer.Data, &ack) == nil && ack.Stream != "" {
+		who = fmt.Sprintf("the JetStream stream %q stores the requests, and its acks would pass for replies", ack.Stream)
+	}
+	return &driver.HintError{Err: errors.New("--reply: " + who), Hint: "give --stream a subject that nothing stores or answers"}
 }

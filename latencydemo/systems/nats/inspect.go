@@ -89,6 +89,9 @@ func (core) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (fac
 		}
 		facts.Warnings = append(facts.Warnings, stored)
 	}
+	if err == nil && t.UsersServer && t.Case.Reply {
+		err = checkNobodyAnswers(ctx, t, s, stream != "")
+	}
 	return facts, err
 }
 

@@ -203,6 +203,11 @@ func TestNATSKeepsOutOfUsersStream(t *testing.T) {
 	if r := s.run(coreNATS, systemtest.WithStream("latency")); !strings.Contains(fmt.Sprint(r.Warnings), "stream mine stores") {
 		t.Errorf("warnings %q: want one about the stream", r.Warnings)
 	}
+	asking := coreNATS
+	asking.Reply = true
+	_, refusal := s.try(asking, systemtest.WithStream("latency"))
+	systemtest.WantUsageError(t, refusal, `stream "mine" stores the requests`, "--stream")
+	s.run(asking, nil)
 
 	s = startNATS(t, "")
 	s.addStream(jetstream.StreamConfig{Name: "all", Subjects: []string{"*"}})
@@ -268,4 +273,20 @@ func TestNATSKeepsMaxPending(t *testing.T) {
 		t.Fatal(err)
 	}
 	systemtest.WantSettings(t, &runrecord.Record{Config: p.Describe().Config}, map[string]string{"max_pending": "64MB, default"})
+}
+
+func TestCheckTriesWhatTheRunNeeds(t *testing.T) {
+	s := startNATS(t, `authorization { users = [
+		{user: root, password: p}, {user: narrow, password: p, permissions: {publish: "latency"}}
+	] }`)
+	if err := systemtest.Check(t, s.addr, "narrow:p", coreNATS); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []workload.Case{{Reply: true}, {Streams: 2}, {Churn: 10}, {Streams: 2, NoSubscribers: true}} {
+		c.System = workload.SystemNATS
+		if err := systemtest.Check(t, s.addr, "root:p", c); err != nil {
+			t.Errorf("%s: %v", c.Key(), err)
+		}
+		systemtest.WantUsageError(t, systemtest.Check(t, s.addr, "narrow:p", c), "Permissions Violation", "")
+	}
 }

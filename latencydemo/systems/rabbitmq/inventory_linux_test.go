@@ -45,6 +45,17 @@ func testRightsOnlyForTheStream(t *testing.T, s *driver.Server) {
 	})
 }
 
+// testCheckTriesReplies has a user who may use the names of a trial, but not the default exchange.
+func testCheckTriesReplies(t *testing.T, s *driver.Server) {
+	evaluate(t, s, `U = <<"narrow">>, R = <<"^latencydemo-">>, rabbit_auth_backend_internal:add_user(U, <<"secret">>, U),
+		rabbit_auth_backend_internal:set_permissions(U, <<"/">>, R, R, R, U).`)
+	c := driver.Case{System: caseWith(t).System}
+	must(t, systemtest.Check(t, s.Addr, "narrow:secret", c))
+	c.Reply = true
+	systemtest.WantUsageError(t, systemtest.Check(t, s.Addr, "narrow:secret", c), "amq.default", "--stream")
+	must(t, systemtest.Check(t, s.Addr, "narrow:secret", c, systemtest.WithStream("latencydemo-x")))
+}
+
 // evaluate returns the value of an expression in the Erlang VM of the server.
 func evaluate(t *testing.T, s *driver.Server, expression string) string {
 	cookie, err := os.ReadFile(filepath.Join(s.Dir, ".erlang.cookie"))

@@ -32,6 +32,7 @@ func TestServer(t *testing.T) {
 	t.Run("contract", func(t *testing.T) { drivertest.Contract(t, "rabbitmq") })
 	t.Run("leaves nothing", func(t *testing.T) { testLeavesNothing(t, s) })
 	t.Run("rights only for the stream", func(t *testing.T) { testRightsOnlyForTheStream(t, s) })
+	t.Run("check tries replies", func(t *testing.T) { testCheckTriesReplies(t, s) })
 	t.Run("slow reader without acks", func(t *testing.T) { drivertest.SlowReader(t, caseWith(t, "consumer_acks=off")) })
 	t.Run("settings", func(t *testing.T) { testSettings(t, s) })
 	t.Run("direct reply-to", func(t *testing.T) { testDirectReplyTo(t, s) })

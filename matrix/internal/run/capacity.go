@@ -11,6 +11,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/judge/absolute"
+	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
 )
@@ -88,7 +89,7 @@ func (r *runner) capacityOf(system string) (*store.Capacity, error) {
 
 func capacityText(c *store.Capacity) string {
 	if c.MsgsPerSec == nil {
-		return fmt.Sprintf("at no rate, n=%d trials", c.Trials)
+		return fmt.Sprintf("%s, n=%d trials", proviso.Append("at no rate", c.Provisos), c.Trials)
 	}
 	bound := func(rate *float64) string {
 		if rate == nil {
@@ -96,6 +97,6 @@ func capacityText(c *store.Capacity) string {
 		}
 		return fmt.Sprintf("%.0f", *rate)
 	}
-	return c.RatePrefix() + fmt.Sprintf("%.0f messages/s   95 %% interval [%s, %s], n=%d trials",
-		*c.MsgsPerSec, bound(c.Low), bound(c.High), c.Trials)
+	rate := fmt.Sprintf("%s%.0f messages/s", c.RatePrefix(), *c.MsgsPerSec)
+	return fmt.Sprintf("%s   95 %% interval [%s, %s], n=%d trials", proviso.Append(rate, c.Provisos), bound(c.Low), bound(c.High), c.Trials)
 }

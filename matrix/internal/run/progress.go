@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
-	"felix/internal/plan/runsize"
+	"felix/internal/judge/proviso"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
 	"felix/internal/show/display"
@@ -188,8 +188,8 @@ func describeResult(r *runrecord.Record) string {
 // the case measures. For example: "43.5k msg/s  178.0 MB/s".
 func mainResults(r *runrecord.Record) string {
 	results := runkind.ProgressText(r)
-	if r.SizeGrade == string(runsize.GradeCapped) { // the trial ended early, at its delivery limit
-		results = append(results, "capped")
+	if provisos := proviso.Of(r).Brief(); provisos != "" {
+		results = append(results, provisos)
 	}
 	if len(results) == 0 {
 		return "no figures"

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"strings"
 	"time"
 
 	"felix/internal/plan/workload"
@@ -161,7 +162,20 @@ func (j *Judgement) JudgeBacklog() {
 	case found.Found():
 		j.Add(found)
 	case b.CatchUpNs != nil && time.Duration(*b.CatchUpNs) < 20*resolution:
-		j.Warn(finding.CodeTooShort, "backlog: the drain took %v and is timed only to within %v: raise --backlog",
-			time.Duration(*b.CatchUpNs).Round(time.Millisecond), resolution)
+		j.Add(j.adviseOnBacklog(b.MissingBytes > 0, finding.CodeTooShort.Warning("backlog: the drain took %v and is timed only to within %v",
+			time.Duration(*b.CatchUpNs).Round(time.Millisecond), resolution)))
 	}
+}
+
+// adviseOnBacklog adds to f how to get a longer drain. A larger backlog is of no use if the server has dropped a part of this one.
+func (j *Judgement) adviseOnBacklog(dropped bool, f finding.Finding) finding.Finding {
+	f.Hint = "raise --backlog"
+	if dropped {
+		f.Hint = "let the server keep all of it"
+		if limits := j.Description.ReaderLimits[runrecord.SlowDrops]; len(limits) > 0 {
+			f.Hint += ", by raising " + strings.Join(limits, " and ")
+		}
+	}
+	f.Text += ": " + f.Hint
+	return f
 }

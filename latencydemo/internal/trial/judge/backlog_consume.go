@@ -20,7 +20,7 @@ func excuseConsuming(p *plan.Plan, w *Watched, e *Excuses) {
 }
 
 // JudgeConsuming judges whether the drain tells how fast a full store is read.
-func (j *Judgement) JudgeConsuming(read *runrecord.BacklogRead) {
+func (j *Judgement) JudgeConsuming(read *runrecord.BacklogRead, dropped bool) {
 	const (
 		shortestRead  = time.Second
 		leastUnpaused = 128 << 20 // for each subscription that cannot pause: many times what clients and sockets buffer
@@ -39,7 +39,8 @@ func (j *Judgement) JudgeConsuming(read *runrecord.BacklogRead) {
 		undersized(finding.CodeUndersized, "undersized: the %s of a subscription may have waited in its client: raise --backlog to %s for each",
 			workload.MB(bytesEach), workload.MB(leastUnpaused))
 	case read.Deliveries > 0 && took < shortestRead:
-		j.Warn(finding.CodeTooShort, "backlog: it was read in %v, so the start weighs on the rate: raise --backlog", took.Round(time.Millisecond))
+		j.Add(j.adviseOnBacklog(dropped, finding.CodeTooShort.Warning("backlog: it was read in %v, so the start weighs on the rate",
+			took.Round(time.Millisecond))))
 	}
 	if j.Case.Acks == workload.AcksNone {
 		j.Warn(finding.CodeUnobserved, "backlog: without acks, the server may still have been storing when the reading began")

@@ -18,6 +18,8 @@ const (
 	minGrowth   = 50 * time.Millisecond
 	// lateGrowthSpan is the shortest end of a run that is judged on its own. Half of it is longer than any stall that a run survives.
 	lateGrowthSpan = 4 * workload.DefaultIdleTimeout
+
+	pauseOfABusyMachine = 250 * time.Millisecond
 )
 
 // judgeGrowth invalidates an open loop whose queues kept growing. That is only a warning if the case asks for it, or if the
@@ -37,7 +39,6 @@ func judgeGrowth(j *Judgement, r *runrecord.Record, m measure.Merged, publishing
 	if j.Excused().Lag || stallsLate || sheds {
 		report = j.Warn
 	}
-	const pauseOfABusyMachine = 250 * time.Millisecond
 	switch drain := time.Duration(r.Rates.WindowNs) - publishing; {
 	case growth != "":
 		report(finding.CodeRateNotSustained, "rate-not-sustained: %s, so the latencies depend on the length of the run: lower --rate", growth)

@@ -13,6 +13,8 @@ func (j *Judgement) JudgeMeasurement(r *runrecord.Record, merged measure.Merged)
 	if merged.Delivered == 0 && !j.Findings.Has(finding.CodeSessionExpired) {
 		j.Invalidate(finding.CodeNothingArrived, "nothing was %s", j.Case.Outcome())
 	}
+	j.judgeClosedLoop(r, merged.Window)
+	j.judgeNagle(r, merged)
 	j.judgeOpenLoop(r, merged)
 	j.judgeFall(&merged)
 	j.warnAboutFigures(r, merged.Window)

@@ -54,7 +54,7 @@ func recordConsuming(j *job, r *runrecord.Record, m *measure.Merged, _ measure.L
 			read.CacheBytes = j.Facts.MemoryBytes // the server runs here
 		}
 	}
-	j.JudgeConsuming(read)
+	j.JudgeConsuming(read, r.Counts.Lost > 0)
 }
 
 // serverCPUOfDrain returns the CPU time of the server between from and to, or nil if that is unknown. The server has had no

@@ -85,6 +85,18 @@ func TryOn(t *testing.T, s *driver.Server, token string, c workload.Case) (*runr
 	})
 }
 
+// Check does what --check does on a running server without TLS.
+func Check(t *testing.T, addr, token string, c workload.Case, edits ...func(*plan.Spec)) error {
+	t.Helper()
+	c.Topology, c.SystemSet = workload.TopologyExternal, plan.WithTLSOff(c.SystemSet)
+	spec := plan.Spec{Case: c, External: &plan.External{Addr: addr, Stream: plan.OwnStream}, Login: plan.Login{Token: token}}
+	for _, edit := range edits {
+		edit(&spec)
+	}
+	_, err := run{onlyCheck: true}.play(t, spec)
+	return err
+}
+
 // MustRunOn is like TryOn for a trial that must end with a record.
 func MustRunOn(t *testing.T, s *driver.Server, token string, c workload.Case) *runrecord.Record {
 	t.Helper()

@@ -191,7 +191,7 @@ func upgradeHint(status int) string {
 	case status == http.StatusTooManyRequests || status >= http.StatusInternalServerError:
 		return "see the log of the server, or of the proxy in front of it"
 	}
-	return "check the path of the URL, as in ws://HOST:PORT/mqtt; the bench follows no redirect"
+	return "check the path of the URL: RabbitMQ has /ws, most others /mqtt or /; no redirect is followed"
 }
 
 func (o *otherSystem) needsTLSHint() string {

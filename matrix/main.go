@@ -28,6 +28,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/cli/completion"
 	"felix/internal/felix/settings"
+	"felix/internal/machine/remains"
 	"felix/internal/plan/deployment"
 	"felix/internal/show/display"
 	"felix/internal/small/secret"
@@ -42,7 +43,10 @@ import (
 
 func main() {
 	display.FitTo(os.Stdout)
-	os.Exit(Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	remains.Follow()
+	code := Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	remains.Tell(os.Stderr, "matrix")
+	os.Exit(code)
 }
 
 // Main runs matrix and returns its exit code. A failed write to stdout, for example to a full disk, makes the

@@ -17,6 +17,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/cli/completion"
 	"felix/internal/cli/failures"
+	"felix/internal/machine/remains"
 	"felix/internal/machine/sched"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/workload"
@@ -46,7 +47,10 @@ func Main() {
 	// Go samples allocations in every program that can write a heap profile. Only --pprof heap needs the samples.
 	runtime.MemProfileRate = 0
 	display.FitTo(os.Stdout)
-	os.Exit(Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	remains.Follow()
+	code := Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	remains.Tell(os.Stderr, "latencydemo")
+	os.Exit(code)
 }
 
 // Run is like Main, but returns the exit code.
@@ -173,7 +177,7 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 		return exit.Valid
 	}
 
-	if o.Check {
+	if o.Check || o.Remove != "" {
 		return checkServer(stop, o, plan, stdout, stderr)
 	}
 
@@ -191,7 +195,7 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 	return series.Measure(stop, o, plan, probe, stdout, stderr)
 }
 
-// checkServer implements --check. It measures nothing, and so takes no lock.
+// checkServer implements --check and --remove. It measures nothing, and so takes no lock.
 func checkServer(stop cli.Stops, o *options.Options, plan *plan.Plan, stdout, stderr io.Writer) int {
 	if err := o.BuildServer(stop.Soft, stderr); err != nil {
 		return exit.Fail(stderr, err)
@@ -199,6 +203,10 @@ func checkServer(stop cli.Stops, o *options.Options, plan *plan.Plan, stdout, st
 	told, err := trial.Check(stop.Soft, plan)
 	if err != nil {
 		return exit.Fail(stderr, err)
+	}
+	if o.Remove != "" {
+		fmt.Fprintf(stdout, "ok: nothing is left of the run %s\n", o.Remove)
+		return exit.Valid
 	}
 	server := plan.Case.System.String()
 	if v := told.Versions; v != nil && v.Server != nil {

@@ -13,7 +13,7 @@ import (
 // server, which guarantees the system gives, and how clients connect.
 //
 // A Driver must be stateless, because one trial (a single run of the benchmark) calls its methods in several processes.
-// It may also implement Describer, Preparer, Inspector, DropCounter, DropWatcher, Windowed,
+// It may also implement Describer, Preparer, Remover, Inspector, DropCounter, DropWatcher, Windowed,
 // WebSocketSpeaker and FinalReader.
 type Driver interface {
 	// Settings lists the options that users can change with --system-set.
@@ -128,4 +128,6 @@ type Server struct {
 	Admin *url.URL // the server's HTTP interface, from --broker-admin; nil if not given
 	Dir   string   // Listen.Dir, if the command of Serve started the server; otherwise ""
 	Pid   int      // the server's process; 0 if it was not found on this machine
+	// Objects lists what the trial may have on the server. Use Own.
+	Objects *Objects
 }

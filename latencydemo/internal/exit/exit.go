@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/cli/failures"
+	"felix/internal/machine/remains"
 )
 
 // These are the codes for errors, and for commands that judge no trials. The others get theirs from package evidence.
@@ -49,6 +50,8 @@ func IsUsageError(err error) bool {
 func AtSecondStop(stop cli.Stops, delay time.Duration) (cancel func() bool) {
 	return context.AfterFunc(stop.Hard, func() {
 		time.Sleep(delay)
+		time.AfterFunc(time.Second, func() { os.Exit(Invalid) }) // nobody may be reading stderr
+		remains.Tell(os.Stderr, "latencydemo")
 		os.Exit(Invalid)
 	})
 }

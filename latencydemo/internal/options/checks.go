@@ -23,6 +23,7 @@ func (o *Options) validate() error {
 		o.readWords,
 		func() error { return o.ReadWorkload(o.Flags, omb.SearchByTrials) },
 		o.readTarget,
+		o.checkRemove,
 		o.CheckJSON,
 		o.checkJudging,
 		o.checkLabel,

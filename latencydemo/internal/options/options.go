@@ -10,6 +10,7 @@ import (
 	"felix/internal/cli/caseflags"
 	"felix/internal/felix/settings"
 	"felix/internal/judge/absolute"
+	"felix/internal/machine/remains"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/omb"
 	"felix/internal/plan/workload"
@@ -74,6 +75,7 @@ type Options struct {
 	Verbose bool
 	DryRun  bool
 	Check   bool
+	Remove  string
 	Version bool
 }
 
@@ -122,6 +124,7 @@ func newFlags(o *Options) *pflag.FlagSet {
 
 	o.DeclareTarget(f)
 	f.BoolVar(&o.Check, "check", false, "only connect, log in and send one message through the server")
+	f.StringVar(&o.Remove, remains.RemoveFlag, "", "only remove what the run with this `ID` has left on the server")
 	o.clusterFlags.declare(f)
 
 	return f
@@ -164,6 +167,8 @@ func (o *Options) Spec(args []string, stderr io.Writer) plan.Spec {
 		Held:     o.held,
 		External: o.external,
 		Login:    o.login,
+		Remains:  o.remainsServer(),
+		Remove:   o.Remove,
 		Cluster:  o.cluster,
 		Args:     args,
 		Stderr:   stderr,

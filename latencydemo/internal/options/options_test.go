@@ -22,6 +22,7 @@ import (
 type given struct {
 	Build    string
 	Check    bool
+	Remove   string
 	Hold     bool
 	Report   bool
 	Limits   string
@@ -61,6 +62,7 @@ func (o *Options) given() given {
 		g.Cluster = &x
 	}
 	g.Build, g.Check, g.Hold = o.Target.Build, o.Check, o.HoldServer
+	g.Remove = o.Remove
 	g.Report, g.Limits = o.Report, o.Limits.String()
 	return g
 }
@@ -195,6 +197,7 @@ func flagRows(t *testing.T) []flagRow {
 		{"binary", "true", []string{"--encoding", "json"}, func(g *given) { g.Case.Encoding = workload.EncodingBinary }},
 		{"log-capacity", "9", nil, func(g *given) { g.Case.BrokerSet = map[string]string{"log_capacity": "9"} }},
 		{"pub-stream-count", "16", nil, func(g *given) { g.Case.Streams = 16 }},
+		{"remove", "k3", []string{"--system", "nats", "--broker", "127.0.0.1:1"}, func(g *given) { g.Remove = "k3" }},
 		{"check", "true", nil, func(g *given) { g.Check = true }},
 		{"target", file("t.yml", "stream: s9\n"), external, func(g *given) { g.External.Stream, g.External.StreamNamed = "s9", true }},
 		{"sub-broker", "127.0.0.1:9", external, func(g *given) {

@@ -15,7 +15,11 @@ func backlogHook(t *trial) hook {
 	return hook{
 		follow: func(p *polled) bool { return followBacklog(t, p.pub, p.subs) },
 		share:  func(p *polled) float64 { return t.Backlog.Share(p.reached.Elapsed) },
-		stop:   func() { t.subs.Enter(role.Draining) }, // the run may end during the pause
+		stop: func() {
+			if t.Backlog.Phase == role.Filling {
+				endFill(t)
+			}
+		},
 	}
 }
 
@@ -57,6 +61,13 @@ func consumeHook(t *trial) hook {
 		if !t.WasCutShort() {
 			time.Sleep(rest)
 		}
-		t.subs.Enter(role.Draining)
+		endFill(t)
 	}}
+}
+
+// endFill lets the subscribers read on, unless the user has interrupted the fill, and waits for its removal.
+func endFill(t *trial) {
+	if t.unread = t.Interrupted; !t.unread {
+		t.subs.Enter(role.Draining)
+	}
 }

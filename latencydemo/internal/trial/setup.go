@@ -88,7 +88,7 @@ func (t *trial) startServer(ctx context.Context) (err error) {
 		return err
 	}
 	t.access.MayLag = t.External != nil || optional.OrZero(t.access.Prepared).Facts.Clustered
-	if t.UsersServer {
+	if t.UsersServer && t.Remove == "" {
 		t.checkDelay, err = target.Check(ctx, t.Plan, t.access)
 	}
 	return err

@@ -140,30 +140,24 @@ func (s *subscribers) leaveGroups(ctx context.Context) {
 	leaving.Wait()
 }
 
-// deleteGroups deletes every group that the trial may have formed on the topics, with its offsets.
-func deleteGroups(ctx context.Context, t *driver.Trial, s *driver.Server, topics []string) error {
+// listGroups notes every group that the trial will form on the topics.
+func listGroups(t *driver.Trial, s *driver.Server, topics []string) {
 	if t.Case.Members() <= 1 {
-		return nil
+		return
 	}
-	var names []string
 	for _, topic := range topics {
 		for group := range t.Case.Fanout {
-			names = append(names, groupName(s, topic, group))
+			s.Own().Add(driver.Object{Kind: kindGroup, Name: groupName(s, topic, group)})
 		}
 	}
-	c, err := connect(ctx, t, s)
-	if err == nil {
-		defer c.admin.Close()
-		err = c.dissolve(ctx, names)
-	}
-	if err != nil {
-		return fmt.Errorf("groups *-%s* may be left until their offsets expire: %w", clients.TrialPrefix(s), err)
-	}
-	return nil
 }
 
-// dissolve empties and deletes those of the named groups that exist.
-func (c *cluster) dissolve(ctx context.Context, names []string) error {
+// deleteGroups empties and deletes those of the listed groups that exist.
+func (c *cluster) deleteGroups(ctx context.Context, own *driver.Objects) error {
+	objects, names := byName(own, kindGroup)
+	if len(names) == 0 {
+		return nil
+	}
 	client, err := c.newClient()
 	if err != nil {
 		return err
@@ -178,7 +172,9 @@ func (c *cluster) dissolve(ctx context.Context, names []string) error {
 				expelMembers(ctx, client, name)
 			}
 			gone := answered && (answer.Err == nil || errors.Is(answer.Err, kerr.GroupIDNotFound))
-			if !gone {
+			if gone {
+				own.Drop(objects[name])
+			} else {
 				cause = cmp.Or(answer.Err, err)
 			}
 			return gone

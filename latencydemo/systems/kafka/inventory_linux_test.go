@@ -3,7 +3,9 @@ package kafka
 import (
 	"testing"
 
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver/drivertest"
+	"felix/latencydemo/systems/internal/systemtest"
 )
 
 // addTopic creates a topic of the user's with properties such as "retention.ms=1000".
@@ -22,11 +24,23 @@ func (u *usersServer) addTopic(t *testing.T, name string, partitions int, proper
 
 func (u *usersServer) testLeavesNothing(t *testing.T) {
 	u.addTopic(t, "invoices", 1, "")
-	drivertest.LeavesNothing(t, "kafka", drivertest.Inventory{Addr: u.open, Existing: "invoices", List: func(t *testing.T) []string {
-		topics, err := u.admin.ListTopics(t.Context())
-		must(t, err)
-		groups, err := u.admin.ListGroups(t.Context())
-		must(t, err)
-		return append(topics.Names(), groups.Groups()...)
-	}})
+	drivertest.LeavesNothing(t, "kafka", drivertest.Inventory{Addr: u.open, Existing: "invoices", List: u.list})
+}
+
+func (u *usersServer) list(t *testing.T) []string {
+	topics, err := u.admin.ListTopics(t.Context())
+	must(t, err)
+	groups, err := u.admin.ListGroups(t.Context())
+	must(t, err)
+	return append(topics.Names(), groups.Groups()...)
+}
+
+func TestKafkaQuitEveryRun(t *testing.T) {
+	racetest.Only(t, racetest.Sessions)
+	needServer(t)
+	u := startUsersServer(t)
+	u.addTopic(t, "invoices", 1, "")
+	systemtest.Store{
+		System: caseWith(t, "").System, URL: "kafka://" + u.open, Existing: "invoices", List: u.list, Freeze: systemtest.Freezing(t, u.server.Pid),
+	}.QuitEveryRun(t)
 }

@@ -28,7 +28,7 @@ var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
 // Prepare creates topics with names of the trial's own. If the user has named the topics, it creates only those that are
 // missing. It returns when every partition has a leader. remove deletes only what was created, and the groups.
-func (system) Prepare(
+func (k system) Prepare(
 	ctx context.Context, t *driver.Trial, s *driver.Server,
 ) (topics []string, remove func(context.Context) error, err error) {
 	c, err := connect(ctx, t, s)
@@ -54,16 +54,40 @@ func (system) Prepare(
 		}
 		missing = topics
 	}
-	created, err := createTopics(ctx, c, t, missing, s.StreamsNamed)
-	if err == nil {
+	if err = createTopics(ctx, c, t, s, missing); err == nil {
 		_, err = endOffsets(ctx, c, t, topics)
 	}
-	if err != nil { // no group will form
-		return topics, func(ctx context.Context) error { return deleteTopics(ctx, t, s, created) }, err
+	if err == nil { // or no group will form
+		listGroups(t, s, topics)
 	}
-	return topics, func(ctx context.Context) error {
-		return errors.Join(deleteTopics(ctx, t, s, created), deleteGroups(ctx, t, s, topics))
-	}, nil
+	return topics, func(ctx context.Context) error { return k.Remove(ctx, t, s) }, err
+}
+
+const (
+	kindTopic driver.ObjectKind = "topic"
+	kindGroup driver.ObjectKind = "group" // goes with its offsets
+)
+
+// Remove implements driver.Remover.
+func (system) Remove(ctx context.Context, t *driver.Trial, s *driver.Server) error {
+	if len(s.Own().All()) == 0 {
+		return nil
+	}
+	c, err := connect(ctx, t, s)
+	if err != nil {
+		return err
+	}
+	defer c.admin.Close()
+	return errors.Join(c.deleteTopics(ctx, s.Own()), c.deleteGroups(ctx, s.Own()))
+}
+
+// byName returns the objects of one kind, and their names.
+func byName(own *driver.Objects, kind driver.ObjectKind) (objects map[string]driver.Object, names []string) {
+	objects = map[string]driver.Object{}
+	for _, o := range own.Of(kind) {
+		objects[o.Name], names = o, append(names, o.Name)
+	}
+	return objects, names
 }
 
 func addrOf(broker kadm.BrokerDetail) string {
@@ -122,15 +146,18 @@ func missingTopics(ctx context.Context, c *cluster, t *driver.Trial, topics []st
 // recordsPerRequest is the most partitions and configurations that one request creates. A controller refuses 10,000.
 const recordsPerRequest = 5000
 
-// createTopics returns the topics that the trial must delete, also with an error.
-func createTopics(ctx context.Context, c *cluster, t *driver.Trial, topics []string, named bool) (created []string, err error) {
+// createTopics lists each topic as the trial's own unless the server refuses it. Without an answer, it may yet be created.
+func createTopics(ctx context.Context, c *cluster, t *driver.Trial, s *driver.Server, topics []string) error {
+	object := func(topic string) driver.Object {
+		return driver.Object{Kind: kindTopic, Name: topic, Named: s.StreamsNamed}
+	}
 	config, err := parseTopic(t)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	producer, err := parseProducer(t)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	properties := topicProperties(&t.Case, config, producer.batchBytes)
 	partitions := t.Case.PartitionCount()
@@ -139,51 +166,50 @@ func createTopics(ctx context.Context, c *cluster, t *driver.Trial, topics []str
 	defer cancel()
 	for chunk := range slices.Chunk(topics, max(1, recordsPerRequest/(1+first+len(properties)))) {
 		if err := ctx.Err(); err != nil {
-			return created, err
+			return err
 		}
 		err := withinQuota(ctx, chunk, func(chunk []string) (again []string, _ error) {
+			for _, topic := range chunk {
+				s.Own().Add(object(topic))
+			}
 			answers, err := c.admin.CreateTopics(lasting, int32(first), int16(cmp.Or(config.replicas, -1)), properties, chunk...)
 			if err != nil {
-				if !named { // the server may yet create them, and nobody else has such names
-					created = append(created, chunk...)
-				}
 				return nil, err
 			}
 			// The bench's size of segments only makes retention prompt, and some hosted services accept none.
 			_, usersSegments := config.properties[segmentBytes]
 			canYield := properties[segmentBytes] != nil && !usersSegments
 			for _, answer := range answers.Sorted() {
+				if isFinal(answer.Err) || errors.Is(answer.Err, kerr.ThrottlingQuotaExceeded) {
+					s.Own().Drop(object(answer.Topic))
+				}
 				switch {
-				case answer.Err == nil, !named && errors.Is(answer.Err, kerr.RequestTimedOut): // the caller waits for the leaders
-					created = append(created, answer.Topic)
+				case answer.Err == nil, !s.StreamsNamed && errors.Is(answer.Err, kerr.RequestTimedOut): // the caller waits for the leaders
 				case errors.Is(answer.Err, kerr.ThrottlingQuotaExceeded):
 					again = append(again, answer.Topic)
 				case canYield && refusesProperties(answer.Err):
 					delete(properties, segmentBytes)
 					again = append(again, answer.Topic)
 				default:
-					if !named && !isFinal(answer.Err) {
-						created = append(created, answer.Topic)
-					}
 					err = cmp.Or(err, topicError("create", answer.Topic, answer.Err, answer.ErrMessage))
 				}
 			}
 			return again, err
 		})
 		if err != nil {
-			return created, err
+			return err
 		}
 	}
-	for _, topic := range created {
+	for _, topic := range topics {
 		for n := first; n < partitions; {
 			n = min(n+recordsPerRequest, partitions)
 			answers, err := c.admin.UpdatePartitions(ctx, n, topic)
 			if err = cmp.Or(err, answers.Error()); err != nil {
-				return created, topicError("add partitions to", topic, err, answers[topic].ErrMessage)
+				return topicError("add partitions to", topic, err, answers[topic].ErrMessage)
 			}
 		}
 	}
-	return created, nil
+	return nil
 }
 
 // withinQuota repeats a request for those topics that it returns. A server may limit the rate at which partitions come and go.
@@ -273,34 +299,26 @@ func endOffsets(ctx context.Context, c *cluster, t *driver.Trial, topics []strin
 	return ends, nil
 }
 
-func deleteTopics(ctx context.Context, t *driver.Trial, s *driver.Server, topics []string) error {
-	if len(topics) == 0 {
-		return nil
-	}
-	c, err := connect(ctx, t, s)
-	if err != nil {
-		return fmt.Errorf("topics are left, from %s on: %w", topics[0], err)
-	}
-	defer c.admin.Close()
+func (c *cluster) deleteTopics(ctx context.Context, own *driver.Objects) (refusal error) {
+	objects, topics := byName(own, kindTopic)
 	for chunk := range slices.Chunk(topics, recordsPerRequest) {
-		left := chunk[0]
 		err := withinQuota(ctx, chunk, func(chunk []string) (again []string, _ error) {
 			answers, err := c.admin.DeleteTopics(ctx, chunk...)
-			for _, topic := range chunk {
-				switch err := cmp.Or(err, answers[topic].Err); {
-				case errors.Is(err, kerr.ThrottlingQuotaExceeded):
+			for topic, answer := range answers {
+				switch {
+				case answer.Err == nil, errors.Is(answer.Err, kerr.UnknownTopicOrPartition):
+					own.Drop(objects[topic])
+				case errors.Is(answer.Err, kerr.ThrottlingQuotaExceeded):
 					again = append(again, topic)
-					left = again[0]
-				case err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition):
-					left = topic
-					return nil, err
+				default:
+					refusal = answer.Err
 				}
 			}
-			return again, nil
+			return again, err
 		})
 		if err != nil {
-			return fmt.Errorf("topics are left, from %s on: %w", left, err)
+			return err
 		}
 	}
-	return nil
+	return refusal
 }

@@ -128,6 +128,9 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 			return facts, withHint(err)
 		}
 	}
+	if t.Case.Backlog > 0 { // not in Prepare, since a server that refuses the trial gets none
+		listSessions(t, s)
+	}
 	version, err := in.retained(ctx, sysVersion)                 // last, because it may cost the connection
 	facts.Server = strings.Replace(version, " version ", " ", 1) // "mosquitto version 2.0.11"
 	if errors.Is(err, driver.ErrUnknown) {

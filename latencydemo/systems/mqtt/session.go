@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base32"
 	"fmt"
+	"strconv"
 	"time"
 
 	"felix/internal/cli"
@@ -35,20 +36,50 @@ func sessionID(s *driver.Server, stream, i int) string {
 // sessionExpiry outlasts the pause. It matters only if the bench is killed before it can remove the sessions.
 func sessionExpiry(c *driver.Case) time.Duration { return time.Hour + 2*c.Backlog.FillTime(c) }
 
+const kindSession driver.ObjectKind = "session"
+
 // Prepare implements driver.Preparer. It creates nothing, but removes the sessions of the subscribers, even if their process has died.
-func (system) Prepare(_ context.Context, t *driver.Trial, s *driver.Server) ([]string, func(context.Context) error, error) {
+func (m system) Prepare(ctx context.Context, t *driver.Trial, s *driver.Server) ([]string, func(context.Context) error, error) {
 	if t.Case.Backlog == 0 {
 		return s.Streams, nil, nil
 	}
-	return s.Streams, func(ctx context.Context) error {
-		if t.Facts == nil { // subscribers come only after Inspect
-			return nil
-		}
-		all, perStream := t.Case.Subscribers(), t.Case.SubscribersPerStream()
-		return clients.ForEach(ctx, all, driver.MaxDials(all), func(ctx context.Context, i int) error {
-			return removeSession(ctx, t, s, sessionID(s, i/perStream, i%perStream))
-		})
-	}, nil
+	return topicsOfDevices(ctx, t, s), func(ctx context.Context) error { return m.Remove(ctx, t, s) }, nil
+}
+
+// topicsOfDevices returns topics of the trial's own, if the user has named none and may use them. A session that is left then
+// gets no message of a later run, whose count of drops it would spoil.
+func topicsOfDevices(ctx context.Context, t *driver.Trial, s *driver.Server) []string {
+	if !t.UsersServer || s.StreamsNamed {
+		return s.Streams
+	}
+	own := make([]string, len(s.Streams))
+	for i := range own {
+		own[i] = clients.TrialPrefix(s) + strconv.Itoa(i)
+	}
+	in, err := dialInspection(ctx, t, s)
+	if err != nil { // Inspect reports it
+		return s.Streams
+	}
+	defer in.Close()
+	in.Spread = spreadOf(t)
+	if in.limits.check(t, own) != nil || in.checkTopic(ctx, own[0], qos(t), driver.Timeout{After: in.patience}) != nil {
+		return s.Streams
+	}
+	return own
+}
+
+// listSessions notes the sessions that the subscribers will begin.
+func listSessions(t *driver.Trial, s *driver.Server) {
+	perStream := t.Case.SubscribersPerStream()
+	for i := range t.Case.Subscribers() {
+		s.Own().Add(driver.Object{Kind: kindSession, Name: sessionID(s, i/perStream, i%perStream)})
+	}
+}
+
+// Remove implements driver.Remover.
+func (system) Remove(ctx context.Context, t *driver.Trial, s *driver.Server) error {
+	const atOnce = 16 // each may wait for hangUpTime
+	return clients.RemoveEach(ctx, s, kindSession, atOnce, func(o driver.Object) error { return removeSession(ctx, t, s, o.Name) })
 }
 
 // removeSession replaces a session with one that ends at once (section 3.1.2.4 in both versions).

@@ -31,11 +31,10 @@ func (jetStream) Crowd(ctx context.Context, t *driver.Trial, s *driver.Server) (
 		return nil, err
 	}
 	filter := c.stem + "." + anyToken
-	if s.StreamsNamed { // the subjects of two streams cannot overlap
-		if storing, err := c.sender.StreamNameBySubject(ctx, filter); err == nil {
-			c.stream = storing
-			return c, nil
-		}
+	made := churnObject(ctx, c.sender, s)
+	if s.Own().Add(made); made.Within != "" {
+		c.stream = made.Within
+		return c, nil
 	}
 	config := jetstream.StreamConfig{Name: c.stream, Subjects: []string{filter}, MaxMsgs: keptMessages, MaxBytes: 1 << 20}
 	config.MaxConsumers = roomForConsumers(t, 2*workload.MaxUnderWay) // that of a visitor who failed stays for a while
@@ -47,6 +46,17 @@ func (jetStream) Crowd(ctx context.Context, t *driver.Trial, s *driver.Server) (
 		return nil, streamError(ctx, "create", c.stream, err)
 	}
 	return c, nil
+}
+
+// churnObject returns the stream of the visitors, or their consumers if a stream of the user stores their subjects.
+func churnObject(ctx context.Context, js jetstream.JetStream, s *driver.Server) driver.Object {
+	if s.StreamsNamed { // the subjects of two streams cannot overlap
+		storing, err := js.StreamNameBySubject(ctx, s.CrowdTopic('.', "churn")+"."+anyToken)
+		if err == nil && storing != s.CrowdName("churn") {
+			return consumersOn(s, storing)
+		}
+	}
+	return driver.Object{Kind: kindStream, Name: s.CrowdName("churn")}
 }
 
 func dialGuest(ctx context.Context, t *driver.Trial, s *driver.Server, onEnd func(error)) (jetstream.JetStream, error) {
@@ -93,10 +103,7 @@ func (c *jetStreamCrowd) Visit(ctx context.Context, n int) (_ driver.Visitor, er
 // Close deletes the consumers of visitors that have failed, and the stream unless it is the user's.
 func (c *jetStreamCrowd) Close(ctx context.Context) error {
 	c.sender.Conn().Close()
-	if c.stream != c.server.CrowdName("churn") {
-		return errors.Join(c.Crowd.Close(ctx), sweepConsumers(ctx, c.trial, c.server, map[string]bool{c.stream: true}))
-	}
-	return errors.Join(c.Crowd.Close(ctx), deleteStreams(ctx, c.trial, c.server, []string{c.stream}))
+	return errors.Join(c.Crowd.Close(ctx), removeOwn(ctx, c.trial, c.server))
 }
 
 type jetStreamVisitor struct {

@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -13,7 +14,7 @@ import (
 	"felix/latencydemo/systems/internal/clients"
 )
 
-// newConsumerName returns a name that no consumer has, and by which sweepConsumers knows it as the trial's.
+// newConsumerName returns a name that no consumer has, and by which removeOwn knows it as the trial's.
 func newConsumerName(s *driver.Server) string { return clients.TrialPrefix(s) + rand.Text()[:12] }
 
 // groupConsumerName is like newConsumerName for the consumer that the members of a group share.
@@ -21,64 +22,61 @@ func groupConsumerName(s *driver.Server, stream, group int) string {
 	return fmt.Sprintf("%s%d-%d", clients.TrialPrefix(s), stream, group)
 }
 
-// deleteStreams removes the streams with their messages and consumers.
-func deleteStreams(ctx context.Context, t *driver.Trial, s *driver.Server, names []string) error {
-	if len(names) == 0 {
-		return nil
-	}
-	left := names
-	err := askJetStream(ctx, t, s, func(ctx context.Context, js jetstream.JetStream) error {
-		for ; len(left) > 0; left = left[1:] {
-			if err := js.DeleteStream(ctx, left[0]); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("%d of %d streams are left, from %s on: %w", len(left), len(names), left[0], err)
-	}
-	return nil
+const (
+	kindStream   driver.ObjectKind = "stream" // goes with its messages and consumers
+	kindConsumer driver.ObjectKind = "consumer"
+	// kindConsumers stands for all whose names begin alike. The library names those with which it replaces others.
+	kindConsumers driver.ObjectKind = "consumers"
+)
+
+// consumersOn stands for the trial's consumers on a stream of the user's.
+func consumersOn(s *driver.Server, stream string) driver.Object {
+	return driver.Object{Kind: kindConsumers, Name: clients.TrialPrefix(s) + "*", Within: stream}
 }
 
-// sweepConsumers deletes the trial's consumers that are still on the user's streams: those that the library has replaced, and
-// those whose clients have failed, or had no time to delete them.
-func sweepConsumers(ctx context.Context, t *driver.Trial, s *driver.Server, streams map[string]bool) error {
-	if len(streams) == 0 {
-		return nil
+// Remove implements driver.Remover.
+func (jetStream) Remove(ctx context.Context, t *driver.Trial, s *driver.Server) error {
+	if err := chooseReplyPrefix(ctx, t, s); err != nil {
+		return err
 	}
-	prefix := clients.TrialPrefix(s)
-	err := askJetStream(ctx, t, s, func(ctx context.Context, js jetstream.JetStream) error {
-		for stream := range streams {
-			if err := deleteConsumers(ctx, js, stream, prefix); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
-				return fmt.Errorf("stream %s: %w", stream, err)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("consumers %s* may be left until they expire: %w", prefix, err)
-	}
-	return nil
+	return removeOwn(ctx, t, s)
 }
 
-// deleteConsumers deletes the consumers of a stream whose names have the prefix.
-func deleteConsumers(ctx context.Context, js jetstream.JetStream, streamName, prefix string) error {
-	stream, err := js.Stream(ctx, streamName)
+// removeOwn deletes the objects of s.Own.
+func removeOwn(ctx context.Context, t *driver.Trial, s *driver.Server) error {
+	if len(s.Own().All()) == 0 {
+		return nil
+	}
+	return askJetStream(ctx, t, s, func(ctx context.Context, js jetstream.JetStream) error {
+		each := func(kind driver.ObjectKind, atOnce int, remove func(driver.Object) error) error {
+			return clients.RemoveEach(ctx, s, kind, atOnce, func(o driver.Object) error { return unlessGone(remove(o)) })
+		}
+		return cmp.Or(
+			each(kindStream, 1, func(o driver.Object) error { return js.DeleteStream(ctx, o.Name) }),
+			each(kindConsumers, 1, func(o driver.Object) error { return listConsumers(ctx, js, o, s.Own()) }),
+			each(kindConsumer, clients.ChecksAtOnce, func(o driver.Object) error { return js.DeleteConsumer(ctx, o.Within, o.Name) }))
+	})
+}
+
+// unlessGone returns the error of a deletion, or nil if there was nothing to delete.
+func unlessGone(err error) error {
+	if errors.Is(err, jetstream.ErrStreamNotFound) || errors.Is(err, jetstream.ErrConsumerNotFound) {
+		return nil
+	}
+	return err
+}
+
+// listConsumers adds to own the consumers that a result of consumersOn stands for.
+func listConsumers(ctx context.Context, js jetstream.JetStream, all driver.Object, own *driver.Objects) error {
+	stream, err := js.Stream(ctx, all.Within)
 	if err != nil {
 		return err
 	}
-	var own []string
 	list := stream.ConsumerNames(ctx)
 	for name := range list.Name() {
-		if strings.HasPrefix(name, prefix) {
-			own = append(own, name)
+		if strings.HasPrefix(name, strings.TrimSuffix(all.Name, "*")) {
+			own.Add(driver.Object{Kind: kindConsumer, Name: name, Within: all.Within})
 		}
 	}
-	return errors.Join(list.Err(), clients.ForEach(ctx, len(own), clients.ChecksAtOnce, func(ctx context.Context, i int) error {
-		if err := stream.DeleteConsumer(ctx, own[i]); !errors.Is(err, jetstream.ErrConsumerNotFound) {
-			return err
-		}
-		return nil
-	}))
+	return list.Err()
 }

@@ -97,7 +97,7 @@ func readSubject(ctx context.Context, t *driver.Trial, s *driver.Server, stream 
 	}
 	defer func() {
 		if own := consumer.CachedInfo(); own != nil {
-			_ = stream.DeleteConsumer(lasting, own.Name) // sweepConsumers tries again, and reports a failure
+			_ = stream.DeleteConsumer(lasting, own.Name) // removeOwn tries again, and reports a failure
 		}
 	}()
 	messages, err := consumer.Messages(jetstream.PullMaxMessages(prefetch(&t.Case)))

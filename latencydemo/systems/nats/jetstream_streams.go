@@ -153,8 +153,6 @@ func (jetStream) Prepare(
 	if err := chooseReplyPrefix(ctx, t, s); err != nil {
 		return nil, nil, err
 	}
-	var created []string
-	visited := map[string]bool{} // the user's streams
 	lasting, cancel := clients.UntilAnswered(ctx)
 	defer cancel()
 	interruption := ctx.Err
@@ -171,7 +169,8 @@ func (jetStream) Prepare(
 					return err
 				}
 				if stored != "" {
-					subjects, visited[stream] = append(subjects, stored), true
+					subjects = append(subjects, stored)
+					s.Own().Add(consumersOn(s, stream))
 					continue
 				}
 				if isStreamName(subject) {
@@ -179,23 +178,28 @@ func (jetStream) Prepare(
 				}
 			}
 			config.Name, config.Subjects = name, []string{filterOf(t, subject)}
+			created := driver.Object{Kind: kindStream, Name: name, Named: s.StreamsNamed}
+			s.Own().Add(created)
 			_, err := js.CreateStream(ctx, config)
 			// Only an answer proves that there is no stream: after an interrupt, the server may still create it.
 			_, answered := errors.AsType[*jetstream.APIError](err)
 			refused := answered || errors.Is(err, nats.ErrNoResponders) || errors.Is(causeOf(ctx, err), nats.ErrPermissionViolation)
-			if !refused {
-				created = append(created, name)
+			if refused {
+				s.Own().Drop(created)
 			}
 			if err != nil {
 				return streamError(ctx, "create", name, err)
 			}
 			subjects = append(subjects, subject)
 		}
+		if t.Case.Churn > 0 {
+			prepared := *s
+			prepared.Streams = subjects
+			s.Own().Add(churnObject(ctx, js, &prepared))
+		}
 		return nil
 	})
-	return subjects, func(ctx context.Context) error {
-		return errors.Join(deleteStreams(ctx, t, s, created), sweepConsumers(ctx, t, s, visited))
-	}, err
+	return subjects, func(ctx context.Context) error { return removeOwn(ctx, t, s) }, err
 }
 
 // isStreamName reports whether a subject without wildcards can also be the name of a stream.

@@ -91,12 +91,12 @@ type jetStreamSubscribers struct {
 	streams  sync.Map // the *jetstream.StreamInfo from before the first subscription, by subject
 
 	mu sync.Mutex
-	// guests are the consumers on streams that --stream has named. The others go with their streams.
+	// guests are the consumers on streams that --stream has named, and the lone one of a check. The others go with their streams.
 	guests []jetstream.Consumer
 }
 
-// Close deletes the consumers on the user's streams, so that those of a check burden no measurement. What it misses is
-// left to sweepConsumers.
+// Close deletes the guests, so that those of a check burden no measurement. What it misses is
+// left to removeOwn.
 func (subs *jetStreamSubscribers) Close(ctx context.Context) error {
 	for _, c := range subs.conns {
 		c.Close()
@@ -110,7 +110,7 @@ func (subs *jetStreamSubscribers) Close(ctx context.Context) error {
 			if info == nil { // the library is replacing this consumer
 				continue
 			}
-			if err := js.DeleteConsumer(ctx, info.Stream, info.Name); err != nil && !errors.Is(err, jetstream.ErrConsumerNotFound) {
+			if err := unlessGone(js.DeleteConsumer(ctx, info.Stream, info.Name)); err != nil {
 				return fmt.Errorf("delete consumer %s: %w", info.Name, causeOf(ctx, err))
 			}
 		}
@@ -181,7 +181,7 @@ func (s *jetStreamSubscription) consume(ctx context.Context, next uint64) error 
 	}
 	pulling, err := consumer.Consume(onMessage, options...)
 	if err == nil {
-		s.pulling = pulling
+		s.consumer, s.pulling = consumer, pulling
 	}
 	return err
 }
@@ -224,7 +224,8 @@ func (subs *jetStreamSubscribers) newConsumer(
 	} else {
 		consumer, err = js.OrderedConsumer(ctx, stream, config)
 	}
-	if err == nil && isGuest {
+	mayBeCheck := subs.trial.UsersServer && subs.trial.Case.Subscribers() == 1
+	if err == nil && (isGuest || mayBeCheck) {
 		subs.mu.Lock()
 		defer subs.mu.Unlock()
 		subs.guests = append(subs.guests, consumer)
@@ -290,8 +291,9 @@ type jetStreamSubscription struct {
 	stream, index int
 	last          atomic.Value // the jetstream.Msg that a lone subscriber has received last
 
-	mu      sync.Mutex // guards changes of pulling
-	pulling jetstream.ConsumeContext
+	mu       sync.Mutex // guards changes of pulling
+	pulling  jetstream.ConsumeContext
+	consumer jetstream.Consumer // from which it pulls
 }
 
 func (s *jetStreamSubscription) Run(ctx context.Context, deliver func([][]byte)) error {
@@ -306,12 +308,18 @@ func (s *jetStreamSubscription) Run(ctx context.Context, deliver func([][]byte))
 func (s *jetStreamSubscription) Pause(ctx context.Context, resume <-chan struct{}) error {
 	drained := s.pulling.Closed()
 	s.pulling.Drain()
-	for _, event := range []<-chan struct{}{drained, resume} {
-		select {
-		case <-event:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	select {
+	case <-drained:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if err := s.makeRoom(ctx); err != nil {
+		return fmt.Errorf("delete the consumer: %w", err)
+	}
+	select {
+	case <-resume:
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 	last, received := s.last.Load().(jetstream.Msg)
 	if !received {
@@ -322,6 +330,24 @@ func (s *jetStreamSubscription) Pause(ctx context.Context, resume <-chan struct{
 		return err
 	}
 	return s.consume(ctx, at.Sequence.Stream+1)
+}
+
+// makeRoom deletes an ordered consumer that has paused, since the server may limit their number. It keeps one without which the
+// stream would not keep the messages.
+func (s *jetStreamSubscription) makeRoom(ctx context.Context) error {
+	paused := s.consumer.CachedInfo()
+	if s.subs.trial.Case.Members() > 1 || paused == nil {
+		return nil
+	}
+	js, err := newJetStream(s.conn, s.subs.server)
+	if err != nil {
+		return err
+	}
+	stream, err := s.subs.streamOf(ctx, js, s.subs.subjects[s.stream])
+	if err != nil || stream.Config.Retention == jetstream.InterestPolicy {
+		return err
+	}
+	return unlessGone(js.DeleteConsumer(ctx, paused.Stream, paused.Name))
 }
 
 func (s *jetStreamSubscription) Dropped() uint64 { return 0 } // consumers read from the store and drop nothing

@@ -33,6 +33,7 @@ type usersNATS struct {
 	t     *testing.T
 	addr  string
 	admin *url.URL
+	pid   int
 }
 
 // startNATS starts a server with JetStream and a monitoring port. conf is added to its configuration.
@@ -49,7 +50,7 @@ func startNATS(t *testing.T, conf string) *usersNATS {
 			Install: "scripts/tool nats-server",
 		}
 	})
-	return &usersNATS{t: t, addr: s.Addr, admin: &url.URL{Scheme: "http", Host: admin}}
+	return &usersNATS{t: t, addr: s.Addr, pid: s.Pid, admin: &url.URL{Scheme: "http", Host: admin}}
 }
 
 // try runs a trial of 50 messages against the server. edit may be nil.

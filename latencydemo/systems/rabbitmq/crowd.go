@@ -25,7 +25,7 @@ func (rabbitMQ) Crowd(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	return c, err
 }
 
-// name returns that of a queue or an exchange of the crowd.
+// name returns that of a queue of the crowd.
 func (c *crowd) name(part string) string {
 	if c.server.StreamsNamed {
 		return givenName(c.server.Streams[0]) + "-" + c.server.CrowdName(part)
@@ -33,12 +33,15 @@ func (c *crowd) name(part string) string {
 	return c.server.CrowdName(part)
 }
 
+// churnExchange returns the name of the crowd's exchange, which begins with the name from --stream.
+func churnExchange(s *driver.Server, given string) string { return given + "-" + s.CrowdName("churn") }
+
 func (c *crowd) declareExchange(_ *conn, ch *amqp.Channel) error {
 	if !c.server.StreamsNamed {
 		return nil
 	}
 	const durable, autoDelete, internal, noWait = false, false, false, false
-	c.exchange = c.name("churn")
+	c.exchange = churnExchange(c.server, givenName(c.server.Streams[0]))
 	return ch.ExchangeDeclare(c.exchange, amqp.ExchangeDirect, durable, autoDelete, internal, noWait, nil)
 }
 

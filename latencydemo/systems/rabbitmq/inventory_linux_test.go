@@ -9,13 +9,13 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/driver/drivertest"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/systems/internal/systemtest"
 )
 
-// testLeavesNothing asks the Erlang VM, because AMQP cannot list anything, and rabbitmqctl takes a second for each answer.
 func testLeavesNothing(t *testing.T, s *driver.Server) {
 	c, err := dial(t.Context(), s, nil)
 	must(t, err)
@@ -25,11 +25,26 @@ func testLeavesNothing(t *testing.T, s *driver.Server) {
 	must(t, err)
 	must(t, c.close(t.Context()))
 
-	drivertest.LeavesNothing(t, "rabbitmq", drivertest.Inventory{Addr: s.Addr, Existing: "invoices", List: func(t *testing.T) []string {
-		out := evaluate(t, s,
-			"[{Kind, binary_to_list(Name)} || {resource, _, Kind, Name} <- rabbit_amqqueue:list_names() ++ rabbit_exchange:list_names()].")
-		return regexp.MustCompile(`\{(queue|exchange), [^}]*\}`).FindAllString(out, -1)
-	}})
+	drivertest.LeavesNothing(t, "rabbitmq", drivertest.Inventory{Addr: s.Addr, Existing: "invoices", List: listOf(s)})
+}
+
+// listOf asks the Erlang VM, because AMQP cannot list anything, and rabbitmqctl takes a second for each answer.
+func listOf(s *driver.Server) func(*testing.T) []string {
+	return func(t *testing.T) (names []string) {
+		out := evaluate(t, s, "[binary_to_list(Name) || {resource, _, _, Name} <- rabbit_amqqueue:list_names() ++ rabbit_exchange:list_names()].")
+		for _, quoted := range regexp.MustCompile(`"([^"]*)"`).FindAllStringSubmatch(out, -1) {
+			names = append(names, quoted[1])
+		}
+		return names
+	}
+}
+
+func TestRabbitMQQuitEveryRun(t *testing.T) {
+	racetest.Only(t, racetest.Sessions)
+	s := drivertest.ShareServer(t, "rabbitmq")
+	systemtest.Store{
+		System: caseWith(t).System, URL: "amqp://" + s.Addr, Existing: "invoices", List: listOf(s), Freeze: systemtest.Freezing(t, s.Pid),
+	}.QuitEveryRun(t)
 }
 
 // testRightsOnlyForTheStream runs everything as a user who may not use the default exchange either.

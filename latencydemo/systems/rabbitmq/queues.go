@@ -42,7 +42,7 @@ const ownPrefix = "latencydemo-"
 
 // Prepare chooses names that nothing on the server has, and returns those of the exchanges. The subscribers declare them, with
 // their queues. A name from --stream only begins them, for a user whose permissions cover certain names.
-func (rabbitMQ) Prepare(
+func (r rabbitMQ) Prepare(
 	ctx context.Context, t *driver.Trial, s *driver.Server,
 ) (exchanges []string, remove func(context.Context) error, err error) {
 	const maxPrefix = 200 // of the 255 bytes that a name can have
@@ -63,7 +63,6 @@ func (rabbitMQ) Prepare(
 	if err := c.close(ctx); err != nil {
 		return nil, nil, err
 	}
-	expires := c.toRabbitMQ()
 	if !c.toRabbitMQ() && t.Set[queueType] == "quorum" {
 		return nil, nil, &driver.HintError{
 			Err:  fmt.Errorf("%s=quorum needs RabbitMQ, and the server is %s", queueType, cmp.Or(c.server(), "nameless")),
@@ -73,21 +72,29 @@ func (rabbitMQ) Prepare(
 	for i := range s.Streams {
 		exchanges = append(exchanges, prefix+"-"+strconv.Itoa(i))
 	}
-	queuesEach := max(1, t.Case.Fanout) // the check of a server has one subscriber
-	remove = func(ctx context.Context) error {
-		switch err := deleteAll(ctx, s, exchanges, queuesEach); {
-		case err == nil:
-			return nil
-		case expires:
-			return fmt.Errorf("delete the queues %s-*, which expire after %v: %w", prefix, expiryOf(t), err)
-		default:
-			return fmt.Errorf("delete the queues %s-*: %w", prefix, err)
-		}
-	}
+	listObjects(t, s, exchanges)
 	if t.Case.Alone() {
 		err = declareUnread(ctx, t, s, exchanges)
 	}
-	return exchanges, remove, err
+	return exchanges, func(ctx context.Context) error { return r.Remove(ctx, t, s) }, err
+}
+
+const (
+	kindQueue    driver.ObjectKind = "queue"
+	kindExchange driver.ObjectKind = "exchange"
+)
+
+// listObjects notes what the clients will declare, but for the queues that go with their connections.
+func listObjects(t *driver.Trial, s *driver.Server, exchanges []string) {
+	for _, exchange := range exchanges {
+		s.Own().Add(driver.Object{Kind: kindExchange, Name: exchange})
+		for i := range max(1, t.Case.Fanout) { // the check of a server has one subscriber
+			s.Own().Add(driver.Object{Kind: kindQueue, Name: queueName(exchange, i)})
+		}
+	}
+	if t.Case.Churn > 0 && s.StreamsNamed {
+		s.Own().Add(driver.Object{Kind: kindExchange, Name: churnExchange(s, s.Streams[0])})
+	}
 }
 
 // givenName returns the name from --stream with which Prepare has begun that of an exchange.
@@ -182,9 +189,8 @@ func (c *conn) declare(ch *amqp.Channel, exchange, queue string, o options) erro
 	return nil
 }
 
-// deleteAll deletes the exchanges and their queues. RabbitMQ accepts the name of one that does not exist, and other servers
-// refuse it.
-func deleteAll(ctx context.Context, s *driver.Server, exchanges []string, queuesEach int) error {
+// Remove implements driver.Remover. RabbitMQ accepts the name of an object that does not exist, and other servers refuse it.
+func (rabbitMQ) Remove(ctx context.Context, _ *driver.Trial, s *driver.Server) error {
 	c, err := dial(ctx, s, nil)
 	if err != nil {
 		return err
@@ -200,16 +206,14 @@ func deleteAll(ctx context.Context, s *driver.Server, exchanges []string, queues
 		}
 		return err
 	}
-	err = clients.ForEach(ctx, len(exchanges)*queuesEach, atOnce, func(_ context.Context, i int) error {
+	ofQueues := clients.RemoveEach(ctx, s, kindQueue, atOnce, func(o driver.Object) error {
 		return onChannel(ctx, func(ch *amqp.Channel) error {
-			_, err := ch.QueueDelete(queueName(exchanges[i/queuesEach], i%queuesEach), false, false, false)
+			_, err := ch.QueueDelete(o.Name, false, false, false)
 			return err
 		})
 	})
-	if err == nil {
-		err = clients.ForEach(ctx, len(exchanges), atOnce, func(_ context.Context, i int) error {
-			return onChannel(ctx, func(ch *amqp.Channel) error { return ch.ExchangeDelete(exchanges[i], false, false) })
-		})
-	}
-	return cmp.Or(err, c.close(ctx))
+	ofExchanges := clients.RemoveEach(ctx, s, kindExchange, atOnce, func(o driver.Object) error {
+		return onChannel(ctx, func(ch *amqp.Channel) error { return ch.ExchangeDelete(o.Name, false, false) })
+	})
+	return cmp.Or(ofQueues, ofExchanges, c.close(ctx))
 }

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -154,6 +155,7 @@ func excuseBacklog(_ *plan.Plan, _ *Watched, e *Excuses) { e.Growth = true }
 
 // JudgeBacklog judges how the subscribers have caught up. j.Backlog must be set.
 func (j *Judgement) JudgeBacklog() {
+	j.explainResends()
 	b := &j.Backlog.Result
 	const resolution = 50 * time.Millisecond // of the clients' reports and the polls together
 	switch found := j.Backlog.Finding; {
@@ -178,4 +180,17 @@ func (j *Judgement) adviseOnBacklog(dropped bool, f finding.Finding) finding.Fin
 	}
 	f.Text += ": " + f.Hint
 	return f
+}
+
+// explainResends names a known cause if an unknown server has not given its devices all messages in order. Under a load, some are
+// always under way when a device leaves. They are due first when it returns, so a server that waits for a timer is still at fault.
+func (j *Judgement) explainResends() {
+	fits := func(f finding.Finding) bool {
+		return f.Code == finding.CodeUnaccounted || f.Code == finding.CodeReordered
+	}
+	i := slices.IndexFunc(j.Findings, fits)
+	if i >= 0 && !j.WasCutShort() && j.Case.System.Traits().Sessions && j.Plan.Promise().SlowReader == runrecord.SlowUnknown {
+		j.Findings[i].Text += "; the server may resend what was under way at the pause only after a timeout, such as ack_wait of " +
+			"nats-server: without --rate and --duration, nothing is under way"
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/felix/settings"
 	"felix/internal/felix/wire"
+	"felix/internal/machine/remains"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -35,6 +36,9 @@ type Spec struct {
 	SimulatedMachine *SimulatedMachine // nil on a real machine
 
 	Login Login // for the server of External or Serve
+
+	Remains remains.Server // that server, if what the trial creates there can outlast it
+	Remove  string         // for trial.Check: the ID of a run, whose remains are removed in place of the check
 
 	// The user's settings.
 	YAML     []byte   // content of the settings file

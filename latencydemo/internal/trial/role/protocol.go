@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"felix/internal/felix/wire"
+	"felix/internal/machine/remains"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -48,6 +49,10 @@ type Doc struct {
 	Rank         bool  `json:"rank,omitempty"`           // the process has no role and only monitors its machine
 	Sharing      int   `json:"sharing,omitempty"`        // number of roles on the same processors, including this role
 	ClockAheadNs int64 `json:"clock_ahead_ns,omitempty"` // the role's clock minus the runner's clock
+
+	// See plan.Spec.
+	Remains remains.Server `json:"remains,omitzero"`
+	Remove  string         `json:"remove,omitempty"`
 }
 
 // BrokerDoc configures the process that accepts connections. That is usually the broker. A probe,
@@ -293,6 +298,8 @@ type Prepared struct {
 
 	StreamsNamed bool   `json:"streams_named,omitempty"` // see driver.Server
 	ReplyPrefix  string `json:"reply_prefix,omitempty"`  // likewise
+
+	StillLeft []string `json:"still_left,omitempty"` // warnings about the remains of earlier runs
 }
 
 // Profiled says how the CPU profile of a server can be taken.

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -28,4 +29,18 @@ func UntilAnswered(ctx context.Context) (context.Context, context.CancelFunc) {
 		stop()
 		cancel()
 	}
+}
+
+// RemoveEach calls remove for the trial's objects of one kind, atOnce at a time, and drops those from the list that are gone.
+// One that the server refuses does not keep the others. It returns the first error.
+func RemoveEach(ctx context.Context, s *driver.Server, kind driver.ObjectKind, atOnce int, remove func(driver.Object) error) error {
+	objects := s.Own().Of(kind)
+	errs := make([]error, len(objects))
+	err := ForEach(ctx, len(objects), atOnce, func(_ context.Context, i int) error {
+		if errs[i] = remove(objects[i]); errs[i] == nil {
+			s.Own().Drop(objects[i])
+		}
+		return nil
+	})
+	return cmp.Or(append(errs, err)...)
 }

@@ -9,10 +9,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"felix/internal/cli"
 	"felix/internal/felix/transport"
+	"felix/internal/machine/remains"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -321,6 +321,12 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 		s.process.Find("tcp", s.target.Addr)
 	}
 	s.target.Pid, s.target.TrialID = s.process.PID, strings.ToLower(rand.Text()[:12])
+	if s.plan.Remove != "" {
+		s.prepared = &role.Prepared{}
+		return s.removeRun(ctx, s.plan.Remove)
+	}
+	stillLeft := s.removeAbandoned(ctx)
+	s.target.Objects = remains.New(s.plan.Remains, s.target.TrialID)
 	if preparer, ok := s.system.(driver.Preparer); ok {
 		var streams []string
 		if streams, s.remove, err = preparer.Prepare(ctx, &s.trial, s.target); err != nil {
@@ -330,6 +336,7 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 	}
 	s.prepared = &role.Prepared{
 		TrialID: s.target.TrialID, Streams: s.target.Streams, StreamsNamed: s.target.StreamsNamed, ReplyPrefix: s.target.ReplyPrefix,
+		StillLeft: stillLeft,
 	}
 	if inspector, ok := s.system.(driver.Inspector); ok {
 		if s.prepared.Facts, err = inspector.Inspect(ctx, &s.trial, s.target); err != nil {
@@ -355,32 +362,6 @@ func (s *runningServer) prepareError(err error) error {
 		return cli.Usagef(hint, "%s at %s: %w", s.trial.Case.System, s.target.Addr, err)
 	}
 	return s.connectError(&role.Access{Addr: s.target.Addr}, err)
-}
-
-// cleanUp deletes what prepare has created on the server. It has a timeout of its own, because it must also work after
-// an interrupt or a failure.
-func (s *runningServer) cleanUp(ctx context.Context) []string {
-	if s.remove == nil {
-		return nil
-	}
-	const perObject = 20 * time.Millisecond // a server may sync its disk for each
-	objects := len(s.target.Streams) + s.trial.Case.Groups()
-	remove := func() error {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), role.CloseTimeout+time.Duration(objects)*perObject)
-		defer cancel()
-		return s.remove(ctx)
-	}
-	err := remove()
-	for _, node := range s.spareNodes {
-		if err != nil {
-			s.target.Addr, s.target.TLS = node.Addr, node.TLS
-			err = remove()
-		}
-	}
-	if err != nil {
-		return []string{"cleaning up on the server: " + strings.ReplaceAll(err.Error(), "\n", "; ")}
-	}
-	return nil
 }
 
 // ServerPID implements role.LocalServer.

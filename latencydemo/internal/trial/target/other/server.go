@@ -70,7 +70,7 @@ func (o *otherSystem) Start(ctx context.Context, runner sut.Runner) (role.Broker
 		a.CAPEM = slices.Concat(doc.CertPEM, a.CAPEM)
 	}
 
-	c, ready, err := runner.StartChild(ctx, "broker", role.Doc{Access: a, Broker: doc, Serve: o.plan.Serve})
+	c, ready, err := runner.StartChild(ctx, "broker", role.Doc{Access: a, Broker: doc, Serve: o.plan.Serve, Remains: o.plan.Remains, Remove: o.plan.Remove})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -85,6 +85,9 @@ func (o *otherSystem) adoptFacts(runner sut.Runner, a *role.Access, p *role.Prep
 	}
 	a.Prepared = p
 	o.Describe()
+	for _, warning := range p.StillLeft {
+		runner.Warn(finding.CodeCleanUp, "%s", warning)
+	}
 	for _, warning := range slices.Concat(p.Facts.Warnings, o.contradictions()) {
 		runner.Warn(finding.CodeServerSetting, "%s", warning)
 	}

@@ -154,8 +154,3 @@ func (a *Arm) Knows(ctx context.Context, flag, value string) bool {
 	a.knownFlags[flag] = known
 	return known
 }
-
-// MeasureSpeed reports whether the trials of all arms can measure the speed of the machine, which an old latencydemo cannot.
-func MeasureSpeed(ctx context.Context, arms []*Arm) bool {
-	return sentinel.Supported && !slices.ContainsFunc(arms, func(a *Arm) bool { return !a.Knows(ctx, "role", sentinel.Role) })
-}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -47,6 +48,20 @@ func (s *Session) KeepsServer(c *workload.Case) bool {
 	return asked && CanKeepServer(c)
 }
 
+// keepsServerOf is KeepsServer for a trial. Scouts are too short to pay for a slow start each, so those of one round share a server.
+func (s *Session) keepsServerOf(t Trial) bool {
+	c := &t.gridCase().Case
+	startsSlowly := c.System.Traits().StartTimeout > 0
+	return s.KeepsServer(c) || t.isScout() && startsSlowly && CanKeepServer(c)
+}
+
+// shareServer reports whether one server process can serve two cases of an arm in the same block.
+func shareServer(a, b *workload.PlannedCase) bool {
+	x, y := &a.Case, &b.Case
+	sameServer := x.System == y.System && x.Setup == y.Setup && x.CPUs == y.CPUs && x.Procs == y.Procs && maps.Equal(x.SystemSet, y.SystemSet)
+	return a == b || a.Scout && b.Scout && sameServer && CanKeepServer(y)
+}
+
 // ServerWarmUp returns how long a server that stays up runs c before its first trial. It is 0 if the warm-up of the trial
 // is long enough.
 func ServerWarmUp(c *workload.PlannedCase) time.Duration {
@@ -83,7 +98,7 @@ type keptServer struct {
 func (s *Session) keepServers(trials []Trial) error {
 	first := trials[0]
 	for arm, k := range s.kept {
-		sameBlock := s.OneServer || k.caseIndex == first.Case && k.block == first.Block
+		sameBlock := s.OneServer || k.block == first.Block && shareServer(&arm.Grid.Cells[k.caseIndex], &arm.Grid.Cells[first.Case])
 		if !sameBlock || k.hasEnded() {
 			delete(s.kept, arm)
 			if err := k.stop(s.Stop); err != nil {
@@ -92,7 +107,7 @@ func (s *Session) keepServers(trials []Trial) error {
 		}
 	}
 	for _, t := range trials {
-		if !s.KeepsServer(&t.gridCase().Case) || s.kept[t.Arm] != nil {
+		if !s.keepsServerOf(t) || s.kept[t.Arm] != nil {
 			continue
 		}
 		k, err := s.startServer(t)
@@ -319,7 +334,7 @@ func (t *endedTrial) setupError() error {
 // goneServerError returns an error if t found no server at the address of a running one. All further trials would fail in
 // the same way, and say nothing about the system.
 func (s *Session) goneServerError(t *endedTrial) error {
-	if !t.foundNoServer() || s.RecordGone {
+	if !t.foundNoServer() || s.RecordGone || t.isScout() { // a sound server may refuse a scout
 		return nil
 	}
 	where := strings.TrimSpace(t.Arm.Name + " " + t.gridCase().Name)

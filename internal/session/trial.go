@@ -63,6 +63,8 @@ type endedTrial struct {
 // gridCase returns the workload that t measures.
 func (t Trial) gridCase() *workload.PlannedCase { return &t.Arm.Grid.Cells[t.Case] }
 
+func (t Trial) isScout() bool { return t.Arm.Grid != nil && t.gridCase().Scout }
+
 // runProcess runs latencydemo for a trial, and the arm's broker if that is a separate program. A
 // failing process is not an error, because the failure goes into the trial's record.
 func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {

@@ -15,7 +15,7 @@ const abreastFlag = "--abreast"
 //
 // The arrivals must be Poisson, because with equal intervals one side could always come second. A head that takes more CPU time
 // also delays base, so p50 understates such a regression, while the server's CPU time shows all of it.
-func abreast(c *workload.PlannedCase) bool { return c.Cost && c.Case.CanRunAbreast() }
+func abreast(c *workload.PlannedCase) bool { return (c.Cost || c.Scout) && c.Case.CanRunAbreast() }
 
 // canRunAbreast is CanTakeTurns for such a case. More than two servers would not fit on a CPU, and two that are running already
 // may be the same.

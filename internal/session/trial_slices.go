@@ -87,8 +87,15 @@ func slicedServer(r *runrecord.Record) (pid int) {
 	return optional.OrZero(r.Server().Pid)
 }
 
+// keepsSlices reports whether t stays in slices, fair or not. A scout is judged by the CPU time of its own server, which includes
+// the rests, and one pair without slices would show nothing.
+func (t Trial) keepsSlices() bool { return t.isScout() && !t.Arm.Target.Running() }
+
 // noteBias sets the bias of the trials of one pair.
 func noteBias(ended []endedTrial) {
+	if ended[0].keepsSlices() {
+		return
+	}
 	records := map[string]*runrecord.Record{}
 	for _, t := range ended {
 		if t.Record != nil {
@@ -153,6 +160,7 @@ func weighSlices(done []Done, caseIndex int) (unfair string, suspect bool) {
 func SliceObstacle(done []Done, caseIndex int) string { return obstacle(done, caseIndex, pairBias) }
 
 func obstacle(done []Done, caseIndex int, biasOf func(map[string]*runrecord.Record) string) string {
+	done = slices.DeleteFunc(slices.Clone(done), Done.keepsSlices)
 	pairs, tolerated := slicedPairs(done, caseIndex), false
 	for i, pair := range pairs {
 		bias := biasOf(pair)
@@ -168,6 +176,7 @@ func obstacle(done []Done, caseIndex int, biasOf func(map[string]*runrecord.Reco
 // restsGainNothing reports whether some of the cases go on in slices, and none has shown work that is put off. A saturating load
 // fills a buffer before a closed loop of single messages does, and leaves more work to put off.
 func restsGainNothing(done []Done, cases int) (seen bool) {
+	done = slices.DeleteFunc(slices.Clone(done), Done.isScout)
 	for caseIndex := range cases {
 		if obstacle(done, caseIndex, restBias) != "" {
 			return false

@@ -68,6 +68,9 @@ type Experiment struct {
 	// Fitted says what was taken out of the cost cases, because the arms cannot run it.
 	Fitted []string `json:"fitted,omitempty"`
 
+	// RefusedScouts are those that were left out before the first trial.
+	RefusedScouts []verdict.Scout `json:"refused_scouts,omitempty"`
+
 	// Ablated names the case that was measured again without each of its ingredients. See AblationFile.
 	Ablated string `json:"ablated,omitempty"`
 
@@ -275,8 +278,11 @@ func (x *Experiment) judge(
 	many func(verdict.Spec, []string, []pairing.ArmCase) verdict.ArmsVerdict,
 ) Result {
 	records = x.Counted(records)
-	spec.Cost = x.Spec.Cost // which another gate file cannot know
 	spec.ServerCPU = x.Spec.ServerCPU
+	spec.Cost, spec.Scouts = x.Spec.Cost, x.Spec.Scouts // which another gate file cannot know
+	if len(spec.Scouts) > 0 {
+		spec.Scouting = x.Spec.Scouting
+	}
 	if x.Range != nil {
 		return x.judgeSweep(spec, records, two)
 	}
@@ -306,7 +312,7 @@ func (x *Experiment) Counted(records []*runrecord.Record) []*runrecord.Record {
 
 // withNotes returns v as a Result, annotated with any caveats about how base and head were measured.
 func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
-	v.Unequal = x.Unequal
+	v.Unequal, v.Scouts = x.Unequal, append(v.Scouts, x.RefusedScouts...)
 	note := func(text string) { v.Notes = append(v.Notes, verdict.Reason{}.Saying("%s", text)) }
 	for _, text := range x.Fitted {
 		note(text)

@@ -7,6 +7,7 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/precision"
+	"felix/internal/judge/scout"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
@@ -55,6 +56,9 @@ func (x *Experiment) withAmounts(t TwoArms, cases []pairing.PairedCase) TwoArms 
 	for i := range cases {
 		c := &cases[i]
 		if inBase, inHead := c.HasTrials(); !inBase || !inHead { // which allow_missing permits
+			continue
+		}
+		if slices.ContainsFunc(t.Scouts, func(s verdict.Scout) bool { return s.Case == c.Name && (x.Spec.Scouting || s.State == scout.LeftOut) }) {
 			continue
 		}
 		metric, e := estimateOf(c, x.mainMetric(c, t.Metrics))

@@ -30,9 +30,11 @@ type Gate struct {
 	Grids []string // the lists of workloads to measure, by built-in name or file path
 	// CostGrids are measured too, as far as the server can run them. Their cases are marked with Cost.
 	CostGrids []string
-	Budget    time.Duration // the default of --budget; 0 = none
-	Only      []string      // optional workload filters, such as "fanout=10" or "fanout=1,10"
-	Spec      verdict.Spec  // how to judge the results
+	// Scouts names the grid whose cases are marked with Scout, or is "". If it is among Grids too, they are proved.
+	Scouts string
+	Budget time.Duration // the default of --budget; 0 = none
+	Only   []string      // optional workload filters, such as "fanout=10" or "fanout=1,10"
+	Spec   verdict.Spec  // how to judge the results
 }
 
 // Load reads and parses the named gate file. See Parse.
@@ -91,6 +93,7 @@ func parse(root *yaml.Node, now time.Time) (*Gate, error) {
 		Why:       strings.Join(strings.Fields(f.Why), " "), // on one line
 		Grids:     f.Grids,
 		CostGrids: f.CostGrids,
+		Scouts:    f.Scouts,
 		Budget:    time.Duration(f.Budget),
 		Only:      f.Only,
 		Spec:      spec,
@@ -103,6 +106,7 @@ type file struct {
 	Why              string             `yaml:"why"`
 	Grids            []string           `yaml:"grids"`
 	CostGrids        []string           `yaml:"cost_grids"`
+	Scouts           string             `yaml:"scouts"`
 	Only             []string           `yaml:"only"`
 	Budget           duration           `yaml:"budget"`
 	EarlyLook        count              `yaml:"early_look"`
@@ -121,7 +125,7 @@ type file struct {
 	Inconclusive     string             `yaml:"on_inconclusive"`
 	Waivers          []waiver           `yaml:"waivers"`
 	NoiseFloor       map[string]float64 `yaml:"noise_floor"`
-	SentinelOptional toggle             `yaml:"sentinel_optional"`
+	SentinelOptional toggle             `yaml:"sentinel_optional"` // of older files; every gate now allows what it allowed
 }
 
 // waiver accepts a known regression of one metric in one workload until an expiry date.
@@ -136,14 +140,14 @@ type waiver struct {
 // spec converts the file's pass/fail rules to a verdict.Spec and validates them.
 func (f *file) spec(now time.Time) (verdict.Spec, error) {
 	s := verdict.Spec{
-		Early:            int(f.EarlyLook),
-		Memory:           bool(f.Memory),
-		Acks:             len(f.Metrics) == 0,
-		Retire:           bool(optional.Or(f.Retire, true)),
-		AllowMissing:     f.AllowMissing,
-		NoiseFloor:       f.NoiseFloor,
-		SentinelOptional: bool(f.SentinelOptional),
-		Now:              now,
+		Early:        int(f.EarlyLook),
+		Memory:       bool(f.Memory),
+		Acks:         len(f.Metrics) == 0,
+		Retire:       bool(optional.Or(f.Retire, true)),
+		AllowMissing: f.AllowMissing,
+		NoiseFloor:   f.NoiseFloor,
+		Scouting:     f.Scouts != "" && !slices.Contains(f.Grids, f.Scouts),
+		Now:          now,
 	}
 	for _, pairs := range f.Looks {
 		s.Looks = append(s.Looks, int(pairs))

@@ -25,14 +25,14 @@ func TestBuiltInGate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(grid.Cells) != 5 || !grid.Cells[4].Cost || grid.Cells[3].Cost || grid.Digest == "" {
+	if len(grid.Cells) != 15 || !grid.Cells[5].Scout || grid.Cells[4].Scout || !grid.Cells[4].Cost || grid.Cells[3].Cost || grid.Digest == "" {
 		t.Fatalf("%d cells, digest %q", len(grid.Cells), grid.Digest)
 	}
 	names := map[string]bool{}
 	for _, c := range grid.Cells {
 		names[c.Name] = true
 	}
-	if len(names) != 5 || !names["ci-crowded"] || !names["ci-saturate fanout=10"] {
+	if len(names) != 15 || !names["scout=tail"] || !names["ci-crowded"] || !names["ci-saturate fanout=10"] {
 		t.Errorf("names %v", names)
 	}
 	s, err := g.Spec.Resolve()
@@ -41,7 +41,7 @@ func TestBuiltInGate(t *testing.T) {
 	}
 	s.Cost = []string{grid.Cells[4].Key()}
 	var cases []runrecord.Case
-	for _, c := range grid.Cells {
+	for _, c := range grid.Cells[:5] {
 		cases = append(cases, runrecord.Case{Key: c.Key(), Case: c.Case})
 	}
 	if tests, err := s.Tests(cases); err != nil || s.CheckFeasible(tests) != nil || len(s.Looks) > 0 {
@@ -62,6 +62,37 @@ func TestBuiltInGate(t *testing.T) {
 	g.Only = []string{"fanout=11"}
 	if _, err := g.Grid(presets.Grid); err == nil || !strings.Contains(err.Error(), "fanout") {
 		t.Errorf("an unknown level: %v", err)
+	}
+}
+
+func TestWhichGatesScout(t *testing.T) {
+	_, thorough := presets.GateNamed("thorough")
+	for _, tt := range []struct {
+		name             string
+		text             []byte
+		grids            []string
+		scouts, scouting bool
+	}{
+		{"the default", presets.Gate(), nil, true, true},
+		{"other grids keep only the rule", presets.Gate(), []string{"ci-latency"}, false, true},
+		{"named among the grids", presets.Gate(), []string{"ci-scouts", "ci-latency"}, true, false},
+		{"thorough", thorough, nil, true, false},
+		{"a file without the key", []byte("grids: [ci-latency]"), nil, false, false},
+	} {
+		g, err := gatefile.Parse("g.yml", tt.text, now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if tt.grids != nil {
+			g.UseGrids(tt.grids)
+		}
+		grid, err := g.Grid(presets.Grid)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if scouts := grid.Cells[len(grid.Cells)-1].Scout; scouts != tt.scouts || g.Spec.Scouting != tt.scouting {
+			t.Errorf("%s: scouts %t and scouting %t, want %t and %t", tt.name, scouts, g.Spec.Scouting, tt.scouts, tt.scouting)
+		}
 	}
 }
 
@@ -91,7 +122,7 @@ waivers: [{metric: p50_ns, cell: c, ceiling: 0.3, reason: known, expiry: 2027-01
 	want := verdict.Spec{
 		Looks: []int{12, 20}, Alpha: 0.1, FailMargin: 0.03, PassMargin: 0.06, MaxDropped: 0.1, Metrics: []runrecord.Metric{runrecord.P50},
 		Guards:       []verdict.Guard{{Metric: runrecord.P50, Where: []string{"fanout=10"}}},
-		AllowMissing: []string{"x"}, Inconclusive: verdict.FailInconclusive, SentinelOptional: true, NoiseFloor: verdict.NoiseFloor{"p50_ns": 0.04}, Now: now,
+		AllowMissing: []string{"x"}, Inconclusive: verdict.FailInconclusive, NoiseFloor: verdict.NoiseFloor{"p50_ns": 0.04}, Now: now,
 		Waivers: []verdict.Waiver{{Metric: runrecord.P50, Case: "c", Ceiling: 0.3, Reason: "known", Expiry: time.Date(2027, 1, 31, 0, 0, 0, 0, time.UTC)}},
 	}
 	if d := cmp.Diff(want, g.Spec); d != "" {

@@ -6,12 +6,22 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"felix/internal/plan/grid"
+	"felix/internal/plan/workload"
 )
 
-// UseGrids replaces the grids of the gate. One of g.CostGrids among them stays that.
+// scoutWord begins the name of every scout.
+const scoutWord = "scout"
+
+// UseGrids replaces the grids of the gate. One of g.CostGrids among them stays that, and g.Scouts among them is proved.
 func (g *Gate) UseGrids(names []string) {
+	if slices.Contains(names, g.Scouts) {
+		g.Spec.Scouting = false
+	} else {
+		g.Scouts = ""
+	}
 	isCost := func(name string) bool { return slices.Contains(g.CostGrids, name) }
 	g.Grids = slices.DeleteFunc(slices.Clone(names), isCost)
 	g.CostGrids = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !isCost(name) })
@@ -24,34 +34,46 @@ func (e UnfitError) Error() string { return e.Err.Error() }
 func (e UnfitError) Unwrap() error { return e.Err }
 
 // Grid returns the cases that the gate measures. It merges the gate's grids into one, and keeps the
-// cases that match g.Only. It fails if no case matches. A cost grid that does not fit the server or the settings is left out.
+// cases that match g.Only. It fails if no case matches. A grid of costs or scouts that does not fit the server or the settings is
+// left out.
 //
 // find loads a grid by name or path.
 func (g *Gate) Grid(find func(name string) (*grid.Grid, error)) (*grid.Grid, error) {
 	merged := &grid.Grid{Name: "gate", Why: g.Why}
 	noMatch := errors.New("no case matches the key only")
-	names := slices.Concat(g.Grids, g.CostGrids)
+	plain := slices.DeleteFunc(slices.Clone(g.Grids), func(name string) bool { return name != "" && name == g.Scouts })
+	names := slices.Concat(plain, g.CostGrids)
+	beforeScouts := len(names)
+	if g.Scouts != "" {
+		names = append(names, g.Scouts)
+	}
 	for i, name := range names {
-		isCost := i >= len(g.Grids)
+		optional, isScout := i >= len(plain), i == beforeScouts
 		grid, err := find(g.gridPath(name))
-		if _, unfit := errors.AsType[UnfitError](err); unfit && isCost && len(merged.Cells) > 0 {
+		if _, unfit := errors.AsType[UnfitError](err); unfit && optional && len(merged.Cells) > 0 {
 			merged.LeftOut = append(merged.LeftOut, fmt.Sprintf("grid %s: it does not fit the server or the settings", name))
 			continue
 		} else if err != nil {
 			return nil, err
 		}
 		if err := grid.Select(nil, g.Only); err != nil {
-			if !isCost || len(g.Grids) == 0 {
+			if !optional || len(plain) == 0 {
 				noMatch = err // reported only if no other grid has a case that matches
 			}
 			continue
 		}
 		merged.LeftOut = append(merged.LeftOut, grid.LeftOut...)
 		for _, c := range grid.Cells {
-			switch c.Cost = isCost; {
-			case isCost && len(grid.Cells) == 1: // its own name is its whole key
+			switch c.Cost, c.Scout = optional && !isScout, isScout; {
+			case isScout && slices.ContainsFunc(merged.Cells, func(proved workload.PlannedCase) bool { return proved.Key() == c.Key() }):
+				continue
+			case isScout:
+				if !strings.HasPrefix(c.Name, scoutWord) {
+					c.Name = scoutWord + " " + c.Name
+				}
+			case c.Cost && len(grid.Cells) == 1: // its own name is its whole key
 				c.Name = grid.Name
-			case len(names) > 1: // cases of different grids may have the same name
+			case beforeScouts > 1: // cases of different grids may have the same name
 				c.Name = grid.Name + " " + c.Name
 			}
 			merged.Cells = append(merged.Cells, c)

@@ -19,7 +19,7 @@ const (
 	Unreached State = iota // measuring has ended before it had a valid pair
 	Clear                  // it does not look worse, which is no proof
 	Suspected              // it looks worse, and has not had its second pair
-	Promoted               // a second pair has agreed, and it still looks worse, or has failed
+	Promoted               // it still looks worse after a second pair, or has failed, or head had a fault in it
 	LeftOut                // base cannot carry it, or it was refused
 )
 

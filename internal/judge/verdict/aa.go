@@ -132,7 +132,9 @@ func Replay(spec Spec, cases []pairing.PairedCase) (v Verdict, rest []pairing.Pa
 	for i := range cases {
 		taken[i].Pairs = nil
 		rest[i].Pairs = slices.DeleteFunc(slices.Clone(cases[i].Pairs), func(p pairing.Pair) bool { return p.Discarded || !p.IsWhole() })
-		v.Wanted = append(v.Wanted, cases[i].Name)
+		if !spec.OnlyScouts(&cases[i].Case) {
+			v.Wanted = append(v.Wanted, cases[i].Name)
+		}
 	}
 	for v.Outcome = Continue; v.Outcome == Continue; v = Next(spec, taken) {
 		for i := range rest {
@@ -191,6 +193,9 @@ func (r *AAResult) countOutcomes() {
 func (r *AAResult) measureNoise(s *Spec, cases []pairing.PairedCase) {
 	for i := range cases {
 		examined := s.examine(&cases[i])
+		if examined.scouted { // it has further pairs only if the first was far off
+			continue
+		}
 		for _, metric := range examined.gated {
 			values := valuesOf(&examined, metric)
 			m := values.untestedResult()

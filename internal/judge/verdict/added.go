@@ -36,6 +36,9 @@ func (s *Spec) gatedIn(c *pairing.PairedCase) []runrecord.Metric {
 		return slices.ContainsFunc(c.Pairs, func(p pairing.Pair) bool { return !p.Discarded && has(p.Base) && has(p.Head) })
 	}
 	gated := s.Gated(&c.Case)
+	if s.isScout(c.Case.Key) {
+		return gated
+	}
 	if !inSomePair(func(r *runrecord.Record) bool { return r != nil && !runrecord.AckP50.Unobtainable(r) }) {
 		gated = slices.DeleteFunc(gated, func(m runrecord.Metric) bool { return m == runrecord.AckP50 && s.adds(m) })
 	}

@@ -1,8 +1,11 @@
 package verdict
 
 import (
+	"slices"
+
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
 )
 
@@ -53,11 +56,16 @@ func findUnread(c *pairing.PairedCase) (f Fault, suspect bool) {
 
 // addEvidence lets the faults overrule the outcome on the measured values, and notes what else the trials have found.
 func (v *Verdict) addEvidence(s *Spec, allCases []pairing.PairedCase, faults Faults) {
-	cases := evidenceOf(allCases)
+	cases := evidenceOf(s.bearingEvidence(allCases))
 	v.Faults, v.Anomalies = faults, compareShares(s, cases)
 	v.Outcome, v.Reasons = faults.overrule(v.Outcome, v.Reasons)
 	if v.Outcome == Fail {
 		v.Rest = nil
+	}
+	for i := range v.Scouts {
+		if listed := &v.Scouts[i]; slices.ContainsFunc(faults, func(f Fault) bool { return f.Case == listed.Case && f.Head > 0 }) {
+			listed.State = scout.Promoted
+		}
 	}
 	v.Notes = append(faults.mended(), v.Notes...)
 	for i := range v.Anomalies {

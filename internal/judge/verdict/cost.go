@@ -3,6 +3,7 @@ package verdict
 import (
 	"slices"
 
+	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
 )
 
@@ -19,6 +20,9 @@ func (s *Spec) isOnCost(key string) bool { return slices.Contains(s.Cost, key) }
 
 // mainMetrics returns the GatedMetrics of a case.
 func (s *Spec) mainMetrics(c *runrecord.Case) []runrecord.Metric {
+	if s.isScout(c.Key) {
+		return scout.Metrics(c)
+	}
 	if s.isOnCost(c.Key) && len(s.Metrics) == 0 {
 		return GatedMetrics(costMetrics, c)
 	}
@@ -35,7 +39,7 @@ func (s *Spec) marginIn(key string, m runrecord.Metric) Margin {
 	if m != plain {
 		margin.Pass = max(margin.Pass, sustainedPassMargin)
 	}
-	if s.isGuard(key, plain) {
+	if s.isGuard(key, plain) && !s.Scouting {
 		margin.Pass = max(margin.Pass, guardPassMargin)
 	}
 	return margin

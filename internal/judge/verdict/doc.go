@@ -8,5 +8,6 @@
 //
 // The gate judges after every pair, with a test that is valid at any moment; see stat.Sequence. A metric fails once its typical
 // change is shown to be above the fail margin (5 % by default), and passes once it is shown to be below the pass margin (10 %).
-// A case stops when all its metrics have passed, and the first regression ends the gate.
+// A case stops when all its metrics have passed, and the first regression ends the gate. Package scout has the rule for
+// the loads that are only looked at, until they look worse.
 package verdict

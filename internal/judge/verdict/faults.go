@@ -61,6 +61,7 @@ type Faults []Fault
 
 // findFaults collects the evidence. Outliers are none if the outcome on the measured values says that these cannot be judged.
 func findFaults(s *Spec, cases []pairing.PairedCase, o Outcome) (faults Faults) {
+	cases = s.bearingEvidence(cases)
 	shares := compareShares(s, evidenceOf(cases))
 	for i := range cases {
 		c := &cases[i]

@@ -24,7 +24,7 @@ func drive(t *testing.T, spec verdict.Spec, all []pairing.PairedCase) (v verdict
 	seen := slices.Clone(all)
 	for first := true; first || v.Outcome == verdict.Continue; first = false {
 		for k := range seen {
-			if first || slices.Contains(v.Wanted, seen[k].Name) {
+			if first && !spec.OnlyScouts(&seen[k].Case) || slices.Contains(v.Wanted, seen[k].Name) {
 				if pairs[k]++; pairs[k] >= len(all[k].Pairs) {
 					t.Fatalf("%s is wanted after %d pairs", seen[k].Name, pairs[k]-1)
 				}

@@ -60,8 +60,10 @@ func (j *judge) testCase(e *examinedCase) {
 			j.Metrics = append(j.Metrics, j.spec.testMetric(e, &values))
 		}
 	}
-	j.testLimits(e)
-	j.Modes = append(j.Modes, j.spec.compareSlowTrials(e, j.comparisons*len(j.cases), j.ended))
+	if !e.isScout { // limits are meant for ordinary loads, and a short trial is slow too easily
+		j.testLimits(e)
+		j.Modes = append(j.Modes, j.spec.compareSlowTrials(e, j.comparisons*len(j.provedCases()), j.ended))
+	}
 }
 
 // correctPValues applies Holm's correction to the tests for a regression, and apart from them to those for an improvement.
@@ -124,16 +126,16 @@ func (j *judge) setOutcomes() {
 		note(j.caseNamed(mode.Case), mode.Regression, !s.suspects(mode))
 	}
 
-	allMayStop, allPass, starts := true, true, 0
-	for _, d := range j.Dropped {
-		starts += d.Pairs
+	allMayStop, allPass, starts := true, len(j.unmeasuredScouts()) == 0, 0
+	for _, e := range j.provedCases() {
+		starts += len(e.pairs)
 	}
 	for i := range j.cases {
 		e := &j.cases[i]
 		j.addDropFlaw(e)
-		e.lingers = (e.lingers || len(s.Looks) == 0 && starts < FewestStarts) && !s.isExhausted(e)
+		e.lingers = (e.lingers || len(s.Looks) == 0 && starts < FewestStarts) && !s.isExhausted(e) && !e.scouted
 		e.open = e.open || len(e.flaws) > 0 || len(e.validPairs) == 0
-		allMayStop, allPass = allMayStop && s.mayStop(len(e.pairs), j.ended), allPass && !e.open && (!e.lingers || j.ended)
+		allMayStop, allPass = allMayStop && s.mayEnd(e, j.ended), allPass && !e.open && (!e.lingers || j.ended)
 	}
 	switch {
 	case j.failed && (allMayStop || j.ended):
@@ -147,6 +149,9 @@ func (j *judge) setOutcomes() {
 
 // passes reports whether a metric that has not failed may stop.
 func (j *judge) passes(e *examinedCase, r *MetricResult) bool {
+	if r.Scouted && !r.looksWorse && (e.scouted || r.N >= stat.FewestPairs) {
+		return true
+	}
 	c := Closeness{
 		Margin: Margin{Fail: r.FailMargin, Pass: r.PassMargin},
 		P:      r.PLess, Change: math.Log1p(float64(r.Worse)), N: r.N, Exhausted: j.spec.isExhausted(e),
@@ -174,39 +179,6 @@ func (j *judge) withdrawFindings() {
 	for i := range j.Limits {
 		j.Limits[i].Outcome = CannotJudge
 	}
-}
-
-// wanted returns the cases that should get the next pairs. Those that look like a regression go first: they need their pairs
-// whatever the others show, and if they fail, the others need none.
-func (j *judge) wanted() []string {
-	const firstPairs = 2 // which every case gets before any is preferred
-	s := j.spec
-	var all, needed, suspects []string
-	inTurn := len(s.Looks) > 0 || s.Early > 0 || j.comparisons > 1
-	for i := range j.cases {
-		e := &j.cases[i]
-		if s.isExhausted(e) {
-			continue
-		}
-		all = append(all, e.paired.Name)
-		if !s.mayStop(len(e.pairs), false) || (e.open || e.lingers) && !j.failed {
-			needed = append(needed, e.paired.Name)
-		}
-		looksWorse := func(r MetricResult) bool { return r.Case == e.paired.Name && float64(r.Worse) > r.PassMargin }
-		if e.open && !s.hasWaitedFor(e) && slices.ContainsFunc(j.Metrics, looksWorse) {
-			suspects = append(suspects, e.paired.Name)
-		}
-		inTurn = inTurn || len(e.pairs) < firstPairs
-	}
-	switch {
-	case j.failed || len(needed) == 0:
-		return needed
-	case !s.Retire:
-		return all
-	case !inTurn && len(suspects) > 0:
-		return suspects
-	}
-	return needed
 }
 
 // addShownMetrics adds the metrics that are printed but not judged.

@@ -21,13 +21,15 @@ import (
 // examineCases separates the usable pairs from the rest, counts the tests, and checks that the trials allow a fair one.
 func (j *judge) examineCases(allCases []pairing.PairedCase) (decided bool) {
 	s := j.spec
-	shared, notes, err := s.sharedCases(allCases)
+	shared, notes, err := s.sharedCases(j.listScouts(allCases))
 	j.Notes = append(j.Notes, notes...)
 	var cases []runrecord.Case
 	for _, c := range shared {
 		e := s.examine(c)
 		j.cases, j.Dropped, cases = append(j.cases, e), append(j.Dropped, e.drops), append(cases, c.Case)
-		j.Tests += len(e.gated) - len(s.withoutAdded(e.gated))
+		if !e.isScout {
+			j.Tests += len(e.gated) - len(s.withoutAdded(e.gated))
+		}
 	}
 	if err == nil {
 		var main int
@@ -85,27 +87,16 @@ func measuringChanged(e examinedCase) bool {
 	return slices.ContainsFunc(e.validPairs, func(p *pairing.Pair) bool { return !p.MeasuredAlike(e.gated...) })
 }
 
-// checkMachineSpeed requires that the machine was equally fast for base and head. The evidence comes
-// from sentinels, fixed workloads that run next to each trial. Unless Spec.SentinelOptional is set, enough
-// pairs must have one.
+// checkMachineSpeed requires that the machine was equally fast for base and head, in the sessions of releases that ran sentinels,
+// fixed workloads, next to each trial.
 func (j *judge) checkMachineSpeed() (decided bool) {
-	readings, missing, pairs := sentinelReadings(j.cases)
+	readings := sentinelReadings(j.cases)
 	for _, probe := range slices.Sorted(maps.Keys(readings)) {
 		r := j.spec.testSentinel(probe, readings[probe])
 		j.Sentinels = append(j.Sentinels, r)
 		if r.SpeedChanged {
 			j.Outcome, j.Reasons, decided = Inconclusive, append(j.Reasons, r.reason()), true
 		}
-	}
-	if decided || !j.spec.exceedsMaxDropped(missing, pairs) {
-		return decided
-	}
-	unchecked := Reason{Code: CodeMachine}.Saying("%d of %d pairs have no speed check of the machine, "+
-		"so a change of the machine would go unnoticed", missing, pairs)
-	if j.spec.SentinelOptional {
-		j.Notes = append(j.Notes, unchecked)
-	} else if decided = j.Outcome != Continue || j.ended || pairs >= min(patientPairs, j.spec.MaxPairs); decided {
-		j.cannotJudge(unchecked)
 	}
 	return decided
 }
@@ -163,6 +154,7 @@ type armTrial struct {
 	*runrecord.Record
 	arm      string
 	caseName string
+	ofScout  bool
 	gated    []runrecord.Metric // the metrics that the gate judges in this case
 }
 
@@ -172,10 +164,10 @@ func validTrials(cases []examinedCase) []armTrial {
 	for _, e := range cases {
 		for _, p := range e.pairs {
 			if pairing.IsValid(p.Base) {
-				trials = append(trials, armTrial{Record: p.Base, arm: pairing.Base, caseName: e.paired.Name, gated: e.gated})
+				trials = append(trials, armTrial{Record: p.Base, arm: pairing.Base, caseName: e.paired.Name, gated: e.gated, ofScout: e.isScout})
 			}
 			if pairing.IsValid(p.Head) {
-				trials = append(trials, armTrial{Record: p.Head, arm: pairing.Head, caseName: e.paired.Name, gated: e.gated})
+				trials = append(trials, armTrial{Record: p.Head, arm: pairing.Head, caseName: e.paired.Name, gated: e.gated, ofScout: e.isScout})
 			}
 		}
 	}
@@ -236,7 +228,7 @@ func (s *Spec) differentMetrics(trials []armTrial) (reasons []Reason) {
 	seen := map[[3]string]bool{} // many trials have the same case
 	for _, t := range trials {
 		id := [3]string{t.caseName, t.arm, t.Case.Key}
-		if !seen[id] && !slices.Equal(withoutMemory(s.mainMetrics(&t.Case)), withoutMemory(s.withoutAdded(t.gated))) {
+		if !seen[id] && !t.ofScout && !slices.Equal(withoutMemory(s.mainMetrics(&t.Case)), withoutMemory(s.withoutAdded(t.gated))) {
 			reasons = append(reasons, Reason{Code: CodeUnusable, Case: t.caseName}.Saying(
 				"%s measured a case with other metrics (%s)", Role(t.arm == pairing.Head), t.Case.Key))
 		}

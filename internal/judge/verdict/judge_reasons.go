@@ -39,7 +39,7 @@ func (j *judge) finish() {
 				"the server has two speeds: in %d of %d pairs, %s is about %s on one side or the other, at less CPU time for each message",
 				apart, len(e.validPairs), e.mainMetric(), contrast.By(ratio).Words()))
 		}
-		if j.Outcome != Fail && !e.open && len(e.pairs) < j.Pairs {
+		if j.Outcome != Fail && !e.open && !e.scouted && len(e.pairs) < j.Pairs {
 			j.Retired = append(j.Retired, Retired{Case: e.paired.Name, Look: slices.Index(s.Looks, len(e.pairs)) + 1, Pairs: len(e.pairs)})
 		}
 	}
@@ -47,12 +47,17 @@ func (j *judge) finish() {
 	j.addLimitReasons()
 	j.addSlowModeReasons()
 	j.concludeObscured()
+	j.concludeScouts()
 	if j.Outcome == Pass && len(j.Metrics) == 0 {
 		j.cannotJudge(Reason{Code: CodeUnusable}.Saying("nothing to judge: %s and %s have no judged metric in common", BaseSide, HeadSide))
 	}
 	if j.Outcome == Pass {
-		j.Covered = coveredBy(j.cases)
-		text := fmt.Sprintf("all %d metrics are significantly within their pass margins, each at level %.3g", len(j.Metrics), s.Alpha)
+		j.Covered = coveredBy(j.provedCases())
+		proved := slices.DeleteFunc(slices.Clone(j.Metrics), func(r MetricResult) bool { return r.Scouted })
+		text := fmt.Sprintf("all %d metrics are significantly within their pass margins, each at level %.3g", len(proved), s.Alpha)
+		if scouted := len(j.Metrics) - len(proved); scouted > 0 {
+			text += fmt.Sprintf("; of %d more, none looks worse", scouted)
+		}
 		if j.NotJudged > 0 {
 			text += fmt.Sprintf("; %d more could not be judged", j.NotJudged)
 		}
@@ -69,7 +74,7 @@ func (j *judge) endUndecided() {
 		j.cannotJudge(Unusable(errors.New("measuring ended before the first valid pair")))
 	} else if j.Rest != nil {
 		j.Reasons = append(j.Reasons, Reason{Code: CodeEnded}.Saying("measuring ended with %d of %s still open",
-			len(j.Rest.Cases), phrase.Count(len(j.cases), "case")))
+			len(j.Rest.Cases), phrase.Count(len(j.cases)+len(j.unmeasuredScouts()), "case")))
 	}
 	for i := range j.cases {
 		e := &j.cases[i]
@@ -119,6 +124,8 @@ func (j *judge) addMetricReasons() {
 func (r *MetricResult) whyOpen() string {
 	atMost := float64(r.AtMost)
 	switch {
+	case r.looksWorse:
+		return "it looks worse, and the pairs are too few to fail or to clear it"
 	case math.IsInf(atMost, 1):
 		return "too few pairs to show a bound"
 	case r.N < stat.FewestPairs:
@@ -198,7 +205,8 @@ var trialWarnings = []struct {
 
 func tooShortForRate(t armTrial) bool {
 	grade := runsize.Grade(t.SizeGrade)
-	return grade == runsize.GradeUndersized || grade == runsize.GradeBufferAbsorbed
+	shortOnPurpose := t.ofScout
+	return grade == runsize.GradeUndersized && !shortOnPurpose || grade == runsize.GradeBufferAbsorbed
 }
 
 // coveredBy lists what the cases have put a server through: their kinds of run, and the most of each ingredient.

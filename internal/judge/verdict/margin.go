@@ -57,7 +57,8 @@ func (ms Margins) String() string {
 }
 
 // Guard names a metric that varies too much between equal servers to be proved within its pass margin in the time that a gate
-// has. It fails like any other, but passes once it is shown to be less than twice as bad.
+// has. It fails like any other, but holds a pass up only while it looks worse. Without Spec.Scouting, it must be shown to be less
+// than twice as bad.
 type Guard struct {
 	Metric runrecord.Metric `json:"metric"`
 	Where  []string         `json:"where,omitempty"` // as in Limit

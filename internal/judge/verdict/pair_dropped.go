@@ -21,6 +21,8 @@ type examinedCase struct {
 	validPairs []*pairing.Pair    // the pairs that were not dropped
 	drops      CaseDrops          // why the other pairs were dropped
 	invalid    pairing.Losses
+	isScout    bool // it is one of Spec.Scouts
+	scouted    bool // and need not be proved
 
 	// What a judge has found.
 	open     bool     // something in it has neither passed nor failed
@@ -34,7 +36,7 @@ func (e *examinedCase) mainMetric() runrecord.Metric { return e.paired.Case.Comp
 
 // examine checks the pairs of a case, not counting the warm-up pair.
 func (s *Spec) examine(c *pairing.PairedCase) examinedCase {
-	e := examinedCase{paired: c, pairs: c.Complete(), gated: s.gatedIn(c)}
+	e := examinedCase{paired: c, pairs: c.Complete(), gated: s.gatedIn(c), isScout: s.isScout(c.Case.Key), scouted: s.OnlyScouts(&c.Case)}
 	e.drops = CaseDrops{Case: c.Name, Pairs: len(e.pairs)}
 	var invalidInHead stat.Blocks
 	for _, p := range e.pairs {
@@ -70,6 +72,9 @@ func (s *Spec) weigh(e *examinedCase, l pairing.Losses) (flaw, hopeless bool) {
 
 // addDropFlaw weighs the dropped pairs of a case, once e.open says what the others have shown.
 func (j *judge) addDropFlaw(e *examinedCase) {
+	if e.scouted && !e.open && len(e.validPairs) > 0 { // of so few pairs, a single one would be too many
+		return
+	}
 	s := j.spec
 	flaw, hopeless := s.weigh(e, e.invalid)
 	irreplaceable := e.open && s.isExhausted(e) && s.exceedsMaxDropped(e.invalid.Lost, len(e.pairs))

@@ -4,8 +4,66 @@ import (
 	"math"
 	"time"
 
+	"felix/internal/judge/scout"
 	"felix/internal/judge/stat"
 )
+
+// wanted returns the cases that should get the next pairs.
+func (j *judge) wanted() []string {
+	s := j.spec
+	var all, needed []string
+	for i := range j.cases {
+		e := &j.cases[i]
+		if s.isExhausted(e) || e.scouted && !e.open {
+			continue
+		}
+		all = append(all, e.paired.Name)
+		if !s.mayEnd(e, false) || (e.open || e.lingers) && !j.failed {
+			needed = append(needed, e.paired.Name)
+		}
+	}
+	scouts := j.unmeasuredScouts()
+	switch inTurn := len(s.Looks) > 0 || s.Early > 0 || j.comparisons > 1; {
+	case j.failed || len(needed)+len(scouts) == 0:
+		return needed
+	case !s.Retire:
+		return append(all, scouts...)
+	case inTurn:
+		return append(needed, scouts...)
+	}
+	if first := j.mostUrgent(); len(first) > 0 {
+		return first
+	}
+	return needed
+}
+
+// mostUrgent returns the cases that go before all others. The one that looks worst goes alone: it needs its pairs whatever the others
+// show, and if it fails, they need none. But the scouts go before a small regression, which one of them may show as a large one.
+func (j *judge) mostUrgent() []string {
+	const large = 3 // pass margins
+	scouts := j.unmeasuredScouts()
+	for i := range j.cases { // scouts that share their servers also share those of their second pairs
+		if e := &j.cases[i]; e.scouted && e.open && len(e.pairs) < scout.AgreeingPairs && scout.SharesServer(e.paired) {
+			scouts = append(scouts, e.paired.Name)
+		}
+	}
+	worst, most := "", 0.0
+	for i := range j.Metrics {
+		r, e := &j.Metrics[i], j.caseNamed(j.Metrics[i].Case)
+		margins := math.Log1p(float64(r.Worse)) / math.Log1p(r.PassMargin)
+		suspect := margins > large || margins > 1 && len(scouts) == 0
+		if e.scouted {
+			suspect = len(scouts) == 0 || !scout.SharesServer(e.paired)
+		}
+		if suspect && r.Outcome == Continue && !j.spec.hasWaitedFor(e) && margins > most {
+			worst, most = r.Case, margins
+		}
+	}
+	if worst == "" {
+		return scouts
+	}
+	return []string{worst}
+}
 
 // Rest estimates what an undecided gate still needs.
 type Rest struct {
@@ -19,12 +77,16 @@ func (j *judge) rest() *Rest {
 	var rest Rest
 	for i := range j.cases {
 		e := &j.cases[i]
-		isDone := !e.open && (!e.lingers || j.ended) && j.spec.mayStop(len(e.pairs), j.ended)
+		isDone := !e.open && (!e.lingers || j.ended) && j.spec.mayEnd(e, j.ended)
 		if isDone || j.spec.isExhausted(e) {
 			continue
 		}
 		more := j.likelyPairs(e) - len(e.pairs)
 		rest.Cases, rest.Pairs, rest.Time = append(rest.Cases, e.paired.Name), rest.Pairs+more, rest.Time+time.Duration(more)*e.paired.PairTime()
+	}
+	if scouts := j.unmeasuredScouts(); len(j.cases) > 0 { // each takes about as long as the latest case
+		rest.Cases, rest.Pairs = append(rest.Cases, scouts...), rest.Pairs+len(scouts)
+		rest.Time += time.Duration(len(scouts)) * j.cases[len(j.cases)-1].paired.PairTime()
 	}
 	if rest.Pairs == 0 {
 		return nil
@@ -34,12 +96,15 @@ func (j *judge) rest() *Rest {
 
 // likelyPairs estimates how many pairs a case will have when it is decided, if its metrics go on as they have begun.
 func (j *judge) likelyPairs(e *examinedCase) int {
-	const usualInSlices = 9 // a sustained rate is noisy, which one pair does not show
+	const usualInSlices = 9                                   // a sustained rate is noisy, which one pair does not show
+	if e.scouted && len(e.validPairs) < scout.AgreeingPairs { // most suspicions end there
+		return len(e.pairs) + 1
+	}
 	s := j.spec
 	toPass, toFail := 0.0, math.Inf(1)
 	for i := range j.Metrics {
 		r := &j.Metrics[i]
-		if r.Case != e.paired.Name || r.Outcome == Pass {
+		if r.Case != e.paired.Name || r.Outcome == Pass || r.Scouted && !r.looksWorse {
 			continue
 		}
 		if r.N < 2 {

@@ -1,8 +1,12 @@
 package verdict
 
 import (
+	"slices"
+
+	"felix/internal/judge/pairing"
 	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
 )
 
 // Scout says what has become of one of Spec.Scouts.
@@ -17,4 +21,116 @@ type Scout struct {
 	Metrics []MetricResult `json:"metrics,omitempty"`
 	// Unseen lists its metrics that the trials lack, or that may come from the bench.
 	Unseen []runrecord.Metric `json:"unseen,omitempty"`
+}
+
+func (s *Spec) isScout(key string) bool {
+	return slices.ContainsFunc(s.Scouts, func(l scout.Load) bool { return slices.Contains(l.Keys, key) })
+}
+
+// OnlyScouts reports whether the gate scouts the case, and does not prove it.
+func (s *Spec) OnlyScouts(c *runrecord.Case) bool { return s.Scouting && s.isScout(c.Key) }
+
+// marginOf is marginIn for a case that may be a scout.
+func (s *Spec) marginOf(e *examinedCase, m runrecord.Metric) Margin {
+	if !e.isScout {
+		return s.marginIn(e.paired.Case.Key, m)
+	}
+	own, ok := s.Margins[m]
+	if !ok {
+		own = Margin{Fail: s.FailMargin, Pass: s.PassMargin}
+	}
+	fail, pass := scout.LeastMargins(&e.paired.Case.Case, m)
+	return Margin{Fail: max(own.Fail, fail), Pass: max(own.Pass, pass)}
+}
+
+// bearingEvidence returns the cases whose faults and anomalies count.
+func (s *Spec) bearingEvidence(cases []pairing.PairedCase) []pairing.PairedCase {
+	return slices.DeleteFunc(slices.Clone(cases), func(c pairing.PairedCase) bool {
+		return s.isScout(c.Case.Key) && scout.WhyLeftOut(&c) != "" && !scout.HasOwnFault(&c)
+	})
+}
+
+// listScouts begins j.Scouts, and returns the cases without the scouts that have nothing to test.
+func (j *judge) listScouts(all []pairing.PairedCase) []pairing.PairedCase {
+	all = slices.Clone(all)
+	for _, load := range j.spec.Scouts {
+		listed := Scout{Name: load.Name, Case: load.Case}
+		if i := slices.IndexFunc(all, func(c pairing.PairedCase) bool { return c.Name == load.Case }); i >= 0 {
+			listed.Pairs = len(all[i].Complete())
+			if why := scout.WhyLeftOut(&all[i]); why != "" {
+				listed.State, listed.Why = scout.LeftOut, pairing.Base+": "+why
+			}
+			if listed.Pairs == 0 || listed.State == scout.LeftOut {
+				all = slices.Delete(all, i, i+1)
+			}
+		}
+		j.Scouts = append(j.Scouts, listed)
+	}
+	return all
+}
+
+// unmeasuredScouts returns the cases of the scouts that have not had a pair.
+func (j *judge) unmeasuredScouts() (cases []string) {
+	for i := range j.Scouts {
+		if j.Scouts[i].Pairs == 0 {
+			cases = append(cases, j.Scouts[i].Case)
+		}
+	}
+	return cases
+}
+
+func (j *judge) scoutOf(e *examinedCase) *Scout {
+	return &j.Scouts[slices.IndexFunc(j.Scouts, func(s Scout) bool { return s.Case == e.paired.Name })]
+}
+
+// isSeen is isJudgeable for a scout, which does without a metric that most of its pairs lack.
+func (j *judge) isSeen(e *examinedCase, pv *pairedValues) bool {
+	switch {
+	case 2*pv.Lost <= pv.Offered && whyStalePeak(e, pv.metric) == "":
+		return true
+	case e.scouted:
+		j.scoutOf(e).Unseen = append(j.scoutOf(e).Unseen, pv.metric)
+	default:
+		j.NotJudged++
+		j.Notes = append(j.Notes, Reason{Code: CodeNotJudged, Case: pv.caseName, Metric: pv.metric}.Saying(
+			"%s: most pairs lack it, or it may come from the bench", pv.metric))
+	}
+	return false
+}
+
+// concludeScouts says what has become of the scouts, and takes those that are clear out of what the gate has proved.
+func (j *judge) concludeScouts() {
+	if !j.spec.Scouting {
+		j.Scouts = slices.DeleteFunc(j.Scouts, func(s Scout) bool { return s.Pairs > 0 && s.State != scout.LeftOut })
+	}
+	for i := range j.cases {
+		e := &j.cases[i]
+		if !e.scouted || len(e.validPairs) == 0 {
+			continue
+		}
+		listed, isOwn := j.scoutOf(e), func(r MetricResult) bool { return r.Case == e.paired.Name }
+		own := slices.DeleteFunc(slices.Clone(j.Metrics), func(r MetricResult) bool { return !isOwn(r) })
+		switch {
+		case len(own) == 0:
+			listed.State, listed.Why = scout.LeftOut, "none of its metrics can be judged"
+		case !slices.ContainsFunc(own, func(r MetricResult) bool { return r.Outcome != Pass }):
+			listed.State, listed.Metrics = scout.Clear, own
+			j.Metrics, j.Shown = slices.DeleteFunc(j.Metrics, isOwn), slices.DeleteFunc(j.Shown, isOwn)
+		case len(e.validPairs) < scout.AgreeingPairs:
+			listed.State = scout.Suspected
+		default:
+			listed.State = scout.Promoted
+		}
+	}
+	if n := len(j.unmeasuredScouts()); n > 0 && j.Outcome == Inconclusive {
+		j.Reasons = append(j.Reasons, Reason{Code: CodeOpen}.Saying("%s had no pair", phrase.Count(n, "scout")))
+		if j.Inconclusive == PassInconclusive {
+			j.Inconclusive = Neutral
+		}
+	}
+}
+
+// provedCases returns the cases that are not only scouted.
+func (j *judge) provedCases() []examinedCase {
+	return slices.DeleteFunc(slices.Clone(j.cases), func(e examinedCase) bool { return e.scouted })
 }

@@ -32,10 +32,9 @@ func (r *SentinelResult) reason() Reason {
 }
 
 // sentinelReadings pools the readings of all valid pairs by probe. It mixes the benchmark cases,
-// because they all ran on one machine. It also returns how many pairs it considered, and how many of
-// them have neither a probe with both readings nor a speed of their own.
-func sentinelReadings(cases []examinedCase) (byProbe map[string]*pairing.Values, missing, pairs int) {
-	byProbe = map[string]*pairing.Values{}
+// because they all ran on one machine.
+func sentinelReadings(cases []examinedCase) map[string]*pairing.Values {
+	byProbe := map[string]*pairing.Values{}
 	var all []*pairing.Pair
 	for i := range cases {
 		all = append(all, cases[i].validPairs...)
@@ -46,19 +45,15 @@ func sentinelReadings(cases []examinedCase) (byProbe map[string]*pairing.Values,
 	for _, p := range all {
 		// Trials that ran at the same time share one reading. The resulting ratio of 1 would
 		// hide a change that the other pairs show.
-		if p.Base.Together != nil && p.Head.Together != nil {
-			continue
-		}
-		pairs++
-		if added := addReadings(byProbe, p.Sentinels); added == 0 && (p.Base.Speed == nil || p.Head.Speed == nil) {
-			missing++
+		if p.Base.Together == nil || p.Head.Together == nil {
+			addReadings(byProbe, p.Sentinels)
 		}
 	}
-	return byProbe, missing, pairs
+	return byProbe
 }
 
-// addReadings adds each sentinel that has both readings to byProbe, and returns how many it added.
-func addReadings(byProbe map[string]*pairing.Values, sentinels []pairing.Sentinel) (added int) {
+// addReadings adds each sentinel that has both readings to byProbe.
+func addReadings(byProbe map[string]*pairing.Values, sentinels []pairing.Sentinel) {
 	for _, s := range sentinels {
 		if !stat.Positive(s.Base) || !stat.Positive(s.Head) {
 			continue
@@ -67,9 +62,7 @@ func addReadings(byProbe map[string]*pairing.Values, sentinels []pairing.Sentine
 			byProbe[s.Name] = &pairing.Values{Inverted: true} // the readings are speeds
 		}
 		byProbe[s.Name].Add(pairing.Value{Figure: s.Base}, pairing.Value{Figure: s.Head})
-		added++
 	}
-	return added
 }
 
 // testSentinel tests both directions, because a machine that was faster for head also distorts the comparison.

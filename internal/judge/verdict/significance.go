@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/scout"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
@@ -22,12 +23,19 @@ type pairedValues struct {
 
 // valuesOf reads a metric from the valid pairs of a case.
 func valuesOf(e *examinedCase, m runrecord.Metric) pairedValues {
-	return pairedValues{pairing.Judged(e.validPairs, m), e.paired.Name, e.paired.Case.Key, m}
+	read := pairing.Judged
+	if e.isScout {
+		read = scout.Values
+	}
+	return pairedValues{read(e.validPairs, m), e.paired.Name, e.paired.Case.Key, m}
 }
 
 // isJudgeable reports whether enough valid pairs of a case have the metric. If not, it adds a flaw to the case, or only a note if
 // s.AllowMissing names the metric or the server does not allow to measure it.
 func (j *judge) isJudgeable(e *examinedCase, pv *pairedValues) bool {
+	if e.isScout {
+		return j.isSeen(e, pv)
+	}
 	m, info := pv.metric, pv.metric.Info()
 	about := Reason{Code: CodeNotJudged, Case: pv.caseName, Metric: m}
 	missing, hopeless := j.spec.weigh(e, pv.Losses)
@@ -96,13 +104,15 @@ func (s *Spec) mayBeMissing(caseName string, m runrecord.Metric) bool {
 // testMetric returns a result with margins and p-values. The caller must then correct these for the number of tests.
 func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	r := pv.untestedResult()
-	r.test, r.Guard = stat.NewSequence(pv.Changes()), s.isGuard(pv.key, pv.metric.Plain())
+	changes, guard := pv.Changes(), !e.isScout && s.isGuard(pv.key, pv.metric.Plain())
+	r.Scouted = s.Scouting && (e.isScout || guard || pv.metric != pv.metric.Plain())
+	r.test, r.Guard = stat.NewSequence(changes), guard && !r.Scouted
 	r.forPass = r.test
 	if quieter := pairing.SustainedByBusyTime(e.validPairs, pv.metric); quieter != nil {
 		r.forPass = stat.NewSequence(quieter)
 	}
 	// A noise floor is the noise of one pair. It raises only the fail margin, and the less the more pairs there are.
-	margin, floor := s.marginIn(pv.key, pv.metric), s.NoiseFloor.At(pv.caseName, pv.metric)
+	margin, floor := s.marginOf(e, pv.metric), s.NoiseFloor.At(pv.caseName, pv.metric)
 	test := func(margin Margin) {
 		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
 		r.PWorseRaw, r.PLess = Number(r.test.FarAbove(math.Log1p(margin.Fail))), Number(r.forPass.Below(math.Log1p(margin.Pass)))
@@ -115,6 +125,7 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 			test(Margin{Fail: w.Ceiling, Pass: max(w.Ceiling, margin.Pass)})
 		}
 	}
+	r.looksWorse = r.Scouted && scout.LooksWorse(changes, r.FailMargin, r.PassMargin)
 	return r
 }
 

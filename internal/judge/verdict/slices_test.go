@@ -29,6 +29,7 @@ func TestHiddenBufferHasItsOwnMetric(t *testing.T) {
 			plain := verdict.Gate(verdict.Spec{}, g.Cases).Metrics[0]
 			v, _ := drive(t, verdict.Spec{}, g.InSlices(tt.base, tt.head, 0.02, 31, rand.New(rand.NewPCG(1, 2))).Cases)
 			outcome(t, v, tt.want)
+			outcome(t, replayed(verdict.Spec{Scouting: true}, g.Cases), tt.want)
 			if tt.want == verdict.Fail {
 				mentions(t, v.Reasons, "slower", "sustained is")
 			}

@@ -54,18 +54,15 @@ type Spec struct {
 	// Retire ends the measuring of a case once it has passed. Otherwise all cases go on while any is open.
 	Retire bool `json:"retire,omitempty"`
 
-	// Patient and Overtime are in the sessions of releases that judged by a timetable. They are read, but have no effect.
-	Patient  bool `json:"patient,omitempty"`
-	Overtime bool `json:"overtime,omitempty"`
+	// These are in the sessions of releases that judged by a timetable, or demanded the speed of the machine. They are read, but have no effect.
+	Patient          bool `json:"patient,omitempty"`
+	Overtime         bool `json:"overtime,omitempty"`
+	SentinelOptional bool `json:"sentinel_optional"`
 
 	AllowMissing []string       `json:"allow_missing"`   // metrics or cases that are skipped if one version lacks them
 	Inconclusive OnInconclusive `json:"on_inconclusive"` // exit code policy for an inconclusive gate; default Neutral
 	Waivers      []Waiver       `json:"waivers"`         // accepted regressions
 	NoiseFloor   NoiseFloor     `json:"noise_floor"`     // a metric's fail margin is never below the noise of its estimate
-
-	// SentinelOptional lets the gate judge even if too many pairs lack a sentinel, a measurement of the machine's own
-	// speed. By default the gate refuses, because a change of the machine would go unnoticed.
-	SentinelOptional bool `json:"sentinel_optional"`
 
 	// Now is the current time, used to check whether waivers have expired. It is required only with Waivers.
 	Now time.Time `json:"now"`
@@ -169,6 +166,8 @@ func (s *Spec) margin(m runrecord.Metric) Margin {
 // not among them, because only the trials tell whether they can be judged. It fails if a case has no gated metric, or if a limit
 // applies to no case.
 func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
+	cases = slices.DeleteFunc(slices.Clone(cases), func(c runrecord.Case) bool { return s.isScout(c.Key) })
+	tests = len(s.Scouts) * scout.MaxMetrics
 	for i := range cases {
 		n := len(s.withoutAdded(s.Gated(&cases[i])))
 		if n == 0 {
@@ -183,7 +182,7 @@ func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
 // Gated returns the metrics that the gate judges in the case: its GatedMetrics, and what s.Acks, s.ServerCPU and s.Memory add.
 func (s *Spec) Gated(c *runrecord.Case) []runrecord.Metric {
 	gated := s.mainMetrics(c)
-	if s.isOnCost(c.Key) && len(s.Metrics) == 0 {
+	if s.isScout(c.Key) || s.isOnCost(c.Key) && len(s.Metrics) == 0 {
 		return gated
 	}
 	if ack := runrecord.AckP50; len(gated) > 0 && s.adds(ack) && ack.Info().Meaningful(c) {

@@ -32,7 +32,7 @@ func dropSpeed(_ int, p *pairing.Pair) { p.Base.Speed, p.Head.Speed = nil, nil }
 
 // The load of head can move the speed check, which must then neither hide a regression nor make one.
 func TestSpeedCheckDecidesNothing(t *testing.T) {
-	spec := verdict.Spec{SentinelOptional: true}
+	spec := verdict.Spec{}
 	for _, d := range []float64{0, math.Log(1.1), 0.3} {
 		for _, load := range []float64{-0.07, -0.02, -0.01, 0.01, 0.02, 0.07} {
 			g := onRestlessMachine(rand.New(rand.NewPCG(1, 2)), 20, d, load)
@@ -43,12 +43,6 @@ func TestSpeedCheckDecidesNothing(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestPairsNeedASpeed(t *testing.T) {
-	g := onRestlessMachine(rand.New(rand.NewPCG(1, 2)), 30, 0.3, 0.15)
-	outcome(t, verdict.Gate(verdict.Spec{}, g.Cases), verdict.Fail)
-	outcome(t, verdict.Gate(verdict.Spec{}, g.Each(dropSpeed).Cases), verdict.CannotJudge)
 }
 
 func TestErrorRatesWhenHeadMovesTheSpeedCheck(t *testing.T) {

@@ -45,6 +45,11 @@ func (s *Spec) mayStop(pairs int, ended bool) bool {
 	return slices.Contains(s.Looks, pairs) || ended && pairs > s.FirstStop()
 }
 
+// mayEnd is mayStop for a case that may be only scouted, and then has no looks.
+func (s *Spec) mayEnd(e *examinedCase, ended bool) bool {
+	return e.scouted || s.mayStop(len(e.pairs), ended)
+}
+
 // FirstStop returns the fewest pairs with which a case can pass. The spec must come from Resolve.
 func (s *Spec) FirstStop() int {
 	if len(s.Looks) > 0 && s.Early == 0 {

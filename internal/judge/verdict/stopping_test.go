@@ -100,8 +100,9 @@ func TestWhenCasesStop(t *testing.T) {
 		pairs  []int
 	}{
 		{"equal", nil, ratios{}, verdict.Pass, []int{6, 6, 6, 6}},
-		{"one case much slower", nil, ratios{2: {2}}, verdict.Fail, []int{2, 2, 5, 2}},
-		{"one case 15 % slower", nil, ratios{2: {1.15}}, verdict.Fail, []int{2, 2, 7, 2}},
+		{"one case much slower", nil, ratios{2: {2}}, verdict.Fail, []int{1, 1, 5, 1}},
+		{"all slower, and the worst goes alone", nil, ratios{{20}, {70}, {5}, {9}}, verdict.Fail, []int{1, 5, 1, 1}},
+		{"one case 15 % slower", nil, ratios{2: {1.15}}, verdict.Fail, []int{1, 1, 7, 1}},
 		{"one case between its margins", nil, ratios{2: {1.07}}, verdict.Fail, []int{6, 6, 10, 6}},
 		{"one case a little faster", nil, ratios{2: {0.93}}, verdict.Pass, []int{6, 6, 10, 6}},
 		{"looks", looks, ratios{}, verdict.Pass, []int{12, 12, 12, 12}},
@@ -211,10 +212,14 @@ func TestGuards(t *testing.T) {
 		for i, p := range g.Cases[tt.caseIndex].Pairs {
 			pairtest.Set(p.Head, 0, math.Log(tt.ratio)+0.4*float64(i%2*2-1))
 		}
-		v := verdict.Gate(builtInSpec(t), g.Cases)
-		outcome(t, v, tt.want)
-		if guards := slices.DeleteFunc(v.Metrics, func(m verdict.MetricResult) bool { return !m.Guard }); len(guards) != 2 {
-			t.Errorf("%d guards, want 2", len(guards))
+		spec := builtInSpec(t)
+		for _, spec.Scouting = range []bool{true, false} {
+			v := verdict.Gate(spec, g.Cases)
+			outcome(t, v, tt.want)
+			ordinary := func(m verdict.MetricResult) bool { return m.Scouted != spec.Scouting || m.Guard == spec.Scouting }
+			if guards := slices.DeleteFunc(v.Metrics, ordinary); len(guards) != 2 {
+				t.Errorf("scouting %t: %d guards, want 2", spec.Scouting, len(guards))
+			}
 		}
 	}
 }
@@ -253,17 +258,12 @@ func TestImprovements(t *testing.T) {
 	}
 }
 
-// A machine that was faster for head, or may have been, makes head look better too.
+// A machine that was faster for head makes head look better too.
 func TestImprovementsNeedTheSpeedCheck(t *testing.T) {
-	for want, sentinels := range map[verdict.Outcome][]pairing.Sentinel{
-		verdict.CannotJudge:  nil,
-		verdict.Inconclusive: {{Name: "cpu", Base: 100, Head: 125}},
-	} {
-		g := quiet(ratios{{0.8}}).Each(func(_ int, p *pairing.Pair) { p.Sentinels = sentinels })
-		v := verdict.Gate(builtInSpec(t), g.Cases)
-		outcome(t, v, want)
-		if len(v.Improvements) > 0 {
-			t.Errorf("%v, but improved: %q", want, v.Improvements)
-		}
+	g := quiet(ratios{{0.8}}).Each(func(_ int, p *pairing.Pair) { p.Sentinels = []pairing.Sentinel{{Name: "cpu", Base: 100, Head: 125}} })
+	v := verdict.Gate(builtInSpec(t), g.Cases)
+	outcome(t, v, verdict.Inconclusive)
+	if len(v.Improvements) > 0 {
+		t.Errorf("improved: %q", v.Improvements)
 	}
 }

@@ -133,6 +133,7 @@ type MetricResult struct {
 
 	test           stat.Sequence // of the changes
 	forPass        stat.Sequence // the same, or of a quieter measure of them
+	looksWorse     bool          // by the scouts' rule, if it is Scouted
 	pBetterRaw     float64       // PBetter before the correction
 	pBetter, pMore Number        // see ArmMetric
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
 )
 
@@ -96,6 +97,7 @@ func unneededWaivers(s *Spec, metrics []MetricResult) (notes []Reason) {
 		k := slices.IndexFunc(metrics, func(r MetricResult) bool { return r.Case == w.Case && r.Metric == w.Metric })
 		switch {
 		case w.expiredAt(s.Now):
+		case k < 0 && slices.ContainsFunc(s.Scouts, func(l scout.Load) bool { return l.Case == w.Case }): // which has proved nothing
 		case k < 0:
 			notes = append(notes, Reason{}.Saying("waiver of %s: the gate does not judge this metric: remove the waiver", w.name()))
 		case metrics[k].Unneeded:

@@ -18,7 +18,8 @@ import (
 //	pair 1: xA xB yB yA
 //	pair 2: yA yB xB xA
 //
-// If servers stay up, a case runs a block of PerBlock pairs before the next case has its turn.
+// If servers stay up, a case runs a block of PerBlock pairs before the next case has its turn. The block of a scout is one pair,
+// and the scouts of a round follow each other, so that they can share their servers.
 type Pairs struct {
 	Arms     []*session.Arm // all arms must have the same number of cases
 	Pairs    int            // most pairs per case, not counting pair 0
@@ -26,6 +27,7 @@ type Pairs struct {
 	Seed     uint64         // seed of the random order
 	Only     []int          // indices of the cases to measure; nil = all. After may change it
 	PerBlock int            // pairs of a case in one block; 0 = 1
+	Scouting bool           // scouts have no pair 0, and run only when Only names them
 
 	// InTurns reports whether the trials of a pair in this case run concurrently and take turns
 	// publishing. If InTurns is nil, all trials run one after the other.
@@ -36,10 +38,11 @@ type Pairs struct {
 	// the highest pair that is complete. Returning false ends the session.
 	After func(pair int) bool
 
-	finished  map[trialKey]bool // trials that ended without being interrupted
-	begun     bool              // whether case and lastPair are set
-	caseIndex int               // that runs its block
-	lastPair  int               // of that block
+	finished    map[trialKey]bool // trials that ended without being interrupted
+	begun       bool              // whether case and lastPair are set
+	caseIndex   int               // that runs its block
+	sharesBlock bool              // another scout follows that one in the same round
+	lastPair    int               // of that block
 }
 
 // trialKey identifies one trial of the comparison.
@@ -58,7 +61,9 @@ func (p *Pairs) Next(done []session.Done) (t session.Trial, more bool) {
 	if !p.begun {
 		p.lastPair = -1
 		for caseIndex := range p.Arms[0].Grid.Cells {
-			p.lastPair = max(p.lastPair, p.OpenPair(caseIndex)-1)
+			if open := p.OpenPair(caseIndex); open > p.firstPair(caseIndex) {
+				p.lastPair = max(p.lastPair, open-1)
+			}
 		}
 	}
 	if p.lastPair >= p.First && p.After != nil && !p.After(p.lastPair) || !p.beginBlock() {
@@ -73,10 +78,10 @@ func (p *Pairs) beginBlock() bool {
 	block, behind := math.MaxInt, []int(nil)
 	for caseIndex := range cases {
 		open := p.OpenPair(caseIndex)
-		if open > p.Pairs || p.Only != nil && !slices.Contains(p.Only, caseIndex) {
+		if open > p.Pairs || (p.Only != nil || p.onlyScouts(caseIndex)) && !slices.Contains(p.Only, caseIndex) {
 			continue
 		}
-		if own := blockOf(open, size); own < block {
+		if own := blockOf(open, p.blockSize(caseIndex)); own < block {
 			block, behind = own, []int{caseIndex}
 		} else if own == block {
 			behind = append(behind, caseIndex)
@@ -85,26 +90,52 @@ func (p *Pairs) beginBlock() bool {
 	if len(behind) == 0 {
 		return false
 	}
+	scouts := slices.DeleteFunc(slices.Clone(behind), func(caseIndex int) bool { return !p.isScout(caseIndex) })
+	if p.sharesBlock && len(scouts) > 0 {
+		behind = scouts
+	}
 	order := shuffledCases(p.Seed, max(0, (block-1)*size+1), cases)
 	p.caseIndex = order[slices.IndexFunc(order, func(caseIndex int) bool { return slices.Contains(behind, caseIndex) })]
-	p.begun, p.lastPair = true, min(p.Pairs, block*size)
+	p.begun, p.lastPair = true, min(p.Pairs, block*p.blockSize(p.caseIndex))
+	p.sharesBlock = p.isScout(p.caseIndex) && len(scouts) > 1
 	return p.Before == nil || p.Before(p.caseIndex, p.OpenPair(p.caseIndex))
+}
+
+func (p *Pairs) isScout(caseIndex int) bool { return p.Arms[0].Grid.Cells[caseIndex].Scout }
+
+func (p *Pairs) onlyScouts(caseIndex int) bool { return p.Scouting && p.isScout(caseIndex) }
+
+func (p *Pairs) firstPair(caseIndex int) int {
+	if p.onlyScouts(caseIndex) {
+		return 1
+	}
+	return p.First
+}
+
+func (p *Pairs) blockSize(caseIndex int) int {
+	if p.isScout(caseIndex) {
+		return 1
+	}
+	return max(1, p.PerBlock)
 }
 
 // OpenPair returns the first pair that a case has not completed.
 func (p *Pairs) OpenPair(caseIndex int) int {
-	pair := p.First
+	pair := p.firstPair(caseIndex)
 	for p.isComplete(caseIndex, pair) {
 		pair++
 	}
 	return pair
 }
 
-// CompleteRounds returns the number of pairs that every case has completed, including the warm-up pair.
+// CompleteRounds returns the number of pairs that every case has completed, including the warm-up pair. Those that are only
+// scouted do not count.
 func (p *Pairs) CompleteRounds() int {
 	rounds := math.MaxInt
 	for caseIndex := range p.Arms[0].Grid.Cells {
-		rounds = min(rounds, p.OpenPair(caseIndex)-p.First)
+		if !p.onlyScouts(caseIndex) {
+			rounds = min(rounds, p.OpenPair(caseIndex)-p.First)
+		}
 	}
 	return rounds
 }
@@ -124,9 +155,9 @@ func (p *Pairs) nextTrial() (t session.Trial) {
 			Attempt:  1,
 			Attempts: 1,
 			Pair:     pair,
-			Block:    blockOf(pair, p.PerBlock),
+			Block:    blockOf(pair, p.blockSize(caseIndex)),
 
-			EndsBlock: pair == p.lastPair,
+			EndsBlock: pair == p.lastPair && !p.sharesBlock,
 		})
 	}
 	t = left[0]
@@ -164,7 +195,7 @@ func (p *Pairs) CompletePairs(done []session.Done) int {
 	p.indexFinished(done)
 	n := 0
 	for caseIndex := range p.Arms[0].Grid.Cells {
-		n += p.OpenPair(caseIndex) - p.First
+		n += p.OpenPair(caseIndex) - p.firstPair(caseIndex)
 	}
 	return n
 }

@@ -14,15 +14,23 @@ type Estimate struct {
 	model *grid.DurationModel
 	arms  sides
 	done  []session.Done
+
+	onlyScouts func(caseIndex int) bool
 }
 
 // Estimate returns the estimate for the present plan.
-func (x *Experiment) Estimate() Estimate { return Estimate{x.opts, x.Model, x.arms, x.Done} }
+func (x *Experiment) Estimate() Estimate {
+	return Estimate{x.opts, x.Model, x.arms, x.Done, x.onlyScouts}
+}
 
-// TimeFor estimates how long the given number of pairs and any warm-up pair take for all cases.
+// TimeFor estimates how long the given number of pairs and any warm-up pair take for all cases, with one pair of each scout.
 func (e Estimate) TimeFor(pairs int) (total time.Duration) {
 	for caseIndex := range e.arms[0].Grid.Cells {
-		total += time.Duration(pairs+1-e.opts.firstPair) * e.pairTime(caseIndex)
+		own := pairs + 1 - e.opts.firstPair
+		if e.onlyScouts(caseIndex) {
+			own = 1
+		}
+		total += time.Duration(own) * e.pairTime(caseIndex)
 	}
 	return total
 }
@@ -31,7 +39,7 @@ func (e Estimate) TimeFor(pairs int) (total time.Duration) {
 func (e Estimate) pairTime(caseIndex int) (total time.Duration) {
 	for _, a := range e.arms {
 		total += e.trialTime(a, caseIndex)
-		if e.opts.blockPairs() > 1 {
+		if e.opts.blockPairs() > 1 && !a.Grid.Cells[caseIndex].Scout {
 			total += session.ServerWarmUp(&a.Grid.Cells[caseIndex]) / time.Duration(e.opts.blockPairs())
 		}
 	}
@@ -70,7 +78,7 @@ func (e Estimate) profilingTime(caseIndex int) time.Duration {
 func (e Estimate) profiledPairTime(caseIndex int) time.Duration {
 	c := &e.arms[0].Grid.Cells[caseIndex]
 	trial := e.opts.Cooldown + e.model.Trial(c)
-	if !c.Case.MeasuresThroughput() {
+	if !c.Case.MeasuresThroughput() || c.Scout {
 		trial += profiledTime
 	}
 	const trialsPerPair = 2

@@ -39,6 +39,8 @@ type Experiment struct {
 	bench    benchChoice
 	fitted   []string // see gate.Experiment.Fitted
 
+	refusedScouts []verdict.Scout
+
 	// The state of the run.
 	design      *design.Pairs    // decides which trial comes next
 	Description *gate.Experiment // saved as ab.json, so that the session can be resumed and judged again
@@ -145,7 +147,7 @@ func (x *Experiment) dryRun() (err error) {
 		return err
 	}
 	x.mode.writePlan(x.Stdout)
-	for _, note := range x.fitted {
+	for _, note := range x.changesOfPlan() {
 		x.Log(note)
 	}
 	if unchecked {

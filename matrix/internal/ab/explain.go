@@ -216,7 +216,7 @@ func (x explainer) profiledArms(caseIndex int, base, head string) []*session.Arm
 // unchanged. Throughput trials are long enough already.
 func (x explainer) longerTrialFlags(caseIndex int) []string {
 	c := &x.arms[0].Grid.Cells[caseIndex]
-	if c.Cost && c.Sizes.Duration > 0 && c.Sizes.Duration < profiledTime {
+	if (c.Cost || c.Scout) && c.Sizes.Duration > 0 && c.Sizes.Duration < profiledTime {
 		return []string{"--duration", profiledTime.String()}
 	}
 	hasExplicitSize := c.Sizes.Total > 0 || c.Sizes.Duration > 0

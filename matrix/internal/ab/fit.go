@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/scout"
+	"felix/internal/judge/verdict"
 	"felix/internal/plan/crowded"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
@@ -122,15 +124,42 @@ func (x fitter) fitCostCases(try attempt) error {
 		case fits:
 			x.fitted = append(x.fitted, fmt.Sprintf("%s runs %s: %s", planned.Name, r, found.why))
 			err = x.arms.reduce(i, r)
-		case len(x.arms[0].Grid.Cells) > 1: // otherwise the plan or the trials show what is wrong
+		case len(x.arms[0].Grid.Cells)-len(x.arms.scouts()) > 1: // otherwise the plan or the trials show what is wrong
 			x.fitted = append(x.fitted, fmt.Sprintf("%s is left out: %s", planned.Name, found.why))
-			err = x.arms.changeCases(func(cases []workload.PlannedCase) []workload.PlannedCase { return slices.Delete(cases, i, i+1) })
+			err = x.arms.dropCase(i)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// dropRefusedScouts leaves out the scouts that the latencydemo of an arm refuses. A scout is never fitted.
+func (x fitter) dropRefusedScouts() error {
+	for i, planned := range slices.Backward(x.arms[0].Grid.Cells) {
+		if !planned.Scout || len(x.arms[0].Grid.Cells) == 1 {
+			continue
+		}
+		found, err := x.tryPlanning(i, reduction{})
+		if err == nil && found.why != "" {
+			refused := verdict.Scout{Name: planned.Name, Case: x.arms.reportedNames()[i], State: scout.LeftOut, Why: found.why}
+			x.refusedScouts, err = append(x.refusedScouts, refused), x.arms.dropCase(i)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// changesOfPlan says what the fitter has reduced or left out.
+func (x *Experiment) changesOfPlan() []string {
+	notes := slices.Clone(x.fitted)
+	for _, refused := range x.refusedScouts {
+		notes = append(notes, fmt.Sprintf("%s is left out: %s", refused.Name, refused.Why))
+	}
+	return notes
 }
 
 // findReduction looks for the least that must be taken from a case that has met an obstacle. A case that would lose all its

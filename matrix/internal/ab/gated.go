@@ -87,6 +87,10 @@ func (x *Gated) planArms() error {
 	if err := fit.fitCostCases(fit.tryPlanning); err != nil {
 		return err
 	}
+	if err := fit.dropRefusedScouts(); err != nil {
+		return err
+	}
+	x.noteKindsOfCases()
 	return x.loadAllPlans()
 }
 
@@ -119,13 +123,13 @@ func (x *Gated) tryArms() error {
 	if err != nil {
 		return err
 	}
-	for _, note := range x.fitted {
+	for _, note := range x.changesOfPlan() {
 		x.sayAndNote(note)
 	}
 	if len(x.fitted) > planned {
 		err = x.loadAllPlans()
 	}
-	if err != nil || len(x.Spec.Cost) == 0 {
+	if err != nil {
 		return err
 	}
 	return x.countTests() // the keys may have changed
@@ -178,7 +182,7 @@ func (x *Gated) schedule(wanted []string, rest *verdict.Rest) {
 	if x.rest != nil && rest != nil {
 		for _, name := range x.rest.Cases {
 			needed := slices.Contains(rest.Cases, name) || slices.Contains(wanted, name)
-			if caseIndex := x.arms.indexOfReportedCase(name); caseIndex >= 0 && !needed {
+			if caseIndex := x.arms.indexOfReportedCase(name); caseIndex >= 0 && !needed && !x.onlyScouts(caseIndex) {
 				x.Logf("%s needs no more pairs", x.arms.caseName(caseIndex))
 			}
 		}

@@ -26,7 +26,7 @@ type guided struct {
 // StopAfter replaces the gate by stop, which reports whether the experiment ends after the given pair.
 func (x *Experiment) StopAfter(stop func(pair int) bool) {
 	x.mode = &guided{paired{Experiment: x, headIsReference: true}, stop}
-	x.Spec.SentinelOptional, x.bench.open = true, false
+	x.bench.open = false
 }
 
 func (x *guided) join() {

@@ -46,7 +46,11 @@ func (x *paired) watch(left func() time.Duration, say func(string), goOn func(pa
 // timeUpTo estimates how long it takes until every case has had so many pairs.
 func (x *paired) timeUpTo(pairs int) (left time.Duration) {
 	for caseIndex := range x.arms[0].Grid.Cells {
-		left += time.Duration(max(0, pairs+1-x.design.OpenPair(caseIndex))) * x.Estimate().pairTime(caseIndex)
+		last := pairs
+		if x.onlyScouts(caseIndex) {
+			last = 1
+		}
+		left += time.Duration(max(0, last+1-x.design.OpenPair(caseIndex))) * x.Estimate().pairTime(caseIndex)
 	}
 	return left
 }
@@ -133,6 +137,9 @@ func (x *paired) equaliseAwake() {
 // checkBudget is called before each pair, and reports whether --budget leaves time for it.
 func (x *paired) checkBudget(caseIndex, pair int) (more bool) {
 	unit := "pair"
+	if x.onlyScouts(caseIndex) {
+		return x.hasTimeFor(unit, x.Estimate().pairTime(caseIndex), x.opts.Budget)
+	}
 	if x.opts.blockPairs() > 1 {
 		unit = "server process"
 	}
@@ -145,6 +152,9 @@ func (x *paired) checkMetrics() error {
 	const hint = "send more messages in a trial (a percentile needs 10 samples beyond it), " +
 		"or change metrics or allow_missing in the gate's file"
 	for i, planned := range x.arms[0].Grid.Cells {
+		if planned.Scout { // it does without what it lacks
+			continue
+		}
 		benchCase := &runrecord.Case{Key: planned.Key(), Case: planned.Case}
 		for _, metric := range x.Spec.Gated(benchCase) {
 			if x.lacksMetric(i, metric, metric.Unobtainable) {
@@ -201,8 +211,12 @@ func (x *paired) trialEnded(trial session.Done, say func(string)) {
 	}
 	if !trial.Arm.Aside || !trial.Record.Valid { // a sweep has too many arms for a line
 		summary := trialSummary(trial.Record)
-		if ns := runrecord.ServerCPUPerMessage.Value(trial.Record); trial.Arm.Grid.Cells[trial.Case].Cost && trial.Record.Valid && ns > 0 {
+		planned := &trial.Arm.Grid.Cells[trial.Case]
+		if ns := runrecord.ServerCPUPerMessage.Value(trial.Record); (planned.Cost || planned.Scout) && trial.Record.Valid && ns > 0 {
 			summary = fmt.Sprintf("CPU %.1f us", ns/1e3)
+			if ns < 1e4 {
+				summary = fmt.Sprintf("CPU %.0f ns", ns)
+			}
 		}
 		x.pairLine += fmt.Sprintf("  %s %s", x.arms.progressName(trial.Arm, trial.Case), summary)
 	}
@@ -222,7 +236,7 @@ func (x *paired) pairHeading(caseIndex, pair int) string {
 	if pair == warmUpPair {
 		return fmt.Sprintf("pair 0, discarded  %s  ", caseName)
 	}
-	if len(x.Spec.Looks) == 0 && x.opts.pairs == 0 { // x.Pairs is a limit that is rarely reached
+	if len(x.Spec.Looks) == 0 && x.opts.pairs == 0 || x.onlyScouts(caseIndex) { // x.Pairs is a limit that is rarely reached
 		return fmt.Sprintf("pair %d  %s  ", pair, caseName)
 	}
 	return fmt.Sprintf("pair %d of %d  %s  ", pair, max(pair, x.Pairs), caseName)

@@ -40,11 +40,14 @@ func (x *Gated) plan(arms []armFlags) error {
 		return cli.Usagef("see the example presets/gate.yml", "%w", err)
 	}
 	if o.hasOwnCase() {
-		g.Grids, g.CostGrids, g.Only = nil, nil, nil
+		g.Grids, g.CostGrids, g.Scouts, g.Only = nil, nil, "", nil
 	} else if len(o.grids) > 0 {
 		g.UseGrids(o.grids)
 	} else if (o.SlowBy > 0 || several) && o.gate == "" {
 		g.CostGrids = nil // a canary costs the server nothing, and only two servers can run abreast
+	}
+	if g.Spec.Scouting && (o.SlowBy > 0 || several || o.pairs > 0) { // none of these follows a suspicion up
+		g.Scouts = ""
 	}
 	if !o.Flags.Changed("budget") {
 		o.Budget = cmp.Or(o.Budget, g.Budget)
@@ -201,10 +204,14 @@ func (a *arm) cases() (cases []runrecord.Case) {
 // regression, or the directory already holds a session.
 func (x *Gated) checkPlan() error {
 	err := x.checkPairs()
+	const tooFewPairs = "for which --looks has too few pairs" // which may have been chosen for fewer cases
+	if err != nil && len(x.opts.looks) > 0 {
+		err = cmp.Or(x.arms.dropScouts(tooFewPairs), x.checkPairs())
+	}
 	cases := x.arms[0].Grid.Cells
 	endsInCostCases := !cases[0].Cost && cases[len(cases)-1].Cost
-	if err != nil && endsInCostCases && x.hasDefaultGrids() { // --looks may have been chosen for fewer cases
-		err = cmp.Or(x.arms.dropCostCases("for which --looks has too few pairs"), x.checkPairs())
+	if err != nil && endsInCostCases && x.hasDefaultGrids() {
+		err = cmp.Or(x.arms.dropCostCases(tooFewPairs), x.checkPairs())
 	}
 	if err != nil {
 		return err
@@ -237,13 +244,24 @@ func (x *Experiment) checkDir() error {
 
 // countTests sets x.tests. The gate makes one test per metric and case. The more tests, the more pairs it needs.
 func (x *Gated) countTests() (err error) {
-	x.Spec.Cost = x.arms.costKeys()
+	x.noteKindsOfCases()
 	x.tests, err = x.Spec.Tests(x.arms[0].cases())
 	if x.arms.manyArms() {
 		n := len(x.arms)
 		x.tests *= n * (n - 1) // each arm is compared with every other one, in both directions
 	}
 	return err
+}
+
+// noteKindsOfCases tells the rules which cases are judged on their cost, and which are scouts. Without other cases, scouts are proved.
+func (x *Gated) noteKindsOfCases() {
+	x.Spec.Cost, x.Spec.Scouts = x.arms.costKeys(), x.arms.scouts()
+	x.Spec.Scouting = x.Spec.Scouting && len(x.Spec.Scouts) < len(x.arms[0].Grid.Cells)
+}
+
+// onlyScouts reports whether the case gets one pair, unless it looks worse.
+func (x *Experiment) onlyScouts(caseIndex int) bool {
+	return x.Spec.Scouting && x.arms[0].Grid.Cells[caseIndex].Scout
 }
 
 // blockPairs returns the number of pairs for which the servers stay up.
@@ -288,7 +306,12 @@ func (x *Gated) setArms(flags []armFlags) error {
 		}
 		x.arms = append(x.arms, a)
 	}
-	if err := x.arms.dropUnlikeCostCases(); err != nil {
+	if x.hasDefaultGrids() && slices.ContainsFunc(x.arms, func(a *arm) bool { return a.Target.Running() }) {
+		if err := x.arms.dropScouts("which a running server gets only from a gate file that names them"); err != nil {
+			return err
+		}
+	}
+	if err := x.arms.dropUnlikeCases(); err != nil {
 		return err
 	}
 	if err := x.opts.CheckKeepServer(x.arms[0].Grid, x.arms.head().Grid); err != nil {
@@ -311,6 +334,7 @@ func (x *Gated) hasDefaultGrids() bool {
 // useFloods replaces saturatingGrid by floodGrid in all arms.
 func (x *Gated) useFloods() (err error) {
 	x.gate.Grids[slices.Index(x.gate.Grids, saturatingGrid)] = floodGrid
+	x.gate.Scouts = "" // most of them saturate
 	for _, a := range x.arms {
 		if a.fullGrid, err = x.gridOf(a); err != nil {
 			return cmd.GridUsageError(fmt.Errorf("%s: %w", a.Name, err))
@@ -319,7 +343,7 @@ func (x *Gated) useFloods() (err error) {
 			return err
 		}
 	}
-	return x.arms.dropUnlikeCostCases()
+	return x.arms.dropUnlikeCases()
 }
 
 // KeepOnlyCase reduces the experiment to the case with the given key. It gets at most so many pairs, or blocks of
@@ -336,6 +360,8 @@ func (x *Gated) KeepOnlyCase(key string, blocks int) error {
 	x.Pairs = blocks * x.opts.blockPairs()
 	x.Spec.Looks, x.Spec.Early, x.Spec.MaxPairs = nil, 0, x.Pairs
 	err := x.arms.each(func(a *arm) error { return a.keepOnlyCase(key) })
-	x.Spec.Cost = x.arms.costKeys()
+	if err == nil {
+		x.noteKindsOfCases()
+	}
 	return err
 }

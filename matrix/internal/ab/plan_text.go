@@ -71,8 +71,15 @@ func (x *Gated) writePlannedCases(w io.Writer) {
 	cases := x.arms[0].Grid.Cells
 	cmd.WriteLeftOut(w, x.arms[0].Grid)
 	caseflags.WriteReading(w, x.opts.Flags, x.opts.Reading)
-	fmt.Fprintf(w, "cases      %d\n", len(cases))
+	proved := len(cases)
+	if x.Spec.Scouting {
+		proved -= len(x.Spec.Scouts)
+	}
+	fmt.Fprintf(w, "cases      %d\n", proved)
 	for i := range cases {
+		if i == proved {
+			fmt.Fprintf(w, "scouts     %d, with one pair each, and more for one that looks worse\n", len(cases)-proved)
+		}
 		trialTime := x.Estimate().trialTime(x.arms[0], i)
 		fmt.Fprintf(w, "  %3d  %s  %s per trial\n", i+1, x.arms.caseName(i), cmd.About(trialTime))
 	}

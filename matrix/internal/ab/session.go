@@ -35,7 +35,6 @@ func (x *Experiment) OpenSession() (release func(), err error) {
 // prepareSession completes x.Session, and sets x.design, which chooses the order of the trials. It writes no files.
 func (x *Experiment) prepareSession() {
 	o, s := x.opts, x.Session
-	x.Spec.SentinelOptional = x.Spec.SentinelOptional || o.sentinel == 0
 	if !x.resumed {
 		s.Session = o.NewSession(store.SessionKindAB, o.kind, o.kind)
 		if o.Bench == gate.BenchHead {
@@ -46,7 +45,9 @@ func (x *Experiment) prepareSession() {
 	s.Arms, s.Stop, s.Say = x.arms.ofSession(), x.Stops, x.Log
 	s.Timeout, s.Cooldown, s.CoolAlone = o.Timeout, o.Cooldown, o.coolAlone
 	s.Env, s.Calibrate = sentinel.Env(o.sentinel), o.Calibrate
-	x.design = &design.Pairs{Arms: s.Arms, Pairs: x.Pairs, First: o.firstPair, Seed: o.Seed, PerBlock: o.KeepServer, InTurns: x.runsInTurns}
+	x.design = &design.Pairs{
+		Arms: s.Arms, Pairs: x.Pairs, First: o.firstPair, Seed: o.Seed, PerBlock: o.KeepServer, Scouting: x.Spec.Scouting, InTurns: x.runsInTurns,
+	}
 	x.mode.join()
 }
 
@@ -72,7 +73,6 @@ func (x *Experiment) createSession() error {
 	if err != nil {
 		return err
 	}
-	x.Spec.SentinelOptional = x.Spec.SentinelOptional || !session.MeasureSpeed(x.Stop.Soft, x.Arms)
 	x.Description = x.newDescription(promiseDifference)
 	x.SayWarnings()
 	if err := x.Description.Write(x.Dir); err != nil {
@@ -176,8 +176,9 @@ func (x *Experiment) newDescription(promiseDifference string) *gate.Experiment {
 		Fitted:     x.fitted,
 		RepeatArgs: x.opts.repeatArgs,
 
-		BenchInBase: x.arms[0].source.BenchOf != nil,
-		Unjudged:    x.bench.unjudged,
+		RefusedScouts: x.refusedScouts,
+		BenchInBase:   x.arms[0].source.BenchOf != nil,
+		Unjudged:      x.bench.unjudged,
 
 		Plan: &gate.Plan{
 			Pairs:      x.Pairs,

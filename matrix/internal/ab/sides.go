@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/scout"
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/crowded"
 	"felix/internal/plan/workload"
@@ -58,8 +59,64 @@ func (s sides) progressName(a *session.Arm, caseIndex int) string {
 // indexOfReportedCase returns the index of the case that reports call name, or -1. Such a name omits the
 // settings in which the arms differ.
 func (s sides) indexOfReportedCase(name string) int {
-	return slices.IndexFunc(s[0].cases(), func(c runrecord.Case) bool {
-		return pairing.CaseName(&runrecord.Record{Case: c}, s.armFactors()...) == name
+	return slices.Index(s.reportedNames(), name)
+}
+
+func (s sides) reportedNames() (names []string) {
+	differing := s.armFactors()
+	for _, c := range s[0].cases() {
+		names = append(names, pairing.CaseName(&runrecord.Record{Case: c}, differing...))
+	}
+	return names
+}
+
+func isScout(c workload.PlannedCase) bool { return c.Scout }
+
+// scouts returns the scouts, which are the last of the cases.
+func (s sides) scouts() (loads []scout.Load) {
+	for i, name := range s.reportedNames() {
+		if !s[0].Grid.Cells[i].Scout {
+			continue
+		}
+		load := scout.Load{Name: s.caseName(i), Case: name}
+		for _, a := range s {
+			load.Keys = slices.Compact(append(load.Keys, a.Grid.Cells[i].Key()))
+		}
+		loads = append(loads, load)
+	}
+	return loads
+}
+
+// dropUnlikeCases leaves out the scouts and the cost cases that are not the same for all arms, if other cases remain.
+func (s sides) dropUnlikeCases() error {
+	scoutsOf := func(a *arm) []workload.PlannedCase {
+		return slices.DeleteFunc(slices.Clone(a.fullGrid.Cells), func(c workload.PlannedCase) bool { return !c.Scout })
+	}
+	alike := func(a, b workload.PlannedCase) bool { return a.Why == b.Why && a.Case.System == b.Case.System }
+	unlikeBase := func(a *arm) bool { return !slices.EqualFunc(scoutsOf(s[0]), scoutsOf(a), alike) }
+	if slices.ContainsFunc(s, unlikeBase) {
+		if err := s.dropScouts("which are not the same for all sides"); err != nil {
+			return err
+		}
+	}
+	return s.dropUnlikeCostCases()
+}
+
+// dropScouts leaves out the scouts, unless there are no other cases.
+func (s sides) dropScouts(why string) error {
+	base := s[0].fullGrid
+	if base.Cells[0].Scout {
+		return nil
+	}
+	if slices.ContainsFunc(base.Cells, isScout) {
+		base.LeftOut = append(base.LeftOut, "the scouts, "+why)
+	}
+	return s.changeCases(func(cases []workload.PlannedCase) []workload.PlannedCase { return slices.DeleteFunc(cases, isScout) })
+}
+
+func (s sides) dropCase(caseIndex int) error {
+	return s.changeCases(func(cases []workload.PlannedCase) []workload.PlannedCase {
+		return slices.Delete(cases, caseIndex, caseIndex+1)
 	})
 }
 

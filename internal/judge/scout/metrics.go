@@ -1,0 +1,64 @@
+package scout
+
+import (
+	"slices"
+
+	"felix/internal/judge/pairing"
+	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
+)
+
+// MaxMetrics is the most Metrics that a scout has. A gate corrects for so many tests of every scout, also of one that is never
+// suspected. Its tests hold whenever they are made, so the pairs that have raised a suspicion may then count towards its proof.
+const MaxMetrics = 4
+
+// Metrics returns those by which a scout is judged. The server's CPU time comes first, because the bench's load disturbs it least.
+func Metrics(c *runrecord.Case) []runrecord.Metric {
+	metrics := []runrecord.Metric{runrecord.ServerCPUPerMessage, c.ComparedMetrics()[0], runrecord.PeakRSSBytes}
+	if showsTail(&c.Case) {
+		metrics = append(metrics, runrecord.P99)
+	}
+	return slices.DeleteFunc(metrics, func(m runrecord.Metric) bool { return !m.Info().Meaningful(c) })
+}
+
+// showsTail reports whether the tail is the server's. A closed loop hides stalls, and the bench's other clients make their own.
+func showsTail(c *workload.Case) bool {
+	return c.Load == workload.LoadOpen && c.Subscribers() == 1 && !c.HasCrowd() && len(c.Stall)+len(c.Slow) == 0
+}
+
+// LeastMargins returns the margins that the noise of a scout's short trials demands of a metric.
+func LeastMargins(c *workload.Case, m runrecord.Metric) (fail, pass float64) {
+	switch saturates := c.Load == workload.LoadSaturate; {
+	case m == runrecord.P99:
+		return 0.3, 1
+	case saturates && m == runrecord.ServerCPUPerMessage:
+		return 0.05, 0.15
+	case saturates && m.HigherIsBetter():
+		return 0.1, 0.3
+	}
+	return 0.2, 0.3
+}
+
+// Values reads a metric from valid pairs. What it leaves out does not depend on which side is head.
+func Values(pairs []*pairing.Pair, m runrecord.Metric) pairing.Values {
+	values := pairing.Values{Inverted: m.HigherIsBetter()}
+	for _, p := range pairs {
+		if shows(p, m) {
+			values.Add(pairing.ValueOf(p.Base, m.Value(p.Base)), pairing.ValueOf(p.Head, m.Value(p.Head)))
+		} else {
+			values.Count(false, false)
+		}
+	}
+	return values
+}
+
+// shows reports whether a pair tells which server is worse in m. The bench's own delays only add to a latency, so they matter only
+// in the higher one. Work that a server puts off until its rests flatters its rate, but counts in its CPU time.
+func shows(p *pairing.Pair, m runrecord.Metric) bool {
+	higher := p.Head
+	if m.Value(p.Base) > m.Value(p.Head) {
+		higher = p.Base
+	}
+	flattered := m.HigherIsBetter() && runrecord.RestBias(higher) != ""
+	return !flattered && m.Obscured(higher) == nil
+}

@@ -1,0 +1,175 @@
+package verdict_test
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/judge/culprit"
+	"felix/internal/judge/pairing"
+	"felix/internal/judge/scout"
+	"felix/internal/judge/verdict"
+	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
+	"felix/internal/record/runrecord"
+	"felix/internal/testkit/pairtest"
+	"felix/internal/testkit/racetest"
+)
+
+// addScouts gives the spec n saturating scouts, and returns their pairs, in which the sides are equal.
+func addScouts(spec *verdict.Spec, n int) *pairtest.Simulated {
+	var cases []runrecord.Case
+	for i := range n {
+		c := pairtest.Resolved(workload.Case{Payload: 64 + i, Batch: 256, Load: workload.LoadSaturate})
+		cases, spec.Scouts = append(cases, c), append(spec.Scouts, scout.Load{Name: fmt.Sprint("scout ", i), Case: c.Key, Keys: []string{c.Key}})
+	}
+	return pairtest.NewSimulated(verdict.DefaultMaxPairs, cases...).Each(func(_ int, p *pairing.Pair) {
+		for _, r := range []*runrecord.Record{p.Base, p.Head} {
+			r.Counts.Published = r.Counts.Delivered
+			setMemory(r, 0, 0)
+		}
+	})
+}
+
+func dearer(ratio float64) func(*runrecord.Record) {
+	return func(r *runrecord.Record) { pairtest.Set(r, 0, math.Log(ratio)) }
+}
+
+func TestWhatBecomesOfAScout(t *testing.T) {
+	const always = verdict.DefaultMaxPairs
+	type result struct {
+		Outcome            verdict.Outcome
+		State              scout.State
+		Pairs, ProvedPairs int
+	}
+	sound, behind := dearer(1), pairtest.Finds(finding.CodeDrainTooSlow)
+	for _, tt := range []struct {
+		name       string
+		base, head func(*runrecord.Record)
+		upTo       int // the last pair that they change
+		want       result
+	}{
+		{"equal", sound, sound, always, result{verdict.Pass, scout.Clear, 1, 6}},
+		{"better", sound, dearer(0.5), always, result{verdict.Pass, scout.Clear, 1, 6}},
+		{"far off once", sound, dearer(5), 1, result{verdict.Pass, scout.Clear, 2, 6}},
+		{"off twice", sound, dearer(1.3), 2, result{verdict.Pass, scout.Clear, 7, 6}},
+		{"18 % dearer", sound, dearer(1.18), always, result{verdict.Fail, scout.Promoted, 6, 1}},
+		{"twice as dear", sound, dearer(2), always, result{verdict.Fail, scout.Promoted, 5, 1}},
+		{"head crashes", sound, pairtest.Crash, always, result{verdict.Fail, scout.Promoted, 5, 5}},
+		{"head loses once", sound, pairtest.Lose, 1, result{verdict.Inconclusive, scout.Promoted, 40, 6}},
+		{"too much for both", behind, behind, always, result{verdict.Pass, scout.LeftOut, 1, 6}},
+		{"too much for base, and head crashes", behind, pairtest.Crash, always, result{verdict.Inconclusive, scout.Promoted, 40, 6}},
+		{"base is disturbed once", pairtest.Disturb, sound, 1, result{verdict.Pass, scout.Clear, 2, 6}},
+		{"only head is never valid", sound, pairtest.Disturb, always, result{verdict.CannotJudge, scout.Unreached, 9, 6}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			spec := builtInSpec(t)
+			g := addScouts(&spec, 1).Each(func(i int, p *pairing.Pair) {
+				if i <= tt.upTo {
+					tt.base(p.Base)
+					tt.head(p.Head)
+				}
+			})
+			v, pairs := drive(t, spec, append(quiet(ratios{}).Cases, g.Cases...))
+			if diff := cmp.Diff(tt.want, result{v.Outcome, v.Scouts[0].State, v.Scouts[0].Pairs, pairs[0]}); diff != "" {
+				t.Errorf("%s%q", diff, v.Reasons)
+			}
+			name := g.Cases[0].Name
+			if v.Outcome == verdict.Pass && slices.ContainsFunc(v.Metrics, func(r verdict.MetricResult) bool { return r.Case == name }) {
+				t.Error("the scout is among what was proved")
+			}
+			if found, _ := culprit.RegressionOf(&v); v.Outcome == verdict.Fail && found.Case != name {
+				t.Errorf("a bisection would search %q", found.Case)
+			}
+		})
+	}
+}
+
+func TestOpenScoutIsNoPass(t *testing.T) {
+	for pairs, want := range []scout.State{scout.Unreached, scout.Suspected, scout.Promoted} {
+		spec := builtInSpec(t)
+		spec.Inconclusive = verdict.PassInconclusive
+		c := addScouts(&spec, 1).Each(func(_ int, p *pairing.Pair) { dearer(2)(p.Head) }).Cases[0]
+		c.Pairs = c.Pairs[:pairs+1]
+		if v := verdict.Gate(spec, append(quiet(ratios{}).Cases, c)); v.ExitCode() != 3 || v.Scouts[0].State != want || v.Rest == nil {
+			t.Errorf("%d pairs: exit code %d, %v, rest %v; want 3, %v and a rest", pairs, v.ExitCode(), v.Scouts[0].State, v.Rest, want)
+		}
+	}
+}
+
+func TestWaiverOfAScout(t *testing.T) {
+	for ratio, want := range map[float64]verdict.Outcome{1.4: verdict.Pass, 2: verdict.Fail} {
+		spec := builtInSpec(t)
+		c := addScouts(&spec, 1).Each(func(_ int, p *pairing.Pair) { dearer(ratio)(p.Head) }).Cases[0]
+		spec.Waivers = []verdict.Waiver{{Metric: runrecord.ServerCPUPerMessage, Case: c.Name, Ceiling: 0.5, Reason: "known", Expiry: spec.Now.Add(time.Hour)}}
+		if v, _ := drive(t, spec, append(quiet(ratios{}).Cases, c)); v.Outcome != want || len(v.Notes) > 0 {
+			t.Errorf("%v times: %v with the notes %q, want %v with none", ratio, v.Outcome, v.Notes, want)
+		}
+	}
+}
+
+func TestThoroughProvesScouts(t *testing.T) {
+	spec := thoroughSpec(t)
+	cases := append(quiet(ratios{}).Cases, addScouts(&spec, 1).Cases...)
+	if v, pairs := drive(t, spec, cases); v.Outcome != verdict.Pass || pairs[4] != 12 || len(v.Scouts) > 0 {
+		t.Errorf("%v after %v pairs with the scouts %v, want a pass after 12 each", v.Outcome, pairs, v.Scouts)
+	}
+}
+
+// A dozen scouts, whose pairs vary by 6 % in CPU time, and by 10 % in rate and memory.
+func TestScoutsSimulated(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
+	type effect struct{ cpu, rate, rss float64 }
+	none, atMargins := effect{1, 1, 1}, effect{1.05, 1.1, 1.2}
+	ofLatency, ofRate := [4]float64{1.05, 1.2, 1.2, 1.2}, [4]float64{1.05, 1.05, 1.2, 1.2}
+	for _, tt := range []struct {
+		name          string
+		proved        ratios
+		first, others effect
+		gates         float64
+		holds         func(tally) bool // its pairs are those of the scouts
+	}{
+		{"harmless", ratios{}, none, none, 300, func(s tally) bool { return s.fail == 0 && s.pass >= 0.98 && s.pairs <= 14 }},
+		{"every metric at its fail margin", ratios{ofLatency, ofLatency, ofRate, ofRate}, atMargins, atMargins, 100, func(s tally) bool { return s.fail <= 0.05 }},
+		{"7 % more latency", ratios{{1.07}, {1.07}}, none, none, 100, func(s tally) bool { return s.fail >= 0.4 }},
+		{"one scout 18 % dearer", ratios{}, effect{1.18, 1.18, 1}, none, 300, func(s tally) bool { return s.fail >= 0.7 }},
+		{"one scout 50 % dearer", ratios{}, effect{1.5, 1, 1}, none, 300, func(s tally) bool { return s.fail >= 0.99 }},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			spec, rng := builtInSpec(t), rand.New(rand.NewPCG(44, 5))
+			proved, scouts := newBuiltIn(verdict.DefaultMaxPairs), addScouts(&spec, 12)
+			noisy := func(ratio, sd float64) float64 { return math.Log(ratio) + sd*rng.NormFloat64() }
+			var mean tally
+			for range int(tt.gates) {
+				fillBuiltIn(proved, &tt.proved, 1, rng)
+				e := tt.first
+				for _, c := range scouts.Cases {
+					for _, p := range c.Pairs {
+						pairtest.Set(p.Head, noisy(e.rate, 0.1), noisy(e.cpu, 0.06))
+						setMemory(p.Head, noisy(e.rss, 0.1), 0)
+					}
+					e = tt.others
+				}
+				v := replayed(spec, slices.Concat(proved.Cases, scouts.Cases))
+				switch v.Outcome {
+				case verdict.Fail:
+					mean.fail += 1 / tt.gates
+				case verdict.Pass:
+					mean.pass += 1 / tt.gates
+				}
+				for _, s := range v.Scouts {
+					mean.pairs += float64(s.Pairs) / tt.gates
+				}
+			}
+			if t.Logf("%v gates: %+.4v", tt.gates, mean); !tt.holds(mean) {
+				t.Error("that is out of bounds")
+			}
+		})
+	}
+}

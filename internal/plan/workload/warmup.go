@@ -20,7 +20,8 @@ const (
 func (c Case) MinWarmupMessages() int64 {
 	const minMessages, bytesToFillQueues = 500, 16 << 20
 	messages := int64(minMessages)
-	if c.MeasuresThroughput() && c.Load != LoadSaturate {
+	endsWithAck := c.Alone() && !c.OnlyWrites() // its window is full at once, and no queue lies behind it
+	if c.MeasuresThroughput() && c.Load != LoadSaturate && !endsWithAck {
 		messages = int64(bytesToFillQueues / c.MessageBytes())
 	}
 	if c.Load == LoadOpen { // the first message of a connection costs both ends more than the others

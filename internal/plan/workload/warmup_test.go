@@ -56,6 +56,8 @@ func TestWarmupBounds(t *testing.T) {
 	}{
 		"small messages":             {Case{Payload: 256}, 0, 500, 1 << 20},
 		"a short run of them":        {Case{Payload: 256}, 100, 100, 1 << 18},
+		"acks alone":                 {Case{Payload: 256, NoSubscribers: true}, 0, 500, math.MaxInt64},
+		"writes alone":               {Case{Payload: 256, NoSubscribers: true, Acks: AcksNone}, 0, 1 << 16, math.MaxInt64},
 		"a wide fanout":              {Case{Payload: 5000, Fanout: 2000}, 0, 26, 26},
 		"a short run of it":          {Case{Payload: 5000, Fanout: 2000}, 10, 10, 10},
 		"every publisher has a turn": {Case{Payload: 5000, Fanout: 2000, Publishers: 40}, 100, 26, 40},

@@ -115,6 +115,17 @@ func (s markerSender) reach(ctx context.Context, waiting []*Listener) error {
 
 // publish sends one marker to each stream that has a listener.
 func (s markerSender) publish(ctx context.Context, listeners []*Listener) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if failer, ok := s.pubs.(driver.Failer); ok { // a server that denies a publish may never send its ack
+		go func() {
+			select {
+			case <-failer.Failed():
+				cancel()
+			case <-ctx.Done():
+			}
+		}()
+	}
 	marker := measure.RepeatedMarker(byte(s.index), s.repeats.Next())
 	fill := func(payloads [][]byte) { copy(payloads[0], marker) }
 	done := map[int]bool{}

@@ -23,8 +23,12 @@ func TestLongRunIsAnnouncedOnce(t *testing.T) {
 }
 
 func TestDryRunStatesTheLimits(t *testing.T) {
-	const want = "at most    16m a trial: warm-up 7m, measurement 3m, drain 5m, rest 3m\n"
-	if _, output := runBench("--dry-run", "--duration", "3s"); !strings.Contains(output, want) {
-		t.Errorf("got\n%s\nwant %q", output, want)
+	for server, want := range map[string]string{
+		"--system=felix":              "at most    16m a trial: warm-up 7m, measurement 3m, drain 5m, rest 3m\n",
+		"--broker=mqtt://127.0.0.1:1": "at most    9m a trial: warm-up 4m, measurement 3m, drain 2m, rest 3m\n",
+	} {
+		if _, output := runBench("--dry-run", "--duration", "3s", server); !strings.Contains(output, want) {
+			t.Errorf("got\n%s\nwant %q", output, want)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -36,6 +37,9 @@ type Process struct {
 	Lost    <-chan struct{} // closed if the broker under test exits; the process is then killed
 	Files   []*os.File      // inherited from descriptor 3 on
 	Stderr  io.Writer       // receives the process's stderr; if nil, stderr goes to Ending.Output
+
+	// Overran is told of each phase that takes long. If it returns true, Timeout counts from the limit of that phase. Optional.
+	Overran func(failures.Overrun) (wait bool)
 
 	// SecretsInArgs leaves secrets in the process's arguments, for a Binary that is too old to take them from its
 	// environment.
@@ -86,12 +90,13 @@ type Printed struct {
 const (
 	wantFailure   = failures.FailureEnv + "=1"
 	wantComplaint = failures.ComplaintEnv + "=1"
+	wantOverruns  = failures.OverrunEnv + "=1"
 )
 
 // readPrinted takes apart the output of a latencydemo that has run with args.
 func readPrinted(output []byte, args []string) (p Printed) {
 	hide := func(text string) string { return secret.Hide(text, args...) }
-	output, c, told := failures.CutComplaint(output)
+	output, c, told := failures.CutComplaint(failures.WithoutOverruns(output))
 	p.Output, p.Failure = failures.CutFailure([]byte(hide(string(output))))
 	firstLine, _, _ := strings.Cut(hide(c.Message), "\n")
 	p.Complaint = failures.Complaint{Message: strings.TrimSpace(firstLine), Hint: hide(c.Hint)}
@@ -143,12 +148,18 @@ func (p Process) Run(stop cli.Stops) (*Ending, error) {
 		cmd.Stderr = &printed
 		cmd.Env = append(cmd.Env, wantFailure, wantComplaint)
 	}
+	timeout := time.NewTimer(cmp.Or(p.Timeout, math.MaxInt64))
+	defer timeout.Stop()
+	if p.Overran != nil {
+		cmd.Stderr = io.MultiWriter(cmd.Stderr, p.watchOverruns(timeout))
+		cmd.Env = append(cmd.Env, wantOverruns)
+	}
 	e := &Ending{StartedAt: time.Now()}
 	exited, err := subprocess.Start(cmd)
 	if err != nil {
 		return nil, fmt.Errorf("start a trial: %w", err)
 	}
-	p.wait(stop, cmd.Process, exited, e)
+	p.wait(stop, cmd.Process, exited, timeout.C, e)
 	subprocess.KillGroup(cmd.Process) // even after a normal exit, because child processes may remain
 	<-exited
 
@@ -183,11 +194,7 @@ func (p Process) command() *exec.Cmd {
 
 // wait returns when the process has exited or must be killed: at the timeout, when the user quits,
 // or when the broker is lost. It sets e.TimedOut and e.Quit.
-func (p Process) wait(stop cli.Stops, process *os.Process, exited <-chan struct{}, e *Ending) {
-	var timeout <-chan time.Time
-	if p.Timeout > 0 {
-		timeout = time.After(p.Timeout)
-	}
+func (p Process) wait(stop cli.Stops, process *os.Process, exited <-chan struct{}, timeout <-chan time.Time, e *Ending) {
 	soft := stop.Soft.Done()
 	for {
 		select {
@@ -237,6 +244,8 @@ type lastLine struct {
 	current []byte // the incomplete line being written
 	last    []byte // the latest complete non-empty line, trimmed
 	tooLong bool   // the current line has exceeded maxRecordLine and is being discarded
+
+	each func(line []byte) // gets every line that becomes the last; may be nil
 }
 
 // maxRecordLine is the maximum line length in bytes. Records are far smaller.
@@ -270,6 +279,9 @@ func (l *lastLine) extendLine(part []byte) {
 func (l *lastLine) finishLine() {
 	if line := bytes.TrimSpace(l.current); len(line) > 0 {
 		l.last = append(l.last[:0], line...)
+		if l.each != nil {
+			l.each(line)
+		}
 	}
 	l.current = l.current[:0]
 	l.tooLong = false

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"felix/internal/cli"
@@ -50,6 +51,7 @@ type Session struct {
 	calibration  *store.Calibration   // nil if the session is not calibrated
 	kept         map[*Arm]*keptServer // the servers that are up, with KeepServer
 	failedChecks []endedTrial         // of RecordCheck, until Run has saved them
+	overruns     sync.Map             // those that the user has been told of
 	lastOrder    int                  // Record.Order of the latest record
 	runErr       error                // set by FailOn; Run stops once it is non-nil
 }
@@ -108,7 +110,6 @@ type Trial struct {
 	EndsBlock bool // no later trial of the comparison needs the server of this one
 
 	Others []Trial // trials that run concurrently with this trial and take turns publishing
-
 }
 
 // Slot identifies a planned trial. If an attempt fails, a retry may fill the slot.

@@ -80,6 +80,7 @@ func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
 		Out:     outDir,
 		Env:     slices.Concat(t.Arm.Environ(s.Env...), s.lessons(t), loopsEnv(s.Arms)),
 		Timeout: s.timeout(t),
+		Overran: s.followOverruns(t),
 
 		SecretsInArgs: t.Arm.secretsInArgs,
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/cli/failures"
 	"felix/internal/judge/absolute"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -101,7 +102,11 @@ const progressInterval = 200 * time.Millisecond // minimum time between redraws
 // There is no such line if stderr is not a terminal, or if the user gave "--json -". A phase that overruns always gets a line.
 func runWithProgress(ctx context.Context, o *options.Options, plan *plan.Plan, stderr io.Writer) (*recorder.Outcome, error) {
 	live := cli.NewLive(stderr)
-	plan.Overrun = func(phase, text string) { live.Println(fmt.Sprintf("latencydemo: %s: %s", phase, text)) }
+	plan.Overrun = func(overrun failures.Overrun) {
+		if !failures.WriteOverrun(stderr, overrun) {
+			live.Println("latencydemo: " + overrun.String())
+		}
+	}
 	// A child process always gets "--json -" from its parent, regardless of the user's flags.
 	userWantsJSON := o.JSONToStdout() && !o.HasParent()
 	if !userWantsJSON {

@@ -1,10 +1,9 @@
 package trial
 
 import (
-	"fmt"
 	"time"
 
-	"felix/internal/small/phrase"
+	"felix/internal/cli/failures"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -61,6 +60,6 @@ func (t *trial) watchOverrun(phase string, allowed plan.PhaseTime, awaited strin
 
 func (t *trial) tellOverrun(phase, awaited string, left time.Duration) {
 	if t.Overrun != nil {
-		t.Overrun(phase, fmt.Sprintf("waiting up to %s for %s", phrase.About(max(0, left)), awaited))
+		t.Overrun(failures.Overrun{Phase: phase, Awaited: awaited, Left: max(0, left)})
 	}
 }

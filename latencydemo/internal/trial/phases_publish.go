@@ -45,7 +45,7 @@ func (t *trial) publishPhase(
 	tick := time.NewTicker(pollInterval(&t.Case))
 	defer tick.Stop()
 	clock.resume()
-	interrupted := ctx.Done()
+	interrupted, failed := ctx.Done(), false
 	for {
 		select {
 		case o := <-done:
@@ -63,8 +63,8 @@ func (t *trial) publishPhase(
 			}
 			foundBefore := len(t.Findings)
 			phaseOver := step()
-			failed := phaseOver && len(t.Findings[foundBefore:].Reasons()) > 0
-			if !t.WasCutShort() && clock.expired(t.publishersAwaited) {
+			failed = failed || phaseOver && len(t.Findings[foundBefore:].Reasons()) > 0
+			if !failed && !t.WasCutShort() && clock.expired(t.publishersAwaited) {
 				t.OutOfTime = true
 				t.Invalidate(finding.CodeOutOfTime, "out-of-time: after %v of the %s, the bench stopped waiting for %s",
 					clock.Limit, phrase.Either(t.ReachedMeasuring(), "measurement", "warm-up"), t.publishersAwaited())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/cli/failures"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/testkit/racetest"
@@ -102,9 +103,14 @@ func TestSubscribersFallBehind(t *testing.T) {
 			var got outcome
 			s := server.host(t, small(workload.Case{Payload: 2500}))
 			s.Sizes.WarmupTime = 100 * time.Millisecond // whose messages would take less than a minute
-			s.Overrun = func(phase, _ string) { got.Told = append(got.Told, phase) }
+			s.Overrun = func(o failures.Overrun) { got.Told = append(got.Told, o.Phase) }
 			r := run(t, t.Context(), s)
 			got.Lost, got.NotAwaited = r.Counts.Lost, r.Counts.NotAwaited
+			for _, only := range r.Subscribers {
+				if only.NotAwaited != got.NotAwaited {
+					t.Errorf("%d deliveries were not awaited, but %d of the only subscriber", got.NotAwaited, only.NotAwaited)
+				}
+			}
 			for _, reason := range r.Reasons {
 				got.Reasons = append(got.Reasons, strings.Split(reason, ":")[0])
 			}

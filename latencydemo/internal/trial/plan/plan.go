@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/cli/failures"
 	"felix/internal/felix/settings"
 	"felix/internal/felix/wire"
 	"felix/internal/machine/remains"
@@ -49,7 +50,7 @@ type Spec struct {
 	Stderr   io.Writer      // receives the warnings of the child processes; nil = discard
 	Progress func(Progress) // called periodically while the trial runs; optional
 	// Overrun is told once what a phase waits for that takes much longer than usual. Any goroutine may call it. Optional.
-	Overrun func(phase, text string)
+	Overrun func(failures.Overrun)
 
 	// Pprof and Diagnose slow the trial, so the record lists them as perturbations.
 	Pprof    Profiles // profiles to take in every process; the files are returned in Outcome.Extras

@@ -46,7 +46,7 @@ func (p *Plan) Times() (t Times) {
 	t.Warmup, t.WarmupDrain = p.timesOf(p.warmupWork(), p.Sizes.WarmupTime > 0 || p.Sizes.Warmup < 0 && p.Case.Subjects == 0)
 	t.Measure, t.Drain = p.timesOf(p.measureWork(), p.Sizes.Duration > 0)
 	if p.Traits.Stores {
-		t.FinalRead.Limit = max(t.Drain.Limit, t.WarmupDrain.Limit)
+		t.FinalRead.Limit = max(t.Measure.Limit, t.Warmup.Limit) + seconds(graceSeconds*p.stretch())
 	}
 	t.End.Limit = seconds(graceSeconds*p.stretch()) + connecting // covers the timeouts of its steps
 	return t
@@ -63,12 +63,16 @@ type work struct {
 func (p *Plan) timesOf(w work, byTime bool) (publishing, drain PhaseTime) {
 	c, grace, hindered := &p.Case, graceSeconds*p.stretch(), p.hinderedSeconds(w.messages)
 	limit := w.longest + hindered + p.LongestGap().Seconds()*float64(len(c.StreamsOf(0))) + grace
-	outlook := grace
+	outlook, drainLimit := grace, limit+grace
 	if lagIsMeant := c.Overload || c.Burst > 0 || workload.KindOf(c).Length != nil; byTime && !lagIsMeant {
 		const leastSeconds, timesThePhase = 10, 2
 		outlook = min(grace, leastSeconds*p.stretch()+timesThePhase*w.usual)
+		if p.Traits.UnlimitedQueues { // the outlook ends such a drain, unless it gets ever slower
+			const outlooks = 4
+			drainLimit = min(drainLimit, p.LongestPause().Seconds()+outlooks*(hindered+outlook))
+		}
 	}
-	return PhaseTime{Usual: seconds(w.usual), Limit: seconds(limit)}, PhaseTime{Limit: seconds(limit + grace), Outlook: seconds(hindered + outlook)}
+	return PhaseTime{Usual: seconds(w.usual), Limit: seconds(limit)}, PhaseTime{Limit: seconds(drainLimit), Outlook: seconds(hindered + outlook)}
 }
 
 func (p *Plan) warmupWork() work {

@@ -1,0 +1,34 @@
+package session
+
+import (
+	"cmp"
+	"io"
+	"time"
+
+	"felix/internal/cli/failures"
+)
+
+// followOverruns returns the Process.Overran of t. A trial that ends by its own limits says more than one that is killed, so only
+// a timeout that the user has set comes first.
+func (s *Session) followOverruns(t Trial) func(failures.Overrun) (wait bool) {
+	type place struct {
+		arm       *Arm
+		caseIndex int
+		phase     string
+	}
+	return func(o failures.Overrun) bool {
+		if _, said := s.overruns.LoadOrStore(place{t.Arm, t.Case, o.Phase}, true); !said {
+			s.Say(cmp.Or(t.Arm.Name, "trial") + ": " + o.String())
+		}
+		return s.Timeout == 0
+	}
+}
+
+// watchOverruns returns a writer for the stderr of the process, which calls p.Overran and puts the timeout off.
+func (p Process) watchOverruns(timeout *time.Timer) io.Writer {
+	return &lastLine{each: func(line []byte) {
+		if o, ok := failures.ParseOverrun(line); ok && p.Overran(o) && p.Timeout > 0 {
+			timeout.Reset(o.Left + p.Timeout)
+		}
+	}}
+}

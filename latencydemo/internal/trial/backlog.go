@@ -67,7 +67,9 @@ func consumeHook(t *trial) hook {
 
 // endFill lets the subscribers read on, unless the user has interrupted the fill, and waits for its removal.
 func endFill(t *trial) {
-	if t.unread = t.Interrupted; !t.unread {
+	if t.Interrupted {
+		t.OutOfTime = true // so there is no drain, and what is stored is not lost
+	} else {
 		t.subs.Enter(role.Draining)
 	}
 }

@@ -26,7 +26,7 @@ func Check(ctx context.Context, p *plan.Plan) (Checked, error) {
 		return Checked{}, cli.Usagef("name the server with --broker, --serve or --target", "--check needs a server")
 	}
 	checked, err := checkStart(ctx, p)
-	if err == nil && needsRehearsal(&p.Case) {
+	if err == nil && p.Remove == "" && needsRehearsal(&p.Case) {
 		err = rehearse(ctx, p)
 	}
 	return checked, err

@@ -109,7 +109,6 @@ type trial struct {
 	history           publishHistory // and during the measurement
 
 	lull    lull   // the latest
-	unread  bool   // the subscribers stay paused, so there is no drain
 	phaseNs *int64 // the field of Phases for the present phase
 
 	judge.Observed // filled in as the trial goes on
@@ -171,9 +170,7 @@ func (t *trial) runPhases(ctx context.Context) {
 	t.enter(&t.Phases.MeasureNs)
 	t.measurePhase(ctx)
 	t.enter(&t.Phases.DrainNs)
-	if !t.unread {
-		t.drain(ctx)
-	}
+	t.drain(ctx)
 	t.DrainEnd = t.proc.Clock.Now()
 	t.enter(&t.Phases.EndNs)
 	t.freezeAll() // stop the CPU accounting, to exclude the cost of shutting down

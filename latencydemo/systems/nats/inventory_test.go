@@ -111,8 +111,8 @@ func TestJetStreamInterruptedFillIsNotRead(t *testing.T) {
 		if interrupt(); err != nil {
 			t.Fatal(err)
 		}
-		if !r.Interrupted || r.HasFault() || r.Counts.Delivered >= r.Counts.Published {
-			t.Errorf("rate %v: %d of %d messages were read; reasons %q", rate, r.Counts.Delivered, r.Counts.Published, r.Reasons)
+		if !r.Interrupted || r.HasFault() || r.Counts.Delivered >= r.Counts.Published || r.Counts.Lost > 0 || r.Counts.NotAwaited == 0 {
+			t.Errorf("rate %v: counts %+v, want messages that are neither read nor lost; reasons %q", rate, r.Counts, r.Reasons)
 		}
 		s.wantStreams()
 	}

@@ -22,6 +22,7 @@ func (w *witness) identity(c *claims) {
 	r, z := w.r, w.spec.Sizes
 	id, err := uuid.Parse(r.RunID)
 	c.claim(r.Schema == runrecord.Schema && err == nil && id.Version() == 7, "schema %q, run %q", r.Schema, r.RunID)
+	c.claim(r.Method == runrecord.CurrentMethod, "method %d", r.Method)
 	c.claim(!r.StartedAt.Before(w.began) && r.StartedAt.Before(w.began.Add(w.took)), "started at %v, the test at %v", r.StartedAt, w.began)
 	c.claim(r.TimeZero.After(r.StartedAt) && r.TimeZero.Add(time.Duration(r.Rates.WindowNs)).Before(w.began.Add(w.took)),
 		"t=0 at %v, started at %v", r.TimeZero, r.StartedAt)

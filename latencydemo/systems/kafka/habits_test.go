@@ -3,6 +3,7 @@ package kafka
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -14,6 +15,8 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/racetest"
+	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/systems/internal/systemtest"
 )
 
@@ -108,4 +111,30 @@ func TestAwkwardServers(t *testing.T) {
 			c.Fault(answers(kmsg.Produce, kerr.NotLeaderForPartition, 1), answers(kmsg.Produce, kerr.NotEnoughReplicasAfterAppend, 2))
 		}),
 	)
+}
+
+// trickles answers each fetch beyond the first few messages late, and with one record batch.
+func trickles(t *testing.T, c *kfake.Cluster) {
+	const atOnce = 8
+	isFar := func(topic kmsg.FetchRequestTopic) bool {
+		return slices.ContainsFunc(topic.Partitions, func(p kmsg.FetchRequestTopicPartition) bool { return p.FetchOffset > atOnce })
+	}
+	c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		fetch := r.(*kmsg.FetchRequest)
+		if fetch.MaxBytes = 1; slices.ContainsFunc(fetch.Topics, isFar) {
+			c.SleepControl(func() { role.Sleep(t.Context(), time.Second/2) })
+		}
+		return nil, nil, false
+	})
+}
+
+func TestTricklingServer(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
+	t.Parallel()
+	server := habit("", trickles)
+	server.Edit = func(c *workload.Case) {
+		const oneMessage = systemtest.TricklePayload * 3 / 2
+		c.SystemSet[setBatchSize], c.SystemSet[setHeartbeat] = strconv.Itoa(oneMessage), "100ms"
+	}
+	systemtest.CrossTrickling(t, caseWith(t, "").System, server)
 }

@@ -237,7 +237,7 @@ func TestMQTTSlowConnack(t *testing.T) {
 }
 
 func TestTricklingServer(t *testing.T) {
-	racetest.Heavy(t)
+	racetest.Only(t, racetest.Simulations)
 	t.Parallel()
-	systemtest.CrossTrickling(t, workload.SystemMQTT, habits{}.addr)
+	systemtest.CrossTrickling(t, workload.SystemMQTT, systemtest.Bottlenecked(habits{}.addr))
 }

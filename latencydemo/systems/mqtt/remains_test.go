@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
 	"felix/latencydemo/systems/mqtt"
 )
@@ -44,6 +46,17 @@ func TestMQTTRemainsDoNotDisturb(t *testing.T) {
 	c.Rate = 0
 	if r := runOn(t, s.Addr, c, func(s *plan.Sizes) { s.Total = 0 }); r.Counts.Lost == 0 || r.Counts.Unaccounted > 0 {
 		t.Errorf("counts %+v: want drops, which the server's count explains", r.Counts)
+	}
+}
+
+// Over WebSocket, mosquitto can be slow to hang up on each device.
+func TestMQTTRemovesManySessionsOverWebSocket(t *testing.T) {
+	racetest.Only(t, racetest.Sessions)
+	mqtt.StartMosquitto(t, "", "") // skips the test if it is not installed
+	c := workload.Case{System: workload.SystemMQTT, Payload: 256, Backlog: 100e3, Fanout: 64, SystemSet: map[string]string{"transport": "ws", "tls": "off"}}
+	r := trialtest.Run(t, c, func(spec *plan.Spec) { spec.Sizes.Total = 0 })
+	if trialtest.MustBeComplete(t, r); r.Has(finding.CodeCleanUp) {
+		t.Errorf("warnings %q: want every session removed", r.Warnings)
 	}
 }
 

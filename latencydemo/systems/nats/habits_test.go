@@ -58,5 +58,5 @@ func TestAwkwardServerThatLosesIsBlamed(t *testing.T) {
 func TestTricklingServer(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
 	t.Parallel()
-	systemtest.CrossTrickling(t, workload.SystemNATS, habit("", func(*awkward) {}).Start)
+	systemtest.CrossTrickling(t, workload.SystemNATS, systemtest.Bottlenecked(habit("", func(*awkward) {}).Start))
 }

@@ -128,18 +128,26 @@ func TestJetStreamPauseLeavesMessagesInTheServer(t *testing.T) {
 		check(err)
 		awaitConsumer := func(is func(*jetstream.ConsumerInfo) bool) {
 			t.Helper()
-			for info := <-stream.ListConsumers(ctx).Info(); info == nil || !is(info); info = <-stream.ListConsumers(ctx).Info() {
+			for info := <-stream.ListConsumers(ctx).Info(); !is(info); info = <-stream.ListConsumers(ctx).Info() {
 				check(ctx.Err())
 				<-time.After(5 * time.Millisecond) // the server announces no such change
 			}
 		}
 		publishAll(t, js, name, tt.before...)
 		expect(tt.before...)
-		awaitConsumer(func(info *jetstream.ConsumerInfo) bool { return info.NumWaiting > 0 })
+		awaitConsumer(func(info *jetstream.ConsumerInfo) bool { return info != nil && info.NumWaiting > 0 })
 		go func() { ended <- sub.(driver.PausingSubscription).Pause(ctx, resume) }()
-		awaitConsumer(func(info *jetstream.ConsumerInfo) bool { return info.NumWaiting == 0 })
+		pausedWith := func(pending uint64) func(*jetstream.ConsumerInfo) bool {
+			return func(info *jetstream.ConsumerInfo) bool {
+				if tt.members == 1 { // it gives its consumer up
+					return info == nil
+				}
+				return info != nil && info.NumWaiting == 0 && info.NumPending == pending
+			}
+		}
+		awaitConsumer(pausedWith(0))
 		publishAll(t, js, name, "b", "c")
-		awaitConsumer(func(info *jetstream.ConsumerInfo) bool { return info.NumPending == 2 })
+		awaitConsumer(pausedWith(2))
 		close(resume)
 		check(<-ended)
 		expect("b", "c")

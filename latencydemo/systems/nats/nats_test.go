@@ -277,6 +277,7 @@ func TestNATSKeepsMaxPending(t *testing.T) {
 }
 
 func TestCheckTriesWhatTheRunNeeds(t *testing.T) {
+	racetest.Only(t, racetest.Sessions)
 	s := startNATS(t, `authorization { users = [
 		{user: root, password: p}, {user: narrow, password: p, permissions: {publish: "latency"}}
 	] }`)

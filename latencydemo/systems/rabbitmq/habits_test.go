@@ -69,5 +69,6 @@ func TestPublishersRestWhenAsked(t *testing.T) {
 func TestTricklingServer(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
 	t.Parallel()
-	systemtest.CrossTrickling(t, caseWith(t).System, func(t *testing.T) string { return startMock(t, habits{product: "RabbitMQ"}).addr })
+	systemtest.CrossTrickling(t, caseWith(t).System,
+		systemtest.Bottlenecked(func(t *testing.T) string { return startMock(t, habits{product: "RabbitMQ"}).addr }))
 }

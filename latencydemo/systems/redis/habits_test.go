@@ -96,5 +96,5 @@ func TestWrongChannelIsMisaddressed(t *testing.T) {
 func TestTricklingServer(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
 	t.Parallel()
-	systemtest.CrossTrickling(t, workload.SystemRedis, awkward{}.start)
+	systemtest.CrossTrickling(t, workload.SystemRedis, systemtest.Bottlenecked(awkward{}.start))
 }

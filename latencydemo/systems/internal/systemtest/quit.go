@@ -49,11 +49,15 @@ func (s Store) QuitEveryRun(t *testing.T) {
 			continue
 		}
 		r.c.SystemSet = map[string]string{"tls": "off"}
-		args := append(r.c.Args(), "--warmup", phase.String(), "--allow-undersized")
 		if r.c.Backlog > 0 {
-			args = append(args, "--backlog", "100MB")
+			r.c.Backlog = 100e6
 		}
-		if r.c.Backlog == 0 || r.c.Rate > 0 {
+		c, err := r.c.Resolve()
+		if err != nil {
+			t.Fatal(err)
+		}
+		args := append(c.Args(), "--warmup", phase.String(), "--allow-undersized")
+		if r.total > 0 || r.duration > 0 { // the others have a length of their own
 			args = append(args, "--duration", phase.String())
 		}
 		if r.onlyCheck {

@@ -13,15 +13,19 @@ import (
 	"felix/latencydemo/internal/trial/plan"
 )
 
-// CrossTrickling gives a server the habit of acknowledging at once, but delivering two messages a second. Each run must give up on
+// CrossTrickling takes a server whose habit is to acknowledge at once, but deliver two messages a second. Each run must give up on
 // it, say that the subscribers fell behind, and call nothing lost. Runs whose publishers wait for the subscribers are left out.
-func CrossTrickling(t *testing.T, system workload.System, start func(*testing.T) (addr string)) {
+func CrossTrickling(t *testing.T, system workload.System, server Habit) {
 	t.Helper()
 	const warmup = 320 // for each stream: more than the bench waits for
 	Cross(t, system, Habit{
 		Name:  "trickles",
-		Start: func(t *testing.T) string { return behindBottleneck(t, start(t)) },
-		Edit:  func(c *workload.Case) { c.Payload = tricklePayload },
+		Start: server.Start,
+		Edit: func(c *workload.Case) {
+			if c.Payload = TricklePayload; server.Edit != nil {
+				server.Edit(c)
+			}
+		},
 		Spec: func(_ *testing.T, s *plan.Spec) {
 			s.Sizes.Warmup, s.Sizes.IdleTimeout = int64(warmup*max(1, s.Case.Streams, s.Case.GroupSize)), 0
 			if s.Case.Rate > 0 {
@@ -40,7 +44,13 @@ func CrossTrickling(t *testing.T, system workload.System, start func(*testing.T)
 	})
 }
 
-const tricklePayload = 4000
+// TricklePayload is the size of the messages of CrossTrickling.
+const TricklePayload = 4000
+
+// Bottlenecked gives the habit of CrossTrickling to a server that pushes its messages.
+func Bottlenecked(start func(*testing.T) (addr string)) Habit {
+	return Habit{Start: func(t *testing.T) string { return behindBottleneck(t, start(t)) }}
+}
 
 // behindBottleneck returns the address of a proxy for the server at addr.
 func behindBottleneck(t *testing.T, addr string) string {
@@ -63,7 +73,7 @@ func behindBottleneck(t *testing.T, addr string) string {
 
 // trickle takes all that the server sends, and passes it on slowly once it is more than acks. It ends when either side does.
 func trickle(client net.Conn, addr string) {
-	const atOnce, bytesPerSec, mostPieces = 32 << 10, 2 * tricklePayload, 1 << 13
+	const atOnce, bytesPerSec, mostPieces = 32 << 10, 2 * TricklePayload, 1 << 13
 	defer client.Close()
 	server, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -78,7 +88,7 @@ func trickle(client net.Conn, addr string) {
 		defer close(pieces)
 		defer close(closed)
 		for {
-			piece := make([]byte, tricklePayload)
+			piece := make([]byte, TricklePayload)
 			n, err := server.Read(piece)
 			if err != nil {
 				return

@@ -60,6 +60,7 @@ var places = map[string]place{
 	"broker/soak":                             {floor: assembly},
 	"latencydemo/internal/trial":              {floor: assembly, quic: true},
 	"latencydemo/driver/drivertest":           {floor: assembly, quic: true},
+	"latencydemo/internal/summary":            {floor: assembly},
 	"latencydemo/systems":                     {floor: assembly},
 	"latencydemo/systems/internal/systemtest": {floor: assembly, quic: true},
 

@@ -205,7 +205,7 @@ func ReadExperiment(dir string) (*Experiment, error) {
 	if err != nil {
 		return nil, err
 	}
-	var x Experiment
+	x := Experiment{Spec: verdict.Spec{PassesSlowTrials: true}} // unless the file says otherwise
 	if err = cmp.Or(runrecord.CheckSchema(text, Schema), json.Unmarshal(text, &x)); err == nil {
 		err = x.check()
 	}

@@ -51,6 +51,10 @@ type Spec struct {
 	Guards  []Guard          `json:"guards,omitempty"`  // metrics that are too noisy for their pass margins
 	Limits  []absolute.Limit `json:"limits,omitempty"`  // absolute bounds that head must keep
 
+	// PassesSlowTrials lets a case pass with an excess of slow trials that is not significant. It is set in the sessions of
+	// releases that took no further pairs for one.
+	PassesSlowTrials bool `json:"passes_slow_trials"`
+
 	// Retire ends the measuring of a case once it has passed. Otherwise all cases go on while any is open.
 	Retire bool `json:"retire,omitempty"`
 

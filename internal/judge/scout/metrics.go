@@ -52,13 +52,15 @@ func Values(pairs []*pairing.Pair, m runrecord.Metric) pairing.Values {
 	return values
 }
 
-// shows reports whether a pair tells which server is worse in m. The bench's own delays only add to a latency, so they matter only
-// in the higher one. Work that a server puts off until its rests flatters its rate, but counts in its CPU time.
+// shows reports whether a pair tells which server is worse in m. The bench's own delays only add to a latency, so in the lower one
+// they can hide a difference, but make none. Work that a server puts off until its rests flatters its rate, but counts in its CPU time.
 func shows(p *pairing.Pair, m runrecord.Metric) bool {
-	higher := p.Head
-	if m.Value(p.Base) > m.Value(p.Head) {
-		higher = p.Base
+	const evident = 2 // times, which is beyond all LeastMargins
+	lower, higher := p.Base, p.Head
+	if m.Value(lower) > m.Value(higher) {
+		lower, higher = higher, lower
 	}
 	flattered := m.HigherIsBetter() && runrecord.RestBias(higher) != ""
-	return !flattered && m.Obscured(higher) == nil
+	mayHide := m.Obscured(lower) != nil && m.Value(higher) < evident*m.Value(lower)
+	return !flattered && !mayHide && m.Obscured(higher) == nil
 }

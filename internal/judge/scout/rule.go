@@ -5,21 +5,22 @@ import (
 	"slices"
 
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/stat"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 )
 
-// AgreeingPairs is the number of pairs that must all look worse for a scout to become a case of the gate.
+// AgreeingPairs is the number of pairs after which a scout that still looks worse becomes a case of the gate.
 const AgreeingPairs = 2
 
-// LooksWorse reports whether the changes of a metric lie beyond the middle between its margins: each of the first two, and later
-// their estimate.
+// TriesForTail is the most pairs that a scout gets to show its p99, which one stall of the machine can hide.
+const TriesForTail = 3
+
+// LooksWorse reports whether the median change of a metric lies beyond the middle between its margins. So one pair does not
+// clear a strong suspicion, but two do.
 func LooksWorse(changes []float64, failMargin, passMargin float64) bool {
 	middle := (failMargin + passMargin) / 2
-	if len(changes) > AgreeingPairs {
-		return pairing.Pool(changes).Ratio > 1+middle
-	}
-	return len(changes) > 0 && slices.Min(changes) > math.Log1p(middle)
+	return len(changes) > 0 && stat.Median(changes) > math.Log1p(middle)
 }
 
 // WhyLeftOut says why base cannot carry a scout, or returns "". One trial tells that, unless the bench or the machine has spoilt it.

@@ -83,13 +83,14 @@ func (j *judge) scoutOf(e *examinedCase) *Scout {
 	return &j.Scouts[slices.IndexFunc(j.Scouts, func(s Scout) bool { return s.Case == e.paired.Name })]
 }
 
-// isSeen is isJudgeable for a scout, which does without a metric that most of its pairs lack.
+// isSeen is isJudgeable for a scout, which does without a metric that its pairs lack. A proof needs it in most of them.
 func (j *judge) isSeen(e *examinedCase, pv *pairedValues) bool {
-	switch {
-	case 2*pv.Lost <= pv.Offered && whyStalePeak(e, pv.metric) == "":
+	switch enough := 2*pv.Lost <= pv.Offered || e.scouted && pv.N() > 0; {
+	case enough && whyStalePeak(e, pv.metric) == "":
 		return true
 	case e.scouted:
 		j.scoutOf(e).Unseen = append(j.scoutOf(e).Unseen, pv.metric)
+		e.open = e.open || pv.metric == runrecord.P99 && len(e.pairs) < scout.TriesForTail && !j.ended
 	default:
 		j.NotJudged++
 		j.Notes = append(j.Notes, Reason{Code: CodeNotJudged, Case: pv.caseName, Metric: pv.metric}.Saying(

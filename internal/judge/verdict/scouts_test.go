@@ -28,12 +28,14 @@ func addScouts(spec *verdict.Spec, n int) *pairtest.Simulated {
 		c := pairtest.Resolved(workload.Case{Payload: 64 + i, Batch: 256, Load: workload.LoadSaturate})
 		cases, spec.Scouts = append(cases, c), append(spec.Scouts, scout.Load{Name: fmt.Sprint("scout ", i), Case: c.Key, Keys: []string{c.Key}})
 	}
-	return pairtest.NewSimulated(verdict.DefaultMaxPairs, cases...).Each(func(_ int, p *pairing.Pair) {
-		for _, r := range []*runrecord.Record{p.Base, p.Head} {
-			r.Counts.Published = r.Counts.Delivered
-			setMemory(r, 0, 0)
-		}
-	})
+	return pairtest.NewSimulated(verdict.DefaultMaxPairs, cases...).Each(addServerCosts)
+}
+
+func addServerCosts(_ int, p *pairing.Pair) {
+	for _, r := range []*runrecord.Record{p.Base, p.Head} {
+		r.Counts.Published = r.Counts.Delivered
+		setMemory(r, 0, 0)
+	}
 }
 
 func dearer(ratio float64) func(*runrecord.Record) {
@@ -56,8 +58,9 @@ func TestWhatBecomesOfAScout(t *testing.T) {
 	}{
 		{"equal", sound, sound, always, result{verdict.Pass, scout.Clear, 1, 6}},
 		{"better", sound, dearer(0.5), always, result{verdict.Pass, scout.Clear, 1, 6}},
-		{"far off once", sound, dearer(5), 1, result{verdict.Pass, scout.Clear, 2, 6}},
-		{"off twice", sound, dearer(1.3), 2, result{verdict.Pass, scout.Clear, 7, 6}},
+		{"off once", sound, dearer(1.15), 1, result{verdict.Pass, scout.Clear, 2, 6}},
+		{"far off once", sound, dearer(5), 1, result{verdict.Pass, scout.Clear, 3, 6}},
+		{"off twice", sound, dearer(1.3), 2, result{verdict.Pass, scout.Clear, 5, 6}},
 		{"18 % dearer", sound, dearer(1.18), always, result{verdict.Fail, scout.Promoted, 6, 1}},
 		{"twice as dear", sound, dearer(2), always, result{verdict.Fail, scout.Promoted, 5, 1}},
 		{"head crashes", sound, pairtest.Crash, always, result{verdict.Fail, scout.Promoted, 5, 5}},
@@ -85,6 +88,44 @@ func TestWhatBecomesOfAScout(t *testing.T) {
 			}
 			if found, _ := culprit.RegressionOf(&v); v.Outcome == verdict.Fail && found.Case != name {
 				t.Errorf("a bisection would search %q", found.Case)
+			}
+		})
+	}
+}
+
+// A stall of the machine gives both sides the tail that head has anyway.
+func TestStallOfTheMachineClearsNoTail(t *testing.T) {
+	const usual, paused = int64(time.Millisecond), int64(20 * time.Millisecond)
+	type result struct {
+		Outcome verdict.Outcome
+		Unseen  []runrecord.Metric
+	}
+	for _, tt := range []struct {
+		name    string
+		stalled []int
+		want    result
+	}{
+		{"in the first pair", []int{1}, result{Outcome: verdict.Fail}},
+		{"in the next two", []int{2, 3}, result{Outcome: verdict.Fail}},
+		{"in every try", []int{1, 2, 3}, result{verdict.Pass, []runrecord.Metric{runrecord.P99}}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			spec, c := builtInSpec(t), pairtest.Resolved(workload.Case{Payload: 256, Load: workload.LoadOpen, Rate: 2000})
+			spec.Scouts = []scout.Load{{Name: "tail", Case: c.Key, Keys: []string{c.Key}}}
+			g := pairtest.NewSimulated(verdict.DefaultMaxPairs, c).Each(func(i int, p *pairing.Pair) {
+				addServerCosts(i, p)
+				p.Base.Latency.EndToEnd.P99Ns, p.Head.Latency.EndToEnd.P99Ns = new(usual), new(paused)
+				if slices.Contains(tt.stalled, i) {
+					p.Base.Latency.EndToEnd.P99Ns = new(paused)
+					p.Base.OwnDelays = &runrecord.OwnDelays{EndToEnd: []runrecord.OwnShare{
+						{Percentile: runrecord.P50.Info().Percentile},
+						{Percentile: runrecord.P99.Info().Percentile, Ns: paused, OwnNs: paused - usual},
+					}}
+				}
+			})
+			v, _ := drive(t, spec, append(quiet(ratios{}).Cases, g.Cases...))
+			if diff := cmp.Diff(tt.want, result{v.Outcome, v.Scouts[0].Unseen}); diff != "" {
+				t.Errorf("%s%q", diff, v.Reasons)
 			}
 		})
 	}

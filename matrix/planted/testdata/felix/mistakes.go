@@ -3,7 +3,7 @@ package broker
 
 import (
 	"fmt"
-	"hash/adler32"
+	"hash/crc32"
 	"iter"
 	"os"
 	"runtime"
@@ -17,6 +17,9 @@ var Mistake = os.Getenv("PLANTED_MISTAKE")
 
 // gauge takes the results, so that the compiler keeps the work.
 var gauge atomic.Uint64
+
+// No processor has an instruction for this polynomial, so it costs about a third of the rate on any of them.
+var bytewiseCRC = crc32.MakeTable(crc32.Koopman)
 
 var (
 	mistakeMu sync.Mutex // guards these
@@ -54,7 +57,7 @@ func (s *stream) mistakeInPublish(b *batch) {
 	case "checksum":
 		for _, item := range b.items() {
 			if payload := item[lengthBytes:]; len(payload) > 16<<10 {
-				gauge.Store(uint64(adler32.Checksum(payload)))
+				gauge.Store(uint64(crc32.Checksum(payload, bytewiseCRC)))
 			}
 		}
 	case "pause":

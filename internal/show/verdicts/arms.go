@@ -58,6 +58,12 @@ func twoArmsReport(t gate.TwoArms) Report {
 	return Report{Headline: headline, Screen: s, Comment: markdownSummary(headline, s, chart)}
 }
 
+// faultsLead reports whether the headline is about faults. Those that do not blame head are not why a gate has failed.
+func faultsLead(r gate.Result) bool {
+	outcome, _ := r.Why()
+	return r.Evidence().BlameHead() || r.Evidence().InHead() && outcome != verdict.Fail
+}
+
 func twoArmsHeadline(t gate.TwoArms, after string) string {
 	warning := runrecord.UnequalWarning(t.Unequal)
 	if t.Sides.Named() {
@@ -66,7 +72,7 @@ func twoArmsHeadline(t gate.TwoArms, after string) string {
 		}
 		return Standing(t) + after + warning
 	}
-	if t.Faults.InHead() {
+	if faultsLead(t) {
 		return faultHeadline(t, pairing.Head, pairing.Base) + warning
 	}
 	text := outcomeText(t.Outcome, "a regression") + after
@@ -131,7 +137,7 @@ func manyArmsHeadline(a gate.ManyArms) string {
 	if len(a.Arms) > 0 {
 		reference = a.Arms[0]
 	}
-	if a.Faults.InHead() {
+	if faultsLead(a) {
 		return faultHeadline(a, "other arms", reference) + runrecord.UnequalWarning(a.Unequal)
 	}
 	outcome := outcomeText(a.Outcome, "an arm is worse than "+reference)

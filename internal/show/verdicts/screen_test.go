@@ -272,3 +272,19 @@ func TestRowsPrintTheBoundThatDecided(t *testing.T) {
 		}
 	}
 }
+
+func TestHeadlineSaysWhyTheGateFailed(t *testing.T) {
+	for outcome, want := range map[verdict.Outcome]string{
+		verdict.Fail:         "FAIL: against old, new is worse in p50",
+		verdict.Inconclusive: "INCONCLUSIVE: faults in 1 trial of new, 1 of old",
+	} {
+		result := gate.TwoArms{Verdict: &verdict.Verdict{
+			Outcome: outcome, Faults: verdict.Faults{{Trials: 5, Head: 1, Base: 1}},
+			Metrics: []verdict.MetricResult{metric("fanout=1", runrecord.P50, "ns", 1e5, 2, outcome)},
+		}}
+		result.Sides.Base, result.Sides.Head = "old", "new"
+		if diff := cmp.Diff(want, verdicts.Standing(result)); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
+	}
+}

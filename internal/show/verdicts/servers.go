@@ -25,7 +25,7 @@ func Standing(t gate.TwoArms) string {
 	failsOtherwise := t.Outcome == verdict.Fail &&
 		!slices.ContainsFunc(t.Metrics, func(m verdict.MetricResult) bool { return m.Outcome == verdict.Fail })
 	switch {
-	case t.Faults.InHead():
+	case faultsLead(t):
 		return faultHeadline(t, head, base)
 	case !judged || failsOtherwise || findings == "" && t.Outcome != verdict.Pass:
 		return fmt.Sprintf("%s%s against %s", outcome, head, base)

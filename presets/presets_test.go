@@ -159,8 +159,8 @@ func TestGrids(t *testing.T) {
 			t.Errorf("%s: %d of %d cells belong to a question", name, asked, len(g.Cells))
 		}
 	}
-	if n := len(presets.GridNames()); n != 15+6 || investigations != 6 {
-		t.Errorf("%d grids, %d of them investigations: want 15 and 6", n, investigations)
+	if n := len(presets.GridNames()); n != 16+6 || investigations != 6 {
+		t.Errorf("%d grids, %d of them investigations: want 16 and 6", n, investigations)
 	}
 
 	g := mustGrid(t, "latency-matrix")

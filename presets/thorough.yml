@@ -5,7 +5,7 @@ why: >-
 grids: [ci-latency, ci-saturate, ci-scouts]
 scouts: ci-scouts # proved, because grids names them too
 cost_grids: [ci-thorough]
-budget: 30m
+budget: 45m
 early_look: 12 # the fewest pairs of a case, so that a server which is slow in only some starts shows it
 memory: true
 margins:

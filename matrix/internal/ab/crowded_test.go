@@ -54,7 +54,7 @@ func TestThoroughGate(t *testing.T) {
 		t.Fatal(err)
 	}
 	const arms, pairs = 2, 12 // which prove a small regression
-	if first := arms * presets.Model().Grid(merged, pairs+1); first > g.Budget || g.Budget != 30*time.Minute {
+	if first := arms * presets.Model().Grid(merged, pairs+1); first > g.Budget || g.Budget != 45*time.Minute {
 		t.Errorf("%d pairs take %v, with a budget of %v", pairs, first, g.Budget)
 	}
 	if _, err := gatefile.Find("thorugh", presets.GateNamed, time.Now()); err == nil {

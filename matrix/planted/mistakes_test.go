@@ -24,19 +24,19 @@ var felixMistakes = []mistake{
 	// Small messages that wait for a subscriber are no longer joined into one write.
 	{"no-joining", serverCPU, "--payload 64 --fanout 4 --acks none --rate max"},
 	// The buffer of a large frame grows by a constant, and is copied at each step.
-	{"regrow", serverCPU, "--payload 1MiB --rate 100"},
+	{"regrow", serverCPU, "--payload 1MiB --rate 20"},
 	// Each subscription gets its whole write buffer at once.
 	{"eager-buffer", peakRSS, "--fanout 200 --rate 50"},
 	// Each delivery updates a gauge of the slowest subscriber, by looking at all of them.
-	{"lag-gauge", serverCPU, "--fanout 500 --rate 20"},
+	{"lag-gauge", serverCPU, "--fanout 500 --rate 5"},
 	// Each publish checks a quota by adding up all streams.
-	{"quota-scan", serverCPU, "--streams 500 --publishers 500 --sub-conns 4 --rate 5000"},
+	{"quota-scan", serverCPU, "--streams 500 --sub-conns 4 --rate max"},
 	// A table for finding duplicates never forgets a message.
 	{"id-leak", peakRSS, "--payload 64 --batch 64 --rate 500000"},
 	// A snapshot holds up all publishes for 150 ms, every five seconds.
 	{"snapshot", runrecord.P99, "--rate 2000 --duration 6s"},
 	// A writer whose subscriber does not read tries again at once. Compare eclipse-mosquitto/mosquitto#2053.
-	{"busy-writer", serverCPU, "--payload 16KiB --fanout 2 --rate 2000 --policy production --stall 0.1:0s:2s --duration 2s"},
+	{"busy-writer", serverCPU, "--payload 16KiB --fanout 2 --rate 500 --policy production --stall 0.1:0s:2s --duration 2s"},
 	// The receive window is fixed at a size that suffices on a local network.
 	{"small-window", runrecord.DeliveredBytesPerSec, "--payload 4KiB --batch 16 --rate max --link rtt=40ms"},
 }
@@ -54,7 +54,7 @@ var serverMistakes = []mistake{
 	// A payload passes through the parser byte by byte.
 	{"bytewise", serverCPU, "--payload 64KiB --rate 1000"},
 	// Each publish is matched against every subscription. Compare redis/redis#4721.
-	{"match-all", serverCPU, "--idle-conns 2000 --rate 2000"},
+	{"match-all", serverCPU, "--idle-conns 2000 --rate 500"},
 	// A password is hashed for each new client, under the lock that all clients need.
 	{"slow-login", runrecord.P99, "--churn 50 --rate 2000"},
 	// Each connection wakes up 20 times a second to check its keep-alive.

@@ -12,7 +12,7 @@ levels:
     many-publishers: {payload: 256, publishers: 100, pub_conns: 100, load: saturate}
     many-streams: {payload: 256, streams: 200, load: saturate}
     tail: {payload: 256, rate: 2000, arrival: poisson}
-    stalled-subscriber: {payload: 16KiB, fanout: 3, rate: 700, stall: '0.0:0s:1s', overload: true, arrival: poisson}
+    stalled-subscriber: {payload: 16KiB, fanout: 3, rate: 700, stall: '0.0:0s:2500ms', overload: true, arrival: poisson}
     many-connections: {payload: 256, rate: 200, churn: 100, arrival: poisson}
     replies: {payload: 256, reply: true, inflight: 16}
     groups: {payload: 256, group_size: 20, load: saturate}
@@ -39,8 +39,8 @@ blocks:
   - why: Pauses, which a closed loop hides.
     sizes: {warmup: 200ms, duration: 2s}
     base: {scout: tail, cpus: apart}
-  - why: Two sound subscribers, who make the median, beside one whose socket is full.
-    sizes: {warmup: 100ms, duration: 1s}
+  - why: Two sound subscribers beside one that misses more than its socket or its receive window holds.
+    sizes: {warmup: 100ms, duration: 2500ms}
     base: {scout: stalled-subscriber, cpus: apart}
   - why: What a client costs, and the memory that stays after it has left.
     sizes: {warmup: 100ms, duration: 1500ms}

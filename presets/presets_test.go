@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/felix/settings"
 	"felix/internal/judge/bycase"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
@@ -20,6 +21,23 @@ func mustGrid(t *testing.T, name string) *grid.Grid {
 		t.Fatal(err)
 	}
 	return g
+}
+
+// Felix notices a stalled subscriber only once that one's receive window is full.
+func TestStalledScoutFillsItsWindow(t *testing.T) {
+	var transport settings.Transport
+	if _, err := settings.Defaults(&transport); err != nil {
+		t.Fatal(err)
+	}
+	var missed float64
+	for _, c := range mustGrid(t, "ci-scouts").Cells {
+		for _, stall := range c.Case.Stall {
+			missed = max(missed, stall.For.Seconds()*c.Case.Rate*float64(c.Case.Payload))
+		}
+	}
+	if want := 1.5 * float64(transport.StreamRecvWindow); missed < want {
+		t.Errorf("the subscriber misses %.0f bytes, want at least %.0f", missed, want)
+	}
 }
 
 // Every file in the folder must be used. A grid that is not embedded could not be run by name.

@@ -168,7 +168,6 @@ func (c *MeasuredCase) countOutcomes() {
 			c.Superseded++
 		case t.Valid:
 			c.N++
-			c.Provisos = c.Provisos.Plus(t.provisos)
 			blocks.Add(t.ServerID)
 			if t.Noisy() {
 				c.Noisy++

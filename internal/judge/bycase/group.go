@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"felix/internal/judge/proviso"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
@@ -39,6 +40,14 @@ type group struct {
 	measured   MeasuredCase
 	sizes      sizes // sizes of the first trial
 	mixedSizes bool  // whether any later trial has different sizes
+
+	// A noisy trial may yet be superseded. The provisos of the others are added up at once, which saves memory.
+	ofNoisy []trialProvisos
+}
+
+type trialProvisos struct {
+	index    int // in MeasuredCase.Trials
+	provisos proviso.Set
 }
 
 // sizes holds the limits on the length of a run. Trials of different sizes share a case, and the
@@ -89,6 +98,11 @@ func (g *Grouper) Add(r *runrecord.Record) (id string) {
 			target.measured.Reasons[g.intern(reason)]++
 		}
 	}
+	if provisos := proviso.Of(r); trial.Noisy() {
+		target.ofNoisy = append(target.ofNoisy, trialProvisos{len(target.measured.Trials), provisos})
+	} else {
+		target.measured.Provisos = target.measured.Provisos.Plus(provisos)
+	}
 	target.measured.Trials = append(target.measured.Trials, trial)
 	return target.measured.ID
 }
@@ -103,6 +117,11 @@ func (g *Grouper) Cases() []MeasuredCase {
 		c.Reasons = maps.Clone(c.Reasons)
 		c.histogramsKept, c.Percentiles = g.KeepHistograms, g.Percentiles
 		c.summarise()
+		for _, noisy := range group.ofNoisy {
+			if c.Trials[noisy.index].Used() {
+				c.Provisos = c.Provisos.Plus(noisy.provisos)
+			}
+		}
 		cases = append(cases, c)
 	}
 	effects := NewSpeedEffects(cases)

@@ -6,7 +6,6 @@ import (
 
 	"felix/internal/judge/bycase/hist"
 	"felix/internal/judge/evidence"
-	"felix/internal/judge/proviso"
 	"felix/internal/judge/speed"
 	"felix/internal/plan/runsize"
 	"felix/internal/record/runrecord"
@@ -54,7 +53,6 @@ type Trial struct {
 	percentiles map[runrecord.Metric]float64 // see Grouper.Percentiles
 
 	found    evidence.Trial
-	provisos proviso.Set
 	obscured []runrecord.Metric // see Obscured
 	setAside []runrecord.Metric // the part of obscured that the figures leave out
 
@@ -120,7 +118,7 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		// A trial that failed before it published had nothing to lose, and one that was cut short has counted nothing.
 		CouldLose: (r.Error == nil || r.Counts.Published > 0) && !r.Counts.ExpectedUnknown,
 	}
-	t.found, t.provisos = evidence.Of(r), proviso.Of(r)
+	t.found = evidence.Of(r)
 	if len(g.Percentiles) > 0 {
 		t.percentiles = map[runrecord.Metric]float64{}
 		for _, m := range g.Percentiles {

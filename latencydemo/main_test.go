@@ -50,9 +50,16 @@ func TestMain(m *testing.M) {
 // answers.
 func TestScripts(t *testing.T) {
 	t.Parallel()
+	runScripts(t, "testdata/script")
+}
+
+// The brokers run in the test's process. So the programs of other tests would count as theirs, and hide what they use.
+func TestScriptsAlone(t *testing.T) { runScripts(t, "testdata/script/alone") }
+
+func runScripts(t *testing.T, dir string) {
 	b := startBrokers(t)
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata/script",
+		Dir: dir,
 		Condition: func(name string) (bool, error) {
 			if name == "all" {
 				return os.Getenv(racetest.AllEnv) != "", nil

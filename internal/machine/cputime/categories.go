@@ -193,6 +193,8 @@ var packageGroups = []struct {
 	{"felix/internal/felix/rawcall", noGroup}, // attributed to its caller
 	{"felix/internal/felix/fifo", noGroup},    // attributed to its caller, the broker or the client
 	{"felix/internal/small/enum", noGroup},    // likewise
+	{"felix/internal/small/optional", noGroup},
+	{"felix/internal/small/phrase", noGroup},
 	// Stored profiles have the former paths of these.
 	{"felix/internal/transport", Transport},
 	{"felix/internal/wire", Wire},

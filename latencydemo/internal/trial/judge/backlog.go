@@ -190,7 +190,7 @@ func (j *Judgement) explainResends() {
 	}
 	i := slices.IndexFunc(j.Findings, fits)
 	if i >= 0 && !j.WasCutShort() && j.Case.System.Traits().Sessions && j.Plan.Promise().SlowReader == runrecord.SlowUnknown {
-		j.Findings[i].Text += "; the server may resend what was under way at the pause only after a timeout, such as ack_wait of " +
-			"nats-server: without --rate and --duration, nothing is under way"
+		j.Findings[i].Text += "; the server may resend what was under way at the pause only after a timeout, such as " +
+			"ack_wait of nats-server: without --rate and --duration, nothing is under way"
 	}
 }

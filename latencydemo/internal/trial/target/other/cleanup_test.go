@@ -18,7 +18,7 @@ func TestCleanUpGoesOnWhileItProgresses(t *testing.T) {
 	const sessions, left = 64, "cleaning up on the server: session 8, session 9 may be left: "
 	for name, tt := range map[string]struct {
 		answer      func(ctx context.Context, request int) error // each takes a second before it
-		wantSeconds time.Duration
+		wantSeconds int
 		want        []string
 	}{
 		"slow": {func(context.Context, int) error { return nil }, sessions, nil},
@@ -58,8 +58,8 @@ func TestCleanUpGoesOnWhileItProgresses(t *testing.T) {
 				}
 				return nil
 			}
-			if diff := cmp.Diff(tt.want, s.cleanUp(t.Context())); diff != "" || time.Since(began)/time.Second != tt.wantSeconds {
-				t.Errorf("%s: took %v, want %d s\n%s", name, time.Since(began), tt.wantSeconds, diff)
+			if diff := cmp.Diff(tt.want, s.cleanUp(t.Context())); diff != "" || time.Since(began)/time.Second != time.Duration(tt.wantSeconds) {
+				t.Errorf("%s: took %v, want %d s\n%s", name, time.Since(began), time.Duration(tt.wantSeconds), diff)
 			}
 		})
 	}

@@ -67,11 +67,14 @@ func felixHabit(name string, sets ...string) systemtest.Habit {
 
 func TestAwkwardFelix(t *testing.T) {
 	t.Parallel()
-	systemtest.Cross(t, workload.SystemFelix,
+	// One habit at a time: under the race detector, the handshakes of all their runs would outlast the timeouts.
+	for _, habit := range []systemtest.Habit{
 		felixHabit("wary of new clients", "unverified_handshakes_per_s=0", "max_subscriptions_per_conn=1"),
 		felixHabit("late acks and tiny queues", "ack_on_commit=true", "pub_queue_depth=1", "pub_workers_per_conn=1", "pub_conn_inflight_bytes=1",
 			"subscriber_queue_capacity=1", "subscriber_lane_queue_depth=1", "log_capacity=1"),
 		felixHabit("small and late frames", "max_frame_bytes=4KiB", "conn_recv_window=64KiB", "stream_recv_window=64KiB",
 			"event_batch_max_delay_us=20000", "idle_timeout_ms=5000", "keep_alive_ms=0"),
-	)
+	} {
+		systemtest.Cross(t, workload.SystemFelix, habit)
+	}
 }

@@ -121,6 +121,7 @@ func TestRepliesAreNotStoredInTheUsersStream(t *testing.T) {
 
 func TestLimitsForSlowReadersAreNamed(t *testing.T) {
 	racetest.Heavy(t)
+	racetest.Slow(t) // too slow there to fill the buffers within the stall
 	for _, tt := range []struct {
 		system  workload.System
 		start   func(*testing.T) string

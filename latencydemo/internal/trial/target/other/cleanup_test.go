@@ -59,7 +59,7 @@ func TestCleanUpGoesOnWhileItProgresses(t *testing.T) {
 				return nil
 			}
 			if diff := cmp.Diff(tt.want, s.cleanUp(t.Context())); diff != "" || time.Since(began)/time.Second != time.Duration(tt.wantSeconds) {
-				t.Errorf("%s: took %v, want %d s\n%s", name, time.Since(began), time.Duration(tt.wantSeconds), diff)
+				t.Errorf("%s: took %v, want %d s\n%s", name, time.Since(began), tt.wantSeconds, diff)
 			}
 		})
 	}

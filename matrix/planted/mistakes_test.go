@@ -36,7 +36,7 @@ var felixMistakes = []mistake{
 	// A snapshot holds up all publishes for 150 ms, every five seconds.
 	{"snapshot", runrecord.P99, "--rate 2000 --duration 6s"},
 	// A writer whose subscriber does not read tries again at once. Compare eclipse-mosquitto/mosquitto#2053.
-	{"busy-writer", serverCPU, "--payload 16KiB --fanout 2 --rate 500 --policy production --stall 0.1:0s:2s --duration 2s"},
+	{"busy-writer", serverCPU, "--payload 16KiB --fanout 2 --rate 500 --policy production --stall 0.1:0s:5s --duration 5s"},
 	// The receive window is fixed at a size that suffices on a local network.
 	{"small-window", runrecord.DeliveredBytesPerSec, "--payload 4KiB --batch 16 --rate max --link rtt=40ms"},
 }

@@ -113,7 +113,7 @@ type timings struct {
 }
 
 func (t *timings) add(g *gateRun) {
-	t.outcomes, t.seconds = append(t.outcomes, string(g.Outcome)), append(t.seconds, g.took.Seconds())
+	t.outcomes, t.seconds = append(t.outcomes, g.Outcome.String()), append(t.seconds, g.took.Seconds())
 }
 
 func (t *timings) String() string {

@@ -76,7 +76,7 @@ func decideArms(spec Spec, arms []string, cases []pairing.ArmCase, ended bool) A
 	faults, certain := map[string]Faults{}, false
 	for _, arm := range arms[1:] {
 		faults[arm] = findFaults(&s, pairing.Between(cases, arms[0], arm), outcome)
-		v.Wanted = append(v.Wanted, faults[arm].wanted(outcome, undecided)...)
+		v.Wanted = append(v.Wanted, faults[arm].wanted(outcome, undecided, false)...)
 		certain = certain || faults[arm].certain()
 	}
 	v.Rest = restOfArms(judges, len(arms))

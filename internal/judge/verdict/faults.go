@@ -234,12 +234,16 @@ func (fs Faults) certain() bool {
 }
 
 // wanted returns the cases that need more pairs, given the outcome on the measured values and those that it has not decided.
-func (fs Faults) wanted(o Outcome, undecided []string) (cases []string) {
+// While one of those goes alone, the faulty cases wait: if it fails, base needs no chance to show their faults.
+func (fs Faults) wanted(o Outcome, undecided []string, alone bool) (cases []string) {
 	headLeads := fs.inTotal(func(t evidence.Count) bool { return t.OnlyHead > t.OnlyBase })
 	if o == Fail || fs.certain() || o == CannotJudge && !headLeads {
 		return nil
 	}
 	if o == Continue {
+		if alone {
+			return undecided
+		}
 		cases = undecided
 	}
 	for _, f := range fs {

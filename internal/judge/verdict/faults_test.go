@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/judge/culprit"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
@@ -106,6 +108,32 @@ func TestBrokenHeads(t *testing.T) {
 			}
 			if _, found := culprit.RegressionOf(&v); found != (tt.exit == 1) {
 				t.Errorf("a bisection finds a regression: %v", found)
+			}
+		})
+	}
+}
+
+func TestWorstCaseGoesBeforeAFaultyOne(t *testing.T) {
+	type result struct {
+		Outcome     verdict.Outcome
+		FaultyPairs int
+	}
+	for _, tt := range []struct {
+		name              string
+		slowUpTo, crashTo int // the last pairs in which head is slow in one case, and crashes in the other
+		want              result
+	}{
+		{"the worst fails", 50, 50, result{verdict.Fail, 1}},
+		{"the worst recovers, and the faults fail", 1, 50, result{verdict.Fail, 5}},
+		{"the worst recovers, and one fault stays", 1, 1, result{verdict.Inconclusive, 40}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			slow := func(r *runrecord.Record) { pairtest.Set(r, math.Log(2.5), math.Log(2.5)) }
+			worst := pairtest.NewSimulated(50, pairtest.LatencyCase).Each(until(tt.slowUpTo, slow))
+			faulty := pairtest.NewSimulated(50, pairtest.ThroughputCase).Each(until(tt.crashTo, pairtest.Crash))
+			v, pairs := drive(t, verdict.Spec{Retire: true}, slices.Concat(worst.Cases, faulty.Cases))
+			if diff := cmp.Diff(tt.want, result{v.Outcome, pairs[1]}); diff != "" {
+				t.Errorf("%s%q", diff, v.Reasons)
 			}
 		})
 	}

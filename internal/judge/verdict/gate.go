@@ -17,7 +17,8 @@ func decide(spec Spec, cases []pairing.PairedCase, ended bool) Verdict {
 	}
 	j := newJudge(&s, cases, ended, 1)
 	faults := findFaults(&s, cases, j.Outcome)
-	if j.Wanted = faults.wanted(j.Outcome, j.wanted()); !ended && len(j.Wanted) > 0 {
+	undecided, alone := j.wanted()
+	if j.Wanted = faults.wanted(j.Outcome, undecided, alone); !ended && len(j.Wanted) > 0 {
 		j.Outcome, j.Rest = Continue, j.rest()
 		return j.Verdict
 	} else if !ended {

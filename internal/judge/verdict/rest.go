@@ -8,8 +8,8 @@ import (
 	"felix/internal/judge/stat"
 )
 
-// wanted returns the cases that should get the next pairs.
-func (j *judge) wanted() []string {
+// wanted returns the cases that should get the next pairs. alone says that this is the worst one, beside which no other may run.
+func (j *judge) wanted() (cases []string, alone bool) {
 	s := j.spec
 	var all, needed []string
 	for i := range j.cases {
@@ -25,21 +25,21 @@ func (j *judge) wanted() []string {
 	scouts := j.unmeasuredScouts()
 	switch inTurn := len(s.Looks) > 0 || s.Early > 0 || j.comparisons > 1; {
 	case j.failed || len(needed)+len(scouts) == 0:
-		return needed
+		return needed, false
 	case !s.Retire:
-		return append(all, scouts...)
+		return append(all, scouts...), false
 	case inTurn:
-		return append(needed, scouts...)
+		return append(needed, scouts...), false
 	}
-	if first := j.mostUrgent(); len(first) > 0 {
-		return first
+	if first, alone := j.mostUrgent(); len(first) > 0 {
+		return first, alone
 	}
-	return needed
+	return needed, false
 }
 
 // mostUrgent returns the cases that go before all others. The one that looks worst goes alone: it needs its pairs whatever the others
 // show, and if it fails, they need none. But the scouts go before a small regression, which one of them may show as a large one.
-func (j *judge) mostUrgent() []string {
+func (j *judge) mostUrgent() (cases []string, alone bool) {
 	const large = 3 // pass margins
 	scouts := j.unmeasuredScouts()
 	for i := range j.cases { // scouts that share their servers also share those of their second pairs
@@ -60,9 +60,9 @@ func (j *judge) mostUrgent() []string {
 		}
 	}
 	if worst == "" {
-		return scouts
+		return scouts, false
 	}
-	return []string{worst}
+	return []string{worst}, true
 }
 
 // Rest estimates what an undecided gate still needs.

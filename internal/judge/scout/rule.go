@@ -13,14 +13,25 @@ import (
 // AgreeingPairs is the number of pairs after which a scout that still looks worse becomes a case of the gate.
 const AgreeingPairs = 2
 
-// TriesForTail is the most pairs that a scout gets to show its p99, which one stall of the machine can hide.
-const TriesForTail = 3
-
 // LooksWorse reports whether the median change of a metric lies beyond the middle between its margins. So one pair does not
 // clear a strong suspicion, but two do.
 func LooksWorse(changes []float64, failMargin, passMargin float64) bool {
 	middle := (failMargin + passMargin) / 2
 	return len(changes) > 0 && stat.Median(changes) > math.Log1p(middle)
+}
+
+// MayHideWorse reports whether the bench's delays may hide that head is worse in a latency that Values lacks. Stalls of the machine
+// hit both sides alike, so it must not look worse as measured. They can also give base the tail that head has anyway, and no other
+// metric would show that. So several pairs must have a p99 of the messages that no stall has held up, and it must not look worse either.
+func MayHideWorse(pairs []*pairing.Pair, m runrecord.Metric, failMargin, passMargin float64) bool {
+	const pairsForTail = 3
+	if !slices.ContainsFunc(pairs, func(p *pairing.Pair) bool { return m.Obscured(p.Base) != nil || m.Obscured(p.Head) != nil }) {
+		return false
+	}
+	looksWorse := func(v pairing.Values) bool { return LooksWorse(v.Changes(), failMargin, passMargin) }
+	undelayed := pairing.Read(pairs, m.Undelayed)
+	tailIsOpen := m == runrecord.P99 && (undelayed.Offered-undelayed.Lost < pairsForTail || looksWorse(undelayed))
+	return tailIsOpen || looksWorse(pairing.Read(pairs, m.Value))
 }
 
 // WhyLeftOut says why base cannot carry a scout, or returns "". One trial tells that, unless the bench or the machine has spoilt it.

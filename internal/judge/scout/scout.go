@@ -18,8 +18,8 @@ type State uint8
 const (
 	Unreached State = iota // measuring has ended before it had a valid pair
 	Clear                  // it does not look worse, which is no proof
-	Suspected              // it looks worse, and has not had its second pair
-	Promoted               // it still looks worse after a second pair, or has failed, or head had a fault in it
+	Suspected              // it looks worse, or stalls may hide that, and it has not had its second pair
+	Promoted               // that is still so after a second pair, or it has failed, or head had a fault in it
 	LeftOut                // base cannot carry it, or it was refused
 )
 

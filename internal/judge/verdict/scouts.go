@@ -83,20 +83,32 @@ func (j *judge) scoutOf(e *examinedCase) *Scout {
 	return &j.Scouts[slices.IndexFunc(j.Scouts, func(s Scout) bool { return s.Case == e.paired.Name })]
 }
 
-// isSeen is isJudgeable for a scout, which does without a metric that its pairs lack. A proof needs it in most of them.
+// isSeen is isJudgeable for a scout, which does without a metric that its pairs lack, unless they may hide a regression in it.
+// A proof needs it in most of them.
 func (j *judge) isSeen(e *examinedCase, pv *pairedValues) bool {
 	switch enough := 2*pv.Lost <= pv.Offered || e.scouted && pv.N() > 0; {
 	case enough && whyStalePeak(e, pv.metric) == "":
 		return true
 	case e.scouted:
 		j.scoutOf(e).Unseen = append(j.scoutOf(e).Unseen, pv.metric)
-		e.open = e.open || pv.metric == runrecord.P99 && len(e.pairs) < scout.TriesForTail && !j.ended
 	default:
 		j.NotJudged++
 		j.Notes = append(j.Notes, Reason{Code: CodeNotJudged, Case: pv.caseName, Metric: pv.metric}.Saying(
 			"%s: most pairs lack it, or it may come from the bench", pv.metric))
 	}
+	if j.spec.mayHideWorse(e, pv.metric) {
+		e.flaws = append(e.flaws, Reason{Code: CodeOpen, Case: pv.caseName, Metric: pv.metric}.Saying(
+			"%s: delays of the bench or the machine hide it, and the pairs do not rule out that %s is worse", pv.metric, HeadSide))
+	}
 	return false
+}
+
+func (s *Spec) mayHideWorse(e *examinedCase, m runrecord.Metric) bool {
+	margin := s.marginOf(e, m)
+	if w := waiverOf(s, e.paired.Name, m); w != nil {
+		margin = w.widen(margin)
+	}
+	return !s.mayBeMissing(e.paired.Name, m) && scout.MayHideWorse(e.validPairs, m, margin.Fail, margin.Pass)
 }
 
 // concludeScouts says what has become of the scouts, and takes those that are clear out of what the gate has proved.
@@ -111,10 +123,10 @@ func (j *judge) concludeScouts() {
 		}
 		listed, isOwn := j.scoutOf(e), func(r MetricResult) bool { return r.Case == e.paired.Name }
 		own := slices.DeleteFunc(slices.Clone(j.Metrics), func(r MetricResult) bool { return !isOwn(r) })
-		switch {
-		case len(own) == 0:
+		switch flawless := len(e.flaws) == 0; {
+		case flawless && len(own) == 0:
 			listed.State, listed.Why = scout.LeftOut, "none of its metrics can be judged"
-		case !slices.ContainsFunc(own, func(r MetricResult) bool { return r.Outcome != Pass }):
+		case flawless && !slices.ContainsFunc(own, func(r MetricResult) bool { return r.Outcome != Pass }):
 			listed.State, listed.Metrics = scout.Clear, own
 			j.Metrics, j.Shown = slices.DeleteFunc(j.Metrics, isOwn), slices.DeleteFunc(j.Shown, isOwn)
 		case len(e.validPairs) < scout.AgreeingPairs:

@@ -93,38 +93,94 @@ func TestWhatBecomesOfAScout(t *testing.T) {
 	}
 }
 
+// tail is the p99 of a trial in ms: as measured, and without the messages that stalls of the machine have held up.
+type tail struct{ measured, undelayed int64 }
+
+func (l tail) set(r *runrecord.Record) {
+	const ms = int64(time.Millisecond)
+	r.Latency.EndToEnd.P99Ns = new(l.measured * ms)
+	r.OwnDelays = &runrecord.OwnDelays{EndToEnd: []runrecord.OwnShare{
+		{Percentile: runrecord.P50.Info().Percentile},
+		{Percentile: runrecord.P99.Info().Percentile, Ns: l.measured * ms, OwnNs: (l.measured - l.undelayed) * ms},
+	}}
+}
+
 // A stall of the machine gives both sides the tail that head has anyway.
 func TestStallOfTheMachineClearsNoTail(t *testing.T) {
-	const usual, paused = int64(time.Millisecond), int64(20 * time.Millisecond)
+	const all = verdict.DefaultMaxPairs
+	type pair struct{ base, head tail }
 	type result struct {
-		Outcome verdict.Outcome
-		Unseen  []runrecord.Metric
+		Exit   int
+		State  scout.State
+		Pairs  int
+		Unseen []runrecord.Metric
 	}
+	usual, paused, stalled, drowned := tail{1, 1}, tail{20, 20}, tail{20, 1}, tail{20, 0}
+	equal, worse, hidden := pair{usual, usual}, pair{usual, paused}, pair{stalled, paused}
+	p99 := []runrecord.Metric{runrecord.P99}
 	for _, tt := range []struct {
-		name    string
-		stalled []int
-		want    result
+		name   string
+		pairs  []pair // the last one repeats
+		budget int    // pairs of the scout
+		want   result
 	}{
-		{"in the first pair", []int{1}, result{Outcome: verdict.Fail}},
-		{"in the next two", []int{2, 3}, result{Outcome: verdict.Fail}},
-		{"in every try", []int{1, 2, 3}, result{verdict.Pass, []runrecord.Metric{runrecord.P99}}},
+		{"in the first pair", []pair{hidden, worse}, all, result{1, scout.Promoted, 6, nil}},
+		{"in the next two", []pair{worse, hidden, hidden, worse}, all, result{1, scout.Promoted, 7, nil}},
+		{"in the first three", []pair{hidden, hidden, hidden, worse}, all, result{1, scout.Promoted, 8, nil}},
+		{"in every pair", []pair{hidden}, all, result{3, scout.Promoted, all, p99}},
+		{"only ever in head", []pair{{usual, stalled}}, all, result{3, scout.Promoted, all, p99}},
+		{"of every message", []pair{{drowned, drowned}}, all, result{3, scout.Promoted, all, p99}},
+		{"until the budget ends", []pair{{stalled, stalled}}, 1, result{3, scout.Suspected, 1, p99}},
+		{"once, between equals", []pair{{usual, stalled}, equal}, all, result{0, scout.Clear, 2, nil}},
+		{"in every pair, between equals", []pair{{stalled, stalled}}, all, result{0, scout.Clear, 3, p99}},
+		{"by turns, between equals", []pair{{usual, stalled}, {usual, stalled}, {stalled, usual}}, all, result{0, scout.Clear, 4, p99}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			spec, c := builtInSpec(t), pairtest.Resolved(workload.Case{Payload: 256, Load: workload.LoadOpen, Rate: 2000})
-			spec.Scouts = []scout.Load{{Name: "tail", Case: c.Key, Keys: []string{c.Key}}}
+			spec.Scouts, spec.Inconclusive = []scout.Load{{Name: "tail", Case: c.Key, Keys: []string{c.Key}}}, verdict.PassInconclusive
+			g := pairtest.NewSimulated(tt.budget, c).Each(func(i int, p *pairing.Pair) {
+				addServerCosts(i, p)
+				tails := tt.pairs[min(max(i, 1), len(tt.pairs))-1]
+				tails.base.set(p.Base)
+				tails.head.set(p.Head)
+			})
+			cases := append(quiet(ratios{}).Cases, g.Cases...)
+			v := verdict.Gate(spec, cases)
+			if tt.budget == all {
+				v, _ = drive(t, spec, cases)
+			}
+			if diff := cmp.Diff(tt.want, result{v.ExitCode(), v.Scouts[0].State, v.Scouts[0].Pairs, v.Scouts[0].Unseen}); diff != "" {
+				t.Errorf("%s%q", diff, v.Reasons)
+			}
+		})
+	}
+}
+
+// With hundreds of subscribers, the bench's own delays are part of every latency.
+func TestHiddenLatencyThatLooksWorseIsNoPass(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		spec  func(*testing.T) verdict.Spec
+		ratio int64
+		want  verdict.Outcome
+	}{
+		{"equal", builtInSpec, 1, verdict.Pass},
+		{"worse", builtInSpec, 3, verdict.Inconclusive},
+		{"equal, in the thorough gate", thoroughSpec, 1, verdict.Pass},
+		{"worse, in the thorough gate", thoroughSpec, 3, verdict.Inconclusive},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			spec, c := tt.spec(t), pairtest.Resolved(workload.Case{Payload: 256, Fanout: 200, Load: workload.LoadOpen, Rate: 40})
+			spec.Scouts = []scout.Load{{Name: "wide", Case: c.Key, Keys: []string{c.Key}}}
 			g := pairtest.NewSimulated(verdict.DefaultMaxPairs, c).Each(func(i int, p *pairing.Pair) {
 				addServerCosts(i, p)
-				p.Base.Latency.EndToEnd.P99Ns, p.Head.Latency.EndToEnd.P99Ns = new(usual), new(paused)
-				if slices.Contains(tt.stalled, i) {
-					p.Base.Latency.EndToEnd.P99Ns = new(paused)
-					p.Base.OwnDelays = &runrecord.OwnDelays{EndToEnd: []runrecord.OwnShare{
-						{Percentile: runrecord.P50.Info().Percentile},
-						{Percentile: runrecord.P99.Info().Percentile, Ns: paused, OwnNs: paused - usual},
-					}}
+				for r, ns := range map[*runrecord.Record]int64{p.Base: 5e6, p.Head: 5e6 * tt.ratio} {
+					r.Latency.EndToEnd.P50Ns = new(ns)
+					r.OwnDelays = &runrecord.OwnDelays{EndToEnd: []runrecord.OwnShare{{Percentile: runrecord.P50.Info().Percentile, Ns: ns, OwnNs: ns}}}
 				}
 			})
-			v, _ := drive(t, spec, append(quiet(ratios{}).Cases, g.Cases...))
-			if diff := cmp.Diff(tt.want, result{v.Outcome, v.Scouts[0].Unseen}); diff != "" {
+			v := verdict.Gate(spec, append(quiet(ratios{}).Cases, g.Cases...))
+			if diff := cmp.Diff(tt.want, v.Outcome); diff != "" {
 				t.Errorf("%s%q", diff, v.Reasons)
 			}
 		})

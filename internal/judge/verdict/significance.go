@@ -122,7 +122,7 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	if w := waiverOf(s, pv.caseName, pv.metric.Plain()); w != nil {
 		r.Unneeded = s.provesPass(r.PLess, r.N, s.isExhausted(e)) && float64(r.Worse) < r.FailMargin
 		if r.Waived = !r.Unneeded; r.Waived {
-			test(Margin{Fail: w.Ceiling, Pass: max(w.Ceiling, margin.Pass)})
+			test(w.widen(margin))
 		}
 	}
 	r.looksWorse = r.Scouted && scout.LooksWorse(changes, r.FailMargin, r.PassMargin)

@@ -26,6 +26,11 @@ type Waiver struct {
 // maxCeiling is the largest Ceiling that a waiver may have.
 const maxCeiling = 100
 
+// widen returns the margins that the waiver gives a metric with these.
+func (w *Waiver) widen(m Margin) Margin {
+	return Margin{Fail: w.Ceiling, Pass: max(w.Ceiling, m.Pass)}
+}
+
 // waiverOf returns the first waiver of a metric in a case that has not expired, or nil if there is none.
 func waiverOf(s *Spec, caseName string, m runrecord.Metric) *Waiver {
 	for i := range s.Waivers {

@@ -6,6 +6,22 @@ import "math"
 // Whatever judges or quotes a metric asks here. The measured value is then only an upper bound for the server's: it can
 // keep a limit, but it breaks none, and it is compared with nothing.
 func (m Metric) Obscured(r *Record) *OwnShare {
+	if share := m.ownShare(r); share != nil && share.Obscured() {
+		return share
+	}
+	return nil
+}
+
+// Undelayed is Value without the messages that the bench's own delays may have held up.
+func (m Metric) Undelayed(r *Record) float64 {
+	if share := m.ownShare(r); share != nil {
+		return float64(share.Ns - share.OwnNs)
+	}
+	return m.Value(r)
+}
+
+// ownShare returns nil if the metric is no percentile, or if no delay counts.
+func (m Metric) ownShare(r *Record) *OwnShare {
 	if r == nil || r.OwnDelays == nil {
 		return nil
 	}
@@ -20,10 +36,7 @@ func (m Metric) Obscured(r *Record) *OwnShare {
 	if math.IsNaN(value) {
 		return nil
 	}
-	if share := shareAt(shares, info.Percentile, int64(value)); share.Obscured() {
-		return &share
-	}
-	return nil
+	return new(shareAt(shares, info.Percentile, int64(value)))
 }
 
 // Judged is Value, but returns NaN if the metric is Obscured.

@@ -295,7 +295,7 @@ func (x *Experiment) judge(
 			v = verdict.BrokenArms(spec, names, verdict.Unusable(err))
 		}
 		v.Unequal = x.Unequal
-		return ManyArms{ArmsVerdict: &v, ResumeCommand: x.ResumeCommand, RepeatCommand: x.repeatCommand(v.Reasons)}
+		return ManyArms{ArmsVerdict: &v, ResumeCommand: x.ResumeCommand, RepeatCommand: x.repeatCommand(v.Reasons, v.Faults)}
 	}
 	cases, err := pairing.Pairs(records, x.ArmFactors...)
 	if err != nil {
@@ -336,7 +336,7 @@ func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 	}
 	return TwoArms{
 		Verdict: &v, Sides: x.Sides(), SystemsDiffer: x.systems().Named(),
-		ResumeCommand: x.ResumeCommand, RepeatCommand: x.repeatCommand(v.Reasons),
+		ResumeCommand: x.ResumeCommand, RepeatCommand: x.repeatCommand(v.Reasons, v.Faults),
 	}
 }
 

@@ -9,11 +9,16 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// repeatCommand returns the command that measures only the first case in which the reasons speak against head. It is "" if
-// there is none, or if the session has not stored its arguments.
-func (x *Experiment) repeatCommand(reasons []verdict.Reason) string {
-	against := []verdict.Code{verdict.CodeFault, verdict.CodeWorse, verdict.CodeBeyondLimit, verdict.CodeSlowMode}
-	first := slices.IndexFunc(reasons, func(r verdict.Reason) bool { return r.Case != "" && slices.Contains(against, r.Code) })
+// repeatCommand returns the command that measures only the first case that has failed, or else the first with a fault of head.
+// It is "" if there is none, or if the session has not stored its arguments.
+func (x *Experiment) repeatCommand(reasons []verdict.Reason, faults verdict.Faults) string {
+	firstOf := func(codes ...verdict.Code) int {
+		return slices.IndexFunc(reasons, func(r verdict.Reason) bool { return r.Case != "" && slices.Contains(codes, r.Code) })
+	}
+	first := firstOf(verdict.CodeWorse, verdict.CodeBeyondLimit, verdict.CodeSlowMode)
+	if fault := firstOf(verdict.CodeFault); fault >= 0 && (first < 0 || faults.BlameHead()) {
+		first = fault
+	}
 	if first < 0 || len(x.RepeatArgs) == 0 || x.Arms[0].Grid == nil {
 		return ""
 	}

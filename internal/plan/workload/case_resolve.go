@@ -22,6 +22,7 @@ func (c Case) Resolve() (Case, error) {
 		(*Case).resolveOverload,
 		(*Case).resolveSubConns,
 		(*Case).checkPayload,
+		resolveBacklog,
 		(*Case).checkRate,
 		// The system and the probe may dictate the load and the acks, so they precede resolveLoad.
 		(*Case).resolveSystem,

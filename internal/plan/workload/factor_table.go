@@ -195,7 +195,7 @@ var Factors = []Factor{
 	},
 	{
 		Name:   "backlog",
-		Help:   "store so much, then read it: alone, or beside --rate",
+		Help:   "store so much, as 1GB or 6000msgs, then read it: alone, or beside --rate",
 		Column: Column{Doc: "bytes that are stored while the subscribers pause, as 1GB, or none"},
 		Value:  func(c *Case) Value { return &c.Backlog },
 	},

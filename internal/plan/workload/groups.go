@@ -45,7 +45,7 @@ func (t Traits) Check(c *Case) error {
 		return FactorErrorf("keys", format, c.Keys, c.System, "message keys")
 	case c.Subjects > 0 && !t.Subjects:
 		return FactorErrorf("subjects", format, c.Subjects, c.System, "wildcard subscriptions")
-	case c.Backlog > 0 && !t.KeepsBacklog():
+	case c.Backlog != 0 && !t.KeepsBacklog():
 		return FactorErrorf("backlog", "%s: %s does not store messages for subscribers that pause", c.Backlog, c.System)
 	}
 	return nil

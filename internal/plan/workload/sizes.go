@@ -271,5 +271,13 @@ func atLeast[T any](minimum T, parse func(text string, minimum T) (T, error)) fu
 	return func(text string) (T, error) { return parse(text, minimum) }
 }
 
-// MB formats bytes in units of 10^6, which the bench uses for all rates.
-func MB(bytes int64) string { return fmt.Sprintf("%.1f MB", float64(bytes)/1e6) }
+// MB formats bytes in units of 10^6, which the bench uses for all rates. What would be rounded to nothing gets a smaller unit.
+func MB(bytes int64) string {
+	switch {
+	case 0 < bytes && bytes < 1e3:
+		return fmt.Sprintf("%d B", bytes)
+	case 0 < bytes && bytes < 50e3:
+		return fmt.Sprintf("%.1f kB", float64(bytes)/1e3)
+	}
+	return fmt.Sprintf("%.1f MB", float64(bytes)/1e6)
+}

@@ -112,6 +112,7 @@ func New(s Spec) (*Plan, error) {
 	if err != nil {
 		return nil, cli.Usagef("latencydemo --help-all lists the flags and their values", "%w", err)
 	}
+	backlogHint := workload.BacklogHint(s.Case.Backlog, &c)
 	s.Case = c
 	if err := s.checkAgainstCase(); err != nil {
 		return nil, err
@@ -123,6 +124,7 @@ func New(s Spec) (*Plan, error) {
 	}
 
 	p := &Plan{Spec: s, UsersServer: s.Serve.Command != "" || s.External != nil}
+	p.Warnings = finding.CodeTooShort.Warnings(backlogHint)
 	if p.Payload, err = c.PayloadFile.Read(); err != nil {
 		return nil, cli.Usagef("give the file that the case was made with", "--payload-file: %w", err)
 	}

@@ -62,7 +62,7 @@ tasks:
       - .bin/matrix run --grid overload {{.CLI_ARGS}}
 
   perf:brokers:
-    desc: 'Measures the same cases with Felix, NATS, JetStream, MQTT, Redis, Kafka and RabbitMQ, and ends with one report'
+    desc: 'Measures the same cases with Felix, NATS, JetStream, MQTT, Redis, Redis Streams, Kafka and RabbitMQ, and ends with one report'
     deps: [build:measure, servers]
     interactive: true
     cmds:

@@ -88,7 +88,7 @@ func TestHintsNameWhatTheSystemTakes(t *testing.T) {
 	ofServers := strings.NewReplacer("--config", "", "--jetstream", "")
 	for _, system := range workload.Systems()[1:] {
 		t.Run("source of "+system.String(), func(t *testing.T) {
-			pattern := "systems/" + system.String() + "/*.go"
+			pattern := "systems/" + strings.TrimSuffix(system.String(), "-streams") + "/*.go"
 			if system == workload.SystemJetStream {
 				pattern = "systems/nats/*.go"
 			}
@@ -98,7 +98,8 @@ func TestHintsNameWhatTheSystemTakes(t *testing.T) {
 			}
 			for _, file := range sources {
 				name := filepath.Base(file)
-				ofOther := system == workload.SystemNATS && strings.HasPrefix(name, "jetstream") || system == workload.SystemJetStream && name == "nats.go"
+				ofOther := system == workload.SystemNATS && strings.HasPrefix(name, "jetstream") || system == workload.SystemJetStream && name == "nats.go" ||
+					system == workload.SystemRedis && strings.HasPrefix(name, "streams")
 				if ofOther || strings.HasSuffix(name, "_test.go") {
 					continue
 				}

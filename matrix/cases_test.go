@@ -43,7 +43,7 @@ func (b *bench) waysToName(system workload.System) []namedServer {
 		url = "felix://token@127.0.0.1:1"
 	}
 	var choice []string
-	if system == workload.SystemJetStream { // its URL is that of NATS
+	if usual, _, _ := workload.SystemOfScheme(strings.Split(url, ":")[0]); usual != system { // as JetStream has the URL of NATS
 		choice = []string{"--system", name}
 	}
 	return []namedServer{

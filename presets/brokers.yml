@@ -7,14 +7,14 @@ blocks:
   - why: Latency of single acknowledged messages, to one subscriber and to ten.
     base: {payload: 256}
     factors:
-      system: [felix, nats, jetstream, mqtt, redis, kafka, rabbitmq]
+      system: [felix, nats, jetstream, mqtt, redis, redis-streams, kafka, rabbitmq]
       fanout: [1, 10]
   - why: Latency at a fixed rate that every system can carry.
     base: {payload: 1024, rate: 2000}
     factors:
-      system: [felix, nats, jetstream, mqtt, redis, kafka, rabbitmq]
+      system: [felix, nats, jetstream, mqtt, redis, redis-streams, kafka, rabbitmq]
   - why: Sustained rate of small and large messages. A flood would only fill the memory of a server without backpressure.
     base: {batch: 64, load: saturate}
     factors:
-      system: [felix, nats, jetstream, mqtt, redis, kafka, rabbitmq]
+      system: [felix, nats, jetstream, mqtt, redis, redis-streams, kafka, rabbitmq]
       payload: [256, 4096]

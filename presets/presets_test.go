@@ -132,7 +132,7 @@ func TestGrids(t *testing.T) {
 		{"default", 1, 5, time.Minute},
 		{"quick", 7, 5, 4 * time.Minute},
 		{"ceiling", 13, 5, 10 * time.Minute},
-		{"brokers", 7 * 5, 5, 25 * time.Minute},
+		{"brokers", 8 * 5, 5, 25 * time.Minute},
 		{"map", 2*2*4 + 4, 5, 10 * time.Minute},
 		{"mqtt-suite", 4, 5, 40 * time.Minute},
 		{"ci-capacity", 2, 5, 2 * time.Minute},

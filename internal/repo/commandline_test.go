@@ -129,7 +129,7 @@ func TestCompletionInShells(t *testing.T) {
 			for line, want := range map[string][]string{
 				"latencydemo ca":               {"calibrate", "capacity"},
 				"latencydemo --part":           {"--partitions"},
-				"latencydemo --system r":       {"rabbitmq", "redis"},
+				"latencydemo --system r":       {"rabbitmq", "redis", "redis-streams"},
 				"latencydemo --system=k":       {withFlag},
 				"latencydemo --load s":         {"saturate"},
 				"latencydemo probe relay --ba": {"--backlog", "--batch"},

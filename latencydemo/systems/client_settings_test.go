@@ -24,7 +24,7 @@ func describeSystem(t *testing.T, system string, c workload.Case) plan.Descripti
 }
 
 func TestEveryWindowNamesASetting(t *testing.T) {
-	for _, system := range []string{"felix", "jetstream", "mqtt", "rabbitmq", "kafka"} {
+	for _, system := range []string{"felix", "jetstream", "mqtt", "rabbitmq", "kafka", "redis-streams"} {
 		d := describeSystem(t, system, workload.Case{})
 		if !slices.ContainsFunc(d.Windows, func(w plan.Window) bool { return w.Receiving }) {
 			t.Errorf("%s has no window for deliveries: %+v", system, d.Windows)

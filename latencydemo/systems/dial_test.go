@@ -111,7 +111,7 @@ func TestEveryDriverWaitsForTheIdleTimeout(t *testing.T) {
 	t.Parallel()
 	const idle = 11 * time.Second // longer than any usual time
 	var waiting sync.WaitGroup
-	for _, name := range []string{"nats", "jetstream", "mqtt", "redis", "rabbitmq", "kafka"} {
+	for _, name := range []string{"nats", "jetstream", "mqtt", "redis", "redis-streams", "rabbitmq", "kafka"} {
 		c, silent := workload.Case{Topology: workload.TopologyExternal, SystemSet: plan.WithTLSOff(nil)}, listen(t)
 		if err := c.System.Set(name); err != nil {
 			t.Fatal(err)

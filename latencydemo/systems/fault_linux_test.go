@@ -34,6 +34,7 @@ func needServer(t *testing.T, program string) {
 
 func TestKilledServer(t *testing.T) {
 	racetest.Only(t, racetest.Clusters)
+	written := map[string]string{"appendonly": "yes", "appendfsync": "no"}
 	for _, tt := range []struct {
 		server  string
 		c       workload.Case
@@ -45,6 +46,10 @@ func TestKilledServer(t *testing.T) {
 		{"nats-server", workload.Case{System: workload.SystemJetStream, GroupSize: 2}, false},
 		{"mosquitto", workload.Case{System: workload.SystemMQTT}, true},
 		{"redis-server", workload.Case{System: workload.SystemRedis}, true},
+		{"redis-server", workload.Case{System: redisStreams}, true},
+		{"redis-server", workload.Case{System: redisStreams, SystemSet: written, Publishers: 2}, false},
+		{"redis-server", workload.Case{System: redisStreams, SystemSet: written, GroupSize: 2}, false},
+		{"redis-server", workload.Case{System: redisStreams, SystemSet: written, NoSubscribers: true}, false},
 		{"nats-server", workload.Case{System: workload.SystemJetStream, NoSubscribers: true}, false},
 	} {
 		t.Run(tt.c.System.String(), func(t *testing.T) {

@@ -23,7 +23,8 @@ func TestGuaranteesOfGroups(t *testing.T) {
 		{workload.SystemMQTT, "qos", "2", "ack received once, slow readers: buffered, order: none"},
 		{workload.SystemMQTT, "max_queued_messages", "10", "ack received, slow readers: dropped, order: none"},
 		{workload.SystemMQTT, "version", "3.1.1", "refused: MQTT 5"},
-		{workload.SystemRedis, "tls", "on", "refused: group"},
+		{workload.SystemRedis, "tls", "on", "refused: groups; use --system redis-streams"},
+		{redisStreams, "tls", "on", "ack received, slow readers: buffered"},
 	} {
 		c := workload.Case{System: tt.system, Payload: 256, GroupSize: 3, SystemSet: map[string]string{tt.set: tt.value}}
 		p, err := target.Resolve(plan.Spec{Case: c})

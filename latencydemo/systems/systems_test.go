@@ -20,6 +20,8 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(systemtest.Main(m, "../..")) }
 
+var redisStreams, _ = workload.ParseSystem("redis-streams") // the name is valid
+
 func TestContract(t *testing.T) {
 	racetest.Heavy(t)
 	for _, tt := range []struct {
@@ -30,6 +32,7 @@ func TestContract(t *testing.T) {
 		{workload.SystemJetStream, "nats-server", "scripts/tool nats-server"},
 		{workload.SystemMQTT, "mosquitto", "apt-get install mosquitto"},
 		{workload.SystemRedis, "redis-server", "apt-get install redis-server"},
+		{redisStreams, "redis-server", "apt-get install redis-server"},
 	} {
 		t.Run(tt.system.String(), func(t *testing.T) {
 			if _, err := exec.LookPath(tt.server); err != nil {

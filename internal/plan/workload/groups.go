@@ -36,9 +36,13 @@ func resolveGroups(c *Case) error {
 // Check returns an error if the case needs groups, partitions, keys, wildcards or storage, and the system has none.
 func (t Traits) Check(c *Case) error {
 	const format = "%d: %s has no %s"
+	instead := ""
+	if t.Sibling != "" {
+		instead = "; use --system " + t.Sibling
+	}
 	switch {
 	case c.Members() > 1 && !t.Groups:
-		return FactorErrorf("group_size", format, c.GroupSize, c.System, "consumer groups")
+		return FactorErrorf("group_size", format, c.GroupSize, c.System, "consumer groups"+instead)
 	case c.PartitionCount() > 1 && !t.Partitions:
 		return FactorErrorf("partitions", format, c.Partitions, c.System, "partitions")
 	case c.Keys > 0 && !t.Keys:
@@ -46,7 +50,7 @@ func (t Traits) Check(c *Case) error {
 	case c.Subjects > 0 && !t.Subjects:
 		return FactorErrorf("subjects", format, c.Subjects, c.System, "wildcard subscriptions")
 	case c.Backlog != 0 && !t.KeepsBacklog():
-		return FactorErrorf("backlog", "%s: %s does not store messages for subscribers that pause", c.Backlog, c.System)
+		return FactorErrorf("backlog", "%s: %s does not store messages for subscribers that pause%s", c.Backlog, c.System, instead)
 	}
 	return nil
 }

@@ -69,6 +69,8 @@ type Traits struct {
 	// Sessions is true if the server has no store to read, but queues messages with acks for a subscriber that is offline, which
 	// also serves Case.Backlog. The subscription is a driver.PausingSubscription that disconnects.
 	Sessions bool `json:"sessions,omitempty"`
+	// Sibling names a system that measures the same server, and has the groups and the storage that this one lacks.
+	Sibling string `json:"sibling,omitempty"`
 	// ServerDrops is true if Subscription.Dropped counts what the server has deleted unread, and no drops of the client.
 	ServerDrops bool `json:"server_drops,omitempty"`
 	// StartTimeout is how long a server that the bench starts may take to accept clients, unless the user gives

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"felix/latencydemo/driver"
@@ -13,6 +14,11 @@ import (
 
 // connect opens the connection of a publisher or a subscriber, and logs in.
 func connect(ctx context.Context, t *driver.Trial, s *driver.Server) (*socket.Conn, error) {
+	return connectTo(ctx, t, s, 0)
+}
+
+// connectTo is connect for a client that uses the keys of a database.
+func connectTo(ctx context.Context, t *driver.Trial, s *driver.Server, database int) (*socket.Conn, error) {
 	return socket.Dial(ctx, t, s, func(ctx context.Context, c *socket.Conn) error {
 		if err := c.Secure(ctx, s); err != nil {
 			return err
@@ -21,21 +27,27 @@ func connect(ctx context.Context, t *driver.Trial, s *driver.Server) (*socket.Co
 		if hasCode(err, "NOAUTH") || hasCode(err, "WRONGPASS") {
 			return fmt.Errorf("%w: %w", driver.ErrLogin, err)
 		}
-		return err
+		if err != nil || database == 0 {
+			return err
+		}
+		return askOn(ctx, c, "SELECT", strconv.Itoa(database))
+	})
+}
+
+// askOn sends a command over a connection that has not started, and returns the error of the reply.
+func askOn(ctx context.Context, c *socket.Conn, words ...string) error {
+	return c.Ask(ctx, command(words...), func(data []byte) (int, error) {
+		var r reply
+		n, err := r.read(data)
+		if n > 0 {
+			err = r.err()
+		}
+		return n, err
 	})
 }
 
 func logIn(ctx context.Context, c *socket.Conn, s *driver.Server) error {
-	ask := func(words ...string) error {
-		return c.Ask(ctx, command(words...), func(data []byte) (int, error) {
-			var r reply
-			n, err := r.read(data)
-			if n > 0 {
-				err = r.err()
-			}
-			return n, err
-		})
-	}
+	ask := func(words ...string) error { return askOn(ctx, c, words...) }
 	if password(s) == "" {
 		if err := ask("PING"); !isNoPerm(err) { // a user may be allowed to publish and subscribe, but not to ping
 			return err

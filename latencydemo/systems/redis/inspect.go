@@ -34,10 +34,24 @@ func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		}
 		facts.Set = map[string]string{setOutputBuffer: value}
 	}
+	if s.StreamsNamed && isStream(ctx, s, s.Streams[0]) {
+		facts.Warnings = append(facts.Warnings, fmt.Sprintf(
+			"your Stream %s is not measured: the run publishes to a channel of that name; give --system %s", s.Streams[0], streamsSystem))
+	}
 	if spread := spreadOf(t); spread.Wide() {
 		return facts, checkPatterns(ctx, s, c, spread, s.Streams)
 	}
 	return facts, checkChannels(ctx, s, c, s.Streams)
+}
+
+// isStream reports whether the server tells that a key is a Stream.
+func isStream(ctx context.Context, s *driver.Server, key string) bool {
+	var kind string
+	err := inDatabase(ctx, s, func(c *redis.Client) (err error) {
+		kind, err = c.Type(ctx, key).Result()
+		return err
+	})
+	return err == nil && kind == typeStream
 }
 
 // serverVersion returns the name and version of the server, or "" if it does not tell, and whether it is a node of a cluster.

@@ -27,6 +27,7 @@ func (pubSub) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 type publisherConn struct {
 	*socket.Conn
 	failure *driver.Failure // receives a refusal for lack of permission
+	adding  *adding         // nil unless the messages go to Streams
 
 	// Guarded by the lock of Conn.
 	unanswered fifo.Queue[request]
@@ -44,9 +45,13 @@ func (c *publisherConn) AddBatch(_ context.Context, stream string, payloads [][]
 	if c.refused != nil {
 		return nil, c.refused
 	}
-	for _, payload := range payloads {
-		channel := c.SubjectOf(stream, payload)
-		c.Commit(appendPublish(c.Space(publishOverhead+len(channel)+len(payload)), channel, payload))
+	if c.adding != nil {
+		c.adding.add(c.Conn, stream, payloads)
+	} else {
+		for _, payload := range payloads {
+			channel := c.SubjectOf(stream, payload)
+			c.Commit(appendPublish(c.Space(publishOverhead+len(channel)+len(payload)), channel, payload))
+		}
 	}
 	if acks == driver.AcksNone {
 		c.unanswered.Push(request{replies: len(payloads)})
@@ -73,7 +78,7 @@ func (c *publisherConn) Handle(data []byte) (int, error) {
 	switch {
 	case c.unanswered.Len() == 0:
 		return 0, cmp.Or(r.err(), socket.Garbled(data))
-	case r.kind == kindInteger, c.unanswered.Front().ping: // even a refused ping is a sign of life
+	case r.kind == c.kindOfAck(), c.unanswered.Front().ping: // even a refused ping is a sign of life
 		c.resolve(nil)
 	case r.kind == kindError:
 		c.resolve(c.refusalOf(r.err()))
@@ -81,6 +86,14 @@ func (c *publisherConn) Handle(data []byte) (int, error) {
 		return 0, socket.Garbled(data)
 	}
 	return n, nil
+}
+
+// kindOfAck tells the reply to PUBLISH, which counts receivers, from that to XADD, which is the ID of the entry.
+func (c *publisherConn) kindOfAck() byte {
+	if c.adding != nil {
+		return kindString
+	}
+	return kindInteger
 }
 
 // resolve gives the oldest unanswered command its outcome.

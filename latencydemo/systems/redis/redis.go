@@ -1,4 +1,4 @@
-// Package redis measures Redis's publish and subscribe.
+// Package redis measures Redis's publish and subscribe, and its Streams.
 package redis
 
 import (
@@ -22,6 +22,7 @@ import (
 
 func init() {
 	driver.Register("redis", pubSub{})
+	driver.Register(streamsSystem, streams{})
 	redis.SetLogger(noLog{}) // the client logs only errors that it also returns
 }
 
@@ -29,15 +30,11 @@ func init() {
 // every PUBLISH, and the reply serves as the ack.
 type pubSub struct{}
 
+// schemes have a path, which is the number of a database. All databases share their channels, so for those any will do.
+var schemes = []driver.Scheme{{Name: "redis", Port: 6379, HasPath: true}, {Name: "rediss", TLS: true, Port: 6379, HasPath: true}}
+
 func (pubSub) Describe() driver.Traits {
-	// The path is the number of a database. All databases share their channels, so any will do.
-	return driver.Traits{
-		Schemes: []driver.Scheme{
-			{Name: "redis", Port: 6379, HasPath: true}, {Name: "rediss", TLS: true, Port: 6379, HasPath: true},
-		},
-		ConcurrentSubscribe: true,
-		Subjects:            true,
-	}
+	return driver.Traits{Schemes: schemes, ConcurrentSubscribe: true, Subjects: true, Sibling: streamsSystem}
 }
 
 // setOutputBuffer names the setting that limits the server's output buffer per subscriber.
@@ -84,23 +81,27 @@ func (pubSub) MaxBacklog(t *driver.Trial) int64 {
 	return clients.PayloadWithin(t, float64(min(cmp.Or(limit.soft, limit.hard), cmp.Or(limit.hard, limit.soft))))
 }
 
+// Serve starts a server that stores nothing on disk.
 func (pubSub) Serve(t *driver.Trial, at driver.Listen) driver.Command {
+	limit, _ := parseLimit(t.Set[setOutputBuffer]) // Promise has checked it
+	return serverCommand(t, at, fmt.Sprintf("appendonly no\n%s pubsub %d %d %d\n", limitKey, limit.hard, limit.soft, limit.seconds))
+}
+
+// serverCommand starts a server with further lines in its configuration.
+func serverCommand(t *driver.Trial, at driver.Listen, lines string) driver.Command {
 	return driver.Command{
 		Args:    []string{"redis-server", "redis.conf"},
-		Files:   map[string]string{"redis.conf": serverConfig(t, at)},
+		Files:   map[string]string{"redis.conf": serverConfig(t, at) + lines},
 		Install: "install it with: apt-get install redis-server",
 	}
 }
 
-// serverConfig returns the configuration file of a server that stores nothing on disk.
+// serverConfig returns the configuration file of a server that takes no snapshots.
 func serverConfig(t *driver.Trial, at driver.Listen) string {
-	limit, _ := parseLimit(t.Set[setOutputBuffer]) // Promise has checked it
 	conf := fmt.Sprintf("bind %s\n", at.Host) +
 		"protected-mode no\n" +
 		"save \"\"\n" +
-		"appendonly no\n" +
-		fmt.Sprintf("dir %s\n", quote(at.Dir)) +
-		fmt.Sprintf("client-output-buffer-limit pubsub %d %d %d\n", limit.hard, limit.soft, limit.seconds)
+		fmt.Sprintf("dir %s\n", quote(at.Dir))
 	const defaultMaxClients = 10_000
 	if conns := runsize.DemandOf(&t.Case).Conns; conns > defaultMaxClients {
 		conf += fmt.Sprintf("maxclients %d\n", conns)
@@ -182,10 +183,10 @@ func (l bufferLimit) String() string {
 	return fmt.Sprintf("%s %s %d", size(l.hard), size(l.soft), l.seconds)
 }
 
-// dial connects go-redis to s, for the questions before a trial.
-func dial(ctx context.Context, s *driver.Server) (*redis.Client, error) {
+// dial connects go-redis to s, with the options for the questions before a trial, as far as edits leave them.
+func dial(ctx context.Context, s *driver.Server, edits ...func(*redis.Options)) (*redis.Client, error) {
 	connecting, answering := s.AtLeast(clients.ConnectTimeout), s.AtLeast(clients.ServerTimeout)
-	c := redis.NewClient(&redis.Options{
+	options := &redis.Options{
 		Dialer: func(ctx context.Context, _, _ string) (conn net.Conn, err error) {
 			err = connecting.Within(ctx, func(ctx context.Context) error {
 				conn, err = s.Dial(ctx)
@@ -193,20 +194,25 @@ func dial(ctx context.Context, s *driver.Server) (*redis.Client, error) {
 			})
 			return conn, err
 		},
-		Addr:            s.Addr,
-		Username:        s.User,
-		Password:        password(s),
-		Protocol:        2,
-		DisableIdentity: true,
-		PoolSize:        1,
-		DialTimeout:     connecting.After + time.Second, // never reached
-		DialerRetries:   1,
-		MaxRetries:      -1, // never retry
+		Addr:             s.Addr,
+		Username:         s.User,
+		Password:         password(s),
+		Protocol:         2,
+		DisableIdentity:  true,
+		PoolSize:         1,
+		PipelinePoolSize: -1,                             // pipelines use that connection too
+		DialTimeout:      connecting.After + time.Second, // never reached
+		DialerRetries:    1,
+		MaxRetries:       -1, // never retry
 		// go-redis ignores context cancellation, so calls need timeouts in case the server stops answering.
 		ReadTimeout:           answering.After,
 		WriteTimeout:          answering.After,
 		ContextTimeoutEnabled: true,
-	})
+	}
+	for _, edit := range edits {
+		edit(options)
+	}
+	c := redis.NewClient(options)
 	connectingAndPing := connecting
 	connectingAndPing.After += time.Second // ends later, so that the error of the dial is the one reported
 	err := connectingAndPing.Within(ctx, func(ctx context.Context) error { return c.Ping(ctx).Err() })

@@ -1,0 +1,77 @@
+package redis
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/disk"
+	"felix/latencydemo/systems/internal/socket"
+)
+
+// Inspect asks how the server keeps its keys, and where each stream ends.
+func (streams) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Facts, error) {
+	facts := driver.Facts{Client: socket.ClientName("github.com/redis/go-redis/v9", "subscribers")}
+	err := inDatabase(ctx, s, func(c *redis.Client) error {
+		facts.Server, _ = serverVersion(ctx, c)
+		facts.Set = storageFacts(ctx, c, t)
+		addFileFacts(&facts, s)
+		for _, key := range s.Streams {
+			info, err := c.XInfoStream(ctx, key).Result()
+			if err != nil {
+				return keyError("look up", key, err)
+			}
+			facts.Ends = append(facts.Ends, endOf(info).fact())
+		}
+		return nil
+	})
+	if users := s.Own().Of(kindGroups); err == nil && len(users) > 0 {
+		facts.Set[factOthersTrim] = ""
+		facts.Warnings = append(facts.Warnings, fmt.Sprintf(
+			"the bench never trims your stream %s, so all messages of the run stay in the server's memory", users[0].Within))
+	}
+	return facts, err
+}
+
+// storageFacts returns what the server tells of its file and its memory. Hosted servers often refuse CONFIG. INFO then tells all
+// but when the file is synced.
+func storageFacts(ctx context.Context, c *redis.Client, t *driver.Trial) map[string]string {
+	info := c.InfoMap(ctx)
+	config := func(name string) string { return c.ConfigGet(ctx, name).Val()[name] }
+	set := map[string]string{
+		setAppendOnly: cmp.Or(config(setAppendOnly), map[string]string{"0": "no", "1": "yes"}[info.Item("Persistence", "aof_enabled")]),
+		setMaxMemory:  cmp.Or(config(setMaxMemory), info.Item("Memory", "maxmemory")),
+		setEviction:   cmp.Or(config(setEviction), info.Item("Memory", "maxmemory_policy")),
+
+		setAppendFsync: config(setAppendFsync),
+		factReplicas:   info.Item("Replication", "connected_slaves"),
+	}
+	if set[setAppendOnly] == "yes" {
+		set[factNoSyncOnRewrite] = config(factNoSyncOnRewrite)
+	}
+	if given, err := parseSize(strings.ToLower(t.Set[setMaxMemory])); err == nil && fmt.Sprint(given) == set[setMaxMemory] {
+		set[setMaxMemory] = t.Set[setMaxMemory] // another spelling is no contradiction
+	}
+	return set
+}
+
+// addFileFacts adds on which file system the append-only file is, as far as that can be found out.
+func addFileFacts(facts *driver.Facts, s *driver.Server) {
+	if facts.Set[setAppendOnly] != "yes" {
+		return
+	}
+	var fileSystem string
+	if s.Dir != "" {
+		fileSystem = disk.FileSystemOf(s.Dir)
+	} else if s.Pid != 0 {
+		fileSystem = disk.FileSystemOfOpenFile(s.Pid, ".aof")
+	}
+	facts.Set[factFileSystem] = fileSystem
+	if facts.Set[setAppendFsync] == "always" && disk.InMemory(fileSystem) {
+		facts.Warnings = append(facts.Warnings, fmt.Sprintf("%s=always reaches no disk: the server's files are on %s", setAppendFsync, fileSystem))
+	}
+}

@@ -1,0 +1,184 @@
+package redis
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
+)
+
+// What TYPE answers.
+const (
+	typeStream = "stream"
+	typeNone   = "none"
+)
+
+const (
+	kindStream driver.ObjectKind = "stream" // goes with its entries and groups
+	// kindGroups stands for the groups of a stream of the user's whose names begin alike.
+	kindGroups driver.ObjectKind = "groups"
+)
+
+const rightsHint = "allow the user +@stream, +type, +del and the keys, or name another key with --stream"
+
+// ownerGroup names a group without consumers that marks a stream as the trial's. If the server loses a stream, the next XADD
+// creates one without that group.
+func ownerGroup(s *driver.Server) string { return clients.TrialPrefix(s) + "owner" }
+
+// databaseOf returns the number of the database that the URL names.
+func databaseOf(s *driver.Server) (int, error) {
+	n, err := strconv.ParseUint(cmp.Or(s.Path, "0"), 10, 31)
+	if err != nil {
+		return 0, &driver.HintError{Err: errors.New("the path of the URL is not the number of a database"), Hint: "write it as redis://HOST/0"}
+	}
+	return int(n), nil
+}
+
+// dialDatabase is dial for a client that uses keys.
+func dialDatabase(ctx context.Context, s *driver.Server, edits ...func(*redis.Options)) (*redis.Client, error) {
+	database, err := databaseOf(s)
+	if err != nil {
+		return nil, err
+	}
+	return dial(ctx, s, append(edits, func(o *redis.Options) { o.DB = database })...)
+}
+
+// inDatabase calls ask with a client of its own.
+func inDatabase(ctx context.Context, s *driver.Server, ask func(*redis.Client) error) error {
+	c, err := dialDatabase(ctx, s)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { _ = c.Close() })() // which alone ends a wait for a reply
+	if err = ask(c); err != nil {
+		return cmp.Or(ctx.Err(), err)
+	}
+	return nil
+}
+
+// isRefusal reports whether err is a reply of the server, which has then done nothing.
+func isRefusal(err error) bool {
+	_, replied := errors.AsType[redis.Error](err)
+	return replied
+}
+
+// isNoKey reports whether err says that a stream does not exist. XINFO and XGROUP have no code for that.
+func isNoKey(err error) bool {
+	return hasCode(err, "ERR no such key") || hasCode(err, "ERR The XGROUP subcommand requires the key to exist")
+}
+
+// keyError says what could not be done with a key, and adds a hint if the server has refused it.
+func keyError(verb, key string, err error) error {
+	failed := fmt.Errorf("%s stream %s: %w", verb, key, err)
+	switch {
+	case isNoPerm(err):
+		return &driver.HintError{Err: failed, Hint: rightsHint}
+	case hasCode(err, "READONLY"):
+		return &driver.HintError{Err: failed, Hint: "name the primary, not a replica"}
+	case hasCode(err, "OOM"):
+		return &driver.HintError{Err: failed, Hint: "raise the server's maxmemory"}
+	case isRefusal(err):
+		return &driver.HintError{Err: failed, Hint: "the server must have the Streams of Redis 6.2 or newer"}
+	}
+	return failed
+}
+
+// Prepare creates streams with names of the trial's own. If the user has named the streams, it creates only those that are missing.
+func (d streams) Prepare(
+	ctx context.Context, t *driver.Trial, s *driver.Server,
+) (keys []string, remove func(context.Context) error, err error) {
+	o, err := parseStreamsOptions(t)
+	if err != nil {
+		return nil, nil, err
+	}
+	lasting, cancel := clients.UntilAnswered(ctx)
+	defer cancel()
+	err = inDatabase(lasting, s, func(c *redis.Client) error {
+		if _, clustered := serverVersion(lasting, c); clustered {
+			return &driver.HintError{
+				Err:  errors.New("the server is a node of a Redis Cluster, and the clients do not follow keys to other nodes"),
+				Hint: "name a server without cluster mode",
+			}
+		}
+		for i, key := range s.Streams {
+			if !s.StreamsNamed {
+				key = clients.TrialPrefix(s) + strconv.Itoa(i)
+			}
+			if err := cmp.Or(ctx.Err(), prepareStream(lasting, c, s, o, key)); err != nil {
+				return err
+			}
+			keys = append(keys, key)
+		}
+		return nil
+	})
+	if isRefusal(err) && s.Path != "" && !errors.Is(err, driver.ErrLogin) && !errors.As(err, new(*driver.HintError)) {
+		err = &driver.HintError{Err: fmt.Errorf("select the database: %w", err), Hint: "leave the path of the URL out, as a cluster requires"}
+	}
+	return keys, func(ctx context.Context) error { return d.Remove(ctx, t, s) }, err
+}
+
+// prepareStream creates a stream, unless the user has one of that name.
+func prepareStream(ctx context.Context, c *redis.Client, s *driver.Server, o streamsOptions, key string) error {
+	switch kind, err := c.Type(ctx, key).Result(); {
+	case err != nil:
+		return keyError("look up", key, err)
+	case kind == typeStream && o.maxLen > 0:
+		return &driver.HintError{
+			Err:  fmt.Errorf("%s=%d would delete the entries of your stream %s", setMaxLen, o.maxLen, key),
+			Hint: "leave that setting or --stream out",
+		}
+	case kind == typeStream:
+		s.Own().Add(driver.Object{Kind: kindGroups, Name: clients.TrialPrefix(s) + "*", Within: key})
+		return nil
+	case kind != typeNone:
+		return &driver.HintError{Err: fmt.Errorf("the key %s holds a %s, not a stream", key, kind), Hint: "name another key with --stream"}
+	}
+	created := driver.Object{Kind: kindStream, Name: key, Named: s.StreamsNamed}
+	s.Own().Add(created)
+	if err := c.XGroupCreateMkStream(ctx, key, ownerGroup(s), "$").Err(); err != nil {
+		if isRefusal(err) {
+			s.Own().Drop(created)
+		}
+		return keyError("create", key, err)
+	}
+	if o.kept > 0 { // this removes nothing, but shows that the trimmer will be able to
+		if err := c.XTrimMinIDApprox(ctx, key, entryID{}.String(), 1).Err(); err != nil {
+			return keyError("trim", key, err)
+		}
+	}
+	return nil
+}
+
+// Remove implements driver.Remover.
+func (streams) Remove(ctx context.Context, _ *driver.Trial, s *driver.Server) error {
+	if len(s.Own().All()) == 0 {
+		return nil
+	}
+	return inDatabase(ctx, s, func(c *redis.Client) error {
+		return cmp.Or(
+			clients.RemoveEach(ctx, s, kindStream, 1, func(o driver.Object) error { return c.Del(ctx, o.Name).Err() }),
+			clients.RemoveEach(ctx, s, kindGroups, 1, func(o driver.Object) error { return destroyGroups(ctx, c, o) }))
+	})
+}
+
+// destroyGroups deletes the groups that an object of kindGroups stands for.
+func destroyGroups(ctx context.Context, c *redis.Client, all driver.Object) error {
+	groups, err := c.XInfoGroups(ctx, all.Within).Result()
+	for _, group := range groups {
+		if err == nil && strings.HasPrefix(group.Name, strings.TrimSuffix(all.Name, "*")) {
+			err = c.XGroupDestroy(ctx, all.Within, group.Name).Err()
+		}
+	}
+	if isNoKey(err) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,123 @@
+package redis
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
+)
+
+// keptEntries returns the length at which maxlen=auto keeps each stream. Up to that, a final read sees every message.
+func keptEntries(c *driver.Case, maxMemory int64) int64 {
+	const entryOverhead = 32 // about what the server adds to a payload
+	keptBytes := int64(256 << 20)
+	if maxMemory > 0 {
+		keptBytes = min(keptBytes, maxMemory/4)
+	}
+	return max(1, keptBytes/int64(c.AllStreams()*(c.MessageBytes()+entryOverhead)))
+}
+
+// trimmer keeps the trial's own streams from filling the server. Unlike MAXLEN, it removes no entry that a group still needs,
+// so a slow subscriber misses nothing. It connects only when a stream has grown too long, and so costs a short run nothing.
+type trimmer struct {
+	server *driver.Server
+	kept   int64
+	unread bool                     // the trial has no subscribers, so a group of its own is left from the check of the server
+	added  map[string]*atomic.Int64 // by key
+	due    chan string              // keys
+}
+
+func newTrimmer(c *driver.Case, s *driver.Server, kept int64) *trimmer {
+	t := &trimmer{server: s, kept: kept, unread: c.Subscribers() == 0}
+	t.added, t.due = map[string]*atomic.Int64{}, make(chan string, len(s.Streams))
+	for _, key := range s.Streams {
+		t.added[key] = new(atomic.Int64)
+	}
+	return t
+}
+
+// count notes that n entries are being added to a stream. It never blocks.
+func (t *trimmer) count(key string, n int) {
+	const steps = 256 // of the kept length: the server serves nobody else while it trims
+	step, added := max(1, t.kept/steps), t.added[key].Add(int64(n))
+	if added > t.kept && added/step != (added-int64(n))/step {
+		select {
+		case t.due <- key:
+		default: // the next turn removes more
+		}
+	}
+}
+
+// start trims in the background until stop is called.
+func (t *trimmer) start() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for key, ok := t.next(ctx); ok; key, ok = t.next(ctx) {
+			// Prepare has checked the rights, and the publishers report a server that has failed. The next turn tries again.
+			_ = inDatabase(ctx, t.server, func(c *redis.Client) error {
+				for ; ok; key, ok = t.next(ctx) {
+					if err := t.trim(ctx, c, key); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// next waits for a stream that is due. ok is false if ctx is done.
+func (t *trimmer) next(ctx context.Context) (key string, ok bool) {
+	select {
+	case key = <-t.due:
+		return key, true
+	case <-ctx.Done():
+		return "", false
+	}
+}
+
+// trim removes the oldest entries beyond the kept length, as far as every group has acknowledged them. The groups of others count
+// too, such as that of a program which copies the stream.
+func (t *trimmer) trim(ctx context.Context, c *redis.Client, key string) error {
+	groups, err := c.XInfoGroups(ctx, key).Result()
+	isOwner := func(g redis.XInfoGroup) bool { return g.Name == ownerGroup(t.server) }
+	if err != nil || t.server.StreamsNamed && !slices.ContainsFunc(groups, isOwner) { // the stream is the user's
+		return err
+	}
+	needsNothing := func(g redis.XInfoGroup) bool {
+		return isOwner(g) || t.unread && strings.HasPrefix(g.Name, clients.TrialPrefix(t.server))
+	}
+	if groups = slices.DeleteFunc(groups, needsNothing); len(groups) == 0 {
+		return c.Do(ctx, "XTRIM", key, "MAXLEN", "~", t.kept, "LIMIT", 0).Err() // without that, a call removes only so many
+	}
+	pipe := c.Pipeline()
+	length := pipe.XLen(ctx, key)
+	var needed []entryID
+	var pending []*redis.XPendingCmd
+	for _, g := range groups {
+		needed = append(needed, parseID(g.LastDeliveredID))
+		if g.Pending > 0 {
+			pending = append(pending, pipe.XPending(ctx, key, g.Name))
+		}
+	}
+	if _, err := pipe.Exec(ctx); err != nil || length.Val() <= t.kept {
+		return err
+	}
+	for _, p := range pending {
+		if p.Val().Count > 0 {
+			needed = append(needed, parseID(p.Val().Lower))
+		}
+	}
+	return c.XTrimMinIDApprox(ctx, key, slices.MinFunc(needed, entryID.compare).String(), length.Val()-t.kept).Err()
+}

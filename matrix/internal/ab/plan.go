@@ -306,10 +306,8 @@ func (x *Gated) setArms(flags []armFlags) error {
 		}
 		x.arms = append(x.arms, a)
 	}
-	if x.hasDefaultGrids() && slices.ContainsFunc(x.arms, func(a *arm) bool { return a.Target.Running() }) {
-		if err := x.arms.dropScouts("which a running server gets only from a gate file that names them"); err != nil {
-			return err
-		}
+	if err := x.fitScoutsToRunningServers(); err != nil {
+		return err
 	}
 	if err := x.arms.dropUnlikeCases(); err != nil {
 		return err
@@ -318,6 +316,16 @@ func (x *Gated) setArms(flags []armFlags) error {
 		return err
 	}
 	return x.arms.check(x.opts.alike)
+}
+
+func (x *Gated) fitScoutsToRunningServers() error {
+	switch {
+	case !slices.ContainsFunc(x.arms, func(a *arm) bool { return a.Target.Running() }):
+		return nil
+	case x.hasDefaultGrids():
+		return x.arms.dropScouts("which a running server gets only from a gate file that names them")
+	}
+	return x.arms.changeCases(lengthenScouts)
 }
 
 // The default gate measures throughput with saturatingGrid, or with floodGrid if a latencydemo is too old for that.

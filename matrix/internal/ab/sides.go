@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"felix/internal/cli"
 	"felix/internal/judge/pairing"
@@ -112,6 +113,18 @@ func (s sides) dropScouts(why string) error {
 		base.LeftOut = append(base.LeftOut, "the scouts, "+why)
 	}
 	return s.changeCases(func(cases []workload.PlannedCase) []workload.PlannedCase { return slices.DeleteFunc(cases, isScout) })
+}
+
+// lengthenScouts fits the saturating scouts to a running server, which may have to do without slices. In one short trial, its
+// buffers would then take up so much of the messages that it seems to fall behind.
+func lengthenScouts(cases []workload.PlannedCase) []workload.PlannedCase {
+	const shortest = 2 * time.Second
+	for i := range cases {
+		if c := &cases[i]; c.Scout && c.Case.Load == workload.LoadSaturate && c.Sizes.Duration > 0 {
+			c.Sizes.Duration = max(c.Sizes.Duration, shortest)
+		}
+	}
+	return cases
 }
 
 func (s sides) dropCase(caseIndex int) error {

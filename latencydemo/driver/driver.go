@@ -46,6 +46,8 @@ type Trial struct {
 	Unconfirmed []string
 	// Facts is what the running server has told, such as its name. It is nil until Inspect has returned.
 	Facts *Facts
+	// End says whether this server has both publishers and subscribers.
+	End End
 	// Whole is the case of the whole trial if Case has only the clients of one node, and otherwise nil.
 	Whole *Case
 }
@@ -111,6 +113,10 @@ type Server struct {
 	StreamsNamed bool
 	// ReplyPrefix begins the names under which clients get replies, if Prepare has set it.
 	ReplyPrefix string
+
+	// Ours is nil except at the FarEnd. It tells the benchmark's payloads from those of other people, which a subscriber must
+	// deliver too, but must not take away from the server.
+	Ours func(payload []byte) bool
 
 	// TimedOut is nil except for the clients of a case with a fault. Any goroutine calls it when a client stops waiting for a
 	// silent server, with the settings that decided how long it waited, as "request_timeout=10s".

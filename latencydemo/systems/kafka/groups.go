@@ -83,6 +83,12 @@ func (s *subscribers) groups() []string {
 	return slices.Compact(names)
 }
 
+// partitionsOfGroup returns how many partitions the topic of one of the trial's groups has.
+func (s *subscribers) partitionsOfGroup(name string) int {
+	member := slices.IndexFunc(s.consumers, func(c *consumer) bool { return c.group == name })
+	return len(s.starts[s.consumers[member].topic])
+}
+
 // unstableGroup describes a group that lacks members or is rebalancing. It returns "" if there is none.
 func (s *subscribers) unstableGroup(ctx context.Context) (string, error) {
 	names := s.groups()
@@ -97,7 +103,7 @@ func (s *subscribers) unstableGroup(ctx context.Context) (string, error) {
 		g, c := groups[name], &s.trial.Case
 		assigned := 0
 		g.AssignedPartitions().Each(func(string, int32) { assigned++ })
-		if g.State != "Stable" || len(g.Members) != c.Members() || assigned != c.PartitionCount() {
+		if g.State != "Stable" || len(g.Members) != c.Members() || assigned != s.partitionsOfGroup(name) {
 			return fmt.Sprintf("group %s, which has %d of %d members, to be stable", name, len(g.Members), c.Members()), nil
 		}
 	}

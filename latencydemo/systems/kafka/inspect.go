@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"felix/internal/plan/workload"
+	"felix/internal/small/phrase"
 	"felix/internal/small/quantity"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/disk"
@@ -71,6 +72,10 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	addTopicFacts(facts.Set, t, configs)
 	facts.Set[factFileSystem] = fileSystem(s, len(metadata.Brokers))
 	facts.Warnings = warnings(t, s, facts.Set)
+	if members, partitions := t.Case.Members(), len(metadata.Topics[s.Streams[0]].Partitions); members > partitions {
+		remedy := phrase.Either(t.End == driver.FarEnd, "give the topic more", "raise --partitions")
+		facts.Warnings = append(facts.Warnings, fmt.Sprintf("%d of %d members of a group get no partition: %s", members-partitions, members, remedy))
+	}
 	return facts, nil
 }
 
@@ -103,7 +108,7 @@ func apiVersion(guess string) string {
 // checkTopics returns an error if the trial must not or cannot publish to one of the topics.
 func checkTopics(t *driver.Trial, configs kadm.ResourceConfigs) error {
 	for _, topic := range configs {
-		if strings.Contains(property(topic, "cleanup.policy"), "compact") {
+		if strings.Contains(property(topic, "cleanup.policy"), "compact") && t.End != driver.FarEnd { // there the middle gives the keys
 			return fmt.Errorf("topic %s is compacted: messages of the run would replace others", topic.Name)
 		}
 		limit, err := strconv.Atoi(property(topic, "max.message.bytes"))
@@ -210,9 +215,6 @@ func warnings(t *driver.Trial, s *driver.Server, set map[string]string) []string
 			text += "; set TMPDIR to a directory on a disk"
 		}
 		texts = append(texts, text)
-	}
-	if members, partitions := t.Case.Members(), t.Case.PartitionCount(); members > partitions {
-		texts = append(texts, fmt.Sprintf("%d of %d members of a group get no partition: raise --partitions", members-partitions, members))
 	}
 	return texts
 }

@@ -133,7 +133,7 @@ func missingTopics(ctx context.Context, c *cluster, t *driver.Trial, topics []st
 			missing = append(missing, topic)
 		case found.Err != nil:
 			return nil, topicError("look up", topic, found.Err, "")
-		case len(found.Partitions) != t.Case.PartitionCount():
+		case len(found.Partitions) != t.Case.PartitionCount() && t.End != driver.FarEnd: // whose subscribers read all that it has
 			return nil, &driver.HintError{
 				Err:  fmt.Errorf("topic %s has %d partitions, not %d", topic, len(found.Partitions), t.Case.PartitionCount()),
 				Hint: fmt.Sprintf("give --partitions %d, or leave --stream out", len(found.Partitions)),

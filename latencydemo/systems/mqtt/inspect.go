@@ -123,7 +123,7 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	if err := in.limits.check(t, s.Streams); err != nil {
 		return facts, withHint(err)
 	}
-	if t.UsersServer {
+	if t.UsersServer && t.End == driver.BothEnds {
 		if err := checkTopics(ctx, t, s); err != nil {
 			return facts, withHint(err)
 		}

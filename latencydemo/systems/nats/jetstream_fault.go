@@ -112,7 +112,7 @@ func (s *resumingSubscription) pull(ctx context.Context) error {
 			return
 		}
 		received, s.next = received+1, at.Sequence.Stream+1
-		s.Put(s.subs.addressed(m, s.subject))
+		s.Put(addressed(s.subs.spread, m, s.subject))
 	}
 	onError := jetstream.ConsumeErrHandler(func(_ jetstream.ConsumeContext, err error) {
 		if errors.Is(err, jetstream.ErrNoHeartbeat) {

@@ -26,13 +26,16 @@ func (jetStream) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server
 		if err != nil {
 			return err
 		}
-		stream, err := awaitStream(ctx, js, subject)
+		stream, err := awaitStream(ctx, js, t, s.Streams[r.Stream])
 		if stream == nil {
 			return err
 		}
 		info := stream.CachedInfo()
-		if info.Config.Retention == jetstream.InterestPolicy {
+		switch {
+		case info.Config.Retention != jetstream.LimitsPolicy:
 			return fmt.Errorf("%w: the stream has deleted the messages with their consumers", driver.ErrUnknown)
+		case info.Config.SubjectTransform != nil && t.End == driver.NearEnd:
+			return fmt.Errorf("%w: the stream keeps the messages under other subjects", driver.ErrUnknown)
 		}
 		if info.Cluster != nil && len(info.Cluster.Replicas) > 0 && info.Cluster.Leader == "" { // a replica has answered
 			return fmt.Errorf("stream %s has no leader", info.Config.Name)
@@ -59,10 +62,10 @@ func (jetStream) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server
 
 // awaitStream is streamStoring, but returns nil for a stream that is gone. A node of a cluster that has just started may not
 // know a stream yet.
-func awaitStream(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.Stream, error) {
+func awaitStream(ctx context.Context, js jetstream.JetStream, t *driver.Trial, subject string) (jetstream.Stream, error) {
 	const metadataLag = 3 * time.Second
 	for began := time.Now(); ; {
-		stream, err := streamStoring(ctx, js, subject)
+		stream, err := streamStoring(ctx, js, t, subject)
 		if !errors.Is(err, jetstream.ErrStreamNotFound) {
 			return stream, err
 		}
@@ -108,7 +111,7 @@ func readSubject(ctx context.Context, t *driver.Trial, s *driver.Server, stream 
 	defer context.AfterFunc(ctx, messages.Stop)()
 	spread := spreadOf(t)
 	return readUpTo(ctx, stream, messages, last.Sequence, func(m jetstream.Msg, position uint64) {
-		clients.FoundInLog(r, 0, int64(position), spread.Addressed(m.Data(), []byte(m.Subject()), s.Streams[r.Stream]))
+		clients.FoundInLog(r, 0, int64(position), addressed(spread, m, s.Streams[r.Stream]))
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"felix/internal/plan/runsize"
+	"felix/internal/small/phrase"
 	"felix/internal/small/quantity"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
@@ -225,12 +226,21 @@ func storedSubject(ctx context.Context, js jetstream.JetStream, t *driver.Trial,
 	if err != nil {
 		return "", "", streamError(ctx, "look up", given, err)
 	}
-	subject, err = subjectOf(t, &stream.CachedInfo().Config)
+	config := &stream.CachedInfo().Config
+	if t.End == driver.FarEnd {
+		if config.Retention == jetstream.WorkQueuePolicy {
+			return "", "", &driver.HintError{
+				Err: fmt.Errorf("stream %s: %w", name, errWorkQueue), Hint: "give --sub-stream a stream that several consumers can read",
+			}
+		}
+		return name, phrase.Either(isSubject, given, name+allSubjects), nil
+	}
+	subject, err = subjectOf(t, config)
 	if err != nil {
 		return "", "", &driver.HintError{Err: fmt.Errorf("stream %s: %w", name, err), Hint: "leave --stream out"}
 	}
 	stores := func(subject string) bool {
-		return !spreadOf(t).Wide() || covers(stream.CachedInfo().Config.Subjects, filterOf(t, subject))
+		return !spreadOf(t).Wide() || covers(config.Subjects, filterOf(t, subject))
 	}
 	if isSubject || !stores(subject) && stores(given) {
 		subject = given
@@ -244,6 +254,8 @@ func storedSubject(ctx context.Context, js jetstream.JetStream, t *driver.Trial,
 	return name, subject, nil
 }
 
+var errWorkQueue = errors.New("it is a work queue, whose messages are for the user's own consumers")
+
 // subjectOf returns the subject with which the trial publishes into an existing stream: the stream's first subject, with
 // "latencydemo" for each wildcard. It returns an error if the trial cannot use the stream.
 func subjectOf(t *driver.Trial, c *jetstream.StreamConfig) (string, error) {
@@ -252,9 +264,9 @@ func subjectOf(t *driver.Trial, c *jetstream.StreamConfig) (string, error) {
 		return "", errors.New("it takes no messages from publishers")
 	case c.NoAck:
 		return "", errors.New("it sends no acks")
-	case c.Retention == jetstream.WorkQueuePolicy:
-		return "", errors.New("it is a work queue, whose messages are for the user's own consumers")
-	case c.SubjectTransform != nil:
+	case c.Retention == jetstream.WorkQueuePolicy && t.End != driver.NearEnd:
+		return "", errWorkQueue
+	case c.SubjectTransform != nil && t.End != driver.NearEnd:
 		return "", errors.New("it changes the subjects of messages")
 	case c.MaxMsgSize > 0 && largest > int(c.MaxMsgSize):
 		return "", fmt.Errorf("messages of %d bytes: its max_msg_size is %d", largest, c.MaxMsgSize)
@@ -268,12 +280,12 @@ func subjectOf(t *driver.Trial, c *jetstream.StreamConfig) (string, error) {
 	return strings.Join(tokens, "."), nil
 }
 
-// streamStoring returns the stream that stores a subject from Prepare, or its filterOf.
-func streamStoring(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.Stream, error) {
-	if name := strings.TrimSuffix(subject, "."+anyToken); strings.HasPrefix(name, ownPrefix) && isStreamName(name) {
+// streamStoring returns the stream that stores a subject from Prepare.
+func streamStoring(ctx context.Context, js jetstream.JetStream, t *driver.Trial, subject string) (jetstream.Stream, error) {
+	if name, whole := wholeStream(subject); whole || strings.HasPrefix(name, ownPrefix) && isStreamName(name) {
 		return js.Stream(ctx, name)
 	}
-	name, err := js.StreamNameBySubject(ctx, subject)
+	name, err := js.StreamNameBySubject(ctx, filterOf(t, subject))
 	if err != nil {
 		return nil, err
 	}
@@ -290,7 +302,7 @@ func (jetStream) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server)
 		var name string
 		infos := make([]*jetstream.StreamInfo, len(s.Streams))
 		err = clients.ForEach(ctx, len(infos), clients.ChecksAtOnce, func(ctx context.Context, i int) error {
-			stream, err := streamStoring(ctx, js, filterOf(t, s.Streams[i]))
+			stream, err := streamStoring(ctx, js, t, s.Streams[i])
 			if err != nil {
 				return streamError(ctx, "look up", s.Streams[i], err)
 			}

@@ -155,14 +155,14 @@ func (s *jetStreamSubscription) consume(ctx context.Context, next uint64) error 
 		return err
 	}
 	onMessage := func(m jetstream.Msg) {
-		s.Put(s.subs.addressed(m, s.subs.subjects[s.stream]))
+		s.Put(addressed(s.subs.spread, m, s.subs.subjects[s.stream]))
 		s.last.Store(m)
 	}
 	options := []jetstream.PullConsumeOpt{jetstream.PullMaxMessages(s.subs.prefetch)}
 	if s.subs.trial.Case.Members() > 1 {
 		onMessage = func(m jetstream.Msg) {
 			s.subs.noteRedelivery(m)
-			s.Put(s.subs.addressed(m, s.subs.subjects[s.stream]))
+			s.Put(addressed(s.subs.spread, m, s.subs.subjects[s.stream]))
 			_ = m.Ack() // fails if the connection has ended, which ends the inbox
 		}
 		options = append(options, s.subs.pullHeartbeat(), jetstream.ConsumeErrHandler(func(_ jetstream.ConsumeContext, err error) {
@@ -233,14 +233,7 @@ func (subs *jetStreamSubscribers) newConsumer(
 	return consumer, err
 }
 
-func (subs *jetStreamSubscribers) filter(subject string) string {
-	return subs.spread.Filter(subject, anyToken)
-}
-
-// addressed returns what a subscriber of a subject from Prepare delivers for m.
-func (subs *jetStreamSubscribers) addressed(m jetstream.Msg, subject string) []byte {
-	return subs.spread.Addressed(m.Data(), []byte(m.Subject()), subject)
-}
+func (subs *jetStreamSubscribers) filter(subject string) string { return filterOf(subs.trial, subject) }
 
 // longestPause is how long consumers may be silent. Afterwards the server also deletes what a killed trial has left.
 func longestPause(c *workload.Case) time.Duration { return time.Hour + 2*c.Backlog.FillTime(c) }
@@ -262,7 +255,7 @@ func (o *jetStreamOptions) durableConfig(c *workload.Case, name string) jetstrea
 func (subs *jetStreamSubscribers) streamOf(ctx context.Context, js jetstream.JetStream, subject string) (*jetstream.StreamInfo, error) {
 	info, known := subs.streams.Load(subject)
 	if !known {
-		stream, err := streamStoring(ctx, js, subs.filter(subject))
+		stream, err := streamStoring(ctx, js, subs.trial, subject)
 		if err != nil {
 			return nil, err
 		}

@@ -250,10 +250,14 @@ func (p *publisher) write(ctx context.Context, exchange string, payloads [][]byt
 		message.DeliveryMode = amqp.Persistent
 	}
 	mandatory := p.confirms // or the server would confirm a message that it can route to no queue
+	to, onPath := routeOf(exchange)
 	socket.hold()
 	for _, message.Body = range payloads {
+		if !onPath {
+			to = route{exchange: exchange, key: p.routingKey(message.Body)}
+		}
 		var confirm *amqp.DeferredConfirmation
-		if confirm, err = p.ch.PublishWithDeferredConfirm(exchange, p.routingKey(message.Body), mandatory, false, message); err != nil {
+		if confirm, err = p.ch.PublishWithDeferredConfirm(to.exchange, to.key, mandatory, false, message); err != nil {
 			break
 		}
 		if p.confirms {

@@ -40,15 +40,25 @@ func expiryOf(t *driver.Trial) time.Duration {
 // ownPrefix begins the names of the trial's exchanges and queues, or follows the name from --stream.
 const ownPrefix = "latencydemo-"
 
+// reservedPrefix begins the names that only the server may give.
+const reservedPrefix = "amq."
+
 // Prepare chooses names that nothing on the server has, and returns those of the exchanges. The subscribers declare them, with
 // their queues. A name from --stream only begins them, for a user whose permissions cover certain names.
 func (r rabbitMQ) Prepare(
 	ctx context.Context, t *driver.Trial, s *driver.Server,
 ) (exchanges []string, remove func(context.Context) error, err error) {
+	remove = func(ctx context.Context) error { return r.Remove(ctx, t, s) }
+	if t.End != driver.BothEnds {
+		if exchanges, err = prepareEnd(ctx, t, s); len(s.Own().All()) == 0 {
+			remove = nil
+		}
+		return exchanges, remove, err
+	}
 	const maxPrefix = 200 // of the 255 bytes that a name can have
 	prefix := ownPrefix + strings.ToLower(rand.Text()[:12])
 	if s.StreamsNamed {
-		if name := s.Streams[0]; len(name) > maxPrefix || strings.HasPrefix(name, "amq.") {
+		if name := s.Streams[0]; len(name) > maxPrefix || strings.HasPrefix(name, reservedPrefix) {
 			return nil, nil, &driver.HintError{
 				Err:  fmt.Errorf("--stream %.40q cannot begin the name of a queue", name),
 				Hint: fmt.Sprintf("use at most %d bytes, which do not begin with amq.", maxPrefix),
@@ -76,7 +86,7 @@ func (r rabbitMQ) Prepare(
 	if t.Case.Alone() {
 		err = declareUnread(ctx, t, s, exchanges)
 	}
-	return exchanges, func(ctx context.Context) error { return r.Remove(ctx, t, s) }, err
+	return exchanges, remove, err
 }
 
 const (
@@ -169,15 +179,12 @@ func queueName(exchange string, i int) string { return exchange + "-" + strconv.
 // declare creates an exchange and a queue that gets its messages, unless they exist. Both are durable, because RabbitMQ 4
 // has deprecated transient queues.
 func (c *conn) declare(ch *amqp.Channel, exchange, queue string, o options) error {
-	const durable, autoDelete, internal, exclusive, noWait = true, true, false, false, false
-	args := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeClassic, amqp.QueueTTLArg: o.expiry.Milliseconds()}
-	if o.quorum {
-		args[amqp.QueueTypeArg] = amqp.QueueTypeQuorum
+	if r, onPath := routeOf(exchange); onPath {
+		return r.bind(c, ch, queue, o)
 	}
-	args = c.extensions(args)
-	maps.Copy(args, o.arguments)
-	if _, err := ch.QueueDeclare(queue, durable, !autoDelete, exclusive, noWait, args); err != nil {
-		return o.declareError(queue, err)
+	const durable, autoDelete, internal, noWait = true, true, false, false
+	if err := c.declareQueue(ch, queue, o); err != nil {
+		return err
 	}
 	kind, key := o.routing()
 	if err := ch.ExchangeDeclare(exchange, kind, durable, autoDelete, internal, noWait, nil); err != nil {
@@ -185,6 +192,20 @@ func (c *conn) declare(ch *amqp.Channel, exchange, queue string, o options) erro
 	}
 	if err := ch.QueueBind(queue, key, exchange, noWait, nil); err != nil {
 		return fmt.Errorf("bind queue %s: %w", queue, err)
+	}
+	return nil
+}
+
+func (c *conn) declareQueue(ch *amqp.Channel, queue string, o options) error {
+	const durable, autoDelete, exclusive, noWait = true, false, false, false
+	args := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeClassic, amqp.QueueTTLArg: o.expiry.Milliseconds()}
+	if o.quorum {
+		args[amqp.QueueTypeArg] = amqp.QueueTypeQuorum
+	}
+	args = c.extensions(args)
+	maps.Copy(args, o.arguments)
+	if _, err := ch.QueueDeclare(queue, durable, autoDelete, exclusive, noWait, args); err != nil {
+		return o.declareError(queue, err)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"strconv"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -57,6 +58,9 @@ const (
 const fileSystem = "file_system"
 
 const auto = "auto"
+
+// noPrefetch is the prefetch without a limit.
+const noPrefetch = 0
 
 func (rabbitMQ) Settings() []driver.Setting {
 	return []driver.Setting{
@@ -244,8 +248,14 @@ func (rabbitMQ) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) 
 		return facts, err
 	}
 	facts.Server = c.server()
-	if s.StreamsNamed {
+	if s.StreamsNamed && t.End == driver.BothEnds {
 		facts.Warnings = c.namesakeWarnings(ctx, t, givenName(s.Streams[0]))
+	}
+	if r, onPath := routeOf(s.Streams[0]); onPath && r.isUsersQueue() {
+		facts.Set[queueType] = ""                              // AMQP does not tell it
+		if t.End == driver.FarEnd && t.Set[prefetch] == auto { // other people's messages would fill any window
+			facts.Set[prefetch] = strconv.Itoa(noPrefetch)
+		}
 	}
 	if !c.toRabbitMQ() {
 		facts.Set[queueType] = "" // the clients do not send it

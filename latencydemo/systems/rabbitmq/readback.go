@@ -15,8 +15,11 @@ import (
 // ReadsExactly implements driver.ExactReader.
 func (rabbitMQ) ReadsExactly() {}
 
-// ReadBack empties the queues of the groups. They are always the trial's own.
+// ReadBack takes the trial's messages out of the queues of the groups.
 func (rabbitMQ) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server, r driver.Reading) error {
+	if t.End == driver.NearEnd {
+		return fmt.Errorf("%w: a queue keeps no message that the middle has taken", driver.ErrUnknown)
+	}
 	o, err := parseOptions(t)
 	if err != nil {
 		return err
@@ -30,10 +33,17 @@ func (rabbitMQ) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server,
 	var unsure error
 	for _, group := range r.Groups {
 		var messages, bytes int64
-		queue := queueName(s.Streams[r.Stream], group)
-		err := emptyQueue(c, queue, autoPrefetch(t), func(d *amqp.Delivery) {
+		queue, takes := queueOf(s.Streams[r.Stream], group), takenFrom(s, s.Streams[r.Stream])
+		window := autoPrefetch(t)
+		if takes != nil { // what is not taken would fill it
+			window = noPrefetch
+		}
+		err := emptyQueue(c, queue, window, func(d *amqp.Delivery) error {
 			messages, bytes = messages+1, bytes+int64(len(d.Body))
-			r.Found(group, o.addressed(d, s.Streams[r.Stream]))
+			if r.Found(group, o.addressed(d, s.Streams[r.Stream])); takes != nil && !takes(d.Body) {
+				return nil
+			}
+			return d.Ack(false)
 		})
 		refusal, _ := errors.AsType[*amqp.Error](err)
 		switch {
@@ -51,11 +61,11 @@ func (rabbitMQ) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server,
 	return cmp.Or(c.close(ctx), unsure)
 }
 
-// emptyQueue passes the messages of a queue to found, until it has none and no other consumer can hold any.
+// emptyQueue passes the messages of a queue to take, until it has none and no other consumer can hold any.
 //
 // A quorum queue without a leader counts 0 messages and 0 consumers, whereas basic.get needs the leader. So the counts are
 // believed only between two calls of basic.get that find nothing.
-func emptyQueue(c *conn, queue string, prefetch int, found func(*amqp.Delivery)) error {
+func emptyQueue(c *conn, queue string, prefetch int, take func(*amqp.Delivery) error) error {
 	ch, err := c.Channel()
 	if err != nil {
 		return err
@@ -63,10 +73,6 @@ func emptyQueue(c *conn, queue string, prefetch int, found func(*amqp.Delivery))
 	defer ch.Close()
 	if err := ch.Qos(prefetch, 0, false); err != nil {
 		return err
-	}
-	take := func(d *amqp.Delivery) error {
-		found(d)
-		return d.Ack(false)
 	}
 	for wasEmpty := false; ; {
 		q, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)

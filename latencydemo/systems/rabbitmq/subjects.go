@@ -26,6 +26,9 @@ func (o *options) routingKey(payload []byte) string {
 
 // addressed returns the payload of d if it has come through the exchange, and with its routingKey.
 func (o *options) addressed(d *amqp.Delivery, exchange string) []byte {
+	if _, onPath := routeOf(exchange); onPath { // the middle has chosen both
+		return d.Body
+	}
 	if o.spread.Wide() && d.Exchange == exchange {
 		return o.spread.Addressed(d.Body, []byte(d.RoutingKey), keyStem)
 	}

@@ -57,8 +57,8 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 	c := subs.conns[subscriber%len(subs.conns)]
 	fresh := func() *subscription {
 		return &subscription{
-			options: subs.options, conn: c, exchange: exchange, queue: queueName(exchange, subs.load.GroupOf(i)), readers: &subs.readers,
-			queued: &subs.queued[subscriber%len(subs.conns)], arrived: make(chan struct{}, 1),
+			options: subs.options, conn: c, exchange: exchange, queue: queueOf(exchange, subs.load.GroupOf(i)), readers: &subs.readers,
+			queued: &subs.queued[subscriber%len(subs.conns)], arrived: make(chan struct{}, 1), takes: takenFrom(subs.server, exchange),
 		}
 	}
 	if due := subs.server.FaultDue; due != nil && due() {
@@ -123,9 +123,10 @@ type subscription struct {
 	closed   <-chan *amqp.Error // of ch
 	exchange string
 	queue    string
-	readers  *sync.WaitGroup // of all subscriptions
-	queued   *atomic.Int64   // of its connection
-	arrived  chan struct{}   // of one slot: waiting or err has changed
+	takes    func([]byte) bool // see takenFrom
+	readers  *sync.WaitGroup   // of all subscriptions
+	queued   *atomic.Int64     // of its connection
+	arrived  chan struct{}     // of one slot: waiting or err has changed
 
 	tag         string        // of the consumer
 	pausing     atomic.Bool   // Pause is cancelling the consumer
@@ -256,12 +257,25 @@ func (s *subscription) Run(ctx context.Context, deliver func([][]byte)) error {
 		s.redelivered = messages[0].redelivered
 		deliver(payloads)
 		if s.consumerAcks && ctx.Err() == nil { // otherwise deliver may have discarded them, and ReadBack must find them
-			_ = s.ch.Ack(messages[len(messages)-1].tag, true) // fails if the channel has ended, and read tells why
+			s.acknowledge(messages)
 		}
 		s.forget(messages)
 		clear(payloads)
 	}
 	return ctx.Err()
+}
+
+// acknowledge fails if the channel has ended, and read tells why. What it leaves out goes back to the queue with the channel.
+func (s *subscription) acknowledge(messages []message) {
+	if s.takes == nil {
+		_ = s.ch.Ack(messages[len(messages)-1].tag, true)
+		return
+	}
+	for _, m := range messages {
+		if s.takes(m.body) {
+			_ = s.ch.Ack(m.tag, false)
+		}
+	}
 }
 
 // stop discards the messages that wait, and all later ones.

@@ -1,0 +1,164 @@
+package rabbitmq
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"felix/latencydemo/driver"
+)
+
+// At an end of a path, a stream is a queue or an exchange of the user's, which must exist. Publishers send to it. Subscribers bind
+// queues of the trial's own to an exchange. From a queue they take only the benchmark's messages, and the others go back to it.
+
+// route says how the clients of an end reach one stream. Its String is what Prepare returns.
+type route struct {
+	exchange string // "" for a queue
+	key      string // the routing key, which for a queue is its name
+	ownStem  string // begins the names of the subscribers' queues, if they have their own
+}
+
+const routeSeparator = "\n" // which the name of no queue or exchange has, since RabbitMQ removes it
+
+func (r route) String() string {
+	return strings.Join([]string{r.exchange, r.ownStem, r.key}, routeSeparator)
+}
+
+// routeOf takes a name from Prepare. ok is false unless that is a route.
+func routeOf(stream string) (r route, ok bool) {
+	r.exchange, stream, _ = strings.Cut(stream, routeSeparator)
+	r.ownStem, r.key, ok = strings.Cut(stream, routeSeparator)
+	return r, ok
+}
+
+func (r route) isUsersQueue() bool { return r.exchange == "" }
+
+// queueOf returns the queue from which a group of subscribers reads a stream from Prepare.
+func queueOf(stream string, group int) string {
+	switch r, onPath := routeOf(stream); {
+	case !onPath:
+		return queueName(stream, group)
+	case r.isUsersQueue():
+		return r.key
+	default:
+		return queueName(r.ownStem, group)
+	}
+}
+
+// takenFrom returns what tells the messages that subscribers may take from the queues of a stream, or nil if they may take all.
+func takenFrom(s *driver.Server, stream string) func(payload []byte) bool {
+	if r, onPath := routeOf(stream); onPath && r.isUsersQueue() {
+		return s.Ours
+	}
+	return nil
+}
+
+// prepareEnd is Prepare at an end of a path.
+func prepareEnd(ctx context.Context, t *driver.Trial, s *driver.Server) (streams []string, err error) {
+	if t.Case.Subjects > 0 {
+		return nil, &driver.HintError{Err: errors.New("--subjects: on a path, a stream of RabbitMQ has one routing key"), Hint: "leave it out"}
+	}
+	c, err := dial(ctx, s, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, c.close(ctx)) }()
+	for i, name := range s.Streams {
+		r, consumers, err := c.awaitRoute(ctx, name)
+		switch {
+		case err != nil:
+			return nil, err
+		case t.End == driver.NearEnd:
+		case r.isUsersQueue():
+			if err := checkUsersQueue(t, name, consumers); err != nil {
+				return nil, err
+			}
+		default:
+			r.ownStem = ownPrefix + s.TrialID + "-" + strconv.Itoa(i)
+			if !strings.HasPrefix(r.exchange, reservedPrefix) { // for a user whose permissions cover certain names
+				r.ownStem = r.exchange + "-" + r.ownStem
+			}
+			for group := range t.Case.Fanout {
+				s.Own().Add(driver.Object{Kind: kindQueue, Name: queueName(r.ownStem, group)})
+			}
+		}
+		streams = append(streams, r.String())
+	}
+	return streams, nil
+}
+
+// awaitRoute finds the queue, the exchange, or the EXCHANGE/KEY with the given name. It also returns the consumers of a queue. It
+// waits a little, because a shovel or a service that has just been started may still be declaring it.
+func (c *conn) awaitRoute(ctx context.Context, name string) (r route, consumers int, err error) {
+	const patience, pause = 3 * time.Second, 200 * time.Millisecond
+	exchange, key, _ := strings.Cut(name, "/")
+	for began := time.Now(); ; time.Sleep(pause) {
+		for _, r := range []route{{key: name}, {exchange: name}, {exchange: exchange, key: key}} {
+			consumers, err := c.lookUp(ctx, r)
+			if refusal, refused := errors.AsType[*amqp.Error](err); !refused || refusal.Code != amqp.NotFound {
+				return r, consumers, err
+			}
+		}
+		if time.Since(began) > patience {
+			return r, 0, &driver.HintError{
+				Err:  fmt.Errorf("the server has no queue or exchange %s", name),
+				Hint: "name one that your shovel or service uses, as QUEUE, EXCHANGE or EXCHANGE/KEY",
+			}
+		}
+	}
+}
+
+// lookUp fails unless the queue or the exchange of r exists.
+func (c *conn) lookUp(ctx context.Context, r route) (consumers int, err error) {
+	const durable = true
+	err = c.onChannel(ctx, func(ch *amqp.Channel) error {
+		if !r.isUsersQueue() {
+			return ch.ExchangeDeclarePassive(r.exchange, amqp.ExchangeFanout, durable, false, false, false, nil)
+		}
+		q, err := ch.QueueDeclarePassive(r.key, durable, false, false, false, nil)
+		consumers = q.Consumers
+		return err
+	})
+	return consumers, err
+}
+
+// checkUsersQueue refuses a far end at which the subscribers would miss messages, or destroy those of other people.
+func checkUsersQueue(t *driver.Trial, name string, consumers int) error {
+	const exchangeHint = "give --sub-stream the exchange that feeds the queue"
+	switch {
+	case consumers > 0:
+		return &driver.HintError{Err: fmt.Errorf("queue %s has a consumer, which would take messages of the run", name), Hint: exchangeHint}
+	case t.Case.Fanout > 1:
+		return &driver.HintError{
+			Err: fmt.Errorf("--fanout %d: queue %s hands each message out once", t.Case.Fanout, name), Hint: "use --group-size, or " + exchangeHint,
+		}
+	case t.Set[consumerAcks] != "on":
+		return &driver.HintError{Err: fmt.Errorf("%s=off would delete other people's messages from queue %s", consumerAcks, name), Hint: "leave it out"}
+	}
+	return nil
+}
+
+// bind gives a group of subscribers its queue at the far end. Without a key, it gets all that a topic or fanout exchange has.
+func (r route) bind(c *conn, ch *amqp.Channel, queue string, o options) error {
+	if r.isUsersQueue() {
+		return nil
+	}
+	keys := []string{r.key}
+	if r.key == "" {
+		keys = append(keys, "#")
+	}
+	if err := c.declareQueue(ch, queue, o); err != nil {
+		return err
+	}
+	for _, key := range keys {
+		if err := ch.QueueBind(queue, key, r.exchange, false, nil); err != nil {
+			return fmt.Errorf("bind queue %s: %w", queue, err)
+		}
+	}
+	return nil
+}

@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -181,7 +182,7 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 		return checkServer(stop, o, plan, stdout, stderr)
 	}
 
-	plan.Warnings = append(plan.Warnings, setTimerSlack(plan.Case)...)
+	plan.Warnings = append(plan.Warnings, setTimerSlack(plan)...)
 	options.AnnounceLongRun(stderr, o, plan)
 	if err := o.BuildServer(stop.Soft, stderr); err != nil { // after the restart, or it would run twice
 		return exit.Fail(stderr, err)
@@ -212,6 +213,9 @@ func checkServer(stop cli.Stops, o *options.Options, plan *plan.Plan, stdout, st
 	if v := told.Versions; v != nil && v.Server != nil {
 		server = *v.Server
 	}
+	if path := told.Path; path != nil {
+		server += " and " + *cmp.Or(path.Far.Server, &path.Far.System)
+	}
 	fmt.Fprintf(o.TextOutput(stdout, stderr), "ok: connected to %s, and a message came through\n", server)
 	if delay := told.SubscriptionDelay; delay.Late > 0 {
 		fmt.Fprintf(o.TextOutput(stdout, stderr), "%v\n", delay)
@@ -236,8 +240,13 @@ func holdServer(stop cli.Stops, plan *plan.Plan, stdout, stderr io.Writer) int {
 // setTimerSlack sets how late Linux may wake a sleeping thread of this process and its future
 // children. Doing so may restart the program. A failure yields a warning only if the user gave
 // --timer-slack.
-func setTimerSlack(c workload.Case) finding.Findings {
-	err := sched.RestartWithTimerSlack(c.EffectiveTimerSlack())
+func setTimerSlack(p *plan.Plan) finding.Findings {
+	c := &p.Case
+	slack := c.EffectiveTimerSlack()
+	if p.Path != nil && c.TimerSlack == 0 { // a middle that --serve or --fault starts inherits it, and would oversleep
+		slack = workload.KernelTimerSlack
+	}
+	err := sched.RestartWithTimerSlack(slack)
 	if err != nil && c.TimerSlack != 0 {
 		return finding.Findings{finding.CodeNoEffect.Warning("--timer-slack %v has no effect: %v", c.TimerSlack, err)}
 	}

@@ -33,7 +33,7 @@ func Of(r *runrecord.Record) Trial {
 		}
 		for _, f := range r.AllFindings() {
 			saysMore := f.Code != finding.CodeSurvivorsOnly // than the anomalies do
-			if f.Blame == finding.BlameServer && saysMore && !slices.Contains(t.warnings, f.Code) {
+			if f.Blame.OfSystem() && saysMore && !slices.Contains(t.warnings, f.Code) {
 				t.warnings = append(t.warnings, f.Code)
 			}
 		}

@@ -21,6 +21,7 @@ type aspect struct {
 var aspects = []aspect{
 	{name: "acks", of: func(p *runrecord.Promise) string { return p.Ack }, remedy: equalAcks},
 	{name: "TLS", of: func(p *runrecord.Promise) string { return phrase.Either(p.TLS, "on", "off") }, remedy: equalTLS},
+	{name: "paths", of: func(p *runrecord.Promise) string { return phrase.Either(p.PathTo == "", "none", "to "+p.PathTo) }},
 	{name: "slow readers", of: (*runrecord.Promise).SlowReaderTerm},
 	{name: "delivery", of: func(p *runrecord.Promise) string { return cmp.Or(p.Delivery, "at most once") }},
 	{name: "order", of: func(p *runrecord.Promise) string { return cmp.Or(p.Order, "per publisher") }},

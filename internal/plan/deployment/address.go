@@ -34,7 +34,7 @@ type Nodes struct {
 	Path        string // what follows the slash after the host, such as a virtual host
 	Resource    string // the path and the query of a WebSocket's URL as they are sent, in place of Path
 	Publishers  []Address
-	Subscribers []Address // nil without --sub-broker
+	Subscribers []Address // nil without --sub-broker, and on a path
 	MayUpgrade  bool      // the scheme has no TLS, but its clients begin TLS if the server demands it
 
 	token string // see Credentials.Token
@@ -51,16 +51,22 @@ func (t Target) Nodes() (Nodes, error) {
 	if n.Publishers, err = n.parseList(t.Broker); err != nil {
 		return Nodes{}, addressError("--broker", t.Broker, err)
 	}
-	if n.Subscribers, err = n.parseList(t.SubBroker); err != nil {
-		return Nodes{}, addressError("--sub-broker", t.SubBroker, err)
+	if !t.IsPath() {
+		if n.Subscribers, err = n.parseList(t.SubBroker); err != nil {
+			refusal := addressError("--sub-broker", t.SubBroker, err)
+			refusal.Hint += "; another server than that of --broker needs --sub-stream NAME"
+			return Nodes{}, refusal
+		}
 	}
 	n.Scheme, n.MayUpgrade = foreign.ResolveScheme(n.Scheme, cmp.Or(t.CAFile, t.Pin, t.ServerName, t.CertFile) != "")
 	return n, nil
 }
 
-func addressError(flag, list string, err error) error {
-	return cli.Usagef("write it as SCHEME://HOST:PORT or HOST:PORT, and several with commas",
-		"%s %s: %w", flag, secret.Args([]string{flag, list})[1], err)
+func addressError(flag, list string, err error) *cli.UsageError {
+	return &cli.UsageError{
+		Err:  fmt.Errorf("%s %s: %w", flag, secret.Args([]string{flag, list})[1], err),
+		Hint: "write it as SCHEME://HOST:PORT or HOST:PORT, and several with commas",
+	}
 }
 
 // parseList returns the addresses of a list, and stores in n what they share.

@@ -41,8 +41,8 @@ var options = []option{
 		field: func(t *Target) *string { return &t.Broker }, check: notEmpty,
 	},
 	{
-		name: "sub-broker", help: "`URL` of the nodes for subscribers (default: those of --broker)",
-		field: func(t *Target) *string { return &t.SubBroker }, needs: broker, check: notEmpty,
+		name: "sub-broker", help: "`URL` of the subscribers' nodes; with --sub-stream any server or file",
+		field: func(t *Target) *string { return &t.SubBroker }, needs: []string{"broker", "sub-stream"}, check: notEmpty,
 	},
 	{
 		name: "broker-admin", help: "`URL` of the broker's admin page, to read its drops and limits",
@@ -63,6 +63,10 @@ var options = []option{
 	{
 		name: "stream", help: "first stream's `NAME`; more are NAME-1, NAME-2 … (default latency)",
 		field: func(t *Target) *string { return &t.Stream }, needs: anyServer,
+	},
+	{
+		name: "sub-stream", help: "`NAME` that subscribers read, behind your bridge or service",
+		field: func(t *Target) *string { return &t.SubStream }, needs: []string{"stream"}, check: notEmpty,
 	},
 	{
 		name: "serve", help: "`COMMAND` that starts a server: {port} {pprof} {dir} {cert} {key}",

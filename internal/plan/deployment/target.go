@@ -36,6 +36,7 @@ type Target struct {
 	Tenant    string `json:"tenant,omitempty"`
 	Namespace string `json:"namespace,omitempty"`
 	Stream    string `json:"stream,omitempty"`
+	SubStream string `json:"sub_stream,omitempty"` // makes SubBroker a server of its own; see FarServer
 
 	// A server to start.
 	Build        string `json:"build,omitempty"`
@@ -94,7 +95,11 @@ func (t Target) Load(environ []string) (Target, error) {
 	if err := t.makeAbsolute("."); err != nil {
 		return Target{}, err
 	}
+	dirOfFarFile := "."
 	if t.File != "" {
+		if t.SubBroker == "" {
+			dirOfFarFile = filepath.Dir(t.File)
+		}
 		file, err := readFile(t.File, environ)
 		if err != nil {
 			return Target{}, t.withUnreadableFiles(err, environ)
@@ -105,8 +110,13 @@ func (t Target) Load(environ []string) (Target, error) {
 		}
 		t = file.overriddenBy(t)
 	}
+	t.locateFarFile(dirOfFarFile)
 	secret.Learn(append(t.Args(), "--build", t.Build)...)
-	return t, t.check()
+	if err := t.check(); err != nil {
+		return t, err
+	}
+	_, err := t.FarServer(environ)
+	return t, err
 }
 
 // makeAbsolute resolves the paths of t against dir.
@@ -128,6 +138,9 @@ func (t *Target) makeAbsolute(dir string) error {
 // overriddenBy returns t with the values of flags. A flag also displaces the alternatives to it: --broker a command that
 // starts a server, and credentials of one kind those of another.
 func (t Target) overriddenBy(flags Target) Target {
+	if t.IsPath() || flags.IsPath() { // no other flag is about the far server
+		flags.SubBroker = cmp.Or(flags.SubBroker, t.SubBroker)
+	}
 	if flags.Broker != "" {
 		t.Build, t.Serve, t.Setup, t.ServeDir, t.ReadyTimeout, t.SubBroker = "", "", "", "", "", ""
 	}
@@ -218,6 +231,8 @@ func (t Target) Includes(given Target) bool {
 	if err := given.makeAbsolute("."); err != nil {
 		return false
 	}
+	given.SubStream = cmp.Or(given.SubStream, t.SubStream)
+	given.locateFarFile(".")
 	return !slices.ContainsFunc(options, func(o option) bool { return given.has(o.name) && *o.field(&given) != *o.field(&t) })
 }
 
@@ -239,6 +254,7 @@ func (t Target) check() error {
 			refused.Add(0, "add "+needs+", or leave --"+o.name+" out", "--%s needs %s", o.name, needs)
 		}
 	}
+	refused.Include(t.checkPath())
 	nodes, err := t.Nodes()
 	refused.Include(err)
 	for _, name := range []string{"token", "token-env", "user", "creds", "nkey"} {

@@ -20,6 +20,8 @@ type Server struct {
 	Setup workload.Setup
 	// Running is true if the server runs already, so that a case can neither place nor configure it.
 	Running bool
+	// Path is true if the subscribers read another stream than the publishers write.
+	Path bool
 	// Scheme is that of its URL, or the zero value.
 	Scheme workload.Scheme
 	// Nodes is the number of nodes over which the publishers' connections are spread.
@@ -65,6 +67,9 @@ func (server *Server) Adopt(c workload.Case, stated func(factor string) bool) (w
 	if server.Scheme.Name != "" && c.UsesWebSocket() != server.Scheme.WebSocket {
 		return c, cli.Usagef("leave the setting out: ws:// and wss:// mean WebSocket, and the other schemes TCP",
 			"--system-set transport=%s cannot be used with %s://", c.SystemSet[workload.TransportSetting], server.Scheme.Name)
+	}
+	if err := workload.CheckOnPath(&c); server.Path && err != nil {
+		return c, &cli.UsageError{Err: err, Hint: "measure that without --sub-stream; docs/reference/paths.md says what a path can do"}
 	}
 	if server.Nodes > 1 && !stated("pub_conns") { // one connection would reach only one node
 		c.PubConns = max(1, min(c.Publishers, server.Nodes))
@@ -113,7 +118,7 @@ func (server *Server) resolve(c workload.Case, setBy origins) (workload.Case, er
 		return c, meaningless{errors.New("it is for another system")}
 	}
 	fitted, err := server.fit(c, setBy)
-	if err != nil && errAlone == nil {
+	if err != nil && (errAlone == nil || server.Path && workload.CheckOnPath(&fitted) != nil) {
 		return c, meaningless{err}
 	}
 	return fitted, err

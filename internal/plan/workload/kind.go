@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"felix/internal/plan/levels"
 )
 
 // RunKind holds the rules of one kind of run: which cases have it, what it cannot be combined with, and how long it takes.
@@ -151,6 +153,34 @@ func checkKinds(c *Case) error {
 		if err := k.check(c); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// CheckOnPath returns why the case makes no sense if its subscribers read another stream than its publishers write, or nil. The
+// case need not be resolved.
+func CheckOnPath(c *Case) error {
+	const oneServer = "it tests one server, and not what lies between the streams"
+	refuse := func(factor, why string) error {
+		return FactorErrorf(factor, "cannot be used with --sub-stream: %s", why)
+	}
+	switch {
+	case c.System == SystemFelix:
+		return fmt.Errorf("--sub-stream: %s cannot be an end of a path", c.System)
+	case c.Alone():
+		return FactorErrorf("fanout", "0 cannot be used with --sub-stream: nobody would read the far end")
+	case c.Reply:
+		return refuse("reply", "a path leads one way")
+	case BacklogRun.has(c) || ConsumeRun.has(c):
+		return refuse("backlog", oneServer)
+	case c.HasCrowd():
+		return refuse(c.crowdFactor(), oneServer)
+	case len(c.Stall) > 0:
+		return refuse("stall", oneServer)
+	case len(c.Slow) > 0:
+		return refuse("slow", oneServer)
+	case c.Link != levels.Link{}:
+		return refuse("link", "the bench cannot slow the connections of what lies between the streams")
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ const (
 
 // IsFault reports whether c is a fault of the system. That includes any cause that this build does not know.
 func (c Cause) IsFault() bool {
-	return !slices.ContainsFunc(codeInfos, func(row CodeInfo) bool { return row.Cause == c && row.Blame != BlameServer })
+	return !slices.ContainsFunc(codeInfos, func(row CodeInfo) bool { return row.Cause == c && !row.Blame.OfSystem() })
 }
 
 // arrivedWrongly reports whether c is about messages that the bench has seen, and not about ones that it misses.

@@ -20,6 +20,10 @@ var (
 	CodeNotRecovered = reason("not-recovered", BlameServer, CauseHang, "if the recovery may take longer, raise --idle-timeout")
 	// The trial left no result, and nothing shows that the bench was the cause.
 	CodeNoResult = reason("no-result", BlameServer, CauseCrash, "repeat the trial with the command in the record's field rerun")
+	// No message came through a path before the load. The text says at which end it was last seen.
+	CodePathClosed = reason("path-closed", BlamePath, CauseUndelivered, "check that your bridge or service runs")
+	// The middle of a path has wrapped or changed a message. The run ends at the first one.
+	CodePathChanged = reason("path-changed", BlamePath, CauseCorrupt, "let your bridge or service pass the payload on byte for byte; it may add headers")
 	// Messages arrived with a changed payload.
 	CodeCorrupt = reason("corrupt", BlameServer, CauseCorrupt, "check whether the server or a proxy changes payloads")
 	// The subscribers got misaddressed messages, which belong to another run or stream, or came under a wrong name.
@@ -58,6 +62,8 @@ var (
 	CodeLostBeforeFault = reason("lost-before-fault", BlameServer, CauseLost, "run the case without --fault first")
 	// Subscribers missed messages before the outage began. It is not shown that the server has lost them.
 	CodeSkippedBeforeFault = reason("skipped-before-fault", BlameServer, CauseUndelivered, "run the case without --fault first")
+	// Messages did not come through a path. Where an end stores messages, the text says how many of them it holds.
+	CodePathMissing = reason("path-missing", BlamePath, CauseUndelivered, "if the path may pause for that long, raise --idle-timeout")
 	// Messages are stored in the server, but did not reach a subscriber.
 	CodeNotDelivered = reason("not-delivered", BlameServer, CauseUndelivered, "if the server may pause for that long, raise --idle-timeout")
 	// Deliveries are missing, and the final read could not look for them in the server.

@@ -12,10 +12,14 @@ type Blame string
 
 const (
 	BlameServer  Blame = "server" // the system under test, which for Felix includes its client
+	BlamePath    Blame = "path"   // with --sub-stream: some part of the way from one stream to the other, and it is unknown which
 	BlameBench   Blame = "bench"
 	BlameMachine Blame = "machine"
 	BlameCase    Blame = "case" // what the user has asked for
 )
+
+// OfSystem reports whether b lies with what was measured.
+func (b Blame) OfSystem() bool { return b == BlameServer || b == BlamePath }
 
 // Finding is one thing that a trial has found. Programs decide on Code, Blame and Counts. Text and Hint are for people.
 type Finding struct {
@@ -74,7 +78,7 @@ func (f Finding) Allowed() Finding {
 func (f Finding) Found() bool { return f.Code != Code{} }
 
 // IsFault reports whether f counts against the system under test.
-func (f Finding) IsFault() bool { return f.Invalidates && f.Blame == BlameServer }
+func (f Finding) IsFault() bool { return f.Invalidates && f.Blame.OfSystem() }
 
 func (f Finding) String() string { return f.Text }
 

@@ -1,6 +1,10 @@
 package runrecord
 
-import "fmt"
+import (
+	"fmt"
+
+	"felix/internal/small/optional"
+)
 
 // FinalRead holds the missing deliveries of a system that stores, as far as they are not lost. After the run the bench looks for
 // missing messages in the server, and only those that are not there count as lost:
@@ -38,4 +42,26 @@ func (f *FinalRead) Suffix() (text string) {
 		text += fmt.Sprintf(", %d removed by retention", f.Removed)
 	}
 	return text
+}
+
+// Holding counts the missing deliveries of the measurement whose messages are stored at an end of a Path.
+type Holding struct {
+	Deliveries int64 `json:"deliveries"` // those that were found
+	Exact      bool  `json:"exact"`      // false if the stream could not be read to its end, and so may hold more
+}
+
+func (h *Holding) String() string {
+	switch {
+	case h.Exact:
+		return fmt.Sprint(h.Deliveries)
+	case h.Deliveries == 0:
+		return "an unknown number"
+	}
+	return fmt.Sprint("at least ", h.Deliveries)
+}
+
+// Missing returns the deliveries that the bench has waited for in vain, whether they are lost or still stored.
+func (c Counts) Missing() int64 {
+	read := optional.OrZero(c.FinalRead)
+	return c.Lost + read.Stored + read.Unknown
 }

@@ -22,6 +22,8 @@ type Promise struct {
 	MayResend bool `json:"may_resend,omitempty"`
 	// FailoverLoses is true if a replica that lacks acknowledged messages may replace a leader that has failed.
 	FailoverLoses bool `json:"failover_loses,omitempty"`
+	// PathTo is the system that the subscribers read at the far end of a path, which promises nothing. Ack is that of the near end.
+	PathTo string `json:"path_to,omitempty"`
 
 	// A guarantee is assumed if it follows from a setting that the user's server does not tell.
 	AckAssumed        bool `json:"ack_assumed,omitempty"`         // whether Ack is assumed, because the server does not tell
@@ -113,7 +115,9 @@ func (p *Promise) String() string {
 	if p.FailoverLoses {
 		parts = append(parts, "a failover may lose messages")
 	}
-	if p.Order != OrderPerPublisher {
+	if p.PathTo != "" {
+		parts[1] = "no promise for the path to " + p.PathTo
+	} else if p.Order != OrderPerPublisher {
 		parts = append(parts, "order: "+p.Order)
 	}
 	if p.Batch == BatchMany {

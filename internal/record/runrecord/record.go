@@ -45,6 +45,8 @@ type Record struct {
 	Crowd *Crowd `json:"crowd,omitempty"`
 	// Reply is set only for a case with replies. A delivery is then a whole round trip, in all counts, rates and latencies.
 	Reply *Reply `json:"reply,omitempty"`
+	// Path is set only with --sub-stream. Latencies and counts are then those of the whole way, and Versions those of its near end.
+	Path *Path `json:"path,omitempty"`
 	// SubscriptionDelay is set only if the bench has waited for the subscriptions of the load to take effect.
 	SubscriptionDelay *SubscriptionDelay `json:"subscription_delay,omitempty"`
 	// ServerID is equal in trials that measured one server process, which matrix --keep-server left running between them.

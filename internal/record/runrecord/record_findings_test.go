@@ -20,7 +20,7 @@ func TestTableOfCodes(t *testing.T) {
 		if row.Cause == "" {
 			continue
 		}
-		fault := row.Blame == finding.BlameServer
+		fault := row.Blame == finding.BlameServer || row.Blame == finding.BlamePath
 		if row.Cause.IsFault() != fault || fault && pastFaults {
 			t.Errorf("%v: want cause and blame to agree, and faults before all other reasons", row.Code)
 		}

@@ -207,6 +207,30 @@ type Nodes struct {
 	Subscribers []string `json:"subscribers"` // addresses that the subscribers used
 }
 
+// Path describes a trial whose subscribers read another stream than its publishers wrote.
+type Path struct {
+	Near PathEnd `json:"near"` // what the publishers wrote
+	Far  PathEnd `json:"far"`  // what the subscribers read
+	// Others counts the deliveries of other people's messages at the far end, in all phases. They are in no other count.
+	Others int64 `json:"others"`
+}
+
+// FarSettingPrefix begins the names of the far end's settings in Config.System.
+const FarSettingPrefix = "sub."
+
+// PathEnd is one end of a Path.
+type PathEnd struct {
+	System string   `json:"system"`          // the name of its system
+	Stream string   `json:"stream"`          // the name of its first stream
+	Server *string  `json:"server"`          // name and version of its server; null if unknown
+	Nodes  []string `json:"nodes,omitempty"` // the addresses that the clients used, unless the trial has started the server for them
+	// Holds is what the final read has found here of the missing deliveries. It is missing if none is, or if this end stores nothing.
+	Holds *Holding `json:"holds,omitempty"`
+}
+
+func (p *Path) String() string    { return fmt.Sprintf("from %s to %s", &p.Near, &p.Far) }
+func (e *PathEnd) String() string { return fmt.Sprintf("%s (%s)", e.Stream, e.System) }
+
 // PhaseTimes divides the length of a trial. Only MeasureNs and DrainNs give figures. A phase that the trial has not reached is 0.
 type PhaseTimes struct {
 	StartNs   int64 `json:"start_ns"`   // until server and clients were ready

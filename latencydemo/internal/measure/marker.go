@@ -1,6 +1,11 @@
 package measure
 
-import "math"
+import (
+	"bytes"
+	"math"
+
+	"felix/latencydemo/internal/measure/stamped"
+)
 
 // A marker is a message that proves that a topic works. It is no part of any load, and a Receiver ignores it: one may be late,
 // or come from a check that another process makes during the trial.
@@ -27,3 +32,12 @@ func ParseMarker(payload []byte) (origin byte, ok bool) {
 
 // MarkerNumber returns the number of a payload that ParseMarker has accepted.
 func MarkerNumber(marker []byte) int { return int(marker[len(markerPrefix)] - firstCopy) }
+
+// Stranger stands for a message of somebody else on a stream that is not the trial's alone. A Receiver only counts it.
+var Stranger = []byte("a message of somebody who also uses this stream")
+
+// IsOurs reports whether a payload begins with the stamp of the trial that has the tag, or with any marker.
+func IsOurs(payload []byte, tag uint32) bool {
+	stamp, err := stamped.ParseStamp(payload)
+	return err == nil && stamp.Tag == tag || bytes.HasPrefix(payload, []byte(markerPrefix))
+}

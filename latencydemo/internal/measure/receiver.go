@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -63,6 +64,7 @@ type Receiver struct {
 	lateWarmup uint64         // the warm-up messages that arrived after Mark
 	foreign    uint64         // from another run or stream, or from an unknown publisher
 	corrupt    uint64         // wrong length, unreadable stamp or wrong content
+	strangers  uint64         // see Stranger
 
 	redelivering bool   // see SetRedelivered
 	redelivered  uint64 // duplicates among such messages
@@ -169,7 +171,9 @@ func (r *Receiver) record(payload []byte, now int64) {
 	// Any other error is ErrStampPhase. It leaves the fields set, so a foreign message is recognised.
 	knownPublisher := int(stamp.Publisher) < r.cfg.Publishers
 	if stamp.Tag != r.cfg.Tag || stamp.Stream != r.cfg.Stream || !knownPublisher {
-		if _, isMarker := ParseMarker(payload); !isMarker {
+		if bytes.Equal(payload, Stranger) {
+			r.strangers++
+		} else if _, isMarker := ParseMarker(payload); !isMarker {
 			r.countBad(stamp, &r.warmup.Foreign, &r.foreign)
 		}
 		return
@@ -278,10 +282,11 @@ func (r *Receiver) intact(payload []byte) bool {
 	if len(r.cfg.Fillers) == 0 {
 		return len(payload) == r.cfg.PayloadLen
 	}
-	return anyAccepts(r.cfg.Fillers, payload)
+	return AnyAccepts(r.cfg.Fillers, payload)
 }
 
-func anyAccepts(fillers []*stamped.Filler, payload []byte) bool {
+// AnyAccepts reports whether payload has the length and the content of one of the fillers.
+func AnyAccepts(fillers []*stamped.Filler, payload []byte) bool {
 	for _, f := range fillers {
 		if len(payload) == f.Len() || f.HasContent() {
 			return f.Check(payload)
@@ -358,6 +363,8 @@ type ReceiverResult struct {
 	// Redelivered is the part of Duplicate that the server has marked as sent before.
 	Redelivered uint64 `json:"redelivered,omitempty"`
 
+	Strangers uint64 `json:"strangers,omitempty"` // in all phases; see Stranger
+
 	Members []uint64 `json:"members,omitempty"` // Delivered by member; nil unless there are several
 
 	Warmup     WarmupReceived `json:"warmup,omitzero"`
@@ -399,6 +406,7 @@ func (r *Receiver) Result() ReceiverResult {
 		Redelivered:    r.redelivered,
 		Foreign:        r.foreign,
 		Corrupt:        r.corrupt,
+		Strangers:      r.strangers,
 		Warmup:         r.warmupResult(),
 		LateWarmup:     r.lateWarmup,
 		LastAt:         r.lastAt,

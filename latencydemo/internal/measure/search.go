@@ -86,7 +86,7 @@ func (s *Search) Offer(payload []byte) (isNew bool) {
 		return s.warmup != nil && s.warmup.Offer(payload)
 	case stamp.Stream != s.stream:
 		s.OfferMisaddressed()
-	case err != nil || !anyAccepts(s.fillers, payload):
+	case err != nil || !AnyAccepts(s.fillers, payload):
 		s.census.reading.Corrupt++
 	default:
 		isNew = s.find(stamp)
@@ -110,6 +110,9 @@ func (s *Search) find(stamp stamped.Stamp) (isNew bool) {
 	s.found++
 	return true
 }
+
+// Found returns how many of the missing messages of its own phase the search has found.
+func (s *Search) Found() int64 { return s.found }
 
 // Done reports whether every message has been found.
 func (s *Search) Done() bool { return s.found == s.wanted && (s.warmup == nil || s.warmup.Done()) }

@@ -41,6 +41,9 @@ func (o *Options) PrintDryRun(w io.Writer, plan *plan.Plan, probe workload.Case)
 func printPlan(w io.Writer, p *plan.Plan) {
 	described := p.Describe()
 	fmt.Fprintf(w, "case       %s\n", p.Case.Key())
+	if path := p.Description.Path; path != nil {
+		fmt.Fprintf(w, "path       %s\n", path)
+	}
 	fmt.Fprintf(w, "kind       %s\n", p.Case.LatencyKind())
 	fmt.Fprintf(w, "lossless   %s\n", p.Lossless)
 	if described.Promise != nil {

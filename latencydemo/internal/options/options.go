@@ -43,6 +43,7 @@ type Options struct {
 	Target       deployment.Target
 	serve        plan.Serve     // how to start the user's own server
 	external     *plan.External // a running broker; nil without --broker
+	path         *plan.Path     // nil without --sub-stream
 	login        plan.Login
 	clusterFlags clusterFlags
 	cluster      *plan.Cluster // nil for a trial on one machine
@@ -166,6 +167,7 @@ func (o *Options) Spec(args []string, stderr io.Writer) plan.Spec {
 		Serve:    o.serve,
 		Held:     o.held,
 		External: o.external,
+		Path:     o.path,
 		Login:    o.login,
 		Remains:  o.remainsServer(),
 		Remove:   o.Remove,

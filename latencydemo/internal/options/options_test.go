@@ -29,6 +29,7 @@ type given struct {
 	Case     workload.Case
 	Sizes    plan.Sizes
 	External *plan.External
+	Path     *plan.Path
 	Login    plan.Login
 	Cluster  *plan.Cluster
 	YAML     string
@@ -47,7 +48,7 @@ func (o *Options) given() given {
 		JSONOut: o.JSONOut, OutDir: o.OutDir, Session: o.Session, DryRun: o.DryRun, Version: o.Version, Verbose: o.Verbose,
 		Label:       string(o.Label),
 		SameProcess: o.SameProcess, NoWait: o.NoWait, Diagnose: o.diagnose, Repeat: o.Repeat, Pairs: o.Pairs, Against: o.Against, Pprof: o.pprof,
-		Serve: o.serve, Login: o.login,
+		Serve: o.serve, Login: o.login, Path: o.path,
 	}
 	if o.external != nil {
 		x := *o.external
@@ -202,6 +203,9 @@ func flagRows(t *testing.T) []flagRow {
 		{"target", file("t.yml", "stream: s9\n"), external, func(g *given) { g.External.Stream, g.External.StreamNamed = "s9", true }},
 		{"sub-broker", "127.0.0.1:9", external, func(g *given) {
 			g.External.Nodes = &plan.Nodes{Publishers: []string{"127.0.0.1:1"}, Subscribers: []string{"127.0.0.1:9"}}
+		}},
+		{"sub-stream", "out", []string{"--system", "nats", "--broker", "127.0.0.1:1", "--stream", "in"}, func(g *given) {
+			g.Path = &plan.Path{Stream: "out"}
 		}},
 		{"broker-token", token, serve, func(g *given) { g.Login.Token = "secret" }},
 		{"token-env", "PW", serve, func(g *given) { g.Login.Token = "from the environment" }},

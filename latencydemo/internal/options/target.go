@@ -72,8 +72,8 @@ func (o *Options) UseTarget(t deployment.Target, environ []string) error {
 	if t.Serve != "" || t.Setup != "" {
 		o.serve.Dir, o.serve.Stream = t.Dir(), t.Stream
 	}
-	if !t.Running() {
-		return nil
+	if err := o.readPath(); err != nil || !t.Running() {
+		return err
 	}
 	return o.readExternal(scheme)
 }

@@ -31,6 +31,7 @@ func (s *summary) verdict(verbose bool) {
 	if !s.run.Valid && figure != "" {
 		s.Line("do not use", "%s   %s", figure, text)
 	}
+	s.path()
 	PrintPromise(s.Page, s.run.Case.System, s.run.Promise.String())
 	if text := protocolOf(s.run.Config.System); text != "" {
 		s.Line("protocol", "%s", text)
@@ -41,6 +42,17 @@ func (s *summary) verdict(verbose bool) {
 	if len(s.run.Perturbed) > 0 {
 		causes := strings.Join(s.run.Perturbed, ", ")
 		s.Toned(display.Doubtful, "perturbed", "by %s: do not compare this run with others", causes)
+	}
+}
+
+// path says between which streams the figures were measured, if those are two.
+func (s *summary) path() {
+	switch p := s.run.Path; {
+	case p == nil:
+	case p.Others > 0:
+		s.Line("path", "%s; ignored %s of other people", p, phrase.Plural(p.Others, "delivery", "deliveries"))
+	default:
+		s.Line("path", "%s", p)
 	}
 }
 

@@ -42,7 +42,7 @@ func checkStart(ctx context.Context, p *plan.Plan) (Checked, error) {
 	ctx, cancel := context.WithTimeout(ctx, plan.StartTimeout+t.Serve.StartTime()+t.Sizes.ExtraPatience())
 	defer cancel()
 	err = sut.OutOfTime(ctx, t.Plan, t.startServer(ctx))
-	if r := t.stopSide("broker", t.broker); r != nil {
+	if r := t.stopServers(); r != nil {
 		err = cmp.Or(failures.LeftRunning(r.Warn), err)
 	}
 	return Checked{t.Description, t.checkDelay}, target.Explain(t.Plan, t.RunnerName(), err)

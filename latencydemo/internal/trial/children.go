@@ -25,6 +25,7 @@ func (t *trial) startChild(ctx context.Context, name string, doc role.Doc) (*chi
 		return nil, nil, err
 	}
 	doc.Case = t.Case
+	doc.Path = t.Path
 	doc.Sizes = t.Sizes
 	doc.Serve.ReadyTimeout = t.Serve.ReadyTimeout
 	doc.Payload = t.Payload

@@ -89,6 +89,7 @@ func (s *saboteur) earlierLosses(subs []role.SubscriberProgress) finding.Finding
 	for _, sub := range subs {
 		skipped += sub.Passed - sub.Measured
 	}
+	s.trial.Fault.SkippedBefore = skipped
 	mayStillCome := s.trial.Case.Interleaved() || !s.trial.PromisesOrder() || s.trial.Promise().Order == runrecord.OrderPerSubject
 	if skipped == 0 || mayStillCome {
 		return finding.Finding{}

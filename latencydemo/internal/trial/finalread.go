@@ -25,6 +25,10 @@ import (
 // readBack looks for the missing messages in a server that stores, after the clients have closed. Without subscribers,
 // all messages are missing.
 func readBack(ctx context.Context, t *trial) {
+	if path, ok := t.target.(sut.Path); ok && t.ReachedMeasuring() {
+		t.readEnds(ctx, path)
+		return
+	}
 	if !t.Traits.Stores || !t.ReachedMeasuring() {
 		return
 	}
@@ -43,6 +47,7 @@ func readBack(ctx context.Context, t *trial) {
 		clock.Limit = t.Sizes.IdleTimeout
 	}
 	for _, l := range legs {
+		l.store, l.access = t.target.(sut.Store), t.access
 		if err := t.readLeg(ctx, l, clock); err != nil {
 			t.SearchFailure = cmp.Or(t.SearchFailure, err.Error())
 		}
@@ -51,6 +56,8 @@ func readBack(ctx context.Context, t *trial) {
 
 // leg is a part of the way of a message on which the server stores it, with what is missing there.
 type leg struct {
+	store   sut.Store
+	access  *role.Access
 	streams map[int]map[int]*measure.Search // by stream and group; a search may span several streams
 	// pooled says that a stream has the messages of all groups in its only queue.
 	pooled    bool
@@ -69,19 +76,27 @@ func (l *leg) add(stream, group int, s *measure.Search) {
 
 // outwardLeg is the way from the publishers to the subscribers.
 func outwardLeg(t *trial) leg {
+	l := leg{retention: new(newRetention(t))}
+	t.Searches = l.searchForMissing(t)
+	_, t.ReadExactly = driver.Find(t.Case.System).(driver.ExactReader)
+	return l
+}
+
+// searchForMissing adds a search for each subscriber that misses messages, and returns them by subscriber, or nil if there is none.
+func (l *leg) searchForMissing(t *trial) map[string]*measure.Search {
 	accounts := recorder.Unexplained(t.Plan, t.Observed)
 	if len(accounts) == 0 {
-		return leg{}
+		return nil
 	}
-	l, fillers := leg{retention: new(newRetention(t))}, drive.Fillers(t.Plan)
-	t.Searches = map[string]*measure.Search{}
-	_, t.ReadExactly = driver.Find(t.Case.System).(driver.ExactReader)
+	searches, fillers := map[string]*measure.Search{}, drive.Fillers(t.Plan)
 	for i, both := range accounts {
 		s := both.NewSearch(t.tag, fillers)
-		t.Searches[both.Measured.ID], l.retention.accounts[s] = s, both
+		if searches[both.Measured.ID] = s; l.retention != nil {
+			l.retention.accounts[s] = both
+		}
 		l.add(both.Measured.Stream, i%max(1, t.Case.Fanout), s)
 	}
-	return l
+	return searches
 }
 
 // readLeg runs the final read of l until the clock expires. It returns why a search is not complete, or nil.
@@ -93,7 +108,7 @@ func (t *trial) readLeg(ctx context.Context, l leg, clock *phaseClock) error {
 		return errors.New("the server is gone")
 	}
 	r := &finalRead{
-		leg: l, store: t.target.(sut.Store), access: t.access, nodes: t.access.KnownNodes(),
+		leg: l, nodes: l.access.KnownNodes(),
 		patience: max(t.Sizes.IdleTimeout, 30*time.Second, t.excused().SlowAnswer), unacked: t.Case.OnlyWrites(),
 	}
 	readCtx, cancel := context.WithCancel(ctx)
@@ -121,8 +136,6 @@ func (t *trial) readLeg(ctx context.Context, l leg, clock *phaseClock) error {
 // finalRead asks a server for the messages of a leg until it has an answer for each stream.
 type finalRead struct {
 	leg
-	store    sut.Store
-	access   *role.Access
 	nodes    []string
 	patience time.Duration // for which attempts are repeated since progressAt
 	unacked  bool          // nothing has shown that the server has read what was written

@@ -52,7 +52,7 @@ func TestFinalReadIsPatientButEnds(t *testing.T) {
 		}, [2]bool{true, true}, "", 20 * time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r := &finalRead{store: tt.store, access: &role.Access{}, nodes: []string{"a", "b"}, patience: 30 * time.Second}
+			r := &finalRead{leg: leg{store: tt.store, access: &role.Access{}}, nodes: []string{"a", "b"}, patience: 30 * time.Second}
 			r.streams = map[int]map[int]*measure.Search{}
 			for stream := range tt.complete {
 				missesOne := &measure.SubscriberAccount{Subscriber: runrecord.Subscriber{Missing: []runrecord.Missing{{}}}}

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"slices"
 
+	"felix/internal/small/phrase"
 	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
@@ -30,6 +31,9 @@ func (t *trial) findServerNodes() {
 		a.Prepared = nil // a single node may advertise the address of a link
 	}
 	addrs := slices.DeleteFunc(a.KnownNodes(), func(addr string) bool { return addr == "" }) // a probe may have no server
+	if a.Far != nil {
+		addrs = phrase.Distinct(append(addrs, a.Far.KnownNodes()...))
+	}
 	t.serverNodes = usage.FindServer(t.network(), addrs, clustered)
 	if t.UsersServer {
 		t.proc.Machine.Spare(t.serverNodes)

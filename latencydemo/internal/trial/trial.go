@@ -190,7 +190,7 @@ func (t *trial) tearDown(ctx context.Context) {
 	t.Results.Pubs = t.stopSide("publishers", t.pubs)
 	t.Results.Subs = t.stopSide("subscribers", t.subs)
 	readBack(ctx, t)
-	t.Results.Broker = t.stopSide("broker", t.broker)
+	t.Results.Broker = t.stopServers()
 	if r := t.Results.Broker; r != nil && !t.excused().Counters {
 		t.Results.Counters = r.Server
 	}

@@ -63,7 +63,9 @@ func ResumeTarget(stored, given deployment.Target) (deployment.Target, error) {
 	if (given.TokenFile != "" || given.TokenEnv != "") && (stored.Running() || stored.Serve != "") {
 		stored.TokenFile, stored.TokenEnv, stored.User = absolute(given.TokenFile), given.TokenEnv, cmp.Or(given.User, stored.User)
 		stored.Broker = strings.ReplaceAll(stored.Broker, secret.Mask+"@", "")
-		stored.SubBroker = strings.ReplaceAll(stored.SubBroker, secret.Mask+"@", "")
+		if !stored.IsPath() { // whose far server has a login of its own
+			stored.SubBroker = strings.ReplaceAll(stored.SubBroker, secret.Mask+"@", "")
+		}
 	}
 	switch {
 	case given.File != "" && absolute(given.File) != stored.File:

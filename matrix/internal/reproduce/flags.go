@@ -46,7 +46,7 @@ func parseReproduce(args []string) (*options, *claim.Claim, error) {
 var reproduceFlags = []string{
 	"timeout", "cooldown", "results", "session", "canary", "no-wait", "dry-run",
 	"broker", "sub-broker", "target", "base-target", "head-target", "broker-admin", "broker-pprof", "tenant", "namespace", "stream",
-	"user", "token", "token-env", "creds", "nkey", "tls-ca", "tls-pin", "server-name", "tls-cert", "tls-key",
+	"sub-stream", "user", "token", "token-env", "creds", "nkey", "tls-ca", "tls-pin", "server-name", "tls-cert", "tls-key",
 }
 
 func newReproduceFlags(o *options) *pflag.FlagSet {

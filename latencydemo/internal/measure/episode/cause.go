@@ -92,6 +92,7 @@ func (d *detective) decide(s *scene) (runrecord.EpisodeCause, runrecord.EpisodeS
 	case shared || !s.standstill || !d.benchOnTime(s) || !d.machineCalm(s):
 	case s.cpu.inside && s.cpu.rate >= muchCPU:
 		return runrecord.EpisodeServerBusy, runrecord.SignSpinning
+	case d.Middle: // an idle server may be waiting for it
 	case d.idle(s) && d.networkSound(s) && s.onDisk:
 		return runrecord.EpisodeServerStopped, runrecord.SignDisk
 	case d.idle(s) && d.networkSound(s):
@@ -222,6 +223,7 @@ func (d *detective) unseen(s *scene) (parts []string) {
 		}
 	}
 	add("server", s.cpu.known)
+	add("middle of the path", !d.Middle)
 	add("bench", s.late.known)
 	add("machine", s.others.known)
 	add("network", s.lost.known)

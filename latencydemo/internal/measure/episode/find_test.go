@@ -68,6 +68,7 @@ func TestEachCauseUnderEachLoad(t *testing.T) {
 		{world{frozen: planted, benchFrozen: planted}, "machine: neither"},
 		{world{loss: planted}, "network: "},
 		{world{frozen: planted, remote: true}, "unknown: ruled out bench, machine, network; could not see the server"},
+		{world{asleep: planted, edit: func(r *Run) { r.Middle = true }}, "unknown: ruled out server busy, bench, machine, network; could not see the middle"},
 		{world{loss: planted, lossUnseen: true}, "unknown: ruled out server busy, bench, machine; could not see the network"},
 		{world{benchFrozen: planted, edit: func(r *Run) { r.Clients = nil }}, "unknown: ruled out server busy, machine, network; could not see the bench"},
 	} {

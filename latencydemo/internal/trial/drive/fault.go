@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"felix/internal/felix/transport"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
@@ -42,6 +43,9 @@ func publishThroughFault(s *publishers) {
 		return f.reconnectPublishers(first, s.plan, a, s.monitor)
 	})
 	s.awaitInDoubt = true // or one in doubt could stand in for one that is late
+	if s.lead != nil {
+		s.lead.patience += workload.MaxFaultTime + workload.FaultPatience // the runner decides when the outage has lasted too long
+	}
 	var failures measure.Failures
 	s.hooks.added.add(func(g *generator) {
 		g.succeeded.add(f.newStopWatch().published)
@@ -163,7 +167,7 @@ func (f *faultTime) reconnectSubscribers(
 	dial := dialInTurn(p, a, nodes, func(ctx context.Context, t sut.Target, a *role.Access) (driver.Subscribers, error) {
 		return t.Subscribers(ctx, a, monitor, sut.Tracing{})
 	})
-	return redial.Subscribers(first, redial.Policy[driver.Subscribers]{Allowed: f.reached, Dial: dial}, subscribesAtOnce(&p.Case))
+	return redial.Subscribers(first, redial.Policy[driver.Subscribers]{Allowed: f.reached, Dial: dial}, subscribesAtOnce(p))
 }
 
 // unusedFirst orders the nodes for a client that has failed. The one that failed it is in use, and may not even refuse it.

@@ -41,7 +41,7 @@ type generator struct {
 	alarms *alarms          // precise timers for sleepUntil, shared by all generators
 	fill   func([][]byte)   // g.write, cached because creating the method value would allocate per batch
 
-	lead      *leadClient       // nil unless the load is saturating
+	lead      *leadClient       // nil unless the plan is Led
 	succeeded calls[success]    // for the kinds of run
 	failures  *measure.Failures // of all generators; nil unless a fault may make the server hold messages back
 

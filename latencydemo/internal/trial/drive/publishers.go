@@ -41,7 +41,7 @@ type publishers struct {
 	sent       sentTotals
 	tracer     *measure.Tracer      // nil if tracing is off
 	atMark     role.PublisherCounts // the clients' counters at the mark
-	lead       *lead                // nil unless the load is saturating
+	lead       *lead                // nil unless the plan is Led
 	slicer     *Slicer              // nil unless the trial runs in slices
 	leadResult *runrecord.Lead      // of the measurement
 	warnings   []string             // of the warm-up
@@ -64,8 +64,8 @@ func OpenPublishers(
 	ctx context.Context, p *plan.Plan, t sut.Target, a *role.Access, tag uint32, clock *clock.Clock,
 ) (*publishers, error) {
 	s := &publishers{plan: p, clock: clock, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
-	if p.Case.Load == workload.LoadSaturate {
-		s.lead = newLead(&p.Case, p.Sizes.MaxBacklog, p.Sizes.IdleTimeout+p.LongestPause(), clock.Now)
+	if led := p.Led(); led != nil {
+		s.lead = newLead(led, p.Sizes.MaxBacklog, p.Sizes.IdleTimeout+p.LongestPause(), clock.Now)
 	}
 	s.shapes = batchShapes(&p.Case, p.Sizes.Seed, p.Payload)
 	s.keptPerSubject = keptPerSubject(&p.Case, a)
@@ -223,7 +223,7 @@ func (s *publishers) runGenerators(ctx context.Context, phase stamped.Phase, tot
 	if err := awaitSlicer(); err != nil {
 		return s.publishedIn(phase), err
 	}
-	if s.lead != nil && phase == stamped.PhaseMeasure {
+	if s.plan.Case.Load == workload.LoadSaturate && phase == stamped.PhaseMeasure {
 		if s.leadResult = s.lead.result(); s.leadResult != nil {
 			s.leadResult.ClimbNs = s.climbNs
 		}

@@ -37,7 +37,7 @@ type Subscribers struct {
 	cancel  context.CancelFunc // ends every read
 	awaits  []func()           // the results of subscriber.receive
 
-	feedback *feedback                             // nil unless the load is saturating
+	feedback *feedback                             // nil unless the plan is Led
 	report   atomic.Pointer[func([]role.Position)] // receives the feedback; nil until ReportTo
 
 	roundTrip shortestRoundTrip
@@ -73,16 +73,18 @@ func OpenSubscribers(
 	}
 	watched := *s.roundTrip.watching(a)
 	watched.Settled = func(d runrecord.SubscriptionDelay) { s.delay = d }
+	fillers := Fillers(p)
+	watched.Intact = func(payload []byte) bool { return measure.AnyAccepts(fillers, payload) }
 	if s.system, err = s.hooks.dial(&watched); err != nil {
 		return nil, err
 	}
-	if p.Case.Load == workload.LoadSaturate {
-		s.feedback = newFeedback(&p.Case, p.Sizes.MaxBacklog, tag)
+	if led := p.Led(); led != nil {
+		s.feedback = newFeedback(led, p.Sizes.MaxBacklog, tag)
 		if p.Case.Interleaved() || p.Promise().Order != runrecord.OrderPerPublisher {
 			s.feedback.byCount = p.SkippedWillArrive()
 		}
 	}
-	if err = s.subscribeAll(ctx, tag); err == nil && s.hooks.join != nil {
+	if err = s.subscribeAll(ctx, tag, fillers); err == nil && s.hooks.join != nil {
 		err = s.hooks.join(ctx, a, tag)
 	}
 	if err != nil {
@@ -115,9 +117,8 @@ func OpenSubscribers(
 func (s *Subscribers) ReportTo(report func([]role.Position)) { s.report.Store(&report) }
 
 // subscribeAll makes every subscription and stores it in s.subs.
-func (s *Subscribers) subscribeAll(ctx context.Context, tag uint32) error {
+func (s *Subscribers) subscribeAll(ctx context.Context, tag uint32, fillers []*stamped.Filler) error {
 	c := &s.plan.Case
-	fillers := Fillers(s.plan)
 	subscriptions, err := s.connect(ctx)
 	if err != nil {
 		return err
@@ -137,7 +138,7 @@ func (s *Subscribers) connect(ctx context.Context) ([]driver.Subscription, error
 	c := &s.plan.Case
 	subscriptions := make([]driver.Subscription, c.Subscribers())
 	g, failed := errgroup.WithContext(ctx)
-	g.SetLimit(subscribesAtOnce(c))
+	g.SetLimit(subscribesAtOnce(s.plan))
 	for i := range subscriptions {
 		g.Go(func() (err error) {
 			stream, index := i/c.SubscribersPerStream(), i%c.SubscribersPerStream()
@@ -154,11 +155,11 @@ func (s *Subscribers) connect(ctx context.Context) ([]driver.Subscription, error
 }
 
 // subscribesAtOnce returns how many calls of Subscribe may overlap.
-func subscribesAtOnce(c *workload.Case) int {
-	if !c.System.Traits().ConcurrentSubscribe {
+func subscribesAtOnce(p *plan.Plan) int {
+	if !p.ReadSystem().Traits().ConcurrentSubscribe {
 		return 1
 	}
-	return driver.MaxDials(c.Subscribers())
+	return driver.MaxDials(p.Case.Subscribers())
 }
 
 // newSubscriber prepares the measurements of group number index of a stream.
@@ -255,7 +256,7 @@ type subscriber struct {
 	skips       *measure.Skips // nil unless a fault may make the server hold messages back
 	keyed       bool
 	receiver    *measure.Receiver     // verifies the messages and records their latencies
-	cursor      *cursor               // nil unless the load is saturating
+	cursor      *cursor               // nil unless the plan is Led
 	dropped     uint64                // messages dropped by the client's own queue, when it was last asked
 	err         atomic.Pointer[error] // why the subscription ended, unless stop ended it
 

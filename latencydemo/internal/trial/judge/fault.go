@@ -19,6 +19,7 @@ import (
 type FaultWatch struct {
 	StruckAt        int64 // set by the caller when it begins the fault
 	EndedAt         int64 // likewise, when the server accepts clients again or the user's command has ended
+	SkippedBefore   int64 // likewise: the deliveries that later ones had overtaken when the fault began
 	Over, Recovered bool
 
 	dueAt, minEnd int64
@@ -48,7 +49,7 @@ func NewFaultWatch(p *plan.Plan, start int64) *FaultWatch {
 		minEnd:       start + int64(p.Sizes.Duration),
 		longestRound: int64(longestRound),
 		fanout:       p.Case.Fanout,
-		partitioned:  p.Case.PartitionCount() > 1,
+		partitioned:  p.Case.PartitionCount() > 1 && p.Path == nil, // there the subscribers read other partitions
 		patience:     int64(max(workload.FaultPatience, p.Sizes.IdleTimeout) + longestRound),
 	}
 }

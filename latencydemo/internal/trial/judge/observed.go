@@ -50,6 +50,7 @@ type Observed struct {
 	// The final read.
 	GaveUp        string                     // why the wait for the last deliveries ended without them; may be ""
 	Searches      map[string]*measure.Search // by subscriber; nil unless a system that stores has missing messages
+	NearSearches  map[string]*measure.Search // likewise, at the near end of a path
 	ReplySearches map[int]*measure.Search    // by the index of a group; empty unless such a system has missing replies
 	ReadExactly   bool                       // the driver is a driver.ExactReader
 	SearchFailure string                     // why a search is not complete

@@ -19,6 +19,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/quantity"
+	"felix/latencydemo/driver"
 )
 
 // Spec holds the caller's choices for a trial. target.Resolve validates a Spec and turns it into a Plan, which can be
@@ -37,6 +38,9 @@ type Spec struct {
 	SimulatedMachine *SimulatedMachine // nil on a real machine
 
 	Login Login // for the server of External or Serve
+
+	Path *Path      // nil if the subscribers read what the publishers write
+	End  driver.End // in the plan for one end of a path, which has no Path itself
 
 	Remains remains.Server // that server, if what the trial creates there can outlast it
 	Remove  string         // for trial.Check: the ID of a run, whose remains are removed in place of the check
@@ -97,6 +101,7 @@ type Description struct {
 	Config   runrecord.Config    // without the sockets, which only a trial can see
 	Promise  *runrecord.Promise  // nil for a probe or a simulation
 	Versions *runrecord.Versions // nil unless a third-party server was asked
+	Path     *runrecord.Path     // without the counts; nil unless the plan has a Path
 	Buffers  *PathBuffers        // without the send window and the sockets; nil if their sizes are unknown
 	// MaxBacklog is how many payload bytes can safely wait for one subscriber, without a drop or a disconnect; 0 = any.
 	MaxBacklog int64

@@ -205,7 +205,7 @@ func (j *job) reportedDrops(receivers []role.ReceiverResult) measure.Reported {
 	seenByBroker := j.seenByBroker()
 	for _, r := range receivers {
 		drops := runrecord.Dropped{Client: new(int64(r.Counts.Dropped))}
-		if j.Case.System.Traits().ServerDrops {
+		if j.ReadSystem().Traits().ServerDrops {
 			drops.Subscriber, drops.Client = drops.Client, new(int64(0))
 		}
 		remote := cmp.Or(seenByBroker[r.LocalAddr], r.LocalAddr)

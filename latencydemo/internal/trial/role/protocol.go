@@ -39,6 +39,7 @@ type Doc struct {
 	Settings json.RawMessage `json:"settings"`          // made by settings.Resolved.Marshal
 	Broker   *BrokerDoc      `json:"broker,omitempty"`
 	Serve    plan.Serve      `json:"serve,omitzero"` // how to start the server of a system other than Felix
+	Path     *plan.Path      `json:"path,omitempty"`
 	Access   *Access         `json:"access,omitempty"`
 	Tag      uint32          `json:"tag"` // embedded in every message of this trial
 	Profile  *ProfileDoc     `json:"profile,omitempty"`
@@ -90,6 +91,13 @@ type Access struct {
 	Settled func(runrecord.SubscriptionDelay) `json:"-"`
 
 	Listen *BrokerDoc `json:"listen,omitempty"` // the subscribers' own listener in a one-hop probe
+
+	// Far is set on a path. The subscribers use it, and all other fields are about the near end.
+	Far *Access `json:"far,omitempty"`
+	// Tag is set in that access, where the messages of the trial lie among those of other people.
+	Tag *uint32 `json:"tag,omitempty"`
+	// Intact reports whether a message of the load has the content that it was given. It is nil before the load.
+	Intact func(payload []byte) bool `json:"-"`
 
 	// See driver.Server.
 	TimedOut  func(settings string) `json:"-"`

@@ -63,7 +63,10 @@ func check(ctx context.Context, p *plan.Plan, a *role.Access) (delay runrecord.S
 		l := marker.NewListener(subscription, 0, node, len(nodes.Publishers))
 		listeners = append(listeners, l)
 		running.Go(func() { _ = l.Run(readCtx, func([][]byte) {}) }) // l keeps the error
-		if err := sut.Settle(ctx, subs); err != nil {
+		switch err := sut.Settle(ctx, subs); {
+		case p.Path != nil: // which has settled when a message has come through
+			return delay, err
+		case err != nil:
 			return delay, fmt.Errorf("subscribe: %w", err)
 		}
 	}

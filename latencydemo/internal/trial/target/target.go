@@ -10,6 +10,7 @@ import (
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/target/felix"
 	"felix/latencydemo/internal/trial/target/other"
+	"felix/latencydemo/internal/trial/target/path"
 	"felix/latencydemo/internal/trial/target/probes"
 	"felix/latencydemo/internal/trial/target/simulated"
 	"felix/latencydemo/internal/trial/target/sut"
@@ -22,6 +23,8 @@ func For(p *plan.Plan) (t sut.Target, err error) {
 		t = simulated.New(p)
 	case p.Case.Probe != workload.ProbeNone:
 		t = probes.New(p)
+	case p.Path != nil:
+		t, err = path.New(p)
 	case p.Case.System != workload.SystemFelix:
 		t, err = other.New(p)
 	default:

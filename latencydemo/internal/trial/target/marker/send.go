@@ -27,9 +27,24 @@ const (
 	markerTimeout            = 8 * time.Second // or a longer --idle-timeout; less than a role has to become ready
 )
 
+// Route is the way of markers that go through something else than the server of their publisher. The zero value is none.
+type Route struct {
+	// Dress returns the message that carries a marker. The subscriptions of the listeners must take it out again.
+	Dress func(marker []byte, stream int) []byte
+	// Closed returns the error for a stream in which no marker has arrived within the given time.
+	Closed func(ctx context.Context, stream int, waited time.Duration) error
+}
+
 // Send returns when every listener has heard a marker from every node of the publishers. systemOf returns the
 // system under test for a plan, which here has one publisher.
 func Send(
+	ctx context.Context, systemOf func(*plan.Plan) (sut.Target, error), p *plan.Plan, a *role.Access, listeners []*Listener,
+) (runrecord.SubscriptionDelay, error) {
+	return Route{}.Send(ctx, systemOf, p, a, listeners)
+}
+
+// Send is the function Send along r.
+func (r Route) Send(
 	ctx context.Context, systemOf func(*plan.Plan) (sut.Target, error), p *plan.Plan, a *role.Access, listeners []*Listener,
 ) (delay runrecord.SubscriptionDelay, err error) {
 	sender := *p
@@ -40,7 +55,7 @@ func Send(
 	}
 	var leastPause time.Duration
 	switch {
-	case p.Traits.Stores && a.Nodes != nil:
+	case p.Traits.Stores && a.Nodes != nil, r.Dress != nil:
 		leastPause = storedMarkerPauseOfNodes
 	case p.Traits.Stores:
 		leastPause = storedMarkerPause
@@ -54,7 +69,7 @@ func Send(
 		repeats := &measure.Repeats{Least: leastPause}
 		s := markerSender{
 			pubs: pubs, publisher: pubs.Publisher(0), acks: p.Case.Acks, index: i, node: node, repeats: repeats,
-			patience: max(markerTimeout, p.Sizes.IdleTimeout),
+			patience: max(markerTimeout, p.Sizes.IdleTimeout), route: r,
 		}
 		err = s.reach(ctx, slices.Clone(listeners))
 		sut.CloseQuietly(ctx, pubs.Close)
@@ -80,14 +95,15 @@ type markerSender struct {
 	node      string
 	repeats   *measure.Repeats
 	patience  time.Duration
+	route     Route
 }
 
 // errMarkerLate tells the end of the patience from that of the time for the whole start.
 var errMarkerLate = errors.New("no marker has arrived")
 
 // reach repeats markers until the waiting listeners have all heard one.
-func (s markerSender) reach(ctx context.Context, waiting []*Listener) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, s.patience, errMarkerLate)
+func (s markerSender) reach(whole context.Context, waiting []*Listener) error {
+	ctx, cancel := context.WithTimeoutCause(whole, s.patience, errMarkerLate)
 	defer cancel()
 	var due time.Time
 	for {
@@ -99,7 +115,7 @@ func (s markerSender) reach(ctx context.Context, waiting []*Listener) error {
 			return err
 		}
 		if cause := context.Cause(ctx); errors.Is(cause, errMarkerLate) {
-			return s.nothingArrived(waiting[0])
+			return s.nothingArrived(whole, waiting[0])
 		} else if cause != nil {
 			return fmt.Errorf("wait for a message: %w", cause)
 		}
@@ -127,7 +143,6 @@ func (s markerSender) publish(ctx context.Context, listeners []*Listener) error 
 		}()
 	}
 	marker := measure.RepeatedMarker(byte(s.index), s.repeats.Next())
-	fill := func(payloads [][]byte) { copy(payloads[0], marker) }
 	done := map[int]bool{}
 	var last driver.Ack
 	for _, l := range listeners {
@@ -135,8 +150,13 @@ func (s markerSender) publish(ctx context.Context, listeners []*Listener) error 
 			continue
 		}
 		done[l.stream] = true
+		message := marker
+		if s.route.Dress != nil {
+			message = s.route.Dress(marker, l.stream)
+		}
+		fill := func(payloads [][]byte) { copy(payloads[0], message) }
 		var err error
-		if last, err = s.publisher.PublishFunc(ctx, l.stream, []int{len(marker)}, fill, s.acks); err != nil {
+		if last, err = s.publisher.PublishFunc(ctx, l.stream, []int{len(message)}, fill, s.acks); err != nil {
 			return err
 		}
 	}
@@ -157,7 +177,10 @@ func (s markerSender) failure(listeners []*Listener) error {
 	return nil
 }
 
-func (s markerSender) nothingArrived(l *Listener) error {
+func (s markerSender) nothingArrived(ctx context.Context, l *Listener) error {
+	if s.route.Closed != nil {
+		return s.route.Closed(ctx, l.stream, s.patience)
+	}
 	if l.node == s.node {
 		return fmt.Errorf("a message did not reach its subscriber within %v (a longer --idle-timeout extends that)", s.patience)
 	}

@@ -10,9 +10,9 @@ import (
 	"felix/latencydemo/internal/trial/role"
 )
 
-// mayDrop reports whether the trial has deliveries that the server may drop.
+// mayDrop reports whether the trial has deliveries that the server may drop. On a path, a drop excuses nothing.
 func (s *runningServer) mayDrop() bool {
-	return s.lossless() == runrecord.LosslessNo && !s.trial.Case.Alone()
+	return s.lossless() == runrecord.LosslessNo && !s.trial.Case.Alone() && s.trial.End == driver.BothEnds
 }
 
 // watchDrops begins to listen to a server that tells its drops now and then.

@@ -21,6 +21,7 @@ import (
 	"felix/internal/felix/transport"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/target/sut"
 )
@@ -41,6 +42,9 @@ func (o *otherSystem) server(a *role.Access) (*driver.Server, error) {
 	s := &driver.Server{Addr: a.Addr, Path: a.Path, Creds: a.Creds, TimedOut: a.TimedOut, FaultDue: a.FaultDue, RoundTrip: a.RoundTrip}
 	s.IdleTimeout, s.Taken = o.plan.Sizes.IdleTimeout, new(atomic.Int64)
 	s.User, s.Password = a.UserAndPassword()
+	if a.Tag != nil {
+		s.Ours = func(payload []byte) bool { return measure.IsOurs(payload, *a.Tag) }
+	}
 	for _, scope := range a.Scopes {
 		s.Streams = append(s.Streams, scope.Stream)
 	}

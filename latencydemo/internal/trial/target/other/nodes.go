@@ -157,6 +157,9 @@ func (s *spreadSubscribers) Settle(ctx context.Context) error {
 			return err
 		}
 	}
+	if s.system.trial.End == driver.FarEnd { // whose markers come from the near end
+		return nil
+	}
 	delay, err := marker.Send(ctx, New, s.system.plan, s.access, s.listeners)
 	if s.access.Settled != nil {
 		s.access.Settled(delay)

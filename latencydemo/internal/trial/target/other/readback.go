@@ -13,6 +13,9 @@ func (o *otherSystem) ReadBack(ctx context.Context, a *role.Access, r driver.Rea
 	if !ok {
 		return fmt.Errorf("%w: its driver has no final read", driver.ErrUnknown)
 	}
+	if err := o.learn(a.Prepared); err != nil {
+		return err
+	}
 	s, err := o.server(a)
 	if err != nil {
 		return err

@@ -137,6 +137,9 @@ func (o *otherSystem) useExternalServer(ctx context.Context, runner sut.Runner) 
 			s.dropsUnknown = errSeveralNodes
 		}
 	}
+	if o.trial.End != driver.BothEnds {
+		s.process.Forget(errPartOfPath)
+	}
 	err = o.adoptFacts(runner, a, s.prepared)
 	for _, node := range a.KnownNodes()[1:] {
 		if spare, err := o.server(a.At(node)); err == nil {
@@ -146,7 +149,10 @@ func (o *otherSystem) useExternalServer(ctx context.Context, runner sut.Runner) 
 	return s, a, err
 }
 
-var errSeveralNodes = errors.New("it has several nodes")
+var (
+	errSeveralNodes = errors.New("it has several nodes")
+	errPartOfPath   = errors.New("it is only a part of the path; --serve measures all that its command starts")
+)
 
 // readyInterval is the time between two attempts to reach a server that is not ready yet.
 const readyInterval = 20 * time.Millisecond

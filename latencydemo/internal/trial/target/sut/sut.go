@@ -85,6 +85,14 @@ type Store interface {
 	ReadBack(ctx context.Context, a *role.Access, r driver.Reading) error
 }
 
+// Path is a Target that is made of two. Start returns the server at the near end, and an access that has Far.
+type Path interface {
+	// Stores returns the ends that may keep messages, and nil for the others.
+	Stores() (near, far Store)
+	// FarServer returns what the trial must stop before the near server, or nil if Start has not got that far.
+	FarServer() role.Side
+}
+
 // Spread is implemented by publishers that are connected to several nodes.
 type Spread interface {
 	NodeOf(i int) driver.Publishers // those at the node of publisher i

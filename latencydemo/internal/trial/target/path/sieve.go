@@ -1,0 +1,84 @@
+package path
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"sync/atomic"
+
+	"felix/internal/cli"
+	"felix/internal/record/finding"
+	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/stamped"
+)
+
+// sieve is a subscription to the far end. It delivers the messages of the load, the marker for each probe, and measure.Stranger for
+// each message of other people. It ends at the first message that the middle has changed.
+type sieve struct {
+	driver.Subscription
+	tag, stream uint32
+	probe       probe
+	intact      func(payload []byte) bool // see role.Access
+	strangers   *atomic.Int64
+}
+
+func changedError(format string, args ...any) error {
+	code := finding.CodePathChanged
+	return &cli.UsageError{Err: code.Errorf(format, args...), Hint: code.Info().Hint}
+}
+
+func (s *sieve) Run(ctx context.Context, deliver func([][]byte)) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var changed error
+	var passed [][]byte
+	err := s.Subscription.Run(ctx, func(payloads [][]byte) {
+		if changed != nil {
+			return
+		}
+		for i := 0; i < len(payloads) && changed == nil; i++ {
+			var payload []byte
+			payload, changed = s.sort(payloads[i])
+			passed = append(passed, payload)
+		}
+		deliver(passed)
+		clear(passed)
+		if passed = passed[:0]; changed != nil {
+			stop()
+		}
+	})
+	if changed != nil {
+		return changed
+	}
+	return err
+}
+
+// sort returns what to deliver for a payload. With an error that is nil, which counts as one corrupt message.
+func (s *sieve) sort(payload []byte) ([]byte, error) {
+	stamp, err := stamped.ParseStamp(payload)
+	switch ofLoad := err == nil && stamp.Tag == s.tag; {
+	case ofLoad && s.intact != nil && !s.intact(payload):
+		return nil, changedError("the path has changed a message, which arrived with %d bytes", len(payload))
+	case ofLoad, bytes.Equal(payload, driver.Misaddressed()):
+		return payload, nil
+	case s.probe.isIn(payload):
+		return s.probe.markerOf(payload)
+	case s.holdsStamp(payload):
+		return nil, changedError("the path has wrapped a message, which arrived with %d bytes", len(payload))
+	}
+	s.strangers.Add(1)
+	return measure.Stranger, nil
+}
+
+// holdsStamp reports whether a stamp of this stream's load stands anywhere in payload. Chance makes one in 2^59 bytes.
+func (s *sieve) holdsStamp(payload []byte) bool {
+	tag := binary.BigEndian.AppendUint32(nil, s.tag)
+	for at := bytes.Index(payload, tag); at >= 0; at = bytes.Index(payload, tag) {
+		if stamp, err := stamped.ParseStamp(payload[at:]); err == nil && stamp.Stream == s.stream {
+			return true
+		}
+		payload = payload[at+1:]
+	}
+	return false
+}

@@ -1,0 +1,83 @@
+package rabbitmq
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"felix/internal/record/runrecord"
+	"felix/internal/testkit/racetest"
+	"felix/latencydemo/driver"
+	"felix/latencydemo/driver/drivertest"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/trialtest"
+	"felix/latencydemo/systems/internal/systemtest"
+)
+
+// shovel moves messages from the queue "in", which the exchange amq.direct feeds, to the exchange amq.topic.
+const shovel = `[{rabbitmq_shovel, [{shovels, [{path, [
+	{source, [{protocol, amqp091}, {uris, ["amqp://"]}, {queue, <<"in">>}, {declarations, [
+		{'queue.declare', [{queue, <<"in">>}, durable]},
+		{'queue.bind', [{queue, <<"in">>}, {exchange, <<"amq.direct">>}, {routing_key, <<"new">>}]}]}]},
+	{destination, [{protocol, amqp091}, {uris, ["amqp://"]},
+		{publish_fields, [{exchange, <<"amq.topic">>}, {routing_key, <<"orders.checked">>}]}]},
+	{ack_mode, on_confirm}, {reconnect_delay, 1}]}]}]}].
+`
+
+func TestPathThroughAShovel(t *testing.T) {
+	racetest.Only(t, racetest.Clusters)
+	s := drivertest.StartServer(t, func(at driver.Listen) driver.Command {
+		command := rabbitMQ{}.Serve(trialOf(t, caseWith(t)), at)
+		command.Files["enabled_plugins"], command.Files["advanced.config"] = "[rabbitmq_shovel].\n", shovel
+		return command
+	})
+	try := func(from, to string, fanout int) (*runrecord.Record, error) {
+		c := caseWith(t)
+		c.Fanout, c.SubConns = fanout, 0
+		return tryAsUsers(t, s, c, func(spec *plan.Spec) {
+			systemtest.WithStream(from)(spec)
+			spec.Path = &plan.Path{Stream: to}
+		})
+	}
+	for _, names := range [][2]string{{"in", "amq.topic"}, {"amq.direct/new", "amq.topic/orders.*"}} {
+		r, err := try(names[0], names[1], 2)
+		must(t, err)
+		trialtest.MustBeComplete(t, r)
+	}
+
+	// The far queue holds more messages of other people than a usual prefetch.
+	const others = 500
+	ch := adminChannel(t, s)
+	_, err := ch.QueueDeclare("out", true, false, false, false, nil)
+	must(t, err)
+	must(t, ch.QueueBind("out", "#", "amq.topic", false, nil))
+	for range others {
+		must(t, ch.Publish("", "out", false, false, amqp.Publishing{Body: []byte("an order")}))
+	}
+	r, err := try("in", "out", 1)
+	must(t, err)
+	trialtest.MustBeComplete(t, r)
+	var left int64
+	for d, got, _ := ch.Get("out", true); got; d, got, _ = ch.Get("out", true) {
+		if string(d.Body) == "an order" {
+			left++
+		}
+	}
+	if diff := cmp.Diff([]int64{others, others}, []int64{r.Path.Others, left}); diff != "" {
+		t.Errorf("other people's messages, as counted and as left in the queue (-want +got)\n%s", diff)
+	}
+
+	for _, tt := range []struct {
+		from, to   string
+		fanout     int
+		text, hint string
+	}{
+		{"in", "out", 2, "hands each message out once", "--group-size"},
+		{"out", "in", 1, "queue in has a consumer", "exchange"},
+		{"in", "typo", 1, "no queue or exchange typo", "EXCHANGE/KEY"},
+	} {
+		_, err := try(tt.from, tt.to, tt.fanout)
+		systemtest.WantUsageError(t, err, tt.text, tt.hint)
+	}
+}

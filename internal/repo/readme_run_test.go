@@ -42,12 +42,14 @@ func TestReadme(t *testing.T) {
 type reading struct {
 	blocks int    // how many of the guide's next long blocks; 0 = the rest
 	has    string // a script that makes what the guide takes for granted
+	again  int    // how many of the guide's first long blocks the reader repeats for that
 	code   int    // the exit code that the guide promises
 }
 
 // readings are those of the guides that need more than an empty directory, or end in another code than 0.
 var readings = map[string][]reading{
-	"rank.md": {{has: "echo 'broker: mqtt://127.0.0.1:1883' > staging.yml"}},
+	"rank.md":   {{has: "echo 'broker: mqtt://127.0.0.1:1883' > staging.yml"}},
+	"bridge.md": {{blocks: 4}, {again: 1, code: 1}},
 	"gate.md": {
 		{blocks: 1, code: 1, has: `git init -q -b main
 			printf 'server: server.sh\n\tinstall server.sh server\n' > Makefile
@@ -68,14 +70,14 @@ func TestGuides(t *testing.T) {
 		if filepath.Base(filepath.Dir(page)) != "guides" {
 			continue
 		}
-		for i := 0; len(blocks) > 0; i++ {
+		for i, whole := 0, blocks; len(blocks) > 0; i++ {
 			var r reading
 			if special := readings[filepath.Base(page)]; i < len(special) {
 				r = special[i]
 			}
 			n := cmp.Or(r.blocks, len(blocks))
 			script := r.has + "\n"
-			for _, b := range blocks[:n] {
+			for _, b := range slices.Concat(whole[:r.again], blocks[:n]) {
 				script += b.script
 			}
 			t.Run(fmt.Sprintf("%s line %d", filepath.Base(page), blocks[0].line), func(t *testing.T) {

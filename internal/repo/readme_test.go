@@ -34,7 +34,7 @@ var programs = map[string]string{
 }
 
 // foreign lists other people's programs that the documents may use, even if this machine lacks them.
-var foreign = []string{"gh", "benchstat", "srun", "docker", "kubectl", "scp", "nats-server", "mosquitto"}
+var foreign = []string{"gh", "benchstat", "srun", "docker", "kubectl", "scp", "nats-server", "mosquitto", "python3"}
 
 // manualBlocks returns the blocks of the README and of docs/, by page.
 func manualBlocks(t *testing.T) map[string][]shBlock {
@@ -123,6 +123,7 @@ func TestReadmeCommands(t *testing.T) {
 		{"a \\\n  b\n\nc", [][]string{{"a", "b"}, {"c"}}},
 		{"cd x && A=1 B='2 3' y -z; w & v | u", [][]string{{"cd", "x"}, {"y", "-z"}, {"w"}, {"v"}, {"u"}}},
 		{`p "q # r" 's && t'`, [][]string{{"p", "q # r", "s && t"}}},
+		{"cat > f <<'END'\nno command\nEND\nb", [][]string{{"cat", ">", "f"}, {"b"}}},
 		{"a 2>&1 >out", [][]string{{"a", "2>&1", ">out"}}},
 	}
 	for _, tt := range tests {
@@ -192,7 +193,7 @@ func shCommands(script string) [][]string {
 		}
 		words = nil
 	}
-	script = strings.ReplaceAll(script, "\\\n", " ")
+	script = strings.ReplaceAll(hereDocument.ReplaceAllString(script, ""), "\\\n", " ")
 	for i := 0; i < len(script); i++ {
 		c := script[i]
 		switch {
@@ -220,7 +221,10 @@ func shCommands(script string) [][]string {
 	return commands
 }
 
-var assignment = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
+var (
+	assignment   = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
+	hereDocument = regexp.MustCompile(`(?s)<<'END'\n.*?\nEND`)
+)
 
 // hasCommand reports whether script has a command that begins with the words of want.
 func hasCommand(script, want string) bool {

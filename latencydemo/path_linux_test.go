@@ -285,6 +285,13 @@ func TestPathBetweenRedisStreams(t *testing.T) {
 		Delivered: 199, Missing: 1, Others: 1, Faults: []string{"path: path-missing"},
 		NearHolds: &runrecord.Holding{Deliveries: 1, Exact: true}, FarHolds: &runrecord.Holding{Exact: true},
 	})
+	end := func(stream string, holds *runrecord.Holding) runrecord.PathEnd {
+		return runrecord.PathEnd{System: "redis-streams", Stream: stream, Server: r.Versions.Server, Nodes: []string{s.Addr}, Holds: holds}
+	}
+	want := &runrecord.Path{Near: end("in", r.Path.Near.Holds), Far: end("out", r.Path.Far.Holds), Others: 1}
+	if diff := cmp.Diff(want, r.Path) + cmp.Diff(want.Far.System, r.Promise.PathTo); diff != "" {
+		t.Errorf("(-want +got)\n%s", diff)
+	}
 }
 
 func TestPathEndsAtTheFirstChangedMessage(t *testing.T) {

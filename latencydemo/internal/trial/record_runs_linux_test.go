@@ -163,6 +163,7 @@ var unclaimed = map[string]string{
 	"counts.final_read": "TestFinalReadDecidesWhatIsLost", "subscribers[].final_read": "TestFinalReadDecidesWhatIsLost",
 	"counts.not_awaited": "TestSubscribersFallBehind", "subscribers[].not_awaited": "TestSubscribersFallBehind",
 	"subscription_delay": "TestMQTTReportsLateSubscriptions in mqtt", "promise.may_resend": "TestMQTTResends in mqtt",
+	"path": "TestPathBetweenRedisStreams in latencydemo", "promise.path_to": "TestPathBetweenRedisStreams in latencydemo",
 	"promise.failover_loses": "TestClusterFaults in kafka",
 	"promise.delivery":       "TestGroupFaults", "promise.order": "TestGroupFaults",
 	"rates.lead": "TestSaturatingLoad", "case.warmup_ns": "TestSaturatingLoad",

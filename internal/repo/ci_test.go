@@ -29,15 +29,15 @@ func TestCISteps(t *testing.T) {
 		args, fails, steps string
 		code               int
 	}{
-		{"", "", "download verify tidy format linter lint actions tools servers test clock install race", 0},
+		{"", "", "download verify tidy format linter lint actions tools servers test clock race", 0},
 		{"", "kafka", "download verify tidy format linter lint actions tools servers", 1},
-		{"nightly", "", "tools build servers omb pods fuzz race-all simulations clusters sessions guides", 0},
+		{"nightly", "", "tools build servers install omb pods fuzz race-all simulations clusters sessions guides", 0},
 		{"clusters", "kafka", "tools servers", 1},
 		{"quick", "", "format tidy linter lint quick", 0},
 		{"lint format lint", "", "linter lint format", 0},
 		{"quick", " mod tidy -diff", "format tidy", 1},
 		{"test fuzz", "11 test ./...", "tools servers test", 1},
-		{"race", "11 test -race -short ./latencydemo/systems/...", "tools servers race", 1},
+		{"race", "11 test -race -short -run ^TestContract$ ./latencydemo/systems", "tools servers race", 1},
 		{"lint tset", "", "", 2},
 	} {
 		cmd := exec.CommandContext(t.Context(), "bash", append([]string{".ci/run"}, strings.Fields(tt.args)...)...)

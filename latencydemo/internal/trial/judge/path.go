@@ -41,10 +41,10 @@ func (j *Judgement) JudgePath(r *runrecord.Record, missingInWarmup int64) {
 	if n := missingInWarmup; n > 0 {
 		j.Add(finding.CodePathMissing.Reason("warm-up: %d deliveries did not come through the path", n).Counting(n, 0))
 	}
-	c := &r.Counts
+	c, read := &r.Counts, optional.OrZero(r.Counts.FinalRead)
 	switch missing := c.Missing(); {
 	case missing == 0:
-	case !j.Struck() || optional.OrZero(c.FinalRead).Stored > 0: // a fault excuses only what the far end does not hold
+	case !j.Struck() || read.Stored+read.Unknown > 0: // a fault excuses nothing that the far end may hold
 		j.Add(finding.CodePathMissing.Reason("path-missing: %d of %d deliveries did not come through the path%s",
 			missing, c.Expected, howFar(r.Path)).Counting(missing, c.Expected))
 	case !j.Case.Interleaved() && j.Fault.SkippedBefore > c.Reordered: // an overtaken message that arrives counts as reordered

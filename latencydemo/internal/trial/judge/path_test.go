@@ -1,0 +1,30 @@
+package judge
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/record/finding"
+	"felix/internal/record/runrecord"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+func TestFaultOnAPathExcusesOnlyWhatIsLost(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		counts  runrecord.Counts
+		invalid bool
+	}{
+		{"the far end stores nothing", runrecord.Counts{Lost: 3}, false},
+		{"it lacks the messages", runrecord.Counts{Lost: 3, FinalRead: &runrecord.FinalRead{}}, false},
+		{"it holds them", runrecord.Counts{FinalRead: &runrecord.FinalRead{Stored: 3}}, true},
+		{"it could not be read", runrecord.Counts{FinalRead: &runrecord.FinalRead{Unknown: 3}}, true},
+	} {
+		j := &Judgement{Plan: &plan.Plan{}, Observed: Observed{MeasureStart: 1, Watched: Watched{Fault: &FaultWatch{StruckAt: 2}}}}
+		j.JudgePath(&runrecord.Record{Counts: tt.counts, Path: &runrecord.Path{}}, 0)
+		if diff := cmp.Diff(tt.invalid, j.Findings.Has(finding.CodePathMissing)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
+		}
+	}
+}

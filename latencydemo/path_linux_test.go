@@ -365,12 +365,15 @@ func TestPathKeepsLoginsApart(t *testing.T) {
 func TestPathTellsWhatARestartCosts(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
+	lossy := passage{Missing: 6, Doubled: 2, Faults: []string{"path: path-missing"}}
 	for name, tt := range map[string]struct {
 		dropsBefore []int
+		at, members string
 		want        passage
 	}{
-		"sound":        {nil, passage{Missing: 5, Doubled: 2}},
-		"always lossy": {[]int{3}, passage{Missing: 6, Doubled: 2, Faults: []string{"path: path-missing"}}},
+		"sound":                    {nil, "1s", "1", passage{Missing: 5, Doubled: 2}},
+		"always lossy":             {[]int{3}, "1s", "1", lossy},
+		"always lossy, to a group": {[]int{3}, "6s", "2", lossy},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -388,7 +391,8 @@ func TestPathTellsWhatARestartCosts(t *testing.T) {
 				return at(drop, tt.dropsBefore...)(seq, payload)
 			}
 			flags := relay(t, servertest.Start(t, "nats", openServer), restarting)
-			r := runOnPath(t, flags, []string{"--rate", "200", "--warmup", "10", "--idle-timeout", "2s", "--fault", "at=1s,run=touch " + restarted})
+			r := runOnPath(t, flags, []string{"--rate", "200", "--warmup", "10", "--idle-timeout", "2s", "--group-size", tt.members},
+				[]string{"--fault", "at=" + tt.at + ",run=touch " + restarted})
 			tt.want.Delivered = r.Counts.Published - tt.want.Missing
 			wantPassage(t, r, tt.want)
 		})

@@ -13,7 +13,8 @@ type Judgement struct {
 	*plan.Plan
 	Observed
 
-	suspended bool // a process did not run for a while
+	suspended bool  // a process did not run for a while
+	overdue   int64 // see JudgeOverdue
 }
 
 // Conclude records the warnings of all sides, whether the result is valid, and whether the trial

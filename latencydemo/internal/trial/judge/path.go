@@ -15,7 +15,7 @@ var (
 	// replacedOnPath are about messages that are missing, or that have come twice or out of order.
 	replacedOnPath = []finding.Code{
 		finding.CodeLost, finding.CodeUnaccounted, finding.CodeNotDelivered, finding.CodeNotVerified, finding.CodeLostBeforeFault,
-		finding.CodeDoubled, finding.CodeReordered,
+		finding.CodeSkippedBeforeFault, finding.CodeDoubled, finding.CodeReordered,
 	}
 	// ofWholePath follow from what has arrived, and when. The other findings about a server come from its process or its answers.
 	ofWholePath = []finding.Code{
@@ -47,11 +47,19 @@ func (j *Judgement) JudgePath(r *runrecord.Record, missingInWarmup int64) {
 	case !j.Struck() || read.Stored+read.Unknown > 0: // a fault excuses nothing that the far end may hold
 		j.Add(finding.CodePathMissing.Reason("path-missing: %d of %d deliveries did not come through the path%s",
 			missing, c.Expected, howFar(r.Path)).Counting(missing, c.Expected))
-	case !j.Case.Interleaved() && j.Fault.SkippedBefore > c.Reordered: // an overtaken message that arrives counts as reordered
-		n := min(missing, j.Fault.SkippedBefore-c.Reordered)
+	case j.missingBeforeFault(c) > 0:
+		n := min(missing, j.missingBeforeFault(c))
 		j.Add(finding.CodePathMissing.Reason("path-missing: %d of the %d missing deliveries were missing before the fault",
 			n, missing).Counting(n, c.Expected))
 	}
+}
+
+// missingBeforeFault returns how many deliveries, at least, the fault does not explain.
+func (j *Judgement) missingBeforeFault(c *runrecord.Counts) int64 {
+	if j.Case.Interleaved() {
+		return j.overdue
+	}
+	return max(j.overdue, j.Fault.SkippedBefore-c.Reordered) // an overtaken message that arrives counts as reordered
 }
 
 // howFar says what the final read has found of the missing messages.

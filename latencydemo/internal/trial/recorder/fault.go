@@ -29,6 +29,7 @@ func recordFault(j *job, r *runrecord.Record, m *measure.Merged, ledger measure.
 	}
 	r.Fault.PublishStop, r.Fault.DeliveryStop = stopOf(j.Results.Pubs), stopOf(j.Results.Subs)
 	j.JudgeStops(r.Fault)
+	j.JudgeOverdue(m, ledger)
 	keepFaultRanges(j, ledger)
 }
 

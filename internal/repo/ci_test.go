@@ -31,13 +31,14 @@ func TestCISteps(t *testing.T) {
 	}{
 		{"", "", "download verify tidy format linter lint actions tools servers test clock race", 0},
 		{"", "kafka", "download verify tidy format linter lint actions tools servers", 1},
-		{"nightly", "", "tools build servers install omb pods fuzz race-all simulations clusters sessions guides", 0},
+		{"nightly", "", "tools build servers install pods race-all sessions guides simulations clusters omb fuzz", 0},
 		{"clusters", "kafka", "tools servers", 1},
 		{"quick", "", "format tidy linter lint quick", 0},
 		{"lint format lint", "", "linter lint format", 0},
 		{"quick", " mod tidy -diff", "format tidy", 1},
 		{"test fuzz", "11 test ./...", "tools servers test", 1},
-		{"race", "11 test -race -short -run ^TestContract$ ./latencydemo/systems", "tools servers race", 1},
+		{"race", "11 test -race -short -gcflags=all=-dwarf=false -toolexec=env GOGC=400 -run ^TestContract$ ./latencydemo/systems",
+			"tools servers race", 1},
 		{"lint tset", "", "", 2},
 	} {
 		cmd := exec.CommandContext(t.Context(), "bash", append([]string{".ci/run"}, strings.Fields(tt.args)...)...)

@@ -350,6 +350,7 @@ func TestReleasedDataOpens(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
 	bin := builtPrograms(t)
+	planned := map[string]bool{} // grids by content: a plan starts a process for each case, and most grids are in several releases
 	forEachRelease(t, func(t *testing.T, stored string) {
 		dir := t.TempDir()
 		if err := os.CopyFS(dir, os.DirFS(stored)); err != nil {
@@ -406,7 +407,9 @@ func TestReleasedDataOpens(t *testing.T) {
 			{"presets/thorough.yml", "matrix aa --gate presets/thorough.yml --dry-run", "pairs", 0},
 		}
 		for _, file := range yamlFiles(t, filepath.Join(dir, "presets")) {
-			if file != "gate.yml" && file != "thorough.yml" && file != "publishers.yml" {
+			isGrid := file != "gate.yml" && file != "thorough.yml" && file != "publishers.yml"
+			if content := string(readFile(t, dir, "presets", file)); isGrid && !planned[content] {
+				planned[content] = true
 				uses = append(uses, use{"presets", "matrix run --dry-run --grid presets/" + file, "cases", 0})
 			}
 		}

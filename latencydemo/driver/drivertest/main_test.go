@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure/stamped"
 )
@@ -17,7 +18,10 @@ var (
 	plainSystem  = register("plain", driver.Traits{})
 )
 
-func TestMain(m *testing.M) { os.Exit(Main(m)) }
+func TestMain(m *testing.M) {
+	racetest.EndAtOnce()
+	os.Exit(Main(m))
+}
 
 func register(name string, traits driver.Traits) (system driver.System) {
 	driver.Register(name, memory{traits})

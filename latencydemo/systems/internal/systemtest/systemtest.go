@@ -12,6 +12,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/driver/drivertest"
@@ -29,6 +30,7 @@ func Main(m *testing.M, root string) int {
 	if err != nil {
 		panic(err)
 	}
+	racetest.EndAtOnce()
 	return drivertest.Main(m)
 }
 

@@ -3,6 +3,7 @@ package casetest
 
 import (
 	"fmt"
+	"sync/atomic"
 
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
@@ -11,8 +12,8 @@ import (
 
 func to[T any](v T) *T { return &v }
 
-// run numbers the runs, so that every record has its own run id.
-var run int
+// runs numbers the runs, so that every record has its own run id.
+var runs atomic.Int64
 
 // Record returns a valid, quiet trial of a clean build that delivered so many MB/s.
 func Record(c workload.Case, mbs float64, edits ...func(*runrecord.Record)) *runrecord.Record {
@@ -20,7 +21,7 @@ func Record(c workload.Case, mbs float64, edits ...func(*runrecord.Record)) *run
 	if err != nil {
 		panic(err) // the case is the test's own
 	}
-	run++
+	run := int(runs.Add(1))
 	r := &runrecord.Record{
 		Schema: runrecord.Schema, RunID: fmt.Sprintf("run-%d", run), SessionID: to("session"), Trial: to(run), Kind: "case",
 		Case:  runrecord.Case{Key: c.Key(), Case: c, SendWindow: runsize.DefaultSendWindow, MaxDeliveries: workload.DefaultMaxDeliveries, Seed: uint64(run)},

@@ -78,6 +78,11 @@ func runScripts(t *testing.T, dir string) {
 			e.Setenv("DROPPING_ADMIN", b.dropping.AdminURL)
 			e.Setenv("NOBODY", b.nobody)
 			e.Setenv("PIN", b.pin)
+			if racetest.Enabled { // the first line must then say so: before its text, alone in brackets, or after other provisos
+				e.Setenv("PERTURBED", `perturbed;\s+`)
+				e.Setenv("ONLY_PERTURBED", ` \(perturbed\)`)
+				e.Setenv("ALSO_PERTURBED", `[,;] perturbed`)
+			}
 			for name, text := range b.files {
 				if err := os.WriteFile(filepath.Join(e.WorkDir, name), text, 0o600); err != nil {
 					return err

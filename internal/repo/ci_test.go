@@ -31,7 +31,7 @@ func TestCISteps(t *testing.T) {
 	}{
 		{"", "", "download verify tidy format linter lint actions tools servers test clock race", 0},
 		{"", "kafka", "download verify tidy format linter lint actions tools servers", 1},
-		{"nightly", "", "tools build servers install pods race-all sessions guides simulations clusters omb fuzz", 0},
+		{"nightly", "", "tools build servers install pods simulations fuzz race-all omb clusters sessions guides", 0},
 		{"clusters", "kafka", "tools servers", 1},
 		{"quick", "", "format tidy linter lint quick", 0},
 		{"lint format lint", "", "linter lint format", 0},

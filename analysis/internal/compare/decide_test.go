@@ -125,6 +125,10 @@ func TestFirstLineOfEqualBuilds(t *testing.T) {
 			{"levels", true, simulated{trials: 6, scatter: 0.09}},
 		} {
 			tt.cases = cases
+			comparisons := comparisons
+			if tt.paired { // these use nearly all of their risk of 4 %, which a smaller sample cannot tell from 5 %
+				comparisons = max(comparisons, 3000)
+			}
 			rng, wrong := rand.New(rand.NewPCG(5, 6)), 0
 			last := side("a", tt.session(rng, 100, 1))
 			for range comparisons {

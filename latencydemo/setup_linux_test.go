@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/cli/failures"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -74,6 +76,33 @@ grep -q did_create <&3
 			}
 			if !strings.Contains(r.Case.Key, " setup=bash·") {
 				t.Errorf("the key %q lacks the setup", r.Case.Key)
+			}
+		})
+	}
+}
+
+// At a rate the bench gives itself a long timer slack, with which the user's server would oversleep.
+func TestCommandsGetTheKernelsTimerSlack(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	needPrograms(t, "redis-server")
+	for _, tt := range []struct{ slack, topology, wantNs string }{
+		{"auto", "processes", "50000"},
+		{"auto", "split", "50000"},
+		{"300us", "processes", "300000"},
+	} {
+		t.Run(tt.slack+" "+tt.topology, func(t *testing.T) {
+			t.Parallel()
+			file := filepath.Join(t.TempDir(), "slacks")
+			tell := func(name string) string { return "echo " + name + " $(cat /proc/self/timerslack_ns) >>" + file }
+			s := start(t, "--system", "redis", "--rate", "100", "--warmup", "5", "--timer-slack", tt.slack, "--topology", tt.topology,
+				"--serve", tell("serve")+" && redis-server --bind {host} --port {port} --dir {dir}",
+				"--setup", tell("setup"), "--fault", "at=100ms,run="+tell("fault"))
+			code, said := s.exitCode(t), s.waitUntilGone(t)
+			got, err := os.ReadFile(file)
+			want := []string{"serve", tt.wantNs, "setup", tt.wantNs, "fault", tt.wantNs}
+			if diff := cmp.Diff(want, strings.Fields(string(got))); diff != "" {
+				t.Errorf("slacks in ns (-want +got):\n%s%v; exit code %d\n%s", diff, err, code, said)
 			}
 		})
 	}

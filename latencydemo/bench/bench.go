@@ -242,11 +242,7 @@ func holdServer(stop cli.Stops, plan *plan.Plan, stdout, stderr io.Writer) int {
 // --timer-slack.
 func setTimerSlack(p *plan.Plan) finding.Findings {
 	c := &p.Case
-	slack := c.EffectiveTimerSlack()
-	if p.Path != nil && c.TimerSlack == 0 { // a middle that --serve or --fault starts inherits it, and would oversleep
-		slack = workload.KernelTimerSlack
-	}
-	err := sched.RestartWithTimerSlack(slack)
+	err := sched.RestartWithTimerSlack(c.EffectiveTimerSlack())
 	if err != nil && c.TimerSlack != 0 {
 		return finding.Findings{finding.CodeNoEffect.Warning("--timer-slack %v has no effect: %v", c.TimerSlack, err)}
 	}

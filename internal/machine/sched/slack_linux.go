@@ -73,6 +73,17 @@ func reexecWithSlack(slack, oldSlack time.Duration) error {
 	return fmt.Errorf("restart with a timer slack of %v: %w", slack, err)
 }
 
+// WithTimerSlack calls start in a thread with the given slack, which the processes that it starts inherit. A slack of 0 stands
+// for that of this process. So does one that the kernel refuses, which RestartWithTimerSlack reports.
+func WithTimerSlack(slack time.Duration, start func() error) error {
+	runtime.LockOSThread() // Go creates no new thread from a locked one, so none of ours inherits the slack
+	defer runtime.UnlockOSThread()
+	if own, err := TimerSlack(); err == nil && setTimerSlack(slack) == nil {
+		defer func() { _ = setTimerSlack(own) }() // the same call has just succeeded
+	}
+	return start()
+}
+
 // setTimerSlack sets the slack of the calling thread.
 func setTimerSlack(slack time.Duration) error {
 	if slack <= 0 {

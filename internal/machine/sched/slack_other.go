@@ -16,3 +16,6 @@ func TimerSlack() (time.Duration, error) { return 0, errTimerSlack }
 
 // RestartWithTimerSlack always returns an error, because this system has no timer slack.
 func RestartWithTimerSlack(time.Duration) error { return errTimerSlack }
+
+// WithTimerSlack only calls start, because this system has no timer slack.
+func WithTimerSlack(_ time.Duration, start func() error) error { return start() }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"felix/internal/machine/host"
+	"felix/internal/machine/sched"
 )
 
 // A keeper is this program, started again to run one command. On Linux it adopts the command's orphans, so all descendants
@@ -109,8 +110,9 @@ type Kept struct {
 	left     string
 }
 
-// Keep starts cmd, which must have no stdin and no extra files. The caller must call Kill or Stop.
-func Keep(cmd *exec.Cmd) (*Kept, error) {
+// Keep starts cmd, which must have no stdin and no extra files. It gets the timer slack, unless that is 0. The caller must
+// call Kill or Stop.
+func Keep(cmd *exec.Cmd, slack time.Duration) (*Kept, error) {
 	self, err := ownProgram()
 	if err != nil {
 		return nil, err
@@ -124,7 +126,7 @@ func Keep(cmd *exec.Cmd) (*Kept, error) {
 	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, OutputGrace
 	lifeline, err := cmd.StdinPipe()
 	if err == nil {
-		err = cmd.Start()
+		err = sched.WithTimerSlack(slack, cmd.Start)
 	}
 	if err != nil {
 		return nil, errors.Join(err, reports.Close())

@@ -43,7 +43,7 @@ func keepScript(t *testing.T, script string) (*Kept, io.Reader) {
 	defer input.Close()
 	cmd := exec.Command("sh", "-c", script)
 	cmd.Stdout = input
-	k, err := Keep(cmd)
+	k, err := Keep(cmd, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"slices"
@@ -195,7 +196,7 @@ func (p Procs) MarshalText() ([]byte, error)     { return []byte(p.String()), ni
 func (p *Procs) UnmarshalText(text []byte) error { return p.Set(string(text)) }
 
 // TimerSlack is the time by which Linux may delay waking a sleeping thread. It applies to every
-// process of a benchmark. 0 means auto; see Case.EffectiveTimerSlack.
+// process of a benchmark. 0 means auto; see Case.EffectiveTimerSlack and ForCommands.
 //
 // It matters because in a busy process, the Go runtime's monitor thread sleeps for 20 us at a time.
 // The slack decides how often that thread really wakes. See docs/reference/performance.md.
@@ -225,6 +226,10 @@ func (c Case) EffectiveTimerSlack() time.Duration {
 	}
 	return longTimerSlack
 }
+
+// ForCommands returns the slack of the user's commands, and so of the servers that they start. Auto means the kernel's default,
+// as in a shell. With longTimerSlack, a server's timer of 1 ms would take up to 3 ms, and a change of that timer could go unseen.
+func (t TimerSlack) ForCommands() time.Duration { return cmp.Or(time.Duration(t), KernelTimerSlack) }
 
 // String returns the text that Set can parse.
 func (t TimerSlack) String() string {

@@ -112,7 +112,7 @@ func (s *saboteur) cause(ctx context.Context) error {
 	if local, ok := t.broker.(role.LocalServer); ok && local.ServerPID() != 0 {
 		env = append(env, "LATENCYDEMO_SERVER_PID="+strconv.Itoa(local.ServerPID()))
 	}
-	return runFaultCommand(ctx, fault.Run, env)
+	return runFaultCommand(ctx, fault.Run, env, t.Case.TimerSlack.ForCommands())
 }
 
 // stop ends a fault that is still under way.
@@ -129,7 +129,7 @@ func (s *saboteur) stop() {
 }
 
 // runFaultCommand runs a shell command to its end. What it leaves running, such as the restarted server, stays.
-func runFaultCommand(ctx context.Context, command string, env []string) error {
+func runFaultCommand(ctx context.Context, command string, env []string, slack time.Duration) error {
 	output, err := os.CreateTemp("", "latencydemo-fault-") // such a server would die of a pipe that has lost its reader
 	if err != nil {
 		return err
@@ -139,7 +139,7 @@ func runFaultCommand(ctx context.Context, command string, env []string) error {
 	cmd := exec.Command("sh", "-c", command)
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.Env = append(secret.WithoutOurs(os.Environ()), env...)
-	exited, err := subprocess.Start(cmd)
+	exited, err := subprocess.StartWithSlack(cmd, slack)
 	if err != nil {
 		return err
 	}

@@ -104,14 +104,14 @@ func TestFaultCommand(t *testing.T) {
 		}
 	}
 
-	err := runFaultCommand(t.Context(), "echo first; echo no such unit >&2; exit 5", nil)
+	err := runFaultCommand(t.Context(), "echo first; echo no such unit >&2; exit 5", nil, 0)
 	if want := "the command ended with exit status 5: no such unit"; err == nil || err.Error() != want {
 		t.Errorf("error %v, want %q", err, want)
 	}
 
 	// A server that the command starts outlives it, and can still print.
 	const daemon = `(for i in $(seq 6000); do [ -e "$D/go" ] && break; sleep 0.01; done; echo up && touch "$D/alive") &`
-	if err := errors.Join(runFaultCommand(t.Context(), daemon, env), os.WriteFile(filepath.Join(dir, "go"), nil, 0o600)); err != nil {
+	if err := errors.Join(runFaultCommand(t.Context(), daemon, env, 0), os.WriteFile(filepath.Join(dir, "go"), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	await("alive")
@@ -119,7 +119,7 @@ func TestFaultCommand(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() {
-		ended <- runFaultCommand(ctx, `trap 'touch "$D/undone"' TERM; touch "$D/began"; sleep 60 & wait`, env)
+		ended <- runFaultCommand(ctx, `trap 'touch "$D/undone"' TERM; touch "$D/began"; sleep 60 & wait`, env, 0)
 	}()
 	await("began")
 	cancel()

@@ -340,10 +340,12 @@ func (s *serverProcess) launch() error {
 	cmd.Env = append(secret.WithoutOurs(os.Environ()), "GOMAXPROCS="+strconv.Itoa(runtime.GOMAXPROCS(0)))
 	cmd.Env = append(cmd.Env, command.Env...)
 	secret.Learn("--serve", serve.Command) // the server may print them
+
+	var slack time.Duration // a built-in server inherits ours, as the Felix broker does
 	if serve.Command != "" {
-		cmd.Dir = serve.Dir
+		cmd.Dir, slack = serve.Dir, s.trial.Case.TimerSlack.ForCommands()
 	}
-	kept, err := subprocess.Keep(cmd)
+	kept, err := subprocess.Keep(cmd, slack)
 	if err != nil {
 		return fmt.Errorf("start the server: %w", err)
 	}

@@ -28,7 +28,7 @@ func (s *serverProcess) runSetup(ctx context.Context) error {
 	var output subprocess.Tail
 	cmd := s.setupCommand()
 	cmd.Stdout, cmd.Stderr = &output, &output
-	setup, err := subprocess.Keep(cmd)
+	setup, err := subprocess.Keep(cmd, s.trial.Case.TimerSlack.ForCommands())
 	if err != nil {
 		return fmt.Errorf("start the command of --setup: %w", err)
 	}

@@ -90,6 +90,7 @@ var classes = map[finding.Code]class{
 	finding.CodeSlowLink:           harmless,
 	finding.CodePortSearch:         harmless,
 	finding.CodeUnobserved:         harmless,
+	finding.CodeLateBeforeFault:    harmless,
 	finding.CodeUsageUnknown:       harmless,
 	finding.CodeServerUnprofiled:   harmless,
 	finding.CodeStages:             harmless,

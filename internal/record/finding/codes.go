@@ -184,6 +184,8 @@ var (
 	CodeSlowLink = warning("slow-link", BlameBench, "lower the load, or give the link a CPU of its own")
 	// The bench could not observe something. The text says what.
 	CodeUnobserved = warning("unobserved", BlameBench, "do not take a figure that is missing for 0")
+	// Lost messages were already late when the outage began. The bench cannot tell whether the outage has lost them.
+	CodeLateBeforeFault = warning("late-before-fault", BlameBench, "run the case without --fault first, or let the fault begin later")
 	// The CPU time or the memory of the server could not be read.
 	CodeUsageUnknown = warning("usage-unknown", BlameBench, "run the bench on the machine of the server, as its user")
 	// A profile of the server was asked for, but could not be taken.

@@ -1,16 +1,24 @@
 package measure
 
 import (
+	"slices"
 	"sort"
 	"time"
 )
 
-// Overdue counts the lost deliveries of l that should have arrived before the given time, in whatever order messages come.
-// senders and l must be about the results that m has merged.
-//
-// A message is overdue if its subscriber was still receiving others when grace and twice its highest latency so far had passed.
-// So neither a backlog nor a standstill makes one overdue.
-func (m *Merged) Overdue(senders []SenderResult, l Ledger, at int64, grace time.Duration) (n int64) {
+// EarlyLosses counts the lost deliveries that were missing before some moment, in whatever order messages come.
+type EarlyLosses struct {
+	// A message is overdue if its subscriber was still receiving others when a grace and twice its highest latency so far had
+	// passed. So neither a backlog nor a standstill makes one overdue.
+	Overdue int64
+	// A message is late if its subscriber was still receiving others when its latency at the best of times had passed. It may
+	// have been lost by then, or only slow. The overdue ones are late too.
+	Late int64
+}
+
+// LossesBefore returns the losses of l that were missing before the given time. senders and l must be about the results that m
+// has merged.
+func (m *Merged) LossesBefore(senders []SenderResult, l Ledger, at int64, grace time.Duration) (early EarlyLosses) {
 	t := &m.timeline
 	published := t.publishedByRoute(senders)
 	timed := map[string][]byte{}
@@ -18,30 +26,33 @@ func (m *Merged) Overdue(senders []SenderResult, l Ledger, at int64, grace time.
 		timed[r.ID] = r.Series
 	}
 	for _, a := range l.Subscribers {
-		flowedAt, slowest := t.deliveriesUntil(timed[a.ID], at)
-		deadline := flowedAt - 2*slowest - int64(grace)
-		var overdue int64
-		for _, missing := range a.Missing {
-			early := published[route{uint32(missing.Publisher), uint32(missing.Stream)}].until(deadline)
-			if early > missing.FirstSeq {
-				overdue += int64(min(early, missing.LastSeq+1) - missing.FirstSeq)
+		lostUntil := func(deadline int64) (n int64) {
+			for _, missing := range a.Missing {
+				sent := published[route{uint32(missing.Publisher), uint32(missing.Stream)}].until(deadline)
+				if sent > missing.FirstSeq {
+					n += int64(min(sent, missing.LastSeq+1) - missing.FirstSeq)
+				}
 			}
+			return min(n, a.Lost)
 		}
-		n += min(overdue, a.Lost)
+		if flowedAt, peaks := t.deliveriesUntil(timed[a.ID], at); len(peaks) > 0 {
+			early.Overdue += lostUntil(flowedAt - 2*slices.Max(peaks) - int64(grace))
+			early.Late += lostUntil(flowedAt - slices.Min(peaks))
+		}
 	}
-	return n
+	return early
 }
 
 // deliveriesUntil looks at the intervals of a subscriber's series that were over at the given time. It returns the start of the
-// last one, and their highest latency. Both are 0 if there is none.
-func (t *timeline) deliveriesUntil(series []byte, at int64) (flowedAt, slowest int64) {
+// last one, and the highest latency of each.
+func (t *timeline) deliveriesUntil(series []byte, at int64) (flowedAt int64, peaks []int64) {
 	intervals, _ := parseReceiverSeries(series) // survey has checked it
 	for _, interval := range intervals {
 		if i := t.indexOf(interval.number); t.intervalEnd(i) <= at {
-			flowedAt, slowest = t.intervalStart(i), max(slowest, interval.highest)
+			flowedAt, peaks = t.intervalStart(i), append(peaks, interval.highest)
 		}
 	}
-	return flowedAt, slowest
+	return flowedAt, peaks
 }
 
 // route names the messages that share their sequence numbers.

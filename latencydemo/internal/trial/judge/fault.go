@@ -151,20 +151,27 @@ func mayLoseToFault(c *workload.Case, p runrecord.Promise) bool {
 }
 
 // JudgeOverdue finds the losses that the fault does not explain, because those messages should have arrived long before it.
+// If there are none, it warns of those that the fault may or may not explain.
 func (j *Judgement) JudgeOverdue(m *measure.Merged, l measure.Ledger) {
 	if l.Lost == 0 || j.Results.Pubs == nil || j.Results.Subs == nil {
 		return
 	}
 	const grace = time.Second // enough for two retransmissions of TCP
-	j.overdue = m.Overdue(j.Results.Pubs.Senders, l, j.Fault.StruckAt, grace+j.LongestPause())
-	knownByOrder := j.Findings.Has(finding.CodeLostBeforeFault) || j.Findings.Has(finding.CodeSkippedBeforeFault)
-	if j.overdue == 0 || knownByOrder {
-		return
+	early := m.LossesBefore(j.Results.Pubs.Senders, l, j.Fault.StruckAt, grace+j.LongestPause())
+	j.overdue = early.Overdue
+	deliveries := func(n int64) string { return phrase.Plural(n, "delivery was", "deliveries were") }
+	switch {
+	case j.Findings.Has(finding.CodeLostBeforeFault), j.Findings.Has(finding.CodeSkippedBeforeFault): // known by their order
+	case j.Path != nil && j.missingBeforeFault(l.Reordered) > 0: // JudgePath tells
+	case early.Overdue > 0:
+		found := finding.CodeSkippedBeforeFault.Reason("%s overdue before the fault, and never arrived",
+			deliveries(early.Overdue)).Counting(early.Overdue, l.Expected)
+		if !j.PromisesLossless() {
+			found = found.Allowed()
+		}
+		j.Add(found)
+	case early.Late > 0 && (l.MayLose || j.Path != nil): // otherwise it does not matter when they were lost
+		j.Add(finding.CodeLateBeforeFault.Warning("%s late before the fault, and never arrived; the fault may not be the cause",
+			deliveries(early.Late)).Counting(early.Late, l.Expected))
 	}
-	found := finding.CodeSkippedBeforeFault.Reason("%s overdue before the fault, and never arrived",
-		phrase.Plural(j.overdue, "delivery was", "deliveries were")).Counting(j.overdue, l.Expected)
-	if !j.PromisesLossless() {
-		found = found.Allowed()
-	}
-	j.Add(found)
 }

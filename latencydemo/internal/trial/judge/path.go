@@ -47,19 +47,19 @@ func (j *Judgement) JudgePath(r *runrecord.Record, missingInWarmup int64) {
 	case !j.Struck() || read.Stored+read.Unknown > 0: // a fault excuses nothing that the far end may hold
 		j.Add(finding.CodePathMissing.Reason("path-missing: %d of %d deliveries did not come through the path%s",
 			missing, c.Expected, howFar(r.Path)).Counting(missing, c.Expected))
-	case j.missingBeforeFault(c) > 0:
-		n := min(missing, j.missingBeforeFault(c))
+	case j.missingBeforeFault(c.Reordered) > 0:
+		n := min(missing, j.missingBeforeFault(c.Reordered))
 		j.Add(finding.CodePathMissing.Reason("path-missing: %d of the %d missing deliveries were missing before the fault",
 			n, missing).Counting(n, c.Expected))
 	}
 }
 
 // missingBeforeFault returns how many deliveries, at least, the fault does not explain.
-func (j *Judgement) missingBeforeFault(c *runrecord.Counts) int64 {
+func (j *Judgement) missingBeforeFault(reordered int64) int64 {
 	if j.Case.Interleaved() {
 		return j.overdue
 	}
-	return max(j.overdue, j.Fault.SkippedBefore-c.Reordered) // an overtaken message that arrives counts as reordered
+	return max(j.overdue, j.Fault.SkippedBefore-reordered) // an overtaken message that arrives counts as reordered
 }
 
 // howFar says what the final read has found of the missing messages.

@@ -62,30 +62,46 @@ func TestFaultExcusesOnlyWhatWasOnItsWay(t *testing.T) {
 			return prompt(seq)
 		}
 	}
+	distant := func(int) time.Duration { return 700 * time.Millisecond }
+	slowOnce := func(seq int) time.Duration {
+		if seq == 100 {
+			return 6 * time.Second
+		}
+		return prompt(seq)
+	}
+	type counted struct{ Overdue, Late []int64 }
 	for _, tt := range []struct {
 		name    string
 		latency func(seq int) time.Duration
 		dropped []int
-		want    []int64
+		want    counted
 	}{
-		{"sound", prompt, nil, nil},
-		{"drops before the fault", prompt, []int{0, 3, 4, 850}, []int64{4}},
-		{"drops just before it and after it", prompt, []int{990, 1100}, nil},
-		{"one member falls behind", lagging, nil, nil},
-		{"one member stands still for a moment", standing(920, 2), nil, nil},
-		{"all stand still for seconds", standing(600, 1), nil, nil},
-		{"drops before such a standstill", standing(600, 1), []int{7}, []int64{1}},
-		{"one key never gets through", standing(0, 100), nil, []int64{9}},
+		{"sound", prompt, nil, counted{}},
+		{"sound, but far away", distant, nil, counted{}},
+		{"sound, but for one slow message", slowOnce, nil, counted{}},
+		{"drops before the fault", prompt, []int{0, 3, 4, 850}, counted{Overdue: []int64{4}}},
+		{"drops in its last second", prompt, []int{910, 950}, counted{Late: []int64{2}}},
+		{"drops that one slow message hides", slowOnce, []int{0, 3, 500}, counted{Late: []int64{3}}},
+		{"drops just before it and after it", prompt, []int{990, 1100}, counted{}},
+		{"one member falls behind", lagging, nil, counted{Late: []int64{240}}},
+		{"one member stands still for a moment", standing(920, 2), nil, counted{Late: []int64{30}}},
+		{"all stand still for seconds", standing(600, 1), nil, counted{}},
+		{"drops before such a standstill", standing(600, 1), []int{7}, counted{Overdue: []int64{1}}},
+		{"one key never gets through", standing(0, 100), nil, counted{Overdue: []int64{9}}},
 	} {
 		for code, path := range map[finding.Code]*runrecord.Path{finding.CodeSkippedBeforeFault: nil, finding.CodePathMissing: {}} {
 			p := resolved(t, workload.Case{Rate: 100, Fault: workload.Fault{At: struckSeq * struckGap}})
 			o := struck(t, tt.latency, tt.dropped)
 			p.Description.Path = path
-			var got []int64
-			for _, f := range recorded(t, p, o).Findings.Reasons() {
-				if got = append(got, f.Counts.N); f.Code != code {
+			var got counted
+			found := recorded(t, p, o).Findings
+			for _, f := range found.Reasons() {
+				if got.Overdue = append(got.Overdue, f.Counts.N); f.Code != code {
 					t.Errorf("%s: %q, want only %v", tt.name, f.Text, code)
 				}
+			}
+			if f := found.First(finding.CodeLateBeforeFault); f.Found() {
+				got.Late = append(got.Late, f.Counts.N)
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {
 				t.Errorf("%s: deliveries of %v (-want +got):\n%s", tt.name, code, diff)

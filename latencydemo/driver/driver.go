@@ -123,6 +123,8 @@ type Server struct {
 	TimedOut func(settings string)
 	// FaultDue is nil except for the same clients. It reports whether the time of the fault has come.
 	FaultDue func() bool
+	// ConnectTime is nil except for the same clients, which keep in it the longest time, in ns, that connecting took before the fault.
+	ConnectTime *atomic.Int64
 	// RoundTrip is what NoteRoundTrip calls. It may be nil.
 	RoundTrip func(time.Duration)
 	// IdleTimeout is the value of --idle-timeout. See AtLeast.

@@ -21,7 +21,7 @@ type Setting struct {
 	// is only assumed on the user's server, unless Inspect reports it.
 	ByClient bool
 	// Fault, if not empty, replaces both defaults in a case with a fault. Use it to shorten a timeout of the clients, which would
-	// otherwise decide how long an outage seems to last.
+	// otherwise decide how long an outage seems to last. A time is raised to three round trips of --link.
 	Fault string
 	// SlowReader is SlowCutOff or SlowDrops if the setting is a limit at which the server does that to a slow subscriber. A trial
 	// in which it happens names the setting and its value.

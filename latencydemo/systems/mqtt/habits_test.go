@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -199,9 +198,6 @@ func staySilent(t *testing.T, a *awkward, keepAlive string, stay time.Duration) 
 		t.Fatal(err)
 	}
 	guest, err := crowd.Idle(t.Context(), 1)
-	for tries := 1; errors.Is(err, os.ErrDeadlineExceeded) && tries < 10; tries++ { // ping_timeout limits the login too
-		guest, err = crowd.Idle(t.Context(), 1)
-	}
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,8 @@ type faultTime struct {
 	clock *clock.Clock
 	at    atomic.Int64 // 0 during the warm-up
 
-	watches []*stopWatch // one for each client
+	watches     []*stopWatch // one for each client
+	connectTime atomic.Int64 // see driver.Server
 
 	mu       sync.Mutex
 	timeouts []role.Timeout
@@ -113,7 +114,7 @@ func (f *faultTime) mark(startNs int64) { f.at.Store(startNs + int64(f.after)) }
 // watching returns an access whose clients tell f of their timeouts.
 func (f *faultTime) watching(a *role.Access) *role.Access {
 	watched := *a
-	watched.FaultDue, watched.TimedOut = f.reached, f.noteTimeout
+	watched.FaultDue, watched.TimedOut, watched.ConnectTime = f.reached, f.noteTimeout, &f.connectTime
 	return &watched
 }
 

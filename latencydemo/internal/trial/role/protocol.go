@@ -3,6 +3,7 @@ package role
 import (
 	"encoding/json"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"felix/internal/felix/wire"
@@ -100,9 +101,10 @@ type Access struct {
 	Intact func(payload []byte) bool `json:"-"`
 
 	// See driver.Server.
-	TimedOut  func(settings string) `json:"-"`
-	FaultDue  func() bool           `json:"-"`
-	RoundTrip func(time.Duration)   `json:"-"`
+	TimedOut    func(settings string) `json:"-"`
+	FaultDue    func() bool           `json:"-"`
+	ConnectTime *atomic.Int64         `json:"-"`
+	RoundTrip   func(time.Duration)   `json:"-"`
 }
 
 // AllNodes returns the addresses that publishers and subscribers dial.

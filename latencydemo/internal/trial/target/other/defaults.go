@@ -2,7 +2,9 @@ package other
 
 import (
 	"cmp"
+	"time"
 
+	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 )
@@ -13,9 +15,19 @@ func (o *otherSystem) defaultOf(s driver.Setting) (value, from string) {
 	c := &o.trial.Case
 	switch usual := "default " + cmp.Or(s.Default, "none"); {
 	case s.Fault != "" && c.Fault.Planned():
-		return s.Fault, "flag --fault, " + usual
+		return overLink(s.Fault, c.Link), "flag --fault, " + usual
 	case s.Lossless != "" && c.Policy == workload.PolicyLossless && (s.ByClient || !o.trial.UsersServer):
 		return s.Lossless, "policy lossless, " + usual
 	}
 	return s.Default, "default"
+}
+
+// overLink lengthens a timeout for a fault that would expire on the link while the server is well. Other values stay as they are.
+func overLink(value string, link levels.Link) string {
+	const roundTrips = 3 // a ping leaves only after some silence, and may have to be sent twice
+	timeout, err := time.ParseDuration(value)
+	if least := roundTrips * link.RTT; err == nil && 0 < timeout && timeout < least {
+		return (least + time.Second - 1).Truncate(time.Second).String() // some protocols know only whole seconds
+	}
+	return value
 }

@@ -39,7 +39,10 @@ type logins struct {
 
 // server converts the address and the credentials in a to the form that a driver uses.
 func (o *otherSystem) server(a *role.Access) (*driver.Server, error) {
-	s := &driver.Server{Addr: a.Addr, Path: a.Path, Creds: a.Creds, TimedOut: a.TimedOut, FaultDue: a.FaultDue, RoundTrip: a.RoundTrip}
+	s := &driver.Server{
+		Addr: a.Addr, Path: a.Path, Creds: a.Creds,
+		TimedOut: a.TimedOut, FaultDue: a.FaultDue, ConnectTime: a.ConnectTime, RoundTrip: a.RoundTrip,
+	}
 	s.IdleTimeout, s.Taken = o.plan.Sizes.IdleTimeout, new(atomic.Int64)
 	s.User, s.Password = a.UserAndPassword()
 	if a.Tag != nil {

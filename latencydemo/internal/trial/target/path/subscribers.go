@@ -30,7 +30,7 @@ func farAccess(a *role.Access) *role.Access {
 		nodes := far.KnownNodes()
 		far = far.At(nodes[rand.IntN(len(nodes))])
 	}
-	far.TimedOut, far.FaultDue, far.RoundTrip = a.TimedOut, a.FaultDue, a.RoundTrip
+	far.TimedOut, far.FaultDue, far.ConnectTime, far.RoundTrip = a.TimedOut, a.FaultDue, a.ConnectTime, a.RoundTrip
 	return far
 }
 

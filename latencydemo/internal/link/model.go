@@ -33,6 +33,9 @@ const (
 	downDirection = 1 // from the server to the clients
 )
 
+// burstEndingPause is the silence after which a burst of losses is over. Otherwise a sender that backs off would make an outage of it.
+const burstEndingPause = 100 * time.Millisecond
+
 // newModel returns a model for upDirection or downDirection.
 func newModel(path Path, seed, direction uint64) *model {
 	return &model{path: path, rng: rand.New(rand.NewPCG(seed, direction))}
@@ -64,6 +67,9 @@ func (m *model) advanceTo(now time.Time) time.Time {
 	previous := m.lastReceived
 	if !now.Before(previous) {
 		m.lastReceived = now
+	}
+	if m.lastReceived.Sub(previous) > burstEndingPause {
+		m.losing = false
 	}
 	if m.path.Rate > 0 {
 		transmitted := m.lastReceived.Sub(previous).Seconds() * float64(m.path.Rate)

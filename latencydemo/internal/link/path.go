@@ -26,7 +26,7 @@ type Path struct {
 
 	// Loss is the fraction of datagrams lost, from 0 to 1.
 	Loss float64
-	// Burst is the mean number of consecutive losses. Zero means that losses are independent.
+	// Burst is the mean number of consecutive losses, unless the sender pauses. Zero means that losses are independent.
 	Burst float64
 
 	// Duplicate is the fraction of datagrams that arrive twice.

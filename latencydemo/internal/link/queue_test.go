@@ -195,3 +195,22 @@ func TestPathsThatCannotBe(t *testing.T) {
 		}
 	}
 }
+
+// QUIC answers a silence with two probes, and then waits twice as long. A burst that counted only datagrams would last for minutes.
+func TestBurstDoesNotOutlastAPause(t *testing.T) {
+	m := newModel(Path{Loss: 0.05, Burst: 10}, 1, downDirection)
+	now := time.Unix(0, 0)
+	lostTwice := func() bool {
+		_, first := m.decide(now, 1200, &Counts{})
+		_, second := m.decide(now, 1200, &Counts{})
+		return first+second == 0
+	}
+	for sent := range 100_000 {
+		began := now
+		for wait := 25 * time.Millisecond; lostTwice(); wait *= 2 {
+			if now = now.Add(wait); now.Sub(began) > 10*time.Second {
+				t.Fatalf("the burst at pair %d still lasts after %v", sent, now.Sub(began))
+			}
+		}
+	}
+}

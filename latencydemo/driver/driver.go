@@ -13,7 +13,7 @@ import (
 // server, which guarantees the system gives, and how clients connect.
 //
 // A Driver must be stateless, because one trial (a single run of the benchmark) calls its methods in several processes.
-// It may also implement Describer, Preparer, Remover, Inspector, DropCounter, DropWatcher, Windowed,
+// It may also implement Describer, Preparer, Remover, Inspector, Surveyor, DropCounter, DropWatcher, Windowed,
 // WebSocketSpeaker and FinalReader.
 type Driver interface {
 	// Settings lists the options that users can change with --system-set.
@@ -42,6 +42,9 @@ type Trial struct {
 	// UsersServer is true if the server already runs or the user's own command starts it. The benchmark then cannot
 	// configure the server.
 	UsersServer bool
+	// InUse is true if the server ran before the benchmark, and so may hold what others need. The clients must then destroy
+	// nothing of that, and Prepare or Inspect must refuse a trial in which they would. See also Surveyor.
+	InUse bool
 	// Unconfirmed names the values of Set that are assumptions about the user's server.
 	Unconfirmed []string
 	// Facts is what the running server has told, such as its name. It is nil until Inspect has returned.
@@ -138,4 +141,6 @@ type Server struct {
 	Pid   int      // the server's process; 0 if it was not found on this machine
 	// Objects lists what the trial may have on the server. Use Own.
 	Objects *Objects
+	// IsOwnPayload is what Wrote calls. It may be nil.
+	IsOwnPayload func(payload []byte) bool
 }

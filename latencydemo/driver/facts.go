@@ -10,7 +10,7 @@ import (
 
 // The benchmark calls the optional interfaces of a Driver once the server runs, whoever started it:
 //
-//	Prepare, Inspect, Promise (again, with the facts), Subscribers, Publishers, ... Dropped, ReadBack, the remove of Prepare
+//	Prepare, Inspect, Promise (again, with the facts), Survey, Subscribers, Publishers, ... Dropped, ReadBack, the remove of Prepare
 
 // Preparer is an optional interface for a Driver that must create something on the server before clients connect.
 type Preparer interface {
@@ -49,6 +49,8 @@ type Facts struct {
 	// KeptPerSubject is how many messages the server keeps for each subject, or 0 if it has no such limit. An automatic warm-up
 	// fills the subjects of Case.Subjects.
 	KeptPerSubject int64 `json:"kept_per_subject,omitempty"`
+	// FreeBytes is the room within which the clients should keep, as by trimming, or 0 for any. It does not go into the record.
+	FreeBytes int64 `json:"free_bytes,omitempty"`
 }
 
 // DropCounter is an optional interface for a Driver whose server counts the messages that it drops.

@@ -11,8 +11,10 @@ type (
 	Object = remains.Object
 	// ObjectKind is a noun in the singular, such as "queue".
 	ObjectKind = remains.Kind
-	// Objects is a list with the methods Add, Drop and Of.
+	// Objects is a list with the methods Add, Identify, Delete, Drop and Of.
 	Objects = remains.List
+	// Sighting is what a server tells of an Object, from which Objects.Delete decides whether it may go.
+	Sighting = remains.Sighting
 )
 
 // Remover is an optional interface for a Preparer that adds to Server.Own all that it or the clients will create, before they do.
@@ -20,6 +22,7 @@ type (
 type Remover interface {
 	// Remove deletes the objects of s.Own, which may be those of another case, and need not exist. It drops each from the list
 	// when it is gone, and gets more time for as long as it does. The remove of Prepare should do the same.
+	// Whatever others could use, such as a stream, goes through Objects.Delete. s.TrialID is that of the run which has left them.
 	Remove(ctx context.Context, t *Trial, s *Server) error
 }
 
@@ -30,3 +33,11 @@ func (s *Server) Own() *Objects {
 	}
 	return s.Objects
 }
+
+// NewObject returns the Object for a stream of t, or for what stands for one, such as an exchange.
+func (s *Server) NewObject(t *Trial, kind ObjectKind, name string) Object {
+	return Object{Kind: kind, Name: name, Named: s.StreamsNamed, End: t.End != BothEnds}
+}
+
+// Wrote reports whether a stored payload is one of the run that s.Own belongs to. A removal gets more time for as long as it asks.
+func (s *Server) Wrote(payload []byte) bool { return s.IsOwnPayload == nil || s.IsOwnPayload(payload) }

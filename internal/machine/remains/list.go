@@ -23,6 +23,9 @@ type Object struct {
 	Within string `json:"within,omitempty"` // the object of the user's that holds it, if any
 	// Named says that the user has chosen the name. Others may then come to use the object, so no later run removes it unasked.
 	Named bool `json:"named,omitempty"`
+	End   bool `json:"end,omitempty"` // it is an end of a path
+	// Identity tells the object from a later one of the same name, as the id of a topic does. Only a Named one needs it.
+	Identity string `json:"identity,omitempty"`
 }
 
 func (o Object) String() string {
@@ -38,6 +41,9 @@ type List struct {
 	objects map[Object]bool
 	dropped int
 	file    *file // may be nil
+
+	exempt bool // see Exempt
+	spared []Spared
 }
 
 // change is a line of the file.

@@ -1,0 +1,78 @@
+package driver
+
+import (
+	"context"
+	"time"
+)
+
+// Surveyor is an optional interface for a Driver whose load can take something from the other users of a server. The driver only
+// reports what the server tells. The benchmark decides whether the load may begin, and stops it before a Room is full.
+type Surveyor interface {
+	// Survey follows Inspect, unless the benchmark has started the server. Nothing has been published or subscribed yet. If the
+	// publishers have a process of their own, it is called there too. ctx limits only this call.
+	Survey(ctx context.Context, t *Trial, s *Server) (Survey, error)
+}
+
+// Survey watches the room in a server. It changes nothing there. Its calls do not overlap.
+type Survey interface {
+	// Look is called before the load, during it, and after it but before the remove of Prepare. Where room is short, that is
+	// many times a second. A missing right is one of the Doubts and no error. After an error, the next call should connect anew.
+	Look(ctx context.Context) (Look, error)
+	Close()
+}
+
+// Look is what a server tells at one moment.
+type Look struct {
+	Rooms []Room
+	// Doubts says what could not be asked. Each completes "the bench cannot rule out that", and ends with the reason, as in
+	// "the load fills the server's memory, because the user may not call INFO".
+	Doubts []string
+}
+
+// Room is something limited that the load takes up, such as a server's memory, or the length of a stream of the user's.
+type Room struct {
+	// Name is as "the server's memory (maxmemory)". With WhenFull, it identifies the room from one Look to the next, and at both
+	// ends of a path on one server.
+	Name     string
+	WhenFull Overflow
+	Hint     string // a way to measure without filling it, other than a smaller load
+
+	Unit Unit  // of the next five fields
+	Size int64 // the limit
+	Free int64 // how much can be added before WhenFull happens
+	// PerMessage is what each message of the publishers takes while nobody reads, with its overhead, copies and replies. It is
+	// the mean over all streams of the case, so one of four streams that count messages has 0.25.
+	PerMessage float64
+	PerConn    int64 // what each connection takes, also of a crowd
+	AtMost     int64 // what the whole run cannot exceed, as by the limits of its own streams; 0 = there is no such bound
+
+	// Frees is true if the room comes back during the run for as long as the readers keep up, also by trimming.
+	Frees bool
+	// Lasting is true if what the run takes stays taken after it.
+	Lasting bool
+	// Age is how old Free may be, if the server renews it only now and then.
+	Age time.Duration
+	// Overflowed counts what WhenFull has hit since Survey, by the server's own counters: keys, or messages of others. For
+	// RefusesWrites, any number above 0 says that the server has been full.
+	Overflowed int64
+}
+
+// Unit is what a Room is measured in.
+type Unit int
+
+const (
+	InBytes Unit = iota
+	InMessages
+)
+
+// Overflow is what a server does when a Room is full.
+type Overflow int
+
+const (
+	RefusesWrites Overflow = iota // it refuses or blocks the writes of others, or fails
+	EvictsKeys                    // it deletes the keys of others
+	DropsUnread                   // it deletes messages that somebody has yet to read
+	// DropsRead deletes old messages that everybody has read, in a stream that the user has named. The benchmark announces and
+	// counts that, but lets it happen. One limit can be two rooms, of which this one is full first.
+	DropsRead
+)

@@ -1,12 +1,7 @@
 // Package disk finds out which file system holds the files of a server, and so whether a sync reaches a disk.
 package disk
 
-import (
-	"fmt"
-	"os"
-	"path/filepath"
-	"strings"
-)
+import "fmt"
 
 // InMemory reports whether a file system of this type keeps its files in memory, so that syncing them does nothing.
 func InMemory(fileSystem string) bool { return fileSystem == "tmpfs" || fileSystem == "ramfs" }
@@ -18,11 +13,6 @@ func PathInProcess(pid int, path string) string { return fmt.Sprintf("/proc/%d/r
 // FileSystemOfOpenFile is FileSystemOf for a file that the process has open and whose path contains part. It works only on
 // Linux.
 func FileSystemOfOpenFile(pid int, part string) string {
-	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // fails only for a malformed pattern
-	for _, link := range links {
-		if path, err := os.Readlink(link); err == nil && strings.Contains(path, part) {
-			return FileSystemOf(link)
-		}
-	}
-	return ""
+	link, _ := openFile(pid, part)
+	return FileSystemOf(link)
 }

@@ -8,7 +8,8 @@ import (
 
 // Every measured figure on our pages must be that of a claim in results/reference.
 func TestClaims(t *testing.T) {
-	problems, quoted, err := claim.CheckPages("results/reference", "README.md", "CONTRIBUTING.md", "docs", "docs/guides", "docs/reference", "docs/how-it-works")
+	problems, quoted, err := claim.CheckPages("results/reference", "README.md", "CONTRIBUTING.md", "docs", "docs/guides", "docs/reference",
+		"docs/systems", "docs/runs", "docs/how-it-works")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -89,11 +89,15 @@ func TestBackpressureNamesEveryKey(t *testing.T) {
 	}
 }
 
-// The tables of docs/reference/running.md must have the flag of every factor.
+// The tables of docs/reference/running.md and docs/runs/overload.md must have the flag of every factor.
 func TestRunningNamesEveryFactor(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join("docs", "reference", "running.md"))
-	if err != nil {
-		t.Fatal(err)
+	var text []byte
+	for _, page := range []string{"docs/reference/running.md", "docs/runs/overload.md"} {
+		content, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, content...)
 	}
 	for _, f := range workload.Factors {
 		flag := "--" + strings.ReplaceAll(f.Name, "_", "-")

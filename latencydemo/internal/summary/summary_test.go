@@ -87,8 +87,8 @@ func TestReadmeTranscripts(t *testing.T) {
 		}
 		want, n := printAgain(t, page, string(text), records)
 		switch {
-		case n == 0 && filepath.Base(page) == "running.md":
-			t.Error("docs/reference/running.md shows no run")
+		case n == 0 && filepath.Base(page) == "summary.md":
+			t.Error("docs/reference/summary.md shows no run")
 		case want == string(text):
 		case *rewrite:
 			if err := os.WriteFile(page, []byte(want), 0o644); err != nil {

@@ -51,6 +51,8 @@ type Trial struct {
 	Facts *Facts
 	// End says whether this server has both publishers and subscribers.
 	End End
+	// NearKeys is, at the FarEnd, the Case.Keys of the publishers. The middle may pass their keys on.
+	NearKeys int
 	// Whole is the case of the whole trial if Case has only the clients of one node, and otherwise nil.
 	Whole *Case
 }

@@ -38,6 +38,7 @@ const (
 // cluster is a server that has accepted the login.
 type cluster struct {
 	admin     *kadm.Client // the caller of connect closes it
+	client    *kgo.Client  // of admin
 	options   []kgo.Opt    // with which any client reaches the cluster
 	mechanism string       // of SASL; "" without a login
 }
@@ -117,7 +118,7 @@ func connectWith(ctx context.Context, t *driver.Trial, s *driver.Server, mechani
 		client.Close()
 		return nil, err
 	}
-	c.admin = kadm.NewClient(client)
+	c.client, c.admin = client, kadm.NewClient(client)
 	c.admin.SetTimeoutMillis(int32(min(s.AtLeast(time.Minute).After.Milliseconds(), math.MaxInt32)))
 	return c, nil
 }

@@ -25,9 +25,7 @@ func habit(name string, prepare func(*testing.T, *kfake.Cluster), options ...kfa
 	return systemtest.Habit{
 		Name: name,
 		Start: func(t *testing.T) string {
-			c, err := kfake.NewCluster(append([]kfake.Opt{kfake.NumBrokers(1)}, options...)...)
-			must(t, err)
-			t.Cleanup(c.Close)
+			c, _ := startFake(t, options...)
 			prepare(t, c)
 			return c.ListenAddrs()[0]
 		},

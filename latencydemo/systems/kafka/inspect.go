@@ -7,7 +7,6 @@ import (
 	"math"
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -69,6 +68,9 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	if err := checkTopics(t, configs); err != nil {
 		return facts, &driver.HintError{Err: err, Hint: "leave --stream out"}
 	}
+	if err := c.checkFarKeys(ctx, t, s, configs); err != nil {
+		return facts, err
+	}
 	addTopicFacts(facts.Set, t, configs)
 	facts.Set[factFileSystem] = fileSystem(s, len(metadata.Brokers))
 	facts.Warnings = warnings(t, s, facts.Set)
@@ -108,7 +110,7 @@ func apiVersion(guess string) string {
 // checkTopics returns an error if the trial must not or cannot publish to one of the topics.
 func checkTopics(t *driver.Trial, configs kadm.ResourceConfigs) error {
 	for _, topic := range configs {
-		if strings.Contains(property(topic, "cleanup.policy"), "compact") && t.End != driver.FarEnd { // there the middle gives the keys
+		if isCompacted(topic) && t.End != driver.FarEnd { // see checkFarKeys
 			return fmt.Errorf("topic %s is compacted: messages of the run would replace others", topic.Name)
 		}
 		limit, err := strconv.Atoi(property(topic, "max.message.bytes"))

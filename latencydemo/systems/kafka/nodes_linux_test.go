@@ -136,21 +136,6 @@ func lacksReplicas(topic kmsg.MetadataResponseTopic) bool {
 	return slices.ContainsFunc(topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) < len(p.Replicas) })
 }
 
-// eventually waits until done is true. It gives each call a few seconds.
-func eventually(t *testing.T, what string, done func(context.Context) bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
-	err := await(ctx, func() (bool, error) {
-		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-		defer cancel()
-		return done(ctx), nil
-	})
-	if err != nil {
-		t.Fatalf("wait until %s: %v", what, err)
-	}
-}
-
 // client returns a new client, whose seeds are the nodes in the order of their IDs.
 func (c *threeNodes) client(t *testing.T) *kgo.Client {
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.nodes[1].addr, c.nodes[2].addr, c.nodes[3].addr), kgo.MetadataMinAge(50*time.Millisecond))

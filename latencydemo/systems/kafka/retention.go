@@ -11,6 +11,9 @@ import (
 	"felix/latencydemo/driver"
 )
 
+// batchHeader is what a record batch takes in a log, besides its records.
+const batchHeader = 61
+
 // logSizes adds up what a consumer fetches, as it lies in the log. To ask for a log's size would need a right to the cluster.
 type logSizes struct {
 	mu    sync.Mutex
@@ -19,7 +22,6 @@ type logSizes struct {
 
 // OnFetchBatchRead implements kgo.HookFetchBatchRead.
 func (s *logSizes) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, partition int32, batch kgo.FetchBatchMetrics) {
-	const batchHeader = 61
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.bytes[int(partition)] += int64(batch.CompressedBytes + batchHeader)

@@ -60,7 +60,7 @@ type usersServer struct {
 	stores                          string // the directory of makeStores
 	caPEM                           []byte
 	server                          *driver.Server // at open
-	admin                           *kadm.Client
+	*neighbour
 }
 
 const listeners = `
@@ -95,7 +95,7 @@ func startUsersServer(t *testing.T) *usersServer {
 			u.tls, addr(at.Port), u.plain, u.scram, u.misled, addr(at.SparePorts[1]), addr(at.SparePorts[0]), free(), u.mutual)
 		return c
 	})
-	u.server, u.open, u.admin = s, s.Addr, adminOf(t, s)
+	u.server, u.open, u.neighbour = s, s.Addr, &neighbour{addr: s.Addr, admin: adminOf(t, s)}
 	users, err := u.admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{
 		{User: "bob", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "of-bob"},
 		{User: "carol", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "of-carol"},

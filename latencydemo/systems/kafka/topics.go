@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"regexp"
 	"slices"
@@ -27,7 +28,7 @@ func newPrefix() string { return ownPrefix + strings.ToLower(rand.Text()[:8]) + 
 var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
 // Prepare creates topics with names of the trial's own. If the user has named the topics, it creates only those that are
-// missing. It returns when every partition has a leader. remove deletes only what was created, and the groups.
+// missing. It returns when every partition has a leader. remove deletes the groups, and what was created unless others use it.
 func (k system) Prepare(
 	ctx context.Context, t *driver.Trial, s *driver.Server,
 ) (topics []string, remove func(context.Context) error, err error) {
@@ -61,33 +62,6 @@ func (k system) Prepare(
 		listGroups(t, s, topics)
 	}
 	return topics, func(ctx context.Context) error { return k.Remove(ctx, t, s) }, err
-}
-
-const (
-	kindTopic driver.ObjectKind = "topic"
-	kindGroup driver.ObjectKind = "group" // goes with its offsets
-)
-
-// Remove implements driver.Remover.
-func (system) Remove(ctx context.Context, t *driver.Trial, s *driver.Server) error {
-	if len(s.Own().All()) == 0 {
-		return nil
-	}
-	c, err := connect(ctx, t, s)
-	if err != nil {
-		return err
-	}
-	defer c.admin.Close()
-	return errors.Join(c.deleteTopics(ctx, s.Own()), c.deleteGroups(ctx, s.Own()))
-}
-
-// byName returns the objects of one kind, and their names.
-func byName(own *driver.Objects, kind driver.ObjectKind) (objects map[string]driver.Object, names []string) {
-	objects = map[string]driver.Object{}
-	for _, o := range own.Of(kind) {
-		objects[o.Name], names = o, append(names, o.Name)
-	}
-	return objects, names
 }
 
 func addrOf(broker kadm.BrokerDetail) string {
@@ -148,9 +122,7 @@ const recordsPerRequest = 5000
 
 // createTopics lists each topic as the trial's own unless the server refuses it. Without an answer, it may yet be created.
 func createTopics(ctx context.Context, c *cluster, t *driver.Trial, s *driver.Server, topics []string) error {
-	object := func(topic string) driver.Object {
-		return driver.Object{Kind: kindTopic, Name: topic, Named: s.StreamsNamed}
-	}
+	object := func(topic string) driver.Object { return s.NewObject(t, kindTopic, topic) }
 	config, err := parseTopic(t)
 	if err != nil {
 		return err
@@ -160,6 +132,11 @@ func createTopics(ctx context.Context, c *cluster, t *driver.Trial, s *driver.Se
 		return err
 	}
 	properties := topicProperties(&t.Case, config, producer.batchBytes)
+	if t.InUse && t.End != driver.BothEnds && t.Set[setMaxBytes] == auto { // it stays, and our limit would hit the messages of others
+		maps.DeleteFunc(properties, func(name string, _ *string) bool {
+			return (name == "retention.bytes" || name == segmentBytes) && config.properties[name] == ""
+		})
+	}
 	partitions := t.Case.PartitionCount()
 	first := min(partitions, recordsPerRequest)
 	lasting, cancel := clients.UntilAnswered(ctx)
@@ -184,6 +161,9 @@ func createTopics(ctx context.Context, c *cluster, t *driver.Trial, s *driver.Se
 					s.Own().Drop(object(answer.Topic))
 				}
 				switch {
+				case answer.Err == nil && s.StreamsNamed:
+					s.Own().Identify(object(answer.Topic), identityOf(answer.ID))
+				case t.End == driver.FarEnd && errors.Is(answer.Err, kerr.TopicAlreadyExists): // the middle was faster
 				case answer.Err == nil, !s.StreamsNamed && errors.Is(answer.Err, kerr.RequestTimedOut): // the caller waits for the leaders
 				case errors.Is(answer.Err, kerr.ThrottlingQuotaExceeded):
 					again = append(again, answer.Topic)
@@ -297,28 +277,4 @@ func endOffsets(ctx context.Context, c *cluster, t *driver.Trial, topics []strin
 		}
 	}
 	return ends, nil
-}
-
-func (c *cluster) deleteTopics(ctx context.Context, own *driver.Objects) (refusal error) {
-	objects, topics := byName(own, kindTopic)
-	for chunk := range slices.Chunk(topics, recordsPerRequest) {
-		err := withinQuota(ctx, chunk, func(chunk []string) (again []string, _ error) {
-			answers, err := c.admin.DeleteTopics(ctx, chunk...)
-			for topic, answer := range answers {
-				switch {
-				case answer.Err == nil, errors.Is(answer.Err, kerr.UnknownTopicOrPartition):
-					own.Drop(objects[topic])
-				case errors.Is(answer.Err, kerr.ThrottlingQuotaExceeded):
-					again = append(again, topic)
-				default:
-					refusal = answer.Err
-				}
-			}
-			return again, err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return refusal
 }

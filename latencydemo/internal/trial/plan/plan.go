@@ -41,6 +41,8 @@ type Spec struct {
 
 	Path *Path      // nil if the subscribers read what the publishers write
 	End  driver.End // in the plan for one end of a path, which has no Path itself
+	// NearKeys is, in the plan for the far end, the Case.Keys of the near one.
+	NearKeys int
 
 	Remains remains.Server // that server, if what the trial creates there can outlast it
 	Remove  string         // for trial.Check: the ID of a run, whose remains are removed in place of the check

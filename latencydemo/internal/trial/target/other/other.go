@@ -54,6 +54,7 @@ func New(p *plan.Plan) (sut.Target, error) {
 		return nil, cli.Usagef("docs/reference/systems.md says what each system can do", "%w", err)
 	}
 	o := &otherSystem{plan: p, system: found, trial: driver.Trial{Case: *c, Seed: p.Sizes.Seed, UsersServer: p.UsersServer, End: p.End}}
+	o.trial.NearKeys = p.NearKeys
 	if err := o.configure(); err != nil {
 		return nil, err
 	}

@@ -64,7 +64,7 @@ func nearPlanOf(p *plan.Plan) *plan.Plan {
 // farPlanOf leaves the partitions and the keys to the near end. Start completes the plan of an end that has no server of its own.
 func farPlanOf(p *plan.Plan) (*plan.Plan, error) {
 	far := *p
-	far.Path, far.End = nil, driver.FarEnd
+	far.Path, far.End, far.NearKeys = nil, driver.FarEnd, p.Case.Keys
 	far.Serve, far.Held = plan.Serve{}, nil
 	c := &far.Case
 	c.Partitions, c.Keys, c.Setup = 0, 0, ""

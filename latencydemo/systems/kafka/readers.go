@@ -1,0 +1,145 @@
+package kafka
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// readers holds the groups of other programs. Kafka knows nothing of a consumer without a group.
+type readers struct {
+	byTopic map[string]map[string]*reader // by topic and group
+	hidden  string                        // why there may be more groups, or ""
+	count   int                           // of the groups
+}
+
+// reader is what a group does with one topic.
+type reader struct {
+	committed map[int32]int64 // by partition
+	active    bool            // a member has subscribed
+}
+
+// groupsOf returns the names of the groups that read a topic, in order.
+func (r *readers) groupsOf(topic string) []string { return slices.Sorted(maps.Keys(r.byTopic[topic])) }
+
+func (r *readers) note(topic, group string) *reader {
+	if r.byTopic[topic] == nil {
+		r.byTopic[topic] = map[string]*reader{}
+	}
+	if r.byTopic[topic][group] == nil {
+		r.byTopic[topic][group] = &reader{committed: map[int32]int64{}}
+	}
+	return r.byTopic[topic][group]
+}
+
+func (r *readers) noteCommit(topic, group string, partition int32, offset int64, err error) {
+	if r.noteError(err); err == nil && offset >= 0 {
+		r.note(topic, group).committed[partition] = offset
+	}
+}
+
+func (r *readers) noteMembers(topics []string, group string, err error) {
+	r.noteError(err)
+	for _, topic := range topics {
+		r.note(topic, group).active = true
+	}
+}
+
+func (r *readers) noteError(err error) {
+	switch {
+	case isDenied(err):
+		r.hidden = "the user may not describe all groups"
+	case err != nil && r.hidden == "" && !errors.Is(err, kerr.GroupIDNotFound):
+		r.hidden = "the server has not told of all groups"
+	}
+}
+
+// keepMissing takes the offsets that r lacks from an earlier answer. A group does not end when its coordinator is silent.
+func (r *readers) keepMissing(earlier *readers) {
+	for topic, groups := range earlier.byTopic {
+		for group, was := range groups {
+			if is := r.note(topic, group); len(is.committed) == 0 {
+				is.committed = was.committed
+			}
+		}
+	}
+}
+
+// findReaders asks for the offsets and the members of all groups but those to ignore. No request finds the groups of one topic.
+func (c *cluster) findReaders(ctx context.Context, ignore func(group string) bool) *readers {
+	r := &readers{byTopic: map[string]map[string]*reader{}}
+	r.noteError(c.checkGroupsVisible(ctx))
+	listed, err := c.admin.ListGroups(ctx)
+	r.noteError(err)
+	r.count = len(listed)
+	var committing, classic, consumer, share []string
+	for name, group := range listed {
+		switch kind := strings.ToLower(group.GroupType); {
+		case ignore(name):
+			continue
+		case kind == "share":
+			share = append(share, name)
+			continue
+		case group.State == "Empty":
+		case kind == "consumer":
+			consumer = append(consumer, name)
+		case group.ProtocolType == "consumer":
+			classic = append(classic, name)
+		}
+		committing = append(committing, name)
+	}
+	for name, group := range c.admin.FetchManyOffsets(ctx, committing...) {
+		r.noteError(group.Err)
+		group.Fetched.Each(func(o kadm.OffsetResponse) { r.noteCommit(o.Topic, name, o.Partition, o.At, o.Err) })
+	}
+	for name, group := range describeEach(ctx, r, c.admin.DescribeShareGroupOffsets, share) {
+		r.noteError(group.Err)
+		group.Offsets.Each(func(o kadm.ShareOffset) { r.noteCommit(o.Topic, name, o.Partition, o.StartOffset, o.Err) })
+	}
+	for name, group := range describeEach(ctx, r, c.admin.DescribeGroups, classic) {
+		r.noteMembers(group.JoinTopics(), name, group.Err)
+	}
+	for name, group := range describeEach(ctx, r, c.admin.DescribeConsumerGroups, consumer) {
+		r.noteMembers(append(group.SubscribedTopics(), group.TargetPartitions().Topics()...), name, group.Err) // also by a pattern
+	}
+	for name, group := range describeEach(ctx, r, c.admin.DescribeShareGroups, share) {
+		r.noteMembers(group.SubscribedTopics(), name, group.Err)
+	}
+	return r
+}
+
+// describeEach makes no request without groups, because the library would then describe all.
+func describeEach[T any](ctx context.Context, r *readers, describe func(context.Context, ...string) (T, error), groups []string) (described T) {
+	if len(groups) > 0 {
+		var err error
+		described, err = describe(ctx, groups...)
+		r.noteError(err)
+	}
+	return described
+}
+
+// checkGroupsVisible returns an error unless the user may describe the cluster, or a group of any name. For other users, Kafka
+// leaves groups out of its list without a word.
+func (c *cluster) checkGroupsVisible(ctx context.Context) error {
+	request := kmsg.NewPtrDescribeClusterRequest()
+	request.IncludeClusterAuthorizedOperations = true
+	described, err := request.RequestWith(ctx, c.client)
+	if err == nil && slices.Contains(kadm.DecodeACLOperations(described.ClusterAuthorizedOperations), kadm.OpDescribe) {
+		return nil
+	}
+	// Any broker checks the right before it says that it is not the coordinator. To look for that one could create a topic.
+	probe := kmsg.NewPtrDescribeGroupsRequest()
+	probe.Groups = []string{rand.Text()}
+	answer, err := probe.RequestWith(ctx, c.client.SeedBrokers()[0])
+	if err == nil && len(answer.Groups) == 1 && answer.Groups[0].ErrorCode == kerr.GroupAuthorizationFailed.Code {
+		return kerr.GroupAuthorizationFailed
+	}
+	return err
+}

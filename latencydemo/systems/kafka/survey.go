@@ -1,0 +1,145 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"felix/internal/small/phrase"
+	"felix/latencydemo/driver"
+)
+
+// survey watches the disks of the brokers, and the retention.bytes of the topics that the user has named.
+type survey struct {
+	*cluster
+	trial  *driver.Trial
+	server *driver.Server
+	topics map[string]*surveyedTopic
+	doubts []string // that hold for the whole run
+
+	disks   disks
+	limited []string // the named topics with retention.bytes
+	logs    map[partitionID]*retainedLog
+
+	readers      *readers
+	readersUntil time.Time
+}
+
+// surveyedTopic is one of the trial's topics. A limit that is not set, or not told, is unlimited.
+type surveyedTopic struct {
+	kadm.TopicDetail
+	maxBytes, maxAgeMs         int64 // of each partition
+	segmentBytes, segmentAgeMs int64
+	batchBytes                 int64
+	tiered                     bool // old segments move to a remote store
+	stays                      bool // after the run
+
+	filled  int     // how many partitions get messages
+	share   float64 // bytes that one of those gets for each message of the case
+	shrinks bool    // compression may make messages far smaller than that
+}
+
+const unlimited = math.MaxInt64
+
+// Survey implements driver.Surveyor.
+func (system) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Survey, error) {
+	c, err := connect(ctx, t, s)
+	if err != nil {
+		return nil, err
+	}
+	v := &survey{cluster: c, trial: t, server: s, topics: map[string]*surveyedTopic{}, logs: map[partitionID]*retainedLog{}}
+	if err := v.readTopics(ctx); err != nil {
+		v.Close()
+		return nil, err
+	}
+	return v, nil
+}
+
+func (v *survey) Close() { v.admin.Close() }
+
+func (v *survey) readTopics(ctx context.Context) error {
+	var metadata kadm.Metadata
+	err := await(ctx, func() (_ bool, err error) { // not every broker knows a new topic at once
+		metadata, err = v.admin.Metadata(ctx, v.server.Streams...)
+		return metadata.Topics.Error() == nil, err
+	})
+	if err != nil {
+		return err
+	}
+	configs, err := v.admin.DescribeTopicConfigs(ctx, v.server.Streams...)
+	if err != nil && !isDenied(err) && !v.lacks(ctx, kmsg.DescribeConfigs) {
+		return err
+	}
+	untold := phrase.Either(isDenied(err), "the user may not describe its configuration", "the server does not tell its configuration")
+	created, _ := byName(v.server.Own(), kindTopic)
+	configOf := map[string]kadm.ResourceConfig{}
+	for _, config := range configs {
+		configOf[config.Name] = config
+	}
+	for _, name := range v.server.Streams {
+		config := configOf[name]
+		v.topics[name] = newSurveyedTopic(v.trial, metadata.Topics[name], config)
+		v.topics[name].stays = v.server.StreamsNamed && (created[name].Name == "" || created[name].End)
+		switch policy := property(config, "cleanup.policy"); {
+		case !v.server.StreamsNamed:
+		case len(config.Configs) == 0:
+			v.doubts = append(v.doubts, "the load pushes out or replaces messages of others in a named topic, because "+untold)
+		case v.topics[name].maxBytes != unlimited && (strings.Contains(policy, "delete") || !isCompacted(config)):
+			v.limited = append(v.limited, name)
+		}
+		if isCompacted(config) { // Inspect has refused any but a far end
+			v.doubts = append(v.doubts, fmt.Sprintf("the load replaces messages in the compacted topic %s, because the path chooses their keys", name))
+		}
+	}
+	v.disks = newDisks(metadata, v.topics, v.limited)
+	v.disks.faultPlanned = v.trial.Case.Fault.Planned()
+	return nil
+}
+
+func newSurveyedTopic(t *driver.Trial, detail kadm.TopicDetail, config kadm.ResourceConfig) *surveyedTopic {
+	limit := func(name string) int64 {
+		if n, _, known := span(kadm.ResourceConfigs{config}, name); known {
+			return n
+		}
+		return unlimited
+	}
+	c, partitions := &t.Case, max(1, len(detail.Partitions))
+	filled := min(partitions, cmp.Or(c.Keys, t.NearKeys, partitions))
+	serverCompresses := !slices.Contains([]string{"", "producer", "uncompressed"}, property(config, "compression.type"))
+	compressible := c.PayloadRandom != "" || c.PayloadPool > 0 || c.PayloadFile != driver.Case{}.PayloadFile
+	return &surveyedTopic{
+		TopicDetail: detail, maxBytes: limit("retention.bytes"), maxAgeMs: limit("retention.ms"),
+		segmentBytes: limit(segmentBytes), segmentAgeMs: limit("segment.ms"), batchBytes: limit("max.message.bytes"),
+		tiered: property(config, "remote.storage.enable") == "true",
+		filled: filled, share: storedBytes(c) / float64(c.AllStreams()*filled),
+		shrinks: compressible && (serverCompresses || t.Set[setCompression] != none),
+	}
+}
+
+// storedBytes returns what a message takes in a log, if the producer joins no more messages than the case does.
+func storedBytes(c *driver.Case) float64 {
+	const recordHeader = 10
+	perBatch := max(1, c.Batch)
+	if c.Keys > 0 { // they scatter a batch
+		perBatch = max(1, perBatch/c.PartitionCount())
+	}
+	return float64(c.MessageBytes()+len(strconv.Itoa(c.Keys))+recordHeader) + batchHeader/float64(perBatch)
+}
+
+func (v *survey) Look(ctx context.Context) (driver.Look, error) {
+	look := driver.Look{Doubts: slices.Clone(v.doubts)}
+	sizes, err := v.disks.look(ctx, v.cluster, &look)
+	if err == nil && len(v.limited) > 0 {
+		err = v.lookAtRetention(ctx, sizes, &look)
+	}
+	look.Doubts = phrase.Distinct(look.Doubts)
+	return look, err
+}

@@ -1,0 +1,230 @@
+package kafka
+
+import (
+	"errors"
+	"math"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"felix/latencydemo/driver"
+)
+
+// surveyOf returns a function that takes a look.
+func surveyOf(t *testing.T, trial *driver.Trial, s *driver.Server) func() driver.Look {
+	v, err := system{}.Survey(t.Context(), trial, s)
+	must(t, err)
+	t.Cleanup(v.Close)
+	return func() driver.Look {
+		look, err := v.Look(t.Context())
+		must(t, err)
+		return look
+	}
+}
+
+// topicRoom is what matters of a room of a topic.
+type topicRoom struct {
+	FreeMB     float64
+	Frees      bool
+	Overflowed int64
+}
+
+type topicRooms map[driver.Overflow]topicRoom
+
+func wantRooms(t *testing.T, look driver.Look, want topicRooms) {
+	t.Helper()
+	got := topicRooms{}
+	for _, r := range look.Rooms {
+		if r.WhenFull != driver.RefusesWrites {
+			got[r.WhenFull] = topicRoom{float64(r.Free) / 1e6, r.Frees, r.Overflowed}
+		}
+	}
+	const headersMB = 0.1
+	if diff := cmp.Diff(want, got, cmpopts.EquateApprox(0, headersMB)); diff != "" || len(look.Doubts) > 0 {
+		t.Errorf("doubts %q; rooms (-want +got)\n%s", look.Doubts, diff)
+	}
+}
+
+func TestRoomsOfTopics(t *testing.T) {
+	t.Parallel()
+	_, n := startFake(t)
+	n.testRoomsOfTopics(t)
+}
+
+const keepsFourMB = "retention.bytes=4000000 segment.bytes=1048576"
+
+func (n *neighbour) testRoomsOfTopics(t *testing.T) {
+	const read, unread = driver.DropsRead, driver.DropsUnread
+	const noGroup, atLarge, atEnd = -1, 1000, 1100
+	type written struct {
+		whose byte
+		count int // of 10 kB
+	}
+	for _, tt := range []struct {
+		topic, properties string
+		committed         int64
+		member            bool
+		then              []written
+		cutAt             int64
+		want              topicRooms
+	}{
+		{topic: "unlimited", properties: "retention.bytes=-1", want: topicRooms{}},
+		{topic: "no-group", committed: noGroup, want: topicRooms{read: {FreeMB: 2}}},
+		{topic: "all-unread", want: topicRooms{unread: {FreeMB: 2}}},
+		{topic: "large-unread", committed: atLarge, want: topicRooms{read: {FreeMB: 2}, unread: {FreeMB: 3}}},
+		{topic: "being-read", member: true, want: topicRooms{unread: {FreeMB: 2, Frees: true}}},
+		{topic: "one-segment", properties: "segment.bytes=50000000 max.message.bytes=1000000 segment.ms=604800000", want: topicRooms{unread: {FreeMB: 47}}},
+		{topic: "loaded", committed: atLarge, then: []written{{ours, 150}}, want: topicRooms{read: {FreeMB: 0.5}, unread: {FreeMB: 1.5}}},
+		{
+			topic: "only-ours-unread", committed: atEnd, then: []written{{ours, 150}},
+			want: topicRooms{read: {FreeMB: 0.5}, unread: {FreeMB: 4, Frees: true}},
+		},
+		{
+			topic: "theirs-among-ours", committed: atEnd, then: []written{{ours, 100}, {theirs, 1}, {ours, 49}},
+			want: topicRooms{read: {FreeMB: 0.5}, unread: {FreeMB: 3.5}},
+		},
+		{
+			topic: "overflowed", committed: 30, then: []written{{ours, 240}}, cutAt: 100,
+			want: topicRooms{read: {Overflowed: 30}, unread: {Overflowed: 70}},
+		},
+		{topic: "purged-by-others", cutAt: 10, want: topicRooms{unread: {FreeMB: 2}}},
+	} {
+		t.Run(tt.topic, func(t *testing.T) {
+			n.addTopic(t, tt.topic, 1, keepsFourMB+" "+tt.properties)
+			n.write(t, tt.topic, theirs, atLarge, 1000)
+			n.write(t, tt.topic, theirs, atEnd-atLarge, 10_000)
+			n.commit(t, groupName(&driver.Server{TrialID: "killed"}, tt.topic, 0), tt.topic, 0)
+			if tt.committed != noGroup {
+				n.commit(t, "slow-"+tt.topic, tt.topic, tt.committed)
+				n.commit(t, "fast", tt.topic, atEnd)
+			}
+			if tt.member {
+				n.join(t, "slow-"+tt.topic, tt.topic)
+			}
+			trial := trialOf(t, caseWith(t, ""))
+			trial.Case.Payload = 10_000
+			look := surveyOf(t, trial, n.prepare(t, trial, tt.topic))
+			look()
+			for _, w := range tt.then {
+				n.write(t, tt.topic, w.whose, w.count, trial.Case.Payload)
+			}
+			if tt.cutAt > 0 {
+				answers, err := n.admin.DeleteRecords(t.Context(), kadm.Offsets{tt.topic: {0: {Topic: tt.topic, At: tt.cutAt}}})
+				must(t, errors.Join(err, answers.Error()))
+			}
+			wantRooms(t, look(), tt.want)
+		})
+	}
+}
+
+// withDisks gives each broker a volume of which a tenth is free.
+func withDisks(c *kfake.Cluster, sizes ...int64) {
+	c.ControlKey(kmsg.DescribeLogDirs.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		size := sizes[c.CurrentNode()]
+		dir := kmsg.DescribeLogDirsResponseDir{Dir: "/data", TotalBytes: size, UsableBytes: size / 10}
+		for _, asked := range r.(*kmsg.DescribeLogDirsRequest).Topics {
+			topic := kmsg.DescribeLogDirsResponseDirTopic{Topic: asked.Topic}
+			for _, partition := range asked.Partitions {
+				topic.Partitions = append(topic.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: partition})
+			}
+			dir.Topics = append(dir.Topics, topic)
+		}
+		response := r.ResponseKind().(*kmsg.DescribeLogDirsResponse)
+		response.Dirs = []kmsg.DescribeLogDirsResponseDir{dir, {Dir: "/full", TotalBytes: 1e9}}
+		return response, nil, true
+	})
+}
+
+func TestRoomsOfDisks(t *testing.T) {
+	t.Parallel()
+	type disk struct {
+		Free   int64
+		Copies float64
+		Frees  bool
+	}
+	for _, tt := range []struct {
+		settings string
+		sizes    []int64
+		want     []disk
+	}{
+		{"", []int64{1e9, 2e9, 1e12}, []disk{{1e8, 1, false}, {2e8, 1, false}, {1e11, 1, true}}},
+		{"", []int64{1e9, 1e9, 1e9}, []disk{{1e8, 3, false}}},
+		{"max_bytes=10MB", []int64{1e9, 1e9, 1e9}, []disk{{1e8, 3, true}}},
+	} {
+		c, n := startFake(t, kfake.NumBrokers(3))
+		withDisks(c, tt.sizes...)
+		trial := trialOf(t, caseWith(t, "replicas=3 "+tt.settings))
+		trial.Case.Payload, trial.Case.Partitions = 10_000, 4
+		look := surveyOf(t, trial, n.prepare(t, trial, ""))
+		for range 2 { // the second look names fewer partitions
+			var got []disk
+			for _, r := range look().Rooms {
+				got = append(got, disk{r.Free, math.Round(r.PerMessage / 10_000), r.Frees})
+			}
+			if diff := cmp.Diff(tt.want, got); diff != "" {
+				t.Errorf("%q on disks of %v (-want +got)\n%s", tt.settings, tt.sizes, diff)
+			}
+		}
+	}
+}
+
+func TestDoubts(t *testing.T) {
+	t.Parallel()
+	const disk, topic = "the load fills a disk of the server, because ", "the load pushes unread messages out of topic orders, because "
+	noCluster := answers(kmsg.DescribeLogDirs, kerr.ClusterAuthorizationFailed, always)
+	noReading := answers(kmsg.Fetch, kerr.TopicAuthorizationFailed, always)
+	for _, tt := range []struct {
+		logDirsVersion int16
+		denials        []kfake.Fault
+		want           []string
+	}{
+		{-1, nil, []string{disk + "it does not describe its log directories"}},
+		{3, nil, []string{disk + "it does not tell its free space, as Kafka does since 3.3"}},
+		{4, []kfake.Fault{noReading}, nil},
+		{4, []kfake.Fault{noCluster, noReading},
+			[]string{disk + "the user may not describe the cluster", topic + "the user may neither read it nor describe the cluster"}},
+		{4, []kfake.Fault{answers(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed, always)}, []string{topic + "the user may not describe all groups"}},
+		{4, []kfake.Fault{answers(kmsg.DescribeConfigs, kerr.TopicAuthorizationFailed, always)},
+			[]string{"the load pushes out or replaces messages of others in a named topic, because the user may not describe its configuration"}},
+	} {
+		versions := kversion.Stable()
+		versions.SetMaxKeyVersion(kmsg.DescribeLogDirs.Int16(), tt.logDirsVersion)
+		c, n := startFake(t, kfake.MaxVersions(versions))
+		n.addTopic(t, "orders", 1, keepsFourMB)
+		n.write(t, "orders", theirs, 10, 100)
+		n.commit(t, "billing", "orders", 5)
+		c.Fault(tt.denials...)
+		trial := trialOf(t, caseWith(t, ""))
+		got := surveyOf(t, trial, n.prepare(t, trial, "orders"))().Doubts
+		if diff := cmp.Diff(tt.want, got, cmpopts.EquateEmpty()); diff != "" {
+			t.Errorf("doubts (-want +got)\n%s", diff)
+		}
+	}
+}
+
+// A mirror keeps the keys of a run, which replaced the customer 42 in a compacted far end.
+func TestCompactedFarEnd(t *testing.T) {
+	t.Parallel()
+	_, n := startFake(t)
+	n.addTopic(t, "customers", 1, "cleanup.policy=compact")
+	for key, whose := range map[string]byte{"alice": theirs, "42": theirs, "7": ours} {
+		must(t, n.client(t).ProduceSync(t.Context(), &kgo.Record{Topic: "customers", Key: []byte(key), Value: []byte{whose}}).FirstErr())
+	}
+	for keys, refused := range map[int]bool{0: false, 10: false, 42: false, 43: true, 100: true, 1000: false} {
+		trial := trialOf(t, caseWith(t, ""))
+		trial.End, trial.NearKeys = driver.FarEnd, keys
+		_, err := system{}.Inspect(t.Context(), trial, n.prepare(t, trial, "customers"))
+		if refused != (err != nil) || refused && !strings.Contains(err.Error(), "such as 42") {
+			t.Errorf("%d keys: error %v, want one: %t", keys, err, refused)
+		}
+	}
+}

@@ -55,6 +55,9 @@ type Trial struct {
 	NearKeys int
 	// Whole is the case of the whole trial if Case has only the clients of one node, and otherwise nil.
 	Whole *Case
+	// OfLoad is nil except in Subscribers and ReadBack on streams that the user has named. It tells the messages and replies of this
+	// trial from all others, which a driver delivers too.
+	OfLoad func(payload []byte) bool
 }
 
 // Assumed reports whether any of the named settings is only assumed to have the value that t.Set holds.

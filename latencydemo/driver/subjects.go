@@ -16,11 +16,12 @@ import (
 type Spread struct {
 	layout    workload.SubjectLayout
 	separator byte
+	trial     *Trial
 }
 
 // Spread returns the subjects of the trial, for a system that puts separator between the levels of a name.
 func (t *Trial) Spread(separator byte) Spread {
-	return Spread{layout: cmp.Or(t.Whole, &t.Case).SubjectLayout(), separator: separator}
+	return Spread{layout: cmp.Or(t.Whole, &t.Case).SubjectLayout(), separator: separator, trial: t}
 }
 
 // Wide reports whether streams are spread, and so need a wildcard.
@@ -68,19 +69,22 @@ func (s Spread) number(payload []byte) (number int64, hasStamp bool) {
 	return int64(s.layout.SubjectOf(int(stamp.Publisher), stamp.Seq)), true
 }
 
-// Addressed returns payload if it has come under its Subject, and otherwise Misaddressed.
+func (s Spread) ofLoad(payload []byte) bool { return s.trial.OfLoad == nil || s.trial.OfLoad(payload) }
+
+// Addressed returns payload if it has come under its Subject, and otherwise Misaddressed. The message of somebody else may
+// have any subject of the stream, even if it looks like ours.
 func (s Spread) Addressed(payload, got []byte, stream string) []byte {
 	if !s.Wide() {
 		return Addressed(payload, got, stream)
 	}
 	end := len(stream)
 	if len(got) <= end || string(got[:end]) != stream || got[end] != s.separator {
-		return misaddressed
+		return Misaddressed()
 	}
 	var digits [len("9223372036854775807")]byte
 	number, hasStamp := s.number(payload) // the benchmark judges a payload without a stamp by its content
-	if hasStamp && string(got[end+1:]) != string(strconv.AppendInt(digits[:0], number, 10)) {
-		return misaddressed
+	if hasStamp && string(got[end+1:]) != string(strconv.AppendInt(digits[:0], number, 10)) && s.ofLoad(payload) {
+		return Misaddressed()
 	}
 	return payload
 }

@@ -36,6 +36,10 @@ type Counts struct {
 	Corrupt    int64 `json:"corrupt"`     // deliveries with a changed payload
 	LateWarmup int64 `json:"late_warmup"` // warm-up messages that arrived after the warm-up
 
+	// Others counts the deliveries of other people's messages on streams that the user has named, in all phases. They are part of no
+	// other count of deliveries that arrived. Without subscribers, it counts such messages in the final read.
+	Others int64 `json:"others,omitempty"`
+
 	// ExpectedUnknown is set if the trial was cut short, so that the number of published messages is unknown. Expected, Lost
 	// and Unaccounted are then null in the JSON, and the per-subscriber values are lower bounds.
 	ExpectedUnknown bool `json:"-"`

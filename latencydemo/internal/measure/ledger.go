@@ -312,7 +312,9 @@ func (f *faultList) addUnknownTotal(a SubscriberAccount) {
 // addWrongTotals adds the differences between what was expected and what arrived.
 func (f *faultList) addWrongTotals(a SubscriberAccount, lossless bool) {
 	ofExpected := fmt.Sprintf("of %d expected messages", a.Expected)
-	f.addIfNonzero(finding.CodeUnaccounted, a.Overreported, "more drops reported than messages are missing")
+	if a.Result.Strangers == 0 { // the counters of drops include other people's messages
+		f.addIfNonzero(finding.CodeUnaccounted, a.Overreported, "more drops reported than messages are missing")
+	}
 	if a.Unaccounted != 0 {
 		f.addIfNonzero(finding.CodeUnaccounted, a.Unaccounted, ofExpected+" unaccounted")
 	} else if lossless {

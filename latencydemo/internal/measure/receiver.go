@@ -1,7 +1,6 @@
 package measure
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -20,6 +19,9 @@ type ReceiverConfig struct {
 	Tag        uint32 // identifies the run; messages with a different tag count as foreign
 	Stream     uint32 // the subscribed stream (topic)
 	Publishers int    // number of publishers in the run, 1 to 1,048,576
+	// Shared is nil unless other people may publish to the stream. It then has all tags of the run, and a message without a trace
+	// of the run counts as a stranger, which is no fault.
+	Shared *stamped.Tags
 	// OrderPromised is true if the system guarantees that each publisher's messages arrive in order. Reordered messages are
 	// always counted, but invalidate the run only if OrderPromised is set.
 	OrderPromised bool
@@ -42,8 +44,9 @@ type ReceiverConfig struct {
 //
 // RecordBatch and Result must be called from a single goroutine. Mark, Progress and Heads are safe for concurrent use.
 type Receiver struct {
-	cfg   ReceiverConfig
-	group *group // nil without a GroupConfig
+	cfg    ReceiverConfig
+	group  *group // nil without a GroupConfig
+	sorter sorter
 
 	// Measured messages. Owned by the goroutine that calls RecordBatch.
 	lanes     sparse[lane]    // by publisher
@@ -64,7 +67,7 @@ type Receiver struct {
 	lateWarmup uint64         // the warm-up messages that arrived after Mark
 	foreign    uint64         // from another run or stream, or from an unknown publisher
 	corrupt    uint64         // wrong length, unreadable stamp or wrong content
-	strangers  uint64         // see Stranger
+	strangers  uint64         // of other people
 
 	redelivering bool   // see SetRedelivered
 	redelivered  uint64 // duplicates among such messages
@@ -121,6 +124,7 @@ func NewReceiver(cfg ReceiverConfig) (*Receiver, error) {
 	return &Receiver{
 		cfg:      cfg,
 		group:    g,
+		sorter:   sorter{shared: cfg.Shared, tag: cfg.Tag, stream: cfg.Stream, fillers: cfg.Fillers},
 		news:     noNews,
 		endToEnd: hist.New(),
 		network:  hist.New(),
@@ -160,20 +164,21 @@ func (r *Receiver) TakeNews() (news Span, ok bool) {
 	return news, news != noNews
 }
 
-// record classifies a message as corrupt, foreign, warm-up or measured. Only measured messages count
+// record classifies a message as a stranger, corrupt, foreign, warm-up or measured. Only measured messages count
 // as delivered.
 func (r *Receiver) record(payload []byte, now int64) {
 	stamp, err := stamped.ParseStamp(payload)
-	if errors.Is(err, stamped.ErrStampShort) {
-		r.countBad(stamp, &r.warmup.Corrupt, &r.corrupt)
-		return
-	}
 	// Any other error is ErrStampPhase. It leaves the fields set, so a foreign message is recognised.
+	short := errors.Is(err, stamped.ErrStampShort)
 	knownPublisher := int(stamp.Publisher) < r.cfg.Publishers
-	if stamp.Tag != r.cfg.Tag || stamp.Stream != r.cfg.Stream || !knownPublisher {
-		if bytes.Equal(payload, Stranger) {
+	if short || stamp.Tag != r.cfg.Tag || stamp.Stream != r.cfg.Stream || !knownPublisher {
+		switch _, isMarker := ParseMarker(payload); {
+		case isMarker:
+		case r.sorter.isStranger(payload):
 			r.strangers++
-		} else if _, isMarker := ParseMarker(payload); !isMarker {
+		case short:
+			r.countBad(stamp, &r.warmup.Corrupt, &r.corrupt)
+		default:
 			r.countBad(stamp, &r.warmup.Foreign, &r.foreign)
 		}
 		return
@@ -363,7 +368,7 @@ type ReceiverResult struct {
 	// Redelivered is the part of Duplicate that the server has marked as sent before.
 	Redelivered uint64 `json:"redelivered,omitempty"`
 
-	Strangers uint64 `json:"strangers,omitempty"` // in all phases; see Stranger
+	Strangers uint64 `json:"strangers,omitempty"` // messages of other people, in all phases
 
 	Members []uint64 `json:"members,omitempty"` // Delivered by member; nil unless there are several
 

@@ -19,12 +19,10 @@ type Search struct {
 	warmup  *Search // nil until AddWarmup
 	census  census
 	trimmed trimmed // set by AllowFor
-	tag     uint32
-	stream  uint32
-	fillers []*stamped.Filler
-	lanes   map[uint32]*searchLane // by publisher
-	wanted  int64
-	found   int64
+	sorter
+	lanes  map[uint32]*searchLane // by publisher
+	wanted int64
+	found  int64
 }
 
 type searchLane struct {
@@ -37,7 +35,8 @@ type searchLane struct {
 // NewSearch returns a Search for a.Missing. A message counts only with the tag, and if one of the fillers accepts its content.
 func NewSearch(a *SubscriberAccount, tag uint32, fillers []*stamped.Filler) *Search {
 	s := &Search{
-		phase: stamped.PhaseMeasure, tag: tag, stream: a.Result.Stream, fillers: fillers, lanes: map[uint32]*searchLane{}, wanted: a.missingCount(),
+		phase: stamped.PhaseMeasure, sorter: sorter{tag: tag, stream: a.Result.Stream, fillers: fillers},
+		lanes: map[uint32]*searchLane{}, wanted: a.missingCount(),
 	}
 	for _, m := range a.Missing {
 		l := s.lanes[uint32(m.Publisher)]
@@ -55,6 +54,12 @@ func (s *Search) AddWarmup(a *SubscriberAccount) {
 	s.warmup = NewSearch(a, s.tag, s.fillers)
 	s.warmup.phase, s.warmup.stream = stamped.PhaseWarmup, s.stream
 }
+
+// Share makes s count the messages of other people. See ReceiverConfig.Shared.
+func (s *Search) Share(tags *stamped.Tags) { s.shared = tags }
+
+// Strangers returns how many messages of other people the server has handed out.
+func (s *Search) Strangers() int64 { return s.census.mostStrangers() }
 
 // Of returns the part of a finished Search that is about one phase, or nil if there is none. s may be nil.
 func (s *Search) Of(phase stamped.Phase) *Search {
@@ -82,6 +87,9 @@ func (s *Search) Offer(payload []byte) (isNew bool) {
 	stamp, err := stamped.ParseStamp(payload)
 	switch {
 	case errors.Is(err, stamped.ErrStampShort) || stamp.Tag != s.tag: // others may use the stream too
+		if s.isStranger(payload) {
+			s.census.strangers++
+		}
 	case stamp.Phase == stamped.PhaseWarmup && s.phase != stamped.PhaseWarmup:
 		return s.warmup != nil && s.warmup.Offer(payload)
 	case stamp.Stream != s.stream:

@@ -22,6 +22,8 @@ type census struct {
 	earlier, reading Flaws
 	lanes            map[uint32]*censusLane // of this reading, by publisher
 	disordered       bool                   // by an earlier reading, whose messages a queue may have put back anywhere
+
+	earlierStrangers, strangers int64
 }
 
 type censusLane struct {
@@ -30,7 +32,7 @@ type censusLane struct {
 }
 
 func (c *census) rewind() {
-	*c = census{earlier: c.flaws(), disordered: c.disordered || c.lanes != nil}
+	*c = census{earlier: c.flaws(), earlierStrangers: c.mostStrangers(), disordered: c.disordered || c.lanes != nil}
 }
 
 // count takes an intact message, and whether it was being looked for.
@@ -53,6 +55,8 @@ func (c *census) count(stamp stamped.Stamp, wanted bool) {
 		l.head = stamp.Seq + 1
 	}
 }
+
+func (c *census) mostStrangers() int64 { return max(c.earlierStrangers, c.strangers) }
 
 func (c *census) flaws() Flaws {
 	a, b := c.earlier, c.reading

@@ -33,6 +33,7 @@ func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
 	for i := range groups {
 		addMedianHeadline(p, &groups[i], len(trials)-len(valid))
 	}
+	summary.PrintOthers(p, valid...)
 	addInvalidTrials(p, len(trials)-len(valid), len(trials))
 	for i := range groups {
 		if verbose {

@@ -45,14 +45,30 @@ func (s *summary) verdict(verbose bool) {
 	}
 }
 
-// path says between which streams the figures were measured, if those are two.
+// path says between which streams the figures were measured, if those are two, and what others have sent there.
 func (s *summary) path() {
 	switch p := s.run.Path; {
 	case p == nil:
+		PrintOthers(s.Page, s.run)
 	case p.Others > 0:
 		s.Line("path", "%s; ignored %s of other people", p, phrase.Plural(p.Others, "delivery", "deliveries"))
 	default:
 		s.Line("path", "%s", p)
+	}
+}
+
+// PrintOthers says how much of other people's traffic the trials of a case have met together, if any.
+func PrintOthers(p *display.Page, trials ...*runrecord.Record) {
+	var n int64
+	for _, r := range trials {
+		n += r.Counts.Others
+	}
+	switch {
+	case n == 0:
+	case trials[0].Case.Alone():
+		p.Line("others", "ignored %s of other people in the final read", phrase.Count(n, "message"))
+	default:
+		p.Line("others", "ignored %s of other people", phrase.Plural(n, "delivery", "deliveries"))
 	}
 }
 

@@ -91,6 +91,7 @@ func (l *leg) searchForMissing(t *trial) map[string]*measure.Search {
 	searches, fillers := map[string]*measure.Search{}, drive.Fillers(t.Plan)
 	for i, both := range accounts {
 		s := both.NewSearch(t.tag, fillers)
+		s.Share(t.SharedTags(t.tag))
 		if searches[both.Measured.ID] = s; l.retention != nil {
 			l.retention.accounts[s] = both
 		}

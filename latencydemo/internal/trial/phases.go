@@ -44,6 +44,7 @@ func (t *trial) deliveries() []role.SubscriberProgress {
 func (t *trial) warmUp(ctx context.Context) bool {
 	times := t.Times()
 	publishing, draining := t.newClock(plan.PhaseWarmup, times.Warmup), t.newClock(plan.PhaseWarmup, times.WarmupDrain)
+	t.report(plan.Progress{Phase: plan.PhaseWarmup}) // a short one ends before the first poll
 	for t.warmupPhase(ctx, publishing) {
 		t.drainWarmup(ctx, draining)
 		if !t.warmupPublished.Continues || ctx.Err() != nil || t.WasCutShort() {

@@ -161,6 +161,7 @@ var unclaimed = map[string]string{
 	"phases":            "TestPhasesDivideTheTrial",
 	"own_delays":        "TestWhosePausesTheyAre in judge",
 	"counts.final_read": "TestFinalReadDecidesWhatIsLost", "subscribers[].final_read": "TestFinalReadDecidesWhatIsLost",
+	"counts.others":      "TestStrangersOnFelix",
 	"counts.not_awaited": "TestSubscribersFallBehind", "subscribers[].not_awaited": "TestSubscribersFallBehind",
 	"subscription_delay": "TestMQTTReportsLateSubscriptions in mqtt", "promise.may_resend": "TestMQTTResends in mqtt",
 	"path": "TestPathBetweenRedisStreams in latencydemo", "promise.path_to": "TestPathBetweenRedisStreams in latencydemo",

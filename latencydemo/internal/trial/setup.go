@@ -87,6 +87,9 @@ func (t *trial) startServer(ctx context.Context) (err error) {
 	if t.broker, t.access, err = t.target.Start(ctx, t.asRunner()); err != nil {
 		return err
 	}
+	if t.access.Shared = t.SharedTags(t.tag); t.access.Far != nil {
+		t.access.Far.Shared = t.access.Shared
+	}
 	t.access.MayLag = t.External != nil || optional.OrZero(t.access.Prepared).Facts.Clustered
 	if t.UsersServer && t.Remove == "" {
 		t.checkDelay, err = target.Check(ctx, t.Plan, t.access)

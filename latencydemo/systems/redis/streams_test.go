@@ -198,7 +198,7 @@ func TestStreamsCountsAgreeWithXINFO(t *testing.T) {
 	}
 }
 
-func TestEntriesOfOthersAreForeign(t *testing.T) {
+func TestEntriesOfOthersAreIgnored(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
 	s := startRedis(t, "")
@@ -211,10 +211,10 @@ func TestEntriesOfOthersAreForeign(t *testing.T) {
 			}
 		}
 	})
-	all := r.AllAnomalies()
-	got := []int64{r.Counts.Delivered, all.Warmup.Tally(runrecord.AnomalyMisaddressed).Count + all.Measured(runrecord.AnomalyMisaddressed).Count}
-	if diff := cmp.Diff([]int64{r.Counts.Published, 1}, got); diff != "" || r.Has(finding.CodeCorrupt, finding.CodeSubscriberEnded) {
-		t.Errorf("reasons %q; delivered and foreign (-want +got):\n%s", r.Reasons, diff)
+	got := []int64{r.Counts.Delivered, r.Counts.Others}
+	blamed := r.Has(finding.CodeForeign, finding.CodeCorrupt, finding.CodeSubscriberEnded)
+	if diff := cmp.Diff([]int64{r.Counts.Published, 1}, got); diff != "" || blamed {
+		t.Errorf("reasons %q; delivered and others (-want +got):\n%s", r.Reasons, diff)
 	}
 }
 

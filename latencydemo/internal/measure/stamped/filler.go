@@ -98,6 +98,18 @@ func (f *Filler) Check(payload []byte) bool {
 	return checkBody(payload[StampLen:], f.template[StampLen:], firstKey(payload))
 }
 
+// Proves is Check for a body that fits no other stamp. It reports false for one that is too short for that, or may be repeated.
+func (f *Filler) Proves(payload []byte) bool {
+	keyedEnd := len(payload)
+	if c := f.content; c != nil {
+		if c.Fixed != nil || c.Pool > 0 {
+			return false
+		}
+		keyedEnd = c.randomEnd(len(payload))
+	}
+	return keyedEnd >= StampLen+wordLen && f.Check(payload)
+}
+
 // checkBody reports whether body is what fillBody writes.
 func checkBody(body, template []byte, key uint64) bool {
 	template = template[:len(body)]

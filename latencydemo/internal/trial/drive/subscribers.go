@@ -184,6 +184,7 @@ func (s *Subscribers) newSubscriber(
 	sub.receiver, err = measure.NewReceiver(measure.ReceiverConfig{
 		ID:            fmt.Sprintf("%d.%d", stream, index),
 		Tag:           tag,
+		Shared:        s.plan.SharedTags(tag),
 		Stream:        uint32(stream),
 		Publishers:    c.AllPublishers(),
 		OrderPromised: s.plan.PromisesOrder(),

@@ -89,13 +89,7 @@ func (p *Plan) placeholderWarning() string {
 // stampWarning returns a warning if the messages of a payload file go to a stream that the user has named. Its other consumers
 // would expect the content of the file. Otherwise it returns "".
 func (p *Plan) stampWarning() string {
-	var stream string
-	switch {
-	case p.External != nil && p.External.StreamNamed:
-		stream = p.External.Stream
-	case p.Serve.Stream != OwnStream:
-		stream = p.Serve.Stream
-	}
+	stream := p.namedStream()
 	if stream == "" || p.Payload == nil {
 		return ""
 	}

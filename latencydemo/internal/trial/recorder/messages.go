@@ -186,7 +186,8 @@ func (j *job) dropTotalExplains(unaccounted int64) bool {
 	}
 	dropped := int64(final.Dropped - warmup.Dropped)
 	reportsTotal := dropped != 0 || j.Traits.DropsAsTotal // so that a known 0 differs from unknown
-	return reportsTotal && dropped == unaccounted
+	restIsOfOthers := dropped > unaccounted && j.countOthers() > 0
+	return reportsTotal && (dropped == unaccounted || restIsOfOthers)
 }
 
 // reportedDrops returns the drops that the broker and the clients counted after the warm-up. They

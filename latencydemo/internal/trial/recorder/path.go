@@ -2,7 +2,6 @@ package recorder
 
 import (
 	"felix/internal/record/runrecord"
-	"felix/internal/small/optional"
 	"felix/latencydemo/internal/measure"
 )
 
@@ -15,9 +14,7 @@ func (j *job) recordPath(r *runrecord.Record) {
 	if r.Nodes != nil {
 		r.Nodes.Subscribers = r.Path.Far.Nodes
 	}
-	for _, subscriber := range optional.OrZero(j.Results.Subs).Receivers {
-		r.Path.Others += int64(subscriber.Strangers)
-	}
+	r.Path.Others = r.Counts.Others
 	if r.Counts.Missing() > 0 {
 		r.Path.Near.Holds, r.Path.Far.Holds = heldAt(j.NearSearches), heldAt(j.Searches)
 	}

@@ -66,6 +66,7 @@ func (j *job) record() (*runrecord.Record, *measure.Merged) {
 		j.recordInside(r, merged.Window.FirstPublishAt)
 	}
 	j.recordDurations(r)
+	r.Counts.Others = j.countOthers()
 	j.recordPath(r)
 	return r, merged
 }

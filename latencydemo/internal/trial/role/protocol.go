@@ -93,6 +93,9 @@ type Access struct {
 
 	Listen *BrokerDoc `json:"listen,omitempty"` // the subscribers' own listener in a one-hop probe
 
+	// Shared is the result of Plan.SharedTags.
+	Shared *stamped.Tags `json:"shared,omitempty"`
+
 	// Far is set on a path. The subscribers use it, and all other fields are about the near end.
 	Far *Access `json:"far,omitempty"`
 	// Tag is set in that access, where the messages of the trial lie among those of other people.

@@ -228,7 +228,7 @@ func (o *otherSystem) subscribersAt(ctx context.Context, t *driver.Trial, a *rol
 	if err != nil {
 		return nil, err
 	}
-	subs, err := o.system.Subscribers(ctx, t, s)
+	subs, err := o.system.Subscribers(ctx, forReaders(t, a), s)
 	return subs, o.connectError(a, err)
 }
 

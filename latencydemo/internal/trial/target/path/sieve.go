@@ -3,7 +3,6 @@ package path
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"sync/atomic"
 
 	"felix/internal/cli"
@@ -64,21 +63,9 @@ func (s *sieve) sort(payload []byte) ([]byte, error) {
 		return payload, nil
 	case s.probe.isIn(payload):
 		return s.probe.markerOf(payload)
-	case s.holdsStamp(payload):
+	case stamped.Holds(payload, s.tag, s.stream):
 		return nil, changedError("the path has wrapped a message, which arrived with %d bytes", len(payload))
 	}
 	s.strangers.Add(1)
 	return measure.Stranger, nil
-}
-
-// holdsStamp reports whether a stamp of this stream's load stands anywhere in payload. Chance makes one in 2^59 bytes.
-func (s *sieve) holdsStamp(payload []byte) bool {
-	tag := binary.BigEndian.AppendUint32(nil, s.tag)
-	for at := bytes.Index(payload, tag); at >= 0; at = bytes.Index(payload, tag) {
-		if stamp, err := stamped.ParseStamp(payload[at:]); err == nil && stamp.Stream == s.stream {
-			return true
-		}
-		payload = payload[at+1:]
-	}
-	return false
 }

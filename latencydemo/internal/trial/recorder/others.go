@@ -1,0 +1,19 @@
+package recorder
+
+import "felix/internal/small/optional"
+
+// countOthers returns how often the messages of other people have reached a client, or without subscribers the final read.
+func (j *job) countOthers() (n int64) {
+	for _, subscriber := range optional.OrZero(j.Results.Subs).Receivers {
+		n += int64(subscriber.Strangers)
+	}
+	for _, inbox := range replyResults(j) {
+		n += int64(inbox.Strangers)
+	}
+	if j.Case.Alone() {
+		for _, search := range j.Searches {
+			n += search.Strangers()
+		}
+	}
+	return n
+}

@@ -1,0 +1,16 @@
+package other
+
+import (
+	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// forReaders returns t for clients that read the streams of a, where they may meet the messages of other people.
+func forReaders(t *driver.Trial, a *role.Access) *driver.Trial {
+	if a.Shared == nil {
+		return t
+	}
+	shared := *t
+	shared.OfLoad = a.Shared.Begin
+	return &shared
+}

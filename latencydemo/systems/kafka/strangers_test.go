@@ -1,0 +1,25 @@
+package kafka
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/systems/internal/systemtest"
+)
+
+func TestStrangersOnATopic(t *testing.T) {
+	t.Parallel()
+	stranger := func(t *testing.T, s *plan.Spec, payload []byte) error {
+		c, err := kgo.NewClient(kgo.SeedBrokers(s.External.Addr), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		return c.ProduceSync(t.Context(), &kgo.Record{Topic: s.External.Stream, Value: payload}).FirstErr()
+	}
+	theirs := habit("shared", with(), kfake.SeedTopics(2, plan.OwnStream))
+	systemtest.Cross(t, caseWith(t, "").System, systemtest.Shared(theirs, stranger))
+}

@@ -1,0 +1,120 @@
+package systems_test
+
+import (
+	"cmp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/eclipse/paho.golang/packets"
+	"github.com/nats-io/nats.go"
+	"github.com/redis/go-redis/v9"
+
+	"felix/client"
+	"felix/client/endpoint"
+	"felix/internal/plan/workload"
+	"felix/internal/testkit/racetest"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/systems/internal/systemtest"
+)
+
+func strangerOfFelix(t *testing.T, s *plan.Spec, payload []byte) error {
+	ctx, x := t.Context(), s.External
+	trust, err := endpoint.ClientTLS(endpoint.ClientTLSOptions{CAPEM: s.Login.CAPEM})
+	if err != nil {
+		return err
+	}
+	c, err := client.Dial(ctx, client.Config{Addr: x.Addr, TLS: trust, Tenant: x.Tenant, Token: s.Login.Token, PublishConnPool: 1})
+	if err != nil {
+		return err
+	}
+	defer c.Close(ctx)
+	pub, err := c.NewPublisher(ctx)
+	if err != nil {
+		return err
+	}
+	ack, err := pub.Publish(ctx, client.Scope{Tenant: x.Tenant, Namespace: x.Namespace, Stream: x.Stream}, [][]byte{payload}, client.AckPerBatch)
+	if err != nil {
+		return err
+	}
+	return ack.Wait(ctx)
+}
+
+func subjectOfStranger(s *plan.Spec) string {
+	if s.Case.Subjects > 0 {
+		return s.External.Stream + cmp.Or(s.Case.System.Traits().Separator, ".") + "1"
+	}
+	return s.External.Stream
+}
+
+func strangerOfNATS(_ *testing.T, s *plan.Spec, payload []byte) error {
+	conn, err := nats.Connect(s.External.Addr, nats.Timeout(time.Minute))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if s.Case.System == workload.SystemJetStream {
+		_, err = conn.Request(subjectOfStranger(s), payload, time.Minute)
+		return err
+	}
+	// A responder that answered this would show among the replies of the first publisher.
+	if err := conn.PublishRequest(subjectOfStranger(s), s.External.Stream+".reply.0", payload); err != nil {
+		return err
+	}
+	return conn.Flush()
+}
+
+func strangerOfRedis(t *testing.T, s *plan.Spec, payload []byte) error {
+	conn := redis.NewClient(&redis.Options{Addr: s.External.Addr, ReadTimeout: time.Minute})
+	defer conn.Close()
+	if s.Case.System == workload.SystemRedis {
+		return conn.Publish(t.Context(), subjectOfStranger(s), payload).Err()
+	}
+	return conn.XAdd(t.Context(), &redis.XAddArgs{Stream: s.External.Stream, Values: []string{"payload", string(payload)}}).Err()
+}
+
+func strangerOfMQTT(t *testing.T, s *plan.Spec, payload []byte) error {
+	connect := &packets.Connect{ProtocolName: "MQTT", ProtocolVersion: 5, CleanStart: true, ClientID: "stranger"}
+	mqttExchange(t, s.External.Addr, connect, &packets.Publish{Topic: subjectOfStranger(s), Payload: payload}, &packets.Pingreq{})
+	return nil
+}
+
+func TestStrangersOnFelix(t *testing.T) {
+	t.Parallel()
+	systemtest.Cross(t, workload.SystemFelix, systemtest.Shared(felixHabit("shared", "ack_on_commit=true"), strangerOfFelix))
+}
+
+func TestStrangersOnOurOwnStreamAreMisaddressed(t *testing.T) {
+	t.Parallel()
+	own := systemtest.Disturbed(felixHabit("own", "ack_on_commit=true"), strangerOfFelix)
+	own.Skips = func(c *workload.Case) bool { return c.Fanout < 2 }
+	failures := systemtest.Failures(t, workload.SystemFelix, own)
+	for _, run := range []string{"several subscribers", "replies"} {
+		if err := failures[run]; err == nil || !strings.Contains(err.Error(), "misaddressed") {
+			t.Errorf("%s: %v, want misaddressed messages", run, err)
+		}
+	}
+}
+
+func TestStrangersOnOtherSystems(t *testing.T) {
+	racetest.Heavy(t)
+	startNATS := configured("nats-server", "-c", "listen: \"127.0.0.1:%d\"\njetstream { store_dir: store }\n", nil)
+	startRedis := configured("redis-server", "", "bind 127.0.0.1\nport %d\nsave \"\"\n", nil)
+	for _, tt := range []struct {
+		system   string
+		start    func(*testing.T) string
+		stranger systemtest.Stranger
+	}{
+		{"nats", startNATS, strangerOfNATS},
+		{"jetstream", startNATS, strangerOfNATS},
+		{"mqtt", configured("mosquitto", "-c", openMosquitto+"set_tcp_nodelay true\nsys_interval 1\n", nil), strangerOfMQTT},
+		{"redis", startRedis, strangerOfRedis},
+		{"redis-streams", startRedis, strangerOfRedis},
+	} {
+		var system workload.System
+		if err := system.UnmarshalText([]byte(tt.system)); err != nil {
+			t.Fatal(err)
+		}
+		systemtest.Cross(t, system, systemtest.Shared(systemtest.Habit{Name: tt.system, Start: tt.start}, tt.stranger))
+	}
+}

@@ -170,7 +170,7 @@ var Factors = []Factor{
 	},
 	{
 		Name:   "acks",
-		Help:   "auto: per_message at batch 1, otherwise none",
+		Help:   "auto: depends on batch, system and load",
 		Main:   true,
 		Group:  GroupCommon,
 		Column: Column{Doc: "none, per_message or per_batch"},

@@ -24,9 +24,19 @@ func (s *Session) followOverruns(t Trial) func(failures.Overrun) (wait bool) {
 	}
 }
 
+// passOn is the Process.Noticed of all trials. It says each notice once.
+func (s *Session) passOn(notice string) {
+	if _, said := s.overruns.LoadOrStore(notice, true); !said {
+		s.Say("note: " + notice)
+	}
+}
+
 // watchOverruns returns a writer for the stderr of the process, which calls p.Overran and puts the timeout off.
 func (p Process) watchOverruns(timeout *time.Timer) io.Writer {
 	return &lastLine{each: func(line []byte) {
+		if text, ok := failures.ParseNotice(line); ok && p.Noticed != nil {
+			p.Noticed(text)
+		}
 		if o, ok := failures.ParseOverrun(line); ok && p.Overran(o) && p.Timeout > 0 {
 			timeout.Reset(o.Left + p.Timeout)
 		}

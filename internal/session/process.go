@@ -40,6 +40,7 @@ type Process struct {
 
 	// Overran is told of each phase that takes long. If it returns true, Timeout counts from the limit of that phase. Optional.
 	Overran func(failures.Overrun) (wait bool)
+	Noticed func(text string) // is told each failures.WriteNotice at once, if Overran is set too. Optional.
 
 	// SecretsInArgs leaves secrets in the process's arguments, for a Binary that is too old to take them from its
 	// environment.

@@ -36,7 +36,7 @@ func (s *Session) Rehearse(a *Arm, twin bool) (found finding.Finding, err error)
 		}
 		var r *runrecord.Record
 		r, err = s.recordOf(&ended[i])
-		err = cmp.Or(err, ended[i].leftRunning(), os.RemoveAll(s.inFlightDir(ended[i].Arm)))
+		err = cmp.Or(err, ended[i].damage(), os.RemoveAll(s.inFlightDir(ended[i].Arm)))
 		if r != nil && !r.Valid {
 			found = r.MainFinding()
 		}

@@ -187,12 +187,13 @@ func (s *Session) stopServers() {
 	s.kept = nil
 }
 
-// leftRunning returns an error if the server of t has outlived it.
-func (t *endedTrial) leftRunning() error {
+// damage returns an error if t has harmed the users of its server, or if that server has outlived it. No trial may follow.
+func (t *endedTrial) damage() error {
+	found := finding.Findings{t.Failure}
 	if t.Record != nil {
-		return failures.LeftRunning(t.Record.AllFindings())
+		found = t.Record.AllFindings()
 	}
-	return failures.LeftRunning(finding.Findings{t.Failure})
+	return cmp.Or(failures.Harmed(found), failures.LeftRunning(found))
 }
 
 // startServer starts the server of t and waits until it is ready. A server that does not start is no error, because the
@@ -316,7 +317,7 @@ func (s *Session) check(a *Arm, failed func(endedTrial) error) error {
 		return nil
 	}
 	ended := endedTrial{Trial: t, process: p, Ending: e}
-	if err := cmp.Or(ended.leftRunning(), ended.setupError()); err != nil {
+	if err := cmp.Or(ended.damage(), ended.setupError()); err != nil {
 		return err
 	}
 	return failed(ended)
@@ -335,6 +336,9 @@ func (t *endedTrial) setupError() error {
 // the same way, and say nothing about the system.
 func (s *Session) goneServerError(t *endedTrial) error {
 	if !t.foundNoServer() || s.RecordGone || t.isScout() { // a sound server may refuse a scout
+		return nil
+	}
+	if othersMayFit := len(s.Done) > 0 || len(t.Arm.Plans) > 1; othersMayFit && t.code() == finding.CodeNoRoom {
 		return nil
 	}
 	where := strings.TrimSpace(t.Arm.Name + " " + t.gridCase().Name)

@@ -40,15 +40,15 @@ func (s *Session) runAndRecord(t Trial) error {
 	if err != nil {
 		return err
 	}
-	var leftRunning error
+	var damage error
 	for i := range trials {
-		leftRunning = cmp.Or(leftRunning, s.endBlock(&trials[i]))
+		damage = cmp.Or(damage, s.endBlock(&trials[i]))
 		if err := s.save(&trials[i], len(trials)); err != nil {
 			return err
 		}
-		leftRunning = cmp.Or(leftRunning, trials[i].leftRunning())
+		damage = cmp.Or(damage, trials[i].damage())
 	}
-	return leftRunning
+	return damage
 }
 
 // endedTrial is a trial whose process has ended.
@@ -81,6 +81,7 @@ func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
 		Env:     slices.Concat(t.Arm.Environ(s.Env...), s.lessons(t), loopsEnv(s.Arms)),
 		Timeout: s.timeout(t),
 		Overran: s.followOverruns(t),
+		Noticed: s.passOn,
 
 		SecretsInArgs: t.Arm.secretsInArgs,
 	}

@@ -205,7 +205,12 @@ func checkServer(stop cli.Stops, o *options.Options, plan *plan.Plan, stdout, st
 	if err != nil {
 		return exit.Fail(stderr, err)
 	}
-	if o.Remove != "" {
+	defer printWarnings(o.TextOutput(stdout, stderr), told.Others)
+	switch {
+	case o.Remove != "" && told.Others.Has(finding.CodeSpared):
+		fmt.Fprintf(stdout, "ok: removed only what is shown to belong to the run %s alone\n", o.Remove)
+		return exit.Valid
+	case o.Remove != "":
 		fmt.Fprintf(stdout, "ok: nothing is left of the run %s\n", o.Remove)
 		return exit.Valid
 	}
@@ -221,6 +226,14 @@ func checkServer(stop cli.Stops, o *options.Options, plan *plan.Plan, stdout, st
 		fmt.Fprintf(o.TextOutput(stdout, stderr), "%v\n", delay)
 	}
 	return exit.Valid
+}
+
+func printWarnings(w io.Writer, warnings finding.Findings) {
+	page := display.NewPage(w)
+	for _, warning := range warnings {
+		page.Toned(display.Doubtful, "warning", "%s", secret.Hide(warning.Text))
+	}
+	fmt.Fprint(w, page.String())
 }
 
 // holdServer keeps the server of a case up until stdin ends, for the trials of other processes.

@@ -15,8 +15,12 @@ import (
 )
 
 // LeftRunning returns an error if a server has outlived its trial. Further trials would pile servers up.
-func LeftRunning(all finding.Findings) error {
-	f := all.First(finding.CodeLeftRunning)
+func LeftRunning(all finding.Findings) error { return errorOf(all.First(finding.CodeLeftRunning)) }
+
+// Harmed returns an error if the other users of a server have lost something during a trial. Further trials might take more.
+func Harmed(all finding.Findings) error { return errorOf(all.First(finding.CodeHarmed)) }
+
+func errorOf(f finding.Finding) error {
 	if !f.Found() {
 		return nil
 	}

@@ -86,3 +86,11 @@ func (l *List) Spared() []Spared {
 	defer l.mu.Unlock()
 	return slices.Clone(l.spared)
 }
+
+// SparedTexts names each of Spared, with the reason.
+func (l *List) SparedTexts() (texts []string) {
+	for _, s := range l.Spared() {
+		texts = append(texts, s.String())
+	}
+	return texts
+}

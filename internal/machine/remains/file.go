@@ -22,11 +22,20 @@ type Server struct {
 	Command string `json:"command"` // a latencydemo for the shell, with the flags that reach the server
 }
 
+// Tags are those in the stamps of a run's messages. Its replies have the ones that follow the first.
+type Tags struct {
+	First uint32 `json:"first"`
+	Count uint32 `json:"count"`
+}
+
+func (t Tags) Contain(tag uint32) bool { return tag-t.First < t.Count }
+
 // header is the first line of a file, which like the others is JSON.
 type header struct {
 	Server   Server `json:"server"`
 	Run      string `json:"run"`
 	Follower string `json:"follower"` // see Follow
+	Tags     Tags   `json:"tags,omitzero"`
 }
 
 // file is locked for as long as its run lives.
@@ -50,11 +59,11 @@ func dirs() []string {
 }
 
 // New returns an empty list for a run. The caller must close it.
-func New(server Server, run string) *List {
+func New(server Server, run string, tags Tags) *List {
 	if server == (Server{}) {
 		return &List{}
 	}
-	return &List{file: &file{header: header{Server: server, Run: run, Follower: os.Getenv(followerEnv)}}}
+	return &List{file: &file{header: header{Server: server, Run: run, Tags: tags, Follower: os.Getenv(followerEnv)}}}
 }
 
 func (f *file) append(c change) {
@@ -106,6 +115,7 @@ func (l *List) Close() error {
 type Left struct {
 	*List
 	Run     string
+	Tags    Tags
 	Command string // removes the objects
 	path    string
 }
@@ -136,7 +146,7 @@ func read(wanted func(*file) bool) (lists []Left) {
 				_ = os.Remove(f.path) // or the next time
 			default:
 				if l := f.load(wanted); l != nil {
-					lists = append(lists, Left{List: l, Run: f.Run, Command: f.Server.Command + " --" + RemoveFlag + " " + f.Run, path: f.path})
+					lists = append(lists, Left{List: l, Run: f.Run, Tags: f.Tags, Command: f.Server.Command + " --" + RemoveFlag + " " + f.Run, path: f.path})
 				}
 			}
 		}

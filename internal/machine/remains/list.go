@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"felix/internal/small/phrase"
 )
@@ -37,6 +38,8 @@ func (o Object) String() string {
 
 // List holds the objects that a run may have on a server. The zero value has no file. It is safe for concurrent use.
 type List struct {
+	Examined atomic.Int64 // messages that a removal has read, which shows that it gets on
+
 	mu      sync.Mutex
 	objects map[Object]bool
 	dropped int

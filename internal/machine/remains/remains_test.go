@@ -28,11 +28,11 @@ func TestListOutlastsItsRun(t *testing.T) {
 					t.Errorf("%s (-want +got):\n%s", when, diff)
 				}
 			}
-			ofAnotherCommand := New(server, "other")
+			ofAnotherCommand := New(server, "other", Tags{})
 			ofAnotherCommand.Add(deleted)
 			defer ofAnotherCommand.Close()
 			Follow()
-			l := New(server, "run")
+			l := New(server, "run", Tags{})
 			l.Add(kept, deleted)
 			l.Drop(deleted)
 

@@ -98,6 +98,10 @@ var (
 var (
 	// The user stopped the trial, for example with Ctrl-C.
 	CodeInterrupted = reason("interrupted", BlameCase, CauseInterrupted, "run it again, or resume the session")
+	// During the run, a server in use evicted keys, dropped unread messages of others, or was full. The load may be the cause.
+	CodeHarmed = reason("harmed", BlameCase, CauseUnsuitableCase, "tell those who use the server, and measure a copy of it")
+	// A server in use had too little room. The bench refused or stopped the load or, in a warning, held it back for a moment.
+	CodeNoRoom = reason("no-room", BlameCase, CauseUnsuitableCase, "make the load smaller, or measure a server with more room")
 	// A signal from another program ended the trial.
 	CodeSignalled = reason("signalled", BlameMachine, CauseInterrupted, "find out which program sends the signal")
 	// A process of the bench died, or could no longer be reached.
@@ -196,6 +200,10 @@ var (
 	CodeRangesLeftOut = warning("ranges-left-out", BlameBench, "rely on the counts, which are complete")
 	// Closing the clients, or deleting what the run had created, failed.
 	CodeCleanUp = warning("clean-up", BlameBench, "check whether the run has left something on the server")
+	// The bench could not ask whether its load harms the other users of the server. The text says what is open, and why.
+	CodeNotRuledOut = warning("not-ruled-out", BlameBench, "check that yourself, or let the bench ask the server")
+	// Something stays on the server, because others may need it or it cannot be shown to be the run's own.
+	CodeSpared = warning("spared", BlameBench, "delete it yourself if nobody needs it")
 	// The driver cannot pause its subscriptions, so what they prefetch counts as backlog.
 	CodePrefetched = warning("prefetched", BlameBench, "make --backlog much larger than what the clients prefetch")
 	// The identity of the build is incomplete or in doubt.
@@ -248,6 +256,8 @@ var (
 	CodeSharedDelays = warning("shared-delays", BlameCase, "use --topology processes, which tells bench and broker apart")
 	// The stamp of the bench covers the first bytes of the payload file, in a stream that your own consumers may read.
 	CodeStamped = warning("stamped", BlameCase, "use a stream that none of your consumers reads")
+	// Old messages that everybody had read left a stream of yours by its retention.
+	CodeRetention = warning("retention", BlameCase, "leave --stream out if you want to keep such messages")
 	// The run was made worse on purpose.
 	CodeCanary = warning("canary", BlameCase, "use the run only to try a gate")
 	// The run ended at the maximum number of deliveries, before it was large enough.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
 )
@@ -30,6 +31,7 @@ type CapacityFound struct {
 	Rate      float64 // highest rate that kept the promise, ignoring lucky trials above High; 0 = none
 	Low, High float64 // 95 % interval of the limit; 0 if the bound lies outside the rates tried
 	Exact     bool    // the interval is at most 5 % wide, so the search ends
+	OutOfRoom bool    // a server in use has had no room for several trials, so the search ends
 	Trials    int     // number of trials, not counting interrupted trials
 	Disturbed int     // trials that broke the promise while the machine was busy or paused
 
@@ -39,7 +41,7 @@ type CapacityFound struct {
 // Next returns the next trial, given all trials so far, or false if the search is over.
 func (c *Capacity) Next(done []session.Done) (t session.Trial, more bool) {
 	found := c.Found(done)
-	if found.Exact || !c.HasTime() {
+	if found.Exact || found.OutOfRoom || !c.HasTime() {
 		return session.Trial{}, false
 	}
 	slot := session.Slot{Case: c.Arm.FindOrAddCase(found.nextRate), Trial: 1}
@@ -54,6 +56,12 @@ func (c *Capacity) Next(done []session.Done) (t session.Trial, more bool) {
 // maxExactRatio ends the search when the interval's upper bound is within 5 % of its lower bound.
 const maxExactRatio = 1.05
 
+// maxWithoutRoom allows for trials whose rate was so high that their messages piled up. More would only measure the room.
+const maxWithoutRoom = 3
+
+// LackedRoom reports whether the bench has refused or stopped a trial, because a server in use was too full for it.
+func LackedRoom(r *runrecord.Record) bool { return r.AllFindings().Reasons().Has(finding.CodeNoRoom) }
+
 // Found estimates the limit from the finished trials.
 func (c *Capacity) Found(done []session.Done) CapacityFound {
 	belief, history := c.replay(done)
@@ -62,6 +70,7 @@ func (c *Capacity) Found(done []session.Done) CapacityFound {
 		Rate:      highestUpTo(history.keptRates, high),
 		Trials:    len(history.rates),
 		Disturbed: history.disturbed,
+		OutOfRoom: history.withoutRoom >= maxWithoutRoom,
 		nextRate:  c.First,
 	}
 	if found.Trials == 0 {
@@ -81,9 +90,10 @@ func (c *Capacity) Found(done []session.Done) CapacityFound {
 
 // searchHistory sums up the trials of a search that were not interrupted.
 type searchHistory struct {
-	rates     []float64 // the rate of each trial
-	keptRates []float64 // the rate of each trial that kept the promise
-	disturbed int       // trials that broke the promise while the machine was busy or paused
+	rates       []float64 // the rate of each trial
+	withoutRoom int       // see LackedRoom
+	keptRates   []float64 // the rate of each trial that kept the promise
+	disturbed   int       // trials that broke the promise while the machine was busy or paused
 }
 
 // replay derives the state of the search from its trials. No state is carried from one trial to the
@@ -105,7 +115,9 @@ func (c *Capacity) replay(done []session.Done) (limitBelief, searchHistory) {
 			belief.update(keptEvidence(r))
 			continue
 		}
-		if disturbed(r) && !r.HasFault() {
+		if LackedRoom(r) {
+			history.withoutRoom++
+		} else if disturbed(r) && !r.HasFault() {
 			history.disturbed++
 		}
 		belief.update(brokenEvidence(r))

@@ -91,6 +91,9 @@ func (o Objective) Result(c workload.Case, found CapacityFound, trials []*runrec
 		Disturbed:      found.Disturbed,
 	}
 	absolute.WeighSearch(result, trials, o.KeptBy)
+	if found.OutOfRoom || result.AtLeast && slices.ContainsFunc(trials, LackedRoom) { // that bound would be the room's
+		result.High = nil
+	}
 	for _, r := range trials {
 		if r.Promise != nil { // what the measured system itself guarantees
 			result.SystemPromise = r.Promise
@@ -103,6 +106,9 @@ func (o Objective) Result(c workload.Case, found CapacityFound, trials []*runrec
 func (o Objective) Describe(r *runrecord.Record) string {
 	if share := o.ObscuredMiss(r); share != nil {
 		return "not judged: " + share.String()
+	}
+	if LackedRoom(r) {
+		return "not judged: " + r.AllFindings().Reasons().First(finding.CodeNoRoom).Text
 	}
 	if violation := o.Violation(r); violation != "" {
 		return "broken: " + violation

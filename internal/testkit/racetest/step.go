@@ -13,6 +13,7 @@ const (
 	Clock       Step = "clock"       // tests that say something about real time; they run one at a time
 	Clusters    Step = "clusters"    // servers that fail, and several nodes or machines
 	Containers  Step = "containers"  // servers in containers, beside the engine of scripts/engine
+	Inhabited   Step = "inhabited"   // slow servers that hold the data of others
 	Simulations Step = "simulations" // long simulations and large inputs
 	Sessions    Step = "sessions"    // whole sessions of real trials, and the builds for them
 	Guides      Step = "guides"      // the long commands of the guides

@@ -56,14 +56,17 @@ func LeavesNothing(t *testing.T, system string, in Inventory) {
 
 // await fails the test unless the server comes to list exactly these objects, long before any would expire by itself.
 func (in Inventory) await(t *testing.T, want []string) {
+	if got := settledList(t, in.List, want); !slices.Equal(got, want) {
+		t.Fatalf("the server has %q, and had %q", got, want)
+	}
+}
+
+// settledList returns the sorted list as soon as it equals want, or else after a long time.
+func settledList(t *testing.T, list func(*testing.T) []string, want []string) []string {
 	const patience, pause = 20 * time.Second, 50 * time.Millisecond // a server announces no end of a deletion
 	for began := time.Now(); ; time.Sleep(pause) {
-		got := slices.Sorted(slices.Values(in.List(t)))
-		if slices.Equal(got, want) {
-			return
-		}
-		if time.Since(began) > patience {
-			t.Fatalf("the server has %q, and had %q", got, want)
+		if got := slices.Sorted(slices.Values(list(t))); slices.Equal(got, want) || time.Since(began) > patience {
+			return got
 		}
 	}
 }

@@ -45,6 +45,9 @@ func (p *promise) causeOf(r *runrecord.Record) (text string, checkpoint int) {
 	if p.ObscuredMiss(r) != nil {
 		return "unknown: the bench's own delays could explain the " + p.Metric.Label(), 0
 	}
+	if design.LackedRoom(r) {
+		return "unknown: the server has too little room for such a load", 0
+	}
 	// A full queue backs up all queues upstream, so search from the subscriber's end.
 	for _, queue := range slices.Backward(r.Checkpoints) {
 		shed := optional.OrZero(queue.Dropped) + optional.OrZero(queue.Rejected)

@@ -48,7 +48,9 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 		}
 	}
 	printCapacity(s.options.TextOutput(stdout, s.stderr), s.options.Workload.System, result, s.session.Done)
-	if !result.Exact {
+	if found.OutOfRoom {
+		s.say("the search has ended early, because the server has too little room for its trials")
+	} else if !result.Exact {
 		s.say("the search is not finished; " + s.session.ResumeHint())
 	}
 	if err := s.options.WriteJSON(result, stdout); err != nil {

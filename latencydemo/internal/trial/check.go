@@ -7,7 +7,9 @@ import (
 	"felix/internal/cli"
 	"felix/internal/cli/failures"
 	"felix/internal/plan/levels"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/target/sut"
@@ -17,6 +19,7 @@ import (
 type Checked struct {
 	plan.Description  // what the server has told
 	SubscriptionDelay runrecord.SubscriptionDelay
+	Others            finding.Findings // what a run may do to the other users of the server, and what stays there
 }
 
 // Check does what a trial on the user's server does before its load: it starts the server if it has to,
@@ -42,8 +45,10 @@ func checkStart(ctx context.Context, p *plan.Plan) (Checked, error) {
 	ctx, cancel := context.WithTimeout(ctx, plan.StartTimeout+t.Serve.StartTime()+t.Sizes.ExtraPatience())
 	defer cancel()
 	err = sut.OutOfTime(ctx, t.Plan, t.startServer(ctx))
-	if r := t.stopServers(); r != nil {
-		err = cmp.Or(failures.LeftRunning(r.Warn), err)
+	t.Add(t.notices...)
+	ofBroker := optional.OrZero(t.stopServers()).Warn
+	if err = cmp.Or(failures.Harmed(t.Findings), failures.LeftRunning(ofBroker), err); err != nil {
+		t.tellRemains(ofBroker)
 	}
-	return Checked{t.Description, t.checkDelay}, target.Explain(t.Plan, t.RunnerName(), err)
+	return Checked{t.Description, t.checkDelay, t.aboutOthers(ofBroker)}, target.Explain(t.Plan, t.RunnerName(), err)
 }

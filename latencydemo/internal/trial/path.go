@@ -11,6 +11,7 @@ import (
 
 // stopServers is stopSide for the broker. On a path it first cleans up at the far end, which may be on the same server.
 func (t *trial) stopServers() *role.Result {
+	t.closeGuard()
 	var far *role.Result
 	if path, ok := t.target.(sut.Path); ok {
 		far = t.stopSide("far end", path.FarServer())

@@ -103,6 +103,10 @@ func pollInterval(c *workload.Case) time.Duration {
 // judgePublishError aborts the trial if the publishers failed. It blames err only if no lost process
 // explains the failure.
 func (t *trial) judgePublishError(err error) {
+	if finding.CodeOf(err) == finding.CodeNoRoom {
+		t.stopForRoom(err)
+		return
+	}
 	if err == nil || t.OutOfTime || t.awaitLostProcess() {
 		return
 	}

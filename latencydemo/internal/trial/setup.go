@@ -60,6 +60,7 @@ func (t *trial) startSides(ctx context.Context) (err error) {
 		return err
 	}
 	t.findServerNodes()
+	t.tellNotices()
 	connected := t.watchServerMemory()
 	if err := t.routeThroughLink(ctx); err != nil {
 		return err
@@ -91,7 +92,10 @@ func (t *trial) startServer(ctx context.Context) (err error) {
 		t.access.Far.Shared = t.access.Shared
 	}
 	t.access.MayLag = t.External != nil || optional.OrZero(t.access.Prepared).Facts.Clustered
-	if t.UsersServer && t.Remove == "" {
+	if t.Remove != "" {
+		return nil
+	}
+	if err = t.admitLoad(ctx); err == nil && t.UsersServer {
 		t.checkDelay, err = target.Check(ctx, t.Plan, t.access)
 	}
 	return err

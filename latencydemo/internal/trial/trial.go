@@ -12,11 +12,14 @@ import (
 	"github.com/google/uuid"
 
 	"felix/internal/cli"
+	"felix/internal/cli/failures"
 	"felix/internal/machine/baton"
 	"felix/internal/machine/host"
 	"felix/internal/machine/netstat"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
+	"felix/latencydemo/internal/harm"
 	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/judge"
@@ -64,7 +67,8 @@ func Run(ctx context.Context, p *plan.Plan) (*recorder.Outcome, error) {
 	t.judgeEndSignal(ctx)
 	if setupErr != nil {
 		if err := t.judgeSetupError(ctx, setupErr); err != nil {
-			return nil, err
+			t.tellRemains(optional.OrZero(t.Results.Broker).Warn)
+			return nil, cmp.Or(failures.Harmed(t.Findings), err)
 		}
 	}
 	return t.outcome()
@@ -86,6 +90,8 @@ type trial struct {
 	originalPlacement usage.Placement       // the previous values of any CPU settings that the trial changed
 	slicer            *drive.Slicer         // nil unless the trial shares the machine in slices
 	others            *baton.Seat           // nil unless the trial runs abreast of others
+	guard             *harm.Guard           // nil unless a server is in use
+	notices           finding.Findings      // of the guard, before the load
 	crowd             *crowd                // nil unless the process of a crowd has started
 
 	// The participants, which setUp starts and tearDown stops.

@@ -75,10 +75,13 @@ func (pubSub) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	return p, clients.CheckSubConns(t)
 }
 
-// MaxBacklog stays below both limits of the output buffer.
+// MaxBacklog stays below both limits of the output buffer, and well within the memory that is free.
 func (pubSub) MaxBacklog(t *driver.Trial) int64 {
 	limit, _ := parseLimit(t.Set[setOutputBuffer]) // Promise has checked it
-	return clients.PayloadWithin(t, float64(min(cmp.Or(limit.soft, limit.hard), cmp.Or(limit.hard, limit.soft))))
+	const shareOfFree = 8
+	byLimit := float64(min(cmp.Or(limit.soft, limit.hard), cmp.Or(limit.hard, limit.soft)))
+	byMemory := float64(freeBytesOf(t)) / float64(shareOfFree*max(1, t.Case.Fanout))
+	return clients.PayloadWithin(t, min(cmp.Or(byLimit, byMemory), cmp.Or(byMemory, byLimit)))
 }
 
 // Serve starts a server that stores nothing on disk.

@@ -75,6 +75,7 @@ func (streams) Settings() []driver.Setting {
 // streamsOptions are the settings, parsed.
 type streamsOptions struct {
 	maxMemory int64 // 0 = no limit
+	room      int64 // the part of maxMemory that others have left free
 	maxLen    int64 // for XADD; 0 = none
 	kept      int64 // entries of a stream beyond which a trimmer removes those that have been read; 0 = there is no trimmer
 	prefetch  int64
@@ -87,10 +88,11 @@ func parseStreamsOptions(t *driver.Trial) (o streamsOptions, err error) {
 		return o, fmt.Errorf("%s=%s: want a size, as 512mb, or 0", setMaxMemory, t.Set[setMaxMemory])
 	}
 	o.maxMemory = int64(maxMemory)
+	o.room = cmp.Or(freeBytesOf(t), o.maxMemory)
 	switch value := t.Set[setMaxLen]; value {
 	case none:
 	case auto:
-		o.kept = keptEntries(&t.Case, o.maxMemory)
+		o.kept = keptEntries(&t.Case, o.room)
 	default:
 		if o.maxLen, err = quantity.ParseCount(value); err != nil || o.maxLen < 1 {
 			return o, fmt.Errorf("%s=%s: want %s, %s, or a number of entries from 1", setMaxLen, value, auto, none)
@@ -98,6 +100,9 @@ func parseStreamsOptions(t *driver.Trial) (o streamsOptions, err error) {
 	}
 	const usualPrefetch, largestPrefetch = 500, 100_000
 	o.prefetch = int64(max(1, min(usualPrefetch, t.InboxBytes()/t.Case.LargestMessage())))
+	if free := freeBytesOf(t); free > 0 {
+		o.prefetch = max(1, min(o.prefetch, prefetchWithin(&t.Case, free)))
+	}
 	if value := t.Set[setPrefetch]; value != auto {
 		if o.prefetch, err = quantity.ParseCount(value); err != nil || o.prefetch < 1 || o.prefetch > largestPrefetch {
 			return o, fmt.Errorf("%s=%s: want %s, or 1 to %d", setPrefetch, value, auto, largestPrefetch)
@@ -197,7 +202,11 @@ func (streams) MaxBacklog(t *driver.Trial) int64 {
 	o, _ := parseStreamsOptions(t) // Promise has checked the settings
 	const longest = 1 << 32        // so that the product fits
 	byLength := min(o.maxLen, longest) * int64(t.Case.MessageBytes()) / 2
-	byMemory := clients.PayloadWithin(t, float64(o.maxMemory)/float64(4*t.Case.AllStreams()))
+	shareOfRoom := 4
+	if t.InUse { // where the benchmark lets only a part of what is free be under way
+		shareOfRoom = 8
+	}
+	byMemory := clients.PayloadWithin(t, float64(o.room)/float64(shareOfRoom*t.Case.AllStreams()))
 	return min(cmp.Or(byLength, byMemory), cmp.Or(byMemory, byLength))
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/redis/go-redis/v9"
 
@@ -112,7 +111,7 @@ func (d streams) Prepare(
 			if !s.StreamsNamed {
 				key = clients.TrialPrefix(s) + strconv.Itoa(i)
 			}
-			if err := cmp.Or(ctx.Err(), prepareStream(lasting, c, s, o, key)); err != nil {
+			if err := cmp.Or(ctx.Err(), prepareStream(lasting, c, t, s, o, key)); err != nil {
 				return err
 			}
 			keys = append(keys, key)
@@ -126,22 +125,23 @@ func (d streams) Prepare(
 }
 
 // prepareStream creates a stream, unless the user has one of that name.
-func prepareStream(ctx context.Context, c *redis.Client, s *driver.Server, o streamsOptions, key string) error {
+func prepareStream(ctx context.Context, c *redis.Client, t *driver.Trial, s *driver.Server, o streamsOptions, key string) error {
 	switch kind, err := c.Type(ctx, key).Result(); {
 	case err != nil:
 		return keyError("look up", key, err)
-	case kind == typeStream && o.maxLen > 0:
+	case o.maxLen > 0 && (kind == typeStream || t.InUse && t.End == driver.NearEnd):
 		return &driver.HintError{
 			Err:  fmt.Errorf("%s=%d would delete the entries of your stream %s", setMaxLen, o.maxLen, key),
 			Hint: "leave that setting or --stream out",
 		}
 	case kind == typeStream:
-		s.Own().Add(driver.Object{Kind: kindGroups, Name: clients.TrialPrefix(s) + "*", Within: key})
+		s.Own().Add(groupsOn(s, key))
 		return nil
 	case kind != typeNone:
 		return &driver.HintError{Err: fmt.Errorf("the key %s holds a %s, not a stream", key, kind), Hint: "name another key with --stream"}
 	}
-	created := driver.Object{Kind: kindStream, Name: key, Named: s.StreamsNamed}
+	created := s.NewObject(t, kindStream, key)
+	created.Identity = ownerGroup(s)
 	s.Own().Add(created)
 	if err := c.XGroupCreateMkStream(ctx, key, ownerGroup(s), "$").Err(); err != nil {
 		if isRefusal(err) {
@@ -155,30 +155,4 @@ func prepareStream(ctx context.Context, c *redis.Client, s *driver.Server, o str
 		}
 	}
 	return nil
-}
-
-// Remove implements driver.Remover.
-func (streams) Remove(ctx context.Context, _ *driver.Trial, s *driver.Server) error {
-	if len(s.Own().All()) == 0 {
-		return nil
-	}
-	return inDatabase(ctx, s, func(c *redis.Client) error {
-		return cmp.Or(
-			clients.RemoveEach(ctx, s, kindStream, 1, func(o driver.Object) error { return c.Del(ctx, o.Name).Err() }),
-			clients.RemoveEach(ctx, s, kindGroups, 1, func(o driver.Object) error { return destroyGroups(ctx, c, o) }))
-	})
-}
-
-// destroyGroups deletes the groups that an object of kindGroups stands for.
-func destroyGroups(ctx context.Context, c *redis.Client, all driver.Object) error {
-	groups, err := c.XInfoGroups(ctx, all.Within).Result()
-	for _, group := range groups {
-		if err == nil && strings.HasPrefix(group.Name, strings.TrimSuffix(all.Name, "*")) {
-			err = c.XGroupDestroy(ctx, all.Within, group.Name).Err()
-		}
-	}
-	if isNoKey(err) {
-		return nil
-	}
-	return err
 }

@@ -78,6 +78,9 @@ func TestEntriesTrimmedUnreadAreNotTheServersLoss(t *testing.T) {
 	}
 }
 
+// asIfStarted lets a trial fill the server, as it may fill one that the bench has started.
+func asIfStarted(s *plan.Spec) { s.External.Started = true }
+
 func TestEvictionIsNamed(t *testing.T) {
 	racetest.Only(t, racetest.Clusters)
 	t.Parallel()
@@ -89,7 +92,7 @@ func TestEvictionIsNamed(t *testing.T) {
 		{workload.Case{NoSubscribers: true}, finding.CodeNotChecked},
 	} {
 		tt.c.Payload, tt.c.SystemSet = 60_000, settingsOf("maxlen=none")
-		r := runStreams(t, startRedis(t, "maxmemory 16mb\nmaxmemory-policy allkeys-lru"), tt.c, sized(600))
+		r := runStreams(t, startRedis(t, "maxmemory 16mb\nmaxmemory-policy allkeys-lru"), tt.c, sized(600), asIfStarted)
 		accused := r.Has(finding.CodeLost, finding.CodeUnaccounted, finding.CodeNotStored)
 		if !strings.Contains(r.AllFindings().First(tt.code).Text, "maxmemory-policy") || accused {
 			t.Errorf("reasons %q: want %s with the policy, and no loss", r.Reasons, tt.code)

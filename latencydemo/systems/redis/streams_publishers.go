@@ -20,7 +20,7 @@ func (streams) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server
 	if err != nil {
 		return nil, err
 	}
-	a := newAdding(&t.Case, s, o)
+	a := newAdding(t, s, o)
 	pubs, err := socket.DialPublishers(ctx, t, s, func(failure *driver.Failure) (socket.Client, error) {
 		conn, err := connectTo(ctx, t, s, database)
 		if err != nil {
@@ -42,7 +42,7 @@ type adding struct {
 	trimmer *trimmer          // may be nil
 }
 
-func newAdding(c *driver.Case, s *driver.Server, o streamsOptions) *adding {
+func newAdding(t *driver.Trial, s *driver.Server, o streamsOptions) *adding {
 	a := &adding{heads: map[string][]byte{}}
 	for _, key := range s.Streams {
 		words := []string{"XADD", key}
@@ -52,7 +52,7 @@ func newAdding(c *driver.Case, s *driver.Server, o streamsOptions) *adding {
 		a.heads[key] = bytes.TrimSuffix(command(append(words, "*", payloadField, "")...), socket.AppendPayload(nil, ""))
 	}
 	if o.kept > 0 {
-		a.trimmer = newTrimmer(c, s, o.kept)
+		a.trimmer = newTrimmer(t, s, o.kept)
 	}
 	return a
 }

@@ -2,23 +2,22 @@ package redis
 
 import (
 	"context"
+	"math"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/redis/go-redis/v9"
 
 	"felix/latencydemo/driver"
-	"felix/latencydemo/systems/internal/clients"
 )
 
 // keptEntries returns the length at which maxlen=auto keeps each stream. Up to that, a final read sees every message.
-func keptEntries(c *driver.Case, maxMemory int64) int64 {
+func keptEntries(c *driver.Case, room int64) int64 {
 	const entryOverhead = 32 // about what the server adds to a payload
 	keptBytes := int64(256 << 20)
-	if maxMemory > 0 {
-		keptBytes = min(keptBytes, maxMemory/4)
+	if room > 0 {
+		keptBytes = min(keptBytes, room/4)
 	}
 	return max(1, keptBytes/int64(c.AllStreams()*(c.MessageBytes()+entryOverhead)))
 }
@@ -29,12 +28,13 @@ type trimmer struct {
 	server *driver.Server
 	kept   int64
 	unread bool                     // the trial has no subscribers, so a group of its own is left from the check of the server
+	shared bool                     // others may write to the streams
 	added  map[string]*atomic.Int64 // by key
 	due    chan string              // keys
 }
 
-func newTrimmer(c *driver.Case, s *driver.Server, kept int64) *trimmer {
-	t := &trimmer{server: s, kept: kept, unread: c.Subscribers() == 0}
+func newTrimmer(trial *driver.Trial, s *driver.Server, kept int64) *trimmer {
+	t := &trimmer{server: s, kept: kept, unread: trial.Case.Subscribers() == 0, shared: trial.InUse && s.StreamsNamed}
 	t.added, t.due = map[string]*atomic.Int64{}, make(chan string, len(s.Streams))
 	for _, key := range s.Streams {
 		t.added[key] = new(atomic.Int64)
@@ -88,7 +88,7 @@ func (t *trimmer) next(ctx context.Context) (key string, ok bool) {
 }
 
 // trim removes the oldest entries beyond the kept length, as far as every group has acknowledged them. The groups of others count
-// too, such as that of a program which copies the stream.
+// too, such as that of a program which copies the stream. It stops at the first entry of others.
 func (t *trimmer) trim(ctx context.Context, c *redis.Client, key string) error {
 	groups, err := c.XInfoGroups(ctx, key).Result()
 	isOwner := func(g redis.XInfoGroup) bool { return g.Name == ownerGroup(t.server) }
@@ -96,14 +96,12 @@ func (t *trimmer) trim(ctx context.Context, c *redis.Client, key string) error {
 		return err
 	}
 	needsNothing := func(g redis.XInfoGroup) bool {
-		return isOwner(g) || t.unread && strings.HasPrefix(g.Name, clients.TrialPrefix(t.server))
+		return isOwner(g) || t.unread && isOwnGroup(t.server, g)
 	}
-	if groups = slices.DeleteFunc(groups, needsNothing); len(groups) == 0 {
-		return c.Do(ctx, "XTRIM", key, "MAXLEN", "~", t.kept, "LIMIT", 0).Err() // without that, a call removes only so many
-	}
+	groups = slices.DeleteFunc(groups, needsNothing)
 	pipe := c.Pipeline()
 	length := pipe.XLen(ctx, key)
-	var needed []entryID
+	needed := []entryID{{ms: math.MaxInt64}}
 	var pending []*redis.XPendingCmd
 	for _, g := range groups {
 		needed = append(needed, parseID(g.LastDeliveredID))
@@ -119,5 +117,11 @@ func (t *trimmer) trim(ctx context.Context, c *redis.Client, key string) error {
 			needed = append(needed, parseID(p.Val().Lower))
 		}
 	}
-	return c.XTrimMinIDApprox(ctx, key, slices.MinFunc(needed, entryID.compare).String(), length.Val()-t.kept).Err()
+	oldestNeeded, surplus := slices.MinFunc(needed, entryID.compare).String(), length.Val()-t.kept
+	if t.shared {
+		if surplus, _, err = leadingOwnEntries(ctx, c, t.server, key, oldestNeeded, surplus); surplus == 0 { // which XTRIM takes for no limit
+			return err
+		}
+	}
+	return c.XTrimMinIDApprox(ctx, key, oldestNeeded, surplus).Err()
 }

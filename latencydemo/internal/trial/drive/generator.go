@@ -42,6 +42,7 @@ type generator struct {
 	fill   func([][]byte)   // g.write, cached because creating the method value would allocate per batch
 
 	lead      *leadClient       // nil unless the plan is Led
+	room      *roomGate         // nil unless a server is in use
 	succeeded calls[success]    // for the kinds of run
 	failures  *measure.Failures // of all generators; nil unless a fault may make the server hold messages back
 
@@ -254,7 +255,7 @@ func (g *generator) publishBatch(ctx context.Context, state *publishState, inten
 	}
 
 	// The turn and the brake hold the batch back only if g.turn or g.canary is set.
-	if !g.waitForTurn(ctx) || !state.brake.waitForRate(ctx, g, int(messages)) {
+	if !g.waitForTurn(ctx) || !state.brake.waitForRate(ctx, g, int(messages)) || !g.takeRoom(ctx, messages) {
 		return ctx.Err()
 	}
 	state.brake.pauseBefore(g)

@@ -42,6 +42,9 @@ func (g *generator) settleOldest(ctx context.Context) bool {
 	oldest := *g.pending.front() // a copy, because pop clears the original
 	err := oldest.ack.Wait(ctx)
 	g.pending.pop()
+	if g.room != nil {
+		g.room.Settle(int64(oldest.batch.Count))
+	}
 	if err != nil {
 		if g.failures != nil {
 			g.failures.Record(g.index, oldest.batch)

@@ -42,6 +42,7 @@ type publishers struct {
 	tracer     *measure.Tracer      // nil if tracing is off
 	atMark     role.PublisherCounts // the clients' counters at the mark
 	lead       *lead                // nil unless the plan is Led
+	room       *roomGate            // nil unless a server is in use
 	slicer     *Slicer              // nil unless the trial runs in slices
 	leadResult *runrecord.Lead      // of the measurement
 	warnings   []string             // of the warm-up
@@ -95,6 +96,9 @@ func OpenPublishers(
 		if err := s.hooks.join(ctx, a, tag); err != nil {
 			return nil, errors.Join(err, s.system.Close(ctx))
 		}
+	}
+	if err := s.openRoomGate(ctx, t, a); err != nil {
+		return nil, errors.Join(err, s.system.Close(ctx))
 	}
 	return s, nil
 }
@@ -241,6 +245,9 @@ func (s *publishers) runGenerators(ctx context.Context, phase stamped.Phase, tot
 	if err := s.system.Flush(ctx); err != nil && ctx.Err() == nil {
 		return done, fmt.Errorf("flush: %w", err)
 	}
+	if s.room != nil {
+		return done, s.room.Err()
+	}
 	return done, nil
 }
 
@@ -333,6 +340,7 @@ func (s *publishers) Stop(ctx context.Context) (*role.Result, error) {
 		s.hooks.leave(ctx, r)
 	}
 	r.Warn = append(r.Warn, closeWarning("publishers", s.system.Close(ctx))...)
+	r.Warn = append(r.Warn, s.room.close(ctx)...)
 	r.Traces = s.tracer.Result()
 	r.Senders = slices.Grow(r.Senders, len(s.generators))
 	for _, g := range s.generators {

@@ -59,6 +59,7 @@ type Observed struct {
 	Interrupted  bool   // the user ended it
 	Aborted      bool   // a process died or failed, so the remaining messages are not awaited
 	OutOfTime    bool   // the bench stopped waiting while messages may still have been on their way
+	OutOfRoom    bool   // the bench stopped the load, because a server in use was nearly full
 	ClientCutOff bool   // the system ended a client's streams, although all processes are alive
 	EndSignal    string // describes the first termination signal that a child received; "" for none
 
@@ -95,7 +96,7 @@ func (o *Observed) Warn(code finding.Code, format string, args ...any) {
 // Add takes reasons and warnings alike.
 func (o *Observed) Add(found ...finding.Finding) { o.Findings = append(o.Findings, found...) }
 
-// WasCutShort reports whether the user, a failure, a time limit or a signal to a child process has ended the trial.
+// WasCutShort reports whether the user, a failure, a limit or a signal to a child process has ended the trial.
 func (o *Observed) WasCutShort() bool {
-	return o.Interrupted || o.Aborted || o.OutOfTime || o.EndSignal != ""
+	return o.Interrupted || o.Aborted || o.OutOfTime || o.OutOfRoom || o.EndSignal != ""
 }

@@ -16,6 +16,8 @@ import (
 
 // External holds the address of a broker that is already running.
 type External struct {
+	Started bool // by the bench, for the near end of a path of which this is the far end
+
 	Addr      string // with several nodes the first one, which is asked about the server
 	Nodes     *Nodes // nil if all clients dial Addr
 	Path      string // of the URL

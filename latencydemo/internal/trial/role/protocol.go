@@ -14,6 +14,7 @@ import (
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/harm"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/trial/plan"
@@ -102,6 +103,8 @@ type Access struct {
 	Tag *uint32 `json:"tag,omitempty"`
 	// Intact reports whether a message of the load has the content that it was given. It is nil before the load.
 	Intact func(payload []byte) bool `json:"-"`
+
+	Guard *harm.Guard `json:"-"` // of the runner; nil in other processes, and if there is nothing to guard
 
 	// See driver.Server.
 	TimedOut    func(settings string) `json:"-"`
@@ -313,6 +316,17 @@ type Prepared struct {
 	ReplyPrefix  string `json:"reply_prefix,omitempty"`  // likewise
 
 	StillLeft []string `json:"still_left,omitempty"` // warnings about the remains of earlier runs
+	Spared    []string `json:"spared,omitempty"`     // those of them that must stay
+
+	InUse *InUse `json:"in_use,omitempty"` // nil if the bench has started the server
+}
+
+// InUse holds the fields of a driver.Server that matter only on a server in use.
+type InUse struct {
+	Tags  remains.Tags     `json:"tags"` // for IsOwnPayload
+	Own   []remains.Object `json:"own"`
+	Admin string           `json:"admin,omitempty"`
+	PID   int              `json:"-"` // means nothing on another machine
 }
 
 // Profiled says how the CPU profile of a server can be taken.

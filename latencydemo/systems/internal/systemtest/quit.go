@@ -132,13 +132,15 @@ func (s Store) Quit(t *testing.T, after time.Duration, program string, args ...s
 	return q
 }
 
-func (q *Quitted) hasList() bool {
+func (q *Quitted) hasList() bool { return len(q.lists()) > 0 }
+
+func (q *Quitted) lists() []os.DirEntry {
 	for _, cache := range []string{".", "Library/Caches"} {
 		if lists, _ := os.ReadDir(filepath.Join(q.home, cache, "felix-bench", "remains")); len(lists) > 0 {
-			return true
+			return lists
 		}
 	}
-	return false
+	return nil
 }
 
 func (q *Quitted) command(t *testing.T, program string, args ...string) *exec.Cmd {

@@ -11,6 +11,8 @@ import (
 	"felix/internal/cli"
 	"felix/internal/machine/remains"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -25,6 +27,7 @@ func (s *runningServer) cleanUp(ctx context.Context) []string {
 	}
 	ctx = context.WithoutCancel(ctx)
 	own, objects := s.target.Own(), len(s.target.Streams)+s.trial.Case.Groups()
+	s.target.IsOwnPayload = ownPayloads(own, s.tags())
 	err := whileShrinking(ctx, own, objects, s.remove)
 	for _, node := range s.spareNodes {
 		if err != nil {
@@ -41,6 +44,19 @@ func (s *runningServer) cleanUp(ctx context.Context) []string {
 	return []string{"cleaning up on the server: " + strings.ReplaceAll(err.Error(), "\n", "; ")}
 }
 
+func (o *otherSystem) tags() remains.Tags {
+	return remains.Tags{First: o.tag, Count: uint32(1 + o.trial.Case.Fanout)}
+}
+
+// ownPayloads returns the driver.Server.IsOwnPayload of the run that has the list and the tags.
+func ownPayloads(list *remains.List, tags remains.Tags) func([]byte) bool {
+	return func(payload []byte) bool {
+		list.Examined.Add(1)
+		stamp, err := stamped.ParseStamp(payload)
+		return err == nil && tags.Contain(stamp.Tag) || measure.IsOurs(payload, tags.First)
+	}
+}
+
 // whileShrinking calls remove, which has so many objects to delete. It gives it time, and repeats it after a failure, for as long
 // as objects leave the list.
 func whileShrinking(ctx context.Context, list *remains.List, objects int, remove func(context.Context) error) error {
@@ -50,7 +66,7 @@ func whileShrinking(ctx context.Context, list *remains.List, objects int, remove
 	defer cancel(nil)
 	go func() {
 		for idle := role.NewIdleWatch(patience); ctx.Err() == nil; role.Sleep(ctx, role.PollEvery) {
-			if idle.Stalled(int64(list.Dropped())) {
+			if idle.Stalled(int64(list.Dropped()) + list.Examined.Load()) {
 				cancel(errStalled)
 			}
 		}
@@ -67,29 +83,30 @@ func whileShrinking(ctx context.Context, list *remains.List, objects int, remove
 }
 
 // removeListed deletes objects of another run.
-func (s *runningServer) removeListed(ctx context.Context, list *remains.List) error {
+func (s *runningServer) removeListed(ctx context.Context, left remains.Left) error {
 	remover, ok := s.system.(driver.Remover)
 	if !ok {
 		return errors.New("the driver cannot remove them")
 	}
-	server := *s.target
-	server.Objects = list
+	server, list := *s.target, left.List
+	server.Objects, server.TrialID, server.IsOwnPayload = list, left.Run, ownPayloads(list, left.Tags)
 	return whileShrinking(ctx, list, len(list.All()), func(ctx context.Context) error { return remover.Remove(ctx, &s.trial, &server) })
 }
 
 // removeAbandoned deletes what runs from this machine that have ended have left on the server, unless it has a name of the user's.
-// It returns a warning for each run of which something stays.
-func (s *runningServer) removeAbandoned(ctx context.Context) (warnings []string) {
+// It returns a warning for each run of which something is still to be removed, and what must stay.
+func (s *runningServer) removeAbandoned(ctx context.Context) (warnings, spared []string) {
 	ctx, cancel := context.WithTimeout(ctx, plan.StartTimeout/3) // the trial needs the rest
 	defer cancel()
 	for _, left := range remains.Abandoned(s.plan.Remains) {
 		named := slices.ContainsFunc(left.All(), func(o remains.Object) bool { return o.Named })
-		if named || s.removeListed(ctx, left.List) != nil { // the command will tell why
+		if named || s.removeListed(ctx, left) != nil { // the command will tell why
 			warnings = append(warnings, fmt.Sprintf("an earlier run may have left %v; to remove that, run %s", left.List, left.Command))
 		}
+		spared = append(spared, left.SparedTexts()...)
 		_ = left.Close() // at worst, something is removed twice
 	}
-	return warnings
+	return warnings, spared
 }
 
 // removeRun deletes all that a run has left, however long that takes.
@@ -98,7 +115,8 @@ func (s *runningServer) removeRun(ctx context.Context, run string) error {
 		"--%s %s: nothing of that run is known to be left on this server", remains.RemoveFlag, run)
 	for _, left := range remains.Abandoned(s.plan.Remains) {
 		if left.Run == run {
-			err = s.prepareError(s.removeListed(context.WithoutCancel(ctx), left.List))
+			err = s.prepareError(s.removeListed(context.WithoutCancel(ctx), left))
+			s.prepared.Spared = left.SparedTexts()
 		}
 		_ = left.Close() // at worst, something is removed twice
 	}

@@ -19,6 +19,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/felix/transport"
+	"felix/internal/machine/remains"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
@@ -53,6 +54,9 @@ func (o *otherSystem) server(a *role.Access) (*driver.Server, error) {
 	}
 	if p := a.Prepared; p != nil {
 		s.Streams, s.TrialID, s.StreamsNamed, s.ReplyPrefix = p.Streams, p.TrialID, p.StreamsNamed, p.ReplyPrefix
+		if p.InUse != nil {
+			s.IsOwnPayload = ownPayloads(&remains.List{}, p.InUse.Tags)
+		}
 	}
 	if speaker, ok := o.system.(driver.WebSocketSpeaker); ok && o.trial.WebSocket {
 		s.WebSocket = new(speaker.WebSocket())

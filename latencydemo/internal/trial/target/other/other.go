@@ -34,6 +34,7 @@ type otherSystem struct {
 	facts    *driver.Facts     // what the running server has told; nil until it was asked
 	logins   logins            // what the connections of this process have shown
 	adjusted map[string]string // the values that the clients cannot use, by name
+	tag      uint32            // of the trial's messages, once Start or Serve was called
 }
 
 // tlsSetting is a setting that all other systems have. Felix always uses TLS.
@@ -103,6 +104,7 @@ func (o *otherSystem) learn(p *role.Prepared) error {
 		return nil
 	}
 	o.facts, o.trial.Facts = &p.Facts, &p.Facts
+	o.trial.InUse = p.InUse != nil
 	return o.configure()
 }
 
@@ -326,8 +328,11 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 		s.prepared = &role.Prepared{}
 		return s.removeRun(ctx, s.plan.Remove)
 	}
-	stillLeft := s.removeAbandoned(ctx)
-	s.target.Objects = remains.New(s.plan.Remains, s.target.TrialID)
+	stillLeft, spared := s.removeAbandoned(ctx)
+	s.target.Objects = remains.New(s.plan.Remains, s.target.TrialID, s.tags())
+	if s.trial.InUse = s.plan.InUse(); !s.trial.InUse {
+		s.target.Objects.Exempt()
+	}
 	if preparer, ok := s.system.(driver.Preparer); ok {
 		var streams []string
 		if streams, s.remove, err = preparer.Prepare(ctx, &s.trial, s.target); err != nil {
@@ -337,7 +342,7 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 	}
 	s.prepared = &role.Prepared{
 		TrialID: s.target.TrialID, Streams: s.target.Streams, StreamsNamed: s.target.StreamsNamed, ReplyPrefix: s.target.ReplyPrefix,
-		StillLeft: stillLeft,
+		StillLeft: stillLeft, Spared: spared, InUse: s.inUse(),
 	}
 	if inspector, ok := s.system.(driver.Inspector); ok {
 		if s.prepared.Facts, err = inspector.Inspect(ctx, &s.trial, s.target); err != nil {
@@ -394,5 +399,6 @@ func (s *runningServer) Stop(ctx context.Context) (*role.Result, error) {
 		r.Warn = append(r.Warn, finding.CodeUnobserved.Warning("the server's drops are unknown: %v", s.dropsUnknown))
 	}
 	r.Warn = append(r.Warn, finding.CodeCleanUp.Warnings(s.cleanUp(ctx)...)...)
+	r.Warn = append(r.Warn, finding.CodeSpared.Warnings(s.target.Own().SparedTexts()...)...)
 	return r, err
 }

@@ -49,6 +49,7 @@ const (
 // Start starts a child process that in turn starts the server. It returns the server and the address and credentials
 // that clients need. If the user named an already running server, it starts nothing.
 func (o *otherSystem) Start(ctx context.Context, runner sut.Runner) (role.BrokerSide, *role.Access, error) {
+	o.tag = runner.Tag
 	if o.plan.External != nil {
 		return o.useOrUpgrade(ctx, runner)
 	}
@@ -85,6 +86,9 @@ func (o *otherSystem) adoptFacts(runner sut.Runner, a *role.Access, p *role.Prep
 	}
 	a.Prepared = p
 	o.Describe()
+	for _, warning := range p.Spared {
+		runner.Warn(finding.CodeSpared, "%s", warning)
+	}
 	for _, warning := range p.StillLeft {
 		runner.Warn(finding.CodeCleanUp, "%s", warning)
 	}
@@ -98,6 +102,7 @@ func (o *otherSystem) adoptFacts(runner sut.Runner, a *role.Access, p *role.Prep
 func (o *otherSystem) Serve(
 	ctx context.Context, doc *role.Doc, clock *clock.Clock, onExit func(error),
 ) (role.BrokerSide, *role.ReadyLine, error) {
+	o.tag = doc.Tag
 	server, err := startServerProcess(ctx, o, doc.Serve, doc.Broker, *doc.Access, onExit)
 	if err != nil {
 		return nil, nil, err
@@ -126,7 +131,7 @@ func (o *otherSystem) useExternalServer(ctx context.Context, runner sut.Runner) 
 	}
 	s := &runningServer{otherSystem: o, target: target}
 	if err := s.prepare(ctx); err != nil {
-		for _, warning := range s.cleanUp(ctx) {
+		for _, warning := range append(s.cleanUp(ctx), target.Own().SparedTexts()...) {
 			fmt.Fprintln(o.plan.Stderr, warning) // there may be no record to hold it
 		}
 		return nil, nil, err

@@ -11,6 +11,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"felix/internal/cli"
 	"felix/internal/felix/transport"
@@ -34,8 +35,11 @@ type path struct {
 
 	plan, nearPlan, farPlan *plan.Plan
 
-	farServer role.Side // nil before Start
+	farServer role.Side    // nil before Start
+	arrived   atomic.Int64 // deliveries of the load to the subscribers of this process
 }
+
+const farLabel = "far end: "
 
 // New returns the target of a plan that has a Path.
 func New(p *plan.Plan) (sut.Target, error) {
@@ -99,12 +103,12 @@ func (t *path) Start(ctx context.Context, runner sut.Runner) (role.BrokerSide, *
 		return near, a, err
 	}
 	if t.plan.Path.Server == nil {
-		same := *cmp.Or(t.plan.External, &plan.External{Addr: a.Addr})
+		same := *cmp.Or(t.plan.External, &plan.External{Addr: a.Addr, Started: true})
 		same.Stream, same.StreamNamed = t.plan.Path.Stream, true
 		t.farPlan.External, t.farPlan.Login = &same, a.Login
 	}
 	warn := runner.Warn
-	runner.Warn = func(code finding.Code, format string, args ...any) { warn(code, "far end: "+format, args...) }
+	runner.Warn = func(code finding.Code, format string, args ...any) { warn(code, farLabel+format, args...) }
 	if t.farServer, a.Far, err = t.far.Start(ctx, runner); err != nil {
 		return near, a, t.atFarEnd(err)
 	}

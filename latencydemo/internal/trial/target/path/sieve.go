@@ -20,6 +20,7 @@ type sieve struct {
 	probe       probe
 	intact      func(payload []byte) bool // see role.Access
 	strangers   *atomic.Int64
+	arrived     *atomic.Int64 // messages of the load
 }
 
 func changedError(format string, args ...any) error {
@@ -59,7 +60,10 @@ func (s *sieve) sort(payload []byte) ([]byte, error) {
 	switch ofLoad := err == nil && stamp.Tag == s.tag; {
 	case ofLoad && s.intact != nil && !s.intact(payload):
 		return nil, changedError("the path has changed a message, which arrived with %d bytes", len(payload))
-	case ofLoad, bytes.Equal(payload, driver.Misaddressed()):
+	case ofLoad:
+		s.arrived.Add(1)
+		return payload, nil
+	case bytes.Equal(payload, driver.Misaddressed()):
 		return payload, nil
 	case s.probe.isIn(payload):
 		return s.probe.markerOf(payload)

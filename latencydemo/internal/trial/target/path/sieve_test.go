@@ -22,7 +22,7 @@ const testTag, testStream, testSize = 0xa1b2c3d4, 3, 100
 
 func newSieve() *sieve {
 	return &sieve{
-		tag: testTag, stream: testStream, probe: newProbe(testTag, testStream, testSize), strangers: new(atomic.Int64),
+		tag: testTag, stream: testStream, probe: newProbe(testTag, testStream, testSize), arrived: new(atomic.Int64), strangers: new(atomic.Int64),
 		intact: func(payload []byte) bool { return len(payload) == testSize },
 	}
 }

@@ -57,7 +57,7 @@ func (s *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.Subs
 	}
 	sieved := &sieve{
 		Subscription: subscription, tag: *s.access.Far.Tag, stream: uint32(stream), probe: s.probeOf(stream),
-		intact: s.access.Intact, strangers: &s.strangers,
+		intact: s.access.Intact, strangers: &s.strangers, arrived: &s.path.arrived,
 	}
 	l := marker.NewListener(sieved, stream, s.access.Far.Addr, len(s.access.AllNodes().Publishers))
 	c := &s.path.plan.Case

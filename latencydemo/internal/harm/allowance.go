@@ -1,0 +1,140 @@
+package harm
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/record/finding"
+	"felix/internal/small/phrase"
+)
+
+// Publishers draw on an allowance, which each look renews. Polling alone would not do: a flood fills 10 MB between two polls.
+
+const (
+	lookEvery   = 2 * time.Second // for the writes of others
+	lookTimeout = 10 * time.Second
+)
+
+// Take reports whether n more messages may be published now. It never blocks. If it returns false, call Await.
+func (g *Guard) Take(n int64) bool {
+	taken := g.taken.Add(n)
+	if taken > g.allowed.Load() {
+		g.taken.Add(-n)
+		return false
+	}
+	if taken >= g.renewAt.Load() {
+		g.renewAt.Store(unlimited)
+		select {
+		case g.due <- struct{}{}:
+		default:
+		}
+	}
+	return true
+}
+
+// Settle notes that the server has answered for n messages or, without acks, that they are written.
+func (g *Guard) Settle(n int64) { g.settled.Add(n) }
+
+// Await is Take for a publisher that has been held back since the given time. It asks the servers again for a moment. If it
+// returns false, ctx is done or Err says why the load must end.
+func (g *Guard) Await(ctx context.Context, n int64, since time.Time) bool {
+	const pause = 2 * time.Millisecond
+	g.awaiting.Lock()
+	defer g.awaiting.Unlock()
+	for looks := 0; g.Err() == nil && ctx.Err() == nil; looks++ {
+		now := time.Now()
+		g.waited += min(now.Sub(since), now.Sub(g.waitedUntil)) // publishers that wait together count once
+		g.waitedUntil = now
+		switch {
+		case g.waited > g.patience():
+			g.stop()
+		case g.Take(n):
+			return true
+		default:
+			time.Sleep(time.Duration(looks) * pause)
+			g.look(ctx)
+		}
+	}
+	return false
+}
+
+// patience is how long the publishers may have waited in all. With more, the guard would set the figures of the run.
+func (g *Guard) patience() time.Duration {
+	const hiccup, shareOfRun = 250 * time.Millisecond, 100
+	return hiccup + time.Since(g.began)/shareOfRun
+}
+
+// Err returns a *cli.UsageError once the guard has stopped the load, and otherwise nil.
+func (g *Guard) Err() error {
+	if err := g.stopped.Load(); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (g *Guard) stop() {
+	g.looking.Lock()
+	defer g.looking.Unlock()
+	p := g.tightest
+	why := fmt.Sprintf("before it could %s: %s has %s left", p.threat(), p.Name, p.amount(float64(p.Free)))
+	switch {
+	case p.harmed():
+		why = "because " + p.Name + " was full"
+	case p.err != nil:
+		why = fmt.Sprintf("because the server no longer told how full %s is: %v", p.Name, p.err)
+	}
+	g.allowed.Store(0)
+	g.stopped.Store(&cli.UsageError{
+		Err:  finding.CodeNoRoom.Errorf("no-room: %sthe load was stopped after %s, %s", p.Label, phrase.Count(g.taken.Load(), "message"), why),
+		Hint: p.hint(phrase.Either(p.Frees, "give a --rate that all readers can follow", "publish less, with --warmup and --total")),
+	})
+}
+
+func (g *Guard) watch(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-g.due:
+		case <-time.After(lookEvery):
+		}
+		g.look(ctx)
+	}
+}
+
+// look asks every site, and sets the allowance. A site that does not answer keeps what it has allowed before.
+func (g *Guard) look(ctx context.Context) {
+	g.looking.Lock()
+	defer g.looking.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	allowed := int64(unlimited)
+	for _, s := range g.sites {
+		s.look(ctx, g.settled.Load())
+		for _, r := range s.rooms {
+			if most := g.allowanceIn(place{s, r}); most < allowed {
+				allowed, g.tightest = most, place{s, r}
+			}
+		}
+	}
+	if g.Err() == nil {
+		const renewAfter = 4 // a quarter, so that the answer comes before the rest is used up
+		taken := g.taken.Load()
+		g.allowed.Store(allowed)
+		g.renewAt.Store(taken + (allowed-taken)/renewAfter)
+	}
+}
+
+func (g *Guard) allowanceIn(p place) int64 {
+	switch {
+	case p.harmed():
+		return 0
+	case !p.limitsLoad():
+		return unlimited
+	case g.load.Unconfirmed:
+		return p.allowance(p.counted(p.Age + socketTime))
+	}
+	return p.allowance(p.counted(p.Age))
+}

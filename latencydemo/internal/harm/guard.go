@@ -1,0 +1,132 @@
+package harm
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/record/finding"
+	"felix/internal/small/phrase"
+	"felix/latencydemo/driver"
+)
+
+// Guard watches the servers of one trial. Call Admit before anything is published, Take and Settle for each batch, and Close at
+// the end.
+type Guard struct {
+	load  Load
+	began time.Time
+
+	// These count messages.
+	taken   atomic.Int64
+	settled atomic.Int64
+	allowed atomic.Int64 // the limit of taken
+	renewAt atomic.Int64 // the value of taken that calls for another look
+
+	due          chan struct{} // asks for that look
+	stopWatching context.CancelFunc
+	watching     sync.WaitGroup
+	stopped      atomic.Pointer[cli.UsageError] // why the load must end
+
+	awaiting    sync.Mutex // held during Await
+	waited      time.Duration
+	waitedUntil time.Time
+
+	looking  sync.Mutex // held during a look
+	sites    []*site
+	tightest place // the room that has set allowed
+}
+
+type place struct {
+	*site
+	*room
+}
+
+// NewGuard takes a first look at the sites, and goes on watching them. ctx limits only that look.
+func NewGuard(ctx context.Context, load Load, sites ...Site) *Guard {
+	g := &Guard{load: load, began: time.Now(), due: make(chan struct{}, 1)}
+	for _, s := range sites {
+		g.sites = append(g.sites, &site{Site: s, byKey: map[roomKey]*room{}})
+	}
+	g.look(ctx)
+	ctx, g.stopWatching = context.WithCancel(context.WithoutCancel(ctx))
+	g.watching.Go(func() { g.watch(ctx) })
+	return g
+}
+
+// Admit returns a *cli.UsageError if the load cannot fit. Otherwise it returns what the user should know before the load.
+func (g *Guard) Admit() (notices finding.Findings, err error) {
+	g.looking.Lock()
+	defer g.looking.Unlock()
+	for _, s := range g.sites {
+		var retiring []string
+		for _, r := range s.rooms {
+			if r.limitsLoad() && r.need(g.load) > float64(r.usable) {
+				return nil, g.refusal(place{s, r})
+			}
+			if r.WhenFull == driver.DropsRead {
+				retiring = append(retiring, r.Name)
+			}
+		}
+		if len(retiring) > 0 {
+			notices = append(notices, finding.CodeRetention.Warning(
+				"%sold messages that everybody has read will go if the load fills %s", s.Label, firstFew(retiring)))
+		}
+		notices = append(notices, s.notRuledOut()...)
+	}
+	return notices, nil
+}
+
+func firstFew(names []string) string { return phrase.List(phrase.FirstFew(names, 3)) }
+
+func (g *Guard) refusal(p place) error {
+	smaller := "make room, or use fewer clients"
+	if fit := p.messagesIn(p.usable - int64(g.load.Conns)*p.PerConn); p.Frees && fit > 0 {
+		smaller = fmt.Sprintf("keep --backlog and --batch below %s", phrase.Count(fit, "message"))
+	} else if fit > 0 {
+		smaller = fmt.Sprintf("publish fewer than %s, as with --warmup %d --total %d", phrase.Count(fit, "message"), fit/10, max(1, fit/2))
+	}
+	return &cli.UsageError{
+		Err: finding.CodeNoRoom.Errorf("%sthe load would %s: it needs at least %s, and %s can spare %s",
+			p.Label, p.threat(), p.amount(p.need(g.load)), p.Name, p.amount(float64(p.usable))),
+		Hint: p.hint(smaller),
+	}
+}
+
+func (s *site) notRuledOut() (found finding.Findings) {
+	for _, doubt := range s.doubts {
+		found = append(found, finding.CodeNotRuledOut.Warning("%sthe bench cannot rule out that %s", s.Label, doubt))
+	}
+	if s.err != nil {
+		found = append(found, finding.CodeNotRuledOut.Warning(
+			"%sthe bench cannot rule out that the load harms others, because the server did not tell its room: %v", s.Label, s.err))
+	}
+	return found
+}
+
+// Close takes a last look, and returns what the servers have counted since the first.
+func (g *Guard) Close(ctx context.Context) (found finding.Findings) {
+	g.stopWatching()
+	g.watching.Wait()
+	g.look(ctx)
+	for _, s := range g.sites {
+		s.Survey.Close()
+		for _, r := range s.rooms {
+			switch {
+			case r.harmed():
+				found = append(found, finding.CodeHarmed.Reason("harmed: %s%s", s.Label, r.harm()).Counting(r.Overflowed, 0))
+			case r.Overflowed > 0:
+				found = append(found, finding.CodeRetention.Warning("%s%s that everybody had read went during the run: %s",
+					s.Label, phrase.Count(r.Overflowed, "old message"), r.Name).Counting(r.Overflowed, 0))
+			}
+		}
+		found = append(found, s.notRuledOut()...)
+	}
+	if g.waited >= time.Millisecond && g.Err() == nil {
+		found = append(found, finding.CodeNoRoom.Warning(
+			"room was so short that the bench held its publishers back for %s in all", phrase.Duration(int64(g.waited))))
+	}
+	return found
+}

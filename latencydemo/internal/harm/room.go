@@ -1,0 +1,124 @@
+// Package harm keeps a load from destroying what the other users of a server need. Drivers report the rooms of a server, and this
+// package alone decides: it refuses a load that cannot fit, stops one before a room is full, and reports what the server has counted
+// all the same. What may be deleted is decided in package remains.
+package harm
+
+import (
+	"fmt"
+	"math"
+
+	"felix/internal/small/phrase"
+	"felix/latencydemo/driver"
+)
+
+// Load is what a trial is known to ask of a server. Only a load that is sure not to fit is refused, so these are lower bounds.
+type Load struct {
+	Messages int64 // in all
+	AtOnce   int64 // that wait in the server although the readers keep up, as a backlog does
+	Conns    int
+	// Unconfirmed is true if neither acks nor deliveries hold the publishers back, so that a written message may still be in a socket.
+	Unconfirmed bool
+}
+
+// room is a driver.Room over the time of a trial.
+type room struct {
+	driver.Room // at the latest look
+
+	// Fixed at the first look.
+	reserve int64 // the part of Free that is left to others
+	usable  int64 // the rest
+}
+
+func newRoom(first driver.Room) *room {
+	const shareOfFree = 10
+	reserve := max(0, first.Free/shareOfFree)
+	if first.Lasting {
+		const shareOfSize, leastShareOfSize, largestFloor = 20, 100, 64 << 20
+		toLiveOn := min(first.Size/shareOfSize, first.Free/2)
+		floor := min(first.Size/leastShareOfSize, largestFloor) // or a series of runs would fill the room by ever smaller steps
+		reserve = max(reserve, toLiveOn, floor)
+	}
+	return &room{Room: first, reserve: reserve, usable: max(0, first.Free-reserve)}
+}
+
+// limitsLoad reports whether the load could fill r, and must not.
+func (r *room) limitsLoad() bool {
+	bounded := r.AtMost > 0 && r.AtMost <= r.usable && r.Free >= r.reserve
+	return r.WhenFull != driver.DropsRead && !bounded && (r.PerMessage > 0 || r.PerConn > 0)
+}
+
+// need returns the least that a load takes of r.
+func (r *room) need(l Load) float64 {
+	messages := max(l.Messages, l.AtOnce)
+	if r.Frees {
+		messages = l.AtOnce
+	}
+	return float64(messages)*r.PerMessage + float64(l.Conns)*float64(r.PerConn)
+}
+
+// unlimited is more messages than any run has, and leaves room for sums.
+const unlimited = math.MaxInt64 / 4
+
+// messagesIn returns how many messages fit into an amount of r.
+func (r *room) messagesIn(amount int64) int64 {
+	if amount <= 0 {
+		return 0
+	}
+	return int64(min(float64(amount)/r.PerMessage, unlimited))
+}
+
+// allowance returns how many messages may be published in all, if Free includes the first counted of them. It hands out only half
+// of what is left, so that neither a wrong PerMessage nor the writes of others fill the room before the next look.
+func (r *room) allowance(counted int64) int64 {
+	most := counted + (r.messagesIn(r.Free-r.reserve)+1)/2
+	if !r.Frees { // this bound holds however late the messages arrive
+		most = min(most, r.messagesIn(r.usable))
+	}
+	return most
+}
+
+// amount formats n in the unit of r.
+func (r *room) amount(n float64) string {
+	const kB, mB, gB = 1e3, 1e6, 1e9
+	switch n = max(0, n); {
+	case r.Unit == driver.InMessages:
+		return phrase.Count(int64(math.Ceil(n)), "message")
+	case n < mB:
+		return fmt.Sprintf("%.0f kB", n/kB)
+	case n < gB:
+		return fmt.Sprintf("%.1f MB", n/mB)
+	}
+	return fmt.Sprintf("%.1f GB", n/gB)
+}
+
+// threat completes "the load would".
+func (r *room) threat() string {
+	switch r.WhenFull {
+	case driver.EvictsKeys:
+		return "evict the keys of others"
+	case driver.DropsUnread:
+		return "push out messages that somebody has yet to read"
+	}
+	return "leave no room for the writes of others"
+}
+
+// harm says what has happened in a room that has overflowed. The counters do not tell whose writes were the cause.
+func (r *room) harm() string {
+	switch r.WhenFull {
+	case driver.EvictsKeys:
+		return fmt.Sprintf("the server evicted %s during the run, because %s was full", phrase.Count(r.Overflowed, "key"), r.Name)
+	case driver.DropsUnread:
+		return fmt.Sprintf("the server dropped %s of others during the run: %s", phrase.Count(r.Overflowed, "unread message"), r.Name)
+	}
+	return fmt.Sprintf("the writes of others may have failed during the run, because %s was full", r.Name)
+}
+
+func (r *room) harmed() bool { return r.Overflowed > 0 && r.WhenFull != driver.DropsRead }
+
+// hint names the ways in which a load can fit.
+func (r *room) hint(smaller string) string {
+	if r.Hint == "" {
+		return smaller
+	}
+	return smaller + "; or " + r.Hint
+}

@@ -1,0 +1,123 @@
+package harm
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"felix/latencydemo/driver"
+)
+
+// Site is a server that a load reaches.
+type Site struct {
+	Survey driver.Survey
+	Label  string // begins all that is said about it, as "far end: "; may be ""
+	// Reached returns how many messages are known to have got there. If it is nil, those are the ones that are settled.
+	Reached func() int64
+}
+
+// site is a Site with what its looks have shown.
+type site struct {
+	Site
+	rooms   []*room // in the order in which they were first told
+	byKey   map[roomKey]*room
+	doubts  []string
+	err     error    // of the latest look
+	history []moment // of the recent looks that have succeeded, the latest last
+}
+
+type roomKey struct {
+	name     string
+	whenFull driver.Overflow
+}
+
+// moment says how many messages had reached a site when a look began.
+type moment struct {
+	at      time.Time
+	reached int64
+}
+
+// socketTime is how long a written message may wait in the buffers of a server that still answers.
+const socketTime = 100 * time.Millisecond
+
+func (s *site) look(ctx context.Context, settled int64) {
+	now := moment{time.Now(), settled}
+	if s.Reached != nil {
+		now.reached = min(settled, s.Reached())
+	}
+	var seen driver.Look
+	if seen, s.err = s.Survey.Look(ctx); s.err != nil {
+		return
+	}
+	var oldest time.Duration
+	for _, told := range seen.Rooms {
+		oldest = max(oldest, told.Age)
+		key := roomKey{told.Name, told.WhenFull}
+		if known := s.byKey[key]; known != nil {
+			told.Overflowed = max(told.Overflowed, known.Overflowed) // a restart resets the counters
+			known.Room = told
+			continue
+		}
+		s.byKey[key] = newRoom(told)
+		s.rooms = append(s.rooms, s.byKey[key])
+	}
+	for _, doubt := range seen.Doubts {
+		if !slices.Contains(s.doubts, doubt) {
+			s.doubts = append(s.doubts, doubt)
+		}
+	}
+	s.history = append(s.history, now)
+	for len(s.history) > 1 && now.at.Sub(s.history[1].at) > oldest+socketTime {
+		s.history = s.history[1:]
+	}
+}
+
+// counted returns how many messages a figure of the latest look is sure to include, if it has the given age.
+func (s *site) counted(age time.Duration) int64 {
+	for _, m := range slices.Backward(s.history) {
+		if s.history[len(s.history)-1].at.Sub(m.at) >= age {
+			return m.reached
+		}
+	}
+	return 0
+}
+
+// Together returns the survey of both ends of a path on one server, where a message may take the same room twice.
+func Together(near, far driver.Survey) driver.Survey { return bothEnds{near, far} }
+
+type bothEnds struct{ near, far driver.Survey }
+
+func (b bothEnds) Look(ctx context.Context) (driver.Look, error) {
+	near, err := b.near.Look(ctx)
+	if err != nil {
+		return near, err
+	}
+	far, err := b.far.Look(ctx)
+	all := driver.Look{Rooms: slices.Clone(near.Rooms), Doubts: slices.Concat(near.Doubts, far.Doubts)}
+	for _, r := range far.Rooms {
+		i := slices.IndexFunc(near.Rooms, func(n driver.Room) bool { return n.Name == r.Name && n.WhenFull == r.WhenFull })
+		if i < 0 {
+			all.Rooms = append(all.Rooms, r)
+			continue
+		}
+		shared := &all.Rooms[i]
+		shared.Free = min(shared.Free, r.Free)
+		if ofOneStream := r.WhenFull == driver.DropsUnread || r.WhenFull == driver.DropsRead; ofOneStream { // as a mirror, which both ends know
+			shared.PerMessage = max(shared.PerMessage, r.PerMessage)
+		} else {
+			shared.PerMessage += r.PerMessage
+		}
+		shared.Frees, shared.Lasting = shared.Frees || r.Frees, shared.Lasting || r.Lasting // the looks show what really comes back
+		if bounded := shared.AtMost > 0 && r.AtMost > 0; bounded {
+			shared.AtMost += r.AtMost
+		} else {
+			shared.AtMost = 0
+		}
+	}
+	return all, err
+}
+
+func (b bothEnds) Close() {
+	b.near.Close()
+	b.far.Close()
+}

@@ -1,0 +1,28 @@
+package sut
+
+import (
+	"context"
+
+	"felix/latencydemo/internal/harm"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// Inhabited is a Target whose servers may have other users.
+type Inhabited interface {
+	// Sites begins a survey of each server that is in use and can tell its room. The caller must close them.
+	Sites(ctx context.Context, a *role.Access) ([]harm.Site, error)
+}
+
+// NewGuard returns the guard for the load of p, or nil if t has nothing to guard.
+func NewGuard(ctx context.Context, p *plan.Plan, t Target, a *role.Access) (*harm.Guard, error) {
+	inhabited, ok := t.(Inhabited)
+	if !ok {
+		return nil, nil
+	}
+	sites, err := inhabited.Sites(ctx, a)
+	if len(sites) == 0 {
+		return nil, err
+	}
+	return harm.NewGuard(ctx, p.LeastLoad(), sites...), nil
+}

@@ -1,0 +1,234 @@
+package redis_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/redis/go-redis/v9"
+
+	"felix/internal/plan/levels"
+	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
+	"felix/internal/testkit/racetest"
+	"felix/latencydemo/driver"
+	"felix/latencydemo/driver/drivertest"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/trialtest"
+	"felix/latencydemo/systems/internal/systemtest"
+)
+
+// inhabit starts a server of which about 9 MB are free. Its stream orders has an entry that is pending, and one that is unread.
+func inhabit(t *testing.T, policy string) (*driver.Server, *redis.Client, drivertest.Inhabited) {
+	s := startRedis(t, "maxmemory 64mb\nmaxmemory-policy "+policy)
+	admin, value := redisAdmin(t, s), strings.Repeat("x", 10_000)
+	_, err := admin.Pipelined(t.Context(), func(p redis.Pipeliner) error {
+		for i := range 5500 {
+			p.Set(t.Context(), fmt.Sprint("key", i), value, 0)
+		}
+		return nil
+	})
+	must(t, err)
+	addOrders(t, admin)
+	must(t, admin.XReadGroup(t.Context(), &redis.XReadGroupArgs{Group: "billing", Consumer: "a", Streams: []string{"orders", ">"}}).Err())
+	must(t, addEntry(t.Context(), admin, "orders"))
+	return s, admin, drivertest.Inhabited{
+		Addr: s.Addr, Existing: "orders", TooMany: 20_000,
+		Write: func(ctx context.Context) error { return addEntry(ctx, admin, "orders") },
+		Take: func(t *testing.T) []string {
+			all := admin.Keys(t.Context(), "*").Val()
+			for _, g := range admin.XInfoGroups(t.Context(), "orders").Val() {
+				all = append(all, fmt.Sprint(g.Name, " at ", g.LastDeliveredID, " with ", g.Pending))
+			}
+			return append(all, fmt.Sprint(admin.XRangeN(t.Context(), "orders", "-", "+", 2).Val()))
+		},
+	}
+}
+
+func addEntry(ctx context.Context, c *redis.Client, stream string) error {
+	return c.XAdd(ctx, &redis.XAddArgs{Stream: stream, Values: []string{"item", "rice"}}).Err()
+}
+
+func TestStreamsHarmNothing(t *testing.T) {
+	racetest.Heavy(t)
+	racetest.Slow(t)
+	t.Parallel()
+	_, _, in := inhabit(t, "allkeys-lru")
+	drivertest.HarmsNothing(t, "redis-streams", in)
+}
+
+func TestStreamsHarmNothingWithoutEviction(t *testing.T) {
+	racetest.Only(t, racetest.Inhabited)
+	s, admin, in := inhabit(t, "noeviction")
+	write := func(t *testing.T, stream string) { must(t, addEntry(t.Context(), admin, stream)) }
+	remove := func(t *testing.T, stream string) {
+		if admin.Del(t.Context(), stream).Val() != 1 {
+			t.Errorf("%s is gone", stream)
+		}
+	}
+	systemtest.Inhabited{
+		Inhabited: in, Flags: []string{"--system", "redis-streams", "--broker", "redis://" + s.Addr}, Delete: remove,
+		Published: func(t *testing.T, stream string) bool { return admin.XLen(t.Context(), stream).Val() > 2 },
+		Uses: map[string]func(*testing.T, string){
+			"replaced": func(t *testing.T, stream string) { remove(t, stream); write(t, stream) },
+			"a string": func(t *testing.T, stream string) { must(t, admin.Set(t.Context(), stream, "1", 0).Err()) },
+			"written":  write,
+			"read": func(t *testing.T, stream string) {
+				must(t, admin.XGroupCreate(t.Context(), stream, "audit", "0").Err())
+			},
+		},
+	}.CommandsHarmNothing(t)
+	drivertest.HarmsNothing(t, "redis-streams", in)
+}
+
+// Each of these loads evicted keys, most of them through something else than stored entries.
+func TestLoadKeepsWithinWhatIsFree(t *testing.T) {
+	racetest.Heavy(t)
+	racetest.Slow(t)
+	t.Parallel()
+	s, _, in := inhabit(t, "allkeys-lru")
+	const complete, refused, stopped = "complete", "refused", "stopped"
+	longStall := levels.Stalls{{For: 5 * time.Second}}
+	for _, tt := range []struct {
+		name, stream string
+		c            workload.Case
+		total        int64
+		want         string
+	}{
+		{"trimmed", "", workload.Case{Payload: 4096, Load: workload.LoadSaturate, Lead: 64 << 10}, 4000, complete},
+		{"trimmed under a name", "new", workload.Case{Payload: 4096, Load: workload.LoadSaturate, Lead: 4096}, 3000, complete},
+		{"the user's stream", "orders", workload.Case{Payload: 4096, Rate: 2000}, 4000, refused},
+		{"replies to many readers", "", workload.Case{Payload: 20_000, Fanout: 20, Backlog: 2e6}, 0, complete},
+		{"connections", "", workload.Case{Fanout: 500}, 100, refused},
+		{"output buffers", "", workload.Case{System: workload.SystemRedis, Payload: 100_000, Rate: 1000, Stall: longStall, Overload: true}, 1000, stopped},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			in.Outlives(t, func() {
+				r, err := tryStreams(t, s, tt.c, func(spec *plan.Spec) {
+					if spec.Sizes.Total = tt.total; tt.stream != "" {
+						systemtest.WithStream(tt.stream)(spec)
+					}
+					if tt.c.System == workload.SystemRedis {
+						spec.Case.System = tt.c.System
+					}
+				})
+				got := complete
+				switch {
+				case finding.CodeOf(err) == finding.CodeNoRoom:
+					got = refused
+				case err != nil:
+					t.Fatal(err)
+				case !r.Valid && r.MainFinding().Code == finding.CodeNoRoom:
+					got = stopped
+				default:
+					trialtest.MustBeComplete(t, r)
+				}
+				if diff := cmp.Diff(tt.want, got); diff != "" {
+					t.Errorf("%v (-want +got):\n%s", err, diff)
+				}
+			})
+		})
+	}
+}
+
+// meanwhile lets somebody else act once while a trial measures.
+func meanwhile(act func()) func(*plan.Spec) {
+	once := sync.OnceFunc(act)
+	return func(spec *plan.Spec) {
+		spec.Progress = func(p plan.Progress) {
+			if p.Phase == plan.PhaseMeasure {
+				once()
+			}
+		}
+	}
+}
+
+func TestHarmIsTheFirstReason(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	for name, harm := range map[string]func(context.Context, *redis.Client) (lost int64){
+		"evicted": func(ctx context.Context, c *redis.Client) int64 {
+			c.Set(ctx, "cached", strings.Repeat("x", 6<<20), time.Hour)
+			c.ConfigSet(ctx, "maxmemory", "6mb")
+			return 1
+		},
+		"trimmed unread": func(ctx context.Context, c *redis.Client) int64 {
+			return c.XTrimMinID(ctx, "orders", c.XRangeN(ctx, "orders", "-", "+", 2).Val()[1].ID).Val()
+		},
+	} {
+		s := startRedis(t, "maxmemory 64mb\nmaxmemory-policy volatile-lru")
+		admin, want := redisAdmin(t, s), finding.Finding{Code: finding.CodeHarmed}
+		addOrders(t, admin)
+		r := runStreams(t, s, workload.Case{Rate: 500}, systemtest.WithStream("orders"), meanwhile(func() { want.Counts.N = harm(t.Context(), admin) }))
+		first := append(r.Findings.Reasons(), finding.Finding{})[0]
+		if diff := cmp.Diff(want, finding.Finding{Code: first.Code, Counts: first.Counts}); diff != "" {
+			t.Errorf("%s: reasons %q (-want +got):\n%s", name, r.Reasons, diff)
+		}
+	}
+}
+
+// The run has created the stream, and would trim and then delete it.
+func TestEntryOfOthersKeepsANewStream(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	s := startRedis(t, "maxmemory 16mb")
+	admin := redisAdmin(t, s)
+	r := runStreams(t, s, workload.Case{Payload: 16_000, Rate: 500}, systemtest.WithStream("new"),
+		meanwhile(func() { must(t, addEntry(t.Context(), admin, "new")) }))
+	var theirs int
+	for _, entry := range admin.XRange(t.Context(), "new", "-", "+").Val() {
+		if entry.Values["item"] != nil {
+			theirs++
+		}
+	}
+	got := fmt.Sprint(theirs, admin.XInfoGroups(t.Context(), "new").Val(), r.Findings.First(finding.CodeSpared))
+	if diff := cmp.Diff("1 [] stream new stays on the server: it has entries of others", got); diff != "" {
+		t.Errorf("their entries, groups and warning (-want +got):\n%s", diff)
+	}
+}
+
+// The middle may wait on either key, or write real messages to the far one.
+func TestEndsOfAPathStay(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	s := startRedis(t, "")
+	admin, middle := redisAdmin(t, s), redisAdmin(t, s)
+	var relay sync.WaitGroup
+	defer relay.Wait()
+	defer middle.Close()
+	relay.Go(func() {
+		for last := "0"; ; {
+			read, err := middle.XRead(t.Context(), &redis.XReadArgs{Streams: []string{"in", last}}).Result()
+			if err != nil {
+				return
+			}
+			for _, entry := range read[0].Messages {
+				middle.XAdd(t.Context(), &redis.XAddArgs{Stream: "out", Values: entry.Values})
+				last = entry.ID
+			}
+		}
+	})
+	r := runStreams(t, s, workload.Case{}, systemtest.WithStream("in"), func(spec *plan.Spec) { spec.Path = &plan.Path{Stream: "out"} })
+	trialtest.MustBeComplete(t, r)
+	for _, end := range []string{"in", "out"} {
+		groups, err := admin.XInfoGroups(t.Context(), end).Result()
+		if named := strings.Contains(strings.Join(r.Warnings, "\n"), "stream "+end+" stays"); err != nil || len(groups) > 0 || !named {
+			t.Errorf("%s: %v, groups %v, warnings %q", end, err, groups, r.Warnings)
+		}
+	}
+}
+
+func TestMissingRightIsSaidBeforeTheLoad(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	var said strings.Builder
+	r := runStreams(t, startRedis(t, "user bench on >pw ~* +@all -info"), workload.Case{}, asBench, func(spec *plan.Spec) { spec.Stderr = &said })
+	trialtest.MustBeComplete(t, r)
+	if diff := cmp.Diff("latencydemo: note: "+r.Findings.First(finding.CodeNotRuledOut).Text+"\n", said.String()); diff != "" {
+		t.Errorf("(-record +stderr):\n%s", diff)
+	}
+}

@@ -1,0 +1,155 @@
+package redis
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/redis/go-redis/v9"
+
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/disk"
+)
+
+// entryBytes returns about how much memory an entry takes. Small entries share blocks of 4 KiB. A large one has a block of its own,
+// which the allocator rounds up by as much as a quarter.
+func entryBytes(c *driver.Case) float64 {
+	const overhead, smallEntry, rounding = 32, 512, 1.25
+	bytes := float64(c.MessageBytes() + overhead)
+	if c.LargestMessage() > smallEntry {
+		return bytes * rounding
+	}
+	return bytes
+}
+
+// prefetchWithin returns how many entries each subscriber may read at once, so that all replies together take a small part of what
+// is free. The server builds each reply in its memory, and notes each entry as pending.
+func prefetchWithin(c *driver.Case, free int64) int64 {
+	const shareOfFree, pendingBytes = 8, 192
+	return free / shareOfFree / int64(max(1, c.Subscribers())*(c.LargestMessage()+pendingBytes))
+}
+
+// Survey implements driver.Surveyor.
+func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Survey, error) {
+	o, err := parseStreamsOptions(t)
+	if err != nil {
+		return nil, err
+	}
+	users, err := usersStreams(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	load := memoryLoad(t, o, users)
+	var fileDir string
+	if t.Set[setAppendOnly] == "yes" && s.Pid != 0 {
+		fileDir = disk.DirOfOpenFile(s.Pid, ".aof")
+	}
+	more := func(ctx context.Context, c *redis.Client, look *driver.Look) error {
+		if t.Set[setAppendOnly] == "yes" {
+			addFileRoom(look, &t.Case, fileDir)
+		}
+		for _, u := range users {
+			if err := u.addRoom(ctx, c, s, look); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return &survey{server: s, dial: dialDatabase, load: load, payload: entryBytes(&t.Case), more: more}, nil
+}
+
+// memoryLoad returns how the trial takes the server's memory.
+func memoryLoad(t *driver.Trial, o streamsOptions, users []usersStream) driver.Room {
+	c, copies := &t.Case, 1
+	if c.Reply {
+		copies += c.Fanout
+	}
+	if free := freeBytesOf(t); free > 0 && o.prefetch > prefetchWithin(c, free) {
+		copies += c.Fanout
+	}
+	load := driver.Room{
+		PerMessage: entryBytes(c) * float64(copies), Hint: moreMemoryHint,
+		Frees: (o.kept > 0 || o.maxLen > 0) && t.End != driver.FarEnd, Lasting: len(users) > 0 || t.End != driver.BothEnds,
+	}
+	if len(users) > 0 {
+		load.Frees = slices.ContainsFunc(users, func(u usersStream) bool { return u.gone > 0 }) // its owners trim it
+		if t.End == driver.BothEnds {
+			load.Hint = "leave --stream out, so that the bench can trim a stream of its own"
+		}
+	}
+	return load
+}
+
+// addFileRoom adds the disk of the append-only file, which the server shrinks from time to time. dir is "" if it is unknown.
+func addFileRoom(look *driver.Look, c *driver.Case, dir string) {
+	size, free, known := disk.Space(dir)
+	if !known {
+		look.Doubts = append(look.Doubts, "the append-only file fills the server's disk, because Redis does not tell how much is free")
+		return
+	}
+	const commandBytes, deliveryBytes = 100, 400 // the file also gets an XCLAIM and an XACK for each delivery
+	look.Rooms = append(look.Rooms, driver.Room{
+		Name: "the disk of the append-only file", Size: size, Free: free, Frees: true,
+		PerMessage: float64(c.MessageBytes() + commandBytes + c.Fanout*deliveryBytes), Hint: "make room on that disk",
+	})
+}
+
+// usersStream is a stream of the user's, as it was before the load.
+type usersStream struct {
+	key    string
+	end    streamEnd
+	gone   int64 // entries that had been trimmed
+	unread bool  // a group of others had entries to read or to acknowledge
+}
+
+func usersStreams(ctx context.Context, s *driver.Server) (users []usersStream, err error) {
+	within := s.Own().Of(kindGroups)
+	if len(within) == 0 {
+		return nil, nil
+	}
+	err = inDatabase(ctx, s, func(c *redis.Client) error {
+		for _, o := range within {
+			info, err := c.XInfoStream(ctx, o.Within).Result()
+			if err != nil {
+				return keyError("look up", o.Within, err)
+			}
+			u := usersStream{key: o.Within, end: endOf(info), gone: max(0, info.EntriesAdded-info.Length)}
+			groups, err := groupsOfOthers(ctx, c, s, u.key)
+			u.unread = err != nil || slices.ContainsFunc(groups, func(g redis.XInfoGroup) bool {
+				return g.Pending > 0 || parseID(g.LastDeliveredID).compare(u.end.last) < 0
+			})
+			users = append(users, u)
+		}
+		return nil
+	})
+	return users, err
+}
+
+// addRoom counts the entries that were trimmed before a group of others had read them. The limit of a stream is an argument of its
+// writers' commands, so the server cannot tell it.
+func (u usersStream) addRoom(ctx context.Context, c *redis.Client, s *driver.Server, look *driver.Look) error {
+	if !u.unread && u.gone == 0 {
+		return nil
+	}
+	look.Doubts = append(look.Doubts, fmt.Sprintf(
+		"a MAXLEN of your writers trims unread entries of %s once the load has lengthened it, because only they know that limit", u.key))
+	info, err := c.XInfoStream(ctx, u.key).Result()
+	var groups []redis.XInfoGroup
+	if err == nil {
+		groups, err = groupsOfOthers(ctx, c, s, u.key)
+	}
+	if isRefusal(err) { // the doubt stands
+		return nil
+	} else if err != nil {
+		return err
+	}
+	r := driver.Room{Name: "the stream " + u.key, WhenFull: driver.DropsUnread, Unit: driver.InMessages}
+	goneOfOld := min(info.EntriesAdded-info.Length, u.end.added)
+	for _, g := range groups {
+		if read := parseID(g.LastDeliveredID); read.compare(u.end.last) < 0 && read.compare(parseID(info.FirstEntry.ID)) < 0 {
+			r.Overflowed = max(r.Overflowed, goneOfOld-max(g.EntriesRead, u.gone))
+		}
+	}
+	look.Rooms = append(look.Rooms, r)
+	return nil
+}

@@ -11,6 +11,7 @@ import (
 	"felix/internal/machine/baton"
 	"felix/internal/machine/host"
 	"felix/internal/machine/noise"
+	"felix/internal/machine/serverset"
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -104,17 +105,27 @@ func (s *Session) runTogether(trials []Trial) ([]endedTrial, error) {
 
 	// Measure the load of other programs here, because each trial would count its siblings as noise.
 	watch := noise.StartNoise()
-	ownCPUBeforeNs := host.FamilyCPUNs()
+	ownCPUBeforeNs, engineBeforeNs := host.FamilyCPUNs(), serverset.EngineCPUNs()
 	ended, err := s.runInTurns(trials)
 	totalLoad := watch.Stop()
 	ownCPUNs := host.FamilyCPUNs() - ownCPUBeforeNs
 	if err != nil {
 		return nil, err
 	}
+	startedContainers := false
 	for i := range ended {
-		if t := &ended[i]; t.Record != nil && (t.Arm.Target.Running() || s.kept[t.Arm] != nil) {
+		t := &ended[i]
+		switch outlives := t.Arm.Target.Running() || s.kept[t.Arm] != nil; {
+		case t.Record == nil:
+		case t.Record.ServerSet != nil:
+			ownCPUNs += t.Record.ServerSet.DetachedCPUNs
+			startedContainers = startedContainers || !outlives && len(t.Record.ServerSet.Containers) > 0
+		case outlives:
 			ownCPUNs += serverCPUNs(t.Record) // it is no child that has ended
 		}
+	}
+	if startedContainers {
+		ownCPUNs += max(0, serverset.EngineCPUNs()-engineBeforeNs)
 	}
 	noise := totalLoad.OnAllowedCPUs().Without(ownCPUNs)
 	for i := range ended {

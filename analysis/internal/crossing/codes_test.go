@@ -8,6 +8,7 @@ import (
 // states here what that does to every exit code.
 var classes = map[finding.Code]class{
 	finding.CodeNoStart:            fault,
+	finding.CodeOutOfMemory:        fault,
 	finding.CodeCrash:              fault,
 	finding.CodeCrashAtEnd:         fault,
 	finding.CodeHang:               fault,
@@ -116,6 +117,8 @@ var classes = map[finding.Code]class{
 	finding.CodeSocketSetting:      harmless,
 	finding.CodeNetwork:            harmless,
 	finding.CodeServerSetting:      harmless,
+	finding.CodeServerThrottled:    harmless,
+	finding.CodeContainerProxy:     harmless,
 	finding.CodeNagle:              harmless,
 	finding.CodeLateSubscription:   harmless,
 	finding.CodeMayDrop:            harmless,

@@ -36,9 +36,6 @@ func WeighSearch(c *store.Capacity, trials []*runrecord.Record, kept func(*runre
 
 	found := optional.OrZero(c.MsgsPerSec)
 	upToFound := where(trials, func(r *runrecord.Record) bool { return r.Case.Rate <= found })
-	if c.Provisos = proviso.Of(upToFound...).Brief(); found == 0 {
-		c.Provisos = proviso.Of(trials...).Brief()
-	}
 	within := evidence.OfAll(upToFound)
 	c.Allowed, c.Warnings = within.Allowed(), within.Warnings()
 	objective := &Limit{Metric: c.Metric, Bound: float64(c.LatencyLimitNs)}
@@ -47,6 +44,15 @@ func WeighSearch(c *store.Capacity, trials []*runrecord.Record, kept func(*runre
 	})
 	missed := where(trials, func(r *runrecord.Record) bool { return r.Case.Rate >= found && !r.Interrupted && !kept(r) })
 	c.AtLeast = c.AtLeast || found > 0 && endedByBench(objective, missed)
+
+	provisos := proviso.Of(upToFound...)
+	if found == 0 {
+		provisos = proviso.Of(trials...)
+	}
+	if throttled := where(missed, func(r *runrecord.Record) bool { return r.Has(finding.CodeServerThrottled) }); 2*len(throttled) > len(missed) {
+		provisos = provisos.With(proviso.OverQuota) // the capacity is that of the quota
+	}
+	c.Provisos = provisos.Brief()
 }
 
 // loadExplains reports whether a fault may be the answer of a sound server to the rate of its trial. On a busy machine a

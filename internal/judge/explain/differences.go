@@ -89,6 +89,7 @@ func factsOf(r *runrecord.Record) facts {
 	for i := range r.Config.Sockets {
 		f.addSocket(&r.Config.Sockets[i])
 	}
+	f.addContainers(optional.OrZero(r.ServerSet))
 	f.addBuild(&r.Build)
 	f.addHost(&r.Host)
 	return f

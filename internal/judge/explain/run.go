@@ -65,7 +65,7 @@ func OfRuns(s *store.Session, records []*runrecord.Record, logf func(format stri
 // paragraphs begins with the episodes and the drift. c is the case of the run.
 func (run *Run) paragraphs(c *Case) []Paragraph {
 	const shown = 10
-	paragraphs := []Paragraph{{episodesLabel, run.headingSentences()}}
+	paragraphs := []Paragraph{run.limitsParagraph(), {episodesLabel, run.headingSentences()}}
 	worst := NotableEpisodes(run.Episodes, shown)
 	for i := range worst {
 		e := &worst[i]

@@ -69,6 +69,7 @@ func (c *Case) resultParagraphs() []Paragraph {
 		{"compared", c.comparedSentences()},
 		{"invalid", c.invalidSentences()},
 		{"effect", c.effectSentences()},
+		c.limitsParagraph(),
 		{episodesLabel, c.episodeSentences()},
 		{"needs", c.needSentences()},
 		{"differs", firstFew(c.tellingDifferences(), (*Difference).sentence)},

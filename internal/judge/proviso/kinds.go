@@ -18,6 +18,7 @@ const (
 	Unconfirmed
 	Behind
 	RateMissed
+	OverQuota
 	Falling
 	Cold
 	Drifts
@@ -53,6 +54,7 @@ var rows = [kindCount]row{
 	Unconfirmed: {"unconfirmed", "UNCONFIRMED", "the figures leave out messages whose publish has failed", unconfirmed, nil},
 	Behind:      {"behind", "subscribers FELL BEHIND", "the subscribers fell behind, so messages waited for earlier ones", nil, fellBehind},
 	RateMissed:  {"rate missed", "rate NOT REACHED", "the figures are those of a lower rate than --rate", nil, missedRate},
+	OverQuota:   {"CPU quota", "server THROTTLED by its quota", "the server was stopped at its CPU quota", nil, has(finding.CodeServerThrottled)},
 	Falling:     {"falling", "STILL FALLING", "the latency still fell during the measurement", nil, has(finding.CodeStillFalling)},
 	Cold:        {"cold", "not warmed up", "the warm-up ended before the system had settled", nil, has(finding.CodeShortWarmup)},
 	Drifts:      {"drifts", "drifts", "the latency kept rising, or the rate kept falling", nil, drifts},

@@ -59,6 +59,12 @@ func (s Set) Without(kinds ...Kind) Set {
 	return s
 }
 
+// With adds a kind that other trials than those of the figure have shown.
+func (s Set) With(k Kind) Set {
+	s.affected[k] = max(1, s.affected[k])
+	return s
+}
+
 // Has reports whether any trial has a proviso of the kind.
 func (s Set) Has(k Kind) bool { return s.affected[k] > 0 }
 

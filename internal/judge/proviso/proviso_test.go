@@ -65,3 +65,15 @@ func TestCapacityHasTheProvisosUpToItsRate(t *testing.T) {
 		}
 	}
 }
+
+func TestCapacityNamesTheQuotaThatHasSetIt(t *testing.T) {
+	faster := func(r *runrecord.Record) { r.Case.Rate = 200 }
+	throttled := trial(faster, warned(finding.CodeServerThrottled))
+	for want, beyond := range map[string]records{"CPU quota": {throttled}, "": {trial(faster), trial(faster), throttled}} {
+		c := &store.Capacity{MsgsPerSec: new(100.0)}
+		absolute.WeighSearch(c, append(beyond, trial()), func(r *runrecord.Record) bool { return r.Case.Rate == 100 })
+		if c.Provisos != want {
+			t.Errorf("provisos %q, want %q", c.Provisos, want)
+		}
+	}
+}

@@ -10,8 +10,9 @@ import (
 )
 
 // AddLines gives a profile from perf the source lines and the inlined functions of every file that has debugging information.
-// perf can do that too, but asks addr2line for one address after the other, which takes minutes.
-func (s *ServerProfile) AddLines() {
+// perf can do that too, but asks addr2line for one address after the other, which takes minutes. The files are below root,
+// which is "" for those of this machine.
+func (s *ServerProfile) AddLines(root string) {
 	byFile := map[string][]*profile.Location{}
 	for _, loc := range s.p.Location {
 		if file := loc.Mapping.File; path.IsAbs(file) && !hasAnyPrefix(path.Base(file), systemLibraries) {
@@ -19,7 +20,7 @@ func (s *ServerProfile) AddLines() {
 		}
 	}
 	for file, locations := range byFile {
-		s.addLinesOf(file, locations)
+		s.addLinesOf(root+file, locations)
 	}
 	s.p = s.p.Compact() // merges equal functions
 }

@@ -25,6 +25,7 @@ type Family struct {
 	members   []process               // parents before their children
 	strangers map[int]bool            // the other processes at the latest look, which need not be read again
 	threads   map[string]threadCounts // the latest reading of every thread that Usage has seen, by its directory
+	except    func(name string) bool  // may be nil
 
 	peak      int64         // of the resident memory, in bytes
 	peakBound int64         // the sum of the members' own peaks when peak was last read in full
@@ -42,18 +43,19 @@ type process struct {
 	user, system           int64
 	childUser, childSystem int64
 	faults, childFaults    int64 // minor page faults
+	flags                  int64
 }
 
 func readProcess(root fs.FS, pid int) (p process, ok bool) {
-	const parent, faults, childFaults, childUser, childSystem, startedAt = 1, 7, 8, 13, 14, 19
+	const parent, flags, faults, childFaults, childUser, childSystem, startedAt = 1, 6, 7, 8, 13, 14, 19
 	name, n, err := procfs.ReadStat(root, fmt.Sprint("proc/", pid),
-		parent, startedAt, procfs.UtimeField, procfs.StimeField, childUser, childSystem, faults, childFaults)
+		parent, startedAt, procfs.UtimeField, procfs.StimeField, childUser, childSystem, faults, childFaults, flags)
 	if err != nil {
 		return process{}, false
 	}
 	return process{
 		pid: pid, parent: int(n[0]), name: name, startedAt: n[1],
-		user: n[2], system: n[3], childUser: n[4], childSystem: n[5], faults: n[6], childFaults: n[7],
+		user: n[2], system: n[3], childUser: n[4], childSystem: n[5], faults: n[6], childFaults: n[7], flags: n[8],
 	}, true
 }
 
@@ -106,12 +108,36 @@ func serverOf(root fs.FS, self int, listeners []int) *Family {
 	return familyOf(root, self, founders)
 }
 
+// Except makes f leave the processes with certain names out of PIDs and of all figures, but not their descendants. It returns f.
+func (f *Family) Except(matches func(name string) bool) *Family {
+	f.except = matches
+	return f
+}
+
+// Excepted returns the ids of the processes that Except leaves out.
+func (f *Family) Excepted() (pids []int) {
+	f.look()
+	for _, p := range f.members {
+		if !f.counts(p) && p.name != KeeperName {
+			pids = append(pids, p.pid)
+		}
+	}
+	return pids
+}
+
+func (f *Family) counts(p process) bool {
+	return p.name != KeeperName && (f.except == nil || !f.except(p.name))
+}
+
 func (f *Family) has(pid int) bool {
 	return slices.ContainsFunc(f.members, func(p process) bool { return p.pid == pid })
 }
 
 // adopt adds the new descendants.
 func (f *Family) adopt() {
+	if len(f.members) == 0 {
+		return
+	}
 	entries, _ := fs.ReadDir(f.root, "proc") // none on other systems
 	strangers := map[int]bool{0: true, f.self: true}
 	var unknown []process
@@ -177,7 +203,7 @@ func (f *Family) childFaults() (n int64) {
 func (f *Family) PIDs() (pids []int) {
 	f.look()
 	for _, p := range f.members {
-		if p.name != KeeperName {
+		if f.counts(p) {
 			pids = append(pids, p.pid)
 		}
 	}
@@ -218,7 +244,7 @@ func (f *Family) Usage() (Usage, error) {
 	var user, system int64
 	for _, p := range f.members {
 		user, system = user+p.childUser, system+p.childSystem
-		if p.name != KeeperName {
+		if f.counts(p) {
 			user, system = user+p.user, system+p.system
 		}
 	}
@@ -239,7 +265,7 @@ func (f *Family) ExactCPUNs() (int64, bool) {
 		ns, complete := int64(0), true
 		for _, p := range f.members {
 			own, ok := ExactCPUNs(p.pid) // fails if the process has just ended
-			if complete = complete && ok; p.name != KeeperName {
+			if complete = complete && ok; f.counts(p) {
 				ns += own
 			}
 			ns += (p.childUser + p.childSystem) * int64(procfs.CPUTick)

@@ -11,10 +11,14 @@ import (
 // minorMemory is what a few wrappers and helpers of a server, such as sh and sleep, may hold. In bytes.
 const minorMemory = 8 << 20
 
+// forkedWithoutExec is PF_FORKNOEXEC among the flags of a process.
+const forkedWithoutExec = 0x40
+
 // status is the file /proc/PID/status of a member.
 type status struct {
 	procDir string
 	text    []byte
+	forked  bool  // it may share anonymous memory with another member
 	peak    int64 // in bytes; the present size if the kernel knows only a peak from before ResetPeak
 }
 
@@ -26,8 +30,8 @@ func bytesOf(text []byte, key string) int64 {
 // statuses returns the files of the members that have memory.
 func (f *Family) statuses() (all []status) {
 	for _, p := range f.members {
-		s := status{procDir: fmt.Sprint("proc/", p.pid)}
-		if s.text, _ = fs.ReadFile(f.root, s.procDir+"/status"); p.name != KeeperName && bytesOf(s.text, "VmHWM") > 0 {
+		s := status{procDir: fmt.Sprint("proc/", p.pid), forked: p.flags&forkedWithoutExec != 0}
+		if s.text, _ = fs.ReadFile(f.root, s.procDir+"/status"); f.counts(p) && bytesOf(s.text, "VmHWM") > 0 {
 			if s.peak = bytesOf(s.text, "VmHWM"); s.peak <= f.oldPeaks[p.pid] {
 				s.peak = bytesOf(s.text, "VmRSS")
 			}
@@ -42,7 +46,7 @@ func (f *Family) statuses() (all []status) {
 // A page counts once, however many members share it, as forked workers do. The peak is that figure, plus what each member
 // had beyond its present size at its own peak. So it is too high if those peaks came at different times.
 func (f *Family) readMemory(members []status) (resident int64) {
-	var beyond, anonymous, sharesOfFiles, mostOfFiles int64
+	var beyond, anonymous, sharesOfFiles, mostOfFiles, maybeTwice, mostShared int64
 	for _, s := range members {
 		resident += bytesOf(s.text, "VmRSS")
 		beyond += s.peak - bytesOf(s.text, "VmRSS")
@@ -52,12 +56,19 @@ func (f *Family) readMemory(members []status) (resident int64) {
 		for _, s := range members {
 			shares, _ := fs.ReadFile(f.root, s.procDir+"/smaps_rollup") // empty after an error
 			if _, ok := procfs.ParseKiB(shares, "Pss_Anon"); !ok && procfs.PeakMemory(f.root, s.procDir) != nil {
-				f.lostPeak = true // Linux before 5.3, or another user's process
+				// Linux before 5.3, or another user's process, as in a container. Its own size will do unless much of that may be shared.
+				private, shared := bytesOf(s.text, "RssAnon"), bytesOf(s.text, "RssShmem")
+				if s.forked {
+					private, shared = 0, private+shared
+				}
+				anonymous += private + shared
+				maybeTwice, mostShared = maybeTwice+shared, max(mostShared, bytesOf(s.text, "RssShmem"))
 			}
 			anonymous += bytesOf(shares, "Pss_Anon") + bytesOf(shares, "Pss_Shmem")
 			sharesOfFiles += bytesOf(shares, "Pss_File")
 			mostOfFiles = max(mostOfFiles, bytesOf(s.text, "RssFile"))
 		}
+		f.lostPeak = f.lostPeak || maybeTwice-mostShared > minorMemory
 		// The shares of files are too small if other programs use the same libraries, and one member may not have all files.
 		resident = anonymous + max(sharesOfFiles, mostOfFiles)
 	}

@@ -28,7 +28,7 @@ func (f *Family) addSwitches(u *Usage) {
 	for _, p := range f.members {
 		dirs, _ := fs.Glob(f.root, fmt.Sprintf("proc/%d/task/*", p.pid)) // the pattern is well-formed
 		for _, dir := range dirs {
-			if t, ok := readThread(f.root, dir); ok && p.name != KeeperName {
+			if t, ok := readThread(f.root, dir); ok && f.counts(p) {
 				f.threads[dir] = t
 			}
 		}

@@ -22,15 +22,15 @@ func newProcTable() procTable {
 
 func (m procTable) set(all ...process) {
 	for _, p := range all {
-		m[fmt.Sprintf("proc/%d/stat", p.pid)] = &fstest.MapFile{Data: fmt.Appendf(nil, "%d (%s) S %d 7 7 0 -1 0 %d %d 0 0 %d %d %d %d 20 0 9 0 %d 1 1\n",
-			p.pid, p.name, p.parent, p.faults, p.childFaults, p.user, p.system, p.childUser, p.childSystem, p.startedAt)}
+		m[fmt.Sprintf("proc/%d/stat", p.pid)] = &fstest.MapFile{Data: fmt.Appendf(nil, "%d (%s) S %d 7 7 0 -1 %d %d %d 0 0 %d %d %d %d 20 0 9 0 %d 1 1\n",
+			p.pid, p.name, p.parent, p.flags, p.faults, p.childFaults, p.user, p.system, p.childUser, p.childSystem, p.startedAt)}
 	}
 }
 
 // hold gives a process anonymous memory, of which share is its part, and 2 MiB of files that all processes have. In MiB.
 func (m procTable) hold(pid int, anonymous, share, peak int) {
 	m[fmt.Sprintf("proc/%d/status", pid)] = &fstest.MapFile{
-		Data: fmt.Appendf(nil, "VmHWM: %d kB\nVmRSS: %d kB\nRssFile: 2048 kB\n", (peak+2)<<10, (anonymous+2)<<10)}
+		Data: fmt.Appendf(nil, "VmHWM: %d kB\nVmRSS: %d kB\nRssAnon: %d kB\nRssFile: 2048 kB\n", (peak+2)<<10, (anonymous+2)<<10, anonymous<<10)}
 	m[fmt.Sprintf("proc/%d/smaps_rollup", pid)] = &fstest.MapFile{Data: fmt.Appendf(nil, "Pss_Anon: %d kB\nPss_File: 100 kB\n", share<<10)}
 }
 
@@ -73,7 +73,7 @@ func TestServerOf(t *testing.T) {
 
 func TestUsageOfAFamily(t *testing.T) {
 	master := process{pid: 60, parent: 1, name: "server", user: 100, system: 40}
-	worker := process{pid: 61, parent: 60, name: "server", startedAt: 1, user: 23, system: 5, faults: 50_000}
+	worker := process{pid: 61, parent: 60, name: "server", startedAt: 1, user: 23, system: 5, faults: 50_000, flags: forkedWithoutExec}
 	waitedFor := func(m procTable, user, faults int64) {
 		master := master
 		master.childUser, master.childFaults = user, faults
@@ -101,6 +101,16 @@ func TestUsageOfAFamily(t *testing.T) {
 		{"a small child comes and goes unseen", func(m procTable, _ *Family) { waitedFor(m, 2, 100) }, 170, 102},
 		{"a large child comes and goes unseen", func(m procTable, _ *Family) { waitedFor(m, 2, 50_000) }, 170, unknown},
 		{"the worker cannot be read", func(m procTable, _ *Family) { delete(m, "proc/61/smaps_rollup") }, 168, unknown},
+		{"another program cannot be read, and shares nothing", func(m procTable, _ *Family) {
+			m.set(process{pid: 62, parent: 61})
+			m.hold(62, 30, 30, 30)
+			delete(m, "proc/62/smaps_rollup")
+		}, 168, 132},
+		{"an excepted program does not count, but its child does", func(m procTable, f *Family) {
+			f.Except(func(name string) bool { return name == "docker" })
+			m.set(process{pid: 62, parent: 60, name: "docker", user: 500}, process{pid: 63, parent: 62, user: 7})
+			m.hold(62, 30, 30, 30)
+		}, 175, 102},
 		{"nobody waits for the worker", func(m procTable, _ *Family) { m.end(61) }, unknown, unknown},
 		{"a stranger gets the worker's id", func(m procTable, _ *Family) {
 			m.set(process{pid: 61, parent: 1, startedAt: 2, user: 1000})

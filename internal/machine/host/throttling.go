@@ -1,7 +1,9 @@
 package host
 
 import (
+	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"time"
@@ -16,16 +18,32 @@ type Throttling struct {
 	Ns         int64   `json:"throttled_ns"` // for which its threads were stopped, summed over the CPUs
 }
 
-// ThrottleCounts holds the Throttling, since their creation, of the cgroups that limit this process. The key
+// ThrottleCounts holds the Throttling, since their creation, of the cgroups that limit a process. The key
 // is the directory of the cgroup.
 type ThrottleCounts map[string]Throttling
 
 // ReadThrottleCounts reads the counters. The result is empty if no limit is set or none can be read.
 func ReadThrottleCounts() ThrottleCounts { return readThrottleCounts(os.DirFS("/")) }
 
-func readThrottleCounts(root fs.FS) ThrottleCounts {
+func readThrottleCounts(root fs.FS) ThrottleCounts { return throttleCountsOf(root, "proc/self") }
+
+// ThrottleCountsOf reads the counters of the cgroups that limit any of the processes, but not this one.
+func ThrottleCountsOf(pids []int) ThrottleCounts { return throttleCountsApart(os.DirFS("/"), pids) }
+
+func throttleCountsApart(root fs.FS, pids []int) ThrottleCounts {
 	counts := ThrottleCounts{}
-	memberships, _ := fs.ReadFile(root, "proc/self/cgroup") // Facts reports an error
+	for _, pid := range pids {
+		maps.Copy(counts, throttleCountsOf(root, fmt.Sprint("proc/", pid)))
+	}
+	for dir := range readThrottleCounts(root) {
+		delete(counts, dir)
+	}
+	return counts
+}
+
+func throttleCountsOf(root fs.FS, procDir string) ThrottleCounts {
+	counts := ThrottleCounts{}
+	memberships, _ := fs.ReadFile(root, procDir+"/cgroup") // empty if it has ended
 	for _, group := range procfs.CPUCgroups(memberships) {
 		limit, err := group.CPULimit(root)
 		if err != nil || limit == procfs.UnlimitedCores {

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/testkit/proctest"
 )
 
@@ -51,5 +53,17 @@ func TestThrottling(t *testing.T) {
 		if got := readThrottleCounts(proctest.Files(tt.before)).Since(before); !reflect.DeepEqual(got, tt.want) {
 			t.Errorf("%s: %+v, want %+v", tt.name, got, tt.want)
 		}
+	}
+}
+
+func TestQuotasThatWeDoNotShare(t *testing.T) {
+	root := proctest.Files(map[string]string{
+		"proc/self/cgroup": "0::/job/bench\n", "proc/7/cgroup": "0::/job/server\n", "proc/8/cgroup": "0::/job/bench\n",
+		"sys/fs/cgroup/job/cpu.max": "200000 100000\n", "sys/fs/cgroup/job/cpu.stat": "nr_throttled 9\nthrottled_usec 9\n",
+		"sys/fs/cgroup/job/server/cpu.max": "10000 100000\n", "sys/fs/cgroup/job/server/cpu.stat": "nr_throttled 3\nthrottled_usec 5\n",
+	})
+	want := ThrottleCounts{"sys/fs/cgroup/job/server": {LimitCores: 0.1, Periods: 3, Ns: 5000}}
+	if diff := cmp.Diff(want, throttleCountsApart(root, []int{7, 8, 9})); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

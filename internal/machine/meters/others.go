@@ -19,16 +19,16 @@ type OthersMeter struct {
 	numCPUs          int
 	irqInProcessTime bool
 
-	before  procfs.CPUTimes
-	steal   []tally // in ticks, by the number of the CPU
-	ours    []int
-	oursCPU []tally
+	before procfs.CPUTimes
+	steal  []tally // in ticks, by the number of the CPU
+	ours   CPUMeter
 }
 
 // OpenOthersMeter returns a meter for the programs other than ours and a server, on the CPUs that those may use. Both are
 // given by their processes. The caller must call Close.
 func OpenOthersMeter(ours, server []int) *OthersMeter {
-	m := &OthersMeter{stat: openKernelFile("/proc/stat"), ours: ours, oursCPU: make([]tally, len(ours))}
+	m := &OthersMeter{stat: openKernelFile("/proc/stat")}
+	m.ours.Use(ours)
 	root := os.DirFS("/")
 	irqSeparate, known := procfs.IRQAccounting(root)
 	m.irqInProcessTime = known && !irqSeparate
@@ -89,10 +89,7 @@ func (m *OthersMeter) fill(r *Reading, stat string, serverNs int64) {
 	before := m.before
 	var mostStolen int64
 	m.before, mostStolen = m.readCPULines(stat)
-	var oursNs int64
-	for i, pid := range m.ours {
-		oursNs += m.oursCPU[i].rise(cpuNsOf(pid))
-	}
+	oursNs := m.ours.Rise()
 	if before.Total() == 0 || m.before.Total() == 0 {
 		return
 	}

@@ -30,7 +30,8 @@ type ServerMeter struct {
 	idleNs    int64 // until steppedAt
 	stateRead bool  // in this stretch of idleness, and since the latest reading
 
-	seen seenOfServer
+	seen   seenOfServer
+	usedNs int64 // since Start
 }
 
 // seenOfServer is what a ServerMeter has collected since its latest reading.
@@ -76,7 +77,11 @@ func (f *ServerFiles) process(pid int) *meteredProcess {
 func (m *ServerMeter) Start(now int64) {
 	m.steppedAt = now
 	m.Read(&Reading{End: now})
+	m.usedNs = 0
 }
+
+// UsedNs returns all CPU time that m has seen since Start, also while a node was gone.
+func (m *ServerMeter) UsedNs() int64 { return m.usedNs }
 
 // Step looks at the CPU clocks, if that is due. Call it at least every few milliseconds.
 func (m *ServerMeter) Step(now int64) {
@@ -101,7 +106,7 @@ func (m *ServerMeter) step(now int64) {
 			m.checkFrozen(p)
 		}
 	}
-	m.seen.cpuNs += usedNs
+	m.seen.cpuNs, m.usedNs = m.seen.cpuNs+usedNs, m.usedNs+usedNs
 	if usedNs*idlePart >= length {
 		m.idleNs, m.stateRead = 0, false
 		return

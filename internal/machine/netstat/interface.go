@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"regexp"
+	"slices"
 )
 
 // InterfaceOf returns the network interface that owns ip. Datagrams sent from ip leave through that interface, unless
@@ -32,3 +34,17 @@ func InterfaceOf(ip netip.Addr) (*net.Interface, error) {
 	}
 	return nil, fmt.Errorf("no interface has the address %s", ip)
 }
+
+// OnBridge reports whether ip is in the network of a bridge that Docker or Podman has made, as their containers are.
+func OnBridge(ip netip.Addr) bool {
+	interfaces, _ := net.Interfaces() // none after an error
+	return slices.ContainsFunc(interfaces, func(i net.Interface) bool {
+		addrs, _ := i.Addrs() // none if it has just been removed
+		return bridgeName.MatchString(i.Name) && slices.ContainsFunc(addrs, func(a net.Addr) bool {
+			network, ok := a.(*net.IPNet)
+			return ok && network.Contains(ip.AsSlice())
+		})
+	})
+}
+
+var bridgeName = regexp.MustCompile(`^(docker|br-|(cni-)?podman)`)

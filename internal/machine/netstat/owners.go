@@ -20,12 +20,14 @@ import (
 // ErrElsewhere says that a server runs on another machine.
 var ErrElsewhere = errors.New("not an address of this machine")
 
+// ErrOtherUser says that a socket is there, but that its process may belong to another user.
+var ErrOtherUser = errors.New("the processes of other users cannot be read")
+
 // SocketOwners returns the processes that listen on addr, in the order of their ids. There are several if they have inherited
 // one socket, or share the port by SO_REUSEPORT. network is "udp" or "tcp". It scans the open files of every process, which
 // takes a few milliseconds.
 //
-// It fails if addr belongs to another machine, if an owner's open files are not readable, if the
-// owner is only a container's proxy, and on systems other than Linux.
+// It fails if addr belongs to another machine, if an owner's open files are not readable, and on systems other than Linux.
 func SocketOwners(network string, addr netip.AddrPort) (pids []int, err error) {
 	if runtime.GOOS != "linux" {
 		return nil, errors.New(procfs.OnlyLinux)
@@ -53,9 +55,7 @@ func socketOwners(root fs.FS, network string, addr netip.AddrPort) (pids []int, 
 		if len(open) == 0 {
 			continue
 		}
-		if program := programName(root, procDir); slices.Contains(containerProxies, program) {
-			return nil, fmt.Errorf("%s only passes the packets on to a container", program)
-		} else if program == "systemd" { // it keeps the sockets that it has opened for a service
+		if programName(root, procDir) == "systemd" { // it keeps the sockets that it has opened for a service
 			continue
 		}
 		for _, socket := range open {
@@ -68,14 +68,10 @@ func socketOwners(root fs.FS, network string, addr netip.AddrPort) (pids []int, 
 	case len(owned) == len(sockets):
 		return slices.Sorted(slices.Values(pids)), nil
 	case anyUnreadable:
-		return nil, errors.New("the processes of other users cannot be read")
+		return nil, ErrOtherUser
 	}
 	return nil, fmt.Errorf("no visible process has the %s socket at %s", strings.ToUpper(network), addr)
 }
-
-// containerProxies are programs that listen on the host and forward traffic to a container. Their
-// usage is not the server's.
-var containerProxies = []string{"docker-proxy", "rootlessport"}
 
 // socketsAt returns the sockets that are bound to addr, as /proc/PID/fd names them. It falls back to those bound to the
 // wildcard address (0.0.0.0 or ::) on addr's port, preferring addr's IP version.

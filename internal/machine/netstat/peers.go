@@ -3,40 +3,66 @@ package netstat
 import (
 	"fmt"
 	"io/fs"
-	"net/netip"
 	"os"
+	"path"
 	"slices"
+	"strconv"
 
 	"felix/internal/machine/procfs"
 )
 
+// Connections returns the established TCP connections of some related processes, and whether /proc tells them. If they have
+// a network namespace other than ours, as in a container, all connections in that count as theirs.
+func Connections(pids ...int) (conns []procfs.SocketRow, known bool) {
+	if len(pids) == 0 {
+		return nil, false
+	}
+	root, procDir := os.DirFS("/"), fmt.Sprint("proc/", pids[0])
+	conns = slices.DeleteFunc(procfs.ReadSocketsOf(root, procDir, "tcp"), func(s procfs.SocketRow) bool { return s.State != procfs.TCPEstablished })
+	if hasOwnNetwork(root, procDir) {
+		return conns, true
+	}
+	open := map[string]bool{}
+	for _, pid := range pids {
+		dir := fmt.Sprintf("proc/%d/fd", pid)
+		links, err := fs.ReadDir(root, dir)
+		if err != nil {
+			return nil, false
+		}
+		for _, link := range links {
+			file, _ := fs.ReadLink(root, dir+"/"+link.Name()) // fails if it has been closed
+			open[file] = true
+		}
+	}
+	return slices.DeleteFunc(conns, func(s procfs.SocketRow) bool { return !open["socket:["+s.Inode+"]"] }), true
+}
+
+// hasOwnNetwork compares the tables of two namespaces, because only the owner of a process may read its link ns/net.
+func hasOwnNetwork(root fs.FS, procDir string) bool {
+	ours, ourErr := fs.Stat(root, "proc/self/net/tcp")
+	theirs, theirErr := fs.Stat(root, procDir+"/net/tcp")
+	return ourErr == nil && theirErr == nil && !os.SameFile(ours, theirs)
+}
+
 // HasPeer reports whether a process has a TCP connection to another of its kind: to a process of the same program on this
 // machine, or from or to peerPort on any machine. It is false if /proc does not tell.
 func HasPeer(pid int, peerPort uint16) bool {
-	root, own := os.DirFS("/"), fmt.Sprintf("proc/%d", pid)
-	open := map[string]procfs.SocketRow{}
-	for _, s := range procfs.ReadSockets(root, "tcp") {
-		if s.State == procfs.TCPEstablished {
-			open["socket:["+s.Inode+"]"] = s
-		}
+	conns, _ := Connections(pid)
+	if slices.ContainsFunc(conns, func(s procfs.SocketRow) bool { return s.Local.Port() == peerPort || s.Remote.Port() == peerPort }) {
+		return true
 	}
-	anyConn := func(procDir string, matches func(procfs.SocketRow) bool) bool {
-		links, _ := fs.ReadDir(root, procDir+"/fd") // none after an error
-		return slices.ContainsFunc(links, func(link fs.DirEntry) bool {
-			file, _ := fs.ReadLink(root, procDir+"/fd/"+link.Name()) // fails if it has been closed
-			s, isConn := open[file]
-			return isConn && matches(s)
-		})
+	root, own := os.DirFS("/"), fmt.Sprint("proc/", pid)
+	if hasOwnNetwork(root, own) { // both ends of a connection within it would count for every process there
+		return false
 	}
-	farEnds := map[[2]netip.AddrPort]bool{}
-	onPeerPort := anyConn(own, func(s procfs.SocketRow) bool {
-		farEnds[[2]netip.AddrPort{s.Remote, s.Local}] = true
-		return s.Local.Port() == peerPort || s.Remote.Port() == peerPort
-	})
 	program := programName(root, own)
 	others, _ := fs.Glob(root, "proc/[0-9]*") // the pattern is valid
-	return onPeerPort || slices.ContainsFunc(others, func(other string) bool {
-		return other != own && programName(root, other) == program &&
-			anyConn(other, func(s procfs.SocketRow) bool { return farEnds[[2]netip.AddrPort{s.Local, s.Remote}] })
+	return slices.ContainsFunc(others, func(other string) bool {
+		if other == own || programName(root, other) != program {
+			return false
+		}
+		otherPID, _ := strconv.Atoi(path.Base(other)) // only processes have a program
+		theirs, _ := Connections(otherPID)
+		return slices.ContainsFunc(conns, func(c procfs.SocketRow) bool { return slices.ContainsFunc(theirs, c.Faces) })
 	})
 }

@@ -22,13 +22,21 @@ type SocketRow struct {
 	Drops         string // in decimal; meaningful only for UDP
 }
 
+// Faces reports whether other is the far end of the connection s.
+func (s SocketRow) Faces(other SocketRow) bool {
+	return s.Local == other.Remote && s.Remote == other.Local
+}
+
 // States of a TCP socket.
 const TCPListening, TCPEstablished = "0A", "01"
 
 // ReadSockets lists the sockets of network, which is "udp" or "tcp": first IPv4, then IPv6.
-func ReadSockets(root fs.FS, network string) []SocketRow {
+func ReadSockets(root fs.FS, network string) []SocketRow { return ReadSocketsOf(root, "proc", network) }
+
+// ReadSocketsOf is ReadSockets in the network namespace of the process with the directory procDir, such as "proc/42".
+func ReadSocketsOf(root fs.FS, procDir, network string) []SocketRow {
 	var rows []SocketRow
-	for _, file := range []string{"proc/net/" + network, "proc/net/" + network + "6"} {
+	for _, file := range []string{procDir + "/net/" + network, procDir + "/net/" + network + "6"} {
 		table, err := root.Open(file)
 		if err != nil {
 			continue // without IPv6 the second file is missing

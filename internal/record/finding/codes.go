@@ -8,6 +8,8 @@ package finding
 var (
 	// The server did not start, or did not come back after an outage.
 	CodeNoStart = reason("no-start", BlameServer, CauseNoStart, "read the server's output, and try its command by hand")
+	// The kernel killed a process of the server for lack of memory.
+	CodeOutOfMemory = reason("out-of-memory", BlameServer, CauseCrash, "give the server or its container more memory, or lower the load")
 	// The server's process ended during the trial.
 	CodeCrash = reason("crash", BlameServer, CauseCrash, "read the server's output in the record")
 	// The server crashed while it was being stopped.
@@ -242,6 +244,10 @@ var (
 var (
 	// A setting of the server bears on the result. The text names it.
 	CodeServerSetting = warning("server-setting", BlameCase, "check that the server is set up as you mean it to be")
+	// The kernel stopped the server, because its container or cgroup had used up its CPU quota.
+	CodeServerThrottled = warning("server-throttled", BlameCase, "raise the quota, such as --cpus of docker run, or use a cpuset")
+	// The clients reached a container through a proxy of its engine, which adds to every latency and uses CPU time.
+	CodeContainerProxy = warning("container-proxy", BlameCase, "run the container with --network host")
 	// Latencies over TCP gather near 40 ms, as they do when Nagle's algorithm waits for a delayed ACK.
 	CodeNagle = warning("nagle", BlameCase, "turn on TCP_NODELAY in the server, and in any proxy in front of it")
 	// Subscriptions missed a message after the server had confirmed them, as on clusters and hosted services. The bench repeated it.

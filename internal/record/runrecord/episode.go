@@ -81,12 +81,13 @@ const (
 type EpisodeSign string
 
 const (
-	SignFrozen    EpisodeSign = "frozen"
-	SignThrottled EpisodeSign = "throttled"
-	SignAsleep    EpisodeSign = "asleep"
-	SignDisk      EpisodeSign = "disk"
-	SignGone      EpisodeSign = "gone"
-	SignKilled    EpisodeSign = "killed" // by --fault
+	SignFrozen      EpisodeSign = "frozen"
+	SignThrottled   EpisodeSign = "throttled"
+	SignAsleep      EpisodeSign = "asleep"
+	SignDisk        EpisodeSign = "disk"
+	SignGone        EpisodeSign = "gone"
+	SignKilled      EpisodeSign = "killed" // by --fault
+	SignOutOfMemory EpisodeSign = "out of memory"
 
 	SignCPU      EpisodeSign = "cpu"      // far above the usual
 	SignSpinning EpisodeSign = "spinning" // it used a CPU, and delivered nothing

@@ -122,14 +122,16 @@ type Record struct {
 	WriteTrace  *WriteTrace  `json:"write_trace,omitempty"` // the broker's writes to one subscriber; only with --trace-writes
 	Processes   []Process    `json:"processes"`             // CPU time and memory of each process
 	OwnDelays   *OwnDelays   `json:"own_delays,omitempty"`  // how late the bench itself was; missing in older records
-	// ServerMemory is null with fewer than 100 connections, or unless the server is one node on this machine.
+	// ServerMemory is null with fewer than 100 connections, or unless the whole server is on this machine.
 	ServerMemory *ServerMemory `json:"server_memory"`
-	CostNs       *int64        `json:"cost_ns"` // time that Processes and UDP cover: measurement plus drain
-	UDP          *UDP          `json:"udp"`     // the kernel's UDP counters
-	Link         *Link         `json:"link"`    // statistics of the emulated network; null without --link
-	Config       Config        `json:"config"`  // every effective setting
-	Clock        *Clock        `json:"clock"`   // the error of the time stamps
-	Probe        *Probe        `json:"probe"`   // set for a trial of a probe, and for one that was paired with a probe
+	// ServerSet is absent unless the server has a container, a CPU quota or a part on this machine, such as a node or an end of a path.
+	ServerSet *ServerSet `json:"server_set,omitempty"`
+	CostNs    *int64     `json:"cost_ns"` // time that Processes and UDP cover: measurement plus drain
+	UDP       *UDP       `json:"udp"`     // the kernel's UDP counters
+	Link      *Link      `json:"link"`    // statistics of the emulated network; null without --link
+	Config    Config     `json:"config"`  // every effective setting
+	Clock     *Clock     `json:"clock"`   // the error of the time stamps
+	Probe     *Probe     `json:"probe"`   // set for a trial of a probe, and for one that was paired with a probe
 
 	Trimmed []string `json:"trimmed"` // data left out to keep the record small, and where it is stored
 	Files   []File   `json:"files"`   // files stored next to the records, with their digests

@@ -75,7 +75,7 @@ func twoArmsHeadline(t gate.TwoArms, after string) string {
 	if faultsLead(t) {
 		return faultHeadline(t, pairing.Head, pairing.Base) + warning
 	}
-	text := outcomeText(t.Outcome, "a regression") + after
+	text := outcomeText(t.Outcome, "a regression") + after + unjudgedCosts(t.Outcome, t.Verdict)
 	if n := len(t.Improvements); n > 0 {
 		text += "; significantly better in " + phrase.Count(n, "metric")
 	}
@@ -144,7 +144,11 @@ func manyArmsHeadline(a gate.ManyArms) string {
 	if a.Pairs > 0 {
 		outcome += afterText(a.Pairs, a.Comparisons[0].Verdict.Dropped, "round") + " of " + strings.Join(a.Arms, ", ")
 	}
-	return outcome + runrecord.UnequalWarning(a.Unequal)
+	var all []*verdict.Verdict
+	for i := range a.Comparisons {
+		all = append(all, &a.Comparisons[i].Verdict)
+	}
+	return outcome + unjudgedCosts(a.Outcome, all...) + runrecord.UnequalWarning(a.Unequal)
 }
 
 // manyArmsScreen has one row per comparison and metric. The first arm of a comparison has the role of base, and the second of head.

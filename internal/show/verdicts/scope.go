@@ -39,6 +39,26 @@ func Scope(t gate.TwoArms) []display.Remark {
 	return slices.Concat(remarks, listRemark("guards", "pass if less than doubled: ", guards, passed), scoutRemarks(v, phrase.Distinct(watched)))
 }
 
+// unjudgedCosts returns what the first line of a pass adds if it does not cover CPU time or memory in some case, or "".
+func unjudgedCosts(outcome verdict.Outcome, verdicts ...*verdict.Verdict) string {
+	var costs []string
+	for _, v := range verdicts {
+		for _, note := range v.Notes {
+			switch info := note.Metric.Info(); {
+			case note.Code != verdict.CodeNotJudged:
+			case info.Kind == runrecord.MemoryMetric:
+				costs = append(costs, "memory")
+			case info.NeedsServerCPU:
+				costs = append(costs, "CPU time")
+			}
+		}
+	}
+	if slices.Sort(costs); outcome != verdict.Pass || len(costs) == 0 {
+		return ""
+	}
+	return ", with " + phrase.List(slices.Compact(costs)) + " NOT JUDGED"
+}
+
 // listRemark returns one remark with the items, if there are any. Unless it matters, it is a detail.
 func listRemark(label, lead string, items []string, matters bool) []display.Remark {
 	if len(items) == 0 {

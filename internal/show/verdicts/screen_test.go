@@ -288,3 +288,22 @@ func TestHeadlineSaysWhyTheGateFailed(t *testing.T) {
 		}
 	}
 }
+
+// A Redis with five times the memory passed in a container, and only a footnote said that its memory was not judged.
+func TestPassSaysWhichCostsItHasNotJudged(t *testing.T) {
+	for want, unjudged := range map[string][]runrecord.Metric{
+		"PASS":                         {runrecord.P99},
+		"PASS, with memory NOT JUDGED": {runrecord.PeakRSSBytes, runrecord.PeakRSSBytes},
+		"PASS, with CPU time and memory NOT JUDGED": {runrecord.PeakRSSBytes, runrecord.ServerCPUPerMessage},
+	} {
+		result := gate.TwoArms{Verdict: &verdict.Verdict{Outcome: verdict.Pass}}
+		for _, m := range unjudged {
+			result.Notes = append(result.Notes, verdict.Reason{Code: verdict.CodeNotJudged, Metric: m})
+		}
+		unnamed := verdicts.Of(result).Headline
+		result.Sides.Base, result.Sides.Head = "old", "new"
+		if diff := cmp.Diff([]string{want, want + ": against old, new is not worse"}, []string{unnamed, verdicts.Of(result).Headline}); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
+	}
+}

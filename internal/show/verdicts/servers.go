@@ -33,6 +33,11 @@ func Standing(t gate.TwoArms) string {
 		outcome = ""
 	}
 	standing := fmt.Sprintf("%s is %s", head, cmp.Or(findings, "not worse"))
+	if unjudged := unjudgedCosts(t.Outcome, t.Verdict); unjudged != "" && outcome != "" {
+		outcome = outcomeText(t.Outcome, "") + unjudged + ": " // the names may fill the line
+	} else {
+		standing += unjudged
+	}
 	if outcome == "" {
 		return "Against " + base + ", " + standing
 	}

@@ -42,7 +42,12 @@ func (p *promise) Set(s string) error {
 // subscriber are called checkpoints and are numbered from 1. If one of them is the cause, causeOf
 // also returns its number, and otherwise 0.
 func (p *promise) causeOf(r *runrecord.Record) (text string, checkpoint int) {
-	if p.ObscuredMiss(r) != nil {
+	switch {
+	case r.Has(finding.CodeOutOfMemory):
+		return "the server is killed for lack of memory", 0
+	case r.Has(finding.CodeServerThrottled):
+		return "the server is throttled by its CPU quota", 0
+	case p.ObscuredMiss(r) != nil:
 		return "unknown: the bench's own delays could explain the " + p.Metric.Label(), 0
 	}
 	if design.LackedRoom(r) {

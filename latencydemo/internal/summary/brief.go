@@ -24,7 +24,7 @@ import (
 //	valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber
 //	queueing    p50 56.4 ms  p90 80.7 ms  p99 87.4 ms   time in full queues, NOT per-message latency
 //	case        payload=4096 batch=64 fanout=1 load=flood acks=none
-//	cost        10.6 CPU s per GB delivered
+//	cost        5.1 CPU s per GB delivered in the server, 5.5 s in our clients
 
 // briefLines is the maximum number of lines in the short summary, without those of episodes and drift.
 const briefLines = 18

@@ -88,20 +88,33 @@ func (s *summary) costPerDelivery(cpu cpuTally) {
 	s.Line("", "%s", text)
 }
 
-// briefCost adds one figure to the short summary: the CPU time per GB if that applies, and
-// otherwise the CPU time per delivery.
+// briefCost adds the CPU time per GB to the short summary if that applies, and otherwise the CPU time per delivery. It gives the
+// server and the clients apart unless they share a process.
 func (s *summary) briefCost() {
-	if s.run.Case.RunKind().OnlyDrain {
+	cpu, deliveries := tallyCPU(s.run.Processes), float64(s.run.Completed())
+	serverUnknown := s.run.LacksServerCPU()
+	clientsUnknown := slices.ContainsFunc(cpu.unknownNames, func(name string) bool { return name != s.run.Server().Name })
+	if s.run.Case.RunKind().OnlyDrain || deliveries == 0 || cpu.totalNs == 0 || clientsUnknown {
 		return
 	}
+	perNs, unit, per := 1/1e3/deliveries, "us", "us CPU per "+s.end().Unit
 	if seconds, ok := s.cpuSecondsPerGB(); ok {
-		s.Line("cost", "%.1f CPU s per GB %s", seconds, s.run.Case.Outcome())
-		return
+		perNs, unit, per = seconds/float64(cpu.totalNs), "s", fmt.Sprintf("CPU s per GB %s", s.run.Case.Outcome())
 	}
-	cpuNs := s.run.UserNs() + s.run.SystemNs() // NaN if unknown
-	deliveries := float64(s.run.Completed())
-	if deliveries > 0 && !math.IsNaN(cpuNs) {
-		s.Line("cost", "%.1f us CPU per %s", cpuNs/1e3/deliveries, s.end().Unit)
+	server := s.run.Server()
+	serverNs := optional.OrZero(server.UserNs) + optional.OrZero(server.SystemNs)
+	rest := perNs * float64(cpu.totalNs-serverNs)
+	switch set := optional.OrZero(s.run.ServerSet); {
+	case serverUnknown:
+		s.Line("cost", "%.1f %s in our clients; that of the server is unknown", rest, per)
+	case server.UserNs == nil:
+		s.Line("cost", "%.1f %s", rest, per)
+	default:
+		text := fmt.Sprintf("%.1f %s in the server, %.1f %s in our clients", perNs*float64(serverNs), per, rest, unit)
+		if set.Proxy != "" {
+			text += fmt.Sprintf(", %.1f %s in the proxy", perNs*float64(set.EngineCPUNs), unit)
+		}
+		s.Line("cost", "%s", text)
 	}
 }
 

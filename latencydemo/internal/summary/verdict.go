@@ -39,6 +39,9 @@ func (s *summary) verdict(verbose bool) {
 	if v := s.run.Versions; v != nil && verbose {
 		s.Line("versions", "server %s, client %s", optional.Text(v.Server), optional.Text(v.Client))
 	}
+	if verbose {
+		s.containers()
+	}
 	if len(s.run.Perturbed) > 0 {
 		causes := strings.Join(s.run.Perturbed, ", ")
 		s.Toned(display.Doubtful, "perturbed", "by %s: do not compare this run with others", causes)

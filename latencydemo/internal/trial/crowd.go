@@ -35,7 +35,7 @@ func (t *trial) startCrowd(ctx context.Context) error {
 	if warning := t.PortSearch(netstat.QuickSourcePorts()); warning != "" {
 		t.Warn(finding.CodePortSearch, "%s", warning)
 	}
-	serverBytes := t.findServerMemory()
+	serverBytes := t.serverFamily().ResidentBytes
 	process, _, err := t.startChild(ctx, plan.ProcessCrowd, role.Doc{Access: t.access})
 	if process != nil {
 		t.crowd, t.bystanders = &crowd{process, serverBytes}, append(t.bystanders, process)

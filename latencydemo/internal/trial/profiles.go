@@ -50,7 +50,7 @@ func (t *trial) startProfiles(context.Context) error {
 // attachToServer prepares the CPU profile of a server that cannot take it itself.
 func (t *trial) attachToServer(ctx context.Context) {
 	if !t.Traits.OwnServer && slices.Contains(t.Pprof, plan.ProfileCPU) {
-		t.serverProfiler = usage.NewServerProfiler(ctx, target.Profiled(t.Plan, t.access), t.profiling.Dir, t.Sizes.Duration)
+		t.serverProfiler = usage.NewServerProfiler(ctx, target.Profiled(t.Plan, t.access, t.serverSet), t.profiling.Dir, t.Sizes.Duration)
 	}
 }
 

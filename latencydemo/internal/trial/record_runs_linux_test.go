@@ -141,6 +141,7 @@ func recordedRuns(t *testing.T) []recordedRun {
 var unclaimed = map[string]string{
 	"findings[].counts.n":  "TestFindingsCount in package measure",
 	"findings[].counts.of": "TestFindingsCount in package measure",
+	"server_set":           "TestRunningContainers in latencydemo",
 	"server_memory":        "TestManyConnections in latencydemo/systems",
 	"crowd":                "TestCrowdsOfEverySystem in latencydemo/systems",
 	"nodes":                "TestNATSClusterOfThree in latencydemo",

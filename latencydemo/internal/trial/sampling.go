@@ -5,7 +5,8 @@ import (
 	"runtime"
 	"slices"
 
-	"felix/internal/small/phrase"
+	"felix/internal/machine/host"
+	"felix/internal/machine/serverset"
 	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
@@ -20,24 +21,32 @@ func (t *trial) network() string {
 	return "tcp"
 }
 
-// findServerNodes must be called while t.access has the server's own address, and not that of a link.
-func (t *trial) findServerNodes() {
+// findServer must be called while t.access has the server's own address, and not that of a link.
+func (t *trial) findServer() {
 	if t.SimulatedMachine != nil {
 		return
 	}
-	a := *t.access
-	clustered := a.Prepared != nil && a.Prepared.Facts.Clustered
-	if !clustered {
-		a.Prepared = nil // a single node may advertise the address of a link
+	switch a := t.access; {
+	case a.Prepared != nil && pidOf(t.broker) != 0:
+		t.serverSet = a.Prepared.Set
+	case a.Addr != "": // a probe may have no server
+		t.serverSet = serverset.Find(serverset.Query{Network: t.network(), Addrs: []string{a.Addr}})
 	}
-	addrs := slices.DeleteFunc(a.KnownNodes(), func(addr string) bool { return addr == "" }) // a probe may have no server
-	if a.Far != nil {
-		addrs = phrase.Distinct(append(addrs, a.Far.KnownNodes()...))
+	bothEnds := t.serverSet
+	if far := t.access.Far; far != nil && t.Path.Server != nil {
+		bothEnds = bothEnds.Join(far.Prepared.Set)
 	}
-	t.serverNodes = usage.FindServer(t.network(), addrs, clustered)
-	if t.UsersServer {
-		t.proc.Machine.Spare(t.serverNodes)
+	if t.localServer = usage.WatchServer(bothEnds); t.UsersServer {
+		t.proc.Machine.Spare(t.localServer)
 	}
+}
+
+// serverFamily returns the processes whose cost is the server's. It is empty unless all are known and apart from this process.
+func (t *trial) serverFamily() *host.Family {
+	if !t.serverSet.Whole() || t.serverSet.PID() == os.Getpid() {
+		return host.FamilyOf()
+	}
+	return t.serverSet.Family()
 }
 
 // openSampler is called after the warm-up, when the clients have all their connections and the server all its threads.
@@ -46,7 +55,7 @@ func (t *trial) openSampler() {
 		return
 	}
 	what := usage.Sampled{
-		Server:        t.serverNodes,
+		Server:        t.localServer,
 		Sentinel:      t.proc.Machine.Sentinel,
 		Ours:          []int{os.Getpid()},
 		SharedMachine: t.Sizes.Turn.Of > 1 || t.ranks != nil && !t.ranks.OnlyRankOn(t.ranks.HostOf(plan.RankName(0))),

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"runtime"
 	"slices"
 
@@ -59,7 +58,7 @@ func (t *trial) startSides(ctx context.Context) (err error) {
 	if err := t.startServer(ctx); err != nil {
 		return err
 	}
-	t.findServerNodes()
+	t.findServer()
 	t.tellNotices()
 	connected := t.watchServerMemory()
 	if err := t.routeThroughLink(ctx); err != nil {
@@ -266,13 +265,13 @@ func (t *trial) startLinkProcess(ctx context.Context, server string) (*role.Read
 const minConnsForMemory = 100
 
 // watchServerMemory reads the resident memory of the server, to which no client is connected yet. The returned function
-// reads it again once all are, and notes the result. Nothing is noted unless the server is one node on this machine.
+// reads it again once all are, and notes the result. Nothing is noted unless the whole server is on this machine.
 func (t *trial) watchServerMemory() (connected func()) {
 	conns := t.ConnsAtStart()
 	if conns < minConnsForMemory {
 		return func() {}
 	}
-	resident := t.findServerMemory()
+	resident := t.serverFamily().ResidentBytes
 	before := resident()
 	return func() {
 		after := resident()
@@ -283,22 +282,4 @@ func (t *trial) watchServerMemory() (connected func()) {
 		}
 		runtime.GC() // so that the garbage of the handshakes is not collected during the measurement
 	}
-}
-
-// findServerMemory returns a function that reads the resident memory of the server. Its result is nil unless the server is one
-// node on this machine, in a process of its own.
-func (t *trial) findServerMemory() (resident func() *int64) {
-	unknown := func() *int64 { return nil }
-	if t.SimulatedMachine != nil {
-		return unknown
-	}
-	var server usage.WatchedProcess
-	clustered := t.access.Prepared != nil && t.access.Prepared.Facts.Clustered
-	if severalNodes := t.External != nil && (t.External.Nodes != nil || clustered); !severalNodes {
-		server.Find(t.network(), t.access.Addr)
-	}
-	if server.PID == os.Getpid() {
-		return unknown
-	}
-	return server.Family().ResidentBytes
 }

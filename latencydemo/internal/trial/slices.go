@@ -9,7 +9,6 @@ import (
 	"felix/internal/machine/host"
 	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/role"
-	"felix/latencydemo/internal/trial/usage"
 )
 
 // slicing lets a trial share the machine with others in slices of time.
@@ -46,14 +45,11 @@ func (t *trial) showServerToSlicer(context.Context) {
 	if t.slicer == nil {
 		return
 	}
-	var server usage.WatchedProcess
-	if local, ok := t.broker.(role.LocalServer); ok {
-		server.PID = local.ServerPID()
+	if local, ok := t.broker.(role.LocalServer); ok && local.ServerPID() != 0 { // it is 0 for a part of a path
+		t.slicer.Server = t.serverSet.Family().ExactCPUNs
+	} else {
+		t.slicer.Server = func() (int64, bool) { return 0, false }
 	}
-	if server.PID != 0 && !t.Traits.QUIC { // Felix is one process
-		server.Find("tcp", t.access.Addr)
-	}
-	t.slicer.Server = server.Family().ExactCPUNs
 }
 
 // restPolls counts the polls at which a trial waited for its turn. Added to the trial's progress, it keeps an IdleWatch from

@@ -16,6 +16,7 @@ import (
 	"felix/internal/machine/baton"
 	"felix/internal/machine/host"
 	"felix/internal/machine/netstat"
+	"felix/internal/machine/serverset"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -105,7 +106,8 @@ type trial struct {
 	// load passes them, and their companion stops them.
 	bystanders []*child.Handle
 
-	serverNodes *usage.ServerNodes // its processes on this machine
+	serverSet   serverset.Set      // at the near end of a path
+	localServer *usage.LocalServer // at both ends; nil on a simulated machine
 	sampler     *usage.Sampler     // nil except from the end of the warm-up until that of the drain
 	brokerLines usage.LineLog      // what the process of a Felix broker has printed
 
@@ -196,6 +198,9 @@ func (t *trial) tearDown(ctx context.Context) {
 	t.Results.Pubs = t.stopSide("publishers", t.pubs)
 	t.Results.Subs = t.stopSide("subscribers", t.subs)
 	readBack(ctx, t)
+	if t.localServer != nil {
+		t.SeeLocalServer(t.localServer.Result())
+	}
 	t.Results.Broker = t.stopServers()
 	if r := t.Results.Broker; r != nil && !t.excused().Counters {
 		t.Results.Counters = r.Server

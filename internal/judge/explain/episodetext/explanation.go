@@ -39,6 +39,8 @@ func signText(v *runrecord.Evidence) string {
 		return "asleep, while the bench ran on time"
 	case runrecord.SignDisk:
 		return "it waited for the disk"
+	case runrecord.SignOutOfMemory:
+		return "killed for lack of memory"
 	case runrecord.SignGone:
 		return "its process had ended"
 	case runrecord.SignKilled:

@@ -37,8 +37,9 @@ type Observed struct {
 	MeasureStartTime time.Time // MeasureStart as a clock time
 
 	// What the phases observed.
-	Readings       []meters.Reading          // of the sampler, on the shared clock
-	ServerMemory   *runrecord.ServerMemory   // nil if unknown
+	Readings       []meters.Reading        // of the sampler, on the shared clock
+	ServerMemory   *runrecord.ServerMemory // nil if unknown
+	LocalServer    role.LocalServerResult
 	StreamsUsed    []int                     // per connection, the QUIC streams that carried a batch
 	WarmupCounters *role.ServerCounts        // the broker's counters at the end of the warm-up; nil if unknown
 	LastSubs       []role.SubscriberProgress // the most recent progress of the subscribers

@@ -74,9 +74,7 @@ func (p Profiles) Perturbed() []string {
 
 // Profiled says how to take the CPU profile of a server that is a program of its own.
 type Profiled struct {
-	PprofURL string `json:"pprof_url,omitempty"` // its pprof endpoint; if "", perf samples PID and its descendants
-	PID      int    `json:"pid,omitempty"`       // the process that was started, which may be a keeper
-	Others   []int  `json:"-"`                   // further processes of a running server
-	Listener int    `json:"listener,omitempty"`  // the process that accepts the clients; 0 if unknown
+	PprofURL string `json:"pprof_url,omitempty"` // its pprof endpoint; if "", perf samples PIDs
+	PIDs     []int  `json:"-"`                   // all its processes on this machine
 	WhyNot   string `json:"-"`                   // why there is neither an endpoint nor a process
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/machine/serverset"
 	"felix/internal/plan/workload"
 )
 
@@ -43,8 +44,9 @@ type Held struct {
 	CAPEM []byte `json:"ca_pem"` // what its clients trust
 	Dir   string `json:"dir"`    // see driver.Server.Dir
 
-	Profile Profiled `json:"profile"`
-	Lines   string   `json:"lines,omitempty"` // the socket that tells what it has printed; "" for none
+	Started serverset.Started `json:"started,omitzero"`
+	Profile Profiled          `json:"profile"`
+	Lines   string            `json:"lines,omitempty"` // the socket that tells what it has printed; "" for none
 }
 
 // WithoutTLS reports whether the user's command gives the server no certificate.

@@ -21,7 +21,7 @@ import (
 func (j *job) recordCosts(r *runrecord.Record) {
 	j.recordProcesses(r)
 	j.recordClock(r)
-	r.ServerMemory = j.ServerMemory
+	r.ServerMemory, r.ServerSet = j.ServerMemory, j.serverSetRecord()
 	if !j.ReachedMeasuring() {
 		return
 	}

@@ -23,6 +23,9 @@ func (j *job) recordEpisodes(r *runrecord.Record, m *measure.Merged) {
 	r.Drift = episode.Drifts(run)
 	for i := range r.Episodes {
 		r.Episodes[i].Time = r.TimeZero.Add(time.Duration(r.Episodes[i].AtNs))
+		if sign := &r.Episodes[i].Evidence.Sign; *sign == runrecord.SignGone && j.LocalServer.OutOfMemory != nil {
+			*sign = runrecord.SignOutOfMemory
+		}
 	}
 }
 

@@ -118,8 +118,7 @@ func (j *job) recordNoise(r *runrecord.Record, processes []role.ProcessResult) {
 		// Several trials run at once and would count each other as noise. Their parent process measures it.
 		return
 	}
-	local := slices.DeleteFunc(slices.Clone(processes), func(p role.ProcessResult) bool { return p.Elsewhere })
-	r.Host.Noise = j.NoiseOf(finding.CodeNoise, "the machine", otherPrograms(j.Machine.Noise, local))
+	r.Host.Noise = j.NoiseOf(finding.CodeNoise, "the machine", otherPrograms(j.Machine.Noise, j.onThisMachine(processes)))
 }
 
 // otherPrograms returns the part of a machine's load that is noise: what ran on the CPUs of the trial, apart from

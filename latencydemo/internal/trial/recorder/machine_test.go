@@ -79,3 +79,17 @@ func TestExternalBrokerIsNoNoise(t *testing.T) {
 		t.Errorf("noise %+v, warnings %q; want a quiet machine", n, x.Findings.Warnings().Texts())
 	}
 }
+
+// Of 2 s, the local nodes used 0.6 s, their proxy 0.2 s, and another program 0.2 s.
+func TestNodesAndProxiesAreNoNoise(t *testing.T) {
+	for name, reportedNs := range map[string]*int64{"the whole": new(int64(0.6e9)), "one end of a path": new(int64(0.1e9)), "a part": nil} {
+		x := &job{Judgement: judge.Judgement{Plan: &plan.Plan{}}}
+		x.Machine.Noise = noise.Noise{Steal: new(0.0), BusyNs: 1e9, CapacityNs: 2e9}
+		x.LocalServer = role.LocalServerResult{CPUNs: 0.6e9, EngineCPUNs: 0.2e9}
+		var r runrecord.Record
+		x.recordNoise(&r, []role.ProcessResult{{Name: "broker", Usage: host.Usage{UserNs: reportedNs, SystemNs: new(int64)}}})
+		if got := *r.Host.Noise.OthersCPU; got != 0.1 {
+			t.Errorf("%s: other programs used %v, want 0.1", name, got)
+		}
+	}
+}

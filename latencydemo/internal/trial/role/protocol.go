@@ -8,6 +8,7 @@ import (
 
 	"felix/internal/felix/wire"
 	"felix/internal/machine/remains"
+	"felix/internal/machine/serverset"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -307,10 +308,11 @@ type SubscriberProgress struct {
 
 // Prepared is the outcome of runningServer.prepare, which the other processes of the trial need.
 type Prepared struct {
-	TrialID string       `json:"trial_id"` // see driver.Server
-	Streams []string     `json:"streams"`  // replace the names of access.Scopes
-	Facts   driver.Facts `json:"facts"`
-	Profile Profiled     `json:"profile"`
+	TrialID string        `json:"trial_id"` // see driver.Server
+	Streams []string      `json:"streams"`  // replace the names of access.Scopes
+	Facts   driver.Facts  `json:"facts"`
+	Profile Profiled      `json:"profile"`
+	Set     serverset.Set `json:"set,omitzero"` // on the machine of the process that has prepared the server
 
 	StreamsNamed bool   `json:"streams_named,omitempty"` // see driver.Server
 	ReplyPrefix  string `json:"reply_prefix,omitempty"`  // likewise

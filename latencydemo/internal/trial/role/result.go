@@ -8,6 +8,7 @@ import (
 	"felix/internal/machine/netstat"
 	"felix/internal/machine/noise"
 	"felix/internal/machine/pause"
+	"felix/internal/machine/serverset"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/link"
@@ -157,6 +158,15 @@ type MachineResult struct {
 	UDP        netstat.UDP      `json:"udp"`
 	Throttling *host.Throttling `json:"throttling,omitempty"` // nil without a CPU limit
 	Warn       finding.Findings `json:"warn,omitempty"`
+}
+
+// LocalServerResult is what the runner has seen of the server's processes on its machine. runrecord.ServerSet describes the figures.
+type LocalServerResult struct {
+	Set                               serverset.Set
+	CPUNs, EngineCPUNs, DetachedCPUNs int64
+	CPUs                              []int // on which those times may have been spent
+	Throttling                        *host.Throttling
+	OutOfMemory                       *serverset.Node // in which the kernel has killed a process; nil for none
 }
 
 // GapLine is a pause.Gap as a process reports it, with times on the clock that all processes share.

@@ -67,7 +67,7 @@ func (a *awake) stop() {
 
 // Spare ends the busy loops, unless the server is seen to be among the processes to which they give way. The address of another
 // machine proves nothing, because it can be that of a container on this one.
-func (m *MachineWatch) Spare(server *ServerNodes) {
+func (m *MachineWatch) Spare(server *LocalServer) {
 	if m.awake.how == awakeByLoops && !server.scheduledWithUs() {
 		m.Sentinel.LetHalt()
 		m.mayHalt(errors.New("busy loops could delay a server outside the bench's cgroup or session"))

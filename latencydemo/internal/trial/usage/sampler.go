@@ -6,8 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"felix/internal/machine/host"
 	"felix/internal/machine/meters"
 	"felix/internal/machine/sentinel"
+	"felix/internal/machine/serverset"
 )
 
 // SampleEvery is the length of a reading. Readings end at its multiples on the machine's clock, as the intervals of a run do.
@@ -21,6 +23,8 @@ const SampleEvery = 100 * time.Millisecond
 type Sampler struct {
 	mu          sync.Mutex // guards these; the keeper holds it only to exchange a meter
 	server      meters.ServerMeter
+	helpers     meters.CPUMeter // of a container engine
+	helpersNs   int64           // since Start
 	others      *meters.OthersMeter
 	retransmits *meters.RetransmitMeter // nil without TCP
 	sentinel    *sentinel.Process       // may be nil
@@ -37,7 +41,7 @@ type Sampler struct {
 	manyThreads atomic.Bool // of which the busiest must be chosen again and again
 
 	// These belong to the keeper.
-	nodes    *ServerNodes
+	nodes    *LocalServer
 	survey   meters.ServerSurvey
 	clients  []int
 	readings []meters.Reading
@@ -45,7 +49,7 @@ type Sampler struct {
 
 // Sampled says what a Sampler reads.
 type Sampled struct {
-	Server     *ServerNodes
+	Server     *LocalServer
 	Sentinel   *sentinel.Process // may be nil
 	Ours       []int             // the processes of the bench on this machine; any that is the server counts as that
 	TCPClients []int             // those of them whose TCP connections carry the messages
@@ -57,7 +61,7 @@ type Sampled struct {
 func OpenSampler(what Sampled) *Sampler {
 	const room = 1024 // for 100 s in which the keeper is held up
 	s := &Sampler{
-		births: meters.OpenBirths(), blind: what.SharedMachine || what.Server.hidden, sentinel: what.Sentinel,
+		births: meters.OpenBirths(), blind: what.SharedMachine || what.Server.hidden(), sentinel: what.Sentinel,
 		taken: make(chan meters.Reading, room), call: make(chan struct{}, 1), nodes: what.Server, clients: what.TCPClients,
 	}
 	server := s.surveyServer()
@@ -65,7 +69,9 @@ func OpenSampler(what Sampled) *Sampler {
 	if s.sentinel != nil {
 		ours = append(ours, s.sentinel.PID())
 	}
-	s.others = meters.OpenOthersMeter(ours, server)
+	withHelpers := slices.Concat(server, s.nodes.watch.Helpers())
+	s.others, s.nodes.CPUs = meters.OpenOthersMeter(ours, withHelpers), serverset.CPUsOf(withHelpers)
+	s.nodes.throttleBefore = host.ThrottleCountsOf(server)
 	if len(s.clients) > 0 {
 		s.retransmits = meters.OpenRetransmitMeter(s.clients)
 	}
@@ -117,7 +123,16 @@ func (s *Sampler) read(now int64) meters.Reading {
 	r := meters.NewReading(s.readAt, now)
 	s.readAt, s.due = now, (now+every/2)/every*every+every
 	s.server.Read(&r)
-	serverNs := max(0, r.ServerCPUNs) // none for a server on another machine, or in a process of ours
+	if !s.nodes.Set.Whole() { // the figures of a part would pass for those of all, but what stops a part is a cause
+		part := r
+		r = meters.NewReading(part.End-part.Ns, part.End)
+		if r.ThrottledNs = part.ThrottledNs; part.State >= meters.StateFrozen {
+			r.State = part.State
+		}
+	}
+	helpersNs := s.helpers.Rise()
+	s.helpersNs += helpersNs
+	serverNs := max(0, r.ServerCPUNs) + helpersNs // none for a server on another machine, or in a process of ours
 	if s.blind || r.State == meters.StateGone {
 		serverNs = meters.Unknown
 	}
@@ -167,9 +182,11 @@ func (s *search) repeat(longestRest time.Duration, work func()) {
 // surveyServer lets the meter read the present processes of the server, and returns them.
 func (s *Sampler) surveyServer() []int {
 	s.serverDue.Store(false)
-	nodes := s.nodes.processes()
+	nodes := s.nodes.watch.Nodes()
 	if files := s.survey.Open(nodes); files != nil {
+		helpers := s.nodes.watch.Helpers()
 		s.mu.Lock()
+		s.helpers.Use(helpers)
 		previous := s.server.Use(files)
 		s.mu.Unlock()
 		previous.Close()
@@ -206,6 +223,10 @@ func (s *Sampler) Stop(now int64) []meters.Reading {
 	close(s.call)
 	s.keeper.Wait()
 	s.store()
+	if started {
+		s.nodes.CPUNs, s.nodes.EngineCPUNs = s.server.UsedNs(), s.helpersNs
+		s.nodes.Throttling = host.ThrottleCountsOf(s.nodes.watch.PIDs()).Since(s.nodes.throttleBefore)
+	}
 
 	s.server.Use(nil).Close()
 	s.others.Close()

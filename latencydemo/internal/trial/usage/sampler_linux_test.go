@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"felix/internal/machine/meters"
+	"felix/internal/machine/serverset"
 )
 
 // serveAt starts a process that only holds a listener at addr, and returns the address.
@@ -44,10 +45,14 @@ func serveWith(t *testing.T, addr string, attr *syscall.SysProcAttr) (actual str
 	return conn.LocalAddr().String(), kill
 }
 
+func findServer(addrs []string, clustered bool) *LocalServer {
+	return WatchServer(serverset.Find(serverset.Query{Network: "udp", Addrs: addrs, Clustered: clustered}))
+}
+
 func TestSamplerFollowsARestartedNode(t *testing.T) {
 	first, _ := serveAt(t, "127.0.0.1:0")
 	second, kill := serveAt(t, "127.0.0.1:0")
-	s := OpenSampler(Sampled{Server: FindServer("udp", []string{first, second, first}, true), Ours: []int{os.Getpid()}})
+	s := OpenSampler(Sampled{Server: findServer([]string{first, second, first}, true), Ours: []int{os.Getpid()}})
 	const start = int64(time.Hour)
 	now := start
 	s.Start(now)
@@ -101,7 +106,7 @@ func TestSamplerLeavesUnknownWhatItCannotTell(t *testing.T) {
 		"partly remote":      {addrs: []string{local, remote}},
 		"one of a cluster":   {addrs: []string{local}, clustered: true},
 	} {
-		s := OpenSampler(Sampled{Server: FindServer("udp", tt.addrs, tt.clustered), Ours: []int{os.Getpid()}, SharedMachine: tt.shared})
+		s := OpenSampler(Sampled{Server: findServer(tt.addrs, tt.clustered), Ours: []int{os.Getpid()}, SharedMachine: tt.shared})
 		s.Start(1)
 		r := s.Stop(2)[0]
 		machineTells := r.StealNs != meters.Unknown
@@ -109,7 +114,7 @@ func TestSamplerLeavesUnknownWhatItCannotTell(t *testing.T) {
 			t.Errorf("%s: %+v; want the server known: %t, and other programs: %t", name, r, tt.server, tt.others)
 		}
 	}
-	if got := OpenSampler(Sampled{Server: FindServer("udp", nil, false)}).Stop(1); got != nil {
+	if got := OpenSampler(Sampled{Server: findServer(nil, false)}).Stop(1); got != nil {
 		t.Errorf("readings without a start: %v", got)
 	}
 }
@@ -172,7 +177,7 @@ func TestServersToWhichTheLoopsGiveWay(t *testing.T) {
 		"a cluster with a daemon": {[]string{child, daemon}, sessionsShare},
 		"a node that is unseen":   {[]string{child, "127.0.0.1:1"}, false},
 	} {
-		if got := FindServer("udp", tt.nodes, len(tt.nodes) > 1).scheduledWithUs(); got != tt.want {
+		if got := findServer(tt.nodes, len(tt.nodes) > 1).scheduledWithUs(); got != tt.want {
 			t.Errorf("%s: got %v, want %v", name, got, tt.want)
 		}
 	}

@@ -40,7 +40,7 @@ func NewServerProfiler(ctx context.Context, server role.Profiled, dir string, pl
 	switch {
 	case server.PprofURL != "":
 		p.sampler = &endpoint{ctx: ctx, address: server.PprofURL, ended: make(chan struct{})}
-	case server.PID != 0:
+	case len(server.PIDs) > 0:
 		if perf, err := startPerf(ctx, server, dir, planned); err != nil {
 			p.err = err
 		} else {

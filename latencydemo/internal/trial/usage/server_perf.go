@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"felix/internal/machine/cputime"
-	"felix/internal/machine/host"
 	"felix/internal/machine/subprocess"
 	"felix/internal/small/secret"
 	"felix/latencydemo/internal/measure/clock"
@@ -42,6 +41,9 @@ type perf struct {
 	ended   bool
 	early   bool         // perf had exited before end
 	sampled cputime.Span // from begin to end
+
+	contained []int  // the processes in containers
+	codeRoot  string // has copies of their programs; "" if there are none
 }
 
 // startPerf attaches to the server and all that it has started. Sampling waits for begin, because attaching takes a while.
@@ -54,20 +56,25 @@ func startPerf(ctx context.Context, server role.Profiled, dir string, planned ti
 	if err != nil {
 		return nil, errors.New("perf is not installed; install it (linux-perf, linux-tools)" + orEndpoint)
 	}
-	pids := host.FamilyOf(append(server.Others, server.PID)...).PIDs() // perf itself follows only what starts later
-	if server.Listener != 0 && !slices.Contains(pids, server.Listener) {
-		return nil, errors.New("the command has not started the process that listens, as with a container; start it directly" + orEndpoint)
+	pids := server.PIDs // perf itself follows only what starts later
+	p := &perf{ctx: ctx, file: filepath.Join(dir, "perf.data"+PartSuffix), contained: containedOf(pids)}
+	if len(p.contained) > 0 {
+		p.codeRoot = filepath.Join(dir, "code"+PartSuffix)
+		if err := copyCode(slices.Concat(p.contained, pids), p.codeRoot); err != nil {
+			return nil, err
+		}
 	}
-	p := &perf{ctx: ctx, file: filepath.Join(dir, "perf.data"+PartSuffix)}
 	p.cmd = exec.Command(program, "record", "--event", "cpu-clock", "--freq", strconv.Itoa(perfFrequency(planned)),
-		"--call-graph", unwinding(server.Listener, pids), "--pid", strings.Trim(strings.ReplaceAll(fmt.Sprint(pids), " ", ","), "[]"),
+		"--call-graph", unwinding(pids), "--pid", strings.Trim(strings.ReplaceAll(fmt.Sprint(pids), " ", ","), "[]"),
 		"--no-buildid", "--no-buildid-cache", "--no-bpf-event", "--max-size", perfMaxSize, "--output", p.file,
 		"--clockid", "monotonic", "--delay=-1", "--control", "fd:3,4")
 	if err := p.start(); err != nil {
 		return nil, err
 	}
 	if err := p.command("disable"); err != nil { // answered once perf has attached
-		p.end()
+		if p.end(); slices.ContainsFunc(pids, ofOtherUser) {
+			err = errors.New("perf may not sample another user's process; run the server as you, as with docker run --user" + orEndpoint)
+		}
 		return nil, err
 	}
 	return p, nil
@@ -81,8 +88,8 @@ func perfFrequency(planned time.Duration) int {
 
 // unwinding returns how perf finds the callers. Go always has frame pointers. Compilers of C and Rust leave them out, so perf
 // copies the top of the stack and unwinds it later, with the tables that even a stripped program has.
-func unwinding(listener int, pids []int) string {
-	for _, pid := range append([]int{listener}, pids[:min(1, len(pids))]...) {
+func unwinding(pids []int) string {
+	for _, pid := range pids {
 		if _, err := buildinfo.ReadFile(fmt.Sprintf("/proc/%d/exe", pid)); err == nil {
 			return "fp"
 		}
@@ -180,7 +187,7 @@ func (p *perf) profile() (*cputime.ServerProfile, cputime.Timeline, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, perfScriptTimeout)
 	defer cancel()
 	var printed, complaints bytes.Buffer
-	cmd := exec.CommandContext(ctx, p.cmd.Path, append([]string{"script", "--input", p.file}, cputime.PerfScriptFlags...)...)
+	cmd := exec.CommandContext(ctx, p.cmd.Path, slices.Concat([]string{"script", "--input", p.file}, cputime.PerfScriptFlags, p.symbolFlags())...)
 	cmd.Stdout, cmd.Stderr, cmd.Env = &printed, &complaints, perfEnviron()
 	if err := cmd.Run(); err != nil {
 		return nil, nil, perfError(complaints.String() + "\n" + err.Error())
@@ -192,6 +199,6 @@ func (p *perf) profile() (*cputime.ServerProfile, cputime.Timeline, error) {
 	if profile.Samples() == 0 {
 		return nil, nil, errors.New("perf took no samples; measure for longer")
 	}
-	profile.AddLines()
+	profile.AddLines(p.codeRoot)
 	return profile, profile.TakeTimeline(p.sampled), nil
 }

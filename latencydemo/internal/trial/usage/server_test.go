@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"felix/internal/machine/cputime"
+	"felix/internal/machine/serverset"
 	"felix/internal/machine/subprocess"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/role"
@@ -136,13 +137,9 @@ func TestPerfNamesTheFunction(t *testing.T) {
 	}
 	awaitIdle()
 
-	warning, samples := profileOf(t, role.Profiled{PID: cmd.Process.Pid}, func() { _, _ = in.Write([]byte{0}); awaitIdle() })
+	warning, samples := profileOf(t, role.Profiled{PIDs: serverset.Of(cmd.Process.Pid).Family().PIDs()}, func() { _, _ = in.Write([]byte{0}); awaitIdle() })
 	if warning != "" || samples["copy_again"] < 20 {
 		t.Errorf("warning %q, samples %v, want about 100 of copy_again", warning, samples)
-	}
-	warning, _ = profileOf(t, role.Profiled{PID: cmd.Process.Pid, Listener: os.Getpid()}, func() {})
-	if !strings.Contains(warning, "container") {
-		t.Errorf("a listener that the command has not started: warning %q", warning)
 	}
 }
 
@@ -163,7 +160,7 @@ func TestPerfSaysWhatIsMissing(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		warning, _ := profileOf(t, role.Profiled{PID: os.Getpid()}, func() {})
+		warning, _ := profileOf(t, role.Profiled{PIDs: []int{os.Getpid()}}, func() {})
 		if !strings.HasPrefix(warning, cputime.ServerWarning) || !strings.Contains(warning, want) || strings.Contains(warning, "\n") {
 			t.Errorf("warning %q, want one line with %q", warning, want)
 		}

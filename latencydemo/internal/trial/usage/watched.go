@@ -1,26 +1,26 @@
 package usage
 
 import (
-	"context"
+	"errors"
 	"fmt"
-	"net"
-	"net/netip"
 	"time"
 
 	"felix/internal/machine/host"
-	"felix/internal/machine/netstat"
-	"felix/internal/machine/sched"
+	"felix/internal/machine/serverset"
 	"felix/internal/record/finding"
 	"felix/latencydemo/internal/trial/role"
 )
 
-// WatchedProcess measures the CPU time and memory of all processes of a local server, by asking the kernel. Call Find or set
-// PID first, Mark at the end of the warm-up, and Result at the end of the trial.
+// WatchedProcess measures the CPU time and memory of all processes of a local server, by asking the kernel. Call Find or
+// Use first, Mark at the end of the warm-up, and Result at the end of the trial.
 type WatchedProcess struct {
 	PID int // the first that listens; 0 if none was found, or the usage is unknown
 	// HasPast says that the server was running before the trial. Its peak memory then counts from Mark, and needs Sample.
 	HasPast bool
+	// Started is what the server's command has started, for Find.
+	Started serverset.Started
 
+	set          serverset.Set
 	family       *host.Family // nil until it is needed
 	lookupErr    error        // why the process or its usage is unavailable
 	atMark       reading
@@ -45,42 +45,27 @@ func (now reading) since(before reading) host.Usage {
 	return u
 }
 
-// lookupTimeout is how long Find waits for the addresses of a name.
-const lookupTimeout = 5 * time.Second
-
 // Find looks up the processes of the server that listens at addr. network is "udp" or "tcp".
 func (w *WatchedProcess) Find(network, addr string) {
-	w.Forget(nil)
-	hostname, service, err := net.SplitHostPort(addr)
-	if err != nil {
-		w.lookupErr = err
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
-	defer cancel()
-	port, err := net.DefaultResolver.LookupPort(ctx, network, service)
-	if err != nil {
-		w.lookupErr = err
-		return
-	}
-	var ips []netip.Addr
-	ips, w.lookupErr = net.DefaultResolver.LookupNetIP(ctx, "ip", hostname)
-	for _, ip := range ips { // localhost may have two addresses, and the server only one
-		var pids []int
-		if pids, w.lookupErr = netstat.SocketOwners(network, netip.AddrPortFrom(ip.Unmap(), uint16(port))); w.lookupErr == nil {
-			w.PID, w.family = pids[0], host.ServerOf(pids...)
-			return
-		}
+	w.Use(serverset.Find(serverset.Query{Network: network, Addrs: []string{addr}, Started: w.Started}))
+}
+
+// Use makes w measure a set. The usage of one that is not the whole server is unknown.
+func (w *WatchedProcess) Use(set serverset.Set) {
+	if w.PID, w.set, w.family, w.lookupErr = set.PID(), set, nil, nil; set.Missing != "" {
+		w.Forget(errors.New(set.Missing))
 	}
 }
+
+// Set returns what Find has found, even if the usage is unknown.
+func (w *WatchedProcess) Set() serverset.Set { return w.set }
 
 // Forget makes Result report the usage as unknown, for the given reason.
 func (w *WatchedProcess) Forget(why error) { w.PID, w.family, w.lookupErr = 0, nil, why }
 
-// Family returns the processes of the server. It is empty if they are unknown.
-func (w *WatchedProcess) Family() *host.Family {
+func (w *WatchedProcess) processes() *host.Family {
 	if w.family == nil {
-		w.family = host.FamilyOf(w.PID)
+		w.family = w.set.Family()
 	}
 	return w.family
 }
@@ -91,7 +76,7 @@ func (w *WatchedProcess) Mark() {
 		return
 	}
 	if w.HasPast {
-		w.Family().ResetPeak()
+		w.processes().ResetPeak()
 	}
 	var err error
 	if w.atMark, err = w.read(); err != nil {
@@ -105,7 +90,7 @@ func (w *WatchedProcess) Sample() {
 		return
 	}
 	const interval = 250 * time.Millisecond
-	family, stop := w.Family(), make(chan struct{})
+	family, stop := w.processes(), make(chan struct{})
 	w.stopSampling = func() { stop <- struct{}{} }
 	go func() {
 		for {
@@ -120,10 +105,10 @@ func (w *WatchedProcess) Sample() {
 }
 
 func (w *WatchedProcess) read() (r reading, err error) {
-	if ns, known := w.Family().ExactCPUNs(); known {
+	if ns, known := w.processes().ExactCPUNs(); known {
 		r.exactNs = ns
 	}
-	r.Usage, err = w.Family().Usage()
+	r.Usage, err = w.processes().Usage()
 	return r, err
 }
 
@@ -164,8 +149,7 @@ func (w *WatchedProcess) CPUs() []int {
 	if w.PID == 0 {
 		return nil
 	}
-	cpus, _ := sched.AffinityOf(w.PID)
-	return cpus
+	return w.set.CPUs()
 }
 
 // Result returns the resource usage of the process since mark. If the usage is unavailable, the result has a warning instead.

@@ -5,6 +5,8 @@ import (
 	"io"
 	"os/exec"
 	"testing"
+
+	"felix/internal/machine/serverset"
 )
 
 // What a server does after the drain, as for the final read, is no cost of the load.
@@ -24,7 +26,8 @@ func TestFreezeEndsTheAccounting(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w := &WatchedProcess{PID: server.Process.Pid}
+	var w WatchedProcess
+	w.Use(serverset.Of(server.Process.Pid))
 	cpuNs := func() int64 {
 		t.Helper()
 		r := w.Result("")

@@ -78,12 +78,13 @@ func (b *externalBroker) AfterConnect(ctx context.Context, ours []transport.Time
 	return nil
 }
 
-// findNamedProcess looks for the process that the admin page names. Another one at addr may only pass the packets on.
+// findNamedProcess looks for the process that the admin page names. Another one at addr may only pass the packets on. In a
+// container, the broker knows itself by another id.
 func (b *externalBroker) findNamedProcess(page *service.Document, addr string) {
 	if page.Machine != service.Machine() {
 		return
 	}
-	if b.process.Find("udp", addr); b.process.PID != page.Process.Pid {
+	if b.process.Find("udp", addr); b.process.PID != page.Process.Pid && len(b.process.Set().Containers) == 0 {
 		b.process.Forget(nil)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
+	"felix/internal/machine/serverset"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -133,7 +134,8 @@ func (t Target) Start(ctx context.Context, runner sut.Runner) (role.BrokerSide, 
 	clientAccess.Addr = t.DialAddr(ready.Addr)
 	if t.Case.Fault.Planned() && t.Cluster == nil {
 		faulty := &faultyBroker{runner: runner, doc: *doc, child: brokerProcess}
-		faulty.doc.Addr, faulty.process.PID = ready.Addr, ready.ServerPID
+		faulty.doc.Addr = ready.Addr
+		faulty.process.Use(serverset.Of(ready.ServerPID))
 		brokerProcess = faulty
 	}
 	return brokerProcess, clientAccess, nil

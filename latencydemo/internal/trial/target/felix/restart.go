@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"felix/internal/machine/serverset"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/target/sut"
@@ -30,7 +31,8 @@ func (b *faultyBroker) Restart(ctx context.Context, down time.Duration) error {
 	if err != nil {
 		return fmt.Errorf("start the broker again: %w", err)
 	}
-	b.child, b.process.PID = child, ready.ServerPID
+	b.child = child
+	b.process.Use(serverset.Of(ready.ServerPID))
 	return nil
 }
 

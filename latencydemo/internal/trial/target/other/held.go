@@ -48,6 +48,7 @@ func (o *otherSystem) Hold(ctx context.Context, stdout io.Writer) error {
 	if err == nil {
 		err = json.NewEncoder(stdout).Encode(plan.Held{
 			Addr: a.Addr, CAPEM: a.CAPEM, Dir: server.target.Dir, Profile: server.prepared.Profile, Lines: lines,
+			Started: server.prepared.Set.Started(),
 		})
 	}
 	if err == nil {

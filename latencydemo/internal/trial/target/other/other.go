@@ -320,6 +320,9 @@ type runningServer struct {
 // prepare lets the system create what the trial needs on the server, and then asks the server about itself. The caller
 // must call stop or cleanUp even if prepare fails.
 func (s *runningServer) prepare(ctx context.Context) (err error) {
+	if held := s.plan.Held; held != nil {
+		s.process.Started = held.Started
+	}
 	if s.plan.SimulatedMachine == nil {
 		s.process.Find("tcp", s.target.Addr)
 	}
@@ -342,7 +345,7 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 	}
 	s.prepared = &role.Prepared{
 		TrialID: s.target.TrialID, Streams: s.target.Streams, StreamsNamed: s.target.StreamsNamed, ReplyPrefix: s.target.ReplyPrefix,
-		StillLeft: stillLeft, Spared: spared, InUse: s.inUse(),
+		StillLeft: stillLeft, Spared: spared, InUse: s.inUse(), Set: s.process.Set(),
 	}
 	if inspector, ok := s.system.(driver.Inspector); ok {
 		if s.prepared.Facts, err = inspector.Inspect(ctx, &s.trial, s.target); err != nil {

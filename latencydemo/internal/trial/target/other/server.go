@@ -22,6 +22,7 @@ import (
 	"felix/internal/cli/failures"
 	"felix/internal/felix/transport"
 	"felix/internal/machine/host"
+	"felix/internal/machine/serverset"
 	"felix/internal/machine/subprocess"
 	"felix/internal/plan/runsize"
 	"felix/internal/record/finding"
@@ -136,8 +137,8 @@ func (o *otherSystem) useExternalServer(ctx context.Context, runner sut.Runner) 
 		}
 		return nil, nil, err
 	}
-	if a.Nodes != nil || s.prepared.Facts.Clustered { // the figures of one node would pass for those of all
-		s.process.Forget(errSeveralNodes)
+	if a.Nodes != nil || s.prepared.Facts.Clustered {
+		s.findNodes(*a)
 		if o.lossless() == runrecord.LosslessNo {
 			s.dropsUnknown = errSeveralNodes
 		}
@@ -152,6 +153,20 @@ func (o *otherSystem) useExternalServer(ctx context.Context, runner sut.Runner) 
 		}
 	}
 	return s, a, err
+}
+
+// findNodes widens the server from the node that prepare has asked to all that the user has named or the cluster has told of.
+func (s *runningServer) findNodes(a role.Access) {
+	if s.plan.SimulatedMachine != nil {
+		s.process.Forget(errSeveralNodes)
+		return
+	}
+	clustered := s.prepared.Facts.Clustered
+	if clustered { // a single node may advertise the address of a link
+		a.Prepared = s.prepared
+	}
+	s.prepared.Set = serverset.Find(serverset.Query{Network: "tcp", Addrs: a.KnownNodes(), Clustered: clustered})
+	s.process.Use(s.prepared.Set)
 }
 
 var (
@@ -251,7 +266,7 @@ func startServerProcess(
 		}
 		return nil, err
 	}
-	s.prepared.Profile = role.Profiled{PprofURL: s.pprofURL, PID: s.kept.PID, Listener: s.process.PID}
+	s.prepared.Profile = role.Profiled{PprofURL: s.pprofURL}
 	if !o.trial.UsersServer && !s.target.StreamsNamed { // see Hold for named streams
 		s.remove = nil // everything that this server stores goes with s.dir
 	}
@@ -354,7 +369,7 @@ func (s *serverProcess) launch() error {
 	if err != nil {
 		return fmt.Errorf("start the server: %w", err)
 	}
-	s.kept = kept
+	s.kept, s.process.Started = kept, serverset.Started{Keeper: kept.PID}
 	return nil
 }
 

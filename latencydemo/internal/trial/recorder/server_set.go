@@ -1,0 +1,45 @@
+package recorder
+
+import (
+	"slices"
+
+	"felix/internal/machine/host"
+	"felix/internal/record/runrecord"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// serverSetRecord returns nil if the process "broker" tells all that is known of the server.
+func (j *job) serverSetRecord() *runrecord.ServerSet {
+	local := &j.LocalServer
+	set := local.Set
+	plain := len(set.Nodes) == 0 || len(set.Nodes) == 1 && set.Whole() && j.Path == nil
+	if plain && len(set.Containers) == 0 && set.Proxy == "" && local.Throttling == nil {
+		return nil
+	}
+	r := &runrecord.ServerSet{
+		Nodes: len(set.Nodes), Whole: set.Whole(), Proxy: set.Proxy, Throttling: (*runrecord.Throttling)(local.Throttling),
+		CPUNs: local.CPUNs, EngineCPUNs: local.EngineCPUNs, DetachedCPUNs: local.DetachedCPUNs,
+	}
+	for _, c := range set.Containers {
+		r.Containers = append(r.Containers, runrecord.Container{
+			Name: c.Name, Image: c.Image, Digest: c.Digest, HostNetwork: c.HostNetwork,
+			LimitCores: c.Limits.CPUs, CPUs: c.Limits.CPUSet, MemoryBytes: c.Limits.MemoryBytes,
+		})
+	}
+	return r
+}
+
+// onThisMachine returns all that has worked for the trial on the runner's machine. One entry stands for those processes of the
+// server and its engine that the broker's does not cover.
+func (j *job) onThisMachine(processes []role.ProcessResult) []role.ProcessResult {
+	local := slices.DeleteFunc(slices.Clone(processes), func(p role.ProcessResult) bool { return p.Elsewhere })
+	uncoveredNs := j.LocalServer.CPUNs
+	for _, p := range local {
+		if p.Name == plan.ProcessBroker {
+			uncoveredNs = max(0, uncoveredNs-p.Usage.CPUNs())
+		}
+	}
+	rest := host.Usage{UserNs: new(uncoveredNs + j.LocalServer.EngineCPUNs), SystemNs: new(int64)}
+	return append(local, role.ProcessResult{CPUs: j.LocalServer.CPUs, Usage: rest})
+}

@@ -40,8 +40,9 @@ type Inhabited struct {
 // that is too large must keep within the room, or be refused or stopped. None may change the inventory or make the neighbour fail.
 func HarmsNothing(t *testing.T, system string, in Inhabited) {
 	name := registered(t, system)
+	const longRate = 15 // there must be room for the whole run, although it is interrupted
 	// The large ones come last, because they use up the room.
-	for _, v := range slices.Concat(visitsOf(name.Traits()), furtherVisits(name.Traits()), in.largeVisits(name.Traits())) {
+	for _, v := range slices.Concat(visitsOf(name.Traits(), longRate), furtherVisits(name.Traits()), in.largeVisits(name.Traits())) {
 		streams := []string{"", in.Existing}
 		if v.slow {
 			streams = streams[1:]

@@ -38,7 +38,7 @@ func LeavesNothing(t *testing.T, system string, in Inventory) {
 	if len(in.List(t)) == 0 {
 		t.Fatalf("the list of objects is empty: want at least %s", in.Existing)
 	}
-	for _, v := range visitsOf(name.Traits()) {
+	for _, v := range visitsOf(name.Traits(), 500) {
 		streams := []string{in.Existing, "", "missing"}
 		if _, creates := driver.Find(name).(driver.Preparer); v.slow || !creates {
 			streams = streams[:1]
@@ -79,8 +79,9 @@ type visit struct {
 	slow bool // it is tried only with the existing stream, where the objects of the clients do not go with the trial's own
 }
 
-func visitsOf(traits driver.Traits) []visit {
-	paced := workload.Case{Rate: 500}
+// visitsOf gives the runs that last until their interrupt so many messages a second.
+func visitsOf(traits driver.Traits, longRate float64) []visit {
+	paced := workload.Case{Rate: longRate}
 	visits := []visit{
 		{name: "check", run: checkOnly},
 		{name: "check of publishing alone", c: workload.Case{NoSubscribers: true}, run: checkOnly, slow: true},
@@ -89,8 +90,8 @@ func visitsOf(traits driver.Traits) []visit {
 		{name: "publishing alone", c: workload.Case{NoSubscribers: true}, run: toTheEnd},
 		{name: "interrupted warm-up", c: paced, run: interruptedIn(plan.PhaseWarmup), slow: true},
 		{name: "interrupted", c: paced, run: interruptedIn(plan.PhaseMeasure)},
-		{name: "interrupted alone", c: workload.Case{Rate: 500, NoSubscribers: true}, run: interruptedIn(plan.PhaseMeasure), slow: true},
-		{name: "interrupted ramp", c: workload.Case{Rate: 500, Ramp: workload.Ramp(time.Minute)}, run: interruptedIn(plan.PhaseMeasure), slow: true},
+		{name: "interrupted alone", c: workload.Case{Rate: longRate, NoSubscribers: true}, run: interruptedIn(plan.PhaseMeasure), slow: true},
+		{name: "interrupted ramp", c: workload.Case{Rate: longRate, Ramp: workload.Ramp(time.Minute)}, run: interruptedIn(plan.PhaseMeasure), slow: true},
 		{
 			name: "interrupted fault", c: workload.Case{Rate: 500, Fault: workload.Fault{At: time.Second, Run: "true"}},
 			run: interruptedIn(plan.PhaseMeasure), slow: true,
@@ -107,10 +108,10 @@ func visitsOf(traits driver.Traits) []visit {
 		visits = append(visits,
 			visit{name: "subjects", c: workload.Case{Subjects: 10}, run: toTheEnd},
 			visit{name: "subjects alone", c: workload.Case{Subjects: 10, NoSubscribers: true}, run: toTheEnd, slow: true},
-			visit{name: "interrupted subjects", c: workload.Case{Subjects: 10, Rate: 500}, run: interruptedIn(plan.PhaseMeasure), slow: true})
+			visit{name: "interrupted subjects", c: workload.Case{Subjects: 10, Rate: longRate}, run: interruptedIn(plan.PhaseMeasure), slow: true})
 	}
 	if traits.Crowds {
-		crowded := workload.Case{Rate: 500, IdleConns: 4, Churn: 20}
+		crowded := workload.Case{Rate: longRate, IdleConns: 4, Churn: 20}
 		visits = append(visits,
 			visit{name: "check of a crowd", c: workload.Case{IdleConns: 4, Churn: 20}, run: checkOnly, slow: true},
 			visit{name: "crowd", c: crowded, run: briefly, slow: true},

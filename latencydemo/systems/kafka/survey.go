@@ -84,9 +84,9 @@ func (v *survey) readTopics(ctx context.Context) error {
 	for _, config := range configs {
 		configOf[config.Name] = config
 	}
-	for _, name := range v.server.Streams {
+	for i, name := range v.server.Streams {
 		config := configOf[name]
-		v.topics[name] = newSurveyedTopic(v.trial, metadata.Topics[name], config)
+		v.topics[name] = newSurveyedTopic(v.trial, i, metadata.Topics[name], config)
 		v.topics[name].stays = v.server.StreamsNamed && (created[name].Name == "" || created[name].End)
 		switch policy := property(config, "cleanup.policy"); {
 		case !v.server.StreamsNamed:
@@ -104,7 +104,7 @@ func (v *survey) readTopics(ctx context.Context) error {
 	return nil
 }
 
-func newSurveyedTopic(t *driver.Trial, detail kadm.TopicDetail, config kadm.ResourceConfig) *surveyedTopic {
+func newSurveyedTopic(t *driver.Trial, stream int, detail kadm.TopicDetail, config kadm.ResourceConfig) *surveyedTopic {
 	limit := func(name string) int64 {
 		if n, _, known := span(kadm.ResourceConfigs{config}, name); known {
 			return n
@@ -112,14 +112,17 @@ func newSurveyedTopic(t *driver.Trial, detail kadm.TopicDetail, config kadm.Reso
 		return unlimited
 	}
 	c, partitions := &t.Case, max(1, len(detail.Partitions))
-	filled := min(partitions, cmp.Or(c.Keys, t.NearKeys, partitions))
+	filled, messages := min(partitions, cmp.Or(c.Keys, t.NearKeys, partitions)), 1/float64(c.AllStreams())
+	if c.Reply && stream >= c.AllStreams() {
+		filled, messages = partitions, float64(c.Fanout)/float64(c.ReplyStreams())
+	}
 	serverCompresses := !slices.Contains([]string{"", "producer", "uncompressed"}, property(config, "compression.type"))
 	compressible := c.PayloadRandom != "" || c.PayloadPool > 0 || c.PayloadFile != driver.Case{}.PayloadFile
 	return &surveyedTopic{
 		TopicDetail: detail, maxBytes: limit("retention.bytes"), maxAgeMs: limit("retention.ms"),
 		segmentBytes: limit(segmentBytes), segmentAgeMs: limit("segment.ms"), batchBytes: limit("max.message.bytes"),
 		tiered: property(config, "remote.storage.enable") == "true",
-		filled: filled, share: storedBytes(c) / float64(c.AllStreams()*filled),
+		filled: filled, share: messages * storedBytes(c) / float64(filled),
 		shrinks: compressible && (serverCompresses || t.Set[setCompression] != none),
 	}
 }

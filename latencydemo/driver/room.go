@@ -48,6 +48,8 @@ type Room struct {
 
 	// Frees is true if the room comes back during the run for as long as the readers keep up, also by trimming.
 	Frees bool
+	// Guessed is true if the load may take far less than PerMessage, as where messages go to a disk. No load is then refused.
+	Guessed bool
 	// Lasting is true if what the run takes stays taken after it.
 	Lasting bool
 	// Age is how old Free may be, if the server renews it only now and then.

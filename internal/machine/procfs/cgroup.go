@@ -48,7 +48,9 @@ type cgroup struct {
 // CPUCgroups returns the cgroups that can limit a process's CPU time, given its /proc/self/cgroup.
 // Each line of that file is ID:CONTROLLERS:PATH, such as "4:cpu,cpuacct:/a/b" in cgroup v1 or
 // "0::/a/b" in cgroup v2.
-func CPUCgroups(memberships []byte) []cgroup {
+func CPUCgroups(memberships []byte) []cgroup { return cgroupsOf(memberships, "cpu") }
+
+func cgroupsOf(memberships []byte, controller string) []cgroup {
 	var groups []cgroup
 	for line := range strings.Lines(string(memberships)) {
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
@@ -57,7 +59,7 @@ func CPUCgroups(memberships []byte) []cgroup {
 		}
 		controllers := fields[1]
 		group := cgroup{path: path.Join("/", fields[2]), version2: controllers == ""}
-		if group.version2 || slices.Contains(strings.Split(controllers, ","), "cpu") {
+		if group.version2 || slices.Contains(strings.Split(controllers, ","), controller) {
 			groups = append(groups, group.withAncestors()...)
 		}
 	}

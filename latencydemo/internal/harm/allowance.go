@@ -78,7 +78,7 @@ func (g *Guard) stop() {
 	g.looking.Lock()
 	defer g.looking.Unlock()
 	p := g.tightest
-	why := fmt.Sprintf("before it could %s: %s has %s left", p.threat(), p.Name, p.amount(float64(p.Free)))
+	why := fmt.Sprintf("before it could %s: %s has %s left, too little for what may be under way", p.threat(), p.Name, p.amount(float64(p.Free)))
 	switch {
 	case p.harmed():
 		why = "because " + p.Name + " was full"

@@ -63,7 +63,7 @@ func (g *Guard) Admit() (notices finding.Findings, err error) {
 	for _, s := range g.sites {
 		var retiring []string
 		for _, r := range s.rooms {
-			if r.limitsLoad() && r.need(g.load) > float64(r.usable) {
+			if r.limitsLoad() && !r.Guessed && r.need(g.load) > float64(r.usable) {
 				return nil, g.refusal(place{s, r})
 			}
 			if r.WhenFull == driver.DropsRead {

@@ -99,7 +99,7 @@ func (r *room) threat() string {
 	case driver.DropsUnread:
 		return "push out messages that somebody has yet to read"
 	}
-	return "leave no room for the writes of others"
+	return "make the writes of others fail"
 }
 
 // harm says what has happened in a room that has overflowed. The counters do not tell whose writes were the cause.

@@ -82,7 +82,7 @@ func (s *site) counted(age time.Duration) int64 {
 	return 0
 }
 
-// Together returns the survey of both ends of a path on one server, where a message may take the same room twice.
+// Together joins two surveys of one server. With both ends of a path there, a message may take the same room twice.
 func Together(near, far driver.Survey) driver.Survey { return bothEnds{near, far} }
 
 type bothEnds struct{ near, far driver.Survey }

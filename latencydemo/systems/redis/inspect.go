@@ -27,7 +27,7 @@ func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	if !t.UsersServer {
 		return facts, nil
 	}
-	facts.FreeBytes = askFreeBytes(ctx, c, t)
+	facts.FreeBytes = askFreeBytes(ctx, c, t, s)
 	if limit, told := pubSubLimit(ctx, c); told {
 		value := limit.String()
 		if given, err := parseLimit(t.Set[setOutputBuffer]); err == nil && given == limit {

@@ -18,7 +18,7 @@ func (streams) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (
 	facts := driver.Facts{Client: socket.ClientName("github.com/redis/go-redis/v9", "subscribers")}
 	err := inDatabase(ctx, s, func(c *redis.Client) error {
 		facts.Server, _ = serverVersion(ctx, c)
-		facts.Set, facts.FreeBytes = storageFacts(ctx, c, t), askFreeBytes(ctx, c, t)
+		facts.Set, facts.FreeBytes = storageFacts(ctx, c, t), askFreeBytes(ctx, c, t, s)
 		addFileFacts(&facts, s)
 		for _, key := range s.Streams {
 			info, err := c.XInfoStream(ctx, key).Result()

@@ -42,7 +42,7 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	load := memoryLoad(t, o, users)
 	var fileDir string
 	if t.Set[setAppendOnly] == "yes" && s.Pid != 0 {
-		fileDir = disk.DirOfOpenFile(s.Pid, ".aof")
+		fileDir = fmt.Sprintf("/proc/%d/cwd", s.Pid) // the server changes to its dir
 	}
 	more := func(ctx context.Context, c *redis.Client, look *driver.Look) error {
 		if t.Set[setAppendOnly] == "yes" {

@@ -3,11 +3,13 @@ package redis
 import (
 	"context"
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 
 	"github.com/redis/go-redis/v9"
 
+	"felix/internal/machine/procfs"
 	"felix/latencydemo/driver"
 )
 
@@ -40,15 +42,17 @@ func askMemory(ctx context.Context, c *redis.Client) (memoryInfo, error) {
 }
 
 // askFreeBytes returns Facts.FreeBytes.
-func askFreeBytes(ctx context.Context, c *redis.Client, t *driver.Trial) int64 {
+func askFreeBytes(ctx context.Context, c *redis.Client, t *driver.Trial, s *driver.Server) (free int64) {
 	if !t.InUse {
 		return 0
 	}
-	m, err := askMemory(ctx, c)
-	if err != nil || m.limit == 0 { // the survey reports the error
-		return 0
+	if m, _ := askMemory(ctx, c); m.limit > 0 { // the survey reports an error
+		free = max(1, m.limit-m.used)
 	}
-	return max(1, m.limit-m.used)
+	if local, _ := procfs.MemoryRoomOf(os.DirFS("/"), s.Pid); local.ByCgroup && (free == 0 || local.Free < free) {
+		free = max(1, local.Free)
+	}
+	return free
 }
 
 // freeBytesOf returns what askFreeBytes has found, or 0 before that.
@@ -118,7 +122,12 @@ func (s *survey) addMemory(ctx context.Context, look *driver.Look) error {
 		look.Rooms = append(look.Rooms, r)
 	}
 	if r := load; m.machine > 0 {
-		r.Name, r.Size, r.Free = "the memory of the server's machine", m.machine, m.machine-m.all
+		r.Name, r.Size, r.Free = "the memory of the server's machine or container", m.machine, m.machine-m.all
+		if local, known := procfs.MemoryRoomOf(os.DirFS("/"), s.server.Pid); known {
+			r.Size, r.Free = local.Size, local.Free
+		} else if m.limit == 0 {
+			look.Doubts = append(look.Doubts, "the load exceeds the memory that a container or other programs leave the server, because it has no maxmemory")
+		}
 		look.Rooms = append(look.Rooms, r)
 	}
 	return nil

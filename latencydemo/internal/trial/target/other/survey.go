@@ -23,8 +23,23 @@ func (s *runningServer) inUse() *role.InUse {
 
 // Sites makes o a sut.Inhabited.
 func (o *otherSystem) Sites(ctx context.Context, a *role.Access) ([]harm.Site, error) {
+	if a.Prepared == nil || a.Prepared.InUse == nil {
+		return nil, nil
+	}
+	survey, err := o.survey(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+	if survey = harm.WithMemoryLimit(survey, a.Prepared.InUse.PID, o.trial.Case.MessageBytes()); survey == nil {
+		return nil, nil
+	}
+	return []harm.Site{{Survey: survey}}, nil
+}
+
+// survey returns nil if the driver has none.
+func (o *otherSystem) survey(ctx context.Context, a *role.Access) (driver.Survey, error) {
 	surveyor, ok := o.system.(driver.Surveyor)
-	if !ok || a.Prepared == nil || a.Prepared.InUse == nil {
+	if !ok {
 		return nil, nil
 	}
 	if err := o.learn(a.Prepared); err != nil {
@@ -42,8 +57,5 @@ func (o *otherSystem) Sites(ctx context.Context, a *role.Access) ([]harm.Site, e
 		}
 	}
 	survey, err := surveyor.Survey(ctx, new(o.trial), s) // a copy, because the looks run beside later calls of learn
-	if err != nil {
-		return nil, o.connectError(a, err)
-	}
-	return []harm.Site{{Survey: survey}}, nil
+	return survey, o.connectError(a, err)
 }

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/pprof/profile"
 
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -199,4 +200,24 @@ func TestRunningContainerWithoutEnoughMemory(t *testing.T) {
 			t.Errorf("reasons %q, want first %q", r.Reasons, want)
 		}
 	})
+}
+
+// The symbols must come from the container's files, which are gone by the time that perf reads them.
+func TestFunctionsOfAContainer(t *testing.T) {
+	racetest.Only(t, racetest.Containers)
+	servertest.Path(t, "perf", "install linux-perf")
+	dir := filepath.Join(t.TempDir(), "session")
+	serve := "docker run --rm --publish 127.0.0.1:{port}:4222 " + enginetest.Image(t, "nats-server")
+	r := recordAs(t, true, "--system", "nats", "--serve", serve, "--total", "5000", "--pprof", "cpu", "--session", dir)
+	data, err := os.ReadFile(filepath.Join(dir, "runs", r.RunID, "broker.cpu.pprof"))
+	if err != nil {
+		t.Fatal(err, r.AllFindings())
+	}
+	p, err := profile.ParseData(data)
+	must(t, err)
+	if !slices.ContainsFunc(p.Function, func(f *profile.Function) bool {
+		return strings.HasSuffix(f.Name, ".readLoop") && strings.HasSuffix(f.Filename, "server/client.go")
+	}) {
+		t.Errorf("none of %d functions is readLoop in client.go: %v", len(p.Function), r.AllFindings())
+	}
 }

@@ -150,8 +150,9 @@ func descendsFromUs(parents map[int]int, pid int) bool {
 // OutOfMemory returns a node in which the kernel has killed a process for lack of memory, if there is one.
 //
 // The cgroup of a container counts its kills, but goes when the container ends, and only the machine's count is left. Any other
-// node may share its cgroup, so a kill there is the node's only if that has ended.
-func (w *Watch) OutOfMemory() (victim Node, found bool) {
+// node may share its cgroup, so a kill there is the node's only if that has ended. After a planned outage, an end
+// proves nothing.
+func (w *Watch) OutOfMemory(plannedOutage bool) (victim Node, found bool) {
 	root := os.DirFS("/")
 	if kills, _ := procfs.MachineKills.Read(root); kills == w.killsBefore {
 		return Node{}, false
@@ -159,7 +160,7 @@ func (w *Watch) OutOfMemory() (victim Node, found bool) {
 	for _, n := range w.nodes {
 		kills, counted := n.killCounter.Read(root)
 		inCgroup := kills > n.killsBefore
-		ended := n.hasEnded || len(meters.Living(slices.Clone(n.PIDs))) == 0
+		ended := !plannedOutage && (n.hasEnded || len(meters.Living(slices.Clone(n.PIDs))) == 0)
 		if n.Container != "" && (inCgroup || ended) || ended && (inCgroup || !counted) {
 			return n.Node, true
 		}

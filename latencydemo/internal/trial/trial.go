@@ -199,7 +199,7 @@ func (t *trial) tearDown(ctx context.Context) {
 	t.Results.Subs = t.stopSide("subscribers", t.subs)
 	readBack(ctx, t)
 	if t.localServer != nil {
-		t.SeeLocalServer(t.localServer.Result())
+		t.SeeLocalServer(t.localServer.Result(t.Case.Fault.Planned()))
 	}
 	t.Results.Broker = t.stopServers()
 	if r := t.Results.Broker; r != nil && !t.excused().Counters {

@@ -39,7 +39,7 @@ func TestClusterFaults(t *testing.T) {
 		})
 	}
 	run("one seed is not the server", func(t *testing.T) {
-		trialtest.MustKnowUsage(t, trialtest.Run(t, caseWith(t, ""), func(s *plan.Spec) { c.at(s, 2, "") }), false)
+		trialtest.MustFindNodes(t, trialtest.Run(t, caseWith(t, ""), func(s *plan.Spec) { c.at(s, 2, "") }), 3)
 	})
 	run("read denied", c.testReadDenied)
 	run("follower killed", func(t *testing.T) { c.testFollowerKilled(t, "acks=1") })

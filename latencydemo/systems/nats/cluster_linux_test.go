@@ -20,7 +20,7 @@ func TestOneNodeOfAClusterIsNotTheServer(t *testing.T) {
 	racetest.Slow(t)
 	node, alone := startNATSCluster(t)[1], startNATS(t, "")
 	for _, system := range []workload.System{workload.SystemNATS, workload.SystemJetStream} {
-		trialtest.MustKnowUsage(t, node.run(workload.Case{System: system}, nil), false)
+		trialtest.MustFindNodes(t, node.run(workload.Case{System: system}, nil), 3)
 		trialtest.MustKnowUsage(t, alone.run(workload.Case{System: system}, nil), true)
 	}
 }

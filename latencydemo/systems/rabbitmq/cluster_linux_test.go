@@ -158,7 +158,7 @@ func TestClusterWithNodesDown(t *testing.T) {
 		for _, n := range []*node{nodes[0], nodes[2]} { // one has accepted its connections to the others, and one has made them
 			r, err := tryAsUsers(t, &n.Server, caseWith(t), func(*plan.Spec) {})
 			must(t, err)
-			trialtest.MustKnowUsage(t, r, false)
+			trialtest.MustFindNodes(t, r, len(nodes))
 		}
 	})
 

@@ -15,3 +15,13 @@ func MustKnowUsage(t *testing.T, r *runrecord.Record, known bool) {
 		t.Errorf("%s: server %+v, warnings %q; want its usage known: %t", r.Case.System, s, r.Warnings, known)
 	}
 }
+
+// MustFindNodes fails the test unless r has found so many nodes, and has their usage exactly if it takes them for the whole server.
+func MustFindNodes(t *testing.T, r *runrecord.Record, nodes int) {
+	t.Helper()
+	if r.ServerSet == nil || r.ServerSet.Nodes != nodes {
+		t.Fatalf("%s: found %+v, want %d nodes", r.Case.System, r.ServerSet, nodes)
+	}
+	t.Logf("%s: found %+v", r.Case.System, r.ServerSet)
+	MustKnowUsage(t, r, r.ServerSet.Whole)
+}

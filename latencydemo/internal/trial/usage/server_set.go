@@ -46,10 +46,10 @@ func (s *LocalServer) scheduledWithUs() bool {
 }
 
 // Result returns what was seen. Call it before the server is stopped.
-func (s *LocalServer) Result() role.LocalServerResult {
+func (s *LocalServer) Result(plannedOutage bool) role.LocalServerResult {
 	r := s.LocalServerResult
 	r.DetachedCPUNs = s.watch.DetachedCPUNs()
-	if victim, found := s.watch.OutOfMemory(); found {
+	if victim, found := s.watch.OutOfMemory(plannedOutage); found {
 		r.OutOfMemory = &victim
 	}
 	return r

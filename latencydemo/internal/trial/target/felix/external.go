@@ -203,6 +203,9 @@ func (b *externalBroker) processUsage(watched role.ProcessResult) role.ProcessRe
 		Usage:       usageBetween(b.pageAtMark.Process, cmp.Or(b.pageAtEnd, b.lastPage).Process),
 		PeakOfTrial: true,
 	}
+	if len(b.process.Set().Containers) > 0 {
+		r.Pid = watched.Pid // its page has the id within the container
+	}
 	switch {
 	case optional.OrZero(r.Usage.MaxRSSBytes) > optional.OrZero(b.pageAtMark.Process.MaxRSSBytes):
 	case watched.Pid == r.Pid && watched.Usage.MaxRSSBytes != nil:

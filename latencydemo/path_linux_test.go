@@ -248,9 +248,9 @@ func TestPathCountsWhatTheMiddleDoes(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			s := servertest.Start(t, tt.system, openServer)
-			if tt.system == "jetstream" { // one is the user's, and the run creates the other
+			if tt.system == "jetstream" { // one is the user's, and the run creates the other, which stays
 				js := createStreams(t, s, jetstream.StreamConfig{Name: "in"})
-				defer wantStreams(t, js, "in")
+				defer wantStreams(t, js, "in", "out")
 			}
 			wantPassage(t, runOnPath(t, relay(t, s, tt.middle), tt.flags), tt.want)
 		})

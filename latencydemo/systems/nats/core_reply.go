@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
@@ -78,10 +80,14 @@ func (r responder) Reply(_ context.Context, payload []byte) (driver.Ack, error) 
 }
 
 // checkNobodyAnswers sends a request to each subject before the trial has a responder. JetStream acks a request that it stores,
-// and a service of the user's may answer one too. Either would pass for a corrupt reply. stored says that an ack is likely.
-func checkNobodyAnswers(ctx context.Context, t *driver.Trial, s *driver.Server, stored bool) error {
+// and a service of the user's may answer one too. Either would pass for a corrupt reply. storing names a stream that stores one
+// of the subjects, if any does.
+func checkNobodyAnswers(ctx context.Context, t *driver.Trial, s *driver.Server, storing string) error {
 	patience := 250 * time.Millisecond // only a silent subscriber takes it up: without any, the server says so at once
-	if stored {
+	if storing != "" {
+		if settled, err := checkStoredRequests(ctx, t, s, storing); settled {
+			return err
+		}
 		patience = clients.ConnectTimeout / 2
 	}
 	subjects, inbox := s.Streams[:t.Case.AllStreams()], s.Streams[t.Case.AllStreams()]
@@ -107,10 +113,34 @@ func checkNobodyAnswers(ctx context.Context, t *driver.Trial, s *driver.Server, 
 	if answer == nil {
 		return nil
 	}
-	who := "another client answers the requests"
 	var ack struct{ Stream string }
-	if json.Unmarshal(answer.Data, &ack) == nil && ack.Stream != "" {
-		who = fmt.Sprintf("the JetStream stream %q stores the requests, and its acks would pass for replies", ack.Stream)
+	_ = json.Unmarshal(answer.Data, &ack) // any other answer is a client's
+	return answeredBy(ack.Stream)
+}
+
+// checkStoredRequests goes by the configuration of a stream, since even one request could push a message out of it.
+func checkStoredRequests(ctx context.Context, t *driver.Trial, s *driver.Server, name string) (settled bool, _ error) {
+	var stream jetstream.Stream
+	err := askJetStream(ctx, t, s, func(ctx context.Context, js jetstream.JetStream) (err error) {
+		stream, err = js.Stream(ctx, name)
+		return err
+	})
+	if err != nil {
+		return false, nil
+	}
+	c := &stream.CachedInfo().Config
+	stores := slices.ContainsFunc(s.Streams[:t.Case.AllStreams()], func(subject string) bool { return covers(c.Subjects, subject) })
+	if stores && !c.NoAck {
+		return true, answeredBy(name)
+	}
+	return stores && hasLimits(c), nil
+}
+
+// answeredBy returns the refusal of requests that a stream answers, or another client if stream is "".
+func answeredBy(stream string) error {
+	who := "another client answers the requests"
+	if stream != "" {
+		who = fmt.Sprintf("the JetStream stream %q stores the requests, and its acks would pass for replies", stream)
 	}
 	return &driver.HintError{Err: errors.New("--reply: " + who), Hint: "give --stream a subject that nothing stores or answers"}
 }

@@ -90,7 +90,7 @@ func (core) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (fac
 		facts.Warnings = append(facts.Warnings, stored)
 	}
 	if err == nil && t.UsersServer && t.Case.Reply {
-		err = checkNobodyAnswers(ctx, t, s, stream != "")
+		err = checkNobodyAnswers(ctx, t, s, stream)
 	}
 	return facts, err
 }
@@ -179,7 +179,10 @@ type varz struct {
 			StoreDir     string        `json:"store_dir"`
 			SyncInterval time.Duration `json:"sync_interval"`
 			SyncAlways   bool          `json:"sync_always"`
+			MaxMemory    int64         `json:"max_memory"`
+			MaxStore     int64         `json:"max_storage"`
 		} `json:"config"`
+		Stats struct{ Memory, Storage int64 } `json:"stats"`
 	} `json:"jetstream"`
 }
 
@@ -189,7 +192,7 @@ func fetchVarz(ctx context.Context, admin *url.URL) (*varz, error) {
 	if err != nil {
 		return nil, err
 	}
-	req.Close = true // the only request: leave no idle connection behind
+	req.Close = true // leave no idle connection behind
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return nil, err

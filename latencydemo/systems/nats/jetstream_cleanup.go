@@ -51,11 +51,26 @@ func removeOwn(ctx context.Context, t *driver.Trial, s *driver.Server) error {
 		each := func(kind driver.ObjectKind, atOnce int, remove func(driver.Object) error) error {
 			return clients.RemoveEach(ctx, s, kind, atOnce, func(o driver.Object) error { return unlessGone(remove(o)) })
 		}
+		signs := &signsOfUse{trial: t, server: s}
+		defer signs.close()
 		return cmp.Or(
-			each(kindStream, 1, func(o driver.Object) error { return js.DeleteStream(ctx, o.Name) }),
+			each(kindStream, 1, func(o driver.Object) error { return removeStream(ctx, js, signs, o) }),
 			each(kindConsumers, 1, func(o driver.Object) error { return listConsumers(ctx, js, o, s.Own()) }),
 			each(kindConsumer, clients.ChecksAtOnce, func(o driver.Object) error { return js.DeleteConsumer(ctx, o.Within, o.Name) }))
 	})
+}
+
+// removeStream deletes a stream unless it has to stay. Then it lists the trial's consumers on it instead.
+func removeStream(ctx context.Context, js jetstream.JetStream, signs *signsOfUse, o driver.Object) error {
+	own, stays := signs.server.Own(), true
+	err := own.Delete(o, func() (driver.Sighting, error) { return signs.look(ctx, o) }, func() error {
+		stays = false
+		return js.DeleteStream(ctx, o.Name)
+	})
+	if err == nil && stays {
+		own.Add(consumersOn(signs.server, o.Name))
+	}
+	return err
 }
 
 // unlessGone returns the error of a deletion, or nil if there was nothing to delete.

@@ -169,6 +169,7 @@ func TestRefusalsOfAFullStream(t *testing.T) {
 		c.Rate, c.Batch, c.Acks, c.Overload = 2000, 8, workload.AcksPerBatch, overload
 		r, err := s.try(c, func(spec *plan.Spec) {
 			systemtest.WithStream(name)(spec)
+			spec.External.Started = true // or the bench would not fill the stream
 			spec.Sizes.Total, spec.Sizes.IdleTimeout = 320, 2*time.Second
 		})
 		if err != nil {

@@ -179,7 +179,11 @@ func (jetStream) Prepare(
 				}
 			}
 			config.Name, config.Subjects = name, []string{filterOf(t, subject)}
-			created := driver.Object{Kind: kindStream, Name: name, Named: s.StreamsNamed}
+			config.Description = streamMark(s)
+			created := s.NewObject(t, kindStream, name)
+			if created.Named {
+				created.Identity = config.Description
+			}
 			s.Own().Add(created)
 			_, err := js.CreateStream(ctx, config)
 			// Only an answer proves that there is no stream: after an interrupt, the server may still create it.
@@ -227,6 +231,12 @@ func storedSubject(ctx context.Context, js jetstream.JetStream, t *driver.Trial,
 		return "", "", streamError(ctx, "look up", given, err)
 	}
 	config := &stream.CachedInfo().Config
+	if subscribes := t.End != driver.NearEnd && !t.Case.Alone(); subscribes && t.InUse && hasOrphans(stream.CachedInfo()) {
+		return "", "", &driver.HintError{
+			Err:  fmt.Errorf("stream %s: its retention is by interest, so its messages would go with the consumers of the bench", name),
+			Hint: "first create a consumer for those messages, or name another stream",
+		}
+	}
 	if t.End == driver.FarEnd {
 		if config.Retention == jetstream.WorkQueuePolicy {
 			return "", "", &driver.HintError{
@@ -254,6 +264,11 @@ func storedSubject(ctx context.Context, js jetstream.JetStream, t *driver.Trial,
 	return name, subject, nil
 }
 
+// hasOrphans reports whether a stream has messages that the server will purge as soon as a consumer has come and gone.
+func hasOrphans(info *jetstream.StreamInfo) bool {
+	return info.Config.Retention == jetstream.InterestPolicy && info.State.Msgs > 0 && info.State.Consumers == 0
+}
+
 var errWorkQueue = errors.New("it is a work queue, whose messages are for the user's own consumers")
 
 // subjectOf returns the subject with which the trial publishes into an existing stream: the stream's first subject, with
@@ -274,7 +289,7 @@ func subjectOf(t *driver.Trial, c *jetstream.StreamConfig) (string, error) {
 	tokens := strings.Split(c.Subjects[0], ".")
 	for i, token := range tokens {
 		if token == "*" || token == ">" {
-			tokens[i] = "latencydemo"
+			tokens[i] = ownToken
 		}
 	}
 	return strings.Join(tokens, "."), nil

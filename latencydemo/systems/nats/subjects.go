@@ -10,8 +10,11 @@ import (
 	"felix/latencydemo/driver"
 )
 
-// anyToken is the wildcard for one token of a subject.
-const anyToken = "*"
+const (
+	anyToken  = "*"           // the wildcard for one token of a subject
+	anyTokens = ">"           // and for all the rest
+	ownToken  = "latencydemo" // what the trial puts in place of a wildcard
+)
 
 func spreadOf(t *driver.Trial) driver.Spread { return t.Spread('.') }
 
@@ -59,4 +62,28 @@ func covers(patterns []string, filter string) bool {
 		}
 		return slices.EqualFunc(tokens, matched, func(token, want string) bool { return token == anyToken || token == want })
 	})
+}
+
+// overlap returns a filter for the subjects that match both a and b, or "" if none does.
+func overlap(a, b string) string {
+	if a == "" || b == "" {
+		return ""
+	}
+	x, y := strings.Split(a, "."), strings.Split(b, ".")
+	for i := range min(len(x), len(y)) {
+		switch {
+		case x[i] == anyTokens:
+			return strings.Join(append(x[:i], y[i:]...), ".")
+		case y[i] == anyTokens:
+			return strings.Join(x, ".")
+		case x[i] == anyToken:
+			x[i] = y[i]
+		case y[i] != anyToken && x[i] != y[i]:
+			return ""
+		}
+	}
+	if len(x) != len(y) {
+		return ""
+	}
+	return strings.Join(x, ".")
 }

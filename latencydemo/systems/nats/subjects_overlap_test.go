@@ -1,0 +1,20 @@
+package nats
+
+import "testing"
+
+func TestOverlap(t *testing.T) {
+	for _, tt := range []struct{ a, b, want string }{
+		{"a.b", "a.b", "a.b"},
+		{"a.b", "a.c", ""},
+		{"a.*", "*.b", "a.b"},
+		{"a.>", "*.b.*", "a.b.*"},
+		{"a.>", "a", ""},
+		{"a.*", "a.b.c", ""},
+		{"*.>", "a.*.>", "a.*.>"},
+		{">", "", ""},
+	} {
+		if got, swapped := overlap(tt.a, tt.b), overlap(tt.b, tt.a); got != tt.want || swapped != tt.want {
+			t.Errorf("overlap(%q, %q) = %q, and swapped %q; want %q", tt.a, tt.b, got, swapped, tt.want)
+		}
+	}
+}

@@ -40,7 +40,6 @@ type surveyedTopic struct {
 	segmentBytes, segmentAgeMs int64
 	batchBytes                 int64
 	tiered                     bool // old segments move to a remote store
-	stays                      bool // after the run
 
 	filled  int     // how many partitions get messages
 	share   float64 // bytes that one of those gets for each message of the case
@@ -79,7 +78,6 @@ func (v *survey) readTopics(ctx context.Context) error {
 		return err
 	}
 	untold := phrase.Either(isDenied(err), "the user may not describe its configuration", "the server does not tell its configuration")
-	created, _ := byName(v.server.Own(), kindTopic)
 	configOf := map[string]kadm.ResourceConfig{}
 	for _, config := range configs {
 		configOf[config.Name] = config
@@ -87,7 +85,6 @@ func (v *survey) readTopics(ctx context.Context) error {
 	for i, name := range v.server.Streams {
 		config := configOf[name]
 		v.topics[name] = newSurveyedTopic(v.trial, i, metadata.Topics[name], config)
-		v.topics[name].stays = v.server.StreamsNamed && (created[name].Name == "" || created[name].End)
 		switch policy := property(config, "cleanup.policy"); {
 		case !v.server.StreamsNamed:
 		case len(config.Configs) == 0:

@@ -183,13 +183,13 @@ func (v *volume) room() driver.Room {
 	room := driver.Room{
 		Name:     fmt.Sprintf("the disk of broker %d (%s)", v.broker, v.path),
 		WhenFull: driver.RefusesWrites, Size: max(v.total, v.usable), Free: v.usable,
-		Hint: "free some space; in a long run, --system-set max_bytes lets Kafka trim the run's own topics",
+		Lasting: true, // by default, the files of a deleted topic stay for a minute, in which further trials begin
+		Hint:    "free some space, which a deleted topic does only after a minute; in a long run, --system-set max_bytes lets Kafka trim the run's own topics",
 	}
 	var retained float64
 	for topic, replicas := range v.replicas {
 		filled := float64(min(replicas, topic.filled*topic.Partitions.NumReplicas()))
 		room.PerMessage += filled * topic.share
-		room.Lasting = room.Lasting || topic.stays
 		if !topic.tiered && !topic.shrinks && topic.maxAgeMs >= longRun.Milliseconds() {
 			retained += filled * (float64(topic.maxBytes) + float64(topic.segmentBytes))
 		}

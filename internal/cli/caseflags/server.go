@@ -39,7 +39,7 @@ func ServerOf(t deployment.Target) (server grid.Server, err error) {
 	}
 	server.Nodes = len(nodes.Publishers)
 
-	withTLS := t.Serve == "" || strings.Contains(t.Serve, "{cert}") || cmp.Or(t.CAFile, t.Pin, t.ServerName, t.CertFile) != ""
+	withTLS := t.Serve == "" || deployment.Mentions(t.Serve, "cert") || cmp.Or(t.CAFile, t.Pin, t.ServerName, t.CertFile) != ""
 	if nodes.Scheme != "" { // HOST:PORT implies nothing
 		if err := readScheme(&server, t, nodes); err != nil {
 			return server, err

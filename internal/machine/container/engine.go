@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -42,8 +43,12 @@ func (e Engine) String() string { return filepath.Base(e.Program) }
 
 // Running returns the running containers of the docker and the podman on the PATH. If one of the two cannot be asked, it returns
 // both an error and what the other has told.
-func Running(ctx context.Context) ([]Container, error) {
-	return listAll(ctx, installed(docker, podman))
+func Running(ctx context.Context) (all []Container, err error) {
+	for _, e := range installed(docker, podman) {
+		found, listErr := e.list(ctx)
+		all, err = append(all, found...), cmp.Or(err, listErr)
+	}
+	return distinct(all), err
 }
 
 func installed(names ...string) []Engine {
@@ -56,15 +61,19 @@ func installed(names ...string) []Engine {
 	return engines
 }
 
-// listAll returns what "ps" with these options lists, by name. Several ways may lead to the same engine.
-func listAll(ctx context.Context, engines []Engine, options ...string) (all []Container, err error) {
-	for _, e := range engines {
-		ids, listErr := e.ask(ctx, append([]string{"ps", "--quiet", "--no-trunc"}, options...)...)
-		found, inspectErr := e.inspect(ctx, strings.Fields(ids))
-		all, err = append(all, found...), cmp.Or(err, listErr, inspectErr)
+// list returns what "ps" lists with these options.
+func (e Engine) list(ctx context.Context, options ...string) ([]Container, error) {
+	ids, err := e.ask(ctx, append([]string{"ps", "--quiet", "--no-trunc"}, options...)...)
+	if err != nil {
+		return nil, err
 	}
+	return e.inspect(ctx, strings.Fields(ids))
+}
+
+// distinct sorts by name, and leaves each container once. Several ways may lead to the same engine.
+func distinct(all []Container) []Container {
 	slices.SortStableFunc(all, func(a, b Container) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
-	return slices.CompactFunc(all, func(a, b Container) bool { return a.ID == b.ID }), err
+	return slices.CompactFunc(all, func(a, b Container) bool { return a.ID == b.ID })
 }
 
 // inspect leaves out a container that is gone. The command then fails, but it prints the others.
@@ -88,6 +97,10 @@ func (e Engine) command(ctx context.Context, args ...string) *exec.Cmd {
 
 // ask runs a subcommand and returns its stdout, also with an error.
 func (e Engine) ask(ctx context.Context, args ...string) (string, error) {
+	return e.askWith(ctx, nil, args...)
+}
+
+func (e Engine) askWith(ctx context.Context, stdin io.Reader, args ...string) (string, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, answerTimeout)
@@ -95,7 +108,8 @@ func (e Engine) ask(ctx context.Context, args ...string) (string, error) {
 	}
 	var stderr bytes.Buffer
 	cmd := e.command(ctx, args...)
-	cmd.Stderr, cmd.SysProcAttr = &stderr, &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not end a clean-up
+	cmd.Stdin, cmd.Stderr = stdin, &stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not end a clean-up
 	output, err := cmd.Output()
 	if err == nil {
 		return string(output), nil

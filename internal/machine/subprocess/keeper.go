@@ -10,8 +10,10 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"runtime"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -25,6 +27,10 @@ import (
 
 // leftRunning begins the line in which the keeper reports what it could not end.
 const leftRunning = "left running: "
+
+// SuccessorEnv may name a program, in the environment of a kept command. If that program exists when the command has ended by
+// itself and with success, it takes the command's place. It can wait for what the command has started elsewhere.
+const SuccessorEnv = "LATENCYDEMO_SUCCESSOR"
 
 const (
 	reportFD    = 3               // on which an empty line says that the keeper is ready, a second how the command has ended, a third what is left
@@ -45,10 +51,13 @@ func keep(args []string, report io.Writer) {
 	terminate, orphaned := make(chan os.Signal, 1), make(chan struct{})
 	signal.Notify(terminate, syscall.SIGTERM, syscall.SIGHUP)
 	fmt.Fprintln(report)
-	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = os.Stdout, os.Stderr, &syscall.SysProcAttr{}
-	dieWithParent(cmd.SysProcAttr) // init runs on the main thread
-	if err := cmp.Or(adoptOrphans(), cmd.Start()); err != nil {
+	successor := os.Getenv(SuccessorEnv)
+	var command int
+	err := cmp.Or(os.Unsetenv(SuccessorEnv), adoptOrphans())
+	if err == nil {
+		command, err = startKept(args...) // init runs on the main thread
+	}
+	if err != nil {
 		fmt.Fprintln(report, err)
 		return
 	}
@@ -56,14 +65,21 @@ func keep(args []string, report io.Writer) {
 		_, _ = io.Copy(io.Discard, os.Stdin) // an error is an end too
 		close(orphaned)
 	}()
+	var terminating atomic.Bool
 	commandEnded, allEnded := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(allEnded)
-		for command := cmd.Process.Pid; ; {
+		runtime.LockOSThread()
+		for {
 			var status syscall.WaitStatus
 			pid, err := syscall.Wait4(-1, &status, 0, nil)
 			if err != nil && !errors.Is(err, syscall.EINTR) {
 				return
+			}
+			if pid == command && status == 0 && successor != "" && !terminating.Load() {
+				if next, err := startKept(successor); err == nil {
+					command, successor = next, ""
+				}
 			}
 			if pid == command {
 				fmt.Fprintln(report, uint32(status))
@@ -75,6 +91,7 @@ func keep(args []string, report io.Writer) {
 
 	select {
 	case <-terminate: // the others may outlive the command while they end in their own way
+		terminating.Store(true)
 		signalDescendants(syscall.SIGTERM)
 		select {
 		case <-allEnded:
@@ -95,6 +112,17 @@ func keep(args []string, report io.Writer) {
 			return
 		}
 	}
+}
+
+// startKept starts a child of the keeper, which dies with the calling thread.
+func startKept(args ...string) (pid int, err error) {
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = os.Stdout, os.Stderr, &syscall.SysProcAttr{}
+	dieWithParent(cmd.SysProcAttr)
+	if err := cmd.Start(); err != nil {
+		return 0, err
+	}
+	return cmd.Process.Pid, nil
 }
 
 // Kept is a command that runs under a keeper.

@@ -56,7 +56,7 @@ var (
 	// after the $ of an unquoted $(.
 	reference = regexp.MustCompile(`^(?:\$(\w+)|\$\{(\w+)\}|\$|\$\(.*\)|` + "`.*`" + `)$`)
 	// placeholder matches what latencydemo fills into --serve, as {key} or {dir}/users.
-	placeholder = regexp.MustCompile(`^\{(host|port|cert|key)\}$|^\{dir\}`)
+	placeholder = regexp.MustCompile(`^\{(host|port[2-9]?|cert|key)\}$|^\{dir\}`)
 )
 
 // take collects a value that stands in the position of a secret, and reports whether it must be masked. expands tells

@@ -112,6 +112,9 @@ func (s *saboteur) cause(ctx context.Context) error {
 	if local, ok := t.broker.(role.LocalServer); ok && local.ServerPID() != 0 {
 		env = append(env, "LATENCYDEMO_SERVER_PID="+strconv.Itoa(local.ServerPID()))
 	}
+	if prepared := t.access.Prepared; prepared != nil {
+		env = append(env, prepared.Env...)
+	}
 	return runFaultCommand(ctx, fault.Run, env, t.Case.TimerSlack.ForCommands())
 }
 

@@ -3,17 +3,18 @@ package plan
 import (
 	"cmp"
 	"maps"
-	"strings"
 	"time"
 
 	"felix/internal/machine/serverset"
+	"felix/internal/plan/deployment"
 	"felix/internal/plan/workload"
 )
 
 // Serve is a user-supplied command that starts the server, for example "./server --port {port}". The zero value selects the
 // system's built-in command.
 type Serve struct {
-	// Command may contain {host}, {port}, {pprof}, {dir}, {cert} and {key}. Without {cert} or OwnCert, there is no TLS.
+	// Command may contain {host}, {port}, {port2} to {port9}, {pprof}, {dir}, {cert} and {key}. Without {cert} or OwnCert,
+	// there is no TLS.
 	Command string `json:"command"`
 	Dir     string `json:"dir"` // working directory; "" = the current directory
 	// OwnCert says that the flags of TLS were given, so the server has a certificate even without {cert}. New sets it.
@@ -51,8 +52,11 @@ type Held struct {
 
 // WithoutTLS reports whether the user's command gives the server no certificate.
 func (serve Serve) WithoutTLS() bool {
-	return serve.Command != "" && !serve.OwnCert && !strings.Contains(serve.Command, "{cert}")
+	return serve.Command != "" && !serve.OwnCert && !serve.TakesCert()
 }
+
+// TakesCert reports whether the user's command gives the server the certificate that the trial makes.
+func (serve Serve) TakesCert() bool { return deployment.Mentions(serve.Command, "cert") }
 
 // TLSSettingName is the key of --system-set that turns TLS on or off.
 const TLSSettingName = "tls"

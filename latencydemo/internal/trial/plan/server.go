@@ -140,9 +140,6 @@ func (p *Plan) checkServe() error {
 		return nil
 	case p.External != nil:
 		return cli.Usagef("leave one of them out", "--serve cannot be used with --topology external")
-	case !strings.Contains(command, "{port}"):
-		return cli.Usagef("write it as: --serve './server --port {port}'",
-			"--serve %q: the server must listen at {port}", secret.Command(command))
 	case p.Serve.WithoutTLS() && p.Case.SystemSet[TLSSettingName] == "on":
 		return cli.Usagef("write {cert} and {key} where the command names the files, or trust its own with --tls-ca",
 			"--system-set tls=on: --serve %q takes no certificate", secret.Command(command))

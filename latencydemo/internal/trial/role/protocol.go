@@ -317,6 +317,7 @@ type Prepared struct {
 	StreamsNamed bool   `json:"streams_named,omitempty"` // see driver.Server
 	ReplyPrefix  string `json:"reply_prefix,omitempty"`  // likewise
 
+	Env       []string `json:"env,omitempty"`        // describes a server that the trial has started, for the command of --fault
 	StillLeft []string `json:"still_left,omitempty"` // warnings about the remains of earlier runs
 	Spared    []string `json:"spared,omitempty"`     // those of them that must stay
 

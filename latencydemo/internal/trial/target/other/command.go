@@ -4,27 +4,67 @@ import (
 	"strconv"
 	"strings"
 
+	"felix/internal/machine/subprocess"
+	"felix/internal/plan/deployment"
 	"felix/internal/small/secret"
 	"felix/latencydemo/driver"
-	"felix/latencydemo/internal/trial/plan"
 )
 
-// shellCommand fills in the placeholders of the user's command, and wraps the result in "sh -c".
-func shellCommand(serve plan.Serve, listen driver.Listen) driver.Command {
-	script, env := secret.Script(placeholdersOf(listen).Replace(serve.Command))
-	return driver.Command{Args: []string{"sh", "-c", shellPrelude + script}, Env: env}
+// furtherPorts is the number of the ports {port2} to {port9}.
+const furtherPorts = 8
+
+// placeholders holds what the user's commands can write as {name}, by name. They get each as a variable too.
+type placeholders map[string]string
+
+// placeholdersOf describes a server.
+func placeholdersOf(listen driver.Listen, further []int) placeholders {
+	p := placeholders{
+		"host": listen.Host, "port": strconv.Itoa(listen.Port), "pprof": strconv.Itoa(listen.PprofPort),
+		"dir": listen.Dir, "cert": listen.CertFile, "key": listen.KeyFile,
+	}
+	for i, port := range further {
+		p["port"+strconv.Itoa(2+i)] = strconv.Itoa(port)
+	}
+	return p
 }
 
-// placeholdersOf returns what fills in the placeholders that describe a server. more holds further pairs of name and value.
-func placeholdersOf(listen driver.Listen, more ...string) *strings.Replacer {
-	return strings.NewReplacer(append(more,
-		"{host}", listen.Host,
-		"{port}", strconv.Itoa(listen.Port),
-		"{pprof}", strconv.Itoa(listen.PprofPort),
-		"{dir}", quoteForShell(listen.Dir),
-		"{cert}", quoteForShell(listen.CertFile),
-		"{key}", quoteForShell(listen.KeyFile),
-	)...)
+func (p placeholders) fill(command string) string {
+	var pairs []string
+	for name, value := range p {
+		switch name {
+		case "dir", "cert", "key", "stream":
+			value = quoteForShell(value)
+		}
+		pairs = append(pairs, "{"+name+"}", value)
+	}
+	return strings.NewReplacer(pairs...).Replace(command)
+}
+
+func (p placeholders) env() (env []string) {
+	for name, value := range p {
+		env = append(env, deployment.Variable(name)+"="+value)
+	}
+	return env
+}
+
+// shellCommand fills in the placeholders of the user's command, and wraps the result in "sh -c".
+func (s *serverProcess) shellCommand() driver.Command {
+	script, env := secret.Script(s.placeholders.fill(s.serve.Command))
+	env = append(env, s.owner.PathEnv(), subprocess.SuccessorEnv+"="+s.owner.Follower())
+	return driver.Command{Args: []string{"sh", "-c", shellPrelude + script}, Env: append(env, s.variables()...)}
+}
+
+// variables describes the server to the commands of --serve, --setup and --fault.
+func (s *serverProcess) variables() []string {
+	env := s.placeholders.env()
+	if s.owner != nil {
+		env = append(env, s.owner.ProjectEnv())
+	}
+	var ids []string
+	for _, c := range s.containers {
+		ids = append(ids, c.ID)
+	}
+	return append(env, deployment.Variable("containers")+"="+strings.Join(ids, " "))
 }
 
 // quoteForShell puts s in single quotes, so that the shell reads it as one literal word.

@@ -20,11 +20,16 @@ func (s *serverProcess) watch() {
 	}()
 }
 
-// Restart implements role.Restarter. The server gets the same command, ports and files again.
+// Restart implements role.Restarter. The server gets the same command, ports, files and containers again.
 func (s *serverProcess) Restart(ctx context.Context, down time.Duration) error {
 	s.process.HandOver()
 	s.killed.Store(true)
 	s.kept.Kill()
+	if s.owner.Used() {
+		if err := s.owner.Kill(ctx, s.containers); err != nil {
+			return fmt.Errorf("the kill has missed the server: %w", err)
+		}
+	}
 	if left := s.leftOver(); left != "" {
 		return fmt.Errorf("the kill has missed the server: %s", left)
 	}

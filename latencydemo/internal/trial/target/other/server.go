@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -21,10 +22,13 @@ import (
 	"felix/internal/cli"
 	"felix/internal/cli/failures"
 	"felix/internal/felix/transport"
+	"felix/internal/machine/container"
 	"felix/internal/machine/host"
 	"felix/internal/machine/serverset"
 	"felix/internal/machine/subprocess"
+	"felix/internal/plan/deployment"
 	"felix/internal/plan/runsize"
+	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/secret"
@@ -68,7 +72,7 @@ func (o *otherSystem) Start(ctx context.Context, runner sut.Runner) (role.Broker
 	if err != nil {
 		return nil, nil, fmt.Errorf("make the server's certificate: %w", err)
 	}
-	if serve := o.plan.Serve; serve.Command == "" || strings.Contains(serve.Command, "{cert}") {
+	if serve := o.plan.Serve; serve.Command == "" || serve.TakesCert() {
 		a.CAPEM = slices.Concat(doc.CertPEM, a.CAPEM)
 	}
 
@@ -213,18 +217,22 @@ func (o *otherSystem) awaitNodes(ctx context.Context, a *role.Access, first *dri
 // serverProcess is a server that this process has started.
 type serverProcess struct {
 	runningServer
-	serve     plan.Serve
-	listen    driver.Listen
-	command   driver.Command
-	access    *role.Access
-	onExit    func(error)
-	killed    *atomic.Bool // whether Restart has ended kept
-	restarted bool         // process names the one that was killed
+	serve        plan.Serve
+	listen       driver.Listen
+	placeholders placeholders
+	command      driver.Command
+	access       *role.Access
+	onExit       func(error)
+	killed       *atomic.Bool // whether Restart has ended kept
+	restarted    bool         // process names the one that was killed
 
 	kept   *subprocess.Kept // nil if the server was not started
 	dir    string           // temporary directory for the server's files
 	output serverOutput     // the server's stdout and stderr
 	clock  *clock.Clock     // of the trial; nil for a held server
+
+	owner      *container.Owner      // nil for a built-in command
+	containers []container.Container // those of owner that ran when the server was ready
 
 	pprofURL string // of the server's pprof endpoint; "" if it has none
 
@@ -254,6 +262,13 @@ func startServerProcess(
 		err = s.waitUntilReady(ctx)
 	}
 	if err == nil {
+		err = s.waitUntilFormed(ctx)
+	}
+	var warnings []string
+	if err == nil {
+		warnings, err = s.adoptContainers(ctx)
+	}
+	if err == nil {
 		err = s.runSetup(ctx)
 	}
 	if err == nil {
@@ -266,6 +281,9 @@ func startServerProcess(
 		}
 		return nil, err
 	}
+	s.prepared.Facts.Warnings = append(s.prepared.Facts.Warnings, warnings...)
+	s.prepared.Env = s.variables()
+	s.findPprof()
 	s.prepared.Profile = role.Profiled{PprofURL: s.pprofURL}
 	if !o.trial.UsersServer && !s.target.StreamsNamed { // see Hold for named streams
 		s.remove = nil // everything that this server stores goes with s.dir
@@ -280,7 +298,7 @@ func (s *serverProcess) start(doc *role.BrokerDoc) (err error) {
 		return err
 	}
 	listen := driver.Listen{Host: doc.Host, Dir: s.dir}
-	ports := make([]int, 2+len(listen.SparePorts))
+	ports := make([]int, 2+furtherPorts)
 	for i := range ports {
 		var reservation io.Closer
 		if ports[i], reservation, err = subprocess.ReservePort(listen.Host); err != nil {
@@ -291,23 +309,32 @@ func (s *serverProcess) start(doc *role.BrokerDoc) (err error) {
 	listen.Port = ports[0]
 	copy(listen.SparePorts[:], ports[2:])
 	s.access.Addr = net.JoinHostPort(listen.Host, strconv.Itoa(listen.Port))
-	hasPlaceholder := strings.Contains(s.serve.Command, "{pprof}")
-	if doc.Pprof || hasPlaceholder {
+	if doc.Pprof || s.serve.Command != "" {
 		listen.PprofPort = ports[1]
 	}
-
-	if s.command, err = s.prepareCommand(s.serve, doc, listen); err != nil {
-		return err
+	if s.serve.Command != "" {
+		if s.owner, err = container.NewOwner(s.dir, ports, workload.FormatCPUs(s.trial.Case.CPUs.Of(workload.RoleBroker))); err != nil {
+			return err
+		}
+		s.dir, listen.Dir = s.owner.DataDir(), s.owner.DataDir()
 	}
-	if hasPlaceholder || s.command.Pprof {
-		s.pprofURL = "http://" + net.JoinHostPort(listen.Host, strconv.Itoa(listen.PprofPort))
+	if s.command, err = s.prepareCommand(doc, listen, ports[2:]); err != nil {
+		return err
 	}
 	return s.launch()
 }
 
+// findPprof sets s.pprofURL. Whether a script or a compose file has used the port shows only when the server runs.
+func (s *serverProcess) findPprof() {
+	addr := net.JoinHostPort(s.listen.Host, strconv.Itoa(s.listen.PprofPort))
+	if command := s.serve.Command; s.command.Pprof || deployment.Mentions(command, "pprof") || command != "" && !sut.Refuses(addr) {
+		s.pprofURL = "http://" + addr
+	}
+}
+
 // prepareCommand returns the command that starts the server, which is the user's or the system's
 // built-in one. It writes the files that the command needs into s.dir.
-func (s *serverProcess) prepareCommand(serve plan.Serve, doc *role.BrokerDoc, listen driver.Listen) (driver.Command, error) {
+func (s *serverProcess) prepareCommand(doc *role.BrokerDoc, listen driver.Listen, further []int) (driver.Command, error) {
 	const certFile, keyFile = "cert.pem", "key.pem"
 	files := map[string]string{}
 	if s.trial.TLS {
@@ -316,10 +343,10 @@ func (s *serverProcess) prepareCommand(serve plan.Serve, doc *role.BrokerDoc, li
 		listen.CertFile = filepath.Join(s.dir, certFile)
 		listen.KeyFile = filepath.Join(s.dir, keyFile)
 	}
-	s.listen = listen
+	s.listen, s.placeholders = listen, placeholdersOf(listen, further)
 	var command driver.Command
-	if serve.Command != "" {
-		command = shellCommand(serve, listen)
+	if s.serve.Command != "" {
+		command = s.shellCommand()
 	} else {
 		command = s.system.Serve(&s.trial, listen)
 		maps.Copy(files, command.Files)
@@ -329,16 +356,16 @@ func (s *serverProcess) prepareCommand(serve plan.Serve, doc *role.BrokerDoc, li
 			return driver.Command{}, err
 		}
 	}
-	if strings.Contains(serve.Command, "{cert}") || strings.Contains(serve.Command, "{key}") {
+	if s.serve.TakesCert() || deployment.Mentions(s.serve.Command, "key") {
 		return command, shareFiles(s.dir, files)
 	}
 	return command, nil
 }
 
-// shareFiles lets every user read the named files in dir, whatever the umask is. The user's command may run its server as
+// shareFiles lets every user read the named files in an owner's DataDir, whatever the umask is. The command may run its server as
 // another user, as containers do. The key is made for one trial, and for a server that listens on this machine only.
 func shareFiles(dir string, files map[string]string) error {
-	err := os.Chmod(dir, 0o755)
+	err := errors.Join(os.Chmod(filepath.Dir(dir), 0o711), os.Chmod(dir, 0o755))
 	for name := range files {
 		err = errors.Join(err, os.Chmod(filepath.Join(dir, name), 0o644))
 	}
@@ -375,12 +402,15 @@ func (s *serverProcess) launch() error {
 
 // waitUntilReady retries connecting a client until it succeeds, the server exits, or its time is up.
 func (s *serverProcess) waitUntilReady(ctx context.Context) error {
-	timeout := cmp.Or(s.serve.ReadyTimeout, serverStartTimeout)
+	timeout := s.readyTimeout()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	single := s.trial
 	single.Case.Publishers, single.Case.PubConns = 1, 1
 	for {
+		if err := s.owner.Guard(); err != nil {
+			return fmt.Errorf("watch over the server's containers: %w", err)
+		}
 		pubs, err := s.system.Publishers(ctx, &single, s.target)
 		if err == nil {
 			return pubs.Close(ctx)
@@ -404,6 +434,26 @@ func (s *serverProcess) waitUntilReady(ctx context.Context) error {
 	}
 }
 
+func (s *serverProcess) readyTimeout() time.Duration {
+	return cmp.Or(s.serve.ReadyTimeout, serverStartTimeout)
+}
+
+// waitUntilFormed gives the nodes that the user's command has started the rest of their time to become a cluster.
+func (s *serverProcess) waitUntilFormed(ctx context.Context) error {
+	cluster, ok := s.system.(driver.ClusterWaiter)
+	if !ok || s.serve.Command == "" {
+		return nil
+	}
+	ctx, cancel := context.WithDeadline(ctx, s.owner.Since.Add(s.readyTimeout()))
+	defer cancel()
+	if err := cluster.WaitForCluster(ctx, &s.trial, s.target); err != nil {
+		s.printOutput()
+		return cli.Usagef("see what the nodes printed; they must reach each other, and be enough for the replicas",
+			"the cluster was not ready within %v (--ready-timeout): %w", s.readyTimeout(), err)
+	}
+	return nil
+}
+
 func (s *serverProcess) printOutput() {
 	fmt.Fprintf(os.Stderr, "output of the server:\n%s\n", strings.Join(s.lastLines(), "\n"))
 }
@@ -412,6 +462,12 @@ func (s *serverProcess) printOutput() {
 func (s *serverProcess) startFailed(err error) error {
 	s.printOutput()
 	hint := "see what the server printed; it must listen on " + s.listen.Host + " at the port that it is given"
+	switch command := s.serve.Command; {
+	case command != "" && !deployment.Mentions(command, "port"):
+		hint = "the server must listen at {port}, which a script or a compose file gets as $" + deployment.Variable("port")
+	case s.owner.Used():
+		hint = "see what the server printed; in its container it must listen on 0.0.0.0, behind -p {host}:{port}:PORT"
+	}
 	return cli.Usagef(hint, "%w", err)
 }
 
@@ -430,13 +486,20 @@ func lastLinesOf(printed []byte) []string {
 
 // howEnded describes the server's exit status and its last line of output.
 func (s *serverProcess) howEnded() string {
+	if killed := s.lackOfMemory(); killed != "" {
+		return killed
+	}
 	text, _ := s.kept.Ending()
-	lines := s.lastLines()
-	if last := lines[len(lines)-1]; last != "" {
-		text += ": " + last
+	for _, line := range slices.Backward(s.lastLines()) {
+		if line != "" && !helpLine.MatchString(line) {
+			return text + ": " + line
+		}
 	}
 	return text
 }
+
+// helpLine is what docker and others print below the cause of a failure.
+var helpLine = regexp.MustCompile(`^(See|Run|Try) '.* --help'`)
 
 func (s *serverProcess) hasEnded() bool {
 	select {
@@ -453,6 +516,7 @@ func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 	var err error
 	if s.kept != nil {
 		if s.restarted { // not in Restart, where the search would count as part of the fault
+			s.process.Started.Containers, _ = s.runningContainers(ctx) // without them, Find asks and says what it misses
 			s.process.Find("tcp", s.target.Addr)
 		}
 		if s.target != nil { // the startup got far enough for clients to try connecting
@@ -466,6 +530,9 @@ func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 			r.Lines = s.output.lines.Lines(s.clock)
 		}
 		s.end(ctx, r)
+	}
+	err = errors.Join(err, s.removeFiles(ctx, r))
+	if s.kept != nil {
 		if left := s.leftOver(); left != "" {
 			r.Warn = append(r.Warn, finding.CodeLeftRunning.Warning("the server was left running: %s", left))
 		}
@@ -473,7 +540,7 @@ func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 	for _, reservation := range s.reservations {
 		_ = reservation.Close() // nothing was sent
 	}
-	return r, errors.Join(err, os.RemoveAll(s.dir))
+	return r, err
 }
 
 func (s *serverProcess) lastOutput() string {
@@ -482,7 +549,7 @@ func (s *serverProcess) lastOutput() string {
 }
 
 // leftOver describes what still runs of a server whose command has ended, or returns "". A listener that the command has not
-// started itself, such as a container, is not ours to kill.
+// provably started is not ours to kill.
 func (s *serverProcess) leftOver() string {
 	if _, left := s.kept.Ending(); left != "" {
 		return left + " cannot be killed"
@@ -495,6 +562,7 @@ func (s *serverProcess) leftOver() string {
 		}
 		_ = conn.Close() // nothing was sent
 	}
+	s.process.Started = serverset.Started{}
 	s.process.Find("tcp", s.access.Addr)
 	if s.process.PID == 0 {
 		return "something still listens at " + s.access.Addr

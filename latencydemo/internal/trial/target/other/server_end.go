@@ -2,6 +2,7 @@ package other
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"regexp"
 	"strings"
@@ -20,21 +21,25 @@ import (
 func (s *serverProcess) end(ctx context.Context, r *role.Result) {
 	endedFirst := s.hasEnded()
 	patience, enough := s.stopTimeout(ctx)
-	neededKill := s.kept.Stop(patience)
+	containers := s.stopContainers(ctx, patience)
+	neededKill := s.kept.Stop(patience) || containers.neededKill
 	if s.killed != nil && s.killed.Load() { // by --fault
 		return
 	}
 	if neededKill && enough {
 		r.Warn = append(r.Warn, finding.CodeNeededKill.Warning("the server still ran %v after SIGTERM, and got SIGKILL", patience.Round(time.Second)))
 	}
+	status := cmp.Or(containers.status, s.kept.Status())
 	switch report := s.output.report.Load(); {
 	case report != nil:
 		how, _ := s.kept.Ending()
 		r.Crash = how + ", and a sanitizer has reported: " + strings.ToValidUTF8(secret.Hide(*report), "?")
-	case endedFirst || s.crashed(neededKill):
+	case endedFirst:
 		r.Crash = s.howEnded()
-	case !s.obeyed(neededKill):
-		r.Warn = append(r.Warn, finding.CodeUncleanExit.Warning("after SIGTERM the server ended with %s", s.howEnded()))
+	case containers.early || s.crashed(status, neededKill):
+		r.Crash = cmp.Or(containers.how, s.howEnded())
+	case !s.obeyed(status, neededKill):
+		r.Warn = append(r.Warn, finding.CodeUncleanExit.Warning("after SIGTERM the server ended with %s", cmp.Or(containers.how, s.howEnded())))
 		return
 	default:
 		return
@@ -57,17 +62,15 @@ func (s *serverProcess) stopTimeout(ctx context.Context) (patience time.Duration
 
 // crashed reports whether a server that was asked to end has died of another signal, or of a panic in any of its processes. An
 // exit code alone proves nothing, since some sound servers answer SIGTERM with 1 or 255.
-func (s *serverProcess) crashed(neededKill bool) bool {
+func (s *serverProcess) crashed(status int, neededKill bool) bool {
 	const lastSignal = 64
-	status := s.kept.Status()
 	bySignal := status > subprocess.BySignal && status <= subprocess.BySignal+lastSignal
-	return bySignal && !s.obeyed(neededKill) || status != 0 && panicLine.Match(s.output.Bytes())
+	return bySignal && !s.obeyed(status, neededKill) || status != 0 && panicLine.Match(s.output.Bytes())
 }
 
 // obeyed reports whether the server's status is one that our signals explain. A JVM or a shell exits with the status of the
 // signal. A wrapper may pass SIGTERM on as SIGINT, and it may end the reader of the server's output first.
-func (s *serverProcess) obeyed(neededKill bool) bool {
-	status := s.kept.Status()
+func (s *serverProcess) obeyed(status int, neededKill bool) bool {
 	switch syscall.Signal(status - subprocess.BySignal) {
 	case syscall.SIGTERM, syscall.SIGINT, syscall.SIGPIPE:
 		return true

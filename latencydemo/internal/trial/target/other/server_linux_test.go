@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -31,7 +30,7 @@ func TestServerWithoutDescriptors(t *testing.T) {
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &old); err != nil {
 		t.Fatal(err)
 	}
-	ports := uint64(2 + len(driver.Listen{}.SparePorts))
+	ports := uint64(2 + furtherPorts)
 	one := unix.Rlimit{Cur: free + ports + 1, Max: old.Max} // enough to reserve the ports, but a pipe needs two more
 	if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &one); err != nil {
 		t.Fatal(err)

@@ -3,14 +3,18 @@ package other
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/machine/container"
 	"felix/internal/machine/subprocess"
 	"felix/internal/record/finding"
 	"felix/internal/small/secret"
@@ -18,15 +22,25 @@ import (
 
 // runSetup runs the command of --setup, if there is one, against the server, which must be ready. Nothing that the command has
 // started outlives it, so none of it runs during the measurement.
-func (s *serverProcess) runSetup(ctx context.Context) error {
+func (s *serverProcess) runSetup(ctx context.Context) (err error) {
 	if s.trial.Case.Setup == "" {
 		return nil
 	}
 	if _, err := os.Stat(cmp.Or(s.serve.Dir, ".")); err != nil { // the error of Keep would name another file
 		return setupError("correct --serve-dir", "%v", err)
 	}
+	dir, err := os.MkdirTemp("", "latencydemo-setup-")
+	if err != nil {
+		return err
+	}
+	owner, err := container.NewOwner(dir, nil, "")
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(dir))
+	}
+	defer func() { err = cmp.Or(err, owner.Close(context.WithoutCancel(ctx))) }()
 	var output subprocess.Tail
 	cmd := s.setupCommand()
+	cmd.Env = append(cmd.Env, owner.PathEnv())
 	cmd.Stdout, cmd.Stderr = &output, &output
 	setup, err := subprocess.Keep(cmd, s.trial.Case.TimerSlack.ForCommands())
 	if err != nil {
@@ -70,10 +84,12 @@ func (s *serverProcess) runSetup(ctx context.Context) error {
 func (s *serverProcess) setupCommand() *exec.Cmd {
 	command := string(s.trial.Case.Setup)
 	secret.Learn("--setup", command) // it may print the variables that it names
-	script := placeholdersOf(s.listen, "{stream}", quoteForShell(s.serve.Stream)).Replace(command)
-	cmd := exec.Command("sh", "-c", script)
+	all := maps.Clone(s.placeholders)
+	all["stream"] = s.serve.Stream
+	cmd := exec.Command("sh", "-c", all.fill(command))
 	cmd.Dir = s.serve.Dir
 	cmd.Env = append(secret.WithoutOurs(os.Environ()), "LATENCYDEMO_SERVER_ADDR="+s.access.Addr)
+	cmd.Env = slices.Concat(cmd.Env, s.variables(), all.env())
 	if s.process.Find("tcp", s.access.Addr); s.process.PID != 0 {
 		cmd.Env = append(cmd.Env, "LATENCYDEMO_SERVER_PID="+strconv.Itoa(s.process.PID))
 	}

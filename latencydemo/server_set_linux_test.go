@@ -192,11 +192,14 @@ func TestCPUTimeOfAContainerBesideABusyOne(t *testing.T) {
 
 func TestRunningContainerWithoutEnoughMemory(t *testing.T) {
 	racetest.Only(t, racetest.Containers)
-	forBothUsers(t, "a stream", func(t *testing.T, root bool) {
+	limited := []string{"--network", "host", "--memory", "64m", "--memory-swap", "64m", "--entrypoint", "sh", enginetest.Image(t, "redis-server"), "-c"}
+	forBothUsers(t, "a leak", func(t *testing.T, root bool) {
+		const leaksUnderLoad = " --appendonly yes --dir /data & until [ $(du -s /data | cut -f 1) -gt 200 ]; do sleep 0.1; done; " +
+			`exec awk 'BEGIN { for (s = "x"; ; s = s s); }'`
 		port := fmt.Sprint(servertest.FreePort(t))
-		enginetest.Start(t, "--network", "host", "--memory", "32m", "--memory-swap", "32m", enginetest.Image(t, "redis-server"), "--port", port)
-		r := recordAs(t, root, "--broker", "redis://127.0.0.1:"+port, "--system", "redis-streams", "--payload", "65536", "--total", "2000")
-		if want := "the server was killed for lack of memory: its container may use 32MiB"; r.Valid || r.Reasons[0] != want {
+		enginetest.Start(t, append(limited, "redis-server --port "+port+leaksUnderLoad)...)
+		r := recordAs(t, root, "--broker", "redis://127.0.0.1:"+port, "--system", "redis-streams", "--rate", "500", "--duration", "30s")
+		if want := "the server was killed for lack of memory: its container may use 64MiB"; r.Valid || r.Reasons[0] != want {
 			t.Errorf("reasons %q, want first %q", r.Reasons, want)
 		}
 	})

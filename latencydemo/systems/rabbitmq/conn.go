@@ -55,7 +55,7 @@ func logIn(ctx context.Context, s *driver.Server, tcp net.Conn, beat time.Durati
 	c := &conn{socket: &socket{Conn: raw}, timeout: s.AtLeast(clients.ServerTimeout)}
 	properties := amqp.NewConnectionProperties()
 	properties.SetClientConnectionName("latencydemo")
-	config := amqp.Config{SASL: mechanisms(s), Vhost: cmp.Or(s.Path, "/"), Locale: "en_US", Properties: properties, Heartbeat: beat}
+	config := amqp.Config{SASL: mechanisms(s), Vhost: vhostOf(s), Locale: "en_US", Properties: properties, Heartbeat: beat}
 	err = c.ask(ctx, func() (err error) {
 		c.Connection, err = amqp.Open(c.socket, config)
 		return err
@@ -70,14 +70,17 @@ func logIn(ctx context.Context, s *driver.Server, tcp net.Conn, beat time.Durati
 	return c, nil
 }
 
+func vhostOf(s *driver.Server) string { return cmp.Or(s.Path, "/") }
+
+const guestUser = "guest"
+
 // mechanisms returns the ways to log in, best first. Without credentials, these are the client's certificate and the user
 // guest, whom a new server accepts from its own machine.
 func mechanisms(s *driver.Server) []amqp.Authentication {
-	const guest = "guest"
 	if s.User != "" || s.Password != "" {
 		return []amqp.Authentication{&amqp.PlainAuth{Username: s.User, Password: s.Password}}
 	}
-	asGuest := &amqp.PlainAuth{Username: guest, Password: guest}
+	asGuest := &amqp.PlainAuth{Username: guestUser, Password: guestUser}
 	if s.TLS != nil && len(s.TLS.Certificates) > 0 {
 		return []amqp.Authentication{&amqp.ExternalAuth{}, asGuest}
 	}

@@ -108,8 +108,10 @@ func (c *crowd) Close(ctx context.Context) (err error) {
 		return nil
 	}
 	if c.exchange != "" {
-		const ifUnused, noWait = false, false
-		err = c.sender.onChannel(ctx, func(ch *amqp.Channel) error { return ch.ExchangeDelete(c.exchange, ifUnused, noWait) })
+		err = c.sender.onChannel(ctx, func(ch *amqp.Channel) error { return deleteUnusedExchange(ch, c.exchange) })
+	}
+	if refusedAs(err, amqp.PreconditionFailed) { // something is still bound to it, so Remove decides
+		err = nil
 	}
 	return errors.Join(err, c.sender.close(ctx))
 }

@@ -12,7 +12,7 @@ import (
 func TestAwkwardServers(t *testing.T) {
 	t.Parallel()
 	habit := func(name string, h habits, edit func(*workload.Case)) systemtest.Habit {
-		if !h.strict {
+		if h.product == "" {
 			h.product = "RabbitMQ"
 		}
 		sharesChannel := func(c *workload.Case) bool { return c.Reply && h.channelMax > 0 && c.Publishers > int(h.channelMax) }
@@ -43,7 +43,7 @@ func TestAwkwardServers(t *testing.T) {
 	systemtest.Cross(t, caseWith(t).System,
 		habit("slow greeting, small frames, short heartbeat", habits{greetAfter: 5 * moment, frameMax: leastFrameMax, heartbeat: 2}, twoFrames),
 		habit("one channel, confirms together", habits{channelMax: 1, confirms: together}, func(c *workload.Case) { severalQueues(c); confirmed(c) }),
-		habit("blocks, confirms in reverse", habits{blocks: true, confirms: reversed}, confirmed),
+		habit("blocks, confirms in reverse", habits{product: "another", blocks: true, confirms: reversed}, confirmed),
 		habit("no extensions, pauses, one message ahead", habits{product: "qpid", strict: true, pauses: true, oneAhead: true}, nil),
 	)
 }

@@ -18,21 +18,24 @@ import (
 
 // route says how the clients of an end reach one stream. Its String is what Prepare returns.
 type route struct {
-	exchange string // "" for a queue
-	key      string // the routing key, which for a queue is its name
-	ownStem  string // begins the names of the subscribers' queues, if they have their own
+	exchange string  // "" for a queue
+	key      string  // the routing key, which for a queue is its name
+	ownStem  string  // begins the names of the subscribers' queues, if they have their own
+	reading  reading // of a queue at the far end
 }
 
 const routeSeparator = "\n" // which the name of no queue or exchange has, since RabbitMQ removes it
 
 func (r route) String() string {
-	return strings.Join([]string{r.exchange, r.ownStem, r.key}, routeSeparator)
+	return strings.Join([]string{r.exchange, r.ownStem, string(r.reading), r.key}, routeSeparator)
 }
 
 // routeOf takes a name from Prepare. ok is false unless that is a route.
 func routeOf(stream string) (r route, ok bool) {
 	r.exchange, stream, _ = strings.Cut(stream, routeSeparator)
-	r.ownStem, r.key, ok = strings.Cut(stream, routeSeparator)
+	r.ownStem, stream, _ = strings.Cut(stream, routeSeparator)
+	how, key, ok := strings.Cut(stream, routeSeparator)
+	r.reading, r.key = reading(how), key
 	return r, ok
 }
 
@@ -52,7 +55,7 @@ func queueOf(stream string, group int) string {
 
 // takenFrom returns what tells the messages that subscribers may take from the queues of a stream, or nil if they may take all.
 func takenFrom(s *driver.Server, stream string) func(payload []byte) bool {
-	if r, onPath := routeOf(stream); onPath && r.isUsersQueue() {
+	if r, onPath := routeOf(stream); onPath && r.isUsersQueue() && r.reading != leaves {
 		return s.Ours
 	}
 	return nil
@@ -68,17 +71,26 @@ func prepareEnd(ctx context.Context, t *driver.Trial, s *driver.Server) (streams
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, c.close(ctx)) }()
+	m := managementOf(s)
+	if err := m.verify(ctx, c); err != nil {
+		return nil, err
+	}
 	for i, name := range s.Streams {
-		r, consumers, err := c.awaitRoute(ctx, name)
+		r, q, err := c.awaitRoute(ctx, name)
 		switch {
 		case err != nil:
 			return nil, err
 		case t.End == driver.NearEnd:
 		case r.isUsersQueue():
-			if err := checkUsersQueue(t, name, consumers); err != nil {
+			if r.reading, err = c.checkFarQueue(ctx, t, m, q); err != nil {
 				return nil, err
 			}
 		default:
+			if t.InUse {
+				if err := c.checkFarExchange(ctx, m, r.exchange); err != nil {
+					return nil, err
+				}
+			}
 			r.ownStem = ownPrefix + s.TrialID + "-" + strconv.Itoa(i)
 			if !strings.HasPrefix(r.exchange, reservedPrefix) { // for a user whose permissions cover certain names
 				r.ownStem = r.exchange + "-" + r.ownStem
@@ -92,20 +104,20 @@ func prepareEnd(ctx context.Context, t *driver.Trial, s *driver.Server) (streams
 	return streams, nil
 }
 
-// awaitRoute finds the queue, the exchange, or the EXCHANGE/KEY with the given name. It also returns the consumers of a queue. It
+// awaitRoute finds the queue, the exchange, or the EXCHANGE/KEY with the given name. It also returns the counts of a queue. It
 // waits a little, because a shovel or a service that has just been started may still be declaring it.
-func (c *conn) awaitRoute(ctx context.Context, name string) (r route, consumers int, err error) {
+func (c *conn) awaitRoute(ctx context.Context, name string) (r route, q amqp.Queue, err error) {
 	const patience, pause = 3 * time.Second, 200 * time.Millisecond
 	exchange, key, _ := strings.Cut(name, "/")
 	for began := time.Now(); ; time.Sleep(pause) {
 		for _, r := range []route{{key: name}, {exchange: name}, {exchange: exchange, key: key}} {
-			consumers, err := c.lookUp(ctx, r)
-			if refusal, refused := errors.AsType[*amqp.Error](err); !refused || refusal.Code != amqp.NotFound {
-				return r, consumers, err
+			q, err := c.lookUp(ctx, r)
+			if !refusedAs(err, amqp.NotFound) {
+				return r, q, err
 			}
 		}
 		if time.Since(began) > patience {
-			return r, 0, &driver.HintError{
+			return r, q, &driver.HintError{
 				Err:  fmt.Errorf("the server has no queue or exchange %s", name),
 				Hint: "name one that your shovel or service uses, as QUEUE, EXCHANGE or EXCHANGE/KEY",
 			}
@@ -114,33 +126,16 @@ func (c *conn) awaitRoute(ctx context.Context, name string) (r route, consumers 
 }
 
 // lookUp fails unless the queue or the exchange of r exists.
-func (c *conn) lookUp(ctx context.Context, r route) (consumers int, err error) {
+func (c *conn) lookUp(ctx context.Context, r route) (q amqp.Queue, err error) {
 	const durable = true
-	err = c.onChannel(ctx, func(ch *amqp.Channel) error {
+	err = c.onChannel(ctx, func(ch *amqp.Channel) (err error) {
 		if !r.isUsersQueue() {
 			return ch.ExchangeDeclarePassive(r.exchange, amqp.ExchangeFanout, durable, false, false, false, nil)
 		}
-		q, err := ch.QueueDeclarePassive(r.key, durable, false, false, false, nil)
-		consumers = q.Consumers
+		q, err = ch.QueueDeclarePassive(r.key, durable, false, false, false, nil)
 		return err
 	})
-	return consumers, err
-}
-
-// checkUsersQueue refuses a far end at which the subscribers would miss messages, or destroy those of other people.
-func checkUsersQueue(t *driver.Trial, name string, consumers int) error {
-	const exchangeHint = "give --sub-stream the exchange that feeds the queue"
-	switch {
-	case consumers > 0:
-		return &driver.HintError{Err: fmt.Errorf("queue %s has a consumer, which would take messages of the run", name), Hint: exchangeHint}
-	case t.Case.Fanout > 1:
-		return &driver.HintError{
-			Err: fmt.Errorf("--fanout %d: queue %s hands each message out once", t.Case.Fanout, name), Hint: "use --group-size, or " + exchangeHint,
-		}
-	case t.Set[consumerAcks] != "on":
-		return &driver.HintError{Err: fmt.Errorf("%s=off would delete other people's messages from queue %s", consumerAcks, name), Hint: "leave it out"}
-	}
-	return nil
+	return q, err
 }
 
 // bind gives a group of subscribers its queue at the far end. Without a key, it gets all that a topic or fanout exchange has.

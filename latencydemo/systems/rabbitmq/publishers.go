@@ -144,6 +144,9 @@ func (p *publishers) watchAlarms(c *conn, blocked <-chan amqp.Blocking) {
 			}
 			if reason, tooLong = alarm.Reason, nil; alarm.Active {
 				tooLong = time.After(c.timeout.After)
+				if c.toRabbitMQ() { // another server may only be slowing this client down
+					noteBlocked(p.server)
+				}
 			}
 		case <-tooLong:
 			p.Fail(fmt.Errorf("the server has blocked the publishers for too long (%s): %s", c.timeout.Setting, reason))

@@ -14,7 +14,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"felix/latencydemo/driver"
-	"felix/latencydemo/systems/internal/clients"
 )
 
 // queueExpiry is how long the server keeps a queue without a consumer. It clears what a killed trial has left behind: an
@@ -70,7 +69,7 @@ func (r rabbitMQ) Prepare(
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := c.close(ctx); err != nil {
+	if err := cmp.Or(managementOf(s).verify(ctx, c), c.close(ctx)); err != nil {
 		return nil, nil, err
 	}
 	if !c.toRabbitMQ() && t.Set[queueType] == "quorum" {
@@ -208,33 +207,4 @@ func (c *conn) declareQueue(ch *amqp.Channel, queue string, o options) error {
 		return o.declareError(queue, err)
 	}
 	return nil
-}
-
-// Remove implements driver.Remover. RabbitMQ accepts the name of an object that does not exist, and other servers refuse it.
-func (rabbitMQ) Remove(ctx context.Context, _ *driver.Trial, s *driver.Server) error {
-	c, err := dial(ctx, s, nil)
-	if err != nil {
-		return err
-	}
-	atOnce := min(16, int(c.Config.ChannelMax)) // each deletion waits for the disk, on a channel of its own
-	onChannel := func(ctx context.Context, request func(*amqp.Channel) error) error {
-		err := c.onChannel(ctx, request)
-		switch refusal, refused := errors.AsType[*amqp.Error](err); {
-		case refused && refusal.Code == amqp.AccessRefused:
-			return nil // then the user could not declare it either
-		case refused && refusal.Code == amqp.NotFound && !c.toRabbitMQ():
-			return nil
-		}
-		return err
-	}
-	ofQueues := clients.RemoveEach(ctx, s, kindQueue, atOnce, func(o driver.Object) error {
-		return onChannel(ctx, func(ch *amqp.Channel) error {
-			_, err := ch.QueueDelete(o.Name, false, false, false)
-			return err
-		})
-	})
-	ofExchanges := clients.RemoveEach(ctx, s, kindExchange, atOnce, func(o driver.Object) error {
-		return onChannel(ctx, func(ch *amqp.Channel) error { return ch.ExchangeDelete(o.Name, false, false) })
-	})
-	return cmp.Or(ofQueues, ofExchanges, c.close(ctx))
 }

@@ -33,6 +33,7 @@ func (rabbitMQ) Describe() driver.Traits {
 			{Name: "amqps", TLS: true, Port: 5671, HasPath: true},
 		},
 		Aliases:             map[string]string{amqp.QueueTypeArg: queueType + "=*"},
+		AdminPage:           true,
 		Groups:              true,
 		Stores:              true,
 		Subjects:            true,
@@ -252,8 +253,8 @@ func (rabbitMQ) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) 
 		facts.Warnings = c.namesakeWarnings(ctx, t, givenName(s.Streams[0]))
 	}
 	if r, onPath := routeOf(s.Streams[0]); onPath && r.isUsersQueue() {
-		facts.Set[queueType] = ""                              // AMQP does not tell it
-		if t.End == driver.FarEnd && t.Set[prefetch] == auto { // other people's messages would fill any window
+		facts.Set[queueType] = ""                                                     // AMQP does not tell it
+		if t.End == driver.FarEnd && t.Set[prefetch] == auto && r.reading != leaves { // other people's messages would fill any window
 			facts.Set[prefetch] = strconv.Itoa(noPrefetch)
 		}
 	}

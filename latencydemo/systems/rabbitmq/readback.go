@@ -20,6 +20,12 @@ func (rabbitMQ) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server,
 	if t.End == driver.NearEnd {
 		return fmt.Errorf("%w: a queue keeps no message that the middle has taken", driver.ErrUnknown)
 	}
+	switch far, _ := routeOf(s.Streams[r.Stream]); far.reading {
+	case counts:
+		return fmt.Errorf("%w: reading queue %s could count against the messages of others", driver.ErrUnknown, far.key)
+	case leaves:
+		return fmt.Errorf("%w where stream %s ends", driver.ErrUnknown, far.key)
+	}
 	o, err := parseOptions(t)
 	if err != nil {
 		return err

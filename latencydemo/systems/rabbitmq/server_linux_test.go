@@ -135,6 +135,7 @@ func testQueues(t *testing.T, shared *driver.Server) {
 		t.Errorf("queue %+v, %v; want a quorum queue with 3 consumers", q, err)
 	}
 
+	s.Own().Exempt() // or the queues would stay for their consumers
 	must(t, remove(ctx))
 	if err := last.Run(ctx, func([][]byte) {}); err == nil || !strings.Contains(err.Error(), "queue was deleted") {
 		t.Errorf("the consumer of a deleted queue ended with %v", err)

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -59,6 +60,7 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 		return &subscription{
 			options: subs.options, conn: c, exchange: exchange, queue: queueOf(exchange, subs.load.GroupOf(i)), readers: &subs.readers,
 			queued: &subs.queued[subscriber%len(subs.conns)], arrived: make(chan struct{}, 1), takes: takenFrom(subs.server, exchange),
+			stranger: strangerAt(subs.server, exchange),
 		}
 	}
 	if due := subs.server.FaultDue; due != nil && due() {
@@ -124,6 +126,7 @@ type subscription struct {
 	exchange string
 	queue    string
 	takes    func([]byte) bool // see takenFrom
+	stranger *driver.Failure   // see strangerAt
 	readers  *sync.WaitGroup   // of all subscriptions
 	queued   *atomic.Int64     // of its connection
 	arrived  chan struct{}     // of one slot: waiting or err has changed
@@ -162,12 +165,18 @@ func (s *subscription) setPrefetch() error { return s.ch.Qos(s.prefetch, 0, fals
 
 // consume starts the consumer.
 func (s *subscription) consume() error {
+	if err := s.strangerError(); err != nil {
+		return err
+	}
 	s.tag, s.ended = rand.Text(), make(chan struct{})
 	deliveries, err := s.ch.Consume(s.queue, s.tag, !s.consumerAcks, false, false, false, nil)
 	if err != nil {
 		return fmt.Errorf("consume from %s: %w", s.queue, err)
 	}
 	s.readers.Go(func() { s.read(deliveries) })
+	if tag, ended := s.tag, s.ended; s.stranger != nil {
+		s.readers.Go(func() { s.cancelAtStranger(tag, ended) })
+	}
 	return nil
 }
 
@@ -191,6 +200,7 @@ func (s *subscription) Pause(ctx context.Context, resume <-chan struct{}) error 
 func (s *subscription) read(deliveries <-chan amqp.Delivery) {
 	defer close(s.ended)
 	for d := range deliveries {
+		s.screen(&d)
 		s.update(func() {
 			if m := (message{s.addressed(&d, s.exchange), d.DeliveryTag, d.Redelivered}); !s.stopped {
 				s.waiting = append(s.waiting, m)
@@ -201,7 +211,7 @@ func (s *subscription) read(deliveries <-chan amqp.Delivery) {
 	if s.pausing.Load() {
 		return
 	}
-	err := whyEnded(s.closed)
+	err := cmp.Or(s.strangerError(), whyEnded(s.closed))
 	s.update(func() { s.err = err })
 }
 
@@ -272,7 +282,7 @@ func (s *subscription) acknowledge(messages []message) {
 		return
 	}
 	for _, m := range messages {
-		if s.takes(m.body) {
+		if !s.acksOnArrival() && s.takes(m.body) {
 			_ = s.ch.Ack(m.tag, false)
 		}
 	}

@@ -1,0 +1,168 @@
+package rabbitmq
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"felix/latencydemo/driver"
+)
+
+// management reads the HTTP API of RabbitMQ's management plugin. A nil one answers everything with errNoManagement.
+type management struct {
+	base    url.URL // with the credentials
+	vhost   string
+	timeout driver.Timeout
+	client  http.Client
+}
+
+var (
+	errNoManagement = errors.New("only the management API tells, which --broker-admin names")
+	errNoRight      = errors.New("the management API refuses the user, who needs the tag monitoring")
+	errNotListed    = errors.New("the management API does not list it")
+)
+
+// isUntold reports whether asking the management API again would not help.
+func isUntold(err error) bool {
+	return errors.Is(err, errNoManagement) || errors.Is(err, errNoRight) || errors.Is(err, errNotListed)
+}
+
+// managementOf returns nil without --broker-admin. Unless its URL has credentials, it uses those of the clients.
+func managementOf(s *driver.Server) *management {
+	if s.Admin == nil {
+		return nil
+	}
+	m := &management{base: *s.Admin, vhost: vhostOf(s), timeout: s.AtLeast(connectTimeout)}
+	m.base.Fragment, m.base.RawFragment = "", "" // as in an address from the browser
+	switch exposesPassword := s.TLS != nil && m.base.Scheme != "https"; {
+	case m.base.User != nil:
+	case s.User == "" && s.Password == "":
+		m.base.User = url.UserPassword(guestUser, guestUser)
+	case !exposesPassword:
+		m.base.User = url.UserPassword(s.User, s.Password)
+	}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
+	if s.TLS != nil {
+		transport.TLSClientConfig = &tls.Config{RootCAs: s.TLS.RootCAs, Certificates: s.TLS.Certificates}
+	}
+	m.client.Transport = transport
+	return m
+}
+
+// fetch returns the given columns of the resource below /api that the parts name.
+func fetch[T any](ctx context.Context, m *management, columns string, parts ...string) (page T, err error) {
+	const maxPage = 64 << 20
+	if m == nil {
+		return page, errNoManagement
+	}
+	address := m.base.JoinPath("api")
+	for _, part := range parts {
+		address = address.JoinPath(url.PathEscape(part))
+	}
+	address.RawQuery = "columns=" + columns
+	err = m.timeout.Within(ctx, func(ctx context.Context) error {
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, address.String(), nil)
+		if err != nil {
+			return err
+		}
+		resp, err := m.client.Do(req)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		switch resp.StatusCode {
+		case http.StatusOK:
+			return json.NewDecoder(io.LimitReader(resp.Body, maxPage)).Decode(&page)
+		case http.StatusUnauthorized, http.StatusForbidden:
+			return errNoRight
+		case http.StatusNotFound:
+			return errNotListed
+		}
+		return errors.New(resp.Status)
+	})
+	return page, err
+}
+
+// fetchAbout is fetch for a queue or an exchange of the virtual host.
+func fetchAbout[T any](ctx context.Context, m *management, columns string, kind driver.ObjectKind, parts ...string) (page T, err error) {
+	if m == nil {
+		return page, errNoManagement
+	}
+	return fetch[T](ctx, m, columns, append([]string{string(kind) + "s", m.vhost}, parts...)...)
+}
+
+// verify fails unless m is nil or belongs to the server of c.
+func (m *management) verify(ctx context.Context, c *conn) error {
+	if m == nil {
+		return nil
+	}
+	cluster, err := fetch[struct{ Name string }](ctx, m, "name", "cluster-name")
+	hint := "give the management port of this server, such as http://127.0.0.1:15672"
+	switch name, _ := c.Properties["cluster_name"].(string); {
+	case errors.Is(err, errNoRight):
+		hint = "give the user that tag, or name a user in the URL, as http://USER:PASSWORD@HOST:15672"
+	case errors.Is(err, errNotListed):
+		err = errors.New("it is not the management API")
+	case err != nil:
+	case name != cluster.Name:
+		err = errors.New("the page belongs to another server")
+	default:
+		return nil
+	}
+	return &driver.HintError{Err: fmt.Errorf("--broker-admin %s://%s: %w", m.base.Scheme, m.base.Host, err), Hint: hint}
+}
+
+// table holds arguments or a policy, as text, by names without "x-".
+type table map[string]string
+
+func (t *table) UnmarshalJSON(data []byte) error {
+	var values map[string]json.RawMessage
+	if string(data) != "[]" { // which is how some versions write an empty one
+		if err := json.Unmarshal(data, &values); err != nil {
+			return err
+		}
+	}
+	*t = table{}
+	for name, raw := range values {
+		var text string
+		if json.Unmarshal(raw, &text) != nil {
+			text = string(raw)
+		}
+		(*t)[strings.TrimPrefix(name, "x-")] = text
+	}
+	return nil
+}
+
+type binding struct {
+	Source      string            `json:"source"`
+	Destination string            `json:"destination"`
+	Kind        driver.ObjectKind `json:"destination_type"`
+	Key         string            `json:"routing_key"`
+}
+
+const bindingColumns = "source,destination,destination_type,routing_key"
+
+func (m *management) bindingsFrom(ctx context.Context, exchange string) ([]binding, error) {
+	return fetchAbout[[]binding](ctx, m, bindingColumns, kindExchange, exchange, "bindings", "source")
+}
+
+func (m *management) bindingsTo(ctx context.Context, queue string) ([]binding, error) {
+	return fetchAbout[[]binding](ctx, m, bindingColumns, kindQueue, queue, "bindings")
+}
+
+// count tells what a passive declaration would have, some seconds ago.
+func (m *management) count(ctx context.Context, queue string) (amqp.Queue, error) {
+	q, err := fetchAbout[struct {
+		Ready     int `json:"messages_ready"`
+		Consumers int `json:"consumers"`
+	}](ctx, m, "name,messages_ready,consumers", kindQueue, queue)
+	return amqp.Queue{Name: queue, Messages: q.Ready, Consumers: q.Consumers}, err
+}

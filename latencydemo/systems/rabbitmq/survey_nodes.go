@@ -1,0 +1,162 @@
+package rabbitmq
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"felix/latencydemo/driver"
+)
+
+// A node that is short of memory or disk raises an alarm, which blocks every publisher of its cluster.
+
+const (
+	statisticsAge = 5 * time.Second  // the default of collect_statistics_interval
+	diskCheckAge  = 10 * time.Second // the longest time between two looks of a node at its disk
+)
+
+// What RabbitMQ needs, in bytes and on the high side.
+const (
+	connectionMemory = 128 << 10
+	heldOverhead     = 1 << 10   // of a message that a queue has in memory
+	indexMemory      = 64        // of one that it has on the disk
+	storedOverhead   = 400       // of a message on the disk
+	quorumLogMemory  = 512 << 20 // the default size of the write-ahead log, all of which stays in memory
+	classicCache     = 2048      // messages that a classic queue has in memory, from version 3.12 on
+)
+
+// demand is what the load takes on a node that has all its queues.
+type demand struct {
+	size, copies float64 // of a message
+	cached       float64 // the most bytes of messages that stay in memory
+	unread       bool    // a queue of the user's keeps the messages
+}
+
+func (v *survey) demand() demand {
+	c := &v.trial.Case
+	d := demand{size: float64(c.MessageBytes())}
+	add := func(quorum bool, copies float64) {
+		switch d.copies += copies; {
+		case quorum:
+			d.cached = max(d.cached, quorumLogMemory)
+		case v.conn.isAtLeast(3, 12):
+			d.cached += copies * float64(c.AllStreams()) * classicCache * (d.size + heldOverhead)
+		default:
+			d.cached = math.Inf(1)
+		}
+	}
+	if r, onPath := routeOf(v.server.Streams[0]); !onPath || r.ownStem != "" {
+		add(v.quorum, float64(max(1, c.Fanout)))
+	}
+	for _, q := range v.reached {
+		if q.surely && !q.own {
+			add(q.Type == amqp.QueueTypeQuorum, q.share)
+			d.unread = d.unread || !q.isRead() && !q.isLimited()
+		}
+	}
+	if d.copies == 0 { // the queues of the middle are unknown
+		add(false, 1)
+	}
+	return d
+}
+
+// nodeStatus is what the management API tells of a node. The figures are 0 while it is down, or has no statistics.
+type nodeStatus struct {
+	Name        string `json:"name"`
+	MemoryUsed  figure `json:"mem_used"`
+	MemoryLimit figure `json:"mem_limit"`
+	MemoryAlarm bool   `json:"mem_alarm"`
+	DiskFree    figure `json:"disk_free"`
+	DiskLimit   figure `json:"disk_free_limit"`
+	DiskAlarm   bool   `json:"disk_free_alarm"`
+}
+
+// figure is a number of bytes, or 0 where the server writes that it does not monitor them.
+type figure int64
+
+func (f *figure) UnmarshalJSON(data []byte) error {
+	n, _ := strconv.ParseInt(string(data), 10, 64)
+	*f = figure(n)
+	return nil
+}
+
+type nodeWatch struct {
+	demand
+	nodes   []nodeStatus
+	untold  error
+	askedAt time.Time
+	alarms  map[string]alarm // by room
+}
+
+// alarm counts how often a room has become full. That it was full at first is not the run's doing.
+type alarm struct {
+	on     bool
+	raised int64
+}
+
+func (w *nodeWatch) look(ctx context.Context, m *management) (look driver.Look, err error) {
+	const columns, pause = "name,mem_used,mem_limit,mem_alarm,disk_free,disk_free_limit,disk_free_alarm", time.Second
+	if w.untold == nil && time.Since(w.askedAt) > pause {
+		if w.nodes, err = fetch[[]nodeStatus](ctx, m, columns, "nodes"); err != nil && !isUntold(err) {
+			return look, err
+		}
+		w.untold, w.askedAt = err, time.Now()
+	}
+	untold := w.untold
+	for _, n := range w.nodes {
+		if n.MemoryLimit > 0 {
+			look.Rooms = append(look.Rooms, w.withAlarm(w.memory(n), n.MemoryAlarm))
+		}
+		if n.DiskFree > 0 {
+			look.Rooms = append(look.Rooms, w.withAlarm(w.disk(n), n.DiskAlarm))
+		}
+		if n.MemoryLimit == 0 || n.DiskFree == 0 {
+			untold = errors.New("the management API lacks figures of " + n.Name)
+		}
+	}
+	if untold != nil {
+		look.Doubts = []string{fmt.Sprintf("the load fills the server's memory or disk, because %v", untold)}
+	}
+	return look, nil
+}
+
+func (w *nodeWatch) withAlarm(r driver.Room, on bool) driver.Room {
+	if w.alarms == nil {
+		w.alarms = map[string]alarm{}
+	}
+	a, known := w.alarms[r.Name]
+	if on && known && !a.on {
+		a.raised++
+	}
+	if a.on = on; on {
+		r.Free = 0
+	}
+	w.alarms[r.Name], r.Overflowed = a, a.raised
+	return r
+}
+
+func (d demand) memory(n nodeStatus) driver.Room {
+	r := driver.Room{
+		Name: "the memory of " + n.Name + " (vm_memory_high_watermark)", WhenFull: driver.RefusesWrites, Hint: "raise that watermark",
+		Size: int64(n.MemoryLimit), Free: int64(max(0, n.MemoryLimit-n.MemoryUsed)), Age: statisticsAge,
+		PerMessage: d.size + d.copies*heldOverhead, PerConn: connectionMemory, Frees: !d.unread, Lasting: d.unread,
+	}
+	if d.cached < float64(r.Free)/2 { // collecting the garbage can take as much again
+		r.PerMessage = d.copies * indexMemory
+	}
+	return r
+}
+
+// disk counts transient messages too, because a long queue writes them out.
+func (d demand) disk(n nodeStatus) driver.Room {
+	return driver.Room{
+		Name: "the disk of " + n.Name + " (disk_free_limit)", WhenFull: driver.RefusesWrites, Hint: "make room on that disk",
+		Size: int64(n.DiskFree), Free: int64(max(0, n.DiskFree-n.DiskLimit)), Age: statisticsAge + diskCheckAge,
+		PerMessage: d.copies * (d.size + storedOverhead), Frees: !d.unread, Lasting: d.unread,
+	}
+}

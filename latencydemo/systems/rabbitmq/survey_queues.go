@@ -1,0 +1,193 @@
+package rabbitmq
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
+)
+
+const (
+	maxLength      = "max-length"
+	maxLengthBytes = "max-length-bytes"
+)
+
+// reachedQueue is a queue in which the messages of the load can meet those of others.
+type reachedQueue struct {
+	declaration
+	name       string
+	share      float64 // of all messages of the load
+	surely     bool    // see hop
+	subscribed bool    // the run's subscribers read it
+	own        bool
+
+	first, now amqp.Queue    // the limits count only the messages that no consumer holds, as these do
+	age        time.Duration // of now, at most
+	dormant    bool          // it limits the load only once it has grown
+	filled     bool          // it has reached a limit since first
+}
+
+func (q *reachedQueue) isRead() bool {
+	return q.Type != amqp.QueueTypeStream && (q.subscribed || q.first.Consumers > 0)
+}
+
+func (q *reachedQueue) isLimited() bool {
+	_, inMessages := q.limit(maxLength)
+	_, inBytes := q.limit(maxLengthBytes)
+	return inMessages || inBytes
+}
+
+func (q *reachedQueue) rejects() bool {
+	overflow, _ := q.value("overflow")
+	return strings.HasPrefix(overflow, amqp.QueueOverflowRejectPublish)
+}
+
+// findQueues sets v.reached, v.limited and v.doubts.
+func (v *survey) findQueues(ctx context.Context) error {
+	for _, stream := range v.server.Streams {
+		r, onPath := routeOf(stream)
+		if !onPath {
+			return nil
+		}
+		if err := v.followEnd(ctx, r); err != nil {
+			return err
+		}
+		if r.reading == counts {
+			v.doubt("a message of others arrives in quorum queue %s, which ends the run and counts once towards its delivery limit, "+
+				"because a consumer cannot choose its messages", r.key)
+		}
+		// A full queue of the subscribers would have the user's exchange reject the messages of others too.
+		for group := range v.trial.Case.Fanout {
+			q := &reachedQueue{name: queueOf(stream, group), share: v.shareOfStream(), surely: true, subscribed: true, own: true}
+			if q.Arguments = tableOf(amqp.Table(v.arguments)); r.ownStem != "" && q.rejects() {
+				v.reached[q.name] = q
+			}
+		}
+	}
+	queues := slices.SortedFunc(maps.Values(v.reached), func(a, b *reachedQueue) int { return strings.Compare(a.name, b.name) })
+	if err := v.countMessages(ctx, queues); err != nil {
+		return err
+	}
+	for _, q := range queues {
+		q.first = q.now
+		v.noteUnknownSettings(q)
+		if q.isLimited() {
+			v.watch(q)
+		}
+	}
+	return nil
+}
+
+func (v *survey) noteUnknownSettings(q *reachedQueue) {
+	switch {
+	case q.own:
+	case q.subscribed && q.Type == "":
+		v.doubt("queue %s is auto-delete, or limits its length or the deliveries of a message, because %v", q.name, q.untold)
+	case q.subscribed && q.untold != nil && q.Type == amqp.QueueTypeClassic:
+		v.doubt("queue %s is auto-delete, or limits its length, because %v", q.name, q.untold)
+	case q.untold != nil:
+		v.doubt("the load overfills queue %s, because %v", q.name, q.untold)
+	case q.Policy == nil:
+		v.doubt("a policy limits the length of queue %s, because %v", q.name, v.whyNoStatistics())
+	}
+}
+
+func (v *survey) whyNoStatistics() error {
+	if v.management == nil {
+		return errNoManagement
+	}
+	return errors.New("the management API has no statistics of it")
+}
+
+// watch adds a queue with a limit to v.limited, if its length can show what the load does to it.
+func (v *survey) watch(q *reachedQueue) {
+	const fewMessages = 100
+	nearlyFull := func(r driver.Room) bool { return float64(r.Free) < fewMessages*r.PerMessage }
+	switch _, inBytes := q.limit(maxLengthBytes); {
+	case q.Type == amqp.QueueTypeStream:
+		if inBytes {
+			v.doubt("the retention of stream %s removes unread messages for the load, because AMQP does not tell where its readers are", q.name)
+		}
+		return
+	case !q.surely && slices.ContainsFunc(q.rooms(&v.trial.Case), nearlyFull):
+		v.doubt("the load reaches queue %s, which is nearly full, because that depends on what the middle does with a message", q.name)
+		q.dormant = true
+	case inBytes && q.first.Messages > 0 && q.Ready == 0:
+		v.doubt("the messages in queue %s leave less of its %s than assumed, because %v", q.name, maxLengthBytes, v.whyNoStatistics())
+	}
+	v.limited = append(v.limited, q)
+}
+
+// countMessages asks over AMQP, whose counts are fresh.
+func (v *survey) countMessages(ctx context.Context, queues []*reachedQueue) (err error) {
+	if len(queues) == 0 {
+		return nil
+	}
+	if v.conn == nil || v.conn.IsClosed() {
+		v.disconnect()
+		if v.conn, err = dial(ctx, v.server, nil); err != nil {
+			return err
+		}
+	}
+	return clients.ForEach(ctx, len(queues), min(16, int(v.conn.Config.ChannelMax)), func(_ context.Context, i int) (err error) {
+		q := queues[i]
+		q.now, err = v.conn.lookUp(ctx, route{key: q.name})
+		if refusedAs(err, amqp.ResourceLocked) || refusedAs(err, amqp.AccessRefused) { // as the exclusive queue of another client
+			q.now, err = v.management.count(ctx, q.name)
+			q.age = statisticsAge
+		}
+		if refusedAs(err, amqp.NotFound) || isUntold(err) {
+			return nil
+		}
+		return err
+	})
+}
+
+// bytes estimates what n waiting messages take, of which those of the load have the given size.
+func (q *reachedQueue) bytes(n, size int64) int64 {
+	var ofOthers int64
+	if q.Ready > 0 {
+		ofOthers = (q.ReadyBytes + q.Ready - 1) / q.Ready
+	}
+	old := min(n, int64(q.first.Messages))
+	if q.isRead() && q.now != q.first { // those of the load may have taken their place
+		ofOthers = max(ofOthers, size)
+	}
+	return old*ofOthers + (n-old)*size
+}
+
+func (q *reachedQueue) rooms(c *driver.Case) (rooms []driver.Room) {
+	size := int64(c.MessageBytes())
+	add := func(limit string, unit driver.Unit, each, atFirst, used int64) {
+		most, given := q.limit(limit)
+		if !given {
+			return
+		}
+		r := driver.Room{
+			Name: fmt.Sprintf("queue %s (%s)", q.name, limit), WhenFull: driver.DropsUnread,
+			Hint: "raise that limit, or use a path that does not reach the queue",
+			Unit: unit, Size: most, Free: max(0, most-used), PerMessage: q.share * float64(each), Age: q.age,
+			Frees: q.isRead() || !q.surely, Lasting: !q.isRead() && q.surely,
+		}
+		if q.rejects() {
+			r.WhenFull = driver.RefusesWrites
+		}
+		// RabbitMQ does not count what a queue drops, so that it has become full is all that can be said.
+		if q.filled = q.filled || r.Free < each && most-atFirst >= each; q.filled {
+			rooms = append(rooms, driver.Room{Name: "queue " + q.name, WhenFull: driver.RefusesWrites, Hint: r.Hint, Overflowed: 1})
+		}
+		rooms = append(rooms, r)
+	}
+	atFirst, now := int64(q.first.Messages), int64(q.now.Messages)
+	add(maxLength, driver.InMessages, 1, atFirst, now)
+	add(maxLengthBytes, driver.InBytes, size, q.bytes(atFirst, size), q.bytes(now, size))
+	return rooms
+}

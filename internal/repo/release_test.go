@@ -18,6 +18,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"felix/client"
 	"felix/internal/judge/claim"
 	"felix/internal/judge/gate"
 	"felix/internal/plan/deployment"
@@ -44,6 +45,7 @@ var releases = []struct {
 	{"5c6593f", []string{"sweep/ab.json", "run/runs/*/traces.jsonl.gz"}},
 	{"85549ff", []string{"ranking/ab.json", "ranking/verdict.json", "ranking-capacity/ab.json"}},
 	{"7e64a0e", []string{"kinds/records.jsonl", "limited/session.json", "guarded-gate.yml", "guarded/ab.json"}},
+	{"bcf41ff", []string{"position.json", "remains/*.jsonl", "targets/path.yml", "path/records.jsonl", "redis-streams/records.jsonl"}},
 }
 
 var (
@@ -257,6 +259,10 @@ func TestReleasedDataIsReadWhole(t *testing.T) {
 			case "ab.json":
 				x, err := gate.ReadExperiment(filepath.Dir(file))
 				check(readFile(t, file), x, err)
+			case "position.json":
+				var p client.Position
+				err := json.Unmarshal(readFile(t, file), &p)
+				check(readFile(t, file), p, err)
 			case "claim.json":
 				c, err := claim.Read(file)
 				check(readFile(t, file), c, err)
@@ -404,6 +410,10 @@ func TestReleasedDataOpens(t *testing.T) {
 			{"limited", "analysis table --session limited", "p75", 0},
 			{"guarded", "analysis gate guarded", "pairs", sameVerdict("guarded")},
 			{"guarded-gate.yml", "matrix aa --gate guarded-gate.yml --dry-run", "payload=256", 0},
+			{"path", "analysis table --session path", "p50", 0},
+			{"path", "analysis report path --out path.html", "path.html", 0},
+			{"redis-streams", "analysis table --session redis-streams", "redis-streams", 0},
+			{"redis-streams", "analysis report redis-streams --out redis-streams.html", "redis-streams.html", 0},
 			{"presets/thorough.yml", "matrix aa --gate presets/thorough.yml --dry-run", "pairs", 0},
 		}
 		for _, file := range yamlFiles(t, filepath.Join(dir, "presets")) {

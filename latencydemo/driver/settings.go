@@ -77,3 +77,11 @@ func (s Setting) check(value string) error {
 	}
 	return fmt.Errorf("%s=%s: want %s", s.Name, value, strings.Join(s.Values, " or "))
 }
+
+// Adjuster is an optional interface for a Driver whose clients cannot use every value that is valid for the system, for example
+// because their library has a maximum.
+type Adjuster interface {
+	// Adjust returns, by name, the values that the clients use in place of those in t.Set. They replace those before Promise
+	// is called, and go into the record. It leaves an invalid value for Promise to refuse.
+	Adjust(t *Trial) map[string]string
+}

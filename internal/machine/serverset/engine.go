@@ -12,18 +12,19 @@ import (
 	"felix/internal/machine/container"
 	"felix/internal/machine/host"
 	"felix/internal/machine/netstat"
+	"felix/internal/machine/procfs"
 )
 
 // This file tells the processes of container engines by what /proc shows to every user. A helper is one of them that works
 // for the server's containers. Its CPU time is neither the server's nor noise.
 
-const dockerProxy = "docker-proxy"
+const dockerProxy, containerd = "docker-proxy", "containerd"
 
 // The names are cut to 15 bytes, as the kernel does.
 var (
 	proxies  = []string{dockerProxy, "rootlessport", "rootlessport-ch", "rootlesskit", "slirp4netns", "pasta", "pasta.avx2"}
 	monitors = []string{"containerd-shim", "conmon"} // the parent of a container, which copies its output
-	daemons  = []string{"dockerd", "containerd"}
+	daemons  = []string{"dockerd", containerd}
 )
 
 func isHelper(name string) bool {
@@ -36,10 +37,25 @@ func holdsPorts(name string) bool { return isHelper(name) || slices.Contains(dae
 // EngineCPUNs returns the CPU time that the engines' daemons have used so far, mostly to start and remove containers.
 func EngineCPUNs() (sum int64) {
 	for _, pid := range processes(func(pid int) bool { return slices.Contains(daemons, nameOf(pid)) }) {
-		ns, _ := host.ExactCPUNs(pid) // 0 if it has ended
+		ns, _ := host.ExactCPUNs(pid)  // 0 if it has ended
+		if nameOf(pid) == containerd { // among the children of dockerd are the proxies, which count for their containers
+			ns = withChildrenNs(pid)
+		}
 		sum += ns
 	}
 	return sum
+}
+
+// withChildrenNs returns the CPU time of a process and of the children that it has waited for, such as runc. It is 0 for one
+// that has ended.
+func withChildrenNs(pid int) int64 {
+	const childUser, childSystem = 13, 14
+	own, living := host.ExactCPUNs(pid)
+	_, ticks, err := procfs.ReadStat(os.DirFS("/"), fmt.Sprint("proc/", pid), childUser, childSystem)
+	if !living || err != nil {
+		return 0
+	}
+	return own + (ticks[0]+ticks[1])*int64(procfs.CPUTick)
 }
 
 // proxyAt returns the name of the proxy through which a connection to end goes, or "". The kernel forwards those to other

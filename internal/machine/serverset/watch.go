@@ -45,7 +45,7 @@ func (s Set) Watch() *Watch {
 	}
 	if !descendsFromUs(w.older, s.Keeper) {
 		for _, pid := range w.all() {
-			w.cpuNsBefore[pid], _ = host.ExactCPUNs(pid) // 0 if it has ended
+			w.cpuNsBefore[pid] = withChildrenNs(pid)
 		}
 	}
 	return w
@@ -130,8 +130,8 @@ func (w *Watch) all() []int { return append(w.PIDs(), w.Helpers()...) }
 func (w *Watch) DetachedCPUNs() (sum int64) {
 	parents := host.Parents()
 	for _, pid := range w.all() {
-		if ns, living := host.ExactCPUNs(pid); living && !descendsFromUs(parents, pid) {
-			sum += ns - w.cpuNsBefore[pid]
+		if !descendsFromUs(parents, pid) {
+			sum += max(0, withChildrenNs(pid)-w.cpuNsBefore[pid])
 		}
 	}
 	return sum

@@ -54,6 +54,7 @@ var places = map[string]place{
 	"latencydemo/internal/measure": {floor: system},
 	"latencydemo/internal/hedge":   {floor: system},
 	"latencydemo/internal/link":    {floor: system},
+	"latencydemo/internal/harm":    {floor: system},
 	"latencydemo/driver":           {floor: system},
 
 	"broker/brokertest":                       {floor: assembly, quic: true},

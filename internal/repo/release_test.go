@@ -18,7 +18,6 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"felix/client"
 	"felix/internal/judge/claim"
 	"felix/internal/judge/gate"
 	"felix/internal/plan/deployment"
@@ -224,7 +223,7 @@ func TestReleasedNames(t *testing.T) {
 }
 
 // TestReleasedDataIsReadWhole reads every stored document and writes it again. No value may get lost or change on the way.
-// The tests of matrix do that for bisect.json.
+// The tests of matrix do that for bisect.json, and those of client for position.json.
 func TestReleasedDataIsReadWhole(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, dir string) {
@@ -259,10 +258,6 @@ func TestReleasedDataIsReadWhole(t *testing.T) {
 			case "ab.json":
 				x, err := gate.ReadExperiment(filepath.Dir(file))
 				check(readFile(t, file), x, err)
-			case "position.json":
-				var p client.Position
-				err := json.Unmarshal(readFile(t, file), &p)
-				check(readFile(t, file), p, err)
 			case "claim.json":
 				c, err := claim.Read(file)
 				check(readFile(t, file), c, err)

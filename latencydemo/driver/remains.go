@@ -15,6 +15,8 @@ type (
 	Objects = remains.List
 	// Sighting is what a server tells of an Object, from which Objects.Delete decides whether it may go.
 	Sighting = remains.Sighting
+	// Spared is an Object that Objects.Delete has left on the server.
+	Spared = remains.Spared
 )
 
 // Remover is an optional interface for a Preparer that adds to Server.Own all that it or the clients will create, before they do.

@@ -17,6 +17,7 @@ import (
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/systems/internal/systemtest"
 )
 
@@ -69,7 +70,7 @@ func (o owner) has(name string, seq uint64) bool {
 
 // awaitCopy waits until a stream has copied so many messages.
 func (o owner) awaitCopy(name string, messages uint64) {
-	for began := time.Now(); !o.has(name, messages); time.Sleep(5 * time.Millisecond) {
+	for began := time.Now(); !o.has(name, messages); role.Sleep(o.Context(), role.PollEvery) {
 		if time.Since(began) > time.Minute {
 			o.Fatalf("stream %s has not got %d messages", name, messages)
 		}
@@ -168,7 +169,7 @@ func TestPathLeavesWaitingJobs(t *testing.T) {
 	relay, err := o.js.CreateConsumer(t.Context(), "work", jetstream.ConsumerConfig{Durable: "relay", FilterSubject: "work.in"})
 	o.must(relay, err)
 	relaying, err := relay.Consume(func(m jetstream.Msg) {
-		time.Sleep(2 * time.Millisecond) // its work
+		role.Sleep(t.Context(), 2*time.Millisecond) // its work
 		if o.js.Conn().Publish("out", m.Data()) == nil {
 			_ = m.Ack() // fails when the test ends
 		}

@@ -331,7 +331,8 @@ func TestPathThatCannotBeMeasured(t *testing.T) {
 			t.Parallel()
 			flags := relay(t, servertest.Start(t, tt.system, openServer), tt.middle)
 			_, said := start(t, slices.Concat(flags, smallRun)...).finish(t, exit.Usage)
-			if !strings.Contains(said, tt.want) || strings.Count(said, "\n") != 2 {
+			ends := strings.Count(said, "stays on the server: it is an end of the path\n")
+			if !strings.Contains(said, tt.want) || strings.Count(said, "\n")-ends != 2 {
 				t.Errorf("stderr: %s\nwant one line with %q, and a hint", said, tt.want)
 			}
 		})

@@ -27,7 +27,7 @@ func testHarmsNothing(t *testing.T, o *owner) {
 	neighbour := o.owner(t)
 	blocked := neighbour.conn.NotifyBlocked(make(chan amqp.Blocking, 100))
 	in := drivertest.Inhabited{
-		Addr: o.Addr, Admin: o.api, Existing: "orders", TooMany: 200_000,
+		Addr: o.Addr, Admin: o.api, Existing: "orders", TooMany: 20_000, // classic queues write these to disk, so only testAlarms reaches a limit
 		Take: func(t *testing.T) []string {
 			return append(listOf(o.Server)(t), fmt.Sprint(o.counts("orders"), o.counts("pending")))
 		},

@@ -279,7 +279,7 @@ func testAlarms(t *testing.T, o *owner) {
 	wantText(t, firstLine(tryAsUsers(t, o.Server, c, func(spec *plan.Spec) {
 		o.spec(withAdmin, "", "")(spec)
 		spec.Sizes.Total, spec.Sizes.Duration = 0, time.Minute
-	})), "before it could leave no room")
+	})), "before it could make the writes of others fail")
 }
 
 // leaveMemory sets the watermark so many bytes above what the server uses.

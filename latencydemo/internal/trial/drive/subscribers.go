@@ -180,11 +180,15 @@ func (s *Subscribers) newSubscriber(
 	if s.feedback != nil {
 		sub.cursor = s.feedback.newCursor(stream)
 	}
+	shared := s.plan.SharedTags(tag)
+	if s.plan.Path != nil { // whose subscriptions have told the messages of others from changed ones
+		shared = nil
+	}
 	id, _ := sub.idAndAddr()
 	sub.receiver, err = measure.NewReceiver(measure.ReceiverConfig{
 		ID:            fmt.Sprintf("%d.%d", stream, index),
 		Tag:           tag,
-		Shared:        s.plan.SharedTags(tag),
+		Shared:        shared,
 		Stream:        uint32(stream),
 		Publishers:    c.AllPublishers(),
 		OrderPromised: s.plan.PromisesOrder(),

@@ -82,11 +82,12 @@ func (g *Guard) Admit() (notices finding.Findings, err error) {
 func firstFew(names []string) string { return phrase.List(phrase.FirstFew(names, 3)) }
 
 func (g *Guard) refusal(p place) error {
-	smaller := "make room, or use fewer clients"
-	if fit := p.messagesIn(p.usable - int64(g.load.Conns)*p.PerConn); p.Frees && fit > 0 {
+	const smallestRun = 20 // messages
+	smaller := phrase.Either(p.PerConn > 0, "make room, or use fewer clients", "make room")
+	if fit := p.messagesIn(p.usable - int64(g.load.Conns)*p.PerConn); p.Frees && fit >= smallestRun {
 		smaller = fmt.Sprintf("keep --backlog and --batch below %s", phrase.Count(fit, "message"))
-	} else if fit > 0 {
-		smaller = fmt.Sprintf("publish fewer than %s, as with --warmup %d --total %d", phrase.Count(fit, "message"), fit/10, max(1, fit/2))
+	} else if fit >= smallestRun {
+		smaller = fmt.Sprintf("publish fewer than %s, as with --warmup %d --total %d", phrase.Count(fit, "message"), fit/10, fit/2)
 	}
 	return &cli.UsageError{
 		Err: finding.CodeNoRoom.Errorf("%sthe load would %s: it needs at least %s, and %s can spare %s",

@@ -171,7 +171,7 @@ func testLengthLimits(t *testing.T, m managed) {
 	}{
 		"drop-head": {amqp.Table{"x-max-length": 21, "x-message-ttl": 3600_000, "x-single-active-consumer": true}, "push out"},
 		"bytes":     {amqp.Table{"x-max-length-bytes": 500}, "push out"},
-		"reject":    {amqp.Table{"x-max-length": 21, "x-overflow": "reject-publish", "x-queue-type": "quorum"}, "no room"},
+		"reject":    {amqp.Table{"x-max-length": 21, "x-overflow": "reject-publish", "x-queue-type": "quorum"}, "make the writes of others fail"},
 		"policy":    {nil, "push out"},
 		"roomy":     {amqp.Table{"x-max-length": 1_000_000}, ""},
 	} {

@@ -29,9 +29,10 @@ type Owner struct {
 	terms
 	dir string
 
-	settled  bool      // no container is on its way
-	janitor  *exec.Cmd // nil until an engine is used
-	lifeline io.Closer // the janitor's stdin
+	settled  bool        // no container is on its way
+	known    []Container // at the last look of Settled or Stop
+	janitor  *exec.Cmd   // nil until an engine is used
+	lifeline io.Closer   // the janitor's stdin
 }
 
 // terms is what the helpers need to know.
@@ -44,11 +45,12 @@ type terms struct {
 
 // What the owner's directory holds.
 const (
-	termsFile  = "terms"
-	claimsFile = "claims" // a line of JSON for each claim
-	binDir     = "bin"    // the helpers
-	dataDir    = "data"
-	killedDir  = "killed" // an empty file CALL.ID for each container that waits to be started again
+	termsFile    = "terms"
+	claimsFile   = "claims"   // a line of JSON for each claim
+	networksFile = "networks" // exists if the stand-in has labelled a network
+	binDir       = "bin"      // the helpers
+	dataDir      = "data"
+	killedDir    = "killed" // an empty file CALL.ID for each container that waits to be started again
 )
 
 const (
@@ -88,6 +90,11 @@ func NewOwner(dir string, ports []int, cpus string) (*Owner, error) {
 }
 
 func (o *Owner) path(names ...string) string { return filepath.Join(o.dir, filepath.Join(names...)) }
+
+func (o *Owner) has(name string) bool {
+	_, err := os.Stat(o.path(name))
+	return err == nil
+}
 
 // DataDir returns a directory for the command's files. Containers can write there as any user.
 func (o *Owner) DataDir() string { return o.path(dataDir) }
@@ -167,20 +174,43 @@ func (o *Owner) proves(c claim, found Container) bool {
 	})
 }
 
-// Settled returns the running containers, once the same have run at two looks and none is starting, or when patience is over.
+// Settled returns the running containers, once none is starting and no further one has appeared, or when patience is over.
 // The first node of a cluster may accept clients before the last one exists.
-func (o *Owner) Settled(ctx context.Context, patience time.Duration) ([]Container, error) {
-	var before []Container
+func (o *Owner) Settled(ctx context.Context, patience time.Duration) (_ []Container, err error) {
 	for began := time.Now(); ; {
-		all, err := o.Containers(ctx)
-		starting := slices.ContainsFunc(all, func(c Container) bool { return c.unstarted })
-		now := running(all)
-		o.settled = !starting && slices.Equal(ids(now), ids(before))
+		o.known, err = o.Containers(ctx)
+		o.settled = err == nil && !slices.ContainsFunc(o.known, func(c Container) bool { return c.unstarted }) && o.knowsAll(ctx)
 		if err != nil || o.settled || time.Since(began) > patience {
-			return now, err
+			return running(o.known), err
 		}
-		before = now
 	}
+}
+
+// knowsAll reports whether all labelled containers are known. Like refresh, it saves a call, of which a gate makes a thousand.
+func (o *Owner) knowsAll(ctx context.Context) bool {
+	for _, c := range o.claims() {
+		if c.Label == "" {
+			continue
+		}
+		listed, err := c.Engine.ask(ctx, "ps", "--quiet", "--no-trunc", "--all", c.filter())
+		if err != nil || slices.ContainsFunc(strings.Fields(listed), func(id string) bool { return !slices.Contains(ids(o.known), id) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// refresh brings the state of the known containers up to date, and returns them.
+func (o *Owner) refresh(ctx context.Context) (now []Container, err error) {
+	if claims := o.claims(); o.settled && len(claims) == 1 {
+		now, err = claims[0].Engine.inspect(ctx, ids(o.known))
+	} else {
+		now, err = o.Containers(ctx)
+	}
+	if err == nil && len(now) > 0 { // or Close would not miss them if the engine has stopped answering
+		o.known = now
+	}
+	return now, err
 }
 
 func running(all []Container) []Container {

@@ -45,7 +45,7 @@ func (o *Owner) Bind(ctx context.Context, c *Container) error {
 // before and after.
 func (o *Owner) Stop(ctx context.Context, patience time.Duration) (before, after []Container, err error) {
 	_ = os.Remove(o.Follower()) // at worst it prints again what an attached client has printed
-	if before, err = o.Containers(ctx); err != nil {
+	if before, err = o.refresh(ctx); err != nil {
 		return nil, nil, err
 	}
 	for _, c := range running(before) {
@@ -57,7 +57,7 @@ func (o *Owner) Stop(ctx context.Context, patience time.Duration) (before, after
 	ctx, cancel := context.WithTimeout(ctx, patience+answerTimeout)
 	defer cancel()
 	_ = each(ctx, running(before), "stop", "-t", strconv.Itoa(int(patience.Seconds()))) // Close tells what is left
-	after, err = o.Containers(ctx)
+	after, err = o.refresh(ctx)
 	return before, after, err
 }
 
@@ -106,11 +106,13 @@ func (o *Owner) Close(ctx context.Context) error {
 		const lastRequest = 500 * time.Millisecond // an engine goes on to create what a killed client has asked for
 		time.Sleep(lastRequest)
 	}
-	all, err := o.Containers(ctx)
-	if err != nil && !o.settled && len(all) == 0 { // nor has the command reached that engine, and it has said why
+	_ = o.removeContainers(ctx, o.known) // what is left gets another try
+	rest, err := o.Containers(ctx)
+	all := slices.Concat(o.known, rest)
+	if err != nil && len(all) == 0 { // nor has the command reached that engine, and it has said why
 		return os.RemoveAll(o.dir)
 	}
-	if err = cmp.Or(o.removeContainers(ctx, all), err); err != nil {
+	if err = cmp.Or(o.removeContainers(ctx, rest), err); err != nil {
 		return errors.Join(&LeftError{err}, os.RemoveAll(o.dir))
 	}
 	for _, c := range o.claims() {
@@ -144,7 +146,7 @@ func (o *Owner) removeContainers(ctx context.Context, all []Container) error {
 
 // removeBelongings removes what has been created for the containers of a claim.
 func (o *Owner) removeBelongings(ctx context.Context, c claim) error {
-	if c.Label == "" {
+	if c.Label == "" || c.Label == ownerLabel && !o.has(networksFile) {
 		return nil
 	}
 	remove := func(kind, format, mustHave string, options ...string) error {

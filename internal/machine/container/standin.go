@@ -69,7 +69,7 @@ func (o *Owner) rewrite(ctx context.Context, e Engine, args []string) ([]string,
 				return find, nil
 			}
 		}
-		return slices.Concat(words[:2], labels, words[2:]), o.add(labelled)
+		return slices.Concat(words[:2], labels, words[2:]), cmp.Or(o.add(labelled), os.WriteFile(o.path(networksFile), nil, 0o600))
 	case verb == "run" || verb == "create":
 		run := parseRun(words[1:])
 		switch id := o.takeKilled(call); {
@@ -105,10 +105,7 @@ func (e Engine) bySocket() bool {
 	return len(e.Options) == 0 && os.Getenv("DOCKER_CONTEXT") == "" && strings.HasPrefix(cmp.Or(os.Getenv("DOCKER_HOST"), "unix:"), "unix:")
 }
 
-func (o *Owner) restarting() bool {
-	_, err := os.Stat(o.path(killedDir))
-	return err == nil
-}
+func (o *Owner) restarting() bool { return o.has(killedDir) }
 
 // takeKilled returns a container that the same call has created before Kill, or "". It returns each only once.
 func (o *Owner) takeKilled(call string) (id string) {

@@ -9,12 +9,12 @@ import (
 	"felix/latencydemo/internal/trial/role"
 )
 
-// watch calls s.onExit when the present process of the server exits, unless Restart has killed it.
+// watch calls s.onExit when the present process of the server exits, unless that is our doing.
 func (s *serverProcess) watch() {
 	killed, exited := new(atomic.Bool), s.kept.Exited
 	s.killed = killed
 	go func() {
-		if <-exited; !killed.Load() {
+		if <-exited; !killed.Load() && !s.stopping.Load() {
 			s.onExit(fmt.Errorf("the server ended: %s", s.howEnded()))
 		}
 	}()

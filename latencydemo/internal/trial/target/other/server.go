@@ -224,6 +224,7 @@ type serverProcess struct {
 	access       *role.Access
 	onExit       func(error)
 	killed       *atomic.Bool // whether Restart has ended kept
+	stopping     atomic.Bool  // whether its containers have been asked to end
 	restarted    bool         // process names the one that was killed
 
 	kept   *subprocess.Kept // nil if the server was not started

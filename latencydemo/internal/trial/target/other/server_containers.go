@@ -91,6 +91,7 @@ func (s *serverProcess) stopContainers(ctx context.Context, patience time.Durati
 	if !s.owner.Used() {
 		return end
 	}
+	s.stopping.Store(true)
 	before, after, _ := s.owner.Stop(context.WithoutCancel(ctx), patience) // removeFiles tells of an engine that does not answer
 	byFault := s.trial.Case.Fault.Run != ""
 	for _, c := range after {

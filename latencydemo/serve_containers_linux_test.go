@@ -84,7 +84,7 @@ func (r *servedRun) awaitCommand(t *testing.T) (file string) {
 
 func pollUntil(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	for began := time.Now(); !done(); time.Sleep(50 * time.Millisecond) {
+	for began, tick := time.Now(), time.Tick(50*time.Millisecond); !done(); <-tick {
 		if time.Since(began) > time.Minute {
 			t.Fatalf("waited in vain for %s", what)
 		}

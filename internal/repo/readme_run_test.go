@@ -22,7 +22,9 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/testkit/calm"
+	"felix/internal/testkit/enginetest"
 	"felix/internal/testkit/racetest"
+	"felix/internal/testkit/servertest"
 )
 
 // TestReadme runs the shell commands in the README and in docs/ as a reader would: in their order, in a copy of the
@@ -67,7 +69,7 @@ func TestGuides(t *testing.T) {
 	all := manualBlocks(t)
 	for _, page := range slices.Sorted(maps.Keys(all)) {
 		blocks := slices.DeleteFunc(all[page], func(b shBlock) bool { return !b.long })
-		if filepath.Base(filepath.Dir(page)) != "guides" {
+		if filepath.Base(filepath.Dir(page)) != "guides" || page == upgradeGuide {
 			continue
 		}
 		for i, whole := 0, blocks; len(blocks) > 0; i++ {
@@ -86,6 +88,26 @@ func TestGuides(t *testing.T) {
 			blocks = blocks[n:]
 		}
 	}
+}
+
+const upgradeGuide = "docs/guides/upgrade.md"
+
+// TestUpgradeGuide follows the guide that needs an engine. Its images are made from the releases, in place of the first block.
+func TestUpgradeGuide(t *testing.T) {
+	racetest.Only(t, racetest.Containers)
+	enginetest.Need(t)
+	for _, tag := range []string{"2.10.24", "2.10.25"} {
+		server := servertest.Path(t, "releases/v"+tag+"/nats-server", "scripts/tool nats-server v"+tag)
+		if out, err := exec.CommandContext(t.Context(), "scripts/image", "nats:"+tag, server).CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+	script := fmt.Sprintf("export DOCKER_HOST=%q DOCKER_CONFIG=%q\n", os.Getenv("DOCKER_HOST"), os.Getenv("DOCKER_CONFIG"))
+	for _, b := range manualBlocks(t)[upgradeGuide][1:] {
+		script += b.script
+	}
+	const regression = 1
+	runBlock(t, 20*time.Minute, t.TempDir, script, regression)
 }
 
 // runsTests reports whether a script runs the tests, and so would run this test again.

@@ -207,6 +207,20 @@ func TestFailuresOfContainersAreNamed(t *testing.T) {
 	}
 }
 
+// matrix once checked its cases against the built-in server, which cannot have replicas.
+func TestGatePlansAServedCluster(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	const target = "system: jetstream\nserve: exit 7\n"
+	gate := exec.CommandContext(t.Context(), racetest.Command(t, "matrix"), "ab", "--bin", racetest.Command(t, "latencydemo"),
+		"--base-target", writeTarget(t, t.TempDir(), target), "--head-target", writeTarget(t, t.TempDir(), target),
+		"--system-set=replicas=3", "--rate=100")
+	gate.Dir, gate.Env = t.TempDir(), append(os.Environ(), racetest.OwnLock(t.TempDir()))
+	if out, _ := gate.CombinedOutput(); !strings.Contains(string(out), "exit code 7") {
+		t.Errorf("the command of the server has not run:\n%s", out)
+	}
+}
+
 // The first node accepts clients long before the stream can be created.
 func TestScriptStartsACluster(t *testing.T) {
 	racetest.Heavy(t)

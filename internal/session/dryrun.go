@@ -50,9 +50,17 @@ func (a *Arm) planAllCases(ctx context.Context) error {
 
 // plan dry-runs the arm's latencydemo for one case and returns the resulting plan.
 func (a *Arm) plan(ctx context.Context, c *workload.PlannedCase) (runrecord.Plan, error) {
+	p, err := a.planWith(ctx, c, a.Target.Running())
+	if err != nil && a.Target.Serve != "" { // it may start what the built-in server cannot be, such as a cluster
+		return a.planWith(ctx, c, true)
+	}
+	return p, err
+}
+
+func (a *Arm) planWith(ctx context.Context, c *workload.PlannedCase, namesTarget bool) (runrecord.Plan, error) {
 	const firstTrial = 1
 	textArgs := append(a.flags(c, firstTrial), "--dry-run")
-	if a.Target.Running() {
+	if namesTarget {
 		textArgs = append(textArgs, a.targetArgs(c)...)
 	}
 	jsonArgs := append(slices.Clone(textArgs), "--json", "-")

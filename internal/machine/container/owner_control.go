@@ -83,7 +83,11 @@ func (o *Owner) Kill(ctx context.Context, known []Container) error {
 	_ = each(ctx, known, "kill") // fails for one that has ended, and the others get another try
 	o.settled = false
 	all, err := o.Containers(ctx)
-	err = cmp.Or(err, each(ctx, running(all), "kill"), os.MkdirAll(o.path(killedDir), 0o700))
+	if left := running(all); len(left) > 0 {
+		_ = each(ctx, left, "kill") // Podman returns before they have ended, so these may only be late
+		err = cmp.Or(err, each(ctx, left, "wait"))
+	}
+	err = cmp.Or(err, os.MkdirAll(o.path(killedDir), 0o700))
 	for _, c := range all {
 		if call := c.labels[callLabel]; call != "" {
 			err = cmp.Or(err, os.WriteFile(o.path(killedDir, call+"."+c.ID), nil, 0o600))

@@ -77,6 +77,14 @@ func deafShell(status string) string {
 	return m[1]
 }
 
+// KillMonitored kills Podman's containers. Call it before the command is killed: their monitors descend from that, and without
+// them Podman never learns that they have ended.
+func (o *Owner) KillMonitored(ctx context.Context) {
+	monitored := slices.DeleteFunc(running(o.known), func(c Container) bool { return c.Engine.String() != podman })
+	_ = each(ctx, monitored, "kill") // Kill tells what is left
+	_ = each(ctx, monitored, "wait")
+}
+
 // Kill sends SIGKILL to the containers, and first to those of them that are known. If the command runs again, it starts the same
 // containers, so their files survive as those of a bare server do.
 func (o *Owner) Kill(ctx context.Context, known []Container) error {

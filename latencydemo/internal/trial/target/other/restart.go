@@ -24,6 +24,9 @@ func (s *serverProcess) watch() {
 func (s *serverProcess) Restart(ctx context.Context, down time.Duration) error {
 	s.process.HandOver()
 	s.killed.Store(true)
+	if s.owner.Used() {
+		s.owner.KillMonitored(ctx)
+	}
 	s.kept.Kill()
 	if s.owner.Used() {
 		if err := s.owner.Kill(ctx, s.containers); err != nil {

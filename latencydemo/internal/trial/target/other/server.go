@@ -465,6 +465,7 @@ func (s *serverProcess) startFailed(err error) error {
 	hint := "see what the server printed; it must listen on " + s.listen.Host + " at the port that it is given"
 	switch command := s.serve.Command; {
 	case command != "" && !deployment.Mentions(command, "port"):
+		err = fmt.Errorf("--serve %q: %w", secret.Command(command), err)
 		hint = "the server must listen at {port}, which a script or a compose file gets as $" + deployment.Variable("port")
 	case s.owner.Used():
 		hint = "see what the server printed; in its container it must listen on 0.0.0.0, behind -p {host}:{port}:PORT"

@@ -35,11 +35,15 @@ func estimateOfSessions(base, head []float64) estimate {
 	least := negligible * slices.Max(base)
 	var e estimate
 	var unsure, scatter float64
-	add := func(sign float64, values []float64) {
+	logsOf := func(values []float64) []float64 {
 		logs := make([]float64, len(values))
 		for i, v := range values {
 			logs[i] = math.Log(max(v, least))
 		}
+		return logs
+	}
+	add := func(sign float64, values, others []float64) {
+		logs := tamedTrials(logsOf(values), logsOf(others))
 		n, ofTrial := float64(len(logs)), square(stat.StandardDeviation(logs))
 		e.mean += sign * mean(logs)
 		e.centre += sign * math.Log(max(stat.Median(values), least))
@@ -47,8 +51,8 @@ func estimateOfSessions(base, head []float64) estimate {
 		unsure += square(ofTrial/n) / (n - 1)
 		scatter += ofTrial / 2
 	}
-	add(-1, base)
-	add(1, head)
+	add(-1, base, head)
+	add(1, head, base)
 	e.centreVariance, e.freedom = medianVariance*e.variance, freedom(e.variance, unsure)
 	e.luck = max(leastLuck, luckPerScatter*math.Sqrt(scatter))
 	return e
@@ -56,6 +60,7 @@ func estimateOfSessions(base, head []float64) estimate {
 
 // estimateOfPairs takes the Hodges-Lehmann ratio of pairs, and the logarithms of their ratios.
 func estimateOfPairs(ratio float64, logs []float64) estimate {
+	logs = tamedPairs(logs)
 	n := float64(len(logs))
 	variance := square(stat.StandardDeviation(logs)) / n
 	return estimate{mean: mean(logs), variance: variance, centre: math.Log(ratio), centreVariance: hodgesLehmannVariance * variance, freedom: n - 1}

@@ -1,24 +1,41 @@
 package main
 
 import (
-	"bytes"
 	"regexp"
+	"strings"
 	"testing"
 )
 
 // A change of 2 % has an interval that excludes 1, but lies within the margins.
-func TestBetterMeansTheSameEverywhere(t *testing.T) {
-	saysBetter := regexp.MustCompile(`(?m)\d +better$|is better than|class="value good"`)
-	for worse, want := range map[float64]bool{-0.02: false, -0.40: true} {
+func TestDifferenceAndMarginHaveTheirOwnWords(t *testing.T) {
+	saysBetter := regexp.MustCompile(`\d +better\b|is better than`)
+	for worse, exceeds := range map[float64]bool{-0.02: false, -0.40: true} {
 		dir := writePairs(t, t.TempDir(), worse, nil).Dir
-		for _, args := range [][]string{{"gate", dir}, {"compare", "--by", "arm", dir}} {
-			var stdout, stderr bytes.Buffer
-			if code := run(args, &stdout, &stderr); code != exitOK || saysBetter.Match(stdout.Bytes()) != want {
-				t.Errorf("%s of %v: exit code %d; want better: %t\n%s%s", args[0], worse, code, want, &stdout, &stderr)
-			}
+		if text, _ := printed(t, exitOK, "gate", dir); saysBetter.MatchString(text) != exceeds {
+			t.Errorf("gate of %v: want better: %t\n%s", worse, exceeds, text)
 		}
-		if _, page := reportOn(t, dir); saysBetter.MatchString(page) != want {
-			t.Errorf("report of %v: want better: %t", worse, want)
+		text, _ := printed(t, exitOK, "compare", "--by", "arm", dir)
+		if !saysBetter.MatchString(text) || strings.Contains(text, "but not shown to exceed the gate's margin") == exceeds {
+			t.Errorf("comparison of %v: want better, and beyond the margin: %t\n%s", worse, exceeds, text)
 		}
+		if _, page := reportOn(t, dir); strings.Contains(page, `class="value good"`) != exceeds {
+			t.Errorf("report of %v: want a gain below the verdict: %t", worse, exceeds)
+		}
+	}
+}
+
+// A gain of 25.9 % [13.4, 39.1] was called unclear, because the gate had not shown it to exceed the margin.
+func TestFindingsOfArmsAgreeWithTheirIntervals(t *testing.T) {
+	row := regexp.MustCompile(`(\S+) % +\[([-+]?)[\d.]+, ([-+]?)[\d.]+\] +\d+ +(\w+)`)
+	text, _ := printed(t, exitOK, "compare", "--by", "arm", "../results/reference/links")
+	findings := map[string]string{}
+	for _, m := range row.FindAllStringSubmatch(text, -1) {
+		change, includesZero, finding := m[1], m[2] != m[3], m[4]
+		if findings[change] = finding; includesZero != (finding == "unclear") {
+			t.Errorf("the finding contradicts the interval: %s", m[0])
+		}
+	}
+	if len(findings) != 6 || findings["+25.9"] != "better" {
+		t.Errorf("want six findings, and +25.9 %% better:\n%s", text)
 	}
 }

@@ -55,3 +55,37 @@ func (g *Gate) between(base, head string) gateTests {
 		return nil
 	}
 }
+
+// exceedsMargin reports whether a gate has shown that the change, for better or worse, is larger than its margin.
+func (r *Row) exceedsMargin() bool { return r.ofGate != nil && r.ofGate.Change().Significant }
+
+// decideBesideGate is decide for arms that a gate has tested. A gate asks about each figure and averages none, so the rows get
+// equal parts of the risk. A change that exceeds the margin has passed a harder test, and keeps the gate's interval.
+func (c *Comparison) decideBesideGate() {
+	rows := slices.Concat(c.judgedByMetric()...)
+	for _, r := range rows {
+		if r.exceedsMargin() {
+			continue
+		}
+		r.decide(totalRisk / float64(len(rows)))
+		switch {
+		case r.rank() != rankSignificant:
+		case r.ofGate == nil:
+			r.Why = r.Label + ": not tested by the gate"
+		default:
+			r.Why = r.Label + ": " + notBeyondMargin
+		}
+	}
+}
+
+const notBeyondMargin = "not shown to exceed the gate's margin"
+
+// marginSuffix ends a conclusion whose differences a gate has all tested, and not named. For any other it is "".
+func (c *Comparison) marginSuffix() string {
+	differences := c.countRows(func(r *Row) bool { return r.rank() == rankSignificant })
+	small := c.countRows(func(r *Row) bool { return r.rank() == rankSignificant && r.ofGate != nil && !r.exceedsMargin() })
+	if small == 0 || small < differences {
+		return ""
+	}
+	return ", but " + notBeyondMargin
+}

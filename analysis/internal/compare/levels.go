@@ -102,6 +102,8 @@ func compareLevels(session Side, groups []*group, factor, baseLevel, headLevel s
 	c.notePromises(matched)
 	if tests == nil {
 		c.decide()
+	} else {
+		c.decideBesideGate()
 	}
 	c.sortRows()
 	c.shortenNames()

@@ -53,7 +53,7 @@ func (c *Comparison) Conclusion() string {
 	difference, unclear, figures := c.difference(), c.count(contrast.Unclear), len(c.Rows)
 	switch {
 	case difference != "":
-		return difference
+		return difference + c.marginSuffix()
 	case figures == 0:
 		return fmt.Sprintf("%s and %s have no case in common", base, head)
 	case unclear == figures:

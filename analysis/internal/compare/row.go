@@ -9,6 +9,7 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/speed"
 	"felix/internal/judge/stat"
+	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 )
 
@@ -37,9 +38,10 @@ type Row struct {
 	SlowP float64 // "head has more slow trials"; one-sided Fisher's exact test
 
 	Finding contrast.Direction // it is no verdict of pass or fail
-	Why     string             // why the row is not judged or has no ratio
+	Why     string             // why the row is not judged or has no ratio, or why a gate does not name its difference
 
 	asMeasured, atEqualSpeed estimate
+	ofGate                   *verdict.MetricResult // nil unless a gate has tested the figure
 }
 
 // SideResult is one side's measurement of a row's metric.
@@ -129,9 +131,11 @@ func (r *Row) speeds(values []float64) []float64 {
 	return speeds
 }
 
-// setFinding sets Finding and Why. A non-empty whyNotJudged is the reason to withhold judgement. Where a gate has tested
-// the sides, nothing else may call one of them better or worse.
+// setFinding sets Finding and Why. A non-empty whyNotJudged is the reason to withhold judgement.
 func (r *Row) setFinding(whyNotJudged string, gate gateTests) {
+	if gate != nil {
+		r.ofGate = gate(r)
+	}
 	switch {
 	case math.IsNaN(r.Ratio):
 		r.Finding = NoRatio
@@ -145,12 +149,10 @@ func (r *Row) setFinding(whyNotJudged string, gate gateTests) {
 	case r.Base.Figure.Obscured || r.Head.Figure.Obscured:
 		r.Finding, r.Why = NotJudged, r.Label+": "+bycase.MarkObscured.Words()
 		r.P, r.SlowP = math.NaN(), math.NaN()
-	case gate != nil && gate(r) != nil && (r.HasEnoughTrials || gate(r).Change().Significant):
-		r.Finding = gate(r).Change().Direction()
+	case !r.HasEnoughTrials && r.exceedsMargin(): // the gate can do with fewer pairs than an interval
+		r.Finding = r.ofGate.Change().Direction()
 	case !r.HasEnoughTrials:
 		r.Finding = Few
-	case gate != nil && r.Change().ExcludesOne():
-		r.Finding, r.Why = NotJudged, "not tested by the gate"
 	default:
 		r.Finding = directionOf(r.Change()) // of the row alone; see Comparison.decide
 	}

@@ -109,7 +109,7 @@ func TestTooFewTrialsIsAnAnswer(t *testing.T) {
 	}
 }
 
-var misleading = regexp.MustCompile(`not? significant|No difference|class="figures"|(%|lower|higher) \\?\[[-+\d]`)
+var misleading = regexp.MustCompile(`not? significant|No difference|equal within|class="figures"|(%|lower|higher) \\?\[[-+\d]`)
 
 // The comparison of the arms of every stored session must fit a terminal.
 func TestComparisonsFitTheTerminal(t *testing.T) {

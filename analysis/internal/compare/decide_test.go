@@ -164,7 +164,7 @@ func TestManyCases(t *testing.T) {
 		head []*runrecord.Record
 		want string
 	}{
-		{s.session(rng, 100, 1), "No difference found"},
+		{s.session(rng, 100, 1), "Cannot tell whether b differs from a: p50 could be up to "},
 		{s.session(rng, 118, 1), "% higher over all 60 cases"},
 		{oneSlow, "b is worse than a in "},
 	} {

@@ -56,11 +56,8 @@ func (c *Comparison) Conclusion() string {
 		return difference + c.marginSuffix()
 	case figures == 0:
 		return fmt.Sprintf("%s and %s have no case in common", base, head)
-	case unclear == figures:
-		return fmt.Sprintf("No difference found between %s and %s", base, head)
 	case unclear > 0:
-		return fmt.Sprintf("No difference found between %s and %s in the %d of %d figures that can be judged",
-			base, head, unclear, figures)
+		return c.likeness()
 	case c.count(Few) > 0:
 		return fmt.Sprintf("Too few trials to compare %s with %s", head, base)
 	}

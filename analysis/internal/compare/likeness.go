@@ -1,0 +1,52 @@
+package compare
+
+import (
+	"fmt"
+	"math"
+
+	"felix/internal/judge/contrast"
+	"felix/internal/small/phrase"
+)
+
+// tooLargeToMiss is the change that the intervals must rule out before the sides are called equal: one is a third above the other.
+var tooLargeToMiss = contrast.By(4.0 / 3)
+
+// likeness is the conclusion of a comparison that has found no difference. It names a large change that is still possible, if it can
+// in a main metric and for the worse. If there is none, it says within what the sides are equal.
+func (c *Comparison) likeness() string {
+	base, head := c.Names()
+	var widest float64
+	for _, main := range []bool{true, false} {
+		for _, direction := range []contrast.Direction{contrast.Worse, contrast.Better} {
+			label, change := c.largestPossible(main, direction)
+			if change.Size() >= tooLargeToMiss.Size() {
+				return fmt.Sprintf("Cannot tell whether %s differs from %s: %s could be up to %s", head, base, label, change.Words())
+			}
+			widest = max(widest, change.Size())
+		}
+	}
+	text := fmt.Sprintf("%s and %s are equal within %s %%", base, head, phrase.Percent(math.Expm1(widest)))
+	if judged := c.count(contrast.Unclear); judged < len(c.Rows) {
+		text += fmt.Sprintf(" in the %d of %d figures that can be judged", judged, len(c.Rows))
+	}
+	if c.countRows(func(r *Row) bool { return r.Main && r.Head.Slow != r.Base.Slow }) > 0 { // the intervals are about typical trials
+		text += ", apart from slow trials"
+	}
+	return text
+}
+
+// largestPossible returns the furthest end, in one direction, of the intervals of the unclear rows that are main ones, or are not.
+func (c *Comparison) largestPossible(main bool, direction contrast.Direction) (label string, change contrast.Change) {
+	change = contrast.By(1.0)
+	for i := range c.Rows {
+		r := &c.Rows[i]
+		end := contrast.By(r.Interval.Low)
+		if r.Metric.HigherIsBetter() == (direction == contrast.Better) {
+			end = contrast.By(r.Interval.High)
+		}
+		if r.Finding == contrast.Unclear && r.Main == main && end.Size() > change.Size() {
+			label, change = r.Label, end
+		}
+	}
+	return label, change
+}

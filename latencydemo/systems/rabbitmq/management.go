@@ -117,7 +117,7 @@ func (m *management) verify(ctx context.Context, c *conn) error {
 	default:
 		return nil
 	}
-	return &driver.HintError{Err: fmt.Errorf("--broker-admin %s://%s: %w", m.base.Scheme, m.base.Host, err), Hint: hint}
+	return &driver.HintError{Err: fmt.Errorf("--broker-admin %s: %w", m.base.Host, err), Hint: hint}
 }
 
 // table holds arguments or a policy, as text, by names without "x-".

@@ -93,6 +93,9 @@ func (m *Matched) compareUnpaired(effects *bycase.SpeedEffects) []Row {
 	whyNotJudged := m.whyNotJudged()
 	judged := whyNotJudged == ""
 	rows := m.newRows()
+	if judged {
+		rows = append(rows, m.countedRows()...)
+	}
 	for i := range rows {
 		r := &rows[i]
 		r.estimateUnpaired(effects)
@@ -121,7 +124,8 @@ func (r *Row) estimateUnpaired(effects *bycase.SpeedEffects) {
 		return
 	}
 	r.HasEnoughTrials = trials >= fewestTrials
-	r.asMeasured, r.atEqualSpeed = estimateOfSessions(base, head), estimateOfSessions(r.Base.values, r.Head.values)
+	luck := r.assumedLuck()
+	r.asMeasured, r.atEqualSpeed = estimateOfSessions(base, head, luck), estimateOfSessions(r.Base.values, r.Head.values, luck)
 	r.Interval, r.Machine.Interval = stat.Interval{Low: r.Ratio, High: r.Ratio}, stat.Interval{Low: r.Machine.Ratio, High: r.Machine.Ratio}
 	r.setInterval(1 - stat.Confidence)
 }

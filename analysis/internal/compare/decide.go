@@ -21,11 +21,12 @@ type scope int
 const (
 	mainOfAllCases scope = iota
 	otherOfAllCases
+	countedOfAllCases
 	oneOfSeveralCases
 )
 
 // weights divide totalRisk among the scopes that a comparison has. The intervals of a scope get equal parts.
-var weights = map[scope]float64{mainOfAllCases: 8, otherOfAllCases: 1, oneOfSeveralCases: 1}
+var weights = map[scope]float64{mainOfAllCases: 8, otherOfAllCases: 1, countedOfAllCases: 2, oneOfSeveralCases: 1}
 
 // Pool is the average change of one metric over the cases in which it is judged.
 type Pool struct {
@@ -110,8 +111,11 @@ func (c *Comparison) judgedByMetric() (groups [][]*Row) {
 }
 
 func scopeOf(rows []*Row) scope {
-	if rows[0].Main {
+	switch {
+	case rows[0].Main:
 		return mainOfAllCases
+	case rows[0].Counted:
+		return countedOfAllCases
 	}
 	return otherOfAllCases
 }

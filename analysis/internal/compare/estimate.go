@@ -11,8 +11,9 @@ import (
 // it is. Its deviation is taken to be luckPerScatter of that between trials, because a restless machine also moves from minute
 // to minute, and at least leastLuck. At equal speed, the sessions in testdata have 0.3 and 0.45 of it.
 const (
-	luckPerScatter = 0.5
-	leastLuck      = 0.02
+	luckPerScatter   = 0.5
+	leastLuck        = 0.02
+	leastLuckOfCount = 0.01 // replaces leastLuck for a cost that is not timed
 )
 
 // The variances of robust estimates, relative to that of the mean of normal values.
@@ -27,10 +28,11 @@ type estimate struct {
 	centre, centreVariance float64 // these are shown: for a single case, a robust estimate
 	freedom                float64 // degrees of freedom of the variances
 	luck                   float64 // deviation of the luck of one session; 0 for pairs, which share theirs
+	assumedLuck            float64 // the part of luck that does not rest on the trials
 }
 
-// estimateOfSessions takes two samples of at least two values.
-func estimateOfSessions(base, head []float64) estimate {
+// estimateOfSessions takes two samples of at least two values, and the least luck of a session.
+func estimateOfSessions(base, head []float64, assumedLuck float64) estimate {
 	const negligible = 1e-6 // stands in for a value of 0, which has no logarithm
 	least := negligible * slices.Max(base)
 	var e estimate
@@ -54,7 +56,7 @@ func estimateOfSessions(base, head []float64) estimate {
 	add(-1, base, head)
 	add(1, head, base)
 	e.centreVariance, e.freedom = medianVariance*e.variance, freedom(e.variance, unsure)
-	e.luck = max(leastLuck, luckPerScatter*math.Sqrt(scatter))
+	e.assumedLuck, e.luck = assumedLuck, max(assumedLuck, luckPerScatter*math.Sqrt(scatter))
 	return e
 }
 
@@ -75,6 +77,7 @@ func average(cases []estimate) (e estimate) {
 	for _, c := range cases {
 		part := c.variance / square(n)
 		e.mean, e.variance, e.luck = e.mean+c.mean/n, e.variance+part, e.luck+c.luck/n
+		e.assumedLuck += c.assumedLuck / n
 		unsure += square(part) / c.freedom
 	}
 	e.centre, e.centreVariance, e.freedom = e.mean, e.variance, freedom(e.variance, unsure)
@@ -96,7 +99,7 @@ func (e estimate) ratio() float64 { return math.Exp(e.centre) }
 // interval returns Student's interval of the ratio, which misses the truth with the given risk.
 func (e estimate) interval(risk float64) stat.Interval {
 	variance := e.centreVariance + 2*square(e.luck)
-	estimated := variance - 2*square(min(e.luck, leastLuck))
+	estimated := variance - 2*square(e.assumedLuck)
 	reach := stat.StudentQuantile(1-risk/2, freedom(variance, square(estimated)/e.freedom)) * math.Sqrt(variance)
 	return stat.Interval{Low: math.Exp(e.centre - reach), High: math.Exp(e.centre + reach), Coverage: 1 - risk}
 }

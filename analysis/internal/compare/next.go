@@ -16,7 +16,7 @@ import (
 // Next returns the command that measures in pairs what two sessions have left open: the case with the largest such change,
 // in a main metric if there is one. It returns "" if nothing is open, and for two systems, which have RankHint.
 func (c *Comparison) Next() string {
-	open := func(r Row) bool { return r.Finding == contrast.Unclear || r.Finding == Few }
+	open := func(r Row) bool { return !r.Counted && (r.Finding == contrast.Unclear || r.Finding == Few) }
 	i := slices.IndexFunc(c.Rows, func(r Row) bool { return r.Main && open(r) })
 	if i < 0 {
 		i = slices.IndexFunc(c.Rows, open)

@@ -21,6 +21,8 @@ type Row struct {
 	Label  string // human-readable name of the metric
 	Main   bool   // whether this is the main metric of the cell, such as the delivered rate
 
+	Counted bool // the metric is a cost that is counted, and no result of the case
+
 	Base, Head SideResult
 
 	// The ratio head/base, at equal speed of the machine where the trials show its effect.
@@ -71,20 +73,24 @@ func (m *Matched) newRows() []Row {
 	if ack := runrecord.AckP50; ack.Info().Meaningful(&m.Base.Case) && len(m.Base.Values(ack)) > 0 && len(m.Head.Values(ack)) > 0 {
 		metrics = append(slices.Clip(metrics), ack)
 	}
-	for i, metric := range metrics {
-		rows = append(rows, Row{
-			Cell:   m.Name,
-			Key:    m.Base.Key,
-			Metric: metric,
-			Label:  m.Base.Case.Label(metric),
-			Main:   i == 0,
-			Base:   resultOf(m.Base, metric),
-			Head:   resultOf(m.Head, metric),
-			P:      math.NaN(),
-			SlowP:  math.NaN(),
-		})
+	for _, metric := range metrics {
+		rows = append(rows, m.newRow(metric))
 	}
+	rows[0].Main = true
 	return rows
+}
+
+func (m *Matched) newRow(metric runrecord.Metric) Row {
+	return Row{
+		Cell:   m.Name,
+		Key:    m.Base.Key,
+		Metric: metric,
+		Label:  m.Base.Case.Label(metric),
+		Base:   resultOf(m.Base, metric),
+		Head:   resultOf(m.Head, metric),
+		P:      math.NaN(),
+		SlowP:  math.NaN(),
+	}
 }
 
 func resultOf(c *bycase.MeasuredCase, m runrecord.Metric) SideResult {

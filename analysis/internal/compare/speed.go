@@ -30,7 +30,7 @@ type Machine struct {
 func (r *Row) allowForSpeed(effects *bycase.SpeedEffects) {
 	base, head := r.Base.Sample(r.Metric), r.Head.Sample(r.Metric)
 	r.Machine = Machine{Faster: head.Speed().Over(base.Speed())}
-	if math.IsNaN(r.Machine.Faster) {
+	if math.IsNaN(r.Machine.Faster) || r.Counted {
 		return
 	}
 	effect := effects.On(r.Metric, r.Base.MeasuredCase, r.Head.MeasuredCase)

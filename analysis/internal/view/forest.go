@@ -21,7 +21,7 @@ import (
 
 // ForestsOf builds the forest plot of a comparison. In a long one, the costs get a plot of their own.
 func ForestsOf(c *compare.Comparison) []*chart.Forest {
-	isCost := func(r compare.Row) bool { return r.Metric.Info().Kind == runrecord.CostMetric }
+	isCost := func(r compare.Row) bool { return r.Counted || r.Metric.Info().Kind == runrecord.CostMetric }
 	results := slices.DeleteFunc(slices.Clone(c.Rows), isCost)
 	costs := slices.DeleteFunc(slices.Clone(c.Rows), func(r compare.Row) bool { return !isCost(r) })
 	if len(c.Rows) <= chart.MostRows || len(results) == 0 || len(costs) == 0 {

@@ -24,8 +24,8 @@ func (c *MeasuredCase) BrokerMBText() string {
 	var peaks []float64
 	for i := range c.Trials {
 		t := &c.Trials[i]
-		if t.Used() && !math.IsNaN(t.BrokerPeakRSS) {
-			peaks = append(peaks, t.BrokerPeakRSS)
+		if peak, ok := t.Value(runrecord.PeakRSSBytes); ok {
+			peaks = append(peaks, peak)
 		}
 	}
 	if len(peaks) == 0 {

@@ -16,12 +16,23 @@ func TooManyObscured(obscured, trials int) bool {
 }
 
 // Obscured reports whether the bench's own delays could explain the trial's value of m. See runrecord.Metric.Obscured.
-func (t *Trial) Obscured(m runrecord.Metric) bool { return slices.Contains(t.obscured, m) }
+func (t *Trial) Obscured(m runrecord.Metric) bool {
+	return slices.ContainsFunc(t.obscured, func(o obscuredValue) bool { return o.metric == m })
+}
 
-func obscuredMetrics(r *runrecord.Record, further []runrecord.Metric) (obscured []runrecord.Metric) {
+type obscuredValue struct {
+	metric   runrecord.Metric
+	setAside bool // the figures leave it out
+}
+
+func (t *Trial) setsAside(m runrecord.Metric) bool {
+	return slices.Contains(t.obscured, obscuredValue{metric: m, setAside: true})
+}
+
+func obscuredMetrics(r *runrecord.Record, further []runrecord.Metric) (obscured []obscuredValue) {
 	for _, m := range append(runrecord.Metrics(), further...) {
-		if m.Obscured(r) != nil && !slices.Contains(obscured, m) {
-			obscured = append(obscured, m)
+		if o := (obscuredValue{metric: m}); m.Obscured(r) != nil && !slices.Contains(obscured, o) {
+			obscured = append(obscured, o)
 		}
 	}
 	return obscured
@@ -33,20 +44,23 @@ func (c *MeasuredCase) setAsideObscured() {
 	trialsOf := map[runrecord.Metric]int{}
 	for i := range c.Trials {
 		if t := &c.Trials[i]; t.Used() {
-			for _, m := range t.obscured {
-				trialsOf[m]++
+			for _, o := range t.obscured {
+				trialsOf[o.metric]++
 			}
 		}
 	}
 	for i := range c.Trials {
 		t := &c.Trials[i]
-		t.setAside = slices.DeleteFunc(slices.Clone(t.obscured), func(m runrecord.Metric) bool { return TooManyObscured(trialsOf[m], c.N) })
+		t.obscured = slices.Clone(t.obscured) // earlier results of the Grouper share it
+		for k, o := range t.obscured {
+			t.obscured[k].setAside = !TooManyObscured(trialsOf[o.metric], c.N)
+		}
 	}
 }
 
 // isObscured reports whether the figure of m contains obscured values.
 func (c *MeasuredCase) isObscured(m runrecord.Metric) bool {
-	return c.anyUsedTrial(func(t *Trial) bool { return t.Obscured(m) && !slices.Contains(t.setAside, m) })
+	return c.anyUsedTrial(func(t *Trial) bool { return t.Obscured(m) && !t.setsAside(m) })
 }
 
 // Marked returns text, which shows the figure, with ObscuredText if that applies.

@@ -2,7 +2,6 @@ package bycase
 
 import (
 	"math"
-	"slices"
 
 	"felix/internal/judge/bycase/hist"
 	"felix/internal/judge/evidence"
@@ -41,6 +40,8 @@ type Trial struct {
 	DroppedShare [4]float64
 	// DeliveredShare is the fraction of the expected deliveries that arrived, or NaN if unknown.
 	DeliveredShare float64
+	Completed      int64 // see runrecord.Record.Completed
+	Warmup         int64 // messages published in the warm-up; 0 if unknown
 	Lost           int64 // expected deliveries that did not arrive
 	Duplicate      int64 // deliveries of a message that had already arrived
 	InDoubt        int64 // messages whose publisher never learnt their fate
@@ -48,13 +49,11 @@ type Trial struct {
 	FinalRead *runrecord.FinalRead
 	// LeastShare and MostShare are the results of runrecord.MemberShares, or NaN without groups.
 	LeastShare, MostShare float64
-	BrokerPeakRSS         float64 // peak resident memory of the broker process; NaN if unknown
 
 	percentiles map[runrecord.Metric]float64 // see Grouper.Percentiles
 
 	found    evidence.Trial
-	obscured []runrecord.Metric // see Obscured
-	setAside []runrecord.Metric // the part of obscured that the figures leave out
+	obscured []obscuredValue // see Obscured
 
 	histogram *hist.Histogram // end-to-end latency; nil if the record has no histogram or it was not kept
 }
@@ -71,7 +70,7 @@ func (t *Trial) Value(m runrecord.Metric) (value float64, ok bool) {
 	if value, ok = t.percentiles[m]; !ok {
 		value = t.Values.Of(m)
 	}
-	return value, t.Used() && optional.Finite(value) && !slices.Contains(t.setAside, m)
+	return value, t.Used() && optional.Finite(value) && !t.setsAside(m)
 }
 
 // Dropped returns the total fraction of the expected deliveries that was dropped. Unknown counts are ignored.
@@ -108,7 +107,8 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		obscured:       obscuredMetrics(r, g.Percentiles),
 		DroppedShare:   droppedShare(&r.Counts),
 		DeliveredShare: optional.OrNaN(r.Rates.DeliveredGoodputShare),
-		BrokerPeakRSS:  optional.OrNaN(r.Server().MaxRSSBytes),
+		Completed:      r.Completed(),
+		Warmup:         optional.OrZero(optional.OrZero(r.Anomalies).Warmup).Published,
 		Lost:           r.Counts.Lost,
 		FinalRead:      r.Counts.FinalRead,
 		Duplicate:      r.Counts.Duplicate,

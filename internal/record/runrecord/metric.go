@@ -28,6 +28,8 @@ const (
 	ServerCPUPerMessage   Metric = "server_cpu_ns_per_msg"    // of the server alone, for each published message
 	PeakRSSBytes          Metric = "peak_rss_bytes"           // of the server
 	AllocBytesPerDelivery Metric = "alloc_bytes_per_delivery" // by the Felix broker
+	AllocsPerDelivery     Metric = "allocs_per_delivery"      // objects, by the Felix broker
+	WireBytesPerDelivery  Metric = "wire_bytes_per_delivery"  // see Rates.WireBytesSent
 )
 
 // MetricKind says what a metric measures. It decides which direction is better, and how a change is worded.
@@ -161,6 +163,18 @@ var MetricInfos = slices.Concat([]MetricInfo{
 		Value: PerDelivery("", (*Process).Switches), Meaningful: func(*Case) bool { return false }, OnlyShown: true,
 		Export: MetricExport{BenchUnit: "switches/delivery", Name: "context switches", Unit: "per delivery", Divisor: 1},
 	},
+	{
+		Metric: AllocsPerDelivery, Kind: CostMetric, Label: "allocs", PlainName: "number of allocations", Unit: "a delivery",
+		Value:      func(r *Record) float64 { return optional.OrNaN(r.Server().Allocs) / deliveries(r) },
+		Meaningful: func(*Case) bool { return false }, OnlyShown: true,
+		Export: MetricExport{BenchUnit: "allocs/delivery", Name: "allocations", Unit: "per delivery", Divisor: 1},
+	},
+	{
+		Metric: WireBytesPerDelivery, Kind: CostMetric, Label: "traffic", PlainName: "traffic per delivery", Unit: "B",
+		Value:      func(r *Record) float64 { return wireBytes(r) / deliveries(r) },
+		Meaningful: func(*Case) bool { return false }, OnlyShown: true,
+		Export: MetricExport{BenchUnit: "wire-B/delivery", Name: "traffic", Unit: "B/delivery", Divisor: 1},
+	},
 })
 
 // ProbeMetrics returns the rows by which a case is compared with a probe, the most important first. Record.Probe holds them under
@@ -199,6 +213,8 @@ func costsPerByte(bytes func(*Record) float64, ofWhat string) []MetricInfo {
 		cost("wake-ups", "1/B", perMB, wakeups),
 	}
 }
+
+func deliveries(r *Record) float64 { return optional.OrNaN(optional.NonZero(r.Completed())) }
 
 func wireBytes(r *Record) float64 {
 	return optional.OrNaN(optional.NonZero(optional.OrZero(r.Rates.WireBytesSent)))

@@ -90,7 +90,7 @@ func TestRankDoesNotBlameAServerThatRefusesAConnection(t *testing.T) {
 	for _, hangsUp := range []bool{false, true} {
 		b := newBench(t)
 		args := strings.Fields("rank --rate 2000 --total 50 --warmup 1 --awake off --cooldown 0 --session s")
-		const fewest, servers = 4, 12 // from within the check before the ranking to beyond the first trial
+		const fewest, servers = 5, 12 // from within the check before the ranking to beyond the first trial
 		for n := fewest; n < fewest+servers; n++ {
 			args = append(args, "after"+strconv.Itoa(n)+"=redis://"+admit(t, redis.Addr, n, hangsUp))
 		}

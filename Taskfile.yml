@@ -27,25 +27,19 @@ tasks:
       - .bin/latencydemo {{.CLI_ARGS}}
 
   perf:latency-matrix:
-    desc: 'Measures the full grid and ends with its table, its charts and its report; what follows "--" goes to matrix run (e.g. -- --resume)'
-    deps: [build:measure]
-    interactive: true
+    desc: 'Measures the full grid and ends with its table, its charts and its report (BASE=REF: beside that commit); what follows "--" goes to matrix'
     cmds:
-      - .bin/matrix run --grid latency-matrix {{.CLI_ARGS}}
+      - {task: grid, vars: {GRID: latency-matrix}}
 
   perf:fast:
     desc: Measures the two shapes that charts are drawn of, and ends with their table, charts and report
-    deps: [build:measure]
-    interactive: true
     cmds:
-      - .bin/matrix run --grid fast {{.CLI_ARGS}}
+      - {task: grid, vars: {GRID: fast}}
 
   perf:quick:
-    desc: Measures a handful of cases in a few minutes and ends with their table, charts and report
-    deps: [build:measure]
-    interactive: true
+    desc: 'Measures a handful of cases in a few minutes and ends with their table, charts and report (BASE=REF: beside that commit)'
     cmds:
-      - .bin/matrix run --grid quick {{.CLI_ARGS}}
+      - {task: grid, vars: {GRID: quick}}
 
   perf:investigate:
     desc: 'Finds out what limits the rate: -- length, payload, publishers, queues, batches or packets'
@@ -182,6 +176,13 @@ tasks:
     deps: [build:analysis]
     cmds:
       - .bin/analysis history {{.CLI_ARGS}}
+
+  grid:
+    internal: true
+    deps: [build:measure]
+    interactive: true
+    cmds:
+      - .bin/matrix {{if .BASE}}ab --base {{shellQuote .BASE}} --gate history{{else}}run{{end}} --grid {{.GRID}} {{.CLI_ARGS}}
 
   # The servers of other systems.
   servers:

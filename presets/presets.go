@@ -173,14 +173,15 @@ const GateName = GateFileName
 // Gate returns the YAML text of the built-in gate, which package gate parses.
 func Gate() []byte { return slices.Clone(gateYAML) }
 
-//go:embed thorough.yml
-var thoroughYAML []byte
+//go:embed thorough.yml history.yml
+var namedGates embed.FS
 
-// GateNamed returns the file name and the YAML text of a built-in gate other than the default one. There is one: "thorough".
+// GateNamed returns the file name and the YAML text of a built-in gate other than the default one: "thorough" or "history".
 // For any other name the text is nil.
 func GateNamed(name string) (file string, text []byte) {
-	if name != "thorough" {
+	text, err := namedGates.ReadFile(name + ".yml")
+	if err != nil {
 		return "", nil
 	}
-	return "presets/thorough.yml", slices.Clone(thoroughYAML)
+	return "presets/" + name + ".yml", text
 }

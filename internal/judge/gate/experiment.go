@@ -35,6 +35,8 @@ type Experiment struct {
 	Arms []Arm  `json:"arms"` // base and head, or three or more
 	// Range is set with KindSweep.
 	Range *Range `json:"range,omitempty"`
+	// Settles is set if the arms repeat two earlier sessions.
+	Settles *Settled `json:"settles,omitempty"`
 	// ByCapacity is set if a KindRank searches the highest rate at which each server keeps Spec.Limits[0]. Each record is then
 	// one step of its arm's search: it has a rate of its own, its Pair is its round, and no round is discarded. The result of
 	// each search is in Arm.Capacity. Without ByCapacity, Spec.Limits are to be judged at the load of the case.
@@ -109,7 +111,7 @@ const (
 type Plan struct {
 	Pairs      int    `json:"pairs"`                    // most pairs per workload, not counting the discarded warm-up pair
 	FirstPair  int    `json:"first_pair,omitempty"`     // 1 if there is no warm-up pair
-	AllPairs   bool   `json:"all_pairs,omitempty"`      // matrix aa runs all Pairs, whatever they show
+	AllPairs   bool   `json:"all_pairs,omitempty"`      // all Pairs are run, whatever they show
 	CooldownNs int64  `json:"cooldown_ns"`              // pause between trials
 	CoolAlone  bool   `json:"cooldown_alone,omitempty"` // no pause before trials that take turns
 	SentinelNs int64  `json:"sentinel_ns"`              // time between two readings of the machine's speed; 0 = none
@@ -228,10 +230,11 @@ func (x *Experiment) ArmNames() []string {
 
 // SameCode reports whether base and head are known to run identical code with identical settings,
 // so that measuring can be skipped. It is always false for experiments that test the gate itself, and for a
-// gate with limits, which the same code may break, and with Within, which asks for a figure.
+// gate with limits, which the same code may break, and for those that ask for figures.
 func (x *Experiment) SameCode() bool {
 	testsGate := x.Kind != KindAB || x.Canary > 0
-	if testsGate || x.Within > 0 || len(x.Spec.Limits) > 0 || len(x.Arms) != 2 || len(x.ArmFactors) > 0 {
+	wantsFigures := x.Within > 0 || x.runsAllPairs() || x.Settles != nil
+	if testsGate || wantsFigures || len(x.Spec.Limits) > 0 || len(x.Arms) != 2 || len(x.ArmFactors) > 0 {
 		return false
 	}
 	base, head := &x.Arms[0], &x.Arms[1]
@@ -241,6 +244,8 @@ func (x *Experiment) SameCode() bool {
 	baseCode, headCode := base.Build.CodeSHA256, head.Build.CodeSHA256
 	return baseCode != nil && headCode != nil && *baseCode == *headCode
 }
+
+func (x *Experiment) runsAllPairs() bool { return x.Plan != nil && x.Plan.AllPairs }
 
 // Judge decides from the records of an A/B benchmark whether the new version is worse than the old,
 // by the rules in spec. Every pair counts.
@@ -301,7 +306,12 @@ func (x *Experiment) judge(
 	if err != nil {
 		return x.withNotes(verdict.Broken(spec, err))
 	}
-	return x.withAmounts(x.withNotes(two(spec, cases)), cases)
+	v := two(spec, cases)
+	if x.runsAllPairs() && v.Pairs >= x.Plan.Pairs { // --resume would add none
+		v.Rest = nil
+	}
+	x.noteUnmeasured(&v, cases)
+	return x.withAmounts(x.withNotes(v), cases)
 }
 
 // Counted returns a copy of records without the superseded trials.

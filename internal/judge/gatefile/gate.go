@@ -16,7 +16,9 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"felix/internal/felix/settings"
+	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
+	"felix/internal/record/store"
 	"felix/internal/small/optional"
 )
 
@@ -33,6 +35,7 @@ type Gate struct {
 	// Scouts names the grid whose cases are marked with Scout, or is "". If it is among Grids too, they are proved.
 	Scouts string
 	Budget time.Duration // the default of --budget; 0 = none
+	Pairs  int           // that every case gets, whatever they show; 0 = as many as the verdict needs
 	Only   []string      // optional workload filters, such as "fanout=10" or "fanout=1,10"
 	Spec   verdict.Spec  // how to judge the results
 }
@@ -85,6 +88,12 @@ func parse(root *yaml.Node, now time.Time) (*Gate, error) {
 	if len(f.Grids)+len(f.CostGrids) == 0 {
 		return nil, errors.New("grids is missing: want the names of the grids to measure")
 	}
+	if f.Pairs != 0 && (f.Pairs < stat.FewestPairs || f.Pairs > store.MaxTrials) {
+		return nil, fmt.Errorf("pairs %d: want %d to %d", f.Pairs, stat.FewestPairs, store.MaxTrials)
+	}
+	if f.Pairs > 0 && (len(f.Looks) > 0 || f.EarlyLook > 0) {
+		return nil, errors.New("pairs cannot be used with looks or early_look")
+	}
 	spec, err := f.spec(now)
 	if err != nil {
 		return nil, err
@@ -95,6 +104,7 @@ func parse(root *yaml.Node, now time.Time) (*Gate, error) {
 		CostGrids: f.CostGrids,
 		Scouts:    f.Scouts,
 		Budget:    time.Duration(f.Budget),
+		Pairs:     int(f.Pairs),
 		Only:      f.Only,
 		Spec:      spec,
 	}, nil
@@ -111,6 +121,7 @@ type file struct {
 	Budget           duration           `yaml:"budget"`
 	EarlyLook        count              `yaml:"early_look"`
 	Looks            []count            `yaml:"looks"`
+	Pairs            count              `yaml:"pairs"`
 	Alpha            *share             `yaml:"alpha"`
 	FailMargin       *share             `yaml:"fail_margin"`
 	PassMargin       *share             `yaml:"pass_margin"`

@@ -65,15 +65,13 @@ func AACommand(c *cmd.Console, args []string) (int, error) {
 	}
 	x := selfTest{g}
 	x.mode, x.forStopping = x, verdict.Spec.ForAA
-	if x.resumed && (x.Description.Plan.AllPairs || x.Pairs != x.Spec.MaxPairs) { // an older matrix has not noted --pairs
+	if x.resumed && x.Pairs != x.Spec.MaxPairs { // an older matrix has not noted --pairs
 		o.pairs = x.Pairs
 	}
 	return o.forGitBisect(x.follow(x.report))
 }
 
 func (x selfTest) writePlan(w io.Writer) { x.writeMeasuring(w, x.writeArms) }
-
-func (x selfTest) describe(d *gate.Experiment) { d.Plan.AllPairs = x.opts.pairs > 0 }
 
 // report prints the result, saves it as verdict.json and returns the exit code. It also saves the
 // measured noise, for use with --noise-floor.

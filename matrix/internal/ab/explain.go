@@ -130,7 +130,8 @@ func (o *Options) explainsFailures() bool {
 	}
 	causeKnown := o.SlowBy > 0   // --canary slows head on purpose
 	exitCodeOnly := o.bisectExit // git bisect reads only the exit code
-	return !o.NoExplain && !causeKnown && !exitCodeOnly
+	figuresOnly := o.pairs > 0
+	return !o.NoExplain && !causeKnown && !exitCodeOnly && !figuresOnly
 }
 
 // armsToExplain returns the names of the two arms to contrast: by default the first and the last. With

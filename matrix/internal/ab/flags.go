@@ -101,7 +101,7 @@ func (o *Options) sharedFlags() *pflag.FlagSet {
 	f.StringVar(&o.Canary, "canary", "", "slow head by a share, as 20%, to test that the gate then fails")
 	f.StringVar(&o.Bin, "bin", "", "latencydemo to use (default: this checkout, or the installed one)")
 
-	f.StringVar(&o.gate, "gate", "", "YAML file of the gate, or thorough (default: presets/gate.yml)")
+	f.StringVar(&o.gate, "gate", "", "YAML file, thorough or history (default: presets/gate.yml)")
 	f.StringVar(&o.noiseFloor, "noise-floor", "", "tolerate the noise in this `FILE`, which matrix aa has written")
 	f.StringArrayVar(&o.grids, "grid", nil, "measure this `GRID` instead of the gate's; repeatable")
 	f.StringArrayVar(&o.Only, "only", nil, "measure only the cases with `FACTOR=LEVELS`; repeatable")
@@ -149,6 +149,7 @@ const abHelpIntro = `matrix ab measures two builds, servers or settings in pairs
 
   matrix ab main                            is this checkout worse than main?
   matrix ab v1.2 HEAD --gate gate.yml       two commits, by your own rules
+  matrix ab v1.2 --gate history             every case of a grid, beside a fixed base
   matrix ab --head-set broker.KEY=VALUE     two settings
   matrix ab --base-target URL --head-target URL --payload 1KiB --rate 1000
   matrix ab --repo DIR --build COMMAND --serve COMMAND --system NAME BASE HEAD

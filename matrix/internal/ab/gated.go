@@ -6,12 +6,14 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/judge/bycase"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
 	"felix/internal/session/builds"
 	"felix/internal/show/display"
+	"felix/internal/show/table"
 	"felix/internal/small/optional"
 	"felix/matrix/internal/cmd"
 )
@@ -225,6 +227,11 @@ func (x *Gated) report() (int, error) {
 	if err := x.printResult(v, x.verdictRemarks()); err != nil {
 		return 0, err
 	}
+	if x.opts.pairs > 0 {
+		if err := x.writeTable(); err != nil {
+			return 0, err
+		}
+	}
 	if x.shouldExplain(v) {
 		if err := x.Explain(); err != nil {
 			x.Logf("no explanation: %v", err) // not fatal: the verdict is still valid
@@ -232,6 +239,23 @@ func (x *Gated) report() (int, error) {
 	}
 	x.Logf("to judge the records again: analysis gate %s", x.Dir)
 	return v.ExitCode(), nil
+}
+
+// writeTable prints the figures of each case and arm, from the trials that the verdict counts.
+func (x *Gated) writeTable() error {
+	group := bycase.NewGrouper()
+	for _, trial := range x.Done {
+		if trial.Pair != warmUpPair {
+			group.Add(trial.Record)
+		}
+	}
+	cases := group.Cases()
+	if len(cases) == 0 {
+		return nil
+	}
+	bycase.SortByKeys(cases, x.Grid.Keys())
+	fmt.Fprintln(x.Stdout)
+	return table.Table{Cases: cases, Names: x.Grid.Names()}.Write(x.Stdout)
 }
 
 // verdictRemarks points out circumstances in which the verdict may surprise the user.

@@ -3,7 +3,9 @@ package ab
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"felix/internal/cli"
@@ -11,6 +13,7 @@ import (
 	"felix/internal/judge/gate"
 	"felix/internal/judge/gatefile"
 	"felix/internal/judge/precision"
+	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
@@ -45,6 +48,11 @@ func (x *Gated) plan(arms []armFlags) error {
 		g.UseGrids(o.grids)
 	} else if (o.SlowBy > 0 || several) && o.gate == "" {
 		g.CostGrids = nil // a canary costs the server nothing, and only two servers can run abreast
+	}
+	if g.Pairs > 0 && o.pairs == 0 {
+		if err := x.fixPairs(g); err != nil {
+			return err
+		}
 	}
 	if g.Spec.Scouting && (o.SlowBy > 0 || several || o.pairs > 0) { // none of these follows a suspicion up
 		g.Scouts = ""
@@ -84,6 +92,27 @@ func (x *Gated) plan(arms []armFlags) error {
 		x.dropUnusedRules()
 	}
 	return x.checkPlan()
+}
+
+// fixPairs gives every case the pairs of the gate, or those of --looks. Such a session is a measurement of its grids, and is
+// named after them.
+func (x *Gated) fixPairs(g *gatefile.Gate) error {
+	o := x.opts
+	o.pairs = g.Pairs * o.blockPairs()
+	if len(o.looks) > 0 {
+		if len(o.looks) > 1 || o.looks[0] < stat.FewestPairs || o.looks[0] > store.MaxTrials {
+			return cli.Usagef(fmt.Sprintf("give one number from %d to %d", stat.FewestPairs, store.MaxTrials),
+				"--looks %v: %s gives every case the same number of pairs", o.looks, g.Name)
+		}
+		o.pairs, o.looks = o.looks[0], nil
+	}
+	o.alike = true // a history begins with its base
+	var names []string
+	for _, file := range g.Grids {
+		names = append(names, strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)))
+	}
+	x.gridName = cmp.Or(strings.Join(names, "+"), x.gridName)
+	return nil
 }
 
 // needsWarmUpPair reports whether the first pair of each case is discarded. Servers that start anew for each trial gain nothing
@@ -134,8 +163,8 @@ func (x *Gated) applyRuleFlags() (err error) {
 		return cli.Usagef("give more --pairs, or an earlier first look with --looks",
 			"--pairs %d: the gate's first look needs %d", x.opts.pairs, first)
 	}
-	if x.opts.within > 0 && len(x.Spec.Looks) > 0 {
-		return cli.Usagef("leave out --looks, and looks in the gate's file; --budget limits the time", "--within cannot be used with fixed numbers of pairs")
+	if x.opts.within > 0 && (len(x.Spec.Looks) > 0 || x.opts.pairs > 0) {
+		return cli.Usagef("leave out --looks, and looks or pairs in the gate's file; --budget limits the time", "--within cannot be used with fixed numbers of pairs")
 	}
 	x.Pairs = x.mostPairs()
 	return nil

@@ -46,6 +46,9 @@ func (x *Experiment) restore() error {
 	o.Cooldown, o.coolAlone = time.Duration(plan.CooldownNs), plan.CoolAlone
 	o.firstPair, o.sentinel = plan.FirstPair, time.Duration(plan.SentinelNs)
 	o.within = stored.Within
+	if plan.AllPairs {
+		o.pairs = plan.Pairs
+	}
 	x.Session.Session, x.Description, x.resumed = s, stored, true
 	x.gate = &gatefile.Gate{Name: stored.Gate, Why: plan.Why, Spec: stored.Spec}
 	x.Spec, x.Pairs = stored.Spec, plan.Pairs

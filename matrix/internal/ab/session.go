@@ -183,6 +183,7 @@ func (x *Experiment) newDescription(promiseDifference string) *gate.Experiment {
 		Plan: &gate.Plan{
 			Pairs:      x.Pairs,
 			FirstPair:  x.opts.firstPair,
+			AllPairs:   x.opts.pairs > 0,
 			CooldownNs: int64(x.opts.Cooldown),
 			CoolAlone:  x.opts.coolAlone,
 			SentinelNs: int64(x.opts.sentinel),

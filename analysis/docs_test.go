@@ -37,8 +37,8 @@ func ciBlocks(t *testing.T, language string) []string {
 func ciYAML(t *testing.T) []string {
 	t.Helper()
 	texts := slices.DeleteFunc(ciBlocks(t, "yaml"), func(block string) bool { return !strings.HasPrefix(block, "- ") })
-	for _, name := range []string{"pull-request-gate.yml", "nightly.yml"} {
-		text, err := os.ReadFile("../scripts/github-workflows/" + name)
+	for _, name := range []string{"checks.yml", "pull-request-gate.yml", "nightly.yml"} {
+		text, err := os.ReadFile("../.github/workflows/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -112,7 +112,7 @@ func TestCIWorkflows(t *testing.T) {
 			t.Errorf("Taskfile.yml has no task %s", task)
 		}
 	}
-	if workflows != 2 || len(tasks) == 0 {
+	if workflows != 3 || len(tasks) == 0 {
 		t.Errorf("%d workflows with tasks %v: this test guards nothing", workflows, tasks)
 	}
 }
@@ -124,7 +124,7 @@ func runGateStep(t *testing.T, name, answer string) (calls string) {
 	if _, err := exec.LookPath("jq"); err != nil {
 		racetest.Missing(t, "jq")
 	}
-	text, err := os.ReadFile("../scripts/github-workflows/pull-request-gate.yml")
+	text, err := os.ReadFile("../.github/workflows/pull-request-gate.yml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,7 @@
-# Guards Felix and the gate every night. To turn it on, copy it to .github/workflows/ under this name.
+# Guards Felix and the gate every night.
 #
-# If the job aa or canary is red, do not trust the gate. The job history is useful only on a machine of your own, because GitHub's
-# hosted runners are machines of many kinds. The steps that feed a tracker belong there. gh run download fetches the sessions.
+# If the job aa or canary is red, do not trust the gate. The job history measures beside the last release, so that it works on
+# machines of many kinds. The steps that feed a tracker belong there. gh run download fetches the sessions.
 name: performance, nightly
 
 on:
@@ -162,10 +162,7 @@ jobs:
 
       - name: The gate, against the last release
         run: |
-          if ! base=$(git describe --tags --abbrev=0 --match 'v[0-9]*' HEAD^); then
-            echo '::warning title=release::nothing was compared: no tag such as v1.2 precedes this commit'
-            exit 0
-          fi
+          base=$(scripts/last-release)
           code=0
           BASE=$base scripts/task perf:gate -- --markdown "$GITHUB_STEP_SUMMARY" || code=$?
           scripts/build ./analysis
@@ -189,7 +186,7 @@ jobs:
 
   history:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
@@ -207,18 +204,32 @@ jobs:
           key: nights-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: nights-
 
-      - name: Measure the quick grid
+      - name: Measure the quick grid beside the last release
         run: |
-          scripts/task perf:quick
-          scripts/build ./analysis
-          .bin/analysis table --format md >> "$GITHUB_STEP_SUMMARY"
-          .bin/analysis export --bench results/bench.txt --tracker results/tracker
+          # The history judges the figures, so a session with any verdict is kept.
+          measure() {
+            rm -f "$RUNNER_TEMP/session"
+            scripts/task perf:quick -- --session-file "$RUNNER_TEMP/session" "$@" || [ -s "$(cat "$RUNNER_TEMP/session")/verdict.json" ]
+          }
+          base=$(git rev-parse --verify "$(scripts/last-release)^{commit}")
+          # After a release, a session of both bases joins the two series.
+          if [ -s nights/base ] && [ "$(cat nights/base)" != "$base" ]; then
+            BASE=$(cat nights/base) measure --head "$base" ||
+              echo '::warning title=history::the old base cannot be measured, so the history has a break'
+          fi
+          BASE=$base measure
+          mkdir -p nights
+          echo "$base" > nights/base
+          session=$(cat "$RUNNER_TEMP/session")
+          .bin/analysis table "$session" --format md >> "$GITHUB_STEP_SUMMARY"
+          .bin/analysis export "$session" --bench results/bench.txt --tracker results/tracker
 
       - name: Add the session to those of the last 90 nights
         run: |
           for session in results/*Z-*; do
+            [ -s "$session/verdict.json" ] || continue
             mkdir -p "nights/${session##*/}"
-            cp "$session/session.json" "$session/records.jsonl" "nights/${session##*/}"
+            cp "$session/session.json" "$session/ab.json" "$session/records.jsonl" "nights/${session##*/}"
           done
           printf '%s\n' nights/*Z-* | head -n -90 | xargs -r rm -r
       - uses: actions/cache/save@v5
@@ -231,7 +242,7 @@ jobs:
           code=0
           .bin/analysis history --results nights --fail-on 10% --format md --charts results/trends >> "$GITHUB_STEP_SUMMARY" || code=$?
           if [ "$code" -eq 3 ]; then
-            echo '::warning title=history::inconclusive: fewer than ten sessions of this machine, or trials that are not valid tonight'
+            echo '::warning title=history::inconclusive: fewer than ten sessions, or trials that are not valid tonight'
             code=0
           fi
           exit "$code"

@@ -1,13 +1,13 @@
-# Judges the head of a pull request against the commit that it started from. To turn it on, copy it to .github/workflows/ under
-# this name. A runner of your own needs version 2.327.1 or later, because the actions use Node 24.
+# Judges the head of a pull request against the commit that it started from.
+# A runner of your own needs version 2.327.1 or later, because the actions use Node 24.
 #
 # The job is red after the exit codes 1 and 2, and after 3 if head had a fault. Any other 3 only warns, because people learn to
 # ignore a red that comes from noise.
 #
 # - It runs the code of the pull request, so never trigger it with pull_request_target.
 # - The gate file comes from the target branch, so merge a waiver before the change that needs it.
-# - The noise floor comes from the last good run of nightly.yml. GitHub's hosted runners are machines of many kinds, so remove that
-#   step unless you have a machine of your own.
+# - The noise floor comes from the last good run of nightly.yml. GitHub's hosted runners are machines of many kinds, so only a
+#   runner of your own uses it.
 # - The verdict goes to a comment that the next push replaces, so give each copy of the job its own MARKER. Pull requests from forks
 #   get no comment, because their token may only read.
 name: performance gate
@@ -54,7 +54,8 @@ jobs:
             cp presets/gate.yml "$RUNNER_TEMP/gate.yml"
           night=$(gh run list --workflow nightly.yml --branch "$DEFAULT_BRANCH" --event schedule \
             --status success --limit 1 --json databaseId --jq '.[].databaseId') || night=
-          if [ -n "$night" ] && gh run download "$night" --pattern 'aa-*' --dir "$RUNNER_TEMP/night"; then
+          if [ "${RUNNER_ENVIRONMENT:-}" != github-hosted ] && [ -n "$night" ] &&
+            gh run download "$night" --pattern 'aa-*' --dir "$RUNNER_TEMP/night"; then
             floor=$(find "$RUNNER_TEMP/night" -name noise-floor.yml | head -n 1)
             echo "FLOOR=$floor" >> "$GITHUB_ENV"
           fi

@@ -273,5 +273,5 @@ func (s *summary) briefCase() {
 	if s.run.Case.Probe != workload.ProbeNone {
 		label = "probe"
 	}
-	s.Line(label, "%s", s.run.Case.Key)
+	s.Line(label, "%s", caseAsItWas(s.run))
 }

@@ -96,7 +96,7 @@ func (s *summary) head() {
 		s.probeHead()
 		return
 	}
-	s.Line("case", "%s", c.Key)
+	s.Line("case", "%s", caseAsItWas(s.run))
 	if c.System != workload.SystemFelix {
 		s.Line("system", "%s   topology %s   seed %d", c.System, c.Topology, c.Seed)
 		return

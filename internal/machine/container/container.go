@@ -115,7 +115,7 @@ func parse(output []byte, e Engine, root fs.FS) ([]Container, error) {
 			Limits: Limits{CPUs: in.quota(), CPUSet: in.HostConfig.CpusetCpus, MemoryBytes: in.HostConfig.Memory},
 			labels: in.Config.Labels, created: in.Created, unstarted: in.State.Status == "created",
 		}
-		if c.Running && in.runsIn(root) {
+		if c.Running && runsAs(root, in.ID, in.State.PID) {
 			c.PID = in.State.PID
 		}
 		containers = append(containers, c)
@@ -123,15 +123,15 @@ func parse(output []byte, e Engine, root fs.FS) ([]Container, error) {
 	return containers, nil
 }
 
-// runsIn reports whether our process with the container's pid is the container's. Engines name its cgroup after it. Without
+// runsAs reports whether our process with this pid belongs to the container. Engines name its cgroup after it. Without
 // root they may make no cgroup, but they still mount files such as /etc/hostname from a directory of that name.
-func (in *inspected) runsIn(root fs.FS) bool {
+func runsAs(root fs.FS, id string, pid int) bool {
 	read := func(name string) string {
-		text, _ := fs.ReadFile(root, fmt.Sprintf("proc/%d/%s", in.State.PID, name)) // empty without such a process
+		text, _ := fs.ReadFile(root, fmt.Sprintf("proc/%d/%s", pid, name)) // empty without such a process
 		return string(text)
 	}
-	return strings.Contains(read("cgroup"), in.ID) || slices.ContainsFunc(strings.Split(read("mountinfo"), "\n"), func(mount string) bool {
-		return strings.Contains(mount, in.ID) && strings.Contains(mount, " /etc/hostname ")
+	return strings.Contains(read("cgroup"), id) || slices.ContainsFunc(strings.Split(read("mountinfo"), "\n"), func(mount string) bool {
+		return strings.Contains(mount, id) && strings.Contains(mount, " /etc/hostname ")
 	})
 }
 

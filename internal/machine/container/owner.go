@@ -30,7 +30,7 @@ type Owner struct {
 	dir string
 
 	settled  bool        // no container is on its way
-	known    []Container // at the last look of Settled or Stop
+	known    []Container // at the last look
 	janitor  *exec.Cmd   // nil until an engine is used
 	lifeline io.Closer   // the janitor's stdin
 }
@@ -47,6 +47,7 @@ type terms struct {
 const (
 	termsFile    = "terms"
 	claimsFile   = "claims"   // a line of JSON for each claim
+	callsFile    = "calls"    // a byte for each call of a stand-in
 	networksFile = "networks" // exists if the stand-in has labelled a network
 	binDir       = "bin"      // the helpers
 	dataDir      = "data"
@@ -172,45 +173,6 @@ func (o *Owner) proves(c claim, found Container) bool {
 	return found.created.After(o.Since) && slices.ContainsFunc(found.Ports, func(p Port) bool {
 		return slices.Contains(o.Ports, p.HostPort)
 	})
-}
-
-// Settled returns the running containers, once none is starting and no further one has appeared, or when patience is over.
-// The first node of a cluster may accept clients before the last one exists.
-func (o *Owner) Settled(ctx context.Context, patience time.Duration) (_ []Container, err error) {
-	for began := time.Now(); ; {
-		o.known, err = o.Containers(ctx)
-		o.settled = err == nil && !slices.ContainsFunc(o.known, func(c Container) bool { return c.unstarted }) && o.knowsAll(ctx)
-		if err != nil || o.settled || time.Since(began) > patience {
-			return running(o.known), err
-		}
-	}
-}
-
-// knowsAll reports whether all labelled containers are known. Like refresh, it saves a call, of which a gate makes a thousand.
-func (o *Owner) knowsAll(ctx context.Context) bool {
-	for _, c := range o.claims() {
-		if c.Label == "" {
-			continue
-		}
-		listed, err := c.Engine.ask(ctx, "ps", "--quiet", "--no-trunc", "--all", c.filter())
-		if err != nil || slices.ContainsFunc(strings.Fields(listed), func(id string) bool { return !slices.Contains(ids(o.known), id) }) {
-			return false
-		}
-	}
-	return true
-}
-
-// refresh brings the state of the known containers up to date, and returns them.
-func (o *Owner) refresh(ctx context.Context) (now []Container, err error) {
-	if claims := o.claims(); o.settled && len(claims) == 1 {
-		now, err = claims[0].Engine.inspect(ctx, ids(o.known))
-	} else {
-		now, err = o.Containers(ctx)
-	}
-	if err == nil && len(now) > 0 { // or Close would not miss them if the engine has stopped answering
-		o.known = now
-	}
-	return now, err
 }
 
 func running(all []Container) []Container {

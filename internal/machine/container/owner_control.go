@@ -118,8 +118,11 @@ func (o *Owner) Close(ctx context.Context) error {
 		const lastRequest = 500 * time.Millisecond // an engine goes on to create what a killed client has asked for
 		time.Sleep(lastRequest)
 	}
-	_ = o.removeContainers(ctx, o.known) // what is left gets another try
-	rest, err := o.Containers(ctx)
+	var rest []Container
+	err := o.removeContainers(ctx, o.known)
+	if err != nil || !o.accountedFor() { // what is left gets another try
+		rest, err = o.Containers(ctx)
+	}
 	all := slices.Concat(o.known, rest)
 	if err != nil && len(all) == 0 { // nor has the command reached that engine, and it has said why
 		return os.RemoveAll(o.dir)

@@ -15,7 +15,7 @@ import (
 // standIn claims what a call of the named client is about to create, and then becomes that client.
 func (o *Owner) standIn(ctx context.Context, name string, args []string) error {
 	program, err := exec.LookPath(name)
-	if err != nil {
+	if err = cmp.Or(err, o.countCall()); err != nil {
 		return err
 	}
 	if engineName, isCompose := strings.CutSuffix(name, composeSuffix); isCompose {

@@ -412,6 +412,9 @@ func (s *serverProcess) waitUntilReady(ctx context.Context) error {
 		if err := s.owner.Guard(); err != nil {
 			return fmt.Errorf("watch over the server's containers: %w", err)
 		}
+		for s.owner.Starting(ctx) && !s.hasEnded() {
+			role.Sleep(ctx, readyInterval)
+		}
 		pubs, err := s.system.Publishers(ctx, &single, s.target)
 		if err == nil {
 			return pubs.Close(ctx)

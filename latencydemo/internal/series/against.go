@@ -52,7 +52,7 @@ func (x *comparison) run() int {
 	if code == exit.Usage {
 		return code
 	}
-	pairs := completePairs(x.Done)
+	pairs := x.completePairs()
 	if len(pairs) < x.options.Pairs {
 		fmt.Fprintf(x.text, "ended early after %d of %d pairs\n", len(pairs), x.options.Pairs)
 	}
@@ -114,7 +114,7 @@ func (x *comparison) header() string {
 }
 
 // printResult prints the summary, below any heavy noise and above the system's delivery promise.
-func (x *comparison) printResult(paired *runrecord.Paired, pairs []pairing.Pair) {
+func (x *comparison) printResult(paired *runrecord.Paired, pairs []*pairing.Pair) {
 	printNoiseOfPairs(x.text, pairs)
 	ofCase, _ := countedTrials(pairs)
 	printPaired(x.text, x.plan.Case, x.probe, paired, proviso.Of(ofCase...), x.options.Verbose)
@@ -151,9 +151,9 @@ func (x *comparison) writePending(summary *runrecord.Paired) error {
 		Hops:      x.probe.Probe.Hops(),
 		Paired:    summary,
 	}
-	for _, pair := range completePairs(x.Done) {
+	for _, pair := range x.completePairs() {
 		if pair.Head == out.Record { // the pair of this trial
-			out.Record.Probe.Ratio = mainRatio(x.plan.Case, x.probe, pair)
+			out.Record.Probe.Ratio = summarize(x.plan.Case, x.probe, []*pairing.Pair{pair}).Metrics[0].Ratio
 		}
 	}
 	if summary == nil {
@@ -172,23 +172,16 @@ func (x *comparison) writeIntermediate(out *recorder.Outcome) error {
 
 // completePairs returns the pairs in which both trials have finished, valid or not, except for the
 // warm-up pair. In each pair, Head is the case and Base is the probe.
-func completePairs(done []session.Done) []pairing.Pair {
-	var pairs []pairing.Pair
-	var current pairing.Pair // the two trials of a pair are adjacent in done
-	for _, d := range done {
-		if d.Pair == warmupPairIndex || d.Record.Interrupted {
-			continue
-		}
-		if current.Index != d.Pair {
-			current = pairing.Pair{Index: d.Pair}
-		}
-		if d.Arm.Name == caseArm {
-			current.Head = d.Record
-		} else {
-			current.Base = d.Record
-		}
-		if current.Head != nil && current.Base != nil {
-			pairs = append(pairs, current)
+func (x *comparison) completePairs() (pairs []*pairing.Pair) {
+	var records []*runrecord.Record
+	arms := map[*runrecord.Record]string{}
+	for _, d := range x.Done {
+		records, arms[d.Record] = append(records, d.Record), d.Arm.Name
+	}
+	all, _ := pairing.ByNumber(records, x.probe.Probe.String(), caseArm, func(r *runrecord.Record) string { return arms[r] })
+	for _, p := range all {
+		if p.Index != warmupPairIndex && p.IsWhole() {
+			pairs = append(pairs, &p)
 		}
 	}
 	return pairs

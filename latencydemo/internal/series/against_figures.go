@@ -1,7 +1,6 @@
 package series
 
 import (
-	"math"
 	"slices"
 
 	"felix/internal/judge/bycase"
@@ -27,39 +26,30 @@ func comparedFigures(c, probe workload.Case) (figures []figure) {
 }
 
 // summarize compares the case with the probe, using the pairs in which both trials are valid.
-func summarize(c, probe workload.Case, pairs []pairing.Pair) *runrecord.Paired {
-	s := &runrecord.Paired{Metrics: []runrecord.PairedMetric{}}
+func summarize(c, probe workload.Case, pairs []*pairing.Pair) *runrecord.Paired {
+	var losses pairing.Losses
 	for _, p := range pairs {
-		switch {
-		case !p.Head.Valid:
-			s.DroppedByCase++
-		case !p.Base.Valid:
-			s.DroppedByProbe++
-		default:
-			s.Pairs++
-		}
+		losses.Count(pairing.IsValid(p.Base), pairing.IsValid(p.Head))
 	}
+	pairs = pairing.Valid(pairs)
+	s := &runrecord.Paired{Pairs: len(pairs), DroppedByCase: losses.InHead, DroppedByProbe: losses.Lost - losses.InHead}
 	for _, f := range comparedFigures(c, probe) {
 		s.Metrics = append(s.Metrics, f.compare(pairs))
 	}
 	return s
 }
 
-// compare estimates the ratio of the case to the probe from all pairs that measured the figure. If
+// compare estimates the ratio of the case to the probe from the valid pairs that measured the figure. If
 // there is no such pair, the result has only a name and a unit.
-func (f figure) compare(pairs []pairing.Pair) runrecord.PairedMetric {
-	var values pairing.Values
-	usable := slices.DeleteFunc(slices.Clone(pairs), func(p pairing.Pair) bool {
+func (f figure) compare(pairs []*pairing.Pair) runrecord.PairedMetric {
+	usable := slices.DeleteFunc(slices.Clone(pairs), func(p *pairing.Pair) bool {
 		return f.Metric.Obscured(p.Base) != nil || f.Metric.Obscured(p.Head) != nil
 	})
 	obscured := bycase.TooManyObscured(len(pairs)-len(usable), len(pairs))
 	if obscured {
 		usable = pairs
 	}
-	for _, p := range usable {
-		ofProbe, ofCase := f.values(p)
-		values.Add(pairing.Value{Figure: ofProbe}, pairing.Value{Figure: ofCase})
-	}
+	values := pairing.Read(usable, f.oneWay)
 	if values.N() == 0 {
 		return runrecord.PairedMetric{Name: f.Label, Unit: f.Unit}
 	}
@@ -81,20 +71,10 @@ func (f figure) compare(pairs []pairing.Pair) runrecord.PairedMetric {
 	}
 }
 
-// mainRatio returns case / probe for the most important figure of one pair, or nil if it is unknown.
-func mainRatio(c, probe workload.Case, p pairing.Pair) *float64 {
-	probeValue, caseValue := comparedFigures(c, probe)[0].values(p)
-	return optional.Number(caseValue / probeValue)
-}
-
-// values returns the figure of both trials of a pair. A value is NaN if it is unknown. Both are NaN
-// if a trial is invalid.
-func (f figure) values(p pairing.Pair) (probeValue, caseValue float64) {
-	if !p.Head.Valid || !p.Base.Valid {
-		return math.NaN(), math.NaN()
+// oneWay returns the figure of a trial. That of a round trip is halved, because the case measures one way only.
+func (f figure) oneWay(r *runrecord.Record) float64 {
+	if f.roundTrip && r.Case.Probe.Echo() {
+		return f.Value(r) / 2
 	}
-	if f.roundTrip {
-		return f.Value(p.Base) / 2, f.Value(p.Head) // the case measures one way only
-	}
-	return f.Value(p.Base), f.Value(p.Head)
+	return f.Value(r)
 }

@@ -43,17 +43,15 @@ func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, provi
 }
 
 // countedTrials returns the trials of the case and of the probe in the pairs that count.
-func countedTrials(pairs []pairing.Pair) (ofCase, ofProbe []*runrecord.Record) {
-	for _, pair := range pairs {
-		if pair.Head.Valid && pair.Base.Valid {
-			ofCase, ofProbe = append(ofCase, pair.Head), append(ofProbe, pair.Base)
-		}
+func countedTrials(pairs []*pairing.Pair) (ofCase, ofProbe []*runrecord.Record) {
+	for _, pair := range pairing.Valid(pairs) {
+		ofCase, ofProbe = append(ofCase, pair.Head), append(ofProbe, pair.Base)
 	}
 	return ofCase, ofProbe
 }
 
 // printNoiseOfPairs says if there was heavy noise in the pairs that count.
-func printNoiseOfPairs(w io.Writer, pairs []pairing.Pair) {
+func printNoiseOfPairs(w io.Writer, pairs []*pairing.Pair) {
 	printLines(w, func(p *display.Page) { summary.PrintHeavyNoise(p, slices.Concat(countedTrials(pairs))...) })
 }
 

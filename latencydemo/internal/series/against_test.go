@@ -26,8 +26,8 @@ func to[T any](v T) *T { return &v }
 
 // pairsOf returns ten pairs. The rates of the case are about share times those of its probe, and its costs and latencies
 // are higher by the same factor.
-func pairsOf(c, probe workload.Case, share float64) []pairing.Pair {
-	var pairs []pairing.Pair
+func pairsOf(c, probe workload.Case, share float64) []*pairing.Pair {
+	var pairs []*pairing.Pair
 	for i := range 10 {
 		drift := 1 + 0.3*float64(i) // the machine gets slower, for both alike
 		wobble := 1 + 0.01*float64(i%3-1)
@@ -42,7 +42,7 @@ func pairsOf(c, probe workload.Case, share float64) []pairing.Pair {
 				r.Latency.EndToEnd = &runrecord.Distribution{P50Ns: to(int64(1e13 / v)), P99Ns: to(int64(4e13 / v))}
 			}
 		}
-		pairs = append(pairs, pairing.Pair{Head: madeUp(c, rate(share*wobble*200e6)), Base: madeUp(probe, rate(200e6))})
+		pairs = append(pairs, &pairing.Pair{Head: madeUp(c, rate(share*wobble*200e6)), Base: madeUp(probe, rate(200e6))})
 	}
 	return pairs
 }
@@ -65,8 +65,8 @@ func TestSummarize(t *testing.T) {
 	kase, probe := contestants(t, workload.Case{Payload: 4096, Batch: 64}, workload.ProbeRelay)
 	pairs := pairsOf(kase, probe, 0.8)
 	failed := &runrecord.Record{}
-	pairs = append(pairs, pairing.Pair{Head: failed, Base: pairs[0].Base}, pairing.Pair{Head: pairs[0].Head, Base: failed},
-		pairing.Pair{Head: failed, Base: failed})
+	pairs = append(pairs, &pairing.Pair{Head: failed, Base: pairs[0].Base}, &pairing.Pair{Head: pairs[0].Head, Base: failed},
+		&pairing.Pair{Head: failed, Base: failed})
 	s := summarize(kase, probe, pairs)
 	if s.Pairs != 10 || s.DroppedByCase != 2 || s.DroppedByProbe != 1 {
 		t.Errorf("%d pairs, dropped by case %d and by probe %d, want 10, 2, 1", s.Pairs, s.DroppedByCase, s.DroppedByProbe)

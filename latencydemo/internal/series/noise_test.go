@@ -16,7 +16,7 @@ func TestHeavyNoiseHeadsTheResult(t *testing.T) {
 		noisy.Valid, noisy.Host.Noise = counts, &runrecord.Noise{Grade: "contaminated", OthersCPU: new(0.89)}
 		var trials, pairs strings.Builder
 		printStatistics(&trials, []*runrecord.Record{quiet, noisy}, false)
-		printNoiseOfPairs(&pairs, []pairing.Pair{{Head: quiet, Base: noisy}})
+		printNoiseOfPairs(&pairs, []*pairing.Pair{{Head: quiet, Base: noisy}})
 		for _, got := range []string{trials.String(), pairs.String()} {
 			if strings.HasPrefix(got, want) != counts || strings.Contains(got, "NOISY") != counts {
 				t.Errorf("the noisy trial counts: %t, got\n%s", counts, got)

@@ -12,9 +12,9 @@ import (
 
 func TestObscuredPercentileIsMarkedBesideAProbe(t *testing.T) {
 	for obscured, want := range map[int]string{1: "us   n=4", 5: "us (bench)"} {
-		var pairs []pairing.Pair
+		var pairs []*pairing.Pair
 		for _, r := range casetest.WithObscuredP99(obscured, 5) {
-			pairs = append(pairs, pairing.Pair{Base: casetest.WithObscuredP99(0, 1)[0], Head: r})
+			pairs = append(pairs, &pairing.Pair{Base: casetest.WithObscuredP99(0, 1)[0], Head: r})
 		}
 		c, probe := pairs[0].Head.Case.Case, workload.Case{Probe: workload.ProbeRelay}
 		var b strings.Builder

@@ -148,7 +148,7 @@ func (x *trials) addFailure(t session.Trial, trialErr error, save saveFunc) erro
 	fmt.Fprintf(x.text, "%s FAILED: %v\n", x.label(t), trialErr)
 	interrupted := x.Stop.Soft.Err() != nil
 	if isInPair(t) || exit.IsUsageError(trialErr) || interrupted {
-		failed := &runrecord.Record{Error: new(trialErr.Error()), Interrupted: interrupted}
+		failed := &runrecord.Record{Error: new(trialErr.Error()), Interrupted: interrupted, Pair: &t.Pair}
 		failed.SetFindings(finding.Findings{finding.CodeOf(trialErr).Reason("%v", trialErr)})
 		x.Done = append(x.Done, session.Done{Trial: t, Record: failed})
 		return nil

@@ -7,10 +7,10 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/evidence"
+	"felix/internal/judge/speed"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
-	"felix/internal/small/optional"
 )
 
 // Side is base or head. If levels of a factor are compared, both sides hold the same session.
@@ -98,11 +98,13 @@ func (m *Matched) compareUnpaired(effects *bycase.SpeedEffects) []Row {
 	}
 	for i := range rows {
 		r := &rows[i]
-		r.estimateUnpaired(effects)
+		effect := r.effectOfSpeed(effects)
+		r.estimateUnpaired(effect.Share(r.Faster))
 		base, head := r.Base.values, r.Head.values
 		if judged && len(base) > 0 && len(head) > 0 {
 			r.P = stat.MannWhitney(head, base).TwoSided
 		}
+		r.equaliseSpeed(effect)
 		r.countSlow(judged)
 		r.setFinding(whyNotJudged, nil)
 	}
@@ -112,30 +114,19 @@ func (m *Matched) compareUnpaired(effects *bycase.SpeedEffects) []Row {
 // fewestTrials is the number of trials that each of two sessions needs. Fewer say too little of their scatter.
 const fewestTrials = 5
 
-// estimateUnpaired sets the ratio of the medians and its interval, both as measured and at equal speed of the machine.
-func (r *Row) estimateUnpaired(effects *bycase.SpeedEffects) {
+// estimateUnpaired sets the ratio and its interval. There is none if a side has no value or a negative one, or if base is at 0.
+func (r *Row) estimateUnpaired(machine speed.Share) {
 	base, head := r.Base.values, r.Head.values
-	r.allowForSpeed(effects)
-	r.Machine.Ratio, r.Ratio = ratioOfMedians(base, head), ratioOfMedians(r.Base.values, r.Head.values)
+	r.Ratio, r.Interval = math.NaN(), stat.Interval{Low: math.NaN(), High: math.NaN(), Coverage: math.NaN()}
 	trials := min(len(base), len(head))
-	if trials < 2 || math.IsNaN(r.Ratio) {
-		r.Interval = stat.Interval{Low: math.NaN(), High: math.NaN(), Coverage: math.NaN()}
-		r.Machine.Interval = r.Interval
+	if trials == 0 || stat.Median(base) == 0 || min(slices.Min(base), slices.Min(head)) < 0 {
 		return
 	}
-	r.HasEnoughTrials = trials >= fewestTrials
-	luck := r.assumedLuck()
-	r.asMeasured, r.atEqualSpeed = estimateOfSessions(base, head, luck), estimateOfSessions(r.Base.values, r.Head.values, luck)
-	r.Interval, r.Machine.Interval = stat.Interval{Low: r.Ratio, High: r.Ratio}, stat.Interval{Low: r.Machine.Ratio, High: r.Machine.Ratio}
-	r.setInterval(1 - stat.Confidence)
-}
-
-// ratioOfMedians is NaN if a sample is empty, a value is negative, or the median of base is 0.
-func ratioOfMedians(base, head []float64) float64 {
-	if ratio := stat.Median(head) / stat.Median(base); optional.Finite(ratio) && slices.Min(base) >= 0 && slices.Min(head) >= 0 {
-		return ratio
+	r.estimate = estimateOfSessions(base, head, r.assumedLuck())
+	r.estimate.machine, r.Ratio, r.HasEnoughTrials = machine, r.estimate.ratio(), trials >= fewestTrials
+	if trials > 1 {
+		r.Interval = r.estimate.interval(1 - stat.Confidence)
 	}
-	return math.NaN()
 }
 
 // notePromises sets Unequal from the first case in which the sides promise different delivery guarantees.

@@ -3,7 +3,6 @@ package compare
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
 	"felix/internal/judge/contrast"
@@ -134,31 +133,22 @@ func directionOf(c contrast.Change) contrast.Direction {
 	return c.Direction()
 }
 
-// setInterval widens the intervals of the row to those for the risk. Pairs thus keep at least the interval of their ranks, which
+// setInterval widens the interval of the row to that for the risk. Pairs thus keep at least the interval of their ranks, which
 // holds whatever their distribution.
 func (r *Row) setInterval(risk float64) {
-	widened := func(iv stat.Interval, low, high float64) stat.Interval {
-		return stat.Interval{Low: min(iv.Low, low), High: max(iv.High, high), Coverage: 1 - risk}
-	}
-	change, measured := changeOf([]*Row{r}, risk), r.asMeasured.interval(risk)
-	r.Interval, r.Machine.Interval = widened(r.Interval, change.Low, change.High), widened(r.Machine.Interval, measured.Low, measured.High)
+	iv := r.estimate.interval(risk)
+	r.Interval = stat.Interval{Low: min(r.Interval.Low, iv.Low), High: max(r.Interval.High, iv.High), Coverage: iv.Coverage}
 }
 
-// changeOf returns the average change of the rows at equal speed of the machine. Its interval also holds that of the change as it
-// was measured, so the correction can take a finding away but never make one.
+// changeOf returns the average change of the rows.
 func changeOf(rows []*Row, risk float64) contrast.Change {
-	var asMeasured, atEqualSpeed []estimate
+	var cases []estimate
 	for _, r := range rows {
-		asMeasured, atEqualSpeed = append(asMeasured, r.asMeasured), append(atEqualSpeed, r.atEqualSpeed)
+		cases = append(cases, r.estimate)
 	}
-	corrected := average(atEqualSpeed)
-	measured, ifSlopesHold := average(asMeasured).interval(risk), corrected.interval(risk)
-	var lows, highs []float64
-	for _, r := range rows { // similar cases share a slope, so its error does not average out
-		iv := r.Machine.effect.Widen(corrected.ratio(), ifSlopesHold, r.Machine.Faster)
-		lows, highs = append(lows, math.Log(iv.Low)), append(highs, math.Log(iv.High))
-	}
-	c := contrast.Within(corrected.ratio(), min(measured.Low, math.Exp(mean(lows))), max(measured.High, math.Exp(mean(highs))))
+	e := average(cases)
+	iv := e.interval(risk)
+	c := contrast.Within(e.ratio(), iv.Low, iv.High)
 	c.HigherIsBetter, c.Significant = rows[0].Metric.HigherIsBetter(), c.ExcludesOne()
 	return c
 }

@@ -185,8 +185,8 @@ func TestSpeedMakesNoFinding(t *testing.T) {
 	base := m.Trials(12, 100, 64, 256)
 	m.Speed = 1.15
 	c := compared(t, side("a", base), side("b", m.Trials(12, 138, 64, 256)))
-	if beginsWithDifference(c) || c.Rows[0].Finding != contrast.Unclear || !c.Rows[0].Machine.Corrected {
-		t.Errorf("%s; the first row is %s, %+v", c.Conclusion(), c.Rows[0].Finding, c.Rows[0].Machine)
+	if beginsWithDifference(c) || c.Rows[0].Finding != contrast.Unclear {
+		t.Errorf("%s; the first row is %s", c.Conclusion(), c.Rows[0].Finding)
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/pairing"
+	"felix/internal/judge/speed"
 	"felix/internal/judge/stat"
 )
 
@@ -16,27 +18,19 @@ const (
 	leastLuckOfCount = 0.01 // replaces leastLuck for a cost that is not timed
 )
 
-// The variances of robust estimates, relative to that of the mean of normal values.
-const (
-	medianVariance        = math.Pi / 2
-	hodgesLehmannVariance = math.Pi / 3
-)
-
-// estimate is the logarithm of a ratio head/base, with what the trials tell of its error.
+// estimate is the Hodges-Lehmann estimate of the logarithm of a ratio head/base, with what the trials tell of its error.
 type estimate struct {
-	mean, variance         float64 // these are pooled
-	centre, centreVariance float64 // these are shown: for a single case, a robust estimate
-	freedom                float64 // degrees of freedom of the variances
-	luck                   float64 // deviation of the luck of one session; 0 for pairs, which share theirs
-	assumedLuck            float64 // the part of luck that does not rest on the trials
+	centre, variance float64
+	freedom          float64     // degrees of freedom of the variance
+	luck             float64     // deviation of the luck of one session; 0 for pairs, which share theirs
+	assumedLuck      float64     // the part of luck that does not rest on the trials
+	machine          speed.Share // of centre; none in pairs
 }
 
-// estimateOfSessions takes two samples of at least two values, and the least luck of a session.
-func estimateOfSessions(base, head []float64, assumedLuck float64) estimate {
+// estimateOfSessions takes two samples, and the least luck of a session. Its error is NaN unless both have two values.
+func estimateOfSessions(base, head []float64, assumedLuck float64) (e estimate) {
 	const negligible = 1e-6 // stands in for a value of 0, which has no logarithm
 	least := negligible * slices.Max(base)
-	var e estimate
-	var unsure, scatter float64
 	logsOf := func(values []float64) []float64 {
 		logs := make([]float64, len(values))
 		for i, v := range values {
@@ -44,31 +38,25 @@ func estimateOfSessions(base, head []float64, assumedLuck float64) estimate {
 		}
 		return logs
 	}
-	add := func(sign float64, values, others []float64) {
-		logs := tamedTrials(logsOf(values), logsOf(others))
-		n, ofTrial := float64(len(logs)), square(stat.StandardDeviation(logs))
-		e.mean += sign * mean(logs)
-		e.centre += sign * math.Log(max(stat.Median(values), least))
-		e.variance += ofTrial / n
-		unsure += square(ofTrial/n) / (n - 1)
-		scatter += ofTrial / 2
+	base, head = logsOf(base), logsOf(head)
+	e.centre, _, _ = stat.Shift(base, head, stat.Confidence)
+	var unsure, scatter float64
+	for _, logs := range [][]float64{stat.TamedTrials(base, head), stat.TamedTrials(head, base)} {
+		part := stat.HodgesLehmannVariance(logs)
+		e.variance += part
+		unsure += square(part) / float64(len(logs)-1)
+		scatter += square(stat.StandardDeviation(logs)) / 2
 	}
-	add(-1, base, head)
-	add(1, head, base)
-	e.centreVariance, e.freedom = medianVariance*e.variance, freedom(e.variance, unsure)
+	e.freedom = freedom(e.variance, unsure)
 	e.assumedLuck, e.luck = assumedLuck, max(assumedLuck, luckPerScatter*math.Sqrt(scatter))
 	return e
 }
 
-// estimateOfPairs takes the Hodges-Lehmann ratio of pairs, and the logarithms of their ratios.
-func estimateOfPairs(ratio float64, logs []float64) estimate {
-	logs = tamedPairs(logs)
-	n := float64(len(logs))
-	variance := square(stat.StandardDeviation(logs)) / n
-	return estimate{mean: mean(logs), variance: variance, centre: math.Log(ratio), centreVariance: hodgesLehmannVariance * variance, freedom: n - 1}
+func estimateOfPairs(e pairing.Estimate) estimate {
+	return estimate{centre: math.Log(e.Ratio), variance: e.Variance, freedom: float64(e.Pairs - 1)}
 }
 
-// average pools the estimates of cases. That shrinks their variance, but not the luck.
+// average pools the estimates of cases. That shrinks their variance, but neither the luck nor the machine's share.
 func average(cases []estimate) (e estimate) {
 	if len(cases) == 1 {
 		return cases[0]
@@ -76,11 +64,13 @@ func average(cases []estimate) (e estimate) {
 	n, unsure := float64(len(cases)), 0.0
 	for _, c := range cases {
 		part := c.variance / square(n)
-		e.mean, e.variance, e.luck = e.mean+c.mean/n, e.variance+part, e.luck+c.luck/n
+		e.centre, e.variance, e.luck = e.centre+c.centre/n, e.variance+part, e.luck+c.luck/n
 		e.assumedLuck += c.assumedLuck / n
+		e.machine.Least += c.machine.Least / n
+		e.machine.Most += c.machine.Most / n
 		unsure += square(part) / c.freedom
 	}
-	e.centre, e.centreVariance, e.freedom = e.mean, e.variance, freedom(e.variance, unsure)
+	e.freedom = freedom(e.variance, unsure)
 	return e
 }
 
@@ -96,12 +86,14 @@ func freedom(variance, unsure float64) float64 {
 
 func (e estimate) ratio() float64 { return math.Exp(e.centre) }
 
-// interval returns Student's interval of the ratio, which misses the truth with the given risk.
+// interval returns Student's interval of the ratio, which misses the truth with the given risk. It reaches further on the side
+// where the ratio would lie at equal speed of the machine, so that speed can take a finding away but never make one.
 func (e estimate) interval(risk float64) stat.Interval {
-	variance := e.centreVariance + 2*square(e.luck)
+	variance := e.variance + 2*square(e.luck)
 	estimated := variance - 2*square(e.assumedLuck)
 	reach := stat.StudentQuantile(1-risk/2, freedom(variance, square(estimated)/e.freedom)) * math.Sqrt(variance)
-	return stat.Interval{Low: math.Exp(e.centre - reach), High: math.Exp(e.centre + reach), Coverage: 1 - risk}
+	down, up := math.Hypot(reach, max(0, e.machine.Most)), math.Hypot(reach, min(0, e.machine.Least))
+	return stat.Interval{Low: math.Exp(e.centre - down), High: math.Exp(e.centre + up), Coverage: 1 - risk}
 }
 
 func square(x float64) float64 { return x * x }

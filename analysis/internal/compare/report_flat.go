@@ -142,9 +142,9 @@ func fieldsOf(c *Comparison, r *Row) flat.Row {
 		{"better", r.Metric.Better()},
 		{"finding", string(r.Finding)},
 		{"why", flat.Text(r.Why)},
-		{"ratio", flat.Number(r.Machine.Ratio)},
-		{"ratio_low", flat.Number(r.Machine.Interval.Low)},
-		{"ratio_high", flat.Number(r.Machine.Interval.High)},
+		{"ratio", flat.Number(r.Ratio)},
+		{"ratio_low", flat.Number(r.Interval.Low)},
+		{"ratio_high", flat.Number(r.Interval.High)},
 		{"coverage", flat.Number(r.Interval.Coverage)},
 		{"enough", r.HasEnoughTrials},
 		{"pairs", pairs},
@@ -154,12 +154,12 @@ func fieldsOf(c *Comparison, r *Row) flat.Row {
 	}
 	lastFields := flat.Row{
 		{"unequal_promises", flat.Text(c.Unequal)},
-		{"speed_ratio", flat.Number(r.Machine.Faster)},
+		{"speed_ratio", flat.Number(r.Faster)},
 		{"judged_ratio", flat.Number(r.Ratio)},
 		{"judged_low", flat.Number(r.Interval.Low)},
 		{"judged_high", flat.Number(r.Interval.High)},
-		{"at_equal_speed", r.Machine.Corrected},
-		{"extrapolated", r.Machine.Extrapolated},
+		{"at_equal_speed", false}, // no ratio is corrected, but released names stay
+		{"extrapolated", false},
 	}
 	return slices.Concat(fields, sideFields("base_", &r.Base), sideFields("head_", &r.Head), lastFields)
 }

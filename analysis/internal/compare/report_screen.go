@@ -45,7 +45,7 @@ func (r *Report) screens() []display.Screen {
 // methodRemarks says how the findings came about.
 func (c *Comparison) methodRemarks() []display.Remark {
 	base, head := c.Sides.Words()
-	remarks := []display.Remark{{Label: "change", Text: "of the median, allowing for the luck of a session; n: valid trials of " + base + "/" + head}}
+	remarks := []display.Remark{{Label: "change", Text: "of typical trials, allowing for the luck of a session; n: valid trials of " + base + "/" + head}}
 	if c.Paired() {
 		remarks = []display.Remark{
 			{Label: "measured", Text: c.Base.source()},
@@ -59,9 +59,6 @@ func (c *Comparison) methodRemarks() []display.Remark {
 	return remarks
 }
 
-// measuredColumn is the place of the change as it was measured, in a table whose changes are at equal speed.
-const measuredColumn = 2
-
 // screen has the rows of a case together, and the case with the clearest difference first.
 func (c *Comparison) screen() display.Screen {
 	baseName, headName := c.Sides.Words()
@@ -69,10 +66,6 @@ func (c *Comparison) screen() display.Screen {
 		Headline: c.Headline(c.Conclusion()),
 		Reasons:  slices.Concat(c.Evidence(), c.Pooled(), c.warnings()),
 		Table:    display.Table{Header: []string{"metric", baseName + " -> " + headName, "change", "95 % interval", "n", "finding"}},
-	}
-	corrected := c.countRows(func(r *Row) bool { return r.Machine.Corrected }) > 0
-	if corrected {
-		s.Table.Header = slices.Insert(s.Table.Header, measuredColumn, "measured")
 	}
 	var cases []string
 	rowsOf := map[string][]*Row{}
@@ -86,11 +79,7 @@ func (c *Comparison) screen() display.Screen {
 	casesOf := map[display.Remark][]string{}
 	for _, name := range cases {
 		for _, r := range rowsOf[name] {
-			columns := r.columns(c.Paired())
-			if corrected {
-				columns = slices.Insert(columns, measuredColumn, r.measured().Percent())
-			}
-			s.Table.Rows = append(s.Table.Rows, display.Row{Case: names.Of(name), Columns: columns})
+			s.Table.Rows = append(s.Table.Rows, display.Row{Case: names.Of(name), Columns: r.columns(c.Paired())})
 			for _, doubt := range r.doubts(c.Sides) {
 				if casesOf[doubt] == nil {
 					doubts = append(doubts, doubt)
@@ -142,7 +131,7 @@ func (c *Comparison) warnings() []string {
 		warnings = append(warnings, fmt.Sprintf("the figures leave out invalid and failed trials: %d of %s, %d of %s", base, baseName, head, headName))
 	}
 	if note := c.SpeedNote(); note != "" {
-		warnings = append(append(warnings, note), c.MachineReasons()...)
+		warnings = append(warnings, note)
 	}
 	if c.KnowsSpeed() && !c.Sides.Named() {
 		return warnings

@@ -7,7 +7,6 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/speed"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -25,11 +24,10 @@ type Row struct {
 
 	Base, Head SideResult
 
-	// The ratio head/base, at equal speed of the machine where the trials show its effect.
-	Ratio           float64       // NaN if unknown
+	Ratio           float64       // head/base; NaN if unknown
 	Interval        stat.Interval // confidence interval of the ratio; all NaN if unavailable
 	HasEnoughTrials bool          // whether there are enough trials or pairs for a 95 % interval
-	Machine         Machine
+	Faster          float64       // the speed of the machine for head divided by that for base; NaN if unknown, and in pairs
 
 	// Both counts are 0 unless trials are compared in pairs.
 	Pairs        int // pairs of trials that were compared
@@ -42,8 +40,8 @@ type Row struct {
 	Finding contrast.Direction // it is no verdict of pass or fail
 	Why     string             // why the row is not judged or has no ratio, or why a gate does not name its difference
 
-	asMeasured, atEqualSpeed estimate
-	ofGate                   *verdict.MetricResult // nil unless a gate has tested the figure
+	estimate estimate
+	ofGate   *verdict.MetricResult // nil unless a gate has tested the figure
 }
 
 // SideResult is one side's measurement of a row's metric.
@@ -52,7 +50,7 @@ type SideResult struct {
 	Figure bycase.Figure
 	Slow   int       // number of slow trials; see countSlow
 	SlowOf int       // number of trials that were checked for slowness
-	values []float64 // one per valid trial that has the metric; at equal speed where the trials show its effect
+	values []float64 // one per valid trial that has the metric; see equaliseSpeed
 	median float64   // of the trials that the ratio rests on
 }
 
@@ -88,6 +86,7 @@ func (m *Matched) newRow(metric runrecord.Metric) Row {
 		Label:  m.Base.Case.Label(metric),
 		Base:   resultOf(m.Base, metric),
 		Head:   resultOf(m.Head, metric),
+		Faster: math.NaN(),
 		P:      math.NaN(),
 		SlowP:  math.NaN(),
 	}
@@ -210,17 +209,14 @@ func (m *Matched) compareInPairs(factor string) []Row {
 		pairs := bycase.PairsOf(m.Base, m.Head, r.Metric)
 		e := pairs.Estimate()
 		r.Pairs, r.DroppedPairs, r.Ratio, r.Interval, r.HasEnoughTrials = e.Pairs, pairs.Lost, e.Ratio, e.Bounds(), e.Enough
-		r.Machine = Machine{Faster: math.NaN(), Ratio: e.Ratio, Interval: e.Bounds()}
 		if r.Pairs > 0 { // the medians of the pairs, as in the verdict and its explanation
 			r.Base.median, r.Head.median = e.Base, e.Head
 		}
 		if judged && r.Pairs > 0 {
-			r.asMeasured = estimateOfPairs(r.Ratio, pairs.Changes())
-			r.atEqualSpeed = r.asMeasured
+			r.estimate = estimateOfPairs(e)
 			const logRatioIfEqual = 0
 			r.P = stat.SignedRank(pairs.Changes(), logRatioIfEqual).TwoSided
 		}
-		r.equaliseSpeed(speed.EffectOn(r.Metric, m.Base.Sample(r.Metric), m.Head.Sample(r.Metric)))
 		r.countSlow(slowAgainstBase)
 		r.setFinding(whyNotJudged, m.gate)
 	}

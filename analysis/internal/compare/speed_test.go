@@ -13,7 +13,7 @@ import (
 	"felix/internal/testkit/racetest"
 )
 
-func TestChangeIsThatAtEqualSpeed(t *testing.T) {
+func TestIntervalAllowsForTheMachine(t *testing.T) {
 	const warning = "identical builds"
 	for _, tt := range []struct {
 		name         string
@@ -21,13 +21,12 @@ func TestChangeIsThatAtEqualSpeed(t *testing.T) {
 		us           float64 // of head; base has 100
 		edit         func(*runrecord.Record)
 		want         contrast.Direction
-		corrected    bool
 		says         string
 	}{
-		{name: "a slower machine", power: 2, speed: 0.9, us: 100, want: contrast.Unclear, corrected: true, says: "% slower; at equal speed, "},
-		{name: "a regression that a faster machine hides", power: 2, speed: 1.1, us: 121, want: contrast.Unclear, corrected: true, says: "% faster; at equal"},
-		{name: "speeds far apart", power: 2, speed: 0.7, us: 100, want: contrast.Unclear, corrected: true, says: "is an extrapolation"},
-		{name: "a timer, and a regression as large as a slope of 2", power: 0, speed: 0.9, us: 123, want: contrast.Worse, says: "nothing is corrected"},
+		{name: "a slower machine", power: 2, speed: 0.9, us: 100, want: contrast.Unclear, says: "% slower for b"},
+		{name: "a regression that a faster machine hides", power: 2, speed: 1.1, us: 121, want: contrast.Unclear, says: "% faster for b"},
+		{name: "speeds far apart", power: 2, speed: 0.7, us: 100, want: contrast.Unclear, says: "% slower for b"},
+		{name: "a timer, and a regression as large as a slope of 2", power: 0, speed: 0.9, us: 123, want: contrast.Worse, says: "% slower for b"},
 		{name: "another sentinel", power: 2, speed: 0.9, us: 100, edit: func(r *runrecord.Record) { r.Speed.Version++ }, want: contrast.Worse, says: warning},
 		{name: "no speed", power: 2, speed: 0.9, us: 100, edit: func(r *runrecord.Record) { r.Speed = nil }, want: contrast.Worse, says: warning},
 	} {
@@ -41,11 +40,11 @@ func TestChangeIsThatAtEqualSpeed(t *testing.T) {
 			}
 		}
 		r := first(t, side("a", base), side("b", head))
-		if r.Finding != tt.want || r.Machine.Corrected != tt.corrected {
-			t.Errorf("%s: %s, corrected %v, want %s and %v: %v", tt.name, r.Finding, r.Machine.Corrected, tt.want, tt.corrected, r.Change())
+		if r.Finding != tt.want {
+			t.Errorf("%s: %s, want %s: %v", tt.name, r.Finding, tt.want, r.Change())
 		}
-		if measured := r.Head.Figure.Median / r.Base.Figure.Median; r.Machine.Ratio != measured || !tt.corrected && r.Ratio != measured {
-			t.Errorf("%s: ratio %v, as measured %v, but the medians give %v", tt.name, r.Ratio, r.Machine.Ratio, measured)
+		if truth := tt.us / 100; tt.says != warning && (truth < r.Interval.Low || truth > r.Interval.High) {
+			t.Errorf("%s: %v leaves out the ratio at equal speed, %v", tt.name, r.Change(), truth)
 		}
 		c, err := compare.Sessions(side("a", base), side("b", head))
 		if err != nil {

@@ -50,9 +50,9 @@ func (s *Series) fasterAfter(c stat.Change) float64 {
 
 // mayBeMachine reports whether a move of the logarithms would vanish with another slope that the trials allow.
 func (s *Series) mayBeMachine(move stat.Change) bool {
-	ratio := math.Exp(move.After - move.Before)
-	iv := s.effect.Widen(ratio, stat.Interval{Low: ratio, High: ratio}, s.fasterAfter(move))
-	return iv.Low < 1 && iv.High > 1
+	faster := s.fasterAfter(move)
+	share, asMeasured := s.effect.Share(faster), move.After-move.Before+s.effect.Slope*math.Log(faster)
+	return share.Least < asMeasured && asMeasured < share.Most
 }
 
 // machineText says what the machine has added to a change that was found at equal speed. It is "" if that is little.

@@ -11,7 +11,7 @@ import (
 // of a probe, a small fixed workload. One was taken next to a trial of base and one next to the
 // paired trial of head. No commit changes the probe, so any difference comes from the machine.
 //
-// Only sessions of older releases have these. Newer trials have their own runrecord.Speed, for which Values allows.
+// Only sessions of older releases have these. Newer trials have their own runrecord.Speed.
 type Sentinel struct {
 	Name string  `json:"name"` // the probe: "cpu" or "loopback"
 	Base float64 `json:"base"` // a rate, so higher is faster; 0 or NaN if there is no reading

@@ -86,6 +86,7 @@ type Estimate struct {
 	Pairs    int     // a block counts as one
 	Coverage float64 // of the interval
 	Enough   bool    // the pairs give an interval at stat.Confidence; otherwise it is their range
+	Variance float64 // of the logarithm of Ratio, with Pairs-1 degrees of freedom; one wild pair hardly raises it
 }
 
 // Estimate returns the estimate, with the medians of both sides.
@@ -102,7 +103,10 @@ func (v *Values) Estimate() Estimate {
 // Pool returns the estimate from changes that may come from several cases.
 func Pool(changes []float64) Estimate {
 	centre, iv, enough := stat.HodgesLehmann(changes, stat.Confidence)
-	return Estimate{contrast.Within(math.Exp(centre), math.Exp(iv.Low), math.Exp(iv.High)), len(changes), iv.Coverage, enough}
+	return Estimate{
+		Change: contrast.Within(math.Exp(centre), math.Exp(iv.Low), math.Exp(iv.High)),
+		Pairs:  len(changes), Coverage: iv.Coverage, Enough: enough, Variance: stat.HodgesLehmannVariance(stat.TamedPairs(changes)),
+	}
 }
 
 // Bounds returns the interval.

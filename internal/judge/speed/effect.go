@@ -21,7 +21,7 @@ type Effect struct {
 	// for such a latency. It is 0 unless the trials show that a faster machine gives a better figure.
 	Slope float64
 
-	fitted, low, high float64 // the slope that fits best, even if it is not shown, and its interval
+	low, high float64 // the interval of the slope, even if that is not shown
 }
 
 // EffectOn estimates the effect on m that the samples share.
@@ -42,9 +42,9 @@ func EffectOn(m runrecord.Metric, samples ...Sample) Effect {
 		least, most = 0, steepestSlope
 	}
 	believed := func(slope float64) float64 { return min(max(slope, least), most) }
-	e := Effect{fitted: believed(slope), low: believed(iv.Low), high: believed(iv.High)}
-	if excludesZero := e.low*e.high > 0; excludesZero && math.Abs(e.fitted) >= leastSlope {
-		e.Slope = e.fitted
+	fitted, e := believed(slope), Effect{low: believed(iv.Low), high: believed(iv.High)}
+	if excludesZero := e.low*e.high > 0; excludesZero && math.Abs(fitted) >= leastSlope {
+		e.Slope = fitted
 	}
 	return e
 }
@@ -87,15 +87,15 @@ func (e Effect) Suits(samples ...Sample) bool {
 	return after <= byChance*before
 }
 
-// Widen returns the interval of a ratio head/base at equal speed, after adding what is not known about the slope. faster is the
-// speed for head divided by that for base: the further it is from 1, the more the slope matters.
-func (e Effect) Widen(ratio float64, iv stat.Interval, faster float64) stat.Interval {
-	if math.IsNaN(faster) || !stat.Positive(ratio) {
-		return iv
+// Share bounds what the machine has added to the logarithm of a ratio head/base.
+type Share struct{ Least, Most float64 }
+
+// Share returns the machine's share by all slopes that the trials allow. faster is the speed for head divided by that for base. If
+// that is NaN, there is no share.
+func (e Effect) Share(faster float64) Share {
+	if math.IsNaN(faster) {
+		return Share{}
 	}
-	shiftAt := func(slope float64) float64 { return (e.Slope - slope) * math.Log(faster) } // of the logarithm of the ratio
-	best, down, up := shiftAt(e.fitted), min(shiftAt(e.low), shiftAt(e.high)), max(shiftAt(e.low), shiftAt(e.high))
-	iv.Low = min(iv.Low, ratio*math.Exp(best-math.Hypot(math.Log(ratio/iv.Low), best-down)))
-	iv.High = max(iv.High, ratio*math.Exp(best+math.Hypot(math.Log(iv.High/ratio), up-best)))
-	return iv
+	atLow, atHigh := e.low*math.Log(faster), e.high*math.Log(faster)
+	return Share{min(atLow, atHigh), max(atLow, atHigh)}
 }

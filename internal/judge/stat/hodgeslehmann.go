@@ -13,6 +13,14 @@ const Confidence = 0.95
 // FewestPairs is the number of pairs that a 95 % interval of their ratio needs.
 const FewestPairs = 6
 
+// HodgesLehmannVariance returns the variance that a sample gives the estimate of HodgesLehmann, or adds to that of Shift. It holds
+// for normal values. Unlike ranks, it gives a few values an interval at any level, and lets estimates be averaged.
+func HodgesLehmannVariance(xs []float64) float64 {
+	const relativeToMean = math.Pi / 3
+	deviation := StandardDeviation(xs)
+	return relativeToMean * deviation * deviation / float64(len(xs))
+}
+
 // HodgesLehmann estimates the centre of the paired differences ds as the median of all their
 // pairwise averages. The confidence interval contains every shift that a two-sided SignedRank test
 // does not reject. level is the confidence level, from 0 to 1.

@@ -82,7 +82,24 @@ func deafShell(status string) string {
 func (o *Owner) KillMonitored(ctx context.Context) {
 	monitored := slices.DeleteFunc(running(o.known), func(c Container) bool { return c.Engine.String() != podman })
 	_ = each(ctx, monitored, "kill") // Kill tells what is left
-	_ = each(ctx, monitored, "wait")
+	_ = awaitEnd(ctx, monitored)
+}
+
+// awaitEnd returns when the engine knows that the containers have ended. "podman wait" can go on for 20 s after that, which
+// would count as the server's outage.
+func awaitEnd(ctx context.Context, all []Container) error {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	for _, c := range all {
+		for runs := true; runs; {
+			now, err := c.Engine.inspect(ctx, []string{c.ID})
+			if err != nil {
+				return err
+			}
+			runs = len(running(now)) > 0
+		}
+	}
+	return nil
 }
 
 // Kill sends SIGKILL to the containers, and first to those of them that are known. If the command runs again, it starts the same
@@ -93,7 +110,7 @@ func (o *Owner) Kill(ctx context.Context, known []Container) error {
 	all, err := o.Containers(ctx)
 	if left := running(all); len(left) > 0 {
 		_ = each(ctx, left, "kill") // Podman returns before they have ended, so these may only be late
-		err = cmp.Or(err, each(ctx, left, "wait"))
+		err = cmp.Or(err, awaitEnd(ctx, left))
 	}
 	err = cmp.Or(err, os.MkdirAll(o.path(killedDir), 0o700))
 	for _, c := range all {

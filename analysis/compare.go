@@ -117,6 +117,7 @@ func (o *compareOptions) compareSessions(names []string, say load.Say) (*compare
 		if err != nil {
 			return nil, err
 		}
+		input.AddLaterPairs(c, o.resultsDir, say)
 		report.Comparisons = append(report.Comparisons, c)
 	}
 	return report, nil

@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -205,23 +204,24 @@ func TestMoreLatencyIsFoundOnACalmerMachine(t *testing.T) {
 }
 
 func TestNextCommand(t *testing.T) {
-	for _, tt := range []struct{ base, head, want string }{
-		{`{}`, `{}`, "--base c --head c"},
-		{`{}`, `{"file": "bench.yml", "build": "make"}`, "--target bench.yml aaa bbb"},
-		{`{}`, `{"build": "make it", "serve": "./it"}`, "--repo . --build 'make it' --serve ./it aaa bbb"},
-		{`{"file": "a.yml"}`, `{"file": "b.yml"}`, "--base-target a.yml --head-target b.yml"},
-		{`{}`, `{"broker": "localhost:1"}`, "--base-target BASE.yml --head-target HEAD.yml"},
-	} {
-		session := func(commit, target string) compare.Side {
-			s := side(commit, floods(fast))
-			s.Session = &store.Session{Dir: t.TempDir(), Server: &store.Revision{Commit: commit}}
-			if err := os.WriteFile(filepath.Join(s.Session.Dir, store.TargetFile), []byte(target), 0o600); err != nil {
+	t.Chdir(t.TempDir())
+	session := func(dir string, files ...string) compare.Side {
+		s := side(dir, floods(fast))
+		s.Session = &store.Session{Dir: dir, Kind: store.SessionKindGrid}
+		for _, name := range files {
+			if _, err := store.WriteFile(dir, name, nil); err != nil {
 				t.Fatal(err)
 			}
-			return s
 		}
-		got := compared(t, session("aaa", tt.base), session("bbb", tt.head)).Next()
-		if diff := cmp.Diff("matrix ab "+tt.want+" "+strings.Join(flood(1).Case.Args(), " "), got); diff != "" {
+		return s
+	}
+	base := session("results/a", store.GridFile)
+	for want, head := range map[string]compare.Side{
+		"results/a 'results/b c'": session("results/b c", store.GridFile),
+		"results/a ./main":        session("main", store.GridFile),
+		"--base c --head c " + strings.Join(flood(1).Case.Args(), " "): session("only-records"),
+	} {
+		if diff := cmp.Diff("matrix ab "+want, compared(t, base, head).Next()); diff != "" {
 			t.Error(diff)
 		}
 	}

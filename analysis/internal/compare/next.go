@@ -1,78 +1,135 @@
 package compare
 
 import (
-	"encoding/json"
+	"cmp"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"felix/internal/judge/contrast"
-	"felix/internal/plan/deployment"
+	"felix/internal/judge/evidence"
+	"felix/internal/judge/gate"
+	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
 	"felix/internal/small/phrase"
 )
 
-// Next returns the command that measures in pairs what two sessions have left open: the case with the largest such change,
-// in a main metric if there is one. It returns "" if nothing is open, and for two systems, which have RankHint.
+// Next returns the command that measures in pairs what two sessions have left unclear, or "" if there is nothing. Sessions
+// that do not hold their grid get a command for the most suspect case, in which a word in capitals stands for what they do not tell.
 func (c *Comparison) Next() string {
-	open := func(r Row) bool { return !r.Counted && (r.Finding == contrast.Unclear || r.Finding == Few) }
-	i := slices.IndexFunc(c.Rows, func(r Row) bool { return r.Main && open(r) })
-	if i < 0 {
-		i = slices.IndexFunc(c.Rows, open)
-	}
-	if i < 0 || c.Paired() || c.Sides.Named() {
+	open := c.openRows()
+	if len(open) == 0 {
 		return ""
 	}
-	measured := c.Rows[i].Base.Case.Case
-	return phrase.Shell(slices.Concat([]string{"matrix", "ab"}, c.armArgs(&measured), measured.Args())...)
+	if c.Base.canBeRepeated() && c.Head.canBeRepeated() {
+		return phrase.Shell("matrix", "ab", c.Base.path(), c.Head.path())
+	}
+	measured := open[0].Base.Case.Case
+	servers := []string{"--base", c.Base.commit("BASE"), "--head", c.Head.commit("HEAD")}
+	if measured.System != workload.SystemFelix || measured.Topology == workload.TopologyExternal {
+		servers = []string{"--base-target", "BASE.yml", "--head-target", "HEAD.yml"}
+	}
+	return phrase.Shell(slices.Concat([]string{"matrix", "ab"}, servers, measured.Args())...)
 }
 
-// armArgs names the two servers for matrix ab. What the sessions do not tell is a placeholder in capitals.
-func (c *Comparison) armArgs(measured *workload.Case) []string {
-	base, head := c.Base.target(), c.Head.target()
-	from, to := c.Base.commit(), c.Head.commit()
-	switch commits := head.Build != "" && from != "" && to != ""; {
-	case commits && head.File != "":
-		return []string{"--target", head.File, from, to}
-	case commits:
-		return []string{"--repo", filepath.Clean(head.Dir()), "--build", head.Build, "--serve", head.Serve, from, to}
-	case base.File != "" && head.File != "" && base.File != head.File:
-		return []string{"--base-target", base.File, "--head-target", head.File}
-	case measured.System != workload.SystemFelix || head.Running() || head.Serve != "":
-		return []string{"--base-target", "BASE.yml", "--head-target", "HEAD.yml"}
+// unclear returns what matrix ab needs to know to settle the comparison, or nil if it cannot.
+func (c *Comparison) unclear() *gate.Unclear {
+	if c.Paired() || c.Sides.Named() || !c.Base.canBeRepeated() || !c.Head.canBeRepeated() {
+		return nil
 	}
-	return []string{"--base", c.Base.build("BASE"), "--head", c.Head.build("HEAD")}
-}
-
-// target returns the server that the session was given, or the zero value if that is not known.
-func (s Side) target() (t deployment.Target) {
-	if !s.hasOneServer() {
-		return t
+	var keys []string
+	for _, r := range c.openRows() {
+		keys = append(keys, r.Key)
 	}
-	text, err := os.ReadFile(filepath.Join(s.Session.Dir, store.TargetFile))
-	if err != nil || json.Unmarshal(text, &t) != nil {
-		return deployment.Target{}
-	}
-	return t
-}
-
-// commit returns the commit from which the side's server can be built again, or "".
-func (s Side) commit() string {
-	if !s.hasOneServer() || s.Session.Server == nil || s.Session.Server.Dirty {
-		return ""
-	}
-	return s.Session.Server.Short()
-}
-
-// build names the side's Felix by the binary that the session has kept, or else by its commit.
-func (s Side) build(placeholder string) string {
-	if s.hasOneServer() {
-		kept := filepath.Join(s.Session.Dir, "latencydemo")
-		if _, err := os.Stat(kept); err == nil {
-			return kept
+	u := &gate.Unclear{Keys: emptyIfNil(phrase.Distinct(keys)), Worse: c.found.Weight() == evidence.Guilty, Doubt: c.found.Weight() == evidence.Suspect}
+	for i := range c.Rows {
+		if r := &c.Rows[i]; r.Counted || !slices.Contains(keys, r.Key) {
+			u.Worse, u.Doubt = u.Worse || r.Finding == contrast.Worse, u.Doubt || r.Main && !r.judged()
 		}
 	}
+	for _, p := range c.Pools {
+		remeasured := c.countRows(func(r *Row) bool { return r.Metric == p.Metric && !r.Counted && slices.Contains(keys, r.Key) }) > 0
+		u.Worse = u.Worse || p.Change.Direction() == contrast.Worse && !remeasured
+	}
+	return u
+}
+
+// openRows returns the rows that pairs could settle, the most suspect first. Two systems have none, but RankHint.
+func (c *Comparison) openRows() (open []*Row) {
+	if c.Paired() || c.Sides.Named() {
+		return nil
+	}
+	differs := map[string]bool{}
+	for i := range c.Rows {
+		if r := &c.Rows[i]; r.Main {
+			differs[r.Key] = r.rank() == rankSignificant
+		}
+	}
+	for i := range c.Rows {
+		if r := &c.Rows[i]; r.isOpen() && !differs[r.Key] {
+			open = append(open, r)
+		}
+	}
+	slices.SortStableFunc(open, func(a, b *Row) int { return cmp.Compare(b.suspicion(), a.suspicion()) })
+	return open
+}
+
+// isOpen reports whether the row leaves room for a change that matters: one that a gate would fail in a main metric, and a large one
+// in any other.
+func (r *Row) isOpen() bool {
+	matters := tooLargeToMiss
+	if r.Main {
+		matters = contrast.By(1 + verdict.DefaultFailMargin)
+	}
+	switch {
+	case r.Counted || r.ofGate != nil && gate.IsSettled(r.ofGate):
+		return false
+	case r.Finding == contrast.Unclear:
+		return max(contrast.By(r.Interval.Low).Size(), contrast.By(r.Interval.High).Size()) >= matters.Size()
+	case r.Finding == NotJudged: // pairs have one host and one bench
+		return r.Main && (r.Base.Host != r.Head.Host || !r.Base.Measuring.Comparable(r.Head.Measuring, r.Metric))
+	}
+	return r.Main && r.Finding == Few
+}
+
+// suspicion is the size of the change in widths of its interval. A change for the better, or in a lesser metric, counts for less.
+func (r *Row) suspicion() float64 {
+	const lesser = 0.25
+	size := contrast.By(r.Ratio).Size()
+	if width := math.Log(r.Interval.High / r.Interval.Low); width > 0 {
+		size /= width
+	}
+	if r.Metric.HigherIsBetter() == (r.Ratio > 1) {
+		size *= lesser
+	}
+	if !r.Main {
+		size *= lesser
+	}
+	return size
+}
+
+// canBeRepeated reports whether the side is a whole session of matrix run that still has its grid.
+func (s Side) canBeRepeated() bool {
+	if s.Session == nil || s.Session.Kind != store.SessionKindGrid || s.Session.OnlyRun != "" || s.Session.OnlyFile != "" {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(s.Session.Dir, store.GridFile))
+	return err == nil
+}
+
+// path returns the directory of the side's session, in a form that cannot pass for a commit or a flag.
+func (s Side) path() string {
+	dir := filepath.Clean(s.Session.Dir)
+	if filepath.Base(dir) == dir || dir[0] == '-' {
+		return "./" + dir
+	}
+	return dir
+}
+
+// commit returns the commit from which the side's Felix can be built again, or else the placeholder.
+func (s Side) commit(placeholder string) string {
 	if state := StateOf(&s.Cells[0]); state.Commit != "" && !state.Dirty {
 		return store.Revision{Commit: state.Commit}.Short()
 	}

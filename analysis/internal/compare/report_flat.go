@@ -7,6 +7,7 @@ import (
 	"felix/analysis/internal/flat"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/evidence"
+	"felix/internal/judge/gate"
 )
 
 // Schema is the format version of the JSON document.
@@ -59,6 +60,8 @@ type jsonComparison struct {
 	Pooled      []flat.Row `json:"pooled"`
 	Next        string     `json:"next,omitempty"`
 
+	Unclear *gate.Unclear `json:"unclear,omitempty"`
+
 	Weight    evidence.Weight   `json:"weight,omitempty"` // of the faults and anomalies of head
 	Anomalies []evidence.Shares `json:"anomalies,omitempty"`
 }
@@ -82,6 +85,7 @@ func jsonComparisonOf(c *Comparison) jsonComparison {
 		Conclusion:  c.Headline(c.Conclusion()),
 		Pooled:      c.flatPools(),
 		Next:        c.Next(),
+		Unclear:     c.unclear(),
 		Weight:      c.found.Weight(),
 		Anomalies:   c.found.Shares,
 	}
@@ -127,7 +131,7 @@ func (c *Comparison) flatPools() []flat.Row {
 // rename one, and add new ones at the end.
 func fieldsOf(c *Comparison, r *Row) flat.Row {
 	var pairs, droppedPairs any // nil unless the trials were compared in pairs
-	if c.Paired() {
+	if c.Paired() || r.FromPairs() {
 		pairs = r.Pairs
 		droppedPairs = r.DroppedPairs
 	}

@@ -64,7 +64,7 @@ func (c *Comparison) screen() display.Screen {
 	baseName, headName := c.Sides.Words()
 	s := display.Screen{
 		Headline: c.Headline(c.Conclusion()),
-		Reasons:  slices.Concat(c.Evidence(), c.Pooled(), c.warnings()),
+		Reasons:  slices.Concat(c.Evidence(), c.PairsNote(), c.Pooled(), c.warnings()),
 		Table:    display.Table{Header: []string{"metric", baseName + " -> " + headName, "change", "95 % interval", "n", "finding"}},
 	}
 	var cases []string
@@ -154,6 +154,8 @@ func (r *Row) columns(paired bool) []string {
 	}
 	n := strconv.Itoa(r.Pairs)
 	switch {
+	case r.FromPairs():
+		n += " pairs"
 	case !paired:
 		n = fmt.Sprintf("%d/%d", len(r.Base.values), len(r.Head.values))
 	case r.DroppedPairs > 0:

@@ -40,8 +40,9 @@ type Row struct {
 	Finding contrast.Direction // it is no verdict of pass or fail
 	Why     string             // why the row is not judged or has no ratio, or why a gate does not name its difference
 
-	estimate estimate
-	ofGate   *verdict.MetricResult // nil unless a gate has tested the figure
+	estimate  estimate
+	ofGate    *verdict.MetricResult // nil unless a gate has tested the figure
+	settledIn string                // the session that has the pairs of the row; see FromPairs
 }
 
 // SideResult is one side's measurement of a row's metric.

@@ -54,6 +54,9 @@ func Load(resultsDir string, names []string, say load.Say) (*Report, error) {
 		if err := sr.compareWithFirst(); err != nil {
 			return nil, err
 		}
+		for _, c := range sr.comparisons {
+			input.AddLaterPairs(c, resultsDir, say)
+		}
 		sr.labelCellsAndRuns()
 	case first.Session.Kind == store.SessionKindAB:
 		sr.comparisons = first.CompareArms(say)

@@ -139,7 +139,7 @@ func casesWithoutTrials(c *compare.Comparison) (missing []compare.Missing) {
 // forestRowOf converts one ratio of c.
 func forestRowOf(r *compare.Row, c *compare.Comparison) chart.ForestRow {
 	sampleSize := r.Pairs
-	if !c.Paired() {
+	if !c.Paired() && !r.FromPairs() {
 		sampleSize = min(r.Base.Figure.N, r.Head.Figure.N)
 	}
 	return chart.ForestRow{

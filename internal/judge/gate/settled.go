@@ -17,6 +17,26 @@ type Settled struct {
 	Head string `json:"head"`
 }
 
+// Unclear is what a comparison of two sessions leaves to pairs. analysis compare prints it, and matrix ab reads it.
+type Unclear struct {
+	Keys []string `json:"keys"` // of the cases, the most suspect first
+
+	// These hold whatever pairs of those cases will show.
+	Worse bool `json:"worse_elsewhere"` // head is worse in another figure, or to blame for faults
+	Doubt bool `json:"doubt_elsewhere"` // another case cannot be judged, or head may be to blame for faults
+}
+
+// AgainstPass says why sound pairs in the unclear cases would not clear head, or returns "" if they would.
+func (u *Unclear) AgainstPass() string {
+	switch {
+	case u.Worse:
+		return "the sessions themselves show that head is worse: see analysis compare"
+	case u.Doubt:
+		return "the sessions have faults, or cases that cannot be judged: see analysis compare"
+	}
+	return ""
+}
+
 // Settlement is a session that has measured two others in pairs.
 type Settlement struct {
 	Session    *store.Session

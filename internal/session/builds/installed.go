@@ -3,7 +3,6 @@ package builds
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"os"
 	"os/exec"
@@ -47,23 +46,37 @@ func Analysis() ([]string, error) {
 
 // RunAnalysis runs a subcommand of analysis on the session in dir. If it fails, the error quotes its stderr.
 func RunAnalysis(ctx context.Context, stdout io.Writer, subcommand, dir string) error {
+	return RunAnalysisWith(ctx, stdout, []string{subcommand}, dir)
+}
+
+// RunAnalysisWith is RunAnalysis for a subcommand with flags, and for several sessions.
+func RunAnalysisWith(ctx context.Context, stdout io.Writer, args []string, dirs ...string) error {
 	command, err := Analysis()
 	if err != nil {
 		return err
 	}
-	if !filepath.IsAbs(dir) { // it could pass for a flag, or for a name such as "latest"
-		dir = "./" + dir
+	command = append(command, args...)
+	for _, dir := range dirs {
+		if !filepath.IsAbs(dir) { // it could pass for a flag, or for a name such as "latest"
+			dir = "./" + dir
+		}
+		command = append(command, dir)
 	}
 	var said strings.Builder
-	cmd := exec.CommandContext(ctx, command[0], append(command[1:], subcommand, dir)...)
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Stdout, cmd.Stderr = stdout, &said
 	cmd.WaitDelay = subprocess.OutputGrace
 	err = cmd.Run()
 	if complaint := strings.TrimSpace(said.String()); err != nil && complaint != "" {
-		return errors.New(strings.ReplaceAll(complaint, "\n", "; "))
+		return AnalysisError(strings.Split(complaint, "\n"))
 	}
 	return err
 }
+
+// AnalysisError holds the lines that analysis has printed on stderr before it failed.
+type AnalysisError []string
+
+func (e AnalysisError) Error() string { return strings.Join(e, "; ") }
 
 func notInstalled(name, hint string) error {
 	return cli.Usagef(hint, "no %s beside this program or on the PATH", name)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/gate"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
@@ -50,7 +51,16 @@ func withCommit(sessions []*store.Session, prefix string, withStates bool) (matc
 			}
 		}
 	}
+	if firsts := slices.DeleteFunc(slices.Clone(matches), candidate.settlesOthers); len(firsts) > 0 {
+		return firsts
+	}
 	return matches
+}
+
+// settlesOthers reports whether c only repeats two other sessions in pairs. Their commits still refer to those.
+func (c candidate) settlesOthers() bool {
+	x, err := gate.ReadExperiment(c.session.Dir)
+	return err == nil && x.Settles != nil
 }
 
 // statesOf returns the states that a session measured. The records name the build of the bench, unless a comparison has

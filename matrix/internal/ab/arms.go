@@ -15,6 +15,7 @@ import (
 	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
 	"felix/matrix/internal/cmd"
+	"felix/matrix/internal/settle"
 )
 
 // arm is one side of an A/B comparison: a build of the broker and the settings to run it with. For
@@ -30,6 +31,7 @@ type arm struct {
 	settings []string      // applied to every case, for example "payload=256"
 	commit   string        // with --repo: the commit whose server is measured
 	dropped  string        // in a ranking: why the server has left it; "" if it has not
+	repeats  *settle.Side  // the session that a new arm measures again; nil if there is none
 
 	// fullGrid is the grid with all settings, from which setGrid derives Arm.Grid.
 	fullGrid *grid.Grid
@@ -41,17 +43,7 @@ type arm struct {
 // the arm is returned with the error.
 func (x *Experiment) newArm(f armFlags, gridOf func(*arm) (*grid.Grid, error)) (*arm, error) {
 	a := &arm{Arm: session.Arm{Name: f.name, Aside: f.aside}, brokerOnly: x.opts.Bench == gate.BenchHead}
-	if err := a.resolveBuild(x.opts, f); err != nil {
-		return nil, err
-	}
-	if err := a.source.LearnSystems(); err != nil {
-		return nil, err
-	}
-	if err := a.resolveTarget(x.opts, f); err != nil {
-		return nil, err
-	}
-	var err error
-	if a.settings, a.Env, err = parseSettings(f.settingsFlag, f.settings); err != nil {
+	if err := a.resolve(x.opts, f); err != nil {
 		return nil, err
 	}
 	grid, err := gridOf(a)
@@ -72,6 +64,25 @@ func (x *Experiment) newArm(f armFlags, gridOf func(*arm) (*grid.Grid, error)) (
 	}
 	a.fullGrid = grid
 	return a, a.setGrid()
+}
+
+// resolve sets the arm's build, server and settings.
+func (a *arm) resolve(o *Options, f armFlags) (err error) {
+	if s := f.repeats; s != nil {
+		a.repeats, a.source, a.commit, a.Target, a.Env = s, s.Source, s.Commit, s.Target, s.Env
+		return a.source.LearnSystems()
+	}
+	if err := a.resolveBuild(o, f); err != nil {
+		return err
+	}
+	if err := a.source.LearnSystems(); err != nil {
+		return err
+	}
+	if err := a.resolveTarget(o, f); err != nil {
+		return err
+	}
+	a.settings, a.Env, err = parseSettings(f.settingsFlag, f.settings)
+	return err
 }
 
 // resolveBuild sets a.source and, with --repo, a.commit.

@@ -3,6 +3,7 @@ package ab
 import (
 	"fmt"
 	"path/filepath"
+	"reflect"
 	"slices"
 
 	"felix/internal/cli"
@@ -90,19 +91,24 @@ func (x *builder) warnIfIdentical(base, head *arm) {
 	}
 }
 
-// buildServers builds each arm's server from the repository given by --repo. Arms with the same commit share one server.
+// buildServers builds each arm's server from the repository given by --repo. Arms with the same commit and target share one server.
 func (x *builder) buildServers() error {
 	base := x.arms[0]
-	repo := builds.Repo{Dir: x.opts.Repo, Command: base.Target.Build, Subdir: subdirOf(x.opts.Repo, base.Target.Dir())}
+	ofBase := base.Target // before it moves into its clone
 	return x.mode.prepareEach(func(a *arm) error {
 		a.BenchBuild = &x.ofBench
-		if a != base && a.commit == base.commit {
+		if a != base && a.commit == base.commit && reflect.DeepEqual(a.Target, ofBase) {
 			a.Target, a.Build = base.Target, base.Build
 			return nil
 		}
+		repo := builds.Repo{Dir: x.opts.Repo, Command: a.Target.Build}
+		if a.repeats != nil {
+			repo.Dir = a.repeats.Repo
+		}
+		repo.Subdir = subdirOf(repo.Dir, a.Target.Dir())
 		clone := filepath.Join(x.root, a.Name, builds.ServerDir)
 		a.Target.ServeDir = filepath.Join(clone, repo.Subdir)
-		x.Logf("building %s: commit %s of %s", a.Name, phrase.ShortHash(a.commit), x.opts.Repo)
+		x.Logf("building %s: commit %s of %s", a.Name, phrase.ShortHash(a.commit), repo.Dir)
 		build, err := repo.Build(x.Stop.Soft, a.commit, clone)
 		if err != nil {
 			return fmt.Errorf("%s: %w", a.Name, err)

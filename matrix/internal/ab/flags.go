@@ -10,6 +10,7 @@ import (
 	"felix/internal/judge/gate"
 	"felix/internal/judge/precision"
 	"felix/internal/machine/sentinel"
+	"felix/internal/record/store"
 	"felix/matrix/internal/cmd"
 )
 
@@ -30,6 +31,8 @@ type Options struct {
 	alike                  bool     // base and head are the same build on purpose
 	Canary                 string   // deliberate slowdown of head, such as "20%"
 	SlowBy                 float64  // canary as a fraction, such as 0.2
+
+	baseSession, headSession *store.Session // set if Base and Head name sessions
 
 	// How it is measured and judged.
 	gate       string        // file with the pass/fail rules
@@ -150,6 +153,7 @@ const abHelpIntro = `matrix ab measures two builds, servers or settings in pairs
   matrix ab main                            is this checkout worse than main?
   matrix ab v1.2 HEAD --gate gate.yml       two commits, by your own rules
   matrix ab v1.2 --gate history             every case of a grid, beside a fixed base
+  matrix ab SESSION SESSION                 what two sessions of matrix run have left unclear
   matrix ab --head-set broker.KEY=VALUE     two settings
   matrix ab --base-target URL --head-target URL --payload 1KiB --rate 1000
   matrix ab --repo DIR --build COMMAND --serve COMMAND --system NAME BASE HEAD

@@ -24,8 +24,11 @@ import (
 // hasOwnCase reports whether the flags describe the only case to measure.
 func (o *Options) hasOwnCase() bool { return o.FirstCaseFlag() != "" && len(o.grids) == 0 }
 
-// gridOf returns the cases of the arm: that of the flags, or else those of the gate.
+// gridOf returns the cases of the arm: those of its session, that of the flags, or else those of the gate.
 func (x *Gated) gridOf(a *arm) (*grid.Grid, error) {
+	if a.repeats != nil {
+		return a.repeats.Grid, nil
+	}
 	if x.opts.hasOwnCase() {
 		return x.opts.shortCase(a, x.Spec.Limits)
 	}

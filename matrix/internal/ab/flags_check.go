@@ -23,6 +23,7 @@ import (
 //   - two servers: --base-target and --head-target;
 //   - three or more sets of settings for one build: --arm;
 //   - one build and a slowed copy of it: --canary;
+//   - the builds and settings of two sessions: --base and --head;
 //   - whatever an earlier session compared: --resume.
 func (o *Options) parseComparison(f *pflag.FlagSet, args []string, builds ...*string) error {
 	if err := o.Parse(f, args); err != nil {
@@ -33,6 +34,11 @@ func (o *Options) parseComparison(f *pflag.FlagSet, args []string, builds ...*st
 	}
 	if o.Resume != "" {
 		return o.checkResume()
+	}
+	if o.kind == gate.KindAB {
+		if err := o.findSessions(); err != nil || o.headSession != nil {
+			return err
+		}
 	}
 	switch err := cmp.Or(o.checkNewSession(), o.ReadCase(omb.SearchByRamp)); {
 	case err != nil:

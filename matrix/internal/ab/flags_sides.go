@@ -8,6 +8,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/judge/pairing"
 	"felix/internal/machine/lock"
+	"felix/matrix/internal/settle"
 )
 
 // armFlags holds the flag values that define one arm, that is, one side of a comparison. They come
@@ -21,6 +22,8 @@ type armFlags struct {
 	settings     []string // unparsed lists of key=value
 	settingsFlag string   // flag that settings came from, for error messages
 	aside        bool     // see session.Arm.Aside
+
+	repeats *settle.Side // if set, it takes the place of all but name
 }
 
 // flagsOfArms returns the flags of each arm: base and head, or the three or more arms given by --arm.

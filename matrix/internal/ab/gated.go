@@ -47,6 +47,9 @@ func Command(c *cmd.Console, args []string) (int, error) {
 	if err := o.parseComparison(NewFlags(o), args, &o.Base, &o.Head); err != nil {
 		return codeOfWrongFlags(args), err
 	}
+	if o.headSession != nil {
+		return o.forGitBisect(settleSessions(c, o))
+	}
 	o.repeatArgs = o.argsToRepeat()
 	return o.forGitBisect(compare(c, o))
 }
@@ -55,6 +58,9 @@ func compare(c *cmd.Console, o *Options) (int, error) {
 	x, err := Prepare(c, o)
 	if err != nil {
 		return 0, err
+	}
+	if x.resumed && x.Description.Settles != nil {
+		return x.settle()
 	}
 	return x.follow(x.report)
 }

@@ -42,7 +42,7 @@ func (x *Gated) plan(arms []armFlags) error {
 	if err != nil {
 		return cli.Usagef("see the example presets/gate.yml", "%w", err)
 	}
-	if o.hasOwnCase() {
+	if o.hasOwnCase() || o.headSession != nil {
 		g.Grids, g.CostGrids, g.Scouts, g.Only = nil, nil, "", nil
 	} else if len(o.grids) > 0 {
 		g.UseGrids(o.grids)

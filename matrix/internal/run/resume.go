@@ -2,10 +2,7 @@ package run
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -119,13 +116,14 @@ func newestSessionOf(results string, g *grid.Grid) (*store.Session, error) {
 // gridToResume returns the grid with which s continues. It prefers the saved grid, because requested may list
 // the same cases in another order, which would change the shuffled order of the trials.
 func gridToResume(s *store.Session, requested *grid.Grid) (*grid.Grid, error) {
+	const hint = "name the grid with --grid"
 	if requested == nil {
-		return readSavedGrid(s.Dir, s.Grid.Digest)
+		return cmd.ReadSavedGrid(s, hint)
 	}
 	if err := checkSameGrid(s, requested); err != nil {
 		return nil, err
 	}
-	saved, err := readSavedGrid(s.Dir, s.Grid.Digest)
+	saved, err := cmd.ReadSavedGrid(s, hint)
 	if err != nil {
 		return requested, nil // it has the session's digest, so it can stand in for the saved grid
 	}
@@ -144,26 +142,6 @@ func checkSameGrid(s *store.Session, g *grid.Grid) error {
 		"leave --grid, --set and --only out to resume with the session's own grid, or start a new session",
 		"session %s measures another grid: %s (%s), not %s (%s)",
 		s.Dir, s.Grid.Name, phrase.ShortHash(s.Grid.Digest), g.Name, phrase.ShortHash(g.Digest))
-}
-
-// readSavedGrid reads the copy of the grid that was saved in the session directory dir. --resume uses
-// the copy because the original may have been edited since. It fails if the saved cells no longer match
-// digest.
-func readSavedGrid(dir, digest string) (*grid.Grid, error) {
-	const hint = "name the grid with --grid"
-	name := filepath.Join(dir, store.GridFile)
-	text, err := os.ReadFile(name)
-	if err != nil {
-		return nil, cli.Usagef(hint, "read the session's grid: %w", err)
-	}
-	var g grid.Grid
-	if err := json.Unmarshal(text, &g); err != nil {
-		return nil, cli.Usagef(hint, "%s: %w", name, err)
-	}
-	if len(g.Cells) == 0 || grid.Digest(g.Cells) != digest {
-		return nil, cli.Usagef(hint, "%s was changed after the session began", name)
-	}
-	return &g, nil
 }
 
 // checkSameOrder rejects an --order or a --seed other than the session's.

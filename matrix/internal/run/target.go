@@ -1,13 +1,9 @@
 package run
 
 import (
-	"encoding/json"
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 
-	"felix/internal/cli"
 	"felix/internal/plan/deployment"
 	"felix/internal/record/store"
 	"felix/internal/session"
@@ -30,15 +26,11 @@ func findTarget(o *runOptions) (deployment.Target, error) {
 
 // restoreTarget returns the target of the session in dir, with its secrets.
 func restoreTarget(dir string, o *runOptions) (deployment.Target, error) {
-	var stored deployment.Target
-	name := filepath.Join(dir, store.TargetFile)
-	text, err := os.ReadFile(name)
-	if err == nil {
-		err = json.Unmarshal(text, &stored)
+	stored, err := cmd.ReadSavedTarget(dir)
+	if err != nil {
+		return stored, err
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return stored, cli.Usagef(cmd.HintStartAnew, "%s: %w", name, err)
-	}
+	stored.Build = "" // a resumed session builds nothing
 	t, err := cmd.ResumeTarget(stored, o.Target)
 	if err == nil && cmd.LacksSecret(t) && !o.DryRun {
 		err = cmd.SecretsMissing(dir, cmd.MaskedFlags(t))
@@ -62,5 +54,5 @@ func (r *runner) openTarget() error {
 	if err := r.CheckServer(a); err != nil {
 		return err
 	}
-	return cmd.WriteJSON(r.Dir, store.TargetFile, cmd.StoredTarget(a.Target))
+	return cmd.WriteJSON(r.Dir, store.TargetFile, a.Target.WithoutSecrets())
 }

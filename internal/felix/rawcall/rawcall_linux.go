@@ -1,6 +1,7 @@
 package rawcall
 
 import (
+	"math"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -26,12 +27,17 @@ func Prepare() {
 	if periodsLeft.Load() == linger || periodsLeft.Swap(linger) > 0 {
 		return
 	}
-	time.AfterFunc(period, tick)
+	keepTimerPending()
 	_, _, _ = syscall.Syscall(syscall.SYS_GETPID, 0, 0, 0) // ends a sleep that began without the timer
 }
 
-func tick() {
-	if periodsLeft.Add(-1) > 0 {
-		time.AfterFunc(period, tick)
-	}
+// keepTimerPending counts periodsLeft down. It reuses one timer, so that time alone makes no garbage.
+func keepTimerPending() {
+	var timer *time.Timer
+	timer = time.AfterFunc(math.MaxInt64, func() { // it must not fire before it is assigned
+		if periodsLeft.Add(-1) > 0 {
+			timer.Reset(period)
+		}
+	})
+	timer.Reset(period)
 }

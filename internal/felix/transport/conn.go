@@ -164,7 +164,7 @@ func (c *Conn) sampleUntilDone() {
 			progressTimer.Reset(progress.interval())
 		case <-monitorTick:
 			// The monitor lengthens the sampling interval as the connection ages.
-			if next := c.cfg.Monitor.add(c.timeline, c.Stats()); next != interval {
+			if next := c.cfg.Monitor.add(c); next != interval {
 				interval = next
 				monitorTicker.Reset(interval)
 			}

@@ -13,62 +13,31 @@ const mtuStatName = "mtu_bytes"
 // socket's. It may be called at any time, even after the connection has ended. Locks are held only long
 // enough to copy counters.
 func (c *Conn) Stats() ConnStats {
-	quicStats := c.ConnectionStats()
-	s := ConnStats{
-		At:              time.Now(),
-		ID:              c.id,
-		Pair:            c.pair,
-		Role:            c.cfg.Role,
-		Local:           c.LocalAddr().String(),
-		Remote:          c.RemoteAddr().String(),
-		CwndBytes:       int64(quicStats.CongestionWindow),
-		RTTMin:          quicStats.MinRTT,
-		RTTSmoothed:     quicStats.SmoothedRTT,
-		RTTLatest:       quicStats.LatestRTT,
-		PacketsSent:     quicStats.PacketsSent,
-		PacketsReceived: quicStats.PacketsReceived,
-		PacketsLost:     quicStats.PacketsLost,
-		BytesSent:       quicStats.BytesSent,
-		BytesReceived:   quicStats.BytesReceived,
-		BytesLost:       quicStats.BytesLost,
-		SharedSocket:    c.sock.shared,
-		Held:            c.diagnosis.result(),
-		Unavailable:     c.sock.connUnavailable,
-	}
+	counters, whyInexact := c.sample()
+	s := expand(counters, time.Now(), ConnStats{
+		ID:           c.id,
+		Pair:         c.pair,
+		Role:         c.cfg.Role,
+		Local:        c.LocalAddr().String(),
+		Remote:       c.RemoteAddr().String(),
+		SharedSocket: c.sock.shared,
+		Unavailable:  c.sock.connUnavailable,
+	})
 	if reason := context.Cause(c.Context()); reason != nil { // the connection has ended
 		s.Closed = true
 		s.CloseReason = reason.Error()
 		s.NoProgress = IsNoProgress(reason)
 	}
-	if c.peer != nil {
-		c.addSocketStats(&s)
+	switch {
+	case whyInexact != "":
+		if s.Unavailable = missingSocketStats(whyInexact); s.MTUBytes != nil {
+			delete(s.Unavailable, mtuStatName)
+		}
+	case c.peer != nil && s.MTUBytes == nil: // all connections on the socket share its map, so the reason goes into a copy
+		s.Unavailable = map[string]string{mtuStatName: "no full packet was sent yet"}
+		maps.Copy(s.Unavailable, c.sock.connUnavailable)
 	}
 	return s
-}
-
-// addSocketStats adds the socket's counters to s, or records in s.Unavailable why they are missing.
-// The socket counts per remote address, so its counters do not always describe this connection alone.
-func (c *Conn) addSocketStats(s *ConnStats) {
-	if reason := c.whySocketStatsInexact(); reason != "" {
-		c.omitSocketStats(s, reason)
-		return
-	}
-	s.DatagramsSent = new(c.peer.datagramsSent.Load())
-	s.SendCalls = new(c.peer.sendCalls.Load())
-	s.SendErrors = c.peer.sendErrors()
-	s.Sending = new(c.peer.sending.snapshot())
-	if receiveCounted { // false on systems where reads bypass the counters
-		s.DatagramsReceived = new(c.peer.received.Load())
-		s.BytesHandedOver = new(c.peer.receivedBytes.Load())
-	}
-	if mtu := c.peer.mtu(); mtu > 0 {
-		s.MTUBytes = &mtu
-		return
-	}
-	// All connections on the socket share the map in s.Unavailable, so add the reason to a copy.
-	reasons := map[string]string{mtuStatName: "no full packet was sent yet"}
-	maps.Copy(reasons, s.Unavailable)
-	s.Unavailable = reasons
 }
 
 // whySocketStatsInexact returns the reason why the socket's counters cannot be attributed to this
@@ -81,17 +50,6 @@ func (c *Conn) whySocketStatsInexact() string {
 		return "the peer moved to another address"
 	}
 	return ""
-}
-
-// omitSocketStats marks the socket's counters as unavailable. It keeps the packet size if several
-// connections were counted together: they share a network path, so the size is valid for each.
-func (c *Conn) omitSocketStats(s *ConnStats, reason string) {
-	s.Unavailable = missingSocketStats(reason)
-	mtu := c.peer.mtu()
-	if mtu > 0 && c.sock.udp.peers.isMixed(c.peer) {
-		s.MTUBytes = &mtu
-		delete(s.Unavailable, mtuStatName)
-	}
 }
 
 // ConnStats is a snapshot of a connection's statistics. Counters are cumulative since the connection

@@ -31,7 +31,10 @@ type Monitor struct {
 const (
 	defaultSampleInterval = 250 * time.Millisecond
 	maxEndedTimelines     = 1024
-	maxEndedSamples       = 64 << 10 // across all ended connections (12 MB)
+	maxEndedSamples       = 64 << 10 // across all ended connections (13 MB)
+
+	// The first connections get room for their samples at once, so that a measurement of half a minute need not allocate any.
+	roomyTimelines, roomForSamples = 32, 128
 )
 
 // NewMonitor returns a monitor that samples each connection periodically and when the connection ends.
@@ -96,7 +99,7 @@ func (t *timeline) toTimeline(withSamples bool) Timeline {
 	if withSamples {
 		out.Samples = make([]ConnStats, len(t.samples))
 		for i, s := range t.samples {
-			out.Samples[i] = t.expand(s, out.Final) // the fields that never change come from Final
+			out.Samples[i] = expand(s, t.began.Add(s.offset), out.Final)
 		}
 	}
 	return out
@@ -118,12 +121,18 @@ func (m *Monitor) open(c *Conn) *timeline {
 	defer m.mu.Unlock()
 	m.seq++
 	t.seq = m.seq
+	if m.interval > 0 && t.seq <= roomyTimelines {
+		t.samples = make([]sample, 0, roomForSamples)
+	}
 	m.live[t] = struct{}{}
 	return t
 }
 
 // add records a sample and returns the delay until the next sample.
-func (m *Monitor) add(t *timeline, s ConnStats) time.Duration {
+func (m *Monitor) add(c *Conn) time.Duration {
+	s, _ := c.sample()
+	t := c.timeline
+	s.offset = time.Since(t.began)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	t.add(s)
@@ -138,7 +147,7 @@ func (m *Monitor) close(t *timeline, final ConnStats, socket SocketInfo) {
 	t.conn = nil
 	t.final = final
 	t.socket = socket
-	t.samples = slices.Clip(t.samples)
+	t.samples = append([]sample(nil), t.samples...) // frees the unused room
 
 	totals := m.endedTotals[final.Role]
 	totals.add(t.carrySendCounters(final)) // the final statistics may lack the socket's counters
@@ -208,11 +217,11 @@ type timeline struct {
 const maxSamples = 2048
 
 // add appends a sample, making room for it if the timeline is full.
-func (t *timeline) add(s ConnStats) {
+func (t *timeline) add(s sample) {
 	if len(t.samples) >= maxSamples {
 		t.halveResolution()
 	}
-	t.samples = append(t.samples, t.compact(s))
+	t.samples = append(t.samples, s)
 }
 
 // halveResolution drops every other sample and doubles the interval. The newest sample is among those
@@ -226,112 +235,6 @@ func (t *timeline) halveResolution() {
 	clear(t.samples[len(kept):])
 	t.samples = kept
 	t.interval *= 2
-}
-
-// A sample is the form in which a timeline stores a ConnStats. It omits the fields that never change,
-// and so takes 190 bytes instead of 400, including referenced data.
-//
-// A new counter in ConnStats needs a field here and a line in both compact and expand.
-// TestCompactSampleKeepsEveryField fails otherwise.
-type sample struct {
-	offset time.Duration // since timeline.began
-
-	cwnd            int64
-	rttMin          time.Duration
-	rttSmoothed     time.Duration
-	rttLatest       time.Duration
-	packetsSent     uint64
-	packetsReceived uint64
-	packetsLost     uint64
-	bytesSent       uint64
-	bytesReceived   uint64
-	bytesLost       uint64
-	sendErrors      map[string]uint64
-	sending         *SendStats
-	held            *Held
-
-	// Socket counters, stored as values instead of the pointers that ConnStats has.
-	datagramsSent     uint64
-	sendCalls         uint64
-	datagramsReceived uint64
-	bytesHandedOver   uint64
-	sentKnown         bool  // whether datagramsSent and sendCalls are valid
-	receivedKnown     bool  // whether datagramsReceived and bytesHandedOver are valid
-	mtu               int32 // 0 if unknown
-}
-
-// compact converts a snapshot to its stored form.
-func (t *timeline) compact(s ConnStats) sample {
-	stored := sample{
-		offset:          s.At.Sub(t.began),
-		cwnd:            s.CwndBytes,
-		rttMin:          s.RTTMin,
-		rttSmoothed:     s.RTTSmoothed,
-		rttLatest:       s.RTTLatest,
-		packetsSent:     s.PacketsSent,
-		packetsReceived: s.PacketsReceived,
-		packetsLost:     s.PacketsLost,
-		bytesSent:       s.BytesSent,
-		bytesReceived:   s.BytesReceived,
-		bytesLost:       s.BytesLost,
-		sendErrors:      s.SendErrors,
-		sending:         s.Sending,
-		held:            s.Held,
-	}
-	if s.MTUBytes != nil {
-		stored.mtu = int32(*s.MTUBytes)
-	}
-	if s.DatagramsSent != nil {
-		stored.sentKnown = true
-		stored.datagramsSent = *s.DatagramsSent
-		stored.sendCalls = *s.SendCalls
-	}
-	if s.DatagramsReceived != nil {
-		stored.receivedKnown = true
-		stored.datagramsReceived = *s.DatagramsReceived
-		stored.bytesHandedOver = *s.BytesHandedOver
-	}
-	return stored
-}
-
-// expand is the reverse of compact. The fields that never change come from final.
-func (t *timeline) expand(stored sample, final ConnStats) ConnStats {
-	s := ConnStats{
-		At:              t.began.Add(stored.offset),
-		CwndBytes:       stored.cwnd,
-		RTTMin:          stored.rttMin,
-		RTTSmoothed:     stored.rttSmoothed,
-		RTTLatest:       stored.rttLatest,
-		PacketsSent:     stored.packetsSent,
-		PacketsReceived: stored.packetsReceived,
-		PacketsLost:     stored.packetsLost,
-		BytesSent:       stored.bytesSent,
-		BytesReceived:   stored.bytesReceived,
-		BytesLost:       stored.bytesLost,
-		SendErrors:      stored.sendErrors,
-		Sending:         stored.sending,
-		Held:            stored.held,
-
-		ID:           final.ID,
-		Pair:         final.Pair,
-		Role:         final.Role,
-		Local:        final.Local,
-		Remote:       final.Remote,
-		SharedSocket: final.SharedSocket,
-		Unavailable:  final.Unavailable,
-	}
-	if stored.mtu > 0 {
-		s.MTUBytes = new(int(stored.mtu))
-	}
-	if stored.sentKnown {
-		s.DatagramsSent = new(stored.datagramsSent)
-		s.SendCalls = new(stored.sendCalls)
-	}
-	if stored.receivedKnown {
-		s.DatagramsReceived = new(stored.datagramsReceived)
-		s.BytesHandedOver = new(stored.bytesHandedOver)
-	}
-	return s
 }
 
 // Totals sums the statistics of all connections, open or ended, that have the same Config.Role label

@@ -1,8 +1,6 @@
 package transport
 
 import (
-	"encoding/json"
-	"reflect"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -97,7 +95,7 @@ func TestTimelineIsBounded(t *testing.T) {
 	at := began
 	for range 10 * maxSamples {
 		at = at.Add(tl.interval)
-		tl.add(ConnStats{At: at})
+		tl.add(sample{offset: at.Sub(began)})
 		if len(tl.samples) > maxSamples {
 			t.Fatalf("%d samples", len(tl.samples))
 		}
@@ -122,7 +120,7 @@ func TestMonitorForgetsTheOldest(t *testing.T) {
 	for i := range maxEndedTimelines + extra {
 		tl := &timeline{seq: uint64(i + 1), began: time.Now()}
 		for range 100 {
-			tl.add(ConnStats{At: tl.began})
+			tl.add(sample{})
 		}
 		m.close(tl, ConnStats{ID: "c", Role: "publisher", Closed: true, PacketsSent: 1}, SocketInfo{})
 	}
@@ -142,49 +140,19 @@ func TestMonitorForgetsTheOldest(t *testing.T) {
 	}
 }
 
-func TestCompactSampleKeepsEveryField(t *testing.T) {
-	// Converting to a sample and back must keep every field of ConnStats, including new ones.
-	began := time.Now()
-	s := ConnStats{At: began.Add(time.Second), Closed: true, CloseReason: "only in final statistics"}
-	fill(reflect.ValueOf(&s).Elem())
-	tl := &timeline{began: began}
-	got := tl.expand(tl.compact(s), s)
-	got.Closed, got.CloseReason, got.NoProgress = s.Closed, s.CloseReason, s.NoProgress
-	if !reflect.DeepEqual(got, s) {
-		t.Errorf("through a sample: %+v, want %+v", got, s)
+// The garbage of samples counted as the cost of messages, so a broker seemed to allocate more on a busy machine.
+func TestSamplesMakeNoGarbage(t *testing.T) {
+	m := NewMonitor(time.Hour)
+	_, accepted := pair(t, Config{Monitor: m}, Config{})
+	if allocs := testing.AllocsPerRun(10*maxSamples, func() { accepted.sample() }); allocs > 0 {
+		t.Errorf("%v allocations for each sample, want none", allocs)
 	}
-	if _, err := json.Marshal(got); err != nil {
-		t.Error(err)
+	room := cap(accepted.timeline.samples)
+	for range roomForSamples {
+		m.add(accepted)
 	}
-}
-
-// fill sets every zero field to another value.
-func fill(v reflect.Value) {
-	for i := range v.NumField() {
-		f := v.Field(i)
-		if !f.IsZero() {
-			continue
-		}
-		switch f.Kind() {
-		case reflect.String:
-			f.SetString(v.Type().Field(i).Name)
-		case reflect.Bool:
-			f.SetBool(true)
-		case reflect.Int64:
-			f.SetInt(int64(i + 1))
-		case reflect.Uint64:
-			f.SetUint(uint64(i + 1))
-		case reflect.Pointer:
-			f.Set(reflect.New(f.Type().Elem()))
-			switch e := f.Elem(); e.Kind() {
-			case reflect.Int:
-				e.SetInt(int64(i + 1))
-			case reflect.Uint64:
-				e.SetUint(uint64(i + 1))
-			}
-		case reflect.Map:
-			f.Set(reflect.MakeMap(f.Type()))
-		}
+	if grown := cap(accepted.timeline.samples); grown != room {
+		t.Errorf("the room for samples grew from %d to %d", room, grown)
 	}
 }
 

@@ -157,19 +157,20 @@ type sender struct {
 	addr *net.UDPAddr
 }
 
-// A socket begins with the places of one port, which is all that a client needs.
-const sendersPerPort, maxSenders = 2, 64
+// A socket begins with the places of one port, which is all that a client needs. There are so many because the ports are chosen by
+// chance: senders that evict each other cost two allocations for each datagram.
+const sendersPerPort, maxSenders = 4, 1024
 
 func (c *rawCalls) senderOf(s *datagramSlot) *net.UDPAddr {
 	port := int(binary.BigEndian.Uint16(s.port()))
-	// Two places for each port, the newer sender first: two senders that alternate never evict each other.
+	// The newest sender of a port comes first.
 	places := c.senders[sendersPerPort*port%len(c.senders):][:sendersPerPort]
 	for i := range places {
 		if places[i].raw == s.addr {
 			return places[i].addr
 		}
 	}
-	if len(c.senders) < maxSenders && places[1].addr != nil {
+	if len(c.senders) < maxSenders && places[sendersPerPort-1].addr != nil {
 		c.senders = make([]sender, maxSenders)
 		return c.senderOf(s)
 	}
@@ -179,7 +180,8 @@ func (c *rawCalls) senderOf(s *datagramSlot) *net.UDPAddr {
 	} else {
 		addr.IP = append(addr.IP, s.ipv4().Addr[:]...)
 	}
-	places[0], places[1] = sender{s.addr, addr}, places[0]
+	copy(places[1:], places)
+	places[0] = sender{s.addr, addr}
 	return addr
 }
 

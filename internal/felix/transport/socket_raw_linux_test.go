@@ -115,7 +115,7 @@ func TestRawCallsCarryWhatNetCallsCarry(t *testing.T) {
 				to := openTestSocket(t, "udp", tt.listen, raw)
 				_ = setOption(to.raw, unix.IPPROTO_IP, unix.IP_RECVTOS, 1)
 				_ = setOption(to.raw, unix.IPPROTO_IPV6, unix.IPV6_RECVTCLASS, 1)
-				senders := make([]testSocket, 70) // more than the reader remembers
+				senders := make([]testSocket, 70) // more than the reader has room for at first
 				for i := range senders {
 					senders[i] = openTestSocket(t, "udp", tt.from, raw)
 				}
@@ -247,5 +247,23 @@ func TestRawCallsBorrowTheirBuffer(t *testing.T) {
 		if _, _, err := g.read(0); !errors.Is(err, os.ErrDeadlineExceeded) || g.buffer != nil {
 			t.Errorf("socket %d: %v, want a wait without a buffer", i, err)
 		}
+	}
+}
+
+// Three of a dozen clients often shared two places, and the broker then allocated a sixth more for the whole trial.
+func TestSendersAreRemembered(t *testing.T) {
+	c, slot := &rawCalls{senders: make([]sender, sendersPerPort)}, &datagramSlot{}
+	readFrom := func(senders int) {
+		for i := range senders {
+			port := 32 * (i + 1)
+			copy(slot.port(), []byte{byte(port >> 8), byte(port)})
+			if got := c.senderOf(slot).Port; got != port {
+				t.Fatalf("port %d, want %d", got, port)
+			}
+		}
+	}
+	readFrom(maxSenders) // these evict each other
+	if allocs := testing.AllocsPerRun(1000, func() { readFrom(12) }); allocs > 0 {
+		t.Errorf("%v allocations for a datagram from each sender, want none", allocs)
 	}
 }

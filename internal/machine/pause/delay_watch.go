@@ -56,7 +56,7 @@ func WatchDelays(now func() int64, followers ...func(now int64)) *DelayWatch {
 
 func newDelayWatch(now func() int64) *DelayWatch {
 	w := &DelayWatch{
-		now: now, alarm: alarm.New(), threads: openThreadWaits(), processors: min(runtime.GOMAXPROCS(0), runtime.NumCPU()),
+		now: now, alarm: alarm.New(), threads: openThreadWaits(maxWatchedThreads), processors: min(runtime.GOMAXPROCS(0), runtime.NumCPU()),
 		cycles: [1]metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}},
 	}
 	metrics.Read(w.cycles[:])

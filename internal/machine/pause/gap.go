@@ -1,6 +1,8 @@
 package pause
 
 import (
+	"maps"
+	"math"
 	"os"
 	"os/signal"
 	"runtime"
@@ -81,6 +83,7 @@ func (w *GapWatch) Stop() []Gap {
 // run checks the clocks on every tick, on every SIGCONT, and once more at the end.
 func (w *GapWatch) run() {
 	defer close(w.done)
+	defer w.waits.threads.close()
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 	for checksUntilSample := checksPerQuietSample; ; checksUntilSample-- {
@@ -179,9 +182,11 @@ func readClocks() clocks {
 }
 
 // waitSamples tells a GapWatch how long the threads of this process have recently waited for a CPU.
-// Reading the kernel's running total costs about 100 us, so it is not sampled on every check of the
-// clocks.
+// Reading the kernel's running totals costs a system call for each thread, so they are not sampled on
+// every check of the clocks.
 type waitSamples struct {
+	threads  *threadWaits
+	present  waitTotals // reused by recent
 	latest   waitTotals // at the latest sample
 	latestAt time.Time
 	previous waitTotals // at the sample before
@@ -197,19 +202,18 @@ const (
 )
 
 func firstWaitSample(now time.Time) waitSamples {
-	total, _ := waitedForCPU() // empty if unknown
-	return waitSamples{latest: total, latestAt: now, previous: total}
+	threads, total := openThreadWaits(math.MaxInt), waitTotals{}
+	threads.read(total)
+	return waitSamples{threads: threads, present: maps.Clone(total), latest: total, latestAt: now, previous: maps.Clone(total)}
 }
 
 // sample records the current total, and returns the number of checks until the next sample is due.
 func (s *waitSamples) sample() (checks int) {
-	total, _ := waitedForCPU() // empty if unknown
+	s.previous, s.latest = s.latest, s.previous
+	s.threads.read(s.latest)
 	now := time.Now()
-	waited := total.since(s.latest).sum
+	waited := s.latest.since(s.previous).sum
 	elapsed := now.Sub(s.latestAt)
-
-	s.previous = s.latest
-	s.latest = total
 	s.latestAt = now
 
 	if float64(waited) > busyWaitShare*float64(elapsed) {
@@ -222,6 +226,6 @@ func (s *waitSamples) sample() (checks int) {
 // counts from the older sample, because the latest one may have been taken after that check. known
 // is false if the kernel does not report waits.
 func (s *waitSamples) recent() (waited waits, known bool) {
-	total, known := waitedForCPU()
-	return total.since(s.previous), known
+	known = s.threads.read(s.present)
+	return s.present.since(s.previous), known
 }

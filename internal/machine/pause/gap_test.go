@@ -153,6 +153,7 @@ func TestRunningAndWaitingAreSeen(t *testing.T) {
 func TestSignalAloneIsNoGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &GapWatch{sigcont: make(chan os.Signal), quit: make(chan struct{}), done: make(chan struct{}), last: readClocks()}
+		w.waits = firstWaitSample(time.Now())
 		w.last.boot = math.MaxInt64 / 2 // this clock is real, and must not show a suspend at the first check
 		go w.run()
 		w.sigcont <- syscall.SIGCONT
@@ -207,7 +208,9 @@ func TestGapWatchSamplesMoreOftenWhenBusy(t *testing.T) {
 		t.Skip("the kernel does not report waits for a CPU")
 	}
 	for elapsed, want := range map[time.Duration]int{10 * time.Hour: checksPerBusySample, 40 * time.Hour: checksPerQuietSample} {
-		s := waitSamples{latest: waitTotals{fmt.Sprint(os.Getpid()): -time.Hour}, latestAt: time.Now().Add(-elapsed)}
+		s := firstWaitSample(time.Now().Add(-elapsed))
+		t.Cleanup(s.threads.close)
+		s.latest = waitTotals{fmt.Sprint(os.Getpid()): -time.Hour}
 		if got := s.sample(); got != want {
 			t.Errorf("an hour of waits in %v: next sample after %d checks, want %d", elapsed, got, want)
 		}
@@ -242,14 +245,32 @@ func TestGapGetsItsLateSignal(t *testing.T) {
 }
 
 func BenchmarkGapLook(b *testing.B) {
-	w := &GapWatch{last: readClocks()}
+	w := &GapWatch{last: readClocks(), waits: firstWaitSample(time.Now())}
+	defer w.waits.threads.close()
 	for b.Loop() {
 		w.checkClocks()
 	}
 }
 
-func BenchmarkWaitedForCPU(b *testing.B) {
+func BenchmarkWaitSample(b *testing.B) {
+	s := firstWaitSample(time.Now())
+	defer s.threads.close()
 	for b.Loop() {
-		waitedForCPU()
+		s.sample()
 	}
+}
+
+// The watch samples ten times as often on a busy machine, and its garbage counted as allocations of the broker.
+func TestWaitSamplesMakeNoGarbage(t *testing.T) {
+	s := firstWaitSample(time.Now())
+	defer s.threads.close()
+	if allocs := testing.AllocsPerRun(1000, func() { s.sample(); s.recent() }); allocs > 0 {
+		t.Errorf("%v allocations for each sample, want none", allocs)
+	}
+}
+
+func waitedForCPU() (total waitTotals, known bool) {
+	s := firstWaitSample(time.Now())
+	defer s.threads.close()
+	return s.present, s.threads.read(s.present)
 }

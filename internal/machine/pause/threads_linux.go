@@ -8,15 +8,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxWatchedThreads bounds the open files and the cost of a threadWaits.
-const maxWatchedThreads = 128
-
-// threadWaits is waitedForCPU for frequent use. It keeps the files of the threads open, and reads them with raw calls,
-// because an ordinary one wakes the runtime's monitor thread.
+// threadWaits tells how long the threads of this process have been runnable but waiting for a CPU. It keeps their files open, and
+// reads them with raw calls, because an ordinary one wakes the runtime's monitor thread. It allocates only for a new thread: in a
+// broker's process, its garbage would count as the broker's.
 type threadWaits struct {
 	dir     int    // /proc/self/task; negative if it cannot be opened
 	links   uint32 // of dir, which has one for each thread
 	threads map[string]*threadWait
+	most    int  // threads that are watched
+	known   bool // the kernel keeps these statistics
 }
 
 type threadWait struct {
@@ -24,19 +24,19 @@ type threadWait struct {
 	waited time.Duration
 }
 
-func openThreadWaits() *threadWaits {
+func openThreadWaits(most int) *threadWaits {
 	dir, err := unix.Open("/proc/self/task", unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		dir = -1
 	}
-	return &threadWaits{dir: dir, threads: map[string]*threadWait{}}
+	return &threadWaits{dir: dir, most: most, threads: map[string]*threadWait{}}
 }
 
 // sinceLastCall returns how long the threads have waited for a CPU. It returns zeros if the kernel does not tell.
 func (w *threadWaits) sinceLastCall() (all waits) {
 	w.openNewThreads()
 	for id, t := range w.threads {
-		var text [100]byte // see threadTimes
+		var text [100]byte // nanoseconds running, nanoseconds waiting, and the number of time slices
 		n, _, errno := unix.RawSyscall6(unix.SYS_PREAD64, uintptr(t.file), uintptr(unsafe.Pointer(&text)), uintptr(len(text)), 0, 0, 0)
 		if errno != 0 { // the thread has ended
 			_ = unix.Close(t.file)
@@ -44,13 +44,24 @@ func (w *threadWaits) sinceLastCall() (all waits) {
 			w.links = 0 // another may have taken its place
 			continue
 		}
-		_, rest, _ := bytes.Cut(text[:n], []byte(" "))
+		running, rest, _ := bytes.Cut(text[:n], []byte(" "))
+		w.known = w.known || parseNanoseconds(running) > 0 // a kernel without them shows zeros
 		digits, _, _ := bytes.Cut(rest, []byte(" "))
 		waited := parseNanoseconds(digits)
 		all.add(waited - t.waited)
 		t.waited = waited
 	}
 	return all
+}
+
+// read replaces the totals with those of the live threads, and reports whether the kernel tells them.
+func (w *threadWaits) read(totals waitTotals) (known bool) {
+	w.sinceLastCall()
+	clear(totals)
+	for id, t := range w.threads {
+		totals[id] = t.waited
+	}
+	return w.known
 }
 
 func (w *threadWaits) openNewThreads() {
@@ -66,7 +77,7 @@ func (w *threadWaits) openNewThreads() {
 		return
 	}
 	for _, id := range entryNames(w.dir) {
-		if w.threads[id] != nil || len(w.threads) == maxWatchedThreads {
+		if w.threads[id] != nil || len(w.threads) == w.most {
 			continue
 		}
 		if file, err := unix.Openat(w.dir, id+"/schedstat", unix.O_RDONLY|unix.O_CLOEXEC, 0); err == nil {

@@ -3,7 +3,7 @@ package pause
 import "testing"
 
 func TestThreadWaitsAgreeWithTheTotal(t *testing.T) {
-	w := openThreadWaits()
+	w := openThreadWaits(maxWatchedThreads)
 	defer w.close()
 	before, _ := waitedForCPU()
 	sum := w.sinceLastCall().sum

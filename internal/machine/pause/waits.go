@@ -2,6 +2,9 @@ package pause
 
 import "time"
 
+// maxWatchedThreads bounds the open files and the cost of a watch that reads the waits every few milliseconds.
+const maxWatchedThreads = 128
+
 // waits tells how long the threads of a process have waited for a CPU in some period.
 type waits struct{ sum, longest time.Duration }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/measure"
@@ -86,8 +87,23 @@ func (s *publishers) endWhenWarm(ctx context.Context) {
 func (s *publishers) newAutoWarmup() *autoWarmup {
 	// Trials that take turns by the clock must begin to measure together.
 	byClock := s.plan.Sizes.Turn.ByClock()
-	least, _ := workload.WarmupBounds(&s.plan.Case, s.plan.Sizes.Total)
+	least, most := workload.WarmupBounds(&s.plan.Case, s.plan.Sizes.Total)
+	if tinyRun := least < s.plan.Case.MinWarmupMessages(); !tinyRun && !byClock {
+		least = max(least, min(s.messagesToFillLogs(), most))
+	}
 	return &autoWarmup{minMessages: least, followsRate: !byClock}
+}
+
+// messagesToFillLogs returns how many messages fill the logs of the server, or 0 if the load would take long for that. If the
+// measurement had to fill the rest, the allocated bytes would depend on how far the warm-up had come, by a factor of up to 3.
+func (s *publishers) messagesToFillLogs() int64 {
+	const mostMessages = 10_000
+	c := &s.plan.Case
+	messages := int64(s.plan.Traits.LogCapacity) * int64(c.AllStreams())
+	if c.Load != workload.LoadClosed || c.Link != (levels.Link{}) || messages > mostMessages {
+		return 0
+	}
+	return messages
 }
 
 // isWarm tells w what was published in the time elapsed, and reports whether the warm-up may end.

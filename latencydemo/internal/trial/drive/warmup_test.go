@@ -187,3 +187,27 @@ func TestWarmupOfASmallRunIsSmall(t *testing.T) {
 		time.Sleep(time.Second)
 	})
 }
+
+// On a busy machine the warm-up ended before Felix's log was full, which could triple the allocated bytes of a trial.
+func TestWarmupFillsTheLogs(t *testing.T) {
+	for name, tt := range map[string]struct {
+		c           workload.Case
+		total, want int64
+	}{
+		"a closed loop":    {workload.Case{}, 1000, 1024},
+		"two streams":      {workload.Case{Streams: 2}, 0, 2048},
+		"too many streams": {workload.Case{Streams: 100}, 0, 500},
+		"a tiny run":       {workload.Case{}, 100, 100},
+		"a fixed rate":     {workload.Case{Rate: 100}, 0, 500},
+	} {
+		c, err := tt.c.Resolve()
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := publishers{plan: &plan.Plan{Traits: plan.Traits{LogCapacity: 1024}}}
+		s.plan.Case, s.plan.Sizes.Total = c, tt.total
+		if got := s.newAutoWarmup().minMessages; got != tt.want {
+			t.Errorf("%s: at least %d messages, want %d", name, got, tt.want)
+		}
+	}
+}

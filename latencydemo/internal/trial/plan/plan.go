@@ -95,6 +95,8 @@ type Traits struct {
 	RefusesLate bool
 	// Stores says that a message which has not arrived may still be in the server. The target is then a target.Store.
 	Stores bool
+	// LogCapacity is for how many messages of a stream a new server allocates, before it reuses their memory; 0 if unknown.
+	LogCapacity int
 }
 
 // Description is what a record says about the system under test. It holds assumptions until the trial has started the

@@ -43,7 +43,11 @@ func New(p *plan.Plan) (sut.Target, error) {
 }
 
 func (t Target) SystemTraits() plan.Traits {
-	return plan.Traits{QUIC: true, Checkpoints: true, Stages: true, Wakeups: true, OwnServer: t.External == nil}
+	traits := plan.Traits{QUIC: true, Checkpoints: true, Stages: true, Wakeups: true}
+	if t.External == nil {
+		traits.OwnServer, traits.LogCapacity = true, t.Broker.LogCapacity
+	}
+	return traits
 }
 
 // Describe leaves the settings of a broker that is already running unknown, until Start has read its admin page.

@@ -36,12 +36,20 @@ func (m *Matched) steadyCounts() (counts []runrecord.Metric) {
 		counts = append(counts, runrecord.WireBytesPerDelivery)
 	}
 	if oneAtATime && hasFreshServer(m.Base) && hasFreshServer(m.Head) && m.equallyLong() {
-		counts = append(counts, runrecord.PeakRSSBytes)
+		counts = append(counts, m.peakMemory())
 		if runrecord.AllocBytesPerDelivery.Info().Meaningful(c) && beganWithFullLogs(m.Base) && beganWithFullLogs(m.Head) {
 			counts = append(counts, runrecord.AllocBytesPerDelivery, runrecord.AllocsPerDelivery)
 		}
 	}
 	return counts
+}
+
+// peakMemory returns the steadiest metric of the server's memory that both sides have.
+func (m *Matched) peakMemory() runrecord.Metric {
+	if data := runrecord.PeakDataBytes; min(len(m.Base.Values(data)), len(m.Head.Values(data))) >= fewestTrials {
+		return data
+	}
+	return runrecord.PeakRSSBytes
 }
 
 // hasFreshServer reports whether each trial has started a server process of its own. The memory of any other depends on its past.
@@ -63,7 +71,7 @@ func (m *Matched) equallyLong() bool {
 }
 
 // beganWithFullLogs reports whether the warm-up of each trial has filled Felix's logs. Until then the broker allocates for every
-// message, so a warm-up that a busy machine has cut short can triple the allocated bytes.
+// message, so a shorter warm-up can triple the allocated bytes.
 func beganWithFullLogs(c *bycase.MeasuredCase) bool {
 	capacity, err := strconv.ParseFloat(c.Config["broker.log_capacity"], 64)
 	needed := int64(capacity) * int64(c.Case.AllStreams())
@@ -72,14 +80,19 @@ func beganWithFullLogs(c *bycase.MeasuredCase) bool {
 
 // assumedLuck returns the least deviation between equal sessions in the metric of the row.
 func (r *Row) assumedLuck() float64 {
-	// RSS is not the server's doing alone: it includes the pages of its program that the kernel happens to map. In testdata, all
-	// trials of one session of NATS have 3.7 MB less than those of the others.
-	const shareOfRSS, bytesOfRSS = 0.05, 1.5e6
+	const (
+		shareOfMemory = 0.05
+		bytesOfData   = 0.3e6 // a faster warm-up sends more messages, and leaves up to about 1 MB more garbage
+		bytesOfRSS    = 1.5e6 // the pages of its program that the kernel maps for a server can differ by 4 MB for a whole session
+	)
+	size := (r.Base.median + r.Head.median) / 2
 	switch {
 	case !r.Counted:
 		return leastLuck
+	case r.Metric == runrecord.PeakDataBytes:
+		return max(shareOfMemory, bytesOfData/size)
 	case r.Metric == runrecord.PeakRSSBytes:
-		return max(shareOfRSS, bytesOfRSS/mean([]float64{r.Base.median, r.Head.median}))
+		return max(shareOfMemory, bytesOfRSS/size)
 	}
 	return leastLuckOfCount
 }

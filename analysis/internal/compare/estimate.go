@@ -97,10 +97,3 @@ func (e estimate) interval(risk float64) stat.Interval {
 }
 
 func square(x float64) float64 { return x * x }
-
-func mean(xs []float64) (m float64) {
-	for _, x := range xs {
-		m += x / float64(len(xs))
-	}
-	return m
-}

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"felix/internal/machine/procfs"
+	"felix/internal/small/optional"
 )
 
 // KeeperName is the name of a process that runs a server's command and adopts its orphans. All that descends from a keeper
@@ -29,6 +30,7 @@ type Family struct {
 
 	peak      int64         // of the resident memory, in bytes
 	peakBound int64         // the sum of the members' own peaks when peak was last read in full
+	ofFiles   int64         // the resident pages of files at that time, in bytes
 	oldPeaks  map[int]int64 // the members' own peaks at ResetPeak, by their ids
 	lostCPU   bool          // a member has ended, and no other has taken over its CPU time
 	lostPeak  bool          // a member's memory could not be seen
@@ -251,7 +253,7 @@ func (f *Family) Usage() (Usage, error) {
 	u := Usage{UserNs: new(user * int64(procfs.CPUTick)), SystemNs: new(system * int64(procfs.CPUTick))}
 	f.addSwitches(&u)
 	if f.readMemory(f.statuses()); !f.lostPeak && f.peak > 0 {
-		u.MaxRSSBytes = new(f.peak)
+		u.MaxRSSBytes, u.FileRSSBytes = new(f.peak), optional.NonZero(f.ofFiles)
 	}
 	return u, nil
 }

@@ -50,6 +50,7 @@ func (f *Family) readMemory(members []status) (resident int64) {
 	for _, s := range members {
 		resident += bytesOf(s.text, "VmRSS")
 		beyond += s.peak - bytesOf(s.text, "VmRSS")
+		mostOfFiles = max(mostOfFiles, bytesOf(s.text, "RssFile"))
 	}
 	f.peakBound = resident + beyond
 	if len(members) > 1 {
@@ -66,13 +67,12 @@ func (f *Family) readMemory(members []status) (resident int64) {
 			}
 			anonymous += bytesOf(shares, "Pss_Anon") + bytesOf(shares, "Pss_Shmem")
 			sharesOfFiles += bytesOf(shares, "Pss_File")
-			mostOfFiles = max(mostOfFiles, bytesOf(s.text, "RssFile"))
 		}
 		f.lostPeak = f.lostPeak || maybeTwice-mostShared > minorMemory
 		// The shares of files are too small if other programs use the same libraries, and one member may not have all files.
 		resident = anonymous + max(sharesOfFiles, mostOfFiles)
 	}
-	f.peak = max(f.peak, resident+beyond)
+	f.peak, f.ofFiles = max(f.peak, resident+beyond), max(sharesOfFiles, mostOfFiles)
 	return resident
 }
 

@@ -17,6 +17,7 @@ type Usage struct {
 	VoluntarySwitches   *int64 `json:"voluntary_switches"`   // context switches because a thread blocked
 	InvoluntarySwitches *int64 `json:"involuntary_switches"` // context switches because a thread was preempted
 	MaxRSSBytes         *int64 `json:"max_rss_bytes"`        // peak resident memory since the start, even after Sub
+	FileRSSBytes        *int64 `json:"file_rss_bytes"`       // resident pages of files at the latest reading
 
 	GCCycles   int64  `json:"gc_cycles"`
 	GCPauseNs  int64  `json:"gc_pause_ns"` // all stop-the-world pauses of the garbage collector
@@ -85,7 +86,7 @@ func (u *Usage) readRuntimeMetrics() {
 	}
 }
 
-// Sub returns the usage between the earlier reading, before, and u. MaxRSSBytes is copied from u.
+// Sub returns the usage between the earlier reading, before, and u. Resident memory is copied from u.
 func (u Usage) Sub(before Usage) Usage {
 	d := u
 	d.UserNs = subSigned(u.UserNs, before.UserNs)

@@ -2,5 +2,5 @@ package host
 
 import "golang.org/x/sys/unix"
 
-// peakRSS returns the peak resident memory in bytes. Unlike Linux, darwin already reports ru_maxrss in bytes.
-func peakRSS(r unix.Rusage) int64 { return r.Maxrss }
+// readResident sets the peak resident memory. Unlike Linux, darwin already reports ru_maxrss in bytes.
+func (u *Usage) readResident(r unix.Rusage) { u.MaxRSSBytes = new(r.Maxrss) }

@@ -1,18 +1,18 @@
 package host
 
 import (
+	"cmp"
 	"os"
 
 	"golang.org/x/sys/unix"
 
-	"felix/internal/machine/procfs"
+	"felix/internal/small/optional"
 )
 
-// peakRSS returns the peak resident memory of this process in bytes. It prefers VmHWM in /proc/self/status to ru_maxrss,
+// readResident sets the resident memory of this process. It prefers VmHWM in /proc/self/status to ru_maxrss,
 // which survives exec: the child of a large process would start with its parent's peak.
-func peakRSS(r unix.Rusage) int64 {
-	if peak := procfs.PeakMemory(os.DirFS("/"), "proc/self"); peak != nil {
-		return *peak
-	}
-	return int64(r.Maxrss) << 10 // Linux reports ru_maxrss in KiB
+func (u *Usage) readResident(r unix.Rusage) {
+	status, _ := os.ReadFile("/proc/self/status")                              // empty after an error
+	u.MaxRSSBytes = new(cmp.Or(bytesOf(status, "VmHWM"), int64(r.Maxrss)<<10)) // Linux reports ru_maxrss in KiB
+	u.FileRSSBytes = optional.NonZero(bytesOf(status, "RssFile"))
 }

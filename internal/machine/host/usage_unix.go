@@ -15,7 +15,7 @@ func (u *Usage) readRusage() {
 	}
 	u.UserNs, u.SystemNs = new(r.Utime.Nano()), new(r.Stime.Nano())
 	u.VoluntarySwitches, u.InvoluntarySwitches = new(int64(r.Nvcsw)), new(int64(r.Nivcsw))
-	u.MaxRSSBytes = new(peakRSS(r))
+	u.readResident(r)
 }
 
 // FamilyCPUNs returns the CPU time, in nanoseconds, of this process and of all its descendants that have exited and been

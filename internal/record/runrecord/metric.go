@@ -27,6 +27,7 @@ const (
 
 	ServerCPUPerMessage   Metric = "server_cpu_ns_per_msg"    // of the server alone, for each published message
 	PeakRSSBytes          Metric = "peak_rss_bytes"           // of the server
+	PeakDataBytes         Metric = "peak_data_bytes"          // PeakRSSBytes without the pages of files
 	AllocBytesPerDelivery Metric = "alloc_bytes_per_delivery" // by the Felix broker
 	AllocsPerDelivery     Metric = "allocs_per_delivery"      // objects, by the Felix broker
 	WireBytesPerDelivery  Metric = "wire_bytes_per_delivery"  // see Rates.WireBytesSent
@@ -174,6 +175,14 @@ var MetricInfos = slices.Concat([]MetricInfo{
 		Value:      func(r *Record) float64 { return wireBytes(r) / deliveries(r) },
 		Meaningful: func(*Case) bool { return false }, OnlyShown: true,
 		Export: MetricExport{BenchUnit: "wire-B/delivery", Name: "traffic", Unit: "B/delivery", Divisor: 1},
+	},
+	{
+		Metric: PeakDataBytes, Kind: MemoryMetric, Label: "data-RSS", PlainName: "peak RSS without files", Unit: "B",
+		Value: func(r *Record) float64 {
+			return optional.OrNaN(r.Server().MaxRSSBytes) - optional.OrNaN(r.Server().FileRSSBytes)
+		},
+		Meaningful: func(*Case) bool { return false }, OnlyShown: true,
+		Export: MetricExport{BenchUnit: "peak-data-bytes", Name: "peak RSS without files", Unit: "MB", Divisor: 1e6},
 	},
 })
 

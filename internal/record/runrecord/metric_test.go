@@ -33,6 +33,7 @@ func measured() *runrecord.Record {
 		ServerBytesBefore: to(int64(400)), ServerBytesAfter: to(int64(10_000)),
 	}
 	r.Processes[1].Allocs, r.Rates.WireBytesSent = to(int64(3e6)), to(int64(8400e6))
+	r.Processes[1].FileRSSBytes = to(int64(20e6))
 	r.Latency.AckRTT = &runrecord.Distribution{P50Ns: to(int64(40))}
 	r.Rates.PublishedBytesPerSec, r.Rates.PublishedMsgsPerSec = to(40e6), to(10e3)
 	r.Processes = append(r.Processes, runrecord.Process{Name: "subscriber", UserNs: to(int64(0)), SystemNs: to(int64(0))})
@@ -50,7 +51,7 @@ func TestMetricValues(t *testing.T) {
 		runrecord.DrainBytesPerSec: 5e6, runrecord.CatchUp: 4e9, runrecord.PublishP99Before: 1, runrecord.PublishP99Fill: 2, runrecord.PublishP99Drain: 3,
 		runrecord.ConnectP50: 11, runrecord.ConnectP99: 12, runrecord.ChurnP50: 13, runrecord.ServerCPUPerConn: 1e6, runrecord.ServerBytesPerConn: 100,
 		runrecord.DeliveryStop: 7e9, runrecord.PublishStop: 6e9, runrecord.AckP50: 40, runrecord.FirstMessage: 8e6,
-		runrecord.AllocsPerDelivery: 3, runrecord.WireBytesPerDelivery: 8400,
+		runrecord.AllocsPerDelivery: 3, runrecord.WireBytesPerDelivery: 8400, runrecord.PeakDataBytes: 10e6,
 		"switches_per_delivery": 10, runrecord.PublishedBytesPerSec: 40e6, runrecord.PublishedMsgsPerSec: 10e3,
 	}
 	for _, m := range runrecord.Metrics() {

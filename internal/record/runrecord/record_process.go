@@ -28,6 +28,9 @@ type Process struct {
 	// PeakOfTrial says that MaxRSSBytes covers only the measurement and the drain, because the server was running before the
 	// trial. Otherwise it covers the life of the process.
 	PeakOfTrial bool `json:"peak_of_trial,omitempty"`
+	// FileRSSBytes is the resident memory that holds pages of files, such as the program, at the end of the trial. It depends on the
+	// kernel's page cache as much as on the process. Absent if unknown.
+	FileRSSBytes *int64 `json:"file_rss_bytes,omitempty"`
 
 	// From the Go runtime.
 	GCCycles          *int64 `json:"gc_cycles"`            // garbage collections

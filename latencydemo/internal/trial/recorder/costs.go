@@ -53,6 +53,7 @@ func processRecord(p role.ProcessResult) runrecord.Process {
 		VoluntarySwitches:   usage.VoluntarySwitches,
 		InvoluntarySwitches: usage.InvoluntarySwitches,
 		MaxRSSBytes:         usage.MaxRSSBytes,
+		FileRSSBytes:        usage.FileRSSBytes,
 		PeakOfTrial:         p.PeakOfTrial,
 	}
 	if p.FromOutside { // not a process of this program, so its Go runtime statistics are unknown

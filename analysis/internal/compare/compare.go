@@ -75,6 +75,7 @@ func Sessions(base, head Side) (*Comparison, error) {
 	for _, m := range matched {
 		c.Rows = append(c.Rows, m.compareUnpaired(effects)...)
 	}
+	c.noteNeighbour()
 	if ofTwoSystems(base, head) {
 		c.noteConfounders(matched, SystemFactor)
 	}
@@ -124,6 +125,7 @@ func (r *Row) estimateUnpaired(machine speed.Share) {
 	}
 	r.estimate = estimateOfSessions(base, head, r.assumedLuck())
 	r.estimate.machine, r.Ratio, r.HasEnoughTrials = machine, r.estimate.ratio(), trials >= fewestTrials
+	r.allowForNeighbour()
 	if trials > 1 {
 		r.Interval = r.estimate.interval(1 - stat.Confidence)
 	}

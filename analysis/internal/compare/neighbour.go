@@ -1,0 +1,40 @@
+package compare
+
+import (
+	"math"
+
+	"felix/internal/judge/bycase"
+	"felix/internal/machine/noise"
+)
+
+// allowForNeighbour lets the machine explain all of a change in a time or a rate, if that goes against the side which had a busy
+// neighbour. The speed check does not see the waits for a CPU, and they can make a p99 ten times as high.
+func (r *Row) allowForNeighbour() {
+	if e := &r.estimate; r.neighbourExplains() {
+		e.machine.Least, e.machine.Most = min(e.machine.Least, e.centre), max(e.machine.Most, e.centre)
+	}
+}
+
+func (r *Row) neighbourExplains() bool {
+	const leastExcess = 1.0 / 3 // fewer such trials only add to the scatter
+	excess := contaminatedShare(r.Head.MeasuredCase) - contaminatedShare(r.Base.MeasuredCase)
+	headIsWorse := (r.Ratio > 1) != r.Metric.HigherIsBetter()
+	return !r.Counted && math.Abs(excess) > leastExcess && headIsWorse == (excess > 0)
+}
+
+// contaminatedShare returns the share of the trials in which other programs took much of the machine.
+func contaminatedShare(c *bycase.MeasuredCase) (share float64) {
+	for i := range c.Trials {
+		if t := &c.Trials[i]; t.Used() && t.Noise == string(noise.Contaminated) {
+			share += 1 / float64(c.N)
+		}
+	}
+	return share
+}
+
+// noteNeighbour adds to the differences of two sessions that one of them had a busy neighbour.
+func (c *Comparison) noteNeighbour() {
+	if c.countRows(func(r *Row) bool { return r.judged() && r.neighbourExplains() }) > 0 {
+		c.Differences = append(c.Differences, "other programs kept the machine busier in one session: that can explain its worse times and rates")
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/analysis/internal/compare"
+	"felix/internal/judge/contrast"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -67,10 +68,10 @@ func TestWhichCountsAreJudged(t *testing.T) {
 	}
 }
 
-// recordedCounts returns the real sessions of a system, after a change to the counts of each trial.
-func recordedCounts(t *testing.T, system string, change func(*counts)) map[int]compare.Side {
+// recordedCounts returns the real sessions in a file, after a change to the counts of each trial.
+func recordedCounts(t *testing.T, file string, change func(*counts)) map[int]compare.Side {
 	t.Helper()
-	text, err := os.ReadFile("testdata/" + system + "-counts.txt")
+	text, err := os.ReadFile("testdata/" + file + ".txt")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,15 +83,25 @@ func recordedCounts(t *testing.T, system string, change func(*counts)) map[int]c
 		var session, fanout int
 		var p50 float64
 		var c counts
-		if _, err := fmt.Sscan(line, &session, &fanout, &p50, &c.warmup, &c.deliveries, &c.rss, &c.allocated, &c.allocs, &c.wire); err != nil {
+		var ofFiles, speed, p99, ack int64
+		var noise runrecord.Noise
+		const ifAbsent = " 0 0 0 0 unknown"
+		if _, err := fmt.Sscan(line+ifAbsent, &session, &fanout, &p50, &c.warmup, &c.deliveries, &c.rss, &c.allocated, &c.allocs, &c.wire,
+			&ofFiles, &speed, &p99, &ack, &noise.Grade); err != nil {
 			t.Fatal(err)
 		}
 		change(&c)
-		trials[session] = append(trials[session], casetest.Latency(workload.Case{Payload: 256, Fanout: fanout}, p50/1000, c.set))
+		r := casetest.Latency(workload.Case{Payload: 256, Fanout: fanout}, p50/1000, c.set)
+		if r.Server().FileRSSBytes = optional.NonZero(ofFiles); speed > 0 {
+			casetest.AtSpeed(1)(r)
+			r.Speed.PerSec, r.Host.Noise, r.Latency.EndToEnd.P99Ns = speed, &noise, &p99
+			r.Latency.AckRTT = casetest.Latency(workload.Case{}, float64(ack)/1000).Latency.EndToEnd
+		}
+		trials[session] = append(trials[session], r)
 	}
 	sessions := map[int]compare.Side{}
 	for number, records := range trials {
-		sessions[number] = side(system, records)
+		sessions[number] = side(file, records)
 	}
 	return sessions
 }
@@ -119,8 +130,8 @@ func TestCountsOfRealSessions(t *testing.T) {
 		{"nats", "twice the RSS", func(c *counts) { c.rss *= 2 }, 0.9, 1},
 	} {
 		var found, all float64
-		heads := recordedCounts(t, tt.system, tt.change)
-		for i, base := range recordedCounts(t, tt.system, func(*counts) {}) {
+		heads := recordedCounts(t, tt.system+"-counts", tt.change)
+		for i, base := range recordedCounts(t, tt.system+"-counts", func(*counts) {}) {
 			for k, head := range heads {
 				if i == k {
 					continue
@@ -134,6 +145,39 @@ func TestCountsOfRealSessions(t *testing.T) {
 		t.Logf("%s, %s: a count differs in %v of %v comparisons", tt.system, tt.name, found, all)
 		if all == 0 || found < tt.least*all || found > tt.most*all {
 			t.Errorf("%s, %s: want a share of %v to %v", tt.system, tt.name, tt.least, tt.most)
+		}
+	}
+}
+
+func isWorseIn(c *compare.Comparison, m runrecord.Metric) bool {
+	return slices.ContainsFunc(c.Pools, func(p compare.Pool) bool { return p.Metric == m && p.Change.Direction() == contrast.Worse }) ||
+		slices.ContainsFunc(c.Rows, func(r compare.Row) bool { return r.Metric == m && r.Finding == contrast.Worse })
+}
+
+func TestPlantedCostsOfRealSessions(t *testing.T) {
+	for system, metric := range map[string]runrecord.Metric{"felix": runrecord.AllocBytesPerDelivery, "nats": runrecord.PeakDataBytes} {
+		equal, planted := recordedCounts(t, system+"-equal", func(*counts) {}), recordedCounts(t, system+"-planted", func(*counts) {})
+		var found, different, alike int
+		for i, base := range equal {
+			for k, head := range planted {
+				if isWorseIn(compared(t, base, head), metric) {
+					found++
+				}
+				if i >= k {
+					continue
+				}
+				for _, c := range []*compare.Comparison{compared(t, base, equal[k]), compared(t, planted[i], head)} {
+					if alike++; beginsWithDifference(c) {
+						different++
+						t.Logf("sessions %d and %d: %s", i, k, c.Conclusion())
+					}
+				}
+			}
+		}
+		unlike := len(equal) * len(planted)
+		t.Logf("%s: %d of %d comparisons find the plant, and %d of %d equal ones differ", system, found, unlike, different, alike)
+		if alike == 0 || 10*found < 9*unlike || 20*different > alike {
+			t.Errorf("%s: want at least 90 %%, and at most 5 %%", system)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func TestCISteps(t *testing.T) {
 		{"lint format lint", "", "linter lint format", 0},
 		{"quick", " mod tidy -diff", "format tidy", 1},
 		{"test fuzz", "11 test ./...", "tools servers test", 1},
-		{"race", "11 test -race -short -gcflags=all=-dwarf=false -toolexec=env GOGC=400 -run ^TestContract$ ./latencydemo/systems",
+		{"race", "11 test -short -race -gcflags=all=-dwarf=false -toolexec=env GOGC=400 -run ^TestContract$ ./latencydemo/systems",
 			"tools servers race", 1},
 		{"lint tset", "", "", 2},
 	} {

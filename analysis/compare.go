@@ -23,6 +23,7 @@ per cent with its interval, the clearest differences first. BASE and HEAD are se
 table --help), or commits that a session measured. SESSION@STATE chooses one of several builds or
 arms of a session: by the beginning of its tree, commit or binary, or by the arm's name.
 Sessions of two different systems are compared in the workloads that both have run.
+Sessions of matrix ab are compared by their ratios to a common base, also between machines.
 
 analysis compare [SESSION] --by FACTOR compares the levels of a factor within one session, by
 default the latest. FACTOR is a flag that describes the case, such as payload, or broker.KEY,
@@ -99,15 +100,12 @@ func (o *compareOptions) compareSessions(names []string, say load.Say) (*compare
 	if o.baseLevel != "" {
 		return nil, cli.Usagef(input.CompareHint, "--against needs --by")
 	}
-	var sides []compare.Side
-	for _, name := range names {
-		side, err := input.ReadSingleStateSide(o.resultsDir, name, say)
-		if err != nil {
-			return nil, err
-		}
-		sides = append(sides, side)
+	sides, err := input.ReadComparedSides(o.resultsDir, names, say)
+	if err != nil {
+		return nil, err
 	}
 	base := sides[0]
+	base.Links = input.Links(o.resultsDir)
 	report := &compare.Report{}
 	for _, head := range sides[1:] {
 		if holdSameTrials(base, head) {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"felix/analysis/internal/beside"
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/export"
 	"felix/analysis/internal/flat"
@@ -14,11 +15,13 @@ import (
 	"felix/analysis/internal/load"
 	"felix/internal/cli"
 	"felix/internal/judge/bycase"
+	"felix/internal/record/store"
 	"felix/internal/small/phrase"
 )
 
 const exportHelp = `analysis export writes the results for other tools. It exports only valid trials. analysis table
-shows what else limits their use.`
+shows what else limits their use. --tracker and --bencher give a session of matrix ab as the ratios
+of head to base.`
 
 // exportPaths holds the destinations of "analysis export", one per output format. An empty path
 // disables its format.
@@ -106,7 +109,17 @@ func (paths *exportPaths) readSet(src input.Source, say load.Say) (*export.Set, 
 	if err != nil {
 		return nil, err
 	}
+	// The trials of a common base fall into one cell of grouper, so the pairs of each session need a grouper of their own.
+	ofSession := map[*store.Session]*bycase.Grouper{}
+	for _, s := range sessions {
+		if input.BesideBase(s) != nil {
+			ofSession[s] = bycase.NewGrouper()
+		}
+	}
 	err = input.ReadSessions(sessions, func(r *load.Record) error {
+		if own := ofSession[r.Session]; own != nil {
+			own.Add(r.Record)
+		}
 		grouper.Add(r.Record)
 		keepHistogram := paths.hlog != "" && r.Valid
 		set.Runs[r.RunID] = export.RunOf(r.Record, keepHistogram)
@@ -119,6 +132,16 @@ func (paths *exportPaths) readSet(src input.Source, say load.Say) (*export.Set, 
 	input.SortCells(set.Cells, sessions)
 	input.SayTrialCounts(set.Cells, say)
 	set.Names = input.GridNames(sessions)
+	set.OnlyRatios = true
+	for _, s := range sessions {
+		x := input.BesideBase(s)
+		set.OnlyRatios = set.OnlyRatios && x != nil && input.IsForHistory(x)
+		if x != nil {
+			cells := compare.MergeCrashedTrials(ofSession[s].Cases())
+			input.SortCells(cells, []*store.Session{s})
+			set.Beside = append(set.Beside, beside.Cases(s, x, cells)...)
+		}
+	}
 	return set, nil
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"maps"
@@ -20,8 +21,11 @@ import (
 	"felix/analysis/internal/view"
 	"felix/internal/cli"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/gate"
+	"felix/internal/judge/stat"
 	"felix/internal/record/store"
 	"felix/internal/small/git"
+	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/internal/small/quantity"
 )
@@ -30,7 +34,8 @@ const historyHint = "run analysis history [SESSION…] [--grid NAME] [--last N]"
 
 const historyHelp = `analysis history [SESSION…] follows the medians and the memory of every case from session to
 session, in the order of the commits, and finds steps and slopes of at least 5 %. It needs ten
-sessions. By default it reads all that measured a grid.
+sessions. By default it reads all that measured a grid. Of sessions of matrix ab it follows the
+ratio to their common base, also from machine to machine.
 
 Exit codes with --fail-on: 0 no regression found; 1 a metric has become that much worse, and still
 is, or the last session has several new faults, or loses, refuses or doubles more messages; 3 a
@@ -129,6 +134,9 @@ func (o *historyOptions) selectSessions(names []string, say load.Say) ([]*store.
 			return nil, err
 		}
 	}
+	if len(names) == 0 {
+		sessions = withoutStrayGates(sessions, say)
+	}
 	history.Sort(sessions, git.Runner{Timeout: git.QueryTimeout})
 	if o.lastN > 0 && len(sessions) > o.lastN {
 		say("left out the oldest %s", phrase.Count(len(sessions)-o.lastN, "session"))
@@ -140,8 +148,7 @@ func (o *historyOptions) selectSessions(names []string, say load.Say) ([]*store.
 	return sessions, nil
 }
 
-// allGridSessions returns all sessions that measured a grid. Other kinds are of little use for a history:
-// single runs are too few to show a trend, and A/B sessions compare builds on a single day.
+// allGridSessions returns all sessions that measured a grid, alone or beside a base. Single runs are too few to show a trend.
 func allGridSessions(resultsDir string, say load.Say) ([]*store.Session, error) {
 	all, err := load.Select(resultsDir, load.All, say)
 	if errors.Is(err, store.ErrNoSession) {
@@ -152,8 +159,10 @@ func allGridSessions(resultsDir string, say load.Say) ([]*store.Session, error) 
 	}
 	var sessions []*store.Session
 	for _, s := range all {
-		if s.Kind == store.SessionKindGrid {
+		if x := input.BesideBase(s); s.Kind == store.SessionKindGrid || x != nil && input.MeasuresCommit(x) {
 			sessions = append(sessions, s)
+		} else if _, err := gate.ReadExperiment(s.Dir); s.Kind == store.SessionKindAB && err != nil {
+			say("left out: %v", err)
 		}
 	}
 	if others := len(all) - len(sessions); others > 0 {
@@ -162,8 +171,29 @@ func allGridSessions(resultsDir string, say load.Say) ([]*store.Session, error) 
 	return sessions, nil
 }
 
-// namedSessions resolves session names and drops duplicates. It rejects A/B sessions and names of the
-// form SESSION@STATE.
+// withoutStrayGates drops the sessions of the gate that lie among those of a history, unless enough of them have one base.
+// Each would be a series that is too short to judge.
+func withoutStrayGates(sessions []*store.Session, say load.Say) []*store.Session {
+	baseOf, gates := map[*store.Session]string{}, map[string]int{}
+	for _, s := range sessions {
+		if x := input.BesideBase(s); x != nil && !input.IsForHistory(x) {
+			base := &x.Arms[0].Build
+			baseOf[s] = optional.OrZero(cmp.Or(base.Commit, base.BinarySHA256))
+			gates[baseOf[s]]++
+		}
+	}
+	kept := slices.DeleteFunc(slices.Clone(sessions), func(s *store.Session) bool {
+		base, isGate := baseOf[s]
+		return isGate && gates[base] < stat.MinSeries && len(baseOf) < len(sessions)
+	})
+	if n := len(sessions) - len(kept); n > 0 {
+		say("left out %s of the gate: too few have a common base", phrase.Count(n, "session"))
+	}
+	return kept
+}
+
+// namedSessions resolves session names and drops duplicates. It rejects comparisons that have no single base, and names of the
+// form SESSION@STATE, unless that is the head beside a base.
 func namedSessions(resultsDir string, names []string, say load.Say) ([]*store.Session, error) {
 	var sessions []*store.Session
 	seen := map[string]bool{} // by session id
@@ -172,15 +202,16 @@ func namedSessions(resultsDir string, names []string, say load.Say) ([]*store.Se
 		if err != nil {
 			return nil, err
 		}
-		if found.State != "" { // the name selects only one of the session's builds
+		x := input.BesideBase(found.Session)
+		if isHead := x != nil && found.State == x.Arms[1].Name; found.State != "" && !isHead { // the name selects only one of the session's builds
 			return nil, cli.Usagef(historyHint, "%s: want a whole session, without @STATE", name)
 		}
 		if err := input.RequireWhole(name, found.Session); err != nil {
 			return nil, &cli.UsageError{Err: err, Hint: historyHint}
 		}
-		if found.Session.Kind == store.SessionKindAB {
+		if found.Session.Kind == store.SessionKindAB && x == nil {
 			return nil, cli.Usagef("analysis compare shows the difference between its arms",
-				"%s: an A/B session compares arms, not dates", name)
+				"%s: want a session of matrix ab with one base and one head, and its %s", name, store.ExperimentFile)
 		}
 		if id := found.Session.SessionID; !seen[id] {
 			seen[id] = true

@@ -25,6 +25,17 @@ type Trend struct {
 	Unit    Unit
 	Points  []TrendPoint
 	Changes []TrendChange
+
+	// OfRatios says that the values are ratios to a base, from pairs of trials. Unit then only tells which direction is better.
+	OfRatios bool
+}
+
+// shownUnit returns the unit in which the values are written.
+func (f *Trend) shownUnit() Unit {
+	if f.OfRatios {
+		return Count
+	}
+	return f.Unit
 }
 
 // TrendPoint is the result of one session.
@@ -59,6 +70,9 @@ func (f *Trend) frame(width vg.Length) (frame, string) {
 		height:     t.y.height(),
 		draw:       t.draw,
 	}
+	if f.OfRatios {
+		fr.sampleSize = trialsText(values, "per side and session")
+	}
 	showsTimes := f.Unit == Nanoseconds
 	fr.caveat, fr.strongCaveat = f.Shape.caveat(showsTimes)
 	return fr, ""
@@ -83,6 +97,9 @@ var (
 
 func (f *Trend) legend() []legendItem {
 	items := []legendItem{{text: "median of a session", style: trendLine, glyph: trendStyle.glyph(false)}}
+	if f.OfRatios {
+		items[0].text = "ratio to the base in a session"
+	}
 	if len(f.Changes) > 0 {
 		items = append(items,
 			legendItem{text: "level between changes", style: trendLevelLine},
@@ -97,7 +114,7 @@ func (f *Trend) describeClipped(y valueAxis) []string {
 	var descriptions []string
 	for _, p := range f.Points {
 		if p.plottable() && y.beyond(p.Median) {
-			descriptions = append(descriptions, fmt.Sprintf("%s is %s", p.Label, f.Unit.text(p.Median)))
+			descriptions = append(descriptions, fmt.Sprintf("%s is %s", p.Label, f.shownUnit().text(p.Median)))
 		}
 	}
 	return descriptions
@@ -127,7 +144,7 @@ func (t *trendPlot) draw(c draw.Canvas) {
 		"sessions, oldest first")
 	p.Y.Label.Text = t.yLabel()
 	p.X.Tick.Marker = plot.ConstantTicks(t.xTicks(p.X.Tick.Label))
-	p.Y.Tick.Marker = plot.ConstantTicks(t.y.ticks(t.Unit.tick, maxPlotLabels))
+	p.Y.Tick.Marker = plot.ConstantTicks(t.y.ticks(t.shownUnit().tick, maxPlotLabels))
 	p.Add(grid(p), onPlot(t.drawAbsent), onPlot(t.drawChanges), onPlot(t.drawLine), onPlot(t.drawPoints))
 	p.Draw(c)
 }
@@ -137,7 +154,7 @@ func (t *trendPlot) yLabel() string {
 	if t.Unit.higherIsBetter() {
 		direction = "higher is better"
 	}
-	return fmt.Sprintf("%s, %s (%s)", t.Measure, direction, t.Unit.axis("log scale"))
+	return fmt.Sprintf("%s, %s (%s)", t.Measure, direction, t.shownUnit().axis("log scale"))
 }
 
 // xAt returns the position of a session on the x axis, from 0 to 1.

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/analysis/internal/beside"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/evidence"
@@ -20,12 +21,17 @@ type Side struct {
 	Cells   []bycase.MeasuredCase
 	Names   bycase.Names
 	Gate    *Gate // set only to compare the arms of a session that has one
+
+	Beside []beside.Case        // of a session that has measured its head beside a base
+	Links  func() []beside.Case // those of all stored sessions, which may join two bases; may be nil
 }
 
 // Comparison is the result of comparing Head with Base.
 type Comparison struct {
 	Base, Head Side
 	Factor     string // the factor whose levels are compared; "" if two sessions are compared
+	// CommonBase names the server to which the figures of both sides are ratios. It is "" if they are medians.
+	CommonBase string
 	// Sides is set if two systems or targets are compared. The text then uses their names for "base" and "head".
 	Sides contrast.Sides
 
@@ -64,19 +70,31 @@ func (c *Comparison) Headline(text string) string {
 // Paired reports whether trials were compared in pairs.
 func (c *Comparison) Paired() bool { return c.Factor != "" }
 
-// Sessions compares two sessions cell by cell. It returns an error if they have no cell in common.
+// Sessions compares two sessions cell by cell, through their common base if they have one. It returns an error if
+// they have no cell in common.
 func Sessions(base, head Side) (*Comparison, error) {
+	base, head = base.OnlyHead(), head.OnlyHead()
+	c, breaks := throughBase(base, head)
+	if c != nil {
+		return c, nil
+	}
 	matched, missing := matchByCase(base, head)
 	if len(matched) == 0 {
 		return nil, noCommonCase(base, head)
 	}
-	c := &Comparison{Base: base, Head: head, Missing: missing, Differences: differences(matched)}
+	c = &Comparison{Base: base, Head: head, Missing: missing, Differences: append(breaks, differences(matched)...)}
 	effects := bycase.NewSpeedEffects(base.Cells, head.Cells)
 	for _, m := range matched {
 		c.Rows = append(c.Rows, m.compareUnpaired(effects)...)
 	}
 	c.noteNeighbour()
-	if ofTwoSystems(base, head) {
+	c.conclude(matched)
+	return c, nil
+}
+
+// conclude completes a comparison of two sessions that has its rows.
+func (c *Comparison) conclude(matched []Matched) {
+	if ofTwoSystems(c.Base, c.Head) {
 		c.noteConfounders(matched, SystemFactor)
 	}
 	c.nameSystems(matched)
@@ -85,7 +103,6 @@ func Sessions(base, head Side) (*Comparison, error) {
 	c.sortRows()
 	c.shortenNames()
 	c.weigh()
-	return c, nil
 }
 
 // compareUnpaired compares the base and head cells as independent samples. Trials of two sessions cannot

@@ -69,12 +69,14 @@ type attribute struct {
 	title       string // start of the sentence
 	consequence string // end of the sentence; "" if obvious
 	valueOf     func(*bycase.MeasuredCase) string
+	ofHost      bool
 }
 
 // attributes lists the attributes to check, most important first.
 var attributes = []attribute{
 	{
 		title:       "hosts differ",
+		ofHost:      true,
 		consequence: "ratios between hosts are only shown, not judged",
 		valueOf:     func(c *bycase.MeasuredCase) string { return cmp.Or(c.Host, "unknown") },
 	},
@@ -122,7 +124,7 @@ func (a attribute) describeChange(matched []Matched) string {
 	var changes []string // one for each match that differs
 	for _, m := range matched {
 		base, head := a.valueOf(m.Base), a.valueOf(m.Head)
-		if base != head {
+		if cancelsOut := a.ofHost && m.anyHost; base != head && !cancelsOut {
 			changes = append(changes, base+" -> "+head)
 		}
 	}

@@ -4,7 +4,8 @@
 // A trial is one run of a benchmark case, and a session is a series of trials. A cell holds the trials
 // of one case on one build and host. The package compares cell by cell, in one of two ways:
 //
-//   - Sessions compares two sessions, for example from before and after a commit.
+//   - Sessions compares two sessions, for example from before and after a commit. If each has measured its commit beside
+//     a common base, it compares their ratios to that.
 //   - Levels compares the values of one parameter within a session, such as payload=256 and
 //     payload=4096. The parameter is called a factor, and its values levels.
 //

@@ -25,6 +25,7 @@ type estimate struct {
 	luck             float64     // deviation of the luck of one session; 0 for pairs, which share theirs
 	assumedLuck      float64     // the part of luck that does not rest on the trials
 	machine          speed.Share // of centre; none in pairs
+	slack            float64     // by how much a change of machine may have moved centre, either way
 }
 
 // estimateOfSessions takes two samples, and the least luck of a session. Its error is NaN unless both have two values.
@@ -68,6 +69,7 @@ func average(cases []estimate) (e estimate) {
 		e.assumedLuck += c.assumedLuck / n
 		e.machine.Least += c.machine.Least / n
 		e.machine.Most += c.machine.Most / n
+		e.slack += c.slack / n
 		unsure += square(part) / c.freedom
 	}
 	e.freedom = freedom(e.variance, unsure)
@@ -91,7 +93,7 @@ func (e estimate) ratio() float64 { return math.Exp(e.centre) }
 func (e estimate) interval(risk float64) stat.Interval {
 	variance := e.variance + 2*square(e.luck)
 	estimated := variance - 2*square(e.assumedLuck)
-	reach := stat.StudentQuantile(1-risk/2, freedom(variance, square(estimated)/e.freedom)) * math.Sqrt(variance)
+	reach := stat.StudentQuantile(1-risk/2, freedom(variance, square(estimated)/e.freedom))*math.Sqrt(variance) + e.slack
 	down, up := math.Hypot(reach, max(0, e.machine.Most)), math.Hypot(reach, min(0, e.machine.Least))
 	return stat.Interval{Low: math.Exp(e.centre - down), High: math.Exp(e.centre + up), Coverage: 1 - risk}
 }

@@ -58,7 +58,7 @@ func (c *Comparison) unclear() *gate.Unclear {
 
 // openRows returns the rows that pairs could settle, the most suspect first. Two systems have none, but RankHint.
 func (c *Comparison) openRows() (open []*Row) {
-	if c.Paired() || c.Sides.Named() {
+	if c.Paired() || c.Sides.Named() || c.CommonBase != "" {
 		return nil
 	}
 	differs := map[string]bool{}

@@ -71,7 +71,7 @@ func (c *Comparison) TooFew() string {
 		return ""
 	}
 	needed := fmt.Sprintf("%d valid trials on each side", fewestTrials)
-	if c.Paired() {
+	if c.Paired() || c.CommonBase != "" {
 		needed = fmt.Sprintf("%d valid pairs", stat.FewestPairs)
 	}
 	text := fmt.Sprintf("%d of %d figures have too few trials to show any difference: they need %s", few, len(c.Rows), needed)
@@ -117,9 +117,10 @@ func (s Side) name() string {
 	return cmp.Or(s.Session.Label, s.Label)
 }
 
-// hasOneServer reports whether the label and the server of the session are those of the side, which is not so for an arm.
+// hasOneServer reports whether the label and the server of the session are those of the side, which is not so for an arm,
+// unless it is the head beside a base.
 func (s Side) hasOneServer() bool {
-	return s.Session != nil && s.Session.Kind != store.SessionKindAB
+	return s.Session != nil && (s.Session.Kind != store.SessionKindAB || s.isHead())
 }
 
 // source returns the description, after the label and the commit of the server.
@@ -137,6 +138,8 @@ func (s Side) source() string {
 // How returns a paragraph that explains how the trials were compared and how far to trust the method.
 func (c *Comparison) How() string {
 	switch {
+	case c.CommonBase != "":
+		return "Each side was measured in pairs with a common base, " + c.CommonBase + ", and its figures are ratios to that."
 	case c.KnowsSpeed():
 		return "Unpaired: " + c.SpeedNote() + "."
 	case !c.Paired():

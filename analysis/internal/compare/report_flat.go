@@ -142,7 +142,7 @@ func fieldsOf(c *Comparison, r *Row) flat.Row {
 		{"cell", r.Cell},
 		{"key", r.Key},
 		{"metric", string(r.Metric)},
-		{"unit", r.Metric.Unit()},
+		{"unit", r.unit()},
 		{"better", r.Metric.Better()},
 		{"finding", string(r.Finding)},
 		{"why", flat.Text(r.Why)},
@@ -164,6 +164,7 @@ func fieldsOf(c *Comparison, r *Row) flat.Row {
 		{"judged_high", flat.Number(r.Interval.High)},
 		{"at_equal_speed", false}, // no ratio is corrected, but released names stay
 		{"extrapolated", false},
+		{"common_base", flat.Text(c.CommonBase)},
 	}
 	return slices.Concat(fields, sideFields("base_", &r.Base), sideFields("head_", &r.Head), lastFields)
 }

@@ -46,6 +46,9 @@ func (r *Report) screens() []display.Screen {
 func (c *Comparison) methodRemarks() []display.Remark {
 	base, head := c.Sides.Words()
 	remarks := []display.Remark{{Label: "change", Text: "of typical trials, allowing for the luck of a session; n: valid trials of " + base + "/" + head}}
+	if c.CommonBase != "" {
+		remarks = []display.Remark{{Label: "change", Text: "of the ratio to the common base; n: pairs of " + base + "/" + head}}
+	}
 	if c.Paired() {
 		remarks = []display.Remark{
 			{Label: "measured", Text: c.Base.source()},
@@ -132,6 +135,9 @@ func (c *Comparison) warnings() []string {
 	}
 	if note := c.SpeedNote(); note != "" {
 		warnings = append(warnings, note)
+	}
+	if c.CommonBase != "" {
+		return append(warnings, "the figures are ratios to the common base "+c.CommonBase)
 	}
 	if c.KnowsSpeed() && !c.Sides.Named() {
 		return warnings

@@ -41,6 +41,7 @@ type Row struct {
 	Why     string             // why the row is not judged or has no ratio, or why a gate does not name its difference
 
 	estimate  estimate
+	ofRatios  bool                  // the figures of both sides are ratios to a common base
 	ofGate    *verdict.MetricResult // nil unless a gate has tested the figure
 	settledIn string                // the session that has the pairs of the row; see FromPairs
 }
@@ -167,7 +168,7 @@ func (r *Row) setFinding(whyNotJudged string, gate gateTests) {
 // Change returns what the row has found.
 func (r *Row) Change() contrast.Change {
 	c := contrast.Within(r.Ratio, r.Interval.Low, r.Interval.High)
-	c.Base, c.Head, c.Unit = r.Base.median, r.Head.median, r.Metric.Unit()
+	c.Base, c.Head, c.Unit = r.Base.median, r.Head.median, r.unit()
 	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Finding == contrast.Worse || r.Finding == contrast.Better
 	return c
 }
@@ -178,6 +179,8 @@ func (r *Row) WhyFor(sides contrast.Sides) string {
 	switch base, head := len(r.Base.values), len(r.Head.values); {
 	case r.Finding != NoRatio:
 		return r.Why
+	case r.ofRatios:
+		return "in one of the sessions, no pair has a value on both sides"
 	case base == 0 && head == 0:
 		return "no valid trial has a value"
 	case base == 0:

@@ -36,9 +36,14 @@ func (s *Set) Bencher() map[string]map[string]BencherMetric {
 // per second. It creates other measures as they arrive, so their slugs name the unit.
 func (col column) bencherMeasure() string {
 	slug := strings.ReplaceAll(string(col.metric), "_", "-")
+	if col.isRatio {
+		slug = strings.TrimSuffix(slug, "-ns") + "-ratio"
+	}
 	switch {
 	case col.kind == workload.KindQueueingDelay:
 		return "queueing-" + slug
+	case col.isRatio:
+		return slug
 	case col.metric == runrecord.P50:
 		return "latency"
 	case col.metric == runrecord.DeliveredMsgsPerSec || col.metric == runrecord.PublishedMsgsPerSec:

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/analysis/internal/beside"
 	"felix/internal/judge/bycase"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -26,6 +27,10 @@ type Set struct {
 	Cells []bycase.MeasuredCase
 	Names map[string]string // display names, keyed by Cell.Key; the key itself is the fallback
 	Runs  map[string]Run    // keyed by Trial.RunID
+
+	// Beside gives trackers the ratios to a base. With OnlyRatios they get no medians, which would follow the machine.
+	Beside     []beside.Case
+	OnlyRatios bool
 }
 
 // Run holds the per-trial data that the exporters need and bycase.Trial lacks.
@@ -55,6 +60,7 @@ type column struct {
 	metric runrecord.Metric
 	kind   workload.LatencyKind // latency and queueing delay get separate columns; "" for other metrics
 	runrecord.MetricExport
+	isRatio bool // to a base
 }
 
 // columns lists everything that can be exported, in output order: queueing delays come last.

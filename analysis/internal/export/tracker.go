@@ -1,12 +1,15 @@
 package export
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strings"
 
+	"felix/analysis/internal/beside"
 	"felix/internal/judge/bycase"
 	"felix/internal/plan/workload"
+	"felix/internal/record/store"
 	"felix/internal/small/optional"
 )
 
@@ -37,14 +40,43 @@ func (s *Set) Tracker() (bigger, smaller []TrackerEntry) {
 // eachFigure visits each exported metric of each cell, if a valid trial has it. A tracker judges what it gets, so an
 // obscured figure is left out.
 func (s *Set) eachFigure(visit func(c *bycase.MeasuredCase, name string, col column, figure bycase.Figure)) {
+	visitSound := func(c *bycase.MeasuredCase, name string, col column, figure bycase.Figure) {
+		if figure.N > 0 && optional.Finite(figure.Median) && !figure.Obscured {
+			visit(c, name, col, figure)
+		}
+	}
+	for i, name := range s.ratioNames() {
+		c := &s.Beside[i]
+		for _, col := range s.columnsOf(c.Head.MeasuredCase) {
+			col.isRatio, col.Unit, col.Divisor = true, beside.Unit, 1
+			visitSound(c.Head.MeasuredCase, name, col, c.Figure(col.metric))
+		}
+	}
+	if s.OnlyRatios {
+		return
+	}
 	for i, name := range s.uniqueNames() {
 		c := &s.Cells[i]
 		for _, col := range s.columnsOf(c) {
-			if figure := c.Figure(col.metric); figure.N > 0 && optional.Finite(figure.Median) && !figure.Obscured {
-				visit(c, name, col, figure)
-			}
+			visitSound(c, name, col, c.Figure(col.metric))
 		}
 	}
+}
+
+// ratioNames returns a name for each case of s.Beside. It has the base in it, so that a tracker begins a new line when the base
+// moves on, and does not show a step.
+func (s *Set) ratioNames() []string {
+	names, uses := make([]string, len(s.Beside)), map[string]int{}
+	for i, c := range s.Beside {
+		names[i] = c.Head.Qualify(cmp.Or(s.Names[c.Head.Key], c.Head.Key)) + " base=" + oneWord(c.Base.Server.String(), "/")
+		uses[names[i]]++
+	}
+	for i, c := range s.Beside {
+		if uses[names[i]] > 1 {
+			names[i] += " session=" + store.ShortID(c.Session.SessionID)
+		}
+	}
+	return names
 }
 
 // trackerEntryOf returns the entry for one metric of a cell.
@@ -67,6 +99,9 @@ func trackerEntryOf(c *bycase.MeasuredCase, cellName string, col column, figure 
 // the host, on separate lines.
 func trackerExtra(c *bycase.MeasuredCase, col column, trials int) string {
 	lines := []string{fmt.Sprintf("n=%d", trials)}
+	if col.isRatio {
+		lines[0] += " pairs"
+	}
 	if !c.Publishable {
 		lines = append(lines, "not publishable: "+bycase.JoinMarks(c.Marks, " "))
 	}

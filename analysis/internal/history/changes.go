@@ -29,21 +29,18 @@ func (r *Report) findChanges() {
 	}
 	for i := range r.Series {
 		s := &r.Series[i]
-		search := func(logOf func(*Point) float64) []stat.Change {
-			logs := make([]float64, len(s.Points)) // so that halving and doubling are equal steps
-			for k := range s.Points {
-				logs[k] = logOf(&s.Points[k])
-			}
-			moves := stat.Changes(logs, r.Level/float64(max(1, searched)))
-			for k := range moves {
-				moves[k].P = min(1, moves[k].P*float64(searched))
-			}
-			return moves
+		search := s.searchMedians
+		if s.lineage != nil {
+			search = s.searchRatios
 		}
-		moves := slices.DeleteFunc(search((*Point).logValue), s.mayBeMachine)
-		if s.Changes = s.large(moves, math.Log1p(r.least())); len(s.Changes) == 0 && s.knowsSpeed() {
-			s.explained = s.large(search((*Point).measuredLog), math.Log1p(r.least()))
+		moves, ofMachine := search(r.Level / float64(max(1, searched)))
+		for k := range moves {
+			moves[k].P = min(1, moves[k].P*float64(searched))
 		}
+		if s.Changes = s.large(moves, math.Log1p(r.least())); len(s.Changes) == 0 || s.lineage != nil {
+			s.explained = s.large(ofMachine, math.Log1p(r.least()))
+		}
+		s.hidden = r.FailOn > 0 && s.hidesBehindMachine(math.Log1p(r.FailOn))
 		if r.FailOn > 0 && !s.Ended && len(moves) > 0 {
 			s.findRegression(moves, math.Log1p(r.FailOn))
 		}
@@ -51,6 +48,14 @@ func (r *Report) findChanges() {
 			s.findJump(max(jumpFactor, 1+r.FailOn))
 		}
 	}
+}
+
+// searchMedians returns the moves at equal speed of the machine, and if that is known, those of the medians as measured.
+func (s *Series) searchMedians(level float64) (moves, asMeasured []stat.Change) {
+	if s.knowsSpeed() {
+		asMeasured = stat.Changes(s.logsBy((*Point).measuredLog), level)
+	}
+	return slices.DeleteFunc(stat.Changes(s.logsBy((*Point).logValue), level), s.mayBeMachine), asMeasured
 }
 
 // least returns the share by which a level must move to be reported.
@@ -118,6 +123,9 @@ const (
 // findJump sets s.jump if the last sessions are worse by the factor than the median of up to stat.MinSeries before them.
 func (s *Series) findJump(factor float64) {
 	logs := s.logs()
+	if s.lineage != nil { // the correction would level a jump that comes with a new machine
+		logs = slices.DeleteFunc(s.logsBy((*Point).measuredLog), math.IsNaN)
+	}
 	first := len(logs) - jumpSessions
 	if first < 1 {
 		return
@@ -197,7 +205,7 @@ func (r *Report) figures() evidence.Answer {
 
 // blind reports whether a series goes on, but cannot tell how things stand.
 func (s *Series) blind() bool {
-	return !s.Ended && (s.tooShort() || s.lacksLast() || s.doubt != "" || s.jump != "")
+	return !s.Ended && (s.tooShort() || s.lacksLast() || s.doubt != "" || s.jump != "" || s.hidden)
 }
 
 // count returns the number of series that match.

@@ -10,6 +10,7 @@ import (
 	"felix/internal/judge/verdict"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
 )
 
 // findFaults weighs what the medians leave out, as the gate does, with the last session as head and the earlier ones as base.
@@ -42,12 +43,22 @@ func (r *Report) findFaults() {
 	}
 }
 
+// trialsBySession returns the trials of the sessions on the last machine, since a slower one may drop more or fall behind. If that
+// machine is new to a series of ratios, the base of its session stands in for the earlier ones.
 func (s *Series) trialsBySession() (sessions []evidence.Trials) {
-	for i, p := range s.Points {
-		if i == 0 || p.Session != s.Points[i-1].Session {
-			sessions = append(sessions, nil)
+	last := s.last().pairs
+	var previous *store.Session
+	for _, p := range s.Points {
+		if last != nil && p.pairs.Machine() != last.Machine() {
+			continue
+		}
+		if p.Session != previous {
+			sessions, previous = append(sessions, nil), p.Session
 		}
 		sessions[len(sessions)-1] = append(sessions[len(sessions)-1], p.Evidence()...)
+	}
+	if last != nil && len(sessions) == 1 {
+		return []evidence.Trials{last.Base.Evidence(), sessions[0]}
 	}
 	return sessions
 }
@@ -63,6 +74,9 @@ func (s *Series) doubtTrials(found evidence.Found, last evidence.Trials) {
 	for _, p := range s.Points {
 		if p.Session == s.last().Session {
 			valid, notValid = valid+p.N, notValid+p.Invalid+p.Failed
+			if p.pairs != nil {
+				valid, notValid = valid+p.pairs.Base.N, notValid+p.pairs.Base.Invalid+p.pairs.Base.Failed
+			}
 		}
 	}
 	counts := func(c evidence.Count) string {

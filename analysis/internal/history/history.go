@@ -3,7 +3,8 @@
 // A session measures a set of cells. A cell holds the repeated trials of one benchmark case on one build
 // and machine. For each cell and metric, the package builds a time series with one median per session,
 // and searches it for steps and slopes. The machine may have changed between sessions, so the medians are taken
-// at equal speed of the machine where the trials tell that.
+// at equal speed of the machine where the trials tell that. A session that has measured a base beside its commit gives the
+// ratio to that base in place of a median, and such a series may span machines.
 package history
 
 import (
@@ -11,6 +12,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/analysis/internal/beside"
 	"felix/analysis/internal/compare"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/evidence"
@@ -34,14 +36,15 @@ type Report struct {
 	Options
 	Sessions  []*store.Session
 	Series    []Series // series with changes first
-	Hosts     int      // number of distinct machines
+	Hosts     int      // number of distinct machines of the sessions without a base
 	Disturbed int      // number of cells omitted because an instrument, such as a profiler, slowed them
 
 	found evidence.Found // in the last session, against the earlier ones
 }
 
 // Series is one metric of one cell over time. Its points may differ in build and settings, but share
-// the case, host and environment. Values that an older bench has distorted form a series of their own.
+// the case and either the host and environment, or a base.
+// Values that an older bench has distorted form a series of their own.
 type Series struct {
 	Cell    string // name of the cell, from the newest session that names it
 	Metric  runrecord.Metric
@@ -58,8 +61,10 @@ type Series struct {
 	// OlderBench says that the bench has distorted these values, and that another series has those that it has not.
 	OlderBench bool
 
+	lineage   *lineage // nil unless the values are ratios to a base
 	effect    speed.Effect
-	explained []Change // of the measured medians, in a series without Changes
+	explained []Change // of the measured values, which the machine can explain
+	hidden    bool     // one of these may be a regression
 
 	doubt   string   // why the trials of the last session forbid a pass; "" if they do not
 	jump    string   // says how much worse the last sessions are, if that forbids a pass before it is significant
@@ -102,6 +107,15 @@ func (s *Series) logs() (logs []float64) {
 	return logs
 }
 
+// logsBy returns a logarithm for every point. In logarithms, halving and doubling are equal steps.
+func (s *Series) logsBy(logOf func(*Point) float64) []float64 {
+	logs := make([]float64, len(s.Points))
+	for i := range s.Points {
+		logs[i] = logOf(&s.Points[i])
+	}
+	return logs
+}
+
 // Point is the result of one session.
 type Point struct {
 	Session *store.Session
@@ -112,14 +126,18 @@ type Point struct {
 	// NewVersions compares the versions of another system with the last ones that the series recorded.
 	NewVersions []runrecord.VersionChange
 
+	// Both are nil in a session without a base.
+	pairs *beside.Case
+	base  *joinedBase
+
 	speed      speed.Reading
 	faster     float64 // speed, divided by the typical one of the series; NaN if unknown
-	correction float64 // added to the logarithm of the median, it gives that at the typical speed
+	correction float64 // added to the logarithm of the median, it gives that at the typical speed, or the ratio on the last machine
 }
 
 func (p *Point) hasValue() bool { return optional.Finite(p.logValue()) }
 
-// logValue is measuredLog at the typical speed of the series.
+// logValue is measuredLog without the effect of the machine.
 func (p *Point) logValue() float64 { return p.measuredLog() + p.correction }
 
 // measuredLog returns the logarithm of the median, or NaN if that must not be judged.
@@ -133,11 +151,13 @@ func (p *Point) measuredLog() float64 {
 // Build creates the report for the sessions, which are in the order of Sort.
 func Build(sessions []compare.Side, opts Options) *Report {
 	r := &Report{Options: opts}
-	collected := newCollector()
+	collected := newCollector(sessions)
 	lastOfGrid := map[string]compare.Side{}
 	var all [][]bycase.MeasuredCase
 	for _, session := range sessions {
-		all = append(all, session.Cells)
+		if session.Beside == nil {
+			all = append(all, session.Cells)
+		}
 		collected.addSession(session)
 		lastOfGrid[gridOf(session.Session)] = session
 		if len(session.Cells) > 0 {
@@ -149,7 +169,11 @@ func Build(sessions []compare.Side, opts Options) *Report {
 	r.Disturbed = collected.disturbed
 	effects := bycase.NewSpeedEffects(all...)
 	for _, s := range collected.series {
-		s.allowForSpeed(effects)
+		if s.lineage != nil {
+			s.takeRatios()
+		} else {
+			s.allowForSpeed(effects)
+		}
 		// A metric may be beyond reach, as is the memory of a remote server. A cell that never worked keeps its main one.
 		if len(s.measured()) > 0 || s.last().Figure.Obscured || s.Metric == s.last().Main.Metric {
 			if last := lastOfGrid[gridOf(s.last().Session)]; last.Session != s.last().Session {
@@ -167,12 +191,15 @@ func Build(sessions []compare.Side, opts Options) *Report {
 	return r
 }
 
-// misses reports whether a session was to measure the case of p again, on the same machine, and has no trial that counts.
+// misses reports whether a session was to measure the case of p again, in the same series, and has no trial that counts.
 func misses(session compare.Side, p *Point) bool {
-	planned := func(c store.SessionCase) bool { return c.Key == p.Case.Key }
+	isPlanned := slices.Contains(session.Session.Grid.Keys(), p.Case.Key)
 	recorded := func(c bycase.MeasuredCase) bool { return c.Case.Key == p.Case.Key && len(c.Perturbed) == 0 }
-	return session.Session.Host.Fingerprint == p.Session.Host.Fingerprint &&
-		slices.ContainsFunc(optional.OrZero(session.Session.Grid).Cases, planned) && !slices.ContainsFunc(session.Cells, recorded)
+	if hasBase := session.Session.Kind == store.SessionKindAB; hasBase || p.pairs != nil {
+		paired := func(c beside.Case) bool { return recorded(*c.Head.MeasuredCase) }
+		return hasBase && p.pairs != nil && isPlanned && !slices.ContainsFunc(session.Beside, paired)
+	}
+	return session.Session.Host.Fingerprint == p.Session.Host.Fingerprint && isPlanned && !slices.ContainsFunc(session.Cells, recorded)
 }
 
 func gridOf(s *store.Session) string { return optional.OrZero(s.Grid).Name }
@@ -181,48 +208,57 @@ func gridOf(s *store.Session) string { return optional.OrZero(s.Grid).Name }
 type collector struct {
 	series      []*Series // in order of first appearance
 	seriesByKey map[seriesKey]*Series
-	latestCell  map[string]*bycase.MeasuredCase // by cellKey
-	versions    map[string]runrecord.Versions   // the latest known ones, by cellKey
-	measuring   map[string]runrecord.Measuring  // likewise
+	latest      map[cellKey]Point
+	versions    map[cellKey]runrecord.Versions  // the latest known ones
+	measuring   map[cellKey]runrecord.Measuring // likewise
+	lineages    lineages
 	hosts       map[string]bool
 	disturbed   int // cells that were omitted
 }
 
 type seriesKey struct {
-	cell      string // see cellKey
+	cell      cellKey
 	metric    runrecord.Metric
 	distorted bool
 }
 
-func newCollector() *collector {
+func newCollector(sessions []compare.Side) *collector {
 	return &collector{
 		seriesByKey: map[seriesKey]*Series{},
-		latestCell:  map[string]*bycase.MeasuredCase{},
-		versions:    map[string]runrecord.Versions{},
-		measuring:   map[string]runrecord.Measuring{},
+		latest:      map[cellKey]Point{},
+		versions:    map[cellKey]runrecord.Versions{},
+		measuring:   map[cellKey]runrecord.Measuring{},
+		lineages:    newLineages(sessions),
 		hosts:       map[string]bool{},
 	}
 }
 
 func (col *collector) addSession(session compare.Side) {
-	for i := range session.Cells {
-		c := &session.Cells[i]
-		if len(c.Perturbed) > 0 {
-			col.disturbed++
-			continue
+	for i := range session.Beside {
+		c := &session.Beside[i]
+		col.addCell(session, Point{MeasuredCase: c.Head.MeasuredCase, pairs: c, base: col.lineages.baseOf(c)})
+	}
+	if session.Session.Kind != store.SessionKindAB {
+		for i := range session.Cells {
+			col.addCell(session, Point{MeasuredCase: &session.Cells[i]})
 		}
-		col.hosts[c.Host] = true
-		col.addCell(session, c)
 	}
 }
 
-// addCell adds a point to the series of each of the cell's metrics.
-func (col *collector) addCell(session compare.Side, c *bycase.MeasuredCase) {
-	key := cellKey(c)
-	previous := col.latestCell[key]
-	newSettings := previous != nil && !sameSettings(previous.Config, c.Config)
-	col.latestCell[key] = c
-	newVersions := col.versions[key].ChangesTo(c.Versions)
+// addCell completes p for each metric of its cell, and adds it to that series.
+func (col *collector) addCell(session compare.Side, p Point) {
+	c, key := p.MeasuredCase, p.cellKey()
+	if len(c.Perturbed) > 0 {
+		col.disturbed++
+		return
+	}
+	if p.pairs == nil {
+		col.hosts[c.Host] = true
+	}
+	previous, known := col.latest[key]
+	p.Session, p.NewSettings = session.Session, known && !p.sameSettings(&previous)
+	col.latest[key] = p
+	p.NewVersions = col.versions[key].ChangesTo(c.Versions)
 	col.versions[key] = c.Versions.Or(col.versions[key])
 	if c.N > 0 { // a trial that fails may not get as far as the loops
 		col.measuring[key] = c.Measuring
@@ -235,13 +271,8 @@ func (col *collector) addCell(session compare.Side, c *bycase.MeasuredCase) {
 		} else if series.Cell == "" {
 			series.Cell = c.Key
 		}
-		series.Points = append(series.Points, Point{
-			Session:      session.Session,
-			MeasuredCase: c,
-			Figure:       c.Figure(metric),
-			NewSettings:  newSettings,
-			NewVersions:  newVersions,
-		})
+		p.Figure = c.Figure(metric)
+		series.Points = append(series.Points, p)
 	}
 }
 
@@ -270,25 +301,27 @@ func followedMetrics(c *runrecord.Case) []runrecord.Metric {
 func (col *collector) seriesFor(key seriesKey) *Series {
 	series := col.seriesByKey[key]
 	if series == nil {
-		series = &Series{Metric: key.metric}
+		series = &Series{Metric: key.metric, lineage: key.cell.lineage}
 		col.seriesByKey[key] = series
 		col.series = append(col.series, series)
 	}
 	return series
 }
 
-// cellKey returns a key that is equal for cells of different sessions that belong to the same series.
-func cellKey(c *bycase.MeasuredCase) string {
-	return fmt.Sprintf("%q %q %q %q", c.CaseID(), c.Host, c.Lossless, c.Env) // fmt sorts the keys of a map
+// cellKey is equal for cells of different sessions that belong to the same series.
+type cellKey struct {
+	lineage *lineage // of a cell with a base
+	plain   string   // of any other
 }
 
-// sameSettings reports whether a and b agree on all settings that both contain. A setting that was
-// added in a newer version therefore does not count as a change.
-func sameSettings(a, b map[string]string) bool {
-	for k, v := range a {
-		if w, ok := b[k]; ok && v != w {
-			return false
-		}
+func (p *Point) cellKey() cellKey {
+	if p.base != nil {
+		return cellKey{lineage: p.base.lineage}
 	}
-	return true
+	return cellKey{plain: fmt.Sprintf("%q %q %q %q", p.CaseID(), p.Host, p.Lossless, p.Env)} // fmt sorts the keys of a map
+}
+
+// sameSettings compares two points of one series.
+func (p *Point) sameSettings(other *Point) bool {
+	return beside.SameSettings(p.Config, other.Config) && (p.pairs == nil || slices.Equal(p.pairs.Head.Server.Set, other.pairs.Head.Server.Set))
 }

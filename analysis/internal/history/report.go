@@ -39,7 +39,7 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 func (r *Report) screen() display.Screen {
 	screen := display.Screen{Headline: r.headline(), Remarks: r.remarks()}
 	screen.Table.Header = []string{"metric", "first -> last", "n", "sessions", "result"}
-	var names, changes, explained []string
+	var names, changes, explained, breaks []string
 	for i := range r.Series {
 		names = append(names, r.Name(&r.Series[i]))
 	}
@@ -52,6 +52,9 @@ func (r *Report) screen() display.Screen {
 			if text != "" {
 				screen.Reasons = append(screen.Reasons, name+": "+text)
 			}
+		}
+		if text := s.Break(); text != "" {
+			breaks = append(breaks, text)
 		}
 		if s.Regression != nil {
 			screen.Reasons = append(screen.Reasons, "regression: "+name+": "+s.changeText(s.Regression))
@@ -75,13 +78,17 @@ func (r *Report) screen() display.Screen {
 	if n := r.count(func(s *Series) bool { return !s.Ended && s.lacksLast() }); n > 0 {
 		screen.Reasons = append(screen.Reasons, fmt.Sprintf("the last session has no valid result for %d series", n))
 	}
-	screen.Reasons = slices.Concat(screen.Reasons, changes, explained)
+	screen.Reasons = slices.Concat(screen.Reasons, phrase.Distinct(breaks), changes, explained)
 	return screen
 }
 
-// Name returns the name of the series' cell, with its machine if there are several.
+// Name returns the name of the series' cell, with its base or its machine if there are several.
 func (r *Report) Name(s *Series) string {
-	if r.Hosts > 1 {
+	if s.lineage != nil {
+		if r.count(func(other *Series) bool { return other.Cell == s.Cell && other.lineage != s.lineage }) > 0 {
+			return s.Cell + " base=" + strings.ReplaceAll(s.Base(), " ", ",")
+		}
+	} else if r.Hosts > 1 {
 		return s.Cell + " host=" + phrase.ShortHash(s.last().Host)
 	}
 	return s.Cell
@@ -127,11 +134,21 @@ func (r *Report) remarks() []display.Remark {
 			slices.MinFunc(r.Sessions, byStart).StartedAt.UTC().Format(layout), slices.MaxFunc(r.Sessions, byStart).StartedAt.UTC().Format(layout))
 	}
 	add("a change", "is at least %s %%, and significant at level %v for all series together", phrase.Percent(r.least()), r.Level)
+	var bases []string
+	otherwise := "or on another machine"
+	for i := range r.Series {
+		if s := &r.Series[i]; s.lineage != nil {
+			bases, otherwise = append(bases, s.basesText()), "on another machine or beside another base"
+		}
+	}
+	for _, text := range phrase.Distinct(bases) {
+		add("base", "%s", text)
+	}
 	for _, change := range r.versionChanges() {
 		add("version", "%s", change)
 	}
 	if n := r.count(func(s *Series) bool { return s.Ended && !s.OlderBench }); n > 0 {
-		add("ended", "%d series, not judged: the last session of their grid measures other cases, or on another machine", n)
+		add("ended", "%d series, not judged: the last session of their grid measures other cases, %s", n, otherwise)
 	}
 	if r.Disturbed > 0 {
 		add("left out", "%s that instruments disturbed", phrase.Count(r.Disturbed, "case"))
@@ -174,6 +191,8 @@ func (s *Series) columns() []string {
 		result = "no valid result"
 	case s.jump != "":
 		result = "worse of late"
+	case s.hidden:
+		result = "worse, or the machine"
 	case s.tooShort():
 		result = "too few sessions"
 	case len(s.Changes) == 1:
@@ -190,7 +209,7 @@ func (s *Series) columns() []string {
 }
 
 func (s *Series) fromTo(from, to float64) string {
-	unit := phrase.UnitOf(s.Metric.Unit(), max(from, to))
+	unit := phrase.UnitOf(s.Unit(), max(from, to))
 	return fmt.Sprintf("%s -> %s %s", unit.Number(from), unit.Number(to), unit.Name)
 }
 
@@ -303,13 +322,17 @@ func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 		changeWorse = change.Worse
 		changeFrom = s.Points[change.From].Session.SessionID
 	}
+	var measuredBeside string
+	if p.base != nil {
+		measuredBeside = p.base.String()
+	}
 	return flat.Row{
 		{"cell", s.Cell},
 		{"key", p.Key},
 		{"kind", p.Kind},
 		{"host", p.Host},
 		{"metric", string(s.Metric)},
-		{"unit", s.Metric.Unit()},
+		{"unit", s.Unit()},
 		{"better", s.Metric.Better()},
 		{"session_id", p.Session.SessionID},
 		{"session", filepath.Base(p.Session.Dir)},
@@ -337,5 +360,7 @@ func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 		{"speed_ratio", flat.Number(p.faster)},
 		{"judged_median", flat.Number(p.Figure.Median * math.Exp(p.correction))},
 		{"older_bench", s.OlderBench},
+		{"base", flat.Text(s.Base())},
+		{"measured_beside", flat.Text(measuredBeside)},
 	}
 }

@@ -72,6 +72,9 @@ func (s *Series) machineText(c *Change) string {
 
 // explainedText describes a change of the measured medians that the machine explains.
 func (s *Series) explainedText(c *Change) string {
+	if s.lineage != nil {
+		return s.otherMachineText(c)
+	}
 	return fmt.Sprintf("%s %s from %s to %s, but the machine was %s; no change found at equal speed",
 		s.Label(), contrast.By(c.Ratio).Words(), s.Points[c.From].Name(), s.Points[c.At].Name(), speed.Words(s.fasterAfter(c.Change)))
 }
@@ -83,6 +86,8 @@ func (s *Series) knowsSpeed() bool {
 // Caveat says how far a change of the series can come from the machine.
 func (s *Series) Caveat() string {
 	switch {
+	case s.lineage != nil:
+		return "The base is " + s.basesText() + ". " + ratiosCaveat(s.hasGroups())
 	case !s.knowsSpeed():
 		return "A change can come from the machine. To be sure, compare the builds with matrix ab."
 	case s.effect.Corrects():
@@ -94,8 +99,13 @@ func (s *Series) Caveat() string {
 // caveat warns against attributing every change to the code, or says how the report allows for the machine.
 func (r *Report) caveat() string {
 	var notes []string
+	var hasRatios, severalMachines bool
 	var speeds []float64
 	for i := range r.Series {
+		if s := &r.Series[i]; s.lineage != nil {
+			hasRatios, severalMachines = true, severalMachines || s.hasGroups()
+			continue
+		}
 		for _, p := range r.Series[i].Points {
 			speeds = append(speeds, p.faster)
 		}
@@ -104,9 +114,12 @@ func (r *Report) caveat() string {
 		notes = append(notes, fmt.Sprintf("The machine's speed differed by up to %s %% between sessions. %d of %d series follow it, and are "+
 			"judged at equal speed.", phrase.Percent(spread-1), r.count(func(s *Series) bool { return s.effect.Corrects() }), len(r.Series)))
 	}
-	if len(notes) == 0 || r.count((*Series).knowsSpeed) < len(r.Series) {
+	if lacksSpeed := func(s *Series) bool { return s.lineage == nil && !s.knowsSpeed() }; len(notes) == 0 && !hasRatios || r.count(lacksSpeed) > 0 {
 		notes = append(notes, "A change can come from the machine, because the sessions ran at different times. "+
 			"To be sure, compare the builds with matrix ab.")
+	}
+	if hasRatios {
+		notes = append(notes, ratiosCaveat(severalMachines))
 	}
 	return strings.Join(notes, " ")
 }

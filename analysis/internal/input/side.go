@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/analysis/internal/beside"
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/load"
 	"felix/internal/cli"
@@ -22,6 +23,10 @@ func ReadSingleStateSide(resultsDir, name string, say load.Say) (compare.Side, e
 	if err != nil {
 		return compare.Side{}, err
 	}
+	return withSingleState(name, side)
+}
+
+func withSingleState(name string, side compare.Side) (compare.Side, error) {
 	if states := compare.States(side.Cells); len(states) > 1 {
 		return compare.Side{}, SeveralStatesError(name, side.Session, states)
 	}
@@ -94,6 +99,9 @@ func ReadSideWithGrouper(
 		if err != nil {
 			return side, err
 		}
+		if len(side.Beside) > 0 && side.Cells[0].Arm != side.Beside[0].Head.Arm {
+			side.Beside = nil // the user asks for the base itself
+		}
 	}
 	SayTrialCounts(side.Cells, say)
 	return side, nil
@@ -115,7 +123,11 @@ func ReadCells(
 	}
 	all := compare.MergeCrashedTrials(grouper.Cases()) // merges crashed trials into the cell of their case
 	SortCells(all, sessions)
-	return compare.Side{Session: s, Cells: all, Names: GridNames(sessions)}, nil
+	side := compare.Side{Session: s, Cells: all, Names: GridNames(sessions)}
+	if x := BesideBase(s); x != nil {
+		side.Beside = beside.Cases(s, x, all)
+	}
+	return side, nil
 }
 
 // cellsOfState returns the cells of the one state that matches name, which is an arm name or a prefix of

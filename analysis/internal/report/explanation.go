@@ -21,7 +21,7 @@ import (
 func (sr *Report) addExplanation(p *Page, say load.Say) {
 	isSingleGrid := len(sr.sessions) == 1 && sr.sessions[0].Session.Kind == store.SessionKindGrid
 	switch {
-	case len(sr.comparisons) == 1:
+	case len(sr.comparisons) == 1 && sr.comparisons[0].CommonBase == "": // an explanation would compare the heads without their base
 		if err := sr.addChanges(p); err != nil {
 			say("no explanation: %v", err)
 		}

@@ -90,6 +90,7 @@ func findReportSessions(resultsDir string, names []string, say load.Say) ([]load
 // compareWithFirst adds a comparison of each later session with the first.
 func (sr *Report) compareWithFirst() error {
 	base := sr.sessions[0]
+	base.Links = input.Links(sr.resultsDir)
 	for _, s := range sr.sessions[1:] {
 		c, err := compare.Sessions(base.Side, s.Side)
 		if err != nil {
@@ -106,7 +107,11 @@ func (sr *Report) labelCellsAndRuns() {
 	for _, s := range sr.sessions {
 		s.Cells = slices.Clone(s.Cells) // sr.comparisons still refers to the original cells
 		for i := range s.Cells {
-			s.Cells[i].Arm = s.Label // charts distinguish otherwise equal cells by Arm
+			label := s.Label
+			if len(s.Beside) > 0 && s.Cells[i].Arm == s.Beside[0].Base.Arm {
+				label = "base of " + label
+			}
+			s.Cells[i].Arm = label // charts distinguish otherwise equal cells by Arm
 		}
 		for i := range s.Runs {
 			s.Runs[i].Name += " " + s.Label

@@ -42,6 +42,9 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 		if sr.comparisons[0].KnowsSpeed() {
 			trust = ""
 		}
+		if c := sr.comparisons[0]; c.CommonBase != "" {
+			trust = c.How()
+		}
 		addComparison(p, sr.comparisons[0], trust)
 	case input.IsRanking(first.Session):
 		ranking, err := first.Ranking()

@@ -172,6 +172,8 @@ func findingText(r *compare.Row, sides contrast.Sides) string {
 // speed drifts.
 func timingCaption(c *compare.Comparison) string {
 	switch {
+	case c.CommonBase != "":
+		return c.How()
 	case c.KnowsSpeed():
 		return "Sessions of different times."
 	case !c.Paired():

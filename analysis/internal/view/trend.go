@@ -23,6 +23,12 @@ func TrendOf(s *history.Series) *chart.Trend {
 		Measure: measure,
 		Unit:    unit,
 	}
+	if s.Base() != "" {
+		trend.OfRatios, trend.Measure = true, s.Label()+" / base"
+	}
+	if text := s.Break(); text != "" {
+		trend.Caption += "; " + text
+	}
 	for i := range s.Points {
 		trend.Points = append(trend.Points, trendPointOf(&s.Points[i]))
 	}

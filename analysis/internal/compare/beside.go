@@ -1,0 +1,190 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"felix/analysis/internal/beside"
+	"felix/internal/judge/bycase"
+	"felix/internal/judge/stat"
+	"felix/internal/record/store"
+	"felix/internal/small/phrase"
+)
+
+const (
+	// luckOfRatio is the deviation between the ratios of equal sessions, beyond what their pairs show.
+	luckOfRatio = 0.005
+	// sizeByMachine is how many times larger a real change may be on one machine than on another, in logarithms.
+	sizeByMachine = 3
+)
+
+// OnlyHead returns a side that was measured beside a base without the cells of that base. Any other side stays as it is.
+func (s Side) OnlyHead() Side {
+	if len(s.Beside) > 0 {
+		s.Cells = filterCells(s.Cells, func(c *bycase.MeasuredCase) bool { return c.Arm == s.Beside[0].Head.Arm })
+	}
+	return s
+}
+
+func (s Side) isHead() bool { return len(s.Beside) > 0 && len(s.OnlyHead().Cells) == len(s.Cells) }
+
+// route leads from the head of one session, through its base, to the head of another.
+type route struct {
+	from, to *beside.Case
+	joints   []beside.Link // from one base to the other
+}
+
+// links returns those whose ratios multiply to that of the two heads. A session that joins the bases itself cancels out.
+func (r route) links() (links []beside.Link) {
+	for _, l := range slices.Concat([]beside.Link{{Case: r.from, Back: true}}, r.joints, []beside.Link{{Case: r.to}}) {
+		if last := len(links) - 1; last >= 0 && links[last].Case == l.Case && links[last].Back != l.Back {
+			links = links[:last]
+		} else {
+			links = append(links, l)
+		}
+	}
+	return links
+}
+
+// findRoute asks for other sessions only if the two do not suffice.
+func findRoute(from, to *beside.Case, others func() []beside.Case) (r route, ok bool) {
+	r, cases := route{from: from, to: to}, []*beside.Case{from, to}
+	if r.joints, ok = beside.Join(from.Base.Server, to.Base.Server, cases); ok || others == nil {
+		return r, ok
+	}
+	for _, c := range others() {
+		if c.ID == from.ID {
+			cases = append(cases, &c)
+		}
+	}
+	r.joints, ok = beside.Join(from.Base.Server, to.Base.Server, cases)
+	return r, ok
+}
+
+// throughBase compares two sessions of matrix ab by their ratios to a common base. If no case has one it returns nil, and
+// the reasons.
+func throughBase(base, head Side) (c *Comparison, breaks []string) {
+	m := matcher{base: base, head: head}
+	var routes []route
+	for i := range base.Beside {
+		from := &base.Beside[i]
+		k := slices.IndexFunc(head.Beside, func(to beside.Case) bool { return to.ID == from.ID })
+		if k < 0 {
+			m.addMissing(from.Head.MeasuredCase, "not in "+head.Label)
+		} else if r, ok := findRoute(from, &head.Beside[k], base.Links); ok {
+			routes = append(routes, r)
+			m.addMatch(from.Head.MeasuredCase, r.to.Head.MeasuredCase)
+		} else {
+			why := beside.Break(from.Base.Server, r.to.Base.Server)
+			breaks = append(breaks, why+", so the heads are compared without their bases")
+			m.addMissing(from.Head.MeasuredCase, why)
+		}
+	}
+	if len(routes) == 0 {
+		return nil, phrase.Distinct(breaks)
+	}
+	for _, to := range head.Beside {
+		if !slices.ContainsFunc(base.Beside, func(from beside.Case) bool { return from.ID == to.ID }) {
+			m.addMissing(to.Head.MeasuredCase, "not in "+base.Label)
+		}
+	}
+	c = &Comparison{Base: base, Head: head, Missing: m.missing, CommonBase: routes[0].from.Base.Server.String()}
+	for i, r := range routes {
+		m.matched[i].anyHost = true
+		c.Rows = append(c.Rows, m.matched[i].compareAlong(r)...)
+		c.Differences = append(c.Differences, r.differences()...)
+	}
+	c.Differences = append(phrase.Distinct(c.Differences), differences(m.matched)...)
+	c.conclude(m.matched)
+	return c, nil
+}
+
+// differences returns sentences on what lies between the two heads, apart from their builds.
+func (r route) differences() (sentences []string) {
+	for _, l := range r.joints {
+		sentences = append(sentences, fmt.Sprintf("the bases differ: session %s joins %s and %s",
+			store.ShortID(l.Session.SessionID), l.Base.Server, l.Head.Server))
+	}
+	if links := r.links(); slices.ContainsFunc(links, func(l beside.Link) bool { return l.Machine() != links[0].Machine() }) {
+		sentences = append(sentences, fmt.Sprintf("the machines differ: the intervals allow for a change since the base that is %d times "+
+			"as large on one of them", sizeByMachine))
+	}
+	if from, to := r.from.Head.Server.Set, r.to.Head.Server.Set; !slices.Equal(from, to) {
+		text := func(set []string) string { return cmp.Or(strings.Join(set, " "), "none") }
+		sentences = append(sentences, "the settings of the heads differ: "+text(from)+" -> "+text(to))
+	}
+	return sentences
+}
+
+// compareAlong returns one row per metric.
+func (m *Matched) compareAlong(way route) []Row {
+	links := way.links()
+	var whyNotJudged string
+	for _, l := range links {
+		arms := Matched{Base: l.Base.MeasuredCase, Head: l.Head.MeasuredCase}
+		whyNotJudged = cmp.Or(whyNotJudged, arms.whyNotJudged())
+	}
+	rows := append(m.newRows(), m.countedRows()...)
+	for i := range rows {
+		r := &rows[i]
+		r.countSlow(false)
+		r.estimateAlong(way)
+		why := whyNotJudged
+		if slices.ContainsFunc(links, func(l beside.Link) bool { return l.Base.Figure(r.Metric).Obscured || l.Head.Figure(r.Metric).Obscured }) {
+			why = cmp.Or(why, r.Label+": "+bycase.MarkObscured.Words())
+		}
+		r.setFinding(why, nil)
+	}
+	return rows
+}
+
+// estimateAlong sets the ratio of the two heads and its interval. The values of each side become its ratios to the first base.
+func (r *Row) estimateAlong(way route) {
+	e := estimate{luck: luckOfRatio, assumedLuck: luckOfRatio}
+	var unsure float64
+	byMachine := map[string]float64{}
+	r.HasEnoughTrials, r.ofRatios = true, true
+	for _, l := range way.links() {
+		ratio := l.Ratio(r.Metric)
+		part := estimateOfPairs(ratio)
+		e.centre, e.variance = e.centre+l.Sign()*part.centre, e.variance+part.variance
+		unsure += square(part.variance) / part.freedom
+		byMachine[l.Machine()] += l.Sign() * part.centre
+		r.HasEnoughTrials = r.HasEnoughTrials && ratio.Enough
+	}
+	// What one machine adds and another takes away may be the same change, in two sizes.
+	var up, down float64
+	for _, change := range byMachine {
+		up, down = up+max(change, 0), down+max(-change, 0)
+	}
+	e.freedom, e.slack = freedom(e.variance, unsure), (sizeByMachine-1)*min(up, down)
+
+	r.Base.takeRatios(way.from, nil)
+	r.Head.takeRatios(way.to, way.joints)
+	r.estimate, r.Ratio = e, e.ratio()
+	r.Interval = stat.Interval{Low: math.NaN(), High: math.NaN(), Coverage: math.NaN()}
+	if r.HasEnoughTrials {
+		r.Interval = e.interval(1 - stat.Confidence)
+	}
+}
+
+// takeRatios replaces the figures of a side by its ratios to the base from which the joints lead to its own.
+func (s *SideResult) takeRatios(c *beside.Case, joints []beside.Link) {
+	pairs := bycase.PairsOf(c.Base.MeasuredCase, c.Head.MeasuredCase, s.Figure.Metric)
+	s.Figure, s.values = c.Figure(s.Figure.Metric, joints...), pairs.Changes()
+	for i, change := range s.values {
+		s.values[i] = math.Exp(change)
+	}
+	s.median = s.Figure.Median
+}
+
+// unit returns that of the figures of both sides.
+func (r *Row) unit() string {
+	if r.ofRatios {
+		return beside.Unit
+	}
+	return r.Metric.Unit()
+}

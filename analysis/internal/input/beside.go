@@ -1,0 +1,70 @@
+package input
+
+import (
+	"slices"
+	"sync"
+
+	"felix/analysis/internal/beside"
+	"felix/analysis/internal/compare"
+	"felix/analysis/internal/load"
+	"felix/internal/judge/bycase"
+	"felix/internal/judge/gate"
+	"felix/internal/record/store"
+	"felix/internal/small/optional"
+)
+
+// BesideBase returns the experiment of a session that has measured one head beside one base, and otherwise nil.
+func BesideBase(s *store.Session) *gate.Experiment {
+	if s.Kind != store.SessionKindAB || s.IsPart() {
+		return nil
+	}
+	if x, err := gate.ReadExperiment(s.Dir); err == nil && beside.Fits(x) {
+		return x
+	}
+	return nil
+}
+
+// MeasuresCommit reports whether an experiment is about its head, and not a test of the gate, a claim or two earlier sessions.
+func MeasuresCommit(x *gate.Experiment) bool { return judgesAChange(x) && x.Settles == nil }
+
+// IsForHistory reports whether an experiment has measured every case in full, whatever the verdict.
+func IsForHistory(x *gate.Experiment) bool {
+	return MeasuresCommit(x) && optional.OrZero(x.Plan).AllPairs
+}
+
+// ReadComparedSides is ReadSingleStateSide for each name. If all sessions have a base, each stands for its head.
+func ReadComparedSides(resultsDir string, names []string, say load.Say) (sides []compare.Side, err error) {
+	sides = make([]compare.Side, len(names))
+	allHaveBase := true
+	for i, name := range names {
+		if sides[i], err = ReadNamedSide(resultsDir, name, say); err != nil {
+			return nil, err
+		}
+		allHaveBase = allHaveBase && len(sides[i].Beside) > 0
+	}
+	for i, side := range sides {
+		if allHaveBase {
+			side = side.OnlyHead()
+		}
+		if sides[i], err = withSingleState(names[i], side); err != nil {
+			return nil, err
+		}
+	}
+	return sides, nil
+}
+
+// Links returns a function for compare.Side.Links, which reads the sessions of a directory when it is first called.
+func Links(resultsDir string) func() []beside.Case {
+	return sync.OnceValue(func() (cases []beside.Case) {
+		sessions, _, _ := store.Sessions(resultsDir) // what cannot be read joins nothing, and the comparison shows the break
+		for _, s := range slices.Backward(sessions) {
+			if BesideBase(s) == nil {
+				continue
+			}
+			if side, err := ReadCells(bycase.NewGrouper(), s, IgnoreRecord, load.SayNothing); err == nil {
+				cases = append(cases, side.Beside...)
+			}
+		}
+		return cases
+	})
+}

@@ -52,6 +52,9 @@ type reading struct {
 var readings = map[string][]reading{
 	"rank.md":   {{has: "echo 'broker: mqtt://127.0.0.1:1883' > staging.yml"}},
 	"bridge.md": {{blocks: 4}, {again: 1, code: 1}},
+	"commits.md": {{has: `git init -q
+		printf 'system: nats\nbuild: "true"\nserve: nats-server --addr 127.0.0.1 --port {port}\n' > bench.yml
+		git add . && git commit -qm 'Start the server' && git tag v1 && git commit -qm 'Change nothing' --allow-empty`}},
 	"gate.md": {
 		{blocks: 1, code: 1, has: `git init -q -b main
 			printf 'server: server.sh\n\tinstall server.sh server\n' > Makefile

@@ -88,8 +88,9 @@ func (r *Row) isOpen() bool {
 		return false
 	case r.Finding == contrast.Unclear:
 		return max(contrast.By(r.Interval.Low).Size(), contrast.By(r.Interval.High).Size()) >= matters.Size()
-	case r.Finding == NotJudged: // pairs have one host and one bench
-		return r.Main && (r.Base.Host != r.Head.Host || !r.Base.Measuring.Comparable(r.Head.Measuring, r.Metric))
+	case r.Finding == NotJudged: // pairs have one host and one bench, and may find a quieter moment
+		obscured := r.Base.Figure.Obscured || r.Head.Figure.Obscured
+		return r.Main && (obscured || r.Base.Host != r.Head.Host || !r.Base.Measuring.Comparable(r.Head.Measuring, r.Metric))
 	}
 	return r.Main && r.Finding == Few
 }

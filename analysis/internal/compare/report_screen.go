@@ -139,7 +139,7 @@ func (c *Comparison) warnings() []string {
 	if c.CommonBase != "" {
 		return append(warnings, "the figures are ratios to the common base "+c.CommonBase)
 	}
-	if c.KnowsSpeed() && !c.Sides.Named() {
+	if c.KnowsSpeed() && !c.Sides.Named() || c.AllFromPairs() {
 		return warnings
 	}
 	if !c.Paired() && c.Sides.Named() {

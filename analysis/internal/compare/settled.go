@@ -87,6 +87,11 @@ func (c *Comparison) pairsOf(settlement Side, plain *Row) []Row {
 // FromPairs reports whether the row compares two sessions by pairs that were measured later.
 func (r *Row) FromPairs() bool { return r.settledIn != "" }
 
+// AllFromPairs reports whether later pairs have replaced every row that is timed.
+func (c *Comparison) AllFromPairs() bool {
+	return len(c.Rows) > 0 && !slices.ContainsFunc(c.Rows, func(r Row) bool { return !r.Counted && !r.FromPairs() })
+}
+
 // PairsNote returns a sentence on the rows that come from later pairs, if there are any.
 func (c *Comparison) PairsNote() []string {
 	var sessions []string

@@ -27,7 +27,7 @@ func (r *Row) equaliseSpeed(effect speed.Effect) {
 
 // KnowsSpeed reports whether two sessions have the speed of the machine in every row that has a ratio.
 func (c *Comparison) KnowsSpeed() bool {
-	lacksSpeed := func(r Row) bool { return !math.IsNaN(r.Ratio) && math.IsNaN(r.Faster) }
+	lacksSpeed := func(r Row) bool { return !math.IsNaN(r.Ratio) && math.IsNaN(r.Faster) && !r.FromPairs() }
 	return !c.Paired() && c.countRows(func(r *Row) bool { return !math.IsNaN(r.Faster) }) > 0 && !slices.ContainsFunc(c.Rows, lacksSpeed)
 }
 

@@ -39,7 +39,7 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 			next = asSentence(compare.RankHint(sides.Base, sides.Head))
 		}
 		trust := "The sessions ran at different times, so the machine may have changed between them. " + next
-		if sr.comparisons[0].KnowsSpeed() {
+		if sr.comparisons[0].KnowsSpeed() || sr.comparisons[0].AllFromPairs() {
 			trust = ""
 		}
 		if c := sr.comparisons[0]; c.CommonBase != "" {

@@ -52,7 +52,7 @@ func TestEveryFileIsRead(t *testing.T) {
 	}
 	files = append(files, below...)
 	slices.Sort(files)
-	want := []string{"gate.yml", "profiles.yml", "publishers.yml", "thorough.yml"}
+	want := []string{"gate.yml", "profiles.yml", "publishers.yml", "thorough.yml", "history.yml"}
 	for _, name := range presets.GridNames() {
 		want = append(want, name+".yml")
 	}

@@ -173,7 +173,11 @@ type middle func(seq int, payload []byte) [][]byte
 func passAll(_ int, payload []byte) [][]byte { return [][]byte{payload} }
 
 func (m middle) of(payload []byte) [][]byte {
-	if stamp, err := stamped.ParseStamp(payload); err == nil && stamp.Phase == stamped.PhaseMeasure {
+	stamp, err := stamped.ParseStamp(payload)
+	if err != nil {
+		stamp, err = stamped.FindText(payload)
+	}
+	if err == nil && stamp.Phase == stamped.PhaseMeasure {
 		return m(int(stamp.Seq), payload)
 	}
 	return m(-1, payload)
@@ -332,7 +336,7 @@ func TestPathThatCannotBeMeasured(t *testing.T) {
 			flags := relay(t, servertest.Start(t, tt.system, openServer), tt.middle)
 			_, said := start(t, slices.Concat(flags, smallRun)...).finish(t, exit.Usage)
 			ends := strings.Count(said, "stays on the server: it is an end of the path\n")
-			if !strings.Contains(said, tt.want) || strings.Count(said, "\n")-ends != 2 {
+			if !strings.Contains(said, tt.want) || !strings.Contains(said, "{stamp}") || strings.Count(said, "\n")-ends != 2 {
 				t.Errorf("stderr: %s\nwant one line with %q, and a hint", said, tt.want)
 			}
 		})

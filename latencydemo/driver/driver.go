@@ -58,6 +58,9 @@ type Trial struct {
 	// OfLoad is nil except in Subscribers and ReadBack on streams that the user has named. It tells the messages and replies of this
 	// trial from all others, which a driver delivers too.
 	OfLoad func(payload []byte) bool
+	// Sample is nil unless the payload file has a place for the stamp. It is then a message of that form which subscribers ignore.
+	// A driver that tests a stream must send nothing else, because the server or a consumer may parse it.
+	Sample []byte
 }
 
 // Assumed reports whether any of the named settings is only assumed to have the value that t.Set holds.

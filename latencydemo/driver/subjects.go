@@ -62,11 +62,18 @@ func (s Spread) AppendSubject(dst []byte, stream string, payload []byte) []byte 
 }
 
 func (s Spread) number(payload []byte) (number int64, hasStamp bool) {
-	stamp, err := stamped.ParseStamp(payload)
+	stamp, err := s.stampOf(payload)
 	if err != nil {
 		return 0, false
 	}
 	return int64(s.layout.SubjectOf(int(stamp.Publisher), stamp.Seq)), true
+}
+
+func (s Spread) stampOf(payload []byte) (stamped.Stamp, error) {
+	if s.trial.Sample != nil {
+		return stamped.FindText(payload)
+	}
+	return stamped.ParseStamp(payload)
 }
 
 func (s Spread) ofLoad(payload []byte) bool { return s.trial.OfLoad == nil || s.trial.OfLoad(payload) }

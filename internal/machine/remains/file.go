@@ -26,6 +26,8 @@ type Server struct {
 type Tags struct {
 	First uint32 `json:"first"`
 	Count uint32 `json:"count"`
+	// File is the SHA-256 of the payload file if the stamps stand in it as text. It tells a message from one that quotes its stamp.
+	File string `json:"file,omitempty"`
 }
 
 func (t Tags) Contain(tag uint32) bool { return tag-t.First < t.Count }

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
@@ -19,11 +20,17 @@ import (
 // MaxPayloadPool is the limit of Case.PayloadPool.
 const MaxPayloadPool = 1 << 30
 
-// PayloadFile is a file whose bytes every message carries, except for those that its stamp covers. The content identifies it:
+// StampPlaceholder marks the places in a PayloadFile at which a message has its stamp, as TextStampBytes letters and digits.
+const (
+	StampPlaceholder = "{stamp}"
+	TextStampBytes   = 64
+)
+
+// PayloadFile is a file whose bytes every message carries, except for those that its stamp replaces. The content identifies it:
 // copies in two places give the same Case.Key. The zero value means no file.
 type PayloadFile struct {
 	SHA256 string `json:"sha256"`         // SHA-256 of the content, in hex
-	Bytes  int    `json:"bytes"`          // its size
+	Bytes  int    `json:"bytes"`          // the size of a message that is made of it
 	Path   string `json:"path,omitempty"` // the absolute path that the file had when the case was made
 }
 
@@ -60,7 +67,7 @@ func (f *PayloadFile) Set(path string) error {
 	if err != nil {
 		return err
 	}
-	*f = PayloadFile{SHA256: digest, Bytes: len(content), Path: absolute}
+	*f = PayloadFile{SHA256: digest, Bytes: messageBytesOf(content), Path: absolute}
 	return nil
 }
 
@@ -71,6 +78,20 @@ func (f PayloadFile) Read() ([]byte, error) {
 	}
 	content, _, err := readPayload(f.Path, f.SHA256)
 	return content, err
+}
+
+func messageBytesOf(file []byte) int {
+	return len(file) + bytes.Count(file, []byte(StampPlaceholder))*(TextStampBytes-len(StampPlaceholder))
+}
+
+// IsPayloadOf reports whether message is the file that has the given SHA256, with textStamp for each StampPlaceholder.
+func IsPayloadOf(digest string, message, textStamp []byte) bool {
+	return digestOf(bytes.ReplaceAll(message, textStamp, []byte(StampPlaceholder))) == digest
+}
+
+func digestOf(file []byte) string {
+	sum := sha256.Sum256(file)
+	return hex.EncodeToString(sum[:])
 }
 
 // readPayload returns the content of a payload file and its digest, which must begin with wantDigest.
@@ -87,14 +108,13 @@ func readPayload(path, wantDigest string) (content []byte, digest string, err er
 	if content, err = io.ReadAll(io.LimitReader(file, MaxPayload+1)); err != nil {
 		return nil, "", err
 	}
-	sum := sha256.Sum256(content)
-	digest = hex.EncodeToString(sum[:])
+	digest = digestOf(content)
 	switch {
 	case digest[:min(len(digest), len(wantDigest))] != wantDigest:
 		return nil, "", fmt.Errorf("%s has changed since the case was made: put the old content back", path)
-	case len(content) < StampBytes || len(content) > MaxPayload:
-		return nil, "", fmt.Errorf("want a file of %d to %d bytes: it is a whole message, with room for the stamp",
-			StampBytes, MaxPayload)
+	case messageBytesOf(content) < StampBytes || messageBytesOf(content) > MaxPayload:
+		return nil, "", fmt.Errorf("want a file of %d to %d bytes: it is a whole message, with room for the stamp; %s counts as %d",
+			StampBytes, MaxPayload, StampPlaceholder, TextStampBytes)
 	}
 	return content, digest, nil
 }

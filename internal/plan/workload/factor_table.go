@@ -72,7 +72,7 @@ var Factors = []Factor{
 	// What messages contain.
 	{
 		Name:   "payload_file",
-		Help:   "every message is this file; the stamp covers its first 32 bytes",
+		Help:   "every message is this file, stamped at {stamp} or over its start",
 		Column: Column{Doc: "digest of the file that every message carries; empty if there is none"},
 		Value:  func(c *Case) Value { return &c.PayloadFile },
 	},

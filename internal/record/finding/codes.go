@@ -25,7 +25,7 @@ var (
 	// No message came through a path before the load. The text says at which end it was last seen.
 	CodePathClosed = reason("path-closed", BlamePath, CauseUndelivered, "check that your bridge or service runs")
 	// The middle of a path has wrapped or changed a message. The run ends at the first one.
-	CodePathChanged = reason("path-changed", BlamePath, CauseCorrupt, "let your bridge or service pass the payload on byte for byte; it may add headers")
+	CodePathChanged = reason("path-changed", BlamePath, CauseCorrupt, "if your service changes messages, give --payload-file a sample with {stamp} in a value that it passes on")
 	// Messages arrived with a changed payload.
 	CodeCorrupt = reason("corrupt", BlameServer, CauseCorrupt, "check whether the server or a proxy changes payloads")
 	// The subscribers got misaddressed messages, which belong to another run or stream, or came under a wrong name.
@@ -260,8 +260,8 @@ var (
 	CodeSmallWindow = warning("small-window", BlameCase, "raise the setting that the text names")
 	// The process that holds both bench and broker was late, so the delay may be of either.
 	CodeSharedDelays = warning("shared-delays", BlameCase, "use --topology processes, which tells bench and broker apart")
-	// The stamp of the bench covers the first bytes of the payload file, in a stream that your own consumers may read.
-	CodeStamped = warning("stamped", BlameCase, "use a stream that none of your consumers reads")
+	// The stamp of the bench covers the first bytes of a payload file that is text, or goes to a stream that your own consumers may read.
+	CodeStamped = warning("stamped", BlameCase, "write {stamp} into a text value of the file")
 	// Old messages that everybody had read left a stream of yours by its retention.
 	CodeRetention = warning("retention", BlameCase, "leave --stream out if you want to keep such messages")
 	// The run was made worse on purpose.

@@ -12,6 +12,7 @@ import (
 // part that is gone: no more than that part had positions, and none that follows a message of its publisher that is still there.
 type Log struct {
 	tag, stream uint32
+	form        *stamped.Form
 	partitions  map[int]*logPartition
 	trimmed     []*logPartition
 	subjects    *subjectCensus // nil without FollowSubjects
@@ -46,8 +47,8 @@ func rankOf(phase stamped.Phase, seq uint64) rank {
 }
 
 // NewLog returns a Log for the messages with this tag and stream.
-func NewLog(tag, stream uint32) *Log {
-	return &Log{tag: tag, stream: stream, partitions: map[int]*logPartition{}, oldest: math.MaxInt64}
+func NewLog(tag, stream uint32, form *stamped.Form) *Log {
+	return &Log{tag: tag, stream: stream, form: form, partitions: map[int]*logPartition{}, oldest: math.MaxInt64}
 }
 
 func (l *Log) partition(i int) *logPartition {
@@ -62,9 +63,9 @@ func (l *Log) partition(i int) *logPartition {
 // Holds takes the next message of a partition.
 func (l *Log) Holds(partition int, position int64, payload []byte) {
 	p := l.partition(partition)
-	stamp, err := stamped.ParseStamp(payload)
+	stamp, err := l.form.Parse(payload)
 	if err != nil || stamp.Tag != l.tag || stamp.Stream != l.stream {
-		if _, ours := ParseMarker(payload); ours {
+		if _, ours := ParseMarker(l.form.Unwrap(payload)); ours {
 			p.held++
 		}
 		return

@@ -30,7 +30,8 @@ func (s Seqs) Among(other Seqs) Seqs { return s.Without(s.Without(other)) }
 
 // Skips follows which messages a subscriber has skipped. It is safe for concurrent use.
 type Skips struct {
-	Tag uint32 // of the trial
+	Tag  uint32 // of the trial
+	Form *stamped.Form
 
 	mu          sync.Mutex
 	byPublisher map[int]*seqSet
@@ -44,7 +45,7 @@ func (s *Skips) Record(payloads [][]byte) {
 		s.byPublisher = map[int]*seqSet{}
 	}
 	for _, payload := range payloads {
-		stamp, err := stamped.ParseStamp(payload)
+		stamp, err := s.Form.Parse(payload)
 		if err != nil || stamp.Tag != s.Tag || stamp.Phase != stamped.PhaseMeasure {
 			continue
 		}

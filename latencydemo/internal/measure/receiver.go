@@ -124,7 +124,7 @@ func NewReceiver(cfg ReceiverConfig) (*Receiver, error) {
 	return &Receiver{
 		cfg:      cfg,
 		group:    g,
-		sorter:   sorter{shared: cfg.Shared, tag: cfg.Tag, stream: cfg.Stream, fillers: cfg.Fillers},
+		sorter:   sorter{shared: cfg.Shared, tag: cfg.Tag, stream: cfg.Stream, fillers: cfg.Fillers, form: stamped.FormOf(cfg.Fillers)},
 		news:     noNews,
 		endToEnd: hist.New(),
 		network:  hist.New(),
@@ -167,12 +167,12 @@ func (r *Receiver) TakeNews() (news Span, ok bool) {
 // record classifies a message as a stranger, corrupt, foreign, warm-up or measured. Only measured messages count
 // as delivered.
 func (r *Receiver) record(payload []byte, now int64) {
-	stamp, err := stamped.ParseStamp(payload)
-	// Any other error is ErrStampPhase. It leaves the fields set, so a foreign message is recognised.
+	stamp, err := r.sorter.form.Parse(payload)
+	// Any other error leaves the fields set, so a foreign message is recognised.
 	short := errors.Is(err, stamped.ErrStampShort)
 	knownPublisher := int(stamp.Publisher) < r.cfg.Publishers
 	if short || stamp.Tag != r.cfg.Tag || stamp.Stream != r.cfg.Stream || !knownPublisher {
-		switch _, isMarker := ParseMarker(payload); {
+		switch _, isMarker := ParseMarker(r.sorter.form.Unwrap(payload)); {
 		case isMarker:
 		case r.sorter.isStranger(payload):
 			r.strangers++

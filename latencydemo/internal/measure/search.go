@@ -35,7 +35,7 @@ type searchLane struct {
 // NewSearch returns a Search for a.Missing. A message counts only with the tag, and if one of the fillers accepts its content.
 func NewSearch(a *SubscriberAccount, tag uint32, fillers []*stamped.Filler) *Search {
 	s := &Search{
-		phase: stamped.PhaseMeasure, sorter: sorter{tag: tag, stream: a.Result.Stream, fillers: fillers},
+		phase: stamped.PhaseMeasure, sorter: sorter{tag: tag, stream: a.Result.Stream, fillers: fillers, form: stamped.FormOf(fillers)},
 		lanes: map[uint32]*searchLane{}, wanted: a.missingCount(),
 	}
 	for _, m := range a.Missing {
@@ -84,7 +84,7 @@ func (s *Search) Rewind() {
 
 // Offer takes any message of the server, and reports whether it is a missing one that had not been found yet.
 func (s *Search) Offer(payload []byte) (isNew bool) {
-	stamp, err := stamped.ParseStamp(payload)
+	stamp, err := s.form.Parse(payload)
 	switch {
 	case errors.Is(err, stamped.ErrStampShort) || stamp.Tag != s.tag: // others may use the stream too
 		if s.isStranger(payload) {

@@ -12,7 +12,8 @@ type sorter struct {
 	shared      *stamped.Tags // see ReceiverConfig.Shared
 	tag, stream uint32
 	fillers     []*stamped.Filler
-	mended      []byte // reused by hasDamagedTag
+	form        *stamped.Form // of the fillers
+	mended      []byte        // reused by hasDamagedTag
 }
 
 // isStranger reports whether others may use the stream, and payload bears no trace of this run. If a server destroys every
@@ -21,14 +22,17 @@ func (s *sorter) isStranger(payload []byte) bool {
 	if bytes.Equal(payload, Stranger) {
 		return true
 	}
-	if _, isMarker := ParseMarker(payload); isMarker || s.shared == nil || bytes.Equal(payload, stamped.Misaddressed) {
+	if _, isMarker := ParseMarker(s.form.Unwrap(payload)); isMarker || s.shared == nil || bytes.Equal(payload, stamped.Misaddressed) {
 		return false
 	}
-	return !s.shared.Begin(payload) && !stamped.Holds(payload, s.tag, s.stream) && !s.hasDamagedTag(payload)
+	return !s.form.Tagged(payload, *s.shared) && !stamped.Holds(payload, s.tag, s.stream) && !s.hasDamagedTag(payload)
 }
 
-// hasDamagedTag reports whether the body of payload derives from our tag, which its stamp does not have.
+// hasDamagedTag reports whether the body or the checksum of payload derives from our tag, which its stamp does not have.
 func (s *sorter) hasDamagedTag(payload []byte) bool {
+	if s.form != nil {
+		return s.form.MendedBy(payload, s.tag)
+	}
 	stamp, err := stamped.ParseStamp(payload)
 	if err != nil {
 		return false

@@ -123,3 +123,25 @@ func TestDropsMayIncludeStrangers(t *testing.T) {
 		}
 	}
 }
+
+// Whichever byte a server changes, the message is neither delivered nor taken for somebody else's.
+func TestEveryByteOfAFormIsChecked(t *testing.T) {
+	const order = `{"id": "{stamp}", "ref": "{stamp}", "total": 12.5}`
+	for _, file := range []string{order, "{stamp}", "\x00\x00\x00\x00\x01\x02\x02\x02\x02\x80\x01{stamp}"} {
+		form := stamped.NewForm([]byte(file), "{stamp}")
+		f := stamped.NewContentFiller(1, stamped.Content{Form: form})
+		ours, ofAnotherRun := filledBy(f, stamped.Stamp{Tag: tag}), filledBy(f, stamped.Stamp{Tag: tag + 9})
+		got := sortWith(t, withReplies, f, ours, form.Wrap(measure.Marker(0)), []byte(file), ofAnotherRun, stamped.Misaddressed,
+			ours[:len(ours)-1], append([]byte(" "), ours...))
+		if diff := cmp.Diff(sorted{Delivered: 1, Strangers: 2, Foreign: 1, Corrupt: 2}, got); diff != "" {
+			t.Errorf("%q: (-want +got)\n%s", file, diff)
+		}
+		for bit := range 8 * len(ours) {
+			damaged := slices.Clone(ours)
+			damaged[bit/8] ^= 1 << (bit % 8)
+			if got := sortWith(t, withReplies, f, damaged); got.Foreign+got.Corrupt != 1 {
+				t.Errorf("%q counts as %+v", damaged, got)
+			}
+		}
+	}
+}

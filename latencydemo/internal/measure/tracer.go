@@ -47,6 +47,7 @@ const (
 // allocation.
 type Tracer struct {
 	tag      uint32
+	form     *stamped.Form
 	every    divisor
 	halvings atomic.Uint32 // number of times the sample has been halved
 
@@ -65,7 +66,8 @@ type traceEvent struct {
 
 // TracerConfig selects the messages that a Tracer samples.
 type TracerConfig struct {
-	Tag uint32 // identifies the run; see Stamp.Tag
+	Tag  uint32        // identifies the run; see Stamp.Tag
+	Form *stamped.Form // of its messages
 	// Every is the sampling interval: a message is traced if its sequence number is a multiple of Every. All processes of a
 	// run must use the same value.
 	Every uint64
@@ -82,6 +84,7 @@ func NewTracer(cfg TracerConfig) (*Tracer, error) {
 	}
 	return &Tracer{
 		tag:    cfg.Tag,
+		form:   cfg.Form,
 		every:  newDivisor(cfg.Every),
 		events: make([]traceEvent, 0, cfg.Events),
 	}, nil
@@ -93,13 +96,13 @@ func (t *Tracer) Sample(payload []byte) (id uint64, ok bool) {
 	if len(payload) < stamped.StampLen {
 		return 0, false
 	}
-	// Most messages are outside the sample, so check the sequence number before parsing the whole stamp.
+	// Most messages are outside the sample, so check the sequence number before parsing the whole of a binary stamp.
 	seq := binary.BigEndian.Uint64(payload[stamped.PhaseSeqOffset:]) & stamped.MaxSeq
-	if !t.every.divides(seq) {
+	if t.form == nil && !t.every.divides(seq) {
 		return 0, false
 	}
-	s, err := stamped.ParseStamp(payload)
-	if err != nil || s.Tag != t.tag || s.Phase != stamped.PhaseMeasure {
+	s, err := t.form.Parse(payload)
+	if err != nil || s.Tag != t.tag || s.Phase != stamped.PhaseMeasure || !t.every.divides(s.Seq) {
 		return 0, false
 	}
 	return t.traceID(s)
@@ -112,7 +115,7 @@ func (t *Tracer) SampleSent(payload []byte) (id uint64, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	s, _ := stamped.ParseStamp(payload) // Sample has checked the stamp
+	s, _ := t.form.Parse(payload) // Sample has checked the stamp
 	t.Event(id, PointIntended, 0, s.Intended)
 	t.Event(id, PointSent, 0, s.Sent)
 	return id, true

@@ -53,6 +53,9 @@ func rehearsalOf(p *plan.Plan) plan.Spec {
 	if c.System.Traits().Acks == workload.AcksEmulated { // which only a closed loop can do
 		spec.Case.Acks = workload.AcksNone
 	}
+	if p.Form != nil {
+		spec.Case.PayloadFile = c.PayloadFile
+	}
 	if p.External != nil {
 		spec.Case.Topology = workload.TopologyExternal
 	}

@@ -14,6 +14,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/plan"
@@ -62,6 +63,8 @@ type leg struct {
 	// pooled says that a stream has the messages of all groups in its only queue.
 	pooled    bool
 	retention *retention // nil if no limit of a stream can explain a missing message
+	// rewritten is the form of the published messages if a service has since made others of them, and otherwise nil.
+	rewritten *stamped.Form
 }
 
 func (l *leg) add(stream, group int, s *measure.Search) {
@@ -213,6 +216,9 @@ func (r *finalRead) read(ctx context.Context, stream int, node string) error {
 			}
 		}
 	}
+	if r.rewritten != nil {
+		reading.Found = restoring(r.rewritten, reading.Found)
+	}
 	switch err := r.store.ReadBack(ctx, r.access.At(node), reading); {
 	case err == nil:
 	case open == 0: // nothing is missing, but the searches are not complete
@@ -231,4 +237,20 @@ func (r *finalRead) read(ctx context.Context, stream int, node string) error {
 		s.Complete = r.unread[s] == 0
 	}
 	return settle()
+}
+
+// restoring returns a function that calls found with the published message for each text stamp in a payload, or with the payload
+// if it has none.
+func restoring(form *stamped.Form, found func(from int, payload []byte)) func(int, []byte) {
+	var message []byte
+	return func(from int, payload []byte) {
+		message = message[:0]
+		for head := range stamped.Texts(payload) {
+			message = form.Append(message[:0], head)
+			found(from, message)
+		}
+		if len(message) == 0 {
+			found(from, payload)
+		}
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/trial/recorder"
 )
 
@@ -21,6 +22,7 @@ const ageTolerance = time.Second
 // retention decides how much of what is gone from the start of a log the log's limits explain.
 type retention struct {
 	tag      uint32
+	form     *stamped.Form
 	started  time.Time // before the first message
 	history  publishHistory
 	checked  bool // whether the check of a user's server has put a marker into the first stream
@@ -34,7 +36,7 @@ type retention struct {
 
 func newRetention(t *trial) retention {
 	return retention{
-		tag: t.tag, started: t.Started, history: t.history, checked: t.UsersServer, unread: t.Case.Subscribers() == 0,
+		tag: t.tag, form: t.Form, started: t.Started, history: t.history, checked: t.UsersServer, unread: t.Case.Subscribers() == 0,
 		mayDrop: t.Plan.Promise().SlowReader == runrecord.SlowDrops, subjects: t.Case.SubjectLayout(),
 		accounts: map[*measure.Search]recorder.Accounts{}, expired: map[time.Duration]int64{},
 	}
@@ -50,7 +52,7 @@ type witnessedLog struct {
 }
 
 func (r *retention) newLog(stream int) *witnessedLog {
-	log := &witnessedLog{Log: measure.NewLog(r.tag, uint32(stream))}
+	log := &witnessedLog{Log: measure.NewLog(r.tag, uint32(stream), r.form)}
 	if r.subjects.Subjects > 0 {
 		log.FollowSubjects(r.subjects)
 	}

@@ -28,7 +28,7 @@ func (t *trial) readEnds(ctx context.Context, path sut.Path) {
 	near, far := path.Stores()
 	clock := t.newClock(plan.PhaseFinalRead, t.Times().FinalRead)
 	if far != nil {
-		l := leg{store: far, access: t.access.Far}
+		l := leg{store: far, access: t.access.Far, rewritten: t.Form}
 		t.Searches = l.searchForMissing(t)
 		if err := t.readLeg(ctx, l, clock); err != nil {
 			t.SearchFailure = cmp.Or(t.SearchFailure, err.Error())

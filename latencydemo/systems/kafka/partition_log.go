@@ -134,6 +134,9 @@ func fromBench(s *driver.Server, payload []byte) bool {
 	if s.IsOwnPayload != nil && s.IsOwnPayload(payload) {
 		return true
 	}
+	if _, isText := stamped.SoleText(payload); isText {
+		return true
+	}
 	const longestUptime, latestSend, mostMessages = 10 * 365 * 24 * time.Hour, 10 * time.Minute, 1 << 36
 	stamp, err := stamped.ParseStamp(payload)
 	sent, late := time.Duration(stamp.Sent), time.Duration(stamp.Sent-stamp.Intended)

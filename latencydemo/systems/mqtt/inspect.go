@@ -31,6 +31,7 @@ type inspection struct {
 	ended    chan struct{}
 	patience time.Duration   // for a retained message
 	probed   map[string]bool // the topics to which checkTopic has sent markers
+	marker   []byte
 }
 
 type message struct{ topic, payload string }
@@ -45,6 +46,7 @@ func retainedTime(t *driver.Trial, s *driver.Server) time.Duration {
 
 func dialInspection(ctx context.Context, t *driver.Trial, s *driver.Server) (*inspection, error) {
 	in := &inspection{messages: make(chan *message, 64), ended: make(chan struct{}), patience: retainedTime(t, s), probed: map[string]bool{}}
+	in.marker = clients.Marker(t)
 	onMessage := func(topic, payload []byte) {
 		select {
 		case in.messages <- &message{string(topic), string(payload)}:
@@ -78,8 +80,7 @@ func (in *inspection) next(ctx context.Context, topic string, within time.Durati
 // isRenamedMarker reports whether m is a marker of checkTopic under a wrong topic. No permission is missing then, and the
 // messages that follow show the fault.
 func (in *inspection) isRenamedMarker(m *message) bool {
-	_, isMarker := measure.ParseMarker([]byte(m.payload))
-	return isMarker && !in.probed[m.topic]
+	return m.payload == string(in.marker) && !in.probed[m.topic]
 }
 
 // retained subscribes to topic and returns its retained message. Some servers refuse a subscription that their ACL
@@ -200,7 +201,7 @@ func (in *inspection) probe(ctx context.Context, topic string, qos byte) error {
 	in.Lock()
 	defer in.Unlock()
 	in.qos = qos
-	ack, err := in.AddBatch(ctx, topic, [][]byte{measure.Marker(0)}, driver.AcksPerMessage)
+	ack, err := in.AddBatch(ctx, topic, [][]byte{in.marker}, driver.AcksPerMessage)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"felix/latencydemo/driver"
-	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/internal/socket"
 )
@@ -99,7 +98,7 @@ func checkNobodyAnswers(ctx context.Context, t *driver.Trial, s *driver.Server, 
 			return err
 		}
 		for _, subject := range subjects {
-			if err := conn.PublishRequest(subject, inbox, measure.Marker(0)); err != nil {
+			if err := conn.PublishRequest(subject, inbox, clients.Marker(t)); err != nil {
 				return err
 			}
 		}

@@ -54,6 +54,9 @@ func readersOf(c *jetstream.ConsumerInfo) (readers []reader) {
 
 // ofAnyRun reports whether a payload is one of this run or an earlier one, which no other program needs.
 func ofAnyRun(payload []byte) bool {
+	if _, isText := stamped.SoleText(payload); isText {
+		return true
+	}
 	const mostMessages = 1 << 40
 	_, isMarker := measure.ParseMarker(payload)
 	stamp, err := stamped.ParseStamp(payload)

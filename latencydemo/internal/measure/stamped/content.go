@@ -15,10 +15,15 @@ type Content struct {
 	Pool uint64
 	// Fixed, if not nil, is every payload from the end of its stamp on, and the other fields do not apply.
 	Fixed []byte
+	// Form, if not nil, is every payload, and no other field applies. Fill then turns the stamp into text.
+	Form *Form
 }
 
 // NewContentFiller returns a Filler for all payloads of c. The same seed and c yield the same bytes in every process.
 func NewContentFiller(seed uint64, c Content) *Filler {
+	if c.Form != nil {
+		c.Fixed = c.Form.Append(nil, Head{})
+	}
 	if c.Fixed != nil {
 		c.MinLen, c.MaxLen = len(c.Fixed), len(c.Fixed)
 		return &Filler{template: c.Fixed, content: &c}
@@ -47,6 +52,8 @@ func (c *Content) key(payload []byte) uint64 {
 func (c *Content) fill(payload, template []byte) {
 	switch n := min(len(payload), len(template)); {
 	case n <= StampLen:
+	case c.Form != nil:
+		c.Form.Append(payload[:0:n], Head(payload))
 	case c.Fixed != nil:
 		copy(payload[StampLen:], template[StampLen:])
 	default:
@@ -60,6 +67,8 @@ func (c *Content) check(payload, template []byte) bool {
 	switch n := len(payload); {
 	case n < c.MinLen || n > c.MaxLen:
 		return false
+	case c.Form != nil:
+		return c.Form.frames(payload)
 	case c.Fixed != nil:
 		return bytes.Equal(payload[StampLen:], template[StampLen:])
 	default:

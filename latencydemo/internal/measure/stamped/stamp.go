@@ -6,7 +6,7 @@ import (
 )
 
 // Stamp identifies a benchmark message and carries its send time, so that a subscriber can measure latency and detect
-// lost, duplicate and reordered messages. It occupies the first 32 bytes of each payload, big-endian:
+// lost, duplicate and reordered messages. Without a Form, it occupies the first 32 bytes of each payload, big-endian:
 //
 //	offset 0  4 bytes  Tag        identifies the run, to detect messages from other runs
 //	       4  2        Publisher  index of the publisher, the low 16 bits
@@ -78,9 +78,16 @@ var (
 
 // ParseStamp decodes the stamp at the start of src without allocating. If the error is ErrStampPhase, all fields are still
 // set, so that the caller can recognise a message from another run by its Tag.
-func ParseStamp(src []byte) (Stamp, error) {
+func ParseStamp(src []byte) (Stamp, error) { return (*Form)(nil).Parse(src) }
+
+// Parse is ParseStamp for a message of f. A text stamp that is damaged or has moved is an error too, which leaves the fields set
+// as far as they can be read.
+func (f *Form) Parse(src []byte) (Stamp, error) {
 	if len(src) < StampLen {
 		return Stamp{}, ErrStampShort
+	}
+	if f != nil {
+		return f.parseText(src)
 	}
 	high := uint32(src[highBitsOffset])
 	s := Stamp{
@@ -115,8 +122,11 @@ func (p Phase) Valid() bool { return p == PhaseWarmup || p == PhaseMeasure }
 
 // Identity returns the bytes of a payload's stamp that hold Publisher, Stream, Phase and Seq, or nil if it has no valid stamp.
 func Identity(payload []byte) []byte {
-	if _, err := ParseStamp(payload); err != nil {
-		return nil
+	if _, err := ParseStamp(payload); err == nil {
+		return payload[publisherOffset:intendedOffset]
 	}
-	return payload[publisherOffset:intendedOffset]
+	if h, _, found := cutText(payload); found && !h.IsMarker() {
+		return append([]byte(nil), h[publisherOffset:intendedOffset]...)
+	}
+	return nil
 }

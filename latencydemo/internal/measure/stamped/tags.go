@@ -3,18 +3,12 @@ package stamped
 import (
 	"bytes"
 	"encoding/binary"
+
+	"felix/internal/machine/remains"
 )
 
-// Tags are those of one run: Count numbers from First on. Replies have tags of their own, which follow that of the load.
-type Tags struct {
-	First uint32 `json:"first"`
-	Count uint32 `json:"count"`
-}
-
-// Begin reports whether payload begins with one of the tags. The rest of its stamp may be damaged or missing.
-func (t Tags) Begin(payload []byte) bool {
-	return len(payload) >= publisherOffset && binary.BigEndian.Uint32(payload[tagOffset:])-t.First < t.Count
-}
+// Tags are those of one run.
+type Tags = remains.Tags
 
 // Holds reports whether a stamp with the tag and the stream stands anywhere in payload. Chance makes one in 2^59 bytes.
 func Holds(payload []byte, tag, stream uint32) bool {

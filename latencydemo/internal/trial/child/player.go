@@ -155,7 +155,8 @@ func (r *player) readDoc(in *bufio.Reader) error {
 	if err := json.Unmarshal(text, &r.doc); err != nil {
 		return fmt.Errorf("read the document: %w", err)
 	}
-	r.plan = &plan.Plan{Spec: plan.Spec{Case: r.doc.Case, Sizes: r.doc.Sizes, Stderr: os.Stderr}, Payload: r.doc.Payload, UsersServer: r.doc.UsersServer}
+	r.plan = &plan.Plan{Spec: plan.Spec{Case: r.doc.Case, Sizes: r.doc.Sizes, Stderr: os.Stderr}, UsersServer: r.doc.UsersServer}
+	r.plan.SetPayload(r.doc.Payload)
 	r.plan.Remains, r.plan.Remove, r.plan.Path = r.doc.Remains, r.doc.Remove, r.doc.Path
 	r.plan.Settings, err = settings.Unmarshal(r.doc.Settings, &r.plan.Broker, &r.plan.Client, &r.plan.Transport)
 	if err != nil {

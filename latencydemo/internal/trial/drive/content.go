@@ -8,12 +8,9 @@ import (
 	"felix/latencydemo/internal/trial/plan"
 )
 
-// Fillers returns what checks the bodies of a trial's messages.
-func Fillers(p *plan.Plan) []*stamped.Filler { return newFillers(&p.Case, p.Sizes.Seed, p.Payload) }
-
-// newFillers returns what writes and checks the bodies of c: one Filler for each message size, or one for all sizes. file is
-// the content of c.PayloadFile.
-func newFillers(c *workload.Case, seed uint64, file []byte) []*stamped.Filler {
+// Fillers returns what writes and checks the bodies of a trial's messages: one Filler for each size, or one for all sizes.
+func Fillers(p *plan.Plan) []*stamped.Filler {
+	c, seed, file := &p.Case, p.Sizes.Seed, p.Payload
 	sizes := c.PayloadSizes()
 	if file != nil || c.PayloadRandom != "" || c.PayloadPool > 0 || drawsSizes(c) {
 		return []*stamped.Filler{stamped.NewContentFiller(seed, stamped.Content{
@@ -22,6 +19,7 @@ func newFillers(c *workload.Case, seed uint64, file []byte) []*stamped.Filler {
 			Random: c.PayloadRandom.Share(),
 			Pool:   uint64(c.PayloadPool),
 			Fixed:  file,
+			Form:   p.Form,
 		})}
 	}
 	fillers := make([]*stamped.Filler, len(sizes))
@@ -41,9 +39,9 @@ type batchShape struct {
 	filler *stamped.Filler // writes the content of a message
 }
 
-// batchShapes returns a shape for each message size of c. Generators share them.
-func batchShapes(c *workload.Case, seed uint64, file []byte) []batchShape {
-	fillers := newFillers(c, seed, file)
+// batchShapes returns a shape for each message size of p. Generators share them.
+func batchShapes(p *plan.Plan) []batchShape {
+	c, fillers := &p.Case, Fillers(p)
 	var shapes []batchShape
 	for i, size := range c.PayloadSizes() {
 		shapes = append(shapes, batchShape{slices.Repeat([]int{size}, c.Batch), size, fillers[i%len(fillers)]})

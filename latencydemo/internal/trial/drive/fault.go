@@ -74,7 +74,7 @@ func subscribeThroughFault(s *Subscribers) {
 	s.hooks.added.add(func(sub *subscriber) {
 		sub.stops = f.newStopWatch()
 		if mayHoldBack(s.plan, sub.members[0].subscription) {
-			sub.skips = &measure.Skips{Tag: s.tag}
+			sub.skips = &measure.Skips{Tag: s.tag, Form: s.plan.Form}
 		}
 		if sub.members[0].partitioned != nil {
 			sub.partitions, sub.keyed = make(partitionTimes, c.PartitionCount()), c.Keys > 0

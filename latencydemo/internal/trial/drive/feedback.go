@@ -14,6 +14,7 @@ import (
 // feedback tells the publishers of a saturating load how far the slowest subscriber of each lane has come. It is the
 // subscribers' half of the lead. Reports travel beside the system under test, never through it.
 type feedback struct {
+	form    *stamped.Form
 	tag     uint32
 	streams []feedbackStream
 	// byCount is true if messages can overtake each other but not be lost. A position then counts the messages received,
@@ -100,7 +101,7 @@ func (c *cursor) advance(payloads [][]byte) {
 	var last stamped.Stamp
 	var run uint64
 	for _, p := range payloads {
-		stamp, err := stamped.ParseStamp(p)
+		stamp, err := c.form.Parse(p)
 		if err != nil || stamp.Tag != c.tag || stamp.Stream != c.stream {
 			continue
 		}

@@ -58,7 +58,7 @@ func newFlood(t *testing.T, payload, batch int, k *taker) (*generator, *measure.
 	}
 	clock := clock.New()
 	g := newGenerator(&c, 0, k, clock, sender, 1)
-	g.shapes, g.alarms = batchShapes(&c, 1, nil), &alarms{}
+	g.shapes, g.alarms = batchShapes(&plan.Plan{Spec: plan.Spec{Case: c, Sizes: plan.Sizes{Seed: 1}}}), &alarms{}
 	g.changed = make(changeFlags, 1)
 	t.Cleanup(g.alarms.close)
 	return g, sender, clock

@@ -104,7 +104,7 @@ func (p *pipe) connect(t *testing.T, c workload.Case, sizes plan.Sizes) *publish
 	}
 	const tag = 9
 	pubs := &publishers{plan: &plan.Plan{Spec: plan.Spec{Case: c, Sizes: sizes}}, clock: clock.New(), system: p}
-	pubs.shapes, pubs.changed = batchShapes(&c, 1, nil), make(changeFlags, c.Publishers)
+	pubs.shapes, pubs.changed = batchShapes(pubs.plan), make(changeFlags, c.Publishers)
 	if c.Load == workload.LoadSaturate {
 		pubs.lead = newLead(&c, p.capacity, workload.DefaultIdleTimeout, pubs.clock.Now)
 	}

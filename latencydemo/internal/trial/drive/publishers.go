@@ -68,7 +68,7 @@ func OpenPublishers(
 	if led := p.Led(); led != nil {
 		s.lead = newLead(led, p.Sizes.MaxBacklog, p.Sizes.IdleTimeout+p.LongestPause(), clock.Now)
 	}
-	s.shapes = batchShapes(&p.Case, p.Sizes.Seed, p.Payload)
+	s.shapes = batchShapes(p)
 	s.keptPerSubject = keptPerSubject(&p.Case, a)
 	s.keys = newKeyTable(p.Case.Keys)
 	s.changed = make(changeFlags, p.Case.AllPublishers())

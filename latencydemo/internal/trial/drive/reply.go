@@ -177,7 +177,7 @@ func (r *requesters) subscribeToStream(ctx context.Context, back wayBack, publis
 func (r *requesters) listen(ctx context.Context, q *requester, back wayBack) {
 	subscription, publisher := q.subscription, q.generator.index
 	if a := back.access; r.native && a.MayLag && !back.plan.Traits.Stores { // the subscribers of a second stream see to that themselves
-		l := marker.NewListener(subscription, publisher, a.Addr, len(a.AllNodes().Publishers))
+		l := marker.NewListener(subscription, r.pubs.plan.Form, publisher, a.Addr, len(a.AllNodes().Publishers))
 		subscription, r.mayLag = l, append(r.mayLag, l)
 	}
 	r.running.Go(func() {
@@ -204,7 +204,7 @@ func (r *requesters) record(q *requester, payloads [][]byte) {
 	now, c := r.pubs.clock.Now(), &r.pubs.plan.Case
 	for _, payload := range payloads {
 		inbox := q.home
-		stamp, err := stamped.ParseStamp(payload)
+		stamp, err := r.pubs.plan.Form.Parse(payload)
 		group := stamp.Tag - ReplyTag(r.tag, 0)
 		switch isReply := err == nil && group < uint32(c.Fanout) && int(stamp.Stream) < c.Streams; {
 		case isReply && int(stamp.Publisher) == q.generator.index:

@@ -98,7 +98,7 @@ func (s *subscriber) answering(ctx context.Context, m *member, clock *clock.Cloc
 
 // answer sends the reply to an intact request. It has the same length, and a body of its own.
 func (r *responder) answer(ctx context.Context, request []byte) {
-	stamp, _ := stamped.ParseStamp(request) // the receiver has checked it
+	stamp, _ := stamped.FormOf(r.fillers).Parse(request) // the receiver has checked it
 	stamp.Tag = r.tag
 	r.reply = slices.Grow(r.reply[:0], len(request))[:len(request)]
 	stamp.Put(r.reply)

@@ -80,6 +80,7 @@ func OpenSubscribers(
 	}
 	if led := p.Led(); led != nil {
 		s.feedback = newFeedback(led, p.Sizes.MaxBacklog, tag)
+		s.feedback.form = p.Form
 		if p.Case.Interleaved() || p.Promise().Order != runrecord.OrderPerPublisher {
 			s.feedback.byCount = p.SkippedWillArrive()
 		}

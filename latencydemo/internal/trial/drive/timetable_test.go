@@ -52,7 +52,7 @@ func newCrowd(t *testing.T, arrival workload.Arrival) (*publishers, crowd) {
 	}
 	members := make(crowd, crowdSize)
 	pubs := &publishers{plan: &plan.Plan{Spec: plan.Spec{Case: c}}, clock: clock.New(), system: members}
-	pubs.shapes, pubs.changed = batchShapes(&c, 1, nil), make(changeFlags, crowdSize)
+	pubs.shapes, pubs.changed = batchShapes(pubs.plan), make(changeFlags, crowdSize)
 	for i := range members {
 		members[i] = &crowdMember{began: time.Now(), taker: taker{rooms: [][]byte{make([]byte, c.MessageBytes())}}}
 		if err := pubs.addGenerator(i, 1); err != nil {

@@ -20,6 +20,7 @@ import (
 	"felix/internal/small/optional"
 	"felix/internal/small/quantity"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/measure/stamped"
 )
 
 // Spec holds the caller's choices for a trial. target.Resolve validates a Spec and turns it into a Plan, which can be
@@ -67,6 +68,7 @@ type Spec struct {
 type Plan struct {
 	Spec
 	Payload     []byte             // the content of Case.PayloadFile; nil if there is none
+	Form        *stamped.Form      // of Payload; nil if the stamps are binary
 	UsersServer bool               // the server is already running, or the user's own command starts it
 	Settings    *settings.Resolved // the value and the origin of each setting in the next three fields
 	Broker      settings.Broker
@@ -134,9 +136,11 @@ func New(s Spec) (*Plan, error) {
 
 	p := &Plan{Spec: s, UsersServer: s.Serve.Command != "" || s.External != nil}
 	p.Warnings = finding.CodeTooShort.Warnings(backlogHint)
-	if p.Payload, err = c.PayloadFile.Read(); err != nil {
+	file, err := c.PayloadFile.Read()
+	if err != nil {
 		return nil, cli.Usagef("give the file that the case was made with", "--payload-file: %w", err)
 	}
+	p.SetPayload(file)
 	p.Serve.OwnCert = p.Serve.Command != "" && p.Login.tlsFlag() != ""
 	if err := p.checkServe(); err != nil {
 		return nil, err

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"path/filepath"
 	"regexp"
 	"strings"
 
@@ -86,17 +85,6 @@ func (p *Plan) placeholderWarning() string {
 		return ""
 	}
 	return fmt.Sprintf("--stream %s is one name, per cent sign included: --streams N makes N topics", p.External.Stream)
-}
-
-// stampWarning returns a warning if the messages of a payload file go to a stream that the user has named. Its other consumers
-// would expect the content of the file. Otherwise it returns "".
-func (p *Plan) stampWarning() string {
-	stream := p.namedStream()
-	if stream == "" || p.Payload == nil {
-		return ""
-	}
-	return fmt.Sprintf("--payload-file %s: the bench overwrites the first %d bytes of every message with its stamp, "+
-		"so any consumer of yours that gets them from %s cannot parse them", filepath.Base(p.Case.PayloadFile.Path), workload.StampBytes, stream)
 }
 
 // checkExternal returns an error if the flags for an external broker are invalid or contradict the topology.

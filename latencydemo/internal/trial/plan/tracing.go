@@ -69,5 +69,5 @@ func (p *Plan) NewTracer(tag uint32) (*measure.Tracer, error) {
 	}
 	const minEvents, eventsPerSubscriber = 32 << 10, 64 // minEvents takes 1 MiB
 	events := max(minEvents, eventsPerSubscriber*p.Case.Subscribers())
-	return measure.NewTracer(measure.TracerConfig{Tag: tag, Every: uint64(every), Events: events})
+	return measure.NewTracer(measure.TracerConfig{Tag: tag, Form: p.Form, Every: uint64(every), Events: events})
 }

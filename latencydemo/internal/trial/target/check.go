@@ -60,7 +60,7 @@ func check(ctx context.Context, p *plan.Plan, a *role.Access) (delay runrecord.S
 		if err != nil {
 			return delay, fmt.Errorf("subscribe: %w", err)
 		}
-		l := marker.NewListener(subscription, 0, node, len(nodes.Publishers))
+		l := marker.NewListener(subscription, p.Form, 0, node, len(nodes.Publishers))
 		listeners = append(listeners, l)
 		running.Go(func() { _ = l.Run(readCtx, func([][]byte) {}) }) // l keeps the error
 		switch err := sut.Settle(ctx, subs); {

@@ -7,11 +7,13 @@ import (
 
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/stamped"
 )
 
 // Listener is a subscription that notes the markers that it gets.
 type Listener struct {
 	driver.Subscription
+	form      *stamped.Form // in which markers arrive
 	stream    int
 	node      string
 	confirmed time.Time
@@ -23,9 +25,9 @@ type Listener struct {
 type heard []atomic.Pointer[int]
 
 // NewListener wraps a subscription to a stream that the node has just confirmed.
-func NewListener(s driver.Subscription, stream int, node string, publisherNodes int) *Listener {
+func NewListener(s driver.Subscription, form *stamped.Form, stream int, node string, publisherNodes int) *Listener {
 	return &Listener{
-		Subscription: s, stream: stream, node: node, confirmed: time.Now(), heard: make(heard, publisherNodes),
+		Subscription: s, form: form, stream: stream, node: node, confirmed: time.Now(), heard: make(heard, publisherNodes),
 		ended: driver.NewFailure(),
 	}
 }
@@ -57,6 +59,7 @@ func (l *Listener) Run(ctx context.Context, deliver func([][]byte)) error {
 func (l *Listener) listening(deliver func([][]byte)) func([][]byte) {
 	return func(payloads [][]byte) {
 		for _, payload := range payloads {
+			payload = l.form.Unwrap(payload)
 			if node, ok := measure.ParseMarker(payload); ok && int(node) < len(l.heard) {
 				l.heard[node].CompareAndSwap(nil, new(measure.MarkerNumber(payload)))
 			}

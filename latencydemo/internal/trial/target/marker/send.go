@@ -14,6 +14,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/target/sut"
@@ -69,7 +70,7 @@ func (r Route) Send(
 		repeats := &measure.Repeats{Least: leastPause}
 		s := markerSender{
 			pubs: pubs, publisher: pubs.Publisher(0), acks: p.Case.Acks, index: i, node: node, repeats: repeats,
-			patience: max(markerTimeout, p.Sizes.IdleTimeout), route: r,
+			patience: max(markerTimeout, p.Sizes.IdleTimeout), route: r, form: p.Form,
 		}
 		err = s.reach(ctx, slices.Clone(listeners))
 		sut.CloseQuietly(ctx, pubs.Close)
@@ -96,6 +97,7 @@ type markerSender struct {
 	repeats   *measure.Repeats
 	patience  time.Duration
 	route     Route
+	form      *stamped.Form
 }
 
 // errMarkerLate tells the end of the patience from that of the time for the whole start.
@@ -150,7 +152,7 @@ func (s markerSender) publish(ctx context.Context, listeners []*Listener) error 
 			continue
 		}
 		done[l.stream] = true
-		message := marker
+		message := s.form.Wrap(marker)
 		if s.route.Dress != nil {
 			message = s.route.Dress(marker, l.stream)
 		}

@@ -30,7 +30,7 @@ func TestDenialEndsTheWaitForTheAck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, began := denying{Failure: driver.NewFailure()}, time.Now()
 		s := markerSender{pubs: d, publisher: d, repeats: &measure.Repeats{}, patience: markerTimeout}
-		if err := s.reach(t.Context(), []*Listener{NewListener(nil, 0, "", 1)}); !errors.Is(err, errDenied) || time.Since(began) > time.Second {
+		if err := s.reach(t.Context(), []*Listener{NewListener(nil, nil, 0, "", 1)}); !errors.Is(err, errDenied) || time.Since(began) > time.Second {
 			t.Errorf("error %v after %v, want the denial at once", err, time.Since(began))
 		}
 	})

@@ -11,8 +11,6 @@ import (
 	"felix/internal/cli"
 	"felix/internal/machine/remains"
 	"felix/latencydemo/driver"
-	"felix/latencydemo/internal/measure"
-	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -42,19 +40,6 @@ func (s *runningServer) cleanUp(ctx context.Context) []string {
 		err = fmt.Errorf("%v may be left: %w", own, err)
 	}
 	return []string{"cleaning up on the server: " + strings.ReplaceAll(err.Error(), "\n", "; ")}
-}
-
-func (o *otherSystem) tags() remains.Tags {
-	return remains.Tags{First: o.tag, Count: uint32(1 + o.trial.Case.Fanout)}
-}
-
-// ownPayloads returns the driver.Server.IsOwnPayload of the run that has the list and the tags.
-func ownPayloads(list *remains.List, tags remains.Tags) func([]byte) bool {
-	return func(payload []byte) bool {
-		list.Examined.Add(1)
-		stamp, err := stamped.ParseStamp(payload)
-		return err == nil && tags.Contain(stamp.Tag) || measure.IsOurs(payload, tags.First)
-	}
 }
 
 // whileShrinking calls remove, which has so many objects to delete. It gives it time, and repeats it after a failure, for as long

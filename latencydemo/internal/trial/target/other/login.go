@@ -22,7 +22,6 @@ import (
 	"felix/internal/machine/remains"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/driver"
-	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/target/sut"
 )
@@ -47,7 +46,7 @@ func (o *otherSystem) server(a *role.Access) (*driver.Server, error) {
 	s.IdleTimeout, s.Taken = o.plan.Sizes.IdleTimeout, new(atomic.Int64)
 	s.User, s.Password = a.UserAndPassword()
 	if a.Tag != nil {
-		s.Ours = func(payload []byte) bool { return measure.IsOurs(payload, *a.Tag) }
+		s.Ours = ownOutputs(*a.Tag)
 	}
 	for _, scope := range a.Scopes {
 		s.Streams = append(s.Streams, scope.Stream)

@@ -138,7 +138,7 @@ func (s *spreadSubscribers) Subscribe(ctx context.Context, stream, i int) (drive
 		return nil, err
 	}
 	nodes := s.access.AllNodes()
-	l := marker.NewListener(subscription, stream, nodes.Subscribers[node], len(nodes.Publishers))
+	l := marker.NewListener(subscription, s.system.plan.Form, stream, nodes.Subscribers[node], len(nodes.Publishers))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := &s.system.trial.Case

@@ -19,6 +19,7 @@ import (
 	"felix/internal/small/enum"
 	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/target/sut"
@@ -56,6 +57,9 @@ func New(p *plan.Plan) (sut.Target, error) {
 	}
 	o := &otherSystem{plan: p, system: found, trial: driver.Trial{Case: *c, Seed: p.Sizes.Seed, UsersServer: p.UsersServer, End: p.End}}
 	o.trial.NearKeys = p.NearKeys
+	if p.Form != nil {
+		o.trial.Sample = p.Form.Wrap(measure.Marker(0))
+	}
 	if err := o.configure(); err != nil {
 		return nil, err
 	}
@@ -230,7 +234,7 @@ func (o *otherSystem) subscribersAt(ctx context.Context, t *driver.Trial, a *rol
 	if err != nil {
 		return nil, err
 	}
-	subs, err := o.system.Subscribers(ctx, forReaders(t, a), s)
+	subs, err := o.system.Subscribers(ctx, o.forReaders(t, a), s)
 	return subs, o.connectError(a, err)
 }
 

@@ -26,7 +26,7 @@ func (o *otherSystem) ReadBack(ctx context.Context, a *role.Access, r driver.Rea
 	if r.Stream < len(o.facts.Ends) {
 		r.From = o.facts.Ends[r.Stream]
 	}
-	return reader.ReadBack(ctx, forReaders(&o.trial, a), s, r)
+	return reader.ReadBack(ctx, o.forReaders(&o.trial, a), s, r)
 }
 
 // stores reports whether a message that has not arrived may still be in the server.

@@ -16,7 +16,7 @@ import (
 type probe struct {
 	id    []byte
 	size  int
-	forms [][]byte // of the id, in a message that the middle has wrapped or encoded
+	trace // of the id
 }
 
 var markerBytes = len(measure.Marker(0))
@@ -24,16 +24,26 @@ var markerBytes = len(measure.Marker(0))
 func newProbe(tag uint32, stream, largestMessage int) probe {
 	const leastSize = 64
 	id := fmt.Appendf(nil, "path-%08x-%06x", tag, stream)
-	p := probe{id: id, size: max(largestMessage, leastSize)}
+	return probe{id: id, size: max(largestMessage, leastSize), trace: traceOf(id)}
+}
+
+// trace holds the forms of an id in a message that the middle has wrapped or encoded.
+type trace [][]byte
+
+func traceOf(id []byte) trace {
 	inHex := hex.AppendEncode(nil, id)
-	p.forms = [][]byte{id, bytes.ToUpper(id), inHex, bytes.ToUpper(inHex)}
+	forms := trace{id, bytes.ToUpper(id), inHex, bytes.ToUpper(inHex)}
 	const base64Group = 3 // bytes; the id may begin anywhere in one
 	for skipped := range base64Group {
 		whole := id[skipped:]
 		whole = whole[:len(whole)-len(whole)%base64Group]
-		p.forms = append(p.forms, base64.StdEncoding.AppendEncode(nil, whole))
+		forms = append(forms, base64.StdEncoding.AppendEncode(nil, whole))
 	}
-	return p
+	return forms
+}
+
+func (t trace) isIn(payload []byte) bool {
+	return slices.ContainsFunc(t, func(form []byte) bool { return bytes.Contains(payload, form) })
 }
 
 // around returns the probe that carries a marker.
@@ -43,11 +53,6 @@ func (p probe) around(marker []byte) []byte {
 		message = append(message, b)
 	}
 	return message
-}
-
-// isIn reports whether payload is the probe, or a form of it.
-func (p probe) isIn(payload []byte) bool {
-	return slices.ContainsFunc(p.forms, func(form []byte) bool { return bytes.Contains(payload, form) })
 }
 
 // markerOf returns the marker of a payload for which isIn holds, or an error that says what the middle has done to it.

@@ -13,11 +13,12 @@ import (
 )
 
 // sieve is a subscription to the far end. It delivers the messages of the load, the marker for each probe, and measure.Stranger for
-// each message of other people. It ends at the first message that the middle has changed.
+// each message of other people. With binary stamps, it ends at the first message that the middle has changed.
 type sieve struct {
 	driver.Subscription
 	tag, stream uint32
 	probe       probe
+	text        *textProbe                // takes the place of probe; nil if the stamps are binary
 	intact      func(payload []byte) bool // see role.Access
 	strangers   *atomic.Int64
 	arrived     *atomic.Int64 // messages of the load
@@ -32,19 +33,21 @@ func (s *sieve) Run(ctx context.Context, deliver func([][]byte)) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var changed error
-	var passed [][]byte
+	out := &delivery{deliver: deliver}
 	err := s.Subscription.Run(ctx, func(payloads [][]byte) {
 		if changed != nil {
 			return
 		}
 		for i := 0; i < len(payloads) && changed == nil; i++ {
+			if s.text != nil {
+				changed = s.sortText(payloads[i], out)
+				continue
+			}
 			var payload []byte
 			payload, changed = s.sort(payloads[i])
-			passed = append(passed, payload)
+			out.add(payload)
 		}
-		deliver(passed)
-		clear(passed)
-		if passed = passed[:0]; changed != nil {
+		if out.flush(); changed != nil {
 			stop()
 		}
 	})

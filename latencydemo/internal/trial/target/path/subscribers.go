@@ -1,7 +1,6 @@
 package path
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -50,16 +49,32 @@ func (s *subscribers) probeOf(stream int) probe {
 	return newProbe(*s.access.Far.Tag, stream, s.path.plan.Case.LargestMessage())
 }
 
+// textProbeOf returns nil if the stamps are binary.
+func (s *subscribers) textProbeOf(stream int) *textProbe {
+	if s.path.plan.Form == nil {
+		return nil
+	}
+	return newTextProbe(s.path.plan.Form, *s.access.Far.Tag, stream)
+}
+
+// dress returns the probe that carries a marker through a stream.
+func (s *subscribers) dress(marker []byte, stream int) []byte {
+	if text := s.textProbeOf(stream); text != nil {
+		return text.around(marker)
+	}
+	return s.probeOf(stream).around(marker)
+}
+
 func (s *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.Subscription, error) {
 	subscription, err := s.Subscribers.Subscribe(ctx, stream, i)
 	if err != nil {
 		return nil, s.path.atFarEnd(err)
 	}
 	sieved := &sieve{
-		Subscription: subscription, tag: *s.access.Far.Tag, stream: uint32(stream), probe: s.probeOf(stream),
+		Subscription: subscription, tag: *s.access.Far.Tag, stream: uint32(stream), probe: s.probeOf(stream), text: s.textProbeOf(stream),
 		intact: s.access.Intact, strangers: &s.strangers, arrived: &s.path.arrived,
 	}
-	l := marker.NewListener(sieved, stream, s.access.Far.Addr, len(s.access.AllNodes().Publishers))
+	l := marker.NewListener(sieved, nil, stream, s.access.Far.Addr, len(s.access.AllNodes().Publishers))
 	c := &s.path.plan.Case
 	group := stream*c.Fanout + c.GroupOf(i)
 
@@ -79,7 +94,7 @@ func (s *subscribers) Settle(ctx context.Context) error {
 	if err := sut.Settle(ctx, s.Subscribers); err != nil {
 		return s.path.atFarEnd(fmt.Errorf("subscribe: %w", err))
 	}
-	route := marker.Route{Closed: s.closed, Dress: func(m []byte, stream int) []byte { return s.probeOf(stream).around(m) }}
+	route := marker.Route{Closed: s.closed, Dress: s.dress}
 	_, err := route.Send(ctx, other.New, s.path.nearPlan, s.access, s.listeners) // the middle may start late, which is no finding
 	if changed, ok := errors.AsType[*cli.UsageError](err); ok && finding.CodeOf(err) == finding.CodePathChanged {
 		return changed // no subscriber is at fault
@@ -93,6 +108,11 @@ func (s *subscribers) closed(ctx context.Context, stream int, waited time.Durati
 	from := fmt.Sprintf("%s on %s at %s", a.Scopes[stream].Stream, t.nearPlan.Case.System, a.Addr)
 	to := fmt.Sprintf("%s on %s at %s", a.Far.Scopes[stream].Stream, t.farPlan.Case.System, a.Far.Addr)
 	seen, hint := "the near end, whose server has acknowledged it", "check that your bridge or service runs, reads the one and writes the other"
+	if t.plan.Form == nil {
+		hint += "; if it parses or changes messages, give --payload-file a sample with " + workload.StampPlaceholder + " in a value that it passes on"
+	} else {
+		hint += ", accepts the message of --payload-file, and passes the value with the stamp on as plain text"
+	}
 	switch near, far := t.Stores(); {
 	case s.isStored(ctx, far, a.Far, stream):
 		seen, hint = "the far end, which stores it but has not delivered it", "check the rights and the limits of the far end's consumers"
@@ -105,7 +125,6 @@ func (s *subscribers) closed(ctx context.Context, stream int, waited time.Durati
 	fmt.Fprintf(&text, "no message came through from %s to %s within %v: it was last seen at %s", from, to, waited, seen)
 	if n := s.strangers.Load(); n > 0 {
 		fmt.Fprintf(&text, "; the far end delivered %s", phrase.Count(n, "other message"))
-		hint += ", with the payload as it is"
 	}
 	return &cli.UsageError{Err: finding.CodePathClosed.Errorf("%s", &text), Hint: hint + "; a longer --idle-timeout waits longer"}
 }
@@ -118,8 +137,11 @@ func (s *subscribers) isStored(ctx context.Context, end sut.Store, a *role.Acces
 	const patience = 3 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	id := s.probeOf(stream).id
-	found := func(_ int, payload []byte) { stored = stored || bytes.Contains(payload, id) }
+	trace := s.probeOf(stream).trace
+	if text := s.textProbeOf(stream); text != nil {
+		trace = text.trace
+	}
+	found := func(_ int, payload []byte) { stored = stored || trace.isIn(payload) }
 	_ = end.ReadBack(ctx, a, driver.Reading{Stream: stream, Groups: []int{0}, Found: found}) // what it has found counts anyway
 	return stored
 }

@@ -84,6 +84,7 @@ func TestCompareRealSessionsBesideABase(t *testing.T) {
 				}
 			}
 		}
+		t.Logf("%s: the plant is found in %d of %d comparisons; so far %d of %d equal ones differ", system, found, withPlant, alarms, equal)
 		if withPlant == 0 || 10*found < 9*withPlant {
 			t.Errorf("%s: the plant is found in %d of %d comparisons, want 90 %%", system, found, withPlant)
 		}

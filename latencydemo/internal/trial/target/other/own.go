@@ -11,7 +11,7 @@ import (
 
 func (o *otherSystem) tags() remains.Tags {
 	tags := remains.Tags{First: o.tag, Count: uint32(1 + o.trial.Case.Fanout)}
-	if o.plan.Form != nil {
+	if textStamps := o.trial.Sample != nil; textStamps {
 		tags.File = o.trial.Case.PayloadFile.SHA256
 	}
 	return tags

@@ -29,6 +29,7 @@ func (c *conn) subscribe(st *stream, m wire.Subscribe, offsets bool) (*subscript
 	if err != nil {
 		return nil, err
 	}
+	transport.SendsMessages(c.quic)
 	send, err := c.quic.OpenUniStream()
 	if err != nil {
 		c.releaseID(id)

@@ -62,6 +62,7 @@ func (c *Conn) startAccepted(leaveListener func(*Conn)) {
 // startDialled starts a connection that must release its socket when it ends.
 func (c *Conn) startDialled(releaseSocket func() error) {
 	c.releaseSocket = releaseSocket
+	SendsMessages(c)
 	c.start()
 }
 

@@ -26,6 +26,7 @@ type peer struct {
 	sendCalls     atomic.Uint64 // successful send system calls
 	datagramsSent atomic.Uint64
 	gsoRefused    atomic.Bool // the route's device cannot segment, so quic-go sends single packets
+	getsMessages  atomic.Bool // see SendsMessages
 	sending       sendMeter
 	merger        atomic.Pointer[merger] // combines send calls; nil if merging is off
 	packetSize    packetSizeEstimate

@@ -29,11 +29,23 @@ type countedConn struct {
 	ids     *connIDs   // of a listener that sends stateless resets; otherwise nil
 	hideGSO bool       // make quic-go believe that the socket lacks segmentation offload
 
-	acksLast bool // let other goroutines run before a small packet is sent
+	acksLast bool // let other goroutines run before an ack is sent
 }
 
-// maxAckBytes is the size from which a packet probably carries a message.
-const maxAckBytes = 100
+// isAck guesses from the size of an encrypted packet for p whether it only acknowledges something. The ack of a publish is as
+// large as a small message, so only the use of the connection tells those two apart.
+func (p *peer) isAck(packetBytes int) bool {
+	const smallestMessage, largestPublishAck = 50, 99
+	return packetBytes < smallestMessage || packetBytes <= largestPublishAck && !p.getsMessages.Load()
+}
+
+// SendsMessages says that this end of c sends messages, and not only acks, which may have to wait for the messages of other
+// connections. A dialled connection is known to do so.
+func SendsMessages(c *Conn) {
+	if c.peer != nil {
+		c.peer.getsMessages.Store(true)
+	}
+}
 
 func newCountedConn(conn *net.UDPConn) *countedConn {
 	return &countedConn{UDPConn: conn, calls: netCalls{conn, ipv4.NewPacketConn(conn)}}
@@ -68,12 +80,12 @@ func (c *countedConn) SyscallConn() (syscall.RawConn, error) {
 // size. If writes to addr are being merged, the datagrams may be buffered and sent with a later write.
 // See merger for how errors are handled in that case.
 func (c *countedConn) WriteMsgUDP(b, oob []byte, addr *net.UDPAddr) (n, oobn int, err error) {
-	if c.acksLast && len(b) < maxAckBytes && runtime.GOMAXPROCS(0) == 1 {
-		// A packet this small is an ack, so a delivery that is ready should leave first. With several
+	p := c.peers.forSend(addrPort(addr))
+	if c.acksLast && p.isAck(len(b)) && runtime.GOMAXPROCS(0) == 1 {
+		// A delivery that is ready should leave first. With several
 		// threads the two leave together, and a yield only lengthens the tail.
 		runtime.Gosched()
 	}
-	p := c.peers.forSend(addrPort(addr))
 	if m := p.merger.Load(); m != nil {
 		err = m.write(b, oob, addr)
 	} else {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
 
@@ -46,6 +47,26 @@ func TestSettingSelectsRawCalls(t *testing.T) {
 			if raw != want || c.sock.udp.acksLast != want || (c.sock.udp.gro != nil && c.sock.udp.gro.source != c.sock.udp.calls) {
 				t.Errorf("raw_syscalls=%v: the calls are %T, those of GRO %+v", setting, c.sock.udp.calls, c.sock.udp.gro.source)
 			}
+		}
+	}
+}
+
+func TestSmallMessagesAreNoAcks(t *testing.T) {
+	const quicAck, smallMessage, largeMessage = 35, 85, 300
+	publisher, toPublisher := pair(t, Config{}, Config{})
+	_, toSubscriber := pair(t, Config{}, Config{})
+	SendsMessages(toSubscriber)
+	for name, tt := range map[string]struct {
+		conn *Conn
+		want []bool
+	}{
+		"from a publisher": {publisher, []bool{true, false, false}},
+		"to a publisher":   {toPublisher, []bool{true, true, false}},
+		"to a subscriber":  {toSubscriber, []bool{true, false, false}},
+	} {
+		p := tt.conn.peer
+		if diff := cmp.Diff(tt.want, []bool{p.isAck(quicAck), p.isAck(smallMessage), p.isAck(largeMessage)}); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestReferenceOfFindings(t *testing.T) {
 				invalid = fmt.Sprintf("yes: `%s`", info.Cause)
 			}
 			hint := strings.ToUpper(info.Hint[:1]) + info.Hint[1:] + "."
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", name, invalid, info.Blame, markdown(meaning), markdown(hint))
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", name, invalid, string(info.Blame)+blameOnPath[info.OnPath], markdown(meaning), markdown(hint))
 		}
 	}
 	for name := range unlisted {
@@ -48,6 +48,8 @@ func TestReferenceOfFindings(t *testing.T) {
 	}
 	checkGenerated(t, findingsPage, introduction+generatedBelow+b.String())
 }
+
+var blameOnPath = map[finding.OnPath]string{finding.OfWholePath: " or path", finding.VoidOnPath: ", never on a path"}
 
 var (
 	// codeOrFlag matches what is in code marks already, and the flags outside them.

@@ -7,11 +7,22 @@ type Code struct{ name string }
 
 // CodeInfo is a row of that table.
 type CodeInfo struct {
-	Code  Code
-	Blame Blame
-	Cause Cause // of a trial that the finding makes invalid; "" if it is only ever a warning
-	Hint  string
+	Code   Code
+	Blame  Blame
+	Cause  Cause // of a trial that the finding makes invalid; "" if it is only ever a warning
+	Hint   string
+	OnPath OnPath // 0 unless Blame is BlameServer
 }
+
+// OnPath says what becomes of a finding about a server if the trial measures a path. Nobody knows what the middle of a path
+// promises, or which part has failed.
+type OnPath int
+
+const (
+	OfOneEnd    OnPath = iota + 1 // it comes from the process or the answers of one server, which keeps the blame
+	OfWholePath                   // it follows from what has arrived, and when, so it blames the path
+	VoidOnPath                    // it holds the deliveries to the guarantee of one server, so it is left out
+)
 
 var (
 	codeInfos []CodeInfo
@@ -28,6 +39,18 @@ func reason(name string, blame Blame, cause Cause, hint string) Code {
 
 // warning adds a row for a finding that cannot.
 func warning(name string, blame Blame, hint string) Code { return reason(name, blame, "", hint) }
+
+// serverReason is reason for a finding that blames the server.
+func serverReason(name string, onPath OnPath, cause Cause, hint string) Code {
+	c := reason(name, BlameServer, cause, hint)
+	codeInfos[codeRanks[c]].OnPath = onPath
+	return c
+}
+
+// serverWarning is warning for such a finding.
+func serverWarning(name string, onPath OnPath, hint string) Code {
+	return serverReason(name, onPath, "", hint)
+}
 
 // Codes returns the table of all codes.
 func Codes() []CodeInfo { return slices.Clone(codeInfos) }

@@ -7,93 +7,93 @@ package finding
 // that went with it.
 var (
 	// The server did not start, or did not come back after an outage.
-	CodeNoStart = reason("no-start", BlameServer, CauseNoStart, "read the server's output, and try its command by hand")
+	CodeNoStart = serverReason("no-start", OfOneEnd, CauseNoStart, "read the server's output, and try its command by hand")
 	// The kernel killed a process of the server for lack of memory.
-	CodeOutOfMemory = reason("out-of-memory", BlameServer, CauseCrash, "give the server or its container more memory, or lower the load")
+	CodeOutOfMemory = serverReason("out-of-memory", OfOneEnd, CauseCrash, "give the server or its container more memory, or lower the load")
 	// The server's process ended during the trial.
-	CodeCrash = reason("crash", BlameServer, CauseCrash, "read the server's output in the record")
+	CodeCrash = serverReason("crash", OfOneEnd, CauseCrash, "read the server's output in the record")
 	// The server crashed while it was being stopped.
-	CodeCrashAtEnd = reason("crash-at-end", BlameServer, CauseCrash, "read the server's output in the record")
+	CodeCrashAtEnd = serverReason("crash-at-end", OfOneEnd, CauseCrash, "read the server's output in the record")
 	// The server, or a process that holds it, no longer answered or did not end.
-	CodeHang = reason("hang", BlameServer, CauseHang, "look at the stacks of the server, or raise the timeout")
+	CodeHang = serverReason("hang", OfOneEnd, CauseHang, "look at the stacks of the server, or raise the timeout")
 	// Nothing could be published, or nothing arrived, for the whole idle timeout.
-	CodeStalled = reason("stalled", BlameServer, CauseHang, "if the server may pause for that long, raise --idle-timeout")
+	CodeStalled = serverReason("stalled", OfWholePath, CauseHang, "if the server may pause for that long, raise --idle-timeout")
 	// After an outage, the messages did not flow steadily again in time.
-	CodeNotRecovered = reason("not-recovered", BlameServer, CauseHang, "if the recovery may take longer, raise --idle-timeout")
+	CodeNotRecovered = serverReason("not-recovered", OfWholePath, CauseHang, "if the recovery may take longer, raise --idle-timeout")
 	// The trial left no result, and nothing shows that the bench was the cause.
-	CodeNoResult = reason("no-result", BlameServer, CauseCrash, "repeat the trial with the command in the record's field rerun")
+	CodeNoResult = serverReason("no-result", OfOneEnd, CauseCrash, "repeat the trial with the command in the record's field rerun")
 	// No message came through a path before the load. The text says at which end it was last seen.
 	CodePathClosed = reason("path-closed", BlamePath, CauseUndelivered, "check that your bridge or service runs")
 	// The middle of a path has wrapped or changed a message. The run ends at the first one.
 	CodePathChanged = reason("path-changed", BlamePath, CauseCorrupt, "if your service changes messages, give --payload-file a sample with {stamp} in a value that it passes on")
 	// Messages arrived with a changed payload.
-	CodeCorrupt = reason("corrupt", BlameServer, CauseCorrupt, "check whether the server or a proxy changes payloads")
+	CodeCorrupt = serverReason("corrupt", OfWholePath, CauseCorrupt, "check whether the server or a proxy changes payloads")
 	// The subscribers got misaddressed messages, which belong to another run or stream, or came under a wrong name.
-	CodeForeign = reason("foreign", BlameServer, CauseCorrupt, "check the routing, and that nobody else publishes to the stream")
+	CodeForeign = serverReason("foreign", OfWholePath, CauseCorrupt, "check the routing, and that nobody else publishes to the stream")
 	// Messages arrived twice, although the guarantee rules that out.
-	CodeDoubled = reason("doubled", BlameServer, CauseDoubled, "the record's field subscribers lists the messages")
+	CodeDoubled = serverReason("doubled", VoidOnPath, CauseDoubled, "the record's field subscribers lists the messages")
 	// Messages arrived late or twice. There were too many gaps to tell which.
-	CodeLateOrDoubled = reason("late-or-doubled", BlameServer, CauseDoubled, "lower the load until there are fewer gaps")
+	CodeLateOrDoubled = serverReason("late-or-doubled", OfWholePath, CauseDoubled, "lower the load until there are fewer gaps")
 	// Messages broke the order that the guarantee promises.
-	CodeReordered = reason("reordered", BlameServer, CauseReordered, "the record's field subscribers lists the messages")
+	CodeReordered = serverReason("reordered", VoidOnPath, CauseReordered, "the record's field subscribers lists the messages")
 	// The server answered publishes with a negative ack.
-	CodeRefused = reason("refused", BlameServer, CauseRefused, "lower the load, or allow refusals with --overload")
+	CodeRefused = serverReason("refused", OfOneEnd, CauseRefused, "lower the load, or allow refusals with --overload")
 	// A publisher ended with an error, so publishing failed.
-	CodePublishFailed = reason("publish-failed", BlameServer, CauseCutOff, "look for the client in the server's log")
+	CodePublishFailed = serverReason("publish-failed", OfOneEnd, CauseCutOff, "look for the client in the server's log")
 	// The publishers gave up waiting for acks.
-	CodeUnconfirmed = reason("unconfirmed", BlameServer, CauseCutOff, "look for the client in the server's log")
+	CodeUnconfirmed = serverReason("unconfirmed", OfOneEnd, CauseCutOff, "look for the client in the server's log")
 	// A subscriber came back from being offline, and the server no longer had its persistent session.
-	CodeSessionForgotten = reason("session-forgotten", BlameServer, CauseLost, "check that the server keeps sessions, and for how long")
+	CodeSessionForgotten = serverReason("session-forgotten", OfOneEnd, CauseLost, "check that the server keeps sessions, and for how long")
 	// A subscription ended before the trial did.
-	CodeSubscriberEnded = reason("subscriber-ended", BlameServer, CauseCutOff, "check the server's limits for slow readers")
+	CodeSubscriberEnded = serverReason("subscriber-ended", OfOneEnd, CauseCutOff, "check the server's limits for slow readers")
 	// Idle connections ended before the trial did.
-	CodeIdleDropped = reason("idle-dropped", BlameServer, CauseCutOff, "check the server's timeouts and limits for connections")
+	CodeIdleDropped = serverReason("idle-dropped", OfOneEnd, CauseCutOff, "check the server's timeouts and limits for connections")
 	// Clients of the crowd were refused, cut off or left without an answer.
-	CodeClientFailed = reason("client-failed", BlameServer, CauseCutOff, "check the server's limits for connections and subscriptions")
+	CodeClientFailed = serverReason("client-failed", OfOneEnd, CauseCutOff, "check the server's limits for connections and subscriptions")
 	// The subscribers fell so far behind that the bench stopped waiting for them.
-	CodeDrainTooSlow = reason("drain-too-slow", BlameServer, CauseBehind, "lower the load, or use --load saturate")
+	CodeDrainTooSlow = serverReason("drain-too-slow", OfWholePath, CauseBehind, "lower the load, or use --load saturate")
 	// Messages still moved, but so slowly that the publishers did not finish within the time limit of a phase.
-	CodeOutOfTime = reason("out-of-time", BlameServer, CauseBehind, "make the run smaller, or raise --idle-timeout, with which the limits grow")
+	CodeOutOfTime = serverReason("out-of-time", OfWholePath, CauseBehind, "make the run smaller, or raise --idle-timeout, with which the limits grow")
 	// Messages were lost, although the guarantee or the settings rule that out.
-	CodeLost = reason("lost", BlameServer, CauseLost, "the record's field subscribers lists the messages")
+	CodeLost = serverReason("lost", VoidOnPath, CauseLost, "the record's field subscribers lists the messages")
 	// The missing messages do not match the drops that the server has counted.
-	CodeUnaccounted = reason("unaccounted", BlameServer, CauseLost, "the record's field subscribers lists the messages")
+	CodeUnaccounted = serverReason("unaccounted", VoidOnPath, CauseLost, "the record's field subscribers lists the messages")
 	// The final read did not find messages that the server had taken.
-	CodeNotStored = reason("not-stored", BlameServer, CauseLost, "check what the server promises with an ack")
+	CodeNotStored = serverReason("not-stored", OfOneEnd, CauseLost, "check what the server promises with an ack")
 	// Messages were lost before the outage began.
-	CodeLostBeforeFault = reason("lost-before-fault", BlameServer, CauseLost, "run the case without --fault first")
+	CodeLostBeforeFault = serverReason("lost-before-fault", VoidOnPath, CauseLost, "run the case without --fault first")
 	// Subscribers missed messages before the outage began. It is not shown that the server has lost them.
-	CodeSkippedBeforeFault = reason("skipped-before-fault", BlameServer, CauseUndelivered, "run the case without --fault first")
+	CodeSkippedBeforeFault = serverReason("skipped-before-fault", VoidOnPath, CauseUndelivered, "run the case without --fault first")
 	// Messages did not come through a path. Where an end stores messages, the text says how many of them it holds.
 	CodePathMissing = reason("path-missing", BlamePath, CauseUndelivered, "if the path may pause for that long, raise --idle-timeout")
 	// Messages are stored in the server, but did not reach a subscriber.
-	CodeNotDelivered = reason("not-delivered", BlameServer, CauseUndelivered, "if the server may pause for that long, raise --idle-timeout")
+	CodeNotDelivered = serverReason("not-delivered", VoidOnPath, CauseUndelivered, "if the server may pause for that long, raise --idle-timeout")
 	// Deliveries are missing, and the final read could not look for them in the server.
-	CodeNotVerified = reason("not-verified", BlameServer, CauseUndelivered, "let the user of the bench read the stream")
+	CodeNotVerified = serverReason("not-verified", VoidOnPath, CauseUndelivered, "let the user of the bench read the stream")
 	// Not one measured message got through.
-	CodeNothingArrived = reason("nothing-arrived", BlameServer, CauseUndelivered, "try the server with --check")
+	CodeNothingArrived = serverReason("nothing-arrived", OfWholePath, CauseUndelivered, "try the server with --check")
 	// Clients of the churn did not get their message in time.
-	CodeChurnUndelivered = reason("churn-undelivered", BlameServer, CauseUndelivered, "if the server may take that long, raise --idle-timeout")
+	CodeChurnUndelivered = serverReason("churn-undelivered", OfOneEnd, CauseUndelivered, "if the server may take that long, raise --idle-timeout")
 	// Clients of the crowd could not start, because too many earlier ones were still under way.
-	CodeCrowdBehind = reason("crowd-behind", BlameServer, CauseBehind, "lower --churn or --connect-rate")
+	CodeCrowdBehind = serverReason("crowd-behind", OfOneEnd, CauseBehind, "lower --churn or --connect-rate")
 	// Full queues blocked the publishers, so that they fell short of the rate.
-	CodeRateNotAchieved = reason("rate-not-achieved", BlameServer, CauseBehind, "lower --rate, or allow it with --overload")
+	CodeRateNotAchieved = serverReason("rate-not-achieved", OfOneEnd, CauseBehind, "lower --rate, or allow it with --overload")
 	// The deliveries fell further and further behind, so the latencies depend on the length of the run.
-	CodeRateNotSustained = reason("rate-not-sustained", BlameServer, CauseBehind, "lower --rate, or allow it with --overload")
+	CodeRateNotSustained = serverReason("rate-not-sustained", OfWholePath, CauseBehind, "lower --rate, or allow it with --overload")
 	// So much of the run waited in buffers that its rate is not one that the system can keep up.
-	CodeBufferAbsorbed = reason("buffer-absorbed", BlameServer, CauseBehind, "make the run longer, or use --load saturate")
+	CodeBufferAbsorbed = serverReason("buffer-absorbed", OfWholePath, CauseBehind, "make the run longer, or use --load saturate")
 	// The subscribers were too far behind even before they paused.
-	CodeBacklogTooSmall = reason("backlog-too-small", BlameServer, CauseBehind, "lower --rate, or raise --backlog")
+	CodeBacklogTooSmall = serverReason("backlog-too-small", OfOneEnd, CauseBehind, "lower --rate, or raise --backlog")
 	// The server did not take the whole backlog in time.
-	CodeBacklogNotStored = reason("backlog-not-stored", BlameServer, CauseBehind, "lower --rate or --backlog")
+	CodeBacklogNotStored = serverReason("backlog-not-stored", OfOneEnd, CauseBehind, "lower --rate or --backlog")
 	// The subscribers did not catch up after their pause.
-	CodeBacklogNotDrained = reason("backlog-not-drained", BlameServer, CauseBehind, "lower --rate")
+	CodeBacklogNotDrained = serverReason("backlog-not-drained", OfOneEnd, CauseBehind, "lower --rate")
 	// The system was late from the start of the ramp, so no capacity was found.
-	CodeRampLate = reason("ramp-late", BlameServer, CauseBehind, "begin the ramp with a lower --rate")
+	CodeRampLate = serverReason("ramp-late", OfWholePath, CauseBehind, "begin the ramp with a lower --rate")
 	// Messages were delivered that had been refused, had failed or were never sent.
-	CodeUnexpected = reason("unexpected", BlameServer, CauseUnexpected, "check whether the server delivers what it has refused")
+	CodeUnexpected = serverReason("unexpected", OfWholePath, CauseUnexpected, "check whether the server delivers what it has refused")
 	// The record is not valid for a reason that this release does not know.
-	CodeUnexplained = reason("unexplained", BlameServer, CauseUnexplained, "the record is of another release: measure again with this one")
+	CodeUnexplained = serverReason("unexplained", OfOneEnd, CauseUnexplained, "the record is of another release: measure again with this one")
 )
 
 // Reasons that say nothing about the system under test.
@@ -149,27 +149,27 @@ var (
 // Warnings about the system under test.
 var (
 	// The text holds the last lines that the server printed.
-	CodeServerOutput = warning("server-output", BlameServer, "look for the cause of the crash in these lines")
+	CodeServerOutput = serverWarning("server-output", OfOneEnd, "look for the cause of the crash in these lines")
 	// A process of the server still runs after the trial.
-	CodeLeftRunning = warning("left-running", BlameServer, "end it, and let the command run the server in the foreground, as this user, until SIGTERM")
+	CodeLeftRunning = serverWarning("left-running", OfOneEnd, "end it, and let the command run the server in the foreground, as this user, until SIGTERM")
 	// The server ended with an error when it was asked to stop.
-	CodeUncleanExit = warning("unclean-exit", BlameServer, "let the server exit with 0 at SIGTERM")
+	CodeUncleanExit = serverWarning("unclean-exit", OfOneEnd, "let the server exit with 0 at SIGTERM")
 	// The server did not end at SIGTERM, and was killed.
-	CodeNeededKill = warning("needed-kill", BlameServer, "let the server, and all that its command starts, end at SIGTERM")
+	CodeNeededKill = serverWarning("needed-kill", OfOneEnd, "let the server, and all that its command starts, end at SIGTERM")
 	// A server that is kept between trials could not be warmed up.
-	CodeColdServer = warning("cold-server", BlameServer, "run the case alone to see why its warm-up fails")
+	CodeColdServer = serverWarning("cold-server", OfOneEnd, "run the case alone to see why its warm-up fails")
 	// Messages were lost, and the latencies cover only those that arrived.
-	CodeSurvivorsOnly = warning("survivors-only", BlameServer, "compare latencies only at equal losses")
+	CodeSurvivorsOnly = serverWarning("survivors-only", OfWholePath, "compare latencies only at equal losses")
 	// The bench stopped waiting for missing messages, because none had arrived for the whole idle timeout.
-	CodeStoppedWaiting = warning("stopped-waiting", BlameServer, "if the server may pause for that long, raise --idle-timeout")
+	CodeStoppedWaiting = serverWarning("stopped-waiting", OfWholePath, "if the server may pause for that long, raise --idle-timeout")
 	// Messages of the warm-up arrived during the measurement.
-	CodeLateWarmup = warning("late-warmup", BlameServer, "raise --idle-timeout, so that the warm-up can drain")
+	CodeLateWarmup = serverWarning("late-warmup", OfWholePath, "raise --idle-timeout, so that the warm-up can drain")
 	// The run had a long drain: the last delivery came long after the last publish.
-	CodeLongDrain = warning("long-drain", BlameServer, "make the run longer")
+	CodeLongDrain = serverWarning("long-drain", OfWholePath, "make the run longer")
 	// In a closed loop the acks outran the deliveries, so the subscribers fell behind and the messages did not travel alone.
-	CodeAcksAhead = warning("acks-ahead", BlameServer, "use a --rate that the subscribers can follow")
+	CodeAcksAhead = serverWarning("acks-ahead", OfOneEnd, "use a --rate that the subscribers can follow")
 	// The rate changed much during the run, so its mean says little.
-	CodeUnsteadyFlow = warning("unsteady-flow", BlameServer, "look at the time line of --report")
+	CodeUnsteadyFlow = serverWarning("unsteady-flow", OfWholePath, "look at the time line of --report")
 )
 
 // Warnings about the bench.

@@ -17,6 +17,9 @@ func TestTableOfCodes(t *testing.T) {
 			t.Errorf("%v: want one row, with a hint", row.Code)
 		}
 		seen[row.Code] = true
+		if (row.Blame == finding.BlameServer) != (row.OnPath != 0) {
+			t.Errorf("%v: a finding that blames the server must say what it means on a path: use serverReason or serverWarning", row.Code)
+		}
 		if row.Cause == "" {
 			continue
 		}

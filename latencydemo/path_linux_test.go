@@ -18,7 +18,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"github.com/redis/go-redis/v9"
 
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -59,16 +58,18 @@ func runOnPath(t *testing.T, args ...[]string) *runrecord.Record {
 
 // passage is what a record says of the measured messages on a path.
 type passage struct {
-	Delivered, Missing, Doubled, Reordered, Corrupt, Others int64
-	NearHolds, FarHolds                                     *runrecord.Holding
-	Faults                                                  []string // with their blame, and without those that a busy machine causes
+	Delivered, Missing, Doubled, Reordered, Corrupt, Others, Owed int64
+	NearHolds, FarHolds                                           *runrecord.Holding
+	Faults                                                        []string // with their blame, and without those that a busy machine causes
 }
+
+func exactly(n int64) *runrecord.Holding { return &runrecord.Holding{Deliveries: n, Exact: true} }
 
 func passageOf(r *runrecord.Record) passage {
 	c := &r.Counts
 	p := passage{
 		Delivered: c.Delivered, Missing: c.Missing(), Doubled: c.Duplicate, Reordered: c.Reordered, Corrupt: c.Corrupt,
-		Others: r.Path.Others, NearHolds: r.Path.Near.Holds, FarHolds: r.Path.Far.Holds,
+		Others: r.Path.Others, Owed: r.Path.Owed, NearHolds: r.Path.Near.Holds, FarHolds: r.Path.Far.Holds,
 	}
 	for _, f := range r.Findings {
 		if f.IsFault() && f.Cause() != finding.CauseBehind {
@@ -231,7 +232,6 @@ func TestPathCountsWhatTheMiddleDoes(t *testing.T) {
 	t.Parallel()
 	missing := []string{"path: path-missing"}
 	soon := slices.Concat(smallRun, []string{"--idle-timeout", "2s"})
-	exactly := func(n int64) *runrecord.Holding { return &runrecord.Holding{Deliveries: n, Exact: true} }
 	for _, tt := range []struct {
 		name, system string
 		middle       middle
@@ -266,24 +266,8 @@ func TestPathBetweenRedisStreams(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
 	s := servertest.Start(t, "redis", openServer)
-	client := redis.NewClient(&redis.Options{Addr: s.Addr, ContextTimeoutEnabled: true})
-	t.Cleanup(func() { client.Close() })
-	add := func(field string, value []byte) {
-		client.XAdd(t.Context(), &redis.XAddArgs{Stream: "out", Values: []string{field, string(value)}}) // the run misses what fails
-	}
-	replacing := at(func([]byte) [][]byte { add("note", []byte("skipped")); return nil }, 3)
-	go func() {
-		for last := "0"; t.Context().Err() == nil; {
-			for _, stream := range client.XRead(t.Context(), &redis.XReadArgs{Streams: []string{"in", last}, Block: time.Second}).Val() {
-				for _, entry := range stream.Messages {
-					for _, payload := range replacing.of(fmt.Append(nil, entry.Values["payload"])) {
-						add("payload", payload)
-					}
-					last = entry.ID
-				}
-			}
-		}
-	}()
+	client := redisClient(t, s)
+	relayByXRead(t, client, client, at(func([]byte) [][]byte { addEntry(t, client, "note", []byte("skipped")); return nil }, 3))
 	r := runOnPath(t, s.Flags(), smallRun, strings.Fields("--system redis-streams --stream in --sub-stream out --idle-timeout 2s"))
 	wantPassage(t, r, passage{
 		Delivered: 199, Missing: 1, Others: 1, Faults: []string{"path: path-missing"},
@@ -292,7 +276,7 @@ func TestPathBetweenRedisStreams(t *testing.T) {
 	end := func(stream string, holds *runrecord.Holding) runrecord.PathEnd {
 		return runrecord.PathEnd{System: "redis-streams", Stream: stream, Server: r.Versions.Server, Nodes: []string{s.Addr}, Holds: holds}
 	}
-	want := &runrecord.Path{Near: end("in", r.Path.Near.Holds), Far: end("out", r.Path.Far.Holds), Others: 1}
+	want := &runrecord.Path{Near: end("in", r.Path.Near.Holds), Far: end("out", r.Path.Far.Holds), Others: 1, WaitedNs: int64(2 * time.Second)}
 	if diff := cmp.Diff(want, r.Path) + cmp.Diff(want.Far.System, r.Promise.PathTo); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}

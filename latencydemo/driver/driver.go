@@ -14,7 +14,7 @@ import (
 //
 // A Driver must be stateless, because one trial (a single run of the benchmark) calls its methods in several processes.
 // It may also implement Describer, Preparer, Remover, Inspector, Surveyor, DropCounter, DropWatcher, Windowed,
-// WebSocketSpeaker and FinalReader.
+// WebSocketSpeaker, FinalReader and Debtor.
 type Driver interface {
 	// Settings lists the options that users can change with --system-set.
 	Settings() []Setting
@@ -128,6 +128,9 @@ type Server struct {
 	// Ours is nil except at the FarEnd. It tells the benchmark's payloads from those of other people, which a subscriber must
 	// deliver too, but must not take away from the server.
 	Ours func(payload []byte) bool
+	// Removable is nil except for the publishers of the load at a NearEnd that stores. The benchmark adds, by stream, the messages
+	// that the far end has got past. A driver that trims must remove no more than these, and subtracts those that it removes.
+	Removable []atomic.Int64
 
 	// TimedOut is nil except for the clients of a case with a fault. Any goroutine calls it when a client stops waiting for a
 	// silent server, with the settings that decided how long it waited, as "request_timeout=10s".

@@ -41,6 +41,8 @@ type Facts struct {
 	// Ends holds, by stream and partition, the position that the next message will get. A FinalReader gets it back, and so need
 	// not read what a stream of the user's held before the trial. It may be nil, and does not go into the record.
 	Ends [][]int64 `json:"ends,omitempty"`
+	// Place is that of the first stream. It lets the benchmark refuse a path whose two ends are one, and does not go into the record.
+	Place Place `json:"place,omitzero"`
 	// Nodes holds the host:port of every node, if the server is a cluster that advertises them. The benchmark turns to them when
 	// the nodes that the user has named have failed.
 	Nodes []string `json:"nodes,omitempty"`

@@ -23,6 +23,8 @@ type Setting struct {
 	// Fault, if not empty, replaces both defaults in a case with a fault. Use it to shorten a timeout of the clients, which would
 	// otherwise decide how long an outage seems to last. A time is raised to three round trips of --link.
 	Fault string
+	// FarEnd, if not empty, replaces all defaults at the far end of a path, where the messages come from a program of the user's.
+	FarEnd string
 	// SlowReader is SlowCutOff or SlowDrops if the setting is a limit at which the server does that to a slow subscriber. A trial
 	// in which it happens names the setting and its value.
 	SlowReader string

@@ -103,8 +103,9 @@ const (
 	SignWindow EpisodeSign = "window"
 
 	// These leave the cause unknown.
-	SignShared EpisodeSign = "shared" // the process of both bench and broker was late
-	SignShort  EpisodeSign = "short"  // a hiccup of the machine would look the same
+	SignShared    EpisodeSign = "shared"    // the process of both bench and broker was late
+	SignShort     EpisodeSign = "short"     // a hiccup of the machine would look the same
+	SignOutlasted EpisodeSign = "outlasted" // a server of a path had stopped, but was back long before the messages flowed
 )
 
 // Evidence holds what was seen while the slowest message of an Episode waited. What was not looked for is nil.

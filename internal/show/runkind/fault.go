@@ -102,7 +102,7 @@ func printFault(p *display.Page, r *runrecord.Record) {
 		p.Line("", "the bench did not wait for %d more", c.NotAwaited)
 	}
 	if c.FinalRead != nil && c.Lost > 0 {
-		p.Line("", "a final read did not find the lost messages in the server")
+		p.Line("", "a final read did not find the lost messages %s", phrase.Either(r.Path == nil, "in the server", "at the far end"))
 	}
 	if n := runrecord.OfAllCauses(c.Failed); n > 0 {
 		p.Line("", "%s in doubt and not sent again; %s without an ack", phrase.Count(n, "message"),

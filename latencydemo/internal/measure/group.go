@@ -6,6 +6,8 @@ type GroupConfig struct {
 	// Order is checked among the messages of one publisher that share any of the following. At least one must be set.
 	ByMember, ByPartition bool
 	Keys                  int // 0 = not by key; see KeyOf
+	// WithinKeys, unless it is 0, narrows ByMember and ByPartition to the messages that also share one of so many keys.
+	WithinKeys int
 	// KeysOf, unless it is nil, gives Keys for each publisher. Subjects are such keys.
 	KeysOf func(publisher int) int
 }
@@ -86,6 +88,9 @@ func (g *group) overtaken(l *groupLane, seq uint64) (late bool) {
 		path := g.origin.Member
 		if g.ByPartition {
 			path = g.origin.Partition
+		}
+		if g.WithinKeys > 0 {
+			path = path*g.WithinKeys + int(seq%uint64(g.WithinKeys))
 		}
 		if late = seq < l.heads[path]; !late {
 			l.heads[path] = seq + 1

@@ -119,6 +119,9 @@ func (s *Search) find(stamp stamped.Stamp) (isNew bool) {
 	return true
 }
 
+// Stream returns the stream of its subscriber.
+func (s *Search) Stream() int { return int(s.stream) }
+
 // Found returns how many of the missing messages of its own phase the search has found.
 func (s *Search) Found() int64 { return s.found }
 

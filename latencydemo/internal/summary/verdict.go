@@ -6,6 +6,7 @@ import (
 
 	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
 	"felix/internal/show/runkind"
@@ -57,6 +58,27 @@ func (s *summary) path() {
 		s.Line("path", "%s; ignored %s of other people", p, phrase.Plural(p.Others, "delivery", "deliveries"))
 	default:
 		s.Line("path", "%s", p)
+	}
+	if p := s.run.Path; p != nil {
+		s.missingOnPath(p)
+	}
+}
+
+// missingOnPath says what the ends know of the missing deliveries.
+func (s *summary) missingOnPath(p *runrecord.Path) {
+	for _, end := range []*runrecord.PathEnd{&p.Near, &p.Far} {
+		if end.Dropped > 0 {
+			s.Line("", "the server of %s has dropped %s during the run", end, phrase.Count(end.Dropped, "message"))
+		}
+	}
+	if p.Owed > 0 { // the reason says the rest
+		return
+	}
+	if held := p.Near.Holds; held != nil && held.Deliveries > 0 && !s.run.Has(finding.CodePathMissing) {
+		s.Line("", "%s still holds %s of the missing messages", &p.Near, held)
+	}
+	if p.WaitedNs > 0 {
+		s.Line("", "the run waited %s after the last delivery; --idle-timeout waits longer", phrase.Duration(p.WaitedNs))
 	}
 }
 

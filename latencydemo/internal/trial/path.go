@@ -3,6 +3,7 @@ package trial
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
@@ -38,5 +39,46 @@ func (t *trial) readEnds(ctx context.Context, path sut.Path) {
 		l := leg{store: near, access: t.access, pooled: true}
 		t.NearSearches = l.searchForMissing(t)
 		_ = t.readLeg(ctx, l, clock) // each search knows whether it is complete
+		t.findOwed(ctx, l, clock)
 	}
+}
+
+// dropCounter returns the server whose count of drops may explain missing deliveries. On a path, a drop excuses nothing.
+func (t *trial) dropCounter() role.BrokerSide {
+	if t.Path != nil {
+		return uncounted{t.broker}
+	}
+	return t.broker
+}
+
+type uncounted struct{ role.BrokerSide }
+
+func (uncounted) Counters(context.Context) (*role.ServerCounts, error) { return nil, nil }
+
+// askEndsForDrops follows a drain that has waited in vain since the given time. One server at both ends counts as the near one.
+func (t *trial) askEndsForDrops(ctx context.Context, path sut.Path, since time.Time) {
+	if !t.excused().NoServer {
+		t.Ends.NearDropped = t.droppedBy(ctx, t.broker, since)
+	}
+	if t.Path.Server != nil {
+		t.Ends.FarDropped = t.droppedBy(ctx, path.FarServer(), since)
+	}
+}
+
+// droppedBy returns the drops that a server has counted, or 0. It waits a while for a count that is newer than the given time.
+func (t *trial) droppedBy(ctx context.Context, server role.BrokerSide, since time.Time) (n int64) {
+	ctx, cancel := context.WithTimeout(ctx, role.DropsRenewal)
+	defer cancel()
+	for ; ctx.Err() == nil; role.Sleep(ctx, role.AskDropsEvery) {
+		t.report(plan.Progress{Phase: plan.PhaseDrain})
+		counts, err := server.Counters(ctx)
+		if err != nil || counts == nil {
+			break
+		}
+		renewed, hasFallenSilent := counts.DroppedAge <= time.Since(since), counts.DroppedAge > role.DropsRenewal
+		if n = int64(counts.Dropped); renewed || hasFallenSilent {
+			break
+		}
+	}
+	return n
 }

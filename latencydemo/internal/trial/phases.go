@@ -131,7 +131,7 @@ func (t *trial) abortIfServerEndedSubscriber(subs []role.SubscriberProgress) boo
 func (t *trial) startMeasuring() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), role.CloseTimeout)
 	defer cancel()
-	counters, err := role.SettledCounters(ctx, t.broker)
+	counters, err := role.SettledCounters(ctx, t.dropCounter())
 	if err != nil {
 		t.Invalidate(finding.CodeBenchFailed, "read the broker's counters before the measurement: %v", err)
 		return false

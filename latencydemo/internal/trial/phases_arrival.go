@@ -11,6 +11,7 @@ import (
 	"felix/internal/small/phrase"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/target/sut"
 )
 
 // arrivalWait is a drain: the wait for the messages of a phase whose publishers have stopped.
@@ -19,6 +20,7 @@ type arrivalWait struct {
 	clock     *phaseClock
 	published []int64                             // by stream
 	received  func(role.SubscriberProgress) int64 // of this phase
+	extra     time.Duration                       // for which nothing needs to arrive, beyond the idle timeout
 	// brokenOff takes each poll, and reports whether something else than the messages ends the wait.
 	brokenOff func(subs []role.SubscriberProgress, missing int64) bool
 }
@@ -53,10 +55,15 @@ func (t *trial) drain(ctx context.Context) {
 			return t.invalidateIfSubscriberEnded(subs) || missing > 0 && t.endDrainIfCutShort(ctx, began, missing)
 		},
 	}
-	if missing := wait.run(ctx); missing > 0 {
-		t.GaveUp = fmt.Sprintf("the bench stopped waiting after %v without a delivery (--idle-timeout)", t.Sizes.IdleTimeout)
+	missing := wait.run(ctx)
+	if path, ok := t.target.(sut.Path); ok && missing > 0 {
+		missing = wait.goOnAlong(ctx, path, missing)
+	}
+	if missing > 0 {
+		waited := max(t.Sizes.IdleTimeout, t.Ends.Waited)
+		t.GaveUp = fmt.Sprintf("the bench stopped waiting after %v without a delivery (--idle-timeout)", waited)
 		if !t.excused().Missing { // otherwise that is how losses are found
-			t.Warn(finding.CodeStoppedWaiting, "drain: stopped waiting for %d missing deliveries after %v without any", missing, t.Sizes.IdleTimeout)
+			t.Warn(finding.CodeStoppedWaiting, "drain: stopped waiting for %d missing deliveries after %v without any", missing, waited)
 		}
 	}
 }
@@ -64,10 +71,10 @@ func (t *trial) drain(ctx context.Context) {
 // run waits until the messages have arrived or were dropped, or until they take too long. If it ends because nothing has arrived
 // for the idle timeout, it returns how many deliveries are missing.
 func (w *arrivalWait) run(ctx context.Context) (overdue int64) {
-	idle, began := w.watchPhase(), time.Now()
+	idle, began := role.NewIdleWatch(w.phaseTimeout()+w.extra), time.Now()
 	w.clock.resume()
 	atStart, _ := w.count(w.deliveries())
-	nextAsk, nextOutlook := began, began.Add(2*w.Sizes.IdleTimeout+w.LongestPause())
+	nextAsk, nextOutlook := began, began.Add(2*w.Sizes.IdleTimeout+w.LongestPause()+w.extra)
 	for atLastPoll := int64(-1); ; time.Sleep(role.PollEvery) {
 		subs := w.deliveries()
 		arrived, missing := w.count(subs)
@@ -127,7 +134,7 @@ func (w *arrivalWait) isHopeless(subs []role.SubscriberProgress, missing int64, 
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), w.Sizes.IdleTimeout)
 	defer cancel()
-	counters, err := w.broker.Counters(ctx)
+	counters, err := w.dropCounter().Counters(ctx)
 	if err != nil || counters == nil {
 		mayBeDropped := w.Case.Policy == workload.PolicyProduction
 		return !mayBeDropped || w.clock.used > outlook

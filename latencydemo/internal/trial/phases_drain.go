@@ -71,7 +71,7 @@ func (l *lull) goesOn(subs []role.SubscriberProgress) bool {
 func (t *trial) askForDrops() *role.ServerCounts {
 	ctx, cancel := context.WithTimeout(context.Background(), t.Sizes.IdleTimeout)
 	defer cancel()
-	counters, err := t.broker.Counters(ctx)
+	counters, err := t.dropCounter().Counters(ctx)
 	switch {
 	case err != nil:
 		return nil

@@ -20,6 +20,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
+	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/harm"
 	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/drive"
@@ -116,8 +117,9 @@ type trial struct {
 	measuredPublished *role.Published
 	history           publishHistory // and during the measurement
 
-	lull    lull   // the latest
-	phaseNs *int64 // the field of Phases for the present phase
+	lull    lull                 // the latest
+	debts   map[int]*driver.Debt // of the near end of a path, by stream, when the drain gave up; nil for one that has not told
+	phaseNs *int64               // the field of Phases for the present phase
 
 	judge.Observed // filled in as the trial goes on
 }

@@ -19,6 +19,12 @@ const (
 	assignCooperative = "cooperative_sticky"
 )
 
+// Values of the setting isolation.
+const (
+	readUncommitted = "read_uncommitted"
+	readCommitted   = "read_committed"
+)
+
 // consumerConfig holds the settings of the consumers, with "auto" resolved.
 type consumerConfig struct {
 	fetchMin                   int64
@@ -31,7 +37,7 @@ type consumerConfig struct {
 
 func parseConsumer(t *driver.Trial) (consumerConfig, error) {
 	c := consumerConfig{
-		readCommitted: t.Set[setIsolation] == "read_committed", ignoresCRCs: t.Set[setCheckCRCs] == "off", assignor: t.Set[setAssignor],
+		readCommitted: t.Set[setIsolation] == readCommitted, ignoresCRCs: t.Set[setCheckCRCs] == "off", assignor: t.Set[setAssignor],
 	}
 	var errs []error
 	timeOf := func(name string) time.Duration {

@@ -35,6 +35,9 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	if err != nil {
 		return facts, topicError("look up", s.Streams[0], err, "")
 	}
+	if id := metadata.Topics[s.Streams[0]].ID; id != (kadm.TopicID{}) {
+		facts.Place.Store = metadata.Cluster + " " + s.Streams[0] + " " + id.String()
+	}
 	replicas := math.MaxInt
 	metadata.Topics.EachPartition(func(p kadm.PartitionDetail) { replicas = min(replicas, len(p.Replicas)) })
 	facts.Set[setReplicas] = ""

@@ -58,7 +58,7 @@ func (c *cluster) readBack(ctx context.Context, t *driver.Trial, topic string, r
 		}
 	}
 	sizes := &logSizes{bytes: map[int]int64{}}
-	if err := c.consume(ctx, topic, starts, ends, r, sizes); err != nil || len(trims) == 0 {
+	if err := c.consume(ctx, t, topic, starts, ends, r, sizes); err != nil || len(trims) == 0 {
 		return err
 	}
 	if err := c.explainTrims(ctx, t, topic, trims, sizes); err != nil {
@@ -120,13 +120,18 @@ func (c *cluster) logEnds(ctx context.Context, t *driver.Trial, topic string) (m
 
 // consume reads each partition of starts up to its end, and takes it out of starts.
 func (c *cluster) consume(
-	ctx context.Context, topic string, starts map[int32]kgo.Offset, ends map[int32]int64, r driver.Reading, sizes *logSizes,
+	ctx context.Context, t *driver.Trial, topic string, starts map[int32]kgo.Offset, ends map[int32]int64, r driver.Reading, sizes *logSizes,
 ) error {
 	if len(starts) == 0 {
 		return nil
 	}
 	const fetchBytes = 4 << 20
+	isolation := kgo.ReadUncommitted() // the publishers have no transactions, so those of others need not hold the read up
+	if t.End == driver.FarEnd && t.Set[setIsolation] == readCommitted {
+		isolation = kgo.ReadCommitted()
+	}
 	client, err := c.newClient(
+		kgo.FetchIsolationLevel(isolation),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: maps.Clone(starts)}),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.KeepControlRecords(), // the marker of somebody's transaction may be the last record

@@ -72,6 +72,9 @@ func (r *readers) keepMissing(earlier *readers) {
 	}
 }
 
+// isGroupOfBench reports whether a name comes from groupName, in this run or another.
+func isGroupOfBench(group string) bool { return strings.Contains(group, "-"+ownPrefix) }
+
 // findReaders asks for the offsets and the members of all groups but those to ignore. No request finds the groups of one topic.
 func (c *cluster) findReaders(ctx context.Context, ignore func(group string) bool) *readers {
 	r := &readers{byTopic: map[string]map[string]*reader{}}

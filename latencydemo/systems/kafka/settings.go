@@ -115,7 +115,10 @@ func (system) Settings() []driver.Setting {
 		{Name: setFetchTotal, Default: auto, Help: "what a consumer fetches of a broker at once; auto: as of a partition"},
 		{Name: setFetchMin, Default: "1", Help: "bytes for which a broker waits before it answers a fetch"},
 		{Name: setFetchWait, Default: "500ms", Help: "how long a broker waits for them"},
-		{Name: setIsolation, Default: "read_uncommitted", Values: []string{"read_uncommitted", "read_committed"}, Help: "what consumers see of transactions"},
+		{
+			Name: setIsolation, Default: readUncommitted, FarEnd: readCommitted, Values: []string{readUncommitted, readCommitted},
+			Help: "what consumers see of transactions",
+		},
 		{Name: setCheckCRCs, Default: "on", Values: []string{"on", "off"}, Help: "whether consumers verify the checksum of a record batch"},
 		{Name: setRack, Default: none, Help: "rack of the consumers, which lets them fetch from a replica there"},
 		{

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -102,7 +101,7 @@ func (v *survey) renewReaders(ctx context.Context) {
 	if began.Before(v.readersUntil) {
 		return
 	}
-	found := v.findReaders(ctx, func(group string) bool { return strings.Contains(group, "-"+ownPrefix) }) // see groupName
+	found := v.findReaders(ctx, isGroupOfBench)
 	if v.readers != nil && found.hidden != "" {
 		found.keepMissing(v.readers)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -58,6 +59,36 @@ func (jetStream) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server
 		return fmt.Errorf("%w: %w", driver.ErrUnknown, err)
 	}
 	return err
+}
+
+// Owed implements driver.Debtor.
+func (jetStream) Owed(ctx context.Context, t *driver.Trial, s *driver.Server, index int) (debt driver.Debt, err error) {
+	filter, first := filterOf(t, s.Streams[index]), uint64(t.Facts.Ends[index][0])
+	err = askJetStream(ctx, t, s, func(ctx context.Context, js jetstream.JetStream) error {
+		stream, err := streamStoring(ctx, js, t, s.Streams[index])
+		if err != nil {
+			return err
+		}
+		if stream.CachedInfo().Config.SubjectTransform != nil {
+			filter = anyTokens
+		}
+		from := stream.CachedInfo().State.LastSeq + 1
+		consumers := stream.ListConsumers(ctx)
+		for c := range consumers.Info() {
+			readers := readersOf(c)
+			i := slices.IndexFunc(readers, func(r reader) bool { return r.waiting > 0 && overlap(r.filter, filter) != "" })
+			if i < 0 || c.Delivered.Stream < first {
+				continue
+			}
+			debt.Messages += int64(readers[i].waiting)
+			if from = min(from, readers[i].from); c.NumAckPending > 0 {
+				debt.Redelivery = max(debt.Redelivery, c.Config.AckWait)
+			}
+		}
+		debt.From = []int64{int64(max(first, from))}
+		return consumers.Err()
+	})
+	return debt, err
 }
 
 // awaitStream is streamStoring, but returns nil for a stream that is gone. A node of a cluster that has just started may not

@@ -327,6 +327,7 @@ func (jetStream) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server)
 		if err != nil {
 			return err
 		}
+		facts.Place = placeOf(infos[0], s.Streams[0])
 		for _, info := range infos {
 			name = info.Config.Name
 			addStreamFacts(facts.Set, &info.Config)
@@ -355,6 +356,12 @@ func (jetStream) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server)
 		return nil
 	})
 	return facts, err
+}
+
+// placeOf returns the place of a subject from Prepare. The time of its creation tells a stream from its namesakes.
+func placeOf(info *jetstream.StreamInfo, subject string) driver.Place {
+	_, whole := wholeStream(subject)
+	return driver.Place{Store: fmt.Sprint(info.Config.Name, " ", info.Created.UnixNano()), Part: phrase.Either(whole, "", subject)}
 }
 
 // lacksSyncInterval reports whether a version of nats-server is older than that setting, whose default then says nothing.

@@ -24,6 +24,9 @@ type route struct {
 	reading  reading // of a queue at the far end
 }
 
+// anyKey binds a queue to all that a topic exchange gets.
+const anyKey = "#"
+
 const routeSeparator = "\n" // which the name of no queue or exchange has, since RabbitMQ removes it
 
 func (r route) String() string {
@@ -145,7 +148,7 @@ func (r route) bind(c *conn, ch *amqp.Channel, queue string, o options) error {
 	}
 	keys := []string{r.key}
 	if r.key == "" {
-		keys = append(keys, "#")
+		keys = append(keys, anyKey)
 	}
 	if err := c.declareQueue(ch, queue, o); err != nil {
 		return err
@@ -156,4 +159,18 @@ func (r route) bind(c *conn, ch *amqp.Channel, queue string, o options) error {
 		}
 	}
 	return nil
+}
+
+// Owed implements driver.Debtor. AMQP tells only how many messages wait in a queue, and not which queues an exchange feeds.
+func (rabbitMQ) Owed(ctx context.Context, _ *driver.Trial, s *driver.Server, stream int) (driver.Debt, error) {
+	r, _ := routeOf(s.Streams[stream])
+	if !r.isUsersQueue() {
+		return driver.Debt{}, driver.ErrUnknown
+	}
+	c, err := dial(ctx, s, nil)
+	if err != nil {
+		return driver.Debt{}, err
+	}
+	q, err := c.lookUp(ctx, r)
+	return driver.Debt{Messages: int64(q.Messages)}, errors.Join(err, c.close(ctx))
 }

@@ -68,6 +68,20 @@ func TestPathThroughAShovel(t *testing.T) {
 		t.Errorf("other people's messages, as counted and as left in the queue (-want +got)\n%s", diff)
 	}
 
+	// A stream refuses a consumer without a prefetch.
+	_, err = ch.QueueDeclare("log", true, false, false, false, amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeStream})
+	must(t, err)
+	must(t, ch.QueueBind("log", "#", "amq.topic", false, nil))
+	r, err = try("in", "log", 2)
+	must(t, err)
+	trialtest.MustBeComplete(t, r)
+
+	// Nobody has read the far queue meanwhile, so as a near end it would owe all of that.
+	s.Streams = []string{route{key: "out"}.String()}
+	if debt, err := (rabbitMQ{}).Owed(t.Context(), nil, s, 0); err != nil || debt.Messages < r.Counts.Published {
+		t.Errorf("Owed() = %+v, %v, want at least %d messages", debt, err, r.Counts.Published)
+	}
+
 	for _, tt := range []struct {
 		from, to   string
 		fanout     int
@@ -75,6 +89,7 @@ func TestPathThroughAShovel(t *testing.T) {
 	}{
 		{"in", "out", 2, "hands each message out once", "--group-size"},
 		{"out", "in", 1, "queue in has a consumer", "exchange"},
+		{"amq.topic/a", "amq.topic", 1, "nothing lies between", "--sub-stream"},
 		{"in", "typo", 1, "no queue or exchange typo", "EXCHANGE/KEY"},
 	} {
 		_, err := try(tt.from, tt.to, tt.fanout)

@@ -12,6 +12,7 @@ import (
 	"math"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -256,6 +257,12 @@ func (rabbitMQ) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) 
 		facts.Set[queueType] = ""                                                     // AMQP does not tell it
 		if t.End == driver.FarEnd && t.Set[prefetch] == auto && r.reading != leaves { // other people's messages would fill any window
 			facts.Set[prefetch] = strconv.Itoa(noPrefetch)
+		}
+	}
+	if r, onPath := routeOf(s.Streams[0]); onPath && !r.isUsersQueue() {
+		facts.Place = driver.Place{Store: strings.Join([]string{s.Addr, vhostOf(s), r.exchange}, routeSeparator), Part: r.key}
+		if t.End == driver.FarEnd && r.key == anyKey {
+			facts.Place.Part = ""
 		}
 	}
 	if !c.toRabbitMQ() {

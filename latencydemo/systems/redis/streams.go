@@ -92,7 +92,9 @@ func parseStreamsOptions(t *driver.Trial) (o streamsOptions, err error) {
 	switch value := t.Set[setMaxLen]; value {
 	case none:
 	case auto:
-		o.kept = keptEntries(&t.Case, o.room)
+		if t.Set[factAccess] == "" {
+			o.kept = keptEntries(&t.Case, o.room)
+		}
 	default:
 		if o.maxLen, err = quantity.ParseCount(value); err != nil || o.maxLen < 1 {
 			return o, fmt.Errorf("%s=%s: want %s, %s, or a number of entries from 1", setMaxLen, value, auto, none)

@@ -20,9 +20,18 @@ func (streams) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (
 		facts.Server, _ = serverVersion(ctx, c)
 		facts.Set, facts.FreeBytes = storageFacts(ctx, c, t), askFreeBytes(ctx, c, t, s)
 		addFileFacts(&facts, s)
+		access := limitedAccess(ctx, c, t, s)
+		if access != "" {
+			facts.Set[factAccess], facts.Set[factOthersTrim] = access, ""
+		}
+		if id := c.InfoMap(ctx, "server").Item("Server", "run_id"); id != "" {
+			facts.Place.Store = fmt.Sprint(id, " ", c.Options().DB, " ", s.Streams[0])
+		}
 		for _, key := range s.Streams {
 			info, err := c.XInfoStream(ctx, key).Result()
-			if err != nil {
+			if access != "" && isNoKey(err) || access == writeOnly && isNoPerm(err) {
+				info = &redis.XInfoStream{}
+			} else if err != nil {
 				return keyError("look up", key, err)
 			}
 			facts.Ends = append(facts.Ends, endOf(info).fact())

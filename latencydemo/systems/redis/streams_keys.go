@@ -107,11 +107,15 @@ func (d streams) Prepare(
 				Hint: "name a server without cluster mode",
 			}
 		}
+		access := limitedAccess(lasting, c, t, s)
+		if err := checkLimitedAccess(t, access, s.Streams[0]); err != nil {
+			return err
+		}
 		for i, key := range s.Streams {
 			if !s.StreamsNamed {
 				key = clients.TrialPrefix(s) + strconv.Itoa(i)
 			}
-			if err := cmp.Or(ctx.Err(), prepareStream(lasting, c, t, s, o, key)); err != nil {
+			if err := cmp.Or(ctx.Err(), prepareStream(lasting, c, t, s, o, key, access != "")); err != nil {
 				return err
 			}
 			keys = append(keys, key)
@@ -124,8 +128,8 @@ func (d streams) Prepare(
 	return keys, func(ctx context.Context) error { return d.Remove(ctx, t, s) }, err
 }
 
-// prepareStream creates a stream, unless the user has one of that name.
-func prepareStream(ctx context.Context, c *redis.Client, t *driver.Trial, s *driver.Server, o streamsOptions, key string) error {
+// prepareStream creates a stream, unless the user has one of that name, or has only limited access to it.
+func prepareStream(ctx context.Context, c *redis.Client, t *driver.Trial, s *driver.Server, o streamsOptions, key string, limited bool) error {
 	switch kind, err := c.Type(ctx, key).Result(); {
 	case err != nil:
 		return keyError("look up", key, err)
@@ -134,6 +138,8 @@ func prepareStream(ctx context.Context, c *redis.Client, t *driver.Trial, s *dri
 			Err:  fmt.Errorf("%s=%d would delete the entries of your stream %s", setMaxLen, o.maxLen, key),
 			Hint: "leave that setting or --stream out",
 		}
+	case limited && (kind == typeStream || kind == typeNone): // the first XADD creates it, and it gets no group of the trial
+		return nil
 	case kind == typeStream:
 		s.Own().Add(groupsOn(s, key))
 		return nil

@@ -27,7 +27,7 @@ func (streams) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Serve
 		return nil, err
 	}
 	c.Close()
-	return &consumers{streamsOptions: o, trial: t, server: s}, nil
+	return &consumers{streamsOptions: o, trial: t, server: s, alone: t.Set[factAccess] == readOnly}, nil
 }
 
 // consumers leave their groups to Remove, so that they outlast a fault.
@@ -36,6 +36,7 @@ type consumers struct {
 	streamsOptions
 	trial  *driver.Trial
 	server *driver.Server
+	alone  bool // they read without groups
 }
 
 // Subscribe joins a group that gets the entries added from now on. After a fault it goes on where the consumer has ended, or, if the
@@ -51,6 +52,9 @@ func (all *consumers) Subscribe(ctx context.Context, stream, i int) (driver.Subs
 	}
 	all.Keep(c)
 	defer context.AfterFunc(ctx, c.Close)()
+	if all.alone {
+		return c, c.subscribeAlone(ctx)
+	}
 	start := "$"
 	if all.server.FaultDue != nil && all.server.FaultDue() {
 		start, c.recheckUntil = all.firstEnd(stream).last.String(), time.Now().Add(2*all.block())
@@ -79,7 +83,7 @@ func (all *consumers) asConsumer(o *redis.Options) {
 	dial := o.Dialer
 	var dialled atomic.Bool
 	o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		if dialled.Swap(true) {
+		if dialled.Swap(true) && !all.reconnects() {
 			return nil, errors.New("the connection has ended")
 		}
 		conn, err := dial(ctx, network, addr)
@@ -105,6 +109,7 @@ type consumer struct {
 	recheckUntil time.Time
 	redelivered  bool
 	unacked      []string // IDs
+	after        string   // without a group: the ID of the latest entry
 	buffer       []byte
 	payloads     [][]byte
 }
@@ -167,6 +172,9 @@ func (c *consumer) next(ctx context.Context) ([]redis.XMessage, error) {
 			return nil, err
 		}
 	}
+	if c.all.alone {
+		return c.readAlone(ctx)
+	}
 	if c.redelivered = !c.recheckUntil.IsZero(); c.redelivered {
 		isLast := time.Now().After(c.recheckUntil)
 		if entries, err := c.read(ctx, pendingEntries); err != nil || len(entries) > 0 {
@@ -202,7 +210,9 @@ func (c *consumer) read(ctx context.Context, from string) ([]redis.XMessage, err
 func (c *consumer) take(entries []redis.XMessage) {
 	c.buffer, c.payloads = c.buffer[:0], c.payloads[:0]
 	for _, entry := range entries {
-		c.unacked = append(c.unacked, entry.ID)
+		if c.after = entry.ID; !c.all.alone {
+			c.unacked = append(c.unacked, entry.ID)
+		}
 		if start := len(c.buffer); entry.Values != nil { // or it was trimmed while it was pending
 			c.buffer = appendMessage(c.buffer, entry)
 			c.payloads = append(c.payloads, c.buffer[start:])

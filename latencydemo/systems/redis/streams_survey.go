@@ -35,7 +35,7 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	if err != nil {
 		return nil, err
 	}
-	users, err := usersStreams(ctx, s)
+	users, err := usersStreams(ctx, t, s)
 	if err != nil {
 		return nil, err
 	}
@@ -47,6 +47,10 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	more := func(ctx context.Context, c *redis.Client, look *driver.Look) error {
 		if t.Set[setAppendOnly] == "yes" {
 			addFileRoom(look, &t.Case, fileDir)
+		}
+		if t.Set[factAccess] == writeOnly {
+			look.Doubts = append(look.Doubts, fmt.Sprintf(
+				"a MAXLEN of your writers trims unread entries of %s, because the user may not read that stream", s.Streams[0]))
 		}
 		for _, u := range users {
 			if err := u.addRoom(ctx, c, s, look); err != nil {
@@ -102,18 +106,26 @@ type usersStream struct {
 	unread bool  // a group of others had entries to read or to acknowledge
 }
 
-func usersStreams(ctx context.Context, s *driver.Server) (users []usersStream, err error) {
-	within := s.Own().Of(kindGroups)
-	if len(within) == 0 {
+func usersStreams(ctx context.Context, t *driver.Trial, s *driver.Server) (users []usersStream, err error) {
+	var keys []string
+	for _, o := range s.Own().Of(kindGroups) {
+		keys = append(keys, o.Within)
+	}
+	if t.Set[factAccess] == readOnly {
+		keys = s.Streams
+	}
+	if len(keys) == 0 {
 		return nil, nil
 	}
 	err = inDatabase(ctx, s, func(c *redis.Client) error {
-		for _, o := range within {
-			info, err := c.XInfoStream(ctx, o.Within).Result()
-			if err != nil {
-				return keyError("look up", o.Within, err)
+		for _, key := range keys {
+			info, err := c.XInfoStream(ctx, key).Result()
+			if isNoKey(err) {
+				continue
+			} else if err != nil {
+				return keyError("look up", key, err)
 			}
-			u := usersStream{key: o.Within, end: endOf(info), gone: max(0, info.EntriesAdded-info.Length)}
+			u := usersStream{key: key, end: endOf(info), gone: max(0, info.EntriesAdded-info.Length)}
 			groups, err := groupsOfOthers(ctx, c, s, u.key)
 			u.unread = err != nil || slices.ContainsFunc(groups, func(g redis.XInfoGroup) bool {
 				return g.Pending > 0 || parseID(g.LastDeliveredID).compare(u.end.last) < 0

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -25,17 +26,20 @@ func keptEntries(c *driver.Case, room int64) int64 {
 // trimmer keeps the trial's own streams from filling the server. Unlike MAXLEN, it removes no entry that a group still needs,
 // so a slow subscriber misses nothing. It connects only when a stream has grown too long, and so costs a short run nothing.
 type trimmer struct {
-	server *driver.Server
-	kept   int64
-	unread bool                     // the trial has no subscribers, so a group of its own is left from the check of the server
-	shared bool                     // others may write to the streams
-	added  map[string]*atomic.Int64 // by key
-	due    chan string              // keys
+	server  *driver.Server
+	kept    int64
+	unread  bool                     // the trial has no subscribers, so a group of its own is left from the check of the server
+	shared  bool                     // others may write to the streams
+	onPath  bool                     // the middle may read without a group, so only the far end shows what it no longer needs
+	retries map[string]*time.Timer   // by key; they belong to the goroutine that trims
+	added   map[string]*atomic.Int64 // by key
+	due     chan string              // keys
 }
 
 func newTrimmer(trial *driver.Trial, s *driver.Server, kept int64) *trimmer {
 	t := &trimmer{server: s, kept: kept, unread: trial.Case.Subscribers() == 0, shared: trial.InUse && s.StreamsNamed}
 	t.added, t.due = map[string]*atomic.Int64{}, make(chan string, len(s.Streams))
+	t.onPath, t.retries = trial.End != driver.BothEnds, map[string]*time.Timer{}
 	for _, key := range s.Streams {
 		t.added[key] = new(atomic.Int64)
 	}
@@ -47,11 +51,24 @@ func (t *trimmer) count(key string, n int) {
 	const steps = 256 // of the kept length: the server serves nobody else while it trims
 	step, added := max(1, t.kept/steps), t.added[key].Add(int64(n))
 	if added > t.kept && added/step != (added-int64(n))/step {
-		select {
-		case t.due <- key:
-		default: // the next turn removes more
-		}
+		t.schedule(key)
 	}
+}
+
+func (t *trimmer) schedule(key string) {
+	select {
+	case t.due <- key:
+	default: // the next turn removes more
+	}
+}
+
+// retry gives a stream another turn soon, even if the publishers add nothing because they wait for room.
+func (t *trimmer) retry(key string) {
+	const pause = 50 * time.Millisecond
+	if t.retries[key] == nil {
+		t.retries[key] = time.AfterFunc(pause, func() { t.schedule(key) })
+	}
+	t.retries[key].Reset(pause)
 }
 
 // start trims in the background until stop is called.
@@ -88,7 +105,8 @@ func (t *trimmer) next(ctx context.Context) (key string, ok bool) {
 }
 
 // trim removes the oldest entries beyond the kept length, as far as every group has acknowledged them. The groups of others count
-// too, such as that of a program which copies the stream. It stops at the first entry of others.
+// too, such as that of a program which copies the stream. It stops at the first entry of others, and on a path at the first
+// that the far end has not got past.
 func (t *trimmer) trim(ctx context.Context, c *redis.Client, key string) error {
 	groups, err := c.XInfoGroups(ctx, key).Result()
 	isOwner := func(g redis.XInfoGroup) bool { return g.Name == ownerGroup(t.server) }
@@ -118,10 +136,25 @@ func (t *trimmer) trim(ctx context.Context, c *redis.Client, key string) error {
 		}
 	}
 	oldestNeeded, surplus := slices.MinFunc(needed, entryID.compare).String(), length.Val()-t.kept
+	removable := new(atomic.Int64)
+	if t.server.Removable != nil {
+		removable = &t.server.Removable[slices.Index(t.server.Streams, key)]
+	}
+	if passed := removable.Load(); t.onPath && passed < surplus {
+		t.retry(key)
+		if surplus = passed; surplus <= 0 {
+			return nil
+		}
+	}
 	if t.shared {
 		if surplus, _, err = leadingOwnEntries(ctx, c, t.server, key, oldestNeeded, surplus); surplus == 0 { // which XTRIM takes for no limit
 			return err
 		}
 	}
-	return c.XTrimMinIDApprox(ctx, key, oldestNeeded, surplus).Err()
+	removed, err := c.XTrimMinIDApprox(ctx, key, oldestNeeded, surplus).Result()
+	if err != nil { // only the reply may be lost
+		removed = surplus
+	}
+	removable.Add(-removed)
+	return err
 }

@@ -5,6 +5,8 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
+	"felix/internal/small/optional"
 )
 
 const (
@@ -41,10 +43,32 @@ func (d *detective) explain(st *stretch) (runrecord.EpisodeCause, runrecord.Evid
 			cause, sign = runrecord.EpisodeServerStopped, runrecord.SignKilled
 		}
 	}
+	if d.Path && cause == runrecord.EpisodeServerStopped && d.outlastsStop(&s) {
+		cause, sign = runrecord.EpisodeUnknown, runrecord.SignOutlasted
+	}
 	if e.Sign = sign; cause == runrecord.EpisodeUnknown {
 		e.RuledOut, e.Unseen = d.ruledOut(&s), d.unseen(&s)
 	}
 	return cause, e
+}
+
+// outlastsStop reports whether the wait went on long after a server that had ended or was frozen ran again, as it does while a
+// bridge waits to reconnect.
+func (d *detective) outlastsStop(s *scene) bool {
+	const leastRest, restOfWait = 500 * ms, 10 // a tenth
+	backAt, stopped := s.To, false
+	for _, sample := range during(d.Samples, s.Span) {
+		switch {
+		case sample.ServerState == store.ServerGone, sample.ServerState == store.ServerFrozen:
+			backAt, stopped = s.To, true
+		case stopped && sample.ServerCPUNs != nil:
+			backAt, stopped = sample.AtNs, false
+		}
+	}
+	if fault, ok := d.faultSpan(); ok && fault.touches(s.Span) && d.Case.Fault.Kills() {
+		backAt = optional.Or(d.Fault.EndedAtNs, s.To)
+	}
+	return s.To-backAt > max(leastRest, s.excessNs/restOfWait)
 }
 
 // stoodStill reports whether the worst wait of st has hit all who were due a message.
@@ -92,7 +116,7 @@ func (d *detective) decide(s *scene) (runrecord.EpisodeCause, runrecord.EpisodeS
 	case shared || !s.standstill || !d.benchOnTime(s) || !d.machineCalm(s):
 	case s.cpu.inside && s.cpu.rate >= muchCPU:
 		return runrecord.EpisodeServerBusy, runrecord.SignSpinning
-	case d.Middle: // an idle server may be waiting for it
+	case d.Middle, d.Path && !s.onDisk: // an idle server may be waiting for the middle
 	case d.idle(s) && d.networkSound(s) && s.onDisk:
 		return runrecord.EpisodeServerStopped, runrecord.SignDisk
 	case d.idle(s) && d.networkSound(s):

@@ -12,6 +12,7 @@ import (
 	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
 )
 
 const seeds = 3
@@ -69,6 +70,8 @@ func TestEachCauseUnderEachLoad(t *testing.T) {
 		{world{loss: planted}, "network: "},
 		{world{frozen: planted, remote: true}, "unknown: ruled out bench, machine, network; could not see the server"},
 		{world{asleep: planted, edit: func(r *Run) { r.Middle = true }}, "unknown: ruled out server busy, bench, machine, network; could not see the middle"},
+		{world{asleep: planted, edit: func(r *Run) { r.Path = true }}, "unknown: ruled out server busy, bench, machine, network"},
+		{world{frozen: planted, edit: func(r *Run) { r.Path = true }}, "server stopped: frozen"},
 		{world{loss: planted, lossUnseen: true}, "unknown: ruled out server busy, bench, machine; could not see the network"},
 		{world{benchFrozen: planted, edit: func(r *Run) { r.Clients = nil }}, "unknown: ruled out server busy, machine, network; could not see the bench"},
 	} {
@@ -84,6 +87,23 @@ func TestEachCauseUnderEachLoad(t *testing.T) {
 					t.Errorf("%q, want it at %v", explanations([]runrecord.Episode{e}), time.Duration(at))
 				}
 			})
+		}
+	}
+}
+
+// The whole wait of a bridge that was slow to reconnect was called a stop of the server.
+func TestPathOutlastsTheStopOfAServer(t *testing.T) {
+	for away, want := range map[int64]runrecord.EpisodeSign{second: runrecord.SignOutlasted, 1900 * ms: runrecord.SignGone} {
+		w := world{Case: open, asleep: spans(2*second, 2*second), edit: func(r *Run) {
+			r.Path = true
+			for i, s := range r.Samples {
+				if 2*second < s.AtNs && s.AtNs <= 2*second+away {
+					r.Samples[i].ServerState, r.Samples[i].ServerCPUNs = store.ServerGone, nil
+				}
+			}
+		}}
+		if got := only(t, w.run(t, 1)).Evidence.Sign; got != want {
+			t.Errorf("away for %v of 2s: got the sign %q, want %q", time.Duration(away), got, want)
 		}
 	}
 }

@@ -29,6 +29,7 @@ type Run struct {
 	Turns     bool  // the publishers rest while other trials run
 	Lossy     bool  // some messages have no latency, because they never arrived
 	Stores    bool  // the server keeps what it is sent
+	Path      bool  // the messages pass a bridge or a service, which may wait while every server is well
 	Middle    bool  // the messages also pass a program that is not among the server's processes
 
 	Backlog *runrecord.Backlog

@@ -20,8 +20,9 @@ type feedback struct {
 	// byCount is true if messages can overtake each other but not be lost. A position then counts the messages received,
 	// because the highest sequence number would hide those that are still on their way.
 	byCount bool
-	// urgentBytes is what a subscriber may receive before its report must not wait for the end of feedbackPause.
+	// urgentBytes is what a subscriber may receive before its report must not wait for the end of the pause.
 	urgentBytes int64
+	pause       time.Duration // between two reports that are not urgent
 
 	moved, urgent chan struct{} // signals to run
 }
@@ -54,6 +55,7 @@ const feedbackPause = time.Millisecond
 func newFeedback(c *workload.Case, maxBacklog int64, tag uint32) *feedback {
 	f := &feedback{
 		tag:     tag,
+		pause:   feedbackPause,
 		streams: make([]feedbackStream, c.AllStreams()),
 		byCount: !c.OrderPromised() && c.Policy == workload.PolicyLossless,
 		moved:   make(chan struct{}, 1),
@@ -76,6 +78,13 @@ func newFeedback(c *workload.Case, maxBacklog int64, tag uint32) *feedback {
 			lane++
 		}
 	}
+	return f
+}
+
+// newSlowFeedback returns the feedback for publishers that do not wait for it, and only keep a passedCount.
+func newSlowFeedback(c *workload.Case, form *stamped.Form, tag uint32) *feedback {
+	f := newFeedback(c, 0, tag)
+	f.form, f.byCount, f.urgentBytes, f.pause = form, false, math.MaxInt64, role.PollEvery
 	return f
 }
 
@@ -155,7 +164,7 @@ func signal(c chan<- struct{}) {
 
 // run calls report with the positions that have changed, until ctx is done. report must not keep its argument.
 func (f *feedback) run(ctx context.Context, report func([]role.Position)) {
-	pause := time.NewTimer(feedbackPause)
+	pause := time.NewTimer(f.pause)
 	defer pause.Stop()
 	var changes []role.Position
 	for {
@@ -167,7 +176,7 @@ func (f *feedback) run(ctx context.Context, report func([]role.Position)) {
 		if changes = f.appendChanges(changes[:0]); len(changes) > 0 {
 			report(changes)
 		}
-		pause.Reset(feedbackPause)
+		pause.Reset(f.pause)
 		select {
 		case <-pause.C:
 		case <-f.urgent:
@@ -202,4 +211,30 @@ func (s *feedbackStream) slowest(slot int) position {
 		slowest = min(slowest, c.positions[slot].Load())
 	}
 	return position(slowest)
+}
+
+// passedCount turns the reports of the subscribers into driver.Server.Removable.
+type passedCount struct {
+	byStream  []atomic.Int64
+	streams   []int           // by lane
+	positions []atomic.Uint64 // by lane
+}
+
+func newPassedCount(c *workload.Case) *passedCount {
+	p := &passedCount{byStream: make([]atomic.Int64, c.AllStreams())}
+	for publisher := range c.AllPublishers() {
+		p.streams = append(p.streams, c.StreamsOf(publisher)...)
+	}
+	p.positions = make([]atomic.Uint64, len(p.streams))
+	return p
+}
+
+func (p *passedCount) pass(report []role.Position) {
+	for _, now := range report {
+		passed := int64(now.Messages)
+		if old := position(p.positions[now.Lane].Swap(uint64(positionAt(now.Phase, now.Messages)))); old.phase() == now.Phase {
+			passed -= int64(old.messages())
+		}
+		p.byStream[p.streams[now.Lane]].Add(passed)
+	}
 }

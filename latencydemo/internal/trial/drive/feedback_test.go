@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/plan/workload"
 	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/trial/role"
@@ -80,4 +82,14 @@ func TestFeedbackIsRare(t *testing.T) {
 			t.Errorf("%d reports, up to message %d; want at most %d, up to %d", n, last, most, messages)
 		}
 	})
+}
+
+func TestPassedCountSumsLanesAndPhases(t *testing.T) {
+	p := newPassedCount(&workload.Case{Publishers: 3, Streams: 2})
+	p.pass([]role.Position{{Lane: 0, Phase: stamped.PhaseWarmup, Messages: 10}, {Lane: 1, Phase: stamped.PhaseMeasure, Messages: 4}})
+	p.pass([]role.Position{{Lane: 0, Phase: stamped.PhaseMeasure, Messages: 3}, {Lane: 1, Phase: stamped.PhaseMeasure, Messages: 6}})
+	p.pass([]role.Position{{Lane: 2, Phase: stamped.PhaseMeasure, Messages: 100}})
+	if diff := cmp.Diff([]int64{113, 6}, []int64{p.byStream[0].Load(), p.byStream[1].Load()}); diff != "" {
+		t.Errorf("(-want +got)\n%s", diff)
+	}
 }

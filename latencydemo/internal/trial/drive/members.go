@@ -32,11 +32,19 @@ func (m *member) redelivered() bool { return m.redelivering != nil && m.redelive
 // Where the system promises no order, each member counts what it gets out of order.
 func groupConfig(p *plan.Plan) *measure.GroupConfig {
 	c := &p.Case
-	if !c.Interleaved() && p.Promise().Order != runrecord.OrderPerSubject {
+	if !p.Interleaved() && p.Promise().Order != runrecord.OrderPerSubject {
 		return nil
 	}
 	g := &measure.GroupConfig{Members: c.Members()}
 	switch order := p.Promise().Order; {
+	case p.Path != nil: // either end may let the messages of different partitions or members overtake each other
+		g.ByPartition, g.ByMember = p.ReadsPartitions(), !p.ReadsPartitions()
+		if c.PartitionCount() > 1 {
+			g.WithinKeys = c.Keys
+		}
+		if g.ByPartition { // a middle that spreads a key over partitions breaks its order
+			g.Keys = c.Keys
+		}
 	case order == runrecord.OrderPerPartition:
 		g.ByPartition, g.Keys = true, c.Keys
 	case order == runrecord.OrderPerKey && c.Keys > 0:
@@ -58,7 +66,7 @@ func newMembers(p *plan.Plan, subscriptions []driver.Subscription, stream, group
 		m.index, m.subscription, m.hold = i, subscription, newHold(c, stream, group*c.Members()+i)
 		m.redelivering = marker.Optional[driver.RedeliveringSubscription](subscription)
 		m.pausing = marker.Optional[driver.PausingSubscription](subscription)
-		if c.PartitionCount() > 1 {
+		if p.ReadsPartitions() {
 			if m.partitioned = marker.Partitioned(subscription); m.partitioned == nil && p.Promise().Order == runrecord.OrderPerPartition {
 				return nil, fmt.Errorf("the driver of %s promises order per partition, but has no PartitionedSubscription", c.System)
 			}

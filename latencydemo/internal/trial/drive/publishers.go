@@ -42,6 +42,7 @@ type publishers struct {
 	tracer     *measure.Tracer      // nil if tracing is off
 	atMark     role.PublisherCounts // the clients' counters at the mark
 	lead       *lead                // nil unless the plan is Led
+	passed     *passedCount         // nil unless the near end of a path stores
 	room       *roomGate            // nil unless a server is in use
 	slicer     *Slicer              // nil unless the trial runs in slices
 	leadResult *runrecord.Lead      // of the measurement
@@ -67,6 +68,10 @@ func OpenPublishers(
 	s := &publishers{plan: p, clock: clock, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
 	if led := p.Led(); led != nil {
 		s.lead = newLead(led, p.Sizes.MaxBacklog, p.Sizes.IdleTimeout+p.LongestPause(), clock.Now)
+	}
+	if p.NearEndStores() {
+		s.passed, a = newPassedCount(&p.Case), new(*a)
+		a.Removable = s.passed.byStream
 	}
 	s.shapes = batchShapes(p)
 	s.keptPerSubject = keptPerSubject(&p.Case, a)
@@ -311,6 +316,9 @@ func (s *publishers) End() {
 func (s *publishers) Pass(positions []role.Position) {
 	if s.lead != nil {
 		s.lead.pass(positions)
+	}
+	if s.passed != nil {
+		s.passed.pass(positions)
 	}
 }
 

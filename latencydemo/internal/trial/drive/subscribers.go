@@ -37,7 +37,7 @@ type Subscribers struct {
 	cancel  context.CancelFunc // ends every read
 	awaits  []func()           // the results of subscriber.receive
 
-	feedback *feedback                             // nil unless the plan is Led
+	feedback *feedback                             // nil unless the plan is Led, or its near end stores
 	report   atomic.Pointer[func([]role.Position)] // receives the feedback; nil until ReportTo
 
 	roundTrip shortestRoundTrip
@@ -84,6 +84,8 @@ func OpenSubscribers(
 		if p.Case.Interleaved() || p.Promise().Order != runrecord.OrderPerPublisher {
 			s.feedback.byCount = p.SkippedWillArrive()
 		}
+	} else if p.NearEndStores() {
+		s.feedback = newSlowFeedback(&p.Case, p.Form, tag)
 	}
 	if err = s.subscribeAll(ctx, tag, fillers); err == nil && s.hooks.join != nil {
 		err = s.hooks.join(ctx, a, tag)
@@ -114,7 +116,7 @@ func OpenSubscribers(
 	return s, nil
 }
 
-// ReportTo names the receiver of the feedback of a saturating load. It must be called before anything is published.
+// ReportTo names the receiver of the feedback. It must be called before anything is published.
 func (s *Subscribers) ReportTo(report func([]role.Position)) { s.report.Store(&report) }
 
 // subscribeAll makes every subscription and stores it in s.subs.
@@ -262,7 +264,7 @@ type subscriber struct {
 	skips       *measure.Skips // nil unless a fault may make the server hold messages back
 	keyed       bool
 	receiver    *measure.Receiver     // verifies the messages and records their latencies
-	cursor      *cursor               // nil unless the plan is Led
+	cursor      *cursor               // nil without feedback
 	dropped     uint64                // messages dropped by the client's own queue, when it was last asked
 	err         atomic.Pointer[error] // why the subscription ended, unless stop ended it
 

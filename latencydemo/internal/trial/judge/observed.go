@@ -56,6 +56,8 @@ type Observed struct {
 	ReadExactly   bool                       // the driver is a driver.ExactReader
 	SearchFailure string                     // why a search is not complete
 
+	Ends EndsSeen // zero unless a path has missing deliveries
+
 	// Ways in which a trial can go wrong.
 	Interrupted  bool   // the user ended it
 	Aborted      bool   // a process died or failed, so the remaining messages are not awaited

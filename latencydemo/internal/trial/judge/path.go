@@ -4,34 +4,19 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
 
-// The usual rules hold one server to its guarantee. Nobody knows what the middle of a path promises, or which part has failed.
-var (
-	// replacedOnPath are about messages that are missing, or that have come twice or out of order.
-	replacedOnPath = []finding.Code{
-		finding.CodeLost, finding.CodeUnaccounted, finding.CodeNotDelivered, finding.CodeNotVerified, finding.CodeLostBeforeFault,
-		finding.CodeSkippedBeforeFault, finding.CodeDoubled, finding.CodeReordered,
-	}
-	// ofWholePath follow from what has arrived, and when. The other findings about a server come from its process or its answers.
-	ofWholePath = []finding.Code{
-		finding.CodeStalled, finding.CodeNotRecovered, finding.CodeCorrupt, finding.CodeForeign, finding.CodeLateOrDoubled,
-		finding.CodeDrainTooSlow, finding.CodeOutOfTime, finding.CodeNothingArrived, finding.CodeRateNotSustained,
-		finding.CodeBufferAbsorbed, finding.CodeRampLate, finding.CodeUnexpected, finding.CodeSurvivorsOnly, finding.CodeStoppedWaiting,
-		finding.CodeLateWarmup, finding.CodeLongDrain, finding.CodeUnsteadyFlow,
-	}
-)
-
 // JudgePath turns the findings about a server into those about the path of r. It comes after all other rules. missingInWarmup
 // counts the deliveries of the warm-up that have not arrived.
 func (j *Judgement) JudgePath(r *runrecord.Record, missingInWarmup int64) {
-	j.Findings = slices.DeleteFunc(j.Findings, func(f finding.Finding) bool { return slices.Contains(replacedOnPath, f.Code) })
+	j.Findings = slices.DeleteFunc(j.Findings, func(f finding.Finding) bool { return f.Code.Info().OnPath == finding.VoidOnPath })
 	for i, f := range j.Findings {
-		if f.Blame == finding.BlameServer && slices.Contains(ofWholePath, f.Code) {
+		if f.Blame == finding.BlameServer && f.Code.Info().OnPath == finding.OfWholePath {
 			j.Findings[i].Blame = finding.BlamePath
 		}
 	}
@@ -42,8 +27,12 @@ func (j *Judgement) JudgePath(r *runrecord.Record, missingInWarmup int64) {
 		j.Add(finding.CodePathMissing.Reason("warm-up: %d deliveries did not come through the path", n).Counting(n, 0))
 	}
 	c, read := &r.Counts, optional.OrZero(r.Counts.FinalRead)
-	switch missing := c.Missing(); {
+	switch missing := c.Missing() + r.Path.Owed; {
 	case missing == 0:
+	case r.Path.Owed > 0:
+		j.Add(finding.CodePathMissing.Reason("path-missing: %d of %d deliveries had not come through the path after %v without any; "+
+			"%s may still owe the middle %d of them, and a longer --idle-timeout waits longer",
+			missing, c.Expected, time.Duration(r.Path.WaitedNs), &r.Path.Near, r.Path.Owed).Counting(missing, c.Expected))
 	case !j.Struck() || read.Stored+read.Unknown > 0: // a fault excuses nothing that the far end may hold
 		j.Add(finding.CodePathMissing.Reason("path-missing: %d of %d deliveries did not come through the path%s",
 			missing, c.Expected, howFar(r.Path)).Counting(missing, c.Expected))
@@ -56,7 +45,7 @@ func (j *Judgement) JudgePath(r *runrecord.Record, missingInWarmup int64) {
 
 // missingBeforeFault returns how many deliveries, at least, the fault does not explain.
 func (j *Judgement) missingBeforeFault(reordered int64) int64 {
-	if j.Case.Interleaved() {
+	if j.Interleaved() {
 		return j.overdue
 	}
 	return max(j.overdue, j.Fault.SkippedBefore-reordered) // an overtaken message that arrives counts as reordered
@@ -74,4 +63,11 @@ func howFar(path *runrecord.Path) string {
 		return ""
 	}
 	return "; of these, " + strings.Join(found, ", and ")
+}
+
+// EndsSeen is what the servers of a path have told about its missing deliveries.
+type EndsSeen struct {
+	Waited                  time.Duration    // without a delivery, before the trial gave up
+	Owed                    map[string]int64 // by subscriber: at most so many of its messages may still go from the near end to the middle
+	NearDropped, FarDropped int64            // since the trial began; 0 if unknown
 }

@@ -46,3 +46,17 @@ func (p *Plan) Led() *workload.Case {
 	}
 	return nil
 }
+
+// ReadsPartitions reports whether the subscribers may read several partitions. The case does not say how many a far end has.
+func (p *Plan) ReadsPartitions() bool {
+	if p.Path != nil {
+		return p.ReadSystem().Traits().Partitions
+	}
+	return p.Case.PartitionCount() > 1
+}
+
+// Interleaved is that of the case, and also allows for the far end of a path.
+func (p *Plan) Interleaved() bool { return p.Case.Interleaved() || p.ReadsPartitions() }
+
+// NearEndStores reports whether the plan has a path whose near end keeps messages.
+func (p *Plan) NearEndStores() bool { return p.Path != nil && p.Case.System.Traits().Stores }

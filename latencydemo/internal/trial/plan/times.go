@@ -45,7 +45,7 @@ func (p *Plan) Times() (t Times) {
 	t.Start = PhaseTime{Usual: StartTimeout / 2, Limit: StartTimeout + p.Serve.StartTime() + p.Sizes.ExtraPatience() + connecting}
 	t.Warmup, t.WarmupDrain = p.timesOf(p.warmupWork(), p.Sizes.WarmupTime > 0 || p.Sizes.Warmup < 0 && p.Case.Subjects == 0)
 	t.Measure, t.Drain = p.timesOf(p.measureWork(), p.Sizes.Duration > 0)
-	if p.Traits.Stores || p.Path != nil && p.Case.System.Traits().Stores {
+	if p.Traits.Stores || p.NearEndStores() {
 		t.FinalRead.Limit = max(t.Measure.Limit, t.Warmup.Limit) + seconds(graceSeconds*p.stretch())
 	}
 	t.End.Limit = seconds(graceSeconds*p.stretch()) + connecting // covers the timeouts of its steps

@@ -34,7 +34,8 @@ func (j *job) episodeRun(r *runrecord.Record, m *measure.Merged) *episode.Run {
 	run := &episode.Run{
 		Case: &j.Case, Merged: m, StartNs: j.MeasureStart - zero, LoadEndNs: j.loadEnd(m) - zero,
 		Untimed: !j.clocksAgree(r), Turns: j.Sizes.Turn.ByClock() || j.Sizes.Turn.Sliced,
-		Lossy: r.Counts.Lost > 0 || m.Published < m.Offered, Stores: j.Traits.Stores, Middle: j.Path != nil && j.Serve.Command == "",
+		Lossy: r.Counts.Lost > 0 || m.Published < m.Offered, Stores: j.Traits.Stores, Path: j.Path != nil,
+		Middle:  j.Path != nil && j.Serve.Command == "",
 		Backlog: r.Backlog, Fault: r.Fault,
 		Samples: j.samples(), Clients: j.clientDelays(r, zero), ServerPauses: j.serverPauses(zero),
 	}

@@ -87,6 +87,8 @@ func afterFinalRead(j *job, phase stamped.Phase, ledger measure.Ledger) measure.
 	}
 	if j.leftUnderWay(phase) {
 		setAsideUnawaited(j, ledger.Subscribers)
+	} else if phase == stamped.PhaseMeasure {
+		setAsideOwed(j.Ends.Owed, ledger.Subscribers)
 	}
 	j.completeAccounts(phase, ledger.Subscribers)
 	ledger = measure.LedgerOf(ledger.Subscribers)

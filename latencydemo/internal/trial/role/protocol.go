@@ -110,6 +110,7 @@ type Access struct {
 	// See driver.Server.
 	TimedOut    func(settings string) `json:"-"`
 	FaultDue    func() bool           `json:"-"`
+	Removable   []atomic.Int64        `json:"-"`
 	ConnectTime *atomic.Int64         `json:"-"`
 	RoundTrip   func(time.Duration)   `json:"-"`
 }

@@ -21,8 +21,8 @@ type ClientSide interface {
 // SubscriberSide is the subscribers.
 type SubscriberSide interface {
 	ClientSide
-	// ReportTo names the receiver of the subscribers' positions, before anything is published. Only a saturating load has
-	// reports. report must not keep its argument.
+	// ReportTo names the receiver of the subscribers' positions, before anything is published. Only a saturating load and
+	// some paths have reports. report must not keep its argument.
 	ReportTo(report func([]Position))
 }
 

@@ -35,6 +35,13 @@ func NewListener(s driver.Subscription, form *stamped.Form, stream int, node str
 // Join makes l a member of the group of first. A marker that one member hears counts for all.
 func (l *Listener) Join(first *Listener) { l.heard = first.heard }
 
+// Wrapper is a subscription that delivers from within the deliveries of another, so that what that one tells holds for it too.
+type Wrapper interface {
+	Unwrap() driver.Subscription
+}
+
+func (l *Listener) Unwrap() driver.Subscription { return l.Subscription }
+
 // Partitioned returns what tells the partitions of a Target's subscription, or nil if its driver does not.
 func Partitioned(s driver.Subscription) driver.PartitionedSubscription {
 	return Optional[driver.PartitionedSubscription](s)
@@ -42,8 +49,8 @@ func Partitioned(s driver.Subscription) driver.PartitionedSubscription {
 
 // Optional returns an optional interface of a Target's subscription, or nil if its driver does not implement it.
 func Optional[I driver.Subscription](s driver.Subscription) I {
-	if l, ok := s.(*Listener); ok {
-		s = l.Subscription
+	if w, ok := s.(Wrapper); ok {
+		return Optional[I](w.Unwrap())
 	}
 	implemented, _ := s.(I)
 	return implemented

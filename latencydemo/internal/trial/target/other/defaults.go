@@ -14,6 +14,8 @@ import (
 func (o *otherSystem) defaultOf(s driver.Setting) (value, from string) {
 	c := &o.trial.Case
 	switch usual := "default " + cmp.Or(s.Default, "none"); {
+	case s.FarEnd != "" && o.trial.End == driver.FarEnd:
+		return s.FarEnd, "flag --sub-stream, " + usual
 	case s.Fault != "" && c.Fault.Planned():
 		return overLink(s.Fault, c.Link), "flag --fault, " + usual
 	case s.Lossless != "" && c.Policy == workload.PolicyLossless && (s.ByClient || !o.trial.UsersServer):

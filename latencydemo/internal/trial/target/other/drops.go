@@ -10,9 +10,9 @@ import (
 	"felix/latencydemo/internal/trial/role"
 )
 
-// mayDrop reports whether the trial has deliveries that the server may drop. On a path, a drop excuses nothing.
+// mayDrop reports whether the trial has deliveries that the server may drop.
 func (s *runningServer) mayDrop() bool {
-	return s.lossless() == runrecord.LosslessNo && !s.trial.Case.Alone() && s.trial.End == driver.BothEnds
+	return s.lossless() == runrecord.LosslessNo && !s.trial.Case.Alone()
 }
 
 // watchDrops begins to listen to a server that tells its drops now and then.

@@ -41,7 +41,7 @@ type logins struct {
 func (o *otherSystem) server(a *role.Access) (*driver.Server, error) {
 	s := &driver.Server{
 		Addr: a.Addr, Path: a.Path, Creds: a.Creds,
-		TimedOut: a.TimedOut, FaultDue: a.FaultDue, ConnectTime: a.ConnectTime, RoundTrip: a.RoundTrip,
+		TimedOut: a.TimedOut, FaultDue: a.FaultDue, ConnectTime: a.ConnectTime, RoundTrip: a.RoundTrip, Removable: a.Removable,
 	}
 	s.IdleTimeout, s.Taken = o.plan.Sizes.IdleTimeout, new(atomic.Int64)
 	s.User, s.Password = a.UserAndPassword()

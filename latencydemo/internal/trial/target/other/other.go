@@ -392,8 +392,12 @@ func (s *runningServer) Mark(context.Context, int64) error {
 func (s *runningServer) Freeze() { s.process.Freeze() }
 
 // Stop returns the server's counters and resource usage, and cleans up. The server itself keeps running.
-func (s *runningServer) Stop(ctx context.Context) (*role.Result, error) {
-	counts, err := s.Counters(ctx)
+func (s *runningServer) Stop(ctx context.Context) (_ *role.Result, err error) {
+	var counts *role.ServerCounts
+	dropsCount := s.trial.End == driver.BothEnds // on a path, a drop excuses nothing
+	if dropsCount {
+		counts, err = s.Counters(ctx)
+	}
 	if s.dropWatch != nil {
 		s.dropWatch.Close()
 	}
@@ -402,7 +406,7 @@ func (s *runningServer) Stop(ctx context.Context) (*role.Result, error) {
 	if held := s.plan.Held; held != nil && held.Lines != "" {
 		r.Lines = heldLines(ctx, held.Lines)
 	}
-	if s.dropsUnknown != nil {
+	if dropsCount && s.dropsUnknown != nil {
 		r.Warn = append(r.Warn, finding.CodeUnobserved.Warning("the server's drops are unknown: %v", s.dropsUnknown))
 	}
 	r.Warn = append(r.Warn, finding.CodeCleanUp.Warnings(s.cleanUp(ctx)...)...)

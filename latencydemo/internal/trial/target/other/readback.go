@@ -23,10 +23,23 @@ func (o *otherSystem) ReadBack(ctx context.Context, a *role.Access, r driver.Rea
 	if external := o.plan.External; external != nil {
 		s.Admin = external.Admin
 	}
-	if r.Stream < len(o.facts.Ends) {
+	if r.From == nil && r.Stream < len(o.facts.Ends) {
 		r.From = o.facts.Ends[r.Stream]
 	}
 	return reader.ReadBack(ctx, o.forReaders(&o.trial, a), s, r)
+}
+
+// Owed implements sut.Debtor.
+func (o *otherSystem) Owed(ctx context.Context, a *role.Access, stream int) (driver.Debt, error) {
+	debtor, ok := o.system.(driver.Debtor)
+	if !ok {
+		return driver.Debt{}, driver.ErrUnknown
+	}
+	s, err := o.server(a)
+	if err != nil {
+		return driver.Debt{}, err
+	}
+	return debtor.Owed(ctx, &o.trial, s, stream)
 }
 
 // stores reports whether a message that has not arrived may still be in the server.

@@ -35,8 +35,8 @@ type path struct {
 
 	plan, nearPlan, farPlan *plan.Plan
 
-	farServer role.Side    // nil before Start
-	arrived   atomic.Int64 // deliveries of the load to the subscribers of this process
+	farServer role.BrokerSide // nil before Start
+	arrived   atomic.Int64    // deliveries of the load to the subscribers of this process
 }
 
 const farLabel = "far end: "
@@ -114,10 +114,14 @@ func (t *path) Start(ctx context.Context, runner sut.Runner) (role.BrokerSide, *
 	}
 	a.Far.Tag = &runner.Tag
 	t.Describe()
-	return near, a, nil
+	return near, a, t.checkEndsDiffer(a)
 }
 
-func (t *path) FarServer() role.Side { return t.farServer }
+func (t *path) FarServer() role.BrokerSide { return t.farServer }
+
+func (t *path) Owed(ctx context.Context, a *role.Access, stream int) (driver.Debt, error) {
+	return t.Target.(sut.Debtor).Owed(ctx, a, stream)
+}
 
 func (t *path) Stores() (near, far sut.Store) { return storeOf(t.Target), storeOf(t.far) }
 

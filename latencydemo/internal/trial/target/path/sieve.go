@@ -76,3 +76,6 @@ func (s *sieve) sort(payload []byte) ([]byte, error) {
 	s.strangers.Add(1)
 	return measure.Stranger, nil
 }
+
+// Unwrap implements marker.Wrapper.
+func (s *sieve) Unwrap() driver.Subscription { return s.Subscription }

@@ -81,16 +81,23 @@ type Crowded interface {
 
 // Store is a Target whose server may keep messages.
 type Store interface {
-	// ReadBack is that of driver.FinalReader, at a.Addr. It fills in r.From.
+	// ReadBack is that of driver.FinalReader, at a.Addr. It fills in r.From if that is nil.
 	ReadBack(ctx context.Context, a *role.Access, r driver.Reading) error
+}
+
+// Debtor is a Target that can be the near end of a path.
+type Debtor interface {
+	// Owed is that of driver.Debtor, at a.Addr. It must follow Start.
+	Owed(ctx context.Context, a *role.Access, stream int) (driver.Debt, error)
 }
 
 // Path is a Target that is made of two. Start returns the server at the near end, and an access that has Far.
 type Path interface {
+	Debtor
 	// Stores returns the ends that may keep messages, and nil for the others.
 	Stores() (near, far Store)
 	// FarServer returns what the trial must stop before the near server, or nil if Start has not got that far.
-	FarServer() role.Side
+	FarServer() role.BrokerSide
 }
 
 // Spread is implemented by publishers that are connected to several nodes.

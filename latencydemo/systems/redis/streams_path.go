@@ -1,0 +1,125 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"felix/latencydemo/driver"
+)
+
+// At an end of a path, the user may have only the right to write the near key, or to read the far one. A group changes its
+// stream, so the subscribers then do without one.
+
+// factAccess is there only if the user has one of these rights alone.
+const (
+	factAccess = "key_access"
+	writeOnly  = "write only"
+	readOnly   = "read only"
+)
+
+// limitedAccess returns the value of factAccess for the streams, or "". Its commands change nothing.
+func limitedAccess(ctx context.Context, c *redis.Client, t *driver.Trial, s *driver.Server) string {
+	for _, key := range s.Streams {
+		switch {
+		case t.End == driver.NearEnd && isNoPerm(c.XInfoStream(ctx, key).Err()):
+			return writeOnly
+		case t.End == driver.FarEnd && isNoPerm(c.XGroupDestroy(ctx, key, ownerGroup(s)+"-none").Err()):
+			return readOnly
+		}
+	}
+	return ""
+}
+
+// checkLimitedAccess refuses a case that needs more than the user may do.
+func checkLimitedAccess(t *driver.Trial, access, key string) error {
+	if access != readOnly || t.Case.Members() == 1 {
+		return nil
+	}
+	return &driver.HintError{
+		Err:  fmt.Errorf("--group-size %d: the user may not create a group of stream %s", t.Case.Members(), key),
+		Hint: "allow the user +xgroup, and to write the far key too",
+	}
+}
+
+// subscribeAlone makes c read without a group, from the present end of its stream.
+func (c *consumer) subscribeAlone(ctx context.Context) error {
+	info, err := c.client.XInfoStream(ctx, c.key).Result()
+	switch {
+	case isNoKey(err): // the middle will create it
+		c.after = entryID{}.String()
+	case err != nil:
+		return keyError("look up", c.key, err)
+	default:
+		c.after = info.LastGeneratedID
+	}
+	return nil
+}
+
+// readAlone is read without a group. Only c knows how far it has come, so after a fault it connects again by itself.
+func (c *consumer) readAlone(ctx context.Context) ([]redis.XMessage, error) {
+	read, err := c.client.XRead(ctx, &redis.XReadArgs{Streams: []string{c.key, c.after}, Count: c.all.prefetch, Block: c.all.block()}).Result()
+	switch {
+	case errors.Is(err, redis.Nil):
+		return nil, nil
+	case err != nil && c.all.reconnects() && !errors.Is(err, redis.ErrClosed):
+		const pause = 20 * time.Millisecond
+		time.Sleep(pause)
+		return nil, nil
+	case err != nil || len(read) == 0:
+		return nil, err
+	}
+	return read[0].Messages, nil
+}
+
+// reconnects reports whether a consumer that has lost its connection must now connect again by itself.
+func (all *consumers) reconnects() bool {
+	return all.alone && all.server.FaultDue != nil && all.server.FaultDue()
+}
+
+// Owed implements driver.Debtor. A group is owed its pending entries, and those that it has not read.
+func (streams) Owed(ctx context.Context, t *driver.Trial, s *driver.Server, stream int) (debt driver.Debt, err error) {
+	key, before := s.Streams[stream], endInFact(t.Facts.Ends[stream])
+	err = inDatabase(ctx, s, func(c *redis.Client) error {
+		info, err := c.XInfoStream(ctx, key).Result()
+		if err != nil {
+			return err
+		}
+		groups, err := groupsOfOthers(ctx, c, s, key)
+		end := endOf(info)
+		done := []entryID{end.last} // up to which each group needs nothing
+		for _, g := range groups {
+			read := parseID(g.LastDeliveredID)
+			if read.compare(before.last) <= 0 {
+				continue
+			}
+			if read.compare(end.last) < 0 {
+				debt.Messages, done = debt.Messages+info.Length, append(done, read) // not every server tells the lag
+			}
+			pending, err := c.XPending(ctx, key, g.Name).Result()
+			if err != nil {
+				return err
+			}
+			if pending.Count > 0 {
+				debt.Messages, done = debt.Messages+pending.Count, append(done, parseID(pending.Lower).previous())
+			}
+		}
+		from := slices.MaxFunc([]entryID{before.last, slices.MinFunc(done, entryID.compare)}, entryID.compare)
+		debt.From = streamEnd{added: end.added - info.Length, last: from}.fact() // what has been trimmed is not owed
+		return err
+	})
+	return debt, err
+}
+
+// previous returns the highest ID below that of an entry.
+func (id entryID) previous() entryID {
+	if id.seq == 0 {
+		return entryID{id.ms - 1, math.MaxUint64}
+	}
+	return entryID{id.ms, id.seq - 1}
+}

@@ -56,8 +56,9 @@ type Subscription struct {
 
 	wakeups transport.WakeupMeter // counts wake-ups of the goroutine that reads the event stream
 
-	mu       sync.Mutex // guards position, stats and the contents of queue
-	position Position
+	mu       sync.Mutex // guards the positions, stats and the contents of queue
+	position Position   // how far Next has come
+	told     Position   // position when Next last returned
 	stats    SubscriptionStats
 }
 
@@ -120,6 +121,7 @@ func (s *Subscription) Next(ctx context.Context) (ev Events, err error) {
 		ev.Missed += loss.Missed
 		ev.Restarted = ev.Restarted || loss.Restarted
 	}
+	s.tellPosition()
 	return ev, err
 }
 
@@ -251,7 +253,7 @@ type SubscribeOptions struct {
 	Start Start
 	// From, unless it is zero, takes the place of Start and goes on where another subscription left off. If the
 	// broker has restarted or has forgotten that message, the subscription begins with the oldest one that the
-	// broker has, and the first Events says so.
+	// broker has, and the first Events says so. A position of another stream is refused with ErrForeignPosition.
 	From Position
 	// Notices makes Next report a loss at once, in Events without payloads. Otherwise the news comes with the
 	// next message or error. Config.Reconnect implies it.
@@ -274,6 +276,9 @@ func (c *Client) Subscribe(ctx context.Context, scope Scope, o SubscribeOptions)
 }
 
 func (c *Client) subscribe(ctx context.Context, scope Scope, o SubscribeOptions) (*Subscription, error) {
+	if err := o.From.checkStream(scope); err != nil {
+		return nil, err
+	}
 	s := &Subscription{
 		client:   c,
 		slot:     c.events.nextSlot(),
@@ -289,6 +294,7 @@ func (c *Client) subscribe(ctx context.Context, scope Scope, o SubscribeOptions)
 	}
 	s.nextMu.Lock()
 	s.attach(opened)
+	s.tellPosition()
 	s.unlockNext()
 	if !c.events.addSubscription(s) { // Client.Close was called in the meantime
 		s.Close()

@@ -10,22 +10,6 @@ import (
 	"felix/internal/felix/wire"
 )
 
-// Position is a place in a stream, from which SubscribeOptions.From can go on. It may be stored, and used
-// by another process. The zero value is no position.
-type Position struct {
-	// Life names one run of the broker, because offsets begin at 0 again after a restart. It is empty if the
-	// broker does not name its lives.
-	Life   string `json:"life"`
-	Offset uint64 `json:"offset"` // of the next message
-}
-
-// Position returns the place after the last message that Next has returned or reported as missed.
-func (s *Subscription) Position() Position {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.position
-}
-
 // An opening is a new event stream, with what lies between it and the position that was asked for.
 type opening struct {
 	source *eventStream
@@ -124,7 +108,7 @@ func (s *Subscription) beginResuming(cause error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &resumption{cancel: cancel, done: make(chan struct{})}
 	s.resuming = r
-	from := s.Position()
+	from := s.position
 	go func() {
 		defer close(r.done)
 		defer cancel()

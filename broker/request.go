@@ -46,6 +46,9 @@ type clientStream struct {
 	grant   *Grant // what the client's token allows; nil before authentication
 	offsets bool   // the client wants event frames with base offsets
 
+	receipt     wire.PublishReceipt // counts the publishes without acks
+	owesReceipt bool                // a shutdown sends it
+
 	routes    map[wire.Scope]*stream // cache of the streams that the client may publish to
 	admission admissionWait          // state of a publish that is waiting for room
 }
@@ -283,6 +286,7 @@ func (s *clientStream) authenticate() error {
 		return errGone
 	}
 	s.grant = grant
+	s.owesReceipt = auth.Notices
 	if auth.ClientFlags == nil {
 		s.replies.add(wire.OK{})
 		return nil
@@ -386,6 +390,9 @@ func (s *clientStream) end(cause error) {
 	case errors.Is(cause, os.ErrDeadlineExceeded):
 		// The broker is shutting down. The sending side stays open until the connection closes,
 		// because ending it would tell the client that we read everything.
+		if s.owesReceipt && s.receipt.Batches > 0 {
+			s.replies.add(s.receipt)
+		}
 		_, _ = s.replies.drain() // there is nobody to report an error to
 		s.recv.CancelRead(quic.StreamErrorCode(transport.CodeShutdown))
 	default: // the client stopped reading replies, or the connection has ended

@@ -32,6 +32,7 @@ func (s *clientStream) publishBinary(h wire.Header) error {
 		b.release()
 		return s.refuseInvalid(ack, err)
 	}
+	s.countRead(ack, head.Count)
 
 	st, err := s.targetStream(&head)
 	if err != nil {
@@ -59,6 +60,7 @@ func (s *clientStream) publishJSON(scope wire.Scope, payloads [][]byte, id *uint
 		}
 		ack = ackRequest{form: jsonAck, id: *id}
 	}
+	s.countRead(ack, len(payloads))
 	payloadBytes := 0
 	for _, p := range payloads {
 		payloadBytes += len(p)
@@ -81,6 +83,14 @@ func (s *clientStream) publishJSON(scope wire.Scope, payloads [][]byte, id *uint
 		return s.refuseInvalid(ack, err)
 	}
 	return s.publish(st, b, ack)
+}
+
+// countRead adds a publish to the receipt, unless it gets an ack.
+func (s *clientStream) countRead(ack ackRequest, messages int) {
+	if ack.form == noAck {
+		s.receipt.Batches++
+		s.receipt.Messages += uint64(messages)
+	}
 }
 
 // encodeBatch copies the payloads of a JSON publish into a new batch. It fails if the batch would
@@ -173,6 +183,9 @@ func (s *clientStream) publish(st *stream, b *batch, ack ackRequest) error {
 	}
 	if fullLimit != reasonNone {
 		b.release()
+		if fullLimit == reasonClosed { // the shutdown has run out of time, and no subscriber hears of this loss
+			s.owesReceipt = false
+		}
 		if ackIsDeferred {
 			deferred.complete(fullLimit.message())
 		} else {

@@ -73,6 +73,7 @@ func (c *Client) authenticate(ctx context.Context, s *authStream, token string) 
 		TenantID:    c.cfg.Tenant,
 		Token:       token,
 		ClientFlags: new(wire.KnownFlags),
+		Notices:     true,
 	})
 	if err != nil {
 		return fmt.Errorf("auth: %w", err)

@@ -156,7 +156,12 @@ func (w *worker) readLoop() {
 			w.handleParseError(err)
 			return
 		}
-		if err := w.resolveOldest(r); err != nil {
+		if r.isReceipt {
+			err = w.confirm(r.read)
+		} else {
+			err = w.resolveOldest(r)
+		}
+		if err != nil {
 			w.fail(CauseOrder, err)
 			return
 		}
@@ -233,6 +238,17 @@ func (w *worker) resolveOldest(r reply) error {
 	return nil
 }
 
+// confirm takes a stopping broker's count of the batches without acks that it has read.
+func (w *worker) confirm(read tally) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if read.batches > w.noAckSent.batches || read.messages > w.noAckSent.messages {
+		return fmt.Errorf("receipt for %d batches (%d messages), more than were sent", read.batches, read.messages)
+	}
+	w.noAckRead = read
+	return nil
+}
+
 // resolveFlushMarkers wakes the calls of Flush that have no outstanding batch left before them. The
 // caller must hold w.mu.
 func (w *worker) resolveFlushMarkers(now time.Time) {
@@ -246,12 +262,15 @@ func (w *worker) resolveFlushMarkers(now time.Time) {
 	}
 }
 
-// reply is the broker's answer to one batch.
+// reply is the broker's answer to one batch, or its receipt for the batches without acks.
 type reply struct {
 	requestID  uint64
 	refused    bool
 	refusal    string // the broker's reason, if refused
 	endsStream bool   // the broker has stopped reading the stream after this refusal
+
+	isReceipt bool
+	read      tally // what the receipt confirms
 }
 
 // parseReply parses a binary or a JSON answer. If the broker sent an `error` message, parseReply
@@ -289,6 +308,8 @@ func parseJSONReply(body []byte) (reply, error) {
 			refusal:    m.Message,
 			endsStream: m.Message == wire.MessageTenantMismatch || m.Message == wire.MessageForbidden,
 		}, nil
+	case wire.PublishReceipt:
+		return reply{isReceipt: true, read: tally{batches: m.Batches, messages: m.Messages}}, nil
 	case wire.Error:
 		// The message has no request id, so it fails the whole worker rather than one publish.
 		return reply{}, &BrokerError{Message: m.Message}

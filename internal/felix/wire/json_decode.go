@@ -268,6 +268,8 @@ const (
 	fieldTTLMs
 	fieldNotices
 	fieldLife
+	fieldBatches
+	fieldMessages
 	fieldDroppedIngress
 	fieldDroppedQueue
 	fieldDroppedWriter
@@ -303,6 +305,8 @@ var fieldNames = [fieldCount]string{
 	fieldTTLMs:          "ttl_ms",
 	fieldNotices:        "notices",
 	fieldLife:           "life",
+	fieldBatches:        "batches",
+	fieldMessages:       "messages",
 	fieldDroppedIngress: "dropped_ingress",
 	fieldDroppedQueue:   "dropped_queue",
 	fieldDroppedWriter:  "dropped_writer",

@@ -68,6 +68,8 @@ func (d *decoder) message(typ []byte) Message {
 		return PublishOK{RequestID: d.uint64(fieldRequestID)}
 	case typePublishError:
 		return PublishError{RequestID: d.uint64(fieldRequestID), Message: d.text(fieldMessage)}
+	case typePublishReceipt:
+		return PublishReceipt{Batches: d.uint64(fieldBatches), Messages: d.uint64(fieldMessages)}
 	case typeSubscribe:
 		return parseSubscribe(d)
 	case typeSubscribed:

@@ -17,6 +17,8 @@ type Auth struct {
 	Token    string // JWT
 	// ClientFlags are the frame flags that the client supports. Nil means OriginalV1Flags.
 	ClientFlags *Flags
+	// Notices asks for the extension that PublishReceipt describes.
+	Notices bool
 }
 
 // Type returns "auth".
@@ -28,11 +30,11 @@ func (m Auth) appendFields(dst []byte) []byte {
 	if m.ClientFlags != nil {
 		dst = appendUintField(dst, fieldClientFlags, uint64(*m.ClientFlags))
 	}
-	return dst
+	return appendOptBoolField(dst, fieldNotices, m.Notices)
 }
 
 func parseAuth(d *decoder) Auth {
-	m := Auth{TenantID: d.text(fieldTenantID), Token: d.text(fieldToken)}
+	m := Auth{TenantID: d.text(fieldTenantID), Token: d.text(fieldToken), Notices: d.optBool(fieldNotices)}
 	if d.has(fieldClientFlags) {
 		flags := d.flags(fieldClientFlags)
 		m.ClientFlags = &flags

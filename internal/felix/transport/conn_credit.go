@@ -10,7 +10,7 @@ import (
 
 // A peer grants credit as its application reads, so credit is the only sign of reading that QUIC gives.
 // quic-go has no API for it. The functions here read private fields, as UnreadMemory does. With a
-// version of quic-go that lacks them, they report no credit, and TestCreditFields fails.
+// version of quic-go that lacks them, they report no credit, Listen warns, and TestCreditFields fails.
 
 // UniStreamCredit returns how many more unidirectional streams the peer allows. A stream's credit
 // comes back when the peer has read it to its end or has stopped it, and with some peers later.

@@ -99,12 +99,17 @@ func private(ptr reflect.Value, name string) reflect.Value {
 // privateFieldsError says why UnreadMemory cannot read this version of quic-go, or is nil. Tests replace it.
 var privateFieldsError = sync.OnceValue(func() error { return checkPrivateFields(reflect.TypeFor[*quic.Conn]()) })
 
-// warnOfPrivateFields logs a warning if UnreadMemory cannot read this version of quic-go.
+// warnOfPrivateFields logs a warning for each use of private fields that this version of quic-go defeats.
 func warnOfPrivateFields(logger *slog.Logger) {
-	if err := privateFieldsError(); err != nil {
-		warnOnce(logger, fmt.Sprintf("cannot count the memory of unread data, so clients can exceed the memory limit: "+
-			"in this version of quic-go, %v; build with the version in the released go.mod", err))
+	warn := func(err error, consequence string) {
+		if err != nil {
+			warnOnce(logger, fmt.Sprintf("%s: in this version of quic-go, %v; build with the version in the released go.mod",
+				consequence, err))
+		}
 	}
+	warn(privateFieldsError(), "cannot count the memory of unread data, so clients can exceed the memory limit")
+	warn(creditFieldsError(), "cannot see the clients' flow-control credit, so bursts are dropped sooner and a stop can time out")
+	warn(pingFieldsError(), "cannot ping clients, so a stop waits for those that have vanished")
 }
 
 // checkPrivateFields checks the name and type of every field that UnreadMemory reads. conn is the type *quic.Conn.

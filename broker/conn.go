@@ -54,6 +54,8 @@ type conn struct {
 	unread        atomic.Int64 // bytes that QUIC keeps for streams that the client has ended
 	overLimit     atomic.Bool  // closeOverLimit has been called
 
+	vanished atomic.Bool // a shutdown has closed the connection because the client did not answer
+
 	// Activity of the readers.
 	reads            transport.WakeupMeter // counts the Reads of all client streams
 	waitingPublishes atomic.Int32          // publishes that wait for room, holding up their readers

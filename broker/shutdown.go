@@ -17,6 +17,7 @@ import (
 // read everything (for 25 s at most if ctx has no deadline), and closes all connections with
 // endpoint.CodeShutdown. If ctx leaves too little time, Shutdown discards the remaining messages and
 // its error matches the context's. If written messages may not have arrived, it matches ErrUnconfirmed.
+// A client that answers no packet for 3 s has left, as if it had closed its connection.
 //
 // discarded counts the lost deliveries: messages in a subscription's queues or in an unfinished
 // write, and messages of accepted publishes that were not fanned out.
@@ -83,10 +84,15 @@ const maxFlushReserve = 2 * time.Second
 // drain finishes the pending publishes and flushes the subscriptions, so that Shutdown can close
 // the connections without losing messages.
 func (b *Broker) drain(ctx context.Context, open []*conn) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	drained := make(chan struct{})
+	defer close(drained)
 	// Stop all connections before waiting for any: a publish of one connection may be blocked by a
 	// subscription of another.
 	for _, c := range open {
 		c.stopReading()
+		watching.Go(func() { c.closeIfVanished(drained) })
 	}
 	publishCtx, cancel := withFlushReserve(ctx)
 	defer cancel()
@@ -109,6 +115,44 @@ func (b *Broker) drain(ctx context.Context, open []*conn) error {
 	}
 	lingerForReplies(ctx, open, flushed)
 	return publishErr
+}
+
+const (
+	// maxSilence is how long a client may leave the pings of a shutdown unanswered, besides the round trip.
+	maxSilence   = 3 * time.Second
+	pingInterval = 250 * time.Millisecond
+)
+
+// closeIfVanished pings the client until done is closed, and closes the connection if the answers stop. Without
+// pings, a subscriber that is slow to read would be as silent as one whose process has exited.
+func (c *conn) closeIfVanished(done <-chan struct{}) {
+	received := c.quic.ConnectionStats().PacketsReceived
+	// The silence is counted in pings and not by the clock, so that a pause of the broker is not held against the client.
+	for silence := time.Duration(0); silence < maxSilence+c.rtt(); {
+		if !c.quic.Ping() {
+			return
+		}
+		select {
+		case <-time.After(pingInterval):
+		case <-c.gone:
+			return
+		case <-done:
+			return
+		}
+		silence += pingInterval
+		if now := c.quic.ConnectionStats().PacketsReceived; now != received {
+			received, silence = now, 0
+		}
+	}
+	c.vanished.Store(true)
+	c.broker.warn("client does not answer, and counts as gone", "remote", c.remote, "tenant", c.tenantName())
+	c.quic.CloseWithError(transport.CodeShutdown, errShuttingDown.Error())
+}
+
+// clientHasLeft reports whether the client has closed the connection without an error, or no longer answers.
+func (c *conn) clientHasLeft() bool {
+	ctx := c.quic.Context()
+	return clientIsDone(ctx) || c.vanished.Load() || errors.As(context.Cause(ctx), new(*quic.IdleTimeoutError))
 }
 
 // withFlushReserve returns a context that ends before ctx does. A client that reads no acks, or a
@@ -228,7 +272,7 @@ func awaitConfirmations(ctx context.Context, subs []*subscription) error {
 // stream's credit when it has read that far. Credit does not name its stream, so all must be back.
 func (s *subscription) writtenInDoubt() uint64 {
 	c := s.conn
-	if clientIsDone(s.send.Context()) || clientIsDone(c.quic.Context()) {
+	if clientIsDone(s.send.Context()) || c.clientHasLeft() {
 		return 0
 	}
 	finished := errors.Is(context.Cause(s.send.Context()), quic.ErrStreamClosed)

@@ -2,6 +2,7 @@ package service
 
 import (
 	"fmt"
+	"os"
 	"runtime/debug"
 	"runtime/metrics"
 	"strings"
@@ -182,14 +183,15 @@ const (
 type memoryWatch struct {
 	service  *Service
 	listener *transport.Listener
-	limit    int64 // the runtime's memory limit, in bytes
+	limit    int64 // the bytes near which checkHeap acts
+	userSet  bool  // the runtime's limit is from GOMEMLIMIT, and stays as it is
 }
 
-// startMemoryWatch sets the Go runtime's memory limit and keeps it up to date. Calling restore ends
+// startMemoryWatch starts a memoryWatch, which may change the Go runtime's memory limit. Calling restore ends
 // the watch and restores the previous limit.
 func (s *Service) startMemoryWatch(l *transport.Listener) (restore func()) {
 	previous := debug.SetMemoryLimit(-1) // -1 only reads the limit
-	w := &memoryWatch{service: s, listener: l}
+	w := &memoryWatch{service: s, listener: l, userSet: os.Getenv("GOMEMLIMIT") != ""}
 	w.updateLimit()
 
 	quit := make(chan struct{})
@@ -217,9 +219,13 @@ func (w *memoryWatch) run(quit <-chan struct{}) {
 	}
 }
 
-// updateLimit sets the runtime's memory limit for the current clients.
+// updateLimit sets the memory limit for the current clients.
 func (w *memoryWatch) updateLimit() {
 	w.limit = w.service.currentBudget(w.listener).ordinary()
+	if w.userSet {
+		w.limit = min(w.limit, debug.SetMemoryLimit(-1))
+		return
+	}
 	debug.SetMemoryLimit(w.limit)
 }
 

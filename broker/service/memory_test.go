@@ -120,9 +120,7 @@ func TestMemoryText(t *testing.T) {
 // A client with too much unread data may stay while the heap has room, and must go when it is full. The test fills
 // the heap itself. The attack "crumbs" of scripts/task neighbour does it with unread data.
 func TestFullHeapClosesUnreadConnections(t *testing.T) {
-	if os.Getenv("GOMEMLIMIT") != "" {
-		t.Skip("GOMEMLIMIT is set")
-	}
+	t.Setenv("GOMEMLIMIT", "")
 	o, _ := newOptions(t, "ring_max_bytes=128MiB", "max_frame_bytes=1MiB", "unfinished_max_bytes=2MiB",
 		"conn_recv_window=6MiB", "stream_recv_window=1MiB", "auth_timeout_ms=60000")
 	o.LimitMemory = true
@@ -137,6 +135,29 @@ func TestFullHeapClosesUnreadConnections(t *testing.T) {
 
 	ballast := make([]byte, s.Memory().Sum()+64<<20)
 	defer runtime.KeepAlive(ballast)
+	wantClosedForUnreadData(t, c)
+}
+
+// GOMEMLIMIT switched the protection off. Here it is far below the broker's own limit, and must count instead.
+func TestGOMEMLIMITKeepsTheProtection(t *testing.T) {
+	const limit = 256 << 20
+	t.Setenv("GOMEMLIMIT", "256MiB")
+	previous := debug.SetMemoryLimit(limit) // the runtime reads the variable only at its start
+	t.Cleanup(func() { debug.SetMemoryLimit(previous) })
+	o, _ := newOptions(t, "unfinished_max_bytes=1GiB", "conn_recv_window=6MiB", "stream_recv_window=1MiB", "auth_timeout_ms=60000")
+	o.LimitMemory = true
+	runtime.GC()
+	s, ready := start(t, o)
+	c := dialUnread(t, s, ready)
+	defer runtime.KeepAlive(make([]byte, limit/4*3))
+	wantClosedForUnreadData(t, c)
+	if got := debug.SetMemoryLimit(-1); got != limit {
+		t.Errorf("the runtime's limit is %d, want the user's %d", got, limit)
+	}
+}
+
+func wantClosedForUnreadData(t *testing.T, c *transport.Conn) {
+	t.Helper()
 	select {
 	case <-c.Context().Done():
 	case <-time.After(time.Minute):

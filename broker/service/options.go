@@ -37,8 +37,9 @@ type Options struct {
 	Metrics func(*Service) http.Handler
 
 	// LimitMemory keeps the whole Go process within MemoryUse.Sum, which changes as clients come and
-	// go. Near that limit, the broker closes connections with much unread data. It has no effect if
-	// GOMEMLIMIT is set. Use it only in processes that run one broker and nothing else.
+	// go. Near that limit, the broker closes connections with much unread data. If GOMEMLIMIT is set, the
+	// runtime keeps that limit, and the broker acts near the lower of the two.
+	// Use it only in processes that run one broker and nothing else.
 	LimitMemory bool
 
 	// ListenPacket replaces the UDP socket; see endpoint.Config.

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -151,7 +150,7 @@ func (s *Service) Start(ctx context.Context) (Ready, error) {
 	s.used = true
 	s.listener = listener
 	s.admin = adminServer
-	if s.opts.LimitMemory && os.Getenv("GOMEMLIMIT") == "" {
+	if s.opts.LimitMemory {
 		s.restoreLimit = s.startMemoryWatch(listener)
 	}
 

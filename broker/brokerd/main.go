@@ -96,6 +96,9 @@ func serve(ctx context.Context, c command, stderr io.Writer) int {
 			say(stderr, "timer slack %v", c.timerSlack)
 		}
 		announce(stderr, s, r, dev)
+		if dev == nil && options.Broker.TLSCert == "" {
+			say(stderr, "warning: the certificate is in no file for clients to trust (set tls_cert and tls_key)")
+		}
 		background.Go(func() { logConns(s, connLogInterval, stderr) })
 	}
 	report, err := service.Run(signals.drain, options, onReady, signals.stopNow)

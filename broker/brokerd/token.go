@@ -19,7 +19,8 @@ import (
 
 const tokenUsage = `Usage: brokerd token --keys DIR [flags]
 
-Prints a token for one tenant, signed with the key in DIR. If DIR has no keys, it makes them.
+Prints a token for one tenant, signed with the key in DIR. If DIR has no keys, it makes them
+and a certificate, and prints the command that starts a broker with both.
 DIR may also be that of brokerd --dev.
 
 A PATH is tenant/namespace/name. A * stands for any namespace or name, and 'acme/*' for all
@@ -46,11 +47,12 @@ var permissionFlags = []struct {
 
 // tokenCommand is the parsed command line of brokerd token.
 type tokenCommand struct {
-	help   string // help text to print instead of a token; "" if --help is not set
-	keys   string // the directory of the key pair
-	ttl    time.Duration
-	tenant string
-	perms  []string
+	help     string // help text to print instead of a token; "" if --help is not set
+	keys     string // the directory of the key pair
+	ttl      time.Duration
+	tenant   string
+	perms    []string
+	register []string // the flags of brokerd that register a stream or cache for each path
 }
 
 // runToken carries out brokerd token, and returns the exit code.
@@ -67,8 +69,9 @@ func runToken(args []string, stdout, stderr io.Writer) int {
 		return fail(stderr, exitNotStarted, err)
 	}
 	if len(issuer.Created) > 0 {
-		say(stderr, "made %s", phrase.List(issuer.Created))
-		say(stderr, "start the broker with %s", phrase.Shell("--set", "auth_jwks="+c.tenant+":"+issuer.JWKSFile))
+		if err := c.explainNewKeys(issuer, stderr); err != nil {
+			return fail(stderr, exitFailed, err)
+		}
 	}
 	token, err := issuer.Token(c.tenant, c.perms, c.ttl)
 	if err != nil {
@@ -80,6 +83,20 @@ func runToken(args []string, stdout, stderr io.Writer) int {
 		return fail(stderr, exitFailed, err)
 	}
 	return exitOK
+}
+
+// explainNewKeys says how to start a broker that takes the token. That broker needs a certificate in a file,
+// or no client could trust it.
+func (c *tokenCommand) explainNewKeys(issuer *service.Issuer, stderr io.Writer) error {
+	certFile, keyFile, err := issuer.Certificate()
+	if err != nil {
+		return err
+	}
+	say(stderr, "made %s", phrase.List(issuer.Created))
+	say(stderr, "let the clients trust %s, and start the broker with:", certFile)
+	fmt.Fprintf(stderr, "brokerd %s \\\n  %s\n", strings.Join(c.register, " "), phrase.Shell(
+		"--set", "auth_jwks="+c.tenant+":"+issuer.JWKSFile, "--set", "tls_cert="+certFile, "--set", "tls_key="+keyFile))
+	return nil
 }
 
 // parseToken parses and validates the arguments after "token". Every error is a *cli.UsageError.
@@ -139,6 +156,25 @@ func (c *tokenCommand) allow(flag string, actions []broker.Action, path string) 
 	c.tenant = tenant
 	for _, action := range actions {
 		c.perms = append(c.perms, action.Permission(path))
+		if register := registerFlag(action, parts); !slices.Contains(c.register, register) {
+			c.register = append(c.register, register)
+		}
 	}
 	return nil
+}
+
+// registerFlag returns the flag of brokerd that registers something for an action on a path. A * becomes the name
+// that brokerd --dev uses.
+func registerFlag(action broker.Action, path []string) string {
+	names := []string{path[0], "default", "latency"}
+	for i, part := range path {
+		if part != "*" {
+			names[i] = part
+		}
+	}
+	flag := "--stream"
+	if action == broker.ActionCacheRead || action == broker.ActionCacheWrite {
+		flag = "--cache"
+	}
+	return phrase.Shell(flag, strings.Join(names, "/"))
 }

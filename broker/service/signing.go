@@ -17,6 +17,7 @@ import (
 
 	"felix/broker"
 	"felix/internal/felix/settings"
+	"felix/internal/felix/transport"
 	"felix/internal/small/secret"
 )
 
@@ -29,7 +30,7 @@ const (
 // An Issuer signs tokens with the key pair in a directory, as brokerd token does.
 type Issuer struct {
 	JWKSFile string   // the file with the public key, for the setting auth_jwks
-	Created  []string // the files that OpenIssuer has made
+	Created  []string // the files that OpenIssuer and Certificate have made
 
 	key   ed25519.PrivateKey
 	keyID string
@@ -49,6 +50,26 @@ func OpenIssuer(dir string) (*Issuer, error) {
 // Token returns a token that grants perms to a tenant from now on, for ttl.
 func (i *Issuer) Token(tenant string, perms []string, ttl time.Duration) (string, error) {
 	return broker.MintToken(i.key, i.keyID, tenant, perms, time.Now(), ttl)
+}
+
+// Certificate returns the files cert.pem and key.pem beside the keys, for the settings tls_cert and tls_key. If
+// neither exists, it makes a self-signed certificate like that of brokerd --dev.
+func (i *Issuer) Certificate() (certFile, keyFile string, err error) {
+	dir := filepath.Dir(i.JWKSFile)
+	certFile, keyFile = filepath.Join(dir, devCertFile), filepath.Join(dir, devKeyFile)
+	for _, file := range []string{certFile, keyFile} {
+		if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
+			return certFile, keyFile, err
+		}
+	}
+	certPEM, keyPEM, err := transport.DevelopmentCertificate(time.Now())
+	if err != nil {
+		return "", "", err
+	}
+	return certFile, keyFile, i.create(dir, []devFile{
+		{name: devCertFile, mode: publicMode, data: certPEM},
+		{name: devKeyFile, mode: secretMode, data: keyPEM},
+	})
 }
 
 func (i *Issuer) open(dir string) error {
@@ -82,7 +103,12 @@ func (i *Issuer) createFiles(dir string, files []devFile) error {
 	if err != nil {
 		return err
 	}
-	for _, file := range append(files, devFile{name: jwksFile, mode: publicMode, data: append(doc, '\n')}) {
+	return i.create(dir, append(files, devFile{name: jwksFile, mode: publicMode, data: append(doc, '\n')}))
+}
+
+// create writes files that must not exist yet.
+func (i *Issuer) create(dir string, files []devFile) error {
+	for _, file := range files {
 		path := filepath.Join(dir, file.name)
 		f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, file.mode)
 		if err != nil {

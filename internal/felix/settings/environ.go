@@ -76,6 +76,8 @@ var refused = map[string]string{
 	"FELIX_INITIAL_MTU":                smallPackets,
 	"FELIX_MAX_UDP_PAYLOAD":            smallPackets,
 	"FELIX_MTU_UPPER_BOUND":            smallPackets,
+	"FELIX_MTU_DISCOVERY_UPPER_BOUND":  "discovery ends at 1452 bytes; for less, set packet_size and mtu_discovery=false",
+	"FELIX_MIN_MTU":                    "the equivalent is packet_size, below which packets never shrink",
 	"FELIX_MTU_BLACK_HOLE_COOLDOWN_MS": "quic-go has no such timer; the nearest settings are packet_size and mtu_discovery",
 	"FELIX_INITIAL_CWND":               "quic-go has no setting for its first congestion window",
 	"FELIX_ACK_ELICITING_THRESHOLD":    fixedAcks,
@@ -87,6 +89,7 @@ var refused = map[string]string{
 	"FELIX_SUB_MAX_BYTES_PER_WRITE":    "the nearest setting is event_batch_max_bytes",
 	"FELIX_DISABLE_TIMINGS":            "only the bench times the stages of a message; use --trace-every 0",
 	"FELIX_EVENT_SEND_WINDOW":          "the nearest setting is conn_recv_window of the peer",
+	"FELIX_SEND_WINDOW":                "the nearest setting is conn_recv_window of the peer, or --send-window of the bench",
 	"FELIX_PUBLISH_CHUNK_BYTES":        "frames are not split; the nearest setting is publish_inflight_bytes",
 }
 

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -68,6 +69,32 @@ func ExampleClient_Subscribe_replay() {
 	// Output: from offset 1: [milk bread]
 }
 
+// Missed counts the messages that will never arrive. Here the subscriber is away for five, of which the broker keeps three.
+func ExampleEvents_missed() {
+	ctx := context.Background()
+	cfg, stop := startBroker()
+	defer stop()
+	c := must(client.Dial(ctx, cfg))
+	defer c.Close(ctx)
+	sub := must(c.Subscribe(ctx, orders, client.SubscribeOptions{}))
+	position := sub.Position()
+	check(sub.Close())
+
+	batch := bytes.Fields([]byte("tea milk bread jam salt"))
+	check(must(must(c.NewPublisher(ctx)).Publish(ctx, orders, batch, client.AckPerBatch)).Wait(ctx))
+
+	sub = must(c.Subscribe(ctx, orders, client.SubscribeOptions{From: position}))
+	events, err := sub.Next(ctx)
+	if events.Missed > 0 { // look first, because a loss can come with an error
+		fmt.Println("missed:", events.Missed)
+	}
+	check(err)
+	fmt.Printf("%s\n", events.Payloads)
+	// Output:
+	// missed: 2
+	// [bread jam salt]
+}
+
 func ExampleClient_CachePut() {
 	ctx := context.Background()
 	cfg, stop := startBroker()
@@ -88,6 +115,7 @@ func startBroker() (cfg client.Config, stop func()) {
 		Streams:     []broker.Scope{orders},
 		Caches:      []broker.Scope{prices},
 		AckOnCommit: true, // an acked message is ready for replay
+		LogCapacity: 3,    // messages kept for replay
 	}))
 	return client.Config{Addr: b.Addr, TLS: b.TLS, Tenant: "acme", Token: b.Tokens["acme"]}, func() { check(b.Close()) }
 }

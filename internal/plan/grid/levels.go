@@ -105,6 +105,9 @@ func (l Levels) checkName(factor string) error {
 	if slices.Contains(known, factor) {
 		return nil
 	}
+	if reason := settings.WhyUnsupported(key); section != nil && reason != "" {
+		return errors.New(reason)
+	}
 	message := fmt.Sprintf("unknown factor %q", factor)
 	return errors.New(withSuggestion(message, factor, known))
 }

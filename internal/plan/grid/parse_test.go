@@ -109,6 +109,7 @@ func TestGridErrors(t *testing.T) {
 		{"a factor of base, spelled as the flag", "why: w\nblocks:\n  - base:\n      pub-conns: 1", []string{"g.yml:4:", `"pub-conns"`, "nearest: pub_conns"}},
 		{"a setting", "why: w\nblocks:\n  - base:\n      broker.subscriber_queue_capcity: 8", []string{"g.yml:4:", "subscriber_queue_capcity", "nearest: broker.subscriber_queue_capacity"}},
 		{"a setting of another section", "why: w\nblocks:\n  - base:\n      client.subscriber_queue_capacity: 8", []string{"g.yml:4:", "nearest: broker.subscriber_queue_capacity"}},
+		{"a setting of the original Felix", "why: w\nblocks:\n  - base:\n      transport.min_mtu: 1200", []string{"g.yml:4:", "the equivalent is packet_size"}},
 		{"a setting without its section", "why: w\nblocks:\n  - base:\n      subscriber_queue_capacity: 8", []string{"g.yml:4:", `unknown factor "subscriber_queue_capacity"`, "nearest: broker.subscriber_queue_capacity"}},
 		{"a setting's value", "why: w\nblocks:\n  - base:\n      broker.subscriber_queue_policy: drop_nwe", []string{"g.yml:4:", "drop_nwe", "nearest: drop_new"}},
 		{"a setting's bound", "why: w\nblocks:\n  - base:\n      broker.subscriber_queue_capacity: 0", []string{"g.yml:4:", "subscriber_queue_capacity", "at least 1"}},

@@ -73,6 +73,9 @@ func (c *conn) checkFarQueue(ctx context.Context, t *driver.Trial, m *management
 		return refuse("leave it out", "%s=off would delete other people's messages from queue %s", consumerAcks, q.Name)
 	case !t.InUse:
 		return handsBack, nil
+	case t.Sample != nil:
+		return refuse(exchangeHint+", or a stream queue",
+			"with {stamp}, an output may also hold the data of others, which the run would take out of queue %s", q.Name)
 	case d.AutoDelete:
 		return refuse(exchangeHint, "queue %s is auto-delete: the server would delete it when the run's consumer leaves", q.Name)
 	case how == counts && limited && limit == 0:

@@ -1,6 +1,8 @@
 package rabbitmq
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -67,6 +69,23 @@ func TestPathThroughAShovel(t *testing.T) {
 	if diff := cmp.Diff([]int64{others, others}, []int64{r.Path.Others, left}); diff != "" {
 		t.Errorf("other people's messages, as counted and as left in the queue (-want +got)\n%s", diff)
 	}
+
+	// A service that reads messages may join one of the run's with those of others.
+	file := filepath.Join(t.TempDir(), "order.json")
+	must(t, os.WriteFile(file, []byte(`{"id": "{stamp}"}`), 0o600))
+	tryText := func(to string) (*runrecord.Record, error) {
+		c := caseWith(t)
+		must(t, c.PayloadFile.Set(file))
+		return tryAsUsers(t, s, c, func(spec *plan.Spec) {
+			systemtest.WithStream("in")(spec)
+			spec.Path = &plan.Path{Stream: to}
+		})
+	}
+	_, err = tryText("out")
+	systemtest.WantUsageError(t, err, "may also hold the data of others", "exchange")
+	r, err = tryText("amq.topic")
+	must(t, err)
+	trialtest.MustBeComplete(t, r)
 
 	// A stream refuses a consumer without a prefetch.
 	_, err = ch.QueueDeclare("log", true, false, false, false, amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeStream})

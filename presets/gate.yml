@@ -1,6 +1,6 @@
 # The gate that a change is judged by: matrix ab runs it, analysis gate judges its records again. A file given with
-# --gate replaces all of it. It must name the grids, and has memory, margins, guards, cost_grids and scouts only if it says so.
-# The other keys have the values below as defaults.
+# --gate changes only the keys that it names. But one that names grids or cost_grids has memory, margins, guards, cost_grids
+# and scouts only if it says so. Its other keys have the values below as defaults.
 # The noise of a machine is no part of it: matrix aa measures that, and --noise-floor FILE allows for it.
 why: >-
   Whether a change made a message slower or a byte cost more CPU, told from pairs in a few minutes. It judges p50 and

@@ -38,6 +38,11 @@ type Gate struct {
 	Pairs  int           // that every case gets, whatever they show; 0 = as many as the verdict needs
 	Only   []string      // optional workload filters, such as "fanout=10" or "fanout=1,10"
 	Spec   verdict.Spec  // how to judge the results
+
+	// DefaultGrids and DefaultScouts say that these are the default gate's, and not the user's choice.
+	DefaultGrids, DefaultScouts bool
+	// Omits lists the parts of the default gate that a user's file has lost by naming its own grids.
+	Omits []string
 }
 
 // Load reads and parses the named gate file. See Parse.
@@ -53,13 +58,18 @@ func Load(name string, now time.Time) (*Gate, error) {
 func Find(name string, builtIn func(name string) (file string, text []byte), now time.Time) (*Gate, error) {
 	if info, err := os.Stat(name); err != nil || info.IsDir() {
 		if file, text := builtIn(name); text != nil {
-			return Parse(file, text, now)
+			g, err := Parse(file, text, now)
+			if err == nil {
+				g.Omits = nil // it lacks nothing by accident
+			}
+			return g, err
 		}
 	}
 	return Load(name, now)
 }
 
-// Parse parses a gate from YAML. Missing keys get the defaults of package verdict. Unknown keys and
+// Parse parses a gate from YAML. Missing keys are those of the default gate, unless the text names
+// grids: then they get the defaults of package verdict. Unknown keys and
 // invalid values are errors, which are prefixed with name. now decides which waivers have expired.
 func Parse(name string, text []byte, now time.Time) (*Gate, error) {
 	root, err := settings.YAMLRoot(text, name, "write a gate as lines of key: value, such as grids: [ci-latency]")
@@ -76,17 +86,20 @@ func Parse(name string, text []byte, now time.Time) (*Gate, error) {
 
 func parse(root *yaml.Node, now time.Time) (*Gate, error) {
 	if root == nil {
-		return nil, errors.New("the file is empty: want at least grids")
+		return nil, errors.New("the file is empty: want at least one key, such as grids or waivers")
 	}
 	if err := checkKeys(root, "a gate", keysOf[file]()); err != nil {
 		return nil, err
 	}
-	var f file
-	if err := root.Decode(&f); err != nil {
+	f, err := inheritedBy(root)
+	if err != nil {
+		return nil, err
+	}
+	if err := root.Decode(&f.file); err != nil {
 		return nil, err
 	}
 	if len(f.Grids)+len(f.CostGrids) == 0 {
-		return nil, errors.New("grids is missing: want the names of the grids to measure")
+		return nil, errors.New("grids is empty: name the grids to measure, or leave the key out for those of the default gate")
 	}
 	if f.Pairs != 0 && (f.Pairs < stat.FewestPairs || f.Pairs > store.MaxTrials) {
 		return nil, fmt.Errorf("pairs %d: want %d to %d", f.Pairs, stat.FewestPairs, store.MaxTrials)
@@ -107,6 +120,10 @@ func parse(root *yaml.Node, now time.Time) (*Gate, error) {
 		Pairs:     int(f.Pairs),
 		Only:      f.Only,
 		Spec:      spec,
+
+		DefaultGrids:  !namesGrids(root),
+		DefaultScouts: !namesGrids(root) && !hasKey(root, "scouts"),
+		Omits:         omittedBy(root),
 	}, nil
 }
 
@@ -139,6 +156,12 @@ type file struct {
 	SentinelOptional toggle             `yaml:"sentinel_optional"` // of older files; every gate now allows what it allowed
 }
 
+// draft is a file on top of what it inherits. Each key replaces the inherited one, but margins do so metric by metric.
+type draft struct {
+	file
+	inheritedMargins verdict.Margins
+}
+
 // waiver accepts a known regression of one metric in one workload until an expiry date.
 type waiver struct {
 	Metric  string `yaml:"metric"`
@@ -149,7 +172,7 @@ type waiver struct {
 }
 
 // spec converts the file's pass/fail rules to a verdict.Spec and validates them.
-func (f *file) spec(now time.Time) (verdict.Spec, error) {
+func (f *draft) spec(now time.Time) (verdict.Spec, error) {
 	s := verdict.Spec{
 		Early:        int(f.EarlyLook),
 		Memory:       bool(f.Memory),
@@ -179,7 +202,7 @@ func (f *file) spec(now time.Time) (verdict.Spec, error) {
 		Fail: cmp.Or(s.FailMargin, verdict.DefaultFailMargin),
 		Pass: cmp.Or(s.PassMargin, verdict.DefaultPassMargin),
 	}
-	if s.Margins, err = parseMargins(&f.Margins, common); err != nil {
+	if s.Margins, err = parseMargins(&f.Margins, common, f.inheritedMargins); err != nil {
 		return s, err
 	}
 	for _, text := range f.Guards {

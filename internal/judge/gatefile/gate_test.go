@@ -130,6 +130,28 @@ waivers: [{metric: p50_ns, cell: c, ceiling: 0.3, reason: known, expiry: 2027-01
 	}
 }
 
+func TestFileWithoutGridsChangesTheDefault(t *testing.T) {
+	for text, change := range map[string]func(*gatefile.Gate){
+		"on_inconclusive: fail":       func(g *gatefile.Gate) { g.Spec.Inconclusive = verdict.FailInconclusive },
+		"memory: false":               func(g *gatefile.Gate) { g.Spec.Memory = false },
+		"guards: []":                  func(g *gatefile.Gate) { g.Spec.Guards = nil },
+		"scouts: ci-scouts":           func(g *gatefile.Gate) { g.DefaultScouts = false },
+		"scouts: ''":                  func(g *gatefile.Gate) { g.Scouts, g.DefaultScouts, g.Spec.Scouting = "", false, false },
+		"margins: {p99: {fail: 25%}}": func(g *gatefile.Gate) { g.Spec.Margins[runrecord.P99] = verdict.Margin{Fail: 0.25, Pass: 0.3} },
+	} {
+		want, err := gatefile.Parse("g.yml", presets.Gate(), now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want.DefaultGrids, want.DefaultScouts = true, true
+		change(want)
+		got, err := gatefile.Parse("g.yml", []byte(text), now)
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s: error %v (-want +got):\n%s", text, err, diff)
+		}
+	}
+}
+
 func TestValuesAsInFlags(t *testing.T) {
 	plain, err := gatefile.Parse("g.yml", []byte("grids: [fast]\nfail_margin: 0.07\nlooks: [20]\nsentinel_optional: true"), now)
 	if err != nil {
@@ -147,7 +169,7 @@ func TestValuesAsInFlags(t *testing.T) {
 func TestBrokenFiles(t *testing.T) {
 	for _, tt := range []struct{ why, text, want string }{
 		{"nothing", "# only talk", "empty"},
-		{"no grids", "looks: [20]", "grids is missing"},
+		{"no grids", "grids: []", "grids is empty"},
 		{"a key", "grids: [fast]\nloks: [20]", `line 2: unknown key "loks" of a gate (nearest: looks)`},
 		{"a key of a waiver", "grids: [fast]\nwaivers:\n  - {metrc: p50_ns}", `line 3: unknown key "metrc" of a waiver (nearest: metric)`},
 		{"no mapping", "- 1", "want lines of key: value"},

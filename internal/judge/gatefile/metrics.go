@@ -1,7 +1,9 @@
 package gatefile
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"gopkg.in/yaml.v3"
@@ -25,10 +27,11 @@ type margin struct {
 	Pass *share `yaml:"pass"`
 }
 
-// parseMargins reads the value of the key margins. A margin that is left out is that of the gate, as far as the other allows.
-func parseMargins(n *yaml.Node, gate verdict.Margin) (verdict.Margins, error) {
+// parseMargins reads the value of the key margins. A margin that is left out is the inherited one or else that of the gate,
+// as far as the other allows.
+func parseMargins(n *yaml.Node, gate verdict.Margin, inherited verdict.Margins) (verdict.Margins, error) {
 	if n.IsZero() || n.Tag == "!!null" {
-		return nil, nil
+		return inherited, nil
 	}
 	if n.Kind != yaml.MappingNode {
 		return nil, fmt.Errorf("line %d: margins: want lines such as p99: {fail: 20%%, pass: 30%%}", n.Line)
@@ -40,7 +43,7 @@ func parseMargins(n *yaml.Node, gate verdict.Margin) (verdict.Margins, error) {
 		if err != nil {
 			return nil, fmt.Errorf("line %d: margins: %w", name.Line, err)
 		}
-		own, err := parseMargin(value, gate)
+		own, err := parseMargin(value, cmp.Or(inherited[metrics[0]], gate))
 		if err != nil {
 			return nil, err
 		}
@@ -51,7 +54,10 @@ func parseMargins(n *yaml.Node, gate verdict.Margin) (verdict.Margins, error) {
 			margins[m] = own
 		}
 	}
-	return margins, nil
+	all := verdict.Margins{}
+	maps.Copy(all, inherited)
+	maps.Copy(all, margins)
+	return all, nil
 }
 
 func parseMargin(n *yaml.Node, gate verdict.Margin) (verdict.Margin, error) {

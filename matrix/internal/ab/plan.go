@@ -46,7 +46,7 @@ func (x *Gated) plan(arms []armFlags) error {
 		g.Grids, g.CostGrids, g.Scouts, g.Only = nil, nil, "", nil
 	} else if len(o.grids) > 0 {
 		g.UseGrids(o.grids)
-	} else if (o.SlowBy > 0 || several) && o.gate == "" {
+	} else if (o.SlowBy > 0 || several) && g.DefaultGrids {
 		g.CostGrids = nil // a canary costs the server nothing, and only two servers can run abreast
 	}
 	if g.Pairs > 0 && o.pairs == 0 {
@@ -130,7 +130,7 @@ const pairsOfTwoSystems = 12
 // loadGate reads the gate from a file, or the built-in one of that name. The default gate has none.
 func loadGate(name string, now time.Time) (*gatefile.Gate, error) {
 	if name == "" {
-		return gatefile.Parse(presets.GateFileName, presets.Gate(), now)
+		return gatefile.Default(now)
 	}
 	return gatefile.Find(name, presets.GateNamed, now)
 }
@@ -351,7 +351,7 @@ func (x *Gated) fitScoutsToRunningServers() error {
 	switch {
 	case !slices.ContainsFunc(x.arms, func(a *arm) bool { return a.Target.Running() }):
 		return nil
-	case x.hasDefaultGrids():
+	case x.hasDefaultGrids() && x.gate.DefaultScouts:
 		return x.arms.dropScouts("which a running server gets only from a gate file that names them")
 	}
 	return x.arms.changeCases(lengthenScouts)
@@ -365,7 +365,7 @@ const (
 
 // hasDefaultGrids reports whether the grids are those of the default gate, and not the user's choice.
 func (x *Gated) hasDefaultGrids() bool {
-	return x.opts.gate == "" && len(x.opts.grids) == 0 && slices.Contains(x.gate.Grids, saturatingGrid)
+	return x.gate.DefaultGrids && len(x.opts.grids) == 0 && slices.Contains(x.gate.Grids, saturatingGrid)
 }
 
 // useFloods replaces saturatingGrid by floodGrid in all arms.

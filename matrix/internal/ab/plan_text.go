@@ -54,6 +54,10 @@ func (x *Gated) writePlannedGate(w io.Writer) {
 	fmt.Fprintf(w, "           for a rate, these margins are %s and %s\n",
 		verdict.MarginText(runrecord.DeliveredBytesPerSec, x.Spec.FailMargin),
 		verdict.MarginText(runrecord.DeliveredBytesPerSec, x.Spec.PassMargin))
+	if len(x.gate.Omits) > 0 {
+		fmt.Fprintf(w, "omits      the default gate's %s,\n", phrase.List(x.gate.Omits))
+		fmt.Fprintln(w, "           which a file keeps if it names no grids")
+	}
 	if len(x.Spec.Margins) > 0 {
 		fmt.Fprintf(w, "margins    %s\n", x.Spec.Margins)
 	}

@@ -1,0 +1,57 @@
+package gatefile
+
+import (
+	"slices"
+	"time"
+
+	"gopkg.in/yaml.v3"
+
+	"felix/internal/judge/verdict"
+	"felix/presets"
+)
+
+// Default returns the default gate, which is that of a file that changes nothing.
+func Default(now time.Time) (*Gate, error) { return Parse(presets.GateFileName, []byte("{}"), now) }
+
+// inheritedBy returns what a file begins with: the default gate, or nothing if it names grids.
+func inheritedBy(root *yaml.Node) (d draft, err error) {
+	if namesGrids(root) {
+		return d, nil
+	}
+	if err := yaml.Unmarshal(presets.Gate(), &d.file); err != nil {
+		return d, err
+	}
+	common := verdict.Margin{Fail: verdict.DefaultFailMargin, Pass: verdict.DefaultPassMargin}
+	d.inheritedMargins, err = parseMargins(&d.Margins, common, nil)
+	return d, err
+}
+
+// omittedBy returns the parts of the default gate that a file neither inherits nor mentions.
+func omittedBy(root *yaml.Node) (parts []string) {
+	if !namesGrids(root) {
+		return nil
+	}
+	for _, part := range []struct{ key, name string }{
+		{"memory", "check of memory"},
+		{"cost_grids", "crowded case"},
+		{"scouts", "scouts"},
+		{"margins", "wider margins"},
+		{"guards", "guards"},
+	} {
+		if !hasKey(root, part.key) {
+			parts = append(parts, part.name)
+		}
+	}
+	return parts
+}
+
+func namesGrids(root *yaml.Node) bool { return hasKey(root, "grids") || hasKey(root, "cost_grids") }
+
+func hasKey(mapping *yaml.Node, key string) bool {
+	for entry := range slices.Chunk(mapping.Content, 2) {
+		if entry[0].Value == key {
+			return true
+		}
+	}
+	return false
+}

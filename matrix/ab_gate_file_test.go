@@ -1,0 +1,30 @@
+//go:build unix
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// A file that only set on_inconclusive had to name grids, and so lost most of the gate without a word.
+func TestPlanOfAGateFile(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=none")
+	file := filepath.Join(b.dir, "mine.yml")
+	if err := os.WriteFile(file, []byte("on_inconclusive: fail\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	plan := func(pattern string, more ...string) string {
+		return b.want(0, pattern, append(append([]string{"ab", "--dry-run", "--seed", "1"}, twoBinaries(b)...), more...)...)
+	}
+	got := strings.ReplaceAll(plan("scout=tail", "--gate", file), file, "presets/gate.yml")
+	if diff := cmp.Diff(plan("scout=tail"), got); diff != "" {
+		t.Errorf("(-default +file):\n%s", diff)
+	}
+	plan("omits +the default gate's check of memory, crowded case, scouts", "--gate", b.gateFile(oneCell))
+}

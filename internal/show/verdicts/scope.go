@@ -19,8 +19,8 @@ func Scope(t gate.TwoArms) []display.Remark {
 	names := NamesOf(v)
 	for _, m := range v.Metrics {
 		switch name := m.Metric.Label() + " of " + names.Of(m.Case); {
-		case isScout(v, m.Case):
-		case m.Scouted && m.Metric != m.Metric.Plain(): // in every case that has it
+		case isScout(v, m.Case), m.Scouted && m.Outcome != verdict.Pass:
+		case m.Scouted && m.Metric != m.Metric.Plain() && passesEverywhere(v, m.Metric):
 			watched = append(watched, m.Metric.Label())
 		case m.Scouted:
 			watched = append(watched, name)
@@ -37,6 +37,10 @@ func Scope(t gate.TwoArms) []display.Remark {
 			listRemark("at worst", "", worstBounds(proved), !briefOf(t).whole))
 	}
 	return slices.Concat(remarks, listRemark("guards", "pass if less than doubled: ", guards, passed), scoutRemarks(v, phrase.Distinct(watched)))
+}
+
+func passesEverywhere(v *verdict.Verdict, metric runrecord.Metric) bool {
+	return !slices.ContainsFunc(v.Metrics, func(m verdict.MetricResult) bool { return m.Metric == metric && m.Outcome != verdict.Pass })
 }
 
 // unjudgedCosts returns what the first line of a pass adds if it does not cover CPU time or memory in some case, or "".

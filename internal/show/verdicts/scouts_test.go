@@ -48,3 +48,21 @@ func TestScoutedIsNotProved(t *testing.T) {
 		t.Errorf("the comment lacks the scouts:\n%s", report.Comment)
 	}
 }
+
+// A metric that looked worse, or had failed, was also listed as showing no sign of a regression.
+func TestOnlyClearMetricsShowNoSign(t *testing.T) {
+	for _, outcome := range []verdict.Outcome{verdict.Inconclusive, verdict.Fail} {
+		v := &verdict.Verdict{Outcome: outcome, Metrics: []verdict.MetricResult{
+			metric("fanout=1", runrecord.SustainedBytesPerSec, "B/s", 1e8, 1, verdict.Pass),
+			metric("fanout=10", runrecord.SustainedBytesPerSec, "B/s", 1e8, 0.7, outcome),
+			metric("fanout=10", runrecord.P99, "ns", 1e5, 2, outcome),
+		}}
+		for i := range v.Metrics {
+			v.Metrics[i].Scouted = true
+		}
+		want := []display.Remark{{Label: "scouted", Text: "not proved, but no sign of a regression: sustained of fanout=1", Detail: true}}
+		if diff := cmp.Diff(want, verdicts.Scope(gate.TwoArms{Verdict: v})); diff != "" {
+			t.Errorf("%v (-want +got):\n%s", outcome, diff)
+		}
+	}
+}

@@ -5,6 +5,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -27,4 +28,18 @@ func TestPlanOfAGateFile(t *testing.T) {
 		t.Errorf("(-default +file):\n%s", diff)
 	}
 	plan("omits +the default gate's check of memory, crowded case, scouts", "--gate", b.gateFile(oneCell))
+}
+
+func TestPrintedWaiverAcceptsTheFailure(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=head:slow")
+	args := append(strings.Fields("ab --cooldown 0 --sentinel 0 --no-report --no-explain"), twoBinaries(b)...)
+	const batches = "only: [batch=64]\n"
+	const line = `(?s)\nto accept +(waivers: .*?\}\])\n`
+	printed := b.want(1, line, append(args, "--gate", b.gateFile(batches))...)
+	waivers := regexp.MustCompile(line).FindStringSubmatch(printed)
+	if waivers == nil {
+		t.FailNow()
+	}
+	b.want(0, `\nwaived `, append(args, "--gate", b.gateFile(batches+waivers[1]))...)
 }

@@ -311,7 +311,26 @@ func (x *Experiment) judge(
 		v.Rest = nil
 	}
 	x.noteUnmeasured(&v, cases)
-	return x.withAmounts(x.withNotes(v), cases)
+	t := x.withAmounts(x.withNotes(v), cases)
+	t.Proposed = x.proposeWaivers(spec, t, records)
+	return t
+}
+
+// proposeWaivers returns none unless a change has failed. They date from the last trial, so that a session always gives the same.
+func (x *Experiment) proposeWaivers(spec verdict.Spec, t TwoArms, records []*runrecord.Record) []verdict.Waiver {
+	judgesChange := x.Kind == KindAB && x.Canary == 0 && !t.SystemsDiffer
+	if t.Outcome != verdict.Fail || !judgesChange || len(records) == 0 {
+		return nil
+	}
+	resolved, err := spec.Resolve()
+	if err != nil {
+		return nil
+	}
+	last := slices.MaxFunc(records, func(a, b *runrecord.Record) int { return a.StartedAt.Compare(b.StartedAt) })
+	if last.StartedAt.IsZero() { // they would have expired
+		return nil
+	}
+	return resolved.WaiversFor(t.Metrics, last.StartedAt)
 }
 
 // Counted returns a copy of records without the superseded trials.

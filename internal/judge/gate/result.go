@@ -25,6 +25,8 @@ type TwoArms struct {
 	ResumeCommand string         `json:"-"`
 	RepeatCommand string         `json:"-"` // measures only the case that has failed
 
+	Proposed []verdict.Waiver `json:"-"` // would accept the metrics that have failed
+
 	Within *Amounts `json:"within,omitempty"`
 }
 

@@ -16,8 +16,10 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"felix/internal/felix/settings"
+	"felix/internal/judge/absolute"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
+	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
 )
@@ -162,10 +164,11 @@ type draft struct {
 	inheritedMargins verdict.Margins
 }
 
-// waiver accepts a known regression of one metric in one workload until an expiry date.
+// waiver accepts a known regression of one metric in some cases until an expiry date.
 type waiver struct {
 	Metric  string `yaml:"metric"`
 	Case    string `yaml:"cell"`
+	At      string `yaml:"at"`
 	Ceiling share  `yaml:"ceiling"` // largest accepted regression: 0.3 means 30 % worse
 	Reason  string `yaml:"reason"`
 	Expiry  string `yaml:"expiry"` // first day on which the waiver no longer applies, such as 2027-01-31
@@ -244,9 +247,14 @@ func parseWaivers(waivers []waiver) ([]verdict.Waiver, error) {
 		if err != nil {
 			return nil, fmt.Errorf("waiver %d: expiry %q: want a day such as 2027-01-31", i+1, w.Expiry)
 		}
+		metric := runrecord.Metric(w.Metric) // an unknown one is for the spec to refuse
+		if found, err := absolute.MetricsNamed(w.Metric); err == nil {
+			metric = found[0] // whose waiver covers all of that label
+		}
 		parsed = append(parsed, verdict.Waiver{
-			Metric:  metricOf(w.Metric),
+			Metric:  metric,
 			Case:    w.Case,
+			At:      strings.Join(strings.Fields(w.At), " "),
 			Ceiling: float64(w.Ceiling),
 			Reason:  w.Reason,
 			Expiry:  expiry,

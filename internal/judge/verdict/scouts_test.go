@@ -210,6 +210,22 @@ func TestWaiverOfAScout(t *testing.T) {
 	}
 }
 
+func TestProposedWaiversHoldOnAnotherMachine(t *testing.T) {
+	const plain, tail = "fanout=1 cpus=broker=0,pub=1 awake=on", "fanout=1 rate=2000 cpus=broker=0,pub=1"
+	spec := builtInSpec(t)
+	spec.Scouts = []scout.Load{{Name: "scout=tail", Case: tail}}
+	elsewhere := []string{"fanout=1 cpus=broker=2,pub=3", "fanout=10 cpus=broker=2,pub=3", "fanout=1 rate=2000 cpus=broker=2,pub=3"}
+	scouts := []scout.Load{{Name: "scout=tail", Case: elsewhere[2]}}
+	for failed, want := range map[string]string{plain: elsewhere[0], tail: elsewhere[2]} {
+		w := spec.WaiversFor([]verdict.MetricResult{{Case: failed, Metric: runrecord.P50, Worse: 0.4, Outcome: verdict.Fail}}, spec.Now)[0]
+		for _, name := range elsewhere {
+			if got := w.Selects(name, scouts); got != (name == want) {
+				t.Errorf("the waiver at %q selects %q: %t", w.At, name, got)
+			}
+		}
+	}
+}
+
 func TestThoroughProvesScouts(t *testing.T) {
 	spec := thoroughSpec(t)
 	cases := append(quiet(ratios{}).Cases, addScouts(&spec, 1).Cases...)

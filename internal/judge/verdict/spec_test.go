@@ -44,6 +44,10 @@ func TestWaivers(t *testing.T) {
 		{"ceiling too high", with(func(w *verdict.Waiver) { w.Ceiling = 101 }), 1.2, verdict.CannotJudge, []string{"ceiling 101", "at most 100"}},
 		{"no metric", with(func(w *verdict.Waiver) { w.Metric = "" }), 1.2, verdict.CannotJudge, []string{"want a case and a metric"}},
 		{"unknown metric", with(func(w *verdict.Waiver) { w.Metric = "speed" }), 1.2, verdict.CannotJudge, []string{"speed", "unknown metric"}},
+		{"by a level", with(func(w *verdict.Waiver) { w.Case, w.At = "", "payload=4KiB" }), 1.2, verdict.Pass, nil},
+		{"by another level", with(func(w *verdict.Waiver) { w.Case, w.At = "", "payload=4KiB fanout=77" }), 1.2, verdict.Fail, []string{"does not judge"}},
+		{"the higher of two", append(with(func(w *verdict.Waiver) { w.Case, w.At, w.Ceiling = "", "payload=4KiB", 0.11 }), good), 1.2, verdict.Pass, nil},
+		{"by level and name", with(func(w *verdict.Waiver) { w.At = "payload=4KiB" }), 1.2, verdict.CannotJudge, []string{"not both"}},
 		{"twice", []verdict.Waiver{good, good}, 1.2, verdict.CannotJudge, []string{"is given twice"}},
 	} {
 		v := verdict.Gate(verdict.Spec{Waivers: tt.waivers, Now: now}, pairtest.Shifted(30, math.Log(tt.worse), pairtest.ThroughputCase).Cases)

@@ -1,26 +1,32 @@
 package verdict
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"strings"
 	"time"
 
+	"felix/internal/judge/absolute"
 	"felix/internal/judge/scout"
+	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 )
 
-// Waiver lets a known regression in one metric of one benchmark case pass the regression gate. Until
+// Waiver lets a known regression in one metric of some cases pass the regression gate. Until
 // the waiver expires, Ceiling replaces both the fail margin and the pass margin. With a Ceiling of
 // 0.25, the metric fails if it is significantly more than 25 % worse, and passes if significantly less.
 //
 // An expired or unneeded waiver waives nothing, and gives a warning. An error would fail the very change that removes it.
 type Waiver struct {
 	Metric  runrecord.Metric `json:"metric"`
-	Case    string           `json:"cell"`    // name of the benchmark case; see pairing.CaseName
-	Ceiling float64          `json:"ceiling"` // 0.25 accepts up to 25 % worse; must be above the pass margin
-	Reason  string           `json:"reason"`  // why the regression is accepted; required
-	Expiry  time.Time        `json:"expiry"`  // from this moment on the waiver waives nothing
+	Case    string           `json:"cell"`         // whole name of one case, or ""; see pairing.CaseName
+	At      string           `json:"at,omitempty"` // in place of Case: levels as in a limit, or the name of a scout
+	Ceiling float64          `json:"ceiling"`      // 0.25 accepts up to 25 % worse; must be above the pass margin
+	Reason  string           `json:"reason"`       // why the regression is accepted; required
+	Expiry  time.Time        `json:"expiry"`       // from this moment on the waiver waives nothing
 }
 
 // maxCeiling is the largest Ceiling that a waiver may have.
@@ -28,17 +34,41 @@ const maxCeiling = 100
 
 // widen returns the margins that the waiver gives a metric with these.
 func (w *Waiver) widen(m Margin) Margin {
-	return Margin{Fail: w.Ceiling, Pass: max(w.Ceiling, m.Pass)}
+	return Margin{Fail: max(w.Ceiling, m.Fail), Pass: max(w.Ceiling, m.Pass)}
 }
 
-// waiverOf returns the first waiver of a metric in a case that has not expired, or nil if there is none.
-func waiverOf(s *Spec, caseName string, m runrecord.Metric) *Waiver {
+// Selects reports whether the waiver is meant for the case. Like those of a limit, its levels select no scout.
+func (w *Waiver) Selects(caseName string, scouts []scout.Load) bool {
+	if w.At == "" {
+		return w.Case == caseName
+	}
+	if name := scoutName(caseName, scouts); name != "" {
+		return name == w.At || name == "scout="+w.At
+	}
+	return absolute.HasSettings(caseName, strings.Fields(w.At))
+}
+
+// covers reports whether the waiver is meant for the metric. A rate has one label, whether a case counts it in bytes or in messages.
+func (w *Waiver) covers(m runrecord.Metric) bool { return w.Metric.Label() == m.Label() }
+
+// scoutName returns "" for a case that is no scout.
+func scoutName(caseName string, scouts []scout.Load) string {
+	if i := slices.IndexFunc(scouts, func(l scout.Load) bool { return l.Case == caseName }); i >= 0 {
+		return scouts[i].Name
+	}
+	return ""
+}
+
+// waiverOf returns the highest waiver of a metric in a case that has not expired, or nil if there is none.
+func waiverOf(s *Spec, caseName string, m runrecord.Metric) (highest *Waiver) {
 	for i := range s.Waivers {
-		if w := &s.Waivers[i]; w.Case == caseName && w.Metric == m && !w.expiredAt(s.Now) {
-			return w
+		w := &s.Waivers[i]
+		applies := w.covers(m) && !w.expiredAt(s.Now) && w.Selects(caseName, s.Scouts)
+		if applies && (highest == nil || w.Ceiling > highest.Ceiling) {
+			highest = w
 		}
 	}
-	return nil
+	return highest
 }
 
 // checkWaivers returns an error for the first waiver that is incomplete, invalid or a duplicate.
@@ -47,8 +77,11 @@ func checkWaivers(s *Spec) error {
 	unguarded.Guards = nil
 	for i := range s.Waivers {
 		w := &s.Waivers[i]
-		if w.Case == "" || w.Metric == "" {
-			return fmt.Errorf("waiver %d: want a case and a metric", i+1)
+		if w.Case == "" && w.At == "" || w.Metric == "" {
+			return fmt.Errorf("waiver %d: want a case and a metric, as in at: fanout=10 and metric: p50", i+1)
+		}
+		if w.Case != "" && w.At != "" {
+			return fmt.Errorf("waiver %d: want at or cell, but not both", i+1)
 		}
 		if err := w.checkTerms(unguarded.marginIn(w.Case, w.Metric).Pass); err != nil {
 			return fmt.Errorf("waiver of %s: %w", w.name(), err)
@@ -56,7 +89,10 @@ func checkWaivers(s *Spec) error {
 		if s.Now.IsZero() {
 			return errors.New("waivers: cannot tell whether they have expired: the current time is missing")
 		}
-		if first := waiverOf(s, w.Case, w.Metric); first != w && !w.expiredAt(s.Now) {
+		same := func(other Waiver) bool {
+			return other.Metric == w.Metric && other.Case == w.Case && other.At == w.At && !other.expiredAt(s.Now)
+		}
+		if slices.ContainsFunc(s.Waivers[:i], same) && !w.expiredAt(s.Now) {
 			return fmt.Errorf("waiver of %s is given twice", w.name())
 		}
 	}
@@ -99,13 +135,13 @@ func expiredWaivers(s *Spec) (notes []Reason) {
 func unneededWaivers(s *Spec, metrics []MetricResult) (notes []Reason) {
 	for i := range s.Waivers {
 		w := &s.Waivers[i]
-		k := slices.IndexFunc(metrics, func(r MetricResult) bool { return r.Case == w.Case && r.Metric == w.Metric })
+		own := slices.DeleteFunc(slices.Clone(metrics), func(r MetricResult) bool { return !w.covers(r.Metric) || !w.Selects(r.Case, s.Scouts) })
 		switch {
 		case w.expiredAt(s.Now):
-		case k < 0 && slices.ContainsFunc(s.Scouts, func(l scout.Load) bool { return l.Case == w.Case }): // which has proved nothing
-		case k < 0:
+		case len(own) == 0 && slices.ContainsFunc(s.Scouts, func(l scout.Load) bool { return w.Selects(l.Case, s.Scouts) }): // which has proved nothing
+		case len(own) == 0:
 			notes = append(notes, Reason{}.Saying("waiver of %s: the gate does not judge this metric: remove the waiver", w.name()))
-		case metrics[k].Unneeded:
+		case !slices.ContainsFunc(own, func(r MetricResult) bool { return !r.Unneeded }):
 			notes = append(notes,
 				Reason{}.Saying("waiver of %s is not needed, because the metric passes without it: remove the waiver", w.name()))
 		}
@@ -114,4 +150,30 @@ func unneededWaivers(s *Spec, metrics []MetricResult) (notes []Reason) {
 }
 
 // name identifies the waiver in messages.
-func (w *Waiver) name() string { return CaseMetric(w.Case, w.Metric) }
+func (w *Waiver) name() string { return CaseMetric(cmp.Or(w.At, w.Case), w.Metric) }
+
+// WaiversFor proposes waivers that would accept the failed metrics on any machine, for a month after they were measured. Each
+// ceiling leaves as much room above the regression as the pass margin leaves above no change. s must be resolved.
+func (s *Spec) WaiversFor(metrics []MetricResult, measured time.Time) (waivers []Waiver) {
+	const ceilingStep = 0.05
+	for i := range metrics {
+		r := &metrics[i]
+		if r.Outcome != Fail {
+			continue
+		}
+		needed := (1+float64(r.Worse))*(1+s.marginIn(r.Case, r.Metric).Pass) - 1
+		w := Waiver{
+			Metric:  r.Metric.Plain(),
+			At:      cmp.Or(scoutName(r.Case, s.Scouts), casekey.ParseKey(r.Case).Without("cpus", "awake").String()),
+			Ceiling: min(math.Ceil(needed/ceilingStep)*ceilingStep, maxCeiling),
+			Reason:  "accepted",
+			Expiry:  measured.AddDate(0, 1, 0),
+		}
+		if k := slices.IndexFunc(waivers, func(other Waiver) bool { return other.Metric == w.Metric && other.At == w.At }); k >= 0 {
+			waivers[k].Ceiling = max(waivers[k].Ceiling, w.Ceiling)
+		} else {
+			waivers = append(waivers, w)
+		}
+	}
+	return waivers
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/verdict"
@@ -97,6 +98,20 @@ func repeatRemarks(command string) []display.Remark {
 		return nil
 	}
 	return []display.Remark{{Label: "repeat", Text: command, Command: true}}
+}
+
+// waiverRemarks writes waivers for a gate file, in the style of YAML that stays valid when its line is wrapped.
+func waiverRemarks(waivers []verdict.Waiver) []display.Remark {
+	const mostInBrief = 4
+	if len(waivers) == 0 {
+		return nil
+	}
+	var entries []string
+	for _, w := range waivers {
+		entries = append(entries, fmt.Sprintf("{metric: %s, at: %q, ceiling: %.0f%%, reason: %s, expiry: %s}",
+			w.Metric.Label(), w.At, 100*w.Ceiling, w.Reason, w.Expiry.Format(time.DateOnly)))
+	}
+	return []display.Remark{{Label: "to accept", Text: "waivers: [" + strings.Join(entries, ", ") + "]", Detail: len(waivers) > mostInBrief}}
 }
 
 // restRemarks says how to go on with a gate that more pairs could decide.

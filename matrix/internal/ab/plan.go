@@ -211,7 +211,9 @@ func (x *Gated) fewestPairs() int {
 
 // dropUnusedRules removes the waivers and limits for none of the cases that the flags have chosen. The gate would warn of them.
 func (x *Gated) dropUnusedRules() {
-	x.Spec.Waivers = slices.DeleteFunc(slices.Clone(x.Spec.Waivers), func(w verdict.Waiver) bool { return x.arms[0].findCase(w.Case) < 0 })
+	x.Spec.Waivers = slices.DeleteFunc(slices.Clone(x.Spec.Waivers), func(w verdict.Waiver) bool {
+		return !slices.ContainsFunc(x.arms.reportedNames(), func(name string) bool { return w.Selects(name, x.arms.scouts()) })
+	})
 	x.Spec.Limits = slices.DeleteFunc(slices.Clone(x.Spec.Limits), func(l absolute.Limit) bool {
 		used := slices.ContainsFunc(x.arms[0].cases(), func(c runrecord.Case) bool { return l.AppliesTo(&c) })
 		if !used {

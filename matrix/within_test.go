@@ -14,7 +14,17 @@ func TestWithinIsResumed(t *testing.T) {
 	args := strings.Fields("ab --cooldown 0 --sentinel 0 --no-report --within 20% --budget 1ns --session s")
 	args = append(args, "--gate", b.gateFile(oneCell+noLooks))
 	b.want(3, `^p50 of head is .*, n=1: not known within 20 %\n`, append(args, twoBinaries(b)...)...)
-	b.want(0, `^p50 of head is .*\], n=10\nPASS(?s:.*)within 20 % takes about \d+ more pairs`, "ab", "--resume", "s", "--no-report")
+	printed := b.want(0, `^p50 of head is .*\], n=10\nPASS`, "ab", "--resume", "s", "--no-report")
+	if strings.Contains(printed, "by the noise so far") {
+		t.Errorf("a forecast from fewer than 10 pairs:\n%s", printed)
+	}
+}
+
+func TestWithinForecastsARange(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=none")
+	args := append(strings.Fields("ab --cooldown 0 --sentinel 0 --no-report --within 0.4% --seed 1"), "--gate", b.gateFile(oneCell+noLooks))
+	b.want(0, `takes \d+ to \d+ more pairs, or .+ to .+`, append(args, twoBinaries(b)...)...)
 }
 
 func TestWithinIsRefused(t *testing.T) {

@@ -78,3 +78,15 @@ func (g Goal) MorePairs(e pairing.Estimate, run int) int {
 	}
 	return max(1, int(math.Ceil(min(needed, MaxPairs)))-run)
 }
+
+// Forecast returns the range in which the pairs still to be run are likely to lie. more is what MorePairs expects after run pairs,
+// of which n are independent. The pairs needed follow the variance, whose logarithm has a standard error of sqrt(2/(n-1)).
+// known is false while the pairs are too few to tell their noise.
+func Forecast(n, run int, more float64) (least, most float64, known bool) {
+	const standardErrors = 2
+	if n < FewestPairs || run >= MaxPairs || more <= 0 {
+		return 0, 0, false
+	}
+	doubt, done := math.Exp(standardErrors*math.Sqrt(2/float64(n-1))), float64(run)
+	return max(1, (done+more)/doubt-done), min((done+more)*doubt, MaxPairs) - done, true
+}

@@ -74,3 +74,32 @@ func TestCoverage(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstForecastHoldsThePairsNeeded(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
+	const sessions, noise = 200, 0.06
+	rng, told, held := rand.New(rand.NewPCG(1, 2)), 0, 0
+	for range sessions {
+		var changes []float64
+		var least, most float64
+		at, known := 0, false
+		for more := 1; more > 0; {
+			changes = append(changes, noise*rng.NormFloat64())
+			more = goal.MorePairs(pairing.Pool(changes), len(changes))
+			if !known {
+				at = len(changes)
+				least, most, known = precision.Forecast(at, at, float64(more))
+			}
+		}
+		if known {
+			told++
+		}
+		if took := float64(len(changes) - at); known && least <= took && took <= most {
+			held++
+		}
+	}
+	t.Logf("%d of %d ranges held", held, told)
+	if told < sessions*9/10 || held < told*85/100 {
+		t.Error("want a range in 90 % of the sessions, of which 85 % hold")
+	}
+}

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"felix/internal/judge/gate"
 	"felix/internal/judge/gatefile"
+	"felix/internal/judge/precision"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
@@ -187,15 +189,20 @@ func (x *Experiment) hasTimeFor(unit string, cost, budget time.Duration) bool {
 }
 
 // forecast says what --within is likely to take: once the pairs tell something of their noise, and again whenever they have doubled.
-func (x *Experiment) forecast(pair, more int, unit string, left time.Duration) {
-	const firstPair = 4
+// more and left are what the open cases are expected to need together.
+func (x *Experiment) forecast(pair, openCases, more int, unit string, left time.Duration) {
+	each := float64(more) / float64(max(1, openCases))
+	least, most, known := precision.Forecast(pair/x.opts.blockPairs(), pair, each)
 	ranNow := x.Done[len(x.Done)-1].Took > 0
-	if !ranNow || more == 0 || pair < max(firstPair, 2*x.forecastAt) {
+	if !ranNow || !known || pair < 2*x.forecastAt {
 		return
 	}
 	x.forecastAt = pair
-	x.Logf("by the noise so far, a result within %s takes about %s, or %s", x.opts.within, phrase.Count(more, "more "+unit), cmd.About(left))
-	x.warnOfBudget(left)
+	inAll := func(pairs float64) int { return int(math.Round(pairs)) * openCases }
+	timeOf := func(pairs float64) time.Duration { return time.Duration(float64(left) * pairs / each) }
+	x.Logf("by the noise so far, a result within %s takes %d to %s, or %s to %s",
+		x.opts.within, inAll(least), phrase.Count(inAll(most), "more "+unit), cmd.About(timeOf(least)), cmd.About(timeOf(most)))
+	x.warnOfBudget(timeOf(least))
 }
 
 func (x *Experiment) warnOfBudget(left time.Duration) {

@@ -173,7 +173,7 @@ func (x *Gated) goesOn(pair int) bool {
 		x.schedule(wanted, rest)
 	}
 	if x.opts.within > 0 && x.rest != nil {
-		x.forecast(pair, x.rest.Pairs, "pair", x.rest.Time)
+		x.forecast(pair, len(x.rest.Cases), x.rest.Pairs, "pair", x.rest.Time)
 	} else if ranNow := x.Done[len(x.Done)-1].Took > 0; ranNow && x.design.CompleteRounds()+x.opts.firstPair > 1 && !x.estimated {
 		x.estimated = true
 		x.sayEstimate()

@@ -72,7 +72,7 @@ func (r *ranking) roundEnded(round int) (more bool) {
 	r.dropFailed()
 	current := r.current()
 	if w := current.Within; w != nil {
-		r.forecast(round, w.MoreRounds, "round", time.Duration(w.MoreRounds)*r.roundTime())
+		r.forecast(round, 1, w.MoreRounds, "round", time.Duration(w.MoreRounds)*r.roundTime())
 	}
 	return len(r.remaining()) > 0 && !current.Settled
 }

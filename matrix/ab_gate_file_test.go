@@ -43,3 +43,18 @@ func TestPrintedWaiverAcceptsTheFailure(t *testing.T) {
 	}
 	b.want(0, `\nwaived `, append(args, "--gate", b.gateFile(batches+waivers[1]))...)
 }
+
+// Base hangs in both trials of the crowded case, so fitting it takes two timeouts, which the budget did not count.
+func TestBudgetCountsFitting(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=base:hang-in-churn")
+	grid := "why: a test\nblocks:\n  - why: churn\n    base: {payload: 256, batch: 1, rate: 100, churn: 10}\n"
+	if err := os.WriteFile(filepath.Join(b.dir, "churn.yml"), []byte(grid), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	gate := b.gateFile(oneCell + "cost_grids: [churn.yml]\n")
+	_, _, stderr := b.ab("ab", append(twoBinaries(b), "--gate", gate, "--no-report", "--timeout", "2s", "--budget", "4s")...)
+	if !strings.Contains(stderr, "budget 4s: stopping") || strings.Contains(stderr, "pair 1 ") {
+		t.Errorf("want no pair after the one that warms up:\n%s", stderr)
+	}
+}

@@ -47,6 +47,7 @@ type Experiment struct {
 	design      *design.Pairs    // decides which trial comes next
 	Description *gate.Experiment // saved as ab.json, so that the session can be resumed and judged again
 	began       time.Time        // when the clock for --budget started
+	fittingTook time.Duration    // the trials that fitted the cost cases to base
 	forecastAt  int              // the pair after which forecast has last spoken
 }
 

@@ -126,7 +126,9 @@ func (x *Gated) tryArms() error {
 	planned, fit := len(x.fitted), fitter{x.Experiment}
 	err := x.paired.tryArms()
 	if err == nil && !x.newDescription("").SameCode() { // which is not measured
+		began := time.Now()
 		err = fit.fitCostCases(fit.tryOnBase)
+		x.fittingTook = time.Since(began)
 	}
 	if err != nil {
 		return err

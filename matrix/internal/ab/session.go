@@ -28,7 +28,7 @@ func (x *Experiment) OpenSession() (release func(), err error) {
 		createOrReopen = x.reopenSession
 	}
 	release, err = x.Open(!x.opts.NoWait, createOrReopen)
-	x.began = time.Now() // build time does not count against --budget
+	x.began = time.Now().Add(-x.fittingTook) // fitting counts against --budget, but building does not
 	return release, err
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"felix/broker/internal/cache"
 	"felix/broker/internal/frames"
+	"felix/broker/internal/turns"
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 )
@@ -45,6 +46,7 @@ type clientStream struct {
 
 	grant   *Grant // what the client's token allows; nil before authentication
 	offsets bool   // the client wants event frames with base offsets
+	series  wire.Series
 
 	receipt     wire.PublishReceipt // counts the publishes without acks
 	owesReceipt bool                // a shutdown sends it
@@ -120,6 +122,27 @@ func (s *clientStream) authenticateAndServe() error {
 	// Lift the limits on time and frame size that apply to unauthenticated clients.
 	s.conn.setReadDeadline(s, time.Time{})
 	s.in.MaxBytes = s.conn.broker.cfg.MaxFrameBytes
+	if s.series.Name != "" {
+		return s.serveInTurn()
+	}
+	return s.serveRequests()
+}
+
+// serveInTurn is serveRequests for a stream that must not overtake those that it replaces.
+func (s *clientStream) serveInTurn() error {
+	key := turns.Key{Tenant: s.grant.Tenant(), Name: s.series.Name}
+	turn := s.conn.broker.turns.Join(key, s.series.Generation, func() {
+		waitingStream{recv: s.recv, send: s.send}.cancel(transport.CodeDone)
+	})
+	defer turn.Leave()
+	err := s.replies.flush() // the answer to auth does not wait
+	s.replies.takeOver()
+	if err != nil {
+		return err
+	}
+	if !turn.Await(s.conn.gone) {
+		return errGone
+	}
 	return s.serveRequests()
 }
 
@@ -285,7 +308,11 @@ func (s *clientStream) authenticate() error {
 		s.conn.closeOverLimit(transport.CodeLimit, why)
 		return errGone
 	}
+	if len(auth.Series.Name) > wire.MaxSeriesName {
+		return errLongSeries
+	}
 	s.grant = grant
+	s.series = auth.Series
 	s.owesReceipt = auth.Notices
 	if auth.ClientFlags == nil {
 		s.replies.add(wire.OK{})
@@ -356,6 +383,8 @@ var (
 	errFinished = errors.New("finished")
 	// errGone means that the connection has ended or is being closed.
 	errGone = errors.New("connection ended")
+	// errLongSeries refuses a name beyond wire.MaxSeriesName.
+	errLongSeries = &refusal{code: transport.CodeLimit, message: "series name too long"}
 	// errReply means that a reply could not be written.
 	errReply = errors.New("client stopped reading replies")
 )

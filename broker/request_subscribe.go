@@ -1,11 +1,13 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
 	"github.com/quic-go/quic-go"
 
+	"felix/broker/internal/turns"
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 )
@@ -54,6 +56,12 @@ func (c *conn) subscribe(st *stream, m wire.Subscribe, offsets bool) (*subscript
 	c.mu.Unlock()
 	c.broker.addSubscription(sub)
 	sub.watch() // closes the subscription when the client stops its QUIC stream
+	if m.Series.Name != "" {
+		// This comes last, because the old subscription may be holding up messages that the new one must not miss.
+		key := turns.Key{Tenant: m.Scope.Tenant, Name: m.Series.Name}
+		turn := c.broker.turns.Join(key, m.Series.Generation, func() { send.CancelWrite(quic.StreamErrorCode(transport.CodeDone)) })
+		context.AfterFunc(send.Context(), turn.Leave)
+	}
 	return sub, nil
 }
 
@@ -172,6 +180,10 @@ func (s *clientStream) subscribe(m wire.Subscribe) error {
 	if r := s.allowed(ActionSubscribe, m.Scope); r != nil {
 		b.subscribesRefused.Add(1)
 		return r
+	}
+	if len(m.Series.Name) > wire.MaxSeriesName {
+		b.subscribesRefused.Add(1)
+		return errLongSeries
 	}
 	// Write all earlier replies first. They may have to wait for a fan-out, and the new
 	// subscription's queue would fill up during that wait.

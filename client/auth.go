@@ -23,6 +23,7 @@ type authStream struct {
 	conn   *transport.Conn
 	stream *quic.Stream
 	in     *frameReader
+	series wire.Series
 	flags  wire.Flags // the binary frame types that the broker supports
 }
 
@@ -32,6 +33,11 @@ const authTimeout = 5 * time.Second
 
 // openStream opens a stream on conn and authenticates it.
 func (c *Client) openStream(ctx context.Context, conn *transport.Conn) (*authStream, error) {
+	return c.openStreamAs(ctx, conn, wire.Series{})
+}
+
+// openStreamAs is openStream for a publish worker.
+func (c *Client) openStreamAs(ctx context.Context, conn *transport.Conn, series wire.Series) (*authStream, error) {
 	token, err := c.token(ctx)
 	if err != nil {
 		return nil, err
@@ -46,6 +52,7 @@ func (c *Client) openStream(ctx context.Context, conn *transport.Conn) (*authStr
 	s := &authStream{
 		conn:   conn,
 		stream: stream,
+		series: series,
 		in:     newFrameReader(stream, replyBufferBytes, c.cfg.MaxFrameBytes),
 	}
 	if err := c.authenticate(ctx, s, token); err != nil {
@@ -72,6 +79,7 @@ func (c *Client) authenticate(ctx context.Context, s *authStream, token string) 
 	answer, err := s.ask(ctx, wire.Auth{
 		TenantID:    c.cfg.Tenant,
 		Token:       token,
+		Series:      s.series,
 		ClientFlags: new(wire.KnownFlags),
 		Notices:     true,
 	})

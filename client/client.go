@@ -12,6 +12,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"felix/internal/felix/transport"
+	"felix/internal/felix/wire"
 )
 
 // Client publishes to and subscribes from one broker, on behalf of one tenant. It is safe for
@@ -20,12 +21,13 @@ type Client struct {
 	cfg    Config
 	events *eventPool // connections for subscriptions and cache requests
 	losses lossLog
+	link   *link // nil without Config.Reconnect
 
 	mu         sync.Mutex              // guards the fields in this group
 	closing    bool                    // Close has begun
 	publishers map[*Publisher]struct{} // open publishers, which Close must close
 	// spare is the connection that Dial opened, with its first stream. It is nil once takeConn has
-	// handed it out.
+	// handed it out, and with Config.Reconnect.
 	spare *authStream
 
 	closeOnce sync.Once
@@ -38,8 +40,8 @@ var errClientClosed = fmt.Errorf("client: %w", net.ErrClosed)
 // immediately, so that a wrong address, certificate or token is reported early, as ErrUnreachable,
 // ErrCertificate, ErrHandshake or ErrAuth.
 //
-// The first Publisher or the first subscription reuses this connection. Further connections are opened
-// on demand.
+// The first subscription reuses this connection, or without Config.Reconnect the first Publisher if that
+// comes earlier. Further connections are opened on demand.
 //
 // Without a deadline in ctx, Dial takes at most the transport's handshake timeout plus 5 s for the
 // authentication.
@@ -50,7 +52,11 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	}
 	c := &Client{cfg: cfg, losses: lossLog{logger: cfg.Logger}, publishers: map[*Publisher]struct{}{}}
 	c.events = newEventPool(c)
-	c.spare, err = c.dialConn(ctx, "client")
+	if cfg.Reconnect != nil {
+		err = c.startLink(ctx)
+	} else {
+		c.spare, err = c.dialConn(ctx, "client", wire.Series{})
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +66,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 // takeConn provides a connection for the caller's exclusive use and returns its first authenticated
 // stream. It hands out the connection that Dial opened if that connection is unused and still alive,
 // and dials a new one otherwise. role, such as "publisher", labels a new connection in the statistics.
-func (c *Client) takeConn(ctx context.Context, role string) (*authStream, error) {
+func (c *Client) takeConn(ctx context.Context, role string, series wire.Series) (*authStream, error) {
 	c.mu.Lock()
 	spare := c.spare
 	c.spare = nil
@@ -72,7 +78,7 @@ func (c *Client) takeConn(ctx context.Context, role string) (*authStream, error)
 		}
 		spare.conn.Close(transport.CodeDone, "") // frees the dead connection's socket
 	}
-	return c.dialConn(ctx, role)
+	return c.dialConn(ctx, role, series)
 }
 
 // Close closes all publishers, subscriptions and connections, and waits for the Client's goroutines to
@@ -102,6 +108,9 @@ func (c *Client) closeAll(ctx context.Context) error {
 		spare.conn.Close(transport.CodeDone, "")
 	}
 	wg.Wait()
+	if c.link != nil {
+		c.link.close()
+	}
 	c.losses.flush()
 	return errors.Join(errs...)
 }
@@ -142,7 +151,7 @@ func (c *Client) removePublisher(p *Publisher) {
 
 // dialConn opens a connection and authenticates its first stream. role labels the connection in the
 // statistics, unless Config.Transport sets another label.
-func (c *Client) dialConn(ctx context.Context, role string) (*authStream, error) {
+func (c *Client) dialConn(ctx context.Context, role string, series wire.Series) (*authStream, error) {
 	transportCfg := c.cfg.Transport
 	if transportCfg.Role == "" {
 		transportCfg.Role = role
@@ -151,11 +160,12 @@ func (c *Client) dialConn(ctx context.Context, role string) (*authStream, error)
 	if err != nil {
 		return nil, dialError(err)
 	}
-	s, err := c.openStream(ctx, conn)
+	s, err := c.openStreamAs(ctx, conn, series)
 	if err != nil {
 		conn.Close(transport.CodeDone, "")
 		return nil, fmt.Errorf("%s: %w", c.cfg.Addr, err)
 	}
+	c.link.enrol(conn)
 	return s, nil
 }
 

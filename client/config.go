@@ -56,7 +56,7 @@ type Config struct {
 	// round-robin. If zero, 8. Each connection is opened on first use.
 	EventConnPool int
 	// SubQueueCapacity is the capacity of a subscription's queue, in frames. If zero, 256.
-	// PolicyBlock has no queue.
+	// PolicyBlock has a queue only with Reconnect.
 	SubQueueCapacity int
 	// SubQueuePolicy says what a subscription does when the application reads too slowly. Zero is
 	// PolicyDropNew.
@@ -178,8 +178,8 @@ const (
 	PolicyDropNew Policy = iota
 	// PolicyDropOld drops the oldest queued frame when the queue is full.
 	PolicyDropOld
-	// PolicyBlock has no queue: Next reads the QUIC stream directly. If the application is slow,
-	// flow control makes the broker wait.
+	// PolicyBlock drops nothing. If the application is slow, flow control makes the broker wait.
+	// Without Config.Reconnect it has no queue: Next reads the QUIC stream directly.
 	PolicyBlock
 )
 

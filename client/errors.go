@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"time"
 
@@ -169,6 +170,10 @@ func codeName(code uint64) string {
 type lostError struct{ cause error }
 
 func (e *lostError) Error() string {
+	closed, ok := errors.AsType[*quic.ApplicationError](e.cause)
+	if ok && !closed.Remote && closed.ErrorCode == transport.CodeShutdown { // see giveUp
+		return fmt.Sprintf("%v: the broker no longer answers on it", ErrConnectionLost)
+	}
 	if errors.As(e.cause, new(*quic.StatelessResetError)) {
 		return fmt.Sprintf("%v: the broker has restarted, or has given up this connection", ErrConnectionLost)
 	}
@@ -183,6 +188,34 @@ func (e *lostError) Is(target error) bool {
 }
 
 func (e *lostError) As(target any) bool { return errors.As(e.cause, target) }
+
+const brokerStops = "the broker is shutting down"
+
+// stopError puts into words that a stopping broker has ended a stream.
+type stopError struct{ cause error }
+
+func (e *stopError) Error() string { return brokerStops }
+func (e *stopError) Unwrap() error { return e.cause }
+
+// isStop reports whether err is that of a stream or a connection which a stopping broker has ended.
+func isStop(err error) bool {
+	if closed, ok := errors.AsType[*quic.ApplicationError](err); ok {
+		return closed.Remote && closed.ErrorCode == transport.CodeShutdown
+	}
+	stop, ok := errors.AsType[*quic.StreamError](err)
+	return ok && stop.ErrorCode == quic.StreamErrorCode(transport.CodeShutdown)
+}
+
+// reasonOf words the loss of a stream for the log, alike for all streams that share the cause.
+func reasonOf(err error) string {
+	if isStop(err) || errors.Is(err, io.EOF) {
+		return brokerStops
+	}
+	if lost, ok := errors.AsType[*lostError](err); ok {
+		return lost.Error()
+	}
+	return err.Error()
+}
 
 // markLost makes err match ErrConnectionLost if the whole connection has ended.
 func markLost(err error) error {

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,12 +27,12 @@ const brokerAddr = "1.0.0.1:5000"
 
 var demo = wire.Scope{Tenant: "t1", Namespace: "default", Stream: "demo"}
 
-// network is a simulated network with one address for the broker and twelve for clients.
+// network is a simulated network with one address for the broker and a new one for each connection of a client.
 type network struct {
 	sim     *simnet.Simnet
 	broker  net.PacketConn
-	mu      sync.Mutex
-	clients []net.PacketConn
+	link    simnet.NodeBiDiLinkSettings
+	sockets atomic.Int32
 	server  *tls.Config
 	client  *tls.Config
 }
@@ -41,11 +42,8 @@ func bubble(t *testing.T, rtt time.Duration, f func(t *testing.T, n *network)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		n := &network{sim: &simnet.Simnet{Router: &simnet.PerfectRouter{}}}
-		link := simnet.NodeBiDiLinkSettings{Latency: rtt / 2}
-		n.broker = n.sim.NewEndpoint(&net.UDPAddr{IP: net.IPv4(1, 0, 0, 1), Port: 5000}, link)
-		for i := range 12 {
-			n.clients = append(n.clients, n.sim.NewEndpoint(&net.UDPAddr{IP: net.IPv4(1, 0, 1, byte(i+1)), Port: 6000}, link))
-		}
+		n.link = simnet.NodeBiDiLinkSettings{Latency: rtt / 2}
+		n.broker = n.sim.NewEndpoint(&net.UDPAddr{IP: net.IPv4(1, 0, 0, 1), Port: 5000}, n.link)
 		n.server, n.client = identity(t)
 		defer n.sim.Close()
 		f(t, n)
@@ -84,14 +82,7 @@ func (n *network) config() Config {
 		Addr: brokerAddr, TLS: n.client, Tenant: "t1", Token: "secret",
 		PublishConnPool: 1, PublishStreamsPerConn: 1, EventConnPool: 1, Logger: slog.New(slog.DiscardHandler),
 		Transport: transport.Config{ListenPacket: func(string, string) (net.PacketConn, error) {
-			n.mu.Lock()
-			defer n.mu.Unlock()
-			if len(n.clients) == 0 {
-				return nil, errors.New("the simulated network has no address left")
-			}
-			c := n.clients[0]
-			n.clients = n.clients[1:]
-			return c, nil
+			return n.sim.NewEndpoint(&net.UDPAddr{IP: net.IPv4(1, 0, 1, byte(n.sockets.Add(1))), Port: 6000}, n.link), nil
 		}},
 	}
 }

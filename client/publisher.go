@@ -251,6 +251,7 @@ func (c *Client) openPublisher(ctx context.Context) (*Publisher, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.link.doubt() // the subscriptions may not know yet that this is a new broker
 	p := startPublisher(c, conns, streams)
 	if !c.addPublisher(p) { // Client.Close was called in the meantime
 		cancelled, cancel := context.WithCancel(ctx)
@@ -280,7 +281,7 @@ func (c *Client) openPublishStreams(ctx context.Context) ([]*transport.Conn, []*
 		connStreams := streams[i*perConn : (i+1)*perConn]
 		group.Go(func() error {
 			defer dialing.Release(1)
-			first, err := c.takeConn(groupCtx, "publisher") // a connection comes with its first stream
+			first, err := c.takeConn(groupCtx, "publisher", c.newSeries()) // a connection comes with its first stream
 			if err != nil {
 				return err
 			}
@@ -288,7 +289,7 @@ func (c *Client) openPublishStreams(ctx context.Context) ([]*transport.Conn, []*
 			connStreams[0] = first
 			for j := 1; j < perConn; j++ {
 				group.Go(func() error {
-					s, err := c.openStream(groupCtx, first.conn)
+					s, err := c.openStreamAs(groupCtx, first.conn, c.newSeries())
 					connStreams[j] = s
 					return err
 				})

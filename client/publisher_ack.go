@@ -176,6 +176,12 @@ func (w *worker) readLoop() {
 // closes its half of the stream after the client has closed the other half and received every ack. In
 // that case the broker has read every batch, including the batches sent without acks.
 func (w *worker) handleReadError(err error) {
+	w.mu.Lock()
+	finished := w.finished()
+	w.mu.Unlock()
+	if finished {
+		return
+	}
 	if !errors.Is(err, io.EOF) {
 		w.failStream(fmt.Errorf("read ack: %w", err))
 		return
@@ -235,6 +241,7 @@ func (w *worker) resolveOldest(r reply) error {
 		oldest.resolve(nil, now)
 	}
 	w.resolveFlushMarkers(now)
+	w.limitFarewell()
 	return nil
 }
 
@@ -246,6 +253,7 @@ func (w *worker) confirm(read tally) error {
 		return fmt.Errorf("receipt for %d batches (%d messages), more than were sent", read.batches, read.messages)
 	}
 	w.noAckRead = read
+	w.limitFarewell()
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 // every stream, and waits for the broker to read everything, send all acks and close the other half.
 // Then it closes the connections. If ctx is done first, the remaining batches fail. When Close returns,
 // all goroutines of the Publisher have exited. A worker that is reconnecting makes one more attempt.
+// If the outcome of every batch is known, Close does not depend on an answer of the broker.
 //
 // Close returns an *UnconfirmedError if the outcome of any batch is unknown: the batch was neither
 // acked nor refused or, without acks, the broker is not known to have read it. A second call waits for

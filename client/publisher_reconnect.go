@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"sync/atomic"
+	"time"
 
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
@@ -20,17 +22,17 @@ type publishSlot struct {
 }
 
 // openStream opens a stream on the slot's connection, or on a new one if that has died.
-func (s *publishSlot) openStream(ctx context.Context, c *Client) (*authStream, error) {
+func (s *publishSlot) openStream(ctx context.Context, c *Client, series wire.Series) (*authStream, error) {
 	if err := s.dialling.lock(ctx); err != nil {
 		return nil, err
 	}
 	defer s.dialling.unlock()
 	conn := s.conn.Load()
 	if conn.Context().Err() == nil {
-		return c.openStream(ctx, conn)
+		return c.openStreamAs(ctx, conn, series)
 	}
 	conn.Close(transport.CodeDone, "") // frees the dead connection's socket
-	first, err := c.dialConn(ctx, "publisher")
+	first, err := c.dialConn(ctx, "publisher", series)
 	if err != nil {
 		return nil, err
 	}
@@ -47,14 +49,44 @@ func (p *Publisher) conns() []*transport.Conn {
 	return conns
 }
 
+// lockWhenReady locks w.mu once the worker may write, or has ended.
+func (w *worker) lockWhenReady() {
+	p := w.publisher
+	for w.mu.Lock(); !w.final; w.mu.Lock() {
+		switch {
+		case w.err != nil:
+			w.mu.Unlock()
+			w.reconnect()
+		case p.client.link.inDoubt() && !w.hurried:
+			w.mu.Unlock()
+			w.hurried = !p.client.link.settle(p.unaborted, p.closing)
+		default:
+			return
+		}
+	}
+}
+
+// awaitOldStream waits until the broker has ended a stream whose acks were late. Until then, new batches would time out
+// too, and a broker that ignores wire.Series would let them overtake the old ones.
+func (w *worker) awaitOldStream(ctx context.Context) error {
+	w.stream.SetReadDeadline(time.Time{})
+	defer interrupt(ctx, w.stream.SetReadDeadline)()
+	_, _ = io.Copy(io.Discard, w.stream) // any end will do, and after other failures it has come already
+	return context.Cause(ctx)
+}
+
 // reconnect replaces the worker's failed stream, or else ends the worker. writeLoop calls it when it has a
 // batch to write, so an idle worker does not dial.
 func (w *worker) reconnect() {
 	p := w.publisher
 	<-w.readerDone
 	slot := &p.slots[w.index/p.cfg.PublishStreamsPerConn]
-	err := p.client.retry(p.unaborted, p.closing, func() error {
-		s, err := slot.openStream(p.unaborted, p.client)
+	err := p.client.link.retry(p.unaborted, p.closing, func(ctx context.Context) error {
+		if err := w.awaitOldStream(ctx); err != nil {
+			return err
+		}
+		w.series.Generation++
+		s, err := slot.openStream(ctx, p.client, w.series)
 		if err != nil {
 			return err
 		}
@@ -65,6 +97,7 @@ func (w *worker) reconnect() {
 		return nil
 	})
 	if err == nil {
+		p.client.link.doubt() // the broker may be newer than the last check
 		return
 	}
 	p.client.losses.add(loss{text: "publish worker gave up reconnecting", reason: err.Error()}, 0)

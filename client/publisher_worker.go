@@ -60,6 +60,9 @@ type worker struct {
 	wakeupBatches uint64 // batches written since writeLoop last waited for work
 	wakeupBytes   uint64 // bytes written in the same period
 
+	series  wire.Series // of the latest attempt at a stream; owned by writeLoop
+	hurried bool        // Close has ended the wait for the subscriptions; owned by writeLoop
+
 	mu          sync.Mutex
 	streamState // guarded by mu
 
@@ -91,6 +94,7 @@ func newWorker(p *Publisher, index int, s *authStream) *worker {
 		publisher: p,
 		index:     index,
 		flags:     s.flags,
+		series:    s.series,
 		queue:     make(chan *Ack, p.cfg.PublishQueueDepth),
 		ended:     make(chan struct{}),
 	}
@@ -254,12 +258,7 @@ func (w *worker) write(frames []byte) {
 // arrive before Write returns. If the worker has ended, beginWrite records the batches as lost
 // instead and returns the worker's error. A worker that can reconnect does so first.
 func (w *worker) beginWrite() *WorkerError {
-	w.mu.Lock()
-	for w.err != nil && !w.final {
-		w.mu.Unlock()
-		w.reconnect()
-		w.mu.Lock()
-	}
+	w.lockWhenReady()
 	workerErr := w.err
 	for _, a := range w.group {
 		switch {
@@ -313,9 +312,25 @@ func (w *worker) closeSendSide() {
 	w.mu.Lock()
 	sentAll := w.err == nil
 	w.sentAll = sentAll
+	w.limitFarewell()
 	w.mu.Unlock()
 	if sentAll {
 		w.stream.Close() // ends only the client's half
+	}
+}
+
+// farewellWait is how long Close waits for the broker's end of a stream if that has nothing left to confirm.
+const farewellWait = 50 * time.Millisecond
+
+// finished reports whether Close has sent all batches, and knows their outcome. The caller must hold w.mu.
+func (w *worker) finished() bool {
+	return w.sentAll && w.outstanding.Len() == 0 && w.noAckRead == w.noAckSent
+}
+
+// limitFarewell keeps a finished worker from waiting for a broker that may be dead. The caller must hold w.mu.
+func (w *worker) limitFarewell() {
+	if w.finished() {
+		w.stream.SetReadDeadline(time.Now().Add(farewellWait))
 	}
 }
 
@@ -327,8 +342,8 @@ const finalAckWait = time.Second
 // a stream counts. Unless the worker can reconnect, it ends too, and queued batches fail when writeLoop
 // takes them.
 func (w *worker) fail(cause FailCause, err error) {
-	reconnect := w.publisher.cfg.Reconnect
-	final := reconnect == nil || cause == CauseClosed
+	link := w.publisher.client.link
+	final := link == nil || cause == CauseClosed
 	w.mu.Lock()
 	if final {
 		w.endLocked()
@@ -359,18 +374,14 @@ func (w *worker) fail(cause FailCause, err error) {
 	if flushing { // a Flush behind all batches reports this failure
 		w.unflushed = nil
 	}
-	stream := w.stream
+	w.cancelStream(cause)
 	w.mu.Unlock()
 
-	code := quic.StreamErrorCode(transport.CodeProtocol)
-	if cause == CauseClosed {
-		code = quic.StreamErrorCode(transport.CodeDone)
-	}
-	stream.CancelWrite(code) // unblocks writeLoop
-	stream.CancelRead(code)  // unblocks readLoop
-	w.publisher.client.losses.add(loss{text: "publish worker ended", reason: err.Error()}, unconfirmed.messages)
 	if !final {
-		reconnect.notify(workerErr)
+		link.lost(workerErr)
+	}
+	if final || unconfirmed.batches > 0 {
+		w.publisher.client.losses.add(loss{text: "publish worker ended", reason: reasonOf(err)}, unconfirmed.messages)
 	}
 
 	now := time.Now()
@@ -380,6 +391,20 @@ func (w *worker) fail(cause FailCause, err error) {
 			w.publisher.countFailed(a, workerErr)
 		}
 		a.resolve(workerErr, now)
+	}
+}
+
+// cancelStream unblocks writeLoop and readLoop. The caller must hold w.mu.
+func (w *worker) cancelStream(cause FailCause) {
+	code := quic.StreamErrorCode(transport.CodeProtocol)
+	if cause == CauseClosed {
+		code = quic.StreamErrorCode(transport.CodeDone)
+	}
+	w.stream.CancelWrite(code)
+	if cause == CauseTimeout && !w.final {
+		w.stream.SetReadDeadline(time.Now()) // awaitOldStream reads on
+	} else {
+		w.stream.CancelRead(code)
 	}
 }
 
@@ -398,6 +423,8 @@ func (w *worker) failStream(err error) {
 	switch {
 	case isConnectionError(err):
 		w.fail(CauseConnection, &lostError{err})
+	case isStop(err):
+		w.fail(CauseBroker, &stopError{err})
 	case errors.As(err, &streamErr):
 		w.fail(CauseBroker, err)
 	case errors.Is(err, io.EOF):

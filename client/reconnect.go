@@ -2,33 +2,38 @@ package client
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"math/rand/v2"
+	"sync"
 	"time"
 )
 
 // Reconnect makes open subscriptions and publishers outlast their connections. The zero value selects
-// the defaults.
+// the defaults, with which a client is back within 2 s of its broker.
 //
-// A subscription reports the loss in Events.Disconnected, and goes on from its Position. A publisher
-// fails the batches that it has written and that have no ack, and never sends them again. The batches
-// that it has not written wait for the new connection.
+// A subscription goes on at once, whether or not the application is reading, and reports the loss in
+// Events.Disconnected after the messages that came before it. A publisher fails the batches that it has
+// written and that have no ack, and never sends them again. If they arrive after all, they do so before
+// any later batch of their worker. The batches that it has not written wait until the Client's own
+// subscriptions are back.
 //
 // Both give up only if the broker's certificate is not trusted, or if the broker refuses the subscription
 // or a fixed Config.Token. Dial, NewPublisher, Subscribe and the cache requests try only once.
 type Reconnect struct {
 	// The pause before an attempt begins at MinDelay and doubles up to MaxDelay. Up to half of each
-	// pause is left out at random. If zero, 50 ms and 5 s.
+	// pause is left out at random. All connections of a Client share it. If zero, 50 ms and 1 s.
 	MinDelay, MaxDelay time.Duration
-	// OnLoss, if not nil, is called in a goroutine of its own whenever a subscription or a publish worker
-	// has lost its QUIC stream. err is Events.Disconnected or a *WorkerError.
+	// OnLoss, if not nil, is called once for each outage, when the first subscription or publish worker has
+	// lost its QUIC stream. err is Events.Disconnected or a *WorkerError.
 	OnLoss func(err error)
+	// OnBack, if not nil, is called when that outage is over: the broker answers, and nothing is reconnecting
+	// any more. The calls of OnLoss and OnBack take turns, and the Client does not wait for them.
+	OnBack func()
 }
 
 const (
 	defaultMinDelay = 50 * time.Millisecond
-	defaultMaxDelay = 5 * time.Second
+	defaultMaxDelay = time.Second
 )
 
 // withDefaults returns a copy of r in which no default contradicts a delay that is given.
@@ -38,30 +43,44 @@ func (r Reconnect) withDefaults() *Reconnect {
 	return &r
 }
 
-func (r *Reconnect) notify(err error) {
-	if r.OnLoss != nil {
-		go r.OnLoss(err)
+// A backoff lets all who have failed wait for the same moment. It is safe for concurrent use.
+type backoff struct {
+	least, most time.Duration
+
+	mu    sync.Mutex
+	delay time.Duration // of the latest pause; 0 after reset
+	over  chan struct{} // closed when that pause ends
+	timer *time.Timer   // closes over
+}
+
+// pause returns a channel that is closed when the current pause is over. If there is none, it begins a longer one.
+func (b *backoff) pause() <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.over == nil || isClosed(b.over) {
+		b.delay = max(b.least, b.delay+min(b.delay, b.most-b.delay))
+		over := make(chan struct{})
+		b.over, b.timer = over, time.AfterFunc(b.delay-rand.N(b.delay)/2, func() { close(over) })
+	}
+	return b.over
+}
+
+// reset ends the current pause, and makes the next one short.
+func (b *backoff) reset() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.delay = 0
+	if b.timer != nil && b.timer.Stop() {
+		close(b.over)
 	}
 }
 
-// retry calls attempt until it succeeds, its error is final, or ctx is done. Once lastCall is closed, retry
-// makes one more attempt, without a pause.
-func (c *Client) retry(ctx context.Context, lastCall <-chan struct{}, attempt func() error) error {
-	r := c.cfg.Reconnect
-	for delay := r.MinDelay; ; delay += min(delay, r.MaxDelay-delay) {
-		last := false
-		select {
-		case <-time.After(delay - rand.N(delay)/2):
-		case <-lastCall:
-			last = true
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-		err := attempt()
-		if err == nil || last || ctx.Err() != nil || c.isFinal(err) {
-			return err
-		}
-		c.losses.add(loss{text: "cannot reconnect yet", reason: err.Error()}, 0)
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -14,23 +15,17 @@ import (
 	"felix/internal/felix/wire"
 )
 
-func TestRetryBacksOffWithJitter(t *testing.T) {
-	bubble(t, 0, func(t *testing.T, n *network) {
-		cfg := n.config()
-		cfg.Reconnect = &Reconnect{MinDelay: time.Second, MaxDelay: 5 * time.Second}
-		c := &Client{cfg: cfg, losses: lossLog{logger: cfg.Logger}}
+func TestBackoffIsSharedAndHasJitter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := backoff{least: time.Second, most: 5 * time.Second}
 		var pauses []time.Duration
 		limits := []int{1, 2, 4, 5, 5, 5}
-		last := time.Now()
-		err := c.retry(t.Context(), nil, func() error {
-			pauses, last = append(pauses, time.Since(last)), time.Now()
-			if len(pauses) == len(limits) {
-				return ErrCertificate
-			}
-			return ErrUnreachable
-		})
-		if err != ErrCertificate {
-			t.Fatalf("retry = %v, want it to give up at the certificate", err)
+		for range limits {
+			begin := time.Now()
+			one, other := b.pause(), b.pause()
+			<-one
+			<-other
+			pauses = append(pauses, time.Since(begin))
 		}
 		for i, seconds := range limits {
 			if limit := time.Duration(seconds) * time.Second; pauses[i] < limit/2 || pauses[i] > limit {

@@ -176,7 +176,7 @@ type SubscriptionStats struct {
 	DiscardedMsgs uint64 `json:"discarded_msgs"` // still queued when Close was called
 
 	// QueueHighWater is the peak number of queued frames. It is 0 under PolicyBlock, which has no
-	// queue until the broker stops.
+	// queue until the broker stops, except with Config.Reconnect.
 	QueueHighWater int `json:"queue_high_water"`
 
 	// Wakeups counts how often the goroutine that reads the QUIC stream woke up, and how many frames

@@ -13,6 +13,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"felix/internal/felix/transport"
+	"felix/internal/felix/wire"
 )
 
 // Subscription receives the messages of one logical stream. The broker delivers them on a dedicated
@@ -22,6 +23,9 @@ import (
 //     begins to stop (readAheadToEnd).
 //   - With the other policies, a goroutine reads ahead into a bounded queue and drops frames when
 //     the queue is full (subscription_queue.go).
+//
+// With Config.Reconnect, that goroutine runs under every policy, and replaces an event stream that has
+// ended (subscription_resume.go).
 //
 // Only one goroutine at a time may call Next. The other methods may be called from any goroutine.
 type Subscription struct {
@@ -33,21 +37,25 @@ type Subscription struct {
 
 	notices bool // Next may return Events without payloads
 
-	closed    atomic.Bool
-	closing   chan struct{} // closed with closed
-	closeOnce sync.Once
+	closed     atomic.Bool
+	unclosed   context.Context // done once closed is set
+	markClosed context.CancelFunc
+	closeOnce  sync.Once
 
 	stopNoticed atomic.Bool // asks the holder of nextMu to call readAheadToEnd
+	resuming    atomic.Bool // readLoop is looking for a new event stream
+	readAll     atomic.Bool // readLoop has ended
 
 	// Owned by readLoop while it runs, and otherwise guarded by nextMu.
 	in      *frameReader // reads frames from source
 	account account
+	series  wire.Series
 
 	nextMu      sync.Mutex // held during Next; guards the fields in this group
 	decoder     eventDecoder
-	gap         Events        // what Next must report before the first frame of source
+	gap         Events        // what Next must report before the first frame of an event stream
+	life        string        // of the broker that has sent that stream
 	err         error         // why the subscription ended; every later Next returns it
-	resuming    *resumption   // nil unless a new event stream is being sought
 	unwatchStop func() bool   // calls off noticeStop; nil if that is not due
 	queue       *frameQueue   // nil unless reading ahead
 	readerDone  chan struct{} // closed when readLoop returns
@@ -138,11 +146,6 @@ func (s *Subscription) next(ctx context.Context) (ev Events, err error) {
 	if s.err != nil {
 		return Events{}, s.err
 	}
-	if s.resuming != nil {
-		if err := s.awaitResuming(ctx); err != nil {
-			return Events{}, err
-		}
-	}
 	switch {
 	case s.gap.reportsLoss():
 		ev = s.reportGap()
@@ -162,26 +165,32 @@ func (s *Subscription) next(ctx context.Context) (ev Events, err error) {
 		return Events{}, err
 	}
 	s.detach()
-	if s.canResume(err) {
-		s.beginResuming(err)
-		return Events{Disconnected: err}, nil
-	}
 	s.err = err
 	return Events{}, err
 }
 
-// attach makes a new event stream the source of Next. The caller holds s.nextMu.
-func (s *Subscription) attach(o opening) {
+// readFrom makes a new event stream the one that is read. The caller owns s.in.
+func (s *Subscription) readFrom(o opening) {
 	s.source.Store(o.source)
 	s.in = o.source.in
 	s.in.measure(&s.wakeups)
-	s.decoder = eventDecoder{id: o.source.id, scope: s.scope}
 	s.account = account{next: o.gap.BaseOffset, nextKnown: o.gap.HasOffset}
-	s.gap = o.gap
+}
+
+// enter makes Next go on with the frames of a new event stream. The caller holds s.nextMu.
+func (s *Subscription) enter(e entry) {
+	s.decoder = eventDecoder{id: e.id, scope: s.scope}
+	s.gap, s.life = e.gap, e.life
 	if !s.gap.reportsLoss() { // otherwise the position stays until the application has been told
 		s.reportGap()
 	}
-	if s.client.cfg.SubQueuePolicy == PolicyBlock {
+}
+
+// attach begins with the first event stream. The caller holds s.nextMu.
+func (s *Subscription) attach(o opening) {
+	s.readFrom(o)
+	s.enter(o.entry())
+	if s.client.cfg.SubQueuePolicy == PolicyBlock && s.client.link == nil {
 		s.unwatchStop = context.AfterFunc(o.source.conn.brokerRunning, s.noticeStop)
 	} else {
 		s.startReadingAhead()
@@ -209,15 +218,11 @@ func (s *Subscription) detach() {
 func (s *Subscription) Close() error {
 	s.closeOnce.Do(func() {
 		s.closed.Store(true)
-		close(s.closing)
+		s.markClosed()
 		s.source.Load().cancel() // makes Next return
 		s.nextMu.Lock()
 		s.detach()
-		resuming := s.resuming
 		s.nextMu.Unlock()
-		if resuming != nil {
-			resuming.abandon()
-		}
 		s.client.events.removeSubscription(s)
 	})
 	return nil
@@ -284,10 +289,11 @@ func (c *Client) subscribe(ctx context.Context, scope Scope, o SubscribeOptions)
 		slot:     c.events.nextSlot(),
 		scope:    scope,
 		start:    o.Start,
+		series:   c.newSeries(),
 		position: o.From,
 		notices:  o.Notices || c.cfg.Reconnect != nil,
-		closing:  make(chan struct{}),
 	}
+	s.unclosed, s.markClosed = context.WithCancel(context.Background())
 	opened, err := s.open(ctx, o.From)
 	if err != nil {
 		return nil, c.orClosed(err)

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -75,8 +74,7 @@ func (e *eventConn) setControl(control *authStream) {
 	e.control = control
 	writable := control.stream.Context()
 	context.AfterFunc(writable, func() {
-		stop, ok := errors.AsType[*quic.StreamError](context.Cause(writable))
-		if ok && stop.ErrorCode == quic.StreamErrorCode(transport.CodeShutdown) {
+		if isStop(context.Cause(writable)) {
 			e.brokerStops()
 		}
 	})
@@ -84,6 +82,9 @@ func (e *eventConn) setControl(control *authStream) {
 
 // alive reports whether the connection is still open.
 func (e *eventConn) alive() bool { return e.quicConn.Context().Err() == nil }
+
+// serves reports whether the connection is open, and its broker has not begun to stop.
+func (e *eventConn) serves() bool { return e.alive() && e.brokerRunning.Err() == nil }
 
 // close closes the connection and waits for its goroutines.
 func (e *eventConn) close() {
@@ -150,7 +151,7 @@ func (e *eventConn) exchange(m wire.Subscribe) {
 	default:
 		e.discardControl()
 		e.matcher.requestFailed(unexpectedAnswer(answer))
-		if e.client.cfg.SubQueuePolicy == PolicyBlock { // its subscriptions rely on brokerRunning
+		if e.client.cfg.SubQueuePolicy == PolicyBlock || e.client.link != nil { // both rely on brokerRunning
 			if control, err := e.client.openStream(e.quicConn.Context(), e.quicConn); err == nil {
 				e.setControl(control)
 			}
@@ -279,6 +280,11 @@ func (p *eventPool) slotConn(ctx context.Context, slot *eventSlot) (*eventConn, 
 		slot.conn.close()
 		slot.conn = nil
 	}
+	if l := p.client.link; l != nil && slot == &p.slots[0] {
+		if sentinel := l.sentinel.Load(); sentinel.alive() {
+			return sentinel, nil
+		}
+	}
 	conn, err := p.openConn(ctx)
 	if err != nil {
 		return nil, err
@@ -289,7 +295,7 @@ func (p *eventPool) slotConn(ctx context.Context, slot *eventSlot) (*eventConn, 
 
 // openConn returns a new connection, which is registered with the pool.
 func (p *eventPool) openConn(ctx context.Context) (*eventConn, error) {
-	control, err := p.client.takeConn(ctx, "subscriber")
+	control, err := p.client.takeConn(ctx, "subscriber", wire.Series{})
 	if err != nil {
 		return nil, err
 	}
@@ -335,6 +341,24 @@ func (p *eventPool) removeSubscription(s *Subscription) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.subs, s)
+}
+
+func (p *eventPool) hasSubscriptions() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.subs) > 0
+}
+
+// allAttached reports whether no subscription needs a new event stream.
+func (p *eventPool) allAttached() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for s := range p.subs {
+		if s.cutOff() {
+			return false
+		}
+	}
+	return true
 }
 
 // close closes all subscriptions and then their connections, and waits for their goroutines.

@@ -10,8 +10,8 @@ import (
 
 // frameQueue buffers a subscription's incoming frames, each a batch of messages, until the application
 // asks for them. readLoop fills the queue and Subscription.Next empties it. When the queue is full,
-// either the oldest or the newest frame is dropped. With PolicyBlock there is a queue only while the
-// broker stops, and it drops nothing.
+// either the oldest or the newest frame is dropped. With PolicyBlock there is a queue only with
+// Config.Reconnect or while the broker stops, and it drops nothing.
 //
 // A frameQueue has no lock of its own. Subscription.mu guards both the queue and Subscription.stats, so
 // that the message counts always add up.
@@ -22,6 +22,9 @@ type frameQueue struct {
 	bytes    int   // the memory of frames
 	tail     span  // what was missed after the newest of frames
 	endErr   error // why no more frames will arrive; nil while the stream is open
+
+	seams  []seam // oldest first; apart from frames, because they take no room and are never dropped
+	popped uint64 // frames that have left the queue
 
 	// changed wakes a waiting Next when a frame arrives or the queue is ended. It has
 	// capacity 1 and needs no lock.
@@ -35,6 +38,29 @@ type queuedFrame struct {
 	header wire.Header
 	body   *buffer
 	span
+	seam *seam // set only by dequeue, in place of all else
+}
+
+// A seam is the end of an event stream, or the beginning of the next.
+type seam struct {
+	after        uint64 // the number of frames before it, since the queue was made
+	tail         span   // what was missed between those frames and the seam
+	disconnected error  // nil at a beginning
+	entry        entry
+}
+
+// atSeam reports whether a seam comes before the oldest frame.
+func (q *frameQueue) atSeam() bool { return len(q.seams) > 0 && q.seams[0].after <= q.popped }
+
+// pushSeam puts a seam behind the newest frame.
+func (s *Subscription) pushSeam(at seam) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	q := s.queue
+	at.after = q.popped + uint64(q.frames.Len())
+	at.tail, q.tail = q.tail, span{}
+	q.seams = append(q.seams, at)
+	wake(q.changed)
 }
 
 // mustDrop reports whether another frame can be queued only by dropping one.
@@ -48,7 +74,7 @@ func wake(waiter chan<- struct{}) {
 	}
 }
 
-// maxBytesAhead bounds the queue of readAheadToEnd.
+// maxBytesAhead bounds the queue under PolicyBlock.
 const maxBytesAhead = 64 << 20
 
 // noticeStop has readAheadToEnd called, now or when Next returns. It does not wait for Next, because a wait for a
@@ -82,18 +108,26 @@ func (s *Subscription) readAheadToEnd() {
 	s.startReadingAhead()
 }
 
-// awaitRoom waits until the queue is below maxBytesAhead or the subscription is closed.
+// awaitRoom waits until the queue has room or the subscription is closed. A stopping broker waits for the client, so then
+// only maxBytesAhead counts. Of a connection that has ended, no more than one buffer is left to read.
 func (s *Subscription) awaitRoom() {
-	for !s.closed.Load() {
+	q, conn := s.queue, s.source.Load().conn
+	running := conn.brokerRunning.Done()
+	for {
 		s.mu.Lock()
-		hasRoom := s.queue.bytes < maxBytesAhead
+		hasRoom := q.bytes < maxBytesAhead && (q.frames.Len() < q.capacity || running == nil)
 		s.mu.Unlock()
 		if hasRoom {
 			return
 		}
 		select {
-		case <-s.queue.taken:
-		case <-s.closing:
+		case <-q.taken:
+		case <-running:
+			running = nil
+		case <-conn.quicConn.Context().Done():
+			return
+		case <-s.unclosed.Done():
+			return
 		}
 	}
 }
@@ -118,8 +152,15 @@ func (s *Subscription) startReadingAhead() {
 // stopped. Close makes it return by cancelling the stream.
 func (s *Subscription) readLoop() {
 	defer close(s.readerDone)
-	err := s.fillQueue()
-	s.cancelRead()
+	var err error
+	for err == nil {
+		err = s.fillQueue()
+		s.cancelRead()
+		if s.canResume(err) {
+			err = s.resume(err)
+		}
+	}
+	s.readAll.Store(true)
 	s.endQueue(err)
 }
 
@@ -155,6 +196,18 @@ func (q *frameQueue) miss(sp span) {
 	q.tail = span{missed: q.tail.missed + sp.missed + sp.messages, end: sp.end}
 }
 
+// missPopped counts the frame that was popped last as missed before the seam or the frame that follows it.
+func (q *frameQueue) missPopped(sp span) {
+	missed := sp.missed + sp.messages
+	for i := range q.seams {
+		if at := &q.seams[i]; at.after == q.popped {
+			at.tail = span{missed: at.tail.missed + missed, end: max(at.tail.end, sp.end)}
+			return
+		}
+	}
+	q.frames.Front().missed += missed
+}
+
 // enqueue counts a frame that has arrived and queues a copy of it. If the queue is full, it drops
 // the oldest frame or the new one, as the policy says, and returns the number of its messages.
 func (s *Subscription) enqueue(header wire.Header, body []byte, ev *Events) (dropped uint64) {
@@ -170,7 +223,7 @@ func (s *Subscription) enqueue(header wire.Header, body []byte, ev *Events) (dro
 		oldest := s.popOldest()
 		putBuffer(oldest.body)
 		s.pushCopy(header, body, arrived)
-		s.queue.frames.Front().missed += oldest.missed + oldest.messages
+		s.queue.missPopped(oldest.span)
 		dropped = oldest.messages
 	default:
 		s.queue.miss(arrived)
@@ -198,6 +251,7 @@ func (s *Subscription) pushCopy(header wire.Header, body []byte, sp span) {
 // frame's messages as delivered, dropped or discarded.
 func (s *Subscription) popOldest() queuedFrame {
 	f := s.queue.frames.Pop()
+	s.queue.popped++
 	s.queue.bytes -= cap(f.body.b)
 	s.stats.QueuedMsgs -= f.messages
 	return f
@@ -218,6 +272,15 @@ func (s *Subscription) nextQueued(ctx context.Context) (Events, error) {
 	s.lastBody = nil
 	for {
 		f, ok, endErr := s.dequeue()
+		if f.seam != nil {
+			if f.seam.disconnected != nil {
+				return Events{Disconnected: f.seam.disconnected}, nil
+			}
+			if s.enter(f.seam.entry); s.gap.reportsLoss() {
+				return s.reportGap(), nil
+			}
+			continue
+		}
 		if ok && f.body == nil {
 			return Events{Missed: f.missed, BaseOffset: f.end, HasOffset: f.end > 0}, nil
 		}
@@ -241,13 +304,18 @@ func (s *Subscription) nextQueued(ctx context.Context) (Events, error) {
 	}
 }
 
-// dequeue removes the oldest frame and counts its messages as delivered. After the last frame comes
-// the tail, as a frame without a body. If there is neither, ok is false,
+// dequeue removes the oldest frame and counts its messages as delivered. Seams and tails come
+// in their places, as frames without a body. If there is nothing, ok is false,
 // and endErr is the reason why the stream ended, or nil if the stream is still open.
 func (s *Subscription) dequeue() (f queuedFrame, ok bool, endErr error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch q := s.queue; {
+	case q.atSeam() && q.seams[0].tail.missed > 0:
+		f.span, q.seams[0].tail = q.seams[0].tail, span{}
+	case q.atSeam():
+		f.seam, q.seams = &q.seams[0], q.seams[1:]
+		return f, true, nil
 	case q.frames.Len() > 0:
 		f = s.popOldest()
 		wake(q.taken)

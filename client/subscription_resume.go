@@ -23,7 +23,8 @@ func (s *Subscription) open(ctx context.Context, from Position) (opening, error)
 		return opening{}, err
 	}
 	ask := func(start Start) (*eventStream, error) {
-		request := wire.Subscribe{Scope: s.scope, Notices: true, Life: from.Life}
+		s.series.Generation++
+		request := wire.Subscribe{Scope: s.scope, Notices: true, Life: from.Life, Series: s.series}
 		if start != (Start{}) {
 			request.Start = &start
 		}
@@ -86,71 +87,54 @@ func openingAt(source *eventStream, owed uint64, restarted bool) opening {
 	return opening{source, Events{BaseOffset: first, HasOffset: true, Missed: first - owed, Restarted: restarted}}
 }
 
-// A resumption is the search for a new event stream. It has a goroutine of its own, so that it outlasts the
-// context of a call of Next.
-type resumption struct {
-	cancel context.CancelFunc
-	done   chan struct{} // closed when the fields below are set
-	opening
-	err error
+// An entry is what Next needs of an opening. It can wait in the queue without keeping a connection in memory.
+type entry struct {
+	id   uint64
+	life string
+	gap  Events
+}
+
+func (o opening) entry() entry { return entry{o.source.id, o.source.first.Life, o.gap} }
+
+// cutOff reports whether the subscription needs a new event stream, even if readLoop has not noticed it yet.
+func (s *Subscription) cutOff() bool {
+	return !s.readAll.Load() && (s.resuming.Load() || !s.source.Load().conn.serves())
 }
 
 // canResume reports whether the subscription goes on after its event stream has ended with err.
 func (s *Subscription) canResume(err error) bool {
-	return s.client.cfg.Reconnect != nil && (errors.Is(err, ErrConnectionLost) ||
+	return s.client.link != nil && !s.closed.Load() && (errors.Is(err, ErrConnectionLost) ||
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(*ResetError)))
 }
 
-// beginResuming reports that the event stream has ended, and starts to look for a new one.
-func (s *Subscription) beginResuming(cause error) {
-	s.client.losses.add(loss{text: "subscription disconnected", stream: s.scope, reason: cause.Error()}, 0)
-	s.client.cfg.Reconnect.notify(cause)
-	ctx, cancel := context.WithCancel(context.Background())
-	r := &resumption{cancel: cancel, done: make(chan struct{})}
-	s.resuming = r
-	from := s.position
-	go func() {
-		defer close(r.done)
-		defer cancel()
-		r.err = s.client.retry(ctx, nil, func() (err error) {
-			r.opening, err = s.open(ctx, from)
-			return err
-		})
-		if from == (Position{}) { // nothing says what has happened in between
-			r.gap.Restarted = true
-		}
-	}()
-}
+// resume replaces an event stream that has ended, and goes on after the last frame that readLoop has read.
+func (s *Subscription) resume(cause error) error {
+	s.resuming.Store(true)
+	defer s.resuming.Store(false)
+	link := s.client.link
+	link.doubt()
+	link.lost(cause)
+	s.pushSeam(seam{disconnected: cause})
 
-// awaitResuming waits for the new event stream, and attaches it.
-func (s *Subscription) awaitResuming(ctx context.Context) error {
-	r := s.resuming
-	select {
-	case <-r.done:
-	case <-s.closing:
-		return net.ErrClosed
-	case <-ctx.Done():
-		return ctx.Err()
+	from := Position{Life: s.source.Load().first.Life, Offset: s.account.next}
+	var o opening
+	err := link.retry(s.unclosed, nil, func(ctx context.Context) (err error) {
+		o, err = s.open(ctx, from)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("subscribe %s again: %w", s.scope, err)
 	}
-	s.resuming = nil
-	if r.err != nil {
-		s.err = fmt.Errorf("subscribe %s again: %w", s.scope, r.err)
-		return s.err
+	if from == (Position{}) { // nothing says what has happened in between
+		o.gap.Restarted = true
 	}
-	s.attach(r.opening)
-	if s.closed.Load() { // Close may have cancelled the old stream, and could not interrupt a read
+	s.readFrom(o)
+	if s.closed.Load() { // Close may have cancelled the old stream instead
+		o.source.cancel()
 		return net.ErrClosed
 	}
+	s.pushSeam(seam{entry: o.entry()})
 	return nil
-}
-
-// abandon ends the search, and the event stream that it may have found.
-func (r *resumption) abandon() {
-	r.cancel()
-	<-r.done
-	if r.source != nil {
-		r.source.cancel()
-	}
 }
 
 // reportGap returns the gap before the event stream, and moves the position past it.
@@ -165,6 +149,6 @@ func (s *Subscription) reportGap() Events {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.position = Position{Life: s.source.Load().first.Life, Offset: gap.BaseOffset}
+	s.position = Position{Life: s.life, Offset: gap.BaseOffset}
 	return gap
 }

@@ -136,7 +136,7 @@ func TestSubscriptionGoesOn(t *testing.T) {
 		"a busy new life": {func(s *site) { s.stop(); s.start(); s.publish(5) }, "end", "restarted missed:1 3 4 5 6"},
 	} {
 		for _, policy := range []Policy{PolicyDropNew, PolicyBlock} {
-			for how, reconnect := range map[string]*Reconnect{"by hand": nil, "by itself": {}} {
+			for how, reconnect := range map[string]*Reconnect{"by hand": nil, "by itself": {MinDelay: 20 * time.Second}} {
 				t.Run(fmt.Sprint(name, "/", policy, "/", how), func(t *testing.T) {
 					onSite(t, func(c *Config) { c.SubQueuePolicy, c.Reconnect = policy, reconnect }, func(t *testing.T, s *site) {
 						s.publish(2)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"felix/client"
@@ -25,7 +26,8 @@ const (
 // A batch is what the publisher knows of the messages of one publish.
 type batch struct {
 	fate                fate
-	firstLife, lastLife int // the lives that it can have reached
+	firstLife, lastLife int       // the lives that it can have reached
+	at, resolved        time.Time // when it was published, and when its Ack resolved
 }
 
 // publisher is an application that numbers its messages, and never sends one again.
@@ -53,7 +55,7 @@ func (p *publisher) burst(ctx context.Context, batches int) {
 			payloads[i] = make([]byte, pick(p.random, 8, 100, 1000))
 			binary.BigEndian.PutUint64(payloads[i], uint64(len(p.sent)+i))
 		}
-		b := &batch{firstLife: int(p.world.current.Load())}
+		b := &batch{at: time.Now(), firstLife: int(p.world.current.Load())}
 		for range payloads {
 			p.sent = append(p.sent, b)
 		}
@@ -68,7 +70,7 @@ func (p *publisher) burst(ctx context.Context, batches int) {
 		}
 		p.acks.Go(func() {
 			err := ack.Wait(context.Background())
-			b.lastLife = int(p.world.current.Load())
+			b.lastLife, b.resolved = int(p.world.current.Load()), time.Now()
 			switch {
 			case err == nil && mode != client.AckNone:
 				b.fate, b.firstLife = acked, b.lastLife
@@ -110,6 +112,7 @@ type subscriber struct {
 	client *client.Client
 	sub    *client.Subscription
 	seen   []sight
+	pause  atomic.Int64 // a time.Duration for which it stops reading once
 }
 
 func (s *subscriber) connect(ctx context.Context, from client.Position) (err error) {
@@ -146,7 +149,7 @@ func (s *subscriber) run(ctx context.Context) {
 		}
 		s.seen = append(s.seen, seen)
 
-		time.Sleep(time.Duration(len(seen.messages)) * s.pace)
+		time.Sleep(time.Duration(len(seen.messages))*s.pace + time.Duration(s.pause.Swap(0)))
 		nowAndThen := s.random.IntN(40) == 0
 		switch {
 		case err != nil && s.habit == reconnects:

@@ -1,5 +1,5 @@
-// Package model_test holds broker and client to one rule: every message is delivered, or the application is told that it was
-// not. It uses only their public API, in simulated time.
+// Package model_test holds broker and client to two rules: every message is delivered, or the application is told that it was
+// not; and a client that reconnects loses nothing without need. It uses only their public API, in simulated time.
 //
 // A seed chooses the settings, the applications and the mishaps. It does not fix the order in which goroutines run, so repeat
 // a seed that has failed with -count.
@@ -76,7 +76,13 @@ func newSubscriber(w *world, r *rand.Rand, h habit) *subscriber {
 
 // mishap does one thing to the broker or the network.
 func mishap(w *world, r *rand.Rand) {
-	switch pick(r, "partition", "kill", "stop", "hasty stop") {
+	switch pick(r, "partition", "freeze", "vanish", "kill", "stop", "hasty stop") {
+	case "freeze":
+		w.freeze(pick(r, idleTimeout/2, idleTimeout, 2*idleTimeout))
+		return
+	case "vanish":
+		w.vanish()
+		return
 	case "partition":
 		w.partition(pick(r, idleTimeout/10, 2*idleTimeout))
 		return

@@ -29,26 +29,14 @@ const (
 	idleTimeout = 5 * time.Second
 )
 
-// router is a simulated network that can be cut.
-type router struct {
-	simnet.PerfectRouter
-	cut atomic.Bool
-}
-
-func (r *router) SendPacket(p simnet.Packet) error {
-	if r.cut.Load() {
-		return nil
-	}
-	return r.PerfectRouter.SendPacket(p)
-}
-
 // A life is the time from one start of the broker to its end.
 type life struct {
 	name        string    // as in client.Position
-	partitioned bool      // the network was cut for a while
+	partitioned bool      // the network was cut, or the broker frozen, for a while
 	stopped     time.Time // when Shutdown was called; zero after a kill
-	drained     bool      // Shutdown has said that everything arrived
-	published   uint64    // the broker's own count
+	killed      time.Time
+	drained     bool   // Shutdown has said that everything arrived
+	published   uint64 // the broker's own count
 }
 
 // world is a network with a broker that comes and goes.
@@ -56,7 +44,7 @@ type world struct {
 	t                    *testing.T
 	router               router
 	net                  simnet.Simnet
-	ports                atomic.Int32
+	idleTimeout          time.Duration
 	serverTLS, clientTLS *tls.Config
 	config               broker.Config
 
@@ -68,7 +56,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T, config broker.Config) *world {
-	w := &world{t: t, config: config, served: make(chan error, 1)}
+	w := &world{t: t, config: config, idleTimeout: idleTimeout, served: make(chan error, 1)}
 	w.net.Router = &w.router
 	t.Cleanup(func() { w.net.Close() })
 	cert, key, err := endpoint.DevelopmentCertificate(time.Now())
@@ -94,7 +82,7 @@ func (w *world) must(err error) {
 
 // transport has small windows, so that few messages fill every queue.
 func (w *world) transport(addr func() *net.UDPAddr) endpoint.Config {
-	return endpoint.Config{StreamRecvWindow: 16 << 10, ConnRecvWindow: 256 << 10, IdleTimeout: idleTimeout,
+	return endpoint.Config{StreamRecvWindow: 16 << 10, ConnRecvWindow: 256 << 10, IdleTimeout: w.idleTimeout,
 		ListenPacket: func(string, string) (net.PacketConn, error) {
 			return w.net.NewEndpoint(addr(), simnet.NodeBiDiLinkSettings{Latency: latency}), nil
 		}}
@@ -109,11 +97,10 @@ func shortToken(context.Context) (string, error) {
 
 func (w *world) dial(ctx context.Context, c client.Config) (*client.Client, error) {
 	c.Addr, c.TLS, c.Tenant, c.TokenFunc = brokerAddr.String(), w.clientTLS, orders.Tenant, shortToken
-	c.PublishConnPool, c.PublishStreamsPerConn, c.EventConnPool = 1, 1, 1
+	c.PublishConnPool, c.PublishStreamsPerConn, c.EventConnPool = max(1, c.PublishConnPool), 1, max(1, c.EventConnPool)
 	c.Logger = slog.New(slog.DiscardHandler)
-	c.Transport = w.transport(func() *net.UDPAddr {
-		return &net.UDPAddr{IP: net.IPv4(192, 0, 2, 2), Port: int(w.ports.Add(1))}
-	})
+	owner := c.Transport.Role
+	c.Transport = w.transport(func() *net.UDPAddr { return w.router.newAddr(owner) })
 	return client.Dial(ctx, c)
 }
 
@@ -150,6 +137,7 @@ func (w *world) stop(timeout time.Duration) {
 
 // kill ends the broker so that no client hears of it.
 func (w *world) kill() {
+	w.life().killed = time.Now()
 	w.router.cut.Store(true)
 	w.must(w.broker.Close())
 	w.release()
@@ -168,4 +156,26 @@ func (w *world) partition(d time.Duration) {
 	w.router.cut.Store(true)
 	time.Sleep(d)
 	w.router.cut.Store(false)
+}
+
+// freeze is SIGSTOP and SIGCONT as the clients see them.
+func (w *world) freeze(d time.Duration) {
+	w.life().partitioned = true
+	w.router.freeze()
+	time.Sleep(d)
+	w.router.thaw()
+}
+
+// vanish lets a subscriber come, read for a moment, and go without a word.
+func (w *world) vanish() {
+	const owner = "vanishes"
+	ctx, cancel := context.WithTimeout(w.t.Context(), 100*latency)
+	defer cancel()
+	c, err := w.dial(ctx, client.Config{Transport: endpoint.Config{Role: owner}})
+	w.must(err)
+	_, err = c.Subscribe(ctx, orders, client.SubscribeOptions{})
+	w.must(err)
+	<-ctx.Done()
+	w.router.unplug(owner)
+	c.Close(ctx)
 }

@@ -171,7 +171,7 @@ var sourceRules = []struct {
 }{
 	{
 		packages: []string{"broker", "client", "internal/felix/fifo",
-			"broker/internal/chain", "broker/internal/shares", "broker/internal/cache", "broker/internal/frames"},
+			"broker/internal/chain", "broker/internal/shares", "broker/internal/cache", "broker/internal/frames", "broker/internal/turns"},
 		imports: []string{"flag", "log", "os/exec", "os/signal", "path/filepath", "embed", "testing"},
 		uses: []string{"os.*", "fmt.Print", "fmt.Printf", "fmt.Println",
 			"slog.SetDefault", "slog.Debug", "slog.Info", "slog.Warn", "slog.Error", "slog.Log"},
@@ -179,7 +179,7 @@ var sourceRules = []struct {
 	},
 	{
 		packages: []string{"broker", "internal/felix/fifo",
-			"broker/internal/chain", "broker/internal/shares", "broker/internal/cache", "broker/internal/frames"},
+			"broker/internal/chain", "broker/internal/shares", "broker/internal/cache", "broker/internal/frames", "broker/internal/turns"},
 		uses: []string{"slog.Default"},
 		why:  "only the client falls back on the program's logger, so that no loss is silent by default",
 	},

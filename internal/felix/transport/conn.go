@@ -162,7 +162,7 @@ func (c *Conn) sampleUntilDone() {
 				c.closeForNoProgress()
 				return
 			}
-			progressTimer.Reset(progress.interval())
+			progressTimer.Reset(progress.untilNextSample(time.Now()))
 		case <-monitorTick:
 			// The monitor lengthens the sampling interval as the connection ages.
 			if next := c.cfg.Monitor.add(c); next != interval {

@@ -75,6 +75,16 @@ func (w *watchdog) interval() time.Duration {
 	return interval
 }
 
+// untilNextSample shortens the interval of a quiet connection a little, so that many of them share one wake-up of the process.
+func (w *watchdog) untilNextSample(now time.Time) time.Duration {
+	const wakeupsPerInterval = 16
+	interval := w.interval()
+	if !w.quiet() {
+		return interval
+	}
+	return now.Add(interval).Truncate(interval / wakeupsPerInterval).Sub(now)
+}
+
 // quiet reports whether the connection has lost nothing and sent next to no full packets for at least the timeout.
 func (w *watchdog) quiet() bool {
 	if len(w.samples) < windowSamples {

@@ -268,6 +268,8 @@ const (
 	fieldTTLMs
 	fieldNotices
 	fieldLife
+	fieldSeries
+	fieldGeneration
 	fieldBatches
 	fieldMessages
 	fieldDroppedIngress
@@ -305,6 +307,8 @@ var fieldNames = [fieldCount]string{
 	fieldTTLMs:          "ttl_ms",
 	fieldNotices:        "notices",
 	fieldLife:           "life",
+	fieldSeries:         "series",
+	fieldGeneration:     "generation",
 	fieldBatches:        "batches",
 	fieldMessages:       "messages",
 	fieldDroppedIngress: "dropped_ingress",

@@ -19,6 +19,8 @@ type Auth struct {
 	ClientFlags *Flags
 	// Notices asks for the extension that PublishReceipt describes.
 	Notices bool
+	// Series makes the broker execute no request of an earlier stream after one of this stream.
+	Series Series
 }
 
 // Type returns "auth".
@@ -30,11 +32,13 @@ func (m Auth) appendFields(dst []byte) []byte {
 	if m.ClientFlags != nil {
 		dst = appendUintField(dst, fieldClientFlags, uint64(*m.ClientFlags))
 	}
+	dst = m.Series.appendFields(dst)
 	return appendOptBoolField(dst, fieldNotices, m.Notices)
 }
 
 func parseAuth(d *decoder) Auth {
 	m := Auth{TenantID: d.text(fieldTenantID), Token: d.text(fieldToken), Notices: d.optBool(fieldNotices)}
+	m.Series = parseSeries(d)
 	if d.has(fieldClientFlags) {
 		flags := d.flags(fieldClientFlags)
 		m.ClientFlags = &flags

@@ -31,6 +31,8 @@ type Subscribe struct {
 	Notices bool
 	// Life is the Subscribed.Life that Start.Offset is from, or "" if that is unknown.
 	Life string
+	// Series keeps a subscription that the client has lost from blocking the stream.
+	Series Series
 }
 
 // Type returns "subscribe".
@@ -40,6 +42,7 @@ func (m Subscribe) appendFields(dst []byte) []byte {
 	dst = appendScopeFields(dst, m.Scope, fieldStream)
 	dst = appendOptUintField(dst, fieldSubscriptionID, m.SubscriptionID)
 	dst = appendStartField(dst, m.Start)
+	dst = m.Series.appendFields(dst)
 	dst = appendOptBoolField(dst, fieldNotices, m.Notices)
 	return appendOptTextField(dst, fieldLife, m.Life)
 }
@@ -49,6 +52,7 @@ func parseSubscribe(d *decoder) Subscribe {
 		Scope:          d.scope(fieldStream),
 		SubscriptionID: d.optUint64(fieldSubscriptionID),
 		Start:          parseStart(d),
+		Series:         parseSeries(d),
 		Notices:        d.optBool(fieldNotices),
 		Life:           d.optText(fieldLife),
 	}

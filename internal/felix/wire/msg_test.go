@@ -24,6 +24,8 @@ func TestMessageText(t *testing.T) {
 	}{
 		{wire.Auth{TenantID: "t1", Token: "x"}, `{"type":"auth","tenant_id":"t1","token":"x"}`},
 		{wire.Auth{TenantID: "t1", Token: "x", ClientFlags: ptr(wire.KnownFlags)}, `{"type":"auth","tenant_id":"t1","token":"x","client_flags":63}`},
+		{wire.Auth{TenantID: "t1", Token: "x", Series: wire.Series{Name: "w", Generation: 2}},
+			`{"type":"auth","tenant_id":"t1","token":"x","series":"w","generation":2}`},
 		{wire.AuthOK{ServerFlags: wire.KnownFlags}, `{"type":"auth_ok","server_flags":63}`},
 		{wire.Publish{Scope: demo, Payload: []byte("hello"), RequestID: ptr(uint64(7)), Ack: ptr(wire.AckPerMessage)},
 			`{"type":"publish",` + scope + `,"payload":"aGVsbG8=","request_id":7,"ack":"per_message"}`},

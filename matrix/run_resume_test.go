@@ -478,3 +478,24 @@ func TestFullDiskIsSaidOnce(t *testing.T) {
 		t.Errorf("exit code %d, want %d and the disk said to be full once:\n%s", code, cmd.ExitFailed, stderr)
 	}
 }
+
+// A plain --resume forgot the limits, and so turned exit code 3 into 0.
+func TestResumeKeepsTheLimits(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	for _, tt := range []struct {
+		args  []string
+		code  int
+		limit string
+	}{
+		{[]string{"--grid", b.grid(1, 64), "--bin", executable(t), "--limit", "p50 < 1h", "--limit", "p50 < 1us"}, 3, "p50 < 1us"},
+		{[]string{"--resume", "--trials", "2"}, 3, "p50 < 1us"},
+		{[]string{"--resume", "--limit", "p50 < 1s"}, 0, "p50 < 1s"},
+		{[]string{"--resume"}, 0, "p50 < 1s"},
+	} {
+		code, stdout, stderr := b.run(append(tt.args, "--session", filepath.Join(b.dir, "s"))...)
+		if code != tt.code || !strings.Contains(stdout, tt.limit) {
+			t.Fatalf("%q: exit code %d, want %d and %q:\n%s%s", tt.args, code, tt.code, tt.limit, stdout, stderr)
+		}
+	}
+}

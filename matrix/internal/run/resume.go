@@ -3,10 +3,12 @@ package run
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/judge/absolute"
 	"felix/internal/plan/grid"
 	"felix/internal/record/store"
 	"felix/internal/session/lookup"
@@ -48,6 +50,9 @@ func prepareResumed(c *cmd.Console, o *runOptions, requested *grid.Grid) (*runne
 		return nil, err
 	}
 	if err := applyResumeFlags(s, o); err != nil {
+		return nil, err
+	}
+	if err := restoreLimits(s, o); err != nil {
 		return nil, err
 	}
 	r := newRunner(c, o, s, g)
@@ -176,6 +181,24 @@ func applyResumeFlags(s *store.Session, o *runOptions) error {
 		s.Launch = strings.Fields(o.launch)
 	} else if launch := strings.Join(s.Launch, " "); secret.IsMasked(launch) && !o.DryRun {
 		return cmd.SecretsMissing(s.Dir, []string{"--launch", launch})
+	}
+	return nil
+}
+
+// restoreLimits gives o the limits of the session, unless --limit replaces them.
+func restoreLimits(s *store.Session, o *runOptions) error {
+	if len(o.limits) > 0 {
+		same := func(stored string, l absolute.Limit) bool { return stored == l.Text }
+		if len(s.Limits) > 0 && !slices.EqualFunc(s.Limits, o.limits, same) {
+			s.Notes = append(s.Notes, fmt.Sprintf("resumed at %s with the limits %s instead of %s",
+				time.Now().UTC().Format(time.RFC3339), &o.limits, strings.Join(s.Limits, ", ")))
+		}
+		return nil
+	}
+	for _, text := range s.Limits {
+		if err := o.limits.Set(text); err != nil {
+			return cli.Usagef("replace the session's limits with --limit", "session %s: limit %q: %w", s.Dir, text, err)
+		}
 	}
 	return nil
 }

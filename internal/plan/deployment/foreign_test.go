@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/cli"
 )
 
@@ -90,6 +92,9 @@ func TestForeignFiles(t *testing.T) {
 		{"acks=1\n=s3cret", "", "FILE: a line lacks its key"},
 		{"acks=1 sasl.password=s3cret", "", "FILE: acks: the bench can honour only all, -1, 0 or 1"},
 		{"linger.ms=5 # soon", "", "FILE: linger.ms: the bench can honour only a whole number"},
+		{"request.required.acks=2", "", "FILE: request.required.acks: the bench can honour only all, -1, 0 or 1"},
+		{"queue.buffering.max.kbytes=9007199254740993", "", "FILE: queue.buffering.max.kbytes: the bench can honour only a whole number"},
+		{"partitioner=fnv1a", "", "FILE: partitioner: the bench can honour only murmur2_random"},
 		{"group.protocol=consumer", "", "FILE: group.protocol: the bench can honour only classic"},
 		{"partitioner.class=com.example.Mine", "", "FILE: partitioner.class: the bench cannot run this class"},
 		{"bootstrap.servers=u:s3cret@h:1", "", "FILE: bootstrap.servers: want HOST:PORT"},
@@ -142,6 +147,39 @@ func TestPasswordsOfJAAS(t *testing.T) {
 		}
 		if c, err := target.Credentials(nil); err != nil || c.Token != "u:"+password {
 			t.Fatalf("%q: token %q, %v; want the password %q", file, c.Token, err, password)
+		}
+	}
+}
+
+// They were refused, message.timeout.ms with "did you mean session.timeout.ms?".
+func TestNamesOfLibrdkafka(t *testing.T) {
+	const strategy = "partition.assignment.strategy="
+	for _, tt := range []struct{ librdkafka, java string }{
+		{"request.required.acks=1", "acks=1"},
+		{"message.timeout.ms=9000", "delivery.timeout.ms=9000"},
+		{"message.timeout.ms=0", "delivery.timeout.ms=2147483647"},
+		{"queue.buffering.max.ms=20", "linger.ms=20"},
+		{"queue.buffering.max.ms=0.5", "linger.ms=0.5"},
+		{"queue.buffering.max.kbytes=2048", "buffer.memory=2097152"},
+		{"message.max.bytes=99999", "max.request.size=99999"},
+		{"message.send.max.retries=3", "retries=3"},
+		{"max.in.flight=2", "max.in.flight.requests.per.connection=2"},
+		{"compression.level=6\ncompression.codec=zstd", "compression.type=zstd\ncompression.zstd.level=6"},
+		{"compression.level=-1\ncompression.codec=zstd", "compression.type=zstd"},
+		{"compression.level=0\ncompression.codec=lz4", "compression.type=lz4"},
+		{"compression.level=0\ncompression.codec=snappy", "compression.type=snappy"},
+		{"fetch.wait.max.ms=100", "fetch.max.wait.ms=100"},
+		{"fetch.message.max.bytes=4096", "max.partition.fetch.bytes=4096"},
+		{"topic.metadata.refresh.interval.ms=9000", "metadata.max.age.ms=9000"},
+		{"topic.metadata.refresh.interval.ms=-1", "metadata.max.age.ms=2147483647"},
+		{strategy + "range,roundrobin", strategy + "RangeAssignor"},
+		{strategy + "roundrobin", strategy + "RoundRobinAssignor"},
+		{strategy + "cooperative-sticky", strategy + "CooperativeStickyAssignor"},
+		{"partitioner=murmur2_random\nsocket.send.buffer.bytes=0", "client.id=x"},
+	} {
+		want := described(t, tt.java, "")
+		if diff := cmp.Diff(want, described(t, tt.librdkafka, "")); diff != "" || !strings.HasPrefix(want, "--system kafka") {
+			t.Errorf("%q, want %s:\n%s", tt.librdkafka, want, diff)
 		}
 	}
 }

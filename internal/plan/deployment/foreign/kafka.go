@@ -38,8 +38,8 @@ func (f *File) readKafka(kind string, sections ...section) {
 			if key == "sasl.password" && value != "" || key == "sasl.jaas.config" && jaasModule.MatchString(value) {
 				f.hasPassword = true
 			}
-			if key == "compression.type" && s.name != "consumerConfig" && s.name != "topicConfig" {
-				f.values[key] = value
+			if namesCodec(key) && s.name != "consumerConfig" && s.name != "topicConfig" {
+				f.values["compression.type"] = value
 			}
 		}
 	}

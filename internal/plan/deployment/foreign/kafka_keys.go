@@ -10,6 +10,7 @@ import (
 )
 
 // This file says what each key of Kafka's producer, consumer and admin client means for a run. The first rule that matches counts.
+// Where librdkafka has a name of its own for a key, that follows Java's.
 
 var (
 	unused       = means("unused")
@@ -44,8 +45,9 @@ var commonRules = []rule{
 		cannot("the bench cannot run a class of Java")},
 	{"send.buffer.bytes", oneOf(kernelsSize, "-1", "131072")},
 	{"receive.buffer.bytes", oneOf(kernelsSize, "-1", "32768", "65536")},
-	{"metadata.max.age.ms", except("300000", asAlways, number)},
-	{"connections.max.idle.ms", except("-1", fixed("connections.max.idle.ms", strconv.Itoa(math.MaxInt32)), number)},
+	{"socket.send.buffer.bytes socket.receive.buffer.bytes", oneOf(kernelsSize, "0")},
+	synonyms("metadata.max.age.ms", "topic.metadata.refresh.interval.ms", except("300000", asAlways, except("-1", forever, number))),
+	{"connections.max.idle.ms", except("-1", forever, number)},
 	{"request.timeout.ms", number},
 	{"client.rack", word(setting(""))},
 	{"retry.backoff.* reconnect.backoff.* socket.connection.setup.* default.api.timeout.ms max.block.ms", afterFailure},
@@ -60,16 +62,22 @@ var commonRules = []rule{
 const keyOfNameCheck = "ssl.endpoint.identification.algorithm"
 
 var producerRules = []rule{
-	{"acks", oneOf(setting(""), "all", "-1", "0", "1")},
+	synonyms("acks", "request.required.acks", oneOf(setting(""), "all", "-1", "0", "1")),
 	{"enable.idempotence", oneOf(setting(""), "true", "false")},
-	{"compression.type", oneOf(setting(""), "none", "gzip", "snappy", "lz4", "zstd")},
+	synonyms("compression.type", "compression.codec", oneOf(setting(""), "none", "gzip", "snappy", "lz4", "zstd")),
 	{"compression.gzip.level", compressionLevel("gzip", "-1")},
 	{"compression.lz4.level", compressionLevel("lz4", "9")},
 	{"compression.zstd.level", compressionLevel("zstd", "3")},
-	{"linger.ms batch.size buffer.memory max.request.size delivery.timeout.ms", number},
-	{"max.in.flight.requests.per.connection", atLeast(1, setting(""))},
-	{"retries", except(strconv.Itoa(math.MaxInt32), asAlways, number)},
+	{"compression.level", levelOfAnyCodec},
+	{"batch.size buffer.memory", number},
+	{"queue.buffering.max.kbytes", kibibytes("buffer.memory")},
+	synonyms("linger.ms", "queue.buffering.max.ms", fractional),
+	synonyms("max.request.size", "message.max.bytes", number),
+	synonyms("delivery.timeout.ms", "message.timeout.ms", except("0", forever, number)),
+	synonyms("max.in.flight.requests.per.connection", "max.in.flight", atLeast(1, setting(""))),
+	synonyms("retries", "message.send.max.retries", except(strconv.Itoa(math.MaxInt32), asAlways, number)),
 	{"partitioner.class", class("partitioner", "DefaultPartitioner", map[string]string{"RoundRobinPartitioner": "round_robin"})},
+	{"partitioner", oneOf(asAlways, "murmur2_random")},
 	{"partitioner.adaptive.partitioning.enable partitioner.availability.timeout.ms", atRandom},
 	{"partitioner.ignore.keys partitioner.rack.aware transaction.two.phase.commit.enable", oneOf(asAlways, "false")},
 	{"transactional.id", cannot("the bench has no transactions")},
@@ -78,15 +86,17 @@ var producerRules = []rule{
 }
 
 var consumerRules = []rule{
-	{"max.partition.fetch.bytes fetch.max.bytes max.poll.interval.ms heartbeat.interval.ms", number},
+	synonyms("max.partition.fetch.bytes", "fetch.message.max.bytes", number),
+	{"fetch.max.bytes max.poll.interval.ms heartbeat.interval.ms", number},
 	{"fetch.min.bytes", except("1", asAlways, number)},
-	{"fetch.max.wait.ms", except("500", asAlways, number)},
+	synonyms("fetch.max.wait.ms", "fetch.wait.max.ms", except("500", asAlways, number)),
 	{"session.timeout.ms", except("45000", asAlways, number)},
 	{"auto.commit.interval.ms", except("5000", asAlways, number)},
 	{"isolation.level", oneOf(except("read_uncommitted", asAlways, setting("")), "read_uncommitted", "read_committed")},
 	{"check.crcs", oneOf(except("true", asAlways, setting("")), "true", "false")},
-	{"partition.assignment.strategy", class("assignor", "RangeAssignor", map[string]string{
+	{"partition.assignment.strategy", class("assignor", "RangeAssignor range", map[string]string{
 		"RoundRobinAssignor": "round_robin", "StickyAssignor": "sticky", "CooperativeStickyAssignor": "cooperative_sticky",
+		"roundrobin": "round_robin", "cooperative-sticky": "cooperative_sticky",
 	})},
 	{"group.protocol", oneOf(asAlways, "classic")},
 	{"enable.auto.commit", means("unused: members of a group always commit, and others never")},
@@ -127,9 +137,9 @@ func kerberos(f *File, _, _ string) (string, error) {
 	return "unused: Java's default; the strongest of SCRAM and PLAIN is taken", nil
 }
 
-// fixed gives a setting this value, whatever that of the key is.
-func fixed(name, value string) action {
-	return func(f *File, key, _ string) (string, error) { return setting(name)(f, key, value) }
+// forever gives a key the longest time that Java's clients take.
+func forever(f *File, key, _ string) (string, error) {
+	return number(f, key, strconv.Itoa(math.MaxInt32))
 }
 
 // word lets use have values without spaces only, which the key of a case can hold.
@@ -142,13 +152,13 @@ func word(use action) action {
 	}
 }
 
-// class translates the first of a list of Java's classes to a value of the named setting. usual is the class that needs none.
+// class translates the first of a list of Java's classes to a value of the named setting. usual has the names of the one that needs none.
 func class(name, usual string, values map[string]string) action {
 	return func(f *File, key, list string) (string, error) {
 		first, _, _ := strings.Cut(list, ",")
 		first = strings.Trim(first[strings.LastIndex(first, ".")+1:], " ]")
 		switch value, known := values[first]; {
-		case first == usual:
+		case slices.Contains(strings.Fields(usual), first):
 			return asAlways(f, key, list)
 		case known:
 			return setting(name)(f, key, value)

@@ -47,7 +47,7 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 			return exit.FailWith(s.stderr, exit.Invalid, err)
 		}
 	}
-	printCapacity(s.options.TextOutput(stdout, s.stderr), s.options.Workload.System, result, s.session.Done)
+	printCapacity(s.options.TextOutput(stdout, s.stderr), s.options.Workload, result, s.session.Done)
 	if found.OutOfRoom {
 		s.say("the search has ended early, because the server has too little room for its trials")
 	} else if !result.Exact {
@@ -114,7 +114,7 @@ func saveCapacity(c *store.Capacity) error {
 }
 
 // printCapacity prints the result in human-readable form.
-func printCapacity(w io.Writer, system workload.System, c *store.Capacity, done []session.Done) {
+func printCapacity(w io.Writer, asked workload.Case, c *store.Capacity, done []session.Done) {
 	p := display.NewPage(w)
 	tone := display.Good
 	if c.Faults != "" {
@@ -154,8 +154,9 @@ func printCapacity(w io.Writer, system workload.System, c *store.Capacity, done 
 		p.Toned(display.Doubtful, "noise", "%d of %d trials exceeded the limit on a busy machine, and count less",
 			c.Disturbed, c.Trials)
 	}
-	summary.PrintPromise(p, system, c.SystemPromise.String())
-	p.Line("case", "%s", c.Case)
+	summary.PrintPromise(p, asked.System, c.SystemPromise.String())
+	asked.Rate = 0 // each trial has its own
+	p.Line("case", "%s", summary.CaseAsItWas(asked, trials...))
 	fmt.Fprint(w, p.String())
 }
 

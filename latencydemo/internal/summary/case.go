@@ -1,22 +1,40 @@
 package summary
 
 import (
+	"maps"
 	"slices"
 
 	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
 
-// caseAsItWas returns the key of the case without what the run has asked for and not got. The stored key stays as it is, since it
-// pairs the trial with others.
-func caseAsItWas(r *runrecord.Record) string {
-	c := r.Case.Case
-	if !leftUnbound(r) {
-		return r.Case.Key
+// CaseAsItWas returns the key of c, corrected where one of its trials has not got what it asked for. The stored key stays as it is,
+// since it pairs a trial with others.
+func CaseAsItWas(c workload.Case, trials ...*runrecord.Record) string {
+	const tlsSetting = "tls"
+	for _, r := range trials {
+		if leftUnbound(r) {
+			c.CPUs = c.CPUs.Without(workload.RoleBroker)
+		}
+		if r.Has(finding.CodeMayHalt) {
+			c.Awake = workload.AwakeOff
+		}
+		if c.SystemSet[tlsSetting] == "off" && optional.OrZero(r.Promise).TLS {
+			c.SystemSet = maps.Clone(c.SystemSet)
+			c.SystemSet[tlsSetting] = "on"
+		}
 	}
-	c.CPUs = c.CPUs.Without(workload.RoleBroker)
 	return c.Key()
+}
+
+// caseAsItWas is CaseAsItWas for a single run.
+func caseAsItWas(r *runrecord.Record) string {
+	if key := CaseAsItWas(r.Case.Case, r); key != r.Case.Case.Key() {
+		return key
+	}
+	return r.Case.Key
 }
 
 // leftUnbound reports whether --cpus names processors for a server in containers that was not seen on them.

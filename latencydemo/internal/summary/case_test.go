@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 )
 
@@ -32,6 +33,33 @@ func TestCaseTellsWhetherAContainerWasBound(t *testing.T) {
 		}
 		if diff := cmp.Diff(want.Key(), caseAsItWas(&r)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+// The line said awake=on although the CPUs could halt, and tls=off after the clients had upgraded.
+func TestCaseTellsOfAwakeAndTLSAsTheyWere(t *testing.T) {
+	with := func(awake workload.Awake, tls string) workload.Case {
+		return workload.Case{Awake: awake, SystemSet: map[string]string{"tls": tls}}
+	}
+	mayHalt := finding.CodeMayHalt.Warning("idle processors may halt")
+	for name, tt := range map[string]struct {
+		found   []finding.Finding
+		promise *runrecord.Promise
+		want    workload.Case
+	}{
+		"as asked": {nil, &runrecord.Promise{}, with(workload.AwakeOn, "off")},
+		"no loops": {[]finding.Finding{mayHalt}, nil, with(workload.AwakeOff, "off")},
+		"upgraded": {nil, &runrecord.Promise{TLS: true}, with(workload.AwakeOn, "on")},
+	} {
+		asked := with(workload.AwakeOn, "off")
+		r := runrecord.Record{Case: runrecord.Case{Key: asked.Key(), Case: asked}, Promise: tt.promise}
+		r.SetFindings(tt.found)
+		if diff := cmp.Diff(tt.want.Key(), caseAsItWas(&r)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+		if diff := cmp.Diff(r.Case.Key, r.Case.Case.Key()); diff != "" {
+			t.Errorf("%s: the record has changed:\n%s", name, diff)
 		}
 	}
 }

@@ -165,7 +165,7 @@ func PrintProblems(w io.Writer, r *runrecord.Record) {
 
 // probeHead adds the opening lines of the verbose summary, which identify and describe the probe.
 func (s *summary) probeHead() {
-	s.Line("probe", "%s", s.run.Case.Key)
+	s.Line("probe", "%s", caseAsItWas(s.run))
 	s.Line("", "%s", ProbeText(&s.run.Case.Case))
 	s.Line("lossless", "a probe drops nothing   topology %s   seed %d", s.run.Case.Topology, s.run.Case.Seed)
 }

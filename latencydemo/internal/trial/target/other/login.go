@@ -99,7 +99,7 @@ func (o *otherSystem) useOrUpgrade(ctx context.Context, runner sut.Runner) (role
 }
 
 func (o *otherSystem) upgradeWarning() string {
-	return "the server demands TLS, so the clients use it; with " + o.trial.Case.AddressForm(true) + " the case says so too"
+	return "the server demands TLS, so the clients use it; with " + o.trial.Case.AddressForm(true) + " the stored key says so too"
 }
 
 // watch makes every handshake with conf, or with a clone of it, report to l.

@@ -43,7 +43,7 @@ func (j *Judgement) JudgeSize(r *runrecord.Record, sizing runsize.Sizing, offere
 		f := finding.CodeUndersized.Reason("%s", reason)
 		if sizing.Given {
 			total := j.WithAllStreams(sizing).SufficientTotal(reached, optional.OrZero(r.Rates.AbsorptionBytes))
-			f.Hint += fmt.Sprintf("; --total %d alone will do", total)
+			f.Hint += fmt.Sprintf("; --total %d alone will do", total) + j.loadsForFewMessages()
 		}
 		j.Add(f)
 	case grade == runsize.GradeUndersized:
@@ -52,4 +52,16 @@ func (j *Judgement) JudgeSize(r *runrecord.Record, sizing runsize.Sizing, offere
 		j.Warn(finding.CodeCapped, "capped: the run ended after %d deliveries (--max-deliveries), before %s were published",
 			j.Sizes.MaxDeliveries, workload.MB(sizing.NeedBytes()))
 	}
+}
+
+// loadsForFewMessages continues the hint of an undersized run, for a user who has meant the small total.
+func (j *Judgement) loadsForFewMessages() string {
+	if j.Sizes.Total == 0 {
+		return ""
+	}
+	hint := "; for the latency of so few messages, give a --rate"
+	if j.Case.Acks == workload.AcksNone && !j.Case.Alone() {
+		hint += fmt.Sprintf("; to send them at once, replace --total with --burst %d", j.Sizes.Total)
+	}
+	return hint
 }

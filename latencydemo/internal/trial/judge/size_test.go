@@ -1,9 +1,12 @@
 package judge
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
@@ -42,5 +45,21 @@ func TestUndersizedRunDoesNotBlameTheServer(t *testing.T) {
 	}
 	if r.SetFindings(tr.Findings); r.HasFault() || !r.Has(finding.CodeUndersized) {
 		t.Errorf("reasons %q, want only that the run is undersized", r.Reasons)
+	}
+}
+
+// A user who wanted 1000 messages was told only to send a million.
+func TestUndersizedRunNamesTheLoadsForFewMessages(t *testing.T) {
+	loads := regexp.MustCompile(`--rate|--burst \d+`)
+	for acks, want := range map[workload.Acks][]string{
+		workload.AcksNone:     {"--rate", "--burst 1000"},
+		workload.AcksPerBatch: {"--rate"}, // a burst has no acks
+	} {
+		j := &Judgement{Plan: resolved(t, workload.Case{Batch: 64, Payload: 1024, Acks: acks})}
+		j.Sizes.Total = 1000
+		j.JudgeSize(&runrecord.Record{Rates: runrecord.Rates{RunBytes: 1e6, WindowNs: 1e7}}, j.Sizing(nil), 1000)
+		if diff := cmp.Diff(want, loads.FindAllString(j.Findings.First(finding.CodeUndersized).Hint, -1)); diff != "" {
+			t.Errorf("acks %s (-want +got):\n%s", acks, diff)
+		}
 	}
 }

@@ -16,9 +16,16 @@ type Overrun struct {
 	Phase   string        `json:"phase"`
 	Awaited string        `json:"awaited"`
 	Left    time.Duration `json:"left_ns"` // until the trial gives up
+
+	// Done is the share of the phase that is over, and Likely the time for the rest at the same pace. Both are 0 if unknown.
+	Done   float64       `json:"done,omitempty"`
+	Likely time.Duration `json:"likely_ns,omitempty"`
 }
 
 func (o Overrun) String() string {
+	if o.Likely > 0 {
+		return fmt.Sprintf("%s: %d %% done, about %s more for %s", o.Phase, int(100*o.Done), phrase.About(o.Likely), o.Awaited)
+	}
 	return fmt.Sprintf("%s: waiting up to %s for %s", o.Phase, phrase.About(o.Left), o.Awaited)
 }
 

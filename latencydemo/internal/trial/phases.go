@@ -168,16 +168,18 @@ func (t *trial) measurePhase(ctx context.Context) {
 	meter := newSizeMeter(t.Plan, t.sizingAhead().WindowBytes)
 	hooks := startHooks(t)
 	defer hooks.stop()
+	clock := t.newClock(plan.PhaseMeasure, t.Times().Measure)
 
 	poll := func() (end bool) {
 		pub, subs := t.pubs.Progress(), t.arrivals()
 		t.LastSubs = subs
 		now := &polled{pub: pub, subs: subs, reached: meter.update(pub, subs, t.proc.Clock.Now()), finished: meter.finished(subs)}
+		clock.done = hooks.share(t.MeasureLimits(), now)
 		t.report(plan.Progress{
 			Phase:     plan.PhaseMeasure,
 			Published: pub.Published,
 			Measured:  now.reached.Elapsed,
-			Share:     hooks.share(t.MeasureLimits(), now),
+			Share:     clock.done,
 		})
 		if t.invalidateIfSubscriberEnded(subs) {
 			t.Aborted = true
@@ -190,7 +192,7 @@ func (t *trial) measurePhase(ctx context.Context) {
 		}
 		return hooks.follow(now)
 	}
-	t.measuredPublished = t.publishPhase(ctx, t.newClock(plan.PhaseMeasure, t.Times().Measure), t.pubs.Measure, poll)
+	t.measuredPublished = t.publishPhase(ctx, clock, t.pubs.Measure, poll)
 
 	if t.ClientsInRunner() { // progress reports from child processes are too infrequent to compute a backlog
 		meter.update(t.pubs.Progress(), t.arrivals(), t.proc.Clock.Now())

@@ -86,6 +86,7 @@ func (w *arrivalWait) run(ctx context.Context) (overdue int64) {
 			return 0
 		}
 		perSec := float64(arrived-atStart) / max(time.Since(began), role.PollEvery).Seconds()
+		w.clock.done = fraction(arrived-atStart, arrived-atStart+missing)
 		tooSlow := w.clock.expired(func() string { return fmt.Sprintf("%d deliveries, of which %.1f arrive a second", missing, perSec) })
 		switch now, stillArriving := time.Now(), arrived != atLastPoll; {
 		case tooSlow:

@@ -19,6 +19,9 @@ type phaseClock struct {
 	used     time.Duration
 	lastPoll time.Time
 	told     bool
+
+	usedBefore time.Duration // by earlier parts
+	done       float64       // the share of this part that is over, which a poll sets if it can tell
 }
 
 func (t *trial) newClock(phase string, allowed plan.PhaseTime) *phaseClock {
@@ -26,7 +29,7 @@ func (t *trial) newClock(phase string, allowed plan.PhaseTime) *phaseClock {
 }
 
 // resume begins a part of the phase.
-func (c *phaseClock) resume() { c.lastPoll = time.Now() }
+func (c *phaseClock) resume() { c.lastPoll, c.usedBefore, c.done = time.Now(), c.used, 0 }
 
 // expired takes a poll, and reports whether the limit is reached. awaited names what the phase waits for.
 //
@@ -36,12 +39,24 @@ func (c *phaseClock) expired(awaited func() string) bool {
 		longestPoll := t.Sizes.IdleTimeout + role.DropsRenewal // it may have asked the server
 		c.used += min(time.Since(c.lastPoll), longestPoll)
 	}
-	c.resume()
+	c.lastPoll = time.Now()
 	if !c.told && c.used >= c.Usual+overrunAfter {
 		c.told = true
-		c.trial.tellOverrun(c.phase, awaited(), c.Limit-c.used)
+		c.trial.tellOverrun(c.overrun(awaited()))
 	}
 	return c.used >= c.Limit
+}
+
+// overrun has a forecast if the part will end within the limit at its pace so far.
+func (c *phaseClock) overrun(awaited string) failures.Overrun {
+	o := failures.Overrun{Phase: c.phase, Awaited: awaited, Left: max(0, c.Limit-c.used)}
+	if c.done <= 0 || c.done >= 1 {
+		return o
+	}
+	if rest := float64(c.used-c.usedBefore) * (1 - c.done) / c.done; rest < float64(o.Left) {
+		o.Done, o.Likely = c.done, time.Duration(rest)
+	}
+	return o
 }
 
 // watchOverrun is for a phase that does not poll, and has timeouts of its own. Call the result at its end.
@@ -49,7 +64,7 @@ func (t *trial) watchOverrun(phase string, allowed plan.PhaseTime, awaited strin
 	late, told := allowed.Usual+overrunAfter, make(chan struct{})
 	timer := time.AfterFunc(late, func() {
 		defer close(told)
-		t.tellOverrun(phase, awaited, allowed.Limit-late)
+		t.tellOverrun(failures.Overrun{Phase: phase, Awaited: awaited, Left: max(0, allowed.Limit-late)})
 	})
 	return func() {
 		if !timer.Stop() {
@@ -58,8 +73,8 @@ func (t *trial) watchOverrun(phase string, allowed plan.PhaseTime, awaited strin
 	}
 }
 
-func (t *trial) tellOverrun(phase, awaited string, left time.Duration) {
+func (t *trial) tellOverrun(o failures.Overrun) {
 	if t.Overrun != nil {
-		t.Overrun(failures.Overrun{Phase: phase, Awaited: awaited, Left: max(0, left)})
+		t.Overrun(o)
 	}
 }

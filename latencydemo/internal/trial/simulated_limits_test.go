@@ -1,6 +1,7 @@
 package trial_test
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -119,6 +120,33 @@ func TestSubscribersFallBehind(t *testing.T) {
 			}
 			if took := time.Duration(r.DurationNs); took > 15*time.Second || !strings.Contains(r.Reasons[0], "they read 2.0 messages/s") {
 				t.Errorf("after %v: %q", took, r.Reasons)
+			}
+		})
+	}
+}
+
+// A sound run of 22 s said "waiting up to 2h56m".
+func TestOverrunTellsTheLikelyRest(t *testing.T) {
+	const pace = 50 * time.Millisecond
+	forecast := regexp.MustCompile(`: \d+ % done, about (\S+) more for `)
+	for name, tt := range map[string]struct{ acks, delivers time.Duration }{
+		"slow acks":       {acks: pace},
+		"slow deliveries": {delivers: pace},
+	} {
+		onLogServer(t, name, func(t *testing.T) {
+			var server logServer
+			server.acksEvery[stamped.PhaseMeasure], server.deliversEvery[stamped.PhaseMeasure] = tt.acks, tt.delivers
+			var said string
+			var saidAt time.Time
+			s := server.host(t, small(workload.Case{}))
+			s.Overrun = func(o failures.Overrun) { said, saidAt = o.String(), time.Now() }
+			run(t, t.Context(), s)
+			match := forecast.FindStringSubmatch(said)
+			if match == nil {
+				t.Fatalf("%q has no forecast", said)
+			}
+			if likely, err := time.ParseDuration(match[1]); err != nil || (likely-time.Since(saidAt)).Abs() > 2*time.Second {
+				t.Errorf("%q, but the run went on for %v", said, time.Since(saidAt))
 			}
 		})
 	}

@@ -64,7 +64,19 @@ func faultHeadline(r *runrecord.Record) (figure, text string) {
 	if !proviso.Of(r).Has(proviso.Lost) { // which would stand in the same line
 		text += "; " + lostText(r)
 	}
+	if doubt := inDoubtText(r); doubt != "" { // in front, because the end of a long line is wrapped
+		text = doubt + "; " + text
+	}
 	return phrase.Duration(stop.Ns), text
+}
+
+// inDoubtText says how many messages got no answer, or is "" if all did.
+func inDoubtText(r *runrecord.Record) string {
+	n, of := runrecord.OfAllCauses(r.Counts.Failed), r.Counts.Published
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d of %d IN DOUBT (%s)", n, of, phrase.Share(100*float64(n)/float64(of)))
 }
 
 // printFault adds the course of the fault, and what it did to the messages.
@@ -111,6 +123,14 @@ func printFault(p *display.Page, r *runrecord.Record) {
 }
 
 func faultProgress(r *runrecord.Record) []string {
+	parts := stopProgress(r)
+	if n := runrecord.OfAllCauses(r.Counts.Failed); n > 0 {
+		parts = append(parts, fmt.Sprintf("in doubt %d", n))
+	}
+	return parts
+}
+
+func stopProgress(r *runrecord.Record) []string {
 	if stop := runrecord.DeliveryStop.Value(r); stop > 0 {
 		return []string{fmt.Sprintf("delivery stopped %.0f ms  lost %d%s", stop/1e6, r.Counts.Lost, r.Counts.FinalRead.Suffix())}
 	}

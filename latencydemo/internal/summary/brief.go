@@ -135,6 +135,7 @@ func (s *summary) briefLatency() {
 		return
 	}
 	s.Line(name, "%s  n=%d", strings.Join(parts, "  "), d.N)
+	s.leftOutByOutage()
 	s.latencySparkline(d)
 	s.waking()
 }

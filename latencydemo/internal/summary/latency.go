@@ -18,6 +18,7 @@ func (s *summary) latency() {
 		return // no times were measured
 	}
 	s.latencyHeading()
+	s.leftOutByOutage()
 
 	times := &s.run.Latency
 	// An echo probe sends each message back to its publisher.

@@ -8,8 +8,8 @@ import (
 )
 
 func TestNext(t *testing.T) {
-	measured := func(pairs int, seconds time.Duration, ratio verdict.Number, outcome verdict.Outcome) Case {
-		return Case{Pairs: pairs, PairTime: seconds * time.Second, Main: &verdict.MetricResult{
+	measured := func(pairs, seconds int, ratio verdict.Number, outcome verdict.Outcome) Case {
+		return Case{Pairs: pairs, PairTime: time.Duration(seconds) * time.Second, Main: &verdict.MetricResult{
 			N: pairs, Ratio: ratio, Low: ratio - 0.02, High: ratio + 0.02, Outcome: outcome, FailMargin: 0.05, PassMargin: 0.1,
 		}}
 	}

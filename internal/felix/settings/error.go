@@ -28,7 +28,8 @@ func (e *Error) Error() string {
 // error says that the key is deliberately unsupported, names the section that the key belongs to,
 // or suggests a similar key. where is the position to report.
 func (ld *loader) unknownKey(where, section, key string) error {
-	if reason := WhyUnsupported(key); reason != "" {
+	variable := "FELIX_" + strings.ToUpper(key)
+	if reason := whyRefused(key, variable); reason != "" {
 		return &Error{Where: where, What: reason, Hint: "leave " + key + " out"}
 	}
 
@@ -49,9 +50,6 @@ func (ld *loader) unknownKey(where, section, key string) error {
 	}
 	return unknownError(where, "setting", key, Nearest(key, searchedKeys))
 }
-
-// WhyUnsupported says what to use in place of a key that only the original Felix has. For any other key it returns "".
-func WhyUnsupported(key string) string { return whyRefused(key, "FELIX_"+strings.ToUpper(key)) }
 
 // sectionWithKey returns the first section that has the key, loaded or not, or "" if there is none.
 func sectionWithKey(key string) string {

@@ -105,8 +105,10 @@ func (l Levels) checkName(factor string) error {
 	if slices.Contains(known, factor) {
 		return nil
 	}
-	if reason := settings.WhyUnsupported(key); section != nil && reason != "" {
-		return errors.New(reason)
+	if section != nil && settings.Nearest(factor, known) == "" { // the settings may know an equivalent
+		if _, err := workload.SettingValue(section.Name, key, ""); err != nil {
+			return err
+		}
 	}
 	message := fmt.Sprintf("unknown factor %q", factor)
 	return errors.New(withSuggestion(message, factor, known))

@@ -164,7 +164,7 @@ func (c *Conn) sampleUntilDone() {
 			}
 			progressTimer.Reset(progress.untilNextSample(time.Now()))
 		case <-monitorTick:
-			// The monitor lengthens the sampling interval as the connection ages.
+			// The monitor lengthens the sampling interval as the connection ages or idles.
 			if next := c.cfg.Monitor.add(c); next != interval {
 				interval = next
 				monitorTicker.Reset(interval)

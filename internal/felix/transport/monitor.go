@@ -135,8 +135,29 @@ func (m *Monitor) add(c *Conn) time.Duration {
 	s.offset = time.Since(t.began)
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	pause := t.interval
+	if len(m.live) > crowdOfConns {
+		pause = t.pauseAfter(s)
+	}
 	t.add(s)
-	return t.interval
+	return max(pause, t.interval)
+}
+
+// crowdOfConns is the number of open connections beyond which idle ones are sampled less often. With a thousand of them, the
+// samples would cost twice as much CPU time as their pings.
+const crowdOfConns = 100
+
+// pauseAfter returns the time from the new sample s to the next. It doubles while the connection carries nothing but pings.
+func (t *timeline) pauseAfter(s sample) time.Duration {
+	const fewPingsBytes, mostIntervals = 512, 16
+	if len(t.samples) == 0 {
+		return t.interval
+	}
+	last := &t.samples[len(t.samples)-1]
+	if moved := s.bytesSent - last.bytesSent + s.bytesReceived - last.bytesReceived; moved > fewPingsBytes {
+		return t.interval
+	}
+	return min(2*(s.offset-last.offset), mostIntervals*t.interval)
 }
 
 // close ends a timeline with the final statistics of the connection and its socket.
@@ -176,7 +197,8 @@ func (m *Monitor) trimEndedLocked() {
 
 // A Timeline is the history of one connection's statistics, as recorded by a Monitor.
 type Timeline struct {
-	// Interval is the time between two samples. It is 0 if only the final state was recorded.
+	// Interval is the time between two samples, except while a connection idles among many. It is 0 if only the final state
+	// was recorded.
 	Interval time.Duration `json:"interval_ns"`
 	// Socket and SocketMarked describe the socket at the times of Final and Marked. If several
 	// connections share the socket, the counters cover all of them.

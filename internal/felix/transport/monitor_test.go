@@ -1,10 +1,13 @@
 package transport
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"go.uber.org/goleak"
 )
@@ -189,4 +192,30 @@ func TestTotalsNeverDecrease(t *testing.T) {
 	if after := monitor.Totals()["broker"]; before.SendCalls == 0 || after.SendCalls < before.SendCalls || after.DatagramsSent < before.DatagramsSent {
 		t.Errorf("%d send calls and %d datagrams, then %d and %d", before.SendCalls, before.DatagramsSent, after.SendCalls, after.DatagramsSent)
 	}
+}
+
+func TestIdleConnectionOfACrowdIsSampledRarely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := NewMonitor(0)
+		for range crowdOfConns {
+			m.live[&timeline{}] = struct{}{}
+		}
+		dialled, accepted := newSimNetwork(t, time.Millisecond).pair(t, Config{}, Config{Monitor: m})
+		pausesOver := func(d time.Duration) (pauses []time.Duration) {
+			pass(d)
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			samples := dialled.timeline.samples
+			for i := 1; i < len(samples); i++ {
+				pauses = append(pauses, samples[i].offset-samples[i-1].offset)
+			}
+			return pauses
+		}
+		idle := pausesOver(time.Minute)
+		bulk(t, dialled, accepted, 64<<10)
+		woken := pausesOver(5 * time.Second)[len(idle):]
+		if diff := cmp.Diff([]time.Duration{4 * time.Second, defaultSampleInterval}, []time.Duration{slices.Max(idle), slices.Min(woken)}); diff != "" {
+			t.Errorf("the pauses while idle, and after traffic (-want +got):\n%s", diff)
+		}
+	})
 }

@@ -2,12 +2,13 @@ package lookup
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"felix/internal/judge/gate"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
@@ -58,9 +59,13 @@ func withCommit(sessions []*store.Session, prefix string, withStates bool) (matc
 }
 
 // settlesOthers reports whether c only repeats two other sessions in pairs. Their commits still refer to those.
+// It does without package gate, which would otherwise become a part of the measuring code.
 func (c candidate) settlesOthers() bool {
-	x, err := gate.ReadExperiment(c.session.Dir)
-	return err == nil && x.Settles != nil
+	var experiment struct {
+		Settles *struct{} `json:"settles"`
+	}
+	text, err := os.ReadFile(filepath.Join(c.session.Dir, "ab.json"))
+	return err == nil && json.Unmarshal(text, &experiment) == nil && experiment.Settles != nil
 }
 
 // statesOf returns the states that a session measured. The records name the build of the bench, unless a comparison has

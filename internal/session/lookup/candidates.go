@@ -64,7 +64,7 @@ func (c candidate) settlesOthers() bool {
 	var experiment struct {
 		Settles *struct{} `json:"settles"`
 	}
-	text, err := os.ReadFile(filepath.Join(c.session.Dir, "ab.json"))
+	text, err := os.ReadFile(filepath.Join(c.session.Dir, store.ExperimentFile))
 	return err == nil && json.Unmarshal(text, &experiment) == nil && experiment.Settles != nil
 }
 

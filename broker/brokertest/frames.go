@@ -39,6 +39,9 @@ type (
 	CachePut    = wire.CachePut
 )
 
+// Series names the streams that an Auth or a Subscribe replaces.
+type Series = wire.Series
+
 // The replies and events of a broker.
 type (
 	OK                   = wire.OK

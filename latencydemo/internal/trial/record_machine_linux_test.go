@@ -36,6 +36,9 @@ func (w *witness) processes(c *claims) {
 		c.claim((num(p.Pid) == float64(os.Getpid())) == (i == 0) && num(p.Pid) > 0, "process %s has pid %v", p.Name, num(p.Pid))
 		c.claim(num(p.GOMAXPROCS) >= 1 && num(p.GOMAXPROCS) <= float64(w.facts.Cores) && p.CPUs != nil && *p.CPUs == w.cpus && num(p.TimerSlackNs) == float64(w.slack), "process %s", asJSON(p))
 		c.claim(num(p.MaxRSSBytes) > 1<<20 && num(p.MaxRSSBytes) < 16<<30, "process %s: a peak of %v bytes", p.Name, num(p.MaxRSSBytes))
+		ofFiles := num(p.FileRSSBytes)
+		wholePages := int64(ofFiles)%int64(os.Getpagesize()) == 0
+		c.claim(wholePages && ofFiles > 1<<20 && ofFiles < num(p.MaxRSSBytes), "process %s: %v bytes of files", p.Name, ofFiles)
 		c.claim(num(p.AllocBytes) >= 8*num(p.Allocs) && num(p.Allocs) > 0, "process %s: %v objects of %v bytes", p.Name, num(p.Allocs), num(p.AllocBytes))
 		if r.Counts.Published >= 1000 && w.plan.Case.Load == workload.LoadClosed && len(names) <= 2 { // each message is scheduled
 			c.claim(num(p.SchedLatencyP99Ns) > 0, "process %s: no scheduling latency", p.Name)

@@ -83,6 +83,7 @@ func (c *Comparison) decide() {
 		}
 		p := Pool{Metric: first.Metric, Label: first.Label, Cases: len(rows), everyCase: len(rows) == cases, alike: true}
 		p.Change = changeOf(rows, risk(scopeOf(rows)))
+		shareLuck(rows)
 		for _, r := range rows {
 			r.decide(risk(oneOfSeveralCases))
 			p.alike = p.alike && r.Interval.Low <= p.Change.Ratio && p.Change.Ratio <= r.Interval.High
@@ -90,6 +91,20 @@ func (c *Comparison) decide() {
 		c.Pools = append(c.Pools, p)
 	}
 	c.decided = len(groups) > 0
+}
+
+// shareLuck gives every row at least the luck of the middle one. Luck belongs to the session, and among many cases there is always
+// one whose few trials agree by chance, and which would take that luck for a change.
+func shareLuck(rows []*Row) {
+	lucks := make([]float64, len(rows))
+	for i, r := range rows {
+		lucks[i] = r.estimate.luck
+	}
+	slices.Sort(lucks)
+	lowerMedian := lucks[(len(lucks)-1)/2]
+	for _, r := range rows {
+		r.estimate.luck = max(r.estimate.luck, lowerMedian)
+	}
 }
 
 // judgedByMetric groups the rows that can be judged, the main metrics first.

@@ -44,13 +44,18 @@ func shareDone(l plan.PhaseLimits, published int64, elapsed time.Duration) float
 }
 
 // throughputShareDone is for a throughput trial without limits. Such a trial needs a minimum time, and
-// also a minimum size in either bytes or deliveries.
+// also a minimum size in either bytes or deliveries. What still waits in queues is not done, since the publishers must flush theirs.
 func throughputShareDone(sizing runsize.Sizing, reached runsize.RunProgress) float64 {
-	byBytes := fraction(reached.RunBytes, sizing.NeedBytes())
-	byDeliveries := fraction(reached.Deliveries, sizing.MaxDeliveries)
-	bySize := max(byBytes, byDeliveries)
-	byTime := fraction(reached.Elapsed, runsize.MinThroughputTime)
-	return min(bySize, byTime)
+	needed, arrived := sizing.NeedBytes(), 1.0
+	if !sizing.Alone {
+		outweighsBacklog := int64(float64(reached.PeakBacklog) / runsize.MaxBacklogShare)
+		needed, arrived = max(needed, outweighsBacklog), fraction(reached.RunBytes-reached.Backlog, reached.RunBytes)
+	}
+	bySize := fraction(reached.RunBytes, needed)
+	if sizing.MaxDeliveries > 0 {
+		bySize = max(bySize, fraction(reached.Deliveries, sizing.MaxDeliveries))
+	}
+	return min(bySize*arrived, fraction(reached.Elapsed, runsize.MinThroughputTime))
 }
 
 // fraction returns done/whole, capped at 1. It returns 1 if whole is not positive.

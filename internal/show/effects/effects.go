@@ -112,8 +112,14 @@ func Notes(f *effect.Figure) (notes []string) {
 	if tooFew {
 		legend += fmt.Sprintf(" *: their range, because a 95 %% interval needs %d.", stat.FewestPairs)
 	}
+	if slices.ContainsFunc(f.Effects, onlySeems) {
+		legend += " seems: among this many effects, it takes more pairs to rule out chance."
+	}
 	return append(notes, legend)
 }
+
+// onlySeems reports whether the effect would be clear if the session had no others.
+func onlySeems(e effect.Effect) bool { return e.Enough && !e.Clear && e.ExcludesOne() }
 
 func step(e *effect.Effect) string { return e.Factor + " " + e.From + " -> " + e.To }
 
@@ -130,6 +136,8 @@ func findingText(e *effect.Effect) string {
 	switch {
 	case !e.Enough:
 		finding = "n too small"
+	case onlySeems(*e):
+		finding = "seems " + phrase.Either(e.Ratio > 1, "higher", "lower")
 	case !e.Clear:
 		finding = "unclear"
 	case e.Ratio > 1:

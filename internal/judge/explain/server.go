@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/pairing"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -28,7 +29,7 @@ func (t *Trials) onlyServersDiffer() bool {
 		return false
 	}
 	base, head := baseTrials[0], headTrials[0]
-	if !hasSeparateServer(base) || !hasSeparateServer(head) || !sameClients(base, head) {
+	if !pairing.HasSeparateServer(base) || !pairing.HasSeparateServer(head) || !sameClients(base, head) {
 		return false
 	}
 	// Slow and fast trials of one side have the same server too, so the clients can be what makes some trials slow.
@@ -36,11 +37,6 @@ func (t *Trials) onlyServersDiffer() bool {
 	oneSide := sameSession(base, head) && optional.OrZero(base.Arm) == optional.OrZero(head.Arm)
 	otherRepository := head.BenchBuild != nil && head.Case.System != workload.SystemFelix
 	return !oneSide || otherRepository
-}
-
-// hasSeparateServer reports whether the server of a trial is another program than the latencydemo with the clients.
-func hasSeparateServer(r *runrecord.Record) bool {
-	return r.Case.System != workload.SystemFelix || r.BenchBuild != nil || r.Case.Topology == workload.TopologyExternal
 }
 
 // sameClients reports whether the clients of two trials are known to have the same code, work and settings.

@@ -118,6 +118,6 @@ func estimateOf(c *pairing.PairedCase, m runrecord.Metric) (runrecord.Metric, pa
 	if sustained, ok := m.Sustained(); ok && !slices.Equal(pairing.WithFairRates(c.Pairs, valid), valid) {
 		m = sustained
 	}
-	values := pairing.Read(valid, m.Judged)
+	values := pairing.Judged(valid, m)
 	return m, values.Estimate()
 }

@@ -39,11 +39,16 @@ func Read(pairs []*Pair, figure func(*runrecord.Record) float64) (v Values) {
 	return v
 }
 
-// Judged reads a metric as a gate judges it: without obscured values, and so that a positive change is worse.
+// Judged reads a metric as a gate judges it: so that a positive change is worse, and without obscured values, unless a side has
+// ClientDelays. Then every pair counts as it was measured, which favours neither side.
 //
 // Nothing is corrected for the speed of the machine. The random order makes pairs fair, and a side's own load moves the speed check.
 func Judged(pairs []*Pair, m runrecord.Metric) Values {
-	v := Read(pairs, m.Judged)
+	figure := m.Judged
+	if ClientDelaysIn(pairs, m).Found() {
+		figure = m.Value
+	}
+	v := Read(pairs, figure)
 	v.Inverted = m.HigherIsBetter()
 	return v
 }

@@ -41,6 +41,9 @@ func LeastMargins(c *workload.Case, m runrecord.Metric) (fail, pass float64) {
 
 // Values reads a metric from valid pairs. What it leaves out does not depend on which side is head.
 func Values(pairs []*pairing.Pair, m runrecord.Metric) pairing.Values {
+	if pairing.ClientDelaysIn(pairs, m).Found() {
+		return pairing.Judged(pairs, m)
+	}
 	values := pairing.Values{Inverted: m.HigherIsBetter()}
 	for _, p := range pairs {
 		if shows(p, m) {

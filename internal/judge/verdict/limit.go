@@ -92,8 +92,9 @@ func (j *judge) testLimits(e *examinedCase) {
 // limitValues pairs each value of head with the bound in the place of base.
 func limitValues(l *absolute.Limit, e *examinedCase, valueOf func(*runrecord.Record) float64) (values pairing.Values, obscured obscuredPairs) {
 	values.Inverted = l.Metric.HigherIsBetter()
+	delaysAreHeads := pairing.ClientDelaysIn(e.validPairs, l.Metric).Side == pairing.Head
 	for _, p := range e.validPairs {
-		if share := l.Obscured(p.Head); share != nil {
+		if share := l.Obscured(p.Head); share != nil && !delaysAreHeads {
 			obscured.add(share)
 		} else {
 			values.Add(pairing.Value{Figure: l.Bound}, pairing.ValueOf(p.Head, valueOf(p.Head)))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"felix/internal/judge/pairing"
 	"felix/internal/record/runrecord"
 )
 
@@ -39,6 +40,17 @@ func (v *Verdict) concludeObscured() {
 			v.Notes = append(v.Notes, o.Reason)
 		} else {
 			v.cannotJudge(o.Reason)
+		}
+	}
+}
+
+// noteClientDelays says why metrics were judged although their trials warn of the bench's own delays.
+func (j *judge) noteClientDelays(e *examinedCase) {
+	for _, m := range e.gated {
+		if delays := pairing.ClientDelaysIn(e.validPairs, m); delays.Found() {
+			j.Seen = append(j.Seen, Reason{Case: e.paired.Name, Metric: m}.Saying(
+				"%s: in %d of %d pairs only the clients of %s were late, so these delays count as its own and not as the bench's",
+				m, delays.Pairs, len(e.validPairs), Role(delays.Side == pairing.Head)))
 		}
 	}
 }

@@ -136,10 +136,11 @@ func TestStallOfTheMachineClearsNoTail(t *testing.T) {
 		{"by turns, between equals", []pair{{usual, stalled}, {usual, stalled}, {stalled, usual}}, all, result{0, scout.Clear, 4, p99}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			spec, c := builtInSpec(t), pairtest.Resolved(workload.Case{Payload: 256, Load: workload.LoadOpen, Rate: 2000})
+			spec, c := builtInSpec(t), tailCase
 			spec.Scouts, spec.Inconclusive = []scout.Load{{Name: "tail", Case: c.Key, Keys: []string{c.Key}}}, verdict.PassInconclusive
 			g := pairtest.NewSimulated(tt.budget, c).Each(func(i int, p *pairing.Pair) {
 				addServerCosts(i, p)
+				shareClients(p)
 				tails := tt.pairs[min(max(i, 1), len(tt.pairs))-1]
 				tails.base.set(p.Base)
 				tails.head.set(p.Head)

@@ -443,3 +443,25 @@ func TestTooFewTrials(t *testing.T) {
 		}
 	}
 }
+
+// A server that grew from 10.2 to 12.8 MB was once called "the same within 5 %".
+func TestMemoryBelowItsFloor(t *testing.T) {
+	for headBytes, want := range map[float64]string{
+		10.2e6: "; memory",
+		12.8e6: "changed too little to matter: memory",
+		16e6:   "broker: peak memory",
+	} {
+		m := newMachine(1)
+		trial := func(rss, slowerUs float64) func() *runrecord.Record {
+			return func() *runrecord.Record {
+				r := m.latency(map[string]float64{"broker write": slowerUs})
+				r.Processes[1].MaxRSSBytes = m.vary(rss, 0.01)
+				return r
+			}
+		}
+		x := explain.Explain("base", "head", []explain.Trials{pairs(20, trial(10.2e6, 0), trial(headBytes, 100))})
+		if got := text(t, x); !strings.Contains(got, want) || strings.Count(got, "memory") != 1 {
+			t.Errorf("%v bytes: want %q and no more about memory in:\n%s", headBytes, want, got)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
@@ -33,7 +34,7 @@ func (t *trialReader) readProcess(p *runrecord.Process) {
 		topic:    "memory",
 		kind:     Standing,
 		slower:   onlySymptom,
-		minDelta: 5,
+		minDelta: inMegabytes(verdict.RSSFloorBytes).value,
 	})
 }
 

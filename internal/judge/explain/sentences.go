@@ -90,9 +90,24 @@ func (c *Case) causeParagraphs() []Paragraph {
 		{"busy", c.limitSentences()},
 		{"code", c.codeSentences()},
 		{"also", firstFew(c.furtherChanges(), (*Change).sentence)},
-		{"same", topicSentence("the same within 5 %", c.Same, possiblyChanged)},
+		{"same", c.sameSentences(possiblyChanged)},
 		{"unclear", topicSentence("too few trials to say", c.Unclear, changed)},
 	}
+}
+
+// sameSentences keeps the topics that have not changed apart from those that have, but by less than their minDelta.
+func (c *Case) sameSentences(exceptions []Change) []string {
+	var same, slight []Change
+	for _, x := range c.Same {
+		if x.RatioLow > 1+sameWithin || x.RatioHigh < 1/(1+sameWithin) {
+			slight = append(slight, x)
+		} else {
+			same = append(same, x)
+		}
+	}
+	return slices.Concat(
+		topicSentence("the same within 5 %", same, slices.Concat(exceptions, slight)),
+		topicSentence("changed too little to matter", slight, exceptions))
 }
 
 // summaryParagraphs returns a paragraph of one sentence for each further case that has a significant finding.

@@ -313,6 +313,9 @@ func (x *Experiment) judge(
 	x.noteUnmeasured(&v, cases)
 	t := x.withAmounts(x.withNotes(v), cases)
 	t.Proposed = x.proposeWaivers(spec, t, records)
+	if len(cases) == 1 {
+		t.Main = x.mainMetric(&cases[0], t.Metrics)
+	}
 	return t
 }
 

@@ -3,6 +3,7 @@ package gate
 import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/verdict"
+	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
 
@@ -26,6 +27,9 @@ type TwoArms struct {
 	RepeatCommand string         `json:"-"` // measures only the case that has failed
 
 	Proposed []verdict.Waiver `json:"-"` // would accept the metrics that have failed
+
+	// Main is the figure that a session of a single case is about, such as the rate of a user's workload. Otherwise it is "".
+	Main runrecord.Metric `json:"-"`
 
 	Within *Amounts `json:"within,omitempty"`
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
@@ -74,5 +76,36 @@ func TestMemoryOfServers(t *testing.T) {
 	outcome(t, v, verdict.Pass)
 	if slices.ContainsFunc(append(v.Metrics, v.Shown...), func(r verdict.MetricResult) bool { return r.Unit == "B" }) {
 		t.Error("a gate without the key memory has a metric of memory")
+	}
+}
+
+// Redis 7.0 once failed against 6.2 for 2.6 MB, most of which is its larger program.
+func TestFloorOfRSS(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		base, head int64
+		want       verdict.Outcome
+	}{
+		{"a larger program", 10.2e6, 12.8e6, verdict.Pass},
+		{"just below the floor", 10e6, 14.5e6, verdict.Pass},
+		{"a leak in a small server", 10e6, 16e6, verdict.Fail},
+		{"a large server within its margin", 100e6, 115e6, verdict.Pass},
+		{"a large server beyond its margin", 100e6, 130e6, verdict.Fail},
+	} {
+		for _, scouted := range []bool{false, true} {
+			spec := builtInSpec(t)
+			cases := quiet(ratios{}).Cases
+			if scouted {
+				cases = append(cases, addScouts(&spec, 1).Cases...)
+			}
+			for _, p := range cases[len(cases)-1].Pairs {
+				p.Base.Processes[0].MaxRSSBytes, p.Head.Processes[0].MaxRSSBytes = &tt.base, &tt.head
+			}
+			spec.Guards = nil
+			v, _ := drive(t, spec, cases)
+			if diff := cmp.Diff(tt.want, v.Outcome); diff != "" {
+				t.Errorf("%s, scouted %t: %s%q", tt.name, scouted, diff, v.Reasons)
+			}
+		}
 	}
 }

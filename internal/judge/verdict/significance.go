@@ -113,6 +113,9 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	}
 	// A noise floor is the noise of one pair. It raises only the fail margin, and the less the more pairs there are.
 	margin, floor := s.marginOf(e, pv.metric), s.NoiseFloor.At(pv.caseName, pv.metric)
+	if pv.metric == runrecord.PeakRSSBytes && r.N > 0 {
+		margin = margin.aboveRSSFloor(float64(r.BaseMedian))
+	}
 	test := func(margin Margin) {
 		r.FailMargin, r.PassMargin = margin.Fail, margin.Pass
 		r.PWorseRaw, r.PLess = Number(r.test.FarAbove(math.Log1p(margin.Fail))), Number(r.forPass.Below(math.Log1p(margin.Pass)))

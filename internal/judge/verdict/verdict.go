@@ -109,7 +109,7 @@ type MetricResult struct {
 	MDE Number `json:"mde"`
 
 	// The metric fails if Worse is significantly above FailMargin, and passes if it is significantly
-	// below PassMargin. The margins come from the Spec, adjusted for the metric's noise floor or waiver.
+	// below PassMargin. The margins come from the Spec, adjusted for the metric's noise floor or waiver, and for RSSFloorBytes.
 	FailMargin float64 `json:"fail_margin"`
 	PassMargin float64 `json:"pass_margin"`
 

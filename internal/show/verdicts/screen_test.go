@@ -307,3 +307,21 @@ func TestPassSaysWhichCostsItHasNotJudged(t *testing.T) {
 		}
 	}
 }
+
+// When another metric failed, the rate of a user's workload, which was the question, was left to -v.
+func TestSingleCaseShowsItsMainFigure(t *testing.T) {
+	x := &gate.Experiment{Kind: gate.KindAB, Arms: []gate.Arm{{Name: pairing.Base}, {Name: pairing.Head}}}
+	records := pairtest.Session(12, x.ArmNames(), pairtest.ThroughputCase)
+	for _, r := range records {
+		if *r.Arm == pairing.Head && r.Kind != pairing.SentinelKind {
+			pairtest.Set(r, 0, 0.5)
+		}
+	}
+	report := verdicts.Of(gate.Judge(x, x.Spec, records))
+	if diff := cmp.Diff([]string{"FAIL", "pass"}, resultsIn(report.Screen.Text(false))); diff != "" {
+		t.Errorf("rows (-want +got):\n%s", diff)
+	}
+	if !strings.Contains(report.Comment, "delivered") {
+		t.Errorf("the comment lacks the rate:\n%s", report.Comment)
+	}
+}

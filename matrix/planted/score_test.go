@@ -23,7 +23,7 @@ const (
 
 	leastEffect = 1.5 // how many times worse a mistake of the score must make its load
 	effectPairs = 3
-	maxMissed   = 3 // of the score's mistakes
+	maxMissed   = 2 // of the score's mistakes
 )
 
 // mistakeRow is a mistake, and where it is planted.

@@ -15,7 +15,7 @@ const MaxMetrics = 4
 // Metrics returns those by which a scout is judged. The server's CPU time comes first, because the bench's load disturbs it least.
 func Metrics(c *runrecord.Case) []runrecord.Metric {
 	metrics := []runrecord.Metric{runrecord.ServerCPUPerMessage, c.ComparedMetrics()[0], runrecord.PeakRSSBytes}
-	if showsTail(&c.Case) {
+	if showsTail(&c.Case) || waitsForReplies(&c.Case) {
 		metrics = append(metrics, runrecord.P99)
 	}
 	return slices.DeleteFunc(metrics, func(m runrecord.Metric) bool { return !m.Info().Meaningful(c) })
@@ -26,9 +26,26 @@ func showsTail(c *workload.Case) bool {
 	return c.Load == workload.LoadOpen && c.Subscribers() == 1 && !c.HasCrowd() && len(c.Stall)+len(c.Slow) == 0
 }
 
+// waitsForReplies reports whether nothing is sent until a reply comes. A write that the server holds back, as Nagle's algorithm
+// does, then waits for a timer, because no later message pushes it out. That multiplies the tail, and hardly moves the median.
+func waitsForReplies(c *workload.Case) bool { return c.Reply && c.Load == workload.LoadClosed }
+
+// MetricsIn is Metrics for a scout that has trials. Long waits can leave too few replies for a p99, and then show in the p90.
+func MetricsIn(c *pairing.PairedCase) []runrecord.Metric {
+	metrics := Metrics(&c.Case)
+	if i := slices.Index(metrics, runrecord.P99); i >= 0 && waitsForReplies(&c.Case.Case) {
+		if tails := pairing.Read(pairing.Valid(c.Complete()), runrecord.P99.Value); 2*tails.Lost > tails.Offered {
+			metrics[i] = runrecord.P90
+		}
+	}
+	return metrics
+}
+
 // LeastMargins returns the margins that the noise of a scout's short trials demands of a metric.
 func LeastMargins(c *workload.Case, m runrecord.Metric) (fail, pass float64) {
 	switch saturates := c.Load == workload.LoadSaturate; {
+	case waitsForReplies(c) && (m == runrecord.P99 || m == runrecord.P90):
+		return 1, 5 // it can double between equal servers, and a delayed ACK makes it 80 times as long
 	case m == runrecord.P99:
 		return 0.3, 1
 	case saturates && m == runrecord.ServerCPUPerMessage:
@@ -58,7 +75,8 @@ func Values(pairs []*pairing.Pair, m runrecord.Metric) pairing.Values {
 // shows reports whether a pair tells which server is worse in m. The bench's own delays only add to a latency, so in the lower one
 // they can hide a difference, but make none. Work that a server puts off until its rests flatters its rate, but counts in its CPU time.
 func shows(p *pairing.Pair, m runrecord.Metric) bool {
-	const evident = 2 // times, which is beyond all LeastMargins
+	_, passMargin := LeastMargins(&p.Base.Case.Case, m)
+	evident := max(2, 1+passMargin) // times
 	lower, higher := p.Base, p.Head
 	if m.Value(lower) > m.Value(higher) {
 		lower, higher = higher, lower

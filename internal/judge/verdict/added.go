@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/scout"
 	"felix/internal/record/runrecord"
 )
 
@@ -35,10 +36,10 @@ func (s *Spec) gatedIn(c *pairing.PairedCase) []runrecord.Metric {
 	inSomePair := func(has func(*runrecord.Record) bool) bool {
 		return slices.ContainsFunc(c.Pairs, func(p pairing.Pair) bool { return !p.Discarded && has(p.Base) && has(p.Head) })
 	}
-	gated := s.Gated(&c.Case)
 	if s.isScout(c.Case.Key) {
-		return gated
+		return scout.MetricsIn(c)
 	}
+	gated := s.Gated(&c.Case)
 	if !inSomePair(func(r *runrecord.Record) bool { return r != nil && !runrecord.AckP50.Unobtainable(r) }) {
 		gated = slices.DeleteFunc(gated, func(m runrecord.Metric) bool { return m == runrecord.AckP50 && s.adds(m) })
 	}

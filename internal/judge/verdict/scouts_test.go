@@ -157,6 +157,45 @@ func TestStallOfTheMachineClearsNoTail(t *testing.T) {
 	}
 }
 
+// Without TCP_NODELAY a few replies in a hundred wait for a delayed ACK. That passed, because the median hardly moves.
+func TestTailOfReplies(t *testing.T) {
+	type result struct {
+		Outcome verdict.Outcome
+		Pairs   int
+	}
+	tooFew := func(p90 time.Duration) func(*runrecord.Record) {
+		return func(r *runrecord.Record) { r.Latency.EndToEnd.P90Ns, r.Latency.EndToEnd.P99Ns = new(int64(p90)), nil }
+	}
+	usual, heldBack := tail{1, 1}.set, tail{44, 44}.set
+	for _, tt := range []struct {
+		name       string
+		base, head func(*runrecord.Record)
+		want       result
+	}{
+		{"equal", usual, usual, result{verdict.Pass, 1}},
+		{"noisy", usual, tail{3, 3}.set, result{verdict.Pass, 1}},
+		{"held back", usual, heldBack, result{verdict.Fail, 5}},
+		{"so often that there is no p99", usual, tooFew(44 * time.Millisecond), result{verdict.Fail, 5}},
+		{"both too slow for a p99", tooFew(20 * time.Millisecond), tooFew(30 * time.Millisecond), result{verdict.Pass, 1}},
+		{"held back, beside stalls of the bench", tail{15, 1}.set, heldBack, result{verdict.Inconclusive, verdict.DefaultMaxPairs}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			spec, c := builtInSpec(t), pairtest.Resolved(workload.Case{Payload: 256, Reply: true, Inflight: 16})
+			spec.Scouts = []scout.Load{{Name: "replies", Case: c.Key, Keys: []string{c.Key}}}
+			g := pairtest.NewSimulated(verdict.DefaultMaxPairs, c).Each(func(i int, p *pairing.Pair) {
+				addServerCosts(i, p)
+				shareClients(p)
+				tt.base(p.Base)
+				tt.head(p.Head)
+			})
+			v, _ := drive(t, spec, append(quiet(ratios{}).Cases, g.Cases...))
+			if diff := cmp.Diff(tt.want, result{v.Outcome, v.Scouts[0].Pairs}); diff != "" {
+				t.Errorf("%s%q", diff, v.Reasons)
+			}
+		})
+	}
+}
+
 // With hundreds of subscribers, the bench's own delays are part of every latency.
 func TestHiddenLatencyThatLooksWorseIsNoPass(t *testing.T) {
 	for _, tt := range []struct {

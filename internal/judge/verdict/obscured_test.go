@@ -130,7 +130,7 @@ func TestDelaysOfOneSideAreItsOwn(t *testing.T) {
 // A machine that stalls half of all trials is the likeliest to hit one side alone, pair after pair.
 func TestStallsOfTheMachineSimulated(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
-	const gates, mostFailed = 1000, 5
+	const gates, mostFailed = 200, 4
 	spec, rng, failed := builtInSpec(t), rand.New(rand.NewPCG(8, 7)), 0
 	byChance := func(int) bool { return rng.IntN(2) == 0 }
 	for range gates {

@@ -39,9 +39,8 @@ func TestRepliesFindTheDefect(t *testing.T) {
 		{"lose --on replies", atRate, finding.CodeUnaccounted, runrecord.AnomalyLost, 10, noReplies, 0},
 		{"lose --store --on replies", stores, finding.CodeLost, runrecord.AnomalyLost, 10, noReplies, 0},
 		{"lose --store --on requests", stores, finding.CodeLost, runrecord.AnomalyLost, 10, noRequests, 0},
-		// A closed loop waits in vain for the 20th round trip, and sends the request that was due when it is told to end.
-		{"lose --on requests", closed, finding.CodeUnaccounted, runrecord.AnomalyLost, 1, runrecord.Ways{Requests: 21, MissingRequests: 1, Replies: 20}, 0},
-		{"lose --on replies", closed, finding.CodeUnaccounted, runrecord.AnomalyLost, 1, runrecord.Ways{Requests: 21, Replies: 21, MissingReplies: 1}, 0},
+		{"lose --on requests", closed, finding.CodeUnaccounted, runrecord.AnomalyLost, 10, noRequests, 0},
+		{"lose --on replies", closed, finding.CodeUnaccounted, runrecord.AnomalyLost, 10, noReplies, 0},
 		{"refuse --on requests", closed, finding.CodeRefused, runrecord.AnomalyLost, 0, runrecord.Ways{Requests: 190, Replies: 190}, 0},
 		{"refuse --on replies", atRate, finding.CodeRefused, runrecord.AnomalyLost, 0, runrecord.Ways{Requests: 200, Replies: 200, UnsentReplies: 10}, 0},
 		{"double --on requests", closed, finding.CodeDoubled, runrecord.AnomalyDoubled, 10, all, 0},

@@ -51,6 +51,7 @@ type generator struct {
 	changed    changeFlags // of all generators
 	current    currentBatch
 	pending    pendingQueue
+	settling   bool          // nothing is published until pending is empty
 	blocked    int64         // total ns spent in PublishFunc calls that exceeded blockedThresholdNs
 	accepted   atomic.Int64  // messages that the client has accepted, in all phases
 	stop       atomic.Bool   // ends the phase after the current batch

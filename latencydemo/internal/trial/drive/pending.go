@@ -31,6 +31,8 @@ func (g *generator) settleFinished(ctx context.Context) {
 
 // settleAll waits for the outcome of every pending publish.
 func (g *generator) settleAll(ctx context.Context) {
+	g.settling = true
+	defer func() { g.settling = false }()
 	for g.pending.len() > 0 {
 		g.settleOldest(ctx)
 	}

@@ -77,17 +77,12 @@ type replyInbox struct {
 	err      atomic.Pointer[error] // why a publisher of its stream gets no more replies
 }
 
-// requester is the driver.Publisher of a closed loop, in which a publish is complete when its replies are back.
+// requester is a publisher with its way back.
 type requester struct {
-	driver.Publisher
-	generator    *generator
-	subscription driver.Subscription
-	home         *replyInbox // takes what belongs to no group
-
-	replies [stamped.PhaseArrayLen]atomic.Int64
-	arrived chan struct{}
-	// Owned by the generator.
-	sent, failed  [stamped.PhaseArrayLen]int64
+	generator     *generator
+	subscription  driver.Subscription
+	home          *replyInbox // takes what belongs to no group
+	loop          *replyLoop  // nil at a fixed rate
 	warmupDropped uint64
 }
 
@@ -142,7 +137,7 @@ func (r *requesters) subscribe(ctx context.Context, back wayBack) error {
 	var readCtx context.Context
 	readCtx, r.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	for i, g := range r.pubs.generators {
-		q := &requester{Publisher: g.pub, generator: g, home: r.inboxes[g.streams[0]*c.Fanout], arrived: make(chan struct{}, 1)}
+		q := &requester{generator: g, home: r.inboxes[g.streams[0]*c.Fanout]}
 		err := errors.ErrUnsupported
 		if own, ok := g.pub.(driver.Requester); ok {
 			q.subscription, err = own.Replies(ctx, c.AllStreams()+i)
@@ -154,7 +149,8 @@ func (r *requesters) subscribe(ctx context.Context, back wayBack) error {
 			return fmt.Errorf("publisher %d: %w", i, err)
 		}
 		if c.Load == workload.LoadClosed {
-			g.pub = q
+			q.loop = newReplyLoop(g, r.pubs.plan.Sizes.IdleTimeout)
+			g.pub = q.loop
 		}
 		r.all = append(r.all, q)
 		r.listen(readCtx, q, back)
@@ -213,9 +209,8 @@ func (r *requesters) record(q *requester, payloads [][]byte) {
 			r.wrongPublisher.Add(1)
 			payload = driver.Misaddressed()
 		}
-		if inbox.record(payload, now) {
-			q.replies[stamp.Phase].Add(1)
-			signal(q.arrived)
+		if inbox.record(payload, now) && q.loop != nil {
+			q.loop.receive(stamp, now)
 		}
 	}
 }
@@ -267,55 +262,4 @@ func (r *requesters) close(ctx context.Context, result *role.Result) {
 	if r.second != nil {
 		result.Warn = append(result.Warn, closeWarning("subscriptions to the replies", r.second.Close(ctx))...)
 	}
-}
-
-func (q *requester) PublishFunc(ctx context.Context, stream int, sizes []int, fill func([][]byte), acks driver.Acks) (driver.Ack, error) {
-	ack, err := q.Publisher.PublishFunc(ctx, stream, sizes, fill, acks)
-	if err != nil {
-		return nil, err
-	}
-	phase := q.generator.current.stamped.Phase
-	q.sent[phase]++
-	return &roundTrip{Ack: ack, requester: q, phase: phase, number: q.sent[phase]}, nil
-}
-
-// roundTrip is the Ack of a request. It counts replies without asking which request they answer, so that a slow member of a group
-// takes up only one place of --inflight.
-type roundTrip struct {
-	driver.Ack
-	requester *requester
-	phase     stamped.Phase
-	number    int64 // among the requests of its publisher and phase, from 1
-	waited    bool
-}
-
-func (t *roundTrip) answered() bool {
-	q := t.requester
-	return q.replies[t.phase].Load() >= (t.number-q.failed[t.phase])*int64(q.generator.plan.Fanout)
-}
-
-// At stays the time of the server's ack, but tells it only when Wait would not block.
-func (t *roundTrip) At() time.Time {
-	if t.waited || t.answered() {
-		return t.Ack.At()
-	}
-	return time.Time{}
-}
-
-// Wait stops waiting for the replies at the end of the phase. Whether they are lost is for the drain and the ledger to say.
-func (t *roundTrip) Wait(ctx context.Context) error {
-	q := t.requester
-	t.waited = true
-	if err := t.Ack.Wait(ctx); err != nil {
-		q.failed[t.phase]++
-		return err
-	}
-	for !t.answered() && !q.generator.stop.Load() && ctx.Err() == nil {
-		select {
-		case <-q.arrived:
-		case <-q.generator.wake:
-		case <-ctx.Done():
-		}
-	}
-	return nil
 }

@@ -24,6 +24,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session/builds"
+	"felix/internal/small/optional"
 )
 
 // With FAKE_AB, the test binary acts as the latencydemo of a comparison. Its records have every metric that a gate needs.
@@ -50,6 +51,7 @@ func fakePair(args []string) int {
 	dryRun := f.Bool("dry-run", false, "")
 	version := f.Bool("version", false, "")
 	delay := f.Duration("canary-delay", 0, "")
+	duration := f.Duration("duration", 0, "")
 	rate := f.Float64("canary-rate", 0, "")
 	check := f.Bool("check", false, "")
 	f.String("json", "", "")
@@ -184,7 +186,7 @@ func fakePair(args []string) int {
 	r := &runrecord.Record{
 		Schema: runrecord.Schema, RunID: store.NewSessionID(), StartedAt: time.Now().UTC(), Kind: "case", Valid: true,
 		Env: runrecord.MeasuredEnv(os.Environ()), Lossless: runrecord.LosslessYes, SizeGrade: "sized",
-		Case:  runrecord.Case{Key: c.Key(), Case: c, Seed: *seed},
+		Case:  runrecord.Case{Key: c.Key(), Case: c, Seed: *seed, DurationNs: optional.NonZero(int64(*duration))},
 		Build: runrecord.Build{Source: "none", Optimized: true, Go: "go1.26"},
 		Host:  runrecord.Host{Fingerprint: "one", Noise: &runrecord.Noise{Grade: "quiet"}},
 	}

@@ -125,8 +125,8 @@ func TestRankByCapacity(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, limit := range []float64{fakeCapacity / 2, fakeCapacity * 2} {
-		if found := x.Arms[i].Capacity; found == nil || found.MsgsPerSec == nil || *found.MsgsPerSec > limit || *found.MsgsPerSec < limit/1.2 {
-			t.Errorf("%s: %+v, want about %v", x.Arms[i].Name, found, limit)
+		if found := x.Arms[i].Capacity; found == nil || found.ConfirmedNs == 0 || found.MsgsPerSec == nil || *found.MsgsPerSec > limit || *found.MsgsPerSec < limit/1.2 {
+			t.Errorf("%s: %+v, want about %v, confirmed", x.Arms[i].Name, found, limit)
 		}
 	}
 	b.want(0, `recorded`, "rank", "--resume", "s")

@@ -12,6 +12,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/plan/grid"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session/builds"
@@ -106,6 +107,8 @@ type Trial struct {
 	Attempts int // maximum number of attempts
 	Pair     int // in a comparison, the 0-based round (one trial per arm); Slot.Trial is Pair + 1
 	Block    int // with KeepServer, consecutive trials of a case share their server if Block is equal
+
+	Sizes *workload.Sizes // replaces those of the case, unless it is nil
 
 	EndsBlock bool // no later trial of the comparison needs the server of this one
 

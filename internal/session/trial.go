@@ -61,7 +61,14 @@ type endedTrial struct {
 }
 
 // gridCase returns the workload that t measures.
-func (t Trial) gridCase() *workload.PlannedCase { return &t.Arm.Grid.Cells[t.Case] }
+func (t Trial) gridCase() *workload.PlannedCase {
+	planned := &t.Arm.Grid.Cells[t.Case]
+	if t.Sizes != nil {
+		planned = new(*planned)
+		planned.Sizes = *t.Sizes
+	}
+	return planned
+}
 
 func (t Trial) isScout() bool { return t.Arm.Grid != nil && t.gridCase().Scout }
 

@@ -11,6 +11,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/small/optional"
 )
 
 // recordOf returns the record to store for an ended trial. Normally that is the record which
@@ -152,6 +153,9 @@ func (s *Session) describeWorkload(r *runrecord.Record, t Trial) {
 	r.Latency.Inflight = planned.Case.Inflight
 	r.Case.Key = planned.Key()
 	r.Case.Case = planned.Case
+	if t.Arm.AtRate != nil { // the trials of a search differ in length
+		r.Case.Total, r.Case.DurationNs = optional.NonZero(planned.Sizes.Total), optional.NonZero(int64(planned.Sizes.Duration))
+	}
 	if planned.Sizes.Seed == nil {
 		r.Case.Seed = uint64(t.Slot.Trial)
 	}

@@ -34,7 +34,7 @@ func addCapacityVerdict(p *Page, search *store.Capacity) {
 	} else {
 		p.Verdict = fmt.Sprintf("Up to %s messages/s, the %s", result.Rate, objective)
 	}
-	p.Verdict = proviso.Append(p.Verdict, search.Provisos)
+	p.Verdict = proviso.Append(p.Verdict+search.RateSuffix(), search.Provisos)
 	if search.Faults != "" {
 		p.Verdict, p.Tone = "The server is faulty: "+search.Faults, Bad
 	}
@@ -73,7 +73,7 @@ func (sr *Report) addCapacityRanking(p *Page) error {
 	var caseNames []string
 	for _, search := range searches {
 		row := formatCapacity(search)
-		row.Rate = proviso.Append(row.Rate, search.Provisos)
+		row.Rate = proviso.Append(row.Rate+search.RateSuffix(), search.Provisos)
 		if objective := objectiveText(search); objective != notedObjective {
 			row.Name += ", if the " + objective
 		}

@@ -32,7 +32,11 @@ type Capacity struct {
 	// Low and High are the 95 % interval of the true capacity. A bound is null if it lies outside the range of rates tried.
 	Low   *float64 `json:"low"`
 	High  *float64 `json:"high"`
-	Exact bool     `json:"exact"` // false if the search ended before the interval was at most 5 % wide
+	Exact bool     `json:"exact"` // false if the search ended before the interval was at most 5 % wide and MsgsPerSec confirmed
+	// ConfirmedNs is the length of the longer trial that has met the objective at MsgsPerSec. It is missing if none has.
+	ConfirmedNs int64 `json:"confirmed_ns,omitempty"`
+	// Unconfirmed says that the search needed such a trial, but ended without it.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// AtLeast says that no trial has shown the server to fail at MsgsPerSec or above.
 	AtLeast bool `json:"at_least,omitempty"`
 
@@ -86,6 +90,14 @@ func ReadCapacities(s *Session) ([]*Capacity, error) {
 func (c *Capacity) RatePrefix() string {
 	if c.AtLeast {
 		return "at least "
+	}
+	return ""
+}
+
+// RateSuffix returns the words that belong after MsgsPerSec. c may be nil.
+func (c *Capacity) RateSuffix() string {
+	if c != nil && c.Unconfirmed {
+		return " (not confirmed)"
 	}
 	return ""
 }

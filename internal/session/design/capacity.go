@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"time"
 
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -15,13 +16,17 @@ import (
 //
 // A plain binary search would be misled by a single noisy trial, so Capacity uses probabilistic
 // bisection. Every candidate limit has a probability, each trial updates the probabilities by
-// Bayes' rule, and the next trial runs at the median.
+// Bayes' rule, and the next trial runs at the median. Longer trials then confirm the answer.
 type Capacity struct {
-	Arm     *session.Arm                 // the binary that runs the trials; Arm.AtRate must be set
-	First   float64                      // rate of the first trial, in messages/s
-	Lowest  float64                      // lowest rate to try
-	Kept    func(*runrecord.Record) bool // reports whether a trial kept the promise
-	HasTime func() bool                  // called before each trial; if it returns false, the search ends
+	Arm    *session.Arm                 // the binary that runs the trials; Arm.AtRate must be set
+	First  float64                      // rate of the first trial, in messages/s
+	Lowest float64                      // lowest rate to try
+	Kept   func(*runrecord.Record) bool // reports whether a trial kept the promise
+	// HasTime reports whether there is time for a short trial and so much more.
+	HasTime func(extra time.Duration) bool
+	// Enough is the ratio of the ends of an interval at which the caller may end the search, so that the answer must be
+	// confirmed by then. It may be 0.
+	Enough float64
 
 	limits []float64 // candidate limits in ascending order; limits[0] represents every rate below Lowest
 }
@@ -30,27 +35,43 @@ type Capacity struct {
 type CapacityFound struct {
 	Rate      float64 // highest rate that kept the promise, ignoring lucky trials above High; 0 = none
 	Low, High float64 // 95 % interval of the limit; 0 if the bound lies outside the rates tried
-	Exact     bool    // the interval is at most 5 % wide, so the search ends
+	Exact     bool    // the interval is at most 5 % wide and Rate needs no more confirming, so the search ends
 	OutOfRoom bool    // a server in use has had no room for several trials, so the search ends
 	Trials    int     // number of trials, not counting interrupted trials
 	Disturbed int     // trials that broke the promise while the machine was busy or paused
 
-	nextRate float64 // rate of the next trial
+	ConfirmedBy time.Duration // the length of the long trial that kept the promise at Rate; 0 = none
+	Unconfirmed bool          // Rate rests on short trials only
+
+	nextRate float64 // rate of the next short trial
+	longRate float64 // rate of the next long trial; 0 if none is needed
+	spread   float64 // the ratio of the ends of the interval that the short trials give
 }
 
 // Next returns the next trial, given all trials so far, or false if the search is over.
 func (c *Capacity) Next(done []session.Done) (t session.Trial, more bool) {
 	found := c.Found(done)
-	if found.Exact || found.OutOfRoom || !c.HasTime() {
+	switch {
+	case found.Exact || found.OutOfRoom || !c.HasTime(0):
+		return session.Trial{}, false
+	case c.longTrialIsDue(found, ShortTrialTime(done)):
+		t = c.trialAt(found.longRate, done)
+		t.Sizes = new(c.longSizes(found.longRate))
+		return t, true
+	case found.spread <= maxExactRatio:
 		return session.Trial{}, false
 	}
-	slot := session.Slot{Case: c.Arm.FindOrAddCase(found.nextRate), Trial: 1}
+	return c.trialAt(found.nextRate, done), true
+}
+
+func (c *Capacity) trialAt(rate float64, done []session.Done) session.Trial {
+	slot := session.Slot{Case: c.Arm.FindOrAddCase(rate), Trial: 1}
 	for _, d := range done {
 		if d.Case == slot.Case { // an earlier trial at the same rate
 			slot.Trial = max(slot.Trial, d.Slot.Trial+1)
 		}
 	}
-	return session.Trial{Arm: c.Arm, Slot: slot, Attempt: 1, Attempts: 1}, true
+	return session.Trial{Arm: c.Arm, Slot: slot, Attempt: 1, Attempts: 1}
 }
 
 // maxExactRatio ends the search when the interval's upper bound is within 5 % of its lower bound.
@@ -62,67 +83,82 @@ const maxWithoutRoom = 3
 // LackedRoom reports whether the bench has refused or stopped a trial, because a server in use was too full for it.
 func LackedRoom(r *runrecord.Record) bool { return r.AllFindings().Reasons().Has(finding.CodeNoRoom) }
 
-// Found estimates the limit from the finished trials.
+// Found estimates the limit from the finished trials. No state is carried from one trial to the next, so a resumed search
+// continues like one that was never stopped.
 func (c *Capacity) Found(done []session.Done) CapacityFound {
-	belief, history := c.replay(done)
+	if c.limits == nil {
+		c.limits = possibleLimits(c.Lowest)
+	}
+	history := c.historyOf(done)
+	belief := newLimitBelief(c.limits, c.First)
+	kept, _ := c.weigh(belief, history.short)
 	low, high := belief.interval95()
 	found := CapacityFound{
-		Rate:      highestUpTo(history.keptRates, high),
+		Rate:      highestUpTo(kept, high),
+		Low:       low,
+		High:      high,
+		Exact:     high <= low*maxExactRatio,
 		Trials:    len(history.rates),
 		Disturbed: history.disturbed,
 		OutOfRoom: history.withoutRoom >= maxWithoutRoom,
-		nextRate:  c.First,
+		nextRate:  max(c.Lowest, belief.median()),
+		spread:    high / low,
 	}
 	if found.Trials == 0 {
-		return found
+		return CapacityFound{nextRate: c.First, spread: found.spread}
 	}
-	found.Exact = high <= low*maxExactRatio
-	found.nextRate = max(c.Lowest, belief.median())
-	// A bound outside the range of rates tried is only a guess, so it stays 0.
-	if low >= slices.Min(history.rates) {
-		found.Low = low
+	c.confirm(&found, belief, kept, history.long)
+	// A bound outside the range of rates tried is only a guess.
+	if found.Low < slices.Min(history.rates) {
+		found.Low = 0
 	}
-	if high <= slices.Max(history.rates) {
-		found.High = high
+	if found.High > slices.Max(history.rates) {
+		found.High = 0
 	}
 	return found
 }
 
 // searchHistory sums up the trials of a search that were not interrupted.
 type searchHistory struct {
+	short, long []*runrecord.Record
 	rates       []float64 // the rate of each trial
 	withoutRoom int       // see LackedRoom
-	keptRates   []float64 // the rate of each trial that kept the promise
 	disturbed   int       // trials that broke the promise while the machine was busy or paused
 }
 
-// replay derives the state of the search from its trials. No state is carried from one trial to the
-// next, so a resumed search continues like one that was never stopped.
-func (c *Capacity) replay(done []session.Done) (limitBelief, searchHistory) {
-	if c.limits == nil {
-		c.limits = possibleLimits(c.Lowest)
-	}
-	belief := newLimitBelief(c.limits, c.First)
-	var history searchHistory
+func (c *Capacity) historyOf(done []session.Done) (history searchHistory) {
 	for _, d := range done {
 		r := d.Record
 		if r.Interrupted {
 			continue
 		}
 		history.rates = append(history.rates, r.Case.Rate)
-		if c.Kept(r) {
-			history.keptRates = append(history.keptRates, r.Case.Rate)
-			belief.update(keptEvidence(r))
-			continue
-		}
 		if LackedRoom(r) {
 			history.withoutRoom++
-		} else if disturbed(r) && !r.HasFault() {
+		} else if !c.Kept(r) && disturbed(r) && !r.HasFault() {
 			history.disturbed++
 		}
-		belief.update(brokenEvidence(r))
+		if !c.isLong(r) {
+			history.short = append(history.short, r)
+		} else if !LackedRoom(r) { // or its length was too much, and not its rate
+			history.long = append(history.long, r)
+		}
 	}
-	return belief, history
+	return history
+}
+
+// weigh updates the belief with the trials. It returns the rates of those that kept the promise, and of the others.
+func (c *Capacity) weigh(belief limitBelief, trials []*runrecord.Record) (kept, broken []float64) {
+	for _, r := range trials {
+		if c.Kept(r) {
+			kept = append(kept, r.Case.Rate)
+			belief.update(keptEvidence(r))
+		} else {
+			broken = append(broken, r.Case.Rate)
+			belief.update(brokenEvidence(r))
+		}
+	}
+	return kept, broken
 }
 
 // highestUpTo returns the highest of the rates that do not exceed ceiling, or 0 if there is none.

@@ -70,7 +70,7 @@ func (o Objective) TrialAt(given workload.PlannedCase, rate float64) workload.Pl
 }
 
 // Search returns the search for the capacity of the arm in the resolved case.
-func (o Objective) Search(a *session.Arm, c *workload.Case, hasTime func() bool) *Capacity {
+func (o Objective) Search(a *session.Arm, c *workload.Case, hasTime func(extra time.Duration) bool) *Capacity {
 	first, lowest := o.Rates(c)
 	return &Capacity{Arm: a, First: first, Lowest: lowest, HasTime: hasTime, Kept: o.KeptBy}
 }
@@ -87,6 +87,8 @@ func (o Objective) Result(c workload.Case, found CapacityFound, trials []*runrec
 		Low:            optional.NonZero(found.Low),
 		High:           optional.NonZero(found.High),
 		Exact:          found.Exact,
+		ConfirmedNs:    int64(found.ConfirmedBy),
+		Unconfirmed:    found.Unconfirmed,
 		Trials:         found.Trials,
 		Disturbed:      found.Disturbed,
 	}

@@ -14,7 +14,8 @@ import (
 // The bench has refused the higher rates, so nothing is known of the server there.
 func TestRoomIsNoCapacity(t *testing.T) {
 	objective := Objective{Metric: runrecord.P50}
-	search := &Capacity{First: 1000, Lowest: 10, Kept: func(r *runrecord.Record) bool { return r.Valid }}
+	arm := &session.Arm{AtRate: func(float64) workload.PlannedCase { return workload.PlannedCase{} }}
+	search := &Capacity{Arm: arm, First: 1000, Lowest: 10, Kept: func(r *runrecord.Record) bool { return r.Valid }}
 	var done []session.Done
 	var withoutRoom []*runrecord.Record
 	for _, rate := range []float64{1000, 2000, 8000, 4000, 3000} {

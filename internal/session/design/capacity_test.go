@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -58,7 +59,7 @@ func searchCapacity(measure machine, seed uint64, done []session.Done) (*Capacit
 	arm.AtRate = func(rate float64) workload.PlannedCase { return workload.PlannedCase{Case: workload.Case{Rate: rate}} }
 	c := &Capacity{
 		Arm: arm, First: 1000, Lowest: 110, Kept: func(r *runrecord.Record) bool { return r.Valid },
-		HasTime: func() bool { return len(done) < 48 },
+		HasTime: func(time.Duration) bool { return len(done) < 48 },
 	}
 	for _, d := range done {
 		arm.FindOrAddCase(d.Record.Case.Rate) // as reading the records does

@@ -3,6 +3,7 @@ package design
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -18,7 +19,7 @@ func TestSearchesInterleave(t *testing.T) {
 		arm.Plans = make([]runrecord.Plan, 1)
 		arm.AtRate = func(rate float64) workload.PlannedCase { return workload.PlannedCase{Case: workload.Case{Rate: rate}} }
 		all = append(all, &Capacity{
-			Arm: arm, First: 1000, Lowest: 110, Kept: func(r *runrecord.Record) bool { return r.Valid }, HasTime: func() bool { return true },
+			Arm: arm, First: 1000, Lowest: 110, Kept: func(r *runrecord.Record) bool { return r.Valid }, HasTime: func(time.Duration) bool { return true },
 		})
 	}
 	var done []session.Done

@@ -31,7 +31,7 @@ func Columns(r *rank.Ranking) []Column {
 	main := figureColumn(r, MetricLabel(r), func(s *rank.Server) rank.Figure { return s.Main }, true)
 	main.Heading += " [95 %]"
 	for i := range r.Servers {
-		main.Entries[i] = r.Servers[i].Provisos.After(main.Entries[i])
+		main.Entries[i] = r.Servers[i].Provisos.After(main.Entries[i] + r.Servers[i].Arm.Capacity.RateSuffix())
 	}
 	columns := []Column{main}
 	addKnown := func(c Column) {

@@ -157,13 +157,9 @@ func (s *capacitySearch) runTrials() error {
 	return errors.Join(runErr, endErr)
 }
 
-// hasTime reports whether another trial fits in the budget, if it takes as long as the previous one.
-func (s *capacitySearch) hasTime() bool {
-	var expected time.Duration
-	if done := s.session.Done; len(done) > 0 {
-		expected = done[len(done)-1].Took
-	}
-	return time.Since(s.began)+expected <= s.budget
+// hasTime reports whether the budget has room for a short trial like the previous one, and so much more.
+func (s *capacitySearch) hasTime(extra time.Duration) bool {
+	return time.Since(s.began)+design.ShortTrialTime(s.session.Done)+extra <= s.budget
 }
 
 // trialEnded is called after each trial. It shows the result, and copies the trial's build
@@ -177,7 +173,7 @@ func (s *capacitySearch) trialEnded(d session.Done) {
 		// The trial ran in the user's checkout, and so knows more than the binary alone.
 		s.session.Build = r.Build
 	}
-	s.showStatus(s.trialText(r))
+	s.showStatus(s.trialText(r) + phrase.Either(d.Sizes != nil, "   (longer trial)", ""))
 }
 
 // trialText says in one line at which rate a trial ran, and whether it kept the promise.

@@ -129,7 +129,7 @@ func printCapacity(w io.Writer, asked workload.Case, c *store.Capacity, done []s
 	if c.MsgsPerSec == nil {
 		p.Toned(display.Bad, "capacity", "%s, n=%d", proviso.Append("no trial kept the limit", c.Provisos), c.Trials)
 	} else {
-		rate := c.RatePrefix() + phrase.Thousands(*c.MsgsPerSec) + " messages/s"
+		rate := c.RatePrefix() + phrase.Thousands(*c.MsgsPerSec) + " messages/s" + c.RateSuffix()
 		p.Verdict(tone, "capacity", proviso.Append(rate, c.Provisos), "95 %% interval [%s, %s], n=%s",
 			rateBoundText(c.Low), rateBoundText(c.High), phrase.Count(c.Trials, "trial"))
 	}
@@ -138,6 +138,9 @@ func printCapacity(w io.Writer, asked workload.Case, c *store.Capacity, done []s
 		objective += ", and no message lost or refused"
 	}
 	p.Line("limit", "%s", objective)
+	if c.ConfirmedNs > 0 {
+		p.Line("confirmed", "by a trial of %s at that rate", phrase.Duration(c.ConfirmedNs))
+	}
 	if c.Allowed != "" {
 		p.Toned(display.Doubtful, "up to that", "%s, warm-up included", c.Allowed)
 	}

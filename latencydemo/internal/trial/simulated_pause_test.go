@@ -145,10 +145,14 @@ func TestSearchFindsTheRate(t *testing.T) {
 			AtRate: func(rate float64) workload.PlannedCase { return objective.TrialAt(workload.PlannedCase{Case: c}, rate) },
 		}
 		began := time.Now()
-		search := objective.Search(arm, &c, func() bool { return time.Since(began) < budget })
+		search := objective.Search(arm, &c, func(extra time.Duration) bool { return time.Since(began)+extra < budget })
 		var done []session.Done
 		for next, more := search.Next(done); more; next, more = search.Next(done) {
-			r := trialOfSearch(t, m, arm.Grid.Cells[next.Case], 1480*time.Millisecond, 40*time.Millisecond)
+			planned := arm.Grid.Cells[next.Case]
+			if next.Sizes != nil {
+				planned.Sizes = *next.Sizes
+			}
+			r := trialOfSearch(t, m, planned, planned.Sizes.Duration-20*time.Millisecond, 40*time.Millisecond)
 			done = append(done, session.Done{Trial: next, Record: r})
 		}
 		if found := search.Found(done); !found.Exact || !within(0.025, found.Rate, capacity) {

@@ -13,12 +13,16 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
 	"felix/internal/session/design"
+	"felix/internal/small/phrase"
 )
 
 // A ranking by capacity runs the search of latencydemo capacity on each server, one trial of each in a round.
 
 // searchTime is the default budget for each server.
 const searchTime = time.Minute
+
+// widestInterval is the ratio of the ends of an interval that is narrow enough for a ranking.
+const widestInterval = 1.2
 
 // searchBudget returns the time for all searches.
 func (r *ranking) searchBudget() time.Duration {
@@ -41,8 +45,26 @@ func (r *ranking) prepareSearches() {
 		cases := []workload.PlannedCase{a.AtRate(given.Case.Rate)}
 		a.Grid = &grid.Grid{Cells: cases, Digest: grid.Digest(cases)}
 		a.Plans = make([]runrecord.Plan, 1) // a dropped server is not planned again, but its records are read
-		r.searches.Of = append(r.searches.Of, r.objective().Search(&a.Arm, &given.Case, func() bool { return true }))
+		search := r.objective().Search(&a.Arm, &given.Case, r.hasExtraTime)
+		search.Enough = widestInterval
+		r.searches.Of = append(r.searches.Of, search)
 	}
+}
+
+// hasExtraTime reports whether a search may take so much longer than a round, for which searchesGoOn finds the time. As much is
+// left for each other search that has yet to confirm its answer.
+func (r *ranking) hasExtraTime(extra time.Duration) bool {
+	return extra == 0 || time.Since(r.began)+r.roundTime()+time.Duration(max(1, r.unconfirmed()))*extra <= r.searchBudget()
+}
+
+// unconfirmed returns the number of searches whose answer awaits a longer trial.
+func (r *ranking) unconfirmed() (n int) {
+	for _, search := range r.searches.Of {
+		if found := search.Found(design.TrialsOf(search.Arm, r.Done)); found.Unconfirmed && !found.OutOfRoom && r.searches.Wants(search.Arm) {
+			n++
+		}
+	}
+	return n
 }
 
 // noteStep is noteTrial for a ranking by capacity.
@@ -50,7 +72,8 @@ func (r *ranking) noteStep(trial session.Done) {
 	if trial.Record.Interrupted {
 		return
 	}
-	r.sayWrapped(fmt.Sprintf("%s at %s: %s", trial.Arm.Name, trial.Arm.Grid.Cells[trial.Case].Name, r.objective().Describe(trial.Record)))
+	step := trial.Arm.Grid.Cells[trial.Case].Name + phrase.Either(trial.Sizes != nil, ", longer trial", "")
+	r.sayWrapped(fmt.Sprintf("%s at %s: %s", trial.Arm.Name, step, r.objective().Describe(trial.Record)))
 	r.FailOn(r.storeCapacities())
 	r.dropFailed()
 }
@@ -84,14 +107,13 @@ func (r *ranking) storeCapacities() error {
 
 // searchesGoOn is called before each round, and reports whether it is needed and fits into the budget.
 func (r *ranking) searchesGoOn(round int) bool {
-	return round == 0 || !capacitiesAreClear(r.current()) && r.hasTimeForRound(r.searchBudget())
+	return round == 0 || (r.unconfirmed() > 0 || !capacitiesAreClear(r.current())) && r.hasTimeForRound(r.searchBudget())
 }
 
 // capacitiesAreClear reports whether further trials would change no rank, and no capacity by much.
 func capacitiesAreClear(current *rank.Ranking) bool {
-	const widest = 1.2 // ratio of the ends of an interval
 	isVague := func(s rank.Server) bool {
-		narrow := s.Main.High <= widest*s.Main.Low // false for an unknown end
+		narrow := s.Main.High <= widestInterval*s.Main.Low // false for an unknown end
 		return s.Standing == rank.NoCapacity || s.Standing == rank.Ranked && !narrow
 	}
 	isOpen := func(p rank.Pair) bool { return p.Finding != verdict.Apart && p.Finding != verdict.Alike }

@@ -159,8 +159,8 @@ func (r *ranking) roundTime() (total time.Duration) {
 		if !startsSlowly(&planned.Case) {
 			took += planned.ColdWarmup()
 		}
-		if own := design.TrialsOf(&a.Arm, r.Done); len(own) > 0 && own[len(own)-1].Took > 0 {
-			took = own[len(own)-1].Took
+		if latest := design.ShortTrialTime(design.TrialsOf(&a.Arm, r.Done)); latest > 0 {
+			took = latest
 		}
 		total += r.opts.Cooldown + took
 	}

@@ -97,6 +97,6 @@ func capacityText(c *store.Capacity) string {
 		}
 		return fmt.Sprintf("%.0f", *rate)
 	}
-	rate := fmt.Sprintf("%s%.0f messages/s", c.RatePrefix(), *c.MsgsPerSec)
+	rate := fmt.Sprintf("%s%.0f messages/s", c.RatePrefix(), *c.MsgsPerSec) + c.RateSuffix()
 	return fmt.Sprintf("%s   95 %% interval [%s, %s], n=%d trials", proviso.Append(rate, c.Provisos), bound(c.Low), bound(c.High), c.Trials)
 }

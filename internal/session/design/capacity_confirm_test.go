@@ -1,0 +1,100 @@
+package design
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
+	"felix/internal/record/runrecord"
+	"felix/internal/session"
+)
+
+// timedSearch runs a search whose trials take a second more than they publish, on one machine for each kind of trial.
+func timedSearch(t *testing.T, given workload.Sizes, short, long machine, budget time.Duration, seed uint64) CapacityFound {
+	t.Helper()
+	objective, random := Objective{Metric: runrecord.P99}, rand.New(rand.NewPCG(seed, 0))
+	arm := testArm("", 0)
+	arm.Plans = make([]runrecord.Plan, 1)
+	arm.AtRate = func(rate float64) workload.PlannedCase {
+		return objective.TrialAt(workload.PlannedCase{Sizes: given}, rate)
+	}
+	var done, stored []session.Done
+	var used time.Duration
+	c := objective.Search(arm, &workload.Case{}, func(extra time.Duration) bool { return used+ShortTrialTime(done)+extra <= budget })
+	c.Kept = func(r *runrecord.Record) bool { return r.Valid }
+	for next, more := c.Next(done); more; next, more = c.Next(done) {
+		planned, measure := arm.Grid.Cells[next.Case], short
+		if next.Sizes != nil {
+			planned.Sizes, measure = *next.Sizes, long
+		}
+		r := &runrecord.Record{Case: runrecord.Case{Case: planned.Case, Total: &planned.Sizes.Total, DurationNs: new(int64(planned.Sizes.Duration))}}
+		measure(r, random.Float64())
+		took := lengthOf(planned.Sizes, r.Case.Rate) + time.Second
+		used += took
+		done, stored = append(done, session.Done{Trial: next, Record: r, Took: took}), append(stored, session.Done{Record: r})
+	}
+	if used > budget {
+		t.Errorf("the search took %v, want at most %v", used, budget)
+	}
+	return c.Found(stored) // as after --resume
+}
+
+// A server that kept the promise for 1.5 s at a rate that it could not sustain got that rate as its capacity, with an interval
+// that left the true one out.
+func TestLongerTrialConfirmsCapacity(t *testing.T) {
+	t.Parallel()
+	const searches = 40
+	for name, tt := range map[string]struct {
+		inShortTrials, others float64 // the limit, as a multiple of the true one; see busyMachine
+		budget                time.Duration
+		least                 float64 // share of the limit
+	}{
+		"no bias":               {1, 0, time.Minute, 0.95},
+		"a slow queue":          {1.06, 0, 2 * time.Minute, 0.95},
+		"and little time":       {1.06, 0, time.Minute, 0.8},
+		"an allowance of burst": {1.5, 0, 2 * time.Minute, 0.9},
+		"a busy machine":        {1, 0.33, 2 * time.Minute, 0.9},
+	} {
+		right := 0
+		for seed := range uint64(searches) {
+			limit := 2000 * math.Pow(1.1, float64(seed))
+			f := timedSearch(t, workload.Sizes{}, busyMachine(limit*tt.inShortTrials, tt.others), busyMachine(limit, tt.others), tt.budget, seed)
+			if f.ConfirmedBy > 0 && tt.least*limit <= f.Rate && f.Rate <= limit && f.Low <= limit && limit <= f.High {
+				right++
+			}
+		}
+		if t.Logf("%s: %d of %d searches are right", name, right, searches); right < searches*9/10 {
+			t.Errorf("%s: want 9 in 10", name)
+		}
+	}
+}
+
+func TestHowConfirmingEnds(t *testing.T) {
+	type outcome struct {
+		HasRate, Exact, Unconfirmed bool
+	}
+	sound := busyMachine(5000, 0)
+	full := func(r *runrecord.Record, _ float64) { r.Invalidate(finding.CodeNoRoom.Reason("no room")) }
+	for name, tt := range map[string]struct {
+		given  workload.Sizes
+		long   machine
+		budget time.Duration
+		want   outcome
+	}{
+		"a given total":             {workload.Sizes{Total: 5000}, sound, time.Hour, outcome{HasRate: true, Exact: true}},
+		"all trials are long":       {workload.Sizes{Duration: 10 * time.Second}, full, time.Hour, outcome{HasRate: true, Exact: true}},
+		"no time":                   {workload.Sizes{}, sound, 10 * time.Second, outcome{HasRate: true, Unconfirmed: true}},
+		"no room":                   {workload.Sizes{}, full, time.Hour, outcome{HasRate: true, Unconfirmed: true}},
+		"no rate holds for so long": {workload.Sizes{}, busyMachine(0, 0), time.Hour, outcome{Exact: true}},
+	} {
+		f := timedSearch(t, tt.given, sound, tt.long, tt.budget, 1)
+		if diff := cmp.Diff(tt.want, outcome{f.Rate > 0, f.Exact, f.Unconfirmed}); diff != "" {
+			t.Errorf("%s: %+v (-want +got):\n%s", name, f, diff)
+		}
+	}
+}

@@ -127,8 +127,8 @@ func TestCommandsTakeACaseAlike(t *testing.T) {
 					if match := reasonOrKey.FindStringSubmatch(printed); want == "" && match != nil {
 						want = match[1]
 					}
-					if call[1] == "ab" || call[1] == "aa" { // they replace a flood that was not asked for
-						printed = strings.ReplaceAll(printed, "load=saturate", "load=flood")
+					if (call[1] == "ab" || call[1] == "aa") && slices.Contains(call, "--grid") { // the cases of a gate keep their keys
+						printed = strings.ReplaceAll(printed, "load=flood acks=none", "load=saturate acks=none")
 					}
 					showsWholeKey := call[1] != "capacity" && call[1] != "rank" // they add a load, or leave out the system
 					if code != wantCode || (code != 0 || showsWholeKey) && !strings.Contains(printed, want) {

@@ -23,6 +23,8 @@ type gridSpec struct {
 	only    []filter // a case must pass every filter
 	server  *Server  // nil if the bench starts the servers of the cases
 	changed bool     // by any of these, or by --set
+
+	keepFloods bool // see Choice
 }
 
 // filter is one --only flag. It keeps the cases in which factor has one of the listed levels.
@@ -154,7 +156,7 @@ func (s *gridSpec) newCase(block int, chosen combination) (expandedCase, error) 
 	if !b.when.adapt(&planned.Case, s.server.systemOf(&planned.Case, setBy.states)) {
 		return expandedCase{}, errOtherSystem
 	}
-	planned.Case, err = s.server.resolve(planned.Case, setBy)
+	planned.Case, err = s.resolve(planned.Case, setBy)
 	if _, leftOut := errors.AsType[meaningless](err); leftOut || err != nil && s.isSingle() {
 		return expandedCase{}, err
 	}

@@ -28,6 +28,9 @@ type Choice struct {
 	Server    *Server  // see Against; nil keeps that of the grid
 	Flags     []Level  // for every case, in place of what the file says
 	Set, Only []string // see Select; Set overrides Flags
+	// KeepFloods lets the automatic load flood any system, unless Server.Saturate is set. The cases then have the keys by
+	// which older sessions and gate files name them.
+	KeepFloods bool
 }
 
 // Choose adds c to the earlier choices, and makes the cases of the grid. Each case is checked only as it then is. After an
@@ -38,6 +41,7 @@ func (g *Grid) Choose(c Choice) (err error) {
 	}
 	spec := g.spec.withFlags(c.Flags)
 	spec.server = cmp.Or(c.Server, spec.server)
+	spec.keepFloods = spec.keepFloods || c.KeepFloods
 	spec.changed = spec.changed || c.Server != nil || len(c.Flags)+len(c.Set)+len(c.Only) > 0
 	for _, arg := range c.Set {
 		if spec, err = spec.withSetFlag(arg); err != nil {

@@ -106,6 +106,17 @@ type meaningless struct{ error }
 
 func (e meaningless) Unwrap() error { return e.error }
 
+// resolve resolves a case of the grid.
+func (s *gridSpec) resolve(c workload.Case, setBy origins) (workload.Case, error) {
+	resolved, err := s.server.resolve(c, setBy)
+	automatic := c.Load == workload.LoadAuto && c.Rate == 0 && c.Lead == 0
+	adapted := s.server != nil && s.server.Saturate && !setBy.states("load")
+	if s.keepFloods && automatic && !adapted && resolved.Load == workload.LoadSaturate {
+		resolved.Load = workload.LoadFlood
+	}
+	return resolved, err
+}
+
 // resolve resolves a case against the server, which may be nil.
 func (server *Server) resolve(c workload.Case, setBy origins) (workload.Case, error) {
 	alone, errAlone := c.Resolve()

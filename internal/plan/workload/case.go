@@ -282,7 +282,8 @@ func (c Case) withoutDerived() Case {
 	if resolved, err := minimal.Resolve(); err != nil || resolved.Acks != c.Acks {
 		minimal.Acks = c.Acks
 	}
-	if resolved, err := minimal.Resolve(); err != nil || resolved.Load != c.Load {
+	// An older latencydemo, such as that of a resumed session, saturates only if it is told to.
+	if resolved, err := minimal.Resolve(); err != nil || resolved.Load != c.Load || c.Load == LoadSaturate {
 		minimal.Load = c.Load
 	}
 	if resolved, err := minimal.Resolve(); err != nil || resolved.Awake != c.Awake {

@@ -128,7 +128,7 @@ func (c *Case) resolveLoad() error {
 		case c.Acks != AcksNone:
 			c.Load = LoadClosed
 		default:
-			c.Load = LoadFlood
+			c.Load = c.fullSpeed()
 		}
 	}
 	return c.checkFactorsFitLoad()

@@ -18,7 +18,7 @@ import (
 type Load int
 
 // LoadAuto is LoadBurst if Case.Burst is set, and LoadOpen if Case.Rate is set. Otherwise it is
-// LoadClosed with acks and LoadFlood without.
+// LoadClosed with acks and LoadFlood without, or LoadSaturate if the server would not slow a flood down.
 const (
 	LoadAuto     Load = iota
 	LoadClosed        // a publisher waits for acks before it sends more

@@ -142,7 +142,7 @@ var Factors = []Factor{
 	// When publishers send.
 	{
 		Name:   "load",
-		Help:   "auto: open with --rate, closed with acks, else flood",
+		Help:   "auto: open with --rate, closed with acks, else flood or saturate",
 		Main:   true,
 		Group:  GroupCommon,
 		Column: Column{Doc: "closed, open, flood, burst or saturate"},

@@ -67,7 +67,7 @@ func (c *Case) checkThirdPartySystem() error {
 // batches.
 func (c *Case) chooseThirdPartyAcks() {
 	// If the user chose no load, it will follow from the acks. With acks, publishers wait for each
-	// one, in a closed loop. Without acks they flood, sending at full speed.
+	// one, in a closed loop. Without acks they send at full speed.
 	loadFollowsAcks := c.Load == LoadAuto && c.Rate == 0
 
 	traits := c.System.Traits()
@@ -88,10 +88,32 @@ func (c *Case) chooseThirdPartyAcks() {
 		if c.Batch > 1 {
 			c.Acks = AcksPerBatch
 			if loadFollowsAcks {
-				c.Load = LoadFlood // the default for batches in the other systems
+				c.Load = c.fullSpeed() // the default for batches in the other systems
 			}
 		}
 	}
+}
+
+// fullSpeed returns the automatic load of publishers that have no rate and do not wait for acks.
+func (c *Case) fullSpeed() Load {
+	meantToOverflow := c.Overload || len(c.Stall) > 0 || len(c.Slow) > 0
+	if c.lacksBackpressure() && !meantToOverflow {
+		return LoadSaturate
+	}
+	return LoadFlood
+}
+
+// lacksBackpressure reports whether the server is known to let publishers run away from the subscribers. A flood is then valid
+// only as long as the publishers happen to be the slower side.
+func (c *Case) lacksBackpressure() bool {
+	switch c.System {
+	case SystemJetStream, SystemRedis:
+		return true
+	case SystemNATS: // it pauses a publisher for 2 ms a message, whatever its size
+		const hardlySlowedBytes = 1 << 20
+		return c.MessageBytes() > hardlySlowedBytes
+	}
+	return c.System.Traits().KeepsBacklog()
 }
 
 // systemError appends the name of the system.

@@ -88,7 +88,7 @@ func testDeliver(t *testing.T, c workload.Case) {
 // testOrder checks that messages from several publishers and streams arrive once and in order. The
 // publishers share one connection and do not wait for acks. Each stream has its own subscribers.
 func testOrder(t *testing.T, name workload.System) {
-	c := workload.Case{System: name, Payload: 1024, Batch: 16, Publishers: 4, Streams: 2, Fanout: 2}
+	c := workload.Case{System: name, Payload: 1024, Batch: 16, Publishers: 4, Streams: 2, Fanout: 2, Load: workload.LoadFlood}
 	r := run(t, c, nil)
 	trialtest.MustBeComplete(t, r)
 

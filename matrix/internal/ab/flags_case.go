@@ -35,7 +35,10 @@ func (x *Gated) gridOf(a *arm) (*grid.Grid, error) {
 	// The cases of --repo keep their keys, by which gate files name them.
 	usersServer := a.commit == "" && (a.Target.Running() || a.Target.Serve != "")
 	return x.gate.Grid(func(name string) (*grid.Grid, error) {
-		return x.opts.FindCases(cmd.Cases{Target: a.Target, Set: a.settings, Grid: name, Saturate: usersServer && cmd.IsBuiltIn(name)})
+		return x.opts.FindCases(cmd.Cases{
+			Target: a.Target, Set: a.settings, Grid: name, Saturate: usersServer && cmd.IsBuiltIn(name),
+			KeepFloods: true, // for the same reason, and so that arms of different systems get the same load
+		})
 	})
 }
 

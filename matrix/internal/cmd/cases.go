@@ -44,6 +44,8 @@ type Cases struct {
 	Target    deployment.Target
 	Saturate  bool // see grid.Server
 	Set, Only []string
+
+	KeepFloods bool // see grid.Choice
 }
 
 // CaseHint is the advice for a case of flags that cannot run.
@@ -52,7 +54,7 @@ const CaseHint = "change the flags of the case; latencydemo --help-all lists the
 // FindCases returns the cases, with the levels of the flags, as they run on their server. The error wraps a gate.UnfitError if
 // the grid and the server are sound, but do not fit each other or the settings.
 func (o *Options) FindCases(c Cases) (g *grid.Grid, err error) {
-	choice := grid.Choice{Flags: caseflags.Levels(o.Flags), Set: c.Set, Only: c.Only}
+	choice := grid.Choice{Flags: caseflags.Levels(o.Flags), Set: c.Set, Only: c.Only, KeepFloods: c.KeepFloods}
 	if t := c.Target; c.Saturate || t.Running() || t.Serve != "" || t.Setup != "" || t.System != "" || len(t.SystemSet) > 0 {
 		server, err := caseflags.ServerOf(t)
 		if err != nil {

@@ -19,8 +19,9 @@ import (
 
 // A session can continue only with the same grid, as identified by its digest.
 //
-// One difference is tolerated. If a session's binary is too old to keep processors awake, its grid was saved
-// with awake=off. So a grid that does not match is tried again after DisableAwake.
+// Two differences are tolerated. If a session's binary is too old to keep processors awake, its grid was saved
+// with awake=off. So a grid that does not match is tried again after DisableAwake. And an older session has floods
+// where the automatic load saturates, which loadGrid allows for.
 
 // prepareResumed finds the session to resume and checks that it is consistent with the flags. requested is
 // the grid given by --grid, or nil.
@@ -102,6 +103,16 @@ func findSession(o *runOptions, g *grid.Grid) (*store.Session, error) {
 		return newestSessionOf(o.Results, g)
 	}
 	return s, err
+}
+
+// hasSession reports whether there is a session to resume that measures g as it is.
+func hasSession(o *runOptions, g *grid.Grid) bool {
+	if o.SessionDir == "" {
+		_, err := newestSessionOf(o.Results, g)
+		return err == nil
+	}
+	s, err := store.ReadSession(o.SessionDir)
+	return err == nil && s.Kind == store.SessionKindGrid && s.Grid.Digest == g.Digest
 }
 
 // newestSessionOf returns the newest session in the directory results that measures g.

@@ -191,8 +191,21 @@ func benchPath(dir string) (string, error) {
 
 // loadGrid returns the cases that matrix run should measure. All errors are of type *cli.UsageError.
 func loadGrid(o *runOptions) (*grid.Grid, error) {
+	g, err := loadCases(o, false)
+	if !o.resume || err == nil && hasSession(o, g) {
+		return g, err
+	}
+	if floods, err := loadCases(o, true); err == nil && hasSession(o, floods) {
+		return floods, nil
+	}
+	return g, err
+}
+
+// loadCases is loadGrid with a given grid.Choice.KeepFloods.
+func loadCases(o *runOptions, keepFloods bool) (*grid.Grid, error) {
 	usersServer, hasLaunch := o.target.Running() || o.target.Serve != "", o.launch != ""
 	cases := cmd.Cases{Grid: o.grid, Target: o.target, Saturate: usersServer && cmd.IsBuiltIn(o.grid), Set: o.allSet(), Only: o.Only}
+	cases.KeepFloods = keepFloods
 	if !o.Flags.Changed("grid") && len(o.set) == 0 {
 		cases.Grid, cases.Saturate = "", false // the very case of latencydemo
 	}

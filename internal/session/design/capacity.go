@@ -46,6 +46,7 @@ type CapacityFound struct {
 	nextRate float64 // rate of the next short trial
 	longRate float64 // rate of the next long trial; 0 if none is needed
 	spread   float64 // the ratio of the ends of the interval that the short trials give
+	rough    bool    // a short trial has broken the promise not far above their answer
 }
 
 // Next returns the next trial, given all trials so far, or false if the search is over.
@@ -77,6 +78,9 @@ func (c *Capacity) trialAt(rate float64, done []session.Done) session.Trial {
 // maxExactRatio ends the search when the interval's upper bound is within 5 % of its lower bound.
 const maxExactRatio = 1.05
 
+// roughRatio is how far apart a kept and a broken rate may lie for an answer that is worth confirming.
+const roughRatio = 1.5
+
 // maxWithoutRoom allows for trials whose rate was so high that their messages piled up. More would only measure the room.
 const maxWithoutRoom = 3
 
@@ -91,7 +95,7 @@ func (c *Capacity) Found(done []session.Done) CapacityFound {
 	}
 	history := c.historyOf(done)
 	belief := newLimitBelief(c.limits, c.First)
-	kept, _ := c.weigh(belief, history.short)
+	kept, broken := c.weigh(belief, history.short)
 	low, high := belief.interval95()
 	found := CapacityFound{
 		Rate:      highestUpTo(kept, high),
@@ -107,6 +111,7 @@ func (c *Capacity) Found(done []session.Done) CapacityFound {
 	if found.Trials == 0 {
 		return CapacityFound{nextRate: c.First, spread: found.spread}
 	}
+	found.rough = highestUpTo(broken, roughRatio*found.Rate) > found.Rate
 	c.confirm(&found, belief, kept, history.long)
 	// A bound outside the range of rates tried is only a guess.
 	if found.Low < slices.Min(history.rates) {

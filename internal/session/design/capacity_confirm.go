@@ -56,15 +56,12 @@ func ShortTrialTime(done []session.Done) time.Duration {
 // longTrialIsDue reports whether the next trial is a long one. That is so when the short ones have done their part, or when they
 // have a rough answer and would use up the time for confirming it.
 func (c *Capacity) longTrialIsDue(found CapacityFound, shortTime time.Duration) bool {
-	const (
-		roughSpread = 1.5
-		reserve     = 2 // long trials, because the first may fail
-	)
+	const reserve = 2 // long trials, because the first may fail
 	if found.longRate == 0 {
 		return false
 	}
 	longTime := c.longLength(found.longRate) + max(0, shortTime-c.shortLength(found.longRate))
-	endsSoon := found.spread <= c.Enough || found.spread <= roughSpread && !c.HasTime(reserve*longTime)
+	endsSoon := found.spread <= c.Enough || found.rough && !c.HasTime(reserve*longTime)
 	return (found.spread <= maxExactRatio || found.Unconfirmed && endsSoon) && c.HasTime(longTime-shortTime)
 }
 

@@ -14,7 +14,7 @@ func TestSearchKeepsItsBudget(t *testing.T) {
 	for budget, want := range map[time.Duration]int{time.Second: 1, 10*time.Second - 1: 4, 10 * time.Second: 5} {
 		synctest.Test(t, func(t *testing.T) {
 			s := &capacitySearch{budget: budget, session: &session.Session{}, began: time.Now()}
-			for s.hasTime() {
+			for s.hasTime(0) {
 				time.Sleep(trial)
 				s.session.Done = append(s.session.Done, session.Done{Took: trial})
 			}

@@ -67,7 +67,9 @@ func TestObscuredPercentileNeitherPassesNorFails(t *testing.T) {
 }
 
 // shareClients lets one latencydemo measure the brokers of both sides.
-func shareClients(p *pairing.Pair) { p.Base.BenchBuild, p.Head.BenchBuild = &p.Head.Build, &p.Head.Build }
+func shareClients(p *pairing.Pair) {
+	p.Base.BenchBuild, p.Head.BenchBuild = &p.Head.Build, &p.Head.Build
+}
 
 var tailCase = pairtest.Resolved(workload.Case{Payload: 256, Load: workload.LoadOpen, Rate: 2000})
 

@@ -81,9 +81,10 @@ func calibrated(t *testing.T, with instruments, args ...string) (code int, text 
 func TestExactBenchIsTrusted(t *testing.T) {
 	exact := bench{overhead: 5 * time.Microsecond, rateError: 0.019, highestRate: 70_000}
 	code, text, c, wrong := calibrated(t, instruments{exact.measure, replay()})
-	const want = `trusted     reads 1.00 ms as 1.00 ms   n=500
+	const want = `trusted     a p99 below 60 us or p99.9 below 240 us is largely the bench's
 by itself   p50 40 us   p99 120 us   p99.9 400 us   n=11 runs of a minimal client
 bench adds  p50 -4 us   p99  30 us   p99.9 120 us   n=11 pairs
+reads       1.00 ms as 1.00 ms, n=500
 p99         wrong by 0.2 %, n=2000
 on time     up to 64.0k messages/s
 costs       6.4 us CPU per message, 0.1 us in batches of 64

@@ -18,9 +18,6 @@ const notTrusted = "NOT TRUSTED"
 func printCalibration(w io.Writer, c *store.Calibration, verbose bool) {
 	page := display.NewPage(w)
 	addCalibrationFailures(page, c)
-	if c.OK {
-		addTrustedVerdict(page, c)
-	}
 	if c.Witness != nil {
 		addWitness(page, c.Witness)
 	}
@@ -55,19 +52,12 @@ func addCalibrationFailures(page *display.Page, c *store.Calibration) {
 	}
 }
 
-// addTrustedVerdict adds the headline of a successful calibration, with one reading as an example.
-func addTrustedVerdict(page *display.Page, c *store.Calibration) {
-	example := findCheck(c, oneMillisecondCheckName)
-	if example == nil {
-		page.Toned(display.Good, "trusted", "all %d checks are right", len(c.Checks))
-		return
-	}
-	truth, reading := truthAndReading(example)
-	page.Verdict(display.Good, "trusted", "reads "+truth+" as "+reading, "n=%d", example.N)
-}
-
-// addCalibrationFigures adds the error of the p99, the highest rate and the CPU cost, if known.
+// addCalibrationFigures adds one reading as an example, the error of the p99, the highest rate and the CPU cost, if known.
 func addCalibrationFigures(page *display.Page, c *store.Calibration) {
+	if example := findCheck(c, oneMillisecondCheckName); example != nil && c.OK {
+		truth, reading := truthAndReading(example)
+		page.Line("reads", "%s as %s, n=%d", truth, reading, example.N)
+	}
 	if p99 := findCheck(c, p99CheckName); p99 != nil && p99.OK {
 		relativeError := math.Abs(*p99.Measured/p99.Truth - 1)
 		page.Line("p99", "wrong by %.1f %%, n=%d", 100*relativeError, p99.N)

@@ -10,7 +10,7 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// addWitness adds the witness's objections, and then what the machine gives and what the bench adds.
+// addWitness adds the witness's verdict, which is the last word, and then what the machine gives and what the bench adds.
 func addWitness(page *display.Page, w *store.Witness) {
 	var open []string
 	var alone, added string
@@ -27,12 +27,30 @@ func addWitness(page *display.Page, w *store.Witness) {
 		alone += fmt.Sprintf("%s %*s   ", name, width, micros(&p.WitnessNs))
 		added += fmt.Sprintf("%s %*s   ", name, width, micros(p.AddedNs))
 	}
+	if w.Verdict == store.WitnessAgrees {
+		page.Toned(display.Good, "trusted", "%s", ownShareText(w))
+	}
 	if w.Verdict == store.WitnessTooNoisy {
 		page.Toned(display.Doubtful, "TOO NOISY", "cannot tell what the bench adds to %s: try again on a quieter machine", phrase.List(open))
 	}
 	addSpoiledPairs(page, w)
 	page.Line("by itself", "%sn=%d runs of a minimal client", alone, len(w.Pairs))
 	page.Line("bench adds", "%sn=%d pairs", added, len(w.Pairs)-len(invalidReasons(w)))
+}
+
+// ownShareText names the latencies of which the bench has added more than half.
+func ownShareText(w *store.Witness) string {
+	const leastShownNs = 500
+	var floors []string
+	for _, p := range w.Percentiles {
+		if p.AddedNs != nil && *p.AddedNs > leastShownNs {
+			floors = append(floors, p.Metric.Label()+" below "+micros(new(*p.AddedNs*2)))
+		}
+	}
+	if len(floors) == 0 {
+		return "the bench adds nothing to the latencies of a minimal client"
+	}
+	return "a " + strings.Join(floors, " or ") + " is largely the bench's"
 }
 
 func addSpoiledPairs(page *display.Page, w *store.Witness) {

@@ -59,6 +59,11 @@ func TestVerdictsOfTheWitness(t *testing.T) {
 		begins  string
 	}{
 		{"two outliers", tail, 2, agrees, "trusted"},
+		{
+			"a doubled p99", pairOf(us{40, 108, 400}, us{90, 227, 1300}), 11, agrees,
+			"trusted     a p50 below 100 us or p99 below 238 us or p99.9 below 1800 us is largely the bench's\n",
+		},
+		{"as fast as the witness", pairOf(quiet, quiet), 11, agrees, "trusted     the bench adds nothing "},
 		{"a tail in some pairs", tail, 5, tooNoisy, "TOO NOISY   cannot tell what the bench adds to p99.9:"},
 		{"a tail in most pairs", tail, 9, disagrees, "NOT TRUSTED the bench adds 3000 us to a p99.9 of 400 us, and may add 1000 us, n=11 pairs"},
 		{"a slow median", pairOf(quiet, us{140, 220, 500}), 11, disagrees, "NOT TRUSTED the bench adds 100 us to a p50 "},

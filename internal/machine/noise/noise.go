@@ -66,7 +66,7 @@ const (
 )
 
 const (
-	noiseInterval = 250 * time.Millisecond // sampling interval for Load
+	noiseInterval = 4 * time.Second        // sampling interval for Load, which the kernel computes every 5 s
 	minNoiseTime  = 300 * time.Millisecond // a shorter period has too few ticks to be graded
 )
 

@@ -80,7 +80,7 @@ func TestNoiseGrades(t *testing.T) {
 			s := startNoise(m)
 			time.Sleep(time.Second)
 			m.set(1000, 1000, 1000, 1000, 1000, "3.50", tt.kernel)
-			time.Sleep(time.Second)
+			time.Sleep(5 * time.Second) // for which the kernel keeps a load
 			m.set(1000+tt.user, 1000+tt.system, 1000+tt.idle, 1000+tt.softirq, 1000+tt.steal, "0.20", tt.kernel)
 			time.Sleep(time.Second)
 			n := s.Stop().Without(int64(tt.own))

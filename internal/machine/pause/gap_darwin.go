@@ -1,6 +1,16 @@
 package pause
 
-import "golang.org/x/sys/unix"
+import (
+	"time"
 
-// clockWithSuspend is the clock that keeps counting while the machine is suspended.
-const clockWithSuspend = unix.CLOCK_MONOTONIC
+	"golang.org/x/sys/unix"
+)
+
+// bootClock reads a clock that keeps counting while the machine is suspended.
+func bootClock() time.Duration {
+	var now unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now); err != nil {
+		return 0 // the kernel does not have this clock
+	}
+	return time.Duration(now.Nano())
+}

@@ -3,12 +3,18 @@ package pause
 import (
 	"strconv"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
-// clockWithSuspend is the clock that keeps counting while the machine is suspended.
-const clockWithSuspend = unix.CLOCK_BOOTTIME
+// bootClock reads a clock that keeps counting while the machine is suspended, or returns 0 if the kernel has none. An ordinary
+// call would wake the runtime's monitor thread.
+func bootClock() time.Duration {
+	var now unix.Timespec
+	_, _, _ = unix.RawSyscall(unix.SYS_CLOCK_GETTIME, unix.CLOCK_BOOTTIME, uintptr(unsafe.Pointer(&now)), 0)
+	return time.Duration(now.Nano())
+}
 
 // entryNames lists the open directory dir. After an error, it returns the names read so far.
 func entryNames(dir int) []string {

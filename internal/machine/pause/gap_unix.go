@@ -21,12 +21,3 @@ func cpuTime() time.Duration {
 	}
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
-
-// bootClock reads a clock that keeps counting while the machine is suspended.
-func bootClock() time.Duration {
-	var now unix.Timespec
-	if err := unix.ClockGettime(clockWithSuspend, &now); err != nil {
-		return 0 // the kernel does not have this clock
-	}
-	return time.Duration(now.Nano())
-}

@@ -37,12 +37,14 @@ type Sampler struct {
 	keeper      sync.WaitGroup
 	serverDue   atomic.Bool // its processes or threads may have changed
 	serverGone  atomic.Bool
+	anyBorn     atomic.Bool // on the whole machine
 	connsStale  atomic.Bool
 	manyThreads atomic.Bool // of which the busiest must be chosen again and again
 
 	// These belong to the keeper.
 	nodes    *LocalServer
 	survey   meters.ServerSurvey
+	growth   *meters.Growth
 	clients  []int
 	readings []meters.Reading
 }
@@ -63,6 +65,7 @@ func OpenSampler(what Sampled) *Sampler {
 	s := &Sampler{
 		births: meters.OpenBirths(), blind: what.SharedMachine || what.Server.hidden(), sentinel: what.Sentinel,
 		taken: make(chan meters.Reading, room), call: make(chan struct{}, 1), nodes: what.Server, clients: what.TCPClients,
+		growth: meters.OpenGrowth(),
 	}
 	server := s.surveyServer()
 	ours := slices.DeleteFunc(slices.Clone(what.Ours), func(pid int) bool { return slices.Contains(server, pid) })
@@ -103,13 +106,15 @@ func (s *Sampler) Follow(now int64) {
 	const readingsPerChoice, readingsPerStore = 10, 256
 	gone := r.State == meters.StateGone
 	s.serverGone.Store(gone)
-	mayHaveGrown := r.ServerCPUNs != meters.Unknown && s.births.Any()
+	if r.ServerCPUNs != meters.Unknown && s.births.Any() {
+		s.anyBorn.Store(true)
+	}
 	choiceDue := s.manyThreads.Load() && now/int64(SampleEvery)%readingsPerChoice == 0
-	if gone || mayHaveGrown || choiceDue {
+	if gone || choiceDue {
 		s.serverDue.Store(true)
 	}
 	s.connsStale.Store(s.retransmits != nil && s.retransmits.Stale() && !gone)
-	if s.serverDue.Load() || s.connsStale.Load() || len(s.taken) >= readingsPerStore {
+	if s.serverDue.Load() || s.anyBorn.Load() || s.connsStale.Load() || len(s.taken) >= readingsPerStore {
 		select {
 		case s.call <- struct{}{}:
 		default: // it has been called already
@@ -152,6 +157,9 @@ func (s *Sampler) keep() {
 	var ofServer, ofConns search
 	for range s.call {
 		s.store()
+		if !s.serverDue.Load() && s.anyBorn.Swap(false) && s.growth.Born() {
+			s.serverDue.Store(true)
+		}
 		if s.serverGone.Load() {
 			ofServer.repeat(urgent, func() { s.surveyServer() })
 		} else if s.serverDue.Load() {
@@ -192,7 +200,9 @@ func (s *Sampler) surveyServer() []int {
 		previous.Close()
 	}
 	s.manyThreads.Store(s.survey.Chooses())
-	return slices.Concat(nodes...)
+	pids := slices.Concat(nodes...)
+	s.growth.Use(pids)
+	return pids
 }
 
 func (s *Sampler) findConns() {
@@ -231,6 +241,7 @@ func (s *Sampler) Stop(now int64) []meters.Reading {
 	s.server.Use(nil).Close()
 	s.others.Close()
 	s.births.Close()
+	s.growth.Close()
 	if s.retransmits != nil {
 		s.retransmits.Close()
 	}

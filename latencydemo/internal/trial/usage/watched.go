@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"felix/internal/machine/host"
+	"felix/internal/machine/meters"
 	"felix/internal/machine/serverset"
 	"felix/internal/record/finding"
 	"felix/latencydemo/internal/trial/role"
@@ -92,16 +93,32 @@ func (w *WatchedProcess) Sample() {
 	const interval = 250 * time.Millisecond
 	family, stop := w.processes(), make(chan struct{})
 	w.stopSampling = func() { stop <- struct{}{} }
+	growth := meters.OpenGrowth()
+	growth.Use(family.PIDs())
+	growth.Resized()
+	family.Sample()
 	go func() {
+		defer growth.Close()
 		for {
 			select {
 			case <-time.After(interval):
-				family.Sample()
+				sampleIfChanged(family, growth)
 			case <-stop:
 				return
 			}
 		}
 	}()
+}
+
+func sampleIfChanged(family *host.Family, growth *meters.Growth) {
+	born := growth.Born()
+	resized, ended := growth.Resized()
+	if born || resized {
+		family.Sample()
+	}
+	if born || ended {
+		growth.Use(family.PIDs())
+	}
 }
 
 func (w *WatchedProcess) read() (r reading, err error) {

@@ -73,6 +73,47 @@ func TestWatchPlacesALateWakeup(t *testing.T) {
 	}
 }
 
+func TestLullMovesOnlyAWakeupThatIsNearlyDue(t *testing.T) {
+	var now time.Duration
+	w := newDelayWatch(func() int64 { return int64(now) })
+	var taken []int
+	for _, lullsInUs := range [][]int{{100, 4400, 4600, 4800}, {9400}, {30_000}} {
+		w.wake()
+		for _, us := range lullsInUs {
+			if now = time.Duration(us) * time.Microsecond; w.takesLull() {
+				taken = append(taken, us)
+			}
+		}
+	}
+	w.wake()
+	if want := []int{4600, 9400}; !slices.Equal(taken, want) {
+		t.Errorf("took the lulls at %d us, want %d", taken, want)
+	}
+	if d := w.Stop().Listed; len(d) != 1 || d[0].From != 14_400_000 || d[0].To != 30*milli {
+		t.Errorf("%+v, want one delay from 14.4 to 30 ms", d)
+	}
+}
+
+func TestTicksComeWithTheNearestWakeup(t *testing.T) {
+	var now int64
+	w := newDelayWatch(func() int64 { return now * milli })
+	defer w.Stop()
+	ticks, stop := w.Tick(20 * time.Millisecond)
+	var got []int64
+	for _, now = range []int64{5, 14, 19, 24, 36, 41, 90, 95, 200} {
+		if now == 200 {
+			stop()
+		}
+		if w.wake(); len(ticks) > 0 {
+			<-ticks
+			got = append(got, now)
+		}
+	}
+	if want := []int64{19, 41, 90}; !slices.Equal(got, want) {
+		t.Errorf("ticks at %d ms, want %d", got, want)
+	}
+}
+
 func TestWatchNamesTheCollector(t *testing.T) {
 	w := newDelayWatch(func() int64 { return 0 })
 	w.seen.add(0, 10*milli, Busy)

@@ -20,9 +20,12 @@ type DelayWatch struct {
 	now     func() int64
 	quit    atomic.Bool
 	running sync.WaitGroup
+	alarm   *alarm.Alarm
+	tickers tickers
+
+	movableDue atomic.Int64 // the time of the next wake-up; 0 once a lull has moved it
 
 	// These fields belong to the goroutine while it runs.
-	alarm      *alarm.Alarm
 	threads    *threadWaits
 	processors int
 	cycles     [1]metrics.Sample // of the collector
@@ -80,6 +83,8 @@ func (w *DelayWatch) wake() {
 	due, ranBefore := w.wokeAt+int64(WakeEvery), w.ran
 	w.wokeAt = w.now()
 	w.alarm.Set(WakeEvery)
+	w.movableDue.Store(w.wokeAt + int64(WakeEvery))
+	w.tickers.tick(w.wokeAt)
 	w.seen.Wakeups++
 	late := time.Duration(w.wokeAt - due)
 	w.ran = cpuTime()

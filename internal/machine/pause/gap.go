@@ -14,7 +14,7 @@ import (
 // suspended or paused.
 type Gap struct {
 	End time.Time
-	// Length may include up to 25 ms (checkInterval) before the gap began. Unless Continued is set,
+	// Length may include about 25 ms (checkInterval) before the gap began. Unless Continued is set,
 	// Length excludes time that threads may have spent waiting for a CPU.
 	Length    time.Duration
 	Continued bool // the gap was ended by SIGCONT, the signal that resumes a stopped process
@@ -49,8 +49,8 @@ type GapWatch struct {
 	candidates []Gap // Stop reports those that are proven or were ended by SIGCONT
 }
 
-// WatchGaps starts watching for gaps, in a goroutine that wakes up 40 times per second.
-func WatchGaps() *GapWatch {
+// WatchGaps starts watching for gaps, in a goroutine that wakes up 40 times per second: together with delays, unless that is nil.
+func WatchGaps(delays *DelayWatch) *GapWatch {
 	w := &GapWatch{
 		sigcont: make(chan os.Signal, 1),
 		quit:    make(chan struct{}),
@@ -59,7 +59,7 @@ func WatchGaps() *GapWatch {
 	}
 	w.waits = firstWaitSample(w.last.at)
 	notifyContinued(w.sigcont)
-	go w.run()
+	go w.run(delays)
 	return w
 }
 
@@ -81,18 +81,18 @@ func (w *GapWatch) Stop() []Gap {
 }
 
 // run checks the clocks on every tick, on every SIGCONT, and once more at the end.
-func (w *GapWatch) run() {
+func (w *GapWatch) run(delays *DelayWatch) {
 	defer close(w.done)
 	defer w.waits.threads.close()
-	ticker := time.NewTicker(checkInterval)
-	defer ticker.Stop()
+	ticks, stop := delays.Tick(checkInterval)
+	defer stop()
 	for checksUntilSample := checksPerQuietSample; ; checksUntilSample-- {
 		select {
 		case <-w.quit:
 			w.checkClocks()
 			w.awaitLateSignal()
 			return
-		case <-ticker.C:
+		case <-ticks:
 			w.checkClocks()
 		case <-w.sigcont:
 			w.checkClocks()

@@ -155,7 +155,7 @@ func TestSignalAloneIsNoGap(t *testing.T) {
 		w := &GapWatch{sigcont: make(chan os.Signal), quit: make(chan struct{}), done: make(chan struct{}), last: readClocks()}
 		w.waits = firstWaitSample(time.Now())
 		w.last.boot = math.MaxInt64 / 2 // this clock is real, and must not show a suspend at the first check
-		go w.run()
+		go w.run(nil)
 		w.sigcont <- syscall.SIGCONT
 		synctest.Wait()
 		if len(w.candidates) != 0 {
@@ -225,7 +225,7 @@ func TestGapWatchKeepsSampling(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
 		w := &GapWatch{quit: make(chan struct{}), done: make(chan struct{}), last: readClocks(), waits: firstWaitSample(start)}
-		go w.run()
+		go w.run(nil)
 		time.Sleep(1090 * time.Millisecond)
 		w.Stop()
 		if got := w.waits.latestAt.Sub(start); got < time.Second || got > 1050*time.Millisecond {

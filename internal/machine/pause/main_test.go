@@ -25,7 +25,7 @@ const gapWatcherArg = "watch-for-gaps"
 // watchGaps plays a process that watches for gaps. It prints "watching", is idle or busy as told, and prints its gaps
 // when its stdin closes.
 func watchGaps(work string) int {
-	w := WatchGaps()
+	w := WatchGaps(nil)
 	if work == "deaf" { // like a process in a paused virtual machine, which gets no SIGCONT
 		signal.Reset(syscall.SIGCONT)
 	}

@@ -71,7 +71,7 @@ func TestPlantedPauses(t *testing.T) {
 		t.Skip("run scripts/task perf:pauses")
 	}
 	for _, process := range []string{"publisher", "subscriber", "broker", "nobody"} {
-		for load, rate := range map[string]float64{"open": 2000, "closed": 0} {
+		for load, rate := range map[string]float64{"open": 2000, "open with lulls": 5000, "closed": 0} {
 			t.Run(process+"/"+load, func(t *testing.T) {
 				r := runWithPauses(t, process, rate, plantedPause)
 				ours := process == "publisher" || process == "subscriber"

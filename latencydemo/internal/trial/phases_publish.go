@@ -42,8 +42,8 @@ func (t *trial) publishPhase(
 		time.AfterFunc(role.EndGrace, cancel)
 	})
 
-	tick := time.NewTicker(pollInterval(&t.Case))
-	defer tick.Stop()
+	polls, stopPolls := t.tickPolls()
+	defer stopPolls()
 	clock.resume()
 	interrupted, failed := ctx.Done(), false
 	for {
@@ -55,7 +55,7 @@ func (t *trial) publishPhase(
 			interrupted = nil // a closed channel would be selected again and again
 			t.interrupt()
 			cutShort()
-		case <-tick.C:
+		case <-polls:
 			if t.abortIfProcessLost() {
 				cutShort()
 				o := <-done
@@ -88,6 +88,16 @@ func (t *trial) publishersAwaited() string {
 		return "the latency to settle"
 	}
 	return fmt.Sprintf("the load (%d %s)", warmupArrived(subs), t.Case.Outcome())
+}
+
+// tickPolls starts a ticker with the pollInterval. A trial that may keep its process busy has one of its own, because the common
+// wake-up comes through the network poller, and would be late.
+func (t *trial) tickPolls() (ticks <-chan time.Time, stop func()) {
+	if t.Case.LatencyKind() == workload.KindLatency {
+		return t.proc.Tick(pollInterval(&t.Case))
+	}
+	own := time.NewTicker(pollInterval(&t.Case))
+	return own.C, own.Stop
 }
 
 // pollInterval returns the time between two looks at the progress of c. Each visits all subscribers, on a processor for which

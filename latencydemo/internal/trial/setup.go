@@ -125,7 +125,7 @@ func (t *trial) startSubscribers(ctx context.Context) error {
 	if err := t.placeRunnerIf("clients"); err != nil {
 		return err
 	}
-	subs, err := drive.OpenSubscribers(ctx, t.Plan, t.target, t.access, t.tag, t.proc.Clock)
+	subs, err := drive.OpenSubscribers(ctx, t.Plan, t.target, t.access, t.tag, t.proc.Clock, t.proc.AfterDelivery(&t.Case))
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func (r *player) openWorker(ctx context.Context) (role.Side, *role.ReadyLine, er
 		}
 		return pubs, &role.ReadyLine{}, nil
 	case plan.ProcessSubscriber:
-		subs, err := drive.OpenSubscribers(ctx, r.plan, r.target, r.doc.Access, r.doc.Tag, r.proc.Clock)
+		subs, err := drive.OpenSubscribers(ctx, r.plan, r.target, r.doc.Access, r.doc.Tag, r.proc.Clock, r.proc.AfterDelivery(&r.plan.Case))
 		if err != nil {
 			return nil, nil, err
 		}

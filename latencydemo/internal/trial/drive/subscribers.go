@@ -55,7 +55,7 @@ type Subscribers struct {
 // OpenSubscribers connects, makes every subscription, and starts receiving. tag
 // identifies the messages of this trial. ctx limits only the setup: receiving goes on until stop.
 func OpenSubscribers(
-	ctx context.Context, p *plan.Plan, t sut.Target, a *role.Access, tag uint32, clock *clock.Clock,
+	ctx context.Context, p *plan.Plan, t sut.Target, a *role.Access, tag uint32, clock *clock.Clock, afterDelivery func(),
 ) (*Subscribers, error) {
 	s := &Subscribers{plan: p, tag: tag, clock: clock, monitor: transport.NewMonitor(p.Sizes.ConnStats), listMore: p.Traits.Stores}
 	var err error
@@ -99,7 +99,10 @@ func OpenSubscribers(
 	s.board = newProgressBoard(len(s.subs))
 	for i, sub := range s.subs {
 		for m := range sub.members {
-			member, changed := &sub.members[m], func() { s.board.changed.touch(i) }
+			member, changed := &sub.members[m], func() {
+				s.board.changed.touch(i)
+				afterDelivery()
+			}
 			s.awaits = append(s.awaits, sub.receive(readCtx, member, clock, changed))
 			if s.pause != nil && member.pausing != nil {
 				s.wg.Go(func() { sub.pauseWhenDue(readCtx, member, changed) })

@@ -10,6 +10,7 @@ import (
 	"felix/internal/machine/host"
 	"felix/internal/machine/pause"
 	"felix/internal/machine/sched"
+	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/trial/plan"
@@ -33,10 +34,12 @@ type Process struct {
 	Followers []func(now int64)
 	Simulated *plan.SimulatedMachine // if not nil, it tells the gaps, and nothing is watched
 
+	lulls pause.Lulls
+
 	mu         sync.Mutex        // guards the fields below
 	before     host.Usage        // usage at the time of mark; until then, at the start of the process
 	gapWatch   *pause.GapWatch   // detects periods in which the process does not run; nil before mark
-	delayWatch *pause.DelayWatch // nil before mark, and in a server
+	delayWatch *pause.DelayWatch // nil before mark, after freeze, and in a server
 
 	stopFollowers func() // nil unless they run without delayWatch
 
@@ -64,14 +67,31 @@ func (p *Process) Mark() {
 	}
 	p.Machine.mark()
 	p.Profiler.mark()
-	p.gapWatch = pause.WatchGaps()
 	// The delays of a server are what the trial measures, and those of the crowd hold up no message of the load.
 	if p.Name != plan.ProcessBroker && p.Name != plan.ProcessRelay && p.Name != plan.ProcessCrowd && !p.Sliced {
 		p.delayWatch = pause.WatchDelays(p.Clock.Now, p.Followers...)
 	} else if len(p.Followers) > 0 {
 		p.stopFollowers = p.callFollowers()
 	}
+	p.lulls.PassTo(p.delayWatch)
+	p.gapWatch = pause.WatchGaps(p.delayWatch)
 	p.before = host.ReadUsage()
+}
+
+// Tick returns a ticker that, after Mark, needs no wake-up of its own. It may end at Freeze.
+func (p *Process) Tick(every time.Duration) (ticks <-chan time.Time, stop func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.delayWatch.Tick(every)
+}
+
+// AfterDelivery returns what the subscribers of c call after each delivery, so that periodic work is done between two messages.
+// There is no such lull in a closed loop, nor while other subscribers wait for the same message.
+func (p *Process) AfterDelivery(c *workload.Case) func() {
+	if c.Load == workload.LoadOpen && c.Fanout == 1 && !c.Reply && c.Rate >= float64(c.Batch*pause.MinLullsPerSec) {
+		return p.lulls.Offer
+	}
+	return func() {}
 }
 
 // callFollowers calls them at each multiple of SampleEvery, until stop is called.
@@ -110,7 +130,8 @@ func (p *Process) Freeze() {
 		p.timerSlack = new(slack.Nanoseconds())
 	}
 	if p.delayWatch != nil {
-		p.delays = p.delayWatch.Stop()
+		p.lulls.PassTo(nil)
+		p.delays, p.delayWatch = p.delayWatch.Stop(), nil
 	}
 	if p.stopFollowers != nil {
 		p.stopFollowers()

@@ -83,7 +83,7 @@ func (c *Capacity) confirm(found *CapacityFound, belief limitBelief, keptShort [
 	if found.Rate = highestUpTo(kept, found.High); found.Rate > 0 {
 		found.ConfirmedBy, found.longRate = c.longLength(found.Rate), max(c.Lowest, belief.median())
 		found.Exact = narrow && found.Rate >= found.Low
-		found.Low = min(found.Low, found.Rate)
+		found.Low = min(found.Low, math.Floor(found.Rate/(1+maxLagShare)))
 		return
 	}
 	// Few long trials fit into a budget, so the next aims at a rate that is likely to hold.

@@ -64,7 +64,7 @@ func TestLongerTrialConfirmsCapacity(t *testing.T) {
 		for seed := range uint64(searches) {
 			limit := 2000 * math.Pow(1.1, float64(seed))
 			f := timedSearch(t, workload.Sizes{}, busyMachine(limit*tt.inShortTrials, tt.others), busyMachine(limit, tt.others), tt.budget, seed)
-			if f.ConfirmedBy > 0 && tt.least*limit <= f.Rate && f.Rate <= limit && f.Low <= limit && limit <= f.High {
+			if f.ConfirmedBy > 0 && tt.least*limit <= f.Rate && f.Rate <= limit && f.Low <= f.Rate/1.01 && limit <= f.High {
 				right++
 			}
 		}

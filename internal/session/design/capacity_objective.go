@@ -162,13 +162,17 @@ func (o Objective) ObscuredMiss(r *runrecord.Record) *runrecord.OwnShare {
 	return absolute.ObscuredMiss(&absolute.Limit{Metric: o.Metric, Bound: float64(o.Limit)}, r)
 }
 
+// maxLagShare is the share of the measured time by which the deliveries may lag. So a trial of any length can keep the objective
+// at a rate that is this much too high.
+const maxLagShare = 0.01
+
 // FallsBehind describes a backlog that grew during the trial, or returns "". A slow growth needs this check, because the latency
 // would exceed the limit only after the short trial has ended.
 func FallsBehind(r *runrecord.Record) string {
 	if growth := r.AllFindings().First(finding.CodeRateNotSustained); growth.Found() {
 		return growth.Text
 	}
-	maxLag := time.Duration(r.Rates.WindowNs / 100) // 1 % of the measured time
+	maxLag := time.Duration(maxLagShare * float64(r.Rates.WindowNs))
 	if lag := lagAtEnd(r); lag > maxLag && lagHasLasted(r, maxLag/2) {
 		return fmt.Sprintf("falls behind: by %s at the end", phrase.Duration(int64(lag)))
 	}

@@ -144,14 +144,20 @@ func (s *Session) ReadDone(superseded []string) error {
 		}
 		return s.addDone(line, r)
 	}
-	return readRecords(s.Session, s.recordsFile(), onRecord, s.Say)
+	reader := store.NewSessionReader(printfTo(s.Say))
+	read := reader.Summaries
+	if slices.ContainsFunc(s.Arms, (*Arm).searches) {
+		read = reader.Records
+	}
+	_, err := read(s.Session, s.recordsFile(), onRecord)
+	return unlessMissing(err)
 }
 
 // addDone appends the trial of r, the record in the given line of the records file, to s.Done.
 func (s *Session) addDone(line int, r *runrecord.Record) error {
 	t, err := s.trialOf(r)
 	if err == nil {
-		s.Done = append(s.Done, Done{Trial: t, Record: r})
+		s.Done = append(s.Done, Done{Trial: t, Record: t.Arm.summaryOf(r)})
 		return nil
 	}
 	stray := fmt.Errorf("%s:%d: record %s belongs to no planned trial: %w", s.recordsFile(), line, r.RunID, err)
@@ -198,14 +204,11 @@ func (s *Session) readSentinels() (err error) {
 // store.ReadSummaries). It reports skipped lines through say. A missing file is treated as
 // empty.
 func ReadRecords(s *store.Session, onRecord func(line int, r *runrecord.Record) error, say func(string)) error {
-	return readRecords(s, s.RecordsPath(), onRecord, say)
+	_, err := store.NewSessionReader(printfTo(say)).Summaries(s, s.RecordsPath(), onRecord)
+	return unlessMissing(err)
 }
 
-func readRecords(
-	s *store.Session, path string, onRecord func(line int, r *runrecord.Record) error, say func(string),
-) error {
-	reader := store.NewSessionReader(printfTo(say))
-	_, err := reader.Summaries(s, path, onRecord)
+func unlessMissing(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

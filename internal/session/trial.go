@@ -236,7 +236,7 @@ func (s *Session) label(r *runrecord.Record, t Trial) {
 // the trial to s.Ended.
 func (s *Session) markDone(t *endedTrial, r *runrecord.Record, took time.Duration) {
 	r.Uncalibrated = s.calibration != nil && !s.calibration.Covers(r)
-	done := Done{Trial: t.Trial, Record: store.SummaryOf(r), Took: took, Refused: t.refused()}
+	done := Done{Trial: t.Trial, Record: t.Arm.summaryOf(r), Took: took, Refused: t.refused()}
 	s.Done = append(s.Done, done)
 	if ranToItsEnd(r) {
 		s.Model.Observe(t.gridCase(), took-s.ColdWarmup(t.gridCase()))
@@ -245,3 +245,14 @@ func (s *Session) markDone(t *endedTrial, r *runrecord.Record, took time.Duratio
 		s.Ended(done)
 	}
 }
+
+// summaryOf returns what Done keeps of a record. A search needs the time series, to tell a final pause from a growing queue.
+func (a *Arm) summaryOf(r *runrecord.Record) *runrecord.Record {
+	summary := store.SummaryOf(r)
+	if a.searches() {
+		summary.Intervals = r.Intervals
+	}
+	return summary
+}
+
+func (a *Arm) searches() bool { return a.AtRate != nil }

@@ -58,7 +58,7 @@ type Series struct {
 	Ended  bool // it measures other cases, on another machine, or in another way
 	Missed bool // it planned the cell, and did not record it
 
-	// OlderBench says that the bench has distorted these values, and that another series has those that it has not.
+	// OlderBench says that the bench has distorted these values, and that another series has sounder ones.
 	OlderBench bool
 
 	lineage   *lineage // nil unless the values are ratios to a base
@@ -217,9 +217,9 @@ type collector struct {
 }
 
 type seriesKey struct {
-	cell      cellKey
-	metric    runrecord.Metric
-	distorted bool
+	cell       cellKey
+	metric     runrecord.Metric
+	distortion runrecord.Distortion
 }
 
 func newCollector(sessions []compare.Side) *collector {
@@ -265,7 +265,7 @@ func (col *collector) addCell(session compare.Side, p Point) {
 	}
 
 	for _, metric := range followedMetrics(&c.Case) {
-		series := col.seriesFor(seriesKey{cell: key, metric: metric, distorted: col.measuring[key].Distorts(metric)})
+		series := col.seriesFor(seriesKey{cell: key, metric: metric, distortion: col.measuring[key].Distortion(metric)})
 		if name := session.Names[c.Key]; name != "" {
 			series.Cell = name
 		} else if series.Cell == "" {
@@ -279,8 +279,11 @@ func (col *collector) addCell(session compare.Side, p Point) {
 // markOlderBench sets Series.OlderBench, once all sessions are added.
 func (col *collector) markOlderBench() {
 	for key, series := range col.seriesByKey {
-		if sound := col.seriesByKey[seriesKey{cell: key.cell, metric: key.metric}]; key.distorted && sound != nil {
-			series.OlderBench = slices.ContainsFunc(sound.Points, func(p Point) bool { return p.N > 0 })
+		for milder := range key.distortion {
+			sounder := col.seriesByKey[seriesKey{cell: key.cell, metric: key.metric, distortion: milder}]
+			if sounder != nil && slices.ContainsFunc(sounder.Points, func(p Point) bool { return p.N > 0 }) {
+				series.OlderBench = true
+			}
 		}
 	}
 }

@@ -18,23 +18,29 @@ func TestTailOfAnOlderBenchIsASeriesOfItsOwn(t *testing.T) {
 	type results map[string]string
 	const same = "no change found"
 	old, today, slower := strings.Repeat("o", 12), strings.Repeat("n", 12), strings.Repeat("s", 12)
+	watch := strings.Repeat("w", 12)
 	for _, tt := range []struct {
-		sessions string // by the old bench, by the new one, or by the new one with a slower tail
+		sessions string // by the old bench, by one with a busy watch, by the new one, or by the new one with a slower tail
 		verdict  Verdict
 		want     results
 	}{
 		{old, NoRegression, results{"p50": same, "p99": same}},
 		{old + today, NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
+		{watch + today, NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
+		{old + watch, NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
 		{today + old + today, NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
 		{old + "nnnn", Inconclusive, results{"p50": same, "old p99": same + ", ended", "p99": "too few sessions"}},
 		{old + today + slower, Regression, results{"p50": same, "old p99": same + ", ended", "p99": "regression"}},
 	} {
 		var all []compare.Side
 		for _, letter := range tt.sessions {
-			r, method := casetest.Latency(workload.Case{Payload: 256}, 200), runrecord.CurrentMethod
+			r, method := casetest.Latency(workload.Case{Payload: 256, Rate: 1000}, 200), runrecord.CurrentMethod
 			switch letter {
 			case 'o':
 				method = runrecord.MethodGreedyLoops
+			case 'w':
+				method = runrecord.MethodYieldingLoops
+				*r.Latency.EndToEnd.P99Ns *= 2
 			case 's':
 				*r.Latency.EndToEnd.P99Ns *= 2
 			}

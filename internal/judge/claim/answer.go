@@ -97,7 +97,7 @@ func (c *Claim) Obstacle(remeasured *Claim) string {
 // measuring returns how the claim was measured. Host is that of head, so if only base was kept awake, loops may have done it.
 func (c *Claim) measuring() runrecord.Measuring {
 	onlyBaseAwake := c.Base.Case.Awake == workload.AwakeOn && c.Head.Case.Awake != workload.AwakeOn
-	return runrecord.Measuring{Method: c.Method, Loops: c.Host.RanLoops() || onlyBaseAwake}
+	return runrecord.Measuring{Method: c.Method, Loops: c.Host.RanLoops() || onlyBaseAwake, Paced: c.Head.Case.Rate > 0}
 }
 
 // missingOffload returns the name of an offload that was on for s and off for remeasured, or "".

@@ -7,7 +7,7 @@ import (
 )
 
 // Method numbers the bench's ways of measuring. Build.BenchDigest changes with every edit of the measuring code, but there is a new
-// Method only when figures are known to move with it. Measuring.Distorts says which.
+// Method only when figures are known to move with it. Measuring.Distortion says which.
 type Method int
 
 const (
@@ -15,9 +15,11 @@ const (
 	MethodGreedyLoops Method = iota
 	// MethodYieldingLoops has busy loops that give way.
 	MethodYieldingLoops
+	// MethodSparingWatch also keeps its periodic work from holding up one message in a hundred.
+	MethodSparingWatch
 
 	// CurrentMethod is that of this code.
-	CurrentMethod = MethodYieldingLoops
+	CurrentMethod = MethodSparingWatch
 )
 
 // AwakeByLoops is the value of Host.AwakeBy if busy loops ran.
@@ -30,10 +32,11 @@ func (h *Host) RanLoops() bool { return optional.OrZero(h.AwakeBy) == AwakeByLoo
 type Measuring struct {
 	Method Method
 	Loops  bool // busy loops ran, in any trial and on any machine
+	Paced  bool // messages were due on a schedule, so that any pause of the bench delayed some
 }
 
 // MeasuringChanged tells a reader why two measurements are not Comparable.
-const MeasuringChanged = "the measuring changed: the busy loops of the older bench lengthened the tail"
+const MeasuringChanged = "the measuring changed: the older bench lengthened the tail"
 
 // MeasuringOf returns how the trials were measured.
 func MeasuringOf(trials ...*Record) (how Measuring) {
@@ -47,16 +50,35 @@ func MeasuringOf(trials ...*Record) (how Measuring) {
 func (how *Measuring) Add(r *Record) {
 	how.Method = max(how.Method, r.Method) // a trial that left no result has none
 	how.Loops = how.Loops || r.Host.RanLoops() || slices.ContainsFunc(r.Machines, func(m Machine) bool { return m.RanLoops() })
+	how.Paced = how.Paced || r.Case.Rate > 0
 }
 
-// Distorts reports whether the bench is known to have made a good part of the metric.
-func (how Measuring) Distorts(m Metric) bool {
-	return how.Method == MethodGreedyLoops && how.Loops && m.followsTail()
+// Distortion is what has made a good part of a figure, other than the system that was measured. The gravest comes last.
+type Distortion int
+
+const (
+	Undistorted Distortion = iota
+	DistortedByWatch
+	DistortedByLoops
+)
+
+// Distortion returns what the bench is known to have done to the metric. It does not depend on the metric's value, or a
+// regression could move a figure out of its own history.
+func (how Measuring) Distortion(m Metric) Distortion {
+	const firstHitByWatch = 99 // percentile
+	switch {
+	case how.Method == MethodGreedyLoops && how.Loops && m.followsTail():
+		return DistortedByLoops
+	case how.Method < MethodSparingWatch && how.Paced && m.Info().Percentile >= firstHitByWatch:
+		return DistortedByWatch
+	}
+	return Undistorted
 }
 
 // Comparable reports whether a difference in each of the metrics may be put down to what was measured.
 func (how Measuring) Comparable(other Measuring, metrics ...Metric) bool {
-	return how.Method == other.Method || !slices.ContainsFunc(metrics, how.Distorts) && !slices.ContainsFunc(metrics, other.Distorts)
+	differs := func(m Metric) bool { return how.Distortion(m) != other.Distortion(m) }
+	return how.Method == other.Method || !slices.ContainsFunc(metrics, differs)
 }
 
 // followsTail reports whether a few slow messages decide the metric.

@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestOnlyTheTailOfGreedyLoopsIsIncomparable(t *testing.T) {
+func TestOnlyTheTailOfAnOlderBenchIsIncomparable(t *testing.T) {
 	loops, kernel := Host{AwakeBy: new("busy loops")}, Host{AwakeBy: new("kernel")}
 	today := &Record{Method: CurrentMethod, Host: loops}
 	tail := []Metric{P90, P99, P999, MaxLatency, PublishP99Fill, ConnectP99, "p95_ns"}
@@ -21,6 +21,9 @@ func TestOnlyTheTailOfGreedyLoopsIsIncomparable(t *testing.T) {
 		{"old loops on another machine", MeasuringOf(&Record{Host: kernel, Machines: []Machine{{Host: loops}}}), MeasuringOf(today), tail},
 		{"old loops in one trial", MeasuringOf(&Record{Host: loops}, &Record{}), MeasuringOf(today), tail},
 		{"kept awake by the kernel", MeasuringOf(&Record{Host: kernel}), MeasuringOf(today), nil},
+		{"a busy watch at a fixed rate", Measuring{Method: MethodYieldingLoops, Paced: true}, MeasuringOf(today), []Metric{P99, P999, MaxLatency, PublishP99Fill}},
+		{"a busy watch in a closed loop", Measuring{Method: MethodYieldingLoops}, MeasuringOf(today), nil},
+		{"a busy watch in both", Measuring{Method: MethodYieldingLoops, Paced: true}, Measuring{Paced: true}, nil},
 		{"both old", MeasuringOf(&Record{Host: loops}), MeasuringOf(&Record{}), nil},
 		{"a crash today", MeasuringOf(today, &Record{}), MeasuringOf(today), nil},
 	} {

@@ -78,7 +78,9 @@ func evaluate(t *testing.T, s *driver.Server, expression string) string {
 	environ, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", s.Pid))
 	must(t, err)
 	port := regexp.MustCompile(`RABBITMQ_DIST_PORT=(\d+)`).FindSubmatch(environ)[1]
-	cmd := exec.CommandContext(t.Context(), "erl_call", "-address", "127.0.0.1:"+string(port), "-c", string(cookie), "-r", "-e")
+	// With -R the server names the caller. The "random" name of -r is the same for a whole second, and the server refuses a
+	// name whose last connection it has not yet closed.
+	cmd := exec.CommandContext(t.Context(), "erl_call", "-address", "127.0.0.1:"+string(port), "-c", string(cookie), "-R", "-e")
 	cmd.Stdin = strings.NewReader(expression + "\n")
 	out, err := cmd.CombinedOutput()
 	if err != nil {

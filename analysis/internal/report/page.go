@@ -15,10 +15,11 @@ type Page struct {
 	Measured string // the systems, and what all cases share
 
 	// The summary at the top of the page.
-	Verdict string  // the result in a sentence
-	Tone    Tone    // whether the verdict is good or bad news
-	Trust   string  // whether the verdict can be trusted, and why
-	Leading []Chart // the comparison of two servers
+	Verdict string   // the result in a sentence
+	Tone    Tone     // whether the verdict is good or bad news
+	Trust   string   // whether the verdict can be trusted, and why
+	Reasons []string // of a gate's verdict
+	Leading []Chart  // the comparison of two servers
 	Figures []Figure
 
 	Scope       []Fact // of a gate: what it has proved, or how to repeat its failure

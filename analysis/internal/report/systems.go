@@ -43,10 +43,10 @@ func addServersVerdict(p *Page, t gate.TwoArms) {
 	}
 	p.Notes = slices.Concat(p.Notes, names.Wording(t.Sides).All(slices.Concat(t.Seen, t.Notes)))
 
-	metricFailed := slices.ContainsFunc(metrics, func(m verdict.MetricResult) bool { return m.Outcome == verdict.Fail })
 	if t.Faults.InHead() {
 		p.Tone = Bad
-	} else if t.Outcome == verdict.Pass || metricFailed { // the reasons would only repeat the chart
+	} else if figuresTellAll(t.Verdict) {
+		p.Reasons = nil
 		p.Trust = fmt.Sprintf("Judged from %d pairs of trials, measured close together.", t.Pairs)
 		if t.SystemsDiffer {
 			p.Tone = Plain

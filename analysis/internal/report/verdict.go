@@ -192,10 +192,15 @@ func (sr *Report) warnOfUnequalPromises(p *Page) {
 func addGateResult(p *Page, result gate.Result) {
 	outcome, _ := result.Why()
 	p.Verdict, p.Tone = outcomeHeadline(outcome)
-	if t, ok := gate.BaseAndHead(result); ok && outcome == verdict.Inconclusive && t.Rest != nil {
-		p.Verdict = "Not decided: measuring has ended too soon"
+	if t, ok := gate.BaseAndHead(result); ok && outcome == verdict.Inconclusive {
+		if t.Faults.InHead() {
+			p.Verdict = "Not decided: head had a fault"
+		} else if t.Rest != nil {
+			p.Verdict = "Not decided: measuring has ended too soon"
+		}
 	}
-	p.Trust = strings.Join(verdicts.Of(result).Screen.Reasons, ". ") + "."
+	screen := verdicts.Of(result).Screen
+	p.Reasons = screen.Reasons
 
 	addScope(p, result)
 
@@ -206,15 +211,16 @@ func addGateResult(p *Page, result gate.Result) {
 		} else {
 			addTwoArmDetails(p, r.Verdict)
 		}
-		if amounts := verdicts.Of(r).Screen.Lead; len(amounts) == 1 {
+		if amounts := screen.Lead; len(amounts) == 1 {
 			p.Verdict = amounts[0] + ". " + p.Verdict
 		} else {
-			p.Trust = strings.Join(append(amounts, p.Trust), ". ")
+			p.Reasons = slices.Concat(amounts, p.Reasons)
 		}
 	case gate.Sweep:
 		addTwoArmDetails(p, r.Verdict)
-		p.Trust = fmt.Sprintf("Head is the last commit, %s, and base the first, %s. %s.",
-			r.Range.Commits[len(r.Range.Commits)-1].Arm, r.Range.Commits[0].Arm, strings.Join(verdicts.Of(r).Screen.Reasons, ". "))
+		p.Trust = fmt.Sprintf("Head is the last commit, %s, and base the first, %s.",
+			r.Range.Commits[len(r.Range.Commits)-1].Arm, r.Range.Commits[0].Arm)
+		p.Reasons = screen.Reasons
 	case gate.ManyArms: // there is no head: every arm is compared with the first
 		if outcome == verdict.Fail && len(r.Arms) > 0 {
 			p.Verdict = "An arm is worse than " + r.Arms[0]
@@ -269,10 +275,9 @@ func addTwoArmDetails(p *Page, v *verdict.Verdict) {
 		p.Verdict = fmt.Sprintf("Head is worse: the %s is %s", worst.Metric.Info().PlainName, change)
 	}
 
-	// In these two cases, the gate's reasons in p.Trust only repeat the verdict and the headline
-	// numbers, so the notes take their place. Otherwise the notes join those of the page.
 	notes := verdict.Wording{}.All(slices.Concat(v.BlindSpot(), v.Seen, v.Notes))
-	if v.Outcome == verdict.Pass || anyFailed {
+	if figuresTellAll(v) { // so the notes take the place of the reasons
+		p.Reasons = nil
 		p.Trust = fmt.Sprintf("Judged from %d pairs of trials, measured close together.", v.Pairs)
 		for _, note := range notes {
 			p.Trust += " " + strings.ToUpper(note[:1]) + note[1:] + "."
@@ -280,6 +285,15 @@ func addTwoArmDetails(p *Page, v *verdict.Verdict) {
 	} else {
 		p.Notes = slices.Concat(p.Notes, notes)
 	}
+}
+
+// figuresTellAll reports whether the gate's reasons would only repeat the verdict and the figures.
+func figuresTellAll(v *verdict.Verdict) bool {
+	metricFailed := slices.ContainsFunc(v.Metrics, func(m verdict.MetricResult) bool { return m.Outcome == verdict.Fail })
+	otherBlame := slices.ContainsFunc(v.Reasons, func(r verdict.Reason) bool {
+		return r.Code == verdict.CodeFault || r.Code == verdict.CodeBeyondLimit || r.Code == verdict.CodeSlowMode
+	})
+	return (v.Outcome == verdict.Pass || metricFailed) && !otherBlame
 }
 
 // failedThenLargestFirst orders failed metrics before the others, and each group by the size of the

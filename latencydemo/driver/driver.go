@@ -146,6 +146,9 @@ type Server struct {
 	// Taken counts the open connections that the server has accepted from the trial. Connect keeps it. It may be nil.
 	Taken *atomic.Int64
 
+	// Spare is nil except for Survey. It has the other known nodes, which a survey may ask when this one has failed.
+	Spare []*Server
+
 	// For Prepare and Inspect.
 	Admin *url.URL // the server's HTTP interface, from --broker-admin; nil if not given
 	Dir   string   // Listen.Dir, if the command of Serve started the server; otherwise ""

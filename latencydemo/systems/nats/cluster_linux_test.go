@@ -43,7 +43,7 @@ func TestFirstNodeIsGoneForGood(t *testing.T) {
 		s.External.Nodes = &plan.Nodes{Publishers: all, Subscribers: all}
 		s.Sizes.Total, s.Sizes.IdleTimeout = 0, 2*time.Second
 	})
-	if warnings := strings.Join(r.Warnings, "; "); strings.Contains(warnings, "cleaning up") {
+	if warnings := strings.Join(r.Warnings, "; "); strings.Contains(warnings, "cleaning up") || strings.Contains(warnings, "did not tell") {
 		t.Errorf("warnings: %s", warnings)
 	}
 }

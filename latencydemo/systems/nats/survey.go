@@ -20,6 +20,7 @@ import (
 type survey struct {
 	trial   *driver.Trial
 	server  *driver.Server
+	anyNode clients.AnyNode
 	inquiry *inquiry // nil after an error
 	streams []*loadedStream
 	stores  stores
@@ -73,7 +74,11 @@ func (v *survey) doubt(format string, args ...any) {
 // asking calls do with v.inquiry connected.
 func (v *survey) asking(ctx context.Context, do func(context.Context) error) (err error) {
 	if v.inquiry == nil {
-		if v.inquiry, err = dialInquiry(ctx, v.trial, v.server); err != nil {
+		err = v.anyNode.Dial(ctx, v.server, func(node *driver.Server) (err error) {
+			v.inquiry, err = dialInquiry(ctx, v.trial, node)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}

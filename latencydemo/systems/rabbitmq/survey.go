@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 )
 
 // survey watches the memory and the disks of the server, and at an end of a path the limited queues that the load reaches.
@@ -17,6 +18,7 @@ type survey struct {
 	server     *driver.Server
 	management *management
 	conn       *conn // nil unless there are queues to look at
+	anyNode    clients.AnyNode
 
 	doubts  []string
 	reached map[string]*reachedQueue // by name

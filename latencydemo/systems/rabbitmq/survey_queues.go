@@ -133,7 +133,11 @@ func (v *survey) countMessages(ctx context.Context, queues []*reachedQueue) (err
 	}
 	if v.conn == nil || v.conn.IsClosed() {
 		v.disconnect()
-		if v.conn, err = dial(ctx, v.server, nil); err != nil {
+		err = v.anyNode.Dial(ctx, v.server, func(node *driver.Server) (err error) {
+			v.conn, err = dial(ctx, node, nil)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}

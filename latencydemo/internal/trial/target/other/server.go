@@ -151,12 +151,18 @@ func (o *otherSystem) useExternalServer(ctx context.Context, runner sut.Runner) 
 		s.process.Forget(errPartOfPath)
 	}
 	err = o.adoptFacts(runner, a, s.prepared)
-	for _, node := range a.KnownNodes()[1:] {
-		if spare, err := o.server(a.At(node)); err == nil {
-			s.spareNodes = append(s.spareNodes, spare)
+	s.spareNodes = o.otherNodes(a)
+	return s, a, err
+}
+
+// otherNodes returns the known nodes beside the one at a.Addr.
+func (o *otherSystem) otherNodes(a *role.Access) (nodes []*driver.Server) {
+	for _, addr := range a.KnownNodes()[1:] {
+		if node, err := o.server(a.At(addr)); err == nil {
+			nodes = append(nodes, node)
 		}
 	}
-	return s, a, err
+	return nodes
 }
 
 // findNodes widens the server from the node that prepare has asked to all that the user has named or the cluster has told of.

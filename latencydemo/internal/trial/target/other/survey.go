@@ -49,6 +49,7 @@ func (o *otherSystem) survey(ctx context.Context, a *role.Access) (driver.Survey
 	if err != nil {
 		return nil, err
 	}
+	s.Spare = o.otherNodes(a)
 	inUse := a.Prepared.InUse
 	s.Own().Add(inUse.Own...)
 	if s.Pid = inUse.PID; inUse.Admin != "" {

@@ -63,6 +63,11 @@ type noLeaks struct{ m *testing.M }
 func (n noLeaks) Run() int {
 	// The tests mostly wait for processes, so more of them than there are CPUs can run at once. -parallel overrides this.
 	_ = flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0))) // cannot fail: the flag takes a number
+	if err := writeLauncher(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer os.RemoveAll(filepath.Dir(launcher))
 	code := n.m.Run()
 	if err := goleak.Find(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -133,14 +138,26 @@ func exitCode(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-func executable(t *testing.T) string {
-	t.Helper()
-	exe, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
+// launcher is a script that runs the test binary under the script's own name. Every session copies and hashes its programs,
+// which for the binary itself would take longer than the fake trials.
+var launcher string
+
+func writeLauncher() error {
+	bash, errBash := exec.LookPath("bash")
+	exe, errExe := os.Executable()
+	if err := errors.Join(errBash, errExe); err != nil {
+		return err
 	}
-	return exe
+	dir, err := os.MkdirTemp("", "matrix-test-")
+	if err != nil {
+		return err
+	}
+	launcher = filepath.Join(dir, filepath.Base(exe))
+	return os.WriteFile(launcher, fmt.Appendf(nil, "#!%s\nexec -a \"$0\" %q \"$@\"\n", bash, exe), 0o755)
 }
+
+// executable returns the program that acts as matrix, latencydemo or brokerd. See asCommand.
+func executable(*testing.T) string { return launcher }
 
 // bench is a directory for grids and sessions, with an environment in which matrix does not wait for other measurements.
 type bench struct {

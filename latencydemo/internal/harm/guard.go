@@ -121,6 +121,9 @@ func (g *Guard) Close(ctx context.Context) (found finding.Findings) {
 			case r.Overflowed > 0:
 				found = append(found, finding.CodeRetention.Warning("%s%s that everybody had read went during the run: %s",
 					s.Label, phrase.Count(r.Overflowed, "old message"), r.Name).Counting(r.Overflowed, 0))
+			case r.WhenFull == driver.DropsRead && r.Free <= 0: // Kafka applies its retention only every five minutes
+				found = append(found, finding.CodeRetention.Warning(
+					"%sold messages that everybody has read may go after the run, because %s is full", s.Label, r.Name))
 			}
 		}
 		found = append(found, s.notRuledOut()...)

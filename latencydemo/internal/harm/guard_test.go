@@ -134,3 +134,23 @@ func TestLoadThatIsReadGoesOnUnhindered(t *testing.T) {
 		}
 	})
 }
+
+func TestCloseTellsOfRetention(t *testing.T) {
+	for _, tt := range []struct {
+		free, dropped int64
+		want          []string
+	}{
+		{free: 1},
+		{free: 0, want: []string{"old messages that everybody has read may go after the run, because topic jobs is full"}},
+		{free: 0, dropped: 3, want: []string{"3 old messages that everybody had read went during the run: topic jobs"}},
+	} {
+		topic := driver.Room{Name: "topic jobs", WhenFull: driver.DropsRead, Free: tt.free, Overflowed: tt.dropped}
+		var got []string
+		for _, f := range NewGuard(t.Context(), Load{}, Site{Survey: always(topic)}).Close(t.Context()) {
+			got = append(got, f.Text)
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%d free, %d dropped (-want +got):\n%s", tt.free, tt.dropped, diff)
+		}
+	}
+}

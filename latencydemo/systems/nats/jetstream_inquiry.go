@@ -200,12 +200,12 @@ func (q *inquiry) scan(ctx context.Context, stream string, config jetstream.Cons
 
 // pull is one request of scan.
 func (q *inquiry) pull(ctx context.Context, subject string, inbox *nats.Subscription, visit func(*nats.Msg, uint64) bool) (more bool, _ error) {
-	const noMessages = "404"
+	const noMessages, batchCompleted = "404", "Batch Completed"
 	request := question{Batch: 2000, MaxBytes: 2 * max(1<<20, q.conn.MaxPayload()), NoWait: true}
 	if err := q.conn.PublishRequest(subject, inbox.Subject, request.encode()); err != nil {
 		return false, err
 	}
-	for i, left := 0, request.MaxBytes; i < request.Batch && left > 0; i++ {
+	for i, left := 0, request.MaxBytes; i < request.Batch && left > 0; {
 		m, err := inbox.NextMsgWithContext(ctx)
 		if err != nil {
 			return false, err
@@ -213,6 +213,8 @@ func (q *inquiry) pull(ctx context.Context, subject string, inbox *nats.Subscrip
 		at, err := m.Metadata()
 		isStatus := err != nil
 		switch {
+		case isStatus && m.Header.Get("Description") == batchCompleted: // follows the last message of the request before
+			continue
 		case isStatus && i == 0 && m.Header.Get("Status") != noMessages:
 			return false, &jetstream.APIError{Description: m.Header.Get("Description")}
 		case isStatus:
@@ -220,7 +222,7 @@ func (q *inquiry) pull(ctx context.Context, subject string, inbox *nats.Subscrip
 		case !visit(m, at.Sequence.Stream) || at.NumPending == 0:
 			return false, nil
 		}
-		left -= int64(m.Size())
+		i, left = i+1, left-int64(m.Size())
 	}
 	return true, nil
 }

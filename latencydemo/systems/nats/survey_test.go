@@ -336,12 +336,18 @@ func TestStreamInUseStays(t *testing.T) {
 	t.Parallel()
 	s := startNATS(t, "")
 	o := owner{t, s.jetStream()}
+	const fullBatches, smallOwnBytes = 4100, 2 // pulls that end by their number of messages, not by their bytes
 	for name, tt := range map[string]struct {
 		use func(name string)
 		why string
 	}{
-		"unused":   {func(string) {}, ""},
-		"written":  {func(name string) { o.write(name, 1, 1) }, "it has messages of others"},
+		"unused":  {func(string) {}, ""},
+		"written": {func(name string) { o.write(name, 1, 1) }, "it has messages of others"},
+		"long":    {func(name string) { o.write(name, fullBatches, smallOwnBytes) }, ""},
+		"written-last": {func(name string) {
+			o.write(name, fullBatches, smallOwnBytes)
+			o.write(name, 1, 1)
+		}, "it has messages of others"},
 		"read":     {func(name string) { o.reader(name, "", 0) }, "it has the consumer billing"},
 		"mirrored": {func(name string) { o.stream("b", jetstream.StreamConfig{Mirror: &jetstream.StreamSource{Name: name}}) }, "it has a copy in the stream b"},
 		"replaced": {func(name string) {
@@ -352,7 +358,8 @@ func TestStreamInUseStays(t *testing.T) {
 		const ownBytes = 100e3 // so that they take several pulls
 		d, trial := jetStreamTrial(t, jetStreamCase)
 		server := &driver.Server{
-			Addr: s.addr, Streams: []string{name}, StreamsNamed: true, TrialID: "t", IsOwnPayload: func(p []byte) bool { return len(p) == ownBytes },
+			Addr: s.addr, Streams: []string{name}, StreamsNamed: true, TrialID: "t",
+			IsOwnPayload: func(p []byte) bool { return len(p) == ownBytes || len(p) == smallOwnBytes },
 		}
 		_, remove, err := d.(driver.Preparer).Prepare(t.Context(), trial, server)
 		o.must(remove, err)

@@ -62,6 +62,14 @@ func (o *owner) channel() *amqp.Channel {
 }
 
 func (o *owner) call(method, path, body string) []byte {
+	page, status := o.request(method, path, body)
+	if status >= http.StatusBadRequest {
+		o.t.Fatalf("%s %s: status %d %s", method, path, status, page)
+	}
+	return page
+}
+
+func (o *owner) request(method, path, body string) (page []byte, status int) {
 	req, err := http.NewRequestWithContext(o.t.Context(), method, o.api.String()+"/api/"+path, strings.NewReader(body))
 	must(o.t, err)
 	req.SetBasicAuth("guest", "guest")
@@ -69,17 +77,18 @@ func (o *owner) call(method, path, body string) []byte {
 	resp, err := http.DefaultClient.Do(req)
 	must(o.t, err)
 	defer resp.Body.Close()
-	page, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode >= http.StatusBadRequest {
-		o.t.Fatalf("%s %s: %s %s %v", method, path, resp.Status, page, err)
-	}
-	return page
+	page, err = io.ReadAll(resp.Body)
+	must(o.t, err)
+	return page, resp.StatusCode
 }
 
-// await returns when a page of the management API has all the texts.
+// await returns when a page of the management API has all the texts. Just after its start, RabbitMQ 4 can answer with status 500.
 func (o *owner) await(path string, texts ...string) {
 	for _, text := range texts {
-		eventually(o.t, path+" has "+text, func() bool { return bytes.Contains(o.call("GET", path, ""), []byte(text)) })
+		eventually(o.t, path+" has "+text, func() bool {
+			page, status := o.request("GET", path, "")
+			return status == http.StatusOK && bytes.Contains(page, []byte(text))
+		})
 	}
 }
 

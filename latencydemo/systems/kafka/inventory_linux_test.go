@@ -28,5 +28,12 @@ func TestKafkaQuitEveryRun(t *testing.T) {
 	u.addTopic(t, "invoices", 1, "")
 	systemtest.Store{
 		System: caseWith(t, "").System, URL: "kafka://" + u.open, Existing: "invoices", List: u.list, Freeze: systemtest.Freezing(t, u.server.Pid),
+		DeleteUnproven: func(t *testing.T, topic string) {
+			ends, err := u.admin.ListEndOffsets(t.Context(), topic)
+			if must(t, err); ends[topic][0].Offset > 0 {
+				t.Errorf("the run has published to %s, so it knew that it had created it", topic)
+			}
+			u.deleteTopic(t, topic)
+		},
 	}.QuitEveryRun(t)
 }

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -26,6 +27,10 @@ type Store struct {
 	List     func(*testing.T) []string // the names of all that it keeps
 	Freeze   func() (thaw func())      // keeps it from answering
 	Skips    func(*workload.Case) bool // reports whether a run is left out; may be nil
+
+	// DeleteUnproven is nil unless only the server's answer proves that a run has created something under a name of the user's.
+	// Without that answer the removal must spare it, and say so. The function checks that it was never used, and deletes it.
+	DeleteUnproven func(t *testing.T, name string)
 }
 
 // Freezing returns a Store.Freeze for a process.
@@ -161,10 +166,17 @@ func (q *Quitted) Shell(t *testing.T, command string) string {
 	return string(out)
 }
 
+var unproven = regexp.MustCompile(`(\S+) stays on the server: nothing shows`)
+
 // Remove runs q.Removal, after which the server must be as it was.
 func (q *Quitted) Remove(t *testing.T) {
 	t.Helper()
-	q.Shell(t, q.Removal)
+	said := q.Shell(t, q.Removal)
+	if q.DeleteUnproven != nil {
+		for _, spared := range unproven.FindAllStringSubmatch(said, -1) {
+			q.DeleteUnproven(t, spared[1])
+		}
+	}
 	if q.wantOnly(t, nil); q.Removal != "" && q.hasList() {
 		t.Error("the list of remains is still there")
 	}

@@ -19,7 +19,11 @@ type repo struct {
 // newRepo makes an empty repository of module felix. The commands of b then run inside it.
 func newRepo(b *bench) *repo {
 	b.t.Helper()
-	b.env = append(b.env, "FAKE_BIN="+executable(b.t), "GOFLAGS=-mod=mod", "GOWORK=off",
+	binary, err := os.Executable() // a fakeProgram passes its name on, which the launcher would not see
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	b.env = append(b.env, "FAKE_BIN="+binary, "GOFLAGS=-mod=mod", "GOWORK=off",
 		"GIT_AUTHOR_NAME=a", "GIT_AUTHOR_EMAIL=a@b", "GIT_COMMITTER_NAME=a", "GIT_COMMITTER_EMAIL=a@b", "GIT_CONFIG_GLOBAL=/dev/null")
 	r := &repo{b: b, dir: filepath.Join(b.dir, "repo")}
 	r.write("go.mod", "module felix\n\ngo 1.26\n")

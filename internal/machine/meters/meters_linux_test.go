@@ -21,6 +21,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"felix/internal/machine/noise"
 	"felix/internal/machine/procfs"
 	"felix/internal/testkit/racetest"
 )
@@ -269,7 +270,7 @@ func TestMetersParse(t *testing.T) {
 	for ticks, want := range map[procfs.CPUTimes]time.Duration{
 		{User: 9, Idle: 17}: 3 * procfs.CPUTick, {User: 2, Idle: 12}: 2 * procfs.CPUTick, {User: 12, Idle: 2, Steal: 10}: 8 * procfs.CPUTick,
 	} {
-		if got := time.Duration(busyNs(ticks, twoCPUs, true)); got != want {
+		if got := time.Duration(noise.TimeOf(ticks, true).Within(twoCPUs).BusyNs); got != want {
 			t.Errorf("%+v: busy for %v, want %v", ticks, got, want)
 		}
 	}

@@ -93,23 +93,15 @@ func (m *OthersMeter) fill(r *Reading, stat string, serverNs int64) {
 	if before.Total() == 0 || m.before.Total() == 0 {
 		return
 	}
-	ticks := m.before.Sub(before)
-	r.CPUs, r.StealNs = m.numCPUs, noise.TimeOf(ticks, m.irqInProcessTime).StealNs
+	counted := noise.TimeOf(m.before.Sub(before), m.irqInProcessTime)
+	r.CPUs, r.StealNs = m.numCPUs, counted.StealNs
 	// A microsecond can complete a tick, and among many CPUs it always does somewhere. So a single tick tells nothing of its CPU.
 	if r.LongestStealNs = r.StealNs / int64(max(1, m.numCPUs)); mostStolen > 1 {
 		r.LongestStealNs = mostStolen * int64(procfs.CPUTick)
 	}
 	if serverNs != Unknown {
-		r.OthersCPUNs = max(0, busyNs(ticks, r.Ns*int64(m.numCPUs), m.irqInProcessTime)-oursNs-serverNs)
+		r.OthersCPUNs = max(0, counted.Within(r.Ns*int64(m.numCPUs)).BusyNs-oursNs-serverNs)
 	}
-}
-
-// busyNs returns the CPU time of all processes in a short period. The kernel counts busy time by looking a few hundred times
-// a second, which is rough, but most kernels measure idle time exactly. So it takes the lower of the two estimates.
-func busyNs(c procfs.CPUTimes, capacityNs int64, irqInProcessTime bool) int64 {
-	counted := noise.TimeOf(c, irqInProcessTime)
-	notBusy := counted.CapacityNs - counted.BusyNs
-	return min(counted.BusyNs, capacityNs-notBusy)
 }
 
 // Close releases the file.

@@ -80,6 +80,9 @@ type Sampler struct {
 	atEnd   procfs.MachineTimes // set by Freeze
 	err     error               // set if atStart or atEnd could not be read
 
+	began, ended         time.Time
+	ranAtStart, ranAtEnd runTimes
+
 	loadPeak  float64
 	loadKnown bool
 
@@ -97,6 +100,7 @@ func StartNoise() *Sampler {
 
 func startNoise(root fs.FS) *Sampler {
 	s := &Sampler{root: root, quit: make(chan struct{}), done: make(chan struct{})}
+	s.began, s.ranAtStart = time.Now(), readRunTimes(root)
 	s.atStart, s.err = procfs.ReadCPU(root)
 	irqSeparate, known := procfs.IRQAccounting(root)
 	s.irqInProcessTime = known && !irqSeparate
@@ -141,6 +145,7 @@ func (s *Sampler) Freeze() {
 	s.quit = nil
 	s.sampleLoad()
 	atEnd, err := procfs.ReadCPU(s.root)
+	s.ranAtEnd, s.ended = readRunTimes(s.root), time.Now()
 	if s.err == nil { // do not overwrite an error from the start
 		s.atEnd = atEnd
 		s.err = err
@@ -159,7 +164,8 @@ func (s *Sampler) Stop() Noise {
 		n.Unavailable = s.err.Error()
 		return n
 	}
-	return n.withTimes(s.atEnd.Sub(s.atStart), s.irqInProcessTime)
+	n = n.withTimes(s.atEnd.Sub(s.atStart), s.irqInProcessTime)
+	return n.corrected(s.ended.Sub(s.began), s.ranAtEnd.since(s.ranAtStart))
 }
 
 // withTimes returns n with the shares and the grade computed from the CPU ticks of the whole
@@ -214,9 +220,7 @@ func (n Noise) On(cpus []int) Noise {
 		if t.CapacityNs <= 0 {
 			return n
 		}
-		sum.BusyNs += t.BusyNs
-		sum.StealNs += t.StealNs
-		sum.CapacityNs += t.CapacityNs
+		sum = sum.plus(t)
 	}
 	return n.of(sum)
 }

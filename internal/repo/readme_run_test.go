@@ -50,7 +50,7 @@ type reading struct {
 
 // readings are those of the guides that need more than an empty directory, or end in another code than 0.
 var readings = map[string][]reading{
-	"rank.md":   {{has: "echo 'broker: mqtt://127.0.0.1:1883' > staging.yml"}},
+	"rank.md":   {{has: "printf 'broker: nats://127.0.0.1:4222\\nsystem: jetstream\\n' > staging.yml"}},
 	"bridge.md": {{blocks: 4}, {again: 1, code: 1}},
 	"commits.md": {{has: `git init -q
 		printf 'system: nats\nbuild: "true"\nserve: nats-server --addr 127.0.0.1 --port {port}\n' > bench.yml

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -57,6 +59,35 @@ func systemsSession(day, trials int, cases ...workload.Case) comparedSession {
 		return 1
 	}
 	return s
+}
+
+// A gate can fail after five pairs, which the title of the chart calls too few.
+func TestChartLeadsOnlyWithEnoughPairs(t *testing.T) {
+	for pairs, want := range map[int]bool{5: false, 12: true} {
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, os.DirFS("../results/reference/against-nats")); err != nil {
+			t.Fatal(err)
+		}
+		file := filepath.Join(dir, "records.jsonl")
+		all, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var kept []byte
+		for line := range bytes.Lines(all) {
+			if r, err := runrecord.Parse(line); err == nil && *r.Pair <= pairs {
+				kept = append(kept, line...)
+			}
+		}
+		if err := os.WriteFile(file, kept, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		_, page := reportOn(t, dir)
+		top, _, _ := strings.Cut(page, `class="figures"`)
+		if got := strings.Contains(top, `data-kind="comparison"`); got != want {
+			t.Errorf("%d pairs: the chart leads: %t, want %t", pairs, got, want)
+		}
+	}
 }
 
 func TestSessionsOfTwoSystems(t *testing.T) {

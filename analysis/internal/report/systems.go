@@ -24,6 +24,12 @@ func (sr *Report) sides() contrast.Sides {
 	return sr.comparisons[0].Sides
 }
 
+// leadsWithChart reports whether the chart of two servers stands right below the verdict. A gate can fail on fewer pairs than the
+// chart needs, whose title would then contradict it.
+func (sr *Report) leadsWithChart() bool {
+	return sr.sides().Named() && slices.ContainsFunc(sr.comparisons[0].Rows, func(r compare.Row) bool { return r.HasEnoughTrials })
+}
+
 // addServersVerdict puts the comparison of two servers at the top of the page. Its figures are the largest leads of both.
 func addServersVerdict(p *Page, t gate.TwoArms) {
 	p.Verdict = verdicts.Standing(t)

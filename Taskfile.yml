@@ -198,12 +198,16 @@ tasks:
       - scripts/build ./analysis
 
   pictures:
-    desc: Measures and draws the charts of the README and docs/ again, in six minutes
+    desc: Measures and draws the charts of the README and docs/ again, in eight minutes
     deps: [build:measure]
     interactive: true
     cmds:
       - .bin/matrix run --grid docs/pictures/pictures.yml --session results/pictures {{.CLI_ARGS}}
       - cp results/pictures/charts/distribution.svg results/pictures/charts/overload.svg docs/pictures/
+      - >-
+        .bin/matrix run --grid latency-matrix --only payload=256,1024,4096 --only batch=64 --only fanout=1 --only preset=P1_hash
+        --only encoding=binary --session results/pictures-rate {{.CLI_ARGS}}
+      - cp results/pictures-rate/charts/rate.svg docs/pictures/
       - scripts/regression-chart
 
   pgo:

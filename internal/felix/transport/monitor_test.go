@@ -150,11 +150,16 @@ func TestSamplesMakeNoGarbage(t *testing.T) {
 	if allocs := testing.AllocsPerRun(10*maxSamples, func() { accepted.sample() }); allocs > 0 {
 		t.Errorf("%v allocations for each sample, want none", allocs)
 	}
-	room := cap(accepted.timeline.samples)
+	roomNow := func() int {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		return cap(accepted.timeline.samples)
+	}
+	room := roomNow()
 	for range roomForSamples {
 		m.add(accepted)
 	}
-	if grown := cap(accepted.timeline.samples); grown != room {
+	if grown := roomNow(); grown != room {
 		t.Errorf("the room for samples grew from %d to %d", room, grown)
 	}
 }

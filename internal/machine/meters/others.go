@@ -22,6 +22,7 @@ type OthersMeter struct {
 	before procfs.CPUTimes
 	steal  []tally // in ticks, by the number of the CPU
 	ours   CPUMeter
+	ran    runTimeMeter
 }
 
 // OpenOthersMeter returns a meter for the programs other than ours and a server, on the CPUs that those may use. Both are
@@ -30,6 +31,7 @@ func OpenOthersMeter(ours, server []int) *OthersMeter {
 	m := &OthersMeter{stat: openKernelFile("/proc/stat")}
 	m.ours.Use(ours)
 	root := os.DirFS("/")
+	m.ran = openRunTimeMeter("/")
 	irqSeparate, known := procfs.IRQAccounting(root)
 	m.irqInProcessTime = known && !irqSeparate
 
@@ -89,7 +91,7 @@ func (m *OthersMeter) fill(r *Reading, stat string, serverNs int64) {
 	before := m.before
 	var mostStolen int64
 	m.before, mostStolen = m.readCPULines(stat)
-	oursNs := m.ours.Rise()
+	ranNs, oursNs := m.ran.rise(m.cpus), m.ours.Rise()
 	if before.Total() == 0 || m.before.Total() == 0 {
 		return
 	}
@@ -99,10 +101,16 @@ func (m *OthersMeter) fill(r *Reading, stat string, serverNs int64) {
 	if r.LongestStealNs = r.StealNs / int64(max(1, m.numCPUs)); mostStolen > 1 {
 		r.LongestStealNs = mostStolen * int64(procfs.CPUTick)
 	}
+	if ranNs == Unknown {
+		ranNs = counted.Within(r.Ns * int64(m.numCPUs)).BusyNs
+	}
 	if serverNs != Unknown {
-		r.OthersCPUNs = max(0, counted.Within(r.Ns*int64(m.numCPUs)).BusyNs-oursNs-serverNs)
+		r.OthersCPUNs = max(0, ranNs-oursNs-serverNs)
 	}
 }
 
-// Close releases the file.
-func (m *OthersMeter) Close() { m.stat.close() }
+// Close releases the files.
+func (m *OthersMeter) Close() {
+	m.stat.close()
+	m.ran.file.close()
+}

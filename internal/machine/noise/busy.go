@@ -2,6 +2,7 @@ package noise
 
 import (
 	"io/fs"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,34 +20,49 @@ func (t CPUTime) Within(passedNs int64) CPUTime {
 	return t
 }
 
-// runTimes holds the exact time for which each CPU has run processes, in ns, by the number of the CPU.
-type runTimes []int64
+// RunTimes holds the exact time for which each CPU has run processes, in ns, by the number of the CPU. It is empty if unknown.
+type RunTimes []int64
 
-// readRunTimes returns nil unless the root cgroup of version 1 is in sight. That of version 2 only repeats /proc/stat.
-func readRunTimes(root fs.FS) (times runTimes) {
+// RunTimesFile returns the file in root that holds the run times. There is none unless the root cgroup of version 1 is in
+// sight. That of version 2 only repeats /proc/stat.
+func RunTimesFile(root fs.FS) (name string, ok bool) {
 	const group, onlyInTheRoot = "sys/fs/cgroup/cpuacct/", "release_agent"
-	if _, err := fs.Stat(root, group+onlyInTheRoot); err != nil {
+	_, err := fs.Stat(root, group+onlyInTheRoot)
+	return group + "cpuacct.usage_percpu", err == nil
+}
+
+func readRunTimes(root fs.FS) RunTimes {
+	name, ok := RunTimesFile(root)
+	if !ok {
 		return nil
 	}
-	text, _ := fs.ReadFile(root, group+"cpuacct.usage_percpu") // without it, there are no times
-	for field := range strings.FieldsSeq(string(text)) {
+	text, _ := fs.ReadFile(root, name) // without it, there are no times
+	return ParseRunTimes(string(text), nil)
+}
+
+// ParseRunTimes takes the text of RunTimesFile. The result reuses room.
+func ParseRunTimes(text string, room RunTimes) RunTimes {
+	times := room[:0]
+	for field := range strings.FieldsSeq(text) {
 		ns, err := strconv.ParseInt(field, 10, 64)
 		if err != nil {
-			return nil
+			return times[:0]
 		}
 		times = append(times, ns)
 	}
 	return times
 }
 
-// since returns nil if the two readings do not belong together.
-func (now runTimes) since(before runTimes) (rise runTimes) {
-	if len(now) != len(before) {
-		return nil
+// Since returns the increases, for which it reuses room. They are unknown if the two readings do not belong together.
+func (now RunTimes) Since(before, room RunTimes) RunTimes {
+	rise := room[:0]
+	standStill := slices.Equal(now, before) // although the caller has run
+	if len(now) != len(before) || standStill {
+		return rise
 	}
 	for cpu := range now {
 		if now[cpu] < before[cpu] { // somebody has reset the counters
-			return nil
+			return rise[:0]
 		}
 		rise = append(rise, now[cpu]-before[cpu])
 	}
@@ -54,7 +70,7 @@ func (now runTimes) since(before runTimes) (rise runTimes) {
 }
 
 // corrected returns n with the busy times that exact counters show or allow, after the given time has passed.
-func (n Noise) corrected(passed time.Duration, ran runTimes) Noise {
+func (n Noise) corrected(passed time.Duration, ran RunTimes) Noise {
 	var all CPUTime
 	byCPU := map[int]CPUTime{}
 	for cpu, t := range n.ByCPU {

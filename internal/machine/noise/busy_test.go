@@ -24,6 +24,7 @@ func TestLoadInStepWithTheTick(t *testing.T) {
 		{name: "never seen, beside a neighbour", busy: 200, idle: 800, ran: "5000001000 ", others: 0.2},
 		{name: "a container's own run time", busy: 500, idle: 500, ran: "3000001000 ", inContainer: true, others: 0.2},
 		{name: "a counter that was reset", busy: 500, idle: 500, ran: "5 ", others: 0.2},
+		{name: "a counter that stands still", busy: 500, idle: 500, ran: "1000 ", others: 0.2},
 		{name: "no number", busy: 500, idle: 500, ran: "x", others: 0.2},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -81,7 +81,7 @@ type Sampler struct {
 	err     error               // set if atStart or atEnd could not be read
 
 	began, ended         time.Time
-	ranAtStart, ranAtEnd runTimes
+	ranAtStart, ranAtEnd RunTimes
 
 	loadPeak  float64
 	loadKnown bool
@@ -165,7 +165,7 @@ func (s *Sampler) Stop() Noise {
 		return n
 	}
 	n = n.withTimes(s.atEnd.Sub(s.atStart), s.irqInProcessTime)
-	return n.corrected(s.ended.Sub(s.began), s.ranAtEnd.since(s.ranAtStart))
+	return n.corrected(s.ended.Sub(s.began), s.ranAtEnd.Since(s.ranAtStart, nil))
 }
 
 // withTimes returns n with the shares and the grade computed from the CPU ticks of the whole

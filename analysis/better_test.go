@@ -4,6 +4,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/judge/gate"
+	"felix/internal/record/runrecord"
 )
 
 // A change of 2 % has an interval that excludes 1, but lies within the margins.
@@ -37,5 +42,41 @@ func TestFindingsOfArmsAgreeWithTheirIntervals(t *testing.T) {
 	}
 	if len(findings) != 6 || findings["+25.9"] != "better" {
 		t.Errorf("want six findings, and +25.9 %% better:\n%s", text)
+	}
+}
+
+func TestComparisonShowsEveryChangeThatTheGateFound(t *testing.T) {
+	row := regexp.MustCompile(`RSS .*?\] 8 (\w+)`)
+	for _, tt := range []struct {
+		headMB   int64
+		exit     int
+		findings []string
+	}{
+		{200, 1, []string{"worse"}},
+		{50, exitOK, []string{"better"}},
+		{100, exitOK, nil},
+	} {
+		dir := writePairs(t, t.TempDir(), 0, func(r *runrecord.Record) bool {
+			mb := map[string]int64{"base": 100, "head": tt.headMB}[*r.Arm]
+			r.Processes = []runrecord.Process{{Name: "broker", MaxRSSBytes: new(mb*1e6 + int64(*r.Pair))}}
+			return true
+		}).Dir
+		x, err := gate.ReadExperiment(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		x.Spec.Metrics = []runrecord.Metric{runrecord.P50, runrecord.PeakRSSBytes}
+		if err := x.Write(dir); err != nil {
+			t.Fatal(err)
+		}
+		printed(t, tt.exit, "gate", dir)
+		text, _ := printed(t, exitOK, "compare", "--by", "arm", dir)
+		var findings []string
+		for _, m := range row.FindAllStringSubmatch(text, -1) {
+			findings = append(findings, m[1])
+		}
+		if diff := cmp.Diff(tt.findings, findings); diff != "" {
+			t.Errorf("100 -> %d MB: findings for memory (-want +got):\n%s\n%s", tt.headMB, diff, text)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/casekey"
+	"felix/internal/record/runrecord"
 )
 
 // Arms returns the names of the arms that c compares.
@@ -58,6 +59,22 @@ func (g *Gate) between(base, head string) gateTests {
 
 // exceedsMargin reports whether a gate has shown that the change, for better or worse, is larger than its margin.
 func (r *Row) exceedsMargin() bool { return r.ofGate != nil && r.ofGate.Change().Significant }
+
+// withGateFindings adds a row for each further metric that exceeds a gate's margin, such as the server's CPU time. Without it,
+// a comparison could show no difference between arms that the gate has failed.
+func (m *Matched) withGateFindings(rows []Row) []Row {
+	if m.gate == nil {
+		return rows
+	}
+	for _, metric := range runrecord.Metrics() {
+		tested := m.gate(&Row{Key: m.Base.Key, Metric: metric})
+		shown := slices.ContainsFunc(rows, func(r Row) bool { return r.Metric == metric })
+		if tested != nil && tested.Change().Significant && !shown {
+			rows = append(rows, m.newRow(metric))
+		}
+	}
+	return rows
+}
 
 // decideBesideGate is decide for arms that a gate has tested. A gate asks about each figure and averages none, so the rows get
 // equal parts of the risk. A change that exceeds the margin has passed a harder test, and keeps the gate's interval.

@@ -207,7 +207,7 @@ func (m *Matched) compareInPairs(factor string) []Row {
 	// Two payloads, for example, need not be, so there each side is judged on its own.
 	slowAgainstBase := judged && factor == ArmFactor
 
-	rows := m.newRows()
+	rows := m.withGateFindings(m.newRows())
 	for i := range rows {
 		r := &rows[i]
 		pairs := bycase.PairsOf(m.Base, m.Head, r.Metric)

@@ -16,6 +16,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/target"
@@ -56,7 +57,14 @@ func Failures(t *testing.T, system workload.System, broken Habit) map[string]err
 }
 
 // underWay limits the trials of all crossings. They mostly sleep, so t.Parallel would allow too few at once.
-var underWay = make(chan struct{}, 32)
+var underWay = make(chan struct{}, trialsAtOnce())
+
+func trialsAtOnce() int {
+	if racetest.Enabled { // the servers in this process would get too little CPU time to be sound
+		return 6
+	}
+	return 32
+}
 
 func cross(t *testing.T, system workload.System, habits []Habit, failed func(t *testing.T, run string, err error)) {
 	t.Helper()

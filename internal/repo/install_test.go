@@ -49,7 +49,7 @@ func TestInstall(t *testing.T) {
 		t.Parallel()
 		root := filepath.Join(u.dir, "felix-bench-"+commit[:12]+"-"+runtime.GOOS+"-"+runtime.GOARCH)
 		checkLicenses(t, root)
-		checkLinks(t, root, strings.Fields(newUser(t, root).sh(`find * -type f -not -path 'licenses/*'`)))
+		checkLinks(t, root, strings.Fields(newUser(t, root).sh(`shopt -s dotglob; find * -type f -not -path 'licenses/*'`)))
 		useInstalled(t, filepath.Join(root, "bin"), commit, "ldflags")
 	})
 }

@@ -87,12 +87,18 @@ type session struct {
 	server    *awkward
 	conn      net.Conn
 	v5        bool
-	out       chan []byte
+	out       chan outgoing
 	unacked   int // publishes of the client
 	delivered int
 
 	persistent, offline bool
 	queue               []*queued // of a persistent session: what the client has not confirmed
+}
+
+// outgoing is a packet on its way. The lags of packets overlap, so that late timers do not limit the server's rate.
+type outgoing struct {
+	packet []byte
+	due    time.Time
 }
 
 func (h habits) addr(t *testing.T) string { return h.start(t).addr }
@@ -111,7 +117,7 @@ func (h habits) start(t *testing.T) *awkward {
 	serving.Go(func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 			const queued = 1 << 10 // more than any of these trials sends to a client
-			s := &session{server: a, conn: c, out: make(chan []byte, queued)}
+			s := &session{server: a, conn: c, out: make(chan outgoing, queued)}
 			ctx, end := context.WithCancel(t.Context())
 			serving.Go(func() { s.write(ctx) })
 			serving.Go(func() {
@@ -130,12 +136,13 @@ func (s *session) write(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case p := <-s.out:
+		case next := <-s.out:
+			p := next.packet
 			if p == nil {
 				return
 			}
-			if s.server.deliveryLag > 0 {
-				dawdle(ctx, s.server.deliveryLag)
+			if lag := time.Until(next.due); lag > 0 {
+				dawdle(ctx, lag)
 			}
 			if s.server.split { // behind the type, within a long length, and before the last byte
 				for range 2 {
@@ -220,7 +227,7 @@ func (s *session) send(first byte, parts ...[]byte) {
 
 func (s *session) enqueue(packet []byte) {
 	select {
-	case s.out <- packet:
+	case s.out <- outgoing{packet, time.Now().Add(s.server.deliveryLag)}:
 	default:
 		s.conn.Close()
 	}

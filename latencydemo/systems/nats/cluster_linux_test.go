@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/trialtest"
+	"felix/latencydemo/systems/internal/systemtest"
 )
 
 // The CPU time of the node that the user happened to name once passed for that of the cluster.
@@ -45,5 +47,29 @@ func TestFirstNodeIsGoneForGood(t *testing.T) {
 	})
 	if warnings := strings.Join(r.Warnings, "; "); strings.Contains(warnings, "cleaning up") || strings.Contains(warnings, "did not tell") {
 		t.Errorf("warnings: %s", warnings)
+	}
+}
+
+func TestRunWaitsForTheElection(t *testing.T) {
+	racetest.Only(t, racetest.Clusters)
+	t.Parallel()
+	confs := clusterConfs(t)
+	first := startNATS(t, confs[0])
+	var patient sync.WaitGroup
+	defer patient.Wait()
+	patient.Go(func() {
+		t.Run("until the other nodes come", func(t *testing.T) {
+			trialtest.MustBeComplete(t, trialtest.Run(t, jetStreamCase, func(spec *plan.Spec) {
+				first.aim(spec, nil)
+				spec.Serve.ReadyTimeout = 45 * time.Second
+			}))
+		})
+	})
+	t.Run("not beyond its time", func(t *testing.T) {
+		_, err := first.try(jetStreamCase, func(spec *plan.Spec) { spec.Sizes.IdleTimeout = 0 })
+		systemtest.WantUsageError(t, err, "elected no leader", "--ready-timeout")
+	})
+	for _, conf := range confs[1:] {
+		startNATS(t, conf)
 	}
 }

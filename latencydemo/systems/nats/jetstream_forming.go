@@ -2,9 +2,12 @@ package nats
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"felix/latencydemo/driver"
@@ -12,11 +15,46 @@ import (
 
 var errNoLeader = errors.New("JetStream has elected no leader")
 
+// The refusals of a cluster that is not complete, from errors.json of nats-server.
+const unavailable, noPeers jetstream.ErrorCode = 10008, 10005
+
+// awaitLeader returns an error only if the time ends while the cluster has no leader. During an election the nodes drop requests
+// without a word, so it repeats a question that changes nothing. It has its own connection, because the user may lack the right to ask.
+func awaitLeader(ctx context.Context, t *driver.Trial, s *driver.Server) error {
+	const interval, room = 250 * time.Millisecond, 256 // every node may answer
+	if _, limited := ctx.Deadline(); !limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, requestTimeout(s).After)
+		defer cancel()
+	}
+	err := askServer(ctx, t, s, func(ctx context.Context, conn *nats.Conn) error {
+		answers := make(chan *nats.Msg, room)
+		inbox, err := conn.ChanSubscribe(conn.NewInbox(), answers) // one for all questions, so that a slow answer counts too
+		for again := time.After(0); err == nil; {
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-again:
+				again, err = time.After(interval), conn.PublishRequest(jetstream.DefaultAPIPrefix+"INFO", inbox.Subject, nil)
+			case m := <-answers:
+				var answer struct{ Error jetstream.APIError }
+				if leaderless := json.Unmarshal(m.Data, &answer) == nil && answer.Error.ErrorCode == unavailable; !leaderless {
+					return nil
+				}
+			}
+		}
+		return err
+	})
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil {
+		return fmt.Errorf("%w, or does not answer: %w", errNoLeader, err)
+	}
+	return nil
+}
+
 // WaitForCluster waits for a leader that knows enough nodes for the replicas. Only the system account may ask for those, so it
 // tries an empty stream.
 func (jetStream) WaitForCluster(ctx context.Context, t *driver.Trial, s *driver.Server) error {
 	const interval = 50 * time.Millisecond
-	const unavailable, noPeers jetstream.ErrorCode = 10008, 10005
 	probe, err := newStreamConfig(t)
 	if err != nil {
 		return nil

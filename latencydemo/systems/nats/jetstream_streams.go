@@ -157,7 +157,13 @@ func (jetStream) Prepare(
 	lasting, cancel := clients.UntilAnswered(ctx)
 	defer cancel()
 	interruption := ctx.Err
+	elected := func() error { return awaitLeader(ctx, t, s) }
 	err = askJetStream(lasting, t, s, func(ctx context.Context, js jetstream.JetStream) error {
+		if js.Conn().ConnectedClusterName() != "" {
+			if err := elected(); err != nil {
+				return err
+			}
+		}
 		for i, name := range ownNames(len(s.Streams)) {
 			if err := interruption(); err != nil {
 				return err

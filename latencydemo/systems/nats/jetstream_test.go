@@ -213,16 +213,23 @@ func TestJetStreamReplicas(t *testing.T) {
 
 // startNATSCluster starts three nodes, and waits until they take a stream with three replicas.
 func startNATSCluster(t *testing.T) (nodes []*usersNATS) {
+	for _, conf := range clusterConfs(t) {
+		nodes = append(nodes, startNATS(t, conf))
+	}
+	nodes[2].awaitPeers(len(nodes))
+	return nodes
+}
+
+func clusterConfs(t *testing.T) (confs []string) {
 	var routes []string
 	for range 3 {
 		routes = append(routes, fmt.Sprintf("127.0.0.1:%d", servertest.FreePort(t)))
 	}
 	for i, route := range routes {
-		nodes = append(nodes, startNATS(t, fmt.Sprintf("server_name: n%d\ncluster { name: c, listen: %q, routes: [nats://%s] }",
-			i, route, strings.Join(routes, ", nats://"))))
+		confs = append(confs, fmt.Sprintf("server_name: n%d\ncluster { name: c, listen: %q, routes: [nats://%s] }",
+			i, route, strings.Join(routes, ", nats://")))
 	}
-	nodes[2].awaitPeers(len(routes))
-	return nodes
+	return confs
 }
 
 // Without its stream, every publish fails. The run must say so instead of going on.

@@ -148,8 +148,15 @@ type Server struct {
 	// Taken counts the open connections that the server has accepted from the trial. Connect keeps it. It may be nil.
 	Taken *atomic.Int64
 
-	// Spare is nil except for Survey. It has the other known nodes, which a survey may ask when this one has failed.
+	// Spare is nil except for Survey. It has the other known nodes. A survey must ask each for what only that one knows, and may
+	// ask any for the rest when this one has failed.
 	Spare []*Server
+	// Share is set only for Survey, also in the Spare nodes. If it is nil, all clients may connect to this node.
+	Share *NodeShare
+	// Baseline is nil except for Survey.
+	Baseline *Baseline
+	// BesideTrials is set only for Survey. It says that other trials may subscribe to the same Streams meanwhile.
+	BesideTrials bool
 
 	// For Prepare and Inspect.
 	Admin *url.URL // the server's HTTP interface, from --broker-admin; nil if not given

@@ -8,12 +8,13 @@ import (
 // Surveyor is an optional interface for a Driver whose load can take something from the other users of a server. The driver only
 // reports what the server tells. The benchmark decides whether the load may begin, and stops it before a Room is full.
 type Surveyor interface {
-	// Survey follows Inspect, unless the benchmark has started the server. Nothing has been published or subscribed yet. If the
-	// publishers have a process of their own, it is called there too. ctx limits only this call.
+	// Survey follows Inspect, unless the benchmark has started the server. The clients of the trial are not there yet. If the
+	// publishers have a process of their own, it is called there too, but after the subscribers have come. ctx limits only this
+	// call. The survey must cover the Spare nodes as well.
 	Survey(ctx context.Context, t *Trial, s *Server) (Survey, error)
 }
 
-// Survey watches the room in a server. It changes nothing there. Its calls do not overlap.
+// Survey watches the room in a server. Its looks change nothing there, and its calls do not overlap.
 type Survey interface {
 	// Look is called before the load, during it, and after it but before the remove of Prepare. Where room is short, that is
 	// many times a second. A missing right is one of the Doubts and no error. After an error, the next call should connect anew.
@@ -25,7 +26,7 @@ type Survey interface {
 type Look struct {
 	Rooms []Room
 	// Doubts says what could not be asked. Each completes "the bench cannot rule out that", and ends with the reason, as in
-	// "the load fills the server's memory, because the user may not call INFO".
+	// "the load fills the server's memory, because the user may not call INFO". See Told.OrDoubt.
 	Doubts []string
 }
 
@@ -48,6 +49,9 @@ type Room struct {
 
 	// Frees is true if the room comes back during the run for as long as the readers keep up, also by trimming.
 	Frees bool
+	// FreedByDelivery is true if a message takes none of the room once all subscribers of the trial have got it. Such messages
+	// are then not held against a Free that has an Age.
+	FreedByDelivery bool
 	// Guessed is true if the load may take far less than PerMessage, as where messages go to a disk. No load is then refused.
 	Guessed bool
 	// Lasting is true if what the run takes stays taken after it.
@@ -57,6 +61,17 @@ type Room struct {
 	// Overflowed counts what WhenFull has hit since Survey, by the server's own counters: keys, or messages of others. For
 	// RefusesWrites, any number above 0 says that the server has been full.
 	Overflowed int64
+	// CountsOwn is true if Overflowed also counts deliveries to the trial's own subscribers. The benchmark subtracts what those lack.
+	CountsOwn bool
+	// Unseen is "", or the reason why the driver knows the limit but not who has yet to read what it drops, as "the user may not
+	// describe all groups". The benchmark then takes all of that for unread, also with DropsRead. State the doubt too.
+	Unseen string
+}
+
+// NodeShare says how many of the trial's clients connect to one node.
+type NodeShare struct {
+	Conns       float64 // as a part of all connections, from 0 to 1
+	Subscribers int     // at most
 }
 
 // Unit is what a Room is measured in.
@@ -77,4 +92,5 @@ const (
 	// DropsRead deletes old messages that everybody has read, in a stream that the user has named. The benchmark announces and
 	// counts that, but lets it happen. One limit can be two rooms, of which this one is full first.
 	DropsRead
+	CutsOffReaders // it disconnects a subscriber of others
 )

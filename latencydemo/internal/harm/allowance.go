@@ -37,6 +37,21 @@ func (g *Guard) Take(n int64) bool {
 // Settle notes that the server has answered for n messages or, without acks, that they are written.
 func (g *Guard) Settle(n int64) { g.settled.Add(n) }
 
+// Deliver notes that n more messages have reached all their subscribers, which have now received so many in all.
+func (g *Guard) Deliver(n, received int64) {
+	g.delivered.Add(n)
+	g.received.Store(received)
+}
+
+// lacking returns how many deliveries the subscribers may have missed. The publishers of another process may have sent any number.
+func (g *Guard) lacking() int64 {
+	received, taken := g.received.Load(), g.taken.Load()
+	if taken == 0 {
+		return unlimited
+	}
+	return max(0, taken*int64(g.load.Fanout)-received)
+}
+
 // Await is Take for a publisher that has been held back since the given time. It asks the servers again for a moment. If it
 // returns false, ctx is done or Err says why the load must end.
 func (g *Guard) Await(ctx context.Context, n int64, since time.Time) bool {
@@ -78,7 +93,8 @@ func (g *Guard) stop() {
 	g.looking.Lock()
 	defer g.looking.Unlock()
 	p := g.tightest
-	why := fmt.Sprintf("before it could %s: %s has %s left, too little for what may be under way", p.threat(), p.Name, p.amount(float64(p.Free)))
+	why := fmt.Sprintf("before it could %s: %s has %s left, too little for what may be under way%s",
+		p.threat(), p.Name, p.amount(float64(p.Free)), p.caveat())
 	switch {
 	case p.harmed():
 		why = "because " + p.Name + " was full"
@@ -112,7 +128,7 @@ func (g *Guard) look(ctx context.Context) {
 	defer cancel()
 	allowed := int64(unlimited)
 	for _, s := range g.sites {
-		s.look(ctx, g.settled.Load())
+		s.look(ctx, g.settled.Load(), g.lacking)
 		for _, r := range s.rooms {
 			if most := g.allowanceIn(place{s, r}); most < allowed {
 				allowed, g.tightest = most, place{s, r}
@@ -133,8 +149,14 @@ func (g *Guard) allowanceIn(p place) int64 {
 		return 0
 	case !p.limitsLoad():
 		return unlimited
-	case g.load.Unconfirmed:
-		return p.allowance(p.counted(p.Age + socketTime))
 	}
-	return p.allowance(p.counted(p.Age))
+	age := p.Age
+	if g.load.Unconfirmed {
+		age += socketTime
+	}
+	paidFor := p.counted(age)
+	if p.FreedByDelivery && p.err == nil { // or else the figure would grow older without a bound
+		paidFor = max(paidFor, min(g.delivered.Load(), g.taken.Load())) // duplicates may have been counted
+	}
+	return p.allowance(paidFor)
 }

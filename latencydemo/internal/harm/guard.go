@@ -3,6 +3,7 @@ package harm
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,7 +11,6 @@ import (
 	"felix/internal/cli"
 	"felix/internal/record/finding"
 	"felix/internal/small/phrase"
-	"felix/latencydemo/driver"
 )
 
 // Guard watches the servers of one trial. Call Admit before anything is published, Take and Settle for each batch, and Close at
@@ -20,10 +20,13 @@ type Guard struct {
 	began time.Time
 
 	// These count messages.
-	taken   atomic.Int64
-	settled atomic.Int64
-	allowed atomic.Int64 // the limit of taken
-	renewAt atomic.Int64 // the value of taken that calls for another look
+	taken     atomic.Int64
+	settled   atomic.Int64
+	delivered atomic.Int64
+	allowed   atomic.Int64 // the limit of taken
+	renewAt   atomic.Int64 // the value of taken that calls for another look
+
+	received atomic.Int64 // by all subscribers together
 
 	due          chan struct{} // asks for that look
 	stopWatching context.CancelFunc
@@ -66,7 +69,7 @@ func (g *Guard) Admit() (notices finding.Findings, err error) {
 			if r.limitsLoad() && !r.Guessed && r.need(g.load) > float64(r.usable) {
 				return nil, g.refusal(place{s, r})
 			}
-			if r.WhenFull == driver.DropsRead {
+			if r.retires() {
 				retiring = append(retiring, r.Name)
 			}
 		}
@@ -77,6 +80,14 @@ func (g *Guard) Admit() (notices finding.Findings, err error) {
 		notices = append(notices, s.notRuledOut()...)
 	}
 	return notices, nil
+}
+
+// NeedsDeliveries reports whether a room depends on the calls of Deliver.
+func (g *Guard) NeedsDeliveries() bool {
+	g.looking.Lock()
+	defer g.looking.Unlock()
+	depends := func(r *room) bool { return r.CountsOwn || r.FreedByDelivery && r.Age > 0 && r.limitsLoad() }
+	return slices.ContainsFunc(g.sites, func(s *site) bool { return slices.ContainsFunc(s.rooms, depends) })
 }
 
 func firstFew(names []string) string { return phrase.List(phrase.FirstFew(names, 3)) }
@@ -90,8 +101,8 @@ func (g *Guard) refusal(p place) error {
 		smaller = fmt.Sprintf("publish fewer than %s, as with --warmup %d --total %d", phrase.Count(fit, "message"), fit/10, fit/2)
 	}
 	return &cli.UsageError{
-		Err: finding.CodeNoRoom.Errorf("%sthe load would %s: it needs at least %s, and %s can spare %s",
-			p.Label, p.threat(), p.amount(p.need(g.load)), p.Name, p.amount(float64(p.usable))),
+		Err: finding.CodeNoRoom.Errorf("%sthe load would %s: it needs at least %s, and %s can spare %s%s",
+			p.Label, p.threat(), p.amount(p.need(g.load)), p.Name, p.amount(float64(p.usable)), p.caveat()),
 		Hint: p.hint(smaller),
 	}
 }
@@ -121,7 +132,7 @@ func (g *Guard) Close(ctx context.Context) (found finding.Findings) {
 			case r.Overflowed > 0:
 				found = append(found, finding.CodeRetention.Warning("%s%s that everybody had read went during the run: %s",
 					s.Label, phrase.Count(r.Overflowed, "old message"), r.Name).Counting(r.Overflowed, 0))
-			case r.WhenFull == driver.DropsRead && r.Free <= 0: // Kafka applies its retention only every five minutes
+			case r.retires() && r.Free <= 0: // Kafka applies its retention only every five minutes
 				found = append(found, finding.CodeRetention.Warning(
 					"%sold messages that everybody has read may go after the run, because %s is full", s.Label, r.Name))
 			}

@@ -29,6 +29,7 @@ func always(r driver.Room) told { return func() (driver.Room, error) { return r,
 
 func TestAdmit(t *testing.T) {
 	plain, freeing := always(driver.Room{Free: 1000, PerMessage: 1, PerConn: 100}), always(driver.Room{Free: 1000, PerMessage: 1, Frees: true})
+	unseen := always(driver.Room{Free: 1000, PerMessage: 1, WhenFull: driver.DropsRead, Unseen: "a right is missing"})
 	for _, tt := range []struct {
 		name   string
 		survey driver.Survey
@@ -45,6 +46,8 @@ func TestAdmit(t *testing.T) {
 		{"overfull", always(driver.Room{Free: -5, PerMessage: 1}), Load{Messages: 1}, finding.CodeNoRoom},
 		{"the last per cent for good", always(driver.Room{Size: 1e5, Free: 1000, PerMessage: 1, Lasting: true}), Load{Messages: 1}, finding.CodeNoRoom},
 		{"retention", always(driver.Room{PerMessage: 1, WhenFull: driver.DropsRead}), Load{Messages: 1e6}, finding.CodeRetention},
+		{"retention with unseen readers", unseen, Load{Messages: 901}, finding.CodeNoRoom},
+		{name: "within that retention", survey: unseen, load: Load{Messages: 900}},
 		{"no answer", told(func() (driver.Room, error) { return driver.Room{}, errors.New("timeout") }), Load{}, finding.CodeNotRuledOut},
 	} {
 		g := NewGuard(t.Context(), tt.load, Site{Survey: tt.survey})
@@ -133,6 +136,32 @@ func TestLoadThatIsReadGoesOnUnhindered(t *testing.T) {
 			t.Errorf("%d sent, findings %v", sent, found)
 		}
 	})
+}
+
+func TestOnlyUndeliveredMessagesAreCharged(t *testing.T) {
+	for name, tt := range map[string]struct {
+		freedByDelivery bool
+		delivered, want int
+	}{
+		"all are delivered":    {true, 1000, 1000},
+		"the subscriber stops": {true, 300, 345},
+		"a log keeps them":     {false, 1000, 45},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			room := driver.Room{Free: 100, PerMessage: 1, Frees: true, FreedByDelivery: tt.freedByDelivery, Age: time.Minute}
+			g, sent := NewGuard(t.Context(), Load{}, Site{Survey: always(room)}), 0
+			defer g.Close(t.Context())
+			for ; sent < 1000 && (g.Take(1) || g.Await(t.Context(), 1, time.Now())); sent++ {
+				if g.Settle(1); sent < tt.delivered {
+					g.Deliver(1, int64(sent+1))
+				}
+				time.Sleep(time.Millisecond)
+			}
+			if diff := cmp.Diff(tt.want, sent); diff != "" {
+				t.Errorf("%s: messages sent (-want +got):\n%s", name, diff)
+			}
+		})
+	}
 }
 
 func TestCloseTellsOfRetention(t *testing.T) {

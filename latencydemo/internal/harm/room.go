@@ -16,6 +16,7 @@ type Load struct {
 	Messages int64 // in all
 	AtOnce   int64 // that wait in the server although the readers keep up, as a backlog does
 	Conns    int
+	Fanout   int // deliveries of each message
 	// Unconfirmed is true if neither acks nor deliveries hold the publishers back, so that a written message may still be in a socket.
 	Unconfirmed bool
 }
@@ -41,10 +42,13 @@ func newRoom(first driver.Room) *room {
 	return &room{Room: first, reserve: reserve, usable: max(0, first.Free-reserve)}
 }
 
+// retires reports whether r drops only what everybody is known to have read.
+func (r *room) retires() bool { return r.WhenFull == driver.DropsRead && r.Unseen == "" }
+
 // limitsLoad reports whether the load could fill r, and must not.
 func (r *room) limitsLoad() bool {
 	bounded := r.AtMost > 0 && r.AtMost <= r.usable && r.Free >= r.reserve
-	return r.WhenFull != driver.DropsRead && !bounded && (r.PerMessage > 0 || r.PerConn > 0)
+	return !r.retires() && !bounded && (r.PerMessage > 0 || r.PerConn > 0)
 }
 
 // need returns the least that a load takes of r.
@@ -96,10 +100,17 @@ func (r *room) threat() string {
 	switch r.WhenFull {
 	case driver.EvictsKeys:
 		return "evict the keys of others"
-	case driver.DropsUnread:
-		return "push out messages that somebody has yet to read"
+	case driver.DropsUnread, driver.DropsRead:
+		return "push out messages that somebody " + phrase.Either(r.Unseen == "", "has", "may have") + " yet to read"
+	case driver.CutsOffReaders:
+		return "cut off a subscriber of others" + phrase.Either(r.Unseen == "", "", " that is slow")
 	}
 	return "make the writes of others fail"
+}
+
+// caveat ends a sentence about r with what the bench has had to assume.
+func (r *room) caveat() string {
+	return phrase.Either(r.Unseen == "", "", "; the bench cannot see the readers, because "+r.Unseen)
 }
 
 // harm says what has happened in a room that has overflowed. The counters do not tell whose writes were the cause.
@@ -107,13 +118,19 @@ func (r *room) harm() string {
 	switch r.WhenFull {
 	case driver.EvictsKeys:
 		return fmt.Sprintf("the server evicted %s during the run, because %s was full", phrase.Count(r.Overflowed, "key"), r.Name)
-	case driver.DropsUnread:
+	case driver.CutsOffReaders:
+		return fmt.Sprintf("the server cut off %s of others during the run: %s", phrase.Count(r.Overflowed, "subscriber"), r.Name)
+	case driver.DropsUnread, driver.DropsRead:
+		if r.Unseen != "" {
+			return fmt.Sprintf("the server dropped %s during the run, which others may have needed: %s%s",
+				phrase.Count(r.Overflowed, "message"), r.Name, r.caveat())
+		}
 		return fmt.Sprintf("the server dropped %s of others during the run: %s", phrase.Count(r.Overflowed, "unread message"), r.Name)
 	}
 	return fmt.Sprintf("the writes of others may have failed during the run, because %s was full", r.Name)
 }
 
-func (r *room) harmed() bool { return r.Overflowed > 0 && r.WhenFull != driver.DropsRead }
+func (r *room) harmed() bool { return r.Overflowed > 0 && !r.retires() }
 
 // hint names the ways in which a load can fit.
 func (r *room) hint(smaller string) string {

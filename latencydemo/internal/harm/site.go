@@ -1,6 +1,7 @@
 package harm
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -40,7 +41,7 @@ type moment struct {
 // socketTime is how long a written message may wait in the buffers of a server that still answers.
 const socketTime = 100 * time.Millisecond
 
-func (s *site) look(ctx context.Context, settled int64) {
+func (s *site) look(ctx context.Context, settled int64, lacking func() int64) {
 	now := moment{time.Now(), settled}
 	if s.Reached != nil {
 		now.reached = min(settled, s.Reached())
@@ -52,6 +53,9 @@ func (s *site) look(ctx context.Context, settled int64) {
 	var oldest time.Duration
 	for _, told := range seen.Rooms {
 		oldest = max(oldest, told.Age)
+		if told.CountsOwn {
+			told.Overflowed = max(0, told.Overflowed-lacking())
+		}
 		key := roomKey{told.Name, told.WhenFull}
 		if known := s.byKey[key]; known != nil {
 			told.Overflowed = max(told.Overflowed, known.Overflowed) // a restart resets the counters
@@ -101,7 +105,8 @@ func (b bothEnds) Look(ctx context.Context) (driver.Look, error) {
 			continue
 		}
 		shared := &all.Rooms[i]
-		shared.Free = min(shared.Free, r.Free)
+		shared.Free, shared.Overflowed = min(shared.Free, r.Free), max(shared.Overflowed, r.Overflowed)
+		shared.Unseen, shared.FreedByDelivery = cmp.Or(shared.Unseen, r.Unseen), shared.FreedByDelivery && r.FreedByDelivery
 		if ofOneStream := r.WhenFull == driver.DropsUnread || r.WhenFull == driver.DropsRead; ofOneStream { // as a mirror, which both ends know
 			shared.PerMessage = max(shared.PerMessage, r.PerMessage)
 		} else {

@@ -17,7 +17,7 @@ func (t *trial) admitLoad(ctx context.Context) (err error) {
 	if t.guard, err = sut.NewGuard(ctx, t.Plan, t.target, t.access); t.guard == nil {
 		return err
 	}
-	t.access.Guard = t.guard
+	t.access.Guard, t.access.ReportDeliveries = t.guard, t.guard.NeedsDeliveries()
 	t.notices, err = t.guard.Admit()
 	return err
 }

@@ -48,6 +48,8 @@ func TestInhabited(t *testing.T) {
 	t.Run("rooms of topics", u.testRoomsOfTopics)
 	t.Run("few rights", u.testFewRights)
 	t.Run("unread messages", u.testUnreadMessages)
+	t.Run("doubts", u.testNamesItsDoubts)
+	t.Run("unseen group", u.testUnseenGroup)
 }
 
 func (u *usersServer) testHarmsNothing(t *testing.T) {

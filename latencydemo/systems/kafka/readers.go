@@ -5,8 +5,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"strings"
+
+	"felix/latencydemo/driver"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,6 +21,8 @@ type readers struct {
 	byTopic map[string]map[string]*reader // by topic and group
 	hidden  string                        // why there may be more groups, or ""
 	count   int                           // of the groups
+
+	filtered bool // the list has only the groups that the user may describe, and a rule may deny single ones
 }
 
 // reader is what a group does with one topic.
@@ -78,7 +83,10 @@ func isGroupOfBench(group string) bool { return strings.Contains(group, "-"+ownP
 // findReaders asks for the offsets and the members of all groups but those to ignore. No request finds the groups of one topic.
 func (c *cluster) findReaders(ctx context.Context, ignore func(group string) bool) *readers {
 	r := &readers{byTopic: map[string]map[string]*reader{}}
-	r.noteError(c.checkGroupsVisible(ctx))
+	if mayList, told := c.mayDescribeCluster(ctx).Get(); !told || !mayList {
+		r.filtered = told
+		r.noteError(c.checkGroupsVisible(ctx))
+	}
 	listed, err := c.admin.ListGroups(ctx)
 	r.noteError(err)
 	r.count = len(listed)
@@ -128,15 +136,19 @@ func describeEach[T any](ctx context.Context, r *readers, describe func(context.
 	return described
 }
 
-// checkGroupsVisible returns an error unless the user may describe the cluster, or a group of any name. For other users, Kafka
-// leaves groups out of its list without a word.
-func (c *cluster) checkGroupsVisible(ctx context.Context) error {
+// mayDescribeCluster asks for the right without which Kafka leaves groups out of its list, and says nothing of that.
+func (c *cluster) mayDescribeCluster(ctx context.Context) driver.Told[bool] {
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeClusterAuthorizedOperations = true
 	described, err := request.RequestWith(ctx, c.client)
-	if err == nil && slices.Contains(kadm.DecodeACLOperations(described.ClusterAuthorizedOperations), kadm.OpDescribe) {
-		return nil
+	if err != nil || described.ClusterAuthorizedOperations == math.MinInt32 {
+		return driver.Unknown[bool]("the server does not tell the user's rights")
 	}
+	return driver.Known(slices.Contains(kadm.DecodeACLOperations(described.ClusterAuthorizedOperations), kadm.OpDescribe))
+}
+
+// checkGroupsVisible returns an error unless the user may describe a group of any name.
+func (c *cluster) checkGroupsVisible(ctx context.Context) error {
 	// Any broker checks the right before it says that it is not the coordinator. To look for that one could create a topic.
 	probe := kmsg.NewPtrDescribeGroupsRequest()
 	probe.Groups = []string{rand.Text()}

@@ -89,6 +89,8 @@ func (v *survey) readTopics(ctx context.Context) error {
 		case !v.server.StreamsNamed:
 		case len(config.Configs) == 0:
 			v.doubts = append(v.doubts, "the load pushes out or replaces messages of others in a named topic, because "+untold)
+		case property(config, "retention.bytes") == "":
+			v.doubts = append(v.doubts, "the load pushes out messages of others in a named topic, because the server does not tell its retention.bytes")
 		case v.topics[name].maxBytes != unlimited && (strings.Contains(policy, "delete") || !isCompacted(config)):
 			v.limited = append(v.limited, name)
 		}

@@ -41,6 +41,21 @@ type replica struct {
 	broker int32
 }
 
+// replicaSizes are in bytes. Those that the server has not told are missing, and so unknown.
+type replicaSizes map[replica]driver.Told[int64]
+
+func (s replicaSizes) of(log partitionLog) driver.Told[int64] {
+	return s[replica{log.partitionID, log.leader}]
+}
+
+// usableIn returns the free bytes of a directory.
+func usableIn(dir kadm.DescribedLogDir) driver.Told[int64] {
+	if dir.UsableBytes < 0 {
+		return driver.Unknown[int64]("it does not tell its free space, as Kafka does since 3.3")
+	}
+	return driver.Known(dir.UsableBytes)
+}
+
 // volume is a file system with the log directories of one or more brokers.
 type volume struct {
 	logDir        // the first
@@ -62,39 +77,35 @@ func newDisks(metadata kadm.Metadata, topics map[string]*surveyedTopic, sized []
 }
 
 // look adds a room for each volume. It returns the sizes of the replicas that it has asked for, as far as the server tells them.
-func (d *disks) look(ctx context.Context, c *cluster, look *driver.Look) (map[replica]int64, error) {
-	const doubt = "the load fills a disk of the server, because "
+func (d *disks) look(ctx context.Context, c *cluster, look *driver.Look) (replicaSizes, error) {
+	const harm = "the load fills a disk of the server"
 	dirs, err := d.describe(ctx, c)
 	if d.unasked != "" {
-		look.Doubts = append(look.Doubts, doubt+d.unasked)
+		look.Doubt(harm, d.unasked)
 		return nil, nil
 	}
 	if len(dirs) == 0 && err != nil {
 		return nil, err
 	}
-	if err != nil && !d.faultPlanned {
-		look.Doubts = append(look.Doubts, doubt+"a broker has not described its log directories")
+	if err != nil && !d.faultPlanned || len(dirs.Sorted()) == 0 {
+		look.Doubt(harm, "a broker has not described its log directories")
 	}
-	sizes, measured := map[replica]int64{}, false
+	sizes := replicaSizes{}
 	for _, dir := range dirs.Sorted() {
 		if dir.Err != nil { // it is offline, and takes no load
 			continue
 		}
-		measured = measured || dir.UsableBytes >= 0
+		_, measured := usableIn(dir).OrDoubt(look, harm)
 		dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
 			if at := (replica{partitionID{p.Topic, p.Partition}, dir.Broker}); !p.IsFuture && d.topics[p.Topic] != nil {
-				sizes[at] = p.Size
-				d.place(at, p.Size, dir)
+				if sizes[at] = driver.Known(p.Size); measured {
+					d.place(at, p.Size, dir)
+				}
 			}
 		})
 	}
-	if !measured {
-		look.Doubts = append(look.Doubts, doubt+"it does not tell its free space, as Kafka does since 3.3")
-	}
 	for _, v := range d.volumes {
-		if v.usable >= 0 {
-			look.Rooms = append(look.Rooms, v.room())
-		}
+		look.Rooms = append(look.Rooms, v.room())
 	}
 	return sizes, nil
 }

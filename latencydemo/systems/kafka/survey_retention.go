@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,9 +21,9 @@ type retainedLog struct {
 	partitionLog
 	*surveyedTopic
 	scale  byteScale
-	size   int64 // as the leader has told it, or unknownSize
-	oldEnd int64 // before the run
-	young  bool  // its first message is too recent for a segment to have been closed for its age
+	size   driver.Told[int64] // by the leader
+	oldEnd int64              // before the run
+	young  bool               // its first message is too recent for a segment to have been closed for its age
 
 	unreadable bool // for lack of the right
 	unweighed  bool // the scale lacks what the log held before the run
@@ -32,10 +33,13 @@ type retainedLog struct {
 	needed  int64
 	foreign bool // the message there is known to be somebody else's
 
+	// unseen says why a reader may be anywhere in what the log held before the run, or is "". Such a reader needs nothing before
+	// firstForeign, where all messages are of the bench.
+	unseen       string
+	firstForeign int64
+
 	droppedRead, droppedUnread int64
 }
-
-const unknownSize = -1
 
 // position is how far a group has read a partition. The zero value stands for no group.
 type position struct {
@@ -56,7 +60,7 @@ func (r *readers) slowestAt(p partitionID) (slowest position) {
 }
 
 // lookAtRetention adds the rooms of the limited topics.
-func (v *survey) lookAtRetention(ctx context.Context, sizes map[replica]int64, look *driver.Look) error {
+func (v *survey) lookAtRetention(ctx context.Context, sizes replicaSizes, look *driver.Look) error {
 	logs, err := v.logsOf(ctx, v.limited...)
 	if err != nil {
 		return err
@@ -65,11 +69,13 @@ func (v *survey) lookAtRetention(ctx context.Context, sizes map[replica]int64, l
 	if err := v.beginLogs(ctx, logs, sizes); err != nil {
 		return err
 	}
-	const bytesToRead = 64 << 20
 	err = clients.ForEach(ctx, len(logs), fetchesAtOnce, func(ctx context.Context, i int) error {
 		l := v.logs[logs[i].partitionID]
 		l.follow(v.readers.slowestAt(l.partitionID))
-		l.advance(logs[i], sizeOf(logs[i], sizes), storedBytes(&v.trial.Case))
+		if l.unseen != "" { // a coordinator that falls silent later hides nobody who was seen
+			l.unseen = v.readers.whyUnseen(l.topic)
+		}
+		l.advance(logs[i], sizes.of(logs[i]), storedBytes(&v.trial.Case))
 		return l.skipBench(ctx, v.server, bytesToRead/int64(len(logs)))
 	})
 	byTopic := map[string][]*retainedLog{}
@@ -85,14 +91,10 @@ func (v *survey) lookAtRetention(ctx context.Context, sizes map[replica]int64, l
 	return err
 }
 
-const fetchesAtOnce = 16
-
-func sizeOf(log partitionLog, sizes map[replica]int64) int64 {
-	if size, told := sizes[replica{log.partitionID, log.leader}]; told {
-		return size
-	}
-	return unknownSize
-}
+const (
+	fetchesAtOnce = 16
+	bytesToRead   = 64 << 20 // from all logs together, to tell whose messages they hold
+)
 
 // renewReaders asks again, but seldom in a cluster with so many groups that this is a load. Old offsets only understate the room.
 func (v *survey) renewReaders(ctx context.Context) {
@@ -110,21 +112,29 @@ func (v *survey) renewReaders(ctx context.Context) {
 	}
 }
 
-// unknownAbout returns why the rooms of a topic may be wrong, or "".
-func (v *survey) unknownAbout(topic string, logs []*retainedLog) string {
-	for _, group := range v.readers.groupsOf(topic) {
-		if len(v.readers.byTopic[topic][group].committed) == 0 {
+// whyUnseen returns why a group may be further behind in a topic than r tells, or "".
+func (r *readers) whyUnseen(topic string) string {
+	for _, group := range r.groupsOf(topic) {
+		if len(r.byTopic[topic][group].committed) == 0 {
 			return "the group " + group + " has not committed how far it has read"
 		}
 	}
-	if slices.ContainsFunc(logs, func(l *retainedLog) bool { return l.unweighed && l.slowest.group != "" }) {
+	if r.hidden == "" && r.filtered {
+		return "Kafka lists all groups only to a user who may describe the cluster"
+	}
+	return r.hidden
+}
+
+// unknownAbout returns why the rooms of a topic may be wrong, or "".
+func (v *survey) unknownAbout(topic string, logs []*retainedLog) string {
+	if slices.ContainsFunc(logs, func(l *retainedLog) bool { return l.unweighed && (l.slowest.group != "" || l.unseen != "") }) {
 		return "the user may neither read it nor describe the cluster"
 	}
-	return v.readers.hidden
+	return v.readers.whyUnseen(topic)
 }
 
 // beginLogs weighs the partitions that it sees for the first time.
-func (v *survey) beginLogs(ctx context.Context, logs []partitionLog, sizes map[replica]int64) error {
+func (v *survey) beginLogs(ctx context.Context, logs []partitionLog, sizes replicaSizes) error {
 	logs = slices.DeleteFunc(slices.Clone(logs), func(log partitionLog) bool { return v.logs[log.partitionID] != nil })
 	if len(logs) == 0 {
 		return nil
@@ -134,7 +144,7 @@ func (v *survey) beginLogs(ctx context.Context, logs []partitionLog, sizes map[r
 	begun := make([]*retainedLog, len(logs))
 	err := clients.ForEach(ctx, len(logs), fetchesAtOnce, func(ctx context.Context, i int) error {
 		log := logs[i]
-		l := &retainedLog{partitionLog: log, surveyedTopic: v.topics[log.topic], size: sizeOf(log, sizes), oldEnd: log.end}
+		l := &retainedLog{partitionLog: log, surveyedTopic: v.topics[log.topic], size: sizes.of(log), oldEnd: log.end}
 		age := time.Now().UnixMilli() - oldest[log.topic][log.partition].Timestamp
 		if log.start == log.end {
 			age = 0
@@ -142,6 +152,9 @@ func (v *survey) beginLogs(ctx context.Context, logs []partitionLog, sizes map[r
 		l.young = age+time.Hour.Milliseconds() < l.segmentAgeMs/2 // which leaves room for the run, and for segment.jitter.ms
 		l.follow(v.readers.slowestAt(log.partitionID))
 		begun[i] = l
+		if err := l.allowForUnseen(ctx, v.server, v.readers.whyUnseen(log.topic), bytesToRead/int64(len(logs))); err != nil {
+			return err
+		}
 		return l.weigh(ctx, max(leastSamples, samplesOfAll/len(logs)))
 	})
 	if err != nil {
@@ -153,13 +166,32 @@ func (v *survey) beginLogs(ctx context.Context, logs []partitionLog, sizes map[r
 	return nil
 }
 
+// allowForUnseen sets unseen and firstForeign, unless why is "" or the log holds only messages of the bench.
+func (l *retainedLog) allowForUnseen(ctx context.Context, s *driver.Server, why string, budget int64) (err error) {
+	if why == "" {
+		return nil
+	}
+	l.firstForeign, _, err = l.search(ctx, l.start, budget, func(r *kgo.Record) bool { return !fromBench(s, r.Value) })
+	if l.firstForeign < l.oldEnd {
+		l.unseen = why
+	}
+	if isDenied(err) || errors.Is(err, kerr.OffsetOutOfRange) {
+		return nil
+	}
+	return err
+}
+
 // weigh makes the scale. Unread messages may be larger than the mean of the log, so they are sampled.
 func (l *retainedLog) weigh(ctx context.Context, samples int) (err error) {
-	sized, firstUnread := l.size != unknownSize && !l.tiered, l.end
+	size, told := l.size.Get()
+	sized, firstUnread := told && !l.tiered, l.end
 	if l.slowest.group != "" {
 		firstUnread = min(l.needed, l.end)
 	}
-	whole := byteScale{{l.start, 0}, {l.end, max(0, l.size)}}
+	if l.unseen != "" {
+		firstUnread = min(firstUnread, l.firstForeign)
+	}
+	whole := byteScale{{l.start, 0}, {l.end, size}}
 	if sized && firstUnread == l.start {
 		l.scale = whole
 		return nil
@@ -167,8 +199,8 @@ func (l *retainedLog) weigh(ctx context.Context, samples int) (err error) {
 	var read int64
 	unread, err := l.sample(ctx, firstUnread, l.end, samples)
 	if sized {
-		unread = min(unread, l.size)
-		read = l.size - unread
+		unread = min(unread, size)
+		read = size - unread
 	} else if err == nil {
 		read, err = l.sample(ctx, l.start, firstUnread, 1)
 	}
@@ -188,15 +220,17 @@ func (l *retainedLog) follow(slowest position) {
 }
 
 // advance takes the latest extent of the log, and counts the messages of others that its limit has removed.
-func (l *retainedLog) advance(now partitionLog, size int64, perMessage float64) {
+func (l *retainedLog) advance(now partitionLog, size driver.Told[int64], perMessage float64) {
+	before, toldBefore := l.size.Get()
+	after, toldAfter := size.Get()
 	grown := int64(float64(now.end-l.end) * perMessage)
-	if sameSegments := now.start == l.start && l.size != unknownSize && size >= l.size && !l.tiered; sameSegments {
-		grown = size - l.size
+	if sameSegments := now.start == l.start && toldBefore && toldAfter && after >= before && !l.tiered; sameSegments {
+		grown = after - before
 	}
 	const marksInLimit = 256
 	l.scale.extend(now.end, max(0, grown), l.maxBytes/marksInLimit)
 
-	if full := max(size, l.size, l.scale.after(l.start)) >= l.maxBytes; full && now.start > l.start { // otherwise they were old
+	if full := max(before, after, l.scale.after(l.start)) >= l.maxBytes; full && now.start > l.start { // otherwise they were old
 		oldGone := min(now.start, l.oldEnd)
 		var unread int64
 		if l.slowest.group != "" && l.needed < now.start {
@@ -206,7 +240,7 @@ func (l *retainedLog) advance(now partitionLog, size int64, perMessage float64) 
 			}
 		}
 		l.droppedUnread += unread
-		l.droppedRead += max(0, oldGone-l.start-unread)
+		l.droppedRead += max(0, oldGone-max(l.start, l.firstForeign)-unread)
 	}
 	l.partitionLog, l.size = now, size
 	l.scale.forget(l.start)
@@ -229,8 +263,9 @@ func (l *retainedLog) skipBench(ctx context.Context, s *driver.Server, budget in
 // freeBefore returns how many bytes can be added before the message at an offset may go.
 func (l *retainedLog) freeBefore(offset int64) int64 {
 	free := max(0, l.maxBytes-l.scale.after(offset))
-	if l.young && l.start == 0 && l.size != unknownSize && l.segmentBytes != unlimited && l.batchBytes != unlimited && !l.tiered {
-		free = max(free, l.segmentBytes-l.batchBytes-l.size) // nothing goes while the first segment is the only one
+	size, sized := l.size.Get()
+	if l.young && l.start == 0 && sized && l.segmentBytes != unlimited && l.batchBytes != unlimited && !l.tiered {
+		free = max(free, l.segmentBytes-l.batchBytes-size) // nothing goes while the first segment is the only one
 	}
 	return free
 }
@@ -261,9 +296,12 @@ func retentionRooms(logs []*retainedLog) (rooms []driver.Room) {
 				unread.Frees = false
 			}
 		}
-		if l.start < firstUnread || l.droppedRead > 0 {
-			read.Free = min(read.Free, l.freeBefore(l.start))
+		if oldest := max(l.start, l.firstForeign); oldest < firstUnread || l.droppedRead > 0 {
+			read.Free, read.Unseen = min(read.Free, l.freeBefore(oldest)), cmp.Or(read.Unseen, l.unseen)
 		}
+	}
+	if read.Unseen != "" {
+		read.Frees, read.Hint = topic.shrinks, read.Hint+", or let the user describe the cluster and the offsets of all groups"
 	}
 	for _, room := range []driver.Room{read, unread} {
 		if room.Free != unlimited {

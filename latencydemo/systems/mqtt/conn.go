@@ -53,6 +53,8 @@ type connHooks struct {
 	onEnd     func(error)
 	protocol  func(*conn) socket.Protocol // wraps the connection
 	idle      bool                        // no message is due, so only the Keep Alive makes the client ping
+
+	onUnmatched func() // the server has taken a publish, and says that nobody subscribes
 }
 
 // Handle follows the flows of section 4.3.
@@ -141,6 +143,9 @@ func (c *conn) handleAnswer(p packet) error {
 	case kind == packets.PUBREC:
 		c.addAck(packets.PUBREL, id)
 	default:
+		if c.hooks.onUnmatched != nil && len(p.body) > idBytes && p.body[idBytes] == packets.PubackNoMatchingSubscribers {
+			c.hooks.onUnmatched()
+		}
 		c.resolve(id, nil)
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -31,6 +32,7 @@ type dropWatch struct {
 	previous, latest statistics
 	counted          bool // a count has arrived
 	before, count    uint64
+	clients          map[string]driver.Told[int64] // by topic
 }
 
 // statistics are those of one renewal.
@@ -45,32 +47,47 @@ func (m system) WatchDrops(ctx context.Context, t *driver.Trial, s *driver.Serve
 	if t.Facts != nil && t.Facts.Server == "" {
 		return nil, fmt.Errorf("%w: no message on %s", driver.ErrUnknown, sysVersion)
 	}
-	w := &dropWatch{uptimes: make(chan struct{}, 2)}
-	var err error
+	w, err := dialDropWatch(ctx, t, s)
+	if err != nil {
+		return nil, err
+	}
+	// A run that was interrupted has not waited for the count of its drops, which must not pass for those of this one.
+	if room := m.MaxBacklog(t); t.UsersServer && int64(t.Case.Backlog) > room {
+		w.awaitRenewal(ctx, shortestInterval+renewalTime)
+	}
+	return w, nil
+}
+
+// dialDropWatch also subscribes to the given counts of clients.
+func dialDropWatch(ctx context.Context, t *driver.Trial, s *driver.Server, ofClients ...string) (_ *dropWatch, err error) {
+	w := &dropWatch{uptimes: make(chan struct{}, 2), clients: map[string]driver.Told[int64]{}}
 	if w.conn, err = dial(ctx, t, s, connHooks{onMessage: w.take, idle: true}); err != nil {
 		return nil, err
 	}
-	if err := w.subscribe(ctx, retainedTime(t, s), isMosquitto(t)); err != nil {
+	if err := w.subscribe(ctx, retainedTime(t, s), isMosquitto(t), ofClients); err != nil {
 		w.Close()
 		return nil, fmt.Errorf("%w: %w", driver.ErrUnknown, err)
 	}
-	// A run that was interrupted has not waited for the count of its drops, which must not pass for those of this one.
-	if room := m.MaxBacklog(t); t.UsersServer && int64(t.Case.Backlog) > room && w.awaitUptime(ctx, shortestInterval+renewalTime) {
+	return w, nil
+}
+
+// awaitRenewal waits for the next statistics, and counts the drops from there.
+func (w *dropWatch) awaitRenewal(ctx context.Context, within time.Duration) {
+	if w.awaitUptime(ctx, within) {
 		w.awaitUptime(ctx, renewalTime)
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.before = w.count
 	}
-	return w, nil
 }
 
 // subscribe asks for the uptime last, so that the other retained values have come when it does.
-func (w *dropWatch) subscribe(ctx context.Context, patience time.Duration, countMayExpire bool) error {
+func (w *dropWatch) subscribe(ctx context.Context, patience time.Duration, countMayExpire bool, further []string) error {
 	topics := []string{sysDropped, sysUptime}
 	if countMayExpire {
 		topics = []string{sysDropped, sysDropRate, sysUptime}
 	}
-	for _, topic := range topics {
+	for _, topic := range slices.Concat(further, topics) {
 		if err := w.subscribeTo(ctx, topic, 0, sendRetained); err != nil {
 			return err
 		}
@@ -111,6 +128,8 @@ func (w *dropWatch) take(topic, payload []byte) {
 		case w.uptimes <- struct{}{}:
 		default:
 		}
+	case sysOffline, sysSessions, sysConnected:
+		w.clients[string(topic)] = driver.Known(int64(value))
 	case sysDropRate:
 		w.latest.dropRate = value
 	case sysDropped:
@@ -139,4 +158,28 @@ func (w *dropWatch) Dropped() (n uint64, age time.Duration) {
 		age = time.Since(w.previous.at)
 	}
 	return w.count - min(w.count, w.before), age
+}
+
+// dropsAlready reports whether the server has dropped messages in the last minutes.
+func (w *dropWatch) dropsAlready() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.latest.dropRate >= 1
+}
+
+var offlineUntold = driver.Unknown[int64]("$SYS does not tell who is offline")
+
+// offline returns the number of offline sessions. If that has expired, it follows from two others, which this connection has changed.
+func (w *dropWatch) offline() driver.Told[int64] {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if count, told := w.clients[sysOffline]; told {
+		return count
+	}
+	sessions, toldSessions := w.clients[sysSessions].Get()
+	connected, toldConnected := w.clients[sysConnected].Get()
+	if !toldSessions || !toldConnected {
+		return offlineUntold
+	}
+	return driver.Known(max(0, sessions-connected))
 }

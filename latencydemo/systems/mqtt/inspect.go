@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"felix/internal/record/runrecord"
@@ -22,6 +23,10 @@ const (
 	sysUptime   = "$SYS/broker/uptime"
 	sysDropped  = "$SYS/broker/publish/messages/dropped"
 	sysDropRate = "$SYS/broker/load/publish/dropped/1min"
+
+	sysSessions  = "$SYS/broker/clients/total"
+	sysConnected = "$SYS/broker/clients/connected"
+	sysOffline   = "$SYS/broker/clients/disconnected" // the persistent sessions whose clients are not connected
 )
 
 // inspection is a connection for questions to the server.
@@ -32,6 +37,8 @@ type inspection struct {
 	patience time.Duration   // for a retained message
 	probed   map[string]bool // the topics to which checkTopic has sent markers
 	marker   []byte
+
+	unmatched atomic.Bool // the server has answered that a marker has no subscriber
 }
 
 type message struct{ topic, payload string }
@@ -54,7 +61,9 @@ func dialInspection(ctx context.Context, t *driver.Trial, s *driver.Server) (*in
 		}
 	}
 	var err error
-	in.conn, err = dial(ctx, t, s, connHooks{onMessage: onMessage, onEnd: func(error) { close(in.ended) }})
+	in.conn, err = dial(ctx, t, s, connHooks{
+		onMessage: onMessage, onUnmatched: func() { in.unmatched.Store(true) }, onEnd: func(error) { close(in.ended) },
+	})
 	return in, err
 }
 

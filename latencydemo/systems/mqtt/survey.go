@@ -3,68 +3,160 @@ package mqtt
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strconv"
+	"time"
 
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 )
 
 // The clients publish nothing as retained, and have identifiers and shared subscriptions of their own. So a load can take from
 // others only the room in their queues and in the server. MQTT has no way to ask for either.
 
-// sysOffline is where mosquitto counts the persistent sessions whose clients are not connected.
-const sysOffline = "$SYS/broker/clients/disconnected"
+// survey implements driver.Survey for one node.
+type survey struct {
+	trial *driver.Trial
+	node  *driver.Server
 
-// doubts is a driver.Survey without rooms.
-type doubts []string
+	subscribed driver.Told[int64] // 1 if others subscribe to a topic of the load, and otherwise 0
+	offline    driver.Told[int64] // persistent sessions without a connection, whatever their topics
+	drops      *dropWatch         // nil unless those of the server may be the load's doing, and may hit others
+}
 
-func (d doubts) Look(context.Context) (driver.Look, error) { return driver.Look{Doubts: d}, nil }
-func (doubts) Close()                                      {}
+var nobody, somebody = driver.Known[int64](0), driver.Known[int64](1)
 
 // Survey implements driver.Surveyor.
 func (system) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Survey, error) {
-	var found doubts
-	if t.Case.Backlog > 0 {
-		found = append(found, "the backlog fills the server's memory or disk, because MQTT has no way to ask for free space")
-	}
-	if s.StreamsNamed && t.Case.Unpaced() {
-		found = append(found, fmt.Sprintf(
-			"other subscribers of %s fall behind this load and lose messages, because MQTT does not tell who subscribes", s.Streams[0]))
-	}
-	if qos(t) == 0 && t.End != driver.FarEnd { // such messages do not wait for a client that is offline
-		return found, nil
-	}
-	const harm = "the load crowds out the messages that wait for an offline client, because "
-	switch offline, told := countOffline(ctx, t, s); {
-	case offline > 0: // with a wildcard, it gets even a topic of the bench's own
-		found = append(found, harm+fmt.Sprintf("the server has %s, and does not tell for which topics", phrase.Count(offline, "offline session")))
-	case !told && s.StreamsNamed:
-		found = append(found, harm+"the server does not tell whether one has subscribed to "+s.Streams[0])
-	}
-	return found, nil
+	return clients.SurveyEach(t, s, func(node *driver.Server) driver.Survey {
+		v := &survey{trial: t, node: node}
+		v.subscribed = node.BeforeClients("subscribed", func() driver.Told[int64] { return v.askSubscribed(ctx) })
+		if v.subscribed != nobody && isMosquitto(t) {
+			v.watchStatistics(ctx)
+		}
+		return v
+	}), nil
 }
 
-// countOffline asks for the uptime after the count, and so need not wait for a count that is not retained.
-func countOffline(ctx context.Context, t *driver.Trial, s *driver.Server) (sessions int, told bool) {
-	if !isMosquitto(t) {
-		return 0, false
+// askSubscribed sends markers. In MQTT 5 a server may answer that a message has no subscriber (section 3.4.2.1), and mosquitto
+// does. That covers wildcards and offline sessions, and needs no right to $SYS.
+func (v *survey) askSubscribed(ctx context.Context) driver.Told[int64] {
+	untold := driver.Unknown[int64]("the server does not tell who subscribes")
+	t := *v.trial
+	if t.End != driver.BothEnds || versionOf(&t) == version311 && !isMosquitto(&t) { // the middle of a path subscribes too
+		return untold
 	}
-	in, err := dialInspection(ctx, t, s)
+	t.Set = maps.Clone(t.Set)
+	t.Set[setVersion] = "5"
+	in, err := dialInspection(ctx, &t, v.node)
 	if err != nil {
-		return 0, false
+		return untold
 	}
 	defer in.Close()
-	for _, topic := range []string{sysOffline, sysUptime} {
-		if in.subscribeTo(ctx, topic, 0, sendRetained) != nil {
-			return 0, false
-		}
+	if most := in.limits.qos; most != nil && *most == 0 {
+		return untold
 	}
-	select {
-	case m := <-in.messages:
-		if sessions, err := strconv.Atoi(m.payload); m.topic == sysOffline && err == nil && sessions >= 0 {
-			return sessions, true
+	return clients.CountSubscribers(&t, v.node, '/', func(topic string) driver.Told[int64] {
+		in.unmatched.Store(false)
+		switch err := in.probe(ctx, topic, 1); {
+		case err == nil && in.unmatched.Load():
+			return nobody
+		case err == nil && isMosquitto(&t):
+			return somebody
 		}
-	default: // mosquitto sends a retained message before its next SUBACK
+		return untold
+	})
+}
+
+// watchStatistics sets v.offline and v.drops.
+func (v *survey) watchStatistics(ctx context.Context) {
+	w, err := dialDropWatch(ctx, v.trial, v.node, sysOffline, sysSessions, sysConnected)
+	if err != nil {
+		v.offline = offlineUntold
+		return
 	}
-	return 0, false
+	v.offline = v.node.BeforeClients("offline", func() driver.Told[int64] {
+		if v.subscribed == somebody { // the retained counts may be out of date, or have expired
+			w.awaitRenewal(ctx, renewalPatience(ctx))
+		}
+		return w.offline()
+	})
+	if v.subscribed == somebody || v.offline != nobody && !w.dropsAlready() {
+		v.drops = w
+	} else {
+		w.Close()
+	}
+}
+
+// renewalPatience outlasts the default sys_interval, if that leaves time for the rest of the trial's start.
+func renewalPatience(ctx context.Context) time.Duration {
+	const defaultInterval, restOfStart = 11 * time.Second, 6 * time.Second
+	if deadline, limited := ctx.Deadline(); limited {
+		return min(defaultInterval+renewalTime, time.Until(deadline)-restOfStart)
+	}
+	return defaultInterval + renewalTime
+}
+
+func (v *survey) Look(context.Context) (look driver.Look, _ error) {
+	if v.trial.Case.Backlog > 0 {
+		look.Doubt("the backlog fills the server's memory or disk", "MQTT has no way to ask for free space")
+	}
+	if v.subscribed == nobody {
+		return look, nil
+	}
+	look.Doubt("the load crowds out the messages of another subscriber of "+v.node.Streams[0], v.whyUnseen())
+	const otherTopic = "name a topic with --stream to which nobody else subscribes"
+	if v.drops != nil {
+		dropped, _ := v.drops.Dropped()
+		look.Rooms = append(look.Rooms, driver.Room{
+			Name: "the queue of a subscriber (" + setMaxQueued + ")", WhenFull: driver.DropsUnread, Unit: driver.InMessages, Hint: otherTopic,
+			Overflowed: int64(dropped), CountsOwn: true, Unseen: "the server counts the drops of all clients together",
+		})
+	}
+	maxQueued, _ := strconv.ParseInt(v.trial.Set[setMaxQueued], 10, 64) // Promise has checked it
+	if v.subscribed == somebody && v.offline != nobody && v.isQueued() && maxQueued > 0 {
+		look.Rooms = append(look.Rooms, driver.Room{
+			Name: "the queue of an offline session (" + setMaxQueued + ", assumed)", WhenFull: driver.DropsUnread, Unit: driver.InMessages,
+			Size: maxQueued, Free: maxQueued, PerMessage: queuedPerMessage(&v.trial.Case), Lasting: true, Unseen: v.whyUnseen(),
+			Hint: otherTopic + ", use --acks none, or state the server's limit with --system-set " + setMaxQueued + "=N",
+		})
+	}
+	return look, nil
+}
+
+// queuedPerMessage returns how many messages a subscriber of all topics gets for each one of the publishers.
+func queuedPerMessage(c *driver.Case) float64 {
+	messages := 1.0
+	if c.Reply {
+		messages += float64(c.Fanout)
+	}
+	if c.Rate > 0 { // each client of the churn gets a message
+		messages += float64(c.Churn) / c.Rate
+	}
+	return messages
+}
+
+// isQueued reports whether the messages wait for a client that is offline. The middle of a path chooses the QoS at the far end.
+func (v *survey) isQueued() bool { return qos(v.trial) > 0 || v.trial.End == driver.FarEnd }
+
+// whyUnseen says what is known of other subscribers, and what is not.
+func (v *survey) whyUnseen() string {
+	const subscribes = "somebody else subscribes, and "
+	offline, counted := v.offline.Get()
+	switch exists := v.subscribed == somebody; {
+	case counted && offline > 0 && v.isQueued():
+		return fmt.Sprintf("%sthe server does not tell the topics of its %s", phrase.Either(exists, subscribes, ""), phrase.Count(offline, "offline session"))
+	case !exists:
+		return v.subscribed.WhyUnknown()
+	case !counted && v.isQueued():
+		return subscribes + v.offline.WhyUnknown()
+	}
+	return subscribes + "the server does not tell whether they keep up"
+}
+
+func (v *survey) Close() {
+	if v.drops != nil {
+		v.drops.Close()
+	}
 }

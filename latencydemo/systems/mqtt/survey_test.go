@@ -96,10 +96,11 @@ func TestMQTTBesideAnOfflineClient(t *testing.T) {
 	device.await("kept")
 	device.Close()
 	wantDoubt(silent, "", workload.AcksPerMessage, "")
-	wantDoubt(silent, "orders", workload.AcksPerMessage, "whether one has subscribed to orders")
+	addDevice(t, silent, "orders").Close()
+	wantDoubt(silent, "orders", workload.AcksPerMessage, "does not tell who subscribes")
 	watcher.await("1")
 	wantDoubt(addr, "orders", workload.AcksPerMessage, "1 offline session")
-	wantDoubt(addr, "orders", workload.AcksNone, "")
+	wantDoubt(addr, "orders", workload.AcksNone, "whether they keep up")
 
 	connectNeighbour(t, addr, "device").await("kept") // from its session
 	watcher.subscribe("orders")

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -28,6 +29,7 @@ var (
 	errNoManagement = errors.New("only the management API tells, which --broker-admin names")
 	errNoRight      = errors.New("the management API refuses the user, who needs the tag monitoring")
 	errNotListed    = errors.New("the management API does not list it")
+	errNoStatistics = errors.New("the management API has no statistics of it")
 )
 
 // isUntold reports whether asking the management API again would not help.
@@ -158,11 +160,28 @@ func (m *management) bindingsTo(ctx context.Context, queue string) ([]binding, e
 	return fetchAbout[[]binding](ctx, m, bindingColumns, kindQueue, queue, "bindings")
 }
 
+// figure is a number of the statistics. It is unknown if they lack it, or if the server writes that it does not monitor it.
+type figure struct{ driver.Told[int64] }
+
+func (f *figure) UnmarshalJSON(data []byte) error {
+	if n, err := strconv.ParseInt(string(data), 10, 64); err == nil {
+		f.Told = driver.Known(n)
+	}
+	return nil
+}
+
 // count tells what a passive declaration would have, some seconds ago.
-func (m *management) count(ctx context.Context, queue string) (amqp.Queue, error) {
+func (m *management) count(ctx context.Context, queue string) (driver.Told[amqp.Queue], error) {
 	q, err := fetchAbout[struct {
-		Ready     int `json:"messages_ready"`
-		Consumers int `json:"consumers"`
+		Ready     figure `json:"messages_ready"`
+		Consumers int    `json:"consumers"`
 	}](ctx, m, "name,messages_ready,consumers", kindQueue, queue)
-	return amqp.Queue{Name: queue, Messages: q.Ready, Consumers: q.Consumers}, err
+	if isUntold(err) {
+		return driver.Unknown[amqp.Queue](err.Error()), nil
+	}
+	ready, told := q.Ready.Get()
+	if !told {
+		return driver.Unknown[amqp.Queue](errNoStatistics.Error()), err
+	}
+	return driver.Known(amqp.Queue{Name: queue, Messages: int(ready), Consumers: q.Consumers}), err
 }

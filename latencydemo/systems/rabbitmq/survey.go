@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 )
@@ -65,8 +67,12 @@ func (rabbitMQ) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (
 
 func (v *survey) doubt(format string, args ...any) {
 	const most = 8 // a case can have thousands of streams, with the same doubt about each
-	if text := fmt.Sprintf(format, args...); len(v.doubts) < most && !slices.Contains(v.doubts, text) {
+	switch text := fmt.Sprintf(format, args...); {
+	case slices.Contains(v.doubts, text):
+	case len(v.doubts) < most:
 		v.doubts = append(v.doubts, text)
+	case len(v.doubts) == most:
+		v.doubts = append(v.doubts, "the load harms further queues or exchanges, because there are more such doubts than it lists")
 	}
 }
 
@@ -81,15 +87,18 @@ func (v *survey) Look(ctx context.Context) (driver.Look, error) {
 			Hint: "add --broker-admin, through which the bench sees the free memory and disk space",
 		})
 	}
-	look.Doubts = append(look.Doubts, v.doubts...)
 	if err := v.countMessages(ctx, v.limited); err != nil {
 		return look, err
 	}
 	for _, q := range v.limited {
+		if q.unseen != "" && q.Type != amqp.QueueTypeStream { // watch has named a stream
+			v.doubt("the load overfills queue %s, whose length is unknown, because %s", q.name, q.unseen)
+		}
 		if q.dormant = q.dormant && q.now.Messages <= q.first.Messages; !q.dormant {
 			look.Rooms = append(look.Rooms, q.rooms(&v.trial.Case)...)
 		}
 	}
+	look.Doubts = append(look.Doubts, v.doubts...)
 	return look, nil
 }
 

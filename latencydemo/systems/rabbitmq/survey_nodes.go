@@ -2,10 +2,7 @@ package rabbitmq
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"math"
-	"strconv"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -27,6 +24,7 @@ const (
 	indexMemory      = 64        // of one that it has on the disk
 	storedOverhead   = 400       // of a message on the disk
 	quorumLogMemory  = 512 << 20 // the default size of the write-ahead log, all of which stays in memory
+	storeGarbage     = 128 << 20 // files of 16 MiB with acknowledged messages, which have yet to be deleted
 	classicCache     = 2048      // messages that a classic queue has in memory, from version 3.12 on
 )
 
@@ -35,6 +33,8 @@ type demand struct {
 	size, copies float64 // of a message
 	cached       float64 // the most bytes of messages that stay in memory
 	unread       bool    // a queue of the user's keeps the messages
+	// outlives is true if a message may take room after the run's subscribers have got it: in a log, or in a queue of others.
+	outlives bool
 }
 
 func (v *survey) demand() demand {
@@ -43,7 +43,7 @@ func (v *survey) demand() demand {
 	add := func(quorum bool, copies float64) {
 		switch d.copies += copies; {
 		case quorum:
-			d.cached = max(d.cached, quorumLogMemory)
+			d.cached, d.outlives = max(d.cached, quorumLogMemory), true
 		case v.conn.isAtLeast(3, 12):
 			d.cached += copies * float64(c.AllStreams()) * classicCache * (d.size + heldOverhead)
 		default:
@@ -54,6 +54,8 @@ func (v *survey) demand() demand {
 		add(v.quorum, float64(max(1, c.Fanout)))
 	}
 	for _, q := range v.reached {
+		feedsMiddle := v.trial.End == driver.NearEnd && q.surely && len(v.reached) <= len(v.server.Streams)
+		d.outlives = d.outlives || q.Type == amqp.QueueTypeStream || !q.subscribed && !feedsMiddle
 		if q.surely && !q.own {
 			add(q.Type == amqp.QueueTypeQuorum, q.share)
 			d.unread = d.unread || !q.isRead() && !q.isLimited()
@@ -61,11 +63,12 @@ func (v *survey) demand() demand {
 	}
 	if d.copies == 0 { // the queues of the middle are unknown
 		add(false, 1)
+		d.outlives = true
 	}
 	return d
 }
 
-// nodeStatus is what the management API tells of a node. The figures are 0 while it is down, or has no statistics.
+// nodeStatus is what the management API tells of a node. The figures are missing while it is down, or has no statistics.
 type nodeStatus struct {
 	Name        string `json:"name"`
 	MemoryUsed  figure `json:"mem_used"`
@@ -74,15 +77,6 @@ type nodeStatus struct {
 	DiskFree    figure `json:"disk_free"`
 	DiskLimit   figure `json:"disk_free_limit"`
 	DiskAlarm   bool   `json:"disk_free_alarm"`
-}
-
-// figure is a number of bytes, or 0 where the server writes that it does not monitor them.
-type figure int64
-
-func (f *figure) UnmarshalJSON(data []byte) error {
-	n, _ := strconv.ParseInt(string(data), 10, 64)
-	*f = figure(n)
-	return nil
 }
 
 type nodeWatch struct {
@@ -107,22 +101,34 @@ func (w *nodeWatch) look(ctx context.Context, m *management) (look driver.Look, 
 		}
 		w.untold, w.askedAt = err, time.Now()
 	}
-	untold := w.untold
-	for _, n := range w.nodes {
-		if n.MemoryLimit > 0 {
-			look.Rooms = append(look.Rooms, w.withAlarm(w.memory(n), n.MemoryAlarm))
-		}
-		if n.DiskFree > 0 {
-			look.Rooms = append(look.Rooms, w.withAlarm(w.disk(n), n.DiskAlarm))
-		}
-		if n.MemoryLimit == 0 || n.DiskFree == 0 {
-			untold = errors.New("the management API lacks figures of " + n.Name)
-		}
+	const harm = "the load fills the server's memory or disk"
+	if w.untold != nil {
+		look.Doubt(harm, w.untold.Error())
+	} else if len(w.nodes) == 0 {
+		look.Doubt(harm, "the management API lists no nodes")
 	}
-	if untold != nil {
-		look.Doubts = []string{fmt.Sprintf("the load fills the server's memory or disk, because %v", untold)}
+	for _, n := range w.nodes {
+		if left, known := n.headroom(n.MemoryLimit, n.MemoryUsed).OrDoubt(&look, harm); known {
+			look.Rooms = append(look.Rooms, w.withAlarm(w.memory(n.Name, left), n.MemoryAlarm))
+		}
+		if left, known := n.headroom(n.DiskFree, n.DiskLimit).OrDoubt(&look, harm); known {
+			look.Rooms = append(look.Rooms, w.withAlarm(w.disk(n.Name, left), n.DiskAlarm))
+		}
 	}
 	return look, nil
+}
+
+// headroom is in bytes.
+type headroom struct{ size, free int64 }
+
+// headroom returns what is left of one figure of the node beside another.
+func (n nodeStatus) headroom(size, taken figure) driver.Told[headroom] {
+	whole, toldWhole := size.Get()
+	part, toldPart := taken.Get()
+	if !toldWhole || !toldPart {
+		return driver.Unknown[headroom]("the management API lacks figures of " + n.Name)
+	}
+	return driver.Known(headroom{whole, max(0, whole-part)})
 }
 
 func (w *nodeWatch) withAlarm(r driver.Room, on bool) driver.Room {
@@ -140,10 +146,10 @@ func (w *nodeWatch) withAlarm(r driver.Room, on bool) driver.Room {
 	return r
 }
 
-func (d demand) memory(n nodeStatus) driver.Room {
+func (d demand) memory(node string, left headroom) driver.Room {
 	r := driver.Room{
-		Name: "the memory of " + n.Name + " (vm_memory_high_watermark)", WhenFull: driver.RefusesWrites, Hint: "raise that watermark",
-		Size: int64(n.MemoryLimit), Free: int64(max(0, n.MemoryLimit-n.MemoryUsed)), Age: statisticsAge,
+		Name: "the memory of " + node + " (vm_memory_high_watermark)", WhenFull: driver.RefusesWrites, Hint: "raise that watermark",
+		Size: left.size, Free: left.free, Age: statisticsAge, FreedByDelivery: !d.outlives,
 		PerMessage: d.size + d.copies*heldOverhead, PerConn: connectionMemory, Frees: !d.unread, Lasting: d.unread,
 	}
 	if d.cached < float64(r.Free)/2 { // collecting the garbage can take as much again
@@ -153,10 +159,10 @@ func (d demand) memory(n nodeStatus) driver.Room {
 }
 
 // disk counts transient messages too, because a long queue writes them out.
-func (d demand) disk(n nodeStatus) driver.Room {
+func (d demand) disk(node string, left headroom) driver.Room {
 	return driver.Room{
-		Name: "the disk of " + n.Name + " (disk_free_limit)", WhenFull: driver.RefusesWrites, Hint: "make room on that disk",
-		Size: int64(n.DiskFree), Free: int64(max(0, n.DiskFree-n.DiskLimit)), Age: statisticsAge + diskCheckAge,
+		Name: "the disk of " + node + " (disk_free_limit)", WhenFull: driver.RefusesWrites, Hint: "make room on that disk",
+		Size: left.size, Free: left.free, Age: statisticsAge + diskCheckAge, FreedByDelivery: !d.outlives && left.free > storeGarbage,
 		PerMessage: d.copies * (d.size + storedOverhead), Frees: !d.unread, Lasting: d.unread,
 	}
 }

@@ -2,7 +2,6 @@ package rabbitmq
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,6 +30,7 @@ type reachedQueue struct {
 
 	first, now amqp.Queue    // the limits count only the messages that no consumer holds, as these do
 	age        time.Duration // of now, at most
+	unseen     string        // why now does not show what waits for its readers, or ""
 	dormant    bool          // it limits the load only once it has grown
 	filled     bool          // it has reached a limit since first
 }
@@ -104,19 +104,23 @@ func (v *survey) whyNoStatistics() error {
 	if v.management == nil {
 		return errNoManagement
 	}
-	return errors.New("the management API has no statistics of it")
+	return errNoStatistics
 }
 
-// watch adds a queue with a limit to v.limited, if its length can show what the load does to it.
+const readersOfStream = "AMQP does not tell how far a stream has been read"
+
+// watch adds a queue with a limit to v.limited, if the load can be held to that.
 func (v *survey) watch(q *reachedQueue) {
 	const fewMessages = 100
 	nearlyFull := func(r driver.Room) bool { return float64(r.Free) < fewMessages*r.PerMessage }
 	switch _, inBytes := q.limit(maxLengthBytes); {
 	case q.Type == amqp.QueueTypeStream:
 		if inBytes {
-			v.doubt("the retention of stream %s removes unread messages for the load, because AMQP does not tell where its readers are", q.name)
+			v.doubt("the retention of stream %s removes unread messages for the load, because %s", q.name, readersOfStream)
 		}
-		return
+		if !inBytes || !q.surely {
+			return
+		}
 	case !q.surely && slices.ContainsFunc(q.rooms(&v.trial.Case), nearlyFull):
 		v.doubt("the load reaches queue %s, which is nearly full, because that depends on what the middle does with a message", q.name)
 		q.dormant = true
@@ -141,18 +145,33 @@ func (v *survey) countMessages(ctx context.Context, queues []*reachedQueue) (err
 			return err
 		}
 	}
-	return clients.ForEach(ctx, len(queues), min(16, int(v.conn.Config.ChannelMax)), func(_ context.Context, i int) (err error) {
+	return clients.ForEach(ctx, len(queues), min(16, int(v.conn.Config.ChannelMax)), func(_ context.Context, i int) error {
 		q := queues[i]
-		q.now, err = v.conn.lookUp(ctx, route{key: q.name})
-		if refusedAs(err, amqp.ResourceLocked) || refusedAs(err, amqp.AccessRefused) { // as the exclusive queue of another client
-			q.now, err = v.management.count(ctx, q.name)
-			q.age = statisticsAge
+		count, err := v.count(ctx, q)
+		if err != nil {
+			return err
 		}
-		if refusedAs(err, amqp.NotFound) || isUntold(err) {
-			return nil
+		if now, known := count.Get(); known {
+			q.now = now
 		}
-		return err
+		q.unseen = count.WhyUnknown()
+		return nil
 	})
+}
+
+func (v *survey) count(ctx context.Context, q *reachedQueue) (driver.Told[amqp.Queue], error) {
+	if q.Type == amqp.QueueTypeStream {
+		return driver.Unknown[amqp.Queue](readersOfStream), nil
+	}
+	now, err := v.conn.lookUp(ctx, route{key: q.name})
+	switch {
+	case refusedAs(err, amqp.ResourceLocked) || refusedAs(err, amqp.AccessRefused): // as the exclusive queue of another client
+		q.age = statisticsAge
+		return v.management.count(ctx, q.name)
+	case refusedAs(err, amqp.NotFound):
+		return driver.Known(amqp.Queue{}), nil
+	}
+	return driver.Known(now), err
 }
 
 // bytes estimates what n waiting messages take, of which those of the load have the given size.
@@ -180,6 +199,7 @@ func (q *reachedQueue) rooms(c *driver.Case) (rooms []driver.Room) {
 			Hint: "raise that limit, or use a path that does not reach the queue",
 			Unit: unit, Size: most, Free: max(0, most-used), PerMessage: q.share * float64(each), Age: q.age,
 			Frees: q.isRead() || !q.surely, Lasting: !q.isRead() && q.surely,
+			FreedByDelivery: q.subscribed && q.isRead(), Unseen: q.unseen,
 		}
 		if q.rejects() {
 			r.WhenFull = driver.RefusesWrites

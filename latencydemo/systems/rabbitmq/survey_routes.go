@@ -31,7 +31,9 @@ func (v *survey) followEnd(ctx context.Context, r route) error {
 	hops := []hop{first}
 	if far && r.isUsersQueue() { // the middle may write to any exchange that feeds it
 		bindings, err := v.management.bindingsTo(ctx, r.key)
-		if err != nil && !isUntold(err) {
+		if isUntold(err) {
+			v.doubt("the load overfills a queue that shares an exchange with queue %s, because %v", r.key, err)
+		} else if err != nil {
 			return err
 		}
 		for _, b := range bindings {
@@ -79,7 +81,9 @@ func (v *survey) followQueue(ctx context.Context, h hop, subscribed bool) (next 
 	q.surely, q.subscribed = q.surely || h.surely, q.subscribed || subscribed
 	exchange, deadLetters := q.value("dead-letter-exchange")
 	switch key, keyKnown := q.value("dead-letter-routing-key"); {
-	case !deadLetters || v.management == nil:
+	case !deadLetters:
+	case v.management == nil:
+		v.doubt("the load overfills a queue that gets the dead letters of queue %s, because %v", h.name, errNoManagement)
 	case exchange != defaultExchange:
 		next = []hop{{kind: kindExchange, name: exchange, key: key, keyKnown: keyKnown}}
 	case keyKnown:

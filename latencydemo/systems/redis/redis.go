@@ -79,7 +79,7 @@ func (pubSub) Promise(t *driver.Trial) (runrecord.Promise, error) {
 func (pubSub) MaxBacklog(t *driver.Trial) int64 {
 	limit, _ := parseLimit(t.Set[setOutputBuffer]) // Promise has checked it
 	const shareOfFree = 8
-	byLimit := float64(min(cmp.Or(limit.soft, limit.hard), cmp.Or(limit.hard, limit.soft)))
+	byLimit := float64(limit.lowest())
 	byMemory := float64(freeBytesOf(t)) / float64(shareOfFree*max(1, t.Case.Fanout))
 	return clients.PayloadWithin(t, min(cmp.Or(byLimit, byMemory), cmp.Or(byMemory, byLimit)))
 }
@@ -136,6 +136,11 @@ func quote(text string) string {
 // bufferLimit is a client-output-buffer-limit. The server disconnects a client whose unsent bytes reach hard, or stay at
 // soft or above for more than the given seconds. A limit of 0 is off.
 type bufferLimit struct{ hard, soft, seconds uint64 }
+
+// lowest returns the lower of the limits that are on, or 0.
+func (l bufferLimit) lowest() int64 {
+	return int64(min(cmp.Or(l.soft, l.hard), cmp.Or(l.hard, l.soft)))
+}
 
 // units are the units of sizes in Redis's configuration, with the binary ones first and in falling order.
 var units = []struct {

@@ -10,7 +10,7 @@ import (
 	"felix/internal/machine/remains"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
-	"felix/latencydemo/systems/internal/disk"
+	"felix/latencydemo/systems/internal/clients"
 )
 
 // entryBytes returns about how much memory an entry takes. Small entries share blocks of 4 KiB. A large one has a block of its own,
@@ -42,14 +42,12 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		return nil, err
 	}
 	load := memoryLoad(t, o, users)
-	var fileDir string
-	if t.Set[setAppendOnly] == "yes" && s.Pid != 0 {
-		fileDir = fmt.Sprintf("/proc/%d/cwd", s.Pid) // the server changes to its dir
+	var fileBytes float64
+	if t.Set[setAppendOnly] == "yes" || t.Assumed(setAppendOnly) {
+		const commandBytes, deliveryBytes = 100, 400 // the file also gets an XCLAIM and an XACK for each delivery
+		fileBytes = float64(t.Case.MessageBytes() + commandBytes + t.Case.Fanout*deliveryBytes)
 	}
 	more := func(ctx context.Context, c *redis.Client, look *driver.Look) error {
-		if t.Set[setAppendOnly] == "yes" {
-			addFileRoom(look, &t.Case, fileDir)
-		}
 		if t.Set[factAccess] == writeOnly {
 			look.Doubts = append(look.Doubts, fmt.Sprintf(
 				"a MAXLEN of your writers trims unread entries of %s, because the user may not read that stream", s.Streams[0]))
@@ -61,7 +59,13 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		}
 		return nil
 	}
-	return &survey{server: s, dial: dialDatabase, load: load, payload: entryBytes(&t.Case), more: more}, nil
+	return clients.SurveyEach(t, s, func(node *driver.Server) driver.Survey {
+		v := &survey{server: node, dial: dialDatabase, load: load, payload: entryBytes(&t.Case), fileBytes: fileBytes}
+		if node == s { // the others have copies of the same streams
+			v.more = more
+		}
+		return v
+	}), nil
 }
 
 // memoryLoad returns how the trial takes the server's memory.
@@ -78,7 +82,7 @@ func memoryLoad(t *driver.Trial, o streamsOptions, users []usersStream) driver.R
 		Frees: (o.kept > 0 || o.maxLen > 0) && t.End != driver.FarEnd, Lasting: len(users) > 0 || t.End != driver.BothEnds,
 	}
 	if len(users) > 0 {
-		load.Frees = slices.ContainsFunc(users, func(u usersStream) bool { return u.gone > 0 }) // its owners trim it
+		load.Frees = slices.ContainsFunc(users, usersStream.isTrimmed)
 		if t.End == driver.BothEnds {
 			load.Hint = "leave --stream out, so that the bench can trim a stream of its own"
 		}
@@ -86,26 +90,26 @@ func memoryLoad(t *driver.Trial, o streamsOptions, users []usersStream) driver.R
 	return load
 }
 
-// addFileRoom adds the disk of the append-only file, which the server shrinks from time to time. dir is "" if it is unknown.
-func addFileRoom(look *driver.Look, c *driver.Case, dir string) {
-	size, free, known := disk.Space(dir)
-	if !known {
-		look.Doubts = append(look.Doubts, "the append-only file fills the server's disk, because Redis does not tell how much is free")
-		return
-	}
-	const commandBytes, deliveryBytes = 100, 400 // the file also gets an XCLAIM and an XACK for each delivery
-	look.Rooms = append(look.Rooms, driver.Room{
-		Name: "the disk of the append-only file", Size: size, Free: free, Frees: true,
-		PerMessage: float64(c.MessageBytes() + commandBytes + c.Fanout*deliveryBytes), Hint: "make room on that disk",
-	})
-}
-
 // usersStream is a stream of the user's, as it was before the load.
 type usersStream struct {
 	key    string
 	end    streamEnd
-	gone   int64 // entries that had been trimmed
-	unread bool  // a group of others had entries to read or to acknowledge
+	gone   driver.Told[int64] // entries that had been trimmed
+	unread bool               // a group of others had entries to read or to acknowledge
+}
+
+// goneFrom counts the entries that have left a stream, which Redis does since version 7.
+func goneFrom(info *redis.XInfoStream) driver.Told[int64] {
+	if info.MaxDeletedEntryID == "" {
+		return driver.Unknown[int64]("the server does not count them")
+	}
+	return driver.Known(max(0, info.EntriesAdded-info.Length))
+}
+
+// isTrimmed reports whether its owners are known to trim it.
+func (u usersStream) isTrimmed() bool {
+	gone, known := u.gone.Get()
+	return known && gone > 0
 }
 
 func usersStreams(ctx context.Context, t *driver.Trial, s *driver.Server) (users []usersStream, err error) {
@@ -124,7 +128,7 @@ func usersStreams(ctx context.Context, t *driver.Trial, s *driver.Server) (users
 			} else if err != nil {
 				return keyError("look up", key, err)
 			}
-			u := usersStream{key: key, end: endOf(info), gone: max(0, info.EntriesAdded-info.Length)}
+			u := usersStream{key: key, end: endOf(info), gone: goneFrom(info)}
 			groups, err := groupsOfOthers(ctx, c, s, u.key)
 			u.unread = err != nil || slices.ContainsFunc(groups, func(g redis.XInfoGroup) bool {
 				return g.Pending > 0 || parseID(g.LastDeliveredID).compare(u.end.last) < 0
@@ -139,11 +143,15 @@ func usersStreams(ctx context.Context, t *driver.Trial, s *driver.Server) (users
 // addRoom counts the entries that were trimmed before a group of others had read them. The limit of a stream is an argument of its
 // writers' commands, so the server cannot tell it.
 func (u usersStream) addRoom(ctx context.Context, c *redis.Client, s *driver.Server, look *driver.Look) error {
-	if !u.unread && u.gone == 0 {
+	gone, counted := u.gone.Get()
+	if !u.unread && counted && gone == 0 {
 		return nil
 	}
 	look.Doubts = append(look.Doubts, fmt.Sprintf(
 		"a MAXLEN of your writers trims unread entries of %s once the load has lengthened it, because only they know that limit", u.key))
+	if !counted {
+		return nil
+	}
 	info, err := c.XInfoStream(ctx, u.key).Result()
 	var groups []redis.XInfoGroup
 	if err == nil {
@@ -158,7 +166,7 @@ func (u usersStream) addRoom(ctx context.Context, c *redis.Client, s *driver.Ser
 	goneOfOld := min(info.EntriesAdded-info.Length, u.end.added)
 	for _, g := range groups {
 		if read := parseID(g.LastDeliveredID); read.compare(u.end.last) < 0 && read.compare(parseID(info.FirstEntry.ID)) < 0 {
-			r.Overflowed = max(r.Overflowed, goneOfOld-max(g.EntriesRead, u.gone))
+			r.Overflowed = max(r.Overflowed, goneOfOld-max(g.EntriesRead, gone))
 		}
 	}
 	look.Rooms = append(look.Rooms, r)

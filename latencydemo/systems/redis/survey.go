@@ -10,35 +10,70 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"felix/internal/machine/procfs"
+	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/disk"
 )
 
-// memoryInfo is what INFO tells about the room in a server. A figure that it leaves out is 0.
+// memoryInfo is what INFO tells about the room in a server. Hosted servers leave some figures out.
 type memoryInfo struct {
-	used, limit int64 // as the server compares them; a limit of 0 is none
-	all         int64 // used, with the buffers of replicas and of the append-only file
-	machine     int64 // the memory of the server's machine
-	evicts      bool
+	used    int64              // as the server compares it with the limit
+	all     int64              // used, with the buffers of replicas and of the append-only file
+	limit   driver.Told[int64] // 0 is none
+	machine driver.Told[int64] // the memory of the server's machine
+	evicts  bool               // or does not tell its policy
 	// backlogGrows is true if the replication backlog, which keeps a copy of each message, has not reached its size.
-	backlogGrows     bool
-	evicted, refused int64 // keys, and commands for lack of memory, since the server's start
+	backlogGrows bool
+	evicted      driver.Told[int64] // keys, since the server's start
+	refused      int64              // commands, for lack of memory; INFO lists only the errors that have occurred
 }
 
-func askMemory(ctx context.Context, c *redis.Client) (memoryInfo, error) {
-	info := c.InfoMap(ctx)
-	number := func(section, name string) int64 {
-		n, _ := strconv.ParseInt(strings.TrimPrefix(info.Item(section, name), "count="), 10, 64)
-		return n
+// figureOf returns a number from the reply to INFO.
+func figureOf(info *redis.InfoCmd, section, name string) driver.Told[int64] {
+	n, err := strconv.ParseInt(strings.TrimPrefix(info.Item(section, name), "count="), 10, 64)
+	if err != nil {
+		return driver.Unknown[int64]("INFO does not tell " + name)
 	}
-	all := number("Memory", "used_memory")
-	return memoryInfo{
-		used: all - number("Memory", "mem_not_counted_for_evict"), limit: number("Memory", "maxmemory"),
-		all: all, machine: number("Memory", "total_system_memory"),
-		evicts: info.Item("Memory", "maxmemory_policy") != "noeviction",
-		backlogGrows: number("Replication", "repl_backlog_active") == 1 &&
-			number("Memory", "mem_replication_backlog") < number("Replication", "repl_backlog_size"),
-		evicted: number("Stats", "evicted_keys"), refused: number("Errorstats", "errorstat_OOM"),
-	}, info.Err()
+	return driver.Known(n)
+}
+
+// whyUnanswered returns the reason for a doubt after a command has failed.
+func whyUnanswered(command string, err error) string {
+	return phrase.Either(isNoPerm(err), "the user may not call ", "the server does not answer ") + command
+}
+
+// unlessRefusal returns err only if the server has not replied.
+func unlessRefusal(err error) error {
+	if isRefusal(err) {
+		return nil
+	}
+	return err
+}
+
+func askMemory(ctx context.Context, c *redis.Client) (driver.Told[memoryInfo], error) {
+	info := c.InfoMap(ctx)
+	if err := info.Err(); err != nil {
+		return driver.Unknown[memoryInfo](whyUnanswered("INFO", err)), unlessRefusal(err)
+	}
+	used := figureOf(info, "Memory", "used_memory")
+	all, known := used.Get()
+	if !known {
+		return driver.Unknown[memoryInfo](used.WhyUnknown()), nil
+	}
+	m := memoryInfo{
+		used: all, all: all, limit: figureOf(info, "Memory", "maxmemory"), machine: figureOf(info, "Memory", "total_system_memory"),
+		evicts: info.Item("Memory", "maxmemory_policy") != "noeviction", evicted: figureOf(info, "Stats", "evicted_keys"),
+	}
+	if exempt, told := figureOf(info, "Memory", "mem_not_counted_for_evict").Get(); told {
+		m.used -= exempt
+	}
+	if refused, occurred := figureOf(info, "Errorstats", "errorstat_OOM").Get(); occurred {
+		m.refused = refused
+	}
+	held, toldHeld := figureOf(info, "Memory", "mem_replication_backlog").Get()
+	size, toldSize := figureOf(info, "Replication", "repl_backlog_size").Get()
+	m.backlogGrows = info.Item("Replication", "repl_backlog_active") == "1" && (!toldHeld || !toldSize || held < size)
+	return driver.Known(m), nil
 }
 
 // askFreeBytes returns Facts.FreeBytes.
@@ -46,8 +81,11 @@ func askFreeBytes(ctx context.Context, c *redis.Client, t *driver.Trial, s *driv
 	if !t.InUse {
 		return 0
 	}
-	if m, _ := askMemory(ctx, c); m.limit > 0 { // the survey reports an error
-		free = max(1, m.limit-m.used)
+	memory, _ := askMemory(ctx, c) // the survey reports an error, and what is unknown
+	if m, known := memory.Get(); known {
+		if limit, told := m.limit.Get(); told && limit > 0 {
+			free = max(1, limit-m.used)
+		}
 	}
 	if local, _ := procfs.MemoryRoomOf(os.DirFS("/"), s.Pid); local.ByCgroup && (free == 0 || local.Free < free) {
 		free = max(1, local.Free)
@@ -66,71 +104,116 @@ func freeBytesOf(t *driver.Trial) int64 {
 // bytesPerConn is what the server allocates for the queries and the replies of a new client.
 const bytesPerConn = 40 << 10
 
-// survey implements driver.Survey.
+// survey implements driver.Survey for one node.
 type survey struct {
 	server  *driver.Server
 	dial    func(context.Context, *driver.Server, ...func(*redis.Options)) (*redis.Client, error)
 	load    driver.Room // how the load takes memory
 	payload float64     // bytes of a message
-	// more adds what is special to Pub/Sub or to Streams.
+	// fileBytes is what a message adds to the append-only file. It is 0 if the load is known not to reach one.
+	fileBytes float64
+	// more adds what is special to Pub/Sub or to Streams. It may be nil.
 	more func(context.Context, *redis.Client, *driver.Look) error
 
-	client *redis.Client // nil before the first look, and after an error
+	client *redis.Client // nil before the first question, and after an error
 	first  *memoryInfo
 }
 
-func (s *survey) Look(ctx context.Context) (look driver.Look, err error) {
+// asking calls do with a client that is connected.
+func (s *survey) asking(ctx context.Context, do func(*redis.Client) error) (err error) {
 	if s.client == nil {
 		if s.client, err = s.dial(ctx, s.server); err != nil {
-			return look, err
+			return err
 		}
 	}
 	c := s.client
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() }) // which alone ends a wait for a reply
-	if err = s.addMemory(ctx, &look); err == nil {
-		err = s.more(ctx, c, &look)
-	}
-	if !stop() || err != nil {
+	if err = do(c); !stop() || err != nil {
 		s.Close()
 	}
+	return err
+}
+
+func (s *survey) Look(ctx context.Context) (look driver.Look, err error) {
+	err = s.asking(ctx, func(c *redis.Client) error {
+		memory, err := askMemory(ctx, c)
+		if err != nil {
+			return err
+		}
+		if s.addRooms(memory, &look); s.more == nil {
+			return nil
+		}
+		return s.more(ctx, c, &look)
+	})
 	return look, err
 }
 
-func (s *survey) addMemory(ctx context.Context, look *driver.Look) error {
-	m, err := askMemory(ctx, s.client)
-	if err != nil && !isRefusal(err) {
-		return err
+// addRooms adds the memory and the disk.
+func (s *survey) addRooms(memory driver.Told[memoryInfo], look *driver.Look) {
+	const fillsServer = "the load fills the server or evicts keys"
+	var unseen []string // of the server's machine
+	if s.fileBytes > 0 && !s.addFileRoom(look) {
+		unseen = append(unseen, "disk")
 	}
-	if m.all == 0 || m.limit == 0 && m.machine == 0 {
-		look.Doubts = append(look.Doubts, "the load fills the server's memory or evicts keys, because INFO does not tell this user of that")
-		return nil
+	m, known := memory.OrDoubt(look, fillsServer)
+	if !known {
+		return
 	}
 	if s.first == nil {
 		s.first = &m
 	}
 	load := s.load
-	if load.PerConn = bytesPerConn; m.backlogGrows {
+	if load.PerConn = bytesPerConn; s.server.Share != nil {
+		load.PerConn = int64(bytesPerConn * s.server.Share.Conns)
+	}
+	if m.backlogGrows {
 		load.PerMessage += s.payload
 	}
-	if r := load; m.limit > 0 {
-		r.Name, r.Size, r.Free = "the server's memory (maxmemory)", m.limit, m.limit-m.used
-		if m.evicts {
-			r.WhenFull, r.Overflowed = driver.EvictsKeys, m.evicted-s.first.evicted
-			look.Rooms = append(look.Rooms, r)
+	limit, toldLimit := m.limit.OrDoubt(look, fillsServer)
+	if toldLimit && limit > 0 {
+		s.addMaxMemory(&m, limit, load, look)
+	}
+	load.Name = "the memory of the server's machine or container"
+	local, isLocal := procfs.MemoryRoomOf(os.DirFS("/"), s.server.Pid)
+	if machine, told := m.machine.Get(); isLocal {
+		load.Size, load.Free = local.Size, local.Free
+		look.Rooms = append(look.Rooms, load)
+	} else if told && machine > 0 { // of which a container or other programs may leave the server less
+		load.Size, load.Free = machine, machine-m.all
+		look.Rooms = append(look.Rooms, load)
+	}
+	because := "Redis does not tell how much is free there"
+	if toldLimit && limit == 0 && !isLocal {
+		unseen, because = append(unseen, "memory"), because+", and has no maxmemory"
+	}
+	if len(unseen) > 0 {
+		look.Doubt("the load fills the "+strings.Join(unseen, " or the ")+" of the server's machine", because)
+	}
+}
+
+func (s *survey) addMaxMemory(m *memoryInfo, limit int64, r driver.Room, look *driver.Look) {
+	r.Name, r.Size, r.Free = "the server's memory (maxmemory)", limit, limit-m.used
+	if m.evicts {
+		before, toldBefore := s.first.evicted.Get()
+		if now, told := m.evicted.OrDoubt(look, "the server evicts keys during the run"); told && toldBefore {
+			r.Overflowed = now - before
 		}
-		r.WhenFull, r.Overflowed = driver.RefusesWrites, m.refused-s.first.refused // as a server does that finds no key to evict
+		r.WhenFull = driver.EvictsKeys
 		look.Rooms = append(look.Rooms, r)
 	}
-	if r := load; m.machine > 0 {
-		r.Name, r.Size, r.Free = "the memory of the server's machine or container", m.machine, m.machine-m.all
-		if local, known := procfs.MemoryRoomOf(os.DirFS("/"), s.server.Pid); known {
-			r.Size, r.Free = local.Size, local.Free
-		} else if m.limit == 0 {
-			look.Doubts = append(look.Doubts, "the load exceeds the memory that a container or other programs leave the server, because it has no maxmemory")
-		}
-		look.Rooms = append(look.Rooms, r)
+	r.WhenFull, r.Overflowed = driver.RefusesWrites, m.refused-s.first.refused // as a server does that finds no key to evict
+	look.Rooms = append(look.Rooms, r)
+}
+
+// addFileRoom adds the disk of the append-only file, which the server shrinks from time to time.
+func (s *survey) addFileRoom(look *driver.Look) (known bool) {
+	size, free, known := disk.Space(fmt.Sprintf("/proc/%d/cwd", s.server.Pid)) // the server changes to its dir
+	if known {
+		look.Rooms = append(look.Rooms, driver.Room{
+			Name: "the disk of the append-only file", Size: size, Free: free, Frees: true, PerMessage: s.fileBytes, Hint: "make room on that disk",
+		})
 	}
-	return nil
+	return known
 }
 
 func (s *survey) Close() {
@@ -141,22 +224,3 @@ func (s *survey) Close() {
 }
 
 const moreMemoryHint = "give the server more memory"
-
-// Survey implements driver.Surveyor. A channel stores nothing, but what waits for a subscriber counts towards maxmemory.
-func (pubSub) Survey(_ context.Context, t *driver.Trial, s *driver.Server) (driver.Survey, error) {
-	const headerBytes = 64
-	payload, copies := float64(t.Case.MessageBytes()+headerBytes), max(1, t.Case.Fanout)
-	mayHaveOthers := s.StreamsNamed && t.End == driver.BothEnds
-	return &survey{
-		server: s, dial: dial, payload: payload,
-		load: driver.Room{PerMessage: payload * float64(copies), Frees: true, Hint: moreMemoryHint},
-		more: func(ctx context.Context, c *redis.Client, look *driver.Look) error {
-			if mayHaveOthers && c.PubSubNumSub(ctx, s.Streams[0]).Val()[s.Streams[0]] > 0 {
-				look.Doubts = append(look.Doubts, fmt.Sprintf(
-					"the server cuts off the other subscribers of %s, because they get the load too and may not keep up", s.Streams[0]))
-			}
-			mayHaveOthers = false // later looks would count the trial's own
-			return nil
-		},
-	}, nil
-}

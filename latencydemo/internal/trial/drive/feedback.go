@@ -24,6 +24,9 @@ type feedback struct {
 	urgentBytes int64
 	pause       time.Duration // between two reports that are not urgent
 
+	counting bool // whether received is kept
+	received atomic.Int64
+
 	moved, urgent chan struct{} // signals to run
 }
 
@@ -142,6 +145,9 @@ func (c *cursor) store(last stamped.Stamp, run uint64) {
 	if !known {
 		return
 	}
+	if c.counting {
+		c.received.Add(int64(run))
+	}
 	old := position(c.positions[slot].Load())
 	next := positionAt(last.Phase, last.Seq+1)
 	if c.byCount {
@@ -197,7 +203,7 @@ func (f *feedback) appendChanges(changes []role.Position) []role.Position {
 		for slot, lane := range s.lanes {
 			if slowest := s.slowest(slot); slowest > s.reported[slot] {
 				s.reported[slot] = slowest
-				changes = append(changes, role.Position{Lane: lane, Phase: slowest.phase(), Messages: slowest.messages()})
+				changes = append(changes, role.Position{Lane: lane, Phase: slowest.phase(), Messages: slowest.messages(), Received: f.received.Load()})
 			}
 		}
 	}
@@ -213,7 +219,7 @@ func (s *feedbackStream) slowest(slot int) position {
 	return position(slowest)
 }
 
-// passedCount turns the reports of the subscribers into driver.Server.Removable.
+// passedCount turns the reports of the subscribers into driver.Server.Removable, and into the deliveries of a harm.Guard.
 type passedCount struct {
 	byStream  []atomic.Int64
 	streams   []int           // by lane
@@ -229,12 +235,15 @@ func newPassedCount(c *workload.Case) *passedCount {
 	return p
 }
 
-func (p *passedCount) pass(report []role.Position) {
+// pass returns how many more messages the subscribers have got past.
+func (p *passedCount) pass(report []role.Position) (messages int64) {
 	for _, now := range report {
 		passed := int64(now.Messages)
 		if old := position(p.positions[now.Lane].Swap(uint64(positionAt(now.Phase, now.Messages)))); old.phase() == now.Phase {
 			passed -= int64(old.messages())
 		}
 		p.byStream[p.streams[now.Lane]].Add(passed)
+		messages += passed
 	}
+	return messages
 }

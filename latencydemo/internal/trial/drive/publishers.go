@@ -75,6 +75,8 @@ func OpenPublishers(
 	if p.NearEndStores() {
 		s.passed, a = newPassedCount(&p.Case), new(*a)
 		a.Removable = s.passed.byStream
+	} else if a.ReportDeliveries {
+		s.passed = newPassedCount(&p.Case)
 	}
 	s.shapes = batchShapes(p)
 	s.keptPerSubject = keptPerSubject(&p.Case, a)
@@ -323,7 +325,9 @@ func (s *publishers) Pass(positions []role.Position) {
 		s.lead.pass(positions)
 	}
 	if s.passed != nil {
-		s.passed.pass(positions)
+		if messages := s.passed.pass(positions); s.room != nil && len(positions) > 0 {
+			s.room.Deliver(messages, positions[len(positions)-1].Received)
+		}
 	}
 }
 

@@ -91,6 +91,12 @@ func OpenSubscribers(
 		}
 	} else if p.NearEndStores() {
 		s.feedback = newSlowFeedback(&p.Case, p.Form, tag)
+	} else if a.ReportDeliveries {
+		s.feedback = newSlowFeedback(&p.Case, p.Form, tag)
+		s.feedback.byCount = p.Interleaved() // what a slow member holds still takes room
+	}
+	if a.ReportDeliveries {
+		s.feedback.counting = true
 	}
 	if err = s.subscribeAll(ctx, tag, fillers); err == nil && s.hooks.join != nil {
 		err = s.hooks.join(ctx, a, tag)

@@ -106,6 +106,8 @@ type Access struct {
 	Intact func(payload []byte) bool `json:"-"`
 
 	Guard *harm.Guard `json:"-"` // of the runner; nil in other processes, and if there is nothing to guard
+	// ReportDeliveries says that the guard of the publishers needs to know how far the subscribers have come.
+	ReportDeliveries bool `json:"report_deliveries,omitempty"`
 
 	// See driver.Server.
 	TimedOut    func(settings string) `json:"-"`
@@ -196,6 +198,8 @@ type Position struct {
 	Lane     int           `json:"l"`
 	Phase    stamped.Phase `json:"p"`
 	Messages uint64        `json:"n"` // of that phase, received or skipped
+	// Received counts the deliveries of all lanes and phases. It is 0 without Access.ReportDeliveries.
+	Received int64 `json:"r,omitempty"`
 }
 
 // Line is one line of a role's output. Exactly one field is set.
@@ -332,6 +336,8 @@ type InUse struct {
 	Own   []remains.Object `json:"own"`
 	Admin string           `json:"admin,omitempty"`
 	PID   int              `json:"-"` // means nothing on another machine
+
+	Baseline driver.Baseline `json:"baseline"`
 }
 
 // Profiled says how the CPU profile of a server can be taken.

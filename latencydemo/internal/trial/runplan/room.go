@@ -18,7 +18,7 @@ func (p *Plan) LeastLoad() harm.Load {
 	}
 	return harm.Load{
 		Messages: p.leastWarmup() + p.leastMeasured(), AtOnce: atOnce, Conns: connsOf(c) + p.CrowdConns(),
-		Unconfirmed: c.Acks == workload.AcksNone && p.Led() == nil,
+		Fanout: c.Fanout, Unconfirmed: c.Acks == workload.AcksNone && p.Led() == nil,
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/url"
 
+	"felix/internal/machine/serverset"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/harm"
 	"felix/latencydemo/internal/trial/role"
@@ -26,30 +27,36 @@ func (o *otherSystem) Sites(ctx context.Context, a *role.Access) ([]harm.Site, e
 	if a.Prepared == nil || a.Prepared.InUse == nil {
 		return nil, nil
 	}
-	survey, err := o.survey(ctx, a)
+	if err := o.learn(a.Prepared); err != nil {
+		return nil, err
+	}
+	s, err := o.surveyedServer(a)
 	if err != nil {
 		return nil, err
 	}
-	if survey = harm.WithMemoryLimit(survey, a.Prepared.InUse.PID, o.trial.Case.MessageBytes()); survey == nil {
+	var survey driver.Survey
+	if surveyor, ok := o.system.(driver.Surveyor); ok {
+		trial := o.trial // a copy, because the looks run beside later calls of learn
+		if survey, err = surveyor.Survey(ctx, &trial, s); err != nil {
+			return nil, o.connectError(a, err)
+		}
+	}
+	survey = harm.WithMemoryLimit(survey, "the server's", s.Pid, o.trial.Case.MessageBytes())
+	for _, node := range s.Spare {
+		survey = harm.WithMemoryLimit(survey, "node "+node.Addr+"'s", node.Pid, o.trial.Case.MessageBytes())
+	}
+	if survey == nil {
 		return nil, nil
 	}
 	return []harm.Site{{Survey: survey}}, nil
 }
 
-// survey returns nil if the driver has none.
-func (o *otherSystem) survey(ctx context.Context, a *role.Access) (driver.Survey, error) {
-	surveyor, ok := o.system.(driver.Surveyor)
-	if !ok {
-		return nil, nil
-	}
-	if err := o.learn(a.Prepared); err != nil {
-		return nil, err
-	}
+// surveyedServer returns the node at a.Addr, with all others as its Spare.
+func (o *otherSystem) surveyedServer(a *role.Access) (*driver.Server, error) {
 	s, err := o.server(a)
 	if err != nil {
 		return nil, err
 	}
-	s.Spare = o.otherNodes(a)
 	inUse := a.Prepared.InUse
 	s.Own().Add(inUse.Own...)
 	if s.Pid = inUse.PID; inUse.Admin != "" {
@@ -57,6 +64,33 @@ func (o *otherSystem) survey(ctx context.Context, a *role.Access) (driver.Survey
 			return nil, err
 		}
 	}
-	survey, err := surveyor.Survey(ctx, new(o.trial), s) // a copy, because the looks run beside later calls of learn
-	return survey, o.connectError(a, err)
+	s.Spare = o.otherNodes(a)
+	for _, node := range append([]*driver.Server{s}, s.Spare...) {
+		node.Share, node.Baseline = o.shareOf(a, node.Addr), &inUse.Baseline
+		node.BesideTrials = o.plan.Sizes.Turn.Of > 1 && node.StreamsNamed
+		if node != s && a.Prepared.Set.Local {
+			node.Pid = serverset.Find(serverset.Query{Network: "tcp", Addrs: []string{node.Addr}}).PID()
+		}
+	}
+	return s, nil
+}
+
+// shareOf returns nil if a fault can drive all clients to any node.
+func (o *otherSystem) shareOf(a *role.Access, addr string) *driver.NodeShare {
+	c, nodes := &o.trial.Case, a.AllNodes()
+	if c.Fault.Planned() {
+		return nil
+	}
+	connsHere := func(conns int, addrs []string) (here int) {
+		for node := range addrs {
+			if addrs[node] == addr {
+				here += spread{conns, len(addrs)}.connsOf(node)
+			}
+		}
+		return here
+	}
+	subConns, crowd := connsHere(c.SubConns, nodes.Subscribers), o.plan.CrowdConns()
+	conns := connsHere(c.PubConns, nodes.Publishers) + subConns + connsHere(crowd, []string{a.Addr})
+	subscribersOfConn := (c.Subscribers() + c.SubConns - 1) / max(1, c.SubConns)
+	return &driver.NodeShare{Conns: float64(conns) / float64(max(1, c.PubConns+c.SubConns+crowd)), Subscribers: subConns * subscribersOfConn}
 }

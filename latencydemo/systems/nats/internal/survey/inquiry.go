@@ -116,25 +116,45 @@ func ask[Answer any](ctx context.Context, q *inquiry, call string, args question
 	return answer, err
 }
 
+// errIncomplete comes with a list from which a cluster has left out what has no leader, or has not answered in time.
+var errIncomplete = errors.New("the server has not listed all of them")
+
 // askList makes a call that lists streams or consumers, and returns all its pages.
 func askList[Item any](ctx context.Context, q *inquiry, call string, args question) ([]Item, error) {
 	type page struct {
 		Total, Limit       int
 		Streams, Consumers []Item
+		Missing            []string
 	}
 	first, err := ask[page](ctx, q, call, args)
 	if err != nil {
 		return nil, err
 	}
-	later := make([][]Item, max(0, first.Total-1)/max(1, first.Limit))
-	err = clients.ForEach(ctx, len(later), clients.ChecksAtOnce, func(ctx context.Context, i int) error {
+	later := make([]page, max(0, first.Total-1)/max(1, first.Limit))
+	err = clients.ForEach(ctx, len(later), clients.ChecksAtOnce, func(ctx context.Context, i int) (err error) {
 		args := args
 		args.Offset = (i + 1) * first.Limit
-		next, err := ask[page](ctx, q, call, args)
-		later[i] = append(next.Streams, next.Consumers...)
+		later[i], err = ask[page](ctx, q, call, args)
 		return err
 	})
-	return slices.Concat(first.Streams, first.Consumers, slices.Concat(later...)), err
+	var items []Item
+	for _, p := range slices.Insert(later, 0, first) {
+		if items = append(append(items, p.Streams...), p.Consumers...); err == nil && len(p.Missing) > 0 {
+			err = errIncomplete
+		}
+	}
+	return items, err
+}
+
+// whyUnlisted returns why a list of things is not whole, if err says that. Any other error is passed on.
+func whyUnlisted(things string, err error) (string, error) {
+	switch {
+	case denied(err):
+		return "the user may not list " + things, nil
+	case errors.Is(err, errIncomplete):
+		return "the cluster has not listed all of " + things, nil
+	}
+	return "", err
 }
 
 func denied(err error) bool { return errors.Is(err, nats.ErrPermissionViolation) }

@@ -21,9 +21,9 @@ import (
 
 // stores is what a survey remembers of the memory store and the file store, which all streams share.
 type stores struct {
-	probed map[jetstream.StorageType]int64 // the results of probeLimit
-	dir    string                          // of the files, if they have been found on this machine
-	sought int                             // how often they have been looked for
+	probed map[jetstream.StorageType]driver.Told[int64] // the results of probeLimit
+	dir    string                                       // of the files, if they have been found on this machine
+	sought int                                          // how often they have been looked for
 }
 
 // usageAge is how often the nodes of a cluster tell each other what an account has stored.
@@ -68,20 +68,37 @@ func (v *survey) pollStores(ctx context.Context) (rooms []driver.Room, err error
 			}
 		}
 		rooms = append(rooms, ofAccount...)
-		if ofServer.limit > 0 {
+		if u, known := ofServer.Get(); known {
 			name := fmt.Sprintf("the server's %s store (max_%[1]s_store)", storeName(storage))
-			rooms = append(rooms, storeHeadroom(name, ofServer, streams, v.copiesOnNode))
+			rooms = append(rooms, storeHeadroom(name, u, streams, v.copiesOnNode))
 		}
 		if storage == jetstream.FileStorage {
 			rooms = append(rooms, v.diskHeadroom(page, streams)...)
+		}
+		if account != nil { // or else the doubt above covers all
+			v.doubtStore(storage, ofServer, len(ofAccount) > 0)
 		}
 	}
 	return rooms, nil
 }
 
+// doubtStore states the widest doubt about a store. A lone server reserves the limit of an account in its own.
+func (v *survey) doubtStore(storage jetstream.StorageType, ofServer driver.Told[usage], accountHasLimit bool) {
+	switch name, why := storeName(storage), ofServer.WhyUnknown(); {
+	case v.clustered() && accountHasLimit:
+		v.doubt("the load fills the %s store of a node within the account's limit, because a cluster does not tell those of its nodes", name)
+	case v.clustered():
+		v.doubt("the load fills the %s store of a node, because the account has no limit, and a cluster does not tell those of its nodes", name)
+	case why != "" && !accountHasLimit:
+		v.doubt("the load fills the server's %s store, because %s", name, why)
+	case storage == jetstream.FileStorage && !v.seesDisk():
+		v.doubt("the load fills the server's disk within the limit of its store, because NATS does not tell how much is free there")
+	}
+}
+
 // storeHeadroom returns the headroom of a store that holds so many copies of each stream.
 func storeHeadroom(name string, u usage, streams []*loadedStream, copies func(*jetstream.StreamInfo) int64) driver.Room {
-	room := driver.Room{Name: name, Size: u.limit, Free: max(0, u.limit-u.used), Frees: true}
+	room := driver.Room{Name: name, Size: u.limit, Free: max(0, u.limit-u.used), Frees: true, FreedByDelivery: true}
 	bounded := true
 	for _, l := range streams {
 		growth, limited := l.growth()
@@ -89,6 +106,7 @@ func storeHeadroom(name string, u usage, streams []*loadedStream, copies func(*j
 		room.AtMost += copies(l.first) * growth
 		room.PerMessage += float64(copies(l.first)*l.messageBytes) * l.share()
 		room.Frees = room.Frees && l.frees()
+		room.FreedByDelivery = room.FreedByDelivery && l.freedByDelivery()
 		room.Lasting = room.Lasting || !l.own && !l.frees()
 	}
 	if !bounded {
@@ -164,45 +182,51 @@ func (v *survey) accountHeadroom(account *jetstream.AccountInfo, storage jetstre
 	return rooms
 }
 
-// usageOnPage returns a limit of 0 if the page is nil, or does not tell.
-func usageOnPage(page *natsserver.Varz, storage jetstream.StorageType) usage {
+const needsAdmin = "its size is not known without --broker-admin"
+
+// usageOnPage takes a page that may be nil.
+func usageOnPage(page *natsserver.Varz, storage jetstream.StorageType) driver.Told[usage] {
+	var u usage
 	switch {
-	case page == nil || page.JetStream.Config == nil:
-		return usage{}
+	case page == nil:
+		return driver.Unknown[usage](needsAdmin)
+	case page.JetStream.Config == nil:
 	case storage == jetstream.MemoryStorage:
-		return usage{limit: page.JetStream.Config.MaxMemory, used: page.JetStream.Stats.Memory}
+		u = usage{limit: page.JetStream.Config.MaxMemory, used: page.JetStream.Stats.Memory}
+	default:
+		u = usage{limit: page.JetStream.Config.MaxStore, used: page.JetStream.Stats.Storage}
 	}
-	return usage{limit: page.JetStream.Config.MaxStore, used: page.JetStream.Stats.Storage}
+	if u.limit <= 0 {
+		return driver.Unknown[usage]("the monitoring page does not tell its size")
+	}
+	return driver.Known(u)
 }
 
 // serverUsage completes what the monitoring page has told of the store that holds a stream, for an account without a limit.
-func (v *survey) serverUsage(ctx context.Context, told, account usage, stream *jetstream.StreamConfig) (_ usage, err error) {
-	storage := stream.Storage
-	if v.clustered() {
-		v.doubt("the load fills the %s store of a node, because the account has no limit, and a cluster does not tell those of its nodes",
-			storeName(storage))
+func (v *survey) serverUsage(
+	ctx context.Context, onPage driver.Told[usage], account usage, stream *jetstream.StreamConfig,
+) (_ driver.Told[usage], err error) {
+	if _, told := onPage.Get(); told || v.clustered() {
+		return onPage, nil
 	}
-	if v.clustered() || told.limit > 0 {
-		return told, nil
-	}
-	limit, probed := v.stores.probed[storage]
+	size, probed := v.stores.probed[stream.Storage]
 	if !probed {
-		if limit, err = probeLimit(ctx, v.inquiry, stream, account); err != nil {
-			return told, err
+		if size, err = probeLimit(ctx, v.inquiry, stream, account); err != nil {
+			return onPage, err
 		}
-		v.stores.probed[storage] = limit
+		v.stores.probed[stream.Storage] = size
 	}
-	if limit == 0 {
-		v.doubt("the load fills the server's %s store, because its size is not known without --broker-admin", storeName(storage))
+	if limit, known := size.Get(); known {
+		return driver.Known(usage{limit: limit, used: account.used}), nil
 	}
-	return usage{limit: limit, used: account.used}, nil
+	return onPage, nil
 }
 
-// probeLimit returns the size of a lone server's store without what other accounts have reserved, or 0 if it stays unknown.
+// probeLimit returns the size of a lone server's store without what other accounts have reserved.
 //
 // No call tells that to a client. But the server checks whether it could reserve the max_bytes of a new stream before it checks
 // the rest. So nine requests narrow down the headroom to 5 %. None can succeed: its name is taken, and its max_age is negative.
-func probeLimit(ctx context.Context, q *inquiry, existing *jetstream.StreamConfig, account usage) (limit int64, err error) {
+func probeLimit(ctx context.Context, q *inquiry, existing *jetstream.StreamConfig, account usage) (limit driver.Told[int64], err error) {
 	const (
 		steps, factor, least = 511, 1.05, 4096 // up to 270 TB
 
@@ -223,18 +247,30 @@ func probeLimit(ctx context.Context, q *inquiry, existing *jetstream.StreamConfi
 	})
 	switch {
 	case err != nil || tooLarge == steps:
-		return 0, err
+		return driver.Unknown[int64](needsAdmin), err
 	case tooLarge == 0:
-		return account.used + 1, nil
+		return driver.Known(account.used + 1), nil
 	}
-	return limitAt(tooLarge - 1), nil
+	return driver.Known(limitAt(tooLarge - 1)), nil
+}
+
+// diskSearches is more than one because an idle server has closed its files, and small because one with a crowd has many.
+const diskSearches = 3
+
+// seesDisk reports whether diskHeadroom has found the server's files, or still may.
+func (v *survey) seesDisk() bool {
+	dir := v.stores.dir
+	if dir == "" && v.server.Pid != 0 && v.stores.sought < diskSearches {
+		dir = disk.PathInProcess(v.server.Pid, "/")
+	}
+	_, _, known := disk.Space(dir)
+	return known
 }
 
 // diskHeadroom returns the disk of a server on this machine, which may have less headroom than its file store. page may be nil.
 func (v *survey) diskHeadroom(page *natsserver.Varz, streams []*loadedStream) []driver.Room {
-	const attempts = 3 // an idle server has closed its files, and one with a crowd has many to go through
 	switch pid := v.server.Pid; {
-	case pid == 0 || v.stores.dir != "" || v.stores.sought == attempts:
+	case pid == 0 || v.stores.dir != "" || v.stores.sought == diskSearches:
 	case page != nil && page.JetStream.Config != nil && filepath.IsAbs(page.JetStream.Config.StoreDir):
 		v.stores.dir = disk.PathInProcess(pid, page.JetStream.Config.StoreDir)
 	default:

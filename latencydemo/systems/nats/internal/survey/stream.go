@@ -22,6 +22,7 @@ import (
 type loadedStream struct {
 	trial *driver.Trial
 	own   bool // the run has created it
+	read  bool // the load goes through it to the subscribers
 	// messageBytes is what the stream counts for one message of the load.
 	messageBytes int64
 	parts        []*loadedSubjects
@@ -29,6 +30,8 @@ type loadedStream struct {
 
 	first, info *jetstream.StreamInfo // at the start of the survey, and at the latest poll
 	readers     []reader
+	unseen      string // why it may have further readers, or ""
+	seenAll     bool   // a poll has found every reader
 	unread      unreadWatch
 	// readBytes is the size of the messages that precede the first unread one at the start. It is nil until it is needed.
 	readBytes *int64
@@ -92,14 +95,16 @@ func (l *loadedStream) doubt(because string) {
 func (l *loadedStream) findReaders(ctx context.Context, q *inquiry) error {
 	c, state := &l.info.Config, &l.info.State
 	consumers, err := askList[*jetstream.ConsumerInfo](ctx, q, "CONSUMER.LIST."+c.Name, question{})
-	if err != nil && !denied(err) {
+	unlisted, err := whyUnlisted("its consumers", err)
+	if err != nil {
 		return err
 	}
-	l.readers = nil
+	earlier := l.readers
+	l.readers, l.unseen = nil, ""
 	for _, consumer := range consumers {
 		l.readers = append(l.readers, readersOf(consumer)...)
 	}
-	hidden := denied(err) && l.first.State.Consumers > 0
+	hidden := unlisted != "" && l.first.State.Consumers > 0
 	isBucket := strings.HasPrefix(c.Name, "KV_") || strings.HasPrefix(c.Name, "OBJ_")
 	switch {
 	case c.Retention == jetstream.WorkQueuePolicy || isBucket || hidden && c.Retention == jetstream.InterestPolicy:
@@ -110,9 +115,25 @@ func (l *loadedStream) findReaders(ctx context.Context, q *inquiry) error {
 		})
 		l.readers = append(l.readers, anybody)
 	case hidden:
-		l.doubt("the user may not list its consumers")
+		l.unseen = unlisted
 	}
-	return l.addCopiers(ctx, q)
+	if err := l.addCopiers(ctx, q); err != nil {
+		return err
+	}
+	switch {
+	case l.unseen == "":
+		l.seenAll = true
+	case l.seenAll: // as during an election; their old positions only understate the room
+		l.doubt(l.unseen)
+		l.readers, l.unseen = earlier, ""
+		for i := range l.readers {
+			l.readers[i].accountable = false // they may have read on
+		}
+	default: // they may need all that is there
+		l.doubt(l.unseen)
+		l.readers = append(l.readers, reader{readerID: readerID{filter: natsserver.AnyTokens}, waiting: state.Msgs})
+	}
+	return nil
 }
 
 // addCopiers adds the streams that copy this one to its readers.
@@ -120,7 +141,10 @@ func (l *loadedStream) addCopiers(ctx context.Context, q *inquiry) error {
 	origin, end := l.info.Config.Name, l.info.State.LastSeq+1
 	for _, copier := range l.copies {
 		info, err := q.streamInfo(ctx, copier.Config.Name, "")
-		if turnedDown(err) {
+		if errors.Is(err, jetstream.ErrStreamNotFound) {
+			continue
+		} else if turnedDown(err) {
+			l.unseen = "the server does not describe stream " + copier.Config.Name + ", which copies it"
 			continue
 		} else if err != nil {
 			return err
@@ -161,6 +185,16 @@ func (l *loadedStream) frees() bool {
 	c := &l.info.Config
 	hasNoWorker := c.Retention == jetstream.WorkQueuePolicy && l.info.State.Consumers == 0 && l.trial.End == driver.BothEnds
 	return c.Retention != jetstream.LimitsPolicy && !hasNoWorker || 0 < c.MaxAge && c.MaxAge <= withinARun
+}
+
+// freedByDelivery reports whether the stream keeps a message for nobody but the subscribers, or the middle of a path.
+func (l *loadedStream) freedByDelivery() bool {
+	others := l.first.State.Consumers
+	if l.trial.End == driver.NearEnd {
+		others--
+	}
+	retention := l.first.Config.Retention
+	return l.read && (retention == jetstream.WorkQueuePolicy || retention == jetstream.InterestPolicy && others == 0)
 }
 
 // added returns how many messages the stream has got since the start, and removed how many it has lost.
@@ -222,7 +256,7 @@ func (l *loadedStream) addUnread(u *unreadWatch, rooms ...driver.Room) {
 			l.doubt("it is too short to be watched for those that others write during the run")
 			continue
 		}
-		room.WhenFull, room.Overflowed, lost = driver.DropsUnread, lost, 0
+		room.WhenFull, room.Unseen, room.Overflowed, lost = driver.DropsUnread, l.unseen, lost, 0
 		if stuck := u.oldest.foreign && !u.oldest.by.active && u.oldest.Seq <= l.first.State.LastSeq; !stuck {
 			room.Frees, room.Lasting = true, false
 		}
@@ -232,7 +266,7 @@ func (l *loadedStream) addUnread(u *unreadWatch, rooms ...driver.Room) {
 
 // addRead adds the headroom of a limit under which the stream held old messages at the start, of which at most so many are gone.
 func (l *loadedStream) addRead(room driver.Room, old, gone int64) {
-	if old == 0 || l.info.Config.Retention != jetstream.LimitsPolicy {
+	if old == 0 || l.unseen != "" || l.info.Config.Retention != jetstream.LimitsPolicy {
 		return
 	}
 	if room.WhenFull = driver.DropsRead; room.Free <= room.Size/2 { // or else they have expired, or somebody has deleted them

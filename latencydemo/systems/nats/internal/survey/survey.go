@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -23,6 +24,7 @@ import (
 type survey struct {
 	trial   *driver.Trial
 	server  *driver.Server
+	core    bool // the subscribers read no stream
 	anyNode clients.AnyNode
 	inquiry *inquiry // nil after an error
 	streams []*loadedStream
@@ -38,24 +40,30 @@ func OfJetStream(ctx context.Context, t *driver.Trial, s *driver.Server) (driver
 	return v, v.asking(ctx, v.findStreams)
 }
 
-// OfCore surveys a load on core NATS. Prepare has made sure that only a subject which the user has named leads into a stream.
+// OfCore surveys a load on core NATS. If Prepare could ask, only a subject which the user has named leads into a stream.
 func OfCore(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Survey, error) {
 	v := newSurvey(t, s)
+	v.core = true
+	find, patience := v.findStreams, clients.ConnectTimeout // a cluster without a leader never answers
 	if !s.StreamsNamed {
-		return v, nil
+		find, patience = v.tryAsking, patience/2
 	}
-	if t.Case.Unpaced() {
-		v.doubt("other subscribers of %s fall behind this load and are cut off, because the server does not tell who subscribes", s.Streams[0])
-	}
-	ctx, cancel := context.WithTimeout(ctx, clients.ConnectTimeout) // a cluster without a leader never answers
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	err := v.asking(ctx, v.findStreams)
+	err := v.asking(ctx, find)
 	noJetStream := errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount) ||
 		errors.Is(err, jetstream.ErrJetStreamNotEnabled)
+	var harms, reasons []string
+	if s.StreamsNamed {
+		harms, reasons = []string{"a slow subscriber of " + s.Streams[0] + " is cut off"}, []string{"the server does not tell who subscribes"}
+	}
 	if err != nil && !noJetStream {
 		v.streams = nil
-		v.doubt("a stream stores %s and overflows, because %s", s.Streams[0],
-			phrase.Either(denied(err), "the user may not ask JetStream", "JetStream does not answer"))
+		harms = append(harms, "a stream stores "+s.Streams[0]+" and overflows")
+		reasons = append(reasons, phrase.Either(denied(err), "the user may not ask JetStream", "JetStream does not answer"))
+	}
+	if len(harms) > 0 {
+		v.doubt("%s, because %s", strings.Join(harms, " or that "), phrase.List(reasons))
 	}
 	if len(v.streams) == 0 {
 		v.Close()
@@ -63,9 +71,15 @@ func OfCore(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Surv
 	return v, nil
 }
 
+// tryAsking repeats the question of Prepare, which goes on without an answer.
+func (v *survey) tryAsking(ctx context.Context) error {
+	_, err := askList[string](ctx, v.inquiry, "STREAM.NAMES", question{Subject: natsserver.FilterOf(v.trial, v.server.Streams[0])})
+	return err
+}
+
 func newSurvey(t *driver.Trial, s *driver.Server) *survey {
 	return &survey{
-		trial: t, server: s, stores: stores{probed: map[jetstream.StorageType]int64{}},
+		trial: t, server: s, stores: stores{probed: map[jetstream.StorageType]driver.Told[int64]{}},
 		hadHeadroom: map[string]bool{}, filled: map[string]bool{},
 	}
 }
@@ -111,8 +125,9 @@ func (v *survey) findStreams(ctx context.Context) error {
 	}
 	var all []wiring
 	if v.server.StreamsNamed && len(slices.Concat(storing...)) > 0 {
-		if all, err = v.inquiry.wirings(ctx); denied(err) {
-			v.doubt("the load overflows a stream that copies it, because the user may not list the streams")
+		all, err = v.inquiry.wirings(ctx)
+		if why, err := whyUnlisted("the streams", err); why != "" {
+			v.doubt("the load overflows a stream that copies it, because %s", why)
 		} else if err != nil {
 			return err
 		}
@@ -161,6 +176,7 @@ func (v *survey) follow(ctx context.Context, info *jetstream.StreamInfo, part lo
 		part = under(cmp.Or(transformed(part.filter, *c.SubjectTransform), part.filter))
 	}
 	l := v.loaded(info, all)
+	l.read = !v.core && len(passed) == 0
 	l.parts = append(l.parts, &part)
 	l.messageBytes = max(l.messageBytes, v.storedBytes(c, part.filter))
 	passed = append(passed, c.Name)

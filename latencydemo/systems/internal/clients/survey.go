@@ -1,0 +1,110 @@
+package clients
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"felix/internal/small/phrase"
+	"felix/latencydemo/driver"
+)
+
+// SurveyEach is the survey of a server whose nodes know only of themselves. It calls begin with s and each of its Spare nodes.
+func SurveyEach(t *driver.Trial, s *driver.Server, begin func(node *driver.Server) driver.Survey) driver.Survey {
+	if len(s.Spare) == 0 {
+		return begin(s)
+	}
+	each := &eachNode{faultPlanned: t.Case.Fault.Planned()}
+	for _, node := range append([]*driver.Server{s}, s.Spare...) {
+		each.nodes = append(each.nodes, &surveyedNode{Survey: begin(node), addr: node.Addr})
+	}
+	return each
+}
+
+type eachNode struct {
+	nodes        []*surveyedNode
+	faultPlanned bool // a node that falls silent is then taken to be down
+}
+
+type surveyedNode struct {
+	driver.Survey
+	addr     string
+	answered bool // ever
+	seen     driver.Look
+	err      error
+}
+
+func (e *eachNode) Look(ctx context.Context) (all driver.Look, _ error) {
+	e.ask(ctx)
+	if !slices.ContainsFunc(e.nodes, func(n *surveyedNode) bool { return n.err == nil }) {
+		return all, e.nodes[0].err
+	}
+	for i, n := range e.nodes {
+		switch {
+		case n.err == nil:
+			n.answered = true
+			all.Doubts = append(all.Doubts, n.seen.Doubts...)
+			for _, room := range n.seen.Rooms {
+				if i > 0 { // the other end of a path may know the first node alone, and must find the same names
+					room.Name += " at " + n.addr
+				}
+				all.Rooms = append(all.Rooms, room)
+			}
+		case !n.answered:
+			all.Doubt("the load harms others at "+n.addr, "that node does not answer")
+		case !e.faultPlanned:
+			return driver.Look{}, fmt.Errorf("%s: %w", n.addr, n.err)
+		}
+	}
+	all.Doubts = phrase.Distinct(all.Doubts)
+	return all, nil
+}
+
+// ask lets all nodes look at once. During a fault it waits only briefly for the others once one has answered, which may fill up.
+func (e *eachNode) ask(ctx context.Context) {
+	const grace = time.Second
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var asking sync.WaitGroup
+	for _, n := range e.nodes {
+		asking.Go(func() {
+			if n.seen, n.err = n.Look(ctx); n.err == nil && n.answered && e.faultPlanned {
+				time.AfterFunc(grace, cancel)
+			}
+		})
+	}
+	asking.Wait()
+}
+
+func (e *eachNode) Close() {
+	for _, n := range e.nodes {
+		n.Close()
+	}
+}
+
+// CountSubscribers returns how many subscribers of others a subject of the trial has, for the first one that has any. probe
+// sends the Marker to a subject, and returns how many have got it. separator is that of the trial's Spread.
+func CountSubscribers(t *driver.Trial, s *driver.Server, separator byte, probe func(subject string) driver.Told[int64]) driver.Told[int64] {
+	const mostProbes = 16 // each takes a round trip
+	perStream := max(1, t.Case.Subjects)
+	subjects := len(s.Streams) * perStream
+	for i := range min(subjects, mostProbes) {
+		subject := s.Streams[i/perStream]
+		if t.Case.Subjects > 0 {
+			subject += string(separator) + strconv.Itoa(i%perStream)
+		}
+		count := probe(subject)
+		if n, known := count.Get(); n > 0 && s.BesideTrials {
+			return driver.Unknown[int64]("the trials that run beside this one subscribe too")
+		} else if n > 0 || !known {
+			return count
+		}
+	}
+	if subjects > mostProbes && s.StreamsNamed { // only a wildcard matches a name of the bench, and then also the first
+		return driver.Unknown[int64]("the run has too many topics to ask about each")
+	}
+	return driver.Known[int64](0)
+}

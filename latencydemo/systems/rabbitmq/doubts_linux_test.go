@@ -1,0 +1,85 @@
+package rabbitmq
+
+import (
+	"crypto/rand"
+	"fmt"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"felix/internal/plan/levels"
+	"felix/internal/plan/workload"
+	"felix/internal/small/phrase"
+	"felix/latencydemo/driver"
+	"felix/latencydemo/driver/drivertest"
+	"felix/latencydemo/internal/trial/runplan"
+	"felix/latencydemo/systems/internal/systemtest"
+)
+
+func testNamesItsDoubts(t *testing.T, m managed) {
+	drivertest.NamesItsDoubts(t, "rabbitmq", drivertest.Rights{
+		Each: []string{"api", "monitoring", "configure", "read"}, TooMany: 500,
+		Without: func(t *testing.T, right string) drivertest.Endangered {
+			o, short, far := m.owner(t), "short-"+rand.Text(), "far-"+rand.Text()
+			o.queue(short, false, amqp.Table{"x-max-length": 200}, 20)
+			o.queue(far, false, nil, 0)
+			must(t, o.ch.QueueBind(far, short, "amq.direct", false, nil))
+			o.await("queues/%2F/"+short, `"messages_ready":20`, "effective_policy_definition")
+			o.await("queues/%2F/"+far, "effective_policy_definition")
+			o.call("PUT", "users/bench", fmt.Sprintf(`{"password": "pw", "tags": %q}`, phrase.Either(right == "monitoring", "management", "monitoring")))
+			o.call("PUT", "permissions/%2F/bench", fmt.Sprintf(`{"configure": %q, "write": ".*", "read": %q}`,
+				phrase.Either(right == "configure", "latencydemo", ".*"), phrase.Either(right == "read", far, ".*")))
+			e := drivertest.Endangered{
+				Addr: m.Addr, Token: "bench:pw", Stream: "amq.direct/" + short, SubStream: far,
+				Intact: func(*testing.T) bool { return o.takeStock(short).Orders == 20 },
+			}
+			if right != "api" {
+				e.Admin = m.api
+			}
+			return e
+		},
+	})
+}
+
+// A load that exceeds the size of a stream removes all that it held, wherever its readers are.
+func testLimitedStream(t *testing.T, o *owner) {
+	o.queue("log", false, amqp.Table{"x-queue-type": "stream", "x-max-length-bytes": 2_000_000}, 20)
+	o.await("queues/%2F/log", "effective_policy_definition")
+	c := caseWith(t)
+	c.Payload = 10_000
+	for total, want := range map[int64]systemtest.Outcome{20: systemtest.Doubted, 500: systemtest.Refused} {
+		r, err := tryAsUsers(t, o.Server, c, func(spec *runplan.Spec) {
+			o.spec(withAdmin, "amq.direct/log", "log")(spec)
+			spec.Sizes.Total = total
+		})
+		systemtest.WantOutcome(t, r, err, want)
+	}
+}
+
+// All messages since the node's latest statistics were charged, although the subscribers had long acknowledged them.
+func testOnlyTheBacklogIsCharged(t *testing.T, o *owner) {
+	defer o.leaveMemory(1 << 30)
+	for name, tt := range map[string]struct {
+		edit func(*driver.Case)
+		want systemtest.Outcome
+	}{
+		"read":            {func(*driver.Case) {}, systemtest.Complete},
+		"read by a group": {func(c *driver.Case) { c.GroupSize = 2 }, systemtest.Complete},
+		"one of two stalls": {
+			func(c *driver.Case) { c.Fanout, c.Overload, c.Stall = 2, true, levels.Stalls{{For: 10 * time.Second}} }, systemtest.Stopped,
+		},
+		"kept in a log": {func(c *driver.Case) { c.SystemSet = map[string]string{queueType: "quorum"} }, systemtest.Stopped},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o.leaveMemory(246e6)
+			c := driver.Case{System: caseWith(t).System, Rate: 500, Payload: 64 << 10, Awake: workload.AwakeOff}
+			tt.edit(&c)
+			r, err := tryAsUsers(t, o.Server, c, func(spec *runplan.Spec) {
+				o.spec(withAdmin, "", "")(spec)
+				spec.Sizes.Total = 5000
+			})
+			systemtest.WantOutcome(t, r, err, tt.want)
+		})
+	}
+}

@@ -1,0 +1,213 @@
+package redis
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"felix/internal/small/phrase"
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
+)
+
+// Survey implements driver.Surveyor. A channel stores nothing, but what waits for a subscriber counts towards the maxmemory of
+// its node, and towards the limit of its output buffer.
+func (pubSub) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Survey, error) {
+	const headerBytes = 64
+	payload := float64(t.Case.MessageBytes() + headerBytes)
+	return clients.SurveyEach(t, s, func(node *driver.Server) driver.Survey {
+		others := &otherSubscribers{trial: t, node: node, payload: payload}
+		v := &survey{server: node, dial: dial, payload: payload, more: others.addRoom}
+		_ = v.asking(ctx, func(c *redis.Client) error { // after an error they stay unknown
+			others.find(ctx, c)
+			others.elsewhere = whyMoreNodes(ctx, c, 1+len(s.Spare))
+			return nil
+		})
+		copies := int64(t.Case.Fanout)
+		if node.Share != nil {
+			copies = min(copies, int64(node.Share.Subscribers))
+		}
+		if n, known := others.count.Get(); known {
+			copies += n
+		}
+		v.load = driver.Room{PerMessage: payload * float64(max(1, copies)), Frees: true, Hint: moreMemoryHint}
+		return v
+	}), nil
+}
+
+// otherSubscribers are those that a node had before the trial, and that get its load.
+type otherSubscribers struct {
+	trial   *driver.Trial
+	node    *driver.Server
+	payload float64
+
+	count     driver.Told[int64] // of one channel
+	lastID    driver.Told[int64] // of the clients that had subscribed to anything; later ones have higher ids
+	limit     driver.Told[bufferLimit]
+	elsewhere string // why there may be more on nodes that the bench does not ask, or ""
+}
+
+var nobody = driver.Known[int64](0)
+
+func (o *otherSubscribers) find(ctx context.Context, c *redis.Client) {
+	o.count = o.node.BeforeClients("subscribers", func() driver.Told[int64] { return o.askCount(ctx, c) })
+	if o.count == nobody {
+		return
+	}
+	o.lastID = o.node.BeforeClients("last id", func() driver.Told[int64] {
+		listed, _ := askBuffers(ctx, c) // which is unknown after an error
+		buffers, known := listed.Get()
+		if !known {
+			return driver.Unknown[int64](listed.WhyUnknown())
+		}
+		return driver.Known(slices.Max(append(slices.Collect(maps.Keys(buffers)), 0)))
+	})
+	if o.lastID == nobody {
+		o.count = nobody
+	}
+	o.limit = driver.Unknown[bufferLimit]("CONFIG GET does not tell " + limitKey)
+	if limit, told := pubSubLimit(ctx, c); told {
+		o.limit = driver.Known(limit)
+	}
+}
+
+// askCount sends a marker unless PUBSUB shows that nobody subscribes. No command lists patterns, but the reply to PUBLISH counts
+// those that match, and needs no further right. On a path, only the check of the path may send.
+func (o *otherSubscribers) askCount(ctx context.Context, c *redis.Client) driver.Told[int64] {
+	switch subscribed, err := o.maySubscribe(ctx, c); {
+	case err == nil && !subscribed:
+		return nobody
+	case o.trial.End != driver.BothEnds:
+		return driver.Unknown[int64]("Redis does not tell who subscribes to an end of the path")
+	}
+	return clients.CountSubscribers(o.trial, o.node, '.', func(channel string) driver.Told[int64] {
+		n, err := c.Publish(ctx, channel, clients.Marker(o.trial)).Result()
+		if err != nil {
+			return driver.Unknown[int64](whyUnanswered("PUBLISH", err))
+		}
+		return driver.Known(n)
+	})
+}
+
+// maySubscribe reports whether anybody has subscribed to a pattern, or to a channel that begins as all those of the trial do.
+func (o *otherSubscribers) maySubscribe(ctx context.Context, c *redis.Client) (bool, error) {
+	if patterns, err := c.PubSubNumPat(ctx).Result(); err != nil || patterns > 0 {
+		return true, err
+	}
+	prefix := o.node.Streams[0]
+	for _, stream := range o.node.Streams {
+		for !strings.HasPrefix(stream, prefix) {
+			prefix = prefix[:len(prefix)-1]
+		}
+	}
+	channels, err := c.PubSubChannels(ctx, globEscaper.Replace(prefix)+"*").Result()
+	return len(channels) > 0, err
+}
+
+// outputBuffers has the bytes that wait for each subscriber, by the id of its client.
+type outputBuffers map[int64]int64
+
+func askBuffers(ctx context.Context, c *redis.Client) (driver.Told[outputBuffers], error) {
+	list, err := c.Do(ctx, "CLIENT", "LIST", "TYPE", "pubsub").Text()
+	if err != nil {
+		return driver.Unknown[outputBuffers](whyUnanswered("CLIENT LIST", err)), unlessRefusal(err)
+	}
+	buffers := outputBuffers{}
+	for line := range strings.Lines(list) {
+		field := func(name string) (int64, error) {
+			_, rest, _ := strings.Cut(" "+line, " "+name+"=")
+			value, _, _ := strings.Cut(rest, " ")
+			return strconv.ParseInt(strings.TrimSpace(value), 10, 64)
+		}
+		id, noID := field("id")
+		bytes, noBytes := field("omem")
+		if noID != nil || noBytes != nil {
+			return driver.Unknown[outputBuffers]("CLIENT LIST does not tell the output buffers"), nil
+		}
+		buffers[id] = bytes
+	}
+	return driver.Known(buffers), nil
+}
+
+// askFullest returns the most bytes that wait for one of them. CLIENT LIST names no channels, so any older subscriber counts.
+func (o *otherSubscribers) askFullest(ctx context.Context, c *redis.Client) (driver.Told[int64], error) {
+	lastID, known := o.lastID.Get()
+	if !known {
+		return o.lastID, nil
+	}
+	listed, err := askBuffers(ctx, c)
+	buffers, known := listed.Get()
+	if !known {
+		return driver.Unknown[int64](listed.WhyUnknown()), err
+	}
+	var fullest int64
+	for id, bytes := range buffers {
+		if id <= lastID {
+			fullest = max(fullest, bytes)
+		}
+	}
+	return driver.Known(fullest), nil
+}
+
+// addRoom keeps below the soft limit too, because a subscriber that is stuck above it goes after the run.
+func (o *otherSubscribers) addRoom(ctx context.Context, c *redis.Client, look *driver.Look) error {
+	harm := "the server cuts off other subscribers of " + o.node.Streams[0]
+	if o.elsewhere != "" {
+		look.Doubt(harm, o.elsewhere)
+	}
+	limit, told := o.limit.Get()
+	if o.count == nobody || told && limit.lowest() == 0 {
+		return nil
+	}
+	fullest, err := o.askFullest(ctx, c)
+	if err != nil {
+		return err
+	}
+	waiting, seen := fullest.OrDoubt(look, harm)
+	if !told {
+		limit, _ = parseLimit(o.trial.Set[setOutputBuffer]) // Promise has checked it
+	}
+	if seen && !told {
+		look.Doubt(harm, o.limit.WhyUnknown())
+	}
+	if _, exist := o.count.Get(); !exist && !seen || limit.lowest() == 0 {
+		return nil
+	}
+	const rounding = 1.25 // of the allocator, for a message that has a block of its own
+	room := driver.Room{
+		Name: "the output buffer of another subscriber (" + limitKey + phrase.Either(told, ")", ", assumed)"), WhenFull: driver.CutsOffReaders,
+		Size: limit.lowest(), Free: limit.lowest(), PerMessage: o.payload * rounding, Hint: "name a channel with --stream to which nobody else subscribes",
+	}
+	if seen {
+		room.Free, room.Frees, room.Guessed = max(0, room.Size-waiting), true, true
+	} else {
+		room.Unseen, room.Hint = fullest.WhyUnknown(), room.Hint+", or allow the user +client|list"
+	}
+	look.Rooms = append(look.Rooms, room)
+	return nil
+}
+
+// whyMoreNodes returns why messages may reach more than so many nodes, or "". A PUBLISH goes to all replicas, and to a whole cluster.
+func whyMoreNodes(ctx context.Context, c *redis.Client, asked int) string {
+	const unnamed = "its messages also reach nodes that neither --broker nor --sub-broker names"
+	if _, clustered := serverVersion(ctx, c); clustered {
+		nodes, err := c.ClusterNodes(ctx).Result()
+		if err != nil {
+			return whyUnanswered("CLUSTER NODES", err)
+		}
+		return phrase.Either(strings.Count(nodes, "\n") > asked, unnamed, "")
+	}
+	info := c.InfoMap(ctx, "replication")
+	if info.Err() != nil { // each look states that INFO is missing
+		return ""
+	}
+	replicas := figureOf(info, "Replication", "connected_slaves")
+	if n, known := replicas.Get(); known && n >= int64(asked) {
+		return unnamed
+	}
+	return replicas.WhyUnknown()
+}

@@ -43,6 +43,9 @@ func (g *Guard) Deliver(n, received int64) {
 	g.received.Store(received)
 }
 
+// deliveredSoFar allows for duplicates, which the subscribers may have counted.
+func (g *Guard) deliveredSoFar() int64 { return min(g.delivered.Load(), g.taken.Load()) }
+
 // lacking returns how many deliveries the subscribers may have missed. The publishers of another process may have sent any number.
 func (g *Guard) lacking() int64 {
 	received, taken := g.received.Load(), g.taken.Load()
@@ -128,7 +131,7 @@ func (g *Guard) look(ctx context.Context) {
 	defer cancel()
 	allowed := int64(unlimited)
 	for _, s := range g.sites {
-		s.look(ctx, g.settled.Load(), g.lacking)
+		s.look(ctx, g.settled.Load(), g.deliveredSoFar(), g.lacking)
 		for _, r := range s.rooms {
 			if most := g.allowanceIn(place{s, r}); most < allowed {
 				allowed, g.tightest = most, place{s, r}
@@ -150,13 +153,12 @@ func (g *Guard) allowanceIn(p place) int64 {
 	case !p.limitsLoad():
 		return unlimited
 	}
-	age := p.Age
+	paidFor := p.counted(p.Age).reached
 	if g.load.Unconfirmed {
-		age += socketTime
+		paidFor = max(p.counted(p.Age+socketTime).reached, p.counted(p.Age).delivered)
 	}
-	paidFor := p.counted(age)
 	if p.FreedByDelivery && p.err == nil { // or else the figure would grow older without a bound
-		paidFor = max(paidFor, min(g.delivered.Load(), g.taken.Load())) // duplicates may have been counted
+		paidFor = max(paidFor, g.deliveredSoFar())
 	}
 	return p.allowance(paidFor)
 }

@@ -11,6 +11,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/record/finding"
 	"felix/internal/small/phrase"
+	"felix/latencydemo/driver"
 )
 
 // Guard watches the servers of one trial. Call Admit before anything is published, Take and Settle for each batch, and Close at
@@ -86,7 +87,10 @@ func (g *Guard) Admit() (notices finding.Findings, err error) {
 func (g *Guard) NeedsDeliveries() bool {
 	g.looking.Lock()
 	defer g.looking.Unlock()
-	depends := func(r *room) bool { return r.CountsOwn || r.FreedByDelivery && r.Age > 0 && r.limitsLoad() }
+	depends := func(r *room) bool {
+		fillsInSocketTime := g.load.Unconfirmed && r.WhenFull == driver.CutsOffReaders // the buffer of one client is that small
+		return r.CountsOwn || r.limitsLoad() && (fillsInSocketTime || r.FreedByDelivery && r.Age > 0)
+	}
 	return slices.ContainsFunc(g.sites, func(s *site) bool { return slices.ContainsFunc(s.rooms, depends) })
 }
 

@@ -34,15 +34,16 @@ type roomKey struct {
 
 // moment says how many messages had reached a site when a look began.
 type moment struct {
-	at      time.Time
-	reached int64
+	at        time.Time
+	reached   int64
+	delivered int64 // those have surely left every socket on the way there
 }
 
 // socketTime is how long a written message may wait in the buffers of a server that still answers.
 const socketTime = 100 * time.Millisecond
 
-func (s *site) look(ctx context.Context, settled int64, lacking func() int64) {
-	now := moment{time.Now(), settled}
+func (s *site) look(ctx context.Context, settled, delivered int64, lacking func() int64) {
+	now := moment{time.Now(), settled, delivered}
 	if s.Reached != nil {
 		now.reached = min(settled, s.Reached())
 	}
@@ -76,14 +77,14 @@ func (s *site) look(ctx context.Context, settled int64, lacking func() int64) {
 	}
 }
 
-// counted returns how many messages a figure of the latest look is sure to include, if it has the given age.
-func (s *site) counted(age time.Duration) int64 {
+// counted returns the messages that a figure of the latest look is sure to include, if it has the given age.
+func (s *site) counted(age time.Duration) moment {
 	for _, m := range slices.Backward(s.history) {
 		if s.history[len(s.history)-1].at.Sub(m.at) >= age {
-			return m.reached
+			return m
 		}
 	}
-	return 0
+	return moment{}
 }
 
 // Together joins two surveys of one server. With both ends of a path there, a message may take the same room twice.

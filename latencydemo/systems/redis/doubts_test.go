@@ -93,6 +93,7 @@ func TestOtherSubscribersStayConnected(t *testing.T) {
 		"of the later subjects":     {rights: all, pattern: "orders.[2-9]?", c: workload.Case{Subjects: 100}, want: systemtest.Stopped},
 		"unseen":                    {rights: needed, pattern: "orders*", want: systemtest.Refused},
 		"keeping up":                {rights: all, pattern: "orders*", keepsUp: true, c: workload.Case{Rate: 1000}, want: systemtest.Complete},
+		"slow, without acks":        {rights: all, pattern: "orders*", c: workload.Case{Rate: 2000, Acks: workload.AcksNone}, want: systemtest.Stopped},
 		"of other channels":         {rights: all, pattern: "invoices*", want: systemtest.Complete},
 		"unseen, of other channels": {rights: needed, pattern: "invoices*", want: systemtest.Doubted},
 	} {

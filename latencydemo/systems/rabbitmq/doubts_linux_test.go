@@ -69,6 +69,7 @@ func testOnlyTheBacklogIsCharged(t *testing.T, o *owner) {
 		"one of two stalls": {
 			func(c *driver.Case) { c.Fanout, c.Overload, c.Stall = 2, true, levels.Stalls{{For: 10 * time.Second}} }, systemtest.Stopped,
 		},
+		"persistent":    {func(c *driver.Case) { c.SystemSet = map[string]string{deliveryMode: "persistent"} }, systemtest.Stopped},
 		"kept in a log": {func(c *driver.Case) { c.SystemSet = map[string]string{queueType: "quorum"} }, systemtest.Stopped},
 	} {
 		t.Run(name, func(t *testing.T) {

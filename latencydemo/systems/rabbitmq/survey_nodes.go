@@ -24,7 +24,7 @@ const (
 	indexMemory      = 64        // of one that it has on the disk
 	storedOverhead   = 400       // of a message on the disk
 	quorumLogMemory  = 512 << 20 // the default size of the write-ahead log, all of which stays in memory
-	storeGarbage     = 128 << 20 // files of 16 MiB with acknowledged messages, which have yet to be deleted
+	garbage          = 128 << 20 // of acknowledged messages, until their memory is collected or their files are deleted
 	classicCache     = 2048      // messages that a classic queue has in memory, from version 3.12 on
 )
 
@@ -35,11 +35,13 @@ type demand struct {
 	unread       bool    // a queue of the user's keeps the messages
 	// outlives is true if a message may take room after the run's subscribers have got it: in a log, or in a queue of others.
 	outlives bool
+	// written is true if the messages may be persistent. Those can pile up in memory on their way to the disk, also after their acks.
+	written bool
 }
 
 func (v *survey) demand() demand {
 	c := &v.trial.Case
-	d := demand{size: float64(c.MessageBytes())}
+	d := demand{size: float64(c.MessageBytes()), written: v.persistent || v.trial.End == driver.FarEnd}
 	add := func(quorum bool, copies float64) {
 		switch d.copies += copies; {
 		case quorum:
@@ -149,7 +151,7 @@ func (w *nodeWatch) withAlarm(r driver.Room, on bool) driver.Room {
 func (d demand) memory(node string, left headroom) driver.Room {
 	r := driver.Room{
 		Name: "the memory of " + node + " (vm_memory_high_watermark)", WhenFull: driver.RefusesWrites, Hint: "raise that watermark",
-		Size: left.size, Free: left.free, Age: statisticsAge, FreedByDelivery: !d.outlives,
+		Size: left.size, Free: left.free, Age: statisticsAge, FreedByDelivery: !d.outlives && !d.written && left.free > garbage,
 		PerMessage: d.size + d.copies*heldOverhead, PerConn: connectionMemory, Frees: !d.unread, Lasting: d.unread,
 	}
 	if d.cached < float64(r.Free)/2 { // collecting the garbage can take as much again
@@ -162,7 +164,7 @@ func (d demand) memory(node string, left headroom) driver.Room {
 func (d demand) disk(node string, left headroom) driver.Room {
 	return driver.Room{
 		Name: "the disk of " + node + " (disk_free_limit)", WhenFull: driver.RefusesWrites, Hint: "make room on that disk",
-		Size: left.size, Free: left.free, Age: statisticsAge + diskCheckAge, FreedByDelivery: !d.outlives && left.free > storeGarbage,
+		Size: left.size, Free: left.free, Age: statisticsAge + diskCheckAge, FreedByDelivery: !d.outlives && left.free > garbage,
 		PerMessage: d.copies * (d.size + storedOverhead), Frees: !d.unread, Lasting: d.unread,
 	}
 }

@@ -87,13 +87,16 @@ func TestOtherSubscribersStayConnected(t *testing.T) {
 		c               workload.Case
 		want            systemtest.Outcome
 	}{
-		"slow":                      {rights: all, pattern: "orders*", c: workload.Case{Rate: 1000}, want: systemtest.Stopped},
-		"flooded":                   {rights: all, pattern: "*", c: workload.Case{Load: workload.LoadFlood}, want: systemtest.Stopped},
-		"of the second stream":      {rights: all, pattern: "orders-1", c: workload.Case{Streams: 2}, want: systemtest.Stopped},
-		"of the later subjects":     {rights: all, pattern: "orders.[2-9]?", c: workload.Case{Subjects: 100}, want: systemtest.Stopped},
-		"unseen":                    {rights: needed, pattern: "orders*", want: systemtest.Refused},
-		"keeping up":                {rights: all, pattern: "orders*", keepsUp: true, c: workload.Case{Rate: 1000}, want: systemtest.Complete},
-		"slow, without acks":        {rights: all, pattern: "orders*", c: workload.Case{Rate: 2000, Acks: workload.AcksNone}, want: systemtest.Stopped},
+		"slow":                  {rights: all, pattern: "orders*", c: workload.Case{Rate: 1000}, want: systemtest.Stopped},
+		"flooded":               {rights: all, pattern: "*", c: workload.Case{Load: workload.LoadFlood}, want: systemtest.Stopped},
+		"of the second stream":  {rights: all, pattern: "orders-1", c: workload.Case{Streams: 2}, want: systemtest.Stopped},
+		"of the later subjects": {rights: all, pattern: "orders.[2-9]?", c: workload.Case{Subjects: 100}, want: systemtest.Stopped},
+		"unseen":                {rights: needed, pattern: "orders*", want: systemtest.Refused},
+		"keeping up":            {rights: all, pattern: "orders*", keepsUp: true, c: workload.Case{Rate: 1000}, want: systemtest.Complete},
+		"slow, without acks":    {rights: all, pattern: "orders*", c: workload.Case{Rate: 2000, Acks: workload.AcksNone}, want: systemtest.Stopped},
+		"with a small buffer": {
+			rights: all + "\nclient-output-buffer-limit pubsub 1mb 0 0", pattern: "*", c: workload.Case{Load: workload.LoadSaturate}, want: systemtest.Stopped,
+		},
 		"of other channels":         {rights: all, pattern: "invoices*", want: systemtest.Complete},
 		"unseen, of other channels": {rights: needed, pattern: "invoices*", want: systemtest.Doubted},
 	} {

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"felix/internal/plan/workload"
+	"felix/internal/small/quantity"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/nats/internal/core"
 	"felix/latencydemo/systems/nats/internal/natsserver"
@@ -35,6 +36,9 @@ func (Driver) Crowd(ctx context.Context, t *driver.Trial, s *driver.Server) (dri
 		return c, nil
 	}
 	config := jetstream.StreamConfig{Name: c.stream, Subjects: []string{filter}, MaxMsgs: keptMessages, MaxBytes: 1 << 20}
+	if size, err := quantity.ParseSize(t.Case.SystemSet[natsserver.SetMaxBytes]); err == nil { // the account may allow no more
+		config.MaxBytes = within(config.MaxBytes, size)
+	}
 	config.MaxConsumers = consumerLimit(t, 2*workload.MaxUnderWay) // that of a visitor who failed stays for a while
 	if anyStream(t, setStorage, "memory") {
 		config.Storage = jetstream.MemoryStorage
@@ -72,12 +76,14 @@ func (c *crowd) Visit(ctx context.Context, n int) (_ driver.Visitor, err error) 
 	if v.js, err = natsserver.DialJetStream(ctx, c.trial, c.server, natsserver.Hooks{OnError: v.End, OnClosed: v.End}); err != nil {
 		return nil, err
 	}
+	limits := limitsOf(c.trial)
 	consumer, err := v.js.CreateConsumer(ctx, c.stream, jetstream.ConsumerConfig{
 		Name: v.name, FilterSubject: v.subject, DeliverPolicy: jetstream.DeliverNewPolicy, AckPolicy: jetstream.AckNonePolicy,
-		InactiveThreshold: time.Minute,
+		InactiveThreshold: within(time.Minute, limits.inactive),
 	})
 	if err == nil {
-		v.pulling, err = consumer.Consume(func(m jetstream.Msg) { v.Put(driver.Addressed(m.Data(), m.Subject(), v.subject)) })
+		v.pulling, err = consumer.Consume(func(m jetstream.Msg) { v.Put(driver.Addressed(m.Data(), m.Subject(), v.subject)) },
+			jetstream.PullMaxMessages(within(jetstream.DefaultMaxMessages, limits.requestBatch)))
 	}
 	if err != nil {
 		v.js.Conn().Close()

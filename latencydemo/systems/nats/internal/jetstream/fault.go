@@ -64,12 +64,11 @@ func (subs *subscribers) subscribeResuming(
 
 // newConfig describes a consumer with a new name, which begins after the latest message.
 func (s *resumingSubscription) newConfig() jetstream.ConsumerConfig {
-	const keptIdle = 5 * time.Minute // as an ordered consumer
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	config := jetstream.ConsumerConfig{
 		Name: natsserver.NewConsumerName(s.subs.server), DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: s.next,
-		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: keptIdle,
+		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: within(keptIdle, s.subs.limits.inactive),
 	}
 	if !strings.HasPrefix(s.stream, natsserver.OwnPrefix) || s.subs.spread.Wide() {
 		config.FilterSubject = s.subs.filter(s.subject)

@@ -33,14 +33,16 @@ var clientSettings = []driver.Setting{
 type clientOptions struct {
 	window, prefetch   int // messages
 	ping, ack, ackWait driver.Timeout
+	limits             consumerLimits
 }
 
 func parseClientOptions(t *driver.Trial) (o clientOptions, err error) {
 	var errs [5]error
+	o.limits = limitsOf(t)
 	o.window, errs[0] = parseWindow(t, setMaxUnacked)
 	o.window = max(o.window, t.Case.Batch)
 	if t.Set[setPrefetch] == automatic {
-		o.prefetch = prefetch(&t.Case)
+		o.prefetch = prefetch(t)
 	} else {
 		o.prefetch, errs[1] = parseWindow(t, setPrefetch)
 	}
@@ -54,20 +56,29 @@ func parseClientOptions(t *driver.Trial) (o clientOptions, err error) {
 	return o, cmp.Or(errs[:]...)
 }
 
+const largestWindow = 500_000 // the library drops what a subscription queues beyond that
+
 func parseWindow(t *driver.Trial, name string) (int, error) {
-	const largest = 500_000 // the library drops what a subscription queues beyond that
 	n, err := quantity.ParseCount(t.Set[name])
-	if err != nil || n < 1 || n > largest {
-		return 0, fmt.Errorf("%s=%s: want 1 to %d", name, t.Set[name], largest)
+	if err != nil || n < 1 || n > largestWindow {
+		return 0, fmt.Errorf("%s=%s: want 1 to %d", name, t.Set[name], largestWindow)
 	}
 	return int(n), nil
 }
 
-// Windows implements driver.Windowed.
+// ackPending returns how many unacknowledged messages a group may have: what the members hold, and as many acks on their way.
+func (o *clientOptions) ackPending(c *driver.Case) int {
+	return within(2*c.Members()*o.prefetch, o.limits.ackPending)
+}
+
+// Windows implements driver.Windowed. It leaves out a prefetch that a limit of the server bounds, because no setting raises that.
 func (Driver) Windows(t *driver.Trial) []driver.ClientWindow {
 	o, _ := parseClientOptions(t) // Promise has checked the settings
-	return []driver.ClientWindow{
+	windows := []driver.ClientWindow{
 		{Setting: setMaxUnacked, Messages: int64(o.window), Count: min(t.Case.Publishers, t.Case.PubConns)},
-		{Setting: setPrefetch, Receiving: true, Messages: int64(o.prefetch), Count: t.Case.Subscribers()},
 	}
+	if o.prefetch == o.limits.requestBatch || o.ackPending(&t.Case) <= t.Case.Members()*o.prefetch {
+		return windows
+	}
+	return append(windows, driver.ClientWindow{Setting: setPrefetch, Receiving: true, Messages: int64(o.prefetch), Count: t.Case.Subscribers()})
 }

@@ -125,6 +125,7 @@ func readSubject(ctx context.Context, t *driver.Trial, s *driver.Server, stream 
 	consumer, err := stream.OrderedConsumer(lasting, jetstream.OrderedConsumerConfig{
 		NamePrefix:     natsserver.NewConsumerName(s),
 		FilterSubjects: []string{subject}, DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: first,
+		InactiveThreshold: within(keptIdle, limitsOf(t).inactive),
 	})
 	if err != nil {
 		return cmp.Or(ctx.Err(), err)
@@ -134,7 +135,7 @@ func readSubject(ctx context.Context, t *driver.Trial, s *driver.Server, stream 
 			_ = stream.DeleteConsumer(lasting, own.Name) // removeOwn tries again, and reports a failure
 		}
 	}()
-	messages, err := consumer.Messages(jetstream.PullMaxMessages(prefetch(&t.Case)))
+	messages, err := consumer.Messages(jetstream.PullMaxMessages(prefetch(t)))
 	if err != nil {
 		return err
 	}

@@ -37,10 +37,13 @@ const (
 // streamHints has advice for refusals of a new stream, by the codes in errors.json of nats-server.
 var streamHints = map[jetstream.ErrorCode]string{
 	10005: "lower --system-set replicas or max_bytes: too few servers of the cluster have room",
+	10027: "lower --streams, name existing streams with --stream, or raise the account's max_streams",
 	10028: "lower --system-set max_bytes, or raise the server's max_memory_store",
 	10047: "lower --system-set max_bytes, or raise the server's max_file_store",
 	10074: "leave --system-set replicas out, or name a server of a cluster",
 	10113: "give the stream a size, as --system-set max_bytes=1GiB",
+	10120: "give --system-set replicas a number for which the account has a tier",
+	10122: "lower --system-set max_bytes to what the account allows a stream",
 }
 
 // streamError adds a hint to the error of a request about a stream.
@@ -326,6 +329,9 @@ func (Driver) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (f
 			addStreamFacts(facts.Set, &info.Config)
 			facts.Ends = append(facts.Ends, []int64{int64(info.State.LastSeq + 1)})
 			facts.KeptPerSubject = max(facts.KeptPerSubject, info.Config.MaxMsgsPerSubject)
+		}
+		if err := addConsumerLimits(ctx, t, s, infos, &facts); err != nil {
+			return err
 		}
 		for _, limit := range []string{natsserver.SetMaxMsgs, natsserver.SetMaxPerSubject} {
 			if n, _ := messageLimit(t, limit); facts.Set[limit] == strconv.FormatInt(n, 10) {

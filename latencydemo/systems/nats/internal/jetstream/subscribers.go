@@ -139,11 +139,11 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 	}()
 	if outlastsFault(subs.server) && subs.trial.Case.Members() == 1 {
 		s, err := subs.subscribeResuming(ctx, conn.js, inbox, subs.subjects[stream])
-		return s, natsserver.CauseOf(ctx, err)
+		return s, consumerError(ctx, err)
 	}
 	s := &subscription{Inbox: inbox, subs: subs, js: conn.js, stream: stream, index: i}
 	if err := s.consume(ctx, 0); err != nil {
-		return nil, natsserver.CauseOf(ctx, err)
+		return nil, consumerError(ctx, err)
 	}
 	return s, nil
 }
@@ -201,9 +201,10 @@ func (subs *subscribers) newConsumer(
 	config := jetstream.OrderedConsumerConfig{
 		NamePrefix:    natsserver.NewConsumerName(subs.server),
 		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: cmp.Or(next, info.State.LastSeq+1),
+		InactiveThreshold: within(keptIdle, subs.limits.inactive),
 	}
 	if c := &subs.trial.Case; c.Backlog > 0 { // a paused consumer does not pull, and the server would delete it
-		config.InactiveThreshold = longestPause(c)
+		config.InactiveThreshold = within(longestPause(c), subs.limits.inactive)
 	}
 	// The user's stream may have other subjects too. With --subjects, matching the wildcard is a part of the server's work.
 	filtered := isGuest || subs.spread.Wide()
@@ -243,9 +244,9 @@ func (o *clientOptions) durableConfig(c *workload.Case, name string) jetstream.C
 		DeliverPolicy:     jetstream.DeliverNewPolicy,
 		AckPolicy:         jetstream.AckExplicitPolicy,
 		AckWait:           o.ackWait.After,
-		InactiveThreshold: longestPause(c),
-		MaxAckPending:     2 * c.Members() * o.prefetch, // what the members hold, and as many acks on their way
-		MaxWaiting:        max(512, 4*c.Members()),      // pull requests; 512 is the server's default
+		InactiveThreshold: within(longestPause(c), o.limits.inactive),
+		MaxAckPending:     o.ackPending(c),
+		MaxWaiting:        max(512, 4*c.Members()), // pull requests; 512 is the server's default
 	}
 }
 
@@ -263,15 +264,16 @@ func (subs *subscribers) streamOf(ctx context.Context, js jetstream.JetStream, s
 }
 
 // prefetch returns the number of messages that a subscriber requests per pull: the client library's default, reduced so
-// that the messages that wait for one subscriber stay within maxEach, and those for all within maxTotal.
-func prefetch(c *workload.Case) int {
+// that the messages that wait for one subscriber stay within maxEach, and those for all within maxTotal. It keeps the server's limit.
+func prefetch(t *driver.Trial) int {
 	const (
 		clientDefault = 500
 		maxEach       = 16 << 20
 		maxTotal      = 1 << 30
 	)
+	c := &t.Case
 	messagesThatFit := min(maxEach, maxTotal/max(1, c.Subscribers())) / max(1, c.LargestMessage())
-	return max(1, min(clientDefault, messagesThatFit))
+	return within(max(1, min(clientDefault, messagesThatFit)), limitsOf(t).requestBatch)
 }
 
 // subscription implements driver.PausingSubscription.

@@ -36,6 +36,7 @@ func (j *judge) finish() {
 		e := &j.cases[i]
 		j.addShownMetrics(e)
 		j.noteClientDelays(e)
+		j.addUnwatched(e)
 		if apart, ratio := pairing.TwoSpeeds(e.validPairs, e.mainMetric()); apart > 0 {
 			j.Notes = append(j.Notes, Reason{Case: e.paired.Name, Metric: e.mainMetric()}.Saying(
 				"the server has two speeds: in %d of %d pairs, %s is about %s on one side or the other, at less CPU time for each message",

@@ -56,6 +56,8 @@ type Verdict struct {
 
 	NotJudged int `json:"not_judged,omitempty"` // gated metrics that could not be tested; Notes says why
 
+	Unwatched []Unwatched `json:"unwatched,omitempty"` // watched metrics that could not be tested
+
 	Obscured []Obscured `json:"obscured,omitempty"` // metrics and limits that the bench's own delays keep from being judged
 
 	Limits []LimitResult `json:"limits,omitempty"` // absolute limits, by case

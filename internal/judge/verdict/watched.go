@@ -48,7 +48,7 @@ func (s *Spec) testWatched(e *examinedCase) (results []MetricResult) {
 			continue
 		}
 		values := valuesOf(e, m)
-		if mostLackIt := 2*values.Lost > values.Offered; mostLackIt || whyStalePeak(e, m) != "" || !e.validPairs[0].MeasuredAlike(m) {
+		if mostLack(values.Losses) || whyStalePeak(e, m) != "" || !e.validPairs[0].MeasuredAlike(m) {
 			continue
 		}
 		if r := s.testMetric(e, &values); r.looksWorse || hasWaiver {
@@ -58,6 +58,27 @@ func (s *Spec) testWatched(e *examinedCase) (results []MetricResult) {
 		}
 	}
 	return results
+}
+
+func mostLack(l pairing.Losses) bool { return 2*l.Lost > l.Offered }
+
+// Unwatched names a watched metric that most pairs of a case lack, or in which the bench's own delays hide it.
+type Unwatched struct {
+	Case   string           `json:"cell"`
+	Metric runrecord.Metric `json:"metric"`
+}
+
+// addUnwatched lists the metrics that testWatched cannot judge for want of pairs. Some costs, such as allocations, exist only for some
+// systems. They apply to a case if one of its trials has them.
+func (j *judge) addUnwatched(e *examinedCase) {
+	for _, m := range j.spec.watchedIn(e) {
+		info := m.Info()
+		measured := func(p *pairing.Pair) bool { return info.Value(p.Base) > 0 || info.Value(p.Head) > 0 }
+		applies := info.Meaningful(&e.paired.Case) || info.Percentile > 0 || slices.ContainsFunc(e.validPairs, measured)
+		if applies && mostLack(valuesOf(e, m).Losses) {
+			j.Unwatched = append(j.Unwatched, Unwatched{e.paired.Name, m})
+		}
+	}
 }
 
 // doublesInSome reports whether m is beyond the fail margin in any of the pairs.

@@ -89,6 +89,41 @@ func TestWatchedFigures(t *testing.T) {
 	}
 }
 
+// Such a figure was skipped without a word, however bad it was in the other pairs.
+func TestWatchedFigureThatMostPairsLack(t *testing.T) {
+	for _, tt := range []struct {
+		name           string
+		inBase, inHead bool
+		want           []runrecord.Metric
+	}{
+		{"both sides have them", true, true, nil},
+		{"head lacks them", true, false, []runrecord.Metric{runrecord.ChurnP50, runrecord.ClientPeakDataBytes}},
+		{"no trial has the clients' memory", false, false, []runrecord.Metric{runrecord.ChurnP50}},
+	} {
+		spec := builtInSpec(t)
+		spec.Scouts = []scout.Load{{Name: "scout=churn", Case: churnCase.Key, Keys: []string{churnCase.Key}}}
+		g := pairtest.NewSimulated(verdict.DefaultMaxPairs, churnCase).Each(func(i int, p *pairing.Pair) {
+			addServerCosts(i, p)
+			for r, has := range map[*runrecord.Record]bool{p.Base: tt.inBase, p.Head: tt.inHead} {
+				if has {
+					unlisted{3.8, 42}.set(r)
+				}
+			}
+		})
+		v, _ := drive(t, spec, append(quiet(ratios{}).Cases, g.Cases...))
+		outcome(t, v, verdict.Pass)
+		var got []runrecord.Metric
+		for _, u := range v.Unwatched {
+			if u.Metric == runrecord.ChurnP50 || u.Metric == runrecord.ClientPeakDataBytes {
+				got = append(got, u.Metric)
+			}
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%s (-want +got)\n%s", tt.name, diff)
+		}
+	}
+}
+
 func TestNewMetricIsWatchedInAProvedCase(t *testing.T) {
 	known := runrecord.MetricInfos
 	t.Cleanup(func() { runrecord.MetricInfos = known })

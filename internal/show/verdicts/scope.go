@@ -37,7 +37,23 @@ func Scope(t gate.TwoArms) []display.Remark {
 			listRemark("proved", phrase.Count(len(phrase.Distinct(cases)), "case")+onCPUs(v.ServerCPUs)+": ", v.Covered, true),
 			listRemark("at worst", "", worstBounds(proved), !briefOf(t).whole))
 	}
-	return slices.Concat(remarks, listRemark("guards", "pass if less than doubled: ", guards, passed), scoutRemarks(v, phrase.Distinct(watched)))
+	return slices.Concat(remarks, listRemark("guards", "pass if less than doubled: ", guards, passed), scoutRemarks(v, phrase.Distinct(watched)),
+		listRemark("not judged", "most pairs lack ", unwatched(v), passed))
+}
+
+// unwatched names the watched metrics that were not judged, as "p99 and max in 3 cases".
+func unwatched(v *verdict.Verdict) []string {
+	cases := map[string]int{}
+	for _, u := range v.Unwatched {
+		cases[u.Metric.Label()]++
+	}
+	var counts []int
+	labels := map[int][]string{}
+	for _, label := range phrase.MostFrequentFirst(cases) {
+		n := cases[label]
+		counts, labels[n] = append(counts, n), append(labels[n], label)
+	}
+	return phrase.Each(slices.Compact(counts), func(n int) string { return phrase.List(labels[n]) + " in " + phrase.Count(n, "case") })
 }
 
 // onCPUs returns, for example, " with the server on 1 or 4 CPUs".

@@ -308,6 +308,16 @@ func TestPassSaysWhichCostsItHasNotJudged(t *testing.T) {
 	}
 }
 
+func TestPassNamesWatchedFiguresThatItHasNotJudged(t *testing.T) {
+	v := &verdict.Verdict{Outcome: verdict.Pass, Unwatched: []verdict.Unwatched{
+		{Case: "a", Metric: runrecord.P999}, {Case: "b", Metric: runrecord.P999}, {Case: "b", Metric: runrecord.P99},
+	}}
+	want := []display.Remark{{Label: "not judged", Text: "most pairs lack p99.9 in 2 cases, p99 in 1 case"}}
+	if diff := cmp.Diff(want, verdicts.Scope(gate.TwoArms{Verdict: v})); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
 // When another metric failed, the rate of a user's workload, which was the question, was left to -v.
 func TestSingleCaseShowsItsMainFigure(t *testing.T) {
 	x := &gate.Experiment{Kind: gate.KindAB, Arms: []gate.Arm{{Name: pairing.Base}, {Name: pairing.Head}}}

@@ -34,6 +34,8 @@ const (
 
 	// CheckFlag makes latencydemo send one message through its server, in place of a trial.
 	CheckFlag = "check"
+	// TrialsFollowEnv keeps that check from trying the server's limits. A case that exceeds one must not end a whole session.
+	TrialsFollowEnv = "LATENCYDEMO_TRIALS_FOLLOW"
 )
 
 // CanKeepServer reports whether the server of a case can stay up between trials. Felix's broker is a part of the trial's own
@@ -315,6 +317,7 @@ func (s *Session) check(a *Arm, failed func(endedTrial) error) error {
 	}
 	t := Trial{Arm: a, Slot: Slot{Trial: 1}, Attempt: 1, Attempts: 1}
 	p := Process{Binary: a.Binary, Args: t.processArgs([]string{"--" + CheckFlag}), Env: a.Environ(), Timeout: s.timeout(t)}
+	p.Env = append(p.Env, TrialsFollowEnv+"=1")
 	e, err := p.Run(s.Stop)
 	switch {
 	case err != nil || s.Stop.Soft.Err() != nil:

@@ -201,7 +201,11 @@ func checkServer(stop cli.Stops, o *options.Options, plan *runplan.Plan, stdout,
 	if err := o.BuildServer(stop.Soft, stderr); err != nil {
 		return exit.Fail(stderr, err)
 	}
-	told, err := trial.Check(stop.Soft, plan)
+	check := trial.Check
+	if os.Getenv(session.TrialsFollowEnv) != "" {
+		check = trial.CheckRights
+	}
+	told, err := check(stop.Soft, plan)
 	if err != nil {
 		return exit.Fail(stderr, err)
 	}

@@ -71,6 +71,6 @@ func (s *capacitySearch) checkServer(ctx context.Context, p *runplan.Plan) error
 			return err
 		}
 	}
-	_, err := trial.Check(ctx, p)
+	_, err := trial.CheckRights(ctx, p)
 	return err
 }

@@ -124,7 +124,7 @@ func newFlags(o *Options) *pflag.FlagSet {
 	f.BoolVar(&o.Version, "version", false, "print the identity of this build; --json -: as JSON")
 
 	o.DeclareTarget(f)
-	f.BoolVar(&o.Check, "check", false, "only connect, log in and send one message through the server")
+	f.BoolVar(&o.Check, "check", false, "only connect the clients, log in and send a few messages")
 	f.StringVar(&o.Remove, remains.RemoveFlag, "", "only remove what the run with this `ID` has left on the server")
 	o.clusterFlags.declare(f)
 

@@ -23,14 +23,29 @@ type Checked struct {
 }
 
 // Check does what a trial on the user's server does before its load: it starts the server if it has to,
-// asks it about itself, and sends a message through. If the case needs more than that shows, a tiny trial follows.
+// asks it about itself, and sends a message through. If the case needs more than that shows, tiny trials follow,
+// with its clients and with its messages.
 func Check(ctx context.Context, p *runplan.Plan) (Checked, error) {
+	if err := p.CheckConnLimits(); err != nil {
+		return Checked{}, err
+	}
+	return check(ctx, p, allClients, largestBatch)
+}
+
+// CheckRights is Check for a command whose trials follow at once. It leaves the server's limits to them, whose result they are.
+func CheckRights(ctx context.Context, p *runplan.Plan) (Checked, error) {
+	return check(ctx, p, fewClients)
+}
+
+func check(ctx context.Context, p *runplan.Plan, rehearsals ...rehearsal) (Checked, error) {
 	if !p.UsersServer {
 		return Checked{}, cli.Usagef("name the server with --broker, --serve or --target", "--check needs a server")
 	}
 	checked, err := checkStart(ctx, p)
-	if err == nil && p.Remove == "" && needsRehearsal(&p.Case) {
-		err = rehearse(ctx, p)
+	for _, caseOf := range rehearsals {
+		if c, needed := caseOf(p); needed && err == nil && p.Remove == "" {
+			err = rehearse(ctx, p, c)
+		}
 	}
 	return checked, err
 }

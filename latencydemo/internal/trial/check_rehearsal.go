@@ -15,15 +15,76 @@ import (
 	"felix/latencydemo/internal/trial/target"
 )
 
-// needsRehearsal reports whether the case asks more of the server than one subscriber of one stream does.
-func needsRehearsal(c *workload.Case) bool {
-	joined := len(workload.KindsOf(c)) > 1
-	return joined || c.HasCrowd() || c.Streams > 1 || c.Members() > 1
+// A rehearsal returns a case that asks some of what p asks of the server and never more, without loading or disturbing it. It is
+// not needed if one small message to one subscriber shows as much.
+type rehearsal func(p *runplan.Plan) (c workload.Case, needed bool)
+
+// oneStream is what all rehearsals start from.
+func oneStream(p *runplan.Plan) workload.Case {
+	const rate, several = 200, 2
+	c := &p.Case
+	small := workload.Case{
+		System: c.System, Setup: c.Setup, Policy: c.Policy, Profile: c.Profile, Encoding: c.Encoding,
+		SystemSet: c.SystemSet, ClientSet: c.ClientSet, TransportSet: c.TransportSet,
+		Partitions: c.Partitions, Keys: c.Keys, Subjects: min(c.Subjects, several), GroupSize: min(c.GroupSize, several),
+		Streams: 1, Publishers: 1, Batch: 1, Fanout: min(c.Fanout, 1), NoSubscribers: c.NoSubscribers, Reply: c.Reply,
+		Rate: rate, Acks: c.Acks, Awake: workload.AwakeOff,
+	}
+	if c.System.Traits().Acks == workload.AcksEmulated { // which only a closed loop can do
+		small.Acks = workload.AcksNone
+	}
+	if p.Form != nil {
+		small.PayloadFile = c.PayloadFile
+	}
+	if p.External != nil {
+		small.Topology = workload.TopologyExternal
+	}
+	return small
 }
 
-// rehearse runs the smallest trial that needs the same rights as that of p, and returns why it has failed.
-func rehearse(ctx context.Context, p *runplan.Plan) error {
-	small, err := target.Resolve(rehearsalOf(p))
+// fewClients has the streams of p and each sort of client, and so needs the same rights.
+func fewClients(p *runplan.Plan) (workload.Case, bool) {
+	c, small := &p.Case, oneStream(p)
+	small.Streams, small.Publishers = c.Streams, max(1, c.ReplyStreams())
+	small.IdleConns, small.Churn = min(p.CrowdConns(), 1), min(c.Churn, 1)
+	joined := len(workload.KindsOf(c)) > 1
+	return small, joined || c.HasCrowd() || c.Streams > 1 || c.Members() > 1
+}
+
+// allClients has the connections and subscriptions of p, apart from those that come on a schedule.
+func allClients(p *runplan.Plan) (workload.Case, bool) {
+	c := &p.Case
+	small, needed := fewClients(p)
+	small.Publishers, small.PubConns, small.PubStreamsPerConn = c.Publishers, c.PubConns, c.PubStreamsPerConn
+	small.Fanout, small.GroupSize = c.Fanout, c.GroupSize
+	if c.ConnectRate == 0 {
+		small.IdleConns = c.IdleConns
+	}
+	return small, needed || max(c.Publishers, c.PubConns, c.PubStreamsPerConn, c.Fanout) > 1
+}
+
+// largestBatch publishes once, as much as p does at a time.
+func largestBatch(p *runplan.Plan) (workload.Case, bool) {
+	c, small := &p.Case, oneStream(p)
+	small.Payload, small.Batch, small.Rate = c.LargestMessage(), c.Batch, small.Rate*float64(c.Batch)
+	small.PayloadFile, small.PayloadRandom = c.PayloadFile, c.PayloadRandom // a limit may hold after compression
+	return small, c.Batch*c.LargestMessage() > workload.DefaultPayload
+}
+
+// specOf returns the trial of a rehearsal, which publishes once to each stream.
+func specOf(p *runplan.Plan, c workload.Case) runplan.Spec {
+	spec := p.Spec
+	spec.Case, spec.Rehearsal = c, true
+	spec.Case.SubConns = min(p.Case.SubConns, c.Subscribers())
+	batches := max(c.Streams, c.ReplyStreams())
+	spec.Sizes = runplan.Sizes{Total: int64(batches * c.Batch), IdleTimeout: p.Sizes.IdleTimeout, Seed: p.Sizes.Seed}
+	spec.Cluster, spec.Progress, spec.Pprof, spec.Diagnose = nil, nil, nil, false
+	return spec
+}
+
+// rehearse runs the case of a rehearsal, and returns why it has failed.
+func rehearse(ctx context.Context, p *runplan.Plan, c workload.Case) error {
+	small, err := target.Resolve(specOf(p, c))
 	if err != nil {
 		return err
 	}
@@ -32,38 +93,13 @@ func rehearse(ctx context.Context, p *runplan.Plan) error {
 		return err
 	}
 	if why := obstacleIn(out.Record); why != "" {
-		return cli.Usagef("the user may lack a right; after --stream NAME, the run needs only names that begin with NAME",
-			"check %s: %s", p.Case.System, why)
+		hint := "the user may lack a right; after --stream NAME, the run needs only names that begin with NAME"
+		if c.Payload > 0 { // small messages have come through
+			hint = "the server may limit the size of a message: lower --payload or --batch"
+		}
+		return cli.Usagef(hint, "check %s: %s", p.Case.System, why)
 	}
 	return nil
-}
-
-// rehearsalOf keeps the streams of p and each sort of client, but nothing that loads or disturbs the server.
-func rehearsalOf(p *runplan.Plan) runplan.Spec {
-	const rate, several = 200, 2
-	spec, c := p.Spec, &p.Case
-	spec.Case = workload.Case{
-		System: c.System, Setup: c.Setup, Policy: c.Policy, Profile: c.Profile, Encoding: c.Encoding,
-		SystemSet: c.SystemSet, ClientSet: c.ClientSet, TransportSet: c.TransportSet,
-		Streams: c.Streams, Partitions: c.Partitions, Subjects: min(c.Subjects, several), GroupSize: min(c.GroupSize, several),
-		NoSubscribers: c.NoSubscribers, Reply: c.Reply, Publishers: max(1, c.ReplyStreams()),
-		IdleConns: min(p.CrowdConns(), 1), Churn: min(c.Churn, 1),
-		Rate: rate, Acks: c.Acks, Awake: workload.AwakeOff,
-	}
-	if c.System.Traits().Acks == workload.AcksEmulated { // which only a closed loop can do
-		spec.Case.Acks = workload.AcksNone
-	}
-	if p.Form != nil {
-		spec.Case.PayloadFile = c.PayloadFile
-	}
-	if p.External != nil {
-		spec.Case.Topology = workload.TopologyExternal
-	}
-	publishers := spec.Case.Publishers
-	streamsEach := (c.Streams + publishers - 1) / publishers
-	spec.Sizes = runplan.Sizes{Total: int64(publishers * streamsEach), IdleTimeout: p.Sizes.IdleTimeout, Seed: p.Sizes.Seed}
-	spec.Cluster, spec.Progress, spec.Pprof, spec.Diagnose = nil, nil, nil, false
-	return spec
 }
 
 // obstacleIn returns what has gone wrong in a rehearsal apart from its speed, or "".

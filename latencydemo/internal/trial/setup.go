@@ -59,7 +59,9 @@ func (t *trial) startSides(ctx context.Context) (err error) {
 		return err
 	}
 	t.findServer()
-	t.tellNotices()
+	if !t.Rehearsal {
+		t.tellNotices()
+	}
 	connected := t.watchServerMemory()
 	if err := t.routeThroughLink(ctx); err != nil {
 		return err

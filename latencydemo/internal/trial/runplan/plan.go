@@ -50,6 +50,8 @@ type Spec struct {
 	Remains remains.Server // that server, if what the trial creates there can outlast it
 	Remove  string         // for trial.Check: the ID of a run, whose remains are removed in place of the check
 
+	Rehearsal bool // the trial is a part of a check, which itself tells what the run may do to others
+
 	// The user's settings.
 	YAML     []byte   // content of the settings file
 	YAMLName string   // name of the settings file

@@ -32,8 +32,12 @@ func Nearest(word string, candidates []string) string {
 			return candidates[i]
 		}
 	}
-	maxEdits := max(1, len(typed)/charsPerEdit)
-	best := ""
+	return NearestWithin(word, candidates, max(1, len(typed)/charsPerEdit))
+}
+
+// NearestWithin is like Nearest, but allows the given number of edits, and knows no synonyms.
+func NearestWithin(word string, candidates []string, maxEdits int) string {
+	typed, best := enum.Fold(word), ""
 	bestDistance := maxEdits + 1
 	for _, candidate := range slices.Sorted(slices.Values(candidates)) {
 		distance := editDistance(typed, enum.Fold(candidate), bestDistance)

@@ -2,7 +2,10 @@ package deployment
 
 import (
 	"cmp"
+	"encoding/pem"
 	"errors"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -85,6 +88,9 @@ func (t Target) readCredentialFile(flag, name, hint string) ([]byte, error) {
 	case f != nil:
 		return f.PEM(flag == "tls-ca")
 	}
+	if info, err := os.Stat(name); err == nil && info.IsDir() && flag == "tls-ca" {
+		return certificatesIn(name)
+	}
 	content, err := secret.ReadText(name)
 	if err != nil {
 		return nil, cli.Usagef(hint, "--%s: %w", flag, err)
@@ -93,6 +99,26 @@ func (t Target) readCredentialFile(flag, name, hint string) ([]byte, error) {
 		return nil, cli.Usagef(hint, "--%s %s: the file is empty", flag, name)
 	}
 	return content, nil
+}
+
+// certificatesIn returns each certificate in the PEM files of a directory once. Such a directory has several links to a file.
+func certificatesIn(dir string) ([]byte, error) {
+	var all []byte
+	seen := map[string]bool{}
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		text := foreign.RegularText(filepath.Join(dir, entry.Name()))
+		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+			if block.Type == "CERTIFICATE" && !seen[string(block.Bytes)] {
+				all, seen[string(block.Bytes)] = append(all, pem.EncodeToMemory(block)...), true
+			}
+		}
+	}
+	if all == nil {
+		return nil, cli.Usagef("give a PEM file, or a directory of them", "--tls-ca %s: %w", dir,
+			cmp.Or(err, errors.New("the directory has no readable certificate")))
+	}
+	return all, nil
 }
 
 func (t Target) readToken(environ []string) (string, error) {

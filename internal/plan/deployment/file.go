@@ -51,6 +51,9 @@ type fileReader struct {
 
 // readFile returns the target that the named file describes, with absolute paths.
 func readFile(name string, environ []string) (Target, error) {
+	if err := checkNotMistaken(name); err != nil {
+		return Target{}, err
+	}
 	if f, err := readForeign(name); f != nil {
 		return targetOf(f), err
 	}

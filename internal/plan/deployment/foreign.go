@@ -31,7 +31,7 @@ func targetOf(f *foreign.File) Target {
 // another tool. Only the flags of t tell which of them a run would need.
 func (t Target) withUnreadableFiles(err error, environ []string) error {
 	f, _ := readForeign(t.File) // its error is err
-	if f == nil || f.Refused.Err() == nil {
+	if f == nil || f.Refused.Err() == nil || checkNotMistaken(t.File) != nil {
 		return err
 	}
 	targetOf(f).overriddenBy(t).readCredentials(environ, &f.Refused)

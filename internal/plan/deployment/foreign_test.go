@@ -15,10 +15,13 @@ import (
 )
 
 const (
-	asJava = "batch.size=16384 linger.ms=5 max.in.flight.requests.per.connection=5 request.timeout.ms=30000"
-	login  = "bootstrap.servers=h:1\nsecurity.protocol=SASL_SSL\n"
-	plain  = login + "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
-	omb    = "name : K\ndriverClass: io.openmessaging.benchmark.driver.kafka.KafkaBenchmarkDriver\n"
+	asJava       = "batch.size=16384 linger.ms=5 max.in.flight.requests.per.connection=5 request.timeout.ms=30000"
+	asLibrdkafka = "batch.size=1000000 check.crcs=false delivery.timeout.ms=300000 enable.idempotence=false isolation.level=read_committed " +
+		"linger.ms=5 max.in.flight.requests.per.connection=1000000 max.partition.fetch.bytes=1048576 max.request.size=1000000 " +
+		"partitioner=crc32 request.timeout.ms=30000"
+	login = "bootstrap.servers=h:1\nsecurity.protocol=SASL_SSL\n"
+	plain = login + "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
+	omb   = "name : K\ndriverClass: io.openmessaging.benchmark.driver.kafka.KafkaBenchmarkDriver\n"
 )
 
 // described returns the settings, the flags and the token of a target, or its error and the hint.
@@ -44,7 +47,7 @@ func described(t *testing.T, file, flags string) string {
 	if c, _ := target.Credentials(testEnviron); c.Token != "" && err == nil {
 		got += " as " + c.Token
 	}
-	return strings.NewReplacer(filepath.Join(dir, "t.yml"), "FILE", dir, "DIR", asJava, "JAVA").Replace(got)
+	return strings.NewReplacer(filepath.Join(dir, "t.yml"), "FILE", dir, "DIR", asJava, "JAVA", asLibrdkafka, "LIBRDKAFKA").Replace(got)
 }
 
 func TestForeignFiles(t *testing.T) {
@@ -65,8 +68,8 @@ func TestForeignFiles(t *testing.T) {
 		{plain + "\\\n  username='u'\\\n  password=\"s3cret \\\\\"${x}:#;\";\nsasl.mechanism=PLAIN\nssl.truststore.location=t.jks", "",
 			`--system kafka JAVA sasl=plain --broker h:1 --broker-token FILE --user u --tls-ca FILE as u:s3cret "${x}:#;`},
 		{login + "sasl.username=u\nsasl.password=s3cret\xe9\nssl.ca.location=ca.pem\nsasl.mechanisms=SCRAM-SHA-256", "",
-			"--system kafka JAVA sasl=scram-sha-256 --broker h:1 --broker-token FILE --user u --tls-ca DIR/ca.pem as u:s3creté"},
-		{"sasl.password=s3cret\nssl.keystore.location=k\nsasl.mechanism=GSSAPI", "--broker kafkas://h", "--system kafka JAVA --broker kafkas://h"},
+			"--system kafka LIBRDKAFKA sasl=scram-sha-256 --broker h:1 --broker-token FILE --user u --tls-ca DIR/ca.pem as u:s3creté"},
+		{"sasl.password=s3cret\nssl.keystore.location=k\nsasl.mechanism=GSSAPI", "--broker kafkas://h", "--system kafka LIBRDKAFKA --broker kafkas://h"},
 		{plain + "username=u password=s3cret;\nssl.truststore.location=t", "--token-env PW --tls-pin ff --broker b:2",
 			"--system kafka JAVA --broker b:2 --token-env PW --user u --tls-pin ff as u:p@ss w,0rd"},
 		{omb + "replicationFactor: 3\nreset: true\ntopicConfig: |\n flush.ms=0\n flush.messages=1\nconsumerConfig: |\n acks=0\n" +
@@ -100,7 +103,7 @@ func TestForeignFiles(t *testing.T) {
 		{"bootstrap.servers=u:s3cret@h:1", "", "FILE: bootstrap.servers: want HOST:PORT"},
 		{login + "sasl.mechanism=OAUTHBEARER", "", "FILE: sasl.mechanism: the bench can honour only PLAIN, "},
 		{login + "sasl.jaas.config=Krb5LoginModule required password=s3cret;", "", "FILE: sasl.jaas.config: the bench can honour only Plain"},
-		{plain + "username=u\npassword=s3cret;", "", "FILE: 2 things are refused:\n  sasl.jaas.config: want username="},
+		{plain + "username=u\npassword=s3cret;", "", "FILE: sasl.jaas.config: want username="},
 		{plain + "username=u password=“s3cret”;", "", "FILE: sasl.jaas.config: want username="},
 		{plain + "username=u password=s3cret tokenauth=true;", "", "FILE: sasl.jaas.config: want username="},
 		{plain + "username=u password=s3cret;\nsasl.password=s3cret2", "", "FILE: sasl.password: it contradicts an earlier key"},
@@ -153,7 +156,7 @@ func TestPasswordsOfJAAS(t *testing.T) {
 
 // They were refused, message.timeout.ms with "did you mean session.timeout.ms?".
 func TestNamesOfLibrdkafka(t *testing.T) {
-	const strategy = "partition.assignment.strategy="
+	const strategy, withJavasDefaults = "partition.assignment.strategy=", "key.serializer=x\n"
 	for _, tt := range []struct{ librdkafka, java string }{
 		{"request.required.acks=1", "acks=1"},
 		{"message.timeout.ms=9000", "delivery.timeout.ms=9000"},
@@ -177,8 +180,8 @@ func TestNamesOfLibrdkafka(t *testing.T) {
 		{strategy + "cooperative-sticky", strategy + "CooperativeStickyAssignor"},
 		{"partitioner=murmur2_random\nsocket.send.buffer.bytes=0", "client.id=x"},
 	} {
-		want := described(t, tt.java, "")
-		if diff := cmp.Diff(want, described(t, tt.librdkafka, "")); diff != "" || !strings.HasPrefix(want, "--system kafka") {
+		want := described(t, withJavasDefaults+tt.java, "")
+		if diff := cmp.Diff(want, described(t, withJavasDefaults+tt.librdkafka, "")); diff != "" || !strings.HasPrefix(want, "--system kafka") {
 			t.Errorf("%q, want %s:\n%s", tt.librdkafka, want, diff)
 		}
 	}

@@ -37,7 +37,7 @@ func TestAllRefusalsAtOnce(t *testing.T) {
 		}},
 		{`{"url": "nats://a", "creds": "none.creds", "ca": "none.pem", "socks_proxy": "p"}`, []string{"3 things", "socks_proxy: ", "none.creds", "none.pem"}},
 		{"broker: h\nserve: x\ntls_key: k", []string{"3 things", "--serve cannot be used", "--tls-key needs", "want a port"}},
-		{"acks=1\n" + strings.Repeat("k.x=1\n", 2) + manyKeys(500), []string{"more than 50 things", "k.48: "}},
+		{login + strings.Repeat("ssl.k.x=1\n", 2) + manyKeys(500), []string{"more than 50 things", "k.48: "}},
 	} {
 		got := described(t, tt.file, "")
 		for _, want := range tt.want {
@@ -59,7 +59,7 @@ func TestAllRefusalsAtOnce(t *testing.T) {
 func manyKeys(n int) string {
 	var b strings.Builder
 	for i := range n {
-		fmt.Fprintf(&b, "k.%d=1\n", i)
+		fmt.Fprintf(&b, "ssl.k.%d=1\n", i)
 	}
 	return b.String()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -76,7 +77,9 @@ func (system) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 func producerOptions(t *driver.Trial, c producerConfig) []kgo.Opt {
 	acks := map[string]kgo.Acks{"0": kgo.NoAck(), "1": kgo.LeaderAck(), "all": kgo.AllISRAcks()}
 	partitioner := kgo.ManualPartitioner()
-	if t.Case.Keys > 0 {
+	if t.Case.Keys > 0 && t.Set[setPartitioner] == byCRC32 {
+		partitioner = kgo.StickyKeyPartitioner(kgo.SaramaHasher(crc32.ChecksumIEEE))
+	} else if t.Case.Keys > 0 {
 		partitioner = kgo.StickyKeyPartitioner(nil) // hashes keys as the Java producer does
 	}
 	options := []kgo.Opt{

@@ -65,6 +65,9 @@ const (
 	roundRobin = "round_robin"
 )
 
+// byCRC32 is the partitioner that is sticky too, but hashes keys as librdkafka does by default.
+const byCRC32 = "crc32"
+
 // javaNames are the names and values that Kafka's own clients and topics have for the settings.
 var javaNames = map[string]string{
 	"acks=-1":                               setAcks + "=all",
@@ -108,7 +111,7 @@ func (system) Settings() []driver.Setting {
 		{Name: setRequestSize, Default: auto, Help: "largest produce request; auto: 1MiB, or one record batch"},
 		{Name: setCompression, Default: none, Values: []string{none, "gzip", "snappy", "lz4", "zstd"}, Help: "codec of the producers"},
 		{Name: setLevel, Default: auto, Help: "level of gzip, lz4 or zstd, as Java counts it"},
-		{Name: setPartitioner, Default: "sticky", Values: []string{"sticky", roundRobin}, Help: "where messages without a key go"},
+		{Name: setPartitioner, Default: "sticky", Values: []string{"sticky", roundRobin, byCRC32}, Help: "to which partition a message goes"},
 		{Name: setRetries, Default: auto, Help: "how often a producer sends a record batch again; auto: until delivery_timeout"},
 		{Name: setBuffer, Default: auto, Help: "what a producer holds without an ack; auto: 32MiB, and 1GiB for all"},
 		{Name: setFetchBytes, Default: auto, Help: "what a consumer fetches of a partition at once; auto: at most 4MiB"},
@@ -161,9 +164,10 @@ type producerConfig struct {
 }
 
 const (
-	idempotentInFlight = 5    // the most that the protocol allows
-	batchHeaders       = 256  // more than the headers of a record batch and the key of one record
-	batchOverhead      = 1024 // more than those and the headers of a request
+	idempotentInFlight = 5         // the most that the protocol allows
+	mostInFlight       = 1_000_000 // the default of librdkafka
+	batchHeaders       = 256       // more than the headers of a record batch and the key of one record
+	batchOverhead      = 1024      // more than those and the headers of a request
 )
 
 // mayReorder reports whether a retry can overtake another request.
@@ -202,7 +206,7 @@ func parseProducer(t *driver.Trial) (c producerConfig, err error) {
 		return c, errors.New("idempotence=on needs acks=all, and retries")
 	}
 
-	if c.inFlight, err = parseCount(t, setInFlight, 1000); err != nil {
+	if c.inFlight, err = parseCount(t, setInFlight, mostInFlight); err != nil {
 		return c, err
 	}
 	switch {

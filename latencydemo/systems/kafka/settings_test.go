@@ -158,3 +158,14 @@ func TestOutageShortensTheTimeToConnect(t *testing.T) {
 		}
 	}
 }
+
+// Both were refused. The CRC-32 of this key is the check value of the standard, 0xCBF43926.
+func TestDefaultsOfLibrdkafka(t *testing.T) {
+	const partitions = 1000
+	c := caseWith(t, "partitioner=crc32 idempotence=off max_in_flight=1000000")
+	c.Keys = 2
+	partitioner := clientOf(t, trialOf(t, c)).OptValue(kgo.RecordPartitioner).(kgo.Partitioner)
+	if got, want := partitioner.ForTopic("t").Partition(&kgo.Record{Key: []byte("123456789")}, partitions), 0xCBF43926%partitions; got != want {
+		t.Errorf("partition %d, want %d", got, want)
+	}
+}

@@ -17,8 +17,11 @@ import (
 	"strconv"
 	"strings"
 
+	"gopkg.in/yaml.v3"
+
 	"felix/internal/felix/settings"
 	"felix/internal/small/enum"
+	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
 )
 
@@ -36,21 +39,20 @@ type File struct {
 	values map[string]string // of the keys on which others depend
 	// hasPassword says that Kafka's properties have a login of PLAIN or SCRAM, before or after the key that is being applied.
 	hasPassword bool
+	emptyWords  []string // the keys that emptyWord has found
+	librdkafka  bool     // the properties are for that library, and not for Java's clients
 }
 
 // Key says how a key was understood. It holds no secret.
 type Key struct{ Name, Meaning string }
 
-// leadingKey matches the start of a line of properties, or of YAML, up to the end of its key.
-var leadingKey = regexp.MustCompile(`(?:^|[\r\n])[ \t]*"?([\w.-]+)"?[ \t=:]`)
+// leadingKey matches the start of a line of properties, or of YAML, up to what follows its key.
+var leadingKey = regexp.MustCompile(`(?:^|[\r\n])[ \t]*"?([\w.-]+)"?([ \t]*=|[ \t:])`)
 
 // Read returns nil and no error unless name is a regular file of one of the three kinds. ours reports whether a key belongs
 // to a target file of the bench. Errors are of type *cli.UsageError, and quote no value, because any may be a secret.
 func Read(name string, ours func(key string) bool) (*File, error) {
-	var text []byte
-	if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
-		text, _ = secret.ReadText(name) // the caller's own attempt tells the error
-	}
+	text := RegularText(name) // the caller's own attempt tells an error
 	f := &File{Flags: map[string]string{}, Settings: map[string]string{}, name: name, values: map[string]string{}}
 	f.Refused.File = name
 	if context := f.natsContext(text, ours); context != nil {
@@ -59,16 +61,33 @@ func Read(name string, ours func(key string) bool) (*File, error) {
 	}
 	for _, match := range leadingKey.FindAllStringSubmatch(string(text), -1) {
 		switch key := match[1]; {
-		case ours(key):
+		case ours(key) && !strings.HasSuffix(match[2], "="): // an application may have user=NAME too
 			return nil, nil
 		case slices.Contains([]string{"driverClass", "topicConfig", "commonConfig", "producerConfig", "consumerConfig"}, key):
 			return f, f.readOMB(text)
-		case find(kafkaRules, key) != nil:
+		case find(kafkaRules, key) != nil && find(commonWords, key) == nil:
+			if isNestedYAML(text) {
+				return nil, nil
+			}
 			f.readKafka("Kafka's properties", section{text: string(text)})
 			return f, f.Refused.Err()
 		}
 	}
 	return nil, nil
+}
+
+// RegularText returns the text of a regular file that can be read, or else nil. A pipe could be read only once.
+func RegularText(name string) (text []byte) {
+	if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
+		text, _ = secret.ReadText(name)
+	}
+	return text
+}
+
+// isNestedYAML reports whether text has mappings below its keys. Properties have none, whatever those are called.
+func isNestedYAML(text []byte) bool {
+	root, err := settings.YAMLRoot(text, "", "")
+	return err == nil && root != nil && slices.ContainsFunc(root.Content, func(n *yaml.Node) bool { return n.Kind == yaml.MappingNode })
 }
 
 // A rule says what some keys mean.
@@ -91,44 +110,47 @@ func find(rules []rule, key string) action {
 	return nil
 }
 
-// dottedKey matches what looks like a key of Kafka, and unlike a piece of a secret.
-var dottedKey = regexp.MustCompile(`^[a-z][a-z0-9_]*(\.[a-z0-9_-]+)+$`)
+const keyHint = "correct it, or remove it to run with the bench's own choice"
 
 // apply notes the meaning of a key, or why it is refused.
 func (f *File) apply(rules []rule, key, value string) {
-	const hint = "correct it, or remove it to run with the bench's own choice"
 	use := find(rules, key)
 	switch {
-	case use == nil && value == "" && dottedKey.MatchString(key):
-		f.Keys = append(f.Keys, Key{"(an unknown key)", unusedEmpty})
-		return
 	case use == nil:
-		f.refuseUnknown(rules, key, value, hint)
+		f.refuseUnknown(rules, key, value)
 		return
 	case value == "" && key != keyOfNameCheck:
 		use = means(unusedEmpty)
 	}
 	if meaning, err := use(f, key, value); err != nil {
-		f.Refused.Add(0, hint, "%s: %w", key, err)
+		f.Refused.Add(0, keyHint, "%s: %w", key, err)
 	} else {
 		f.Keys = append(f.Keys, Key{key, meaning})
 	}
 }
 
-func (f *File) refuseUnknown(rules []rule, key, value, hint string) {
-	var known []string
+// namesIn returns the keys that the rules spell out.
+func namesIn(rules []rule) (known []string) {
 	for _, r := range rules {
 		known = append(known, strings.Fields(r.keys)...)
 	}
-	known = slices.DeleteFunc(known, func(pattern string) bool { return strings.Contains(pattern, "*") })
-	switch nearest := settings.Nearest(key, known); {
-	case strings.Trim(value, "=") == "" && nearest == "": // it may be the rest of a secret
+	return slices.DeleteFunc(known, func(pattern string) bool { return strings.Contains(pattern, "*") })
+}
+
+// lacksValue reports whether a line is a single word, which may be the rest of a secret.
+func lacksValue(value string) bool { return strings.Trim(value, "=") == "" }
+
+func (f *File) refuseUnknown(rules []rule, key, value string) {
+	if nearest := settings.Nearest(key, namesIn(rules)); nearest == "" && lacksValue(value) {
 		f.Refused.Add(0, `a line that goes on ends in \`, "a line has a word, and no value")
-		return
-	case nearest != "":
-		hint = "did you mean " + nearest + "?"
+	} else {
+		f.refuseKey(key, nearest)
 	}
-	f.Refused.Add(0, hint, "%s: the bench cannot honour this key", key)
+}
+
+// refuseKey refuses an unknown key. meant may be "".
+func (f *File) refuseKey(key, meant string) {
+	f.Refused.Add(0, phrase.Either(meant == "", keyHint, "did you mean "+meant+"?"), "%s: the bench cannot honour this key", key)
 }
 
 var errContradicts = errors.New("it contradicts an earlier key")

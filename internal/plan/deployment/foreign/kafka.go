@@ -28,6 +28,9 @@ func (f *File) readKafka(kind string, sections ...section) {
 	f.Kind, f.System = kind, "kafka"
 	var entries [][3]string // section, key, value
 	for _, s := range sections {
+		for _, match := range emptyWord.FindAllStringSubmatch(s.text, -1) {
+			f.emptyWords = append(f.emptyWords, match[1])
+		}
 		p := f.parseProperties(s.text)
 		for _, key := range p.Keys() {
 			value := strings.TrimSpace(p.GetString(key, "")) // as Kafka does, also for passwords
@@ -52,13 +55,20 @@ func (f *File) readKafka(kind string, sections ...section) {
 	if !strings.Contains(security, "SASL") {
 		idle = append(idle, rule{"sasl.*", means("unused: security.protocol has no SASL")})
 	}
+	f.librdkafka = isOfLibrdkafka(entries)
+	given := map[string]bool{}
 	for _, e := range entries {
-		f.apply(slices.Concat(idle, sectionRules[e[0]]), e[1], e[2])
+		f.applyProperty(slices.Concat(idle, sectionRules[e[0]]), e[1], e[2])
+		given[e[1]] = e[0] == "" && e[2] != ""
 	}
-	for _, d := range javaDefaults {
-		if f.Settings[d[0]] == "" {
+	source, defaults := "(Java's default)", javaDefaults
+	if f.librdkafka {
+		f.Kind, source, defaults = "librdkafka's properties", "(librdkafka's default)", f.librdkafkaDefaults()
+	}
+	for _, d := range defaults {
+		if f.Settings[d[0]] == "" && !given[d[0]] {
 			meaning, _ := setting("")(f, d[0], d[1]) // cannot fail
-			f.Keys = append(f.Keys, Key{"(Java's default)", meaning})
+			f.Keys = append(f.Keys, Key{source, meaning})
 		}
 	}
 }

@@ -21,19 +21,16 @@ var (
 	ownGroups    = means("unused: the run has groups of its own")
 	atRandom     = means("unused: without keys, partitions are drawn at random")
 	number       = atLeast(0, setting(""))
+	metadataAge  = except("300000", asAlways, except("-1", forever, number))
+	neverIfZero  = byDialect(number, except("0", forever, number))
 )
 
-var commonRules = []rule{
+var commonRules = slices.Concat(librdkafkaCommon, commonWords, []rule{
 	{"bootstrap.servers metadata.broker.list", seeds},
 	{"bootstrap.controllers", cannot("controllers take no messages; name brokers in bootstrap.servers")},
 	{"security.protocol", oneOf(protocol, "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")},
 	{"sasl.mechanism sasl.mechanisms", except("GSSAPI", kerberos, oneOf(setting("sasl"), "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"))},
 	{"sasl.jaas.config", jaas},
-	{"sasl.username", user},
-	{"sasl.password", password},
-	{"ssl.ca.location", fileOf("tls-ca")},
-	{"ssl.certificate.location", fileOf("tls-cert")},
-	{"ssl.key.location", fileOf("tls-key")},
 	{"ssl.truststore.location ssl.truststore.certificates", store("tls-ca", "the certificates to trust")},
 	{"ssl.keystore.location ssl.keystore.certificate.chain ssl.keystore.key", store("tls-cert", "the clients' certificate")},
 	{"ssl.truststore.password ssl.keystore.password ssl.key.password", store("", "opens the store")},
@@ -45,9 +42,8 @@ var commonRules = []rule{
 		cannot("the bench cannot run a class of Java")},
 	{"send.buffer.bytes", oneOf(kernelsSize, "-1", "131072")},
 	{"receive.buffer.bytes", oneOf(kernelsSize, "-1", "32768", "65536")},
-	{"socket.send.buffer.bytes socket.receive.buffer.bytes", oneOf(kernelsSize, "0")},
-	synonyms("metadata.max.age.ms", "topic.metadata.refresh.interval.ms", except("300000", asAlways, except("-1", forever, number))),
-	{"connections.max.idle.ms", except("-1", forever, number)},
+	{"metadata.max.age.ms", byDialect(metadataAge, means("unused: in librdkafka it is the age of a cache"))},
+	{"connections.max.idle.ms", except("-1", forever, neverIfZero)},
 	{"request.timeout.ms", number},
 	{"client.rack", word(setting(""))},
 	{"retry.backoff.* reconnect.backoff.* socket.connection.setup.* default.api.timeout.ms max.block.ms", afterFailure},
@@ -56,44 +52,41 @@ var commonRules = []rule{
 	{"schema.registry.* basic.auth.* ssl.client.auth sasl.kerberos.* sasl.oauthbearer.* sasl.login.*", unused},
 	{"*.serializer *.deserializer interceptor.classes metric.reporters auto.include.jmx.reporter config.providers.*", ofJava},
 	{"security.providers ssl.provider ssl.*manager.algorithm ssl.secure.random.implementation internal.*", ofJava},
-}
+})
 
 // keyOfNameCheck is the one key for which an empty value says something: that the server's name is not to be verified.
 const keyOfNameCheck = "ssl.endpoint.identification.algorithm"
 
-var producerRules = []rule{
+var producerRules = slices.Concat(librdkafkaProducer, []rule{
 	synonyms("acks", "request.required.acks", oneOf(setting(""), "all", "-1", "0", "1")),
-	{"enable.idempotence", oneOf(setting(""), "true", "false")},
-	synonyms("compression.type", "compression.codec", oneOf(setting(""), "none", "gzip", "snappy", "lz4", "zstd")),
+	{"enable.idempotence", boolean(setting(""))},
+	synonyms("compression.type", "compression.codec", except("inherit", unused, oneOf(setting(""), "none", "gzip", "snappy", "lz4", "zstd"))),
 	{"compression.gzip.level", compressionLevel("gzip", "-1")},
 	{"compression.lz4.level", compressionLevel("lz4", "9")},
 	{"compression.zstd.level", compressionLevel("zstd", "3")},
-	{"compression.level", levelOfAnyCodec},
 	{"batch.size buffer.memory", number},
-	{"queue.buffering.max.kbytes", kibibytes("buffer.memory")},
 	synonyms("linger.ms", "queue.buffering.max.ms", fractional),
 	synonyms("max.request.size", "message.max.bytes", number),
 	synonyms("delivery.timeout.ms", "message.timeout.ms", except("0", forever, number)),
 	synonyms("max.in.flight.requests.per.connection", "max.in.flight", atLeast(1, setting(""))),
 	synonyms("retries", "message.send.max.retries", except(strconv.Itoa(math.MaxInt32), asAlways, number)),
 	{"partitioner.class", class("partitioner", "DefaultPartitioner", map[string]string{"RoundRobinPartitioner": "round_robin"})},
-	{"partitioner", oneOf(asAlways, "murmur2_random")},
 	{"partitioner.adaptive.partitioning.enable partitioner.availability.timeout.ms", atRandom},
 	{"partitioner.ignore.keys partitioner.rack.aware transaction.two.phase.commit.enable", oneOf(asAlways, "false")},
 	{"transactional.id", cannot("the bench has no transactions")},
 	{"transaction.timeout.ms", unused},
 	{"buffer.memory.allocation.strategy", ofJava},
-}
+})
 
-var consumerRules = []rule{
+var consumerRules = slices.Concat(librdkafkaConsumer, []rule{
 	synonyms("max.partition.fetch.bytes", "fetch.message.max.bytes", number),
 	{"fetch.max.bytes max.poll.interval.ms heartbeat.interval.ms", number},
 	{"fetch.min.bytes", except("1", asAlways, number)},
 	synonyms("fetch.max.wait.ms", "fetch.wait.max.ms", except("500", asAlways, number)),
 	{"session.timeout.ms", except("45000", asAlways, number)},
-	{"auto.commit.interval.ms", except("5000", asAlways, number)},
+	{"auto.commit.interval.ms", except("5000", asAlways, neverIfZero)},
 	{"isolation.level", oneOf(except("read_uncommitted", asAlways, setting("")), "read_uncommitted", "read_committed")},
-	{"check.crcs", oneOf(except("true", asAlways, setting("")), "true", "false")},
+	{"check.crcs", boolean(except("true", asAlways, setting("")))},
 	{"partition.assignment.strategy", class("assignor", "RangeAssignor range", map[string]string{
 		"RoundRobinAssignor": "round_robin", "StickyAssignor": "sticky", "CooperativeStickyAssignor": "cooperative_sticky",
 		"roundrobin": "round_robin", "cooperative-sticky": "cooperative_sticky",
@@ -102,7 +95,7 @@ var consumerRules = []rule{
 	{"enable.auto.commit", means("unused: members of a group always commit, and others never")},
 	{"group.id group.instance.id group.remote.assignor share.*", ownGroups},
 	{"auto.offset.reset allow.auto.create.topics exclude.internal.topics max.poll.records", unused},
-}
+})
 
 var kafkaRules = slices.Concat(commonRules, producerRules, consumerRules)
 
@@ -134,7 +127,7 @@ func kerberos(f *File, _, _ string) (string, error) {
 	if !f.hasPassword {
 		return "", errors.New("the bench cannot log in with Kerberos, only with PLAIN or SCRAM")
 	}
-	return "unused: Java's default; the strongest of SCRAM and PLAIN is taken", nil
+	return "unused: the default; the strongest of SCRAM and PLAIN is taken", nil
 }
 
 // forever gives a key the longest time that Java's clients take.

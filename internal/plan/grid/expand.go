@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/cli"
 	"felix/internal/felix/settings"
 	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
@@ -55,6 +56,7 @@ func (s *gridSpec) expand() (cases []expandedCase, leftOut []string, err error) 
 		return nil, nil, err
 	}
 	indexByKey := map[string]int{}
+	hint := "choose another grid, or leave out the settings that only a server started by the bench has"
 	for block := range s.blocks {
 		for _, chosen := range s.blocks[block].combinations() {
 			c, err := s.newCase(block, chosen)
@@ -63,6 +65,9 @@ func (s *gridSpec) expand() (cases []expandedCase, leftOut []string, err error) 
 					continue // the case will not run, so it need not be valid
 				}
 				if _, ok := errors.AsType[meaningless](err); ok && !s.isSingle() {
+					if usage, ok := errors.AsType[*cli.UsageError](err); ok && leftOut == nil {
+						hint = usage.Hint
+					}
 					leftOut = append(leftOut, err.Error())
 					continue
 				}
@@ -80,7 +85,6 @@ func (s *gridSpec) expand() (cases []expandedCase, leftOut []string, err error) 
 		}
 	}
 	if len(cases) == 0 && len(leftOut) > 0 {
-		const hint = "choose another grid, or leave out the settings that only a server started by the bench has"
 		return nil, nil, NoCaseError{errorIn(s.file, hint, "no case has a meaning against this server: %s", leftOut[0])}
 	}
 	if len(cases) == 0 && len(s.only) == 0 && s.changed {

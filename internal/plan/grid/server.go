@@ -7,6 +7,8 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/plan/workload"
+	"felix/internal/small/enum"
+	"felix/internal/small/phrase"
 	"felix/internal/small/quantity"
 )
 
@@ -106,6 +108,12 @@ type meaningless struct{ error }
 
 func (e meaningless) Unwrap() error { return e.error }
 
+// otherSystem returns the error of a case whose system the server cannot be.
+func (server *Server) otherSystem() error {
+	return cli.Usagef("give the case the server's system; matrix rank compares the servers of several systems",
+		"it is for another system than %s", enum.OneOf(phrase.Each(server.Systems, workload.System.String)))
+}
+
 // resolve resolves a case of the grid.
 func (s *gridSpec) resolve(c workload.Case, setBy origins) (workload.Case, error) {
 	resolved, err := s.server.resolve(c, setBy)
@@ -126,7 +134,7 @@ func (server *Server) resolve(c workload.Case, setBy origins) (workload.Case, er
 	case c.Probe != workload.ProbeNone:
 		return c, meaningless{errors.New("a probe has no server")}
 	case len(server.Systems) > 0 && !slices.Contains(server.Systems, server.systemOf(&c, setBy.states)):
-		return c, meaningless{errors.New("it is for another system")}
+		return c, meaningless{server.otherSystem()}
 	}
 	fitted, err := server.fit(c, setBy)
 	if err != nil && (errAlone == nil || server.Path && workload.CheckOnPath(&fitted) != nil) {

@@ -95,6 +95,11 @@ func (o *Options) resolve(a *engine.Arm, f ArmFlags) (err error) {
 		return err
 	}
 	a.Settings, a.Env, err = parseSettings(f.settingsFlag, f.settings)
+	for _, setting := range a.Settings {
+		if system, ok := strings.CutPrefix(setting, "system="); ok && a.Target.System != "" {
+			a.Target.System = system // as any setting of a side overrides the flag of both
+		}
+	}
 	return err
 }
 

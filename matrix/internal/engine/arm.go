@@ -116,7 +116,7 @@ func (a *Arm) Text() string {
 		words = append(words, "system="+a.Target.System)
 	}
 	words = append(words, phrase.Each(a.allSettings(), secret.Variable)...)
-	return strings.Join(words, " ")
+	return strings.Join(phrase.Distinct(words), " ")
 }
 
 // allSettings returns the arm's settings and environment variables as the user writes them.

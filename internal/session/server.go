@@ -32,7 +32,7 @@ const (
 	// which can therefore be run on its own.
 	HeldEnv = "LATENCYDEMO_HELD_SERVER"
 
-	// CheckFlag makes latencydemo send one message through its server, in place of a trial.
+	// CheckFlag makes latencydemo send a few messages through its server, in place of a trial.
 	CheckFlag = "check"
 	// TrialsFollowEnv keeps that check from trying the server's limits. A case that exceeds one must not end a whole session.
 	TrialsFollowEnv = "LATENCYDEMO_TRIALS_FOLLOW"

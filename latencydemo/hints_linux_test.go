@@ -35,7 +35,7 @@ func follow(t *testing.T, s *servertest.Server, system, text string) {
 		"--tls-ca": {"--tls-ca", s.CAFile}, "--tls-pin": {"--tls-pin", strings.Repeat("ab", 32)}, "--tls-cert": withCert, "--tls-key": withCert,
 		"--system": nil, "--target": nil, "--subjects": {"--subjects", "10"}, "--idle-timeout": {"--idle-timeout", "2m"},
 		"--streams": {"--streams", "2", "--publishers", "2"}, "--pub-conns": {"--pub-conns", "1"}, "--reply": {"--reply"},
-		"--sub-stream": {"--stream", "orders", "--sub-stream", "checked"},
+		"--sub-stream": {"--stream", "orders", "--sub-stream", "checked"}, "--sub-broker": {"--sub-broker", s.Addr},
 	}
 	plan := func(args ...string) string {
 		t.Helper()

@@ -91,6 +91,7 @@ func serve(ctx context.Context, c command, stderr io.Writer) int {
 	failureCode := exitNotStarted // until the broker is ready
 	onReady := func(s *service.Service, r service.Ready) {
 		failureCode = exitFailed
+		s.AdaptThreads() // until the process ends
 		background.Go(func() { reloadOnHangup(s, hangups, stderr) })
 		if c.timerSlack > 0 {
 			say(stderr, "timer slack %v", c.timerSlack)

@@ -12,6 +12,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -74,6 +75,12 @@ func TestScripts(t *testing.T) {
 		Setup: func(env *testscript.Env) error {
 			env.Values["brokers"] = map[string]*process{}
 			return nil
+		},
+		Condition: func(name string) (bool, error) {
+			if name != "one-cpu" {
+				return false, fmt.Errorf("unknown condition %q", name)
+			}
+			return runtime.GOMAXPROCS(0) == 1, nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"start": cmdStart, "signal": cmdSignal, "insist": cmdInsist, "said": cmdSaid, "end": cmdEnd,
@@ -161,8 +168,10 @@ func cmdStart(ts *testscript.TestScript, neg bool, args []string) {
 	p := &process{cmd: exec.Command(bin, args...), done: make(chan struct{}), news: make(chan struct{})}
 	p.cmd.Dir = ts.Getenv("WORK")
 	p.cmd.Env = []string{"HOME=/no-home", "PATH=" + ts.Getenv("PATH"), racetest.Env + "=" + os.Getenv(racetest.Env)}
-	if ms := ts.Getenv("FELIX_CONN_STATS_MS"); ms != "" {
-		p.cmd.Env = append(p.cmd.Env, "FELIX_CONN_STATS_MS="+ms)
+	for _, variable := range []string{"FELIX_CONN_STATS_MS", "GOMAXPROCS"} {
+		if value := ts.Getenv(variable); value != "" {
+			p.cmd.Env = append(p.cmd.Env, variable+"="+value)
+		}
 	}
 	stderr, err := p.cmd.StderrPipe()
 	ts.Check(err)

@@ -12,6 +12,7 @@ import (
 	"felix/broker"
 	"felix/internal/felix/settings"
 	"felix/internal/felix/transport"
+	"felix/internal/machine/threads"
 	"felix/internal/small/secret"
 )
 
@@ -158,6 +159,7 @@ func (s *Service) tlsConfig() *tls.Config {
 	conf.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		c := s.credentials.Load()
 		c.warnIfOutOfDate(s.log)
+		threads.NoteHandshake()
 		return c.tls, nil
 	}
 	return conf

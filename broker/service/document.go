@@ -11,6 +11,7 @@ import (
 	"felix/client/endpoint"
 	"felix/internal/felix/transport"
 	"felix/internal/machine/host"
+	"felix/internal/machine/threads"
 )
 
 // Document is a snapshot of a running broker: its counters, connections, settings and resource use. The
@@ -35,6 +36,8 @@ type Document struct {
 	MemorySum int64 `json:"memory_sum_bytes"`
 	// Process is what the broker's process actually uses.
 	Process Process `json:"process"`
+	// Threads is nil unless the process adapts its threads; see Service.AdaptThreads.
+	Threads *ThreadUse `json:"threads,omitempty"`
 	// Machine identifies the kernel that the broker runs on; see the function Machine.
 	Machine string `json:"machine"`
 }
@@ -52,6 +55,7 @@ func (s *Service) Document() Document {
 		Config:         s.opts.Config,
 		Memory:         s.currentBudget(listener),
 		Process:        readProcess(),
+		Threads:        threads.Current(),
 		Machine:        Machine(),
 	}
 	d.MemorySum = d.Memory.Sum()

@@ -109,6 +109,12 @@ var attributes = []attribute{
 		valueOf: func(c *bycase.MeasuredCase) string { return optional.Text(c.Build.QuicGo) },
 	},
 	{
+		title: "the broker's threads differ",
+		valueOf: func(c *bycase.MeasuredCase) string {
+			return phrase.Either(c.Measuring.Distortion(runrecord.P50) == runrecord.DistortedByThreads, "fixed by the bench", "not fixed by it")
+		},
+	},
+	{
 		title:       "losslessness differs",
 		consequence: "one side may drop messages that the other must deliver",
 		valueOf:     func(c *bycase.MeasuredCase) string { return cmp.Or(string(c.Lossless), "unknown") },

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/judge/claim"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -40,5 +42,28 @@ func TestTailOfAnOlderBench(t *testing.T) {
 	_, err := claim.New(pairsWithLoops(old, today), nil, claim.Choice{Metric: runrecord.P99})
 	if err == nil || !strings.Contains(err.Error(), runrecord.MeasuringChanged) {
 		t.Errorf("sides with different methods: error %v, want a refusal", err)
+	}
+}
+
+func TestAnOlderClaimIsRepeatedWithItsThreads(t *testing.T) {
+	const old, today = runrecord.MethodSparingWatch, runrecord.CurrentMethod
+	split := workload.Case{Topology: workload.TopologySplit}
+	for _, tt := range []struct {
+		name   string
+		method runrecord.Method
+		side   claim.Side
+		want   workload.Procs
+	}{
+		{"two processes", old, claim.Side{Case: workload.Case{Topology: workload.TopologyProcesses}}, 6},
+		{"three", old, claim.Side{Case: split}, 4},
+		{"--procs", old, claim.Side{Case: workload.Case{Topology: workload.TopologySplit, Procs: 2}}, 2},
+		{"GOMAXPROCS", old, claim.Side{Case: split, Env: map[string]string{"GOMAXPROCS": "2"}}, 0},
+		{"a running broker", old, claim.Side{Case: workload.Case{Topology: workload.TopologyExternal}}, 0},
+		{"a claim of today", today, claim.Side{Case: split}, 0},
+	} {
+		c := claim.Claim{Method: tt.method, Host: runrecord.Host{Facts: []byte(`{"cores": 12}`)}}
+		if diff := cmp.Diff(tt.want, c.CaseToRepeat(&tt.side).Procs); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
+		}
 	}
 }

@@ -12,3 +12,6 @@ func (u *Usage) readRusage() {
 
 // FamilyCPUNs returns 0, because the CPU time is unknown on this system.
 func FamilyCPUNs() int64 { return 0 }
+
+// OwnCPUNs returns 0, because the CPU time is unknown.
+func OwnCPUNs() int64 { return 0 }

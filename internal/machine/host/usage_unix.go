@@ -22,6 +22,9 @@ func (u *Usage) readRusage() {
 // waited for. It returns 0 if the time is unknown.
 func FamilyCPUNs() int64 { return cpuNs(unix.RUSAGE_SELF) + cpuNs(unix.RUSAGE_CHILDREN) }
 
+// OwnCPUNs returns the CPU time of this process.
+func OwnCPUNs() int64 { return cpuNs(unix.RUSAGE_SELF) }
+
 // cpuNs returns the user plus system time of who, which is unix.RUSAGE_SELF or unix.RUSAGE_CHILDREN.
 func cpuNs(who int) int64 {
 	var r unix.Rusage

@@ -110,7 +110,7 @@ func (w *GapWatch) run(delays *DelayWatch) {
 func (w *GapWatch) checkClocks() {
 	before := w.last
 	w.last = readClocks()
-	processors := min(runtime.GOMAXPROCS(0), runtime.NumCPU())
+	processors := min(before.threads, w.last.threads, runtime.NumCPU())
 	if gap, found := gapBetween(before, w.last, processors, w.waits.recent); found {
 		w.candidates = append(w.candidates, gap)
 	}
@@ -175,10 +175,12 @@ type clocks struct {
 	at   time.Time     // its monotonic clock stands still while the machine is suspended
 	boot time.Duration // keeps counting while the machine is suspended; 0 if the system has no such clock
 	cpu  time.Duration // CPU time used by this process
+
+	threads int // GOMAXPROCS, which a broker changes with its load
 }
 
 func readClocks() clocks {
-	return clocks{at: time.Now(), boot: bootClock(), cpu: cpuTime()}
+	return clocks{at: time.Now(), boot: bootClock(), cpu: cpuTime(), threads: runtime.GOMAXPROCS(0)}
 }
 
 // waitSamples tells a GapWatch how long the threads of this process have recently waited for a CPU.

@@ -204,7 +204,7 @@ func CPUsIn(list string) []int { return CPUs(string(RoleBroker) + "=" + list).Of
 // Procs is the GOMAXPROCS of every process of a benchmark run.
 //
 // 0 means auto: the number of processors that Case.CPUs assigns to the process or, if CPUs is not
-// set, an equal share of the machine's processors.
+// set, an equal share of the machine's processors. See also BrokerChoosesThreads.
 type Procs int
 
 const maxProcs = 1024

@@ -3,6 +3,7 @@ package runrecord
 import (
 	"slices"
 
+	"felix/internal/plan/workload"
 	"felix/internal/small/optional"
 )
 
@@ -17,9 +18,11 @@ const (
 	MethodYieldingLoops
 	// MethodSparingWatch also keeps its periodic work from holding up one message in a hundred.
 	MethodSparingWatch
+	// MethodShippedThreads also lets Felix's broker choose its threads, and no longer gives it a fixed share of the CPUs.
+	MethodShippedThreads
 
 	// CurrentMethod is that of this code.
-	CurrentMethod = MethodSparingWatch
+	CurrentMethod = MethodShippedThreads
 )
 
 // AwakeByLoops is the value of Host.AwakeBy if busy loops ran.
@@ -33,10 +36,12 @@ type Measuring struct {
 	Method Method
 	Loops  bool // busy loops ran, in any trial and on any machine
 	Paced  bool // messages were due on a schedule, so that any pause of the bench delayed some
+
+	AutoThreads bool // the bench has started Felix's broker, and the user has not chosen its threads
 }
 
 // MeasuringChanged tells a reader why two measurements are not Comparable.
-const MeasuringChanged = "the measuring changed: the older bench lengthened the tail"
+const MeasuringChanged = "the measuring changed: the older bench distorted a figure"
 
 // MeasuringOf returns how the trials were measured.
 func MeasuringOf(trials ...*Record) (how Measuring) {
@@ -51,6 +56,8 @@ func (how *Measuring) Add(r *Record) {
 	how.Method = max(how.Method, r.Method) // a trial that left no result has none
 	how.Loops = how.Loops || r.Host.RanLoops() || slices.ContainsFunc(r.Machines, func(m Machine) bool { return m.RanLoops() })
 	how.Paced = how.Paced || r.Case.Rate > 0
+	knowsThreads := slices.ContainsFunc(r.Processes, func(p Process) bool { return p.GOMAXPROCS != nil })
+	how.AutoThreads = how.AutoThreads || knowsThreads && r.Env["GOMAXPROCS"] == "" && workload.BrokerChoosesThreads(&r.Case.Case)
 }
 
 // Distortion is what has made a good part of a figure, other than the system that was measured. The gravest comes last.
@@ -58,6 +65,7 @@ type Distortion int
 
 const (
 	Undistorted Distortion = iota
+	DistortedByThreads
 	DistortedByWatch
 	DistortedByLoops
 )
@@ -71,6 +79,8 @@ func (how Measuring) Distortion(m Metric) Distortion {
 		return DistortedByLoops
 	case how.Method < MethodSparingWatch && how.Paced && m.Info().Percentile >= firstHitByWatch:
 		return DistortedByWatch
+	case how.Method < MethodShippedThreads && how.AutoThreads:
+		return DistortedByThreads
 	}
 	return Undistorted
 }

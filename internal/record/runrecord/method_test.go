@@ -3,6 +3,8 @@ package runrecord
 import (
 	"testing"
 
+	"felix/internal/plan/workload"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -34,6 +36,30 @@ func TestOnlyTheTailOfAnOlderBenchIsIncomparable(t *testing.T) {
 			}
 		}
 		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
+		}
+	}
+}
+
+func TestABrokerWithFixedThreadsIsAnotherMeasurement(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		c          workload.Case
+		variable   string
+		comparable bool
+	}{
+		{name: "a plain run"},
+		{"--procs", workload.Case{Procs: 1}, "", true},
+		{"--cpus", workload.Case{CPUs: "broker=0"}, "", true},
+		{"GOMAXPROCS", workload.Case{}, "2", true},
+		{"a running broker", workload.Case{Topology: workload.TopologyExternal}, "", true},
+		{"another system", workload.Case{System: workload.SystemNATS}, "", true},
+	} {
+		by := func(m Method) Measuring {
+			broker := Process{Name: "broker", GOMAXPROCS: new(1)}
+			return MeasuringOf(&Record{Method: m, Case: Case{Case: tt.c}, Env: map[string]string{"GOMAXPROCS": tt.variable}, Processes: []Process{broker}})
+		}
+		if diff := cmp.Diff(tt.comparable, by(MethodSparingWatch).Comparable(by(CurrentMethod), P50)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
 		}
 	}

@@ -2,6 +2,7 @@ package runrecord
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"felix/internal/plan/workload"
@@ -15,6 +16,8 @@ type Process struct {
 	// For a broker that was already running, only the values from its admin page or from the kernel are known.
 	Pid        *int `json:"pid"`        // its process ID
 	GOMAXPROCS *int `json:"gomaxprocs"` // threads that may run Go code at once
+	// Threads is set if the process has chosen between one thread and GOMAXPROCS by its load, as Felix's broker does.
+	Threads *Threads `json:"threads,omitempty"`
 	// CPUs are the processors on which the process may run, as "0-1". Null if the system does not tell.
 	CPUs *string `json:"cpus"`
 	// TimerSlackNs is how late the kernel may wake the threads. Null if the system has no such setting, and in older
@@ -145,4 +148,19 @@ func (r *Record) Server() *Process {
 func (p *Process) UsableCPUs() int {
 	allowed, threads := len(workload.CPUsIn(optional.OrZero(p.CPUs))), optional.OrZero(p.GOMAXPROCS)
 	return cmp.Or(min(allowed, threads), allowed, threads)
+}
+
+// Threads tells how a process has adapted its threads to the load.
+type Threads struct {
+	OneNs    int64 `json:"one_ns"`   // time on one thread
+	AllNs    int64 `json:"all_ns"`   // time on all threads
+	Switches int64 `json:"switches"` // from one to all, or back
+}
+
+// ShareOnAll returns the share of the time on all threads, or NaN if t is nil.
+func (t *Threads) ShareOnAll() float64 {
+	if t == nil {
+		return math.NaN()
+	}
+	return float64(t.AllNs) / float64(t.OneNs+t.AllNs)
 }

@@ -65,6 +65,7 @@ func (s *summary) brief() {
 	s.nodes()
 	s.machines()
 	s.briefCost()
+	s.briefThreads()
 	s.Limit(briefLines+extraLines, verboseHint)
 }
 

@@ -72,6 +72,7 @@ func (s *summary) details() {
 	s.writeTrace()
 	s.link()
 	s.cost()
+	s.threads()
 	s.topFunctions()
 	s.phases()
 	const verbose = true

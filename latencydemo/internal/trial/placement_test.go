@@ -31,13 +31,14 @@ func TestPlacementHoldsAndIsPutBack(t *testing.T) {
 		cpus       string
 	}
 	anywhere := where{max(1, procs/2), workload.FormatCPUs(before)} // two processes share the machine
+	shipped := where{procs, anywhere.cpus}                          // and it adapts its threads, as no other process does
 	third := where{max(1, procs/3), anywhere.cpus}
 	for _, tt := range []struct {
 		name string
 		c    workload.Case
 		want map[string]where
 	}{
-		{"as they come", workload.Case{}, map[string]where{"clients": anywhere, "broker": anywhere}},
+		{"as they come", workload.Case{}, map[string]where{"clients": anywhere, "broker": shipped}},
 		{"GOMAXPROCS of all", workload.Case{Procs: 1}, map[string]where{"clients": {1, anywhere.cpus}, "broker": {1, anywhere.cpus}}},
 		{"in one process", workload.Case{Procs: 1, Topology: workload.TopologyInprocess}, map[string]where{"all": {1, anywhere.cpus}}},
 		{"processors, and as many goroutines at once", workload.Case{CPUs: workload.CPUs("broker=" + first + ",pub=" + second + ",sub=" + second)},
@@ -47,7 +48,7 @@ func TestPlacementHoldsAndIsPutBack(t *testing.T) {
 		{"one hop", workload.Case{Probe: workload.ProbeRaw, CPUs: workload.CPUs("pub=" + first + ",sub=" + second)}, map[string]where{"publisher": {1, first}, "subscriber": {1, second}}},
 		{"every role by itself", workload.Case{Topology: workload.TopologySplit, Procs: 2, CPUs: workload.CPUs("broker=" + first + ",pub=" + second)},
 			map[string]where{"broker": {2, first}, "publisher": {2, second}, "subscriber": {2, anywhere.cpus}}},
-		{"every role its share", workload.Case{Topology: workload.TopologySplit}, map[string]where{"broker": third, "publisher": third, "subscriber": third}},
+		{"every role its share", workload.Case{Topology: workload.TopologySplit}, map[string]where{"broker": shipped, "publisher": third, "subscriber": third}},
 		{"one process has it all", workload.Case{Topology: workload.TopologyInprocess, Load: workload.LoadFlood, Acks: workload.AcksNone}, map[string]where{"all": {procs, anywhere.cpus}}},
 		{"one process, for latencies", workload.Case{Topology: workload.TopologyInprocess}, map[string]where{"all": anywhere}},
 	} {
@@ -63,6 +64,9 @@ func TestPlacementHoldsAndIsPutBack(t *testing.T) {
 					t.Fatalf("process %s: no processors in the record", p.Name)
 				}
 				got[p.Name] = where{*p.GOMAXPROCS, *p.CPUs}
+				if want := p.Name == "broker" && tt.want[p.Name] == shipped; (p.Threads != nil) != want {
+					t.Errorf("process %s has the threads %+v, want them adapted: %v", p.Name, p.Threads, want)
+				}
 			}
 			for name, want := range tt.want {
 				if got[name] != want {

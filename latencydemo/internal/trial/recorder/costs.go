@@ -57,6 +57,9 @@ func processRecord(p role.ProcessResult) runrecord.Process {
 		return r
 	}
 	r.GOMAXPROCS = &p.GOMAXPROCS
+	if t := p.Threads; t != nil {
+		r.GOMAXPROCS, r.Threads = &t.Limit, &runrecord.Threads{OneNs: t.OneNs, AllNs: t.AllNs, Switches: t.Switches}
+	}
 	r.GCCycles = &usage.GCCycles
 	r.GCPauseNs = &usage.GCPauseNs
 	r.Allocs = new(int64(usage.Allocs))

@@ -10,6 +10,7 @@ import (
 	"felix/internal/machine/noise"
 	"felix/internal/machine/pause"
 	"felix/internal/machine/serverset"
+	"felix/internal/machine/threads"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/link"
@@ -140,7 +141,8 @@ type ProcessResult struct {
 	Name       string           `json:"name"`
 	Pid        int              `json:"pid"`
 	GOMAXPROCS int              `json:"gomaxprocs"`
-	CPUs       []int            `json:"cpus"` // nil if unknown
+	Threads    *threads.Use     `json:"threads,omitempty"` // since the warm-up; nil if GOMAXPROCS is fixed
+	CPUs       []int            `json:"cpus"`              // nil if unknown
 	TimerSlack *int64           `json:"timer_slack_ns"`
 	Usage      host.Usage       `json:"usage"` // since the warm-up
 	Clock      clock.Check      `json:"clock"`

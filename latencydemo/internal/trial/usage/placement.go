@@ -24,7 +24,8 @@ type Placement struct {
 // is the number of the trial's processes that run on the same processors as this one. Otherwise it is 0.
 func Place(c *workload.Case, process string, sharing int) (before Placement, err error) {
 	want := Placement{cpus: assignedCPUs(c, process), procs: int(c.Procs)}
-	if want.procs == 0 {
+	isServer := process == runplan.ProcessBroker || process == runplan.ProcessRelay
+	if chooses := isServer && workload.BrokerChoosesThreads(c); want.procs == 0 && !chooses {
 		want.procs = autoProcs(c, len(want.cpus), runtime.GOMAXPROCS(0), sharing)
 	}
 	if len(want.cpus) > 0 {
@@ -85,33 +86,9 @@ func autoProcs(c *workload.Case, assignedCount, totalCount, sharing int) int {
 		// 0.89 times as much (12 pairs).
 		return 0
 	}
-	shares := processorShares(c, sharing)
+	shares := workload.ProcessorShares(c, sharing)
 	if shares <= 0 {
 		return 0
 	}
 	return max(1, totalCount/shares)
-}
-
-// processorShares returns the number of equal shares into which the machine's processors are divided,
-// or 0 if they are not divided.
-func processorShares(c *workload.Case, sharing int) int {
-	switch c.Topology {
-	case workload.TopologyProcesses:
-		return 2 // the broker and the clients
-	case workload.TopologySplit:
-		if c.Probe != workload.ProbeNone && c.Probe.Hops() == 1 {
-			return 2 // publishers and subscribers, connected directly
-		}
-		return 3 // publishers, subscribers, and the broker or relay
-	case workload.TopologyCluster, workload.TopologyExternal:
-		return sharing
-	case workload.TopologyInprocess:
-		if c.LatencyKind() == workload.KindLatency {
-			// With two threads on two processors, the kernel often leaves a woken thread on the waker's
-			// processor, although the other one is idle. Its goroutines then wait for the next kernel tick.
-			// The p99 of single messages was 4.1 ms with two threads and 0.12 ms with one (6 pairs).
-			return 2
-		}
-	}
-	return 0 // one process carries the whole load
 }

@@ -10,6 +10,7 @@ import (
 	"felix/internal/machine/host"
 	"felix/internal/machine/pause"
 	"felix/internal/machine/sched"
+	"felix/internal/machine/threads"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/latencydemo/internal/measure/clock"
@@ -38,6 +39,7 @@ type Process struct {
 
 	mu         sync.Mutex        // guards the fields below
 	before     host.Usage        // usage at the time of mark; until then, at the start of the process
+	threads    *threads.Use      // at the time of mark; after freeze, between the two
 	gapWatch   *pause.GapWatch   // detects periods in which the process does not run; nil before mark
 	delayWatch *pause.DelayWatch // nil before mark, after freeze, and in a server
 
@@ -75,6 +77,7 @@ func (p *Process) Mark() {
 	}
 	p.lulls.PassTo(p.delayWatch)
 	p.gapWatch = pause.WatchGaps(p.delayWatch)
+	p.threads = threads.Current()
 	p.before = host.ReadUsage()
 }
 
@@ -131,7 +134,7 @@ func (p *Process) Freeze() {
 	}
 	p.after = new(host.ReadUsage())
 	p.Machine.freeze()
-	p.gomaxprocs = runtime.GOMAXPROCS(0)
+	p.gomaxprocs, p.threads = runtime.GOMAXPROCS(0), threads.Current().Since(p.threads)
 	p.cpus, _ = sched.Affinity()
 	if slack, err := sched.TimerSlack(); err == nil {
 		p.timerSlack = new(slack.Nanoseconds())
@@ -160,6 +163,7 @@ func (p *Process) Result() role.ProcessResult {
 		Name:       p.Name,
 		Pid:        os.Getpid(),
 		GOMAXPROCS: p.gomaxprocs,
+		Threads:    p.threads,
 		CPUs:       p.cpus,
 		TimerSlack: p.timerSlack,
 		Usage:      p.after.Sub(p.before),

@@ -17,6 +17,7 @@ import (
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 	"felix/internal/machine/host"
+	"felix/internal/machine/threads"
 	"felix/internal/record/finding"
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/role"
@@ -34,10 +35,10 @@ type externalBroker struct {
 	server string       // the broker's address if a simulated network is in between, otherwise ""
 
 	// Learnt from the admin page, and nil without one.
-	remotes    map[string]bool   // addresses of our connections as the broker sees them
-	pageAtMark *service.Document // the page at the end of the warm-up; nil until then
-	pageAtEnd  *service.Document // the page at the end of the drain; nil until then
-	lastPage   *service.Document // the most recent page that counters fetched
+	remotes    map[string]bool // addresses of our connections as the broker sees them
+	pageAtMark *statsPage      // the page at the end of the warm-up; nil until then
+	pageAtEnd  *statsPage      // the page at the end of the drain; nil until then
+	lastPage   *statsPage      // the most recent page that counters fetched
 
 	connected string               // the broker's address, as AfterConnect has found it
 	process   usage.WatchedProcess // the broker's process; not looked up if the admin page names another machine
@@ -80,7 +81,7 @@ func (b *externalBroker) AfterConnect(ctx context.Context, ours []transport.Time
 
 // findNamedProcess looks for the process that the admin page names. Another one at addr may only pass the packets on. In a
 // container, the broker knows itself by another id.
-func (b *externalBroker) findNamedProcess(page *service.Document, addr string) {
+func (b *externalBroker) findNamedProcess(page *statsPage, addr string) {
 	if page.Machine != service.Machine() {
 		return
 	}
@@ -92,7 +93,7 @@ func (b *externalBroker) findNamedProcess(page *service.Document, addr string) {
 // matchConns finds our connections to addr on the admin page and sets b.remotes. It returns an error
 // unless the page lists all of them. Both ends derive a connection's identifier from its session
 // keys, so identical certificates, restarts and address translation cannot fool the check.
-func (b *externalBroker) matchConns(page *service.Document, ours []transport.Timeline, addr string) error {
+func (b *externalBroker) matchConns(page *statsPage, ours []transport.Timeline, addr string) error {
 	b.remotes = map[string]bool{}
 	listed := 0
 	var index role.EndIndex
@@ -157,7 +158,7 @@ func (b *externalBroker) Stop(ctx context.Context) (*role.Result, error) {
 		r.Process = watched
 		return r, err
 	}
-	atMark := &service.Document{} // all zero if there was no mark
+	atMark := &statsPage{} // all zero if there was no mark
 	switch {
 	case b.pageAtMark == nil:
 	case replaced(b.pageAtMark.Process, b.lastPage.Process):
@@ -177,7 +178,7 @@ func replaced(before, after service.Process) bool {
 }
 
 // connTimelines pairs each connection on the final admin page with its state at the mark.
-func connTimelines(final, atMark *service.Document) []transport.Timeline {
+func connTimelines(final, atMark *statsPage) []transport.Timeline {
 	var timelines []transport.Timeline
 	for _, c := range final.Conns {
 		timeline := transport.Timeline{Final: c, Socket: final.Socket, SocketMarked: &atMark.Socket}
@@ -198,6 +199,7 @@ func (b *externalBroker) processUsage(watched role.ProcessResult) role.ProcessRe
 		Name:        "broker",
 		Pid:         b.lastPage.Process.Pid,
 		GOMAXPROCS:  b.lastPage.Process.GOMAXPROCS,
+		Threads:     cmp.Or(b.pageAtEnd, b.lastPage).Threads.Since(b.pageAtMark.Threads),
 		CPUs:        b.process.CPUs(),
 		Elsewhere:   !b.runsOnThisMachine(),
 		Usage:       usageBetween(b.pageAtMark.Process, cmp.Or(b.pageAtEnd, b.lastPage).Process),
@@ -243,8 +245,14 @@ func usageBetween(atMark, now service.Process) host.Usage {
 // maxStatsPage is the maximum number of bytes read from an admin page.
 const maxStatsPage = 64 << 20
 
+// statsPage is the admin page. It has its own field for the threads, so that the bench builds with the broker of an older commit.
+type statsPage struct {
+	service.Document
+	Threads *threads.Use `json:"threads"`
+}
+
 // fetch downloads and decodes the admin page. It returns nil, nil if no admin page is configured.
-func (b *externalBroker) fetch(ctx context.Context) (*service.Document, error) {
+func (b *externalBroker) fetch(ctx context.Context) (*statsPage, error) {
 	if b.admin == nil {
 		return nil, nil
 	}
@@ -263,7 +271,7 @@ func (b *externalBroker) fetch(ctx context.Context) (*service.Document, error) {
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s: %s", req.URL, resp.Status)
 	}
-	var page service.Document
+	var page statsPage
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxStatsPage)).Decode(&page); err != nil {
 		return nil, fmt.Errorf("%s: %w", req.URL, err)
 	}

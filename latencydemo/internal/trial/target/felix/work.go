@@ -111,19 +111,25 @@ func workNs(p *role.BrokerPeriod) int64 {
 }
 
 // collectorMetrics reads the work of this process's garbage collector.
-type collectorMetrics []metrics.Sample
+type collectorMetrics struct {
+	samples               []metrics.Sample
+	pauseOfAllNs, pauseNs int64 // at the last reading: of all processors, and on the clock
+}
 
-func newCollectorMetrics() collectorMetrics {
-	return collectorMetrics{
+func newCollectorMetrics() *collectorMetrics {
+	return &collectorMetrics{samples: []metrics.Sample{
 		{Name: "/gc/cycles/total:gc-cycles"},
 		{Name: "/cpu/classes/gc/total:cpu-seconds"},
 		{Name: "/cpu/classes/gc/mark/idle:cpu-seconds"},
 		{Name: "/cpu/classes/gc/pause:cpu-seconds"}, // of all processors
-	}
+	}}
 }
 
-func (m collectorMetrics) read() (cycles, cpuNs, pauseNs int64) {
+func (c *collectorMetrics) read() (cycles, cpuNs, pauseNs int64) {
+	m := c.samples
 	metrics.Read(m)
 	ns := func(s metrics.Sample) int64 { return int64(s.Value.Float64() * float64(time.Second)) }
-	return int64(m[0].Value.Uint64()), ns(m[1]) - ns(m[2]), ns(m[3]) / int64(runtime.GOMAXPROCS(0))
+	c.pauseNs += (ns(m[3]) - c.pauseOfAllNs) / int64(runtime.GOMAXPROCS(0)) // which may change between readings
+	c.pauseOfAllNs = ns(m[3])
+	return int64(m[0].Value.Uint64()), ns(m[1]) - ns(m[2]), c.pauseNs
 }

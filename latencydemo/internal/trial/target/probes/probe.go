@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/internal/felix/transport"
+	"felix/internal/machine/threads"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -53,6 +54,9 @@ func (t probeTarget) Serve(
 	worker, err := t.openRelay(*doc.Broker)
 	if err != nil {
 		return nil, nil, err
+	}
+	if workload.BrokerChoosesThreads(&t.Case) { // or the broker could beat its own lower bound
+		threads.Adapt()
 	}
 	return worker, &role.ReadyLine{Addr: worker.relay.Addr()}, nil
 }

@@ -1,0 +1,109 @@
+package threads
+
+import "time"
+
+const (
+	interval = 20 * time.Millisecond
+
+	// One thread does not suffice if it is full, or if it is busy and work queues up behind it. The latter is the case under a load
+	// that waits for the server, and so never fills it. Lone messages in a closed loop have a run queue of about 0.2.
+	// Waiting for a CPU does not count: if none is free, more threads could only take time from other programs.
+	fullCPUs, busyCPUs = 0.85, 0.65
+	longQueue          = 0.8
+	// A step of the load shows sooner, as stepReadings in a row of stepCPUs. Fewer may be a garbage collection.
+	stepCPUs, stepReadings = 0.9, 3
+	// smoothing is the weight of a reading in the mean load, which so covers about 150 ms.
+	smoothing = 1.0 / 8
+
+	// A load that stays below lightCPUs for calmTime fits on one thread.
+	lightCPUs = 0.35
+	calmTime  = 500 * time.Millisecond
+
+	// Idle threads spin, so a load that stays below unclearCPUs and shortQueue may fit as well. Only a try tells. One that fails
+	// within trialTime makes the hold before the next one longer, so that a load near the threshold settles on all threads.
+	unclearCPUs, shortQueue = 1.5, 0.6
+	trialTime               = 30 * time.Second
+	firstHold, longestHold  = 30 * time.Second, 8 * time.Minute
+	holdFactor              = 4
+)
+
+// governor decides whether a process needs all threads. The zero value begins with one.
+type governor struct {
+	load               loadWatch
+	handshakes, bursts recurrence
+}
+
+// needsAll takes the next reading.
+func (g *governor) needsAll(r reading) bool {
+	// A handshake keeps one thread from all messages for about a millisecond, so a few in a second show in p99. A burst delays its
+	// own messages, however rare it is.
+	const handshakeGap, burstGap = 250 * time.Millisecond, 1500 * time.Millisecond
+	connecting := g.handshakes.goesOn(r.handshake, r.elapsed, handshakeGap)
+	bursting := g.bursts.goesOn(r.burst && !r.handshake, r.elapsed, burstGap)
+	return g.load.isHeavy(r) || connecting || bursting
+}
+
+// loadWatch decides whether the sustained load is too much for one thread.
+type loadWatch struct {
+	heavy         bool
+	since         time.Duration // heavy has changed
+	cpus, queue   float64       // smoothed
+	full          int           // readings in a row
+	calm, unclear time.Duration // for which the load has been so
+	trying        bool          // one thread, under a load that has not been light since
+	hold          time.Duration // on all threads, before the next try
+}
+
+func (w *loadWatch) isHeavy(r reading) bool {
+	w.since += r.elapsed
+	w.cpus += smoothing * (r.cpus - w.cpus)
+	w.queue += smoothing * (min(r.queue, 2*longQueue) - w.queue) // or a pause of the machine would decide
+	w.full = streak(w.full, 1, !w.heavy && r.cpus >= stepCPUs)
+	w.calm = streak(w.calm, r.elapsed, w.cpus < lightCPUs)
+	w.unclear = streak(w.unclear, r.elapsed, w.heavy && w.cpus < unclearCPUs && w.queue < shortQueue)
+	if w.calm >= calmTime || !w.heavy && (w.calm > 0 || w.since >= trialTime) {
+		w.heavy, w.trying, w.hold = false, false, 0
+	}
+	pressed := w.full >= stepReadings || w.cpus >= fullCPUs || w.cpus >= busyCPUs && w.queue >= longQueue
+	switch {
+	case w.heavy && w.since >= w.hold && w.unclear >= calmTime:
+		w.heavy, w.since, w.trying = false, 0, true
+		w.cpus = min(w.cpus, busyCPUs) // it includes the spinning of the other threads
+	case !w.heavy && pressed:
+		w.heavy, w.since, w.calm = true, 0, 0
+		if w.trying {
+			w.hold = min(max(firstHold, holdFactor*w.hold), longestHold)
+		}
+	}
+	return w.heavy
+}
+
+// recurrence tells whether an event keeps happening.
+type recurrence struct {
+	readings      int           // that had the event
+	lasted, quiet time.Duration // from the first of them to the last, and since
+}
+
+// goesOn takes the next reading. The event recurs after a few times that are at most gap apart. From then on it may pause for as
+// long as it has lasted, up to twice the gap, so that random arrivals do not end it.
+func (c *recurrence) goesOn(happened bool, elapsed, gap time.Duration) bool {
+	const aFew = 4
+	if c.readings >= aFew {
+		gap = max(gap, min(c.lasted, 2*gap))
+	}
+	c.quiet += elapsed
+	if c.readings == 0 || c.quiet > gap {
+		*c = recurrence{}
+	}
+	if happened {
+		*c = recurrence{readings: c.readings + 1, lasted: c.lasted + c.quiet}
+	}
+	return c.readings >= aFew
+}
+
+func streak[T int | time.Duration](length, step T, goesOn bool) T {
+	if !goesOn {
+		return 0
+	}
+	return length + step
+}

@@ -1,0 +1,116 @@
+// Package threads runs a server on one thread while that has time to spare, and on all as soon as it has not.
+//
+// A message passes through several goroutines of quic-go and Felix. If Go has an idle thread, each hand-over wakes it, which takes
+// longer than the work itself.
+package threads
+
+import (
+	"os"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"felix/internal/machine/host"
+)
+
+// Use tells how a process has used its threads since it began to adapt them.
+type Use struct {
+	Limit    int   `json:"limit"` // GOMAXPROCS when it uses all
+	OneNs    int64 `json:"one_ns"`
+	AllNs    int64 `json:"all_ns"`
+	Switches int64 `json:"switches"`
+}
+
+// Since returns the use after an earlier one. Either may be nil.
+func (u *Use) Since(before *Use) *Use {
+	if u == nil || before == nil {
+		return u
+	}
+	return &Use{Limit: u.Limit, OneNs: u.OneNs - before.OneNs, AllNs: u.AllNs - before.AllNs, Switches: u.Switches - before.Switches}
+}
+
+// process is global, as GOMAXPROCS is.
+var process struct {
+	sync.Mutex
+	adapts, all bool
+	use         Use
+	countedAt   time.Time
+}
+
+var handshakes atomic.Int64
+
+// NoteHandshake tells that a client is connecting. While clients keep doing so, the process uses all threads.
+func NoteHandshake() { handshakes.Add(1) }
+
+// Current returns the use so far, or nil if the process does not adapt its threads.
+func Current() *Use {
+	process.Lock()
+	defer process.Unlock()
+	if !process.adapts {
+		return nil
+	}
+	count()
+	return new(process.use)
+}
+
+// count brings process.use up to date. The caller holds the lock.
+func count() {
+	now, spent := time.Now(), &process.use.OneNs
+	if process.all {
+		spent = &process.use.AllNs
+	}
+	*spent += int64(now.Sub(process.countedAt))
+	process.countedAt = now
+}
+
+// Adapt changes GOMAXPROCS with the load until stop is called, which restores Go's own choice. It does nothing if the variable
+// GOMAXPROCS is set, if there is only one CPU, or if the process adapts already.
+func Adapt() (stop func()) {
+	process.Lock()
+	defer process.Unlock()
+	if noCPUTime := host.OwnCPUNs() == 0; process.adapts || noCPUTime || os.Getenv("GOMAXPROCS") != "" || runtime.GOMAXPROCS(0) == 1 {
+		return func() {}
+	}
+	process.adapts, process.all, process.countedAt, process.use = true, false, time.Now(), Use{Limit: runtime.GOMAXPROCS(1)}
+	quit := make(chan struct{})
+	go govern(quit)
+	return sync.OnceFunc(func() {
+		quit <- struct{}{}
+		process.Lock()
+		defer process.Unlock()
+		process.adapts = false
+		runtime.SetDefaultGOMAXPROCS()
+	})
+}
+
+func govern(quit <-chan struct{}) {
+	var g governor
+	m, timer := newMeter(), time.NewTimer(interval)
+	for {
+		select {
+		case <-quit:
+			return
+		case <-timer.C:
+		}
+		useAll(g.needsAll(m.read()))
+		timer.Reset(interval) // a ticker would follow a late reading with a short one
+	}
+}
+
+func useAll(all bool) {
+	process.Lock()
+	defer process.Unlock()
+	if all == process.all {
+		return
+	}
+	count()
+	process.all = all
+	process.use.Switches++
+	if all {
+		runtime.SetDefaultGOMAXPROCS() // which follows the limit of the cgroup
+		process.use.Limit = runtime.GOMAXPROCS(0)
+	} else {
+		runtime.GOMAXPROCS(1)
+	}
+}

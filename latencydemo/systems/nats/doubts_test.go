@@ -66,3 +66,17 @@ func TestCoreWithoutJetStreamRightsHasOneDoubt(t *testing.T) {
 		systemtest.WantOutcome(t, r, err, systemtest.Doubted)
 	}
 }
+
+func TestWildcardSubscriberIsADoubt(t *testing.T) {
+	racetest.Only(t, racetest.Inhabited)
+	for pattern, want := range map[string]systemtest.Outcome{">": systemtest.Doubted, "orders.>": systemtest.Complete} {
+		s := startNATS(t, "")
+		other := s.jetStream().Conn()
+		_, err := other.SubscribeSync(pattern)
+		if err := cmp.Or(err, other.Flush()); err != nil {
+			t.Fatal(err)
+		}
+		r, err := s.try(coreNATS, loadOf("", 20))
+		systemtest.WantOutcome(t, r, err, want)
+	}
+}

@@ -54,8 +54,8 @@ func OfCore(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Surv
 	noJetStream := errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount) ||
 		errors.Is(err, jetstream.ErrJetStreamNotEnabled)
 	var harms, reasons []string
-	if s.StreamsNamed {
-		harms, reasons = []string{"a slow subscriber of " + s.Streams[0] + " is cut off"}, []string{"the server does not tell who subscribes"}
+	if others := v.otherSubscribers(ctx); others != nobody {
+		harms, reasons = []string{"a slow subscriber of " + s.Streams[0] + " is cut off"}, []string{others.WhyUnknown()}
 	}
 	if err != nil && !noJetStream {
 		v.streams = nil

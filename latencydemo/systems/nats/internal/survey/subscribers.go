@@ -1,0 +1,48 @@
+package survey
+
+import (
+	"context"
+	"errors"
+
+	"github.com/nats-io/nats.go"
+
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
+)
+
+var nobody = driver.Known[int64](0)
+
+// otherSubscribers is either nobody or unknown. It asks only about the bench's own subjects, which a wildcard can match. On one of the
+// user's, a service would take the question for a request.
+func (v *survey) otherSubscribers(ctx context.Context) driver.Told[int64] {
+	untold := driver.Unknown[int64]("the server does not tell who subscribes")
+	if v.server.StreamsNamed || v.trial.End != driver.BothEnds {
+		return untold
+	}
+	return v.server.BeforeClients("subscribers", func() driver.Told[int64] {
+		return clients.CountSubscribers(v.trial, v.server, '.', func(subject string) driver.Told[int64] {
+			err := v.asking(ctx, func(ctx context.Context) error {
+				return checkUnsubscribed(ctx, v.inquiry.conn, subject, clients.Marker(v.trial))
+			})
+			if err != nil {
+				return untold
+			}
+			return nobody
+		})
+	})
+}
+
+// checkUnsubscribed sends a request, and returns nil if the server answers that it has no responders. It does so before its next PONG.
+func checkUnsubscribed(ctx context.Context, conn *nats.Conn, subject string, marker []byte) error {
+	replies, err := conn.SubscribeSync(conn.NewInbox())
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(conn.PublishRequest(subject, replies.Subject, marker), conn.FlushWithContext(ctx)); err != nil {
+		return err
+	}
+	if _, err := replies.NextMsg(0); !errors.Is(err, nats.ErrNoResponders) {
+		return errors.New("somebody may subscribe")
+	}
+	return nil
+}

@@ -13,8 +13,9 @@ func serveHint(system, command string) string {
 	return "name the running server with --broker URL, or start it with --system " + system + " --serve '" + command + "'"
 }
 
-// namesServer matches what only a target has.
-var namesServer = hasLine(`(brokers?|url|serve|system|driverClass) *:|bootstrap\.servers|metadata\.broker\.list`)
+// onlyOfTarget matches what none of mistakenFiles has. The properties of a client need not name a server.
+var onlyOfTarget = hasLine(`(brokers?|url|serve|system|driverClass) *:|bootstrap\.servers|metadata\.broker\.list|` +
+	`(security\.protocol|acks|linger\.ms|batch\.size)[ =:]`)
 
 // mistakenFiles are well-known files that say something about a server, but are no targets. The first that matches counts.
 var mistakenFiles = []struct {
@@ -56,7 +57,7 @@ var mistakenFiles = []struct {
 // checkNotMistaken refuses one of mistakenFiles. Some would pass for Kafka's properties, as Compose does with its key retries.
 func checkNotMistaken(name string) error {
 	text := foreign.RegularText(name)
-	if namesServer.Match(text) {
+	if onlyOfTarget.Match(text) {
 		return nil
 	}
 	for _, m := range mistakenFiles {

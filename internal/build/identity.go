@@ -59,6 +59,9 @@ type Identity struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
+// NameOnlyEnv spares latencydemo --version the cost of Identify, if matrix only asks which flags and systems it knows.
+const NameOnlyEnv = "LATENCYDEMO_NAME_ONLY"
+
 // Identify returns the identity of the running binary. It is not cheap: it hashes the binary (about
 // 20 MB) and, if the build had no -ldflags, runs git in dir ("" is the working directory), with a
 // timeout of 10 s per command.

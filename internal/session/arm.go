@@ -158,7 +158,7 @@ func (a *Arm) Knows(ctx context.Context, flag, value string) bool {
 	if known, cached := a.knownFlags[flag]; cached {
 		return known
 	}
-	_, _, err := builds.Query(ctx, a.Binary, nil, flag, value, "--version")
+	_, _, err := builds.QueryName(ctx, a.Binary, flag, value)
 	known := err == nil
 	if a.knownFlags == nil {
 		a.knownFlags = map[string]bool{}

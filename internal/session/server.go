@@ -312,7 +312,7 @@ func (s *Session) check(a *Arm, failed func(endedTrial) error) error {
 	if !named || len(s.Stored.Launch) > 0 { // the server may be reachable only from the machines of the trials
 		return nil
 	}
-	if _, _, err := builds.Query(s.Stop.Soft, a.Binary, nil, "--"+CheckFlag, "--version"); err != nil {
+	if _, _, err := builds.QueryName(s.Stop.Soft, a.Binary, "--"+CheckFlag); err != nil {
 		return s.Stop.Soft.Err() // an older latencydemo, whose first trial tells what is wrong
 	}
 	t := Trial{Arm: a, Slot: Slot{Trial: 1}, Attempt: 1, Attempts: 1}

@@ -190,7 +190,7 @@ func (s *Session) checkSecrets() {
 		if secret.Command(a.Target.Serve) == a.Target.Serve {
 			continue
 		}
-		_, _, err := builds.Query(s.Stop.Soft, a.Binary, nil, "--serve", a.Target.Serve, "--version")
+		_, _, err := builds.QueryName(s.Stop.Soft, a.Binary, "--serve", a.Target.Serve)
 		if a.secretsInArgs = err != nil && s.Stop.Soft.Err() == nil; a.secretsInArgs {
 			s.Say("warning: " + a.Name + ": this latencydemo is older, so ps shows the secrets of --serve")
 		}

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -55,7 +56,7 @@ func checkBench(flag, file string) error {
 	if err != nil {
 		return cli.Usagef(buildHint, "%s %s: %w", flag, file, err)
 	}
-	stdout, _, err := Query(context.Background(), abs, nil, "--version")
+	stdout, _, err := QueryName(context.Background(), abs)
 	if err == nil && strings.HasPrefix(stdout, BenchFile+"  ") {
 		return nil
 	}
@@ -64,6 +65,11 @@ func checkBench(flag, file string) error {
 		answer = err.Error()
 	}
 	return cli.Usagef(buildHint, "%s %s: not a latencydemo: its --version prints %.80q", flag, file, answer)
+}
+
+// QueryName runs a latencydemo with args and --version, for a caller that does not need its identity.
+func QueryName(ctx context.Context, binary string, args ...string) (stdout, stderr string, err error) {
+	return Query(ctx, binary, append(os.Environ(), build.NameOnlyEnv+"=1"), slices.Concat(args, []string{"--version"})...)
 }
 
 // queryTimeout limits how long a binary may take to print its version or its plan.

@@ -25,7 +25,7 @@ func (s Source) LearnSystems() error {
 	var told struct {
 		Systems map[string]workload.Traits `json:"systems"`
 	}
-	stdout, _, err := Query(context.Background(), binary, nil, "--version", "--json", "-")
+	stdout, _, err := QueryName(context.Background(), binary, "--json", "-")
 	if tells := err == nil && json.Unmarshal([]byte(stdout), &told) == nil; !tells {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -77,11 +78,18 @@ var flagGroups = []struct {
 
 // PrintVersion identifies this build.
 func PrintVersion(stdout, stderr io.Writer, asJSON bool) {
-	if asJSON {
-		_ = json.NewEncoder(stdout).Encode(version{build.Identify(""), thirdPartyTraits()}) // Run checks stdout
-		return
+	switch nameOnly := os.Getenv(build.NameOnlyEnv) != ""; {
+	case asJSON:
+		var id build.Identity
+		if !nameOnly {
+			id = build.Identify("")
+		}
+		_ = json.NewEncoder(stdout).Encode(version{id, thirdPartyTraits()}) // Run checks stdout
+	case nameOnly:
+		fmt.Fprintln(stdout, "latencydemo  (not identified)")
+	default:
+		build.PrintVersion(stdout, stderr, "latencydemo")
 	}
-	build.PrintVersion(stdout, stderr, "latencydemo")
 }
 
 // version is the JSON form of --version. It tells matrix which systems this program can measure.

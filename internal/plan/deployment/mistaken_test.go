@@ -26,7 +26,7 @@ func TestMistakenFiles(t *testing.T) {
 		{"export KAFKA_PASSWORD=s3cret", "--token-env"},
 		{"http:\n  retries: 3", `unknown key "http"`},
 		{"broker: nats://h\nservices: 1", `unknown key "services"`},
-		{"security.protocol=PLAINTEXT\nssl.truststore.certificates=\\\n-----BEGIN CERTIFICATE-----", "linger.ms=5"},
+		{"security.protocol=PLAINTEXT\nssl.truststore.certificates=\\\n-----BEGIN CERTIFICATE-----", "--system kafka JAVA"},
 		{"APP_ENV=test\nlinger.ms=7", "linger.ms=7"},
 		{"log.dirs=/var/log\nbootstrap.servers=h:1", "--broker h:1"},
 	} {

@@ -112,7 +112,7 @@ func isUnclaimed(path string) bool {
 	return false
 }
 
-var unclaimedWhole = []string{"host.throttling", "anomalies", "own_delays", "episode_totals", "phases", "activity", "bottleneck"}
+var unclaimedWhole = []string{"host.throttling", "anomalies", "own_delays", "episode_totals", "phases", "activity", "bottleneck", "processes[].threads"}
 
 // field is one field of the record. Its values are those in every element of the lists that contain it.
 type field struct {

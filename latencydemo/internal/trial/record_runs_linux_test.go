@@ -141,7 +141,7 @@ func recordedRuns(t *testing.T) []recordedRun {
 var unclaimed = map[string]string{
 	"findings[].counts.n":  "TestFindingsCount in package measure",
 	"findings[].counts.of": "TestFindingsCount in package measure",
-	"processes[].threads":  "TestPlacementHoldsAndIsPutBack, and TestAdapt in package threads",
+	"processes[].threads":  "TestPlacementHoldsAndIsPutBack, and TestThreadsOfAProcess in package recorder",
 	"server_set":           "TestRunningContainers in latencydemo",
 	"conns[].tcp":          "TestConnMeterAgreesWithSS in package meters, and TestManyConnections in latencydemo/systems",
 	"server_limits":        "TestServerWindow in package mqtt, and TestThrottleTime in package kafka",

@@ -1,5 +1,5 @@
 // A minimal server for Redis's PUBLISH, SUBSCRIBE and PSUBSCRIBE PREFIX*, on which the gate is tested. Without more flags it is sound, and
-// defects.go, mistakes.go and blind.go have what can be planted in it:
+// defects.go, mistakes.go, blind.go and lasting.go have what can be planted in it:
 //
 //	server --port PORT --fault lose --every 5 --starts /tmp/starts
 package main

@@ -108,6 +108,7 @@ func plant() {
 		*fault, *slower, *drain, *hold = "", 1, 0, 0
 	}
 	held = slices.Repeat([]byte{1}, *hold*1e6)
+	plantLastingMistake()
 	switch *fault {
 	case "no-start":
 		log.Fatal("planted: cannot start")
@@ -209,6 +210,7 @@ func publishBadly(channel, payload []byte) bool {
 		defer busyUntil(time.Now().Add(time.Duration(float64(*cost) * *slower)))
 	}
 	mistakeInPublish(channel)
+	lastingMistakeInPublish()
 	if *drain > 0 {
 		writeBehind(len(payload))
 	}

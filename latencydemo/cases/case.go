@@ -69,6 +69,12 @@ type Fault = workload.Fault
 // Ramp is the time over which the load rises.
 type Ramp = workload.Ramp
 
+// RateProfile is a rate that changes in steps, and repeats; empty = an even rate.
+type RateProfile = workload.RateProfile
+
+// RateStep is one entry of a RateProfile.
+type RateStep = workload.RateStep
+
 // TimerSlack is how late the kernel may wake a thread.
 type TimerSlack = workload.TimerSlack
 

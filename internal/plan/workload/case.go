@@ -56,6 +56,8 @@ type Case struct {
 	Backlog  Backlog `json:"backlog,omitempty"` // bytes stored while subscribers pause; 0 = none
 	Fault    Fault   `json:"fault,omitzero"`    // a failure of the server; zero = none
 
+	RateProfile RateProfile `json:"rate_profile,omitempty"` // steps of the rate, as 100:3s,2000:1s; Rate is then their mean
+
 	// The clients and how they talk to the broker.
 	Publishers        int        `json:"publishers"`           // 0 = 1
 	Streams           int        `json:"streams"`              // logical streams; 0 = 1

@@ -15,6 +15,7 @@ func (c Case) Resolve() (Case, error) {
 	// fields; a "check" step only validates them.
 	steps := []func(*Case) error{
 		(*Case).resolveCounts,
+		resolveRateProfile,
 		resolveMaxRate,
 		resolveKinds,
 		resolveGroups,
@@ -142,7 +143,7 @@ func (c *Case) checkFactorsFitLoad() error {
 	case openLoop && c.Rate == 0:
 		return FactorErrorf("load", "open needs --rate, in messages per second")
 	case !openLoop && c.Rate > 0:
-		return FactorErrorf("rate", "%v cannot be used with --load %s, only with --load open", c.Rate, c.Load)
+		return FactorErrorf("rate", "%v cannot be used with --load %s, only with --load open", rateValue{c}, c.Load)
 	case ramp > 0 && !canRamp:
 		return FactorErrorf("ramp", "%s needs --rate, the messages per second at its start, "+
 			"and cannot be used with --tenants", c.Ramp)

@@ -153,7 +153,7 @@ var Factors = []Factor{
 		Help:   "messages/s of all publishers, on a schedule; max = --load saturate",
 		Group:  GroupCommon,
 		Column: Column{Unit: "msg/s", Doc: "target rate of an open loop, all publishers together"},
-		Value:  func(c *Case) Value { return (*levels.PerSecond)(&c.Rate) },
+		Value:  func(c *Case) Value { return rateValue{c} },
 	},
 	{
 		Name:   "ramp",

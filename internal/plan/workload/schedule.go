@@ -91,13 +91,19 @@ type Schedule struct {
 	ramp     Ramp       // doubling time of the rate; 0 = constant rate
 	random   *rand.Rand // source of Poisson arrivals; nil if the gaps are constant
 	ditherNs float64    // the most by which Dither delays a slot
+
+	// With a profile, next, interval and ditherNs count the messages of all publishers, which the profile turns into times.
+	profile RateProfile
 }
 
 // NewSchedule returns the schedule of one publisher, beginning at start, in nanoseconds. Equal seeds
 // give equal random times.
 func (c Case) NewSchedule(publisher int, start int64, seed uint64) *Schedule {
 	slotsPerSecond := c.publisherRate(publisher) / float64(c.Batch)
-	s := &Schedule{start: start, interval: float64(time.Second) / slotsPerSecond, ramp: c.Ramp}
+	s := &Schedule{start: start, interval: float64(time.Second) / slotsPerSecond, ramp: c.Ramp, profile: c.RateProfile}
+	if c.Uneven() {
+		s.interval = float64(c.Batch * c.Publishers)
+	}
 	if c.Arrival == ArrivalPoisson {
 		s.random = rand.New(rand.NewPCG(seed, uint64(publisher)))
 		s.next = s.gap()
@@ -119,9 +125,12 @@ func (c Case) publisherRate(publisher int) float64 {
 
 // Next returns the time of the next slot, in nanoseconds, and advances the schedule.
 func (s *Schedule) Next() int64 {
-	at := s.start + int64(s.ramp.dueTime(s.next+s.delay()))
+	slot := s.next + s.delay()
 	s.next += s.gap()
-	return at
+	if len(s.profile) > 0 {
+		return s.start + int64(s.profile.dueTime(slot))
+	}
+	return s.start + int64(s.ramp.dueTime(slot))
 }
 
 // Dither keeps a constant rate out of step with the kernel's tick, by making its gaps up to 2 % longer and shorter in turn.
@@ -129,7 +138,11 @@ func (s *Schedule) Next() int64 {
 // point between two messages, so that a profile has all of its samples in one place, or none at all.
 func Dither(s *Schedule) {
 	const longestTick = 10 * time.Millisecond
-	if s.random == nil {
+	switch {
+	case s.random != nil:
+	case len(s.profile) > 0:
+		s.ditherNs = min(s.interval, s.profile.mean()*longestTick.Seconds())
+	default:
 		s.ditherNs = min(s.interval, float64(longestTick))
 	}
 }
@@ -193,6 +206,9 @@ func (r *Ramp) UnmarshalText(text []byte) error { return r.Set(string(text)) }
 // RateAt returns the target rate of all publishers together, in messages/s, at the given time after
 // the start.
 func (c Case) RateAt(elapsed time.Duration) float64 {
+	if c.Uneven() {
+		return c.RateProfile[c.RateProfile.StepAt(elapsed)].Rate
+	}
 	if c.Ramp == 0 {
 		return c.Rate
 	}
@@ -201,10 +217,26 @@ func (c Case) RateAt(elapsed time.Duration) float64 {
 }
 
 // Due returns the time after the start by which all publishers together should have sent the given
-// number of messages.
+// number of messages, which is when the next one is due. With a profile, that is after any steps of rate 0.
 func (c Case) Due(messages int64) time.Duration {
+	if c.Uneven() {
+		return c.RateProfile.dueTime(float64(messages))
+	}
 	steadyNanos := float64(messages) / c.Rate * float64(time.Second)
 	return time.Duration(c.Ramp.dueTime(steadyNanos))
+}
+
+// OfferedBetween returns how many messages of all publishers together are due between two times after the start of the
+// measurement. None is due before the start, or without a rate.
+func (c Case) OfferedBetween(from, to time.Duration) float64 {
+	from, to = max(0, from), max(0, from, to)
+	switch {
+	case c.Uneven():
+		return c.RateProfile.offeredBy(to) - c.RateProfile.offeredBy(from)
+	case c.Ramp > 0:
+		return (c.RateAt(to) - c.RateAt(from)) * time.Duration(c.Ramp).Seconds() / math.Ln2
+	}
+	return c.Rate * (to - from).Seconds()
 }
 
 // dueTime converts a message's send time at a constant rate into its send time under the ramp. Both

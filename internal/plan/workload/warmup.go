@@ -112,7 +112,7 @@ func Warming(c Case) Case {
 		room = min(room, float64(c.Link.BytesPerSec())/4)
 	}
 	c.Rate = max(c.Rate, min(messages, min(deliveries, room/float64(c.MessageBytes()))/float64(max(1, c.Fanout))))
-	c.Load, c.Ramp, c.Burst = LoadOpen, 0, 0
+	c.Load, c.Ramp, c.RateProfile, c.Burst = LoadOpen, 0, nil, 0
 	return c
 }
 

@@ -54,15 +54,24 @@ func ParseNumber(s string) (float64, error) {
 
 // ParseRate parses a positive number of messages per second, such as 500, 20k, 20k/s or 0.5 msg/s.
 func ParseRate(s string) (float64, error) {
+	rate, err := ParseRateOrZero(s)
+	if err != nil || rate == 0 {
+		return 0, orWant(err, "messages per second, more than 0, as 500 or 20k")
+	}
+	return rate, nil
+}
+
+// ParseRateOrZero is ParseRate for a rate that may be 0.
+func ParseRateOrZero(s string) (float64, error) {
 	s = tidy(s)
 	for _, unit := range []string{"msg/s", "msgs/s", "messages/s", "/s", "/sec"} {
 		s = strings.TrimSuffix(s, unit)
 	}
 	rate, err := ParseNumber(s)
-	if err != nil || rate <= 0 {
-		return 0, orWant(err, "messages per second, more than 0, as 500 or 20k")
+	if err != nil || rate < 0 {
+		return 0, orWant(err, "messages per second, 0 or more, as 500 or 20k")
 	}
-	return rate, nil
+	return math.Abs(rate), nil // -0 would be printed with its sign
 }
 
 // ParsePercent parses a number with a percent sign: "0.5%" gives 0.5.

@@ -136,11 +136,12 @@ func (g *generator) run(ctx context.Context, phase stamped.Phase, lim limit) err
 
 // caseIn returns the benchmark parameters adjusted for a phase. The warm-up for a burst waits for every ack, because the system
 // must be idle when the burst begins. So does the one before a flood that only fills the store: it could overflow the server's
-// queues, or take the room of the backlog. A ramp (a steadily rising rate) starts only after the warm-up.
+// queues, or take the room of the backlog. A ramp (a steadily rising rate) starts only after the warm-up. So does a profile,
+// which warms up at its mean rate.
 func (g *generator) caseIn(phase stamped.Phase) workload.Case {
 	c := *g.plan
 	if phase == stamped.PhaseWarmup {
-		c.Ramp = 0
+		c.Ramp, c.RateProfile = 0, nil
 		if c.Load == workload.LoadBurst {
 			c.Load, c.Acks = workload.LoadClosed, workload.AcksPerBatch
 		} else if c.ConsumesAlone() {

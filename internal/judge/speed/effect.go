@@ -26,7 +26,7 @@ type Effect struct {
 
 // EffectOn estimates the effect on m that the samples share.
 func EffectOn(m runrecord.Metric, samples ...Sample) Effect {
-	if kind := m.Info().Kind; kind == runrecord.MemoryMetric || kind == runrecord.UnknownMetric {
+	if kind := m.Info().Kind; kind == runrecord.MemoryMetric || kind == runrecord.GrowthMetric || kind == runrecord.UnknownMetric {
 		return Effect{}
 	}
 	groups := make([][]stat.Point, len(samples))

@@ -185,7 +185,7 @@ func (j *judge) withdrawFindings() {
 // addShownMetrics adds the metrics that are printed but not judged.
 func (j *judge) addShownMetrics(e *examinedCase) {
 	for _, m := range runrecord.Metrics() {
-		unwanted := isMemory(m) && !j.spec.Memory || m == runrecord.AckP50 && !j.spec.Acks
+		unwanted := isMemory(m) && !j.spec.Memory || m == runrecord.AckP50 && !j.spec.Acks || m.Info().Kind == runrecord.GrowthMetric
 		tested := slices.ContainsFunc(j.Metrics, func(r MetricResult) bool { return r.Case == e.paired.Name && r.Metric == m })
 		if slices.Contains(e.gated, m) || tested || unwanted || !m.Info().Meaningful(&e.paired.Case) {
 			continue

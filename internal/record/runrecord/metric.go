@@ -42,6 +42,7 @@ const (
 	CostMetric                      // resources used per unit of work; lower is better
 	LatencyMetric                   // time that messages take, in ns; lower is better
 	MemoryMetric                    // memory, in bytes; lower is better
+	GrowthMetric                    // change in a minute, which can be 0 or negative; lower is better
 )
 
 // MetricInfo defines one Metric.
@@ -197,7 +198,7 @@ var MetricInfos = slices.Concat([]MetricInfo{
 		Export: MetricExport{BenchUnit: "peak-data-bytes", Name: "peak RSS without files", Unit: "MB", Divisor: 1e6},
 	},
 	ackTailMetric, churnTailMetric, startMetric,
-}, clientMetrics)
+}, clientMetrics, growthMetrics)
 
 // ProbeMetrics returns the rows by which a case is compared with a probe, the most important first. Record.Probe holds them under
 // their labels. Those without a Metric mean something only beside a probe, so that no table or gate knows them.

@@ -113,6 +113,8 @@ type Record struct {
 	// EpisodeTotals is set if there are Episodes.
 	EpisodeTotals *EpisodeTotals `json:"episode_totals,omitempty"`
 	Drift         []Drift        `json:"drift,omitempty"` // figures that kept getting worse until the end
+	// Growth is missing if the load took less than 25 s, and in older records.
+	Growth *Growth `json:"growth,omitempty"`
 
 	ServerLimits *ServerLimits `json:"server_limits,omitempty"` // the limits that the server announced; missing if it announced none
 	// Reported is what each node has said about itself. It is missing if the server was not asked, or did not answer.

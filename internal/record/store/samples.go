@@ -29,6 +29,8 @@ type Sample struct {
 	// ServerLongestWaitNs is the largest part of that in one thread. Unlike the sum, it is time on the clock.
 	ServerLongestWaitNs *int64 `json:"server_longest_wait_ns,omitempty"`
 	ServerRSSBytes      *int64 `json:"server_rss_bytes,omitempty"`
+	// ServerFileBytes is the part of that memory which holds pages of files.
+	ServerFileBytes *int64 `json:"server_file_bytes,omitempty"`
 	// ServerState is that in the stretch of ServerIdleNs. It is ServerFrozen or ServerGone even if only one node was.
 	ServerState ServerState `json:"server_state,omitempty"`
 	ThrottledNs *int64      `json:"throttled_ns,omitempty"` // by the server's cgroup, summed over the CPUs; nil if that has no limit

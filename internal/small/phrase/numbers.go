@@ -31,6 +31,12 @@ func UnitOf(metricUnit string, median float64) Unit {
 		return Unit{Name: "msg/s", divisor: 1, abbreviated: true}
 	case "ns":
 		return timeUnit(median)
+	case "ns/min":
+		perMinute := timeUnit(math.Abs(median))
+		perMinute.Name += "/min"
+		return perMinute
+	case "B/min":
+		return Unit{Name: "MB/min", divisor: 1e6}
 	case "B":
 		if median >= 1e6 {
 			return Unit{Name: "MB", divisor: 1e6}

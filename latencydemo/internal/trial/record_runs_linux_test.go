@@ -210,7 +210,8 @@ var unclaimed = map[string]string{
 	"tenants[].p99_ns":   "it takes 1,000 deliveries, which an overloaded tenant does not get here",
 
 	"episodes": "chance decides whether a run has any; TestEachCauseUnderEachLoad in measure/episode", "episode_totals": "likewise",
-	"drift": "it takes a long run; TestDrifts in measure/episode", "traces.held_back": "TestStagesLeaveOutAStalledSubscriber",
+	"growth": "it takes a long run; TestGrowth in measure/drift",
+	"drift":  "it takes a long run; TestDrifts in measure/episode", "traces.held_back": "TestStagesLeaveOutAStalledSubscriber",
 
 	"clock.drift_ns": "the clocks agree to some nanoseconds, and may agree to all; latencydemo/internal/measure tests the check",
 	"clock.base_error_ns: swapped with clock.drift_ns": "both are some nanoseconds",

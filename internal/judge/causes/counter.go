@@ -87,22 +87,35 @@ type reading struct {
 	inside bool
 }
 
+// blurs reports whether a sample joins so much time that its figures say little of a stretch.
+func blurs(sample *store.Sample, s Span) bool {
+	const alwaysSharp = 500 * ms
+	return sample.Joined && sample.Ns > max(alwaysSharp, s.Length()/2)
+}
+
 func (c *counter) read(o *Observed, s Span) (r reading) {
 	samples := o.During(s)
-	var covered, amountInside, lengthInside int64
+	var covered, blurred, amountInside, lengthInside int64
 	for i := range samples {
 		sample := &samples[i]
 		amount := c.field(sample)
 		if amount == nil {
 			return reading{}
 		}
-		covered += s.Overlap(SpanOf(sample))
+		overlap := s.Overlap(SpanOf(sample))
+		if covered += overlap; blurs(sample, s) {
+			if *amount != 0 { // otherwise it was 0 at every moment
+				blurred += overlap
+			}
+			r.amount, r.length = r.amount+float64(*amount)*ratio(overlap, sample.Ns), r.length+float64(overlap)
+			continue
+		}
 		r.amount, r.length = r.amount+float64(*amount), r.length+float64(sample.Ns)
 		if s.Contains(SpanOf(sample)) {
 			amountInside, lengthInside = amountInside+*amount, lengthInside+sample.Ns
 		}
 	}
-	if !c.known || covered == 0 || covered < s.Length()*3/4 {
+	if !c.known || covered == 0 || covered < s.Length()*3/4 || blurred > s.Length()/2 {
 		return reading{}
 	}
 	r.known, r.usual, r.usualMean = true, c.usual, c.mean

@@ -12,7 +12,7 @@ import (
 type Observed struct {
 	Samples      []store.Sample
 	Clients      []Process // that pass the messages on; nil unless all of them have reported
-	ServerPauses []Span    // in which the server did not run, by its own report
+	ServerPauses []Span    // in which the server did not run, by its own report; in chronological order
 	Reports      []Report  // by their start
 	Events       []Event
 

@@ -129,20 +129,38 @@ func (u *Usual) signalsOf(s Stall) *Signals {
 	seenNs := max(t.throttled.excess/float64(u.cpus), t.cpuWait.amount, float64(t.late.waitingNs))
 	t.throttled.excess = min(t.throttled.excess, seenNs)
 	u.lookWhereStarved(t)
-	if t.lost = u.lost.read(o, Span{s.From, s.To + lossReportedWithin}); !t.lost.known {
-		t.lost = u.lost.read(o, s.Span) // the samples end with the run
-	}
+	t.lost = u.lostIn(s.Span)
 	for _, sample := range o.During(s.Span) {
+		if blurs(&sample, s.Span) {
+			continue
+		}
 		t.frozen = t.frozen || sample.ServerState == store.ServerFrozen
 		t.gone = t.gone || sample.ServerState == store.ServerGone
 		t.onDisk = t.onDisk || sample.ServerState == store.ServerOnDisk
 		t.idleNs = max(t.idleNs, optional.OrZero(sample.ServerIdleNs))
 		t.window = min(t.window, optional.Or(sample.WindowShare, 1))
 	}
-	for _, paused := range o.ServerPauses {
-		t.frozen = t.frozen || t.explains(float64(paused.Overlap(s.Span)))
+	pauses := o.ServerPauses
+	for i := sort.Search(len(pauses), func(i int) bool { return pauses[i].To > s.From }); i < len(pauses) && pauses[i].From < s.To; i++ {
+		t.frozen = t.frozen || t.explains(float64(pauses[i].Overlap(s.Span)))
 	}
 	return t
+}
+
+// lostIn reads the lost packets of a stall. They are unknown if some were lost around it, and nothing tells when.
+func (u *Usual) lostIn(stall Span) reading {
+	reported := Span{stall.From, stall.To + lossReportedWithin}
+	lost := u.lost.read(u.observed, reported)
+	if !lost.known {
+		lost = u.lost.read(u.observed, stall) // the samples end with the run
+	}
+	for _, sample := range u.observed.During(reported) {
+		mayHideLoss := blurs(&sample, stall) && optional.OrZero(lostPackets(&sample)) > 0 && lost.amount < 1
+		if sample.LossUntimed || mayHideLoss {
+			return reading{}
+		}
+	}
+	return lost
 }
 
 func (o *Observed) latenessIn(s Stall) lateness {

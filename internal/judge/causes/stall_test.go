@@ -1,6 +1,7 @@
 package causes_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -50,6 +51,18 @@ func (r *run) show(cpuNs, diskNs int64) {
 	}
 }
 
+// join makes one of the samples of a span, as a long run does.
+func (r *run) join(span causes.Span) *store.Sample {
+	first, end := span.From/(100*ms), span.To/(100*ms)
+	joined := r.Samples[end-1]
+	joined.Ns, joined.Joined, joined.ServerCPUNs = span.Length(), true, new(int64)
+	for _, s := range r.Samples[first:end] {
+		*joined.ServerCPUNs += *s.ServerCPUNs
+	}
+	r.Samples = slices.Replace(r.Samples, int(first), int(end), joined)
+	return &r.Samples[first]
+}
+
 func (r *run) happened(kind causes.EventKind, atSecond, ns int64) {
 	within := causes.Span{From: atSecond * second, To: (atSecond + 1) * second}
 	r.Events = append(r.Events, causes.Event{Within: within, Ns: ns, Kind: kind, Command: "KEYS"})
@@ -67,6 +80,13 @@ func TestCausesOfAStall(t *testing.T) {
 			"server stopped: it waited for the disk for 240.0 ms in fsync, and used 0.4 CPU"},
 		{"it computes while a thread in the background syncs", func(r *run) { r.show(100*ms, 60*ms) }, "server busy: 1.0 CPU, usually 0.1"},
 		{"it sleeps", func(r *run) { r.show(0, 0) }, "server stopped: asleep, while the bench ran on time"},
+		{"it computes, within a sample of seconds", func(r *run) { r.show(10*ms, 0); r.join(causes.Span{From: 3 * second, To: 6 * second}) }, unknown},
+		{"it computes, seconds after it was frozen", func(r *run) {
+			r.show(100*ms, 0)
+			r.join(causes.Span{From: second, To: stalled.From + 100*ms}).ServerState = store.ServerFrozen
+		}, "server busy: 1.0 CPU, usually 0.1"},
+		{"packets were lost at some time in that minute", func(r *run) { r.show(0, 0); r.Samples[43].LossUntimed = true },
+			"unknown: ruled out server busy, bench, machine; could not see the network"},
 		{"it has announced a quota", func(r *run) { r.show(0, 0); r.ServerLimits = &runrecord.ServerLimits{ThrottledNs: second} },
 			"unknown: ruled out server busy, bench, machine, network"},
 

@@ -15,11 +15,13 @@ const Unknown = -1
 // the garbage collector nothing. Times are in ns. store.Sample describes the figures.
 type Reading struct {
 	End, Ns int64
+	Thinned bool // it stands for several ordinary readings of a long run
 
 	// Set by ServerMeter.
 	ServerCPUNs, ServerIdleNs, ServerWaitNs int64
 	ServerLongestWaitNs                     int64
 	ServerRSSBytes, ThrottledNs             int64
+	ServerRSSRangeBytes                     int64 // how far the lowest of joined readings lies below ServerRSSBytes, which is the highest
 	State                                   ServerState
 	Waited                                  Waited
 
@@ -70,8 +72,13 @@ func (r Reading) Join(next Reading) Reading {
 		}
 		return a + b
 	}
+	rssRange := max(r.ServerRSSRangeBytes, next.ServerRSSRangeBytes) // of the one that is known
+	if r.ServerRSSBytes != Unknown && next.ServerRSSBytes != Unknown {
+		lowest := min(r.ServerRSSBytes-r.ServerRSSRangeBytes, next.ServerRSSBytes-next.ServerRSSRangeBytes)
+		rssRange = max(r.ServerRSSBytes, next.ServerRSSBytes) - lowest
+	}
 	return Reading{
-		End: next.End, Ns: r.Ns + next.Ns,
+		End: next.End, Ns: r.Ns + next.Ns, Thinned: r.Thinned || next.Thinned, ServerRSSRangeBytes: rssRange,
 		ServerCPUNs: sum(r.ServerCPUNs, next.ServerCPUNs), ServerIdleNs: max(r.ServerIdleNs, next.ServerIdleNs),
 		ServerWaitNs: sum(r.ServerWaitNs, next.ServerWaitNs), ServerRSSBytes: max(r.ServerRSSBytes, next.ServerRSSBytes),
 		ThrottledNs: sum(r.ThrottledNs, next.ThrottledNs), State: max(r.State, next.State),

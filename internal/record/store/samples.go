@@ -17,6 +17,8 @@ const SamplesFile = "samples.jsonl"
 type Sample struct {
 	AtNs int64 `json:"at_ns"` // its end, since Record.TimeZero
 	Ns   int64 `json:"ns"`    // its length
+	// Joined says that it stands for several ordinary samples of a long run, and so does not tell when in it something happened.
+	Joined bool `json:"joined,omitempty"`
 
 	// These are of all processes and nodes of the server. They are unknown for one in the process of the bench.
 	ServerCPUNs *int64 `json:"server_cpu_ns,omitempty"`
@@ -28,7 +30,9 @@ type Sample struct {
 	ServerWaitNs *int64 `json:"server_wait_ns,omitempty"`
 	// ServerLongestWaitNs is the largest part of that in one thread. Unlike the sum, it is time on the clock.
 	ServerLongestWaitNs *int64 `json:"server_longest_wait_ns,omitempty"`
-	ServerRSSBytes      *int64 `json:"server_rss_bytes,omitempty"`
+	ServerRSSBytes      *int64 `json:"server_rss_bytes,omitempty"` // of a joined sample, the highest
+	// ServerRSSRangeBytes is how far below that the lowest was.
+	ServerRSSRangeBytes int64 `json:"server_rss_range_bytes,omitempty"`
 	// ServerFileBytes is the part of that memory which holds pages of files.
 	ServerFileBytes *int64 `json:"server_file_bytes,omitempty"`
 	// ServerState is that in the stretch of ServerIdleNs. It is ServerFrozen or ServerGone even if only one node was.
@@ -62,9 +66,19 @@ type Sample struct {
 	// LostPackets are those that the trial's connections have lost or sent again. A sender notices a loss late, and for QUIC
 	// the count is spread over the time between two statistics of the connection, which is usually 250 ms.
 	LostPackets *int64 `json:"lost_packets,omitempty"`
+	// LossUntimed says that LostPackets or LinkDropped are spread over seconds, as in a long run.
+	LossUntimed bool `json:"loss_untimed,omitempty"`
 	// WindowShare is the congestion window of a QUIC connection as a share of its median, for the connection with the lowest.
 	WindowShare *float64 `json:"window_share,omitempty"`
 	LinkDropped *int64   `json:"link_dropped,omitempty"` // packets that the emulated link has dropped
+}
+
+// LowestRSSBytes returns the least memory that the server had during s, or nil. In a long run, it keeps the floors of a sawtooth.
+func (s *Sample) LowestRSSBytes() *int64 {
+	if s.ServerRSSBytes == nil {
+		return nil
+	}
+	return new(*s.ServerRSSBytes - s.ServerRSSRangeBytes)
 }
 
 // ServerState is what the kernel says about the threads of a server.

@@ -55,7 +55,7 @@ func (j *job) samples() []store.Sample {
 		}
 		return &n
 	}
-	var samples []store.Sample
+	samples := slices.Grow([]store.Sample(nil), len(j.Readings))
 	mostOfOthersNs := j.mostOfOthersNs()
 	for i, r := range j.Readings {
 		r.OthersCPUNs = min(r.OthersCPUNs, mostOfOthersNs)
@@ -63,7 +63,7 @@ func (j *job) samples() []store.Sample {
 			r.State = meters.StateUnknown // a successor may be at work long before it is found
 		}
 		samples = append(samples, store.Sample{
-			AtNs: r.End - j.zero, Ns: r.Ns,
+			AtNs: r.End - j.zero, Ns: r.Ns, Joined: r.Thinned, ServerRSSRangeBytes: r.ServerRSSRangeBytes,
 			ServerCPUNs: known(r.ServerCPUNs), ServerIdleNs: known(r.ServerIdleNs), ServerWaitNs: known(r.ServerWaitNs),
 			ServerRSSBytes: known(r.ServerRSSBytes), ServerState: serverStates[r.State], ThrottledNs: known(r.ThrottledNs),
 			OthersCPUNs: known(r.OthersCPUNs), StealNs: known(r.StealNs), LostPackets: known(r.Retransmitted),
@@ -83,6 +83,7 @@ func (j *job) samples() []store.Sample {
 		dropped := make([]int64, len(samples))
 		for _, d := range link.LinkDrops {
 			j.spread(dropped, d.From, d.To, d.Packets)
+			j.noteUntimedLoss(samples, d.From, d.To)
 		}
 		for i := range samples {
 			samples[i].LinkDropped = &dropped[i]
@@ -108,6 +109,14 @@ func (j *job) overlaps(from, to int64, do func(i int, end, ns int64)) {
 func (j *job) spread(counts []int64, from, to, n int64) {
 	until := func(at int64) int64 { return int64(math.Round(float64(n) * float64(at-from) / float64(to-from))) }
 	j.overlaps(from, to, func(i int, end, ns int64) { counts[i] += until(end) - until(end-ns) })
+}
+
+// noteUntimedLoss marks the samples of a period in which packets were lost, if it is too long to tell which wait they have caused.
+func (j *job) noteUntimedLoss(samples []store.Sample, from, to int64) {
+	const longest = 2 * time.Second
+	if time.Duration(to-from) > longest {
+		j.overlaps(from, to, func(i int, _, _ int64) { samples[i].LossUntimed = true })
+	}
 }
 
 // addOwnDelays enters the delays of p where they are longer than those of the processes before.
@@ -167,6 +176,7 @@ func (j *job) addConnection(samples []store.Sample, lost []int64, e *ConnEnd) {
 		to := j.MeasureStart + int64(s.At.Sub(markTime))
 		if s.PacketsLost > counted { // it falls if a packet arrives after all
 			j.spread(lost, from, to, int64(s.PacketsLost-counted))
+			j.noteUntimedLoss(samples, from, to)
 			counted = s.PacketsLost
 		}
 		if s.CwndBytes > 0 && usualWindow > 0 {

@@ -238,9 +238,7 @@ func (s *Sampler) findConns() {
 
 func (s *Sampler) store() {
 	for len(s.taken) > 0 {
-		if s.readings = append(s.readings, <-s.taken); len(s.readings) == maxReadings {
-			s.readings = thinOut(s.readings)
-		}
+		s.readings = Thinning.Append(s.readings, <-s.taken)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"felix/internal/machine/meters"
 	"felix/internal/machine/serverset"
+	"felix/internal/small/thin"
 )
 
 // serveAt starts a process that only holds a listener at addr, and returns the address.
@@ -147,6 +148,7 @@ func TestReadingsOfHoursStayBoundedAndKeepThePauses(t *testing.T) {
 		if i%pauseEvery == 0 {
 			r.ServerIdleNs = every / 2
 		}
+		r.ServerRSSBytes = 1000 + i%10 // a sawtooth
 		cpuNs += r.ServerCPUNs
 		s.taken <- r
 		s.store()
@@ -156,9 +158,12 @@ func TestReadingsOfHoursStayBoundedAndKeepThePauses(t *testing.T) {
 		if r.End-r.Ns != end || r.Ns > 32*every || r.ServerIdleNs > 0 && r.Ns != every || r.ServerWaitNs != meters.Unknown {
 			t.Fatalf("after %d: %+v", end, r)
 		}
+		if r.Ns >= 10*every && (r.ServerRSSBytes != 1009 || r.ServerRSSBytes-r.ServerRSSRangeBytes != 1000 || !r.Thinned) {
+			t.Fatalf("after %d, the tooth or its floor is lost: %+v", end, r)
+		}
 		end, cpuNs, pauses = r.End, cpuNs-r.ServerCPUNs, pauses+min(1, r.ServerIdleNs)
 	}
-	if len(s.readings) >= maxReadings || end != n*every || cpuNs != 0 || pauses != n/pauseEvery+1 {
+	if len(s.readings) > thin.Usual || end != n*every || cpuNs != 0 || pauses != n/pauseEvery+1 {
 		t.Errorf("%d readings until %v with %d pauses; %d ns of CPU time are missing", len(s.readings), time.Duration(end), pauses, cpuNs)
 	}
 }

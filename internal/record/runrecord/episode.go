@@ -63,6 +63,10 @@ type EpisodeTotals struct {
 	// Recurring is how many of them belong to the largest series, and PeriodNs is its period.
 	Recurring int   `json:"recurring,omitempty"`
 	PeriodNs  int64 `json:"period_ns,omitempty"` // the period of the largest series
+
+	ByCause map[EpisodeCause]int `json:"by_cause,omitempty"` // Count by cause, if there are too many episodes to store all
+	// UncountedNs is the longest wait that Count and Messages may lack, because a long run had too many to keep the time of each.
+	UncountedNs int64 `json:"uncounted_ns,omitempty"`
 }
 
 // EpisodeCause tells who has caused an Episode.

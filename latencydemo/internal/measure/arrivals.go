@@ -2,6 +2,7 @@ package measure
 
 import (
 	"iter"
+	"math"
 	"time"
 
 	"felix/latencydemo/internal/measure/stamped"
@@ -28,31 +29,32 @@ type extremes struct {
 	silenceNs, silenceEnd int64
 }
 
-// packExtremes appends the extremes in microseconds, and clears them. One that is below MinWait takes a single 0.
+// packExtremes appends those of the current interval in microseconds. One that is below MinWait takes a single 0.
 //
 //	latency, due time since the start of the interval (signed), sent late by, publisher, stream, sequence number
 //	silence, its end since the start of the interval (signed)
-func (s *receiverSeries) packExtremes() {
+func (s *packedIntervals) packExtremes(e extremes) {
 	const unit = int64(time.Microsecond)
 	start := s.number * intervalNs
-	if m := s.slowest; m.LatencyNs < int64(MinWait) {
+	if m := e.slowest; m.LatencyNs < int64(MinWait) {
 		s.pack(0)
 	} else {
-		s.pack(uint64(m.LatencyNs / unit))
+		s.packLength(m.LatencyNs)
 		s.packSigned((m.DueNs - start) / unit)
-		s.pack(uint64(max(0, m.SentLateNs) / unit))
+		s.packLength(m.SentLateNs)
 		s.pack(uint64(m.Publisher))
 		s.pack(uint64(m.Stream))
 		s.pack(m.Seq)
 	}
-	if s.silenceNs < int64(MinWait) {
+	if e.silenceNs < int64(MinWait) {
 		s.pack(0)
 	} else {
-		s.pack(uint64(s.silenceNs / unit))
-		s.packSigned((s.silenceEnd - start) / unit)
+		s.packLength(e.silenceNs)
+		s.packSigned((e.silenceEnd - start) / unit)
 	}
-	s.extremes = extremes{}
 }
+
+func (s *packedIntervals) packLength(ns int64) { s.pack(uint64(max(0, ns) / int64(time.Microsecond))) }
 
 // readExtremes reads those of the interval with the given number.
 func (d *seriesDecoder) readExtremes(number int64) (e extremes) {
@@ -78,30 +80,79 @@ func (d *seriesDecoder) readLength(ns *int64) bool {
 	return *ns > 0
 }
 
-// Arrivals is what one subscriber has received in one interval. Times count from the first measured publish.
+// Arrivals is what one subscriber has received in one interval, or in a peak of one. Times count from the first measured publish.
 type Arrivals struct {
-	Index    int // in Merged.Intervals
-	Messages int64
-	MaxNs    int64
+	Index          int // in Merged.Intervals
+	StartNs, EndNs int64
+	Messages       int64 // 0 for a peak
+	MaxNs          int64
 	// Slowest and SilenceNs, the longest time before a delivery, are zero if they are below MinWait.
 	Slowest                 Message
 	SilenceNs, SilenceEndNs int64
 
+	// These are MaxNs and SilenceNs of 100 ms: in a longer interval, of a part that was chosen by lot.
+	SampleMaxNs, SampleSilenceNs int64
+	// These are the longest wait and the longest silence that Peaks had no room for.
+	UnlistedWaitNs, UnlistedSilenceNs int64
+
 	packedBins []byte
+	tail       tail              // of a peak
+	joined     *receiverInterval // nil for 100 ms
+	zero       int64             // the first measured publish
 }
 
-// Above returns how many of the messages took longer than ns, which it takes to within 3 %.
-func (a *Arrivals) Above(ns int64) (n int64) {
-	if a.MaxNs <= ns {
+// Above returns how many of the messages took longer than ns, which it takes to within 3 %. For a peak it assumes that the
+// latencies beyond the usual ones are spread evenly, as they are after a pause.
+func (a *Arrivals) Above(ns int64) int64 {
+	switch from := binValue(a.tail.bin); {
+	case a.MaxNs <= ns:
 		return 0
+	case a.packedBins != nil:
+		return int64(countAbove(a.packedBins, binOf(ns)))
+	case ns <= from:
+		return int64(a.tail.count)
+	default:
+		return int64(math.Ceil(float64(a.tail.count) * float64(a.MaxNs-ns) / float64(a.MaxNs-from)))
 	}
-	d, limit := seriesDecoder{unread: a.packedBins}, binOf(ns)
-	d.readBins(func(bin int, count uint64) {
-		if bin > limit {
-			n += int64(count)
+}
+
+// Peaks yields the parts of a that can have a wait or a silence of their own. That is all of an interval of 100 ms. A longer one has
+// a peak for each 100 ms with a long wait or silence, and otherwise stands for its longest itself.
+func (a *Arrivals) Peaks() iter.Seq[*Arrivals] {
+	return func(yield func(*Arrivals) bool) {
+		if a.joined == nil {
+			yield(a)
+			return
 		}
-	})
-	return n
+		rest := *a
+		var part Arrivals
+		for p := range a.joined.peaks() {
+			start := p.number*intervalNs - a.zero
+			part = Arrivals{Index: a.Index, StartNs: start, EndNs: start + intervalNs, MaxNs: p.slowest.LatencyNs, tail: p.tail, zero: a.zero}
+			if part.setExtremes(p.extremes); part.MaxNs > 0 {
+				rest.Slowest = Message{}
+			}
+			if part.SilenceNs > 0 {
+				rest.SilenceNs, rest.SilenceEndNs = 0, 0
+			}
+			if !yield(&part) {
+				return
+			}
+		}
+		if rest.MaxNs = rest.Slowest.LatencyNs; rest.MaxNs > 0 || rest.SilenceNs > 0 {
+			yield(&rest)
+		}
+	}
+}
+
+func (a *Arrivals) setExtremes(e extremes) {
+	if e.slowest.LatencyNs > 0 {
+		a.Slowest = e.slowest
+		a.Slowest.DueNs -= a.zero
+	}
+	if e.silenceNs > 0 {
+		a.SilenceNs, a.SilenceEndNs = e.silenceNs, e.silenceEnd-a.zero
+	}
 }
 
 // Subscribers yields the id of each subscriber or group, with its intervals that have deliveries. Without subscribers, it yields
@@ -109,12 +160,11 @@ func (a *Arrivals) Above(ns int64) (n int64) {
 func (m *Merged) Subscribers() iter.Seq2[string, []Arrivals] {
 	t := &m.timeline
 	return func(yield func(string, []Arrivals) bool) {
-		var list []Arrivals
+		list := make([]Arrivals, 0, t.numIntervals())
 		for i := range t.receivers {
-			intervals, _ := parseReceiverSeries(t.receivers[i].Series) // survey has checked it
 			list = list[:0]
-			for k := range intervals {
-				list = append(list, t.arrivals(&intervals[k]))
+			for r := readerOf(joinedTo(t.doublings, t.receivers[i].Series)); len(r.unread) > 0; {
+				list = append(list, t.arrivals(r.next()))
 			}
 			if !yield(t.receivers[i].ID, list) {
 				return
@@ -123,14 +173,16 @@ func (m *Merged) Subscribers() iter.Seq2[string, []Arrivals] {
 	}
 }
 
-func (t *timeline) arrivals(in *receiverInterval) Arrivals {
-	a := Arrivals{Index: t.indexOf(in.number), Messages: int64(in.messages), MaxNs: in.highest, packedBins: in.packedBins}
-	if in.slowest.LatencyNs > 0 {
-		a.Slowest = in.slowest
-		a.Slowest.DueNs -= t.window.FirstPublishAt
+func (t *timeline) arrivals(in receiverInterval) Arrivals {
+	i, zero := t.indexOf(in.number), t.window.FirstPublishAt
+	a := Arrivals{
+		Index: i, StartNs: t.intervalStart(i) - zero, EndNs: t.intervalEnd(i) - zero, Messages: int64(in.messages), MaxNs: in.highest,
+		SampleMaxNs: in.highest, SampleSilenceNs: in.silenceNs, packedBins: in.packedBins, zero: zero,
 	}
-	if in.silenceNs > 0 {
-		a.SilenceNs, a.SilenceEndNs = in.silenceNs, in.silenceEnd-t.window.FirstPublishAt
+	a.setExtremes(in.extremes)
+	if in.doublings > 0 {
+		a.joined, a.SampleMaxNs, a.SampleSilenceNs = new(in), in.drawn.highest, in.drawn.silenceNs
+		a.UnlistedWaitNs, a.UnlistedSilenceNs = in.unlisted.waitNs, in.unlisted.silenceNs
 	}
 	return a
 }

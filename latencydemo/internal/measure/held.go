@@ -2,7 +2,6 @@ package measure
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"felix/latencydemo/internal/measure/hist"
@@ -18,7 +17,7 @@ type Held struct {
 
 // Unheld compares the latencies of a run with those that it would have if the Held messages had taken the median time of
 // the others. Which messages were held is unknown, so it takes the slowest that fit the description.
-type Unheld struct{ all, rest latencyBins }
+type Unheld struct{ all, rest *latencyBins }
 
 // WithoutHeld returns the Unheld of the end-to-end latencies.
 func (m *Merged) WithoutHeld(held []Held) Unheld {
@@ -32,45 +31,51 @@ func (m *Merged) WithoutHeld(held []Held) Unheld {
 
 // WithoutHeldAtAnyTime returns the Unheld of latencies whose times are unknown.
 func WithoutHeldAtAnyTime(h *hist.Histogram, held []Held) Unheld {
-	bins := latencyBins{}
+	bins := noBinCounts
 	for ns, n := range h.All() {
-		bins[binOf(ns)] += uint64(n)
+		bins.addN(binOf(ns), uint64(n))
 	}
-	return withoutHeld([]latencyBins{bins}, held, func(int64) int { return 0 })
+	var all packedIntervals
+	bins.flushTo(&all)
+	return withoutHeld([]packedSum{all.packed}, held, func(int64) int { return 0 })
 }
 
-func withoutHeld(intervals []latencyBins, held []Held, indexAt func(int64) int) Unheld {
+func withoutHeld(intervals []packedSum, held []Held, indexAt func(int64) int) Unheld {
 	all := latencyBins{}
 	for _, bins := range intervals {
-		for bin, n := range bins {
-			all[bin] += n
-		}
+		all.add(bins)
 	}
 	const medianPerMille = 500
-	type place struct{ interval, bin int }
-	rest, fastest, taken := maps.Clone(all), all.valueAt(0), map[place]uint64{}
-	var places []place
+	type place struct{ interval, bin int32 }
+	type samples struct {
+		place
+		count uint64
+	}
+	rest, fastest, taken := all, all.valueAt(0), map[place]uint64{}
+	var fitting []samples
 	for _, h := range held {
-		places = places[:0]
+		fitting = fitting[:0]
 		above, upTo := binOf(fastest+h.MinExtra), binOf(h.MaxLatency)
 		for i := max(0, indexAt(h.From)); i <= min(len(intervals)-1, indexAt(h.To)); i++ {
-			for bin := range intervals[i] {
-				if above < bin && bin <= upTo {
-					places = append(places, place{i, bin})
+			var bins latencyBins
+			bins.add(intervals[i])
+			for bin := above + 1; bin <= upTo; bin++ {
+				if bins[bin] > 0 {
+					fitting = append(fitting, samples{place{int32(i), int32(bin)}, bins[bin]})
 				}
 			}
 		}
-		slices.SortFunc(places, func(a, b place) int { return cmp.Or(b.bin-a.bin, a.interval-b.interval) })
-		for _, p := range places {
-			if n := min(h.Count, intervals[p.interval][p.bin]-taken[p]); n > 0 {
-				taken[p] += n
-				rest[p.bin] -= n
+		slices.SortFunc(fitting, func(a, b samples) int { return int(cmp.Or(b.bin-a.bin, a.interval-b.interval)) })
+		for _, s := range fitting {
+			if n := min(h.Count, s.count-taken[s.place]); n > 0 {
+				taken[s.place] += n
+				rest[s.bin] -= n
 				h.Count -= n
 			}
 		}
 	}
 	rest[binOf(rest.valueAt(medianPerMille))] += all.sampleCount() - rest.sampleCount()
-	return Unheld{all: all, rest: rest}
+	return Unheld{all: &all, rest: &rest}
 }
 
 // ShareOf returns the fraction by which the p/1000 quantile would be lower if no message had been held.
@@ -83,7 +88,7 @@ func (u Unheld) ShareOf(p int64) float64 {
 }
 
 // valueAt is perMille for any number of samples: 0 gives the minimum and 1000 the maximum. It returns 0 without samples.
-func (b latencyBins) valueAt(p int64) int64 {
+func (b *latencyBins) valueAt(p int64) int64 {
 	const scale = 1000
 	rank := max(1, (b.sampleCount()*uint64(p)+scale-1)/scale)
 	var seen uint64

@@ -30,7 +30,7 @@ type Merged struct {
 
 	Window    Window
 	Rates     runrecord.Rates // the measured throughput; a rate is nil if there is no data for it
-	Intervals []Interval      // the time series at full resolution (100 ms in a run of up to an hour)
+	Intervals []Interval      // the time series at full resolution (100 ms, unless the run is long)
 
 	timeline timeline // the raw data from which Series builds intervals
 }

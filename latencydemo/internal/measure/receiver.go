@@ -35,6 +35,8 @@ type ReceiverConfig struct {
 	Fillers []*stamped.Filler
 	// ListMore raises the limit on the result's ranges of missing, duplicate and reordered messages, from 1,024 to 262,144.
 	ListMore bool
+	// Receivers is how many the run has. They share the memory for their time series.
+	Receivers int
 	// Tracer is optional. It records the arrival of traced messages under the id Subscription.
 	Tracer       *tracing.Tracer
 	Subscription uint64
@@ -129,7 +131,7 @@ func NewReceiver(cfg ReceiverConfig) (*Receiver, error) {
 		news:     noNews,
 		endToEnd: hist.New(),
 		network:  hist.New(),
-		series:   newReceiverSeries(),
+		series:   &receiverSeries{maxBytes: seriesBytesOf(cfg.Receivers)},
 	}, nil
 }
 
@@ -401,7 +403,6 @@ type Received struct {
 
 // Result returns everything recorded.
 func (r *Receiver) Result() ReceiverResult {
-	r.series.flush()
 	res := ReceiverResult{
 		ID:             r.cfg.ID,
 		Stream:         r.cfg.Stream,
@@ -418,7 +419,7 @@ func (r *Receiver) Result() ReceiverResult {
 		LastAt:         r.lastAt,
 		EndToEnd:       r.endToEnd,
 		Network:        r.network,
-		Series:         r.series.packed,
+		Series:         r.series.result(),
 	}
 	for _, set := range r.sortedLanes() {
 		res.Duplicate += set.duplicates

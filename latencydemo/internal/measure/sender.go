@@ -18,6 +18,7 @@ type SenderConfig struct {
 	// PayloadLen is the message length in bytes, or the mean length if lengths vary. It must be at least StampLen, or 0 to
 	// mean StampLen. Byte counts use the actual length of each message.
 	PayloadLen int
+	Senders    int  // how many the run has; they share the memory for their time series
 	Alone      bool // the run has no subscribers, so the caller reports Completed
 }
 
@@ -73,7 +74,7 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 	}
 	var ends *Receiver
 	if cfg.Alone { // each publisher has a backlog of its own, so its number stands in for the stream
-		if ends, err = NewReceiver(ReceiverConfig{Stream: cfg.Publisher, Publishers: 1, PayloadLen: cfg.PayloadLen}); err != nil {
+		if ends, err = NewReceiver(ReceiverConfig{Stream: cfg.Publisher, Publishers: 1, PayloadLen: cfg.PayloadLen, Receivers: cfg.Senders}); err != nil {
 			return nil, err
 		}
 	}
@@ -87,7 +88,7 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 		partly:       exclusions{streams: cfg.Streams, causes: map[string]uint64{}, maxRanges: maxGaps},
 		publishDelay: hist.New(),
 		ackRTT:       hist.New(),
-		series:       newSenderSeries(),
+		series:       &senderSeries{maxBytes: seriesBytesOf(cfg.Senders) / 4}, // it has no histograms
 	}, nil
 }
 
@@ -313,6 +314,8 @@ type SenderResult struct {
 
 	Streams []SentStream `json:"streams"` // streams with at least one message
 	Series  []byte       `json:"series"`  // encoded time series, read by Merge
+	// Doublings says how often the length of its intervals has doubled.
+	Doublings int `json:"doublings,omitempty"`
 
 	Warmup    WarmupSent      `json:"warmup,omitzero"`
 	Completed *ReceiverResult `json:"completed,omitempty"` // nil unless the Sender is Alone
@@ -357,6 +360,7 @@ func (s *Sender) Result() SenderResult {
 		PublishDelay:   s.publishDelay,
 		AckRTT:         s.ackRTT,
 		Series:         s.series.packed,
+		Doublings:      s.series.doublings,
 	}
 	if s.ends != nil {
 		r.Completed = new(s.ends.Result())

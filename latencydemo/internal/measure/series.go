@@ -16,11 +16,14 @@ import (
 const intervalNs = 100_000_000
 
 // A series has intervals of 100 ms for its first hour. Its second hour has intervals of 800 ms, and from then on their length
-// doubles whenever the age of the series does. So each doubling adds only 4,500 intervals, and nothing is rewritten while
-// messages arrive. Merge gives the whole run the length of its last interval.
+// doubles whenever the age of the series does. A series that takes too much memory doubles it earlier, but not in its first five
+// minutes. Merge gives the whole run the length of the longest interval.
 const (
 	fineIntervals       = 36_000
+	alwaysFineIntervals = 3_000
 	firstCoarseDoubling = 3
+	fewestToDouble      = 256 // intervals of one length
+	maxDoublings        = 30
 )
 
 // maxIntervals is more than any series can have. Empty intervals are not stored and do not count.
@@ -46,12 +49,11 @@ type packedIntervals struct {
 
 // begin starts an interval at the time now. An interval that is longer than 100 ms takes the number of its first 100 ms with a
 // message. It ends at a multiple of its length, so that it lies within one interval of any longer length.
-func (s *packedIntervals) begin(now int64) {
+func (s *packedIntervals) begin(now int64, doublings int) {
 	s.number = max(now, 0) / intervalNs
 	if s.end == 0 {
 		s.firstNumber = s.number
 	}
-	doublings := doublingsAt(s.number - s.firstNumber)
 	s.end = (s.number>>doublings + 1) << doublings * intervalNs
 }
 
@@ -70,8 +72,11 @@ func (s *packedIntervals) packSigned(n int64) { s.packed = binary.AppendVarint(s
 //	interval number (delta), messages, bytes, missing messages (signed delta), bin count
 //	for each non-empty bin of the histogram: bin number (delta), sample count; a bin may repeat
 //	the extremes; see packExtremes
+//	what it has if it joins several; see joinedPart
 type receiverSeries struct {
-	packedIntervals
+	packedIntervals          // of 100 ms, as far as they are not in archive
+	archive         *archive // nil in a short run
+	maxBytes        int      // about; 0 keeps all intervals at 100 ms
 
 	// The current interval.
 	messages uint64
@@ -96,20 +101,23 @@ type binCounts struct {
 	counts  [binCount]uint64 // indexed by binOf
 }
 
-func (c *binCounts) add(bin int) {
-	c.counts[bin]++
+var noBinCounts = binCounts{lowest: binCount, highest: -1}
+
+func (c *binCounts) add(bin int) { c.addN(bin, 1) }
+
+func (c *binCounts) addN(bin int, count uint64) {
+	c.counts[bin] += count
 	c.lowest = min(c.lowest, bin)
 	c.highest = max(c.highest, bin)
 }
-
-func newReceiverSeries() *receiverSeries { return &receiverSeries{} }
 
 // record counts one delivery with the given latency and size. missing is the subscriber's current number of missing
 // messages.
 func (s *receiverSeries) record(now, latency, missing int64, bytes uint64) {
 	if now >= s.end {
 		s.flush()
-		s.begin(now)
+		s.begin(now, 0)
+		s.joinSome(joinedAtOnce)
 	}
 	s.messages++
 	s.bytes += bytes
@@ -129,7 +137,7 @@ func (s *receiverSeries) list(bin int) {
 	if s.listed = append(s.listed, uint16(bin)); len(s.listed) <= maxListedBins {
 		return
 	}
-	s.counted = &binCounts{lowest: binCount, highest: -1}
+	s.counted = new(noBinCounts)
 	for _, listed := range s.listed {
 		s.counted.add(int(listed))
 	}
@@ -146,12 +154,14 @@ func (s *receiverSeries) flush() {
 	s.pack(s.bytes)
 	s.packSigned(s.missing - s.lastPackedMissing)
 	if s.counted != nil {
-		s.flushCounted()
+		s.counted.flushTo(&s.packedIntervals)
 	} else {
 		s.flushListed()
 	}
-	s.packExtremes()
+	s.packExtremes(s.extremes)
+	s.pack(0) // doublings
 
+	s.extremes = extremes{}
 	s.lastPackedMissing = s.missing
 	s.messages = 0
 	s.bytes = 0
@@ -170,9 +180,8 @@ func (s *receiverSeries) flushListed() {
 	s.listed = s.listed[:0]
 }
 
-// flushCounted packs the non-empty bins and clears the histogram.
-func (s *receiverSeries) flushCounted() {
-	c := s.counted
+// flushTo packs the non-empty bins and clears the histogram.
+func (c *binCounts) flushTo(s *packedIntervals) {
 	nonEmpty := 0
 	for bin := c.lowest; bin <= c.highest; bin++ {
 		if c.counts[bin] != 0 {
@@ -204,18 +213,42 @@ type senderSeries struct {
 	packedIntervals
 	byStream      sparse[volume] // the current interval
 	activeStreams []uint32       // streams with messages in the current interval
+
+	maxBytes  int // as in receiverSeries
+	doublings int // of the current interval
+	// The intervals and the bytes that have been packed since the last doubling.
+	sinceDoubling struct{ intervals, fromByte int }
 }
 
 // volume is the amount published to one stream in one interval.
 type volume struct{ messages, bytes uint64 }
 
-func newSenderSeries() *senderSeries { return &senderSeries{} }
+// lengthen sets the doublings of an interval that begins now. Nothing is rewritten: the intervals of 100 ms may take half of
+// maxBytes, and those of each further length a sixteenth.
+func (s *senderSeries) lengthen(now int64) {
+	if s.end == 0 || s.maxBytes == 0 {
+		return
+	}
+	age, since := now/intervalNs-s.firstNumber, &s.sinceDoubling
+	since.intervals++
+	doublings := max(s.doublings, doublingsAt(age))
+	switch bytes := len(s.packed) - since.fromByte; {
+	case s.doublings == 0 && bytes > s.maxBytes/2 && age >= alwaysFineIntervals:
+		doublings = max(doublings, firstCoarseDoubling)
+	case s.doublings > 0 && bytes > s.maxBytes/16 && since.intervals >= fewestToDouble:
+		doublings = max(doublings, s.doublings+1)
+	}
+	if doublings > s.doublings {
+		s.doublings, since.intervals, since.fromByte = doublings, 0, len(s.packed)
+	}
+}
 
 // record counts messages that were published to stream at time now.
 func (s *senderSeries) record(now int64, stream uint32, messages, bytes uint64) {
 	if now >= s.end {
 		s.flush()
-		s.begin(now)
+		s.lengthen(now)
+		s.begin(now, s.doublings)
 	}
 	total := s.byStream.at(stream)
 	if total.messages == 0 && messages > 0 {
@@ -245,7 +278,7 @@ func (s *senderSeries) flush() {
 	s.activeStreams = s.activeStreams[:0]
 }
 
-// latencyBins is a sparse latency histogram that maps a bin number to a sample count. The time
+// latencyBins is a latency histogram with the sample count of each bin. The time
 // series of a run needs one histogram per 100 ms interval, so it is coarser than a
 // hist.Histogram.
 //
@@ -256,7 +289,7 @@ func (s *senderSeries) flush() {
 //	  0 to  63        0 to  63  1 ns
 //	 64 to 127       64 to  95  2 ns
 //	128 to 255       96 to 127  4 ns, and so on
-type latencyBins map[int]uint64
+type latencyBins [binCount]uint64
 
 const (
 	latencyBits     = 42 // the bins cover latencies up to 2^42 ns, or 73 minutes
@@ -294,13 +327,12 @@ func binValue(bin int) int64 {
 	return mantissa*width + width/2
 }
 
-// add adds the samples of a receiverInterval.
-func (b latencyBins) add(packedBins []byte) {
-	d := seriesDecoder{unread: packedBins}
-	d.readBins(func(bin int, count uint64) { b[bin] += count })
+// add adds the samples of packed histograms.
+func (b *latencyBins) add(packedBins []byte) {
+	eachBin(packedBins, func(bin int, count uint64) { b[bin] += count })
 }
 
-func (b latencyBins) sampleCount() uint64 {
+func (b *latencyBins) sampleCount() uint64 {
 	var n uint64
 	for _, count := range b {
 		n += count
@@ -310,9 +342,30 @@ func (b latencyBins) sampleCount() uint64 {
 
 // PerMille returns the p/1000 quantile by the nearest-rank method; for example, PerMille(990) is
 // the 99th percentile. It returns nil if too few samples lie beyond the quantile.
-func (b latencyBins) perMille(p int64) *int64 {
+func (b *latencyBins) perMille(p int64) *int64 {
 	if _, ok := hist.PercentileRank(int64(b.sampleCount()), p); !ok {
 		return nil
 	}
 	return new(b.valueAt(p))
 }
+
+// packedSum holds histograms that have been packed one after the other, and stands for their sum. It takes a twentieth of the
+// memory of a map.
+type packedSum []byte
+
+// add appends a histogram. When p has no room for it, it first makes one of all that it has. scratch is empty before and after.
+func (p *packedSum) add(packedBins []byte, scratch *binCounts) {
+	switch {
+	case len(*p) == 0:
+		*p = slices.Clip(packedBins) // most runs have a single subscriber, whose series is never copied
+		return
+	case len(*p)+len(packedBins) > cap(*p):
+		eachBin(*p, scratch.addN)
+		sum := packedIntervals{packed: make([]byte, 0, len(*p))}
+		scratch.flushTo(&sum)
+		*p = append(make([]byte, 0, (len(sum.packed)+len(packedBins))*3/2), sum.packed...)
+	}
+	*p = append(*p, packedBins...)
+}
+
+func (p packedSum) sampleCount() uint64 { return countAbove(p, -1) }

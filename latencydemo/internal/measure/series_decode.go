@@ -32,6 +32,7 @@ type receiverInterval struct {
 	packedBins []byte
 	highest    int64 // latency
 	extremes
+	joinedPart
 }
 
 // senderInterval is an unpacked interval of a senderSeries.
@@ -46,30 +47,57 @@ type streamCount struct {
 	volume
 }
 
-// parseReceiverSeries unpacks the intervals written by receiverSeries.flush.
-func parseReceiverSeries(packed []byte) ([]receiverInterval, error) {
-	d := seriesDecoder{unread: packed}
-	var intervals []receiverInterval
-	var previous receiverInterval
-	for len(d.unread) > 0 {
-		var interval receiverInterval
-		interval.number = d.readIntervalNumber(previous.number)
-		interval.messages = d.readAtMost(maxPacked)
-		interval.bytes = d.readAtMost(maxPacked)
-		interval.missing = previous.missing + d.readSigned()
-		atBins := d.unread
-		d.readBins(func(bin int, _ uint64) { interval.highest = binValue(bin) })
-		interval.packedBins = atBins[:len(atBins)-len(d.unread)]
-		if interval.extremes = d.readExtremes(interval.number); interval.slowest.LatencyNs > 0 {
-			interval.highest = interval.slowest.LatencyNs
-		}
-		if d.malformed || len(intervals) >= maxIntervals {
+// receiverReader unpacks the intervals of a receiverSeries one by one.
+type receiverReader struct {
+	seriesDecoder
+	number, missing int64 // of the previous interval
+}
+
+func readerOf(packed []byte) receiverReader {
+	return receiverReader{seriesDecoder: seriesDecoder{unread: packed}}
+}
+
+func (r *receiverReader) next() (in receiverInterval) {
+	in.number = r.readIntervalNumber(r.number)
+	in.messages = r.readAtMost(maxPacked)
+	in.bytes = r.readAtMost(maxPacked)
+	in.missing = r.missing + r.readSigned()
+	atBins, highestBin := r.unread, 0
+	r.readBins(func(bin int, _ uint64) { highestBin = bin })
+	in.packedBins, in.highest = atBins[:len(atBins)-len(r.unread)], binValue(highestBin)
+	if in.extremes = r.readExtremes(in.number); in.slowest.LatencyNs > 0 {
+		in.highest = in.slowest.LatencyNs
+	}
+	in.joinedPart = r.readJoinedPart(in.number)
+	r.number, r.missing = in.number, in.missing
+	return in
+}
+
+// parseReceiverSeries unpacks all intervals of a receiverSeries.
+func parseReceiverSeries(packed []byte) (intervals []receiverInterval, _ error) {
+	for r := readerOf(packed); len(r.unread) > 0; {
+		if intervals = append(intervals, r.next()); r.malformed || len(intervals) > maxIntervals {
 			return nil, errSeries
 		}
-		intervals = append(intervals, interval)
-		previous = interval
 	}
 	return intervals, nil
+}
+
+// eachBin calls do for every non-empty bin of histograms that were packed one after the other, and have been checked.
+func eachBin(packedBins []byte, do func(bin int, count uint64)) {
+	for d := (seriesDecoder{unread: packedBins}); len(d.unread) > 0; {
+		d.readBins(do)
+	}
+}
+
+// countAbove returns the samples of such histograms that lie above a bin.
+func countAbove(packedBins []byte, limit int) (n uint64) {
+	eachBin(packedBins, func(bin int, count uint64) {
+		if bin > limit {
+			n += count
+		}
+	})
+	return n
 }
 
 // parseSenderSeries unpacks the intervals written by senderSeries.flush.
@@ -161,6 +189,13 @@ func (d *seriesDecoder) readSigned() int64 {
 	}
 	d.unread = d.unread[n:]
 	return value
+}
+
+func (d *seriesDecoder) err() error {
+	if d.malformed {
+		return errSeries
+	}
+	return nil
 }
 
 func (d *seriesDecoder) fail() {

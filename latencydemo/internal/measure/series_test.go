@@ -3,8 +3,11 @@ package measure
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"felix/latencydemo/internal/measure/stamped"
 )
@@ -31,6 +34,9 @@ func TestBinsAreWithinTwoPercent(t *testing.T) {
 	}
 }
 
+func newReceiverSeries() *receiverSeries { return &receiverSeries{maxBytes: maxSeriesBytes} }
+func newSenderSeries() *senderSeries     { return &senderSeries{maxBytes: maxSeriesBytes} }
+
 // After an hour, a series put all further messages into its last interval. Rates over time, backlog and percentiles of a
 // longer run were wrong, and nothing said so.
 func TestRunOfDays(t *testing.T) {
@@ -56,13 +62,12 @@ func TestRunOfDays(t *testing.T) {
 		}
 	}
 	sent.flush()
-	received.flush()
-	if n := len(sent.packed) + len(received.packed); n > 1<<20 {
+	if n := len(sent.packed) + len(received.result()); n > 1<<20 {
 		t.Errorf("three days take %d bytes, want less than 1 MiB", n)
 	}
 	m, err := Merge(
 		[]SenderResult{{PayloadLen: size, Series: sent.packed, FirstAt: begin, LastAt: begin + 3*day - second}},
-		[]ReceiverResult{{PayloadLen: size, Series: received.packed, LastAt: begin + 3*day - second + lag}})
+		[]ReceiverResult{{PayloadLen: size, Series: received.result(), LastAt: begin + 3*day - second + lag}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,6 +195,7 @@ func FuzzParseSeries(f *testing.F) {
 	p.flush()
 	f.Add(s.packed)
 	f.Add(p.packed)
+	f.Add(joinedTo(firstCoarseDoubling, s.packed))
 	f.Add([]byte{0xff})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		// No input may cause a panic, neither here nor in Merge.
@@ -197,6 +203,62 @@ func FuzzParseSeries(f *testing.F) {
 		sender := SenderResult{PayloadLen: shape, Series: b}
 		receiver := ReceiverResult{PayloadLen: shape, Series: b}
 		_, _ = Merge([]SenderResult{sender}, nil)
-		_, _ = Merge(nil, []ReceiverResult{receiver})
+		m, _ := Merge(nil, []ReceiverResult{receiver})
+		for _, arrivals := range m.Subscribers() {
+			for i := range arrivals {
+				for peak := range arrivals[i].Peaks() {
+					peak.Above(minPeak)
+				}
+			}
+		}
 	})
+}
+
+// Counts and latencies add up exactly however often a series is joined, and it stays within its memory.
+func TestJoinedSeriesLosesNothing(t *testing.T) {
+	const begin, length, size = 77*intervalNs + 5, int64(20 * time.Minute), 100
+	for name, tt := range map[string]struct {
+		latency      func(*rand.Rand) int64
+		wantUnlisted bool
+	}{
+		"short latencies": {func(r *rand.Rand) int64 { return 1e5 + r.Int64N(4e6) }, false},
+		"all are peaks":   {func(r *rand.Rand) int64 { return 3e7 + r.Int64N(1e9) }, true},
+	} {
+		random := rand.New(rand.NewPCG(3, 4))
+		s, sent := &receiverSeries{maxBytes: minSeriesBytes}, &senderSeries{maxBytes: minSeriesBytes / 4}
+		type sums struct {
+			Published, Messages, Bytes uint64
+			Bins                       latencyBins
+			Unlisted                   bool
+		}
+		want, got := sums{Unlisted: tt.wantUnlisted}, sums{}
+		for at := int64(begin); at < begin+length; at += random.Int64N(2e7) {
+			latency := tt.latency(random)
+			sent.record(at, 0, 1, size)
+			if s.record(at, latency, 0, size); latency > s.slowest.LatencyNs {
+				s.slowest = Message{DueNs: at - latency, LatencyNs: latency}
+			}
+			want.Published, want.Messages, want.Bytes = want.Published+1, want.Messages+1, want.Bytes+size
+			want.Bins[binOf(latency)]++
+		}
+		sent.flush()
+		series := s.result()
+		if len(series) > minSeriesBytes*5/4 || len(sent.packed) > minSeriesBytes/4 {
+			t.Errorf("%s: the series take %d and %d bytes", name, len(series), len(sent.packed))
+		}
+		m, err := Merge([]SenderResult{{PayloadLen: size, Series: sent.packed, Doublings: sent.doublings}}, []ReceiverResult{{PayloadLen: size, Series: series}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, in := range m.Intervals {
+			got.Published, got.Messages, got.Bytes = got.Published+in.Published, got.Messages+in.Delivered, got.Bytes+in.DeliveredBytes
+			got.Bins.add(m.timeline.latencies[i])
+		}
+		for _, arrivals := range m.Subscribers() {
+			got.Unlisted = slices.ContainsFunc(arrivals, func(a Arrivals) bool { return a.UnlistedWaitNs > 0 })
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
 }

@@ -26,7 +26,7 @@ type timeline struct {
 	publishedBytes []uint64
 	delivered      []uint64 // messages, all subscribers
 	deliveredBytes []uint64 // all subscribers
-	latencies      []latencyBins
+	latencies      []packedSum
 	highest        []int64 // latency
 	backlog        []int64 // bytes published but not yet received at the end of the interval
 
@@ -44,14 +44,14 @@ func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (
 	if err != nil || last < 0 {
 		return t, err
 	}
-	t.doublings = doublingsAt(last - first) // no single series is older, so none has longer intervals
+	t.doublings = max(t.doublings, doublingsAt(last-first))
 	t.firstNumber = first >> t.doublings
 	intervals := t.indexOf(last) + 1
 	t.published = make([]uint64, intervals)
 	t.publishedBytes = make([]uint64, intervals)
 	t.delivered = make([]uint64, intervals)
 	t.deliveredBytes = make([]uint64, intervals)
-	t.latencies = make([]latencyBins, intervals)
+	t.latencies = make([]packedSum, intervals)
 	t.highest = make([]int64, intervals)
 	t.backlog = make([]int64, intervals)
 
@@ -59,7 +59,8 @@ func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (
 	return t, nil
 }
 
-// survey checks all results, and returns the lowest and the highest interval number. last is negative if there is none.
+// survey checks all results, and returns the lowest and the highest interval number. last is negative if there is none. It
+// sets the doublings to the most that a series has.
 func (t *timeline) survey(senders []SenderResult, receivers []ReceiverResult) (first, last int64, err error) {
 	first, last = math.MaxInt64, -1
 	for _, s := range senders {
@@ -70,14 +71,16 @@ func (t *timeline) survey(senders []SenderResult, receivers []ReceiverResult) (f
 		if n := len(intervals); n > 0 {
 			first, last = min(first, intervals[0].number), max(last, intervals[n-1].number)
 		}
+		t.doublings = max(t.doublings, min(s.Doublings, maxDoublings))
 	}
 	for _, r := range receivers {
-		intervals, err := parseReceiverSeries(r.Series)
-		if err := cmp.Or(t.setPayloadLen(r.PayloadLen), err); err != nil {
-			return 0, 0, fmt.Errorf("subscriber %s: %w", r.ID, err)
+		series := readerOf(r.Series)
+		for len(series.unread) > 0 {
+			in := series.next()
+			first, last, t.doublings = min(first, in.number), max(last, in.number), max(t.doublings, in.doublings)
 		}
-		if n := len(intervals); n > 0 {
-			first, last = min(first, intervals[0].number), max(last, intervals[n-1].number)
+		if err := cmp.Or(t.setPayloadLen(r.PayloadLen), series.err()); err != nil {
+			return 0, 0, fmt.Errorf("subscriber %s: %w", r.ID, err)
 		}
 	}
 	return first, last, nil
@@ -111,7 +114,11 @@ func (t *timeline) addSent(senders []SenderResult) map[uint32][]sentBytes {
 			for _, s := range interval.byStream {
 				t.published[i] += s.messages
 				t.publishedBytes[i] += s.bytes
-				byStream[s.stream] = append(byStream[s.stream], sentBytes{i, int64(s.bytes)})
+				if list := byStream[s.stream]; len(list) > 0 && list[len(list)-1].index == i {
+					list[len(list)-1].bytes += int64(s.bytes)
+				} else {
+					byStream[s.stream] = append(list, sentBytes{i, int64(s.bytes)})
+				}
 			}
 		}
 	}
@@ -128,12 +135,16 @@ func (t *timeline) addReceived(receivers []ReceiverResult, sent map[uint32][]sen
 	n := t.numIntervals()
 	published, maxLag := make([]int64, n), make([]int64, n) // of one stream
 	settled, missing := make([]int64, n), make([]int64, n)  // of one subscriber
+	intervals, scratch := make([]receiverInterval, 0, n), noBinCounts
 	for stream, subscribers := range seriesOf {
 		accumulate(published, sent[stream])
 		clear(maxLag)
 		for _, packed := range subscribers {
-			intervals, _ := parseReceiverSeries(packed) // survey has checked it
-			t.addDeliveries(intervals)
+			intervals = intervals[:0]
+			for r := readerOf(packed); len(r.unread) > 0; { // survey has checked it
+				intervals = append(intervals, r.next())
+			}
+			t.addDeliveries(intervals, &scratch)
 			t.setSettled(settled, missing, intervals)
 			for i := range maxLag {
 				maxLag[i] = max(maxLag[i], published[i]-settled[i])
@@ -145,15 +156,12 @@ func (t *timeline) addReceived(receivers []ReceiverResult, sent map[uint32][]sen
 	}
 }
 
-func (t *timeline) addDeliveries(intervals []receiverInterval) {
+func (t *timeline) addDeliveries(intervals []receiverInterval, scratch *binCounts) {
 	for _, interval := range intervals {
 		i := t.indexOf(interval.number)
 		t.delivered[i] += interval.messages
 		t.deliveredBytes[i] += interval.bytes
-		if t.latencies[i] == nil {
-			t.latencies[i] = latencyBins{}
-		}
-		t.latencies[i].add(interval.packedBins)
+		t.latencies[i].add(interval.packedBins, scratch)
 		t.highest[i] = max(t.highest[i], interval.highest)
 	}
 }
@@ -197,7 +205,7 @@ func (t *timeline) shareWithin(i int, from, to int64) float64 {
 	return 0
 }
 
-// Interval is one point of a run's time series. It covers 100 ms, or a multiple of 100 ms if the run lasted more than an hour
+// Interval is one point of a run's time series. It covers 100 ms, or a multiple of 100 ms if the run was long
 // or Series has joined intervals.
 type Interval struct {
 	AtNs           int64  `json:"at_ns"` // end of the interval, relative to the first measured publish
@@ -226,7 +234,7 @@ func (m *Merged) Series(limit int) []Interval {
 		return nil
 	}
 	groupSize := (n-1)/max(limit, 1) + 1 // n/limit, rounded up
-	var series []Interval
+	series := make([]Interval, 0, (n-1)/groupSize+1)
 	for first := 0; first < n; first += groupSize {
 		last := min(first+groupSize, n) - 1
 		series = append(series, m.timeline.joinIntervals(first, last))
@@ -250,9 +258,7 @@ func (t *timeline) joinIntervals(first, last int) Interval {
 		joined.PublishedBytes += t.publishedBytes[i]
 		joined.Delivered += t.delivered[i]
 		joined.DeliveredBytes += t.deliveredBytes[i]
-		for bin, count := range t.latencies[i] {
-			latencies[bin] += count
-		}
+		latencies.add(t.latencies[i])
 	}
 	joined.P50Ns = latencies.perMille(500)
 	joined.P99Ns = latencies.perMille(990)

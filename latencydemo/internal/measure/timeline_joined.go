@@ -37,9 +37,7 @@ func (t *timeline) joinFor(perMille int64, set func(i int, ns *int64)) {
 		}
 		joined := latencyBins{}
 		for _, bins := range t.latencies[first : last+1] {
-			for bin, count := range bins {
-				joined[bin] += count
-			}
+			joined.add(bins)
 		}
 		for ns := joined.perMille(perMille); first <= last; first++ {
 			if t.delivered[first] > 0 {

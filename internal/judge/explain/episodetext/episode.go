@@ -61,6 +61,9 @@ func Effect(r *runrecord.Record) string {
 	if t.Recurring > 0 {
 		text += fmt.Sprintf("; %d recur every %s", t.Recurring, phrase.Duration(t.PeriodNs))
 	}
+	if t.UncountedNs > 0 {
+		text += "; there were more, of up to " + phrase.Duration(t.UncountedNs) + " and too many to count"
+	}
 	return text
 }
 

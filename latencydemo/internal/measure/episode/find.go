@@ -2,6 +2,7 @@ package episode
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"felix/internal/judge/causes"
@@ -34,15 +35,19 @@ func Find(r *Run) ([]runrecord.Episode, *runrecord.EpisodeTotals) {
 	}
 	f.countMessages()
 	episodes := f.episodes()
-	totals := &runrecord.EpisodeTotals{Count: len(episodes)}
+	totals := &runrecord.EpisodeTotals{Count: len(episodes), UncountedNs: f.unlistedNs, ByCause: map[runrecord.EpisodeCause]int{}}
 	totals.Recurring, totals.PeriodNs = markRecurring(episodes)
 	var aboveP99 int64
 	for i := range episodes {
 		totals.Messages += episodes[i].Messages
+		totals.ByCause[episodes[i].Cause]++
 		aboveP99 += episodes[i].AboveP99
 	}
 	if f.allAboveP99 > 0 {
-		totals.TailShare = new(float64(aboveP99) / float64(f.allAboveP99))
+		totals.TailShare = new(min(1, float64(aboveP99)/float64(f.allAboveP99))) // the peaks of a long run estimate their part
+	}
+	if len(episodes) <= MaxEpisodes {
+		totals.ByCause = nil // the list tells
 	}
 	return runrecord.WorstEpisodes(episodes, MaxEpisodes), totals
 }
@@ -55,6 +60,7 @@ type finder struct {
 	planned, unplanned []stretch // each joined; the planned ones are those of subscribers that are held back
 	subscribers        int
 	allAboveP99        int64
+	unlistedNs         int64 // the longest wait that would have made an episode, but whose time the series had no room for
 }
 
 // lateWait returns the wait of the slowest message, if that was late.
@@ -82,11 +88,16 @@ func (f *finder) findStretches() {
 		own = own[:0]
 		for i := range arrivals {
 			a := &arrivals[i]
-			if w, ok := f.lateWait(a); ok && byLatency {
-				own = append(own, stretch{Span: w.Span, worst: w})
+			for peak := range a.Peaks() {
+				if w, ok := f.lateWait(peak); ok && byLatency {
+					own = extended(own, stretch{Span: w.Span, worst: w})
+				}
+				if w, ok := f.silentWait(peak, typical, limit); ok {
+					own = extended(own, stretch{Span: w.Span, worst: w})
+				}
 			}
-			if w, ok := f.silentWait(a, typical, limit); ok {
-				own = append(own, stretch{Span: w.Span, worst: w})
+			if flagAt(holds, f.waitingTime(a)) == "" {
+				f.noteUnlisted(a, byLatency, limit)
 			}
 			if c := &counts[a.Index]; byLatency && flagAt(holds, f.waitingTime(a)) == "" {
 				c.all, c.raised, c.late = c.all+a.Messages, c.raised+a.Above(f.raisedNs), c.late || a.MaxNs > f.lateNs
@@ -109,6 +120,35 @@ func (f *finder) findStretches() {
 	}
 }
 
+func (f *finder) noteUnlisted(a *measure.Arrivals, byLatency bool, silenceLimit int64) {
+	if byLatency && a.UnlistedWaitNs > f.lateNs {
+		f.unlistedNs = max(f.unlistedNs, a.UnlistedWaitNs)
+	}
+	if a.UnlistedSilenceNs > silenceLimit {
+		f.unlistedNs = max(f.unlistedNs, a.UnlistedSilenceNs)
+	}
+}
+
+// partsOf yields the parts of each interval that belong to at most one stretch.
+func (f *finder) partsOf(arrivals []measure.Arrivals, holds []hold) iter.Seq[*measure.Arrivals] {
+	return func(yield func(*measure.Arrivals) bool) {
+		for i := range arrivals {
+			a := &arrivals[i]
+			if s := f.stretchAt(f.interval(a.Index), holds); s != nil && s.Contains(f.interval(a.Index)) {
+				if !yield(a) {
+					return
+				}
+				continue
+			}
+			for peak := range a.Peaks() {
+				if !yield(peak) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // countMessages tells each stretch which messages and subscribers it has delayed.
 func (f *finder) countMessages() {
 	number := 0
@@ -116,8 +156,10 @@ func (f *finder) countMessages() {
 		number++
 		holds := f.holdsOf(id)
 		typical, limit := f.silenceLimit(arrivals)
-		for i := range arrivals {
-			a := &arrivals[i]
+		for i := 0; i < len(arrivals) && f.P99Ns > 0; i++ {
+			f.allAboveP99 += arrivals[i].Above(f.P99Ns)
+		}
+		for a := range f.partsOf(arrivals, holds) {
 			if w, ok := f.silentWait(a, typical, limit); ok {
 				if s := f.stretchAt(w.Span, holds); s != nil {
 					s.silentNs = max(s.silentNs, w.Length())
@@ -137,9 +179,6 @@ func (f *finder) countMessages() {
 // countDelayed adds the messages of a to the stretch that has delayed them. It returns that stretch if they were delayed as much
 // as those that make it one.
 func (f *finder) countDelayed(a *measure.Arrivals, holds []hold) *stretch {
-	if f.P99Ns > 0 {
-		f.allAboveP99 += a.Above(f.P99Ns)
-	}
 	if a.MaxNs <= f.raisedNs {
 		return nil
 	}
@@ -207,7 +246,8 @@ func (f *finder) episode(s *stretch, cause runrecord.EpisodeCause, evidence runr
 	if m := s.slowest; m.LatencyNs > 0 {
 		e.Slowest = &runrecord.EpisodeMessage{Publisher: m.Publisher, Stream: m.Stream, Seq: m.Seq, DueNs: m.DueNs}
 	}
-	if f.subscribers > 1 && !f.Case.NoSubscribers && s.hit > 0 && (e.Rate == nil || s.flag != "") {
+	hitKnown := s.hit == f.subscribers || s.hit > 0 && (s.flag != "" || 2*f.unlistedNs <= s.Length())
+	if f.subscribers > 1 && !f.Case.NoSubscribers && hitKnown && (e.Rate == nil || s.flag != "") {
 		e.Hit = &runrecord.EpisodeHit{Count: s.hit, Of: f.subscribers}
 		if s.hit < f.subscribers {
 			e.Hit.IDs, e.Hit.OthersMaxNs = s.hitIDs, s.othersMaxNs

@@ -6,7 +6,7 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// A run is its own yardstick. The measure of its usual latency is the slowest message of a typical interval, which holds for any
+// A run is its own yardstick. The measure of its usual latency is the slowest message of a typical 100 ms, which holds for any
 // rate and any number of subscribers.
 
 const (
@@ -37,12 +37,13 @@ func (u usual) limit(least int64) int64 {
 
 // usualLatency leaves out the subscribers that are held back, if enough remains. ok is false if the run is too short.
 func (r *Run) usualLatency() (u usual, ok bool) {
-	free := make([]int64, len(r.Merged.Intervals))
+	free, all := make([]int64, len(r.Merged.Intervals)), make([]int64, len(r.Merged.Intervals))
 	for id, arrivals := range r.Merged.Subscribers() {
 		holds := r.holdsOf(id)
 		for i := range arrivals {
-			if a := &arrivals[i]; flagAt(holds, r.waitingTime(a)) == "" {
-				free[a.Index] = max(free[a.Index], a.MaxNs)
+			a := &arrivals[i]
+			if all[a.Index] = max(all[a.Index], a.SampleMaxNs); flagAt(holds, r.waitingTime(a)) == "" {
+				free[a.Index] = max(free[a.Index], a.SampleMaxNs)
 			}
 		}
 	}
@@ -52,7 +53,7 @@ func (r *Run) usualLatency() (u usual, ok bool) {
 			ofFree = append(ofFree, float64(free[i]))
 		}
 		if iv.MaxNs != nil {
-			ofAll = append(ofAll, float64(*iv.MaxNs))
+			ofAll = append(ofAll, float64(all[i]))
 		}
 	}
 	for _, highest := range [][]float64{ofFree, ofAll} {
@@ -65,9 +66,7 @@ func (r *Run) usualLatency() (u usual, ok bool) {
 
 // waitingTime returns a time in which all the messages of a were on their way.
 func (r *Run) waitingTime(a *measure.Arrivals) Span {
-	s := r.interval(a.Index)
-	s.From -= a.MaxNs
-	return s
+	return Span{From: a.StartNs - a.MaxNs, To: a.EndNs}
 }
 
 // silenceLimit returns the usual time for which a subscriber gets nothing, and the time from which that is an episode.
@@ -78,7 +77,7 @@ func (r *Run) silenceLimit(arrivals []measure.Arrivals) (typical, limit int64) {
 	}
 	longest := make([]float64, len(arrivals))
 	for i := range arrivals {
-		longest[i] = float64(arrivals[i].SilenceNs)
+		longest[i] = float64(arrivals[i].SampleSilenceNs)
 	}
 	u := usualOf(longest)
 	switch {

@@ -47,6 +47,15 @@ func joined(all []stretch) []stretch {
 	return out
 }
 
+// extended adds s to the last of all if the two overlap, and otherwise appends it. So a long episode takes one element.
+func extended(all []stretch, s stretch) []stretch {
+	if n := len(all); n > 0 && all[n-1].Touches(s.Span) {
+		all[n-1].extend(&s)
+		return all
+	}
+	return append(all, s)
+}
+
 func (s *stretch) extend(o *stretch) {
 	s.Span = s.Including(o.Span)
 	if o.worst.ExcessNs > s.worst.ExcessNs {

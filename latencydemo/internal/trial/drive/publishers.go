@@ -121,6 +121,7 @@ func (s *publishers) addGenerator(publisher int, tag uint32) error {
 		Publisher:  uint32(publisher),
 		Streams:    c.AllStreams(),
 		PayloadLen: c.MessageBytes(),
+		Senders:    c.AllPublishers(),
 		Alone:      s.completing,
 	})
 	if err != nil {

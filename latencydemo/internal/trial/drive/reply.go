@@ -121,7 +121,7 @@ func (r *requesters) makeInboxes() error {
 		receiver, err := measure.NewReceiver(measure.ReceiverConfig{
 			ID: fmt.Sprintf("%d.%d", stream, group), Tag: ReplyTag(r.tag, group), Stream: uint32(stream), Publishers: c.AllPublishers(),
 			OrderPromised: oneWay && p.PromisesOrder(), Group: &measure.GroupConfig{Members: 1, ByMember: oneWay},
-			PayloadLen: c.MessageBytes(), Fillers: fillers, Shared: p.SharedTags(r.tag),
+			PayloadLen: c.MessageBytes(), Fillers: fillers, Shared: p.SharedTags(r.tag), Receivers: c.Groups(),
 		})
 		if err != nil {
 			return err

@@ -208,6 +208,7 @@ func (s *Subscribers) newSubscriber(
 		Shared:        shared,
 		Stream:        uint32(stream),
 		Publishers:    c.AllPublishers(),
+		Receivers:     c.Groups(),
 		OrderPromised: s.plan.PromisesOrder(),
 		Group:         group,
 		PayloadLen:    c.MessageBytes(),

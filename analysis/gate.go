@@ -288,9 +288,18 @@ func (s *junitSuite) addScout(sc *verdict.Scout) {
 	case scout.Clear:
 		s.add(sc.Name, name, verdict.Pass, "")
 	case scout.LeftOut, scout.Unreached:
-		s.Cases = append(s.Cases, junitCase{Class: sc.Name, Name: name, Skipped: &junitText{Message: cmp.Or(sc.Why, "not run")}})
-		s.Tests, s.Skipped = s.Tests+1, s.Skipped+1
+		s.skip(sc.Name, name, cmp.Or(sc.Why, "not run"))
 	}
+	if sc.Lasts > 0 {
+		for _, m := range sc.Unseen {
+			s.skip(sc.Name, string(m), "not seen")
+		}
+	}
+}
+
+func (s *junitSuite) skip(class, name, why string) {
+	s.Cases = append(s.Cases, junitCase{Class: class, Name: name, Skipped: &junitText{Message: why}})
+	s.Tests, s.Skipped = s.Tests+1, s.Skipped+1
 }
 
 // add appends a test with the given outcome. The message is omitted if the test passed.

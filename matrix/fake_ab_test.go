@@ -219,6 +219,13 @@ func fakePair(args []string) int {
 	}
 	user, system := int64(2e9*worse), int64(0)
 	r.Processes = []runrecord.Process{{Name: "broker", UserNs: &user, SystemNs: &system}}
+	if *duration >= runrecord.MinGrowthTime {
+		r.Rates.WindowNs = int64(*duration)
+		r.Growth = &runrecord.Growth{Memory: runrecord.Trend{Slope: &runrecord.Slope{}}, Latency: &runrecord.Trend{Slope: &runrecord.Slope{}}}
+		if does["leak"] {
+			r.Growth.Memory.Slope = &runrecord.Slope{PerMinute: 1e6, Least: 1e6, Most: 1e6}
+		}
+	}
 	if does["lose"] {
 		r.Valid, r.Reasons = false, []string{"subscriber 0.0: 7 of 1048576 expected messages unaccounted"}
 	}

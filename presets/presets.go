@@ -79,7 +79,7 @@ func Model() *cases.DurationModel {
 // gridFiles holds one file per grid. The name of a grid is its path without gridSuffix.
 //
 //go:embed brokers.yml ceiling.yml fast.yml latency-matrix.yml map.yml mqtt-suite.yml overload.yml default.yml quick.yml
-//go:embed ci-capacity.yml ci-crowded.yml ci-latency.yml ci-saturate.yml ci-scouts.yml ci-thorough.yml ci-throughput.yml
+//go:embed ci-capacity.yml ci-crowded.yml ci-latency.yml ci-long.yml ci-saturate.yml ci-scouts.yml ci-thorough.yml ci-throughput.yml
 //go:embed investigate
 var gridFiles embed.FS
 

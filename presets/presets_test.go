@@ -139,6 +139,7 @@ func TestGrids(t *testing.T) {
 		{"ci-capacity", 2, 5, 2 * time.Minute},
 		{"ci-crowded", 1, 5, time.Minute},
 		{"ci-thorough", 3, 5, 5 * time.Minute},
+		{"ci-long", 1, 5, 21 * time.Minute},
 		{"ci-latency", 2, 5, time.Minute},
 		{"ci-saturate", 2, 5, time.Minute},
 		{"ci-throughput", 2, 5, 2 * time.Minute},
@@ -178,8 +179,8 @@ func TestGrids(t *testing.T) {
 			t.Errorf("%s: %d of %d cells belong to a question", name, asked, len(g.Cells))
 		}
 	}
-	if n := len(presets.GridNames()); n != 16+6 || investigations != 6 {
-		t.Errorf("%d grids, %d of them investigations: want 16 and 6", n, investigations)
+	if n := len(presets.GridNames()); n != 17+6 || investigations != 6 {
+		t.Errorf("%d grids, %d of them investigations: want 17 and 6", n, investigations)
 	}
 
 	g := mustGrid(t, "latency-matrix")

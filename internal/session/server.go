@@ -52,7 +52,11 @@ func (s *Session) KeepsServer(c *workload.Case) bool {
 }
 
 // keepsServerOf is KeepsServer for a trial. Scouts are too short to pay for a slow start each, so those of one round share a server.
+// A long case is about the life of a server, and always gets a fresh one.
 func (s *Session) keepsServerOf(t Trial) bool {
+	if t.gridCase().Long {
+		return false
+	}
 	c := &t.gridCase().Case
 	startsSlowly := c.System.Traits().StartTimeout > 0
 	return s.KeepsServer(c) || t.isScout() && startsSlowly && CanKeepServer(c)
@@ -62,7 +66,7 @@ func (s *Session) keepsServerOf(t Trial) bool {
 func shareServer(a, b *workload.PlannedCase) bool {
 	x, y := &a.Case, &b.Case
 	sameServer := x.System == y.System && x.Setup == y.Setup && x.CPUs == y.CPUs && x.Procs == y.Procs && maps.Equal(x.SystemSet, y.SystemSet)
-	return a == b || a.Scout && b.Scout && sameServer && CanKeepServer(y)
+	return a == b || a.IsShortScout() && b.IsShortScout() && sameServer && CanKeepServer(y)
 }
 
 // ServerSetUp estimates how long a server that stays up needs before its first trial of c.

@@ -18,9 +18,11 @@ const abreastFlag = "--abreast"
 func abreast(c *workload.PlannedCase) bool { return (c.Cost || c.Scout) && c.Case.CanRunAbreast() }
 
 // canRunAbreast is CanTakeTurns for such a case. More than two servers would not fit on a CPU, and two that are running already
-// may be the same.
+// may be the same. A long case accepts that, because its load is light, and it would otherwise take twice as long.
 func canRunAbreast(ctx context.Context, caseIndex int, arms []*Arm) bool {
 	return len(arms) == 2 && !slices.ContainsFunc(arms, func(a *Arm) bool {
-		return !abreast(&a.Grid.Cells[caseIndex]) || a.Target.Running() || !a.Knows(ctx, abreastFlag, "--version")
+		c := &a.Grid.Cells[caseIndex]
+		mayMix := a.Target.Running() && (!c.Long || a.hasFixedNames(caseIndex))
+		return !abreast(c) || mayMix || !a.Knows(ctx, abreastFlag, "--version")
 	})
 }

@@ -44,10 +44,7 @@ func CanTakeTurns(ctx context.Context, done []Done, caseIndex int, arms ...*Arm)
 		if !TakeTurns(&arms[0].Grid.Cells[caseIndex], &a.Grid.Cells[caseIndex]) {
 			return false
 		}
-		// Two addresses may be nodes of one cluster. Trials there would get each other's messages, unless latencydemo may
-		// choose the names of their streams.
-		fixedNames := a.Target.Stream != "" || a.Grid.Cells[caseIndex].Case.System == workload.SystemFelix
-		if a.Target.Running() && fixedNames && slices.ContainsFunc(arms[:i], func(b *Arm) bool { return b.Target.Running() }) {
+		if a.Target.Running() && a.hasFixedNames(caseIndex) && slices.ContainsFunc(arms[:i], func(b *Arm) bool { return b.Target.Running() }) {
 			return false
 		}
 		// Turns by the clock cannot prove that a disk or a replica does not catch up in the other's turn. Slices can.
@@ -60,6 +57,12 @@ func CanTakeTurns(ctx context.Context, done []Done, caseIndex int, arms ...*Arm)
 		}
 	}
 	return true
+}
+
+// hasFixedNames reports whether latencydemo may not choose the names of its streams. Two addresses may be nodes of one cluster,
+// and concurrent trials there would then get each other's messages.
+func (a *Arm) hasFixedNames(caseIndex int) bool {
+	return a.Target.Stream != "" || a.Grid.Cells[caseIndex].Case.System == workload.SystemFelix
 }
 
 // TakeTurns reports whether the workloads of two arms can take turns with each other.

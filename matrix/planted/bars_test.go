@@ -104,8 +104,9 @@ func TestBars(t *testing.T) {
 		return !only.MatchString(b.name) && !only.MatchString("broken")
 	})
 	effects, mistakes := mistakeRows(only, "effect/"), mistakeRows(only, "gate/")
-	if len(chosen)+len(heads)+len(effects)+len(mistakes) == 0 {
-		t.Fatalf("-bars %s: no such bar; bars_test.go, broken_test.go and mistakes_test.go in matrix/planted list them", only)
+	lasting := lastingRows(only)
+	if len(chosen)+len(heads)+len(effects)+len(mistakes)+len(lasting) == 0 {
+		t.Fatalf("-bars %s: no such bar; bars_test.go, broken_test.go, mistakes_test.go and long_test.go in matrix/planted list them", only)
 	}
 	p := keptPlantation(t)
 	if slices.ContainsFunc(slices.Concat(effects, mistakes), func(m mistakeRow) bool { return m.inFelix }) {
@@ -122,6 +123,9 @@ func TestBars(t *testing.T) {
 		p.row("effect/"+m.String(), m.showEffect)
 	}
 	p.score(mistakes)
+	for _, m := range lasting {
+		p.row("gate/"+m.String(), m.check)
+	}
 	for _, b := range heads {
 		t.Run(b.name, func(t *testing.T) { b.check(t, *p) })
 	}

@@ -271,9 +271,7 @@ func addTwoArmDetails(p *Page, v *verdict.Verdict) {
 
 	anyFailed := len(metrics) > 0 && metrics[0].Outcome == verdict.Fail
 	if anyFailed {
-		worst := metrics[0]
-		change := worst.Change().Words()
-		p.Verdict = fmt.Sprintf("Head is worse: the %s is %s", worst.Metric.Info().PlainName, change)
+		p.Verdict = "Head is worse: " + metrics[0].Sentence()
 	}
 
 	notes := verdict.Wording{}.All(slices.Concat(v.BlindSpot(), v.Seen, v.Notes))

@@ -17,6 +17,7 @@ type Change struct {
 	Base, Head     float64
 	Unit           string
 	HigherIsBetter bool
+	AsMeasured     bool // Ratio is not that of Head and Base, which can be 0
 
 	Ratio     float64 // the estimate of head/base
 	Low, High float64 // its interval
@@ -63,11 +64,11 @@ func (c Change) Size() float64 { return math.Abs(math.Log(c.Ratio)) }
 // Values gives base, and base changed by the ratio, in one readable unit, as "85.0 -> 29.0 MB/s". The median of head stands only
 // where there is no ratio: the quotient of two medians is a second and noisier estimate, which can even have the other sign.
 func (c Change) Values() string {
-	if estimated := c.Base * c.Ratio; estimated > 0 && c.Head > 0 {
+	if estimated := c.Base * c.Ratio; estimated > 0 && c.Head > 0 && !c.AsMeasured {
 		c.Head = estimated
 	}
 	scale := slices.MaxFunc([]float64{c.Base, c.Head}, cmp.Compare) // NaN is the least
-	if smaller := min(c.Base, c.Head); smaller > 0 && scale > 1000*smaller {
+	if smaller := min(c.Base, c.Head); smaller > 0 && scale > 1000*smaller && !c.AsMeasured {
 		scale = smaller // or it would need an exponent
 	}
 	unit := phrase.UnitOf(c.Unit, scale)

@@ -81,7 +81,10 @@ func (r *Regression) sideOfMetric(c *pairing.PairedCase, level float64) (side Si
 	values := pairing.Judged(pairing.Valid(pairs), r.Metric)
 	changes := values.Changes()
 	summary = fmt.Sprintf("%s %s, n=%d", r.Metric.Label(), values.Estimate().Words(), len(changes))
-	slow := slowTrialsOf(c)
+	var slow verdict.SlowTrials
+	if pairing.LastingFloor(r.Metric) == 0 { // the pairs of a long case are too dear to wait for a slow mode
+		slow = slowTrialsOf(c)
+	}
 	if slow.Excess() > 0 {
 		summary += fmt.Sprintf(", %s against %d", phrase.Count(slow.Head, "slow trial"), slow.Base)
 	}

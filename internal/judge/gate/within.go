@@ -58,7 +58,9 @@ func (x *Experiment) withAmounts(t TwoArms, cases []pairing.PairedCase) TwoArms 
 		if inBase, inHead := c.HasTrials(); !inBase || !inHead { // which allow_missing permits
 			continue
 		}
-		if slices.ContainsFunc(t.Scouts, func(s verdict.Scout) bool { return s.Case == c.Name && (x.Spec.Scouting || s.State == scout.LeftOut) }) {
+		if slices.ContainsFunc(t.Scouts, func(s verdict.Scout) bool {
+			return s.Case == c.Name && (x.Spec.Scouting || s.Lasts > 0 || s.State == scout.LeftOut)
+		}) {
 			continue
 		}
 		metric, e := estimateOf(c, x.mainMetric(c, t.Metrics))

@@ -37,6 +37,7 @@ type Gate struct {
 	CostGrids []string
 	// Scouts names the grid whose cases are marked with Scout, or is "". If it is among Grids too, they are proved.
 	Scouts string
+	Long   string        // the grid whose cases are marked with Long, or ""
 	Budget time.Duration // the default of --budget; 0 = none
 	Pairs  int           // that every case gets, whatever they show; 0 = as many as the verdict needs
 	Only   []string      // optional workload filters, such as "fanout=10" or "fanout=1,10"
@@ -122,6 +123,7 @@ func parse(root *yaml.Node, now time.Time) (*Gate, error) {
 		Grids:     f.Grids,
 		CostGrids: f.CostGrids,
 		Scouts:    f.Scouts,
+		Long:      f.Long,
 		Budget:    time.Duration(f.Budget),
 		Pairs:     int(f.Pairs),
 		Only:      f.Only,
@@ -140,6 +142,7 @@ type file struct {
 	Grids            []string           `yaml:"grids"`
 	CostGrids        []string           `yaml:"cost_grids"`
 	Scouts           string             `yaml:"scouts"`
+	Long             string             `yaml:"long"`
 	Only             []string           `yaml:"only"`
 	Budget           duration           `yaml:"budget"`
 	EarlyLook        count              `yaml:"early_look"`

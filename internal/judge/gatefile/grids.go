@@ -10,13 +10,20 @@ import (
 
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
 )
 
 // scoutWord begins the name of every scout.
 const scoutWord = "scout"
 
-// UseGrids replaces the grids of the gate. One of g.CostGrids among them stays that, and g.Scouts among them is proved.
+// longWord begins the name of every long case, and is that of the only one.
+const longWord = "long"
+
+// UseGrids replaces the grids of the gate. One of g.CostGrids among them stays that, and so does g.Long. g.Scouts among them is proved.
 func (g *Gate) UseGrids(names []string) {
+	if !slices.Contains(names, g.Long) {
+		g.Long = ""
+	}
 	if slices.Contains(names, g.Scouts) {
 		g.Spec.Scouting = false
 	} else {
@@ -34,21 +41,25 @@ func (e UnfitError) Error() string { return e.Err.Error() }
 func (e UnfitError) Unwrap() error { return e.Err }
 
 // Grid returns the cases that the gate measures. It merges the gate's grids into one, and keeps the
-// cases that match g.Only. It fails if no case matches. A grid of costs or scouts that does not fit the server or the settings is
-// left out.
+// cases that match g.Only. It fails if no case matches. A grid of costs, scouts or long cases that does not fit the server or the
+// settings is left out.
 //
 // find loads a grid by name or path.
 func (g *Gate) Grid(find func(name string) (*grid.Grid, error)) (*grid.Grid, error) {
 	merged := &grid.Grid{Name: "gate", Why: g.Why}
 	noMatch := errors.New("no case matches the key only")
-	plain := slices.DeleteFunc(slices.Clone(g.Grids), func(name string) bool { return name != "" && name == g.Scouts })
+	plain := slices.DeleteFunc(slices.Clone(g.Grids), func(name string) bool { return name != "" && (name == g.Scouts || name == g.Long) })
 	names := slices.Concat(plain, g.CostGrids)
 	beforeScouts := len(names)
 	if g.Scouts != "" {
 		names = append(names, g.Scouts)
 	}
+	beforeLong := len(names)
+	if g.Long != "" {
+		names = append(names, g.Long)
+	}
 	for i, name := range names {
-		optional, isScout := i >= len(plain), i == beforeScouts
+		optional, isScout, isLong := i >= len(plain), i >= beforeScouts, i == beforeLong
 		grid, err := find(g.gridPath(name))
 		if _, unfit := errors.AsType[UnfitError](err); unfit && optional && len(merged.Cells) > 0 {
 			merged.LeftOut = append(merged.LeftOut, fmt.Sprintf("grid %s: it does not fit the server or the settings", name))
@@ -64,8 +75,21 @@ func (g *Gate) Grid(find func(name string) (*grid.Grid, error)) (*grid.Grid, err
 		}
 		merged.LeftOut = append(merged.LeftOut, grid.LeftOut...)
 		for _, c := range grid.Cells {
-			switch c.Cost, c.Scout = optional && !isScout, isScout; {
-			case isScout && slices.ContainsFunc(merged.Cells, func(proved workload.PlannedCase) bool { return proved.Key() == c.Key() }):
+			repeats := slices.ContainsFunc(merged.Cells, func(earlier workload.PlannedCase) bool { return earlier.Key() == c.Key() })
+			switch c.Cost, c.Scout, c.Long = optional && !isScout, isScout, isLong; {
+			case isLong && c.Sizes.Duration < runrecord.MinGrowthTime:
+				return nil, fmt.Errorf("long: %s: want a duration of at least %v, as in ci-long", name, runrecord.MinGrowthTime)
+			case isLong && !runrecord.Stalls.Info().Meaningful(&runrecord.Case{Case: c.Case, DurationNs: new(int64(c.Sizes.Duration))}):
+				merged.LeftOut = append(merged.LeftOut, "the long case, which needs single messages at a fixed rate")
+				continue
+			case isLong && repeats:
+				merged.LeftOut = append(merged.LeftOut, "the long case, because another case has the same levels")
+				continue
+			case isLong && len(grid.Cells) == 1:
+				c.Name = longWord
+			case isLong:
+				c.Name = longWord + " " + c.Name
+			case isScout && repeats:
 				continue
 			case isScout:
 				c.Proved = c.Parallel && c.Case.CPUs.BrokerIsAlone()

@@ -21,6 +21,9 @@ func Metrics(c *runrecord.Case) []runrecord.Metric {
 	return slices.DeleteFunc(metrics, func(m runrecord.Metric) bool { return !m.Info().Meaningful(c) })
 }
 
+// LongMetrics are those by which a long case is judged.
+var LongMetrics = []runrecord.Metric{runrecord.Stalls, runrecord.RSSGrowth, runrecord.P50Growth}
+
 // showsTail reports whether the tail is the server's. A closed loop hides stalls, and the bench's other clients make their own.
 func showsTail(c *workload.Case) bool {
 	return c.Load == workload.LoadOpen && c.Subscribers() == 1 && !c.HasCrowd() && len(c.Stall)+len(c.Slow) == 0
@@ -58,7 +61,7 @@ func LeastMargins(c *workload.Case, m runrecord.Metric) (fail, pass float64) {
 
 // Values reads a metric from valid pairs. What it leaves out does not depend on which side is head.
 func Values(pairs []*pairing.Pair, m runrecord.Metric) pairing.Values {
-	if pairing.ClientDelaysIn(pairs, m).Found() {
+	if pairing.LastingFloor(m) > 0 || pairing.ClientDelaysIn(pairs, m).Found() {
 		return pairing.Judged(pairs, m)
 	}
 	values := pairing.Values{Inverted: m.HigherIsBetter()}

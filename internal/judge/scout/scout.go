@@ -3,7 +3,11 @@
 // nothing: a scout can fail the gate only by the tests of package verdict.
 package scout
 
-import "felix/internal/small/enum"
+import (
+	"time"
+
+	"felix/internal/small/enum"
+)
 
 // Load names one scout of a gate.
 type Load struct {
@@ -13,7 +17,12 @@ type Load struct {
 
 	// Proved says that a pass needs its proof, even if the gate only scouts the others.
 	Proved bool `json:"proved,omitempty"`
+	// Lasts is how long a trial of a long case measures, and 0 for any other scout.
+	Lasts time.Duration `json:"lasts_ns,omitempty"`
 }
+
+// IsLong reports whether the scout takes minutes, and is judged by LongMetrics.
+func (l *Load) IsLong() bool { return l.Lasts > 0 }
 
 // State says how far a scout has got.
 type State uint8

@@ -132,7 +132,7 @@ func Replay(spec Spec, cases []pairing.PairedCase) (v Verdict, rest []pairing.Pa
 	for i := range cases {
 		taken[i].Pairs = nil
 		rest[i].Pairs = slices.DeleteFunc(slices.Clone(cases[i].Pairs), func(p pairing.Pair) bool { return p.Discarded || !p.IsWhole() })
-		if !spec.OnlyScouts(&cases[i].Case) {
+		if !spec.OnlyScouts(&cases[i].Case) || len(cases) == spec.longCases() {
 			v.Wanted = append(v.Wanted, cases[i].Name)
 		}
 	}

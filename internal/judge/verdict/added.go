@@ -36,6 +36,9 @@ func (s *Spec) gatedIn(c *pairing.PairedCase) []runrecord.Metric {
 	inSomePair := func(has func(*runrecord.Record) bool) bool {
 		return slices.ContainsFunc(c.Pairs, func(p pairing.Pair) bool { return !p.Discarded && has(p.Base) && has(p.Head) })
 	}
+	if s.isLong(c.Case.Key) {
+		return scout.LongMetrics
+	}
 	if s.isScout(c.Case.Key) {
 		return scout.MetricsIn(c)
 	}

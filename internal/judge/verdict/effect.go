@@ -26,6 +26,7 @@ func (r *MetricResult) Change() contrast.Change {
 	c := contrast.Within(r.Ratio, r.Low, r.High)
 	c.Base, c.Head, c.Unit = float64(r.BaseMedian), float64(r.HeadMedian), r.Unit
 	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Outcome == Fail || r.Improved
+	c.AsMeasured = r.IsLasting()
 	return c
 }
 

@@ -130,6 +130,9 @@ func (f *Fault) describe(trials []*runrecord.Record) {
 // head: a head that is worse throughout is a matter for the tests and the waivers. Tail latencies do not count, because one
 // pause of the machine multiplies them.
 func findOutliers(s *Spec, c *pairing.PairedCase) (f Fault, found bool) {
+	if s.isLong(c.Case.Key) { // none of its metrics has a ratio
+		return Fault{}, false
+	}
 	for _, m := range s.Gated(&c.Case) {
 		if m.Info().Kind == runrecord.LatencyMetric && m != c.Case.ComparedMetrics()[0] && m != runrecord.AckP50 {
 			continue

@@ -43,6 +43,7 @@ func newJudge(s *Spec, cases []pairing.PairedCase, ended bool, comparisons int) 
 	}
 	j.correctPValues()
 	j.addWatched()
+	j.addLong()
 	j.setOutcomes()
 	if decided := j.checkFlaws() || j.checkMachineSpeed(); decided {
 		j.withdrawFindings()
@@ -53,7 +54,7 @@ func newJudge(s *Spec, cases []pairing.PairedCase, ended bool, comparisons int) 
 // testCase adds the results of a case, with uncorrected p-values.
 func (j *judge) testCase(e *examinedCase) {
 	j.Pairs = max(j.Pairs, len(e.pairs))
-	if len(e.validPairs) == 0 {
+	if len(e.validPairs) == 0 || e.isLong {
 		return
 	}
 	for _, m := range e.gated {
@@ -139,7 +140,7 @@ func (j *judge) setOutcomes() {
 		allMayStop, allPass = allMayStop && s.mayEnd(e, j.ended), allPass && !e.open && (!e.lingers || j.ended)
 	}
 	switch {
-	case j.failed && (allMayStop || j.ended):
+	case j.failed && (allMayStop || j.ended || slices.ContainsFunc(j.Metrics, failedInLongCase)):
 		j.Outcome = Fail
 	case allPass && allMayStop:
 		j.Outcome = Pass
@@ -147,6 +148,8 @@ func (j *judge) setOutcomes() {
 		j.Outcome = Continue
 	}
 }
+
+func failedInLongCase(r MetricResult) bool { return r.IsLasting() && r.Outcome == Fail }
 
 // passes reports whether a metric that has not failed may stop.
 func (j *judge) passes(e *examinedCase, r *MetricResult) bool {
@@ -185,7 +188,7 @@ func (j *judge) withdrawFindings() {
 // addShownMetrics adds the metrics that are printed but not judged.
 func (j *judge) addShownMetrics(e *examinedCase) {
 	for _, m := range runrecord.Metrics() {
-		unwanted := isMemory(m) && !j.spec.Memory || m == runrecord.AckP50 && !j.spec.Acks || m.Info().Kind == runrecord.GrowthMetric
+		unwanted := isMemory(m) && !j.spec.Memory || m == runrecord.AckP50 && !j.spec.Acks || pairing.LastingFloor(m) > 0
 		tested := slices.ContainsFunc(j.Metrics, func(r MetricResult) bool { return r.Case == e.paired.Name && r.Metric == m })
 		if slices.Contains(e.gated, m) || tested || unwanted || !m.Info().Meaningful(&e.paired.Case) {
 			continue

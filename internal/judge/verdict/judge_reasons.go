@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/scout"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/crowded"
 	"felix/internal/plan/runsize"
@@ -51,10 +52,13 @@ func (j *judge) finish() {
 	j.addSlowModeReasons()
 	j.concludeObscured()
 	j.concludeScouts()
-	if j.Outcome == Pass && len(j.Metrics) == 0 {
+	onlyLong := len(j.Metrics) == 0 && slices.ContainsFunc(j.Scouts, func(s Scout) bool { return s.Lasts > 0 && s.State == scout.Clear })
+	if j.Outcome == Pass && onlyLong {
+		j.Reasons = append(j.Reasons, Reason{Code: CodePassed}.Saying("nothing is proved, but the long case does not look worse"))
+	} else if j.Outcome == Pass && len(j.Metrics) == 0 {
 		j.cannotJudge(Reason{Code: CodeUnusable}.Saying("nothing to judge: %s and %s have no judged metric in common", BaseSide, HeadSide))
 	}
-	if j.Outcome == Pass {
+	if j.Outcome == Pass && !onlyLong {
 		j.Covered, j.ServerCPUs = coveredBy(j.provedCases()), serverCPUsIn(j.provedCases())
 		proved := slices.DeleteFunc(slices.Clone(j.Metrics), func(r MetricResult) bool { return r.Scouted })
 		text := fmt.Sprintf("all %d metrics are significantly within their pass margins, each at level %.3g", len(proved), s.Alpha)
@@ -82,7 +86,7 @@ func (j *judge) endUndecided() {
 	for i := range j.cases {
 		e := &j.cases[i]
 		j.Reasons = append(j.Reasons, e.flaws...)
-		couldHaveFailed := len(e.flaws) == 0 && valuesOf(e, e.gated[0]).N() >= min(j.spec.MinPairs(j.Tests), j.spec.MaxPairs)
+		couldHaveFailed := len(e.flaws) == 0 && !e.isLong && valuesOf(e, e.gated[0]).N() >= min(j.spec.MinPairs(j.Tests), j.spec.MaxPairs)
 		if e.open && !couldHaveFailed && j.Inconclusive == PassInconclusive {
 			j.Inconclusive = Neutral
 			j.Notes = append(j.Notes, Reason{Case: e.paired.Name}.Saying("too few valid pairs to have failed, so on_inconclusive: pass does not apply"))
@@ -93,6 +97,13 @@ func (j *judge) endUndecided() {
 // strictestLevel is the lowest level that the correction can demand of a test for a regression.
 func (j *judge) strictestLevel() float64 { return j.Level / float64(j.Tests*j.comparisons) }
 
+func (j *judge) strictestLevelOf(r *MetricResult) float64 {
+	if r.IsLasting() {
+		return j.spec.longLevel()
+	}
+	return j.strictestLevel()
+}
+
 // addMetricReasons tells of the metrics that have failed, or else of those that are open, the most worrying first.
 func (j *judge) addMetricReasons() {
 	var open []*MetricResult
@@ -101,8 +112,7 @@ func (j *judge) addMetricReasons() {
 		j.setBounds(r)
 		switch r.Outcome {
 		case Fail:
-			j.Reasons = append(j.Reasons, r.reason(CodeWorse, fmt.Sprintf(": significantly more than %s (%s)",
-				MarginText(r.Metric, r.FailMargin), pText(r.PWorse))))
+			j.Reasons = append(j.Reasons, r.reason(CodeWorse, fmt.Sprintf(": significantly more than %s (%s)", r.failsBeyond(), pText(r.PWorse))))
 		case Continue:
 			r.Outcome, open = Inconclusive, append(open, r)
 		}

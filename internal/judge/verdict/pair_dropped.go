@@ -23,6 +23,7 @@ type examinedCase struct {
 	invalid    pairing.Losses
 	isScout    bool // it is one of Spec.Scouts
 	scouted    bool // and need not be proved
+	isLong     bool // and takes minutes
 
 	// What a judge has found.
 	open     bool     // something in it has neither passed nor failed
@@ -37,6 +38,7 @@ func (e *examinedCase) mainMetric() runrecord.Metric { return e.paired.Case.Comp
 // examine checks the pairs of a case, not counting the warm-up pair.
 func (s *Spec) examine(c *pairing.PairedCase) examinedCase {
 	e := examinedCase{paired: c, pairs: c.Complete(), gated: s.gatedIn(c), isScout: s.isScout(c.Case.Key), scouted: s.OnlyScouts(&c.Case)}
+	e.isLong = s.isLong(c.Case.Key)
 	e.drops = CaseDrops{Case: c.Name, Pairs: len(e.pairs)}
 	var invalidInHead stat.Blocks
 	for _, p := range e.pairs {

@@ -127,6 +127,14 @@ func (w Wording) lead(r Reason) string {
 
 // worseWord returns the words that describe a regression in m.
 func worseWord(m runrecord.Metric) string {
+	switch m {
+	case runrecord.Stalls:
+		return "more stalls"
+	case runrecord.RSSGrowth:
+		return "growing memory"
+	case runrecord.P50Growth:
+		return "slower over time"
+	}
 	switch m.Info().Kind {
 	case runrecord.CostMetric:
 		return "costlier"

@@ -22,10 +22,12 @@ func (j *judge) wanted() (cases []string, alone bool) {
 			needed = append(needed, e.paired.Name)
 		}
 	}
-	scouts := j.unmeasuredScouts()
+	scouts, long := j.unmeasuredScouts(), j.wantedLong()
 	switch inTurn := len(s.Looks) > 0 || s.Early > 0 || j.comparisons > 1; {
 	case j.failed || len(needed)+len(scouts) == 0:
 		return needed, false
+	case len(long) > 0:
+		return long, true
 	case !s.Retire:
 		return append(all, scouts...), false
 	case inTurn:
@@ -84,9 +86,15 @@ func (j *judge) rest() *Rest {
 		more := j.likelyPairs(e) - len(e.pairs)
 		rest.Cases, rest.Pairs, rest.Time = append(rest.Cases, e.paired.Name), rest.Pairs+more, rest.Time+time.Duration(more)*e.paired.PairTime()
 	}
-	if scouts := j.unmeasuredScouts(); len(j.cases) > 0 { // each takes about as long as the latest case
-		rest.Cases, rest.Pairs = append(rest.Cases, scouts...), rest.Pairs+len(scouts)
-		rest.Time += time.Duration(len(scouts)) * j.cases[len(j.cases)-1].paired.PairTime()
+	for _, name := range j.unmeasuredScouts() {
+		if len(j.cases) == 0 {
+			break
+		}
+		takes := j.cases[len(j.cases)-1].paired.PairTime() // a short scout takes about as long as the latest case
+		if long := j.spec.longLoad(name); long != nil {
+			takes = long.Lasts
+		}
+		rest.Cases, rest.Pairs, rest.Time = append(rest.Cases, name), rest.Pairs+1, rest.Time+takes
 	}
 	if rest.Pairs == 0 {
 		return nil
@@ -99,6 +107,9 @@ func (j *judge) likelyPairs(e *examinedCase) int {
 	const usualInSlices = 9                                   // a sustained rate is noisy, which one pair does not show
 	if e.scouted && len(e.validPairs) < scout.AgreeingPairs { // most suspicions end there
 		return len(e.pairs) + 1
+	}
+	if e.isLong {
+		return max(PairsToFailLong, len(e.pairs)+1)
 	}
 	s := j.spec
 	toPass, toFail := 0.0, math.Inf(1)

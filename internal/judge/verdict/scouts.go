@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"slices"
+	"time"
 
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/scout"
@@ -17,6 +18,8 @@ type Scout struct {
 	Pairs int         `json:"pairs"`
 	Why   string      `json:"why,omitempty"` // it was left out
 
+	Lasts time.Duration `json:"lasts_ns,omitempty"` // how long a trial of a long case measures; 0 for any other scout
+
 	// Metrics has the figures of a scout that is clear. Those of the others are among Verdict.Metrics.
 	Metrics []MetricResult `json:"metrics,omitempty"`
 	// Unseen lists its metrics that the trials lack, or that may come from the bench.
@@ -29,13 +32,18 @@ func (s *Spec) isScout(key string) bool {
 
 // OnlyScouts reports whether the gate scouts the case, and does not prove it.
 func (s *Spec) OnlyScouts(c *runrecord.Case) bool {
-	return s.Scouting && slices.ContainsFunc(s.Scouts, func(l scout.Load) bool { return !l.Proved && slices.Contains(l.Keys, c.Key) })
+	return slices.ContainsFunc(s.Scouts, func(l scout.Load) bool { return !s.proves(l) && slices.Contains(l.Keys, c.Key) })
 }
+
+func (s *Spec) proves(l scout.Load) bool { return !l.IsLong() && (l.Proved || !s.Scouting) }
 
 // marginOf is marginIn for a case that may be a scout.
 func (s *Spec) marginOf(e *examinedCase, m runrecord.Metric) Margin {
 	if !e.isScout {
 		return s.marginIn(e.paired.Case.Key, m)
+	}
+	if e.isLong {
+		return watchedMargin
 	}
 	own, ok := s.Margins[m]
 	if !ok {
@@ -56,7 +64,7 @@ func (s *Spec) bearingEvidence(cases []pairing.PairedCase) []pairing.PairedCase 
 func (j *judge) listScouts(all []pairing.PairedCase) []pairing.PairedCase {
 	all = slices.Clone(all)
 	for _, load := range j.spec.Scouts {
-		listed := Scout{Name: load.Name, Case: load.Case}
+		listed := Scout{Name: load.Name, Case: load.Case, Lasts: load.Lasts}
 		if i := slices.IndexFunc(all, func(c pairing.PairedCase) bool { return c.Name == load.Case }); i >= 0 {
 			listed.Pairs = len(all[i].Complete())
 			if why := scout.WhyLeftOut(&all[i]); why != "" {
@@ -116,7 +124,7 @@ func (s *Spec) mayHideWorse(e *examinedCase, m runrecord.Metric) bool {
 // concludeScouts says what has become of the scouts, and takes those that are clear out of what the gate has proved.
 func (j *judge) concludeScouts() {
 	j.Scouts = slices.DeleteFunc(j.Scouts, func(s Scout) bool {
-		proved := !j.spec.Scouting || slices.ContainsFunc(j.spec.Scouts, func(l scout.Load) bool { return l.Proved && l.Case == s.Case })
+		proved := slices.ContainsFunc(j.spec.Scouts, func(l scout.Load) bool { return j.spec.proves(l) && l.Case == s.Case })
 		return proved && s.Pairs > 0 && s.State != scout.LeftOut
 	})
 	for i := range j.cases {
@@ -138,8 +146,14 @@ func (j *judge) concludeScouts() {
 			listed.State = scout.Promoted
 		}
 	}
-	if n := len(j.unmeasuredScouts()); n > 0 && j.Outcome == Inconclusive {
-		j.Reasons = append(j.Reasons, Reason{Code: CodeOpen}.Saying("%s had no pair", phrase.Count(n, "scout")))
+	if unmeasured := j.unmeasuredScouts(); len(unmeasured) > 0 && j.Outcome == Inconclusive {
+		short := slices.DeleteFunc(slices.Clone(unmeasured), func(name string) bool { return j.spec.longLoad(name) != nil })
+		if len(short) > 0 {
+			j.Reasons = append(j.Reasons, Reason{Code: CodeOpen}.Saying("%s had no pair", phrase.Count(len(short), "scout")))
+		}
+		if len(short) < len(unmeasured) {
+			j.Reasons = append(j.Reasons, Reason{Code: CodeOpen}.Saying("the long case had no pair, so stalls and drift are not judged"))
+		}
 		if j.Inconclusive == PassInconclusive {
 			j.Inconclusive = Neutral
 		}

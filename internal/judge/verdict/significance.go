@@ -109,7 +109,7 @@ func (s *Spec) testMetric(e *examinedCase, pv *pairedValues) MetricResult {
 	r.Reported = slices.ContainsFunc(e.validPairs, func(p *pairing.Pair) bool { return pv.metric.Reported(p.Base) && pv.metric.Reported(p.Head) })
 	changes, guard := pv.Changes(), !e.isScout && s.isGuard(pv.key, pv.metric.Plain())
 	r.Watched = !slices.Contains(e.gated, pv.metric)
-	r.Scouted = r.Watched || s.Scouting && (e.scouted || guard || pv.metric != pv.metric.Plain())
+	r.Scouted = r.Watched || e.scouted || s.Scouting && (guard || pv.metric != pv.metric.Plain())
 	r.test, r.Guard = stat.NewSequence(changes), guard && !r.Scouted
 	r.forPass = r.test
 	if quieter := pairing.SustainedByBusyTime(e.validPairs, pv.metric); quieter != nil {
@@ -161,7 +161,7 @@ func (j *judge) setBounds(r *MetricResult) {
 	}
 	r.Above, r.Below = Number(math.Exp(least)), Number(math.Exp(most))
 
-	uncertainty := estimate - r.test.LowerBound(j.strictestLevel())
+	uncertainty := estimate - r.test.LowerBound(j.strictestLevelOf(r))
 	r.MDE = Number(math.Expm1(math.Log1p(r.FailMargin) + uncertainty + errorsForPower*float64(r.SD)/math.Sqrt(float64(r.N))))
 }
 

@@ -24,6 +24,7 @@ const (
 const (
 	metricsOfAlpha   = 0.80 // metrics and limits
 	watchedOfAlpha   = 0.04 // is taken from metricsOfAlpha, in a gate that watches
+	longOfAlpha      = 0.20 // likewise, in a gate with a long case
 	slowModesOfAlpha = 0.10
 	faultsOfAlpha    = 0.08
 	sharesOfAlpha    = 0.02
@@ -31,10 +32,14 @@ const (
 
 // level returns the significance level that the tests of all metrics and limits for a regression share.
 func (s *Spec) level() float64 {
+	level := metricsOfAlpha * s.Alpha
 	if s.Watch {
-		return (metricsOfAlpha - watchedOfAlpha) * s.Alpha
+		level = (metricsOfAlpha - watchedOfAlpha) * s.Alpha
 	}
-	return metricsOfAlpha * s.Alpha
+	if s.longCases() > 0 {
+		level -= longOfAlpha * s.Alpha
+	}
+	return level
 }
 
 // significant reports whether p, which is corrected for the number of tests, shows a difference. It is false if p is unknown.
@@ -64,7 +69,9 @@ func (s *Spec) FirstStop() int {
 	return max(s.Early, stat.FewestPairs)
 }
 
-func (s *Spec) isExhausted(e *examinedCase) bool { return len(e.pairs) >= s.MaxPairs }
+func (s *Spec) isExhausted(e *examinedCase) bool {
+	return len(e.pairs) >= s.MaxPairs || e.isLong && s.hasWaitedFor(e)
+}
 
 func (s *Spec) hasWaitedFor(e *examinedCase) bool {
 	return len(e.pairs) >= min(patientPairs, s.MaxPairs)

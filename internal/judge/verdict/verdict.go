@@ -99,6 +99,9 @@ type MetricResult struct {
 
 	Reported bool `json:"reported,omitempty"` // the servers of both sides have told the figure themselves
 
+	// Yardstick is set in a long case, whose figures can be 0. Worse and the margins are then shares of it, and not of base.
+	Yardstick float64 `json:"yardstick,omitempty"`
+
 	// How large the change is.
 	BaseMedian Number `json:"base_median"` // over the N pairs
 	HeadMedian Number `json:"head_median"`
@@ -151,7 +154,7 @@ type MetricResult struct {
 
 // String returns the metric in one line, with its change, its number of pairs and its bound.
 func (r *MetricResult) String() string {
-	if bound := r.BoundText(); bound != "" && !r.Change().Significant {
+	if bound := r.BoundText(); bound != "" && !r.Change().Significant && !r.IsLasting() {
 		return r.reason(CodeRemark, ": shown to be "+bound).String()
 	}
 	return r.reason(CodeRemark, "").String()
@@ -159,7 +162,11 @@ func (r *MetricResult) String() string {
 
 // reason returns the figures of the metric, followed by more.
 func (r *MetricResult) reason(code Code, more string) Reason {
-	return Reason{Code: code, Case: r.Case, Metric: r.Metric}.Saying("%s is %s, n=%d%s", r.Metric.Label(), r.ChangeText(), r.N, more)
+	format, args := "%s is %s", []any{r.Metric.Label(), r.ChangeText()}
+	if r.IsLasting() {
+		format, args = r.lastingWords()
+	}
+	return Reason{Code: code, Case: r.Case, Metric: r.Metric}.Saying(format+", n=%d%s", append(args, r.N, more)...)
 }
 
 // Number is a float64 that may be unknown. NaN and infinities are encoded as null in JSON.

@@ -163,15 +163,16 @@ func (s *Spec) WaiversFor(metrics []MetricResult, measured time.Time) (waivers [
 	const ceilingStep, roomOfWatched = 0.05, 0.5
 	for i := range metrics {
 		r := &metrics[i]
+		wide := r.Watched || r.IsLasting()
 		failedBeside := func(other MetricResult) bool { return other.Case == r.Case && other.Outcome == Fail }
-		if failsNext := r.Watched && r.looksWorse && slices.ContainsFunc(metrics, failedBeside); r.Outcome != Fail && !failsNext {
+		if failsNext := wide && r.looksWorse && slices.ContainsFunc(metrics, failedBeside); r.Outcome != Fail && !failsNext {
 			continue
 		}
 		room := s.marginIn(r.Case, r.Metric).Pass
-		if r.Watched {
+		if wide {
 			room = max(room, roomOfWatched)
 		}
-		needed := (1+float64(r.Worse))*(1+room) - 1
+		needed := (1+r.worseAnywhere())*(1+room) - 1
 		w := Waiver{
 			Metric:  r.Metric.Plain(),
 			At:      cmp.Or(scoutName(r.Case, s.Scouts), s.tellingLevels(r.Case, metrics).String()),

@@ -23,8 +23,9 @@ func SeveralTimesWorse(m runrecord.Metric, base, head float64) bool {
 }
 
 // watchedIn returns the watched metrics of a case. Sides with different loads or systems have none, because they differ by design.
+// Nor has a long case, whose pairs are too dear to follow up a chance suspicion.
 func (s *Spec) watchedIn(e *examinedCase) []runrecord.Metric {
-	if !s.Watch || len(e.validPairs) == 0 {
+	if !s.Watch || len(e.validPairs) == 0 || e.isLong {
 		return nil
 	}
 	first := e.validPairs[0]
@@ -127,7 +128,7 @@ func (j *judge) setSideEffectsAside() {
 
 // CheckCanFail returns an error unless a gate can judge or watch m.
 func CheckCanFail(m runrecord.Metric) error {
-	if slices.Contains(runrecord.Metrics(), m) && m.Info().Exempt == "" {
+	if slices.Contains(runrecord.Metrics(), m) && m.Info().Exempt == "" || slices.Contains(scout.LongMetrics, m) {
 		return nil
 	}
 	return CheckGateable(m)

@@ -26,6 +26,8 @@ type PlannedCase struct {
 	Parallel bool `json:"parallel,omitempty"`
 	// Proved marks a scout that every gate proves: a parallel one whose server has cores of its own.
 	Proved bool `json:"proved,omitempty"`
+	// Long marks a scout of minutes, which a gate judges on stalls and drift, and never proves.
+	Long bool `json:"long,omitempty"`
 	// Varied names the fields of Sizes that the grid uses as factors, for example "duration". Key includes them.
 	Varied []string `json:"varied,omitempty"`
 }
@@ -42,8 +44,13 @@ func (c *PlannedCase) Key() string {
 	return key
 }
 
-// MayGoUnproved reports whether one pair of the case can do for a gate that scouts.
-func (c *PlannedCase) MayGoUnproved() bool { return c.Scout && !c.Proved }
+// IsOnlyScouted reports whether one pair of the case can do, given whether the gate scouts or proves its scouts.
+func (c *PlannedCase) IsOnlyScouted(scouting bool) bool {
+	return c.Long || scouting && c.Scout && !c.Proved
+}
+
+// IsShortScout reports whether the case is a scout other than a long one.
+func (c *PlannedCase) IsShortScout() bool { return c.Scout && !c.Long }
 
 // Args returns the arguments with which latencydemo, the benchmark command, runs the case once.
 func (c *PlannedCase) Args() []string { return append(c.Case.Args(), c.Sizes.Args()...) }

@@ -67,6 +67,9 @@ type EpisodeTotals struct {
 	ByCause map[EpisodeCause]int `json:"by_cause,omitempty"` // Count by cause, if there are too many episodes to store all
 	// UncountedNs is the longest wait that Count and Messages may lack, because a long run had too many to keep the time of each.
 	UncountedNs int64 `json:"uncounted_ns,omitempty"`
+	// StallNs is for how long those of 50 ms or more have held messages up, unless the bench or the machine has caused them.
+	StallNs        int64 `json:"stall_ns,omitempty"`
+	ExcusedStallNs int64 `json:"excused_stall_ns,omitempty"` // the same for those of the bench and the machine
 }
 
 // EpisodeCause tells who has caused an Episode.

@@ -197,7 +197,7 @@ var MetricInfos = slices.Concat([]MetricInfo{
 		Meaningful: noCase, OnlyShown: true,
 		Export: MetricExport{BenchUnit: "peak-data-bytes", Name: "peak RSS without files", Unit: "MB", Divisor: 1e6},
 	},
-	ackTailMetric, churnTailMetric, startMetric,
+	ackTailMetric, churnTailMetric, startMetric, stallsMetric,
 }, clientMetrics, growthMetrics)
 
 // ProbeMetrics returns the rows by which a case is compared with a probe, the most important first. Record.Probe holds them under

@@ -37,6 +37,7 @@ func measured() *runrecord.Record {
 	r.Latency.AckRTT = &runrecord.Distribution{P50Ns: to(int64(40)), P99Ns: to(int64(49))}
 	r.Phases = &runrecord.PhaseTimes{StartNs: 2e8}
 	r.Growth = &runrecord.Growth{Memory: runrecord.Trend{Slope: &runrecord.Slope{PerMinute: -3e5}}, Latency: &runrecord.Trend{Slope: &runrecord.Slope{PerMinute: 7}}}
+	r.EpisodeTotals = &runrecord.EpisodeTotals{StallNs: 1e7}
 	r.Rates.PublishedBytesPerSec, r.Rates.PublishedMsgsPerSec = to(40e6), to(10e3)
 	r.Processes = append(r.Processes, runrecord.Process{Name: "subscriber", UserNs: to(int64(0)), SystemNs: to(int64(0))})
 	for _, client := range []*runrecord.Process{&r.Processes[0], &r.Processes[3]} {
@@ -59,6 +60,7 @@ func TestMetricValues(t *testing.T) {
 		runrecord.AllocsPerDelivery: 3, runrecord.WireBytesPerDelivery: 8400, runrecord.PeakDataBytes: 10e6,
 		runrecord.ClientCPUPerDelivery: 4000, runrecord.ClientPeakDataBytes: 30e6, runrecord.ClientAllocBytesPerDelivery: 14,
 		"ack_p99_ns": 49, runrecord.ChurnP90: 14, runrecord.StartTime: 2e8, runrecord.RSSGrowth: -3e5, runrecord.P50Growth: 7,
+		runrecord.Stalls:        3e8,
 		"switches_per_delivery": 10, runrecord.PublishedBytesPerSec: 40e6, runrecord.PublishedMsgsPerSec: 10e3,
 	}
 	for _, m := range runrecord.Metrics() {

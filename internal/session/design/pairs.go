@@ -28,7 +28,7 @@ type Pairs struct {
 	Seed     uint64         // seed of the random order
 	Only     []int          // indices of the cases to measure; nil = all. After may change it
 	PerBlock int            // pairs of a case in one block; 0 = 1
-	Scouting bool           // scouts have no pair 0, and run only when Only names them
+	Scouting bool           // scouts have no pair 0, and run only when Only names them; a long case always does so
 
 	// InTurns reports whether the trials of a pair in this case run concurrently and take turns
 	// publishing. If InTurns is nil, all trials run one after the other.
@@ -79,7 +79,7 @@ func (p *Pairs) beginBlock() bool {
 	block, behind := math.MaxInt, []int(nil)
 	for caseIndex := range cases {
 		open := p.OpenPair(caseIndex)
-		if open > p.Pairs || (p.Only != nil || p.onlyScouts(caseIndex)) && !slices.Contains(p.Only, caseIndex) {
+		if open > p.Pairs || (p.Only != nil || p.waitsToBeNamed(caseIndex)) && !slices.Contains(p.Only, caseIndex) {
 			continue
 		}
 		if own := blockOf(open, p.blockSize(caseIndex)); own < block {
@@ -102,10 +102,16 @@ func (p *Pairs) beginBlock() bool {
 	return p.Before == nil || p.Before(p.caseIndex, p.OpenPair(p.caseIndex))
 }
 
-func (p *Pairs) isScout(caseIndex int) bool { return p.Arms[0].Grid.Cells[caseIndex].Scout }
+func (p *Pairs) isScout(caseIndex int) bool { return p.Arms[0].Grid.Cells[caseIndex].IsShortScout() }
 
 func (p *Pairs) onlyScouts(caseIndex int) bool {
-	return p.Scouting && p.Arms[0].Grid.Cells[caseIndex].MayGoUnproved()
+	return p.Arms[0].Grid.Cells[caseIndex].IsOnlyScouted(p.Scouting)
+}
+
+// waitsToBeNamed reports whether the case has no part in the first round. Long cases come last, so if the first is one, there
+// is no other to begin with.
+func (p *Pairs) waitsToBeNamed(caseIndex int) bool {
+	return p.onlyScouts(caseIndex) && !p.Arms[0].Grid.Cells[0].Long
 }
 
 func (p *Pairs) firstPair(caseIndex int) int {
@@ -116,7 +122,7 @@ func (p *Pairs) firstPair(caseIndex int) int {
 }
 
 func (p *Pairs) blockSize(caseIndex int) int {
-	if p.isScout(caseIndex) {
+	if p.Arms[0].Grid.Cells[caseIndex].Scout {
 		return 1
 	}
 	return max(1, p.PerBlock)
@@ -136,7 +142,7 @@ func (p *Pairs) OpenPair(caseIndex int) int {
 func (p *Pairs) CompleteRounds() int {
 	rounds := math.MaxInt
 	for caseIndex := range p.Arms[0].Grid.Cells {
-		if !p.onlyScouts(caseIndex) {
+		if !p.waitsToBeNamed(caseIndex) {
 			rounds = min(rounds, p.OpenPair(caseIndex)-p.First)
 		}
 	}

@@ -35,7 +35,9 @@ func AAScreen(r *verdict.AAResult, exitCode int, resumeCommand string) display.S
 		})
 	}
 	if len(r.Gates) == 1 {
-		s.Remarks = restRemarks(r.Gates[0].Rest, resumeCommand)
+		ofLong := r.Gates[0]
+		ofLong.Scouts = slices.DeleteFunc(slices.Clone(ofLong.Scouts), func(s verdict.Scout) bool { return s.Lasts == 0 })
+		s.Remarks = append(scoutRemarks(&ofLong, nil), restRemarks(ofLong.Rest, resumeCommand)...)
 	}
 	if r.Judged > 0 {
 		s.Remarks = append(s.Remarks, display.Remark{Label: "false fails", Text: fmt.Sprintf(

@@ -80,14 +80,18 @@ func passesEverywhere(v *verdict.Verdict, metric runrecord.Metric) bool {
 	return !slices.ContainsFunc(v.Metrics, func(m verdict.MetricResult) bool { return m.Metric == metric && m.Outcome != verdict.Pass })
 }
 
-// unjudgedCosts returns what the first line of a pass adds if it does not cover CPU time or memory in some case, or "".
+// unjudgedCosts returns what the first line of a pass adds if it does not cover CPU time, memory, stalls or drift in some case, or "".
 func unjudgedCosts(outcome verdict.Outcome, verdicts ...*verdict.Verdict) string {
 	var costs []string
 	for _, v := range verdicts {
 		for _, note := range v.Notes {
 			switch info := note.Metric.Info(); {
 			case note.Code != verdict.CodeNotJudged:
-			case info.Kind == runrecord.MemoryMetric:
+			case note.Metric == runrecord.Stalls:
+				costs = append(costs, "stalls")
+			case note.Metric == runrecord.P50Growth:
+				costs = append(costs, "drift")
+			case info.Kind == runrecord.MemoryMetric || note.Metric == runrecord.RSSGrowth:
 				costs = append(costs, "memory")
 			case info.NeedsServerCPU:
 				costs = append(costs, "CPU time")

@@ -1,6 +1,7 @@
 package verdicts
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -8,6 +9,7 @@ import (
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
+	"felix/internal/small/enum"
 	"felix/internal/small/phrase"
 )
 
@@ -20,7 +22,7 @@ func scoutRemarks(v *verdict.Verdict, watched []string) []display.Remark {
 	passed, failed := v.Outcome == verdict.Pass, v.Outcome == verdict.Fail
 	inState := map[scout.State][]string{}
 	var unseen []string
-	var details []display.Remark
+	var long, details []display.Remark
 	for _, s := range v.Scouts {
 		name := strings.TrimPrefix(s.Name, "scout=")
 		inState[s.State] = append(inState[s.State], name)
@@ -28,6 +30,9 @@ func scoutRemarks(v *verdict.Verdict, watched []string) []display.Remark {
 			details = append(details, display.Remark{Label: "left out", Text: name + ": " + s.Why, Detail: true})
 		}
 		labels := phrase.Each(s.Unseen, runrecord.Metric.Label)
+		if s.Lasts > 0 && s.State == scout.Clear {
+			long = append(long, longRemark(&s, passed))
+		}
 		if len(labels) > 0 {
 			unseen = append(unseen, strings.Join(labels, " and ")+" of "+name)
 		}
@@ -35,10 +40,22 @@ func scoutRemarks(v *verdict.Verdict, watched []string) []display.Remark {
 	return slices.Concat(
 		listRemark("suspected", "", slices.Concat(inState[scout.Promoted], inState[scout.Suspected]), !failed),
 		listRemark("scouted", "not proved, but no sign of a regression: ", append(inState[scout.Clear], watched...), passed),
+		long,
 		listRemark("not run", "", inState[scout.Unreached], !failed),
 		listRemark("left out", "", inState[scout.LeftOut], !failed),
 		listRemark("not seen", "", unseen, passed),
 		details)
+}
+
+// longRemark says what a long case that does not look worse would have suspected.
+func longRemark(s *verdict.Scout, matters bool) display.Remark {
+	var amounts []string
+	for i := range s.Metrics {
+		m := &s.Metrics[i]
+		amounts = append(amounts, m.WouldSuspect()+" more "+m.Metric.Label())
+	}
+	text := fmt.Sprintf("%s of %s would have suspected %s", phrase.Count(s.Pairs, "pair"), phrase.About(s.Lasts), enum.OneOf(amounts))
+	return display.Remark{Label: s.Name, Text: text, Detail: !matters}
 }
 
 // scoutTable has the figures of the scouts that have raised no suspicion.

@@ -3,6 +3,7 @@ package verdicts_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -64,5 +65,29 @@ func TestOnlyClearMetricsShowNoSign(t *testing.T) {
 		if diff := cmp.Diff(want, verdicts.Scope(gate.TwoArms{Verdict: v})); diff != "" {
 			t.Errorf("%v (-want +got):\n%s", outcome, diff)
 		}
+	}
+}
+
+func TestPassSaysWhatTheLongCaseCouldSee(t *testing.T) {
+	stalls := metric("rate=1000", runrecord.Stalls, runrecord.NsPerMinute, 0, 1, verdict.Pass)
+	stalls.Scouted, stalls.Yardstick, stalls.FailMargin, stalls.PassMargin = true, 200e6, 1, 2
+	result := gate.TwoArms{Verdict: &verdict.Verdict{
+		Outcome: verdict.Pass,
+		Notes:   []verdict.Reason{verdict.Reason{Code: verdict.CodeNotJudged, Metric: runrecord.RSSGrowth}.Saying("unknown")},
+		Scouts: []verdict.Scout{{
+			Name: "long", Case: "rate=1000", State: scout.Clear, Pairs: 1, Lasts: 4 * time.Minute,
+			Metrics: []verdict.MetricResult{stalls}, Unseen: []runrecord.Metric{runrecord.RSSGrowth},
+		}},
+	}}
+	want := []display.Remark{
+		{Label: "scouted", Text: "not proved, but no sign of a regression: long"},
+		{Label: "long", Text: "1 pair of 4m would have suspected 300.0 ms/min more stalls"},
+		{Label: "not seen", Text: "rss-growth of long"},
+	}
+	if diff := cmp.Diff(want, verdicts.Scope(result)); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	if headline := verdicts.Of(result).Headline; !strings.Contains(headline, "memory NOT JUDGED") {
+		t.Errorf("the headline is %q", headline)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"felix/internal/judge/gatefile"
+	"felix/internal/judge/verdict"
 	"felix/internal/plan/crowded"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
@@ -55,7 +56,12 @@ func TestThoroughGate(t *testing.T) {
 		t.Fatal(err)
 	}
 	const arms, pairs = 2, 12 // which prove a small regression
-	if first := arms * presets.Model().Grid(merged, pairs+1); first > g.Budget || g.Budget != 45*time.Minute {
+	long := merged.Cells[len(merged.Cells)-1]
+	merged.Cells = merged.Cells[:len(merged.Cells)-1]
+	if !long.Long || verdict.PairsToFailLong*long.Sizes.Duration > g.Budget/2 {
+		t.Errorf("the last case is %+v, want a long one that can fail in half the budget", long)
+	}
+	if first := arms*presets.Model().Grid(merged, pairs+1) + long.Sizes.Duration; first > g.Budget || g.Budget != 45*time.Minute {
 		t.Errorf("%d pairs take %v, with a budget of %v", pairs, first, g.Budget)
 	}
 	if _, err := gatefile.Find("thorugh", presets.GateNamed, time.Now()); err == nil {

@@ -104,13 +104,13 @@ func (p *planner) measuresGrids() bool { return p.gate.Pairs > 0 && p.opts.Pairs
 func (p *planner) chooseGrids() {
 	o, g, several := p.opts, p.gate, len(p.arms) > 2
 	if o.hasOwnCase() || o.headSession != nil {
-		g.Grids, g.CostGrids, g.Scouts, g.Only = nil, nil, "", nil
+		g.Grids, g.CostGrids, g.Scouts, g.Long, g.Only = nil, nil, "", "", nil
 	} else if len(o.grids) > 0 {
 		g.UseGrids(o.grids)
 	} else if (p.Canary > 0 || several) && g.DefaultGrids {
 		g.CostGrids = nil // a canary costs the server nothing, and only two servers can run abreast
 	}
-	if g.Spec.Scouting && (p.Canary > 0 || several || o.Pairs > 0 || g.Pairs > 0) { // none of these follows a suspicion up
+	if g.Spec.Scouting && !p.followsSuspicions() {
 		g.Scouts = ""
 	}
 	g.Only = append(slices.Clone(g.Only), o.Only...)
@@ -127,6 +127,11 @@ func (p *planner) chooseGrids() {
 		floods.Grids[slices.Index(g.Grids, engine.SaturatingGrid)] = engine.FloodGrid
 		p.Floods = func(a *engine.Arm) (*grid.Grid, error) { return p.gridOf(&floods, a) }
 	}
+}
+
+// followsSuspicions reports whether a case that looks worse gets more pairs than the others.
+func (p *planner) followsSuspicions() bool {
+	return p.Canary == 0 && len(p.arms) <= 2 && p.opts.Pairs == 0 && p.gate.Pairs == 0
 }
 
 // hasDefaultGrids reports whether the grids are those of the default gate, and not the user's choice.
@@ -199,6 +204,9 @@ func (p *planner) setArms() error {
 	if err := p.fitScoutsToRunningServers(); err != nil {
 		return err
 	}
+	if err := p.dropLongUnlessFollowed(); err != nil {
+		return err
+	}
 	if err := p.Arms.DropUnlikeCases(); err != nil {
 		return err
 	}
@@ -206,6 +214,17 @@ func (p *planner) setArms() error {
 		return err
 	}
 	return p.Arms.Check(p.opts.alike || p.opts.headSession != nil || p.measuresGrids())
+}
+
+func (p *planner) dropLongUnlessFollowed() error {
+	const needs = "two sides, no --canary and no fixed number of pairs"
+	switch {
+	case p.followsSuspicions():
+		return nil
+	case p.Arms[0].Grid.Cells[0].Long:
+		return cli.Usagef("name other cases with --grid", "the long case needs "+needs)
+	}
+	return p.Arms.DropLong("which needs " + needs)
 }
 
 func (p *planner) fitScoutsToRunningServers() error {

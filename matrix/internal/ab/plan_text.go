@@ -107,22 +107,32 @@ func (g *gated) writePlannedCases(w io.Writer) {
 	cases := g.x.Arms[0].Grid.Cells
 	cmd.WriteLeftOut(w, g.x.Arms[0].Grid)
 	caseflags.WriteReading(w, g.opts.Flags, g.opts.Reading)
-	var proved, scouted []int
+	var proved, scouted, long []int
 	for i := range cases {
-		if g.x.Spec.Scouting && cases[i].MayGoUnproved() {
+		switch {
+		case cases[i].Long:
+			long = append(long, i)
+		case cases[i].IsOnlyScouted(g.x.Spec.Scouting):
 			scouted = append(scouted, i)
-		} else {
+		default:
 			proved = append(proved, i)
 		}
 	}
-	fmt.Fprintf(w, "cases      %d\n", len(proved))
-	for line, i := range slices.Concat(proved, scouted) {
-		if line == len(proved) {
+	if len(proved) > 0 {
+		fmt.Fprintf(w, "cases      %d\n", len(proved))
+	}
+	for line, i := range slices.Concat(proved, scouted, long) {
+		if line == len(proved)+len(scouted) {
+			fmt.Fprintf(w, "long       one pair for stalls and drift, early in the gate; a failure takes about %d pairs\n", verdict.PairsToFailLong)
+		} else if line == len(proved) {
 			fmt.Fprintf(w, "scouts     %d, with one pair each, and more for one that looks worse\n", len(scouted))
 		}
-		trialTime := g.x.Estimate().TrialTime(g.x.Arms[0], i)
+		takes := phrase.About(g.x.Estimate().TrialTime(g.x.Arms[0], i)) + " per trial"
+		if cases[i].Long {
+			takes = phrase.About(g.x.Estimate().PairTime(i)) + " per pair"
+		}
 		cpus := g.x.Arms.Head().FullGrid.Cells[i].Case.CPUs
-		fmt.Fprintf(w, "  %3d  %s  %s per trial%s\n", line+1, g.x.Arms.CaseName(i), phrase.About(trialTime), serverCPUsText(cpus))
+		fmt.Fprintf(w, "  %3d  %s  %s%s\n", line+1, g.x.Arms.CaseName(i), takes, serverCPUsText(cpus))
 	}
 }
 
@@ -141,6 +151,9 @@ func (g *gated) writePlannedPairs(w io.Writer) {
 			fmt.Fprintf(w, "recorded   %s already\n", phrase.Count(done, "pair"))
 		}
 	}
+	if g.hasOnlyLongCases() {
+		return
+	}
 	pairs := strconv.Itoa(g.x.Pairs)
 	if !g.x.AllPairs && g.x.FewestPairs() < g.x.Pairs {
 		pairs = "up to " + pairs
@@ -155,8 +168,15 @@ func (g *gated) writePlannedPairs(w io.Writer) {
 	}
 }
 
+// hasOnlyLongCases reports whether the numbers of pairs of the gate apply to no case. Long cases come last.
+func (g *gated) hasOnlyLongCases() bool { return g.x.Arms[0].Grid.Cells[0].Long }
+
 // writePlannedTimes prints when the gate will try to decide.
 func (g *gated) writePlannedTimes(w io.Writer) {
+	if g.hasOnlyLongCases() {
+		fmt.Fprintf(w, "duration   a pass takes at least %s\n", phrase.About(g.x.Estimate().TimeFor(1)))
+		return
+	}
 	if g.x.AllPairs { // all are run
 		fmt.Fprintf(w, "duration   about %s\n", phrase.About(g.x.Estimate().TimeFor(g.x.Pairs)))
 		return
@@ -180,7 +200,7 @@ func (g *gated) writePlannedTimes(w io.Writer) {
 func (g *gated) writeEnding(w io.Writer) {
 	if g.explainsFailures() && g.x.Arms.Head().Grid.Cells[0].Case.System != workload.SystemFelix {
 		fmt.Fprintln(w, "explains   a failure, from the CPU time and memory of the server (not with --no-explain)")
-	} else if g.explainsFailures() {
+	} else if g.explainsFailures() && !g.hasOnlyLongCases() {
 		fmt.Fprintf(w, "explains   a failure, from CPU profiles that take up to %s more (not with --no-explain)\n",
 			phrase.About(g.x.Estimate().LongestProfilingTime()))
 	}

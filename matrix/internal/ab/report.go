@@ -128,7 +128,18 @@ func (g *gated) shouldExplain(v gate.Result) bool {
 		return true
 	}
 	outcome, _ := v.Why()
-	return outcome == verdict.Fail && g.explainsFailures() && !v.Evidence().LeaveNoFigures()
+	return outcome == verdict.Fail && !failedOnlyOverTime(v) && g.explainsFailures() && !v.Evidence().LeaveNoFigures()
+}
+
+// failedOnlyOverTime reports whether a long case is all that has failed. The verdict says what has grown, and the profiles of a
+// few seconds could add nothing.
+func failedOnlyOverTime(result gate.Result) bool {
+	t, ok := result.(gate.TwoArms)
+	if !ok {
+		return false
+	}
+	failed := slices.DeleteFunc(slices.Clone(t.Metrics), func(m verdict.MetricResult) bool { return m.Outcome != verdict.Fail })
+	return len(failed) > 0 && !slices.ContainsFunc(failed, func(m verdict.MetricResult) bool { return !m.IsLasting() })
 }
 
 // explainsFailures reports whether a failing verdict gets an explanation.

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"felix/internal/judge/pairing"
 	"felix/internal/show/display"
 	"felix/matrix/internal/cmd"
 	"felix/matrix/internal/engine"
@@ -22,7 +23,8 @@ func (b *bisection) answer() error {
 	if err := b.printAnswer(suspects); err != nil {
 		return err
 	}
-	if b.opts.NoExplain {
+	ofLongCase := pairing.LastingFloor(b.Regression.Metric) > 0 // whose pairs would take an hour, and get no profiles
+	if b.opts.NoExplain || ofLongCase {
 		return nil
 	}
 	if err := b.explain(suspects); err != nil {

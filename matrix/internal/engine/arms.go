@@ -73,7 +73,8 @@ func (s Arms) ReportedNames() (names []string) {
 	return names
 }
 
-func isScout(c workload.PlannedCase) bool { return c.Scout }
+func isScout(c workload.PlannedCase) bool { return c.IsShortScout() }
+func isLong(c workload.PlannedCase) bool  { return c.Long }
 
 // Scouts returns the scouts, which are the last of the cases.
 func (s Arms) Scouts() (loads []scout.Load) {
@@ -82,6 +83,9 @@ func (s Arms) Scouts() (loads []scout.Load) {
 			continue
 		}
 		load := scout.Load{Name: s.CaseName(i), Case: name, Proved: s[0].Grid.Cells[i].Proved}
+		if c := &s[0].Grid.Cells[i]; c.Long {
+			load.Lasts = c.Sizes.Duration
+		}
 		for _, a := range s {
 			load.Keys = slices.Compact(append(load.Keys, a.Grid.Cells[i].Key()))
 		}
@@ -90,14 +94,14 @@ func (s Arms) Scouts() (loads []scout.Load) {
 	return loads
 }
 
-// DropUnlikeCases leaves out the scouts and the cost cases that are not the same for all arms, if other cases remain.
+// DropUnlikeCases leaves out the scouts, the long cases and the cost cases that are not the same for all arms, if other cases remain.
 func (s Arms) DropUnlikeCases() error {
-	scoutsOf := func(a *Arm) []workload.PlannedCase {
-		return slices.DeleteFunc(slices.Clone(a.FullGrid.Cells), func(c workload.PlannedCase) bool { return !c.Scout })
+	if s.differIn(isLong) {
+		if err := s.DropLong("which is not the same for all sides"); err != nil {
+			return err
+		}
 	}
-	alike := func(a, b workload.PlannedCase) bool { return a.Why == b.Why && a.Case.System == b.Case.System }
-	unlikeBase := func(a *Arm) bool { return !slices.EqualFunc(scoutsOf(s[0]), scoutsOf(a), alike) }
-	if slices.ContainsFunc(s, unlikeBase) {
+	if s.differIn(isScout) {
 		if err := s.DropScouts("which are not the same for all sides"); err != nil {
 			return err
 		}
@@ -105,7 +109,28 @@ func (s Arms) DropUnlikeCases() error {
 	return s.dropUnlikeCostCases()
 }
 
-// DropScouts leaves out the scouts, unless there are no other cases.
+// differIn reports whether the arms have different cases of a kind.
+func (s Arms) differIn(isOfKind func(workload.PlannedCase) bool) bool {
+	casesOf := func(a *Arm) []workload.PlannedCase {
+		return slices.DeleteFunc(slices.Clone(a.FullGrid.Cells), func(c workload.PlannedCase) bool { return !isOfKind(c) })
+	}
+	alike := func(a, b workload.PlannedCase) bool { return a.Why == b.Why && a.Case.System == b.Case.System }
+	return slices.ContainsFunc(s, func(a *Arm) bool { return !slices.EqualFunc(casesOf(s[0]), casesOf(a), alike) })
+}
+
+// DropLong leaves out the long cases, unless there are no others.
+func (s Arms) DropLong(why string) error {
+	base := s[0].FullGrid
+	if base.Cells[0].Long {
+		return nil
+	}
+	if slices.ContainsFunc(base.Cells, isLong) {
+		base.LeftOut = append(base.LeftOut, "the long case, "+why)
+	}
+	return s.ChangeCases(func(cases []workload.PlannedCase) []workload.PlannedCase { return slices.DeleteFunc(cases, isLong) })
+}
+
+// DropScouts leaves out the short scouts, unless there are no other cases.
 func (s Arms) DropScouts(why string) error {
 	base := s[0].FullGrid
 	if base.Cells[0].Scout {

@@ -37,7 +37,7 @@ type Comparison struct {
 
 // onlyScouts reports whether the case gets one pair, unless it looks worse.
 func (c *Comparison) onlyScouts(caseIndex int) bool {
-	return c.Spec.Scouting && c.Arms[0].Grid.Cells[caseIndex].MayGoUnproved()
+	return c.Arms[0].Grid.Cells[caseIndex].IsOnlyScouted(c.Spec.Scouting)
 }
 
 // changesOfPlan says what has been reduced or left out.

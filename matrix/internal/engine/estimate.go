@@ -54,7 +54,7 @@ func (e Estimate) TrialTime(a *Arm, caseIndex int) time.Duration {
 	c := &a.Grid.Cells[caseIndex]
 	apart := func(other *Arm) bool { return !session.TakeTurns(c, &other.Grid.Cells[caseIndex]) }
 	cold := c.ColdWarmup()
-	if e.BlockPairs() > 1 && session.CanKeepServer(&c.Case) {
+	if e.BlockPairs() > 1 && session.CanKeepServer(&c.Case) && !c.Long {
 		cold = 0
 	}
 	if slices.ContainsFunc(e.Arms, apart) || session.SliceObstacle(e.done, caseIndex) != "" {
@@ -91,8 +91,10 @@ func (e Estimate) profiledPairTime(caseIndex int) time.Duration {
 // LongestProfilingTime estimates how long it takes, at most, to profile one case.
 func (e Estimate) LongestProfilingTime() time.Duration {
 	var longest time.Duration
-	for caseIndex := range e.Arms[0].Grid.Cells {
-		longest = max(longest, e.profilingTime(caseIndex))
+	for caseIndex, c := range e.Arms[0].Grid.Cells {
+		if !c.Long { // which is never profiled
+			longest = max(longest, e.profilingTime(caseIndex))
+		}
 	}
 	return longest
 }

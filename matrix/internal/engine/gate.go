@@ -73,6 +73,7 @@ func (g *Gate) goesOn(pair int) bool {
 // schedule gives the next pairs to the wanted cases.
 func (g *Gate) schedule(wanted []string, rest *verdict.Rest) {
 	var only []int
+	wanted = g.withinBudget(wanted, rest)
 	for _, name := range wanted {
 		only = append(only, g.x.Arms.indexOfReportedCase(name))
 	}
@@ -88,6 +89,21 @@ func (g *Gate) schedule(wanted []string, rest *verdict.Rest) {
 	if !slices.Contains(only, -1) { // or head spells a case differently
 		g.x.GiveNextPairsTo(only...)
 	}
+}
+
+// withinBudget gives the time to the other open cases, if too little is left for the long case that is wanted.
+func (g *Gate) withinBudget(wanted []string, rest *verdict.Rest) []string {
+	tooLong := func(name string) bool {
+		i := g.x.Arms.indexOfReportedCase(name)
+		return i >= 0 && g.x.Arms[0].Grid.Cells[i].Long && !g.x.fitsBudget(g.x.Estimate().PairTime(i), g.x.Budget)
+	}
+	if rest == nil || !slices.ContainsFunc(wanted, tooLong) {
+		return wanted
+	}
+	if others := slices.DeleteFunc(slices.Clone(rest.Cases), tooLong); len(others) > 0 {
+		return others
+	}
+	return wanted
 }
 
 // timeLeft estimates how long the session will go on, from the trials that it has run.

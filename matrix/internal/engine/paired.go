@@ -34,7 +34,13 @@ func (x *Engine) Paired(writePlan func(io.Writer)) Policy {
 // watch follows the pairs. left estimates the rest of the session, and say gets the line of each pair. goOn is called when a case
 // has completed a pair that counts, and reports whether more are needed.
 func (x *Engine) watch(left func() time.Duration, say func(string), goOn func(pair int) bool) {
-	x.Session.Started = func(t session.Trial) { x.ShowTrial(t, left()) }
+	x.Session.Started = func(t session.Trial) {
+		if t.Arm.Grid.Cells[t.Case].Long && t.Arm.Name == x.Design.Order(t.Case, t.Pair)[0] { // or a log would be silent for minutes
+			say(x.pairHeading(t.Case, t.Pair) + "takes about " + phrase.About(x.Estimate().PairTime(t.Case)) +
+				", and shows stalls, rss-growth and p50-growth in a minute")
+		}
+		x.ShowTrial(t, left())
+	}
 	x.Session.Ended = func(trial session.Done) { x.TrialEnded(trial, say) }
 	x.Design.Before = x.checkBudget
 	warm := false // every case has had its first pair
@@ -112,13 +118,16 @@ func (x *Engine) SupersedeIncompletePairs() error {
 
 // HasTimeFor reports whether one more unit fits into the budget, which is 0 for none. If not, it records why the session ends.
 func (x *Engine) HasTimeFor(unit string, cost, budget time.Duration) bool {
-	used := time.Since(x.Began)
-	if budget == 0 || used+cost <= budget {
+	if x.fitsBudget(cost, budget) {
 		return true
 	}
 	x.sayAndNote(fmt.Sprintf("budget %v: stopping, because %s are used and one more %s takes about %s",
-		budget, phrase.About(used), unit, phrase.About(cost)))
+		budget, phrase.About(time.Since(x.Began)), unit, phrase.About(cost)))
 	return false
+}
+
+func (x *Engine) fitsBudget(cost, budget time.Duration) bool {
+	return budget == 0 || time.Since(x.Began)+cost <= budget
 }
 
 // checkBudget is called before each pair, and reports whether --budget leaves time for it.

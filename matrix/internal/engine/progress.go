@@ -41,6 +41,9 @@ func (x *Engine) TrialEnded(trial session.Done, say func(string)) {
 				summary = fmt.Sprintf("CPU %.0f ns", ns)
 			}
 		}
+		if planned.Long && trial.Record.Valid {
+			summary = longSummary(trial.Record)
+		}
 		x.pairLine += fmt.Sprintf("  %s %s", x.Arms.progressName(trial.Arm, trial.Case), summary)
 	}
 
@@ -51,6 +54,15 @@ func (x *Engine) TrialEnded(trial session.Done, say func(string)) {
 	if pairIsOver {
 		say(x.pairLine)
 	}
+}
+
+// longSummary gives the stalls, and the growth of memory and of p50, each in a minute: "0 ms, +0.20 MB, -1.5 us".
+func longSummary(r *runrecord.Record) string {
+	figure := func(m runrecord.Metric, format string, divisor float64) string {
+		return phrase.Either(math.IsNaN(m.Value(r)), phrase.NotAvailable, fmt.Sprintf(format, m.Value(r)/divisor))
+	}
+	return figure(runrecord.Stalls, "%.0f ms", 1e6) + ", " + figure(runrecord.RSSGrowth, "%+.2f MB", 1e6) + ", " +
+		figure(runrecord.P50Growth, "%+.1f us", 1e3)
 }
 
 // pairHeading returns the start of a pair's line: its number and the name of its benchmark case.

@@ -41,6 +41,7 @@ func Find(r *Run) ([]runrecord.Episode, *runrecord.EpisodeTotals) {
 	for i := range episodes {
 		totals.Messages += episodes[i].Messages
 		totals.ByCause[episodes[i].Cause]++
+		totals.AddStall(&episodes[i])
 		aboveP99 += episodes[i].AboveP99
 	}
 	if f.allAboveP99 > 0 {

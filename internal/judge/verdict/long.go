@@ -1,0 +1,155 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+
+	"felix/internal/judge/pairing"
+	"felix/internal/judge/scout"
+	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
+)
+
+// A long case is a scout of minutes, which judges stalls and drift. No gate has the time to prove it, so it is always only scouted,
+// by the margins of a watched metric. Every pair is dear. So its tests have a share of Spec.Alpha to themselves, it goes before all
+// other cases, and its failure ends the gate whatever the looks are.
+
+// PairsToFailLong is the number of pairs in which a clear regression fails a long case.
+const PairsToFailLong = 5
+
+// longLoad returns the long case with the given name, or nil if that is none.
+func (s *Spec) longLoad(caseName string) *scout.Load {
+	if i := slices.IndexFunc(s.Scouts, func(l scout.Load) bool { return l.IsLong() && l.Case == caseName }); i >= 0 {
+		return &s.Scouts[i]
+	}
+	return nil
+}
+
+func (s *Spec) isLong(key string) bool {
+	return slices.ContainsFunc(s.Scouts, func(l scout.Load) bool { return l.IsLong() && slices.Contains(l.Keys, key) })
+}
+
+func (s *Spec) longCases() (n int) {
+	for _, l := range s.Scouts {
+		if l.IsLong() {
+			n++
+		}
+	}
+	return n
+}
+
+// longLevel returns the significance level of each test of a long case.
+func (s *Spec) longLevel() float64 {
+	return longOfAlpha * s.Alpha / float64(s.longCases()*len(scout.LongMetrics))
+}
+
+// addLong adds the results of the long cases. The p-values are scaled to the level of the other metrics.
+func (j *judge) addLong() {
+	for i := range j.cases {
+		e := &j.cases[i]
+		if !e.isLong || len(e.validPairs) == 0 {
+			continue
+		}
+		for _, m := range e.gated {
+			values := valuesOf(e, m)
+			if values.N() == 0 {
+				j.addUnseen(e, m)
+				continue
+			}
+			r := j.spec.testMetric(e, &values)
+			measured := pairing.LastingIn(e.validPairs, m)
+			r.BaseMedian, r.HeadMedian, r.Yardstick = Number(measured.Base), Number(measured.Head), measured.Yardstick
+			r.PWorse, r.pBetterRaw, r.pBetter = min(1, r.PWorseRaw*Number(j.spec.level()/j.spec.longLevel())), 1, 1
+			j.Metrics = append(j.Metrics, r)
+		}
+	}
+}
+
+// addUnseen tells of a metric that no pair of a long case has. If the machine may have hidden it, the case gets a second pair.
+func (j *judge) addUnseen(e *examinedCase, m runrecord.Metric) {
+	why, mayComeBack := whyUnseen(e.validPairs[0], m)
+	about := Reason{Code: CodeNotJudged, Case: e.paired.Name, Metric: m}
+	j.scoutOf(e).Unseen = append(j.scoutOf(e).Unseen, m)
+	j.Notes = append(j.Notes, about.Saying("%s: %s", m, why))
+	if about.Code = CodeOpen; mayComeBack && len(e.validPairs) < scout.AgreeingPairs && !j.spec.mayBeMissing(e.paired.Name, m) {
+		e.flaws = append(e.flaws, about.Saying("%s: %s", m, why))
+	}
+}
+
+func whyUnseen(p *pairing.Pair, m runrecord.Metric) (why string, mayComeBack bool) {
+	switch {
+	case p.Base.Growth == nil || p.Head.Growth == nil:
+		return fmt.Sprintf("it takes a trial of %v, and a latencydemo that records it", runrecord.MinGrowthTime), false
+	case m.MixesOrigins(p.Base, p.Head):
+		return runrecord.OriginsDiffer, false
+	case m == runrecord.RSSGrowth:
+		return "the server's memory is unknown", false
+	case m == runrecord.Stalls:
+		return "stalls of the bench or the machine hide those of the server", true
+	case pairing.FallHidesGrowth(p, m):
+		return "the latency has fallen, which can hide that it grows on one side", true
+	}
+	return "a trial could not judge it", true
+}
+
+// wantedLong returns the long cases that need a pair, once all other scouts have had their first.
+func (j *judge) wantedLong() (cases []string) {
+	cases = j.unmeasuredScouts()
+	if slices.ContainsFunc(cases, func(name string) bool { return j.spec.longLoad(name) == nil }) {
+		return nil
+	}
+	for i := range j.cases {
+		if e := &j.cases[i]; e.isLong && e.open && !j.spec.isExhausted(e) {
+			cases = append(cases, e.paired.Name)
+		}
+	}
+	return cases
+}
+
+// IsLasting reports whether the result is of a metric that only a long case judges.
+func (r *MetricResult) IsLasting() bool { return r.Yardstick > 0 }
+
+// beyondBase converts a share by which such a metric is worse, such as a margin, to the amount that head then has more than base.
+func (r *MetricResult) beyondBase(worse float64) string {
+	return phrase.Quantity(r.Unit, worse*r.Yardstick)
+}
+
+// lastingWords returns what such a metric says of both sides, as the format and the arguments of a Reason.
+func (r *MetricResult) lastingWords() (format string, args []any) {
+	what := map[runrecord.Metric]string{
+		runrecord.Stalls:    "the server stalls for",
+		runrecord.RSSGrowth: "the server's memory grows by",
+		runrecord.P50Growth: "the median latency grows by",
+	}[r.Metric]
+	unit := phrase.UnitOf(r.Unit, max(r.Yardstick, float64(r.HeadMedian)))
+	return "%s %s in %s and %s in %s", []any{what, unit.Text(float64(r.HeadMedian)), HeadSide, unit.Text(float64(r.BaseMedian)), BaseSide}
+}
+
+// Sentence puts the result into words without its case, as "the p50 is 35.4 % higher".
+func (r *MetricResult) Sentence() string {
+	if r.IsLasting() {
+		format, args := r.lastingWords()
+		return Reason{}.Saying(format, args...).String()
+	}
+	return fmt.Sprintf("the %s is %s", r.Metric.Info().PlainName, r.Change().Words())
+}
+
+// WouldSuspect returns how much more than base head must have of a metric that IsLasting, to look worse.
+func (r *MetricResult) WouldSuspect() string { return r.beyondBase((r.FailMargin + r.PassMargin) / 2) }
+
+// worseAnywhere returns Worse, or what a quiet machine would make of a metric that IsLasting, if that is more.
+func (r *MetricResult) worseAnywhere() float64 {
+	if !r.IsLasting() {
+		return float64(r.Worse)
+	}
+	base := max(0, float64(r.BaseMedian))
+	return max(float64(r.Worse), (float64(r.HeadMedian)-base)/max(base, pairing.LastingFloor(r.Metric)))
+}
+
+// failsBeyond words the fail margin.
+func (r *MetricResult) failsBeyond() string {
+	if r.IsLasting() {
+		return r.beyondBase(r.FailMargin) + " apart"
+	}
+	return MarginText(r.Metric, r.FailMargin)
+}

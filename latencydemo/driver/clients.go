@@ -72,7 +72,8 @@ type Subscribers interface {
 type Subscription interface {
 	// Run passes messages to deliver as soon as they arrive. Calls to deliver never overlap, and may block to simulate a
 	// slow subscriber. The payloads are valid only until deliver returns. Run returns when ctx is done or the subscription
-	// ends, with an error that gives the reason.
+	// ends, with an error that gives the reason. Acknowledge a message only after deliver has returned. If Case.Works, deliver
+	// takes a time for each message, so pass them one by one if the protocol can acknowledge each at no cost.
 	//
 	// Run must not reconnect after a lost connection, because messages would then be lost without a trace. After the outage of a
 	// case with a fault, the benchmark itself calls Publishers, Subscribers and Subscribe again. If the driver promises

@@ -72,6 +72,7 @@ var classes = map[finding.Code]class{
 	finding.CodeHarmed:             innocent,
 	finding.CodeNoRoom:             innocent,
 	finding.CodeSetupCommand:       innocent,
+	finding.CodeSubscribersBusy:    innocent,
 	finding.CodeUndersized:         innocent,
 	finding.CodeRampTooShort:       innocent,
 	finding.CodeServerOutput:       remarkable,

@@ -65,7 +65,7 @@ func loadExplains(f finding.Finding, r *runrecord.Record, carried float64) bool 
 
 // showsServer reports whether a trial that has missed the objective says anything about the server.
 func showsServer(r *runrecord.Record) bool {
-	return r.HasFault() || pairing.IsValid(r) && !r.Has(finding.CodeGeneratorBound)
+	return r.HasFault() || pairing.IsValid(r) && !r.Has(finding.CodeGeneratorBound, finding.CodeSubscribersBusy)
 }
 
 // CountSearch adds what a search has found to the evidence of the run that it follows.
@@ -90,7 +90,7 @@ func SearchExitCode(c *store.Capacity, interrupted bool) int {
 
 // ObscuredMiss returns the bench's share if a trial of a search has missed the objective by nothing but an obscured value.
 func ObscuredMiss(objective *Limit, r *runrecord.Record) *runrecord.OwnShare {
-	if !pairing.IsValid(r) || objective.LeavesOut(r) || r.Has(finding.CodeRateNotAchieved, finding.CodeRateNotSustained) {
+	if !pairing.IsValid(r) || objective.LeavesOut(r) || r.Has(finding.CodeRateNotAchieved, finding.CodeRateNotSustained, finding.CodeSubscribersBusy) {
 		return nil
 	}
 	return objective.Obscured(r)

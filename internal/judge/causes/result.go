@@ -97,7 +97,8 @@ func (t *Signals) setResult(ofRate bool, batchesPerSec float64, latency *runreco
 // fellBehind reports whether the system has not carried the load, be that allowed or not.
 func fellBehind(r *runrecord.Record) bool {
 	return slices.ContainsFunc(r.AllFindings(), func(f finding.Finding) bool {
-		return f.Code.Info().Cause == finding.CauseBehind || f.Code == finding.CodeGeneratorBound || f.Code == finding.CodeAcksAhead
+		return f.Code.Info().Cause == finding.CauseBehind || f.Code == finding.CodeGeneratorBound || f.Code == finding.CodeAcksAhead ||
+			f.Code == finding.CodeSubscribersBusy
 	})
 }
 

@@ -105,6 +105,7 @@ var table = []cause{
 	{stall, when(sharedProcessLate), rr.BottleneckUnknown, rr.EpisodeUnknown, rr.SignShared},
 	{stall, when(benchAtFault), rr.BottleneckClients, rr.EpisodeBench, rr.SignOwnDelay},
 
+	{messages | unsteady, workingSubscribers, rr.BottleneckClients, "", ""},
 	{loaded, slowSubscribers, rr.BottleneckClients, "", ""},
 	{messages, lingering, rr.BottleneckClients, "", ""},
 	{steady, roundTrip, rr.BottleneckDelay, "", ""},

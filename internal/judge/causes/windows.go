@@ -67,6 +67,9 @@ func clientWindow(t *Signals) *evidence {
 		if w.RoundTripNs <= 0 || !t.fills(all, w.Receiving) || t.computing() {
 			continue
 		}
+		if w.Receiving { // a message keeps its place while the subscriber works on it
+			w.RoundTripNs += int64(t.Case.Slow.LongestTime())
+		}
 		carries := all / time.Duration(w.RoundTripNs).Seconds()
 		if share := t.boundedRate(w.Receiving) / carries; share >= leastShare && share <= mostWindowShare {
 			faster := max(1, share) // the result shows that it was refilled sooner than in any round trip that was timed

@@ -110,7 +110,8 @@ func unconfirmed(r *runrecord.Record) (n, of int64) {
 func fellBehind(r *runrecord.Record) bool {
 	kind := r.Case.RunKind()
 	return !kind.Outage && kind.End.AtOtherClient &&
-		r.Has(finding.CodeAcksAhead, finding.CodeRateNotSustained, finding.CodeDrainTooSlow, finding.CodeBacklogNotDrained)
+		r.Has(finding.CodeAcksAhead, finding.CodeRateNotSustained, finding.CodeDrainTooSlow, finding.CodeBacklogNotDrained,
+			finding.CodeSubscribersBusy)
 }
 
 func missedRate(r *runrecord.Record) bool {

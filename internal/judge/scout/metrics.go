@@ -26,7 +26,7 @@ var LongMetrics = []runrecord.Metric{runrecord.Stalls, runrecord.RSSGrowth, runr
 
 // showsTail reports whether the tail is the server's. A closed loop hides stalls, and the bench's other clients make their own.
 func showsTail(c *workload.Case) bool {
-	return c.Load == workload.LoadOpen && c.Subscribers() == 1 && !c.HasCrowd() && len(c.Stall)+len(c.Slow) == 0
+	return c.Load == workload.LoadOpen && c.Subscribers() == 1 && !c.HasCrowd() && len(c.Stall) == 0 && !c.LeavesUnread()
 }
 
 // waitsForReplies reports whether nothing is sent until a reply comes. A write that the server holds back, as Nagle's algorithm

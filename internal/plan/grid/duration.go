@@ -330,6 +330,9 @@ func secondsUntilDelivered(c *workload.PlannedCase, publishSeconds float64) floa
 	end := publishSeconds
 	for _, slow := range c.Case.Slow {
 		readRate := float64(slow.BytesPerSec)
+		if slow.Time > 0 {
+			readRate = float64(c.Case.Members()*c.Case.MessageBytes()) / slow.Time.Seconds()
+		}
 		backlogGrowth := max(0, streamBytesPerSec-readRate)
 		backlog := min(backlogGrowth*publishSeconds, maxBacklog)
 		end = max(end, publishSeconds+backlog/readRate)
@@ -345,6 +348,9 @@ func messagesPerSec(c *workload.Case) float64 {
 	cpuLimit := 1 / (publishCost + fanout*deliverCost)
 	linkLimit := linkBytesPerSec(c) / float64(c.MessageBytes())
 	capacity := min(cpuLimit, linkLimit)
+	if work := c.WorkCapacity(); work > 0 && (c.Load == workload.LoadSaturate || c.Load == workload.LoadClosed && c.Reply) {
+		capacity = min(capacity, work) // these publishers wait for the subscribers
+	}
 
 	switch c.Load {
 	case workload.LoadOpen:

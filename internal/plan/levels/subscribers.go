@@ -6,8 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"felix/internal/small/quantity"
 )
 
 // Stall makes subscribers stop reading for a while, so that a benchmark can show how the broker
@@ -88,72 +86,6 @@ func (v Stalls) Longest() time.Duration {
 		longest = max(longest, s.For)
 	}
 	return longest
-}
-
-// Slow limits how fast subscribers read after the warm-up, so that a benchmark can show how the
-// broker copes. For example, "*:20MB" limits every subscriber to 20 MB/s.
-type Slow struct {
-	Which       SubscriberSet
-	BytesPerSec int64 // payload bytes per second, per subscriber
-}
-
-// Slows are all slow subscribers of a case, given as `--slow SUB:RATE`.
-type Slows []Slow
-
-// maxSlowBytesPerSec is the upper limit for Slow.BytesPerSec.
-const maxSlowBytesPerSec = 1 << 40
-
-// parseSlow parses SUBSCRIBER:BYTES. The size may be followed by "/s".
-func parseSlow(s string) (Slow, error) {
-	subscribers, rate, ok := CutTrimmed(s, ":")
-	if !ok {
-		return Slow{}, errors.New("want SUBSCRIBER:BYTES, in bytes per second, as *:20MB or 0.3:64KiB")
-	}
-	which, err := ParseSubscriberSet(subscribers)
-	if err != nil {
-		return Slow{}, err
-	}
-	bytesPerSec, err := quantity.ParseSize(strings.TrimSuffix(rate, "/s"))
-	if err != nil {
-		return Slow{}, err
-	}
-	if bytesPerSec < 1 || bytesPerSec > maxSlowBytesPerSec {
-		return Slow{}, errors.New("want 1 byte to 1024GiB per second")
-	}
-	return Slow{Which: which, BytesPerSec: bytesPerSec}, nil
-}
-
-// String returns the text that parseSlow can parse.
-func (v Slow) String() string { return v.Which.String() + ":" + ShortSize(v.BytesPerSec) }
-
-// String returns the text that Set can parse.
-func (v Slows) String() string { return JoinList(v) }
-
-// Set appends to the list, because the flag is repeatable.
-func (v *Slows) Set(s string) error {
-	return setList(v, *v, s, parseSlow)
-}
-
-// Type returns the format, for the flag's help.
-func (v Slows) Type() string { return "SUB:RATE" }
-
-func (v Slows) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
-
-// UnmarshalText replaces all slow subscribers.
-func (v *Slows) UnmarshalText(b []byte) error {
-	return setList(v, nil, string(b), parseSlow)
-}
-
-// Of returns the rate limit, in bytes/s, of the subscriber with the given index within a stream, or
-// 0 if it is unlimited. If several limits match, the last one wins.
-func (v Slows) Of(stream, index int) int64 {
-	var rate int64
-	for _, s := range v {
-		if s.Which.Has(stream, index) {
-			rate = s.BytesPerSec
-		}
-	}
-	return rate
 }
 
 // SubscriberSet selects subscribers of a benchmark case, for example to make them slow. It is

@@ -83,7 +83,7 @@ type Case struct {
 	MixPerMessage bool          `json:"mix_per_message,omitempty"` // PayloadMix is drawn for each message, not each batch
 	Tenants       Tenants       `json:"tenants,omitempty"`         // counts are then per tenant; Rate is the sum
 	Stall         levels.Stalls `json:"stall,omitempty"`           // subscribers that stop reading for some time
-	Slow          levels.Slows  `json:"slow,omitempty"`            // subscribers that read at a limited rate
+	Slow          levels.Slows  `json:"slow,omitempty"`            // subscribers that take a time for each message, or read at a limited rate
 	Overload      bool          `json:"overload,omitempty"`        // falling short of Rate is only a warning
 
 	// Individual settings, by key. They override the profile.

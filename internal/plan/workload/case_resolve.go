@@ -22,6 +22,7 @@ func (c Case) Resolve() (Case, error) {
 		resolveContent,
 		(*Case).resolveOverload,
 		(*Case).resolveSubConns,
+		(*Case).resolveWork,
 		(*Case).checkPayload,
 		resolveBacklog,
 		(*Case).checkRate,

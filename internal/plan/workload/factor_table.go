@@ -363,7 +363,7 @@ var Factors = []Factor{
 	},
 	{
 		Name:  "slow",
-		Help:  "a subscriber reads at most RATE bytes/s, as '*:20MB'; repeatable",
+		Help:  "TIME for each message, or RATE bytes/s, as '*:5ms' or 0.1:20MB; repeatable",
 		Group: GroupOverload,
 		Value: func(c *Case) Value { return &c.Slow },
 	},

@@ -4,9 +4,11 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
 )
 
@@ -49,6 +51,9 @@ func TestFlagsMeanTheCase(t *testing.T) {
 		}
 		if r.IntN(2) == 0 {
 			c.BrokerSet, c.TransportSet = map[string]string{"log_capacity": "9", "subscriber_queue_policy": "block"}, map[string]string{"packet_size": "1280"}
+		}
+		if r.IntN(4) == 0 {
+			c.Slow = []levels.Slows{{{BytesPerSec: 5e6}}, {{Time: 1500 * time.Microsecond}}, {{BytesPerSec: 5}, {Time: 5 * time.Minute}}}[r.IntN(3)]
 		}
 		want, err := c.Resolve()
 		if err != nil {

@@ -177,8 +177,8 @@ func CheckOnPath(c *Case) error {
 		return refuse(c.crowdFactor(), oneServer)
 	case len(c.Stall) > 0:
 		return refuse("stall", oneServer)
-	case len(c.Slow) > 0:
-		return refuse("slow", oneServer)
+	case c.Slow.HasRate():
+		return refuse("slow", "a rate tests one server; a time for each message, as *:5ms, works on a path")
 	case c.Link != levels.Link{}:
 		return refuse("link", "the bench cannot slow the connections of what lies between the streams")
 	}

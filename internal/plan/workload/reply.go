@@ -7,7 +7,7 @@ var ReplyRun = &RunKind{
 	has:   func(c *Case) bool { return c.Reply },
 	excludes: []exclusion{
 		{[]string{ProbeWord}, "reply", "cannot be used with %s: the probes echo and echo-relay measure round trips"},
-		{[]string{"subjects", "backlog", "fault", "burst", "tenants", "stall", "slow"}, "reply", "cannot be used with %s"},
+		{[]string{"subjects", "backlog", "fault", "burst", "tenants", "stall"}, "reply", "cannot be used with %s"},
 	},
 	refuses: map[Use]Refusal{
 		UseTracing: {"--trace-every follows a message one way, and --reply measures round trips", "leave --trace-every out"},
@@ -32,6 +32,8 @@ func checkReply(c *Case) error {
 	switch {
 	case c.Fanout == 0:
 		return FactorErrorf("reply", "needs subscribers that answer: raise --fanout %d", c.Fanout)
+	case c.Slow.HasRate():
+		return FactorErrorf("reply", "cannot be used with --slow %s: give the time for each request, as *:5ms", c.Slow)
 	case c.Batch > 1:
 		return FactorErrorf("reply", "cannot be used with --batch %d: --inflight sends several requests at once", c.Batch)
 	case c.Load != LoadClosed && c.Load != LoadOpen:

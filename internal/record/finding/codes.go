@@ -140,6 +140,8 @@ var (
 	CodeSetupCommand = reason("setup-command", BlameCase, CauseUnsuitableCase, "try the command of --setup by hand")
 	// A subscriber was offline for longer than the server had said that it keeps a session.
 	CodeSessionExpired = reason("session-expired", BlameCase, CauseUnsuitableCase, "lower --backlog, or let the server keep sessions for longer")
+	// Our subscribers take too long for each message to keep up with the load. That says nothing against the server.
+	CodeSubscribersBusy = reason("subscribers-busy", BlameCase, CauseUnsuitableCase, "lower --rate or the time of --slow, or raise --group-size")
 	// The run is too small, compared with the buffers on the path, to measure a throughput.
 	CodeUndersized = reason("undersized", BlameCase, CauseUndersized, "raise total or duration, or leave both out")
 	// The system followed the ramp to its end, so no capacity was found.

@@ -166,7 +166,7 @@ func (o Objective) Violation(r *runrecord.Record) string {
 	if n := runrecord.OfAllCauses(r.Counts.Refused) + runrecord.OfAllCauses(r.Counts.Failed); n > 0 {
 		return fmt.Sprintf("%d messages refused", n)
 	}
-	if missed := r.AllFindings().First(finding.CodeRateNotAchieved, finding.CodeGeneratorBound); missed.Found() {
+	if missed := r.AllFindings().First(finding.CodeRateNotAchieved, finding.CodeGeneratorBound, finding.CodeSubscribersBusy); missed.Found() {
 		return missed.Text
 	}
 	if share := o.ObscuredMiss(r); share != nil {

@@ -38,6 +38,7 @@ func Contract(t *testing.T, system string) {
 		t.Run("backlog", func(t *testing.T) { testBacklog(t, name) })
 		t.Run("consume alone", func(t *testing.T) { testConsumingAlone(t, name) })
 	}
+	t.Run("work", func(t *testing.T) { testWork(t, name) })
 	t.Run("pause", func(t *testing.T) { testPause(t, name) })
 	for _, policy := range []workload.LossPolicy{workload.PolicyLossless, workload.PolicyProduction} {
 		t.Run("slow reader, "+policy.String(), func(t *testing.T) { SlowReader(t, workload.Case{System: name, Policy: policy}) })

@@ -156,6 +156,9 @@ func (r *Receiver) RecordBatch(payloads [][]byte, now int64) {
 	r.storeProgress()
 }
 
+// Delivered returns the number of measured messages so far, without duplicates. Only the goroutine that records may call it.
+func (r *Receiver) Delivered() uint64 { return r.delivered }
+
 // Span holds the earliest and the latest time at which some messages were intended to be sent.
 type Span struct{ Oldest, Newest int64 }
 

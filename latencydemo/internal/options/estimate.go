@@ -65,7 +65,7 @@ func shorteningHint(p *runplan.Plan, measuring time.Duration) string {
 		return "lower --duration"
 	case workload.KindOf(c).Shorten != "":
 		return workload.KindOf(c).Shorten
-	case c.Stall.Until() > measuring/2 || len(c.Slow) > 0:
+	case c.Stall.Until() > measuring/2 || c.LeavesUnread():
 		return "the run waits for the subscribers of --stall or --slow"
 	case c.Burst > 0:
 		return "lower --burst"

@@ -47,6 +47,7 @@ func (s *summary) brief() {
 		extraLines += s.topFunctions() + len(s.run.Bottleneck.Lines())
 		s.lead()
 		s.deliveredAndDropped()
+		s.work()
 		s.members()
 		s.anomalies()
 		s.missingRanges(maxMissingRanges)
@@ -152,7 +153,8 @@ func (s *summary) closedLoopRate() {
 // deliveredRate adds the rate at which messages reached their end, if that may be less than the load, and is not the main result.
 func (s *summary) deliveredRate() {
 	r, c := s.run, &s.run.Case
-	fellShort := r.Has(finding.CodeAcksAhead, finding.CodeRateNotAchieved, finding.CodeRateNotSustained, finding.CodeDrainTooSlow)
+	fellShort := r.Has(finding.CodeAcksAhead, finding.CodeRateNotAchieved, finding.CodeRateNotSustained, finding.CodeDrainTooSlow,
+		finding.CodeSubscribersBusy)
 	if c.MeasuresRate() || c.RunKind().Outage || !c.Overload && !fellShort {
 		return
 	}

@@ -243,7 +243,8 @@ func rateCaveat(r *runrecord.Record) string {
 	case runsize.GradeCapped:
 		return "   [capped]"
 	case runsize.GradeNone:
-		if r.Has(finding.CodeRateNotAchieved, finding.CodeRateNotSustained, finding.CodeGeneratorBound, finding.CodeLongDrain) {
+		if r.Has(finding.CodeRateNotAchieved, finding.CodeRateNotSustained, finding.CodeGeneratorBound, finding.CodeLongDrain,
+			finding.CodeSubscribersBusy) {
 			return "   [the run fell behind its load]"
 		}
 		return "   [set by the load, not the highest rate]"

@@ -57,6 +57,7 @@ func (s *summary) details() {
 		s.flow()
 		s.ledger()
 		s.deliveredAndDropped()
+		s.work()
 		s.members()
 		s.anomalies()
 		s.missingRanges(maxMissingRanges)

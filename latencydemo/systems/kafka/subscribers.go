@@ -51,6 +51,9 @@ func (system) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Server
 func (s *subscribers) Subscribe(_ context.Context, stream, i int) (driver.Subscription, error) {
 	topic := s.server.Streams[stream]
 	c := &consumer{topic: topic, failed: s.failed, mayDrop: retentionDrops(s.trial), next: map[int32]int64{}}
+	if s.trial.Case.Slow.TimeOf(stream, i) > 0 {
+		c.pollRecords = javaPollRecords
+	}
 	starts := map[int32]kgo.Offset{}
 	for partition, end := range s.starts[topic] {
 		starts[partition] = kgo.NewOffset().At(end.Offset)
@@ -118,13 +121,18 @@ func (s *subscribers) Close(ctx context.Context) error {
 	return nil
 }
 
+// javaPollRecords is the default of max.poll.records. The library commits the records of a poll only once the next has begun, so a
+// subscriber that works would otherwise commit nothing for a whole fetch.
+const javaPollRecords = 500
+
 // consumer implements driver.PartitionedSubscription.
 type consumer struct {
-	client  *kgo.Client
-	topic   string
-	group   string // "" for a lone subscriber
-	failed  *driver.Failure
-	mayDrop bool // whether the guarantee allows that retention deletes unread messages
+	client      *kgo.Client
+	topic       string
+	group       string // "" for a lone subscriber
+	failed      *driver.Failure
+	mayDrop     bool // whether the guarantee allows that retention deletes unread messages
+	pollRecords int  // the most that a poll returns; 0 = all that was fetched
 	// outlasts is set by Settle in a case with a fault. The consumer then goes on after an error, because a new one would start
 	// at the end of the log.
 	outlasts atomic.Bool
@@ -158,7 +166,7 @@ func (c *consumer) Dropped() uint64 { return c.dropped.Load() }
 
 func (c *consumer) Run(ctx context.Context, deliver func([][]byte)) error {
 	for {
-		fetches := c.client.PollFetches(ctx)
+		fetches := c.client.PollRecords(ctx, c.pollRecords)
 		if err := ctx.Err(); err != nil {
 			return err
 		}

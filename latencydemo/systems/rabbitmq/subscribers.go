@@ -60,7 +60,7 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 		return &subscription{
 			options: subs.options, conn: c, exchange: exchange, queue: queueOf(exchange, subs.load.GroupOf(i)), readers: &subs.readers,
 			queued: &subs.queued[subscriber%len(subs.conns)], arrived: make(chan struct{}, 1), takes: takenFrom(subs.server, exchange),
-			stranger: strangerAt(subs.server, exchange),
+			stranger: strangerAt(subs.server, exchange), works: subs.load.Slow.TimeOf(stream, i) > 0,
 		}
 	}
 	if due := subs.server.FaultDue; due != nil && due() {
@@ -129,6 +129,7 @@ type subscription struct {
 	stranger *driver.Failure   // see strangerAt
 	readers  *sync.WaitGroup   // of all subscriptions
 	queued   *atomic.Int64     // of its connection
+	works    bool              // the subscriber takes a time for each message
 	arrived  chan struct{}     // of one slot: waiting or err has changed
 
 	tag         string        // of the consumer
@@ -240,11 +241,14 @@ func (s *subscription) update(change func()) {
 	}
 }
 
-// Run delivers the messages that have arrived together in one call, and acknowledges them with one ack.
+// Run delivers the messages that have arrived together in one call, and acknowledges them with one ack. A subscriber that works
+// acknowledges each as soon as it is done.
 func (s *subscription) Run(ctx context.Context, deliver func([][]byte)) error {
 	defer s.stop()
 	most := 64
-	if s.prefetch > 0 {
+	if s.works {
+		most = 1
+	} else if s.prefetch > 0 {
 		most = max(1, min(most, s.prefetch/2)) // the server refills one half while the other is delivered
 	}
 	var payloads [][]byte

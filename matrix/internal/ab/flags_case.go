@@ -69,7 +69,7 @@ const (
 func shorten(planned *workload.PlannedCase, limits []absolute.Limit) {
 	c, sizes := &planned.Case, &planned.Sizes
 	plain := slices.Equal(workload.KindsOf(c), []*workload.RunKind{workload.LatencyRun}) &&
-		c.Burst == 0 && c.Stall == nil && c.Slow == nil && len(c.Tenants) == 0
+		c.Burst == 0 && c.Stall == nil && !c.Slow.HasRate() && len(c.Tenants) == 0
 	if !plain || sizes.Duration > 0 || sizes.Total > 0 || sizes.MaxDeliveries > 0 {
 		return
 	}

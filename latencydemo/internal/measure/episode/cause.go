@@ -21,7 +21,9 @@ func (f *finder) explain(st *stretch, usual *causes.Usual) (runrecord.EpisodeCau
 		s = causes.Stall{Span: st.Span, ExcessNs: st.lostNs, Many: true, LowRate: st.rate != nil}
 		cause, e = usual.Blame(s)
 	}
-	if f.duringQuestion(s) {
+	if f.queuedForWork(st, e.Sign) {
+		cause, e = runrecord.EpisodeBench, runrecord.Evidence{Sign: runrecord.SignPlanned, Planned: "--slow"}
+	} else if f.duringQuestion(s) {
 		cause, e = runrecord.EpisodeBench, runrecord.Evidence{Sign: runrecord.SignQuestion}
 	}
 	if fault, ok := f.faultSpan(); ok && fault.Widened(joinWithin).Touches(st.Span) {

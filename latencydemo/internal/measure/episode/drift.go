@@ -32,7 +32,7 @@ type figure struct {
 // Drifts returns the figures that kept getting worse, in the whole run or else in its last half, quarter and so on.
 func Drifts(r *Run) (drifts []runrecord.Drift) {
 	c := r.Case
-	changesByDesign := c.Ramp > 0 || c.Backlog > 0 || c.Fault.Planned() || c.Load == workload.LoadBurst || len(c.Slow) > 0
+	changesByDesign := c.Ramp > 0 || c.Backlog > 0 || c.Fault.Planned() || c.Load == workload.LoadBurst || c.LeavesUnread()
 	if changesByDesign || r.Turns && c.MeasuresThroughput() {
 		return nil
 	}

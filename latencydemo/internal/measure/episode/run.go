@@ -35,6 +35,8 @@ type Run struct {
 	Questions []Span                 // of the bench to the server, as far as they took it long enough to make an episode
 	Reported  []store.ReportedSample // nil if the kernel has shown the server
 
+	Work [][]Spells // by subscriber and member
+
 	Backlog *runrecord.Backlog
 	Fault   *runrecord.Fault
 }
@@ -75,7 +77,8 @@ func (r *Run) holdsOf(id string) []hold {
 	return holds
 }
 
-// HeldBack reports whether --stall or --slow names the subscriber with the given id, or a member of that group.
+// HeldBack reports whether --stall or --slow holds the subscriber with the given id back, or a member of that group. A time for each
+// message does so only if the load is too much for it.
 func HeldBack(c *workload.Case, id string) bool { return len(overloadHolds(c, id, 0)) > 0 }
 
 func overloadHolds(c *workload.Case, id string, startNs int64) (holds []hold) {
@@ -86,13 +89,14 @@ func overloadHolds(c *workload.Case, id string, startNs int64) (holds []hold) {
 	if _, err := fmt.Sscanf(id, "%d.%d", &stream, &group); err != nil {
 		return nil // a publisher without subscribers
 	}
+	swamped := c.Swamps(stream, group)
 	for member := group * c.Members(); member < (group+1)*c.Members(); member++ {
 		for _, s := range c.Stall {
 			if s.Which.Has(stream, member) {
 				holds = append(holds, hold{Span{From: startNs + int64(s.At), To: startNs + int64(s.At+s.For)}, "--stall"})
 			}
 		}
-		if c.Slow.Of(stream, member) > 0 {
+		if swamped || c.Slow.Of(stream, member) > 0 {
 			holds = append(holds, hold{Span{From: -forever, To: forever}, "--slow"})
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"felix/internal/machine/alarm"
 )
 
-// alarms lends precise timers to the generators that are about to publish. Each timer is an open file, so an idle
-// publisher should not hold one. alarms is safe for concurrent use.
+// alarms lends precise timers to the generators that are about to publish, or to subscribers that work. Each timer is an open file, so
+// an idle client should not hold one. alarms is safe for concurrent use.
 type alarms struct {
 	mu   sync.Mutex
 	idle []*alarm.Alarm

@@ -31,6 +31,7 @@ type lead struct {
 	mu       sync.Mutex
 	limit    leadLimit
 	searcher *leadSearch // nil if the limit is fixed, or must follow its formula alone
+	forWork  int64       // see leadForWork
 	gate     leadGate
 	phase    stamped.Phase
 	lanes    []lane
@@ -103,7 +104,7 @@ const (
 func newLead(c *workload.Case, maxBacklog int64, patience time.Duration, now func() int64) *lead {
 	l := &lead{now: now, patience: patience, limit: newLeadLimit(c, maxBacklog)}
 	if c.Lead == 0 {
-		l.searcher = &leadSearch{}
+		l.searcher, l.forWork = &leadSearch{}, leadForWork(c)
 	}
 	return l
 }
@@ -125,6 +126,10 @@ func (l *lead) begin(phase stamped.Phase) (end func()) {
 	l.phase, l.ahead, l.stalled = phase, 0, nil
 	l.silence, l.probeAt = 0, 0
 	l.counters = leadCounters{began: l.openTime()}
+	if phase == stamped.PhaseMeasure && l.forWork > 0 { // the subscribers have warmed up at full speed
+		l.searcher = nil
+		l.limit.restartAt(l.forWork)
+	}
 	if l.searcher != nil {
 		l.searcher.begin(l.now(), l.openTime())
 	}

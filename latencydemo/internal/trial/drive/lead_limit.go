@@ -44,6 +44,27 @@ func newLeadLimit(c *workload.Case, maxBacklog int64) leadLimit {
 	return leadLimit{bytes: min(max(least, initialLead), most), least: least, most: most}
 }
 
+// leadForWork returns a lead with which subscribers that take a time for each message never run dry, even if the server deals the
+// messages out at random or by batches. It is 0 if no such subscribers set the rate.
+func leadForWork(c *workload.Case) int64 {
+	const (
+		stock         = 200 * time.Millisecond // a tenth of the shortest run
+		leastMessages = 8                      // for each member
+	)
+	capacity := c.WorkCapacity()
+	if capacity == 0 {
+		return 0
+	}
+	least := max(leastMessages, 2*c.Batch) * c.Members() * c.AllStreams()
+	return max(int64(capacity*stock.Seconds()), int64(least)) * int64(c.MessageBytes())
+}
+
+// restartAt forgets the rates so far, and makes bytes the lowest limit.
+func (l *leadLimit) restartAt(bytes int64) {
+	l.least, l.rate, l.rateBefore = min(bytes, l.most), 0, 0
+	l.setFloor(0)
+}
+
 // observe updates the limit with a batch that was reported at the time now, delay after its publish. In that time the
 // subscribers have passed bytes in all. A rate over so long a time cannot be inflated by reports that come in a bunch.
 func (l *leadLimit) observe(now int64, delay time.Duration, bytes int64) {

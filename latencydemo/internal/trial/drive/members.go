@@ -23,6 +23,7 @@ type member struct {
 	redelivering driver.RedeliveringSubscription // nil unless the server marks what it sends again
 	pausing      driver.PausingSubscription      // nil if only a deliver that blocks can pause it
 	hold         *hold                           // slows reading on purpose; nil = full speed
+	worker       *worker                         // nil unless it takes a time for each message
 	responder    *responder                      // nil unless it answers
 }
 
@@ -83,9 +84,12 @@ func (s *subscriber) receive(ctx context.Context, m *member, clock *clock.Clock,
 		if s.pause != nil && m.pausing == nil && !s.pause.wait(ctx) {
 			return
 		}
-		if m.hold == nil {
+		switch {
+		case m.worker != nil:
+			s.recordAndWork(ctx, m, clock, payloads, changed)
+		case m.hold == nil:
 			s.record(m, payloads, clock.Now())
-		} else {
+		default:
 			s.recordSlowly(ctx, m, clock, payloads)
 		}
 		changed()
@@ -115,8 +119,9 @@ func (s *subscriber) noteEnd(ctx context.Context, m *member, err error, changed 
 	changed()
 }
 
-// record accounts for messages that m has received at the time now.
-func (s *subscriber) record(m *member, payloads [][]byte, now int64) {
+// record accounts for messages that m has received at the time now. After the warm-up, it reports whether any is intact
+// and new to the subscriber.
+func (s *subscriber) record(m *member, payloads [][]byte, now int64) (fresh bool) {
 	if s.pause != nil {
 		s.pause.noteDelivery(now)
 	}
@@ -124,9 +129,9 @@ func (s *subscriber) record(m *member, payloads [][]byte, now int64) {
 		s.skips.Record(payloads)
 	}
 	if s.interleaved {
-		s.recordInGroup(m, payloads, now)
-		return
+		return s.recordInGroup(m, payloads, now) > 0
 	}
+	before := s.receiver.Delivered()
 	s.receiver.SetRedelivered(m.redelivered())
 	s.receiver.RecordBatch(payloads, now)
 	if s.stops != nil {
@@ -135,6 +140,7 @@ func (s *subscriber) record(m *member, payloads [][]byte, now int64) {
 	if s.cursor != nil {
 		s.cursor.advance(payloads)
 	}
+	return s.receiver.Delivered() > before
 }
 
 // recordInGroup returns how many of the messages are intact and new to the group.
@@ -178,4 +184,19 @@ func (s *subscriber) recordSlowly(ctx context.Context, m *member, clock *clock.C
 	}
 	s.record(m, payloads, now)
 	m.hold.countRead(bytes, now)
+}
+
+// recordAndWork takes the messages up one by one. So the latency of each includes the work on those before it, but not its own.
+// Duplicates and other people's messages take no time.
+func (s *subscriber) recordAndWork(ctx context.Context, m *member, clock *clock.Clock, payloads [][]byte, changed func()) {
+	for i := range payloads {
+		if ctx.Err() != nil || m.hold != nil && !m.hold.wait(ctx, clock.Now) {
+			return
+		}
+		now := clock.Now()
+		if s.record(m, payloads[i:i+1], now) {
+			changed()
+			m.worker.work(ctx, now)
+		}
+	}
 }

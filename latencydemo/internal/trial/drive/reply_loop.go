@@ -119,7 +119,9 @@ func (l *replyLoop) free(i int) {
 
 // patience returns the time after which a request is overdue. One long stall must not raise it to the idle timeout for good.
 func (l *replyLoop) patience() time.Duration {
-	return max(firstProbe, 2*l.latest, min(2*l.longest, l.idleTimeout/2))
+	c := l.generator.plan
+	work := c.Slow.LongestTime() * time.Duration(c.Inflight*c.AllPublishers()) // the warm-up has shown none of it
+	return max(firstProbe+work, 2*l.latest, min(2*l.longest, l.idleTimeout/2))
 }
 
 // giveUpOldest frees the place of the oldest open request if the time for that has come, and reports whether it has.

@@ -85,8 +85,14 @@ func (s *subscriber) answering(ctx context.Context, m *member, clock *clock.Cloc
 	return func(payloads [][]byte) {
 		now := clock.Now()
 		for _, r.request[0] = range payloads {
-			if s.recordInGroup(m, r.request[:], now) > 0 {
-				r.answer(ctx, r.request[0])
+			if s.recordInGroup(m, r.request[:], now) == 0 {
+				continue
+			}
+			m.worker.work(ctx, now)
+			r.answer(ctx, r.request[0])
+			if m.worker != nil {
+				changed()
+				now = clock.Now()
 			}
 		}
 		if r.failer != nil && r.failer.Err() != nil {

@@ -46,7 +46,8 @@ type Subscribers struct {
 	roundTrip shortestRoundTrip
 	delay     runrecord.SubscriptionDelay
 
-	board *progressBoard
+	board  *progressBoard
+	alarms alarms // of the workers
 
 	// What the kinds of run set.
 	hooks     hooks[driver.Subscribers, *subscriber]
@@ -188,6 +189,9 @@ func (s *Subscribers) newSubscriber(
 	if err != nil {
 		return nil, err
 	}
+	for i := range members {
+		members[i].worker = newWorker(c.Slow.TimeOf(stream, index*c.Members()+i), c.Subscribers(), s.clock.Now, s.alarms.sleep)
+	}
 	group := groupConfig(s.plan)
 	if group == nil && s.tellFresh {
 		group = &measure.GroupConfig{Members: 1, ByMember: true}
@@ -241,11 +245,13 @@ func (s *Subscribers) Mark(_ context.Context, startNs int64) error {
 func (s *Subscribers) Stop(ctx context.Context) (*role.Result, error) {
 	r := &role.Result{Conns: s.monitor.Timelines(), RoundTripNs: s.roundTrip.ns.Load(), SubscriptionDelay: s.delay}
 	s.addObservations(r)
+	s.finishWork(ctx)
 	s.cancel()
 	for _, await := range s.awaits {
 		await()
 	}
 	s.wg.Wait()
+	s.alarms.close()
 	r.Receivers = slices.Grow(r.Receivers, len(s.subs))
 	for _, sub := range s.subs {
 		r.Receivers = append(r.Receivers, sub.result())
@@ -297,6 +303,9 @@ func (s *subscriber) mark(startNs int64) {
 		if m.hold != nil {
 			m.hold.start(startNs)
 		}
+		if m.worker != nil {
+			m.worker.started.Store(true)
+		}
 	}
 	counts := s.counts()
 	s.warmupWakeups = counts.Wakeups
@@ -309,7 +318,14 @@ func (s *subscriber) result() role.ReceiverResult {
 	counts.Dropped -= s.warmupDropped.Load()
 	counts.Wakeups.Sub(s.warmupWakeups)
 	id, localAddr := s.idAndAddr()
+	var spells [][]role.Spell
+	for _, m := range s.members {
+		if m.worker != nil {
+			spells = append(spells, m.worker.result())
+		}
+	}
 	return role.ReceiverResult{
+		Spells:         spells,
 		ReceiverResult: s.receiver.Result(),
 		Subscription:   id,
 		LocalAddr:      localAddr,

@@ -42,11 +42,28 @@ func (j *job) episodeRun(r *runrecord.Record, m *measure.Merged) *episode.Run {
 		Lossy: r.Counts.Lost > 0 || m.Published < m.Offered, Stores: j.Traits.Stores,
 		Backlog: r.Backlog, Fault: r.Fault, Questions: j.Story.Questions, Reported: j.reportedSamples,
 	}
+	run.Work = j.spellsOfWork(zero)
 	// The series has neither the round trips of an echo, nor only the messages before the pause of a backlog.
 	if d := r.Latency.EndToEnd; d != nil && r.Latency.Kind == workload.KindLatency && !j.Case.Probe.Echo() && d.N == int64(m.Delivered) {
 		run.P99Ns = optional.OrZero(d.P99Ns)
 	}
 	return run
+}
+
+// spellsOfWork returns when the subscribers have worked, counted from zero. It leaves out those that never have for long.
+func (j *job) spellsOfWork(zero int64) (all [][]episode.Spells) {
+	for _, r := range optional.OrZero(j.Results.Subs).Receivers {
+		members := make([]episode.Spells, len(r.Spells))
+		for i, spells := range r.Spells {
+			for _, s := range spells {
+				members[i] = append(members[i], episode.Span{From: s.FromNs - zero, To: s.ToNs - zero})
+			}
+		}
+		if len(members) > 0 {
+			all = append(all, members)
+		}
+	}
+	return all
 }
 
 // loadEnd returns when the load began to end. Without a schedule, the rate falls as soon as one publisher is done.

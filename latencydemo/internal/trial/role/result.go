@@ -134,6 +134,14 @@ type ReceiverResult struct {
 	Counts       SubscriptionCounts `json:"counts"`       // since the warm-up
 	// WarmupDropped is Counts.Dropped of the warm-up.
 	WarmupDropped uint64 `json:"warmup_dropped,omitempty"`
+	// Spells has the longest ones of each member that takes a time for its messages.
+	Spells [][]Spell `json:"spells,omitempty"`
+}
+
+// Spell is a time in which a subscriber has worked on message after message, on the clock of its deliveries.
+type Spell struct {
+	FromNs int64 `json:"from_ns"`
+	ToNs   int64 `json:"to_ns"`
 }
 
 // ProcessResult holds the resource usage and the environment of one process.

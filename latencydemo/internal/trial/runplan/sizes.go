@@ -155,14 +155,14 @@ func (p *Plan) LongestGap() time.Duration {
 func (p *Plan) LongestPause() time.Duration {
 	const maxSlowPause = time.Hour // even at a tiny rate, a stuck run must end
 
-	// A slow subscriber reads a whole frame at once, and then pauses until its rate allows the next.
+	// A slow subscriber reads a whole frame at once, and then pauses until its rate allows the next. One that takes a time
+	// for each message shows progress after each.
 	largestBatch := p.Case.Batch * p.Case.LargestMessage()
 	largestFrame := max(largestBatch, p.Broker.EventBatchMaxBytes)
 
 	longest := p.Case.Stall.Longest()
 	for _, slow := range p.Case.Slow {
-		seconds := float64(largestFrame) / float64(slow.BytesPerSec)
-		seconds = min(seconds, maxSlowPause.Seconds())
+		seconds := min(slow.SecondsFor(largestFrame), maxSlowPause.Seconds())
 		pause := time.Duration(seconds * float64(time.Second))
 		longest = max(longest, pause)
 	}

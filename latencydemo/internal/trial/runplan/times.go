@@ -173,7 +173,7 @@ func (p *Plan) hinderedSeconds(messages float64) float64 {
 		each = max(each, onLink/float64(c.Link.BytesPerSec()))
 	}
 	for _, slow := range c.Slow {
-		each = max(each, size/float64(slow.BytesPerSec))
+		each = max(each, slow.SecondsFor(c.MessageBytes()))
 	}
 	return c.Stall.Until().Seconds() + margin*messages*each
 }

@@ -85,6 +85,7 @@ func (j *judgement) conclude(r *runrecord.Record) {
 		}
 	}
 	j.nameReaderLimits(r)
+	j.judgeWork(r)
 	r.SetFindings(j.Findings)
 
 	// A system that disconnects its clients is a result, not a failure.

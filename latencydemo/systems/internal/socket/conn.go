@@ -39,11 +39,12 @@ type Conn struct {
 	// Spread names the subjects of the load. It stays zero for other messages, and must be set before the first of the load.
 	Spread driver.Spread
 
-	tcp      *stream
-	conn     net.Conn // tcp, or TLS and WebSocket on it
-	protocol Protocol
-	in       input
-	turn     sync.Mutex // held by the publisher that adds a batch
+	tcp       *stream
+	conn      net.Conn // tcp, or TLS and WebSocket on it
+	protocol  Protocol
+	in        input
+	unhurried bool       // Handle may take long for each frame, so no answer waits for those of the same read
+	turn      sync.Mutex // held by the publisher that adds a batch
 
 	sync.Mutex
 	out     output
@@ -57,7 +58,7 @@ type Conn struct {
 // Dial connects to s without TLS, and calls greet to log in, which may use Secure and Ask. Together they get the time of
 // clients.ToConnect. The caller must then call Start.
 func Dial(ctx context.Context, t *driver.Trial, s *driver.Server, greet func(context.Context, *Conn) error) (*Conn, error) {
-	c := &Conn{in: newInput(t.Case.PubConns + t.Case.SubConns)}
+	c := &Conn{in: newInput(t.Case.PubConns + t.Case.SubConns), unhurried: t.Case.Works()}
 	c.alive.server = s
 	c.alive.timeout, _ = t.Timeout(clients.PingTimeout.Name) // Promise has checked it
 	err := clients.ToConnect(ctx, s, c.alive.timeout, func(ctx context.Context) error {

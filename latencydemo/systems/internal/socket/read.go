@@ -75,13 +75,19 @@ func (c *Conn) handleFrames() error {
 		if n == 0 {
 			break
 		}
-		c.in.skip(n)
+		if c.in.skip(n); c.unhurried {
+			c.sendAnswers()
+		}
 	}
+	c.sendAnswers()
+	return nil
+}
+
+func (c *Conn) sendAnswers() {
 	c.Lock()
+	defer c.Unlock()
 	c.Wake()
 	c.Send()
-	c.Unlock()
-	return nil
 }
 
 func (c *Conn) end(err error) {

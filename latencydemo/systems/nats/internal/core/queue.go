@@ -38,7 +38,7 @@ func newQueues(t *driver.Trial) *queues {
 		qs.drops = true
 		qs.maxMessages = max(1, nats.DefaultSubPendingMsgsLimit*fullQueues/sharing)
 		qs.maxBytes = max(c.LargestMessage(), nats.DefaultSubPendingBytesLimit*fullQueues/sharing)
-	case c.SubConns < c.Subscribers(), len(c.Stall) > 0: // others need their messages, and the server its PONG
+	case c.SubConns < c.Subscribers(), len(c.Stall) > 0, c.Works(): // others need their messages, and the server its PONG
 		qs.maxBytes = t.InboxBytes()
 	default:
 		return nil

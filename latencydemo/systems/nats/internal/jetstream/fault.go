@@ -68,7 +68,7 @@ func (s *resumingSubscription) newConfig() jetstream.ConsumerConfig {
 	defer s.mu.Unlock()
 	config := jetstream.ConsumerConfig{
 		Name: natsserver.NewConsumerName(s.subs.server), DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: s.next,
-		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: within(keptIdle, s.subs.limits.inactive),
+		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: s.subs.idleLimit(&s.subs.trial.Case),
 	}
 	if !strings.HasPrefix(s.stream, natsserver.OwnPrefix) || s.subs.spread.Wide() {
 		config.FilterSubject = s.subs.filter(s.subject)

@@ -22,7 +22,7 @@ const (
 // clientSettings are the windows and timeouts of the clients. clients.PingTimeout comes with those of core NATS.
 var clientSettings = []driver.Setting{
 	{Name: setMaxUnacked, Default: "4000", ByClient: true, Help: "messages of a connection that wait for their acks; at least one batch"},
-	{Name: setPrefetch, Default: automatic, ByClient: true, Help: "messages that a subscriber asks for ahead; auto is 500, or less if large"},
+	{Name: setPrefetch, Default: automatic, ByClient: true, Help: "messages that a subscriber asks for ahead; auto is 500, or less if large or slow"},
 	clients.AckTimeout,
 	{
 		Name: setAckWait, Default: automatic, Fault: "2s", ByClient: true,
@@ -53,6 +53,11 @@ func parseClientOptions(t *driver.Trial) (o clientOptions, err error) {
 		o.ackWait = driver.Timeout{Setting: setAckWait + "=" + automatic, After: longestPause(&t.Case)}
 	} else {
 		o.ackWait, errs[4] = t.Timeout(setAckWait)
+	}
+	if each := t.Case.Slow.LongestTime(); each > 0 && t.Set[setPrefetch] == automatic {
+		// What a subscriber has fetched must be done before the server sends it again, or deletes the consumer as idle.
+		patience := min(o.ackWait.After, within(keptIdle, o.limits.inactive))
+		o.prefetch = max(1, min(o.prefetch, int(patience/each)/2))
 	}
 	return o, cmp.Or(errs[:]...)
 }

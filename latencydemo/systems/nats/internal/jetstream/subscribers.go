@@ -201,7 +201,7 @@ func (subs *subscribers) newConsumer(
 	config := jetstream.OrderedConsumerConfig{
 		NamePrefix:    natsserver.NewConsumerName(subs.server),
 		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: cmp.Or(next, info.State.LastSeq+1),
-		InactiveThreshold: within(keptIdle, subs.limits.inactive),
+		InactiveThreshold: subs.idleLimit(&subs.trial.Case),
 	}
 	if c := &subs.trial.Case; c.Backlog > 0 { // a paused consumer does not pull, and the server would delete it
 		config.InactiveThreshold = within(longestPause(c), subs.limits.inactive)
@@ -232,6 +232,11 @@ func (subs *subscribers) newConsumer(
 
 func (subs *subscribers) filter(subject string) string {
 	return natsserver.FilterOf(subs.trial, subject)
+}
+
+// idleLimit returns for how long a lone subscriber may ask for nothing. It works off what it has fetched first.
+func (o *clientOptions) idleLimit(c *workload.Case) time.Duration {
+	return within(keptIdle+time.Duration(o.prefetch)*c.Slow.LongestTime(), o.limits.inactive)
 }
 
 // longestPause is how long consumers may be silent. Afterwards the server also deletes what a killed trial has left.

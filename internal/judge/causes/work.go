@@ -1,0 +1,139 @@
+package causes
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"felix/internal/plan/levels"
+	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
+	"felix/internal/small/phrase"
+)
+
+// Work describes the group of a run that has the busiest subscriber, of those for which --slow gives a time for each message.
+type Work struct {
+	Each     time.Duration // that this subscriber takes
+	Busy     float64       // the share of the run in which it has worked
+	MeanBusy float64       // the same for all members of its group
+	Share    float64       // of the group's messages that it has got
+	Capacity float64       // messages/s that the group can work off; infinite if a member takes no time
+	Offered  float64       // messages/s that the schedule has for the group; 0 without one
+	Swamped  bool          // Offered exceeds Capacity
+
+	c *workload.Case
+}
+
+// WorkOf returns the Work of a run, or nil if no subscriber has worked. A swamped group precedes all others.
+func WorkOf(r *runrecord.Record) (busiest *Work) {
+	c := &r.Case.Case
+	if !c.Works() || r.Rates.WindowNs <= 0 || len(r.Subscribers) != c.Groups() {
+		return nil
+	}
+	for i, s := range r.Subscribers {
+		stream, group := i/c.Fanout, i%c.Fanout
+		w := &Work{Capacity: c.GroupCapacity(stream, group), Offered: c.StreamRate(stream), Swamped: c.Swamps(stream, group), c: c}
+		delivered := s.Members
+		if len(delivered) == 0 {
+			delivered = []int64{s.Delivered}
+		}
+		for member, n := range delivered {
+			each := c.Slow.TimeOf(stream, group*c.Members()+member)
+			busy := min(1, float64(n)*float64(each)/float64(r.Rates.WindowNs)) // the last message ends after the window
+			w.MeanBusy += busy / float64(len(delivered))
+			if busy > w.Busy {
+				w.Each, w.Busy, w.Share = each, busy, min(1, ratio(n, s.Delivered))
+			}
+		}
+		if c.Uneven() && w.Busy < usedUp { // the run may have ended before the high steps
+			w.Swamped = false
+		}
+		if w.Busy > 0 && (busiest == nil || w.outweighs(busiest)) {
+			busiest = w
+		}
+	}
+	return busiest
+}
+
+func (w *Work) outweighs(other *Work) bool {
+	if w.Swamped != other.Swamped {
+		return w.Swamped
+	}
+	return w.Busy > other.Busy
+}
+
+// Limits reports whether the subscriber could not have taken more. w may be nil.
+func (w *Work) Limits() bool {
+	// A server that carries a little less than the schedule keeps a subscriber busy too, so that must ask for nearly all its time.
+	const nearlyAll = 0.95
+	if w == nil {
+		return false
+	}
+	asked := w.Share * w.Offered * w.Each.Seconds()
+	return w.Swamped || w.Busy >= usedUp && (w.Offered == 0 || max(w.Busy, asked) >= nearlyAll)
+}
+
+// uneven reports whether other members of the group had time to spare.
+func (w *Work) uneven() bool { return w.Busy >= usedUp && w.MeanBusy < usedUp*w.Busy }
+
+// Evidence says why the subscribers are the limit.
+func (w *Work) Evidence() string {
+	text := fmt.Sprintf("at %s a message (--slow), ", levels.ShortDuration(w.Each))
+	switch members := w.c.Members(); {
+	case w.uneven():
+		return text + fmt.Sprintf("one of %d members works %s of the time, for %s of the messages", members, percent(w.Busy), percent(w.Share))
+	case math.IsInf(w.Capacity, 1):
+		return text + fmt.Sprintf("a member works %s of the time", percent(w.Busy))
+	case members > 1:
+		return text + fmt.Sprintf("a group of %d takes at most %s msg/s", members, phrase.Thousands(w.Capacity))
+	}
+	return text + fmt.Sprintf("a subscriber takes at most %s msg/s", phrase.Thousands(w.Capacity))
+}
+
+// Remedy says what would carry more.
+func (w *Work) Remedy() string {
+	traits, members := w.c.System.Traits(), w.c.Members()
+	switch {
+	case w.uneven() && traits.Partitions && w.c.PartitionCount()%members != 0:
+		return fmt.Sprintf("--partitions %d, the same number for each member", members*(w.c.PartitionCount()/members+1))
+	case w.uneven():
+		return "a smaller prefetch or more keys, which spread the messages over the members"
+	case w.Offered == 0 || w.c.Ramp > 0:
+		return phrase.Either(traits.Groups, "a larger --group-size", "more --streams") + ", or a shorter time"
+	}
+	// A queue empties only if its workers have time to spare.
+	needed := int(math.Ceil(w.Offered * w.Each.Seconds() / spare))
+	text := fmt.Sprintf("--streams %d", needed*w.c.Streams)
+	if traits.Groups {
+		needed = max(needed, members+1)
+		text = fmt.Sprintf("--group-size %d", needed)
+	}
+	if traits.Groups && traits.Partitions {
+		text += fmt.Sprintf(" --partitions %d", needed)
+	}
+	each := time.Duration(spare * float64(members) / w.Offered * float64(time.Second))
+	return text + ", or at most " + phrase.Duration(int64(min(each, w.Each))) + " a message"
+}
+
+// workingSubscribers names the time for each message if that has set the rate, or makes most of the latency.
+func workingSubscribers(t *Signals) *evidence {
+	w, c := WorkOf(t.Record), &t.Case
+	if w == nil {
+		return nil
+	}
+	reached := t.boundedRate(true) / float64(c.Fanout) // in the stretch of the result, which may be a part of the run
+	if capacity := c.WorkCapacity(); t.ofRate && (w.Limits() || capacity > 0 && reached >= usedUp*capacity && reached*usedUp <= capacity) {
+		return seen(w.Remedy(), "%s", w.Evidence())
+	}
+	each := levels.ShortDuration(w.Each)
+	earlierInBatch := float64((c.Batch - 1) / c.Members() / 2) // for the median message
+	switch sentLate := optional.OrZero(optional.OrZero(t.Latency.PublishDelay).P50Ns); {
+	case t.ofRate || float64(sentLate) > goodPart*t.medianNs:
+	case c.Reply && float64(w.Each) >= most*t.medianNs:
+		return seen("a shorter time in --slow", "a responder takes %s of each round trip", each)
+	case c.Batch > 1 && earlierInBatch*float64(w.Each) >= most*t.medianNs:
+		return seen("a smaller --batch", "a message waits for those before it in its batch, which take %s each (--slow)", each)
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package validity
+
+import (
+	"slices"
+
+	"felix/internal/judge/causes"
+	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
+	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
+)
+
+// judgeWork names our own subscribers if the time that they take for each message is why the run fell behind. Their finding
+// replaces those that would blame the server for that. It needs the findings of all other rules.
+func (j *judgement) judgeWork(r *runrecord.Record) {
+	w := causes.WorkOf(r)
+	if !w.Limits() || j.Case.Ramp > 0 { // a ramp is meant to find this limit
+		return
+	}
+	fellBehind := func(f finding.Finding) bool {
+		return f.Code.Info().Cause == finding.CauseBehind && f.Code != finding.CodeCrowdBehind ||
+			f.Code == finding.CodeLongDrain || f.Code == finding.CodeAcksAhead
+	}
+	follows := j.answersToOverload(r)
+	if !w.Swamped && !slices.ContainsFunc(j.Findings, fellBehind) && !j.Findings.Has(follows...) {
+		return
+	}
+	f := finding.CodeSubscribersBusy.Warning("subscribers-busy: %s", w.Evidence())
+	f.Invalidates = w.Swamped && !j.Excused(j.Plan).Lag || slices.ContainsFunc(j.Findings.Reasons(), fellBehind)
+	switch j.Case.Load {
+	case workload.LoadOpen:
+		f.Text += ", and the load brings " + phrase.Thousands(w.Offered) + " msg/s"
+		f.Hint = "lower --rate, or try " + w.Remedy()
+	case workload.LoadSaturate:
+		f.Text += ", so over a quarter of the run waited in buffers"
+		f.Hint = "give a longer --duration or none, or a smaller --lead or --batch"
+	default:
+		f.Text += ", and the publishers ran ahead"
+		f.Hint = "use --load saturate, or a --rate that the subscribers can follow"
+	}
+	j.Findings = slices.DeleteFunc(j.Findings, fellBehind)
+	for i, other := range j.Findings {
+		if other.IsFault() && slices.Contains(follows, other.Code) {
+			j.Findings[i].Blame, f.Invalidates = f.Blame, true
+			j.Findings[i].Text += " (our subscribers had fallen behind)"
+		}
+	}
+	j.Findings = slices.Insert(j.Findings, 0, f)
+}
+
+// answersToOverload returns the findings with which a sound server may answer subscribers that do not keep up. There are none unless
+// messages have piled up. A saturating load stays within the server's limits.
+func (j *judgement) answersToOverload(r *runrecord.Record) []finding.Code {
+	const leastPile = 16 // messages
+	piledUp := r.Rates.PeakBacklogBytes >= int64(leastPile*j.Case.MessageBytes())
+	if !piledUp || j.Case.Load == workload.LoadSaturate || j.Findings.Has(finding.CodeCrash) {
+		return nil
+	}
+	codes := []finding.Code{finding.CodeSubscriberEnded, finding.CodeRefused}
+	switch {
+	case j.Findings.Has(finding.CodeSubscriberEnded): // which takes the messages in its buffers with it
+		return append(codes, finding.CodeLost, finding.CodeUnaccounted, finding.CodeNotDelivered)
+	case r.Promise != nil && r.Promise.SlowReader == runrecord.SlowDrops:
+		return append(codes, finding.CodeLost)
+	}
+	return codes
+}

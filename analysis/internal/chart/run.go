@@ -60,6 +60,10 @@ func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error)
 	if r.Case.Payload == 0 || !r.Case.MeasuresThroughput() && r.Case.Backlog == 0 { // a rate or a window was given in messages
 		f.Unit = MsgsPerSec
 	}
+	if c := r.Case.Case; (c.Uneven() || c.Ramp > 0) && r.Slices == nil {
+		f.Schedule = &Schedule{Case: c, Messages: r.Counts.Published}
+	}
+	f.ByCause = optional.OrZero(r.EpisodeTotals).ByCause
 	for _, interval := range r.Intervals {
 		f.Intervals = append(f.Intervals, Interval{Interval: interval})
 	}

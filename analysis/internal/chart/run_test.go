@@ -244,7 +244,7 @@ func TestFromRecord(t *testing.T) {
 	t.Run("many intervals", func(t *testing.T) {
 		var many []map[string]int64
 		for i := range int64(5000) {
-			many = append(many, map[string]int64{"at_ns": (i + 1) * 1e8, "published": 1, "delivered": 2, "delivered_bytes": 512, "p99_ns": i})
+			many = append(many, map[string]int64{"at_ns": (i + 1) * 1e8, "published": 1, "delivered": 2, "delivered_bytes": 512, "max_ns": i})
 		}
 		b, err := json.Marshal(many)
 		if err != nil {
@@ -255,7 +255,7 @@ func TestFromRecord(t *testing.T) {
 			t.Fatalf("%d intervals, %v", n, err)
 		}
 		last := run.Timeline.Intervals[len(run.Timeline.Intervals)-1]
-		if *last.P99Ns != 4999 || last.AtNs != 500e9 || run.Timeline.Intervals[0].DeliveredBytes*1e8 != 512*run.Timeline.Intervals[0].AtNs {
+		if *last.MaxNs != 4999 || last.AtNs != 500e9 || run.Timeline.Intervals[0].DeliveredBytes*1e8 != 512*run.Timeline.Intervals[0].AtNs {
 			t.Errorf("first %+v, last %+v", run.Timeline.Intervals[0], last)
 		}
 	})

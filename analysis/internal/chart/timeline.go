@@ -16,6 +16,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/show/runkind"
+	"felix/internal/small/phrase"
 )
 
 // Timeline plots one benchmark run over time, as stacked panels with a common time axis: rates, latency,
@@ -31,20 +32,23 @@ type Timeline struct {
 	Conn    string // name of the busiest connection; "" if unknown
 	TCP     bool   // that connection is not one of QUIC
 
-	Course runkind.Course // zero for a steady load
-	Shaded *Span          // the fault, or the pause of the subscribers; else nil
+	Course   runkind.Course // zero for a steady load
+	Schedule *Schedule      // nil unless the rate changes by plan
+	Shaded   *Span          // the fault, or the pause of the subscribers; else nil
 
 	Zero     time.Time // the clock time of time 0; unknown in older records
 	WindowNs int64     // the time of the last delivery; 0 if unknown
 	Episodes []runrecord.Episode
-	Unmarked int // the number of milder episodes that were not kept
+	Unmarked int                            // the number of milder episodes that were not kept
+	ByCause  map[runrecord.EpisodeCause]int // counts those too; may be nil
 
 	Usage     []store.Sample         // of server, bench and machine
 	Reported  []store.ReportedSample // by a server that the kernel did not show
 	Intervals []Interval             // consecutive, starting at the end of the warm-up
 	Samples   []ConnSample           // states of the busiest connection; the first is at the end of the warm-up
 
-	merged bool // each of Intervals stands for several
+	joined    bool // each of Intervals stands for several
+	estimated bool // their percentiles follow only from those of the parts
 }
 
 // Span is a period that is shaded in every panel, in seconds.
@@ -52,6 +56,14 @@ type Span struct {
 	Name string  `json:"name"`
 	From float64 `json:"from"`
 	To   float64 `json:"to"`
+}
+
+// Sentence tells what is shaded.
+func (s *Span) Sentence() string {
+	if s.To < time.Minute.Seconds() {
+		return fmt.Sprintf("Shaded, from %.2f to %.2f s: %s.", s.From, s.To, s.Name)
+	}
+	return fmt.Sprintf("Shaded, from %s to %s: %s.", phrase.Moment(int64(s.From*nsPerSecond)), phrase.Moment(int64(s.To*nsPerSecond)), s.Name)
 }
 
 // draw shades the period on a panel's data area. The line at its start shows a period that is too short to see.
@@ -144,7 +156,7 @@ func hasUpperAxis(panels int) bool { return panels > upperAxisPanel+3 }
 func (f *Timeline) footnotes() []string {
 	notes := f.episodeNotes()
 	if s := f.Shaded; s != nil {
-		notes = append(notes, fmt.Sprintf("Shaded, from %.2f to %.2f s: %s.", s.From, s.To, s.Name))
+		notes = append(notes, s.Sentence())
 	}
 	return append(notes, f.Remarks()...)
 }
@@ -168,8 +180,13 @@ func (f *Timeline) Remarks() []string {
 	if f.Unmarked > 0 {
 		notes = append(notes, fmt.Sprintf("Only the %d worst of %d episodes are marked.", len(f.Episodes), len(f.Episodes)+f.Unmarked))
 	}
-	if f.merged {
-		notes = append(notes, "Each point stands for several intervals, and shows the highest latencies among them.")
+	if f.joined && len(f.Intervals) > 1 {
+		notes = append(notes, "Each point stands for "+phrase.Stretch(f.Intervals[1].AtNs-f.Intervals[0].AtNs)+". Its p50 and p99 are "+
+			phrase.Either(f.estimated, "estimates for", "those of")+" all its messages. Max, backlog, memory and the bench's own delay are the highest.")
+	}
+	if f.wholeCyclesNs() > 0 {
+		notes = append(notes, "The load repeats every "+phrase.Stretch(int64(f.Schedule.Case.RateProfile.Cycle()))+
+			", which is too fast to draw. The rates are means over whole cycles.")
 	}
 	notes = append(notes, f.omittedPanelNotes()...)
 	if f.lossDecreased() {
@@ -257,33 +274,6 @@ func (f *Timeline) drawOverTime(c draw.Canvas, panels []Panel, endSeconds float6
 		plots = append(plots, p)
 	}
 	drawPanels(draw.Crop(c, 0, 0, 0, -f.labelRoom()), panels, plots)
-}
-
-// timeTicks returns the ticks of the time axis. If the clock time is known, it stands below the seconds.
-func (f *Timeline) timeTicks(x scale, width vg.Length) []plot.Tick {
-	if f.Zero.IsZero() {
-		return x.ticks(number, maxPlotLabels)
-	}
-	const roomPerLabel, preciseBelowSeconds = 64, 120
-	layout := time.TimeOnly
-	if x.high < preciseBelowSeconds {
-		layout += ".0"
-	}
-	return x.ticks(func(seconds float64) string {
-		return number(seconds) + " s\n" + f.Zero.Add(time.Duration(seconds*nsPerSecond)).Format(layout)
-	}, max(2, int(width/roomPerLabel)))
-}
-
-func (f *Timeline) timeLabel() string {
-	if f.Zero.IsZero() {
-		return "time (s, linear scale)"
-	}
-	return "time (linear scale), and " + f.ClockName()
-}
-
-// ClockName tells the day and the zone of the clock times, as "clock time from 1 March 2026, UTC+01:00".
-func (f *Timeline) ClockName() string {
-	return strings.TrimSuffix(f.Zero.Format("clock time from 2 January 2006, UTC-07:00"), "+00:00")
 }
 
 // hideTickLabels makes the labels of an axis invisible, and shortens its ticks. It cannot remove the

@@ -8,18 +8,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"slices"
 
 	"felix/internal/judge/explain"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 )
 
-// The detail files of a run. They hold the time series that a Timeline needs beyond the run's record.
-const (
-	intervalsFile = "intervals.json"    // an array of Interval
-	connsFile     = "connections.jsonl" // one connLine per line
-)
+// connsFile is among the detail files of a run, and has one connLine per line.
+const connsFile = "connections.jsonl"
 
 // readDetailFiles adds the data of the files to the timeline. A missing file is not an error, and an
 // error in one file does not keep the others from being read.
@@ -40,64 +36,28 @@ func (f *Timeline) readDetailFiles(r *runrecord.Record, files fs.FS) error {
 	return errors.Join(errs...)
 }
 
-// readIntervals replaces f.Intervals by those in intervalsFile, which include the subscriber backlog.
+// readIntervals replaces f.Intervals by those of the files, which include the subscriber backlog.
 func (f *Timeline) readIntervals(files fs.FS) error {
-	b, err := fs.ReadFile(files, intervalsFile)
+	name := store.PointsFile
+	b, err := fs.ReadFile(files, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		name = store.IntervalsFile
+		b, err = fs.ReadFile(files, name)
+	}
 	if err != nil {
 		return err
 	}
 	var all []Interval
 	if err := json.Unmarshal(b, &all); err != nil {
-		return fmt.Errorf("%s: %w", intervalsFile, err)
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	if f.estimated = len(all) > store.MaxPoints; f.estimated {
+		all = joinIntervals(all)
 	}
 	if len(all) > 0 {
-		f.Intervals = downsample(all)
-		f.merged = len(f.Intervals) < len(all)
+		f.Intervals, f.joined = all, f.estimated || name == store.PointsFile
 	}
 	return nil
-}
-
-// maxIntervals is the number of intervals that can be told apart at the width of a picture.
-const maxIntervals = 600
-
-// downsample merges neighbouring intervals pairwise until at most maxIntervals remain.
-func downsample(intervals []Interval) []Interval {
-	for len(intervals) > maxIntervals {
-		var merged []Interval
-		for pair := range slices.Chunk(intervals, 2) {
-			interval := pair[0]
-			if len(pair) == 2 {
-				interval.extendBy(pair[1])
-			}
-			merged = append(merged, interval)
-		}
-		intervals = merged
-	}
-	return intervals
-}
-
-// extendBy merges the following interval into i. Percentiles cannot be merged without their histograms,
-// so the larger value is kept, which preserves peaks. The backlog is treated likewise.
-func (i *Interval) extendBy(next Interval) {
-	i.AtNs = next.AtNs // AtNs is the end of an interval
-	i.Published += next.Published
-	i.PublishedBytes += next.PublishedBytes
-	i.Delivered += next.Delivered
-	i.DeliveredBytes += next.DeliveredBytes
-	i.P50Ns = larger(i.P50Ns, next.P50Ns)
-	i.P99Ns = larger(i.P99Ns, next.P99Ns)
-	i.JoinedP50Ns = larger(i.JoinedP50Ns, next.JoinedP50Ns)
-	i.JoinedP99Ns = larger(i.JoinedP99Ns, next.JoinedP99Ns)
-	i.MaxNs = larger(i.MaxNs, next.MaxNs)
-	i.BacklogBytes = larger(i.BacklogBytes, next.BacklogBytes)
-}
-
-// larger returns the larger of two optional numbers, or nil if both are nil.
-func larger(a, b *int64) *int64 {
-	if a == nil || (b != nil && *b > *a) {
-		return b
-	}
-	return a
 }
 
 // connLine is a line of connsFile, with only the fields that are drawn.

@@ -13,6 +13,7 @@ import (
 	"felix/internal/judge/explain"
 	"felix/internal/judge/explain/episodetext"
 	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
 	"felix/internal/small/phrase"
 )
 
@@ -68,7 +69,7 @@ func (f *Timeline) Marks() (marks []Mark) {
 		marks = append(marks, markOf(group[0], inSymbols(group.Label())))
 		others = append(others, group[1:])
 	}
-	const places = maxIntervals / 2
+	const places = store.MaxPoints / 2
 	type place struct {
 		at    int64
 		cause runrecord.EpisodeCause
@@ -87,6 +88,9 @@ func (f *Timeline) Causes() (keys []CauseKey) {
 	counts := map[runrecord.EpisodeCause]int{}
 	for i := range f.Episodes {
 		counts[f.Episodes[i].Cause]++
+	}
+	if len(f.ByCause) > 0 {
+		counts = f.ByCause
 	}
 	for _, cause := range phrase.MostFrequentFirst(counts) {
 		keys = append(keys, CauseKey{fmt.Sprintf("%s (%s)", cause, phrase.Count(counts[cause], "episode")), webColorOf(cause), cause})

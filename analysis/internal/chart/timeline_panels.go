@@ -13,35 +13,27 @@ import (
 // allPanels returns every panel, from top to bottom, including empty and constant ones. The x of every
 // point is in seconds since the end of the warm-up.
 func (f *Timeline) allPanels() []Panel {
-	rate, latency, backlog := f.intervalPanels()
+	rate := f.ratePanel()
+	latency, backlog := f.intervalPanels()
 	if f.Shaded != nil { // after a fault or a pause, the backlog is a result
 		return slices.Concat([]Panel{rate, latency, backlog}, f.usagePanels(), f.connPanels())
 	}
 	return slices.Concat([]Panel{rate, latency}, f.usagePanels(), []Panel{backlog}, f.connPanels())
 }
 
-// intervalPanels returns the panels of rate, latency and backlog, with a point in the middle of each
-// interval.
-func (f *Timeline) intervalPanels() (rate, latency, lag Panel) {
-	delivered := PanelLine{Name: "delivered (all subscribers)"}
-	published := PanelLine{Name: "published"}
+// intervalPanels returns the panels of latency and backlog, with a point in the middle of each interval.
+func (f *Timeline) intervalPanels() (latency, lag Panel) {
 	p50 := PanelLine{Name: "p50"}
 	p99 := PanelLine{Name: "p99"}
 	highest := PanelLine{Name: "max"}
 	backlog := PanelLine{area: true}
 
-	var startNs int64
 	for i, interval := range f.Intervals {
-		endNs := interval.AtNs
-		seconds := f.coveredSeconds(i)
-		middle := float64(startNs+endNs) / (2 * nsPerSecond)
-		delivered.add(middle, f.rate(interval.Delivered, interval.DeliveredBytes, seconds))
-		published.add(middle, f.rate(interval.Published, interval.PublishedBytes, seconds))
+		middle := f.middleSeconds(i)
 		p99.add(middle, interval.percentile(interval.P99Ns, interval.JoinedP99Ns))
 		p50.add(middle, interval.percentile(interval.P50Ns, interval.JoinedP50Ns))
 		highest.add(middle, optional.OrNaN(interval.MaxNs))
 		backlog.add(middle, optional.OrNaN(interval.BacklogBytes))
-		startNs = endNs
 	}
 	latencyName, backlogLines := cmp.Or(f.Course.LatencyName, f.Shape.quantity()), []PanelLine{backlog}
 	if phases := f.Course.Phases; len(phases) > 0 {
@@ -49,10 +41,9 @@ func (f *Timeline) intervalPanels() (rate, latency, lag Panel) {
 	}
 	backlogName := "backlog of the slowest subscriber"
 	if f.Outcome != "" {
-		delivered.Name, backlogName = f.Outcome, "not yet "+f.Outcome
+		backlogName = "not yet " + f.Outcome
 	}
-	return Panel{Name: "rate", Unit: f.Unit, Lines: []PanelLine{delivered, published}},
-		Panel{Name: latencyName, Unit: Nanoseconds, Log: true, Lines: []PanelLine{p50, p99, highest}},
+	return Panel{Name: latencyName, Unit: Nanoseconds, Log: true, Lines: []PanelLine{p50, p99, highest}},
 		Panel{Name: backlogName, Unit: Bytes, Lines: backlogLines}
 }
 
@@ -64,25 +55,6 @@ func (i *Interval) percentile(own, joined *int64) float64 {
 		ns = min(ns, float64(*i.MaxNs))
 	}
 	return ns
-}
-
-// coveredSeconds returns for how much of interval i the run lasted. It returns 0 if the run covers only a sliver of its first or
-// last interval, in which one batch would look like an enormous rate.
-func (f *Timeline) coveredSeconds(i int) float64 {
-	const sliver = 0.25 // of the usual length
-	var startNs int64
-	if i > 0 {
-		startNs = f.Intervals[i-1].AtNs
-	}
-	endNs, isLast := f.Intervals[i].AtNs, i == len(f.Intervals)-1
-	if isLast && startNs < f.WindowNs {
-		endNs = min(endNs, f.WindowNs)
-	}
-	ns := float64(endNs - startNs)
-	if (i == 0 || isLast) && len(f.Intervals) > 2 && ns < sliver*float64(f.Intervals[1].AtNs-f.Intervals[0].AtNs) {
-		return 0
-	}
-	return ns / nsPerSecond
 }
 
 // usagePanels returns the panels of server, bench and machine, with a point in the middle of each sample. A long run gets one
@@ -130,7 +102,7 @@ func (f *Timeline) linesOf(samples []store.Sample) lineOfField {
 		middle := s.AtNs - s.Ns/2
 		return s.Ns <= 0 || middle < 0 || middle > endNs
 	})
-	groups := groupSamples(during, endNs/maxIntervals)
+	groups := groupSamples(during, max(endNs/store.MaxPoints, f.wholeCyclesNs()))
 	return func(name string, join func([]sample, func(*sample) *int64) float64, field func(*sample) *int64) PanelLine {
 		l := PanelLine{Name: name}
 		for _, group := range groups {
@@ -206,17 +178,6 @@ func splitByPhase(whole PanelLine, phases []runkind.Period) []PanelLine {
 		previous = phase
 	}
 	return lines
-}
-
-// rate returns messages or bytes per second, depending on f.Unit, or NaN if seconds is not positive.
-func (f *Timeline) rate(messages, bytes int64, seconds float64) float64 {
-	switch {
-	case seconds <= 0:
-		return math.NaN()
-	case f.Unit == MsgsPerSec:
-		return float64(messages) / seconds
-	}
-	return float64(bytes) / seconds
 }
 
 // connPanels returns the panels of the busiest connection, with a point at each sample.

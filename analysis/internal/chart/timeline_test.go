@@ -1,13 +1,19 @@
 package chart_test
 
 import (
+	"encoding/json"
 	"math"
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
 	"felix/analysis/internal/chart"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 )
@@ -106,5 +112,80 @@ func TestHoursOfEpisodesStayBounded(t *testing.T) {
 	points := panelNamed(f, "bench's own delay").Lines[0].Points
 	if len(f.Marks()) > 400 || len(points) > 601 || !slices.ContainsFunc(points, func(p [2]float64) bool { return p[1] == 4e8 }) {
 		t.Errorf("%d marks and %d points, which must keep the peak", len(f.Marks()), len(points))
+	}
+}
+
+// Each point of a long run once had the highest p50 of its intervals.
+func TestPercentilesOfALongRunAreThoseOfEachStretch(t *testing.T) {
+	var intervals []runrecord.Interval
+	for i := range int64(24_000) {
+		in := runrecord.Interval{AtNs: (i + 1) * 1e8, Delivered: 2000, P50Ns: ptr(int64(324e3)), P99Ns: ptr(int64(900e3)), MaxNs: ptr(int64(1e6))}
+		if i%40 == 0 { // a hiccup holds up few messages, since few come
+			in.Delivered, in.P50Ns, in.P99Ns, in.MaxNs = 40, ptr(int64(1393e3)), ptr(int64(8e6)), ptr(int64(9e6))
+		}
+		intervals = append(intervals, in)
+	}
+	old, err := json.Marshal(intervals)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const points = `[{"at_ns":4000000000,"p50_ns":325000,"p99_ns":905000,"max_ns":9000000},{"at_ns":8000000000}]`
+	for name, tt := range map[string]struct {
+		files  fstest.MapFS
+		want   []float64
+		remark string
+	}{
+		"an older run": {fstest.MapFS{store.IntervalsFile: {Data: old}}, []float64{324e3, 900e3, 9e6}, "stands for 4.00 s. Its p50 and p99 are estimates"},
+		"with points": {
+			fstest.MapFS{store.IntervalsFile: {Data: old}, store.PointsFile: {Data: []byte(points)}},
+			[]float64{325e3, 905e3, 9e6}, "stands for 4.00 s. Its p50 and p99 are those of all",
+		},
+	} {
+		run, err := chart.FromRecord("s", "x", &runrecord.Record{}, tt.files)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []float64
+		for _, line := range run.Timeline.Panels()[1].Lines {
+			got = append(got, line.Points[0][1])
+		}
+		if diff := cmp.Diff(tt.want, got, cmpopts.EquateApprox(0.01, 0)); diff != "" {
+			t.Errorf("%s: p50, p99 and max (-want +got):\n%s", name, diff)
+		}
+		if remarks := strings.Join(run.Timeline.Remarks(), " "); !strings.Contains(remarks, tt.remark) {
+			t.Errorf("%s: %s", name, remarks)
+		}
+	}
+}
+
+func TestTheOfferedRateHasNoFalseWaves(t *testing.T) {
+	var c workload.Case
+	if err := c.RateProfile.Set("100:3s,2000:1s"); err != nil {
+		t.Fatal(err)
+	}
+	for point, want := range map[time.Duration][2]float64{ // the lowest and the highest rate
+		100 * time.Millisecond:  {100, 2000},
+		3200 * time.Millisecond: {575, 575},
+		4100 * time.Millisecond: {575, 575},
+		9900 * time.Millisecond: {575, 575},
+	} {
+		const n = 100
+		f := &chart.Timeline{Unit: chart.MsgsPerSec, Schedule: &chart.Schedule{Case: c, Messages: int64(c.OfferedBetween(0, n*point)) + 1}}
+		for i := range time.Duration(n) {
+			due := int64(math.Round(c.OfferedBetween(i*point, (i+1)*point)))
+			f.Intervals = append(f.Intervals, chart.Interval{Interval: runrecord.Interval{AtNs: int64((i + 1) * point), Published: due, Delivered: due}})
+		}
+		got := map[string][2]float64{}
+		for _, line := range panelNamed(f, "rate").Lines {
+			lowest, highest := math.Inf(1), 0.0
+			for _, p := range line.Points {
+				lowest, highest = min(lowest, p[1]), max(highest, p[1])
+			}
+			got[line.Name] = [2]float64{lowest, highest}
+		}
+		all := map[string][2]float64{"delivered (all subscribers)": want, "published": want, "offered": want}
+		if diff := cmp.Diff(all, got, cmpopts.EquateApprox(0.001, 0)); diff != "" {
+			t.Errorf("points of %v (-want +got):\n%s", point, diff)
+		}
 	}
 }

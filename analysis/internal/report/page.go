@@ -111,6 +111,7 @@ type Run struct {
 	End    float64          `json:"end"`   // in seconds
 	Panels []Panel          `json:"panels"`
 	Shaded *chart.Span      `json:"shaded,omitempty"`
+	Shade  string           `json:"shade,omitempty"` // tells what is shaded
 	Marks  []chart.Mark     `json:"marks,omitempty"`
 	Causes []chart.CauseKey `json:"causes,omitempty"`
 	// Clock is the time of day of second 0, in seconds since midnight. It is nil if it is unknown.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -121,6 +122,9 @@ func pageTimeline(timeline *chart.Timeline) Run {
 		Title: "Single runs over time", End: timeline.EndSeconds(), Shaded: timeline.Shaded, Marks: timeline.Marks(),
 		Causes: timeline.Causes(), Remarks: timeline.Remarks(),
 	}
+	if run.Shaded != nil {
+		run.Shade = run.Shaded.Sentence()
+	}
 	for _, src := range timeline.Panels() {
 		run.Panels = append(run.Panels, pagePanel(src))
 	}
@@ -128,7 +132,7 @@ func pageTimeline(timeline *chart.Timeline) Run {
 		h, m, s := zero.Clock()
 		run.Clock = new((time.Duration(h)*time.Hour + time.Duration(m)*time.Minute + time.Duration(s)*time.Second +
 			time.Duration(zero.Nanosecond())).Seconds())
-		run.Remarks = append([]string{"The axis shows seconds and the " + timeline.ClockName() + "."}, run.Remarks...)
+		run.Remarks = append([]string{"The axis shows the time of the run and the " + timeline.ClockName() + "."}, run.Remarks...)
 	}
 	return run
 }
@@ -145,7 +149,7 @@ var scriptUnits = map[chart.Unit]string{
 // pagePanel converts one panel. In src, each line is a list of {time, value} points, and all lines
 // have the same times. The result lists the times once, and only the values for each line.
 func pagePanel(src chart.Panel) Panel {
-	const timeIndex, valueIndex = 0, 1
+	const timeIndex, valueIndex, msPerSecond = 0, 1, 1000
 	panel := Panel{
 		Name:  src.Name,
 		Unit:  scriptUnits[src.Unit],
@@ -154,7 +158,7 @@ func pagePanel(src chart.Panel) Panel {
 		Top:   src.LeastTop,
 	}
 	for _, point := range src.Lines[0].Points {
-		panel.X = append(panel.X, roundForChart(point[timeIndex]))
+		panel.X = append(panel.X, math.Round(point[timeIndex]*msPerSecond)/msPerSecond)
 	}
 	for i, srcLine := range src.Lines {
 		line := Line{Name: cmp.Or(srcLine.Name, src.Name), Style: i}

@@ -122,6 +122,9 @@
   const color = name => getComputedStyle(document.documentElement).getPropertyValue('--' + name).trim();
   const decade = v => { const d = v / 10 ** Math.floor(Math.log10(v) + 1e-9); return d < 1.001; };
   const clock = (seconds, precise) => new Date(seconds * 1000).toISOString().slice(11, precise ? 21 : 19);
+  // The time of a long run reads 32:43 or 7:02:10, and its ticks are round minutes, hours or days.
+  const stopwatch = seconds => seconds < 3600 ? clock(seconds).slice(3).replace(/^0/, '') : Math.floor(seconds / 3600) + clock(seconds).slice(2);
+  const roundTimes = [10, 15, 30, ...[1, 2, 5, 10, 15, 30].map(n => n * 60), ...[1, 2, 3, 6, 12, 24, 48, 120, 240, 1200].map(n => n * 3600)];
   const axisWidth = 76, rightPadding = 32;
 
   const shade = (u, run, span, tint) => {
@@ -179,11 +182,12 @@
     for (const text of find('time').querySelectorAll('[data-of]')) text.hidden = text.dataset.of !== select.value;
     for (const plot of plots) plot.destroy();
     box.replaceChildren();
-    if (run.shaded) box.append(make('p', `Shaded, from ${run.shaded.from.toFixed(2)} to ${run.shaded.to.toFixed(2)} s: ${run.shaded.name}.`));
+    if (run.shaded) box.append(make('p', run.shade));
     if (marks.length && panels.length) box.append(keyOf(run.causes));
     const axis = { stroke: color('grey'), ticks: { stroke: color('light'), width: 1, size: 5 }, font: '12px Liberation Sans, Arial, Helvetica, sans-serif' };
     const grid = { stroke: color('faint'), width: 1 };
-    const tick = v => v + ' s' + (hasClock ? '\n' + clock(run.clock + v, run.end < 120) : '');
+    const long = run.end >= 120;
+    const tick = v => (long ? stopwatch(v) : v + ' s') + (hasClock ? '\n' + clock(run.clock + v, !long) : '');
     plots = panels.map((panel, i) => {
       // A long stack repeats the time axis below the latency, and its further panels are lower.
       const unit = units[panel.unit], labelled = i === panels.length - 1 || i === 1 && panels.length > 4;
@@ -220,7 +224,7 @@
         }], setCursor: [u => {
           tell(u.cursor.idx);
           const at = panel.x[u.cursor.idx];
-          cursor.textContent = at === undefined ? '' : `at ${at.toFixed(2)} s` + (hasClock ? ` (${clock(run.clock + at, true)})` : '');
+          cursor.textContent = at === undefined ? '' : `at ${long ? stopwatch(at) : at.toFixed(2) + ' s'}` + (hasClock ? ` (${clock(run.clock + at, true)})` : '');
         }] },
         scales: {
           x: { time: false, range: [0, run.end] },
@@ -228,7 +232,7 @@
             : { range: (u, low, high) => [Math.min(0, low), Math.max(high * 1.05, panel.top) || 1] },
         },
         axes: [
-          { ...axis, grid, size: timeAxis, space: hasClock ? 80 : 50, lineGap: 1.3, values: (u, at) => at.map(v => labelled ? tick(v) : '') },
+          { ...axis, grid, size: timeAxis, space: hasClock || long ? 80 : 50, ...long && { incrs: roundTimes }, lineGap: 1.3, values: (u, at) => at.map(v => labelled ? tick(v) : '') },
           { ...axis, ...only, grid: { ...grid, ...only }, ticks: { ...axis.ticks, ...only }, size: axisWidth, space: 20, values: (u, at) => at.map(v => v === null ? '' : unit(v)) },
         ],
         series: [{}, ...panel.lines.map((line, k) => ({

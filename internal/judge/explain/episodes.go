@@ -114,11 +114,11 @@ func (t *EpisodeTally) sentence() string {
 	}
 	parts := []string{
 		fmt.Sprintf("%s a trial, in %d of n=%d trials", phrase.Digits(t.PerTrial), t.TrialsWith, t.Trials),
-		fmt.Sprintf("%smedian %s, longest %s", ofWorst, phrase.Duration(t.MedianNs), phrase.Duration(t.LongestNs)),
+		fmt.Sprintf("%smedian %s, longest %s", ofWorst, phrase.Stretch(t.MedianNs), phrase.Stretch(t.LongestNs)),
 		strings.Join(causes, ", "),
 	}
 	if t.Recurring > 0 {
-		parts = append(parts, fmt.Sprintf("%d recur, every %s", t.Recurring, phrase.Duration(t.PeriodNs)))
+		parts = append(parts, fmt.Sprintf("%d recur, every %s", t.Recurring, phrase.Stretch(t.PeriodNs)))
 	}
 	if functions := phrase.MostFrequentFirst(t.Functions); len(functions) > 0 {
 		parts = append(parts, fmt.Sprintf("in %s (%s with a CPU profile)", functions[0], phrase.Count(t.Functions[functions[0]], "episode")))

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"time"
 
 	"felix/internal/judge/explain/episodetext"
 	"felix/internal/record/runrecord"
@@ -96,7 +95,7 @@ func (g EpisodeGroup) length() string {
 func (g EpisodeGroup) Label() string {
 	label := string(g[0].Cause) + ", " + g.length()
 	if len(g) > 1 {
-		label += ", every " + phrase.Duration(g[0].PeriodNs)
+		label += ", every " + phrase.Stretch(g[0].PeriodNs)
 	}
 	return label
 }
@@ -117,9 +116,9 @@ func Headline(episodes []runrecord.Episode) string {
 		return ""
 	}
 	g := GroupEpisodes(episodes)[0]
-	when := fmt.Sprintf("At %.1f s", time.Duration(g[0].AtNs).Seconds())
+	when := "At " + phrase.Moment(g[0].AtNs)
 	if len(g) > 1 {
-		when = "Every " + phrase.Duration(g[0].PeriodNs)
+		when = "Every " + phrase.Stretch(g[0].PeriodNs)
 	}
 	if what, known := happened[g[0].Cause]; known {
 		return fmt.Sprintf("%s %s %s", when, what, g.length())

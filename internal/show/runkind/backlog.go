@@ -47,10 +47,10 @@ func printBacklog(p *display.Page, r *runrecord.Record) {
 	}
 	took := ""
 	if b.ResumedAtNs != nil {
-		took = " in " + phrase.Duration(*b.ResumedAtNs-*b.PausedAtNs)
+		took = " in " + phrase.Stretch(*b.ResumedAtNs-*b.PausedAtNs)
 	}
 	p.Line("backlog", "%s %s%s; latencies end at the pause, after %s",
-		workload.MB(b.StoredBytes), fillVerb(b.MissingBytes > 0), took, phrase.Duration(*b.PausedAtNs))
+		workload.MB(b.StoredBytes), fillVerb(b.MissingBytes > 0), took, phrase.Stretch(*b.PausedAtNs))
 	if b.MissingBytes > 0 {
 		limits := ""
 		if len(b.Limits) > 0 {
@@ -77,7 +77,7 @@ func fillVerb(missing bool) string {
 
 func backlogProgress(r *runrecord.Record) []string {
 	if took := runrecord.CatchUp.Value(r); took > 0 {
-		return []string{fmt.Sprintf("drain %s MB/s  caught up in %.2f s", phrase.InMB(runrecord.DrainBytesPerSec.Value(r)), took/1e9)}
+		return []string{fmt.Sprintf("drain %s MB/s  caught up in %s", phrase.InMB(runrecord.DrainBytesPerSec.Value(r)), phrase.Seconds(int64(took)))}
 	}
 	return latencyProgress(r)
 }

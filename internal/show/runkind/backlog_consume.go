@@ -49,7 +49,7 @@ func printConsuming(p *display.Page, r *runrecord.Record) {
 		early = "; " + phrase.Plural(read.EarlyDeliveries, "early delivery is", "early deliveries are") + " left out"
 	}
 	p.Line("backlog", "%s %s in %s, read in %s  n=%d%s", workload.MB(r.Backlog.StoredBytes), fillVerb(r.Counts.Lost > 0),
-		phrase.Duration(read.FillNs), phrase.Duration(read.Ns), read.Deliveries, early)
+		phrase.Stretch(read.FillNs), phrase.Stretch(read.Ns), read.Deliveries, early)
 	cost := "server CPU unknown"
 	if ns := runrecord.ServerCPUPerMessage.Value(r); !math.IsNaN(ns) {
 		cost = fmt.Sprintf("%.2f us of server CPU per message", ns/1e3)

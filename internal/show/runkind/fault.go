@@ -89,9 +89,9 @@ func printFault(p *display.Page, r *runrecord.Record) {
 	if !r.Case.Fault.Kills() {
 		began, ended = "command started", "it ended"
 	}
-	text := fmt.Sprintf("%s at %s", began, phrase.Duration(f.AtNs))
+	text := fmt.Sprintf("%s at %s", began, phrase.Stretch(f.AtNs))
 	if f.EndedAtNs != nil {
-		text += fmt.Sprintf("; %s after %s", ended, phrase.Duration(*f.EndedAtNs-f.AtNs))
+		text += fmt.Sprintf("; %s after %s", ended, phrase.Stretch(*f.EndedAtNs-f.AtNs))
 	}
 	p.Line("fault", "%s", text)
 	if c.ExpectedUnknown {

@@ -22,6 +22,14 @@ func Stretch(ns int64) string {
 	return Stopwatch(int64(time.Duration(ns).Round(time.Second)))
 }
 
+// Seconds is like Stretch, but gives even a short time in seconds: "0.25 s".
+func Seconds(ns int64) string {
+	if d := time.Duration(ns); d < time.Minute {
+		return fmt.Sprintf("%.2f s", d.Seconds())
+	}
+	return Stretch(ns)
+}
+
 // Stopwatch formats the whole seconds of a time that is not negative, as "0:30", "32:43" or "7:02:10".
 func Stopwatch(ns int64) string {
 	d := time.Duration(ns)

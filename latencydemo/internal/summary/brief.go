@@ -81,7 +81,7 @@ func (s *summary) rateOverTime() {
 	highest := slices.Max(points)
 	unit := phrase.UnitOf(baseUnit, highest)
 	s.Line("over time", "%s   up to %s %s, in %s",
-		display.Blocks(points), unit.Number(highest), unit.Name, phrase.Duration(s.run.Rates.WindowNs))
+		display.Blocks(points), unit.Number(highest), unit.Name, phrase.Stretch(s.run.Rates.WindowNs))
 }
 
 // deliveryRates returns the delivery rate in each interval of a run: in bytes per second, or in
@@ -160,7 +160,7 @@ func (s *summary) deliveredRate() {
 	}
 	text := "too few for a rate"
 	if msgsPerSec, bytesPerSec := r.CompletedRates(); msgsPerSec != nil && bytesPerSec != nil {
-		text = fmt.Sprintf("%s msg/s  %s MB/s  over %s", phrase.Thousands(*msgsPerSec), phrase.InMB(*bytesPerSec), phrase.Duration(r.Rates.WindowNs))
+		text = fmt.Sprintf("%s msg/s  %s MB/s  over %s", phrase.Thousands(*msgsPerSec), phrase.InMB(*bytesPerSec), phrase.Stretch(r.Rates.WindowNs))
 	}
 	text += fmt.Sprintf("  n=%d", r.Completed())
 	if c.Rate > 0 {

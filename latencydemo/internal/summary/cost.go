@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -48,7 +47,7 @@ func tallyCPU(processes []runrecord.Process) cpuTally {
 		ns := *p.CPUNs()
 		cpu.totalNs += ns
 		cpu.contextSwitches += optional.OrNaN(p.Switches())
-		text := fmt.Sprintf("%s %.2f s", p.Name, float64(ns)/1e9)
+		text := p.Name + " " + phrase.Seconds(ns)
 		if peak := p.PeakBytes(); peak != nil {
 			text += fmt.Sprintf(", peak %d MB", *peak/1e6)
 		}
@@ -70,7 +69,7 @@ func (s *summary) costByProcess(cpu cpuTally) {
 	periodNs := optional.OrZero(s.run.CostNs) // the period over which CPU time was counted
 	if periodNs > 0 {
 		cores := float64(cpu.totalNs) / float64(periodNs)
-		parts = append(parts, fmt.Sprintf("%.2f cores busy for %.2f s", cores, float64(periodNs)/1e9))
+		parts = append(parts, fmt.Sprintf("%.2f cores busy for %s", cores, phrase.Seconds(periodNs)))
 	}
 	s.Line("cost", "CPU %s", strings.Join(parts, "   "))
 }
@@ -137,7 +136,7 @@ func (s *summary) phases() {
 	if p == nil {
 		return
 	}
-	seconds := func(ns int64) float64 { return time.Duration(ns).Seconds() }
-	s.Line("phases", "start %.2f s  warm-up %.2f s  wait %.2f s  measure %.2f s  drain %.2f s  end %.2f s",
+	seconds := phrase.Seconds
+	s.Line("phases", "start %s  warm-up %s  wait %s  measure %s  drain %s  end %s",
 		seconds(p.StartNs), seconds(p.WarmupNs), seconds(p.WaitNs), seconds(p.MeasureNs), seconds(p.DrainNs), seconds(p.EndNs))
 }

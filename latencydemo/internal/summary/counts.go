@@ -214,10 +214,9 @@ func (s *summary) rates() {
 			s.run.Counts.Published, workload.MB(r.RunBytes), caveat)
 	}
 	if r.DeliveredMsgsPerSec != nil && r.DeliveredBytesPerSec != nil {
-		seconds := float64(r.WindowNs) / 1e9
-		s.Line("delivered", "%s msg/s  %s MB/s   to %d %s(s) in all, over %.2f s%s",
+		s.Line("delivered", "%s msg/s  %s MB/s   to %d %s(s) in all, over %s%s",
 			phrase.Thousands(*r.DeliveredMsgsPerSec), phrase.InMB(*r.DeliveredBytesPerSec),
-			len(s.run.Subscribers), runkind.ReceiverWord(&s.run.Case), seconds, caveat)
+			len(s.run.Subscribers), runkind.ReceiverWord(&s.run.Case), phrase.Seconds(r.WindowNs), caveat)
 	}
 	if s.run.Case.MeasuresThroughput() {
 		s.steadiness()

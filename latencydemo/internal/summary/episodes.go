@@ -3,12 +3,12 @@ package summary
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"felix/internal/judge/causes"
 	"felix/internal/judge/explain/episodetext"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
+	"felix/internal/small/phrase"
 )
 
 // briefEpisodes adds the three worst episodes and the drift, and returns the number of lines.
@@ -96,5 +96,5 @@ func worstEpisodeText(r *runrecord.Record) string {
 		return ""
 	}
 	e := &worst[0]
-	return fmt.Sprintf("episode of %s at %.1f s: %s", episodetext.Length(e), time.Duration(e.AtNs).Seconds(), e.Cause)
+	return fmt.Sprintf("episode of %s at %s: %s", episodetext.Length(e), phrase.Moment(e.AtNs), e.Cause)
 }

@@ -14,7 +14,7 @@ import (
 
 // When returns the start of e, as "6.3 s (08:34:30.1)". The clock is the local one, as in the log of a server.
 func When(e *runrecord.Episode) string {
-	return fmt.Sprintf("%.1f s (%s)", time.Duration(e.AtNs).Seconds(), e.Time.Local().Format("15:04:05.0"))
+	return fmt.Sprintf("%s (%s)", phrase.Moment(e.AtNs), e.Time.Local().Format("15:04:05.0"))
 }
 
 // Length returns the duration of e, as "405 ms".
@@ -22,7 +22,7 @@ func Length(e *runrecord.Episode) string {
 	if d := time.Duration(e.DurationNs).Round(time.Millisecond); d < time.Second {
 		return fmt.Sprintf("%d ms", d.Milliseconds())
 	}
-	return phrase.Duration(e.DurationNs)
+	return phrase.Stretch(e.DurationNs)
 }
 
 // Messages says which messages e has delayed. It returns "" if only the rate has fallen.
@@ -35,7 +35,7 @@ func Messages(e *runrecord.Episode) string {
 		parts = append(parts, fmt.Sprintf("the slowest is seq %d of publisher %d on stream %d", m.Seq, m.Publisher, m.Stream))
 	}
 	if e.SilentNs > 0 {
-		parts = append(parts, "none arrived for "+phrase.Duration(e.SilentNs))
+		parts = append(parts, "none arrived for "+phrase.Stretch(e.SilentNs))
 	}
 	return strings.Join(parts, "; ")
 }
@@ -59,7 +59,7 @@ func Effect(r *runrecord.Record) string {
 		text = "in which the rate was far below the usual"
 	}
 	if t.Recurring > 0 {
-		text += fmt.Sprintf("; %d recur every %s", t.Recurring, phrase.Duration(t.PeriodNs))
+		text += fmt.Sprintf("; %d recur every %s", t.Recurring, phrase.Stretch(t.PeriodNs))
 	}
 	if t.UncountedNs > 0 {
 		text += "; there were more, of up to " + phrase.Duration(t.UncountedNs) + " and too many to count"

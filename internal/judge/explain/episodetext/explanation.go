@@ -16,7 +16,7 @@ func Explanation(e *runrecord.Episode) string {
 	v := &e.Evidence
 	parts := []string{Sign(v), Inside(v.Inside), plannedText(v), ruledOutText(v), unseenText(v), rateText(e.Rate), hitText(e.Hit)}
 	if e.PeriodNs > 0 {
-		parts = append(parts, "every "+phrase.Duration(e.PeriodNs))
+		parts = append(parts, "every "+phrase.Stretch(e.PeriodNs))
 	}
 	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
 	if len(parts) == 0 {

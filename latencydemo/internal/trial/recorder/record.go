@@ -197,7 +197,7 @@ type Outcome struct {
 // File names in Outcome.Extras. Profiles are named after their process and kind instead.
 const (
 	connsFile      = "connections.jsonl" // the full timeline of every connection
-	intervalsFile  = "intervals.json"    // the full time series of rates and latencies
+	intervalsFile  = store.IntervalsFile
 	histogramsFile = store.HistogramsFile
 	tracesFile     = "traces.jsonl" // every traced delivery
 )
@@ -205,14 +205,17 @@ const (
 // extraFiles returns the contents of the files to store beside r, by name.
 func (j *job) extraFiles(r *runrecord.Record) (map[string][]byte, error) {
 	files := map[string][]byte{connsFile: nil}
-	var intervalsErr, histogramsErr error
+	var intervalsErr, pointsErr, histogramsErr error
 	if j.Merged != nil {
 		files[intervalsFile], intervalsErr = json.Marshal(j.Merged.Intervals)
+		if len(j.Merged.Intervals) > store.MaxPoints {
+			files[store.PointsFile], pointsErr = json.Marshal(j.Merged.Points(store.MaxPoints, j.Case.RateProfile.Cycle()))
+		}
 	}
 	files[histogramsFile], histogramsErr = json.Marshal(r.Latency)
 	j.addDelaysFile(files)
 	maps.Copy(files, j.Profiles)
-	return files, errors.Join(intervalsErr, histogramsErr,
+	return files, errors.Join(intervalsErr, pointsErr, histogramsErr,
 		addLines(files, connsFile, j.connLines()),
 		addLines(files, connsFile, j.tcpLines()),
 		addLines(files, store.WritesFile, j.writeLines(r)),

@@ -22,7 +22,8 @@ type Work struct {
 	Offered  float64       // messages/s that the schedule has for the group; 0 without one
 	Swamped  bool          // Offered exceeds Capacity
 
-	c *workload.Case
+	c          *workload.Case
+	othersLate bool // most messages went to members with time to spare, and were late all the same
 }
 
 // WorkOf returns the Work of a run, or nil if no subscriber has worked. A swamped group precedes all others.
@@ -38,14 +39,20 @@ func WorkOf(r *runrecord.Record) (busiest *Work) {
 		if len(delivered) == 0 {
 			delivered = []int64{s.Delivered}
 		}
+		var ofBusyMembers int64
 		for member, n := range delivered {
 			each := c.Slow.TimeOf(stream, group*c.Members()+member)
 			busy := min(1, float64(n)*float64(each)/float64(r.Rates.WindowNs)) // the last message ends after the window
 			w.MeanBusy += busy / float64(len(delivered))
+			if busy >= usedUp {
+				ofBusyMembers += n
+			}
 			if busy > w.Busy {
 				w.Each, w.Busy, w.Share = each, busy, min(1, ratio(n, s.Delivered))
 			}
 		}
+		const late = 100 * ms
+		w.othersLate = ratio(ofBusyMembers, s.Delivered) < most && optional.OrZero(s.P50Ns) > late
 		if c.Uneven() && w.Busy < usedUp { // the run may have ended before the high steps
 			w.Swamped = false
 		}
@@ -71,7 +78,7 @@ func (w *Work) Limits() bool {
 		return false
 	}
 	asked := w.Share * w.Offered * w.Each.Seconds()
-	return w.Swamped || w.Busy >= usedUp && (w.Offered == 0 || max(w.Busy, asked) >= nearlyAll)
+	return w.Swamped || w.Busy >= usedUp && !w.othersLate && (w.Offered == 0 || max(w.Busy, asked) >= nearlyAll)
 }
 
 // uneven reports whether other members of the group had time to spare.
@@ -94,6 +101,7 @@ func (w *Work) Evidence() string {
 // Remedy says what would carry more.
 func (w *Work) Remedy() string {
 	traits, members := w.c.System.Traits(), w.c.Members()
+	traits.Groups = traits.Groups || members > 1 // traits are known only where the driver is
 	switch {
 	case w.uneven() && traits.Partitions && w.c.PartitionCount()%members != 0:
 		return fmt.Sprintf("--partitions %d, the same number for each member", members*(w.c.PartitionCount()/members+1))

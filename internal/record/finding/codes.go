@@ -76,7 +76,7 @@ var (
 	CodeChurnUndelivered = serverReason("churn-undelivered", OfOneEnd, CauseUndelivered, "if the server may take that long, raise --idle-timeout")
 	// Clients of the crowd could not start, because too many earlier ones were still under way.
 	CodeCrowdBehind = serverReason("crowd-behind", OfOneEnd, CauseBehind, "lower --churn or --connect-rate")
-	// Full queues blocked the publishers, so that they fell short of the rate.
+	// Full queues blocked the publishers, so that they fell further and further behind their schedule.
 	CodeRateNotAchieved = serverReason("rate-not-achieved", OfOneEnd, CauseBehind, "lower --rate, or allow it with --overload")
 	// The deliveries fell further and further behind, so the latencies depend on the length of the run.
 	CodeRateNotSustained = serverReason("rate-not-sustained", OfWholePath, CauseBehind, "lower --rate, or allow it with --overload")
@@ -166,7 +166,7 @@ var (
 	CodeStoppedWaiting = serverWarning("stopped-waiting", OfWholePath, "if the server may pause for that long, raise --idle-timeout")
 	// Messages of the warm-up arrived during the measurement.
 	CodeLateWarmup = serverWarning("late-warmup", OfWholePath, "raise --idle-timeout, so that the warm-up can drain")
-	// The run had a long drain: the last delivery came long after the last publish.
+	// The run had a long drain: the last delivery came long after the last publish, and no stall explains that.
 	CodeLongDrain = serverWarning("long-drain", OfWholePath, "make the run longer")
 	// In a closed loop the acks outran the deliveries, so the subscribers fell behind and the messages did not travel alone.
 	CodeAcksAhead = serverWarning("acks-ahead", OfOneEnd, "use a --rate that the subscribers can follow")

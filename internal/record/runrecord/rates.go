@@ -19,6 +19,10 @@ type Rates struct {
 	OfferedMsgsPerSec   *float64 `json:"offered_msgs_per_sec"`            // target rate of an open loop without a ramp
 	CapacityMsgsPerSec  *float64 `json:"capacity_msgs_per_sec,omitempty"` // highest rate sustained during a ramp
 
+	// LateEndNs is by how much a stall, or the last burst of a profile, delayed the end of an open loop that kept up. That is latency,
+	// so the published and the delivered rates leave this part of the window out.
+	LateEndNs int64 `json:"late_end_ns,omitempty"`
+
 	DrainShare            *float64 `json:"drain_share"`              // share of the window after the last publish
 	PeakBacklogBytes      int64    `json:"peak_backlog_bytes"`       // largest backlog of the slowest subscriber
 	RunBytes              int64    `json:"run_bytes"`                // payload published during the measurement
@@ -77,7 +81,7 @@ func (r *Record) DeliveredBytes() float64 {
 	hasMixedSizes := len(r.Case.PayloadMix) > 0
 	if _, rate := r.CompletedRates(); hasMixedSizes && rate != nil {
 		const nsPerSecond = 1e9
-		bytes = *rate * float64(r.Rates.WindowNs) / nsPerSecond
+		bytes = *rate * float64(r.Rates.WindowNs-r.Rates.LateEndNs) / nsPerSecond
 	}
 	if bytes > 0 {
 		return bytes

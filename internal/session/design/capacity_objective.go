@@ -205,13 +205,13 @@ func FallsBehind(r *runrecord.Record) string {
 }
 
 // lagAtEnd estimates the backlog at the end of a trial: the time from the last publish to the last
-// delivery, minus the median latency. The result is about 0 if no queue was growing.
+// delivery, minus the median latency and what a stall explains. The result is about 0 if no queue was growing.
 func lagAtEnd(r *runrecord.Record) time.Duration {
 	if r.Rates.DrainShare == nil {
 		return 0
 	}
 	drainNs := *r.Rates.DrainShare * float64(r.Rates.WindowNs)
-	return time.Duration(drainNs - runrecord.P50.Value(r))
+	return time.Duration(drainNs - runrecord.P50.Value(r) - float64(r.Rates.LateEndNs))
 }
 
 // longestPause is the longest pause of a machine or a server that must not pass for a growing queue.

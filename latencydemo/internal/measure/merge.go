@@ -82,6 +82,8 @@ func (m *Merged) addSender(s SenderResult) error {
 	}
 	m.Rates.RunBytes += int64(s.PublishedBytes)
 	m.Window.includePublishes(s.FirstAt, s.LastAt)
+	m.Window.LastDueAt = max(m.Window.LastDueAt, s.LastDueAt)
+	m.Window.LastLateNs = max(m.Window.LastLateNs, s.LastAt-s.LastDueAt)
 	if err := m.PublishDelay.Merge(s.PublishDelay); err != nil {
 		return err
 	}
@@ -104,6 +106,9 @@ type Window struct {
 	FirstPublishAt int64 // send time of the first measured message
 	LastPublishAt  int64 // when the client library accepted the last message
 	LastDeliveryAt int64
+
+	LastDueAt  int64 // when the last message was due
+	LastLateNs int64 // the most by which a publisher was behind its schedule when it ended
 }
 
 // includePublishes widens w to cover a publisher that was active from firstAt to lastAt. Both times

@@ -49,6 +49,7 @@ type Sender struct {
 	unsent        exclusions                            // messages that the client did not accept
 	firstAt       int64                                 // send time of the first accepted message
 	lastAt        int64                                 // when the last message was accepted
+	lastDueAt     int64                                 // when it was due
 	publishDelay  *hist.Histogram                       // scheduled send time to actual send time
 	series        *senderSeries                         // published volume over time
 
@@ -192,7 +193,7 @@ func (s *Sender) Published(b Batch, now int64) {
 	}
 	s.accepted += uint64(b.Count)
 	s.acceptedBytes += b.Bytes
-	s.lastAt = now
+	s.lastAt, s.lastDueAt = now, b.Intended
 	s.publishDelay.RecordN(b.Sent-b.Intended, int64(b.Count))
 	if s.ends != nil {
 		b.Stream = s.cfg.Publisher
@@ -308,6 +309,8 @@ type SenderResult struct {
 	// 0 if the client accepted no measured message.
 	FirstAt int64 `json:"first_at"`
 	LastAt  int64 `json:"last_at"`
+	// LastDueAt is when the last one was due.
+	LastDueAt int64 `json:"last_due_at"`
 
 	PublishDelay *hist.Histogram `json:"publish_delay"` // sent - intended, per message
 	AckRTT       *hist.Histogram `json:"ack_rtt"`       // ack - sent, per ack
@@ -357,6 +360,7 @@ func (s *Sender) Result() SenderResult {
 		Warmup:         s.warmupResult(),
 		FirstAt:        s.firstAt,
 		LastAt:         s.lastAt,
+		LastDueAt:      s.lastDueAt,
 		PublishDelay:   s.publishDelay,
 		AckRTT:         s.ackRTT,
 		Series:         s.series.packed,

@@ -160,7 +160,8 @@ func (s *summary) deliveredRate() {
 	}
 	text := "too few for a rate"
 	if msgsPerSec, bytesPerSec := r.CompletedRates(); msgsPerSec != nil && bytesPerSec != nil {
-		text = fmt.Sprintf("%s msg/s  %s MB/s  over %s", phrase.Thousands(*msgsPerSec), phrase.InMB(*bytesPerSec), phrase.Stretch(r.Rates.WindowNs))
+		text = fmt.Sprintf("%s msg/s  %s MB/s  over %s", phrase.Thousands(*msgsPerSec), phrase.InMB(*bytesPerSec),
+			phrase.Stretch(r.Rates.WindowNs-r.Rates.LateEndNs))
 	}
 	text += fmt.Sprintf("  n=%d", r.Completed())
 	if c.Rate > 0 {

@@ -216,7 +216,7 @@ func (s *summary) rates() {
 	if r.DeliveredMsgsPerSec != nil && r.DeliveredBytesPerSec != nil {
 		s.Line("delivered", "%s msg/s  %s MB/s   to %d %s(s) in all, over %s%s",
 			phrase.Thousands(*r.DeliveredMsgsPerSec), phrase.InMB(*r.DeliveredBytesPerSec),
-			len(s.run.Subscribers), runkind.ReceiverWord(&s.run.Case), phrase.Seconds(r.WindowNs), caveat)
+			len(s.run.Subscribers), runkind.ReceiverWord(&s.run.Case), phrase.Seconds(r.WindowNs-r.LateEndNs), caveat)
 	}
 	if s.run.Case.MeasuresThroughput() {
 		s.steadiness()

@@ -131,7 +131,7 @@ func TestMixedPayloadsAreCountedAsTheyAre(t *testing.T) {
 	if delivered != 2*want {
 		t.Errorf("intervals hold %d bytes delivered, want %d", delivered, 2*want)
 	}
-	if got := *r.Rates.DeliveredBytesPerSec * float64(r.Rates.WindowNs) / 1e9; int64(got+0.5) != 2*want {
+	if got := *r.Rates.DeliveredBytesPerSec * float64(r.Rates.WindowNs-r.Rates.LateEndNs) / 1e9; int64(got+0.5) != 2*want {
 		t.Errorf("the delivered rate is of %.0f bytes, want %d", got, 2*want)
 	}
 }

@@ -124,8 +124,9 @@ func (w *witness) rates(c *claims) {
 	payload, seconds := float64(w.plan.Case.MessageBytes()), float64(x.WindowNs)/1e9
 	taken := r.Counts.Published - countsOf(r.Counts.Refused) - countsOf(r.Counts.Failed)
 	c.claim(x.WindowNs > 0 && float64(x.WindowNs) <= num(r.CostNs), "a window of %d ns in %v ns", x.WindowNs, num(r.CostNs))
-	c.claim(near(num(x.DeliveredMsgsPerSec)*seconds, float64(r.Counts.Delivered)), "%v delivered/s over %v s, %d in all", num(x.DeliveredMsgsPerSec), seconds, r.Counts.Delivered)
-	c.claim(near(num(x.DeliveredBytesPerSec)*seconds, payload*float64(r.Counts.Delivered)), "%v B/s delivered over %v s", num(x.DeliveredBytesPerSec), seconds)
+	rated := seconds - float64(x.LateEndNs)/1e9
+	c.claim(near(num(x.DeliveredMsgsPerSec)*rated, float64(r.Counts.Delivered)), "%v delivered/s over %v s, %d in all", num(x.DeliveredMsgsPerSec), rated, r.Counts.Delivered)
+	c.claim(near(num(x.DeliveredBytesPerSec)*rated, payload*float64(r.Counts.Delivered)), "%v B/s delivered over %v s", num(x.DeliveredBytesPerSec), rated)
 	// Publishing lasts as long as the window without its drain, or a little longer if the last ack came late.
 	publishing := seconds * (1 - num(x.DrainShare))
 	gaps := float64(taken) - float64(w.plan.Case.Batch*w.plan.Case.AllPublishers())

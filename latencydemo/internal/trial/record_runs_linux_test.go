@@ -213,6 +213,8 @@ var unclaimed = map[string]string{
 	"growth": "it takes a long run; TestGrowth in measure/drift",
 	"drift":  "it takes a long run; TestDrifts in measure/episode", "traces.held_back": "TestStagesLeaveOutAStalledSubscriber",
 
+	"rates.late_end_ns": "it takes a stall at the end; TestAStallIsLatencyWhereverTheRunEnds in validity",
+
 	"clock.drift_ns": "the clocks agree to some nanoseconds, and may agree to all; latencydemo/internal/measure tests the check",
 	"clock.base_error_ns: swapped with clock.drift_ns": "both are some nanoseconds",
 	"host.awake_by":                    "TestAwake",

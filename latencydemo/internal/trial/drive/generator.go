@@ -65,6 +65,7 @@ type currentBatch struct {
 	stream   int
 	intended int64 // when the batch was due
 	sent     int64 // when the generator passed the batch to the client
+	took     int64 // until the client had accepted it
 	filler   *stamped.Filler
 	stamped  measure.Batch // zero until the messages are written
 }
@@ -82,6 +83,7 @@ type limit struct {
 	// duration, if not 0, replaces endAt with a deadline relative to the start of the publisher, so that a slow start does not
 	// shorten the phase.
 	duration time.Duration
+	overtime time.Duration // see runplan.Plan.Overtime
 }
 
 func (l limit) reached(sent, now int64) bool {
@@ -159,9 +161,11 @@ type publishState struct {
 	mix      *workload.MixDraw  // draws the message sizes
 	brake    brake              // applies the generator's canary
 
-	start     int64 // of the phase, from which the schedule counts
-	published int64 // messages so far
-	lastSent  int64 // when the latest batch was sent; at first, when the phase began
+	start       int64 // of the phase, from which the schedule counts
+	published   int64 // messages so far
+	lastSent    int64 // when the latest batch was sent; at first, when the phase began
+	lastDue     int64 // when it was due
+	longestWait int64 // of one call of PublishFunc
 }
 
 // newPublishState prepares a phase with the load of c. Call begin next.
@@ -177,10 +181,20 @@ func (g *generator) newPublishState(c *workload.Case, lim limit) publishState {
 }
 
 func (s *publishState) begin(now int64) {
-	s.start, s.lastSent = now, now
+	s.start, s.lastSent, s.lastDue = now, now, now
 	if s.limit.duration > 0 {
 		s.limit.endAt = now + int64(s.limit.duration)
 	}
+}
+
+// over reports whether the phase has reached its limit. With overtime, a batch that a stall has held up beyond the end is still
+// sent, or the last stall would be missing from the latencies. The schedule then ends the phase.
+func (s *publishState) over() bool {
+	lateness := s.lastSent - s.lastDue
+	if s.limit.overtime > 0 && lateness <= s.longestWait+int64(s.limit.overtime) {
+		return s.limit.reached(s.published, s.lastDue)
+	}
+	return s.limit.reached(s.published, s.lastSent)
 }
 
 // nextDue returns when the next batch of an open loop is due, and advances the schedule.
@@ -193,7 +207,7 @@ func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) err
 
 	// The limit is compared with lastSent rather than the current time. So the final batch is sent at
 	// or after endAt, and the phase is never shorter than requested.
-	for !g.stop.Load() && !state.limit.reached(state.published, state.lastSent) {
+	for !g.stop.Load() && !state.over() {
 		var intended int64
 		switch c.Load {
 		case workload.LoadOpen:
@@ -278,7 +292,8 @@ func (g *generator) publishBatch(ctx context.Context, state *publishState, inten
 	if err := g.send(ctx, shape.sizes[:messages], state.acks); err != nil {
 		return err
 	}
-	state.lastSent = sent
+	state.lastSent, state.lastDue = sent, g.current.intended
+	state.longestWait = max(state.longestWait, g.current.took)
 	state.published += messages
 	g.accepted.Add(messages)
 	return nil
@@ -308,8 +323,8 @@ func (g *generator) send(ctx context.Context, sizes []int, acks workload.Acks) e
 	now := g.clock.Now()
 	g.sender.Published(b.stamped, now)
 	g.changed.touch(g.index)
-	if took := now - b.sent; took > blockedThresholdNs {
-		g.blocked += took
+	if b.took = now - b.sent; b.took > blockedThresholdNs {
+		g.blocked += b.took
 	}
 	g.pending.push(pendingPublish{ack: ack, batch: b.stamped, lane: b.lane, wantsAck: acks != workload.AcksNone})
 	return nil

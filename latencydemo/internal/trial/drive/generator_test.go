@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/plan/workload"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver"
@@ -95,6 +97,63 @@ func TestGeneratorCountsWhatIsRefused(t *testing.T) {
 			t.Errorf("made %v: offered %d, published %d (%d bytes), failed %v; want 12, 8 (2048), 4", made, r.Offered, r.Published, r.PublishedBytes, r.Failed)
 		}
 	}
+}
+
+// Publishers that a stall held up beyond the end gave up at once. So the stall was missing from the latencies, and lowered the rate.
+func TestWhatWasDueIsStillSent(t *testing.T) {
+	const s, ms = time.Second, time.Millisecond
+	for _, tt := range []struct {
+		name        string
+		stall, each time.Duration // the time of a publish at 3 s, and of any other
+		want        int           // messages of a publisher, of which 40 are due
+	}{
+		{"a stall across the end", 2 * s, 0, 40},
+		{"a little too slow", 0, 120 * ms, 40},
+		{"far too slow", 0, 500 * ms, 9},
+	} {
+		for _, size := range []int{1, minForTimetable} {
+			synctest.Test(t, func(t *testing.T) {
+				c, err := workload.Case{Publishers: size, Rate: 10 * float64(size)}.Resolve()
+				if err != nil {
+					t.Fatal(err)
+				}
+				plan := &runplan.Plan{Spec: runplan.Spec{Case: c, Sizes: runplan.Sizes{Duration: 4 * s, IdleTimeout: 5 * s}}}
+				system := &stalling{began: time.Now(), stall: tt.stall, each: tt.each}
+				pubs := &publishers{plan: plan, clock: clock.New(), system: system, shapes: batchShapes(plan), changed: make(changeFlags, size)}
+				for i := range size {
+					if err := pubs.addGenerator(i, 1); err != nil {
+						t.Fatal(err)
+					}
+					pubs.generators[i].sender.Mark()
+				}
+				done, err := pubs.Measure(t.Context())
+				if err != nil {
+					t.Fatal(err)
+				}
+				if diff := cmp.Diff([]int64{int64(tt.want * size)}, done.Counts); diff != "" {
+					t.Errorf("%s, %d publishers:\n%s", tt.name, size, diff)
+				}
+			})
+		}
+	}
+}
+
+// stalling is a system whose publishes each take a while, and which accepts none for some time from 3 s on.
+type stalling struct {
+	crowd
+	began       time.Time
+	stall, each time.Duration
+}
+
+func (s *stalling) Publisher(int) driver.Publisher { return s }
+
+func (s *stalling) PublishFunc(_ context.Context, _ int, sizes []int, fill func([][]byte), _ workload.Acks) (driver.Ack, error) {
+	if into := time.Since(s.began) - 3*time.Second; into >= 0 {
+		time.Sleep(s.stall - into)
+	}
+	time.Sleep(s.each)
+	fill([][]byte{make([]byte, sizes[0])})
+	return driver.Accepted, nil
 }
 
 // diary is a publisher that takes a millisecond for a batch, and writes down when it began.

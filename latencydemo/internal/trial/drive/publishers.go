@@ -223,6 +223,9 @@ func (s *publishers) runGenerators(ctx context.Context, phase stamped.Phase, tot
 		end := s.lead.begin(phase)
 		defer end()
 	}
+	if phase == stamped.PhaseMeasure {
+		total.overtime = s.plan.Overtime()
+	}
 	awaitSlicer := s.slicer.start(ctx, phase)
 	run := s.runApart
 	switch {
@@ -364,7 +367,7 @@ func (s *publishers) Stop(ctx context.Context) (*role.Result, error) {
 	r.Senders = slices.Grow(r.Senders, len(s.generators))
 	for _, g := range s.generators {
 		r.Senders = append(r.Senders, g.sender.Result())
-		r.BlockedNs += g.blocked
+		r.BlockedNs, r.MostBlockedNs = r.BlockedNs+g.blocked, max(r.MostBlockedNs, g.blocked)
 	}
 	s.hooks.stopped.call(r)
 	return r, nil

@@ -50,7 +50,7 @@ func (d *departure) wakeAt() int64 { return d.intended - d.state.brake.pause }
 // over reports whether the generator's phase ends without this batch.
 func (d *departure) over(ctx context.Context) bool {
 	s := &d.state
-	return d.err != nil || d.stop.Load() || ctx.Err() != nil || s.limit.reached(s.published, max(s.lastSent, d.intended))
+	return d.err != nil || d.stop.Load() || ctx.Err() != nil || s.over() || s.limit.reached(s.published, d.intended)
 }
 
 func newTimetable(clock *clock.Clock, a *alarm.Alarm) *timetable {

@@ -1,11 +1,14 @@
 package recorder
 
 import (
+	"time"
+
 	"felix/internal/felix/transport"
 	"felix/internal/machine/noise"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/episode"
+	"felix/latencydemo/internal/measure/lag"
 	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/measure/tracing"
 	"felix/latencydemo/internal/trial/asking"
@@ -19,6 +22,10 @@ type Evidence struct {
 	TenantErrs []error           // likewise, for each tenant that has no record
 	Ledger     measure.Ledger    // of the measurement
 	AsMeasured *runrecord.Record // the record before a kind of run or a second clock has replaced any of its figures
+
+	Lag      *lag.Course   // nil unless the trial is an open loop without a ramp
+	LeastLag time.Duration // up to which a growth of it may be chance
+	LateEnd  time.Duration // by which a stall or a burst has delayed the last message; 0 if the lag has grown
 
 	Warmup          *measure.Ledger                         // nil if there was none
 	ByFinalRead     bool                                    // there are no subscribers, so only the final read has seen the messages

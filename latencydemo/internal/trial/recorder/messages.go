@@ -35,6 +35,7 @@ func (j *job) recordMeasurements(r *runrecord.Record) {
 	r.Counts = countsRecord(merged, ledger)
 	r.Anomalies.Measurement = seenAnomalies(j, r.Counts)
 
+	j.followLag(&merged)
 	r.Flow = j.flowRecord(merged)
 	r.Subscribers = subscriberRecords(ledger)
 	r.Tenants = j.tenantRecords(senders, ledger)
@@ -382,6 +383,7 @@ func (j *job) tenantRecord(
 	}
 	if merged.Delivered >= MinRateDeliveries {
 		j.correctPublishRate(&merged.Rates, record.Published)
+		j.leaveOutLateEnd(&merged.Rates, merged.Window)
 		record.PublishedMsgsPerSec = merged.Rates.PublishedMsgsPerSec
 		record.DeliveredMsgsPerSec = merged.Rates.DeliveredMsgsPerSec
 		record.DeliveredBytesPerSec = merged.Rates.DeliveredBytesPerSec

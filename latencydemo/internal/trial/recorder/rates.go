@@ -25,6 +25,7 @@ func (j *job) recordRates(r *runrecord.Record, m measure.Merged, ledger measure.
 		r.Rates.Lead.MostBytes = j.Description.MaxBacklog
 	}
 	j.correctPublishRate(&r.Rates, int64(m.Published))
+	j.leaveOutLateEnd(&r.Rates, m.Window)
 	if m.Delivered < MinRateDeliveries {
 		clearPublishRates(&r.Rates)
 		r.Rates.DeliveredMsgsPerSec = nil

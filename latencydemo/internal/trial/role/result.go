@@ -28,12 +28,13 @@ type Result struct {
 	Process ProcessResult `json:"process"`
 
 	// Set by the publishers.
-	Senders   []measure.SenderResult `json:"senders,omitempty"`
-	BlockedNs int64                  `json:"blocked_ns,omitempty"` // how long the system blocked the publishers
-	Publisher *PublisherCounts       `json:"publisher,omitempty"`  // since the warm-up; nil if unknown
-	Lead      *runrecord.Lead        `json:"lead,omitempty"`       // only for a saturating load
-	Slices    *runrecord.Slices      `json:"slices,omitempty"`     // only for a trial in slices
-	Replies   *Replies               `json:"replies,omitempty"`    // only for a case with replies
+	Senders       []measure.SenderResult `json:"senders,omitempty"`
+	BlockedNs     int64                  `json:"blocked_ns,omitempty"`      // how long the system blocked the publishers
+	MostBlockedNs int64                  `json:"most_blocked_ns,omitempty"` // the largest part of that which one publisher has
+	Publisher     *PublisherCounts       `json:"publisher,omitempty"`       // since the warm-up; nil if unknown
+	Lead          *runrecord.Lead        `json:"lead,omitempty"`            // only for a saturating load
+	Slices        *runrecord.Slices      `json:"slices,omitempty"`          // only for a trial in slices
+	Replies       *Replies               `json:"replies,omitempty"`         // only for a case with replies
 	// PublishLatencies has an element for each BacklogPhase, in a case with a backlog.
 	PublishLatencies []*hist.Histogram `json:"publish_latencies,omitempty"`
 

@@ -104,7 +104,7 @@ func (p *Plan) measureWork() work {
 		return w
 	case limits.Duration > 0:
 		w, least := p.lasting(limits.Duration), p.counting(limits.MinMessages)
-		return work{max(w.usual, least.usual), max(w.longest, least.longest), cmp.Or(float64(limits.MaxMessages), w.messages)}
+		return work{max(w.usual, least.usual), max(w.longest, least.longest) + p.Overtime().Seconds(), cmp.Or(float64(limits.MaxMessages), w.messages)}
 	case limits.MaxMessages > 0:
 		return p.counting(limits.MaxMessages)
 	case c.Ramp > 0:
@@ -116,6 +116,16 @@ func (p *Plan) measureWork() work {
 	}
 	sized := max(buffersOfFelix, p.WithAllStreams(p.Sizing(nil)).NeedBytes()) / int64(c.MessageBytes())
 	return p.counting(min(sized, p.Sizes.MaxDeliveries/int64(max(1, c.Fanout))))
+}
+
+// Overtime, if not 0, lets the publishers of an open loop send after the duration what was due within it. They give up once they are
+// further behind than their longest wait explains, by this much.
+func (p *Plan) Overtime() time.Duration {
+	c, duration := &p.Case, p.MeasureLimits().Duration
+	if c.Load != workload.LoadOpen || c.Ramp > 0 || duration == 0 {
+		return 0
+	}
+	return min(duration/4, p.Sizes.IdleTimeout) + c.RateProfile.Cycle()
 }
 
 // lasting returns the work of publishing for d.
@@ -175,7 +185,8 @@ func (p *Plan) hinderedSeconds(messages float64) float64 {
 	for _, slow := range c.Slow {
 		each = max(each, slow.SecondsFor(c.MessageBytes()))
 	}
-	return c.Stall.Until().Seconds() + margin*messages*each
+	// A server may take a whole cycle of a profile to work off its highest step.
+	return (c.Stall.Until() + c.RateProfile.Cycle()).Seconds() + margin*messages*each
 }
 
 func (p *Plan) stretch() float64 {

@@ -9,6 +9,7 @@ import (
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/lag"
 )
 
 // judgeClosedLoop warns if the acks have outrun the deliveries. A closed loop waits only for the ack, so its messages travel
@@ -32,7 +33,7 @@ func (j *judgement) judgeClosedLoop(r *runrecord.Record, w measure.Window) {
 	case drain > max(publishing, pauseOfABusyMachine)+4*c.Link.RTT:
 		j.Warn(finding.CodeAcksAhead, text+"publishing took %s, and delivering %s"+advice,
 			phrase.Duration(int64(publishing)), phrase.Duration(int64(publishing+drain)))
-	case underWay > float64(crowded*inflight) && (publishing >= lasting || median > minGrowth):
+	case underWay > float64(crowded*inflight) && (publishing >= lasting || median > lag.MinGrowth):
 		j.Warn(finding.CodeAcksAhead, text+"about %.0f were under way at a time"+advice, underWay)
 	}
 }

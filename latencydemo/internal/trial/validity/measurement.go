@@ -63,7 +63,7 @@ func (j *judgement) judgeMeasurement(r *runrecord.Record, merged measure.Merged)
 	}
 	j.judgeClosedLoop(r, merged.Window)
 	j.judgeNagle(r, merged)
-	j.judgeOpenLoop(r, merged)
+	j.judgeOpenLoop(r, &merged)
 	j.judgeFall(&merged)
 	j.warnAboutFigures(r, merged.Window)
 }
@@ -89,7 +89,7 @@ func (j *judgement) warnAboutFigures(r *runrecord.Record, w measure.Window) {
 func (j *judgement) judgeFall(m *measure.Merged) {
 	const parts, fewestInPart, shortestRun = measure.TrendSlices, 10, time.Second
 	c, n := &j.Case, len(m.Intervals)
-	undisturbed := c.Load == workload.LoadOpen && workload.KindOf(c).Length == nil && c.Ramp == 0 && len(c.Stall) == 0
+	undisturbed := c.Load == workload.LoadOpen && workload.KindOf(c).Length == nil && c.Ramp == 0 && !c.Uneven() && len(c.Stall) == 0
 	if !undisturbed || n < parts || time.Duration(m.Window.LastPublishAt-m.Window.FirstPublishAt) < shortestRun {
 		return
 	}

@@ -1,0 +1,52 @@
+package recorder
+
+import (
+	"time"
+
+	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/lag"
+)
+
+// followLag works out how an open loop has kept its schedule.
+func (j *job) followLag(m *measure.Merged) {
+	c := &j.Case
+	if c.Load != workload.LoadOpen || c.Ramp > 0 || m.Window.FirstPublishAt == 0 {
+		return
+	}
+	j.Lag = lag.Follow(m, c, j.Sizes.IdleTimeout)
+	j.LeastLag = lag.MinGrowth + 2*c.Link.RTT
+	if c.Arrival == workload.ArrivalPoisson {
+		const queuedByChance = 10 // batches, at a server that is busy most of the time
+		j.LeastLag += min(c.Due(int64(queuedByChance*c.Batch))-c.Due(0), j.Sizes.IdleTimeout)
+	}
+	undisturbed := workload.KindOf(c).Length == nil && !j.WasCutShort()
+	if late := j.Lag.Deliveries.LateEnd(); undisturbed && late >= measure.MinWait && j.Lag.Deliveries.Growth(j.LeastLag) == nil {
+		j.LateEnd = late
+	}
+}
+
+// leaveOutLateEnd turns the mean rates over the window w into those that the system would have had without a stall at the end. A
+// stall in the middle does not lower them either.
+func (j *job) leaveOutLateEnd(rates *runrecord.Rates, w measure.Window) {
+	scheduleEnd := w.LastDueAt
+	if j.Case.Uneven() { // its last step may be silent
+		scheduleEnd = max(scheduleEnd, w.FirstPublishAt+int64(j.MeasureLimits().Duration))
+	}
+	shorten := func(end int64, perSec ...**float64) (lateNs int64) {
+		lateNs = min(int64(j.LateEnd), end-scheduleEnd)
+		all := end - w.FirstPublishAt
+		if lateNs <= 0 || time.Duration(all-lateNs) < measure.MinWait {
+			return 0
+		}
+		for _, rate := range perSec {
+			if *rate != nil {
+				*rate = new(**rate * float64(all) / float64(all-lateNs))
+			}
+		}
+		return lateNs
+	}
+	shorten(w.LastPublishAt, &rates.PublishedMsgsPerSec, &rates.PublishedBytesPerSec)
+	rates.LateEndNs = shorten(w.LastDeliveryAt, &rates.DeliveredMsgsPerSec, &rates.DeliveredBytesPerSec)
+}

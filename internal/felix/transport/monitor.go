@@ -139,7 +139,7 @@ func (m *Monitor) add(c *Conn) time.Duration {
 	if len(m.live) > crowdOfConns {
 		pause = t.pauseAfter(s)
 	}
-	t.add(s)
+	t.add(s, samplesForEach(len(m.live)))
 	return max(pause, t.interval)
 }
 
@@ -204,8 +204,8 @@ type Timeline struct {
 	// connections share the socket, the counters cover all of them.
 	Socket       SocketInfo  `json:"socket"`
 	SocketMarked *SocketInfo `json:"socket_marked,omitempty"`
-	// Samples holds up to 2,048 snapshots, oldest first. When the limit is reached, every other sample
-	// is dropped and the interval doubles.
+	// Samples holds up to 2,048 snapshots, oldest first, and as few as 128 among many connections. When the
+	// limit is reached, every other sample is dropped and the interval doubles.
 	Samples []ConnStats `json:"samples,omitempty"`
 	// Marked is the state at the last call to Monitor.Mark, for example at the start of a measurement.
 	// If the connection had already ended, Marked equals Final. It is nil if Mark has not been called
@@ -238,9 +238,15 @@ type timeline struct {
 
 const maxSamples = 2048
 
-// add appends a sample, making room for it if the timeline is full.
-func (t *timeline) add(s sample) {
-	if len(t.samples) >= maxSamples {
+// samplesForEach returns the length of a full timeline among so many open connections. It is even.
+func samplesForEach(conns int) int {
+	const ofAll, fewest = 4 * maxSamples, 128
+	return min(max(ofAll/max(1, conns), fewest), maxSamples) &^ 1
+}
+
+// add appends a sample, making room for it if the timeline has reached the limit.
+func (t *timeline) add(s sample, limit int) {
+	if len(t.samples) >= limit {
 		t.halveResolution()
 	}
 	t.samples = append(t.samples, s)

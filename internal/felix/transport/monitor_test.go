@@ -90,6 +90,14 @@ func TestMonitorSamplesAtInterval(t *testing.T) {
 	})
 }
 
+func TestManyConnectionsShareTheRoomForSamples(t *testing.T) {
+	for conns, want := range map[int]int{1: 2048, 4: 2048, 10: 818, 100: 128, 10_000: 128} {
+		if got := samplesForEach(conns); got != want {
+			t.Errorf("%d connections have %d samples each, want %d", conns, got, want)
+		}
+	}
+}
+
 func TestTimelineIsBounded(t *testing.T) {
 	// This takes hours of the bubble's time. At most 2,048 samples are kept, and the interval tells
 	// the time between them.
@@ -98,7 +106,7 @@ func TestTimelineIsBounded(t *testing.T) {
 	at := began
 	for range 10 * maxSamples {
 		at = at.Add(tl.interval)
-		tl.add(sample{offset: at.Sub(began)})
+		tl.add(sample{offset: at.Sub(began)}, samplesForEach(1))
 		if len(tl.samples) > maxSamples {
 			t.Fatalf("%d samples", len(tl.samples))
 		}

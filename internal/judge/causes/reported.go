@@ -6,6 +6,7 @@ type Report struct {
 	Span
 	Node                                     int // its index in the record
 	CPUNs, MainThreadNs, CollectorNs, DiskNs *int64
+	Joined                                   bool // it stands for several ordinary reports of a long run
 }
 
 // Event is something that held up a node, by its own account.

@@ -119,8 +119,14 @@ func newReportedCounter(o *Observed, f figure) reportedCounter {
 
 // read returns what the node with the largest excess has reported for the time around a stall.
 func (c reportedCounter) read(o *Observed, s Span) (largest reading) {
+	unlessJoined := func(r *Report) *int64 {
+		if r.Joined { // it does not tell when
+			return nil
+		}
+		return c.figure(r)
+	}
 	for node, usual := range c.usual {
-		ns, length := o.reportedIn(s, node, c.figure)
+		ns, length := o.reportedIn(s, node, unlessJoined)
 		if excess := ns - usual*length; length > 0 && (!largest.known || excess > largest.excess) {
 			largest = reading{known: true, excess: excess, noise: c.noise[node] * length, usual: usual, rate: usual + excess/float64(s.Length())}
 		}

@@ -8,10 +8,11 @@ const ReportedFile = "reported.jsonl"
 
 // ReportedSample is what all nodes of the server have said about a second or more. What is unknown is nil, and there may be gaps.
 type ReportedSample struct {
-	AtNs     int64  `json:"at_ns"` // its end, since Record.TimeZero
-	Ns       int64  `json:"ns"`    // its length
-	CPUNs    *int64 `json:"reported_cpu_ns,omitempty"`
-	RSSBytes *int64 `json:"reported_rss_bytes,omitempty"` // at its end
+	AtNs          int64  `json:"at_ns"` // its end, since Record.TimeZero
+	Ns            int64  `json:"ns"`    // its length
+	CPUNs         *int64 `json:"reported_cpu_ns,omitempty"`
+	RSSBytes      *int64 `json:"reported_rss_bytes,omitempty"`       // at its end; if a long run has joined several, the highest
+	RSSRangeBytes int64  `json:"reported_rss_range_bytes,omitempty"` // how far below that the lowest was
 }
 
 // ReadReported reads the ReportedFile among the files of a run. It returns nil, nil if there is none.
@@ -22,7 +23,7 @@ func ReadReported(dir fs.FS) ([]ReportedSample, error) {
 // AsSamples returns reported samples in the form of the kernel's, for code that draws or sums up either. Never mix the two.
 func AsSamples(reported []ReportedSample) (samples []Sample) {
 	for _, r := range reported {
-		samples = append(samples, Sample{AtNs: r.AtNs, Ns: r.Ns, ServerCPUNs: r.CPUNs, ServerRSSBytes: r.RSSBytes})
+		samples = append(samples, Sample{AtNs: r.AtNs, Ns: r.Ns, ServerCPUNs: r.CPUNs, ServerRSSBytes: r.RSSBytes, ServerRSSRangeBytes: r.RSSRangeBytes})
 	}
 	return samples
 }

@@ -3,6 +3,7 @@ package measure
 import (
 	"iter"
 	"math"
+	"slices"
 	"time"
 )
 
@@ -14,9 +15,10 @@ import (
 // The work is done between deliveries, a few intervals at a time, so that it takes no more than some microseconds at once.
 
 const (
-	// The series of all subscribers share allSeriesBytes, within these limits for each.
+	// The series of all subscribers share allSeriesBytes, within these limits for each. A third of a share is for the intervals of
+	// 100 ms and later for the joined ones, and the rest for their peaks.
 	allSeriesBytes                 = 40e6
-	minSeriesBytes, maxSeriesBytes = 128e3, 4e6
+	minSeriesBytes, maxSeriesBytes = 128e3, 12e6
 	maxPeakBytes                   = 1e6
 	joinedAtOnce                   = 8 // intervals
 
@@ -105,12 +107,13 @@ func (in *receiverInterval) peaks() iter.Seq[peak] {
 // joiner makes a series of longer intervals from the intervals that it is given in order.
 type joiner struct {
 	packedIntervals
-	lastMissing     int64
-	doublings       int
-	intervals       int // in packed
-	peakBytes       int // in packed
-	waits, silences peakLengths
-	usualHighest    float64 // about the lowest tenth of the highest latencies of 100 ms; 0 before the first
+	lastMissing int64
+	doublings   int
+	// The series so far is chunks, followed by packed. In chunks it grows without being copied, and is freed as it is read.
+	chunks                      [][]byte
+	intervals, bytes, peakBytes int
+	waits, silences             peakLengths
+	usualHighest                float64 // about the lowest tenth of the highest latencies of 100 ms; 0 before the first
 
 	// The interval in the making. It has no messages before its first part.
 	open      receiverInterval
@@ -226,6 +229,7 @@ func (j *joiner) flush() {
 	if o.messages == 0 {
 		return
 	}
+	before := len(j.packed)
 	j.number = o.number
 	j.packNumber()
 	j.pack(o.messages)
@@ -244,6 +248,18 @@ func (j *joiner) flush() {
 
 	j.lastMissing, j.intervals, j.peakBytes = o.missing, j.intervals+1, j.peakBytes+len(peaks)
 	*o, j.openPeaks.packed = receiverInterval{}, peaks[:0]
+
+	const chunkBytes = 8 << 10
+	if j.bytes += len(j.packed) - before; len(j.packed) >= chunkBytes {
+		j.chunks, j.packed = append(j.chunks, slices.Clone(j.packed)), j.packed[:0]
+	}
+}
+
+// whole returns the series so far in one piece.
+func (j *joiner) whole() []byte {
+	j.flush()
+	j.chunks, j.packed = [][]byte{slices.Concat(append(j.chunks, j.packed)...)}, nil
+	return j.chunks[0]
 }
 
 // addFrom adds up to limit intervals, and returns how many more it could have taken.
@@ -257,13 +273,13 @@ func (j *joiner) addFrom(r *receiverReader, limit int) (left int) {
 }
 
 // restart empties j, and returns what it had, to be added again.
-func (j *joiner) restart() receiverReader {
+func (j *joiner) restart() (chunks [][]byte) {
 	j.flush()
-	had := j.packed
-	j.packedIntervals = packedIntervals{packed: make([]byte, 0, len(had))}
-	j.lastMissing, j.intervals, j.peakBytes = 0, 0, 0
+	chunks = append(j.chunks, j.packed)
+	j.chunks, j.packedIntervals = nil, packedIntervals{}
+	j.lastMissing, j.intervals, j.bytes, j.peakBytes = 0, 0, 0, 0
 	j.waits, j.silences = peakLengths{least: j.waits.least}, peakLengths{least: j.silences.least}
-	return readerOf(had)
+	return chunks
 }
 
 // joinedTo returns a series whose intervals have so many doublings, which must not be fewer than any of them has.
@@ -274,14 +290,14 @@ func joinedTo(doublings int, packed []byte) []byte {
 	}
 	j := newJoiner(doublings)
 	j.addFrom(&r, math.MaxInt)
-	j.flush()
-	return j.packed
+	return j.whole()
 }
 
 // archive holds the joined intervals of a receiverSeries.
 type archive struct {
 	*joiner
-	earlier  receiverReader // joined intervals that are being joined again; they come before all fine ones
+	again    [][]byte       // joined intervals that are being joined again; they come before all fine ones
+	earlier  receiverReader // of again
 	fine     receiverReader // of receiverSeries.packed
 	fineRead int            // the bytes that it has read
 }
@@ -290,24 +306,21 @@ type archive struct {
 func (s *receiverSeries) joinSome(limit int) {
 	age := s.number - s.firstNumber
 	if s.archive == nil {
-		if s.maxBytes == 0 || doublingsAt(age) == 0 && (len(s.packed) <= s.maxBytes || age < alwaysFineIntervals) {
+		if s.maxBytes == 0 || doublingsAt(age) == 0 && (len(s.packed) <= s.maxBytes/3 || age < alwaysFineIntervals) {
 			return
 		}
 		s.archive = &archive{joiner: newJoiner(firstCoarseDoubling)}
 	}
 	a := s.archive
-	if len(a.earlier.unread) == 0 {
+	if len(a.again) == 0 {
 		a.makeRoom(doublingsAt(age), s.maxBytes)
 	}
 	a.fine.unread = s.packed[a.fineRead:]
-	a.addFrom(&a.fine, a.addFrom(&a.earlier, limit))
+	a.addFrom(&a.fine, a.addAgain(limit))
 	a.fineRead, a.fine.unread = len(s.packed)-len(a.fine.unread), nil
 
 	// What has been read is freed.
 	const smallBuffer = 4 << 10
-	if len(a.earlier.unread) == 0 {
-		a.earlier.unread = nil
-	}
 	if a.fineRead == len(s.packed) {
 		if a.fineRead, s.packed = 0, s.packed[:0]; cap(s.packed) > smallBuffer {
 			s.packed = nil
@@ -315,10 +328,22 @@ func (s *receiverSeries) joinSome(limit int) {
 	}
 }
 
+// addAgain adds up to limit of the intervals that are to be joined again, and returns how many more it could have taken.
+func (a *archive) addAgain(limit int) (left int) {
+	for len(a.again) > 0 && limit > 0 {
+		a.earlier.unread = a.again[0]
+		limit = a.addFrom(&a.earlier, limit)
+		if a.again[0], a.earlier.unread = a.earlier.unread, nil; len(a.again[0]) == 0 {
+			a.again[0], a.again = nil, a.again[1:]
+		}
+	}
+	return limit
+}
+
 // makeRoom begins to join the archive again, if its intervals are too short for its age, or they or its peaks take too much memory.
 func (a *archive) makeRoom(leastDoublings, maxBytes int) {
 	forBins := maxBytes / 3
-	longer := a.doublings < leastDoublings || len(a.packed)-a.peakBytes > forBins && a.intervals >= fewestToDouble
+	longer := a.doublings < leastDoublings || a.bytes-a.peakBytes > forBins && a.intervals >= fewestToDouble
 	fewerPeaks := a.peakBytes > min(maxBytes-forBins, maxPeakBytes)
 	if longer {
 		a.doublings = max(a.doublings+1, leastDoublings)
@@ -329,7 +354,7 @@ func (a *archive) makeRoom(leastDoublings, maxBytes int) {
 		a.silences.raise()
 	}
 	if longer || fewerPeaks {
-		a.earlier = a.restart()
+		a.again, a.earlier = a.restart(), receiverReader{}
 	}
 }
 
@@ -340,6 +365,5 @@ func (s *receiverSeries) result() []byte {
 		return s.packed
 	}
 	s.joinSome(math.MaxInt)
-	s.archive.flush()
-	return s.archive.packed
+	return s.archive.whole()
 }

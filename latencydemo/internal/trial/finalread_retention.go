@@ -131,9 +131,26 @@ type publishedAt struct {
 }
 
 func (h *publishHistory) note(now time.Time, messages int64) {
-	if n := len(*h); n == 0 || now.Sub((*h)[n-1].at) >= ageTolerance/4 {
-		*h = append(*h, publishedAt{now, messages})
+	const most = 32768 // 1 MB, which have a moment at least every 8 s of a day
+	n, apart := len(*h), ageTolerance/4
+	if n > 0 && now.Sub((*h)[n-1].at) < max(apart, now.Sub((*h)[0].at)/most) {
+		return
 	}
+	if n == most {
+		h.thin(2 * now.Sub((*h)[0].at) / most)
+	}
+	*h = append(*h, publishedAt{now, messages})
+}
+
+// thin leaves only moments that are at least so far apart.
+func (h *publishHistory) thin(apart time.Duration) {
+	kept := (*h)[:1]
+	for _, p := range (*h)[1:] {
+		if p.at.Sub(kept[len(kept)-1].at) >= apart {
+			kept = append(kept, p)
+		}
+	}
+	*h = kept
 }
 
 // publishedBy returns how many measured messages had been published at a time, at most.

@@ -91,3 +91,17 @@ func TestRetentionExcusesOnlyWhatALimitRemoved(t *testing.T) {
 		})
 	}
 }
+
+func TestHistoryOfADayStaysBounded(t *testing.T) {
+	const rate, slack = 10, 8 * 10
+	var h publishHistory
+	start := time.Now()
+	for n := range int64(86_400 * rate) {
+		h.note(start.Add(time.Duration(n)*time.Second/rate), n)
+	}
+	for second := int64(0); second < 86_000; second += 37 {
+		if got := h.publishedBy(start.Add(time.Duration(second) * time.Second)); got < second*rate || got > second*rate+slack || len(h) > 32768 {
+			t.Fatalf("at most %d messages after %d s, by %d moments", got, second, len(h))
+		}
+	}
+}

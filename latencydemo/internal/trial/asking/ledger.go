@@ -40,7 +40,9 @@ type Step struct {
 	Span
 	CPUNs, MainThreadNs, CollectorNs, DiskNs *int64
 	FromGauge                                bool  // CPUNs rests on one reading of the load
-	ResidentBytes                            int64 // at its end
+	ResidentBytes                            int64 // at its end; of joined steps, the highest
+	ResidentRangeBytes                       int64 // how far below that the lowest of them was
+	Joined                                   int   // the further steps that it stands for, in a long run
 }
 
 // answer is a report with its times.
@@ -85,7 +87,7 @@ func (l *ledger) add(now answer) {
 	}
 	for _, h := range now.Holdups {
 		if kind, known := eventKinds[h.Kind]; known {
-			l.Events = append(l.Events, causes.Event{Within: before.Including(now.asked), Ns: int64(h.Length), Kind: kind, Command: h.Command})
+			l.Events = appendEvent(l.Events, causes.Event{Within: before.Including(now.asked), Ns: int64(h.Length), Kind: kind, Command: h.Command})
 		}
 	}
 	if l.isCopy(&now) {
@@ -164,7 +166,7 @@ func (l *ledger) addStep(base, now *answer, doubt time.Duration) {
 	if load := optional.OrNaN(now.Load); now.CPU == nil && 0 <= load && load <= mostCPUs && now.at-l.first >= gaugeLag && length <= longestForGauge {
 		step.CPUNs, step.FromGauge = new(int64(load*float64(length))), true
 	}
-	l.Steps = append(l.Steps, step)
+	l.Steps = Thinning.Append(l.Steps, step)
 	l.addOthers(base.Others, now.Others)
 }
 

@@ -65,7 +65,7 @@ func (h Heard) Tell(measured Span, zero int64) (s Story) {
 		s.Nodes = append(s.Nodes, a.record(measured))
 		for _, step := range a.Steps {
 			s.Reports = append(s.Reports, causes.Report{
-				Span: since(step.Span), Node: i,
+				Span: since(step.Span), Node: i, Joined: step.Joined > 0,
 				CPUNs: step.CPUNs, MainThreadNs: step.MainThreadNs, CollectorNs: step.CollectorNs, DiskNs: step.DiskNs,
 			})
 		}
@@ -131,11 +131,11 @@ func (a *Account) onlyAnswers() bool {
 		idleShare  = 0.003                  // of a CPU, for timers and a collector
 		measurable = 100 * time.Millisecond // ten ticks of the kernel's accounts, from which such pages take the time
 	)
-	var used, length int64
+	var used, length, answers int64
 	for _, step := range a.Steps {
-		used, length = used+optional.OrZero(step.CPUNs), length+step.Length()
+		used, length, answers = used+optional.OrZero(step.CPUNs), length+step.Length(), answers+1+int64(step.Joined)
 	}
-	answering := int64(len(a.Steps)) * int64(a.Cost+a.Cost/2)
+	answering := answers * int64(a.Cost+a.Cost/2)
 	return used < max(int64(measurable), answering+int64(idleShare*float64(length)))
 }
 
@@ -214,12 +214,17 @@ func (s *Story) addUp(accounts []Account, zero int64) {
 	heapOnly := slices.ContainsFunc(accounts, func(a Account) bool { return a.HeapOnly })
 	for _, step := range accounts[0].Steps {
 		var load, bytes float64
+		var rangeBytes int64
 		for i := range accounts {
 			other := accounts[i].stepAt(step.From + step.Length()/2)
 			load += optional.OrNaN(other.CPUNs) / float64(other.Length())
 			bytes += optional.OrNaN(optional.NonZero(other.ResidentBytes))
+			rangeBytes += other.ResidentRangeBytes
 		}
 		sample := store.ReportedSample{AtNs: step.To - zero, Ns: step.Length(), CPUNs: whole(load * float64(step.Length())), RSSBytes: whole(bytes)}
+		if sample.RSSBytes != nil {
+			sample.RSSRangeBytes = rangeBytes
+		}
 		if sample.CPUNs != nil || sample.RSSBytes != nil {
 			s.Samples = append(s.Samples, sample)
 		}

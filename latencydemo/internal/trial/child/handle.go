@@ -44,6 +44,9 @@ type Handle struct {
 	signal       string                    // name of the signal that asked the process to end; "" for none
 	exit         error                     // why the process has ended; set before gone closes
 
+	// Private to readLines: the series that have come before the result.
+	series []role.SeriesLine
+
 	// Private to ask: per command, the number of pending answers that it gave up on.
 	unawaited map[string]int
 
@@ -177,7 +180,10 @@ func (c *Handle) handleLine(text []byte) {
 		}
 	case l.Done != nil:
 		c.answers <- *l.Done
+	case l.Series != nil:
+		c.series = append(c.series, *l.Series)
 	case l.Result != nil:
+		l.Result.Restore(c.series)
 		c.mu.Lock()
 		c.result = l.Result
 		c.mu.Unlock()

@@ -288,7 +288,9 @@ func (r *player) finish(ctx context.Context, worker role.Side, timeout time.Dura
 		if res.Process.Name == "" { // otherwise the worker has measured another process, such as a server
 			res.Process = usage
 		}
-		r.print(role.Line{Result: res})
+		for line := range res.AsLines() {
+			r.print(line)
+		}
 	}
 	return err
 }

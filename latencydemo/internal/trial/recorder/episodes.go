@@ -32,7 +32,7 @@ func (j *job) recordEpisodes(r *runrecord.Record, m *measure.Merged) {
 func (j *job) episodeRun(r *runrecord.Record, m *measure.Merged) *episode.Run {
 	zero := m.Window.FirstPublishAt
 	j.OverTime = episode.Observed{
-		Samples: j.samples(), Clients: j.clientDelays(r, zero), ServerPauses: j.serverPauses(zero),
+		Samples: j.samplesOnce(), Clients: j.clientDelays(r, zero), ServerPauses: j.serverPauses(zero),
 		Reports: j.Story.Reports, Events: j.Story.Events,
 		Path: j.Path != nil, Middle: j.Path != nil && j.Serve.Command == "",
 	}

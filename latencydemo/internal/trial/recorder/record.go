@@ -222,7 +222,7 @@ func (j *job) extraFiles(r *runrecord.Record) (map[string][]byte, error) {
 		addLines(files, tracesFile, j.journeyLines()),
 		addLines(files, runrecord.FaultFile, j.faultRanges()),
 		addLines(files, store.ReportedFile, j.reportedSamples),
-		addLines(files, store.SamplesFile, j.samples()))
+		addLines(files, store.SamplesFile, j.samplesOnce()))
 }
 
 // addLines appends a line of JSON for each value to the named file. Without values it creates no file.

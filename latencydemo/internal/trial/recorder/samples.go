@@ -47,6 +47,14 @@ var serverStates = map[meters.ServerState]store.ServerState{
 	meters.StateGone:    store.ServerGone,
 }
 
+// samplesOnce makes the samples only once, because those of a long run take tens of megabytes.
+func (j *job) samplesOnce() []store.Sample {
+	if j.OverTime.Samples == nil {
+		j.OverTime.Samples = j.samples()
+	}
+	return j.OverTime.Samples
+}
+
 // samples joins the readings of the sampler with what the other processes have reported. It needs recordTimeZero.
 func (j *job) samples() []store.Sample {
 	known := func(n int64) *int64 {

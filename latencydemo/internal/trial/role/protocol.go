@@ -206,14 +206,15 @@ type Position struct {
 
 // Line is one line of a role's output. Exactly one field is set.
 type Line struct {
-	Ready    *ReadyLine `json:"ready,omitempty"`
-	Progress *Progress  `json:"progress,omitempty"`
-	Passed   []Position `json:"passed,omitempty"` // the subscribers' report under a saturating load
-	Done     *DoneLine  `json:"done,omitempty"`   // the answer to a command
-	Result   *Result    `json:"result,omitempty"`
-	Error    *ErrorLine `json:"error,omitempty"`  // why the role cannot start or continue
-	Signal   string     `json:"signal,omitempty"` // a termination signal that the role received; the runner reacts to it
-	Exit     string     `json:"exit,omitempty"`   // exit status of a role on another machine
+	Ready    *ReadyLine  `json:"ready,omitempty"`
+	Progress *Progress   `json:"progress,omitempty"`
+	Passed   []Position  `json:"passed,omitempty"` // the subscribers' report under a saturating load
+	Done     *DoneLine   `json:"done,omitempty"`   // the answer to a command
+	Series   *SeriesLine `json:"series,omitempty"`
+	Result   *Result     `json:"result,omitempty"`
+	Error    *ErrorLine  `json:"error,omitempty"`  // why the role cannot start or continue
+	Signal   string      `json:"signal,omitempty"` // a termination signal that the role received; the runner reacts to it
+	Exit     string      `json:"exit,omitempty"`   // exit status of a role on another machine
 }
 
 // ReadyLine reports that the role has started and accepts commands.

@@ -1,0 +1,53 @@
+package role
+
+import "iter"
+
+// The time series of a long run take tens of megabytes. In one line of JSON, both processes would hold them three times. So each
+// long series has a line of its own, before that of its Result.
+
+// SeriesLine is a time series that has been taken out of the next Result.
+type SeriesLine struct {
+	Index  int    `json:"index"` // in Result.series
+	Packed []byte `json:"packed"`
+}
+
+// series returns the places of all time series in r.
+func (r *Result) series() (all []*[]byte) {
+	for i := range r.Senders {
+		if all = append(all, &r.Senders[i].Series); r.Senders[i].Completed != nil {
+			all = append(all, &r.Senders[i].Completed.Series)
+		}
+	}
+	for i := range r.Receivers {
+		all = append(all, &r.Receivers[i].Series)
+	}
+	for i := 0; r.Replies != nil && i < len(r.Replies.Receivers); i++ {
+		all = append(all, &r.Replies.Receivers[i].Series)
+	}
+	return all
+}
+
+// AsLines yields the lines that carry r. It takes the long series out of r.
+func (r *Result) AsLines() iter.Seq[Line] {
+	const longestWithin = 4 << 10
+	return func(yield func(Line) bool) {
+		for i, place := range r.series() {
+			if packed := *place; len(packed) > longestWithin {
+				if *place = nil; !yield(Line{Series: &SeriesLine{Index: i, Packed: packed}}) {
+					return
+				}
+			}
+		}
+		yield(Line{Result: r})
+	}
+}
+
+// Restore puts the series that came before r back in.
+func (r *Result) Restore(lines []SeriesLine) {
+	places := r.series()
+	for _, l := range lines {
+		if 0 <= l.Index && l.Index < len(places) {
+			*places[l.Index] = l.Packed
+		}
+	}
+}

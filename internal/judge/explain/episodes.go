@@ -39,11 +39,11 @@ type EpisodeTally struct {
 	Functions map[string]int `json:"functions,omitempty"`
 }
 
-// tailChanged reports whether a percentile above the median differs significantly, or has failed a gate.
+// tailChanged reports whether a percentile above the median or the time in stalls differs significantly, or has failed a gate.
 func (c *Case) tailChanged() bool {
 	const median = 50
 	return slices.ContainsFunc(c.Effects, func(e Effect) bool {
-		return e.significant() && optional.OrZero(e.Metric.Info()).Percentile > median
+		return e.significant() && (optional.OrZero(e.Metric.Info()).Percentile > median || e.Metric == runrecord.Stalls)
 	})
 }
 

@@ -49,7 +49,9 @@ func Explain(s *store.Session, base, head string, logf func(format string, args 
 
 	explanation := explain.Explain(base, head, in.cases)
 	explanation.Sides = experiment.Sides()
-	explanation.ProfileCommand = "matrix ab --explain --resume " + s.Dir // the command that would add CPU profiles
+	if len(explanation.Cases) == 0 || !experiment.Spec.IsLongCase(explanation.Cases[0].Name) {
+		explanation.ProfileCommand = "matrix ab --explain --resume " + s.Dir // the command that would add CPU profiles
+	}
 	return explanation, nil
 }
 

@@ -25,6 +25,9 @@ func (s *Spec) longLoad(caseName string) *scout.Load {
 	return nil
 }
 
+// IsLongCase reports whether the case with the given name is a long one. It gets no profiles, which would take a quarter of an hour.
+func (s *Spec) IsLongCase(caseName string) bool { return s.longLoad(caseName) != nil }
+
 func (s *Spec) isLong(key string) bool {
 	return slices.ContainsFunc(s.Scouts, func(l scout.Load) bool { return l.IsLong() && slices.Contains(l.Keys, key) })
 }
@@ -95,7 +98,7 @@ func whyUnseen(p *pairing.Pair, m runrecord.Metric) (why string, mayComeBack boo
 // wantedLong returns the long cases that need a pair, once all other scouts have had their first.
 func (j *judge) wantedLong() (cases []string) {
 	cases = j.unmeasuredScouts()
-	if slices.ContainsFunc(cases, func(name string) bool { return j.spec.longLoad(name) == nil }) {
+	if slices.ContainsFunc(cases, func(name string) bool { return !j.spec.IsLongCase(name) }) {
 		return nil
 	}
 	for i := range j.cases {

@@ -147,7 +147,7 @@ func (j *judge) concludeScouts() {
 		}
 	}
 	if unmeasured := j.unmeasuredScouts(); len(unmeasured) > 0 && j.Outcome == Inconclusive {
-		short := slices.DeleteFunc(slices.Clone(unmeasured), func(name string) bool { return j.spec.longLoad(name) != nil })
+		short := slices.DeleteFunc(slices.Clone(unmeasured), j.spec.IsLongCase)
 		if len(short) > 0 {
 			j.Reasons = append(j.Reasons, Reason{Code: CodeOpen}.Saying("%s had no pair", phrase.Count(len(short), "scout")))
 		}

@@ -25,6 +25,10 @@ func scoutRemarks(v *verdict.Verdict, watched []string) []display.Remark {
 	var long, details []display.Remark
 	for _, s := range v.Scouts {
 		name := strings.TrimPrefix(s.Name, "scout=")
+		if s.Lasts > 0 && s.State == scout.LeftOut { // no other case makes up for it, so the reason is no detail
+			long = append(long, display.Remark{Label: "left out", Text: name + ": " + s.Why, Detail: failed})
+			continue
+		}
 		inState[s.State] = append(inState[s.State], name)
 		if s.Why != "" {
 			details = append(details, display.Remark{Label: "left out", Text: name + ": " + s.Why, Detail: true})

@@ -91,3 +91,15 @@ func TestPassSaysWhatTheLongCaseCouldSee(t *testing.T) {
 		t.Errorf("the headline is %q", headline)
 	}
 }
+
+func TestPassWithoutTheLongCaseSaysSo(t *testing.T) {
+	result := gate.TwoArms{Verdict: &verdict.Verdict{
+		Outcome: verdict.Pass, Scouts: []verdict.Scout{{Name: "long", State: scout.LeftOut, Why: "base: too slow", Lasts: 4 * time.Minute}},
+	}}
+	if diff := cmp.Diff([]display.Remark{{Label: "left out", Text: "long: base: too slow"}}, verdicts.Scope(result)); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	if headline := verdicts.Of(result).Headline; !strings.Contains(headline, "drift and stalls NOT JUDGED") {
+		t.Errorf("the headline is %q", headline)
+	}
+}

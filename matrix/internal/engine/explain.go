@@ -43,7 +43,7 @@ func (x *Engine) Explain(v gate.Result) (*explain.Explanation, error) {
 
 	// Profile only the first case, which has the clearest difference.
 	cases := explanation.Cases
-	worthProfiling := len(cases) > 0 && cases[0].WorthProfiling() && !x.isLongCase(cases[0].Name)
+	worthProfiling := len(cases) > 0 && cases[0].WorthProfiling() && !x.Spec.IsLongCase(cases[0].Name)
 	if worthProfiling && !x.Interrupted() {
 		if err := x.profileCase(cases[0].Name, base, head, cases[0].OnlyServersDiffer); err != nil {
 			return nil, err
@@ -55,12 +55,6 @@ func (x *Engine) Explain(v gate.Result) (*explain.Explanation, error) {
 		}
 	}
 	return explanation, cmd.WriteJSON(x.Dir(), gate.ExplanationFile, explanation)
-}
-
-// isLongCase reports whether the named case is a long one, whose profiled pairs would take a quarter of an hour.
-func (x *Engine) isLongCase(name string) bool {
-	i := x.Arms.indexOfReportedCase(name)
-	return i >= 0 && x.Arms[0].Grid.Cells[i].Long
 }
 
 // measureFurther gives the case that has failed the pairs that an explanation needs, as far as they fit into profilingBudget. The

@@ -205,6 +205,9 @@ func (p *preparation) dropRefusedScouts() error {
 		found, err := p.tryPlanning(i, reduction{})
 		if err == nil && found.why != "" {
 			refused := verdict.Scout{Name: planned.Name, Case: p.Arms.ReportedNames()[i], State: scout.LeftOut, Why: found.why}
+			if planned.Long {
+				refused.Lasts = planned.Sizes.Duration
+			}
 			p.RefusedScouts, err = append(p.RefusedScouts, refused), p.Arms.dropCase(i)
 		}
 		if err != nil {

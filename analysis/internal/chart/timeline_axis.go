@@ -24,7 +24,7 @@ func (f *Timeline) timeTicks(x scale, width vg.Length) []plot.Tick {
 	label := func(seconds float64) string {
 		text, layout := number(seconds)+" s", time.TimeOnly+".0"
 		if long {
-			text, layout = phrase.Stopwatch(int64(seconds*nsPerSecond)), time.TimeOnly
+			text, layout = phrase.Stopwatch(int64(seconds*nsPerSecond)), "("+time.TimeOnly+")" // or both rows would look like a clock
 		}
 		if f.Zero.IsZero() {
 			return text

@@ -187,7 +187,7 @@
     const axis = { stroke: color('grey'), ticks: { stroke: color('light'), width: 1, size: 5 }, font: '12px Liberation Sans, Arial, Helvetica, sans-serif' };
     const grid = { stroke: color('faint'), width: 1 };
     const long = run.end >= 120;
-    const tick = v => (long ? stopwatch(v) : v + ' s') + (hasClock ? '\n' + clock(run.clock + v, !long) : '');
+    const tick = v => (long ? stopwatch(v) : v + ' s') + (!hasClock ? '' : long ? `\n(${clock(run.clock + v)})` : '\n' + clock(run.clock + v, true));
     plots = panels.map((panel, i) => {
       // A long stack repeats the time axis below the latency, and its further panels are lower.
       const unit = units[panel.unit], labelled = i === panels.length - 1 || i === 1 && panels.length > 4;

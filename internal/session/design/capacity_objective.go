@@ -211,7 +211,13 @@ func lagAtEnd(r *runrecord.Record) time.Duration {
 		return 0
 	}
 	drainNs := *r.Rates.DrainShare * float64(r.Rates.WindowNs)
-	return time.Duration(drainNs - runrecord.P50.Value(r) - float64(r.Rates.LateEndNs))
+	medianNs := runrecord.P50.Value(r)
+	// A stall below the median may be a part of it. A brief one is hard to tell from a slow growth, which lagHasLasted does better.
+	const briefStall = 50 * time.Millisecond
+	if stallNs := float64(r.Rates.LateEndNs); stallNs > max(medianNs, float64(briefStall)) {
+		drainNs -= stallNs
+	}
+	return time.Duration(drainNs - medianNs)
 }
 
 // longestPause is the longest pause of a machine or a server that must not pass for a growing queue.

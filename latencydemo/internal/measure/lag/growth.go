@@ -115,7 +115,7 @@ func (s Series) LateEnd() time.Duration {
 		return 0
 	}
 	t := lastStretch(s.points, 0)
-	gained := t.last().lag - t.points[0].lag - t.longestStall()
+	gained := t.last().lag - lowest(s.points) - t.longestStall()
 	if t.comesBack() && s.Growth(level) == nil || t.hasPrecedent(gained) {
 		gained = 0
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"io"
+	"path/filepath"
 
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
@@ -81,6 +82,12 @@ func printable(x *explain.Explanation, err error) (document, error) {
 // latency changes with payload size, the result is their answers. If it has arms, it compares those. Otherwise it tells
 // what happened in its runs.
 func explainSession(resultsDir, name string, say load.Say) (document, error) {
+	if s, alone := load.NewestUnfinished(resultsDir, name, say); s != nil {
+		if !alone {
+			say("the finished trials of %s are left out, because a later one has not ended; analysis report shows all", s.Name())
+		}
+		return printable(why.Runs(s, say))
+	}
 	if name == "" {
 		return explainNewest(resultsDir, say)
 	}
@@ -90,6 +97,9 @@ func explainSession(resultsDir, name string, say load.Say) (document, error) {
 	}
 	if s, err = load.Whole(resultsDir, name, say); err != nil {
 		return nil, err
+	}
+	for _, u := range load.Unfinished(s, load.SayNothing) {
+		say("left out an unfinished run: analysis explain %s", filepath.Dir(u.RunDir(u.SessionID)))
 	}
 	if !s.IsPart() {
 		gridAnswers, err := why.AnswerGrid(resultsDir, name, say)

@@ -23,6 +23,7 @@ import (
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/exit"
 	"felix/latencydemo/internal/link"
+	"felix/latencydemo/internal/series"
 	"felix/latencydemo/internal/trial/child"
 )
 
@@ -30,12 +31,18 @@ import (
 // real process.
 const asCommand = "LATENCYDEMO_TEST_AS_COMMAND"
 
+// reportEvery is the variable that then replaces the half minute between two lines about a long run.
+const reportEvery = "TEST_REPORT_EVERY"
+
 // The test binary runs as latencydemo for the scripts, and as the processes that their trials start.
 func TestMain(m *testing.M) {
 	if code, isRole := child.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr); isRole {
 		os.Exit(code)
 	}
 	if os.Getenv(asCommand) != "" {
+		if every, err := time.ParseDuration(os.Getenv(reportEvery)); err == nil {
+			series.ReportEvery = every
+		}
 		main()
 	}
 	racetest.EndAtOnce()

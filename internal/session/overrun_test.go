@@ -3,6 +3,7 @@ package session
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,10 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/cli/failures"
+	"felix/internal/plan/grid"
+	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
 )
 
 func TestOverrunIsSaidOnceForACase(t *testing.T) {
@@ -48,5 +53,35 @@ func TestOnlyTheDefaultTimeoutYieldsToAnOverrun(t *testing.T) {
 				t.Errorf("--timeout %v: killed after %v, want %v", given, took, want)
 			}
 		})
+	}
+}
+
+func TestLinesOfALongTrialArePassedOn(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "trial")
+	if err := os.WriteFile(file, []byte(`printf 'progress=first\nother words\nprogress=  second\n' >&2`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var said []string
+	s := &Session{Say: func(text string) { said = append(said, text) }}
+	trial := Trial{Arm: &Arm{Name: "head", Grid: &grid.Grid{Cells: make([]workload.PlannedCase, 1)}}, Slot: Slot{Trial: 2}}
+	p := Process{Launch: []string{"sh"}, Binary: file, Overran: s.followOverruns(trial), Progressed: s.followProgress(trial)}
+	if e, err := p.Run(cli.Stops{Soft: t.Context(), Hard: t.Context()}); err != nil || string(e.Output) != "other words\n" {
+		t.Fatalf("ending %+v, error %v", e, err)
+	}
+	if diff := cmp.Diff([]string{"head    first", "head      second"}, said[1:]); diff != "" || !strings.HasPrefix(said[0], "head trial 2: ") {
+		t.Errorf("first %q, then:\n%s", said[0], diff)
+	}
+}
+
+func TestResumingKeepsAKilledLongTrial(t *testing.T) {
+	s, arm := &Session{Stored: &store.Session{Dir: t.TempDir()}}, &Arm{}
+	if err := store.WriteUnfinished(s.inFlightDir(arm), &runrecord.Record{Schema: runrecord.Schema, RunID: "night"}, nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.clearInFlight(arm); err != nil {
+		t.Fatal(err)
+	}
+	if runs, err := store.UnfinishedRuns(s.Stored.Dir); len(runs) != 1 || runs[0].Dir != s.Stored.RunDir("night") {
+		t.Errorf("unfinished runs %v, error %v", runs, err)
 	}
 }

@@ -41,6 +41,8 @@ type Process struct {
 	// Overran is told of each phase that takes long. If it returns true, Timeout counts from the limit of that phase. Optional.
 	Overran func(failures.Overrun) (wait bool)
 	Noticed func(text string) // is told each failures.WriteNotice at once, if Overran is set too. Optional.
+	// Progressed is likewise told each failures.WriteProgress.
+	Progressed func(text string)
 
 	// SecretsInArgs leaves secrets in the process's arguments, for a Binary that is too old to take them from its
 	// environment.
@@ -97,7 +99,7 @@ const (
 // readPrinted takes apart the output of a latencydemo that has run with args.
 func readPrinted(output []byte, args []string) (p Printed) {
 	hide := func(text string) string { return secret.Hide(text, args...) }
-	output, c, told := failures.CutComplaint(failures.WithoutOverruns(output))
+	output, c, told := failures.CutComplaint(failures.WithoutProgress(failures.WithoutOverruns(output)))
 	p.Output, p.Failure = failures.CutFailure([]byte(hide(string(output))))
 	firstLine, _, _ := strings.Cut(hide(c.Message), "\n")
 	p.Complaint = failures.Complaint{Message: strings.TrimSpace(firstLine), Hint: hide(c.Hint)}

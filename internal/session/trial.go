@@ -75,8 +75,7 @@ func (t Trial) isScout() bool { return t.Arm.Grid != nil && t.gridCase().Scout }
 // runProcess runs latencydemo for a trial, and the arm's broker if that is a separate program. A
 // failing process is not an error, because the failure goes into the trial's record.
 func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
-	outDir := s.inFlightDir(t.Arm)
-	if err := os.RemoveAll(outDir); err != nil {
+	if err := s.clearInFlight(t.Arm); err != nil {
 		return endedTrial{}, fmt.Errorf("remove the files of an unfinished trial: %w", err)
 	}
 	p := Process{
@@ -84,12 +83,13 @@ func (s *Session) runProcess(t Trial, at place) (endedTrial, error) {
 		Launch:  s.Stored.Launch,
 		Args:    t.processArgs(at.flags),
 		Files:   at.files,
-		Out:     outDir,
+		Out:     s.inFlightDir(t.Arm),
 		Env:     slices.Concat(t.Arm.Environ(s.Env...), s.lessons(t), loopsEnv(s.Arms), awakeEnv(s.Arms, t)),
 		Timeout: s.timeout(t),
 		Overran: s.followOverruns(t),
 		Noticed: s.passOn,
 
+		Progressed:    s.followProgress(t),
 		SecretsInArgs: t.Arm.secretsInArgs,
 	}
 	var ending *Ending
@@ -161,6 +161,15 @@ func (s *Session) timeout(t Trial) time.Duration {
 // trial has a record, saveFiles renames the directory.
 func (s *Session) inFlightDir(a *Arm) string {
 	return filepath.Join(s.Stored.Dir, store.RunsDir, "in-flight"+a.Name)
+}
+
+// clearInFlight empties that directory. What a long trial had stored there before it was killed moves to the directory of its run.
+func (s *Session) clearInFlight(a *Arm) error {
+	dir := s.inFlightDir(a)
+	if u, _ := store.ReadUnfinished(dir); u != nil { // one that cannot be read is of no use
+		return os.Rename(dir, s.Stored.RunDir(filepath.Base(u.Record.RunID)))
+	}
+	return os.RemoveAll(dir)
 }
 
 // save stores an ended trial: its files and its record.

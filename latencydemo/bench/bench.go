@@ -37,6 +37,7 @@ import (
 	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/ranks"
 	"felix/latencydemo/internal/trial/runplan"
+	"felix/latencydemo/internal/trial/scribe"
 	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/witness"
 	_ "felix/latencydemo/systems" // registers the drivers
@@ -60,6 +61,9 @@ func Main() {
 func Run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	// A trial can re-execute this program to run one role, such as the broker, in a separate process.
 	if code, isRole := child.Main(args, stdin, stdout, stderr); isRole {
+		return code
+	}
+	if code, isScribe := scribe.Main(args, stdin, stdout, stderr); isScribe {
 		return code
 	}
 	if code, played := witness.Main(args, stdin, stdout, stderr); played {

@@ -103,6 +103,9 @@ func Describe(s *store.Session) string {
 // describePlan returns a text such as "grid smoke, 4 cases x 5 trials". For a session without a
 // grid it returns the session's kind.
 func describePlan(s *store.Session) string {
+	if s.Unfinished {
+		return "an unfinished run"
+	}
 	if s.OnlyRun != "" {
 		return "only run " + s.OnlyRun
 	}

@@ -67,6 +67,11 @@ func Load(resultsDir string, names []string, say load.Say) (*Report, error) {
 
 // findReportSessions returns one session per name, or the newest session if there are no names.
 func findReportSessions(resultsDir string, names []string, say load.Say) ([]load.Found, error) {
+	if len(names) <= 1 {
+		if s, alone := load.NewestUnfinished(resultsDir, strings.Join(names, ""), say); alone {
+			return []load.Found{{Session: s}}, nil
+		}
+	}
 	if len(names) == 0 {
 		newestFirst, _, err := store.Sessions(resultsDir)
 		if err != nil {
@@ -165,6 +170,9 @@ func (sr *Report) Page(say load.Say) (p *Page, chartCSS string, err error) {
 	}
 	sr.addTable(p)
 	if err := sr.addRuns(p, say); err != nil {
+		return nil, "", err
+	}
+	if err := sr.markUnfinished(p, say); err != nil {
 		return nil, "", err
 	}
 	if err := sr.addSetup(p); err != nil {

@@ -31,6 +31,8 @@ type Run struct {
 	Trials      int      `json:"trials"`
 	OtherUneven []string `json:"other_uneven_runs,omitempty"`
 
+	Unfinished *SoFar `json:"unfinished,omitempty"` // missing if the run has ended
+
 	record *runrecord.Record
 }
 
@@ -44,7 +46,9 @@ func OfRuns(s *store.Session, records []*runrecord.Record, logf func(format stri
 		r, uneven = uneven[0], uneven[1:]
 	}
 	run := &Run{RunID: r.RunID, Trial: r.Trial, TimeZero: r.TimeZero, Totals: r.EpisodeTotals, Trials: len(records), record: r}
-	run.Bottleneck = r.Bottleneck
+	if run.Bottleneck = r.Bottleneck; s.Unfinished {
+		run.Unfinished = SoFarOf(r)
+	}
 	if !r.TimeZero.IsZero() {
 		all, err := AllEpisodes(r, os.DirFS(s.RunDir(r.RunID)))
 		if err != nil {
@@ -69,6 +73,7 @@ func OfRuns(s *store.Session, records []*runrecord.Record, logf func(format stri
 func (run *Run) paragraphs(c *Case) []Paragraph {
 	const shown = 10
 	paragraphs := []Paragraph{{"bottleneck", run.Bottleneck.Lines()}, run.limitsParagraph(), {episodesLabel, run.headingSentences()}}
+	paragraphs = append(run.unfinishedParagraphs(), paragraphs...)
 	worst := NotableEpisodes(run.Episodes, shown)
 	for i := range worst {
 		e := &worst[i]

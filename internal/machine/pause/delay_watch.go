@@ -3,6 +3,8 @@ package pause
 import (
 	"runtime"
 	"runtime/metrics"
+	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,7 +35,9 @@ type DelayWatch struct {
 	wokeAt     int64
 	ran        time.Duration // the CPU time at wokeAt
 	carried    time.Duration // waits for a CPU that were read too early
-	seen       Delays
+
+	mu   sync.Mutex // guards the list of seen against Since
+	seen Delays
 }
 
 // WatchDelays starts a watch whose times are those of now, in ns. It needs real time, and so cannot run in testing/synctest.
@@ -77,6 +81,15 @@ func (w *DelayWatch) Stop() *Delays {
 	return &w.seen
 }
 
+// Since lists the delays so far that have ended after at.
+func (w *DelayWatch) Since(at int64) *Delays {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	listed := w.seen.Listed
+	first := sort.Search(len(listed), func(i int) bool { return listed[i].To > at })
+	return &Delays{Listed: slices.Clone(listed[first:])}
+}
+
 // wake notes a wake-up and sets the alarm for the next. Each is due WakeEvery after the one before, so a delay that strikes
 // while the watch is awake is seen too.
 func (w *DelayWatch) wake() {
@@ -92,6 +105,8 @@ func (w *DelayWatch) wake() {
 		return
 	}
 	waited := w.threads.sinceLastCall().onTheClock(w.processors)
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	if late >= MinDelay {
 		w.seen.add(due, w.wokeAt, causeOf(late, w.ran-ranBefore, waited+w.carried, w.processors))
 	}

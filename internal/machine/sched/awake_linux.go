@@ -46,7 +46,7 @@ func canPollWhenIdle() bool {
 //
 // WhenIdle returns when the loops have started. The whole process keeps that priority, so call it in a dedicated one.
 func WhenIdle(cpus []int, loop func(cpu int)) error {
-	if err := lowerPriority(); err != nil { // first, so that the threads of the loops inherit it
+	if err := LowerPriority(); err != nil { // first, so that the threads of the loops inherit it
 		return err
 	}
 	runtime.GOMAXPROCS(len(cpus) + 1) // one per loop, plus one for the rest of the process
@@ -92,8 +92,8 @@ func Spin(d time.Duration) {
 // That works only within a procfs.SchedulingGroup.
 func giveWay() { _, _, _ = unix.RawSyscall(unix.SYS_SCHED_YIELD, 0, 0, 0) }
 
-// lowerPriority gives every thread of this process the lowest priority. New threads inherit it.
-func lowerPriority() error {
+// LowerPriority gives every thread of this process the lowest priority. New threads inherit it.
+func LowerPriority() error {
 	threads, err := listThreads(os.Getpid())
 	if err != nil {
 		return err

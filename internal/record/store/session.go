@@ -96,6 +96,8 @@ type Session struct {
 	// RecordsFile, and that may come from any session. Neither is stored.
 	OnlyRun  string `json:"-"`
 	OnlyFile string `json:"-"`
+	// Unfinished says that OnlyFile has a run which has not ended, and whose files lie beside it.
+	Unfinished bool `json:"-"`
 }
 
 // Revision is a commit of a git repository.
@@ -174,7 +176,12 @@ func (s *Session) RecordsPath() string {
 }
 
 // RunDir returns the directory for the files of one trial. The directory may not exist.
-func (s *Session) RunDir(runID string) string { return filepath.Join(s.Dir, RunsDir, runID) }
+func (s *Session) RunDir(runID string) string {
+	if s.Unfinished {
+		return filepath.Dir(s.OnlyFile)
+	}
+	return filepath.Join(s.Dir, RunsDir, runID)
+}
 
 // SessionError reports a directory whose session cannot be read. It unwraps to the cause, which is fs.ErrNotExist if
 // session.json is missing.

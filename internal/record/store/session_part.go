@@ -14,7 +14,7 @@ func (s *Session) IsPart() bool { return s.OnlyRun != "" || s.OnlyFile != "" }
 
 // Name returns what pages and pictures call s: the name of its directory, or of the file for which it stands.
 func (s *Session) Name() string {
-	if s.OnlyFile != "" {
+	if s.OnlyFile != "" && !s.Unfinished {
 		return filepath.Base(s.OnlyFile)
 	}
 	return filepath.Base(s.Dir)

@@ -3,7 +3,7 @@
 //
 // Each payload begins with a stamped.Stamp, which holds the publisher, the sequence number and the send time. A Sender records the
 // messages of one publisher, and a Receiver the messages of one subscription. Both are cheap enough to call for every
-// message: they take no locks, do not allocate, and cost a few tens of nanoseconds. Their results are plain structs that
+// message: they take only a lock that is nearly always free, do not allocate, and cost a few tens of nanoseconds. Their results are plain structs that
 // can be passed to another process as one line of JSON.
 //
 // A trial starts with a warm-up. Sender.Mark and Receiver.Mark end the warm-up and begin the measure phase. After the

@@ -48,6 +48,8 @@ func newGroupLane() *groupLane {
 // RecordFrom is RecordBatch for a Receiver with a GroupConfig. Calls must not overlap. It returns the intact payloads that no
 // member has received before. The result is valid until the next call.
 func (r *Receiver) RecordFrom(origin Origin, payloads [][]byte, now int64) (fresh [][]byte) {
+	r.recording.Lock()
+	defer r.recording.Unlock()
 	g := r.group
 	g.origin, g.fresh = origin, g.fresh[:0]
 	delivered, lastAt := r.delivered, r.lastAt

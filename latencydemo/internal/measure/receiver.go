@@ -75,6 +75,8 @@ type Receiver struct {
 	redelivering bool   // see SetRedelivered
 	redelivered  uint64 // duplicates among such messages
 
+	recording sync.Mutex // guards series against TakePiece
+
 	markAt  atomic.Int64 // start of the measure phase; 0 until Mark is called
 	untimed atomic.Bool  // see EndLatencies
 
@@ -150,9 +152,11 @@ func (r *Receiver) SetRedelivered(marked bool) { r.redelivering = marked }
 // RecordBatch records messages that the application received together at time now. It updates the progress counters once
 // per batch, because atomic stores for every message would be a third of the total cost.
 func (r *Receiver) RecordBatch(payloads [][]byte, now int64) {
+	r.recording.Lock()
 	for _, p := range payloads {
 		r.record(p, now)
 	}
+	r.recording.Unlock()
 	r.storeProgress()
 }
 

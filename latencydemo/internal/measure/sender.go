@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"felix/latencydemo/internal/measure/hist"
@@ -52,6 +53,9 @@ type Sender struct {
 	lastDueAt     int64                                 // when it was due
 	publishDelay  *hist.Histogram                       // scheduled send time to actual send time
 	series        *senderSeries                         // published volume over time
+
+	recording sync.Mutex    // guards firstAt and the two series against TakePiece
+	untaken   *senderSeries // its intervals stay at 100 ms; nil until TakePiece is called
 
 	// Owned by the goroutine that handles acks.
 	refused exclusions
@@ -188,6 +192,8 @@ func (s *Sender) Published(b Batch, now int64) {
 	if b.Count <= 0 || b.Phase == stamped.PhaseWarmup { // Count is 0 if the stream was out of range
 		return
 	}
+	s.recording.Lock()
+	defer s.recording.Unlock()
 	if s.accepted == 0 {
 		s.firstAt = b.Sent
 	}
@@ -199,6 +205,9 @@ func (s *Sender) Published(b Batch, now int64) {
 		b.Stream = s.cfg.Publisher
 	}
 	s.series.record(now, b.Stream, uint64(b.Count), uint64(b.Bytes))
+	if s.untaken != nil {
+		s.untaken.record(now, b.Stream, uint64(b.Count), uint64(b.Bytes))
+	}
 	s.progressMeasured.Store(int64(s.accepted))
 	s.progressBytes.Store(s.acceptedBytes)
 }
@@ -229,6 +238,8 @@ func (s *Sender) Completed(b Batch, now int64) {
 	r.lastAt = max(r.lastAt, now)
 	r.latencies += float64(now-b.Intended) * float64(b.Count)
 	r.endToEnd.RecordN(now-b.Intended, int64(b.Count))
+	r.recording.Lock()
+	defer r.recording.Unlock()
 	for range b.Count {
 		r.series.record(now, now-b.Intended, 0, uint64(b.Bytes))
 		b.Bytes = 0

@@ -77,6 +77,7 @@ type receiverSeries struct {
 	packedIntervals          // of 100 ms, as far as they are not in archive
 	archive         *archive // nil in a short run
 	maxBytes        int      // about; 0 keeps all intervals at 100 ms
+	untaken         *untaken // nil until a Piece is taken
 
 	// The current interval.
 	messages uint64
@@ -153,6 +154,7 @@ func (s *receiverSeries) flush() {
 	s.pack(s.messages)
 	s.pack(s.bytes)
 	s.packSigned(s.missing - s.lastPackedMissing)
+	afterCounts := len(s.packed)
 	if s.counted != nil {
 		s.counted.flushTo(&s.packedIntervals)
 	} else {
@@ -160,6 +162,9 @@ func (s *receiverSeries) flush() {
 	}
 	s.packExtremes(s.extremes)
 	s.pack(0) // doublings
+	if s.untaken != nil {
+		s.untaken.add(s, s.packed[afterCounts:])
+	}
 
 	s.extremes = extremes{}
 	s.lastPackedMissing = s.missing

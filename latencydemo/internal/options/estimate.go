@@ -21,8 +21,13 @@ func AnnounceLongRun(stderr io.Writer, o *Options, p *runplan.Plan) {
 	if o.HasParent() || o.HoldServer || o.SearchesCapacity() { // p is only a part of the run
 		return
 	}
-	if total, hint := estimate(o, p); total > longRun {
-		fmt.Fprintf(stderr, "latencydemo: this run takes about %s\nlatencydemo: hint: %s\n", phrase.About(total), hint)
+	total, hint := estimate(o, p)
+	if total <= longRun {
+		return
+	}
+	fmt.Fprintf(stderr, "latencydemo: this run takes about %s\n", phrase.About(total))
+	if hint != "" {
+		fmt.Fprintf(stderr, "latencydemo: hint: %s\n", hint)
 	}
 }
 
@@ -52,17 +57,19 @@ func estimate(o *Options, p *runplan.Plan) (total time.Duration, hint string) {
 		return total, fmt.Sprintf("%d trials take about %s each: lower %s", trials, phrase.About(trial), countFlag)
 	case connecting > max(warmup, measuring):
 		return total, fmt.Sprintf("opening %d connections takes about %s: lower --pub-conns or --sub-conns", p.Conns(), phrase.About(connecting))
+	case warmup > measuring && o.GivenSizes.WarmupTime > 0: // the user has chosen that time
+		return total, ""
 	case warmup > measuring:
 		return total, fmt.Sprintf("the warm-up takes about %s: set a shorter --warmup", phrase.About(warmup))
 	}
 	return total, shorteningHint(p, measuring)
 }
 
-// shorteningHint names the flags that make the measurement of p take this long.
+// shorteningHint names the flags that make the measurement of p take this long. It returns "" if the user has chosen that time.
 func shorteningHint(p *runplan.Plan, measuring time.Duration) string {
 	switch c, sizes := &p.Case, &p.Sizes; {
 	case sizes.Duration > measuring/2 && sizes.Duration <= measuring:
-		return "lower --duration"
+		return ""
 	case workload.KindOf(c).Shorten != "":
 		return workload.KindOf(c).Shorten
 	case c.Stall.Until() > measuring/2 || c.LeavesUnread():

@@ -80,6 +80,9 @@ func (o *Options) Write(out *recorder.Outcome, stdout io.Writer) error {
 	if o.Session != "" && sessionErr == nil {
 		appendErr = store.Append(filepath.Join(o.Session, store.RecordsFile), rec)
 	}
+	if cmp.Or(sessionErr, filesErr, appendErr) == nil { // otherwise it is the best that there is
+		o.RemoveUnfinished(rec.RunID)
+	}
 	jsonErr := o.WriteJSON(rec, stdout)
 
 	if firstErr := cmp.Or(sessionErr, filesErr, appendErr, jsonErr); firstErr != nil {

@@ -128,6 +128,7 @@ func (x *comparison) printResult(paired *runrecord.Paired, pairs []*pairing.Pair
 // record of the case as pending.
 func (x *comparison) save(t session.Trial, out *recorder.Outcome) error {
 	if t.Pair == warmupPairIndex {
+		x.options.RemoveUnfinished(out.Record.RunID)
 		return nil
 	}
 	if t.Arm.Name != caseArm {

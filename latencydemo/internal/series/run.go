@@ -98,38 +98,47 @@ func printLines(w io.Writer, adders ...func(*display.Page)) {
 
 const progressInterval = 200 * time.Millisecond // minimum time between redraws
 
+// ReportEvery is the time between two lines about a long trial. Only tests change it.
+var ReportEvery = runplan.ReportEvery
+
 // runWithProgress runs one trial (benchmark run) and shows its progress in a status line on stderr.
-// There is no such line if stderr is not a terminal, or if the user gave "--json -". A phase that overruns always gets a line.
+// There is no such line if stderr is not a terminal, or if the user gave "--json -". A long trial and a phase that overruns always
+// get their lines.
 func runWithProgress(ctx context.Context, o *options.Options, plan *runplan.Plan, stderr io.Writer) (*recorder.Outcome, error) {
 	live := cli.NewLive(stderr)
+	v := startVoice(live)
+	defer v.close()
 	plan.Overrun = func(overrun failures.Overrun) {
-		if !failures.WriteOverrun(stderr, overrun) {
-			live.Println("latencydemo: " + overrun.String())
-		}
+		v.say(func() {
+			if !failures.WriteOverrun(stderr, overrun) {
+				live.Println("latencydemo: " + overrun.String())
+			}
+		})
 	}
+	plan.Live = &runplan.Live{Every: ReportEvery, Dirs: o.UnfinishedDirs, Tell: func(line string) {
+		v.say(func() {
+			if !failures.WriteProgress(stderr, line) {
+				live.Println(line)
+			}
+		})
+	}}
 	// A child process always gets "--json -" from its parent, regardless of the user's flags.
-	userWantsJSON := o.JSONToStdout() && !o.HasParent()
-	if !userWantsJSON {
-		clearLine := showProgress(plan, live)
-		defer clearLine()
+	if userWantsJSON := o.JSONToStdout() && !o.HasParent(); live.Shown() && !userWantsJSON {
+		showProgress(plan, v)
 	}
 	return trial.Run(ctx, plan)
 }
 
-// showProgress sets p.Progress to a callback that redraws the status line, if stderr is a terminal.
-func showProgress(p *runplan.Plan, live *cli.Live) (clearLine func()) {
-	if !live.Shown() {
-		return func() {}
-	}
+// showProgress sets p.Progress to a callback that redraws the status line.
+func showProgress(p *runplan.Plan, v *voice) {
 	var lastDrawn time.Time
 	p.Progress = func(progress runplan.Progress) {
 		if time.Since(lastDrawn) < progressInterval {
 			return
 		}
 		lastDrawn = time.Now()
-		live.Show(progressText(progress, p.Case.LatencyKind() == workload.KindLatency))
+		v.show(progressText(progress, p.Case.LatencyKind() == workload.KindLatency))
 	}
-	return func() { live.Show("") }
 }
 
 // progressText describes the state of a run in one line: the current phase and, while measuring, a

@@ -241,7 +241,7 @@ func (x *trials) runInChildProcess(t session.Trial) (*recorder.Outcome, error) {
 	child := session.Process{
 		Binary: exe,
 		Args:   t.Arm.Flags[t.Case],
-		Env:    t.Arm.Environ(),
+		Env:    append(t.Arm.Environ(), x.options.EnvOfTrial()),
 		Out:    filesDir,
 		Stderr: x.stderr,
 	}

@@ -47,7 +47,7 @@ const (
 )
 
 // everyTrial lists the companions that do not depend on the kind of run. Each does nothing unless the trial needs it.
-var everyTrial = []*companion{askingServer, slicing, abreast, profiling}
+var everyTrial = []*companion{askingServer, slicing, abreast, profiling, reportingLive}
 
 // companions returns those of the kinds of the case, and then everyTrial. At each moment, they act in this order.
 func (t *trial) companions() (all []*companion) {

@@ -13,6 +13,7 @@
 //	control   when a phase of the load is over
 //	observe   what the runner has seen
 //	recorder  from observations to a record
+//	scribe    the reports of a long trial while it runs
 //	validity  from a record to its findings
 //
 // A trial has a broker, subscribers and publishers. The topology says which of them run in separate processes. The process that

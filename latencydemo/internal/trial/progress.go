@@ -13,7 +13,7 @@ func (t *trial) report(p runplan.Progress) {
 	if p.Phase == runplan.PhaseMeasure && t.Traits.Stores {
 		t.history.note(time.Now(), p.Published)
 	}
-	if t.Progress == nil {
+	if t.Progress == nil && t.Live == nil {
 		return
 	}
 	p.Elapsed = time.Since(t.Started)
@@ -27,7 +27,9 @@ func (t *trial) report(p runplan.Progress) {
 		latencies += float64(s.Measured) * float64(s.Latency)
 	}
 	p.MeanLatency = time.Duration(latencies / max(1, deliveries))
-	t.Progress(p)
+	if t.noteProgress(p); t.Progress != nil {
+		t.Progress(p)
+	}
 }
 
 // shareDone estimates how much is done of a phase with limits. Where either of two conditions ends the phase, the larger

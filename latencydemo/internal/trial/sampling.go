@@ -71,6 +71,9 @@ func (t *trial) openSampler() {
 	for _, c := range t.children() {
 		what.Ours = append(what.Ours, c.PID())
 	}
+	if t.feed != nil {
+		what.Ours = append(what.Ours, t.feed.scribe.PID())
+	}
 	if !t.Traits.QUIC && t.access.Addr != "" {
 		what.TCPClients = existing(pidOf(t.pubs), pidOf(t.subs))
 	}

@@ -99,6 +99,8 @@ type trial struct {
 	notices           finding.Findings      // of the guard, before the load
 	crowd             *crowd                // nil unless the process of a crowd has started
 
+	feed *feed // nil unless the trial is long, and is reported as it goes
+
 	// The participants, which setUp starts and tearDown stops.
 	broker  role.BrokerSide
 	subs    role.SubscriberSide
@@ -301,8 +303,7 @@ func (t *trial) outcome() (*recorder.Outcome, error) {
 	if t.Profiles, err = t.profileFiles(); err != nil {
 		return nil, err
 	}
-	t.RunID = uuid.Must(uuid.NewV7()).String()
-	t.Env = runrecord.MeasuredEnv(os.Environ())
+	t.identify()
 	t.Build = usage.Identify()
 	t.Facts = host.Facts()
 	t.Processes = t.processResults()
@@ -321,6 +322,12 @@ func (t *trial) outcome() (*recorder.Outcome, error) {
 	}
 	out.Record.HideSecrets()
 	return out, nil
+}
+
+// identify gives the trial its id, unless it has one, and notes its environment.
+func (t *trial) identify() {
+	t.RunID = cmp.Or(t.RunID, uuid.Must(uuid.NewV7()).String())
+	t.Env = runrecord.MeasuredEnv(os.Environ())
 }
 
 // processResults returns the resource usage of this process and of every other process that reported its usage.

@@ -35,8 +35,12 @@ func Find(r *Run) ([]runrecord.Episode, *runrecord.EpisodeTotals) {
 	}
 	f.countMessages()
 	episodes := f.episodes()
-	totals := &runrecord.EpisodeTotals{Count: len(episodes), UncountedNs: f.unlistedNs, ByCause: map[runrecord.EpisodeCause]int{}}
+	totals := &runrecord.EpisodeTotals{UncountedNs: f.unlistedNs, ByCause: map[runrecord.EpisodeCause]int{}}
 	totals.Recurring, totals.PeriodNs = markRecurring(episodes)
+	if r.Wanted != nil {
+		episodes = slices.DeleteFunc(episodes, func(e runrecord.Episode) bool { return !r.Wanted(Span{From: e.AtNs, To: e.AtNs + e.DurationNs}) })
+	}
+	totals.Count = len(episodes)
 	var aboveP99 int64
 	for i := range episodes {
 		totals.Messages += episodes[i].Messages

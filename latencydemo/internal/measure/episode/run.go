@@ -35,7 +35,8 @@ type Run struct {
 	Questions []Span                 // of the bench to the server, as far as they took it long enough to make an episode
 	Reported  []store.ReportedSample // nil if the kernel has shown the server
 
-	Work [][]Spells // by subscriber and member
+	Work   [][]Spells      // by subscriber and member
+	Wanted func(Span) bool // chooses the episodes that count; nil for all
 
 	Backlog *runrecord.Backlog
 	Fault   *runrecord.Fault

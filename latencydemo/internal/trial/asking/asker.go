@@ -89,14 +89,18 @@ func (a *Asker) Stop() []Account {
 	a.ended.Wait()
 	var accounts []Account
 	for _, q := range a.nodes {
-		account := q.ledger.Account
-		account.Source, account.Unverified, account.Cost = q.Source.Name(), q.Unverified, q.pace.least()
-		if admin := q.Source.Admin(); admin != nil {
-			account.AdminHost = admin.Host
-		}
-		accounts = append(accounts, account)
+		accounts = append(accounts, q.account())
 	}
 	return accounts
+}
+
+func (q *questioner) account() Account {
+	account := q.ledger.Account
+	account.Source, account.Unverified = q.Source.Name(), q.Unverified
+	if admin := q.Source.Admin(); admin != nil {
+		account.AdminHost = admin.Host
+	}
+	return account
 }
 
 // questioner asks one node.
@@ -105,8 +109,11 @@ type questioner struct {
 	now   func() int64
 	edges chan edge
 
+	mu     sync.Mutex // guards these two against TakeNews
+	ledger ledger
+	told   struct{ steps, events, costly int64 } // the ends of those that it has returned
+
 	pace      pace
-	ledger    ledger
 	measuring bool
 	over      bool // no further question is to be asked
 }
@@ -155,6 +162,9 @@ func (q *questioner) ask(ctx context.Context) {
 	if q.RoundTrip != nil && q.pace.least() >= noticeable {
 		q.pace.roundTrip, q.RoundTrip = q.RoundTrip(limited), nil
 	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.ledger.Cost = q.pace.least()
 	if q.pace.least() >= noticeable && asked.Length() <= 2*int64(q.pace.usual()) {
 		q.ledger.Costly = append(q.ledger.Costly, asked)
 	}

@@ -34,7 +34,8 @@ type Handle struct {
 	answers   chan role.DoneLine // answers to commands, in order; closed when the output ends
 	gone      chan struct{}      // closed when the process has ended and all its output is read
 	linesRead atomic.Int64
-	readySent bool // whether ready has received its line; private to readLines
+	takeNews  atomic.Pointer[func(json.RawMessage)] // nil until Follow
+	readySent bool                                  // whether ready has received its line; private to readLines
 
 	mu           sync.Mutex
 	lastProgress role.Progress
@@ -94,6 +95,9 @@ func Adopt(ctx context.Context, name, host string, process role.Process, doc rol
 	}
 	return c, ready, nil
 }
+
+// Name returns that of the role.
+func (c *Handle) Name() string { return c.name }
 
 // ServerPID implements role.LocalServer.
 func (c *Handle) ServerPID() int { return c.serverPID }
@@ -177,6 +181,10 @@ func (c *Handle) handleLine(text []byte) {
 		c.mu.Unlock()
 		if report != nil {
 			report(l.Passed)
+		}
+	case l.News != nil:
+		if take := c.takeNews.Load(); take != nil {
+			(*take)(l.News)
 		}
 	case l.Done != nil:
 		c.answers <- *l.Done

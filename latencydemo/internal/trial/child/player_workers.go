@@ -78,6 +78,9 @@ func (r *player) answer(ctx context.Context, worker role.Side, word string, arg 
 			r.proc.Mark()
 		}
 		err = worker.Mark(ctx, arg)
+	case word == role.WordFollow:
+		r.printNews(ctx, worker, time.Duration(arg))
+		return
 	case word == role.WordCollect:
 		runtime.GC()
 	case word == role.WordFreeze:

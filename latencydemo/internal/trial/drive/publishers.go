@@ -59,6 +59,7 @@ type publishers struct {
 	// What the kinds of run set.
 	hooks        hooks[driver.Publishers, *generator]
 	polled       calls[*role.Progress]
+	replies      []role.PieceSource
 	intake       *intake // for Enter
 	completing   bool    // the senders take each success for the end of its messages
 	awaitInDoubt bool    // the subscribers wait for the messages in doubt too

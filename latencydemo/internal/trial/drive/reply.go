@@ -126,7 +126,7 @@ func (r *requesters) makeInboxes() error {
 		if err != nil {
 			return err
 		}
-		r.inboxes = append(r.inboxes, &replyInbox{receiver: receiver})
+		r.inboxes, r.pubs.replies = append(r.inboxes, &replyInbox{receiver: receiver}), append(r.pubs.replies, receiver)
 	}
 	return nil
 }

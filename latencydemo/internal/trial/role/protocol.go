@@ -215,6 +215,8 @@ type Line struct {
 	Error    *ErrorLine  `json:"error,omitempty"`  // why the role cannot start or continue
 	Signal   string      `json:"signal,omitempty"` // a termination signal that the role received; the runner reacts to it
 	Exit     string      `json:"exit,omitempty"`   // exit status of a role on another machine
+
+	News json.RawMessage `json:"news,omitempty"` // a News, which the runner only passes on
 }
 
 // ReadyLine reports that the role has started and accepts commands.

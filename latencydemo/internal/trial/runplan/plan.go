@@ -62,6 +62,7 @@ type Spec struct {
 	Progress func(Progress) // called periodically while the trial runs; optional
 	// Overrun is told once what a phase waits for that takes much longer than usual. Any goroutine may call it. Optional.
 	Overrun func(failures.Overrun)
+	Live    *Live // optional
 
 	// Pprof and Diagnose slow the trial, so the record lists them as perturbations.
 	Pprof    Profiles // profiles to take in every process; the files are returned in Outcome.Extras

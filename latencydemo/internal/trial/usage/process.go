@@ -81,6 +81,16 @@ func (p *Process) Mark() {
 	p.before = host.ReadUsage()
 }
 
+// DelaysSince returns the delays that have ended after at, or nil if they are not being watched.
+func (p *Process) DelaysSince(at int64) *pause.Delays {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.delayWatch == nil {
+		return nil
+	}
+	return p.delayWatch.Since(at)
+}
+
 // FollowTCP adds a follower if the clients of the trial use TCP.
 func (p *Process) FollowTCP(trial *runplan.Plan, follow func(now int64)) {
 	if !trial.Traits.QUIC {

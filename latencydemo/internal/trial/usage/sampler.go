@@ -35,6 +35,7 @@ type Sampler struct {
 	blind       bool // CPU time that is not ours may yet belong to the measurement
 
 	taken       chan meters.Reading // that the keeper has yet to store
+	news        chan meters.Reading // the same, for TakeNews
 	call        chan struct{}       // wakes the keeper
 	keeper      sync.WaitGroup
 	serverDue   atomic.Bool // its processes or threads may have changed
@@ -72,7 +73,7 @@ func OpenSampler(what Sampled) *Sampler {
 	s := &Sampler{
 		births: meters.OpenBirths(), blind: what.SharedMachine || what.Server.hidden(), sentinel: what.Sentinel,
 		taken: make(chan meters.Reading, room), call: make(chan struct{}, 1), nodes: what.Server, clients: what.TCPClients,
-		served: what.Served, growth: meters.OpenGrowth(),
+		served: what.Served, growth: meters.OpenGrowth(), news: make(chan meters.Reading, room),
 	}
 	server := s.surveyServer()
 	s.activity = activityWatch{server: server, clients: what.Clients}
@@ -122,6 +123,9 @@ func (s *Sampler) Follow(now int64) {
 	}
 	r := s.read(now)
 	s.taken <- r
+	if len(s.news) < cap(s.news) {
+		s.news <- r
+	}
 
 	const readingsPerChoice, readingsPerStore = 10, 256
 	gone := r.State == meters.StateGone
@@ -140,6 +144,14 @@ func (s *Sampler) Follow(now int64) {
 		default: // it has been called already
 		}
 	}
+}
+
+// TakeNews returns the readings since the previous call, or those of the first 100 s of that time. One goroutine may call it.
+func (s *Sampler) TakeNews() (readings []meters.Reading) {
+	for len(s.news) > 0 {
+		readings = append(readings, <-s.news)
+	}
+	return readings
 }
 
 // read ends a reading and begins the next, which is at least half as long as usual.

@@ -31,6 +31,20 @@ jobs:
       - name: The checks that take too long for every change
         run: sudo env "PATH=$PATH" bash -c 'git config --global safe.directory "$PWD" && .ci/run nightly'
 
+  # The database grows while the code stays, so this is no check of a change. It also reports what Go's own library needs.
+  vulnerabilities:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+          check-latest: true
+
+      - name: No call into code with a known vulnerability
+        run: '"$(scripts/tool govulncheck)" ./...'
+
   aa:
     runs-on: ubuntu-latest
     timeout-minutes: 60

@@ -46,6 +46,7 @@ func unevenSession(t *testing.T, root string) (dir string, ids [4]string) {
 			e.Evidence.Sign, e.ServerLines = runrecord.SignFrozen, []string{hostileLine}
 			r.Episodes, r.EpisodeTotals = []runrecord.Episode{e}, &runrecord.EpisodeTotals{Count: 1, TailShare: ptr(0.97)}
 			r.Drift = []runrecord.Drift{{Of: runrecord.DriftServerMemory, UntilNs: 14e9, From: 40e6, To: 148e6, PerMinute: 12e6}}
+			r.Growth = &runrecord.Growth{Memory: runrecord.Trend{Course: runrecord.CourseGrows, From: 40e6, To: 148e6, Ns: 540e9, Slope: &runrecord.Slope{PerMinute: 12e6}}}
 		case 3:
 			r.Episodes, r.EpisodeTotals = recurring[:8], &runrecord.EpisodeTotals{Count: 40, Recurring: 40, PeriodNs: 330e6}
 		}
@@ -123,7 +124,7 @@ func TestExplainBeginsWithTheEpisodesOfARun(t *testing.T) {
 		if !strings.HasPrefix(text, "episodes   1 episode holds 97 % of the messages above p99\nat         6.3 s (") {
 			t.Errorf("explain %q begins wrongly:\n%s", args, text)
 		}
-		wantAll(t, text, text, "for 405 ms, server stopped: frozen", hostileLine, "drift      the server's memory rises")
+		wantAll(t, text, text, "for 405 ms, server stopped: frozen", hostileLine, "drift      the server's memory rises", "memory     40 MB to 148 MB")
 	}
 	wantAll(t, "the session", explainText(t, dir), "trial 2, run ", "worst of the 2 among n=3 trials", store.ShortID(ids[3]))
 	wantAll(t, "an even run", explainText(t, ids[1]), "episodes   none")

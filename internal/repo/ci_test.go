@@ -67,7 +67,7 @@ func TestCISteps(t *testing.T) {
 	_, run := ciAmongFakes(t)
 	const (
 		always  = "download verify tidy format linter lint actions readme tools servers test clock race"
-		nightly = "tools build servers install pods simulations fuzz race-all omb inhabited clusters containers vm sessions bottlenecks guides"
+		nightly = "tools build servers install pods simulations fuzz race-all omb inhabited clusters containers vm sessions bottlenecks soaks guides"
 		skipped = "p TestA: the reason"
 		race    = "-short -race -gcflags=all=-dwarf=false -toolexec=env GOGC=400"
 	)

@@ -23,7 +23,6 @@ import (
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
-	"felix/internal/record/runrecord"
 	"felix/internal/session"
 	"felix/internal/session/design"
 	"felix/internal/show/display"
@@ -167,7 +166,7 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 	if err != nil {
 		return exit.Fail(stderr, o.Blame(err))
 	}
-	if err := o.Limits.Check(runrecord.Case{Key: plan.Case.Key(), Case: plan.Case}); err != nil {
+	if err := o.Limits.Check(plan.CaseRecord()); err != nil {
 		return exit.Fail(stderr, err)
 	}
 	var probe workload.Case // for --against: the workload on a minimal stand-in for the broker

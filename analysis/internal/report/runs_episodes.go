@@ -21,6 +21,12 @@ func (run *Run) addEpisodes(r *runrecord.Record, episodes []runrecord.Episode) {
 	for _, d := range r.Drift {
 		run.Summary = append(run.Summary, asSentence("drift: "+withSymbols(episodetext.Drift(d))))
 	}
+	if text := episodetext.Memory(r); text != "" {
+		run.Summary = append(run.Summary, asSentence("the server's memory: "+text))
+	}
+	if text := episodetext.Latency(r); text != "" {
+		run.Summary = append(run.Summary, asSentence("over time: "+withSymbols(text)))
+	}
 	listed := runrecord.WorstEpisodes(episodes, listedEpisodes)
 	worst := explain.NotableEpisodes(listed, shownEpisodes)
 	for i := range listed {

@@ -38,6 +38,7 @@ type Run struct {
 
 	weight int64 // see explain.WorstWeight
 	drifts bool
+	isLong bool // enough to tell how its memory and latency grow
 	leads  bool // see BeginsWithEpisodes
 
 	hasWrites bool // a trace of one subscriber's writes
@@ -65,7 +66,7 @@ func (s *Session) addRun(r *load.Record) {
 	}
 	s.Runs = append(s.Runs, Run{
 		ID: r.RunID, Line: r.Line, Name: name,
-		weight: explain.WorstWeight(r.Record), drifts: len(r.Drift) > 0, hasWrites: r.WriteTrace != nil,
+		weight: explain.WorstWeight(r.Record), drifts: len(r.Drift) > 0, isLong: r.Growth != nil, hasWrites: r.WriteTrace != nil,
 	})
 }
 

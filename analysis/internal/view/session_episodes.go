@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"felix/internal/show/runkind"
+	"felix/internal/small/phrase"
 )
 
 // maxUnevenRuns limits the runs that RunsNotable selects for their episodes or their drift.
 const maxUnevenRuns = 3
 
-// unevenRuns returns, of each cell, the run with the worst episode, or else one that drifts. Those that lead come first,
-// and then the worst episodes. It leaves out the cells whose kind of run has a time line in any case.
+// unevenRuns returns, of each cell, the run with the worst episode, or else one that drifts, or else a long one. Those that lead
+// come first, and then the worst episodes. It leaves out the cells whose kind of run has a time line in any case.
 func (s *Session) unevenRuns() []Run {
 	byID := map[string]Run{}
 	for _, run := range s.Runs {
@@ -28,14 +29,14 @@ func (s *Session) unevenRuns() []Run {
 			if run.weight > 0 {
 				withEpisodes++
 			}
-			if run.weight > worst.weight || run.drifts && worst.ID == "" {
+			if run.weight > worst.weight || worst.weight == 0 && (run.drifts && !worst.drifts || run.isLong && worst.ID == "") {
 				worst = run
 			}
 		}
 		if worst.ID == "" || runkind.Of(&c.Case).Timeline != "" {
 			continue
 		}
-		worst.Reason = "A run that drifts"
+		worst.Reason = phrase.Either(worst.drifts, "A run that drifts", "A long run")
 		if withEpisodes > 0 {
 			worst.Reason, worst.leads = "A run with episodes", len(s.Cells) == 1 || 2*withEpisodes > len(c.Trials)
 		}

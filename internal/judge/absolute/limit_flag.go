@@ -52,6 +52,8 @@ func (l *Limit) misfit(c *runrecord.Case) error {
 	case (isAck || isEndToEnd) && c.LatencyKind() != workload.KindLatency:
 		return cli.Usagef("add --rate, or limit the throughput, as 'delivered > 100MB/s'",
 			"--limit %s: with load %s the time of a message is queueing delay, not latency", l.Text, c.Load)
+	case info.Kind == runrecord.GrowthMetric && !c.ShowsGrowth():
+		return cli.Usagef("give --duration 5m or more", "--limit %s: growth shows only in a run of at least %v", l.Text, runrecord.MinGrowthTime)
 	case !info.Meaningful(c) && l.Metric != messages && l.Metric != bytes && !timed:
 		return cli.Usagef("docs/reference/gate.md lists the metrics", "--limit %s: this case has no %s", l.Text, info.PlainName)
 	}

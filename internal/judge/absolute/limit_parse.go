@@ -16,6 +16,9 @@ import (
 // MetricsNamed returns the metric with the given name, or those with that label, in any letter case. Only "delivered" names
 // two: the rate in bytes and in messages.
 func MetricsNamed(name string) ([]runrecord.Metric, error) {
+	if m, ok := growthNamed(name); ok {
+		return []runrecord.Metric{m}, nil
+	}
 	var found []runrecord.Metric
 	var labels []string
 	for _, m := range runrecord.Metrics() {
@@ -31,7 +34,7 @@ func MetricsNamed(name string) ([]runrecord.Metric, error) {
 }
 
 // limitSyntax matches "p99 < 5ms", "p99=5ms" as in an SLO, and "delivered >= 100 MB/s at fanout=10 payload=4KiB".
-var limitSyntax = regexp.MustCompile(`^([^ <>=]+) ?([<>=])=? ?(.+?)(?: at((?: [^ =]+=[^ ]+)+))?$`)
+var limitSyntax = regexp.MustCompile(`^([^ <>=]+(?i: growth)?) ?([<>=])=? ?(.+?)(?: at((?: [^ =]+=[^ ]+)+))?$`)
 
 // ParseLimit parses a limit as gates and --limit write it.
 func ParseLimit(text string) (Limit, error) {
@@ -77,6 +80,10 @@ func parseValue(m runrecord.Metric, text string) (float64, error) {
 		}
 		bits, err := quantity.ParseBitRate(text)
 		return float64(bits) / 8, err
+	case runrecord.BytesPerMinute:
+		return parseGrowth(text, "1MB/min or 50MB/h", quantity.ParseSize)
+	case runrecord.NsPerMinute:
+		return parseGrowth(text, "10us/min or 1ms/h", quantity.ParseDuration)
 	case "msg/s":
 		return quantity.ParseRate(text)
 	default:

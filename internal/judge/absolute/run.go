@@ -113,6 +113,9 @@ func (r Run) holdCases(l *Limit) (held []HeldLimit) {
 
 // Hold holds the median of the valid trials of one case to the limit.
 func (l *Limit) Hold(trials []*runrecord.Record) (answer evidence.Answer, shown string) {
+	if l.Metric.Info().Kind == runrecord.GrowthMetric {
+		return l.holdGrowth(trials)
+	}
 	var values []float64
 	var samples int64
 	for _, r := range trials {

@@ -25,6 +25,7 @@ type Run struct {
 	Totals   *runrecord.EpisodeTotals `json:"episode_totals,omitempty"`
 	Episodes []runrecord.Episode      `json:"episodes"`
 	Drift    []runrecord.Drift        `json:"drift"`
+	Growth   *runrecord.Growth        `json:"growth,omitempty"`
 
 	// Trials is the number of runs among which this one was chosen. OtherUneven has the ids of the others that have episodes
 	// or drift, beginning with the worst episode.
@@ -46,7 +47,7 @@ func OfRuns(s *store.Session, records []*runrecord.Record, logf func(format stri
 		r, uneven = uneven[0], uneven[1:]
 	}
 	run := &Run{RunID: r.RunID, Trial: r.Trial, TimeZero: r.TimeZero, Totals: r.EpisodeTotals, Trials: len(records), record: r}
-	if run.Bottleneck = r.Bottleneck; s.Unfinished {
+	if run.Bottleneck, run.Growth = r.Bottleneck, r.Growth; s.Unfinished {
 		run.Unfinished = SoFarOf(r)
 	}
 	if !r.TimeZero.IsZero() {
@@ -99,6 +100,8 @@ func (run *Run) paragraphs(c *Case) []Paragraph {
 	drift := phrase.Each(run.Drift, episodetext.Drift)
 	paragraphs = append(paragraphs,
 		Paragraph{"drift", drift},
+		Paragraph{"memory", slices.Collect(strings.Lines(episodetext.Memory(run.record)))},
+		Paragraph{"over time", slices.Collect(strings.Lines(episodetext.Latency(run.record)))},
 		Paragraph{"run", append([]string{c.Name}, run.choiceSentences()...)},
 		Paragraph{switchesLabel, c.switchSentences()})
 	return slices.DeleteFunc(paragraphs, func(p Paragraph) bool { return len(p.Lines) == 0 })

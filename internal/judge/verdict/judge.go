@@ -4,7 +4,9 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/evidence"
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/scout"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
@@ -121,6 +123,10 @@ func (j *judge) setOutcomes() {
 	for i := range j.Limits {
 		r := &j.Limits[i]
 		e := j.caseNamed(r.Case)
+		if r.held != nil {
+			r.Outcome = note(e, *r.held == evidence.Bad && r.N >= scout.AgreeingPairs, *r.held == evidence.Good)
+			continue
+		}
 		r.Outcome = note(e, s.significant(r.PBeyond), s.provesPass(r.PWithin, r.N, s.isExhausted(e)))
 	}
 	for i := range j.Modes {
@@ -140,7 +146,7 @@ func (j *judge) setOutcomes() {
 		allMayStop, allPass = allMayStop && s.mayEnd(e, j.ended), allPass && !e.open && (!e.lingers || j.ended)
 	}
 	switch {
-	case j.failed && (allMayStop || j.ended || slices.ContainsFunc(j.Metrics, failedInLongCase)):
+	case j.failed && (allMayStop || j.ended || slices.ContainsFunc(j.Metrics, failedInLongCase) || slices.ContainsFunc(j.Limits, brokenInLongCase)):
 		j.Outcome = Fail
 	case allPass && allMayStop:
 		j.Outcome = Pass

@@ -33,7 +33,7 @@ func (j *judge) examineCases(allCases []pairing.PairedCase) (decided bool) {
 	}
 	if err == nil {
 		var main int
-		main, err = s.Tests(cases)
+		main, err = j.specSoFar().Tests(cases)
 		j.Tests += main
 		err = cmp.Or(err, s.CheckFeasible(main*j.comparisons))
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"felix/internal/judge/absolute"
+	"felix/internal/judge/evidence"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
@@ -12,11 +13,12 @@ import (
 )
 
 // countLimits returns the number of tests that the limits need. A limit that would never be judged is an error.
-func countLimits(limits []absolute.Limit, cases []runrecord.Case) (tests int, err error) {
+func (s *Spec) countLimits(cases []runrecord.Case) (tests int, err error) {
+	limits := s.Limits
 	for i := range limits {
 		before := tests
 		for k := range cases {
-			if limits[i].AppliesTo(&cases[k]) {
+			if key := cases[k].Key; limits[i].AppliesTo(&cases[k]) && (!s.isScout(key) || s.isLong(key) && isOnGrowth(limits[i])) {
 				tests++
 			}
 		}
@@ -45,6 +47,8 @@ type LimitResult struct {
 	PBeyondRaw Number  `json:"p_beyond_raw"` // PBeyond before the correction
 	PWithin    Number  `json:"p_within"`     // "head is within Bound", uncorrected
 	Outcome    Outcome `json:"outcome"`      // as for a metric
+
+	held *evidence.Answer // set in a long case, where it stands in for the tests
 }
 
 func (r *LimitResult) String() string { return r.Reason(CodeRemark, "").String() }
@@ -75,7 +79,7 @@ func (j *judge) testLimits(e *examinedCase) {
 		if !l.AppliesTo(&e.paired.Case) {
 			continue
 		}
-		values, obscured := limitValues(&l, e, l.Metric.Value)
+		values, obscured := limitValues(&l, e, limitedValue(&l))
 		pairs := len(e.validPairs)
 		about, missing := Reason{Code: CodeNotJudged, Case: e.paired.Name, Metric: l.Metric}, values.Lost+obscured.n
 		switch {
@@ -110,7 +114,7 @@ func testLimit(l *absolute.Limit, e *examinedCase, values *pairing.Values) Limit
 			incomplete++
 			return math.MaxInt64 // beyond every latency
 		}
-		return l.Metric.Value(r)
+		return limitedValue(l)(r)
 	})
 	ratio, low, high := numbersOf(values.Estimate())
 	bound, test := Number(l.Bound), stat.NewSequence(tested.Changes())
@@ -118,11 +122,15 @@ func testLimit(l *absolute.Limit, e *examinedCase, values *pairing.Values) Limit
 	if incomplete > 0 { // such a trial has no size
 		pBeyond = test.Above(0)
 	}
-	return LimitResult{
+	result := LimitResult{
 		Limit: *l, Case: e.paired.Name, Unit: l.Metric.Unit(), N: values.N(),
 		Head: ratio * bound, Low: low * bound, High: high * bound, Incomplete: incomplete,
 		PBeyond: unknown, PBeyondRaw: Number(pBeyond), PWithin: Number(test.Below(0)),
 	}
+	if isOnGrowth(*l) {
+		result.asGrowth(e)
+	}
+	return result
 }
 
 // addLimitReasons adds a reason for each limit that has decided the outcome, and ends those that are undecided.
@@ -133,6 +141,8 @@ func (v *Verdict) addLimitReasons() {
 			r.Outcome = Inconclusive
 		}
 		switch {
+		case r.Outcome == Fail && r.held != nil:
+			v.Reasons = append(v.Reasons, r.Reason(CodeBeyondLimit, ""))
 		case r.Outcome == Fail:
 			v.Reasons = append(v.Reasons, r.Reason(CodeBeyondLimit, " ("+pText(r.PBeyond)+")"))
 		case r.Outcome == Inconclusive && v.Outcome == Inconclusive:

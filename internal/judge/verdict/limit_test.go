@@ -3,10 +3,13 @@ package verdict_test
 import (
 	"math"
 	"testing"
+	"time"
 
 	"felix/internal/judge/absolute"
+	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/testkit/pairtest"
 )
@@ -70,5 +73,67 @@ func TestLimitBeyondTheOfferedRate(t *testing.T) {
 	mentions(t, v.Notes, "does not apply", "offers only")
 	if len(v.Limits) != 1 || v.Limits[0].Outcome == verdict.Fail {
 		t.Errorf("the limit is judged as %+v, want it kept in the saturated case", v.Limits)
+	}
+}
+
+func TestLimitOnGrowth(t *testing.T) {
+	long := pairtest.Resolved(workload.Case{Payload: 256, Rate: 1000})
+	long.DurationNs = new(int64(5 * time.Minute))
+	for _, tt := range []struct {
+		name  string
+		slope *runrecord.Slope
+		want  verdict.Outcome
+	}{
+		{"none", &runrecord.Slope{Most: 1e5}, verdict.Pass},
+		{"a fall", &runrecord.Slope{Least: -9e6, PerMinute: -8e6, Most: -7e6}, verdict.Pass},
+		{"a leak", &runrecord.Slope{Least: 2e6, PerMinute: 3e6, Most: 4e6}, verdict.Fail},
+		{"a rise that may end", &runrecord.Slope{PerMinute: 3e6, Most: 4e6}, verdict.Inconclusive},
+		{"unseen", nil, verdict.CannotJudge},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			spec, g := builtInSpec(t), pairtest.Shifted(30, 0, long, pairtest.LatencyCase)
+			for _, p := range g.Cases[0].Pairs {
+				p.Head.Growth = &runrecord.Growth{Memory: runrecord.Trend{Slope: tt.slope}}
+			}
+			spec.Limits = []absolute.Limit{{Metric: runrecord.RSSGrowth, Bound: 1e6}}
+			v := verdict.Gate(spec, g.Cases)
+			outcome(t, v, tt.want)
+			if tt.slope != nil && (len(v.Limits) != 1 || math.Abs(float64(v.Limits[0].Head)-tt.slope.PerMinute) > 1) {
+				t.Errorf("got %+v, want %g in the long case alone", v.Limits, tt.slope.PerMinute)
+			}
+		})
+	}
+}
+
+func TestLimitOnGrowthInTheLongCase(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		both  func(*runrecord.Record)
+		want  verdict.Outcome
+		pairs int
+		says  string
+	}{
+		{"kept", life{mb: -1}.set, verdict.Pass, 1, "-1 MB/min"},
+		{"broken by both sides", life{mb: 3}.set, verdict.Fail, 2, "3 MB/min"},
+		{"too close", life{mb: 1, mbDoubt: 0.5}.set, verdict.CannotJudge, 3, "a longer run"},
+		{"left out", pairtest.Finds(finding.CodeDrainTooSlow), verdict.CannotJudge, 1, "applies to no case"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			spec := thoroughSpec(t)
+			spec.Limits = []absolute.Limit{{Metric: runrecord.RSSGrowth, Bound: 1e6}}
+			g := addLong(&spec).Each(func(_ int, p *pairing.Pair) {
+				for _, r := range []*runrecord.Record{p.Base, p.Head} {
+					r.Case.DurationNs = new(int64(longTrial))
+					tt.both(r)
+				}
+			})
+			g.Cases[0].Case.DurationNs = new(int64(longTrial))
+			v, pairs := drive(t, spec, append(quiet(ratios{}).Cases[:1], g.Cases...))
+			outcome(t, v, tt.want)
+			mentions(t, v.Reasons, tt.says)
+			if pairs[1] != tt.pairs {
+				t.Errorf("%d pairs, want %d", pairs[1], tt.pairs)
+			}
+		})
 	}
 }

@@ -65,6 +65,7 @@ func (j *judge) addLong() {
 			r.PWorse, r.pBetterRaw, r.pBetter = min(1, r.PWorseRaw*Number(j.spec.level()/j.spec.longLevel())), 1, 1
 			j.Metrics = append(j.Metrics, r)
 		}
+		j.holdLimitsOfLong(e)
 	}
 }
 

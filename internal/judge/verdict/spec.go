@@ -173,6 +173,7 @@ func (s *Spec) margin(m runrecord.Metric) Margin {
 // not among them, because only the trials tell whether they can be judged. It fails if a case has no gated metric, or if a limit
 // applies to no case.
 func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
+	limits, err := s.countLimits(cases)
 	cases = slices.DeleteFunc(slices.Clone(cases), func(c runrecord.Case) bool { return s.isScout(c.Key) })
 	tests = len(s.Scouts) * scout.MaxMetrics
 	for i := range cases {
@@ -182,7 +183,6 @@ func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
 		}
 		tests += n
 	}
-	limits, err := countLimits(s.Limits, cases)
 	return tests + limits, err
 }
 

@@ -77,7 +77,7 @@ func TestServerMeterTellsTheStates(t *testing.T) {
 	}
 	m.Start(1)
 	awaitReading(t, &m, "asleep for longer than a reading", func(r Reading) bool {
-		return r.State == StateAsleep && r.ServerCPUNs == 0 && r.ServerIdleNs > r.Ns && r.ServerRSSBytes > 0
+		return r.State == StateAsleep && r.ServerCPUNs == 0 && r.ServerIdleNs > r.Ns && r.ServerRSSBytes > r.ServerFileBytes && r.ServerFileBytes > 0
 	})
 
 	signal(first, syscall.SIGSTOP)

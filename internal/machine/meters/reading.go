@@ -22,6 +22,7 @@ type Reading struct {
 	ServerLongestWaitNs                     int64
 	ServerRSSBytes, ThrottledNs             int64
 	ServerRSSRangeBytes                     int64 // how far the lowest of joined readings lies below ServerRSSBytes, which is the highest
+	ServerFileBytes                         int64 // 0 if it is unknown
 	State                                   ServerState
 	Waited                                  Waited
 
@@ -87,6 +88,7 @@ func (r Reading) Join(next Reading) Reading {
 		LongestStealNs: sum(r.LongestStealNs, next.LongestStealNs), CPUs: max(r.CPUs, next.CPUs),
 		Retransmitted: sum(r.Retransmitted, next.Retransmitted), Sentinel: r.Sentinel.Plus(next.Sentinel),
 		Waited: r.Waited.plus(next.Waited), ClientsCPUNs: r.ClientsCPUNs + next.ClientsCPUNs,
+		ServerFileBytes: max(r.ServerFileBytes, next.ServerFileBytes),
 	}
 }
 

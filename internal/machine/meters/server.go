@@ -26,8 +26,9 @@ const (
 //
 // The zero value knows no server. It is not safe for concurrent use.
 type ServerMeter struct {
-	files *ServerFiles
-	buf   [512]byte
+	files  *ServerFiles
+	buf    [512]byte
+	status [2048]byte
 
 	steppedAt int64
 	idleNs    int64 // until steppedAt
@@ -215,9 +216,10 @@ func throttledNs(stat string) int64 {
 	return numberAfter(stat, "throttled_time ")
 }
 
-// readMemory returns the sum of the resident memory. It notes if a node has no process left, or a process is still frozen.
-func (m *ServerMeter) readMemory() (bytes int64) {
-	const sizeField, residentField = 0, 1
+// readMemory returns the sum of the resident memory, and its part in pages of files. It notes if a node has no process left, or a
+// process is still frozen.
+func (m *ServerMeter) readMemory() (bytes, ofFiles int64) {
+	const sizeField, residentField, sharedField = 0, 1, 2
 	livingNodes, lastNode := 0, -1
 	for i := range m.files.processes {
 		p := &m.files.processes[i]
@@ -230,12 +232,17 @@ func (m *ServerMeter) readMemory() (bytes int64) {
 		} else if bytes != Unknown {
 			bytes += max(0, numberAt(pages, residentField)) * int64(os.Getpagesize())
 		}
+		// Only the costlier file tells the pages of files from shared memory, in which some runtimes have their heap.
+		if shared := numberAt(pages, sharedField); shared != p.sharedPages {
+			p.sharedPages, p.fileBytes = shared, max(0, numberAfter(p.status.read(m.status[:]), "RssFile:"))<<10
+		}
+		ofFiles += p.fileBytes
 		if p.idleSteps > 0 {
 			m.checkFrozen(p)
 		}
 	}
 	m.seen.gone = m.seen.gone || livingNodes < m.files.nodes
-	return bytes
+	return bytes, ofFiles
 }
 
 // Read fills in the server's part of r, which covers the time from the previous reading until r.End.
@@ -248,7 +255,7 @@ func (m *ServerMeter) Read(r *Reading) {
 	waitsKnown, throttlingKnown := m.readCounters()
 	wasGone := m.seen.gone
 	m.seen.gone = false
-	bytes := m.readMemory()
+	bytes, ofFiles := m.readMemory()
 	seen := m.seen
 	m.seen, m.stateRead = seenOfServer{gone: seen.gone}, false // the next reading lacks the start of a successor
 	if seen.gone || wasGone {
@@ -256,6 +263,9 @@ func (m *ServerMeter) Read(r *Reading) {
 		return
 	}
 	r.ServerCPUNs, r.ServerIdleNs, r.ServerRSSBytes, r.Waited = seen.cpuNs, seen.longestIdleNs, bytes, seen.waited
+	if bytes != Unknown {
+		r.ServerFileBytes = ofFiles
+	}
 	if waitsKnown {
 		r.ServerWaitNs, r.ServerLongestWaitNs = seen.waitNs, seen.longestWaitNs
 	}

@@ -31,11 +31,13 @@ type ServerFiles struct {
 }
 
 type meteredProcess struct {
-	pid, node   int
-	stat, statm *kernelFile // of its first thread
-	freezer     *kernelFile // of its cgroup
-	cpu         tally
-	idleSteps   int // the latest ones in a row
+	pid, node              int
+	stat, statm            *kernelFile // of its first thread
+	status                 *kernelFile
+	freezer                *kernelFile // of its cgroup
+	sharedPages, fileBytes int64       // at the latest reading
+	cpu                    tally
+	idleSteps              int // the latest ones in a row
 }
 
 type meteredThread struct {
@@ -111,7 +113,7 @@ func (s *ServerSurvey) openThread(t threadID) meteredThread {
 // open opens the files of p, and adds the directories of the cgroups that limit it to limited.
 func (p *meteredProcess) open(limited map[string]bool) {
 	root, dir := os.DirFS("/"), threadID{p.pid, p.pid}.dir()
-	p.stat, p.statm = openKernelFile(dir+"/stat"), openKernelFile(dir+"/statm")
+	p.stat, p.statm, p.status = openKernelFile(dir+"/stat"), openKernelFile(dir+"/statm"), openKernelFile(dir+"/status")
 	memberships, _ := os.ReadFile(dir + "/cgroup") // empty if it has ended
 	if file := freezerFile(root, memberships); file != "" {
 		p.freezer = openKernelFile("/" + file)
@@ -198,6 +200,7 @@ func (f *ServerFiles) Close() {
 	for _, p := range f.processes {
 		p.stat.close()
 		p.statm.close()
+		p.status.close()
 		p.freezer.close()
 	}
 	for _, t := range f.threads {

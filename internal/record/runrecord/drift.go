@@ -5,9 +5,10 @@ type Drift struct {
 	Of      DriftOf `json:"of"`       // the figure that drifts
 	SinceNs int64   `json:"since_ns"` // start of the drift, since Record.TimeZero
 	UntilNs int64   `json:"until_ns"` // its end
-	// From and To are its values in the first and the last tenth of that time, in the unit of Of.
+	// From and To are its values in the first and the last part of that time, in the unit of Of. For memory, To and PerMinute
+	// are without what Growth has subtracted.
 	From      float64 `json:"from"`
-	To        float64 `json:"to"`                 // the value in the last tenth of that time
+	To        float64 `json:"to"`                 // the value in the last part of that time
 	PerMinute float64 `json:"per_minute"`         // the change in a minute, in the unit of Of
 	Reported  bool    `json:"reported,omitempty"` // the server has told the figure itself
 }

@@ -16,6 +16,8 @@ type Growth struct {
 	Latency *Trend `json:"latency,omitempty"` // of the median, in ns; missing if the case has no latency
 	// Reported says that the server has told its memory itself.
 	Reported bool `json:"reported,omitempty"`
+	// FixedHeap says that the server has a heap of a fixed size, as a JVM does. A leak within that does not show.
+	FixedHeap bool `json:"fixed_heap,omitempty"`
 	// StoredBytes is the part of the memory's rise that the messages take which the server still holds in memory.
 	StoredBytes int64 `json:"stored_bytes,omitempty"`
 	// FileBytes is the part of it that lies in pages of files, which the kernel can take back.
@@ -86,15 +88,27 @@ var growthMetrics = []MetricInfo{
 	{
 		Metric: RSSGrowth, Kind: GrowthMetric, Label: "rss-growth", PlainName: "growth of the server's memory", Unit: BytesPerMinute,
 		Value:      func(r *Record) float64 { return r.memoryTrend().perMinute() },
-		Meaningful: func(c *Case) bool { return hasServerProcess(c) && !c.ChangesByDesign() }, OnlyShown: true, Exempt: hasASign,
+		Meaningful: func(c *Case) bool { return c.ShowsGrowth() && hasServerProcess(c) && !c.ChangesByDesign() },
+		OnlyShown:  true, Exempt: hasASign,
 		Export: MetricExport{BenchUnit: "RSS-growth-B/min", Name: "RSS growth", Unit: "MB/min", Divisor: 1e6},
 	},
 	{
 		Metric: P50Growth, Kind: GrowthMetric, Label: "p50-growth", PlainName: "growth of the median latency", Unit: NsPerMinute,
-		Value:      func(r *Record) float64 { return r.latencyTrend().perMinute() },
-		Meaningful: func(c *Case) bool { return c.HasLatencyTrend() && !c.ChangesByDesign() && c.Backlog == 0 }, OnlyShown: true, Exempt: hasASign,
+		Value: func(r *Record) float64 { return r.latencyTrend().perMinute() },
+		Meaningful: func(c *Case) bool {
+			return c.ShowsGrowth() && c.HasLatencyTrend() && !c.ChangesByDesign() && c.Backlog == 0
+		},
+		OnlyShown: true, Exempt: hasASign,
 		Export: MetricExport{BenchUnit: "p50-growth-ns/min", Name: "p50 growth", Unit: "us/min", Divisor: 1e3},
 	},
+}
+
+// ShowsGrowth reports whether the case asks for a load of at least MinGrowthTime.
+func (c *Case) ShowsGrowth() bool {
+	if c.DurationNs != nil {
+		return time.Duration(*c.DurationNs) >= MinGrowthTime
+	}
+	return c.Rate > 0 && float64(optional.OrZero(c.Total))/c.Rate >= MinGrowthTime.Seconds()
 }
 
 // ChangesByDesign reports whether the case changes the load or the server for good, so that no growth can be judged.

@@ -7,6 +7,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/small/felixenv"
+	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
 )
@@ -168,6 +169,11 @@ type Case struct {
 	MaxDeliveries int64  `json:"max_deliveries"`      // the measurement ends after this many deliveries; 0 = no cap
 	IdleTimeoutNs int64  `json:"idle_timeout_ns"`     // the trial ends after this long without a delivery
 	Seed          uint64 `json:"seed"`                // the seed of all that is drawn at random
+}
+
+// CaseOfPlan returns what is known of a case before it runs: its workload and its length.
+func CaseOfPlan(p *workload.PlannedCase) Case {
+	return Case{Key: p.Key(), Case: p.Case, Total: optional.NonZero(p.Sizes.Total), DurationNs: optional.NonZero(int64(p.Sizes.Duration))}
 }
 
 // WarmupText returns the requested warm-up as --warmup spells it, or "" if it was automatic.

@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/verdict"
+	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
 	"felix/internal/small/phrase"
 )
@@ -80,6 +81,9 @@ func keptLimits(limits []verdict.LimitResult) []display.Remark {
 	for _, text := range order {
 		kept := byText[text]
 		worst := slices.MinFunc(kept, func(a, b verdict.LimitResult) int {
+			if a.Metric.Info().Kind == runrecord.GrowthMetric { // which can be 0 or negative
+				return cmp.Compare(b.Head, a.Head)
+			}
 			return cmp.Compare(a.Metric.Speed(float64(a.Head)), b.Metric.Speed(float64(b.Head)))
 		})
 		where := "in 1 case:"

@@ -19,6 +19,7 @@ const (
 	Simulations Step = "simulations" // long simulations and large inputs
 	Sessions    Step = "sessions"    // whole sessions of real trials, and the builds for them
 	Bottlenecks Step = "bottlenecks" // planted causes of slowness, as root on an idle machine
+	Soaks       Step = "soaks"       // runs of five minutes, of sound servers and of planted ones
 	Guides      Step = "guides"      // the long commands of the guides
 )
 

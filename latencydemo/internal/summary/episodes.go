@@ -87,6 +87,12 @@ func (s *summary) drift() {
 		s.Line(label, "%s", episodetext.Drift(d))
 		label = ""
 	}
+	if text := episodetext.Memory(s.run); text != "" {
+		s.Line("memory", "%s", text)
+	}
+	if text := episodetext.Latency(s.run); text != "" {
+		s.Line("over time", "%s", text)
+	}
 }
 
 // worstEpisodeText describes the worst episode of r in a few words, or returns "".

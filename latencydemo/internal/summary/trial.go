@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 
+	"felix/internal/judge/explain/episodetext"
 	"felix/internal/judge/proviso"
 	"felix/internal/machine/noise"
 	"felix/internal/record/runrecord"
@@ -59,6 +60,9 @@ func trialCaveats(r *runrecord.Record, verbose bool) []string {
 	}
 	if len(r.Drift) > 0 {
 		caveats = append(caveats, "drifts")
+	}
+	if g := r.Growth; g != nil {
+		caveats = append(caveats, "memory "+episodetext.BriefMemory(g))
 	}
 	if len(r.Perturbed) > 0 {
 		caveats = append(caveats, "perturbed by "+strings.Join(r.Perturbed, ", "))

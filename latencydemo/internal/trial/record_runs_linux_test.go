@@ -210,8 +210,8 @@ var unclaimed = map[string]string{
 	"tenants[].p99_ns":   "it takes 1,000 deliveries, which an overloaded tenant does not get here",
 
 	"episodes": "chance decides whether a run has any; TestEachCauseUnderEachLoad in measure/episode", "episode_totals": "likewise",
-	"growth": "it takes a long run; TestGrowth in measure/drift",
-	"drift":  "it takes a long run; TestDrifts in measure/episode", "traces.held_back": "TestStagesLeaveOutAStalledSubscriber",
+	"growth": "it takes a long run; TestShapesOfMemory in measure/drift",
+	"drift":  "it takes a long run; TestShapesOfMemory in measure/drift", "traces.held_back": "TestStagesLeaveOutAStalledSubscriber",
 
 	"rates.late_end_ns": "it takes a stall at the end; TestAStallIsLatencyWhereverTheRunEnds in validity",
 

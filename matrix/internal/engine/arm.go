@@ -160,7 +160,7 @@ func (a *Arm) sameServer(other *Arm) bool { return reflect.DeepEqual(a.Target, o
 // Cases returns the cases of the arm, as its records will have them.
 func (a *Arm) Cases() (cases []runrecord.Case) {
 	for _, planned := range a.Grid.Cells {
-		cases = append(cases, runrecord.Case{Key: planned.Key(), Case: planned.Case})
+		cases = append(cases, runrecord.CaseOfPlan(&planned))
 	}
 	return cases
 }

@@ -151,7 +151,7 @@ func (x *Engine) checkMetrics() error {
 		if planned.Scout { // it does without what it lacks
 			continue
 		}
-		benchCase := &runrecord.Case{Key: planned.Key(), Case: planned.Case}
+		benchCase := new(runrecord.CaseOfPlan(&planned))
 		for _, metric := range x.Spec.Gated(benchCase) {
 			if x.lacksMetric(i, metric, metric.Unobtainable) {
 				return cli.Usagef(hint, "%s: no valid trial has a value of %s", planned.Name, metric)

@@ -14,7 +14,7 @@ import (
 func (r *runner) checkLimits() error {
 	var cases []runrecord.Case
 	for _, c := range r.grid.Cells {
-		cases = append(cases, runrecord.Case{Key: c.Key(), Case: c.Case})
+		cases = append(cases, runrecord.CaseOfPlan(&c))
 	}
 	return r.opts.limits.Check(cases...)
 }

@@ -14,7 +14,7 @@ func Drift(d runrecord.Drift) string {
 	if d.SinceNs <= 0 {
 		return slopeText(d)
 	}
-	return fmt.Sprintf("%s, since %.0f s", slopeText(d), time.Duration(d.SinceNs).Seconds())
+	return slopeText(d) + ", since " + phrase.Moment(d.SinceNs)
 }
 
 // slopeText returns a text such as "the server's memory rises by 12.0 MB a minute, from 40.1 MB to 148.3 MB".

@@ -1,5 +1,5 @@
 // Package episode finds the stretches of a run that make its tail, and asks package causes why each
-// happened. It also finds the figures of a long run that drift. It only computes: all its times are ns since the first measured publish.
+// happened. It only computes: all its times are ns since the first measured publish.
 package episode
 
 import (
@@ -10,7 +10,6 @@ import (
 	"felix/internal/judge/causes"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
-	"felix/internal/record/store"
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/measure"
 )
@@ -30,10 +29,8 @@ type Run struct {
 	Untimed   bool  // the clocks of publishers and subscribers differ too much for latencies
 	Turns     bool  // the publishers rest while other trials run
 	Lossy     bool  // some messages have no latency, because they never arrived
-	Stores    bool  // the server keeps what it is sent
 
-	Questions []Span                 // of the bench to the server, as far as they took it long enough to make an episode
-	Reported  []store.ReportedSample // nil if the kernel has shown the server
+	Questions []Span // of the bench to the server, as far as they took it long enough to make an episode
 
 	Work   [][]Spells      // by subscriber and member
 	Wanted func(Span) bool // chooses the episodes that count; nil for all

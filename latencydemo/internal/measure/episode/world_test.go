@@ -37,7 +37,6 @@ type world struct {
 	deaf                                    []Span // the path to the last subscriber, without any trace
 
 	remote, lossUnseen bool
-	rssBytes           func(at int64) int64
 	edit               func(*Run)
 }
 
@@ -199,9 +198,6 @@ func (w *world) sample(i int, cpuNs, waitedNs int64, random *rand.Rand) store.Sa
 		s.ServerState = store.ServerFrozen
 	} else if overlapOf(w.onDisk, span) > 20*ms {
 		s.ServerState = store.ServerOnDisk
-	}
-	if w.rssBytes != nil {
-		s.ServerRSSBytes = new(w.rssBytes(s.AtNs))
 	}
 	return s
 }

@@ -15,12 +15,15 @@ import (
 // recordEpisodes adds the episodes and the drift of the run. It needs the latencies, the results of the kinds of run, the own
 // delays and TimeZero in r. m is nil if nothing was measured.
 func (j *job) recordEpisodes(r *runrecord.Record, m *measure.Merged) {
-	if m == nil || m.Delivered == 0 || m.Window.FirstPublishAt == 0 || len(m.Intervals) == 0 {
+	if m == nil || m.Window.FirstPublishAt == 0 || len(m.Intervals) == 0 {
 		return
 	}
 	run := j.episodeRun(r, m)
+	j.recordDrift(r, run)
+	if m.Delivered == 0 {
+		return
+	}
 	r.Episodes, r.EpisodeTotals = episode.Find(run)
-	r.Drift = episode.Drifts(run)
 	for i := range r.Episodes {
 		r.Episodes[i].Time = r.TimeZero.Add(time.Duration(r.Episodes[i].AtNs))
 		if sign := &r.Episodes[i].Evidence.Sign; *sign == runrecord.SignGone && j.LocalServer.OutOfMemory != nil {
@@ -39,8 +42,8 @@ func (j *job) episodeRun(r *runrecord.Record, m *measure.Merged) *episode.Run {
 	run := &episode.Run{
 		Observed: j.OverTime, Record: r, Case: &j.Case, Merged: m, StartNs: j.MeasureStart - zero, LoadEndNs: j.loadEnd(m) - zero,
 		Untimed: !j.clocksAgree(r), Turns: j.Sizes.Turn.ByClock() || j.Sizes.Turn.Sliced,
-		Lossy: r.Counts.Lost > 0 || m.Published < m.Offered, Stores: j.Traits.Stores,
-		Backlog: r.Backlog, Fault: r.Fault, Questions: j.Story.Questions, Reported: j.reportedSamples,
+		Lossy:   r.Counts.Lost > 0 || m.Published < m.Offered,
+		Backlog: r.Backlog, Fault: r.Fault, Questions: j.Story.Questions,
 	}
 	run.Work = j.spellsOfWork(zero)
 	// The series has neither the round trips of an echo, nor only the messages before the pause of a backlog.

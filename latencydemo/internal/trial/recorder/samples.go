@@ -78,6 +78,7 @@ func (j *job) samples() []store.Sample {
 			CPUs: r.CPUs, LongestStealNs: known(r.LongestStealNs), ServerLongestWaitNs: known(r.ServerLongestWaitNs),
 			SpeedPerSec: optional.NonZero(r.Sentinel.Speed()), ClientsCPUNs: optional.NonZero(r.ClientsCPUNs),
 			ServerDiskNs: r.Waited.DiskNs, ServerSleepNs: r.Waited.SleepNs, ServerLockNs: r.Waited.LockNs, ServerStoppedNs: r.Waited.StoppedNs,
+			ServerFileBytes: optional.NonZero(r.ServerFileBytes),
 		})
 	}
 	for _, p := range j.Processes {

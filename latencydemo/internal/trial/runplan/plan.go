@@ -116,7 +116,11 @@ type Description struct {
 	Buffers  *PathBuffers        // without the send window and the sockets; nil if their sizes are unknown
 	// MaxBacklog is how many payload bytes can safely wait for one subscriber, without a drop or a disconnect; 0 = any.
 	MaxBacklog int64
-	Windows    []Window // of the clients
+	Windows    []Window         // of the clients
+	Retention  driver.Retention // what the messages take in the memory of the server
+	// For StatisticsTime, the server's statistics of its connections grow by up to StatisticsPerSec bytes a second.
+	StatisticsPerSec float64
+	StatisticsTime   time.Duration
 	// ReaderLimits has the server's limits for slow subscribers with their values, by what happens there, as runrecord.SlowCutOff.
 	ReaderLimits map[string][]string
 }

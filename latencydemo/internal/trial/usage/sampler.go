@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -77,6 +78,7 @@ func OpenSampler(what Sampled) *Sampler {
 	}
 	server := s.surveyServer()
 	s.activity = activityWatch{server: server, clients: what.Clients}
+	s.nodes.JavaHeapBytes = meters.JavaHeapBytes(os.DirFS("/"), server)
 	s.clientsCPU.Use(what.Clients)
 	ours := slices.DeleteFunc(slices.Clone(what.Ours), func(pid int) bool { return slices.Contains(server, pid) })
 	if s.sentinel != nil {

@@ -52,6 +52,7 @@ func (t Target) SystemTraits() runplan.Traits {
 
 // Describe leaves the settings of a broker that is already running unknown, until Start has read its admin page.
 func (t Target) Describe() {
+	defer t.describeMemory()
 	t.Description.Windows = t.FelixWindows()
 	t.Description.Config = runrecord.Config{
 		Client:    SettingRecords(t.Settings.Sections["client"]),
@@ -197,6 +198,7 @@ func (t Target) findExternalBroker(ctx context.Context, runner sut.Runner) (role
 func (t Target) adoptExternalSettings(page *statsPage, runner sut.Runner) {
 	if page.Config != nil {
 		t.Description.Config.Broker = SettingRecords(page.Config["broker"])
+		t.describeMemory()
 	}
 	drops := dropSettingsOnPage(page.Config["broker"])
 	t.setDrops(drops)

@@ -84,6 +84,10 @@ func (o *otherSystem) Describe() {
 	if limiter, ok := o.system.(driver.BacklogLimiter); ok {
 		o.plan.Description.MaxBacklog = limiter.MaxBacklog(&o.trial)
 	}
+	o.plan.Description.Retention = driver.DefaultRetention(&o.trial.Case, o.stores())
+	if retainer, ok := o.system.(driver.Retainer); ok {
+		o.plan.Description.Retention = retainer.Retention(&o.trial)
+	}
 }
 
 // readerLimits returns Description.ReaderLimits, in the words of the server's configuration.

@@ -169,6 +169,9 @@ func (t *path) Describe() {
 			SlowReader: runrecord.SlowUnknown, Order: runrecord.OrderNone, MayResend: true, PathTo: t.farPlan.Case.System.String(),
 		},
 	}
+	d.Retention = driver.DefaultRetention(&t.plan.Case, near.Retention.Kept > 0 || far.Retention.Kept > 0)
+	d.Retention.MostBytes *= 2 // for both ends
+	d.Retention.FillsHeap = near.Retention.FillsHeap || far.Retention.FillsHeap
 	for name, setting := range far.Config.System {
 		d.Config.System[runrecord.FarSettingPrefix+name] = setting
 	}

@@ -150,6 +150,7 @@ func TestRunColumnsHoldTheirFields(t *testing.T) {
 		}
 		r.Counts.Refused, r.Counts.Failed = map[string]int64{"full": 100, "late": int64(i)}, map[string]int64{"closed": 200, "reset": int64(i)}
 		n.fill(reflect.ValueOf(r).Elem())
+		*r.Steps.Recovery.MedianNs += int64(runrecord.RecoveryMargin) // a shorter one counts as that
 		s.Grid.Cases = append(s.Grid.Cases, store.SessionCase{Name: fmt.Sprint("cell ", i), Key: r.Case.Key})
 		records = append(records, r)
 	}
@@ -207,6 +208,7 @@ func TestRunColumnsHoldTheirFields(t *testing.T) {
 			from("latency "+name, name+"_", "n p50_ns p90_ns p99_ns p999_ns max_ns")
 		}
 		from("backlog", "", "drain_bytes_per_sec catch_up_ns")
+		from("steps recovery", "", "recovery_ns<median_ns")
 		from("backlog read", "", "first_message_ns")
 		for _, phase := range []string{"before", "fill", "drain"} {
 			from("backlog publish_"+phase, "", "publish_p99_"+phase+"_ns<p99_ns")
@@ -308,6 +310,7 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 				}
 				return &runrecord.Stop{Ns: *ns}
 			}
+			r.Steps = &runrecord.Steps{Recovery: runrecord.Recovery{MedianNs: until(14, 2e7)}}
 			r.Fault = &runrecord.Fault{DeliveryStop: stop(until(8, 600)), PublishStop: stop(until(7, 700))}
 			r.Crowd = &runrecord.Crowd{
 				Idle:  &runrecord.Arrivals{Latency: &runrecord.Distribution{N: 10, P50Ns: until(6, 800), P99Ns: until(5, 900)}},
@@ -399,6 +402,7 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 			"main": x.Main, "end_to_end_p50_ns": x.P50, "end_to_end_p99_ns": x.P99, "delivered_msgs_per_sec": x.Rate, "cpu_seconds_per_gb": x.CPUPerGB,
 			"drain_bytes_per_sec": x.Figure(runrecord.DrainBytesPerSec), "catch_up_ns": x.Figure(runrecord.CatchUp), "publish_p99_before_ns": x.Figure(runrecord.PublishP99Before),
 			"publish_p99_fill_ns": x.Figure(runrecord.PublishP99Fill), "publish_p99_drain_ns": x.Figure(runrecord.PublishP99Drain),
+			"recovery_ns":            x.Figure(runrecord.RecoveryTime),
 			"first_message_ns":       x.Figure(runrecord.FirstMessage),
 			"published_msgs_per_sec": x.Figure(runrecord.PublishedMsgsPerSec),
 			"delivery_stop_ns":       x.Figure(runrecord.DeliveryStop), "publish_stop_ns": x.Figure(runrecord.PublishStop),
@@ -427,7 +431,7 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 	aliases := append(generated, "slow_of", "ramp") // equal to main_n, and as empty as lab
 	// A coverage follows from n alone, and there are too few trials to give each figure its own n.
 	aliases = append(aliases, "drain_bytes_per_sec_coverage", "publish_p99_before_ns_coverage", "publish_p99_fill_ns_coverage", "publish_p99_drain_ns_coverage",
-		"delivery_stop_ns_coverage", "publish_stop_ns_coverage", "published_msgs_per_sec_coverage")
+		"delivery_stop_ns_coverage", "publish_stop_ns_coverage", "published_msgs_per_sec_coverage", "recovery_ns_n", "recovery_ns_coverage")
 	for _, name := range []string{"connect_p50_ns", "connect_p99_ns", "churn_p50_ns", "server_cpu_ns_per_conn", "server_bytes_per_conn"} {
 		aliases = append(aliases, name+"_n", name+"_coverage", name+"_low", name+"_high", name+"_worst") // of so few, these are the range
 	}

@@ -325,6 +325,9 @@ func describeLoad(c *workload.Case) string {
 	}
 	switch c.Load {
 	case workload.LoadOpen:
+		if c.Uneven() {
+			return fmt.Sprintf("open loop in steps of %s, %s arrivals", c.RateProfile, c.Arrival)
+		}
 		return fmt.Sprintf("open loop, %s msg/s, %s arrivals", withPrefix(c.Rate), c.Arrival)
 	case workload.LoadClosed:
 		acks := strings.ReplaceAll(c.Acks.String(), "_", " ") // "per_batch" becomes "per batch"

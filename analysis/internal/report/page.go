@@ -118,11 +118,13 @@ type Run struct {
 	Clock *float64 `json:"clock,omitempty"`
 
 	// The text around the panels.
-	Which   string   `json:"-"` // names the trial
-	Summary []string `json:"-"` // of its episodes and its drift
-	Worst   []Part   `json:"-"` // the worst episodes
-	Others  []Part   `json:"-"`
-	Remarks []string `json:"-"`
+	Which    string     `json:"-"` // names the trial
+	Summary  []string   `json:"-"` // of its episodes and its drift
+	Steps    [][]string `json:"-"` // of a rate profile; the first row has the headings
+	Recovery string     `json:"-"`
+	Worst    []Part     `json:"-"` // the worst episodes
+	Others   []Part     `json:"-"`
+	Remarks  []string   `json:"-"`
 }
 
 // Panel holds the lines of a run that share an axis.

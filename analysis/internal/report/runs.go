@@ -17,6 +17,7 @@ import (
 	"felix/analysis/internal/view"
 	"felix/internal/judge/bycase"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/runkind"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
@@ -95,6 +96,9 @@ func (sr *Report) pageTimelines(s *view.Session, runs []view.Run, records view.R
 			timeline.Which += " " + run.Among
 		}
 		timeline.addEpisodes(record, charts.Timeline.Episodes)
+		if timeline.Steps = runkind.StepRows(record); timeline.Steps != nil {
+			timeline.Recovery = asSentence("recovery: " + withSymbols(strings.Join(runkind.RecoveryLines(record), "; ")))
+		}
 		timeline.addTopFunctions(record.TopFunctions)
 		if len(timeline.Panels) > 0 || record.TopFunctions != nil || len(timeline.Worst) > 0 {
 			timelines = append(timelines, timeline)

@@ -74,7 +74,8 @@ func sameSetting(a casekey.Term, word string) bool {
 	b := casekey.ParseTerm(word)
 	sizeA, errA := quantity.ParseSize(a.Level)
 	sizeB, errB := quantity.ParseSize(b.Level)
-	return strings.EqualFold(a.String(), word) || a.Factor == b.Factor && errA == nil && errB == nil && sizeA == sizeB
+	sameSize := errA == nil && errB == nil && sizeA == sizeB
+	return strings.EqualFold(a.String(), word) || a.Factor == b.Factor && (sameSize || a == b.Canonical())
 }
 
 // LeavesOut reports whether the trial breaks the limit whatever its value. A latency describes only the messages that arrived,

@@ -124,6 +124,8 @@ func (l *Limit) Hold(trials []*runrecord.Record) (answer evidence.Answer, shown 
 	switch {
 	case slices.ContainsFunc(trials, l.LeavesOut):
 		return evidence.Bad, "not every message arrived"
+	case slices.ContainsFunc(trials, l.Metric.NeverRecovered):
+		return evidence.Bad, "it had not recovered when the load ended"
 	case slices.ContainsFunc(values, math.IsNaN):
 		return evidence.NoAnswer, fmt.Sprintf("a run of %d messages has not measured the %s", samples/int64(len(trials)), l.Metric.Info().PlainName)
 	}

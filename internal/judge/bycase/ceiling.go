@@ -136,7 +136,7 @@ func similarity(c, probe *MeasuredCase) int {
 		c.Case.PubConns == probe.Case.PubConns,
 		c.Case.SubConns == probe.Case.SubConns,
 		c.Case.Inflight == probe.Case.Inflight,
-		c.Case.Rate == probe.Case.Rate,
+		c.Case.Rate == probe.Case.Rate && slices.Equal(c.Case.RateProfile, probe.Case.RateProfile),
 		c.Case.Profile == probe.Case.Profile,
 		c.Case.SendWindow == probe.Case.SendWindow,
 		c.Arm == probe.Arm,

@@ -2,6 +2,7 @@ package causes
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"felix/internal/machine/waitfor"
@@ -40,6 +41,10 @@ const theNetwork, packetLoss = "the network", "packet loss"
 // unknown sorts the possible causes into those that a measurement excludes, and the rest.
 func (t *Signals) unknown() *runrecord.Bottleneck {
 	b := &runrecord.Bottleneck{Code: runrecord.BottleneckUnknown}
+	if t.Case.Uneven() {
+		b.Evidence, b.Try = "means over all steps tell nothing about one", fmt.Sprintf("an even --rate %.0f", math.Ceil(t.Case.PeakRate()))
+		return b
+	}
 	if t.scope == unsteady {
 		b.Evidence, b.Try = "the run was too short to tell", phrase.Either(t.Backlog != nil, "a larger --backlog", "a longer --duration")
 		return b

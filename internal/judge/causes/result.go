@@ -43,7 +43,7 @@ func ofResult(r *runrecord.Record, o *Observed) *Signals {
 	t.scope = loaded
 	t.setResult(r.Case.MeasuresRate() || fellBehind(r), batchesPerSec, cmp.Or(r.Latency.EndToEnd, r.Latency.OneWay, r.Latency.AckRTT))
 	switch {
-	case t.span.Length() < shortest || kind.Outage:
+	case t.span.Length() < shortest || kind.Outage || r.Case.Uneven():
 		t.scope = unsteady
 	case !t.ofRate && t.medianNs == 0:
 		return nil

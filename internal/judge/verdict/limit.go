@@ -114,6 +114,9 @@ func testLimit(l *absolute.Limit, e *examinedCase, values *pairing.Values) Limit
 			incomplete++
 			return math.MaxInt64 // beyond every latency
 		}
+		if l.Metric.NeverRecovered(r) { // it is at least as long as measured
+			return max(l.Metric.Value(r), 2*l.Bound)
+		}
 		return limitedValue(l)(r)
 	})
 	ratio, low, high := numbersOf(values.Estimate())

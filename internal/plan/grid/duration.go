@@ -237,6 +237,8 @@ func (m *DurationModel) publishSeconds(c *workload.PlannedCase) float64 {
 		return float64(c.Case.Burst) / rate
 	case c.Case.Ramp > 0:
 		return rampSeconds(c)
+	case c.Case.Uneven():
+		return cmp.Or(c.Sizes.Duration, runsize.AutoProfileTime(c.Case.RateProfile)).Seconds()
 	case c.Sizes.Total > 0 && c.Sizes.Duration > 0: // whichever ends first
 		return min(float64(c.Sizes.Total)/rate, c.Sizes.Duration.Seconds())
 	case c.Sizes.Total > 0:

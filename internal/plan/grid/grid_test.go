@@ -150,7 +150,7 @@ func TestEveryFieldOfCaseIsAFactor(t *testing.T) {
 		"payload_file": "doc.go", "payload_random": "0.5", "payload_pool": "9", "mix_per_message": "true",
 		"no_subscribers": "0", "group_size": "4", "partitions": "8", "keys": "100",
 		"backlog": "1MB", "fault": "'at=2s,kill'", "burst": "400", "payload_mix": "'100:95%,1KiB:5%'", "tenants": "'a:30,b:5'", "stall": "'0:1s:5s'", "slow": "'*:20MB'", "overload": "true",
-		"reply": "true", "setup": "./load", "subjects": "10", "idle_conns": "10", "connect_rate": "5", "churn": "5",
+		"rate_profile": "1:1s+2:1s", "reply": "true", "setup": "./load", "subjects": "10", "idle_conns": "10", "connect_rate": "5", "churn": "5",
 		"broker_set": "broker.log_capacity", "client_set": "client.publish_queue_depth", "transport_set": "transport.keep_alive_ms", "system_set": "system.max_pending",
 	}
 	needs := map[string]string{"backlog": ", system: kafka, rate: 100", "mix_per_message": ", payload_mix: 100-200", "lead": ", load: saturate", "transport": ", probe: relay", "arrival": ", rate: 100", "ramp": ", rate: 100", "sub_conns": ", fanout: 2", "system_set": ", system: nats"}
@@ -169,6 +169,9 @@ func TestEveryFieldOfCaseIsAFactor(t *testing.T) {
 		factor := name + ": " + level
 		if name == "no_subscribers" {
 			factor = "fanout: " + level
+		}
+		if name == "rate_profile" {
+			factor = "rate: " + level
 		}
 		if strings.HasSuffix(name, "_set") {
 			factor = level + ": 77"

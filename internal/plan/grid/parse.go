@@ -325,11 +325,16 @@ func (b *blockSpec) hasFactor(name string) bool {
 // parseFactor parses and validates the levels of the factor named by e.
 func (d document) parseFactor(e entry, levelNodes []*yaml.Node, valid Levels) (factorSpec, error) {
 	f := factorSpec{name: e.key, where: d.position(e.keyNode)}
+	var items []string
 	for _, n := range levelNodes {
-		level, err := d.scalar(n, f.name)
+		item, err := d.scalar(n, f.name)
 		if err != nil {
 			return factorSpec{}, err
 		}
+		items = append(items, item)
+	}
+	for i, level := range workload.JoinSteps(f.name, items) {
+		n := levelNodes[i] // that of an earlier level, if steps were joined
 		level = d.locate(f.name, level, valid)
 		if err := valid.check(f.name, level); err != nil {
 			return factorSpec{}, d.errorAt(n, "", "%v", err)

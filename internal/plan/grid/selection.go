@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"felix/internal/plan/workload"
 )
 
 // Select adapts a grid to the --set and --only flags of the matrix command, so that the user need
@@ -117,7 +119,7 @@ func (s *gridSpec) parseSelection(arg string) (factor string, levels []string, e
 		return "", nil, err
 	}
 	seen := map[string]bool{} // by canonical spelling
-	for item := range strings.SplitSeq(list, ",") {
+	for _, item := range workload.JoinSteps(factor, strings.Split(list, ",")) {
 		level := strings.TrimSpace(item)
 		canonical := s.levels.canonical(factor, level)
 		if level == "" || seen[canonical] {

@@ -227,3 +227,15 @@ const (
 	MinLatencyMessages     = 1_000
 	AutoLatencyMeasureTime = 8 * time.Second
 )
+
+// AutoProfileTime returns the length of a run with a rate profile and without --duration. It has whole cycles: four if they fit
+// into a minute, and at least as many as a recovery needs.
+func AutoProfileTime(p workload.RateProfile) time.Duration {
+	const usualCycles, usualLimit = 4, time.Minute
+	cycle := p.Cycle()
+	cycles := max(1, min(usualCycles, int64(usualLimit/cycle)), int64((AutoLatencyMeasureTime+cycle-1)/cycle))
+	if end, hasPeak := p.PeakEndAfter(0); hasPeak && end >= cycle { // the load must go on after it
+		cycles = max(cycles, 2)
+	}
+	return time.Duration(cycles * int64(cycle))
+}

@@ -56,7 +56,7 @@ type Case struct {
 	Backlog  Backlog `json:"backlog,omitempty"` // bytes stored while subscribers pause; 0 = none
 	Fault    Fault   `json:"fault,omitzero"`    // a failure of the server; zero = none
 
-	RateProfile RateProfile `json:"rate_profile,omitempty"` // steps of the rate, as 100:3s,2000:1s; Rate is then their mean
+	RateProfile RateProfile `json:"rate_profile,omitempty"` // steps of the rate, as 100:3s,2000:1s; Rate is then their mean, and is not stored
 
 	// The clients and how they talk to the broker.
 	Publishers        int        `json:"publishers"`           // 0 = 1
@@ -167,7 +167,7 @@ func (c Case) LatencyKind() LatencyKind {
 // CanRunAbreast reports whether two trials of the case can publish on the same CPUs at the same time. At constant intervals, one of
 // them could always come just after the other.
 func (c Case) CanRunAbreast() bool {
-	steady := c.Load == LoadOpen && KindOf(&c) == LatencyRun
+	steady := c.Load == LoadOpen && KindOf(&c) == LatencyRun && !c.Uneven() // bursts would take the CPUs from each other
 	return steady && c.Arrival == ArrivalPoisson && c.Topology != TopologyCluster
 }
 

@@ -150,7 +150,7 @@ var Factors = []Factor{
 	},
 	{
 		Name:   "rate",
-		Help:   "messages/s of all publishers, on a schedule; max = --load saturate",
+		Help:   "messages/s of all publishers, steps as 100:3s,2k:1s, or max to saturate",
 		Group:  GroupCommon,
 		Column: Column{Unit: "msg/s", Doc: "target rate of an open loop, all publishers together"},
 		Value:  func(c *Case) Value { return rateValue{c} },

@@ -38,6 +38,7 @@ type RunKind struct {
 // RunKinds lists every kind of run. The first one that a case has, and that does not join another, leads.
 var RunKinds = []*RunKind{
 	RampRun, ConsumeRun, BacklogRun, FaultRun, ConnectRun, ThroughputRun, LatencyRun, AloneRun, ReplyRun, IdleRun, ChurnRun,
+	StepsRun,
 }
 
 // ThroughputRun publishes as fast as the system allows.

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -30,6 +31,22 @@ type PlannedCase struct {
 	Long bool `json:"long,omitempty"`
 	// Varied names the fields of Sizes that the grid uses as factors, for example "duration". Key includes them.
 	Varied []string `json:"varied,omitempty"`
+}
+
+// plainCase is a PlannedCase without its methods.
+type plainCase PlannedCase
+
+// MarshalJSON encodes the case as Case.Stored has it.
+func (c PlannedCase) MarshalJSON() ([]byte, error) {
+	c.Case = c.Case.Stored()
+	return json.Marshal(plainCase(c))
+}
+
+// UnmarshalJSON is the inverse of MarshalJSON.
+func (c *PlannedCase) UnmarshalJSON(data []byte) error {
+	err := json.Unmarshal(data, (*plainCase)(c))
+	c.Case = c.Case.Restored()
+	return err
 }
 
 // Key identifies the case within its grid. It is the case's key, followed by name=level for each

@@ -14,6 +14,16 @@ import (
 	"felix/internal/small/quantity"
 )
 
+// StepsRun lets the rate follow a RateProfile, and times the recovery after its highest step.
+var StepsRun = &RunKind{
+	Name:  "steps",
+	Joins: true,
+	has:   func(c *Case) bool { return c.Uneven() },
+	refuses: map[Use]Refusal{
+		UseTotal: {"--rate with steps cannot be used with --total: its steps go by time", "leave --total out; --duration sets the length"},
+	},
+}
+
 // RateProfile is a rate that changes in steps, as in `--rate 100:3s,2000:1s`. Its steps make up one cycle, which repeats for as
 // long as the measurement lasts. Empty means an even rate. The methods need a profile that Case.Resolve accepts.
 type RateProfile []RateStep
@@ -50,12 +60,69 @@ func (p RateProfile) Start(step int) time.Duration {
 
 // StepAt returns the index of the step at the given time after the start. Any time before the start belongs to the first.
 func (p RateProfile) StepAt(elapsed time.Duration) int {
-	left := max(0, elapsed) % p.Cycle()
-	step := 0
+	step, _ := p.StepAround(max(0, elapsed))
+	return step
+}
+
+// StepAround returns the index of the step at a time that is not negative, and when that step began.
+func (p RateProfile) StepAround(elapsed time.Duration) (step int, begin time.Duration) {
+	left := elapsed % p.Cycle()
 	for ; left >= p[step].Length; step++ {
 		left -= p[step].Length
 	}
-	return step
+	return step, elapsed - left
+}
+
+// TimeIn returns how much of a load of the given length lies in a step.
+func (p RateProfile) TimeIn(step int, load time.Duration) time.Duration {
+	cycle, length := p.Cycle(), p[step].Length
+	return time.Duration(int64(load/cycle)*int64(length)) + min(max(0, load%cycle-p.Start(step)), length)
+}
+
+// PeakEndAfter returns the first time after elapsed at which the rate falls from its highest. ok is false if all rates are equal.
+func (p RateProfile) PeakEndAfter(elapsed time.Duration) (at time.Duration, ok bool) {
+	return p.peakEdgeAfter(elapsed, false)
+}
+
+// PeakStartAfter is like PeakEndAfter for a rise to the highest rate.
+func (p RateProfile) PeakStartAfter(elapsed time.Duration) (at time.Duration, ok bool) {
+	return p.peakEdgeAfter(elapsed, true)
+}
+
+func (p RateProfile) peakEdgeAfter(elapsed time.Duration, rising bool) (at time.Duration, ok bool) {
+	peak := p[p.Highest()].Rate
+	step, at := p.StepAround(max(0, elapsed))
+	for range p {
+		next := (step + 1) % len(p)
+		at += p[step].Length
+		if wasPeak, isPeak := p[step].Rate == peak, p[next].Rate == peak; wasPeak != isPeak && isPeak == rising {
+			return at, true
+		}
+		step = next
+	}
+	return 0, false
+}
+
+// Scaled returns the profile with each rate multiplied by factor.
+func (p RateProfile) Scaled(factor float64) RateProfile {
+	scaled := slices.Clone(p)
+	for i := range scaled {
+		scaled[i].Rate *= factor
+	}
+	return scaled
+}
+
+// LongestTimeFor returns a time within which so many further messages are due, wherever in the cycle it begins.
+func (p RateProfile) LongestTimeFor(messages float64) (longest time.Duration) {
+	perCycle := p.messagesPerCycle()
+	for step := range p { // the longest begins or ends at the edge of a step
+		edge := p.Start(step)
+		before := p.offeredBy(edge)
+		cycles := math.Ceil(messages / perCycle)
+		later := before + cycles*perCycle
+		longest = max(longest, p.dueTime(before+messages)-edge, p.dueTime(later)-p.dueTime(later-messages))
+	}
+	return longest
 }
 
 // Highest returns the index of the step with the highest rate. Of several, it returns the first.
@@ -121,8 +188,11 @@ func (p RateProfile) String() string { return levels.JoinList(p) }
 
 // String returns RATE:TIME. It avoids exponents, because a plus also separates steps.
 func (s RateStep) String() string {
-	return strconv.FormatFloat(s.Rate, 'f', -1, 64) + ":" + zeroUnits.Replace(levels.ShortDuration(s.Length))
+	return strconv.FormatFloat(s.Rate, 'f', -1, 64) + ":" + StepLengthText(s.Length)
 }
+
+// StepLengthText spells the length of a step as a profile does.
+func StepLengthText(d time.Duration) string { return zeroUnits.Replace(levels.ShortDuration(d)) }
 
 // zeroUnits turns 1m0s into 1m, and 1h0m0s into 1h.
 var zeroUnits = strings.NewReplacer("h0m0s", "h", "m0s", "m")
@@ -162,6 +232,22 @@ func splitSteps(s string) []string {
 		s = s[end:]
 	}
 	return steps
+}
+
+// JoinSteps undoes what the commas of a list of levels do to a profile. If the factor is the rate, it makes one level of
+// adjacent items that are one step each. Within a level of such a list, a plus separates steps.
+func JoinSteps(factor string, items []string) (joined []string) {
+	afterStep := false
+	for _, item := range items {
+		isStep := factor == "rate" && strings.Count(item, ":") == 1
+		if isStep && afterStep {
+			joined[len(joined)-1] += "," + item
+		} else {
+			joined = append(joined, item)
+		}
+		afterStep = isStep
+	}
+	return joined
 }
 
 func parseStep(text string) (RateStep, error) {
@@ -234,6 +320,31 @@ func (c Case) PeakRate() float64 {
 		return c.RateProfile[c.RateProfile.Highest()].Rate
 	}
 	return c.Rate
+}
+
+// LowestRate returns the rate of the lowest step of a profile, and otherwise Rate.
+func (c Case) LowestRate() float64 {
+	lowest := c.PeakRate()
+	for _, s := range c.RateProfile {
+		lowest = min(lowest, s.Rate)
+	}
+	return lowest
+}
+
+// Stored returns c as files hold it. They have no Rate beside a profile, which an older release would take for an even one.
+func (c Case) Stored() Case {
+	if c.Uneven() {
+		c.Rate = 0
+	}
+	return c
+}
+
+// Restored is the inverse of Stored.
+func (c Case) Restored() Case {
+	if c.Uneven() {
+		c.Rate = c.RateProfile.mean()
+	}
+	return c
 }
 
 // resolveRateProfile validates a profile, and sets Rate to its mean.

@@ -86,6 +86,7 @@ var runKinds = map[*workload.RunKind]func(*Case, *RunKind){
 	workload.ReplyRun: func(_ *Case, k *RunKind) { k.Place, k.End.RoundTrip = k.Place+2, true },
 	workload.IdleRun:  func(*Case, *RunKind) {},
 	workload.ChurnRun: func(*Case, *RunKind) {},
+	workload.StepsRun: addRecovery,
 }
 
 // endAtServer lets a message end with its ack or its write, and takes away the results that need a subscriber.
@@ -107,7 +108,7 @@ func endAtServer(c *Case, k *RunKind) {
 }
 
 // kindMetrics are the rows of MetricInfos that only one kind of run has.
-var kindMetrics = slices.Concat(backlogMetrics, faultMetrics, crowdMetrics)
+var kindMetrics = slices.Concat(backlogMetrics, faultMetrics, crowdMetrics, stepMetrics)
 
 // RunKind returns the description of the case's results.
 func (c *Case) RunKind() *RunKind {

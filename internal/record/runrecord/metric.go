@@ -469,7 +469,7 @@ func (c *Case) ComparedMetrics() []Metric {
 // latency is mostly time spent waiting in queues. Without subscribers, it says where a message ends.
 func (c *Case) Label(m Metric) string {
 	end := c.RunKind().End
-	switch latency := m.Info().Kind == LatencyMetric && !m.isOfCrowd() && m != FirstMessage && m != StartTime; {
+	switch latency := m.Info().Kind == LatencyMetric && !m.isOfCrowd() && m != FirstMessage && m != RecoveryTime && m != WorstRecovery && m != StartTime; {
 	case latency && c.LatencyKind() == workload.KindQueueingDelay:
 		return "queueing " + m.Label()
 	case latency && m != PublishStop:

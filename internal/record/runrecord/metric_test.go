@@ -22,6 +22,7 @@ func measured() *runrecord.Record {
 			PublishFill: &runrecord.Distribution{P99Ns: to(int64(2))}, PublishDrain: &runrecord.Distribution{P99Ns: to(int64(3))},
 			Read: &runrecord.BacklogRead{FirstMessageNs: to(int64(8e6))},
 		},
+		Steps: &runrecord.Steps{Recovery: runrecord.Recovery{MedianNs: to(int64(0)), WorstNs: to(int64(3e9))}},
 		Fault: &runrecord.Fault{DeliveryStop: &runrecord.Stop{Ns: 7e9}, PublishStop: &runrecord.Stop{Ns: 6e9}},
 		Latency: runrecord.Latency{EndToEnd: &runrecord.Distribution{
 			P50Ns: to(int64(50)), P90Ns: to(int64(90)), P99Ns: to(int64(99)), P999Ns: to(int64(999)), MaxNs: to(int64(1000)),
@@ -56,6 +57,7 @@ func TestMetricValues(t *testing.T) {
 		runrecord.PeakRSSBytes: 30e6, runrecord.AllocBytesPerDelivery: 200, runrecord.ServerCPUPerMessage: 96,
 		runrecord.DrainBytesPerSec: 5e6, runrecord.CatchUp: 4e9, runrecord.PublishP99Before: 1, runrecord.PublishP99Fill: 2, runrecord.PublishP99Drain: 3,
 		runrecord.ConnectP50: 11, runrecord.ConnectP99: 12, runrecord.ChurnP50: 13, runrecord.ServerCPUPerConn: 1e6, runrecord.ServerBytesPerConn: 100,
+		runrecord.RecoveryTime: 1e7, runrecord.WorstRecovery: 3e9,
 		runrecord.DeliveryStop: 7e9, runrecord.PublishStop: 6e9, runrecord.AckP50: 40, runrecord.FirstMessage: 8e6,
 		runrecord.AllocsPerDelivery: 3, runrecord.WireBytesPerDelivery: 8400, runrecord.PeakDataBytes: 10e6,
 		runrecord.ClientCPUPerDelivery: 4000, runrecord.ClientPeakDataBytes: 30e6, runrecord.ClientAllocBytesPerDelivery: 14,

@@ -16,7 +16,7 @@ type Rates struct {
 
 	SteadyBytesPerSec   *float64 `json:"steady_bytes_per_sec"`            // delivered while the backlog no longer grew
 	LastHalfBytesPerSec *float64 `json:"last_half_bytes_per_sec"`         // delivered in the second half of the window
-	OfferedMsgsPerSec   *float64 `json:"offered_msgs_per_sec"`            // target rate of an open loop without a ramp
+	OfferedMsgsPerSec   *float64 `json:"offered_msgs_per_sec"`            // target rate of an open loop without a ramp; of steps, the mean
 	CapacityMsgsPerSec  *float64 `json:"capacity_msgs_per_sec,omitempty"` // highest rate sustained during a ramp
 
 	// LateEndNs is by how much a stall, or the last burst of a profile, delayed the end of an open loop that kept up. That is latency,

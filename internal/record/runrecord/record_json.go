@@ -12,6 +12,7 @@ import (
 func (r *Record) Encode() ([]byte, error) {
 	stored := *r
 	stored.HideSecrets()
+	stored.Case.Case = r.Case.Stored()
 	return EncodeLine("run record", &stored)
 }
 
@@ -27,6 +28,7 @@ func Parse(line []byte) (*Record, error) {
 	if err := r.Case.CheckFactors(); err != nil {
 		return nil, err
 	}
+	r.Case.Case = r.Case.Restored()
 	r.HideSecrets() // an older latencydemo has left them in
 	return &r, nil
 }

@@ -89,7 +89,7 @@ func ReadCalibration(s *Session) (*Calibration, error) {
 // Covers reports whether no check has failed and the publish rate and median latency of r are within the accurate range.
 func (c *Calibration) Covers(r *runrecord.Record) bool {
 	// An unknown value is NaN and compares false, so it never puts r out of range.
-	rateTooHigh := r.Case.Rate > optional.OrNaN(c.HighestMsgsPerSec)
+	rateTooHigh := r.Case.PeakRate() > optional.OrNaN(c.HighestMsgsPerSec)
 	latencyTooLow := runrecord.P50.Value(r) < optional.OrNaN(c.LowestLatencyNs)
 	// The witness is heard last, so noise that leaves it without a verdict takes nothing from the range.
 	rangeHolds := c.OK || c.Witness != nil && c.Witness.Verdict == WitnessTooNoisy

@@ -31,6 +31,7 @@ func parseSummary(line []byte, configs *configCache) (*runrecord.Record, error) 
 	if err := s.Case.CheckFactors(); err != nil {
 		return nil, err
 	}
+	s.Case.Case = s.Case.Restored()
 	s.Record.Config, s.Record.Subscribers = s.Config.value, s.Subscribers
 	return &s.Record, nil
 }

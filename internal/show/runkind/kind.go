@@ -127,6 +127,7 @@ func init() { // the rows use Of, which uses the rows
 		workload.IdleRun:       describeIdle,
 		workload.ChurnRun:      describeChurn,
 		workload.ConnectRun:    describeConnecting,
+		workload.StepsRun:      describeSteps,
 	}
 }
 

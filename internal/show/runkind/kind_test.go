@@ -21,6 +21,7 @@ var killAtOneSecond = workload.Fault{At: time.Second}
 func TestEveryRunKindIsDescribed(t *testing.T) {
 	type metrics = []runrecord.Metric
 	const ramp = workload.Ramp(time.Second)
+	steps := workload.RateProfile{{Length: time.Second}, {Rate: 9, Length: time.Second}}
 	seen, titles := map[*workload.RunKind]bool{}, map[int]string{}
 	for _, tt := range []struct {
 		c    workload.Case
@@ -45,6 +46,8 @@ func TestEveryRunKindIsDescribed(t *testing.T) {
 			workload.Case{ConnectRate: 9},
 			metrics{runrecord.ConnectP50, runrecord.ConnectP99, runrecord.ServerCPUPerConn, runrecord.ServerBytesPerConn},
 		},
+		{workload.Case{RateProfile: steps}, metrics{runrecord.P50, runrecord.P99, runrecord.RecoveryTime}},
+		{workload.Case{RateProfile: steps, Reply: true}, metrics{runrecord.P50, runrecord.P99, runrecord.RecoveryTime}},
 		{workload.Case{Reply: true}, metrics{runrecord.P50, runrecord.P99}},
 		{workload.Case{Reply: true, Rate: 9, Ramp: ramp}, metrics{runrecord.CapacityMsgsPerSec}},
 		{workload.Case{NoSubscribers: true}, metrics{runrecord.PublishedMsgsPerSec}},

@@ -90,5 +90,9 @@ func offeredText(c *bycase.MeasuredCase) string {
 // values, and factors that other columns already show.
 func overloadName(c *bycase.MeasuredCase, varying []factor) string {
 	// The "offered" column shows rate and burst, which in turn imply load and awake.
-	return bycase.ShortName(unusualLevels(c, varying).Without("rate", "burst", "load", "awake"))
+	name := unusualLevels(c, varying).Without("burst", "load", "awake")
+	if !c.Case.Uneven() { // of steps, the column has only the mean
+		name = name.Without("rate")
+	}
+	return bycase.ShortName(name)
 }

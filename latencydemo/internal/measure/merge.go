@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -27,6 +28,8 @@ type Merged struct {
 	Network      *hist.Histogram // actual send time to receipt
 	PublishDelay *hist.Histogram // scheduled send time to actual send time
 	AckRTT       *hist.Histogram // actual send time to arrival of the ack
+
+	Steps MergedSteps
 
 	Window    Window
 	Rates     runrecord.Rates // the measured throughput; a rate is nil if there is no data for it
@@ -84,7 +87,10 @@ func (m *Merged) addSender(s SenderResult) error {
 	m.Window.includePublishes(s.FirstAt, s.LastAt)
 	m.Window.LastDueAt = max(m.Window.LastDueAt, s.LastDueAt)
 	m.Window.LastLateNs = max(m.Window.LastLateNs, s.LastAt-s.LastDueAt)
-	if err := m.PublishDelay.Merge(s.PublishDelay); err != nil {
+	if s.Steps != nil {
+		m.Window.LoadEndAt = max(m.Window.LoadEndAt, s.Steps.EndAt)
+	}
+	if err := cmp.Or(m.PublishDelay.Merge(s.PublishDelay), m.Steps.addSent(s.Steps)); err != nil {
 		return err
 	}
 	return m.AckRTT.Merge(s.AckRTT)
@@ -94,7 +100,7 @@ func (m *Merged) addReceiver(r ReceiverResult) error {
 	m.Delivered += r.Delivered
 	m.DeliveredBytes += r.DeliveredBytes
 	m.Window.LastDeliveryAt = max(m.Window.LastDeliveryAt, r.LastAt)
-	if err := m.EndToEnd.Merge(r.EndToEnd); err != nil {
+	if err := cmp.Or(m.EndToEnd.Merge(r.EndToEnd), m.Steps.addReceived(r.Steps)); err != nil {
 		return err
 	}
 	return m.Network.Merge(r.Network)
@@ -103,12 +109,13 @@ func (m *Merged) addReceiver(r ReceiverResult) error {
 // Window is the period over which throughput is computed, in nanoseconds on the machine's monotonic clock. A time is 0 if
 // nothing was published or delivered.
 type Window struct {
-	FirstPublishAt int64 // send time of the first measured message
+	FirstPublishAt int64 // send time of the first measured message; under a profile, the start of its first cycle
 	LastPublishAt  int64 // when the client library accepted the last message
 	LastDeliveryAt int64
 
 	LastDueAt  int64 // when the last message was due
 	LastLateNs int64 // the most by which a publisher was behind its schedule when it ended
+	LoadEndAt  int64 // of a profile, whose last step may be silent; otherwise 0
 }
 
 // includePublishes widens w to cover a publisher that was active from firstAt to lastAt. Both times
@@ -121,20 +128,21 @@ func (w *Window) includePublishes(firstAt, lastAt int64) {
 	w.LastPublishAt = max(w.LastPublishAt, lastAt)
 }
 
-// DurationNs returns the time from the first publish to the last delivery, or 0 if nothing was delivered.
+// DurationNs returns the time from the first publish to the last delivery or the end of a profile, or 0 if nothing was delivered.
 func (w Window) DurationNs() int64 {
 	if w.FirstPublishAt == 0 || w.LastDeliveryAt == 0 {
 		return 0
 	}
-	return max(0, w.LastDeliveryAt-w.FirstPublishAt)
+	return max(0, max(w.LastDeliveryAt, w.LoadEndAt)-w.FirstPublishAt)
 }
 
 // setRates computes the throughput of the run from m's counts, Window and timeline. Rates.RunBytes
 // must already be set. A rate is left nil if there is no data to compute it from.
 func (m *Merged) setRates() {
 	if w := m.Window; w.FirstPublishAt != 0 { // otherwise nothing was published
-		m.Rates.PublishedMsgsPerSec = perSecond(float64(m.Published), w.LastPublishAt-w.FirstPublishAt)
-		m.Rates.PublishedBytesPerSec = perSecond(float64(m.Rates.RunBytes), w.LastPublishAt-w.FirstPublishAt)
+		publishingNs := max(w.LastPublishAt, w.LoadEndAt) - w.FirstPublishAt
+		m.Rates.PublishedMsgsPerSec = perSecond(float64(m.Published), publishingNs)
+		m.Rates.PublishedBytesPerSec = perSecond(float64(m.Rates.RunBytes), publishingNs)
 	}
 	m.setDeliveryRates()
 	for _, bytes := range m.timeline.backlog {

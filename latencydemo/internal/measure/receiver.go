@@ -63,6 +63,7 @@ type Receiver struct {
 	endToEnd  *hist.Histogram // latency from the scheduled send time
 	network   *hist.Histogram // latency from the actual send time
 	series    *receiverSeries // deliveries over time
+	fastestNs int64           // the lowest latency, also of the warm-up
 
 	// Counts of all other messages. Owned by the same goroutine.
 	warmup     WarmupReceived // without Publishers
@@ -79,6 +80,8 @@ type Receiver struct {
 
 	markAt  atomic.Int64 // start of the measure phase; 0 until Mark is called
 	untimed atomic.Bool  // see EndLatencies
+
+	steps atomic.Pointer[stepTally] // nil unless the rate follows a profile
 
 	// Copies through which Progress and Heads read the counters from other goroutines.
 	progressWarmup   atomic.Int64
@@ -127,13 +130,14 @@ func NewReceiver(cfg ReceiverConfig) (*Receiver, error) {
 		g = &group{GroupConfig: *cfg.Group, byMember: make([]uint64, cfg.Group.Members)}
 	}
 	return &Receiver{
-		cfg:      cfg,
-		group:    g,
-		sorter:   Sorter{Shared: cfg.Shared, Tag: cfg.Tag, Stream: cfg.Stream, Fillers: cfg.Fillers, Form: stamped.FormOf(cfg.Fillers)},
-		news:     noNews,
-		endToEnd: hist.New(),
-		network:  hist.New(),
-		series:   &receiverSeries{maxBytes: seriesBytesOf(cfg.Receivers)},
+		cfg:       cfg,
+		group:     g,
+		sorter:    Sorter{Shared: cfg.Shared, Tag: cfg.Tag, Stream: cfg.Stream, Fillers: cfg.Fillers, Form: stamped.FormOf(cfg.Fillers)},
+		news:      noNews,
+		fastestNs: noFastest,
+		endToEnd:  hist.New(),
+		network:   hist.New(),
+		series:    &receiverSeries{maxBytes: seriesBytesOf(cfg.Receivers)},
 	}, nil
 }
 
@@ -202,6 +206,7 @@ func (r *Receiver) record(payload []byte, now int64) {
 	}
 	if stamp.Phase == stamped.PhaseWarmup {
 		r.recordWarmup(stamp, now)
+		r.recordInStep(stamp.Intended, now, 1, false)
 		return
 	}
 
@@ -226,6 +231,7 @@ func (r *Receiver) record(payload []byte, now int64) {
 		r.endToEnd.Record(latency)
 		r.network.Record(now - stamp.Sent)
 	}
+	r.recordInStep(stamp.Intended, now, 1, true)
 	r.series.record(now, latency, r.missing, size)
 	if latency > r.series.slowest.LatencyNs {
 		r.series.slowest = Message{
@@ -392,6 +398,8 @@ type ReceiverResult struct {
 
 	Publishers []Received `json:"publishers"` // those from which a measured message arrived, in ascending order
 	Series     []byte     `json:"series"`     // encoded time series, read by Merge
+
+	Steps *ReceivedSteps `json:"steps,omitempty"` // nil for an even rate
 }
 
 // Received says which messages of one publisher arrived in the measure phase: every sequence number below Head,
@@ -427,6 +435,7 @@ func (r *Receiver) Result() ReceiverResult {
 		EndToEnd:       r.endToEnd,
 		Network:        r.network,
 		Series:         r.series.result(),
+		Steps:          r.stepsResult(),
 	}
 	for _, set := range r.sortedLanes() {
 		res.Duplicate += set.duplicates

@@ -53,6 +53,7 @@ type Sender struct {
 	lastDueAt     int64                                 // when it was due
 	publishDelay  *hist.Histogram                       // scheduled send time to actual send time
 	series        *senderSeries                         // published volume over time
+	steps         *stepCounts                           // accepted messages; nil unless the rate follows a profile
 
 	recording sync.Mutex    // guards firstAt and the two series against TakePiece
 	untaken   *senderSeries // its intervals stay at 100 ms; nil until TakePiece is called
@@ -200,6 +201,10 @@ func (s *Sender) Published(b Batch, now int64) {
 	s.accepted += uint64(b.Count)
 	s.acceptedBytes += b.Bytes
 	s.lastAt, s.lastDueAt = now, b.Intended
+	if s.steps != nil {
+		s.firstAt = s.steps.StartAt
+		s.steps.add(now, int64(b.Count))
+	}
 	s.publishDelay.RecordN(b.Sent-b.Intended, int64(b.Count))
 	if s.ends != nil {
 		b.Stream = s.cfg.Publisher
@@ -228,6 +233,7 @@ func (s *Sender) Acked(b Batch, now int64) {
 func (s *Sender) Completed(b Batch, now int64) {
 	r := s.ends
 	defer r.storeProgress()
+	r.recordInStep(b.Intended, now, int64(b.Count), b.Phase == stamped.PhaseMeasure)
 	if b.Phase == stamped.PhaseWarmup {
 		r.warmup.Delivered += uint64(b.Count)
 		r.warmupNs += (now - b.Intended) * int64(b.Count)
@@ -317,7 +323,7 @@ type SenderResult struct {
 	PublishedBytes uint64 `json:"published_bytes"`
 
 	// FirstAt is the send time of the first measured message, and LastAt is when the client accepted the last one. Both are
-	// 0 if the client accepted no measured message.
+	// 0 if the client accepted no measured message. Under a profile, FirstAt is the start of the first cycle.
 	FirstAt int64 `json:"first_at"`
 	LastAt  int64 `json:"last_at"`
 	// LastDueAt is when the last one was due.
@@ -333,6 +339,7 @@ type SenderResult struct {
 
 	Warmup    WarmupSent      `json:"warmup,omitzero"`
 	Completed *ReceiverResult `json:"completed,omitempty"` // nil unless the Sender is Alone
+	Steps     *SentSteps      `json:"steps,omitempty"`     // nil for an even rate
 }
 
 // SentStream is what one publisher sent to one stream in one phase. The messages have the sequence numbers 0
@@ -379,6 +386,9 @@ func (s *Sender) Result() SenderResult {
 	}
 	if s.ends != nil {
 		r.Completed = new(s.ends.Result())
+	}
+	if s.steps != nil {
+		r.Steps = &SentSteps{Accepted: s.steps.counts, EndAt: s.steps.EndAt}
 	}
 	for cause, n := range s.unsent.causes {
 		addCause(r.Failed, cause, n)

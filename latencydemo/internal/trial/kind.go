@@ -49,6 +49,7 @@ var kinds = map[*workload.RunKind]behaviour{
 	workload.IdleRun:       {companion: crowding},
 	workload.ChurnRun:      {companion: crowding},
 	workload.AloneRun:      {},
+	workload.StepsRun:      {},
 	workload.ReplyRun:      {ended: repliesBack, leg: replyLeg},
 }
 

@@ -147,15 +147,28 @@ func (t *trial) startMeasuring() bool {
 	t.MeasureStartTime = time.Now()
 	t.MeasureStart = t.proc.Clock.At(t.MeasureStartTime)
 	t.proc.Mark()
-	sides := []role.Side{t.broker, t.subs, t.pubs}
+	sides, clients := []role.Side{t.broker}, []role.Side{t.subs, t.pubs}
+	if !t.Case.Uneven() {
+		sides, clients = append(sides, clients...), nil
+	}
 	if t.link != nil {
 		sides = append(sides, t.link)
 	}
 	for _, c := range slices.Concat(t.bystanders, t.ranks.Children()) {
 		sides = append(sides, c)
 	}
+	marked := t.mark(ctx, sides, t.MeasureStart)
+	if marked && t.Case.Uneven() { // only now, because a server may take any time over its mark
+		t.ProfileStart = t.proc.Clock.Now() + int64(t.ProfileLeadIn())
+		return t.mark(ctx, clients, t.ProfileStart)
+	}
+	return marked
+}
+
+// mark reports whether all the sides have taken the start time.
+func (t *trial) mark(ctx context.Context, sides []role.Side, startNs int64) bool {
 	for _, s := range sides {
-		if err := s.Mark(ctx, t.MeasureStart); err != nil {
+		if err := s.Mark(ctx, startNs); err != nil {
 			t.Invalidate(finding.CodeBenchFailed, "begin the measurement: %v", err)
 			return false
 		}
@@ -169,6 +182,7 @@ func (t *trial) measurePhase(ctx context.Context) {
 	idle := role.NewIdleWatch(t.phaseTimeout() + t.LongestGap())
 	rest := restPolls{slicer: t.slicer}
 	meter := newSizeMeter(t.Plan, t.sizingAhead().WindowBytes)
+	meter.firstPublished = t.ProfileStart
 	hooks := startHooks(t)
 	defer hooks.stop()
 	clock := t.newClock(runplan.PhaseMeasure, t.Times().Measure)

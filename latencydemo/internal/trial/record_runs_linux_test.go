@@ -152,6 +152,8 @@ var unclaimed = map[string]string{
 	"bottleneck":           "TestRecordedPlants in internal/judge/causes",
 	"windows":              "TestWindowThatBoundsTheRateIsNamed in recorder",
 	"server_memory":        "TestManyConnections in latencydemo/systems",
+	"steps":                "TestTheLoadFollowsItsSteps and TestRecoveryAfterABurst",
+	"case.rate_profile":    "TestAStoredRunWithStepsHasNoEvenRate",
 	"crowd":                "TestCrowdsOfEverySystem in latencydemo/systems",
 	"nodes":                "TestNATSClusterOfThree in latencydemo",
 	"machines":             "TestClusterOfTwo in latencydemo", "latency.one_way": "TestClusterClocks in latencydemo",

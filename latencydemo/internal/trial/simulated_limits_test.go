@@ -36,6 +36,7 @@ func TestEveryKindEndsWithinItsBound(t *testing.T) {
 		workload.ConsumeRun:    lasting(0, workload.Case{Payload: 100, Backlog: 100_000}),
 		workload.FaultRun:      lasting(0, workload.Case{Rate: 20, Fault: workload.Fault{At: time.Second, Run: "true"}}),
 		workload.AloneRun:      small(workload.Case{NoSubscribers: true, Rate: 200}),
+		workload.StepsRun:      lasting(0, workload.Case{RateProfile: workload.RateProfile{{Length: time.Second}, {Rate: 200, Length: time.Second}}}),
 		workload.ReplyRun:      small(workload.Case{Reply: true, Rate: 200}),
 	}
 	habits := map[string]func(*logServer){

@@ -31,7 +31,7 @@ type sizeMeter struct {
 	// maxLate is how many bytes a subscriber may have skipped that will still arrive, if the trial is not lossless.
 	maxLate int64
 
-	firstPublished int64 // when the first publish was observed, in ns; 0 until then
+	firstPublished int64 // when the first publish was observed, or a profile begins, in ns; 0 until then
 	peakBacklog    int64 // the largest backlog that was seen, in bytes
 	peakBound      int64 // no backlog up to the latest update was larger, in bytes
 	published      int64 // bytes at the latest update
@@ -87,7 +87,7 @@ func (m *sizeMeter) update(pub role.Progress, subs []role.SubscriberProgress, no
 		reached.PeakBacklog = min(reached.PeakBacklog, pub.PeakLead+pub.PeakLead/4)
 	}
 	if m.firstPublished != 0 {
-		reached.Elapsed = time.Duration(now - m.firstPublished)
+		reached.Elapsed = time.Duration(max(0, now-m.firstPublished))
 	}
 	return reached
 }

@@ -33,7 +33,7 @@ func windowOfQoS2(c *driver.Case) int {
 		roundTrips = 2      // of each message
 		ampleRate  = 20_000 // messages a second, about what mosquitto carries
 	)
-	onLink := int(roundTrips * c.Link.RTT.Seconds() * max(ampleRate, c.Rate))
+	onLink := int(roundTrips * c.Link.RTT.Seconds() * max(ampleRate, c.PeakRate()))
 	sharing := (c.Publishers + c.PubConns - 1) / c.PubConns
 	return max(local+onLink, sharing*c.Inflight*c.Batch)
 }

@@ -152,7 +152,7 @@ func parseSettings(flag string, lists []string) (settings, env []string, err err
 	)
 	seen := map[string]bool{}
 	for _, list := range lists {
-		for _, setting := range strings.Split(list, ",") {
+		for _, setting := range splitSettings(list) {
 			setting = strings.TrimSpace(setting)
 			key, value, ok := strings.Cut(setting, "=")
 			if !ok || key == "" || value == "" {
@@ -174,6 +174,20 @@ func parseSettings(flag string, lists []string) (settings, env []string, err err
 		}
 	}
 	return settings, env, nil
+}
+
+// splitSettings splits a list at its commas, but keeps the steps of a rate together.
+func splitSettings(list string) (settings []string) {
+	for item := range strings.SplitSeq(list, ",") {
+		last := len(settings) - 1
+		isStep := strings.Contains(item, ":") && !strings.Contains(item, "=")
+		if isStep && last >= 0 && strings.HasPrefix(strings.TrimSpace(settings[last]), "rate=") {
+			settings[last] += "," + item
+		} else {
+			settings = append(settings, item)
+		}
+	}
+	return settings
 }
 
 var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)

@@ -34,6 +34,7 @@ func (r reduction) of(c workload.PlannedCase) workload.PlannedCase {
 	}
 	for range r.halvings {
 		c.Case.Rate, c.Case.Churn = c.Case.Rate/2, c.Case.Churn/2
+		c.Case.RateProfile = c.Case.RateProfile.Scaled(0.5)
 	}
 	if r.oneStream {
 		c.Case.Streams = 1

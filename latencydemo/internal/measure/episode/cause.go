@@ -68,6 +68,7 @@ func (f *finder) outlastsStop(s causes.Stall) bool {
 // stoodStill reports whether the worst wait of st has hit all who were due a message.
 func (f *finder) stoodStill(st *stretch) bool {
 	const trickle = 0.1
-	share, ok := f.deliveredShare(Span{From: st.worst.To - st.worst.ExcessNs, To: st.worst.To})
-	return st.hit >= max(1, f.Case.Fanout) && (!ok || share < trickle)
+	wait := Span{From: st.worst.To - st.worst.ExcessNs, To: st.worst.To}
+	share, ok := f.deliveredShare(wait)
+	return st.hit >= max(1, f.Case.Fanout) && (!ok || share == 0 || share < trickle*f.offeredShare(wait))
 }

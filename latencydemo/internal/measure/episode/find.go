@@ -76,8 +76,11 @@ func (f *finder) lateWait(a *measure.Arrivals) (w causes.Stall, ok bool) {
 
 // silentWait returns the longest time without a delivery, if it exceeds limit and began under the full load.
 func (f *finder) silentWait(a *measure.Arrivals, typical, limit int64) (w causes.Stall, ok bool) {
-	w = causes.Stall{Span: Span{From: a.SilenceEndNs - a.SilenceNs, To: a.SilenceEndNs}, ExcessNs: a.SilenceNs - typical}
-	return w, a.SilenceNs > limit && w.From < f.LoadEndNs
+	if a.SilenceNs <= limit {
+		return w, false
+	}
+	s, offered := f.whileOffered(a)
+	return causes.Stall{Span: s, ExcessNs: s.Length() - typical}, offered && s.Length() > limit && s.From < f.LoadEndNs
 }
 
 // findStretches sets planned and unplanned.
@@ -118,7 +121,7 @@ func (f *finder) findStretches() {
 	}
 	unplanned.add(f.raisedStretches(counts)...)
 	unplanned.add(f.lowRateStretches()...)
-	f.planned, f.unplanned = planned.join(), unplanned.join()
+	f.planned, f.unplanned = planned.join(), f.withoutBursts(unplanned.join())
 	if f.Case.Ramp > 0 { // it is meant to overload the system in the end
 		lastDoubling := f.LoadEndNs - int64(f.Case.Ramp)
 		f.unplanned = slices.DeleteFunc(f.unplanned, func(s stretch) bool { return s.To > lastDoubling })
@@ -219,10 +222,10 @@ func (f *finder) stretchAt(wait Span, holds []hold) *stretch {
 // episodes gives each stretch its cause. A subscriber that does not read can hold up the others, and the server then has nothing
 // to do. So what happens during a hold is part of it, unless there is proof of another cause.
 func (f *finder) episodes() (episodes []runrecord.Episode) {
-	usual := causes.NewUsual(f.Record, &f.Observed, f.LoadEndNs, func(s Span) bool { return touching(f.unplanned, s) != nil })
+	usualFor := f.usualFor()
 	for i := range f.unplanned {
 		s := &f.unplanned[i]
-		cause, evidence := f.explain(s, usual)
+		cause, evidence := f.explain(s, usualFor(s.Span))
 		held := touching(f.planned, s.Span)
 		if held != nil && (cause == runrecord.EpisodeUnknown || evidence.Sign == runrecord.SignAsleep) {
 			held.messages += s.messages

@@ -16,6 +16,8 @@ const (
 	minRaised = 2 * ms
 	// fewestIntervals are needed to know what is usual.
 	fewestIntervals = 3
+	// longestRandomGap is in typical gaps. A Poisson process exceeds it once in 10^9 gaps.
+	longestRandomGap = 30
 )
 
 // usual describes the highest values of the intervals of a run.
@@ -35,7 +37,7 @@ func (u usual) limit(least int64) int64 {
 	return u.typical + max(least, u.typical, spreads*u.spread)
 }
 
-// usualLatency leaves out the subscribers that are held back, if enough remains. ok is false if the run is too short.
+// usualLatency leaves out the subscribers that are held back and the backlog of a burst, if enough remains. ok is false if the run is too short.
 func (r *Run) usualLatency() (u usual, ok bool) {
 	free, all := make([]int64, len(r.Merged.Intervals)), make([]int64, len(r.Merged.Intervals))
 	for id, arrivals := range r.Merged.Subscribers() {
@@ -48,8 +50,9 @@ func (r *Run) usualLatency() (u usual, ok bool) {
 		}
 	}
 	var ofFree, ofAll []float64
+	behind := r.behindAfterBursts()
 	for i, iv := range r.Merged.Intervals {
-		if free[i] > 0 {
+		if free[i] > 0 && !behind[i] {
 			ofFree = append(ofFree, float64(free[i]))
 		}
 		if iv.MaxNs != nil {
@@ -82,7 +85,6 @@ func (r *Run) silenceLimit(arrivals []measure.Arrivals) (typical, limit int64) {
 	u := usualOf(longest)
 	switch {
 	case open:
-		const longestRandomGap = 30 // in typical ones; a Poisson process exceeds it once in 10^9 gaps
 		return u.typical, longestRandomGap * max(u.typical, int64(measure.MinWait))
 	case r.Case.MeasuresThroughput():
 		const least, typicals = 2 * minLate, 3 // the processes compete for the CPUs, and messages come in lumps

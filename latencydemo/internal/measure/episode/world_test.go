@@ -114,8 +114,17 @@ func (w world) run(t *testing.T, seed uint64) *Run {
 	cpu, waited := map[int]int64{}, map[int]int64{}
 	payloads, hop := [][]byte{make([]byte, stamped.StampLen)}, 50*us+int64(c.Link.RTT)/2
 	received := make([]int64, c.Fanout)
-	var served, end int64
-	for due := int64(0); due < w.lengthNs; {
+	var served, end, first int64
+	schedule := c.NewSchedule(0, 0, seed)
+	if c.Uneven() {
+		profile := measure.Profile{Steps: c.RateProfile, StartAt: origin, EndAt: origin + w.lengthNs}
+		sender.FollowProfile(profile)
+		for _, r := range receivers {
+			r.FollowProfile(profile)
+		}
+		first = schedule.Next()
+	}
+	for due := first; due < w.lengthNs; {
 		sent := after(due, w.benchFrozen, w.stolen)
 		if c.Load != workload.LoadOpen {
 			due = sent
@@ -147,6 +156,8 @@ func (w world) run(t *testing.T, seed uint64) *Run {
 		switch {
 		case c.Load != workload.LoadOpen:
 			due = acked
+		case c.Uneven():
+			due = schedule.Next()
 		case c.Arrival == workload.ArrivalPoisson:
 			due += int64(random.ExpFloat64() * float64(w.gapNs()))
 		default:

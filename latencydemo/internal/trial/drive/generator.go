@@ -1,6 +1,7 @@
 package drive
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -84,6 +85,8 @@ type limit struct {
 	// shorten the phase.
 	duration time.Duration
 	overtime time.Duration // see runplan.Plan.Overtime
+	// startAt, if not 0, is when the schedules of all publishers begin.
+	startAt int64
 }
 
 func (l limit) reached(sent, now int64) bool {
@@ -181,7 +184,7 @@ func (g *generator) newPublishState(c *workload.Case, lim limit) publishState {
 }
 
 func (s *publishState) begin(now int64) {
-	s.start, s.lastSent, s.lastDue = now, now, now
+	s.start, s.lastSent, s.lastDue = cmp.Or(s.limit.startAt, now), now, now
 	if s.limit.duration > 0 {
 		s.limit.endAt = now + int64(s.limit.duration)
 	}

@@ -19,6 +19,7 @@ var clientKinds = map[*workload.RunKind]struct {
 	workload.FaultRun:   {publishThroughFault, subscribeThroughFault},
 	workload.AloneRun:   {publishAlone, subscribeNobody},
 	workload.ReplyRun:   {publishRequests, subscribeResponders},
+	workload.StepsRun:   {publishSteps, subscribeSteps},
 }
 
 // hooks are the points at which a kind of run steps into one side. Clients are those of the driver, and One is a single

@@ -60,9 +60,10 @@ type publishers struct {
 	hooks        hooks[driver.Publishers, *generator]
 	polled       calls[*role.Progress]
 	replies      []role.PieceSource
-	intake       *intake // for Enter
-	completing   bool    // the senders take each success for the end of its messages
-	awaitInDoubt bool    // the subscribers wait for the messages in doubt too
+	intake       *intake          // for Enter
+	profile      *measure.Profile // nil for an even rate, and before the mark
+	completing   bool             // the senders take each success for the end of its messages
+	awaitInDoubt bool             // the subscribers wait for the messages in doubt too
 }
 
 // OpenPublishers connects and authenticates every publisher. tag is embedded in every message to identify the trial.
@@ -175,6 +176,11 @@ func (s *publishers) Mark(_ context.Context, startNs int64) error {
 func (s *publishers) Measure(ctx context.Context) (*role.Published, error) {
 	if s.slicer != nil {
 		return s.run(ctx, stamped.PhaseMeasure, endless)
+	}
+	if p := s.profile; p != nil {
+		done, err := s.run(ctx, stamped.PhaseMeasure, limit{maxMessages: unlimited, startAt: p.StartAt, endAt: p.EndAt})
+		s.finishProfile(ctx, err == nil)
+		return done, err
 	}
 	limits := s.plan.MeasureLimits()
 	if limits.MaxMessages == 0 { // the phase ends by time, or when the trial has enough data

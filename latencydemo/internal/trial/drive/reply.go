@@ -226,6 +226,9 @@ func (b *replyInbox) record(payload []byte, now int64) bool {
 func (r *requesters) mark(startNs int64) {
 	for _, inbox := range r.inboxes {
 		inbox.receiver.Mark(startNs)
+		if p := r.pubs.plan; p.Case.Uneven() {
+			inbox.receiver.FollowProfile(profileFrom(p, startNs))
+		}
 	}
 	for _, q := range r.all {
 		q.warmupDropped = q.subscription.Dropped()

@@ -72,7 +72,7 @@ func (t *timetable) run(ctx context.Context, generators []*generator, c *workloa
 	start := t.clock.Now() // only now, so that the preparations make no batch late
 	for i := range all {
 		all[i].state.begin(start)
-		all[i].intended += start
+		all[i].intended += all[i].state.start
 	}
 
 	t.dispatch(ctx)

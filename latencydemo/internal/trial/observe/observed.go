@@ -40,6 +40,8 @@ type Observed struct {
 	MeasureStart int64                // in ns on the clock that all processes share; 0 until the warm-up is over
 	DrainEnd     int64                // when the wait for the last deliveries (the drain) ended, in ns on the same clock
 
+	ProfileStart int64 // of the first cycle of a rate profile, a little after MeasureStart; otherwise 0
+
 	MeasureStartTime time.Time // MeasureStart as a clock time
 
 	// What the phases observed.
@@ -144,3 +146,6 @@ func (o *Observed) TimeoutThatEnded(stop runrecord.Stop) (settings string) {
 	}
 	return settings
 }
+
+// ClientsStart returns the time with which publishers and subscribers are marked, and from which --stall counts.
+func (o *Observed) ClientsStart() int64 { return max(o.MeasureStart, o.ProfileStart) }

@@ -40,7 +40,7 @@ func (j *job) episodeRun(r *runrecord.Record, m *measure.Merged) *episode.Run {
 		Path: j.Path != nil, Middle: j.Path != nil && j.Serve.Command == "",
 	}
 	run := &episode.Run{
-		Observed: j.OverTime, Record: r, Case: &j.Case, Merged: m, StartNs: j.MeasureStart - zero, LoadEndNs: j.loadEnd(m) - zero,
+		Observed: j.OverTime, Record: r, Case: &j.Case, Merged: m, StartNs: j.ClientsStart() - zero, LoadEndNs: j.loadEnd(m) - zero,
 		Untimed: !j.clocksAgree(r), Turns: j.Sizes.Turn.ByClock() || j.Sizes.Turn.Sliced,
 		Lossy:   r.Counts.Lost > 0 || m.Published < m.Offered,
 		Backlog: r.Backlog, Fault: r.Fault, Questions: j.Story.Questions,

@@ -33,6 +33,7 @@ func kindParts() map[*workload.RunKind]*kindPart {
 		workload.ConnectRun: crowd,
 		workload.IdleRun:    crowd,
 		workload.ChurnRun:   crowd,
+		workload.StepsRun:   {measured: recordSteps},
 	}
 }
 

@@ -75,8 +75,9 @@ func (j *job) recordBuffering(r *runrecord.Record, sendWindow int64) {
 //   - If the publishers wait for acks, one interval per publisher is missing.
 //   - A flood or a saturating load needs no correction. Its time ends when the last batch was accepted,
 //     and its publishers wait for nothing else.
+//   - Nor does a profile, whose time is that of its steps.
 func (j *job) correctPublishRate(rates *runrecord.Rates, published int64) {
-	if rates.PublishedMsgsPerSec == nil || j.Case.Unpaced() {
+	if rates.PublishedMsgsPerSec == nil || j.Case.Unpaced() || j.Case.Uneven() {
 		return
 	}
 	batches := float64(published) / float64(j.Case.Batch)

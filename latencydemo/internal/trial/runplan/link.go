@@ -110,7 +110,7 @@ func (r linkReceiver) neededBytesPerSec(c *workload.Case) float64 {
 	if c.Load != workload.LoadOpen {
 		return linkBytesPerSec
 	}
-	loadBytesPerSec := c.Rate * float64(c.MessageBytes()*r.copies)
+	loadBytesPerSec := c.PeakRate() * float64(c.MessageBytes()*r.copies)
 	return min(linkBytesPerSec, loadBytesPerSec)
 }
 

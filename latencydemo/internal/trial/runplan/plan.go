@@ -211,6 +211,9 @@ func (s *Spec) checkAgainstCase() error {
 	if no := workload.Refuses(c, workload.UseTotal); no != nil && s.Sizes.Total > 0 {
 		return cli.Usagef(no.Hint, "%s", no.Text)
 	}
+	if err := s.checkProfileFits(); err != nil {
+		return err
+	}
 	if err := s.checkFault(); err != nil {
 		return err
 	}

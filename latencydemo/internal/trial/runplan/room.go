@@ -35,6 +35,9 @@ func (p *Plan) leastWarmup() int64 {
 func (p *Plan) leastMeasured() int64 {
 	limits := p.MeasureLimits()
 	inTime := max(limits.MinMessages, int64(p.Case.Rate*limits.Duration.Seconds()))
+	if p.Case.Uneven() {
+		inTime = int64(p.Case.OfferedBetween(0, limits.Duration))
+	}
 	switch {
 	case limits.Duration == 0:
 		return limits.MaxMessages

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"felix/internal/cli"
 	"felix/internal/felix/settings"
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
@@ -98,6 +99,9 @@ func (p *Plan) MeasureLimits() PhaseLimits {
 	if workload.KindOf(&p.Case).Length != nil { // the kind has its own use for Duration
 		return PhaseLimits{}
 	}
+	if p.Case.Uneven() {
+		return PhaseLimits{Duration: cmp.Or(p.Sizes.Duration, runsize.AutoProfileTime(p.Case.RateProfile))}
+	}
 	limits := PhaseLimits{MaxMessages: p.Sizes.Total, Duration: p.Sizes.Duration}
 	if p.Case.Burst > 0 {
 		limits.MaxMessages = int64(p.Case.Burst)
@@ -145,9 +149,31 @@ func (p *Plan) LongestGap() time.Duration {
 	if p.Case.Rate == 0 {
 		return 0
 	}
+	if p.Case.Uneven() { // its silent steps count in full
+		return min(p.Case.RateProfile.LongestTimeFor(20*float64(p.Case.Batch*p.Case.AllPublishers())), p.Case.RateProfile.Cycle()+time.Hour)
+	}
 	mean := float64(p.Case.Batch*p.Case.AllPublishers()) / p.Case.Rate // in seconds
 	longest := min(20*mean, time.Hour.Seconds())                       // even at a tiny rate, a stuck run must end
 	return time.Duration(longest * float64(time.Second))
+}
+
+// ProfileLeadIn returns how far ahead the first cycle of a profile is set, so that every client has heard of it and is ready.
+func (p *Plan) ProfileLeadIn() time.Duration {
+	const least, perClient, overNetwork = 50 * time.Millisecond, 20 * time.Microsecond, 500 * time.Millisecond
+	lead := least + perClient*time.Duration(p.Case.AllPublishers()+p.Case.Subscribers())
+	if p.Case.Topology == workload.TopologyCluster {
+		lead += overNetwork
+	}
+	return lead
+}
+
+// checkProfileFits refuses a run that would never reach some steps of its profile.
+func (s *Spec) checkProfileFits() error {
+	if cycle := s.Case.RateProfile.Cycle(); 0 < s.Sizes.Duration && s.Sizes.Duration < cycle {
+		return cli.Usagef("raise --duration, or leave it out", "--duration %v is shorter than one cycle of --rate %s, which takes %v",
+			s.Sizes.Duration, s.Case.RateProfile, cycle)
+	}
+	return nil
 }
 
 // LongestPause returns the longest time for which any subscriber deliberately reads nothing. The

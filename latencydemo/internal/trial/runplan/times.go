@@ -104,6 +104,9 @@ func (p *Plan) measureWork() work {
 		return w
 	case limits.Duration > 0:
 		w, least := p.lasting(limits.Duration), p.counting(limits.MinMessages)
+		if c.Uneven() {
+			w.messages = c.OfferedBetween(0, limits.Duration)
+		}
 		return work{max(w.usual, least.usual), max(w.longest, least.longest) + p.Overtime().Seconds(), cmp.Or(float64(limits.MaxMessages), w.messages)}
 	case limits.MaxMessages > 0:
 		return p.counting(limits.MaxMessages)

@@ -52,7 +52,7 @@ func autoTraceEvery(c *workload.Case) int64 {
 	if c.MeasuresRate() {
 		return traceEveryThroughput
 	}
-	everyAtMaxRate := int64(math.Ceil(c.Rate / maxTracesPerSec))
+	everyAtMaxRate := int64(math.Ceil(c.PeakRate() / maxTracesPerSec))
 	return max(traceEveryLatency, everyAtMaxRate)
 }
 

@@ -133,6 +133,9 @@ var runsOfKinds = map[*workload.RunKind][]run{
 		{name: "replies", c: workload.Case{Reply: true, Publishers: 2, Fanout: 2}, total: tinyTotal},
 		{name: "replies of a group", c: workload.Case{Reply: true, Rate: tinyRate, GroupSize: 2}, total: tinyTotal},
 	},
+	workload.StepsRun: {
+		{name: "steps", c: workload.Case{RateProfile: workload.RateProfile{{Length: tinyTime / 2}, {Rate: 2 * tinyRate, Length: tinyTime / 2}}}, duration: tinyTime},
+	},
 	workload.IdleRun:    {{name: "idle connections", c: workload.Case{IdleConns: 3}, total: tinyTotal}},
 	workload.ChurnRun:   {{name: "churn", c: workload.Case{Rate: tinyRate, Churn: 20}, total: tinyTotal}},
 	workload.ConnectRun: {{name: "connect rate", c: workload.Case{Rate: tinyRate, ConnectRate: 20, IdleConns: 3}}},

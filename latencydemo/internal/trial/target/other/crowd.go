@@ -20,7 +20,7 @@ func (o *otherSystem) Crowd(ctx context.Context, a *role.Access) (driver.Crowd, 
 	c := &single.Case
 	c.Publishers, c.PubConns, c.Streams, c.Fanout, c.SubConns, c.NoSubscribers = 1, 1, 1, 1, 1, false
 	c.GroupSize, c.Partitions, c.Keys, c.Subjects, c.Backlog = 0, 0, 0, 0, 0
-	c.Load, c.Rate, c.Batch, c.Inflight = driver.LoadClosed, 0, 1, 1
+	c.Load, c.Rate, c.RateProfile, c.Batch, c.Inflight = driver.LoadClosed, 0, nil, 1, 1
 	crowd, err := driver.CrowderOf(o.system).Crowd(ctx, &single, s)
 	return crowd, o.connectError(a, err)
 }

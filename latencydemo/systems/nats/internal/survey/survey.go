@@ -210,7 +210,7 @@ func (v *survey) follow(ctx context.Context, info *jetstream.StreamInfo, part lo
 func (v *survey) mayOverrunIngest() bool {
 	const mostMessages, mostBytes = 10_000, 128 << 20 // newer servers take more messages
 	c := &v.trial.Case
-	waiting := c.Rate // after a second in which the disk is busy
+	waiting := c.PeakRate() // after a second in which the disk is busy
 	if c.Load == workload.LoadFlood {
 		waiting = math.Inf(1)
 	}

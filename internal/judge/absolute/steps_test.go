@@ -1,0 +1,34 @@
+package absolute_test
+
+import (
+	"testing"
+
+	"felix/internal/judge/absolute"
+	"felix/internal/judge/evidence"
+	"felix/internal/record/runrecord"
+)
+
+func TestALimitOnTheRecovery(t *testing.T) {
+	limit, err := absolute.ParseLimit("recovery < 2s at rate=100:3s+2k:1000ms")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for key, want := range map[string]bool{"rate=100:3s,2000:1s": true, "rate=100:3s,2000:2s": false, "rate=575": false} {
+		if got := limit.Selects(&runrecord.Case{Key: key}); got != want {
+			t.Errorf("selects %s: %t", key, got)
+		}
+	}
+	for name, tt := range map[string]struct {
+		runrecord.Recovery
+		want evidence.Answer
+	}{
+		"at once":             {runrecord.Recovery{Bursts: 3, MedianNs: new(int64(0))}, evidence.Good},
+		"too slow":            {runrecord.Recovery{Bursts: 3, MedianNs: new(int64(3e9))}, evidence.Bad},
+		"not within the load": {runrecord.Recovery{Bursts: 1, MedianNs: new(int64(1e9)), Unfinished: 1}, evidence.Bad},
+		"unknown":             {runrecord.Recovery{Unknown: runrecord.RecoveryNoCalm}, evidence.NoAnswer},
+	} {
+		if got, shown := limit.Hold([]*runrecord.Record{{Steps: &runrecord.Steps{Recovery: tt.Recovery}}}); got != tt.want {
+			t.Errorf("%s: %v, %s", name, got, shown)
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package recorder
+
+import (
+	"slices"
+	"time"
+
+	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
+	"felix/latencydemo/internal/measure"
+)
+
+// recordSteps adds the rates and latencies of each step of a profile, and the recovery after the highest.
+func recordSteps(j *job, r *runrecord.Record) {
+	m, profile := j.Merged, j.Case.RateProfile
+	load := time.Duration(m.Window.LoadEndAt - m.Window.FirstPublishAt)
+	if m.Window.FirstPublishAt == 0 || load <= 0 {
+		return
+	}
+	r.Rates.OfferedMsgsPerSec = new(j.Case.OfferedBetween(0, load) / load.Seconds())
+	r.Steps = &runrecord.Steps{LoadNs: int64(load)}
+	timed := !j.Case.OnlyWrites() && (j.Machines == nil || j.Machines.ClientsShareClock() || !r.Case.RunKind().End.TwoClocks())
+	for i, planned := range profile {
+		perSec := func(counts []int64) *float64 {
+			if spent := profile.TimeIn(i, load); spent > 0 && i < len(counts) {
+				return new(float64(counts[i]) / spent.Seconds())
+			}
+			return nil
+		}
+		step := runrecord.Step{
+			LengthNs: int64(planned.Length), OfferedMsgsPerSec: planned.Rate,
+			PublishedMsgsPerSec: perSec(m.Steps.Accepted), DeliveredMsgsPerSec: perSec(m.Steps.Arrived),
+		}
+		if j.Case.Alone() {
+			step.PublishedMsgsPerSec, step.DeliveredMsgsPerSec = step.DeliveredMsgsPerSec, nil
+		}
+		if timed && i < len(m.Steps.Latencies) && m.Steps.Latencies[i].N() > 0 {
+			step.Latency = new(m.Steps.Latencies[i].Summary())
+		}
+		r.Steps.Each = append(r.Steps.Each, step)
+	}
+
+	allArrived := m.Delivered == m.Offered*uint64(max(1, j.Case.Fanout))
+	switch {
+	case !allArrived:
+		r.Steps.Recovery.Unknown = runrecord.RecoveryMissing
+	case j.Case.OnlyWrites() || !j.clocksAgree(r):
+		r.Steps.Recovery.Unknown = runrecord.RecoveryUntimed
+	default:
+		r.Steps.Recovery = recoveryOf(profile, load, m.Steps.Lags, m.Window.FirstPublishAt)
+		r.Steps.Recovery.LateNs = m.Steps.LateNs
+	}
+}
+
+// recoveryOf sums up the lags after the highest steps of a load that began at startAt.
+func recoveryOf(profile workload.RateProfile, load time.Duration, lags []measure.Lag, startAt int64) (rec runrecord.Recovery) {
+	end, hasPeak := profile.PeakEndAfter(0)
+	if !hasPeak {
+		return runrecord.Recovery{Unknown: runrecord.RecoveryLevel}
+	}
+	var times []time.Duration
+	var worst time.Duration
+	for ; end+runrecord.RecoveryMargin <= load; end, _ = profile.PeakEndAfter(end) {
+		for len(lags) > 0 && lags[0].To-startAt <= int64(end) {
+			lags = lags[1:]
+		}
+		var took time.Duration
+		if len(lags) > 0 && lags[0].From-startAt < int64(end) {
+			took = time.Duration(lags[0].To-startAt) - end
+		}
+		next, _ := profile.PeakStartAfter(end)
+		unrecovered, unfinished := next < min(end+took, load), end+took > load
+		if unfinished && next > load && load-end <= worst {
+			break // the load has ended too soon to tell anything new
+		}
+		if unrecovered {
+			rec.Unrecovered++
+		}
+		if unfinished {
+			rec.Unfinished++
+		}
+		if times = append(times, took); took > worst {
+			worst, rec.WorstAtNs = took, int64(end)
+		}
+	}
+	if rec.Bursts = len(times); rec.Bursts == 0 {
+		return runrecord.Recovery{Unknown: runrecord.RecoveryNoCalm}
+	}
+	slices.Sort(times)
+	rec.MedianNs, rec.WorstNs = new(int64(times[(rec.Bursts-1)/2]+times[rec.Bursts/2])/2), new(int64(worst))
+	return rec
+}

@@ -314,7 +314,7 @@ func (x *Experiment) judge(
 	x.noteUnmeasured(&v, cases)
 	t := x.withAmounts(x.withNotes(v), cases)
 	t.Proposed = x.proposeWaivers(spec, t, records)
-	if len(cases) == 1 {
+	if len(cases) == 1 && !spec.IsLongCase(cases[0].Name) {
 		t.Main = x.mainMetric(&cases[0], t.Metrics)
 	}
 	return t

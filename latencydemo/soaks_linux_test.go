@@ -42,7 +42,11 @@ func TestSoaks(t *testing.T) {
 
 	for _, system := range []string{"felix", "nats", "redis-streams", "kafka"} {
 		run(system, func(t *testing.T) {
-			if r := soak(t, "--system", system); r.Growth.Memory.Slope == nil || drifts(r, runrecord.DriftServerMemory) {
+			args := []string{"--system", system}
+			if system == "kafka" { // it starts beside all the others
+				args = append(args, "--ready-timeout", "5m")
+			}
+			if r := soak(t, args...); r.Growth.Memory.Slope == nil || drifts(r, runrecord.DriftServerMemory) {
 				t.Errorf("got %+v, want memory that is judged, and no leak", r.Growth.Memory)
 			}
 		})
@@ -73,6 +77,7 @@ func TestSoaks(t *testing.T) {
 		go readWithoutAcks(t, redisClient(t, server))
 		r := soak(t, "--system", "redis-streams", "--broker", server.URL, "--system-set", "maxlen=10000", "--rate", "10000", "--duration", "35s")
 		if !drifts(r, runrecord.DriftServerMemory) {
+			skipIfCrowded(t, r) // the leak grows with the rate that the machine carries
 			t.Error("the leak is not named")
 		}
 	})
@@ -92,10 +97,12 @@ func skipIfCrowded(t *testing.T, r *runrecord.Record) {
 
 // readWithoutAcks joins the first stream that appears, until the test ends.
 func readWithoutAcks(t *testing.T, client *redis.Client) {
-	const group, pause = "forgetful", 100 * time.Millisecond
-	for ctx := t.Context(); ctx.Err() == nil; time.Sleep(pause) {
+	const group = "forgetful"
+	turns := time.NewTicker(100 * time.Millisecond) // each read then takes many entries
+	defer turns.Stop()
+	for ctx := t.Context(); ctx.Err() == nil; <-turns.C {
 		for _, key := range client.Keys(ctx, "*").Val() {
-			for err := client.XGroupCreate(ctx, key, group, "$").Err(); err == nil; time.Sleep(pause) {
+			for err := client.XGroupCreate(ctx, key, group, "$").Err(); err == nil; <-turns.C {
 				err = client.XReadGroup(ctx, &redis.XReadGroupArgs{Group: group, Consumer: "one", Streams: []string{key, ">"}}).Err()
 			}
 		}

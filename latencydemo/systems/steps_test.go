@@ -77,7 +77,7 @@ type reading struct {
 
 // watch reads the counter until ctx ends. It leaves out the answers that took too long to be dated.
 func (s countingServer) watch(ctx context.Context) (readings []reading) {
-	const every, slowest = 20 * time.Millisecond, 4 * time.Millisecond
+	const every, slowest = 40 * time.Millisecond, 10 * time.Millisecond
 	counter := regexp.MustCompile(s.counter)
 	for tick := time.Tick(every); ctx.Err() == nil; <-tick {
 		asked := time.Now()
@@ -107,6 +107,12 @@ func TestServersCountWhatTheStepsOffer(t *testing.T) {
 		t.Run(system, func(t *testing.T) {
 			server, c := start(t), workload.Case{RateProfile: steps, Topology: workload.TopologyExternal}
 			if err := c.System.Set(system); err != nil {
+				t.Fatal(err)
+			}
+			if c.System != workload.SystemFelix {
+				c.SystemSet = map[string]string{"tls": "off"}
+			}
+			if _, err := server.report(); err != nil {
 				t.Fatal(err)
 			}
 			calm.Check(t, func() ([]*runrecord.Record, error) {

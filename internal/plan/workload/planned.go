@@ -61,9 +61,12 @@ func (c *PlannedCase) Key() string {
 	return key
 }
 
+// MayGoUnproved reports whether one pair of the case can do for a gate that scouts.
+func (c *PlannedCase) MayGoUnproved() bool { return c.Scout && !c.Proved }
+
 // IsOnlyScouted reports whether one pair of the case can do, given whether the gate scouts or proves its scouts.
 func (c *PlannedCase) IsOnlyScouted(scouting bool) bool {
-	return c.Long || scouting && c.Scout && !c.Proved
+	return c.Long || scouting && c.MayGoUnproved()
 }
 
 // IsShortScout reports whether the case is a scout other than a long one.

@@ -98,7 +98,7 @@ var (
 
 // Reasons that say nothing about the system under test.
 var (
-	// The user stopped the trial, for example with Ctrl-C.
+	// The user stopped the trial, for example with Ctrl-C. A run that is still going on or was killed is `unfinished`.
 	CodeInterrupted = reason("interrupted", BlameCase, CauseInterrupted, "run it again, or resume the session")
 	// During the run, a server in use evicted keys, dropped unread messages of others, or was full. The load may be the cause.
 	CodeHarmed = reason("harmed", BlameCase, CauseUnsuitableCase, "tell those who use the server, and measure a copy of it")

@@ -1,4 +1,5 @@
-package recorder_test
+// Package day_test follows runs of hours in simulated time, from the clients to the stored session and its report.
+package day_test
 
 import (
 	"cmp"
@@ -23,6 +24,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	_ "felix/internal/testkit/hermetic"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/stamped"

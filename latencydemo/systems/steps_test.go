@@ -29,7 +29,7 @@ type countingServer struct {
 	addr    string
 	login   func(*testing.T, *runplan.Spec) // may be nil
 	report  func() ([]byte, error)
-	counter string // a pattern that finds the count in the report, or its parts
+	counter string // a pattern that finds the count in the report
 }
 
 func page(url string) func() ([]byte, error) {
@@ -47,7 +47,7 @@ var countingServers = map[string]func(*testing.T) countingServer{
 	"felix": func(t *testing.T) countingServer {
 		admin := fmt.Sprintf("127.0.0.1:%d", servertest.FreePort(t))
 		h := felixHabit("", "metrics_bind="+admin)
-		return countingServer{h.Start(t), h.Spec, page("http://" + admin + "/metrics"), `(?m)^felix_publish_requests_total\S* (\d+)`}
+		return countingServer{h.Start(t), h.Spec, page("http://" + admin + "/stats"), `"accepted_msgs": ?(\d+)`}
 	},
 	"nats": func(t *testing.T) countingServer {
 		admin := fmt.Sprintf("127.0.0.1:%d", servertest.FreePort(t))
@@ -82,16 +82,10 @@ func (s countingServer) watch(ctx context.Context) (readings []reading) {
 	for tick := time.Tick(every); ctx.Err() == nil; <-tick {
 		asked := time.Now()
 		text, err := s.report()
-		took := time.Since(asked)
-		if err != nil || took > slowest {
-			continue
-		}
-		sum := reading{at: asked.Add(took / 2)}
-		for _, match := range counter.FindAllSubmatch(text, -1) {
+		if took, match := time.Since(asked), counter.FindSubmatch(text); err == nil && match != nil && took < slowest {
 			count, _ := strconv.ParseFloat(string(match[1]), 64) // it has only digits
-			sum.count += count
+			readings = append(readings, reading{asked.Add(took / 2), count})
 		}
-		readings = append(readings, sum)
 	}
 	return readings
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -14,13 +15,25 @@ import (
 // keepOneEstimate derives the difference from the ratio, which must be known. If a gate has proved the change, both become the
 // gate's, although the explanation may have further pairs.
 func (e *Effect) keepOneEstimate(judged []verdict.MetricResult) {
-	if i := slices.IndexFunc(judged, func(r verdict.MetricResult) bool { return r.Metric == e.Metric }); i >= 0 {
-		e.judged = &judged[i]
-	}
+	e.setJudged(judged)
 	if r := e.judged; e.proved() {
 		e.N, e.Base, e.Head, e.Ratio, e.RatioLow, e.RatioHigh = r.N, r.BaseMedian, r.HeadMedian, r.Ratio, r.Low, r.High
 	}
 	e.Delta, e.DeltaLow, e.DeltaHigh = e.Base*(e.Ratio-1), e.Base*(e.RatioLow-1), e.Base*(e.RatioHigh-1)
+}
+
+func (e *Effect) setJudged(judged []verdict.MetricResult) {
+	if i := slices.IndexFunc(judged, func(r verdict.MetricResult) bool { return r.Metric == e.Metric }); i >= 0 {
+		e.judged = &judged[i]
+	}
+}
+
+// isLasting reports whether only a long run has the metric. It is about 0 in a sound server, and so has no ratio.
+func (e *Effect) isLasting() bool { return pairing.LastingFloor(e.Metric) > 0 }
+
+// isOfMemory reports whether the metric is an amount of memory, or its growth.
+func isOfMemory(m runrecord.Metric) bool {
+	return m.Info().Kind == runrecord.MemoryMetric || m == runrecord.RSSGrowth
 }
 
 func (e *Effect) proved() bool { return e.judged != nil && e.judged.Change().Significant }
@@ -46,6 +59,8 @@ func (e *Effect) stated() (base, head float64) {
 // statement words a significant effect, as "p50 is 12.0 % higher [10.0, 14.0]: 200.0 -> 224.0 us".
 func (e *Effect) statement() string {
 	switch {
+	case e.proved() && e.isLasting():
+		return e.Name + " is higher: " + e.judged.Change().Values()
 	case e.proved():
 		return e.Name + " is " + e.judged.ChangeText() + ": " + e.judged.Change().Values()
 	case e.rivalsVerdict() && e.confirmsVerdict():

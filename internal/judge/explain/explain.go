@@ -215,7 +215,9 @@ func (t *Trials) effects(alpha float64) []Effect {
 			q.slower = ifLower
 		}
 		e := Effect{Metric: m, Change: compare(q, s), Detectable: Number(math.NaN()), knownBetter: slices.Contains(t.KnownBetter, m)}
-		if s.positive() {
+		if e.isLasting() {
+			e.setJudged(t.Judged)
+		} else if s.positive() {
 			logRatio := s.logs().detectable(alpha)
 			e.Detectable = Number(math.Expm1(logRatio))
 			e.keepOneEstimate(t.Judged)

@@ -102,7 +102,7 @@ func (c *Case) leadingEffect() *Effect {
 		improved
 	)
 	ofMessages := func(m runrecord.Metric) bool {
-		return m.Info().Kind != runrecord.MemoryMetric && !m.OfChurn() && m != runrecord.StartTime
+		return !isOfMemory(m) && !m.OfChurn() && m != runrecord.StartTime
 	}
 	rank := func(e *Effect) (rank int) {
 		switch info := e.Metric.Info(); {

@@ -59,7 +59,7 @@ func (c *Case) PartsName() string {
 //	the server sleeps in main.throttle (broker.go:12, time.Sleep): 262 us of the 324 us by which the median latency rose
 func (c *Case) CauseSentence() string {
 	effect := c.leadingEffect()
-	if effect != nil && effect.Metric.Info().Kind == runrecord.MemoryMetric {
+	if effect != nil && isOfMemory(effect.Metric) {
 		return c.memorySentence(effect)
 	}
 	if p := c.Cause(); p != nil {
@@ -212,7 +212,7 @@ func (c *Case) NextStep() string {
 	switch {
 	case c.NextStepIsCommand():
 		return c.peekAtCause()
-	case effect != nil && effect.Metric.Info().Kind == runrecord.MemoryMetric:
+	case effect != nil && isOfMemory(effect.Metric):
 		return "compare heap profiles of both sides; latencydemo --pprof heap takes those of Felix"
 	case limit != nil && limit.Try != "" && (cause == nil || cause.Kind == PartNetwork):
 		return "try " + strings.TrimPrefix(limit.Try, "try ")

@@ -95,7 +95,11 @@ func (c *Case) causeParagraphs() []Paragraph {
 }
 
 // sameSentences keeps the topics that have not changed apart from those that have, but by less than their minDelta.
+// It says nothing after a stall or a growth, which the medians and peaks of whole trials hide.
 func (c *Case) sameSentences(exceptions []Change) []string {
+	if slices.ContainsFunc(c.Effects, func(e Effect) bool { return e.significant() && e.isLasting() }) {
+		return nil
+	}
 	var same, slight []Change
 	for _, x := range c.Same {
 		if x.RatioLow > 1+sameWithin || x.RatioHigh < 1/(1+sameWithin) {

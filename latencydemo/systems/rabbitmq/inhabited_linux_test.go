@@ -42,6 +42,7 @@ func testInhabited(t *testing.T) {
 	t.Run("memory", func(t *testing.T) { testTellsItsMemory(t, m) })
 	t.Run("far queues", func(t *testing.T) { testFarQueues(t, m) })
 	t.Run("stranger", func(t *testing.T) { testStranger(t, m.owner(t)) })
+	t.Run("work", func(t *testing.T) { testWorkAtAQuorumQueue(t, m.owner(t)) })
 	t.Run("auto-delete", func(t *testing.T) { testAutoDelete(t, m.owner(t)) })
 	t.Run("length limits", func(t *testing.T) { testLengthLimits(t, m) })
 	t.Run("unread messages", func(t *testing.T) { testUnreadMessages(t, m.owner(t)) })
@@ -147,6 +148,24 @@ func testStranger(t *testing.T, o *owner) {
 	wantText(t, o.duringLoad("late", "late", func() { o.send("late", 1) }), "a message of others has arrived")
 	o.wantRun(overAMQP, "amq.direct/late", "late", "delivery limit")
 	o.wantStock("late", stock{Orders: 1, Deliveries: 1})
+}
+
+// Without a prefetch, the subscribers acknowledged each message on arrival, and not after the time of --slow.
+func testWorkAtAQuorumQueue(t *testing.T, o *owner) {
+	o.queue("jobs", false, quorum, 0)
+	for setting, refused := range map[string]bool{"prefetch=auto": true, "prefetch=0": true, "prefetch=10": false} {
+		c := caseWith(t, setting)
+		must(t, c.Slow.Set("*:1ms"))
+		c.Load, c.Rate = driver.LoadOpen, 200
+		r, err := tryAsUsers(t, o.Server, c, o.spec(overAMQP, "amq.direct/jobs", "jobs"))
+		if refused {
+			systemtest.WantUsageError(t, err, "before its time", "")
+			continue
+		}
+		must(t, err)
+		trialtest.MustBeComplete(t, r)
+	}
+	o.wantStock("jobs", stock{})
 }
 
 func testAutoDelete(t *testing.T, o *owner) {

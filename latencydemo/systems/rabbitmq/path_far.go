@@ -80,6 +80,9 @@ func (c *conn) checkFarQueue(ctx context.Context, t *driver.Trial, m *management
 		return refuse(exchangeHint, "queue %s is auto-delete: the server would delete it when the run's consumer leaves", q.Name)
 	case how == counts && limited && limit == 0:
 		return refuse(exchangeHint, "queue %s has a delivery limit of 0: it would drop any message of others that the run gets", q.Name)
+	case how == counts && t.Case.Works() && !hasOwnPrefetch(t): // see acksOnArrival
+		return refuse("set prefetch=N, or "+exchangeHint,
+			"--slow %s: without a prefetch, the subscribers of quorum queue %s ack each message before its time", t.Case.Slow, q.Name)
 	case how == counts && q.Messages > 0:
 		hint := exchangeHint + ", or wait until the queue is empty"
 		if m == nil {
@@ -88,6 +91,12 @@ func (c *conn) checkFarQueue(ctx context.Context, t *driver.Trial, m *management
 		return refuse(hint, "quorum queue %s is not empty (%d waiting): a run could use up the delivery limit of those messages", q.Name, q.Messages)
 	}
 	return how, nil
+}
+
+// hasOwnPrefetch reports whether the user has limited the prefetch. At a user's queue, there is otherwise no limit.
+func hasOwnPrefetch(t *driver.Trial) bool {
+	o, _ := parseOptions(t) // Promise has checked the settings
+	return t.Set[prefetch] != auto && o.prefetch != noPrefetch
 }
 
 // checkFarExchange refuses an exchange that would go with the bindings of the subscribers.

@@ -81,6 +81,18 @@ func (w *Work) Limits() bool {
 	return w.Swamped || w.Busy >= usedUp && !w.othersLate && (w.Offered == 0 || max(w.Busy, asked) >= nearlyAll)
 }
 
+// InBurst returns the work in the highest step of a profile, or nil unless that brings more than the group can take. w may be nil.
+func (w *Work) InBurst() *Work {
+	if w == nil || !w.c.Uneven() {
+		return nil
+	}
+	burst := *w
+	if burst.Offered *= w.c.PeakRate() / w.c.Rate; burst.Offered <= w.Capacity {
+		return nil
+	}
+	return &burst
+}
+
 // uneven reports whether other members of the group had time to spare.
 func (w *Work) uneven() bool { return w.Busy >= usedUp && w.MeanBusy < usedUp*w.Busy }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/judge/causes"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -116,6 +117,12 @@ func RecoveryLines(r *runrecord.Record) []string {
 		fmt.Sprintf("median %s  worst %s, from %s  %s", timeOf(runrecord.RecoveryTime, *rec.MedianNs),
 			timeOf(runrecord.WorstRecovery, *rec.WorstNs), phrase.Moment(rec.WorstAtNs), n),
 		fmt.Sprintf("from the end of the highest step until no message is late (over %s)", late),
+	}
+	if w := causes.WorkOf(r); w.InBurst() != nil {
+		lines = append(lines, "that includes the wait for our own subscribers, which cannot follow the highest step",
+			w.Evidence())
+	} else if w != nil {
+		lines = append(lines, "that includes the wait for our own subscribers, which take a time for each message")
 	}
 	if rec.Unrecovered > 0 {
 		lines = append(lines, fmt.Sprintf("NOT recovered before the next burst in %d of %d", rec.Unrecovered, rec.Bursts))

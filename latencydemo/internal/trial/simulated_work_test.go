@@ -10,6 +10,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/runkind"
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/trialtest"
@@ -105,4 +106,20 @@ func TestLossBesideBusySubscribersIsAFault(t *testing.T) {
 			t.Errorf("findings %+v: want the loss before the busy subscribers", r.AllFindings().Reasons())
 		}
 	})
+}
+
+// The server is never late. Each burst leaves the subscriber 200 messages. The first run ends with a burst.
+func TestABurstThatTheSubscribersWorkOff(t *testing.T) {
+	for _, rate := range []string{"0:3s,400:1s", "400:1s,100:3s"} {
+		t.Run(rate, func(t *testing.T) {
+			simulated(t, func(t *testing.T, m *trialtest.Machine) {
+				s := working(t, 16*time.Second, inSteps(t, rate, 0, workload.Case{}).Case)
+				r := run(t, t.Context(), m.Host(s))
+				mustBeFlawless(t, r)
+				if got := strings.Join(runkind.RecoveryLines(r), "\n"); !strings.Contains(got, "our own subscribers, which cannot follow") {
+					t.Errorf("%s: the recovery passes for the server's:\n%s", rate, got)
+				}
+			})
+		})
+	}
 }

@@ -14,14 +14,20 @@ import (
 // replaces those that would blame the server for that. It needs the findings of all other rules.
 func (j *judgement) judgeWork(r *runrecord.Record) {
 	w := causes.WorkOf(r)
-	if !w.Limits() || j.Case.Ramp > 0 { // a ramp is meant to find this limit
+	if w == nil || j.Case.Ramp > 0 { // a ramp is meant to find this limit
 		return
+	}
+	follows, load := j.answersToOverload(r), "the load"
+	if !w.Limits() {
+		// The subscribers may work a burst off, but a sound server need not keep it for them.
+		if w, load = w.InBurst(), "the highest step"; w == nil || !j.Findings.Has(follows...) {
+			return
+		}
 	}
 	fellBehind := func(f finding.Finding) bool {
 		return f.Code.Info().Cause == finding.CauseBehind && f.Code != finding.CodeCrowdBehind ||
 			f.Code == finding.CodeLongDrain || f.Code == finding.CodeAcksAhead
 	}
-	follows := j.answersToOverload(r)
 	if !w.Swamped && !slices.ContainsFunc(j.Findings, fellBehind) && !j.Findings.Has(follows...) {
 		return
 	}
@@ -29,7 +35,7 @@ func (j *judgement) judgeWork(r *runrecord.Record) {
 	f.Invalidates = w.Swamped && !j.Excused(j.Plan).Lag || slices.ContainsFunc(j.Findings.Reasons(), fellBehind)
 	switch j.Case.Load {
 	case workload.LoadOpen:
-		f.Text += ", and the load brings " + phrase.Thousands(w.Offered) + " msg/s"
+		f.Text += ", and " + load + " brings " + phrase.Thousands(w.Offered) + " msg/s"
 		f.Hint = "lower --rate, or try " + w.Remedy()
 	case workload.LoadSaturate:
 		f.Text += ", so over a quarter of the run waited in buffers"

@@ -131,7 +131,7 @@ func TestMonitorForgetsTheOldest(t *testing.T) {
 	for i := range maxEndedTimelines + extra {
 		tl := &timeline{seq: uint64(i + 1), began: time.Now()}
 		for range 100 {
-			tl.add(sample{})
+			tl.add(sample{}, samplesForEach(1))
 		}
 		m.close(tl, ConnStats{ID: "c", Role: "publisher", Closed: true, PacketsSent: 1}, SocketInfo{})
 	}

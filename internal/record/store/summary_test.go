@@ -96,10 +96,11 @@ func fill(v reflect.Value) {
 
 // listTexts holds a valid text for each factor that is a list.
 var listTexts = map[reflect.Type]string{
-	reflect.TypeFor[workload.PayloadMix](): "100:50%,200:50%",
-	reflect.TypeFor[workload.Tenants]():    "a:1,b:2",
-	reflect.TypeFor[levels.Stalls]():       "0:1s:1s",
-	reflect.TypeFor[levels.Slows]():        "*:1MB",
+	reflect.TypeFor[workload.PayloadMix]():  "100:50%,200:50%",
+	reflect.TypeFor[workload.Tenants]():     "a:1,b:2",
+	reflect.TypeFor[levels.Stalls]():        "0:1s:1s",
+	reflect.TypeFor[levels.Slows]():         "*:1MB",
+	reflect.TypeFor[workload.RateProfile](): "100:3s,2000:1s",
 }
 
 // If a summary forgot a member, that member would be zero, and nobody could tell this from a measured zero.

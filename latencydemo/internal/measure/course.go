@@ -14,8 +14,10 @@ import (
 // Its times are those of the monotonic clock. An interval of 100 ms belongs to a period if it begins in it.
 type Course struct {
 	payloadLen     int
+	startAt        int64
 	firstPublishAt int64
 	sent, received map[client][]heldPiece
+	owed           map[client]owed // to each receiver, when the whole run was last advanced
 
 	// The run until the interval with the number summed. Cell i has the intervals whose number>>doublings is firstCell+i.
 	cells             []cell
@@ -38,6 +40,13 @@ type cell struct {
 	published, delivered volume
 	latencies            packedSum
 	highest              int64
+	backlog              int64 // bytes, at its end
+}
+
+// owed is what has been published for a receiver and has not arrived.
+type owed struct {
+	bytes   int64 // that it still waits for
+	missing int64 // messages that later ones have overtaken
 }
 
 func (c *cell) add(other cell, scratch *binCounts) {
@@ -51,7 +60,9 @@ func (c *cell) add(other cell, scratch *binCounts) {
 
 // NewCourse returns the course of a run whose messages have the given mean length.
 func NewCourse(payloadLen int) *Course {
-	return &Course{payloadLen: payloadLen, sent: map[client][]heldPiece{}, received: map[client][]heldPiece{}, scratch: noBinCounts}
+	return &Course{
+		payloadLen: payloadLen, sent: map[client][]heldPiece{}, received: map[client][]heldPiece{}, owed: map[client]owed{}, scratch: noBinCounts,
+	}
 }
 
 // Add takes the pieces of each sender and receiver in their order.
@@ -67,11 +78,17 @@ func (c *Course) Add(pieces Pieces) error {
 	}
 	for _, p := range pieces.Received {
 		intervals, err := parseReceiverSeries(p.Series)
-		if err != nil || len(intervals) == 0 {
+		if err != nil {
 			return errSeries
 		}
-		last, who := intervals[len(intervals)-1], client{p.ID, p.Stream}
-		c.received[who] = append(c.received[who], heldPiece{series: p.Series, first: intervals[0].number, last: last.number, missing: last.missing})
+		who := client{p.ID, p.Stream}
+		if _, known := c.owed[who]; !known {
+			c.owed[who] = owed{}
+		}
+		if n := len(intervals); n > 0 {
+			last := intervals[n-1]
+			c.received[who] = append(c.received[who], heldPiece{series: p.Series, first: intervals[0].number, last: last.number, missing: last.missing})
+		}
 	}
 	return nil
 }
@@ -133,7 +150,7 @@ func (c *Course) Between(from, to int64) Interval {
 // Advance adds the time until to to the whole run, which has begun at start. All pieces of that time must have been added.
 func (c *Course) Advance(start, to int64) {
 	if c.cells == nil {
-		c.firstCell = start / intervalNs
+		c.startAt, c.firstCell = start, start/intervalNs
 		c.summed = c.firstCell
 	}
 	end := numberFrom(to)
@@ -147,7 +164,63 @@ func (c *Course) Advance(start, to int64) {
 		c.cells = append(c.cells, cell{})
 	}
 	c.addTo(c.summed, end, func(number int64) *cell { return &c.cells[number>>c.doublings-c.firstCell] })
+	c.setBacklog(end)
 	c.summed = end
+}
+
+// setBacklog gives the cells that have the intervals from c.summed until before end their Interval.BacklogBytes.
+func (c *Course) setBacklog(end int64) {
+	base := c.summed >> c.doublings
+	cells := c.cells[base-c.firstCell:]
+	isNew := func(number int64) bool { return c.summed <= number && number < end }
+	ofStream := func(all map[uint32][]int64, stream uint32) []int64 {
+		if all[stream] == nil {
+			all[stream] = make([]int64, len(cells))
+		}
+		return all[stream]
+	}
+	published, slowest := map[uint32][]int64{}, map[uint32][]int64{} // bytes, by stream and cell
+	for _, held := range c.sent {
+		intervals, _ := parseSenderSeries(joinPieces(piecesFrom(held, c.summed), false)) // Add has checked them
+		for _, in := range intervals {
+			for _, s := range in.byStream {
+				if isNew(in.number) {
+					ofStream(published, s.stream)[in.number>>c.doublings-base] += int64(s.bytes)
+				}
+			}
+		}
+	}
+	change := make([]int64, len(cells))
+	for who, o := range c.owed {
+		copy(change, ofStream(published, who.number))
+		intervals, _ := parseReceiverSeries(joinPieces(piecesFrom(c.received[who], c.summed), true)) // likewise
+		for _, in := range intervals {
+			if isNew(in.number) {
+				change[in.number>>c.doublings-base] -= int64(in.bytes) + (in.missing-o.missing)*int64(c.payloadLen)
+				o.missing = in.missing
+			}
+		}
+		most := ofStream(slowest, who.number)
+		for i := range change {
+			o.bytes += change[i]
+			most[i] = max(most[i], o.bytes)
+		}
+		c.owed[who] = o
+	}
+	for i := range cells {
+		cells[i].backlog = 0
+		for _, most := range slowest {
+			cells[i].backlog += most[i]
+		}
+	}
+}
+
+// piecesFrom leaves out the pieces that end before the interval with the given number.
+func piecesFrom(held []heldPiece, number int64) []heldPiece {
+	for len(held) > 0 && held[0].last < number {
+		held = held[1:]
+	}
+	return held
 }
 
 // joinCells doubles the length of the cells.
@@ -158,6 +231,7 @@ func (c *Course) joinCells() {
 			joined = append(joined, cell{})
 		}
 		joined[len(joined)-1].add(half, &c.scratch)
+		joined[len(joined)-1].backlog = half.backlog
 	}
 	c.cells, c.firstCell, c.doublings = joined, c.firstCell>>1, c.doublings+1
 }
@@ -207,12 +281,12 @@ func (c *Course) Recent(loadEnd int64) (Merged, error) {
 	return m, err
 }
 
-// Whole returns the run as far as it has advanced, with a load that has lasted until loadEnd. It knows neither single subscribers
-// nor a backlog. Of the histograms it has only EndToEnd, which is as accurate as the percentiles of an Interval.
+// Whole returns the run as far as it has advanced, with a load that has lasted until loadEnd. It knows no single subscribers.
+// Of the histograms it has only EndToEnd, which is as accurate as the percentiles of an Interval.
 func (c *Course) Whole(loadEnd int64) Merged {
 	m := Merged{
 		EndToEnd: hist.New(),
-		Window:   Window{FirstPublishAt: c.firstPublishAt, LastPublishAt: loadEnd, LastDeliveryAt: c.summed * intervalNs},
+		Window:   Window{FirstPublishAt: cmp.Or(c.firstPublishAt, c.startAt), LastPublishAt: loadEnd, LastDeliveryAt: c.summed * intervalNs},
 	}
 	var sum cell
 	for _, part := range c.cells {
@@ -241,7 +315,7 @@ func (c *Course) drawCells(m *Merged) {
 	for _, part := range c.cells[:min(int64(len(c.cells)), max(0, c.summed>>c.doublings-c.firstCell))] {
 		t.published, t.publishedBytes = append(t.published, part.published.messages), append(t.publishedBytes, part.published.bytes)
 		t.delivered, t.deliveredBytes = append(t.delivered, part.delivered.messages), append(t.deliveredBytes, part.delivered.bytes)
-		t.latencies, t.highest, t.backlog = append(t.latencies, part.latencies), append(t.highest, part.highest), append(t.backlog, 0)
+		t.latencies, t.highest, t.backlog = append(t.latencies, part.latencies), append(t.highest, part.highest), append(t.backlog, part.backlog)
 	}
 	m.timeline = t
 	m.Intervals = m.Series(t.numIntervals())

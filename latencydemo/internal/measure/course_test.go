@@ -122,3 +122,53 @@ func TestCourseOfADayStaysSmall(t *testing.T) {
 			f.DetailBytes(), earlyBytes, len(recent.Intervals), recent.IntervalNs())
 	}
 }
+
+// What waits for a subscriber takes the server's memory, and must not pass for a leak in a run that has not ended.
+func TestUnfinishedRunKnowsItsBacklog(t *testing.T) {
+	const each, messages, perReport = int64(50 * time.Millisecond), 3000, 600
+	for name, delivers := range map[string]func(i int) int{
+		"keeps up":       func(int) int { return 1 },
+		"half as fast":   func(i int) int { return i % 2 },
+		"never reads":    func(int) int { return 0 },
+		"catches up too": func(i int) int { return 3 * (i / 1000 % 2) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, now := newFollowed(t), followedStart
+			var waiting [][]byte
+			want := map[int64]int64{} // by the end of each interval
+			for i := range messages {
+				message := [][]byte{make([]byte, stamped.StampLen)}
+				f.sender.Published(f.sender.Stamp(0, message, now, now), now)
+				waiting = append(waiting, message...)
+				n := min(len(waiting), delivers(i))
+				f.receiver.RecordBatch(waiting[:n], now)
+				waiting = waiting[n:]
+				want[measure.EndOfInterval(now)-followedStart] = int64(len(waiting) * stamped.StampLen)
+				if now += each; i%perReport == perReport-1 {
+					f.take(t, now)
+					f.Advance(followedStart, now-int64(time.Second))
+					f.Forget(now - int64(2*time.Second))
+				}
+			}
+			var got, wanted []int64
+			for _, in := range f.Whole(now).Intervals {
+				got, wanted = append(got, in.BacklogBytes), append(wanted, want[in.AtNs])
+			}
+			if diff := cmp.Diff(wanted, got); diff != "" || len(got) < 256 {
+				t.Errorf("%d intervals, backlog (-want +got):\n%s", len(got), diff)
+			}
+		})
+	}
+}
+
+// A profile may begin with a long rest.
+func TestCourseBeforeTheFirstPublishCountsFromItsStart(t *testing.T) {
+	f, end := newFollowed(t), measure.EndOfInterval(followedStart+int64(30*time.Second))
+	f.take(t, end)
+	f.Advance(followedStart, end)
+	whole := f.Whole(end)
+	got := []int64{whole.Rates.WindowNs, whole.Intervals[len(whole.Intervals)-1].AtNs}
+	if diff := cmp.Diff([]int64{end - followedStart, end - followedStart}, got); diff != "" {
+		t.Errorf("the window and the last interval (-want +got):\n%s", diff)
+	}
+}

@@ -29,7 +29,8 @@ func (r *Receiver) TakePiece(now int64, pieces *Pieces) {
 	r.recording.Lock()
 	defer r.recording.Unlock()
 	s := r.series
-	if s.untaken == nil {
+	isFirst := s.untaken == nil // that piece tells of a receiver even if nothing ever reaches it
+	if isFirst {
 		s.untaken = &untaken{}
 		if s.archive == nil {
 			*s.untaken = untaken{packedIntervals{packed: slices.Clone(s.packed), lastPacked: s.lastPacked}, s.lastPackedMissing}
@@ -39,7 +40,7 @@ func (r *Receiver) TakePiece(now int64, pieces *Pieces) {
 		s.flush()
 	}
 	s.untaken.lastMissing = 0
-	if series := s.untaken.take(); len(series) > 0 {
+	if series := s.untaken.take(); len(series) > 0 || isFirst {
 		pieces.Received = append(pieces.Received, Piece{ID: r.cfg.ID, Stream: r.cfg.Stream, Series: series})
 	}
 }

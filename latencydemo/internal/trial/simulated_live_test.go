@@ -1,6 +1,7 @@
 package trial_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -183,6 +184,26 @@ func TestRunOutlastsADiskThatFails(t *testing.T) {
 		}
 		if ns := l.stored(t).Rates.WindowNs; ns < int64(8*time.Second) {
 			t.Errorf("%d ns are stored", ns)
+		}
+	})
+}
+
+// The cycle of a profile that has only begun is not compared with whole ones, whose median is that of another step.
+func TestUnfinishedRunIsJudgedByWholeCycles(t *testing.T) {
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		var c workload.Case
+		if err := c.RateProfile.Set("20:5s,0:15s"); err != nil {
+			t.Fatal(err)
+		}
+		c.Payload = 256
+		s := lasting(10*time.Minute, c)
+		l := listenTo(t, &s, 13*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 70*time.Second)
+		defer cancel()
+		for name, r := range map[string]*runrecord.Record{"interrupted": run(t, ctx, m.Host(s)), "unfinished": l.stored(t)} {
+			if got, want := time.Duration(r.Growth.Latency.Ns), 40*time.Second; got != want {
+				t.Errorf("%s: the latency is compared over %v, want %v from the first cycle to the third", name, got, want)
+			}
 		}
 	})
 }

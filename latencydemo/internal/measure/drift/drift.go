@@ -22,6 +22,7 @@ type Run struct {
 	LoadEndNs int64
 	Untimed   bool // the clocks of publishers and subscribers differ too much for latencies
 	Turns     bool // the publishers rest while other trials run
+	CutShort  bool // the load has not lasted as long as planned, or not yet
 
 	Intervals  []measure.Interval
 	IntervalNs int64
@@ -77,7 +78,7 @@ func Judge(r *Run) (growth *runrecord.Growth, drifts []runrecord.Drift) {
 
 // plannedEnd returns the end of a load that may finish with a rest, and otherwise 0.
 func (r *Run) plannedEnd() int64 {
-	if !r.Case.Uneven() {
+	if !r.Case.Uneven() || r.CutShort {
 		return 0
 	}
 	return min(optional.OrZero(r.Case.DurationNs), r.LoadEndNs+int64(r.Case.RateProfile.Cycle()))

@@ -11,7 +11,7 @@ import (
 func (j *job) recordDrift(r *runrecord.Record, of *episode.Run) {
 	m, d := of.Merged, &j.Description
 	run := &drift.Run{
-		Case: &r.Case, LoadEndNs: of.LoadEndNs, Untimed: of.Untimed, Turns: of.Turns,
+		Case: &r.Case, LoadEndNs: of.LoadEndNs, Untimed: of.Untimed, Turns: of.Turns, CutShort: j.WasCutShort(),
 		Intervals: m.Intervals, IntervalNs: m.IntervalNs(), Joined: m.Joined,
 		Samples: of.Samples, OfServer: of.Samples,
 		Store: drift.Store{

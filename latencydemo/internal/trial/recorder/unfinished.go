@@ -123,7 +123,7 @@ func (o *Ongoing) causeIsFinal(e *runrecord.Episode, run *episode.Run) bool {
 // publish, and needs only its samples.
 func (o *Ongoing) Record(whole *measure.Merged, story asking.Story) (*Outcome, error) {
 	j, r := o.begin(whole)
-	r.Perturbed = slices.Clip(r.Perturbed)
+	j.Interrupted, r.Perturbed = true, slices.Clip(r.Perturbed)
 	j.recordBuildAndHost(r)
 	r.DurationNs = int64(j.Took)
 	r.Counts = runrecord.Counts{Published: int64(whole.Published), Delivered: int64(whole.Delivered), ExpectedUnknown: true}

@@ -153,7 +153,6 @@ var unclaimed = map[string]string{
 	"windows":              "TestWindowThatBoundsTheRateIsNamed in recorder",
 	"server_memory":        "TestManyConnections in latencydemo/systems",
 	"steps":                "TestTheLoadFollowsItsSteps and TestRecoveryAfterABurst",
-	"case.rate_profile":    "TestAStoredRunWithStepsHasNoEvenRate",
 	"crowd":                "TestCrowdsOfEverySystem in latencydemo/systems",
 	"nodes":                "TestNATSClusterOfThree in latencydemo",
 	"machines":             "TestClusterOfTwo in latencydemo", "latency.one_way": "TestClusterClocks in latencydemo",

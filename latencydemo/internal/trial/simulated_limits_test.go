@@ -71,6 +71,30 @@ func TestEveryKindEndsWithinItsBound(t *testing.T) {
 	}
 }
 
+func TestAHandfulOfMessagesExcusesNoRate(t *testing.T) {
+	for name, tt := range map[string]struct {
+		rate      float64
+		acksEvery time.Duration
+		missed    bool
+	}{
+		"the server takes few": {100, drip, true},
+		"the schedule has few": {0.5, 0, false},
+	} {
+		onLogServer(t, name, func(t *testing.T) {
+			var server logServer
+			server.acksEvery[stamped.PhaseMeasure] = tt.acksEvery
+			s := server.host(t, lasting(8*time.Second, workload.Case{Rate: tt.rate}))
+			s.Sizes.Warmup = 1
+			r := run(t, t.Context(), s)
+			type outcome struct{ HasRate, Valid, Missed bool }
+			got := outcome{r.Rates.PublishedMsgsPerSec != nil, r.Valid, r.Has(finding.CodeRateNotAchieved)}
+			if diff := cmp.Diff(outcome{Valid: !tt.missed, Missed: tt.missed}, got); diff != "" {
+				t.Errorf("(-want +got):\n%s%q", diff, r.Reasons)
+			}
+		})
+	}
+}
+
 // thirdOf selects the third measured message of the streams whose name has part in it.
 func thirdOf(part string) func(string, stamped.Stamp) bool {
 	return func(stream string, s stamped.Stamp) bool {

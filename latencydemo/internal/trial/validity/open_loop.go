@@ -35,13 +35,20 @@ type openLoop struct {
 // judgeOpenLoop invalidates the trial if an open loop fell behind its schedule for good, or published late although nothing
 // blocked it. If the trial overloads the system on purpose, or has a fault, these findings are only warnings.
 func (j *judgement) judgeOpenLoop(r *runrecord.Record, m *measure.Merged) {
-	if j.Lag == nil || r.Rates.PublishedMsgsPerSec == nil || m.Published < 2 {
+	if j.Lag == nil || m.Published < 2 {
 		return
 	}
 	w := m.Window
+	publishing := time.Duration(w.LastPublishAt - w.FirstPublishAt)
+	// A handful of messages has no rate. That is no excuse if they are so few because the publishers hardly got on.
+	farBehind := time.Duration(w.LastLateNs) > max(j.Overtime(), pauseOfABusyMachine)
+	if r.Rates.PublishedMsgsPerSec == nil && !farBehind {
+		return
+	}
+	published := optional.Or(r.Rates.PublishedMsgsPerSec, float64(m.Published-1)/publishing.Seconds())
 	o := openLoop{
-		judgement: j, m: m, publishing: time.Duration(w.LastPublishAt - w.FirstPublishAt), scheduled: time.Duration(w.LastDueAt - w.FirstPublishAt),
-		rate: *r.Rates.PublishedMsgsPerSec * float64(m.Offered) / float64(m.Published), // a refused message has kept the schedule
+		judgement: j, m: m, publishing: publishing, scheduled: time.Duration(w.LastDueAt - w.FirstPublishAt),
+		rate: published * float64(m.Offered) / float64(m.Published), // a refused message has kept the schedule
 	}
 	excused := j.Excused(j.Plan)
 	if code, text := o.publishersFault(); text != "" {

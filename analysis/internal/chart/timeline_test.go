@@ -171,9 +171,9 @@ func TestTheOfferedRateHasNoFalseWaves(t *testing.T) {
 	} {
 		const n = 100
 		f := &chart.Timeline{Unit: chart.MsgsPerSec, Schedule: &chart.Schedule{Case: c, Messages: int64(c.OfferedBetween(0, n*point)) + 1}}
-		for i := range time.Duration(n) {
-			due := int64(math.Round(c.OfferedBetween(i*point, (i+1)*point)))
-			f.Intervals = append(f.Intervals, chart.Interval{Interval: runrecord.Interval{AtNs: int64((i + 1) * point), Published: due, Delivered: due}})
+		for from := time.Duration(0); from < n*point; from += point {
+			due := int64(math.Round(c.OfferedBetween(from, from+point)))
+			f.Intervals = append(f.Intervals, chart.Interval{Interval: runrecord.Interval{AtNs: int64(from + point), Published: due, Delivered: due}})
 		}
 		got := map[string][2]float64{}
 		for _, line := range panelNamed(f, "rate").Lines {

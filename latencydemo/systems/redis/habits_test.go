@@ -53,7 +53,7 @@ func TestCrossingCatchesABrokenServer(t *testing.T) {
 	failures := systemtest.Failures(t, workload.SystemRedis, systemtest.Habit{Name: "doubles", Start: doubles.start})
 	want := []string{ // a check may repeat its message, and publishers alone get none
 		"churn", "closed loop", "connect rate", "harmless fault", "idle connections", "ramp", "rate", "replies", "saturating",
-		"several subscribers", "stall", "subjects",
+		"several subscribers", "stall", "steps", "subjects",
 	}
 	if got := slices.Sorted(maps.Keys(failures)); !slices.Equal(got, want) {
 		t.Errorf("these runs failed: %q, want %q", got, want)

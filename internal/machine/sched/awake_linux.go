@@ -46,7 +46,7 @@ func canPollWhenIdle() bool {
 //
 // WhenIdle returns when the loops have started. The whole process keeps that priority, so call it in a dedicated one.
 func WhenIdle(cpus []int, loop func(cpu int)) error {
-	if err := LowerPriority(); err != nil { // first, so that the threads of the loops inherit it
+	if err := lowerPriorityExcept(noThread); err != nil { // first, so that the threads of the loops inherit it
 		return err
 	}
 	runtime.GOMAXPROCS(len(cpus) + 1) // one per loop, plus one for the rest of the process
@@ -92,13 +92,19 @@ func Spin(d time.Duration) {
 // That works only within a procfs.SchedulingGroup.
 func giveWay() { _, _, _ = unix.RawSyscall(unix.SYS_SCHED_YIELD, 0, 0, 0) }
 
-// LowerPriority gives every thread of this process the lowest priority. New threads inherit it.
-func LowerPriority() error {
+// noThread is the id of none.
+const noThread = -1
+
+// lowerPriorityExcept gives every other thread of this process the lowest priority. New threads inherit it.
+func lowerPriorityExcept(spared int) error {
 	threads, err := listThreads(os.Getpid())
 	if err != nil {
 		return err
 	}
 	for _, id := range threads {
+		if id == spared {
+			continue
+		}
 		if err := setIdlePolicy(id); err != nil {
 			return err
 		}

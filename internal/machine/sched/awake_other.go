@@ -16,6 +16,3 @@ func DisableIdleHalt() (io.Closer, error) { return nil, errAwake }
 
 // WakeTime always returns an error on this system.
 func WakeTime([2]int) (time.Duration, error) { return 0, errAwake }
-
-// LowerPriority always returns an error on this system.
-func LowerPriority() error { return errors.ErrUnsupported }

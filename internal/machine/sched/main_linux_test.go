@@ -19,6 +19,9 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == awakeKeeperArg {
 		os.Exit(keepAwake())
 	}
+	if len(os.Args) > 1 && os.Args[1] == backgroundWorkerArg {
+		os.Exit(workInBackground())
+	}
 	goleak.VerifyTestMain(m)
 }
 

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"time"
 
+	"felix/internal/machine/sched"
 	"felix/internal/record/store"
 	"felix/latencydemo/internal/trial/recorder"
 )
@@ -17,14 +18,16 @@ type copier struct {
 }
 
 // startCopier says once that a directory cannot be written, tries it again with each version, and says when it has succeeded.
-func startCopier(dirs []string, tell func(line string)) *copier {
+func startCopier(dirs []string, tell func(line string), background *sched.Background) *copier {
 	c := &copier{latest: make(chan *recorder.Outcome, 1), done: make(chan struct{})}
 	go func() {
 		defer close(c.done)
 		failing := map[string]bool{}
 		for out := range c.latest {
 			for _, dir := range dirs {
+				background.Begin()
 				err := store.WriteUnfinished(dir, out.Record, out.Extras)
+				background.End()
 				if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 					err = pathErr.Err
 				}

@@ -31,10 +31,11 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) (code int, i
 	// On a busy processor, the lowest priority gets about 0.1 s in half a minute. That is too little for a short period, and beside
 	// a load without a limit, which has no latency to spare.
 	const shortPeriod = time.Second
-	giveWay := func(b *Brief) {
+	giveWay := func(b *Brief) (background *sched.Background) {
 		if !b.Case.MeasuresThroughput() && b.Every > shortPeriod {
-			_ = sched.LowerPriority() // it works without
+			background, _ = sched.GoToBackground() // it works without
 		}
+		return background
 	}
 	if err := serve(stdin, stdout, giveWay); err != nil {
 		fmt.Fprintf(stderr, "%s: %v\n", arg, err)
@@ -106,7 +107,7 @@ func openGoroutine() (ends, error) {
 	output, stdout := io.Pipe()
 	ended := make(chan error, 1)
 	go func() {
-		ended <- serve(stdin, stdout, func(*Brief) {})
+		ended <- serve(stdin, stdout, func(*Brief) *sched.Background { return nil })
 		_, _ = stdin.Close(), stdout.Close() // cannot fail
 	}()
 	return ends{input: input, output: output, kill: func() { _ = input.Close() }, wait: func() error { return <-ended }}, nil

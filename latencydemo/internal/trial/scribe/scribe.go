@@ -13,6 +13,7 @@ import (
 
 	"felix/internal/machine/meters"
 	"felix/internal/machine/pause"
+	"felix/internal/machine/sched"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/episode"
@@ -42,20 +43,22 @@ type scribe struct {
 }
 
 // serve reads a Brief, calls briefed, and follows the trial until the end of in.
-func serve(in io.Reader, out io.Writer, briefed func(*Brief)) error {
+func serve(in io.Reader, out io.Writer, briefed func(*Brief) *sched.Background) error {
 	s := &scribe{told: map[string]int64{}}
-	letters := json.NewDecoder(bufio.NewReader(in))
+	input := &restingReader{Reader: in}
+	letters := json.NewDecoder(bufio.NewReader(input))
 	if err := letters.Decode(&s.Brief); err != nil {
 		return fmt.Errorf("read the brief: %w", err)
 	}
-	briefed(&s.Brief)
+	input.background = briefed(&s.Brief)
+	input.background.Begin()
 	var printing sync.Mutex
 	s.tell = func(line string) {
 		printing.Lock()
 		defer printing.Unlock()
 		fmt.Fprintln(out, line)
 	}
-	if err := s.prepare(); err != nil {
+	if err := s.prepare(input.background); err != nil {
 		return err
 	}
 	defer s.copier.close()
@@ -73,7 +76,19 @@ func serve(in io.Reader, out io.Writer, briefed func(*Brief)) error {
 	}
 }
 
-func (s *scribe) prepare() error {
+// restingReader takes all the time between two reads for work.
+type restingReader struct {
+	io.Reader
+	background *sched.Background
+}
+
+func (r *restingReader) Read(p []byte) (int, error) {
+	r.background.End()
+	defer r.background.Begin()
+	return r.Reader.Read(p)
+}
+
+func (s *scribe) prepare(background *sched.Background) error {
 	heading, err := runrecord.Parse(s.Heading)
 	if err != nil {
 		return fmt.Errorf("read the brief: %w", err)
@@ -83,7 +98,7 @@ func (s *scribe) prepare() error {
 	s.recent.Heard.Nodes = s.Nodes
 	s.course, s.phaseReported = measure.NewCourse(s.Case.MessageBytes()), s.Started
 	s.table = table{tell: s.tell, every: s.Every, c: &s.Case}
-	s.copier = startCopier(s.Dirs, s.tell)
+	s.copier = startCopier(s.Dirs, s.tell, background)
 	return nil
 }
 

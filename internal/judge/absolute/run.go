@@ -132,6 +132,9 @@ func (l *Limit) Hold(trials []*runrecord.Record) (answer evidence.Answer, shown 
 	median := stat.Median(values)
 	unit := phrase.UnitOf(l.Metric.Unit(), median)
 	shown = fmt.Sprintf("%s %s, n=%d messages", unit.Number(median), unit.Name, samples)
+	if l.Metric == runrecord.RecoveryTime || l.Metric == runrecord.WorstRecovery {
+		shown = fmt.Sprintf("%s %s, n=%d bursts", unit.Number(median), unit.Name, trials[0].Steps.Recovery.Bursts)
+	}
 	if len(values) > 1 {
 		shown = fmt.Sprintf("median %s %s of n=%d trials, from %s to %s", unit.Number(median), unit.Name, len(values),
 			unit.Number(slices.Min(values)), unit.Number(slices.Max(values)))

@@ -3,6 +3,8 @@ package absolute_test
 import (
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/evidence"
 	"felix/internal/record/runrecord"
@@ -30,5 +32,16 @@ func TestALimitOnTheRecovery(t *testing.T) {
 		if got, shown := limit.Hold([]*runrecord.Record{{Steps: &runrecord.Steps{Recovery: tt.Recovery}}}); got != tt.want {
 			t.Errorf("%s: %v, %s", name, got, shown)
 		}
+	}
+}
+
+func TestARecoveryCountsItsBursts(t *testing.T) {
+	limit, err := absolute.ParseLimit("recovery < 2s")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, shown := limit.Hold([]*runrecord.Record{{Steps: &runrecord.Steps{Recovery: runrecord.Recovery{Bursts: 3, MedianNs: new(int64(50e6))}}}})
+	if diff := cmp.Diff("50.0 ms, n=3 bursts", shown); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

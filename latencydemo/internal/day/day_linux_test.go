@@ -127,7 +127,11 @@ func (s soak) check(t *testing.T) *recorder.Outcome {
 	}
 	worst := runrecord.WorstEpisodes(r.Episodes, 1)[0]
 	var points []runrecord.Interval
-	must(t, json.Unmarshal(out.Extras[store.PointsFile], &points))
+	drawn, joined := out.Extras[store.PointsFile]
+	if !joined { // the intervals are few enough
+		drawn = out.Extras[store.IntervalsFile]
+	}
+	must(t, json.Unmarshal(drawn, &points))
 	got := told{
 		r.Counts.Delivered, r.Counts.Lost, r.EpisodeTotals.UncountedNs, r.EpisodeTotals.ByCause,
 		worst.Evidence.Sign, time.Duration(worst.AtNs-frozen.from).Abs() <= 20*time.Millisecond,

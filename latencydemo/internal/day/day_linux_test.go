@@ -217,6 +217,7 @@ func (s soak) send(t *testing.T, c *workload.Case, pauses []period) (pubs, subs 
 			r.RecordBatch(payloads, origin+arrived[i])
 		}
 	}
+	t.Cleanup(role.SaveMemory(time.Duration(s.lengthNs))) // as each process does after the load
 	pubs, subs = &role.Result{Senders: []measure.SenderResult{sender.Result()}}, &role.Result{}
 	for _, r := range receivers {
 		subs.Receivers = append(subs.Receivers, role.ReceiverResult{ReceiverResult: r.Result()})

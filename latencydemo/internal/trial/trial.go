@@ -64,6 +64,7 @@ func Run(ctx context.Context, p *runplan.Plan) (*recorder.Outcome, error) {
 	}
 	t.enter(&t.Phases.EndNs)
 	t.reach(ctx, afterPhases)
+	defer role.SaveMemory(t.Took)()
 	t.tearDown(ctx) // also stops whatever a failed setUp has started
 	t.reach(ctx, afterTearDown)
 	t.keepServerLines()

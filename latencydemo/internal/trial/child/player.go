@@ -111,6 +111,7 @@ type player struct {
 	target  sut.Target         // the system under test
 	proc    *usage.Process     // measures the resource usage of this process
 	quit    context.CancelFunc // ends the role
+	began   time.Time          // when play was called
 	stopped bool               // whether the runner sent the stop command, as opposed to disappearing
 
 	mu  sync.Mutex // guards out
@@ -119,6 +120,7 @@ type player struct {
 
 // play executes the runner's commands from stdin, until the runner stops the role or disappears.
 func (r *player) play(ctx context.Context, stdin io.Reader) error {
+	r.began = time.Now()
 	in := bufio.NewReaderSize(stdin, 64<<10)
 	if err := r.readDoc(in); err != nil {
 		return err
@@ -281,6 +283,7 @@ func (r *player) reportProgress(worker role.Side, lastReport time.Time) bool {
 // finish shuts the worker down and prints its result.
 func (r *player) finish(ctx context.Context, worker role.Side, timeout time.Duration) error {
 	usage := r.proc.Result() // taken first, to exclude the cost of shutting down
+	defer role.SaveMemory(time.Since(r.began))()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	res, err := worker.Stop(ctx)

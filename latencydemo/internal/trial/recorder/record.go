@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"runtime/debug"
 	"slices"
-	"time"
 
 	"felix/internal/felix/transport"
 	"felix/internal/plan/runsize"
@@ -23,10 +21,6 @@ import (
 // Record returns the record of a trial with its files, and the further evidence by which it is judged. The record has no findings
 // yet, and is not trimmed. Record depends only on its arguments, and changes neither.
 func Record(p *runplan.Plan, o observe.Observed) (*Outcome, Evidence, error) {
-	if longRun := time.Duration(o.DrainEnd-o.MeasureStart) > 10*time.Minute; longRun && o.ReachedMeasuring() {
-		const tight = 20 // per cent of garbage; nothing is being measured any more, and by default the memory would double
-		defer debug.SetGCPercent(debug.SetGCPercent(tight))
-	}
 	j := newJob(p, o)
 	r := j.record()
 	extras, err := j.extraFiles(r)

@@ -1,6 +1,10 @@
 package role
 
-import "iter"
+import (
+	"iter"
+	"runtime/debug"
+	"time"
+)
 
 // The time series of a long run take tens of megabytes. In one line of JSON, both processes would hold them three times. So each
 // long series has a line of its own, before that of its Result.
@@ -50,4 +54,16 @@ func (r *Result) Restore(lines []SeriesLine) {
 			*places[l.Index] = l.Packed
 		}
 	}
+}
+
+// SaveMemory is for a process that has measured for the given time, and now hands on or takes in the results. After a long run,
+// their garbage would double its memory. Nothing is being measured any more, so it may collect more often, until restore.
+func SaveMemory(measured time.Duration) (restore func()) {
+	const longRun, percentOfGarbage = 10 * time.Minute, 10
+	if measured <= longRun {
+		return func() {}
+	}
+	before := debug.SetGCPercent(percentOfGarbage)
+	debug.FreeOSMemory() // of the run's own garbage
+	return func() { debug.SetGCPercent(before) }
 }

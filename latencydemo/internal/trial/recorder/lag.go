@@ -10,7 +10,7 @@ import (
 )
 
 // followLag works out how an open loop has kept its schedule.
-func (j *job) followLag(m *measure.Merged) {
+func (j *job) followLag(m *measure.Merged, counts *runrecord.Counts) {
 	c := &j.Case
 	if c.Load != workload.LoadOpen || c.Ramp > 0 || m.Window.FirstPublishAt == 0 {
 		return
@@ -21,7 +21,9 @@ func (j *job) followLag(m *measure.Merged) {
 		const queuedByChance = 10 // batches, at a server that is busy most of the time
 		j.LeastLag += min(c.Due(int64(queuedByChance*c.Batch))-c.Due(0), j.Sizes.IdleTimeout)
 	}
-	undisturbed := workload.KindOf(c).Length == nil && !j.WasCutShort()
+	// A system that sheds load ends with a full queue. That is no stall, and without its time the rates would be too high.
+	sheds := counts.Delivered < counts.Expected || m.Published < m.Offered
+	undisturbed := workload.KindOf(c).Length == nil && !j.WasCutShort() && !sheds
 	if late := j.Lag.Deliveries.LateEnd(); undisturbed && late >= measure.MinWait && j.Lag.Deliveries.Growth(j.LeastLag) == nil {
 		j.LateEnd = late
 	}

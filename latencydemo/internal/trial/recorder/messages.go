@@ -35,7 +35,7 @@ func (j *job) recordMeasurements(r *runrecord.Record) {
 	r.Counts = countsRecord(merged, ledger)
 	r.Anomalies.Measurement = seenAnomalies(j, r.Counts)
 
-	j.followLag(&merged)
+	j.followLag(&merged, &r.Counts)
 	r.Flow = j.flowRecord(merged)
 	r.Subscribers = subscriberRecords(ledger)
 	r.Tenants = j.tenantRecords(senders, ledger)

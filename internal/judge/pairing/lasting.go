@@ -39,7 +39,16 @@ func lasting(pairs []*Pair, m runrecord.Metric) (v Values) {
 
 // yardstick takes the noise of the quieter side, so that no side gains by being erratic.
 func yardstick(p *Pair, m runrecord.Metric) float64 {
-	return max(min(m.Value(p.Base), m.Value(p.Head)), LastingFloor(m), min(noiseOf(p.Base, m), noiseOf(p.Head, m)))
+	return max(min(ownPart(p.Base, m), ownPart(p.Head, m)), LastingFloor(m), min(noiseOf(p.Base, m), noiseOf(p.Head, m)))
+}
+
+// ownPart returns how much of the figure of a trial is the server's for sure. A machine that gets slower adds to the latency of both
+// sides, and must not pass for a growth that base has too.
+func ownPart(r *runrecord.Record, m runrecord.Metric) float64 {
+	if m != runrecord.P50Growth {
+		return m.Value(r)
+	}
+	return min(m.Value(r), optional.OrZero(optional.OrZero(m.Trend(r)).Slope).Least)
 }
 
 // noiseOf returns by about how much the machine or a garbage collector may have moved the figure of a trial.

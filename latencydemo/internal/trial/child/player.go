@@ -283,7 +283,8 @@ func (r *player) reportProgress(worker role.Side, lastReport time.Time) bool {
 // finish shuts the worker down and prints its result.
 func (r *player) finish(ctx context.Context, worker role.Side, timeout time.Duration) error {
 	usage := r.proc.Result() // taken first, to exclude the cost of shutting down
-	defer role.SaveMemory(time.Since(r.began))()
+	restore := role.SaveMemory(time.Since(r.began))
+	defer restore()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	res, err := worker.Stop(ctx)

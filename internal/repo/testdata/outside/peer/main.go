@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -68,9 +69,12 @@ func main() {
 		must(pub.Publish(ctx, flood, [][]byte{nil}, client.AckPerBatch))
 	}
 	fmt.Println("some dropped:", received < floodSize)
-	slow.Close()
 
+	// Closing the slow subscription instead would race with the signal: what is still queued for it would count as discarded.
 	check(broker.Process.Signal(os.Interrupt))
+	if _, end := readAll(ctx, slow); !errors.Is(end, io.EOF) {
+		panic(end)
+	}
 	fmt.Println(readAll(ctx, live))
 	fmt.Println(readAll(ctx, replay))
 	c.Close(ctx)

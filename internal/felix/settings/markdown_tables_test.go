@@ -1,9 +1,7 @@
 package settings
 
 import (
-	"maps"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -12,8 +10,7 @@ import (
 )
 
 // MarkdownTables generates the tables of docs/reference/configuration.md, by their headings: one of the settings
-// in each section, and one of the unsupported names. TestMarkdownIsTheTable checks that they are up to
-// date, and regenerates them when run with -rewrite.
+// in each section. TestMarkdownIsTheTable checks that they are up to date, and regenerates them when run with -rewrite.
 func MarkdownTables() map[string]string {
 	lines := markup.Table{Escape: markup.EscapePipes, Tight: true}
 	byHeading := map[string]string{}
@@ -24,11 +21,6 @@ func MarkdownTables() map[string]string {
 		}
 		byHeading[t.typ.Name()] = text
 	}
-	text := lines.Head("variable", "instead")
-	for _, name := range slices.Sorted(maps.Keys(refused)) {
-		text += lines.Row(inlineCode(name), refused[name])
-	}
-	byHeading["Names that are refused"] = text
 	return byHeading
 }
 

@@ -49,7 +49,6 @@ func TestMarkdownHasEverything(t *testing.T) {
 		}
 	}
 	for _, want := range []string{
-		"| `FELIX_INITIAL_CWND` |", // a refused name
 		"| `subscriber_queue_policy` | `FELIX_SUB_QUEUE_POLICY` | `drop_new` | `block`, `drop_new`, `drop_old` |",
 		"64KiB to 4GiB", "0, or 1200 to 1452",
 	} {
@@ -58,7 +57,7 @@ func TestMarkdownHasEverything(t *testing.T) {
 		}
 	}
 	for line := range strings.Lines(text) {
-		if strings.HasPrefix(line, "|") && strings.Count(line, "|")-strings.Count(line, `\|`) != 6 && strings.Count(line, "|") != 3 {
+		if strings.HasPrefix(line, "|") && strings.Count(line, "|")-strings.Count(line, `\|`) != 6 {
 			t.Errorf("a row of another width: %s", line)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // More than five clients that start late make a trial invalid. At 20 a second, that takes a pause of 300 ms. Fewer clients
-// would hardly leak more than the bench's other connections do.
+// would hardly leak more than the subscribers with which the bench tries the server do.
 const smallCrowd = `why: A crowd that a busy machine can carry.
 sizes: {duration: 1s, warmup: 20}
 blocks:

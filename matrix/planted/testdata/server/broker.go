@@ -207,7 +207,7 @@ func (c *client) writer() *bufio.Writer {
 }
 
 func (c *client) leave() {
-	clientLeft()
+	clientLeft(len(c.channels)+len(c.patterns) > 0)
 	c.unsubscribe(subscribers, c.channels)
 	c.unsubscribe(byPattern, c.patterns)
 }

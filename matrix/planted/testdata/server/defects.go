@@ -35,7 +35,7 @@ var (
 	sleep  = flag.Duration("sleep", 0, "time for which each publish sleeps")
 	hold   = flag.Int("hold", 0, "MB of memory to hold")
 	stalls = flag.String("stalls", "", "`file` to which the start of each stall and spin is added, in Unix nanoseconds")
-	leak   = flag.Int("leak", 0, "kB that each closed connection leaves behind")
+	leak   = flag.Int("leak", 0, "kB that each subscriber that disconnects leaves behind")
 )
 
 var faults = []string{
@@ -311,8 +311,8 @@ func writeBehind(n int) {
 
 func leakBytes(n int) { leaked = append(leaked, slices.Repeat([]byte{1}, n)) }
 
-func clientLeft() {
-	if *leak > 0 {
+func clientLeft(subscribed bool) {
+	if *leak > 0 && subscribed {
 		leakBytes(*leak * 1e3)
 	}
 	if *fault == "crash-after-last" && messages >= faultAt { // not after the message that tests the server

@@ -80,7 +80,7 @@ func (c *Capacity) confirm(found *CapacityFound, belief limitBelief, keptShort [
 	kept, broken := c.weigh(belief, long)
 	found.Low, found.High = belief.interval95()
 	narrow := found.High <= found.Low*maxExactRatio
-	if found.Rate = highestUpTo(kept, found.High); found.Rate > 0 {
+	if found.Rate = highestUpTo(c.upheld(kept, long), found.High); found.Rate > 0 {
 		found.ConfirmedBy, found.longRate = c.longLength(found.Rate), max(c.Lowest, belief.median())
 		found.Exact = narrow && found.Rate >= found.Low
 		found.Low = min(found.Low, math.Floor(found.Rate/(1+maxLagShare)))
@@ -95,6 +95,22 @@ func (c *Capacity) confirm(found *CapacityFound, belief limitBelief, keptShort [
 	if found.Exact = narrow && found.Low < c.Lowest; found.Unconfirmed {
 		found.Exact, found.Low = false, min(found.Low, found.Rate)
 	}
+}
+
+// upheld returns those of the kept rates for which more of the long trials speak than against. A trial that has kept the promise
+// speaks for its rate and all below. One that has broken it on a quiet machine speaks against its rate and all above.
+func (c *Capacity) upheld(kept []float64, long []*runrecord.Record) []float64 {
+	return slices.DeleteFunc(slices.Clone(kept), func(rate float64) bool {
+		balance := 0
+		for _, r := range long {
+			if held := c.Kept(r); held && r.Case.Rate >= rate {
+				balance++
+			} else if !held && r.Case.Rate <= rate && !disturbed(r) {
+				balance--
+			}
+		}
+		return balance <= 0
+	})
 }
 
 // allowForShortness turns a belief about the limit for short trials into one about the limit for long trials. That is mostly the

@@ -98,3 +98,44 @@ func TestHowConfirmingEnds(t *testing.T) {
 		}
 	}
 }
+
+// One lucky long trial confirmed a rate, although others had broken the promise at that rate and below.
+func TestLongTrialsMustAgree(t *testing.T) {
+	type trial struct {
+		rate, steal float64
+		kept        bool
+	}
+	type answer struct {
+		Rate      float64
+		Confirmed bool
+	}
+	for name, tt := range map[string]struct {
+		long []trial
+		want answer
+	}{
+		"all agree":               {[]trial{{11300, 0, false}, {11000, 0, true}}, answer{11000, true}},
+		"two against one":         {[]trial{{10700, 0, false}, {9960, 0, true}, {11000, 0, true}, {11000, 0, false}}, answer{9960, true}},
+		"one against one":         {[]trial{{11000, 0, true}, {11000, 0, false}}, answer{10400, false}},
+		"two for and one against": {[]trial{{10700, 0, false}, {11000, 0, true}, {11000, 0, true}}, answer{11000, true}},
+		"the machine has stalled": {[]trial{{11000, 0.1, false}, {11000, 0, true}}, answer{11000, true}},
+	} {
+		objective, arm := Objective{Metric: runrecord.P99}, testArm("", 0)
+		arm.AtRate = func(rate float64) workload.PlannedCase { return objective.TrialAt(workload.PlannedCase{}, rate) }
+		c := objective.Search(arm, &workload.Case{}, nil)
+		c.Kept = func(r *runrecord.Record) bool { return r.Valid }
+		var done []session.Done
+		ran := func(length time.Duration, trials ...trial) {
+			for _, trial := range trials {
+				r := &runrecord.Record{Valid: trial.kept, Case: runrecord.Case{DurationNs: new(int64(length))}}
+				r.Case.Rate, r.Host.Noise = trial.rate, &runrecord.Noise{Steal: &trial.steal}
+				done = append(done, session.Done{Record: r})
+			}
+		}
+		ran(time.Second, trial{10400, 0, true}, trial{11100, 0, true}, trial{11300, 0, true}, trial{11400, 0, false}, trial{11400, 0, false})
+		ran(time.Minute, tt.long...)
+		found := c.Found(done)
+		if diff := cmp.Diff(tt.want, answer{found.Rate, found.ConfirmedBy > 0}); diff != "" {
+			t.Errorf("%s: %+v (-want +got):\n%s", name, found, diff)
+		}
+	}
+}

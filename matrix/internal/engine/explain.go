@@ -77,7 +77,7 @@ func (x *Engine) measureFurther(v gate.Result) error {
 	}
 	s := x.newExplainingSession(x.Design.Arms, pairs, gate.FurtherFile, "for the explanation")
 	return x.runExplaining(s, design.Pairs{Only: []int{caseIndex}, InTurns: x.runsInTurns}, pairs, nil,
-		fmt.Sprintf("measuring %s of %s for the explanation", phrase.Count(pairs, "more pair"), x.Arms.CaseName(caseIndex)))
+		fmt.Sprintf("measuring %s of %s for the explanation", phrase.Count(pairs, "more pair"), x.Arms.briefCaseName(caseIndex)))
 }
 
 // runExplaining completes so many pairs in s, and announces them unless an earlier invocation has measured all. Those among its
@@ -150,7 +150,7 @@ func (x *Engine) profileCase(name, base, head string, onlyServersDiffer bool) er
 		return !lacksProfile && (pair+1 != clearProfiledPairs || !x.namesCause(base, head))
 	}
 	return x.runExplaining(s, order, pairs, stale,
-		fmt.Sprintf("taking CPU profiles of %s, in about %s", x.Arms[0].Grid.Cells[caseIndex].Name, phrase.About(takes)))
+		fmt.Sprintf("taking CPU profiles of %s, in about %s", x.Arms.briefCaseName(caseIndex), phrase.About(takes)))
 }
 
 // namesCause reports whether the profiles so far show where the change of the first case comes from. More pairs find smaller

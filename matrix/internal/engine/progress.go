@@ -22,7 +22,7 @@ func (x *Engine) ShowTrial(t session.Trial, left time.Duration) {
 	used := time.Since(x.Began)
 	bar := display.Bar(used.Seconds()/max(time.Second, used+left).Seconds(), cmd.ProgressBarWidth)
 	x.Live.Show(fmt.Sprintf("%-11s %s  about %s left   pair %d   %s %s",
-		x.Kind, bar, phrase.About(left), t.Pair, x.Arms.CaseName(t.Case), x.Arms.progressName(t.Arm, t.Case)))
+		x.Kind, bar, phrase.About(left), t.Pair, x.Arms.briefCaseName(t.Case), x.Arms.progressName(t.Arm, t.Case)))
 }
 
 // TrialEnded adds a trial's result to the line of its pair, and says the line once the pair is over. The
@@ -67,7 +67,7 @@ func longSummary(r *runrecord.Record) string {
 
 // pairHeading returns the start of a pair's line: its number and the name of its benchmark case.
 func (x *Engine) pairHeading(caseIndex, pair int) string {
-	caseName := x.Arms.CaseName(caseIndex)
+	caseName := x.Arms.briefCaseName(caseIndex)
 	if pair == WarmUpPair {
 		return fmt.Sprintf("pair 0, discarded  %s  ", caseName)
 	}

@@ -122,7 +122,7 @@ func GridNames(sessions []*store.Session) map[string]string {
 
 // SayTrialCounts logs how many trials the statistics are based on and how many were excluded:
 //
-//	4 cells of 19 valid trials, 1 invalid (1 trials are not in the figures)
+//	4 cases of 19 valid trials, 1 invalid (1 trial is not in the figures)
 func SayTrialCounts(all []bycase.MeasuredCase, say load.Say) {
 	var valid, invalid, failed, interrupted, repeated int
 	for i := range all {
@@ -133,7 +133,7 @@ func SayTrialCounts(all []bycase.MeasuredCase, say load.Say) {
 		interrupted += c.Interrupted
 		repeated += c.Superseded
 	}
-	text := fmt.Sprintf("%d cases of %d valid trials", len(all), valid)
+	text := phrase.Count(len(all), "case") + " of " + phrase.Count(valid, "valid trial")
 	add := func(n int, label string) {
 		if n > 0 {
 			text += fmt.Sprintf(", %d %s", n, label)
@@ -144,7 +144,7 @@ func SayTrialCounts(all []bycase.MeasuredCase, say load.Say) {
 	add(interrupted, "interrupted")
 	add(repeated, "repeated because of noise")
 	if leftOut := invalid + failed + interrupted + repeated; leftOut > 0 {
-		text += fmt.Sprintf(" (%d trials are not in the figures)", leftOut)
+		text += " (" + phrase.Plural(leftOut, "trial is", "trials are") + " not in the figures)"
 	}
 	say("%s", text)
 }

@@ -22,8 +22,9 @@ func TestSummaryStatesTheMemoryOfALongRun(t *testing.T) {
 		ends + "; without 2 MB of mapped files, it has levelled off (at most +2 MB a minute, n=10 parts); a leak within a JVM's heap would not show": {
 			Memory: trend(runrecord.CourseLevelsOff, ""), FileBytes: 2e6, FixedHeap: true,
 		},
-		"memory not judged: the bench cannot see the server's memory": {},
-		"over time p50 not judged: the case changes it on purpose":    {Latency: &runrecord.Trend{Doubt: runrecord.DoubtPlanned}},
+		ends + "; no rise is proved (at most +2 MB a minute, n=10 parts)": {Memory: trend(runrecord.CourseLevel, "")},
+		"memory not judged: the bench cannot see the server's memory":     {},
+		"over time p50 not judged: the case changes it on purpose":        {Latency: &runrecord.Trend{Doubt: runrecord.DoubtPlanned}},
 	} {
 		r := referenceRecords(t)[0]
 		r.Growth = &growth

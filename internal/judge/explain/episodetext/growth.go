@@ -144,5 +144,5 @@ func course(t *runrecord.Trend, text func(float64) string, fault string) string 
 	if t.Slope.Least > 0 {
 		return "it rises steadily, by too little for a drift" + bound
 	}
-	return "it does not rise" + bound
+	return "no rise is proved" + bound
 }

@@ -152,12 +152,12 @@ func testStranger(t *testing.T, o *owner) {
 
 // Without a prefetch, the subscribers acknowledged each message on arrival, and not after the time of --slow.
 func testWorkAtAQuorumQueue(t *testing.T, o *owner) {
-	o.queue("jobs", false, quorum, 0)
+	o.queue("chores", false, quorum, 0)
 	for setting, refused := range map[string]bool{"prefetch=auto": true, "prefetch=0": true, "prefetch=10": false} {
 		c := caseWith(t, setting)
 		must(t, c.Slow.Set("*:1ms"))
 		c.Load, c.Rate = driver.LoadOpen, 200
-		r, err := tryAsUsers(t, o.Server, c, o.spec(overAMQP, "amq.direct/jobs", "jobs"))
+		r, err := tryAsUsers(t, o.Server, c, o.spec(overAMQP, "amq.direct/chores", "chores"))
 		if refused {
 			systemtest.WantUsageError(t, err, "before its time", "")
 			continue
@@ -165,7 +165,7 @@ func testWorkAtAQuorumQueue(t *testing.T, o *owner) {
 		must(t, err)
 		trialtest.MustBeComplete(t, r)
 	}
-	o.wantStock("jobs", stock{})
+	o.wantStock("chores", stock{})
 }
 
 func testAutoDelete(t *testing.T, o *owner) {

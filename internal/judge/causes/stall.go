@@ -124,6 +124,9 @@ func (u *Usual) signalsOf(s Stall) *Signals {
 	}
 	t.reportedCPU, t.collector, t.disk = u.reportedCPU.read(o, s.Span), u.collector.read(o, s.Span), u.reportedDisk.read(o, s.Span)
 	t.readEvents()
+	if !s.Many { // a server that is throttled cannot pass this message on, however often that happens to it
+		t.throttled.excess = max(t.throttled.excess, t.throttled.rate*t.ns)
+	}
 	// The kernel sums the throttling over the CPUs on which the cgroup had work, and does not tell how many those were. But a
 	// throttled thread waits for a CPU, be it one of the server or, in the same cgroup, one of the bench.
 	seenNs := max(t.throttled.excess/float64(u.cpus), t.cpuWait.amount, float64(t.late.waitingNs))

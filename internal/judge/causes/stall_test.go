@@ -51,6 +51,17 @@ func (r *run) show(cpuNs, diskNs int64) {
 	}
 }
 
+// throttle gives the server a quota that stops it for so much of each sample, within the stall and at other times.
+func (r *run) throttle(inStallNs, usualNs int64) {
+	for i := range r.Samples {
+		s := &r.Samples[i]
+		if s.ThrottledNs = &usualNs; stalled.Contains(causes.SpanOf(s)) {
+			s.ThrottledNs = &inStallNs
+		}
+		s.ServerLongestWaitNs = s.ThrottledNs
+	}
+}
+
 // join makes one of the samples of a span, as a long run does.
 func (r *run) join(span causes.Span) *store.Sample {
 	first, end := span.From/(100*ms), span.To/(100*ms)
@@ -80,6 +91,10 @@ func TestCausesOfAStall(t *testing.T) {
 			"server stopped: it waited for the disk for 240.0 ms in fsync, and used 0.4 CPU"},
 		{"it computes while a thread in the background syncs", func(r *run) { r.show(100*ms, 60*ms) }, "server busy: 1.0 CPU, usually 0.1"},
 		{"it sleeps", func(r *run) { r.show(0, 0) }, "server stopped: asleep, while the bench ran on time"},
+		{"it is throttled, as it is all the time", func(r *run) { r.show(3*ms, 0); r.throttle(95*ms, 95*ms) },
+			"server stopped: throttled by its cgroup for 380.0 ms"},
+		{"it sleeps, and is throttled only at other times", func(r *run) { r.show(0, 0); r.throttle(0, 60*ms) },
+			"server stopped: asleep, while the bench ran on time"},
 		{"it computes, within a sample of seconds", func(r *run) { r.show(10*ms, 0); r.join(causes.Span{From: 3 * second, To: 6 * second}) }, unknown},
 		{"it computes, seconds after it was frozen", func(r *run) {
 			r.show(100*ms, 0)

@@ -176,5 +176,5 @@ func TestABNamesBothSystems(t *testing.T) {
 	b := newBench(t, "FAKE_AB=none")
 	_, _, stderr := b.ab("ab", "--base-target", "redis://127.0.0.1:1", "--head-target", "nats://"+fakeHeadAddr, "--bin", executable(t),
 		"--rate", "1000", "--looks", "8", "--no-explain")
-	wantMatch(t, stderr, `pair 1 of 8  payload=256 .*(base \(redis\) p50 .*head \(nats\)|head \(nats\) p50 .*base \(redis\))`)
+	wantMatch(t, stderr, `pair 1 of 8  the case +(base \(redis\) p50 .*head \(nats\)|head \(nats\) p50 .*base \(redis\))`)
 }

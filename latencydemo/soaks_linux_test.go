@@ -18,7 +18,7 @@ import (
 	"felix/internal/testkit/servertest"
 )
 
-// TestSoaks runs sound servers and planted ones side by side, for five minutes.
+// TestSoaks runs sound servers and planted ones side by side for five minutes, and then one with a growing latency by itself.
 func TestSoaks(t *testing.T) {
 	racetest.Only(t, racetest.Soaks)
 	env, command := plantEnvironment(t), racetest.Command(t, "latencydemo")
@@ -38,7 +38,6 @@ func TestSoaks(t *testing.T) {
 	}
 	var runs sync.WaitGroup // unlike t.Parallel, this is not limited to the number of CPUs
 	run := func(name string, test func(*testing.T)) { runs.Go(func() { t.Run(name, test) }) }
-	defer runs.Wait()
 
 	for _, system := range []string{"felix", "nats", "redis-streams", "kafka"} {
 		run(system, func(t *testing.T) {
@@ -54,12 +53,6 @@ func TestSoaks(t *testing.T) {
 	run("slow-leak", func(t *testing.T) {
 		if r := planted(t, "slow-leak"); !drifts(r, runrecord.DriftServerMemory) {
 			t.Error("the leak is not named")
-		}
-	})
-	run("aging", func(t *testing.T) {
-		if r := planted(t, "aging"); !drifts(r, runrecord.DriftLatency) {
-			skipIfCrowded(t, r)
-			t.Error("the growing latency is not named")
 		}
 	})
 	run("long-pause", func(t *testing.T) {
@@ -79,6 +72,15 @@ func TestSoaks(t *testing.T) {
 		if !drifts(r, runrecord.DriftServerMemory) {
 			skipIfCrowded(t, r) // the leak grows with the rate that the machine carries
 			t.Error("the leak is not named")
+		}
+	})
+	runs.Wait()
+
+	// Beside the others, each latency falls by far more while Kafka's JVM warms up than this one rises.
+	t.Run("aging", func(t *testing.T) {
+		if r := planted(t, "aging"); !drifts(r, runrecord.DriftLatency) {
+			skipIfCrowded(t, r)
+			t.Error("the growing latency is not named")
 		}
 	})
 }

@@ -20,6 +20,8 @@ type leadSearch struct {
 	failures int // since the latest success
 	rounds   int // since the latest step
 
+	holdTime time.Duration // for which the path has last held an earned limit; 0 after a step that has failed
+
 	// Times in this phase, in ns.
 	doubtNs int64 // of the rounds that the next step will decide about
 	boundNs int64 // in which the limit did bound the rate
@@ -73,9 +75,7 @@ func (s *leadSearch) endRound(l *leadLimit, tookNs int64) {
 	waited := 2*r.awaited > r.batches
 	unexplained := l.bytes <= max(l.least, l.floor) || 4*rate*l.horizon().Seconds() < float64(l.bytes)
 	shrinking := 4*l.bytes < 3*r.limit
-	// A server that sleeps through its input and then flushes looks the same as a path that waits for more. But it never gets
-	// beyond the first step, so the look counts only at a limit that the path has earned.
-	if delay := r.delay / time.Duration(r.batches); waited && 4*r.silence > 3*delay && delay > 4*l.horizon() && r.limit > 2*max(l.least, initialLead) {
+	if waited && s.wasHeld(l) {
 		s.heldNs += tookNs
 	}
 	s.rounds++
@@ -93,6 +93,7 @@ func (s *leadSearch) endRound(l *leadLimit, tookNs int64) {
 		}
 		s.trying, s.doubts, s.gains, s.doubtNs = false, 0, 0, 0
 		s.failures++
+		s.holdTime = 0
 	case waited && s.gains > 0 && l.floor == l.most: // the server's limit has ended the climb
 		s.boundNs += tookNs
 	case waited && unexplained && !shrinking:
@@ -107,6 +108,24 @@ func (s *leadSearch) endRound(l *leadLimit, tookNs int64) {
 	default:
 		s.doubts, s.doubtNs = 0, 0
 	}
+}
+
+// wasHeld reports whether the path has held all that was in flight in this round, because it waited for more.
+//
+// A server that sleeps through its input and then flushes looks the same. But it never gets beyond the first step, so the look
+// counts only at a limit that the path has earned. The low rate then takes the limit down. The look still counts if the path
+// holds less for just as long, which such a server does not.
+func (s *leadSearch) wasHeld(l *leadLimit) bool {
+	r := &s.round
+	delay := r.delay / time.Duration(r.batches)
+	if passedAtOnce := 4*r.silence > 3*delay && delay > 4*l.horizon(); !passedAtOnce {
+		return false
+	}
+	if earned := r.limit > 2*max(l.least, initialLead); earned {
+		s.holdTime = delay
+		return true
+	}
+	return (delay - s.holdTime).Abs() < s.holdTime/4
 }
 
 // worthAStep is false for a slow server that works all the time. Twice its queue would make the run longer.

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/testkit/racetest"
@@ -175,5 +177,30 @@ func TestLeadIsNotBlamedForAServerThatSleeps(t *testing.T) {
 	}
 	if blamed := max(s.heldNs, s.boundNs); blamed != 0 {
 		t.Errorf("the lead is blamed for %v, although a larger one gave no higher rate", time.Duration(blamed))
+	}
+}
+
+// A path that turns slow takes the limit down with it. That once ended the blame before a step of the search could renew it.
+func TestBlameWhileTheLeadCollapses(t *testing.T) {
+	const linger, perByte = 220 * time.Millisecond, 2 * time.Microsecond
+	limits := []int64{490_000, 215_000, 107_000, 68_000, 33_000}
+	for _, tt := range []struct {
+		name       string
+		delay      func(limit int64) time.Duration
+		heldRounds int64
+	}{
+		{"the path lingers, whatever the lead", func(int64) time.Duration { return linger }, 5},
+		{"the server sleeps for each byte", func(limit int64) time.Duration { return time.Duration(limit) * perByte }, 2},
+	} {
+		limit, s := newLeadLimit(&workload.Case{Batch: 1, Payload: 256}, 0), &leadSearch{}
+		for _, bytes := range limits {
+			delay := tt.delay(bytes)
+			limit.bytes = bytes / 2
+			s.round = searchRound{limit: bytes, batches: 1, awaited: 1, overtaken: bytes, delay: delay, silence: delay}
+			s.endRound(&limit, 1) // so that heldNs counts rounds
+		}
+		if diff := cmp.Diff(tt.heldRounds, s.heldNs); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
+		}
 	}
 }

@@ -180,22 +180,27 @@ func TestLeadIsNotBlamedForAServerThatSleeps(t *testing.T) {
 	}
 }
 
-// A path that turns slow takes the limit down with it. That once ended the blame before a step of the search could renew it.
+// A path that turns slow takes the limit down with it. The blame must last until a step of the search has decided.
 func TestBlameWhileTheLeadCollapses(t *testing.T) {
 	const linger, perByte = 220 * time.Millisecond, 2 * time.Microsecond
 	limits := []int64{490_000, 215_000, 107_000, 68_000, 33_000}
 	for _, tt := range []struct {
 		name       string
 		delay      func(limit int64) time.Duration
+		failedStep int64 // the limit of a round whose step gains nothing
 		heldRounds int64
 	}{
-		{"the path lingers, whatever the lead", func(int64) time.Duration { return linger }, 5},
-		{"the server sleeps for each byte", func(limit int64) time.Duration { return time.Duration(limit) * perByte }, 2},
+		{"the path lingers, whatever the lead", func(int64) time.Duration { return linger }, 0, 5},
+		{"a larger lead does not help", func(int64) time.Duration { return linger }, 107_000, 3},
+		{"the server sleeps for each byte", func(limit int64) time.Duration { return time.Duration(limit) * perByte }, 0, 2},
 	} {
 		limit, s := newLeadLimit(&workload.Case{Batch: 1, Payload: 256}, 0), &leadSearch{}
 		for _, bytes := range limits {
 			delay := tt.delay(bytes)
 			limit.bytes = bytes / 2
+			if bytes == tt.failedStep {
+				s.trying, s.need = true, 2*float64(bytes)/delay.Seconds()
+			}
 			s.round = searchRound{limit: bytes, batches: 1, awaited: 1, overtaken: bytes, delay: delay, silence: delay}
 			s.endRound(&limit, 1) // so that heldNs counts rounds
 		}

@@ -210,11 +210,6 @@ tasks:
       - cp results/pictures-rate/charts/rate.svg docs/pictures/
       - scripts/regression-chart
 
-  pgo:
-    desc: Takes anew the CPU profiles that latencydemo and brokerd are optimized by, in a minute or two
-    cmds:
-      - scripts/pgo
-
   # This does not build latencydemo, because matrix builds one for each session.
   build:measure:
     internal: true

@@ -31,7 +31,7 @@ var benchPackages = []string{
 }
 
 // benchDigestOf returns a SHA-256, in hex, of the benchPackages under root. It covers the paths and
-// contents of their non-test Go files and of their profiles for profile-guided optimisation.
+// contents of their non-test Go files and of the profiles for PGO that older commits have.
 func benchDigestOf(root fs.FS) (string, error) {
 	files, err := benchFiles(root)
 	if err != nil {
@@ -67,10 +67,6 @@ func benchFiles(root fs.FS) ([]string, error) {
 	slices.Sort(files)
 	return files, nil
 }
-
-// Profile is the CPU profile, below the root, by which the compiler optimises the programs that are measured. It is not a
-// default.pgo, with which every go install and go test would compile all packages twice.
-const Profile = "latencydemo/cpu.pgo"
 
 // compilerInputs returns the non-test Go files and the profiles in dir and below.
 func compilerInputs(root fs.FS, dir string) ([]string, error) {

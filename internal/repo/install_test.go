@@ -29,7 +29,7 @@ func TestInstall(t *testing.T) {
 	commit := strings.TrimSpace(origin.sh(`git rev-parse HEAD`))
 
 	// The archive is made in the same clone, so that it reuses the packages that go install has compiled.
-	u := newUser(t, t.TempDir(), pathWithPlainBuilds(t), "ORIGIN="+origin.dir, "PLATFORM="+runtime.GOOS+"/"+runtime.GOARCH)
+	u := newUser(t, t.TempDir(), "ORIGIN="+origin.dir, "PLATFORM="+runtime.GOOS+"/"+runtime.GOARCH)
 	u.sh(`export GOBIN=$PWD/bin
 		git clone -q "file://$ORIGIN" felix
 		cd felix

@@ -47,17 +47,6 @@ func pathWithGo(t *testing.T, script string) string {
 	return "PATH=" + dir + string(filepath.ListSeparator) + os.Getenv("PATH")
 }
 
-// pathWithPlainBuilds returns a setting of PATH under which go build ignores -trimpath and -pgo, each of which would compile
-// every package again. The nightly step build uses them.
-func pathWithPlainBuilds(t *testing.T) string {
-	t.Helper()
-	return pathWithGo(t, `args=()
-for arg; do
-  case $arg in -trimpath=* | -pgo=*) ;; *) args+=("$arg") ;; esac
-done
-exec "$GO" "${args[@]}"`)
-}
-
 // writeExecutable writes a file that a parallel test can execute. A process that is forked while the file is open for
 // writing would keep it open, and executing the file would fail with ETXTBSY.
 func writeExecutable(t *testing.T, file, text string) {

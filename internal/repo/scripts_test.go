@@ -51,7 +51,7 @@ func TestScriptsBuildIdentity(t *testing.T) {
 		t.Skipf("no certain identity here: %v", err)
 	}
 	bin := t.TempDir()
-	if out, code := runScript(t, t.TempDir(), append(os.Environ(), pathWithPlainBuilds(t), "BUILD_INTO="+bin), "build", "./latencydemo"); code != 0 {
+	if out, code := runScript(t, t.TempDir(), append(os.Environ(), "BUILD_INTO="+bin), "build", "./latencydemo"); code != 0 {
 		t.Fatalf("scripts/build ./latencydemo: exit code %d\n%s", code, out)
 	}
 	version, err := exec.CommandContext(t.Context(), filepath.Join(bin, "latencydemo"), "--version").Output()

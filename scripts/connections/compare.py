@@ -205,7 +205,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         if not args.binary:
             args.binary = Path(folder, "latencydemo")
-            output_of("go", "build", "-trimpath", "-pgo=latencydemo/cpu.pgo", "-o", args.binary, "./latencydemo")
+            output_of("go", "build", "-o", args.binary, "./latencydemo")
         return 0 if compare(args) else 1
 
 

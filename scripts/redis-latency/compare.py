@@ -125,7 +125,7 @@ def main():
         output_of("cc", "-O2", "-pthread", "-o", args.reference, HERE / "reference.c")
         if not args.binary:
             args.binary = Path(folder, "latencydemo")
-            output_of("go", "build", "-trimpath", "-pgo=latencydemo/cpu.pgo", "-o", args.binary, "./latencydemo")
+            output_of("go", "build", "-o", args.binary, "./latencydemo")
         with redis(folder) as port:
             return 0 if report([run_pair(args, port, number + 1) for number in range(args.pairs)]) else 1
 

@@ -125,6 +125,7 @@ type Point struct {
 	*bycase.MeasuredCase
 	Figure      bycase.Figure // statistics of the series' metric; the median is NaN if no trial has the metric
 	NewSettings bool          // whether the settings changed since the previous point
+	newPGO      bool          // whether only one of the two was compiled with PGO
 
 	// NewVersions compares the versions of another system with the last ones that the series recorded.
 	NewVersions []runrecord.VersionChange
@@ -261,6 +262,7 @@ func (col *collector) addCell(session compare.Side, p Point) {
 	}
 	previous, known := col.latest[key]
 	p.Session, p.NewSettings = session.Session, known && !p.sameSettings(&previous)
+	p.newPGO = known && p.pairs == nil && c.Build.PGO != previous.Build.PGO // it cancels out of a ratio to a base
 	col.latest[key] = p
 	p.NewVersions = col.versions[key].ChangesTo(c.Versions)
 	col.versions[key] = c.Versions.Or(col.versions[key])

@@ -193,7 +193,7 @@ func TestHistoryGolden(t *testing.T) {
 	}
 }
 
-// The line of a change in the results must say that the server was upgraded in the same session.
+// The line of a change in the results must say that the server was upgraded, or compiled in another way, in the same session.
 func TestHistoryNamesTheUpgradeAtAStep(t *testing.T) {
 	rng := rand.New(rand.NewPCG(9, 9))
 	var sessions []compare.Side
@@ -203,14 +203,15 @@ func TestHistoryNamesTheUpgradeAtAStep(t *testing.T) {
 			p50, server = 240e3, "srv 2"
 		}
 		s := session(t, n, p50, 250e6, rng)
-		s.Cells[0].Versions.Server = &server
+		s.Cells[0].Versions.Server, s.Cells[0].Build.PGO = &server, n < 7
 		sessions = append(sessions, s)
 	}
 	var b strings.Builder
 	if err := history.Build(sessions, history.Options{Level: history.DefaultLevel}).WriteText(&b); err != nil {
 		t.Fatal(err)
 	}
-	if want := `from 666666666 to 777777777 "Change 7", measured 2026-03-08, other server`; !strings.Contains(strings.Join(strings.Fields(b.String()), " "), want) {
+	const want = `from 666666666 to 777777777 "Change 7", measured 2026-03-08, no longer compiled with PGO, other server`
+	if !strings.Contains(strings.Join(strings.Fields(b.String()), " "), want) {
 		t.Errorf("want %q in:\n%s", want, b.String())
 	}
 }

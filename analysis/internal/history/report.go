@@ -157,14 +157,17 @@ func (r *Report) remarks() []display.Remark {
 	return remarks
 }
 
-// versionChanges returns a line for each change of a server's or client library's version, oldest first. The line appears
-// even if no result changed with the version.
+// versionChanges returns a line for each change of a server's or client library's version, or of PGO, oldest first. The line
+// appears even if no result changed with the version.
 func (r *Report) versionChanges() []string {
 	var lines []string
 	for _, s := range r.Series {
 		for _, p := range s.Points {
+			date := p.Session.StartedAt.UTC().Format("2006-01-02 15:04")
+			if p.newPGO {
+				lines = append(lines, date+" "+p.pgoText())
+			}
 			for _, change := range p.NewVersions {
-				date := p.Session.StartedAt.UTC().Format("2006-01-02 15:04")
 				lines = append(lines, date+" "+markup.Clean(change.String()))
 			}
 		}
@@ -237,12 +240,19 @@ func (s *Series) changeText(c *Change) string {
 		if p.NewSettings {
 			also = append(also, "other settings")
 		}
+		if p.newPGO {
+			also = append(also, p.pgoText())
+		}
 		for _, change := range p.NewVersions {
 			also = append(also, "other "+change.Of)
 		}
 	}
 	measured := "measured " + after.Session.StartedAt.UTC().Format(time.DateOnly)
 	return strings.Join(append([]string{text, measured}, phrase.Distinct(also)...), ", ")
+}
+
+func (p *Point) pgoText() string {
+	return phrase.Either(p.Build.PGO, "now compiled with PGO", "no longer compiled with PGO")
 }
 
 // Name says what the point measured: the commit and the label, or else the id of the session.

@@ -78,7 +78,8 @@ func commitText(c *bycase.MeasuredCase) string {
 }
 
 func toolchainText(c *bycase.MeasuredCase) string {
-	return strings.TrimSuffix(c.Build.Go+", quic-go "+optional.OrZero(c.Build.QuicGo), ", quic-go ") // either may be unknown
+	compiler := c.Build.Go + phrase.Either(c.Build.PGO, " with PGO", "")
+	return strings.TrimSuffix(compiler+", quic-go "+optional.OrZero(c.Build.QuicGo), ", quic-go ") // either may be unknown
 }
 
 // environmentText lists the recorded environment variables as "NAME=VALUE ...", sorted by name.

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/pprof/profile"
@@ -109,8 +111,18 @@ func (c Costs) addStack(s stackTime) {
 	cost := c.entry(Spender{Function: frame.Function.Name, Group: group})
 	cost.Spent.add(s.Spent)
 	if frame.Function.Filename != "" { // a program without debugging information
-		cost.samplesByLine[fmt.Sprintf("%s:%d", frame.Function.Filename, frame.Line)] += s.Samples
+		cost.samplesByLine[sourceLine(frame.Function, frame.Line)] += s.Samples
 	}
+}
+
+// sourceLine returns "FILE:LINE". It names a file of Felix by its import path, which is the same in every checkout.
+func sourceLine(f *profile.Function, line int64) string {
+	file := f.Filename
+	pkg, _ := splitFuncName(f.Name)
+	if folder, ours := strings.CutPrefix(pkg, "felix/"); ours && strings.HasSuffix(path.Dir(file), "/"+folder) {
+		file = path.Join(pkg, path.Base(file))
+	}
+	return fmt.Sprintf("%s:%d", file, line)
 }
 
 // entry returns the cost of spender, which it creates if necessary.

@@ -3,7 +3,6 @@ package cputime
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -73,7 +72,7 @@ func ReadWaits(in io.Reader) (*Waits, error) {
 		sum.Count += s.Value[count]
 		sum.Time += time.Duration(s.Value[delay])
 		if function.Filename != "" && s.Value[delay] > longest[waiter] {
-			longest[waiter], sum.Line = s.Value[delay], fmt.Sprintf("%s:%d", function.Filename, frames[own].Line.Line)
+			longest[waiter], sum.Line = s.Value[delay], sourceLine(function, frames[own].Line.Line)
 		}
 		waits.ByWaiter[waiter] = sum
 	}

@@ -97,7 +97,6 @@ func TestBenchFitsTheLastTwoReleases(t *testing.T) {
 
 func TestBenchBuildsWithTheLastRelease(t *testing.T) {
 	racetest.Only(t, racetest.Sessions)
-	t.Setenv("GOFLAGS", "-pgo=off")
 	base := Source{Commit: lastReleases(t, 1)[0], BenchOf: &Source{}}
 	if err := base.buildCommit(t.Context(), "base", t.TempDir(), func(string) {}, []string{BenchFile}); err != nil {
 		t.Error(err)

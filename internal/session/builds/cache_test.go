@@ -9,8 +9,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"felix/internal/build"
 )
 
 func writeFile(t *testing.T, name, text string) string {
@@ -79,23 +77,21 @@ func TestCommitIsBuiltOnce(t *testing.T) {
 	}
 }
 
-// Both sides of a comparison must be built alike, whichever name their profile has.
+// Both sides of a comparison must be built alike, although older commits have a profile.
 func TestProfileOfACommit(t *testing.T) {
-	for _, profile := range []string{build.Profile, "latencydemo/default.pgo"} {
-		root := t.TempDir()
-		if err := os.Mkdir(filepath.Join(root, BenchFile), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		writeFile(t, filepath.Join(root, "go.mod"), "module m\n")
-		writeFile(t, filepath.Join(root, BenchFile, "main.go"), "package main\nfunc main() {}\n")
-		writeFile(t, filepath.Join(root, profile), "a build that reads this fails")
-		for flags, read := range map[string]bool{"-mod=mod": true, "-pgo=off": false} {
-			t.Setenv("GOFLAGS", flags)
-			g := goBuilder{root: root, outDir: t.TempDir(), env: os.Environ()}
-			err := g.buildOne(t.Context(), BenchFile, BenchFile)
-			if (err != nil) != read || read && !strings.Contains(err.Error(), "profile") {
-				t.Errorf("%s with GOFLAGS=%s: %v", profile, flags, err)
-			}
+	root := t.TempDir()
+	if err := os.Mkdir(filepath.Join(root, BenchFile), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, filepath.Join(root, "go.mod"), "module m\n")
+	writeFile(t, filepath.Join(root, BenchFile, "main.go"), "package main\nfunc main() {}\n")
+	writeFile(t, filepath.Join(root, BenchFile, "default.pgo"), "a build that reads this fails")
+	for flags, read := range map[string]bool{"-mod=mod": false, "-pgo=auto": true} {
+		t.Setenv("GOFLAGS", flags)
+		g := goBuilder{root: root, outDir: t.TempDir(), env: os.Environ()}
+		err := g.buildOne(t.Context(), BenchFile, BenchFile)
+		if (err != nil) != read || read && !strings.Contains(err.Error(), "profile") {
+			t.Errorf("GOFLAGS=%s: %v", flags, err)
 		}
 	}
 }

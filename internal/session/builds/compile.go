@@ -1,6 +1,7 @@
 package builds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,7 +49,8 @@ func (s Source) buildCheckout(ctx context.Context, arm, dir string, say func(str
 // goBuilder runs go build in one source tree.
 type goBuilder struct {
 	arm     string   // the side of a comparison; "" if nothing is compared
-	root    string   // root of the source tree
+	root    string   // root of the checkout
+	overlay string   // the file that shows a commit in root's place; "" to build the checkout as it is
 	outDir  string   // receives the binaries
 	env     []string // environment of the go command
 	ldflags string   // linker flags that embed the commit id
@@ -74,11 +76,13 @@ func (g goBuilder) buildAll(ctx context.Context, commands []string) error {
 
 // buildOne builds command into the file outName in g.outDir.
 func (g goBuilder) buildOne(ctx context.Context, command, outName string, flags ...string) error {
-	// Older commits link the drivers of other systems only with this tag.
-	args := []string{"build", "-trimpath", "-tags", "systems"}
-	// Older commits have a default.pgo instead, which go build finds by itself. GOFLAGS rules both alike.
-	if _, err := os.Stat(filepath.Join(g.root, build.Profile)); err == nil && !strings.Contains(os.Getenv("GOFLAGS"), "-pgo") {
-		args = append(args, "-pgo="+build.Profile)
+	// No flag here may change how a package is compiled, or the build could not reuse the work of go install.
+	args := []string{"build", "-tags", "systems"} // older commits link the drivers of other systems only with this tag
+	if !strings.Contains(os.Getenv("GOFLAGS"), "-pgo") {
+		args = append(args, "-pgo=off") // older commits have a default.pgo, and both sides must be compiled alike
+	}
+	if g.ldflags != "" {
+		args = append(args, "-buildvcs=false") // Go's own stamp would name the checkout's commit, whichever is built
 	}
 	args = append(args, flags...)
 	args = append(args, commandDirs[command])
@@ -89,7 +93,11 @@ func (g goBuilder) buildOne(ctx context.Context, command, outName string, flags 
 		}
 		return nil
 	}
-	if err := g.compile(ctx, command, slices.Insert(slices.Clone(args), 1, "-o", file)); err != nil || g.cache == nil {
+	paths := []string{"-o", file} // they are temporary, and so no part of the cache's key
+	if g.overlay != "" {
+		paths = append(paths, "-overlay", g.overlay)
+	}
+	if err := g.compile(ctx, command, slices.Insert(slices.Clone(args), 1, paths...)); err != nil || g.cache == nil {
 		return err
 	}
 	if err := g.cache.put(args, file); err != nil && outName == command {
@@ -102,7 +110,7 @@ func (g goBuilder) buildOne(ctx context.Context, command, outName string, flags 
 func (g goBuilder) compile(ctx context.Context, command string, args []string) error {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = g.root
-	cmd.Env = g.env
+	cmd.Env = append(slices.Clip(g.env), "PWD="+g.root) // or go would resolve symbolic links, and miss the overlay
 	out, err := cmd.CombinedOutput()
 	if err == nil {
 		return nil
@@ -129,7 +137,7 @@ func lastLines(text string, n int) string {
 	return strings.Join(lines[max(0, len(lines)-n):], "; ")
 }
 
-// buildCommit builds the named commands, such as latencydemo, from s.Commit into dir. It builds in
+// buildCommit builds the named commands, such as latencydemo, from s.Commit into dir. The source is in
 // a temporary clone, so the user's checkout is untouched. arm names the side of the
 // comparison that the binaries are for.
 func (s Source) buildCommit(ctx context.Context, arm, dir string, say func(string), commands []string) (err error) {
@@ -140,7 +148,7 @@ func (s Source) buildCommit(ctx context.Context, arm, dir string, say func(strin
 	if err != nil {
 		return err
 	}
-	worktree := filepath.Join(tmp, arm)
+	worktree := filepath.Join(tmp, "tree")
 	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
 	root, err := here.Run("rev-parse", "--show-toplevel")
 	if err == nil {
@@ -163,13 +171,18 @@ func (s Source) buildCommit(ctx context.Context, arm, dir string, say func(strin
 	}
 	builder := goBuilder{
 		arm:     arm,
-		root:    worktree,
+		root:    cmp.Or(build.SourceRoot(), root),
+		overlay: filepath.Join(tmp, "overlay.json"),
 		outDir:  dir,
 		env:     pinnedGoEnv(ctx),
 		ldflags: ldflags,
 		say:     say,
 	}
-	builder.cache = openCache(ctx, ldflags, worktree, builder.env) // they name the commit, and the tree with its bench
+	if err := writeOverlay(builder.overlay, worktree, builder.root); err != nil {
+		return fmt.Errorf("%s: %w", arm, err)
+	}
+	// The flags name the commit, and the tree with its bench. The programs also hold the path of the checkout.
+	builder.cache = openCache(ctx, ldflags+" "+builder.root, worktree, builder.env)
 	return builder.buildAll(ctx, commands)
 }
 

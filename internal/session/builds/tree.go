@@ -78,7 +78,7 @@ func verifyTree(dir, commit string) error {
 
 // refuseSparsePackages returns an error if a sparse checkout has only a part of a package, which may well compile.
 func refuseSparsePackages(root string) error {
-	entries, _ := listFiles(git.Runner{Dir: root}, "ls-files", "-z", "-t", "--", "*.go", "*.pgo", ":!*_test.go") // none without git
+	entries, _ := listFiles(git.Runner{Dir: root}, "ls-files", "-z", "-t", "--", "*.go", ":!*_test.go") // none without git
 	for _, entry := range entries {
 		if file, skipped := strings.CutPrefix(entry, "S "); skipped && exists(root, filepath.Dir(file)) && !exists(root, file) {
 			return cli.Usagef("run git sparse-checkout disable", "this sparse checkout lacks %s", file)

@@ -9,7 +9,6 @@ blocks:
       payload: [0, 256, 1024, 4096]
       preset: [P1_hash, P4_hash, P8_hash, P8_hash_1stream, P8_rr]
   - why: Sustained rate of batches.
-    sizes: {max_deliveries: 60000000}
     base: {batch: 64, fanout: 1}
     factors:
       payload: [0, 256, 1024, 4096]

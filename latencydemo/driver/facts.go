@@ -77,7 +77,7 @@ type DropWatch interface {
 }
 
 // BacklogLimiter is an optional interface for a Driver whose server drops the messages of a subscriber that is too far behind,
-// or disconnects it. A saturating load keeps its automatic lead within the limit.
+// or disconnects it. A saturating load keeps the automatic lead of each stream within the limit.
 type BacklogLimiter interface {
 	// MaxBacklog returns how many payload bytes can safely wait for one subscriber, or 0 for any amount.
 	MaxBacklog(t *Trial) int64

@@ -58,7 +58,7 @@ func TestMaxBacklogIsBelowTheServersLimit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := p.Description.MaxBacklog; got < tt.limit/2 || got > tt.limit*9/10 {
+		if got := p.Description.MaxBacklog.Least(); got < tt.limit/2 || got > tt.limit*9/10 {
 			t.Errorf("%s %v: %d bytes, want 50 to 90 %% of %d", tt.system, tt.set, got, tt.limit)
 		}
 	}
@@ -71,7 +71,30 @@ func TestFelixMaxBacklogCountsSingleBatches(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, limit := p.Description.MaxBacklog, int64(64*64*256); got == 0 || got >= limit {
+	if got, limit := p.Description.MaxBacklog.Least(), int64(64*64*256); got == 0 || got >= limit {
 		t.Errorf("the lead may be %d B, want less than %d B", got, limit)
+	}
+}
+
+func TestSafeBacklogOfManyStreams(t *testing.T) {
+	for _, tt := range []struct {
+		name string
+		c    workload.Case
+		want int64 // messages, of 80 streams together
+	}{
+		{"a queue for each client", workload.Case{System: workload.SystemMQTT}, 80 * 900},
+		{"streams share their clients", workload.Case{System: workload.SystemMQTT, SubConns: 4}, 4 * 900},
+		{"one client", workload.Case{System: workload.SystemMQTT, SubConns: 1}, 900},
+		{"Felix's writers", workload.Case{Acks: workload.AcksPerMessage}, 80 * 48},
+		{"Felix's ingress is shared", workload.Case{Acks: workload.AcksNone}, 192},
+	} {
+		tt.c.Payload, tt.c.Streams, tt.c.Load, tt.c.Policy = 256, 80, workload.LoadSaturate, workload.PolicyProduction
+		p, err := target.Resolve(runplan.Spec{Case: tt.c})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := p.Description.MaxBacklog.Total(80) / 256; got != tt.want {
+			t.Errorf("%s: %d messages, want %d", tt.name, got, tt.want)
+		}
 	}
 }

@@ -121,6 +121,12 @@ func TestChangedEvidence(t *testing.T) {
 		{"a quota stops each message of a closed loop", "none/sound-redis", throttledIn(1), runrecord.BottleneckQuota},
 		{"or only a few", "none/sound-redis", throttledIn(0.1), none},
 		{"a slow machine makes QUIC's round trip long", "network-delay/felix-distance", func(r *record) { r.Link = nil }, none},
+		{"a thin lead fills the CPUs with small sends", "machine/nats-fanout", func(r *record) {
+			r.Case.Streams, r.Case.Batch, r.Case.Payload, r.Rates.Lead.MeanBytes, r.Rates.Lead.WaitShare = 80, 1, 256, 12<<10, 0.99
+		}, runrecord.BottleneckLead},
+		{"nobody waits for a thin lead", "machine/nats-fanout", func(r *record) {
+			r.Case.Streams, r.Case.Batch, r.Case.Payload, r.Rates.Lead.MeanBytes, r.Rates.Lead.WaitShare = 80, 1, 256, 12<<10, 0.1
+		}, runrecord.BottleneckMachine},
 		{"full CPUs lengthen the round trip of the lead", "machine/nats-fanout", func(r *record) { r.Rates.Lead.Limited = true }, runrecord.BottleneckMachine},
 		{"idle between stalls of no known cause", "server-disk/mqtt-autosave-behind", func(r *record) {
 			for i := range r.Episodes {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
@@ -107,12 +108,15 @@ func lead(t *Signals) *evidence {
 	// A lead that does not bind is at least twice of what passes in the shortest round trip.
 	passes := optional.OrZero(t.Rates.PublishedBytesPerSec) * time.Duration(l.RoundTripNs).Seconds()
 	binds := l.Limited || l.WaitShare >= most && passes >= spare*float64(l.MeanBytes) && l.RoundTripNs <= 2*t.longestRoundTripNs()
-	if !binds || t.unreadByServer() >= most || t.computing() || slices.ContainsFunc(t.senders, func(s sender) bool { return s.loses() }) {
+	binds = binds && !t.computing() || t.leadIsThin()
+	if !binds || t.unreadByServer() >= most || slices.ContainsFunc(t.senders, func(s sender) bool { return s.loses() }) {
 		return nil
 	}
 	try := "a larger --lead"
 	switch {
 	case t.Case.Lead > 0:
+	case l.MostAssumed && l.MeanBytes > l.MostBytes/2:
+		try = "--broker-admin, so that the bench can see whether the broker would drop more"
 	case l.MostBytes > 0 && l.MeanBytes > l.MostBytes/2:
 		try = "a higher limit for slow subscribers in the server, or --lead"
 	default:
@@ -121,6 +125,20 @@ func lead(t *Signals) *evidence {
 	const kib = 1 << 10
 	return seen(try, "%s hold them for %s of the time (round trip %s)",
 		quantity.FormatSize((l.MeanBytes+kib-1)/kib*kib), percent(l.WaitShare), phrase.Duration(l.RoundTripNs))
+}
+
+// leadIsThin reports whether the lead leaves each client so little that the CPUs are busy with small sends and with waking each
+// other. Server and clients pay alike for those, unlike for a server that is slow by itself. With 600 B for each of 80 streams,
+// Felix had a tenth of its rate, and with 12 kB six tenths.
+func (t *Signals) leadIsThin() bool {
+	const thinBytes, packetBytes = 16 << 10, 1200
+	l, c := t.Rates.Lead, &t.Case.Case
+	each := l.MeanBytes / int64(runsize.LeadShares(c))
+	smallSends := max(each, int64(c.Batch*c.MessageBytes())) < thinBytes
+	belowAutomatic := float64(l.MeanBytes) < spare*optional.OrZero(t.Rates.PublishedBytesPerSec)*runsize.LeadSlack(c).Seconds()
+	singleMessages := c.Batch == 1 && each < int64(2*c.MessageBytes()) && c.MessageBytes() < packetBytes
+	payAlike := t.scope == loaded && t.machineFull() && t.serverLoad().cpus < 2*t.clients.cpus && otherPrograms(t) == nil
+	return l.WaitShare >= most && smallSends && (belowAutomatic || singleMessages) && payAlike
 }
 
 // lingering names a setting with which our clients wait for a fuller batch. On average a message waits for half of that time.

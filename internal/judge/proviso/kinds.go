@@ -68,7 +68,7 @@ var rows = [kindCount]row{
 	SlowLink:   {"link", "link overloaded", "the emulated link was overloaded, so it delayed or dropped more than --link says", nil, (*runrecord.Record).LinkWasSlow},
 	Undersized: {"undersized", "undersized", "the run was so small that its rate may be that of a buffer", nil, has(finding.CodeUndersized)},
 	ShortDrain: {"short", "too short", "the backlog was read too quickly for an exact rate", nil, drainWasShort},
-	Capped:     {"capped", "capped", "trials ended early, at the limit of --max-deliveries", nil, wasCapped},
+	Capped:     {"capped", "capped", "trials ended early, at a limit of deliveries or of time", nil, wasCapped},
 	Perturbed:  {"perturbed", "perturbed", "an instrument such as a profiler slowed the run down", nil, wasPerturbed},
 }
 

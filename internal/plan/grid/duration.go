@@ -246,7 +246,7 @@ func (m *DurationModel) publishSeconds(c *workload.PlannedCase) float64 {
 	case c.Sizes.Duration > 0:
 		return c.Sizes.Duration.Seconds()
 	case c.Case.MeasuresThroughput():
-		return max(m.throughputMessages(c)/rate, runsize.MinThroughputTime.Seconds())
+		return min(max(m.throughputMessages(c)/rate, runsize.MinThroughputTime.Seconds()), runsize.MaxAutoTime.Seconds())
 	default: // a latency trial of automatic length
 		autoSeconds := min(float64(runsize.AutoLatencyTotal(&c.Case, c.Sizes.MaxDeliveries))/rate, runsize.AutoLatencyMeasureTime.Seconds())
 		return max(autoSeconds, runsize.MinLatencyMessages/rate)
@@ -269,13 +269,9 @@ func rampSeconds(c *workload.PlannedCase) float64 {
 // Such a trial runs until it has sent far more than buffers can hold, or reaches its delivery limit.
 func (m *DurationModel) throughputMessages(c *workload.PlannedCase) float64 {
 	sizing := runsize.Sizing{
-		WindowBytes:   m.sendWindowBytes(c),
-		MessageBytes:  c.Case.MessageBytes(),
-		MaxDeliveries: workload.DefaultMaxDeliveries,
-		Saturating:    c.Case.Load == workload.LoadSaturate,
-	}
-	if c.Sizes.MaxDeliveries > 0 {
-		sizing.MaxDeliveries = c.Sizes.MaxDeliveries
+		WindowBytes:  m.sendWindowBytes(c),
+		MessageBytes: c.Case.MessageBytes(),
+		Saturating:   c.Case.Load == workload.LoadSaturate,
 	}
 	// The lag of the slowest subscriber may be at most MaxBacklogShare of the run. With a share of
 	// a quarter, the assumed lag of 8 MiB calls for a run of 32 MiB.
@@ -290,7 +286,10 @@ func (m *DurationModel) throughputMessages(c *workload.PlannedCase) float64 {
 
 	neededBytes := max(float64(sizing.NeedBytes()), bytesToOutweighBacklog)
 	neededMessages := neededBytes / float64(sizing.MessageBytes)
-	allowedMessages := float64(sizing.MaxDeliveries) / float64(max(1, c.Case.Fanout))
+	if c.Sizes.MaxDeliveries == 0 {
+		return neededMessages
+	}
+	allowedMessages := float64(c.Sizes.MaxDeliveries) / float64(max(1, c.Case.Fanout))
 	return min(neededMessages, allowedMessages)
 }
 

@@ -14,7 +14,7 @@ import (
 // speed of the server.
 func Undersized(c *workload.PlannedCase) (why string, certain bool) {
 	z := &c.Sizes
-	if z.Total == 0 || z.AllowUndersized || !c.Case.MeasuresThroughput() || workload.KindOf(&c.Case).Length != nil {
+	if z.Total == 0 || !mustBeSized(c) {
 		return "", false
 	}
 	sizing := runsize.Sizing{
@@ -37,4 +37,21 @@ func Undersized(c *workload.PlannedCase) (why string, certain bool) {
 		return fmt.Sprintf("total %d is undersized above %s msg/s", z.Total, phrase.Thousands(total/runsize.MinThroughputTime.Seconds())), false
 	}
 	return "", false
+}
+
+// TooBrief says why the duration of a case is likely too short for a valid rate, or returns "". It is not for trials in slices.
+func TooBrief(c *workload.PlannedCase) string {
+	z := &c.Sizes
+	if z.Duration == 0 || z.Duration >= runsize.MinThroughputTime || !mustBeSized(c) {
+		return ""
+	}
+	neededPerSec := float64(runsize.LeastGivenBytes) / z.Duration.Seconds()
+	if messagesPerSec(&c.Case)*float64(c.Case.MessageBytes()) >= neededPerSec {
+		return ""
+	}
+	return fmt.Sprintf("duration %v is undersized below %s MB/s: leave it out", z.Duration, phrase.InMB(neededPerSec))
+}
+
+func mustBeSized(c *workload.PlannedCase) bool {
+	return !c.Sizes.AllowUndersized && c.Case.MeasuresThroughput() && workload.KindOf(&c.Case).Length == nil
 }

@@ -43,6 +43,7 @@ func (s Sizing) For(c *workload.Case) Sizing {
 const (
 	MinThroughputTime = 2 * time.Second
 	MaxSaturateTime   = 30 * time.Second // of a saturating load of automatic length
+	MaxAutoTime       = 5 * time.Minute  // of any other load of automatic length
 	DefaultSendWindow = 64 << 20         // bytes; smaller windows are rounded up to this size
 	MaxBacklogShare   = 0.25             // maximum backlog, as a fraction of the published bytes
 )
@@ -52,6 +53,9 @@ const (
 	autoWindows  = 4
 	givenWindows = 3
 )
+
+// LeastGivenBytes is the least with which a run of the user's length is large enough, however short it is.
+const LeastGivenBytes = givenWindows * DefaultSendWindow
 
 // RunProgress is the progress of a run. The backlog is the data that the slowest subscriber has yet to
 // receive.
@@ -63,19 +67,21 @@ type RunProgress struct {
 	Elapsed     time.Duration
 }
 
-// MayStop reports whether a run of automatic length may stop: it meets all three conditions, has
-// reached MaxDeliveries, or would gain nothing from running longer.
+// MayStop reports whether a run of automatic length may stop: it meets all three conditions, is at
+// its cap, or would gain nothing from running longer.
 func (s Sizing) MayStop(r RunProgress) bool {
 	switch {
 	case r.Elapsed < MinThroughputTime:
 		return false
-	case s.ReachedMaxDeliveries(r):
+	case s.AtCap(r) || s.backlogKeepsGrowing(r):
 		return true
-	case r.RunBytes < s.NeedBytes():
-		return false
 	}
-	subscribersKeptUp := s.BacklogProblem(r) == ""
-	return subscribersKeptUp || s.backlogKeepsGrowing(r)
+	return r.RunBytes >= s.NeedBytes() && s.BacklogProblem(r) == ""
+}
+
+// AtCap reports whether a run may go no further, however small it is.
+func (s Sizing) AtCap(r RunProgress) bool {
+	return s.ReachedMaxDeliveries(r) || !s.Given && r.Elapsed >= MaxAutoTime
 }
 
 // ReachedMaxDeliveries reports whether the run has reached its limit of deliveries.
@@ -90,7 +96,8 @@ func (s Sizing) backlogKeepsGrowing(r RunProgress) bool {
 		return r.Elapsed >= MaxSaturateTime
 	}
 	const graceFactor = 4 // subscribers get this many times the minimum run length to catch up
-	graceOver := r.Elapsed >= graceFactor*MinThroughputTime && r.RunBytes >= graceFactor*s.NeedBytes()
+	large := r.RunBytes >= graceFactor*s.NeedBytes() || r.Deliveries >= workload.DefaultMaxDeliveries
+	graceOver := r.Elapsed >= graceFactor*MinThroughputTime && large
 	stillBehind := float64(r.Backlog) > r.allowedBacklog()
 	return s.UnlimitedQueues && graceOver && stillBehind
 }
@@ -104,7 +111,7 @@ type Grade string
 const (
 	GradeNone           Grade = "n/a"             // a latency run, to which the rule does not apply
 	GradeSized          Grade = "sized"           // long enough
-	GradeCapped         Grade = "capped"          // stopped by MaxDeliveries; say so when quoting it
+	GradeCapped         Grade = "capped"          // stopped by MaxDeliveries or MaxAutoTime; say so when quoting it
 	GradeUndersized     Grade = "undersized"      // too short, so the run is invalid
 	GradeBufferAbsorbed Grade = "buffer-absorbed" // the backlog was too large, so the run is invalid
 )
@@ -113,7 +120,7 @@ const (
 func (s Sizing) Grade(r RunProgress) (grade Grade, reason string) {
 	longEnough := r.Elapsed >= MinThroughputTime
 	largeEnough := r.RunBytes >= s.NeedBytes()
-	stoppedByCap := longEnough && s.ReachedMaxDeliveries(r)
+	stoppedByCap := longEnough && s.AtCap(r)
 
 	hasGivenSize := s.Given && r.RunBytes >= s.bytesOf(givenWindows)
 	if hasGivenSize && s.BacklogProblem(r) == "" {
@@ -123,7 +130,8 @@ func (s Sizing) Grade(r RunProgress) (grade Grade, reason string) {
 		return GradeUndersized, fmt.Sprintf("undersized: %s published, of which up to %s waited in buffers, want at most 25 %%",
 			workload.MB(r.RunBytes), workload.MB(r.PeakBacklog))
 	}
-	if !largeEnough && !stoppedByCap {
+	gaveUp := !s.Given && longEnough && s.UnlimitedQueues && r.Deliveries >= workload.DefaultMaxDeliveries && s.BacklogProblem(r) != ""
+	if !largeEnough && !stoppedByCap && !gaveUp {
 		windows := autoWindows
 		if s.Given {
 			windows = givenWindows
@@ -147,7 +155,7 @@ func (s Sizing) Grade(r RunProgress) (grade Grade, reason string) {
 
 // NeedBytes returns the minimum number of payload bytes that a run of automatic length must publish.
 func (s Sizing) NeedBytes() int64 {
-	// With smaller messages, filling that many windows would exceed DefaultMaxDeliveries.
+	// With smaller messages, filling that many windows would take very long.
 	const tinyMessageBytes = 64
 	if s.Saturating || s.MessageBytes < tinyMessageBytes {
 		return 0 // only the duration and the backlog are checked

@@ -68,12 +68,21 @@ func (c Case) shareOfFirstTenants(total, n int) int {
 	return int(float64(total) * fraction)
 }
 
+// PublisherPools returns among how many of Felix's publisher pools the connections of a tenant are divided. With a connection
+// for each publisher, these are separate clients, as on every other system. Otherwise all share one pool.
+func (c Case) PublisherPools() int {
+	if c.PubConns == c.Publishers && c.Sharding == ShardingHashStream {
+		return max(1, c.Publishers)
+	}
+	return 1
+}
+
 // QUICStreamsPerConn returns how many QUIC streams each publishing connection of a tenant uses, if logical streams are
 // spread evenly over QUIC streams, and QUIC streams evenly over connections. An uneven spread makes the send window smaller.
 func (c Case) QUICStreamsPerConn() []int {
 	streamsInUse := c.PubConns * c.PubStreamsPerConn
-	if c.Sharding == ShardingHashStream { // each logical stream stays on one QUIC stream
-		streamsInUse = min(streamsInUse, c.Streams)
+	if c.Sharding == ShardingHashStream { // each logical stream stays on one QUIC stream of a pool
+		streamsInUse = min(streamsInUse, max(c.Streams, c.PublisherPools()))
 	}
 	streamsPerConn := make([]int, c.PubConns)
 	for i := range streamsInUse {

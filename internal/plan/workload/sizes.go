@@ -35,11 +35,14 @@ type Sizes struct {
 
 // Defaults of Sizes fields.
 const (
-	DefaultIdleTimeout   = 5 * time.Second
-	DefaultMaxDeliveries = 3_000_000
-	DefaultSeed          = 1
-	DefaultConnStats     = 250 * time.Millisecond
+	DefaultIdleTimeout = 5 * time.Second
+	DefaultSeed        = 1
+	DefaultConnStats   = 250 * time.Millisecond
 )
+
+// DefaultMaxDeliveries ends a latency run of automatic length. It ends no throughput run, but one of the user's length that has
+// so many deliveries is not undersized.
+const DefaultMaxDeliveries = 3_000_000
 
 // SizeFactors names the options for which a grid may list several values, to run each of them.
 // SizeKeys names all options. A grid can give any of them a single value under `sizes:`.
@@ -61,7 +64,7 @@ func (z *Sizes) options() []sizeOption {
 	return []sizeOption{
 		{
 			key:         "total",
-			help:        "messages to measure; auto: enough for a valid run",
+			help:        "messages to measure; auto: until valid, at most 5 minutes",
 			valueType:   "auto|N",
 			defaultText: autoSize,
 			isFactor:    true,
@@ -88,11 +91,10 @@ func (z *Sizes) options() []sizeOption {
 			field:     plainField(&z.SendWindow, atLeast(1<<20, levels.ParseSize)),
 		},
 		{
-			key:         "max_deliveries",
-			help:        "with --total auto: stop after this many deliveries",
-			valueType:   "int",
-			defaultText: fmt.Sprint(DefaultMaxDeliveries),
-			field:       plainField(&z.MaxDeliveries, atLeast(1, levels.ParseNumber)),
+			key:       "max_deliveries",
+			help:      "with --total auto: stop after this many deliveries",
+			valueType: "int",
+			field:     plainField(&z.MaxDeliveries, atLeast(1, levels.ParseNumber)),
 		},
 		{
 			key:       "allow_undersized",

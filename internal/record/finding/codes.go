@@ -170,7 +170,7 @@ var (
 	CodeLongDrain = serverWarning("long-drain", OfWholePath, "make the run longer")
 	// In a closed loop the acks outran the deliveries, so the subscribers fell behind and the messages did not travel alone.
 	CodeAcksAhead = serverWarning("acks-ahead", OfOneEnd, "use a --rate that the subscribers can follow")
-	// The rate changed much during the run, so its mean says little.
+	// The rate changed much during the run, and filling or draining buffers do not explain that, so its mean says little.
 	CodeUnsteadyFlow = serverWarning("unsteady-flow", OfWholePath, "look at the time line of --report")
 )
 
@@ -268,8 +268,8 @@ var (
 	CodeRetention = warning("retention", BlameCase, "leave --stream out if you want to keep such messages")
 	// The run was made worse on purpose.
 	CodeCanary = warning("canary", BlameCase, "use the run only to try a gate")
-	// The run ended at the maximum number of deliveries, before it was large enough.
-	CodeCapped = warning("capped", BlameCase, "raise --max-deliveries")
+	// The run ended at its limit of deliveries or of time, before it was large enough.
+	CodeCapped = warning("capped", BlameCase, "leave out --total, --duration and --max-deliveries, or use --rate max")
 	// The run is too short for one of its figures. It may have no rates at all.
 	CodeTooShort = warning("too-short", BlameCase, "make the run larger")
 	// The warm-up ended before the system had settled.

@@ -48,8 +48,9 @@ type Lead struct {
 	WaitShare   float64 `json:"wait_share"`    // share of the time in which a publisher waited for the subscribers
 	Limited     bool    `json:"limited"`       // the lead set the rate: the queues were nearly empty, or a larger one gave more
 
-	MostBytes int64  `json:"most_bytes,omitempty"` // the most that the server's limit for slow subscribers allows; missing if it has none
-	ClimbNs   *int64 `json:"climb_ns,omitempty"`   // for which the rate climbed in an automatic warm-up, if by 30 %; missing if the session knew that
+	MostBytes   int64  `json:"most_bytes,omitempty"`   // the most that the server's limit for slow subscribers allows; missing if it has none
+	MostAssumed bool   `json:"most_assumed,omitempty"` // the server has not told that limit, so it is that of its defaults
+	ClimbNs     *int64 `json:"climb_ns,omitempty"`     // for which the rate climbed in an automatic warm-up, if by 30 %; missing if the session knew that
 }
 
 // Interval is one time slice of the measurement.

@@ -3,11 +3,8 @@ package measure
 import (
 	"cmp"
 	"fmt"
-	"math"
-	"strings"
 
 	"felix/internal/record/runrecord"
-	"felix/internal/small/phrase"
 	"felix/latencydemo/internal/measure/hist"
 )
 
@@ -182,32 +179,4 @@ func perSecond(amount float64, ns int64) *float64 {
 		return nil
 	}
 	return new(amount * 1e9 / float64(ns))
-}
-
-// UnsteadyFlowWarning returns a warning if throughput was too uneven to be described by a single rate, and "" otherwise. It
-// compares the delivery rates over the whole window, its steady part and its last half.
-func (m *Merged) UnsteadyFlowWarning() string {
-	const tolerance = 0.10 // the warning quotes this value
-	rates := []struct {
-		name        string
-		bytesPerSec *float64
-	}{
-		{"delivered", m.Rates.DeliveredBytesPerSec},
-		{"steady", m.Rates.SteadyBytesPerSec},
-		{"last half", m.Rates.LastHalfBytesPerSec},
-	}
-	var known []string
-	lowest, highest := math.Inf(1), 0.0
-	for _, rate := range rates {
-		if rate.bytesPerSec == nil {
-			continue
-		}
-		lowest = min(lowest, *rate.bytesPerSec)
-		highest = max(highest, *rate.bytesPerSec)
-		known = append(known, fmt.Sprintf("%s %s MB/s", rate.name, phrase.InMB(*rate.bytesPerSec)))
-	}
-	if highest <= lowest*(1+tolerance) { // also true if no rate is known
-		return ""
-	}
-	return "the flow was not steady, its rates differ by more than 10 %: " + strings.Join(known, ", ")
 }

@@ -75,8 +75,8 @@ func TestSteadyFlow(t *testing.T) {
 		if *m.Rates.DrainShare != 0 || m.Rates.PeakBacklogBytes != 0 || m.Rates.RunBytes != 300_000 {
 			t.Errorf("drain %v, backlog %d, run bytes %d, want 0, 0, 300000", *m.Rates.DrainShare, m.Rates.PeakBacklogBytes, m.Rates.RunBytes)
 		}
-		if text := m.UnsteadyFlowWarning(); text != "" {
-			t.Errorf("offset %d: %s", offset, text)
+		if change, found := m.Flow().Unsteady(measure.SteadyTolerance); found {
+			t.Errorf("offset %d: unsteady: %+v", offset, change)
 		}
 		for _, iv := range m.Intervals {
 			if iv.AtNs <= 0 {
@@ -111,9 +111,7 @@ func TestAbsorbedFlow(t *testing.T) {
 	if m.Rates.SteadyBytesPerSec != nil {
 		t.Errorf("steady = %v, but the backlog never stopped growing", *m.Rates.SteadyBytesPerSec)
 	}
-	if m.UnsteadyFlowWarning() == "" {
-		t.Error("headline and last half agree")
-	}
+	near(t, "last half", m.Rates.LastHalfBytesPerSec, 100_000)
 }
 
 // The backlog grows for a second. Then the path slows the publisher down. The steady rate must cover only the time

@@ -24,21 +24,6 @@ func Climbs(rates []float64, minRise float64) bool {
 	return score >= minScore && halves[1] > minRise*halves[0]
 }
 
-// DeliveryTrend returns the bytes delivered per second in TrendSlices equal parts of the time in which publishers sent.
-// It returns nil if that time is too short to divide.
-func (m *Merged) DeliveryTrend() []float64 {
-	width := (m.Window.LastPublishAt - m.Window.FirstPublishAt) / TrendSlices
-	if width <= 0 || m.Delivered == 0 {
-		return nil
-	}
-	rates := make([]float64, TrendSlices)
-	for i := range rates {
-		from := m.Window.FirstPublishAt + int64(i)*width
-		rates[i] = *m.deliveryRateBetween(from, from+width)
-	}
-	return rates
-}
-
 // Falls reports whether TrendSlices latencies, in ns, fall by more than the noise of a machine explains.
 func Falls(latencies []float64) bool {
 	const minFactor, minFall = 1.3, float64(2 * time.Millisecond)

@@ -97,9 +97,16 @@ func (t *trial) excused() control.Excuses { return t.Excuses(t.Plan) }
 // throughputHook ends a measurement without limits once it is large enough.
 func throughputHook(t *trial) hook {
 	sizing := t.sizingAhead()
+	watch := control.LengthWatch{Sizing: sizing}
 	return hook{
-		follow: func(p *polled) bool { return t.EndsBySize() && sizing.MayStop(p.reached) },
-		share:  func(p *polled) float64 { return throughputShareDone(sizing, p.reached) },
+		follow: func(p *polled) bool {
+			var delivered int64
+			for _, s := range p.subs {
+				delivered += s.Bytes
+			}
+			return t.EndsBySize() && watch.Over(p.reached, delivered)
+		},
+		share: func(p *polled) float64 { return throughputShareDone(sizing, p.reached) },
 	}
 }
 

@@ -40,11 +40,22 @@ func (c *phaseClock) expired(awaited func() string) bool {
 		c.used += min(time.Since(c.lastPoll), longestPoll)
 	}
 	c.lastPoll = time.Now()
-	if !c.told && c.used >= c.Usual+overrunAfter {
+	if !c.told && c.isLong() {
 		c.told = true
 		c.trial.tellOverrun(c.overrun(awaited()))
 	}
 	return c.used >= c.Limit
+}
+
+// isLong reports whether it is time to tell the user. Nobody knows beforehand how long a run takes that ends by its size, so it
+// tells as soon as its pace shows that. If it is nearly over, it gets some more time.
+func (c *phaseClock) isLong() bool {
+	late := c.Usual + overrunAfter
+	if c.phase != runplan.PhaseMeasure || !c.trial.EndsBySize() || c.done <= 0 {
+		return c.used >= late
+	}
+	const paceKnownAfter = 3 * time.Second
+	return c.used >= paceKnownAfter && float64(c.used)/c.done >= float64(late+overrunAfter)
 }
 
 // overrun has a forecast if the part will end within the limit at its pace so far.

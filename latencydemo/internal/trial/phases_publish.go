@@ -82,6 +82,8 @@ func (t *trial) publishPhase(
 func (t *trial) publishersAwaited() string {
 	subs, pub := t.arrivals(), t.pubs.Progress()
 	switch {
+	case t.ReachedMeasuring() && t.EndsBySize() && t.Case.Load == workload.LoadFlood:
+		return "a valid flood; --rate max is quicker"
 	case t.ReachedMeasuring():
 		return fmt.Sprintf("the load (%d published, %d %s)", pub.Published, arrived(subs), t.Case.Outcome())
 	case pub.Warm:

@@ -57,6 +57,7 @@ func throughputShareDone(sizing runsize.Sizing, reached runsize.RunProgress) flo
 	if sizing.MaxDeliveries > 0 {
 		bySize = max(bySize, fraction(reached.Deliveries, sizing.MaxDeliveries))
 	}
+	bySize = max(bySize, fraction(reached.Elapsed, runsize.MaxAutoTime))
 	return min(bySize*arrived, fraction(reached.Elapsed, runsize.MinThroughputTime))
 }
 

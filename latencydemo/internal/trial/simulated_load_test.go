@@ -171,3 +171,17 @@ func TestCanarySlows(t *testing.T) {
 		}
 	})
 }
+
+// The hash of the streams left a third of the connections idle, where every other system had a client on each.
+func TestEachPublisherUsesItsOwnConnection(t *testing.T) {
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		for _, tt := range []struct{ publishers, conns, streams, want int }{{12, 12, 12, 12}, {4, 4, 1, 4}, {4, 2, 1, 1}} {
+			s := small(workload.Case{Publishers: tt.publishers, PubConns: tt.conns, Streams: tt.streams})
+			s.Sizes.Total = 48
+			r := run(t, t.Context(), m.Host(s))
+			if mustBeFlawless(t, r); r.Rates.PubConnsUsed != tt.want {
+				t.Errorf("%+v: %d connections carried messages", tt, r.Rates.PubConnsUsed)
+			}
+		}
+	})
+}

@@ -10,7 +10,6 @@ import (
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target"
-	"felix/presets"
 )
 
 // roundRobin is the publisher preset P8_rr, with batches of stamps.
@@ -112,39 +111,6 @@ func TestRunWithoutWarmupIsSizedForItsWindow(t *testing.T) {
 	tr := &trial{Plan: p, warmupPublished: &role.Published{}}
 	if got := tr.sizingAhead().WindowBytes; got != 128<<20 {
 		t.Errorf("window %d, want that of 8 QUIC streams, 128 MiB", got)
-	}
-}
-
-// The cap of the full matrix ended two runs whose buffers were still a large part of them. However full the buffers get,
-// the cap of a built-in grid must leave room for a valid run.
-func TestCapsOfTheGridsOutlastTheBuffers(t *testing.T) {
-	const headroom = 1.25 // for the kernel's buffers and the meter's bound
-	for _, name := range []string{"latency-matrix", "fast"} {
-		grid, err := presets.Grid(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		checked := 0
-		for _, planned := range grid.Cells {
-			spec := runplan.Spec{Case: planned.Case}
-			spec.Sizes.SetFrom(planned.Sizes)
-			p, err := target.Resolve(spec)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if !p.EndsBySize() {
-				continue
-			}
-			checked++
-			window := runsize.Window(p.BrokerConnWindow(), p.BrokerStreamWindow(), p.Case.QUICStreamsPerConn())
-			runBytes := headroom * float64(p.FelixBuffers(window).Total()) / runsize.MaxBacklogShare
-			if want := int64(runBytes) / int64(p.Case.MessageBytes()) * int64(p.Case.Fanout); p.Sizes.MaxDeliveries < want {
-				t.Errorf("%s, %s: max_deliveries %d, want at least %d", name, planned.Name, p.Sizes.MaxDeliveries, want)
-			}
-		}
-		if checked == 0 {
-			t.Errorf("%s has no throughput run", name)
-		}
 	}
 }
 

@@ -81,7 +81,7 @@ func (pubSub) MaxBacklog(t *driver.Trial) int64 {
 	limit, _ := parseLimit(t.Set[setOutputBuffer]) // Promise has checked it
 	const shareOfFree = 8
 	byLimit := float64(limit.lowest())
-	byMemory := float64(bufferRoomOf(t)) / float64(shareOfFree*max(1, t.Case.Fanout))
+	byMemory := float64(bufferRoomOf(t)) / float64(shareOfFree*max(1, t.Case.Fanout*t.Case.Streams))
 	return clients.PayloadWithin(t, min(cmp.Or(byLimit, byMemory), cmp.Or(byMemory, byLimit)))
 }
 

@@ -13,6 +13,7 @@ import (
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/omb"
+	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
 	"felix/internal/session"
@@ -111,6 +112,9 @@ func (c *Console) CheckSizes(arms []*session.Arm) error {
 			why, certain := grid.Undersized(&planned)
 			if certain {
 				return cli.Usagef(hint, "%s: %s", planned.Name, why)
+			}
+			if mayBeSliced := len(arms) > 1 && runsize.CanSlice(&planned.Case); why == "" && !mayBeSliced {
+				why = grid.TooBrief(&planned)
 			}
 			if why != "" && warning == "" {
 				warning = "warning: " + planned.Name + ": " + why

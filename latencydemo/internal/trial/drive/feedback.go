@@ -51,10 +51,10 @@ func positionAt(phase stamped.Phase, messages uint64) position {
 func (p position) phase() stamped.Phase { return stamped.Phase(p >> positionPhaseShift) }
 func (p position) messages() uint64     { return uint64(p) & (1<<positionPhaseShift - 1) }
 
-// feedbackPause is the time between two reports that are not urgent. It bounds their cost, and is small against leadSlack.
+// feedbackPause is the time between two reports that are not urgent. It bounds their cost, and is small against runsize.LeadSlack.
 const feedbackPause = time.Millisecond
 
-// newFeedback returns the feedback of c. maxBacklog is the same as for newLead.
+// newFeedback returns the feedback of c. maxBacklog bounds the lead of all streams together, unless it is 0.
 func newFeedback(c *workload.Case, maxBacklog int64, tag uint32) *feedback {
 	f := &feedback{
 		tag:     tag,

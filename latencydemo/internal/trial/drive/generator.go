@@ -266,7 +266,7 @@ func (g *generator) publishBatch(ctx context.Context, state *publishState, inten
 	admitted := admission{batch: true}
 	if g.lead != nil {
 		var err error
-		if admitted, err = g.lead.admit(ctx, messages*int64(shape.mean)); admitted == (admission{}) {
+		if admitted, err = g.lead.admit(ctx, g.nextStream, messages*int64(shape.mean)); admitted == (admission{}) {
 			return err
 		}
 	}

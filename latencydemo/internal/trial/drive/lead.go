@@ -14,6 +14,7 @@ import (
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/runplan"
 )
 
 // lead is the flow control of a saturating load. It counts the bytes that are published but not yet passed by the slowest
@@ -35,6 +36,8 @@ type lead struct {
 	gate     leadGate
 	phase    stamped.Phase
 	lanes    []lane
+	streams  streamLeads
+	full     bool          // a waiting publisher lacks room in the limit, and not in its stream
 	ahead    int64         // bytes that are admitted and not passed
 	passed   int64         // bytes, since the trial began
 	waiting  []*leadClient // oldest first
@@ -71,6 +74,7 @@ type leadClient struct {
 
 	// Guarded by lead.mu.
 	wants   int64 // bytes, while it waits
+	stream  int   // for which it wants them
 	retired bool  // it publishes no more in this phase
 
 	answer chan admission // ends a wait
@@ -100,9 +104,9 @@ const (
 	maxProbePause = time.Second
 )
 
-// newLead returns the lead of c. maxBacklog bounds an automatic limit, unless it is 0.
-func newLead(c *workload.Case, maxBacklog int64, patience time.Duration, now func() int64) *lead {
-	l := &lead{now: now, patience: patience, limit: newLeadLimit(c, maxBacklog)}
+// newLead returns the lead of c. safe bounds an automatic limit.
+func newLead(c *workload.Case, safe runplan.SafeBacklog, patience time.Duration, now func() int64) *lead {
+	l := &lead{now: now, patience: patience, limit: newLeadLimit(c, safe.Total(c.AllStreams())), streams: newStreamLeads(c, safe)}
 	if c.Lead == 0 {
 		l.searcher, l.forWork = &leadSearch{}, leadForWork(c)
 	}
@@ -125,6 +129,7 @@ func (l *lead) begin(phase stamped.Phase) (end func()) {
 	defer l.mu.Unlock()
 	l.phase, l.ahead, l.stalled = phase, 0, nil
 	l.silence, l.probeAt = 0, 0
+	clear(l.streams.all)
 	l.counters = leadCounters{began: l.openTime()}
 	if phase == stamped.PhaseMeasure && l.forWork > 0 { // the subscribers have warmed up at full speed
 		l.searcher = nil
@@ -159,23 +164,25 @@ func (l *lead) begin(phase stamped.Phase) (end func()) {
 	}
 }
 
-// admit waits until the publisher may send bytes more. Before it sends what the answer allows, it must call sending.
-// admit returns an error if ctx is done or the subscribers have stalled.
-func (c *leadClient) admit(ctx context.Context, bytes int64) (admission, error) {
+// admit waits until the publisher may send bytes more to its lane number index. Before it sends what the answer allows, it must
+// call sending. admit returns an error if ctx is done or the subscribers have stalled.
+func (c *leadClient) admit(ctx context.Context, index int, bytes int64) (admission, error) {
 	c.mu.Lock()
 	if err := c.stalled; err != nil || c.gate.isShut && c.stop.Load() {
 		c.mu.Unlock()
 		return admission{}, err
 	}
 	if len(c.waiting) == 0 {
-		if c.fits(bytes) {
-			c.take(bytes)
-			c.mu.Unlock()
-			return admission{batch: true}, nil
-		}
+		c.restartLine()
+	}
+	c.wants, c.stream = bytes, c.lanes[c.first+index].stream
+	if c.tryTake() {
+		c.mu.Unlock()
+		return admission{batch: true}, nil
+	}
+	if len(c.waiting) == 0 {
 		c.counters.waitSince = c.openTime()
 	}
-	c.wants = bytes
 	c.waiting = append(c.waiting, c)
 	c.mu.Unlock()
 
@@ -203,10 +210,10 @@ func (c *leadClient) admit(ctx context.Context, bytes int64) (admission, error) 
 func (c *leadClient) sending(a admission, index, messages, messageBytes int, now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if a.probe {
-		c.take(int64(messageBytes))
-	}
 	ln := &c.lanes[c.first+index]
+	if a.probe {
+		c.take(ln.stream, int64(messageBytes))
+	}
 	ln.sent += uint64(messages)
 	ln.batches = append(ln.batches,
 		flight{end: ln.sent, messages: int64(messages), messageBytes: int64(messageBytes), sentAt: now, passedAtSend: c.passed})
@@ -225,7 +232,7 @@ func (c *leadClient) refused(index int, b measure.Batch) {
 		return
 	}
 	f := &ln.batches[i]
-	c.ahead -= min(f.messages, int64(f.end-ln.passed)) * f.messageBytes
+	c.free(ln.stream, min(f.messages, int64(f.end-ln.passed))*f.messageBytes)
 	f.messageBytes, c.silence, c.probeAt = 0, 0, 0
 	c.admitWaiting()
 }
@@ -242,7 +249,32 @@ func (l *lead) fits(bytes int64) bool {
 	return !l.gate.isShut && (l.ahead == 0 || l.ahead+bytes <= l.limit.bytes)
 }
 
-func (l *lead) take(bytes int64) {
+// restartLine forgets who has found no room, before the publishers try in their order.
+func (l *lead) restartLine() {
+	l.full = false
+	l.streams.restartLine()
+}
+
+// tryTake takes what c wants, unless there is no room or an earlier publisher waits for the same room.
+func (c *leadClient) tryTake() bool {
+	if c.full || !c.streams.admits(c.stream, c.wants) {
+		return false
+	}
+	if c.full = !c.fits(c.wants); c.full {
+		return false
+	}
+	c.take(c.stream, c.wants)
+	return true
+}
+
+func (l *lead) free(stream int, bytes int64) {
+	l.ahead -= bytes
+	s := &l.streams.all[stream]
+	s.ahead, s.silence = s.ahead-bytes, 0
+}
+
+func (l *lead) take(stream int, bytes int64) {
+	l.streams.all[stream].ahead += bytes
 	l.ahead += bytes
 	l.counters.peak = max(l.counters.peak, l.ahead)
 }
@@ -288,7 +320,7 @@ func (l *lead) release(ln *lane, to uint64) int64 {
 	to = min(to, b.end)
 	bytes := int64(to-ln.passed) * b.messageBytes
 	ln.passed = to
-	l.ahead -= bytes
+	l.free(ln.stream, bytes)
 	if to == b.end {
 		ln.batches = ln.batches[1:]
 	}
@@ -297,12 +329,11 @@ func (l *lead) release(ln *lane, to uint64) int64 {
 
 func (l *lead) admitWaiting() {
 	l.announceDrained()
-	blocked := false
+	l.restartLine()
 	l.removeWaiting(func(c *leadClient) bool {
-		if blocked = blocked || !l.fits(c.wants); blocked {
+		if !c.tryTake() {
 			return false
 		}
-		l.take(c.wants)
 		c.answer <- admission{batch: true}
 		return true
 	})
@@ -326,15 +357,19 @@ func (l *lead) tick() {
 		l.silence += leadTick
 	}
 	if oldest := oldestLane(l.lanes); oldest >= 0 && l.silence > l.patience {
-		l.stalled = finding.CodeStalled.Errorf("stalled: a subscriber of stream %d received nothing for %v",
-			l.lanes[oldest].stream, l.patience)
+		l.stall(l.lanes[oldest].stream)
 	}
+	l.tickStreams()
 	l.dismissStopped()
 	if l.silence >= max(l.probeAt, firstProbe, 2*l.limit.roundTrip) {
 		l.probeAt = l.silence + min(l.silence, maxProbePause)
-		l.probe()
+		l.probe(func(*lane) bool { return true })
 	}
 	l.admitWaiting()
+}
+
+func (l *lead) stall(stream int) {
+	l.stalled = finding.CodeStalled.Errorf("stalled: a subscriber of stream %d received nothing for %v", stream, l.patience)
 }
 
 // dismissStopped ends the waits of the publishers that are stopped, or of all if the subscribers have stalled.
@@ -349,19 +384,20 @@ func (l *lead) dismissStopped() {
 }
 
 // probe lets each waiting publisher send one message behind its oldest batch in flight. The batches of retired publishers
-// count as lost, because nothing will follow them.
-func (l *lead) probe() {
+// count as lost, because nothing will follow them. Both hold only for the lanes that are due.
+func (l *lead) probe(due func(*lane) bool) {
 	for i := range l.lanes {
-		for ln := &l.lanes[i]; ln.owner.retired && len(ln.batches) > 0; {
+		for ln := &l.lanes[i]; ln.owner.retired && len(ln.batches) > 0 && due(ln); {
 			l.release(ln, ln.sent)
 		}
 	}
 	l.removeWaiting(func(c *leadClient) bool {
 		oldest := oldestLane(l.lanes[c.first : c.first+c.count])
-		if oldest >= 0 {
-			c.answer <- admission{probe: true, probeLane: oldest}
+		if oldest < 0 || !due(&l.lanes[c.first+oldest]) {
+			return false
 		}
-		return oldest >= 0
+		c.answer <- admission{probe: true, probeLane: oldest}
+		return true
 	})
 }
 

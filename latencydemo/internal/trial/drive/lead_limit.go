@@ -4,17 +4,19 @@ import (
 	"cmp"
 	"time"
 
+	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 )
 
 // leadLimit is the number of bytes by which publishers may be ahead. Unless the case fixes it, it follows the
 // bandwidth-delay product as BBR's window does:
 //
-//	highest recent rate x (2 x shortest round trip + leadSlack)
+//	highest recent rate x (2 x shortest round trip + runsize.LeadSlack)
 //
 // The shortest round trip contains no queueing, so the limit does not grow with the queue that it causes.
 type leadLimit struct {
 	bytes     int64
+	slack     time.Duration
 	roundTrip time.Duration // the shortest time from a publish to its report; 0 until the first report
 
 	least, most int64 // the range of bytes
@@ -26,9 +28,6 @@ type leadLimit struct {
 }
 
 const (
-	// leadSlack is the work that waits in queues, so that no stage runs dry while another waits for a CPU.
-	leadSlack = 10 * time.Millisecond
-
 	initialLead = 64 << 10
 	minAutoLead = 32 << 10
 	maxAutoLead = 1 << 30
@@ -36,12 +35,12 @@ const (
 
 func newLeadLimit(c *workload.Case, maxBacklog int64) leadLimit {
 	if fixed := int64(c.Lead); fixed > 0 {
-		return leadLimit{bytes: fixed, least: fixed, most: fixed}
+		return leadLimit{bytes: fixed, least: fixed, most: fixed, slack: runsize.LeadSlack(c)}
 	}
 	most := min(cmp.Or(maxBacklog, maxAutoLead), maxAutoLead)
 	twoBatches := int64(2 * c.Batch * c.MessageBytes()) // one for each hop
 	least := min(max(twoBatches, minAutoLead), most)
-	return leadLimit{bytes: min(max(least, initialLead), most), least: least, most: most}
+	return leadLimit{bytes: min(max(least, initialLead), most), least: least, most: most, slack: runsize.LeadSlack(c)}
 }
 
 // leadForWork returns a lead with which subscribers that take a time for each message never run dry, even if the server deals the
@@ -87,7 +86,7 @@ func (l *leadLimit) observe(now int64, delay time.Duration, bytes int64) {
 	l.setFloor(l.floor)
 }
 
-func (l *leadLimit) horizon() time.Duration { return 2*l.roundTrip + leadSlack }
+func (l *leadLimit) horizon() time.Duration { return 2*l.roundTrip + l.slack }
 
 // setFloor also brings bytes up to date.
 func (l *leadLimit) setFloor(floor int64) {

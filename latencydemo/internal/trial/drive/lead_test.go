@@ -106,7 +106,7 @@ func (p *pipe) connect(t *testing.T, c workload.Case, sizes runplan.Sizes) *publ
 	pubs := &publishers{plan: &runplan.Plan{Spec: runplan.Spec{Case: c, Sizes: sizes}}, clock: clock.New(), system: p}
 	pubs.shapes, pubs.changed = batchShapes(pubs.plan), make(changeFlags, c.Publishers)
 	if c.Load == workload.LoadSaturate {
-		pubs.lead = newLead(&c, p.capacity, workload.DefaultIdleTimeout, pubs.clock.Now)
+		pubs.lead = newLead(&c, runplan.SafeBacklog{PerStream: p.capacity}, workload.DefaultIdleTimeout, pubs.clock.Now)
 	}
 	for i := range c.AllPublishers() {
 		if err := pubs.addGenerator(i, tag); err != nil {
@@ -114,7 +114,7 @@ func (p *pipe) connect(t *testing.T, c workload.Case, sizes runplan.Sizes) *publ
 		}
 	}
 	p.began, p.delivered, p.queues = time.Now(), make([]int64, c.Streams), make([][]chan parcel, c.Streams)
-	f := newFeedback(&c, p.capacity, tag)
+	f := newFeedback(&c, p.capacity*int64(c.Streams), tag)
 	cursors := make([][]*cursor, c.Streams)
 	for stream := range c.Streams {
 		for range c.Fanout {

@@ -85,7 +85,7 @@ func OpenSubscribers(
 		return nil, err
 	}
 	if led := p.Led(); led != nil {
-		s.feedback = newFeedback(led, p.Sizes.MaxBacklog, tag)
+		s.feedback = newFeedback(led, p.Sizes.MaxBacklog.Total(led.AllStreams()), tag)
 		s.feedback.form = p.Form
 		if p.Case.Interleaved() || p.Promise().Order != runrecord.OrderPerPublisher {
 			s.feedback.byCount = p.SkippedWillArrive()

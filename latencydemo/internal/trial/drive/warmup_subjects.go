@@ -92,7 +92,7 @@ func (s *publishers) runFill(ctx context.Context, phase stamped.Phase, _ func(pu
 
 // longestFill returns how many messages each publisher may send before the subscribers must catch up, in whole batches.
 func (s *publishers) longestFill() int64 {
-	c, room := &s.plan.Case, s.plan.Sizes.MaxBacklog
+	c, room := &s.plan.Case, s.plan.Sizes.MaxBacklog.Least()
 	if room == 0 {
 		return unlimited
 	}

@@ -85,7 +85,7 @@ func TestSubjectsOfACrowdAreWarmedAtFullSpeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &pipe{rate: steady(100e6), delay: 10 * time.Millisecond}
 		c := workload.Case{Payload: 128, Load: workload.LoadOpen, Rate: 1000}
-		pubs := p.connect(t, c, runplan.Sizes{Warmup: -1, MaxBacklog: room})
+		pubs := p.connect(t, c, runplan.Sizes{Warmup: -1, MaxBacklog: runplan.SafeBacklog{PerStream: room}})
 		pubs.plan.Case.Subjects, pubs.plan.Case.IdleConns = subjects, 10
 		for more := true; more; time.Sleep(2 * p.delay) { // in which the subscribers catch up
 			done, err := pubs.Warmup(t.Context())

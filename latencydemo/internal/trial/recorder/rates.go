@@ -22,7 +22,8 @@ func (j *job) recordRates(r *runrecord.Record, m measure.Merged, ledger measure.
 	}
 	if pubs := j.Results.Pubs; pubs != nil && pubs.Lead != nil {
 		r.Rates.Lead = new(*pubs.Lead)
-		r.Rates.Lead.MostBytes = j.Description.MaxBacklog
+		r.Rates.Lead.MostBytes = j.Description.MaxBacklog.Total(j.Case.AllStreams())
+		r.Rates.Lead.MostAssumed = j.Description.MaxBacklog.Assumed
 	}
 	j.correctPublishRate(&r.Rates, int64(m.Published))
 	j.leaveOutLateEnd(&r.Rates, m.Window)

@@ -2,7 +2,6 @@ package runplan
 
 import (
 	"cmp"
-	"slices"
 
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
@@ -38,7 +37,7 @@ func (p *Plan) FelixBuffers(sendWindow int64) PathBuffers {
 	tenants := int64(p.Case.TenantCount())
 	streams := int64(p.Case.AllStreams())
 	buffers := PathBuffers{
-		clientAdmission: tenants * p.Client.PublishInflightBytes,
+		clientAdmission: tenants * int64(p.Case.PublisherPools()) * p.Client.PublishInflightBytes,
 		PublishWindow:   sendWindow,
 		ingress:         p.ingressBytes(),
 		Queue:           streams * p.queueBytesPerSubscription(),
@@ -59,33 +58,17 @@ func (p *Plan) FelixBuffers(sendWindow int64) PathBuffers {
 	return buffers
 }
 
-// FelixMaxBacklog returns how many bytes fit safely into each queue that drops messages when it is full, or 0 if none
-// does. The arguments say which of the broker's queues drop.
-func (p *Plan) FelixMaxBacklog(ingress, queue, writer bool) int64 {
-	var sizes []int64
-	if ingress && p.Case.Acks == workload.AcksNone { // a publish that wants an ack waits for room
-		sizes = append(sizes, p.ingressBytes())
-	}
-	if queue {
-		sizes = append(sizes, p.queueBytesPerSubscription())
-	}
-	// The broker joins batches only if several wait, so a queue of frames may be full with one batch in each.
-	batch := int64(p.Case.Batch * p.Case.MessageBytes())
-	if writer {
-		sizes = append(sizes, p.egressBytesPerSubscription(), int64(p.Broker.SubscriberLaneDepth)*batch)
-	}
-	if p.Client.ClientSubQueuePolicy != "block" {
-		sizes = append(sizes, int64(p.Client.ClientSubQueueCapacity)*batch)
-	}
-	if len(sizes) == 0 {
-		return 0
-	}
-	return slices.Min(sizes) * 3 / 4
-}
-
 // ingressBytes returns what the broker can hold before the fanout: the batches that it has admitted,
 // plus one batch on each publishing QUIC stream that waits to be admitted.
 func (p *Plan) ingressBytes() int64 {
+	tenants := int64(p.Case.TenantCount())
+	conns := tenants * int64(p.Case.PubConns)
+	quicStreams := conns * int64(p.Case.PubStreamsPerConn)
+	waitingBatches := min(tenants*int64(max(p.Case.Streams, p.Case.PublisherPools())), quicStreams)
+	return p.admittedBytes() + waitingBatches*p.LargestBatchBytes()
+}
+
+func (p *Plan) admittedBytes() int64 {
 	tenants := int64(p.Case.TenantCount())
 	conns := tenants * int64(p.Case.PubConns)
 
@@ -96,11 +79,7 @@ func (p *Plan) ingressBytes() int64 {
 	queueLimit := queueSlots * p.LargestBatchBytes()
 	brokerLimit := p.atLeastOneBatch(p.Broker.PubInflightBytes)
 	connsLimit := conns * p.atLeastOneBatch(p.Broker.PubConnInflight)
-	admitted := min(queueLimit, brokerLimit, connsLimit)
-
-	quicStreams := conns * int64(p.Case.PubStreamsPerConn)
-	waitingBatches := min(int64(p.Case.AllStreams()), quicStreams)
-	return admitted + waitingBatches*p.LargestBatchBytes()
+	return min(queueLimit, brokerLimit, connsLimit)
 }
 
 func (p *Plan) queueBytesPerSubscription() int64 {

@@ -109,13 +109,12 @@ type Traits struct {
 // Description is what a record says about the system under test. It holds assumptions until the trial has started the
 // server, and then what the server has told.
 type Description struct {
-	Config   runrecord.Config    // without the sockets, which only a trial can see
-	Promise  *runrecord.Promise  // nil for a probe or a simulation
-	Versions *runrecord.Versions // nil unless a third-party server was asked
-	Path     *runrecord.Path     // without the counts; nil unless the plan has a Path
-	Buffers  *PathBuffers        // without the send window and the sockets; nil if their sizes are unknown
-	// MaxBacklog is how many payload bytes can safely wait for one subscriber, without a drop or a disconnect; 0 = any.
-	MaxBacklog int64
+	Config     runrecord.Config    // without the sockets, which only a trial can see
+	Promise    *runrecord.Promise  // nil for a probe or a simulation
+	Versions   *runrecord.Versions // nil unless a third-party server was asked
+	Path       *runrecord.Path     // without the counts; nil unless the plan has a Path
+	Buffers    *PathBuffers        // without the send window and the sockets; nil if their sizes are unknown
+	MaxBacklog SafeBacklog
 	Windows    []Window         // of the clients
 	Retention  driver.Retention // what the messages take in the memory of the server
 	// For StatisticsTime, the server's statistics of its connections grow by up to StatisticsPerSec bytes a second.
@@ -138,7 +137,9 @@ func New(s Spec) (*Plan, error) {
 		return nil, err
 	}
 	s.Sizes.IdleTimeout = cmp.Or(s.Sizes.IdleTimeout, workload.DefaultIdleTimeout)
-	s.Sizes.MaxDeliveries = cmp.Or(s.Sizes.MaxDeliveries, workload.DefaultMaxDeliveries)
+	if !s.EndsBySize() {
+		s.Sizes.MaxDeliveries = cmp.Or(s.Sizes.MaxDeliveries, workload.DefaultMaxDeliveries)
+	}
 	if s.Stderr == nil {
 		s.Stderr = io.Discard
 	}
@@ -249,7 +250,7 @@ func (p *Plan) inflightWarning() string {
 	batchBytes := int64(c.Batch * messageBytes)
 	budget := p.Client.PublishInflightBytes
 
-	batchesThatFit := budget / batchBytes
+	batchesThatFit := budget / batchBytes * int64(c.PublisherPools())
 	batchesWanted := int64(c.Inflight) * int64(c.Publishers)
 	if batchesThatFit >= batchesWanted {
 		return ""

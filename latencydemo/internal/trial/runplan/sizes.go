@@ -19,7 +19,7 @@ type Sizes struct {
 	Warmup          int64         // messages over all publishers; < 0 = auto
 	WarmupTime      time.Duration // replaces Warmup, unless it is 0
 	SendWindow      int64         // the broker's receive window in bytes; 0 = as configured, or 64 MiB if that is unknown
-	MaxDeliveries   int64         // ends a measurement that has no other limit; 0 = 3,000,000
+	MaxDeliveries   int64         // ends a measurement that has no other limit; 0 = see workload.DefaultMaxDeliveries
 	AllowUndersized bool          // only warn if a throughput trial is too small
 	IdleTimeout     time.Duration // longest wait without a delivery; 0 = 5 s
 	Seed            uint64        // seeds the payloads and the random arrival times
@@ -28,7 +28,7 @@ type Sizes struct {
 	TraceWrites     bool          // trace every write to one subscriber
 	Canary          Canary        // a deliberate slowdown; zero value = none
 	Turn            Turn          // the time slice for publishing, if trials run concurrently; zero value = always
-	MaxBacklog      int64         // Description.MaxBacklog of the running server, for the clients; set by the trial
+	MaxBacklog      SafeBacklog   // Description.MaxBacklog of the running server, for the clients; set by the trial
 	ColdTime        time.Duration // for which the server is still cold; set by target.Resolve
 	WatchLatency    bool          // the runner ends the warm-up, once the publishers report Warm; set by the trial
 
@@ -117,8 +117,8 @@ func (p *Plan) MeasureLimits() PhaseLimits {
 }
 
 // EndsBySize reports whether the size rule decides when the measure phase ends.
-func (p *Plan) EndsBySize() bool {
-	return p.Sizes.Total == 0 && p.Sizes.Duration == 0 && !p.Sizes.Turn.Sliced && p.Case.MeasuresThroughput()
+func (s *Spec) EndsBySize() bool {
+	return s.Sizes.Total == 0 && s.Sizes.Duration == 0 && !s.Sizes.Turn.Sliced && s.Case.MeasuresThroughput()
 }
 
 // Sizing returns the rule for the minimum size of a throughput trial, which must publish much more than the buffers on its

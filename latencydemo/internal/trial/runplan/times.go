@@ -118,7 +118,12 @@ func (p *Plan) measureWork() work {
 		return work{usual: runsize.MinThroughputTime.Seconds(), longest: runsize.MaxSaturateTime.Seconds()}
 	}
 	sized := max(buffersOfFelix, p.WithAllStreams(p.Sizing(nil)).NeedBytes()) / int64(c.MessageBytes())
-	return p.counting(min(sized, p.Sizes.MaxDeliveries/int64(max(1, c.Fanout))))
+	if most := p.Sizes.MaxDeliveries; most > 0 {
+		sized = min(sized, most/int64(max(1, c.Fanout)))
+	}
+	w, flush := p.counting(sized), p.slowestSeconds(buffersOfOthers/float64(c.MessageBytes()))
+	w.longest = min(w.longest, runsize.MaxAutoTime.Seconds()+flush)
+	return w
 }
 
 // Overtime, if not 0, lets the publishers of an open loop send after the duration what was due within it. They give up once they are

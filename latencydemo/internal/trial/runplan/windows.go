@@ -31,6 +31,8 @@ func (p *Plan) FelixWindows() []Window {
 	if c.Acks == workload.AcksNone { // a batch leaves the budget when it is written
 		return windows
 	}
-	budget := driver.ClientWindow{Setting: "publish_inflight_bytes", Bytes: p.atLeastOneBatch(p.Client.PublishInflightBytes), Count: c.TenantCount()}
+	budget := driver.ClientWindow{
+		Setting: "publish_inflight_bytes", Bytes: p.atLeastOneBatch(p.Client.PublishInflightBytes), Count: c.TenantCount() * c.PublisherPools(),
+	}
 	return append(windows, WindowsUnder("--client-set", budget)...)
 }

@@ -3,7 +3,6 @@ package validity
 import (
 	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"felix/internal/plan/runsize"
@@ -25,20 +24,20 @@ func (j *judgement) judgeRates(r *runrecord.Record, m *measure.Merged) {
 		r.Rates.CapacityMsgsPerSec = j.findCapacity(m.Series(math.MaxInt)) // at full resolution
 	}
 	if r.Slices == nil && j.Case.MeasuresThroughput() {
-		if text := m.UnsteadyFlowWarning(); text != "" {
-			j.Warn(finding.CodeUnsteadyFlow, "%s", strings.Replace(text, "delivered", j.Case.Outcome(), 1))
-		}
-		j.judgeTrend(m.DeliveryTrend(), time.Duration(r.Rates.WindowNs))
+		j.judgeFlow(m.Flow(), time.Duration(r.Rates.WindowNs))
 		j.judgeSize(r, j.Sizing(j.StreamsUsed), int64(m.Offered))
 	}
 }
 
-// judgeTrend warns if the warm-up has missed a climb of the rates, in bytes/s, that the measurement shows.
-func (j *judgement) judgeTrend(rates []float64, window time.Duration) {
-	const minRise = 1.1
-	if window >= runsize.MinThroughputTime && measure.Climbs(rates, minRise) {
+// judgeFlow warns if no single rate describes the flow, and if the warm-up has missed a climb.
+func (j *judgement) judgeFlow(f measure.Flow, window time.Duration) {
+	if c, found := f.Unsteady(measure.SteadyTolerance); found {
+		j.Warn(finding.CodeUnsteadyFlow, "the flow was not steady: %s MB/s were %s in its first half, and %s MB/s in the second",
+			phrase.InMB(c.From), j.Case.Outcome(), phrase.InMB(c.To))
+	}
+	if c, found := f.Climb(measure.SteadyTolerance); found && window >= runsize.MinThroughputTime {
 		j.Warn(finding.CodeShortWarmup, "warm-up: the rate still climbed during the measurement, from %s to %s MB/s: "+
-			"give the system more time with --warmup, as 30s", phrase.InMB(rates[0]), phrase.InMB(rates[len(rates)-1]))
+			"give the system more time with --warmup, as 30s", phrase.InMB(c.From), phrase.InMB(c.To))
 	}
 }
 
@@ -54,8 +53,8 @@ func (j *judgement) judgeSize(r *runrecord.Record, sizing runsize.Sizing, offere
 	r.SizeGrade = string(grade)
 	tooShort := grade == runsize.GradeUndersized && !j.Sizes.AllowUndersized // any buffer absorbs it, which is no fault of the server
 	if text := sizing.BacklogProblem(reached); text != "" && !tooShort {
-		if j.EndsBySize() && sizing.ReachedMaxDeliveries(reached) && !sizing.UnlimitedQueues {
-			text += fmt.Sprintf("; the run ended after %d deliveries: raise --max-deliveries", sizing.MaxDeliveries)
+		if j.EndsBySize() && sizing.AtCap(reached) && !sizing.UnlimitedQueues {
+			text += "; the run ended " + capText(sizing, reached)
 		}
 		j.Invalidate(finding.CodeBufferAbsorbed, "%s", text)
 	}
@@ -70,9 +69,19 @@ func (j *judgement) judgeSize(r *runrecord.Record, sizing runsize.Sizing, offere
 	case grade == runsize.GradeUndersized:
 		j.Warn(finding.CodeUndersized, "%s (allowed by --allow-undersized)", reason)
 	case grade == runsize.GradeCapped:
-		j.Warn(finding.CodeCapped, "capped: the run ended after %d deliveries (--max-deliveries), before %s were published",
-			j.Sizes.MaxDeliveries, workload.MB(sizing.NeedBytes()))
+		j.Warn(finding.CodeCapped, "capped: before %s were published, the run ended %s", workload.MB(sizing.NeedBytes()), capText(sizing, reached))
 	}
+}
+
+// capText says what has ended a run at its cap, and how to get further.
+func capText(sizing runsize.Sizing, reached runsize.RunProgress) string {
+	switch {
+	case sizing.Given:
+		return "at the length that it was given: leave out --total and --duration"
+	case sizing.ReachedMaxDeliveries(reached):
+		return fmt.Sprintf("after %d deliveries: raise --max-deliveries", sizing.MaxDeliveries)
+	}
+	return fmt.Sprintf("after %.0f minutes: give a longer --duration", runsize.MaxAutoTime.Minutes())
 }
 
 // loadsForFewMessages continues the hint of an undersized run, for a user who has meant the small total.

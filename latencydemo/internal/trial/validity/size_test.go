@@ -11,11 +11,13 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/latencydemo/internal/measure"
 )
 
 func TestBacklogAtTheCapNamesTheCap(t *testing.T) {
 	tr := &judgement{Plan: resolved(t, workload.Case{Batch: 64, Publishers: 8, PubConns: 4, PubStreamsPerConn: 2, Sharding: workload.ShardingRR})}
 	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 96e6, PeakBacklogBytes: 80e6, WindowNs: 3e9}}
+	tr.Sizes.MaxDeliveries = workload.DefaultMaxDeliveries
 	tr.judgeSize(r, tr.Sizing(nil), workload.DefaultMaxDeliveries)
 	if len(tr.Findings.Reasons().Texts()) != 1 || !strings.HasSuffix(tr.Findings.Reasons().Texts()[0], "after 3000000 deliveries: raise --max-deliveries") {
 		t.Errorf("reasons %q, want one that names the cap", tr.Findings.Reasons().Texts())
@@ -27,8 +29,12 @@ func TestClimbDuringTheMeasurement(t *testing.T) {
 		"from 25.0 to 33.0 MB/s": {25e6, 27e6, 26e6, 28e6, 27e6, 30e6, 31e6, 30e6, 34e6, 33e6},
 		"":                       {5e6, 30e6, 26e6, 31e6, 27e6, 30e6, 26e6, 30e6, 28e6, 29e6}, // the first deliveries take a while
 	} {
-		x := &judgement{}
-		x.judgeTrend(rates, 2*time.Second)
+		flow := measure.Flow{{}}
+		for i, rate := range rates {
+			flow = append(flow, measure.FlowPoint{At: flow[i].At + time.Second, Delivered: flow[i].Delivered + int64(rate)})
+		}
+		x := &judgement{Plan: resolved(t, workload.Case{Batch: 64})}
+		x.judgeFlow(flow, 10*time.Second)
 		if got := strings.Join(x.Findings.Warnings().Texts(), ""); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%v: warning %q, want %q", rates, got, want)
 		}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io"
 
+	"golang.org/x/sync/errgroup"
+
 	"felix/client"
 	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
@@ -21,15 +23,15 @@ import (
 // drives every messaging system. Publishers and subscribers each dial one client per tenant.
 // Package driver identifies a stream by its index, and the Felix client by its wire.Scope.
 
-// felixPublishers implements driver.Publishers. The publishers of one tenant share a client and its connection pool.
+// felixPublishers implements driver.Publishers. The publishers of one tenant share a client.
 type felixPublishers struct {
-	clients   []*client.Client    // one per tenant
-	pools     []*client.Publisher // one per tenant
-	scopes    []wire.Scope        // indexed by stream
-	perTenant int                 // number of publishers per tenant
+	clients []*client.Client    // one per tenant
+	pools   []*client.Publisher // tenant by tenant; see workload.Case.PublisherPools
+	scopes  []wire.Scope        // indexed by stream
+	perPool int                 // number of publishers
 }
 
-// Publishers dials the broker and opens a publisher pool for each tenant.
+// Publishers dials the broker and opens the publisher pools of each tenant.
 func (t Target) Publishers(
 	ctx context.Context, a *role.Access, monitor *transport.Monitor, trace sut.Tracing,
 ) (driver.Publishers, error) {
@@ -37,21 +39,30 @@ func (t Target) Publishers(
 	if err != nil {
 		return nil, err
 	}
-	f := felixPublishers{clients: clients, scopes: a.Scopes, perTenant: t.Case.Publishers}
-	for _, c := range clients {
-		pool, err := c.NewPublisher(ctx)
-		if err != nil {
-			return nil, errors.Join(err, sut.CloseAll(ctx, clients))
-		}
-		f.pools = append(f.pools, pool)
+	perTenant := t.Case.PublisherPools()
+	f := felixPublishers{
+		clients: clients, pools: make([]*client.Publisher, perTenant*len(clients)), scopes: a.Scopes, perPool: t.Case.Publishers / perTenant,
+	}
+	const maxDials = 16 // a QUIC listener refuses a connection if 32 others wait to be accepted
+	opening, openCtx := errgroup.WithContext(ctx)
+	opening.SetLimit(min(perTenant, maxDials))
+	for i := range f.pools {
+		opening.Go(func() (err error) {
+			if err = openCtx.Err(); err == nil {
+				f.pools[i], err = clients[i/perTenant].NewPublisher(openCtx)
+			}
+			return err
+		})
+	}
+	if err := opening.Wait(); err != nil {
+		return nil, errors.Join(err, sut.CloseAll(ctx, clients))
 	}
 	return f, nil
 }
 
 // Publisher returns publisher i. The publishers are numbered tenant by tenant.
 func (f felixPublishers) Publisher(i int) driver.Publisher {
-	tenant := i / f.perTenant
-	return felixPublisher{pool: f.pools[tenant], scopes: f.scopes}
+	return felixPublisher{pool: f.pools[i/f.perPool], scopes: f.scopes}
 }
 
 // Flush flushes the pools in turn, and stops at the first error.
@@ -66,10 +77,16 @@ func (f felixPublishers) Flush(ctx context.Context) error {
 
 // Close closes all pools and then all clients, even if some of them fail.
 func (f felixPublishers) Close(ctx context.Context) error {
-	return errors.Join(sut.CloseAll(ctx, f.pools), sut.CloseAll(ctx, f.clients))
+	const atOnce = 256 // each waits for a round trip
+	var closing errgroup.Group
+	closing.SetLimit(atOnce)
+	for _, pool := range f.pools {
+		closing.Go(func() error { return pool.Close(ctx) })
+	}
+	return errors.Join(closing.Wait(), sut.CloseAll(ctx, f.clients))
 }
 
-// Counts combines the statistics of all tenants' pools.
+// Counts combines the statistics of all pools.
 func (f felixPublishers) Counts() role.PublisherCounts {
 	var sum role.PublisherCounts
 	for _, pool := range f.pools {

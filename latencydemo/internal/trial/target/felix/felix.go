@@ -79,6 +79,7 @@ func (t Target) setDrops(broker dropSettings) {
 	mayDrop := func(policy *string) bool { return policy == nil || *policy != "block" }
 	t.Description.MaxBacklog = t.FelixMaxBacklog(
 		!optional.OrZero(broker.unackedWait), mayDrop(broker.queuePolicy), mayDrop(broker.writerPolicy))
+	t.Description.MaxBacklog.Assumed = broker == dropSettings{}
 }
 
 // felixPromise returns the guarantees that Felix gives with the settings of the plan.

@@ -34,7 +34,7 @@ func clientConfig(
 	cfg := client.Config{
 		Addr:                  a.Addr,
 		TLS:                   tlsConf,
-		PublishConnPool:       p.Client.PublishConnPool,
+		PublishConnPool:       max(1, p.Client.PublishConnPool/p.Case.PublisherPools()),
 		PublishStreamsPerConn: p.Client.PublishStreamsPerConn,
 		PublishQueueDepth:     p.Client.PublishQueueDepth,
 		PublishInflightBytes:  p.Client.PublishInflightBytes,

@@ -82,7 +82,7 @@ func (o *otherSystem) Describe() {
 		o.plan.Description.Windows = runplan.WindowsUnder("--system-set", windowed.Windows(&o.trial)...)
 	}
 	if limiter, ok := o.system.(driver.BacklogLimiter); ok {
-		o.plan.Description.MaxBacklog = limiter.MaxBacklog(&o.trial)
+		o.plan.Description.MaxBacklog = runplan.SafeBacklogOf(&o.plan.Case, limiter.MaxBacklog(&o.trial))
 	}
 	o.plan.Description.Retention = driver.DefaultRetention(&o.trial.Case, o.stores())
 	if retainer, ok := o.system.(driver.Retainer); ok {

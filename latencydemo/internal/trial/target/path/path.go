@@ -160,7 +160,7 @@ func (t *path) Describe() {
 		Config: near.Config, Versions: near.Versions,
 		Path: &runrecord.Path{Near: endOf(t.nearPlan, t.nearPlan.Scopes()[0].Stream), Far: endOf(t.farPlan, t.plan.Path.Stream)},
 		// The middle is a subscriber of the near end, so the limits of both ends apply.
-		MaxBacklog: min(cmp.Or(near.MaxBacklog, far.MaxBacklog), cmp.Or(far.MaxBacklog, near.MaxBacklog)),
+		MaxBacklog: near.MaxBacklog.Then(far.MaxBacklog),
 		Windows: slices.Concat(
 			slices.DeleteFunc(near.Windows, func(w runplan.Window) bool { return w.Receiving }),
 			slices.DeleteFunc(far.Windows, func(w runplan.Window) bool { return !w.Receiving })),

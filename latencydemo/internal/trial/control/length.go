@@ -1,0 +1,43 @@
+package control
+
+import (
+	"time"
+
+	"felix/internal/plan/runsize"
+	"felix/latencydemo/internal/measure"
+)
+
+// LengthWatch ends a throughput run of automatic length.
+//
+// A run that is large enough goes on while its rate has not settled, because within seconds the speed of a shared machine wanders
+// by more than a steady flow may. It gets at most twice as long, so that a rate which has halved in its middle stays unsteady.
+type LengthWatch struct {
+	Sizing runsize.Sizing
+
+	flow     measure.Flow
+	settleBy time.Duration // 0 until the run is large enough
+}
+
+// Over takes a poll with the bytes that all subscribers have received, and reports whether the run may end.
+func (w *LengthWatch) Over(reached runsize.RunProgress, delivered int64) bool {
+	const resolution, longestExtension = 100 * time.Millisecond, 10 * time.Second
+	if len(w.flow) == 0 || reached.Elapsed >= w.flow[len(w.flow)-1].At+resolution {
+		w.flow = append(w.flow, measure.FlowPoint{At: reached.Elapsed, Delivered: delivered, Backlog: reached.Backlog})
+	}
+	if !w.Sizing.MayStop(reached) {
+		return false
+	}
+	if w.settleBy == 0 {
+		w.settleBy = reached.Elapsed + min(reached.Elapsed, longestExtension)
+	}
+	hopeless := w.Sizing.BacklogProblem(reached) != ""
+	return hopeless || w.Sizing.AtCap(reached) || reached.Elapsed >= w.settleBy || w.settled()
+}
+
+// settled is stricter than the judge of the record, which samples other moments.
+func (w *LengthWatch) settled() bool {
+	const tolerance = 0.7 * measure.SteadyTolerance
+	_, unsteady := w.flow.Unsteady(tolerance)
+	_, climbs := w.flow.Climb(tolerance)
+	return !unsteady && !climbs
+}

@@ -177,7 +177,7 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 	}
 	if o.DryRun {
 		o.PrintDryRun(stdout, plan, probe)
-		options.AnnounceLongRun(stderr, o, plan)
+		options.AnnounceLength(stderr, o, plan)
 		return exit.Valid
 	}
 
@@ -186,7 +186,7 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 	}
 
 	plan.Warnings = append(plan.Warnings, setTimerSlack(plan)...)
-	options.AnnounceLongRun(stderr, o, plan)
+	options.AnnounceLength(stderr, o, plan)
 	if err := o.BuildServer(stop.Soft, stderr); err != nil { // after the restart, or it would run twice
 		return exit.Fail(stderr, err)
 	}

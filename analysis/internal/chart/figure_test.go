@@ -20,6 +20,7 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
 	_ "felix/internal/testkit/hermetic"
 )
 
@@ -389,7 +390,7 @@ func timeline() *chart.Timeline {
 	}
 	for i := range 33 {
 		t := float64(i) / 4
-		s := chart.ConnSample{
+		s := store.ConnSample{
 			At: time.Unix(0, int64(t*1e9)), CwndBytes: 40e3 + 30e3*int64(i%9), MTUBytes: ptr(int64(1452)), RTTSmoothedNs: int64(3e5 + 2e5*math.Sin(t)),
 			RTTMinNs: 9e4, PacketsLost: int64(i / 5 * 12),
 		}

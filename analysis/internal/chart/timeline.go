@@ -45,7 +45,7 @@ type Timeline struct {
 	Usage     []store.Sample         // of server, bench and machine
 	Reported  []store.ReportedSample // by a server that the kernel did not show
 	Intervals []Interval             // consecutive, starting at the end of the warm-up
-	Samples   []ConnSample           // states of the busiest connection; the first is at the end of the warm-up
+	Samples   []store.ConnSample     // states of the busiest connection; the first is at the end of the warm-up
 
 	joined    bool // each of Intervals stands for several
 	estimated bool // their percentiles follow only from those of the parts
@@ -87,16 +87,6 @@ type Interval struct {
 	// An interval with too few messages for a percentile has that of itself and its neighbours together.
 	JoinedP50Ns *int64 `json:"joined_p50_ns"`
 	JoinedP99Ns *int64 `json:"joined_p99_ns"`
-}
-
-// ConnSample is the state of a connection at one moment, as stored in connections.jsonl.
-type ConnSample struct {
-	At            time.Time `json:"at"`
-	MTUBytes      *int64    `json:"mtu_bytes"`
-	CwndBytes     int64     `json:"cwnd_bytes"` // congestion window
-	RTTMinNs      int64     `json:"rtt_min_ns"`
-	RTTSmoothedNs int64     `json:"rtt_smoothed_ns"`
-	PacketsLost   int64     `json:"packets_lost"` // cumulative
 }
 
 // Panels returns the panels that are drawn, for web pages that plot the data themselves. All lines of a
@@ -235,7 +225,7 @@ func (f *Timeline) EndSeconds() float64 {
 // lossDecreased reports whether the cumulative count of lost packets ever fell, which happens when a
 // packet that was declared lost arrives after all.
 func (f *Timeline) lossDecreased() bool {
-	return !slices.IsSortedFunc(f.Samples, func(a, b ConnSample) int { return cmp.Compare(a.PacketsLost, b.PacketsLost) })
+	return !slices.IsSortedFunc(f.Samples, func(a, b store.ConnSample) int { return cmp.Compare(a.PacketsLost, b.PacketsLost) })
 }
 
 // constant returns the value of a step panel, such as the MTU, if that value never changes.

@@ -1,21 +1,15 @@
 package chart
 
 import (
-	"bufio"
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 
 	"felix/internal/judge/explain"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 )
-
-// connsFile is among the detail files of a run, and has one connLine per line.
-const connsFile = "connections.jsonl"
 
 // readDetailFiles adds the data of the files to the timeline. A missing file is not an error, and an
 // error in one file does not keep the others from being read.
@@ -60,93 +54,20 @@ func (f *Timeline) readIntervals(files fs.FS) error {
 	return nil
 }
 
-// connLine is a line of connsFile, with only the fields that are drawn.
-type connLine struct {
-	ID      string       `json:"id"`
-	Samples []ConnSample `json:"samples"` // covers the whole run
-	Marked  *ConnSample  `json:"marked"`  // at the end of the warm-up; nil if the connection began later
-	Final   ConnSample   `json:"final"`
-}
-
 // readBusiestConn sets f.Conn and f.Samples from the busiest connection of the run.
 func (f *Timeline) readBusiestConn(r *runrecord.Record, files fs.FS) error {
-	var conn runrecord.Conn
-	for _, c := range r.Conns {
-		if c.Busiest {
-			conn = c
-		}
-	}
-	if conn.ID == "" {
+	conn := r.BusiestConn()
+	if conn == nil || conn.ID == "" {
 		return nil
 	}
-	file, err := store.OpenFile(files, connsFile)
+	file, err := store.OpenFile(files, store.ConnsFile)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	line, err := findConn(file, conn.ID)
-	if err != nil {
+	if f.Samples, err = store.ReadConnSamples(file, conn.ID); f.Samples == nil {
 		return err
 	}
-	if line == nil || line.Marked == nil { // without Marked, the end of the warm-up is unknown
-		return nil
-	}
-	f.Conn = fmt.Sprintf("%s (%s to %s)", conn.ID, conn.Role, conn.Remote)
-	f.Samples, f.TCP = line.samplesSinceWarmup(), conn.TCP != nil
+	f.Conn, f.TCP = fmt.Sprintf("%s (%s to %s)", conn.ID, conn.Role, conn.Remote), conn.TCP != nil
 	return nil
-}
-
-// samplesSinceWarmup returns l.Marked and the samples after it, with strictly increasing times.
-func (l *connLine) samplesSinceWarmup() []ConnSample {
-	samples := []ConnSample{*l.Marked}
-	for _, s := range append(l.Samples, l.Final) {
-		previous := samples[len(samples)-1]
-		if s.At.After(previous.At) {
-			samples = append(samples, s)
-		}
-	}
-	return samples
-}
-
-// maxLineBytes is the maximum length of a line of connsFile. A line has up to 2,048 samples of 700 bytes.
-const maxLineBytes = 8 << 20
-
-// findConn returns the line of file that describes the connection id, or nil if there is none.
-func findConn(file io.Reader, id string) (*connLine, error) {
-	lines := bufio.NewScanner(file)
-	lines.Buffer(make([]byte, 64<<10), maxLineBytes)
-	for n := 1; lines.Scan(); n++ {
-		line, err := decodeIfConn(lines.Bytes(), id)
-		if err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", connsFile, n, err)
-		}
-		if line != nil {
-			return line, nil
-		}
-	}
-	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("%s: %w", connsFile, err)
-	}
-	return nil, nil
-}
-
-// decodeIfConn decodes a line of connsFile if it describes the connection id, and returns nil otherwise.
-func decodeIfConn(text []byte, id string) (*connLine, error) {
-	// The wanted line usually starts with its ID. Checking that first saves decoding it twice.
-	if !bytes.HasPrefix(text, fmt.Appendf(nil, `{"id":%q`, id)) {
-		var header struct {
-			ID string `json:"id"`
-		}
-		if err := json.Unmarshal(text, &header); err != nil {
-			return nil, err
-		}
-		if header.ID != id {
-			return nil, nil
-		}
-	}
-	var line connLine
-	if err := json.Unmarshal(text, &line); err != nil {
-		return nil, err
-	}
-	return &line, nil
 }

@@ -216,7 +216,7 @@ func (f *Timeline) lossLine() PanelLine {
 }
 
 // secondsOf returns the time of a sample since the end of the warm-up.
-func (f *Timeline) secondsOf(s ConnSample) float64 {
+func (f *Timeline) secondsOf(s store.ConnSample) float64 {
 	origin := f.Samples[0].At
 	if f.TCP && !f.Zero.IsZero() && origin.After(f.Zero) { // the connection was opened later, as after a fault
 		origin = f.Zero

@@ -219,7 +219,7 @@ func (c *Case) NextStep() string {
 	case effect == nil && cause == nil:
 		return ""
 	case cause != nil && cause.Kind == PartNetwork:
-		return "compare the connections of both sides; latencydemo -v shows them in the line busiest"
+		return "compare the connections of both sides; latencydemo shows them in the line network"
 	case cause != nil && cause.Kind == PartRunQueue:
 		return "compare the threads, priorities and CPU limits of both servers"
 	case c.Code == nil:

@@ -2,6 +2,7 @@ package runrecord
 
 import (
 	"cmp"
+	"slices"
 )
 
 // Conn holds the statistics of one end of a QUIC or TCP connection in a benchmark run. Counters start at the end of the warm-up.
@@ -128,4 +129,12 @@ type LostBy struct {
 type Nodes struct {
 	Publishers  []string `json:"publishers"`  // addresses that the publishers used
 	Subscribers []string `json:"subscribers"` // addresses that the subscribers used
+}
+
+// BusiestConn returns the end that sent the most, or nil. It stands for the run, since idle ends would dilute an average.
+func (r *Record) BusiestConn() *Conn {
+	if i := slices.IndexFunc(r.Conns, func(c Conn) bool { return c.Busiest }); i >= 0 {
+		return &r.Conns[i]
+	}
+	return nil
 }

@@ -24,9 +24,11 @@ type Page struct {
 	// Wide disables wrapping at Width.
 	Wide bool
 
-	colour bool
-	lines  []string
-	extra  int // lines that only a Width below Columns has caused
+	colour  bool
+	lines   []string
+	entries []entrySpan
+	weight  Weight // of the entries that are being added
+	extra   int    // lines that only a Width below Columns has caused
 }
 
 // NewPage returns an empty page for w. The page uses colour if w is a terminal that supports colour.
@@ -84,6 +86,7 @@ func (p *Page) add(t Tone, label, figure, text string) {
 		p.extra += max(0, len(lines)-len(WrapWords(entry, Columns-entryStart)))
 	}
 
+	p.entries = append(p.entries, entrySpan{first: len(p.lines), lines: len(lines), weight: p.weight})
 	p.addRow(p.labelColumn(t, label), p.boldPrefix(lines[0], figure))
 	for _, line := range lines[1:] {
 		p.addRow(strings.Repeat(" ", labelWidth), line)
@@ -113,19 +116,6 @@ func (p *Page) boldPrefix(line, figure string) string {
 		return line
 	}
 	return boldCode + figure + resetCode + rest
-}
-
-// Limit truncates the page to n lines. If lines are cut, the last line gives their number, followed
-// by hint, which should tell the user how to see the rest. A narrow terminal gets more lines, so that it shows no less.
-func (p *Page) Limit(n int, hint string) {
-	n += p.extra
-	if len(p.lines) <= n {
-		return
-	}
-	kept := n - 1 // the last line is the note
-	missing := len(p.lines) - kept
-	p.lines = p.lines[:kept]
-	p.Line("", "… and %d more lines: %s", missing, hint)
 }
 
 // String returns the page with its line breaks.

@@ -25,8 +25,8 @@ func TestPage(t *testing.T) {
 		t.Error("a page of 6 lines was shortened to 6")
 	}
 	p.Limit(3, "-v shows all")
-	if got := p.String(); strings.Count(got, "\n") != 3 || !strings.HasSuffix(got, "\n            … and 3 more lines: -v shows all\n") {
-		t.Errorf("3 lines of 5:\n%s", got)
+	if got := p.String(); strings.Count(got, "\n") != 2 || !strings.HasSuffix(got, "\n            … and 4 more lines: -v shows all\n") {
+		t.Errorf("want no part of the wrapped entry:\n%s", got)
 	}
 }
 

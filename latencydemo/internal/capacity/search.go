@@ -147,6 +147,7 @@ func (s *capacitySearch) resolveWorkload() (*runplan.Plan, error) {
 // runTrials runs trials until the rate is found, the budget is spent or the user interrupts.
 func (s *capacitySearch) runTrials() error {
 	s.say("session " + s.session.Stored.Dir)
+	s.say("its id is " + s.session.Stored.SessionID)
 	s.say(fmt.Sprintf("the search takes up to %s (--budget)", phrase.About(s.budget)))
 	s.began = time.Now()
 	beginBudget := sync.OnceFunc(func() { s.began = time.Now() }) // once a kept server is warm

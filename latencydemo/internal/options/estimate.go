@@ -16,10 +16,14 @@ import (
 // longRun is the time above which the command says how long it will take.
 const longRun = time.Minute
 
-// AnnounceLongRun says how long the trials of p will take, and how to shorten them, if that is more than longRun.
-func AnnounceLongRun(stderr io.Writer, o *Options, p *runplan.Plan) {
+// AnnounceLength warns if the trials of p are likely to be undersized. If they will take more than longRun, it says how long,
+// and how to shorten them.
+func AnnounceLength(stderr io.Writer, o *Options, p *runplan.Plan) {
 	if o.HasParent() || o.HoldServer || o.SearchesCapacity() { // p is only a part of the run
 		return
+	}
+	if why := o.Undersized(p); why != "" {
+		fmt.Fprintf(stderr, "latencydemo: warning: --%s\n", why)
 	}
 	total, hint := estimate(o, p)
 	if total <= longRun {
@@ -29,6 +33,15 @@ func AnnounceLongRun(stderr io.Writer, o *Options, p *runplan.Plan) {
 	if hint != "" {
 		fmt.Fprintf(stderr, "latencydemo: hint: %s\n", hint)
 	}
+}
+
+// Undersized says why the length that the user has given to p is likely too small for a valid rate, or returns "".
+func (o *Options) Undersized(p *runplan.Plan) string {
+	cell := workload.PlannedCase{Case: p.Case, Sizes: o.GivenSizes}
+	if why, _ := grid.Undersized(&cell); why != "" || p.Sizes.Turn.Sliced {
+		return why
+	}
+	return grid.TooBrief(&cell)
 }
 
 // estimate returns the time of all trials, and advice on what takes most of it.
@@ -82,6 +95,8 @@ func shorteningHint(p *runplan.Plan, measuring time.Duration) string {
 		return "it measures whole cycles of --rate: shorten its steps, or set --duration"
 	case c.Rate > 0:
 		return fmt.Sprintf("it measures at least %d messages: set --duration, or raise --rate", runsize.MinLatencyMessages)
+	case p.EndsBySize() && c.Load != workload.LoadSaturate:
+		return "it must publish much more than the buffers hold: --rate max need not"
 	}
 	return "set --duration"
 }

@@ -64,6 +64,7 @@ type Options struct {
 
 	Server *store.Revision // the commit of the server of --serve, if BuildServer has found one
 
+	storedIn  string // see StoredIn
 	sessionID string // of a session that this command may begin
 
 	// Output.

@@ -15,6 +15,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session/builds"
+	"felix/internal/small/felixenv"
 	"felix/latencydemo/internal/trial/recorder"
 )
 
@@ -32,6 +33,21 @@ func (o *Options) JSONToStdout() bool { return o.JSONOut == StdoutPath }
 
 // WantsFiles reports whether there is a destination for a trial's extra files.
 func (o *Options) WantsFiles() bool { return o.OutDir != "" || o.Session != "" }
+
+// ShowsConnStats reports whether the user has set an interval for the statistics of connections, and so wants to see them.
+func (o *Options) ShowsConnStats() bool {
+	if o.HasParent() {
+		return false
+	}
+	if given := o.GivenSizes.ConnStats; given != nil {
+		return *given > 0
+	}
+	ms, _ := lookupEnv(o.environ, felixenv.ConnStats)
+	return ms != "" && ms != "0"
+}
+
+// StoredIn returns the id of the session to which Write has added a record, or "".
+func (o *Options) StoredIn() string { return o.storedIn }
 
 // PrepareOutputs creates the destinations. It runs before the measurement, so that a bad path does
 // not cost the user a finished run.
@@ -79,6 +95,9 @@ func (o *Options) Write(out *recorder.Outcome, stdout io.Writer) error {
 	var appendErr error
 	if o.Session != "" && sessionErr == nil {
 		appendErr = store.Append(filepath.Join(o.Session, store.RecordsFile), rec)
+		if appendErr == nil {
+			o.storedIn = *rec.SessionID
+		}
 	}
 	if cmp.Or(sessionErr, filesErr, appendErr) == nil { // otherwise it is the best that there is
 		o.RemoveUnfinished(rec.RunID)

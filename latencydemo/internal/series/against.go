@@ -119,6 +119,7 @@ func (x *comparison) printResult(paired *runrecord.Paired, pairs []*pairing.Pair
 	ofCase, _ := countedTrials(pairs)
 	printPaired(x.text, x.plan.Case, x.probe, paired, proviso.Of(ofCase...), x.options.Verbose)
 	page := display.NewPage(x.text)
+	summary.PrintNetwork(page, ofCase...)
 	summary.PrintPromise(page, x.plan.Case.System, x.plan.Describe().Promise.String())
 	summary.PrintSettings(page, &x.plan.Case, x.plan.Describe().Config)
 	fmt.Fprint(x.text, page.String())

@@ -47,9 +47,11 @@ func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
 		}
 	}
 	if len(valid) > 0 {
+		summary.PrintSize(p, valid...)
+		summary.PrintNetwork(p, valid...)
 		summary.PrintSettings(p, &valid[0].Case.Case, valid[0].Config)
 	}
-	summary.PrintWarnings(p, countWarnings(trials), nil, verbose)
+	summary.PrintWarnings(p, countWarnings(trials, verbose), nil, verbose)
 	fmt.Fprint(w, p.String())
 }
 
@@ -207,12 +209,16 @@ func driftText(c *bycase.MeasuredCase) (text string, significant bool) {
 }
 
 // countWarnings returns, for each code, the warnings of the first trial that has it, with the number of trials that have it.
-func countWarnings(trials []*runrecord.Record) finding.Findings {
+func countWarnings(trials []*runrecord.Record, verbose bool) finding.Findings {
 	var first finding.Findings
 	affected := map[finding.Code]int{}
 	for _, r := range trials {
 		codes := map[finding.Code]bool{}
-		for _, warning := range r.AllFindings().Warnings() {
+		warnings := summary.NotableWarnings(r)
+		if verbose {
+			warnings = r.AllFindings().Warnings()
+		}
+		for _, warning := range warnings {
 			if affected[warning.Code] == 0 {
 				first = append(first, warning)
 			}

@@ -13,6 +13,7 @@ import (
 	"felix/internal/judge/absolute"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
 	"felix/internal/session/builds"
 	"felix/internal/show/display"
 	"felix/internal/show/runkind"
@@ -32,6 +33,9 @@ func Measure(stop cli.Stops, o *options.Options, plan *runplan.Plan, probe workl
 		return exit.Fail(stderr, err)
 	}
 	code := measureAlone(stop, o, plan, probe, stdout, stderr)
+	if id := o.StoredIn(); id != "" && !o.HasParent() && !o.JSONToStdout() {
+		printLines(stdout, func(p *display.Page) { summary.PrintSession(p, id, o.Session) })
+	}
 	if !o.Report || code == exit.Usage || stop.Hard.Err() != nil {
 		return code
 	}
@@ -79,12 +83,20 @@ func runOnce(stop cli.Stops, o *options.Options, plan *runplan.Plan, stdout, std
 	} else if !o.HasParent() {
 		summary.PrintProblems(stderr, record)
 	}
+	printConnSamples(o.TextOutput(stdout, stderr), o, outcome)
 	if writeErr != nil {
 		return exit.FailWith(stderr, exit.Invalid, writeErr)
 	}
 	v := absolute.Run{Trials: []*runrecord.Record{record}, Limits: o.Limits}.Judge()
 	printLines(o.TextOutput(stdout, stderr), runkind.VerdictOf(v).AddLimits) // the summary has the rest
 	return v.ExitCode()
+}
+
+// printConnSamples shows the statistics of a trial's connections, if the user has asked for them.
+func printConnSamples(w io.Writer, o *options.Options, out *recorder.Outcome) {
+	if o.ShowsConnStats() {
+		printLines(w, func(p *display.Page) { summary.PrintConnSamples(p, out.Record, out.Extras[store.ConnsFile]) })
+	}
 }
 
 // printLines prints what the functions add to a page.

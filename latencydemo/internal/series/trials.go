@@ -1,6 +1,7 @@
 package series
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -96,13 +97,13 @@ func keyLine(label, key string) string {
 
 // run runs trials in the order that design chooses. It prints header before the first result and
 // calls save for each record. A failed trial does not end the series. The series ends early if the
-// user interrupts it, if a trial rejects the flags or settings, or if save fails.
+// user interrupts it, if a trial rejects the flags or settings, if the trials are too short, or if save fails.
 //
 // The exit code is Usage if the first trial rejects the flags or settings, and Invalid if save
 // fails. Otherwise it is Valid, even if trials are invalid: the caller must check x.Done.
 func (x *trials) run(design session.Design, header string, save saveFunc) int {
 	switch err := x.session.Follow(design, func(t session.Trial) error { return x.runAndSave(t, header, save) }); {
-	case err == nil || errors.Is(err, errRejectedLater):
+	case err == nil || errors.Is(err, errRejectedLater) || errors.Is(err, errUndersized):
 		return exit.Valid
 	case errors.Is(err, errRejected):
 		return exit.Usage
@@ -115,6 +116,7 @@ func (x *trials) run(design session.Design, header string, save saveFunc) int {
 var (
 	errRejected      = errors.New("the first trial has rejected the flags")
 	errRejectedLater = errors.New("a later trial has rejected the flags")
+	errUndersized    = errors.New("the first trial is as undersized as was foreseen")
 )
 
 func (x *trials) runAndSave(t session.Trial, header string, save saveFunc) error {
@@ -129,12 +131,24 @@ func (x *trials) runAndSave(t session.Trial, header string, save saveFunc) error
 	if trialErr == nil {
 		x.addRecord(t, out.Record)
 		summary.PrintTrial(x.text, x.label(t), out.Record, x.options.Verbose)
-		return save(t, out)
+		printConnSamples(x.text, x.options, out)
+		return cmp.Or(save(t, out), x.checkSize(out.Record))
 	}
 	if err := x.addFailure(t, trialErr, save); err != nil || !flagsRejected {
 		return err
 	}
 	return errRejectedLater
+}
+
+// checkSize ends a series whose first trial confirms that the length is too small. That cannot be refused beforehand, because
+// a server may be much faster than expected.
+func (x *trials) checkSize(r *runrecord.Record) error {
+	undersized := !r.Valid && !r.Interrupted && r.Has(finding.CodeUndersized)
+	if len(x.session.Done) > 1 || !undersized || x.options.Undersized(x.plan) == "" {
+		return nil
+	}
+	printLines(x.text, func(p *display.Page) { p.Line("hint", "%s", r.Obstacle().Hint) })
+	return errUndersized
 }
 
 // addFailure prints and counts a trial that produced no record. It saves a record of the failure only
@@ -229,7 +243,7 @@ func (x *trials) runInChildProcess(t session.Trial) (*recorder.Outcome, error) {
 		return nil, fmt.Errorf("find the binary that runs a trial: %w", err)
 	}
 	filesDir := ""
-	if x.options.WantsFiles() {
+	if x.options.WantsFiles() || x.options.ShowsConnStats() {
 		filesDir, err = os.MkdirTemp("", "latencydemo-")
 		if err != nil {
 			return nil, fmt.Errorf("files of a trial: %w", err)

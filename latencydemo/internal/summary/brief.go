@@ -12,7 +12,6 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
 	"felix/internal/show/runkind"
-	"felix/internal/small/felixenv"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
@@ -25,47 +24,34 @@ import (
 //	case        payload=4096 batch=64 fanout=1 load=flood acks=none
 //	cost        5.1 CPU s per GB delivered in the server, 5.5 s in our clients
 
-// briefLines is the maximum number of lines in the short summary, without those of the bottleneck, episodes, drift and a profile.
+// briefLines is the number of lines to which the short summary is cut, without those of the bottleneck, episodes, drift and a profile.
 const briefLines = 18
 
 // verboseHint is shown wherever the short summary omits something.
 const verboseHint = "-v shows everything"
 
-// brief adds the lines below the verdict. The most important ones come first, because those beyond
-// briefLines are cut off.
+// brief adds the lines below the verdict. What decides the result is essential, and stays even beyond briefLines.
 func (s *summary) brief() {
 	const maxMissingRanges = 2
 	measured := s.run.Counts.Published > 0 || s.run.Counts.Delivered > 0
 	extraLines := 0
 	if measured {
 		s.rateOverTime()
-		s.kindDetails()
-		s.briefLatency()
-		s.closedLoopRate()
-		s.deliveredRate()
-		extraLines = s.briefEpisodes()
-		extraLines += s.topFunctions() + len(s.run.Bottleneck.Lines())
-		s.lead()
-		s.deliveredAndDropped()
-		s.work()
-		s.members()
-		s.anomalies()
+		s.Weigh(display.Essential, s.kindDetails, s.briefLatency)
+		s.Weigh(display.Detail, s.closedLoopRate)
+		s.Weigh(display.Essential, s.deliveredRate, func() {
+			extraLines = s.briefEpisodes()
+			extraLines += s.topFunctions() + len(s.run.Bottleneck.Lines())
+			PrintSize(s.Page, s.run)
+		}, s.deliveredAndDropped, s.work, s.members, s.anomalies)
 		s.missingRanges(maxMissingRanges)
 		s.briefTenants()
-		s.briefStages()
-		s.heldBack()
-		s.writeTrace()
+		s.Weigh(display.Detail, s.briefStages)
+		s.Weigh(display.Essential, func() { PrintNetwork(s.Page, s.run) }, s.heldBack, s.writeTrace)
 	}
 	s.briefWarnings()
-	s.briefCase()
-	PrintSettings(s.Page, &s.run.Case.Case, s.run.Config)
-	s.briefClients()
-	if s.run.Env[felixenv.ConnStats] != "" {
-		s.busiestConnection()
-	}
-	s.nodes()
-	s.machines()
-	s.briefCost()
+	s.Weigh(display.Essential, s.briefCase, func() { PrintSettings(s.Page, &s.run.Case.Case, s.run.Config) })
+	s.Weigh(display.Detail, s.briefClients, s.nodes, s.machines, s.briefCost)
 	s.briefThreads()
 	s.Limit(briefLines+extraLines, verboseHint)
 }
@@ -251,7 +237,7 @@ func (s *summary) briefWarnings() {
 	saidAbove := func(f finding.Finding) bool {
 		return s.run.Bottleneck != nil && (f.Code == finding.CodeWindowLimited || f.Code == finding.CodeLeadBound)
 	}
-	PrintWarnings(s.Page, slices.DeleteFunc(s.run.AllFindings().Warnings(), saidAbove), machineNotes, verbose)
+	PrintWarnings(s.Page, slices.DeleteFunc(NotableWarnings(s.run), saidAbove), machineNotes, verbose)
 }
 
 // briefCase identifies the workload.

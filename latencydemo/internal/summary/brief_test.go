@@ -51,7 +51,7 @@ func TestBriefSummary(t *testing.T) {
 	}{
 		{
 			"latency", latency, func(*runrecord.Record) {}, "valid       212 us   median latency of 10000 messages",
-			[]string{"█", "stages      network out 60 %", "p99 884 us", "\npublished   5372 msg/s "}, []string{"lost", "ledger", "flow", "waited", "NOT per-message"},
+			[]string{"█", "stages      network out 60 %", "p99 884 us", "\nnetwork     ", "\npublished   5372 msg/s "}, []string{"unaccounted", "ledger", "flow", "waited", "NOT per-message"},
 		},
 		{
 			"own delays", latency, casetest.ObscureP99,
@@ -59,7 +59,7 @@ func TestBriefSummary(t *testing.T) {
 		},
 		{
 			"throughput", flood, func(*runrecord.Record) {}, "valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber",
-			[]string{"over time   ▆", "NOT per-message latency"}, []string{"waited"},
+			[]string{"over time   ▆", "NOT per-message latency", " x the send window; 0 of 90304 deliveries unaccounted\n"}, []string{"waited"},
 		},
 		{
 			"alone", flood, func(r *runrecord.Record) {
@@ -108,6 +108,18 @@ func TestBriefSummary(t *testing.T) {
 				*r = runrecord.Record{Case: r.Case, Reasons: []string{"nothing was measured"}}
 			},
 			"INVALID RUN nothing was measured", nil, []string{"latency", "stages", "do not use"},
+		},
+		{
+			"the reason for a caveat comes late", flood, func(r *runrecord.Record) {
+				r.Tenants = make([]runrecord.Tenant, 30)
+				r.Warn(finding.CodeUnsteadyFlow.Warning("the rate has halved"))
+			},
+			"valid       178.0 MB/s   unsteady; 43.5k msg/s delivered to 1 subscriber",
+			[]string{"the rate has halved", "\nnetwork ", "\nsize ", "\ncase ", "more lines"}, []string{"\ncost "},
+		},
+		{
+			"deliveries that nobody waited for", flood, func(r *runrecord.Record) { r.Counts.NotAwaited = 5 },
+			"valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber", []string{"send window"}, []string{"unaccounted"},
 		},
 		{
 			"everything at once", latency, func(r *runrecord.Record) {

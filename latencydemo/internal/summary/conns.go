@@ -86,75 +86,6 @@ func heldShares(held *runrecord.Held) []string {
 	return shares
 }
 
-// busiestConnection adds the statistics of the most heavily loaded connection. In an average, idle
-// connections would mask them.
-func (s *summary) busiestConnection() {
-	i := slices.IndexFunc(s.run.Conns, func(c runrecord.Conn) bool { return c.Busiest })
-	if i < 0 {
-		return
-	}
-	c := &s.run.Conns[i]
-	if c.TCP != nil {
-		s.busiestTCP(c)
-		return
-	}
-	s.Line("busiest", "%s %s: %s  lost %s", c.Process, c.Role, networkPathText(c), packetLossText(c))
-	if text := sentDatagramsText(c); text != "" {
-		s.Line("", "%s", text)
-	}
-}
-
-// networkPathText gives the maximum packet size (mtu), the congestion window (cwnd) and the
-// round-trip time (rtt) of a connection.
-func networkPathText(c *runrecord.Conn) string {
-	mtu := "?"
-	if c.MTUBytes != nil {
-		mtu = fmt.Sprint(*c.MTUBytes)
-	}
-	// Prefer the means over the run. Older records have only the values at the end.
-	cwndBytes := c.CwndBytes
-	rttNs := c.RTTSmoothedNs
-	if c.CwndMeanBytes != nil && c.RTTMeanNs != nil {
-		cwndBytes = *c.CwndMeanBytes
-		rttNs = *c.RTTMeanNs
-	}
-	return fmt.Sprintf("mtu %s  cwnd %d kB  rtt %s (min %s)",
-		mtu, cwndBytes/1000, phrase.Duration(rttNs), phrase.Duration(c.RTTMinNs))
-}
-
-// packetLossText says how many packets a connection lost, and where.
-func packetLossText(c *runrecord.Conn) string {
-	text := "0"
-	if c.PacketsLost != 0 {
-		text = fmt.Sprintf("%d of %d packets", c.PacketsLost, c.PacketsSent)
-		if by := c.LostBy; by != nil {
-			text += fmt.Sprintf(" (receiver's own queue %s, kernel %s, path %s)",
-				countText(by.OwnQueue), countText(by.Kernel), countText(by.Path))
-		}
-	}
-	if c.LinkDropped != nil {
-		text += fmt.Sprintf("; the link dropped %d", *c.LinkDropped)
-	}
-	return text
-}
-
-// sentDatagramsText says how much a connection sent, and how many datagrams each system call
-// carried. It returns "" if datagrams and send calls were not counted.
-func sentDatagramsText(c *runrecord.Conn) string {
-	if c.DatagramsSent == nil || optional.OrZero(c.SendCalls) == 0 {
-		return ""
-	}
-	datagramsPerCall := float64(*c.DatagramsSent) / float64(*c.SendCalls)
-	text := fmt.Sprintf("%s in %d datagrams, %.1f per send call",
-		workload.MB(c.BytesSent), *c.DatagramsSent, datagramsPerCall)
-
-	const minQueueBytes = 10_000 // a smaller queue is only a few packets
-	if queued := optional.OrZero(c.StandingQueueBytes); queued >= minQueueBytes {
-		text += fmt.Sprintf("   %d kB queued in flight", queued/1000)
-	}
-	return text
-}
-
 // clients says over how many connections the clients reach the server, and what these cost the server.
 func (s *summary) clients() {
 	c := &s.run.Case
@@ -187,9 +118,9 @@ func (s *summary) idlePubConns() {
 	s.Line("", "%d of the %d connections carried every publish%s", used, all, advice)
 }
 
-// briefClients is clients, unless there is only one on each side.
+// briefClients is clients, if that tells more than the case does.
 func (s *summary) briefClients() {
-	if c := &s.run.Case; c.AllPublishers() > 1 || c.Subscribers() > 1 || c.PubConns > 1 {
+	if c := &s.run.Case; c.AllPublishers() > 1 || c.PubConns > 1 || c.Subscribers() > c.SubConns || s.run.ServerMemory != nil {
 		s.clients()
 	}
 }

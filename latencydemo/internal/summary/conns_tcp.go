@@ -10,10 +10,10 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// busiestTCP is busiestConnection for TCP. It puts the minimum round trip first, because delayed ACKs can make the smoothed one
+// tcpNetwork is network for TCP. It puts the minimum round trip first, because delayed ACKs can make the smoothed one
 // 20 ms on loopback.
-func (s *summary) busiestTCP(c *runrecord.Conn) {
-	s.Line("busiest", "%s: mtu %d  cwnd %d kB  rtt min %s (%s with queues and delayed ACKs)",
+func (s *summary) tcpNetwork(c *runrecord.Conn) {
+	s.Line("network", "%s: mtu %d  cwnd %d kB  rtt min %s (%s with queues and delayed ACKs)",
 		c.Role, optional.OrZero(c.MTUBytes), optional.Or(c.CwndMeanBytes, c.CwndBytes)/1000,
 		phrase.Duration(c.RTTMinNs), phrase.Duration(optional.Or(c.RTTMeanNs, c.RTTSmoothedNs)))
 	s.Line("", "%s in %s, %d retransmitted", workload.MB(c.BytesSent), phrase.Count(c.TCP.DataSegmentsSent, "TCP segment"), c.TCP.Retransmitted)

@@ -52,7 +52,7 @@ func TestSummaryShowsTheBusiestConnection(t *testing.T) {
 	var out strings.Builder
 	Print(&out, r, true)
 	for _, want := range []string{
-		"busiest     clients publisher: mtu 1441  cwnd 310 kB  rtt 2000 us",
+		"network     publisher: mtu 1441  cwnd 310 kB  rtt 2000 us",
 		"lost 12 of 9000 packets (receiver's own queue 7, kernel 5, path ?)",
 		"12.0 MB in 9000 datagrams, 20.0 per send call   210 kB queued in flight",
 		"warning     connection clients/c2: 4 send calls failed with EMSGSIZE",
@@ -61,7 +61,7 @@ func TestSummaryShowsTheBusiestConnection(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, out.String())
 		}
 	}
-	if n := strings.Count(out.String(), "busiest"); n != 1 {
+	if n := strings.Count(out.String(), "\nnetwork "); n != 1 {
 		t.Errorf("%d connections are shown, want one:\n%s", n, out.String())
 	}
 }
@@ -96,7 +96,7 @@ func TestBusiestTCPConnection(t *testing.T) {
 		Role: "publisher", Busiest: true, MTUBytes: new(576), CwndBytes: 77_000, RTTMinNs: 12e3, RTTSmoothedNs: 20e6, BytesSent: 12e6,
 		TCP: &runrecord.ConnTCP{Ns: 1000, RwndLimitedNs: 760, SndbufLimitedNs: 2, DataSegmentsSent: 900, Retransmitted: 463},
 	}}}
-	const want = `busiest     publisher: mtu 576  cwnd 77 kB  rtt min 12 us (20.0 ms with queues and delayed ACKs)
+	const want = `network     publisher: mtu 576  cwnd 77 kB  rtt min 12 us (20.0 ms with queues and delayed ACKs)
             12.0 MB in 900 TCP segments, 463 retransmitted
             held by the receive window for 76 % of the time
 `

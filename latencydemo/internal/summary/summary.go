@@ -24,7 +24,7 @@ import (
 func Print(w io.Writer, r *runrecord.Record, verbose bool) {
 	s := summary{Page: display.NewPage(w), run: r}
 	s.Wide = verbose // do not wrap long lines
-	s.verdict(verbose)
+	s.Weigh(display.Essential, func() { s.verdict(verbose) })
 	if verbose {
 		s.details()
 	} else {
@@ -68,7 +68,7 @@ func (s *summary) details() {
 	s.clients()
 	s.nodes()
 	s.machines()
-	s.busiestConnection()
+	s.network()
 	s.heldBack()
 	s.writeTrace()
 	s.link()
@@ -148,6 +148,9 @@ func (s *summary) linkDirection(label, direction string, d *runrecord.LinkDirect
 		direction, d.Datagrams, workload.MB(d.Bytes), phrase.Duration(optional.OrZero(d.DelayNs)),
 		d.DroppedLoss, d.DroppedQueue, workload.MB(d.MaxQueueBytes))
 }
+
+// PrintSession adds the id and the directory of the session that has the records.
+func PrintSession(p *display.Page, id, dir string) { p.Line("session", "%s  in %s", id, dir) }
 
 // PrintProblems prints a run's warnings and the reasons why it is invalid. It replaces the summary
 // when stdout carries JSON.

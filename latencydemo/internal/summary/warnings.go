@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"felix/internal/record/finding"
+	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
 )
 
@@ -15,10 +16,14 @@ import (
 //
 //	machine     UDP buffers are smaller than asked; build unknown (-v shows everything)
 func PrintWarnings(p *display.Page, warnings finding.Findings, machineNotes []string, verbose bool) {
-	for _, warning := range warnings {
+	for i, warning := range warnings {
 		note, ofMachine := machineWarnings[warning.Code]
 		if verbose || !ofMachine {
-			p.Toned(display.Doubtful, "warning", "%s", warning)
+			weight := display.Essential
+			if warnings[:i].Has(warning.Code) {
+				weight = display.Ordinary
+			}
+			p.Weigh(weight, func() { p.Toned(display.Doubtful, "warning", "%s", warning) })
 			continue
 		}
 		if note != "" && !slices.Contains(machineNotes, note) {
@@ -28,6 +33,15 @@ func PrintWarnings(p *display.Page, warnings finding.Findings, machineNotes []st
 	if len(machineNotes) > 0 {
 		p.Toned(display.Doubtful, "machine", "%s (%s)", strings.Join(machineNotes, "; "), verboseHint)
 	}
+}
+
+// NotableWarnings returns the warnings of r for a short summary. Small UDP buffers say nothing about a run in which the kernel
+// is known to have dropped no datagram.
+func NotableWarnings(r *runrecord.Record) finding.Findings {
+	noneDropped := r.UDP != nil && r.UDP.RcvbufErrors == 0 && r.UDP.SndbufErrors == 0 && len(r.Machines) == 0
+	return slices.DeleteFunc(r.AllFindings().Warnings(), func(f finding.Finding) bool {
+		return f.Code == finding.CodeSocketBuffer && noneDropped
+	})
 }
 
 // machineWarnings has the short form of the warnings that share a line.

@@ -196,7 +196,7 @@ type Outcome struct {
 
 // File names in Outcome.Extras. Profiles are named after their process and kind instead.
 const (
-	connsFile      = "connections.jsonl" // the full timeline of every connection
+	connsFile      = store.ConnsFile // the full timeline of every connection
 	intervalsFile  = store.IntervalsFile
 	histogramsFile = store.HistogramsFile
 	tracesFile     = "traces.jsonl" // every traced delivery

@@ -18,6 +18,9 @@ import (
 	"felix/internal/record/store"
 )
 
+// chartsDir is where a session keeps its charts.
+const chartsDir = "charts"
+
 // chartsOptions holds the flags of "analysis charts".
 type chartsOptions struct {
 	src          input.Source // which sessions to draw
@@ -102,6 +105,10 @@ func parseFormats(list string) ([]chart.Format, error) {
 func (o *chartsOptions) drawSession(
 	s *store.Session, formats []chart.Format, stdout io.Writer, say load.Say,
 ) (int, error) {
+	dir := o.dirFor(s)
+	if err := refuseSessionCharts(dir); err != nil && !sameFile(filepath.Clean(dir), s.OutputPath(chartsDir)) {
+		return 0, err
+	}
 	loaded, err := view.LoadSession(load.Found{Session: s}, say)
 	if err != nil {
 		return 0, err
@@ -112,7 +119,6 @@ func (o *chartsOptions) drawSession(
 	}
 
 	// Even after an error, files lists the charts written so far. Print them before returning the error.
-	dir := o.dirFor(s)
 	files, skipped, drawErr := chart.WriteSession(dir, data, formats...)
 	for _, f := range files {
 		if _, err := fmt.Fprintln(stdout, filepath.Join(dir, f.Name)); err != nil {
@@ -130,7 +136,7 @@ func (o *chartsOptions) drawSession(
 func (o *chartsOptions) dirFor(s *store.Session) string {
 	switch {
 	case o.outDir == "":
-		return filepath.Join(s.OutputDir(), "charts")
+		return s.OutputPath(chartsDir)
 	case o.src.Session == load.All: // all sessions use the same file names, so each needs a subdirectory
 		return filepath.Join(o.outDir, filepath.Base(s.Dir))
 	default:
@@ -141,6 +147,9 @@ func (o *chartsOptions) dirFor(s *store.Session) string {
 // drawFiles draws SVG charts into dir for the --charts flag of other subcommands. Their stdout carries a
 // report, so the paths are logged through say.
 func drawFiles(dir string, data chart.SessionData, say load.Say) error {
+	if err := refuseSessionCharts(dir); err != nil {
+		return err
+	}
 	files, skipped, err := chart.WriteSession(dir, data)
 	if err != nil {
 		return err

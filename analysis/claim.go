@@ -147,6 +147,9 @@ func printClaim(stdout io.Writer, c *claim.Claim, s *store.Session) error {
 // saveClaim writes c to the --out file. The claim refers to its session by a path relative to that file.
 // With --keep, the session is first copied next to the file, and the claim refers to the copy.
 func (o *claimOptions) saveClaim(c *claim.Claim, s *store.Session, say load.Say) error {
+	if err := refuseMeasurements(o.outFile); err != nil {
+		return err
+	}
 	outDir := filepath.Dir(o.outFile)
 	sessionDir := s.Dir
 	if o.keepRecords {

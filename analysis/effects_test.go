@@ -26,7 +26,10 @@ func TestTableAndReportBeginWithTheFactors(t *testing.T) {
 	}
 	_, page := reportOn(t, dir)
 	top, _, _ := strings.Cut(page, `<section class="figures"`)
-	for _, want := range []string{`<h1 class="">who &lt;i&gt;1 → &lt;i&gt;2: p50 x`, "<td>higher, depends on payload</td>", "at payload=4096"} {
+	for _, want := range []string{
+		`<h1 class="">The p50 is typically `, " times as high with who &lt;i&gt;2 as with &lt;i&gt;1</h1>",
+		"<td>higher, depends on payload</td>", "at payload=4096",
+	} {
 		if !strings.Contains(top, want) {
 			t.Errorf("the top of the report lacks %q", want)
 		}

@@ -47,6 +47,9 @@ func openOutput(path string, stdout io.Writer) (*output, error) {
 	case "-":
 		return &output{path: "stdout", stdout: stdout}, nil
 	}
+	if err := refuseMeasurements(path); err != nil {
+		return nil, err
+	}
 	o := &output{path: path, temporary: !isSpecialFile(path)}
 	if err := o.openFile(); err != nil {
 		o.discard()

@@ -13,7 +13,7 @@ import (
 const reportHelp = `analysis report [SESSION…] writes one HTML page about a session: the verdict, the most important
 figures, charts, single runs over time, every case and trial, and how it was measured. The page
 needs no network. By default it is about the newest session. With several sessions, the page
-compares each with the first one.`
+compares each with the first one, and is written into that one's directory as report-ID-vs-ID.html.`
 
 // runReport implements "analysis report". It writes a self-contained HTML page about one or more
 // recorded benchmark sessions, and prints the path of the page.
@@ -37,10 +37,10 @@ func runReport(args []string, stdout io.Writer, say func(string, ...any)) error 
 	}
 
 	if outFile == "" {
-		if err := os.MkdirAll(sr.Dir(), 0o755); err != nil { // a run may have no directory yet
+		outFile = sr.Path()
+		if err := os.MkdirAll(filepath.Dir(outFile), 0o755); err != nil { // a run may have no directory yet
 			return err
 		}
-		outFile = filepath.Join(sr.Dir(), "report.html")
 	}
 	writePage := func(w io.Writer) error { return page.Write(w, chartCSS) }
 	if err := writeOutput(outFile, stdout, writePage); err != nil {

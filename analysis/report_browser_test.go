@@ -33,6 +33,7 @@ func TestReportInABrowser(t *testing.T) {
 	t.Parallel()
 	b := startBrowser(t)
 	checkLargePage(t, b)
+	checkPageOfMatrix(t, b)
 	checkPageOfBrokers(t, b)
 	checkPageOfFaults(t, b)
 	checkPageOfEpisodes(t, b)
@@ -244,6 +245,12 @@ func checkLargePage(t *testing.T, b *browser) {
 			t.Errorf("%d trials, record %q", page.Trials, page.Record)
 		}
 	}
+}
+
+// The reasons why a case may not be quoted stood on one line, which pushed the bottlenecks out of the page.
+func checkPageOfMatrix(t *testing.T, b *browser) {
+	path, _ := reportOn(t, matrixSession(t))
+	checkNothingIsTooWide(t, b, path)
 }
 
 // The table of several systems has more columns than others, and must still fit a laptop and a phone.

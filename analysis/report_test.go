@@ -150,7 +150,7 @@ func TestReportSaysWhatItsFiguresAre(t *testing.T) {
 		`class="measured">felix · batch=1 fanout=1`,
 		`class="what">lowest median latency, payload=\d+<`,
 		`>payload=256</button>`, `>payload=4096</button>`,
-		`class="what">99 of 100 messages[^<]*</p><p[^>]*>[^<]*</p><p class="interval">median of the trials, n=5`,
+		`class="what">p99 latency[^<]*</p><p[^>]*>[^<]*</p><p class="interval">median of the trials, n=5`,
 		`All trials pooled: 99 of 100 messages`,
 	} {
 		if !regexp.MustCompile(want).MatchString(page) {

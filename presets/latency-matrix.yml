@@ -1,7 +1,6 @@
 why: >-
-  Everything that payload, batch, fanout and the number and sharding of publishers do to latency and throughput, at
-  default settings. It can show where a figure comes from: which factor moves it, and how factors act together. It
-  cannot show tails beyond p99, nor differences of a few per cent: five trials of one machine do not hold them.
+  How the latency and the throughput of a lossless broker depend on payload, batch, fanout, and the number and sharding
+  of publishers. Five trials on one machine cannot show percentiles beyond p99, or differences of a few per cent.
 trials: 5
 blocks:
   - why: >-

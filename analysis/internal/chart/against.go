@@ -1,31 +1,60 @@
 package chart
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 )
 
 // The numbers of levels that a factor needs to become an x axis. With fewer, the picture would add nothing to the
-// overview. That shows a throughput in one unit only, so two payloads are enough.
+// overview. Two payloads are enough, because the page of a grid opens with these pictures.
 const (
 	minLevels   = 3
 	minPayloads = 2
 )
+
+// The kinds of the pictures of a main metric against a factor.
+const (
+	rateKind    = "rate"
+	latencyKind = "latency"
+)
+
+// openingRounds is the number of pictures of each kind that open a page. The latency matrix has one for each of its two fanouts.
+const openingRounds = 2
+
+// Opening takes the first pictures of throughput and of latency against the payload out of pictures, the two kinds in turns.
+func Opening(pictures []Picture) (opening, rest []Picture) {
+	rest = slices.Clone(pictures)
+	for _, kind := range slices.Repeat([]string{rateKind, latencyKind}, openingRounds) {
+		i := slices.IndexFunc(rest, func(p Picture) bool {
+			levels, ok := p.Figure.(*Levels)
+			return ok && p.Kind == kind && levels.Factor == payloadFactor
+		})
+		if i >= 0 {
+			opening = append(opening, rest[i])
+			rest = slices.Delete(rest, i, i+1)
+		}
+	}
+	return opening, rest
+}
 
 // againstFactor adds pictures that plot latency or throughput against s.xFactor.
 func (s *cellSet) againstFactor(g *gallery) {
 	if s.xFactor == rateFactor {
 		return // the Load pictures plot against the rate
 	}
-	lineFactor := s.lineFactor()
+	needed := minLevels
+	if s.xFactor == payloadFactor {
+		needed = minPayloads
+	}
 	for _, kind := range metricKinds(s.cells) {
 		isOfKind := func(c cell) bool { return c.metricKind() == kind }
-		needed := minLevels
+		// A factor such as batch may vary only between the panels, and would give each of them a single line.
+		ofPanel := newCellSet(slices.DeleteFunc(slices.Clone(s.cells), func(c cell) bool { return c.metricKind().Panel != kind.Panel }))
+		ofPanel.xFactor = s.xFactor
+		lineFactor := cmp.Or(ofPanel.lineFactor(), s.lineFactor())
 		inBothUnits := s.xFactor == payloadFactor && slices.ContainsFunc(s.cells, func(c cell) bool { return isOfKind(c) && c.hasByteRate() })
-		if inBothUnits {
-			needed = minPayloads
-		}
 		for _, grp := range s.groups(isOfKind, cell.shapeKey, s.xFactor, lineFactor) {
 			f := s.levelsChart(grp, kind, lineFactor, cell.mainValue)
 			if len(f.distinctLevels()) < needed {
@@ -33,9 +62,9 @@ func (s *cellSet) againstFactor(g *gallery) {
 			}
 			if kind.unit == Nanoseconds {
 				s.addP99IfSingleLine(f, grp.cells)
-				g.add("latency", f)
+				g.add(latencyKind, f)
 			} else {
-				g.add("rate", f)
+				g.add(rateKind, f)
 			}
 		}
 		if inBothUnits {

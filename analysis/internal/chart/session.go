@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
 
+	"felix/internal/cli"
 	"felix/internal/judge/bycase"
 	"felix/internal/show/markup"
 )
@@ -51,13 +53,17 @@ const IndexFile = "index.md"
 // IndexFile that shows them. The default format is SVG.
 //
 // File names depend only on what the pictures show, so a second call overwrites the earlier
-// pictures. Other files in dir are left alone.
+// pictures. Other files in dir are left alone, and an IndexFile that somebody else wrote is an error.
 //
 // WriteSession returns the files it wrote, in the order of the pictures, and the pictures it skipped. On
 // error, the list of files ends before the picture that failed.
 func WriteSession(dir string, in SessionData, formats ...Format) ([]File, []Skipped, error) {
 	if len(formats) == 0 {
 		formats = []Format{SVG}
+	}
+	index := filepath.Join(dir, IndexFile)
+	if text, _ := os.ReadFile(index); len(text) > 0 && !indexStart.Match(text) { // it need not exist
+		return nil, nil, cli.Usagef("draw into another directory", "%s is no index of charts, and would be replaced by one", index)
 	}
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return nil, nil, fmt.Errorf("pictures: %w", err)
@@ -81,7 +87,7 @@ func WriteSession(dir string, in SessionData, formats ...Format) ([]File, []Skip
 	}
 
 	page := indexPage(in.Name, files, skipped)
-	if err := os.WriteFile(filepath.Join(dir, IndexFile), page, 0o666); err != nil {
+	if err := os.WriteFile(index, page, 0o666); err != nil {
 		return files, skipped, fmt.Errorf("pictures: %w", err)
 	}
 	return files, skipped, nil
@@ -131,6 +137,9 @@ func (p Picture) write(dir string, formats []Format) ([]File, error) {
 	}
 	return files, nil
 }
+
+// indexStart matches the start of what indexPage returns.
+var indexStart = regexp.MustCompile(`^# .*\s+## .*\s+!\[`)
 
 // indexPage returns the contents of IndexFile: each picture in its first format, then the skipped ones.
 func indexPage(session string, files []File, skipped []Skipped) []byte {

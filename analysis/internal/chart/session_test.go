@@ -114,7 +114,7 @@ func TestSession(t *testing.T) {
 	}
 }
 
-// A factor with two levels gets no picture of its own, because the overview shows the same.
+// Two payloads are enough for the picture with which the page of a grid opens.
 func TestSessionWithFewLevels(t *testing.T) {
 	in := grid(t, 1, 1)
 	in.Cells = slices.DeleteFunc(in.Cells, func(c bycase.MeasuredCase) bool { return c.Case.Fanout != 1 || c.Case.Payload > 256 })
@@ -126,7 +126,7 @@ func TestSessionWithFewLevels(t *testing.T) {
 	for _, f := range files {
 		got = append(got, f.Name)
 	}
-	if want := []string{"overview.svg", "distribution.svg"}; !slices.Equal(got, want) {
+	if want := []string{"overview.svg", "distribution.svg", "latency.svg"}; !slices.Equal(got, want) {
 		t.Errorf("pictures %q, want %q", got, want)
 	}
 }

@@ -199,7 +199,7 @@ func (f *Timeline) omittedPanelNotes() []string {
 		missing = append(missing, "episodes", "clock time")
 	}
 	if len(constant) > 0 {
-		notes = append(notes, "The same all the time: "+strings.Join(constant, ", ")+".")
+		notes = append(notes, "Constant throughout the run: "+strings.Join(constant, ", ")+".")
 	}
 	if len(missing) > 0 {
 		notes = append(notes, "Not recorded in this run: "+strings.Join(missing, ", ")+".")

@@ -17,11 +17,11 @@ type Effects struct {
 	Notes []string
 }
 
-// addEffects begins the page of a grid with what its factors do. The largest effects become the verdict.
+// addEffects adds what the factors of a grid do. The largest effects become the verdict.
 func addEffects(p *Page, s *view.Session) {
 	figures := effect.Of(s.Cells, s.Names)
-	if headlines := effects.Headlines(figures); len(headlines) > 0 {
-		p.Verdict = withSymbols(strings.Join(headlines, "; "))
+	if headlines := effects.Sentences(figures); len(headlines) > 0 {
+		p.Verdict = strings.TrimSuffix(asSentence(withSymbols(strings.Join(headlines, "; "))), ".")
 	}
 	for i := range figures {
 		f := &figures[i]

@@ -8,7 +8,6 @@ import (
 	"felix/internal/judge/explain"
 	"felix/internal/plan/grid"
 	"felix/internal/record/runrecord"
-	"felix/internal/record/store"
 )
 
 // addExplanation fills in the prose section of the HTML report:
@@ -19,13 +18,12 @@ import (
 //
 // The section is optional, so a failure is reported through say and the page goes without it.
 func (sr *Report) addExplanation(p *Page, say load.Say) {
-	isSingleGrid := len(sr.sessions) == 1 && sr.sessions[0].Session.Kind == store.SessionKindGrid
 	switch {
 	case len(sr.comparisons) == 1 && sr.comparisons[0].CommonBase == "": // an explanation would compare the heads without their base
 		if err := sr.addChanges(p); err != nil {
 			say("no explanation: %v", err)
 		}
-	case isSingleGrid:
+	case sr.isSingleGrid():
 		if err := sr.addAnswers(p); err != nil {
 			say("no answers: %v", err)
 		}

@@ -38,7 +38,7 @@ func mainFigures(s *view.Session) []Figure {
 	}
 	// In order of importance. The later numbers appear only if earlier ones were not measured.
 	addIfMeasured("lowest median latency", fastest, fastest.Main)
-	addIfMeasured("99 of 100 messages within", fastest, fastest.P99)
+	addIfMeasured("p99 latency", fastest, fastest.P99)
 	for _, kind := range kindsOf(s.Cells) {
 		if len(kind.Highlights) == 0 {
 			continue
@@ -76,7 +76,7 @@ func withShortNames(s *view.Session) []namedCell {
 	for i := range s.Cells {
 		fullNames = append(fullNames, fullCaseName(s, &s.Cells[i]))
 	}
-	shortNames, _ := bycase.ShortNames(fullNames)
+	shortNames := distinctParts(s, fullNames)
 	named := make([]namedCell, len(s.Cells))
 	for i := range s.Cells {
 		named[i] = namedCell{MeasuredCase: &s.Cells[i], name: shortNames[i]}
@@ -171,7 +171,7 @@ func overloadFigures(list []namedCell) []Figure {
 	if len(p99s) > 0 {
 		worst := slices.MaxFunc(p99s, byMedian)
 		value := figureValue(worst.Figure).Text
-		figures = append(figures, worst.headline("slowest: 99 of 100 messages within", value))
+		figures = append(figures, worst.headline("highest p99 latency", value))
 	}
 	return figures
 }

@@ -20,7 +20,7 @@ type Page struct {
 	Trust   string   // whether the verdict can be trusted, and why
 	Reasons []string // of a gate's verdict
 	Failure *Failure // nil unless a gate has failed a change
-	Leading []Chart  // the comparison of two servers
+	Leading []Chart  // the comparison of two servers, or the results of a grid by payload
 	Figures []Figure
 
 	Bottleneck []string // sentences; only for a single case or a capacity
@@ -149,6 +149,7 @@ type Line struct {
 type Column struct {
 	Text  string
 	Minor bool
+	Prose bool // its entries are words, which may wrap
 }
 
 // Value is one entry in the results table.

@@ -25,6 +25,7 @@ const reportHint = "run analysis report [SESSION…] --out report.html"
 type Report struct {
 	resultsDir string          // directory that holds the sessions
 	sessions   []*view.Session // never empty
+	path       string          // see Path
 
 	// comparisons compares each later session with the first. For a single A/B session, it compares
 	// the versions that the session measured. For any other single session, it is empty.
@@ -37,7 +38,7 @@ func Load(resultsDir string, names []string, say load.Say) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	sr := &Report{resultsDir: resultsDir}
+	sr := &Report{resultsDir: resultsDir, path: defaultPath(found)}
 	for _, f := range found {
 		s, err := view.LoadSession(f, say)
 		if err != nil {
@@ -125,8 +126,12 @@ func (sr *Report) labelCellsAndRuns() {
 	}
 }
 
-// Dir returns the directory for the page, which is that of the first session or run.
-func (sr *Report) Dir() string { return sr.sessions[0].Session.OutputDir() }
+// Path returns the file for the page, unless the user names one. Its directory may not exist yet.
+func (sr *Report) Path() string { return sr.path }
+
+func (sr *Report) isSingleGrid() bool {
+	return len(sr.sessions) == 1 && sr.sessions[0].Session.Kind == store.SessionKindGrid
+}
 
 // cells returns the cells of all sessions.
 func (sr *Report) cells() []bycase.MeasuredCase {
@@ -137,7 +142,7 @@ func (sr *Report) cells() []bycase.MeasuredCase {
 	return all
 }
 
-// maxCharts is the maximum number of charts per page. Nobody scrolls through more, and each chart
+// maxCharts is the maximum number of charts below those that open a page. Nobody scrolls through more, and each chart
 // adds about 40 kB.
 const maxCharts = 10
 
@@ -161,7 +166,11 @@ func (sr *Report) Page(say load.Say) (p *Page, chartCSS string, err error) {
 	if all := sr.cells(); len(all) == 1 && len(all[0].Trials) == 1 { // the overview would be one dot
 		pictures = slices.DeleteFunc(pictures, func(p chart.Picture) bool { return p.Kind == "overview" })
 	}
-	chartCSS, err = addCharts(p, pictures, say)
+	var opening []chart.Picture
+	if sr.isSingleGrid() && !p.RunsFirst {
+		opening, pictures = chart.Opening(pictures)
+	}
+	chartCSS, err = addCharts(p, opening, pictures, say)
 	if err != nil {
 		return nil, "", err
 	}
@@ -240,17 +249,17 @@ func (sr *Report) addSummary(p *Page, pictures []chart.Picture, say load.Say) er
 	return nil
 }
 
-// addCharts renders up to maxCharts pictures, each for wide and for narrow screens. It returns the
+// addCharts renders the opening pictures and up to maxCharts others, each for wide and for narrow screens. It returns the
 // style sheet that they share.
-func addCharts(p *Page, pictures []chart.Picture, say load.Say) (css string, err error) {
+func addCharts(p *Page, opening, pictures []chart.Picture, say load.Say) (css string, err error) {
 	if len(pictures) > maxCharts {
 		note := fmt.Sprintf("This page has the first %d of %d charts. analysis charts draws all of them.",
-			maxCharts, len(pictures))
+			len(opening)+maxCharts, len(opening)+len(pictures))
 		p.Notes = append(slices.Clone(p.Notes), note) // the original slice belongs to the session
 		pictures = pictures[:maxCharts]
 	}
 	var sheet chart.Sheet
-	for _, picture := range pictures {
+	for i, picture := range slices.Concat(opening, pictures) {
 		figure := withoutVerdict(picture.Figure)
 		wide, err := sheet.Draw(figure, chart.Wide)
 		var empty *chart.EmptyError
@@ -266,11 +275,12 @@ func addCharts(p *Page, pictures []chart.Picture, say load.Say) (css string, err
 			return "", err
 		}
 		// template.HTML is safe here: package chart generates the SVG and escapes all text in it.
-		p.Charts = append(p.Charts, Chart{
-			Kind:   picture.Kind,
-			Wide:   template.HTML(wide),
-			Narrow: template.HTML(narrow),
-		})
+		drawn := Chart{Kind: picture.Kind, Wide: template.HTML(wide), Narrow: template.HTML(narrow)}
+		if i < len(opening) {
+			p.Leading = append(p.Leading, drawn)
+		} else {
+			p.Charts = append(p.Charts, drawn)
+		}
 	}
 	return sheet.CSS(), nil
 }

@@ -2,12 +2,10 @@ package report
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
@@ -16,7 +14,7 @@ import (
 // addSetup adds the section of the HTML report that says how the results were measured: machine,
 // builds, environment, changed settings and command line. Items without a value are omitted.
 func (sr *Report) addSetup(p *Page) error {
-	settings, err := sr.userSettings()
+	settings, err := sr.settingFacts()
 	if err != nil {
 		return err
 	}
@@ -39,10 +37,9 @@ func (sr *Report) addSetup(p *Page) error {
 		{Name: "Server", Value: sr.joinDistinct(func(c *bycase.MeasuredCase) string { return optional.OrZero(c.Versions.Server) })},
 		{Name: "Client library", Value: sr.joinDistinct(func(c *bycase.MeasuredCase) string { return optional.OrZero(c.Versions.Client) })},
 		{Name: "Environment", Value: sr.joinDistinct(environmentText)},
-		{Name: "Settings", Value: settings},
 		{Name: "Trials", Value: trialsPerCellText(sr.sessions[0].Session)},
 	}
-	for _, item := range items {
+	for _, item := range slices.Concat(items, settings, sr.namedLevels()) {
 		if item.Value != "" {
 			p.Facts = append(p.Facts, item)
 		}
@@ -103,51 +100,4 @@ func (sr *Report) commandLines() string {
 		}
 	}
 	return strings.TrimSpace(strings.Join(lines, "\n"))
-}
-
-// userSettings lists the distinct settings that the user changed, as "broker.KEY=VALUE ...". It
-// reads them from one typical run per cell.
-func (sr *Report) userSettings() (string, error) {
-	var changed []string
-	for _, s := range sr.sessions {
-		typical := s.TypicalRuns(len(s.Cells))
-		records, err := s.FullRecords(typical)
-		if err != nil {
-			return "", err
-		}
-		for _, run := range typical {
-			config := &records[run.Line].Config
-			changed = appendUserSettings(changed, "broker", config.Broker)
-			changed = appendUserSettings(changed, "client", config.Client)
-			changed = appendUserSettings(changed, "transport", config.Transport)
-			changed = appendUserSettings(changed, "system", config.System)
-		}
-	}
-	if len(changed) == 0 {
-		return "all at their defaults", nil
-	}
-	return strings.Join(changed, " "), nil
-}
-
-// appendUserSettings appends "section.KEY=VALUE" for each setting that the user chose, unless list
-// already contains it.
-func appendUserSettings(list []string, section string, settings map[string]runrecord.Setting) []string {
-	for _, key := range slices.Sorted(maps.Keys(settings)) {
-		setting := settings[key]
-		text := section + "." + key + "=" + bycase.ValueText(setting.Value)
-		if setByUser(setting) && !slices.Contains(list, text) {
-			list = append(list, text)
-		}
-	}
-	return list
-}
-
-// setByUser reports whether the user chose a setting. Defaults do not count, nor do values that the
-// benchmark itself sets for a case, trial or policy.
-func setByUser(s runrecord.Setting) bool {
-	switch s.From {
-	case "default", "case", "trial":
-		return false
-	}
-	return !strings.HasPrefix(s.From, "policy ")
 }

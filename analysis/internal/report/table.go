@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/proviso"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/runkind"
@@ -19,16 +20,17 @@ import (
 // list of its trials, which a click reveals. Columns without any value are omitted.
 func (sr *Report) addTable(p *Page) {
 	all := sr.cells()
-	columns := withoutEmptyColumns(append(slices.Clip(tableColumnsFor(all)), tableColumn{heading: "bottleneck", value: bottleneckValue}), all)
+	columns := withoutEmptyColumns(append(slices.Clip(tableColumnsFor(all)), bottleneckColumn), all)
 	if len(all) == 1 && p.Bottleneck == nil {
 		p.setBottleneck(all[0].Bottleneck().Lines())
 	}
 	p.Columns = []Column{{Text: "case"}}
 	for _, column := range columns {
-		p.Columns = append(p.Columns, Column{Text: column.heading, Minor: column.hideOnPhones})
+		p.Columns = append(p.Columns, Column{Text: column.heading, Minor: column.hideOnPhones, Prose: column.prose})
 	}
 
 	p.Faults = slices.ContainsFunc(all, hasOutage)
+	p.TableNote += caveatsNote(all)
 
 	shortNames := sr.rowNames()
 	for i := range all {
@@ -40,6 +42,19 @@ func (sr *Report) addTable(p *Page) {
 		p.Rows = append(p.Rows, row)
 		p.Trials = append(p.Trials, trialsOf(c))
 	}
+}
+
+// caveatsNote explains the one-word caveats of the cells, such as "cold". Each sentence begins with a space.
+func caveatsNote(all []bycase.MeasuredCase) string {
+	var caveats proviso.Set
+	for i := range all {
+		caveats = caveats.Plus(all[i].UnmarkedProvisos())
+	}
+	var note strings.Builder
+	for _, kind := range caveats.Kinds() {
+		fmt.Fprintf(&note, " “%s” means that %s.", kind.Mark(), kind.Meaning())
+	}
+	return note.String()
 }
 
 // withoutEmptyColumns returns the columns in which at least one of the cells has a value.
@@ -109,6 +124,7 @@ type tableColumn struct {
 	heading      string
 	value        func(*bycase.MeasuredCase) Value
 	hideOnPhones bool
+	prose        bool
 }
 
 // noValue is the placeholder for a missing or meaningless value.
@@ -149,12 +165,14 @@ func tableColumnsFor(all []bycase.MeasuredCase) []tableColumn {
 	}
 }
 
+var bottleneckColumn = tableColumn{heading: "bottleneck", value: bottleneckValue, hideOnPhones: true, prose: true}
+
 var standardColumns = []tableColumn{
 	{heading: "latency, median", value: unlessThroughput(p50Value)},
 	{heading: "p99", value: unlessThroughput(p99Value), hideOnPhones: true},
 	{heading: "delivered", value: deliveredValue},
 	{heading: "trials", value: trialCountValue, hideOnPhones: true},
-	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},
+	{heading: "may be quoted", value: quotableValue, hideOnPhones: true, prose: true},
 }
 
 // multiSystemColumns also compare messaging systems by cost, losses and delivery guarantees.
@@ -168,8 +186,8 @@ var multiSystemColumns = []tableColumn{
 	{heading: "doubled", value: duplicatesValue, hideOnPhones: true},
 	{heading: "members, of even share", value: memberShareValue, hideOnPhones: true},
 	{heading: "trials", value: trialCountValue, hideOnPhones: true},
-	{heading: "guarantee", value: promiseValue, hideOnPhones: true},
-	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},
+	{heading: "guarantee", value: promiseValue, hideOnPhones: true, prose: true},
+	{heading: "may be quoted", value: quotableValue, hideOnPhones: true, prose: true},
 }
 
 // mainColumns leave room for lossColumns.
@@ -183,8 +201,8 @@ var lossColumns = []tableColumn{
 	{heading: "doubled", value: duplicatesValue, hideOnPhones: true},
 	{heading: "in doubt", value: inDoubtValue, hideOnPhones: true},
 	{heading: "trials", value: trialCountValue, hideOnPhones: true},
-	{heading: "guarantee", value: promiseValue, hideOnPhones: true},
-	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},
+	{heading: "guarantee", value: promiseValue, hideOnPhones: true, prose: true},
+	{heading: "may be quoted", value: quotableValue, hideOnPhones: true, prose: true},
 }
 
 // kindsOf returns the kind of run of each cell, in the order of their sections.

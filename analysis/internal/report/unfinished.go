@@ -82,7 +82,7 @@ func figuresSoFar(r *runrecord.Record) (figures []Figure) {
 			}
 		}
 		add("median "+explain.LatencyName(r)+" so far", d.P50Ns)
-		add("99 of 100 messages within", d.P99Ns)
+		add("p99 latency", d.P99Ns)
 		add("slowest message", d.MaxNs)
 	}
 	return figures

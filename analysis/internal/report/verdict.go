@@ -66,7 +66,7 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 		}
 		p.Trust = bycase.QuotabilitySummary(first.Cells) + "."
 		if machine := bycase.MachineSummary(first.Cells); machine != "" {
-			p.Trust += " The machine: " + machine + "."
+			p.Notes = append(slices.Clip(p.Notes), asSentence(machine))
 		}
 		addEffects(p, first)
 		if len(pictures) > 0 && pictures[0].Kind == "overview" && first.Session.Kind == store.SessionKindGrid {

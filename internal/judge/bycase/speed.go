@@ -122,10 +122,6 @@ func MachineSummary(list []MeasuredCase) string {
 		return ""
 	}
 	most := slices.MaxFunc(moved, func(a, b MeasuredCase) int { return cmp.Compare(a.Machine.Moved, b.Machine.Moved) })
-	text := fmt.Sprintf("its speed varied by %s %% (n=%d), which moved a figure by %s %%",
+	return fmt.Sprintf("the machine's speed varied by %s %% (n=%d trials), which explains differences of up to %s %% between the trials of a case",
 		phrase.Percent(most.Machine.Range-1), most.N, phrase.Percent(most.Machine.Moved-1))
-	if len(moved) > 1 {
-		text += ", and " + phrase.Count(len(moved)-1, "other") + " by less"
-	}
-	return text + "; only the rest can make a trial slow or a case unfit to quote"
 }

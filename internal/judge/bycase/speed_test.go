@@ -36,7 +36,7 @@ func TestMachineMakesNoTrialSlow(t *testing.T) {
 	if c.Main != bare.Main {
 		t.Errorf("figure %+v, want the measured %+v", c.Main, bare.Main)
 	}
-	if text := bycase.MachineSummary([]bycase.MeasuredCase{c}); !strings.Contains(text, "moved a figure by") {
+	if text := bycase.MachineSummary([]bycase.MeasuredCase{c}); !strings.Contains(text, "explains differences of up to") {
 		t.Errorf("summary %q does not say by how much", text)
 	}
 }

@@ -27,3 +27,12 @@ func (s *Session) OutputDir() string {
 	}
 	return s.Dir
 }
+
+// OutputPath returns the path in OutputDir for an output such as "charts". A file of records shares its directory with others, so
+// its outputs also bear its name.
+func (s *Session) OutputPath(output string) string {
+	if s.OnlyFile != "" && !s.Unfinished {
+		output += "-" + s.Name()
+	}
+	return filepath.Join(s.OutputDir(), output)
+}

@@ -23,11 +23,10 @@ const maxListed = 12
 // Headlines names the largest clear effect on each figure that has one, as "fanout 1 -> 10: p50 x2.90 [2.50, 3.40] n=140".
 func Headlines(fs effect.Figures) (lines []string) {
 	for _, f := range fs {
-		candidates := slices.DeleteFunc(slices.Clone(f.Effects), func(e effect.Effect) bool { return !e.Clear })
-		if len(candidates) == 0 {
+		e, ok := largestClear(&f)
+		if !ok {
 			continue
 		}
-		e := slices.MaxFunc(candidates, func(a, b effect.Effect) int { return cmp.Compare(a.Size(), b.Size()) })
 		line := fmt.Sprintf("%s: %s %s n=%d", step(&e), f.Label, ratioText(e.Estimate), e.Pairs)
 		if len(e.DependsOn) > 0 {
 			line += ", depending on " + otherFactors(&e)
@@ -38,6 +37,36 @@ func Headlines(fs effect.Figures) (lines []string) {
 		lines = append(lines, line)
 	}
 	return lines
+}
+
+// Sentences is Headlines in words, for the title of a page that has the intervals in its tables.
+func Sentences(fs effect.Figures) (sentences []string) {
+	for _, f := range fs {
+		e, ok := largestClear(&f)
+		if !ok {
+			continue
+		}
+		ratio, high, low := e.Ratio, e.To, e.From
+		if ratio < 1 {
+			ratio, high, low = 1/ratio, low, high
+		}
+		verb := phrase.Either(len(e.DependsOn) > 0, "is typically", "is")
+		sentence := fmt.Sprintf("the %s %s %s times as high with %s %s as with %s",
+			f.Label, verb, phrase.UnitOf("", ratio).Number(ratio), e.Factor, high, low)
+		if e.Unequal {
+			sentence += runrecord.UnequalSuffix
+		}
+		sentences = append(sentences, sentence)
+	}
+	return sentences
+}
+
+func largestClear(f *effect.Figure) (effect.Effect, bool) {
+	candidates := slices.DeleteFunc(slices.Clone(f.Effects), func(e effect.Effect) bool { return !e.Clear })
+	if len(candidates) == 0 {
+		return effect.Effect{}, false
+	}
+	return slices.MaxFunc(candidates, func(a, b effect.Effect) int { return cmp.Compare(a.Size(), b.Size()) }), true
 }
 
 // Write writes the title, table and notes of each figure.

@@ -111,7 +111,7 @@ func (t Table) writeConclusion(p *display.Document, common []bycase.Mark) {
 	}
 	say(slow > 0, "slow: %s, more than %g x slower than the fastest tenth of the case", phrase.Count(slow, "trial"), stat.SlowFactor)
 	machine := bycase.MachineSummary(t.Cases)
-	say(machine != "", "the machine: %s", machine)
+	say(machine != "", "%s", machine)
 	say(interrupted > 0, "not in the figures: %s that the user interrupted", phrase.Count(interrupted, "trial"))
 	say(superseded > 0, "not in the figures: %s, repeated on a quiet machine", phrase.Count(superseded, "noisy trial"))
 	for _, kind := range provisos.Without(proviso.Dropped, proviso.Lost, proviso.Refused).Kinds() { // these have their counts above

@@ -1,0 +1,68 @@
+package main
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/record/finding"
+	"felix/internal/record/runrecord"
+	"felix/internal/testkit/racetest"
+	"felix/presets"
+)
+
+// matrixSession writes a session of the whole latency matrix, in which some cases have much to remark on.
+func matrixSession(t *testing.T) (dir string) {
+	t.Helper()
+	matrix, err := presets.Grid("latency-matrix")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := comparedSession{day: 1, trials: 5, build: buildOf("a", false)}
+	for _, c := range matrix.Cells {
+		s.cases, s.names = append(s.cases, c.Case), append(s.names, c.Name)
+	}
+	isTroubled := func(cell, trial int) bool { return cell%30 == 0 && trial == 1 }
+	s.speed = func(cell, trial int) float64 {
+		if isTroubled(cell, trial) {
+			return 0.01
+		}
+		return 2 / float64(s.cases[cell].Fanout+s.cases[cell].Publishers)
+	}
+	s.edit = func(r *runrecord.Record, cell, trial int) {
+		r.Config.Broker["pub_ingress_wait"] = runrecord.Setting{Value: true, From: "policy lossless"}
+		r.Bottleneck = &runrecord.Bottleneck{Code: runrecord.BottleneckServerCPU}
+		if isTroubled(cell, trial) {
+			r.Warn(finding.CodeShortWarmup.Warning("a test"))
+			r.Warn(finding.CodeUnsteadyFlow.Warning("a test"))
+		}
+	}
+	return s.write(t, t.TempDir())
+}
+
+// The page of the matrix had its charts by payload last, and said of a lossless broker that all settings were at their defaults.
+func TestReportOfTheMatrix(t *testing.T) {
+	racetest.Heavy(t)
+	_, page := reportOn(t, matrixSession(t))
+	top, _, _ := strings.Cut(page, "<section")
+	var kinds []string
+	for _, match := range regexp.MustCompile(`<figure class="chart" data-kind="(\w+)"`).FindAllStringSubmatch(top, -1) {
+		kinds = append(kinds, match[1])
+	}
+	if diff := cmp.Diff([]string{"rate", "latency", "rate", "latency"}, kinds); diff != "" {
+		t.Errorf("the charts at the top (-want +got):\n%s", diff)
+	}
+	for _, want := range []string{
+		`<dt>Settings of policy lossless</dt><dd>[^<]*broker.pub_ingress_wait=true`,
+		`<dt>preset=P8_rr</dt><dd>publishers=8 [^<]*sharding=rr</dd>`,
+		`>batch=1 payload=256 fanout=1 preset=P1_hash encoding=binary</button>`,
+		`<h1 class="">The delivered msg/s is typically 2\.\d+ times as high with fanout 1 as with 10;`,
+		`“cold” means that the warm-up ended`,
+	} {
+		if !regexp.MustCompile(want).MatchString(page) {
+			t.Errorf("the page lacks %s", want)
+		}
+	}
+}

@@ -47,6 +47,7 @@ var releases = []struct {
 	{"bcf41ff", []string{"position.json", "remains/*.jsonl", "targets/path.yml", "path/records.jsonl", "redis-streams/records.jsonl"}},
 	{"a0c276f", nil},
 	{"00678e9", nil},
+	{"44c2ded", []string{"killed/runs/*/unfinished/so-far.jsonl", "steps/records.jsonl"}},
 }
 
 var (
@@ -248,7 +249,7 @@ func TestReleasedDataIsReadWhole(t *testing.T) {
 				return s
 			}
 			switch filepath.Base(file) {
-			case "record.jsonl", "records.jsonl":
+			case "record.jsonl", "records.jsonl", "so-far.jsonl":
 				for line := range bytes.Lines(readFile(t, file)) {
 					r, err := runrecord.Parse(line)
 					check(line, r, err)
@@ -423,6 +424,9 @@ func TestReleasedDataOpens(t *testing.T) {
 			{"path", "analysis report path --out path.html", "path.html", 0},
 			{"redis-streams", "analysis table --session redis-streams", "redis-streams", 0},
 			{"redis-streams", "analysis report redis-streams --out redis-streams.html", "redis-streams.html", 0},
+			{"killed", "analysis explain killed", "so far", 0},
+			{"killed", "analysis report killed --out killed.html", "killed.html", 0},
+			{"steps", "analysis report steps --out steps.html", "steps.html", 0},
 			{"presets/thorough.yml", "matrix aa --gate presets/thorough.yml --dry-run", "pairs", 0},
 			{"presets/history.yml", "matrix aa --gate presets/history.yml --dry-run", "pairs", 0},
 		}

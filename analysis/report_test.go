@@ -198,3 +198,27 @@ func TestFaultAndBacklogBeginWithTheTimeLine(t *testing.T) {
 		})
 	}
 }
+
+// The list of time lines offered each case twice, and did not say from which session.
+func TestReportTellsTwoSessionsApart(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for day, name := range []string{"before", "after"} {
+		s := comparedSession{
+			day: day + 1, trials: 5, build: buildOf("a", false), speed: usual,
+			cases: []workload.Case{{Payload: 256}, {Payload: 4096}}, names: []string{"payload=256", "payload=4096"},
+			edit: func(r *runrecord.Record, _, _ int) {
+				r.Build.Commit, r.Build.PGO = nil, day == 0
+				r.Intervals = []runrecord.Interval{{AtNs: 1e8, Delivered: 10, DeliveredBytes: 2560}, {AtNs: 2e8, Delivered: 20, DeliveredBytes: 5120}}
+			},
+		}
+		if err := os.Rename(s.write(t, "results"), name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, page := reportOn(t, "./before", "./after")
+	for _, want := range []string{"payload=256 ./before</option>", "payload=256 ./after</option>", "./after: unknown", " with PGO, "} {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page lacks %q", want)
+		}
+	}
+}

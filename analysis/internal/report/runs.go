@@ -15,7 +15,6 @@ import (
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/view"
-	"felix/internal/judge/bycase"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/runkind"
 	"felix/internal/small/optional"
@@ -72,7 +71,9 @@ func includesRun(list []view.Run, run view.Run) bool {
 // run is shown and names its case: "a slow run: payload=256".
 func (sr *Report) pageTimelines(s *view.Session, runs []view.Run, records view.RecordsByLine, say load.Say) []Run {
 	names := phrase.Each(runs, func(run view.Run) string { return run.Name })
-	shortNames, _ := bycase.ShortNames(names)
+	if len(sr.sessions) == 1 { // otherwise the names share the label of their session, which must stay
+		names = distinctParts(s, names)
+	}
 
 	var timelines []Run
 	for i, run := range runs {
@@ -90,8 +91,8 @@ func (sr *Report) pageTimelines(s *view.Session, runs []view.Run, records view.R
 			timeline.Title = charts.Timeline.Title
 			reason = timeline.Title
 		}
-		timeline.Name = strings.TrimSuffix(reason+": "+sr.ownPart(shortNames[i]), ": ")
-		timeline.Which = asSentence(strings.TrimSuffix(charts.Timeline.Trial+": "+sr.ownPart(shortNames[i]), ": "))
+		timeline.Name = strings.TrimSuffix(reason+": "+sr.ownPart(names[i]), ": ")
+		timeline.Which = asSentence(strings.TrimSuffix(charts.Timeline.Trial+": "+sr.ownPart(names[i]), ": "))
 		if run.Among != "" {
 			timeline.Which += " " + run.Among
 		}

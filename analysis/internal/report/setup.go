@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -71,7 +72,7 @@ func commitText(c *bycase.MeasuredCase) string {
 	if c.Arm == "" {
 		return commit
 	}
-	return strings.TrimSpace(c.Arm + ": " + commit)
+	return c.Arm + ": " + cmp.Or(commit, "unknown")
 }
 
 func toolchainText(c *bycase.MeasuredCase) string {

@@ -63,11 +63,13 @@ const fakeGo = `#!/bin/sh
 test "$1 $2" = "run felix/analysis" && shift 2 && exec echo "$*" >>"$FAKE_STATE/analysis"
 test "$1" = build || exit 1
 until test "$1" = -o; do shift; done
-does=$(sed -n 's/.*does := "\(.*\)";.*/\1/p' broker/broker.go)
-test -n "$does" || { cat broker/broker.go; exit 1; }
+source=broker/broker.go
+test "$3" = -overlay && source=$(sed 's,.*"broker/broker.go":"\([^"]*\)".*,\1,' "$4")
+does=$(sed -n 's/.*does := "\(.*\)";.*/\1/p' "$source")
+test -n "$does" || { cat "$source"; exit 1; }
 cat >"$2" <<END
 #!/bin/sh
-# $(cksum <broker/broker.go)
+# $(cksum <"$source")
 case \$0 in */head/*) export ARM=head ;; esac
 FAKE_AB=$does exec "${0%/*}/latencydemo" "\$@"
 END

@@ -110,7 +110,7 @@ func (g goBuilder) buildOne(ctx context.Context, command, outName string, flags 
 func (g goBuilder) compile(ctx context.Context, command string, args []string) error {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = g.root
-	cmd.Env = append(slices.Clip(g.env), "PWD="+g.root) // or go would resolve symbolic links, and miss the overlay
+	cmd.Env = append(slices.Clip(g.env), "PWD="+g.root) // as a shell does: resolving a symbolic link would change the path
 	out, err := cmd.CombinedOutput()
 	if err == nil {
 		return nil

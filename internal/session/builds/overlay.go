@@ -13,14 +13,17 @@ import (
 // every package that go install has compiled from the same source, and equal code gives equal programs. -trimpath gives
 // equal programs too, but compiles every package again, the standard library included.
 type overlay struct {
-	// Replace maps a path in the checkout to the file that is read instead, or to "" to hide a file or directory.
+	// Replace maps a path in the checkout to the file that is read instead, or to "" to hide a file or directory. The
+	// keys are relative: go ignores an absolute one that it spells differently, and would silently build the checkout.
 	Replace map[string]string
+
+	tree, checkout string // their roots
 }
 
 // writeOverlay writes to file the overlay that shows tree in the place of checkout.
 func writeOverlay(file, tree, checkout string) error {
-	o := overlay{Replace: map[string]string{}}
-	if err := o.show(tree, checkout); err != nil {
+	o := overlay{Replace: map[string]string{}, tree: tree, checkout: checkout}
+	if err := o.show("."); err != nil {
 		return err
 	}
 	text, err := json.Marshal(o)
@@ -30,28 +33,28 @@ func writeOverlay(file, tree, checkout string) error {
 	return os.WriteFile(file, text, 0o644)
 }
 
-// show makes the directory place appear to hold just what dir holds. It replaces equal files too, because the user may edit
-// them during the build.
-func (o overlay) show(dir, place string) error {
-	wanted, err := os.ReadDir(dir)
+// show makes dir of the checkout appear to hold just what dir of the tree holds. It replaces equal files too, because the
+// user may edit them during the build.
+func (o overlay) show(dir string) error {
+	wanted, err := os.ReadDir(filepath.Join(o.tree, dir))
 	if err != nil {
 		return err
 	}
-	present, _ := os.ReadDir(place) // the checkout may lack the directory
+	present, _ := os.ReadDir(filepath.Join(o.checkout, dir)) // the checkout may lack the directory
 	for _, entry := range present {
-		o.Replace[filepath.Join(place, entry.Name())] = ""
+		o.Replace[filepath.Join(dir, entry.Name())] = ""
 	}
 	for _, entry := range wanted {
-		actual, seen := filepath.Join(dir, entry.Name()), filepath.Join(place, entry.Name())
+		path := filepath.Join(dir, entry.Name())
 		switch {
 		case entry.Name() == ".git":
 		case entry.IsDir():
-			delete(o.Replace, seen)
-			if err := o.show(actual, seen); err != nil {
+			delete(o.Replace, path)
+			if err := o.show(path); err != nil {
 				return err
 			}
 		default:
-			o.Replace[seen] = actual
+			o.Replace[path] = filepath.Join(o.tree, path)
 		}
 	}
 	return nil

@@ -99,6 +99,10 @@ func addInvalidTrials(p *display.Page, invalid, total int) {
 	if invalid == 0 {
 		return
 	}
+	if total == 1 {
+		p.Toned(display.Bad, "INVALID", "the only trial is not valid")
+		return
+	}
 	if invalid == total {
 		p.Toned(display.Bad, "INVALID", "none of %d trials is valid", total)
 		return

@@ -120,7 +120,10 @@ func printAgain(t *testing.T, page, text string, records map[string]*runrecord.R
 		}
 		var b strings.Builder
 		Print(&b, r, long != "")
-		return "<!-- run " + id + long + " -->\n```text\n$ " + r.Rerun + long + "\n" + b.String() + "```\n"
+		stored := display.NewPage(&b)
+		PrintSession(stored, *r.SessionID, "results/reference")
+		b.WriteString(stored.String())
+		return "<!-- run " + id + long + " -->\n```text\n$ " + strings.TrimSuffix(r.Rerun, long) + long + "\n" + b.String() + "```\n"
 	})
 	return again, n
 }

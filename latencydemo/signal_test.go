@@ -245,7 +245,7 @@ func TestCtrlCEndsTheSequence(t *testing.T) {
 			if text := s.waitUntilGone(t); strings.Count(text, "interrupted: draining") != 1 {
 				t.Errorf("stderr: %s", text)
 			}
-			for _, want := range []string{"trial 1 .* INTERRUPTED", "ended early after 1 of 3 trials", "INVALID     none of 1 trials is valid"} {
+			for _, want := range []string{"trial 1 .* INTERRUPTED", "ended early after 1 of 3 trials", "INVALID     the only trial is not valid"} {
 				if !regexp.MustCompile(want).Match(s.out.Bytes()) {
 					t.Errorf("stdout lacks %q:\n%s", want, s.out.Bytes())
 				}

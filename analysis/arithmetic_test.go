@@ -217,7 +217,7 @@ func TestEveryLineAgreesWithItsFigures(t *testing.T) {
 		dir, estimates := noisySession(t, seed), map[string]rounded{}
 		for _, command := range []string{
 			"gate -v", "gate --format md", "gate --format junit", "gate --format github",
-			"explain", "explain --format md", "compare --by arm", "report",
+			"explain", "explain --format md", "compare -v --by arm", "report",
 		} {
 			where := fmt.Sprintf("seed %d, %s", seed, command)
 			text := plainOutput(t, slices.Insert(strings.Fields(command), 1, dir)...)
@@ -233,7 +233,7 @@ func TestEveryLineAgreesWithItsFigures(t *testing.T) {
 				estimates[metric] = change
 			}
 		}
-		check(fmt.Sprintf("seed %d, without pairs", seed), plainOutput(t, "compare", dir+"@base", dir+"@head"))
+		check(fmt.Sprintf("seed %d, without pairs", seed), plainOutput(t, "compare", "-v", dir+"@base", dir+"@head"))
 	}
 	for i, rule := range arithmeticRules {
 		if m := rule.pattern.FindStringSubmatch(rule.wrong); m == nil || rule.holds(m) || checked[i] == 0 {

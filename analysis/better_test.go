@@ -19,7 +19,7 @@ func TestDifferenceAndMarginHaveTheirOwnWords(t *testing.T) {
 		if text, _ := printed(t, exitOK, "gate", dir); saysBetter.MatchString(text) != exceeds {
 			t.Errorf("gate of %v: want better: %t\n%s", worse, exceeds, text)
 		}
-		text, _ := printed(t, exitOK, "compare", "--by", "arm", dir)
+		text, _ := printed(t, exitOK, "compare", "-v", "--by", "arm", dir)
 		if !saysBetter.MatchString(text) || strings.Contains(text, "but not shown to exceed the gate's margin") == exceeds {
 			t.Errorf("comparison of %v: want better, and beyond the margin: %t\n%s", worse, exceeds, text)
 		}
@@ -32,7 +32,7 @@ func TestDifferenceAndMarginHaveTheirOwnWords(t *testing.T) {
 // A gain of 25.9 % [13.4, 39.1] was called unclear, because the gate had not shown it to exceed the margin.
 func TestFindingsOfArmsAgreeWithTheirIntervals(t *testing.T) {
 	row := regexp.MustCompile(`(\S+) % +\[([-+]?)[\d.]+, ([-+]?)[\d.]+\] +\d+ +(\w+)`)
-	text, _ := printed(t, exitOK, "compare", "--by", "arm", "../results/reference/links")
+	text, _ := printed(t, exitOK, "compare", "-v", "--by", "arm", "../results/reference/links")
 	findings := map[string]string{}
 	for _, m := range row.FindAllStringSubmatch(text, -1) {
 		change, includesZero, finding := m[1], m[2] != m[3], m[4]
@@ -70,7 +70,7 @@ func TestComparisonShowsEveryChangeThatTheGateFound(t *testing.T) {
 			t.Fatal(err)
 		}
 		printed(t, tt.exit, "gate", dir)
-		text, _ := printed(t, exitOK, "compare", "--by", "arm", dir)
+		text, _ := printed(t, exitOK, "compare", "-v", "--by", "arm", dir)
 		var findings []string
 		for _, m := range row.FindAllStringSubmatch(text, -1) {
 			findings = append(findings, m[1])

@@ -99,7 +99,7 @@ func TestIntervalsOfFewTrials(t *testing.T) {
 		{"one trial against six", []string{"compare", id(1), id(3)}, "n=1", interval, "1/6", "["},
 		{"six against one", []string{"compare", id(3), id(1)}, "n=1", interval, "6/1", "["},
 		{"three against six", []string{"compare", id(2), id(3)}, few, interval, "3/6", "["},
-		{"six against six", []string{"compare", id(3), id(4)}, interval, few, "6/6  unclear", "too few"},
+		{"six against six", []string{"compare", "-v", id(3), id(4)}, interval, few, "6/6  unclear", "too few"},
 		{"the charts of one trial", []string{"charts", "--format", "svg", "--run", "none", "--session", id(1)}, "n = ", interval, "", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -18,10 +18,10 @@ import (
 	"felix/internal/small/phrase"
 )
 
-const compareHelp = `analysis compare BASE HEAD [HEAD…] compares each head with the base, case by case: the change in
-per cent with its interval, the clearest differences first. BASE and HEAD are sessions (see analysis
-table --help), or commits that a session measured. SESSION@STATE chooses one of several builds or
-arms of a session: by the beginning of its tree, commit or binary, or by the arm's name.
+const compareHelp = `analysis compare BASE HEAD [HEAD…] compares each head with the base, case by case: what has
+changed, the largest change first, and in which stage. BASE and HEAD are sessions (see analysis
+table --help), commits that a session measured, or files of latencydemo --json. SESSION@STATE
+chooses one of several builds or arms: by the beginning of its tree, commit or binary, or by name.
 Sessions of two different systems are compared in the workloads that both have run.
 Sessions of matrix ab are compared by their ratios to a common base, also between machines.
 
@@ -30,8 +30,10 @@ default the latest. FACTOR is a flag that describes the case, such as payload, o
 client.KEY, transport.KEY, system.KEY, an environment variable, a word in the names of the grid's
 cases, or arm.
 
-The exit code does not depend on the figures. It is 1 if a head session or arm has significantly
-more faults than base, or loses, refuses or doubles significantly more messages.`
+The exit code is 1 if a head session or arm has significantly more faults than base, or loses,
+refuses or doubles significantly more messages. Only with --fail-on do the figures count: 0 no
+regression found; 1 a figure is significantly worse, and by that much; 3 a result looks that much
+worse but is unclear, a figure cannot be judged, or head lacks a case.`
 
 // compareOptions holds the flags of "analysis compare".
 type compareOptions struct {
@@ -41,6 +43,8 @@ type compareOptions struct {
 	chartsDir    string
 	allowUnequal bool // compare systems even if their delivery guarantees differ
 	resultsDir   string
+	failOn       string
+	verbose      bool
 }
 
 // runCompare implements "analysis compare", which reports the ratios between sets of benchmark results:
@@ -53,8 +57,14 @@ func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error
 	if done, err := parseFlags(f, args, compareHelp, stdout); done || err != nil {
 		return err
 	}
+	failOn, err := parseFailOn(f, opts.failOn)
+	if err != nil {
+		return err
+	}
+	if failOn > 0 && opts.factor != "" {
+		return cli.Usagef("name two sessions, or judge the arms of one with analysis gate", "--fail-on does not go with --by")
+	}
 	var report *compare.Report
-	var err error
 	if opts.factor == "" {
 		report, err = opts.compareSessions(f.Args(), say)
 	} else {
@@ -63,6 +73,7 @@ func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error
 	if err != nil {
 		return err
 	}
+	report.FailOn, report.Verbose = failOn, opts.verbose
 	if !opts.allowUnequal {
 		if err := requireEqualGuarantees(report); err != nil {
 			return err
@@ -84,6 +95,8 @@ func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error
 func (o *compareOptions) flagSet() *pflag.FlagSet {
 	f := cli.NewFlagSet("compare")
 	f.Var(o.format, "format", "format of the report")
+	f.BoolVarP(&o.verbose, "verbose", "v", false, "print all figures, as the other formats do")
+	f.StringVar(&o.failOn, "fail-on", "", "fail on a regression of this `SIZE`, such as 10%")
 	f.StringVar(&o.factor, "by", "", "compare the levels of this `FACTOR` within one session")
 	f.StringVar(&o.baseLevel, "against", "", "with --by: compare with this level (default: first of the grid)")
 	f.StringVar(&o.chartsDir, "charts", "", "also draw the comparison, as SVG files, in this `DIR`")

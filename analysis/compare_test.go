@@ -49,7 +49,7 @@ func TestChangeOfVersionIsNamed(t *testing.T) {
 		changes int // how often stdout says "differs:"
 		want    []string
 	}{
-		{"compare eeee0002 eeee0004", 1, []string{server, "n=3 valid of 3 trials", " 3/3 "}},
+		{"compare -v eeee0002 eeee0004", 1, []string{server, "n=3 valid of 3 trials", " 3/3 "}},
 		{"compare eeee0002 eeee0005 --format md", 2, []string{server, client}},
 		{"compare eeee0004 eeee0005 --format json", 1, []string{"client library differs: lib 1"}},
 		{"compare eeee0001 eeee0002", 0, nil},
@@ -91,9 +91,9 @@ func TestTooFewTrialsIsAnAnswer(t *testing.T) {
 	for command, needed := range map[string]string{
 		"compare eeee0001 eeee0002":             "need 5 valid trials on each side",
 		"compare eeee0001 eeee0002 --format md": "need 5 valid trials on each side",
-		"compare eeee0001 --by payload":         "need 6 valid pairs",
+		"compare eeee0001 --by payload":         "need 5 valid pairs",
 		"report eeee0001 eeee0002 --out -":      "need 5 valid trials on each side",
-		"explain eeee0001 eeee0002":             "needs 7 trials on each side",
+		"explain eeee0001 eeee0002":             "needs 5 on each side",
 	} {
 		var stdout, stderr bytes.Buffer
 		if code := run(strings.Fields(command), &stdout, &stderr); code != exitOK {
@@ -120,7 +120,7 @@ func TestComparisonsFitTheTerminal(t *testing.T) {
 	shown := 0
 	for _, file := range files {
 		var stdout, stderr bytes.Buffer
-		if run([]string{"compare", filepath.Dir(file), "--by", "arm", "--unequal"}, &stdout, &stderr) == exitOK {
+		if run([]string{"compare", "-v", filepath.Dir(file), "--by", "arm", "--unequal"}, &stdout, &stderr) == exitOK {
 			shown++
 		}
 		for line := range strings.Lines(stdout.String()) {

@@ -27,8 +27,7 @@ analysis explain RUN says what happened in one run: its episodes with their caus
 the context switches of each process. For any other session it takes the run with the worst
 episode, and names the others that have some.
 
-Of two sides, only significant differences and context switches are reported. The exit code does
-not depend on them.`
+Of two sessions, it explains what analysis compare finds. The exit code does not depend on that.`
 
 // runExplain implements "analysis explain", which says why one set of benchmark trials is slower than
 // another. The arguments select the two sets:

@@ -14,6 +14,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/record/store"
 	"felix/internal/session/lookup"
+	"felix/internal/small/quantity"
 )
 
 // addSourceFlags adds the flags that set s.
@@ -120,4 +121,16 @@ func writeReport(w io.Writer, format *formatFlag, r formattedReport) error {
 		return r.WriteCSV(w)
 	}
 	return writeDocument(w, format, r)
+}
+
+// parseFailOn returns the share that the value of --fail-on stands for, or 0 without that flag.
+func parseFailOn(f *pflag.FlagSet, value string) (share float64, err error) {
+	if !f.Changed("fail-on") {
+		return 0, nil
+	}
+	percent, err := quantity.ParsePercent(value)
+	if err != nil || percent <= 0 {
+		return 0, cli.Usagef("write it as --fail-on 10%", "--fail-on %q: want a percentage above 0", value)
+	}
+	return percent / 100, nil
 }

@@ -27,7 +27,6 @@ import (
 	"felix/internal/small/git"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
-	"felix/internal/small/quantity"
 )
 
 const historyHint = "run analysis history [SESSION…] [--grid NAME] [--last N]"
@@ -101,12 +100,9 @@ func (o *historyOptions) validate(f *pflag.FlagSet) error {
 	if f.Changed("last") && o.lastN < 1 {
 		return cli.Usagef(historyHint, "--last %d: want at least 1", o.lastN)
 	}
-	if f.Changed("fail-on") {
-		percent, err := quantity.ParsePercent(o.failOn)
-		if err != nil || percent <= 0 {
-			return cli.Usagef("write it as --fail-on 10%", "--fail-on %q: want a percentage above 0", o.failOn)
-		}
-		o.judge.FailOn = percent / 100
+	var err error
+	if o.judge.FailOn, err = parseFailOn(f, o.failOn); err != nil {
+		return err
 	}
 	inRange := o.judge.Level > 0 && o.judge.Level < 1 // false for NaN too
 	if !inRange {

@@ -131,7 +131,7 @@ func TestMediansOfPairs(t *testing.T) {
 	s.edit = func(r *runrecord.Record, cell, trial int) {
 		r.Latency.EndToEnd.P50Ns, r.Valid = ptr(int64(trial)*100_000), cell == 0 || trial < 7
 	}
-	text, _ := printed(t, exitOK, "compare", s.write(t, filepath.Join(t.TempDir(), "results")), "--by", "system")
+	text, _ := printed(t, exitOK, "compare", "-v", s.write(t, filepath.Join(t.TempDir(), "results")), "--by", "system")
 	if want := "p50 350.0 -> 350.0 us"; !strings.Contains(text, want) {
 		t.Errorf("want %q in:\n%s", want, text)
 	}

@@ -29,7 +29,7 @@ func (b *bench) plainSession(name string, args ...string) {
 
 func (b *bench) wantComparison(pattern string, args ...string) {
 	b.t.Helper()
-	compare := exec.Command(racetest.Command(b.t, "analysis"), append([]string{"compare"}, args...)...)
+	compare := exec.Command(racetest.Command(b.t, "analysis"), append([]string{"compare", "-v"}, args...)...)
 	compare.Dir = b.dir
 	out, err := compare.Output()
 	if err != nil {

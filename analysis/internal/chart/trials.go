@@ -121,7 +121,7 @@ func (f *Trials) occurringKinds() [numTrialKinds]bool {
 func (f *Trials) footnotes(plots []trialPlot) []string {
 	rowNote := "Within a row the first trial is on top, the last at the bottom."
 	if f.showsIntervals() {
-		rowNote += " With n < 6, the interval is the range of all trials."
+		rowNote += " With n < 5, the interval is the range of all trials."
 	}
 	notes := []string{rowNote}
 	for _, p := range plots {

@@ -108,7 +108,7 @@ func explainMarks(values []Value) []string {
 func plottedMarksNote(values []Value) string {
 	var sentences []string
 	if slices.ContainsFunc(values, Value.hasInterval) {
-		sentences = append(sentences, "Bars: 95 % interval of the median (with n < 6: the range of all trials).")
+		sentences = append(sentences, "Bars: 95 % interval of the median (with n < 5: the range of all trials).")
 	}
 	if slices.ContainsFunc(values, func(v Value) bool { return v.plottable() && v.N == 1 }) {
 		sentences = append(sentences, "One trial has no interval.")

@@ -67,7 +67,7 @@ func answerQuestion(q grid.Question, session Side) Answer {
 	a.Text = a.sentence(e) + runrecord.UnequalWarning(a.Unequal)
 	if r := compareMain(e.first, e.last); a.Trend == grid.Unclear && !r.HasEnoughTrials {
 		a.TooFew = fmt.Sprintf("too few trials to tell how %s changes from %s to %s (n=%d): measure it again with --trials %d or more%s",
-			r.Label, a.describe(e.first), a.describe(e.last), r.Pairs, stat.FewestPairs, runrecord.UnequalWarning(a.Unequal))
+			r.Label, a.describe(e.first), a.describe(e.last), r.Pairs, stat.FewestTrials, runrecord.UnequalWarning(a.Unequal))
 	}
 	return a
 }
@@ -151,7 +151,7 @@ func significantlyHigher(a, b *AnswerLevel) bool {
 // compareMain compares the main metric of two levels in pairs of trials.
 func compareMain(base, head *AnswerLevel) Row {
 	m := Matched{Base: base.cell, Head: head.cell}
-	const anyFactor = "" // the factor only affects the count of slow trials, which answers do not use
+	const anyFactor = "" // only arms are treated differently
 	rows := m.compareInPairs(anyFactor)
 	return rows[0] // the main metric comes first
 }

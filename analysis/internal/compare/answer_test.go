@@ -38,7 +38,7 @@ func TestAnswerQuestions(t *testing.T) {
 		{"noisy", map[int][]float64{1: {100, 50, 120, 80, 100, 90, 70}, 2: {90, 120, 50, 70, 110, 100, 80}, 4: {60, 110, 90, 120, 70, 100, 95}}, grid.Unclear,
 			"shows no significant change"},
 		{"one trial", map[int][]float64{1: {100}, 2: {200}, 4: {300}}, grid.Unclear,
-			"too few trials to tell how delivered changes from publishers=1 (100.0 MB/s) to publishers=4 (300.0 MB/s) (n=1): measure it again with --trials 6"},
+			"too few trials to tell how delivered changes from publishers=1 (100.0 MB/s) to publishers=4 (300.0 MB/s) (n=1): measure it again with --trials 5"},
 		{"nothing valid", map[int][]float64{1: around(100)}, grid.Unclear, "Too few cases"},
 	} {
 		s := levels(tt.rates)

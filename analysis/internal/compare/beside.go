@@ -9,6 +9,7 @@ import (
 
 	"felix/analysis/internal/beside"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -148,16 +149,16 @@ func (m *Matched) compareAlong(way route) []Row {
 
 // estimateAlong sets the ratio of the two heads and its interval. The values of each side become its ratios to the first base.
 func (r *Row) estimateAlong(way route) {
-	e := estimate{luck: luckOfRatio, assumedLuck: luckOfRatio}
+	e := estimate.Log{Luck: luckOfRatio, AssumedLuck: luckOfRatio}
 	var unsure float64
 	byMachine := map[string]float64{}
 	r.HasEnoughTrials, r.ofRatios = true, true
 	for _, l := range way.links() {
 		ratio := l.Ratio(r.Metric)
-		part := estimateOfPairs(ratio)
-		e.centre, e.variance = e.centre+l.Sign()*part.centre, e.variance+part.variance
-		unsure += square(part.variance) / part.freedom
-		byMachine[l.Machine()] += l.Sign() * part.centre
+		part := estimate.OfPairs(ratio)
+		e.Centre, e.Variance = e.Centre+l.Sign()*part.Centre, e.Variance+part.Variance
+		unsure += part.Variance * part.Variance / part.Freedom
+		byMachine[l.Machine()] += l.Sign() * part.Centre
 		r.HasEnoughTrials = r.HasEnoughTrials && ratio.Enough
 	}
 	// What one machine adds and another takes away may be the same change, in two sizes.
@@ -165,14 +166,14 @@ func (r *Row) estimateAlong(way route) {
 	for _, change := range byMachine {
 		up, down = up+max(change, 0), down+max(-change, 0)
 	}
-	e.freedom, e.slack = freedom(e.variance, unsure), (sizeByMachine-1)*min(up, down)
+	e.Freedom, e.Slack = estimate.Freedom(e.Variance, unsure), (sizeByMachine-1)*min(up, down)
 
 	r.Base.takeRatios(way.from, nil)
 	r.Head.takeRatios(way.to, way.joints)
-	r.estimate, r.Ratio = e, e.ratio()
+	r.estimate, r.Ratio = e, e.Ratio()
 	r.Interval = stat.Interval{Low: math.NaN(), High: math.NaN(), Coverage: math.NaN()}
 	if r.HasEnoughTrials {
-		r.Interval = e.interval(1 - stat.Confidence)
+		r.Interval = e.Interval(1 - stat.Confidence)
 	}
 }
 

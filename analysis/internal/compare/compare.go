@@ -8,6 +8,7 @@ import (
 	"felix/analysis/internal/beside"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/speed"
 	"felix/internal/judge/stat"
@@ -25,6 +26,8 @@ type Side struct {
 
 	Beside []beside.Case        // of a session that has measured its head beside a base
 	Links  func() []beside.Case // those of all stored sessions, which may join two bases; may be nil
+
+	Records func() (map[string]*runrecord.Record, error) // the whole records of the session, by run id; may be nil
 }
 
 // Comparison is the result of comparing Head with Base.
@@ -49,6 +52,7 @@ type Comparison struct {
 	Unequal string
 
 	decided     bool // the intervals of the judged rows and the pools hold all at once
+	places      []place
 	found       evidence.Found
 	causes      string // of the faults of head
 	newWarnings string // about the server, that only head has
@@ -90,8 +94,9 @@ func Sessions(base, head Side) (*Comparison, error) {
 		c.addRows(&m, m.compareUnpaired(effects))
 	}
 	c.noteNeighbour()
+	c.Differences = append(c.Differences, c.wakeupNote()...)
 	c.conclude(matched)
-	return c, nil
+	return c, c.findPlaces()
 }
 
 // conclude completes a comparison of two sessions that has its rows.
@@ -132,9 +137,6 @@ func (m *Matched) compareUnpaired(effects *bycase.SpeedEffects) []Row {
 	return rows
 }
 
-// fewestTrials is the number of trials that each of two sessions needs. Fewer say too little of their scatter.
-const fewestTrials = 5
-
 // estimateUnpaired sets the ratio and its interval. There is none if a side has no value or a negative one, or if base is at 0.
 func (r *Row) estimateUnpaired(machine speed.Share) {
 	base, head := r.Base.values, r.Head.values
@@ -143,11 +145,14 @@ func (r *Row) estimateUnpaired(machine speed.Share) {
 	if trials == 0 || stat.Median(base) == 0 || min(slices.Min(base), slices.Min(head)) < 0 {
 		return
 	}
-	r.estimate = estimateOfSessions(base, head, r.assumedLuck())
-	r.estimate.machine, r.Ratio, r.HasEnoughTrials = machine, r.estimate.ratio(), trials >= fewestTrials
+	r.estimate = estimate.OfSessions(base, head, r.assumedLuck())
+	r.estimate.Machine, r.Ratio, r.HasEnoughTrials = machine, r.estimate.Ratio(), trials >= stat.FewestTrials
+	r.allowForWakeups()
 	r.allowForNeighbour()
 	if trials > 1 {
-		r.Interval = r.estimate.interval(1 - stat.Confidence)
+		r.Interval = r.estimate.Interval(1 - stat.Confidence)
+		ofMedians := r.Change().Ratio // lies outside only if the trials have two modes
+		r.Interval.Low, r.Interval.High = min(r.Interval.Low, ofMedians), max(r.Interval.High, ofMedians)
 	}
 }
 

@@ -286,7 +286,8 @@ func TestBest(t *testing.T) {
 	}{
 		{"clear", map[int][]float64{1: up(1), 2: up(1.1), 4: up(1.2)}, "best publishers of batch=64 fanout=1 load=flood acks=none payload=4096: 4, by delivered; significantly better than 2 and 1"},
 		{"a peak", map[int][]float64{1: up(1), 2: peak, 4: up(1)}, "no best publishers of X: 2 has the best median delivered, but is not significantly better than 1 (n=8 pairs)"},
-		{"five pairs", map[int][]float64{1: up(1)[:5], 2: up(9)[:5]}, "but the trials are too few to tell it from 1 (n=5 pairs, 6 needed)"},
+		{"five pairs", map[int][]float64{1: up(1)[:5], 2: up(9)[:5]}, "significantly better than 1"},
+		{"four pairs", map[int][]float64{1: up(1)[:4], 2: up(9)[:4]}, "but the trials are too few to tell it from 1 (n=4 pairs, 5 needed)"},
 		{"not told from its neighbour", map[int][]float64{1: up(1), 2: up(1.1), 4: up(1.1)}, "but is not significantly better than"},
 	} {
 		s := levels(tt.rates)
@@ -299,7 +300,7 @@ func TestBest(t *testing.T) {
 		if end == "" {
 			end = tt.want
 		}
-		if !strings.HasSuffix(got, end) && !strings.Contains(got, end) || strings.HasPrefix(got, "no best") == (tt.name == "clear") {
+		if !strings.HasSuffix(got, end) && !strings.Contains(got, end) || strings.HasPrefix(got, "no best") == (tt.name == "clear" || tt.name == "five pairs") {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 	}
@@ -443,7 +444,7 @@ func TestNamesOfSessions(t *testing.T) {
 			t.Fatal(err)
 		}
 		var text strings.Builder
-		if err := (&compare.Report{Comparisons: []*compare.Comparison{c}}).WriteText(&text); err != nil {
+		if err := (&compare.Report{Comparisons: []*compare.Comparison{c}, Verbose: true}).WriteText(&text); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range tt.want {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
@@ -50,7 +51,7 @@ func (m *Matched) whyUnsteady(count runrecord.Metric) string {
 		return "the systems differ"
 	case !steadyLoad:
 		return "under this load, equal sessions differ too"
-	case min(len(m.Base.Values(count)), len(m.Head.Values(count))) < fewestTrials:
+	case min(len(m.Base.Values(count)), len(m.Head.Values(count))) < stat.FewestTrials:
 		return "the trials are too few"
 	case isTraffic:
 		return ""
@@ -70,7 +71,7 @@ func (m *Matched) whyUnsteady(count runrecord.Metric) string {
 
 // peakMemory returns the steadiest metric of the server's memory that both sides have.
 func (m *Matched) peakMemory() runrecord.Metric {
-	if data := runrecord.PeakDataBytes; min(len(m.Base.Values(data)), len(m.Head.Values(data))) >= fewestTrials {
+	if data := runrecord.PeakDataBytes; min(len(m.Base.Values(data)), len(m.Head.Values(data))) >= stat.FewestTrials {
 		return data
 	}
 	return runrecord.PeakRSSBytes
@@ -86,7 +87,7 @@ func hasFreshServer(c *bycase.MeasuredCase) bool {
 // each delivery can double in a trial that gets half as far.
 func (m *Matched) equallyLong() bool {
 	lengths := slices.Concat(lengthsOf(m.Base), lengthsOf(m.Head))
-	return stat.Quantile(lengths, 100) <= (1+leastLuckOfCount)*stat.Quantile(lengths, 0)
+	return stat.Quantile(lengths, 100) <= (1+estimate.LeastLuckOfCount)*stat.Quantile(lengths, 0)
 }
 
 func lengthsOf(c *bycase.MeasuredCase) (lengths []float64) {
@@ -116,13 +117,13 @@ func (r *Row) assumedLuck() float64 {
 	size := (r.Base.median + r.Head.median) / 2
 	switch {
 	case r.watched:
-		return luckOfWatched
+		return estimate.LuckOfUnsteady
 	case !r.Counted:
-		return leastLuck
+		return estimate.LeastLuck
 	case r.Metric == runrecord.PeakDataBytes:
 		return max(shareOfMemory, bytesOfData/size)
 	case r.Metric == runrecord.PeakRSSBytes:
 		return max(shareOfMemory, bytesOfRSS/size)
 	}
-	return leastLuckOfCount
+	return estimate.LeastLuckOfCount
 }

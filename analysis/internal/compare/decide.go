@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
@@ -50,10 +51,17 @@ func (p *Pool) text() string {
 	return fmt.Sprintf("%s is %s %s %d cases", p.Label, p.Change.Words(), over, p.Cases)
 }
 
-// Pooled returns a sentence for each pool.
+// sentence is text with the interval and the finding.
+func (p *Pool) sentence() string {
+	return fmt.Sprintf("%s (%s): %s", p.text(), p.Change.Span(), p.Change.Direction())
+}
+
+// Pooled returns a sentence for each pool that has changed.
 func (c *Comparison) Pooled() (sentences []string) {
 	for _, p := range c.Pools {
-		sentences = append(sentences, fmt.Sprintf("%s (%s): %s", p.text(), p.Change.Span(), p.Change.Direction()))
+		if p.Change.Significant {
+			sentences = append(sentences, p.sentence())
+		}
 	}
 	return sentences
 }
@@ -99,12 +107,12 @@ func (c *Comparison) decide() {
 func shareLuck(rows []*Row) {
 	lucks := make([]float64, len(rows))
 	for i, r := range rows {
-		lucks[i] = r.estimate.luck
+		lucks[i] = r.estimate.Luck
 	}
 	slices.Sort(lucks)
 	lowerMedian := lucks[(len(lucks)-1)/2]
 	for _, r := range rows {
-		r.estimate.luck = max(r.estimate.luck, lowerMedian)
+		r.estimate.Luck = max(r.estimate.Luck, lowerMedian)
 	}
 }
 
@@ -152,19 +160,19 @@ func directionOf(c contrast.Change) contrast.Direction {
 // setInterval widens the interval of the row to that for the risk. Pairs thus keep at least the interval of their ranks, which
 // holds whatever their distribution.
 func (r *Row) setInterval(risk float64) {
-	iv := r.estimate.interval(risk)
+	iv := r.estimate.Interval(risk)
 	r.Interval = stat.Interval{Low: min(r.Interval.Low, iv.Low), High: max(r.Interval.High, iv.High), Coverage: iv.Coverage}
 }
 
 // changeOf returns the average change of the rows.
 func changeOf(rows []*Row, risk float64) contrast.Change {
-	var cases []estimate
+	var cases []estimate.Log
 	for _, r := range rows {
 		cases = append(cases, r.estimate)
 	}
-	e := average(cases)
-	iv := e.interval(risk)
-	c := contrast.Within(e.ratio(), iv.Low, iv.High)
+	e := estimate.Average(cases)
+	iv := e.Interval(risk)
+	c := contrast.Within(e.Ratio(), iv.Low, iv.High)
 	c.HigherIsBetter, c.Significant = rows[0].Metric.HigherIsBetter(), c.ExcludesOne()
 	return c
 }

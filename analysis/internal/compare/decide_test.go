@@ -29,7 +29,8 @@ func compared(t *testing.T, base, head compare.Side) *compare.Comparison {
 }
 
 func beginsWithDifference(c *compare.Comparison) bool {
-	return strings.Contains(c.Conclusion(), " is worse") || strings.Contains(c.Conclusion(), " is better")
+	first := c.Conclusion()
+	return strings.Contains(first, " is worse") || strings.Contains(first, " is better") || strings.HasSuffix(first, "results are unclear")
 }
 
 // recorded returns the eight real sessions of a system, with every latency multiplied by factor.

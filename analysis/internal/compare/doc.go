@@ -12,6 +12,6 @@
 // Each metric of each cell gives a Row, with the ratio head/base, its confidence interval, and any data
 // quality problems. A Pool averages one metric over the cells. All intervals of a comparison share one risk of 5 %.
 //
-// The package gives no pass/fail verdict. A verdict needs pairs of trials that ran close together, and
+// Report.FailOn asks whether a regression is shown. To rule one out takes pairs of trials that ran close together, and
 // is the job of the command "analysis gate".
 package compare

@@ -87,17 +87,26 @@ func (r *Report) hasRatio() bool {
 	return slices.ContainsFunc(r.Comparisons, func(c *Comparison) bool { return c.count(NoRatio) < len(c.Rows) })
 }
 
-// ExitCode returns the exit code of the command. Only a head that should behave as base does can be guilty: between the levels
-// of a factor, or unequal guarantees, a loss is a result.
+// weight returns how much the faults and anomalies speak against head. Only a head that should behave as base does can be guilty:
+// between the levels of a factor, or unequal guarantees, a loss is a result.
+func (c *Comparison) weight() evidence.Weight {
+	if c.Unequal == "" && (c.Factor == "" || c.Factor == ArmFactor) {
+		return c.found.Weight()
+	}
+	return evidence.Clear
+}
+
+// ExitCode returns the exit code of the command.
 func (r *Report) ExitCode() int {
+	if r.FailOn > 0 {
+		return r.gravest().exitCode()
+	}
 	if !r.hasRatio() {
 		return evidence.ExitCode(evidence.Describing, evidence.Clear, evidence.NoAnswer)
 	}
 	weight := evidence.Clear
 	for _, c := range r.Comparisons {
-		if c.Unequal == "" && (c.Factor == "" || c.Factor == ArmFactor) {
-			weight = max(weight, c.found.Weight())
-		}
+		weight = max(weight, c.weight())
 	}
 	return evidence.ExitCode(evidence.Describing, weight, evidence.Good)
 }

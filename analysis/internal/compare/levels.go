@@ -56,6 +56,14 @@ func Levels(session Side, factor, reference string) (comparisons []*Comparison, 
 	return comparisons, best, nil
 }
 
+// fewestPairs returns the pairs that two levels of the factor need.
+func fewestPairs(factor string) int {
+	if factor == ArmFactor {
+		return stat.FewestPairs
+	}
+	return stat.FewestTrials
+}
+
 // constantFactorError says that the factor does not vary, and suggests those that do.
 func constantFactorError(session Side, factor string) error {
 	varying := varyingFactors(session)
@@ -194,7 +202,7 @@ func (g *group) describeBestLevel(sessionLevels []string, factor, reference stri
 			best := Best{Text: text + fmt.Sprintf("is not significantly better than %s (n=%d pairs)", rival, mainRow.Pairs)}
 			if !mainRow.HasEnoughTrials {
 				best.TooFew = text + fmt.Sprintf("the trials are too few to tell it from %s (n=%d pairs, %d needed)",
-					rival, mainRow.Pairs, stat.FewestPairs)
+					rival, mainRow.Pairs, fewestPairs(factor))
 			}
 			return best
 		}

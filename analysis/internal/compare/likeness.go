@@ -41,13 +41,18 @@ func (c *Comparison) largestPossible(main bool, direction contrast.Direction) (r
 	change = contrast.By(1.0)
 	for i := range c.Rows {
 		r := &c.Rows[i]
-		end := contrast.By(r.Interval.Low)
-		if r.Metric.HigherIsBetter() == (direction == contrast.Better) {
-			end = contrast.By(r.Interval.High)
-		}
+		end := r.end(direction)
 		if r.Finding == contrast.Unclear && r.Main == main && end.Size() > change.Size() {
 			row, change = r, end
 		}
 	}
 	return row, change
+}
+
+// end returns the end of the interval that lies in the direction.
+func (r *Row) end(direction contrast.Direction) contrast.Change {
+	if r.Metric.HigherIsBetter() == (direction == contrast.Better) {
+		return contrast.By(r.Interval.High)
+	}
+	return contrast.By(r.Interval.Low)
 }

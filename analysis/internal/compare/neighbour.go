@@ -11,7 +11,7 @@ import (
 // neighbour. The speed check does not see the waits for a CPU, and they can make a p99 ten times as high.
 func (r *Row) allowForNeighbour() {
 	if e := &r.estimate; r.neighbourExplains() {
-		e.machine.Least, e.machine.Most = min(e.machine.Least, e.centre), max(e.machine.Most, e.centre)
+		e.Machine.Least, e.Machine.Most = min(e.Machine.Least, e.Centre), max(e.Machine.Most, e.Centre)
 	}
 }
 

@@ -24,19 +24,25 @@ type Report struct {
 	Comparisons []*Comparison
 	Best        []Best  // one for each group of cells, if levels are compared
 	Orders      []Order // if these levels are systems
+
+	Verbose bool    // the text leaves nothing out
+	FailOn  float64 // share by which a figure must be worse to be a regression; 0 asks for no verdict
 }
 
-// WriteText writes the report for a terminal, in the layout of the gate. It leaves nothing out.
+// WriteText writes the report for a terminal, in the layout of the gate.
 func (r *Report) WriteText(w io.Writer) error {
-	return r.write(w, func(s display.Screen) string { return s.Text(true) })
+	return r.write(w, r.Verbose, func(s display.Screen) string { return s.Text(true) })
 }
 
 // WriteMarkdown writes the report for a web page or a CI summary.
-func (r *Report) WriteMarkdown(w io.Writer) error { return r.write(w, display.Screen.Markdown) }
+func (r *Report) WriteMarkdown(w io.Writer) error {
+	const whole = true
+	return r.write(w, whole, display.Screen.Markdown)
+}
 
-func (r *Report) write(w io.Writer, layOut func(display.Screen) string) error {
+func (r *Report) write(w io.Writer, whole bool, layOut func(display.Screen) string) error {
 	var parts []string
-	for _, s := range r.screens() {
+	for _, s := range r.screens(whole) {
 		parts = append(parts, layOut(s))
 	}
 	_, err := io.WriteString(w, strings.Join(parts, "\n"))
@@ -54,6 +60,8 @@ func (c *Comparison) Conclusion() string {
 	switch {
 	case difference != "":
 		return difference + c.marginSuffix()
+	case len(c.places) > 0:
+		return c.placeConclusion()
 	case figures == 0:
 		return fmt.Sprintf("%s and %s have no case in common", base, head)
 	case unclear > 0:
@@ -70,8 +78,10 @@ func (c *Comparison) TooFew() string {
 	if few == 0 {
 		return ""
 	}
-	needed := fmt.Sprintf("%d valid trials on each side", fewestTrials)
-	if c.Paired() || c.CommonBase != "" {
+	needed := fmt.Sprintf("%d valid trials on each side", stat.FewestTrials)
+	if c.Paired() {
+		needed = fmt.Sprintf("%d valid pairs", fewestPairs(c.Factor))
+	} else if c.CommonBase != "" {
 		needed = fmt.Sprintf("%d valid pairs", stat.FewestPairs)
 	}
 	text := fmt.Sprintf("%d of %d figures have too few trials to show any difference: they need %s", few, len(c.Rows), needed)
@@ -86,13 +96,15 @@ func (c *Comparison) count(finding contrast.Direction) int {
 	return c.countRows(func(r *Row) bool { return r.Finding == finding })
 }
 
-func (c *Comparison) countRows(matches func(*Row) bool) (n int) {
+func (c *Comparison) countRows(matches func(*Row) bool) int { return len(c.rowsThat(matches)) }
+
+func (c *Comparison) rowsThat(matches func(*Row) bool) (rows []*Row) {
 	for i := range c.Rows {
-		if matches(&c.Rows[i]) {
-			n++
+		if r := &c.Rows[i]; matches(r) {
+			rows = append(rows, r)
 		}
 	}
-	return n
+	return rows
 }
 
 // Names returns what sentences call the sides: c.Sides, or the labels of the sessions or the commits of their servers, if

@@ -38,6 +38,9 @@ func (r *Report) WriteJSON(w io.Writer) error {
 	for i, c := range r.Comparisons {
 		doc.Comparisons[i] = jsonComparisonOf(c)
 	}
+	if r.FailOn > 0 {
+		doc.FailOn, doc.Verdict = r.FailOn, r.gravest().answer.Verdict()
+	}
 	return flat.WriteJSON(w, doc)
 }
 
@@ -45,6 +48,8 @@ type jsonReport struct {
 	Schema      string           `json:"schema"`
 	Comparisons []jsonComparison `json:"comparisons"`
 	Best        []Best           `json:"best"`
+	FailOn      float64          `json:"fail_on,omitempty"`
+	Verdict     evidence.Verdict `json:"verdict,omitempty"`
 }
 
 type jsonComparison struct {
@@ -59,6 +64,7 @@ type jsonComparison struct {
 	LeftOut     []LeftOut  `json:"left_out,omitempty"`
 	Conclusion  string     `json:"conclusion"`
 	Pooled      []flat.Row `json:"pooled"`
+	Where       []string   `json:"where,omitempty"`
 	Next        string     `json:"next,omitempty"`
 
 	Unclear *gate.Unclear `json:"unclear,omitempty"`
@@ -86,6 +92,7 @@ func jsonComparisonOf(c *Comparison) jsonComparison {
 		LeftOut:     c.LeftOut,
 		Conclusion:  c.Headline(c.Conclusion()),
 		Pooled:      c.flatPools(),
+		Where:       c.Where(),
 		Next:        c.Next(),
 		Unclear:     c.unclear(),
 		Weight:      c.found.Weight(),

@@ -17,7 +17,7 @@ import (
 )
 
 // screens returns the best levels, if any, and then each comparison. What holds for all comparisons follows the last.
-func (r *Report) screens() []display.Screen {
+func (r *Report) screens(whole bool) []display.Screen {
 	var screens []display.Screen
 	if len(r.Orders) > 0 {
 		screens = append(screens, ordersScreen(r.Orders))
@@ -30,8 +30,14 @@ func (r *Report) screens() []display.Screen {
 		screens = append(screens, s)
 	}
 	for i, c := range r.Comparisons {
-		s := c.screen()
-		if i == len(r.Comparisons)-1 {
+		s := c.briefScreen()
+		if whole {
+			s = c.wholeScreen()
+		}
+		if r.FailOn > 0 {
+			s.Headline, s.Reasons = c.judge(r.FailOn).headline(), slices.Insert(s.Reasons, 0, s.Headline)
+		}
+		if whole && i == len(r.Comparisons)-1 {
 			s.Remarks = append(s.Remarks, c.methodRemarks()...)
 		}
 		if next := c.Next(); next != "" {
@@ -45,7 +51,7 @@ func (r *Report) screens() []display.Screen {
 // methodRemarks says how the findings came about.
 func (c *Comparison) methodRemarks() []display.Remark {
 	base, head := c.Sides.Words()
-	remarks := []display.Remark{{Label: "change", Text: "of typical trials, allowing for variance between sessions; n: valid trials of " + base + "/" + head}}
+	remarks := []display.Remark{{Label: "change", Text: "of the medians; the interval allows for variance between sessions; n: valid trials of " + base + "/" + head}}
 	if c.CommonBase != "" {
 		remarks = []display.Remark{{Label: "change", Text: "of the ratio to the common base; n: pairs of " + base + "/" + head}}
 	}
@@ -56,64 +62,91 @@ func (c *Comparison) methodRemarks() []display.Remark {
 			{Label: "method", Text: c.How()},
 		}
 	}
-	remarks = append(remarks, display.Remark{Label: "values", Text: "the median of " + base + ", and that median with the change applied"})
 	if c.decided {
 		remarks = append(remarks, display.Remark{Label: "chance", Text: "the 95 % hold for all judged intervals of a comparison at once"})
 	}
 	return remarks
 }
 
-// screen has the rows of a case together, and the case with the clearest difference first.
-func (c *Comparison) screen() display.Screen {
-	baseName, headName := c.Sides.Words()
-	s := display.Screen{
-		Headline: c.Headline(c.Conclusion()),
-		Reasons:  slices.Concat(c.Evidence(), c.PairsNote(), c.Pooled(), c.warnings()),
-		Table:    display.Table{Header: []string{"metric", baseName + " -> " + headName, "change", "95 % interval", "n", "finding"}},
-	}
-	var cases []string
-	rowsOf := map[string][]*Row{}
-	for i := range c.Rows {
-		r := &c.Rows[i]
-		cases, rowsOf[r.Cell] = append(cases, r.Cell), append(rowsOf[r.Cell], r)
-	}
-	cases = phrase.Distinct(cases)
-	names := verdicts.CaseNames(bycase.ShortestNames(cases))
-	var doubts []display.Remark
-	casesOf := map[display.Remark][]string{}
-	for _, name := range cases {
-		for _, r := range rowsOf[name] {
-			s.Table.Rows = append(s.Table.Rows, display.Row{Case: names.Of(name), Columns: r.columns(c.Paired())})
-			for _, doubt := range r.doubts(c.Sides) {
-				if casesOf[doubt] == nil {
-					doubts = append(doubts, doubt)
-				}
-				casesOf[doubt] = append(casesOf[doubt], names.Of(name))
-			}
-		}
-	}
+// wholeScreen has every figure, and the case with the clearest difference first.
+func (c *Comparison) wholeScreen() display.Screen {
+	rows := c.rowsThat(func(*Row) bool { return true })
+	s := c.screenOf(rows, slices.Concat(c.Pooled(), c.Where()))
 	remark := func(label, text string) { s.Remarks = append(s.Remarks, display.Remark{Label: label, Text: text}) }
-	for _, doubt := range doubts {
-		if where := phrase.Distinct(casesOf[doubt]); len(where) < len(cases) {
-			doubt.Text += " (" + strings.Join(where, "; ") + ")"
+	for _, p := range c.Pools {
+		if !p.Change.Significant {
+			remark("average", p.sentence())
 		}
-		remark(doubt.Label, doubt.Text)
 	}
-	s.Remarks = append(s.Remarks, c.leftOutRemarks()...)
-	for _, m := range c.Missing {
-		remark("missing", m.Cell+": "+c.ForPeople(m.Why))
-	}
-	s.Remarks = append(s.Remarks, names.Remarks()...)
+	s.Remarks = slices.Concat(s.Remarks, c.doubtRemarks(rows, len(rows)), c.leftOutRemarks(), c.missingRemarks(), c.caseNames().Remarks())
 	if c.Shared != "" {
 		remark("all cases", c.Shared)
 	}
-	if !c.Paired() {
+	if baseName, headName := c.Sides.Words(); !c.Paired() {
 		remark(baseName, c.Base.source())
 		remark(headName, c.Head.source())
-	} else if base, head := c.Names(); !c.Sides.Named() && (base != pairing.Base || head != pairing.Head) {
-		s.Table.Title = "base is " + base + ", head is " + head
 	}
 	return s
+}
+
+// screenOf returns the conclusion with its reasons, and a table in which the rows of a case stand together.
+func (c *Comparison) screenOf(rows []*Row, findings []string) display.Screen {
+	baseName, headName := c.Sides.Words()
+	s := display.Screen{
+		Headline: c.Headline(c.Conclusion()),
+		Reasons:  slices.Concat(c.Evidence(), c.PairsNote(), findings, c.warnings()),
+		Table:    display.Table{Header: []string{"metric", baseName + " -> " + headName, "change", "95 % interval", "n", "finding"}},
+	}
+	names := c.caseNames()
+	for _, name := range casesOf(rows) {
+		for _, r := range rows {
+			if r.Cell == name {
+				s.Table.Rows = append(s.Table.Rows, display.Row{Case: names.Of(name), Columns: r.columns(c.Paired())})
+			}
+		}
+	}
+	if base, head := c.Names(); c.Paired() && !c.Sides.Named() && (base != pairing.Base || head != pairing.Head) {
+		s.Table.Title = "base is " + base + ", head is " + head
+	}
+	if slices.ContainsFunc(rows, func(r *Row) bool { return r.Pairs > 0 }) {
+		s.Remarks = []display.Remark{{Label: "values", Text: "of pairs: the median of " + baseName + ", and that median with the change applied"}}
+	}
+	return s
+}
+
+func casesOf(rows []*Row) []string {
+	return phrase.Distinct(phrase.Each(rows, func(r *Row) string { return r.Cell }))
+}
+
+// caseNames returns names that only tell the cases apart.
+func (c *Comparison) caseNames() verdicts.CaseNames {
+	return bycase.ShortestNames(casesOf(c.rowsThat(func(*Row) bool { return true })))
+}
+
+// doubtRemarks gives each doubt about the rows once. Unless all cases have it, it names up to maxNamed of them.
+func (c *Comparison) doubtRemarks(rows []*Row, maxNamed int) (doubts []display.Remark) {
+	names, rowsWith := c.caseNames(), map[display.Remark][]*Row{}
+	for _, r := range rows {
+		for _, doubt := range r.doubts(c.Sides) {
+			if rowsWith[doubt] == nil {
+				doubts = append(doubts, doubt)
+			}
+			rowsWith[doubt] = append(rowsWith[doubt], r)
+		}
+	}
+	for i, doubt := range doubts {
+		if where := casesOf(rowsWith[doubt]); len(where) < len(names) {
+			doubts[i].Text += " (" + strings.Join(phrase.FirstFew(phrase.Each(where, names.Of), maxNamed), "; ") + ")"
+		}
+	}
+	return doubts
+}
+
+func (c *Comparison) missingRemarks() (remarks []display.Remark) {
+	for _, m := range c.Missing {
+		remarks = append(remarks, display.Remark{Label: "missing", Text: m.Cell + ": " + c.ForPeople(m.Why)})
+	}
+	return remarks
 }
 
 // leftOutRemarks names the figures that some case leaves out, by their reasons.

@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -40,7 +41,7 @@ type Row struct {
 	Finding contrast.Direction // it is no verdict of pass or fail
 	Why     string             // why the row is not judged or has no ratio, or why a gate does not name its difference
 
-	estimate  estimate
+	estimate  estimate.Log
 	watched   bool                  // the row is there only because head is several times worse
 	ofRatios  bool                  // the figures of both sides are ratios to a common base
 	ofGate    *verdict.MetricResult // nil unless a gate has tested the figure
@@ -169,13 +170,19 @@ func (r *Row) setFinding(whyNotJudged string, gate gateTests) {
 	}
 }
 
-// Change returns what the row has found.
+// Change returns what the row has found. Without pairs, its values are the medians as measured, and its ratio is theirs.
 func (r *Row) Change() contrast.Change {
 	c := contrast.Within(r.Ratio, r.Interval.Low, r.Interval.High)
 	c.Base, c.Head, c.Unit = r.Base.median, r.Head.median, r.unit()
+	if unpaired := r.Pairs == 0 && !r.ofRatios; unpaired && !math.IsNaN(r.Ratio) && c.Head > 0 {
+		c.Ratio = c.Head / c.Base
+	}
 	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Finding == contrast.Worse || r.Finding == contrast.Better
 	return c
 }
+
+// lacksBaseline reports whether the row has a lesser figure that base has not measured, such as the p99 of a short trial.
+func (r *Row) lacksBaseline() bool { return !r.Main && len(r.Base.values) == 0 }
 
 // WhyFor returns Why with the names of the sides.
 func (r *Row) WhyFor(sides contrast.Sides) string {
@@ -216,12 +223,15 @@ func (m *Matched) compareInPairs(factor string) []Row {
 		r := &rows[i]
 		pairs := bycase.PairsOf(m.Base, m.Head, r.Metric)
 		e := pairs.Estimate()
+		if factor != ArmFactor { // arms keep the intervals of their gate
+			e = e.Widened(pairs.Changes(), stat.Confidence)
+		}
 		r.Pairs, r.DroppedPairs, r.Ratio, r.Interval, r.HasEnoughTrials = e.Pairs, pairs.Lost, e.Ratio, e.Bounds(), e.Enough
 		if r.Pairs > 0 { // the medians of the pairs, as in the verdict and its explanation
 			r.Base.median, r.Head.median = e.Base, e.Head
 		}
 		if judged && r.Pairs > 0 {
-			r.estimate = estimateOfPairs(e)
+			r.estimate = estimate.OfPairs(e)
 			const logRatioIfEqual = 0
 			r.P = stat.SignedRank(pairs.Changes(), logRatioIfEqual).TwoSided
 		}

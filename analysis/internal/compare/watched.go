@@ -12,12 +12,9 @@ import (
 
 // Every figure without a row of its own is watched, as in a gate: it gets a row if it is several times worse in head.
 
-const (
-	// riskOfWatched is shared by all figures that could have got such a row. With totalRisk, it stays below the promised 5 %.
-	riskOfWatched = 0.005
-	// luckOfWatched replaces leastLuck, because these figures are not steady. A finding then takes at least about a doubling.
-	luckOfWatched = 0.12
-)
+// riskOfWatched is shared by all figures that could have got such a row. With totalRisk and riskOfPlaces, it stays below the
+// promised 5 %.
+const riskOfWatched = 0.005
 
 // LeftOut names a figure that both sides have in a case, but that has no row.
 type LeftOut struct {

@@ -159,29 +159,12 @@ func (s *Series) join(moves []stat.Change) Change {
 	return Change{Change: c, Ratio: c.After / c.Before, Worse: worse}
 }
 
-// Verdict is the answer to Options.FailOn.
-type Verdict string
-
-const (
-	NotJudged    Verdict = ""
-	NoRegression Verdict = "no regression found"
-	Regression   Verdict = "regression"
-	Inconclusive Verdict = "inconclusive" // no regression, but a series could not show one
-)
-
-// Verdict judges the series that have not ended.
-func (r *Report) Verdict() Verdict {
+// Verdict answers Options.FailOn for the series that have not ended.
+func (r *Report) Verdict() evidence.Verdict {
 	if r.FailOn == 0 {
-		return NotJudged
+		return evidence.NotJudged
 	}
-	switch evidence.Decide(r.found.Weight(), r.figures()) {
-	case evidence.Good:
-		return NoRegression
-	case evidence.Bad, evidence.Broken:
-		return Regression
-	default:
-		return Inconclusive
-	}
+	return evidence.Decide(r.found.Weight(), r.figures()).Verdict()
 }
 
 // ExitCode returns the exit code for the Verdict.

@@ -8,6 +8,7 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/history"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/evidence"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/testkit/casetest"
@@ -19,19 +20,19 @@ func TestTrialsThatAreNotValidForbidAPass(t *testing.T) {
 		why     string
 		reasons map[int][]string // of the trials that are not valid, by session; the last one is 11
 		server  string
-		want    history.Verdict
+		want    evidence.Verdict
 		text    string
 	}{
-		{"all valid", nil, "", history.NoRegression, "NO REGRESSION"},
-		{"one fault", map[int][]string{11: {lost}}, "", history.Inconclusive, "lost messages: 1 of 5 trials of the last session, 0 of 55 before"},
-		{"two faults", map[int][]string{11: {lost, crash}}, "", history.Regression, "REGRESSION after 12 sessions: faults"},
-		{"two on one server", map[int][]string{11: {lost, lost}}, "one", history.Inconclusive, "1 of 1 trials"},
-		{"no valid trial", map[int][]string{11: {lost, lost, lost, lost, lost}}, "", history.Regression, "5 of 5 trials"},
-		{"the second night", map[int][]string{10: {lost, lost, lost}, 11: {lost, lost, lost}}, "", history.Regression, "3 of 55 before"},
-		{"as often as ever", map[int][]string{2: {lost, lost}, 5: {lost, lost}, 7: {lost, lost}, 9: {lost, lost}, 11: {lost, lost}}, "", history.Inconclusive, "8 of 55"},
-		{"mended", map[int][]string{10: {lost, lost}}, "", history.NoRegression, "NO REGRESSION"},
-		{"one disturbance", map[int][]string{11: {late}}, "", history.NoRegression, "NO REGRESSION"},
-		{"two disturbances", map[int][]string{11: {late, late}}, "", history.Inconclusive, "2 of 5 trials of the last session are not valid"},
+		{"all valid", nil, "", evidence.NoRegression, "NO REGRESSION"},
+		{"one fault", map[int][]string{11: {lost}}, "", evidence.Inconclusive, "lost messages: 1 of 5 trials of the last session, 0 of 55 before"},
+		{"two faults", map[int][]string{11: {lost, crash}}, "", evidence.Regression, "REGRESSION after 12 sessions: faults"},
+		{"two on one server", map[int][]string{11: {lost, lost}}, "one", evidence.Inconclusive, "1 of 1 trials"},
+		{"no valid trial", map[int][]string{11: {lost, lost, lost, lost, lost}}, "", evidence.Regression, "5 of 5 trials"},
+		{"the second night", map[int][]string{10: {lost, lost, lost}, 11: {lost, lost, lost}}, "", evidence.Regression, "3 of 55 before"},
+		{"as often as ever", map[int][]string{2: {lost, lost}, 5: {lost, lost}, 7: {lost, lost}, 9: {lost, lost}, 11: {lost, lost}}, "", evidence.Inconclusive, "8 of 55"},
+		{"mended", map[int][]string{10: {lost, lost}}, "", evidence.NoRegression, "NO REGRESSION"},
+		{"one disturbance", map[int][]string{11: {late}}, "", evidence.NoRegression, "NO REGRESSION"},
+		{"two disturbances", map[int][]string{11: {late, late}}, "", evidence.Inconclusive, "2 of 5 trials of the last session are not valid"},
 	} {
 		var sessions []compare.Side
 		for n := range 12 {
@@ -59,14 +60,14 @@ func TestSharesFromSessionToSession(t *testing.T) {
 	for _, tt := range []struct {
 		why     string
 		refused []int64 // in each trial of a session
-		want    history.Verdict
+		want    evidence.Verdict
 	}{
-		{"new", []int64{0, 0, 0, 0, 0, 0, 0, 0, 0, 750}, history.Regression},
-		{"in most sessions by now", []int64{0, 0, 0, 750, 750, 750, 750, 750, 750, 750}, history.Regression},
-		{"mended", []int64{0, 0, 0, 750, 750, 750, 750, 750, 750, 0}, history.NoRegression},
-		{"as on other bad days", []int64{50, 90, 40, 60, 100, 30, 70, 50, 40, 110}, history.NoRegression},
-		{"one day that is worse than all", []int64{50, 90, 40, 60, 100, 30, 70, 50, 40, 200}, history.Inconclusive},
-		{"three such days", []int64{50, 90, 40, 60, 100, 30, 70, 210, 190, 200}, history.Regression},
+		{"new", []int64{0, 0, 0, 0, 0, 0, 0, 0, 0, 750}, evidence.Regression},
+		{"in most sessions by now", []int64{0, 0, 0, 750, 750, 750, 750, 750, 750, 750}, evidence.Regression},
+		{"mended", []int64{0, 0, 0, 750, 750, 750, 750, 750, 750, 0}, evidence.NoRegression},
+		{"as on other bad days", []int64{50, 90, 40, 60, 100, 30, 70, 50, 40, 110}, evidence.NoRegression},
+		{"one day that is worse than all", []int64{50, 90, 40, 60, 100, 30, 70, 50, 40, 200}, evidence.Inconclusive},
+		{"three such days", []int64{50, 90, 40, 60, 100, 30, 70, 210, 190, 200}, evidence.Regression},
 	} {
 		var sessions []compare.Side
 		for n, refused := range tt.refused {

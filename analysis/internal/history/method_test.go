@@ -8,6 +8,7 @@ import (
 
 	"felix/analysis/internal/compare"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/evidence"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -21,16 +22,16 @@ func TestTailOfAnOlderBenchIsASeriesOfItsOwn(t *testing.T) {
 	watch := strings.Repeat("w", 12)
 	for _, tt := range []struct {
 		sessions string // by the old bench, by one with a busy watch, by the new one, or by the new one with a slower tail
-		verdict  Verdict
+		verdict  evidence.Verdict
 		want     results
 	}{
-		{old, NoRegression, results{"p50": same, "p99": same}},
-		{old + today, NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
-		{watch + today, NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
-		{old + watch, NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
-		{today + old + today, NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
-		{old + "nnnn", Inconclusive, results{"p50": same, "old p99": same + ", ended", "p99": "too few sessions"}},
-		{old + today + slower, Regression, results{"p50": same, "old p99": same + ", ended", "p99": "regression"}},
+		{old, evidence.NoRegression, results{"p50": same, "p99": same}},
+		{old + today, evidence.NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
+		{watch + today, evidence.NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
+		{old + watch, evidence.NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
+		{today + old + today, evidence.NoRegression, results{"p50": same, "old p99": same + ", ended", "p99": same}},
+		{old + "nnnn", evidence.Inconclusive, results{"p50": same, "old p99": same + ", ended", "p99": "too few sessions"}},
+		{old + today + slower, evidence.Regression, results{"p50": same, "old p99": same + ", ended", "p99": "regression"}},
 	} {
 		var all []compare.Side
 		for _, letter := range tt.sessions {
@@ -76,7 +77,7 @@ func TestReportedMemoryIsASeriesOfItsOwn(t *testing.T) {
 			got[s.Label()] = len(s.Points)
 		}
 	}
-	if diff := cmp.Diff(map[string]int{"RSS": sessions / 2, "RSS (reported)": sessions / 2}, got); diff != "" || report.Verdict() == Regression {
+	if diff := cmp.Diff(map[string]int{"RSS": sessions / 2, "RSS (reported)": sessions / 2}, got); diff != "" || report.Verdict() == evidence.Regression {
 		t.Errorf("%q (-want +got):\n%s", report.Verdict(), diff)
 	}
 }

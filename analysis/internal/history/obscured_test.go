@@ -5,13 +5,14 @@ import (
 
 	"felix/analysis/internal/compare"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/evidence"
 	"felix/internal/record/store"
 	"felix/internal/testkit/casetest"
 )
 
 func TestObscuredSessionsNeitherPassNorFail(t *testing.T) {
 	const sessions = 24
-	for from, want := range map[int]Verdict{0: Inconclusive, sessions / 2: Inconclusive, sessions: NoRegression} {
+	for from, want := range map[int]evidence.Verdict{0: evidence.Inconclusive, sessions / 2: evidence.Inconclusive, sessions: evidence.NoRegression} {
 		var all []compare.Side
 		for i := range sessions {
 			obscured := 0

@@ -101,18 +101,18 @@ func (r *Report) headline() string {
 	limit := phrase.Percent(r.FailOn) + " %"
 	guiltyShares := slices.IndexFunc(r.found.Shares, func(s evidence.Shares) bool { return s.Weight == evidence.Guilty })
 	switch v := r.Verdict(); {
-	case v == Regression && guiltyShares >= 0:
+	case v == evidence.Regression && guiltyShares >= 0:
 		return fmt.Sprintf("REGRESSION after %s: more messages %s than before", sessions, r.found.Shares[guiltyShares].Kind)
-	case v == Regression && r.found.Weight() == evidence.Guilty:
+	case v == evidence.Regression && r.found.Weight() == evidence.Guilty:
 		return fmt.Sprintf("REGRESSION after %s: faults of the system in the last one", sessions)
-	case v == Regression:
+	case v == evidence.Regression:
 		regressions := r.count(func(s *Series) bool { return s.Regression != nil })
 		return fmt.Sprintf("REGRESSION in %d %s after %s: at least %s worse, and still so", regressions, of, sessions, limit)
-	case v == Inconclusive && r.count(func(s *Series) bool { return s.jump != "" }) > 0:
+	case v == evidence.Inconclusive && r.count(func(s *Series) bool { return s.jump != "" }) > 0:
 		return fmt.Sprintf("INCONCLUSIVE after %s: the last %d are several times worse", sessions, jumpSessions)
-	case v == Inconclusive:
+	case v == evidence.Inconclusive:
 		return fmt.Sprintf("INCONCLUSIVE after %s: not every series can show a regression", sessions)
-	case v == NoRegression:
+	case v == evidence.NoRegression:
 		return fmt.Sprintf("NO REGRESSION FOUND after %s: no series has become and stayed %s worse", sessions, limit)
 	case changed > 0:
 		return fmt.Sprintf("CHANGES in %d %s after %s", changed, of, sessions)
@@ -187,7 +187,7 @@ func (s *Series) columns() []string {
 	result := "no change found"
 	switch {
 	case s.Regression != nil:
-		result = string(Regression)
+		result = string(evidence.Regression)
 	case s.last().Figure.Obscured:
 		result = "the bench was late"
 	case s.lacksLast():
@@ -286,13 +286,13 @@ func (r *Report) WriteJSON(w io.Writer) error {
 }
 
 type jsonReport struct {
-	Schema   string     `json:"schema"`
-	Sessions int        `json:"sessions"`
-	Level    float64    `json:"level"`
-	FailOn   float64    `json:"fail_on,omitempty"`
-	Verdict  Verdict    `json:"verdict,omitempty"`
-	Caveat   string     `json:"caveat"`
-	Points   []flat.Row `json:"points"`
+	Schema   string           `json:"schema"`
+	Sessions int              `json:"sessions"`
+	Level    float64          `json:"level"`
+	FailOn   float64          `json:"fail_on,omitempty"`
+	Verdict  evidence.Verdict `json:"verdict,omitempty"`
+	Caveat   string           `json:"caveat"`
+	Points   []flat.Row       `json:"points"`
 
 	Anomalies []evidence.Shares `json:"anomalies,omitempty"` // with the last sessions as head
 }

@@ -10,6 +10,7 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/history"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/evidence"
 	"felix/internal/record/store"
 	"felix/internal/testkit/casetest"
 )
@@ -19,13 +20,13 @@ func TestHistoryJudgesAtEqualSpeed(t *testing.T) {
 	for _, tt := range []struct {
 		name             string
 		power, speed, us float64
-		want             history.Verdict
+		want             evidence.Verdict
 		says             string
 	}{
-		{"a slower machine", 2, 0.8, 100, history.NoRegression, "no change found at equal speed"},
-		{"a machine that is half as fast", 2, 0.5, 100, history.NoRegression, "no change found at equal speed"},
-		{"a regression that a faster machine hides", 2, 1.14, 130, history.Regression, "at equal speed of the machine (as measured"},
-		{"a regression behind a timer, on a slower machine", 0, 0.88, 130, history.Regression, "0 of 2 series follow it"},
+		{"a slower machine", 2, 0.8, 100, evidence.NoRegression, "no change found at equal speed"},
+		{"a machine that is half as fast", 2, 0.5, 100, evidence.NoRegression, "no change found at equal speed"},
+		{"a regression that a faster machine hides", 2, 1.14, 130, evidence.Regression, "at equal speed of the machine (as measured"},
+		{"a regression behind a timer, on a slower machine", 0, 0.88, 130, evidence.Regression, "0 of 2 series follow it"},
 	} {
 		m, us := casetest.Machine{Rand: rand.New(rand.NewPCG(1, 2)), Speed: 1, Varies: 0.05, Power: tt.power, Rest: 0.02}, 100.0
 		var sessions []compare.Side

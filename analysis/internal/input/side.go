@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"felix/analysis/internal/beside"
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/load"
 	"felix/internal/cli"
 	"felix/internal/judge/bycase"
+	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session/lookup"
 	"felix/internal/small/phrase"
@@ -125,6 +127,7 @@ func ReadCells(
 	all := compare.MergeCrashedTrials(grouper.Cases()) // merges crashed trials into the cell of their case
 	SortCells(all, sessions)
 	side := compare.Side{Session: s, Cells: all, Names: GridNames(sessions)}
+	side.Records = sync.OnceValues(func() (map[string]*runrecord.Record, error) { return RecordsByRunID(s) })
 	if x := BesideBase(s); x != nil {
 		side.Beside = beside.Cases(s, x, all)
 	}

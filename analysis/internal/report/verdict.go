@@ -147,7 +147,7 @@ func addComparison(p *Page, c *compare.Comparison, trust string) {
 		trust = strings.TrimSpace(asSentence(note) + " " + trust)
 	}
 	p.Verdict, p.Trust = c.Conclusion(), trust
-	p.Notes = slices.Concat(p.Notes, c.Evidence(), c.PairsNote(), c.Pooled())
+	p.Notes = slices.Concat(p.Notes, c.Evidence(), c.PairsNote(), c.Pooled(), c.Where())
 	if next := c.Next(); next != "" {
 		p.Notes = append(p.Notes, "Pairs of trials can tell more: "+next)
 	}

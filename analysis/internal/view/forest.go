@@ -146,7 +146,7 @@ func forestRowOf(r *compare.Row, c *compare.Comparison) chart.ForestRow {
 		Medians:        r.Change().Values(),
 		Metric:         r.Label,
 		HigherIsBetter: r.Metric.HigherIsBetter(),
-		Ratio:          r.Ratio,
+		Ratio:          r.Change().Ratio,
 		Low:            r.Interval.Low,
 		High:           r.Interval.High,
 		TooFewTrials:   !r.HasEnoughTrials,

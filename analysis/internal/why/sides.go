@@ -12,10 +12,8 @@ import (
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/internal/cli"
-	"felix/internal/judge/bycase"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/gate"
-	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/phrase"
 )
@@ -74,35 +72,33 @@ func Runs(s *store.Session, say load.Say) (*explain.Explanation, error) {
 	return explain.OfRuns(s, records, say), nil
 }
 
-// explainSide is one of the two sets of benchmark trials that "analysis explain A B" compares: a single
-// run, or one build or variant of a recorded session.
-type explainSide struct {
-	compare.Side                              // summaries of the trials, in one cell per benchmark case
-	records      map[string]*runrecord.Record // full records by run id
-}
-
 // Two compares two sides named by the user, in every benchmark case that they have in common.
 func Two(resultsDir, baseName, headName string, say load.Say) (*explain.Explanation, error) {
-	base, err := readExplainSide(resultsDir, baseName, say)
+	base, err := input.ReadSingleStateSide(resultsDir, baseName, say)
 	if err != nil {
 		return nil, err
 	}
-	head, err := readExplainSide(resultsDir, headName, say)
+	head, err := input.ReadSingleStateSide(resultsDir, headName, say)
 	if err != nil {
 		return nil, err
 	}
 	if ranInPairs(base, head) { // a paired comparison is more informative
-		return gate.Explain(base.Session, base.arm(), head.arm(), say)
+		return gate.Explain(base.Session, armOf(base), armOf(head), say)
 	}
 
+	compared, err := compare.Sessions(base, head)
+	if err != nil { // two different cases have an explanation, but no comparison
+		compared = &compare.Comparison{}
+	} else {
+		input.AddLaterPairs(compared, resultsDir, say)
+	}
 	var cases []explain.Trials
-	for _, match := range compare.Match(base.Side, head.Side) {
-		trials := explain.Trials{
-			Name: match.Name,
-			Case: match.Base.Case,
-			Base: base.usedRecords(match.Base),
-			Head: head.usedRecords(match.Head),
+	for _, match := range compare.Match(base, head) {
+		trials, err := compare.TrialsOf(match, base, head)
+		if err != nil {
+			return nil, err
 		}
+		trials.Sessions = compared.Findings(match.Base)
 		if canProfile(match.Base) && canProfile(match.Head) {
 			const profiledTrials = "5"
 			trials.TakeProfiles = []string{
@@ -118,38 +114,18 @@ func Two(resultsDir, baseName, headName string, say load.Say) (*explain.Explanat
 	if len(cases) == 0 {
 		return nil, cli.Usagef(Hint, "%s and %s have no case in common", baseName, headName)
 	}
-	return explain.Explain(baseName, headName, cases), nil
-}
-
-// readExplainSide reads the run or session that name selects.
-func readExplainSide(resultsDir, name string, say load.Say) (explainSide, error) {
-	side, err := input.ReadSingleStateSide(resultsDir, name, say)
-	if err != nil {
-		return explainSide{}, err
-	}
-	records, err := input.RecordsByRunID(side.Session)
-	return explainSide{Side: side, records: records}, err
+	x := explain.Explain(baseName, headName, cases)
+	x.Overall = compared.Pooled()
+	return x, nil
 }
 
 // ranInPairs reports whether base and head are two whole arms of one A/B session.
-func ranInPairs(base, head explainSide) bool {
+func ranInPairs(base, head compare.Side) bool {
 	sameSession := base.Session.SessionID == head.Session.SessionID
 	isAB := base.Session.Kind == store.SessionKindAB && head.Session.Kind == store.SessionKindAB
-	differentArms := base.arm() != head.arm()
+	differentArms := armOf(base) != armOf(head)
 	return sameSession && isAB && differentArms
 }
 
-// arm returns the variant of an A/B session that the side measured. All its cells have the same one.
-func (s explainSide) arm() string { return s.Cells[0].Arm }
-
-// usedRecords returns the records of the trials that count towards the cell's statistics.
-func (s explainSide) usedRecords(c *bycase.MeasuredCase) []*runrecord.Record {
-	var used []*runrecord.Record
-	for i := range c.Trials {
-		trial := &c.Trials[i]
-		if record := s.records[trial.RunID]; trial.Used() && record != nil {
-			used = append(used, record)
-		}
-	}
-	return used
-}
+// armOf returns the variant of an A/B session that the side measured. All its cells have the same one.
+func armOf(s compare.Side) string { return s.Cells[0].Arm }

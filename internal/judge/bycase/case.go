@@ -212,7 +212,7 @@ func (c *MeasuredCase) Figure(m runrecord.Metric) Figure {
 	ofTrials, blocks := c.trialValues(m)
 	values := blocks.Medians(ofTrials)
 	// With too few values, the interval is their full range, and its Coverage shows that.
-	median, interval, _ := stat.MedianInterval(values, stat.Confidence)
+	median, interval := stat.MedianOfTrials(values)
 	worstPercentile := 100.0
 	if m.HigherIsBetter() {
 		worstPercentile = 0

@@ -32,7 +32,8 @@ func TestGroupThroughput(t *testing.T) {
 	if !c.MainIsRate || c.N != 5 || c.Main.N != 5 || !c.Publishable || len(c.Marks) != 0 || len(c.Caveats) != 0 {
 		t.Errorf("throughput %v, n %d, publishable %v, marks %v, caveats %v", c.MainIsRate, c.N, c.Publishable, c.Marks, c.Caveats)
 	}
-	want := bycase.Figure{Metric: runrecord.DeliveredBytesPerSec, N: 5, Median: 480e6, Low: 460e6, High: 500e6, Coverage: 0.9375, Worst: 460e6, Spread: 496.0 / 464}
+	want := bycase.Figure{Metric: runrecord.DeliveredBytesPerSec, N: 5, Median: 480e6, Low: 457_705_149, High: 502_294_851, Coverage: 0.95, Worst: 460e6, Spread: 496.0 / 464}
+	c.Main.Low, c.Main.High = math.Round(c.Main.Low), math.Round(c.Main.High)
 	if got := c.Main; math.Abs(got.Spread-want.Spread) > 1e-9 || math.Abs(got.Coverage-want.Coverage) > 1e-9 {
 		t.Errorf("main %+v, want %+v", got, want)
 	} else if got.Spread, got.Coverage = want.Spread, want.Coverage; got != want {

@@ -31,7 +31,8 @@ type Trial struct {
 	LostUnknown  bool // the trial ended too early to determine Lost
 	CouldLose    bool // false if the trial failed before it published anything, or was cut short
 
-	Speed speed.Reading // of the machine
+	Speed  speed.Reading // of the machine
+	WakeNs int64         // the time that it took to wake a thread; 0 if unknown
 
 	// What it measured.
 	Values runrecord.Values
@@ -104,6 +105,7 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		SizeGrade:    runsize.Grade(g.intern(r.SizeGrade)),
 		Uncalibrated: r.Uncalibrated,
 		Speed:        speed.Of(r),
+		WakeNs:       optional.OrZero(r.Host.WakeNs),
 
 		Bottleneck:     r.Bottleneck,
 		Values:         r.Values(),

@@ -38,7 +38,7 @@ func dependenceAcross(s step, logsOf map[*bycase.MeasuredCase][]float64) Depende
 		from, to = append(from, logsOf[m.base][:n]...), append(to, logsOf[m.head][:n]...)
 	}
 	return Dependence{
-		Factor: s.factor, Levels: [2]string{s.from, s.to}, Ratios: [2]pairing.Estimate{pairing.Pool(from), pairing.Pool(to)},
+		Factor: s.factor, Levels: [2]string{s.from, s.to}, Ratios: [2]pairing.Estimate{pool(from, stat.Confidence), pool(to, stat.Confidence)},
 		p: stat.MannWhitney(to, from).TwoSided,
 	}
 }

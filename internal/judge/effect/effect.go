@@ -94,8 +94,12 @@ func (fs Figures) markClearEffects() {
 	}
 	for i, level := range stat.HolmLevels(ps, alpha) {
 		e := effects[i]
-		e.Clear, e.Estimate = e.p <= level, pairing.PoolAt(e.logs, 1-level)
+		e.Clear, e.Estimate = e.p <= level, pool(e.logs, 1-level)
 	}
+}
+
+func pool(logs []float64, confidence float64) pairing.Estimate {
+	return pairing.PoolAt(logs, confidence).Widened(logs, confidence)
 }
 
 // figure pools the effects of all factors. Their dependences are only candidates yet.
@@ -141,9 +145,8 @@ func (f *family) effect(s step) (e Effect, known bool) {
 	if len(all) < 2 {
 		return e, false
 	}
-	const logRatioIfEqual = 0
 	e.logs = all
-	e.Estimate, e.Cases, e.p = pairing.Pool(all), len(bases), stat.SignedRank(all, logRatioIfEqual).TwoSided
+	e.Estimate, e.Cases, e.p = pairing.Pool(all), len(bases), stat.CentreP(all)
 	for _, other := range f.factors {
 		if other == s.factor {
 			continue

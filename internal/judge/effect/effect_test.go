@@ -197,9 +197,15 @@ func TestFirstLevelThatStandsAloneIsNoReference(t *testing.T) {
 	wantWords(t, session{cases: cases, rounds: 5, truth: byFanout}.effects(), "fanout 1 -> 10 x3.00", "else: payload=64, fanout=2")
 }
 
-func TestFewPairs(t *testing.T) {
+// An effect of 55 times once had the finding "n too small" after the default five rounds.
+func TestFivePairsSuffice(t *testing.T) {
 	figures := session{cases: crossed([]int{256}, []int{1, 10}, []int{1}), rounds: 5, truth: byFanout}.effects()
-	wantWords(t, figures, "x3.00 [3.00, 3.00]* 1 5 n too small", "*: their range")
+	wantWords(t, figures, "x3.00 [3.00, 3.00] 1 5 higher")
+}
+
+func TestFewPairs(t *testing.T) {
+	figures := session{cases: crossed([]int{256}, []int{1, 10}, []int{1}), rounds: 4, truth: byFanout}.effects()
+	wantWords(t, figures, "x3.00 [3.00, 3.00]* 1 4 n too small", "*: their range")
 	if got := effects.Headlines(figures); got != nil {
 		t.Errorf("headlines %q, want none", got)
 	}
@@ -333,7 +339,7 @@ func count(happened bool) int {
 
 func TestFindingAgreesWithItsInterval(t *testing.T) {
 	for rounds, want := range map[int][]string{
-		3: {"x3.00 [3.00, 3.00]* 2 6 seems higher", "seems: among this many effects"},
+		3: {"x3.00 [3.00, 3.00] 2 6 higher"},
 		5: {"x3.00 [3.00, 3.00] 2 10 higher"},
 	} {
 		wantWords(t, session{cases: crossed([]int{256, 4096}, []int{1, 10}, []int{1}), rounds: rounds, truth: byFanout}.effects(), want...)

@@ -23,13 +23,35 @@ func Decide(w Weight, figures Answer) Answer {
 	return figures
 }
 
+// Verdict is the answer to --fail-on.
+type Verdict string
+
+const (
+	NotJudged    Verdict = ""
+	NoRegression Verdict = "no regression found"
+	Regression   Verdict = "regression"
+	Inconclusive Verdict = "inconclusive" // no regression, but a figure could not show one
+)
+
+// Verdict returns what --fail-on calls the answer.
+func (a Answer) Verdict() Verdict {
+	switch a {
+	case Good:
+		return NoRegression
+	case Bad, Broken:
+		return Regression
+	default:
+		return Inconclusive
+	}
+}
+
 // Family is a group of commands that share their exit codes.
 type Family uint8
 
 const (
 	Measuring  Family = iota // latencydemo, its search for a capacity, and matrix run
-	Judging                  // matrix ab, aa and sweep, analysis gate, and analysis history with --fail-on
-	Describing               // analysis compare, which passes no verdict on figures
+	Judging                  // matrix ab, aa and sweep, analysis gate, and analysis history and compare with --fail-on
+	Describing               // analysis compare without it, which passes no verdict on figures
 )
 
 // exitCodes has the codes of every family. They are released, and scripts depend on them.

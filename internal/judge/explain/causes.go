@@ -19,14 +19,22 @@ import (
 // path or a queue. numCases is the number of cases that are explained together.
 func (c *Case) findCauses(t *Trials, numCases int) {
 	effect := c.mainEffect()
-	stages := t.compareStages(effect)
-	counters := t.compareCounters() // CPU times, packets, queues and so on
+	percentile := runrecord.P50
+	if effect.Metric == runrecord.P99 && effect.significant() {
+		percentile = runrecord.P99
+	}
+	stages := t.compareStages(percentile, t.minStageDelta(effect))
+	counters := t.compareCounters(func(*quantity) bool { return true }) // CPU times, packets, queues and so on
 	if c.OnlyServersDiffer {
 		counters = t.serverCounters(counters)
 	}
-	if effect.significant() {
+	switch {
+	case t.Sessions != nil:
+		c.explainSessions(effect, stages, counters, t.Sessions.Places)
+	case effect.significant():
 		c.explainEffect(effect, stages, counters)
-	} else {
+		c.listRest(slices.Concat(stages, counters))
+	default:
 		c.searchBelowNoise(effect, stages, counters, numCases)
 	}
 	if c.OnlyServersDiffer {
@@ -39,7 +47,6 @@ func (c *Case) explainEffect(effect *Effect, stages, counters []Change) {
 	setFindings(stages, alphaDetail)
 	setFindings(counters, alphaDetail)
 	c.Where = c.likelyPlaces(effect, c.candidates(stages, counters))
-	c.listRest(slices.Concat(stages, counters))
 	if c.Throughput {
 		trials := optional.OrZero(c.trials)
 		c.BaseBottleneck, c.HeadBottleneck = bottleneck.LimitOf(trials.Base), bottleneck.LimitOf(trials.Head)
@@ -76,10 +83,10 @@ func (c *Case) mainEffect() *Effect {
 }
 
 // clearerThan prefers a significant effect. Between effects with the same Finding, it prefers the
-// higher signal-to-noise ratio.
+// higher signal-to-noise ratio, or between sessions the earlier one, as their comparison does.
 func (e *Effect) clearerThan(other *Effect) bool {
 	if e.Finding == other.Finding {
-		return e.signalToNoise > other.signalToNoise
+		return !e.apart && e.signalToNoise > other.signalToNoise
 	}
 	return e.significant()
 }
@@ -114,7 +121,7 @@ func (c *Case) likelyPlaces(effect *Effect, candidates []Change) []Change {
 // listRest files each change that is not in c.Where under its Finding.
 func (c *Case) listRest(all []Change) {
 	for _, x := range all {
-		if slices.ContainsFunc(c.Where, func(w Change) bool { return w.quantity == x.quantity }) {
+		if slices.ContainsFunc(c.Where, x.SamePlace) {
 			continue
 		}
 		switch x.Finding {
@@ -233,10 +240,9 @@ func (c *Change) pathIndex() int {
 const stageTime = "time"
 
 // compareStages compares how long messages spend in each stage of their path, such as "broker
-// queue". It compares medians, or the p99 if the effect is a significant change of the p99.
-func (t *Trials) compareStages(effect *Effect) []Change {
-	useP99 := effect.Metric == runrecord.P99 && effect.significant()
-	minDelta := t.minStageDelta(effect)
+// queue". percentile is P50 or P99, and minDelta is in microseconds.
+func (t *Trials) compareStages(percentile runrecord.Metric, minDelta float64) []Change {
+	useP99 := percentile == runrecord.P99
 	var changes []Change
 	for _, name := range t.stageNames() {
 		s := t.values(func(r *runrecord.Record) float64 { return stageMicros(r, name, useP99) })
@@ -252,12 +258,10 @@ func (t *Trials) compareStages(effect *Effect) []Change {
 			minDelta: minDelta,
 		}
 		change := compare(q, s)
-		change.percentile = runrecord.P50.Label()
-		if useP99 {
-			change.percentile = runrecord.P99.Label()
-		}
+		change.percentile = percentile.Label()
 		changes = append(changes, change)
 	}
+	allowForMachine(changes)
 	return changes
 }
 
@@ -269,6 +273,9 @@ func (t *Trials) minStageDelta(effect *Effect) float64 {
 		return 0
 	}
 	const shareOfLatency, shareOfEffect = 0.01, 0.03
+	if !effect.isLatency() {
+		return shareOfLatency * medianOf(t.Base, runrecord.P50.Value) / 1e3
+	}
 	latencyNs := float64(effect.Base)
 	effectNs := math.Abs(float64(effect.Delta))
 	return max(shareOfLatency*latencyNs, shareOfEffect*effectNs) / 1e3
@@ -297,13 +304,16 @@ func stageMicros(r *runrecord.Record, name string, useP99 bool) float64 {
 	return optional.OrNaN(r.Stages[i].P50Ns) / 1e3
 }
 
-// compareCounters compares every counter in the records, such as CPU times and packet counts, in
+// compareCounters compares the wanted counters in the records, such as CPU times and packet counts, in
 // order of first appearance.
-func (t *Trials) compareCounters() []Change {
+func (t *Trials) compareCounters(wanted func(*quantity) bool) []Change {
 	values := map[quantity]map[*runrecord.Record]*float64{}
 	var order []quantity
 	for _, r := range slices.Concat(t.Base, t.Head) {
 		for _, x := range readings(r) {
+			if !wanted(&x.quantity) {
+				continue
+			}
 			if values[x.quantity] == nil {
 				values[x.quantity] = map[*runrecord.Record]*float64{}
 				order = append(order, x.quantity)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/small/optional"
@@ -48,6 +49,7 @@ type Change struct {
 	quantity   quantity
 	percentile string // of a stage: "p50" or "p99"
 	paired     bool
+	apart      bool    // the sides are sessions
 	logs       *sample // of the values; nil without a Ratio
 	level      float64 // of the two-sided test that has given the Finding
 	smallestP  float64 // the P, before correction, of sides that differ as clearly as so many values can
@@ -56,6 +58,9 @@ type Change struct {
 	// signalToNoise is the difference divided by its uncertainty. It ranks the changes: a quantity
 	// that the cause affects directly varies less between trials than the side effects do.
 	signalToNoise float64
+
+	ofSessions *estimate.Log    // has given P, if the sides are sessions with enough trials
+	compared   *contrast.Change // see Sessions.Results; may be nil
 }
 
 // compare estimates and tests the change of q. The Finding stays Unclear until the caller passes
@@ -79,6 +84,7 @@ func compare(q quantity, s *sample) Change {
 		Finding:   Unclear,
 		quantity:  q,
 		paired:    s.paired,
+		apart:     s.ofSessions,
 		level:     1 - confidence,
 		smallestP: smallestP(s.paired, len(s.base), len(s.head)),
 	}
@@ -87,6 +93,9 @@ func compare(q quantity, s *sample) Change {
 		c.testRatio(s)
 	} else {
 		c.testDelta(s)
+	}
+	if e := s.betweenSessions(q); e != nil {
+		c.testSessions(e)
 	}
 	return c
 }
@@ -109,6 +118,9 @@ func (c *Change) setNeeded(level float64) {
 	c.needed = 0
 	for p := c.smallestP; p > level; p = smallestP(c.paired, c.needed, c.needed) {
 		c.needed++
+	}
+	if c.apart && c.N < stat.FewestTrials {
+		c.needed = stat.FewestTrials
 	}
 }
 
@@ -170,7 +182,7 @@ func setFindings(all []Change, alpha float64) {
 		switch {
 		case c.equivalent: // even if the small difference is statistically significant
 			c.Finding, c.level = Same, 2*(1-confidence) // of its two one-sided tests
-		case p <= alpha:
+		case p <= alpha && (!c.apart || c.needed == 0):
 			c.Finding = Moved
 		}
 	}
@@ -178,12 +190,25 @@ func setFindings(all []Change, alpha float64) {
 
 // tested returns the ratio with the interval of the test that has given the Finding, if the values are enough for one.
 func (c *Change) tested() contrast.Change {
+	if c.compared != nil {
+		return *c.compared
+	}
+	if c.ofSessions != nil && c.Finding != Same {
+		ratio, iv := float64(c.Ratio), c.ofSessions.Interval(c.level)
+		return contrast.Within(ratio, min(ratio, iv.Low), max(ratio, iv.High))
+	}
 	_, iv, enough := c.logs.shiftAt(1 - c.level)
-	if !enough || c.smallestP > 1-confidence {
+	if !enough || c.apart && c.needed > 0 || c.smallestP > 1-confidence {
 		return contrast.By(c.Ratio)
 	}
 	return contrast.Within(float64(c.Ratio), math.Exp(iv.Low), math.Exp(iv.High))
 }
+
+// IsStage reports whether the quantity is the time in a stage, in microseconds.
+func (c *Change) IsStage() bool { return c.Name == stageTime }
+
+// SamePlace reports whether both changes are of one quantity at one place.
+func (c *Change) SamePlace(other Change) bool { return c.Name == other.Name && c.At == other.At }
 
 // significant reports whether the sides were found to differ.
 func (c *Change) significant() bool { return c.Finding == Moved }
@@ -215,6 +240,7 @@ const (
 type sample struct {
 	base, head []float64
 	paired     bool // if set, base[i] and head[i] form a pair, and the slices have equal length
+	ofSessions bool // the sides ran at different times
 }
 
 // n returns the number of pairs, or the number of values on the smaller side.

@@ -36,6 +36,8 @@ func isOfMemory(m runrecord.Metric) bool {
 	return m.Info().Kind == runrecord.MemoryMetric || m == runrecord.RSSGrowth
 }
 
+func (e *Effect) isLatency() bool { return e.Metric.Info().Kind == runrecord.LatencyMetric }
+
 func (e *Effect) proved() bool { return e.judged != nil && e.judged.Change().Significant }
 func (e *Effect) failed() bool { return e.judged != nil && e.judged.Outcome == verdict.Fail }
 
@@ -67,7 +69,7 @@ func (e *Effect) statement() string {
 		return fmt.Sprintf("%s is %s: %s, n=%d; significant in all %d pairs", e.Name, e.judged.ChangeText(), e.judged.Change().Values(), e.judged.N, e.N)
 	case e.rivalsVerdict():
 		return e.Name + " is significantly " + phrase.Either(e.Ratio > 1, "higher", "lower") + " in " + phrase.Count(e.N, "pair")
-	case e.P > alphaEffect && e.logs != nil: // another test has judged it, such as that of a ranking
+	case e.P > alphaEffect && e.logs != nil && e.compared == nil: // another test has judged it, such as that of a ranking
 		return e.Name + " is " + e.tested().Words() + ": " + e.scaled()
 	}
 	return e.Name + " is " + e.relativeChange()

@@ -32,6 +32,8 @@ type Explanation struct {
 	Cases  []Case `json:"cells"`         // one per benchmark case, clearest difference first
 	// ProfileCommand is the command that takes CPU profiles of both sides; "" if there is none.
 	ProfileCommand string `json:"profile"`
+	// Overall has the changes that a comparison of two sessions has found over several cases, in sentences.
+	Overall []string `json:"overall,omitempty"`
 	// Sides is what the text calls the arms base and head.
 	Sides contrast.Sides `json:"-"`
 }
@@ -150,6 +152,9 @@ func Explain(base, head string, cases []Trials) *Explanation {
 	setEffectFindings(allCases)
 	for i := range allCases {
 		allCases[i].acceptRegressions(cases[i].KnownWorse)
+		if s := cases[i].Sessions; s != nil {
+			allCases[i].acceptResults(s)
+		}
 		allCases[i].findCauses(&cases[i], len(cases))
 		allCases[i].divideChange()
 		if allCases[i].tailChanged() {
@@ -200,7 +205,7 @@ func newCase(t *Trials, base, head string, alphaPerResult float64) Case {
 func (t *Trials) effects(alpha float64) []Effect {
 	var out []Effect
 	metrics := t.Case.ComparedMetrics()
-	for _, m := range t.KnownWorse { // a gate may judge more, such as memory
+	for _, m := range slices.Concat(t.KnownWorse, t.Sessions.changedResults()) { // an earlier test may judge more, such as memory
 		if !slices.Contains(metrics, m) {
 			metrics = append(metrics, m)
 		}
@@ -218,8 +223,9 @@ func (t *Trials) effects(alpha float64) []Effect {
 		if e.isLasting() {
 			e.setJudged(t.Judged)
 		} else if s.positive() {
-			logRatio := s.logs().detectable(alpha)
-			e.Detectable = Number(math.Expm1(logRatio))
+			if !s.ofSessions { // their intervals say what is ruled out
+				e.Detectable = Number(math.Expm1(s.logs().detectable(alpha)))
+			}
 			e.keepOneEstimate(t.Judged)
 		}
 		out = append(out, e)

@@ -153,12 +153,10 @@ func (c *Case) changeNs(e *Effect) float64 {
 	return math.NaN()
 }
 
-func (d *divider) isLatency() bool { return d.effect.Metric.Info().Kind == runrecord.LatencyMetric }
-
 // delayedMessages returns d.delayed. A message waits for its whole batch, and for the messages that queue up with it. By
 // Little's law, the change has added its own size times the rate to these.
 func (d *divider) delayedMessages() float64 {
-	if !d.isLatency() {
+	if !d.effect.isLatency() {
 		return 1
 	}
 	if d.effect.Metric.OfChurn() { // which turns a time per message into one per new client

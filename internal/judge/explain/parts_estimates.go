@@ -45,6 +45,9 @@ func (d *divider) rise(valueOf func(*runrecord.Record) float64) float64 {
 	if s.n() == 0 {
 		return 0
 	}
+	if e := s.betweenSessions(quantity{at: wholeMachine, kind: Work}); e != nil && e.P() > alphaDetail {
+		return 0
+	}
 	if shift, interval := s.shift(); d.sign*interval.Low > 0 && d.sign*interval.High > 0 {
 		return d.sign * shift
 	}
@@ -92,7 +95,7 @@ func (d *divider) onCPU(kind PartKind, processes ...string) Part {
 
 // clientStagesNs estimates the latency inside Felix's clients. The other stages of a client also grow if the server holds it back.
 func (d *divider) clientStagesNs() float64 {
-	if !d.isLatency() {
+	if !d.effect.isLatency() {
 		return 0
 	}
 	return 1e3 * d.rise(func(r *runrecord.Record) float64 { return stageMicros(r, "hand-over", false) })
@@ -109,7 +112,7 @@ func runQueueNs(r *runrecord.Record) float64 {
 // roundTrip estimates the delay of the network.
 func (d *divider) roundTrip() Part {
 	part := Part{Kind: PartNetwork}
-	if d.isLatency() {
+	if d.effect.isLatency() && !d.wakeupsExplainNetwork() {
 		part.Ns = d.rise(func(r *runrecord.Record) float64 { return optional.OrNaN(optional.NonZero(causes.Of(r).DistanceNs())) })
 	}
 	return part

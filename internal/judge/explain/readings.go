@@ -65,6 +65,9 @@ const (
 	fullTime    = "waiting because it is full" // time that producers are blocked by a queue
 	writeTime   = "time in writes"             // time that a sender is blocked by its connection
 	congestions = "congestion events"
+
+	mtu              = "MTU"
+	congestionWindow = "congestion window"
 )
 
 // Values of quantity.at that are not taken from a record.

@@ -40,7 +40,7 @@ func (t *trialReader) readPacketLoss(d *direction) {
 func (t *trialReader) readPacking(d *direction) {
 	const topic = "packets"
 	packing := quantity{topic: topic, kind: Packing, slower: ifLower}
-	t.add(inBytes(d.mtu), packing.named("MTU", 0))
+	t.add(inBytes(d.mtu), packing.named(mtu, 0))
 	t.add(inBytes(d.bytes/d.datagrams), packing.named("bytes a datagram", 0))
 	t.add(amount{value: d.datagrams / d.sendCalls}, packing.named("datagrams a send call", 0))
 	t.add(t.bytesPerWork(d.bytes), quantity{
@@ -67,7 +67,7 @@ func (t *trialReader) readRoundTrips(d *direction) {
 		slower:   onlySymptom,
 		minDelta: 3,
 	})
-	t.add(inKilobytes(d.cwnd), standing.named("congestion window", 20))
+	t.add(inKilobytes(d.cwnd), standing.named(congestionWindow, 20))
 	t.add(inMicroseconds(d.rttNs), standing.named("round trip", 20))
 	t.add(inKilobytes(d.queued), standing.named("queued in flight", 20))
 }

@@ -38,7 +38,7 @@ func (x *Explanation) Paragraphs() []Paragraph {
 	if x.Run != nil {
 		return x.Run.paragraphs(first)
 	}
-	paragraphs := first.resultParagraphs()
+	paragraphs := append([]Paragraph{{"overall", x.Overall}}, first.resultParagraphs()...)
 	if slices.ContainsFunc(x.Cases, func(c Case) bool { return c.MeasuringChanged }) {
 		paragraphs = append(paragraphs, Paragraph{"left out", []string{runrecord.MeasuringChanged + ", so that is not compared"}})
 	}
@@ -72,7 +72,7 @@ func (c *Case) resultParagraphs() []Paragraph {
 		{episodesLabel, c.episodeSentences()},
 		{"needs", c.needSentences()},
 		{"differs", firstFew(c.tellingDifferences(), (*Difference).sentence)},
-		{switchesLabel, firstFew(c.Switches, (*Switches).sentence)},
+		{switchesLabel, firstFew(c.tellingSwitches(), (*Switches).sentence)},
 	}
 }
 
@@ -90,7 +90,7 @@ func (c *Case) causeParagraphs() []Paragraph {
 		{"code", c.codeSentences()},
 		{"also", firstFew(c.furtherChanges(), (*Change).sentence)},
 		{"same", c.sameSentences(possiblyChanged)},
-		{"unclear", topicSentence("too few trials to say", c.Unclear, changed)},
+		{"unclear", topicSentence("neither shown to differ nor to be the same", c.Unclear, changed)},
 	}
 }
 
@@ -288,6 +288,9 @@ func (c *Case) effectSentences() []string {
 
 // tooFewText says how many values the test of the change needs.
 func (c *Change) tooFewText() string {
+	if c.apart {
+		return fmt.Sprintf("too few trials to tell (it needs %d on each side)", c.needed)
+	}
 	unit := phrase.Either(c.paired, "pairs", "trials on each side")
 	return fmt.Sprintf("too few trials to tell (the stricter test of an explanation needs %d %s)", c.needed, unit)
 }

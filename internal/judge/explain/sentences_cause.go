@@ -33,6 +33,15 @@ func (c *Case) placeSentences() []string {
 // sentence says what changed, and where.
 func (c *Change) sentence() string { return fmt.Sprintf("%s: %s %s", c.At, c.Name, c.medians()) }
 
+// Brief says what changed and where, as "broker ingress takes 20.3 us longer: 1.06 -> 21.3 us at p50".
+func (c *Change) Brief() string {
+	if !c.IsStage() {
+		return c.sentence()
+	}
+	size, _ := shiftText(c.Delta, c.DeltaLow, c.DeltaHigh, "longer", "shorter")
+	return fmt.Sprintf("%s takes %s: %s at %s", c.At, size, c.shifted(), c.percentile)
+}
+
 // shiftText words a difference in microseconds, as "3.2 us more" and "[1.1, 4.5]". A decrease is given as a positive amount, so
 // its interval is mirrored.
 func shiftText(delta, low, high Number, up, down string) (size, interval string) {
@@ -47,11 +56,14 @@ func shiftText(delta, low, high Number, up, down string) (size, interval string)
 //
 //	broker ingress takes 20.3 us longer [20.2, 20.3], of 23.1 us in all: 1.06 -> 21.3 us at p50
 func stageSentence(stage *Change, latency *Effect) string {
+	if !stage.IsStage() {
+		return stage.sentence()
+	}
 	size, interval := shiftText(stage.Delta, stage.DeltaLow, stage.DeltaHigh, "longer", "shorter")
 	text := fmt.Sprintf("%s takes %s %s", stage.At, size, interval)
 
 	sameDirection := (stage.Delta < 0) == (latency.Delta < 0)
-	if latency.significant() && sameDirection {
+	if latency.significant() && latency.isLatency() && sameDirection {
 		totalUs := math.Abs(float64(latency.Delta)) / 1e3 // a latency is in nanoseconds
 		text += fmt.Sprintf(", of %s us in all", phrase.Digits(totalUs))
 	}
@@ -127,7 +139,7 @@ var processesOf = map[string][]string{
 // cpuOfFirstStage returns the change in CPU time of the process that runs the stage c.Where[0], or
 // nil if it is unknown.
 func (c *Case) cpuOfFirstStage() *Change {
-	if len(c.Where) == 0 {
+	if len(c.Where) == 0 || !c.Where[0].IsStage() {
 		return nil
 	}
 	firstWord, _, _ := strings.Cut(c.Where[0].At, " ")

@@ -45,6 +45,14 @@ func (t *Trials) switches(onlyServer bool) (all []Switches) {
 	return all
 }
 
+// tellingSwitches leaves out those of two sessions that have been tested. Where they differ, they are among the changes.
+func (c *Case) tellingSwitches() []Switches {
+	if slices.ContainsFunc(c.Switches, func(s Switches) bool { return s.All.ofSessions != nil }) {
+		return nil
+	}
+	return c.Switches
+}
+
 func (s *Switches) sentence() string {
 	if s.All.N == 0 {
 		return s.Process + ": unknown on at least one side"

@@ -18,6 +18,7 @@ type Trials struct {
 	// with the same index ran back to back.
 	Base, Head []*runrecord.Record
 	Paired     bool
+	Sessions   *Sessions // nil unless the sides are two sessions
 
 	// BaseInvalid and HeadInvalid hold the trials that finished but are invalid. They only show
 	// whether a side loses messages, or why it falls behind.
@@ -88,7 +89,7 @@ func finished(r *runrecord.Record) bool { return r != nil && r.Error == nil && !
 // in paired data the whole pair. Trials that share a server process give one value, their median.
 func (t *Trials) values(valueOf func(*runrecord.Record) float64) *sample {
 	if !t.Paired {
-		return &sample{base: finiteValues(t.Base, valueOf), head: finiteValues(t.Head, valueOf)}
+		return &sample{base: finiteValues(t.Base, valueOf), head: finiteValues(t.Head, valueOf), ofSessions: t.Sessions != nil}
 	}
 	pairs := pairing.Values{Signed: true}
 	for i, base := range t.Base {

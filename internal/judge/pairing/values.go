@@ -126,6 +126,16 @@ func PoolAt(changes []float64, confidence float64) Estimate {
 	}
 }
 
+// Widened returns e with an interval at the confidence level, if its changes are too few for ranks, but as many as a grid has
+// rounds by default. Whatever can measure another pair does that instead.
+func (e Estimate) Widened(changes []float64, confidence float64) Estimate {
+	if !e.Enough && len(changes) >= stat.FewestTrials {
+		iv := stat.WidenedRange(changes, confidence)
+		e.Low, e.High, e.Coverage, e.Enough = math.Exp(iv.Low), math.Exp(iv.High), iv.Coverage, true
+	}
+	return e
+}
+
 // Bounds returns the interval.
 func (e Estimate) Bounds() stat.Interval {
 	return stat.Interval{Low: e.Low, High: e.High, Coverage: e.Coverage}

@@ -57,6 +57,9 @@ func StudentQuantile(p, df float64) float64 {
 	return math.Sqrt(df * (1/x - 1))
 }
 
+// StudentP returns the two-sided tail probability of t, with df degrees of freedom. StudentQuantile inverts it.
+func StudentP(t, df float64) float64 { return mathext.RegIncBeta(df/2, 0.5, df/(df+t*t)) }
+
 // StandardDeviation returns the sample standard deviation, which divides by n - 1. It is NaN for
 // fewer than two values. NaNs are ignored.
 func StandardDeviation(xs []float64) float64 {

@@ -10,7 +10,6 @@ import (
 
 	"felix/internal/judge/effect"
 	"felix/internal/judge/pairing"
-	"felix/internal/judge/stat"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -139,15 +138,7 @@ func Notes(f *effect.Figure) (notes []string) {
 	if tooFew {
 		legend += " *: their range, because they are too few for an interval."
 	}
-	if slices.ContainsFunc(f.Effects, onlySeems) {
-		legend += " seems: among this many effects, it takes more pairs to rule out chance."
-	}
 	return append(notes, legend)
-}
-
-// onlySeems reports whether the effect goes one way in all its pairs, which would be enough if the session had no others.
-func onlySeems(e effect.Effect) bool {
-	return e.Pairs >= stat.FewestPairs && !e.Clear && e.ExcludesOne()
 }
 
 func step(e *effect.Effect) string { return e.Factor + " " + e.From + " -> " + e.To }
@@ -160,8 +151,6 @@ func otherFactors(e *effect.Effect) string {
 func findingText(e *effect.Effect) string {
 	var finding string
 	switch {
-	case onlySeems(*e):
-		finding = "seems " + phrase.Either(e.Ratio > 1, "higher", "lower")
 	case !e.Enough:
 		finding = "n too small"
 	case !e.Clear:

@@ -117,7 +117,7 @@ func TestPrintStatistics(t *testing.T) {
 				latencyTrial(single, 100_000, 900_000), latencyTrial(single, 110_000, 0), latencyTrial(single, 120_000, 1_000_000),
 				latencyTrial(single, 130_000, 0), latencyTrial(single, 400_000, 0)},
 			[]string{
-				`^p50         median 120.0 us  \[100.0, 400.0\] n=5 .* slowest 400.0$`, `^p99         median 950.0 us .* n=2`,
+				`^p50         median 120.0 us  \[82.8, 417.2\] n=5 .* slowest 400.0$`, `^p99         median 950.0 us .* n=2`,
 				`^slow modes  1 of 5 trials: 20 % .* more than 1.5 x slower than the fastest tenth\)$`, `^drift       later trials were SLOWER`,
 			}, "",
 		},

@@ -1,0 +1,112 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/evidence"
+	"felix/internal/judge/verdict"
+	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
+)
+
+// judgement is the answer of one comparison to Report.FailOn.
+type judgement struct {
+	answer evidence.Answer
+	why    string
+}
+
+func (j judgement) exitCode() int {
+	return evidence.ExitCode(evidence.Judging, evidence.Clear, j.answer)
+}
+
+func (j judgement) headline() string {
+	return fmt.Sprintf("%s: %s (exit code %d)", strings.ToUpper(string(j.answer.Verdict())), j.why, j.exitCode())
+}
+
+// judge finds a regression as a history does: the change must be significant, and its estimate must reach the share failOn.
+func (c *Comparison) judge(failOn float64) judgement {
+	limit, percent := math.Log1p(failOn), phrase.Percent(failOn)+" %"
+	weight := c.weight()
+	switch regression, doubt := c.regression(limit), c.whyInconclusive(limit); {
+	case weight == evidence.Guilty:
+		return judgement{evidence.Broken, "more faults or anomalies than before"}
+	case c.count(NoRatio) == len(c.Rows):
+		return judgement{evidence.NoAnswer, "no case has valid trials on both sides"}
+	case regression != "":
+		return judgement{evidence.Bad, regression + ", and the limit is " + percent}
+	case weight == evidence.Suspect:
+		return judgement{evidence.Uncertain, "there may be more faults or anomalies than before"}
+	case doubt != "":
+		return judgement{evidence.Uncertain, doubt}
+	}
+	return judgement{evidence.Good, "nothing is shown to be " + percent + " worse"}
+}
+
+// worseBy returns the logarithm of the factor by which head is worse. It is negative if head is better.
+func worseBy(c contrast.Change) float64 {
+	if c.HigherIsBetter {
+		return -math.Log(c.Ratio)
+	}
+	return math.Log(c.Ratio)
+}
+
+// regression words the clearest change that is significant and at least limit, or returns "".
+func (c *Comparison) regression(limit float64) string {
+	for i := range c.Rows {
+		if change := c.Rows[i].Change(); change.Significant && worseBy(change) >= limit {
+			return c.Rows[i].Label + " is " + change.Words()
+		}
+	}
+	for _, p := range c.Pools {
+		if p.Change.Significant && worseBy(p.Change) >= limit {
+			return p.text()
+		}
+	}
+	return ""
+}
+
+// whyInconclusive says where a regression may hide, or returns "". A tail often moves by the limit in equal sessions, so a
+// figure other than the main one must look several times worse.
+func (c *Comparison) whyInconclusive(limit float64) string {
+	for i := range c.Rows {
+		r := &c.Rows[i]
+		change := r.Change()
+		bothZero := change.Base == 0 && change.Head == 0
+		switch {
+		case !r.judged() && !r.lacksBaseline() && !bothZero:
+			return "cannot judge " + r.Label + ": " + cmp.Or(strings.TrimPrefix(r.WhyFor(c.Sides), r.Label+": "), "the trials are too few")
+		case worseBy(change) >= limit && (r.Main || verdict.SeveralTimesWorse(r.Metric, change.Base, change.Head)):
+			return fmt.Sprintf("%s is %s, which may be chance or the machine", r.Label, change.Words())
+		}
+	}
+	for i := range c.places {
+		const nsPerMicrosecond = 1e3
+		p := &c.places[i]
+		shareOfLatency := float64(p.Delta) * nsPerMicrosecond / p.in.Base.MeasuredCase.Figure(runrecord.P50).Median
+		outweighed := c.countRows(func(r *Row) bool { return r.Main && r.Key == p.in.Key && r.Interval.High < math.Exp(limit) }) > 0
+		if p.IsStage() && math.Log1p(shareOfLatency) >= limit && !outweighed {
+			return p.At + " alone has grown by more than the limit allows"
+		}
+	}
+	if compared := c.countRows(func(r *Row) bool { return r.Main }); compared < len(c.Base.Cells) {
+		return "a case of the baseline is missing"
+	}
+	return ""
+}
+
+// gravest returns the judgement that sets the exit code. A regression comes first, and then a head without an answer.
+func (r *Report) gravest() judgement {
+	order := []evidence.Answer{evidence.Good, evidence.Uncertain, evidence.NoAnswer, evidence.Bad, evidence.Broken}
+	gravest := judgement{answer: evidence.Good}
+	for _, c := range r.Comparisons {
+		if j := c.judge(r.FailOn); slices.Index(order, j.answer) > slices.Index(order, gravest.answer) {
+			gravest = j
+		}
+	}
+	return gravest
+}

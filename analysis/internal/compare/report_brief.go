@@ -1,0 +1,104 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"felix/internal/judge/contrast"
+	"felix/internal/show/display"
+	"felix/internal/small/phrase"
+)
+
+// What a comparison shows without -v, so that it fits a screen.
+const (
+	briefRows   = 8
+	briefPlaces = 3
+	briefDoubts = 3
+	briefCases  = 2 // that are missing, or have one doubt
+)
+
+// briefScreen has what has changed or cannot be judged, and one line for all other figures.
+func (c *Comparison) briefScreen() display.Screen {
+	telling := c.rowsThat(func(r *Row) bool { return r.Finding != contrast.Unclear && !r.lacksBaseline() })
+	rows, where := mostTelling(telling), c.Where()
+	doubts := c.doubtRemarks(slices.Concat(rows, c.rowsThat(func(r *Row) bool { return r.Main })), briefCases)
+	var more []string
+	limit := func(n, most int, noun string) int {
+		if n > most {
+			more = append(more, phrase.Count(n-most, noun))
+		}
+		return min(n, most)
+	}
+	limit(len(telling), len(rows), "more such row")
+	where = where[:limit(len(where), briefPlaces, "more place")]
+	doubts = doubts[:limit(len(doubts), briefDoubts, "more remark")]
+	missing := c.missingRemarks()[:limit(len(c.Missing), briefCases, "more missing case")]
+
+	s := c.screenOf(rows, slices.Concat(c.pooledBeyond(rows), where))
+	s.Remarks = slices.Concat(c.unclearRemark(), s.Remarks, doubts, missing)
+	more = append(more, "all figures, and what was measured")
+	s.Remarks = append(s.Remarks, display.Remark{Label: "-v shows", Text: strings.Join(more, ", ")})
+	return s
+}
+
+// mostTelling returns briefRows of the rows, the largest change first. Every metric keeps its largest change in each direction.
+func mostTelling(all []*Row) []*Row {
+	largestFirst := func(a, b *Row) int {
+		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(b.Change().Size(), a.Change().Size()))
+	}
+	var leading, others []*Row
+	for _, r := range slices.SortedStableFunc(slices.Values(all), largestFirst) {
+		isLed := slices.ContainsFunc(leading, func(l *Row) bool { return l.Label == r.Label && l.Finding == r.Finding })
+		if r.rank() == rankSignificant && !isLed {
+			leading = append(leading, r)
+		} else {
+			others = append(others, r)
+		}
+	}
+	room := min(len(others), max(0, briefRows-len(leading)))
+	return slices.SortedStableFunc(slices.Values(slices.Concat(leading, others[:room])), largestFirst)
+}
+
+// pooledBeyond is Pooled without the metrics that the rows show in every case.
+func (c *Comparison) pooledBeyond(rows []*Row) (sentences []string) {
+	for _, p := range c.Pools {
+		shown := c.countRows(func(r *Row) bool { return r.Metric == p.Metric && r.judged() && slices.Contains(rows, r) })
+		if p.Change.Significant && shown < p.Cases {
+			sentences = append(sentences, p.sentence())
+		}
+	}
+	return sentences
+}
+
+// unclearRemark says how much worse the figures without a finding can be: each main metric, and the least certain of the others.
+func (c *Comparison) unclearRemark() []display.Remark {
+	rows := c.rowsThat(func(r *Row) bool { return r.Finding == contrast.Unclear })
+	if len(rows) == 0 {
+		return nil
+	}
+	slices.SortStableFunc(rows, func(a, b *Row) int { return cmp.Compare(b.end(contrast.Worse).Size(), a.end(contrast.Worse).Size()) })
+	var labels, bounds []string
+	var ofOthers string
+	for _, r := range rows {
+		switch bound := r.end(contrast.Worse).Percent(); {
+		case r.Main && !slices.Contains(labels, r.Label):
+			labels, bounds = append(labels, r.Label), append(bounds, r.Label+" "+bound)
+		case !r.Main && ofOthers == "":
+			ofOthers = r.Label + " " + bound
+		}
+	}
+	if ofOthers != "" {
+		bounds = append(bounds, ofOthers)
+	}
+	text := fmt.Sprintf("%s, at worst %s", phrase.Count(len(rows), "figure"), strings.Join(bounds, ", "))
+	if len(rows) > len(bounds) {
+		text += ", the others less"
+	}
+	fewest := slices.MinFunc(rows, func(a, b *Row) int { return a.trials() - b.trials() })
+	return []display.Remark{{Label: string(contrast.Unclear), Text: fmt.Sprintf("%s; n=%d", text, fewest.trials())}}
+}
+
+// trials returns the number of pairs, or of trials on the smaller side.
+func (r *Row) trials() int { return cmp.Or(r.Pairs, min(len(r.Base.values), len(r.Head.values))) }

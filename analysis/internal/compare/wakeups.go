@@ -1,0 +1,66 @@
+package compare
+
+import (
+	"fmt"
+	"math"
+
+	"felix/internal/judge/bycase"
+	"felix/internal/judge/estimate"
+	"felix/internal/judge/stat"
+	"felix/internal/small/phrase"
+)
+
+// A virtual machine can wake its threads more slowly for a whole session, which the speed check does not see. That also changes
+// the order in which they run. In sessions of one build, wake-ups that took 28 % longer came with a p50 that was 52 % higher, acks
+// that were 10 % faster, and 7 % more allocated bytes. A flood lost up to 12 % of its rate to wake-ups that took 33 % longer.
+const (
+	leastWakeupChange = 0.1 // in logarithms; sessions in one state of that machine differ by up to 4 %
+	wakeupPower       = 2   // of the time of a wake-up, which a latency can follow
+	reorderingPower   = 0.5 // by which any figure can move, either way
+)
+
+// slowerWakeups returns the logarithm of the factor by which wake-ups took longer for head. It is 0 if that is small or unknown.
+func (r *Row) slowerWakeups() float64 {
+	change := math.Log(wakeNs(r.Head.MeasuredCase) / wakeNs(r.Base.MeasuredCase))
+	if math.Abs(change) >= leastWakeupChange {
+		return change
+	}
+	return 0
+}
+
+// wakeNs returns the median time of a wake-up, or NaN.
+func wakeNs(c *bycase.MeasuredCase) float64 {
+	var times []float64
+	for i := range c.Trials {
+		if t := &c.Trials[i]; t.Used() && t.WakeNs > 0 {
+			times = append(times, float64(t.WakeNs))
+		}
+	}
+	return stat.Median(times)
+}
+
+// allowForWakeups adds to the machine's share of the change.
+func (r *Row) allowForWakeups() {
+	slower := r.slowerWakeups()
+	eitherWay, along := reorderingPower*math.Abs(slower), wakeupPower*slower
+	switch {
+	case r.Counted || r.Base.Case.MeasuresRate():
+		along = 0
+	case r.Metric.HigherIsBetter():
+		along = -along
+	}
+	most := math.Log(estimate.SlowWakeups)
+	r.estimate.Machine.Most += min(most, max(eitherWay, along))
+	r.estimate.Machine.Least -= min(most, max(eitherWay, -along))
+}
+
+// wakeupNote returns a sentence on the first case whose wake-ups differ, if there is one.
+func (c *Comparison) wakeupNote() []string {
+	rows := c.rowsThat(func(r *Row) bool { return r.Main && r.judged() && r.slowerWakeups() != 0 })
+	if len(rows) == 0 {
+		return nil
+	}
+	base, head := wakeNs(rows[0].Base.MeasuredCase), wakeNs(rows[0].Head.MeasuredCase)
+	return []string{fmt.Sprintf("the machine's time to wake a thread went %s -> %s us (n=%d); the intervals allow for that",
+		phrase.Digits(base/1e3), phrase.Digits(head/1e3), rows[0].trials())}
+}

@@ -244,7 +244,7 @@ tasks:
   explain:planted:
     desc: 'Plants 12 causes that make the broker slower, and checks that each is named, in an hour (-- -plant GSO: only those that match)'
     cmds:
-      - go test ./matrix/planted -run '^Test(Planted|TwoCauses|NoFalseStories|FirstInvestigation)$' -count 1 -timeout 2h -v -plant . {{.CLI_ARGS}}
+      - go test ./matrix/planted -run '^Test(Planted|TwoCauses|NoFalseStories|PlainSessions|FirstInvestigation)$' -count 1 -timeout 2h -v -plant . {{.CLI_ARGS}}
 
   explain:episodes:
     desc: 'Plants 8 kinds of pause, and checks that each is placed and gets its cause, in 8 minutes (-- -episodes freeze -tries 3: some)'

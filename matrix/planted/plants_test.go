@@ -157,6 +157,7 @@ func TestPlantsBuild(t *testing.T) {
 	p := &plantation{T: t, dir: t.TempDir()}
 	p.build(os.DevNull, "felix/broker/service", p.replaced(&sized))
 	p.build(os.DevNull, "felix/client", p.replaced(&sized))
+	p.buildWorkInStages()
 	p.repository(goBroker)
 	if _, err := exec.LookPath("cc"); err != nil {
 		racetest.Missing(t, "cc")

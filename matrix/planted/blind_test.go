@@ -41,7 +41,7 @@ var blindEdits = []edit{
 		subs = quickestFirst(subs)
 	}
 	`),
-	{"broker/stream.go", "newerPayloads >= uint64(r.capacity) || r.bytes.Load()", "newerPayloads >= uint64(r.capacity) || r.usedBytes()"},
+	{"broker/ring.go", "newerPayloads >= uint64(r.capacity) || r.bytes.Load()", "newerPayloads >= uint64(r.capacity) || r.usedBytes()"},
 	before("broker/broker.go", "b.removeConn(c)", "defer mistakeAfterConn()\n"),
 	{"client/publisher_worker.go", "w.write(frames)", "w.write(frames)\nw.mistakeAfterWrite()"},
 	{"client/subscription_queue.go", "case <-s.queue.changed:", "case <-s.queue.nextLook():"},

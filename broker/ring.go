@@ -1,0 +1,102 @@
+package broker
+
+import (
+	"sync/atomic"
+
+	"felix/internal/felix/fifo"
+)
+
+// A ring keeps the newest batches of one stream, so that new subscriptions can begin with earlier
+// messages. It is bounded both by the number of payloads (messages) and by memory. An offset is a
+// payload's sequence number in the stream. The ring is guarded by stream.mu.
+type ring struct {
+	capacity int   // maximum number of payloads that can be replayed
+	maxBytes int64 // maximum memory of the batches' buffers
+	packer   packer
+
+	batches fifo.Queue[*batch] // oldest first; the ring holds one reference to each batch
+	next    uint64             // offset that the next payload will get
+	bytes   atomic.Int64       // memory of the batches' buffers; other streams read it without the lock
+}
+
+func newRing(cfg *Config) ring {
+	return ring{capacity: cfg.LogCapacity, maxBytes: cfg.RingMaxBytes, packer: newPacker(cfg)}
+}
+
+// first returns the oldest offset that can be replayed. It may be inside the oldest batch, because
+// the ring keeps whole batches but replays at most capacity payloads. For example, with a capacity
+// of 10 and batches that hold the offsets 0-7 and 8-15, it is 6.
+func (r *ring) first() uint64 {
+	if r.batches.Len() == 0 {
+		return r.next
+	}
+	stored := r.next - r.oldest().baseOffset
+	replayable := min(stored, uint64(r.capacity))
+	return r.next - replayable
+}
+
+// oldest returns the oldest batch. The ring must not be empty.
+func (r *ring) oldest() *batch {
+	return *r.batches.Front()
+}
+
+// append adds a batch whose first offset is r.next, and drops the oldest batches until the limits
+// hold. A batch larger than maxBytes leaves the ring empty.
+func (r *ring) append(b *batch) {
+	if kept := r.packer.keep(b); kept != nil {
+		r.batches.Push(kept)
+		r.bytes.Add(kept.bufferBytes())
+	}
+	r.next = b.nextOffset()
+	for r.batches.Len() > 0 && r.overLimit() {
+		r.evict()
+	}
+}
+
+// overLimit reports whether the oldest batch must go: either the newer batches alone fill the
+// capacity, or the ring uses too much memory. The ring must not be empty.
+func (r *ring) overLimit() bool {
+	newerPayloads := r.next - r.oldest().nextOffset()
+	return newerPayloads >= uint64(r.capacity) || r.bytes.Load() > r.maxBytes
+}
+
+// evict drops the oldest batch and returns the size of its buffer, or 0 if the ring is empty.
+func (r *ring) evict() int64 {
+	if r.batches.Len() == 0 {
+		return 0
+	}
+	b := r.batches.Pop()
+	if r.batches.Len() == 0 {
+		r.packer.restart()
+	}
+	freed := b.bufferBytes()
+	r.bytes.Add(-freed)
+	b.release()
+	return freed
+}
+
+// from returns the batches to replay from offset on, with a new reference to each. The first entry
+// may start in the middle of its batch. offset must be between r.first() and r.next.
+func (r *ring) from(offset uint64) []queued {
+	var out []queued
+	for i := range r.batches.Len() {
+		b := *r.batches.At(i)
+		if b.nextOffset() <= offset {
+			continue
+		}
+		skip := 0
+		if offset > b.baseOffset {
+			skip = int(offset - b.baseOffset)
+		}
+		b.retain()
+		out = append(out, queued{batch: b, skip: skip})
+	}
+	return out
+}
+
+// clear drops all batches.
+func (r *ring) clear() {
+	for r.batches.Len() > 0 {
+		r.evict()
+	}
+}

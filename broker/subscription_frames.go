@@ -87,6 +87,10 @@ const (
 	dropBatch // the outbox is full, and its policy drops new batches
 )
 
+// maxTurnsAsked is how often one stall makes the publishers yield their processor to the writer. If that has not helped, the
+// writer waits for the network. The window of a dead client never fills, so it would otherwise cost a yield for every publish.
+const maxTurnsAsked = 16
+
 // makePlace decides where the batch e goes, and prepares the outbox for it. It closes the open
 // frame unless e joins it, so that no later batch can overtake e. Under PolicyDropOld it drops the
 // oldest frame of a full outbox.
@@ -115,7 +119,10 @@ func (s *subscription) makePlace(e queued) place {
 		// The client has room, so the writer only waits for a processor or the network. The queue
 		// bridges that, unless it would hold up a publisher.
 		o.spared = true
-		s.stream.writerNeedsTurn.Store(true)
+		if o.turnsAsked < maxTurnsAsked {
+			o.turnsAsked++
+			s.stream.writerNeedsTurn.Store(true)
+		}
 		return stayInQueue
 	case o.policy == PolicyDropNew:
 		return dropBatch
@@ -234,7 +241,7 @@ func (s *subscription) endStall() {
 		return
 	}
 	o.stalled = false
-	o.spared = false
+	o.spared, o.turnsAsked = false, 0
 	o.blocked.add(time.Since(o.stalledSince))
 	s.wantsShare.Store(false)
 }
@@ -263,6 +270,7 @@ type outbox struct {
 	stalled      bool
 	stalledSince time.Time
 	spared       bool // the stall takes the place of a drop, because the client had room
+	turnsAsked   int  // for the writer, in this stall
 
 	dropped    uint64        // messages dropped because the outbox was full
 	blocked    WaitHistogram // how long the feeder was stalled

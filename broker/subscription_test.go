@@ -44,8 +44,9 @@ func testBatch(p *batchPool, base uint64, count, size int) *batch {
 
 // testSink is a fake QUIC stream. It stores what was written if keep is set.
 type testSink struct {
-	keep bool
-	got  bytes.Buffer
+	keep   bool
+	credit bool // the result of HasCredit
+	got    bytes.Buffer
 	// write decides the result of Write, unless it is nil. It may block.
 	write func(n int) error
 	// try decides the result of TryWriteAll, unless it is nil.
@@ -93,7 +94,7 @@ func (s *testSink) TryWriteAll(b []byte) error {
 	return nil
 }
 
-func (s *testSink) HasCredit() bool                  { return false }
+func (s *testSink) HasCredit() bool                  { return s.credit }
 func (s *testSink) Close() error                     { s.closed.Store(true); return nil }
 func (s *testSink) CancelWrite(quic.StreamErrorCode) { s.reset.Store(true) }
 func (s *testSink) Context() context.Context         { return s.ended }

@@ -209,6 +209,7 @@ func (s *clientStream) subscribe(m wire.Subscribe) error {
 	reply := wire.Subscribed{SubscriptionID: sub.id}
 	if sub.notices.wanted {
 		reply.Life, reply.Offset = b.life, sub.firstOffset
+		reply.Replayed = sub.queue.replayed // which only subscribe writes
 	}
 	s.replies.add(reply)
 	_, err = s.replies.drain()

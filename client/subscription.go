@@ -22,7 +22,7 @@ import (
 //   - With PolicyBlock, Next reads the event stream directly (nextDirect), until the broker
 //     begins to stop (readAheadToEnd).
 //   - With the other policies, a goroutine reads ahead into a bounded queue and drops frames when
-//     the queue is full (subscription_queue.go).
+//     the queue is full (subscription_queue.go), except during a replay (subscription_replay.go).
 //
 // With Config.Reconnect, that goroutine runs under every policy, and replaces an event stream that has
 // ended (subscription_resume.go).
@@ -49,6 +49,7 @@ type Subscription struct {
 	// Owned by readLoop while it runs, and otherwise guarded by nextMu.
 	in      *frameReader // reads frames from source
 	account account
+	replay  replayPace
 	series  wire.Series
 
 	nextMu      sync.Mutex // held during Next; guards the fields in this group
@@ -175,6 +176,7 @@ func (s *Subscription) readFrom(o opening) {
 	s.in = o.source.in
 	s.in.measure(&s.wakeups)
 	s.account = account{next: o.gap.BaseOffset, nextKnown: o.gap.HasOffset}
+	s.replay.begin(o.source)
 }
 
 // enter makes Next go on with the frames of a new event stream. The caller holds s.nextMu.

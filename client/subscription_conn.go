@@ -46,6 +46,7 @@ type eventStream struct {
 	conn      *eventConn
 	localAddr string
 	first     Position // of its first message; zero if the broker does not say
+	replayed  uint64   // messages from first on that are older than the subscription; likewise
 }
 
 // sendsNotices reports whether the broker tells of its drops and of a complete end.
@@ -140,7 +141,7 @@ func (e *eventConn) exchange(m wire.Subscribe) {
 	answer, err := e.control.ask(context.Background(), m)
 	switch a := answer.(type) {
 	case wire.Subscribed:
-		e.matcher.requestAccepted(a.SubscriptionID, Position{Life: a.Life, Offset: a.Offset})
+		e.matcher.requestAccepted(a)
 	case wire.SubscribeCursorError:
 		// After this refusal the broker continues to read the control stream.
 		cursorErr := &CursorError{Reason: a.Reason, Requested: a.Requested, Available: a.Available}
@@ -341,6 +342,18 @@ func (p *eventPool) removeSubscription(s *Subscription) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.subs, s)
+}
+
+// sharesConn reports whether s has its connection in common with another subscription.
+func (p *eventPool) sharesConn(s *Subscription) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for other := range p.subs {
+		if other != s && other.slot == s.slot {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *eventPool) hasSubscriptions() bool {

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"felix/internal/felix/wire"
 )
 
 // streamMatcher pairs the subscribe requests of one connection with their event streams.
@@ -35,7 +37,7 @@ type streamMatcher struct {
 // up.
 type subscribeRequest struct {
 	result    chan subscribeResult // capacity 1, so that sending never blocks
-	first     Position             // from the answer, for eventStream.first
+	accepted  wire.Subscribed      // the answer
 	abandoned bool                 // the caller gave up; guarded by streamMatcher.mu
 }
 
@@ -91,13 +93,14 @@ func (m *streamMatcher) wait(ctx context.Context, r *subscribeRequest) (*eventSt
 
 // requestAccepted handles the broker's acceptance of the pending request. The request succeeds if its event
 // stream has already arrived, and otherwise moves to awaitingStream.
-func (m *streamMatcher) requestAccepted(id uint64, first Position) {
+func (m *streamMatcher) requestAccepted(answer wire.Subscribed) {
+	id := answer.SubscriptionID
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	stream := m.earlyStreams[id]
 	delete(m.earlyStreams, id)
 	r := m.endRequest()
-	r.first = first
+	r.accepted = answer
 	switch {
 	case stream != nil:
 		r.succeed(stream)
@@ -197,7 +200,7 @@ func (r *subscribeRequest) succeed(s *eventStream) {
 		s.cancel()
 		return
 	}
-	s.first = r.first
+	s.first, s.replayed = Position{Life: r.accepted.Life, Offset: r.accepted.Offset}, r.accepted.Replayed
 	r.result <- subscribeResult{stream: s}
 }
 

@@ -29,7 +29,7 @@ type frameQueue struct {
 	// changed wakes a waiting Next when a frame arrives or the queue is ended. It has
 	// capacity 1 and needs no lock.
 	changed chan struct{}
-	// taken likewise wakes a readLoop that waits for room. It is nil except with PolicyBlock.
+	// taken likewise wakes a readLoop that waits for room.
 	taken chan struct{}
 }
 
@@ -64,7 +64,7 @@ func (s *Subscription) pushSeam(at seam) {
 }
 
 // mustDrop reports whether another frame can be queued only by dropping one.
-func (q *frameQueue) mustDrop() bool { return q.frames.Len() == q.capacity && q.policy != PolicyBlock }
+func (q *frameQueue) mustDrop() bool { return q.frames.Len() >= q.capacity && q.policy != PolicyBlock }
 
 // wake wakes the goroutine that waits on a channel of capacity 1, if any. It never blocks.
 func wake(waiter chan<- struct{}) {
@@ -140,9 +140,7 @@ func (s *Subscription) startReadingAhead() {
 		capacity: cfg.SubQueueCapacity,
 		frames:   fifo.WithRoom[queuedFrame](cfg.SubQueueCapacity),
 		changed:  make(chan struct{}, 1),
-	}
-	if cfg.SubQueuePolicy == PolicyBlock {
-		s.queue.taken = make(chan struct{}, 1)
+		taken:    make(chan struct{}, 1),
 	}
 	s.readerDone = make(chan struct{})
 	go s.readLoop()
@@ -182,6 +180,7 @@ func (s *Subscription) fillQueue() error {
 			s.queue.miss(spanOf(&ev))
 			s.mu.Unlock()
 		} else {
+			s.paceReplay(&ev)
 			s.logDrop(checkpointClient, s.enqueue(header, body, &ev))
 		}
 		wake(s.queue.changed)
@@ -216,7 +215,7 @@ func (s *Subscription) enqueue(header wire.Header, body []byte, ev *Events) (dro
 	defer s.mu.Unlock()
 	s.stats.countFrame(ev.Payloads)
 	switch {
-	case !s.queue.mustDrop():
+	case s.replay.active || !s.queue.mustDrop():
 		s.pushCopy(header, body, arrived)
 		return 0
 	case s.queue.policy == PolicyDropOld:

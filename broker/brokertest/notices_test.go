@@ -141,9 +141,9 @@ func TestOffsetOfAnotherLife(t *testing.T) {
 			s.Message(wire.Subscribe{Scope: Demo, Start: offsetStart(2), Notices: true, Life: earlier})
 			s.Want(wire.SubscribeCursorError{Reason: wire.CursorRestarted, Requested: 2, Available: 1, Life: life})
 			s.Message(wire.Subscribe{Scope: Demo, Start: offsetStart(2), Notices: true, Life: life})
-			s.Want(wire.Subscribed{SubscriptionID: 2, Life: life, Offset: 2})
+			s.Want(wire.Subscribed{SubscriptionID: 2, Life: life, Offset: 2, Replayed: 1})
 			s.Message(wire.Subscribe{Scope: Demo, Start: earliest, Notices: true, Life: earlier})
-			s.Want(wire.Subscribed{SubscriptionID: 3, Life: life, Offset: 1})
+			s.Want(wire.Subscribed{SubscriptionID: 3, Life: life, Offset: 1, Replayed: 2})
 			earlier = life
 		})
 	}

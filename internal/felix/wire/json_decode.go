@@ -276,6 +276,7 @@ const (
 	fieldDroppedQueue
 	fieldDroppedWriter
 	fieldEnd
+	fieldReplayed
 
 	fieldCount // the number of fields above
 )
@@ -306,6 +307,7 @@ var fieldNames = [fieldCount]string{
 	fieldValue:          "value",
 	fieldTTLMs:          "ttl_ms",
 	fieldNotices:        "notices",
+	fieldReplayed:       "replayed",
 	fieldLife:           "life",
 	fieldSeries:         "series",
 	fieldGeneration:     "generation",

@@ -67,6 +67,8 @@ type Subscribed struct {
 	Life string
 	// Offset is that of the subscription's first message. It is sent only with Life.
 	Offset uint64
+	// Replayed counts the messages from Offset on that were published before the subscription. It is sent only with Life.
+	Replayed uint64
 }
 
 // Type returns "subscribed".
@@ -78,13 +80,20 @@ func (m Subscribed) appendFields(dst []byte) []byte {
 		return dst
 	}
 	dst = appendTextField(dst, fieldLife, m.Life)
-	return appendUintField(dst, fieldOffset, m.Offset)
+	dst = appendUintField(dst, fieldOffset, m.Offset)
+	if m.Replayed == 0 {
+		return dst
+	}
+	return appendUintField(dst, fieldReplayed, m.Replayed)
 }
 
 func parseSubscribed(d *decoder) Subscribed {
 	m := Subscribed{SubscriptionID: d.uint64(fieldSubscriptionID), Life: d.optText(fieldLife)}
 	if m.Life != "" {
 		m.Offset = d.uint64(fieldOffset)
+		if n := d.optUint64(fieldReplayed); n != nil {
+			m.Replayed = *n
+		}
 	}
 	return m
 }

@@ -45,6 +45,7 @@ func TestMessageText(t *testing.T) {
 		{wire.Auth{TenantID: "t1", Token: "x", Notices: true}, `{"type":"auth","tenant_id":"t1","token":"x","notices":true}`},
 		{wire.PublishReceipt{Batches: 2, Messages: 5}, `{"type":"publish_receipt","batches":2,"messages":5}`},
 		{wire.Subscribe{Scope: demo, Notices: true, Life: "a"}, `{"type":"subscribe",` + scope + `,"notices":true,"life":"a"}`},
+		{wire.Subscribed{SubscriptionID: 3, Life: "a", Replayed: 2}, `{"type":"subscribed","subscription_id":3,"life":"a","offset":0,"replayed":2}`},
 		{wire.Subscribed{SubscriptionID: 3, Life: "a", Offset: 9}, `{"type":"subscribed","subscription_id":3,"life":"a","offset":9}`},
 		{wire.SubscribeCursorError{Reason: wire.CursorRestarted, Requested: 9, Life: "b"},
 			`{"type":"subscribe_cursor_error","reason":"restarted","requested":9,"available":0,"life":"b"}`},

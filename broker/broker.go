@@ -92,7 +92,7 @@ func New(cfg Config) (*Broker, error) {
 		startedAt:  time.Now(),
 		life:       rand.Text(),
 		streams:    make(map[wire.Scope]*stream, len(cfg.Streams)),
-		cache:      cache.New(cfg.Caches),
+		cache:      cache.New(cfg.Caches, cfg.CacheMaxBytes),
 		open:       make(map[*conn]struct{}),
 		liveSubs:   make(map[*subscription]struct{}),
 		liveSubIDs: make(map[uint64]int),

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"felix/broker/internal/cache"
 	"felix/internal/felix/wire"
 	"felix/internal/small/enum"
 )
@@ -160,6 +159,9 @@ type Config struct {
 	Streams []Scope
 	// Caches are the caches that exist. Scope.Stream is the name of the cache.
 	Caches []Scope
+	// CacheMaxBytes limits the memory of all caches together. Beyond it, the tenant that uses most
+	// loses its least recently used values. If zero, 64 MiB.
+	CacheMaxBytes int64
 	// Verifier checks the tokens of clients. If nil, every client is refused.
 	Verifier Verifier
 	// Trace receives timestamps of sampled batches as they pass through the broker. If nil, tracing is off.
@@ -230,6 +232,7 @@ func (c *Config) resolveLimits() error {
 		resolveLimit(&c.LogCapacity, 1024, "log capacity"),
 		resolveLimit(&c.RingMaxBytes, 64<<20, "ring max bytes"),
 		resolveLimit(&c.RingMaxBytesTotal, 256<<20, "ring max bytes total"),
+		resolveLimit(&c.CacheMaxBytes, defaultCacheMaxBytes, "cache max bytes"),
 	)
 }
 
@@ -364,12 +367,14 @@ func (c *Config) IngressBytesCeiling() int64 { return c.ceiling(c.PubInflightByt
 // the reason given at IngressBytesCeiling.
 func (c *Config) SubscriberBytesCeiling() int64 { return c.ceiling(c.SubscriberQueueMaxBytesTotal) }
 
+const defaultCacheMaxBytes = 64 << 20
+
 // CacheBytesCeiling returns the maximum number of bytes that all caches together can hold.
 func (c *Config) CacheBytesCeiling() int64 {
 	if len(c.Caches) == 0 {
 		return 0
 	}
-	return cache.MaxBytes
+	return cmp.Or(c.CacheMaxBytes, defaultCacheMaxBytes)
 }
 
 // ceiling returns the most that all tenants can hold of a budget of total bytes. A tenant that holds

@@ -49,6 +49,10 @@ type Stats struct {
 	UnfinishedBytes int64 `json:"unfinished_bytes"`
 	// RingBytes is the memory that all replay rings use.
 	RingBytes int64 `json:"ring_bytes"`
+	// CacheBytes is the memory that all caches use, and CacheEvictions counts the values that had to
+	// make room before they expired; see Config.CacheMaxBytes.
+	CacheBytes     int64  `json:"cache_bytes"`
+	CacheEvictions uint64 `json:"cache_evictions"`
 	// LiveBatches is how many pooled buffers are in use: being read, queued, being written or kept
 	// for replay.
 	LiveBatches int64 `json:"live_batches"`
@@ -164,6 +168,7 @@ type Checkpoint struct {
 // The bounded places where a message can wait or be dropped are called checkpoints. The broker has
 // those numbered 3 to 6; the others are in the client.
 func (b *Broker) Stats() Stats {
+	cacheBytes, cacheEvictions := b.cache.Use()
 	st := Stats{
 		StartedAt:          b.startedAt,
 		SubscribesAccepted: b.subscribesAccepted.Load(),
@@ -172,6 +177,8 @@ func (b *Broker) Stats() Stats {
 		ClientStreams:      int(b.clientStreams.Load()),
 		UnfinishedBytes:    b.unfinished.Load(),
 		RingBytes:          b.ringTotal.Load(),
+		CacheBytes:         cacheBytes,
+		CacheEvictions:     cacheEvictions,
 		LiveBatches:        b.pool.live.Load(),
 		SubscriberHeld:     b.subscriberTotal.held(),
 	}

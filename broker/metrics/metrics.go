@@ -46,6 +46,7 @@ func (c collector) Describe(ch chan<- *prometheus.Desc) {
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	stats := c.service.Stats()
 	collectPublishes(ch, stats)
+	collectCaches(ch, stats)
 	collectIngressLosses(ch, stats)
 	collectIngress(ch, stats.Ingress)
 	collectSubscriptions(ch, stats)

@@ -82,6 +82,7 @@ func TestAdminPages(t *testing.T) {
 		`felix_subscribe_dropped_total{policy="drop_new"} 0`,
 		`felix_sub_open 1`,
 		`felix_broker_live_batches 0`, // the five published batches are in the replay ring, which is not counted here
+		`felix_cache_evictions_total 0`,
 		`felix_broker_ring_bytes [1-9]`,
 		`felix_sub_held_bytes 0`,
 		`felix_sub_queue_len 0`, // the sum must be exactly 0 when nothing is queued

@@ -144,6 +144,7 @@ func brokerConfig(s *settings.Broker) (broker.Config, error) {
 		LogCapacity:       s.LogCapacity,
 		RingMaxBytes:      s.RingMaxBytes,
 		RingMaxBytesTotal: s.RingMaxBytesTotal,
+		CacheMaxBytes:     s.CacheMaxBytes,
 	}
 	var err error
 	if c.SubscriberQueuePolicy, err = broker.ParsePolicy(s.SubscriberQueuePolicy); err != nil {

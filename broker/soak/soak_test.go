@@ -228,7 +228,7 @@ func (i idleBroker) compare(before idleBroker) error {
 var (
 	gaugeType  = regexp.MustCompile(`(?m)^# TYPE (felix_\w+) gauge$`)
 	openFiles  = regexp.MustCompile(`(?m)^process_open_fds (\S+)$`)
-	keepsValue = []string{"felix_broker_ring_bytes", "felix_conn_packets_lost"} // gauges that may be above 0 without clients
+	keepsValue = []string{"felix_broker_ring_bytes", "felix_cache_bytes", "felix_conn_packets_lost"} // gauges that may be above 0 without clients
 )
 
 // idle waits until the broker has released everything that clients used. It returns what the broker still uses.

@@ -3,6 +3,7 @@ package cache
 
 import (
 	"container/list"
+	"math"
 	"sync"
 	"time"
 
@@ -10,9 +11,6 @@ import (
 )
 
 const (
-	// MaxBytes limits the memory of all caches together: keys, values and entryBytes for
-	// each entry.
-	MaxBytes = 64 << 20
 	// entryBytes is the estimated overhead per entry: a list element, a map entry and four strings.
 	entryBytes = 384
 	// maxTTLMs caps an entry's time to live at 100 years. 300 years would overflow time.Duration.
@@ -25,15 +23,17 @@ const (
 // entries of all caches in broker.Config.Caches, each of which is named by a wire.Scope. It is safe for
 // concurrent use.
 //
-// When the entries exceed MaxBytes, the cache evicts the least recently used entry of the
+// When the entries exceed maxBytes, the cache evicts the least recently used entry of the
 // tenant that uses the most memory, so no tenant can empty another tenant's caches. There is no
 // timer: an expired entry stays until it is looked up or its room is needed.
 type Store struct {
-	tenants map[wire.Scope]*tenantCache // the tenant of each registered cache; immutable
+	tenants  map[wire.Scope]*tenantCache // the tenant of each registered cache; immutable
+	maxBytes int                         // of all caches together: keys, values and entryBytes for each entry
 
 	mu        sync.Mutex            // guards the fields below, and every tenantCache
 	entries   map[Key]*list.Element // the elements of tenantCache.recent
 	bytes     int                   // the sum over all tenants
+	evicted   uint64                // entries that had not expired
 	lastSweep time.Time             // time of the last scan by dropExpired
 }
 
@@ -62,10 +62,11 @@ func (e *entry) expired(now time.Time) bool {
 }
 
 // New returns an empty store with one registered cache for each scope.
-func New(scopes []wire.Scope) *Store {
+func New(scopes []wire.Scope, maxBytes int64) *Store {
 	c := &Store{
-		tenants: make(map[wire.Scope]*tenantCache, len(scopes)),
-		entries: make(map[Key]*list.Element),
+		maxBytes: int(min(maxBytes, math.MaxInt)),
+		tenants:  make(map[wire.Scope]*tenantCache, len(scopes)),
+		entries:  make(map[Key]*list.Element),
 	}
 	byName := make(map[string]*tenantCache) // all caches of a tenant share one tenantCache
 	for _, s := range scopes {
@@ -77,17 +78,24 @@ func New(scopes []wire.Scope) *Store {
 	return c
 }
 
+// Use returns the memory of the entries, and how many have had to make room before their time.
+func (c *Store) Use() (bytes int64, evicted uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return int64(c.bytes), c.evicted
+}
+
 // Registered reports whether New was given scope.
 func (c *Store) Registered(scope wire.Scope) bool { return c.tenants[scope] != nil }
 
 // Put stores a value, which must not be nil, in a registered cache. The value expires after ttlMs
 // milliseconds, or never if ttlMs is nil.
 //
-// Put returns false if the value is too large to store, either for MaxBytes itself or for the
+// Put returns false if the value is too large to store, either for maxBytes itself or for the
 // space that other tenants leave. In the second case the key's old value is lost too.
 func (c *Store) Put(k Key, value []byte, ttlMs *uint64) (stored bool) {
 	e := &entry{Key: k, value: value}
-	if e.bytes() > MaxBytes {
+	if e.bytes() > c.maxBytes {
 		return false
 	}
 	if ttlMs != nil {
@@ -139,13 +147,16 @@ func (c *Store) remove(el *list.Element) {
 	c.bytes -= e.bytes()
 }
 
-// evictToLimit removes entries until the rest fits into MaxBytes. It tries expired ones first.
+// evictToLimit removes entries until the rest fits into maxBytes. It tries expired ones first.
 func (c *Store) evictToLimit(justAdded *entry) {
-	if c.bytes > MaxBytes {
+	if c.bytes > c.maxBytes {
 		c.dropExpired(justAdded)
 	}
-	for c.bytes > MaxBytes {
+	for c.bytes > c.maxBytes {
 		leastRecent := c.largestTenant().recent.Back()
+		if e := leastRecent.Value.(*entry); e != justAdded && !e.expired(time.Now()) {
+			c.evicted++
+		}
 		c.remove(leastRecent)
 	}
 }

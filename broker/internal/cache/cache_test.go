@@ -14,11 +14,12 @@ func TestExpiredValuesMakeRoom(t *testing.T) { synctest.Test(t, expiredValuesMak
 
 func expiredValuesMakeRoom(t *testing.T) {
 	scope := wire.Scope{Tenant: "t1", Namespace: "default", Stream: "c"}
-	c := New([]wire.Scope{scope})
+	const maxBytes = 64 << 20
+	c := New([]wire.Scope{scope}, maxBytes)
 	key := func(name string) Key { return Key{Scope: scope, Name: name} }
 	c.Put(key("kept"), []byte("x"), nil)
 	soon, value := uint64(1), make([]byte, 1<<20)
-	for i := range MaxBytes>>20 - 1 {
+	for i := range maxBytes>>20 - 1 {
 		c.Put(key(strconv.Itoa(i)), value, &soon)
 	}
 	time.Sleep(2 * time.Millisecond)
@@ -27,5 +28,8 @@ func expiredValuesMakeRoom(t *testing.T) {
 	}
 	if c.Get(key("kept")) == nil || c.Get(key("new 0")) == nil {
 		t.Error("a value without an end had to make room for expired ones")
+	}
+	if _, evicted := c.Use(); evicted != 0 {
+		t.Errorf("%d expired values count as evicted", evicted)
 	}
 }

@@ -88,6 +88,8 @@ type Broker struct {
 	Streams []string `key:"streams" env:"FELIX_STREAMS" default:"" form:"scopes" help:"registered streams, each tenant/namespace/stream"`
 	Caches  []string `key:"caches" env:"FELIX_CACHES" default:"" form:"scopes" help:"registered caches, each tenant/namespace/cache"`
 
+	CacheMaxBytes int64 `key:"cache_max_bytes" env:"FELIX_CACHE_MAX_BYTES" default:"64MiB" unit:"bytes" min:"1" help:"bytes of all caches together; beyond them, the least recently used values are evicted"`
+
 	// Certificate and authentication keys.
 	TLSCert  string            `key:"tls_cert" env:"FELIX_TLS_CERT" default:"" unit:"file" help:"certificate (PEM), read again on SIGHUP; if tls_key is empty too, brokerd makes a development certificate"`
 	TLSKey   string            `key:"tls_key" env:"FELIX_TLS_KEY" default:"" unit:"file" help:"private key of tls_cert (PEM), read again on SIGHUP"`

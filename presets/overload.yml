@@ -16,9 +16,9 @@ blocks:
       policy: [production, lossless]
   - why: >-
       The subscriber carries 20 MB/s; 10, 50, 100, 200 and 400 % of that are offered. Delivered must not fall beyond 100 %,
-      and what is delivered is no later than the queues are long.
+      and what is delivered is no later than the queues are long. The client blocks, so that these are the broker's queues.
     sizes: {duration: 8s}
-    base: {overload: true, policy: production, payload: 1024, batch: 16, slow: '*:20MB'}
+    base: {overload: true, policy: production, payload: 1024, batch: 16, slow: '*:20MB', client.client_sub_queue_policy: block}
     factors:
       rate: [1953, 9766, 19531, 39063, 78125]
   - why: Ten subscribers that keep up, the measure for the next block.

@@ -179,8 +179,8 @@ func TestGrids(t *testing.T) {
 			t.Errorf("%s: %d of %d cells belong to a question", name, asked, len(g.Cells))
 		}
 	}
-	if n := len(presets.GridNames()); n != 17+6 || investigations != 6 {
-		t.Errorf("%d grids, %d of them investigations: want 17 and 6", n, investigations)
+	if n := len(presets.GridNames()); n != 17+7 || investigations != 7 {
+		t.Errorf("%d grids, %d of them investigations: want 17 and 7", n, investigations)
 	}
 
 	g := mustGrid(t, "latency-matrix")

@@ -115,6 +115,12 @@ var attributes = []attribute{
 		},
 	},
 	{
+		title: "the clients' queue, connections or lead differ",
+		valueOf: func(c *bycase.MeasuredCase) string {
+			return phrase.Either(c.Measuring.OtherClients && c.Measuring.Method < runrecord.MethodShippedClients, "as formerly", "as today")
+		},
+	},
+	{
 		title: "the server's timer slack or the binding of --procs differs",
 		valueOf: func(c *bycase.MeasuredCase) string {
 			return phrase.Either(c.Measuring.OtherStart && c.Measuring.Method < runrecord.MethodEqualServers, "as formerly", "as today")

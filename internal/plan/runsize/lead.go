@@ -6,14 +6,17 @@ import (
 	"felix/internal/plan/workload"
 )
 
+// LeastLeadSlack is the LeadSlack of a few clients.
+const LeastLeadSlack = 10 * time.Millisecond
+
 // LeadSlack returns how much work an automatic lead keeps waiting in queues, so that no stage runs dry while another waits for
 // a CPU.
 //
 // With many clients it must also outlast several turns of all of them. Otherwise each send carries one message, and the low rate
 // keeps the lead low: with 10 ms for 800 streams, nats-server delivered a sixth of what it can.
 func LeadSlack(c *workload.Case) time.Duration {
-	const least, perClient, most = 10 * time.Millisecond, 500 * time.Microsecond, MinThroughputTime / 10
-	return min(max(least, time.Duration(LeadShares(c))*perClient), most)
+	const perClient, most = 500 * time.Microsecond, MinThroughputTime / 10
+	return min(max(LeastLeadSlack, time.Duration(LeadShares(c))*perClient), most)
 }
 
 // LeadShares returns among how many streams, or publishing connections if those are more, a lead is divided.

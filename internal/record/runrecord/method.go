@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/small/optional"
 )
@@ -24,9 +25,12 @@ const (
 	// MethodEqualServers also lets every other server choose its threads, gives all the kernel's timer slack, and binds all to the
 	// CPUs of --procs.
 	MethodEqualServers
+	// MethodShippedClients also leaves Felix's client its dropping queue under --policy production, makes publishers with a
+	// connection each separate clients, and gives many streams the lead that they need.
+	MethodShippedClients
 
 	// CurrentMethod is that of this code.
-	CurrentMethod = MethodEqualServers
+	CurrentMethod = MethodShippedClients
 )
 
 // AwakeByLoops is the value of Host.AwakeBy if busy loops ran.
@@ -44,6 +48,7 @@ type Measuring struct {
 	AutoThreads  bool // the bench has started Felix's broker, and the user has not chosen its threads
 	RivalThreads bool // it has started another server that may be in Go, under a load for which it once chose the threads
 	OtherStart   bool // it has started a server to which it once gave a long timer slack, or with --procs all CPUs
+	OtherClients bool // the case is one whose clients MethodShippedClients has changed
 
 	ServerCPU, ServerMemory Origin
 }
@@ -67,6 +72,7 @@ func (how *Measuring) Add(r *Record) {
 	how.ServerCPU |= originOf(server.UserNs, reported.CPUNs)
 	how.ServerMemory |= originOf(server.MaxRSSBytes, reported.MaxRSSBytes)
 	how.Paced = how.Paced || r.Case.Rate > 0
+	how.OtherClients = how.OtherClients || r.hadOtherClients()
 	if slices.ContainsFunc(r.Processes, func(p Process) bool { return p.GOMAXPROCS != nil }) && workload.StartsServer(&r.Case.Case) {
 		how.addServer(r)
 	}
@@ -81,6 +87,15 @@ func (how *Measuring) addServer(r *Record) {
 		(byCommand || !slices.Contains(builtInWithoutGo, c.System.String()))
 	longSlack := !byCommand && c.EffectiveTimerSlack() != c.TimerSlack.ForCommands()
 	how.OtherStart = how.OtherStart || longSlack || c.Procs > 0
+}
+
+func (r *Record) hadOtherClients() bool {
+	c, lead := &r.Case.Case, optional.OrZero(r.Rates.Lead)
+	blocked := r.Config.Client["client_sub_queue_policy"].From == "policy production"
+	pooled := c.System == workload.SystemFelix && c.Probe == workload.ProbeNone && c.PublisherPools() > 1
+	atLimitOfOne := c.AllStreams() > 1 && lead.MostBytes > 0 && lead.MeanBytes > lead.MostBytes/2
+	ledOtherwise := c.Load == workload.LoadSaturate && c.Lead == 0 && (atLimitOfOne || runsize.LeadSlack(c) > runsize.LeastLeadSlack)
+	return blocked || pooled || ledOtherwise
 }
 
 // builtInWithoutGo lists the systems whose usual server has no use for GOMAXPROCS.
@@ -99,6 +114,7 @@ type Distortion int
 
 const (
 	Undistorted Distortion = iota
+	DistortedByClients
 	DistortedByStart
 	DistortedByThreads
 	DistortedByWatch
@@ -118,6 +134,8 @@ func (how Measuring) Distortion(m Metric) Distortion {
 		return DistortedByThreads
 	case how.Method < MethodEqualServers && how.OtherStart:
 		return DistortedByStart
+	case how.Method < MethodShippedClients && how.OtherClients:
+		return DistortedByClients
 	}
 	return Undistorted
 }

@@ -95,3 +95,27 @@ func TestAServerThatWasStartedOtherwiseIsAnotherMeasurement(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherClientsAreAnotherMeasurement(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		c          workload.Case
+		policyFrom string
+		want       Distortion
+	}{
+		{"a queue that production made block", workload.Case{}, "policy production", DistortedByClients},
+		{"that the user made block", workload.Case{}, "flag --client-set", Undistorted},
+		{"a connection each", workload.Case{Publishers: 8, PubConns: 8}, "", DistortedByClients},
+		{"on NATS", workload.Case{System: workload.SystemNATS, Publishers: 8, PubConns: 8}, "", Undistorted},
+		{"the lead of many streams", workload.Case{Load: workload.LoadSaturate, Streams: 80}, "", DistortedByClients},
+		{"of a few", workload.Case{Load: workload.LoadSaturate, Streams: 8}, "", Undistorted},
+	} {
+		by := func(m Method) Distortion {
+			config := Config{Client: map[string]Setting{"client_sub_queue_policy": {From: tt.policyFrom}}}
+			return MeasuringOf(&Record{Method: m, Case: Case{Case: tt.c}, Config: config}).Distortion(P50)
+		}
+		if diff := cmp.Diff([]Distortion{tt.want, Undistorted}, []Distortion{by(MethodEqualServers), by(CurrentMethod)}); diff != "" {
+			t.Errorf("%s, then and today (-want +got):\n%s", tt.name, diff)
+		}
+	}
+}

@@ -101,11 +101,11 @@ func recordedRuns(t *testing.T) []recordedRun {
 		},
 		{
 			name: "drops at the subscriber queue", grade: runsize.GradeNone, warning: "latencies cover only delivered messages",
-			spec: diagnosed(overload(workload.AcksNone, map[string]string{"subscriber_queue_max_bytes": "64KiB", "subscriber_egress_max_bytes": "64KiB"}, nil)),
+			spec: diagnosed(overload(workload.AcksNone, map[string]string{"subscriber_queue_max_bytes": "64KiB", "subscriber_egress_max_bytes": "64KiB"}, blockingClient)),
 		},
 		{
 			name: "drops at the writer", grade: runsize.GradeNone, warning: "latencies cover only delivered messages",
-			spec: overload(workload.AcksNone, map[string]string{"subscriber_lane_queue_depth": "1", "subscriber_queue_policy": "block"}, nil),
+			spec: overload(workload.AcksNone, map[string]string{"subscriber_lane_queue_depth": "1", "subscriber_queue_policy": "block"}, blockingClient),
 		},
 		{
 			name: "drops at the client", grade: runsize.GradeNone, warning: "latencies cover only delivered messages",
@@ -113,11 +113,11 @@ func recordedRuns(t *testing.T) []recordedRun {
 		},
 		{
 			name: "drops at the ingress", grade: runsize.GradeNone, warning: "not lossless",
-			spec: overload(workload.AcksNone, map[string]string{"subscriber_queue_max_bytes": "64KiB", "subscriber_egress_max_bytes": "64KiB", "subscriber_queue_policy": "block", "subscriber_lane_queue_policy": "block", "pub_conn_inflight_bytes": "32KiB"}, nil),
+			spec: overload(workload.AcksNone, map[string]string{"subscriber_queue_max_bytes": "64KiB", "subscriber_egress_max_bytes": "64KiB", "subscriber_queue_policy": "block", "subscriber_lane_queue_policy": "block", "pub_conn_inflight_bytes": "32KiB"}, blockingClient),
 		},
 		{
 			name: "refused at the ingress", grade: runsize.GradeNone, warning: "not lossless",
-			spec: overload(workload.AcksPerBatch, map[string]string{"subscriber_queue_max_bytes": "64KiB", "subscriber_egress_max_bytes": "64KiB", "subscriber_queue_policy": "block", "subscriber_lane_queue_policy": "block", "pub_conn_inflight_bytes": "32KiB"}, nil),
+			spec: overload(workload.AcksPerBatch, map[string]string{"subscriber_queue_max_bytes": "64KiB", "subscriber_egress_max_bytes": "64KiB", "subscriber_queue_policy": "block", "subscriber_lane_queue_policy": "block", "pub_conn_inflight_bytes": "32KiB"}, blockingClient),
 		},
 		{
 			name: "relay", grade: runsize.GradeUndersized, warning: "undersized",

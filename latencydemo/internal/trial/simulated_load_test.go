@@ -89,6 +89,9 @@ func TestStallThatNeverBegins(t *testing.T) {
 	})
 }
 
+// blockingClient lets the backlog of a slow subscriber reach the broker's queues.
+var blockingClient = map[string]string{"client_sub_queue_policy": "block"}
+
 // A slow subscriber must receive what its rate allows. What does not fit into the queues must be counted as dropped, and so
 // no message waits longer than the record's bound.
 func TestSlowSubscriberHoldsTheRate(t *testing.T) {
@@ -97,6 +100,7 @@ func TestSlowSubscriberHoldsTheRate(t *testing.T) {
 		s := small(labCase(t, workload.Case{
 			Payload: 1000, Batch: 10, Rate: 4000, Policy: workload.PolicyProduction, Overload: true,
 			BrokerSet:    map[string]string{"subscriber_queue_max_bytes": "64KiB", "subscriber_egress_max_bytes": "64KiB"},
+			ClientSet:    blockingClient,
 			TransportSet: map[string]string{"stream_recv_window": "64KiB"},
 		}, map[string]string{"slow": "*:1MB"}))
 		s.Sizes.Total = 8000 // 2 s at that rate
@@ -182,6 +186,24 @@ func TestEachPublisherUsesItsOwnConnection(t *testing.T) {
 			if mustBeFlawless(t, r); r.Rates.PubConnsUsed != tt.want {
 				t.Errorf("%+v: %d connections carried messages", tt, r.Rates.PubConnsUsed)
 			}
+		}
+	})
+}
+
+// Under --policy production the client's queue blocked, so four stalled subscribers filled the window of their connection.
+func TestStalledSubscribersShedAlone(t *testing.T) {
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		c := labCase(t, workload.Case{
+			Policy: workload.PolicyProduction, Payload: 1024, Fanout: 6, SubConns: 1, Rate: 500, Overload: true,
+			TransportSet: map[string]string{"stream_recv_window": "64KiB", "conn_recv_window": "256KiB"},
+		}, map[string]string{"stall": "0:10ms:900ms,1:10ms:900ms,2:10ms:900ms,3:10ms:900ms"})
+		r := run(t, t.Context(), m.Host(lasting(time.Second, c)))
+		var whole []bool
+		for _, s := range r.Subscribers {
+			whole = append(whole, s.Delivered == r.Counts.Published)
+		}
+		if want := []bool{false, false, false, false, true, true}; !r.Valid || !slices.Equal(whole, want) {
+			t.Errorf("got every message: %v, want %v; reasons %q", whole, want, r.Reasons)
 		}
 	})
 }

@@ -69,7 +69,7 @@ func flagOverrides(section string, values map[string]string) []settings.Set {
 // for example, the high_memory profile keeps its large queues under the lossless policy.
 func (p *Plan) caseLayers(profile *presets.Profile) []settings.Layer {
 	c := &p.Case
-	layers := []settings.Layer{namedLayer("policy "+c.Policy.String(), everyPolicySettings)}
+	var layers []settings.Layer
 	if c.Policy == workload.PolicyLossless {
 		layers = append(layers, namedLayer("policy lossless", losslessPolicySettings))
 	}
@@ -78,13 +78,10 @@ func (p *Plan) caseLayers(profile *presets.Profile) []settings.Layer {
 	return append(layers, namedLayer("profile "+c.Profile, profile.Broker, profile.Client, profile.Transport))
 }
 
-// everyPolicySettings lets subscribers see every event that reached the client, whatever the
-// broker's policy. A drop in the client's own queue would be the benchmark's fault.
-var everyPolicySettings = map[string]string{"client_sub_queue_policy": "block"}
-
 // losslessPolicySettings makes every queue block. The queues are small, so that the path cannot
 // buffer a whole trial.
 var losslessPolicySettings = map[string]string{
+	"client_sub_queue_policy":      "block",
 	"pub_ingress_wait":             "true",
 	"subscriber_queue_policy":      "block",
 	"subscriber_lane_queue_policy": "block",

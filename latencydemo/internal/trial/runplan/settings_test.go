@@ -15,10 +15,8 @@ func TestPageHasTrialSettings(t *testing.T) {
 	_, section, _ := strings.Cut(string(page), "\n## Settings in a trial\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	var want []string
-	for _, layer := range []map[string]string{everyPolicySettings, losslessPolicySettings} {
-		for key, value := range layer {
-			want = append(want, "`"+key+": "+value+"`")
-		}
+	for key, value := range losslessPolicySettings {
+		want = append(want, "`"+key+": "+value+"`")
 	}
 	for key, flag := range reservedSettings {
 		if flag == "" {

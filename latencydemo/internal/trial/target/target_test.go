@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
 	_ "felix/internal/testkit/hermetic"
 	"felix/latencydemo/internal/trial/runplan"
 )
@@ -72,7 +73,7 @@ func TestPoliciesAreWhatTheyAreCalled(t *testing.T) {
 		if p.Lossless != tt.want || slices.Contains(p.Warnings.Texts(), text) != tt.warn {
 			t.Errorf("%s: %s, warnings %q, want %s and the warning %v", tt.why, p.Lossless, p.Warnings, tt.want, tt.warn)
 		}
-		if p.Client.ClientSubQueuePolicy != "block" {
+		if want := phrase.Either(tt.c.Policy == workload.PolicyProduction, "drop_new", "block"); p.Client.ClientSubQueuePolicy != want {
 			t.Errorf("%s: the bench's own queue is %s", tt.why, p.Client.ClientSubQueuePolicy)
 		}
 	}

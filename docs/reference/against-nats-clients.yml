@@ -1,0 +1,10 @@
+why: Felix against NATS with many clients that send single messages.
+blocks:
+  - why: 80 publishers, each with a connection, a stream and a subscriber of its own.
+    base: {payload: 256, acks: none, streams: 80, publishers: 80, pub_conns: 80, load: saturate}
+  - why: The same at a fixed rate.
+    sizes: {duration: 1500ms}
+    base: {payload: 256, acks: none, streams: 80, publishers: 80, pub_conns: 80, rate: 4000}
+  - why: One publisher, and 100 subscribers.
+    sizes: {duration: 1500ms}
+    base: {payload: 256, acks: none, fanout: 100, rate: 200}

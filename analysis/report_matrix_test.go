@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -34,6 +35,9 @@ func matrixSession(t *testing.T) (dir string) {
 	s.edit = func(r *runrecord.Record, cell, trial int) {
 		r.Config.Broker["pub_ingress_wait"] = runrecord.Setting{Value: true, From: "policy lossless"}
 		r.Bottleneck = &runrecord.Bottleneck{Code: runrecord.BottleneckServerCPU}
+		if cell == 1 {
+			r.TimeZero, r.Episodes = timeZero, []runrecord.Episode{episodeAt(time.Second, 300*time.Millisecond, runrecord.EpisodeUnknown)}
+		}
 		if isTroubled(cell, trial) {
 			r.Warn(finding.CodeShortWarmup.Warning("a test"))
 			r.Warn(finding.CodeUnsteadyFlow.Warning("a test"))

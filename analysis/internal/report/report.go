@@ -167,7 +167,7 @@ func (sr *Report) Page(say load.Say) (p *Page, chartCSS string, err error) {
 		pictures = slices.DeleteFunc(pictures, func(p chart.Picture) bool { return p.Kind == "overview" })
 	}
 	var opening []chart.Picture
-	if sr.isSingleGrid() && !p.RunsFirst {
+	if sr.isSingleGrid() && !slices.ContainsFunc(sr.cells(), isDisrupted) { // the episodes of one case do not displace them
 		opening, pictures = chart.Opening(pictures)
 	}
 	chartCSS, err = addCharts(p, opening, pictures, say)

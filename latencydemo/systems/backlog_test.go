@@ -83,8 +83,8 @@ func TestSafeBacklogOfManyStreams(t *testing.T) {
 		want int64 // messages, of 80 streams together
 	}{
 		{"a queue for each client", workload.Case{System: workload.SystemMQTT}, 80 * 900},
-		{"streams share their clients", workload.Case{System: workload.SystemNATS, SubConns: 4}, 471859},
-		{"one client", workload.Case{System: workload.SystemNATS, SubConns: 1}, 471859 / 4},
+		{"streams share their clients", workload.Case{System: workload.SystemNATS, SubConns: 4}, 4 * 112_500},
+		{"one client", workload.Case{System: workload.SystemNATS, SubConns: 1}, 112_500},
 		{"Felix's writers", workload.Case{Acks: workload.AcksPerMessage}, 80 * 48},
 		{"Felix's ingress is shared", workload.Case{Acks: workload.AcksNone}, 192},
 	} {

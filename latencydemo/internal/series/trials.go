@@ -140,11 +140,11 @@ func (x *trials) runAndSave(t session.Trial, header string, save saveFunc) error
 	return errRejectedLater
 }
 
-// checkSize ends a series whose first trial confirms that the length is too small. That cannot be refused beforehand, because
+// checkSize ends --trials if the first trial confirms that the length is too small. That cannot be refused beforehand, because
 // a server may be much faster than expected.
 func (x *trials) checkSize(r *runrecord.Record) error {
 	undersized := !r.Valid && !r.Interrupted && r.Has(finding.CodeUndersized)
-	if len(x.session.Done) > 1 || !undersized || x.options.Undersized(x.plan) == "" {
+	if x.options.Pairs > 0 || len(x.session.Done) > 1 || !undersized || x.options.Undersized(x.plan) == "" {
 		return nil
 	}
 	printLines(x.text, func(p *display.Page) { p.Line("hint", "%s", r.Obstacle().Hint) })

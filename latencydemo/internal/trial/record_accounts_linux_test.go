@@ -32,6 +32,9 @@ func (w *witness) identity(c *claims) {
 	c.claim(r.Kind == w.plan.Case.Kind(), "kind %q", r.Kind)
 
 	want := runrecord.Case{Key: w.plan.Case.Key(), Case: w.plan.Case, SendWindow: 64 << 20, MaxDeliveries: workload.DefaultMaxDeliveries, IdleTimeoutNs: int64(z.IdleTimeout), Seed: z.Seed, Warmup: &z.Warmup}
+	if w.plan.EndsBySize() {
+		want.MaxDeliveries = 0
+	}
 	if z.Total > 0 {
 		want.Total = &z.Total
 	}

@@ -63,7 +63,7 @@ func TestPathHoldsWhatItsBoundsSay(t *testing.T) {
 }
 
 func TestDelayBound(t *testing.T) {
-	c := workload.Case{Payload: 1024, Batch: 16, Policy: workload.PolicyProduction}
+	c := workload.Case{Payload: 1024, Batch: 16, Policy: workload.PolicyProduction, ClientSet: map[string]string{"client_sub_queue_policy": "block"}}
 	if err := c.Slow.Set("*:20MB"); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ func TestReplayOfPackedBatches(t *testing.T) {
 		st := b.streamList[0]
 		var replay []queued
 		var want []uint64
+		packed := false
 		for range 20 {
 			for range random.IntN(200) {
 				size := random.IntN(maxPackedTail + 20)
@@ -25,6 +26,7 @@ func TestReplayOfPackedBatches(t *testing.T) {
 			if diff := cmp.Diff(want, consumeReplay(t, replay)); diff != "" {
 				t.Fatalf("seed %d (-want +got):\n%s", seed, diff)
 			}
+			packed = packed || st.ring.packer.open != nil
 			first := st.ring.next - min(st.ring.next, uint64(b.cfg.LogCapacity))
 			replay, want = st.ring.from(first), nil
 			for offset := first; offset < st.ring.next; offset++ {
@@ -32,6 +34,9 @@ func TestReplayOfPackedBatches(t *testing.T) {
 			}
 		}
 		consumeReplay(t, replay)
+		if !packed {
+			t.Errorf("seed %d: no replay had a pack", seed)
+		}
 	}
 }
 

@@ -58,6 +58,11 @@ func leadForWork(c *workload.Case) int64 {
 	return max(int64(capacity*stock.Seconds()), int64(least)) * int64(c.MessageBytes())
 }
 
+// fitInto keeps the queue short against a run of a given length. duration is 0 if that length is no time.
+func (l *leadLimit) fitInto(duration time.Duration) {
+	l.slack = min(l.slack, runsize.LongestLeadSlack(duration))
+}
+
 // restartAt forgets the rates so far, and makes bytes the lowest limit.
 func (l *leadLimit) restartAt(bytes int64) {
 	l.least, l.rate, l.rateBefore = min(bytes, l.most), 0, 0

@@ -54,17 +54,31 @@ func TestEachStreamHasItsLead(t *testing.T) {
 
 // A server that pays for each turn of each client is slow with a small lead, and its low rate kept the lead small.
 func TestLeadOutgrowsTheTurnsOfManyClients(t *testing.T) {
-	const perTurn, bytesPerSec = 50 * time.Microsecond, 100e6
+	const perTurn, bytesPerSec = 200 * time.Microsecond, 100e6
 	for _, streams := range []int{8, 80, 800} {
 		limit := newLeadLimit(&workload.Case{Payload: 256, Batch: 1, Streams: streams}, 0)
 		limit.observe(0, time.Microsecond, 256)
 		var now, round time.Duration
-		for ; now < 2*time.Second; now += round {
+		for ; now < 4*time.Second; now += round {
 			round = perTurn*time.Duration(min(int64(streams), limit.bytes/256)) + time.Duration(float64(limit.bytes)/bytesPerSec*1e9)
 			limit.observe(int64(now), round, limit.bytes)
 		}
 		if share := float64(limit.bytes) / round.Seconds() / bytesPerSec; share < 0.75 {
 			t.Errorf("%d streams: %.2f of the server's rate", streams, share)
 		}
+	}
+}
+
+func TestLeadOfManyClientsFitsIntoAGivenRun(t *testing.T) {
+	const ms = time.Millisecond
+	want := map[time.Duration]time.Duration{0: 200 * ms, 3 * time.Second: 300 * ms, time.Minute: 800 * ms}
+	got := map[time.Duration]time.Duration{}
+	for duration := range want {
+		limit := newLeadLimit(&workload.Case{Payload: 256, Batch: 1, Streams: 800}, 0)
+		limit.fitInto(duration)
+		got[duration] = limit.slack
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("slack by duration (-want +got):\n%s", diff)
 	}
 }

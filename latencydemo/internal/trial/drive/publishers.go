@@ -73,6 +73,9 @@ func OpenPublishers(
 	s := &publishers{observer: newObserver(p, clock), plan: p, clock: clock, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
 	if led := p.Led(); led != nil {
 		s.lead = newLead(led, p.Sizes.MaxBacklog, p.Sizes.IdleTimeout+p.LongestPause(), clock.Now)
+		if !p.EndsBySize() {
+			s.lead.limit.fitInto(p.Sizes.Duration)
+		}
 	}
 	if p.NearEndStores() {
 		s.passed, a = newPassedCount(&p.Case), new(*a)

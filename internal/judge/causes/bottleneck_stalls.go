@@ -33,6 +33,9 @@ func (t *Signals) lostIn(e *runrecord.Episode) float64 {
 	if r := e.Rate; r != nil && r.UsualMsgsPerSec > 0 {
 		return lost * (1 - r.MsgsPerSec/r.UsualMsgsPerSec)
 	}
+	if h := e.Hit; h != nil && t.ofRate { // a subscriber can hold up only those of its own stream
+		return lost * min(1, float64(h.Count*t.Case.Fanout)/float64(h.Of))
+	}
 	return lost
 }
 

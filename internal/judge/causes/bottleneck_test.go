@@ -124,6 +124,8 @@ func TestChangedEvidence(t *testing.T) {
 		{"a thin lead fills the CPUs with small sends", "machine/nats-fanout", func(r *record) {
 			r.Case.Streams, r.Case.Batch, r.Case.Payload, r.Rates.Lead.MeanBytes, r.Rates.Lead.WaitShare = 80, 1, 256, 12<<10, 0.99
 		}, runrecord.BottleneckLead},
+		{"a few of many streams wait for their turn", "machine/nats-fanout", stallOfStreams(15), runrecord.BottleneckMachine},
+		{"all streams stall", "machine/nats-fanout", stallOfStreams(800), runrecord.BottleneckClients},
 		{"nobody waits for a thin lead", "machine/nats-fanout", func(r *record) {
 			r.Case.Streams, r.Case.Batch, r.Case.Payload, r.Rates.Lead.MeanBytes, r.Rates.Lead.WaitShare = 80, 1, 256, 12<<10, 0.1
 		}, runrecord.BottleneckMachine},
@@ -237,5 +239,16 @@ func TestABacklogHasTheCauseOfItsDrain(t *testing.T) {
 	got := causes.Bottleneck(recorded(t, plant), sampled(t, plant)).String()
 	if diff := cmp.Diff("the server's sleeping or locks: its main thread waits in nanosleep for 86 % of the time", got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+// stallOfStreams lets our clients hold up so many of 800 subscribers, each with a stream of its own, for the whole run.
+func stallOfStreams(hit int) func(*runrecord.Record) {
+	return func(r *runrecord.Record) {
+		r.Case.Fanout = 1
+		r.Episodes = []runrecord.Episode{{
+			DurationNs: r.Rates.WindowNs, Cause: runrecord.EpisodeBench, Evidence: runrecord.Evidence{Sign: runrecord.SignOwnDelay},
+			Hit: &runrecord.EpisodeHit{Count: hit, Of: 800},
+		}}
 	}
 }

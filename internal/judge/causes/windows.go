@@ -119,6 +119,8 @@ func lead(t *Signals) *evidence {
 		try = "--broker-admin, so that the bench can see whether the broker would drop more"
 	case l.MostBytes > 0 && l.MeanBytes > l.MostBytes/2:
 		try = "a higher limit for slow subscribers in the server, or --lead"
+	case t.leadIsThin(): // see runsize.LongestLeadSlack
+		try += ", or a longer --duration"
 	default:
 		try += ", or a longer --warmup"
 	}

@@ -65,7 +65,7 @@ func systemsSession(day, trials int, cases ...workload.Case) comparedSession {
 func TestChartLeadsOnlyWithEnoughPairs(t *testing.T) {
 	for pairs, want := range map[int]bool{5: false, 12: true} {
 		dir := t.TempDir()
-		if err := os.CopyFS(dir, os.DirFS("../results/reference/against-nats")); err != nil {
+		if err := os.CopyFS(dir, os.DirFS("testdata/twelve-pairs")); err != nil {
 			t.Fatal(err)
 		}
 		file := filepath.Join(dir, "records.jsonl")

@@ -116,9 +116,10 @@ func TestMQTTOfflineOnNATS(t *testing.T) {
 func TestMQTTOfflineDefects(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	const middle = 10
-	spoils := func(spoil func([]*queued)) habits {
-		return habits{spoilsQueue: func(q []*queued) []*queued { spoil(q); return q }}
+	// The start of a queue may have reached the subscriber before it left, and the run may be over as soon as the end has arrived.
+	const fromEnd = 10
+	spoils := func(spoil func(tail []*queued)) habits {
+		return habits{spoilsQueue: func(q []*queued) []*queued { spoil(q[len(q)-fromEnd:]); return q }}
 	}
 	type row struct {
 		server       habits
@@ -130,16 +131,16 @@ func TestMQTTOfflineDefects(t *testing.T) {
 		"forgets the session in 3.1.1": {habits{forgets: wholeSession}, "3.1.1", "1", finding.CodeSessionForgotten},
 		"forgets the subscription":     {habits{forgets: subscriptions}, "5", "1", finding.CodeUnaccounted},
 		"forgets the queue":            {habits{spoilsQueue: func([]*queued) []*queued { return nil }}, "5", "1", finding.CodeUnaccounted},
-		"drops without counting":       {habits{keepsLatest: middle}, "5", "1", finding.CodeUnaccounted},
+		"drops without counting":       {habits{keepsLatest: 10}, "5", "1", finding.CodeUnaccounted},
 		"loses":                        {habits{losesEvery: 20}, "5", "1", finding.CodeUnaccounted},
 		"doubles": {habits{spoilsQueue: func(q []*queued) []*queued {
-			again := *q[middle]
+			again := *q[len(q)-fromEnd]
 			again.id++
-			return append(q, &again)
+			return slices.Insert(q, len(q)-1, &again)
 		}}, "5", "2", finding.CodeDoubled},
-		"reorders":     {spoils(func(q []*queued) { slices.Reverse(q[middle:]) }), "5", "1", finding.CodeReordered},
-		"corrupts":     {spoils(func(q []*queued) { q[middle].payload[len(q[middle].payload)-1] ^= 1 }), "5", "1", finding.CodeCorrupt},
-		"misaddresses": {spoils(func(q []*queued) { q[middle].topic = "elsewhere" }), "5", "1", finding.CodeForeign},
+		"reorders":     {spoils(slices.Reverse), "5", "1", finding.CodeReordered},
+		"corrupts":     {spoils(func(tail []*queued) { tail[0].payload[len(tail[0].payload)-1] ^= 1 }), "5", "1", finding.CodeCorrupt},
+		"misaddresses": {spoils(func(tail []*queued) { tail[0].topic = "elsewhere" }), "5", "1", finding.CodeForeign},
 	}, func(t *testing.T, tt row) {
 		a := tt.server.start(t)
 		r := runOn(t, a.addr, offline(50, tt.version, tt.qos), func(s *runplan.Sizes) { briefly(s); s.IdleTimeout = time.Second })

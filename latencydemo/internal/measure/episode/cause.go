@@ -4,13 +4,17 @@ import (
 	"slices"
 
 	"felix/internal/judge/causes"
+	"felix/internal/plan/levels"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
 )
 
+// longestHiccup is the length beyond which a stretch is not short, even if each of its waits is.
+const longestHiccup = 2 * joinWithin
+
 // explain returns the cause of a stretch. It looks at the time in which the slowest message waited, since the rest is spent
-// on catching up. If that tells nothing, it looks at the whole of a stretch with a low rate or raised latencies.
+// on catching up. If that tells nothing, it looks at the whole of a stretch with a low rate, raised latencies or many waits.
 func (f *finder) explain(st *stretch, usual *causes.Usual) (runrecord.EpisodeCause, runrecord.Evidence) {
 	s, cause, e := st.worst, runrecord.EpisodeUnknown, runrecord.Evidence{}
 	if s.ExcessNs > 0 {
@@ -20,6 +24,12 @@ func (f *finder) explain(st *stretch, usual *causes.Usual) (runrecord.EpisodeCau
 	if cause == runrecord.EpisodeUnknown && st.lostNs > s.ExcessNs {
 		s = causes.Stall{Span: st.Span, ExcessNs: st.lostNs, Many: true, LowRate: st.rate != nil}
 		cause, e = usual.Blame(s)
+	}
+	if e.Sign == runrecord.SignShort && st.Length() > longestHiccup {
+		s = causes.Stall{Span: st.Span, ExcessNs: max(st.lostNs, st.worst.ExcessNs+st.besidesWorstNs), Many: true}
+		if cause, e = usual.Blame(s); e.Sign == runrecord.SignShort {
+			e.Sign = ""
+		}
 	}
 	if f.queuedForWork(st, e.Sign) {
 		cause, e = runrecord.EpisodeBench, runrecord.Evidence{Sign: runrecord.SignPlanned, Planned: "--slow"}
@@ -35,6 +45,15 @@ func (f *finder) explain(st *stretch, usual *causes.Usual) (runrecord.EpisodeCau
 		cause, e.Sign = runrecord.EpisodeUnknown, runrecord.SignOutlasted
 	}
 	return cause, e
+}
+
+// endsStall reports whether a planned stall ends in s. The burst that follows can overflow a socket, so packets that are lost then
+// say nothing about the wait before.
+func (f *finder) endsStall(s Span) bool {
+	return slices.ContainsFunc(f.Case.Stall, func(stall levels.Stall) bool {
+		end := f.StartNs + int64(stall.At+stall.For)
+		return s.Widened(joinWithin).Contains(Span{From: end, To: end})
+	})
 }
 
 // duringQuestion reports whether most of a wait lies within one of our questions to the server, and began after it.

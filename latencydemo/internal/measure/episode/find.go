@@ -227,7 +227,8 @@ func (f *finder) episodes() (episodes []runrecord.Episode) {
 		s := &f.unplanned[i]
 		cause, evidence := f.explain(s, usualFor(s.Span))
 		held := touching(f.planned, s.Span)
-		if held != nil && (cause == runrecord.EpisodeUnknown || evidence.Sign == runrecord.SignAsleep) {
+		lostInBurst := cause == runrecord.EpisodeNetwork && f.endsStall(s.Span)
+		if held != nil && (cause == runrecord.EpisodeUnknown || evidence.Sign == runrecord.SignAsleep || lostInBurst) {
 			held.messages += s.messages
 			held.aboveP99 += s.aboveP99
 			continue

@@ -16,6 +16,8 @@ type stretch struct {
 	flag  string       // that holds its subscribers back; "" if it is not planned
 	worst causes.Stall // zero if it has only a low rate or raised latencies
 
+	besidesWorstNs int64 // the excess of its other waits, as far as they lie apart
+
 	lostNs int64 // for how long a standstill would do the harm of its low rate or its raised latencies
 	raised bool
 	rate   *runrecord.EpisodeRate
@@ -57,6 +59,11 @@ func extended(all []stretch, s stretch) []stretch {
 }
 
 func (s *stretch) extend(o *stretch) {
+	if s.Touches(o.Span) {
+		s.besidesWorstNs = max(s.besidesWorstNs, o.besidesWorstNs)
+	} else {
+		s.besidesWorstNs += o.besidesWorstNs + min(s.worst.ExcessNs, o.worst.ExcessNs)
+	}
 	s.Span = s.Including(o.Span)
 	if o.worst.ExcessNs > s.worst.ExcessNs {
 		s.worst = o.worst

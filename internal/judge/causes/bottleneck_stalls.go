@@ -141,7 +141,7 @@ func (t *Signals) adviceFor(code runrecord.BottleneckCode, sign runrecord.Episod
 		runrecord.BottleneckServerWait:    "a stack dump of the server during a stall",
 		runrecord.BottleneckServerStopped: stoppedAdvice,
 		runrecord.BottleneckQuota:         quotaAdvice,
-		runrecord.BottleneckLoss:          lossAdvice,
+		runrecord.BottleneckLoss:          t.lossAdvice(),
 		runrecord.BottleneckClients:       "more CPUs for the bench",
 		runrecord.BottleneckOthers:        othersAdvice,
 		runrecord.BottleneckOtherClients:  othersWorkAdvice,

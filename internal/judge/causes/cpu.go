@@ -148,9 +148,14 @@ func (t *Signals) profileFlags() string {
 		return "--pprof cpu --out DIR for a profile"
 	case t.Case.System == workload.SystemFelix:
 		return "--pprof cpu --broker-pprof URL --out DIR for a profile"
+	case !t.serverInSight():
+		return "a profiler on the server's machine"
 	}
 	return "--pprof cpu --broker-pprof perf --out DIR for a profile"
 }
+
+// serverInSight reports whether the kernel has shown the processes of the server, to which perf could then attach.
+func (t *Signals) serverInSight() bool { return optional.OrZero(t.Activity).Server != nil }
 
 func clientsCPU(t *Signals) *evidence {
 	c := t.clients

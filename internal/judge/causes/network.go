@@ -35,7 +35,7 @@ func roundTrip(t *Signals) *evidence {
 	case rtt < float64(2*handover) || t.medianNs == 0 || t.quicOnLoopback() || onTheWay < most*t.medianNs:
 		return nil
 	case !t.ofRate:
-		return seen("clients that are nearer to the server", "it is %s without any queue", duration(rtt))
+		return seen(t.delayAdvice(), "it is %s without any queue", duration(rtt))
 	case t.Case.Load == workload.LoadClosed:
 		return seen("a higher --inflight", "each batch waits at least %s for its ack", duration(rtt))
 	}
@@ -51,7 +51,6 @@ func (t *Signals) quicOnLoopback() bool {
 }
 
 func bandwidth(t *Signals) *evidence {
-	const try = "a faster link, or smaller messages"
 	const bytesPerMbit = 1e6 / 8
 	if limit := float64(t.Case.Link.BytesPerSec()); t.Link != nil {
 		carried, full := t.perSec(max(t.Link.Up.Bytes, t.Link.Down.Bytes)), usedUp
@@ -59,11 +58,11 @@ func bandwidth(t *Signals) *evidence {
 			carried, full = t.boundedRate(true)*float64(t.Case.MessageBytes()), spare
 		}
 		if used := carried / limit; limit > 0 && used >= full {
-			return seen(try, "the link of %s Mbit/s is in use for %s of the time", phrase.Digits(limit/bytesPerMbit), percent(used))
+			return seen("a higher rate in --link, or smaller messages", "the link of %s Mbit/s is in use for %s of the time", phrase.Digits(limit/bytesPerMbit), percent(used))
 		}
 		return nil
 	}
-	if t.starved() || t.share(t.activity.SoftirqNs) >= spare { // then the queue may be that before a CPU
+	if t.starved() || t.share(t.activity.SoftirqNs) >= spare || t.holdsSubscribers() { // the queue may be before a CPU or a reader
 		return nil
 	}
 	for _, s := range t.senders {
@@ -72,7 +71,8 @@ func bandwidth(t *Signals) *evidence {
 		sendsAlways := s.TCP == nil || t.share(s.tcp.BusyNs) >= usedUp
 		queued := s.queuedNs()
 		if queued >= float64(max(s.RTTMinNs/2, int64(time.Millisecond))) && receiverIdle && sendsAlways && t.steady() {
-			return seen(try, "a connection's steady %s Mbit/s queue for %s", phrase.Digits(s.bytesPerSec/bytesPerMbit), duration(queued))
+			return seen("a faster link, or smaller messages", "a connection's steady %s Mbit/s queue for %s",
+				phrase.Digits(s.bytesPerSec/bytesPerMbit), duration(queued))
 		}
 	}
 	return nil
@@ -88,7 +88,14 @@ func (t *Signals) steady() bool {
 	return len(rates) >= leastIntervals && stat.Quantile(rates, 0.8) < widestSpread*stat.Quantile(rates, 0.2)
 }
 
-const lossAdvice = "finding the hop that drops them, or more connections"
+func (t *Signals) delayAdvice() string {
+	emulated := float64(t.Case.Link.RTT) >= most*float64(t.longestRoundTripNs())
+	return phrase.Either(emulated, "a shorter rtt in --link", "clients that are nearer to the server")
+}
+
+func (t *Signals) lossAdvice() string {
+	return phrase.Either(t.Case.Link.Loss > 0, "less loss in --link", "finding the hop that drops them") + ", or more connections"
+}
 
 func loss(t *Signals) *evidence {
 	if max(t.server.load(), t.clients.load()) >= usedUp {
@@ -99,12 +106,12 @@ func loss(t *Signals) *evidence {
 		// After the loss of its last packet, a sender has nothing to do but wait for a timeout.
 		timesOut := t.share(s.tcp.BusyNs) >= goodPart && !t.steady() && ratio(s.peer.SamplesUnread, s.peer.Samples) < goodPart
 		if s.loses() && s.byWindow < most && (s.byCongestion >= goodPart || t.ofRate && (timesOut || stalled >= goodPart)) {
-			return seen(lossAdvice, "%s sent %d of %d packets again, at a cwnd of %s", s.name(), s.lost, s.sent,
+			return seen(t.lossAdvice(), "%s sent %d of %d packets again, at a cwnd of %s", s.name(), s.lost, s.sent,
 				kilobytes(optional.Or(s.CwndMeanBytes, s.CwndBytes)))
 		}
 	}
 	if own := t.receivedOutOfOrder(); own != nil && t.ofRate && !t.steady() && t.closedWindow() == "" {
-		return seen(lossAdvice, "%d of %d packets from the server came after a gap", own.OutOfOrder, own.DataSegmentsReceived)
+		return seen(t.lossAdvice(), "%d of %d packets from the server came after a gap", own.OutOfOrder, own.DataSegmentsReceived)
 	}
 	return nil
 }
@@ -138,7 +145,7 @@ func congestionWindow(t *Signals) *evidence {
 	for _, s := range t.senders {
 		far := s.RTTMinNs >= int64(2*handover) && !t.quicOnLoopback()
 		if cwnd := optional.Or(s.CwndMeanBytes, s.CwndBytes); far && !t.paced() && s.byCongestion >= spare && s.queuedNs() < 2*float64(s.RTTMinNs) {
-			return seen("more connections, or clients that are nearer to the server", "%s sends a cwnd of %s once in %s, at a round trip of at least %s",
+			return seen("more connections, or "+t.delayAdvice(), "%s sends a cwnd of %s once in %s, at a round trip of at least %s",
 				s.name(), kilobytes(cwnd), duration(s.timeFor(cwnd)), phrase.Duration(s.RTTMinNs))
 		}
 	}

@@ -2,6 +2,7 @@ package causes
 
 import (
 	"slices"
+	"time"
 
 	"felix/internal/record/runrecord"
 )
@@ -29,10 +30,12 @@ func ToSeeServer(r *runrecord.Record) string {
 	if !known {
 		ask = "--broker-admin with the server's page in Prometheus's format"
 	}
+	const longestBetweenReports = 10 * time.Second // some servers tell their load only now and then
+	answered, mayYetTell := len(r.Reported) > 0, known && r.Rates.WindowNs < int64(longestBetweenReports)
 	switch {
-	case ask == "":
+	case ask == "", answered && !mayYetTell:
 		return rankZero
-	case len(r.Reported) > 0: // it has answered, but some servers tell their load only now and then
+	case answered:
 		ask = "a longer --duration"
 	}
 	return ask + "; or " + rankZero

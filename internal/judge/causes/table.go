@@ -107,6 +107,7 @@ var table = []cause{
 
 	{messages | unsteady, workingSubscribers, rr.BottleneckClients, "", ""},
 	{loaded, slowSubscribers, rr.BottleneckClients, "", ""},
+	{loaded, stalledSubscribers, rr.BottleneckClients, "", ""},
 	{messages, lingering, rr.BottleneckClients, "", ""},
 	{steady, roundTrip, rr.BottleneckDelay, "", ""},
 	{messages, nagle, rr.BottleneckNagle, "", ""},

@@ -70,7 +70,7 @@ func idleServer(t *Signals) *evidence {
 	}
 	working := t.share(s.RunNs + s.RunQueueNs + s.Wait(waitfor.Disk).Ns)
 	try := "a stack dump of the server under load, to find what it waits for"
-	if t.Case.System == workload.SystemFelix {
+	if t.Case.System == workload.SystemFelix && !serverWasRunning(t.Record) {
 		try = "--pprof block,mutex --out DIR, and see the stages"
 	}
 	if unread := t.unreadByServer(); t.scope == loaded && unread >= spare && working < most {
@@ -111,6 +111,6 @@ func (t *Signals) mayWaitElsewhere() bool {
 	heldBack := overQuota || max(t.mostStolen(), t.stopped.rate, t.throttled.rate, announced) >= negligible
 	lingers := slices.ContainsFunc(t.Windows, func(w runrecord.Window) bool { return w.LingerNs > 0 })
 	sentLate := float64(optional.OrZero(optional.OrZero(t.Latency.PublishDelay).P50Ns)) > goodPart*t.medianNs
-	return t.onPath() || len(t.Case.Slow)+len(t.Case.Stall) > 0 || lingers || t.heldBySubscribers() || t.paced() && sentLate ||
+	return t.onPath() || t.holdsSubscribers() || lingers || t.heldBySubscribers() || t.paced() && sentLate ||
 		heldBack || len(t.decisiveStalls()) > 0 || optional.OrZero(t.ServerSet).Proxy != "" || t.proxied()
 }

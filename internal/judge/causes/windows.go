@@ -153,14 +153,3 @@ func lingering(t *Signals) *evidence {
 	}
 	return nil
 }
-
-func slowSubscribers(t *Signals) *evidence {
-	// Where nothing is dropped, the slowest subscriber sets the rate of all.
-	each := optional.OrZero(t.Rates.DeliveredBytesPerSec) / float64(max(1, t.Case.Subscribers()))
-	for _, slow := range t.Case.Slow {
-		if share := each / float64(slow.BytesPerSec); t.ofRate && share >= usedUp && share <= 1/usedUp {
-			return seen("the run without --slow", "--slow lets a subscriber read %s MB/s", phrase.InMB(float64(slow.BytesPerSec)))
-		}
-	}
-	return nil
-}

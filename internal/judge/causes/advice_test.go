@@ -1,0 +1,45 @@
+package causes_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/judge/causes"
+	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
+)
+
+func TestAdviceCanBeFollowed(t *testing.T) {
+	asRecorded, elsewhere := func(*runrecord.Record) {}, func(r *runrecord.Record) { askAway(r) }
+	for _, tt := range []struct {
+		plant  string
+		change func(*runrecord.Record)
+		want   string
+	}{
+		{"server-cpu/redis-burn", asRecorded, "--pprof cpu --broker-pprof perf --out DIR for a profile"},
+		{"server-cpu/redis-burn", elsewhere, "a profiler on the server's machine"},
+		{"network-delay/felix-distance", asRecorded, "a shorter rtt in --link"},
+		{"network-loss/felix-loss", asRecorded, "less loss in --link, or more connections"},
+		{"clients/felix-slow-reader", asRecorded, "the run without --slow"},
+		{"clients/felix-stalled-reader", asRecorded, "the run without --stall"},
+	} {
+		r := recorded(t, tt.plant)
+		tt.change(r)
+		if diff := cmp.Diff(tt.want, optional.OrZero(bottleneckOf(r)).Try); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.plant, diff)
+		}
+	}
+}
+
+func TestNoLongerRunForAServerThatKeepsItsLoadToItself(t *testing.T) {
+	const want = "latencydemo cluster --size 2 --roles lead,pub+sub, with --rank 0 on the server's machine"
+	for plant, length := range map[string]time.Duration{"nagle/mqtt-nagle": time.Second, "none/sound-nats": time.Minute} {
+		r := recorded(t, plant)
+		r.Reported, r.Rates.WindowNs = []runrecord.ReportedNode{{}}, int64(length)
+		if diff := cmp.Diff(want, causes.ToSeeServer(r)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", plant, diff)
+		}
+	}
+}

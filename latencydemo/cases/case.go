@@ -66,6 +66,9 @@ type Backlog = workload.Backlog
 // Fault is a failure of the server during the measurement; zero = none.
 type Fault = workload.Fault
 
+// Shape says when the messages of a load are due.
+type Shape = workload.Shape
+
 // Ramp is the time over which the load rises.
 type Ramp = workload.Ramp
 

@@ -175,7 +175,7 @@ func (f *Timeline) Remarks() []string {
 			phrase.Either(f.estimated, "estimates for", "those of")+" all its messages. Max, backlog, memory and the bench's own delay are the highest.")
 	}
 	if f.wholeCyclesNs() > 0 {
-		notes = append(notes, "The load repeats every "+phrase.Stretch(int64(f.Schedule.Case.RateProfile.Cycle()))+
+		notes = append(notes, "The load repeats every "+phrase.Stretch(int64(f.Schedule.Case.Shape().Cycle()))+
 			", which is too fast to draw. The rates are means over whole cycles.")
 	}
 	notes = append(notes, f.omittedPanelNotes()...)

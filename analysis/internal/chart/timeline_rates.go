@@ -85,11 +85,11 @@ func (f *Timeline) rateLine(name string, amount func(i int) float64) PanelLine {
 // short that the points would beat against it, and show waves that never were.
 func (f *Timeline) wholeCyclesNs() int64 {
 	const fewestPointsInCycle = 6
-	if f.Schedule == nil || !f.Schedule.Case.Uneven() || len(f.Intervals) < 2 {
+	if f.Schedule == nil || len(f.Intervals) < 2 {
 		return 0
 	}
-	cycle, point := int64(f.Schedule.Case.RateProfile.Cycle()), f.Intervals[1].AtNs-f.Intervals[0].AtNs
-	if cycle >= fewestPointsInCycle*point {
+	cycle, point := int64(f.Schedule.Case.Shape().Cycle()), f.Intervals[1].AtNs-f.Intervals[0].AtNs
+	if cycle == 0 || cycle >= fewestPointsInCycle*point {
 		return 0
 	}
 	return max(1, (point+cycle/2)/cycle) * cycle

@@ -50,7 +50,7 @@ func (l *Limit) RuledOut(c *runrecord.Case) string {
 	if l.Metric == bytes {
 		offered *= float64(c.MessageBytes())
 	}
-	if l.Metric != messages && l.Metric != bytes || c.Rate == 0 || c.Ramp > 0 || offered > l.Bound || !l.Selects(c) {
+	if l.Metric != messages && l.Metric != bytes || !c.FixedRate() || offered > l.Bound || !l.Selects(c) {
 		return ""
 	}
 	unit := phrase.UnitOf(l.Metric.Unit(), offered)

@@ -257,12 +257,8 @@ func (m *DurationModel) publishSeconds(c *workload.PlannedCase) float64 {
 func rampSeconds(c *workload.PlannedCase) float64 {
 	unpaced := c.Case
 	unpaced.Load = workload.LoadFlood
-	doubling := time.Duration(c.Case.Ramp).Seconds()
-	growth := max(2, messagesPerSec(&unpaced)/c.Case.Rate)
-	if c.Sizes.Total > 0 { // the integral of the rate
-		growth = min(growth, 1+float64(c.Sizes.Total)*math.Ln2/(c.Case.Rate*doubling))
-	}
-	return min(doubling*math.Log2(growth), cmp.Or(c.Sizes.Duration.Seconds(), math.Inf(1)))
+	seconds := time.Duration(c.Case.Ramp).Seconds() * math.Log2(max(2, messagesPerSec(&unpaced)/c.Case.Rate))
+	return min(seconds, cmp.Or(c.Case.Due(c.Sizes.Total).Seconds(), seconds), cmp.Or(c.Sizes.Duration.Seconds(), seconds))
 }
 
 // throughputMessages estimates how many messages a throughput trial of automatic length publishes.

@@ -45,7 +45,7 @@ type Case struct {
 	ConnectRate float64 `json:"connect_rate,omitempty"` // clients/s that connect on a schedule; 0 = as fast as they can
 	Churn       float64 `json:"churn,omitempty"`        // clients/s that connect, subscribe, get one message and leave
 
-	// When publishers send.
+	// When publishers send. Shape puts Rate, Ramp and RateProfile together.
 	Load     Load    `json:"load"`              // zero = auto
 	Rate     float64 `json:"rate,omitempty"`    // messages/s over all publishers; 0 = no fixed rate
 	Ramp     Ramp    `json:"ramp,omitempty"`    // doubling time of Rate; 0 = the rate is constant
@@ -156,9 +156,8 @@ const (
 
 // LatencyKind returns the kind of delay that a resolved case measures.
 func (c Case) LatencyKind() LatencyKind {
-	fixedRate := c.Load == LoadOpen && c.Ramp == 0
 	waitsForEach := c.Load == LoadClosed && (c.Acks != AcksNone || c.Reply) && c.Batch == 1
-	if fixedRate || waitsForEach {
+	if c.FixedRate() || waitsForEach {
 		return KindLatency
 	}
 	return KindQueueingDelay

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -126,15 +127,17 @@ func (p RateProfile) LongestTimeFor(messages float64) (longest time.Duration) {
 }
 
 // Highest returns the index of the step with the highest rate. Of several, it returns the first.
-func (p RateProfile) Highest() int {
-	highest := 0
-	for i, s := range p {
-		if s.Rate > p[highest].Rate {
-			highest = i
-		}
-	}
-	return highest
+func (p RateProfile) Highest() int { return slices.Index(p, slices.MaxFunc(p, byRate)) }
+
+// Range returns the rates of the lowest and the highest step.
+func (p RateProfile) Range() (lowest, peak float64) {
+	return slices.MinFunc(p, byRate).Rate, slices.MaxFunc(p, byRate).Rate
 }
+
+func byRate(a, b RateStep) int { return cmp.Compare(a.Rate, b.Rate) }
+
+// RateAt returns the rate of the step at the given time after the start.
+func (p RateProfile) RateAt(elapsed time.Duration) float64 { return p[p.StepAt(elapsed)].Rate }
 
 // mean returns the messages/s over one cycle.
 func (p RateProfile) mean() float64 { return p.messagesPerCycle() / p.Cycle().Seconds() }
@@ -163,7 +166,6 @@ func (p RateProfile) offeredBy(elapsed time.Duration) float64 {
 // step of rate 0.
 func (p RateProfile) dueTime(before float64) time.Duration {
 	const slack = 1e-6 // of a message: rounding must not move the first one of a step to the end of an earlier step
-	const never = math.MaxInt64 / 4
 	perCycle := p.messagesPerCycle()
 	left := math.Mod(before+slack, perCycle)
 	cycles := math.Round((before + slack - left) / perCycle)
@@ -174,7 +176,7 @@ func (p RateProfile) dueTime(before float64) time.Duration {
 	for {
 		for _, s := range p {
 			if left < s.Messages() {
-				within := time.Duration(math.Round(max(0, left-slack) / s.Rate * float64(time.Second)))
+				within := evenRate(s.Rate).dueTime(max(0, left-slack))
 				return start + min(within, s.Length-1)
 			}
 			left -= s.Messages()
@@ -313,23 +315,6 @@ func (v rateValue) Set(s string) error {
 
 // Uneven reports whether the rate follows a profile.
 func (c Case) Uneven() bool { return len(c.RateProfile) > 0 }
-
-// PeakRate returns the rate of the highest step of a profile, and otherwise Rate.
-func (c Case) PeakRate() float64 {
-	if c.Uneven() {
-		return c.RateProfile[c.RateProfile.Highest()].Rate
-	}
-	return c.Rate
-}
-
-// LowestRate returns the rate of the lowest step of a profile, and otherwise Rate.
-func (c Case) LowestRate() float64 {
-	lowest := c.PeakRate()
-	for _, s := range c.RateProfile {
-		lowest = min(lowest, s.Rate)
-	}
-	return lowest
-}
 
 // Stored returns c as files hold it. They have no Rate beside a profile, which an older release would take for an even one.
 func (c Case) Stored() Case {

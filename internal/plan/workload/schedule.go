@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"time"
@@ -94,24 +95,22 @@ func (c Case) QUICStreamsPerConn() []int {
 // Schedule generates the send times of a publisher that must keep a given rate. Each send time, or
 // slot, is for one batch of messages. A batch that is sent late does not delay the following slots.
 type Schedule struct {
-	start    int64      // in nanoseconds
-	next     float64    // nanoseconds from start to the next slot, before the ramp is applied
-	interval float64    // mean nanoseconds between slots, before the ramp is applied
-	ramp     Ramp       // doubling time of the rate; 0 = constant rate
-	random   *rand.Rand // source of Poisson arrivals; nil if the gaps are constant
-	ditherNs float64    // the most by which Dither delays a slot
+	start  int64      // in nanoseconds
+	shape  Shape      // of the load of the publisher's tenant
+	random *rand.Rand // source of Poisson arrivals; nil if the gaps are constant
 
-	// With a profile, next, interval and ditherNs count the messages of all publishers, which the profile turns into times.
-	profile RateProfile
+	// These count the messages of all publishers of the tenant, which the shape turns into times.
+	next     float64 // before the next slot
+	interval float64 // the mean between two slots
+	dither   float64 // the most by which Dither delays a slot
 }
 
 // NewSchedule returns the schedule of one publisher, beginning at start, in nanoseconds. Equal seeds
 // give equal random times.
 func (c Case) NewSchedule(publisher int, start int64, seed uint64) *Schedule {
-	slotsPerSecond := c.publisherRate(publisher) / float64(c.Batch)
-	s := &Schedule{start: start, interval: float64(time.Second) / slotsPerSecond, ramp: c.Ramp, profile: c.RateProfile}
-	if c.Uneven() {
-		s.interval = float64(c.Batch * c.Publishers)
+	s := &Schedule{start: start, shape: c.Shape(), interval: float64(c.Batch * c.Publishers)}
+	if len(c.Tenants) > 0 {
+		s.shape = evenRate(c.Tenants[c.tenantOfPublisher(publisher)].Rate)
 	}
 	if c.Arrival == ArrivalPoisson {
 		s.random = rand.New(rand.NewPCG(seed, uint64(publisher)))
@@ -123,23 +122,11 @@ func (c Case) NewSchedule(publisher int, start int64, seed uint64) *Schedule {
 	return s
 }
 
-// publisherRate returns one publisher's equal part of its tenant's rate, in messages/s.
-func (c Case) publisherRate(publisher int) float64 {
-	tenantRate := c.Rate
-	if len(c.Tenants) > 0 {
-		tenantRate = c.Tenants[c.tenantOfPublisher(publisher)].Rate
-	}
-	return tenantRate / float64(c.Publishers)
-}
-
 // Next returns the time of the next slot, in nanoseconds, and advances the schedule.
 func (s *Schedule) Next() int64 {
 	slot := s.next + s.delay()
 	s.next += s.gap()
-	if len(s.profile) > 0 {
-		return s.start + int64(s.profile.dueTime(slot))
-	}
-	return s.start + int64(s.ramp.dueTime(slot))
+	return s.start + int64(s.shape.dueTime(slot))
 }
 
 // Dither keeps a constant rate out of step with the kernel's tick, by making its gaps up to 2 % longer and shorter in turn.
@@ -147,25 +134,22 @@ func (s *Schedule) Next() int64 {
 // point between two messages, so that a profile has all of its samples in one place, or none at all.
 func Dither(s *Schedule) {
 	const longestTick = 10 * time.Millisecond
-	switch {
-	case s.random != nil:
-	case len(s.profile) > 0:
-		s.ditherNs = min(s.interval, s.profile.mean()*longestTick.Seconds())
-	default:
-		s.ditherNs = min(s.interval, float64(longestTick))
+	if s.random == nil {
+		whole := cmp.Or(s.shape.Cycle(), longestTick)
+		s.dither = min(s.interval, s.shape.offeredBy(whole)*longestTick.Seconds()/whole.Seconds())
 	}
 }
 
-// delay returns by how much Dither delays the next slot. It sweeps evenly from 0 to s.ditherNs and back.
+// delay returns by how much Dither delays the next slot. It sweeps evenly from 0 to s.dither and back.
 func (s *Schedule) delay() float64 {
 	const slotsPerSweep = 32 * math.Phi // irrational, so that the sweeps are in step with nothing
-	if s.ditherNs == 0 {
+	if s.dither == 0 {
 		return 0
 	}
-	return s.ditherNs * math.Abs(math.Remainder(s.next/s.interval/slotsPerSweep, 2))
+	return s.dither * math.Abs(math.Remainder(s.next/s.interval/slotsPerSweep, 2))
 }
 
-// gap returns the time from one slot to the next, in nanoseconds.
+// gap returns the messages from one slot to the next.
 func (s *Schedule) gap() float64 {
 	if s.random == nil {
 		return s.interval
@@ -211,60 +195,6 @@ func (r Ramp) Type() string { return "duration" }
 
 func (r Ramp) MarshalText() ([]byte, error)     { return []byte(r.String()), nil }
 func (r *Ramp) UnmarshalText(text []byte) error { return r.Set(string(text)) }
-
-// RateAt returns the target rate of all publishers together, in messages/s, at the given time after
-// the start.
-func (c Case) RateAt(elapsed time.Duration) float64 {
-	if c.Uneven() {
-		return c.RateProfile[c.RateProfile.StepAt(elapsed)].Rate
-	}
-	if c.Ramp == 0 {
-		return c.Rate
-	}
-	doublings := float64(elapsed) / float64(c.Ramp)
-	return c.Rate * math.Exp2(doublings)
-}
-
-// Due returns the time after the start by which all publishers together should have sent the given
-// number of messages, which is when the next one is due. With a profile, that is after any steps of rate 0.
-func (c Case) Due(messages int64) time.Duration {
-	if c.Uneven() {
-		return c.RateProfile.dueTime(float64(messages))
-	}
-	steadyNanos := float64(messages) / c.Rate * float64(time.Second)
-	return time.Duration(c.Ramp.dueTime(steadyNanos))
-}
-
-// OfferedBetween returns how many messages of all publishers together are due between two times after the start of the
-// measurement. None is due before the start, or without a rate.
-func (c Case) OfferedBetween(from, to time.Duration) float64 {
-	from, to = max(0, from), max(0, from, to)
-	switch {
-	case c.Uneven():
-		return c.RateProfile.offeredBy(to) - c.RateProfile.offeredBy(from)
-	case c.Ramp > 0:
-		return (c.RateAt(to) - c.RateAt(from)) * time.Duration(c.Ramp).Seconds() / math.Ln2
-	}
-	return c.Rate * (to - from).Seconds()
-}
-
-// dueTime converts a message's send time at a constant rate into its send time under the ramp. Both
-// times are in nanoseconds since the start. With a Ramp of 1s, a message due at 10 s moves to 2.99 s.
-//
-// At time t, the rate is 2^(t/r) times the initial rate. Integrating this shows that by time t, the
-// ramp has sent as many messages as the constant rate has sent by
-//
-//	steadyNanos = (2^(t/r) - 1) * r / ln 2
-//
-// dueTime solves this equation for t.
-func (r Ramp) dueTime(steadyNanos float64) float64 {
-	if r == 0 {
-		return steadyNanos
-	}
-	doublingNanos := float64(r)
-	growth := 1 + steadyNanos*math.Ln2/doublingNanos // 2^(t/r)
-	return doublingNanos * math.Log2(growth)
-}
 
 // NewMixDraw returns the MixDraw for one publisher. Its sequence of sizes depends only on the mix,
 // publisher and seed.

@@ -111,9 +111,8 @@ func Warming(c Case) Case {
 	if c.Link.Rate > 0 {
 		room = min(room, float64(c.Link.BytesPerSec())/4)
 	}
-	c.Rate = max(c.Rate, min(messages, min(deliveries, room/float64(c.MessageBytes()))/float64(max(1, c.Fanout))))
-	c.Load, c.Ramp, c.RateProfile, c.Burst = LoadOpen, 0, nil, 0
-	return c
+	c.Load, c.Burst = LoadOpen, 0
+	return c.AtEvenRate(max(c.Rate, min(messages, min(deliveries, room/float64(c.MessageBytes()))/float64(max(1, c.Fanout)))))
 }
 
 // warmupField returns the accessors of the option that sets either z.Warmup or z.WarmupTime.

@@ -61,7 +61,7 @@ func adaptToProbe(c workload.Case, probe workload.Probe, transport workload.Tran
 	keepsRate := c.Load == workload.LoadOpen && !probe.Echo()
 	if !keepsRate && c.Load != workload.LoadSaturate {
 		c.Load = workload.LoadAuto
-		c.Rate, c.RateProfile = 0, nil
+		c = c.AtEvenRate(0)
 		c.Arrival = workload.ArrivalConstant
 	}
 	if !probe.Echo() {

@@ -82,7 +82,7 @@ func shorten(planned *workload.PlannedCase, limits []absolute.Limit) {
 	switch {
 	case c.Load == workload.LoadOpen:
 		timeFor := func(messages float64) time.Duration {
-			return time.Duration(messages / c.Rate * float64(time.Second)).Round(time.Millisecond)
+			return c.Shape().LongestTimeFor(messages).Round(time.Millisecond)
 		}
 		sizes.Duration = max(shortestTrial, timeFor(needed), min(longestTrial, timeFor(design.MessagesFor(runrecord.P99))))
 	case needed > closedLoopTotal:

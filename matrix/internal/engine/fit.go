@@ -33,8 +33,8 @@ func (r reduction) of(c workload.PlannedCase) workload.PlannedCase {
 		c.Case = ingredient.Without(c.Case)
 	}
 	for range r.halvings {
-		c.Case.Rate, c.Case.Churn = c.Case.Rate/2, c.Case.Churn/2
-		c.Case.RateProfile = c.Case.RateProfile.Scaled(0.5)
+		c.Case = c.Case.Scaled(0.5)
+		c.Case.Churn /= 2
 	}
 	if r.oneStream {
 		c.Case.Streams = 1

@@ -81,7 +81,7 @@ func (r *Run) plannedEnd() int64 {
 	if !r.Case.Uneven() || r.CutShort {
 		return 0
 	}
-	return min(optional.OrZero(r.Case.DurationNs), r.LoadEndNs+int64(r.Case.RateProfile.Cycle()))
+	return min(optional.OrZero(r.Case.DurationNs), r.LoadEndNs+int64(r.Case.Shape().Cycle()))
 }
 
 // bins cuts the load into short stretches of equal length. Each has whole cycles of a rate profile, so that its waves do not show.
@@ -95,8 +95,7 @@ func (r *Run) bins() (bins []span) {
 	if rate := r.Case.Rate; rate > 0 {
 		length = max(length, min(end/fewestBins, int64(leastDeliveries/rate*float64(time.Second))))
 	}
-	if r.Case.Uneven() {
-		cycle := int64(r.Case.RateProfile.Cycle())
+	if cycle := int64(r.Case.Shape().Cycle()); cycle > 0 {
 		end, length = max(end, r.plannedEnd()), (length+cycle-1)/cycle*cycle
 	}
 	const missingShare = 50 // the last bin may lack one part in so many

@@ -17,8 +17,7 @@ func (c *Course) Bursts(tolerated time.Duration) (b Bursts) {
 	cycle := profile.Cycle()
 	for i, step := range profile {
 		if step.Rate == peak {
-			inLastCycle := min(max(0, end%cycle-profile.Start(i)), step.Length)
-			b.Messages += step.Messages()*float64(end/cycle) + peak*inLastCycle.Seconds()
+			b.Messages += peak * profile.TimeIn(i, end).Seconds()
 		}
 	}
 	worst := map[int64]time.Duration{} // by cycle

@@ -146,7 +146,7 @@ func (g *generator) run(ctx context.Context, phase stamped.Phase, lim limit) err
 func (g *generator) caseIn(phase stamped.Phase) workload.Case {
 	c := *g.plan
 	if phase == stamped.PhaseWarmup {
-		c.Ramp, c.RateProfile = 0, nil
+		c = c.AtEvenRate(c.Rate)
 		if c.Load == workload.LoadBurst {
 			c.Load, c.Acks = workload.LoadClosed, workload.AcksPerBatch
 		} else if c.ConsumesAlone() {

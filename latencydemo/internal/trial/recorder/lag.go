@@ -12,7 +12,7 @@ import (
 // followLag works out how an open loop has kept its schedule.
 func (j *job) followLag(m *measure.Merged, counts *runrecord.Counts) {
 	c := &j.Case
-	if c.Load != workload.LoadOpen || c.Ramp > 0 || m.Window.FirstPublishAt == 0 {
+	if !c.FixedRate() || m.Window.FirstPublishAt == 0 {
 		return
 	}
 	j.Lag = lag.Follow(m, c, j.Sizes.IdleTimeout)

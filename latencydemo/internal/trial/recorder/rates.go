@@ -35,7 +35,7 @@ func (j *job) recordRates(r *runrecord.Record, m measure.Merged, ledger measure.
 		r.Rates.LastHalfBytesPerSec = nil
 		r.Rates.DrainShare = nil
 	}
-	if j.Case.Load == workload.LoadOpen && j.Case.Ramp <= 0 {
+	if j.Case.FixedRate() {
 		r.Rates.OfferedMsgsPerSec = &j.Case.Rate
 	}
 	if ledger.Expected > 0 && !ledger.ExpectedUnknown {

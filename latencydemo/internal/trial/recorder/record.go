@@ -209,7 +209,7 @@ func (j *job) extraFiles(r *runrecord.Record) (map[string][]byte, error) {
 	if j.Merged != nil {
 		files[intervalsFile], intervalsErr = json.Marshal(j.Merged.Intervals)
 		if len(j.Merged.Intervals) > store.MaxPoints {
-			files[store.PointsFile], pointsErr = json.Marshal(j.Merged.Points(store.MaxPoints, j.Case.RateProfile.Cycle()))
+			files[store.PointsFile], pointsErr = json.Marshal(j.Merged.Points(store.MaxPoints, j.Case.Shape().Cycle()))
 		}
 	}
 	files[histogramsFile], histogramsErr = json.Marshal(r.Latency)

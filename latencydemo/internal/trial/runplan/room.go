@@ -1,6 +1,8 @@
 package runplan
 
 import (
+	"time"
+
 	"felix/internal/plan/workload"
 	"felix/latencydemo/internal/harm"
 )
@@ -34,10 +36,7 @@ func (p *Plan) leastWarmup() int64 {
 
 func (p *Plan) leastMeasured() int64 {
 	limits := p.MeasureLimits()
-	inTime := max(limits.MinMessages, int64(p.Case.Rate*limits.Duration.Seconds()))
-	if p.Case.Uneven() {
-		inTime = int64(p.Case.OfferedBetween(0, limits.Duration))
-	}
+	inTime := max(limits.MinMessages, int64(p.surelyOffered(limits.Duration)))
 	switch {
 	case limits.Duration == 0:
 		return limits.MaxMessages
@@ -45,4 +44,9 @@ func (p *Plan) leastMeasured() int64 {
 		return inTime
 	}
 	return min(inTime, limits.MaxMessages)
+}
+
+// surelyOffered returns the messages of a measurement of length d. A ramp may end at any rate, and so counts with its first.
+func (p *Plan) surelyOffered(d time.Duration) float64 {
+	return min(p.Case.OfferedBetween(0, d), p.Case.PeakRate()*d.Seconds())
 }

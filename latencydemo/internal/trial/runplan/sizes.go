@@ -149,12 +149,8 @@ func (p *Plan) LongestGap() time.Duration {
 	if p.Case.Rate == 0 {
 		return 0
 	}
-	if p.Case.Uneven() { // its silent steps count in full
-		return min(p.Case.RateProfile.LongestTimeFor(20*float64(p.Case.Batch*p.Case.AllPublishers())), p.Case.RateProfile.Cycle()+time.Hour)
-	}
-	mean := float64(p.Case.Batch*p.Case.AllPublishers()) / p.Case.Rate // in seconds
-	longest := min(20*mean, time.Hour.Seconds())                       // even at a tiny rate, a stuck run must end
-	return time.Duration(longest * float64(time.Second))
+	shape := p.Case.Shape() // even at a tiny rate, a stuck run must end
+	return min(shape.LongestTimeFor(20*float64(p.Case.Batch*p.Case.AllPublishers())), shape.Cycle()+time.Hour)
 }
 
 // ProfileLeadIn returns how far ahead the first cycle of a profile is set, so that every client has heard of it and is ready.
@@ -169,7 +165,7 @@ func (p *Plan) ProfileLeadIn() time.Duration {
 
 // checkProfileFits refuses a run that would never reach some steps of its profile.
 func (s *Spec) checkProfileFits() error {
-	if cycle := s.Case.RateProfile.Cycle(); 0 < s.Sizes.Duration && s.Sizes.Duration < cycle {
+	if cycle := s.Case.Shape().Cycle(); 0 < s.Sizes.Duration && s.Sizes.Duration < cycle {
 		return cli.Usagef("raise --duration, or leave it out", "--duration %v is shorter than one cycle of --rate %s, which takes %v",
 			s.Sizes.Duration, s.Case.RateProfile, cycle)
 	}

@@ -104,9 +104,7 @@ func (p *Plan) measureWork() work {
 		return w
 	case limits.Duration > 0:
 		w, least := p.lasting(limits.Duration), p.counting(limits.MinMessages)
-		if c.Uneven() {
-			w.messages = c.OfferedBetween(0, limits.Duration)
-		}
+		w.messages = p.surelyOffered(limits.Duration)
 		return work{max(w.usual, least.usual), max(w.longest, least.longest) + p.Overtime().Seconds(), cmp.Or(float64(limits.MaxMessages), w.messages)}
 	case limits.MaxMessages > 0:
 		return p.counting(limits.MaxMessages)
@@ -130,10 +128,10 @@ func (p *Plan) measureWork() work {
 // further behind than their longest wait explains, by this much.
 func (p *Plan) Overtime() time.Duration {
 	c, duration := &p.Case, p.MeasureLimits().Duration
-	if c.Load != workload.LoadOpen || c.Ramp > 0 || duration == 0 {
+	if !c.FixedRate() || duration == 0 {
 		return 0
 	}
-	return min(duration/4, p.Sizes.IdleTimeout) + c.RateProfile.Cycle()
+	return min(duration/4, p.Sizes.IdleTimeout) + c.Shape().Cycle()
 }
 
 // lasting returns the work of publishing for d.
@@ -194,7 +192,7 @@ func (p *Plan) hinderedSeconds(messages float64) float64 {
 		each = max(each, slow.SecondsFor(c.MessageBytes()))
 	}
 	// A server may take a whole cycle of a profile to work off its highest step.
-	return (c.Stall.Until() + c.RateProfile.Cycle()).Seconds() + margin*messages*each
+	return (c.Stall.Until() + c.Shape().Cycle()).Seconds() + margin*messages*each
 }
 
 func (p *Plan) stretch() float64 {

@@ -89,7 +89,7 @@ func (j *judgement) warnAboutFigures(r *runrecord.Record, w measure.Window) {
 func (j *judgement) judgeFall(m *measure.Merged) {
 	const parts, fewestInPart, shortestRun = measure.TrendSlices, 10, time.Second
 	c, n := &j.Case, len(m.Intervals)
-	undisturbed := c.Load == workload.LoadOpen && workload.KindOf(c).Length == nil && c.Ramp == 0 && !c.Uneven() && len(c.Stall) == 0
+	undisturbed := c.FixedRate() && workload.KindOf(c).Length == nil && !c.Uneven() && len(c.Stall) == 0
 	if !undisturbed || n < parts || time.Duration(m.Window.LastPublishAt-m.Window.FirstPublishAt) < shortestRun {
 		return
 	}

@@ -74,7 +74,7 @@ func (j *judgement) judgeRamp(late []measure.Interval) {
 		blockedOneIn      = 5 // publishers that waited for a fifth of the time count as blocked
 	)
 	from, to, published := publishedWhileLate(late)
-	due := j.dueOnRamp(from, to)
+	due := j.Case.OfferedBetween(from, to)
 	systemBlocked := j.publishersBlocked() >= (to-from)/blockedOneIn
 	if published < minPublishedShare*due && !systemBlocked {
 		j.Invalidate(finding.CodeGeneratorBound, "generator-bound: beyond this rate only %.0f of %.0f messages were published, "+
@@ -93,14 +93,6 @@ func publishedWhileLate(late []measure.Interval) (from, to time.Duration, messag
 		messages += float64(late[i].Published)
 	}
 	return from, to, messages
-}
-
-// dueOnRamp returns the number of messages that the ramp schedules between two times. That is the
-// integral of the rate. For a rate that doubles every T seconds, it equals the rate's increase x T/ln 2.
-func (j *judgement) dueOnRamp(from, to time.Duration) float64 {
-	rateIncrease := j.Case.RateAt(to) - j.Case.RateAt(from)
-	doublingSeconds := time.Duration(j.Case.Ramp).Seconds()
-	return rateIncrease * doublingSeconds / math.Ln2
 }
 
 // judgeCapacity invalidates a capacity that may be the work of other programs. If they take much of the machine, messages wait

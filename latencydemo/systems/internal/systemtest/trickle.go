@@ -28,10 +28,8 @@ func CrossTrickling(t *testing.T, system workload.System, server Habit) {
 		},
 		Spec: func(_ *testing.T, s *runplan.Spec) {
 			s.Sizes.Warmup, s.Sizes.IdleTimeout = int64(warmup*max(1, s.Case.Streams, s.Case.GroupSize)), 0
-			if s.Case.Uneven() {
-				s.Case.RateProfile = s.Case.RateProfile.Scaled(warmup / tinyRate)
-			} else if s.Case.Rate > 0 {
-				s.Case.Rate = warmup
+			if s.Case.Rate > 0 || s.Case.Uneven() {
+				s.Case = s.Case.Scaled(warmup / s.Case.Restored().Rate)
 			}
 		},
 		Skips: func(c *workload.Case) bool {

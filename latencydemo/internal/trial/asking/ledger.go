@@ -33,6 +33,9 @@ type Account struct {
 	Changes int   // how often another process has answered than the time before
 	Cached  bool  // it has repeated an answer, and does not tell how old its figures are
 	Failure error // of the last question that failed
+
+	ChangedAt []Span // between which answers of the measurement the Changes were
+	Answered  Span   // from the first answer of the measurement to the last
 }
 
 // Step is what a node has done between two answers. What is unknown is nil or 0.
@@ -55,7 +58,6 @@ type answer struct {
 // ledger turns the answers of a node into an Account.
 type ledger struct {
 	Account
-	first     int64   // the time of the first answer that counts
 	lastAsked Span    // of the answer before, even if that was a copy
 	base      *answer // from which the next step counts; nil until there is one
 }
@@ -77,11 +79,12 @@ func (l *ledger) add(now answer) {
 	same, base, before := l.identify(now.Process), l.base, l.lastAsked
 	l.lastAsked, l.CPUs, l.Monitors = now.asked, max(l.CPUs, now.CPUs), max(l.Monitors, now.Monitors)
 	l.HeapOnly, l.TellsCPU = l.HeapOnly || now.HeapOnly, l.TellsCPU || now.CPU != nil || now.Load != nil
-	switch {
+	switch l.Answered.To = now.at; {
 	case base == nil:
-		l.base, l.first = &now, now.at
+		l.base, l.Answered.From = &now, now.at
 		return
 	case !same:
+		l.noteChange(Span{From: base.at, To: now.at})
 		l.base = &now
 		return
 	}
@@ -96,6 +99,7 @@ func (l *ledger) add(now answer) {
 	l.base = &now
 	if !now.follows(base) {
 		l.Changes++
+		l.noteChange(Span{From: base.at, To: now.at})
 		return
 	}
 	// The figures of an answer that follows copies may have been taken at any time since the last of these.
@@ -163,7 +167,7 @@ func (l *ledger) addStep(base, now *answer, doubt time.Duration) {
 	}
 	step.CPUNs, step.MainThreadNs = spent(base.CPU, now.CPU, mostCPUs), spent(base.MainThread, now.MainThread, 1)
 	step.CollectorNs, step.DiskNs = spent(base.Collector, now.Collector, 1), spent(base.Disk, now.Disk, mostCPUs)
-	if load := optional.OrNaN(now.Load); now.CPU == nil && 0 <= load && load <= mostCPUs && now.at-l.first >= gaugeLag && length <= longestForGauge {
+	if load := optional.OrNaN(now.Load); now.CPU == nil && 0 <= load && load <= mostCPUs && now.at-l.Answered.From >= gaugeLag && length <= longestForGauge {
 		step.CPUNs, step.FromGauge = new(int64(load*float64(length))), true
 	}
 	l.Steps = Thinning.Append(l.Steps, step)

@@ -21,6 +21,8 @@ type Heard struct {
 	Accounts []Account
 	// Nodes is the number of the server's nodes, or 0 if it is a cluster of unknown size.
 	Nodes int
+	// Outages are the times in which our clients were without the server, which may restart in each.
+	Outages []Span
 }
 
 // Story is what the server has told about a measurement. Its times count from the zero that Tell was given.
@@ -52,7 +54,7 @@ func (h Heard) Tell(measured Span, zero int64) (s Story) {
 		for _, asked := range a.Costly {
 			s.Questions = append(s.Questions, since(asked))
 		}
-		why, usable := a.doubt(measured)
+		why, usable := a.doubt(measured, h.Outages)
 		if why != "" {
 			s.Doubts = append(s.Doubts, Doubt{a.name() + ": " + why, a.AdminHost != "", errors.Is(a.Failure, driver.ErrPageTooLarge)})
 		}
@@ -101,11 +103,11 @@ func (a *Account) name() string {
 }
 
 // doubt says what is wrong with an account, and whether anything of it can be used.
-func (a *Account) doubt(measured Span) (why string, usable bool) {
+func (a *Account) doubt(measured Span, outages []Span) (why string, usable bool) {
 	switch {
 	case errors.Is(a.Failure, driver.ErrPageTooLarge):
 		return a.Failure.Error(), len(a.Steps) > 0 && a.Changes == 0
-	case a.Changes > 1:
+	case a.changesApartFrom(outages) > 1:
 		return "several processes have answered in turn", false
 	case a.Cached:
 		return "its answers did not change, so they may come from a cache", false
@@ -115,7 +117,7 @@ func (a *Account) doubt(measured Span) (why string, usable bool) {
 		return fmt.Sprintf("an answer takes %v, which is too long for so short a trial", a.Cost.Round(time.Millisecond)), false
 	case len(a.Steps) == 0:
 		return "it has not given two answers that fit together", false
-	case a.Changes == 1:
+	case a.Changes > 0:
 		return "another process has answered than before, as after a restart", true
 	case a.Unverified && a.onlyAnswers():
 		return "its process has used too little CPU time to be told from an exporter", false

@@ -18,6 +18,9 @@ type Observed struct {
 
 	Path   bool // the messages pass a bridge or a service, which may wait while every server is well
 	Middle bool // the messages also pass a program that is not among the server's processes
+
+	Ongoing    bool // the run has not ended; see Usual.IsFinal
+	LacksRanks bool // the samples of other machines come only at its end
 }
 
 // Process is a process of the bench.

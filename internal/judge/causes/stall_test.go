@@ -138,3 +138,27 @@ func TestCausesOfAStall(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichCausesStandBeforeTheEnd(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*run)
+		want   bool
+	}{
+		"the server computes":                    {func(*run) {}, true},
+		"its next report may name a collection":  {func(r *run) { r.Reports = r.Reports[:4] }, false},
+		"some thread waits for the disk":         {func(r *run) { r.show(100*ms, 60*ms) }, false},
+		"another machine may have stood still":   {func(r *run) { r.LacksRanks = true }, false},
+		"it is frozen, whatever that has done":   {func(r *run) { r.LacksRanks, r.Samples[43].ServerState = true, store.ServerFrozen }, true},
+		"it sleeps, perhaps after a lost packet": {func(r *run) { r.show(0, 0) }, false},
+		"it sleeps, and the run is over":         {func(r *run) { r.show(0, 0); r.Ongoing = false }, true},
+	} {
+		r := newRun()
+		r.Ongoing = true
+		r.show(100*ms, 0)
+		tt.change(r)
+		usual := causes.NewUsual(&r.Record, &r.Observed, 10*second, stalled.Touches)
+		if got := usual.IsFinal(causes.Stall{Span: stalled, ExcessNs: stalled.Length(), Standstill: true}); got != tt.want {
+			t.Errorf("%s: final is %t", name, got)
+		}
+	}
+}

@@ -15,15 +15,18 @@ const longestHiccup = 2 * joinWithin
 
 // explain returns the cause of a stretch. It looks at the time in which the slowest message waited, since the rest is spent
 // on catching up. If that tells nothing, it looks at the whole of a stretch with a low rate, raised latencies or many waits.
-func (f *finder) explain(st *stretch, usual *causes.Usual) (runrecord.EpisodeCause, runrecord.Evidence) {
-	s, cause, e := st.worst, runrecord.EpisodeUnknown, runrecord.Evidence{}
+// final is false if the rest of the run may yet show another cause.
+func (f *finder) explain(st *stretch, usual *causes.Usual) (cause runrecord.EpisodeCause, e runrecord.Evidence, final bool) {
+	s, cause, final := st.worst, runrecord.EpisodeUnknown, true
 	if s.ExcessNs > 0 {
 		s.Standstill = f.stoodStill(st)
 		cause, e = usual.Blame(s)
+		final = final && usual.IsFinal(s)
 	}
 	if cause == runrecord.EpisodeUnknown && st.lostNs > s.ExcessNs {
 		s = causes.Stall{Span: st.Span, ExcessNs: st.lostNs, Many: true, LowRate: st.rate != nil}
 		cause, e = usual.Blame(s)
+		final = final && usual.IsFinal(s)
 	}
 	if e.Sign == runrecord.SignShort && st.Length() > longestHiccup {
 		s = causes.Stall{Span: st.Span, ExcessNs: max(st.lostNs, st.worst.ExcessNs+st.besidesWorstNs), Many: true}
@@ -34,7 +37,7 @@ func (f *finder) explain(st *stretch, usual *causes.Usual) (runrecord.EpisodeCau
 	if f.queuedForWork(st, e.Sign) {
 		cause, e = runrecord.EpisodeBench, runrecord.Evidence{Sign: runrecord.SignPlanned, Planned: "--slow"}
 	} else if f.duringQuestion(s) {
-		cause, e = runrecord.EpisodeBench, runrecord.Evidence{Sign: runrecord.SignQuestion}
+		cause, e, final = runrecord.EpisodeBench, runrecord.Evidence{Sign: runrecord.SignQuestion}, true
 	}
 	if fault, ok := f.faultSpan(); ok && fault.Widened(joinWithin).Touches(st.Span) {
 		if e.Planned = "--fault"; f.Case.Fault.Kills() {
@@ -44,7 +47,9 @@ func (f *finder) explain(st *stretch, usual *causes.Usual) (runrecord.EpisodeCau
 	if f.Path && cause == runrecord.EpisodeServerStopped && f.outlastsStop(s) {
 		cause, e.Sign = runrecord.EpisodeUnknown, runrecord.SignOutlasted
 	}
-	return cause, e
+	// Only the end tells the course of a fault, and when slow subscribers have worked.
+	mayBePlanned := f.Case.Fault.Planned() || len(f.Case.Slow) > 0 && e.Sign != runrecord.SignFrozen
+	return cause, e, final && !(f.Ongoing && mayBePlanned)
 }
 
 // endsStall reports whether a planned stall ends in s. The burst that follows can overflow a socket, so packets that are lost then

@@ -225,13 +225,16 @@ func (f *finder) episodes() (episodes []runrecord.Episode) {
 	usualFor := f.usualFor()
 	for i := range f.unplanned {
 		s := &f.unplanned[i]
-		cause, evidence := f.explain(s, usualFor(s.Span))
+		cause, evidence, final := f.explain(s, usualFor(s.Span))
 		held := touching(f.planned, s.Span)
 		lostInBurst := cause == runrecord.EpisodeNetwork && f.endsStall(s.Span)
 		if held != nil && (cause == runrecord.EpisodeUnknown || evidence.Sign == runrecord.SignAsleep || lostInBurst) {
 			held.messages += s.messages
 			held.aboveP99 += s.aboveP99
 			continue
+		}
+		if !final {
+			cause, evidence = runrecord.EpisodeUnknown, runrecord.Evidence{}
 		}
 		episodes = append(episodes, f.episode(s, cause, evidence))
 	}

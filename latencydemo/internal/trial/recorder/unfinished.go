@@ -83,40 +83,12 @@ func (o *Ongoing) Episodes(
 	j.Story, r.OwnDelays = story, &runrecord.OwnDelays{}
 	run := j.episodeRun(r, recent)
 	run.Untimed, run.Lossy, run.Wanted = o.Clocks.Untimed, o.Lossy, wanted
+	run.Ongoing, run.LacksRanks = true, o.Ranks
 	episodes, totals := episode.Find(run)
 	for i := range episodes {
-		e := &episodes[i]
-		if e.Time = r.TimeZero.Add(time.Duration(e.AtNs)); !o.causeIsFinal(e, run) {
-			e.Cause, e.Evidence = runrecord.EpisodeUnknown, runrecord.Evidence{}
-		}
+		episodes[i].Time = r.TimeZero.Add(time.Duration(episodes[i].AtNs))
 	}
 	return episodes, totals
-}
-
-// causeIsFinal reports whether the cause of e stands, whatever the end adds: the losses of QUIC, which threads wait for the
-// disk, the limits that the server has announced, the other machines, the work of slow subscribers, and the course of a fault. It
-// does if no rule that reads those comes before its own.
-func (o *Ongoing) causeIsFinal(e *runrecord.Episode, run *episode.Run) bool {
-	if o.Plan.Case.Fault.Planned() {
-		return e.Evidence.Sign == runrecord.SignPlanned
-	}
-	switch sign := e.Evidence.Sign; {
-	case sign == runrecord.SignPlanned || sign == runrecord.SignFrozen:
-		return true
-	case len(o.Plan.Case.Slow) > 0:
-		return false
-	}
-	switch e.Evidence.Sign {
-	case runrecord.SignQuestion:
-		return true
-	case runrecord.SignSteal, runrecord.SignPause, runrecord.SignGone, runrecord.SignThrottled, runrecord.SignOtherClient,
-		runrecord.SignFork, runrecord.SignCollector, runrecord.SignReportedCPU, runrecord.SignShared, runrecord.SignOwnDelay:
-		return !o.Ranks
-	case runrecord.SignCPU, runrecord.SignOthers:
-		onDisk := func(s store.Sample) bool { return s.ServerDiskNs > 0 || s.ServerState == store.ServerOnDisk }
-		return !o.Ranks && !slices.ContainsFunc(run.During(episode.Span{From: e.AtNs, To: e.AtNs + e.DurationNs}), onDisk)
-	}
-	return false
 }
 
 // Record returns the record so far with its files. It has neither episodes nor findings. The story must count from the first

@@ -4,6 +4,7 @@ import (
 	"sort"
 
 	"felix/internal/machine/pause"
+	"felix/internal/machine/serverstats"
 	"felix/internal/record/store"
 )
 
@@ -11,9 +12,9 @@ import (
 // publish. The zero value has seen nothing.
 type Observed struct {
 	Samples      []store.Sample
-	Clients      []Process // that pass the messages on; nil unless all of them have reported
-	ServerPauses []Span    // in which the server did not run, by its own report; in chronological order
-	Reports      []Report  // by their start
+	Clients      []Process            // that pass the messages on; nil unless all of them have reported
+	ServerPauses []Span               // in which the server did not run, by its own report; in chronological order
+	Reports      []serverstats.Series // what each node has said about itself, in the order of the record
 	Events       []Event
 
 	Path   bool // the messages pass a bridge or a service, which may wait while every server is well

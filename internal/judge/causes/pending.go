@@ -1,9 +1,9 @@
 package causes
 
 import (
-	"maps"
 	"slices"
 
+	"felix/internal/machine/serverstats"
 	"felix/internal/machine/waitfor"
 )
 
@@ -47,11 +47,7 @@ func waitsPending(t *Signals) bool { return t.benchLate() }
 
 // reportPending reports whether a node that tells its CPU time has yet to answer for the end of the stall.
 func reportPending(t *Signals) bool {
-	until := map[int]int64{}
-	for _, r := range t.observed.Reports {
-		if r.CPUNs != nil {
-			until[r.Node] = r.To
-		}
-	}
-	return slices.ContainsFunc(slices.Collect(maps.Values(until)), func(at int64) bool { return at < t.span.To })
+	return slices.ContainsFunc(t.observed.Reports, func(s serverstats.Series) bool {
+		return len(s) > 0 && s[len(s)-1].End < t.span.To && s[len(s)-1].ServerCPUNs != serverstats.Unknown
+	})
 }

@@ -2,9 +2,9 @@ package causes
 
 import (
 	"cmp"
-	"sort"
 
 	"felix/internal/judge/stat"
+	"felix/internal/machine/serverstats"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
@@ -16,12 +16,14 @@ import (
 // byItsReport marks a figure that is not the kernel's.
 const byItsReport = ", by its own report"
 
-// A figure is a time in a Report.
-type figure func(*Report) *int64
+// A figure is a time in a sample that the server has reported, or nil.
+type figure func(*serverstats.Sample) *int64
 
-func reportedCPUNs(r *Report) *int64       { return cmp.Or(r.MainThreadNs, r.CPUNs) }
-func reportedCollectorNs(r *Report) *int64 { return r.CollectorNs }
-func reportedDiskNs(r *Report) *int64      { return r.DiskNs }
+func reportedCPUNs(s *serverstats.Sample) *int64 {
+	return cmp.Or(serverstats.Known(s.MainThreadNs), serverstats.Known(s.ServerCPUNs))
+}
+func reportedCollectorNs(s *serverstats.Sample) *int64 { return serverstats.Known(s.CollectorNs) }
+func reportedDiskNs(s *serverstats.Sample) *int64      { return serverstats.Known(s.DiskNs) }
 
 // reported holds the signals that the server has given. Of several nodes, each is that of the node which has most.
 type reported struct {
@@ -84,11 +86,12 @@ func (t *Signals) serverLoad() program {
 
 // reportedIn adds up a figure of one node over the reports that overlap a span, and their lengths. A report at the edge counts in full.
 func (o *Observed) reportedIn(span Span, node int, f figure) (ns, length float64) {
-	const longestReport = 120_000 * ms
-	first := sort.Search(len(o.Reports), func(i int) bool { return o.Reports[i].From >= span.From-longestReport })
-	for i := first; i < len(o.Reports) && o.Reports[i].From < span.To; i++ {
-		if r := &o.Reports[i]; r.Node == node && r.To > span.From && f(r) != nil {
-			ns, length = ns+float64(*f(r)), length+float64(r.Length())
+	if node >= len(o.Reports) { // a stored record has none
+		return 0, 0
+	}
+	for rest := o.Reports[node].After(span.From); len(rest) > 0 && rest[0].Start() < span.To; rest = rest[1:] {
+		if spent := f(&rest[0]); spent != nil {
+			ns, length = ns+float64(*spent), length+float64(rest[0].Ns)
 		}
 	}
 	return ns, length
@@ -101,14 +104,15 @@ type reportedCounter struct {
 }
 
 func newReportedCounter(o *Observed, f figure) reportedCounter {
-	c, rates := reportedCounter{f, map[int]float64{}, map[int]float64{}}, map[int][]float64{}
-	for i := range o.Reports {
-		if r := &o.Reports[i]; f(r) != nil {
-			rates[r.Node] = append(rates[r.Node], ratio(*f(r), r.Length()))
-		}
-	}
 	const fewest = 3
-	for node, all := range rates {
+	c := reportedCounter{f, map[int]float64{}, map[int]float64{}}
+	for node, series := range o.Reports {
+		var all []float64
+		for i := range series {
+			if spent := f(&series[i]); spent != nil {
+				all = append(all, series[i].Share(*spent))
+			}
+		}
 		if len(all) >= fewest {
 			c.usual[node] = stat.Median(all)
 			c.noise[node] = c.usual[node] - stat.Quantile(all, 25)
@@ -119,8 +123,8 @@ func newReportedCounter(o *Observed, f figure) reportedCounter {
 
 // read returns what the node with the largest excess has reported for the time around a stall.
 func (c reportedCounter) read(o *Observed, s Span) (largest reading) {
-	unlessJoined := func(r *Report) *int64 {
-		if r.Joined { // it does not tell when
+	unlessJoined := func(r *serverstats.Sample) *int64 {
+		if r.Thinned { // it does not tell when
 			return nil
 		}
 		return c.figure(r)

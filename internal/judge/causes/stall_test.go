@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/judge/causes"
 	"felix/internal/judge/explain/episodetext"
+	"felix/internal/machine/serverstats"
 	"felix/internal/machine/waitfor"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -35,8 +36,11 @@ func newRun() *run {
 			AtNs: at, Ns: 100 * ms, CPUs: 2, OthersCPUNs: new(int64), LongestStealNs: new(int64), LostPackets: new(int64),
 		})
 	}
+	r.Reports = make([]serverstats.Series, 1)
 	for at := int64(0); at < 10*second; at += second {
-		r.Reports = append(r.Reports, causes.Report{Span: causes.Span{From: at, To: at + second}, CPUNs: new(50 * ms), CollectorNs: new(5 * ms)})
+		s := serverstats.Gap(at, at+second)
+		s.ServerCPUNs, s.CollectorNs = 50*ms, 5*ms
+		r.Reports[0] = append(r.Reports[0], s)
 	}
 	return r
 }
@@ -114,17 +118,17 @@ func TestCausesOfAStall(t *testing.T) {
 		{"one that is too long", func(r *run) { r.happened(causes.OthersCommand, 4, 900*ms) }, unknown},
 		{"a fork", func(r *run) { r.happened(causes.Fork, 4, 300*ms) }, "server busy: it reports a fork of 300.0 ms"},
 		{"a late sync", func(r *run) { r.happened(causes.DelayedSync, 4, 0) }, "server stopped: it reports that it waited for the disk"},
-		{"a collection", func(r *run) { *r.Reports[4].CollectorNs += 380 * ms; *r.Reports[4].CPUNs += 700 * ms },
+		{"a collection", func(r *run) { r.Reports[0][4].CollectorNs += 380 * ms; r.Reports[0][4].ServerCPUNs += 700 * ms },
 			"server busy: it reports 380.0 ms more of garbage collection than usual"},
 		{"collections all the time", func(r *run) {
-			for _, report := range r.Reports {
-				*report.CollectorNs += 300 * ms
+			for i := range r.Reports[0] {
+				r.Reports[0][i].CollectorNs += 300 * ms
 			}
 		}, unknown},
-		{"more CPU time", func(r *run) { *r.Reports[4].CPUNs += 350 * ms }, "server busy: it reports 350.0 ms more of CPU time than usual"},
+		{"more CPU time", func(r *run) { r.Reports[0][4].ServerCPUNs += 350 * ms }, "server busy: it reports 350.0 ms more of CPU time than usual"},
 		{"as much at other times", func(r *run) {
-			for i, report := range r.Reports {
-				*report.CPUNs += int64(i%5) * 200 * ms
+			for i := range r.Reports[0] {
+				r.Reports[0][i].ServerCPUNs += int64(i%5) * 200 * ms
 			}
 		}, unknown},
 	} {
@@ -145,7 +149,7 @@ func TestWhichCausesStandBeforeTheEnd(t *testing.T) {
 		want   bool
 	}{
 		"the server computes":                    {func(*run) {}, true},
-		"its next report may name a collection":  {func(r *run) { r.Reports = r.Reports[:4] }, false},
+		"its next report may name a collection":  {func(r *run) { r.Reports[0] = r.Reports[0][:4] }, false},
 		"some thread waits for the disk":         {func(r *run) { r.show(100*ms, 60*ms) }, false},
 		"another machine may have stood still":   {func(r *run) { r.LacksRanks = true }, false},
 		"it is frozen, whatever that has done":   {func(r *run) { r.LacksRanks, r.Samples[43].ServerState = true, store.ServerFrozen }, true},

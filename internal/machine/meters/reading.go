@@ -6,25 +6,22 @@ import (
 
 	"felix/internal/machine/host"
 	"felix/internal/machine/sentinel"
+	"felix/internal/machine/serverstats"
 )
 
 // Unknown stands for a figure of a Reading that the kernel has not told.
-const Unknown = -1
+const Unknown = serverstats.Unknown
 
 // A Reading is what the meters of this package have seen in one period. It has no pointers, so that thousands of them cost
 // the garbage collector nothing. Times are in ns. store.Sample describes the figures.
 type Reading struct {
-	End, Ns int64
-	Thinned bool // it stands for several ordinary readings of a long run
-
 	// Set by ServerMeter.
-	ServerCPUNs, ServerIdleNs, ServerWaitNs int64
-	ServerLongestWaitNs                     int64
-	ServerRSSBytes, ThrottledNs             int64
-	ServerRSSRangeBytes                     int64 // how far the lowest of joined readings lies below ServerRSSBytes, which is the highest
-	ServerFileBytes                         int64 // 0 if it is unknown
-	State                                   ServerState
-	Waited                                  Waited
+	serverstats.Sample
+	ServerIdleNs, ServerWaitNs       int64
+	ServerLongestWaitNs, ThrottledNs int64
+	ServerFileBytes                  int64 // 0 if it is unknown
+	State                            ServerState
+	Waited                           Waited
 
 	ClientsCPUNs int64 // set by a CPUMeter
 
@@ -59,29 +56,17 @@ const (
 // NewReading returns a reading of which only the period is known.
 func NewReading(start, end int64) Reading {
 	return Reading{
-		End: end, Ns: end - start,
-		ServerCPUNs: Unknown, ServerIdleNs: Unknown, ServerWaitNs: Unknown, ServerRSSBytes: Unknown, ThrottledNs: Unknown,
+		Sample: serverstats.Gap(start, end), ServerIdleNs: Unknown, ServerWaitNs: Unknown, ThrottledNs: Unknown,
 		ServerLongestWaitNs: Unknown, OthersCPUNs: Unknown, StealNs: Unknown, LongestStealNs: Unknown, Retransmitted: Unknown,
 	}
 }
 
 // Join returns r and the reading that follows it as one.
 func (r Reading) Join(next Reading) Reading {
-	sum := func(a, b int64) int64 {
-		if a == Unknown || b == Unknown {
-			return Unknown
-		}
-		return a + b
-	}
-	rssRange := max(r.ServerRSSRangeBytes, next.ServerRSSRangeBytes) // of the one that is known
-	if r.ServerRSSBytes != Unknown && next.ServerRSSBytes != Unknown {
-		lowest := min(r.ServerRSSBytes-r.ServerRSSRangeBytes, next.ServerRSSBytes-next.ServerRSSRangeBytes)
-		rssRange = max(r.ServerRSSBytes, next.ServerRSSBytes) - lowest
-	}
+	sum := serverstats.Sum
 	return Reading{
-		End: next.End, Ns: r.Ns + next.Ns, Thinned: r.Thinned || next.Thinned, ServerRSSRangeBytes: rssRange,
-		ServerCPUNs: sum(r.ServerCPUNs, next.ServerCPUNs), ServerIdleNs: max(r.ServerIdleNs, next.ServerIdleNs),
-		ServerWaitNs: sum(r.ServerWaitNs, next.ServerWaitNs), ServerRSSBytes: max(r.ServerRSSBytes, next.ServerRSSBytes),
+		Sample:       r.Sample.Join(next.Sample),
+		ServerIdleNs: max(r.ServerIdleNs, next.ServerIdleNs), ServerWaitNs: sum(r.ServerWaitNs, next.ServerWaitNs),
 		ThrottledNs: sum(r.ThrottledNs, next.ThrottledNs), State: max(r.State, next.State),
 		ServerLongestWaitNs: sum(r.ServerLongestWaitNs, next.ServerLongestWaitNs),
 		OthersCPUNs:         sum(r.OthersCPUNs, next.OthersCPUNs), StealNs: sum(r.StealNs, next.StealNs),

@@ -85,7 +85,7 @@ func (f *ServerFiles) process(pid int) *meteredProcess {
 // Start begins the first reading.
 func (m *ServerMeter) Start(now int64) {
 	m.steppedAt, m.sampledAt = now, now
-	m.Read(&Reading{End: now})
+	m.Read(new(NewReading(now, now)))
 	m.usedNs = 0
 	for i := 0; m.files != nil && i < len(m.files.threads); i++ { // what ran before the load says nothing
 		m.files.threads[i].resting = false

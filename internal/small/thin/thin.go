@@ -20,6 +20,16 @@ const (
 	veryOdd            = 0.3
 )
 
+// Detail divides all those lengths.
+type Detail int
+
+const (
+	Full    Detail = 1
+	Outline Detail = 16 // for a list that is stored again and again
+)
+
+func (d Detail) of(length int) int { return length / int(d) }
+
 // Rules describe the periods of a list.
 type Rules[T any] struct {
 	Ns   func(*T) int64 // the length
@@ -29,12 +39,12 @@ type Rules[T any] struct {
 }
 
 // Append adds a period to a list that only Append has made. It may join periods in place.
-func (r *Rules[T]) Append(list []T, next T) []T {
+func (r *Rules[T]) Append(list []T, next T, d Detail) []T {
 	if len(list) == cap(list) {
-		wanted := min(2*len(list)+1, Usual)
-		if len(list) >= Usual {
-			list = r.thin(list)
-			wanted = len(list) + room
+		wanted := min(2*len(list)+1, d.of(Usual))
+		if len(list) >= d.of(Usual) {
+			list = r.thin(list, d)
+			wanted = len(list) + d.of(room)
 		}
 		if cap(list) < wanted {
 			list = append(make([]T, 0, wanted), list...)
@@ -44,8 +54,8 @@ func (r *Rules[T]) Append(list []T, next T) []T {
 }
 
 // thin joins ordinary periods, the shortest first, until few enough are left.
-func (r *Rules[T]) thin(list []T) []T {
-	odd := oddest(r.oddness(list))
+func (r *Rules[T]) thin(list []T, d Detail) []T {
+	odd := oddest(r.oddness(list), d)
 	var odds, runs int
 	shortest := int64(math.MaxInt64)
 	for i := range list {
@@ -57,7 +67,7 @@ func (r *Rules[T]) thin(list []T) []T {
 			}
 		}
 	}
-	target := odds + max(fewestOrdinary, runs+room) // each run of odd periods divides an ordinary one
+	target := odds + max(d.of(fewestOrdinary), runs+d.of(room)) // each run of odd periods divides an ordinary one
 	for longest := shortest * 5 / 2; len(list) > target; longest += longest / 2 {
 		n := 1
 		for i := 1; i < len(list); i++ {
@@ -74,9 +84,9 @@ func (r *Rules[T]) thin(list []T) []T {
 }
 
 // oddest tells which periods are kept as they are.
-func oddest(scores []float64) []bool {
+func oddest(scores []float64, d Detail) []bool {
 	sorted := slices.Sorted(slices.Values(scores))
-	below := func(n int) float64 { return sorted[max(0, len(sorted)-1-n)] }
+	below := func(n int) float64 { return sorted[max(0, len(sorted)-1-d.of(n))] }
 	ordinary := max(below(mostOdd), min(below(fewestOdd), veryOdd))
 	odd := make([]bool, len(scores))
 	for i, score := range scores {

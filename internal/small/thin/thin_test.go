@@ -42,7 +42,7 @@ func TestListsStayBoundedAndKeepTheRare(t *testing.T) {
 				p.rare, p.work = 1, 5*ns
 			}
 			want = counts{want.Ns + ns, want.RareAlone + p.rare}
-			if list = rules.Append(list, p); cap(list) > tt.most {
+			if list = rules.Append(list, p, thin.Full); cap(list) > tt.most {
 				t.Fatalf("%s: room for %d periods, want at most %d", name, cap(list), tt.most)
 			}
 		}

@@ -24,6 +24,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/small/thin"
 	_ "felix/internal/testkit/hermetic"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/measure"
@@ -244,7 +245,7 @@ func (s soak) sample(pauses []period, frozen period) (readings []meters.Reading)
 				r.ServerCPUNs += min(p.to, from+every) - max(p.from, from)
 			}
 		}
-		readings = usage.Thinning.Append(readings, r)
+		readings = usage.Thinning.Append(readings, r, thin.Full)
 	}
 	return readings
 }

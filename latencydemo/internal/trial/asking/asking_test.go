@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/causes"
+	"felix/internal/machine/serverstats"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	_ "felix/internal/testkit/hermetic"
@@ -159,9 +161,9 @@ func TestWhichAnswersAreBelieved(t *testing.T) {
 			if len(r.Doubts) != min(1, len(tt.doubt)) || tt.doubt != "" && !strings.Contains(r.Doubts[0].Text, tt.doubt) {
 				t.Errorf("doubts %+v, want %q", r.Doubts, tt.doubt)
 			}
-			for _, report := range r.Reports {
-				if load := optional.OrNaN(report.CPUNs) / float64(report.Length()); math.Abs(load-0.5) > 0.05 {
-					t.Errorf("a wrong load of %.2f in %+v", load, report.Span)
+			for _, report := range slices.Concat(r.Reports...) {
+				if load := optional.OrNaN(serverstats.Known(report.ServerCPUNs)) / float64(report.Ns); math.Abs(load-0.5) > 0.05 {
+					t.Errorf("a wrong load of %.2f in %+v", load, report)
 				}
 			}
 		})

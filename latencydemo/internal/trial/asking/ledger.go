@@ -1,11 +1,14 @@
 package asking
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"felix/internal/judge/causes"
+	"felix/internal/machine/serverstats"
 	"felix/internal/small/optional"
+	"felix/internal/small/thin"
 	"felix/latencydemo/driver"
 )
 
@@ -19,13 +22,16 @@ type Account struct {
 	Unverified bool   // see Node
 	Process    string // see driver.SelfReport
 
-	Steps    []Step
-	Events   []causes.Event
-	Others   map[string]driver.CommandTotal // in all Steps
-	CPUs     int
-	Monitors int  // the most at a time
-	HeapOnly bool // see driver.SelfReport
-	TellsCPU bool // an answer has had a CPU time or a load
+	Steps     serverstats.Series // each from one answer to the next
+	Events    []causes.Event
+	Others    map[string]driver.CommandTotal // in all Steps
+	CPUs      int
+	Monitors  int  // the most at a time
+	HeapOnly  bool // see driver.SelfReport
+	TellsCPU  bool // an answer has had a CPU time or a load
+	FromGauge bool // the CPU time of each step rests on one reading of the load
+	// These count all steps, also those that were joined or forgotten.
+	Answers, AnsweredNs, UsedNs int64
 
 	Cost   time.Duration // of a question, for the node
 	Costly []Span        // the questions that may have held it up
@@ -36,16 +42,6 @@ type Account struct {
 
 	ChangedAt []Span // between which answers of the measurement the Changes were
 	Answered  Span   // from the first answer of the measurement to the last
-}
-
-// Step is what a node has done between two answers. What is unknown is nil or 0.
-type Step struct {
-	Span
-	CPUNs, MainThreadNs, CollectorNs, DiskNs *int64
-	FromGauge                                bool  // CPUNs rests on one reading of the load
-	ResidentBytes                            int64 // at its end; of joined steps, the highest
-	ResidentRangeBytes                       int64 // how far below that the lowest of them was
-	Joined                                   int   // the further steps that it stands for, in a long run
 }
 
 // answer is a report with its times.
@@ -144,8 +140,9 @@ func (l *ledger) addStep(base, now *answer, doubt time.Duration) {
 		// A gauge tells of the second or so before it was last updated.
 		gaugeLag, longestForGauge = int64(1900 * time.Millisecond), 10 * time.Second
 	)
-	step := Step{Span: Span{From: base.at, To: now.at}, ResidentBytes: now.Resident}
-	length, scale := time.Duration(step.Length()), 1.0
+	step := serverstats.Gap(base.at, now.at)
+	step.ServerRSSBytes = cmp.Or(now.Resident, serverstats.Unknown)
+	length, scale := time.Duration(step.Ns), 1.0
 	if length <= 0 {
 		return
 	}
@@ -158,19 +155,20 @@ func (l *ledger) addStep(base, now *answer, doubt time.Duration) {
 			scale = float64(length) / float64(theirs)
 		}
 	}
-	// spent returns nil for more time than so many threads have had.
-	spent := func(before, after *time.Duration, threads int) *int64 {
+	// spent returns Unknown for more time than so many threads have had.
+	spent := func(before, after *time.Duration, threads int) int64 {
 		if before == nil || after == nil || *after-*before > time.Duration(threads)*(length+doubt+length/10+tick) {
-			return nil
+			return serverstats.Unknown
 		}
-		return new(int64(scale * float64(*after-*before)))
+		return int64(scale * float64(*after-*before))
 	}
-	step.CPUNs, step.MainThreadNs = spent(base.CPU, now.CPU, mostCPUs), spent(base.MainThread, now.MainThread, 1)
+	step.ServerCPUNs, step.MainThreadNs = spent(base.CPU, now.CPU, mostCPUs), spent(base.MainThread, now.MainThread, 1)
 	step.CollectorNs, step.DiskNs = spent(base.Collector, now.Collector, 1), spent(base.Disk, now.Disk, mostCPUs)
 	if load := optional.OrNaN(now.Load); now.CPU == nil && 0 <= load && load <= mostCPUs && now.at-l.Answered.From >= gaugeLag && length <= longestForGauge {
-		step.CPUNs, step.FromGauge = new(int64(load*float64(length))), true
+		step.ServerCPUNs, l.FromGauge = int64(load*float64(length)), true
 	}
-	l.Steps = Thinning.Append(l.Steps, step)
+	l.Steps.Add(thin.Full, step)
+	l.Answers, l.AnsweredNs, l.UsedNs = l.Answers+1, l.AnsweredNs+step.Ns, l.UsedNs+max(0, step.ServerCPUNs)
 	l.addOthers(base.Others, now.Others)
 }
 
@@ -189,4 +187,16 @@ func (l *ledger) addOthers(before, after map[string]driver.CommandTotal) {
 		}
 		l.Others[name] = driver.CommandTotal{Calls: l.Others[name].Calls + calls, Time: l.Others[name].Time + spent}
 	}
+}
+
+// appendEvent adds e to events, which are in chronological order. If they are too many, the shorter half goes.
+func appendEvent(events []causes.Event, e causes.Event) []causes.Event {
+	const most = 32768
+	if len(events) == most {
+		weight := func(e causes.Event) int64 { return cmp.Or(e.Ns, e.Within.Length()) }
+		slices.SortFunc(events, func(a, b causes.Event) int { return cmp.Compare(weight(b), weight(a)) })
+		events = events[:most/2]
+		slices.SortFunc(events, func(a, b causes.Event) int { return cmp.Compare(a.Within.To, b.Within.To) })
+	}
+	return append(events, e)
 }

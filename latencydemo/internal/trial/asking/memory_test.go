@@ -21,7 +21,7 @@ func TestNodeThatTellsOnlyItsMemory(t *testing.T) {
 			r.CPU, r.HeapOnly = nil, heapOnly
 			return nil
 		}})
-		got := figures{optional.OrZero(r.Usage.MaxRSSBytes), r.Nodes[0].MaxRSSBytes, optional.OrZero(r.Samples[0].RSSBytes), len(r.Doubts)}
+		got := figures{optional.OrZero(r.Usage.MaxRSSBytes), r.Nodes[0].MaxRSSBytes, r.Samples[0].ServerRSSBytes, len(r.Doubts)}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("only the heap: %t (-want +got):\n%s", heapOnly, diff)
 		}

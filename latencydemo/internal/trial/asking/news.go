@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"felix/internal/judge/causes"
+	"felix/internal/machine/serverstats"
+	"felix/internal/small/thin"
 )
 
 // TakeNews returns an account for each node, with only the steps, events and questions since the previous call, and without its
@@ -19,7 +21,7 @@ func (q *questioner) takeNews() Account {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	news := q.account()
-	news.Steps = endingAfter(news.Steps, &q.told.steps, func(s Step) int64 { return s.To })
+	news.Steps = endingAfter(news.Steps, &q.told.steps, func(s serverstats.Sample) int64 { return s.End })
 	news.Events = endingAfter(news.Events, &q.told.events, func(e causes.Event) int64 { return e.Within.To })
 	news.Costly = endingAfter(news.Costly, &q.told.costly, func(s Span) int64 { return s.To })
 	news.Others, news.Failure = nil, nil
@@ -38,14 +40,18 @@ func endingAfter[T any](items []T, told *int64, end func(T) int64) []T {
 	return slices.Clone(items[first:])
 }
 
-// Add continues the accounts with the result of TakeNews.
-func (h *Heard) Add(news []Account) {
+// Add continues the accounts with the result of TakeNews. An outline has neither events nor questions.
+func (h *Heard) Add(news []Account, detail thin.Detail) {
 	for i, a := range news {
 		if i == len(h.Accounts) {
 			h.Accounts = append(h.Accounts, Account{})
 		}
 		before := &h.Accounts[i]
-		a.Steps, a.Events, a.Costly = append(before.Steps, a.Steps...), append(before.Events, a.Events...), append(before.Costly, a.Costly...)
+		before.Steps.Add(detail, a.Steps...)
+		if detail == thin.Full {
+			before.Events, before.Costly = append(before.Events, a.Events...), append(before.Costly, a.Costly...)
+		}
+		a.Steps, a.Events, a.Costly = before.Steps, before.Events, before.Costly
 		*before = a
 	}
 }
@@ -54,7 +60,7 @@ func (h *Heard) Add(news []Account) {
 func (h *Heard) Forget(at int64) {
 	for i := range h.Accounts {
 		a := &h.Accounts[i]
-		a.Steps = slices.DeleteFunc(a.Steps, func(s Step) bool { return s.To < at })
+		a.Steps = a.Steps.After(at)
 		a.Events = slices.DeleteFunc(a.Events, func(e causes.Event) bool { return e.Within.To < at })
 		a.Costly = slices.DeleteFunc(a.Costly, func(s Span) bool { return s.To < at })
 	}

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"sort"
 	"time"
 
 	"felix/internal/judge/causes"
+	"felix/internal/machine/serverstats"
 	"felix/internal/record/runrecord"
-	"felix/internal/record/store"
 	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
 )
@@ -28,13 +26,13 @@ type Heard struct {
 // Story is what the server has told about a measurement. Its times count from the zero that Tell was given.
 type Story struct {
 	Nodes     []runrecord.ReportedNode
-	Reports   []causes.Report
+	Reports   []serverstats.Series // of each of those
 	Events    []causes.Event
 	Questions []Span // that may have held up a node
 
 	// These are of all nodes together, and lack a figure unless each has told it.
 	Usage   runrecord.ReportedUsage
-	Samples []store.ReportedSample
+	Samples serverstats.Series
 
 	Doubts []Doubt
 }
@@ -63,23 +61,21 @@ func (h Heard) Tell(measured Span, zero int64) (s Story) {
 		}
 	}
 	believed = oncePerProcess(believed)
-	for i, a := range believed {
+	for _, a := range believed {
 		s.Nodes = append(s.Nodes, a.record(measured))
-		for _, step := range a.Steps {
-			s.Reports = append(s.Reports, causes.Report{
-				Span: since(step.Span), Node: i, Joined: step.Joined > 0,
-				CPUNs: step.CPUNs, MainThreadNs: step.MainThreadNs, CollectorNs: step.CollectorNs, DiskNs: step.DiskNs,
-			})
+		steps := slices.Clone(a.Steps)
+		for i := range steps {
+			steps[i].End -= zero
 		}
+		s.Reports = append(s.Reports, steps)
 		for _, e := range a.Events {
 			e.Within = since(e.Within)
 			s.Events = append(s.Events, e)
 		}
 	}
-	slices.SortStableFunc(s.Reports, func(a, b causes.Report) int { return cmp.Compare(a.From, b.From) })
 	slices.SortStableFunc(s.Events, func(a, b causes.Event) int { return cmp.Compare(a.Within.From, b.Within.From) })
 	if h.Nodes > 0 && len(believed) >= h.Nodes && len(believed) >= h.expected() {
-		s.addUp(believed, zero)
+		s.addUp()
 	}
 	return s
 }
@@ -133,12 +129,8 @@ func (a *Account) onlyAnswers() bool {
 		idleShare  = 0.003                  // of a CPU, for timers and a collector
 		measurable = 100 * time.Millisecond // ten ticks of the kernel's accounts, from which such pages take the time
 	)
-	var used, length, answers int64
-	for _, step := range a.Steps {
-		used, length, answers = used+optional.OrZero(step.CPUNs), length+step.Length(), answers+1+int64(step.Joined)
-	}
-	answering := answers * int64(a.Cost+a.Cost/2)
-	return used < max(int64(measurable), answering+int64(idleShare*float64(length)))
+	answering := a.Answers * int64(a.Cost+a.Cost/2)
+	return a.UsedNs < max(int64(measurable), answering+int64(idleShare*float64(a.AnsweredNs)))
 }
 
 // oncePerProcess leaves out the accounts that may tell of a process for the second time. Those of the driver's own sources come before
@@ -146,7 +138,7 @@ func (a *Account) onlyAnswers() bool {
 func oncePerProcess(accounts []Account) (kept []Account) {
 	tellsCPU := func(unverified bool) bool {
 		return slices.ContainsFunc(accounts, func(a Account) bool {
-			return a.Unverified == unverified && slices.ContainsFunc(a.Steps, func(s Step) bool { return s.CPUNs != nil })
+			return a.Unverified == unverified && a.UsedNs > 0
 		})
 	}
 	unverified := tellsCPU(true) && !tellsCPU(false)
@@ -159,22 +151,25 @@ func oncePerProcess(accounts []Account) (kept []Account) {
 	return kept
 }
 
-func cpuOf(s *Step) *int64 { return s.CPUNs }
+func cpuOf(s *serverstats.Sample) int64 { return s.ServerCPUNs }
 
 // total returns a time for the whole measurement, or nil if the steps that have it cover too little of that.
-func (a *Account) total(measured Span, of func(*Step) *int64) *int64 {
+func (a *Account) total(measured Span, of func(*serverstats.Sample) int64) *int64 {
 	// A gauge misses the first seconds.
 	const leastShare, leastShareOfGauge = 0.9, 0.4
 	var sum, covered int64
 	least := leastShare
 	for i := range a.Steps {
-		if step := &a.Steps[i]; of(step) != nil {
-			// The rest of a step lies between the warm-up and the measurement, or after the drain, when there is no load.
-			sum, covered = sum+*of(step), covered+step.Overlap(measured)
-			if step.FromGauge {
-				sum, least = sum-int64(float64(*of(step))*(1-float64(step.Overlap(measured))/float64(step.Length()))), leastShareOfGauge
-			}
+		step := &a.Steps[i]
+		spent, overlap := of(step), measured.Overlap(Span{From: step.Start(), To: step.End})
+		if spent == serverstats.Unknown {
+			continue
 		}
+		// The rest of a step lies between the warm-up and the measurement, or after the drain, when a counter stands still.
+		if a.FromGauge {
+			spent, least = int64(step.Share(spent)*float64(overlap)), leastShareOfGauge
+		}
+		sum, covered = sum+spent, covered+overlap
 	}
 	if a.Changes > 0 || covered == 0 || float64(covered) < least*float64(measured.Length()) {
 		return nil
@@ -187,14 +182,12 @@ func (a *Account) record(measured Span) runrecord.ReportedNode {
 	r := runrecord.ReportedNode{
 		Source: a.Source, Ns: measured.Length(), CPUs: a.CPUs, Monitors: a.Monitors,
 		CPUNs:        a.total(measured, cpuOf),
-		MainThreadNs: a.total(measured, func(s *Step) *int64 { return s.MainThreadNs }),
-		CollectorNs:  a.total(measured, func(s *Step) *int64 { return s.CollectorNs }),
-		DiskNs:       a.total(measured, func(s *Step) *int64 { return s.DiskNs }),
+		MainThreadNs: a.total(measured, func(s *serverstats.Sample) int64 { return s.MainThreadNs }),
+		CollectorNs:  a.total(measured, func(s *serverstats.Sample) int64 { return s.CollectorNs }),
+		DiskNs:       a.total(measured, func(s *serverstats.Sample) int64 { return s.DiskNs }),
 	}
-	for _, step := range a.Steps {
-		if !a.HeapOnly {
-			r.MaxRSSBytes = max(r.MaxRSSBytes, step.ResidentBytes)
-		}
+	if !a.HeapOnly {
+		r.MaxRSSBytes = a.Steps.PeakBytes()
 	}
 	for name, total := range a.Others {
 		r.Others = append(r.Others, runrecord.OthersWork{Command: name, Calls: total.Calls, Ns: int64(total.Time)})
@@ -206,48 +199,18 @@ func (a *Account) record(measured Span) runrecord.ReportedNode {
 	return r
 }
 
-// addUp sets the figures of the whole server. Its samples are the steps of the first node, with what the others did in their middle.
-func (s *Story) addUp(accounts []Account, zero int64) {
-	var cpuNs float64
+// addUp sets the figures of the whole server.
+func (s *Story) addUp() {
+	s.Samples = s.Reports[0]
+	for _, other := range s.Reports[1:] {
+		s.Samples = s.Samples.Plus(other)
+	}
+	cpuNs, peak := int64(0), s.Samples.PeakBytes()
 	for _, node := range s.Nodes {
-		cpuNs += optional.OrNaN(node.CPUNs)
-	}
-	s.Usage.CPUNs = whole(cpuNs)
-	heapOnly := slices.ContainsFunc(accounts, func(a Account) bool { return a.HeapOnly })
-	for _, step := range accounts[0].Steps {
-		var load, bytes float64
-		var rangeBytes int64
-		for i := range accounts {
-			other := accounts[i].stepAt(step.From + step.Length()/2)
-			load += optional.OrNaN(other.CPUNs) / float64(other.Length())
-			bytes += optional.OrNaN(optional.NonZero(other.ResidentBytes))
-			rangeBytes += other.ResidentRangeBytes
-		}
-		sample := store.ReportedSample{AtNs: step.To - zero, Ns: step.Length(), CPUNs: whole(load * float64(step.Length())), RSSBytes: whole(bytes)}
-		if sample.RSSBytes != nil {
-			sample.RSSRangeBytes = rangeBytes
-		}
-		if sample.CPUNs != nil || sample.RSSBytes != nil {
-			s.Samples = append(s.Samples, sample)
-		}
-		if !heapOnly && optional.OrZero(sample.RSSBytes) > optional.OrZero(s.Usage.MaxRSSBytes) {
-			s.Usage.MaxRSSBytes = sample.RSSBytes
+		cpuNs = serverstats.Sum(cpuNs, optional.Or(node.CPUNs, serverstats.Unknown))
+		if node.MaxRSSBytes == 0 {
+			peak = 0
 		}
 	}
-}
-
-// stepAt returns the step that includes a moment, or one without figures.
-func (a *Account) stepAt(at int64) Step {
-	if i := sort.Search(len(a.Steps), func(i int) bool { return a.Steps[i].To > at }); i < len(a.Steps) && a.Steps[i].From <= at {
-		return a.Steps[i]
-	}
-	return Step{}
-}
-
-// whole rounds a figure, and returns nil for one that is unknown.
-func whole(v float64) *int64 {
-	if !optional.Finite(v) {
-		return nil
-	}
-	return new(int64(math.Round(v)))
+	s.Usage = runrecord.ReportedUsage{CPUNs: serverstats.Known(cpuNs), MaxRSSBytes: optional.NonZero(peak)}
 }

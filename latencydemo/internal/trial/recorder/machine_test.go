@@ -6,6 +6,7 @@ import (
 	"felix/internal/machine/host"
 	"felix/internal/machine/meters"
 	"felix/internal/machine/noise"
+	"felix/internal/machine/serverstats"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/trial/observe"
 	"felix/latencydemo/internal/trial/role"
@@ -60,7 +61,7 @@ func TestExternalBrokerIsNoNoise(t *testing.T) {
 func TestNoSampleHasMoreNoiseThanTheWholeTrial(t *testing.T) {
 	x := &job{Plan: &runplan.Plan{}}
 	x.Machine.Noise.ProcessesNs, x.LocalServer.CPUNs = new(int64(110e6)), 100e6
-	x.Readings = []meters.Reading{{End: 100e6, Ns: 100e6, OthersCPUNs: 90e6}}
+	x.Readings = []meters.Reading{{Sample: serverstats.Sample{End: 100e6, Ns: 100e6}, OthersCPUNs: 90e6}}
 	if got := *x.samples()[0].OthersCPUNs; got != 10e6 {
 		t.Errorf("other programs used %d ns, want 10 ms", got)
 	}

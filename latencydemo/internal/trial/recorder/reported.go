@@ -3,7 +3,9 @@ package recorder
 import (
 	"slices"
 
+	"felix/internal/machine/serverstats"
 	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/asking"
 	"felix/latencydemo/internal/trial/role"
@@ -30,5 +32,15 @@ func (j *job) recordReported(r *runrecord.Record) {
 		}
 	}
 	server.Reported = optional.NonZero(usage)
-	j.reportedSamples = j.Story.Samples
+	j.reportedSamples = storedForm(j.Story.Samples)
+}
+
+// storedForm leaves out the gaps.
+func storedForm(series serverstats.Series) (samples []store.ReportedSample) {
+	for _, s := range series {
+		if cpuNs, bytes := serverstats.Known(s.ServerCPUNs), serverstats.Known(s.ServerRSSBytes); cpuNs != nil || bytes != nil {
+			samples = append(samples, store.ReportedSample{AtNs: s.End, Ns: s.Ns, CPUNs: cpuNs, RSSBytes: bytes, RSSRangeBytes: s.ServerRSSRangeBytes})
+		}
+	}
+	return samples
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/machine/host"
+	"felix/internal/machine/serverstats"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/trial/asking"
 	"felix/latencydemo/internal/trial/observe"
@@ -14,8 +15,8 @@ import (
 )
 
 func TestReportedUsageStandsIn(t *testing.T) {
-	step := asking.Step{Span: asking.Span{From: 1e9, To: 3e9}, CPUNs: new(int64(1e9)), ResidentBytes: 50e6}
-	heard := asking.Heard{Nodes: 1, Accounts: []asking.Account{{Source: "INFO", Steps: []asking.Step{step}}}}
+	step := serverstats.Sample{End: 3e9, Ns: 2e9, ServerCPUNs: 1e9, ServerRSSBytes: 50e6}
+	heard := asking.Heard{Nodes: 1, Accounts: []asking.Account{{Source: "INFO", Steps: serverstats.Series{step}}}}
 	known := host.Usage{UserNs: new(int64(7e8)), SystemNs: new(int64(2e8))}
 	for _, tt := range []struct {
 		name   string

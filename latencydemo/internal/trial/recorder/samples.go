@@ -10,6 +10,7 @@ import (
 	"felix/internal/machine/meters"
 	"felix/internal/machine/pause"
 	"felix/internal/machine/sentinel"
+	"felix/internal/machine/serverstats"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
@@ -57,12 +58,7 @@ func (j *job) samplesOnce() []store.Sample {
 
 // samples joins the readings of the sampler with what the other processes have reported. It needs recordTimeZero.
 func (j *job) samples() []store.Sample {
-	known := func(n int64) *int64 {
-		if n == meters.Unknown {
-			return nil
-		}
-		return &n
-	}
+	known := serverstats.Known
 	samples := slices.Grow([]store.Sample(nil), len(j.Readings))
 	mostOfOthersNs := j.mostOfOthersNs()
 	for i, r := range j.Readings {

@@ -91,9 +91,8 @@ func (o *Ongoing) Episodes(
 	return episodes, totals
 }
 
-// Record returns the record so far with its files. It has neither episodes nor findings. The story must count from the first
-// publish, and needs only its samples.
-func (o *Ongoing) Record(whole *measure.Merged, story asking.Story) (*Outcome, error) {
+// Record returns the record so far with its files. It has neither episodes nor findings.
+func (o *Ongoing) Record(whole *measure.Merged, now int64) (*Outcome, error) {
 	j, r := o.begin(whole)
 	j.Interrupted, r.Perturbed = true, slices.Clip(r.Perturbed)
 	j.recordBuildAndHost(r)
@@ -112,9 +111,10 @@ func (o *Ongoing) Record(whole *measure.Merged, story asking.Story) (*Outcome, e
 	if j.Case.Alone() {
 		recordAlone(j, r)
 	}
-	j.Story, j.Warmup = story, &measure.Ledger{Counts: runrecord.Counts{Published: o.WarmupPublished}}
+	j.Story = o.Heard.Tell(asking.Span{From: o.MeasureStart, To: now}, j.zero)
+	j.Warmup = &measure.Ledger{Counts: runrecord.Counts{Published: o.WarmupPublished}}
 	if !o.SeesServer() {
-		j.reportedSamples = story.Samples
+		j.reportedSamples = storedForm(j.Story.Samples)
 	}
 	j.recordEpisodes(r, whole)           // for the drift
 	if o.Clocks.Two && r.Growth != nil { // only the end tells how far the clocks have moved apart

@@ -15,6 +15,7 @@ import (
 	"felix/internal/machine/pause"
 	"felix/internal/machine/sched"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/thin"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/episode"
 	"felix/latencydemo/internal/trial/asking"
@@ -95,7 +96,7 @@ func (s *scribe) prepare(background *sched.Background) error {
 	}
 	plan := &runplan.Plan{Spec: runplan.Spec{Case: s.Case, Sizes: s.Sizes, Path: s.Path, Serve: s.Serve}, Traits: s.Traits, Description: s.Description}
 	s.recent = recorder.Ongoing{Plan: plan, Heading: heading, Clocks: s.Clocks, Ranks: s.Ranks}
-	s.recent.Heard.Nodes = s.Nodes
+	s.recent.Heard.Nodes, s.past.heard.Nodes = s.Nodes, s.Nodes
 	s.course, s.phaseReported = measure.NewCourse(s.Case.MessageBytes()), s.Started
 	s.table = table{tell: s.tell, every: s.Every, c: &s.Case}
 	s.copier = startCopier(s.Dirs, s.tell, background)
@@ -107,7 +108,8 @@ func (s *scribe) read(letter Letter) error {
 		s.status = *status
 		s.recent.MeasureStart, s.recent.MeasureStartTime = status.MeasureStart, status.MeasureStartTime
 		s.recent.Readings = append(s.recent.Readings, status.Readings...)
-		s.recent.Heard.Add(status.Accounts)
+		s.recent.Heard.Add(status.Accounts, thin.Full)
+		s.past.addUsage(status)
 		if o := status.Outset; o != nil {
 			s.recent.LocalServer, s.recent.WarmupPublished = o.LocalServer, o.WarmupPublished
 		}
@@ -198,9 +200,7 @@ func (s *scribe) advance(to int64) error {
 		return err
 	}
 	zero := cmp.Or(recent.Window.FirstPublishAt, s.status.MeasureStart)
-	story := s.story(zero)
-	s.findEpisodes(&recent, story, to-zero)
-	s.past.addUsage(s.recent.Readings, story.Samples, to)
+	s.findEpisodes(&recent, s.story(zero), to-zero)
 	s.forget(to)
 	if len(s.Dirs) == 0 {
 		return nil
@@ -209,7 +209,7 @@ func (s *scribe) advance(to int64) error {
 		s.Build = new(usage.Identify())
 	}
 	s.recent.Build = *s.Build
-	out, err := s.past.record(s.recent, new(s.course.Whole(loadEnd)), time.Duration(to-s.Started))
+	out, err := s.past.record(s.recent, new(s.course.Whole(loadEnd)), s.Started, to)
 	if err == nil {
 		s.copier.store(out)
 	}

@@ -1,9 +1,6 @@
 package scribe
 
-import (
-	"felix/internal/machine/meters"
-	"felix/internal/record/store"
-)
+import "felix/internal/machine/serverstats"
 
 // serverUse is what the server has used in a period. What is unknown is nil.
 type serverUse struct {
@@ -18,28 +15,22 @@ func (s *scribe) serverUse(from, to int64) serverUse {
 		use.reported = use.cpus != nil || use.rssBytes != nil
 		return use
 	}
-	known := func(n int64) *int64 {
-		if n == meters.Unknown {
-			return nil
-		}
-		return &n
-	}
-	var samples []store.ReportedSample
+	var samples serverstats.Series
 	for _, r := range s.recent.Readings {
-		samples = append(samples, store.ReportedSample{AtNs: r.End, Ns: r.Ns, CPUNs: known(r.ServerCPUNs), RSSBytes: known(r.ServerRSSBytes)})
+		samples = append(samples, r.Sample)
 	}
 	return useIn(samples, from, to)
 }
 
 // useIn sums up the samples that end in a period. They must tell the CPU time for at least half of it.
-func useIn(samples []store.ReportedSample, from, to int64) (use serverUse) {
+func useIn(samples serverstats.Series, from, to int64) (use serverUse) {
 	var cpuNs, ns int64
-	for _, sample := range samples {
-		if sample.AtNs <= from || sample.AtNs > to {
-			continue
+	for _, sample := range samples.After(from) {
+		if sample.End > to {
+			break
 		}
-		if use.rssBytes = sample.RSSBytes; sample.CPUNs != nil {
-			cpuNs, ns = cpuNs+*sample.CPUNs, ns+sample.Ns
+		if use.rssBytes = serverstats.Known(sample.ServerRSSBytes); sample.ServerCPUNs != serverstats.Unknown {
+			cpuNs, ns = cpuNs+sample.ServerCPUNs, ns+sample.Ns
 		}
 	}
 	if 2*ns >= to-from {

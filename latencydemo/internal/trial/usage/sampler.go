@@ -11,6 +11,7 @@ import (
 	"felix/internal/machine/meters"
 	"felix/internal/machine/sentinel"
 	"felix/internal/machine/serverset"
+	"felix/internal/small/thin"
 )
 
 // SampleEvery is the length of a reading. Readings end at its multiples on the machine's clock, as the intervals of a run do.
@@ -252,7 +253,7 @@ func (s *Sampler) findConns() {
 
 func (s *Sampler) store() {
 	for len(s.taken) > 0 {
-		s.readings = Thinning.Append(s.readings, <-s.taken)
+		s.readings = Thinning.Append(s.readings, <-s.taken, thin.Full)
 	}
 }
 
@@ -283,6 +284,7 @@ func (s *Sampler) Stop(now int64) []meters.Reading {
 	}
 	if n := len(s.readings); n > 0 && last.Ns < int64(SampleEvery/2) { // alone, its figures would be too rough
 		s.readings[n-1] = s.readings[n-1].Join(last)
+		s.readings[n-1].Thinned = false // it is hardly longer than others
 	} else if started {
 		s.readings = append(s.readings, last)
 	}

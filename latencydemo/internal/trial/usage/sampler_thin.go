@@ -7,22 +7,18 @@ import (
 
 // Thinning bounds the readings of a trial. It begins to join them after 27 minutes, when they take 3 MB.
 var Thinning = thin.Rules[meters.Reading]{
-	Ns: func(r *meters.Reading) int64 { return r.Ns },
-	Join: func(first, next meters.Reading) meters.Reading {
-		joined := first.Join(next)
-		joined.Thinned = true
-		return joined
-	},
+	Ns:   func(r *meters.Reading) int64 { return r.Ns },
+	Join: meters.Reading.Join,
 	Figures: []func(*meters.Reading) float64{
-		func(r *meters.Reading) float64 { return inCPUs(r, r.ServerCPUNs) },
-		func(r *meters.Reading) float64 { return inCPUs(r, r.ServerWaitNs) },
-		func(r *meters.Reading) float64 { return inCPUs(r, r.ThrottledNs) },
-		func(r *meters.Reading) float64 { return inCPUs(r, r.OthersCPUNs) },
-		func(r *meters.Reading) float64 { return inCPUs(r, r.StealNs) },
-		func(r *meters.Reading) float64 { return inCPUs(r, r.Waited.DiskNs) },
+		func(r *meters.Reading) float64 { return r.Share(r.ServerCPUNs) },
+		func(r *meters.Reading) float64 { return r.Share(r.ServerWaitNs) },
+		func(r *meters.Reading) float64 { return r.Share(r.ThrottledNs) },
+		func(r *meters.Reading) float64 { return r.Share(r.OthersCPUNs) },
+		func(r *meters.Reading) float64 { return r.Share(r.StealNs) },
+		func(r *meters.Reading) float64 { return r.Share(r.Waited.DiskNs) },
 		func(r *meters.Reading) float64 {
 			const packetsLikeOneCPU = 10
-			return inCPUs(r, r.Retransmitted*int64(SampleEvery)/packetsLikeOneCPU)
+			return r.Share(r.Retransmitted * int64(SampleEvery) / packetsLikeOneCPU)
 		},
 		func(r *meters.Reading) float64 { // it is a maximum, so the length of r does not matter
 			return min(1, float64(max(0, r.ServerIdleNs))/float64(SampleEvery))
@@ -36,5 +32,3 @@ var Thinning = thin.Rules[meters.Reading]{
 		},
 	},
 }
-
-func inCPUs(r *meters.Reading, ns int64) float64 { return float64(max(0, ns)) / float64(max(1, r.Ns)) }

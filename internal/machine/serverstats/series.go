@@ -1,0 +1,76 @@
+package serverstats
+
+import (
+	"sort"
+
+	"felix/internal/small/thin"
+)
+
+// A Series has samples of which each begins where the one before ends. A time that was not seen is a Gap.
+type Series []Sample
+
+// thinning keeps the gaps as they are, and the samples in which a time differs by a tenth of their length.
+var thinning = thin.Rules[Sample]{
+	Ns:   func(s *Sample) int64 { return s.Ns },
+	Join: Sample.Join,
+	Figures: []func(*Sample) float64{
+		func(s *Sample) float64 { return s.weigh(s.ServerCPUNs) },
+		func(s *Sample) float64 { return s.weigh(s.MainThreadNs) },
+		func(s *Sample) float64 { return s.weigh(s.CollectorNs) },
+		func(s *Sample) float64 { return s.weigh(s.DiskNs) },
+	},
+}
+
+func (s *Sample) weigh(ns int64) float64 {
+	const enlarged, farFromAnyShare = 4, -1e6
+	if ns == Unknown {
+		return farFromAnyShare
+	}
+	return enlarged * s.Share(ns)
+}
+
+// Add continues the series, and leaves out a sample for whose time it has one.
+func (s *Series) Add(detail thin.Detail, samples ...Sample) {
+	for _, next := range samples {
+		if n := len(*s); n > 0 {
+			switch end := (*s)[n-1].End; {
+			case next.Start() < end:
+				continue
+			case next.Start() > end:
+				*s = thinning.Append(*s, Gap(end, next.Start()), detail)
+			}
+		}
+		*s = thinning.Append(*s, next, detail)
+	}
+}
+
+// After returns the samples that end after a moment.
+func (s Series) After(at int64) Series {
+	return s[sort.Search(len(s), func(i int) bool { return s[i].End > at }):]
+}
+
+// Plus returns the CPU time and the memory of two nodes together. To each sample of s, it adds what the other did in its middle.
+func (s Series) Plus(other Series) (both Series) {
+	for _, own := range s {
+		sum, middle := Gap(own.Start(), own.End), own.End-own.Ns/2
+		if rest := other.After(middle); len(rest) > 0 && rest[0].Start() <= middle {
+			theirs := &rest[0]
+			if theirs.ServerCPUNs != Unknown {
+				sum.ServerCPUNs = Sum(own.ServerCPUNs, int64(theirs.Share(theirs.ServerCPUNs)*float64(own.Ns)))
+			}
+			if sum.ServerRSSBytes = Sum(own.ServerRSSBytes, theirs.ServerRSSBytes); sum.ServerRSSBytes != Unknown {
+				sum.ServerRSSRangeBytes = own.ServerRSSRangeBytes + theirs.ServerRSSRangeBytes
+			}
+		}
+		both = append(both, sum)
+	}
+	return both
+}
+
+// PeakBytes returns the highest memory that was seen, or 0.
+func (s Series) PeakBytes() (peak int64) {
+	for i := range s {
+		peak = max(peak, s[i].ServerRSSBytes)
+	}
+	return peak
+}

@@ -18,7 +18,7 @@ type Page struct {
 	Verdict string   // the result in a sentence
 	Tone    Tone     // whether the verdict is good or bad news
 	Trust   string   // whether the verdict can be trusted, and why
-	Reasons []string // of a gate's verdict
+	Reasons []string // of a gate's verdict, or the results of --limit
 	Failure *Failure // nil unless a gate has failed a change
 	Leading []Chart  // the comparison of two servers, or the results of a grid by payload
 	Figures []Figure

@@ -231,7 +231,7 @@ func (sr *Report) subtitle() string {
 	return strings.Join(names, ", ") + " · " + started + " · " + host
 }
 
-// addSummary fills in everything above the charts. The order matters: the explanation may replace
+// addSummary fills in everything above the charts. The order matters: the explanation or a limit may replace
 // the verdict, the warning extends it, and the title quotes the result.
 func (sr *Report) addSummary(p *Page, pictures []chart.Picture, say load.Say) error {
 	if err := sr.addVerdict(p, pictures, say); err != nil {
@@ -241,6 +241,9 @@ func (sr *Report) addSummary(p *Page, pictures []chart.Picture, say load.Say) er
 		return err
 	}
 	sr.addExplanation(p, say)
+	if err := sr.addLimits(p); err != nil {
+		say("the limits are not shown: %v", err)
+	}
 	sr.warnOfUnequalPromises(p)
 	for i := range p.Figures {
 		p.Figures[i].Case = sr.ownPart(p.Figures[i].Case)

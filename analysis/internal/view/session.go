@@ -26,6 +26,7 @@ type Session struct {
 	compare.Side // the runs, grouped into cells
 	Runs         []Run
 	Sides        contrast.Sides // what charts and tables call the arms base and head
+	HasLimits    bool           // it was measured with --limit
 }
 
 // Run locates the full record of one run. Package cells calls a run a trial.
@@ -49,7 +50,7 @@ func LoadSession(found load.Found, say load.Say) (*Session, error) {
 	grouper := bycase.NewGrouper()
 	grouper.KeepHistograms = true
 	label := found.Session.Name()
-	s := &Session{}
+	s := &Session{HasLimits: len(found.Session.Limits) > 0}
 	if experiment, err := gate.ReadExperiment(found.Session.Dir); err == nil { // other sessions have no arms to name
 		s.Sides = experiment.Sides()
 	}
@@ -64,6 +65,7 @@ func (s *Session) addRun(r *load.Record) {
 	if r.Arm != nil { // in an A/B session: "base", "head" or another variant
 		name += " " + s.Sides.Arm(*r.Arm)
 	}
+	s.HasLimits = s.HasLimits || len(r.Limits) > 0
 	s.Runs = append(s.Runs, Run{
 		ID: r.RunID, Line: r.Line, Name: name,
 		weight: explain.WorstWeight(r.Record), drifts: len(r.Drift) > 0, isLong: r.Growth != nil, hasWrites: r.WriteTrace != nil,

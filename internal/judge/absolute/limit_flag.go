@@ -7,7 +7,6 @@ import (
 	"felix/internal/cli"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
-	"felix/internal/small/phrase"
 )
 
 // Limits is the value of --limit.
@@ -15,9 +14,14 @@ type Limits []Limit
 
 func (l *Limits) Type() string { return "LIMIT" }
 
-func (l *Limits) String() string {
-	texts := phrase.Each(*l, func(limit Limit) string { return limit.Text })
-	return strings.Join(texts, ", ")
+func (l *Limits) String() string { return strings.Join(l.Texts(), ", ") }
+
+// Texts returns the limits as the user wrote them, which is how they are stored.
+func (l *Limits) Texts() (texts []string) {
+	for _, limit := range *l {
+		texts = append(texts, limit.Text)
+	}
+	return texts
 }
 
 func (l *Limits) Set(text string) error {

@@ -44,6 +44,20 @@ type HeldLimit struct {
 	Moot   bool   // the case offers too little for the limit
 }
 
+// String says whether the limit holds, and what shows that.
+func (l HeldLimit) String() string {
+	outcome := "is not judged"
+	switch {
+	case l.Moot:
+		outcome = "does not apply"
+	case l.Answer == evidence.Good:
+		outcome = "holds"
+	case l.Answer == evidence.Bad:
+		outcome = "is broken"
+	}
+	return fmt.Sprintf("%s %s: %s", l.Name, outcome, l.Shown)
+}
+
 // Judge weighs all trials, and holds those of each case to the limits. No limit is judged unless the whole run is valid.
 func (r Run) Judge() *RunVerdict {
 	all := slices.Concat(r.Trials, r.Spare)

@@ -121,9 +121,22 @@ func Headline(episodes []runrecord.Episode) string {
 		when = "Every " + phrase.Stretch(g[0].PeriodNs)
 	}
 	if what, known := happened[g[0].Cause]; known {
-		return fmt.Sprintf("%s %s %s", when, what, g.length())
+		return fmt.Sprintf("%s %s %s", when, what, g.delay())
 	}
-	return fmt.Sprintf("%s messages were held up for %s, by an unknown cause", when, g.length())
+	return fmt.Sprintf("%s messages were held up for %s, by an unknown cause", when, g.delay())
+}
+
+// delay says for how long the episodes have held messages up. That is their length only if a message has waited throughout.
+func (g EpisodeGroup) delay() string {
+	const throughout = 0.9
+	var waitNs, lengthNs int64
+	for _, e := range g {
+		waitNs, lengthNs = max(waitNs, cmp.Or(e.MaxNs, e.Weight())), max(lengthNs, e.DurationNs)
+	}
+	if g[0].Cause == runrecord.EpisodeServerBusy || float64(waitNs) >= throughout*float64(lengthNs) {
+		return g.length()
+	}
+	return fmt.Sprintf("up to %s, in %s of %s", phrase.Duration(waitNs), phrase.Either(len(g) > 1, "episodes", "an episode"), g.length())
 }
 
 // EpisodesSentence sums up the episodes of r, as "2 episodes hold 97 % of the messages above p99". It returns "" if there are

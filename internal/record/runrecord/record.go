@@ -62,6 +62,8 @@ type Record struct {
 	Command []string          `json:"command"` // the command line of the trial
 	Env     map[string]string `json:"env"`     // the FELIX_*, GO* and QUIC_GO_* variables that were set
 	Rerun   string            `json:"rerun"`   // shell command that runs the trial again
+	// Limits are the values of latencydemo's --limit. Those of matrix are stored with its session.
+	Limits []string `json:"limits,omitempty"`
 
 	Build Build `json:"build"` // the measured binary
 	// Bench is "head" if the benchmark program of the newer version measured this arm, and null if the arm used its own.

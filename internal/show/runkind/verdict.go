@@ -39,13 +39,13 @@ func (v Verdict) AddLimits(p *display.Page) {
 	for _, l := range v.Limits {
 		switch {
 		case l.Moot:
-			p.Line("limit", "%s does not apply: %s", l.Name, l.Shown)
+			p.Line("limit", "%s", l)
 		case l.Answer == evidence.Good:
-			p.Toned(display.Good, "limit", "%s holds: %s", l.Name, l.Shown)
+			p.Toned(display.Good, "limit", "%s", l)
 		case l.Answer == evidence.Bad:
-			p.Toned(display.Bad, "LIMIT", "%s is broken: %s", l.Name, l.Shown)
+			p.Toned(display.Bad, "LIMIT", "%s", l)
 		default:
-			p.Toned(display.Doubtful, "limit", "%s is not judged: %s", l.Name, l.Shown)
+			p.Toned(display.Doubtful, "limit", "%s", l)
 		}
 	}
 }

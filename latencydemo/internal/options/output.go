@@ -86,6 +86,7 @@ func (o *Options) PrepareOutputs() error {
 // the others, and returns the first error.
 func (o *Options) Write(out *recorder.Outcome, stdout io.Writer) error {
 	rec := out.Record
+	rec.Limits = o.Limits.Texts()
 	// The record is written last, because it includes the session's ID and the list of extra files.
 	var sessionErr error
 	if o.Session != "" {

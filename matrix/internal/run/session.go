@@ -106,9 +106,8 @@ func newRunner(c *cmd.Console, o *runOptions, s *store.Session, g *grid.Grid) *r
 		a.Env = []string{secret.ClusterTokenEnv + "=" + rand.Text()}
 	}
 	resumeArgs := slices.Concat([]string{s.Dir}, launchSecrets(s), cmd.MaskedFlags(o.target))
-	s.Limits = nil
+	s.Limits = o.limits.Texts()
 	for _, l := range o.limits {
-		s.Limits = append(s.Limits, l.Text)
 		s.Percentiles = runrecord.WithPercentile(s.Percentiles, l.Metric)
 	}
 	r := &runner{Console: c, opts: o, grid: g}

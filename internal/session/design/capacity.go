@@ -1,6 +1,7 @@
 package design
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -22,6 +23,9 @@ type Capacity struct {
 	First  float64                      // rate of the first trial, in messages/s
 	Lowest float64                      // lowest rate to try
 	Kept   func(*runrecord.Record) bool // reports whether a trial kept the promise
+	// Unjudged reports whether the bench may be why a trial has not kept it. Such a trial steers the search to lower rates, but
+	// refutes no rate that another has kept. It may be nil.
+	Unjudged func(*runrecord.Record) bool
 	// HasTime reports whether there is time for a short trial and so much more.
 	HasTime func(extra time.Duration) bool
 	// Enough is the ratio of the ends of an interval at which the caller may end the search, so that the answer must be
@@ -112,12 +116,17 @@ func (c *Capacity) Found(done []session.Done) CapacityFound {
 		return CapacityFound{nextRate: c.First, spread: found.spread}
 	}
 	found.rough = highestUpTo(broken, roughRatio*found.Rate) > found.Rate
+	unrefuted := c.lowestUnrefuted(kept, slices.Concat(history.short, history.long))
+	found.Rate = cmp.Or(found.Rate, unrefuted)
 	c.confirm(&found, belief, kept, history.long)
-	// A bound outside the range of rates tried is only a guess.
+	if found.Rate == 0 && unrefuted > 0 {
+		found.Rate, found.Unconfirmed, found.Exact = unrefuted, true, false
+	}
+	// A bound outside the range of rates tried is only a guess, and so is one that unjudged trials have pushed below the rate.
 	if found.Low < slices.Min(history.rates) {
 		found.Low = 0
 	}
-	if found.High > slices.Max(history.rates) {
+	if found.High > slices.Max(history.rates) || found.High < found.Rate {
 		found.High = 0
 	}
 	return found
@@ -164,6 +173,30 @@ func (c *Capacity) weigh(belief limitBelief, trials []*runrecord.Record) (kept, 
 		}
 	}
 	return kept, broken
+}
+
+// refutes reports whether a trial speaks against its rate.
+func (c *Capacity) refutes(r *runrecord.Record) bool {
+	return !c.Kept(r) && (c.Unjudged == nil || !c.Unjudged(r))
+}
+
+// lowestRefuted returns the lowest rate against which one of the trials speaks, or +Inf.
+func (c *Capacity) lowestRefuted(trials []*runrecord.Record) float64 {
+	lowest := math.Inf(1)
+	for _, r := range trials {
+		if c.refutes(r) {
+			lowest = min(lowest, r.Case.Rate)
+		}
+	}
+	return lowest
+}
+
+// lowestUnrefuted returns the lowest of the kept rates, or 0 if a trial speaks against that rate or a lower one.
+func (c *Capacity) lowestUnrefuted(kept []float64, trials []*runrecord.Record) float64 {
+	if len(kept) == 0 || slices.Min(kept) >= c.lowestRefuted(trials) {
+		return 0
+	}
+	return slices.Min(kept)
 }
 
 // highestUpTo returns the highest of the rates that do not exceed ceiling, or 0 if there is none.

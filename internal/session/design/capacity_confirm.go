@@ -77,7 +77,7 @@ func (c *Capacity) confirm(found *CapacityFound, belief limitBelief, keptShort [
 		return
 	}
 	belief.allowForShortness()
-	kept, broken := c.weigh(belief, long)
+	kept, _ := c.weigh(belief, long)
 	found.Low, found.High = belief.interval95()
 	narrow := found.High <= found.Low*maxExactRatio
 	if found.Rate = highestUpTo(c.upheld(kept, long), found.High); found.Rate > 0 {
@@ -89,7 +89,7 @@ func (c *Capacity) confirm(found *CapacityFound, belief limitBelief, keptShort [
 	// Few long trials fit into a budget, so the next aims at a rate that is likely to hold.
 	const riskOfBreaking = 0.25
 	found.longRate = max(c.Lowest, belief.limits[belief.quantileIndex(riskOfBreaking)])
-	belowBroken := math.Nextafter(slices.Min(append(broken, found.High)), 0)
+	belowBroken := math.Nextafter(min(c.lowestRefuted(long), found.High), 0)
 	found.Rate = highestUpTo(keptShort, belowBroken)
 	found.Unconfirmed = found.Rate > 0
 	if found.Exact = narrow && found.Low < c.Lowest; found.Unconfirmed {
@@ -103,9 +103,9 @@ func (c *Capacity) upheld(kept []float64, long []*runrecord.Record) []float64 {
 	return slices.DeleteFunc(slices.Clone(kept), func(rate float64) bool {
 		balance := 0
 		for _, r := range long {
-			if held := c.Kept(r); held && r.Case.Rate >= rate {
+			if c.Kept(r) && r.Case.Rate >= rate {
 				balance++
-			} else if !held && r.Case.Rate <= rate && !disturbed(r) {
+			} else if c.refutes(r) && r.Case.Rate <= rate && !disturbed(r) {
 				balance--
 			}
 		}

@@ -3,6 +3,7 @@ package design
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
+	"felix/internal/testkit/casetest"
 )
 
 // timedSearch runs a search whose trials take a second more than they publish, on one machine for each kind of trial.
@@ -135,6 +137,37 @@ func TestLongTrialsMustAgree(t *testing.T) {
 		ran(time.Minute, tt.long...)
 		found := c.Found(done)
 		if diff := cmp.Diff(tt.want, answer{found.Rate, found.ConfirmedBy > 0}); diff != "" {
+			t.Errorf("%s: %+v (-want +got):\n%s", name, found, diff)
+		}
+	}
+}
+
+func TestUnjudgedTrialRefutesNoRate(t *testing.T) {
+	const short, long, fast, slow = time.Second, time.Minute, 200, 9000
+	trial := func(rate float64, length time.Duration, us float64, edits ...func(*runrecord.Record)) []session.Done {
+		r := casetest.Latency(workload.Case{Payload: 256, Rate: rate}, us, edits...)
+		r.Case.DurationNs, r.Rates = new(int64(length)), runrecord.Rates{}
+		return []session.Done{{Record: r}}
+	}
+	type answer struct {
+		Rate        float64
+		Unconfirmed bool
+	}
+	before := slices.Concat(trial(1000, short, slow), trial(151, short, fast), trial(180, short, slow), trial(164, short, fast))
+	for name, tt := range map[string]struct {
+		then []session.Done
+		want answer
+	}{
+		"a longer trial is not judged": {trial(151, long, fast, casetest.ObscureP99), answer{164, true}},
+		"nor are many":                 {slices.Repeat(trial(110, long, fast, casetest.ObscureP99), 9), answer{151, true}},
+		"nor many short ones":          {slices.Repeat(trial(110, short, fast, casetest.ObscureP99), 9), answer{151, true}},
+		"the next one keeps the limit": {append(trial(151, long, fast, casetest.ObscureP99), trial(151, long, fast)...), answer{151, false}},
+		"a longer trial breaks it":     {trial(151, long, slow), answer{}},
+	} {
+		objective, arm := Objective{Metric: runrecord.P99, Limit: 5 * time.Millisecond}, testArm("", 0)
+		arm.AtRate = func(rate float64) workload.PlannedCase { return objective.TrialAt(workload.PlannedCase{}, rate) }
+		found := objective.Search(arm, &workload.Case{}, nil).Found(slices.Concat(before, tt.then))
+		if diff := cmp.Diff(tt.want, answer{found.Rate, found.Unconfirmed}); diff != "" {
 			t.Errorf("%s: %+v (-want +got):\n%s", name, found, diff)
 		}
 	}

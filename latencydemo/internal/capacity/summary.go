@@ -124,7 +124,9 @@ func printCapacity(w io.Writer, asked workload.Case, c *store.Capacity, done []s
 	trials := session.RecordsOf(done)
 	summary.PrintHeavyNoise(p, trials...)
 	if c.MsgsPerSec == nil {
-		p.Toned(display.Bad, "capacity", "%s, n=%d", proviso.Append("no trial kept the limit", c.Provisos), c.Trials)
+		someKept := slices.ContainsFunc(trials, design.Objective{Metric: c.Metric, Limit: time.Duration(c.LatencyLimitNs)}.KeptBy)
+		text := phrase.Either(someKept, "no rate kept the limit reliably", "no trial kept the limit")
+		p.Toned(display.Bad, "capacity", "%s, n=%d", proviso.Append(text, c.Provisos), c.Trials)
 	} else {
 		rate := c.RatePrefix() + phrase.Thousands(*c.MsgsPerSec) + " messages/s" + c.RateSuffix()
 		p.Verdict(tone, "capacity", proviso.Append(rate, c.Provisos), "95 %% interval [%s, %s], n=%s",

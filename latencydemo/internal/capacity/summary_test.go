@@ -8,6 +8,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/session"
+	"felix/internal/testkit/casetest"
 )
 
 func TestPromiseBesideTheCapacity(t *testing.T) {
@@ -46,5 +47,16 @@ func TestCaseOfTheCapacityAsItWas(t *testing.T) {
 	printCapacity(&out, asked, &store.Capacity{Metric: runrecord.P99}, []session.Done{{Record: upgraded}})
 	if got := out.String(); !strings.Contains(got, "system.tls=on") || strings.Contains(got, "rate=100") {
 		t.Errorf("got\n%s\nwant a case with TLS, and without a rate", got)
+	}
+}
+
+func TestNoCapacityDeniesNoKeptTrial(t *testing.T) {
+	for us, want := range map[float64]string{200: "no rate kept the limit reliably", 9000: "no trial kept the limit"} {
+		var out strings.Builder
+		done := []session.Done{{Record: casetest.Latency(workload.Case{Rate: 151}, us)}}
+		printCapacity(&out, workload.Case{}, &store.Capacity{Metric: runrecord.P99, LatencyLimitNs: 5e6}, done)
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("got\n%s\nwant %q", &out, want)
+		}
 	}
 }

@@ -124,3 +124,15 @@ func TestInterruptedExplanationPrintsTheVerdict(t *testing.T) {
 	wantCode(t, cmd, &stderr, 1)
 	wantMatch(t, stdout.String(), `^FAIL: a regression`)
 }
+
+// Both sides are equal, so only the limit tells which case matters.
+func TestABExplainsTheCaseThatBreaksALimit(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	for _, payload := range []string{"payload=64", "payload=128"} {
+		b := newBench(t, "FAKE_AB=none")
+		gate := b.gateFile("limits: ['p50 < 100us at " + payload + "']\n")
+		args := append([]string{"ab", "--cooldown", "0", "--no-report", "--gate", gate, "--grid", b.grid(1, 64, 128)}, twoBinaries(b)...)
+		b.want(1, `^FAIL: a broken limit(?s:.*)\ncompared +head with base: `+payload+`(?s:.*)\nlimit +base breaks p50 < 100us`, args...)
+	}
+}

@@ -266,6 +266,11 @@ func outcomeHeadline(outcome verdict.Outcome) (string, Tone) {
 func addTwoArmDetails(p *Page, v *verdict.Verdict) {
 	onlyScouted := func(m verdict.MetricResult) bool { return m.Scouted && m.Outcome == verdict.Pass }
 	metrics := slices.DeleteFunc(slices.Clone(v.Metrics), onlyScouted)
+	if v.FailsOnlyLimits() {
+		broken := v.BrokenLimits()[0]
+		p.Verdict = "Head breaks the limit " + broken.Text
+		metrics = slices.DeleteFunc(metrics, func(m verdict.MetricResult) bool { return m.Case != broken.Case })
+	}
 	slices.SortStableFunc(metrics, failedThenLargestFirst)
 	p.Figures = append(p.Figures, gateFigures(metrics, verdicts.NamesOf(v))...)
 

@@ -205,7 +205,7 @@ func newCase(t *Trials, base, head string, alphaPerResult float64) Case {
 func (t *Trials) effects(alpha float64) []Effect {
 	var out []Effect
 	metrics := t.Case.ComparedMetrics()
-	for _, m := range slices.Concat(t.KnownWorse, t.Sessions.changedResults()) { // an earlier test may judge more, such as memory
+	for _, m := range slices.Concat(t.KnownWorse, t.limitedMetrics(), t.Sessions.changedResults()) { // an earlier test may judge more, such as memory
 		if !slices.Contains(metrics, m) {
 			metrics = append(metrics, m)
 		}
@@ -261,13 +261,14 @@ func (c *Case) acceptRegressions(proved []runrecord.Metric) {
 }
 
 // sortScore ranks the case by how clearly its sides differ. An excess of invalid trials on one side
-// weighs most, then an effect that has failed a gate,
+// weighs most, then an effect that has failed a gate, then a broken limit,
 // then any significant effect, then a significant place. The signal-to-noise ratio of
 // the effects breaks ties.
 func (c *Case) sortScore() float64 {
 	const (
 		invalidWeight = 1e9
 		failedWeight  = 1e7
+		limitWeight   = 3e6
 		effectWeight  = 1e6
 		placeWeight   = 1e3
 	)
@@ -281,6 +282,9 @@ func (c *Case) sortScore() float64 {
 			effectScore += failedWeight
 		}
 		score = max(score, effectScore)
+	}
+	if len(c.trials.BrokenLimits) > 0 {
+		score += limitWeight
 	}
 	if c.Invalid != nil {
 		score += invalidWeight

@@ -65,6 +65,7 @@ func (c *Case) resultParagraphs() []Paragraph {
 	return []Paragraph{
 		{comparedLabel, c.comparedSentences()},
 		{"invalid", c.invalidSentences()},
+		{"limit", c.brokenLimitSentences()},
 		{effectLabel, c.effectSentences()},
 		c.causeParagraph(),
 		{partsLabel, c.partSentences()},

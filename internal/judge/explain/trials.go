@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"felix/internal/judge/absolute"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
@@ -38,6 +39,9 @@ type Trials struct {
 	// Findings of an earlier test, which Explain accepts as significant.
 	KnownWorse      []runrecord.Metric // metrics that are worse in head
 	OnlyHeadInvalid bool               // head has invalid trials and base has none
+
+	// BrokenLimits are those of a gate that head has failed in this case. Base may be no better.
+	BrokenLimits []absolute.Limit
 
 	// KnownBetter lists the metrics that an earlier test has found better in head. The text states them, but looks for no
 	// cause of them, so that the cause of a regression stays first.

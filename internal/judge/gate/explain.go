@@ -162,6 +162,10 @@ func (in *explainInput) addVerdict(result Result) {
 			c.KnownBetter = append(c.KnownBetter, m.Metric)
 		}
 	}
+	for _, l := range v.BrokenLimits() {
+		c := in.caseNamed(l.Case)
+		c.BrokenLimits = append(c.BrokenLimits, l.Limit)
+	}
 	for _, f := range v.Faults {
 		if c := in.caseNamed(f.Case); f.Head > 0 && f.Shares == nil && !f.Unread && len(c.HeadInvalid) > 0 && v.Faults.BlameHead() {
 			c.OnlyHeadInvalid = true

@@ -3,6 +3,7 @@ package verdict
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/evidence"
@@ -154,4 +155,16 @@ func (v *Verdict) addLimitReasons() {
 			v.Reasons = append(v.Reasons, r.Reason(CodeWithinLimit, ""))
 		}
 	}
+}
+
+// BrokenLimits returns the limits that head has failed.
+func (v *Verdict) BrokenLimits() []LimitResult {
+	return slices.DeleteFunc(slices.Clone(v.Limits), func(r LimitResult) bool { return r.Outcome != Fail })
+}
+
+// FailsOnlyLimits reports whether head has broken a limit, and is not shown to be worse than base.
+func (v *Verdict) FailsOnlyLimits() bool {
+	return len(v.BrokenLimits()) > 0 && !v.Faults.BlameHead() &&
+		!slices.ContainsFunc(v.Metrics, func(m MetricResult) bool { return m.Outcome == Fail }) &&
+		!slices.ContainsFunc(v.Modes, func(m SlowModeResult) bool { return m.Regression })
 }

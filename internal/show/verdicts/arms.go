@@ -75,7 +75,8 @@ func twoArmsHeadline(t gate.TwoArms, after string) string {
 	if faultsLead(t) {
 		return faultHeadline(t, pairing.Head, pairing.Base) + warning
 	}
-	text := outcomeText(t.Outcome, "a regression") + after + unjudgedCosts(t.Outcome, t.Verdict)
+	failure := phrase.Either(t.FailsOnlyLimits(), "a broken limit", "a regression")
+	text := outcomeText(t.Outcome, failure) + after + unjudgedCosts(t.Outcome, t.Verdict)
 	if n := len(t.Improvements); n > 0 {
 		text += "; significantly better in " + phrase.Count(n, "metric")
 	}

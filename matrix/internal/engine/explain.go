@@ -66,6 +66,10 @@ func (x *Engine) measureFurther(v gate.Result) error {
 		return nil
 	}
 	regression, _ := culprit.RegressionOf(t.Verdict)
+	if t.FailsOnlyLimits() {
+		broken := t.BrokenLimits()[0]
+		regression = culprit.Regression{Case: broken.Case, Metric: broken.Metric}
+	}
 	caseIndex := x.Arms.indexOfReportedCase(regression.Case)
 	if regression.Metric == "" || caseIndex < 0 {
 		return nil

@@ -155,7 +155,7 @@ type armTrial struct {
 	arm      string
 	caseName string
 	ofScout  bool
-	gated    []runrecord.Metric // the metrics that the gate judges in this case
+	judgedAs *runrecord.Case // the case that both arms share
 }
 
 // validTrials returns every valid trial, even if the other trial of its pair is invalid.
@@ -164,10 +164,10 @@ func validTrials(cases []examinedCase) []armTrial {
 	for _, e := range cases {
 		for _, p := range e.pairs {
 			if pairing.IsValid(p.Base) {
-				trials = append(trials, armTrial{Record: p.Base, arm: pairing.Base, caseName: e.paired.Name, gated: e.gated, ofScout: e.isScout})
+				trials = append(trials, armTrial{Record: p.Base, arm: pairing.Base, caseName: e.paired.Name, judgedAs: &e.paired.Case, ofScout: e.isScout})
 			}
 			if pairing.IsValid(p.Head) {
-				trials = append(trials, armTrial{Record: p.Head, arm: pairing.Head, caseName: e.paired.Name, gated: e.gated, ofScout: e.isScout})
+				trials = append(trials, armTrial{Record: p.Head, arm: pairing.Head, caseName: e.paired.Name, judgedAs: &e.paired.Case, ofScout: e.isScout})
 			}
 		}
 	}
@@ -228,7 +228,7 @@ func (s *Spec) differentMetrics(trials []armTrial) (reasons []Reason) {
 	seen := map[[3]string]bool{} // many trials have the same case
 	for _, t := range trials {
 		id := [3]string{t.caseName, t.arm, t.Case.Key}
-		if !seen[id] && !t.ofScout && !slices.Equal(withoutMemory(s.mainMetrics(&t.Case)), withoutMemory(s.withoutAdded(t.gated))) {
+		if !seen[id] && !t.ofScout && !slices.Equal(withoutMemory(s.mainMetrics(&t.Case)), withoutMemory(s.mainMetrics(t.judgedAs))) {
 			reasons = append(reasons, Reason{Code: CodeUnusable, Case: t.caseName}.Saying(
 				"%s measured a case with other metrics (%s)", Role(t.arm == pairing.Head), t.Case.Key))
 		}

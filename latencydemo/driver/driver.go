@@ -158,6 +158,9 @@ type Server struct {
 	// BesideTrials is set only for Survey. It says that other trials may subscribe to the same Streams meanwhile.
 	BesideTrials bool
 
+	// AdminTLS is what NewAdminPage needs to verify a page. It is also set if the clients use no TLS.
+	AdminTLS *tls.Config
+
 	// For Prepare and Inspect.
 	Admin *url.URL // the server's HTTP interface, from --broker-admin; nil if not given
 	Dir   string   // Listen.Dir, if the command of Serve started the server; otherwise ""

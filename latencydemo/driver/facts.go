@@ -48,6 +48,8 @@ type Facts struct {
 	Nodes []string `json:"nodes,omitempty"`
 	// Clustered is true if the server is one node of several. Its CPU time, memory and drops are then not those of the system.
 	Clustered bool `json:"clustered,omitempty"`
+	// Native is true if the server is written in a language such as C. A page with the metrics of Go or Java is then not its own.
+	Native bool `json:"native,omitempty"`
 	// KeptPerSubject is how many messages the server keeps for each subject, or 0 if it has no such limit. An automatic warm-up
 	// fills the subjects of Case.Subjects.
 	KeptPerSubject int64 `json:"kept_per_subject,omitempty"`

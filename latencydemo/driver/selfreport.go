@@ -6,10 +6,11 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"time"
+
+	"felix/latencydemo/internal/adminhttp"
 )
 
 // SelfReporter is an optional interface for a Driver whose server tells what it uses and what holds it up. The benchmark asks about
@@ -97,65 +98,34 @@ var ErrPageTooLarge = fmt.Errorf("the page has more than %d MiB", MaxPageBytes>>
 
 // AdminPage fetches a page of a server's HTTP interface again and again, over one connection.
 type AdminPage struct {
-	address string
+	address *url.URL
 	accept  string
-	client  http.Client
+	client  *adminhttp.Client
 	content bytes.Buffer // is used again, because garbage would hold up the clients in this process
 }
 
-// NewAdminPage returns the page at an address, whose credentials it uses. accept is the media type to ask for. Of trust, which may be
-// nil or a Server.TLS, it takes the authorities and the client's certificate.
+// NewAdminPage returns the page at an address, whose credentials it uses. accept is the media type to ask for. trust is a
+// Server.AdminTLS, or nil.
 func NewAdminPage(address *url.URL, accept string, trust *tls.Config) *AdminPage {
-	// Compressing would cost the server more than sending.
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableCompression: true}
-	if trust != nil {
-		transport.TLSClientConfig = &tls.Config{RootCAs: trust.RootCAs, Certificates: trust.Certificates}
-	}
-	withinHost := func(next *http.Request, before []*http.Request) error {
-		const most = 3
-		if next.URL.Host != address.Host || len(before) > most {
-			return http.ErrUseLastResponse
-		}
-		return nil
-	}
-	return &AdminPage{address: address.String(), accept: accept, client: http.Client{Transport: transport, CheckRedirect: withinHost}}
+	return &AdminPage{address: new(*address), accept: accept, client: adminhttp.New(trust)}
 }
 
 // Fetch returns the content of the page, which is valid until the next call. The error wraps ErrUnknown if the page is refused or does
 // not exist. No error holds the path, the query or the credentials of the address.
 func (p *AdminPage) Fetch(ctx context.Context) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.address, nil)
-	if err != nil {
-		return nil, withoutURL(err)
-	}
-	req.Header.Set("Accept", p.accept)
-	resp, err := p.client.Do(req)
-	if err != nil {
-		return nil, withoutURL(err)
-	}
-	defer resp.Body.Close()
-	switch status := resp.StatusCode; {
-	case status >= http.StatusInternalServerError, status == http.StatusTooManyRequests, status == http.StatusRequestTimeout:
-		return nil, fmt.Errorf("HTTP status %d", status)
-	case status != http.StatusOK:
-		return nil, fmt.Errorf("%w: HTTP status %d", ErrUnknown, status)
-	case resp.ContentLength > MaxPageBytes:
+	err := p.client.Get(ctx, p.address, p.accept, MaxPageBytes, &p.content)
+	status := adminhttp.Status(err)
+	mayPass := status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
+	switch {
+	case errors.Is(err, adminhttp.ErrTooLarge):
 		return nil, ErrPageTooLarge
+	case status != 0 && !mayPass:
+		return nil, fmt.Errorf("%w: %w", ErrUnknown, err)
+	case err != nil:
+		return nil, err
 	}
-	p.content.Reset()
-	size, err := p.content.ReadFrom(io.LimitReader(resp.Body, MaxPageBytes+1))
-	if size > MaxPageBytes {
-		return nil, ErrPageTooLarge
-	}
-	return p.content.Bytes(), err
+	return p.content.Bytes(), nil
 }
 
 // Close ends the connection.
-func (p *AdminPage) Close() { p.client.CloseIdleConnections() }
-
-func withoutURL(err error) error {
-	if failure, ok := errors.AsType[*url.Error](err); ok {
-		return failure.Err
-	}
-	return err
-}
+func (p *AdminPage) Close() { p.client.Close() }

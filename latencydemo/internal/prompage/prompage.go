@@ -20,11 +20,17 @@ import (
 	"felix/latencydemo/driver"
 )
 
+// SourceName is the name of every Source.
+const SourceName = "metrics"
+
 // Source is the page of one node.
 type Source struct {
-	admin *url.URL
-	page  *driver.AdminPage
-	asked int
+	NativeServer bool // see driver.Facts.Native
+
+	admin        *url.URL
+	page         *driver.AdminPage
+	asked        int
+	isServersOwn bool
 }
 
 // New returns the source at a URL, or at its /metrics if it has no path. See driver.NewAdminPage for trust.
@@ -36,7 +42,7 @@ func New(admin *url.URL, trust *tls.Config) *Source {
 	return &Source{admin: admin, page: driver.NewAdminPage(address, "text/plain; version=0.0.4", trust)}
 }
 
-func (s *Source) Name() string    { return "metrics" }
+func (s *Source) Name() string    { return SourceName }
 func (s *Source) Admin() *url.URL { return s.admin }
 func (s *Source) Close()          { s.page.Close() }
 
@@ -49,8 +55,18 @@ func (s *Source) Ask(ctx context.Context) (driver.SelfReport, error) {
 	if err != nil {
 		return driver.SelfReport{}, err
 	}
-	return Parse(content)
+	r, err := Parse(content)
+	if err != nil || s.isServersOwn {
+		return r, err
+	}
+	if s.isServersOwn, err = isServersOwn(content, s.NativeServer); err != nil {
+		return driver.SelfReport{}, err
+	}
+	return r, nil
 }
+
+// IsServersOwn reports whether an answer has shown that the server itself serves the page.
+func (s *Source) IsServersOwn() bool { return s.isServersOwn }
 
 const (
 	cpuSeconds    = "process_cpu_seconds_total"

@@ -3,6 +3,7 @@ package trial
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"felix/internal/cli"
 	"felix/internal/cli/failures"
@@ -19,7 +20,9 @@ import (
 type Checked struct {
 	runplan.Description // what the server has told
 	SubscriptionDelay   runrecord.SubscriptionDelay
-	Others              finding.Findings // what a run may do to the other users of the server, and what stays there
+	Others              finding.Findings // what a run may do to the server's other users, what stays there, and pages that fail
+
+	uselessPage error // why a page of --broker-admin gives nothing
 }
 
 // Check does what a trial on the user's server does before its load: it starts the server if it has to,
@@ -29,7 +32,8 @@ func Check(ctx context.Context, p *runplan.Plan) (Checked, error) {
 	if err := p.CheckConnLimits(); err != nil {
 		return Checked{}, err
 	}
-	return check(ctx, p, allClients, largestBatch)
+	checked, err := check(ctx, p, allClients, largestBatch)
+	return checked, cmp.Or(err, checked.uselessPage)
 }
 
 // CheckRights is Check for a command whose trials follow at once. It leaves the server's limits to them, whose result they are.
@@ -60,10 +64,15 @@ func checkStart(ctx context.Context, p *runplan.Plan) (Checked, error) {
 	ctx, cancel := context.WithTimeout(ctx, runplan.StartTimeout+t.Serve.StartTime()+t.Sizes.ExtraPatience())
 	defer cancel()
 	err = sut.OutOfTime(ctx, t.Plan, t.startServer(ctx))
+	var uselessPage error
+	if err == nil {
+		uselessPage = t.tryPages(ctx)
+	}
 	t.Add(t.notices...)
 	ofBroker := optional.OrZero(t.stopServers()).Warn
 	if err = cmp.Or(failures.Harmed(t.Findings), failures.LeftRunning(ofBroker), err); err != nil {
 		t.tellRemains(ofBroker)
 	}
-	return Checked{t.Description, t.checkDelay, t.aboutOthers(ofBroker)}, target.Explain(t.Plan, t.RunnerName(), err)
+	ofPages := slices.DeleteFunc(t.notices, func(f finding.Finding) bool { return f.Code != finding.CodeUnobserved })
+	return Checked{t.Description, t.checkDelay, append(t.aboutOthers(ofBroker), ofPages...), uselessPage}, target.Explain(t.Plan, t.RunnerName(), err)
 }

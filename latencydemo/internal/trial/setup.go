@@ -60,6 +60,7 @@ func (t *trial) startSides(ctx context.Context) (err error) {
 	}
 	t.findServer()
 	t.findSources()
+	_ = t.tryPages(ctx) // the load needs no page, so its notice is enough
 	if !t.Rehearsal {
 		t.tellNotices()
 	}

@@ -144,6 +144,7 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	}
 	version, err := in.retained(ctx, sysVersion)                 // last, because it may cost the connection
 	facts.Server = strings.Replace(version, " version ", " ", 1) // "mosquitto version 2.0.11"
+	facts.Native = namesMosquitto(facts.Server)
 	if errors.Is(err, driver.ErrUnknown) {
 		err = nil
 	}

@@ -181,8 +181,10 @@ func (system) Promise(t *driver.Trial) (runrecord.Promise, error) {
 
 // isMosquitto reports whether the server is the bench's own, or has said that it is mosquitto.
 func isMosquitto(t *driver.Trial) bool {
-	return !t.UsersServer || t.Facts != nil && strings.HasPrefix(t.Facts.Server, "mosquitto ")
+	return !t.UsersServer || t.Facts != nil && namesMosquitto(t.Facts.Server)
 }
+
+func namesMosquitto(version string) bool { return strings.HasPrefix(version, "mosquitto ") }
 
 // MaxBacklog stays a tenth below the length of the queue, even if all messages have the smallest size.
 func (system) MaxBacklog(t *driver.Trial) int64 {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -14,7 +13,9 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/adminhttp"
 )
 
 // management reads the HTTP API of RabbitMQ's management plugin. A nil one answers everything with errNoManagement.
@@ -22,7 +23,7 @@ type management struct {
 	base    url.URL // with the credentials
 	vhost   string
 	timeout driver.Timeout
-	client  http.Client
+	trust   *tls.Config
 }
 
 var (
@@ -42,8 +43,8 @@ func managementOf(s *driver.Server) *management {
 	if s.Admin == nil {
 		return nil
 	}
-	m := &management{base: *s.Admin, vhost: vhostOf(s), timeout: s.AtLeast(connectTimeout)}
-	m.base.Fragment, m.base.RawFragment = "", "" // as in an address from the browser
+	root := adminhttp.Root(s.Admin, "api", "api/overview", "api/nodes", "api/index.html")
+	m := &management{base: *root, vhost: vhostOf(s), timeout: s.AtLeast(connectTimeout), trust: s.AdminTLS}
 	switch exposesPassword := s.TLS != nil && m.base.Scheme != "https"; {
 	case m.base.User != nil:
 	case s.User == "" && s.Password == "":
@@ -51,17 +52,11 @@ func managementOf(s *driver.Server) *management {
 	case !exposesPassword:
 		m.base.User = url.UserPassword(s.User, s.Password)
 	}
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
-	if s.TLS != nil {
-		transport.TLSClientConfig = &tls.Config{RootCAs: s.TLS.RootCAs, Certificates: s.TLS.Certificates}
-	}
-	m.client.Transport = transport
 	return m
 }
 
 // fetch returns the given columns of the resource below /api that the parts name.
 func fetch[T any](ctx context.Context, m *management, columns string, parts ...string) (page T, err error) {
-	const maxPage = 64 << 20
 	if m == nil {
 		return page, errNoManagement
 	}
@@ -71,24 +66,15 @@ func fetch[T any](ctx context.Context, m *management, columns string, parts ...s
 	}
 	address.RawQuery = "columns=" + columns
 	err = m.timeout.Within(ctx, func(ctx context.Context) error {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, address.String(), nil)
-		if err != nil {
-			return err
-		}
-		resp, err := m.client.Do(req)
-		if err != nil {
-			return err
-		}
-		defer resp.Body.Close()
-		switch resp.StatusCode {
-		case http.StatusOK:
-			return json.NewDecoder(io.LimitReader(resp.Body, maxPage)).Decode(&page)
+		got, err := adminhttp.JSON[T](ctx, address, m.trust)
+		page = optional.OrZero(got)
+		switch adminhttp.Status(err) {
 		case http.StatusUnauthorized, http.StatusForbidden:
 			return errNoRight
 		case http.StatusNotFound:
 			return errNotListed
 		}
-		return errors.New(resp.Status)
+		return err
 	})
 	return page, err
 }
@@ -114,6 +100,7 @@ func (m *management) verify(ctx context.Context, c *conn) error {
 	case errors.Is(err, errNotListed):
 		err = errors.New("it is not the management API")
 	case err != nil:
+		hint = adminhttp.Hint(&m.base, err, hint)
 	case name != cluster.Name:
 		err = errors.New("the page belongs to another server")
 	default:

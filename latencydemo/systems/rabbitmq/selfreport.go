@@ -27,7 +27,7 @@ func (rabbitMQ) Sources(_ *driver.Trial, nodes []*driver.Server, admins []*url.U
 		s.Admin = admins[min(i, len(admins)-1)]
 		address := managementOf(&s).base.JoinPath("api", "nodes")
 		address.RawQuery = "columns=name,running,os_pid,uptime,processors,mem_used,mem_calculation_strategy"
-		all = append(all, &source{admin: s.Admin, page: driver.NewAdminPage(address, "application/json", s.TLS), index: i, named: named})
+		all = append(all, &source{admin: s.Admin, page: driver.NewAdminPage(address, "application/json", s.AdminTLS), index: i, named: named})
 	}
 	return all
 }

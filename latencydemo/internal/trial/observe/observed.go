@@ -49,6 +49,7 @@ type Observed struct {
 	ServerMemory   *runrecord.ServerMemory // nil if unknown
 	Heard          asking.Heard            // from the server about itself
 	Activity       role.Activity
+	UnprovenPages  []string        // the hosts of --broker-admin whose metrics may be those of an exporter
 	ServerEnds     []meters.TCPEnd // of the connections of other ranks, if the server is on this machine
 	LocalServer    role.LocalServerResult
 	StreamsUsed    []int                     // per connection, the QUIC streams that carried a batch

@@ -46,6 +46,15 @@ func (l *Login) TCPTLS() (*tls.Config, error) {
 	return conf, nil
 }
 
+// AdminTLS returns the configuration for the server's HTTPS pages. It is nil for an invalid login, which no plan has.
+func (l *Login) AdminTLS() *tls.Config {
+	conf, err := l.TCPTLS()
+	if err == nil && transport.IsDevelopmentCertificate(l.CAPEM) {
+		conf.ServerName = l.NameAt("")
+	}
+	return conf
+}
+
 // QUICTLS returns the clients' configuration for a Felix broker at addr.
 func (l *Login) QUICTLS(addr string) (*tls.Config, error) {
 	conf, err := l.clientTLS()

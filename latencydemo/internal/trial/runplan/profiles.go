@@ -1,6 +1,7 @@
 package runplan
 
 import (
+	"crypto/tls"
 	"fmt"
 	"slices"
 	"strings"
@@ -69,7 +70,8 @@ func (p Profiles) Perturbed() []string {
 
 // Profiled says how to take the CPU profile of a server that is a program of its own.
 type Profiled struct {
-	PprofURL string `json:"pprof_url,omitempty"` // its pprof endpoint; if "", perf samples PIDs
-	PIDs     []int  `json:"-"`                   // all its processes on this machine
-	WhyNot   string `json:"-"`                   // why there is neither an endpoint nor a process
+	PprofURL string      `json:"pprof_url,omitempty"` // its pprof endpoint; if "", perf samples PIDs
+	Trust    *tls.Config `json:"-"`                   // for that endpoint; may be nil
+	PIDs     []int       `json:"-"`                   // all its processes on this machine
+	WhyNot   string      `json:"-"`                   // why there is neither an endpoint nor a process
 }

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"felix/internal/cli"
@@ -37,6 +38,11 @@ func (e *External) Admins() []*url.URL {
 		return nil
 	}
 	return append([]*url.URL{e.Admin}, e.MoreAdmins...)
+}
+
+// hasHTTPS reports whether any page of the server has TLS. e may be nil.
+func (e *External) hasHTTPS() bool {
+	return slices.ContainsFunc(e.Admins(), func(u *url.URL) bool { return u.Scheme == "https" }) || e != nil && strings.HasPrefix(e.Pprof, "https:")
 }
 
 // SharingWithServer returns 2, for clients and server, if a paced load goes to a running server on loopback. Otherwise it
@@ -153,7 +159,7 @@ func (p *Plan) checkLogin() error {
 			"credentials and certificates have no effect on a server that the bench configures")
 	case len(l.Creds) > 0 && !p.Case.System.Traits().Creds:
 		return cli.Usagef("give a password with --token FILE", "--creds: only NATS and JetStream take such a file")
-	case l.tlsFlag() != "" && p.Case.SystemSet[TLSSettingName] == "off":
+	case l.tlsFlag() != "" && p.Case.SystemSet[TLSSettingName] == "off" && !p.External.hasHTTPS():
 		return cli.Usagef(fmt.Sprintf("leave %s out, or use TLS: %s", l.tlsFlag(), p.Case.AddressForm(true)),
 			"%s has no effect without TLS", l.tlsFlag())
 	}

@@ -18,7 +18,7 @@ func Profiled(p *runplan.Plan, a *role.Access, set serverset.Set) role.Profiled 
 	case p.External.Pprof == "":
 		return role.Profiled{WhyNot: "it runs already; add --broker-pprof with the URL of its pprof endpoint, or with perf"}
 	case p.External.Pprof != deployment.Perf:
-		return role.Profiled{PprofURL: p.External.Pprof}
+		return role.Profiled{PprofURL: p.External.Pprof, Trust: p.Login.AdminTLS()}
 	}
 	return withPerf(set, "perf needs a process of yours on this machine; give --broker-pprof a URL")
 }

@@ -39,7 +39,7 @@ func NewServerProfiler(ctx context.Context, server role.Profiled, dir string, pl
 	p := &ServerProfiler{dir: dir}
 	switch {
 	case server.PprofURL != "":
-		p.sampler = &endpoint{ctx: ctx, address: server.PprofURL, ended: make(chan struct{})}
+		p.sampler = &endpoint{ctx: ctx, address: server.PprofURL, trust: server.Trust, ended: make(chan struct{})}
 	case len(server.PIDs) > 0:
 		if perf, err := startPerf(ctx, server, filepath.Join(dir, "cpu"), cpuEvents(planned)); err != nil {
 			p.err = err

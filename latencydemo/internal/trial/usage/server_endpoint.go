@@ -2,10 +2,9 @@ package usage
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -13,21 +12,22 @@ import (
 	"time"
 
 	"felix/internal/machine/cputime"
+	"felix/latencydemo/internal/adminhttp"
 	"felix/latencydemo/internal/measure/clock"
 )
 
 const (
 	// partSeconds is the length of one request. An endpoint wants to know it in advance, and gives nothing if the request is
 	// cancelled. So a profile is made of short parts, of which the last outlasts the load.
-	partSeconds  = 1
-	partTimeout  = partSeconds*time.Second + 30*time.Second
-	maxPartBytes = 64 << 20
+	partSeconds = 1
+	partTimeout = partSeconds*time.Second + 30*time.Second
 )
 
 // endpoint samples a server through the handler of net/http/pprof, or one like it.
 type endpoint struct {
 	ctx     context.Context // cancelled at an interrupt
 	address string
+	trust   *tls.Config
 	ended   chan struct{} // closed by end
 	endOnce sync.Once
 	asking  sync.WaitGroup
@@ -83,27 +83,13 @@ func (e *endpoint) begin() error {
 func (e *endpoint) fetch(u *url.URL) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(e.ctx, partTimeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
-	if err != nil {
-		return nil, err
-	}
-	request.Close = true
 	began := time.Now()
-	response, err := http.DefaultClient.Do(request)
-	if withURL, ok := errors.AsType[*url.Error](err); ok {
-		return nil, withURL.Err
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxPartBytes))
-	switch {
+	body, err := adminhttp.Once(ctx, u, "*/*", e.trust)
+	switch status, refused := errors.AsType[*adminhttp.StatusError](err); {
+	case refused:
+		return nil, fmt.Errorf("%w: %q", err, status.Reason)
 	case err != nil:
 		return nil, err
-	case response.StatusCode != http.StatusOK:
-		reason, _, _ := strings.Cut(string(body), "\n")
-		return nil, fmt.Errorf("%s: %.80q", response.Status, reason)
 	case time.Since(began) < partSeconds*time.Second/2: // asking again and again would be a load of its own
 		return nil, errors.New("it answers at once, so it takes no profile")
 	}

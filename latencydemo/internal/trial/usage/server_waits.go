@@ -45,7 +45,7 @@ func NewWaitProfiler(ctx context.Context, server role.Profiled, dir string) *Wai
 	p := &WaitProfiler{dir: dir}
 	switch {
 	case server.PprofURL != "":
-		p.endpoint = &endpoint{ctx: ctx, address: server.PprofURL}
+		p.endpoint = &endpoint{ctx: ctx, address: server.PprofURL, trust: server.Trust}
 	case len(server.PIDs) > 0:
 		p.perf, p.err = startPerf(ctx, server, filepath.Join(dir, "waits"), switchEvents)
 	default:

@@ -1,18 +1,31 @@
 package validity
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
+	"felix/latencydemo/internal/prompage"
 )
+
+// doubtUnprovenPages says whose figures the server's may be, if they come from a page that does not show who serves it.
+func (j *judgement) doubtUnprovenPages(used runrecord.ReportedUsage, nodes []runrecord.ReportedNode) {
+	fromPage := slices.ContainsFunc(nodes, func(n runrecord.ReportedNode) bool { return n.Source == prompage.SourceName })
+	if fromPage && cmp.Or(used.CPUNs, used.MaxRSSBytes) != nil && len(j.UnprovenPages) > 0 {
+		j.Warn(finding.CodeUnobserved, "the reported CPU time and memory may be an exporter's: they are those of the program that serves %s, "+
+			"and nothing on its page shows that it is the server", strings.Join(j.UnprovenPages, ", "))
+	}
+}
 
 // judgeProcesses passes on the warnings of the processes, except that a figure is unknown which the server has reported. It says why
 // the server has not, if the user would expect it to.
 func (j *judgement) judgeProcesses(r *runrecord.Record) {
 	server := r.Server()
 	reported := optional.OrZero(server.Reported)
+	j.doubtUnprovenPages(reported, r.Reported)
 	for _, p := range j.Processes {
 		found := p.Warn
 		if p.Name == server.Name && reported.CPUNs != nil && (reported.MaxRSSBytes != nil || server.UserNs == nil) {

@@ -3,12 +3,9 @@ package felix
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"crypto/tls"
 	"errors"
-	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"net/url"
 	"slices"
 
@@ -20,6 +17,7 @@ import (
 	"felix/internal/machine/threads"
 	"felix/internal/record/finding"
 	"felix/internal/small/optional"
+	"felix/latencydemo/internal/adminhttp"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/usage"
 )
@@ -31,6 +29,7 @@ import (
 // Without that page, only the resource usage of a broker on this machine can be measured.
 type externalBroker struct {
 	admin  *url.URL     // nil without an admin page
+	trust  *tls.Config  // for that page
 	scopes []wire.Scope // the streams of the trial
 	server string       // the broker's address if a simulated network is in between, otherwise ""
 
@@ -65,7 +64,7 @@ func (b *externalBroker) AfterConnect(ctx context.Context, ours []transport.Time
 	if b.admin != nil {
 		page, err := b.fetch(ctx)
 		if err != nil {
-			return adminError(err)
+			return b.adminError(err)
 		}
 		if err := b.matchConns(page, open, addr); err != nil {
 			return err
@@ -110,7 +109,7 @@ func (b *externalBroker) matchConns(page *statsPage, ours []transport.Timeline, 
 		const hint = "give the admin address that this broker printed at its start, or leave --broker-admin out"
 		return cli.Usagef(hint,
 			"--broker-admin %s belongs to another broker: it lists %d of our %d connections to %s",
-			b.admin, listed, len(ours), addr)
+			b.admin.Redacted(), listed, len(ours), addr)
 	}
 	return nil
 }
@@ -242,8 +241,10 @@ func usageBetween(atMark, now service.Process) host.Usage {
 	}
 }
 
-// maxStatsPage is the maximum number of bytes read from an admin page.
-const maxStatsPage = 64 << 20
+// statsURL returns the address of the admin page, given that of --broker-admin.
+func statsURL(admin *url.URL) *url.URL {
+	return adminhttp.Root(admin, "stats", "metrics").JoinPath("stats")
+}
 
 // statsPage is the admin page. It has its own field for the threads, so that the bench builds with the broker of an older commit.
 type statsPage struct {
@@ -258,29 +259,12 @@ func (b *externalBroker) fetch(ctx context.Context) (*statsPage, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, role.CloseTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, b.admin.JoinPath("stats").String(), nil)
-	if err != nil {
-		return nil, err
-	}
-	req.Close = true // requests are rare: leave no idle connection behind
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s: %s", req.URL, resp.Status)
-	}
-	var page statsPage
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxStatsPage)).Decode(&page); err != nil {
-		return nil, fmt.Errorf("%s: %w", req.URL, err)
-	}
-	return &page, nil
+	return adminhttp.JSON[statsPage](ctx, statsURL(b.admin), b.trust)
 }
 
-func adminError(err error) error {
-	return cli.Usagef("give --broker-admin the URL that brokerd prints when it starts, http://127.0.0.1:8080 by default",
-		"read the broker's admin page: %w", err)
+func (b *externalBroker) adminError(err error) error {
+	const wrongPage = "give --broker-admin the URL that brokerd prints when it starts, http://127.0.0.1:8080 by default"
+	return cli.Usagef(adminhttp.Hint(b.admin, err, wrongPage), "read the broker's admin page at %s: %w", b.admin.Host, err)
 }
 
 // ServerPID implements role.LocalServer.

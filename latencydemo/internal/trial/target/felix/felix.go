@@ -179,14 +179,14 @@ func (t Target) newBrokerCredentials() (*role.BrokerDoc, *role.Access, error) {
 func (t Target) findExternalBroker(ctx context.Context, runner sut.Runner) (role.BrokerSide, *role.Access, error) {
 	given := t.External
 	clientAccess := &role.Access{Addr: given.Addr, Login: t.Login, Tenant: given.Tenant, Scopes: t.Scopes()}
-	external := &externalBroker{admin: given.Admin, scopes: clientAccess.Scopes}
+	external := &externalBroker{admin: given.Admin, trust: t.Login.AdminTLS(), scopes: clientAccess.Scopes}
 	external.process.MayRestart = t.Case.Fault.Run != ""
 	if t.Cluster != nil { // the clients run in other processes, so there is no call of AfterConnect
 		external.process.Find("udp", given.Addr)
 	}
 	page, err := external.fetch(ctx)
 	if err != nil {
-		return nil, nil, adminError(err)
+		return nil, nil, external.adminError(err)
 	}
 	if page != nil {
 		t.adoptExternalSettings(page, runner)

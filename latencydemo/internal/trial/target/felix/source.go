@@ -18,9 +18,9 @@ func (t Target) Sources(*role.Access) (own, pages []driver.Source) {
 	if t.External == nil || t.External.Admin == nil {
 		return nil, nil
 	}
-	address := t.External.Admin.JoinPath("stats")
+	address := statsURL(t.External.Admin)
 	address.RawQuery = "process" // an older broker ignores that, and sends the whole page
-	return []driver.Source{&statsSource{t.External.Admin, driver.NewAdminPage(address, "application/json", nil)}}, nil
+	return []driver.Source{&statsSource{t.External.Admin, driver.NewAdminPage(address, "application/json", t.Login.AdminTLS())}}, nil
 }
 
 // statsSource asks a broker about its process.

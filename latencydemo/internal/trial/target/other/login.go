@@ -63,6 +63,9 @@ func (o *otherSystem) server(a *role.Access) (*driver.Server, error) {
 		s.WebSocket.Resource, s.Path = cmp.Or(a.Path, s.WebSocket.Resource), ""
 	}
 	o.logins.hasCredentials.Store(a.Token != "" || len(a.Creds) > 0)
+	if len(o.plan.External.Admins()) > 0 {
+		s.AdminTLS = a.AdminTLS()
+	}
 	if !o.trial.TLS {
 		return s, nil
 	}

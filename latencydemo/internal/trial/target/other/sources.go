@@ -3,6 +3,7 @@ package other
 import (
 	"slices"
 
+	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/prompage"
 	"felix/latencydemo/internal/trial/role"
@@ -27,7 +28,9 @@ func (o *otherSystem) Sources(a *role.Access) (own, pages []driver.Source) {
 	}
 	for _, admin := range admins {
 		if !slices.ContainsFunc(own, func(s driver.Source) bool { return s.Admin() != nil && s.Admin().String() == admin.String() }) {
-			pages = append(pages, prompage.New(admin, first.TLS))
+			page := prompage.New(admin, first.AdminTLS)
+			page.NativeServer = optional.OrZero(o.facts).Native
+			pages = append(pages, page)
 		}
 	}
 	return own, pages

@@ -2,11 +2,8 @@ package natsserver
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"net/url"
 	"strconv"
 	"time"
@@ -14,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/adminhttp"
 	"felix/latencydemo/systems/internal/clients"
 )
 
@@ -50,7 +48,7 @@ func Facts(ctx context.Context, t *driver.Trial, s *driver.Server, conn *nats.Co
 	}
 	var page *Varz
 	err := s.AtLeast(clients.ConnectTimeout).Within(ctx, func(ctx context.Context) (err error) {
-		page, err = FetchVarz(ctx, s.Admin)
+		page, err = FetchVarz(ctx, s)
 		return err
 	})
 	if err == nil && page.ID != conn.ConnectedServerId() {
@@ -58,8 +56,8 @@ func Facts(ctx context.Context, t *driver.Trial, s *driver.Server, conn *nats.Co
 	}
 	if err != nil {
 		return facts, nil, &driver.HintError{
-			Err:  fmt.Errorf("--broker-admin %s: %w", s.Admin.Redacted(), err),
-			Hint: "give the monitoring port of this server (http_port), such as http://127.0.0.1:8222",
+			Err:  fmt.Errorf("--broker-admin %s: %w", s.Admin.Host, err),
+			Hint: adminhttp.Hint(s.Admin, err, "give the monitoring port of this server (http_port), such as http://127.0.0.1:8222"),
 		}
 	}
 	facts.Set[SetMaxPending] = sizeFact(page.MaxPending)
@@ -85,23 +83,14 @@ type Varz struct {
 	} `json:"jetstream"`
 }
 
-func FetchVarz(ctx context.Context, admin *url.URL) (*Varz, error) {
-	const maxPage = 16 << 20
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, admin.JoinPath("varz").String(), nil)
-	if err != nil {
-		return nil, err
-	}
-	req.Close = true // leave no idle connection behind
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return nil, errors.New(resp.Status)
-	}
-	var page Varz
-	return &page, json.NewDecoder(io.LimitReader(resp.Body, maxPage)).Decode(&page)
+// FetchVarz reads the page at s.Admin.
+func FetchVarz(ctx context.Context, s *driver.Server) (*Varz, error) {
+	return adminhttp.JSON[Varz](ctx, varzURL(s.Admin), s.AdminTLS)
+}
+
+// varzURL returns the address of /varz, given that of the monitoring port or of one of its usual pages.
+func varzURL(admin *url.URL) *url.URL {
+	return adminhttp.Root(admin, "varz", "jsz", "connz", "subsz", "routez", "healthz").JoinPath("varz")
 }
 
 // sizeFact writes a number of bytes as the server's configuration does, where 1MB is 1024KB. 0 is unknown.

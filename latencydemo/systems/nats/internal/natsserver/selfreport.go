@@ -13,7 +13,7 @@ import (
 // Sources returns the page /varz of each monitoring port. trusting is the node whose authorities verify them.
 func Sources(trusting *driver.Server, admins []*url.URL) (all []driver.Source) {
 	for _, admin := range admins {
-		all = append(all, &source{admin: admin, page: driver.NewAdminPage(admin.JoinPath("varz"), "application/json", trusting.TLS)})
+		all = append(all, &source{admin: admin, page: driver.NewAdminPage(varzURL(admin), "application/json", trusting.AdminTLS)})
 	}
 	return all
 }

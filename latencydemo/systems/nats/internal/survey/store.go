@@ -51,8 +51,8 @@ func (v *survey) pollStores(ctx context.Context) (rooms []driver.Room, err error
 	}
 	var page *natsserver.Varz
 	if v.server.Admin != nil {
-		if page, err = natsserver.FetchVarz(ctx, v.server.Admin); err != nil {
-			return nil, fmt.Errorf("--broker-admin %s: %w", v.server.Admin.Redacted(), err)
+		if page, err = natsserver.FetchVarz(ctx, v.server); err != nil {
+			return nil, fmt.Errorf("--broker-admin %s: %w", v.server.Admin.Host, err)
 		}
 	}
 	for _, storage := range []jetstream.StorageType{jetstream.FileStorage, jetstream.MemoryStorage} {

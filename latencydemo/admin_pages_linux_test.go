@@ -1,0 +1,73 @@
+package main
+
+import (
+	"crypto/sha256"
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"felix/internal/testkit/racetest"
+	"felix/internal/testkit/servertest"
+	"felix/latencydemo/internal/exit"
+)
+
+// wantCheck runs --check, which must say want, and pass only if that is "ok:".
+func wantCheck(t *testing.T, want string, args ...string) {
+	t.Helper()
+	code, output := runBench(slices.Concat(args, []string{"--check", "--idle-timeout", "1m"})...)
+	if !strings.Contains(strings.Join(strings.Fields(output), " "), want) || (code == exit.Valid) != (want == "ok:") {
+		t.Errorf("%q: exit code %d, want %q in\n%s", args, code, want, output)
+	}
+}
+
+func TestMonitoringPageWithTLS(t *testing.T) {
+	racetest.Heavy(t)
+	page := fmt.Sprint("127.0.0.1:", servertest.FreePort(t))
+	s := servertest.Start(t, "jetstream", servertest.Options{NoLogin: true, Names: []string{"mq.test"}, Config: fmt.Sprintf("https: %q", page)})
+	certPEM, err := os.ReadFile(filepath.Join(filepath.Dir(s.CAFile), "server.pem"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	cert, _ := pem.Decode(certPEM)
+	pinned := []string{"--broker", s.URL, "--tls-pin", fmt.Sprintf("%x", sha256.Sum256(cert.Bytes))}
+	for _, tt := range []struct {
+		flags       []string
+		admin, want string
+	}{
+		{append(s.Flags(), "--server-name", "mq.test"), "https://" + page, "ok:"},
+		{pinned, "https://" + page + "/varz", "ok:"},
+		{pinned, "http://" + page, "begin the URL with https://"},
+	} {
+		wantCheck(t, tt.want, slices.Concat(tt.flags, []string{"--broker-admin", tt.admin})...)
+	}
+}
+
+func TestMetricsPageIsTriedBeforeTheLoad(t *testing.T) {
+	racetest.Heavy(t)
+	const standard = "process_cpu_seconds_total 1\n"
+	pages := http.NewServeMux()
+	for path, content := range map[string]string{
+		"/metrics": standard, "/emqx": "emqx_vm_cpu_use 3\n", "/python": standard + "python_info 1\n",
+	} {
+		pages.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, content) })
+	}
+	server := httptest.NewTLSServer(pages)
+	defer server.Close()
+	flags := servertest.Start(t, "mqtt", servertest.Options{NoTLS: true, NoLogin: true}).Flags()
+	flags = slices.Clip(append(flags, "--tls-pin", fmt.Sprintf("%x", sha256.Sum256(server.Certificate().Raw)), "--broker-admin"))
+	for path, want := range map[string]string{
+		"": "ok:", "/missing": "HTTP status 404", "/emqx": "has no process_cpu_seconds_total", "/python": "exporter",
+	} {
+		wantCheck(t, want, append(flags, server.URL+path)...)
+	}
+	_, output := runBench(append(flags, server.URL+"/emqx", "--total", "20", "--warmup", "0", "--awake", "off", "--idle-timeout", "1m")...)
+	if before, _, ran := strings.Cut(output, "\nguarantee"); !ran || !strings.Contains(before, "gives no figures") {
+		t.Errorf("want a notice of the page, and then a summary:\n%s", output)
+	}
+}

@@ -55,6 +55,8 @@ type Facts struct {
 	KeptPerSubject int64 `json:"kept_per_subject,omitempty"`
 	// FreeBytes is the room within which the clients should keep, as by trimming, or 0 for any. It does not go into the record.
 	FreeBytes int64 `json:"free_bytes,omitempty"`
+	// IdleLimit is the silence of a client after which the server may close its connection, or 0 for none. It does not go into the record.
+	IdleLimit time.Duration `json:"idle_limit,omitempty"`
 }
 
 // DropCounter is an optional interface for a Driver whose server counts the messages that it drops.

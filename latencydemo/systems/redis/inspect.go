@@ -29,6 +29,7 @@ func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		return facts, nil
 	}
 	facts.FreeBytes, facts.Set = askFreeBytes(ctx, c, t, s), map[string]string{}
+	facts.IdleLimit = askIdleLimit(ctx, c, t)
 	addClientMemory(ctx, c, t, facts.Set)
 	if limit, told := pubSubLimit(ctx, c); told {
 		value := limit.String()

@@ -18,7 +18,7 @@ func (pubSub) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 		}
 		c := &publisherConn{Conn: conn, failure: failure}
 		c.Spread = spreadOf(t)
-		c.Start(c)
+		c.start(t)
 		return c, nil
 	})
 }

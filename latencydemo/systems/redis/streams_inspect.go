@@ -19,6 +19,7 @@ func (streams) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (
 	err := inDatabase(ctx, s, func(c *redis.Client) error {
 		facts.Server, _ = serverVersion(ctx, c)
 		facts.Set, facts.FreeBytes = storageFacts(ctx, c, t), askFreeBytes(ctx, c, t, s)
+		facts.IdleLimit = askIdleLimit(ctx, c, t)
 		addFileFacts(&facts, s)
 		addClientMemory(ctx, c, t, facts.Set)
 		access := limitedAccess(ctx, c, t, s)

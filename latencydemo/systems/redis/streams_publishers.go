@@ -27,7 +27,7 @@ func (streams) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server
 			return nil, err
 		}
 		c := &publisherConn{Conn: conn, failure: failure, adding: a}
-		c.Start(c)
+		c.start(t)
 		return c, nil
 	})
 	if err != nil || a.trimmer == nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -51,6 +52,11 @@ func (all *consumers) Subscribe(ctx context.Context, stream, i int) (driver.Subs
 		group: clients.TrialPrefix(all.server) + strconv.Itoa(all.trial.Case.GroupOf(i)),
 	}
 	all.Keep(c)
+	c.inUse.Lock()
+	defer c.inUse.Unlock()
+	if every := pingInterval(all.trial); every > 0 {
+		c.keepAlive(context.WithoutCancel(ctx), every)
+	}
 	defer context.AfterFunc(ctx, c.Close)()
 	if all.alone {
 		return c, c.subscribeAlone(ctx)
@@ -102,6 +108,7 @@ type consumer struct {
 	client           *redis.Client
 	key, group, name string
 	paused           atomic.Pointer[<-chan struct{}] // closed when the pause is over
+	inUse            sync.Mutex                      // held while a command has the one connection of client
 
 	// These belong to Run.
 	// Until recheckUntil, the server may give entries to the connection that the consumer had before a fault. It is zero once the
@@ -172,6 +179,8 @@ func (c *consumer) next(ctx context.Context) ([]redis.XMessage, error) {
 			return nil, err
 		}
 	}
+	c.inUse.Lock()
+	defer c.inUse.Unlock()
 	if c.all.alone {
 		return c.readAlone(ctx)
 	}

@@ -99,6 +99,9 @@ func (sr *Report) pageTimelines(s *view.Session, runs []view.Run, records view.R
 		timeline.addEpisodes(record, charts.Timeline.Episodes)
 		if timeline.Steps = runkind.StepRows(record); timeline.Steps != nil {
 			timeline.Recovery = asSentence("recovery: " + withSymbols(strings.Join(runkind.RecoveryLines(record), "; ")))
+			if note := runkind.StepsNote(record); note != "" {
+				timeline.Recovery = asSentence(note) + " " + timeline.Recovery
+			}
 		}
 		timeline.addTopFunctions(record.TopFunctions)
 		if len(timeline.Panels) > 0 || record.TopFunctions != nil || len(timeline.Worst) > 0 {

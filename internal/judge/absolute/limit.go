@@ -45,7 +45,7 @@ func (l *Limit) AppliesTo(c *runrecord.Case) bool {
 // RuledOut says why no server could keep the limit at the fixed rate of the case. It is "" if one could, or if the limit is
 // meant for other cases.
 func (l *Limit) RuledOut(c *runrecord.Case) string {
-	offered := c.Rate * float64(max(1, c.Fanout))
+	offered := c.OfferedDeliveries()
 	messages, bytes := c.RateMetrics()
 	if l.Metric == bytes {
 		offered *= float64(c.MessageBytes())

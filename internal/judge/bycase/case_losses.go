@@ -103,7 +103,7 @@ func (c *MeasuredCase) MemberShareText() string {
 var DropPlaces = [4]string{"ingress (3, 4)", "subscriber queue (5)", "writer (6)", "client (7)"}
 
 // Offered returns the deliveries per second that a fixed-rate case demands, or 0 if the case has no fixed rate.
-func (c *MeasuredCase) Offered() float64 { return c.Case.Rate * float64(max(1, c.Case.Fanout)) }
+func (c *MeasuredCase) Offered() float64 { return c.Case.OfferedDeliveries() }
 
 // Arrived returns the percentage of the expected deliveries that arrived, as the median and range over the trials.
 func (c *MeasuredCase) Arrived() Figure {

@@ -23,6 +23,7 @@ type Work struct {
 	Swamped  bool          // Offered exceeds Capacity
 
 	c          *workload.Case
+	idle       int  // members that get no messages, because there are too few partitions or keys
 	othersLate bool // most messages went to members with time to spare, and were late all the same
 }
 
@@ -38,6 +39,9 @@ func WorkOf(r *runrecord.Record) (busiest *Work) {
 		delivered := s.Members
 		if len(delivered) == 0 {
 			delivered = []int64{s.Delivered}
+		}
+		if optional.OrZero(r.Promise).Order == runrecord.OrderPerPartition {
+			w.leaveOutIdle(stream, group, delivered)
 		}
 		var ofBusyMembers int64
 		for member, n := range delivered {
@@ -61,6 +65,21 @@ func WorkOf(r *runrecord.Record) (busiest *Work) {
 		}
 	}
 	return busiest
+}
+
+// leaveOutIdle lowers the capacity of a group in which each partition has one reader to that of the members that got messages.
+func (w *Work) leaveOutIdle(stream, group int, delivered []int64) {
+	working, capacity := 0, 0.0
+	for member, n := range delivered {
+		if n > 0 {
+			working++
+			capacity += 1 / w.c.Slow.TimeOf(stream, group*w.c.Members()+member).Seconds()
+		}
+	}
+	if working < len(delivered) && working >= w.c.FilledPartitions() { // with fewer, the server may have starved a member
+		w.idle, w.Capacity = len(delivered)-working, capacity
+		w.Swamped = w.Offered > capacity
+	}
 }
 
 func (w *Work) outweighs(other *Work) bool {
@@ -100,6 +119,8 @@ func (w *Work) uneven() bool { return w.Busy >= usedUp && w.MeanBusy < usedUp*w.
 func (w *Work) Evidence() string {
 	text := fmt.Sprintf("at %s a message (--slow), ", levels.ShortDuration(w.Each))
 	switch members := w.c.Members(); {
+	case w.idle > 0 && !math.IsInf(w.Capacity, 1):
+		return text + fmt.Sprintf("a group with work for %d of its %d members takes at most %s msg/s", members-w.idle, members, phrase.Thousands(w.Capacity))
 	case w.uneven():
 		return text + fmt.Sprintf("one of %d members works %s of the time, for %s of the messages", members, percent(w.Busy), percent(w.Share))
 	case math.IsInf(w.Capacity, 1):
@@ -114,10 +135,11 @@ func (w *Work) Evidence() string {
 func (w *Work) Remedy() string {
 	traits, members := w.c.System.Traits(), w.c.Members()
 	traits.Groups = traits.Groups || members > 1 // traits are known only where the driver is
-	switch {
-	case w.uneven() && traits.Partitions && w.c.PartitionCount()%members != 0:
+	traits.Partitions = traits.Partitions || w.idle > 0
+	switch uneven := w.uneven() || w.idle > 0; {
+	case uneven && traits.Partitions && w.c.PartitionCount()%members != 0:
 		return fmt.Sprintf("--partitions %d, the same number for each member", members*(w.c.PartitionCount()/members+1))
-	case w.uneven():
+	case uneven:
 		return "a smaller prefetch or more keys, which spread the messages over the members"
 	case w.Offered == 0 || w.c.Ramp > 0:
 		return phrase.Either(traits.Groups, "a larger --group-size", "more --streams") + ", or a shorter time"

@@ -1,6 +1,7 @@
 package causes
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -40,6 +41,32 @@ func TestWhenWorkIsTheLimit(t *testing.T) {
 			remedy = w.Remedy()
 		}
 		if d := cmp.Diff(tt.remedy, remedy); d != "" {
+			t.Errorf("%s: %s", tt.why, d)
+		}
+	}
+}
+
+func TestMembersWithoutAPartitionAddNoCapacity(t *testing.T) {
+	const whole, half = "a group of 4 takes at most 800 msg/s", "a group with work for 2 of its 4 members takes at most 400 msg/s"
+	for _, tt := range []struct {
+		why              string
+		partitions, keys int
+		members          []int64
+		want             string
+	}{
+		{"two partitions", 2, 0, []int64{1150, 0, 1150, 0}, half},
+		{"two keys", 4, 2, []int64{1150, 0, 1150, 0}, half},
+		{"a partition each", 4, 0, []int64{575, 575, 575, 575}, whole},
+		{"the server starves two members", 4, 0, []int64{1150, 0, 1150, 0}, whole},
+	} {
+		c := workload.Case{Publishers: 1, Streams: 1, Fanout: 1, GroupSize: 4, Partitions: tt.partitions, Keys: tt.keys}
+		if err := errors.Join(c.Slow.Set("*:5ms"), c.RateProfile.Set("30:10s,2000:1s")); err != nil {
+			t.Fatal(err)
+		}
+		r := runrecord.Record{Promise: &runrecord.Promise{Order: runrecord.OrderPerPartition}}
+		r.Case.Case, r.Rates.WindowNs = c.Restored(), int64(15*time.Second)
+		r.Subscribers = []runrecord.Subscriber{{Members: tt.members, Delivered: 2300}}
+		if d := cmp.Diff("at 5ms a message (--slow), "+tt.want, WorkOf(&r).InBurst().Evidence()); d != "" {
 			t.Errorf("%s: %s", tt.why, d)
 		}
 	}

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"strings"
 
 	"felix/internal/plan/levels"
@@ -132,6 +133,11 @@ func (c Case) GroupOf(i int) int { return i / c.Members() }
 
 // PartitionCount returns the number of partitions of each stream.
 func (c Case) PartitionCount() int { return max(1, c.Partitions) }
+
+// FilledPartitions returns how many partitions of a stream can get messages. A key stays in one.
+func (c Case) FilledPartitions() int {
+	return min(c.PartitionCount(), cmp.Or(c.Keys, c.PartitionCount()))
+}
 
 // Interleaved reports whether the messages of a publisher take several ways to a group, and so overtake each other.
 func (c Case) Interleaved() bool { return c.Members() > 1 || c.PartitionCount() > 1 || c.Keys > 0 }

@@ -23,6 +23,18 @@ type Step struct {
 	DeliveredMsgsPerSec *float64 `json:"delivered_msgs_per_sec"` // what arrived during the step, all subscribers together; null without any
 	// Latency is that of the messages that were due in the step, whenever they arrived. It has no histogram.
 	Latency *Distribution `json:"latency"`
+	// FirstLeftOut says that Latency lacks the first cycle, in which this step followed no highest step.
+	FirstLeftOut bool `json:"first_left_out,omitempty"`
+}
+
+// OfferedDeliveries returns the mean deliveries/s that a fixed rate asks for over the duration, which may end within a cycle.
+// Without subscribers, it counts the messages.
+func (c *Case) OfferedDeliveries() float64 {
+	rate := c.Rate
+	if d := time.Duration(optional.OrZero(c.DurationNs)); d > 0 && c.Uneven() {
+		rate = c.OfferedBetween(0, d) / d.Seconds()
+	}
+	return rate * float64(max(1, c.Fanout))
 }
 
 // RecoveryMargin is by how much a late message has taken longer than twice the fastest one of its subscriber.

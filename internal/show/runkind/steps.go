@@ -43,6 +43,9 @@ func printSteps(p *display.Page, r *runrecord.Record) {
 		p.Line(label, "%s", line)
 		label = ""
 	}
+	if note := StepsNote(r); note != "" {
+		p.Line("", "%s", note)
+	}
 	label = "recovery"
 	for _, line := range RecoveryLines(r) {
 		p.Line(label, "%s", line)
@@ -71,6 +74,12 @@ func StepRows(r *runrecord.Record) [][]string {
 		}
 	}
 	return rows
+}
+
+// StepsNote says which messages the latencies of StepRows lack, or returns "".
+func StepsNote(r *runrecord.Record) string {
+	lacksFirst := slices.ContainsFunc(optional.OrZero(r.Steps).Each, func(s runrecord.Step) bool { return s.FirstLeftOut })
+	return phrase.Either(lacksFirst, "the latencies of a repeated step count from the first burst on", "")
 }
 
 func stepRate(perSec *float64) string {

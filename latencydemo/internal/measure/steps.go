@@ -82,7 +82,8 @@ type Lag struct {
 // ReceivedSteps is what one subscriber has received under a profile.
 type ReceivedSteps struct {
 	Arrived   []int64           `json:"arrived"`   // messages, by the step in which they arrived
-	Latencies []*hist.Histogram `json:"latencies"` // by the step in which they were due
+	Latencies []*hist.Histogram `json:"latencies"` // by the step in which they were due, without Opening
+	Opening   []*hist.Histogram `json:"opening"`   // the same for the steps before the first highest one of the run
 	Lags      []Lag             `json:"lags"`      // those in which a highest step has ended, in order
 	LateNs    int64             `json:"late_ns"`   // the latency from which a message was late, at the end
 }
@@ -92,16 +93,25 @@ type stepTally struct {
 	arrived   *stepCounts
 	due       stepCursor
 	latencies []*hist.Histogram
+	opening   []*hist.Histogram
+	firstPeak int64 // when the opening ends
 	lags      []Lag // the last one may yet turn out to hold no end of a highest step
 }
 
 // FollowProfile makes r count by step. Any goroutine may call it, before the first measured message is published.
 func (r *Receiver) FollowProfile(p Profile) {
-	t := &stepTally{arrived: newStepCounts(p), latencies: make([]*hist.Histogram, len(p.Steps))}
-	for i := range t.latencies {
-		t.latencies[i] = hist.New()
+	r.steps.Store(&stepTally{
+		arrived: newStepCounts(p), latencies: newHistograms(len(p.Steps)),
+		opening: newHistograms(p.Steps.Highest()), firstPeak: p.StartAt + int64(p.Steps.Start(p.Steps.Highest())),
+	})
+}
+
+func newHistograms(n int) []*hist.Histogram {
+	all := make([]*hist.Histogram, n)
+	for i := range all {
+		all[i] = hist.New()
 	}
-	r.steps.Store(t)
+	return all
 }
 
 // recordInStep takes so many messages of any phase that were due together, and have arrived now.
@@ -113,7 +123,11 @@ func (r *Receiver) recordInStep(due, now, messages int64, measured bool) {
 		return
 	}
 	t.arrived.add(now, messages)
-	t.latencies[t.due.stepAt(&t.arrived.Profile, due)].RecordN(latency, messages)
+	byStep := t.latencies
+	if due < t.firstPeak && len(t.opening) > 0 {
+		byStep = t.opening
+	}
+	byStep[t.due.stepAt(&t.arrived.Profile, due)].RecordN(latency, messages)
 	if late := r.lateNs(); latency > late {
 		t.addLate(Lag{From: due, To: now}, late)
 	}
@@ -155,7 +169,7 @@ func (r *Receiver) stepsResult() *ReceivedSteps {
 		return nil
 	}
 	lags := slices.DeleteFunc(slices.Clone(t.lags), func(l Lag) bool { return !t.holdsPeakEnd(l) })
-	return &ReceivedSteps{Arrived: t.arrived.counts, Latencies: t.latencies, Lags: lags, LateNs: r.lateNs()}
+	return &ReceivedSteps{Arrived: t.arrived.counts, Latencies: t.latencies, Opening: t.opening, Lags: lags, LateNs: r.lateNs()}
 }
 
 // noFastest is the fastest latency before the first message.
@@ -183,16 +197,39 @@ func (m *MergedSteps) addReceived(r *ReceivedSteps) error {
 	if addCounts(&m.Arrived, r.Arrived) != nil || len(r.Latencies) != len(r.Arrived) {
 		return errSteps
 	}
-	for i, h := range r.Latencies {
-		if i == len(m.Latencies) {
-			m.Latencies = append(m.Latencies, hist.New())
+	m.LateNs = max(m.LateNs, r.LateNs)
+	m.Lags = joinLags(append(m.Lags, r.Lags...))
+	return errors.Join(addHistograms(&m.Latencies, r.Latencies), addHistograms(&m.Opening, r.Opening))
+}
+
+// LatencyIn returns the latencies of a step, or nil if it has none. A step of the opening has no burst to work off, as it has in all
+// later cycles, so its figures would depend on the order of the steps. It is left out if the step was repeated in full.
+func (m *MergedSteps) LatencyIn(step int, repeated bool) (_ *runrecord.Distribution, firstLeftOut bool) {
+	if step >= len(m.Latencies) {
+		return nil, false
+	}
+	h := m.Latencies[step]
+	if step < len(m.Opening) && m.Opening[step].N() > 0 {
+		if firstLeftOut = repeated && h.N() > 0; !firstLeftOut {
+			h = hist.New()
+			if errors.Join(h.Merge(m.Opening[step]), h.Merge(m.Latencies[step])) != nil {
+				return nil, false
+			}
 		}
-		if err := m.Latencies[i].Merge(h); err != nil {
+	}
+	if h.N() == 0 {
+		return nil, false
+	}
+	return new(h.Summary()), firstLeftOut
+}
+
+func addHistograms(sum *[]*hist.Histogram, parts []*hist.Histogram) error {
+	*sum = append(*sum, newHistograms(max(0, len(parts)-len(*sum)))...)
+	for i, h := range parts {
+		if err := (*sum)[i].Merge(h); err != nil {
 			return err
 		}
 	}
-	m.LateNs = max(m.LateNs, r.LateNs)
-	m.Lags = joinLags(append(m.Lags, r.Lags...))
 	return nil
 }
 

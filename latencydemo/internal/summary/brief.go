@@ -151,7 +151,7 @@ func (s *summary) deliveredRate() {
 	}
 	text += fmt.Sprintf("  n=%d", r.Completed())
 	if c.Rate > 0 {
-		text += fmt.Sprintf("   the load asks for %s msg/s", phrase.Thousands(c.Rate*float64(max(1, c.Fanout))))
+		text += fmt.Sprintf("   the load asks for %s msg/s", phrase.Thousands(r.Case.OfferedDeliveries()))
 	}
 	s.Line(c.Outcome(), "%s", text)
 }

@@ -55,7 +55,7 @@ func TestTheLoadFollowsItsSteps(t *testing.T) {
 					*r.Rates.OfferedMsgsPerSec, *r.Rates.PublishedMsgsPerSec, r.Case.Rate, float64(r.Rates.WindowNs) / 1e9,
 					float64(rec.Bursts), optional.OrNaN(rec.WorstNs),
 				}}
-				want := [][]float64{{0, 10, 200, 0}, {0, 20, 200, 0}, {22, 22, 22, 10, 2, 0}}
+				want := [][]float64{{0, 10, 200, 0}, {0, 10, 200, 0}, {22, 22, 22, 10, 2, 0}}
 				if d := cmp.Diff(want, got, cmpopts.EquateApprox(1e-6, 0)); d != "" {
 					t.Error(d)
 				}
@@ -94,6 +94,37 @@ func TestRecoveryAfterABurst(t *testing.T) {
 				}
 				if never := runrecord.RecoveryTime.NeverRecovered(r); never != (tt.name == "never") {
 					t.Errorf("never recovered: %t", never)
+				}
+			})
+		})
+	}
+}
+
+// The server delivers 200 messages a second. The wait after a burst falls from 1 s to 0 within two of the three calm seconds.
+func TestACalmStepHasItsLatencyInEitherOrder(t *testing.T) {
+	type calmStep struct {
+		N             int64
+		MedianSeconds float64
+		FirstLeftOut  bool
+	}
+	for _, tt := range []struct {
+		rate     string
+		duration time.Duration
+		step     int
+		want     calmStep
+	}{
+		{"400:1s,100:3s", 8 * time.Second, 1, calmStep{600, 0.25, false}},
+		{"100:3s,400:1s", 8 * time.Second, 0, calmStep{300, 0.25, true}},
+		{"100:3s,400:1s", 5 * time.Second, 0, calmStep{400, 0, false}},
+	} {
+		t.Run(tt.rate+" for "+tt.duration.String(), func(t *testing.T) {
+			simulated(t, func(t *testing.T, m *trialtest.Machine) {
+				s := m.Host(inSteps(t, tt.rate, tt.duration, workload.Case{Acks: workload.AcksNone}))
+				s.Simulated, s.Sizes.Warmup = &runplan.SimulatedBroker{Rate: 200}, 1
+				step := run(t, t.Context(), s).Steps.Each[tt.step]
+				got := calmStep{step.Latency.N, float64(*step.Latency.P50Ns) / 1e9, step.FirstLeftOut}
+				if d := cmp.Diff(tt.want, got, cmpopts.EquateApprox(0, 0.02)); d != "" {
+					t.Error(d)
 				}
 			})
 		})

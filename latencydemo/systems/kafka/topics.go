@@ -239,7 +239,7 @@ func topicProperties(c *driver.Case, config topicConfig, batchBytes int) map[str
 
 // filledPartitions returns how many partitions of all topics get messages.
 func filledPartitions(c *driver.Case) int64 {
-	return int64(c.AllStreams()) * int64(min(c.PartitionCount(), cmp.Or(c.Keys, c.PartitionCount())))
+	return int64(c.AllStreams()) * int64(c.FilledPartitions())
 }
 
 // topicError adds a hint to the error of a request about a topic. detail is the server's own text, if it has sent one.

@@ -33,8 +33,8 @@ func recordSteps(j *job, r *runrecord.Record) {
 		if j.Case.Alone() {
 			step.PublishedMsgsPerSec, step.DeliveredMsgsPerSec = step.DeliveredMsgsPerSec, nil
 		}
-		if timed && i < len(m.Steps.Latencies) && m.Steps.Latencies[i].N() > 0 {
-			step.Latency = new(m.Steps.Latencies[i].Summary())
+		if timed {
+			step.Latency, step.FirstLeftOut = m.Steps.LatencyIn(i, profile.TimeIn(i, load) >= 2*planned.Length)
 		}
 		r.Steps.Each = append(r.Steps.Each, step)
 	}

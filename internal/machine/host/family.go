@@ -32,9 +32,16 @@ type Family struct {
 	peakBound int64         // the sum of the members' own peaks when peak was last read in full
 	ofFiles   int64         // the resident pages of files at that time, in bytes
 	oldPeaks  map[int]int64 // the members' own peaks at ResetPeak, by their ids
-	lostCPU   bool          // a member has ended, and no other has taken over its CPU time
 	lostPeak  bool          // a member's memory could not be seen
+
+	atStart   cpuTicks // when the family was found
+	unclaimed cpuTicks // of members that have ended while no other waited for them, as last seen
 }
+
+// cpuTicks is a CPU time in units of CPUTick.
+type cpuTicks struct{ user, system int64 }
+
+func (t cpuTicks) sum() int64 { return t.user + t.system }
 
 // process is what /proc/PID/stat says. Times are in units of CPUTick. The figures of children are those of all descendants
 // that have ended and were waited for.
@@ -86,6 +93,7 @@ func familyOf(root fs.FS, self int, pids []int) *Family {
 	}
 	f.adopt()
 	slices.SortStableFunc(f.members, func(a, b process) int { return int(a.startedAt - b.startedAt) })
+	f.atStart = f.ticks()
 	return f
 }
 
@@ -174,7 +182,7 @@ func (f *Family) adopt() {
 // A process that waits for its child takes over the child's counts. So the members' counts of children must grow by at
 // least those of the members that have ended. What they grow by beyond that was never seen.
 func (f *Family) look() {
-	unseenFaults := -f.childFaults()
+	unseenFaults, owed := -f.childFaults(), f.childTicks()
 	for before := -1; before != len(f.members); { // a parent that was read before its child ended is read again
 		before = len(f.members)
 		var alive []process
@@ -183,6 +191,9 @@ func (f *Family) look() {
 				alive = append(alive, now)
 			} else {
 				unseenFaults -= old.faults
+				if f.counts(old) {
+					owed = cpuTicks{owed.user + old.user, owed.system + old.system}
+				}
 				delete(f.oldPeaks, old.pid)
 			}
 		}
@@ -190,7 +201,10 @@ func (f *Family) look() {
 	}
 	f.adopt()
 	unseenFaults += f.childFaults()
-	f.lostCPU = f.lostCPU || unseenFaults < 0
+	if claimed := f.childTicks(); unseenFaults < 0 {
+		f.unclaimed.user += max(0, owed.user-claimed.user)
+		f.unclaimed.system += max(0, owed.system-claimed.system)
+	}
 	f.lostPeak = f.lostPeak || unseenFaults*int64(os.Getpagesize()) > max(minorMemory, f.peak/10)
 }
 
@@ -199,6 +213,31 @@ func (f *Family) childFaults() (n int64) {
 		n += p.childFaults
 	}
 	return n
+}
+
+func (f *Family) childTicks() (t cpuTicks) {
+	for _, p := range f.members {
+		t = cpuTicks{t.user + p.childUser, t.system + p.childSystem}
+	}
+	return t
+}
+
+// ticks includes the members that have ended.
+func (f *Family) ticks() cpuTicks {
+	t := f.childTicks()
+	for _, p := range f.members {
+		if f.counts(p) {
+			t = cpuTicks{t.user + p.user, t.system + p.system}
+		}
+	}
+	return cpuTicks{t.user + f.unclaimed.user, t.system + f.unclaimed.system}
+}
+
+// lostCPU reports whether the members that nobody has waited for did so much of the work that their last moments matter. A helper
+// such as Erlang's resolver does not.
+func (f *Family) lostCPU() bool {
+	const minorPart = 50
+	return f.unclaimed.sum() > max(1, (f.ticks().sum()-f.atStart.sum())/minorPart)
 }
 
 // PIDs returns the ids of the processes, parents first.
@@ -240,17 +279,11 @@ func (f *Family) Usage() (Usage, error) {
 		return Usage{}, errors.New(procfs.OnlyLinux)
 	case len(f.members) == 0:
 		return Usage{}, errors.New("it has ended")
-	case f.lostCPU:
+	case f.lostCPU():
 		return Usage{}, errors.New("one of its processes has ended, and no other has waited for it")
 	}
-	var user, system int64
-	for _, p := range f.members {
-		user, system = user+p.childUser, system+p.childSystem
-		if f.counts(p) {
-			user, system = user+p.user, system+p.system
-		}
-	}
-	u := Usage{UserNs: new(user * int64(procfs.CPUTick)), SystemNs: new(system * int64(procfs.CPUTick))}
+	used := f.ticks()
+	u := Usage{UserNs: new(used.user * int64(procfs.CPUTick)), SystemNs: new(used.system * int64(procfs.CPUTick))}
 	f.addSwitches(&u)
 	if f.readMemory(f.statuses()); !f.lostPeak && f.peak > 0 {
 		u.MaxRSSBytes, u.FileRSSBytes = new(f.peak), optional.NonZero(f.ofFiles)
@@ -264,7 +297,7 @@ func (f *Family) ExactCPUNs() (int64, bool) {
 	const attempts = 3
 	for range attempts {
 		f.look()
-		ns, complete := int64(0), true
+		ns, complete := f.unclaimed.sum()*int64(procfs.CPUTick), true
 		for _, p := range f.members {
 			own, ok := ExactCPUNs(p.pid) // fails if the process has just ended
 			if complete = complete && ok; f.counts(p) {
@@ -273,7 +306,7 @@ func (f *Family) ExactCPUNs() (int64, bool) {
 			ns += (p.childUser + p.childSystem) * int64(procfs.CPUTick)
 		}
 		if complete {
-			return ns, len(f.members) > 0 && !f.lostCPU
+			return ns, len(f.members) > 0 && !f.lostCPU()
 		}
 	}
 	return 0, false

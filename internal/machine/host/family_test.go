@@ -112,6 +112,12 @@ func TestUsageOfAFamily(t *testing.T) {
 			m.hold(62, 30, 30, 30)
 		}, 175, 102},
 		{"nobody waits for the worker", func(m procTable, _ *Family) { m.end(61) }, unknown, unknown},
+		{"nobody waits for a small helper", func(m procTable, f *Family) {
+			m.set(process{pid: 62, parent: 60, user: 1, faults: 100})
+			m.hold(62, 0, 0, 0)
+			f.Sample()
+			m.end(62)
+		}, 169, 102},
 		{"a stranger gets the worker's id", func(m procTable, _ *Family) {
 			m.set(process{pid: 61, parent: 1, startedAt: 2, user: 1000})
 			waitedFor(m, 28, 50_000)

@@ -1,10 +1,13 @@
 package meters
 
 import (
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"felix/internal/machine/procfs"
 )
 
 // Growth tells whether it is worth looking for the processes of a server again. Such a search takes over half a millisecond, on a
@@ -25,8 +28,12 @@ type growingProcess struct {
 	pages pageCounts
 }
 
-// pageCounts change whenever a process gets or loses memory, or has waited for a child.
-type pageCounts struct{ faults, childFaults, resident int64 }
+// pageCounts change whenever a process gets or loses memory, or has waited for a child. They also change when its CPU time
+// has doubled, so that most of that was seen if it ends and nobody waits for it.
+type pageCounts struct {
+	faults, childFaults, resident int64
+	cpuDoublings                  int
+}
 
 // The fields of /proc/PID/stat, counted from the one after the name.
 const statParent, statFaults, statChildFaults, statResident = 1, 7, 8, 21
@@ -89,7 +96,8 @@ func (g *Growth) Resized() (resized, ended bool) {
 	for i := range g.watched {
 		p := &g.watched[i]
 		fields := g.fieldsOf(p.stat)
-		now := pageCounts{numberAt(fields, statFaults), numberAt(fields, statChildFaults), numberAt(fields, statResident)}
+		ticks := numberAt(fields, procfs.UtimeField) + numberAt(fields, procfs.StimeField)
+		now := pageCounts{numberAt(fields, statFaults), numberAt(fields, statChildFaults), numberAt(fields, statResident), bits.Len64(uint64(ticks))}
 		resized, ended, p.pages = resized || now != p.pages, ended || fields == "", now
 	}
 	return resized || ended, ended

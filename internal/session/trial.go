@@ -2,7 +2,9 @@ package session
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -166,7 +168,11 @@ func (s *Session) inFlightDir(a *Arm) string {
 // clearInFlight empties that directory. What a long trial had stored there before it was killed moves to the directory of its run.
 func (s *Session) clearInFlight(a *Arm) error {
 	dir := s.inFlightDir(a)
-	if u, _ := store.ReadUnfinished(dir); u != nil { // one that cannot be read is of no use
+	u, err := store.ReadUnfinished(dir)
+	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable { // it may be whole, unlike one that cannot be parsed
+		return err
+	}
+	if u != nil {
 		return os.Rename(dir, s.Stored.RunDir(filepath.Base(u.Record.RunID)))
 	}
 	return os.RemoveAll(dir)

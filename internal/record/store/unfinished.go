@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"felix/internal/record/runrecord"
 )
@@ -88,11 +89,11 @@ type Unfinished struct {
 func ReadUnfinished(dir string) (*Unfinished, error) {
 	path := filepath.Join(dir, UnfinishedDir, unfinishedFile)
 	line, err := os.ReadFile(path)
-	if err != nil {
-		if errors.Is(err, fs.ErrPermission) {
-			return nil, err
-		}
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil, nil
+	}
+	if err != nil {
+		return nil, err
 	}
 	r, err := runrecord.Parse(line)
 	if err != nil {

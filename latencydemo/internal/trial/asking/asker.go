@@ -36,6 +36,10 @@ func Start(nodes []Node, now func() int64) *Asker {
 	a := &Asker{cancel: cancel}
 	for _, node := range nodes {
 		q := &questioner{Node: node, now: now, edges: make(chan edge, 2)}
+		q.ledger.Source, q.ledger.Unverified = node.Source.Name(), node.Unverified
+		if admin := node.Source.Admin(); admin != nil {
+			q.ledger.AdminHost = admin.Host
+		}
 		a.nodes = append(a.nodes, q)
 		a.ended.Go(func() { q.run(ctx) })
 	}
@@ -89,18 +93,9 @@ func (a *Asker) Stop() []Account {
 	a.ended.Wait()
 	var accounts []Account
 	for _, q := range a.nodes {
-		accounts = append(accounts, q.account())
+		accounts = append(accounts, q.ledger.Account)
 	}
 	return accounts
-}
-
-func (q *questioner) account() Account {
-	account := q.ledger.Account
-	account.Source, account.Unverified = q.Source.Name(), q.Unverified
-	if admin := q.Source.Admin(); admin != nil {
-		account.AdminHost = admin.Host
-	}
-	return account
 }
 
 // questioner asks one node.
@@ -115,7 +110,9 @@ type questioner struct {
 
 	pace      pace
 	measuring bool
-	over      bool // no further question is to be asked
+	answered  bool  // at least once
+	lastEnded int64 // the question before, or the warm-up
+	over      bool  // no further question is to be asked
 }
 
 func (q *questioner) run(ctx context.Context) {
@@ -142,6 +139,9 @@ func (q *questioner) run(ctx context.Context) {
 // atEdge asks only if the answer can come in time. A later one would load the server during the measurement.
 func (q *questioner) atEdge(ctx context.Context, e edge) {
 	defer close(e.done)
+	if e.begins {
+		q.lastEnded = q.now()
+	}
 	q.measuring = true
 	if !q.over && time.Until(e.deadline) > q.pace.usual() {
 		q.ask(ctx)
@@ -156,7 +156,8 @@ func (q *questioner) ask(ctx context.Context) {
 	report, err := q.Source.Ask(limited)
 	asked.To = q.now()
 	stopped := ctx.Err() != nil && err != nil
-	if err == nil || limited.Err() != nil && (!stopped || q.pace.usual() == 0) {
+	// A node that has answered before and now hangs says nothing about the cost of a question.
+	if err == nil || limited.Err() != nil && !q.answered && (!stopped || q.pace.usual() == 0) {
 		q.pace.note(time.Duration(asked.Length()), report.Bytes)
 	}
 	if q.RoundTrip != nil && q.pace.least() >= noticeable {
@@ -171,13 +172,30 @@ func (q *questioner) ask(ctx context.Context) {
 	switch {
 	case stopped:
 	case err != nil:
-		q.ledger.Failure = err
-		q.over = errors.Is(err, driver.ErrUnknown) || errors.Is(err, driver.ErrPageTooLarge)
+		q.fail(err, asked)
 	case q.measuring:
 		// A question that the server has kept waiting is answered at its end.
 		at := asked.To - min(asked.Length(), int64(q.pace.usual()))/2 - int64(report.Age)
 		q.ledger.add(answer{report, asked, at})
 	default:
 		q.ledger.identify(report.Process)
+	}
+	if q.lastEnded = asked.To; err == nil {
+		q.answered, q.pace.refusals = true, 0
+	}
+}
+
+// fail notes a question that got no answer. It gives up only on a node that refuses from the start.
+func (q *questioner) fail(err error, asked Span) {
+	if q.ledger.Failure = err; q.measuring {
+		q.ledger.FailedNs += asked.To - q.lastEnded
+	}
+	tooLarge := errors.Is(err, driver.ErrPageTooLarge)
+	if tooLarge {
+		q.pace.bytes = driver.MaxPageBytes
+	}
+	if tooLarge || errors.Is(err, driver.ErrUnknown) {
+		q.over = !q.answered
+		q.pace.refusals++
 	}
 }

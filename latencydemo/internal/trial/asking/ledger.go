@@ -36,9 +36,10 @@ type Account struct {
 	Cost   time.Duration // of a question, for the node
 	Costly []Span        // the questions that may have held it up
 
-	Changes int   // how often another process has answered than the time before
-	Cached  bool  // it has repeated an answer, and does not tell how old its figures are
-	Failure error // of the last question that failed
+	Changes  int   // how often another process has answered than the time before
+	Cached   bool  // it repeats answers without telling their age, and has never shown that it can give new ones in a row
+	Failure  error // of the last question that failed
+	FailedNs int64 // the time of the measurement for which the questions failed
 
 	ChangedAt []Span // between which answers of the measurement the Changes were
 	Answered  Span   // from the first answer of the measurement to the last
@@ -51,11 +52,15 @@ type answer struct {
 	at    int64 // when its figures were taken
 }
 
+// provesNoCache is the number of new answers in a row after which a repeated one is only a gap, as when the node is idle.
+const provesNoCache = 3
+
 // ledger turns the answers of a node into an Account.
 type ledger struct {
 	Account
 	lastAsked Span    // of the answer before, even if that was a copy
 	base      *answer // from which the next step counts; nil until there is one
+	newInARow int     // answers that differ from the one before, up to provesNoCache
 }
 
 // identify notes which process has answered, and reports whether it is that of the answer before.
@@ -98,6 +103,8 @@ func (l *ledger) add(now answer) {
 		l.noteChange(Span{From: base.at, To: now.at})
 		return
 	}
+	l.newInARow = min(l.newInARow+1, provesNoCache)
+	l.Cached = l.Cached && l.newInARow < provesNoCache
 	// The figures of an answer that follows copies may have been taken at any time since the last of these.
 	doubt := time.Duration(base.asked.Length() + now.asked.Length())
 	if before != base.asked {
@@ -119,7 +126,9 @@ func (l *ledger) isCopy(now *answer) bool {
 		return now.at <= base.at
 	}
 	// After a shorter time, a coarse counter may have stood still.
-	l.Cached = l.Cached || now.at-base.at >= int64(usualPause/2)
+	if now.at-base.at >= int64(usualPause/2) && l.newInARow < provesNoCache {
+		l.Cached, l.newInARow = true, 0
+	}
 	return true
 }
 

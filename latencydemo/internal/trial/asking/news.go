@@ -20,7 +20,7 @@ func (a *Asker) TakeNews() (accounts []Account) {
 func (q *questioner) takeNews() Account {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	news := q.account()
+	news := q.ledger.Account
 	news.Steps = endingAfter(news.Steps, &q.told.steps, func(s serverstats.Sample) int64 { return s.End })
 	news.Events = endingAfter(news.Events, &q.told.events, func(e causes.Event) int64 { return e.Within.To })
 	news.Costly = endingAfter(news.Costly, &q.told.costly, func(s Span) int64 { return s.To })

@@ -11,6 +11,7 @@ import (
 	"felix/internal/machine/serverstats"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
+	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 )
 
@@ -37,11 +38,12 @@ type Story struct {
 	Doubts []Doubt
 }
 
-// Doubt says why a source has given no figures, or no CPU time.
+// Doubt says why a source has given no figures, or not all.
 type Doubt struct {
 	Text     string
 	Named    bool // the user has named the source, and so expects figures of it
 	TooLarge bool // its page was dropped for its size
+	Partial  bool // it has given figures, but not for all of the time
 }
 
 // Tell sums up the accounts for a measurement, which includes the drain.
@@ -54,7 +56,10 @@ func (h Heard) Tell(measured Span, zero int64) (s Story) {
 		}
 		why, usable := a.doubt(measured, h.Outages)
 		if why != "" {
-			s.Doubts = append(s.Doubts, Doubt{a.name() + ": " + why, a.AdminHost != "", errors.Is(a.Failure, driver.ErrPageTooLarge)})
+			s.Doubts = append(s.Doubts, Doubt{
+				Text: a.name() + ": " + why, Named: a.AdminHost != "", TooLarge: errors.Is(a.Failure, driver.ErrPageTooLarge),
+				Partial: usable && a.Changes == 0 && a.unseenNs(measured) > 0,
+			})
 		}
 		if usable {
 			believed = append(believed, a)
@@ -101,8 +106,6 @@ func (a *Account) name() string {
 // doubt says what is wrong with an account, and whether anything of it can be used.
 func (a *Account) doubt(measured Span, outages []Span) (why string, usable bool) {
 	switch {
-	case errors.Is(a.Failure, driver.ErrPageTooLarge):
-		return a.Failure.Error(), len(a.Steps) > 0 && a.Changes == 0
 	case a.changesApartFrom(outages) > 1:
 		return "several processes have answered in turn", false
 	case a.Cached:
@@ -117,10 +120,25 @@ func (a *Account) doubt(measured Span, outages []Span) (why string, usable bool)
 		return "another process has answered than before, as after a restart", true
 	case a.Unverified && a.onlyAnswers():
 		return "its process has used too little CPU time to be told from an exporter", false
+	case a.unseenNs(measured) > 0:
+		if why = "no new figures for " + phrase.Stretch(a.unseenNs(measured)); a.Failure != nil {
+			why += ": " + a.Failure.Error()
+		}
+		return why, true
 	case a.AdminHost != "" && a.TellsCPU && a.total(measured, cpuOf) == nil:
 		return "its answers tell the CPU time for too little of the measurement", true
 	}
 	return "", true
+}
+
+// unseenNs returns for how long the questions have failed, or the steps end too early. The account must have steps.
+func (a *Account) unseenNs(measured Span) int64 {
+	const stepsOfPatience, leastPatience = 2, int64(4 * time.Second)
+	usualStep, rest := a.AnsweredNs/max(1, a.Answers), measured.To-a.Steps[len(a.Steps)-1].End
+	if rest > max(leastPatience, stepsOfPatience*usualStep) {
+		return max(a.FailedNs, rest)
+	}
+	return a.FailedNs
 }
 
 // onlyAnswers reports whether the process has done little more than answer our questions.
@@ -153,10 +171,16 @@ func oncePerProcess(accounts []Account) (kept []Account) {
 
 func cpuOf(s *serverstats.Sample) int64 { return s.ServerCPUNs }
 
+// leastShare is the part of a measurement that must have been seen, for a figure of the whole.
+const leastShare = 0.9
+
+func (a *Account) mostlySeen(measured Span) bool {
+	return float64(a.unseenNs(measured)) <= (1-leastShare)*float64(measured.Length())
+}
+
 // total returns a time for the whole measurement, or nil if the steps that have it cover too little of that.
 func (a *Account) total(measured Span, of func(*serverstats.Sample) int64) *int64 {
-	// A gauge misses the first seconds.
-	const leastShare, leastShareOfGauge = 0.9, 0.4
+	const leastShareOfGauge = 0.4 // it misses the first seconds
 	var sum, covered int64
 	least := leastShare
 	for i := range a.Steps {
@@ -171,7 +195,7 @@ func (a *Account) total(measured Span, of func(*serverstats.Sample) int64) *int6
 		}
 		sum, covered = sum+spent, covered+overlap
 	}
-	if a.Changes > 0 || covered == 0 || float64(covered) < least*float64(measured.Length()) {
+	if a.Changes > 0 || covered == 0 || float64(covered) < least*float64(measured.Length()) || a.FromGauge && !a.mostlySeen(measured) {
 		return nil
 	}
 	return new(int64(float64(sum) * float64(measured.Length()) / float64(covered)))
@@ -186,7 +210,7 @@ func (a *Account) record(measured Span) runrecord.ReportedNode {
 		CollectorNs:  a.total(measured, func(s *serverstats.Sample) int64 { return s.CollectorNs }),
 		DiskNs:       a.total(measured, func(s *serverstats.Sample) int64 { return s.DiskNs }),
 	}
-	if !a.HeapOnly {
+	if !a.HeapOnly && a.mostlySeen(measured) {
 		r.MaxRSSBytes = a.Steps.PeakBytes()
 	}
 	for name, total := range a.Others {

@@ -9,6 +9,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/prompage"
+	"felix/latencydemo/internal/trial/asking"
 )
 
 // doubtUnprovenPages says whose figures the server's may be, if they come from a page that does not show who serves it.
@@ -30,14 +31,17 @@ func (j *judgement) judgeProcesses(r *runrecord.Record) {
 		found := p.Warn
 		if p.Name == server.Name && reported.CPUNs != nil && (reported.MaxRSSBytes != nil || server.UserNs == nil) {
 			found = slices.DeleteFunc(slices.Clone(found), func(f finding.Finding) bool { return f.Code == finding.CodeUsageUnknown })
-			if reported.MaxRSSBytes == nil {
+			if reported.MaxRSSBytes == nil && !slices.ContainsFunc(j.Story.Doubts, func(d asking.Doubt) bool { return d.Partial }) {
 				j.Warn(finding.CodeUsageUnknown, "the broker's memory is unknown: it reports only its CPU time")
 			}
 		}
 		j.Add(found...)
 	}
 	for _, doubt := range j.Story.Doubts {
-		if doubt.TooLarge || r.LacksServerCPU() && doubt.Named {
+		standsIn := r.LacksServerCPU() || server.Reported != nil
+		if doubt.Partial && (standsIn || doubt.TooLarge) {
+			j.Warn(finding.CodeUnobserved, "the server's own figures have a gap: %s", doubt.Text)
+		} else if doubt.TooLarge || r.LacksServerCPU() && doubt.Named {
 			j.Warn(finding.CodeUnobserved, "the server's own figures are unknown: %s", doubt.Text)
 		}
 	}

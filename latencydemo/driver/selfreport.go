@@ -29,9 +29,16 @@ type Source interface {
 	// Admin returns the one of the admins that it reads, or nil if it reads none.
 	Admin() *url.URL
 	// Ask connects if need be, and returns when ctx ends. After an error that wraps ErrUnknown, as for a missing right, or
-	// ErrPageTooLarge, it is not called again. After any other, it is.
+	// ErrPageTooLarge, it is called again only if it has answered before. After any other, it always is.
 	Ask(ctx context.Context) (SelfReport, error)
 	Close()
+}
+
+// PingingSource is an optional interface for a Source. The benchmark seldom asks a node whose answers take long, unless that time is
+// the network's. Without Ping it times a TCP handshake, which ends at the near end of a tunnel.
+type PingingSource interface {
+	// Ping returns the time of a request that costs the node next to nothing.
+	Ping(ctx context.Context) (time.Duration, error)
 }
 
 // SelfReport is one answer of a node. Times and calls are totals since any fixed moment, such as the start of the process: the
@@ -125,6 +132,11 @@ func (p *AdminPage) Fetch(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	return p.content.Bytes(), nil
+}
+
+// Ping serves a PingingSource.
+func (p *AdminPage) Ping(ctx context.Context) (time.Duration, error) {
+	return p.client.Ping(ctx, p.address)
 }
 
 // Close ends the connection.

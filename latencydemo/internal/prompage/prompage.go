@@ -46,6 +46,8 @@ func (s *Source) Name() string    { return SourceName }
 func (s *Source) Admin() *url.URL { return s.admin }
 func (s *Source) Close()          { s.page.Close() }
 
+func (s *Source) Ping(ctx context.Context) (time.Duration, error) { return s.page.Ping(ctx) }
+
 // Ask opens a new connection for every second question, so that a balancer with several processes behind it shows.
 func (s *Source) Ask(ctx context.Context) (driver.SelfReport, error) {
 	content, err := s.page.Fetch(ctx)

@@ -34,28 +34,13 @@ func (t *trial) findSources() {
 			}
 			addr = net.JoinHostPort(admin.Hostname(), port)
 		}
-		t.sources = append(t.sources, asking.Node{Source: source, Unverified: i >= len(own), RoundTrip: handshakeWith(addr)})
+		t.sources = append(t.sources, asking.Node{Source: source, Unverified: i >= len(own), Addr: addr})
 	}
 	t.Heard.Nodes = len(t.access.KnownNodes())
 	if facts := optional.OrZero(t.access.Prepared).Facts; len(facts.Nodes) > 0 {
 		t.Heard.Nodes = len(facts.Nodes) // the user may have named them by other addresses
 	} else if facts.Clustered && max(len(own), len(pages)) < 2 {
 		t.Heard.Nodes = 0
-	}
-}
-
-// handshakeWith returns a function that times the opening of a TCP connection, or returns 0 if that fails.
-func handshakeWith(addr string) func(context.Context) time.Duration {
-	return func(ctx context.Context) time.Duration {
-		ctx, cancel := context.WithTimeout(ctx, time.Second)
-		defer cancel()
-		began := time.Now()
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-		if err != nil {
-			return 0
-		}
-		defer conn.Close()
-		return time.Since(began)
 	}
 }
 

@@ -59,6 +59,8 @@ func (*source) Name() string      { return "/api/nodes" }
 func (s *source) Admin() *url.URL { return s.admin }
 func (s *source) Close()          { s.page.Close() }
 
+func (s *source) Ping(ctx context.Context) (time.Duration, error) { return s.page.Ping(ctx) }
+
 func (s *source) Ask(ctx context.Context) (driver.SelfReport, error) {
 	content, err := s.page.Fetch(ctx)
 	if err != nil {

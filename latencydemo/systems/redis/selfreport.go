@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/url"
 	"slices"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -73,6 +74,16 @@ func (s *source) Ask(ctx context.Context) (report driver.SelfReport, err error) 
 		return report, fmt.Errorf("%w: %s", driver.ErrUnknown, whyUnanswered("INFO", err))
 	}
 	return report, err
+}
+
+func (s *source) Ping(ctx context.Context) (took time.Duration, err error) {
+	err = s.asking(ctx, func(c *redis.Client) error {
+		began := time.Now()
+		err := c.Ping(ctx).Err()
+		took = time.Since(began)
+		return unlessRefusal(err)
+	})
+	return took, err
 }
 
 func (s *source) askOver(ctx context.Context, c *redis.Client) (driver.SelfReport, error) {

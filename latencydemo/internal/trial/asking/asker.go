@@ -19,8 +19,7 @@ type Node struct {
 	Source driver.Source
 	// Unverified says that the answers may be about another process than the server, such as an exporter.
 	Unverified bool
-	// RoundTrip measures the part of an answer's time that the network takes. It is called only if answers are slow, and may be nil.
-	RoundTrip func(context.Context) time.Duration
+	Addr       string // to which the source connects over TCP; may be empty
 }
 
 // Asker asks each node from a goroutine of its own. Call Start, Begin, End and Stop in this order. Begin and End may be left out.
@@ -110,7 +109,8 @@ type questioner struct {
 
 	pace      pace
 	measuring bool
-	answered  bool  // at least once
+	answered  bool // at least once
+	pinged    bool
 	lastEnded int64 // the question before, or the warm-up
 	over      bool  // no further question is to be asked
 }
@@ -160,8 +160,8 @@ func (q *questioner) ask(ctx context.Context) {
 	if err == nil || limited.Err() != nil && !q.answered && (!stopped || q.pace.usual() == 0) {
 		q.pace.note(time.Duration(asked.Length()), report.Bytes)
 	}
-	if q.RoundTrip != nil && q.pace.least() >= noticeable {
-		q.pace.roundTrip, q.RoundTrip = q.RoundTrip(limited), nil
+	if !q.pinged && err == nil && q.pace.least() >= noticeable {
+		q.pace.roundTrip, q.pinged = q.roundTrip(limited), true
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -45,6 +45,8 @@ func (n *node) Name() string    { return "page" }
 func (n *node) Admin() *url.URL { return &url.URL{Host: "node:1"} }
 func (n *node) Close()          {}
 
+func (n *node) Ping(context.Context) (time.Duration, error) { return n.network, nil }
+
 func (n *node) Ask(ctx context.Context) (driver.SelfReport, error) {
 	n.asked = append(n.asked, time.Since(n.start))
 	select {
@@ -75,9 +77,7 @@ func trial(t *testing.T, length time.Duration, ofServer int, nodes ...*node) (r 
 		var sources []asking.Node
 		for _, n := range nodes {
 			n.start = start
-			sources = append(sources, asking.Node{
-				Source: n, Unverified: n.unverified, RoundTrip: func(context.Context) time.Duration { return n.network },
-			})
+			sources = append(sources, asking.Node{Source: n, Unverified: n.unverified})
 		}
 		a := asking.Start(sources, now)
 		time.Sleep(warmup)

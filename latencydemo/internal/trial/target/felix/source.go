@@ -33,6 +33,8 @@ func (s *statsSource) Name() string    { return "/stats" }
 func (s *statsSource) Admin() *url.URL { return s.admin }
 func (s *statsSource) Close()          { s.page.Close() }
 
+func (s *statsSource) Ping(ctx context.Context) (time.Duration, error) { return s.page.Ping(ctx) }
+
 func (s *statsSource) Ask(ctx context.Context) (driver.SelfReport, error) {
 	content, err := s.page.Fetch(ctx)
 	if err != nil {

@@ -29,6 +29,8 @@ func (*source) Name() string      { return "/varz" }
 func (s *source) Admin() *url.URL { return s.admin }
 func (s *source) Close()          { s.page.Close() }
 
+func (s *source) Ping(ctx context.Context) (time.Duration, error) { return s.page.Ping(ctx) }
+
 // Ask opens a new connection for every second question, so that a balancer with several nodes behind it shows.
 func (s *source) Ask(ctx context.Context) (driver.SelfReport, error) {
 	content, err := s.page.Fetch(ctx)

@@ -62,6 +62,8 @@ type SelfReport struct {
 	Disk       *time.Duration // for how long the handling of messages has waited for the disk
 	// HeapOnly says that Resident is only what the node has allocated. It then shows growth, but is not the memory that the node takes.
 	HeapOnly bool
+	// Heap is set for a node that takes up a heap bit by bit, whatever it holds, as a JVM does.
+	Heap *Heap
 
 	// Others has, by name, the commands that neither the driver's clients nor the Source send. It is nil if the node does not tell,
 	// and empty if there are none. A name holds no key, value or argument.
@@ -73,6 +75,16 @@ type SelfReport struct {
 
 	// Bytes is the size of the answer. The benchmark asks less often for a large one.
 	Bytes int
+}
+
+// Heap is the state of a garbage-collected heap, in bytes. What the node does not tell is 0.
+type Heap struct {
+	Max, Committed int64 // how far it may grow, and has grown
+	Collections    int64 // so far
+	// Survived is what each part of the heap held after its own latest collection. Only its rise shows a leak.
+	Survived int64
+	// Retained also has all that has since reached the old generation, which may be garbage. If it does not rise, there is no leak.
+	Retained int64
 }
 
 // CommandTotal is how often a command has run, and for how long in all.

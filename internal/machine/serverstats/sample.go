@@ -33,13 +33,15 @@ type Sample struct {
 
 	// Only the server itself tells these. runrecord.ReportedNode describes them.
 	MainThreadNs, CollectorNs, DiskNs int64
+	// These two bound what is alive in its heap, and are known only if it has collected garbage. Of joined samples, they are the lowest.
+	SurvivedBytes, RetainedBytes int64
 }
 
 // Gap returns a sample of which only the period is known.
 func Gap(start, end int64) Sample {
 	return Sample{
 		End: end, Ns: end - start, ServerCPUNs: Unknown, ServerRSSBytes: Unknown,
-		MainThreadNs: Unknown, CollectorNs: Unknown, DiskNs: Unknown,
+		MainThreadNs: Unknown, CollectorNs: Unknown, DiskNs: Unknown, SurvivedBytes: Unknown, RetainedBytes: Unknown,
 	}
 }
 
@@ -56,6 +58,7 @@ func (s Sample) Join(next Sample) Sample {
 		End: next.End, Ns: s.Ns + next.Ns, Thinned: true, ServerRSSBytes: max(s.ServerRSSBytes, next.ServerRSSBytes),
 		ServerCPUNs: Sum(s.ServerCPUNs, next.ServerCPUNs), MainThreadNs: Sum(s.MainThreadNs, next.MainThreadNs),
 		CollectorNs: Sum(s.CollectorNs, next.CollectorNs), DiskNs: Sum(s.DiskNs, next.DiskNs),
+		SurvivedBytes: lowest(s.SurvivedBytes, next.SurvivedBytes), RetainedBytes: lowest(s.RetainedBytes, next.RetainedBytes),
 	}
 	joined.ServerRSSRangeBytes = joined.ServerRSSBytes - lowest(s.ServerRSSBytes-s.ServerRSSRangeBytes, next.ServerRSSBytes-next.ServerRSSRangeBytes)
 	return joined

@@ -81,7 +81,8 @@ const (
 	javaCPUs, javaCPUsLower = "java_lang_OperatingSystem_AvailableProcessors", "java_lang_operatingsystem_availableprocessors"
 )
 
-var wanted = []string{cpuSeconds, residentBytes, startSeconds, goPauses, javaGC, goThreads, javaCPUs, javaCPUsLower}
+var wanted = slices.Concat([]string{cpuSeconds, residentBytes, startSeconds, goPauses, javaGC, goThreads, javaCPUs, javaCPUsLower},
+	heapMax, heapCommitted, poolUsed, poolSurvived, collections)
 
 // Parse returns the figures on a page. Its errors wrap driver.ErrUnknown, and quote nothing of the page.
 func Parse(content []byte) (driver.SelfReport, error) {
@@ -140,7 +141,7 @@ func (p page) report() (r driver.SelfReport, err error) {
 		r.Process = strconv.FormatFloat(started, 'f', -1, 64)
 	}
 	resident, _ := p.value(residentBytes)
-	r.Resident = int64(resident)
+	r.Resident, r.Heap = int64(resident), p.heap()
 	for _, name := range []string{goThreads, javaCPUs, javaCPUsLower} {
 		cpus, _ := p.value(name)
 		r.CPUs = max(r.CPUs, int(min(cpus, mostCPUs)))

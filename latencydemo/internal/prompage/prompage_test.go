@@ -28,6 +28,7 @@ var pages = []struct {
 	name, page string
 	collector  *time.Duration
 	cpus       int
+	heap       *driver.Heap
 	refusal    string
 }{
 	{name: "plain", page: process + "a line that is wrong {\n"},
@@ -36,10 +37,24 @@ var pages = []struct {
 	{name: "JMX agent", page: process + `jmx_exporter_build_info{name="jmx_prometheus_javaagent",version="1.0.1"} 1
 jvm_gc_collection_seconds_sum{gc="G1 Young Generation",} 1.5
 jvm_gc_collection_seconds_sum{gc="G1 Old Generation",} 0.5
-`, collector: new(2 * time.Second)},
+`, collector: new(2 * time.Second), heap: &driver.Heap{}},
+	{name: "G1 with agent 0.20", page: process + `jvm_gc_collection_seconds_count{gc="G1 Young Generation",} 3.0
+jvm_memory_bytes_committed{area="heap",} 2.0E8
+jvm_memory_bytes_committed{area="nonheap",} 1.4E7
+jvm_memory_bytes_max{area="heap",} 2.6E8
+jvm_memory_pool_bytes_used{pool="G1 Eden Space",} 1.0E8
+jvm_memory_pool_bytes_used{pool="G1 Old Gen",} 4000000.0
+jvm_memory_pool_collection_used_bytes{pool="G1 Old Gen",} 0.0
+jvm_memory_pool_collection_used_bytes{pool="G1 Survivor Space",} 1000000.0
+`, heap: &driver.Heap{Max: 260e6, Committed: 200e6, Collections: 3, Survived: 1e6, Retained: 5e6}},
+	{name: "one generation with agent 1.0", page: process + `jvm_memory_max_bytes{area="heap"} -1.0
+jvm_memory_committed_bytes{area="heap"} 2.0E8
+jvm_memory_pool_used_bytes{pool="ZHeap"} 1.0E8
+jvm_memory_pool_collection_used_bytes{pool="ZHeap"} 8000000.0
+`, heap: &driver.Heap{Committed: 200e6, Survived: 8e6, Retained: 8e6}},
 	{name: "ZGC", page: process + `jvm_gc_collection_seconds_sum{gc="ZGC Major Cycles"} 30
 jvm_gc_collection_seconds_sum{gc="ZGC Major Pauses"} 0.5
-`, collector: new(500 * time.Millisecond)},
+`, collector: new(500 * time.Millisecond), heap: &driver.Heap{}},
 	{name: "JMX exporter alone", page: process + `jmx_exporter_build_info{name="jmx_prometheus_httpserver"} 1`, refusal: "exporter"},
 	{name: "Redis exporter", page: process + `redis_exporter_build_info{version="1"} 1`, refusal: "exporter"},
 	{name: "any exporter", page: process + "rabbitmq_up 1", refusal: "exporter"},
@@ -64,6 +79,7 @@ func TestParse(t *testing.T) {
 			}
 			want := driver.SelfReport{
 				Process: "1798863550.25", CPU: new(12500 * time.Millisecond), Resident: 320e6, Collector: tt.collector, CPUs: tt.cpus, Bytes: len(tt.page),
+				Heap: tt.heap,
 			}
 			if diff := cmp.Diff(want, got); diff != "" || err != nil {
 				t.Error(err, diff)

@@ -26,10 +26,11 @@ type Account struct {
 	Events    []causes.Event
 	Others    map[string]driver.CommandTotal // in all Steps
 	CPUs      int
-	Monitors  int  // the most at a time
-	HeapOnly  bool // see driver.SelfReport
-	TellsCPU  bool // an answer has had a CPU time or a load
-	FromGauge bool // the CPU time of each step rests on one reading of the load
+	Monitors  int          // the most at a time
+	HeapOnly  bool         // see driver.SelfReport
+	TellsCPU  bool         // an answer has had a CPU time or a load
+	FromGauge bool         // the CPU time of each step rests on one reading of the load
+	Heap      *driver.Heap // of the latest step
 	// These count all steps, also those that were joined or forgotten.
 	Answers, AnsweredNs, UsedNs int64
 
@@ -175,6 +176,9 @@ func (l *ledger) addStep(base, now *answer, doubt time.Duration) {
 	step.CollectorNs, step.DiskNs = spent(base.Collector, now.Collector, 1), spent(base.Disk, now.Disk, mostCPUs)
 	if load := optional.OrNaN(now.Load); now.CPU == nil && 0 <= load && load <= mostCPUs && now.at-l.Answered.From >= gaugeLag && length <= longestForGauge {
 		step.ServerCPUNs, l.FromGauge = int64(load*float64(length)), true
+	}
+	if l.Heap = now.Heap; l.Heap != nil && base.Heap != nil && l.Heap.Collections > base.Heap.Collections && l.Heap.Retained > 0 {
+		step.SurvivedBytes, step.RetainedBytes = l.Heap.Survived, l.Heap.Retained
 	}
 	l.Steps.Add(thin.Full, step)
 	l.Answers, l.AnsweredNs, l.UsedNs = l.Answers+1, l.AnsweredNs+step.Ns, l.UsedNs+max(0, step.ServerCPUNs)

@@ -34,6 +34,7 @@ type Story struct {
 	// These are of all nodes together, and lack a figure unless each has told it.
 	Usage   runrecord.ReportedUsage
 	Samples serverstats.Series
+	Heaps   []driver.Heap // one for each node
 
 	Doubts []Doubt
 }
@@ -80,7 +81,7 @@ func (h Heard) Tell(measured Span, zero int64) (s Story) {
 	}
 	slices.SortStableFunc(s.Events, func(a, b causes.Event) int { return cmp.Compare(a.Within.From, b.Within.From) })
 	if h.Nodes > 0 && len(believed) >= h.Nodes && len(believed) >= h.expected() {
-		s.addUp()
+		s.addUp(believed)
 	}
 	return s
 }
@@ -224,7 +225,12 @@ func (a *Account) record(measured Span) runrecord.ReportedNode {
 }
 
 // addUp sets the figures of the whole server.
-func (s *Story) addUp() {
+func (s *Story) addUp(accounts []Account) {
+	if !slices.ContainsFunc(accounts, func(a Account) bool { return a.Heap == nil }) {
+		for _, a := range accounts {
+			s.Heaps = append(s.Heaps, *a.Heap)
+		}
+	}
 	s.Samples = s.Reports[0]
 	for _, other := range s.Reports[1:] {
 		s.Samples = s.Samples.Plus(other)

@@ -14,7 +14,7 @@ import (
 //
 // A Driver must be stateless, because one trial (a single run of the benchmark) calls its methods in several processes.
 // It may also implement Describer, Preparer, Remover, Inspector, Surveyor, DropCounter, DropWatcher, Windowed,
-// WebSocketSpeaker, FinalReader, Debtor, Retainer and SelfReporter.
+// AheadReader, WebSocketSpeaker, FinalReader, Debtor, Retainer and SelfReporter.
 type Driver interface {
 	// Settings lists the options that users can change with --system-set.
 	Settings() []Setting

@@ -205,12 +205,25 @@ func receiveMaximum(t *driver.Trial) uint16 {
 	return uint16(min(max(1, t.InboxBytes()/(t.Case.MessageBytes()+overhead)), math.MaxUint16))
 }
 
+// usualInflight is mosquitto's default of max_inflight_messages.
+const usualInflight = 20
+
+// ReadAhead implements driver.AheadReader. Other servers than mosquitto may send fewer messages ahead than a client allows.
+func (system) ReadAhead(t *driver.Trial) driver.ReadAhead {
+	if qos(t) == 0 || versionOf(t) == version311 || !isMosquitto(t) {
+		return driver.ReadAhead{}
+	}
+	maxQueued, _ := strconv.ParseInt(t.Set[setMaxQueued], 10, 64) // Promise has checked it
+	return driver.ReadAhead{
+		Name: "Receive Maximum", Setting: setMaxInflight, Messages: int64(receiveMaximum(t)), Usual: usualInflight, ServerQueue: maxQueued,
+	}
+}
+
 // sendQuota311 returns how many messages a publisher's connection sends ahead in MQTT 3.1.1, where the server cannot tell its limit.
 func sendQuota311(t *driver.Trial) int {
 	// mosquitto does not take more messages with QoS 2 than its own max_inflight_messages.
-	const mosquittoDefault = 20
 	if t.UsersServer && qos(t) == 2 && t.Case.SystemSet[setMaxInflight] == "" {
-		return mosquittoDefault
+		return usualInflight
 	}
 	own := *t
 	if t.UsersServer || qos(t) < 2 { // or else the limit of our mosquitto holds, which follows from the subscribers

@@ -116,6 +116,7 @@ type Description struct {
 	Buffers    *PathBuffers        // without the send window and the sockets; nil if their sizes are unknown
 	MaxBacklog SafeBacklog
 	Windows    []Window         // of the clients
+	ReadAhead  driver.ReadAhead // of the subscribers
 	Retention  driver.Retention // what the messages take in the memory of the server
 	// For StatisticsTime, the server's statistics of its connections grow by up to StatisticsPerSec bytes a second.
 	StatisticsPerSec float64

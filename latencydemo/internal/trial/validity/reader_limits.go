@@ -6,6 +6,7 @@ import (
 
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
 )
 
 // nameReaderLimits adds the server's limits for slow subscribers to the finding that they may explain.
@@ -28,5 +29,20 @@ func (j *judgement) nameReaderLimits(r *runrecord.Record) {
 	}
 	if r.Promise.SlowReader == runrecord.SlowDrops {
 		name(runrecord.SlowDrops, finding.CodeLost, finding.CodeUnaccounted, finding.CodeSurvivorsOnly)
+		j.nameReadAhead(r)
+	}
+}
+
+// nameReadAhead warns if our subscribers have taken a backlog for which the server's queue is too short. Unless they are held back on
+// purpose, the backlog may have been anywhere on the way.
+func (j *judgement) nameReadAhead(r *runrecord.Record) {
+	c, ahead := &j.Case, j.Description.ReadAhead
+	if len(c.Slow)+len(c.Stall) == 0 || c.Backlog > 0 || ahead.Messages <= ahead.Usual {
+		return
+	}
+	if behind := r.Rates.PeakBacklogBytes / int64(c.MessageBytes()*c.Members()); behind > ahead.Usual+ahead.ServerQueue {
+		j.Warn(finding.CodeServerSetting, "our %s of %d held up to %d messages of a backlog that is too long for the server's queue of %d%s; "+
+			"to see what other clients lose, add --system-set %s=%d", ahead.Name, ahead.Messages, min(behind, ahead.Messages),
+			ahead.ServerQueue, phrase.Either(r.Promise.SlowReaderAssumed, " (assumed)", ""), ahead.Setting, ahead.Usual)
 	}
 }

@@ -81,6 +81,9 @@ func (o *otherSystem) Describe() {
 	if windowed, ok := o.system.(driver.Windowed); ok {
 		o.plan.Description.Windows = runplan.WindowsUnder("--system-set", windowed.Windows(&o.trial)...)
 	}
+	if reader, ok := o.system.(driver.AheadReader); ok {
+		o.plan.Description.ReadAhead = reader.ReadAhead(&o.trial)
+	}
 	if limiter, ok := o.system.(driver.BacklogLimiter); ok {
 		o.plan.Description.MaxBacklog = runplan.SafeBacklogOf(&o.plan.Case, limiter.MaxBacklog(&o.trial))
 	}

@@ -42,6 +42,9 @@ func threadsPending(t *Signals) bool {
 	return t.onDisk || t.observed.sum(waitedNs[waitfor.Disk], t.span) > 0
 }
 
+// loadEndPending is for the end of the load, after which no batch fills.
+func loadEndPending(t *Signals) bool { return t.mayLinger() }
+
 // waitsPending is for Process.WaitsCount.
 func waitsPending(t *Signals) bool { return t.benchLate() }
 

@@ -33,6 +33,7 @@ type scene struct {
 	diskNs               float64 // for which those of its threads that handle messages waited for the disk, beyond the usual
 	window               float64 // the lowest store.Sample.WindowShare; 1 if it is unknown
 	late                 lateness
+	loadEndNs            int64
 }
 
 // lateness tells for how long the bench was late.
@@ -51,17 +52,17 @@ type Usual struct {
 	cpu, cpuWait, throttled, others, steal, lost, disk counter
 	reportedCPU, collector, reportedDisk               reportedCounter
 
-	elsewhere    map[int]counter // others, for the other machines
-	idleNs       int64
-	cpus         int
-	foregroundIO float64 // the share of the sampled waits for the disk that is of threads which handle messages
+	elsewhere     map[int]counter // others, for the other machines
+	idleNs, endNs int64
+	cpus          int
+	foregroundIO  float64 // the share of the sampled waits for the disk that is of threads which handle messages
 }
 
 // lossReportedWithin is how long after a stall its lost packets may be counted. A sender learns of them from later acks.
 const lossReportedWithin = 250 * ms
 
 // NewUsual looks at the samples of a run until endNs, apart from the spans that stalled reports. Of r it needs the case, the
-// activity and the server's limits.
+// activity, the windows and the server's limits.
 func NewUsual(r *runrecord.Record, o *Observed, endNs int64, stalled func(Span) bool) *Usual {
 	// Samples differ in length, so this looks at even distances, and yields a long one several times.
 	calmBy := func(margin int64) iter.Seq[*store.Sample] {
@@ -77,7 +78,7 @@ func NewUsual(r *runrecord.Record, o *Observed, endNs int64, stalled func(Span) 
 	}
 	calm, diskNs := calmBy(0), waitedNs[waitfor.Disk]
 	u := &Usual{
-		record: r, observed: o, cpus: 1,
+		record: r, observed: o, cpus: 1, endNs: endNs,
 		cpu: newCounter(serverCPUNs, calm), cpuWait: newCounter(serverWaitNs, calm), throttled: newCounter(throttledNs, calm),
 		others: newCounter(othersCPUNs, calm), steal: newCounter(stealNs, calm), disk: newCounter(diskNs, calm),
 		lost:        newCounter(lostPackets, calmBy(lossReportedWithin)),
@@ -108,6 +109,9 @@ func (u *Usual) Blame(s Stall) (runrecord.EpisodeCause, runrecord.Evidence) {
 		blame, e.Sign = found[0].blame, found[0].sign
 		t.addReported(&e)
 	}
+	if e.Sign == runrecord.SignPlanned {
+		e.Planned = t.unfilledBatch()
+	}
 	if blame == runrecord.EpisodeUnknown {
 		e.RuledOut, e.Unseen = t.ruledOut(), t.unseen()
 	}
@@ -123,6 +127,7 @@ func (u *Usual) signalsOf(s Stall) *Signals {
 		scene: scene{Stall: s, usualIdleNs: u.idleNs, diskNs: u.foregroundIO * u.disk.read(o, s.Span).excess, window: 1, late: o.latenessIn(s)},
 	}
 	t.reportedCPU, t.collector, t.disk = u.reportedCPU.read(o, s.Span), u.collector.read(o, s.Span), u.reportedDisk.read(o, s.Span)
+	t.loadEndNs = u.endNs
 	t.readEvents()
 	if !s.Many { // a server that is throttled cannot pass this message on, however often that happens to it
 		t.throttled.excess = max(t.throttled.excess, t.throttled.rate*t.ns)

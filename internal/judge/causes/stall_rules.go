@@ -110,7 +110,7 @@ func spinning(t *Signals) bool { return t.onlyServerLeft() && t.cpu.inside && t.
 // may be waiting for that, and one that has announced a quota is waiting for its end.
 func (t *Signals) heldWhileIdle() bool {
 	announced := !t.slight(float64(optional.OrZero(t.ServerLimits).ThrottledNs))
-	return t.onlyServerLeft() && t.idle() && t.networkSound() && !t.observed.Middle && !announced
+	return t.onlyServerLeft() && t.idle() && t.networkSound() && !t.observed.Middle && !announced && !t.mayLinger()
 }
 
 func idleOnDisk(t *Signals) bool { return t.heldWhileIdle() && t.onDisk }
@@ -146,7 +146,7 @@ func (t *Signals) ruledOut() (causes []runrecord.EpisodeCause) {
 		}
 	}
 	add(runrecord.EpisodeServerBusy, t.cpu.known && t.idle())
-	add(runrecord.EpisodeBench, t.benchOnTime())
+	add(runrecord.EpisodeBench, t.benchOnTime() && !t.mayLinger())
 	add(runrecord.EpisodeMachine, t.machineCalm())
 	add(runrecord.EpisodeNetwork, t.networkSound())
 	return causes

@@ -11,6 +11,7 @@ import (
 	"felix/internal/judge/explain/episodetext"
 	"felix/internal/machine/serverstats"
 	"felix/internal/machine/waitfor"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 )
@@ -78,6 +79,12 @@ func (r *run) join(span causes.Span) *store.Sample {
 	return &r.Samples[first]
 }
 
+// linger lets the consumers wait for 60 messages of a load with the given rate.
+func (r *run) linger(ns int64, rate float64) {
+	r.Case.Case = workload.Case{Load: workload.LoadOpen, Rate: rate, Streams: 1, Batch: 1}
+	r.Windows = []runrecord.Window{{Setting: "--system-set fetch_min", Receiving: true, LingerNs: ns, FullAt: 60}}
+}
+
 func (r *run) happened(kind causes.EventKind, atSecond, ns int64) {
 	within := causes.Span{From: atSecond * second, To: (atSecond + 1) * second}
 	r.Events = append(r.Events, causes.Event{Within: within, Ns: ns, Kind: kind, Command: "KEYS"})
@@ -106,6 +113,11 @@ func TestCausesOfAStall(t *testing.T) {
 		}, "server busy: 1.0 CPU, usually 0.1"},
 		{"packets were lost at some time in that minute", func(r *run) { r.show(0, 0); r.Samples[43].LossUntimed = true },
 			"unknown: ruled out server busy, bench, machine; could not see the network"},
+		{"our fetch does not fill", func(r *run) { r.show(0, 0); r.linger(400*ms, 20) }, "bench: planned --system-set fetch_min"},
+		{"our fetch should have filled", func(r *run) { r.show(0, 0); r.linger(400*ms, 2000) }, "unknown: ruled out server busy, machine, network"},
+		{"it sleeps for longer than a fetch waits", func(r *run) { r.show(0, 0); r.linger(100*ms, 20) },
+			"server stopped: asleep, while the bench ran on time"},
+		{"it computes, although our fetch is full", func(r *run) { r.show(100*ms, 0); r.linger(second, 2000) }, "server busy: 1.0 CPU, usually 0.1"},
 		{"it has announced a quota", func(r *run) { r.show(0, 0); r.ServerLimits = &runrecord.ServerLimits{ThrottledNs: second} },
 			"unknown: ruled out server busy, bench, machine, network"},
 
@@ -164,5 +176,15 @@ func TestWhichCausesStandBeforeTheEnd(t *testing.T) {
 		if got := usual.IsFinal(causes.Stall{Span: stalled, ExcessNs: stalled.Length(), Standstill: true}); got != tt.want {
 			t.Errorf("%s: final is %t", name, got)
 		}
+	}
+}
+
+func TestLastBatchDoesNotFill(t *testing.T) {
+	r := newRun()
+	r.show(0, 0)
+	r.linger(400*ms, 2000)
+	usual := causes.NewUsual(&r.Record, &r.Observed, stalled.From+10*ms, stalled.Touches)
+	if cause, _ := usual.Blame(causes.Stall{Span: stalled, ExcessNs: stalled.Length(), Standstill: true}); cause != runrecord.EpisodeBench {
+		t.Errorf("the cause is %q, want the bench", cause)
 	}
 }

@@ -96,6 +96,7 @@ var table = []cause{
 	{stall, when(allPaused), rr.BottleneckUnknown, rr.EpisodeMachine, rr.SignPause, pausesPending},
 	{stall | steady | besides, stopped, rr.BottleneckServerStopped, rr.EpisodeServerStopped, rr.SignFrozen, nil},
 	{stall, when(ended), rr.BottleneckServerStopped, rr.EpisodeServerStopped, rr.SignGone, nil},
+	{stall, when(waitedForBatch), rr.BottleneckClients, rr.EpisodeBench, rr.SignPlanned, loadEndPending},
 	{messages | unsteady, announcedQuota, rr.BottleneckQuota, "", "", nil},
 	{stall | steady | besides, cpuQuota, rr.BottleneckQuota, rr.EpisodeServerStopped, rr.SignThrottled, nil},
 	{stall, when(othersCommandSleeps), rr.BottleneckOtherClients, rr.EpisodeServerStopped, rr.SignOtherClient, reportPending},

@@ -142,14 +142,3 @@ func (t *Signals) leadIsThin() bool {
 	payAlike := t.scope == loaded && t.machineFull() && t.serverLoad().cpus < 2*t.clients.cpus && otherPrograms(t) == nil
 	return l.WaitShare >= most && smallSends && (belowAutomatic || singleMessages) && payAlike
 }
-
-// lingering names a setting with which our clients wait for a fuller batch. On average a message waits for half of that time.
-func lingering(t *Signals) *evidence {
-	for _, w := range t.Windows {
-		linger := float64(w.LingerNs)
-		if (!t.ofRate || t.Case.Load == workload.LoadClosed) && t.medianNs > most*linger && t.medianNs < (1+most)*linger {
-			return seen("a smaller "+w.Setting, "they let messages wait for up to %s, to fill a batch", duration(linger))
-		}
-	}
-	return nil
-}

@@ -132,5 +132,6 @@ type Window struct {
 	Count     int    `json:"count"`               // how many such windows carry the load together
 	// LingerNs is set in place of a size if the setting makes messages wait, for at most so long, until a batch is full.
 	LingerNs    int64 `json:"linger_ns,omitempty"`
-	RoundTripNs int64 `json:"round_trip_ns"` // the shortest time in which it was refilled; 0 if unknown
+	FullAt      int64 `json:"full_at,omitempty"` // about how many messages of a stream fill that batch
+	RoundTripNs int64 `json:"round_trip_ns"`     // the shortest time in which it was refilled; 0 if unknown
 }

@@ -61,7 +61,7 @@ func checkStart(ctx context.Context, p *runplan.Plan) (Checked, error) {
 	if t.target, err = target.For(t.Plan); err != nil {
 		return Checked{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, runplan.StartTimeout+t.Serve.StartTime()+t.Sizes.ExtraPatience())
+	ctx, cancel := context.WithTimeout(ctx, t.StartLimit())
 	defer cancel()
 	err = sut.OutOfTime(ctx, t.Plan, t.startServer(ctx))
 	var uselessPage error

@@ -48,7 +48,7 @@ func parseConsumer(t *driver.Trial) (consumerConfig, error) {
 	c.fetchWait = cmp.Or(timeOf(setFetchWait), 500*time.Millisecond)
 	c.session = cmp.Or(timeOf(setSessionTimeout), 45*time.Second)
 	c.heartbeat = cmp.Or(timeOf(setHeartbeat), min(heartbeatInterval(t.Case.Subscribers()), c.session/3))
-	c.rebalance = cmp.Or(timeOf(setRebalanceTimeout), time.Minute)
+	c.rebalance = cmp.Or(timeOf(setRebalanceTimeout), 5*time.Minute)
 	c.commit = cmp.Or(timeOf(setCommitInterval), 5*time.Second)
 	if c.heartbeat > c.session {
 		errs = append(errs, fmt.Errorf("%s=%s: want at most the %s, %v", setHeartbeat, t.Set[setHeartbeat], setSessionTimeout, c.session))

@@ -210,9 +210,14 @@ func warnings(t *driver.Trial, s *driver.Server, set map[string]string) []string
 	for _, c := range beyondBounds(t.Case.SystemSet) {
 		texts = append(texts, change{c.name, c.given, t.Set[c.name]}.String())
 	}
-	if producer, _ := parseProducer(t); producer.linger >= workload.DefaultIdleTimeout { // Promise has checked the settings
-		texts = append(texts, fmt.Sprintf("a record batch that is not full waits %v, which counts as a stall unless --idle-timeout is longer",
-			producer.linger))
+	for _, w := range lingers(t) {
+		if w.Linger >= workload.DefaultIdleTimeout && w.FullAt > 1 {
+			texts = append(texts, fmt.Sprintf("with %s=%s, our clients let a message wait for up to %v, until about %d make a batch",
+				w.Setting, t.Set[w.Setting], w.Linger, w.FullAt))
+		}
+	}
+	if text := pollIntervalWarning(t); text != "" {
+		texts = append(texts, text)
 	}
 	if flush := cmp.Or(set[setFlush], t.Set[setFlush]); (flush == "always" || flush == "1") && disk.InMemory(set[factFileSystem]) {
 		text := "flush=always reaches no disk: the server's files are on " + set[factFileSystem]

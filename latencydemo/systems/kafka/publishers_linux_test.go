@@ -22,6 +22,7 @@ func (u *usersServer) testCheckDoesNotLinger(t *testing.T) {
 	c.Topology = workload.TopologyExternal
 	p, err := target.Resolve(runplan.Spec{Case: c, Stderr: os.Stderr, External: &runplan.External{Addr: u.open, Stream: "latency"}})
 	must(t, err)
+	p.Sizes.IdleTimeout = workload.DefaultIdleTimeout // or the check could sit the linger out
 	_, err = trial.Check(t.Context(), p)
 	must(t, err)
 }

@@ -146,8 +146,8 @@ func (system) Settings() []driver.Setting {
 		{Name: setProduceTimeout, Default: "30s", Fault: "10s", Help: "how long a producer waits for an answer"},
 		{Name: setDeliveryTimeout, Default: "2m", Help: "how long a producer retries a message"},
 		{Name: setSessionTimeout, Default: "45s", Help: "silence after which a group expels a member"},
-		{Name: setRebalanceTimeout, Default: "1m", Help: "how long a group waits for its members to join again"},
-		{Name: setIdleTimeout, Default: "30s", Help: "how long a client keeps a connection that it does not use"},
+		{Name: setRebalanceTimeout, Default: "5m", Help: "how long a group waits for its members to join again"},
+		{Name: setIdleTimeout, Default: "9m", Help: "how long a client keeps a connection that it does not use"},
 		{Name: setMetadataAge, Default: "5m", Help: "how often a client asks for the leaders without a reason"},
 	}
 	for i := range settings {

@@ -54,7 +54,7 @@ func timeoutOptions(t *driver.Trial, s *driver.Server) []kgo.Opt {
 	c, _ := parseTimeouts(t) // Promise has checked the settings
 	options := []kgo.Opt{
 		kgo.RequestTimeoutOverhead(c.request.After), kgo.ProduceRequestTimeout(c.produce.After), kgo.RecordDeliveryTimeout(c.delivery.After),
-		kgo.ConnIdleTimeout(cmp.Or(c.idle, 30*time.Second)), kgo.MetadataMaxAge(cmp.Or(c.metadataAge, 5*time.Minute)),
+		kgo.ConnIdleTimeout(cmp.Or(c.idle, 9*time.Minute)), kgo.MetadataMaxAge(cmp.Or(c.metadataAge, 5*time.Minute)),
 	}
 	if s.TimedOut != nil {
 		options = append(options, kgo.WithHooks(expiryHook{c, s.TimedOut}))

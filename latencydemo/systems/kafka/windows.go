@@ -62,11 +62,26 @@ func (system) Windows(t *driver.Trial) []driver.ClientWindow {
 			Bytes: max(min(int64(partitions)*ofPartition, leadersOf(partitions)*ofBroker), int64(config.batchBytes)),
 		})
 	}
-	if config.linger > 0 {
-		windows = append(windows, driver.ClientWindow{Setting: setLinger, Linger: config.linger, Count: 1})
+	return append(windows, lingers(t)...)
+}
+
+// lingers returns the settings that make messages wait for a full batch. With compression, that takes more messages.
+func lingers(t *driver.Trial) (windows []driver.ClientWindow) {
+	const batchHeader, recordHeader = 61, 9 // bytes in the log; the second varies a little
+	producer, _ := parseProducer(t)         // Promise has checked the settings
+	consumer, _ := parseConsumer(t)
+	record := t.Case.MessageBytes() + recordHeader
+	if producer.linger > 0 { // a batch is full once a further message does not fit
+		windows = append(windows, driver.ClientWindow{
+			Setting: setLinger, Linger: producer.linger, FullAt: int64(producer.batchBytes/record + 1), Count: 1,
+		})
 	}
-	if consumer, _ := parseConsumer(t); consumer.fetchMin > int64(c.MessageBytes()) && c.Groups() > 0 {
-		windows = append(windows, driver.ClientWindow{Setting: setFetchMin, Receiving: true, Linger: consumer.fetchWait, Count: 1})
+	if consumer.fetchMin > batchHeader && t.Case.Groups() > 0 {
+		fullAt := ceilDiv(int(consumer.fetchMin), record+batchHeader/t.Case.Batch)
+		if t.Set[setCompression] != none {
+			fullAt = max(fullAt, 2)
+		}
+		windows = append(windows, driver.ClientWindow{Setting: setFetchMin, Receiving: true, Linger: consumer.fetchWait, FullAt: int64(fullAt), Count: 1})
 	}
 	return windows
 }

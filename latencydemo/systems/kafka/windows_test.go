@@ -5,7 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/trial/runplan"
+	"felix/latencydemo/internal/trial/target"
 )
 
 func TestWindows(t *testing.T) {
@@ -51,6 +54,25 @@ func TestTimeouts(t *testing.T) {
 		c, err := parseTimeouts(trialOf(t, caseWith(t, settings)))
 		if got := [2]time.Duration{c.produce.After, c.request.After}; err != nil || got != want {
 			t.Errorf("%q: %v, error %v; want %v", settings, got, err, want)
+		}
+	}
+}
+
+// A marker that waited for a full fetch outlasted the check, which then blamed the user's rights.
+func TestTimeoutAllowsForFullBatches(t *testing.T) {
+	for settings, want := range map[string]time.Duration{
+		"fetch.max.wait.ms=10000":                                      5 * time.Second,
+		"fetch.max.wait.ms=10000 fetch.min.bytes=10000":                15 * time.Second,
+		"fetch.max.wait.ms=10000 fetch.min.bytes=200":                  15 * time.Second, // a message fills that, but no marker
+		"fetch.max.wait.ms=10000 fetch.min.bytes=10000 linger.ms=7000": 22 * time.Second,
+		"linger.ms=5": 5 * time.Second,
+	} {
+		c := caseWith(t, settings)
+		c.Topology = workload.TopologyExternal
+		p, err := target.Resolve(runplan.Spec{Case: c, External: &runplan.External{Addr: "127.0.0.1:1", Stream: "latency"}})
+		must(t, err)
+		if p.Sizes.IdleTimeout != want {
+			t.Errorf("%s: the idle timeout is %v, want %v", settings, p.Sizes.IdleTimeout, want)
 		}
 	}
 }

@@ -81,6 +81,7 @@ func (o *Ongoing) Episodes(
 	}
 	j, r := o.begin(recent)
 	j.Story, r.OwnDelays = story, &runrecord.OwnDelays{}
+	r.Windows = j.windows(0, 0)
 	run := j.episodeRun(r, recent)
 	run.Untimed, run.Lossy, run.Wanted = o.Clocks.Untimed, o.Lossy, wanted
 	run.Ongoing, run.LacksRanks = true, o.Ranks

@@ -21,14 +21,23 @@ func (j *job) recordWindows(r *runrecord.Record, m *measure.Merged) {
 	if j.Traits.QUIC {
 		sendingNs, receivingNs = r.ShortestRTTNs("publisher"), r.ShortestRTTNs("subscriber")
 	}
+	r.Windows = j.windows(sendingNs, receivingNs)
+}
+
+// windows returns the windows with the given round trips, which are 0 if unknown.
+func (j *job) windows(sendingNs, receivingNs int64) (all []runrecord.Window) {
 	for _, w := range j.Description.Windows {
+		if w.FullAt == 1 { // no message of the load waits
+			continue
+		}
 		window := runrecord.Window{
 			Setting: w.Flag + " " + w.Setting, Receiving: w.Receiving, Messages: w.Messages, Bytes: w.Bytes, Count: w.Count,
-			LingerNs: int64(w.Linger), RoundTripNs: sendingNs,
+			LingerNs: int64(w.Linger), FullAt: w.FullAt, RoundTripNs: sendingNs,
 		}
 		if w.Receiving {
 			window.RoundTripNs = receivingNs
 		}
-		r.Windows = append(r.Windows, window)
+		all = append(all, window)
 	}
+	return all
 }

@@ -42,7 +42,7 @@ const StartTimeout = 20 * time.Second
 // Times returns how long each phase may take.
 func (p *Plan) Times() (t Times) {
 	connecting := ConnectTime(&p.Case)
-	t.Start = PhaseTime{Usual: StartTimeout / 2, Limit: StartTimeout + p.Serve.StartTime() + p.Sizes.ExtraPatience() + connecting}
+	t.Start = PhaseTime{Usual: StartTimeout / 2, Limit: p.StartLimit() + connecting}
 	t.Warmup, t.WarmupDrain = p.timesOf(p.warmupWork(), p.Sizes.WarmupTime > 0 || p.Sizes.Warmup < 0 && p.Case.Subjects == 0)
 	t.Measure, t.Drain = p.timesOf(p.measureWork(), p.Sizes.Duration > 0)
 	if p.Traits.Stores || p.NearEndStores() {

@@ -56,6 +56,7 @@ func Resolve(s runplan.Spec) (*runplan.Plan, error) {
 		p.Sizes.ColdTime = workload.ColdTime(p.Case)
 	}
 	t.Describe()
+	p.AllowForLinger()
 	return p, nil
 }
 

@@ -36,7 +36,7 @@ func follow(t *testing.T, s *servertest.Server, system, text string) {
 		"--system": nil, "--target": nil, "--subjects": {"--subjects", "10"}, "--idle-timeout": {"--idle-timeout", "2m"},
 		"--streams": {"--streams", "2", "--publishers", "2"}, "--pub-conns": {"--pub-conns", "1"}, "--reply": {"--reply"},
 		"--sub-stream": {"--stream", "orders", "--sub-stream", "checked"}, "--sub-broker": {"--sub-broker", s.Addr},
-		"--slow": {"--slow", "*:5ms", "--rate", "100"},
+		"--slow": {"--slow", "*:5ms", "--rate", "100"}, "--stall": {"--stall", "*:1s:1s", "--rate", "100", "--duration", "5s"},
 	}
 	plan := func(args ...string) string {
 		t.Helper()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -89,6 +90,16 @@ func TestRecordedPlants(t *testing.T) {
 			if b := bottleneckOf(r); b.Known() && b.Code != want {
 				t.Errorf("%s, after hiding %d: got %v", name, i+1, b)
 			}
+		}
+	}
+}
+
+func TestBatchThatFillsBeforeItsTime(t *testing.T) {
+	for median, ours := range map[time.Duration]bool{300 * time.Millisecond: false, 1500 * time.Millisecond: true, 4 * time.Second: false} {
+		r := recorded(t, "clients/kafka-fetch-min") // 59 messages fill a fetch in 2.9 s, of the 10 s that it may wait
+		r.Latency.EndToEnd.P50Ns = new(int64(median))
+		if got := codeOf(r); (got == runrecord.BottleneckClients) != ours {
+			t.Errorf("at a median of %v: got %s", median, got)
 		}
 	}
 }

@@ -31,11 +31,7 @@ func lingering(t *Signals) *evidence {
 
 // mayLinger reports whether a stall is no longer than the settings let a message wait.
 func (t *Signals) mayLinger() bool {
-	var allNs int64
-	for _, w := range t.Windows {
-		allNs += w.LingerNs
-	}
-	return !t.Many && allNs > 0 && float64(t.ExcessNs) <= (1+negligible)*float64(allNs)
+	return !t.Many && t.Linger() > 0 && float64(t.ExcessNs) <= (1+negligible)*float64(t.Linger())
 }
 
 // unfilledBatch returns the setting for whose batch too few messages were due during a stall, or "". It goes by the schedule, since
@@ -57,8 +53,9 @@ func (t *Signals) leavesUnfilled(w runrecord.Window) bool {
 	if t.Case.Load != workload.LoadOpen {
 		return t.slight(float64(t.loadEndNs-t.span.From)) && float64(t.ExcessNs) >= usedUp*float64(w.LingerNs)
 	}
-	until := min(t.span.From+int64(spare*t.ns), t.loadEndNs)
-	return t.Case.OfferedBetween(time.Duration(t.span.From), time.Duration(until)) < float64(w.FullAt)*float64(t.Case.Streams)
+	const unevenSpread = 1.5 // over partitions and members
+	until := min(t.span.From+int64(usedUp*t.ns), t.loadEndNs)
+	return t.Case.OfferedBetween(time.Duration(t.span.From), time.Duration(until)) < unevenSpread*float64(w.FullAt)*float64(t.Case.Streams)
 }
 
 func waitedForBatch(t *Signals) bool { return t.unfilledBatch() != "" }

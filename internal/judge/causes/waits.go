@@ -3,12 +3,10 @@ package causes
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"felix/internal/machine/waitfor"
 	"felix/internal/plan/workload"
-	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
@@ -109,7 +107,7 @@ func (t *Signals) mayWaitElsewhere() bool {
 	_, overQuota := t.ServerQuota()
 	announced := t.share(optional.OrZero(t.ServerLimits).ThrottledNs)
 	heldBack := overQuota || max(t.mostStolen(), t.stopped.rate, t.throttled.rate, announced) >= negligible
-	lingers := slices.ContainsFunc(t.Windows, func(w runrecord.Window) bool { return w.LingerNs > 0 })
+	lingers := t.Linger() > 0
 	sentLate := float64(optional.OrZero(optional.OrZero(t.Latency.PublishDelay).P50Ns)) > goodPart*t.medianNs
 	return t.onPath() || t.holdsSubscribers() || lingers || t.heldBySubscribers() || t.paced() && sentLate ||
 		heldBack || len(t.decisiveStalls()) > 0 || optional.OrZero(t.ServerSet).Proxy != "" || t.proxied()

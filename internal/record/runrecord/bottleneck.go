@@ -3,6 +3,7 @@ package runrecord
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	"felix/internal/small/phrase"
 )
@@ -121,6 +122,14 @@ func (b *Bottleneck) Lines() []string {
 		lines = append(lines, "also "+also.Code.Name()+": "+also.Evidence+phrase.Either(also.Try == "", "", "; try "+also.Try))
 	}
 	return lines
+}
+
+// Linger returns for how long the settings of our clients let a message wait for a full batch, on its whole way.
+func (r *Record) Linger() (sum time.Duration) {
+	for _, w := range r.Windows {
+		sum += time.Duration(w.LingerNs)
+	}
+	return sum
 }
 
 // Window is a limit of our clients on what is under way between them and the server.

@@ -133,6 +133,9 @@ func RecoveryLines(r *runrecord.Record) []string {
 	} else if w != nil {
 		lines = append(lines, "that includes the wait for our own subscribers, which take a time for each message")
 	}
+	if linger := r.Linger(); linger > 0 {
+		lines = append(lines, "that includes our own clients' wait for a full batch, of up to "+phrase.Duration(int64(linger)))
+	}
 	if rec.Unrecovered > 0 {
 		lines = append(lines, fmt.Sprintf("NOT recovered before the next burst in %d of %d", rec.Unrecovered, rec.Bursts))
 	}

@@ -81,6 +81,9 @@ func lingers(t *driver.Trial) (windows []driver.ClientWindow) {
 		if t.Set[setCompression] != none {
 			fullAt = max(fullAt, 2)
 		}
+		if fullAt > 1 && t.Case.Keys > 0 { // the members fill their fetches side by side
+			fullAt *= min(t.Case.Members(), t.Case.PartitionCount(), t.Case.Keys)
+		}
 		windows = append(windows, driver.ClientWindow{Setting: setFetchMin, Receiving: true, Linger: consumer.fetchWait, FullAt: int64(fullAt), Count: 1})
 	}
 	return windows

@@ -25,7 +25,9 @@ type Evidence struct {
 
 	Lag      *lag.Course   // nil unless the trial is an open loop without a ramp
 	LeastLag time.Duration // up to which a growth of it may be chance
-	LateEnd  time.Duration // by which a stall or a burst has delayed the last message; 0 if the lag has grown
+	// LastBatchWait is the lag that our clients' settings explain, if no more than their unfilled batches outlasted the load.
+	LastBatchWait time.Duration
+	LateEnd       time.Duration // by which a stall or a burst has delayed the last message; 0 if the lag has grown
 
 	Warmup          *measure.Ledger                         // nil if there was none
 	ByFinalRead     bool                                    // there are no subscribers, so only the final read has seen the messages

@@ -160,13 +160,13 @@ func (o openLoop) judgeDeliveries(r *runrecord.Record) {
 	w := o.m.Window
 	longPause := pauseOfABusyMachine + 4*o.Case.Link.RTT
 	growth := o.throttledBehind(r.ServerLimits, longPause)
-	if g := o.Lag.Deliveries.Growth(o.LeastLag); g != nil {
+	if g := o.DeliveryGrowth(); g != nil {
 		growth = fmt.Sprintf("the lag behind the schedule kept growing, to %v", g.To.Round(time.Millisecond))
 	}
 	stallsLate := o.Case.Stall.Until() > o.publishing/2
 	sheds := r.Counts.Lost > 0 || o.m.Published < o.m.Offered
 	drain := time.Duration(w.LastDeliveryAt - w.LastPublishAt)
-	unexplained := min(drain, time.Duration(w.LastDeliveryAt-w.LastDueAt)-o.LateEnd)
+	unexplained := min(drain-o.LastBatchWait, time.Duration(w.LastDeliveryAt-w.LastDueAt)-o.LateEnd)
 	switch {
 	case growth != "":
 		o.report(o.Excused(o.Plan).Lag || stallsLate || sheds, finding.CodeRateNotSustained,

@@ -12,11 +12,13 @@ import (
 	"felix/internal/machine/noise"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/trial/observe"
 	"felix/latencydemo/internal/trial/recorder"
 	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/runplan"
 )
 
 // reader returns how long a subscriber needs for a message that it begins to read at a time.
@@ -97,6 +99,7 @@ type loop struct {
 	throttled time.Duration // says the server
 	seed      uint64
 	readers   []reader
+	windows   []driver.ClientWindow
 }
 
 const loopTag, loopStart = 7, int64(1030 * time.Millisecond)
@@ -114,6 +117,7 @@ func (l loop) run(t *testing.T) *runrecord.Record {
 	l.c.Fanout = len(l.readers)
 	p := resolved(t, l.c)
 	p.Sizes.TraceEvery, p.Sizes.Seed = -1, l.seed
+	p.Description.Windows = append(p.Description.Windows, runplan.WindowsUnder("--system-set", l.windows...)...)
 	if !l.byTotal {
 		p.Sizes.Duration = l.length
 	}

@@ -13,6 +13,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/session/design"
 	"felix/internal/testkit/racetest"
+	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
 )
 
@@ -71,6 +72,26 @@ func TestGrowingBacklog(t *testing.T) {
 	} {
 		if got := findings(queued(t, tt.c, tt.length, tt.readers...)); got != tt.want {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestLastBatchIsNoGrowth(t *testing.T) {
+	const s, ms, invalid = time.Second, time.Millisecond, "invalid rate-not-sustained"
+	fetch := []driver.ClientWindow{{Receiving: true, Linger: 10 * s, FullAt: 100}}
+	lastFetches := reads(20_000).then(6500*ms, reads(15)) // they end one after another
+	for name, tt := range map[string]struct {
+		windows []driver.ClientWindow
+		reader  reader
+		want    string
+	}{
+		"the last fetches wait":        {fetch, lastFetches, ""},
+		"no setting lets them wait":    {nil, lastFetches, invalid},
+		"the server has half the rate": {fetch, reads(50), invalid},
+	} {
+		l := loop{c: workload.Case{Rate: 100}, length: 8 * s, readers: []reader{tt.reader}, windows: tt.windows}
+		if diff := cmp.Diff(tt.want, findings(l.run(t))); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 }

@@ -75,8 +75,8 @@ type Subscription interface {
 	// ends, with an error that gives the reason. Acknowledge a message only after deliver has returned. If Case.Works, deliver
 	// takes a time for each message, so pass them one by one if the protocol can acknowledge each at no cost.
 	//
-	// Run must not reconnect after a lost connection, because messages would then be lost without a trace. After the outage of a
-	// case with a fault, the benchmark itself calls Publishers, Subscribers and Subscribe again. If the driver promises
+	// Run must not reconnect after a lost connection, because messages would then be lost without a trace. After an outage in a long
+	// run or one with a fault, the benchmark itself calls Publishers, Subscribers and Subscribe again. If the driver promises
 	// AtLeastOnce and that an acknowledged message is stored, the new subscription must go on where the old one ended.
 	// Alternatively, a library may reconnect by itself if Case.Fault.Planned() is true.
 	Run(ctx context.Context, deliver func(payloads [][]byte)) error

@@ -135,9 +135,10 @@ type Server struct {
 	// TimedOut is nil except for the clients of a case with a fault. Any goroutine calls it when a client stops waiting for a
 	// silent server, with the settings that decided how long it waited, as "request_timeout=10s".
 	TimedOut func(settings string)
-	// FaultDue is nil except for the same clients. It reports whether the time of the fault has come.
+	// FaultDue is nil except for the same clients. It reports whether the time of the fault has come. Clients that replace
+	// others after an outage of a long run have it too, and it is always true for them.
 	FaultDue func() bool
-	// ConnectTime is nil except for the same clients, which keep in it the longest time, in ns, that connecting took before the fault.
+	// ConnectTime is nil if TimedOut is. The clients keep in it the longest time, in ns, that connecting took before the fault.
 	ConnectTime *atomic.Int64
 	// RoundTrip is what NoteRoundTrip calls. It may be nil.
 	RoundTrip func(time.Duration)

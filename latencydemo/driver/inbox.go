@@ -43,13 +43,17 @@ func NewInbox() *Inbox {
 
 // Put delivers one message. It blocks until Run has started and the subscriber has handled the message. After Run has
 // returned, Put discards the message.
-func (b *Inbox) Put(payload []byte) {
+func (b *Inbox) Put(payload []byte) { b.Offer(payload) }
+
+// Offer is Put, and reports whether the message was delivered.
+func (b *Inbox) Offer(payload []byte) (delivered bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.deliver != nil {
 		b.batch[0] = payload
 		b.deliver(b.batch[:])
 	}
+	return b.deliver != nil
 }
 
 // End makes Run return err. Later calls do nothing.

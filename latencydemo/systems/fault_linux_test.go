@@ -43,6 +43,7 @@ func TestKilledJetStreamLosesNothing(t *testing.T) {
 
 func TestKilledServer(t *testing.T) {
 	racetest.Only(t, racetest.Clusters)
+	steps := workload.RateProfile{{Rate: 500, Length: 3 * time.Second}, {Length: time.Second}}
 	written := map[string]string{"appendonly": "yes", "appendfsync": "no"}
 	for _, tt := range []struct {
 		server  string
@@ -53,6 +54,7 @@ func TestKilledServer(t *testing.T) {
 		{"nats-server", workload.Case{System: workload.SystemNATS, Fanout: 2}, true},
 		{"nats-server", workload.Case{System: workload.SystemJetStream, GroupSize: 2}, false},
 		{"mosquitto", workload.Case{System: workload.SystemMQTT}, true},
+		{"nats-server", workload.Case{System: workload.SystemJetStream, RateProfile: steps}, false},
 		{"redis-server", workload.Case{System: workload.SystemRedis}, true},
 		{"redis-server", workload.Case{System: redisStreams}, true},
 		{"redis-server", workload.Case{System: redisStreams, SystemSet: written, Publishers: 2}, false},

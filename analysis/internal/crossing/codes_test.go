@@ -24,6 +24,7 @@ var classes = map[finding.Code]class{
 	finding.CodeLateOrDoubled:      fault,
 	finding.CodeReordered:          fault,
 	finding.CodeRefused:            fault,
+	finding.CodeOutage:             fault,
 	finding.CodePublishFailed:      fault,
 	finding.CodeUnconfirmed:        fault,
 	finding.CodeSessionForgotten:   fault,

@@ -18,6 +18,7 @@ import (
 	"felix/internal/judge/gate"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/show/runkind"
 )
 
 // Session is a session that was loaded for drawing charts and reports. It holds summaries and latency
@@ -27,6 +28,14 @@ type Session struct {
 	Runs         []Run
 	Sides        contrast.Sides // what charts and tables call the arms base and head
 	HasLimits    bool           // it was measured with --limit
+	Outages      []RunOutages
+}
+
+// RunOutages is what a run has to say of the outages that nobody had planned.
+type RunOutages struct {
+	*runrecord.Outages
+	Run      string // its name
+	RestText string
 }
 
 // Run locates the full record of one run. Package cells calls a run a trial.
@@ -66,6 +75,9 @@ func (s *Session) addRun(r *load.Record) {
 		name += " " + s.Sides.Arm(*r.Arm)
 	}
 	s.HasLimits = s.HasLimits || len(r.Limits) > 0
+	if r.Outages != nil {
+		s.Outages = append(s.Outages, RunOutages{r.Outages, name, runkind.RestText(r.Record)})
+	}
 	s.Runs = append(s.Runs, Run{
 		ID: r.RunID, Line: r.Line, Name: name,
 		weight: explain.WorstWeight(r.Record), drifts: len(r.Drift) > 0, isLong: r.Growth != nil, hasWrites: r.WriteTrace != nil,

@@ -8,6 +8,7 @@ import (
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
@@ -58,7 +59,8 @@ func (l HeldLimit) String() string {
 	return fmt.Sprintf("%s %s: %s", l.Name, outcome, l.Shown)
 }
 
-// Judge weighs all trials, and holds those of each case to the limits. No limit is judged unless the whole run is valid.
+// Judge weighs all trials, and holds those of each case to the limits. No limit is judged unless the whole run is valid, or
+// outages have spoilt only a part of it.
 func (r Run) Judge() *RunVerdict {
 	all := slices.Concat(r.Trials, r.Spare)
 	trials := evidence.OfAll(all)
@@ -68,9 +70,12 @@ func (r Run) Judge() *RunVerdict {
 		v.figures = evidence.NoAnswer
 	}
 	valid := evidence.Decide(v.weight, v.figures) == evidence.Good
+	rest, hasRest := r.withoutOutages()
 	for i := range r.Limits {
 		if l := &r.Limits[i]; valid {
 			v.Limits = append(v.Limits, r.holdCases(l)...)
+		} else if hasRest {
+			v.Limits = append(v.Limits, r.holdAroundOutages(l, rest)...)
 		} else {
 			v.Limits = append(v.Limits, HeldLimit{Name: l.Text, Shown: "the run is not valid"})
 		}
@@ -81,6 +86,38 @@ func (r Run) Judge() *RunVerdict {
 		}
 	}
 	return v
+}
+
+// withoutOutages returns what outages have left of r, if they are why it is not valid.
+func (r Run) withoutOutages() (_ Run, ok bool) {
+	spoilsFigures := func(f finding.Finding) bool {
+		return f.Invalidates && !f.IsFault() || f.Cause() == finding.CauseBehind
+	}
+	r.Trials = slices.Clone(r.Trials)
+	for i, t := range r.Trials {
+		if t.Outages != nil && t.HasFault() && !slices.ContainsFunc(t.AllFindings(), spoilsFigures) {
+			r.Trials[i], ok = t.WithoutOutages(), true
+		} else if !pairing.IsValid(t) {
+			return r, false
+		}
+	}
+	return r, ok
+}
+
+// holdAroundOutages holds the limit to the rest of r, unless its metric is known only for the whole.
+func (r Run) holdAroundOutages(l *Limit, rest Run) []HeldLimit {
+	note := "; with the outages"
+	switch {
+	case l.Metric.Info().Kind == runrecord.GrowthMetric: // which allows for restarts itself
+		note = ""
+	case l.Metric.LeavesOutOutages():
+		r, note = rest, "; without the outages"
+	}
+	held := r.holdCases(l)
+	for i := range held {
+		held[i].Shown += note
+	}
+	return held
 }
 
 func where(records []*runrecord.Record, matches func(*runrecord.Record) bool) []*runrecord.Record {

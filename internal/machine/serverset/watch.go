@@ -18,6 +18,7 @@ type Watch struct {
 	set     Set
 	nodes   []watchedNode
 	started *host.Family
+	first   []int // the processes of each node when the watch of it began
 	helpers []int // nil if they must be looked for
 
 	older       map[int]int   // the processes of the machine at the start
@@ -59,7 +60,12 @@ func (w *Watch) follow(n Node) {
 	if room, _ := procfs.MemoryRoomOf(root, n.PIDs[0]); room.ByCgroup {
 		node.MemoryBytes = room.Size
 	}
-	w.nodes = append(w.nodes, node)
+	w.nodes, w.first = append(w.nodes, node), append(w.first, meters.Living(node.family.PIDs())...)
+}
+
+// Unchanged reports whether every process with which the nodes began still runs. A node outlives a worker that it starts again.
+func (w *Watch) Unchanged() bool {
+	return len(w.first) > 0 && len(meters.Living(slices.Clone(w.first))) == len(w.first)
 }
 
 // Widen makes w follow a further part of the server too, which has been running all along.

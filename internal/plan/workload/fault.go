@@ -36,7 +36,7 @@ var FaultRun = &RunKind{
 	check: checkFault,
 	Length: func(c *Case, duration time.Duration) time.Duration {
 		const recovery = 10 * time.Second // a guess
-		return max(duration, c.Fault.At+c.Fault.Down+recovery+FaultSettleTime)
+		return max(duration, c.Fault.At+c.Fault.Down+recovery+FaultSettleTime) + c.Shape().Cycle()
 	},
 	Overtime: MaxFaultTime + FaultPatience,
 	Shorten:  "lower at and down in --fault",

@@ -52,7 +52,8 @@ var RampRun = &RunKind{
 	Name: "capacity",
 	has:  func(c *Case) bool { return c.Ramp > 0 },
 	refuses: map[Use]Refusal{
-		UseAgainst: {"--against cannot be used with --ramp", "measure the probe with --ramp too, in a run of its own"},
+		UseAgainst:      {"--against cannot be used with --ramp", "measure the probe with --ramp too, in a run of its own"},
+		UseReconnecting: {Text: "an outage would pass for the capacity"},
 	},
 	measuresRate: true,
 	Shorten:      "lower --ramp, or raise --rate",
@@ -78,15 +79,16 @@ func KindsOf(c *Case) []*RunKind {
 type Use int
 
 const (
-	UseTotal      Use = iota // --total
-	UseTracing               // following messages through their stages
-	UseAgainst               // --against
-	UseCanary                // --canary
-	UseSearch                // a search for the capacity
-	UseTurns                 // trials that publish alternately
-	UseKeptServer            // one server for several trials
-	UseCeiling               // giving the result as a share of a probe's
-	UseDuration              // --duration
+	UseTotal        Use = iota // --total
+	UseTracing                 // following messages through their stages
+	UseAgainst                 // --against
+	UseCanary                  // --canary
+	UseSearch                  // a search for the capacity
+	UseTurns                   // trials that publish alternately
+	UseKeptServer              // one server for several trials
+	UseCeiling                 // giving the result as a share of a probe's
+	UseDuration                // --duration
+	UseReconnecting            // going on after an outage that nobody has planned
 )
 
 // Refusal says why a Use is ruled out. It has a hint if the user can ask for that use.

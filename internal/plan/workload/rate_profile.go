@@ -341,6 +341,6 @@ func resolveRateProfile(c *Case) error {
 		return FactorErrorf("rate", "%s: %w", c.RateProfile, err)
 	}
 	c.Rate = c.RateProfile.mean()
-	return exclusion{[]string{"ramp", "tenants", "backlog", "fault", "connect_rate"}, "rate",
+	return exclusion{[]string{"ramp", "tenants", "backlog", "connect_rate"}, "rate",
 		"with steps cannot be used with %s: leave that out, or give one rate"}.check(c)
 }

@@ -50,7 +50,6 @@ func TestBadRateProfiles(t *testing.T) {
 		"rate=1:1s,2:1s;ramp=1s":                 "cannot be used with --ramp",
 		"rate=1:1s,2:1s;tenants=a:1":             "cannot be used with --tenants",
 		"rate=1:1s,2:1s;backlog=1MB":             "cannot be used with --backlog",
-		"rate=1:1s,2:1s;fault=kill":              "cannot be used with --fault",
 		"rate=1:1s,2:1s;load=closed":             "only with --load open",
 		"rate=1:1s,2:1s;connect-rate=5;fanout=1": "cannot be used with --connect-rate",
 	} {

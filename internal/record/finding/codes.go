@@ -38,6 +38,8 @@ var (
 	CodeReordered = serverReason("reordered", VoidOnPath, CauseReordered, "the record's field subscribers lists the messages")
 	// The server answered publishes with a negative ack.
 	CodeRefused = serverReason("refused", OfOneEnd, CauseRefused, "lower the load, or allow refusals with --overload")
+	// In a long run, clients lost their connections or no message got through. The cause may also lie on the way to the server.
+	CodeOutage = serverReason("outage", OfWholePath, CauseCutOff, "look for that time in the logs of the server, and of any proxy before it")
 	// A publisher ended with an error, so publishing failed.
 	CodePublishFailed = serverReason("publish-failed", OfOneEnd, CauseCutOff, "look for the client in the server's log")
 	// The publishers gave up waiting for acks.

@@ -120,6 +120,7 @@ const (
 	// These leave the cause unknown.
 	SignShared    EpisodeSign = "shared"    // the process of both bench and broker was late
 	SignShort     EpisodeSign = "short"     // a hiccup of the machine would look the same
+	SignCutOff    EpisodeSign = "cut"       // clients had lost their connections; see Record.Outages
 	SignOutlasted EpisodeSign = "outlasted" // a server of a path had stopped, but was back long before the messages flowed
 )
 

@@ -34,6 +34,8 @@ type Trend struct {
 	Ns    int64   `json:"ns,omitempty"`    // the time between the two
 	Parts int     `json:"parts,omitempty"` // into how many parts the run was cut to judge the figure
 	Slope *Slope  `json:"slope,omitempty"` // missing if the course is not judged
+	// OfOneLife says that the server has or may have restarted, and that all this is about the worst stretch without a restart.
+	OfOneLife bool `json:"of_one_life,omitempty"`
 }
 
 // Slope is the growth that lasts until the end of a run, in a minute. That of the memory is without Growth.StoredBytes and
@@ -67,6 +69,7 @@ const (
 	DoubtMachine   Doubt = "machine"    // it goes with the load of other programs, or with the speed of the machine
 	DoubtUnseen    Doubt = "unseen"     // the figure is unknown, at least for a part of the run
 	DoubtFewCycles Doubt = "few-cycles" // the load has not repeated often enough
+	DoubtRestart   Doubt = "restart"    // the server has not run for long enough without a restart, as far as is known
 	DoubtPlanned   Doubt = "planned"    // the case changes the figure on purpose, as with a ramp or a fault
 )
 

@@ -42,6 +42,8 @@ type Record struct {
 	Backlog *Backlog `json:"backlog,omitempty"`
 	// Fault is set only once the outage of a case has begun. The latencies then include the time in which messages waited.
 	Fault *Fault `json:"fault,omitempty"`
+	// Outages is set only if a long run has had any that nobody had planned. Latency and Rates include their time.
+	Outages *Outages `json:"outages,omitempty"`
 	// Steps is set only for a case whose rate follows a profile.
 	Steps *Steps `json:"steps,omitempty"`
 	// Crowd is set only for a case with idle connections, a connect rate or churn.

@@ -165,6 +165,9 @@ func CourseOf(r *runrecord.Record) Course {
 	if course := Of(&r.Case).course; course != nil {
 		return course(r)
 	}
+	if o := r.Outages; o != nil && o.Lost >= r.Counts.Unaccounted {
+		return Course{Excuse: "lost in outages"}
+	}
 	return Course{}
 }
 

@@ -115,6 +115,8 @@ func (s *summary) deliveredAndDropped() {
 	}
 	if c.FinalRead != nil {
 		text += fmt.Sprintf("; final read: %d lost%s", c.Unaccounted, c.FinalRead.Suffix())
+	} else if o := s.run.Outages; o != nil {
+		text += fmt.Sprintf("; %d of the %d lost went with outages", o.Lost, c.Lost)
 	} else if c.Unaccounted != 0 {
 		text += fmt.Sprintf("; %d UNACCOUNTED", c.Unaccounted)
 	}

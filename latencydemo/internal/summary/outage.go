@@ -1,7 +1,10 @@
 package summary
 
 import (
+	"felix/internal/judge/explain/episodetext"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/runkind"
 	"felix/internal/small/phrase"
 )
 
@@ -20,5 +23,17 @@ func (s *summary) leftOutByOutage() {
 	}
 	if missing > 0 {
 		s.Line("", "leaves out %d of %d %s (%s), which %s", missing, all, what, phrase.Share(100*float64(missing)/float64(all)), why)
+	}
+}
+
+// outages adds those that nobody has planned, and the figures of the rest.
+func (s *summary) outages() {
+	for _, line := range episodetext.OutageLines(s.run.Outages) {
+		s.Line("outage", "%s", line)
+	}
+	s.Line("hint", "%s", finding.CodeOutage.Info().Hint)
+	if rest := runkind.RestText(s.run); rest != "" {
+		s.Line("the rest", "%s", rest)
+		s.Line("", "the latencies and rates below include the %s", phrase.Either(s.run.Outages.Count == 1, "outage", "outages"))
 	}
 }

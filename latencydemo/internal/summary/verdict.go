@@ -29,7 +29,9 @@ func (s *summary) verdict(verbose bool) {
 		s.invalidReasons(verbose)
 		PrintHeavyNoise(s.Page, s.run)
 	}
-	if !s.run.Valid && figure != "" {
+	if s.run.Outages != nil {
+		s.outages()
+	} else if !s.run.Valid && figure != "" {
 		s.Line("do not use", "%s   %s", figure, text)
 	}
 	PrintBottleneck(s.Page, s.run.Bottleneck.Lines())

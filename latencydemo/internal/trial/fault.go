@@ -31,9 +31,9 @@ type saboteur struct {
 
 // faultHook causes the fault, and ends the measurement once messages flow again.
 func faultHook(t *trial) hook {
-	t.Fault = control.NewFaultWatch(t.Plan, t.MeasureStart)
+	t.Fault = control.NewFaultWatch(t.Plan, t.ClientsStart())
 	s := &saboteur{trial: t}
-	shortest := max(t.Sizes.Duration, t.Case.Fault.At+t.Case.Fault.Down+workload.FaultSettleTime)
+	shortest := max(t.Sizes.Duration, t.Case.Shape().Cycle(), t.Case.Fault.At+t.Case.Fault.Down+workload.FaultSettleTime)
 	return hook{
 		follow: s.follow,
 		share:  func(p *polled) float64 { return fraction(p.reached.Elapsed, shortest) },
@@ -91,7 +91,7 @@ func (s *saboteur) earlierLosses(subs []role.SubscriberProgress) finding.Finding
 	}
 	s.trial.Fault.SkippedBefore = skipped
 	mayStillCome := s.trial.Case.Interleaved() || !s.trial.PromisesOrder() || s.trial.Promise().Order == runrecord.OrderPerSubject
-	if skipped == 0 || mayStillCome {
+	if skipped == 0 || mayStillCome || s.trial.HadOutage() {
 		return finding.Finding{}
 	}
 	code, fate := finding.CodeLostBeforeFault, "lost"

@@ -4,13 +4,16 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 	"sync"
 	"time"
 
 	"felix/internal/build"
 	"felix/internal/small/optional"
+	"felix/internal/small/secret"
 	"felix/latencydemo/internal/trial/asking"
 	"felix/latencydemo/internal/trial/child"
+	"felix/latencydemo/internal/trial/control"
 	"felix/latencydemo/internal/trial/recorder"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
@@ -35,6 +38,7 @@ type feed struct {
 
 	mu      sync.Mutex
 	status  scribe.Status
+	outage  control.Outage // the latest that status has had
 	sampler *usage.Sampler // nil before the measurement
 
 	taking   sync.Mutex     // guards newsroom
@@ -74,6 +78,12 @@ func (t *trial) noteProgress(p runplan.Progress) {
 	s := &f.status
 	if s.MeasureStart != t.MeasureStart {
 		s.Outset = t.outset()
+	}
+	if all := optional.OrZero(t.Outages).All; len(all) > 0 && all[len(all)-1] != f.outage {
+		s.Outages, f.outage = slices.Clone(all), all[len(all)-1]
+		for i, o := range all {
+			s.Outages[i].Error = secret.Hide(o.Error, t.Args...)
+		}
 	}
 	s.Phase, s.Skipped, s.MeasureStart, s.MeasureStartTime = p.Phase, p.Missing, t.MeasureStart, t.MeasureStartTime
 	if f.sampler = cmp.Or(t.sampler, f.sampler); p.Phase == runplan.PhaseDrain && s.LoadEnd == 0 {
@@ -147,7 +157,7 @@ func (f *feed) sendNews() {
 func (f *feed) sendStatus() {
 	f.mu.Lock()
 	status, sampler := f.status, f.sampler
-	f.status.Outset = nil
+	f.status.Outset, f.status.Outages = nil, nil
 	f.mu.Unlock()
 	status.Now, status.Time = f.now(), time.Now()
 	if sampler != nil {

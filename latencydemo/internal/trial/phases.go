@@ -32,7 +32,9 @@ func (t *trial) arrivals() []role.SubscriberProgress {
 
 // deliveries returns the progress of the subscribers, counted where the kinds of the case let a message end.
 func (t *trial) deliveries() []role.SubscriberProgress {
-	subs := t.subs.Progress().Subs
+	progress := t.subs.Progress()
+	subs := progress.Subs
+	t.subCuts = progress.Cuts
 	for _, kind := range workload.KindsOf(&t.Case) {
 		if ended := kinds[kind].ended; ended != nil {
 			subs = ended(t, subs)
@@ -183,6 +185,9 @@ func (t *trial) measurePhase(ctx context.Context) {
 	rest := restPolls{slicer: t.slicer}
 	meter := newSizeMeter(t.Plan, t.sizingAhead().WindowBytes)
 	meter.firstPublished = t.ProfileStart
+	if t.Reconnects() {
+		t.Outages = control.NewOutageWatch(t.Plan, t.ClientsStart())
+	}
 	hooks := startHooks(t)
 	defer hooks.stop()
 	clock := t.newClock(runplan.PhaseMeasure, t.Times().Measure)
@@ -203,7 +208,11 @@ func (t *trial) measurePhase(ctx context.Context) {
 			t.ClientCutOff = true
 			return true
 		}
-		if idle.Stalled(pub.Published+arrived(subs)+rest.poll()) && !t.excused().Standstill {
+		stalled := idle.Stalled(pub.Published+arrived(subs)+rest.poll()) && !t.excused().Standstill
+		if t.Outages != nil {
+			return t.followOutages(now, stalled) || hooks.follow(now)
+		}
+		if stalled {
 			t.Invalidate(finding.CodeStalled, "stalled: nothing could be published for %v", t.Sizes.IdleTimeout)
 			return true
 		}
@@ -217,6 +226,9 @@ func (t *trial) measurePhase(ctx context.Context) {
 	}
 	if t.measuredPublished == nil && !t.OutOfTime {
 		t.Aborted = true // the publisher process died or failed; any partial data arrives with its result
+	}
+	if t.Interrupted && t.Outages.Current() != nil {
+		t.Aborted = true // or the drain and each side would wait for a server that is away
 	}
 }
 

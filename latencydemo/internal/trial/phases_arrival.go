@@ -52,6 +52,7 @@ func (t *trial) drain(ctx context.Context) {
 		received: func(s role.SubscriberProgress) int64 { return s.Measured },
 		brokenOff: func(subs []role.SubscriberProgress, missing int64) bool {
 			t.LastSubs = subs
+			t.followOutagesInDrain(subs)
 			return t.invalidateIfSubscriberEnded(subs) || missing > 0 && t.endDrainIfCutShort(ctx, began, missing)
 		},
 	}

@@ -152,6 +152,7 @@ var unclaimed = map[string]string{
 	"bottleneck":           "TestRecordedPlants in internal/judge/causes",
 	"windows":              "TestWindowThatBoundsTheRateIsNamed in recorder",
 	"server_memory":        "TestManyConnections in latencydemo/systems",
+	"outages":              "TestLongRunGoesOnAfterEachOutage",
 	"steps":                "TestTheLoadFollowsItsSteps and TestRecoveryAfterABurst",
 	"crowd":                "TestCrowdsOfEverySystem in latencydemo/systems",
 	"nodes":                "TestNATSClusterOfThree in latencydemo",

@@ -128,6 +128,9 @@ type trial struct {
 	measuredPublished *role.Published
 	history           publishHistory // and during the measurement
 
+	subCuts     role.Cuts // at the latest call of deliveries
+	outageLines int       // that the user has got: two for each outage
+
 	lull    lull                 // the latest
 	debts   map[int]*driver.Debt // of the near end of a path, by stream, when the drain gave up; nil for one that has not told
 	phaseNs *int64               // the field of Phases for the present phase
@@ -191,8 +194,10 @@ func (t *trial) runPhases(ctx context.Context) {
 	t.enter(&t.Phases.MeasureNs)
 	t.measurePhase(ctx)
 	t.enter(&t.Phases.DrainNs)
+	loadEnd := t.proc.Clock.Now()
 	t.drain(ctx)
 	t.DrainEnd = t.proc.Clock.Now()
+	t.endOutages(loadEnd)
 	t.enter(&t.Phases.EndNs)
 	t.freezeAll() // stop the CPU accounting, to exclude the cost of shutting down
 	t.ranks.CompareClocks()
@@ -204,7 +209,7 @@ func (t *trial) runPhases(ctx context.Context) {
 func (t *trial) tearDown(ctx context.Context) {
 	t.freezeOwn()          // in case the trial ended before freezeAll
 	t.abortIfProcessLost() // a process may have ended since the drain
-	if t.Findings.Has(finding.CodeSubscriberEnded) {
+	if t.Findings.Has(finding.CodeSubscriberEnded) || t.Outages.Current() != nil {
 		t.awaitLostProcess() // a subscriber can see a crash before the bench does
 	}
 	t.reach(ctx, beforeTearDown)

@@ -247,7 +247,7 @@ func (b *batch) fail(r *kgo.Record, err error) {
 		b.refused++
 	}
 	if isDenied(err) {
-		b.producer.failure.Fail(fmt.Errorf("publish to %s: %w", r.Topic, err))
+		b.producer.failure.Fail(driver.Permanent(fmt.Errorf("publish to %s: %w", r.Topic, err)))
 	}
 }
 

@@ -179,7 +179,7 @@ func (c *consumer) Run(ctx context.Context, deliver func([][]byte)) error {
 				for i := range topic.Partitions {
 					if err := c.take(&topic.Partitions[i], deliver); err != nil {
 						c.failed.Fail(err)
-						return err
+						return driver.Permanent(err)
 					}
 				}
 			}

@@ -2,12 +2,14 @@ package mqtt
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"felix/latencydemo/driver"
@@ -27,6 +29,7 @@ const (
 type dropWatch struct {
 	*conn
 	uptimes chan struct{} // gets a value for the retained uptime, and for the next
+	ended   atomic.Bool
 
 	mu               sync.Mutex
 	previous, latest statistics
@@ -63,7 +66,7 @@ func (m system) WatchDrops(ctx context.Context, t *driver.Trial, s *driver.Serve
 // dialDropWatch also subscribes to the further topics.
 func dialDropWatch(ctx context.Context, t *driver.Trial, s *driver.Server, further ...string) (_ *dropWatch, err error) {
 	w := &dropWatch{uptimes: make(chan struct{}, 2), clients: map[string]driver.Told[int64]{}}
-	if w.conn, err = dial(ctx, t, s, connHooks{onMessage: w.take, idle: true}); err != nil {
+	if w.conn, err = dial(ctx, t, s, connHooks{onMessage: w.take, onEnd: func(error) { w.ended.Store(true) }, idle: true}); err != nil {
 		return nil, err
 	}
 	if err := w.subscribe(ctx, retainedTime(t, s), isMosquitto(t), further); err != nil {
@@ -71,6 +74,19 @@ func dialDropWatch(ctx context.Context, t *driver.Trial, s *driver.Server, furth
 		return nil, fmt.Errorf("%w: %w", driver.ErrUnknown, err)
 	}
 	return w, nil
+}
+
+// revived returns w or, if its connection has ended, a watch that takes its place. After an error it returns w, for another attempt.
+func (w *dropWatch) revived(ctx context.Context, t *driver.Trial, s *driver.Server, further ...string) (*dropWatch, error) {
+	if !w.ended.Load() {
+		return w, nil
+	}
+	next, err := dialDropWatch(ctx, t, s, further...)
+	if err != nil {
+		return w, errors.New(err.Error()) // without driver.ErrUnknown, since the server has told before
+	}
+	w.Close()
+	return next, nil
 }
 
 // awaitRenewal waits for the next statistics, and counts the drops from there.

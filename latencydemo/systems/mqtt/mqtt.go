@@ -319,7 +319,7 @@ func (system) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 		hooks := connHooks{
 			onRefusal: func(err error) {
 				if refusal, ok := errors.AsType[*refusalError](err); ok && refusal.code == packets.PubackNotAuthorized {
-					failure.Fail(err) // every later publish would be refused too
+					failure.Fail(driver.Permanent(err)) // every later publish would be refused too
 				}
 			},
 			onEnd: func(err error) {

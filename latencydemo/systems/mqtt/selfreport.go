@@ -2,6 +2,8 @@ package mqtt
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/url"
 	"time"
 
@@ -25,6 +27,10 @@ type source struct {
 	trial *driver.Trial
 	node  *driver.Server
 	watch *dropWatch // nil until it has connected
+
+	known    statistics // the latest of the process that has last answered
+	knownBy  *dropWatch
+	restarts int
 }
 
 func (*source) Name() string    { return "$SYS" }
@@ -36,9 +42,39 @@ func (s *source) Ask(ctx context.Context) (_ driver.SelfReport, err error) {
 			return driver.SelfReport{}, err
 		}
 	}
+	if s.watch, err = s.watch.revived(ctx, s.trial, s.node, sysHeap); err != nil {
+		return driver.SelfReport{}, err
+	}
+	if !s.identify() {
+		return driver.SelfReport{}, errors.New("its statistics were not renewed after an outage")
+	}
 	report := s.watch.usage()
-	report.Process = s.node.Addr
+	report.Process = fmt.Sprint(s.node.Addr, " ", s.restarts)
 	return report, nil
+}
+
+// identify counts a restart between two connections. It reports false until the uptime can tell, which a retained one cannot.
+func (s *source) identify() bool {
+	s.watch.mu.Lock()
+	defer s.watch.mu.Unlock()
+	now := s.watch.complete()
+	if s.knownBy != nil && s.knownBy != s.watch {
+		if !now.fresh {
+			return false
+		}
+		if now.restartedSince(s.known) {
+			s.restarts++
+		}
+	}
+	s.known, s.knownBy = now, s.watch
+	return true
+}
+
+// restartedSince reports whether s, which is fresh, is of a process that has started after the statistics before.
+func (s statistics) restartedSince(before statistics) bool {
+	const rounding = 2 * time.Second
+	passed := s.at.Sub(before.at)
+	return s.uptime < min(passed+rounding, before.uptime+passed-rounding)
 }
 
 func (s *source) Close() {

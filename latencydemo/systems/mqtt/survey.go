@@ -21,9 +21,10 @@ type survey struct {
 	trial *driver.Trial
 	node  *driver.Server
 
-	subscribed driver.Told[int64] // 1 if others subscribe to a topic of the load, and otherwise 0
-	offline    driver.Told[int64] // persistent sessions without a connection, whatever their topics
-	drops      *dropWatch         // nil unless those of the server may be the load's doing, and may hit others
+	subscribed    driver.Told[int64] // 1 if others subscribe to a topic of the load, and otherwise 0
+	offline       driver.Told[int64] // persistent sessions without a connection, whatever their topics
+	drops         *dropWatch         // nil unless those of the server may be the load's doing, and may hit others
+	droppedBefore uint64             // by the watches that outages have ended
 }
 
 var nobody, somebody = driver.Known[int64](0), driver.Known[int64](1)
@@ -99,7 +100,7 @@ func renewalPatience(ctx context.Context) time.Duration {
 	return defaultInterval + renewalTime
 }
 
-func (v *survey) Look(context.Context) (look driver.Look, _ error) {
+func (v *survey) Look(ctx context.Context) (look driver.Look, _ error) {
 	const noWay = "MQTT has no way to ask for free space"
 	maxQueued, _ := strconv.ParseInt(v.trial.Set[setMaxQueued], 10, 64) // Promise has checked it
 	if c := &v.trial.Case; c.Backlog > 0 {
@@ -113,7 +114,10 @@ func (v *survey) Look(context.Context) (look driver.Look, _ error) {
 	look.Doubt("the load crowds out the messages of another subscriber of "+v.node.Streams[0], v.whyUnseen())
 	const otherTopic = "name a topic with --stream to which nobody else subscribes"
 	if v.drops != nil {
-		dropped, _ := v.drops.Dropped()
+		dropped, err := v.dropped(ctx)
+		if err != nil {
+			return look, err
+		}
 		look.Rooms = append(look.Rooms, driver.Room{
 			Name: "the queue of a subscriber (" + setMaxQueued + ")", WhenFull: driver.DropsUnread, Unit: driver.InMessages, Hint: otherTopic,
 			Overflowed: int64(dropped), CountsOwn: true, Unseen: "the server counts the drops of all clients together",
@@ -127,6 +131,17 @@ func (v *survey) Look(context.Context) (look driver.Look, _ error) {
 		})
 	}
 	return look, nil
+}
+
+// dropped returns the server's drops since the survey began.
+func (v *survey) dropped(ctx context.Context) (uint64, error) {
+	n, _ := v.drops.Dropped()
+	n += v.droppedBefore
+	next, err := v.drops.revived(ctx, v.trial, v.node)
+	if next != v.drops {
+		v.drops, v.droppedBefore = next, n
+	}
+	return n, err
 }
 
 // queuedPerMessage returns how many messages a subscriber of all topics gets for each one of the publishers.

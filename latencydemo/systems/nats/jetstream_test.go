@@ -56,11 +56,11 @@ func TestJetStreamUsesOwnStreams(t *testing.T) {
 	s.wantStreams(untouched)
 }
 
-// whileMeasuring makes a trial last for a minute, and calls do once when it measures.
+// whileMeasuring makes a trial last for just too short a time to reconnect, and calls do once when it measures.
 func whileMeasuring(do func()) func(*runplan.Spec) {
 	once := sync.OnceFunc(do)
 	return func(spec *runplan.Spec) {
-		spec.Sizes.Total, spec.Sizes.Duration = 0, time.Minute
+		spec.Sizes.Total, spec.Sizes.Duration = 0, time.Minute-time.Second
 		spec.Progress = func(p runplan.Progress) {
 			if p.Phase == runplan.PhaseMeasure {
 				once()

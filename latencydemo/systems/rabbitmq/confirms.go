@@ -58,7 +58,11 @@ func (p *publishers) awaitConfirms(ch *channel, closed <-chan *amqp.Error) {
 			ch.flow.note(active, open)
 		case reason := <-closed:
 			if reason != nil && reason.Server {
-				p.Fail(fmt.Errorf("the server closed a publisher's channel: %s", reason.Reason))
+				err := fmt.Errorf("the server closed a publisher's channel: %s", reason.Reason)
+				if reason.Code == amqp.AccessRefused {
+					err = driver.Permanent(err)
+				}
+				p.Fail(err)
 			}
 			if silent, ok := errors.AsType[*driver.TimeoutError](optional.OrZero(ch.conn.socket.readErr.Load())); ok {
 				p.Fail(silent)

@@ -156,7 +156,7 @@ func (p *publishers) watchAlarms(c *conn, blocked <-chan amqp.Blocking) {
 				}
 			}
 		case <-tooLong:
-			p.Fail(fmt.Errorf("the server has blocked the publishers for too long (%s): %s", c.timeout.Setting, reason))
+			p.Fail(driver.Permanent(fmt.Errorf("the server has blocked the publishers for too long (%s): %s", c.timeout.Setting, reason)))
 			c.socket.abort()
 		}
 	}

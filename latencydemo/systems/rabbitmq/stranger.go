@@ -26,10 +26,10 @@ func strangerAt(s *driver.Server, stream string) *driver.Failure {
 }
 
 func (s *subscription) strangerError() error {
-	if s.stranger == nil {
+	if s.stranger == nil || s.stranger.Err() == nil {
 		return nil
 	}
-	return s.stranger.Err()
+	return driver.Permanent(s.stranger.Err())
 }
 
 // cancelAtStranger returns when the consumer has ended.

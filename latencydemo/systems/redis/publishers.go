@@ -113,7 +113,7 @@ func (c *publisherConn) resolve(outcome error) {
 // later publish would be refused too, so it also ends the trial.
 func (c *publisherConn) refusalOf(reply error) error {
 	if isNoPerm(reply) {
-		c.failure.Fail(fmt.Errorf("the server refused a publish: %w", reply))
+		c.failure.Fail(driver.Permanent(fmt.Errorf("the server refused a publish: %w", reply)))
 	}
 	return &driver.PublishError{Cause: reply.Error(), Refused: true, Err: reply}
 }

@@ -150,7 +150,7 @@ func (c *consumer) Run(ctx context.Context, deliver func([][]byte)) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case hasCode(err, "NOGROUP"), hasCode(err, "UNBLOCKED"):
-			return fmt.Errorf("the stream %s or its group is gone%s", c.key, c.all.evictionNote())
+			return driver.Permanent(fmt.Errorf("the stream %s or its group is gone%s", c.key, c.all.evictionNote()))
 		case isRefusal(err):
 			return fmt.Errorf("the server refused to read %s: %w", c.key, err)
 		case err != nil:

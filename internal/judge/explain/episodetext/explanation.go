@@ -78,6 +78,8 @@ func Sign(v *runrecord.Evidence) string {
 		return fmt.Sprintf("a congestion window fell to %.0f %% of its usual size", 100*optional.OrZero(v.WindowShare))
 	case runrecord.SignShared:
 		return fmt.Sprintf("the process of both bench and broker %s for %s", runrecord.DelayWords(v.OwnDelayCause), duration(v.OwnDelayNs))
+	case runrecord.SignCutOff:
+		return "clients were cut off"
 	case runrecord.SignOutlasted:
 		return "a server was away for only a part of it, and the path waited on"
 	case runrecord.SignShort:

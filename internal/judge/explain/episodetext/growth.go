@@ -90,6 +90,8 @@ func doubt(t *runrecord.Trend) string {
 		return "it is unknown for too much of the run"
 	case runrecord.DoubtFewCycles:
 		return "the run has fewer than 4 cycles of its rate"
+	case runrecord.DoubtRestart:
+		return "a restart could hide a rise, and the stretches without one are too short"
 	case runrecord.DoubtPlanned:
 		return "the case changes it on purpose"
 	}
@@ -113,7 +115,8 @@ func duration(ns float64) string { return phrase.Quantity("ns", ns) }
 // ends returns a text such as "14.2 MB to 56.7 MB in 5:00, +8.5 MB a minute".
 func ends(t *runrecord.Trend, text func(float64) string) string {
 	slope := (t.To - t.From) / time.Duration(t.Ns).Minutes()
-	return fmt.Sprintf("%s to %s in %s, %s", text(t.From), text(t.To), phrase.Stretch(t.Ns), signedSlope(t, slope, text))
+	return fmt.Sprintf("%s to %s in %s%s, %s", text(t.From), text(t.To), phrase.Stretch(t.Ns),
+		phrase.Either(t.OfOneLife, " (the worst stretch without a restart)", ""), signedSlope(t, slope, text))
 }
 
 func signedSlope(t *runrecord.Trend, perMinute float64, text func(float64) string) string {

@@ -32,12 +32,22 @@ type Run struct {
 	OfServer []store.Sample // the same, unless Reported
 	Reported bool           // the server has told its figures itself
 	Store    Store
+	Restarts []causes.Span // the outages in which the server may have restarted
 }
 
 type span = causes.Span
 
 // Judge returns the growth of a run, and the figures that drift. The growth is nil if the run is too short.
 func Judge(r *Run) (growth *runrecord.Growth, drifts []runrecord.Drift) {
+	growth, drifts = judgeWhole(r)
+	if lives := r.lives(); growth != nil && lives != nil {
+		drifts = r.judgeLives(lives, growth)
+	}
+	return growth, drifts
+}
+
+// judgeWhole is Judge for a server that has not restarted.
+func judgeWhole(r *Run) (growth *runrecord.Growth, drifts []runrecord.Drift) {
 	const lastMessage = time.Second // is due this much before the end of a slow load
 	if max(r.LoadEndNs, r.plannedEnd()) < int64(runrecord.MinGrowthTime-lastMessage) {
 		return nil, nil

@@ -27,9 +27,6 @@ type Store struct {
 func (r *Run) judgeMemory(bins []span, g *runrecord.Growth) (found rise) {
 	all := r.curveOf(bins, func(s span) float64 { return lowestOf(during(r.OfServer, s), ownBytes) })
 	g.Memory = runrecord.Trend{Course: runrecord.CourseNotJudged, Doubt: r.obstacle(bins, all, false)}
-	if g.Memory.Doubt == "" && slices.ContainsFunc(r.OfServer, func(s store.Sample) bool { return s.ServerState == store.ServerGone }) {
-		g.Memory.Doubt = runrecord.DoubtUnseen // its successor begins anew
-	}
 	if g.Memory.Doubt == "" {
 		found = r.judgeWithoutStore(all, g)
 	}

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"felix/internal/judge/causes"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -91,6 +92,8 @@ type world struct {
 	memory, files, p50, cpu, delivered, unread shape
 	others, speed                              shape
 
+	restarts []float64 // seconds
+
 	store                     drift.Store
 	reported, unseen, untimed bool
 }
@@ -124,6 +127,9 @@ func (w world) judge() (*runrecord.Growth, []runrecord.Drift) {
 		r.Samples = append(r.Samples, sample)
 	}
 	r.OfServer = r.Samples
+	for _, s := range w.restarts {
+		r.Restarts = append(r.Restarts, causes.Span{From: int64(s * 1e9), To: int64((s + 1) * 1e9)})
+	}
 	r.Joined = func(first, end int) (joined measure.Interval) {
 		var medians []float64
 		for _, iv := range r.Intervals[first:end] {

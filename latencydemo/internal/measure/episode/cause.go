@@ -39,6 +39,9 @@ func (f *finder) explain(st *stretch, usual *causes.Usual) (cause runrecord.Epis
 	} else if f.duringQuestion(s) {
 		cause, e, final = runrecord.EpisodeBench, runrecord.Evidence{Sign: runrecord.SignQuestion}, true
 	}
+	if cause != runrecord.EpisodeServerStopped && slices.ContainsFunc(f.Cuts, st.worst.Touches) {
+		cause, e, final = runrecord.EpisodeUnknown, runrecord.Evidence{Sign: runrecord.SignCutOff}, true
+	}
 	if fault, ok := f.faultSpan(); ok && fault.Widened(joinWithin).Touches(st.Span) {
 		if e.Planned = "--fault"; f.Case.Fault.Kills() {
 			cause, e.Sign, e.RuledOut, e.Unseen = runrecord.EpisodeServerStopped, runrecord.SignKilled, nil, nil

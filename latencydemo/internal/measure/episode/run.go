@@ -37,6 +37,7 @@ type Run struct {
 
 	Backlog *runrecord.Backlog
 	Fault   *runrecord.Fault
+	Cuts    []Span // in which clients were cut off, although nobody had planned that
 }
 
 // These are what package causes takes.

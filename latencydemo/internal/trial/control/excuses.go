@@ -14,6 +14,7 @@ type Watched struct {
 	Backlog    *BacklogWatch
 	Fill       Fill
 	Fault      *FaultWatch
+	Outages    *OutageWatch // nil unless the plan Reconnects
 	Crowd      CrowdWatch
 }
 
@@ -31,6 +32,8 @@ var kindExcuses = map[*workload.RunKind]func(*runplan.Plan, *Watched, *Excuses){
 // Excuses lists what a trial has brought about on purpose, so that the usual rules do not hold it against the system.
 type Excuses struct {
 	Refusals bool // refused and unconfirmed messages are a result
+	InDoubt  bool // unconfirmed ones are
+	Resends  bool // a subscriber that has come back may get messages again, and a group out of order
 	Lag      bool // a missed rate and growing queues are only warnings
 	Growth   bool // growing queues are not even that
 	Missing  bool // missing messages are a result, which the kind lists itself, so they need no warning
@@ -51,5 +54,6 @@ func (w *Watched) Excuses(p *runplan.Plan) Excuses {
 			excuse(p, w, &e)
 		}
 	}
+	excuseOutages(p, w, &e)
 	return e
 }

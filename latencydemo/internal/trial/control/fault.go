@@ -46,7 +46,7 @@ func NewFaultWatch(p *runplan.Plan, start int64) *FaultWatch {
 	longestRound := time.Second + p.LongestGap()*time.Duration(streamsEach) + p.LongestPause()
 	return &FaultWatch{
 		dueAt:        start + int64(p.Case.Fault.At),
-		minEnd:       start + int64(p.Sizes.Duration),
+		minEnd:       start + int64(max(p.Sizes.Duration, p.Case.Shape().Cycle())),
 		longestRound: int64(longestRound),
 		fanout:       p.Case.Fanout,
 		partitioned:  p.Case.PartitionCount() > 1 && p.Path == nil, // there the subscribers read other partitions

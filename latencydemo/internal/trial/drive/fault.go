@@ -2,31 +2,26 @@ package drive
 
 import (
 	"cmp"
-	"context"
 	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"felix/internal/felix/transport"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
-	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
-	"felix/latencydemo/internal/hedge"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/trial/redial"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
-	"felix/latencydemo/internal/trial/target"
-	"felix/latencydemo/internal/trial/target/sut"
 )
 
 // faultTime tells the clients of a process when the fault of their case is due. The runner causes it a little later.
 type faultTime struct {
 	after time.Duration // the end of the warm-up
+	steps workload.RateProfile
 	clock *clock.Clock
 	at    atomic.Int64 // 0 during the warm-up
 
@@ -37,12 +32,10 @@ type faultTime struct {
 	timeouts []role.Timeout
 }
 
-// publishThroughFault makes the publishers reconnect, and times their stops.
+// publishThroughFault times the stops of the publishers.
 func publishThroughFault(s *publishers) {
-	f := &faultTime{after: s.plan.Case.Fault.At, clock: s.clock}
-	outlast(f, &s.hooks, func(first driver.Publishers, a *role.Access) driver.Publishers {
-		return f.reconnectPublishers(first, s.plan, a, s.monitor)
-	})
+	f := &faultTime{after: s.plan.Case.Fault.At, steps: s.plan.Case.RateProfile, clock: s.clock}
+	outlast(f, &s.hooks)
 	s.awaitInDoubt = true // or one in doubt could stand in for one that is late
 	if s.lead != nil {
 		s.lead.patience += workload.MaxFaultTime + workload.FaultPatience // the runner decides when the outage has lasted too long
@@ -66,11 +59,8 @@ func publishThroughFault(s *publishers) {
 // subscribeThroughFault does the same for the subscribers.
 func subscribeThroughFault(s *Subscribers) {
 	c := &s.plan.Case
-	f := &faultTime{after: c.Fault.At, clock: s.clock}
-	outlast(f, &s.hooks, func(first driver.Subscribers, a *role.Access) driver.Subscribers {
-		return f.reconnectSubscribers(first, s.plan, a, s.monitor)
-	})
-	s.listMore = true
+	f := &faultTime{after: c.Fault.At, steps: c.RateProfile, clock: s.clock}
+	outlast(f, &s.hooks)
 	s.hooks.added.add(func(sub *subscriber) {
 		sub.stops = f.newStopWatch()
 		if mayHoldBack(s.plan, sub.members[0].subscription) {
@@ -90,16 +80,9 @@ func mayHoldBack(p *runplan.Plan, s driver.Subscription) bool {
 }
 
 // outlast sets the hooks that both sides need.
-func outlast[Clients, One any](f *faultTime, h *hooks[Clients, One], reconnecting func(Clients, *role.Access) Clients) {
+func outlast[Clients, One any](f *faultTime, h *hooks[Clients, One]) {
 	dial := h.dial
-	h.dial = func(a *role.Access) (Clients, error) {
-		a = f.watching(a)
-		first, err := dial(a)
-		if err != nil {
-			return first, err
-		}
-		return reconnecting(first, a), nil
-	}
+	h.dial = func(a *role.Access) (Clients, error) { return dial(f.watching(a)) }
 	h.marked.add(f.mark)
 	h.stopped.add(func(r *role.Result) {
 		r.Timeouts = f.timeoutsSoFar()
@@ -149,57 +132,15 @@ func (f *faultTime) reached() bool {
 	return at != 0 && f.clock.Now() >= at-int64(clockError)
 }
 
-// reconnectPublishers returns first, with publishers that outlast the fault.
-func (f *faultTime) reconnectPublishers(
-	first driver.Publishers, p *runplan.Plan, a *role.Access, monitor *transport.Monitor,
-) driver.Publishers {
-	nodes := unusedFirst(a.AllNodes().Publishers, slices.Concat(optional.OrZero(a.Spare).Publishers, a.Advertised()))
-	dial := dialInTurn(p, a, nodes, func(ctx context.Context, t sut.Target, a *role.Access) (driver.Publishers, error) {
-		return t.Publishers(ctx, a, monitor, sut.Tracing{})
-	})
-	return redial.Publishers(first, redial.Policy[driver.Publishers]{Allowed: f.reached, Dial: dial})
-}
-
-// reconnectSubscribers returns first, with subscriptions that outlast the fault.
-func (f *faultTime) reconnectSubscribers(
-	first driver.Subscribers, p *runplan.Plan, a *role.Access, monitor *transport.Monitor,
-) driver.Subscribers {
-	nodes := unusedFirst(a.AllNodes().Subscribers, slices.Concat(optional.OrZero(a.Spare).Subscribers, a.Advertised()))
-	dial := dialInTurn(p, a, nodes, func(ctx context.Context, t sut.Target, a *role.Access) (driver.Subscribers, error) {
-		return t.Subscribers(ctx, a, monitor, sut.Tracing{})
-	})
-	return redial.Subscribers(first, redial.Policy[driver.Subscribers]{Allowed: f.reached, Dial: dial}, subscribesAtOnce(p))
-}
-
-// unusedFirst orders the nodes for a client that has failed. The one that failed it is in use, and may not even refuse it.
-func unusedFirst(inUse, all []string) []string {
-	unused := slices.DeleteFunc(slices.Clone(all), func(node string) bool { return slices.Contains(inUse, node) })
-	return append(unused, inUse...)
-}
-
-// dialInTurn returns a function that calls open for one node after the other. A frozen node accepts connections and says nothing,
-// so the next is tried beside one that takes long.
-func dialInTurn[C redial.Closer](
-	p *runplan.Plan, a *role.Access, nodes []string, open func(context.Context, sut.Target, *role.Access) (C, error),
-) func(context.Context) (C, error) {
-	const leastStagger, staggerPerConn = 200 * time.Millisecond, 2 * time.Millisecond
-	stagger := leastStagger + time.Duration(max(p.Case.PubConns, p.Case.SubConns))*staggerPerConn
-	base, calls := *p, 0
-	return func(ctx context.Context) (C, error) {
-		first := calls
-		calls++
-		try := func(ctx context.Context, i int) (none C, err error) {
-			own := base // a target changes its plan and itself, while earlier clients still read theirs
-			t, err := target.For(&own)
-			if err != nil {
-				return none, err
-			}
-			ctx, cancel := context.WithTimeout(ctx, runplan.StartTimeout+own.Sizes.ExtraPatience()+runplan.ConnectTime(&own.Case))
-			defer cancel()
-			return open(ctx, t, a.At(nodes[(first+i)%len(nodes)]))
+// restBetween returns how much of a time lies in steps of rate 0, in which no message is missed.
+func (f *faultTime) restBetween(from, to int64) (ns int64) {
+	start := f.at.Load() - int64(f.after)
+	for i, step := range f.steps {
+		if step.Rate == 0 {
+			ns += int64(f.steps.TimeIn(i, time.Duration(to-start)) - f.steps.TimeIn(i, time.Duration(max(0, from-start))))
 		}
-		return hedge.Attempts[C]{Count: len(nodes), Stagger: stagger, Try: try, Discard: redial.Discard[C]}.First(ctx)
 	}
+	return ns
 }
 
 // stopWatch finds the longest stop of one client, among those that end after the fault is due. A stop lasts from the intended
@@ -227,6 +168,7 @@ func (w *stopWatch) progress(at int64, messages measure.Span) {
 	last := w.last.Load()
 	if due := w.fault.at.Load(); due != 0 && at >= due {
 		since := min(cmp.Or(last, due), messages.Oldest)
+		since += w.fault.restBetween(since, messages.Oldest)
 		w.longest = longerStop(w.longest, runrecord.Stop{AtNs: since, Ns: at - since})
 	}
 	w.last.Store(max(last, messages.Newest))

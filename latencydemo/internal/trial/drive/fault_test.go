@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
 )
@@ -52,6 +53,19 @@ func TestStopIsTheWholeOutage(t *testing.T) {
 		}
 		if w.longest.AtNs != 1 || w.longest.Ns != 20 {
 			t.Errorf("%s: %+v, want 20 from 1", why, w.longest)
+		}
+	}
+}
+
+// The load rests from 10 to 30, and the fault is at 1.
+func TestRestIsNoStop(t *testing.T) {
+	for _, tt := range []struct{ before, intended, arrived, want int64 }{{9, 30, 30, 1}, {5, 32, 32, 7}, {8, 9, 20, 12}} {
+		fault := &faultTime{after: 1, steps: workload.RateProfile{{Rate: 1, Length: 10}, {Length: 20}}}
+		fault.mark(0)
+		w := fault.newStopWatch()
+		w.last.Store(tt.before)
+		if w.progress(tt.arrived, measure.Span{Oldest: tt.intended, Newest: tt.intended}); w.longest.Ns != tt.want {
+			t.Errorf("%+v: a stop of %d", tt, w.longest.Ns)
 		}
 	}
 }

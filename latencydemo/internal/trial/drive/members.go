@@ -11,6 +11,7 @@ import (
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/clock"
+	"felix/latencydemo/internal/trial/redial"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target/marker"
 )
@@ -98,7 +99,7 @@ func (s *subscriber) receive(ctx context.Context, m *member, clock *clock.Clock,
 		deliver = s.answering(ctx, m, clock, changed)
 	}
 	ended := func(err error) { s.noteEnd(ctx, m, err, changed) }
-	if detach := marker.Attach(m.subscription, deliver, ended); detach != nil {
+	if detach := redial.Attach(ctx, m.subscription, deliver, ended); detach != nil {
 		return detach
 	}
 	var running sync.WaitGroup

@@ -20,6 +20,7 @@ import (
 	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/measure/tracing"
+	"felix/latencydemo/internal/trial/redial"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target/sut"
@@ -47,6 +48,7 @@ type publishers struct {
 	lead       *lead                // nil unless the plan is Led
 	passed     *passedCount         // nil unless the near end of a path stores
 	room       *roomGate            // nil unless a server is in use
+	cuts       *redial.Log          // nil unless the plan Reconnects
 	slicer     *Slicer              // nil unless the trial runs in slices
 	leadResult *runrecord.Lead      // of the measurement
 	warnings   []string             // of the warm-up
@@ -94,6 +96,7 @@ func OpenPublishers(
 	s.hooks.dial = func(a *role.Access) (driver.Publishers, error) {
 		return t.Publishers(ctx, a, s.monitor, sut.Tracing{Tracer: s.tracer, Clock: clock})
 	}
+	s.reconnect()
 	for _, kind := range workload.KindsOf(&p.Case) {
 		if stepIn := clientKinds[kind].publishers; stepIn != nil {
 			stepIn(s)
@@ -271,6 +274,7 @@ func (s *publishers) runGenerators(ctx context.Context, phase stamped.Phase, tot
 	if err := s.system.Flush(ctx); err != nil && ctx.Err() == nil {
 		return done, fmt.Errorf("flush: %w", err)
 	}
+	done.Cuts = s.cuts.Cuts()
 	if s.room != nil {
 		return done, s.room.Err()
 	}
@@ -315,9 +319,9 @@ func (s *publishers) share(messages int64, publisher int) int64 {
 
 // publishedIn returns how many messages of the phase the subscribers must expect, per publisher and stream.
 func (s *publishers) publishedIn(phase stamped.Phase) *role.Published {
-	p := &role.Published{Counts: make([]int64, s.plan.Case.AllStreams()), StreamsUse: s.streamsInUse()}
+	p := &role.Published{Counts: make([]int64, s.plan.Case.AllStreams()), StreamsUse: s.streamsInUse(), Cuts: s.cuts.Cuts()}
 	for _, g := range s.generators {
-		g.sender.AddExpected(phase, p.Counts, s.awaitInDoubt)
+		g.sender.AddExpected(phase, p.Counts, s.awaitInDoubt || p.Cuts.Count > 0)
 	}
 	return p
 }
@@ -348,7 +352,7 @@ func (s *publishers) Pass(positions []role.Position) {
 // Progress returns how much has been published since the mark. It must be called from one goroutine only.
 func (s *publishers) Progress() role.Progress {
 	s.sent.refresh(s.generators, s.changed)
-	p := role.Progress{Published: s.sent.messages, PublishedBytes: s.sent.bytes, Warm: s.warm.Load()}
+	p := role.Progress{Published: s.sent.messages, PublishedBytes: s.sent.bytes, Warm: s.warm.Load(), Cuts: s.cuts.Cuts()}
 	if s.lead != nil {
 		p.PeakLead = s.lead.peak()
 	}
@@ -385,7 +389,7 @@ func (s *publishers) Stop(ctx context.Context) (*role.Result, error) {
 
 // counts returns the clients' counters, or nil if the clients of this messaging system keep none.
 func (s *publishers) counts() *role.PublisherCounts {
-	counting, ok := s.system.(sut.CountingPublishers)
+	counting, ok := redial.FirstPublishers(s.system).(sut.CountingPublishers)
 	if !ok {
 		return nil
 	}

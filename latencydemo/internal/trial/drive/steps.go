@@ -1,6 +1,7 @@
 package drive
 
 import (
+	"cmp"
 	"context"
 
 	"felix/latencydemo/internal/measure"
@@ -10,7 +11,8 @@ import (
 // Under a rate profile, the clients are marked with a time that lies a little ahead. All of them count the cycles from it.
 
 func profileFrom(p *runplan.Plan, startNs int64) measure.Profile {
-	return measure.Profile{Steps: p.Case.RateProfile, StartAt: startNs, EndAt: startNs + int64(p.MeasureLimits().Duration)}
+	length := cmp.Or(p.MeasureLimits().Duration, measure.Never) // the runner ends a run with a fault
+	return measure.Profile{Steps: p.Case.RateProfile, StartAt: startNs, EndAt: startNs + int64(length)}
 }
 
 func publishSteps(s *publishers) {

@@ -18,6 +18,7 @@ import (
 	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/measure/tracing"
+	"felix/latencydemo/internal/trial/redial"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target/sut"
@@ -36,6 +37,7 @@ type Subscribers struct {
 	monitor *transport.Monitor
 	subs    []*subscriber
 	tracer  *tracing.Tracer // nil if tracing is off
+	cuts    *redial.Log     // nil unless the plan Reconnects
 	wg      sync.WaitGroup
 	cancel  context.CancelFunc // ends every read
 	awaits  []func()           // the results of subscriber.receive
@@ -72,6 +74,7 @@ func OpenSubscribers(
 	s.hooks.dial = func(a *role.Access) (driver.Subscribers, error) {
 		return t.Subscribers(ctx, a, s.monitor, sut.Tracing{Tracer: s.tracer, Clock: clock})
 	}
+	s.reconnect()
 	for _, kind := range workload.KindsOf(&p.Case) {
 		if stepIn := clientKinds[kind].subscribers; stepIn != nil {
 			stepIn(s)
@@ -335,11 +338,12 @@ func (s *subscriber) result() role.ReceiverResult {
 }
 
 // counts returns the client's counters for the subscription. Some messaging systems count only drops.
-func (s *subscriber) counts() role.SubscriptionCounts {
-	if counting, ok := s.members[0].subscription.(sut.CountingSubscription); ok {
-		return counting.Counts()
+func (s *subscriber) counts() (counts role.SubscriptionCounts) {
+	if counting, ok := redial.First(s.members[0].subscription).(sut.CountingSubscription); ok {
+		counts = counting.Counts()
 	}
-	return role.SubscriptionCounts{Dropped: s.droppedByClients()}
+	counts.Dropped = s.droppedByClients()
+	return counts
 }
 
 func (s *subscriber) droppedByClients() (n uint64) {
@@ -352,7 +356,7 @@ func (s *subscriber) droppedByClients() (n uint64) {
 // idAndAddr returns the broker's id for the subscription and the local address of its connection.
 // For third-party systems, it returns 0 and "".
 func (s *subscriber) idAndAddr() (id uint64, localAddr string) {
-	if counting, ok := s.members[0].subscription.(sut.CountingSubscription); ok {
+	if counting, ok := redial.First(s.members[0].subscription).(sut.CountingSubscription); ok {
 		return counting.ID(), counting.LocalAddr()
 	}
 	return 0, ""

@@ -13,7 +13,7 @@ func (j *job) recordDrift(r *runrecord.Record, of *episode.Run) {
 	run := &drift.Run{
 		Case: &r.Case, LoadEndNs: of.LoadEndNs, Untimed: of.Untimed, Turns: of.Turns, CutShort: j.WasCutShort(),
 		Intervals: m.Intervals, IntervalNs: m.IntervalNs(), Joined: m.Joined,
-		Samples: of.Samples, OfServer: of.Samples,
+		Samples: of.Samples, OfServer: of.Samples, Restarts: j.possibleRestarts(),
 		Store: drift.Store{
 			Retention: d.Retention, HeapBytes: j.LocalServer.JavaHeapBytes,
 			StatisticsPerSec: d.StatisticsPerSec, StatisticsTime: d.StatisticsTime,

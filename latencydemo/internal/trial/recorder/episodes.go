@@ -12,9 +12,10 @@ import (
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// recordEpisodes adds the episodes and the drift of the run. It needs the latencies, the results of the kinds of run, the own
+// recordEpisodes adds the outages, the episodes and the drift of the run. It needs the latencies, the results of the kinds of run, the own
 // delays and TimeZero in r. m is nil if nothing was measured.
 func (j *job) recordEpisodes(r *runrecord.Record, m *measure.Merged) {
+	j.recordOutages(r)
 	if m == nil || m.Window.FirstPublishAt == 0 || len(m.Intervals) == 0 {
 		return
 	}
@@ -43,7 +44,7 @@ func (j *job) episodeRun(r *runrecord.Record, m *measure.Merged) *episode.Run {
 		Observed: j.OverTime, Record: r, Case: &j.Case, Merged: m, StartNs: j.ClientsStart() - zero, LoadEndNs: j.loadEnd(m) - zero,
 		Untimed: !j.clocksAgree(r), Turns: j.Sizes.Turn.ByClock() || j.Sizes.Turn.Sliced,
 		Lossy:   r.Counts.Lost > 0 || m.Published < m.Offered,
-		Backlog: r.Backlog, Fault: r.Fault, Questions: j.Story.Questions,
+		Backlog: r.Backlog, Fault: r.Fault, Cuts: j.cutSpans(zero), Questions: j.Story.Questions,
 	}
 	run.Work = j.spellsOfWork(zero)
 	// The series has neither the round trips of an echo, nor only the messages before the pause of a backlog.

@@ -29,7 +29,7 @@ func recordFault(j *job, r *runrecord.Record) {
 
 // faultRanges returns the lines of runrecord.FaultFile.
 func (j *job) faultRanges() (lines []runrecord.FaultRange) {
-	if !j.Struck() {
+	if !j.Struck() && !j.HadOutage() {
 		return nil
 	}
 	for _, a := range cmp.Or(j.Stored, &j.Ledger).Subscribers {

@@ -112,7 +112,14 @@ func afterFinalRead(j *job, phase stamped.Phase, ledger measure.Ledger) measure.
 	guarantee := j.Plan.Promise()
 	ledger.AtLeastOnce, ledger.MayResend = guarantee.Delivery == runrecord.AtLeastOnce, guarantee.MayResend
 	ledger.Acknowledged = j.Case.Acks != workload.AcksNone && guarantee.Ack != runrecord.AckNone
-	ledger.MayLose = j.Excused(j.Plan).Losses
+	excused := j.Excused(j.Plan)
+	if ledger.MayLose = excused.Losses; excused.Resends && j.Traits.Stores {
+		ledger.MayResend = true
+		for i := range ledger.Subscribers {
+			got := &ledger.Subscribers[i].Result
+			got.OrderPromised = got.OrderPromised && j.Case.Members() == 1
+		}
+	}
 	return ledger
 }
 

@@ -37,6 +37,7 @@ type job struct {
 	zero     int64             // t=0 on the shared clock; set by recordTimeZero
 
 	reportedSamples []store.ReportedSample // nil if the kernel has shown the server
+	outages         []runrecord.Outage     // all of them
 }
 
 func newJob(p *runplan.Plan, o observe.Observed) *job {
@@ -221,6 +222,7 @@ func (j *job) extraFiles(r *runrecord.Record) (map[string][]byte, error) {
 		addLines(files, store.WritesFile, j.writeLines(r)),
 		addLines(files, tracesFile, j.journeyLines()),
 		addLines(files, runrecord.FaultFile, j.faultRanges()),
+		addLines(files, runrecord.OutagesFile, j.outages),
 		addLines(files, store.ReportedFile, j.reportedSamples),
 		addLines(files, store.SamplesFile, j.samplesOnce()))
 }

@@ -7,6 +7,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/episode"
 )
 
 // recordSteps adds the rates and latencies of each step of a profile, and the recovery after the highest.
@@ -41,18 +42,21 @@ func recordSteps(j *job, r *runrecord.Record) {
 
 	allArrived := m.Delivered == m.Offered*uint64(max(1, j.Case.Fanout))
 	switch {
-	case !allArrived:
+	case !allArrived && !j.outagesExplain(&r.Counts):
 		r.Steps.Recovery.Unknown = runrecord.RecoveryMissing
 	case j.Case.OnlyWrites() || !j.clocksAgree(r):
 		r.Steps.Recovery.Unknown = runrecord.RecoveryUntimed
 	default:
-		r.Steps.Recovery = recoveryOf(profile, load, m.Steps.Lags, m.Window.FirstPublishAt)
+		r.Steps.Recovery = recoveryOf(profile, load, m.Steps.Lags, m.Window.FirstPublishAt, j.disturbedSpans())
 		r.Steps.Recovery.LateNs = m.Steps.LateNs
 	}
 }
 
-// recoveryOf sums up the lags after the highest steps of a load that began at startAt.
-func recoveryOf(profile workload.RateProfile, load time.Duration, lags []measure.Lag, startAt int64) (rec runrecord.Recovery) {
+// recoveryOf sums up the lags after the highest steps of a load that began at startAt. It leaves out a burst if an outage
+// falls into it or into its recovery.
+func recoveryOf(
+	profile workload.RateProfile, load time.Duration, lags []measure.Lag, startAt int64, outages []episode.Span,
+) (rec runrecord.Recovery) {
 	end, hasPeak := profile.PeakEndAfter(0)
 	if !hasPeak {
 		return runrecord.Recovery{Unknown: runrecord.RecoveryLevel}
@@ -66,6 +70,10 @@ func recoveryOf(profile workload.RateProfile, load time.Duration, lags []measure
 		var took time.Duration
 		if len(lags) > 0 && lags[0].From-startAt < int64(end) {
 			took = time.Duration(lags[0].To-startAt) - end
+		}
+		_, begin := profile.StepAround(end - 1)
+		if burst := (episode.Span{From: startAt + int64(begin), To: startAt + int64(end+took)}); slices.ContainsFunc(outages, burst.Touches) {
+			continue
 		}
 		next, _ := profile.PeakStartAfter(end)
 		unrecovered, unfinished := next < min(end+took, load), end+took > load

@@ -1,4 +1,4 @@
-// Package redial connects the clients of any driver again after a fault.
+// Package redial connects the clients of any driver again after an outage.
 //
 // A driver opens its publishers or subscribers as one set. A client that fails leaves its set for a newer one, which is
 // opened on the first node that answers. The others stay where they are, and a set is closed when its last client has

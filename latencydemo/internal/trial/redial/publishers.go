@@ -1,6 +1,7 @@
 package redial
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -13,38 +14,70 @@ import (
 // errInDoubt is the outcome of a batch that was on its way when its publisher failed.
 var errInDoubt = &driver.PublishError{Cause: "connection lost", Err: errors.New("the connection ended before the ack")}
 
-// publishers implements driver.Publishers, and driver.Failer for the errors before the fault.
+// publishers implements driver.Publishers, and driver.Failer for the errors that end the trial.
 type publishers struct {
 	*pool[driver.Publishers]
 	*driver.Failure
 	ctx      context.Context // ends every link
 	cancel   context.CancelFunc
 	watchers sync.WaitGroup
+	watched  map[<-chan struct{}]context.Context // the results of watch, by the channel of the failer; guarded by pool.mu
 }
 
 // Publishers returns first, with publishers that block until they are connected again.
 func Publishers(first driver.Publishers, policy Policy[driver.Publishers]) driver.Publishers {
-	p := &publishers{pool: newPool(first, policy), Failure: driver.NewFailure()}
+	p := &publishers{pool: newPool(first, policy), Failure: driver.NewFailure(), watched: map[<-chan struct{}]context.Context{}}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
 
+// FirstPublishers returns the clients that Publishers was given, or pubs if that is no result of it. It returns nil once one of
+// them has failed.
+func FirstPublishers(pubs driver.Publishers) driver.Publishers {
+	p, wrapped := pubs.(*publishers)
+	switch {
+	case !wrapped:
+		return pubs
+	case p.first.damaged():
+		return nil
+	}
+	return p.first.clients
+}
+
 func (p *publishers) Publisher(index int) driver.Publisher {
 	pub := &publisher{all: p, index: index, link: p.newLink(p.joinFirst(), index)}
+	pub.noteFill = pub.fillOnce
 	if _, keyed := pub.link.client.(driver.KeyedPublisher); keyed {
 		return keyedPublisher{pub}
 	}
 	return pub
 }
 
-// Flush reports no error once the fault has begun: the ledger shows what has not arrived.
+// Flush reports no error of an outage: the ledger shows what has not arrived.
 func (p *publishers) Flush(ctx context.Context) error {
-	for _, clients := range p.intact() {
-		if err := clients.Flush(ctx); err != nil && !p.Allowed() {
+	for _, s := range p.intact() {
+		flushCtx, release := both(ctx, s.intact)
+		err := s.clients.Flush(flushCtx)
+		release()
+		switch {
+		case err == nil || s.damaged():
+		case ctx.Err() != nil || !p.goesOnAfter(err):
 			return err
+		default:
+			p.lose(err)
 		}
 	}
 	return nil
+}
+
+// both returns a context that also ends with other.
+func both(ctx, other context.Context) (_ context.Context, release func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(other, cancel)
+	return ctx, func() {
+		stop()
+		cancel()
+	}
 }
 
 func (p *publishers) Close(ctx context.Context) error {
@@ -57,43 +90,96 @@ func (p *publishers) Close(ctx context.Context) error {
 type link struct {
 	set    *set[driver.Publishers]
 	client driver.Publisher
+	failer driver.Failer   // may be nil
 	alive  context.Context // done once the publisher has failed; it has then left the set, or will with its next batch
-	fail   context.CancelFunc
+	fail   context.CancelCauseFunc
+
+	// The latest call of within.
+	outer, inner context.Context
+	release      func()
 }
 
 func (p *publishers) newLink(s *set[driver.Publishers], index int) *link {
-	l := &link{set: s, client: s.clients.Publisher(index)}
-	l.alive, l.fail = context.WithCancel(p.ctx)
-	if failer := sut.FailerOf(s.clients, index); failer != nil {
-		p.watchers.Go(func() {
-			select {
-			case <-l.alive.Done():
-			case <-failer.Failed():
-				if p.Allowed() {
-					l.fail()
-				} else {
-					p.Fail(failer.Err())
-				}
-			}
-		})
-	}
+	l := &link{set: s, client: s.clients.Publisher(index), failer: sut.FailerOf(s.clients, index), release: func() {}}
+	l.alive, l.fail = context.WithCancelCause(p.watch(s, l.failer))
+	p.watchers.Add(1)
+	context.AfterFunc(l.alive, func() {
+		defer p.watchers.Done()
+		if p.ctx.Err() != nil {
+			return
+		}
+		back := p.lose(context.Cause(l.alive))
+		s.damage()
+		if _, err := p.join(p.ctx, 0, time.Now()); err == nil { // the next batch may not be due for long
+			back()
+		}
+	})
 	return l
 }
 
-// within returns a context that also ends when the link fails, as driver.Failer promises for every call.
-func (l *link) within(ctx context.Context) (context.Context, func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(l.alive, cancel)
-	return ctx, func() {
-		stop()
-		cancel()
+// watch returns a context that ends when failer, which may be nil, reports an outage. Thousands of publishers may share it.
+func (p *publishers) watch(s *set[driver.Publishers], failer driver.Failer) context.Context {
+	if failer == nil {
+		return p.ctx
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	failed := failer.Failed()
+	if ctx := p.watched[failed]; ctx != nil {
+		return ctx
+	}
+	ctx, cancel := context.WithCancelCause(p.ctx)
+	p.watched[failed] = ctx
+	p.watchers.Go(func() {
+		select {
+		case <-ctx.Done():
+		case <-s.left:
+		case <-failed:
+			if !p.goesOnAfter(failer.Err()) {
+				p.Fail(failer.Err())
+				return
+			}
+		}
+		cancel(failer.Err())
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(p.watched, failed)
+	})
+	return ctx
 }
 
+// failure returns the asynchronous error of the client, which says more than that of a call, or nil.
+func (l *link) failure() error {
+	if l.failer == nil {
+		return nil
+	}
+	return l.failer.Err()
+}
+
+// within returns a context that also ends when the link fails, as driver.Failer promises for every call. A whole phase has the same.
+func (l *link) within(ctx context.Context) context.Context {
+	if ctx != l.outer {
+		l.release()
+		l.outer = ctx
+		l.inner, l.release = both(ctx, l.alive)
+	}
+	return l.inner
+}
+
+// publisher allocates nothing for a batch, because every long run has it.
 type publisher struct {
 	all   *publishers
 	index int
 	link  *link // nil between two sets
+
+	fill     func([][]byte) // of the current batch; nil once it was called
+	noteFill func([][]byte) // fillOnce, whose method value would be allocated
+	spare    *ack           // a list of those that were waited for
+}
+
+func (p *publisher) fillOnce(payloads [][]byte) {
+	p.fill(payloads)
+	p.fill = nil
 }
 
 type keyedPublisher struct{ *publisher }
@@ -101,47 +187,40 @@ type keyedPublisher struct{ *publisher }
 func (p keyedPublisher) PublishKeyed(
 	ctx context.Context, stream int, keys [][]byte, sizes []int, fill func([][]byte), acks driver.Acks,
 ) (driver.Ack, error) {
-	return p.publish(ctx, fill, func(ctx context.Context, client driver.Publisher, fill func([][]byte)) (driver.Ack, error) {
-		return client.(driver.KeyedPublisher).PublishKeyed(ctx, stream, keys, sizes, fill, acks)
+	return p.publish(ctx, fill, func(ctx context.Context, client driver.Publisher) (driver.Ack, error) {
+		return client.(driver.KeyedPublisher).PublishKeyed(ctx, stream, keys, sizes, p.noteFill, acks)
 	})
 }
 
 func (p *publisher) PublishFunc(
 	ctx context.Context, stream int, sizes []int, fill func([][]byte), acks driver.Acks,
 ) (driver.Ack, error) {
-	return p.publish(ctx, fill, func(ctx context.Context, client driver.Publisher, fill func([][]byte)) (driver.Ack, error) {
-		return client.PublishFunc(ctx, stream, sizes, fill, acks)
+	return p.publish(ctx, fill, func(ctx context.Context, client driver.Publisher) (driver.Ack, error) {
+		return client.PublishFunc(ctx, stream, sizes, p.noteFill, acks)
 	})
 }
 
-// publish calls send until a client has asked for the payloads. From then on, a part of them may be on its way.
+// publish calls send until a client has asked for the payloads. From then on, a part of them may be on its way. An ack that was
+// waited for is valid only until the next call.
 func (p *publisher) publish(
-	ctx context.Context, fill func([][]byte), send func(context.Context, driver.Publisher, func([][]byte)) (driver.Ack, error),
+	ctx context.Context, fill func([][]byte), send func(context.Context, driver.Publisher) (driver.Ack, error),
 ) (driver.Ack, error) {
-	for {
+	for p.fill = fill; p.fill != nil; {
 		if err := p.connect(ctx); err != nil {
 			return nil, err
 		}
-		filled := false
-		sendCtx, release := p.link.within(ctx)
-		sent, err := send(sendCtx, p.link.client, func(payloads [][]byte) {
-			filled = true
-			fill(payloads)
-		})
-		release()
+		sent, err := send(p.link.within(ctx), p.link.client)
 		if err == nil {
-			return ack{Ack: sent, link: p.link, allowed: p.all.Allowed}, nil
+			return p.newAck(sent), nil
 		}
-		if ctx.Err() != nil || !p.all.Allowed() {
+		if ctx.Err() != nil || !p.all.goesOnAfter(cmp.Or(p.link.failure(), err)) {
 			return nil, err
 		}
-		p.link.fail()
-		if filled {
-			answer := driver.NewAnswer(1)
-			answer.Resolve(errInDoubt)
-			return answer, nil
-		}
+		p.link.fail(err)
 	}
+	answer := driver.NewAnswer(1)
+	answer.Resolve(errInDoubt)
+	return answer, nil
 }
 
 // connect replaces a link that has failed.
@@ -153,21 +232,32 @@ func (p *publisher) connect(ctx context.Context) error {
 		p.all.leave(p.link.set)
 		p.link = nil
 	}
-	s, err := p.all.join(ctx)
+	s, err := p.all.join(ctx, 1, time.Now())
 	if err == nil {
 		p.link = p.all.newLink(s, p.index)
 	}
 	return err
 }
 
-// ack is an outcome that ends with its link, and that ends its link if it is neither a success nor a refusal.
+// ack is an outcome that ends with its link. After a planned fault, it also ends its link if it is neither a success nor a refusal.
 type ack struct {
 	driver.Ack
-	link    *link
-	allowed func() bool
+	link   *link
+	of     *publisher
+	waited bool
+	next   *ack // in publisher.spare
 }
 
-func (a ack) At() time.Time {
+func (p *publisher) newAck(sent driver.Ack) *ack {
+	a := p.spare
+	if a == nil {
+		a = new(ack)
+	}
+	p.spare, *a = a.next, ack{Ack: sent, link: p.link, of: p}
+	return a
+}
+
+func (a *ack) At() time.Time {
 	at := a.Ack.At()
 	if at.IsZero() && a.link.alive.Err() != nil {
 		return time.Now()
@@ -175,15 +265,16 @@ func (a ack) At() time.Time {
 	return at
 }
 
-func (a ack) Wait(ctx context.Context) error {
+func (a *ack) Wait(ctx context.Context) error {
+	if !a.waited {
+		a.waited, a.next, a.of.spare = true, a.of.spare, a
+	}
 	waitCtx := ctx
 	if a.Ack.At().IsZero() { // an answer that has come counts, even if the link has failed since
-		var release func()
-		waitCtx, release = a.link.within(ctx)
-		defer release()
+		waitCtx = a.link.within(ctx)
 	}
 	err := a.Ack.Wait(waitCtx)
-	if err == nil || ctx.Err() != nil || !a.allowed() {
+	if err == nil || ctx.Err() != nil || a.link.alive.Err() == nil && !a.of.all.FaultDue() {
 		return err
 	}
 	failed, named := errors.AsType[*driver.PublishError](err)
@@ -191,7 +282,7 @@ func (a ack) Wait(ctx context.Context) error {
 		failed = errInDoubt
 	}
 	if !failed.Refused {
-		a.link.fail()
+		a.link.fail(err)
 	}
 	return failed
 }

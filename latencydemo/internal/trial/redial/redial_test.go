@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	_ "felix/internal/testkit/hermetic"
 	"felix/latencydemo/driver"
 )
@@ -69,7 +71,7 @@ type server struct {
 }
 
 func policyOf[C Closer](s *server) Policy[C] {
-	return Policy[C]{Allowed: s.struck.Load, Dial: func(context.Context) (none C, _ error) {
+	return Policy[C]{FaultDue: s.struck.Load, Dial: func(context.Context) (none C, _ error) {
 		if time.Now().Before(s.upAt) {
 			return none, errors.New("connection refused")
 		}
@@ -178,4 +180,61 @@ func TestOnlyFailedSubscriptionsMove(t *testing.T) {
 			t.Errorf("error %v", err)
 		}
 	})
+}
+
+func TestWhichErrorsAreOutages(t *testing.T) {
+	type result struct {
+		Cuts int64
+		Away int
+		Ends bool
+	}
+	for name, tt := range map[string]struct {
+		err       error
+		measuring bool
+		want      result
+	}{
+		"a cut":           {io.EOF, true, result{Cuts: 1}},
+		"in the warm-up":  {io.EOF, false, result{Ends: true}},
+		"permanent":       {driver.Permanent(io.EOF), true, result{Ends: true}},
+		"a known finding": {driver.ErrSessionForgotten, true, result{Ends: true}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			first, policy := newFakeSet(), policyOf[driver.Publishers](&server{})
+			if policy.Unplanned = (&Log{Now: func() int64 { return 1 }}); tt.measuring {
+				policy.Unplanned.Open()
+			}
+			pubs := Publishers(first, policy)
+			defer pubs.Close(t.Context())
+			pubs.Publisher(0) // which must come back although it publishes nothing
+			first.Fail(tt.err)
+			time.Sleep(time.Second)
+			cuts := policy.Unplanned.Cuts()
+			if diff := cmp.Diff(tt.want, result{cuts.Count, cuts.Away, pubs.(driver.Failer).Err() != nil}); diff != "" {
+				t.Errorf("%s (-want +got):\n%s", name, diff)
+			}
+		})
+	}
+}
+
+type acceptingSet struct{ *fakeSet }
+
+func (s acceptingSet) Publisher(int) driver.Publisher { return s }
+
+func (acceptingSet) PublishFunc(_ context.Context, _ int, _ []int, fill func([][]byte), _ driver.Acks) (driver.Ack, error) {
+	fill(nil)
+	return driver.Accepted, nil
+}
+
+func TestPublishingAllocatesNothing(t *testing.T) {
+	pubs := Publishers(acceptingSet{newFakeSet()}, policyOf[driver.Publishers](&server{}))
+	defer pubs.Close(t.Context())
+	pub := pubs.Publisher(0)
+	allocations := testing.AllocsPerRun(1000, func() {
+		if ack, err := pub.PublishFunc(t.Context(), 0, nil, func([][]byte) {}, driver.AcksNone); err != nil || ack.Wait(t.Context()) != nil {
+			t.Fatal(err)
+		}
+	})
+	if allocations != 0 {
+		t.Errorf("%v allocations for a batch", allocations)
+	}
 }

@@ -252,6 +252,7 @@ type Published struct {
 	StreamsUse []int   `json:"streams_use"` // per connection, the number of QUIC streams used
 	// Continues says that the warm-up has a further part, for which the trial must ask again once the subscribers have caught up.
 	Continues bool `json:"continues,omitempty"`
+	Cuts      Cuts `json:"cuts,omitzero"` // until the end of the phase
 }
 
 // PerStream returns Counts with an element for each stream, even if nothing was published.
@@ -275,6 +276,7 @@ type Progress struct {
 	Subs           []SubscriberProgress `json:"-"`
 	Replies        []SubscriberProgress `json:"replies,omitempty"` // of the publishers: what has come back from each of Subs
 	Failed         map[int]measure.Seqs `json:"failed,omitempty"`  // with a fault: what was refused or is in doubt, by stream
+	Cuts           Cuts                 `json:"cuts,omitzero"`
 
 	// Between processes, Subs travels as its length and the elements that have changed, by index.
 	Subscribers int                        `json:"subscribers,omitempty"`

@@ -186,6 +186,7 @@ type LocalServerResult struct {
 	CPUs                              []int // on which those times may have been spent
 	Throttling                        *host.Throttling
 	Beyond                            string          // where a proxy passes the traffic on to, if that is out of sight
+	Unchanged                         bool            // see serverset.Watch
 	JavaHeapBytes                     int64           // see meters.JavaHeapBytes
 	OutOfMemory                       *serverset.Node // in which the kernel has killed a process; nil for none
 }

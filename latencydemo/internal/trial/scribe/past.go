@@ -56,7 +56,7 @@ var hostFacts = sync.OnceValue(host.Facts)
 // record returns the run so far, which is never valid. Of trial it takes all but what was observed over time.
 func (p *past) record(trial recorder.Ongoing, whole *measure.Merged, started, now int64) (*recorder.Outcome, error) {
 	trial.Readings, trial.Processes, trial.Heard, trial.Took = p.readings, nil, p.heard, time.Duration(now-started)
-	trial.Facts = hostFacts()
+	trial.Facts, trial.Heard.Outages = hostFacts(), trial.Outages.Spans(now)
 	out, err := trial.Record(whole, now)
 	r := out.Record
 	if r.Episodes = p.episodes; len(p.episodes) > 0 {

@@ -14,6 +14,7 @@ import (
 	"felix/internal/machine/meters"
 	"felix/internal/plan/workload"
 	"felix/latencydemo/internal/trial/asking"
+	"felix/latencydemo/internal/trial/control"
 	"felix/latencydemo/internal/trial/recorder"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
@@ -61,6 +62,7 @@ type Status struct {
 
 	// These are new since the previous Status.
 	Outset   *Outset          `json:",omitempty"`
+	Outages  []control.Outage `json:",omitempty"` // all so far, if the latest has changed
 	Readings []meters.Reading `json:",omitempty"`
 	Accounts []asking.Account `json:",omitempty"`
 }

@@ -19,6 +19,7 @@ import (
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/episode"
 	"felix/latencydemo/internal/trial/asking"
+	"felix/latencydemo/internal/trial/control"
 	"felix/latencydemo/internal/trial/recorder"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
@@ -110,6 +111,10 @@ func (s *scribe) read(letter Letter) error {
 		s.recent.Readings = append(s.recent.Readings, status.Readings...)
 		s.recent.Heard.Add(status.Accounts, thin.Full)
 		s.past.addUsage(status)
+		if status.Outages != nil {
+			s.recent.Outages = &control.OutageWatch{All: status.Outages}
+		}
+		s.recent.Heard.Outages = s.recent.Outages.Spans(status.Now)
 		if o := status.Outset; o != nil {
 			s.recent.LocalServer, s.recent.WarmupPublished = o.LocalServer, o.WarmupPublished
 		}

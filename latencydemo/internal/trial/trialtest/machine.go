@@ -19,7 +19,8 @@ import (
 // Hop is how long a datagram travels on a Machine. A message takes two hops to its subscriber, and so does its ack.
 const Hop = 100 * time.Microsecond
 
-// Machine is a simulated machine for trials in testing/synctest. Its processors take no time, and its network loses nothing.
+// Machine is a simulated machine for trials in testing/synctest. Its processors take no time, and its network loses nothing unless
+// it is cut.
 type Machine struct {
 	network simnet.Simnet
 
@@ -27,11 +28,13 @@ type Machine struct {
 	sockets  int
 	gaps     []pause.Gap
 	resumeAt time.Time // the end of the latest gap
+	cutUntil time.Time
 }
 
 // NewMachine returns a machine that lasts until the end of the test. Call it inside the bubble.
 func NewMachine(t *testing.T) *Machine {
-	m := &Machine{network: simnet.Simnet{Router: &simnet.PerfectRouter{}}}
+	m := &Machine{}
+	m.network.Router = &router{machine: m}
 	t.Cleanup(func() {
 		if err := m.network.Close(); err != nil {
 			t.Error(err)
@@ -57,6 +60,28 @@ func (m *Machine) Pause(d time.Duration, continued bool) {
 	if d >= pause.MinGap {
 		m.gaps = append(m.gaps, pause.Gap{End: m.resumeAt, Length: d, Continued: continued})
 	}
+}
+
+// Cut loses every datagram until d has passed.
+func (m *Machine) Cut(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.cutUntil = time.Now().Add(d)
+}
+
+type router struct {
+	simnet.PerfectRouter
+	machine *Machine
+}
+
+func (r *router) SendPacket(p simnet.Packet) error {
+	r.machine.mu.Lock()
+	cut := time.Now().Before(r.machine.cutUntil)
+	r.machine.mu.Unlock()
+	if cut {
+		return nil
+	}
+	return r.PerfectRouter.SendPacket(p)
 }
 
 func (m *Machine) gapsSoFar() []pause.Gap {

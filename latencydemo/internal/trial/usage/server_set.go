@@ -55,7 +55,7 @@ func (s *LocalServer) scheduledWithUs() bool {
 // Result returns what was seen. Call it before the server is stopped.
 func (s *LocalServer) Result(plannedOutage bool) role.LocalServerResult {
 	r := s.LocalServerResult
-	r.DetachedCPUNs = s.watch.DetachedCPUNs()
+	r.DetachedCPUNs, r.Unchanged = s.watch.DetachedCPUNs(), s.watch.Unchanged()
 	if victim, found := s.watch.OutOfMemory(plannedOutage); found {
 		r.OutOfMemory = &victim
 	}

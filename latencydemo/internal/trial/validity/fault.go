@@ -28,7 +28,7 @@ func (j *judgement) warnOfUnlistedRanges(l measure.Ledger) {
 // judgeOverdue finds the losses that the fault does not explain, because those messages should have arrived long before it.
 // If there are none, it warns of those that the fault may or may not explain.
 func (j *judgement) judgeOverdue(m *measure.Merged, l measure.Ledger) {
-	if l.Lost == 0 || j.Results.Pubs == nil || j.Results.Subs == nil {
+	if l.Lost == 0 || j.HadOutage() || j.Results.Pubs == nil || j.Results.Subs == nil {
 		return
 	}
 	const grace = time.Second // enough for two retransmissions of TCP

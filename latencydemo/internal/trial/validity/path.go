@@ -27,7 +27,7 @@ func (j *judgement) judgePath(r *runrecord.Record) {
 	}
 	c, read := &r.Counts, optional.OrZero(r.Counts.FinalRead)
 	switch missing := c.Missing() + r.Path.Owed; {
-	case missing == 0:
+	case missing <= optional.OrZero(r.Outages).Lost:
 	case r.Path.Owed > 0:
 		j.Add(finding.CodePathMissing.Reason("path-missing: %d of %d deliveries had not come through the path after %v without any; "+
 			"%s may still owe the middle %d of them, and a longer --idle-timeout waits longer",

@@ -25,7 +25,7 @@ func (j *judgement) nameReaderLimits(r *runrecord.Record) {
 	}
 	keptUp := j.ReachedMeasuring() && r.Rates.PeakBacklogBytes < socketBytes
 	if r.Promise.SlowReader != runrecord.SlowCatchUp && !keptUp {
-		name(runrecord.SlowCutOff, finding.CodeSubscriberEnded)
+		name(runrecord.SlowCutOff, j.subscriberCuts()...)
 	}
 	if r.Promise.SlowReader == runrecord.SlowDrops {
 		name(runrecord.SlowDrops, finding.CodeLost, finding.CodeUnaccounted, finding.CodeSurvivorsOnly)

@@ -23,7 +23,7 @@ func (j *judgement) refusals(sent *runrecord.Counts) (found finding.Findings) {
 		found = append(found, finding.CodeRefused.Reason("refused: the server did not accept %d of %d messages: %s; --overload allows that",
 			n, sent.Published, commonestCause(sent.Refused)).Counting(n, sent.Published))
 	}
-	if n := runrecord.OfAllCauses(sent.Failed); n > 0 && !j.WasCutShort() { // or the end of the trial may be the cause
+	if n := runrecord.OfAllCauses(sent.Failed); n > 0 && !j.Excused(j.Plan).InDoubt && !j.WasCutShort() { // or the end of the trial may be the cause
 		found = append(found, finding.CodeUnconfirmed.Reason("unconfirmed: the publishers gave up on %d of %d messages: %s",
 			n, sent.Published, commonestCause(sent.Failed)).Counting(n, sent.Published))
 	}

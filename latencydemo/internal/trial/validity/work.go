@@ -62,9 +62,9 @@ func (j *judgement) answersToOverload(r *runrecord.Record) []finding.Code {
 	if !piledUp || j.Case.Load == workload.LoadSaturate || j.Findings.Has(finding.CodeCrash) {
 		return nil
 	}
-	codes := []finding.Code{finding.CodeSubscriberEnded, finding.CodeRefused}
+	codes := append(j.subscriberCuts(), finding.CodeRefused)
 	switch {
-	case j.Findings.Has(finding.CodeSubscriberEnded): // which takes the messages in its buffers with it
+	case j.Findings.Has(j.subscriberCuts()...): // which takes the messages in its buffers with it
 		return append(codes, finding.CodeLost, finding.CodeUnaccounted, finding.CodeNotDelivered)
 	case r.Promise != nil && r.Promise.SlowReader == runrecord.SlowDrops:
 		return append(codes, finding.CodeLost)

@@ -191,6 +191,7 @@ func (f felixSubscription) Run(ctx context.Context, deliver func([][]byte)) erro
 		}
 		if errors.Is(err, client.ErrMisaddressed) {
 			deliver([][]byte{driver.Misaddressed()})
+			return driver.Permanent(err)
 		}
 		if err != nil {
 			return err

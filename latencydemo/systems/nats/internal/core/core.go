@@ -78,7 +78,9 @@ func (Driver) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 		c := &conn{
 			onMessage: func(int, []byte, []byte) {}, // publishers subscribe to nothing
 			onEnd: func(err error) {
-				if !natsserver.IsDenial(err) {
+				if natsserver.IsDenial(err) {
+					err = driver.Permanent(err)
+				} else {
 					err = fmt.Errorf("the connection to the server ended: %w", err)
 				}
 				failure.Fail(err)

@@ -34,7 +34,7 @@ func (subs *subscribers) noteRedelivery(m jetstream.Msg) {
 	}
 }
 
-// resumingSubscription is a lone subscriber in a case with a fault. Like the library's ordered consumer, it reads through a consumer
+// resumingSubscription is a lone subscriber with a fault, or after an outage. Like the library's ordered consumer, it reads through a consumer
 // in the memory of one node, and replaces that when it fails. But the library waits 10 s for the answer to each attempt, and pauses
 // for up to 10 s between two, which would count as the server's outage.
 type resumingSubscription struct {
@@ -43,6 +43,7 @@ type resumingSubscription struct {
 	js              jetstream.JetStream
 	stream, subject string
 	consumer        jetstream.Consumer
+	predecessor     string // the consumer before an outage, for which a stream may keep messages until the new one is in place
 
 	mu   sync.Mutex // held while a message is delivered
 	next uint64     // the stream sequence after that of the latest message
@@ -60,6 +61,31 @@ func (subs *subscribers) subscribeResuming(
 		return nil, err
 	}
 	return s, nil
+}
+
+// ResumeAfter implements driver.ResumingSubscription.
+func (s *resumingSubscription) ResumeAfter(ended driver.Subscription) {
+	var consumer jetstream.Consumer
+	switch ended := ended.(type) {
+	case *resumingSubscription:
+		s.next, consumer = ended.newConfig().OptStartSeq, ended.consumer
+	case *subscription:
+		s.next, consumer = ended.nextSequence(), ended.consumer
+	}
+	if consumer != nil && consumer.CachedInfo() != nil {
+		s.predecessor = consumer.CachedInfo().Name
+	}
+}
+
+// nextSequence returns the stream sequence after that of the latest message of a lone subscriber.
+func (s *subscription) nextSequence() uint64 {
+	if last, received := s.last.Load().(jetstream.Msg); received {
+		if at, err := last.Metadata(); err == nil {
+			return at.Sequence.Stream + 1
+		}
+	}
+	atStart, _ := s.subs.streams.Load(s.subs.subjects[s.stream])
+	return atStart.(*jetstream.StreamInfo).State.LastSeq + 1
 }
 
 // newConfig describes a consumer with a new name, which begins after the latest message.
@@ -83,6 +109,12 @@ func (s *resumingSubscription) Run(ctx context.Context, deliver func([][]byte)) 
 	defer cancel()
 	following.Go(func() {
 		var err error
+		if moved := s.next != s.consumer.CachedInfo().Config.OptStartSeq; moved {
+			s.consumer, err = s.replace(ctx)
+		}
+		if err == nil && s.predecessor != "" {
+			s.delete(s.predecessor)
+		}
 		for err == nil {
 			if err = s.pull(ctx); err == nil {
 				s.consumer, err = s.replace(ctx)
@@ -106,8 +138,9 @@ func (s *resumingSubscription) pull(ctx context.Context) error {
 			giveUp()
 			return
 		}
-		received, s.next = received+1, at.Sequence.Stream+1
-		s.Put(addressed(s.subs.spread, m, s.subject))
+		if s.Offer(addressed(s.subs.spread, m, s.subject)) {
+			received, s.next = received+1, at.Sequence.Stream+1
+		}
 	}
 	onError := jetstream.ConsumeErrHandler(func(_ jetstream.ConsumeContext, err error) {
 		if errors.Is(err, jetstream.ErrNoHeartbeat) {

@@ -43,7 +43,7 @@ type consumerConn struct {
 func (subs *subscribers) dial(ctx context.Context) (c *consumerConn, err error) {
 	c = &consumerConn{failure: driver.NewFailure()}
 	c.js, err = natsserver.DialJetStream(ctx, subs.trial, subs.server, natsserver.Hooks{
-		Reconnect: outlastsFault(subs.server), // a subscription resumes, whereas a new one would skip what was stored
+		Reconnect: outlastsFault(subs.server) && subs.trial.Case.Fault.Planned(), // any other outage must reach the bench
 		Ping:      subs.ping,
 		OnError:   c.end,
 		OnClosed: func(err error) {
@@ -96,12 +96,14 @@ type subscribers struct {
 }
 
 // Close deletes the guests, so that those of a check burden no measurement. What it misses is
-// left to removeOwn.
+// left to removeOwn. So are those of clients that an outage replaces, because a group goes on with its consumer.
 func (subs *subscribers) Close(ctx context.Context) error {
+	replaced := outlastsFault(subs.server)
 	for _, c := range subs.conns {
+		replaced = replaced || c.failure.Err() != nil
 		c.js.Conn().Close()
 	}
-	if len(subs.guests) == 0 {
+	if len(subs.guests) == 0 || replaced && subs.trial.Case.Members() > 1 {
 		return nil
 	}
 	return natsserver.AskJetStream(ctx, subs.trial, subs.server, func(ctx context.Context, js jetstream.JetStream) error {
@@ -155,8 +157,9 @@ func (s *subscription) consume(ctx context.Context, next uint64) error {
 		return err
 	}
 	onMessage := func(m jetstream.Msg) {
-		s.Put(addressed(s.subs.spread, m, s.subs.subjects[s.stream]))
-		s.last.Store(m)
+		if s.Offer(addressed(s.subs.spread, m, s.subs.subjects[s.stream])) {
+			s.last.Store(m)
+		}
 	}
 	options := []jetstream.PullConsumeOpt{jetstream.PullMaxMessages(s.subs.prefetch)}
 	if s.subs.trial.Case.Members() > 1 {
@@ -170,7 +173,7 @@ func (s *subscription) consume(ctx context.Context, next uint64) error {
 				_ = s.subs.server.Expired(s.subs.ping) // the library pulls again
 			}
 			if errors.Is(err, jetstream.ErrConsumerDeleted) {
-				s.End(fmt.Errorf("the server ended the subscription: %w", err))
+				s.End(driver.Permanent(fmt.Errorf("the server ended the subscription: %w", err)))
 			}
 		}))
 	}

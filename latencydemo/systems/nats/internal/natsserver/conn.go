@@ -46,7 +46,9 @@ func Dial(ctx context.Context, t *driver.Trial, s *driver.Server, hooks Hooks) (
 		hooks.OnClosed(cmp.Or(lastError(c), errors.New("the server closed the connection")))
 	}
 	opts.AsyncErrorCB = func(_ *nats.Conn, _ *nats.Subscription, err error) {
-		if hooks.Reconnect && !errors.Is(err, nats.ErrPermissionViolation) {
+		if errors.Is(err, nats.ErrPermissionViolation) {
+			err = driver.Permanent(err)
+		} else if hooks.Reconnect {
 			return // a failed write, or a missed heartbeat
 		}
 		if !errors.Is(err, nats.ErrSlowConsumer) { // a subscription counts the messages that it drops itself

@@ -1,0 +1,13 @@
+package role
+
+// Cuts tells of the clients of one side that have lost their server when no fault was due. Times are those of the trial's clock.
+type Cuts struct {
+	Count int64 `json:"count"` // how often that has happened to a client
+	Away  int   `json:"away"`  // the clients that are not connected again
+
+	// These are about the latest time in which any was away.
+	LostAt     int64  `json:"lost_at"`
+	BackAt     int64  `json:"back_at"`
+	Error      string `json:"error"`                 // of the first of them
+	RetryError string `json:"retry_error,omitempty"` // of the latest attempt to come back that has failed
+}

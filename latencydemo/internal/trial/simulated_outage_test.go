@@ -1,0 +1,123 @@
+package trial_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/judge/absolute"
+	"felix/internal/judge/evidence"
+	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
+	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
+	"felix/latencydemo/internal/trial/runplan"
+	"felix/latencydemo/internal/trial/trialtest"
+)
+
+func wholeSeconds(ns int64) int { return int(time.Duration(ns).Round(time.Second).Seconds()) }
+
+// soak returns a trial whose clients give a silent connection up after 5 s.
+func soak(d time.Duration, c workload.Case) runplan.Spec {
+	c.Payload, c.TransportSet = 256, map[string]string{"keep_alive_ms": "2000", "idle_timeout_ms": "5000"}
+	s := lasting(d, c)
+	s.Sizes.IdleTimeout = 0
+	return s
+}
+
+func TestLongRunGoesOnAfterEachOutage(t *testing.T) {
+	steps := workload.RateProfile{{Rate: 20, Length: 4 * time.Second}, {Rate: 40, Length: time.Second}}
+	for name, c := range map[string]workload.Case{
+		"even": {Rate: 20}, "steps": {RateProfile: steps}, "many": {Rate: 40, Publishers: 2, Fanout: 2}, "alone": {Rate: 20, NoSubscribers: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulated(t, func(t *testing.T, m *trialtest.Machine) {
+				const cut = 8 * time.Second
+				s := meanwhile(soak(time.Minute, c), func() { m.Cut(cut) }, 10*time.Second, 35*time.Second)
+				l := listenTo(t, &s, runplan.ReportEvery)
+				r := run(t, t.Context(), m.Host(s))
+				if r.Outages == nil {
+					t.Fatalf("reasons %q", r.Reasons)
+				}
+				var limits absolute.Limits
+				for _, text := range []string{"p90 < 1ms", "p50 < 10us"} {
+					if err := limits.Set(text); err != nil {
+						t.Fatal(err)
+					}
+				}
+				v := absolute.Run{Trials: []*runrecord.Record{r}, Limits: limits}.Judge()
+				type result struct {
+					Reasons                     []string
+					ByClock, Lengths            []int
+					Lasted, Lines, Stored, Exit int
+					Lost, InDoubt               int64
+					Limits                      [2]evidence.Answer
+					Fault, KnowsRecovery        bool
+				}
+				got := result{
+					Reasons: r.ReasonKinds(), Lasted: wholeSeconds(r.Rates.WindowNs), Lines: len(l.matching(`^(outage) at`)), Exit: v.ExitCode(),
+					Limits: [2]evidence.Answer{v.Limits[0].Answer, v.Limits[1].Answer}, Stored: optional.OrZero(l.stored(t).Outages).Count,
+					Fault: r.HasFault(), KnowsRecovery: runrecord.WorstRecovery.Value(r) <= float64(runrecord.RecoveryMargin),
+				}
+				for _, o := range r.Outages.First {
+					got.ByClock, got.Lengths = append(got.ByClock, wholeSeconds(int64(o.Time.Sub(r.TimeZero)))), append(got.Lengths, wholeSeconds(o.Ns))
+					got.Lost, got.InDoubt = got.Lost+optional.OrZero(o.Lost), got.InDoubt+o.InDoubt
+				}
+				want := result{
+					Reasons: []string{"outage"}, ByClock: []int{10, 35}, Lengths: []int{8, 8}, Lasted: 60, Lines: 4, Stored: 2, Exit: 1,
+					Lost: r.Counts.Lost, InDoubt: runrecord.OfAllCauses(r.Counts.Failed),
+					Limits: [2]evidence.Answer{evidence.Good, evidence.Bad}, Fault: true, KnowsRecovery: c.Uneven(),
+				}
+				if diff := cmp.Diff(want, got); diff != "" {
+					t.Errorf("reasons %q, steps %+v, outages %+v (-want +got):\n%s", r.Reasons, r.Steps, r.Outages, diff)
+				}
+			})
+		})
+	}
+}
+
+func TestServerThatStaysAwayEndsTheRun(t *testing.T) {
+	type result struct {
+		Cause           finding.Cause
+		Outages, Waited int
+	}
+	for duration, want := range map[time.Duration]result{
+		8 * time.Hour:    {finding.CauseHang, 1, 300},
+		time.Minute:      {finding.CauseHang, 1, 50},
+		59 * time.Second: {finding.CauseCutOff, 0, 0},
+	} {
+		t.Run(duration.String(), func(t *testing.T) {
+			simulated(t, func(t *testing.T, m *trialtest.Machine) {
+				s := meanwhile(soak(duration, workload.Case{Rate: 20}), func() { m.Cut(24 * time.Hour) }, 10*time.Second)
+				r := run(t, t.Context(), m.Host(s))
+				outages := optional.OrZero(r.Outages)
+				if diff := cmp.Diff(want, result{r.Cause, outages.Count, wholeSeconds(outages.Ns) / 10 * 10}); diff != "" {
+					t.Errorf("reasons %q (-want +got):\n%s", r.Reasons, diff)
+				}
+			})
+		})
+	}
+}
+
+func TestUndisturbedLongRunMeasuresAsAShortOne(t *testing.T) {
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		type result struct {
+			Client, Transport map[string]runrecord.Setting
+			Flow              runrecord.Flow
+			Counts            runrecord.Counts
+			Median            *int64
+			Outages           *runrecord.Outages
+		}
+		of := func(d time.Duration) result {
+			s := lasting(d, workload.Case{Payload: 256, Rate: 100})
+			s.Sizes.Total = 200
+			r := run(t, t.Context(), m.Host(s))
+			mustBeFlawless(t, r)
+			return result{r.Config.Client, r.Config.Transport, r.Flow, r.Counts, r.Latency.EndToEnd.P50Ns, r.Outages}
+		}
+		if diff := cmp.Diff(of(59*time.Second), of(time.Minute)); diff != "" {
+			t.Errorf("(-short +long):\n%s", diff)
+		}
+	})
+}

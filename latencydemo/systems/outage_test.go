@@ -1,0 +1,73 @@
+package systems_test
+
+import (
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
+	"felix/internal/testkit/racetest"
+	"felix/latencydemo/driver/drivertest"
+	"felix/latencydemo/internal/trial/runplan"
+	"felix/latencydemo/internal/trial/trialtest"
+	"felix/latencydemo/systems/internal/systemtest"
+)
+
+func TestLongRunOutlastsCuts(t *testing.T) {
+	racetest.Only(t, racetest.Clusters)
+	for _, tt := range []struct {
+		system, server string
+		c              workload.Case
+		keeps          bool
+	}{
+		{"mqtt", "mosquitto", workload.Case{Publishers: 3, Fanout: 2}, false},
+		{"nats", "nats-server", workload.Case{Fanout: 2}, false},
+		{"redis", "redis-server", workload.Case{}, false},
+		{"redis-streams", "redis-server", workload.Case{}, true},
+		{"redis-streams", "redis-server", workload.Case{GroupSize: 2}, true},
+		{"jetstream", "nats-server", workload.Case{Fanout: 2}, true},
+		{"jetstream", "nats-server", workload.Case{GroupSize: 2, SystemSet: map[string]string{"ack_wait": "1s"}}, true},
+		{"jetstream", "nats-server", workload.Case{NoSubscribers: true}, false},
+		{"rabbitmq", "rabbitmq-server", workload.Case{}, true},
+	} {
+		t.Run(tt.system, func(t *testing.T) {
+			needServer(t, tt.server)
+			var err error
+			if tt.c.System, err = workload.ParseSystem(tt.system); err != nil {
+				t.Fatal(err)
+			}
+			systemtest.OutlastsCuts(t, drivertest.ShareServer(t, tt.system).Addr, tt.c, tt.keeps)
+		})
+	}
+}
+
+// Either way the trial has a fault, for which a gate fails the server.
+func TestCrashInALongRunIsAFault(t *testing.T) {
+	racetest.Only(t, racetest.Clusters)
+	needServer(t, "nats-server")
+	const server = `nats-server -a 127.0.0.1 -p {port}`
+	for command, want := range map[string]finding.Code{"": finding.CodeCrash, "; exec " + server: finding.CodeOutage} {
+		pidFile := filepath.Join(t.TempDir(), "pid")
+		kill := sync.OnceFunc(func() {
+			if out, err := exec.Command("sh", "-c", `kill -KILL "$(cat "$0")"`, pidFile).CombinedOutput(); err != nil {
+				t.Errorf("%v: %s", err, out)
+			}
+		})
+		c := workload.Case{System: workload.SystemNATS, Rate: 200, Topology: workload.TopologySplit, SystemSet: runplan.WithTLSOff(nil)}
+		r := trialtest.Run(t, c, func(s *runplan.Spec) {
+			s.Serve.Command = server + " -P " + pidFile + command
+			s.Sizes.Total, s.Sizes.Duration, s.Sizes.IdleTimeout = 1000, time.Hour, 0
+			s.Progress = func(p runplan.Progress) {
+				if p.Delivered > 0 {
+					kill()
+				}
+			}
+		})
+		if got := r.MainFinding(); got.Code != want || !r.HasFault() {
+			t.Errorf("%q: reasons %q, want the fault %s", command, r.Reasons, want)
+		}
+	}
+}

@@ -58,7 +58,7 @@ func parseGrowth[N ~int64](text, examples string, parseAmount func(string) (N, e
 // holdGrowth is Hold for a metric of growth. The limit is broken only by what the trials have proved, and holds only if they have
 // ruled out more.
 func (l *Limit) holdGrowth(trials []*runrecord.Record) (answer evidence.Answer, shown string) {
-	doubt := ""
+	doubt, unseen := "", false
 	for _, r := range trials {
 		t := l.Metric.Trend(r)
 		switch {
@@ -67,7 +67,7 @@ func (l *Limit) holdGrowth(trials []*runrecord.Record) (answer evidence.Answer, 
 		case t.Slope == nil:
 			return evidence.NoAnswer, episodetext.Doubt(r, l.Metric)
 		case t.Doubt != "":
-			doubt = episodetext.Doubt(r, l.Metric)
+			doubt, unseen = episodetext.Doubt(r, l.Metric), unseen || t.Doubt == runrecord.DoubtUnseen
 		}
 	}
 	slope := l.MedianSlope(trials)
@@ -80,7 +80,7 @@ func (l *Limit) holdGrowth(trials []*runrecord.Record) (answer evidence.Answer, 
 	switch {
 	case slope.Least > l.Bound:
 		return evidence.Bad, shown
-	case slope.Most <= l.Bound:
+	case slope.Most <= l.Bound && !unseen:
 		return evidence.Good, shown
 	}
 	return evidence.NoAnswer, shown + "; " + cmp.Or(doubt, "a longer run narrows that")

@@ -24,10 +24,10 @@ func valueOfFigure(figure, bound Number) Number {
 	return bound * Number(1+math.Sinh(math.Log(float64(figure/bound))))
 }
 
-// figureOf returns the figure of one part of a trial's slope.
+// figureOf returns the figure of one part of a trial's slope. A trial whose end was not seen can only break the limit.
 func figureOf(l *absolute.Limit, part func(*runrecord.Slope) float64) func(*runrecord.Record) float64 {
 	return func(r *runrecord.Record) float64 {
-		if t := l.Metric.Trend(r); t != nil && t.Slope != nil {
+		if t := l.Metric.Trend(r); t != nil && t.Slope != nil && (t.Doubt != runrecord.DoubtUnseen || t.Slope.Least > l.Bound) {
 			return positiveFigure(part(t.Slope), l.Bound)
 		}
 		return math.NaN()

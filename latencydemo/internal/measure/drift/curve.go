@@ -96,6 +96,21 @@ func (c curve) longestGap(endNs int64) float64 {
 	return gap
 }
 
+// endsUnseen reports whether the curve has a gap that is longer than all the time after it, which then cannot show what has begun
+// in the gap.
+func (c curve) endsUnseen(endNs int64) bool {
+	const usualSteps, shortestGap = 2.5, float64(4 * time.Second)
+	end := float64(endNs)
+	steps := c.mapped(func(i int, p point) float64 {
+		if i == len(c)-1 {
+			return end - p.at
+		}
+		return c[i+1].at - p.at
+	})
+	longestUsual := max(shortestGap, usualSteps*stat.Median(steps.values()))
+	return slices.ContainsFunc(steps, func(step point) bool { return step.value > max(longestUsual, end-step.at-step.value) })
+}
+
 func slopeBetween(a, b point) float64 { return (b.value - a.value) / (b.at - a.at) }
 
 // slope returns the median of the slopes between all pairs of points (the Theil-Sen estimator), in a ns.

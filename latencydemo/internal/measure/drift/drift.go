@@ -67,7 +67,7 @@ func judgeWhole(r *Run) (growth *runrecord.Growth, drifts []runrecord.Drift) {
 		points := r.curveOf(bins, r.latency)
 		trend := runrecord.Trend{Course: runrecord.CourseNotJudged, Doubt: r.obstacle(bins, points, heldBack)}
 		if trend.Doubt == "" {
-			trend = judge(latency, points)
+			trend = r.asFarAsSeen(judge(latency, points), bins, points)
 		}
 		setEnds(&trend, points)
 		growth.Latency = &trend
@@ -126,6 +126,17 @@ func (r *Run) obstacle(bins []span, points curve, planned bool) runrecord.Doubt 
 		return runrecord.DoubtUnseen
 	}
 	return ""
+}
+
+// asFarAsSeen withdraws the trend of a curve whose end was not seen. A drift stays proved, but nothing bounds it.
+func (r *Run) asFarAsSeen(t runrecord.Trend, bins []span, points curve) runrecord.Trend {
+	if r.Turns || !points.endsUnseen(bins[len(bins)-1].To) {
+		return t
+	}
+	if t.Doubt = runrecord.DoubtUnseen; t.Course != runrecord.CourseGrows {
+		t = runrecord.Trend{Course: runrecord.CourseNotJudged, Doubt: t.Doubt}
+	}
+	return t
 }
 
 // curveOf returns a figure in each bin in which it is known.

@@ -29,6 +29,7 @@ func (r *Run) judgeMemory(bins []span, g *runrecord.Growth) (found rise) {
 	g.Memory = runrecord.Trend{Course: runrecord.CourseNotJudged, Doubt: r.obstacle(bins, all, false)}
 	if g.Memory.Doubt == "" {
 		found = r.judgeWithoutStore(all, g)
+		g.Memory = r.asFarAsSeen(g.Memory, bins, all)
 	}
 	if g.Memory.Course == runrecord.CourseGrows { // let it begin at the RSS of that time, as the time line shows it
 		bin := bins[sort.Search(len(bins)-1, func(i int) bool { return float64(bins[i].To) > found.fromAt })]

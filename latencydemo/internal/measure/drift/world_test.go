@@ -90,6 +90,7 @@ type world struct {
 	seconds, step float64 // 0 = five minutes, and 1
 
 	memory, files, p50, cpu, delivered, unread shape
+	hidden                                     shape // above 0 while the server is out of sight
 	others, speed                              shape
 
 	restarts []float64 // seconds
@@ -119,7 +120,7 @@ func (w world) judge() (*runrecord.Growth, []runrecord.Drift) {
 			AtNs: at, Published: messages, Delivered: messages, P50Ns: new(int64(of(w.p50, 200*us))), BacklogBytes: int64(256 * of(w.unread, 0)),
 		})
 		sample := store.Sample{AtNs: at, Ns: int64(ns), CPUs: 4, OthersCPUNs: new(int64(ns * of(w.others, 0))), SpeedPerSec: new(int64(1e6 * of(w.speed, 1)))}
-		if !w.unseen {
+		if !w.unseen && of(w.hidden, 0) == 0 {
 			files := of(w.files, 0)
 			sample.ServerCPUNs, sample.ServerFileBytes = new(int64(ns*of(w.cpu, 0.1))), new(int64(files))
 			sample.ServerRSSBytes = new(int64(of(w.memory, 50*mb) + files))

@@ -1,6 +1,7 @@
 package serverstats
 
 import (
+	"slices"
 	"sort"
 
 	"felix/internal/small/thin"
@@ -47,6 +48,15 @@ func (s *Series) Add(detail thin.Detail, samples ...Sample) {
 // After returns the samples that end after a moment.
 func (s Series) After(at int64) Series {
 	return s[sort.Search(len(s), func(i int) bool { return s[i].End > at }):]
+}
+
+// CountedFrom returns a copy whose times count from zero.
+func (s Series) CountedFrom(zero int64) Series {
+	shifted := slices.Clone(s)
+	for i := range shifted {
+		shifted[i].End -= zero
+	}
+	return shifted
 }
 
 // Plus returns the CPU time and the memory of two nodes together. To each sample of s, it adds what the other did in its middle.

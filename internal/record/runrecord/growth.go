@@ -16,7 +16,7 @@ type Growth struct {
 	Latency *Trend `json:"latency,omitempty"` // of the median, in ns; missing if the case has no latency
 	// Reported says that the server has told its memory itself.
 	Reported bool `json:"reported,omitempty"`
-	// FixedHeap says that the server has a heap of a fixed size, as a JVM does. A leak within that does not show.
+	// FixedHeap says that the server has a heap of a fixed size, as a JVM does. A leak within that shows only with Trend.OfHeap.
 	FixedHeap bool `json:"fixed_heap,omitempty"`
 	// StoredBytes is the part of the memory's rise that the messages take which the server still holds in memory.
 	StoredBytes int64 `json:"stored_bytes,omitempty"`
@@ -36,6 +36,8 @@ type Trend struct {
 	Slope *Slope  `json:"slope,omitempty"` // missing if the course is not judged
 	// OfOneLife says that the server has or may have restarted, and that all this is about the worst stretch without a restart.
 	OfOneLife bool `json:"of_one_life,omitempty"`
+	// OfHeap says that course and slope are those of the heap after its collections, as the server reports it.
+	OfHeap bool `json:"of_heap,omitempty"`
 }
 
 // Slope is the growth that lasts until the end of a run, in a minute. That of the memory is without Growth.StoredBytes and

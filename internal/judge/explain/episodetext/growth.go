@@ -34,12 +34,14 @@ func Memory(r *runrecord.Record) string {
 	if g.FileBytes >= worthAWord {
 		subtracted = append(subtracted, megabytes(float64(g.FileBytes))+" of mapped files")
 	}
-	if text += "; "; len(subtracted) > 0 && t.Slope != nil {
+	if text += "; "; t.OfHeap && t.Slope != nil {
+		text += "by its heap after each collection, "
+	} else if len(subtracted) > 0 && t.Slope != nil {
 		text += "without " + strings.Join(subtracted, " and ") + ", "
 	}
 	text += course(t, megabytes, "a leak")
 	if g.FixedHeap && t.Slope != nil && t.Doubt == "" && t.Course != runrecord.CourseGrows {
-		text += "; a leak within a JVM's heap would not show"
+		text += "; a leak " + phrase.Either(t.OfHeap, "outside", "within") + " a JVM's heap would not show"
 	}
 	return text
 }

@@ -32,6 +32,7 @@ type Run struct {
 	OfServer []store.Sample // the same, unless Reported
 	Reported bool           // the server has told its figures itself
 	Store    Store
+	Heaps    []Heap        // of all nodes, or none
 	Restarts []causes.Span // the outages in which the server may have restarted
 }
 
@@ -81,7 +82,9 @@ func judgeWhole(r *Run) (growth *runrecord.Growth, drifts []runrecord.Drift) {
 		}
 	}
 	if rise := r.judgeMemory(bins, growth); growth.Memory.Course == runrecord.CourseGrows {
-		drifts = append(drifts, r.driftOf(memory, rise))
+		d := r.driftOf(memory, rise)
+		d.Reported = d.Reported || growth.Memory.OfHeap
+		drifts = append(drifts, d)
 	}
 	return growth, drifts
 }

@@ -28,10 +28,13 @@ func (r *Run) judgeMemory(bins []span, g *runrecord.Growth) (found rise) {
 	all := r.curveOf(bins, func(s span) float64 { return lowestOf(during(r.OfServer, s), ownBytes) })
 	g.Memory = runrecord.Trend{Course: runrecord.CourseNotJudged, Doubt: r.obstacle(bins, all, false)}
 	if g.Memory.Doubt == "" {
-		found = r.judgeWithoutStore(all, g)
+		found = r.judgeWithoutStore(all, r.fullHeapBytes(), g)
 		g.Memory = r.asFarAsSeen(g.Memory, bins, all)
+		if g.Memory.Course != runrecord.CourseGrows {
+			found = r.judgeHeaps(bins, all, g)
+		}
 	}
-	if g.Memory.Course == runrecord.CourseGrows { // let it begin at the RSS of that time, as the time line shows it
+	if g.Memory.Course == runrecord.CourseGrows && !g.Memory.OfHeap { // let it begin at the RSS of that time, as the time line shows it
 		bin := bins[sort.Search(len(bins)-1, func(i int) bool { return float64(bins[i].To) > found.fromAt })]
 		rss := lowestOf(during(r.OfServer, bin), func(s *store.Sample) float64 { return optional.OrNaN(s.LowestRSSBytes()) })
 		found.from, found.to = rss, rss+found.to-found.from
@@ -42,7 +45,7 @@ func (r *Run) judgeMemory(bins []span, g *runrecord.Growth) (found rise) {
 		g.Memory.From, g.Memory.To, g.Memory.Ns = float64(*first.ServerRSSBytes), float64(*last.ServerRSSBytes), last.AtNs-first.AtNs
 		g.FileBytes = max(0, optional.OrZero(last.ServerFileBytes)-optional.OrZero(first.ServerFileBytes))
 		g.StoredBytes = max(0, min(g.StoredBytes, *last.ServerRSSBytes-*first.ServerRSSBytes-g.FileBytes))
-		g.Reported, g.FixedHeap = r.Reported, r.Store.HeapBytes > 0 || r.Store.FillsHeap
+		g.Reported, g.FixedHeap = r.Reported, r.fullHeapBytes() > 0
 	}
 	return found
 }
@@ -64,7 +67,7 @@ func lowestOf(samples []store.Sample, value func(*store.Sample) float64) float64
 
 // judgeWithoutStore accuses the server only of what remains without the most that its store can take, and acquits it only of what
 // remains without the least.
-func (r *Run) judgeWithoutStore(all curve, g *runrecord.Growth) rise {
+func (r *Run) judgeWithoutStore(all curve, fullHeapBytes float64, g *runrecord.Growth) rise {
 	least, most := r.stored(all)
 	without := func(stored []float64) curve {
 		taken := 0.0 // never more than the memory has risen
@@ -93,7 +96,7 @@ func (r *Run) judgeWithoutStore(all curve, g *runrecord.Growth) rise {
 		return t.Course == runrecord.CourseGrows || t.Course == runrecord.CourseUndecided
 	}
 	switch {
-	case rises(trend) && all.last().value < r.Store.fullHeapBytes():
+	case rises(trend) && all.last().value < fullHeapBytes:
 		trend.Course, trend.Doubt, trend.Slope.Least = runrecord.CourseUndecided, runrecord.DoubtHeap, min(0, trend.Slope.Least)
 	case !rises(trend) && rises(strict):
 		trend.Course, trend.Doubt = runrecord.CourseUndecided, strict.Doubt
@@ -105,18 +108,6 @@ func (r *Run) judgeWithoutStore(all curve, g *runrecord.Growth) rise {
 	}
 	g.Memory, g.StoredBytes = trend, int64(all.last().value-rest.last().value)
 	return found
-}
-
-// fullHeapBytes returns the memory up to which a rise may only be a heap that fills.
-func (s *Store) fullHeapBytes() float64 {
-	const collectorsShare, codeAndStacks = 1.1, 250e6
-	switch {
-	case s.HeapBytes > 0:
-		return collectorsShare*float64(s.HeapBytes) + codeAndStacks
-	case s.FillsHeap:
-		return math.Inf(1)
-	}
-	return 0
 }
 
 // stored bounds by how much the store has made the memory rise, at each point.

@@ -51,6 +51,10 @@ func (r *Run) part(life span) *Run {
 	for i := range part.Intervals {
 		part.Intervals[i].AtNs -= life.From
 	}
+	part.Heaps = slices.Clone(r.Heaps)
+	for i, h := range r.Heaps {
+		part.Heaps[i].Series = h.Series.CountedFrom(life.From)
+	}
 	part.Joined = func(first, end int) measure.Interval { return r.Joined(skipped+first, skipped+end) }
 	return &part
 }
@@ -95,10 +99,12 @@ type worstLife struct {
 	trend    *runrecord.Trend
 	most     float64 // of all slopes
 	judgedNs int64
+	unseen   bool // the figure is unknown for too much of the latest life
 }
 
 // add reports whether t is the worst so far.
 func (w *worstLife) add(t *runrecord.Trend, life span) (worst bool) {
+	w.unseen = t != nil && t.Doubt == runrecord.DoubtUnseen
 	if t == nil || t.Slope == nil {
 		return false
 	}
@@ -111,10 +117,10 @@ func (w *worstLife) add(t *runrecord.Trend, life span) (worst bool) {
 	return worst
 }
 
-// replace acquits the server only if most of its uptime was judged.
+// replace acquits the server only if most of its uptime was judged, and its end was seen.
 func (w *worstLife) replace(whole *runrecord.Trend, uptime int64) {
 	switch {
-	case w.trend != nil && (w.trend.Slope.Least > 0 || 3*w.judgedNs >= 2*uptime):
+	case w.trend != nil && (w.trend.Slope.Least > 0 || 3*w.judgedNs >= 2*uptime && !w.unseen):
 		*whole = *w.trend
 		whole.Slope.Most, whole.OfOneLife = w.most, true
 	case whole.Slope != nil:

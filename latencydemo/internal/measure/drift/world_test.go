@@ -91,6 +91,7 @@ type world struct {
 
 	memory, files, p50, cpu, delivered, unread shape
 	hidden                                     shape // above 0 while the server is out of sight
+	heaps                                      []drift.Heap
 	others, speed                              shape
 
 	restarts []float64 // seconds
@@ -127,7 +128,7 @@ func (w world) judge() (*runrecord.Growth, []runrecord.Drift) {
 		}
 		r.Samples = append(r.Samples, sample)
 	}
-	r.OfServer = r.Samples
+	r.OfServer, r.Heaps = r.Samples, w.heaps
 	for _, s := range w.restarts {
 		r.Restarts = append(r.Restarts, causes.Span{From: int64(s * 1e9), To: int64((s + 1) * 1e9)})
 	}

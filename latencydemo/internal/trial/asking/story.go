@@ -69,11 +69,7 @@ func (h Heard) Tell(measured Span, zero int64) (s Story) {
 	believed = oncePerProcess(believed)
 	for _, a := range believed {
 		s.Nodes = append(s.Nodes, a.record(measured))
-		steps := slices.Clone(a.Steps)
-		for i := range steps {
-			steps[i].End -= zero
-		}
-		s.Reports = append(s.Reports, steps)
+		s.Reports = append(s.Reports, a.Steps.CountedFrom(zero))
 		for _, e := range a.Events {
 			e.Within = since(e.Within)
 			s.Events = append(s.Events, e)

@@ -22,6 +22,9 @@ func (j *job) recordDrift(r *runrecord.Record, of *episode.Run) {
 	if len(j.reportedSamples) > 0 {
 		run.OfServer, run.Reported = store.AsSamples(j.reportedSamples), true
 	}
+	for node, heap := range j.Story.Heaps {
+		run.Heaps = append(run.Heaps, drift.Heap{Heap: heap, Series: j.Story.Reports[node]})
+	}
 	if j.Warmup != nil {
 		run.Store.Earlier = int64(j.Warmup.Published)
 	}

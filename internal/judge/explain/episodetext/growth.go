@@ -8,6 +8,7 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
 
@@ -103,6 +104,9 @@ func doubt(t *runrecord.Trend) string {
 func whyUnseen(r *runrecord.Record) string {
 	if r.Case.Topology == workload.TopologyInprocess {
 		return "the server shares its process with the bench"
+	}
+	if optional.OrZero(r.Server().Reported).MaxRSSBytes != nil {
+		return "the server has reported its memory too seldom"
 	}
 	return "the bench cannot see the server's memory, and the server does not report it"
 }

@@ -81,6 +81,7 @@ func TestOnlyTheWaitForWorkIsPlanned(t *testing.T) {
 	simulated(t, func(t *testing.T, m *trialtest.Machine) {
 		const stall = 600 * time.Millisecond
 		s := working(t, 30*time.Second, workload.Case{Rate: 140, Arrival: workload.ArrivalPoisson})
+		s.Sizes.Seed = 10 // its longest queue takes over 50 ms, far above the limit of an episode, which varies around 35 ms
 		r := run(t, t.Context(), m.Host(meanwhile(s, func() { m.Pause(stall, false) }, 10*time.Second)))
 		var planned, others []time.Duration
 		for _, e := range r.Episodes {

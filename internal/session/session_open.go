@@ -202,7 +202,7 @@ const noSpaceText = "no space left on device"
 // checkSpace returns an error if less than minFreeBytes are free. If the free space is unknown, the
 // check passes.
 func (s *Session) checkSpace() error {
-	free, known := freeSpace(s.Stored.Dir)
+	free, known := host.FreeSpace(s.Stored.Dir)
 	if !known || free >= minFreeBytes {
 		return nil
 	}

@@ -19,12 +19,3 @@ func WriteInBackground() { signal.Ignore(syscall.SIGTTOU) }
 func isNoSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
-
-// freeSpace returns how many bytes this user may still write to the file system of dir.
-func freeSpace(dir string) (bytes uint64, known bool) {
-	var fs syscall.Statfs_t
-	if err := syscall.Statfs(dir, &fs); err != nil {
-		return 0, false
-	}
-	return fs.Bavail * uint64(fs.Bsize), true
-}

@@ -175,6 +175,12 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 			return exit.Fail(stderr, err)
 		}
 	}
+	if !o.DryRun && !o.Check && o.Remove == "" { // this may restart the program, so nothing is printed before it
+		plan.Warnings = append(plan.Warnings, setTimerSlack(plan)...)
+	}
+	if err := o.Foresee(stderr, plan); err != nil {
+		return exit.Fail(stderr, err)
+	}
 	if o.DryRun {
 		o.PrintDryRun(stdout, plan, probe)
 		options.AnnounceLength(stderr, o, plan)
@@ -185,7 +191,6 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 		return checkServer(stop, o, plan, stdout, stderr)
 	}
 
-	plan.Warnings = append(plan.Warnings, setTimerSlack(plan)...)
 	options.AnnounceLength(stderr, o, plan)
 	if err := o.BuildServer(stop.Soft, stderr); err != nil { // after the restart, or it would run twice
 		return exit.Fail(stderr, err)

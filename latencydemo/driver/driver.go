@@ -14,7 +14,7 @@ import (
 //
 // A Driver must be stateless, because one trial (a single run of the benchmark) calls its methods in several processes.
 // It may also implement Describer, Preparer, Remover, Inspector, Surveyor, DropCounter, DropWatcher, Windowed,
-// AheadReader, WebSocketSpeaker, FinalReader, Debtor, Retainer and SelfReporter.
+// AheadReader, WebSocketSpeaker, FinalReader, Debtor, Retainer, Sizer and SelfReporter.
 type Driver interface {
 	// Settings lists the options that users can change with --system-set.
 	Settings() []Setting
@@ -36,6 +36,9 @@ type Trial struct {
 	Set  map[string]string // the value of every setting that Settings lists, and of Facts.Set, by name
 	TLS  bool              // whether connections are encrypted
 	Seed uint64            // for any choice that the clients make at random
+	// Longest is the most time that the duration or the number of messages can take; a short automatic length may be missing.
+	// What expires on the server must outlast it.
+	Longest time.Duration
 	// WebSocket is true if the clients connect over WebSocket. See WebSocketSpeaker.
 	WebSocket bool
 

@@ -3,9 +3,16 @@ package systems_test
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/trial/runplan"
+	"felix/latencydemo/internal/trial/target"
 )
 
 // A message of 256 bytes takes 286 bytes in a stream of Redis 7.0 with jemalloc.
@@ -48,6 +55,52 @@ func TestWhatServersKeepInMemory(t *testing.T) {
 		got := system.(driver.Retainer).Retention(&driver.Trial{Case: c, Set: set})
 		if got.Kept != tt.kept || got.LeastBytes > tt.takes || got.MostBytes < tt.takes {
 			t.Errorf("%s %s: got %+v, want %d messages of %g bytes", tt.system, tt.settings, got, tt.kept, tt.takes)
+		}
+	}
+}
+
+// The load has 100 million messages of 1000 bytes.
+func TestWhatALongRunLeavesInAStore(t *testing.T) {
+	var halfAsFast levels.Slows
+	if err := halfAsFast.Set("*:200us"); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		system, setting string
+		c               workload.Case
+		gigabytes       float64
+	}{
+		{system: "nats"},
+		{system: "jetstream", gigabytes: 103},
+		{system: "jetstream", setting: "storage=memory", gigabytes: 111},
+		{system: "jetstream", setting: "max_bytes=1GB", c: workload.Case{Streams: 3}, gigabytes: 3},
+		{system: "redis-streams", gigabytes: 0.27},
+		{system: "redis-streams", setting: "maxlen=none", gigabytes: 102},
+		{system: "redis-streams", c: workload.Case{Slow: halfAsFast}, gigabytes: 51},
+		{system: "redis-streams", setting: "maxmemory=2g", c: workload.Case{Slow: halfAsFast}, gigabytes: 2},
+		{system: "kafka", gigabytes: 4.3},
+		{system: "kafka", setting: "max_bytes=none", gigabytes: 100},
+		{system: "kafka", setting: "compression=zstd"},
+		{system: "rabbitmq"},
+		{system: "rabbitmq", c: workload.Case{NoSubscribers: true}, gigabytes: 100},
+		{system: "rabbitmq", setting: "queue_arguments=x-max-length=1000000", c: workload.Case{NoSubscribers: true}, gigabytes: 1},
+		{system: "mqtt", setting: "qos=1", c: workload.Case{Backlog: 20e9}, gigabytes: 20},
+	} {
+		c := tt.c
+		c.Rate, c.Payload = 10_000, 1000
+		if name, value, given := strings.Cut(tt.setting, "="); given {
+			c.SystemSet = map[string]string{name: value}
+		}
+		if err := c.System.Set(tt.system); err != nil {
+			t.Fatal(err)
+		}
+		p, err := target.Resolve(runplan.Spec{Case: c, Sizes: runplan.Sizes{Duration: 10_000 * time.Second}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		v := p.Description.Volume
+		if d := cmp.Diff(tt.gigabytes, max(v.MemoryBytes, v.DiskBytes)/1e9, cmpopts.EquateApprox(0.03, 0)); d != "" {
+			t.Errorf("%s: %s", p.Case.Key(), d)
 		}
 	}
 }

@@ -124,6 +124,7 @@ var classes = map[finding.Code]class{
 	finding.CodeNagle:              harmless,
 	finding.CodeLateSubscription:   harmless,
 	finding.CodeMayDrop:            harmless,
+	finding.CodeLoginExpires:       harmless,
 	finding.CodeNoEffect:           harmless,
 	finding.CodeSmallWindow:        harmless,
 	finding.CodeSharedDelays:       harmless,

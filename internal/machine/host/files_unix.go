@@ -26,3 +26,12 @@ func ShareFileLimit() error {
 	}
 	return syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit)
 }
+
+// FreeSpace returns how many bytes this user may still write to the file system of dir.
+func FreeSpace(dir string) (bytes uint64, known bool) {
+	var fs syscall.Statfs_t
+	if err := syscall.Statfs(dir, &fs); err != nil || fs.Blocks == 0 {
+		return 0, false
+	}
+	return fs.Bavail * uint64(fs.Bsize), true
+}

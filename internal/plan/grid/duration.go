@@ -331,7 +331,10 @@ func secondsUntilDelivered(c *workload.PlannedCase, publishSeconds float64) floa
 			readRate = float64(c.Case.Members()*c.Case.MessageBytes()) / slow.Time.Seconds()
 		}
 		backlogGrowth := max(0, streamBytesPerSec-readRate)
-		backlog := min(backlogGrowth*publishSeconds, maxBacklog)
+		backlog := backlogGrowth * publishSeconds
+		if keepsAll := c.Case.System.Traits().Stores && c.Case.FixedRate(); !keepsAll {
+			backlog = min(backlog, maxBacklog)
+		}
 		end = max(end, publishSeconds+backlog/readRate)
 	}
 	return max(end, c.Case.Stall.Until().Seconds())

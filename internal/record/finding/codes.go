@@ -104,7 +104,7 @@ var (
 	CodeInterrupted = reason("interrupted", BlameCase, CauseInterrupted, "run it again, or resume the session")
 	// During the run, a server in use evicted keys, dropped unread messages of others, or was full. The load may be the cause.
 	CodeHarmed = reason("harmed", BlameCase, CauseUnsuitableCase, "tell those who use the server, and measure a copy of it")
-	// A server in use had too little room. The bench refused or stopped the load or, in a warning, held it back for a moment.
+	// The server or this machine had too little room. The bench refused or stopped the load or, in a warning, held it back for a moment.
 	CodeNoRoom = reason("no-room", BlameCase, CauseUnsuitableCase, "make the load smaller, or measure a server with more room")
 	// A signal from another program ended the trial.
 	CodeSignalled = reason("signalled", BlameMachine, CauseInterrupted, "find out which program sends the signal")
@@ -258,6 +258,8 @@ var (
 	CodeLateSubscription = warning("late-subscription", BlameCase, "expect a new subscriber of this server to miss its first messages")
 	// The run should be lossless, but the settings of the broker let a queue drop messages.
 	CodeMayDrop = warning("may-drop", BlameCase, "make every queue of the broker block")
+	// A token or a client certificate expires before the run is likely to end.
+	CodeLoginExpires = warning("login-expires", BlameCase, "get credentials that outlast the run")
 	// A flag has no effect, or not the one that you may expect.
 	CodeNoEffect = warning("no-effect", BlameCase, "change the flag that the text names, or leave it out")
 	// A window of the case is too small for the round trip, and will hold the rate down.

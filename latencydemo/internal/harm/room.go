@@ -30,8 +30,10 @@ type room struct {
 	usable  int64 // the rest
 }
 
+// One part in shareOfFree of a free room is left to others.
+const shareOfFree = 10
+
 func newRoom(first driver.Room) *room {
-	const shareOfFree = 10
 	reserve := max(0, first.Free/shareOfFree)
 	if first.Lasting {
 		const shareOfSize, leastShareOfSize, largestFloor = 20, 100, 64 << 20
@@ -83,10 +85,15 @@ func (r *room) allowance(counted int64) int64 {
 
 // amount formats n in the unit of r.
 func (r *room) amount(n float64) string {
+	if r.Unit == driver.InMessages {
+		return phrase.Count(int64(math.Ceil(max(0, n))), "message")
+	}
+	return bytesText(n)
+}
+
+func bytesText(n float64) string {
 	const kB, mB, gB = 1e3, 1e6, 1e9
 	switch n = max(0, n); {
-	case r.Unit == driver.InMessages:
-		return phrase.Count(int64(math.Ceil(n)), "message")
 	case n < mB:
 		return fmt.Sprintf("%.0f kB", n/kB)
 	case n < gB:

@@ -12,8 +12,17 @@ import (
 	"felix/latencydemo/internal/trial/target/sut"
 )
 
-// admitLoad refuses a load for which a server in use has no room, and begins to guard any other.
+// admitLoad refuses a load for which this machine or a server in use has no room, and begins to guard any other.
 func (t *trial) admitLoad(ctx context.Context) (err error) {
+	volume, err := t.AdmitVolume()
+	if err != nil {
+		return err
+	}
+	if t.UsersServer && !t.Rehearsal { // the volume of any other was known before its start
+		for _, text := range volume {
+			failures.WriteNotice(t.Stderr, text)
+		}
+	}
 	if t.guard, err = sut.NewGuard(ctx, t.Plan, t.target, t.access); t.guard == nil {
 		return err
 	}

@@ -1,6 +1,11 @@
 package rabbitmq
 
-import "felix/latencydemo/driver"
+import (
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
+)
 
 // Retention implements driver.Retainer. A classic queue forgets a message once it is acknowledged. Quorum queues keep theirs in a
 // table until the write-ahead log is full, unless a snapshot comes first.
@@ -17,4 +22,19 @@ func (rabbitMQ) Retention(t *driver.Trial) driver.Retention {
 		r.Kept, r.MostBytes = int64(walBytes/size/queues), r.UnreadBytes*float64(queues)
 	}
 	return r
+}
+
+// Volume implements driver.Sizer. What nobody has read goes to the disk, where several queues may share one copy.
+func (rabbitMQ) Volume(t *driver.Trial, messages driver.Stored) driver.Volume {
+	o, _ := parseOptions(t)                           // Promise has checked the settings
+	if o.arguments.limitAge() || t.Case.Setup != "" { // which may set a policy
+		return driver.Volume{}
+	}
+	if t.Case.Alone() {
+		messages.Unread = messages.Published
+	}
+	size := float64(t.Case.MessageBytes())
+	ofQueue := min(float64(o.arguments.limit(amqp.QueueMaxLenArg))*size, float64(o.arguments.limit(amqp.QueueMaxLenBytesArg)))
+	bytes := min(messages.Unread*size, ofQueue*float64(t.Case.AllStreams()))
+	return clients.InFiles(t, bytes, queueArguments+"="+amqp.QueueMaxLenBytesArg+"=1000000000")
 }

@@ -31,7 +31,9 @@ func expiryOf(t *driver.Trial) time.Duration {
 	}
 	c := &t.Case
 	if c.Alone() {
-		return 24 * time.Hour
+		const day = 24 * time.Hour
+		const longest = 3650 * day                           // that the server accepts
+		return min(day+(2*t.Longest).Truncate(day), longest) // in whole days, because the records of most runs should agree
 	}
 	return queueExpiry + 2*c.Backlog.FillTime(c)
 }

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"cmp"
+	"fmt"
 	"math/bits"
 
 	"felix/latencydemo/driver"
@@ -27,6 +28,21 @@ func (streams) Retention(t *driver.Trial) driver.Retention {
 		r.UnreadBytes = r.MostBytes
 	}
 	return r
+}
+
+// Volume implements driver.Sizer. It leaves out the append-only file, which the server rewrites and compresses.
+func (d streams) Volume(t *driver.Trial, messages driver.Stored) driver.Volume {
+	o, _ := parseStreamsOptions(t) // Promise has checked the settings
+	kept := min(messages.Published, float64(d.Retention(t).Kept)*float64(t.Case.AllStreams()))
+	if o.maxLen == 0 { // the trimmer spares them
+		kept = max(kept, messages.Unread)
+	}
+	each, _ := packedBytes(t.Case.MessageBytes())
+	v := driver.Volume{MemoryBytes: kept * each, Limit: fmt.Sprintf("%s=%d", setMaxLen, keptEntries(&t.Case, o.room))}
+	if o.maxMemory > 0 {
+		v.MemoryBytes = min(v.MemoryBytes, float64(o.maxMemory))
+	}
+	return v
 }
 
 // packedBytes bounds what an entry takes in a stream. The server packs entries into nodes, each of which is one allocation.

@@ -118,6 +118,7 @@ type Description struct {
 	Windows    []Window         // of the clients
 	ReadAhead  driver.ReadAhead // of the subscribers
 	Retention  driver.Retention // what the messages take in the memory of the server
+	Volume     driver.Volume    // what they are sure to take of this machine, if the bench starts the server
 	// For StatisticsTime, the server's statistics of its connections grow by up to StatisticsPerSec bytes a second.
 	StatisticsPerSec float64
 	StatisticsTime   time.Duration

@@ -3,7 +3,9 @@ package runplan
 import (
 	"time"
 
+	"felix/internal/plan/deployment"
 	"felix/internal/plan/workload"
+	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/harm"
 )
 
@@ -24,6 +26,36 @@ func (p *Plan) LeastLoad() harm.Load {
 	}
 }
 
+// LeastStored returns the messages that the trial is sure to leave to a store.
+func (p *Plan) LeastStored() driver.Stored {
+	c := &p.Case
+	unread, measured := float64(c.Backlog)/float64(c.MessageBytes()), float64(p.leastMeasured())
+	for _, s := range p.swampedStreams() {
+		unread += s.messages - s.capacity*p.leastTime()
+	}
+	if c.Fault.Planned() { // whose duration is no limit of the phase
+		measured = max(measured, p.surelyOffered(p.Sizes.Duration))
+	}
+	return driver.Stored{Published: float64(p.leastWarmup()) + max(measured, unread), Unread: unread}
+}
+
+// AdmitVolume is harm.Machine.Admit for the server that the trial starts.
+func (p *Plan) AdmitVolume() (notices []string, err error) {
+	v, smaller := p.Description.Volume, "lower --rate, --payload or --duration"
+	if p.Serve.Command != "" && !deployment.Mentions(p.Serve.Command, "dir") { // its files may be anywhere
+		v.DiskBytes = 0
+	}
+	switch {
+	case v.MemoryBytes+v.DiskBytes == 0:
+		return nil, nil
+	case p.Case.Backlog > 0:
+		v.Limit, smaller = "", "lower --backlog"
+	case p.Sizes.Total > 0:
+		smaller = "lower --total or --payload"
+	}
+	return harm.ThisMachine().Admit(v, smaller)
+}
+
 func (p *Plan) leastWarmup() int64 {
 	switch z := &p.Sizes; {
 	case z.WarmupTime > 0:
@@ -36,7 +68,8 @@ func (p *Plan) leastWarmup() int64 {
 
 func (p *Plan) leastMeasured() int64 {
 	limits := p.MeasureLimits()
-	inTime := max(limits.MinMessages, int64(p.surelyOffered(limits.Duration)))
+	const countable = 1 << 60
+	inTime := max(limits.MinMessages, int64(min(p.surelyOffered(limits.Duration), countable)))
 	switch {
 	case limits.Duration == 0:
 		return limits.MaxMessages

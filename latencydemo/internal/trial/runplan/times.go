@@ -52,6 +52,14 @@ func (p *Plan) Times() (t Times) {
 	return t
 }
 
+// LongestLoad returns the most time that the given lengths of warm-up and measurement can take. Unlike Times, it needs no Traits.
+func (p *Plan) LongestLoad() time.Duration {
+	limits := p.MeasureLimits()
+	measuring := cmp.Or(p.Sizes.Duration.Seconds(), limits.Duration.Seconds(), p.counting(limits.MaxMessages).longest)
+	warming := cmp.Or(p.Sizes.WarmupTime.Seconds(), p.counting(max(0, p.Sizes.Warmup)).longest)
+	return seconds(warming + max(measuring, p.counting(limits.MinMessages).usual) + p.Case.Fault.At.Seconds())
+}
+
 // work is what the publishers do in one phase.
 type work struct {
 	usual, longest float64 // seconds

@@ -22,8 +22,8 @@ import (
 	"felix/latencydemo/internal/trial/target/sut"
 )
 
-// tokenLifetime is how long the clients' authentication tokens are valid.
-const tokenLifetime = 24 * time.Hour
+// tokenReserve is by how much the clients' tokens outlast the longest trial, which may wait for its turns.
+const tokenReserve = 24 * time.Hour
 
 // Target is the Felix broker with its client.
 type Target struct{ *runplan.Plan }
@@ -159,7 +159,7 @@ func (t Target) newBrokerCredentials() (*role.BrokerDoc, *role.Access, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("make the broker's certificate: %w", err)
 	}
-	creds, err := service.NewDevCredentials(time.Now(), tokenLifetime, t.Scopes()...)
+	creds, err := service.NewDevCredentials(time.Now(), t.Times().Longest()+tokenReserve, t.Scopes()...)
 	if err != nil {
 		return nil, nil, fmt.Errorf("make the broker's keys: %w", err)
 	}

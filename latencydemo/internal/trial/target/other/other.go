@@ -56,7 +56,7 @@ func New(p *runplan.Plan) (sut.Target, error) {
 		return nil, cli.Usagef("docs/reference/systems.md says what each system can do", "%w", err)
 	}
 	o := &otherSystem{plan: p, system: found, trial: driver.Trial{Case: *c, Seed: p.Sizes.Seed, UsersServer: p.UsersServer, End: p.End}}
-	o.trial.NearKeys = p.NearKeys
+	o.trial.NearKeys, o.trial.Longest = p.NearKeys, p.LongestLoad()
 	if p.Form != nil {
 		o.trial.Sample = p.Form.Wrap(measure.Marker(0))
 	}
@@ -90,6 +90,9 @@ func (o *otherSystem) Describe() {
 	o.plan.Description.Retention = driver.DefaultRetention(&o.trial.Case, o.stores())
 	if retainer, ok := o.system.(driver.Retainer); ok {
 		o.plan.Description.Retention = retainer.Retention(&o.trial)
+	}
+	if sizer, ok := o.system.(driver.Sizer); ok && o.plan.External == nil {
+		o.plan.Description.Volume = sizer.Volume(&o.trial, o.plan.LeastStored())
 	}
 }
 

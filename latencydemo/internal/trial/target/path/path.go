@@ -157,7 +157,7 @@ func (t *path) Describe() {
 	t.far.Describe()
 	near, far := &t.nearPlan.Description, &t.farPlan.Description
 	d := runplan.Description{
-		Config: near.Config, Versions: near.Versions,
+		Config: near.Config, Versions: near.Versions, Volume: near.Volume,
 		Path: &runrecord.Path{Near: endOf(t.nearPlan, t.nearPlan.Scopes()[0].Stream), Far: endOf(t.farPlan, t.plan.Path.Stream)},
 		// The middle is a subscriber of the near end, so the limits of both ends apply.
 		MaxBacklog: near.MaxBacklog.Then(far.MaxBacklog),

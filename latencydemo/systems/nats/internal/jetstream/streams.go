@@ -29,6 +29,7 @@ const (
 	factFileSystem  = "file_system"
 	factPersistMode = "persist_mode"
 	factDiscard     = "discard"
+	factRetention   = "retention"
 	factMaxAge      = "max_age"
 
 	noLimit = "none" // the value of a limit that is not set
@@ -391,7 +392,7 @@ func addStreamFacts(set map[string]string, c *jetstream.StreamConfig) {
 	for name, value := range map[string]string{
 		setStorage:                  strings.ToLower(c.Storage.String()),
 		setReplicas:                 replicas,
-		"retention":                 strings.ToLower(c.Retention.String()),
+		factRetention:               strings.ToLower(c.Retention.String()),
 		factPersistMode:             persistMode,
 		factDiscard:                 discard,
 		factMaxAge:                  maxAge,

@@ -243,7 +243,9 @@ func (o *clientOptions) idleLimit(c *workload.Case) time.Duration {
 }
 
 // longestPause is how long consumers may be silent. Afterwards the server also deletes what a killed trial has left.
-func longestPause(c *workload.Case) time.Duration { return time.Hour + 2*c.Backlog.FillTime(c) }
+func longestPause(c *workload.Case) time.Duration {
+	return time.Hour + 2*c.Backlog.FillTime(c) + c.Stall.Until()
+}
 
 // durableConfig describes the consumer that the members of a group share.
 func (o *clientOptions) durableConfig(c *workload.Case, name string) jetstream.ConsumerConfig {

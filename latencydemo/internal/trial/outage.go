@@ -17,7 +17,9 @@ func (t *trial) followOutages(p *polled, stalled bool) (gaveUp bool) {
 	if t.Aborted {
 		return true
 	}
-	t.updateOutages(control.Flow{Pubs: p.pub.Cuts, Subs: t.subCuts, Arrived: arrived(p.subs), Stalled: stalled, MayRest: t.Struck()})
+	t.updateOutages(control.Flow{
+		Pubs: p.pub.Cuts, Subs: t.subCuts, ConnectedAt: p.pub.ConnectedAt, Arrived: arrived(p.subs), Stalled: stalled, MayRest: t.Struck(),
+	})
 	if !w.Hopeless(now) {
 		return false
 	}

@@ -33,6 +33,7 @@ type OutageWatch struct {
 
 	usualGap    int64 // between two arrivals, at most
 	longSilence int64 // without an arrival, which is an outage even while the publishers' clients take messages; 0 for none
+	idle        int64 // the same, if a client library has connected again by itself meanwhile
 	patience    int64
 	plannedEnd  int64 // of the load; 0 if it does not end by time
 
@@ -43,10 +44,11 @@ type OutageWatch struct {
 
 // Flow is the state of the clients at one moment.
 type Flow struct {
-	Pubs, Subs role.Cuts
-	Arrived    int64 // messages that have reached their end
-	Stalled    bool  // nothing has moved for the idle timeout
-	MayRest    bool  // nothing needs to arrive
+	Pubs, Subs  role.Cuts
+	ConnectedAt int64 // see role.Progress
+	Arrived     int64 // messages that have reached their end
+	Stalled     bool  // nothing has moved for the idle timeout
+	MayRest     bool  // nothing needs to arrive
 }
 
 // briefSilence is how long a server may stay silent while nothing else shows that it is gone, and at the end of the run.
@@ -58,6 +60,7 @@ func NewOutageWatch(p *runplan.Plan, start int64) *OutageWatch {
 	w := &OutageWatch{usualGap: int64(time.Second + rest), patience: int64(p.OutagePatience()), arrivedAt: start}
 	if !p.Case.Overload { // which lets the server refuse everything
 		w.longSilence = int64(max(briefSilence, p.Sizes.IdleTimeout) + rest)
+		w.idle = int64(time.Second + p.Sizes.IdleTimeout + rest)
 	}
 	if length := p.MeasureLimits().Duration; length > 0 {
 		w.plannedEnd = start + int64(length)
@@ -90,10 +93,13 @@ func (w *OutageWatch) Update(now int64, f Flow) {
 		w.begin(f.Subs.LostAt, f.Subs.Error).Subscribers = true
 	}
 	arrives := f.Arrived != w.last.Arrived
+	silence := now - w.arrivedAt
+	tooSilent := w.longSilence > 0 && (silence > w.longSilence && !arrives || silence > w.idle && f.ConnectedAt > w.arrivedAt)
+	if !f.MayRest && (f.Stalled || tooSilent) {
+		w.begin(w.arrivedAt, "")
+	}
 	if arrives || f.MayRest {
 		w.arrivedAt = now
-	} else if f.Stalled || w.longSilence > 0 && now-w.arrivedAt > w.longSilence {
-		w.begin(w.arrivedAt, "")
 	}
 	wereBack := f.Pubs == w.last.Pubs && f.Subs == w.last.Subs && !f.anyAway() // or the message may be from before
 	w.last = f

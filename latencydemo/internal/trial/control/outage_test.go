@@ -11,7 +11,7 @@ import (
 )
 
 // Each letter is a second: m has a message, x cuts a subscriber off, b brings it back, s is a stall, and a dot is nothing.
-// At p, a publisher finds its connection ended, and has a new one at once.
+// At p, a publisher finds its connection ended, and has a new one at once. At c, its library connects by itself.
 func TestWhereOutagesBeginAndEnd(t *testing.T) {
 	const second = int64(time.Second)
 	for seconds, want := range map[string][][2]int64{
@@ -26,11 +26,13 @@ func TestWhereOutagesBeginAndEnd(t *testing.T) {
 		"mmxbmpmpm":                          {{2, 3}},
 		"mmxbppppm":                          {{2, 7}},
 		"mmpm":                               {{2, 2}},
+		"mm......cm":                         {{1, 9}},
+		"mm.cm":                              nil,
 		"mmxb":                               {{2, 3}},
 		"mmxb....":                           {{2, 0}},
 		"mm" + strings.Repeat(".", 35) + "m": {{1, 37}},
 	} {
-		w, f := NewOutageWatch(&runplan.Plan{}, 0), Flow{}
+		w, f := NewOutageWatch(&runplan.Plan{Spec: runplan.Spec{Sizes: runplan.Sizes{IdleTimeout: 5 * time.Second}}}, 0), Flow{}
 		for i, event := range seconds {
 			now := int64(i) * second
 			switch f.Stalled = event == 's'; event {
@@ -40,6 +42,8 @@ func TestWhereOutagesBeginAndEnd(t *testing.T) {
 				f.Subs.Count, f.Subs.Away, f.Subs.LostAt = f.Subs.Count+1, 1, now
 			case 'p':
 				f.Pubs.Count, f.Pubs.LostAt, f.Pubs.BackAt = f.Pubs.Count+1, now, now
+			case 'c':
+				f.ConnectedAt = now
 			case 'b':
 				f.Subs.Away, f.Subs.BackAt = 0, now
 			}

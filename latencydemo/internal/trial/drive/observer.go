@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"felix/internal/machine/meters"
@@ -20,6 +21,8 @@ import (
 type observer struct {
 	now   func() int64
 	conns *meters.ConnMeter
+
+	connectedAt atomic.Int64 // the latest call of Connected
 
 	mu        sync.Mutex
 	throttles []*throttle
@@ -39,7 +42,10 @@ func (o *observer) observing(a *role.Access) *role.Access {
 	return &observed
 }
 
-func (o *observer) Connected(tcp net.Conn) { o.conns.Add(tcp, o.now()) }
+func (o *observer) Connected(tcp net.Conn) {
+	o.connectedAt.Store(o.now())
+	o.conns.Add(tcp, o.now())
+}
 
 func (o *observer) NewThrottle(settings string) driver.Throttle {
 	o.mu.Lock()

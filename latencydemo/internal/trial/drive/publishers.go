@@ -352,7 +352,10 @@ func (s *publishers) Pass(positions []role.Position) {
 // Progress returns how much has been published since the mark. It must be called from one goroutine only.
 func (s *publishers) Progress() role.Progress {
 	s.sent.refresh(s.generators, s.changed)
-	p := role.Progress{Published: s.sent.messages, PublishedBytes: s.sent.bytes, Warm: s.warm.Load(), Cuts: s.cuts.Cuts()}
+	p := role.Progress{Published: s.sent.messages, PublishedBytes: s.sent.bytes, Warm: s.warm.Load()}
+	if s.cuts != nil {
+		p.Cuts, p.ConnectedAt = s.cuts.Cuts(), s.connectedAt.Load()
+	}
 	if s.lead != nil {
 		p.PeakLead = s.lead.peak()
 	}

@@ -277,6 +277,7 @@ type Progress struct {
 	Replies        []SubscriberProgress `json:"replies,omitempty"` // of the publishers: what has come back from each of Subs
 	Failed         map[int]measure.Seqs `json:"failed,omitempty"`  // with a fault: what was refused or is in doubt, by stream
 	Cuts           Cuts                 `json:"cuts,omitzero"`
+	ConnectedAt    int64                `json:"connected_at,omitempty"` // in a long run: of the publishers' newest TCP connection
 
 	// Between processes, Subs travels as its length and the elements that have changed, by index.
 	Subscribers int                        `json:"subscribers,omitempty"`

@@ -152,7 +152,7 @@ var ConsumeRun = &RunKind{
 	refuses: map[Use]Refusal{
 		UseTotal:    {"--backlog cannot be used with --total: its size sets the number of messages", "leave --total out"},
 		UseDuration: {"--backlog without --rate has no --duration: the run ends when all is read", "leave --duration out, or give --rate"},
-		UseAgainst:  {"--against cannot be used with --backlog: a probe stores nothing", "leave --against out"},
+		UseAgainst:  {"--against cannot be used with --backlog: a probe stores nothing", WithoutProbeHint},
 		UseCanary:   {"it slows publishers, not the reading", "leave --canary out"},
 		UseCeiling:  {Text: "a probe stores nothing"},
 	},

@@ -60,7 +60,7 @@ var ConnectRun = &RunKind{
 var unfitForCrowds = []string{ProbeWord, "fault", "tenants", "link"}
 
 var crowdRefusals = map[Use]Refusal{
-	UseAgainst: {"--against cannot be used with a crowd: a probe has none", "leave --against out"},
+	UseAgainst: {"--against cannot be used with a crowd: a probe has none", WithoutProbeHint},
 	UseTurns:   {Text: "a crowd does not rest while another trial has its turn"},
 	UseCeiling: {Text: "a probe has no crowd"},
 }

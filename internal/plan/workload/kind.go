@@ -52,7 +52,7 @@ var RampRun = &RunKind{
 	Name: "capacity",
 	has:  func(c *Case) bool { return c.Ramp > 0 },
 	refuses: map[Use]Refusal{
-		UseAgainst:      {"--against cannot be used with --ramp", "measure the probe with --ramp too, in a run of its own"},
+		UseAgainst:      {"--against cannot be used with --ramp", WithoutProbeHint + ", and give the probe a ramp in a run of its own"},
 		UseReconnecting: {Text: "an outage would pass for the capacity"},
 	},
 	measuresRate: true,
@@ -90,6 +90,9 @@ const (
 	UseDuration                // --duration
 	UseReconnecting            // going on after an outage that nobody has planned
 )
+
+// WithoutProbeHint is the hint for a case that no probe can stand beside.
+const WithoutProbeHint = "leave --against and --pairs out"
 
 // Refusal says why a Use is ruled out. It has a hint if the user can ask for that use.
 type Refusal struct{ Text, Hint string }

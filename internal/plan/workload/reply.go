@@ -11,7 +11,7 @@ var ReplyRun = &RunKind{
 	},
 	refuses: map[Use]Refusal{
 		UseTracing:      {"--trace-every follows a message one way, and --reply measures round trips", "leave --trace-every out"},
-		UseAgainst:      {"--against cannot be used with --reply: a probe has no responders", "measure probe echo-relay in a run of its own"},
+		UseAgainst:      {"--against cannot be used with --reply: a probe has no responders", WithoutProbeHint + ", and run probe echo-relay by itself"},
 		UseReconnecting: {Text: "the way of the replies belongs to a connection"},
 		UseCeiling:      {Text: "a probe has no responders"},
 	},

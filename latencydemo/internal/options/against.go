@@ -1,6 +1,8 @@
 package options
 
 import (
+	"fmt"
+
 	"felix/internal/cli"
 	"felix/internal/plan/workload"
 )
@@ -8,35 +10,48 @@ import (
 // ProbeFor derives the probe's workload from the resolved case c, keeping the payload, batch, fanout,
 // publishers and topology. It returns a *cli.UsageError if the two cannot be compared.
 func ProbeFor(c workload.Case, probe workload.Probe, transport workload.Transport) (workload.Case, error) {
+	if no := workload.Refuses(&c, workload.UseAgainst); no != nil {
+		return c, cli.Usagef(no.Hint, "%s", no.Text)
+	}
+	resolved, err := resolveProbe(c, probe, transport)
+	if err != nil {
+		return c, cli.Usagef(probeHint(c, transport), "%w", err)
+	}
+	return resolved, nil
+}
+
+// probeHint names a probe that fits the case, if there is one.
+func probeHint(c workload.Case, transport workload.Transport) string {
+	for _, probe := range []workload.Probe{workload.ProbeRelay, workload.ProbeEchoRelay} {
+		if _, err := resolveProbe(c, probe, transport); err == nil {
+			return fmt.Sprintf("use --against %s", probe)
+		}
+	}
+	return "no probe fits this case: " + workload.WithoutProbeHint
+}
+
+func resolveProbe(c workload.Case, probe workload.Probe, transport workload.Transport) (workload.Case, error) {
 	if err := checkComparable(c, probe, transport); err != nil {
 		return c, err
 	}
 	resolved, err := adaptToProbe(c, probe, transport).Resolve()
 	if err != nil {
-		return resolved, cli.Usagef(probeChoiceHint, "--against %s: %w", probe, err)
+		return c, fmt.Errorf("--against %s: %w", probe, err)
 	}
 	return resolved, nil
 }
 
-const probeChoiceHint = "use --against relay for a throughput case, " +
-	"and --against echo-relay for a latency case"
-
-// checkComparable returns a *cli.UsageError if the probe cannot measure what the case measures.
+// checkComparable returns an error if the probe cannot measure what the case measures.
 func checkComparable(c workload.Case, probe workload.Probe, transport workload.Transport) error {
 	waitsForAcks := !c.MeasuresThroughput() && c.Load != workload.LoadOpen
-	switch no := workload.Refuses(&c, workload.UseAgainst); {
-	case no != nil:
-		return cli.Usagef(no.Hint, "%s", no.Text)
+	switch {
 	case probe.Echo() && c.LatencyKind() != workload.KindLatency:
-		return cli.Usagef(probeChoiceHint,
-			"--against %s needs a latency case, but load %s with batch %d measures queueing delay",
+		return fmt.Errorf("--against %s needs a latency case, but load %s with batch %d measures queueing delay",
 			probe, c.Load, c.Batch)
 	case !probe.Echo() && waitsForAcks:
-		return cli.Usagef(probeChoiceHint,
-			"--against %s: the case waits for acks, but this probe sends none", probe)
+		return fmt.Errorf("--against %s: the case waits for acks, but this probe sends none", probe)
 	case probe.Hops() == 1 && transport != workload.TransportQUIC:
-		return cli.Usagef("use --against relay, or leave --transport out",
-			"--against %s compares bytes on the wire, which cannot be counted over %s", probe, transport)
+		return fmt.Errorf("--against %s compares bytes on the wire, which cannot be counted over %s", probe, transport)
 	}
 	return nil
 }

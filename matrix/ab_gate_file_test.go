@@ -58,3 +58,22 @@ func TestBudgetCountsFitting(t *testing.T) {
 		t.Errorf("want no pair after the one that warms up:\n%s", stderr)
 	}
 }
+
+// Each of these once ended with an error after its first pair.
+func TestPlanKnowsWhatTheTrialsWillLack(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=none")
+	limited := b.file("limited.yml", "limits: [p99 < 5ms]\n")
+	for _, tt := range []struct {
+		flags string
+		code  int
+		says  string
+	}{
+		{"--rate 50", 0, "not judged: p99 needs 1000 samples, and a trial has 500"},
+		{"--rate 10 --duration 1s", 2, "p50 needs 20 samples(?s:.*)use --duration 3s"},
+		{"--rate 500 --duration 1s --gate " + limited, 2, "p99 needs 1000 samples"},
+		{"--system jetstream --backlog 1MB", 2, "leave --canary out"},
+	} {
+		b.want(tt.code, tt.says, append(strings.Fields("ab --dry-run --canary 20% "+tt.flags), "--bin", executable(t))...)
+	}
+}

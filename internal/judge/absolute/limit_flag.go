@@ -1,12 +1,14 @@
 package absolute
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"felix/internal/cli"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
 )
 
 // Limits is the value of --limit.
@@ -30,12 +32,17 @@ func (l *Limits) Set(text string) error {
 	return err
 }
 
-// Check refuses a limit that fits none of the resolved cases.
+// Check refuses a limit that fits none of the resolved cases, or for which one of them has too few messages.
 func (l *Limits) Check(cases ...runrecord.Case) error {
 	for _, limit := range *l {
 		if len(cases) > 0 && !slices.ContainsFunc(cases, func(c runrecord.Case) bool { return limit.misfit(&c) == nil }) {
 			selected := slices.IndexFunc(cases, func(c runrecord.Case) bool { return limit.Selects(&c) })
 			return limit.misfit(&cases[max(0, selected)])
+		}
+		for i := range cases {
+			if s := ShortageOf(limit.Metric, &cases[i]); s.Certain() && limit.misfit(&cases[i]) == nil {
+				return s.Refusal("--limit " + limit.Text)
+			}
 		}
 	}
 	return nil
@@ -53,8 +60,12 @@ func (l *Limit) misfit(c *runrecord.Case) error {
 		return cli.Usagef("the case is "+c.Key, "--limit %s: it is meant for another case", l.Text)
 	case l.RuledOut(c) != "":
 		return cli.Usagef("raise --rate, or use --rate max", "--limit %s does not apply: %s", l.Text, l.RuledOut(c))
+	case (isAck || isEndToEnd) && c.Ramp > 0:
+		return cli.Usagef("leave --ramp out; latencydemo capacity finds the highest rate that keeps a limit",
+			"--limit %s: a ramp fills the queues on purpose, so it has no latency", l.Text)
 	case (isAck || isEndToEnd) && c.LatencyKind() != workload.KindLatency:
-		return cli.Usagef("add --rate, or limit the throughput, as 'delivered > 100MB/s'",
+		throughput := phrase.Either(c.RunKind().OnlyDrain, runrecord.DrainBytesPerSec.Label(), bytes.Label())
+		return cli.Usagef(fmt.Sprintf("add --rate, or limit the throughput, as '%s > 100MB/s'", throughput),
 			"--limit %s: with load %s the time of a message is queueing delay, not latency", l.Text, c.Load)
 	case info.Kind == runrecord.GrowthMetric && !c.ShowsGrowth():
 		return cli.Usagef("give --duration 5m or more", "--limit %s: growth shows only in a run of at least %v", l.Text, runrecord.MinGrowthTime)

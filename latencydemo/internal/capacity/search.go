@@ -12,6 +12,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/felix/settings"
+	"felix/internal/judge/absolute"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -139,6 +140,9 @@ func (s *capacitySearch) resolveWorkload() (*runplan.Plan, error) {
 	}
 	if c := plan.CaseRecord(); c.RunKind().End.Untimed {
 		return nil, cli.Usagef("ask for acks, or raise --fanout", "--fanout 0 without acks has no latency that could keep a limit")
+	}
+	if short := absolute.ShortageOf(s.promise.Metric, new(plan.CaseRecord())); short.Certain() { // the trial would count as broken
+		return nil, short.Refusal("at the first rate of the search")
 	}
 	o.Workload = plan.Case
 	return plan, nil

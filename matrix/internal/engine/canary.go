@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"felix/internal/cli"
-	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
 )
@@ -53,9 +52,6 @@ func (x *Engine) isCanaryReference(trial session.Done) bool {
 // canaryFlags returns the benchmark flags that make head slower than the reference trial by the given share,
 // such as 0.2 for 20 %. baseFlags is either empty, or one flag and its value.
 func canaryFlags(reference *runrecord.Record, share float64) (headFlags, baseFlags []string, err error) {
-	if no := workload.Refuses(&reference.Case.Case, workload.UseCanary); no != nil {
-		return nil, nil, cli.Usagef(no.Hint, "canary: %s of %s", no.Text, reference.Case.Key)
-	}
 	if reference.Case.MeasuresRate() {
 		// Cap the publish rate. A delay would have no effect, because publishers already block on full
 		// queues.

@@ -105,12 +105,17 @@ type Schedule struct {
 	dither   float64 // the most by which Dither delays a slot
 }
 
+const nanoseconds = evenRate(time.Second) // the shape in which one unit is due each nanosecond
+
 // NewSchedule returns the schedule of one publisher, beginning at start, in nanoseconds. Equal seeds
 // give equal random times.
 func (c Case) NewSchedule(publisher int, start int64, seed uint64) *Schedule {
 	s := &Schedule{start: start, shape: c.Shape(), interval: float64(c.Batch * c.Publishers)}
 	if len(c.Tenants) > 0 {
 		s.shape = evenRate(c.Tenants[c.tenantOfPublisher(publisher)].Rate)
+	}
+	if rate, even := s.shape.(evenRate); even { // it can count in nanoseconds, which need no conversion
+		s.shape, s.interval = nanoseconds, float64(time.Second)/(float64(rate)/float64(c.Publishers)/float64(c.Batch))
 	}
 	if c.Arrival == ArrivalPoisson {
 		s.random = rand.New(rand.NewPCG(seed, uint64(publisher)))
@@ -126,6 +131,9 @@ func (c Case) NewSchedule(publisher int, start int64, seed uint64) *Schedule {
 func (s *Schedule) Next() int64 {
 	slot := s.next + s.delay()
 	s.next += s.gap()
+	if s.shape == nanoseconds {
+		return s.start + int64(slot)
+	}
 	return s.start + int64(s.shape.dueTime(slot))
 }
 

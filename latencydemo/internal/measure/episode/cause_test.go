@@ -1,39 +1,86 @@
 package episode
 
 import (
+	"strings"
 	"testing"
-	"time"
 
-	"github.com/google/go-cmp/cmp"
-
-	"felix/internal/plan/levels"
-	"felix/internal/plan/workload"
-	"felix/internal/record/runrecord"
+	"felix/internal/judge/causes"
+	"felix/internal/judge/explain/episodetext"
+	"felix/internal/machine/pause"
+	"felix/internal/record/store"
+	_ "felix/internal/testkit/hermetic"
 )
 
-func TestSignsOfMisleadingEpisodes(t *testing.T) {
-	type signs = []runrecord.EpisodeSign
-	var cycles []Span // in which Redis expires keys
-	for at := 3 * second; at < 4*second; at += 100 * ms {
-		cycles = append(cycles, spans(at, 28*ms)...)
+func TestSumsOverCPUsAreNoTimeOnTheClock(t *testing.T) {
+	const cpus = 32
+	short, long := spans(3050*ms, 60*ms), spans(3050*ms, 400*ms) // the short one lies within one sample
+	meanwhile := func(within []Span, change func(*store.Sample)) func(*Run) {
+		return func(r *Run) {
+			for i := range r.Samples {
+				if overlapOf(within, causes.SpanOf(&r.Samples[i])) > 0 {
+					change(&r.Samples[i])
+				}
+			}
+		}
 	}
-	stalled := workload.Case{Rate: 500, Fanout: 3, Stall: levels.Stalls{{At: time.Second, For: 2 * time.Second}}}
+	steal := meanwhile(short, func(s *store.Sample) { *s.StealNs, *s.LongestStealNs = cpus*ms, ms })
+	throttling := meanwhile(short, func(s *store.Sample) { *s.ThrottledNs = cpus * ms })
+	oneProgram := meanwhile(short, func(s *store.Sample) { *s.OthersCPUNs = sampleNs })
+	waits := meanwhile(short, func(s *store.Sample) {
+		*s.ServerWaitNs, *s.ServerLongestWaitNs, *s.OthersCPUNs = cpus*ms, ms, sampleNs
+	})
+	starved := meanwhile(short, func(s *store.Sample) { *s.ServerLongestWaitNs, *s.OthersCPUNs = 60*ms, sampleNs })
+	crowdsItself := meanwhile(short, func(s *store.Sample) {
+		*s.ServerCPUNs, *s.ServerLongestWaitNs, *s.OthersCPUNs = (cpus-1)*60*ms, 40*ms, sampleNs
+	})
+	throttledOnAll := meanwhile(short, func(s *store.Sample) { *s.ThrottledNs *= cpus })
+	benchThrottled := func(r *Run) {
+		meanwhile(short, func(s *store.Sample) { *s.ThrottledNs = 60 * ms })(r)
+		r.Clients[0].Delays[0].Cause = pause.Waiting
+	}
 	for name, tt := range map[string]struct {
 		world
-		want signs
+		want string
 	}{
-		"many short spells of work":    {world{Case: open, busy: cycles}, signs{runrecord.SignCPU}},
-		"many short waits":             {world{Case: open, asleep: cycles}, signs{""}},
-		"loss at the end of --stall":   {world{Case: stalled, loss: spans(2*second, second)}, signs{runrecord.SignPlanned}},
-		"loss in the midst of --stall": {world{Case: stalled, loss: spans(2*second, 400*ms)}, signs{runrecord.SignPlanned, runrecord.SignLoss}},
+		"1 ms of steal on each":              {world{asleep: short, edit: steal}, "server stopped: asleep"},
+		"the same beside a busy server":      {world{busy: short, edit: steal}, "server busy"},
+		"1 ms of throttling on each":         {world{asleep: short, edit: throttling}, "server stopped: asleep"},
+		"the same beside a frozen bench":     {world{benchFrozen: short, edit: throttling}, "bench: "},
+		"another program on an idle CPU":     {world{asleep: short, edit: oneProgram}, "server stopped: asleep"},
+		"and each thread waits for 1 ms":     {world{asleep: short, edit: waits}, "server stopped: asleep"},
+		"and the server takes all the other": {world{busy: short, edit: crowdsItself}, "server busy"},
+
+		"a short pause of the machine":        {world{stolen: short}, "machine: the host took the CPUs away for 60"},
+		"a long one":                          {world{stolen: long}, "machine: the host took the CPUs away for 400"},
+		"another program on the server's CPU": {world{asleep: short, edit: starved}, "machine: other programs"},
+		"other programs on all CPUs":          {world{neighbour: short, sliceNs: 100 * ms}, "machine: other programs"},
+		"throttled on one CPU":                {world{throttled: short}, "server stopped: throttled by its cgroup for 60"},
+		"throttled on all":                    {world{throttled: short, edit: throttledOnAll}, "server stopped: throttled by its cgroup for 6"},
+		"the bench in the same cgroup":        {world{benchFrozen: short, edit: benchThrottled}, "machine: neither"},
 	} {
-		episodes, _ := Find(tt.run(t, 2))
-		var got signs
-		for _, e := range episodes {
-			got = append(got, e.Evidence.Sign)
-		}
-		if diff := cmp.Diff(tt.want, got); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
+		t.Run(name, func(t *testing.T) {
+			tt.Case, tt.cpus = open, cpus
+			if got := only(t, tt.run(t, 1)); !strings.HasPrefix(episodetext.Explanation(&got), tt.want) {
+				t.Errorf("%q, want %q", episodetext.Explanation(&got), tt.want)
+			}
+		})
+	}
+}
+
+func TestOurOwnQuestionIsNotTheServersFault(t *testing.T) {
+	busy := spans(3050*ms, 200*ms)
+	for name, tt := range map[string]struct {
+		question []Span
+		want     string
+	}{
+		"during it":        {spans(3049*ms, 202*ms), "bench: the server was answering"},
+		"long before":      {spans(1050*ms, 200*ms), "server busy"},
+		"a small part":     {spans(3049*ms, 30*ms), "server busy"},
+		"after it started": {spans(3100*ms, 200*ms), "server busy"},
+	} {
+		w := world{Case: open, busy: busy, edit: func(r *Run) { r.Questions = tt.question }}
+		if got := only(t, w.run(t, 1)); !strings.HasPrefix(episodetext.Explanation(&got), tt.want) {
+			t.Errorf("%s: %q, want %q", name, episodetext.Explanation(&got), tt.want)
 		}
 	}
 }

@@ -153,6 +153,7 @@ var unclaimed = map[string]string{
 	"windows":              "TestWindowThatBoundsTheRateIsNamed in recorder",
 	"server_memory":        "TestManyConnections in latencydemo/systems",
 	"outages":              "TestLongRunGoesOnAfterEachOutage",
+	"limits":               "TestReportLeadsWithTheLimitThatSetTheExitCode in analysis",
 	"steps":                "TestTheLoadFollowsItsSteps and TestRecoveryAfterABurst",
 	"crowd":                "TestCrowdsOfEverySystem in latencydemo/systems",
 	"nodes":                "TestNATSClusterOfThree in latencydemo",

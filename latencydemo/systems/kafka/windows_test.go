@@ -1,9 +1,12 @@
 package kafka
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
@@ -73,6 +76,28 @@ func TestTimeoutAllowsForFullBatches(t *testing.T) {
 		must(t, err)
 		if p.Sizes.IdleTimeout != want {
 			t.Errorf("%s: the idle timeout is %v, want %v", settings, p.Sizes.IdleTimeout, want)
+		}
+	}
+}
+
+func TestGivenTimeoutIsObeyedOrRefused(t *testing.T) {
+	c := caseWith(t, "linger.ms=2000")
+	c.Topology = workload.TopologyExternal
+	for given, want := range map[time.Duration]string{
+		2 * time.Second: "--idle-timeout 2s is too short: our clients wait up to 2s for a full batch",
+		3 * time.Second: "3s",
+		5 * time.Second: "5s",
+		time.Minute:     "1m0s",
+	} {
+		p, err := target.Resolve(runplan.Spec{
+			Case: c, Sizes: runplan.Sizes{IdleTimeout: given}, External: &runplan.External{Addr: "127.0.0.1:1", Stream: "latency"},
+		})
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = p.Sizes.IdleTimeout.String()
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
 		}
 	}
 }

@@ -56,7 +56,9 @@ func Resolve(s runplan.Spec) (*runplan.Plan, error) {
 		p.Sizes.ColdTime = workload.ColdTime(p.Case)
 	}
 	t.Describe()
-	p.AllowForLinger()
+	if err := p.AllowForLinger(s.Sizes.IdleTimeout != 0); err != nil {
+		return nil, err
+	}
 	return p, nil
 }
 

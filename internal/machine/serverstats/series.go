@@ -3,6 +3,7 @@ package serverstats
 import (
 	"slices"
 	"sort"
+	"time"
 
 	"felix/internal/small/thin"
 )
@@ -61,6 +62,7 @@ func (s Series) CountedFrom(zero int64) Series {
 
 // Plus returns the CPU time and the memory of two nodes together. To each sample of s, it adds what the other did in its middle.
 func (s Series) Plus(other Series) (both Series) {
+	reach := other.reach()
 	for _, own := range s {
 		sum, middle := Gap(own.Start(), own.End), own.End-own.Ns/2
 		if rest := other.After(middle); len(rest) > 0 && rest[0].Start() <= middle {
@@ -68,13 +70,26 @@ func (s Series) Plus(other Series) (both Series) {
 			if theirs.ServerCPUNs != Unknown {
 				sum.ServerCPUNs = Sum(own.ServerCPUNs, int64(theirs.Share(theirs.ServerCPUNs)*float64(own.Ns)))
 			}
-			if sum.ServerRSSBytes = Sum(own.ServerRSSBytes, theirs.ServerRSSBytes); sum.ServerRSSBytes != Unknown {
+			readInTime := theirs.Thinned || theirs.End-own.End <= reach
+			if bytes := Sum(own.ServerRSSBytes, theirs.ServerRSSBytes); bytes != Unknown && readInTime {
+				sum.ServerRSSBytes = bytes
 				sum.ServerRSSRangeBytes = own.ServerRSSRangeBytes + theirs.ServerRSSRangeBytes
 			}
 		}
 		both = append(both, sum)
 	}
 	return both
+}
+
+// reach returns for how long before its end a sample can stand for the memory. A longer one spans questions that got no answer.
+func (s Series) reach() int64 {
+	const usualSamples, least = 2, int64(4 * time.Second)
+	lengths := []int64{0}
+	for i := range s {
+		lengths = append(lengths, s[i].Ns)
+	}
+	slices.Sort(lengths)
+	return max(least, usualSamples*lengths[len(lengths)/2])
 }
 
 // PeakBytes returns the highest memory that was seen, or 0.

@@ -152,7 +152,26 @@ func TestCausesOfAStall(t *testing.T) {
 		if diff := cmp.Diff(tt.want, episodetext.Explanation(&e)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
 		}
+		for _, reports := range []int{4, 5, 10} {
+			if cause, sign, final := r.causeSoFar(reports); final && (cause != e.Cause || sign != e.Evidence.Sign) {
+				t.Errorf("%s: %s (%s) is final after %d reports, but the record has %s", tt.name, cause, sign, reports, tt.want)
+			}
+		}
 	}
+}
+
+// causeSoFar judges the stall with only the server's first reports, and without what the end of the run adds.
+func (r *run) causeSoFar(reports int) (_ runrecord.EpisodeCause, _ runrecord.EpisodeSign, final bool) {
+	soFar := *r
+	soFar.Ongoing, soFar.Activity, soFar.ServerLimits, soFar.ServerPauses, soFar.Reports = true, nil, nil, nil, nil
+	for _, series := range r.Reports {
+		soFar.Reports = append(soFar.Reports, series[:min(reports, len(series))])
+	}
+	soFar.Events = slices.DeleteFunc(slices.Clone(r.Events), func(e causes.Event) bool { return e.Within.To > int64(reports)*second })
+	usual := causes.NewUsual(&soFar.Record, &soFar.Observed, 10*second, stalled.Touches)
+	stall := causes.Stall{Span: stalled, ExcessNs: stalled.Length(), Standstill: true}
+	cause, evidence := usual.Blame(stall)
+	return cause, evidence.Sign, usual.IsFinal(stall)
 }
 
 func TestWhichCausesStandBeforeTheEnd(t *testing.T) {

@@ -66,6 +66,7 @@ type Doubt string
 const (
 	DoubtShort     Doubt = "short"      // the rise may be a warm-up, a cache that fills, a step or one tooth of a sawtooth
 	DoubtHeap      Doubt = "heap"       // the server's heap may still be filling up to its fixed size
+	DoubtNative    Doubt = "native"     // the heap has no leak, so it either fills or the rise lies outside it
 	DoubtStore     Doubt = "store"      // the messages that the server holds may take that much
 	DoubtReturns   Doubt = "returns"    // it only returns to a level that the run has had before
 	DoubtMachine   Doubt = "machine"    // it goes with the load of other programs, or with the speed of the machine

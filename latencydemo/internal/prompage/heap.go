@@ -11,11 +11,10 @@ import (
 
 // The figures of a JVM. A second name is that before version 1 of Prometheus's client library.
 var (
-	heapMax       = []string{"jvm_memory_max_bytes", "jvm_memory_bytes_max"}
-	heapCommitted = []string{"jvm_memory_committed_bytes", "jvm_memory_bytes_committed"}
-	poolUsed      = []string{"jvm_memory_pool_used_bytes", "jvm_memory_pool_bytes_used"}
-	poolSurvived  = []string{"jvm_memory_pool_collection_used_bytes"}
-	collections   = []string{"jvm_gc_collection_seconds_count"}
+	heapMax      = []string{"jvm_memory_max_bytes", "jvm_memory_bytes_max"}
+	poolUsed     = []string{"jvm_memory_pool_used_bytes", "jvm_memory_pool_bytes_used"}
+	poolSurvived = []string{"jvm_memory_pool_collection_used_bytes"}
+	collections  = []string{"jvm_gc_collection_seconds_count"}
 )
 
 // heap returns nil unless the page is that of a JVM.
@@ -26,8 +25,7 @@ func (p page) heap() *driver.Heap {
 		return strings.Contains(pool, "Old Gen") || strings.Contains(strings.ToLower(pool), "tenured")
 	}
 	h := driver.Heap{
-		Max: p.sum(heapMax, "area", isHeap), Committed: p.sum(heapCommitted, "area", isHeap),
-		Collections: p.sum(collections, "gc", all), Survived: p.sum(poolSurvived, "pool", all),
+		Max: p.sum(heapMax, "area", isHeap), Collections: p.sum(collections, "gc", all), Survived: p.sum(poolSurvived, "pool", all),
 	}
 	if h == (driver.Heap{}) && p[javaGC] == nil {
 		return nil

@@ -2,10 +2,7 @@ package prompage
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
-
-	"felix/latencydemo/driver"
 )
 
 // The standard figures on a page are those of the process that serves it. That may be an exporter beside the server, and one that
@@ -24,9 +21,9 @@ func isServersOwn(content []byte, native bool) (bool, error) {
 	}
 	switch {
 	case has("python_info", "python_gc_"):
-		return false, fmt.Errorf("%w: the page is that of a program in Python, most likely an exporter", driver.ErrUnknown)
+		return false, uselessError("it seems to be an exporter in Python")
 	case native && has("go_", "jvm_", "nodejs_", "dotnet_", "erlang_vm_"):
-		return false, fmt.Errorf("%w: the page is that of a program in another language, such as an exporter", driver.ErrUnknown)
+		return false, uselessError("by its language, it seems to be an exporter")
 	}
 	return has("jvm_") && has(javaBrokers...), nil
 }

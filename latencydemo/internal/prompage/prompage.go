@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
@@ -82,7 +81,13 @@ const (
 )
 
 var wanted = slices.Concat([]string{cpuSeconds, residentBytes, startSeconds, goPauses, javaGC, goThreads, javaCPUs, javaCPUsLower},
-	heapMax, heapCommitted, poolUsed, poolSurvived, collections)
+	heapMax, poolUsed, poolSurvived, collections)
+
+// uselessError is a driver.ErrUnknown that says why a page has no figures of the server, briefly enough to share a line with its host.
+type uselessError string
+
+func (e uselessError) Error() string { return string(e) }
+func (uselessError) Unwrap() error   { return driver.ErrUnknown }
 
 // Parse returns the figures on a page. Its errors wrap driver.ErrUnknown, and quote nothing of the page.
 func Parse(content []byte) (driver.SelfReport, error) {
@@ -92,7 +97,7 @@ func Parse(content []byte) (driver.SelfReport, error) {
 		line = bytes.TrimSpace(line)
 		name := line[:max(0, bytes.IndexAny(line, "{ \t"))]
 		if isOfExporter(name, line) {
-			return driver.SelfReport{}, fmt.Errorf("%w: the page is that of an exporter, which has its own CPU time and memory", driver.ErrUnknown)
+			return driver.SelfReport{}, uselessError("the page is that of an exporter")
 		}
 		if slices.ContainsFunc(wanted, func(w string) bool { return w == string(name) }) {
 			kept.Write(line)
@@ -102,7 +107,7 @@ func Parse(content []byte) (driver.SelfReport, error) {
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(&kept)
 	if err != nil {
-		return driver.SelfReport{}, fmt.Errorf("%w: the page is not in Prometheus's text format", driver.ErrUnknown)
+		return driver.SelfReport{}, uselessError("the page is not in Prometheus's format")
 	}
 	r, err := page(families).report()
 	r.Bytes = len(content)
@@ -127,11 +132,11 @@ type page map[string]*dto.MetricFamily
 func (p page) report() (r driver.SelfReport, err error) {
 	series := p[cpuSeconds].GetMetric()
 	if len(series) > 1 {
-		return r, fmt.Errorf("%w: the page tells of several processes", driver.ErrUnknown)
+		return r, uselessError("the page tells of several processes")
 	}
 	cpu, known := p.value(cpuSeconds)
 	if !known {
-		return r, fmt.Errorf("%w: the page has no %s", driver.ErrUnknown, cpuSeconds)
+		return r, uselessError("the page has no " + cpuSeconds)
 	}
 	r.CPU, r.Collector = seconds(cpu), p.collector()
 	if ms := series[0].GetTimestampMs(); ms != 0 {

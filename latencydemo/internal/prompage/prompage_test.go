@@ -46,12 +46,12 @@ jvm_memory_pool_bytes_used{pool="G1 Eden Space",} 1.0E8
 jvm_memory_pool_bytes_used{pool="G1 Old Gen",} 4000000.0
 jvm_memory_pool_collection_used_bytes{pool="G1 Old Gen",} 0.0
 jvm_memory_pool_collection_used_bytes{pool="G1 Survivor Space",} 1000000.0
-`, heap: &driver.Heap{Max: 260e6, Committed: 200e6, Collections: 3, Survived: 1e6, Retained: 5e6}},
+`, heap: &driver.Heap{Max: 260e6, Collections: 3, Survived: 1e6, Retained: 5e6}},
 	{name: "one generation with agent 1.0", page: process + `jvm_memory_max_bytes{area="heap"} -1.0
 jvm_memory_committed_bytes{area="heap"} 2.0E8
 jvm_memory_pool_used_bytes{pool="ZHeap"} 1.0E8
 jvm_memory_pool_collection_used_bytes{pool="ZHeap"} 8000000.0
-`, heap: &driver.Heap{Committed: 200e6, Survived: 8e6, Retained: 8e6}},
+`, heap: &driver.Heap{Survived: 8e6, Retained: 8e6}},
 	{name: "ZGC", page: process + `jvm_gc_collection_seconds_sum{gc="ZGC Major Cycles"} 30
 jvm_gc_collection_seconds_sum{gc="ZGC Major Pauses"} 0.5
 `, collector: new(500 * time.Millisecond), heap: &driver.Heap{}},

@@ -56,13 +56,15 @@ func (t *trial) tryPage(ctx context.Context, source driver.Source) error {
 	defer cancel()
 	_, err := source.Ask(ctx)
 	hint := "name the server's own page with process_cpu_seconds_total, or leave --broker-admin out"
-	switch {
+	switch status, refused := errors.AsType[*adminhttp.StatusError](err); {
 	case err == nil:
 		return nil
+	case refused:
+		err = status
 	case errors.Is(err, context.DeadlineExceeded):
 		err, hint = fmt.Errorf("no answer within %v", t.Sizes.IdleTimeout), "check the URL; a longer --idle-timeout gives the page more time"
 	case errors.Is(err, driver.ErrPageTooLarge):
 		hint = "let the server put fewer metrics on the page, or leave --broker-admin out"
 	}
-	return cli.Usagef(adminhttp.Hint(source.Admin(), err, hint), "--broker-admin %s gives no figures: %w", source.Admin().Host, err)
+	return cli.Usagef(adminhttp.Hint(source.Admin(), err, hint), "%s gives no figures: %w", source.Admin().Host, err)
 }

@@ -42,7 +42,7 @@ func Memory(r *runrecord.Record) string {
 	}
 	text += course(t, megabytes, "a leak")
 	if g.FixedHeap && t.Slope != nil && t.Doubt == "" && t.Course != runrecord.CourseGrows {
-		text += "; a leak " + phrase.Either(t.OfHeap, "outside", "within") + " a JVM's heap would not show"
+		text += "; a leak within a JVM's heap would not show"
 	}
 	return text
 }
@@ -83,6 +83,8 @@ func doubt(t *runrecord.Trend) string {
 		return "the run is too short to tell whether the rise lasts"
 	case runrecord.DoubtHeap:
 		return "the run is too short to tell a leak from a JVM's heap that fills"
+	case runrecord.DoubtNative:
+		return "the JVM's heap shows no leak, but the run is too short to tell its filling from a leak outside it"
 	case runrecord.DoubtStore:
 		return "a leak could hide among what the server stores, until that has reached its limit"
 	case runrecord.DoubtReturns:

@@ -39,29 +39,24 @@ func withRuntime(heapBytes int64) float64 {
 }
 
 // judgeHeaps lets the heaps after their collections decide what the RSS cannot. One node can prove a leak, whose rise it then returns.
-// To rule one out takes all nodes, and an RSS that their heaps account for.
-func (r *Run) judgeHeaps(bins []span, rss curve, g *runrecord.Growth) rise {
-	var all runrecord.Trend
-	var slope runrecord.Slope
-	var committed, explained float64
-	calm := g.Memory.Doubt == runrecord.DoubtHeap
+// They cannot bound the RSS: a leak outside the heap looks the same as pages of the heap that are touched for the first time.
+func (r *Run) judgeHeaps(bins []span, g *runrecord.Growth) rise {
+	calm := len(r.Heaps) > 0 && g.Memory.Doubt == runrecord.DoubtHeap
 	for _, h := range r.Heaps {
 		survived, leak := r.judgeHeap(bins, h.Series, func(s *serverstats.Sample) int64 { return s.SurvivedBytes })
 		retained, _ := r.judgeHeap(bins, h.Series, func(s *serverstats.Sample) int64 { return s.RetainedBytes })
 		if survived.Course == runrecord.CourseGrows {
 			survived.Slope.Most = max(survived.Slope.Most, optional.OrZero(retained.Slope).Most, optional.OrZero(g.Memory.Slope).Most)
+			if g.Memory.Doubt == runrecord.DoubtUnseen {
+				survived.Doubt = runrecord.DoubtUnseen
+			}
 			g.Memory = survived
 			return leak
 		}
-		if calm = calm && retained.Doubt == "" && retained.Course != runrecord.CourseGrows; calm {
-			own := retained.Slope
-			all, slope = retained, runrecord.Slope{PerMinute: slope.PerMinute + own.PerMinute, Least: slope.Least + min(0, own.Least), Most: slope.Most + own.Most}
-			committed, explained = committed+float64(h.Committed), explained+withRuntime(h.Committed)
-		}
+		calm = calm && retained.Doubt == "" && retained.Course != runrecord.CourseGrows
 	}
-	if end := rss.last().value; calm && end < explained && end-rss[0].value < committed {
-		g.Memory = all
-		g.Memory.Slope = &slope
+	if calm {
+		g.Memory.Doubt = runrecord.DoubtNative
 	}
 	return rise{}
 }

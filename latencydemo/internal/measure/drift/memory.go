@@ -31,7 +31,7 @@ func (r *Run) judgeMemory(bins []span, g *runrecord.Growth) (found rise) {
 		found = r.judgeWithoutStore(all, r.fullHeapBytes(), g)
 		g.Memory = r.asFarAsSeen(g.Memory, bins, all)
 		if g.Memory.Course != runrecord.CourseGrows {
-			found = r.judgeHeaps(bins, all, g)
+			found = r.judgeHeaps(bins, g)
 		}
 	}
 	if g.Memory.Course == runrecord.CourseGrows && !g.Memory.OfHeap { // let it begin at the RSS of that time, as the time line shows it

@@ -16,8 +16,7 @@ import (
 func (j *judgement) doubtUnprovenPages(used runrecord.ReportedUsage, nodes []runrecord.ReportedNode) {
 	fromPage := slices.ContainsFunc(nodes, func(n runrecord.ReportedNode) bool { return n.Source == prompage.SourceName })
 	if fromPage && cmp.Or(used.CPUNs, used.MaxRSSBytes) != nil && len(j.UnprovenPages) > 0 {
-		j.Warn(finding.CodeUnobserved, "the reported CPU time and memory may be an exporter's: they are those of the program that serves %s, "+
-			"and nothing on its page shows that it is the server", strings.Join(j.UnprovenPages, ", "))
+		j.Warn(finding.CodeUnobserved, "the CPU time and memory from %s may be an exporter's", strings.Join(j.UnprovenPages, ", "))
 	}
 }
 

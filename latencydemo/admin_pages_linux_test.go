@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -66,8 +69,44 @@ func TestMetricsPageIsTriedBeforeTheLoad(t *testing.T) {
 	} {
 		wantCheck(t, want, append(flags, server.URL+path)...)
 	}
-	_, output := runBench(append(flags, server.URL+"/emqx", "--total", "20", "--warmup", "0", "--awake", "off", "--idle-timeout", "1m")...)
-	if before, _, ran := strings.Cut(output, "\nguarantee"); !ran || !strings.Contains(before, "gives no figures") {
-		t.Errorf("want a notice of the page, and then a summary:\n%s", output)
+	note := regexp.MustCompile(`(?m)^.*note: .*gives no figures.*$`)
+	for _, path := range []string{"/missing", "/emqx", "/python"} {
+		_, output := runBench(append(flags, server.URL+path, "--total", "20", "--warmup", "0", "--awake", "off", "--idle-timeout", "1m")...)
+		before, _, ran := strings.Cut(output, "\nguarantee")
+		if width := len(note.FindString(before)); !ran || width == 0 || width > 100 {
+			t.Errorf("want a note on %s of at most 100 columns, and then a summary:\n%s", path, output)
+		}
+	}
+}
+
+// The pages stand behind a proxy whose certificate is among the system's roots, and --tls-ca names another authority.
+func TestPagesWithAPublicCertificate(t *testing.T) {
+	racetest.Heavy(t)
+	varz := &url.URL{Scheme: "http", Host: fmt.Sprint("127.0.0.1:", servertest.FreePort(t))}
+	nats := servertest.Start(t, "jetstream", servertest.Options{NoLogin: true, Config: fmt.Sprintf("http: %q", varz.Host)})
+	mqtt := servertest.Start(t, "mqtt", servertest.Options{NoTLS: true, NoLogin: true})
+	pages := http.NewServeMux()
+	pages.Handle("/varz", httputil.NewSingleHostReverseProxy(varz))
+	pages.HandleFunc("/metrics", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "process_cpu_seconds_total 1") })
+	proxy := httptest.NewTLSServer(pages)
+	defer proxy.Close()
+	roots := filepath.Join(t.TempDir(), "roots.pem")
+	if err := os.WriteFile(roots, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: proxy.Certificate().Raw}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, tt := range map[string]struct {
+		flags   []string
+		trusted bool
+	}{
+		"the settings of NATS":     {nats.Flags(), true},
+		"metrics without --tls-ca": {mqtt.Flags(), true},
+		"metrics with --tls-ca":    {append(mqtt.Flags(), "--tls-ca", nats.CAFile), false},
+	} {
+		args := slices.Concat(tt.flags, []string{"--broker-admin", proxy.URL, "--check", "--idle-timeout", "1m"})
+		run := startWith(t, []string{"SSL_CERT_FILE=" + roots}, args...)
+		code, said := run.exitCode(t), run.waitUntilGone(t)
+		if (code == exit.Valid) != tt.trusted || strings.Contains(said, "trust the page's") == tt.trusted {
+			t.Errorf("%s: exit code %d, want the page trusted: %t\n%s", name, code, tt.trusted, said)
+		}
 	}
 }

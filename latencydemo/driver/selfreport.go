@@ -28,8 +28,8 @@ type Source interface {
 	Name() string
 	// Admin returns the one of the admins that it reads, or nil if it reads none.
 	Admin() *url.URL
-	// Ask connects if need be, and returns when ctx ends. After an error that wraps ErrUnknown, as for a missing right, or
-	// ErrPageTooLarge, it is called again only if it has answered before. After any other, it always is.
+	// Ask connects if need be, and returns when ctx ends. After an error that wraps ErrUnknown, as for a missing right, ErrLogin or
+	// ErrPageTooLarge, it is called ever more seldom until it answers.
 	Ask(ctx context.Context) (SelfReport, error)
 	Close()
 }
@@ -79,11 +79,11 @@ type SelfReport struct {
 
 // Heap is the state of a garbage-collected heap, in bytes. What the node does not tell is 0.
 type Heap struct {
-	Max, Committed int64 // how far it may grow, and has grown
-	Collections    int64 // so far
+	Max         int64 // how far it may grow
+	Collections int64 // so far
 	// Survived is what each part of the heap held after its own latest collection. Only its rise shows a leak.
 	Survived int64
-	// Retained also has all that has since reached the old generation, which may be garbage. If it does not rise, there is no leak.
+	// Retained also has all that has since reached the old generation, which may be garbage. If it does not rise, the heap has no leak.
 	Retained int64
 }
 
@@ -127,6 +127,13 @@ type AdminPage struct {
 // Server.AdminTLS, or nil.
 func NewAdminPage(address *url.URL, accept string, trust *tls.Config) *AdminPage {
 	return &AdminPage{address: new(*address), accept: accept, client: adminhttp.New(trust)}
+}
+
+// OrSystemRoots lets p accept the system's authorities beside that of --tls-ca, and returns p. Never use it for a page that gets the
+// login of the load.
+func (p *AdminPage) OrSystemRoots() *AdminPage {
+	p.client.OrSystemRoots()
+	return p
 }
 
 // Fetch returns the content of the page, which is valid until the next call. The error wraps ErrUnknown if the page is refused or does

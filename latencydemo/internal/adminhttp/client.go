@@ -15,21 +15,34 @@ import (
 )
 
 // Client keeps its connection until Close. It is for one goroutine at a time.
-type Client struct{ http http.Client }
+type Client struct {
+	http       http.Client
+	transports *transports
+}
 
 // New returns a client. trust says how the clients of the load verify the server and which certificate they show, and may be nil.
 func New(trust *tls.Config) *Client {
-	return &Client{http.Client{Transport: newTransports(trust), CheckRedirect: withinHost}}
+	t := newTransports(trust)
+	return &Client{http.Client{Transport: t, CheckRedirect: withinHost}, t}
 }
 
-// withinHost keeps a redirect from taking the credentials to another host, or out of TLS.
-func withinHost(next *http.Request, before []*http.Request) error {
-	const most = 3
-	first := before[0].URL
-	if leavesTLS := first.Scheme == "https" && next.URL.Scheme != "https"; leavesTLS || next.URL.Host != first.Host || len(before) > most {
+// withinTLS follows a redirect unless it leaves TLS. Another host gets neither the credentials nor the query of the first address.
+func withinTLS(next *http.Request, before []*http.Request) error {
+	const most = 9
+	if leavesTLS := before[len(before)-1].URL.Scheme == "https" && next.URL.Scheme != "https"; leavesTLS || len(before) > most {
 		return http.ErrUseLastResponse
 	}
+	next.Header.Del("Referer")
 	return nil
+}
+
+// withinHost also refuses another host, whose figures would not be those of the node.
+func withinHost(next *http.Request, before []*http.Request) error {
+	const most = 3
+	if next.URL.Host != before[0].URL.Host || len(before) > most {
+		return http.ErrUseLastResponse
+	}
+	return withinTLS(next, before)
 }
 
 // Close ends the connection. The next request opens another.
@@ -54,6 +67,11 @@ func Status(err error) int {
 		return status.Code
 	}
 	return 0
+}
+
+// RefusesLogin reports whether err says that a page wants credentials, or other ones.
+func RefusesLogin(err error) bool {
+	return Status(err) == http.StatusUnauthorized || Status(err) == http.StatusForbidden
 }
 
 // Get replaces content with the page at an address, whose credentials it uses. accept is the media type to ask for. No error holds the
@@ -86,10 +104,11 @@ func (c *Client) Get(ctx context.Context, address *url.URL, accept string, maxBy
 	return err
 }
 
-// Once gets a page that is seldom asked for, and leaves no connection behind.
-func Once(ctx context.Context, address *url.URL, accept string, trust *tls.Config) ([]byte, error) {
+// Once gets a page that is seldom asked for, even if it has moved to another host, and leaves no connection behind.
+func Once(ctx context.Context, address *url.URL, accept string, c *Client) ([]byte, error) {
 	const maxBytes = 64 << 20
-	client := New(trust)
+	client := *c
+	client.http.CheckRedirect = withinTLS
 	defer client.Close()
 	var content bytes.Buffer
 	err := client.Get(ctx, address, accept, maxBytes, &content)
@@ -97,8 +116,8 @@ func Once(ctx context.Context, address *url.URL, accept string, trust *tls.Confi
 }
 
 // JSON is Once for a page that it decodes.
-func JSON[T any](ctx context.Context, address *url.URL, trust *tls.Config) (*T, error) {
-	content, err := Once(ctx, address, "application/json", trust)
+func JSON[T any](ctx context.Context, address *url.URL, c *Client) (*T, error) {
+	content, err := Once(ctx, address, "application/json", c)
 	if err != nil {
 		return nil, err
 	}

@@ -67,7 +67,7 @@ func TestTrustAndHints(t *testing.T) {
 		"page that is missing": {plain.URL + "/s3cret", nil, "another port"},
 	} {
 		address := parse(t, tt.address)
-		content, err := adminhttp.Once(t.Context(), address, "*/*", tt.trust)
+		content, err := adminhttp.Once(t.Context(), address, "*/*", adminhttp.New(tt.trust))
 		got := string(content)
 		if err != nil {
 			got = adminhttp.Hint(address, err, "another port")
@@ -75,6 +75,20 @@ func TestTrustAndHints(t *testing.T) {
 		if !strings.HasPrefix(got, tt.want) || strings.Contains(fmt.Sprint(err), "s3cret") {
 			t.Errorf("%s: got %q and %v, want %q and no secret", name, got, err, tt.want)
 		}
+	}
+}
+
+func TestRedirectToAnotherHostCarriesNoSecret(t *testing.T) {
+	moved := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, "the page", r.Header.Get("Authorization"), r.Referer(), r.URL.RawQuery)
+	}))
+	defer moved.Close()
+	first := httptest.NewServer(http.RedirectHandler(moved.URL, http.StatusFound))
+	defer first.Close()
+	address := parse(t, "http://user:s3cret@"+first.Listener.Addr().String()+"/?token=s3cret")
+	content, err := adminhttp.Once(t.Context(), address, "*/*", adminhttp.New(nil))
+	if diff := cmp.Diff("the page", string(content)); diff != "" {
+		t.Errorf("error %v (-want +got):\n%s", err, diff)
 	}
 }
 

@@ -25,7 +25,7 @@ func Hint(address *url.URL, err error, wrongPage string) string {
 		return "the page may want a client certificate that it trusts: see --tls-cert and --tls-key"
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return "this port has no TLS: begin the URL with http://"
-	case status == http.StatusUnauthorized, status == http.StatusForbidden:
+	case RefusesLogin(err):
 		return "name a user who may read the page, as " + address.Scheme + "://USER:PASSWORD@HOST:PORT"
 	case address.Scheme == "http" && (hungUp || status == http.StatusBadRequest):
 		return "if this port has TLS, begin the URL with https://; or else " + wrongPage

@@ -66,7 +66,7 @@ func fetch[T any](ctx context.Context, m *management, columns string, parts ...s
 	}
 	address.RawQuery = "columns=" + columns
 	err = m.timeout.Within(ctx, func(ctx context.Context) error {
-		got, err := adminhttp.JSON[T](ctx, address, m.trust)
+		got, err := adminhttp.JSON[T](ctx, address, adminhttp.New(m.trust))
 		page = optional.OrZero(got)
 		switch adminhttp.Status(err) {
 		case http.StatusUnauthorized, http.StatusForbidden:

@@ -84,7 +84,7 @@ func (e *endpoint) fetch(u *url.URL) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(e.ctx, partTimeout)
 	defer cancel()
 	began := time.Now()
-	body, err := adminhttp.Once(ctx, u, "*/*", e.trust)
+	body, err := adminhttp.Once(ctx, u, "*/*", adminhttp.New(e.trust).OrSystemRoots())
 	switch status, refused := errors.AsType[*adminhttp.StatusError](err); {
 	case refused:
 		return nil, fmt.Errorf("%w: %q", err, status.Reason)

@@ -259,7 +259,7 @@ func (b *externalBroker) fetch(ctx context.Context) (*statsPage, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, role.CloseTimeout)
 	defer cancel()
-	return adminhttp.JSON[statsPage](ctx, statsURL(b.admin), b.trust)
+	return adminhttp.JSON[statsPage](ctx, statsURL(b.admin), adminhttp.New(b.trust).OrSystemRoots())
 }
 
 func (b *externalBroker) adminError(err error) error {

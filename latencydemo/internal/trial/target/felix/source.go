@@ -20,7 +20,7 @@ func (t Target) Sources(*role.Access) (own, pages []driver.Source) {
 	}
 	address := statsURL(t.External.Admin)
 	address.RawQuery = "process" // an older broker ignores that, and sends the whole page
-	return []driver.Source{&statsSource{t.External.Admin, driver.NewAdminPage(address, "application/json", t.Login.AdminTLS())}}, nil
+	return []driver.Source{&statsSource{t.External.Admin, driver.NewAdminPage(address, "application/json", t.Login.AdminTLS()).OrSystemRoots()}}, nil
 }
 
 // statsSource asks a broker about its process.

@@ -85,7 +85,7 @@ type Varz struct {
 
 // FetchVarz reads the page at s.Admin.
 func FetchVarz(ctx context.Context, s *driver.Server) (*Varz, error) {
-	return adminhttp.JSON[Varz](ctx, varzURL(s.Admin), s.AdminTLS)
+	return adminhttp.JSON[Varz](ctx, varzURL(s.Admin), adminhttp.New(s.AdminTLS).OrSystemRoots())
 }
 
 // varzURL returns the address of /varz, given that of the monitoring port or of one of its usual pages.

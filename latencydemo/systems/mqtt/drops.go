@@ -82,6 +82,9 @@ func (w *dropWatch) revived(ctx context.Context, t *driver.Trial, s *driver.Serv
 		return w, nil
 	}
 	next, err := dialDropWatch(ctx, t, s, further...)
+	if errors.Is(err, driver.ErrLogin) {
+		return w, err
+	}
 	if err != nil {
 		return w, errors.New(err.Error()) // without driver.ErrUnknown, since the server has told before
 	}

@@ -70,7 +70,10 @@ func (s *source) Ask(ctx context.Context) (report driver.SelfReport, err error) 
 		report, err = s.askOver(ctx, c)
 		return err
 	})
-	if isForbidden(err) || errors.Is(err, driver.ErrLogin) {
+	if errors.Is(err, driver.ErrLogin) {
+		return report, fmt.Errorf("%w: %w", driver.ErrUnknown, driver.ErrLogin)
+	}
+	if isForbidden(err) {
 		return report, fmt.Errorf("%w: %s", driver.ErrUnknown, whyUnanswered("INFO", err))
 	}
 	return report, err

@@ -108,6 +108,7 @@ type questioner struct {
 	told   struct{ steps, events, costly int64 } // the ends of those that it has returned
 
 	pace      pace
+	backoff   backoff
 	measuring bool
 	answered  bool // at least once
 	pinged    bool
@@ -131,7 +132,7 @@ func (q *questioner) run(ctx context.Context) {
 			}
 		}
 		if due.Stop(); !q.over {
-			due.Reset(q.pace.pause(q.measuring))
+			due.Reset(max(q.pace.pause(q.measuring), q.backoff.pause))
 		}
 	}
 }
@@ -143,7 +144,7 @@ func (q *questioner) atEdge(ctx context.Context, e edge) {
 		q.lastEnded = q.now()
 	}
 	q.measuring = true
-	if !q.over && time.Until(e.deadline) > q.pace.usual() {
+	if !q.over && !q.backoff.strict && time.Until(e.deadline) > q.pace.usual() {
 		q.ask(ctx)
 	}
 	q.over = q.over || !e.begins
@@ -156,8 +157,8 @@ func (q *questioner) ask(ctx context.Context) {
 	report, err := q.Source.Ask(limited)
 	asked.To = q.now()
 	stopped := ctx.Err() != nil && err != nil
-	// A node that has answered before and now hangs says nothing about the cost of a question.
-	if err == nil || limited.Err() != nil && !q.answered && (!stopped || q.pace.usual() == 0) {
+	// A node that has answered or refused before and now hangs says nothing about the cost of a question.
+	if err == nil || limited.Err() != nil && !q.answered && !q.backoff.refused && (!stopped || q.pace.usual() == 0) {
 		q.pace.note(time.Duration(asked.Length()), report.Bytes)
 	}
 	if !q.pinged && err == nil && q.pace.least() >= noticeable {
@@ -166,7 +167,8 @@ func (q *questioner) ask(ctx context.Context) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.ledger.Cost = q.pace.least()
-	if q.pace.least() >= noticeable && asked.Length() <= 2*int64(q.pace.usual()) {
+	slowUselessPage := isRefusal(err) && !q.answered && q.ledger.AdminHost != "" && asked.Length() >= int64(noticeable)
+	if slowUselessPage || q.pace.least() >= noticeable && asked.Length() <= 2*int64(q.pace.usual()) {
 		q.ledger.Costly = append(q.ledger.Costly, asked)
 	}
 	switch {
@@ -174,6 +176,9 @@ func (q *questioner) ask(ctx context.Context) {
 	case err != nil:
 		q.fail(err, asked)
 	case q.measuring:
+		if q.backoff.refused { // the time by which that has put this question off
+			q.ledger.FailedNs += max(0, min(asked.From-q.lastEnded, int64(q.backoff.pause))-int64(q.pace.pause(true)))
+		}
 		// A question that the server has kept waiting is answered at its end.
 		at := asked.To - min(asked.Length(), int64(q.pace.usual()))/2 - int64(report.Age)
 		q.ledger.add(answer{report, asked, at})
@@ -181,21 +186,17 @@ func (q *questioner) ask(ctx context.Context) {
 		q.ledger.identify(report.Process)
 	}
 	if q.lastEnded = asked.To; err == nil {
-		q.answered, q.pace.refusals = true, 0
+		q.answered, q.backoff = true, backoff{}
 	}
 }
 
-// fail notes a question that got no answer. It gives up only on a node that refuses from the start.
+// fail notes a question that got no answer.
 func (q *questioner) fail(err error, asked Span) {
 	if q.ledger.Failure = err; q.measuring {
 		q.ledger.FailedNs += asked.To - q.lastEnded
 	}
-	tooLarge := errors.Is(err, driver.ErrPageTooLarge)
-	if tooLarge {
+	if errors.Is(err, driver.ErrPageTooLarge) {
 		q.pace.bytes = driver.MaxPageBytes
 	}
-	if tooLarge || errors.Is(err, driver.ErrUnknown) {
-		q.over = !q.answered
-		q.pace.refusals++
-	}
+	q.backOff(err, time.Duration(asked.Length()))
 }

@@ -190,7 +190,8 @@ func TestPace(t *testing.T) {
 		{"costly in a long run", node{takes: 200 * ms}, 10 * time.Minute, 9, 9, 400 * ms},
 		{"costly in a short trial", node{takes: 200 * ms}, time.Second, 0, 0, 0},
 		{"silent in a short trial", node{takes: time.Hour}, time.Second, 0, 0, 200 * ms},
-		{"refusing", node{edit: refuses}, 30 * time.Second, 0, 0, 0},
+		{"refusing", node{edit: refuses}, 30 * time.Second, 3, 0, 0},
+		{"slow page without figures", node{takes: 200 * ms, edit: refuses}, time.Minute, 1, 1, 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := trial(t, tt.length, 1, &tt.node)

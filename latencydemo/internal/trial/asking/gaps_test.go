@@ -2,6 +2,9 @@ package asking_test
 
 import (
 	"context"
+	"errors"
+	"io"
+	"net/http"
 	"net/url"
 	"sync/atomic"
 	"testing"
@@ -12,6 +15,7 @@ import (
 
 	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/adminhttp"
 	"felix/latencydemo/internal/trial/asking"
 )
 
@@ -28,13 +32,16 @@ func TestABadMomentIsAGap(t *testing.T) {
 		err      error // nil for a node that repeats its answer
 		want     figures
 	}{
-		"one refusal":                   {46 * s, 47 * s, driver.ErrUnknown, figures{"0.50", 2 * memory, true}},
-		"a page that is once too large": {46 * s, 47 * s, driver.ErrPageTooLarge, figures{"0.50", 2 * memory, true}},
-		"refusals until the end":        {46 * s, time.Hour, driver.ErrUnknown, figures{"unknown", 0, true}},
-		"refusals that may hide a peak": {10 * s, 40 * s, driver.ErrUnknown, figures{"0.50", 0, true}},
-		"an idle step":                  {20 * s, 26 * s, nil, figures{"0.45", 2 * memory, false}},
-		"an idle step at the start":     {warmup, warmup + 6*s, nil, figures{"0.45", 2 * memory, false}},
-		"a page that stands still":      {46 * s, time.Hour, nil, figures{"unknown", 0, true}},
+		"one refusal":                     {46 * s, 47 * s, driver.ErrUnknown, figures{"0.50", 2 * memory, true}},
+		"a page that is once too large":   {46 * s, 47 * s, driver.ErrPageTooLarge, figures{"0.50", 2 * memory, true}},
+		"refusals until the end":          {46 * s, time.Hour, driver.ErrUnknown, figures{"unknown", 0, true}},
+		"refusals that may hide a peak":   {10 * s, 40 * s, driver.ErrUnknown, figures{"0.50", 0, true}},
+		"a refusal of the first question": {0, s, driver.ErrUnknown, figures{"0.50", 2 * memory, false}},
+		"a refusal of the first login":    {0, s, driver.ErrLogin, figures{"0.50", 2 * memory, true}},
+		"refusals for the first 10 s":     {0, 10 * s, driver.ErrUnknown, figures{"unknown", 0, true}},
+		"an idle step":                    {20 * s, 26 * s, nil, figures{"0.45", 2 * memory, false}},
+		"an idle step at the start":       {warmup, warmup + 6*s, nil, figures{"0.45", 2 * memory, false}},
+		"a page that stands still":        {46 * s, time.Hour, nil, figures{"unknown", 0, true}},
 	} {
 		r := trial(t, time.Minute, 1, &node{edit: func(at time.Duration, r *driver.SelfReport) error {
 			if tt.err == nil {
@@ -50,6 +57,33 @@ func TestABadMomentIsAGap(t *testing.T) {
 		}})
 		got := figures{r.load(), optional.OrZero(r.Usage.MaxRSSBytes), len(r.Doubts) > 0 && r.Doubts[0].Partial}
 		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+func TestFailingNodeIsNotHammered(t *testing.T) {
+	unauthorized := errors.Join(driver.ErrUnknown, &adminhttp.StatusError{Code: http.StatusUnauthorized})
+	for name, tt := range map[string]struct {
+		takes, from time.Duration
+		err         error
+		want        int // failed questions in ten minutes
+	}{
+		"a wrong password":                       {ms, 0, driver.ErrLogin, 4},
+		"a wrong password for a page":            {ms, 0, unauthorized, 4},
+		"a password that is changed":             {ms, time.Minute, unauthorized, 4},
+		"a missing page":                         {ms, 0, driver.ErrUnknown, 10},
+		"a slow page that breaks in the warm-up": {20 * ms, 30 * ms, io.EOF, 13},
+	} {
+		failed := 0
+		trial(t, 10*time.Minute, 1, &node{takes: tt.takes, edit: func(at time.Duration, _ *driver.SelfReport) error {
+			if at < tt.from {
+				return nil
+			}
+			failed++
+			return tt.err
+		}})
+		if diff := cmp.Diff(tt.want, failed); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}

@@ -26,7 +26,6 @@ type pace struct {
 	fastest   time.Duration
 	roundTrip time.Duration
 	bytes     int
-	refusals  int // since the last answer
 }
 
 func (p *pace) note(took time.Duration, bytes int) {
@@ -51,7 +50,6 @@ func (p *pace) least() time.Duration { return max(0, p.fastest-p.roundTrip) }
 // pause returns the time from an answer to the next question.
 func (p *pace) pause(measuring bool) time.Duration {
 	pause := max(usualPause, restPerCost*(p.usual()-p.roundTrip), time.Duration(p.bytes)*time.Second/bytesPerSec)
-	pause = max(pause, min(time.Duration(p.refusals)*usualPause, costlyPause)) // a server may log each, or lock the user out
 	switch pause = min(pause, longestPause); {
 	case p.least() < noticeable:
 		return pause

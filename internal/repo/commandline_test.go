@@ -79,7 +79,8 @@ func TestOneCommandLine(t *testing.T) {
 		{"latencydemo --total 300 --limit p50<1min --report --session c", 0, filepath.Join("c", "report.html")},
 		{"latencydemo --total 300 --slo p50=1ns --report", 3, "p50=1ns is broken"},
 		{"latencydemo --total 300 --limit p50<1ns --trials 2 --json -", 3, "n=2 trials"},
-		{"latencydemo --total 300 --limit p99<1min", 2, "use --total 1100"},
+		{"latencydemo --total 300 --limit p99<1min", 1, "use --total 1100"},
+		{"analysis report c --out limit.html", 0, "limit.html"},
 		{"latencydemo capacity --duration 500ms --dry-run", 2, "use --duration 2s"},
 		{"latencydemo --duration 200ms --limit p99.999<1min", 1, "is not judged"},
 		{"latencydemo --batch 64 --limit p99<1min", 2, "queueing delay"},
@@ -93,6 +94,9 @@ func TestOneCommandLine(t *testing.T) {
 		if code != tt.code || !strings.Contains(stdout+stderr, tt.says) {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", tt.command, code, tt.code, tt.says, stdout, stderr)
 		}
+	}
+	if page, err := os.ReadFile(filepath.Join(dir, "limit.html")); !strings.Contains(string(page), "p50&lt;1min") {
+		t.Errorf("the report of a stored run lacks its limit (%v)", err)
 	}
 	for _, pattern := range []string{"c/report.html", "results/*-single-*/report.html"} {
 		if pages, _ := filepath.Glob(filepath.Join(dir, pattern)); len(pages) != 1 {

@@ -169,6 +169,9 @@ func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
 	if err := o.Limits.Check(plan.CaseRecord()); err != nil {
 		return exit.Fail(stderr, err)
 	}
+	for _, warning := range o.Limits.Shortages(plan.CaseRecord()) {
+		fmt.Fprintf(stderr, "latencydemo: warning: %s\n", warning)
+	}
 	var probe workload.Case // for --against: the workload on a minimal stand-in for the broker
 	if o.Against != workload.ProbeNone {
 		if probe, err = options.ProbeFor(plan.Case, o.Against, o.AgainstTransport); err != nil {

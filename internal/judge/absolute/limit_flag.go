@@ -32,20 +32,29 @@ func (l *Limits) Set(text string) error {
 	return err
 }
 
-// Check refuses a limit that fits none of the resolved cases, or for which one of them has too few messages.
+// Check refuses a limit that fits none of the resolved cases.
 func (l *Limits) Check(cases ...runrecord.Case) error {
 	for _, limit := range *l {
 		if len(cases) > 0 && !slices.ContainsFunc(cases, func(c runrecord.Case) bool { return limit.misfit(&c) == nil }) {
 			selected := slices.IndexFunc(cases, func(c runrecord.Case) bool { return limit.Selects(&c) })
 			return limit.misfit(&cases[max(0, selected)])
 		}
+	}
+	return nil
+}
+
+// Shortages returns a warning for each limit that cannot be judged, because one of the cases has too few messages. Such a run is
+// not refused: its figures and its other limits still count.
+func (l *Limits) Shortages(cases ...runrecord.Case) (warnings []string) {
+	for _, limit := range *l {
 		for i := range cases {
 			if s := ShortageOf(limit.Metric, &cases[i]); s.Certain() && limit.misfit(&cases[i]) == nil {
-				return s.Refusal("--limit " + limit.Text)
+				warnings = append(warnings, fmt.Sprintf("--limit: %s: %s", s, s.hint))
+				break
 			}
 		}
 	}
-	return nil
+	return warnings
 }
 
 // misfit returns a usage error if a run of the case could say nothing of the limit. That excludes less than a gate does, which

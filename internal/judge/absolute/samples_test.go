@@ -1,13 +1,12 @@
 package absolute_test
 
 import (
-	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
-	"felix/internal/cli"
 	"felix/internal/judge/absolute"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -20,10 +19,10 @@ func TestLimitOnAPercentileNeedsItsSamples(t *testing.T) {
 		sizes workload.Sizes
 		want  string
 	}{
-		"a short time":      {workload.Case{Rate: 300}, workload.Sizes{Duration: time.Second}, "use --duration 4s"},
+		"a short time":      {workload.Case{Rate: 300}, workload.Sizes{Duration: time.Second}, "--limit: p99 needs 1000 samples, and a trial has 300: use --duration 4s"},
 		"just enough":       {workload.Case{Rate: 1000}, workload.Sizes{Duration: time.Second}, ""},
 		"many subscribers":  {workload.Case{Rate: 300, Fanout: 4}, workload.Sizes{Duration: time.Second}, ""},
-		"a small total":     {workload.Case{}, workload.Sizes{Total: 100}, "use --total 1100"},
+		"a small total":     {workload.Case{}, workload.Sizes{Total: 100}, "--limit: p99 needs 1000 samples, and a trial has 100: use --total 1100"},
 		"an unknown rate":   {workload.Case{}, workload.Sizes{Duration: time.Millisecond}, ""},
 		"an automatic size": {workload.Case{Rate: 300}, workload.Sizes{}, ""},
 	} {
@@ -31,11 +30,8 @@ func TestLimitOnAPercentileNeedsItsSamples(t *testing.T) {
 		if err := limits.Set("p99 < 5ms"); err != nil {
 			t.Fatal(err)
 		}
-		hint, planned := "", workload.PlannedCase{Case: pairtest.Resolved(tt.c).Case, Sizes: tt.sizes}
-		if refusal, refused := errors.AsType[*cli.UsageError](limits.Check(runrecord.CaseOfPlan(&planned))); refused {
-			hint = refusal.Hint
-		}
-		if diff := cmp.Diff(tt.want, hint); diff != "" {
+		planned := workload.PlannedCase{Case: pairtest.Resolved(tt.c).Case, Sizes: tt.sizes}
+		if diff := cmp.Diff(tt.want, strings.Join(limits.Shortages(runrecord.CaseOfPlan(&planned)), "\n")); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}

@@ -153,7 +153,7 @@ var unclaimed = map[string]string{
 	"windows":              "TestWindowThatBoundsTheRateIsNamed in recorder",
 	"server_memory":        "TestManyConnections in latencydemo/systems",
 	"outages":              "TestLongRunGoesOnAfterEachOutage",
-	"limits":               "TestReportLeadsWithTheLimitThatSetTheExitCode in analysis",
+	"limits":               "TestOneCommandLine in internal/repo",
 	"steps":                "TestTheLoadFollowsItsSteps and TestRecoveryAfterABurst",
 	"crowd":                "TestCrowdsOfEverySystem in latencydemo/systems",
 	"nodes":                "TestNATSClusterOfThree in latencydemo",

@@ -56,6 +56,9 @@ func (r *ranking) checkNewRanking() error {
 	if err := r.opts.limits.Check(cases...); err != nil {
 		return err
 	}
+	for _, warning := range r.opts.limits.Shortages(cases...) {
+		r.x.Logf("warning: %s", warning)
+	}
 	if first := r.x.FirstStop(); !r.x.ByCapacity && r.x.Budget > 0 && r.timeFor(first) > r.x.Budget {
 		r.x.Logf("budget %v may be too short: %d rounds take about %s", r.x.Budget, first, phrase.About(r.timeFor(first)))
 	}

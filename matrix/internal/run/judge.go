@@ -16,6 +16,9 @@ func (r *runner) checkLimits() error {
 	for _, c := range r.grid.Cells {
 		cases = append(cases, runrecord.CaseOfPlan(&c))
 	}
+	for _, warning := range r.opts.limits.Shortages(cases...) {
+		r.Logf("warning: %s", warning)
+	}
 	return r.opts.limits.Check(cases...)
 }
 

@@ -77,7 +77,7 @@ func (c *Capacity) confirm(found *CapacityFound, belief limitBelief, keptShort [
 		return
 	}
 	belief.allowForShortness()
-	kept, _ := c.weigh(belief, long)
+	kept, notKept := c.weigh(belief, long)
 	found.Low, found.High = belief.interval95()
 	narrow := found.High <= found.Low*maxExactRatio
 	if found.Rate = highestUpTo(c.upheld(kept, long), found.High); found.Rate > 0 {
@@ -90,7 +90,7 @@ func (c *Capacity) confirm(found *CapacityFound, belief limitBelief, keptShort [
 	const riskOfBreaking = 0.25
 	found.longRate = max(c.Lowest, belief.limits[belief.quantileIndex(riskOfBreaking)])
 	belowBroken := math.Nextafter(min(c.lowestRefuted(long), found.High), 0)
-	found.Rate = highestUpTo(keptShort, belowBroken)
+	found.Rate = highestUpTo(keptShort, slices.Min(append(notKept, belowBroken))) // an unjudged trial casts doubt on higher rates
 	found.Unconfirmed = found.Rate > 0
 	if found.Exact = narrow && found.Low < c.Lowest; found.Unconfirmed {
 		found.Exact, found.Low = false, min(found.Low, found.Rate)

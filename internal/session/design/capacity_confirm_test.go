@@ -158,7 +158,7 @@ func TestUnjudgedTrialRefutesNoRate(t *testing.T) {
 		then []session.Done
 		want answer
 	}{
-		"a longer trial is not judged": {trial(151, long, fast, casetest.ObscureP99), answer{164, true}},
+		"a longer trial is not judged": {trial(151, long, fast, casetest.ObscureP99), answer{151, true}},
 		"nor are many":                 {slices.Repeat(trial(110, long, fast, casetest.ObscureP99), 9), answer{151, true}},
 		"nor many short ones":          {slices.Repeat(trial(110, short, fast, casetest.ObscureP99), 9), answer{151, true}},
 		"the next one keeps the limit": {append(trial(151, long, fast, casetest.ObscureP99), trial(151, long, fast)...), answer{151, false}},

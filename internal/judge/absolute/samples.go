@@ -1,7 +1,6 @@
 package absolute
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -73,10 +72,8 @@ func timedLength(c *runrecord.Case) time.Duration {
 		return 0
 	case kind.Length != nil:
 		return kind.Length(&c.Case, duration)
-	case c.Shape().Cycle() > 0:
-		return cmp.Or(duration, runsize.AutoProfileTime(c.RateProfile))
 	}
-	return duration
+	return runsize.Duration(&c.Case, duration)
 }
 
 // Certain reports whether the percentile will be missing. s may be nil.

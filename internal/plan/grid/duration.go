@@ -229,7 +229,7 @@ func warmupSeconds(c *workload.PlannedCase) float64 {
 
 // publishSeconds estimates how long the publishers need to send the measured messages.
 func (m *DurationModel) publishSeconds(c *workload.PlannedCase) float64 {
-	rate := messagesPerSec(&c.Case)
+	rate, duration := messagesPerSec(&c.Case), runsize.Duration(&c.Case, c.Sizes.Duration)
 	switch length := workload.KindOf(&c.Case).Length; {
 	case length != nil:
 		return length(&c.Case, c.Sizes.Duration).Seconds()
@@ -237,14 +237,12 @@ func (m *DurationModel) publishSeconds(c *workload.PlannedCase) float64 {
 		return float64(c.Case.Burst) / rate
 	case c.Case.Ramp > 0:
 		return rampSeconds(c)
-	case c.Case.Uneven():
-		return cmp.Or(c.Sizes.Duration, runsize.AutoProfileTime(c.Case.RateProfile)).Seconds()
-	case c.Sizes.Total > 0 && c.Sizes.Duration > 0: // whichever ends first
-		return min(float64(c.Sizes.Total)/rate, c.Sizes.Duration.Seconds())
+	case c.Sizes.Total > 0 && duration > 0: // whichever ends first
+		return min(float64(c.Sizes.Total)/rate, duration.Seconds())
 	case c.Sizes.Total > 0:
 		return float64(c.Sizes.Total) / rate
-	case c.Sizes.Duration > 0:
-		return c.Sizes.Duration.Seconds()
+	case duration > 0:
+		return duration.Seconds()
 	case c.Case.MeasuresThroughput():
 		return min(max(m.throughputMessages(c)/rate, runsize.MinThroughputTime.Seconds()), runsize.MaxAutoTime.Seconds())
 	default: // a latency trial of automatic length

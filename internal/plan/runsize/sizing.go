@@ -236,13 +236,16 @@ const (
 	AutoLatencyMeasureTime = 8 * time.Second
 )
 
-// AutoProfileTime returns the length of a run with a rate profile and without --duration. It has whole cycles: four if they fit
-// into a minute, and at least as many as a recovery needs.
-func AutoProfileTime(p workload.RateProfile) time.Duration {
+// Duration returns the given --duration, or else the time that the shape of the load asks for, which is 0 without a cycle. That
+// time has whole cycles: four if they fit into a minute, and at least as many as a recovery needs.
+func Duration(c *workload.Case, given time.Duration) time.Duration {
 	const usualCycles, usualLimit = 4, time.Minute
-	cycle := p.Cycle()
+	cycle := c.Shape().Cycle()
+	if given > 0 || cycle == 0 {
+		return given
+	}
 	cycles := max(1, min(usualCycles, int64(usualLimit/cycle)), int64((AutoLatencyMeasureTime+cycle-1)/cycle))
-	if end, hasPeak := p.PeakEndAfter(0); hasPeak && end >= cycle { // the load must go on after it
+	if end, hasPeak := c.RateProfile.PeakEndAfter(0); hasPeak && end >= cycle { // the load must go on after it
 		cycles = max(cycles, 2)
 	}
 	return time.Duration(cycles * int64(cycle))

@@ -99,10 +99,7 @@ func (p *Plan) MeasureLimits() PhaseLimits {
 	if workload.KindOf(&p.Case).Length != nil { // the kind has its own use for Duration
 		return PhaseLimits{}
 	}
-	if p.Case.Uneven() {
-		return PhaseLimits{Duration: cmp.Or(p.Sizes.Duration, runsize.AutoProfileTime(p.Case.RateProfile))}
-	}
-	limits := PhaseLimits{MaxMessages: p.Sizes.Total, Duration: p.Sizes.Duration}
+	limits := PhaseLimits{MaxMessages: p.Sizes.Total, Duration: runsize.Duration(&p.Case, p.Sizes.Duration)}
 	if p.Case.Burst > 0 {
 		limits.MaxMessages = int64(p.Case.Burst)
 	}

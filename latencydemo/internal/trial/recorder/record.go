@@ -229,12 +229,26 @@ func (j *job) extraFiles(r *runrecord.Record) (map[string][]byte, error) {
 
 // addLines appends a line of JSON for each value to the named file. Without values it creates no file.
 func addLines[T any](files map[string][]byte, name string, values []T) error {
+	if len(values) == 0 {
+		return nil
+	}
+	// The file of a long run has many megabytes. If it grew line by line, its copies would set the peak of the process's memory.
+	size := 0
+	if err := eachLine(values, func(line []byte) { size += len(line) + 1 }); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	files[name] = slices.Grow(files[name], size)
+	return eachLine(values, func(line []byte) { files[name] = append(append(files[name], line...), '\n') })
+}
+
+// eachLine passes the JSON of each value to use.
+func eachLine[T any](values []T, use func(line []byte)) error {
 	for _, v := range values {
 		line, err := json.Marshal(v)
 		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+			return err
 		}
-		files[name] = append(append(files[name], line...), '\n')
+		use(line)
 	}
 	return nil
 }

@@ -4,15 +4,18 @@ import (
 	"iter"
 	"runtime/debug"
 	"time"
+
+	"felix/internal/felix/transport"
 )
 
 // The time series of a long run take tens of megabytes. In one line of JSON, both processes would hold them three times. So each
 // long series has a line of its own, before that of its Result.
 
-// SeriesLine is a time series that has been taken out of the next Result.
+// SeriesLine is a time series that has been taken out of the next Result: a packed one, or the samples of a connection.
 type SeriesLine struct {
-	Index  int    `json:"index"` // in Result.series
-	Packed []byte `json:"packed"`
+	Index   int                   `json:"index"` // in Result.series, or in Result.Conns
+	Packed  []byte                `json:"packed,omitempty"`
+	Samples []transport.ConnStats `json:"samples,omitempty"`
 }
 
 // series returns the places of all time series in r.
@@ -33,11 +36,18 @@ func (r *Result) series() (all []*[]byte) {
 
 // AsLines yields the lines that carry r. It takes the long series out of r.
 func (r *Result) AsLines() iter.Seq[Line] {
-	const longestWithin = 4 << 10
+	const longestWithin, mostSamplesWithin = 4 << 10, 64
 	return func(yield func(Line) bool) {
 		for i, place := range r.series() {
 			if packed := *place; len(packed) > longestWithin {
 				if *place = nil; !yield(Line{Series: &SeriesLine{Index: i, Packed: packed}}) {
+					return
+				}
+			}
+		}
+		for i := range r.Conns {
+			if samples := r.Conns[i].Samples; len(samples) > mostSamplesWithin {
+				if r.Conns[i].Samples = nil; !yield(Line{Series: &SeriesLine{Index: i, Samples: samples}}) {
 					return
 				}
 			}
@@ -50,7 +60,11 @@ func (r *Result) AsLines() iter.Seq[Line] {
 func (r *Result) Restore(lines []SeriesLine) {
 	places := r.series()
 	for _, l := range lines {
-		if 0 <= l.Index && l.Index < len(places) {
+		switch {
+		case l.Index < 0:
+		case l.Samples != nil && l.Index < len(r.Conns):
+			r.Conns[l.Index].Samples = l.Samples
+		case l.Packed != nil && l.Index < len(places):
 			*places[l.Index] = l.Packed
 		}
 	}

@@ -254,6 +254,7 @@ func (b *Broker) runTrial(s *Session, t Trial, p *Process) (*Ending, error) {
 		return nil, err
 	}
 
+	_ = running.extendToken(s.Stop.Soft, p.Timeout) // an old brokerd cannot, and latencydemo then warns if the token is too brief
 	p.Args = append(p.Args, connectionFlags(running, b.cases[t.Case].window)...)
 	p.Lost = running.exited
 	e, err := p.Run(s.Stop)
@@ -315,7 +316,7 @@ func connectionFlags(running *brokerd, window string) []string {
 		"--tenant", benchTenant,
 		"--namespace", benchNamespace,
 		"--stream", benchStream,
-		"--token", filepath.Join(running.dir, "token"),
+		"--token", running.tokenFile(),
 		"--tls-ca", filepath.Join(running.dir, "cert.pem"),
 		"--broker-admin", running.admin,
 	}

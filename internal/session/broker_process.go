@@ -121,6 +121,25 @@ func (b *brokerd) waitUntilListening(ctx context.Context) (failure string) {
 	}
 }
 
+func (b *brokerd) tokenFile() string { return filepath.Join(b.dir, "token") }
+
+// extendToken replaces the token of brokerd --dev, if a trial with the given timeout could outlast it.
+func (b *brokerd) extendToken(ctx context.Context, timeout time.Duration) error {
+	const devTokenTTL = 24 * time.Hour
+	if timeout < devTokenTTL/2 { // a slow phase extends the timeout
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, b.cmd.Path, "token", "--keys", b.dir, "--all", benchTenant+"/*", "--ttl", (timeout + devTokenTTL).String())
+	cmd.Env = b.cmd.Env
+	token, err := cmd.Output()
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(b.tokenFile(), token, 0o600)
+}
+
 // stop sends the broker SIGTERM, waits for it to exit and removes its files. It returns a
 // finding if the broker had already died, had to be killed or exited abnormally,
 // and else the zero value. Closing quit kills the broker at once, which does not count as a failure.

@@ -4,6 +4,8 @@ package session
 
 import (
 	"context"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -17,6 +19,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/record/store"
 	"felix/internal/session/builds"
+	"felix/internal/testkit/racetest"
 )
 
 // fakeBroker writes a script that claims to be a listening broker, and returns its path. On SIGTERM the script runs the
@@ -57,6 +60,34 @@ func TestBrokerThatWillNotEnd(t *testing.T) {
 		}
 		if _, err := os.Stat(dir); err == nil {
 			t.Errorf("trap %q: its files are left", tt.trap)
+		}
+	}
+}
+
+func TestTokenOutlastsTheTrial(t *testing.T) {
+	racetest.Heavy(t)
+	b, err := startBroker(t.Context(), racetest.Command(t, "brokerd"), t.TempDir(), nil, []string{benchTenant + "/n/s"}, os.Environ())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.cleanUp()
+	for _, timeout := range []time.Duration{time.Hour, 24 * time.Hour, 1000 * time.Hour} {
+		if err := b.extendToken(t.Context(), timeout); err != nil {
+			t.Fatal(err)
+		}
+		token, err := os.ReadFile(b.tokenFile())
+		if err != nil {
+			t.Fatal(err)
+		}
+		var claims struct {
+			Exp int64 `json:"exp"`
+		}
+		text, err := base64.RawURLEncoding.DecodeString(strings.Split(string(token), ".")[1])
+		if err := errors.Join(err, json.Unmarshal(text, &claims)); err != nil {
+			t.Fatal(err)
+		}
+		if left := time.Until(time.Unix(claims.Exp, 0)); left < timeout {
+			t.Errorf("a trial of up to %v has a token for %v", timeout, left)
 		}
 	}
 }

@@ -89,6 +89,7 @@ func TestABExitCodes(t *testing.T) {
 		{"head loses messages", "head:lose", "", 1, "FAIL: lost messages in 5 trials of head, 0 of base", 3},
 		{"head crashes", "head:crash", "", 1, "last output: panic: it broke", 3},
 		{"head crashes in every fifth start", "head:crash-often", oneCell, 1, "FAIL: crash in 5 trials of head, 0 of base", 25},
+		{"head crashes, and its long trials go on", "head:restart", "", 1, "FAIL: client cut off in 5 trials of head, 0 of base", 3},
 		{"head crashes once", "head:crash-once", oneCell + "on_inconclusive: pass\n", 3, "INCONCLUSIVE: crash in 1 trial of head, 0 of base", 41},
 		{"base crashes once", "base:crash-once", oneCell, 0, "mended in head", 9},
 		{"head is 16 times slower", "head:crawl", oneCell + noLooks, 1, "FAIL: a regression after 4 pairs", 4},

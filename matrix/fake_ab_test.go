@@ -226,6 +226,13 @@ func fakePair(args []string) int {
 			r.Growth.Memory.Slope = &runrecord.Slope{PerMinute: 1e6, Least: 1e6, Most: 1e6}
 		}
 	}
+	if does["restart"] { // the figures of the rest are flawless
+		r.Outages = &runrecord.Outages{
+			Count: 1, Ns: 2e9, Restarts: 1, First: []runrecord.Outage{{Time: r.StartedAt, Ns: 2e9, Ended: true, Restarted: new(true)}},
+			Rest: runrecord.Undisturbed{Ns: int64(time.Minute), Messages: r.Counts.Delivered, Latency: r.Latency.EndToEnd},
+		}
+		r.Invalidate(finding.CodeOutage.Reason("outage: the server restarted"))
+	}
 	if does["lose"] {
 		r.Valid, r.Reasons = false, []string{"subscriber 0.0: 7 of 1048576 expected messages unaccounted"}
 	}

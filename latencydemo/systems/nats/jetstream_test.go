@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"
@@ -56,11 +57,11 @@ func TestJetStreamUsesOwnStreams(t *testing.T) {
 	s.wantStreams(untouched)
 }
 
-// whileMeasuring makes a trial last for just too short a time to reconnect, and calls do once when it measures.
+// whileMeasuring makes a trial last for a minute, and calls do once when it measures.
 func whileMeasuring(do func()) func(*runplan.Spec) {
 	once := sync.OnceFunc(do)
 	return func(spec *runplan.Spec) {
-		spec.Sizes.Total, spec.Sizes.Duration = 0, time.Minute-time.Second
+		spec.Sizes.Total, spec.Sizes.Duration = 0, time.Minute
 		spec.Progress = func(p runplan.Progress) {
 			if p.Phase == runplan.PhaseMeasure {
 				once()
@@ -248,6 +249,9 @@ func TestJetStreamDeletedStreamEndsTheRun(t *testing.T) {
 	})
 	if err != nil || r.Valid || !strings.Contains(fmt.Sprint(r.Reasons), "publish to brief: nats: no response from stream") {
 		t.Fatalf("record %+v, %v; want a run that ends for the missing stream", r, err)
+	}
+	if r.Has(finding.CodeNotRecovered) {
+		t.Errorf("the run has waited for the stream: %q", r.Reasons)
 	}
 }
 

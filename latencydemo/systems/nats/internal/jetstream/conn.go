@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,8 +23,10 @@ import (
 // A publisher calls enter once per batch, and then publish for each message. The client library
 // calls resolve when the message is acknowledged or has failed.
 type publisherConn struct {
-	js      jetstream.JetStream
-	failure *driver.Failure // ends the trial
+	js       jetstream.JetStream
+	failure  *driver.Failure // ends the trial
+	trial    *driver.Trial
+	subjects []string // by stream
 
 	window  driver.Window // limits the number of unacknowledged messages
 	enterMu sync.Mutex    // serialises window.Enter: two batches that each hold part of the window could deadlock
@@ -49,7 +52,9 @@ func dialPublisher(
 		OnError:  failure.Fail,
 		OnClosed: func(err error) { failure.Fail(fmt.Errorf("the connection to the server ended: %w", err)) },
 	}
-	c := &publisherConn{failure: failure, window: make(driver.Window, o.window), unacked: map[*nats.Msg]unackedMessage{}}
+	c := &publisherConn{
+		failure: failure, trial: t, subjects: s.Streams, window: make(driver.Window, o.window), unacked: map[*nats.Msg]unackedMessage{},
+	}
 	onAck := func(_ jetstream.JetStream, m *nats.Msg, _ *jetstream.PubAck) { c.resolve(m, nil) }
 	onError := func(_ jetstream.JetStream, m *nats.Msg, err error) { c.resolve(m, err) }
 	c.js, err = natsserver.DialJetStream(ctx, t, s, hooks,
@@ -120,8 +125,12 @@ func (c *publisherConn) resolve(m *nats.Msg, err error) {
 	if answer == nil {
 		return // already resolved by a failed publish, or by giveUp
 	}
-	if errors.Is(err, jetstream.ErrNoStreamResponse) { // the stream is gone, so every later message would fail too
-		c.failure.Fail(fmt.Errorf("publish to %s: %w", m.Subject, err))
+	if errors.Is(err, jetstream.ErrNoStreamResponse) && c.failure.Err() == nil { // every later message would fail too
+		failure := fmt.Errorf("publish to %s: %w", m.Subject, err)
+		if !c.trial.Case.Fault.Planned() && c.streamIsGone(m.Subject) { // asking would add to the stop that a fault measures
+			failure = driver.Permanent(fmt.Errorf("%w; the server says that the stream is gone", failure))
+		}
+		c.failure.Fail(failure)
 	}
 	if err != nil {
 		var serverErr *jetstream.APIError
@@ -130,4 +139,25 @@ func (c *publisherConn) resolve(m *nats.Msg, err error) {
 	}
 	answer.Resolve(err)
 	c.window.Leave(1)
+}
+
+// streamIsGone reports whether the server says that it has no stream for a subject. A stream that only lacks a leader answers
+// no publish either. It asks twice, in case the server was just shutting down.
+func (c *publisherConn) streamIsGone(subject string) bool {
+	const between, patience = 250 * time.Millisecond, 2 * time.Second
+	i := slices.IndexFunc(c.subjects, func(own string) bool { return strings.HasPrefix(subject+".", own+".") })
+	if i < 0 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	notFound := func() bool {
+		_, err := streamStoring(ctx, c.js, c.trial, c.subjects[i])
+		return errors.Is(err, jetstream.ErrStreamNotFound)
+	}
+	if !notFound() {
+		return false
+	}
+	time.Sleep(between)
+	return notFound()
 }

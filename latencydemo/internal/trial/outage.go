@@ -77,3 +77,17 @@ func (t *trial) endOutages(loadEnd int64) {
 	}
 	t.Heard.Outages = t.Outages.Spans(t.DrainEnd)
 }
+
+// endByClient adds f, which is about a client whose error ends the trial, with the time and with why the trial does not go on.
+func (t *trial) endByClient(f finding.Finding) {
+	if f.Code == finding.CodePublishFailed || f.Code == finding.CodeSubscriberEnded {
+		if t.clientEndedAt.IsZero() { // each poll repeats the finding, and only equal ones are merged
+			t.clientEndedAt = time.Now()
+		}
+		f.Text += " (at " + t.clientEndedAt.Format(time.TimeOnly) + ")"
+		if why := cmp.Or(t.WhyNoReconnect(), phrase.Either(t.ReachedMeasuring(), "", "the warm-up was not over")); why != "" {
+			f.Hint += "; the clients did not connect again, because " + why
+		}
+	}
+	t.Add(f)
+}

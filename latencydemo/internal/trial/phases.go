@@ -261,7 +261,7 @@ func (t *trial) invalidateIfSubscriberEnded(subs []role.SubscriberProgress) bool
 			who := phrase.Either(t.Case.Members() > 1, "a subscription of group", "subscriber")
 			t.GaveUp = "a subscription had ended"
 			code := cmp.Or(s.ErrCode, finding.CodeSubscriberEnded)
-			t.Invalidate(code, "%s %d.%d ended: %s%s", who, i/t.Case.Fanout, i%t.Case.Fanout, s.Err, hint)
+			t.endByClient(code.Reason("%s %d.%d ended: %s%s", who, i/t.Case.Fanout, i%t.Case.Fanout, s.Err, hint))
 			return true
 		}
 	}

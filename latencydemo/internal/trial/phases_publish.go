@@ -122,7 +122,7 @@ func (t *trial) judgePublishError(err error) {
 	if err == nil || t.OutOfTime || t.awaitLostProcess() {
 		return
 	}
-	t.Invalidate(cmp.Or(finding.CodeOf(err), finding.CodePublishFailed), "publishing failed: %v", err)
+	t.endByClient(cmp.Or(finding.CodeOf(err), finding.CodePublishFailed).Reason("publishing failed: %v", err))
 	t.Aborted = true
 	t.ClientCutOff = true
 }

@@ -1,6 +1,7 @@
 package trial_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -120,4 +121,21 @@ func TestUndisturbedLongRunMeasuresAsAShortOne(t *testing.T) {
 			t.Errorf("(-short +long):\n%s", diff)
 		}
 	})
+}
+
+func TestRunThatEndsAtACutSaysWhenAndWhy(t *testing.T) {
+	for why, s := range map[string]runplan.Spec{
+		"that takes a --duration of a minute or more": soak(30*time.Second, workload.Case{Rate: 20}),
+		"an outage would pass for the capacity":       soak(0, workload.Case{Rate: 20, Ramp: 600e9}),
+	} {
+		t.Run(why, func(t *testing.T) {
+			simulated(t, func(t *testing.T, m *trialtest.Machine) {
+				r := run(t, t.Context(), m.Host(meanwhile(s, func() { m.Cut(time.Hour) }, 2*time.Second)))
+				f := r.Findings.First(finding.CodePublishFailed, finding.CodeSubscriberEnded)
+				if !strings.Contains(f.Text, r.TimeZero.Local().Format("(at 15:04:")) || !strings.HasSuffix(f.Hint, why) {
+					t.Errorf("reasons %q, hint %q", r.Reasons, f.Hint)
+				}
+			})
+		})
+	}
 }

@@ -131,6 +131,8 @@ type trial struct {
 	subCuts     role.Cuts // at the latest call of deliveries
 	outageLines int       // that the user has got: two for each outage
 
+	clientEndedAt time.Time // when the error of a client has ended the trial
+
 	lull    lull                 // the latest
 	debts   map[int]*driver.Debt // of the near end of a path, by stream, when the drain gave up; nil for one that has not told
 	phaseNs *int64               // the field of Phases for the present phase

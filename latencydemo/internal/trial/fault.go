@@ -47,11 +47,26 @@ func (s *saboteur) follow(p *polled) (over bool) {
 	if w.Over {
 		return true
 	}
-	if finding := s.step(s.trial.proc.Clock.Now(), p.pub, p.subs); finding.Found() {
+	now := s.trial.proc.Clock.Now()
+	if finding := s.step(now, p.pub, p.subs); finding.Found() {
 		s.trial.Add(finding)
 		w.Over = true
 	}
+	if w.Passes(now, p.pub, s.trial.subCuts) {
+		s.leaveBehind(now, p)
+	}
 	return w.Over
+}
+
+// leaveBehind makes any further outage an unplanned one.
+func (s *saboteur) leaveBehind(now int64, p *polled) {
+	t := s.trial
+	t.pubs.FaultPassed()
+	t.subs.FaultPassed()
+	if t.Outages == nil {
+		t.Outages = control.NewOutageWatch(t.Plan, t.ClientsStart())
+		t.Outages.Update(now, control.Flow{Pubs: p.pub.Cuts, Subs: t.subCuts, Arrived: arrived(p.subs), MayRest: true})
+	}
 }
 
 // step begins the fault, notes its end, or follows the recovery. It returns why the trial cannot go on, if so.

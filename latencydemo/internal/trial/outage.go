@@ -18,7 +18,8 @@ func (t *trial) followOutages(p *polled, stalled bool) (gaveUp bool) {
 		return true
 	}
 	t.updateOutages(control.Flow{
-		Pubs: p.pub.Cuts, Subs: t.subCuts, ConnectedAt: p.pub.ConnectedAt, Arrived: arrived(p.subs), Stalled: stalled, MayRest: t.Struck(),
+		Pubs: p.pub.Cuts, Subs: t.subCuts, ConnectedAt: p.pub.ConnectedAt, Arrived: arrived(p.subs), Stalled: stalled,
+		MayRest: t.Struck() && !t.FaultPassed(),
 	})
 	if !w.Hopeless(now) {
 		return false
@@ -54,6 +55,7 @@ func (t *trial) followOutagesInDrain(subs []role.SubscriberProgress) {
 // updateOutages tells the user at once when an outage begins, and when it is over for good.
 func (t *trial) updateOutages(flow control.Flow) {
 	w, now := t.Outages, t.proc.Clock.Now()
+	flow.FaultPassed = t.FaultPassed()
 	w.Update(now, flow)
 	for ; t.Live != nil && t.outageLines < 2*len(w.All); t.outageLines++ {
 		o := w.All[t.outageLines/2]

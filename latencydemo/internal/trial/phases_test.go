@@ -54,6 +54,7 @@ func (f *steadyFlow) Warmup(context.Context) (*role.Published, error) {
 	return nil, errors.New("not here")
 }
 func (f *steadyFlow) ReportTo(func([]role.Position)) {}
+func (f *steadyFlow) FaultPassed()                   {}
 func (f *steadyFlow) Enter(role.BacklogPhase)        {}
 func (f *steadyFlow) Pass([]role.Position)           {}
 func (f *steadyFlow) End()                           { close(f.ended) }

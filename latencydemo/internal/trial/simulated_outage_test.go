@@ -139,3 +139,41 @@ func TestRunThatEndsAtACutSaysWhenAndWhy(t *testing.T) {
 		})
 	}
 }
+
+// The fault's command returns at once. The first cut, of 6 s, is its effect, and the second lasts for 12 s.
+func TestCutAfterAPlannedFault(t *testing.T) {
+	const s = time.Second
+	type result struct {
+		Outages         int
+		Valid, LongStop bool
+	}
+	for name, tt := range map[string]struct {
+		duration time.Duration
+		cuts     []time.Duration
+		want     result
+	}{
+		"a late effect":  {60 * s, []time.Duration{25 * s}, result{Valid: true}},
+		"an aftershock":  {60 * s, []time.Duration{2 * s, 14 * s}, result{Valid: true, LongStop: true}},
+		"long after":     {60 * s, []time.Duration{2 * s, 30 * s}, result{Outages: 1}},
+		"in a short run": {50 * s, []time.Duration{2 * s, 30 * s}, result{Outages: 1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulated(t, func(t *testing.T, m *trialtest.Machine) {
+				var length time.Duration
+				cut := func() {
+					length += 6 * s
+					m.Cut(length)
+				}
+				c := workload.Case{Rate: 20, Fault: workload.Fault{At: s, Run: "true"}}
+				r := run(t, t.Context(), m.Host(meanwhile(soak(tt.duration, c), cut, tt.cuts...)))
+				stop := optional.OrZero(r.Fault).DeliveryStop
+				if stop == nil {
+					t.Fatalf("no recovery: %q", r.Reasons)
+				}
+				if diff := cmp.Diff(tt.want, result{optional.OrZero(r.Outages).Count, r.Valid, wholeSeconds(stop.Ns) >= 12}); diff != "" {
+					t.Errorf("reasons %q (-want +got):\n%s", r.Reasons, diff)
+				}
+			})
+		})
+	}
+}

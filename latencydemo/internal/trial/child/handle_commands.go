@@ -45,6 +45,11 @@ func (c *Handle) Enter(phase role.BacklogPhase) {
 	_ = c.say(fmt.Sprintf("%s %d", role.WordBacklog, phase)) // an error means that the role has ended already
 }
 
+// FaultPassed implements role.ClientSide.
+func (c *Handle) FaultPassed() {
+	_ = c.say(role.WordFaultPassed) // an error means that the role has ended already
+}
+
 // Counters returns the message counts of a broker or a relay.
 func (c *Handle) Counters(ctx context.Context) (*role.ServerCounts, error) {
 	answer, err := c.Ask(ctx, role.WordCounters)

@@ -234,6 +234,10 @@ func (r *player) answerWords(ctx context.Context, worker role.Side, words <-chan
 				clients.Enter(role.BacklogPhase(arg)) // here, so that the phases keep their order
 				continue
 			}
+			if clients, ok := worker.(role.ClientSide); ok && word == role.WordFaultPassed {
+				clients.FaultPassed()
+				continue
+			}
 			running.Go(func() { r.answer(workCtx, worker, word, arg) })
 		case <-tick.C:
 			if r.reportProgress(worker, lastReport) {

@@ -14,7 +14,7 @@ type Watched struct {
 	Backlog    *BacklogWatch
 	Fill       Fill
 	Fault      *FaultWatch
-	Outages    *OutageWatch // nil unless the plan Reconnects
+	Outages    *OutageWatch // nil unless the plan Reconnects, or its fault has passed
 	Crowd      CrowdWatch
 }
 

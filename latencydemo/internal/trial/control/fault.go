@@ -21,6 +21,10 @@ type FaultWatch struct {
 	EndedAt         int64 // likewise, when the server accepts clients again or the user's command has ended
 	SkippedBefore   int64 // likewise: the deliveries that later ones had overtaken when the fault began
 	Over, Recovered bool
+	Passed          bool // the run goes on, and what happens from now on is no effect of the fault
+
+	felt    bool // the fault has had an effect
+	mayHide bool // a member of a group may be cut off without knowing it, while the others take its messages
 
 	dueAt, minEnd int64
 	longestRound  int64
@@ -48,6 +52,8 @@ func NewFaultWatch(p *runplan.Plan, start int64) *FaultWatch {
 		dueAt:        start + int64(p.Case.Fault.At),
 		minEnd:       start + int64(max(p.Sizes.Duration, p.Case.Shape().Cycle())),
 		longestRound: int64(longestRound),
+		felt:         p.Case.Fault.Kills(),
+		mayHide:      p.Case.Members() > 1 && !p.Case.Fault.Kills(),
 		fanout:       p.Case.Fanout,
 		partitioned:  p.Case.PartitionCount() > 1 && p.Path == nil, // there the subscribers read other partitions
 		patience:     int64(max(workload.FaultPatience, p.Sizes.IdleTimeout) + longestRound),
@@ -58,7 +64,7 @@ func NewFaultWatch(p *runplan.Plan, start int64) *FaultWatch {
 func (w *FaultWatch) Due(now int64) bool { return w.StruckAt == 0 && now >= w.dueAt }
 
 // Disturbed reports whether a standstill is to be expected.
-func (w *FaultWatch) Disturbed() bool { return w.StruckAt != 0 && !w.Recovered }
+func (w *FaultWatch) Disturbed() bool { return w.StruckAt != 0 && !w.Recovered && !w.Passed }
 
 // Update takes the clients' progress. If it gives up on the system, it returns why.
 func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.SubscriberProgress) finding.Finding {
@@ -115,6 +121,24 @@ func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.Subscriber
 	return finding.CodeNotRecovered.Reason("not-recovered: %v after the fault, messages did not flow steadily; %s waited for %v",
 		time.Duration(now-w.StruckAt).Round(time.Second), who, time.Duration(now-w.roundStart).Round(time.Second))
 }
+
+// Passes takes the poll that Update has just taken, and reports whether it has set Passed. A command may return before it has its
+// effect, so a fault that nobody has felt gets the whole patience.
+func (w *FaultWatch) Passes(now int64, pub role.Progress, subs role.Cuts) bool {
+	const calmTime = int64(10 * time.Second)
+	if w.StruckAt == 0 || w.Passed || w.Over {
+		return false
+	}
+	w.felt = w.felt || pub.Cuts.SinceFault+subs.SinceFault > 0 || now-max(pub.AllSucceededAt, w.StruckAt) > w.longestRound
+	clients := Flow{Pubs: pub.Cuts, Subs: subs}
+	calm := w.roundStart == now && !clients.anyAway() && now-max(w.steadySince, clients.backAt()) >= calmTime
+	seenThrough := w.felt && !w.mayHide && now-w.allFlowSince >= calmTime
+	w.Passed = calm && (seenThrough || now > w.EndedAt+w.patience)
+	return w.Passed
+}
+
+// FaultPassed reports whether the trial has had its fault, and left it behind.
+func (w *Watched) FaultPassed() bool { return w.Fault != nil && w.Fault.Passed }
 
 func (w *FaultWatch) beginRound(now int64, pub role.Progress, subs []role.SubscriberProgress) {
 	w.roundStart, w.succeededAt = now, pub.AllSucceededAt

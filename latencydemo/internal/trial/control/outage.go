@@ -49,12 +49,21 @@ type Flow struct {
 	Arrived     int64 // messages that have reached their end
 	Stalled     bool  // nothing has moved for the idle timeout
 	MayRest     bool  // nothing needs to arrive
+	FaultPassed bool  // see FaultWatch.Passed
+}
+
+// cutSince reports whether a side has lost a connection between two polls, other than to a planned fault.
+func (f Flow) cutSince(before, now role.Cuts) bool {
+	if f.FaultPassed {
+		return now.Count > before.Count
+	}
+	return now.Count-now.SinceFault > before.Count-before.SinceFault
 }
 
 // briefSilence is how long a server may stay silent while nothing else shows that it is gone, and at the end of the run.
 const briefSilence = 30 * time.Second
 
-// NewOutageWatch returns the watch for a plan that Reconnects, whose measurement began at start.
+// NewOutageWatch returns the watch for a measurement that began at start.
 func NewOutageWatch(p *runplan.Plan, start int64) *OutageWatch {
 	rest := p.LongestGap() + p.LongestPause()
 	w := &OutageWatch{usualGap: int64(time.Second + rest), patience: int64(p.OutagePatience()), arrivedAt: start}
@@ -86,10 +95,10 @@ func (w *OutageWatch) Spans(end int64) (spans []causes.Span) {
 
 // Update takes a poll.
 func (w *OutageWatch) Update(now int64, f Flow) {
-	if f.Pubs.Count > w.last.Pubs.Count {
+	if f.cutSince(w.last.Pubs, f.Pubs) {
 		w.begin(f.Pubs.LostAt, f.Pubs.Error).Publishers = true
 	}
-	if f.Subs.Count > w.last.Subs.Count {
+	if f.cutSince(w.last.Subs, f.Subs) {
 		w.begin(f.Subs.LostAt, f.Subs.Error).Subscribers = true
 	}
 	arrives := f.Arrived != w.last.Arrived

@@ -20,10 +20,11 @@ import (
 
 // faultTime tells the clients of a process when the fault of their case is due. The runner causes it a little later.
 type faultTime struct {
-	after time.Duration // the end of the warm-up
-	steps workload.RateProfile
-	clock *clock.Clock
-	at    atomic.Int64 // 0 during the warm-up
+	after  time.Duration // the end of the warm-up
+	steps  workload.RateProfile
+	clock  *clock.Clock
+	at     atomic.Int64 // 0 during the warm-up
+	passed atomic.Bool
 
 	watches     []*stopWatch // one for each client
 	connectTime atomic.Int64 // see driver.Server
@@ -84,6 +85,7 @@ func outlast[Clients, One any](f *faultTime, h *hooks[Clients, One]) {
 	dial := h.dial
 	h.dial = func(a *role.Access) (Clients, error) { return dial(f.watching(a)) }
 	h.marked.add(f.mark)
+	h.faultPassed = func() { f.passed.Store(true) }
 	h.stopped.add(func(r *role.Result) {
 		r.Timeouts = f.timeoutsSoFar()
 		for _, w := range f.watches {
@@ -91,6 +93,12 @@ func outlast[Clients, One any](f *faultTime, h *hooks[Clients, One]) {
 		}
 	})
 }
+
+// FaultPassed implements role.ClientSide.
+func (s *publishers) FaultPassed() { s.hooks.faultPassed() }
+
+// FaultPassed implements role.ClientSide.
+func (s *Subscribers) FaultPassed() { s.hooks.faultPassed() }
 
 func (f *faultTime) mark(startNs int64) { f.at.Store(startNs + int64(f.after)) }
 
@@ -166,7 +174,7 @@ func (w *stopWatch) published(done success) {
 // progress notes that messages were acknowledged, or delivered for the first time, at the given time.
 func (w *stopWatch) progress(at int64, messages measure.Span) {
 	last := w.last.Load()
-	if due := w.fault.at.Load(); due != 0 && at >= due {
+	if due := w.fault.at.Load(); due != 0 && at >= due && !w.fault.passed.Load() {
 		since := min(cmp.Or(last, due), messages.Oldest)
 		since += w.fault.restBetween(since, messages.Oldest)
 		w.longest = longerStop(w.longest, runrecord.Stop{AtNs: since, Ns: at - since})

@@ -30,6 +30,8 @@ type hooks[Clients, One any] struct {
 	marked  calls[int64] // with the start of the measurement
 	stopped calls[*role.Result]
 
+	faultPassed func() // nil without a fault
+
 	// For a kind that has clients of its own. join is called before the first message, and leave before the driver's clients close.
 	join  func(ctx context.Context, a *role.Access, tag uint32) error
 	leave func(context.Context, *role.Result)

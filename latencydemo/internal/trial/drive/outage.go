@@ -38,12 +38,12 @@ func (s *Subscribers) reconnect() {
 	})
 }
 
-// reconnect has wrap applied to the clients of a side, if its trial may have an outage. The log is nil unless the plan Reconnects.
+// reconnect has wrap applied to the clients of a side, if its trial may have an outage. Otherwise the log is nil.
 func reconnect[C redial.Closer, One any](
 	h *hooks[C, One], d redialler[C], clock *clock.Clock, wrap func(C, redial.Policy[C]) C,
 ) (log *redial.Log) {
+	log = &redial.Log{Now: clock.Now}
 	if d.plan.Reconnects() {
-		log = &redial.Log{Now: clock.Now}
 		h.marked.add(func(int64) { log.Open() })
 	} else if !d.plan.Case.Fault.Planned() {
 		return nil

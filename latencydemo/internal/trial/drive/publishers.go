@@ -48,7 +48,7 @@ type publishers struct {
 	lead       *lead                // nil unless the plan is Led
 	passed     *passedCount         // nil unless the near end of a path stores
 	room       *roomGate            // nil unless a server is in use
-	cuts       *redial.Log          // nil unless the plan Reconnects
+	cuts       *redial.Log          // nil unless the plan Reconnects, or has a fault
 	slicer     *Slicer              // nil unless the trial runs in slices
 	leadResult *runrecord.Lead      // of the measurement
 	warnings   []string             // of the warm-up

@@ -37,7 +37,7 @@ type Subscribers struct {
 	monitor *transport.Monitor
 	subs    []*subscriber
 	tracer  *tracing.Tracer // nil if tracing is off
-	cuts    *redial.Log     // nil unless the plan Reconnects
+	cuts    *redial.Log     // nil unless the plan Reconnects, or has a fault
 	wg      sync.WaitGroup
 	cancel  context.CancelFunc // ends every read
 	awaits  []func()           // the results of subscriber.receive

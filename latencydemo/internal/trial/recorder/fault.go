@@ -19,7 +19,7 @@ func recordFault(j *job, r *runrecord.Record) {
 		r.Fault.EndedAtNs = new(w.EndedAt - firstPublishAt)
 	}
 	stopOf := func(side *role.Result) *runrecord.Stop {
-		if stop := optional.OrZero(side).LongestStop; w.Recovered && stop.Ns > 0 {
+		if stop := optional.OrZero(side).LongestStop; !w.Disturbed() && stop.Ns > 0 {
 			return &runrecord.Stop{AtNs: stop.AtNs - firstPublishAt, Ns: stop.Ns, ClientTimeout: j.TimeoutThatEnded(stop)}
 		}
 		return nil

@@ -11,7 +11,7 @@ import (
 	"felix/latencydemo/internal/trial/role"
 )
 
-// Log notes the clients that lose their server when no fault is due. It is safe for concurrent use.
+// Log notes the clients that lose their server. It is safe for concurrent use.
 type Log struct {
 	Now func() int64 // the clock of the trial
 
@@ -40,7 +40,7 @@ func (l *Log) takes(err error) bool {
 }
 
 // lose counts a client as away, until back is called.
-func (l *Log) lose(why error) (back func()) {
+func (l *Log) lose(why error, faultDue bool) (back func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := &l.cuts
@@ -48,6 +48,9 @@ func (l *Log) lose(why error) (back func()) {
 		c.LostAt, c.Error, c.RetryError = l.Now(), why.Error(), ""
 	}
 	c.Count, c.Away = c.Count+1, c.Away+1
+	if faultDue {
+		c.SinceFault++
+	}
 	return func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()

@@ -26,12 +26,12 @@ type Policy[C Closer] struct {
 
 func (p *Policy[C]) goesOnAfter(err error) bool { return p.FaultDue() || p.Unplanned.takes(err) }
 
-// lose notes a client that has failed, unless that was planned. Call back when it is connected again.
+// lose notes a client that has failed. Call back when it is connected again.
 func (p *Policy[C]) lose(why error) (back func()) {
-	if p.FaultDue() {
+	if p.Unplanned == nil {
 		return func() {}
 	}
-	return p.Unplanned.lose(why)
+	return p.Unplanned.lose(why, p.FaultDue())
 }
 
 // Closer is a set of clients.

@@ -1,9 +1,11 @@
 package role
 
-// Cuts tells of the clients of one side that have lost their server when no fault was due. Times are those of the trial's clock.
+// Cuts tells of the clients of one side that have lost their server. Times are those of the trial's clock.
 type Cuts struct {
 	Count int64 `json:"count"` // how often that has happened to a client
 	Away  int   `json:"away"`  // the clients that are not connected again
+
+	SinceFault int64 `json:"since_fault,omitempty"` // the part of Count since a planned fault was due
 
 	// These are about the latest time in which any was away.
 	LostAt     int64  `json:"lost_at"`
@@ -11,3 +13,6 @@ type Cuts struct {
 	Error      string `json:"error"`                 // of the first of them
 	RetryError string `json:"retry_error,omitempty"` // of the latest attempt to come back that has failed
 }
+
+// WordFaultPassed stands for ClientSide.FaultPassed. It has no answer.
+const WordFaultPassed = "fault-passed"

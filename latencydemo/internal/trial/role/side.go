@@ -18,6 +18,7 @@ type ClientSide interface {
 	Side
 	Progress() Progress
 	Enter(BacklogPhase) // only in a case with a backlog
+	FaultPassed()       // later stops are not those of the planned fault
 }
 
 // A Router has TCP connections.

@@ -32,6 +32,11 @@ func TestLongRunOutlastsCuts(t *testing.T) {
 		{"jetstream", "nats-server", workload.Case{GroupSize: 2, SystemSet: map[string]string{"ack_wait": "1s"}}, true},
 		{"jetstream", "nats-server", workload.Case{NoSubscribers: true}, false},
 		{"rabbitmq", "rabbitmq-server", workload.Case{}, true},
+		{"nats", "nats-server", workload.Case{Reply: true, Publishers: 3, PubConns: 1}, false},
+		{"mqtt", "mosquitto", workload.Case{Reply: true, Publishers: 3, PubConns: 1}, false},
+		{"redis", "redis-server", workload.Case{Reply: true}, false},
+		{"jetstream", "nats-server", workload.Case{Reply: true}, true},
+		{"rabbitmq", "rabbitmq-server", workload.Case{Reply: true}, false},
 	} {
 		t.Run(tt.system, func(t *testing.T) {
 			needServer(t, tt.server)

@@ -10,10 +10,9 @@ var ReplyRun = &RunKind{
 		{[]string{"subjects", "backlog", "fault", "burst", "tenants", "stall"}, "reply", "cannot be used with %s"},
 	},
 	refuses: map[Use]Refusal{
-		UseTracing:      {"--trace-every follows a message one way, and --reply measures round trips", "leave --trace-every out"},
-		UseAgainst:      {"--against cannot be used with --reply: a probe has no responders", WithoutProbeHint + ", and run probe echo-relay by itself"},
-		UseReconnecting: {Text: "the way of the replies belongs to a connection"},
-		UseCeiling:      {Text: "a probe has no responders"},
+		UseTracing: {"--trace-every follows a message one way, and --reply measures round trips", "leave --trace-every out"},
+		UseAgainst: {"--against cannot be used with --reply: a probe has no responders", WithoutProbeHint + ", and run probe echo-relay by itself"},
+		UseCeiling: {Text: "a probe has no responders"},
 	},
 	resolve: resolveReply,
 	check:   checkReply,

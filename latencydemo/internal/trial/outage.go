@@ -36,14 +36,14 @@ func (t *trial) followOutages(p *polled, stalled bool) (gaveUp bool) {
 	return true
 }
 
-// followOutagesInDrain takes a poll after the load. The publishers are done, and may lose their connections.
+// followOutagesInDrain takes a poll after the load. The publishers are done, and may lose their connections unless they wait for replies.
 func (t *trial) followOutagesInDrain(subs []role.SubscriberProgress) {
 	if t.Outages == nil {
 		return
 	}
 	pubs := t.measuredPublished.Cuts
-	if since := t.pubs.Progress().Cuts; since.Count == pubs.Count {
-		pubs = since
+	if since := t.pubs.Progress(); since.Cuts.Count == pubs.Count || len(since.Replies) > 0 {
+		pubs = since.Cuts
 	}
 	flow := control.Flow{Pubs: pubs, Subs: t.subCuts, Arrived: arrived(subs), MayRest: true}
 	if t.Case.Alone() {

@@ -31,6 +31,7 @@ func TestLongRunGoesOnAfterEachOutage(t *testing.T) {
 	steps := workload.RateProfile{{Rate: 20, Length: 4 * time.Second}, {Rate: 40, Length: time.Second}}
 	for name, c := range map[string]workload.Case{
 		"even": {Rate: 20}, "steps": {RateProfile: steps}, "many": {Rate: 40, Publishers: 2, Fanout: 2}, "alone": {Rate: 20, NoSubscribers: true},
+		"replies": {Rate: 20, Reply: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulated(t, func(t *testing.T, m *trialtest.Machine) {

@@ -63,7 +63,7 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 			stranger: strangerAt(subs.server, exchange), works: subs.load.Slow.TimeOf(stream, i) > 0,
 		}
 	}
-	if due := subs.server.FaultDue; due != nil && due() {
+	if due := subs.server.FaultDue; due != nil && due() && !subs.load.Reply { // rejoin makes no responder
 		if s := rejoin(ctx, fresh); s != nil {
 			return s, nil
 		}

@@ -19,9 +19,7 @@ import (
 
 // reconnect makes the publishers outlast the outages of their trial, planned or not.
 func (s *publishers) reconnect() {
-	d := redialler[driver.Publishers]{
-		plan: s.plan, monitor: s.monitor, open: sut.Target.Publishers, nodesOf: func(n runplan.Nodes) []string { return n.Publishers },
-	}
+	d := publisherRedialler(s.plan, s.monitor)
 	if s.cuts = reconnect(&s.hooks, d, s.clock, redial.Publishers); s.cuts != nil && s.lead != nil {
 		s.lead.patience += s.plan.OutagePatience() // the runner decides when an outage has lasted too long
 	}
@@ -29,9 +27,7 @@ func (s *publishers) reconnect() {
 
 // reconnect does the same for the subscribers.
 func (s *Subscribers) reconnect() {
-	d := redialler[driver.Subscribers]{
-		plan: s.plan, monitor: s.monitor, open: sut.Target.Subscribers, nodesOf: func(n runplan.Nodes) []string { return n.Subscribers },
-	}
+	d := subscriberRedialler(s.plan, s.monitor)
 	s.cuts = reconnect(&s.hooks, d, s.clock, func(first driver.Subscribers, policy redial.Policy[driver.Subscribers]) driver.Subscribers {
 		s.listMore = true
 		return redial.Subscribers(first, policy, subscribesAtOnce(s.plan))
@@ -40,7 +36,7 @@ func (s *Subscribers) reconnect() {
 
 // reconnect has wrap applied to the clients of a side, if its trial may have an outage. Otherwise the log is nil.
 func reconnect[C redial.Closer, One any](
-	h *hooks[C, One], d redialler[C], clock *clock.Clock, wrap func(C, redial.Policy[C]) C,
+	h *hooks[C, One], d *redialler[C], clock *clock.Clock, wrap func(C, redial.Policy[C]) C,
 ) (log *redial.Log) {
 	log = &redial.Log{Now: clock.Now}
 	if d.plan.Reconnects() {
@@ -54,8 +50,7 @@ func reconnect[C redial.Closer, One any](
 		if err != nil {
 			return first, err
 		}
-		d.plan, d.access = new(*d.plan), a
-		return wrap(first, redial.Policy[C]{FaultDue: d.faultDue, Unplanned: log, Dial: d.dial}), nil
+		return wrap(first, d.policy(a, log)), nil
 	}
 	return log
 }
@@ -68,6 +63,24 @@ type redialler[C redial.Closer] struct {
 	open    func(sut.Target, context.Context, *role.Access, *transport.Monitor, sut.Tracing) (C, error)
 	nodesOf func(runplan.Nodes) []string
 	turns   int
+}
+
+func publisherRedialler(p *runplan.Plan, monitor *transport.Monitor) *redialler[driver.Publishers] {
+	return &redialler[driver.Publishers]{
+		plan: p, monitor: monitor, open: sut.Target.Publishers, nodesOf: func(n runplan.Nodes) []string { return n.Publishers },
+	}
+}
+
+func subscriberRedialler(p *runplan.Plan, monitor *transport.Monitor) *redialler[driver.Subscribers] {
+	return &redialler[driver.Subscribers]{
+		plan: p, monitor: monitor, open: sut.Target.Subscribers, nodesOf: func(n runplan.Nodes) []string { return n.Subscribers },
+	}
+}
+
+// policy is called once the first clients have connected through a.
+func (d *redialler[C]) policy(a *role.Access, log *redial.Log) redial.Policy[C] {
+	d.plan, d.access = new(*d.plan), a
+	return redial.Policy[C]{FaultDue: d.faultDue, Unplanned: log, Dial: d.dial}
 }
 
 func (d *redialler[C]) faultDue() bool { return d.access.FaultDue != nil && d.access.FaultDue() }
@@ -123,4 +136,22 @@ func (d *redialler[C]) waysAroundFault() (ways []*role.Access) {
 func unusedFirst(inUse, all []string) []string {
 	unused := slices.DeleteFunc(slices.Clone(all), func(node string) bool { return slices.Contains(inUse, node) })
 	return append(unused, inUse...)
+}
+
+// publishers opens the clients that send the replies. With a log, they outlast outages.
+func (w wayBack) publishers(ctx context.Context, monitor *transport.Monitor, log *redial.Log) (driver.Publishers, error) {
+	first, err := w.target.Publishers(ctx, w.access, monitor, sut.Tracing{})
+	if err != nil || log == nil {
+		return first, err
+	}
+	return redial.Publishers(first, publisherRedialler(w.plan, monitor).policy(w.access, log)), nil
+}
+
+// subscribers does the same for those that receive them.
+func (w wayBack) subscribers(ctx context.Context, monitor *transport.Monitor, log *redial.Log) (driver.Subscribers, error) {
+	first, err := w.target.Subscribers(ctx, w.access, monitor, sut.Tracing{})
+	if err != nil || log == nil {
+		return first, err
+	}
+	return redial.Subscribers(first, subscriberRedialler(w.plan, monitor).policy(w.access, log), subscribesAtOnce(w.plan)), nil
 }

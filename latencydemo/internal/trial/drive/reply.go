@@ -121,7 +121,7 @@ func (r *requesters) makeInboxes() error {
 		receiver, err := measure.NewReceiver(measure.ReceiverConfig{
 			ID: fmt.Sprintf("%d.%d", stream, group), Tag: ReplyTag(r.tag, group), Stream: uint32(stream), Publishers: c.AllPublishers(),
 			OrderPromised: oneWay && p.PromisesOrder(), Group: &measure.GroupConfig{Members: 1, ByMember: oneWay},
-			PayloadLen: c.MessageBytes(), Fillers: fillers, Shared: p.SharedTags(r.tag), Receivers: c.Groups(),
+			PayloadLen: c.MessageBytes(), Fillers: fillers, Shared: p.SharedTags(r.tag), Receivers: c.Groups(), ListMore: p.Reconnects(),
 		})
 		if err != nil {
 			return err
@@ -150,6 +150,7 @@ func (r *requesters) subscribe(ctx context.Context, back wayBack) error {
 		}
 		if c.Load == workload.LoadClosed {
 			q.loop = newReplyLoop(g, r.pubs.plan.Sizes.IdleTimeout)
+			q.loop.keepsProbing = r.pubs.plan.Reconnects()
 			g.pub = q.loop
 		}
 		r.all = append(r.all, q)
@@ -160,7 +161,7 @@ func (r *requesters) subscribe(ctx context.Context, back wayBack) error {
 
 func (r *requesters) subscribeToStream(ctx context.Context, back wayBack, publisher int) (driver.Subscription, error) {
 	if r.second == nil {
-		subs, err := back.target.Subscribers(ctx, back.access, r.pubs.monitor, sut.Tracing{})
+		subs, err := back.subscribers(ctx, r.pubs.monitor, r.pubs.cuts)
 		if err != nil {
 			return nil, err
 		}

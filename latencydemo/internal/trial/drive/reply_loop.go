@@ -18,8 +18,9 @@ import (
 // calls a reply lost, which is for the drain and the ledger to say.
 type replyLoop struct {
 	driver.Publisher
-	generator   *generator
-	idleTimeout time.Duration
+	generator    *generator
+	idleTimeout  time.Duration
+	keepsProbing bool // beyond the idle timeout, because the run waits for the end of an outage
 
 	mu       sync.Mutex
 	received []reply
@@ -133,7 +134,7 @@ func (l *replyLoop) giveUpOldest(waitBegan int64) bool {
 	case oldest.sentAt < l.newestAnswered, l.generator.settling && silence >= patience:
 	case time.Duration(now-waitBegan) < leadTick: // the replies may follow an ack that was late itself
 		return false
-	case silence >= max(l.probeAt, patience) && silence < l.idleTimeout:
+	case silence >= max(l.probeAt, patience) && (silence < l.idleTimeout || l.keepsProbing):
 		l.probeAt = silence + min(silence, maxProbePause)
 	default:
 		return false

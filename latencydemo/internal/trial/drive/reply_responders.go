@@ -13,8 +13,8 @@ import (
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/measure/stamped"
+	"felix/latencydemo/internal/trial/redial"
 	"felix/latencydemo/internal/trial/role"
-	"felix/latencydemo/internal/trial/target/marker"
 	"felix/latencydemo/internal/trial/target/sut"
 )
 
@@ -51,10 +51,10 @@ func subscribeResponders(s *Subscribers) {
 
 func (r *responders) open(ctx context.Context, a *role.Access, tag uint32) error {
 	s, c := r.subs, &r.subs.plan.Case
-	if marker.Optional[driver.Responder](s.subs[0].members[0].subscription) == nil {
+	if redial.Responder(s.subs[0].members[0].subscription) == nil {
 		back, err := newWayBack(s.plan, a)
 		if err == nil {
-			r.second, err = back.target.Publishers(ctx, back.access, s.monitor, sut.Tracing{})
+			r.second, err = back.publishers(ctx, s.monitor, s.cuts)
 		}
 		if err != nil {
 			return fmt.Errorf("connect for the replies: %w", err)
@@ -70,7 +70,7 @@ func (r *responders) open(ctx context.Context, a *role.Access, tag uint32) error
 			if index := group*c.Members() + i; r.second != nil {
 				one.pub, one.failer = r.second.Publisher(index), sut.FailerOf(r.second, index)
 			} else {
-				one.native = marker.Optional[driver.Responder](m.subscription)
+				one.native = redial.Responder(m.subscription)
 			}
 			m.responder = one
 			r.all[group] = append(r.all[group], one)

@@ -86,12 +86,19 @@ func addReplies(j *job, phase stamped.Phase, accounts []measure.SubscriberAccoun
 		missing := max(0, a.Delivered-back.Delivered)
 		unsent := min(missing, notTaken.Refused[phase]+notTaken.Failed[phase])
 		a.Expected, missing = a.Expected-unsent, missing-unsent
+		if j.HadOutage() { // a publisher that has lost the ack of a request is not owed its reply
+			inDoubt := min(missing, max(0, a.InDoubtDelivered-back.InDoubtDelivered))
+			a.Expected, a.InDoubtDelivered, missing = a.Expected-inDoubt, a.InDoubtDelivered-inDoubt, missing-inDoubt
+		}
 		if j.leftUnderWay(phase) {
 			a.NotAwaited, missing = a.NotAwaited+missing, 0
 		}
 		if missing > 0 && storesReplies(j) {
 			read := notLost(back, j.ReplySearches[i].Of(phase), missing)
 			a.FinalRead, missing = a.FinalRead.Plus(read), missing-read.Stored-read.Unknown
+		}
+		if missing > 0 && j.HadOutage() {
+			a.Gone = back.Gone
 		}
 		a.Lost, a.Unaccounted = a.Lost+missing, a.Unaccounted+missing
 		a.Delivered, a.Missing, a.P50Ns, a.P99Ns = min(a.Delivered, back.Delivered), back.Missing, back.P50Ns, back.P99Ns

@@ -21,6 +21,7 @@ type publishers struct {
 	ctx      context.Context // ends every link
 	cancel   context.CancelFunc
 	watchers sync.WaitGroup
+	asking   sync.Mutex                          // calls of driver.Requester.Replies must not overlap
 	watched  map[<-chan struct{}]context.Context // the results of watch, by the channel of the failer; guarded by pool.mu
 }
 
@@ -93,6 +94,8 @@ type link struct {
 	failer driver.Failer   // may be nil
 	alive  context.Context // done once the publisher has failed; it has then left the set, or will with its next batch
 	fail   context.CancelCauseFunc
+
+	hasReplies bool // see replies.moveTo
 
 	// The latest call of within.
 	outer, inner context.Context
@@ -172,6 +175,8 @@ type publisher struct {
 	index int
 	link  *link // nil between two sets
 
+	replies *replies // nil unless the protocol carries replies to it
+
 	fill     func([][]byte) // of the current batch; nil once it was called
 	noteFill func([][]byte) // fillOnce, whose method value would be allocated
 	spare    *ack           // a list of those that were waited for
@@ -209,9 +214,13 @@ func (p *publisher) publish(
 		if err := p.connect(ctx); err != nil {
 			return nil, err
 		}
-		sent, err := send(p.link.within(ctx), p.link.client)
+		linked := p.link.within(ctx)
+		err := p.replies.moveTo(linked, p.link)
 		if err == nil {
-			return p.newAck(sent), nil
+			var sent driver.Ack
+			if sent, err = send(linked, p.link.client); err == nil {
+				return p.newAck(sent), nil
+			}
 		}
 		if ctx.Err() != nil || !p.all.goesOnAfter(cmp.Or(p.link.failure(), err)) {
 			return nil, err

@@ -127,7 +127,7 @@ func TestUndisturbedLongRunMeasuresAsAShortOne(t *testing.T) {
 func TestRunThatEndsAtACutSaysWhenAndWhy(t *testing.T) {
 	for why, s := range map[string]runplan.Spec{
 		"that takes a --duration of a minute or more": soak(30*time.Second, workload.Case{Rate: 20}),
-		"an outage would pass for the capacity":       soak(0, workload.Case{Rate: 20, Ramp: 600e9}),
+		"an outage would pass for the capacity":       soak(0, workload.Case{Rate: 20, Ramp: 60e9}),
 	} {
 		t.Run(why, func(t *testing.T) {
 			simulated(t, func(t *testing.T, m *trialtest.Machine) {

@@ -18,6 +18,21 @@ func (s byteScale) after(offset int64) int64 {
 	return 0
 }
 
+func (s byteScale) total() int64 { return s[len(s)-1].bytes - s[0].bytes }
+
+// inLog returns the scale of a whole log of a known size, given s as the estimate of its unread part, and that of the bytes before.
+// Samples can miss a few large messages. The bytes that neither estimate explains therefore count as the last to be read.
+func (s byteScale) inLog(start, read, size int64) byteScale {
+	end := s[len(s)-1]
+	unexplained := max(0, size-read-s.total())
+	whole := byteScale{{start, 0}}
+	for _, m := range s[:len(s)-1] {
+		whole = append(whole, mark{m.offset, max(0, size-unexplained-(end.bytes-m.bytes))})
+	}
+	// Two marks at the end make a step: only a reader of everything is past those bytes.
+	return append(whole, mark{end.offset, size - unexplained}, mark{end.offset, size})
+}
+
 // extend moves the end. It keeps the old one as a mark only if that lies at least step bytes after the one before.
 func (s *byteScale) extend(end, grown, step int64) {
 	marks := *s

@@ -46,6 +46,7 @@ func TestInhabited(t *testing.T) {
 	t.Run("contract", u.testHarmsNothing)
 	t.Run("remove", u.testRemove)
 	t.Run("rooms of topics", u.testRoomsOfTopics)
+	t.Run("uneven messages", u.testUnevenMessages)
 	t.Run("few rights", u.testFewRights)
 	t.Run("unread messages", u.testUnreadMessages)
 	t.Run("doubts", u.testNamesItsDoubts)

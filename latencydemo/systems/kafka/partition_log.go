@@ -109,6 +109,25 @@ func (l partitionLog) sample(ctx context.Context, from, to int64, fetches int) (
 	return bytes, nil
 }
 
+// generousScale estimates the bytes from an offset to the end in so many stretches. Each counts as if all its records were as large
+// as those at its heavier end.
+func (l partitionLog) generousScale(ctx context.Context, from int64, stretches int) (byteScale, error) {
+	scale := byteScale{{from, 0}}
+	if from >= l.end {
+		return scale, nil
+	}
+	first, err := l.fetch(ctx, from, sampleBytes)
+	for left := int64(stretches); from < l.end && err == nil; left-- {
+		count := max(1, (l.end-from)/left)
+		var last excerpt
+		last, err = l.fetch(ctx, from+count-1, sampleBytes)
+		bytes := int64(max(first.meanSize, last.meanSize) * float64(count))
+		from, first = from+count, last
+		scale = append(scale, mark{from, scale.total() + bytes})
+	}
+	return scale, err
+}
+
 // search returns the offset of the first record from an offset on that matches. Otherwise it returns how far it has come: to the
 // end, to an error, or to where it had asked for budget bytes.
 func (l partitionLog) search(ctx context.Context, from, budget int64, matches func(*kgo.Record) bool) (at int64, found bool, _ error) {

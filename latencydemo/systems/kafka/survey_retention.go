@@ -192,19 +192,19 @@ func (l *retainedLog) weigh(ctx context.Context, samples int) (err error) {
 		firstUnread = min(firstUnread, l.firstForeign)
 	}
 	whole := byteScale{{l.start, 0}, {l.end, size}}
-	if sized && firstUnread == l.start {
+	if sized && firstUnread == l.end {
 		l.scale = whole
 		return nil
 	}
 	var read int64
-	unread, err := l.sample(ctx, firstUnread, l.end, samples)
-	if sized {
-		unread = min(unread, size)
-		read = size - unread
-	} else if err == nil {
-		read, err = l.sample(ctx, l.start, firstUnread, 1)
+	unread, err := l.generousScale(ctx, firstUnread, samples)
+	if err == nil {
+		read, err = l.sample(ctx, l.start, firstUnread, samples)
 	}
-	l.scale = byteScale{{l.start, 0}, {firstUnread, read}, {l.end, read + unread}}
+	if !sized {
+		size = read + unread.total()
+	}
+	l.scale = unread.inLog(l.start, read, size)
 	if isDenied(err) {
 		l.scale, l.unreadable, l.unweighed, err = whole, true, !sized, nil
 	}

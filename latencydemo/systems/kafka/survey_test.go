@@ -3,6 +3,7 @@ package kafka
 import (
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -57,6 +58,7 @@ func TestRoomsOfTopics(t *testing.T) {
 	t.Parallel()
 	_, n := startFake(t)
 	n.testRoomsOfTopics(t)
+	n.testUnevenMessages(t)
 }
 
 const keepsFourMB = "retention.bytes=4000000 segment.bytes=1048576"
@@ -121,6 +123,40 @@ func (n *neighbour) testRoomsOfTopics(t *testing.T) {
 				must(t, errors.Join(err, answers.Error()))
 			}
 			wantRooms(t, look(), tt.want)
+		})
+	}
+}
+
+// A few large messages hold most of the bytes, and samples can miss them.
+func (n *neighbour) testUnevenMessages(t *testing.T) {
+	const small, large = 20_000, 200 // messages of 10 B and of 10 kB
+	for _, tt := range []struct {
+		topic         string
+		smallBefore   int
+		first, second int64 // what the group has committed at two looks
+	}{
+		{"large-first", 10, 10, 10},
+		{"large-hidden", 10_300, 10, 10},
+		{"large-last", small, 10, 10},
+		{"large-hidden-approached", 10_300, 0, 10_000},
+		{"large-last-approached", small, 0, small - 2000},
+	} {
+		t.Run(tt.topic, func(t *testing.T) {
+			n.addTopic(t, tt.topic, 1, keepsFourMB)
+			n.write(t, tt.topic, theirs, tt.smallBefore, 10)
+			n.write(t, tt.topic, theirs, large, 10_000)
+			n.write(t, tt.topic, theirs, small-tt.smallBefore, 10)
+			n.commit(t, "slow-"+tt.topic, tt.topic, tt.first)
+			trial := trialOf(t, caseWith(t, ""))
+			look := surveyOf(t, trial, n.prepare(t, trial, tt.topic))
+			look()
+			n.commit(t, "slow-"+tt.topic, tt.topic, tt.second)
+			rooms := look().Rooms
+			i := slices.IndexFunc(rooms, func(r driver.Room) bool { return r.WhenFull == driver.DropsUnread })
+			const besideAll, besideLarge = 1e6, 2e6 // the first allows for the headers of small batches
+			if i < 0 || rooms[i].Free < besideAll || rooms[i].Free > besideLarge {
+				t.Errorf("want %v to %v bytes free in %+v", besideAll, besideLarge, rooms)
+			}
 		})
 	}
 }

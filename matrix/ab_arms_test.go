@@ -106,6 +106,7 @@ func TestABArms(t *testing.T) {
 
 // In each round every arm runs once, back to back. On average, all arms have the same place in a round.
 func TestABArmsAreBalanced(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	dir := filepath.Join(b.dir, "s")

@@ -10,10 +10,13 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/testkit/racetest"
 )
 
 // A file that only set on_inconclusive had to name grids, and so lost most of the gate without a word.
 func TestPlanOfAGateFile(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	file := filepath.Join(b.dir, "mine.yml")
@@ -31,6 +34,7 @@ func TestPlanOfAGateFile(t *testing.T) {
 }
 
 func TestPrintedWaiverAcceptsTheFailure(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:slow")
 	args := append(strings.Fields("ab --cooldown 0 --sentinel 0 --no-report --no-explain"), twoBinaries(b)...)
@@ -46,6 +50,7 @@ func TestPrintedWaiverAcceptsTheFailure(t *testing.T) {
 
 // Base hangs in both trials of the crowded case, so fitting it takes two timeouts, which the budget did not count.
 func TestBudgetCountsFitting(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=base:hang-in-churn")
 	grid := "why: a test\nblocks:\n  - why: churn\n    base: {payload: 256, batch: 1, rate: 100, churn: 10}\n"

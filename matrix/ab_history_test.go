@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/testkit/racetest"
 )
 
 // trialsByPayload counts the records of the session in dir.
@@ -22,6 +24,7 @@ func (b *bench) trialsByPayload(dir string) map[int]int {
 
 // Neither a regression nor an interruption keeps a case from its pairs.
 func TestHistoryGateMeasuresEveryCase(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	const pairs = 7
 	b, dir := newBench(t, "FAKE_AB=head:crawl"), filepath.Join(t.TempDir(), "s")

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/testkit/racetest"
 )
 
 // withLongCase has one short case, which may not end before its tenth pair, and the built-in long one.
@@ -28,6 +30,7 @@ func (b *bench) longAndShortPairs(session string) (pairs [2]int) {
 }
 
 func TestABFailsALeakInTheLongCase(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:leak")
 	args := slices.Concat([]string{"ab", "--cooldown=0", "--sentinel=0", "--no-report", "--gate", b.gateFile(withLongCase)}, twoBinaries(b))
@@ -56,6 +59,7 @@ func TestABFailsALeakInTheLongCase(t *testing.T) {
 }
 
 func TestLongCaseInThePlan(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	short := b.file("short.yml", "why: w\nsizes: {duration: 5s}\nblocks:\n  - base: {rate: 100}\n")

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/gate"
+	"felix/internal/testkit/racetest"
 )
 
 // repeatArgs returns the arguments of the command that a verdict gives, as a shell reads them.
@@ -29,6 +30,7 @@ func repeatArgs(t *testing.T, verdict string) []string {
 }
 
 func TestABRepeatsTheFailedCase(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, fake := range []string{"head:crawl", "head:crash"} {
 		t.Run(fake, func(t *testing.T) {

@@ -130,6 +130,7 @@ func TestABExitCodes(t *testing.T) {
 
 // Who asks for one look wants a ratio with its interval, as for a map of two systems, however bad head is.
 func TestABWithOneLookMeasuresAllPairs(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:crawl")
 	dir := filepath.Join(b.dir, "s")
@@ -141,6 +142,7 @@ func TestABWithOneLookMeasuresAllPairs(t *testing.T) {
 
 // A session records both arms of every pair exactly once, with the same seed. Each arm comes first in half of the pairs.
 func TestABKeepsPairs(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	dir := filepath.Join(b.dir, "s")
@@ -215,6 +217,7 @@ func TestABKeepsPairs(t *testing.T) {
 
 // --dry-run prints the plan and runs nothing.
 func TestABPlan(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	code, stdout, _ := b.ab("ab", "--bin", executable(t), "--head-set", "env.ARM=head", "--dry-run", "--looks", "12,20,30")
@@ -233,6 +236,7 @@ func TestABPlan(t *testing.T) {
 // A budget that will not do gets a warning, and the gate measures. When a budget is used up, no other pair
 // begins, and the recorded pairs are judged.
 func TestABBudget(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	args := append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--sentinel", "0", "--cooldown", "0", "--session-dir", filepath.Join(b.dir, "s"))

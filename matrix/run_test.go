@@ -312,6 +312,7 @@ func TestRunCalibrate(t *testing.T) {
 // What makes the figures doubtful once stayed in the records: matrix ab --calibrate marked nothing, and nobody saw the warnings
 // about a link.
 func TestDoubtsReachTheUser(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=all:link")
 	_, stdout, stderr := b.ab("ab", "--gate", b.gateFile(""), "--bin", executable(t), "--head-set", "env.ARM=head", "--calibrate")

@@ -297,6 +297,7 @@ func keptServerEndsWithMatrix(t *testing.T, bin string) {
 }
 
 func TestTargetsInPlans(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t)
 	for _, tt := range []struct {

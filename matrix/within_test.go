@@ -5,10 +5,13 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"felix/internal/testkit/racetest"
 )
 
 // A session keeps its --within, so that it goes on to the same end when it is resumed.
 func TestWithinIsResumed(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	args := strings.Fields("ab --cooldown 0 --sentinel 0 --no-report --within 20% --budget 1ns --session s")
@@ -21,6 +24,7 @@ func TestWithinIsResumed(t *testing.T) {
 }
 
 func TestWithinForecastsARange(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	args := append(strings.Fields("ab --cooldown 0 --sentinel 0 --no-report --within 0.4% --seed 1"), "--gate", b.gateFile(oneCell+noLooks))

@@ -63,6 +63,7 @@ func ciAmongFakes(t *testing.T) (root string, run func(args, fails string) (out 
 }
 
 func TestCISteps(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	_, run := ciAmongFakes(t)
 	const (
@@ -91,7 +92,7 @@ func TestCISteps(t *testing.T) {
 	}{
 		{"", "", result{always, 0, ""}, "NOT TESTED\nci:   these steps: build install"},
 		{"", "kafka", result{"download verify tidy format linter lint actions readme tools servers", 1, ""}, "these steps: test clock race build"},
-		{"", "11 test ./... -skip ^TestContract$ -json", result{"download verify tidy format linter lint actions readme tools servers test", 1, ""}, "FAILED in step test"},
+		{"", "11 test -vet=off ./... -skip ^TestContract$ -json", result{"download verify tidy format linter lint actions readme tools servers test", 1, ""}, "FAILED in step test"},
 		{"", "clock disturbed", result{always, 0, "clock: " + skipped}, ""},
 		{"", "clock elsewhere", result{always, 0, ""}, ""},
 		{"", "readme disturbed", result{always, 0, "readme: " + skipped}, ""},
@@ -119,7 +120,7 @@ func TestCISteps(t *testing.T) {
 		{"quick", "go-test disturbed", result{"format tidy linter lint quick", 0, "quick: " + skipped}, ""},
 		{"lint format lint", "", result{"linter lint format", 0, ""}, ""},
 		{"quick", " mod tidy -diff", result{"format tidy", 1, ""}, ""},
-		{"test fuzz", "11 test ./... -json -count=1", result{"tools servers readme test", 1, ""}, ""},
+		{"test fuzz", "11 test -vet=off ./... -json -count=1", result{"tools servers readme test", 1, ""}, ""},
 		{"race", "11 test " + race + " -run ^TestContract$ ./latencydemo/systems -json -count=1", result{"tools servers race", 1, ""}, ""},
 		{"lint tset", "", result{"", 2, ""}, "hint: "},
 	} {

@@ -69,7 +69,7 @@ func TestReadmeLongBlocks(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
 	readme := manualBlocks(t)["README.md"]
-	for _, want := range []string{"go install", "latencydemo", "go test ./..."} {
+	for _, want := range []string{"go install", "latencydemo", "go test -vet=off ./..."} {
 		if !slices.ContainsFunc(readme, func(b shBlock) bool { return hasCommand(b.script, want) }) {
 			t.Errorf("README.md has no sh block with the command %q", want)
 		}

@@ -11,6 +11,7 @@ import (
 	"felix/internal/felix/settings"
 	"felix/internal/felix/wire"
 	"felix/internal/plan/workload"
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/systems/internal/systemtest"
 )
@@ -66,6 +67,7 @@ func felixHabit(name string, sets ...string) systemtest.Habit {
 }
 
 func TestAwkwardFelix(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	// One habit at a time: under the race detector, the handshakes of all their runs would outlast the timeouts.
 	for _, habit := range []systemtest.Habit{

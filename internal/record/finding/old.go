@@ -2,6 +2,7 @@ package finding
 
 import (
 	"regexp"
+	"sync"
 )
 
 // This file reads what the releases up to 5c6593f wrote, whose findings are sentences without a code. No other code matches
@@ -9,10 +10,12 @@ import (
 
 type oldSign struct {
 	code    Code
-	pattern *regexp.Regexp
+	pattern func() *regexp.Regexp // compiled at its first use, because most processes read no old record
 }
 
-func sign(code Code, pattern string) oldSign { return oldSign{code, regexp.MustCompile(pattern)} }
+func sign(code Code, pattern string) oldSign {
+	return oldSign{code, sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })}
+}
 
 // named is the sign of a finding that began with what is now its code.
 func named(code Code) oldSign { return sign(code, "^"+code.name+":") }
@@ -84,7 +87,7 @@ func CodeOfOldWarning(text string) Code { return oldCode(oldWarnings, text, Code
 
 func oldCode(signs []oldSign, text string, otherwise Code) Code {
 	for _, s := range signs {
-		if s.pattern.MatchString(text) {
+		if s.pattern().MatchString(text) {
 			return s.code
 		}
 	}
@@ -94,7 +97,7 @@ func oldCode(signs []oldSign, text string, otherwise Code) Code {
 // OldFailure returns the finding in the output of an old latencydemo that has left no record, or the zero value.
 func OldFailure(output []byte) Finding {
 	for _, s := range oldFailures {
-		if match := s.pattern.FindSubmatch(output); match != nil {
+		if match := s.pattern().FindSubmatch(output); match != nil {
 			return s.code.Reason("%s", match[1])
 		}
 	}

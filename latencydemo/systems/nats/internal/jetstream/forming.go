@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -91,8 +92,34 @@ func tryCluster(ctx context.Context, js jetstream.JetStream, probe jetstream.Str
 	if _, err := js.AccountInfo(asking); err != nil || probe.Replicas <= 1 {
 		return err
 	}
+	const streamPatience = 5 * time.Second // an answer can get lost while the nodes still replace their routes
+	ctx, cancel = context.WithTimeout(ctx, streamPatience)
+	defer cancel()
 	if _, err := js.CreateStream(ctx, probe); err != nil {
 		return err
 	}
 	return js.DeleteStream(ctx, probe.Name)
+}
+
+// isPeerOffline reports whether a stream found no place because the leader has not heard of a node. The code is the same as for a
+// lack of room.
+func isPeerOffline(err error) bool {
+	refusal, ok := errors.AsType[*jetstream.APIError](err)
+	return ok && refusal.ErrorCode == noPeers && strings.Contains(refusal.Description, "peer offline")
+}
+
+// createStream gives a leader that has just been elected the time to hear of all nodes.
+func createStream(ctx context.Context, js jetstream.StreamManager, config jetstream.StreamConfig) error {
+	const interval, patience = 100 * time.Millisecond, 3 * time.Second
+	for began := time.Now(); ; {
+		_, err := js.CreateStream(ctx, config)
+		if !isPeerOffline(err) || time.Since(began) >= patience {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(interval):
+		}
+	}
 }

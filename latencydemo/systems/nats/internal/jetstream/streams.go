@@ -56,6 +56,9 @@ func streamError(ctx context.Context, verb, name string, err error) error {
 	if refusal, ok := errors.AsType[*jetstream.APIError](err); ok {
 		hint = cmp.Or(streamHints[refusal.ErrorCode], hint)
 	}
+	if isPeerOffline(err) {
+		hint = "start the missing nodes of the cluster, or lower --system-set replicas"
+	}
 	return &driver.HintError{Err: fmt.Errorf("%s stream %s: %w", verb, name, natsserver.CauseOf(ctx, err)), Hint: hint}
 }
 
@@ -182,7 +185,7 @@ func (Driver) Prepare(
 				created.Identity = config.Description
 			}
 			s.Own().Add(created)
-			_, err := js.CreateStream(ctx, config)
+			err := createStream(ctx, js, config)
 			// Only an answer proves that there is no stream: after an interrupt, the server may still create it.
 			_, answered := errors.AsType[*jetstream.APIError](err)
 			refused := answered || errors.Is(err, nats.ErrNoResponders) || errors.Is(natsserver.CauseOf(ctx, err), nats.ErrPermissionViolation)

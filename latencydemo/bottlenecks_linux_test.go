@@ -56,7 +56,7 @@ func TestPlantedBottlenecks(t *testing.T) {
 
 func gainOf(with, without *runrecord.Record) float64 {
 	m := with.Case.RunKind().Metrics[0]
-	if with.Case.Slow.HasRate() || len(with.Case.Stall) > 0 { // the median is that of the other subscribers
+	if with.Case.Slow.HasRate() { // the median is that of the other subscribers
 		m = runrecord.DeliveredBytesPerSec
 	}
 	if m.HigherIsBetter() {

@@ -241,7 +241,7 @@ func (p *Procs) UnmarshalText(text []byte) error { return p.Set(string(text)) }
 // process of a benchmark. 0 means auto; see Case.EffectiveTimerSlack and ForCommands.
 //
 // It matters because in a busy process, the Go runtime's monitor thread sleeps for 20 us at a time.
-// The slack decides how often that thread really wakes. See docs/reference/performance.md.
+// The slack decides how often that thread really wakes.
 type TimerSlack time.Duration
 
 const (

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -39,6 +40,23 @@ func awaitUnfinished(t *testing.T, dir string) *store.Unfinished {
 	}
 }
 
+// outliveDescendants makes the test wait at its end for the processes that are below pid. Those of a trial in a series do not hold
+// the command's stderr, and may still write to the test's directory after it has closed.
+func outliveDescendants(t *testing.T, pid int) {
+	for child, parent := range parents() {
+		if parent != pid {
+			continue
+		}
+		outliveDescendants(t, child)
+		t.Cleanup(func() {
+			pollUntil(t, "the end of a process", func() bool {
+				status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", child))
+				return err != nil || strings.Contains(string(status), "State:\tZ")
+			})
+		})
+	}
+}
+
 func TestKilledRunIsNotLost(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
@@ -52,6 +70,7 @@ func TestKilledRunIsNotLost(t *testing.T) {
 			dir := t.TempDir()
 			s := startWith(t, oftenReported, append(flags, dir, "--rate", "500", "--warmup", "0", "--duration", "10m")...)
 			r := awaitUnfinished(t, dir).Record
+			outliveDescendants(t, s.cmd.Process.Pid)
 			if err := s.cmd.Process.Kill(); err != nil {
 				t.Fatal(err)
 			}

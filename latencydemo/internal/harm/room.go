@@ -121,7 +121,7 @@ func (r *room) threat() string {
 
 // caveat ends a sentence about r with what the bench has had to assume.
 func (r *room) caveat() string {
-	return phrase.Either(r.Unseen == "", "", "; the bench cannot see the readers, because "+r.Unseen)
+	return phrase.Either(r.Unseen == "", "", "; the bench cannot see how much is unread, because "+r.Unseen)
 }
 
 // harm says what has happened in a room that has overflowed. The counters do not tell whose writes were the cause.

@@ -158,6 +158,57 @@ func TestLoadLeavesUnreadMessages(t *testing.T) {
 	}
 }
 
+// The sizes of some messages were taken for typical, so that a load pushed out unread ones that were larger.
+func TestLoadLeavesUnreadMessagesOfUnevenSize(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	const mayNotScan = `publish {deny: "$JS.API.CONSUMER.CREATE.>"}`
+	type messages struct{ count, bytes int }
+	for name, tt := range map[string]struct {
+		rights       string
+		read, unread []messages
+	}{
+		"the last unread are large": {"", []messages{{21_000, 1}}, []messages{{20_000, 1}, {100, 100e3}}},
+		"the first read are large":  {"", []messages{{10, 100e3}, {80_000, 1}}, []messages{{81_000, 100}}},
+		"sizes may not be read":     {mayNotScan, []messages{{900, 1}}, []messages{{100, 100e3}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := startWithRights(t, tt.rights)
+			o := owner{t, s.jetStream()}
+			stream, err := o.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "a", Subjects: []string{"a.>"}})
+			o.must(stream, err)
+			write := func(all []messages) *jetstream.StreamInfo {
+				for _, m := range all {
+					for range m.count {
+						o.must(o.js.PublishAsync("a.job", []byte(strings.Repeat("u", m.bytes)), jetstream.WithStallWait(time.Minute)))
+					}
+				}
+				<-o.js.PublishAsyncComplete()
+				info, err := stream.Info(t.Context())
+				o.must(info, err)
+				return info
+			}
+			read, full := write(tt.read).State, write(tt.unread)
+			const free, payload = 200_000, 10_000
+			full.Config.MaxBytes = int64(full.State.Bytes) + free
+			o.must(o.js.UpdateStream(t.Context(), full.Config))
+			o.must(stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{
+				Durable: "billing", DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: read.LastSeq + 1,
+			}))
+			c := coreNATS
+			c.Payload = payload
+			load := func(total int64) func(*runplan.Spec) {
+				return func(spec *runplan.Spec) { loadOf("a.in", total)(spec); asBench(spec) }
+			}
+			s.run(c, load(5))
+			r, err := s.try(c, load(int64(read.Bytes+2*free)/payload))
+			if wantNoRoom(t, r, err, "stream a (max_bytes)"); !o.has("a", read.LastSeq+1) {
+				t.Error("an unread message is gone")
+			}
+		})
+	}
+}
+
 // A path from another subject of a work queue cost its waiting jobs.
 func TestPathLeavesWaitingJobs(t *testing.T) {
 	racetest.Heavy(t)

@@ -1,18 +1,16 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/nats/internal/natsserver"
@@ -33,10 +31,8 @@ type loadedStream struct {
 	unseen      string // why it may have further readers, or ""
 	seenAll     bool   // a poll has found every reader
 	unread      unreadWatch
-	// readBytes is the size of the messages that precede the first unread one at the start. It is nil until it is needed.
-	readBytes *int64
-	unweighed bool // readBytes is only an estimate
-	seen      driver.Look
+	readPart    readPart
+	seen        driver.Look
 }
 
 // recordBytes returns what a store adds to the subject, the headers and the payload of a message.
@@ -222,10 +218,13 @@ func (l *loadedStream) pollLength(ctx context.Context, q *inquiry, before jetstr
 	if err := l.weighRead(ctx, q); err != nil {
 		return err
 	}
-	if l.unweighed {
-		l.doubt("the server does not let the bench read how large they are")
+	rooms := l.lengths(l.sizeFrom(l.unread.oldest.Seq))
+	for i, room := range rooms {
+		if room.Unit == driver.InBytes && l.oldPartlyRead() {
+			rooms[i].Unseen = l.readPart.whyPartial
+		}
 	}
-	l.addUnread(&l.unread, l.lengths(l.sizeFrom(l.unread.oldest.Seq))...)
+	l.addUnread(&l.unread, rooms...)
 
 	old := &l.first.State
 	atStart := l.lengths(int64(old.Msgs), int64(old.Bytes))
@@ -256,7 +255,7 @@ func (l *loadedStream) addUnread(u *unreadWatch, rooms ...driver.Room) {
 			l.doubt("it is too short to be watched for those that others write during the run")
 			continue
 		}
-		room.WhenFull, room.Unseen, room.Overflowed, lost = driver.DropsUnread, l.unseen, lost, 0
+		room.WhenFull, room.Unseen, room.Overflowed, lost = driver.DropsUnread, cmp.Or(l.unseen, room.Unseen), lost, 0
 		if stuck := u.oldest.foreign && !u.oldest.by.active && u.oldest.Seq <= l.first.State.LastSeq; !stuck {
 			room.Frees, room.Lasting = true, false
 		}
@@ -287,44 +286,7 @@ func (l *loadedStream) sizeFrom(seq uint64) (messages, bytes int64) {
 	messages = int64(min(now.Msgs, now.LastSeq-seq+1))
 	bytes = min(messages, l.added()) * max(l.messageBytes, int64(now.Bytes/now.Msgs))
 	if seq <= old.LastSeq {
-		bytes += int64(old.Bytes) - optional.OrZero(l.readBytes)
+		bytes += int64(old.Bytes) - l.readPart.bytesBefore(seq)
 	}
 	return messages, min(bytes, int64(now.Bytes))
-}
-
-// weighRead sets l.readBytes if max_bytes can reach old unread messages. The mean size would not do: they may be the large ones.
-// It reads the sizes of the shorter side, and takes the first of them for typical if they are too many.
-func (l *loadedStream) weighRead(ctx context.Context, q *inquiry) error {
-	c, old, unread := &l.info.Config, &l.first.State, l.unread.oldest.Seq
-	if l.readBytes != nil || c.MaxBytes <= 0 || unread <= old.FirstSeq || unread > old.LastSeq || c.Retention != jetstream.LimitsPolicy {
-		return nil
-	}
-	from, end := old.FirstSeq, unread
-	if old.LastSeq-unread < unread-old.FirstSeq {
-		from, end = unread, old.LastSeq+1
-	}
-	var bytes, messages int64
-	err := q.scan(ctx, c.Name, jetstream.ConsumerConfig{OptStartSeq: from, HeadersOnly: true}, func(m *nats.Msg, seq uint64) bool {
-		if seq >= end {
-			return false
-		}
-		payload, _ := strconv.Atoi(m.Header.Get(nats.MsgSize))
-		m.Header.Del(nats.MsgSize)
-		bytes += int64(payload+(&nats.Msg{Subject: m.Subject, Header: m.Header}).Size()) + recordBytes(c.Storage)
-		if messages++; messages == longestScan {
-			bytes = int64(float64(bytes) * float64(end-from) / float64(seq+1-from))
-		}
-		return messages < longestScan
-	})
-	switch {
-	case turnedDown(err):
-		bytes = int64(float64(old.Bytes) * float64(unread-old.FirstSeq) / float64(old.LastSeq+1-old.FirstSeq))
-		l.unweighed = true
-	case err != nil:
-		return err
-	case from == unread:
-		bytes = int64(old.Bytes) - bytes
-	}
-	l.readBytes = new(max(0, min(bytes, int64(old.Bytes))))
-	return nil
 }

@@ -48,3 +48,16 @@ func TestOutageSaysWhatDidNotArrive(t *testing.T) {
 		}
 	}
 }
+
+func TestPlannedStopIsShownBesideAnOutage(t *testing.T) {
+	for name, outages := range map[string]*runrecord.Outages{"the fault alone": nil, "an outage too": {Count: 1}} {
+		stop := &runrecord.Stop{Ns: 4.8e9}
+		r := &runrecord.Record{Fault: &runrecord.Fault{PublishStop: stop, DeliveryStop: stop}, Outages: outages}
+		r.Case.Case = workload.Case{Fanout: 1, Fault: workload.Fault{At: time.Second}}
+		r.Counts = runrecord.Counts{Published: 1000, Expected: 1000, Delivered: 1000}
+		s := &summary{Page: &display.Page{}, run: r}
+		if s.verdict(false); !regexp.MustCompile(`do not use .*4\.80? s`).MatchString(s.String()) {
+			t.Errorf("%s: the stop of 4.8 s is missing from:\n%s", name, s)
+		}
+	}
+}

@@ -31,7 +31,9 @@ func (s *summary) verdict(verbose bool) {
 	}
 	if s.run.Outages != nil {
 		s.outages()
-	} else if !s.run.Valid && figure != "" {
+	}
+	restReplacesResult := s.run.Outages != nil && s.run.Fault == nil // it does not say how long a planned fault stopped the messages
+	if !s.run.Valid && figure != "" && !restReplacesResult {
 		s.Line("do not use", "%s   %s", figure, text)
 	}
 	PrintBottleneck(s.Page, s.run.Bottleneck.Lines())

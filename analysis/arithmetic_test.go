@@ -20,6 +20,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/testkit/racetest"
 )
 
 // rounded holds the values that a printed number may have been rounded from.
@@ -201,6 +202,7 @@ func noisySession(t *testing.T, seed int) (dir string) {
 // Lines once put a paired estimate beside two medians, and a 95 % interval beside the finding of a stricter test. One page gave
 // the same change as 92.2 % and as 107 %.
 func TestEveryLineAgreesWithItsFigures(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	const sessions = 12
 	checked := make([]int, len(arithmeticRules))

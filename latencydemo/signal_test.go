@@ -221,6 +221,7 @@ func recordsIn(t *testing.T, file string) []*runrecord.Record {
 // Ctrl-C during --repeat lets the running trial drain, and no other trial starts. A terminal sends the signal to the whole
 // group, a supervisor only to the parent.
 func TestCtrlCEndsTheSequence(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		name  string

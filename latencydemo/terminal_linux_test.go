@@ -149,6 +149,7 @@ func TestSequenceInATerminal(t *testing.T) {
 
 // On a terminal, the verdict has a colour, and takes the place of the live line.
 func TestColoursOnATerminal(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		noColour string

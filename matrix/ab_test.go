@@ -76,6 +76,7 @@ func twoBinaries(b *bench) []string {
 
 // The exit code depends on what the trials of head do.
 func TestABExitCodes(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		why, fake, more string

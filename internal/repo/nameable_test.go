@@ -13,11 +13,14 @@ import (
 	"testing"
 
 	"golang.org/x/tools/go/packages"
+
+	"felix/internal/testkit/racetest"
 )
 
 // TestAPINameable checks that a program in another module can write down every type that the public packages show it, and
 // every constant of such a type.
 func TestAPINameable(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	var patterns []string
 	for _, p := range listPackages(t, "linux") {

@@ -18,6 +18,8 @@ import (
 	"testing"
 
 	"golang.org/x/tools/go/packages"
+
+	"felix/internal/testkit/racetest"
 )
 
 // A listing of an API has one line for each name that a user can reach, as "PATH: TYPE":
@@ -290,6 +292,7 @@ func (a api) breach(line string) string {
 var changedBy08e7ace = regexp.MustCompile(`#|^(broker\.Wakeup|client\.Wakeups)\.(Items|Bytes)Hist:`)
 
 func TestReleasedAPI(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	now := loadAPI(t, ".")
 	if len(now) != len(publicPackages) {

@@ -214,6 +214,7 @@ func isHiddenFlag(t *testing.T, name string) bool {
 }
 
 func TestReleasedNames(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	now := listNames(t, ".", builtPrograms(t))
 	forEachRelease(t, func(t *testing.T, dir string) {
@@ -228,6 +229,7 @@ func TestReleasedNames(t *testing.T) {
 // TestReleasedDataIsReadWhole reads every stored document and writes it again. No value may get lost or change on the way.
 // The tests of matrix do that for bisect.json, and those of client for position.json.
 func TestReleasedDataIsReadWhole(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, dir string) {
 		err := filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {

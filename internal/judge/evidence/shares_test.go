@@ -10,6 +10,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/testkit/casetest"
 	_ "felix/internal/testkit/hermetic"
+	"felix/internal/testkit/racetest"
 )
 
 // refusing returns a valid trial for each number of refused messages, of 2000.
@@ -56,6 +57,7 @@ func TestWeightOfShares(t *testing.T) {
 
 // Both sides have the same noisy shares, which are tested after each of 20 pairs as in a gate.
 func TestEqualSharesAreSeldomBlamed(t *testing.T) {
+	racetest.Heavy(t)
 	const sessions, pairs, mostBlamed = 200, 20, 4
 	for name, draw := range map[string]func(*rand.Rand) float64{
 		"steady":      func(rng *rand.Rand) float64 { return 400 + 40*rng.NormFloat64() },

@@ -16,6 +16,7 @@ import (
 )
 
 func TestHabitsOfSoundServers(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	const moment = 3 * time.Millisecond
 	systemtest.Cross(t, workload.SystemRedis,

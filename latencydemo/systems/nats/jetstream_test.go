@@ -15,6 +15,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"
 	"felix/latencydemo/driver"
@@ -328,7 +329,8 @@ func TestJetStreamBacklog(t *testing.T) {
 			t.Fatalf("backlog %+v, counts %+v", b, r.Counts)
 		}
 		const waited = 2 * 1000 // at least half of the backlog's 2,000 messages, for each subscriber
-		if timed := r.Latency.EndToEnd.N; timed > r.Counts.Delivered-waited {
+		// A busy machine may deliver nothing before the pause, and the record then has no latency.
+		if timed := optional.OrZero(r.Latency.EndToEnd).N; timed > r.Counts.Delivered-waited {
 			t.Errorf("%d of %d deliveries have a latency, although the backlog has none", timed, r.Counts.Delivered)
 		}
 	}

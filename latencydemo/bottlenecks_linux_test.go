@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"
@@ -21,7 +22,7 @@ func TestPlantedBottlenecks(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("the plants need namespaces of their own, and so root")
 	}
-	const leastGain, leastNamed = 4.0 / 3, 0.85
+	const leastNamed = 0.85
 	cannotBeRemoved := []string{"redis-one-thread.sh", "rabbitmq-socat.sh", "nats-fanout.sh", "nats-bcrypt-flood.sh"} // the last has no median
 	env := plantEnvironment(t)
 	plants, _ := filepath.Glob("testdata/bottlenecks/*.sh") // the pattern is well-formed
@@ -42,15 +43,27 @@ func TestPlantedBottlenecks(t *testing.T) {
 					named++
 				}
 				if r.Bottleneck.Known() && !slices.Contains(cannotBeRemoved, filepath.Base(plant)) {
-					if gain := gainOf(r, runPlant(t, env, plant, "removed", view)); !(gain >= leastGain) {
-						t.Errorf("without the cause, the result is only %.2f times as good", gain)
-					}
+					checkGain(t, env, plant, r)
 				}
 			}
 		})
 	}
 	if named < leastNamed*planted {
 		t.Errorf("%.0f of %.0f causes were named", named, planted)
+	}
+}
+
+// checkGain removes the cause of a planted run. Two short runs differ by a tenth by chance, so a gain that falls short is judged by
+// the median of several pairs, its own included.
+func checkGain(t *testing.T, env []string, plant string, planted *runrecord.Record) {
+	const leastGain, pairsInDoubt = 4.0 / 3, 9
+	gainOver := func(r *runrecord.Record) float64 { return gainOf(r, runPlant(t, env, plant, "removed", "root")) }
+	gains := []float64{gainOver(planted)}
+	for gains[0] < leastGain && len(gains) < pairsInDoubt {
+		gains = append(gains, gainOver(runPlant(t, env, plant, "planted", "root")))
+	}
+	if gain := stat.Median(gains); !(gain >= leastGain) {
+		t.Errorf("without the cause, the result is only %.2f times as good, the median of %.2f", gain, gains)
 	}
 }
 

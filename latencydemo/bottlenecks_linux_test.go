@@ -53,13 +53,14 @@ func TestPlantedBottlenecks(t *testing.T) {
 	}
 }
 
-// checkGain removes the cause of a planted run. Two short runs differ by a tenth by chance, so a gain that falls short is judged by
-// the median of several pairs, its own included.
+// checkGain removes the cause of a planted run. Two short runs differ by a tenth by chance, so a gain that does not clear the bar
+// by twice that is judged by the median of several pairs, its own included.
 func checkGain(t *testing.T, env []string, plant string, planted *runrecord.Record) {
 	const leastGain, pairsInDoubt = 4.0 / 3, 9
+	const clearGain = 1.2 * leastGain
 	gainOver := func(r *runrecord.Record) float64 { return gainOf(r, runPlant(t, env, plant, "removed", "root")) }
 	gains := []float64{gainOver(planted)}
-	for gains[0] < leastGain && len(gains) < pairsInDoubt {
+	for gains[0] < clearGain && len(gains) < pairsInDoubt {
 		gains = append(gains, gainOver(runPlant(t, env, plant, "planted", "root")))
 	}
 	if gain := stat.Median(gains); !(gain >= leastGain) {

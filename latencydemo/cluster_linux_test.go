@@ -310,7 +310,7 @@ func TestClusterFaults(t *testing.T) {
 
 // Rank 0 runs beside a server that was there before, and the clients on a machine of their own.
 func TestClusterNamesTheCausesOfARunningServer(t *testing.T) {
-	racetest.Only(t, racetest.Clusters)
+	racetest.Only(t, racetest.Bottlenecks)
 	if os.Geteuid() != 0 || runtime.NumCPU() < 2 {
 		t.Skip("the two machines need namespaces, and so root, and a CPU each")
 	}

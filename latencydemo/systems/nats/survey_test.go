@@ -158,12 +158,57 @@ func TestLoadLeavesUnreadMessages(t *testing.T) {
 	}
 }
 
+type messages struct{ count, bytes int }
+
+// writeAll adds messages to the stream "a" without waiting for each, and returns what the stream then is.
+func (o owner) writeAll(stream jetstream.Stream, all []messages) *jetstream.StreamInfo {
+	o.Helper()
+	for _, m := range all {
+		for range m.count {
+			o.must(o.js.PublishAsync("a.job", []byte(strings.Repeat("u", m.bytes)), jetstream.WithStallWait(time.Minute)))
+		}
+	}
+	<-o.js.PublishAsyncComplete()
+	info, err := stream.Info(o.Context())
+	o.must(info, err)
+	return info
+}
+
+// wantUnreadKept fills a stream nearly to its max_bytes, with a replica on each node. Through each node, a load that fits must then
+// run, and one that would push out an unread message must not.
+func wantUnreadKept(t *testing.T, nodes []*usersNATS, read, unread []messages, login func(*runplan.Spec)) {
+	const free, payload = 200_000, 10_000
+	o := owner{t, nodes[0].jetStream()}
+	stream, err := o.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "a", Subjects: []string{"a.>"}, Replicas: len(nodes)})
+	o.must(stream, err)
+	readPart, full := o.writeAll(stream, read).State, o.writeAll(stream, unread)
+	firstUnread := readPart.LastSeq + 1
+	full.Config.MaxBytes = int64(full.State.Bytes) + free
+	o.must(o.js.UpdateStream(t.Context(), full.Config))
+	o.must(stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{
+		Durable: "billing", DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: firstUnread,
+	}))
+	c := coreNATS
+	c.Payload = payload
+	load := func(total int64) func(*runplan.Spec) {
+		return func(spec *runplan.Spec) { loadOf("a.in", total)(spec); login(spec) }
+	}
+	for _, node := range nodes {
+		node.run(c, load(5))
+	}
+	for _, node := range nodes {
+		r, err := node.try(c, load(int64(readPart.Bytes+2*free)/payload))
+		if wantNoRoom(t, r, err, "stream a (max_bytes)"); !o.has("a", firstUnread) {
+			t.Error("an unread message is gone")
+		}
+	}
+}
+
 // The sizes of some messages were taken for typical, so that a load pushed out unread ones that were larger.
 func TestLoadLeavesUnreadMessagesOfUnevenSize(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
 	const mayNotScan = `publish {deny: "$JS.API.CONSUMER.CREATE.>"}`
-	type messages struct{ count, bytes int }
 	for name, tt := range map[string]struct {
 		rights       string
 		read, unread []messages
@@ -173,38 +218,19 @@ func TestLoadLeavesUnreadMessagesOfUnevenSize(t *testing.T) {
 		"sizes may not be read":     {mayNotScan, []messages{{900, 1}}, []messages{{100, 100e3}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := startWithRights(t, tt.rights)
-			o := owner{t, s.jetStream()}
-			stream, err := o.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "a", Subjects: []string{"a.>"}})
-			o.must(stream, err)
-			write := func(all []messages) *jetstream.StreamInfo {
-				for _, m := range all {
-					for range m.count {
-						o.must(o.js.PublishAsync("a.job", []byte(strings.Repeat("u", m.bytes)), jetstream.WithStallWait(time.Minute)))
-					}
-				}
-				<-o.js.PublishAsyncComplete()
-				info, err := stream.Info(t.Context())
-				o.must(info, err)
-				return info
-			}
-			read, full := write(tt.read).State, write(tt.unread)
-			const free, payload = 200_000, 10_000
-			full.Config.MaxBytes = int64(full.State.Bytes) + free
-			o.must(o.js.UpdateStream(t.Context(), full.Config))
-			o.must(stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{
-				Durable: "billing", DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: read.LastSeq + 1,
-			}))
-			c := coreNATS
-			c.Payload = payload
-			load := func(total int64) func(*runplan.Spec) {
-				return func(spec *runplan.Spec) { loadOf("a.in", total)(spec); asBench(spec) }
-			}
-			s.run(c, load(5))
-			r, err := s.try(c, load(int64(read.Bytes+2*free)/payload))
-			if wantNoRoom(t, r, err, "stream a (max_bytes)"); !o.has("a", read.LastSeq+1) {
-				t.Error("an unread message is gone")
-			}
+			wantUnreadKept(t, []*usersNATS{startWithRights(t, tt.rights)}, tt.read, tt.unread, asBench)
+		})
+	}
+}
+
+func TestClusterKeepsUnreadMessagesOfUnevenSize(t *testing.T) {
+	racetest.Only(t, racetest.Inhabited)
+	for name, tt := range map[string]struct{ read, unread []messages }{
+		"the last unread are large": {[]messages{{21_000, 1}}, []messages{{20_000, 1}, {100, 100e3}}},
+		"the first read are large":  {[]messages{{10, 100e3}, {20_000, 1}}, []messages{{21_000, 100}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			wantUnreadKept(t, startNATSCluster(t), tt.read, tt.unread, func(*runplan.Spec) {})
 		})
 	}
 }

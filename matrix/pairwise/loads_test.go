@@ -94,6 +94,8 @@ func sized(t *testing.T, load flags) flags {
 	case c.Ramp > 0:
 		all["link"] = "rate=4mbit" // so that it ends long before the machine is busy
 	case workload.Refuses(&c, workload.UseDuration) != nil: // it ends by itself
+	case load["connect-rate"] != "" && load["rate"] == "":
+		all["duration"] = "3s" // at the default rate of such a run, a shorter one has too few messages for a limit on the median
 	case load["rate"] != "" || workload.Refuses(&c, workload.UseTotal) != nil:
 		all["duration"] = "500ms"
 	case c.Load == workload.LoadSaturate && !c.Alone():

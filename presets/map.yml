@@ -10,8 +10,8 @@ blocks:
       batch: [1, 64]
       fanout: [1, 10]
       payload: [64, 256, 1024, 4096]
-  - why: One message at a time, each after the ack of the one before.
-    base: {payload: 256, batch: 1, load: closed, acks: per_message, topology: split, awake: "on"}
+  - why: One message at a time, each after the ack and the deliveries of the one before.
+    base: {payload: 256, batch: 1, acks: per_message, topology: split, awake: "on"}
     factors:
       fanout: [1, 10]
   - why: Messages on a schedule, with pauses between them.

@@ -4,6 +4,6 @@ blocks:
     base: {load: saturate, acks: none, topology: split, batch: 64}
     factors:
       payload: [64, 4096]
-  - why: One message at a time, each after the ack of the one before.
+  - why: One message at a time, each after the ack and the deliveries of the one before.
     sizes: {total: 4000}
-    base: {payload: 256, batch: 1, load: closed, acks: per_message, topology: split, awake: "on"}
+    base: {payload: 256, batch: 1, acks: per_message, topology: split, awake: "on"}

@@ -2,7 +2,10 @@ package session
 
 import (
 	"cmp"
+	"context"
+	"encoding/json"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,6 +19,30 @@ import (
 
 // This file serves only the latencydemo of an older release or commit, which says in words what today's gives as values. Nothing
 // else in the package reads the words of a latencydemo's errors or plans.
+
+// EqualiseLoops makes all sides wait for acks only if one is too old to wait for deliveries. It reports whether any case changed.
+func EqualiseLoops(ctx context.Context, arms ...*Arm) (changed bool) {
+	isLone := func(c workload.PlannedCase) bool { return c.Case.Lone }
+	isTooOld := func(a *Arm) bool { return slices.ContainsFunc(a.Grid.Cells, isLone) && a.lacksLoneMessages(ctx) }
+	if !slices.ContainsFunc(arms, isTooOld) {
+		return false
+	}
+	for _, a := range arms {
+		a.Grid.WaitForAcksOnly()
+		a.caseByKey = nil // the keys have changed
+	}
+	return true
+}
+
+// lacksLoneMessages reports whether the arm's latencydemo, without flags, plans a loop that waits for acks only.
+func (a *Arm) lacksLoneMessages(ctx context.Context) bool {
+	stdout, stderr, err := builds.Query(ctx, a.Binary, a.Environ(), "--dry-run", "--json", "-")
+	if err != nil {
+		return refusesPlanAsJSON(stderr) // the dry runs of the cases report any other error
+	}
+	var p runrecord.Plan
+	return json.Unmarshal([]byte(stdout), &p) != nil || !p.Case.Lone
+}
 
 // readOldWords completes p from its output. A launcher that passes no variables on makes every latencydemo look old.
 func (p *Printed) readOldWords() {

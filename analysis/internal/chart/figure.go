@@ -330,6 +330,9 @@ func describeLoad(c *workload.Case) string {
 		}
 		return fmt.Sprintf("open loop, %s msg/s, %s arrivals", withPrefix(c.Rate), c.Arrival)
 	case workload.LoadClosed:
+		if c.Lone {
+			return "closed loop that waits for all deliveries"
+		}
 		acks := strings.ReplaceAll(c.Acks.String(), "_", " ") // "per_batch" becomes "per batch"
 		return fmt.Sprintf("closed loop, acks %s, %d in flight", acks, c.Inflight)
 	case workload.LoadFlood:

@@ -7,6 +7,9 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/plan/casekey"
+	"felix/internal/plan/workload"
+	"felix/internal/small/phrase"
 )
 
 // Matched is a benchmark case that was measured on both sides of a comparison. Base and Head are the
@@ -59,7 +62,7 @@ func (m *matcher) matchAllCases() {
 	for i := range m.head.Cells {
 		c := &m.head.Cells[i]
 		if basesByCase[idOf(c)] == nil {
-			m.addMissing(c, "not in "+m.base.Label)
+			m.addMissing(c, m.base.whyLacks(c))
 		}
 	}
 }
@@ -70,13 +73,29 @@ func (m *matcher) matchCase(bases, heads []*bycase.MeasuredCase) {
 	switch {
 	case len(heads) == 0:
 		for _, base := range bases {
-			m.addMissing(base, "not in "+m.head.Label)
+			m.addMissing(base, m.head.whyLacks(base))
 		}
 	case len(bases) == 1 && len(heads) == 1:
 		m.addMatch(bases[0], heads[0]) // settings may differ, so that users can compare settings
 	default:
 		m.matchBySettings(bases, heads)
 	}
+}
+
+// whyLacks says why the side has no cell to compare with c.
+func (s Side) whyLacks(c *bycase.MeasuredCase) string {
+	if s.hasInOtherLoop(c) {
+		return "in " + s.Label + phrase.Either(c.Case.Lone, " it waits for acks only", " it also waits for the deliveries")
+	}
+	return "not in " + s.Label
+}
+
+// hasInOtherLoop reports whether the side has measured the case of c with the other kind of closed loop.
+func (s Side) hasInOtherLoop(c *bycase.MeasuredCase) bool {
+	withoutLoop := func(key string) string { return casekey.ParseKey(key).Without(workload.LoneFactor).String() }
+	return slices.ContainsFunc(s.Cells, func(own bycase.MeasuredCase) bool {
+		return own.Case.Lone != c.Case.Lone && withoutLoop(own.Key) == withoutLoop(c.Key)
+	})
 }
 
 // matchBySettings pairs each base cell with the first unmatched head cell that has the same settings.

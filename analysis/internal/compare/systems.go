@@ -58,6 +58,8 @@ func noCommonCase(base, head Side) error {
 	hint := ""
 	if systems := phrase.Distinct(slices.Concat(base.Systems(), head.Systems())); len(systems) > 1 {
 		hint = ": " + RankHint(systems...)
+	} else if slices.ContainsFunc(base.Cells, func(c bycase.MeasuredCase) bool { return head.hasInOtherLoop(&c) }) {
+		hint = ": only one of them waits for the deliveries of single messages; measure the older one again"
 	}
 	return fmt.Errorf("%s and %s have no case in common%s", base.Label, head.Label, hint)
 }

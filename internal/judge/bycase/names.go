@@ -61,7 +61,7 @@ func ShortestNames(names []string) map[string]string {
 }
 
 // incidentalFactors mostly follow from the rest of a case.
-var incidentalFactors = []string{"load", "acks", "arrival", "awake", "cpus"}
+var incidentalFactors = []string{"load", "acks", "arrival", "awake", "cpus", workload.LoneFactor}
 
 // specialFactors returns those of k that at most half of the keys have, such as publishers, and those whose level k alone has among several.
 func specialFactors(k casekey.Key, all []casekey.Key) (special []string) {

@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/judge/pairing"
 	"felix/internal/plan/casekey"
+	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
 )
 
@@ -29,7 +30,7 @@ func (x *Explanation) Answer(failed bool) []Paragraph {
 	if improved := effect != nil && !effect.worse(); c.CauseSentence() == "" || failed && improved {
 		return nil
 	}
-	load := []string{casekey.ParseKey(c.Name).Without("cpus", "awake").String()}
+	load := []string{casekey.ParseKey(c.Name).Without("cpus", "awake", workload.LoneFactor).String()}
 	if slices.ContainsFunc(c.Needs, func(n Need) bool { return n.Needed != nil && *n.Needed }) {
 		load = append(load, "the regression needs "+c.needSentences()[0])
 	}

@@ -12,6 +12,7 @@ import (
 	"felix/internal/judge/absolute"
 	"felix/internal/judge/scout"
 	"felix/internal/plan/casekey"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 )
 
@@ -192,7 +193,7 @@ func (s *Spec) WaiversFor(metrics []MetricResult, measured time.Time) (waivers [
 // tellingLevels returns a few levels of a case that select no other case of the results. Those that depend on the machine are
 // left out. A case that was measured alone may be one of a larger gate, and keeps the levels in which loads commonly differ.
 func (s *Spec) tellingLevels(caseName string, results []MetricResult) casekey.Key {
-	levels := casekey.ParseKey(caseName).Without("cpus", "awake")
+	levels := casekey.ParseKey(caseName).Without("cpus", "awake", workload.LoneFactor)
 	var others []casekey.Key
 	for i := range results {
 		if name := results[i].Case; name != caseName && scoutName(name, s.Scouts) == "" {

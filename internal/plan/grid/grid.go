@@ -63,14 +63,23 @@ func (g *Grid) build() error {
 // DisableAwake sets awake=off in every case, which lets idle processors halt. It reports whether any
 // case changed.
 func (g *Grid) DisableAwake() (changed bool) {
+	return g.changeCases(func(c *workload.Case) { c.Awake = workload.AwakeOff })
+}
+
+// WaitForAcksOnly gives the cases of lone messages the loop of an older latencydemo. It reports whether any case changed.
+func (g *Grid) WaitForAcksOnly() (changed bool) {
+	return g.changeCases(func(c *workload.Case) { c.Lone = false })
+}
+
+func (g *Grid) changeCases(change func(*workload.Case)) (changed bool) {
 	for i := range g.Cells {
-		if g.Cells[i].Case.Awake == workload.AwakeOn {
-			changed = true
-		}
-		g.Cells[i].Case.Awake = workload.AwakeOff
+		c := &g.Cells[i].Case
+		before := c.Key()
+		change(c)
+		changed = changed || c.Key() != before
 	}
 	for i := range g.expanded {
-		g.expanded[i].Case.Awake = workload.AwakeOff
+		change(&g.expanded[i].Case)
 	}
 
 	// The digest and the questions contain the keys of the cases, which may have changed.

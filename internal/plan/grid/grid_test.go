@@ -82,8 +82,8 @@ func TestGridIsEveryCombinationOfItsBlocks(t *testing.T) {
 	}
 }
 
-// awake ends the key of a case that measures a latency, unless it says otherwise.
-var awake = map[bool]string{true: " awake=on"}[runtime.GOOS == "linux"]
+// awake ends the key of a case of lone messages, unless it says otherwise.
+var awake = map[bool]string{true: " awake=on"}[runtime.GOOS == "linux"] + " waits=delivery"
 
 func TestGridOfOneCaseHasAName(t *testing.T) {
 	g := parse(t, "why: w\nblocks: [{base: {payload: 4096}}]")
@@ -148,7 +148,7 @@ func TestEveryFieldOfCaseIsAFactor(t *testing.T) {
 		"inflight": "4", "lead": "1MiB", "publishers": "2", "streams": "2", "pub_conns": "2", "pub_streams_per_conn": "2", "sharding": "rr",
 		"sub_conns": "1", "encoding": "json", "policy": "production", "topology": "split", "link": "'rtt=20ms,loss=1%'", "procs": "2", "cpus": "broker=0", "timer_slack": "1ms", "awake": "off", "profile": "high_memory",
 		"payload_file": "doc.go", "payload_random": "0.5", "payload_pool": "9", "mix_per_message": "true",
-		"no_subscribers": "0", "group_size": "4", "partitions": "8", "keys": "100",
+		"no_subscribers": "0", "lone": "closed", "group_size": "4", "partitions": "8", "keys": "100",
 		"backlog": "1MB", "fault": "'at=2s,kill'", "burst": "400", "payload_mix": "'100:95%,1KiB:5%'", "tenants": "'a:30,b:5'", "stall": "'0:1s:5s'", "slow": "'*:20MB'", "overload": "true",
 		"rate_profile": "1:1s+2:1s", "reply": "true", "setup": "./load", "subjects": "10", "idle_conns": "10", "connect_rate": "5", "churn": "5",
 		"broker_set": "broker.log_capacity", "client_set": "client.publish_queue_depth", "transport_set": "transport.keep_alive_ms", "system_set": "system.max_pending",
@@ -169,6 +169,9 @@ func TestEveryFieldOfCaseIsAFactor(t *testing.T) {
 		factor := name + ": " + level
 		if name == "no_subscribers" {
 			factor = "fanout: " + level
+		}
+		if name == "lone" {
+			factor = "load: " + level
 		}
 		if name == "rate_profile" {
 			factor = "rate: " + level

@@ -57,6 +57,9 @@ type Case struct {
 	Backlog  Backlog `json:"backlog,omitempty"` // bytes stored while subscribers pause; 0 = none
 	Fault    Fault   `json:"fault,omitzero"`    // a failure of the server; zero = none
 
+	// Lone makes a closed loop also wait until every subscriber has the last message. Resolve sets it if neither Load nor Inflight is.
+	Lone bool `json:"lone,omitempty"`
+
 	RateProfile RateProfile `json:"rate_profile,omitempty"` // steps of the rate, as 100:3s,2000:1s; Rate is then their mean, and is not stored
 
 	// The clients and how they talk to the broker.
@@ -210,6 +213,9 @@ func (c Case) Key() string {
 			words = append(words, Word(f.Name, level))
 		}
 	}
+	if c.Lone {
+		words = append(words, Word(LoneFactor, LoneLevel))
+	}
 	for _, s := range Sections {
 		for _, setting := range s.SettingsOf(&c).pairs() { // KEY=VALUE
 			words = append(words, s.Name+"."+setting)
@@ -280,8 +286,14 @@ func (c Case) withoutDerived() Case {
 	minimal.Acks = AcksAuto
 	minimal.Load = LoadAuto
 	minimal.Awake = AwakeAuto
+	if minimal.Lone = false; c.Inflight == 1 {
+		minimal.Inflight = 0
+	}
 	if !c.System.Known() { // its driver may derive other levels
-		minimal.Acks, minimal.Load = c.Acks, c.Load
+		minimal.Acks = c.Acks
+		if !c.Lone { // which --load would rule out
+			minimal.Load = c.Load
+		}
 	}
 
 	// Restore a field if Resolve would choose a different level, or would fail. The order matters:
@@ -290,13 +302,14 @@ func (c Case) withoutDerived() Case {
 		minimal.Acks = c.Acks
 	}
 	// An older latencydemo, such as that of a resumed session, saturates only if it is told to.
-	if resolved, err := minimal.Resolve(); err != nil || resolved.Load != c.Load || c.Load == LoadSaturate {
+	if resolved, err := minimal.Resolve(); err != nil || resolved.Load != c.Load || resolved.Lone != c.Lone || c.Load == LoadSaturate {
 		minimal.Load = c.Load
 	}
 	if resolved, err := minimal.Resolve(); err != nil || resolved.Awake != c.Awake {
 		minimal.Awake = c.Awake
 	}
 
+	minimal.Inflight = c.Inflight
 	if len(c.PayloadMix) > 0 {
 		minimal.Payload = DefaultPayload // Resolve set Payload to the mean of the mix
 	}

@@ -35,11 +35,13 @@ func (c Case) Resolve() (Case, error) {
 		(*Case).checkSetup,
 		(*Case).resolvePlacement,
 	}
+	mayBeLone := c.leavesLoopOpen()
 	for _, step := range steps {
 		if err := step(&c); err != nil {
 			return c, err
 		}
 	}
+	c.Lone = mayBeLone && c.canBeLone()
 	c.resolveAwake()
 	respellSettings(&c)
 	c.Profile = cmp.Or(c.Profile, DefaultProfile)

@@ -167,6 +167,7 @@ func NewCase() Case {
 	for i := range Factors {
 		Factors[i].setInitial(&c)
 	}
+	c.Inflight = 0 // so that Resolve can tell whether it is given
 	return c
 }
 

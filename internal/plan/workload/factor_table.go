@@ -142,7 +142,7 @@ var Factors = []Factor{
 	// When publishers send.
 	{
 		Name:   "load",
-		Help:   "auto: open with --rate, closed with acks, else flood or saturate",
+		Help:   "auto: open with --rate, lone messages with acks, else flood or saturate",
 		Main:   true,
 		Group:  GroupCommon,
 		Column: Column{Doc: "closed, open, flood, burst or saturate"},
@@ -178,7 +178,7 @@ var Factors = []Factor{
 	},
 	{
 		Name:    "inflight",
-		Help:    "closed loop: unacked batches that a publisher may have",
+		Help:    "closed loop that waits only for acks: unacked batches; 1 by default",
 		Group:   GroupCommon,
 		Column:  Column{Unit: "batches", Doc: "batches that a publisher sends before it waits for an ack"},
 		Initial: "1",

@@ -124,6 +124,7 @@ func (s *summary) briefLatency() {
 	s.Line(name, "%s  n=%d", strings.Join(parts, "  "), d.N)
 	s.leftOutByOutage()
 	s.latencySparkline(d)
+	s.acksOnly()
 	s.waking()
 }
 

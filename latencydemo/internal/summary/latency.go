@@ -43,7 +43,17 @@ func (s *summary) latency() {
 	if !echo { // for an echo probe, this line would repeat "round trip"
 		s.distribution("ack rtt", times.AckRTT)
 	}
+	s.acksOnly()
 	s.waking()
+}
+
+// AcksOnly is said of a closed loop of single messages that does not wait for their deliveries.
+const AcksOnly = "the loop waits for acks only, so a message may queue behind the one before"
+
+func (s *summary) acksOnly() {
+	if s.run.Case.WaitsForAcksOnly() && s.run.Path == nil { // on a path, every closed loop waits for the far end
+		s.Line("", AcksOnly)
+	}
 }
 
 // latencyHeading says under which kind of load the times were measured.
@@ -52,6 +62,8 @@ func (s *summary) latencyHeading() {
 	switch {
 	case s.run.Latency.Kind != workload.KindLatency:
 		s.Line("queueing", "queueing delay (NOT per-message latency: the generator keeps the queues full)")
+	case s.run.Case.Lone:
+		s.Line("latency", "%s loop, each message after the ack and the deliveries of its publisher's last", load)
 	case load == workload.LoadClosed:
 		s.Line("latency", "%s loop, %d in flight per publisher", load, s.run.Latency.Inflight)
 	default:

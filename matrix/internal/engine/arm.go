@@ -128,11 +128,13 @@ func (a *Arm) allSettings() []string {
 	return all
 }
 
-// hasKey reports whether the case is recorded under key. That has awake=off with a build too old to keep processors awake.
+// hasKey reports whether the case is recorded under key. An old build waits for acks only, and an even older one also has awake=off.
 func hasKey(c workload.PlannedCase, key string) bool {
 	asPlanned := c.Key()
+	c.Case.Lone = false
+	acksOnly := c.Key()
 	c.Case.Awake = workload.AwakeOff
-	return key == asPlanned || key == c.Key()
+	return key == asPlanned || key == acksOnly || key == c.Key()
 }
 
 // keepOnlyCase reduces the arm's grid to the case with the given key.

@@ -46,6 +46,7 @@ func (x *Engine) finalize(to depth) (Comparison, error) {
 		{!allMustRun, func() error { return x.policy.Admit(p.Draft) }},
 		{mayFit, p.floodIfOld},
 		{allMustRun, p.equaliseAwake},
+		{allMustRun, p.equaliseLoops},
 		{mayFit, p.fitToPrograms},
 		{allMustRun, p.loadAllPlans},
 		{allMustRun && to == whole, p.tryServers},
@@ -140,6 +141,18 @@ func (p *preparation) equaliseAwake() error {
 	}
 	p.x.sayAndNote("one arm is an older latencydemo, which cannot keep processors awake: " +
 		"both arms let them halt, and latencies vary more")
+	return nil
+}
+
+// equaliseLoops lets all arms wait for acks only if one arm is too old to wait for the deliveries.
+func (p *preparation) equaliseLoops() error {
+	if changed := session.EqualiseLoops(p.x.Stops.Soft, p.x.Session.Arms...); !changed {
+		return nil
+	}
+	for _, a := range p.Arms {
+		a.FullGrid.WaitForAcksOnly()
+	}
+	p.x.sayAndNote("one arm is an older latencydemo, which cannot wait for deliveries: both arms wait for acks only")
 	return nil
 }
 

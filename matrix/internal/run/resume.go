@@ -21,7 +21,8 @@ import (
 //
 // Two differences are tolerated. If a session's binary is too old to keep processors awake, its grid was saved
 // with awake=off. So a grid that does not match is tried again after DisableAwake. And an older session has floods
-// where the automatic load saturates, which loadGrid allows for.
+// where the automatic load saturates, and waits for acks only where it sends lone messages. loadGrid allows for both, so that
+// such a session goes on with its own loads.
 
 // prepareResumed finds the session to resume and checks that it is consistent with the flags. requested is
 // the grid given by --grid, or nil.
@@ -100,6 +101,7 @@ func findSession(o *runOptions, g *grid.Grid) (*store.Session, error) {
 	}
 	s, err := newestSessionOf(o.Results, g)
 	if err != nil && g.DisableAwake() {
+		g.WaitForAcksOnly()
 		return newestSessionOf(o.Results, g)
 	}
 	return s, err
@@ -150,6 +152,7 @@ func gridToResume(s *store.Session, requested *grid.Grid) (*grid.Grid, error) {
 func checkSameGrid(s *store.Session, g *grid.Grid) error {
 	if g.Digest != s.Grid.Digest {
 		g.DisableAwake() // also updates g.Digest
+		g.WaitForAcksOnly()
 	}
 	if g.Digest == s.Grid.Digest {
 		return nil

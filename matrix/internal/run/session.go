@@ -177,6 +177,9 @@ func (r *runner) planCases() error {
 	if changed := session.EqualiseAwake(r.session.Stop.Soft, r.session.Arms[0]); changed {
 		r.Log("this latencydemo is older and cannot keep processors awake: awake=off")
 	}
+	if changed := session.EqualiseLoops(r.session.Stop.Soft, r.session.Arms[0]); changed {
+		r.Log("this latencydemo is older and cannot wait for deliveries: single messages wait for acks only")
+	}
 	if err := r.session.Arms[0].DryRun(r.session.Stop.Soft); err != nil {
 		return cmd.GridUsageError(err)
 	}
@@ -194,8 +197,10 @@ func loadGrid(o *runOptions) (*grid.Grid, error) {
 	if !o.resume || err == nil && hasSession(o, g) {
 		return g, err
 	}
-	if floods, err := loadCases(o, true); err == nil && hasSession(o, floods) {
-		return floods, nil
+	for _, keepFloods := range []bool{false, true} {
+		if older, err := loadCases(o, keepFloods); err == nil && (hasSession(o, older) || older.WaitForAcksOnly() && hasSession(o, older)) {
+			return older, nil
+		}
 	}
 	return g, err
 }

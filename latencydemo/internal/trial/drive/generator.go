@@ -18,7 +18,8 @@ import (
 // phase, and collects their acks. The load of the benchmark case sets the pace:
 //
 //   - An open loop sends each batch at the time that a schedule gives it.
-//   - A closed loop sends a batch whenever fewer than plan.Inflight batches await their ack.
+//   - A closed loop sends a batch whenever fewer than plan.Inflight batches await their ack. With plan.Lone, it also waits
+//     for the deliveries.
 //   - A saturating load sends a batch whenever the lead has room for it.
 //   - Any other load sends as fast as the client accepts batches.
 //
@@ -44,6 +45,7 @@ type generator struct {
 	fill   func([][]byte)   // g.write, cached because creating the method value would allocate per batch
 
 	lead      *leadClient       // nil unless the plan is Led
+	lone      *loneWait         // nil unless the plan AwaitsDeliveries
 	room      *roomGate         // nil unless a server is in use
 	succeeded calls[success]    // for the kinds of run
 	failures  *measure.Failures // of all generators; nil unless a fault may make the server hold messages back
@@ -207,6 +209,10 @@ func (s *publishState) nextDue() int64 { return s.start + s.schedule.Next() }
 func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) error {
 	state := new(g.newPublishState(&c, lim))
 	state.begin(g.clock.Now())
+	lone := c.Lone && g.lone != nil
+	if lone {
+		g.lone.begin(state.start)
+	}
 
 	// The limit is compared with lastSent rather than the current time. So the final batch is sent at
 	// or after endAt, and the phase is never shorter than requested.
@@ -219,7 +225,7 @@ func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) err
 				return err
 			}
 		case workload.LoadClosed:
-			if !g.waitForInflightRoom(ctx, c.Inflight) {
+			if !g.waitForInflightRoom(ctx, c.Inflight) || lone && !g.waitForDeliveries(ctx, state) {
 				return ctx.Err()
 			}
 		}
@@ -254,6 +260,16 @@ func (g *generator) waitForInflightRoom(ctx context.Context, inflight int) bool 
 		}
 	}
 	return true
+}
+
+// waitForDeliveries returns false if ctx ended the wait. A server that acks at once and delivers late, as with Nagle's algorithm,
+// would take minutes over the least number of messages. So a phase that is mostly such waiting ends by its time alone.
+func (g *generator) waitForDeliveries(ctx context.Context, state *publishState) bool {
+	ok := g.lone.wait(ctx, g)
+	if lim := &state.limit; lim.duration > 0 && g.lone.waitedNs > int64(lim.duration)/2 {
+		lim.minMessages = 0
+	}
+	return ok
 }
 
 // publishBatch chooses the stream and the message size of the next batch, and sends the batch.

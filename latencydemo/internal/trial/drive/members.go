@@ -141,6 +141,9 @@ func (s *subscriber) record(m *member, payloads [][]byte, now int64) (fresh bool
 	if s.cursor != nil {
 		s.cursor.advance(payloads)
 	}
+	if s.lone != nil {
+		s.lone.count(payloads)
+	}
 	return s.receiver.Delivered() > before
 }
 
@@ -159,6 +162,9 @@ func (s *subscriber) recordInGroup(m *member, payloads [][]byte, now int64) int 
 	fresh := s.receiver.RecordFrom(origin, payloads, now)
 	if s.cursor != nil {
 		s.cursor.advance(fresh)
+	}
+	if s.lone != nil {
+		s.lone.count(payloads)
 	}
 	if s.stops != nil {
 		s.noteIfNew(now)

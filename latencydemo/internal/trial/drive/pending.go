@@ -67,6 +67,9 @@ func (g *generator) settleOldest(ctx context.Context) bool {
 	if oldest.wantsAck {
 		g.sender.Acked(oldest.batch, g.clock.At(oldest.ack.At()))
 	}
+	if g.lone != nil {
+		g.lone.expect(oldest.lane, oldest.batch)
+	}
 	if len(g.succeeded) > 0 {
 		g.succeeded.call(success{oldest.batch, g.completedAt(&oldest), oldest.wantsAck})
 	}

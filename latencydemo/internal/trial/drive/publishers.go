@@ -46,6 +46,7 @@ type publishers struct {
 	tracer     *tracing.Tracer      // nil if tracing is off
 	atMark     role.PublisherCounts // the clients' counters at the mark
 	lead       *lead                // nil unless the plan is Led
+	loneLanes  []loneLane           // nil unless the plan AwaitsDeliveries
 	passed     *passedCount         // nil unless the near end of a path stores
 	room       *roomGate            // nil unless a server is in use
 	cuts       *redial.Log          // nil unless the plan Reconnects, or has a fault
@@ -148,6 +149,12 @@ func (s *publishers) addGenerator(publisher int, tag uint32) error {
 	if s.lead != nil {
 		g.lead = s.lead.join(g.streams, &g.stop)
 	}
+	if s.plan.AwaitsDeliveries() {
+		g.lone = newLoneWait(len(g.streams))
+		for i := range g.streams {
+			s.loneLanes = append(s.loneLanes, loneLane{g.lone, i})
+		}
+	}
 	s.generators = append(s.generators, g)
 	return nil
 }
@@ -169,6 +176,9 @@ func (s *publishers) Mark(_ context.Context, startNs int64) error {
 	for _, g := range s.generators {
 		g.sender.Mark()
 		g.blocked = 0
+		if g.lone != nil {
+			g.lone.givenUp = 0
+		}
 	}
 	if counts := s.counts(); counts != nil {
 		s.atMark = *counts
@@ -339,6 +349,12 @@ func (s *publishers) End() {
 
 // Pass takes a report of the subscribers. Any goroutine may call it.
 func (s *publishers) Pass(positions []role.Position) {
+	if len(positions) > 0 && positions[0].Lone {
+		p := positions[0]
+		lane := s.loneLanes[p.Lane]
+		lane.wait.pass(lane.index, positionAt(p.Phase, p.Messages))
+		return
+	}
 	if s.lead != nil {
 		s.lead.pass(positions)
 	}
@@ -385,6 +401,9 @@ func (s *publishers) Stop(ctx context.Context) (*role.Result, error) {
 	for _, g := range s.generators {
 		r.Senders = append(r.Senders, g.sender.Result())
 		r.BlockedNs, r.MostBlockedNs = r.BlockedNs+g.blocked, max(r.MostBlockedNs, g.blocked)
+		if g.lone != nil {
+			r.GivenUp += g.lone.givenUp
+		}
 	}
 	s.hooks.stopped.call(r)
 	return r, nil

@@ -43,6 +43,7 @@ type Subscribers struct {
 	awaits  []func()           // the results of subscriber.receive
 
 	feedback *feedback                             // nil unless the plan is Led, or its near end stores
+	lone     *loneTally                            // nil unless the plan AwaitsDeliveries
 	report   atomic.Pointer[func([]role.Position)] // receives the feedback; nil until ReportTo
 
 	roundTrip shortestRoundTrip
@@ -102,6 +103,10 @@ func OpenSubscribers(
 	if a.ReportDeliveries {
 		s.feedback.counting = true
 	}
+	report := func(p []role.Position) { (*s.report.Load())(p) }
+	if p.AwaitsDeliveries() {
+		s.lone = newLoneTally(&p.Case, p.Form, tag, report)
+	}
 	if err = s.subscribeAll(ctx, tag, fillers); err == nil && s.hooks.join != nil {
 		err = s.hooks.join(ctx, a, tag)
 	}
@@ -125,7 +130,7 @@ func OpenSubscribers(
 		}
 	}
 	if s.feedback != nil {
-		s.wg.Go(func() { s.feedback.run(readCtx, func(p []role.Position) { (*s.report.Load())(p) }) })
+		s.wg.Go(func() { s.feedback.run(readCtx, report) })
 	}
 	if err := sut.Settle(ctx, s.system); err != nil {
 		_, _ = s.Stop(ctx) // err says more
@@ -203,6 +208,9 @@ func (s *Subscribers) newSubscriber(
 	s.hooks.added.call(sub)
 	if s.feedback != nil {
 		sub.cursor = s.feedback.newCursor(stream)
+	}
+	if s.lone != nil {
+		sub.lone = s.lone.newCounter(stream)
 	}
 	shared := s.plan.SharedTags(tag)
 	if s.plan.Path != nil { // whose subscriptions have told the messages of others from changed ones
@@ -284,13 +292,14 @@ type subscriber struct {
 	members     []member
 	pause       *pause         // of all subscribers; nil without a backlog
 	interleaved bool           // see groupConfig
-	recording   sync.Mutex     // guards receiver, cursor and stops if interleaved
+	recording   sync.Mutex     // guards receiver, cursor, lone and stops if interleaved
 	stops       *stopWatch     // nil without a fault
 	partitions  partitionTimes // nil without a fault, or if the driver does not tell partitions
 	skips       *measure.Skips // nil unless a fault may make the server hold messages back
 	keyed       bool
 	receiver    *measure.Receiver     // verifies the messages and records their latencies
 	cursor      *cursor               // nil without feedback
+	lone        *loneCounter          // nil unless the plan AwaitsDeliveries
 	dropped     uint64                // messages dropped by the client's own queue, when it was last asked
 	err         atomic.Pointer[error] // why the subscription ended, unless stop ended it
 

@@ -80,7 +80,7 @@ func (s *publishers) runFill(ctx context.Context, phase stamped.Phase, _ func(pu
 	for i, g := range s.generators {
 		wg.Go(func() {
 			c := g.caseIn(phase)
-			c.Load, c.Inflight = workload.LoadClosed, max(c.Inflight, fillInflight)
+			c.Load, c.Inflight, c.Lone = workload.LoadClosed, max(c.Inflight, fillInflight), false
 			messages := min(g.messagesFor(s.fillTo)-g.accepted.Load(), s.longestFill())
 			errs[i] = g.publish(ctx, c, limit{maxMessages: messages, endAt: noDeadline})
 			g.settleAll(ctx)

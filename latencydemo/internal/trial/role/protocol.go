@@ -202,6 +202,8 @@ type Position struct {
 	Messages uint64        `json:"n"` // of that phase, received or skipped
 	// Received counts the deliveries of all lanes and phases. It is 0 without Access.ReportDeliveries.
 	Received int64 `json:"r,omitempty"`
+	// Lone marks the report for which the publisher of a lone message waits. It comes by itself, and has no Received.
+	Lone bool `json:"lone,omitempty"`
 }
 
 // Line is one line of a role's output. Exactly one field is set.

@@ -31,6 +31,7 @@ type Result struct {
 	Senders       []measure.SenderResult `json:"senders,omitempty"`
 	BlockedNs     int64                  `json:"blocked_ns,omitempty"`      // how long the system blocked the publishers
 	MostBlockedNs int64                  `json:"most_blocked_ns,omitempty"` // the largest part of that which one publisher has
+	GivenUp       int64                  `json:"given_up,omitempty"`        // lone messages whose deliveries were overdue
 	Publisher     *PublisherCounts       `json:"publisher,omitempty"`       // since the warm-up; nil if unknown
 	Lead          *runrecord.Lead        `json:"lead,omitempty"`            // only for a saturating load
 	Slices        *runrecord.Slices      `json:"slices,omitempty"`          // only for a trial in slices

@@ -47,6 +47,9 @@ func (p *Plan) Led() *workload.Case {
 	return nil
 }
 
+// AwaitsDeliveries reports whether the publishers send lone messages, and no lead sees to that.
+func (p *Plan) AwaitsDeliveries() bool { return p.Case.Lone && p.Led() == nil }
+
 // ReadsPartitions reports whether the subscribers may read several partitions. The case does not say how many a far end has.
 func (p *Plan) ReadsPartitions() bool {
 	if p.Path != nil {

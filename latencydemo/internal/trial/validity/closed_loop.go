@@ -3,7 +3,6 @@ package validity
 import (
 	"time"
 
-	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -12,7 +11,7 @@ import (
 	"felix/latencydemo/internal/measure/lag"
 )
 
-// judgeClosedLoop warns if the acks have outrun the deliveries. A closed loop waits only for the ack, so its messages travel
+// judgeClosedLoop warns if the acks have outrun the deliveries. If a closed loop waits only for the ack, its messages travel
 // alone only if the server delivers as fast as it acks.
 func (j *judgement) judgeClosedLoop(r *runrecord.Record, w measure.Window) {
 	const (
@@ -21,8 +20,7 @@ func (j *judgement) judgeClosedLoop(r *runrecord.Record, w measure.Window) {
 	)
 	c := &j.Case
 	inflight := c.Inflight * c.AllPublishers()
-	waitsOnlyForAcks := c.Load == workload.LoadClosed && r.Case.RunKind().End.TwoClocks() && !c.Probe.Echo()
-	if !waitsOnlyForAcks || c.LatencyKind() != workload.KindLatency || r.Counts.Published <= int64(inflight) || j.WasCutShort() {
+	if !c.WaitsForAcksOnly() || r.Counts.Published <= int64(inflight) || j.WasCutShort() {
 		return
 	}
 	publishing, drain := time.Duration(w.LastPublishAt-w.FirstPublishAt), time.Duration(w.LastDeliveryAt-w.LastPublishAt)
@@ -35,5 +33,15 @@ func (j *judgement) judgeClosedLoop(r *runrecord.Record, w measure.Window) {
 			phrase.Duration(int64(publishing)), phrase.Duration(int64(publishing+drain)))
 	case underWay > float64(crowded*inflight) && (publishing >= lasting || median > lag.MinGrowth):
 		j.Warn(finding.CodeAcksAhead, text+"about %.0f were under way at a time"+advice, underWay)
+	}
+}
+
+// judgeLoneMessages warns if the publishers have stopped waiting for so many deliveries that it can move p99. Lost messages are
+// left out: they have a finding of their own, and are in nobody's way.
+func (j *judgement) judgeLoneMessages(r *runrecord.Record) {
+	late := optional.OrZero(j.Results.Pubs).GivenUp - max(0, r.Counts.Expected-r.Counts.Delivered)
+	if 100*late > r.Counts.Published {
+		j.Warn(finding.CodeAcksAhead, "the deliveries of at least %d of %d messages were so late that the next one did not wait, "+
+			"so these are not lone messages: use a --rate that the subscribers can follow", late, r.Counts.Published)
 	}
 }

@@ -62,6 +62,7 @@ func (j *judgement) judgeMeasurement(r *runrecord.Record, merged measure.Merged)
 		j.Invalidate(finding.CodeNothingArrived, "nothing was %s", j.Case.Outcome())
 	}
 	j.judgeClosedLoop(r, merged.Window)
+	j.judgeLoneMessages(r)
 	j.judgeNagle(r, merged)
 	j.judgeOpenLoop(r, &merged)
 	j.judgeFall(&merged)

@@ -48,6 +48,7 @@ var releases = []struct {
 	{"a0c276f", nil},
 	{"00678e9", nil},
 	{"44c2ded", []string{"killed/runs/*/unfinished/so-far.jsonl", "steps/records.jsonl"}},
+	{"c3eb631", []string{"outage/records.jsonl", "outage/runs/*/outages.jsonl"}},
 }
 
 var (
@@ -256,6 +257,12 @@ func TestReleasedDataIsReadWhole(t *testing.T) {
 					r, err := runrecord.Parse(line)
 					check(line, r, err)
 				}
+			case runrecord.OutagesFile:
+				for line := range bytes.Lines(readFile(t, file)) {
+					var o runrecord.Outage
+					err := json.Unmarshal(line, &o)
+					check(line, o, err)
+				}
 			case "traces.jsonl.gz", "connections.jsonl.gz":
 				checkCompressed(t, file)
 			case "session.json":
@@ -429,6 +436,8 @@ func TestReleasedDataOpens(t *testing.T) {
 			{"killed", "analysis explain killed", "so far", 0},
 			{"killed", "analysis report killed --out killed.html", "killed.html", 0},
 			{"steps", "analysis report steps --out steps.html", "steps.html", 0},
+			{"outage", "analysis explain outage", "outage", 0},
+			{"outage", "analysis report outage --out outage.html", "outage.html", 0},
 			{"presets/thorough.yml", "matrix aa --gate presets/thorough.yml --dry-run", "pairs", 0},
 			{"presets/history.yml", "matrix aa --gate presets/history.yml --dry-run", "pairs", 0},
 		}

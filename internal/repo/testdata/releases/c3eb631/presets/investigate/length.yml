@@ -1,0 +1,13 @@
+why: >-
+  Whether the length of a run changes its rate. A short run measures how fast buffers fill, and how a connection begins.
+trials: 6
+sizes: {allow_undersized: true}
+blocks:
+  - why: Does the rate depend on how long the run is?
+    base: {payload: 4096, batch: 64}
+    factors:
+      total: [8192, 65536, 262144, 1048576]
+    answers:
+      flat: these runs are long enough
+      falls: the short runs only measured how fast buffers fill
+      rises: the short runs also measured how the connection begins

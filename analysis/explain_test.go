@@ -79,7 +79,7 @@ func TestExplain(t *testing.T) {
 		{"results/new@head results/new@base", 0, "where      broker ingress takes 20 us shorter"},
 		{"results/old", 0, "the same within 5 %"},
 		{"results/old@head results/new@head", 0, "broker ingress takes 20"},
-		{old.SessionID + "@base " + latest.SessionID + "@base", 0, "n=12 and 12 trials"},
+		{old.SessionID + "@base " + latest.SessionID + "@base", 0, "n=12 and 12\n             trials"},
 		{sampleID(1, 1) + " " + sampleID(2, 2), 0, "n=1 and 1 trials"},
 		{"--slow results/old", 0, "where      network in takes"},
 		{"results/new", 0, "next       matrix ab --explain --resume results/new"},

@@ -48,7 +48,7 @@ func TestNewFactorIsOneRow(t *testing.T) {
 	}
 	const usualKey = "payload=256 batch=1 fanout=1 load=closed acks=per_message awake=on"
 	var cases []workload.Case
-	for i, want := range []string{usualKey, usualKey + " log_partitions=48"} {
+	for i, want := range []string{usualKey + " waits=delivery", usualKey + " log_partitions=48 waits=delivery"} {
 		c, err := fromFlags(g.Cells[i].Args()...)
 		if err != nil || c.Key() != want {
 			t.Fatalf("flags %q: key %q, %v, want %q", g.Cells[i].Args(), c.Key(), err, want)

@@ -80,9 +80,11 @@ func fakeTrial(args []string) int {
 	return behave(behaviour, c, *seed, *out)
 }
 
-// beOld makes the fake latencydemo one of an older commit if FAKE_OLD is set. That one does not know --awake.
+// beOld makes the fake latencydemo one of an older commit if FAKE_OLD is set. That one waits for acks only. Unless the value is
+// "loop", it does not know --awake either.
 func beOld(f *pflag.FlagSet, c *workload.Case) error {
-	if os.Getenv("FAKE_OLD") == "" {
+	age := os.Getenv("FAKE_OLD")
+	if c.Lone = c.Lone && age == ""; age == "" || age == "loop" {
 		return nil
 	}
 	c.Awake = workload.AwakeOff

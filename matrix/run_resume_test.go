@@ -23,11 +23,16 @@ import (
 	"felix/matrix/internal/cmd"
 )
 
-// An older latencydemo cannot keep processors awake, so its session measures a changed grid. It must run, and be found again by
-// the name of the grid.
+// An older latencydemo cannot wait for deliveries or keep processors awake, so its session measures a changed grid. It must run,
+// and be found again by the name of the grid.
 func TestResumeOlderBench(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, "FAKE_OLD=1")
+	for _, lacks := range []string{"loop", "awake"} {
+		t.Run(lacks, func(t *testing.T) { resumeOlderBench(t, newBench(t, "FAKE_OLD="+lacks)) })
+	}
+}
+
+func resumeOlderBench(t *testing.T, b *bench) {
 	grid, dir := b.grid(1, 64, 80), filepath.Join(b.dir, "s")
 	for i, args := range [][]string{
 		{"--grid", grid, "--session-dir", dir, "--bin", executable(t)},
@@ -36,7 +41,7 @@ func TestResumeOlderBench(t *testing.T) {
 		{"--resume", "--results", b.dir, "--grid", grid, "--trials", "4"},
 	} {
 		code, _, stderr := b.run(args...)
-		if want := fmt.Sprintf("%d of %[1]d trials recorded", 2*(i+1)); code != 0 || !strings.Contains(stderr, want) {
+		if want := fmt.Sprintf("%d of %[1]d trials recorded: %[1]d valid", 2*(i+1)); code != 0 || !strings.Contains(stderr, want) {
 			t.Fatalf("%q: exit code %d, want 0 and %q:\n%s", args, code, want, stderr)
 		}
 	}

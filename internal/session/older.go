@@ -3,13 +3,13 @@ package session
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"felix/internal/cli/failures"
+	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -34,14 +34,11 @@ func EqualiseLoops(ctx context.Context, arms ...*Arm) (changed bool) {
 	return true
 }
 
-// lacksLoneMessages reports whether the arm's latencydemo, without flags, plans a loop that waits for acks only.
+// lacksLoneMessages reports whether the arm's latencydemo, without flags, plans a loop that waits for acks only. It reads the key
+// in the plan as text, which every latencydemo prints. An error is left to the dry runs of the cases.
 func (a *Arm) lacksLoneMessages(ctx context.Context) bool {
-	stdout, stderr, err := builds.Query(ctx, a.Binary, a.Environ(), "--dry-run", "--json", "-")
-	if err != nil {
-		return refusesPlanAsJSON(stderr) // the dry runs of the cases report any other error
-	}
-	var p runrecord.Plan
-	return json.Unmarshal([]byte(stdout), &p) != nil || !p.Case.Lone
+	plan, _, err := builds.Query(ctx, a.Binary, a.Environ(), "--dry-run")
+	return err == nil && casekey.ParseKey(plan).Level(workload.LoneFactor) == ""
 }
 
 // readOldWords completes p from its output. A launcher that passes no variables on makes every latencydemo look old.

@@ -10,13 +10,14 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// A virtual machine can wake its threads more slowly for a whole session, which the speed check does not see. That also changes
-// the order in which they run. In sessions of one build, wake-ups that took 28 % longer came with a p50 that was 52 % higher, acks
-// that were 10 % faster, and 7 % more allocated bytes. A flood lost up to 12 % of its rate to wake-ups that took 33 % longer.
+// A virtual machine can wake its threads more slowly for a whole session, which the speed check does not see. A lone message
+// takes at most as much longer as its wake-ups do. Where messages overlap, slower wake-ups also change the order in which threads run.
+// In such sessions of one build, wake-ups that took 28 % longer came with a p50 that was 52 % higher, acks that were 10 % faster,
+// and 7 % more allocated bytes. A flood lost up to 12 % of its rate to wake-ups that took 33 % longer.
 const (
 	leastWakeupChange = 0.1 // in logarithms; sessions in one state of that machine differ by up to 4 %
-	wakeupPower       = 2   // of the time of a wake-up, which a latency can follow
-	reorderingPower   = 0.5 // by which any figure can move, either way
+	wakeupPower       = 2   // of the time of a wake-up, which the latency of overlapping messages can follow
+	reorderingPower   = 0.5 // by which any of their figures can move, either way
 )
 
 // slowerWakeups returns the logarithm of the factor by which wake-ups took longer for head. It is 0 if that is small or unknown.
@@ -43,6 +44,9 @@ func wakeNs(c *bycase.MeasuredCase) float64 {
 func (r *Row) allowForWakeups() {
 	slower := r.slowerWakeups()
 	eitherWay, along := reorderingPower*math.Abs(slower), wakeupPower*slower
+	if r.Base.Case.Lone {
+		eitherWay, along = 0, slower
+	}
 	switch {
 	case r.Counted || r.Base.Case.MeasuresRate():
 		along = 0

@@ -28,6 +28,9 @@ type Look struct {
 	// Doubts says what could not be asked. Each completes "the bench cannot rule out that", and ends with the reason, as in
 	// "the load fills the server's memory, because the user may not call INFO". See Told.OrDoubt.
 	Doubts []string
+	// Audits look for harm that is yet to come, as where a server applies a limit only now and then. The benchmark calls those of
+	// the last Look, after the load. Each returns a clause that says what is about to happen, or "".
+	Audits []func(context.Context) (threat string, err error)
 }
 
 // Room is something limited that the load takes up, such as a server's memory, or the length of a stream of the user's.
@@ -38,14 +41,17 @@ type Room struct {
 	WhenFull Overflow
 	Hint     string // a way to measure without filling it, other than a smaller load
 
-	Unit Unit  // of the next five fields
+	Unit Unit  // of the next six fields
 	Size int64 // the limit
 	Free int64 // how much can be added before WhenFull happens
 	// PerMessage is what each message of the publishers takes while nobody reads, with its overhead, copies and replies. It is
 	// the mean over all streams of the case, so one of four streams that count messages has 0.25.
 	PerMessage float64
-	PerConn    int64 // what each connection takes, also of a crowd
-	AtMost     int64 // what the whole run cannot exceed, as by the limits of its own streams; 0 = there is no such bound
+	// MostPerMessage is what one message takes at worst, as the largest does in the fullest partition. No more messages are sent
+	// between two looks than would fit at that size. 0 means that twice PerMessage is enough.
+	MostPerMessage float64
+	PerConn        int64 // what each connection takes, also of a crowd
+	AtMost         int64 // what the whole run cannot exceed, as by the limits of its own streams; 0 = there is no such bound
 
 	// Frees is true if the room comes back during the run for as long as the readers keep up, also by trimming.
 	Frees bool

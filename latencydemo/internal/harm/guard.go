@@ -40,6 +40,7 @@ type Guard struct {
 
 	looking  sync.Mutex // held during a look
 	sites    []*site
+	refused  bool  // by Admit
 	tightest place // the room that has set allowed
 }
 
@@ -68,6 +69,7 @@ func (g *Guard) Admit() (notices finding.Findings, err error) {
 		var retiring []string
 		for _, r := range s.rooms {
 			if r.limitsLoad() && !r.Guessed && r.need(g.load) > float64(r.usable) {
+				g.refused = true
 				return nil, g.refusal(place{s, r})
 			}
 			if r.retires() {
@@ -123,12 +125,16 @@ func (s *site) notRuledOut() (found finding.Findings) {
 	return found
 }
 
-// Close takes a last look, and returns what the servers have counted since the first.
+// Close takes a last look, and returns what the servers have counted since the first, and what they are about to delete.
 func (g *Guard) Close(ctx context.Context) (found finding.Findings) {
 	g.stopWatching()
 	g.watching.Wait()
 	g.look(ctx)
 	for _, s := range g.sites {
+		var toCome finding.Findings
+		if !g.refused {
+			toCome = s.audit(ctx)
+		}
 		s.Survey.Close()
 		for _, r := range s.rooms {
 			switch {
@@ -142,7 +148,7 @@ func (g *Guard) Close(ctx context.Context) (found finding.Findings) {
 					"%sold messages that everybody has read may go after the run, because %s is full", s.Label, r.Name))
 			}
 		}
-		found = append(found, s.notRuledOut()...)
+		found = slices.Concat(found, toCome, s.notRuledOut())
 	}
 	if g.waited >= time.Millisecond && g.Err() == nil {
 		found = append(found, finding.CodeNoRoom.Warning(

@@ -130,6 +130,47 @@ func TestLoadNeverFillsARoom(t *testing.T) {
 	}
 }
 
+// The allowance followed from the mean over eight partitions, although all messages could go to one.
+func TestLargestMessagesNeverFillARoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &store{Room: driver.Room{Size: 8000, PerMessage: 10, MostPerMessage: 80}, truePerMessage: 80, kept: time.Hour, silentAfter: 1}
+		sent, leastFree, _ := s.publish(t, 1000, 0)
+		if diff := cmp.Diff([]int64{90, 800}, []int64{int64(sent), leastFree}); diff != "" {
+			t.Errorf("messages sent, and bytes left (-want +got):\n%s", diff)
+		}
+	})
+}
+
+// audited is a driver.Survey that has one audit.
+type audited func(context.Context) (string, error)
+
+func (f audited) Look(context.Context) (driver.Look, error) {
+	return driver.Look{Audits: []func(context.Context) (string, error){f}}, nil
+}
+
+func (audited) Close() {}
+
+func TestCloseTellsOfHarmToCome(t *testing.T) {
+	for _, tt := range []struct {
+		threat string
+		err    error
+		want   []finding.Code
+	}{
+		{},
+		{threat: "topic jobs is too large", want: []finding.Code{finding.CodeHarmed}},
+		{err: errors.New("timeout"), want: []finding.Code{finding.CodeNotRuledOut}},
+	} {
+		far := audited(func(context.Context) (string, error) { return tt.threat, tt.err })
+		var got []finding.Code
+		for _, f := range NewGuard(t.Context(), Load{}, Site{Survey: Together(always(driver.Room{}), far)}).Close(t.Context()) {
+			got = append(got, f.Code)
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%q, %v (-want +got):\n%s", tt.threat, tt.err, diff)
+		}
+	}
+}
+
 func TestLoadThatIsReadGoesOnUnhindered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &store{Room: driver.Room{Size: 100, PerMessage: 1, Frees: true}, truePerMessage: 1, kept: 20 * time.Millisecond}

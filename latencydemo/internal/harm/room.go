@@ -77,6 +77,9 @@ func (r *room) messagesIn(amount int64) int64 {
 // of what is left, so that neither a wrong PerMessage nor the writes of others fill the room before the next look.
 func (r *room) allowance(counted int64) int64 {
 	most := counted + (r.messagesIn(r.Free-r.reserve)+1)/2
+	if r.MostPerMessage > r.PerMessage {
+		most = min(most, counted+int64(float64(max(0, r.Free-r.reserve))/r.MostPerMessage))
+	}
 	if !r.Frees { // this bound holds however late the messages arrive
 		most = min(most, r.messagesIn(r.usable))
 	}

@@ -47,8 +47,10 @@ func TestInhabited(t *testing.T) {
 	t.Run("remove", u.testRemove)
 	t.Run("rooms of topics", u.testRoomsOfTopics)
 	t.Run("uneven messages", u.testUnevenMessages)
+	t.Run("audit", u.testAudit)
 	t.Run("few rights", u.testFewRights)
 	t.Run("unread messages", u.testUnreadMessages)
+	t.Run("used topics", func(t *testing.T) { u.testUsedTopics(t, append(drawTopics(t, 0, 30), hiddenBursts(t))) })
 	t.Run("doubts", u.testNamesItsDoubts)
 	t.Run("unseen group", u.testUnseenGroup)
 }
@@ -119,12 +121,12 @@ func (u *usersServer) testFewRights(t *testing.T) {
 	}
 	allow(kadm.NewACLs().Topics("alice-").Groups("alice-").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpAll))
 	trial, s := prepare("alice-1")
-	want := driver.Look{Doubts: []string{
+	want := []string{
 		"the load fills a disk of the server, because the user may not describe the cluster",
 		"the load pushes unread messages out of topic alice-1, because the user may not describe all groups",
-	}}
-	if diff := cmp.Diff(want, surveyOf(t, trial, s)()); diff != "" {
-		t.Errorf("look (-want +got)\n%s", diff)
+	}
+	if diff := cmp.Diff(want, surveyOf(t, trial, s)().Doubts); diff != "" {
+		t.Errorf("doubts (-want +got)\n%s", diff)
 	}
 	u.mustRemove(t, trial, s, "others may use it, and the user may not describe all groups")
 

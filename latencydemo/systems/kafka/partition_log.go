@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"time"
@@ -60,9 +61,9 @@ func (c *cluster) logsOf(ctx context.Context, topics ...string) (logs []partitio
 
 // excerpt is what one fetch has brought.
 type excerpt struct {
-	records  []*kgo.Record // without the markers of transactions
-	next     int64         // the offset that follows
-	meanSize float64       // bytes of the log for each record
+	records []*kgo.Record // without the markers of transactions
+	next    int64         // the offset that follows
+	bytes   int64         // that its record batches take in the log
 }
 
 var decompressor = kgo.DefaultDecompressor()
@@ -80,71 +81,70 @@ func (l partitionLog) fetch(ctx context.Context, from int64, bytes int32) (excer
 	}
 	err = kerr.ErrorForCode(response.ErrorCode)
 	if err == nil && len(response.Topics) == 1 && len(response.Topics[0].Partitions) == 1 {
-		var size, count int
-		weigh := func(batch kgo.FetchBatchMetrics) {
-			size, count = size+batch.CompressedBytes+batchHeader, count+batch.NumRecords
-		}
+		answer := &response.Topics[0].Partitions[0]
+		answer.RecordBatches = batchesBefore(l.end, answer.RecordBatches)
 		options := kgo.ProcessFetchPartitionOpts{Offset: from, Topic: l.topic, Partition: l.partition}
-		fetched, next := kgo.ProcessFetchPartition(options, &response.Topics[0].Partitions[0], decompressor, weigh)
+		fetched, next := kgo.ProcessFetchPartition(options, answer, decompressor, nil)
 		if err = fetched.Err; err == nil && next > from {
-			return excerpt{fetched.Records, next, float64(size) / float64(max(1, count))}, nil
+			return excerpt{fetched.Records, next, int64(len(answer.RecordBatches))}, nil
 		}
 	}
 	return excerpt{}, fmt.Errorf("read partition %d of %s: %w", l.partition, l.topic, cmp.Or[error](err, kerr.OffsetNotAvailable))
 }
 
-// sampleBytes is the size of a fetch that only wants an impression.
-const sampleBytes = 16 << 10
-
-// sample estimates the bytes between two offsets from so many fetches, which are spread evenly.
-func (l partitionLog) sample(ctx context.Context, from, to int64, fetches int) (bytes int64, _ error) {
-	for left := int64(fetches); from < to; left-- {
-		count := max(1, (to-from)/left)
-		fetched, err := l.fetch(ctx, from+count/2, sampleBytes)
-		if err != nil {
-			return 0, err
-		}
-		bytes, from = bytes+int64(fetched.meanSize*float64(count)), from+count
-	}
-	return bytes, nil
-}
-
-// generousScale estimates the bytes from an offset to the end in so many stretches. Each counts as if all its records were as large
-// as those at its heavier end.
-func (l partitionLog) generousScale(ctx context.Context, from int64, stretches int) (byteScale, error) {
-	scale := byteScale{{from, 0}}
-	if from >= l.end {
-		return scale, nil
-	}
-	first, err := l.fetch(ctx, from, sampleBytes)
-	for left := int64(stretches); from < l.end && err == nil; left-- {
-		count := max(1, (l.end-from)/left)
-		var last excerpt
-		last, err = l.fetch(ctx, from+count-1, sampleBytes)
-		bytes := int64(max(first.meanSize, last.meanSize) * float64(count))
-		from, first = from+count, last
-		scale = append(scale, mark{from, scale.total() + bytes})
-	}
-	return scale, err
-}
-
-// search returns the offset of the first record from an offset on that matches. Otherwise it returns how far it has come: to the
-// end, to an error, or to where it had asked for budget bytes.
-func (l partitionLog) search(ctx context.Context, from, budget int64, matches func(*kgo.Record) bool) (at int64, found bool, _ error) {
-	const largestFetch = 4 << 20
-	for bytes := int32(sampleBytes); from < l.end; bytes = min(16*bytes, largestFetch) {
-		fetched, err := l.fetch(ctx, from, bytes)
-		if err != nil {
-			return from, false, err
-		}
-		if i := slices.IndexFunc(fetched.records, matches); i >= 0 {
-			return fetched.records[i].Offset, true, nil
-		}
-		if from, budget = fetched.next, budget-int64(bytes); budget <= 0 {
+// batchesBefore returns the whole record batches that begin before an offset. A fetch may end in the middle of one.
+func batchesBefore(end int64, batches []byte) []byte {
+	const offsetBytes, lengthBytes = 8, 4 // with which each begins
+	rest := batches
+	for len(rest) >= offsetBytes+lengthBytes && int64(binary.BigEndian.Uint64(rest)) < end {
+		size := offsetBytes + lengthBytes + int64(binary.BigEndian.Uint32(rest[offsetBytes:]))
+		if size > int64(len(rest)) {
 			break
 		}
+		rest = rest[size:]
 	}
-	return from, false, nil
+	return batches[:len(batches)-len(rest)]
+}
+
+// walk reads from an offset on, until visit returns false or it has read more than budget bytes. It returns how far it has come.
+func (l partitionLog) walk(ctx context.Context, from, budget int64, visit func(excerpt) bool) (at int64, _ error) {
+	const firstFetch, largestFetch = 16 << 10, 4 << 20
+	for bytes := int32(firstFetch); from < l.end && budget >= 0; bytes = min(16*bytes, largestFetch) {
+		fetched, err := l.fetch(ctx, from, bytes)
+		if err != nil || !visit(fetched) {
+			return from, err
+		}
+		from, budget = fetched.next, budget-fetched.bytes
+	}
+	return from, nil
+}
+
+// count adds up the bytes from the record batch with an offset on. all is false if it has not reached the end.
+func (l partitionLog) count(ctx context.Context, from, budget int64) (bytes int64, all bool, _ error) {
+	at, err := l.walk(ctx, from, budget, func(e excerpt) bool {
+		bytes += e.bytes
+		return true
+	})
+	return bytes, at >= l.end, err
+}
+
+// search returns the offset of the first record from an offset on that matches. Otherwise it returns how far it has come.
+func (l partitionLog) search(ctx context.Context, from, budget int64, matches func(*kgo.Record) bool) (at int64, found bool, err error) {
+	var match *kgo.Record
+	at, err = l.walk(ctx, from, budget, func(e excerpt) bool {
+		if i := slices.IndexFunc(e.records, matches); i >= 0 {
+			match = e.records[i]
+		}
+		return match == nil
+	})
+	if match != nil {
+		return match.Offset, true, nil
+	}
+	return at, false, err
+}
+
+func isOfOthers(s *driver.Server) func(*kgo.Record) bool {
+	return func(r *kgo.Record) bool { return !fromBench(s, r.Value) }
 }
 
 // fromBench reports whether a payload is of this run, or has the stamp of another one, such as an earlier trial. That is enough to

@@ -32,19 +32,22 @@ type survey struct {
 
 	readers      *readers
 	readersUntil time.Time
+	neverSeen    string // why no answer so far has had all groups, or ""
 }
 
 // surveyedTopic is one of the trial's topics. A limit that is not set, or not told, is unlimited.
 type surveyedTopic struct {
 	kadm.TopicDetail
-	maxBytes, maxAgeMs         int64 // of each partition
-	segmentBytes, segmentAgeMs int64
-	batchBytes                 int64
-	tiered                     bool // old segments move to a remote store
+	maxBytes, maxAgeMs int64 // of each partition
+	segmentBytes       int64
+	compacted          bool
+	tiered             bool // old segments move to a remote store
 
 	filled  int     // how many partitions get messages
 	share   float64 // bytes that one of those gets for each message of the case
 	shrinks bool    // compression may make messages far smaller than that
+
+	mostPerMessage float64 // bytes that a partition can get for one message of the case
 }
 
 const unlimited = math.MaxInt64
@@ -106,6 +109,7 @@ func (v *survey) readTopics(ctx context.Context) error {
 			v.doubts = append(v.doubts, fmt.Sprintf("the load replaces messages in the compacted topic %s, because the path chooses their keys", name))
 		}
 	}
+	v.doubts = phrase.Distinct(v.doubts)
 	v.disks = newDisks(metadata, v.topics, v.limited)
 	v.disks.faultPlanned = v.trial.Case.Fault.Planned()
 	return nil
@@ -120,16 +124,16 @@ func newSurveyedTopic(t *driver.Trial, stream int, detail kadm.TopicDetail, conf
 	}
 	c, partitions := &t.Case, max(1, len(detail.Partitions))
 	filled, messages := min(partitions, cmp.Or(c.Keys, t.NearKeys, partitions)), 1/float64(c.AllStreams())
+	mostMessages := 1
 	if c.Reply && stream >= c.AllStreams() {
-		filled, messages = partitions, float64(c.Fanout)/float64(c.ReplyStreams())
+		filled, messages, mostMessages = partitions, float64(c.Fanout)/float64(c.ReplyStreams()), c.Fanout
 	}
 	serverCompresses := !slices.Contains([]string{"", "producer", "uncompressed"}, property(config, "compression.type"))
 	compressible := c.PayloadRandom != "" || c.PayloadPool > 0 || c.PayloadFile != driver.Case{}.PayloadFile
 	return &surveyedTopic{
 		TopicDetail: detail, maxBytes: limit("retention.bytes"), maxAgeMs: limit("retention.ms"),
-		segmentBytes: limit(segmentBytes), segmentAgeMs: limit("segment.ms"), batchBytes: limit("max.message.bytes"),
-		tiered: property(config, "remote.storage.enable") == "true",
-		filled: filled, share: messages * storedBytes(c) / float64(filled),
+		segmentBytes: limit(segmentBytes), compacted: isCompacted(config), tiered: property(config, "remote.storage.enable") == "true",
+		filled: filled, share: messages * storedBytes(c) / float64(filled), mostPerMessage: float64(mostMessages * mostStoredBytes(c)),
 		shrinks: compressible && (serverCompresses || t.Set[setCompression] != none),
 	}
 }
@@ -144,12 +148,24 @@ func storedBytes(c *driver.Case) float64 {
 	return float64(c.MessageBytes()+len(strconv.Itoa(c.Keys))+recordHeader) + batchHeader/float64(perBatch)
 }
 
-func (v *survey) Look(ctx context.Context) (driver.Look, error) {
-	look := driver.Look{Doubts: slices.Clone(v.doubts)}
-	sizes, err := v.disks.look(ctx, v.cluster, &look)
-	if err == nil && len(v.limited) > 0 {
-		err = v.lookAtRetention(ctx, sizes, &look)
+// mostStoredBytes is for the largest message, alone in its record batch, and with a codec that makes it larger.
+func mostStoredBytes(c *driver.Case) int {
+	const recordAndCodecHeaders, worstExpansion = 128, 6 // one part in so many, by snappy
+	return batchHeader + recordAndCodecHeaders + c.LargestMessage() + c.LargestMessage()/worstExpansion
+}
+
+func (v *survey) Look(ctx context.Context) (look driver.Look, err error) {
+	if look.Doubts = slices.Clone(v.doubts); len(v.limited) == 0 {
+		_, err = v.disks.look(ctx, v.cluster, &look)
+		return look, err
 	}
-	look.Doubts = phrase.Distinct(look.Doubts)
-	return look, err
+	if err = v.lookAtRetention(ctx, &look); err == nil || len(v.logs) > 0 {
+		return look, err
+	}
+	for _, topic := range v.limited { // after an error, the first look would leave the load without any limit
+		room := v.topics[topic].room(driver.DropsUnread)
+		room.Unseen = "the server has not answered: " + err.Error()
+		look.Rooms = append(look.Rooms, room)
+	}
+	return look, nil
 }

@@ -59,6 +59,7 @@ func TestRoomsOfTopics(t *testing.T) {
 	_, n := startFake(t)
 	n.testRoomsOfTopics(t)
 	n.testUnevenMessages(t)
+	n.testAudit(t)
 }
 
 const keepsFourMB = "retention.bytes=4000000 segment.bytes=1048576"
@@ -76,6 +77,7 @@ func (n *neighbour) testRoomsOfTopics(t *testing.T) {
 		member            bool
 		then              []written
 		cutAt             int64
+		thenCommitted     int64
 		want              topicRooms
 	}{
 		{topic: "unlimited", properties: "retention.bytes=-1", want: topicRooms{}},
@@ -83,7 +85,8 @@ func (n *neighbour) testRoomsOfTopics(t *testing.T) {
 		{topic: "all-unread", want: topicRooms{unread: {FreeMB: 2}}},
 		{topic: "large-unread", committed: atLarge, want: topicRooms{read: {FreeMB: 2}, unread: {FreeMB: 3}}},
 		{topic: "being-read", member: true, want: topicRooms{unread: {FreeMB: 2, Frees: true}}},
-		{topic: "one-segment", properties: "segment.bytes=50000000 max.message.bytes=1000000 segment.ms=604800000", want: topicRooms{unread: {FreeMB: 47}}},
+		{topic: "one-segment", properties: "segment.bytes=50000000 max.message.bytes=1000000 segment.ms=604800000", want: topicRooms{unread: {FreeMB: 2}}},
+		{topic: "beyond-the-end", committed: 2 * atEnd, want: topicRooms{unread: {FreeMB: 2}}},
 		{topic: "loaded", committed: atLarge, then: []written{{ours, 150}}, want: topicRooms{read: {FreeMB: 0.5}, unread: {FreeMB: 1.5}}},
 		{
 			topic: "only-ours-unread", committed: atEnd, then: []written{{ours, 150}},
@@ -91,10 +94,14 @@ func (n *neighbour) testRoomsOfTopics(t *testing.T) {
 		},
 		{
 			topic: "theirs-among-ours", committed: atEnd, then: []written{{ours, 100}, {theirs, 1}, {ours, 49}},
-			want: topicRooms{read: {FreeMB: 0.5}, unread: {FreeMB: 3.5}},
+			want: topicRooms{read: {FreeMB: 0.5}, unread: {FreeMB: 2.5}}, // the growth between two looks counts as a whole
 		},
 		{
 			topic: "overflowed", committed: 30, then: []written{{ours, 240}}, cutAt: 100,
+			want: topicRooms{read: {Overflowed: 30}, unread: {Overflowed: 70}},
+		},
+		{
+			topic: "overflowed-and-reset", committed: 30, then: []written{{ours, 240}}, cutAt: 100, thenCommitted: 100,
 			want: topicRooms{read: {Overflowed: 30}, unread: {Overflowed: 70}},
 		},
 		{topic: "purged-by-others", cutAt: 10, want: topicRooms{unread: {FreeMB: 2}}},
@@ -122,12 +129,15 @@ func (n *neighbour) testRoomsOfTopics(t *testing.T) {
 				answers, err := n.admin.DeleteRecords(t.Context(), kadm.Offsets{tt.topic: {0: {Topic: tt.topic, At: tt.cutAt}}})
 				must(t, errors.Join(err, answers.Error()))
 			}
+			if tt.thenCommitted > 0 {
+				n.commit(t, "slow-"+tt.topic, tt.topic, tt.thenCommitted)
+			}
 			wantRooms(t, look(), tt.want)
 		})
 	}
 }
 
-// A few large messages hold most of the bytes, and samples can miss them.
+// A few large messages hold most of the bytes, and a reader has yet to come to them.
 func (n *neighbour) testUnevenMessages(t *testing.T) {
 	const small, large = 20_000, 200 // messages of 10 B and of 10 kB
 	for _, tt := range []struct {
@@ -158,6 +168,78 @@ func (n *neighbour) testUnevenMessages(t *testing.T) {
 				t.Errorf("want %v to %v bytes free in %+v", besideAll, besideLarge, rooms)
 			}
 		})
+	}
+}
+
+// Others fill a topic during the run, and the server has not applied its limit yet.
+func (n *neighbour) testAudit(t *testing.T) {
+	const old = 100
+	for _, tt := range []struct {
+		topic     string
+		committed int64
+		whose     byte
+		added     int // of 10 kB
+		want      bool
+	}{
+		{"below-the-limit", 0, theirs, 290, false},
+		{"unread-beyond-it", 0, ours, 302, true},
+		{"read-beyond-it", old, theirs, 390, false},
+		{"ours-beyond-it", old, ours, 410, false},
+		{"new-beyond-it", old, theirs, 410, true},
+	} {
+		t.Run(tt.topic, func(t *testing.T) {
+			n.addTopic(t, tt.topic, 1, "retention.bytes=4000000 segment.bytes=50000000")
+			n.write(t, tt.topic, theirs, old, 10_000)
+			n.commit(t, "slow-"+tt.topic, tt.topic, tt.committed)
+			trial := trialOf(t, caseWith(t, ""))
+			look := surveyOf(t, trial, n.prepare(t, trial, tt.topic))
+			look()
+			n.write(t, tt.topic, tt.whose, tt.added, 10_000)
+			threat, err := look().Audits[0](t.Context())
+			must(t, err)
+			if diff := cmp.Diff(tt.want, strings.Contains(threat, "next check can delete unread messages")); diff != "" {
+				t.Errorf("%q (-want +got)\n%s", threat, diff)
+			}
+		})
+	}
+}
+
+// A topic holds 1 MB that a group has read and 1 MB that it has not, and then gets 1 MB more.
+func TestOnlyWhatIsCountedIsRoom(t *testing.T) {
+	t.Parallel()
+	noSize := answers(kmsg.DescribeLogDirs, kerr.ClusterAuthorizationFailed, always)
+	noReading := answers(kmsg.Fetch, kerr.TopicAuthorizationFailed, always)
+	for name, tt := range map[string]struct {
+		faults []kfake.Fault
+		wantMB []float64
+	}{
+		"all is told": {nil, []float64{3, 2}},
+		"no size":     {[]kfake.Fault{noSize}, []float64{3, 2}},
+		"no reading":  {[]kfake.Fault{noReading}, []float64{2, 1}},
+		"neither":     {[]kfake.Fault{noSize, noReading}, []float64{0, 0}},
+		"no groups":   {[]kfake.Fault{answers(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed, always)}, []float64{2, 1}},
+		"no offsets":  {[]kfake.Fault{answers(kmsg.ListOffsets, kerr.TopicAuthorizationFailed, always)}, []float64{0, 0}},
+	} {
+		c, n := startFake(t)
+		n.addTopic(t, "orders", 1, keepsFourMB)
+		n.write(t, "orders", theirs, 1000, 1000)
+		n.write(t, "orders", theirs, 100, 10_000)
+		n.commit(t, "billing", "orders", 1000)
+		trial := trialOf(t, caseWith(t, ""))
+		look := surveyOf(t, trial, n.prepare(t, trial, "orders"))
+		c.Fault(tt.faults...)
+		var got []float64
+		for range tt.wantMB {
+			for _, r := range look().Rooms {
+				if r.WhenFull == driver.DropsUnread {
+					got = append(got, float64(r.Free)/1e6)
+				}
+			}
+			n.write(t, "orders", ours, 100, 10_000)
+		}
+		if diff := cmp.Diff(tt.wantMB, got, cmpopts.EquateApprox(0, 0.1)); diff != "" {
+			t.Errorf("%s: MB free (-want +got)\n%s", name, diff)
+		}
 	}
 }
 
@@ -226,8 +308,7 @@ func TestDoubts(t *testing.T) {
 		{-1, nil, []string{disk + "it does not describe its log directories"}},
 		{3, nil, []string{disk + "it does not tell its free space, as Kafka does since 3.3"}},
 		{4, []kfake.Fault{noReading}, nil},
-		{4, []kfake.Fault{noCluster, noReading},
-			[]string{disk + "the user may not describe the cluster", topic + "the user may neither read it nor describe the cluster"}},
+		{4, []kfake.Fault{noCluster, noReading}, []string{disk + "the user may not describe the cluster"}},
 		{4, []kfake.Fault{answers(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed, always)}, []string{topic + "the user may not describe all groups"}},
 		{4, []kfake.Fault{answers(kmsg.DescribeConfigs, kerr.TopicAuthorizationFailed, always)},
 			[]string{"the load pushes out or replaces messages of others in a named topic, because the user may not describe its configuration"}},

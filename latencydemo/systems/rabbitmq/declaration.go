@@ -21,9 +21,6 @@ type declaration struct {
 	AutoDelete bool   `json:"auto_delete"`
 	Arguments  table  `json:"arguments"`
 	Policy     table  `json:"effective_policy_definition"` // of a queue; nil if unknown
-	// Ready and ReadyBytes are of the same moment, some seconds ago. They are 0 without the management API.
-	Ready      int64 `json:"messages_ready"`
-	ReadyBytes int64 `json:"message_bytes_ready"`
 
 	untold error // why AutoDelete or some Arguments are unknown
 }
@@ -48,7 +45,7 @@ func (d *declaration) value(name string) (text string, given bool) {
 
 // describe asks the management API about an object that exists, or else the server itself.
 func (c *conn) describe(ctx context.Context, m *management, kind driver.ObjectKind, name string) (declaration, error) {
-	const columns = "type,auto_delete,arguments,effective_policy_definition,messages_ready,message_bytes_ready"
+	const columns = "type,auto_delete,arguments,effective_policy_definition"
 	switch d, err := fetchAbout[declaration](ctx, m, columns, kind, name); {
 	case !isUntold(err):
 		return d, err

@@ -42,18 +42,42 @@ func testNamesItsDoubts(t *testing.T, m managed) {
 	})
 }
 
-// A load that exceeds the size of a stream removes all that it held, wherever its readers are.
+// A stream was taken for empty, although any load can remove the oldest messages of a full one.
 func testLimitedStream(t *testing.T, o *owner) {
 	o.queue("log", false, amqp.Table{"x-queue-type": "stream", "x-max-length-bytes": 2_000_000}, 20)
 	o.await("queues/%2F/log", "effective_policy_definition")
 	c := caseWith(t)
 	c.Payload = 10_000
-	for total, want := range map[int64]systemtest.Outcome{20: systemtest.Doubted, 500: systemtest.Refused} {
-		r, err := tryAsUsers(t, o.Server, c, func(spec *runplan.Spec) {
-			o.spec(withAdmin, "amq.direct/log", "log")(spec)
-			spec.Sizes.Total = total
-		})
-		systemtest.WantOutcome(t, r, err, want)
+	r, err := tryAsUsers(t, o.Server, c, func(spec *runplan.Spec) {
+		o.spec(withAdmin, "amq.direct/log", "log")(spec)
+		spec.Sizes.Total, spec.Sizes.Warmup = 20, 0
+	})
+	systemtest.WantOutcome(t, r, err, systemtest.Refused)
+}
+
+// Messages that the statistics lacked, or whose size only the management API tells, were taken to have no size.
+func testLargeOrders(t *testing.T, o *owner) {
+	const orders, size = 20, 100_000
+	for name, tt := range map[string]struct {
+		rights  rights
+		limit   int
+		refusal string
+	}{
+		"full":           {withAdmin, orders*size + 1000, "push out"},
+		"full-unweighed": {overAMQP, orders*size + 1000, "cannot see how much"},
+		"half-full":      {withAdmin, 2 * orders * size, ""},
+	} {
+		o.queue(name, false, amqp.Table{"x-max-length-bytes": tt.limit}, 0)
+		o.queue(name+"-far", false, nil, 0)
+		must(t, o.ch.QueueBind(name+"-far", name, "amq.direct", false, nil))
+		for range orders {
+			must(t, o.ch.Publish("", name, false, false, amqp.Publishing{Body: make([]byte, size)}))
+		}
+		o.send(name, 1)
+		from := phrase.Either(tt.rights == withAdmin, "amq.direct/"+name, name)
+		if o.wantRun(tt.rights, from, name+"-far", tt.refusal); o.counts(name).Messages <= orders {
+			t.Errorf("queue %s has lost orders", name)
+		}
 	}
 }
 

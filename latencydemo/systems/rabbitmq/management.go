@@ -157,6 +157,26 @@ func (f *figure) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
+// weight is what waits in a queue at one moment.
+type weight struct{ messages, bytes int64 }
+
+// weigh tells the weight of some seconds ago.
+func (m *management) weigh(ctx context.Context, queue string) (driver.Told[weight], error) {
+	q, err := fetchAbout[struct {
+		Messages figure `json:"messages_ready"`
+		Bytes    figure `json:"message_bytes_ready"`
+	}](ctx, m, "name,messages_ready,message_bytes_ready", kindQueue, queue)
+	if isUntold(err) {
+		return driver.Unknown[weight](err.Error()), nil
+	}
+	messages, counted := q.Messages.Get()
+	bytes, weighed := q.Bytes.Get()
+	if !counted || !weighed {
+		return driver.Unknown[weight](errNoStatistics.Error()), err
+	}
+	return driver.Known(weight{messages, bytes}), err
+}
+
 // count tells what a passive declaration would have, some seconds ago.
 func (m *management) count(ctx context.Context, queue string) (driver.Told[amqp.Queue], error) {
 	q, err := fetchAbout[struct {

@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -34,6 +35,12 @@ type reachedQueue struct {
 	unseen     string        // why now does not show what waits for its readers, or ""
 	dormant    bool          // it limits the load only once it has grown
 	filled     bool          // it has reached a limit since first
+
+	// These are for a limit in bytes.
+	weight       driver.Told[weight]
+	weighedAt    time.Time
+	bytesAtFirst int64
+	unweighed    string // why the size of the messages that it had before the run is unknown, or ""
 }
 
 func (q *reachedQueue) isRead() bool {
@@ -92,6 +99,9 @@ func (v *survey) findQueues(ctx context.Context) error {
 		for _, text := range q.expiryDoubt() {
 			v.doubt("%s", text)
 		}
+		if err := v.weighFirst(ctx, q); err != nil {
+			return err
+		}
 		if q.isLimited() {
 			v.watch(q)
 		}
@@ -120,7 +130,7 @@ func (v *survey) whyNoStatistics() error {
 	return errNoStatistics
 }
 
-const readersOfStream = "AMQP does not tell how far a stream has been read"
+const readersOfStream = "AMQP tells neither how full a stream is nor how far it has been read"
 
 // watch adds a queue with a limit to v.limited, if the load can be held to that.
 func (v *survey) watch(q *reachedQueue) {
@@ -137,8 +147,6 @@ func (v *survey) watch(q *reachedQueue) {
 	case !q.surely && slices.ContainsFunc(q.rooms(&v.trial.Case), nearlyFull):
 		v.doubt("the load reaches queue %s, which is nearly full, because that depends on what the middle does with a message", q.name)
 		q.dormant = true
-	case inBytes && q.first.Messages > 0 && q.Ready == 0:
-		v.doubt("the messages in queue %s leave less of its %s than assumed, because %v", q.name, maxLengthBytes, v.whyNoStatistics())
 	}
 	v.limited = append(v.limited, q)
 }
@@ -161,6 +169,9 @@ func (v *survey) countMessages(ctx context.Context, queues []*reachedQueue) (err
 	return clients.ForEach(ctx, len(queues), min(16, int(v.conn.Config.ChannelMax)), func(_ context.Context, i int) error {
 		q := queues[i]
 		count, err := v.count(ctx, q)
+		if err == nil {
+			err = v.weigh(ctx, q)
+		}
 		if err != nil {
 			return err
 		}
@@ -187,22 +198,8 @@ func (v *survey) count(ctx context.Context, q *reachedQueue) (driver.Told[amqp.Q
 	return driver.Known(now), err
 }
 
-// bytes estimates what n waiting messages take, of which those of the load have the given size.
-func (q *reachedQueue) bytes(n, size int64) int64 {
-	var ofOthers int64
-	if q.Ready > 0 {
-		ofOthers = (q.ReadyBytes + q.Ready - 1) / q.Ready
-	}
-	old := min(n, int64(q.first.Messages))
-	if q.isRead() && q.now != q.first { // those of the load may have taken their place
-		ofOthers = max(ofOthers, size)
-	}
-	return old*ofOthers + (n-old)*size
-}
-
 func (q *reachedQueue) rooms(c *driver.Case) (rooms []driver.Room) {
-	size := int64(c.MessageBytes())
-	add := func(limit string, unit driver.Unit, each, atFirst, used int64) {
+	add := func(limit string, unit driver.Unit, each, largest int64, used usage, unseen string) {
 		most, given := q.limit(limit)
 		if !given {
 			return
@@ -210,21 +207,27 @@ func (q *reachedQueue) rooms(c *driver.Case) (rooms []driver.Room) {
 		r := driver.Room{
 			Name: fmt.Sprintf("queue %s (%s)", q.name, limit), WhenFull: driver.DropsUnread,
 			Hint: "raise that limit, or use a path that does not reach the queue",
-			Unit: unit, Size: most, Free: max(0, most-used), PerMessage: q.share * float64(each), Age: q.age,
-			Frees: q.isRead() || !q.surely, Lasting: !q.isRead() && q.surely,
-			FreedByDelivery: q.subscribed && q.isRead(), Unseen: q.unseen,
+			Unit: unit, Size: most, Free: max(0, most-used.most), PerMessage: q.share * float64(each), Age: q.age,
+			MostPerMessage: q.share * float64(largest),
+			Frees:          q.isRead() || !q.surely, Lasting: !q.isRead() && q.surely,
+			FreedByDelivery: q.subscribed && q.isRead(), Unseen: cmp.Or(q.unseen, unseen),
+		}
+		if q.Type == amqp.QueueTypeStream {
+			r.Free, r.Hint = 0, "use a path that does not reach the stream"
+		} else if unseen != "" {
+			r.Free = 0
 		}
 		if q.rejects() {
 			r.WhenFull = driver.RefusesWrites
 		}
 		// RabbitMQ does not count what a queue drops, so that it has become full is all that can be said.
-		if q.filled = q.filled || r.Free < each && most-atFirst >= each; q.filled {
+		if q.filled = q.filled || most-used.seen < each && most-used.atFirst >= each; q.filled {
 			rooms = append(rooms, driver.Room{Name: "queue " + q.name, WhenFull: driver.RefusesWrites, Hint: r.Hint, Overflowed: 1})
 		}
 		rooms = append(rooms, r)
 	}
 	atFirst, now := int64(q.first.Messages), int64(q.now.Messages)
-	add(maxLength, driver.InMessages, 1, atFirst, now)
-	add(maxLengthBytes, driver.InBytes, size, q.bytes(atFirst, size), q.bytes(now, size))
+	add(maxLength, driver.InMessages, 1, 1, usage{now, now, atFirst}, "")
+	add(maxLengthBytes, driver.InBytes, int64(c.MessageBytes()), int64(c.LargestMessage()), q.bytes(c), q.unweighed)
 	return rooms
 }

@@ -75,6 +75,23 @@ func TestMQTTNamesItsDoubts(t *testing.T) {
 	})
 }
 
+// Each run took the queue of an offline session for empty, so that a few of them filled it.
+func TestMQTTRunsAddUp(t *testing.T) {
+	racetest.Only(t, racetest.Inhabited)
+	addr := mqtt.StartMosquitto(t, "", "").Addr
+	addDevice(t, addr, "#").Close()
+	for _, want := range []systemtest.Outcome{systemtest.Doubted, systemtest.Refused} {
+		c := workload.Case{Rate: 1000}
+		spec := specOn(addr, c)
+		spec.Sizes.Total = 600
+		r, err := trialtest.Try(t.Context(), c, func(s *runplan.Spec) { *s = spec })
+		systemtest.WantOutcome(t, r, err, want)
+	}
+	if !deviceGetsOrder(t, addr) {
+		t.Error("the device has lost a message")
+	}
+}
+
 // The server's count of drops includes those for the run's own subscribers.
 func TestMQTTOwnDropsAreNoHarm(t *testing.T) {
 	racetest.Only(t, racetest.Inhabited)

@@ -150,7 +150,7 @@ func (w *dropWatch) take(topic, payload []byte) {
 		case w.uptimes <- struct{}{}:
 		default:
 		}
-	case sysOffline, sysSessions, sysConnected:
+	case sysOffline, sysSessions, sysConnected, sysStored:
 		w.clients[string(topic)] = driver.Known(int64(value))
 	case sysHeap:
 		w.latest.heap = int64(value)
@@ -194,6 +194,13 @@ func (w *dropWatch) dropsAlready() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.latest.dropRate >= 1
+}
+
+// stored returns how many messages the server holds.
+func (w *dropWatch) stored() driver.Told[int64] {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.clients[sysStored]
 }
 
 var offlineUntold = driver.Unknown[int64]("$SYS does not tell who is offline")

@@ -28,6 +28,8 @@ const (
 	sysSessions  = "$SYS/broker/clients/total"
 	sysConnected = "$SYS/broker/clients/connected"
 	sysOffline   = "$SYS/broker/clients/disconnected" // the persistent sessions whose clients are not connected
+
+	sysStored = "$SYS/broker/store/messages/count" // those in any queue, and the retained ones
 )
 
 // inspection is a connection for questions to the server.

@@ -23,6 +23,7 @@ type survey struct {
 
 	subscribed    driver.Told[int64] // 1 if others subscribe to a topic of the load, and otherwise 0
 	offline       driver.Told[int64] // persistent sessions without a connection, whatever their topics
+	stored        driver.Told[int64] // messages before the run, which may all be in one queue
 	drops         *dropWatch         // nil unless those of the server may be the load's doing, and may hit others
 	droppedBefore uint64             // by the watches that outages have ended
 }
@@ -71,9 +72,9 @@ func (v *survey) askSubscribed(ctx context.Context) driver.Told[int64] {
 	})
 }
 
-// watchStatistics sets v.offline and v.drops.
+// watchStatistics sets v.offline, v.stored and v.drops.
 func (v *survey) watchStatistics(ctx context.Context) {
-	w, err := dialDropWatch(ctx, v.trial, v.node, sysOffline, sysSessions, sysConnected)
+	w, err := dialDropWatch(ctx, v.trial, v.node, sysOffline, sysSessions, sysConnected, sysStored)
 	if err != nil {
 		v.offline = offlineUntold
 		return
@@ -84,6 +85,7 @@ func (v *survey) watchStatistics(ctx context.Context) {
 		}
 		return w.offline()
 	})
+	v.stored = v.node.BeforeClients("stored", w.stored)
 	if v.subscribed == somebody || v.offline != nobody && !w.dropsAlready() {
 		v.drops = w
 	} else {
@@ -124,9 +126,13 @@ func (v *survey) Look(ctx context.Context) (look driver.Look, _ error) {
 		})
 	}
 	if v.subscribed == somebody && v.offline != nobody && v.isQueued() && maxQueued > 0 {
+		var free int64
+		if stored, told := v.stored.Get(); told {
+			free = max(0, maxQueued-stored)
+		}
 		look.Rooms = append(look.Rooms, driver.Room{
 			Name: "the queue of an offline session (" + setMaxQueued + ", assumed)", WhenFull: driver.DropsUnread, Unit: driver.InMessages,
-			Size: maxQueued, Free: maxQueued, PerMessage: queuedPerMessage(&v.trial.Case), Lasting: true, Unseen: v.whyUnseen(),
+			Size: maxQueued, Free: free, PerMessage: queuedPerMessage(&v.trial.Case), Lasting: true, Unseen: v.whyUnseen(),
 			Hint: otherTopic + ", use --acks none, or state the server's limit with --system-set " + setMaxQueued + "=N",
 		})
 	}

@@ -135,6 +135,19 @@ func TestLoadKeepsWithinWhatIsFree(t *testing.T) {
 	}
 }
 
+// The mean size of a mix let one of its large messages go where only small ones fitted.
+func TestLargestMessageEvictsNothing(t *testing.T) {
+	racetest.Only(t, racetest.Inhabited)
+	s, admin, _ := inhabit(t, "allkeys-lru")
+	c := workload.Case{Load: workload.LoadSaturate}
+	must(t, c.PayloadMix.Set("100:98%,3MB:2%"))
+	r, err := tryStreams(t, s, c, systemtest.WithStream("orders"), func(spec *runplan.Spec) { spec.Sizes.Total, spec.Sizes.Duration = 0, time.Minute })
+	systemtest.WantOutcome(t, r, err, systemtest.Stopped)
+	if diff := cmp.Diff("0", evicted(t, admin)); diff != "" {
+		t.Errorf("evicted keys (-want +got):\n%s", diff)
+	}
+}
+
 // meanwhile lets somebody else act once while a trial measures.
 func meanwhile(act func()) func(*runplan.Spec) {
 	once := sync.OnceFunc(act)
@@ -157,6 +170,10 @@ func TestHarmIsTheFirstReason(t *testing.T) {
 			return 1
 		},
 		"trimmed unread": func(ctx context.Context, c *redis.Client) int64 {
+			return c.XTrimMinID(ctx, "orders", c.XRangeN(ctx, "orders", "-", "+", 2).Val()[1].ID).Val()
+		},
+		"trimmed pending": func(ctx context.Context, c *redis.Client) int64 {
+			c.XReadGroup(ctx, &redis.XReadGroupArgs{Group: "billing", Consumer: "a", Streams: []string{"orders", ">"}, Count: 1})
 			return c.XTrimMinID(ctx, "orders", c.XRangeN(ctx, "orders", "-", "+", 2).Val()[1].ID).Val()
 		},
 	} {

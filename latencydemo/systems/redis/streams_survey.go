@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/redis/go-redis/v9"
@@ -61,7 +62,7 @@ func (streams) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	}
 	return clients.SurveyEach(t, s, func(node *driver.Server) driver.Survey {
 		v := &survey{questioner: questioner{server: node, dial: dialDatabase}, load: load, payload: entryBytes(&t.Case), fileBytes: fileBytes}
-		v.buffered = bufferLoad(&t.Case, o)
+		v.buffered, v.sizeRatio = bufferLoad(&t.Case, o), sizeRatio(&t.Case)
 		listeners := keyListeners(t, node)
 		_ = v.asking(ctx, func(c *redis.Client) error { // after an error they stay unknown
 			v.learnConfig(ctx, c)
@@ -133,6 +134,7 @@ func memoryLoad(t *driver.Trial, o streamsOptions, users []usersStream) driver.R
 // usersStream is a stream of the user's, as it was before the load.
 type usersStream struct {
 	key    string
+	first  entryID
 	end    streamEnd
 	gone   driver.Told[int64] // entries that had been trimmed
 	unread bool               // a group of others had entries to read or to acknowledge
@@ -168,7 +170,7 @@ func usersStreams(ctx context.Context, t *driver.Trial, s *driver.Server) (users
 			} else if err != nil {
 				return keyError("look up", key, err)
 			}
-			u := usersStream{key: key, end: endOf(info), gone: goneFrom(info)}
+			u := usersStream{key: key, first: parseID(info.FirstEntry.ID), end: endOf(info), gone: goneFrom(info)}
 			groups, err := groupsOfOthers(ctx, c, s, u.key)
 			u.unread = err != nil || slices.ContainsFunc(groups, func(g redis.XInfoGroup) bool {
 				return g.Pending > 0 || parseID(g.LastDeliveredID).compare(u.end.last) < 0
@@ -180,8 +182,8 @@ func usersStreams(ctx context.Context, t *driver.Trial, s *driver.Server) (users
 	return users, err
 }
 
-// addRoom counts the entries that were trimmed before a group of others had read them. The limit of a stream is an argument of its
-// writers' commands, so the server cannot tell it.
+// addRoom counts the entries that were trimmed before a group of others had acknowledged them. The limit of a stream is an argument
+// of its writers' commands, so the server cannot tell it.
 func (u usersStream) addRoom(ctx context.Context, c *redis.Client, s *driver.Server, look *driver.Look) error {
 	gone, counted := u.gone.Get()
 	if !u.unread && counted && gone == 0 {
@@ -204,11 +206,33 @@ func (u usersStream) addRoom(ctx context.Context, c *redis.Client, s *driver.Ser
 	}
 	r := driver.Room{Name: "the stream " + u.key, WhenFull: driver.DropsUnread, Unit: driver.InMessages}
 	goneOfOld := min(info.EntriesAdded-info.Length, u.end.added)
+	oldest := parseID(info.FirstEntry.ID)
+	if info.Length == 0 {
+		oldest = entryID{ms: math.MaxInt64}
+	}
 	for _, g := range groups {
-		if read := parseID(g.LastDeliveredID); read.compare(u.end.last) < 0 && read.compare(parseID(info.FirstEntry.ID)) < 0 {
-			r.Overflowed = max(r.Overflowed, goneOfOld-max(g.EntriesRead, gone))
+		lost, err := u.pendingBefore(ctx, c, g, oldest)
+		if unlessRefusal(err) != nil {
+			return err
 		}
+		if read := parseID(g.LastDeliveredID); read.compare(u.end.last) < 0 && read.compare(oldest) < 0 {
+			lost += max(0, goneOfOld-max(g.EntriesRead, gone))
+		}
+		r.Overflowed = max(r.Overflowed, lost)
 	}
 	look.Rooms = append(look.Rooms, r)
 	return nil
+}
+
+// pendingBefore counts the entries before an ID that the stream had before the load, and that a group has got but not acknowledged.
+func (u usersStream) pendingBefore(ctx context.Context, c *redis.Client, g redis.XInfoGroup, id entryID) (int64, error) {
+	if g.Pending == 0 || u.first == (entryID{}) || id.compare(u.first) <= 0 {
+		return 0, nil
+	}
+	end := "(" + id.String()
+	if u.end.last.compare(id) < 0 {
+		end = u.end.last.String()
+	}
+	pending, err := c.XPendingExt(ctx, &redis.XPendingExtArgs{Stream: u.key, Group: g.Name, Start: u.first.String(), End: end, Count: g.Pending}).Result()
+	return int64(len(pending)), err
 }

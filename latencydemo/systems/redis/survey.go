@@ -118,12 +118,18 @@ func bytesOfConns(c *driver.Case) int64 { return int64(runsize.DemandOf(c).Conns
 // rounding is that of the allocator, for a message that has a block of its own.
 const rounding = 1.25
 
+// sizeRatio returns how many times as large as the mean a message can be.
+func sizeRatio(c *driver.Case) float64 {
+	return float64(c.LargestMessage()) / float64(c.MessageBytes())
+}
+
 // survey implements driver.Survey for one node.
 type survey struct {
 	questioner
-	load     driver.Room // how the load takes memory
-	buffered driver.Room // how it takes the memory of clients
-	payload  float64     // bytes of a message
+	load      driver.Room // how the load takes memory
+	buffered  driver.Room // how it takes the memory of clients
+	payload   float64     // bytes of a message
+	sizeRatio float64     // of the largest message to the mean
 	// fileBytes is what a message adds to the append-only file. It is 0 if the load is known not to reach one.
 	fileBytes float64
 	// more adds what is special to Pub/Sub or to Streams.
@@ -161,6 +167,9 @@ func (s *survey) Look(ctx context.Context) (look driver.Look, err error) {
 		}
 		return s.more(ctx, c, &look)
 	})
+	for i := range look.Rooms {
+		look.Rooms[i].MostPerMessage = s.sizeRatio * look.Rooms[i].PerMessage
+	}
 	return look, err
 }
 

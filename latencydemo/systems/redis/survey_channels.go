@@ -25,7 +25,7 @@ func (pubSub) Survey(ctx context.Context, t *driver.Trial, s *driver.Server) (dr
 	return clients.SurveyEach(t, s, func(node *driver.Server) driver.Survey {
 		others := &otherSubscribers{trial: t, node: node, payload: payload, hint: "name a channel with --stream to which nobody else subscribes"}
 		others.harm = "the server cuts off other subscribers of " + node.Streams[0]
-		v := &survey{questioner: questioner{server: node, dial: dial}, payload: payload, more: others.addRoom}
+		v := &survey{questioner: questioner{server: node, dial: dial}, payload: payload, sizeRatio: sizeRatio(&t.Case), more: others.addRoom}
 		_ = v.asking(ctx, func(c *redis.Client) error { // after an error they stay unknown
 			v.learnConfig(ctx, c)
 			others.count = node.BeforeClients("subscribers", func() driver.Told[int64] { return others.askCount(ctx, c) })

@@ -255,6 +255,13 @@ func (b *Broker) Clients() Clients {
 	return n
 }
 
+// ReceivedMsgs returns Flow.ReceivedMsgs of Stats, and is as cheap as Clients.
+func (b *Broker) ReceivedMsgs() uint64 {
+	b.ingress.mu.Lock()
+	defer b.ingress.mu.Unlock()
+	return b.ingress.counts.received
+}
+
 // fillClientStats fills in the connection and subscription fields of st. It returns the totals over
 // all connections and subscriptions, live or ended.
 func (b *Broker) fillClientStats(st *Stats) totals {

@@ -6,12 +6,15 @@ const (
 	interval = 20 * time.Millisecond
 
 	// One thread does not suffice if it is full, or if it is busy and work queues up behind it. The latter is the case under a load
-	// that waits for the server, and so never fills it. Lone messages in a closed loop have a run queue of about 0.2.
+	// that waits for the server, and so never fills it. Lone messages in a closed loop have a run queue of about 0.2
+	// for each subscriber, so the rates must confirm that more threads help: see rateWatch.
 	// Waiting for a CPU does not count: if none is free, more threads could only take time from other programs.
 	fullCPUs, busyCPUs = 0.85, 0.65
 	longQueue          = 0.8
 	// A step of the load shows sooner, as stepReadings in a row of stepCPUs. Fewer may be a garbage collection.
 	stepCPUs, stepReadings = 0.9, 3
+	// A load that is known to be faster on one thread stays there until that thread never waits.
+	saturatedCPUs = 0.97
 	// smoothing is the weight of a reading in the mean load, which so covers about 150 ms.
 	smoothing = 1.0 / 8
 
@@ -19,8 +22,9 @@ const (
 	lightCPUs = 0.35
 	calmTime  = 500 * time.Millisecond
 
-	// Idle threads spin, so a load that stays below unclearCPUs and shortQueue may fit as well. Only a try tells. One that fails
-	// within trialTime makes the hold before the next one longer, so that a load near the threshold settles on all threads.
+	// Idle threads spin, so a load that stays below unclearCPUs and shortQueue may fit as well. So may one that has ebbed, or takes
+	// less than a CPU. Only a try tells. One that fails within trialTime makes the hold before the next one longer, so that a load
+	// near the threshold settles on all threads.
 	unclearCPUs, shortQueue = 1.5, 0.6
 	trialTime               = 30 * time.Second
 	firstHold, longestHold  = 30 * time.Second, 8 * time.Minute
@@ -70,24 +74,35 @@ type loadWatch struct {
 	calm, unclear time.Duration // for which the load has been so
 	trying        bool          // one thread, under a load that has not been light since
 	hold          time.Duration // on all threads, before the next try
+	rates         rateWatch
 }
 
 func (w *loadWatch) isHeavy(r reading) bool {
 	w.since += r.elapsed
 	w.cpus += smoothing * (r.cpus - w.cpus)
 	w.queue += smoothing * (min(r.queue, 2*longQueue) - w.queue) // or a pause of the machine would decide
-	w.full = streak(w.full, 1, !w.heavy && r.cpus >= stepCPUs)
+	w.rates.add(r, w.heavy)
+	w.full = streak(w.full, 1, !w.heavy && r.cpus >= stepCPUs && !w.rates.isKnown(r))
 	w.calm = streak(w.calm, r.elapsed, w.cpus < lightCPUs)
-	w.unclear = streak(w.unclear, r.elapsed, w.heavy && w.cpus < unclearCPUs && w.queue < shortQueue)
+	usesOne := w.cpus < stepCPUs && w.rates.now > 0
+	mayFit := w.heavy && w.cpus < unclearCPUs && (w.queue < shortQueue || usesOne || w.rates.hasEbbed())
+	w.unclear = streak(w.unclear, r.elapsed, mayFit)
+	if w.calm >= calmTime {
+		w.rates.forget()
+	}
 	if w.calm >= calmTime || !w.heavy && (w.calm > 0 || w.since >= trialTime) {
 		w.heavy, w.trying, w.hold = false, false, 0
 	}
-	pressed := w.full >= stepReadings || w.cpus >= fullCPUs || w.cpus >= busyCPUs && w.queue >= longQueue
+	isFull := w.full >= stepReadings || w.cpus >= saturatedCPUs
+	isPressed := w.cpus >= fullCPUs || w.cpus >= busyCPUs && w.queue >= longQueue
+	threadsHarm := w.cpus < unclearCPUs && w.rates.oneIsFaster()
 	switch {
-	case w.heavy && w.since >= w.hold && w.unclear >= calmTime:
+	case w.heavy && w.since >= w.hold && (w.unclear >= calmTime || threadsHarm):
+		w.rates.switched(false)
 		w.heavy, w.since, w.trying = false, 0, true
 		w.cpus = min(w.cpus, busyCPUs) // it includes the spinning of the other threads
-	case !w.heavy && pressed:
+	case !w.heavy && (isFull || isPressed && !w.rates.oneIsFaster()):
+		w.rates.switched(true)
 		w.heavy, w.since, w.calm = true, 0, 0
 		if w.trying {
 			w.hold = min(max(firstHold, holdFactor*w.hold), longestHold)

@@ -12,6 +12,7 @@ type reading struct {
 	elapsed time.Duration
 	cpus    float64 // its CPU time over elapsed
 	queue   float64 // the mean number of runnable goroutines that waited for a thread
+	rate    float64 // messages a second
 	heap    uint64  // the live bytes that the next collection will find, roughly
 	size    Size
 }
@@ -30,6 +31,7 @@ type meter struct {
 type totals struct {
 	at          time.Time
 	cpu, waited time.Duration
+	messages    uint64
 }
 
 func newMeter(servers []func() Size) *meter {
@@ -46,22 +48,31 @@ func (m *meter) read() reading {
 	metrics.Read(m.samples)
 	waits, live, withGarbage := m.samples[0].Value, m.samples[1].Value, m.samples[2].Value
 	now.addWaits(waits.Float64Histogram())
+	size := m.size()
+	now.messages = size.Messages
 	m.last = now
 
 	r := now.since(before)
+	r.size = size
 	// The live heap is that of the last collection, which says little if GOGC makes them rare. By default, the heap doubles between two.
 	const mostGrowth = 4
 	r.heap = max(live.Uint64(), withGarbage.Uint64()/mostGrowth)
-	r.size.Entries = int(handshakes.Load())
-	if r.size.Entries > fewEntries {
-		return r // which spares a large server the walk over its clients
+	return r
+}
+
+func (m *meter) size() Size {
+	sum := Size{Entries: int(handshakes.Load()), Messages: m.last.messages}
+	if sum.Entries > fewEntries {
+		return sum // which spares a large server the walk over its clients
 	}
+	sum.Messages = 0
 	for _, sizeOf := range m.servers {
 		size := sizeOf()
-		r.size.Clients += size.Clients
-		r.size.Entries += size.Entries
+		sum.Clients += size.Clients
+		sum.Entries += size.Entries
+		sum.Messages += size.Messages
 	}
-	return r
+	return sum
 }
 
 func (t *totals) addWaits(seconds *metrics.Float64Histogram) {
@@ -78,5 +89,6 @@ func (t *totals) since(before totals) reading {
 		elapsed: elapsed,
 		cpus:    float64(t.cpu-before.cpu) / float64(elapsed),
 		queue:   float64(t.waited-before.waited) / float64(elapsed),
+		rate:    float64(t.messages-before.messages) / elapsed.Seconds(),
 	}
 }

@@ -1,4 +1,4 @@
-// Package threads runs a server on one thread while it is small and that thread has time to spare, and otherwise on all.
+// Package threads runs a server on one thread while it is small and more threads would not help, and otherwise on all.
 //
 // A message passes through several goroutines of quic-go and Felix. If Go has an idle thread, each hand-over wakes it, which takes
 // longer than the work itself.
@@ -38,10 +38,13 @@ var process struct {
 	countedAt   time.Time
 }
 
-// Size counts what makes a piece of a server's work long.
+// Size counts what makes a piece of a server's work long, and how much work it has had.
 type Size struct {
 	Clients int // open connections, and their subscriptions
 	Entries int // what else its admin pages list, apart from connections
+
+	// Messages counts those that it has received so far. Without them, nothing shows that more threads make a server slower.
+	Messages uint64
 }
 
 var handshakes atomic.Int64

@@ -97,3 +97,15 @@ func TestThreadsFollowTheSize(t *testing.T) {
 		t.Errorf("threads with many clients, and after them (-want +got):\n%s", diff)
 	}
 }
+
+func TestReadingOfTheRate(t *testing.T) {
+	var messages uint64
+	server := func() Size { return Size{Messages: messages} }
+	messages = 1000
+	m := newMeter([]func() Size{server, server})
+	messages += 50
+	r := m.read()
+	if diff := cmp.Diff(100.0, math.Round(r.rate*r.elapsed.Seconds())); diff != "" {
+		t.Errorf("messages in the reading (-want +got):\n%s", diff)
+	}
+}

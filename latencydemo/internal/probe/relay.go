@@ -58,6 +58,9 @@ func StartRelay(cfg RelayConfig) (*Relay, error) {
 // Addr returns the address on which the relay listens.
 func (r *Relay) Addr() string { return r.listen.addr() }
 
+// Received returns the number of messages that the relay has read from publishers. Unlike Stats, it allocates nothing.
+func (r *Relay) Received() uint64 { return r.received.Load() }
+
 // Close closes all connections and waits for all goroutines. Frames in transit are lost.
 func (r *Relay) Close() error { return r.listen.close() }
 

@@ -57,8 +57,8 @@ func (t probeTarget) Serve(
 	}
 	if workload.ServerChoosesThreads(&t.Case) { // or the broker could beat its own lower bound
 		c := &t.Case
-		size := threads.Size{Clients: c.PubConns + c.SubConns + c.Fanout*c.Streams}
-		threads.Adapt(func() threads.Size { return size })
+		clients := c.PubConns + c.SubConns + c.Fanout*c.Streams
+		threads.Adapt(func() threads.Size { return threads.Size{Clients: clients, Messages: worker.relay.Received()} })
 	}
 	return worker, &role.ReadyLine{Addr: worker.relay.Addr()}, nil
 }

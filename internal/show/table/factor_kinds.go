@@ -17,6 +17,9 @@ import (
 // and then how it was measured.
 func allFactors(list []bycase.MeasuredCase) []factor {
 	factors := factorsOf(list, caseLevels, usualLevel)
+	if loopFollowsLoad(list) {
+		factors = slices.DeleteFunc(factors, func(f factor) bool { return f.name == workload.LoneFactor })
+	}
 	for i := range factors {
 		factors[i].describesCase = true
 		if parameter := workload.FindFactor(factors[i].name); parameter != nil {
@@ -27,6 +30,14 @@ func allFactors(list []bycase.MeasuredCase) []factor {
 	how := func(c *bycase.MeasuredCase) casekey.Key { return circumstances(c, otherSystems) }
 	factors = append(factors, factorsOf(list, how, usualLevel)...)
 	return append(factors, configFactors(list, factors)...)
+}
+
+// loopFollowsLoad reports whether lone messages stand beside open loops, and beside no loop that waits for acks only. What they
+// wait for then tells nothing that the load does not.
+func loopFollowsLoad(list []bycase.MeasuredCase) bool {
+	isOpen := func(c bycase.MeasuredCase) bool { return c.Case.Load == workload.LoadOpen }
+	waitsForAcksOnly := func(c bycase.MeasuredCase) bool { return c.Case.WaitsForAcksOnly() }
+	return slices.ContainsFunc(list, isOpen) && !slices.ContainsFunc(list, waitsForAcksOnly)
 }
 
 // usualLevel returns the level of a factor that is not worth mentioning, or "" if all are.

@@ -85,7 +85,11 @@ func (x *trials) repeat() int {
 
 func (x *trials) repeatHeader() string {
 	isolation := phrase.Either(x.options.SameProcess, "all in one process", "each in a fresh process")
-	return keyLine("case", x.plan.Case.Key()) + fmt.Sprintf("repeat      %d trials, %s\n", x.options.Repeat, isolation)
+	header := keyLine("case", x.plan.Case.Key())
+	if x.plan.Case.WaitsForAcksOnly() && x.plan.Path == nil {
+		header += keyLine("", summary.AcksOnly)
+	}
+	return header + fmt.Sprintf("repeat      %d trials, %s\n", x.options.Repeat, isolation)
 }
 
 // keyLine returns the key of a case behind a label, in as many lines as the screen needs.

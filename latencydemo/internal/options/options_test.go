@@ -316,7 +316,7 @@ func TestDefaultCase(t *testing.T) {
 	}
 	want := workload.Case{
 		Payload: 256, Batch: 1, Fanout: 1, Load: workload.LoadClosed, Acks: workload.AcksPerMessage, Inflight: 1, Publishers: 1, Streams: 1,
-		PubConns: 1, PubStreamsPerConn: 1, SubConns: 1, Profile: "balanced",
+		PubConns: 1, PubStreamsPerConn: 1, SubConns: 1, Profile: "balanced", Lone: true,
 	}
 	if runtime.GOOS == "linux" {
 		want.Awake = workload.AwakeOn

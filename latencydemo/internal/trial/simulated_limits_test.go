@@ -102,7 +102,7 @@ func thirdOf(part string) func(string, stamped.Stamp) bool {
 	}
 }
 
-// The server acks at once, and delivers two messages a second.
+// The server acks at once, and delivers two messages a second. The publisher waits for acks only.
 func TestSubscribersFallBehind(t *testing.T) {
 	type outcome struct {
 		Told, Reasons    []string
@@ -127,7 +127,7 @@ func TestSubscribersFallBehind(t *testing.T) {
 			server := logServer{forgetful: true, loses: tt.loses}
 			server.deliversEvery[tt.phase] = time.Second / 2
 			var got outcome
-			s := server.host(t, small(workload.Case{Payload: 2500}))
+			s := server.host(t, small(workload.Case{Payload: 2500, Load: workload.LoadClosed}))
 			s.Sizes.WarmupTime = 100 * time.Millisecond // whose messages would take less than a minute
 			s.Overrun = func(o failures.Overrun) { got.Told = append(got.Told, o.Phase) }
 			r := run(t, t.Context(), s)

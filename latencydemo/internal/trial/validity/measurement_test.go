@@ -31,11 +31,31 @@ func TestAcksThatOutrunDelivery(t *testing.T) {
 		{"a pause in a tiny run", workload.Case{}, 100, 10 * ms, 30 * ms, 30 * ms, false},
 		{"replies", workload.Case{Reply: true}, 25, 8 * ms, 6000 * ms, 3 * ms, false},
 	} {
+		tt.c.Load = workload.LoadClosed
 		j := &judgement{Plan: resolved(t, tt.c)}
 		r := &runrecord.Record{Case: runrecord.Case{Case: j.Case}, Counts: runrecord.Counts{Published: tt.published}}
 		r.Rates.PublishedMsgsPerSec = new(float64(tt.published) / tt.publishing.Seconds())
 		r.Latency.EndToEnd = &runrecord.Distribution{P50Ns: new(int64(tt.median))}
 		j.judgeClosedLoop(r, measure.Window{LastPublishAt: int64(tt.publishing), LastDeliveryAt: int64(tt.publishing + tt.drain)})
+		if j.Findings.Has(finding.CodeAcksAhead) != tt.want {
+			t.Errorf("%s: %v, want a warning: %t", tt.name, j.Findings, tt.want)
+		}
+	}
+}
+
+func TestLoneMessagesThatWereNotAwaited(t *testing.T) {
+	for _, tt := range []struct {
+		name          string
+		givenUp, lost int64
+		want          bool
+	}{
+		{"a stall", 8, 0, false},
+		{"lost ones", 500, 500, false},
+		{"late ones", 500, 0, true},
+	} {
+		j := &judgement{Plan: resolved(t, workload.Case{})}
+		j.Results.Pubs = &role.Result{GivenUp: tt.givenUp}
+		j.judgeLoneMessages(&runrecord.Record{Counts: runrecord.Counts{Published: 1000, Expected: 1000, Delivered: 1000 - tt.lost}})
 		if j.Findings.Has(finding.CodeAcksAhead) != tt.want {
 			t.Errorf("%s: %v, want a warning: %t", tt.name, j.Findings, tt.want)
 		}

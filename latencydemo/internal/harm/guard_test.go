@@ -46,6 +46,10 @@ func TestAdmit(t *testing.T) {
 		{name: "bounded", survey: always(driver.Room{Free: 1000, PerMessage: 1, AtMost: 500}), load: Load{Messages: 1e6}},
 		{"overfull", always(driver.Room{Free: -5, PerMessage: 1}), Load{Messages: 1}, finding.CodeNoRoom},
 		{"the last per cent for good", always(driver.Room{Size: 1e5, Free: 1000, PerMessage: 1, Lasting: true}), Load{Messages: 1}, finding.CodeNoRoom},
+		{
+			name: "half of the last per cent before unread messages", load: Load{Messages: 500},
+			survey: always(driver.Room{WhenFull: driver.DropsUnread, Size: 1e5, Free: 1000, PerMessage: 1, Lasting: true}),
+		},
 		{"retention", always(driver.Room{PerMessage: 1, WhenFull: driver.DropsRead}), Load{Messages: 1e6}, finding.CodeRetention},
 		{"retention with unseen readers", unseen, Load{Messages: 901}, finding.CodeNoRoom},
 		{name: "within that retention", survey: unseen, load: Load{Messages: 900}},

@@ -41,6 +41,9 @@ func newRoom(first driver.Room) *room {
 		floor := min(first.Size/leastShareOfSize, largestFloor) // or a series of runs would fill the room by ever smaller steps
 		reserve = max(reserve, toLiveOn, floor)
 	}
+	if first.WhenFull == driver.DropsUnread { // half of what is free can be used, although a load counts at an upper bound
+		reserve = min(reserve, max(0, first.Free)*2/5)
+	}
 	return &room{Room: first, reserve: reserve, usable: max(0, first.Free-reserve)}
 }
 

@@ -284,37 +284,158 @@ func TestReadMessagesGoByRetention(t *testing.T) {
 	}
 }
 
-func TestSurveyCountsDroppedMessages(t *testing.T) {
+// giveUp adds a consumer that refuses the first messages as often as it may.
+func (o owner) giveUp(stream string, n, maxDeliver int) {
+	o.Helper()
+	c, err := o.js.CreateConsumer(o.Context(), stream, jetstream.ConsumerConfig{Durable: "billing", MaxDeliver: maxDeliver, MaxAckPending: n})
+	o.must(c, err)
+	for range n * maxDeliver {
+		m, err := c.Next()
+		o.must(m, err)
+		o.must(o.js.Conn().Request(m.Reply(), []byte("-NAK"), time.Minute))
+	}
+	batch, err := c.FetchNoWait(1) // the server gives up on them when it is asked for more
+	o.must(batch, err)
+	<-batch.Messages()
+}
+
+// fullQueue adds a work queue that takes the subject "job" of a stream, and has room for so many of its messages.
+func (o owner) fullQueue(origin string, room uint64) {
+	o.Helper()
+	o.stream(origin+"-queue", jetstream.StreamConfig{
+		Retention: jetstream.WorkQueuePolicy, Discard: jetstream.DiscardNew, MaxMsgs: int64(room),
+		Sources: []*jetstream.StreamSource{{Name: origin, FilterSubject: origin + ".job"}},
+	})
+	o.awaitCopy(origin+"-queue", room)
+}
+
+// Each of these loads has destroyed unread messages, because the position of a reader or the size of a copy was computed.
+func TestLoadLeavesWhatIsNotProvedToBeRead(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	type config = jetstream.StreamConfig
+	s := startNATS(t, "")
+	for name, tt := range map[string]struct {
+		inhabit       func(o owner, name string)
+		total         int64
+		stream, limit string
+		firstUnread   uint64
+	}{
+		"lagging": {func(o owner, name string) {
+			o.stream(name, config{MaxMsgs: 3000})
+			o.write(name+".job", 600, 10)
+			o.write(name+".mail", 2000, 10)
+			o.fullQueue(name, 100)
+		}, 1792, "lagging", "max_msgs", 101},
+		"republished": {func(o owner, name string) {
+			o.stream(name, config{RePublish: &jetstream.RePublish{Source: name + ".>", Destination: "copy.>"}})
+			o.stream("copy", config{MaxBytes: 1 << 20})
+			o.reader("copy", "", 0)
+			o.write("copy.job", 700, 1000)
+		}, 1792, "copy", "max_bytes", 1},
+		"given-up": {func(o owner, name string) {
+			o.stream(name, config{MaxMsgs: 2000})
+			o.write(name+".job", 100, 10)
+			o.giveUp(name, 100, 2)
+		}, 2560, "given-up", "max_msgs", 1},
+		"given-up-at-once": {func(o owner, name string) {
+			o.stream(name, config{MaxMsgs: 2000})
+			o.write(name+".job", 100, 10)
+			o.giveUp(name, 100, 1)
+		}, 2560, "given-up-at-once", "max_msgs", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := owner{t, s.jetStream()}
+			tt.inhabit(o, name)
+			r, err := s.try(workload.Case{System: workload.SystemJetStream, Payload: 32, Batch: 64}, loadOf(name+".in", tt.total))
+			if wantNoRoom(t, r, err, fmt.Sprintf("stream %s (%s", tt.stream, tt.limit)); !o.has(tt.stream, tt.firstUnread) {
+				t.Error("an unread message is gone")
+			}
+		})
+	}
+}
+
+// A stream in use nearly always has a few unread messages at its end. Only their size is no room.
+func TestLoadReplacesReadMessagesOfAFullStream(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := startNATS(t, "")
 	o := owner{t, s.jetStream()}
+	o.stream("a", jetstream.StreamConfig{MaxBytes: 1e6})
+	o.write("a.job", 110, 10e3)
+	o.stream("mirror", jetstream.StreamConfig{Mirror: &jetstream.StreamSource{Name: "a"}})
+	o.stream("source", jetstream.StreamConfig{Sources: []*jetstream.StreamSource{{Name: "a"}}})
+	o.awaitCopy("mirror", 110)
+	o.awaitCopy("source", 99)
+	o.reader("a", "", 96)
+	if s.run(jetStreamCase, loadOf("a.in", 1000)); o.has("a", 12) || !o.has("a", 108) {
+		t.Errorf("the first read message is there: %v, the first unread one: %v; want only that", o.has("a", 12), o.has("a", 108))
+	}
+}
+
+func TestSurveyCountsDroppedMessages(t *testing.T) {
+	t.Parallel()
+	type config = jetstream.StreamConfig
+	type counts struct{ Read, Unread, Unproved, Refused int64 }
+	s := startNATS(t, "")
+	o := owner{t, s.jetStream()}
+	reads := func(n int) func(string) { return func(name string) { o.reader(name, "", n) } }
+	takes := func(name string, n int, ack bool) {
+		c, err := o.js.Consumer(t.Context(), name, "billing")
+		o.must(c, err)
+		for range n {
+			m, err := c.Next()
+			if o.must(m, err); ack {
+				o.must(m, m.DoubleAck(t.Context()))
+			}
+		}
+	}
 	for name, tt := range map[string]struct {
-		config jetstream.StreamConfig
-		read   int
-		want   map[driver.Overflow]int64
+		config         config
+		before, during func(name string)
+		want           counts
 	}{
-		"limits":  {jetstream.StreamConfig{MaxMsgs: 50}, 10, map[driver.Overflow]int64{driver.DropsRead: 10, driver.DropsUnread: 15}},
-		"subject": {jetstream.StreamConfig{MaxMsgsPerSubject: 50}, 10, map[driver.Overflow]int64{driver.DropsRead: 10, driver.DropsUnread: 15}},
-		"work":    {jetstream.StreamConfig{MaxMsgs: 50, Retention: jetstream.WorkQueuePolicy}, 0, map[driver.Overflow]int64{driver.DropsUnread: 25}},
-		"roomy":   {jetstream.StreamConfig{MaxMsgs: 80}, 10, map[driver.Overflow]int64{}},
-		"new":     {jetstream.StreamConfig{MaxMsgs: 75, Discard: jetstream.DiscardNew}, 0, map[driver.Overflow]int64{driver.RefusesWrites: 1}},
+		"limits":  {config: config{MaxMsgs: 50}, before: reads(10), want: counts{Read: 10, Unread: 15}},
+		"bytes":   {config: config{MaxBytes: 50 * int64(30+len("bytes.job")+10)}, before: reads(10), want: counts{Read: 10, Unread: 15}},
+		"subject": {config: config{MaxMsgsPerSubject: 50}, before: reads(10), want: counts{Read: 10, Unread: 15}},
+		"work":    {config: config{MaxMsgs: 50, Retention: jetstream.WorkQueuePolicy}, want: counts{Unread: 25}},
+		"roomy":   {config: config{MaxMsgs: 80}, before: reads(10)},
+		"new":     {config: config{MaxMsgs: 75, Discard: jetstream.DiscardNew}, want: counts{Refused: 1}},
+		"slow":    {config{MaxMsgs: 50}, reads(10), func(name string) { takes(name, 5, true) }, counts{Read: 10, Unread: 10}},
+		"fast":    {config{MaxMsgs: 50}, reads(10), func(name string) { takes(name, 20, true) }, counts{Read: 10}},
+		"held":    {config: config{MaxMsgs: 50}, before: func(name string) { reads(10)(name); takes(name, 30, false) }, want: counts{Read: 10, Unproved: 15}},
+		"refused": {config: config{MaxMsgs: 50}, before: func(name string) { o.giveUp(name, 40, 2) }, want: counts{Unproved: 25}},
+		"copied":  {config: config{MaxMsgs: 64}, before: func(name string) { o.fullQueue(name, 10) }, want: counts{Read: 10, Unread: 1}},
+		"purged": {config{MaxMsgs: 80, MaxBytes: 10e3}, reads(10), func(name string) {
+			o.must(o.js.Conn().Request("$JS.API.STREAM.PURGE."+name, nil, time.Minute))
+		}, counts{}},
 	} {
 		o.stream(name, tt.config)
-		if o.write(name+".in", 40, 10); tt.read > 0 {
-			o.reader(name, "", tt.read)
+		if o.write(name+".job", 40, 10); tt.before != nil {
+			tt.before(name)
 		}
 		d, trial := jetStreamTrial(t, jetStreamCase)
-		survey, err := d.(driver.Surveyor).Survey(t.Context(), trial, &driver.Server{Addr: s.addr, Streams: []string{name + ".in"}, StreamsNamed: true})
+		survey, err := d.(driver.Surveyor).Survey(t.Context(), trial, &driver.Server{Addr: s.addr, Streams: []string{name + ".job"}, StreamsNamed: true})
 		o.must(survey, err)
 		defer survey.Close()
-		o.must(survey.Look(t.Context()))
-		o.write(name+".in", 35, 10)
+		if o.must(survey.Look(t.Context())); tt.during != nil {
+			tt.during(name)
+		}
+		o.write(name+".job", 35, 10)
 		look, err := survey.Look(t.Context())
 		o.must(look, err)
-		got := map[driver.Overflow]int64{}
+		var got counts
 		for _, room := range look.Rooms {
-			if room.Overflowed > 0 {
-				got[room.WhenFull] += room.Overflowed
+			switch {
+			case !strings.HasPrefix(room.Name, "stream "+name+" "):
+			case room.WhenFull == driver.RefusesWrites:
+				got.Refused += room.Overflowed
+			case room.WhenFull == driver.DropsRead:
+				got.Read += room.Overflowed
+			case room.Unseen != "":
+				got.Unproved += room.Overflowed
+			default:
+				got.Unread += room.Overflowed
 			}
 		}
 		if diff := cmp.Diff(tt.want, got); diff != "" {

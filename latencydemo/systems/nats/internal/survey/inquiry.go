@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -217,6 +218,33 @@ func (q *inquiry) scan(ctx context.Context, stream string, config jetstream.Cons
 		})
 	}
 	return err
+}
+
+// scanBriefly is scan for a part of a poll. It returns the first sequence that visit has not accepted, which is beyond the last one in
+// info unless visit, an error or the time has ended it.
+func (q *inquiry) scanBriefly(
+	ctx context.Context, info *jetstream.StreamInfo, config jetstream.ConsumerConfig, visit func(*nats.Msg) bool,
+) (next uint64, err error) {
+	const patience = 2 * time.Second // twice that must fit well into one poll
+	began, end, stopped := time.Now(), info.State.LastSeq+1, false
+	next = config.OptStartSeq
+	err = q.scan(ctx, info.Config.Name, config, func(m *nats.Msg, seq uint64) bool {
+		if next, stopped = min(seq, end), seq >= end || time.Since(began) > patience || !visit(m); !stopped {
+			next++
+		}
+		return !stopped
+	})
+	switch {
+	case err != nil || stopped:
+		return next, err
+	case info.Config.Replicas <= 1:
+		return end, nil
+	}
+	missed, err := q.nextMessage(ctx, info.Config.Name, cmp.Or(config.FilterSubject, natsserver.AnyTokens), next) // the replica may lag
+	if err != nil {
+		return next, err
+	}
+	return min(end, cmp.Or(missed.Seq, end)), nil
 }
 
 // pull is one request of scan.

@@ -86,7 +86,7 @@ func (u *SignsOfUse) copier(ctx context.Context, info *jetstream.StreamInfo) (_ 
 		}
 	}
 	for _, other := range u.wirings {
-		if len(other.takes(info.Config.Name)) > 0 {
+		if other.copies(info.Config.Name) {
 			return "a copy in the stream " + other.Config.Name, nil
 		}
 	}

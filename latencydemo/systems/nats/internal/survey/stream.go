@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -21,19 +20,25 @@ type loadedStream struct {
 	trial *driver.Trial
 	own   bool // the run has created it
 	read  bool // the load goes through it to the subscribers
-	// messageBytes is what the stream counts for one message of the load.
-	messageBytes int64
-	parts        []*loadedSubjects
-	copies       []wiring // its mirrors, and the streams that have it as a source
+	// unconfirmed says that no ack tells when a message has got here, so that any part of the load may still be under way.
+	unconfirmed bool
+	// What the stream counts for a message of the load of the mean size, and for the largest.
+	messageBytes, largestBytes int64
+
+	parts  []*loadedSubjects
+	ways   map[int]int // the number of routes, by their index
+	copies []string    // its mirrors, and the streams that have it as a source
 
 	first, info *jetstream.StreamInfo // at the start of the survey, and at the latest poll
 	readers     []reader
-	unseen      string // why it may have further readers, or ""
-	seenAll     bool   // a poll has found every reader
+	seenAll     bool // a poll has found every reader
 	unread      unreadWatch
-	readPart    readPart
+	tail        tail
 	seen        driver.Look
 }
+
+// lengthOfHeaders is what a file store adds to a message that has headers.
+const lengthOfHeaders = 4
 
 // recordBytes returns what a store adds to the subject, the headers and the payload of a message.
 func recordBytes(storage jetstream.StorageType) int64 {
@@ -43,12 +48,33 @@ func recordBytes(storage jetstream.StorageType) int64 {
 	return 30
 }
 
-// share returns how many messages the stream gets for each one of the publishers.
+func (l *loadedStream) addRoute(r route) {
+	c, storage := &l.trial.Case, l.first.Config.Storage
+	l.parts = append(l.parts, &loadedSubjects{unreadWatch: unreadWatch{filter: r.filter}, route: r})
+	l.ways[r.index]++
+	l.messageBytes = max(l.messageBytes, r.storedBytes(storage, c.MessageBytes()))
+	l.largestBytes = max(l.largestBytes, r.storedBytes(storage, c.LargestMessage()))
+}
+
+// share returns how many messages the stream gets for each one of the publishers, on average.
 func (l *loadedStream) share() (sum float64) {
 	for _, part := range l.parts {
-		sum += part.share
+		sum += part.route.share
 	}
 	return sum
+}
+
+// mostPerMessage is share for a message of the publisher that is worst for the stream, since any one of them may get ahead of the rest.
+func (l *loadedStream) mostPerMessage() float64 {
+	var messages, replies int
+	for index, ways := range l.ways {
+		if index < l.trial.Case.AllStreams() {
+			messages = max(messages, ways)
+		} else {
+			replies = max(replies, ways*l.trial.Case.Fanout)
+		}
+	}
+	return float64(messages + replies)
 }
 
 func HasLimits(c *jetstream.StreamConfig) bool {
@@ -87,91 +113,24 @@ func (l *loadedStream) doubt(because string) {
 	l.seen.Doubts = append(l.seen.Doubts, fmt.Sprintf("the load pushes unread messages out of stream %s, because %s", l.info.Config.Name, because))
 }
 
-// findReaders renews l.readers.
-func (l *loadedStream) findReaders(ctx context.Context, q *inquiry) error {
-	c, state := &l.info.Config, &l.info.State
-	consumers, err := askList[*jetstream.ConsumerInfo](ctx, q, "CONSUMER.LIST."+c.Name, question{})
-	unlisted, err := whyUnlisted("its consumers", err)
-	if err != nil {
-		return err
-	}
-	earlier := l.readers
-	l.readers, l.unseen = nil, ""
-	for _, consumer := range consumers {
-		l.readers = append(l.readers, readersOf(consumer)...)
-	}
-	hidden := unlisted != "" && l.first.State.Consumers > 0
-	isBucket := strings.HasPrefix(c.Name, "KV_") || strings.HasPrefix(c.Name, "OBJ_")
-	switch {
-	case c.Retention == jetstream.WorkQueuePolicy || isBucket || hidden && c.Retention == jetstream.InterestPolicy:
-		// All that is there is needed, even if its reader has yet to come.
-		anybody := reader{readerID: readerID{filter: natsserver.AnyTokens}, waiting: state.Msgs, active: hidden}
-		anybody.accountable = !hidden && !isBucket && !slices.ContainsFunc(l.readers, func(r reader) bool {
-			return natsserver.Overlap(r.filter, l.unread.oldest.Subject) != ""
-		})
-		l.readers = append(l.readers, anybody)
-	case hidden:
-		l.unseen = unlisted
-	}
-	if err := l.addCopiers(ctx, q); err != nil {
-		return err
-	}
-	switch {
-	case l.unseen == "":
-		l.seenAll = true
-	case l.seenAll: // as during an election; their old positions only understate the room
-		l.doubt(l.unseen)
-		l.readers, l.unseen = earlier, ""
-		for i := range l.readers {
-			l.readers[i].accountable = false // they may have read on
-		}
-	default: // they may need all that is there
-		l.doubt(l.unseen)
-		l.readers = append(l.readers, reader{readerID: readerID{filter: natsserver.AnyTokens}, waiting: state.Msgs})
-	}
-	return nil
-}
-
-// addCopiers adds the streams that copy this one to its readers.
-func (l *loadedStream) addCopiers(ctx context.Context, q *inquiry) error {
-	origin, end := l.info.Config.Name, l.info.State.LastSeq+1
-	for _, copier := range l.copies {
-		info, err := q.streamInfo(ctx, copier.Config.Name, "")
-		if errors.Is(err, jetstream.ErrStreamNotFound) {
-			continue
-		} else if turnedDown(err) {
-			l.unseen = "the server does not describe stream " + copier.Config.Name + ", which copies it"
-			continue
-		} else if err != nil {
-			return err
-		}
-		for _, source := range append(info.Sources, info.Mirror) {
-			if source != nil && source.Name == origin {
-				id := readerID{info.Config.Name, natsserver.AnyTokens}
-				l.readers = append(l.readers, reader{readerID: id, from: end - min(end, source.Lag), waiting: source.Lag, active: true})
-			}
-		}
-	}
-	return nil
-}
-
 // lengths returns the limits of the whole stream, with so many messages and bytes in it.
 func (l *loadedStream) lengths(messages, bytes int64) (rooms []driver.Room) {
 	if most := l.info.Config.MaxMsgs; most > 0 {
-		rooms = append(rooms, l.headroom(natsserver.SetMaxMsgs, driver.InMessages, most, messages, l.share()))
+		rooms = append(rooms, l.headroom(natsserver.SetMaxMsgs, driver.InMessages, most, messages, l.share(), l.mostPerMessage()))
 	}
 	if most := l.info.Config.MaxBytes; most > 0 {
-		rooms = append(rooms, l.headroom(natsserver.SetMaxBytes, driver.InBytes, most, bytes, l.share()*float64(l.messageBytes)))
+		mean, worst := l.share()*float64(l.messageBytes), l.mostPerMessage()*float64(l.largestBytes)
+		rooms = append(rooms, l.headroom(natsserver.SetMaxBytes, driver.InBytes, most, bytes, mean, worst))
 	}
 	return rooms
 }
 
-func (l *loadedStream) headroom(limit string, unit driver.Unit, size, used int64, perMessage float64) driver.Room {
+func (l *loadedStream) headroom(limit string, unit driver.Unit, size, used int64, mean, worst float64) driver.Room {
 	c := &l.info.Config
 	way := phrase.Either(l.trial.End == driver.BothEnds, "leave --stream out", "give the path streams of its own")
 	return driver.Room{
 		Name: fmt.Sprintf("stream %s (%s)", c.Name, limit), Hint: fmt.Sprintf("%s, or raise the limit of %s", way, c.Name),
-		Unit: unit, Size: size, Free: max(0, size-used), PerMessage: perMessage, Frees: l.frees(), Lasting: !l.frees(),
+		Unit: unit, Size: size, Free: max(0, size-used), PerMessage: mean, MostPerMessage: worst, Frees: l.frees(), Lasting: !l.frees(),
 	}
 }
 
@@ -207,24 +166,25 @@ func (l *loadedStream) pollLength(ctx context.Context, q *inquiry, before jetstr
 		l.seen.Rooms = whole
 		return nil
 	}
-	added := int64(state.LastSeq - before.LastSeq)
-	if slices.ContainsFunc(l.lengths(int64(before.Msgs)+added, int64(before.Bytes)+added*l.messageBytes), isFull) {
-		l.unread.countLost(l.info, l.readers, state.FirstSeq)
+	if was := l.unread.oldest.Seq; was != 0 && was < state.FirstSeq && l.mayHaveDropped(before, q.conn.MaxPayload()) {
+		l.unread.judgeLoss(l)
 	}
-	isUrgent := func(seq uint64) bool { return slices.ContainsFunc(l.lengths(l.sizeFrom(seq)), isTight) }
-	if err := l.unread.renew(ctx, q, l.info, l.readers, isUrgent); err != nil {
+	isUrgent := func(seq uint64) bool {
+		return slices.ContainsFunc(l.lengths(l.messagesFrom(seq), int64(state.Bytes)), isTight)
+	}
+	err := l.unread.renew(ctx, q, l, isUrgent)
+	if err != nil {
 		return err
 	}
-	if err := l.weighRead(ctx, q); err != nil {
-		return err
-	}
-	rooms := l.lengths(l.sizeFrom(l.unread.oldest.Seq))
-	for i, room := range rooms {
-		if room.Unit == driver.InBytes && l.oldPartlyRead() {
-			rooms[i].Unseen = l.readPart.whyPartial
+	oldest, bytes := l.unread.oldest.Seq, int64(state.Bytes)
+	if oldest == 0 {
+		bytes = 0
+	} else if c.MaxBytes > 0 && isTight(whole[len(whole)-1]) {
+		if bytes, err = l.tail.bytesFrom(ctx, q, l.info, oldest); err != nil {
+			return err
 		}
 	}
-	l.addUnread(&l.unread, rooms...)
+	l.addUnread(&l.unread, l.lengths(l.messagesFrom(oldest), bytes)...)
 
 	old := &l.first.State
 	atStart := l.lengths(int64(old.Msgs), int64(old.Bytes))
@@ -232,8 +192,16 @@ func (l *loadedStream) pollLength(ctx context.Context, q *inquiry, before jetstr
 	if len(whole) > 1 && messagesThatFit(atStart[1]) < messagesThatFit(atStart[0]) {
 		tighter = whole[1]
 	}
-	l.addRead(tighter, int64(old.Msgs), min(l.removed(), int64(state.FirstSeq-old.FirstSeq))-l.unread.lost)
+	l.addRead(&l.unread, tighter, int64(old.Msgs), min(l.removed(), int64(state.FirstSeq-old.FirstSeq)))
 	return nil
+}
+
+// mayHaveDropped reports whether the stream can have reached max_msgs or max_bytes since an earlier state, whoever has written to it.
+// The last message that max_bytes has dropped did not fit into what is free now.
+func (l *loadedStream) mayHaveDropped(before jetstream.StreamState, largestMessage int64) bool {
+	c, now := &l.info.Config, &l.info.State
+	byCount := c.MaxMsgs > 0 && int64(before.Msgs+now.LastSeq-before.LastSeq) > c.MaxMsgs
+	return byCount || c.MaxBytes > 0 && c.MaxBytes-int64(now.Bytes) < min(2*largestMessage, c.MaxBytes/2)
 }
 
 func messagesThatFit(r driver.Room) float64 { return float64(r.Free) / r.PerMessage }
@@ -249,24 +217,34 @@ func (l *loadedStream) addUnread(u *unreadWatch, rooms ...driver.Room) {
 	if !u.reported && !slices.ContainsFunc(l.readers, func(r reader) bool { return natsserver.Overlap(r.filter, u.filter) != "" }) {
 		return
 	}
-	lost := u.lost
+	lost, unseen, stuck := u.lost, u.unproved, false
+	for _, r := range u.oldest.by {
+		unseen = cmp.Or(unseen, r.unseen)
+		stuck = stuck || !r.active && u.oldest.foreign && u.oldest.Seq <= l.first.State.LastSeq
+	}
 	for _, room := range rooms {
-		if float64(room.Size) < fewestToWatch*room.PerMessage && !u.oldest.foreign && !u.reported {
+		if float64(room.Size) < fewestToWatch*room.PerMessage && u.oldest.Seq == 0 && !u.reported {
 			l.doubt("it is too short to be watched for those that others write during the run")
 			continue
 		}
-		room.WhenFull, room.Unseen, room.Overflowed, lost = driver.DropsUnread, cmp.Or(l.unseen, room.Unseen), lost, 0
-		if stuck := u.oldest.foreign && !u.oldest.by.active && u.oldest.Seq <= l.first.State.LastSeq; !stuck {
+		room.WhenFull, room.Unseen, room.Overflowed, lost = driver.DropsUnread, unseen, lost, 0
+		if !stuck {
 			room.Frees, room.Lasting = true, false
+		}
+		if l.unconfirmed {
+			room.Frees, room.PerMessage = false, room.MostPerMessage
 		}
 		l.seen.Rooms, u.reported = append(l.seen.Rooms, room), true
 	}
 }
 
 // addRead adds the headroom of a limit under which the stream held old messages at the start, of which at most so many are gone.
-func (l *loadedStream) addRead(room driver.Room, old, gone int64) {
-	if old == 0 || l.unseen != "" || l.info.Config.Retention != jetstream.LimitsPolicy {
+func (l *loadedStream) addRead(u *unreadWatch, room driver.Room, old, gone int64) {
+	if old == 0 || !l.seenAll || l.info.Config.Retention != jetstream.LimitsPolicy {
 		return
+	}
+	if u.firstGone != 0 {
+		gone = min(gone, int64(u.firstGone-l.first.State.FirstSeq))
 	}
 	if room.WhenFull = driver.DropsRead; room.Free <= room.Size/2 { // or else they have expired, or somebody has deleted them
 		room.Overflowed = max(0, min(old, gone))
@@ -274,19 +252,10 @@ func (l *loadedStream) addRead(room driver.Room, old, gone int64) {
 	l.seen.Rooms = append(l.seen.Rooms, room)
 }
 
-// sizeFrom returns how much the stream holds from a sequence on, rather too much than too little. 0 stands for its end.
-func (l *loadedStream) sizeFrom(seq uint64) (messages, bytes int64) {
-	old, now := &l.first.State, &l.info.State
-	if seq == 0 || seq > now.LastSeq || now.Msgs == 0 {
-		return 0, 0
+// messagesFrom returns at most how many messages the stream holds from a sequence on. 0 stands for its end.
+func (l *loadedStream) messagesFrom(seq uint64) int64 {
+	if seq == 0 {
+		return 0
 	}
-	if seq <= now.FirstSeq {
-		return int64(now.Msgs), int64(now.Bytes)
-	}
-	messages = int64(min(now.Msgs, now.LastSeq-seq+1))
-	bytes = min(messages, l.added()) * max(l.messageBytes, int64(now.Bytes/now.Msgs))
-	if seq <= old.LastSeq {
-		bytes += int64(old.Bytes) - l.readPart.bytesBefore(seq)
-	}
-	return messages, min(bytes, int64(now.Bytes))
+	return int64(min(l.info.State.Msgs, l.info.State.LastSeq+1-seq))
 }

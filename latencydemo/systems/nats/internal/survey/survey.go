@@ -115,6 +115,9 @@ func (v *survey) Close() {
 	}
 }
 
+// addedOnAPath is left for the subject and the headers of a message at a far end that is read whole. They are up to the middle of the path.
+const addedOnAPath = 200
+
 // findStreams finds the streams that store the subjects of the trial, and all that get the messages from those.
 func (v *survey) findStreams(ctx context.Context) error {
 	c, subjects := &v.trial.Case, v.server.Streams
@@ -136,13 +139,16 @@ func (v *survey) findStreams(ctx context.Context) error {
 		}
 	}
 	for i, subject := range subjects {
-		_, whole := natsserver.WholeStream(subject)
-		part := loadedSubjects{unreadWatch: unreadWatch{filter: natsserver.FilterOf(v.trial, subject)}, share: 1 / float64(c.AllStreams()), unknown: whole}
+		r := route{index: i, share: 1 / float64(c.AllStreams()), filter: natsserver.FilterOf(v.trial, subject)}
+		r.subjectBytes = len(r.filter) + len(strconv.Itoa(c.Subjects)) - len(natsserver.AnyToken)
 		if isInbox := i >= c.AllStreams(); isInbox {
-			part.share = float64(c.Fanout) / float64(len(subjects)-c.AllStreams())
+			r.share = float64(c.Fanout) / float64(len(subjects)-c.AllStreams())
+		}
+		if _, r.vague = natsserver.WholeStream(subject); r.vague {
+			r.headerBytes = addedOnAPath
 		}
 		for _, info := range storing[i] {
-			if err := v.follow(ctx, info, part, all, nil); err != nil {
+			if err := v.follow(ctx, info, r, all, nil); err != nil {
 				return err
 			}
 		}
@@ -169,14 +175,15 @@ func (v *survey) streamsStoring(ctx context.Context, subject string) (infos []*j
 	return infos, nil
 }
 
-// follow notes that a part of the load goes into a stream, and from there into others. passed names those that it has come through.
-func (v *survey) follow(ctx context.Context, info *jetstream.StreamInfo, part loadedSubjects, all []wiring, passed []string) error {
+// follow notes that a route goes into a stream, and from there into others. passed names those that it has come through.
+func (v *survey) follow(ctx context.Context, info *jetstream.StreamInfo, r route, all []wiring, passed []string) error {
 	c := &info.Config
-	under := func(filter string) loadedSubjects {
-		return loadedSubjects{unreadWatch: unreadWatch{filter: filter}, share: part.share, unknown: part.unknown || filter != part.filter}
-	}
-	if c.SubjectTransform != nil {
-		part = under(cmp.Or(transformed(part.filter, *c.SubjectTransform), part.filter))
+	if t := c.SubjectTransform; t != nil {
+		if stored := r.transformed(*t); natsserver.Overlap(r.filter, cmp.Or(t.Source, natsserver.AnyTokens)) == r.filter {
+			r = stored
+		} else if stored.filter != "" { // some subjects stay as they are
+			r.filter, r.vague, r.subjectBytes = natsserver.AnyTokens, true, max(r.subjectBytes, stored.subjectBytes)
+		}
 	}
 	l := v.loaded(info, all)
 	l.read = !v.core && len(passed) == 0
@@ -184,17 +191,19 @@ func (v *survey) follow(ctx context.Context, info *jetstream.StreamInfo, part lo
 		v.doubt("the server drops messages of others on their way into stream %s, "+
 			"because no ack keeps the load below max_buffered_msgs and max_buffered_size", c.Name)
 	}
-	l.parts = append(l.parts, &part)
-	l.messageBytes = max(l.messageBytes, v.storedBytes(c, part.filter))
+	l.unconfirmed = l.unconfirmed || !l.read || v.trial.Case.Acks == driver.AcksNone
+	l.addRoute(r)
 	passed = append(passed, c.Name)
 	for _, next := range all {
-		filter := next.receives(c, part.filter)
-		if filter == "" || slices.Contains(passed, next.Config.Name) {
+		routes := next.receives(c, r)
+		if len(routes) == 0 || slices.Contains(passed, next.Config.Name) {
 			continue
 		}
 		copied, err := v.inquiry.streamInfo(ctx, next.Config.Name, "")
-		if err == nil {
-			err = v.follow(ctx, copied, under(filter), all, passed)
+		for _, r := range routes {
+			if err == nil {
+				err = v.follow(ctx, copied, r, all, passed)
+			}
 		}
 		if turnedDown(err) {
 			v.doubt("the load overflows stream %s, which copies it, because the server does not describe that stream", next.Config.Name)
@@ -228,11 +237,11 @@ func (v *survey) loaded(info *jetstream.StreamInfo, all []wiring) *loadedStream 
 	if i := slices.IndexFunc(v.streams, func(l *loadedStream) bool { return l.first.Config.Name == name }); i >= 0 {
 		return v.streams[i]
 	}
-	l := &loadedStream{trial: v.trial, first: info, info: info, unread: unreadWatch{filter: natsserver.AnyTokens}}
+	l := &loadedStream{trial: v.trial, first: info, info: info, unread: unreadWatch{filter: natsserver.AnyTokens}, ways: map[int]int{}}
 	l.own = v.trial.End == driver.BothEnds && info.Config.Description == StreamMark(v.server)
 	for _, other := range all {
-		if len(other.takes(name)) > 0 {
-			l.copies = append(l.copies, other)
+		if other.copies(name) {
+			l.copies = append(l.copies, other.Config.Name)
 		}
 	}
 	if !l.own && info.State.Consumers > 0 {
@@ -240,20 +249,6 @@ func (v *survey) loaded(info *jetstream.StreamInfo, all []wiring) *loadedStream 
 	}
 	v.streams = append(v.streams, l)
 	return l
-}
-
-// storedBytes returns what a stream counts for the mean message of the load.
-func (v *survey) storedBytes(stream *jetstream.StreamConfig, filter string) int64 {
-	const originHeader = 100 // about what a stream adds to a message from a source
-	c := &v.trial.Case
-	bytes := c.MessageBytes() + len(filter)
-	if c.Subjects > 0 {
-		bytes += len(strconv.Itoa(c.Subjects))
-	}
-	if len(stream.Sources) > 0 {
-		bytes += originHeader
-	}
-	return int64(bytes) + recordBytes(stream.Storage)
 }
 
 func (v *survey) Look(ctx context.Context) (poll driver.Look, err error) {

@@ -31,7 +31,7 @@ func TestLimitsThatCannotBeWatchedAreDoubts(t *testing.T) {
 		tt.c.Publishers, tt.c.PubConns, tt.c.Streams = 1, 1, 1
 		v := newSurvey(&driver.Trial{Case: tt.c, Set: map[string]string{natsserver.SetMaxUnacked: "4000"}}, &driver.Server{})
 		info := &jetstream.StreamInfo{Config: jetstream.StreamConfig{Name: "a", MaxAge: tt.maxAge}, State: jetstream.StreamState{Consumers: 1}}
-		err := v.follow(t.Context(), info, loadedSubjects{}, nil, nil)
+		err := v.follow(t.Context(), info, route{}, nil, nil)
 		var got []string
 		for _, limit := range []string{"max_buffered_msgs", "max_age"} {
 			if strings.Contains(strings.Join(v.doubts, "\n"), limit) {
@@ -40,6 +40,23 @@ func TestLimitsThatCannotBeWatchedAreDoubts(t *testing.T) {
 		}
 		if diff := cmp.Diff(tt.want, got); diff != "" || err != nil {
 			t.Errorf("%s: %v (-want +got):\n%s", name, err, diff)
+		}
+	}
+}
+
+func TestTransformedFilterMatchesAllThatItCanBecome(t *testing.T) {
+	for _, tt := range []struct{ filter, source, destination, want string }{
+		{"a.in", "a.>", "b.>", "b.in"},
+		{"a.in.*", "", "b.>", "b.a.in.*"},
+		{">", "a.*.>", "b.$1.>", "b.*.>"},
+		{"a.in", "*.*", "{{wildcard(2)}}.{{ Wildcard(1) }}", "in.a"},
+		{"a.in", "a.*", "b.{{partition(3,1)}}.$1", "b.*.in"},
+		{"a.i-n", "a.*", "b.{{split(1,-)}}.c", "b.>"},
+		{"a.in", "c.>", "b.>", ""},
+	} {
+		got := route{filter: tt.filter}.transformed(jetstream.SubjectTransformConfig{Source: tt.source, Destination: tt.destination})
+		if diff := cmp.Diff(tt.want, got.filter); diff != "" {
+			t.Errorf("%+v (-want +got):\n%s", tt, diff)
 		}
 	}
 }

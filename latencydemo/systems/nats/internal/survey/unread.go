@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -15,114 +14,75 @@ import (
 	"felix/latencydemo/systems/nats/internal/natsserver"
 )
 
-// reader is somebody else for whom a stream keeps the messages that match a filter.
-type reader struct {
-	readerID
-	from    uint64 // the first sequence that it may still need
-	waiting uint64 // messages that it has not got, or not acknowledged
-	active  bool   // it asks for messages, or has just got some
-	// deliveries grows whenever it gets a message. It says what has not been read only if the reader is accountable.
-	deliveries  uint64
-	accountable bool
-}
-
-type readerID struct{ name, filter string }
-
-// readersOf returns a reader for each filter of a consumer, and none for a consumer of the bench.
-func readersOf(c *jetstream.ConsumerInfo) (readers []reader) {
-	const lately = 5 * time.Second
-	if strings.HasPrefix(c.Name, natsserver.OwnPrefix) {
-		return nil
-	}
-	r := reader{
-		from: c.Delivered.Stream + 1, waiting: c.NumPending + uint64(c.NumAckPending),
-		active:     c.NumWaiting > 0 || c.PushBound || c.Delivered.Last != nil && c.TimeStamp.Sub(*c.Delivered.Last) < lately,
-		deliveries: c.Delivered.Consumer, accountable: c.NumAckPending == 0,
-	}
-	if c.NumAckPending > 0 {
-		r.from = c.AckFloor.Stream + 1
-	}
-	filters := c.Config.FilterSubjects
-	if len(filters) == 0 {
-		filters = []string{cmp.Or(c.Config.FilterSubject, natsserver.AnyTokens)}
-	}
-	for _, filter := range filters {
-		r.readerID = readerID{c.Name, filter}
-		readers = append(readers, r)
-	}
-	return readers
-}
-
-// Lag returns how many messages wait for a consumer of others that reads some of filter, and the first sequence that it may need.
-func Lag(c *jetstream.ConsumerInfo, filter string) (waiting, from uint64) {
-	for _, r := range readersOf(c) {
-		if natsserver.Overlap(r.filter, filter) != "" {
-			return r.waiting, r.from
-		}
-	}
-	return 0, 0
-}
-
 // ofAnyRun reports whether a payload is one of this run or an earlier one, which no other program needs.
 func ofAnyRun(payload []byte) bool {
 	if _, isText := stamped.SoleText(payload); isText {
 		return true
 	}
-	const mostMessages = 1 << 40
+	const longestUptime, latestSend, mostMessages = 10 * 365 * 24 * time.Hour, time.Hour, 1 << 36
 	_, isMarker := measure.ParseMarker(payload)
 	stamp, err := stamped.ParseStamp(payload)
-	timesFit := stamp.Intended > 0 && stamp.Sent > 0 && time.Duration(stamp.Sent-stamp.Intended).Abs() < time.Hour
+	sent, late := time.Duration(stamp.Sent), time.Duration(stamp.Sent-stamp.Intended)
+	timesFit := stamp.Intended > 0 && time.Second < sent && sent < longestUptime && late.Abs() < latestSend
 	return isMarker || err == nil && stamp.Seq < mostMessages && timesFit
 }
 
 // awaited is the oldest message that a reader may still need. Its Seq is 0 if there is none.
 type awaited struct {
 	storedMessage
-	by      reader // as it was when the message was found
-	foreign bool   // the message was seen, and is none of the bench
+	foreign bool     // the message was seen, and is none of the bench
+	by      []reader // who may need it, as they were when it was found
 }
 
 // unreadWatch follows the oldest unread message of others among some subjects of a stream.
 type unreadWatch struct {
 	filter   string
 	oldest   awaited
-	cleared  map[readerID]uint64 // the reader needs nothing of others before that sequence
-	lost     int64               // unread messages of others that a limit has pushed out
-	reported bool                // its headroom has been reported, so every later poll must report it
+	cleared  map[string]span // by filter: no message of others matches it there
+	reported bool            // its headroom has been reported, so every later poll must report it
+
+	firstGone uint64 // the first message that went before it was proved to be read, or 0
+	lost      int64  // so many unread messages of others at least have been pushed out
+	unproved  string // why those may have been read after all, or ""
 }
 
-// longestScan bounds the messages and the bytes that one poll reads.
-const longestScan, longestScanBytes = 20_000, 16 << 20
+// span holds the sequences from one up to another.
+type span struct{ from, end uint64 }
 
 // renew finds the oldest message again. A message of the bench stands for those of others that may follow it. Looking behind it
 // costs the server as much as another subscriber, so that happens only where isUrgent says that its sequence is near the limit.
-func (u *unreadWatch) renew(ctx context.Context, q *inquiry, info *jetstream.StreamInfo, readers []reader, isUrgent func(uint64) bool) error {
+func (u *unreadWatch) renew(ctx context.Context, q *inquiry, l *loadedStream, isUrgent func(uint64) bool) error {
 	if u.cleared == nil {
-		u.cleared = map[readerID]uint64{}
+		u.cleared = map[string]span{}
 	}
-	start := func(r reader) uint64 { return max(r.from, info.State.FirstSeq, u.cleared[r.readerID]) }
-	byStart := func(a, b reader) int { return cmp.Compare(start(a), start(b)) }
+	state := &l.info.State
 	var oldest awaited
-	for _, r := range slices.SortedStableFunc(slices.Values(readers), byStart) {
-		from, filter := start(r), natsserver.Overlap(r.filter, u.filter)
-		if r.waiting == 0 || filter == "" || from > info.State.LastSeq || oldest.Seq != 0 && from >= oldest.Seq {
+	for _, r := range slices.SortedFunc(slices.Values(l.readers), func(a, b reader) int { return cmp.Compare(a.from, b.from) }) {
+		filter, from := natsserver.Overlap(r.filter, u.filter), max(r.from, state.FirstSeq, 1)
+		known := u.cleared[filter]
+		if from < known.from || from > known.end {
+			known = span{from, from}
+		}
+		if filter == "" || known.end > state.LastSeq || oldest.Seq != 0 && known.end >= oldest.Seq {
 			continue
 		}
-		found, err := firstAwaited(ctx, q, info, filter, from, isUrgent)
+		found, err := firstAwaited(ctx, q, l.info, filter, known.end, isUrgent)
 		if err != nil {
 			return err
 		}
-		for _, alike := range readers {
-			if alike.filter == r.filter && start(alike) >= from {
-				u.cleared[alike.readerID] = max(start(alike), cmp.Or(found.Seq, info.State.LastSeq+1))
-			}
-		}
-		if found.by = r; found.Seq != 0 && (oldest.Seq == 0 || found.Seq < oldest.Seq) {
+		u.cleared[filter] = span{known.from, cmp.Or(found.Seq, state.LastSeq+1)}
+		if found.Seq != 0 && (oldest.Seq == 0 || found.Seq < oldest.Seq) {
 			oldest = found
 		}
 	}
-	if oldest.Seq == u.oldest.Seq && oldest.by.readerID == u.oldest.by.readerID {
-		oldest.by.waiting = u.oldest.by.waiting // what has come since may be the load
+	if oldest.Seq == u.oldest.Seq && oldest.foreign == u.oldest.foreign {
+		return nil // what its readers have come to wait for since then may be the load
+	}
+	oldest.by = slices.DeleteFunc(slices.Clone(l.readers), func(r reader) bool {
+		return r.from > oldest.Seq || oldest.foreign && natsserver.Overlap(r.filter, oldest.Subject) == ""
+	})
+	if len(oldest.by) > 1 && l.info.Config.Retention == jetstream.WorkQueuePolicy { // it has a worker
+		oldest.by = slices.DeleteFunc(oldest.by, func(r reader) bool { return r.readerID == anybody })
 	}
 	u.oldest = oldest
 	return nil
@@ -132,46 +92,64 @@ func (u *unreadWatch) renew(ctx context.Context, q *inquiry, info *jetstream.Str
 func firstAwaited(
 	ctx context.Context, q *inquiry, info *jetstream.StreamInfo, filter string, from uint64, isUrgent func(uint64) bool,
 ) (found awaited, err error) {
-	stream := &info.Config
-	switch found.storedMessage, err = q.nextMessage(ctx, stream.Name, filter, from); {
+	switch found.storedMessage, err = q.nextMessage(ctx, info.Config.Name, filter, from); {
 	case denied(err):
 		found.Seq = from
-	case err != nil || found.Seq == 0:
-		return found, err
+	case err != nil || found.Seq == 0 || found.Seq > info.State.LastSeq: // a later one is for the next poll
+		return awaited{}, err
 	default:
 		found.foreign = !ofAnyRun(found.Data)
 	}
-	if found.foreign || !isUrgent(found.Seq) || stream.Retention == jetstream.WorkQueuePolicy {
+	if found.foreign || !isUrgent(found.Seq) || info.Config.Retention == jetstream.WorkQueuePolicy {
 		return found, nil
 	}
-	messages, bytes, goesOn := 0, 0, true
-	err = q.scan(ctx, stream.Name, jetstream.ConsumerConfig{FilterSubject: filter, OptStartSeq: found.Seq}, func(m *nats.Msg, seq uint64) bool {
-		messages, bytes = messages+1, bytes+len(m.Data)
-		found.Seq, found.foreign = seq, !ofAnyRun(m.Data)
-		goesOn = !found.foreign && messages < longestScan && bytes < longestScanBytes
-		return goesOn
+	found.Seq, err = q.scanBriefly(ctx, info, jetstream.ConsumerConfig{FilterSubject: filter, OptStartSeq: found.Seq}, func(m *nats.Msg) bool {
+		found.Subject, found.foreign = m.Subject, !ofAnyRun(m.Data)
+		return !found.foreign
 	})
 	switch {
 	case turnedDown(err):
 		return found, nil
-	case goesOn:
+	case found.Seq > info.State.LastSeq:
 		return awaited{}, err
 	}
 	return found, err
 }
 
-// countLost follows a time in which the stream has been full, and precedes renew. first is the oldest sequence that it still has.
-// The server keeps no count of unread messages that it drops. But a reader that has got nothing cannot have read what is gone.
-func (u *unreadWatch) countLost(info *jetstream.StreamInfo, readers []reader, first uint64) {
-	was := &u.oldest
-	expired := info.Config.MaxAge > 0 && cmp.Or(info.TimeStamp, time.Now()).Sub(was.Time) >= info.Config.MaxAge
-	gotNothing := func(r reader) bool {
-		return r.readerID == was.by.readerID && r.accountable && r.deliveries == was.by.deliveries
+// judgeLoss is called before renew, if the oldest message has gone from a stream that was full. The server keeps no count of unread
+// messages that it drops, and moves its readers past them. But a reader cannot have read more messages than it has got.
+func (u *unreadWatch) judgeLoss(l *loadedStream) {
+	was, c, first := u.oldest, &l.info.Config, int64(l.info.State.FirstSeq)
+	u.oldest = awaited{}
+	if expired := c.MaxAge > 0 && cmp.Or(l.info.TimeStamp, time.Now()).Sub(was.Time) >= c.MaxAge; expired {
+		return
 	}
-	if was.foreign && was.Seq < first && !expired && was.by.accountable && slices.ContainsFunc(readers, gotNothing) {
-		u.lost += int64(min(first-was.Seq, was.by.waiting))
+	u.firstGone = cmp.Or(u.firstGone, was.Seq)
+	readingRemoves, oldEnd := c.Retention != jetstream.LimitsPolicy, int64(l.first.State.LastSeq+1)
+	oldGone := max(1, min(first, oldEnd)-int64(was.Seq)) // later ones may be the load
+	var lost, maybeLost int64
+	var why string
+	for _, then := range was.by {
+		now, found := findReader(l.readers, then.readerID)
+		if !found || !was.foreign {
+			continue
+		}
+		got := now.deliveries - then.deliveries
+		left := max(0, min(now.waiting, oldEnd-first))
+		missed := min(then.waiting, oldEnd-int64(was.Seq)) - left - then.unacked - got
+		switch unseen := cmp.Or(then.unseen, now.unseen); {
+		case unseen == "" && got >= 0 && (missed > 0 || got+then.unacked == 0):
+			lost = max(lost, min(missed, oldGone), 1)
+		case !readingRemoves && (unseen != "" || got == 0):
+			maybeLost, why = oldGone, cmp.Or(unseen, "the server counts a message that it drops as acknowledged")
+		}
 	}
-	if was.Seq < first {
-		*was = awaited{}
+	switch {
+	case lost > 0:
+		u.lost += lost
+	case maybeLost > 0:
+		u.lost, u.unproved = u.lost+maybeLost, why
+	case !readingRemoves:
+		l.doubt("it has turned over between two questions")
 	}
 }

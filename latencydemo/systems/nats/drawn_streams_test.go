@@ -1,0 +1,379 @@
+package nats_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
+	"felix/internal/testkit/racetest"
+	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/trialtest"
+)
+
+func TestFewDrawnStreamsKeepTheirUnreadMessages(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	tryDrawnStreams(t, 0, 1, 2, 3)
+}
+
+func TestDrawnStreamsKeepTheirUnreadMessages(t *testing.T) {
+	racetest.Only(t, racetest.Inhabited)
+	seeds := make([]uint64, 200)
+	for i := range seeds {
+		seeds[i] = uint64(i)
+	}
+	tryDrawnStreams(t, seeds...)
+}
+
+// tryDrawnStreams draws a user's streams and a load for each seed. Its oracle notes what the readers acknowledge while they do so, and
+// asks the server for no position.
+func tryDrawnStreams(t *testing.T, seeds ...uint64) {
+	s := startNATS(t, "")
+	js := s.jetStream()
+	for _, seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			d := &drawing{owner: owner{t, js}, Rand: rand.New(rand.NewPCG(seed, 0))}
+			c := d.inhabit(fmt.Sprint("s", seed))
+			total, mustRun := d.loadSize()
+			if c.Batch > 1 && total < 2*int64(c.Batch) {
+				c.Batch = 1
+			}
+			total -= total % int64(c.Batch)
+			r, err := s.try(c, loadOf(d.streams[0].name+".in", total))
+			switch {
+			case err != nil && (mustRun || finding.CodeOf(err) != finding.CodeNoRoom):
+				t.Errorf("%d messages: %v", total, err)
+			case err != nil:
+				t.Logf("refused %d messages: %v", total, err)
+			case r.Has(finding.CodeHarmed):
+				t.Errorf("reasons %q: want no harm", r.Reasons)
+			case r.Findings.Reasons().Has(finding.CodeNoRoom) && !mustRun:
+				t.Logf("stopped %d messages: %q", total, r.Reasons)
+			default:
+				t.Logf("ran %d messages, of which that was demanded: %t", total, mustRun)
+				defer trialtest.MustBeComplete(t, r)
+			}
+			d.awaitQuiet()
+			for _, stream := range d.streams {
+				if diff := cmp.Diff([]uint64(nil), stream.missing(d.owner)); diff != "" {
+					t.Errorf("unread messages are gone from stream %s (-want +got):\n%s", stream.name, diff)
+				}
+			}
+		})
+	}
+}
+
+// drawing is one case.
+type drawing struct {
+	owner
+	*rand.Rand
+	streams []*drawnStream // the first one stores the load
+	limited *drawnStream
+}
+
+// drawnStream is what the oracle knows of a stream.
+type drawnStream struct {
+	jetstream.Stream
+	name     string
+	messages map[uint64]*jetstream.RawStreamMsg
+	unread   map[uint64]bool
+	doubtful bool  // a message has been refused, or can have been without a trace
+	cost     int64 // the bytes that it has counted for a message as large as the largest of the load; 0 = it gets none
+
+	// These count messages of the load, and are 0 without a limit.
+	free, read int64 // that fit now, and in place of those before the first unread one
+}
+
+func oneOf[T any](d *drawing, all ...T) T { return all[d.IntN(len(all))] }
+
+// inhabit sets the streams up, and returns the load.
+func (d *drawing) inhabit(name string) workload.Case {
+	c := workload.Case{
+		System:  oneOf(d, workload.SystemJetStream, workload.SystemJetStream, workload.SystemNATS),
+		Payload: oneOf(d, 32, 32, 200, 1500), Batch: oneOf(d, 1, 16, 64), Awake: workload.AwakeOff,
+	}
+	if d.IntN(6) == 0 {
+		c.Payload, c.PayloadMix = 0, workload.PayloadMix{{Bytes: 32, Percent: 90}, {Bytes: 1500, Percent: 10}}
+	}
+	origin := jetstream.StreamConfig{Name: name, Subjects: []string{name + ".>"}}
+	if d.IntN(8) == 0 {
+		origin.Retention, c.System = jetstream.WorkQueuePolicy, workload.SystemNATS
+	}
+	copied := d.drawCopy(&origin)
+	d.create(origin)
+	if copied != nil && origin.RePublish != nil {
+		d.create(*copied)
+	}
+	d.writeUneven(name)
+	if copied != nil && origin.RePublish == nil {
+		d.create(*copied)
+	}
+	d.awaitQuiet()
+	for _, s := range d.streams {
+		s.cost = -int64(s.CachedInfo().State.Bytes)
+	}
+	d.write(name+".in", 1, c.LargestMessage())
+	d.awaitQuiet()
+	for _, s := range d.streams {
+		s.cost += int64(s.CachedInfo().State.Bytes)
+		s.readBack(d.owner)
+	}
+	caughtUp := d.IntN(5) == 0
+	for _, s := range d.streams {
+		d.addReaders(s, caughtUp)
+	}
+	isQueue := copied != nil && copied.Retention == jetstream.WorkQueuePolicy
+	if isQueue {
+		d.noteUncopied(name + ".job")
+	}
+	if limited := oneOf(d, d.streams...); isQueue {
+		d.limit(d.streams[0], caughtUp)
+	} else {
+		d.limit(limited, caughtUp)
+	}
+	return c
+}
+
+// drawCopy returns a stream that gets messages from origin, or nil.
+func (d *drawing) drawCopy(origin *jetstream.StreamConfig) *jetstream.StreamConfig {
+	name, source := origin.Name+"-copy", &jetstream.StreamSource{Name: origin.Name}
+	c := &jetstream.StreamConfig{Name: name}
+	kind := oneOf(d, "", "", "", "mirror", "source", "renaming source", "queue", "republish", "republish")
+	switch {
+	case kind == "republish":
+		origin.RePublish = &jetstream.RePublish{Source: origin.Name + ".>", Destination: name + ".>", HeadersOnly: d.IntN(4) == 0}
+		c.Subjects = []string{name + ".>"}
+	case kind == "" || origin.Retention == jetstream.WorkQueuePolicy:
+		return nil
+	case kind == "mirror":
+		c.Mirror = source
+	case kind == "queue":
+		source.FilterSubject = origin.Name + ".job"
+		c.Retention, c.Discard, c.MaxMsgs = jetstream.WorkQueuePolicy, jetstream.DiscardNew, oneOf[int64](d, 5, 30, 1000)
+		c.Sources = []*jetstream.StreamSource{source}
+	case kind == "renaming source":
+		source.SubjectTransforms = []jetstream.SubjectTransformConfig{{Source: origin.Name + ".*", Destination: name + ".{{wildcard(1)}}"}}
+		fallthrough
+	default:
+		c.Sources = []*jetstream.StreamSource{source}
+	}
+	return c
+}
+
+func (d *drawing) create(c jetstream.StreamConfig) {
+	if c.Storage = oneOf(d, jetstream.FileStorage, jetstream.MemoryStorage); c.Storage == jetstream.FileStorage {
+		c.Compression = oneOf(d, jetstream.NoCompression, jetstream.S2Compression)
+	}
+	stream, err := d.js.CreateStream(d.Context(), c)
+	d.must(stream, err)
+	d.Cleanup(func() { d.must(nil, d.js.DeleteStream(context.WithoutCancel(d.Context()), c.Name)) })
+	d.streams = append(d.streams, &drawnStream{Stream: stream, name: c.Name, unread: map[uint64]bool{}})
+}
+
+// writeUneven writes runs of messages, each with its own size and headers.
+func (d *drawing) writeUneven(name string) {
+	written := 0
+	for range 2 + d.IntN(4) {
+		bytes, header, subjects := oneOf(d, 0, 20, 200, 3000), oneOf(d, 0, 0, 10, 900), oneOf(d, []string{"job"}, []string{"job", "mail", "in"})
+		for range 20 + d.IntN(60) {
+			written++
+			m := nats.NewMsg(name + "." + oneOf(d, subjects...))
+			if m.Data = fmt.Append(nil, written, strings.Repeat("u", bytes)); header > 0 {
+				m.Header.Set("Trace", strings.Repeat("h", header))
+			}
+			d.must(d.js.PublishMsgAsync(m))
+		}
+	}
+	<-d.js.PublishAsyncComplete()
+}
+
+// awaitQuiet waits until the last stream has all that it is going to get, and renews CachedInfo of all.
+func (d *drawing) awaitQuiet() {
+	for began := time.Now(); time.Since(began) < time.Minute; role.Sleep(d.Context(), role.PollEvery) {
+		origin, err := d.streams[0].Info(d.Context(), jetstream.WithSubjectFilter(d.streams[0].name+".job"))
+		d.must(origin, err)
+		last, err := d.streams[len(d.streams)-1].Info(d.Context())
+		d.must(last, err)
+		want := origin.State.LastSeq
+		if last.Config.Discard == jetstream.DiscardNew {
+			want = min(uint64(last.Config.MaxMsgs), origin.State.Subjects[d.streams[0].name+".job"])
+		}
+		if overtaken := origin.State.FirstSeq > 1 && origin.Config.RePublish == nil; last.State.LastSeq >= want || overtaken {
+			return
+		}
+	}
+	d.Fatal("the copy has not caught up")
+}
+
+func (s *drawnStream) readBack(o owner) {
+	s.messages = map[uint64]*jetstream.RawStreamMsg{}
+	for seq := range s.CachedInfo().State.LastSeq {
+		m, err := s.GetMsg(o.Context(), seq+1)
+		o.must(m, err)
+		s.messages[seq+1] = m
+	}
+}
+
+// missing returns the unread messages that are no longer there.
+func (s *drawnStream) missing(o owner) (gone []uint64) {
+	for _, seq := range slices.Sorted(maps.Keys(s.unread)) {
+		if m, err := s.GetMsg(o.Context(), seq); err != nil || !slices.Equal(m.Data, s.messages[seq].Data) {
+			gone = append(gone, seq)
+		}
+	}
+	return gone
+}
+
+func (d *drawing) addReaders(s *drawnStream, caughtUp bool) {
+	if s.CachedInfo().Config.Retention == jetstream.WorkQueuePolicy {
+		for seq := range s.messages {
+			s.unread[seq] = true
+		}
+		return
+	}
+	for i := range oneOf(d, 1, 1, 2, 3) {
+		prefix, _, _ := strings.Cut(s.messages[1].Subject, ".")
+		config := jetstream.ConsumerConfig{
+			Durable: fmt.Sprint("reader", i), AckWait: time.Hour, MaxDeliver: oneOf(d, -1, -1, 1, 2), MemoryStorage: true,
+			FilterSubjects: oneOf(d, nil, nil, []string{prefix + ".job"}, []string{prefix + ".mail", prefix + ".in"}),
+		}
+		var wanted []uint64
+		for _, seq := range slices.Sorted(maps.Keys(s.messages)) {
+			if config.FilterSubjects == nil || slices.Contains(config.FilterSubjects, s.messages[seq].Subject) {
+				wanted = append(wanted, seq)
+			}
+		}
+		habit, taken := oneOf(d, "acks", "acks", "holds some", "refuses some", "has not begun"), oneOf(d, len(wanted), d.IntN(len(wanted)+1))
+		if caughtUp {
+			habit, taken = "acks", len(wanted)
+		}
+		if habit == "has not begun" && taken < len(wanted) {
+			config.DeliverPolicy, config.OptStartSeq = jetstream.DeliverByStartSequencePolicy, wanted[taken]
+			wanted, taken = wanted[taken:], 0
+		}
+		consumer, err := s.CreateConsumer(d.Context(), config)
+		d.must(consumer, err)
+		s.doubtful = s.doubtful || config.MaxDeliver == 1 || habit == "refuses some"
+		acked := d.consume(consumer, taken, habit, config.MaxDeliver)
+		for _, seq := range wanted {
+			if !acked[seq] {
+				s.unread[seq] = true
+			}
+		}
+	}
+}
+
+// consume takes so many messages, and returns those that it has acknowledged.
+func (d *drawing) consume(consumer jetstream.Consumer, n int, habit string, maxDeliver int) map[uint64]bool {
+	acked := map[uint64]bool{}
+	fetch := func(n int) (all []jetstream.Msg) {
+		for len(all) < n {
+			batch, err := consumer.Fetch(n - len(all))
+			d.must(batch, err)
+			for m := range batch.Messages() {
+				all = append(all, m)
+			}
+		}
+		return all
+	}
+	answer := func(m jetstream.Msg, word string) {
+		d.must(d.js.Conn().Request(m.Reply(), []byte(word), time.Minute))
+	}
+	refused := 0
+	for _, m := range fetch(n) {
+		at, err := m.Metadata()
+		d.must(at, err)
+		switch some := d.IntN(30) == 0; {
+		case some && habit == "holds some":
+		case some && habit == "refuses some":
+			answer(m, "-NAK")
+			refused++
+		default:
+			answer(m, "+ACK")
+			acked[at.Sequence.Stream] = true
+		}
+	}
+	if maxDeliver == 2 {
+		for _, m := range fetch(refused) {
+			answer(m, "-NAK")
+		}
+	}
+	if refused > 0 && maxDeliver > 0 { // the server gives up on them when it is asked for more
+		batch, err := consumer.FetchNoWait(1)
+		d.must(batch, err)
+		for range batch.Messages() {
+		}
+	}
+	return acked
+}
+
+// noteUncopied notes the messages of a subject that the copy has no room for.
+func (d *drawing) noteUncopied(subject string) {
+	origin, copied := d.streams[0], map[string]bool{}
+	for _, m := range d.streams[1].messages {
+		copied[string(m.Data)] = true
+	}
+	for seq, m := range origin.messages {
+		if m.Subject == subject && !copied[string(m.Data)] {
+			origin.unread[seq] = true
+		}
+	}
+}
+
+// limit gives a stream a limit that it has reached, or is near.
+func (d *drawing) limit(s *drawnStream, full bool) {
+	info := s.CachedInfo()
+	if s.free = oneOf[int64](d, 0, 30, 100, 400); full {
+		s.free = 0
+	}
+	firstUnread := slices.Min(append(slices.Collect(maps.Keys(s.unread)), math.MaxUint64))
+	var readBytes, readOnSubject, onSubject int64
+	for seq, m := range s.messages {
+		loaded := strings.HasSuffix(m.Subject, ".in")
+		if loaded {
+			onSubject++
+		}
+		if seq < firstUnread {
+			s.read, readBytes = s.read+1, readBytes+int64(len(m.Data)+len(m.Header.Get("Trace")))
+			if loaded {
+				readOnSubject++
+			}
+		}
+	}
+	switch oneOf(d, "messages", "messages", "bytes", "bytes", "bytes", "subject") {
+	case "messages":
+		info.Config.MaxMsgs = int64(info.State.Msgs) + s.free
+	case "bytes":
+		info.Config.MaxBytes, s.read = int64(info.State.Bytes)+s.free*s.cost, readBytes/s.cost
+	default:
+		s.free += int64(info.State.Msgs) - onSubject // the other subjects must keep theirs
+		info.Config.MaxMsgsPerSubject, s.read = onSubject+s.free, readOnSubject
+	}
+	d.must(d.js.UpdateStream(d.Context(), info.Config))
+	d.limited = s
+}
+
+// loadSize returns a number of messages, most often near to what would push out the first unread one, and whether the load must run.
+func (d *drawing) loadSize() (total int64, mustRun bool) {
+	const least = 10
+	s := d.limited
+	switch {
+	case len(s.unread) == 0 && !s.doubtful && s.free == 0 && s.read >= 4*least:
+		return s.read / 2, true
+	case s.free >= 2*least && d.IntN(4) == 0:
+		return s.free / 2, true
+	}
+	return max(least, int64(float64(s.free+s.read)*oneOf(d, 0.8, 0.95, 1.05, 1.3, 2, 4))), false
+}

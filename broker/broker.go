@@ -78,6 +78,8 @@ type Broker struct {
 
 	drained     []*subscription // have ended since then; kept until Close returns
 	unconfirmed Unconfirmed
+
+	publishes atomic.Uint64 // numbers them, so that a client's stream can tell whether it publishes alone
 }
 
 // New returns a broker that does not accept connections yet; see Serve. It fails if cfg is invalid;

@@ -52,6 +52,9 @@ type clientStream struct {
 
 	routes    map[wire.Scope]*stream // cache of the streams that the client may publish to
 	admission admissionWait          // state of a publish that is waiting for room
+
+	lastPublish uint64 // the value of Broker.publishes after its latest publish
+	lonePublish bool   // the only unwritten reply is the ack of a publish, and no other stream has published since the one before
 }
 
 // receiver is the receiving side of a QUIC stream, bidirectional or unidirectional.
@@ -75,7 +78,7 @@ func newClientStream(c *conn, recv *unreadMeter, send *quic.Stream) *clientStrea
 		Src:        recv,
 		MaxBytes:   min(authFrameBytes, cfg.MaxFrameBytes), // raised after authentication
 		Wakeups:    &c.reads,
-		BeforeRead: s.replies.flush,
+		BeforeRead: s.flushBeforeRead,
 	}
 	if cfg.AckOnCommit && send != nil {
 		// The fan-out completes acks from other goroutines. This stream's goroutine still writes

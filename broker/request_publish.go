@@ -170,6 +170,9 @@ func (s *clientStream) publish(st *stream, b *batch, ack ackRequest) error {
 
 	wantsAck := ack.form != noAck
 	ackIsDeferred := wantsAck && s.replies.ackOnCommit
+	number := s.conn.broker.publishes.Add(1)
+	s.lonePublish = wantsAck && !ackIsDeferred && len(s.replies.out) == 0 && number == s.lastPublish+1
+	s.lastPublish = number
 	var deferred deferredAck
 	if ackIsDeferred {
 		deferred = deferredAck{to: &s.replies, seq: s.replies.reserve(ack)}
@@ -199,6 +202,16 @@ func (s *clientStream) publish(st *stream, b *batch, ack ackRequest) error {
 		s.replies.answerPublish(ack, "")
 	}
 	return nil
+}
+
+// flushBeforeRead writes the replies, but lets the deliveries of a lone publish go first. Go runs first the goroutine that was woken
+// last, so on one thread QUIC would otherwise pack the ack before them. With 8 publishers, the yield made p99 a third longer.
+func (s *clientStream) flushBeforeRead() error {
+	if s.lonePublish && runtime.GOMAXPROCS(0) == 1 {
+		runtime.Gosched()
+	}
+	s.lonePublish = false
+	return s.replies.flush()
 }
 
 // admit hands the batch to the ingress, and waits for room if the enqueue policy says so. It returns

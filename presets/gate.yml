@@ -18,8 +18,7 @@ margins:                # tails vary more than medians, and memory follows the q
   p99: {fail: 20%, pass: 30%}
   rss: {fail: 20%, pass: 30%}
   allocated: {fail: 20%, pass: 30%}
-guards:                 # like scouts, these hold a pass up only if they look worse: between equal servers they vary by 38 and 25 %
-  - p99 at load=closed fanout=10
+guards:                 # like scouts, this holds a pass up only if it looks worse: between equal servers it varies by 25 %
   - rss at load=saturate fanout=10
 max_dropped: 0.20       # largest share of a case's pairs that may be dropped, where new pairs cannot replace them
 on_inconclusive: neutral

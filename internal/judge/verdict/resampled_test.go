@@ -154,6 +154,8 @@ func TestResampledGates(t *testing.T) {
 // resampledGates runs the default gate, and returns the shares that fail and that pass.
 func resampledGates(t *testing.T, cases []realCase, worseOf change, gates float64, judge func(verdict.Spec, []pairing.PairedCase) verdict.Verdict) (fail, pass float64) {
 	spec, rng := builtInSpec(t), rand.New(rand.NewPCG(42, 5))
+	// The stored pairs wait for acks only. Unlike that of lone messages, their tail is too noisy to be proved.
+	spec.Guards = append(spec.Guards, verdict.Guard{Metric: runrecord.P99, Where: []string{"load=closed", "fanout=10"}})
 	var resolvedCases []runrecord.Case
 	for _, c := range cases {
 		resolvedCases = append(resolvedCases, pairtest.Resolved(c.Case))

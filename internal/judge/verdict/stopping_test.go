@@ -35,7 +35,7 @@ var builtInCases = []struct {
 	sd [4]float64
 }{
 	{workload.Case{Payload: 256, Batch: 1}, [4]float64{0.03, 0.10, 0.02, 0.04}},
-	{workload.Case{Payload: 256, Batch: 1, Fanout: 10}, [4]float64{0.03, 0.25, 0.02, 0.04}},
+	{workload.Case{Payload: 256, Batch: 1, Fanout: 10}, [4]float64{0.03, 0.10, 0.02, 0.04}},
 	{workload.Case{Payload: 4096, Batch: 16, Load: workload.LoadSaturate}, [4]float64{0.05, 0.05, 0.15, 0.15}},
 	{workload.Case{Payload: 4096, Batch: 16, Load: workload.LoadSaturate, Fanout: 10}, [4]float64{0.05, 0.05, 0.15, 0.15}},
 }

@@ -201,7 +201,7 @@ func TestDroppedPairsAreReplaced(t *testing.T) {
 	}
 }
 
-// The p99 of ten subscribers is a guard, and that of one is not.
+// Beside the built-in guard, this gate makes one of the p99 of ten subscribers, and not of that of one.
 func TestGuards(t *testing.T) {
 	for _, tt := range []struct {
 		caseIndex int
@@ -214,6 +214,7 @@ func TestGuards(t *testing.T) {
 			pairtest.Set(p.Head, 0, math.Log(tt.ratio)+0.4*float64(i%2*2-1))
 		}
 		spec := builtInSpec(t)
+		spec.Guards = append(spec.Guards, verdict.Guard{Metric: runrecord.P99, Where: []string{"load=closed", "fanout=10"}})
 		for _, spec.Scouting = range []bool{true, false} {
 			v := verdict.Gate(spec, g.Cases)
 			outcome(t, v, tt.want)

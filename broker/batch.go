@@ -27,8 +27,9 @@ import (
 // A batch comes from batchPool.get. Its owner fills body and calls setTail. The stream calls seal
 // when it publishes the batch, and the last release returns the batch to the pool.
 type batch struct {
-	pool *batchPool
-	refs atomic.Int32
+	pool    *batchPool
+	refs    atomic.Int32
+	holders atomic.Int32 // subscriptions that hold the batch; together they have one reference
 
 	buf         []byte // eventHeadBytes of room, then the body of the publish frame
 	tail        []byte // a slice of buf
@@ -111,7 +112,7 @@ func (b *batch) frameBytes() int64 { return int64(wire.HeaderLen + len(b.tail)) 
 // plus the batch struct.
 const batchOverheadBytes = 1024
 
-// memoryBytes returns the size charged to the memory limit shared by all subscriptions. Without
+// memoryBytes returns the size charged, once, to the memory limit shared by all subscriptions. Without
 // batchOverheadBytes, unread messages of a few bytes could occupy thirty times the limit.
 func (b *batch) memoryBytes() int64 { return b.frameBytes() + batchOverheadBytes }
 

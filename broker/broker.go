@@ -49,6 +49,7 @@ type Broker struct {
 	unfinished      atomic.Int64 // bytes of frames that are being read, and of large replies
 	ringTotal       atomic.Int64 // bytes that the streams keep for replay
 	subscriberTotal *totalBudget // limits the bytes that wait for subscribers
+	shedder         shedder      // makes room in subscriberTotal
 
 	// Counts for Stats.
 	clientStreams      atomic.Int64 // open control and publish streams

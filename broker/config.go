@@ -92,7 +92,8 @@ type Config struct {
 	// drops the new batch.
 	SubscriberQueuePolicy Policy
 	// SubscriberQueueMaxBytesTotal limits the memory that all subscriptions together hold, for
-	// messages from checkpoint 5 until the write. Replayed messages count too. If zero, 512 MiB.
+	// messages from checkpoint 5 until the write. A batch counts once, however many of them hold it.
+	// When it is reached under a policy that drops, those that hold most shed first. If zero, 512 MiB.
 	SubscriberQueueMaxBytesTotal int64
 	// SubscriberLaneQueueDepth limits the writer queue of each subscription, in frames
 	// (checkpoint 6). If zero, 64.

@@ -228,7 +228,7 @@ func (e *cursorError) Error() string { return "start position is " + e.Reason }
 //   - memory for the streams' replay rings; see shrinkRings
 //   - the list of ended subscriptions; see keepEnded
 //
-// Waiting messages cannot be reclaimed, so each tenant has a reserved share of that memory. The
+// Waiting messages cannot always be reclaimed, so each tenant has a reserved share of that memory. The
 // other two resources need no shares, because their content can be evicted at any time. When either
 // is full, the broker evicts from the tenant that uses the most. A tenant that stays within an
 // equal part therefore loses nothing to other tenants.

@@ -59,6 +59,7 @@ type subscription struct {
 	outbox  outbox
 	group   writeGroup
 	notices notices
+	held    holdings // the batches in queue, outbox and group
 
 	// egress is the number of bytes in outbox and group. It is limited to the subscription's share
 	// of the connection's Config.SubscriberEgressMaxBytes.
@@ -201,14 +202,11 @@ func (s *subscription) discardQueue() {
 		q.unblock()
 	}
 	for _, e := range q.replay {
-		s.returnMemory(e.memoryBytes())
-		e.release()
+		s.letGo(e.batch)
 	}
 	q.replay = nil
 	for q.items.Len() > 0 {
-		b := q.pop()
-		s.returnMemory(b.memoryBytes())
-		b.release()
+		s.letGo(q.pop())
 	}
 	q.msgs = 0
 }
@@ -218,12 +216,10 @@ func (s *subscription) discardOutbox() {
 	o := &s.outbox
 	s.discarded += o.msgs
 	for o.frames.Len() > 0 {
-		f := o.frames.Pop()
-		s.egress -= f.held
-		s.returnMemory(f.memoryBytes())
+		s.egress -= o.frames.Pop().held
 	}
 	for o.entries.Len() > 0 {
-		o.entries.Pop().release()
+		s.letGo(o.entries.Pop().batch)
 	}
 	o.msgs = 0
 	o.open = false

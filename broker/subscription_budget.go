@@ -7,8 +7,8 @@ import (
 )
 
 // A totalBudget caps the memory that all subscriptions together hold for undelivered messages. A
-// batch counts from when it enters a subscriber queue until it is written or dropped. Each tenant
-// has a reserved share and can borrow from a common pool; see tenantShares.
+// batch counts once, for as long as any subscription holds it; see holdings. Each tenant has a
+// reserved share and can borrow from a common pool; see tenantShares.
 //
 // A subscription uses the totalShare of its tenant: it takes bytes with tryTake and returns them
 // with giveBack. Under PolicyBlock it can also wait in line for bytes; see takeOrWait.
@@ -62,7 +62,7 @@ func (t *totalBudget) held() (sum int64) {
 
 // tryTake takes size bytes without waiting, and reports whether it succeeded.
 func (s *totalShare) tryTake(size int64) bool {
-	if s.waiters.Load() == 0 && s.takeWithinShare(size) {
+	if size == 0 || s.waiters.Load() == 0 && s.takeWithinShare(size) {
 		return true
 	}
 	// Check without the lock first, because a subscription that is dropping batches fails here often.
@@ -150,15 +150,19 @@ func (t *totalBudget) loanFor(held, size int64) int64 {
 //
 // takeOrWait, cancelWait and wake lock totalBudget.mu. The other methods here need it locked.
 
-// A totalWait is a subscription whose blocked batch waits for size bytes.
+// A totalWait is a subscription whose blocked batch waits for room.
 type totalWait struct {
-	sub  *subscription
-	size int64
+	sub        *subscription
+	batch      *batch // sub's reference keeps it until the wait ends
+	entryBytes int64  // what sub needs besides
 }
+
+// size returns the bytes that the subscription needs. They fall when another gets the batch.
+func (w totalWait) size() int64 { return w.batch.unchargedBytes() + w.entryBytes }
 
 // takeOrWait takes size bytes for the blocked batch of a subscription. If there is no room, it
 // returns false, and the subscription waits in line for room. Once there is room, wake makes its
-// feeder try again. A subscription that already waits keeps its place.
+// feeder try again. A subscription that already waits keeps its place. The caller must hold sub.mu.
 func (s *totalShare) takeOrWait(sub *subscription, size int64) (taken bool) {
 	t := s.budget
 	t.mu.Lock()
@@ -167,11 +171,15 @@ func (s *totalShare) takeOrWait(sub *subscription, size int64) (taken bool) {
 	// wake-up cannot be lost.
 	i := t.placeOf(sub)
 	if i < 0 {
-		i = t.joinLine(sub, size)
+		i = t.joinLine(sub)
 	}
-	if i == t.firstPlaceOf(s) {
+	t.waiting[i].entryBytes = sub.held.nextEntryBytes()
+	switch {
+	case size == 0:
+		taken = true
+	case i == t.firstPlaceOf(s):
 		taken = s.takeOrBorrow(size)
-	} else {
+	default:
 		taken = s.takeOutOfTurn(size)
 	}
 	if taken {
@@ -246,14 +254,18 @@ func (t *totalBudget) runnable() []*subscription {
 	var subs []*subscription
 	expectedLent := t.lent.Load()
 	for _, w := range t.waiting {
-		s := w.sub.memory
+		s, size := w.sub.memory, w.size()
+		if size == 0 {
+			subs = append(subs, w.sub)
+			continue
+		}
 		if s.earlierWaits && !s.mayOvertake() {
 			continue
 		}
 		s.earlierWaits = true
-		if t.Fits(s.expected, w.size, expectedLent) {
-			expectedLent += t.loanFor(s.expected, w.size)
-			s.expected += w.size
+		if t.Fits(s.expected, size, expectedLent) {
+			expectedLent += t.loanFor(s.expected, size)
+			s.expected += size
 			subs = append(subs, w.sub)
 		}
 	}
@@ -261,8 +273,8 @@ func (t *totalBudget) runnable() []*subscription {
 }
 
 // joinLine adds sub to the end of t.waiting and returns its index.
-func (t *totalBudget) joinLine(sub *subscription, size int64) int {
-	t.waiting = append(t.waiting, totalWait{sub: sub, size: size})
+func (t *totalBudget) joinLine(sub *subscription) int {
+	t.waiting = append(t.waiting, totalWait{sub: sub, batch: sub.queue.blocked})
 	t.waiters.Add(1)
 	sub.memory.waiters.Add(1)
 	return len(t.waiting) - 1

@@ -205,8 +205,7 @@ func (s *subscription) setOpenFrameDeadline() {
 func (s *subscription) dropNew(e queued) {
 	s.outbox.dropped += e.msgs()
 	s.reportDrop(dropOutbox, e)
-	s.returnMemory(e.memoryBytes())
-	e.release()
+	s.letGo(e.batch)
 }
 
 // dropOldest drops the oldest frame in the outbox. Frames that are being written have already left
@@ -215,13 +214,12 @@ func (s *subscription) dropOldest() {
 	f, batches := s.outbox.pop(s.evicted[:0])
 	for _, e := range batches {
 		s.reportDrop(dropOutbox, e)
-		e.release()
+		s.letGo(e.batch)
 	}
 	clear(batches) // the slice is reused, and must not keep the batches in memory
 	s.evicted = batches
 	s.outbox.dropped += f.msgs
 	s.egress -= f.held
-	s.returnMemory(f.memoryBytes())
 }
 
 // beginStall starts timing a stall: batches are queued, but the feeder has no room for them.
@@ -297,12 +295,6 @@ type frame struct {
 	held    int64  // bytes that count against the subscription's share of SubscriberEgressMaxBytes
 }
 
-// memoryBytes returns the bytes that the frame counts against SubscriberQueueMaxBytesTotal.
-func (f frame) memoryBytes() int64 {
-	overhead := int64(f.entries) * batchOverheadBytes
-	return f.held + overhead
-}
-
 // push adds a new frame with the batch e. size is how many bytes will be written for it.
 func (o *outbox) push(e queued, size int) {
 	o.frames.Push(frame{
@@ -342,6 +334,17 @@ func (o *outbox) pop(dst []queued) (frame, []queued) {
 	if o.frames.Len() == 0 { // the open frame was the newest, so it is gone too
 		o.open = false
 	}
+	return f, dst
+}
+
+// popNewest is like pop for the newest frame. It appends the newest batch first.
+func (o *outbox) popNewest(dst []queued) (frame, []queued) {
+	f := o.frames.PopBack()
+	for range f.entries {
+		dst = append(dst, o.entries.PopBack())
+	}
+	o.msgs -= f.msgs
+	o.open = false
 	return f, dst
 }
 

@@ -11,7 +11,8 @@ import (
 // up the publisher. The statistics call it checkpoint 5. It is guarded by subscription.mu.
 //
 // Batches leave in this order: first replay, then items. A blocked batch must move to items before
-// it can leave. The queue holds one reference to each batch in any of the three places.
+// it can leave. The subscription holds the batches in replay and items (see holdings), and the queue has a
+// reference to the blocked one.
 //
 // The queue knows only its own limits. The subscription applies the policy, and charges the batches
 // to the memory budget that all subscriptions share; see subscription.offer.
@@ -59,7 +60,7 @@ func (q *queue) empty() bool {
 	return q.items.Len() == 0 && len(q.replay) == 0 && q.blocked == nil
 }
 
-// setReplay sets the entries that are sent first, and takes over their references.
+// setReplay sets the entries that are sent first, which the subscription holds.
 func (q *queue) setReplay(entries []queued) {
 	q.replay = entries
 	for _, e := range entries {
@@ -71,9 +72,8 @@ func (q *queue) setReplay(entries []queued) {
 	}
 }
 
-// push adds a batch. The caller has taken the batch's memoryBytes from the total budget.
+// push adds a batch that the subscription holds.
 func (q *queue) push(b *batch) {
-	b.retain()
 	q.items.Push(b)
 	q.bytes += b.frameBytes()
 	q.msgs += uint64(b.count)
@@ -82,10 +82,14 @@ func (q *queue) push(b *batch) {
 	q.highBytes = max(q.highBytes, q.bytes)
 }
 
-// pop removes the oldest batch of items, ignoring replay. The caller must release the batch and
-// return its bytes to the total budget.
-func (q *queue) pop() *batch {
-	b := q.items.Pop()
+// pop removes the oldest batch of items, ignoring replay. The subscription still holds it.
+func (q *queue) pop() *batch { return q.removed(q.items.Pop()) }
+
+// popNewest is like pop for the newest batch.
+func (q *queue) popNewest() *batch { return q.removed(q.items.PopBack()) }
+
+// removed updates the sums for a batch that has left items, and returns it.
+func (q *queue) removed(b *batch) *batch {
 	q.bytes -= b.frameBytes()
 	q.msgs -= uint64(b.count)
 	return b
@@ -102,8 +106,7 @@ func (q *queue) front() (e queued, ok bool) {
 	return queued{}, false
 }
 
-// takeFront removes the batch that front has returned. The caller must release the batch and return
-// its bytes to the total budget.
+// takeFront removes the batch that front has returned. The subscription still holds it.
 func (q *queue) takeFront() {
 	if len(q.replay) == 0 {
 		q.pop()
@@ -177,7 +180,8 @@ func (e queued) itemBytes() int {
 
 // To enter a subscription's queue, a batch needs room in two places:
 // in the queue itself, and in the total budget (Config.SubscriberQueueMaxBytesTotal) that all
-// subscriptions share. If either is full, the queue's Policy applies.
+// subscriptions share. If either is full, the queue's Policy applies, unless other subscriptions
+// have to make room in the budget; see claimRoom.
 //
 // offer, stopBlocking and startReplay lock the subscription. The other methods of subscription here need it locked.
 
@@ -189,6 +193,10 @@ func (e queued) itemBytes() int {
 func (s *subscription) offer(b *batch, w *waiter) {
 	s.mu.Lock()
 	defer s.unlock()
+	if s.outbox.spared {
+		s.feed() // the client's window may have filled since, and then it is the outbox that drops
+	}
+	pushed := s.pushOrClaim(b) // first, because it may release the lock
 	if s.ended {
 		return
 	}
@@ -197,14 +205,21 @@ func (s *subscription) offer(b *batch, w *waiter) {
 		s.discarded += uint64(b.count)
 		return
 	}
-	if s.outbox.spared {
-		s.feed() // the client's window may have filled since, and then it is the outbox that drops
-	}
-	if !s.enqueue(b, w) {
+	if !pushed && !s.applyPolicy(b, w) {
 		s.countDrop(b, b)
 		return
 	}
 	s.feed()
+}
+
+// pushOrClaim adds the batch to the queue if there is room, or if other subscriptions can make room.
+func (s *subscription) pushOrClaim(b *batch) bool {
+	for hopeful := true; !s.ended && !s.draining; hopeful = s.claimRoom(b) {
+		if pushed := s.tryPush(b); pushed || !hopeful {
+			return pushed
+		}
+	}
+	return false
 }
 
 // stopBlocking keeps the subscription from holding up its stream, which must be abandoned.
@@ -215,12 +230,9 @@ func (s *subscription) stopBlocking() {
 	s.queue.releaseWaiter()
 }
 
-// enqueue adds the batch to the queue, or makes it wait for room. It returns false if the policy is
-// to drop the batch instead.
-func (s *subscription) enqueue(b *batch, w *waiter) bool {
-	if s.tryPush(b) {
-		return true
-	}
+// applyPolicy lets a batch that has found no room wait, or take the place of older ones. It returns
+// false if the policy is to drop the batch instead.
+func (s *subscription) applyPolicy(b *batch, w *waiter) bool {
 	switch s.queue.policy {
 	case PolicyBlock:
 		s.queue.block(b, w)
@@ -237,7 +249,7 @@ func (s *subscription) tryPush(b *batch) bool {
 	if !s.queue.hasRoom(b.frameBytes()) {
 		return false
 	}
-	if !s.memory.tryTake(b.memoryBytes()) {
+	if !s.tryHold(b) {
 		return false
 	}
 	s.queue.push(b)
@@ -251,17 +263,18 @@ func (s *subscription) replaceOldest(b *batch) bool {
 	q := &s.queue
 	// Dropping can free only the bytes of q.items, because replayed batches are never dropped.
 	droppable := q.bytes + int64(q.items.Len())*batchOverheadBytes
-	if !s.memory.fitsAfterFreeing(b.memoryBytes(), droppable) {
+	if !s.memory.fitsAfterFreeing(s.costOf(b), droppable) {
 		return false
 	}
 	for !s.tryPush(b) {
 		if q.items.Len() == 0 {
 			return false
 		}
+		if freesNothing := (*q.items.Front()).shared(); freesNothing && q.hasRoom(b.frameBytes()) {
+			return false
+		}
 		s.countDrop(*q.items.Front(), b) // before pop, because countDrop checks whether the queue has room
-		old := q.pop()
-		s.returnMemory(old.memoryBytes())
-		old.release()
+		s.letGo(q.pop())
 	}
 	return true
 }
@@ -290,7 +303,7 @@ func (s *subscription) admitBlocked() {
 	if b == nil || !q.hasRoom(b.frameBytes()) {
 		return
 	}
-	if !s.memory.takeOrWait(s, b.memoryBytes()) {
+	if !s.hold(b, func(size int64) bool { return s.memory.takeOrWait(s, size) }) {
 		return
 	}
 	q.push(b)
@@ -308,7 +321,7 @@ func (s *subscription) startReplay(entries []queued) (from uint64) {
 	s.mu.Lock()
 	defer s.unlock()
 	firstKept := len(entries)
-	for firstKept > 0 && s.memory.tryTake(entries[firstKept-1].memoryBytes()) {
+	for firstKept > 0 && s.tryHold(entries[firstKept-1].batch) {
 		firstKept--
 	}
 	tooOld, kept := entries[:firstKept], entries[firstKept:]
@@ -317,7 +330,7 @@ func (s *subscription) startReplay(entries []queued) (from uint64) {
 	} else {
 		from = tooOld[len(tooOld)-1].nextOffset()
 	}
-	for _, e := range tooOld {
+	for _, e := range entries {
 		e.release()
 	}
 	clear(tooOld) // kept shares this array, which must not keep the released batches in memory

@@ -38,11 +38,6 @@ type writeGroup struct {
 
 func (g *writeGroup) empty() bool { return len(g.entries) == 0 }
 
-// memoryBytes returns the bytes that the group counts against SubscriberQueueMaxBytesTotal.
-func (g *writeGroup) memoryBytes() int64 {
-	return g.held + int64(len(g.entries))*batchOverheadBytes
-}
-
 // writeLoop is the writer goroutine. It writes until the subscription ends or is drained.
 func (s *subscription) writeLoop() {
 	s.mu.Lock()
@@ -175,9 +170,10 @@ func (s *subscription) endWrite(ok bool) {
 	g := &s.group
 	s.notices.known = g.entries[len(g.entries)-1].nextOffset()
 	var payload uint64
+	var freed int64
 	for i, e := range g.entries {
 		payload += uint64(e.payloadBytes())
-		e.release()
+		freed += s.endHold(e.batch)
 		g.entries[i] = queued{} // the slice is reused, and must not keep the batch in memory
 	}
 	if ok {
@@ -188,7 +184,7 @@ func (s *subscription) endWrite(ok bool) {
 		s.discarded += g.msgs
 	}
 	s.egress -= g.held
-	s.returnMemory(g.memoryBytes())
+	s.returnMemory(freed)
 	*g = writeGroup{frames: g.frames[:0], entries: g.entries[:0]}
 	if !ok {
 		s.end()

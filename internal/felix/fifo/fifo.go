@@ -45,6 +45,15 @@ func (q *Queue[T]) Pop() T {
 	return v
 }
 
+// PopBack removes and returns the newest element. The queue must not be empty.
+func (q *Queue[T]) PopBack() T {
+	var zero T
+	v := *q.Back()
+	*q.Back() = zero
+	q.n--
+	return v
+}
+
 // Front returns a pointer to the oldest element. The queue must not be empty.
 func (q *Queue[T]) Front() *T { return &q.buf[q.head] }
 

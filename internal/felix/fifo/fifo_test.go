@@ -26,3 +26,14 @@ func TestWithRoom(t *testing.T) {
 		}
 	}
 }
+
+func TestPopBack(t *testing.T) {
+	var q Queue[int]
+	for i := range 100 { // the head goes round the buffer
+		q.Push(i)
+		q.Push(-i)
+		if got, want := [...]int{q.PopBack(), q.Len(), q.Pop()}, [...]int{-i, 1, i}; got != want {
+			t.Fatalf("PopBack, Len, Pop = %v, want %v", got, want)
+		}
+	}
+}

@@ -51,12 +51,12 @@ func TestFromTwoCommitsToTheAnswer(t *testing.T) {
 	}{
 		{"table before.jsonl", 0, []string{"171.4 MB/s ["}},
 		{"table after.jsonl", 0, []string{"139.2 MB/s ["}},
-		{"compare before.jsonl after.jsonl", 0, []string{"is worse than", stage, medians, "[-26.2, -10.7]"}},
+		{"compare before.jsonl after.jsonl", 0, []string{"is worse than before.jsonl in 3 of 9 figures: ack is 44.8 % higher", stage, medians, "[-26.2, -10.7]"}},
 		{"compare before.jsonl after.jsonl --fail-on 10%", 1, []string{"REGRESSION: ack is 44.8 % higher", stage}},
 		{"compare after.jsonl before.jsonl --fail-on 10%", 0, []string{"is better than", stage + "us shorter"}},
 		{"explain before.jsonl after.jsonl", 0, []string{"the server uses more CPU time", stage, "[10.7, 26.2]: " + medians}},
 		{"explain fast-wakeups-1.jsonl after.jsonl", 0, []string{stage}},
-		{"report before.jsonl after.jsonl --out -", 0, []string{"is worse than", stage}},
+		{"report before.jsonl after.jsonl --out -", 0, []string{"The median ack latency is 44.8 % higher at batch=1", stage}},
 	} {
 		var stdout, stderr strings.Builder
 		if diff := cmp.Diff(tt.code, run(strings.Fields(tt.command), &stdout, &stderr)); diff != "" {

@@ -56,13 +56,13 @@ func TestReport(t *testing.T) {
 		verdict  string // a regular expression
 		has      []string
 	}{
-		{"one session", []string{id(1)}, `^Latency \S+ µs to \S+ µs; delivered .* MB/s`, []string{
+		{"one session", []string{id(1)}, `^At best, the median latency is \S+ µs with .*, and the delivered rate is \S+ MB/s with 4 KiB$`, []string{
 			"All 4 cases may be quoted.", "highest rate, ", "Every trial", "95 % interval ", "payload=4096 batch=1", "a0941600f3a1",
 		}},
-		{"two sessions", []string{id(1), id(2)}, `^Against \S+, \S+ is worse in \d and better in \d of \d figures$`, []string{
+		{"two sessions", []string{id(1), id(2)}, `^The delivered rate is \S+ % lower at .*, but the .* latency is \S+ % lower at .*, and broker.log_capacity is 2048$`, []string{
 			"the machine may have changed", "median latency, ", "% lower",
 		}},
-		{"arms without a gate", []string{id(6)}, `^head is worse than base in \d of \d figures$`, []string{"Trials of one pair are compared."}},
+		{"arms without a gate", []string{id(6)}, `^head is worse than base in \d of \d figures: delivered is \S+ % lower$`, []string{"Trials of one pair are compared."}},
 		{"nothing valid", []string{id(8)}, `^No trial is valid$`, []string{"4 of 4 cases may not be quoted: invalid trials"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

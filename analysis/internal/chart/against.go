@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"felix/internal/plan/workload"
+	"felix/internal/small/phrase"
 )
 
 // The numbers of levels that a factor needs to become an x axis. With fewer, the picture would add nothing to the
@@ -23,9 +26,16 @@ const (
 // openingRounds is the number of pictures of each kind that open a page. The latency matrix has one for each of its two fanouts.
 const openingRounds = 2
 
-// Opening takes the first pictures of throughput and of latency against the payload out of pictures, the two kinds in turns.
+// Opening takes the pictures of the questions out of pictures, and then the first ones of throughput and of latency against the
+// payload, the two kinds in turns.
 func Opening(pictures []Picture) (opening, rest []Picture) {
-	rest = slices.Clone(pictures)
+	for _, p := range pictures {
+		if p.Kind == QuestionKind {
+			opening = append(opening, p)
+		} else {
+			rest = append(rest, p)
+		}
+	}
 	for _, kind := range slices.Repeat([]string{rateKind, latencyKind}, openingRounds) {
 		i := slices.IndexFunc(rest, func(p Picture) bool {
 			levels, ok := p.Figure.(*Levels)
@@ -44,6 +54,7 @@ func (s *cellSet) againstFactor(g *gallery) {
 	if s.xFactor == rateFactor {
 		return // the Load pictures plot against the rate
 	}
+	s = s.withoutAliasesOfX()
 	needed := minLevels
 	if s.xFactor == payloadFactor {
 		needed = minPayloads
@@ -71,6 +82,25 @@ func (s *cellSet) againstFactor(g *gallery) {
 			s.messagesAgainstPayload(g, metricKind{kind.Panel, MsgsPerSec}, lineFactor)
 		}
 	}
+}
+
+// withoutAliasesOfX drops the factors that are only another name for the payload on the x axis, such as a named level that sets it.
+// Each of their levels would become a line of one point.
+func (s *cellSet) withoutAliasesOfX() *cellSet {
+	isAlias := func(name string) bool {
+		pairs := phrase.Distinct(phrase.Each(s.cells, func(c cell) string { return c.factors.Only(name, s.xFactor).String() }))
+		isNamed := workload.FindFactor(name) == nil && !strings.Contains(name, ".") // neither of the workload nor a setting
+		return isNamed && len(pairs) == len(s.levels[name]) && len(pairs) == len(s.levels[s.xFactor])
+	}
+	aliases := slices.DeleteFunc(slices.Clone(s.varies), func(name string) bool { return !isAlias(name) })
+	if len(aliases) == 0 || s.xFactor != payloadFactor || len(s.levels[payloadFactor]) < minLevels {
+		return s
+	}
+	cells := slices.Clone(s.cells)
+	for i := range cells {
+		cells[i].factors = cells[i].factors.Without(aliases...)
+	}
+	return newCellSet(cells)
 }
 
 // messagesAgainstPayload adds the pictures of a throughput in messages. Unlike those in bytes, they include payload 0.

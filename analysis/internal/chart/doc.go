@@ -10,6 +10,6 @@
 //
 // A missing value is never drawn as a point at the bottom of an axis. Zero, "not a number", "all trials invalid" and "not
 // measured" each have their own mark beside the plot. A picture with nothing to show is skipped, and WriteSession returns the
-// reason. Each picture names the source of its numbers (session, commit, host, sample size) and says whether its times are
+// reason. Each picture names the source of its numbers (session, commit, host, sample size) and says whether any times in it are
 // latencies or queueing delays.
 package chart

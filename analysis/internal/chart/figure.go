@@ -352,19 +352,14 @@ const (
 	withoutTimes = false
 )
 
-// caveat returns the line above a plot, which describes the load and says what its message times mean.
+// caveat returns the line above a plot, which describes the load and says what the times mean, if it shows any.
 // The line is to be emphasised if the plot shows queueing delays, which look like latencies.
 func (s Shape) caveat(showsTimes bool) (text string, emphasise bool) {
-	parts := []string{s.Load, "its times are latencies of single messages"}
-	switch { // above a plot of times, their meaning comes first
-	case showsTimes && s.Queueing:
-		parts = []string{"queueing delay (NOT per-message latency): the generator keeps the queues full", s.Load}
-	case showsTimes:
-		parts = []string{"latency of single messages", s.Load}
-	case s.Queueing:
-		parts[1] = "its times are queueing delay (NOT per-message latency)"
+	if !showsTimes {
+		return s.Load, false
 	}
-	return strings.Join(nonEmpty(parts...), " · "), showsTimes && s.Queueing
+	meaning := phrase.Either(s.Queueing, "queueing delay (NOT per-message latency): the generator keeps the queues full", "latency of single messages")
+	return strings.Join(nonEmpty(meaning, s.Load), " · "), s.Queueing
 }
 
 // quantity returns the name of the measured times, for an axis label.

@@ -153,7 +153,7 @@ func figures() map[string]chart.Figure {
 		"forest":         forest(),
 		"forest-decades": &chart.Forest{
 			About:      chart.About{Title: "Comparison", Caption: "unpaired: sessions share no drift control", Source: dirty, Shape: flood},
-			BaseSource: source, Base: "base", Head: "head",
+			BaseSource: source, Base: "base", Head: "head", HasTimes: true,
 			Rows: []chart.ForestRow{
 				{Cell: "payload=256", Metric: "delivered bytes/s", HigherIsBetter: true, Ratio: 0.002, Low: 0.001, High: 0.01, N: 5},
 				{Cell: "payload=1024", Metric: "delivered bytes/s", HigherIsBetter: true, Ratio: 1.4, Low: 0.7, High: 120, N: 5},
@@ -437,7 +437,7 @@ func ledger(counts, losses []int64) *chart.Flow {
 func forest() *chart.Forest {
 	f := &chart.Forest{
 		About:      chart.About{Title: "f71a96e against 0941600", Caption: "paired, order balanced, 20 pairs", Source: dirty, Shape: single},
-		BaseSource: source, Base: "base", Head: "head",
+		BaseSource: source, Base: "base", Head: "head", HasTimes: true,
 	}
 	for i := range 4 {
 		cell := fmt.Sprintf("payload=%d batch=1 fanout=%d", 256<<(2*i), i+1)

@@ -11,6 +11,7 @@ import (
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 
+	"felix/internal/judge/contrast"
 	"felix/internal/small/phrase"
 )
 
@@ -27,6 +28,8 @@ type Forest struct {
 	BaseSource string // session, commit and host of base
 	Base, Head string // display names of the two versions
 	Rows       []ForestRow
+
+	HasTimes bool // some row compares the times of messages
 }
 
 // ForestRow is the comparison of one metric in one cell (benchmark case).
@@ -90,7 +93,7 @@ func (f *Forest) frame(width vg.Length) (frame, string) {
 		height:     rows.totalHeight(),
 		draw:       func(c draw.Canvas) { f.draw(c, rows) },
 	}
-	fr.caveat, fr.strongCaveat = f.Shape.caveat(withoutTimes)
+	fr.caveat, fr.strongCaveat = f.Shape.caveat(f.HasTimes)
 	return fr, ""
 }
 
@@ -298,6 +301,8 @@ func (r ForestRow) ratioLabel() string {
 		return "n/a"
 	case !r.hasInterval():
 		return phrase.Ratio(r.Ratio)
+	case contrast.Within(r.Ratio, r.Low, r.High).TellsNothing():
+		return phrase.Ratio(r.Ratio) + " [" + contrast.CannotTell + "]"
 	}
 	label := fmt.Sprintf("%s [%s, %s]", phrase.Ratio(r.Ratio), phrase.Ratio(r.Low), phrase.Ratio(r.High))
 	if r.TooFewTrials {

@@ -51,7 +51,7 @@ func (s *cellSet) overview(g *gallery) {
 		}
 		f.Panels = append(f.Panels, kind.panelOf(list, s.varies))
 		if text := kind.rangeOf(list); text != "" {
-			ranges = append(ranges, text)
+			ranges = append(ranges, text+kind.ofEmpty(list))
 		}
 	}
 	if len(ranges) > 0 {
@@ -74,11 +74,18 @@ func (s *cellSet) overviewCaption() string {
 // panelOf returns a panel of the overview, with one row per cell.
 func (k metricKind) panelOf(list []cell, varying []string) TrialPanel {
 	panel := TrialPanel{Shape: sharedShape(list), Measure: k.Heading, Unit: k.unit}
+	panel.Measure += k.ofEmpty(list)
 	names := namesOf(list, varying)
 	for i, c := range list {
 		panel.Rows = append(panel.Rows, TrialRow{Name: names[i], Cell: c.MeasuredCase, Ceiling: c.ceiling})
 	}
 	return panel
+}
+
+// ofEmpty returns " with 0 B" for a rate that is in messages because they have no payload, and otherwise "".
+func (k metricKind) ofEmpty(list []cell) string {
+	hasPayload := slices.ContainsFunc(list, func(c cell) bool { return c.Case.Payload > 0 })
+	return phrase.Either(k.unit == MsgsPerSec && !hasPayload, " with 0 B", "")
 }
 
 // namesOf returns a short label for each cell, without the factors that all cells share. An only cell has those that

@@ -24,6 +24,7 @@ type SessionData struct {
 	Name        string                // name of the session
 	Cells       []bycase.MeasuredCase // one summary per benchmark case; distributions need bycase.Grouper.KeepHistograms
 	Names       map[string]string     // display names by Cell.Key; the default is the key itself
+	Questions   []Question            // that the grid asks
 	Stages      []RunStages           // latency breakdown of a typical run of each cell
 	Runs        []Run                 // single runs to draw over time
 	Comparisons []*Forest             // ratios between two sets of results
@@ -255,7 +256,7 @@ func (g *gallery) addCells(in *SessionData) {
 	regular := newCellSet(slices.DeleteFunc(others, hasOutage))
 	regular.distributions(g)
 	g.stages(in.Stages)
-	regular.againstFactor(g)
+	newCellSet(regular.questions(g, in.Questions)).againstFactor(g)
 }
 
 // hasOutage reports whether the latencies of c mostly show how long its messages stopped.

@@ -302,13 +302,10 @@ func TestEveryPictureSays(t *testing.T) {
 		if strings.Contains(svg, "NaN") || strings.Contains(svg, "Inf") {
 			t.Errorf("%s has a coordinate or a text that is no number", name)
 		}
-		for _, shape := range []string{"latency of single messages", "latencies of single messages", "queueing delay (NOT per-message latency)"} {
-			if strings.Contains(svg, shape) {
-				svg = ""
-			}
-		}
-		if svg != "" && name != "trials-invalid" { // which has no times
-			t.Errorf("%s does not say how its load shape wants it read", name)
+		explainsTimes := strings.Contains(svg, "latency of single messages") || strings.Contains(svg, "queueing delay (NOT per-message latency)")
+		hasTimes := !slices.Contains([]string{"trials-invalid", "rate", "throughput"}, name) && !strings.HasPrefix(name, "ledger")
+		if explainsTimes != hasTimes {
+			t.Errorf("%s says how to read its times: %v, want %v", name, explainsTimes, hasTimes)
 		}
 	}
 	out, err := chart.Render(figures()["rate"], chart.SVG)

@@ -280,10 +280,7 @@ func (p trialPlot) drawHeading(c draw.Canvas, baseline vg.Length) {
 
 // caveat describes the load and, in a panel of times, how to read them.
 func (p trialPlot) caveat() (text string, strong bool) {
-	if p.Unit == Nanoseconds {
-		return p.Shape.caveat(withTimes)
-	}
-	return p.Shape.Load, false
+	return p.Shape.caveat(p.Unit == Nanoseconds)
 }
 
 // draw draws the axis, the rows and their labels.

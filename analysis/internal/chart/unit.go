@@ -130,6 +130,9 @@ func inThousands(v float64, units ...string) string {
 	return number(v/unitSize) + unit
 }
 
+// PayloadText formats a payload as the axes do.
+func PayloadText(bytes int) string { return sizeText(float64(bytes)) }
+
 // sizeText formats a byte count. A whole number of the largest binary unit that fits is given in that
 // unit, and any other count in a decimal one: 65536 is "64 KiB", but 65000 is "65 kB".
 func sizeText(v float64) string {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/contrast"
 	"felix/internal/judge/stat"
 	"felix/internal/plan/grid"
 	"felix/internal/record/runrecord"
@@ -75,6 +76,26 @@ func answerQuestion(q grid.Question, session Side) Answer {
 // Sentence returns the answer for people.
 func (a *Answer) Sentence() string { return cmp.Or(a.TooFew, a.Text) }
 
+// Finding returns the conclusion that the question draws from the trend, or else the trend in a few words. It is "" if that is unclear.
+func (a *Answer) Finding() string {
+	if a.Trend == grid.Unclear {
+		return ""
+	}
+	e, factor := extremesOf(a.Levels), a.Question.Factor
+	trend := map[grid.Trend]string{
+		grid.Flat:  "does not depend on " + factor,
+		grid.Rises: "rises with " + factor,
+		grid.Falls: "falls with " + factor,
+		grid.Peaks: "is highest at " + factor + "=" + e.highest.Name,
+		grid.Dips:  "is lowest at " + factor + "=" + e.lowest.Name,
+	}[a.Trend]
+	finding := cmp.Or(a.Question.Answers[a.Trend], "the "+a.Metric.Info().PlainName+" "+trend)
+	if a.Unequal != "" {
+		finding += runrecord.UnequalSuffix
+	}
+	return finding
+}
+
 // cellWithValidTrial returns the first cell with the given key that has a valid trial, or nil.
 func (s Side) cellWithValidTrial(key string) *bycase.MeasuredCase {
 	for i := range s.Cells {
@@ -109,7 +130,7 @@ func extremesOf(levels []AnswerLevel) extremes {
 // classify returns the first trend that the trials support.
 func (a *Answer) classify(e extremes) grid.Trend {
 	switch {
-	case a.isFlat():
+	case a.isFlat(e):
 		return grid.Flat
 	case significantlyHigher(e.highest, e.first) && significantlyHigher(e.highest, e.last):
 		return grid.Peaks
@@ -123,23 +144,39 @@ func (a *Answer) classify(e extremes) grid.Trend {
 	return grid.Unclear
 }
 
-// flatPercent is the maximum difference between any two levels of a flat trend.
+// flatPercent is the maximum difference between the medians of any two levels of a flat trend.
 const flatPercent = 10
 
-// isFlat reports whether, for every two levels, the whole confidence interval of their ratio lies
-// within flatPercent.
-func (a *Answer) isFlat() bool {
+// isFlat reports whether all medians lie within flatPercent, and the intervals rule out a change that would matter.
+func (a *Answer) isFlat(e extremes) bool {
 	const maxRatio = 1 + flatPercent/100.0
+	return e.highest.Figure.Median <= maxRatio*e.lowest.Figure.Median && a.largestPossible() <= a.tolerance()
+}
+
+// tolerance returns the size of the change that a flat trend must rule out: flatPercent for each doubling of the factor, but no
+// more than a comparison calls equal. If the rate changes by a fifth where the factor changes 16-fold, it is not the limit.
+func (a *Answer) tolerance() float64 {
+	doublings := 1.0
+	if values := grid.Amounts(phrase.Each(a.Levels, func(l AnswerLevel) string { return l.Name })); values != nil && slices.Min(values) > 0 {
+		doublings = max(1, math.Log2(slices.Max(values)/slices.Min(values)))
+	}
+	return min(doublings*math.Log1p(flatPercent/100.0), tooLargeToMiss.Size())
+}
+
+// largestPossible returns the size of the largest change between any two levels that their interval allows. It takes Student's
+// interval, because that of the ranks of six pairs is their whole range.
+func (a *Answer) largestPossible() (size float64) {
 	for i := range a.Levels {
 		for k := range i {
 			r := compareMain(&a.Levels[k], &a.Levels[i])
-			mayDiffer := r.Interval.Low < 1/maxRatio || r.Interval.High > maxRatio
-			if !r.HasEnoughTrials || mayDiffer {
-				return false
+			if !r.HasEnoughTrials || !r.judged() {
+				return math.Inf(1)
 			}
+			iv := r.estimate.Interval(1 - stat.Confidence)
+			size = max(size, contrast.By(iv.Low).Size(), contrast.By(iv.High).Size())
 		}
 	}
-	return true
+	return size
 }
 
 // significantlyHigher reports whether the main metric of a is significantly higher than that of b.
@@ -160,7 +197,11 @@ func compareMain(base, head *AnswerLevel) Row {
 func (a *Answer) sentence(e extremes) string {
 	metric := e.first.cell.Case.Label(a.Metric)
 	pairs := compareMain(e.first, e.last).Pairs
-	text := fmt.Sprintf("%s %s (n=%d)", metric, a.trendText(e), pairs)
+	support := fmt.Sprintf("n=%d", pairs)
+	if possible := math.Expm1(a.largestPossible()); a.Trend == grid.Flat && 100*possible > flatPercent {
+		support += fmt.Sprintf("; the intervals allow %.0f %%", 100*possible)
+	}
+	text := fmt.Sprintf("%s %s (%s)", metric, a.trendText(e), support)
 	if a.Trend == grid.Unclear {
 		return text + ": measure it again with more --trials"
 	}

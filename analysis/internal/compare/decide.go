@@ -53,6 +53,9 @@ func (p *Pool) text() string {
 
 // sentence is text with the interval and the finding.
 func (p *Pool) sentence() string {
+	if p.Change.TellsNothing() {
+		return p.text() + ": " + contrast.CannotTell
+	}
 	return fmt.Sprintf("%s (%s): %s", p.text(), p.Change.Span(), p.Change.Direction())
 }
 
@@ -182,7 +185,8 @@ func (c *Comparison) difference() string {
 	base, head := c.Names()
 	worse, better := c.count(contrast.Worse), c.count(contrast.Better)
 	if worse > 0 && better > 0 {
-		return fmt.Sprintf("Against %s, %s is worse in %d and better in %d of %d figures", base, head, worse, better, len(c.Rows))
+		return fmt.Sprintf("Against %s, %s is worse in %d and better in %d of %d figures: %s",
+			base, head, worse, better, len(c.Rows), c.largestText(contrast.Worse))
 	}
 	var found []string
 	for _, direction := range []contrast.Direction{contrast.Worse, contrast.Better} {
@@ -191,7 +195,7 @@ func (c *Comparison) difference() string {
 		case p != nil && (p.alike || rows == 0):
 			found = append(found, sentence+": "+p.text())
 		case rows > 0:
-			found = append(found, fmt.Sprintf("%s in %d of %d figures", sentence, rows, len(c.Rows)))
+			found = append(found, fmt.Sprintf("%s in %d of %d figures: %s", sentence, rows, len(c.Rows), c.largestText(direction)))
 		}
 	}
 	if len(found) > 1 {

@@ -1,8 +1,10 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"strings"
 
 	"felix/internal/judge/contrast"
 	"felix/internal/small/phrase"
@@ -12,21 +14,28 @@ import (
 var tooLargeToMiss = contrast.By(4.0 / 3)
 
 // likeness is the conclusion of a comparison that has found no difference. It gives an interval that allows a large change, if it
-// can in a main metric and for the worse. If there is none, it says within what the sides are equal.
+// can in a main metric and for the worse. If there is none, it says within what the sides are equal, and which figure sets that.
 func (c *Comparison) likeness() string {
 	base, head := c.Names()
 	var widest float64
+	var bounds []string // of the main figures, and of the others if theirs is wider
 	for _, main := range []bool{true, false} {
+		var bound string
 		for _, direction := range []contrast.Direction{contrast.Worse, contrast.Better} {
 			row, change := c.largestPossible(main, direction)
 			if change.Size() >= tooLargeToMiss.Size() {
-				return fmt.Sprintf("Cannot tell whether %s differs from %s: %s could be from %s to %s",
-					head, base, row.Label, contrast.By(row.Interval.Low).Words(), contrast.By(row.Interval.High).Words())
+				return fmt.Sprintf("Cannot tell whether %s differs from %s: %s", head, base, row.possibilities())
 			}
-			widest = max(widest, change.Size())
+			if change.Size() > widest {
+				widest = change.Size()
+				bound = fmt.Sprintf("%s %% (%s)", phrase.Percent(math.Expm1(widest)), row.Label)
+			}
+		}
+		if bound != "" {
+			bounds = append(bounds, bound)
 		}
 	}
-	text := fmt.Sprintf("%s and %s are equal within %s %%", base, head, phrase.Percent(math.Expm1(widest)))
+	text := fmt.Sprintf("%s and %s are equal within %s", base, head, cmp.Or(strings.Join(bounds, ", other figures within "), "0.0 %"))
 	if judged := c.count(contrast.Unclear); judged < len(c.Rows) {
 		text += fmt.Sprintf(" in the %d of %d figures that can be judged", judged, len(c.Rows))
 	}
@@ -34,6 +43,14 @@ func (c *Comparison) likeness() string {
 		text += ", apart from slow trials"
 	}
 	return text
+}
+
+// possibilities says what the interval of an unclear row allows.
+func (r *Row) possibilities() string {
+	if r.Change().TellsNothing() {
+		return r.Label + " varies too much"
+	}
+	return fmt.Sprintf("%s could be from %s to %s", r.Label, contrast.By(r.Interval.Low).Words(), contrast.By(r.Interval.High).Words())
 }
 
 // largestPossible returns the furthest end, in one direction, of the intervals of the unclear rows that are main ones, or are not.

@@ -49,7 +49,7 @@ func (r *Report) write(w io.Writer, whole bool, layOut func(display.Screen) stri
 	return err
 }
 
-// Conclusion sums the comparison up, for example "head is worse than base in 2 of 8 figures".
+// Conclusion sums the comparison up, for example "head is worse than base in 2 of 8 figures: p50 is 18.0 % higher".
 func (c *Comparison) Conclusion() string {
 	faults := c.faultConclusion()
 	if c.found.Weight() == evidence.Guilty || faults != "" && c.count(contrast.Worse) == 0 && c.firstPool(contrast.Worse) == nil {
@@ -113,20 +113,41 @@ func (c *Comparison) Names() (base, head string) {
 	if c.Sides.Named() {
 		return c.Sides.Base, c.Sides.Head
 	}
-	if base, head = c.Base.name(), c.Head.name(); base == head || c.Paired() {
+	if c.Paired() {
 		return c.Arms()
 	}
-	return base, head
+	for _, name := range []func(Side) string{Side.name, Side.shortLabel} {
+		if base, head = name(c.Base), name(c.Head); base != head {
+			return base, head
+		}
+	}
+	return c.Arms()
+}
+
+// shortLabel returns the label without its directories, and with the short id in place of a name that the bench has made up.
+func (s Side) shortLabel() string {
+	if s.Session == nil {
+		return s.Label
+	}
+	dir := filepath.Base(s.Session.Dir)
+	label := s.Label
+	if last := filepath.Base(label); strings.HasPrefix(last, dir) || strings.HasPrefix(last, s.Session.Name()) { // a state may follow
+		label = last
+	}
+	if id := store.ShortID(s.Session.SessionID); id != "" && strings.HasSuffix(dir, "-"+id) {
+		return strings.Replace(label, dir, id, 1)
+	}
+	return label
 }
 
 func (s Side) name() string {
 	switch {
 	case !s.hasOneServer():
-		return s.Label
+		return s.shortLabel()
 	case s.Session.Label == "" && s.Session.Server != nil:
 		return s.Session.Server.Short()
 	}
-	return cmp.Or(s.Session.Label, s.Label)
+	return cmp.Or(s.Session.Label, s.shortLabel())
 }
 
 // hasOneServer reports whether the label and the server of the session are those of the side, which is not so for an arm,

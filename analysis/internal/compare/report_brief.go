@@ -72,12 +72,34 @@ func (c *Comparison) pooledBeyond(rows []*Row) (sentences []string) {
 	return sentences
 }
 
-// unclearRemark says how much worse the figures without a finding can be: each main metric, and the least certain of the others.
+// unclearRemark says how much worse the figures without a finding can be, and names those whose bound says nothing.
 func (c *Comparison) unclearRemark() []display.Remark {
 	rows := c.rowsThat(func(r *Row) bool { return r.Finding == contrast.Unclear })
 	if len(rows) == 0 {
 		return nil
 	}
+	var bounded []*Row
+	var unbounded []string
+	for _, r := range rows {
+		if r.end(contrast.Worse).IsVast() {
+			unbounded = append(unbounded, r.Label)
+		} else {
+			bounded = append(bounded, r)
+		}
+	}
+	text := phrase.Count(len(rows), "figure")
+	if len(bounded) > 0 {
+		text += ", at worst " + worstBounds(bounded)
+	}
+	if len(unbounded) > 0 {
+		text += fmt.Sprintf("; %s for %d of them (%s)", contrast.CannotTell, len(unbounded), strings.Join(phrase.Distinct(unbounded), ", "))
+	}
+	fewest := slices.MinFunc(rows, func(a, b *Row) int { return a.trials() - b.trials() })
+	return []display.Remark{{Label: string(contrast.Unclear), Text: fmt.Sprintf("%s; n=%d", text, fewest.trials())}}
+}
+
+// worstBounds gives the worst bound of each main metric, and the worst of the others.
+func worstBounds(rows []*Row) string {
 	slices.SortStableFunc(rows, func(a, b *Row) int { return cmp.Compare(b.end(contrast.Worse).Size(), a.end(contrast.Worse).Size()) })
 	var labels, bounds []string
 	var ofOthers string
@@ -92,12 +114,10 @@ func (c *Comparison) unclearRemark() []display.Remark {
 	if ofOthers != "" {
 		bounds = append(bounds, ofOthers)
 	}
-	text := fmt.Sprintf("%s, at worst %s", phrase.Count(len(rows), "figure"), strings.Join(bounds, ", "))
 	if len(rows) > len(bounds) {
-		text += ", the others less"
+		bounds = append(bounds, "the others less")
 	}
-	fewest := slices.MinFunc(rows, func(a, b *Row) int { return a.trials() - b.trials() })
-	return []display.Remark{{Label: string(contrast.Unclear), Text: fmt.Sprintf("%s; n=%d", text, fewest.trials())}}
+	return strings.Join(bounds, ", ")
 }
 
 // trials returns the number of pairs, or of trials on the smaller side.

@@ -17,10 +17,13 @@ type Effects struct {
 	Notes []string
 }
 
-// addEffects adds what the factors of a grid do. The largest effects become the verdict.
+// addEffects adds what the factors of a grid do. The largest effects become the verdict, unless the grid has both a latency
+// and a rate to quote.
 func addEffects(p *Page, s *view.Session) {
 	figures := effect.Of(s.Cells, s.Names)
-	if headlines := effects.Sentences(figures); len(headlines) > 0 {
+	if both := latencyAndRate(s); both != "" {
+		p.Verdict = both
+	} else if headlines := effects.Sentences(figures); len(headlines) > 0 {
 		p.Verdict = strings.TrimSuffix(asSentence(withSymbols(strings.Join(headlines, "; "))), ".")
 	}
 	for i := range figures {

@@ -6,14 +6,13 @@ import (
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/why"
 	"felix/internal/judge/explain"
-	"felix/internal/plan/grid"
-	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
 )
 
 // addExplanation fills in the prose section of the HTML report:
 //
 //   - for a comparison of exactly two sides, what changed between them and why;
-//   - for a single grid session, the answers to the grid's questions;
+//   - for a single grid session, the order of its systems, and at the top of the page the answers to its questions;
 //   - otherwise nothing.
 //
 // The section is optional, so a failure is reported through say and the page goes without it.
@@ -37,6 +36,7 @@ func (sr *Report) addChanges(p *Page) error {
 	if err != nil {
 		return err
 	}
+	sr.addChangedSettings(p, changes)
 	p.Explanation.Title = "What changed, and why"
 	paragraphs := changes.Paragraphs()
 	if failed := p.Failure != nil; failed {
@@ -73,25 +73,20 @@ func (sr *Report) addAnswers(p *Page) error {
 	if err != nil {
 		return err
 	}
-	p.Explanation.Title = "Questions and answers"
-	var conclusions []string
+	var findings []string
 	for _, answer := range gridAnswers {
-		p.Explanation.Parts = append(p.Explanation.Parts, Part{
-			Label: answer.Question.Text,
-			Lines: []string{asSentence(answer.Sentence())},
-		})
-
-		conclusion := answer.Question.Answers[answer.Trend]
-		if conclusion == "" || answer.Trend == grid.Unclear {
-			continue
+		p.Answers = append(p.Answers, Part{Label: answer.Question.Text, Lines: []string{asSentence(withSymbols(answer.Sentence()))}})
+		if finding := answer.Finding(); finding != "" {
+			findings = append(findings, asSentence(finding))
 		}
-		if answer.Unequal != "" { // the compared systems give different delivery guarantees
-			conclusion += runrecord.UnequalSuffix
-		}
-		conclusions = append(conclusions, asSentence(conclusion))
 	}
-	if len(conclusions) > 0 {
-		p.Verdict = strings.Join(conclusions, " ")
+	if len(p.Answers) == 0 || p.Tone == Bad { // no trial is valid
+		return nil
 	}
+	p.Folded, p.Figures = true, nil
+	if open := len(p.Answers) - len(findings); open > 0 {
+		findings = append(findings, "The trials leave "+phrase.Either(len(p.Answers) == 1, "the question", phrase.Count(open, "question"))+" open.")
+	}
+	p.Verdict = strings.Join(findings, " ")
 	return nil
 }

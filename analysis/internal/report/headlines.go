@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/analysis/internal/chart"
 	"felix/analysis/internal/view"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/stat"
@@ -24,8 +25,10 @@ func mainFigures(s *view.Session) []Figure {
 		return overloadFigures(all)
 	}
 	latencyCells, rateCells, highlighted := splitByMainMetric(all)
-	fastest, slowest := extremes(latencyCells)
-	lowestRate, highestRate := extremes(rateCells)
+	fastest, _ := extremes(preferQuotable(latencyCells))
+	_, slowest := extremes(latencyCells)
+	_, highestRate := extremes(preferQuotable(rateCells))
+	lowestRate, _ := extremes(rateCells)
 
 	var figures []Figure
 	addIfMeasured := func(label string, c namedCell, f bycase.Figure) {
@@ -106,7 +109,43 @@ func splitByMainMetric(all []namedCell) (latencies, rates []namedCell, byFirstHi
 			latencies = append(latencies, c)
 		}
 	}
-	return latencies, rates, byFirstHighlight
+	return preferPayloads(latencies), preferPayloads(rates), byFirstHighlight
+}
+
+// preferPayloads leaves out the cells with a payload of 0 B, unless there are no others. Their rate has another unit.
+func preferPayloads(list []namedCell) []namedCell {
+	if others := slices.DeleteFunc(slices.Clone(list), func(c namedCell) bool { return c.Case.Payload == 0 }); len(others) > 0 {
+		return others
+	}
+	return list
+}
+
+// latencyAndRate returns the headline of a session that has measured both: the best of each that may be quoted, or else the best.
+// It returns "" for any other session.
+func latencyAndRate(s *view.Session) string {
+	latencies, rates, _ := splitByMainMetric(withShortNames(s))
+	latencies = slices.DeleteFunc(latencies, func(c namedCell) bool {
+		return c.Main.Metric != runrecord.P50 || c.Case.LatencyKind() != workload.KindLatency || c.Main.Obscured || c.Case.Overload
+	})
+	rates = slices.DeleteFunc(rates, func(c namedCell) bool { return c.Main.Obscured || c.Case.Overload })
+	if len(latencies) == 0 || len(rates) == 0 {
+		return ""
+	}
+	fastest, _ := extremes(preferQuotable(latencies))
+	_, highest := extremes(preferQuotable(rates))
+	quote := func(c namedCell) string {
+		value := c.Main.Marked(withUnit(c.Main.Metric, c.Main.Median))
+		return c.Provisos.After(fmt.Sprintf("%s is %s with %s", c.Main.Metric.Info().PlainName, value, chart.PayloadText(c.Case.Payload)))
+	}
+	return "At best, the " + quote(fastest) + ", and the " + quote(highest)
+}
+
+// preferQuotable leaves out the cells that may not be quoted, unless there are no others.
+func preferQuotable(list []namedCell) []namedCell {
+	if quotable := slices.DeleteFunc(slices.Clone(list), func(c namedCell) bool { return !c.Publishable }); len(quotable) > 0 {
+		return quotable
+	}
+	return list
 }
 
 // extremes returns the cells with the lowest and the highest median of their main metric. For an

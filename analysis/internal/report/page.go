@@ -20,8 +20,12 @@ type Page struct {
 	Trust   string   // whether the verdict can be trusted, and why
 	Reasons []string // of a gate's verdict, or the results of --limit
 	Failure *Failure // nil unless a gate has failed a change
-	Leading []Chart  // the comparison of two servers, or the results of a grid by payload
+	Leading []Chart  // the comparison of two sides, or the results of a grid by payload or by question
 	Figures []Figure
+
+	// Folded is set if the summary has the whole finding. The effects, the explanation and the further charts then open on a click.
+	Folded  bool
+	Answers []Part // to the questions of a grid
 
 	Bottleneck []string // sentences; only for a single case or a capacity
 

@@ -176,6 +176,9 @@ func (sr *Report) Page(say load.Say) (p *Page, chartCSS string, err error) {
 	}
 	for p.Failure == nil && sr.leadsWithChart() && len(p.Charts) > 0 && p.Charts[0].Kind == "comparison" {
 		p.Leading, p.Charts = append(p.Leading, p.Charts[0]), p.Charts[1:]
+		if p.Folded { // the first chart has the results
+			break
+		}
 	}
 	sr.addTable(p)
 	if err := sr.addRuns(p, say); err != nil {
@@ -203,6 +206,9 @@ func (sr *Report) pictures(say load.Say) ([]chart.Picture, error) {
 		merged.Sweeps = append(merged.Sweeps, data.Sweeps...)
 		merged.Stages = append(merged.Stages, data.Stages...)
 		merged.Writes = append(merged.Writes, data.Writes...)
+		if sr.isSingleGrid() {
+			merged.Questions = data.Questions
+		}
 		maps.Copy(merged.Names, data.Names)
 	}
 	for _, c := range sr.comparisons {
@@ -264,7 +270,7 @@ func addCharts(p *Page, opening, pictures []chart.Picture, say load.Say) (css st
 	}
 	var sheet chart.Sheet
 	for i, picture := range slices.Concat(opening, pictures) {
-		figure := withoutVerdict(picture.Figure)
+		figure := withoutVerdict(picture)
 		wide, err := sheet.Draw(figure, chart.Wide)
 		var empty *chart.EmptyError
 		if errors.As(err, &empty) {
@@ -291,14 +297,15 @@ func addCharts(p *Page, opening, pictures []chart.Picture, say load.Say) (css st
 
 // withoutVerdict gives the chart of all trials a neutral title, because its own title and caption
 // would repeat the verdict of the page. Other figures are returned unchanged.
-func withoutVerdict(figure chart.Figure) chart.Figure {
+func withoutVerdict(picture chart.Picture) chart.Figure {
+	figure := picture.Figure
 	if standings, ok := figure.(*chart.Standings); ok {
 		retitled := *standings
 		retitled.Title = "The servers by " + standings.Metric.Info().PlainName
 		return &retitled
 	}
 	trials, ok := figure.(*chart.Trials)
-	if !ok {
+	if !ok || picture.Kind == chart.QuestionKind {
 		return figure
 	}
 	retitled := *trials

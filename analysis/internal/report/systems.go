@@ -24,10 +24,11 @@ func (sr *Report) sides() contrast.Sides {
 	return sr.comparisons[0].Sides
 }
 
-// leadsWithChart reports whether the chart of two servers stands right below the verdict. A gate can fail on fewer pairs than the
+// leadsWithChart reports whether the chart of two servers or versions stands right below the verdict. A gate can fail on fewer pairs than the
 // chart needs, whose title would then contradict it.
 func (sr *Report) leadsWithChart() bool {
-	return sr.sides().Named() && slices.ContainsFunc(sr.comparisons[0].Rows, func(r compare.Row) bool { return r.HasEnoughTrials })
+	hasTwoSides := sr.sides().Named() || sr.comparesTwoVersions()
+	return hasTwoSides && slices.ContainsFunc(sr.comparisons[0].Rows, func(r compare.Row) bool { return r.HasEnoughTrials })
 }
 
 // addServersVerdict puts the comparison of two servers at the top of the page. Its figures are the largest leads of both.
@@ -101,10 +102,10 @@ func winnersText(orders []compare.Order) string {
 	return fmt.Sprintf("The best median of %d cases: %s", len(orders), strings.Join(winners, ", "))
 }
 
-// addOrders lists the order of the systems in each of several cases, unless the page has an explanation already.
+// addOrders lists the order of the systems in each of several cases.
 func addOrders(p *Page, s *view.Session) {
 	orders := compare.Orders(s.Side)
-	if len(orders) < 2 || len(p.Explanation.Parts) > 0 {
+	if len(orders) < 2 {
 		return
 	}
 	p.Explanation.Title = "The systems in the order of their medians"

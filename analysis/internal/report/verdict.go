@@ -46,6 +46,7 @@ func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) er
 			trust = c.How()
 		}
 		addComparison(p, sr.comparisons[0], trust)
+		sr.leadWithChange(p)
 	case input.IsRanking(first.Session):
 		ranking, err := first.Ranking()
 		if ranking != nil {
@@ -144,7 +145,7 @@ func (sr *Report) addABVerdict(p *Page, say load.Say) error {
 // addComparison sets the verdict and the headline numbers from c, without deciding on pass or fail.
 func addComparison(p *Page, c *compare.Comparison, trust string) {
 	if note := c.SpeedNote(); note != "" {
-		trust = strings.TrimSpace(asSentence(note) + " " + trust)
+		p.Notes = append(slices.Clip(p.Notes), asSentence(note))
 	}
 	p.Verdict, p.Trust = c.Conclusion(), trust
 	p.Notes = slices.Concat(p.Notes, c.Evidence(), c.PairsNote(), c.Pooled(), c.Where())
@@ -154,8 +155,14 @@ func addComparison(p *Page, c *compare.Comparison, trust string) {
 	if few := c.TooFew(); few != "" {
 		p.Trust = asSentence(few) + " " + trust
 	}
+	rows := c.LargestChanges()
 	for i := range c.Rows { // the clearest differences come first
-		if row := &c.Rows[i]; row.HasEnoughTrials && len(p.Figures) < maxFigures {
+		if row := &c.Rows[i]; !slices.Contains(rows, row) {
+			rows = append(rows, row)
+		}
+	}
+	for _, row := range rows {
+		if row.HasEnoughTrials && row.Change().Significant && len(p.Figures) < maxFigures {
 			p.Figures = append(p.Figures, comparisonFigure(row))
 		}
 	}

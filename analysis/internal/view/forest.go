@@ -21,7 +21,7 @@ import (
 
 // ForestsOf builds the forest plot of a comparison. In a long one, the costs get a plot of their own.
 func ForestsOf(c *compare.Comparison) []*chart.Forest {
-	isCost := func(r compare.Row) bool { return r.Counted || r.Metric.Info().Kind == runrecord.CostMetric }
+	isCost := func(r compare.Row) bool { return r.IsCost() }
 	results := slices.DeleteFunc(slices.Clone(c.Rows), isCost)
 	costs := slices.DeleteFunc(slices.Clone(c.Rows), func(r compare.Row) bool { return !isCost(r) })
 	if len(c.Rows) <= chart.MostRows || len(results) == 0 || len(costs) == 0 {
@@ -40,6 +40,7 @@ func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 			Source:  sideSource(&c.Head),
 		},
 		BaseSource: sideSource(&c.Base),
+		HasTimes:   slices.ContainsFunc(rows, func(r compare.Row) bool { return r.Metric.Info().Kind == runrecord.LatencyMetric }),
 	}
 	if base, head := armNames(&c); base != head && !c.Sides.Named() {
 		plot.Caption += fmt.Sprintf(" %s is %s, %s is %s.", c.Base.Label, base, c.Head.Label, head)

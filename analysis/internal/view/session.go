@@ -16,6 +16,7 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/explain"
 	"felix/internal/judge/gate"
+	"felix/internal/plan/grid"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/show/runkind"
@@ -91,6 +92,13 @@ func (s *Session) ChartData(runSelectors []string, say load.Say) (chart.SessionD
 	chosen, err := s.chooseRuns(runSelectors, say)
 	if err != nil {
 		return data, err
+	}
+	questions, err := input.GridQuestions(s.Session.Dir)
+	if err != nil {
+		say("the questions of the grid are not drawn: %v", err)
+	}
+	for _, q := range questions {
+		data.Questions = append(data.Questions, chart.Question{Text: q.Text, Factor: q.Factor, Levels: q.Levels, Keys: q.Keys, Amounts: grid.Amounts(q.Levels)})
 	}
 	typical := s.TypicalRuns(chart.MostRows)
 	records, err := s.FullRecords(slices.Concat(typical, chosen))

@@ -10,6 +10,7 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/verdict"
+	"felix/internal/record/runrecord"
 	"felix/internal/show/verdicts"
 	"felix/internal/small/phrase"
 )
@@ -42,7 +43,7 @@ func (s *Session) sweepPictures() ([]chart.Picture, error) {
 				Shape:   chart.ShapeOf(&head.Case.Case),
 				Source:  source,
 			},
-			Base: total.From, BaseSource: source, Head: "commit",
+			Base: total.From, BaseSource: source, Head: "commit", HasTimes: metric.Info().Kind == runrecord.LatencyMetric,
 		}
 		for _, p := range course.Points {
 			const titleWidth = 44

@@ -2,12 +2,8 @@ package why
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -17,7 +13,6 @@ import (
 	"felix/analysis/internal/load"
 	"felix/internal/plan/grid"
 	"felix/internal/record/runrecord"
-	"felix/internal/record/store"
 	"felix/internal/show/markup"
 )
 
@@ -35,7 +30,7 @@ func AnswerGrid(resultsDir, name string, say load.Say) (answers, error) {
 	if err != nil {
 		return nil, nil // the caller falls back to another explanation, which reports the bad name
 	}
-	questions, err := readGridQuestions(found.Session.Dir)
+	questions, err := input.GridQuestions(found.Session.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("read the grid of the session: %w", err)
 	}
@@ -47,22 +42,6 @@ func AnswerGrid(resultsDir, name string, say load.Say) (answers, error) {
 		return nil, err
 	}
 	return compare.AnswerQuestions(questions, session), nil
-}
-
-// readGridQuestions returns the questions in a session's grid file. A session without a grid has none.
-func readGridQuestions(sessionDir string) ([]grid.Question, error) {
-	data, err := os.ReadFile(filepath.Join(sessionDir, store.GridFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	var grid grid.Grid
-	if err := json.Unmarshal(data, &grid); err != nil {
-		return nil, err
-	}
-	return grid.Questions, nil
 }
 
 // WriteText writes each question and its answer, followed by the measured value at each level.

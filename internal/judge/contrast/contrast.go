@@ -58,6 +58,17 @@ func (c Change) Direction() Direction {
 // ExcludesOne reports whether the whole interval lies on one side of equality.
 func (c Change) ExcludesOne() bool { return c.Low > 1 || c.High < 1 }
 
+// CannotTell stands in place of bounds that say nothing.
+const CannotTell = "cannot tell"
+
+// IsVast reports whether one side is at least ten times the other.
+func (c Change) IsVast() bool { return c.Size() >= math.Ln10 }
+
+// TellsNothing reports whether the interval has room both for no change and for a vast one.
+func (c Change) TellsNothing() bool {
+	return !c.ExcludesOne() && (By(c.Low).IsVast() || By(c.High).IsVast())
+}
+
 // Size is the distance of the ratio from 1 on a logarithmic scale, on which halving and doubling are equally large.
 func (c Change) Size() float64 { return math.Abs(math.Log(c.Ratio)) }
 
@@ -85,6 +96,9 @@ func (c Change) Percent() string {
 
 // Interval goes with Percent, as "[-39.2, -31.0]".
 func (c Change) Interval() string {
+	if c.TellsNothing() {
+		return CannotTell
+	}
 	return fmt.Sprintf("[%s, %s]", phrase.SignedPercent(c.Low-1), phrase.SignedPercent(c.High-1))
 }
 
@@ -108,6 +122,9 @@ func (c Change) String() string {
 	from, to := c.Low-1, c.High-1
 	if !optional.Finite(from) || !optional.Finite(to) {
 		return c.Words()
+	}
+	if c.TellsNothing() {
+		return c.Words() + " [" + CannotTell + "]"
 	}
 	const roundsToZero = 0.0005
 	if from <= -roundsToZero && to >= roundsToZero {

@@ -28,6 +28,8 @@ type Figure struct {
 	Effects []Effect // the factor with the largest effect first, and its levels in the order of the cases
 	// Unknown has the levels without an effect, because no case with a figure differs from another in only their factor.
 	Unknown []casekey.Term
+	// LacksEmpty is set if cases with a payload of 0 B are left out, because the figure is a rate in bytes.
+	LacksEmpty bool
 }
 
 // Effect is what happens to a figure when one factor goes from its reference level to another.
@@ -104,7 +106,7 @@ func pool(logs []float64, confidence float64) pairing.Estimate {
 
 // figure pools the effects of all factors. Their dependences are only candidates yet.
 func (f *family) figure() Figure {
-	figure := Figure{Label: f.label()}
+	figure := Figure{Label: f.label(), LacksEmpty: f.lacksEmpty}
 	largest := map[string]float64{} // by factor
 	for _, factor := range f.factors {
 		if factor == "system" { // a ranking compares systems, with their guarantees

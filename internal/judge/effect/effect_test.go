@@ -218,9 +218,10 @@ func TestTrialsOfOneServerCountOnce(t *testing.T) {
 	}
 }
 
-// Latencies and rates are never pooled, and a rate is in messages if a case has no payload.
+// Latencies and rates are never pooled, and a rate is in bytes, without the cases that have no payload.
 func TestKindsOfCases(t *testing.T) {
-	for payload, want := range map[int]string{256: "delivered MB/s", 0: "delivered msg/s"} {
+	const want = "delivered MB/s"
+	for payload, pairs := range map[int]int{256: 10, 0: 5} {
 		floods := crossed([]int{payload, 4096}, []int{1, 10}, []int{1})
 		for i := range floods {
 			floods[i].Batch = 64
@@ -229,8 +230,8 @@ func TestKindsOfCases(t *testing.T) {
 			return fmt.Sprintf("batch=%d payload=%d fanout=%d publishers=%d", c.Batch, c.Payload, c.Fanout, c.Publishers)
 		}
 		figures := session{cases: append(floods, eightCases()...), rounds: 5, truth: byFanout, name: name}.effects()
-		if len(figures) != 2 || figures[0].Label != want || figures[1].Label != "p50" || find(t, figures[0], "fanout").Pairs != 10 {
-			t.Errorf("want 10 pairs of %s, and p50:\n%s", want, text(figures, display.Text))
+		if len(figures) != 2 || figures[0].Label != want || figures[1].Label != "p50" || find(t, figures[0], "fanout").Pairs != pairs {
+			t.Errorf("want %d pairs of %s, and p50:\n%s", pairs, want, text(figures, display.Text))
 		}
 	}
 }

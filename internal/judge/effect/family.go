@@ -16,6 +16,8 @@ type family struct {
 	cases   []*bycase.MeasuredCase
 	names   bycase.Names
 	factors []string // in which the names of the cases differ
+
+	lacksEmpty bool // see Figure.LacksEmpty
 }
 
 type kind struct {
@@ -37,13 +39,10 @@ func families(all []bycase.MeasuredCase, names bycase.Names) (list []*family) {
 		if at < 0 {
 			at, list = len(list), append(list, &family{kind: own, metric: c.Main.Metric, names: names})
 		}
-		f := list[at]
-		f.cases = append(f.cases, c)
-		if f.metric != c.Main.Metric { // a case without a payload has no rate in bytes
-			f.metric = c.Rate.Metric
-		}
+		list[at].cases = append(list[at].cases, c)
 	}
 	for _, f := range list {
+		f.keepOneUnit()
 		var keys []casekey.Key
 		for _, c := range f.cases {
 			keys = append(keys, casekey.ParseKey(names.Of(c)).Except(func(t casekey.Term) bool { return t.Bare }))
@@ -52,6 +51,15 @@ func families(all []bycase.MeasuredCase, names bycase.Names) (list []*family) {
 	}
 	slices.SortStableFunc(list, func(a, b *family) int { return cmp.Compare(a.kind.place, b.kind.place) })
 	return list
+}
+
+// keepOneUnit leaves out the cases without a payload if others have a rate in bytes. In messages, every larger payload would
+// look worse.
+func (f *family) keepOneUnit() {
+	inBytes := slices.DeleteFunc(slices.Clone(f.cases), func(c *bycase.MeasuredCase) bool { return c.Main.Metric.Unit() != "B/s" })
+	if len(inBytes) > 0 && len(inBytes) < len(f.cases) {
+		f.cases, f.metric, f.lacksEmpty = inBytes, inBytes[0].Main.Metric, true
+	}
 }
 
 // label names the metric. A rate has its unit, because a larger payload can raise it in bytes and lower it in messages.

@@ -10,6 +10,7 @@ import (
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
+	"felix/internal/small/phrase"
 )
 
 // Difference is a fact about the setup, such as a setting, the Go version or the kernel, that
@@ -52,6 +53,28 @@ func (t *Trials) differences() []Difference {
 		}
 	}
 	return out
+}
+
+// offloads are the settings that a socket reports too, which tells what a value such as "auto" has come to.
+var offloads = []string{"gso", "gro"}
+
+// ChangedSettings says what head has in each setting that differs from that of base, as "GSO is off". It leaves out those that
+// only one side knows, and the buffers of sockets.
+func (c *Case) ChangedSettings() (clauses []string) {
+	for _, d := range c.SetupDifferences {
+		_, ofSocket, isOfSocket := strings.Cut(d.Name, socketInfix)
+		offload := strings.TrimPrefix(d.Name, "transport.")
+		switch {
+		case d.Kind != settingFact || d.Base == "" || d.Head == "":
+		case isOfSocket && slices.Contains(offloads, ofSocket):
+			clauses = append(clauses, strings.ToUpper(ofSocket)+" is "+phrase.Either(d.Head == "true", "on", "off"))
+		case slices.Contains(offloads, offload) && d.Head == "off":
+			clauses = append(clauses, strings.ToUpper(offload)+" is off")
+		case !isOfSocket && !slices.Contains(offloads, offload):
+			clauses = append(clauses, d.Name+" is "+d.Head)
+		}
+	}
+	return phrase.Distinct(clauses)
 }
 
 // measuredAlike reports whether the ways in which the sides were measured allow a comparison of the metrics.

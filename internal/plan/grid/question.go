@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"gopkg.in/yaml.v3"
+
+	"felix/internal/small/quantity"
 )
 
 // Question asks how a benchmark result changes with one parameter, and states in advance what to
@@ -31,6 +33,18 @@ const (
 	Dips    Trend = "dips"    // a level in the middle is lower than both ends
 	Unclear Trend = "unclear" // too few runs to tell
 )
+
+// Amounts returns the values of levels that are all whole numbers or sizes, such as 64 or 4KiB, and otherwise nil.
+func Amounts(levels []string) (values []float64) {
+	for _, level := range levels {
+		v, err := quantity.ParseSize(level)
+		if err != nil {
+			return nil
+		}
+		values = append(values, float64(v))
+	}
+	return values
+}
 
 // findAskedFactor sets b.askedFactor if the block, which begins at n, has answers. It must then vary exactly one factor.
 func (d document) findAskedFactor(b *blockSpec, n *yaml.Node) error {

@@ -132,6 +132,9 @@ func Notes(f *effect.Figure) (notes []string) {
 		notes = append(notes, "not known, for lack of valid pairs that differ in nothing else: "+
 			strings.Join(phrase.FirstFew(levels, maxListed), ", "))
 	}
+	if f.LacksEmpty {
+		notes = append(notes, "payload=0 is left out, because it has no rate in bytes")
+	}
 	legend := "n: pairs of trials."
 	tooFew := slices.ContainsFunc(f.Effects, func(e effect.Effect) bool { return !e.Enough }) ||
 		slices.ContainsFunc(examples, func(x example) bool { return !x.dependence.Ratios[0].Enough })

@@ -1,0 +1,48 @@
+package compare
+
+import (
+	"cmp"
+	"slices"
+
+	"felix/internal/judge/contrast"
+	"felix/internal/judge/evidence"
+	"felix/internal/record/runrecord"
+)
+
+// IsCost reports whether the row is about what the results have cost.
+func (r *Row) IsCost() bool { return r.Counted || r.Metric.Info().Kind == runrecord.CostMetric }
+
+// largest returns the largest change with the finding, or nil. A cost counts only if no result has changed.
+func (c *Comparison) largest(finding contrast.Direction) *Row {
+	rows := c.rowsThat(func(r *Row) bool { return r.Finding == finding })
+	if results := slices.DeleteFunc(slices.Clone(rows), (*Row).IsCost); len(results) > 0 {
+		rows = results
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	return slices.MaxFunc(rows, func(a, b *Row) int { return cmp.Compare(a.Change().Size(), b.Change().Size()) })
+}
+
+// largestText words the largest change with a finding that some row has, as "delivered is 53.1 % lower".
+func (c *Comparison) largestText(finding contrast.Direction) string {
+	r := c.largest(finding)
+	return r.Label + " is " + r.Change().Words()
+}
+
+// LargestChanges returns the largest change for the worse and that for the better, as far as there are any. It returns none if
+// faults weigh more than figures.
+func (c *Comparison) LargestChanges() []*Row {
+	if weight := c.found.Weight(); weight == evidence.Guilty || weight == evidence.Suspect && c.count(contrast.Worse) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc([]*Row{c.largest(contrast.Worse), c.largest(contrast.Better)}, func(r *Row) bool { return r == nil })
+}
+
+// CaseOf returns what tells the case of the row from the others, or "" if it is the only one.
+func (c *Comparison) CaseOf(r *Row) string {
+	if names := c.caseNames(); len(names) > 1 {
+		return names.Of(r.Cell)
+	}
+	return ""
+}

@@ -28,6 +28,7 @@ const (
 // timer: an expired entry stays until it is looked up or its room is needed.
 type Store struct {
 	tenants  map[wire.Scope]*tenantCache // the tenant of each registered cache; immutable
+	byName   map[string]*tenantCache     // all caches of a tenant share one tenantCache; immutable
 	maxBytes int                         // of all caches together: keys, values and entryBytes for each entry
 
 	mu        sync.Mutex            // guards the fields below, and every tenantCache
@@ -66,14 +67,14 @@ func New(scopes []wire.Scope, maxBytes int64) *Store {
 	c := &Store{
 		maxBytes: int(min(maxBytes, math.MaxInt)),
 		tenants:  make(map[wire.Scope]*tenantCache, len(scopes)),
+		byName:   make(map[string]*tenantCache),
 		entries:  make(map[Key]*list.Element),
 	}
-	byName := make(map[string]*tenantCache) // all caches of a tenant share one tenantCache
 	for _, s := range scopes {
-		if byName[s.Tenant] == nil {
-			byName[s.Tenant] = new(tenantCache)
+		if c.byName[s.Tenant] == nil {
+			c.byName[s.Tenant] = new(tenantCache)
 		}
-		c.tenants[s] = byName[s.Tenant]
+		c.tenants[s] = c.byName[s.Tenant]
 	}
 	return c
 }
@@ -92,24 +93,27 @@ func (c *Store) Registered(scope wire.Scope) bool { return c.tenants[scope] != n
 // milliseconds, or never if ttlMs is nil.
 //
 // Put returns false if the value is too large to store, either for maxBytes itself or for the
-// space that other tenants leave. In the second case the key's old value is lost too.
+// space that other tenants leave. It then evicts nothing, and the key keeps its old value.
 func (c *Store) Put(k Key, value []byte, ttlMs *uint64) (stored bool) {
 	e := &entry{Key: k, value: value}
-	if e.bytes() > c.maxBytes {
-		return false
-	}
 	if ttlMs != nil {
 		ttl := time.Duration(min(*ttlMs, maxTTLMs)) * time.Millisecond
 		e.expires = time.Now().Add(ttl)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.bytes+e.bytes() > c.maxBytes {
+		c.dropExpired()
+	}
+	if !c.canMakeRoom(e) {
+		return false
+	}
 	if old := c.entries[k]; old != nil {
 		c.remove(old)
 	}
 	c.insert(e)
-	c.evictToLimit(e)
-	return c.entries[k] != nil // the new entry may itself have been evicted
+	c.evictToLimit()
+	return true
 }
 
 // Get returns a value, or nil if there is none. The caller must not change the bytes.
@@ -147,14 +151,36 @@ func (c *Store) remove(el *list.Element) {
 	c.bytes -= e.bytes()
 }
 
-// evictToLimit removes entries until the rest fits into maxBytes. It tries expired ones first.
-func (c *Store) evictToLimit(justAdded *entry) {
-	if c.bytes > c.maxBytes {
-		c.dropExpired(justAdded)
+// canMakeRoom reports whether evictToLimit would spare e. Before e is evicted, its tenant gives up all other
+// entries, and every other tenant gives up entries until it holds no more than e.
+func (c *Store) canMakeRoom(e *entry) bool {
+	size := e.bytes()
+	if size <= c.maxBytes/len(c.byName) { // spares most puts the walk through the entries
+		return true
 	}
+	needed := size
+	for name, t := range c.byName {
+		if name != e.Scope.Tenant {
+			needed += t.bytesIfCutTo(size)
+		}
+	}
+	return needed <= c.maxBytes
+}
+
+// bytesIfCutTo returns what the tenant would hold if its least recent entries were evicted down to limit.
+func (t *tenantCache) bytesIfCutTo(limit int) int {
+	bytes := t.bytes
+	for el := t.recent.Back(); bytes > limit; el = el.Prev() {
+		bytes -= el.Value.(*entry).bytes()
+	}
+	return bytes
+}
+
+// evictToLimit removes entries until the rest fits into maxBytes.
+func (c *Store) evictToLimit() {
 	for c.bytes > c.maxBytes {
 		leastRecent := c.largestTenant().recent.Back()
-		if e := leastRecent.Value.(*entry); e != justAdded && !e.expired(time.Now()) {
+		if !leastRecent.Value.(*entry).expired(time.Now()) {
 			c.evicted++
 		}
 		c.remove(leastRecent)
@@ -162,16 +188,14 @@ func (c *Store) evictToLimit(justAdded *entry) {
 }
 
 // dropExpired scans all entries and removes the expired ones, at most once per sweepInterval.
-// It spares justAdded even if its TTL is 0, because Put would otherwise report it as too large.
-func (c *Store) dropExpired(justAdded *entry) {
+func (c *Store) dropExpired() {
 	now := time.Now()
 	if now.Sub(c.lastSweep) < sweepInterval {
 		return
 	}
 	c.lastSweep = now
 	for _, el := range c.entries {
-		e := el.Value.(*entry)
-		if e != justAdded && e.expired(now) {
+		if el.Value.(*entry).expired(now) {
 			c.remove(el)
 		}
 	}

@@ -1,10 +1,14 @@
 package cache
 
 import (
+	"maps"
+	"math/rand/v2"
 	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/felix/wire"
 )
@@ -31,5 +35,42 @@ func expiredValuesMakeRoom(t *testing.T) {
 	}
 	if _, evicted := c.Use(); evicted != 0 {
 		t.Errorf("%d expired values count as evicted", evicted)
+	}
+}
+
+// A put is refused only if the value is more than an equal share of the room, and then it changes nothing.
+func TestRefusedPutKeepsEverything(t *testing.T) {
+	const maxBytes = 20_000
+	scopes := []wire.Scope{{Tenant: "t1"}, {Tenant: "t2"}, {Tenant: "t3"}}
+	c, rng := New(scopes, maxBytes), rand.New(rand.NewPCG(1, 2))
+	sizes := func() map[Key]int {
+		held := map[Key]int{}
+		for k, el := range c.entries {
+			held[k] = len(el.Value.(*entry).value)
+		}
+		return held
+	}
+	var refused, largeStored int
+	for range 5000 {
+		k := Key{Scope: scopes[rng.IntN(len(scopes))], Name: strconv.Itoa(rng.IntN(10))}
+		size := rng.IntN(maxBytes >> rng.IntN(6))
+		withinShare := len(k.Name)+size+entryBytes <= maxBytes/len(scopes)
+		before := sizes()
+		stored := c.Put(k, make([]byte, size), nil)
+		after := sizes()
+		got, found := after[k]
+		switch used, _ := c.Use(); {
+		case used > maxBytes, stored && (!found || got != size), !stored && withinShare:
+			t.Fatalf("a put of %d bytes to %v, stored %v, leaves %v", size, k, stored, after)
+		case !stored && !maps.Equal(before, after):
+			t.Fatalf("a refused put of %d bytes (-before +after):\n%s", size, cmp.Diff(before, after))
+		case !stored:
+			refused++
+		case !withinShare:
+			largeStored++
+		}
+	}
+	if refused == 0 || largeStored == 0 {
+		t.Errorf("%d puts refused and %d large ones stored, want some of each", refused, largeStored)
 	}
 }

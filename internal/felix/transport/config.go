@@ -56,7 +56,8 @@ type Config struct {
 	// long although the peer still responds. quic-go cannot recover from such an MTU black hole.
 	// IsNoProgress recognizes the resulting error. The timeout applies only to connections that may
 	// send packets larger than 1200 bytes. If zero, 10 s; if negative, there is no timeout.
-	// On a connection that was quiet before, the detection can take up to a third longer.
+	// On a connection that was quiet before, the detection can take up to a third longer. If the peer sends
+	// only pings, it can take twice as long, because until then the path looks like one that was cut.
 	ProgressTimeout time.Duration
 
 	// IdleTimeout closes a connection that has received nothing for this long. The smaller of the two

@@ -20,14 +20,17 @@ import (
 //   - Lossy: acks arrived, but at least three quarters of the bytes sent were lost, mostly in full
 //     packets. The acks were for small packets.
 //
-// A path that carries no packets at all is left to the idle timeout.
+// A path that carries no packets at all is left to the idle timeout. When it comes back, both symptoms show
+// for a while, so each needs evidence from the time after that.
 type watchdog struct {
 	timeout    time.Duration
 	samples    []watchSample // sliding window that covers at least one timeout, oldest first
 	badSamples int           // number of consecutive samples that showed a symptom
 
 	lastAck   watchSample // the sample that detected the latest ack, or the first sample
-	peerAlive bool        // since lastAck, the peer has sent something after full packets
+	heardAt   time.Time   // when the peer was first heard after full packets, since lastAck; zero if it was not
+	retried   bool        // something that the peer must ack was sent after heardAt
+	lossyAcks int         // number of consecutive samples with an ack that also found new losses
 }
 
 // A watchSample is a snapshot of a connection's round-trip times and cumulative counters.
@@ -56,6 +59,10 @@ const (
 
 	minUnanswered = 3  // unacked full packets needed to call a connection unanswered
 	minLost       = 16 // lost packets needed to call a connection lossy
+
+	// minLossyAcks is how often in a row acks must reveal losses. The losses of a cut are revealed at once, which is in
+	// one sample or two.
+	minLossyAcks = 3
 
 	// minBadSamples is the number of consecutive samples that must show a symptom. One sample could
 	// misjudge a peer that was paused, because its data may arrive before its ack.
@@ -109,34 +116,53 @@ func (w *watchdog) addSample(s watchSample) (stuck bool) {
 	return w.badSamples >= minBadSamples
 }
 
-// trackAcks updates w.lastAck and w.peerAlive. It must be called before s is added to w.samples.
+// trackAcks updates w.lastAck and what has happened since. It must be called before s is added to w.samples.
 func (w *watchdog) trackAcks(s watchSample) {
 	acked := s.rtt != w.lastAck.rtt
 	if acked || len(w.samples) == 0 {
-		w.lastAck = s
-		w.peerAlive = false
+		if s.lostPackets > w.lastAck.lostPackets {
+			w.lossyAcks++
+		} else {
+			w.lossyAcks = 0
+		}
+		w.lastAck, w.heardAt, w.retried = s, time.Time{}, false
 		return
 	}
-	if s.minFullSince(w.lastAck) <= 0 && !w.peerAlive { // the time in which no full packet waits for an ack does not count
+	previous := w.samples[len(w.samples)-1]
+	if !w.heardAt.IsZero() {
+		w.retried = w.retried || s.bytesBeyondAcks(previous) > 0
+		return
+	}
+	if s.minFullSince(w.lastAck) <= 0 { // the time in which no full packet waits for an ack does not count
 		w.lastAck.at = s.at
 	}
-	previous := w.samples[len(w.samples)-1]
 	ackWasDue := previous.minFullSince(w.lastAck) >= minUnanswered
 	heardFromPeer := s.receivedPackets > previous.receivedPackets
 	if ackWasDue && heardFromPeer {
-		w.peerAlive = true
+		w.heardAt = s.at
 	}
 }
 
-// unanswered reports whether a live peer has acked nothing for the whole timeout.
+// unanswered reports whether a live peer has acked nothing for the whole timeout, not even what was sent after it
+// was heard.
+//
+// quic-go doubles the pause between its probes, so after a silence the next one can take as long again. Many acks of
+// our own hide a probe from bytesBeyondAcks, so it also counts as sent when it is overdue.
 func (w *watchdog) unanswered(s watchSample) bool {
-	return w.peerAlive && s.at.Sub(w.lastAck.at) >= w.timeout
+	if w.heardAt.IsZero() || s.at.Sub(w.lastAck.at) < w.timeout {
+		return false
+	}
+	silence := w.heardAt.Sub(w.lastAck.at) + w.timeout/2 // the ack may be older than its sample
+	return w.retried || s.at.Sub(w.heardAt) >= silence
 }
 
 // lossy reports whether most bytes sent during the timeout were lost, in full packets.
 func (w *watchdog) lossy(s watchSample) bool {
 	if len(w.samples) < windowSamples {
 		return false // the samples do not cover the whole timeout yet
+	}
+	if w.lossyAcks < minLossyAcks {
+		return false
 	}
 	first := w.samples[0]
 	// Compare before subtracting: quic-go's loss counters decrease when a packet that was declared
@@ -160,14 +186,17 @@ func (w *watchdog) lossy(s watchSample) bool {
 // For example, 10 packets with 6,200 bytes are 3,640 bytes more than 10 acks could have. A full packet
 // has at most 1,196 bytes more than the largest ack, so at least 3 of the 10 were full.
 func (s watchSample) minFullSince(earlier watchSample) int {
-	const (
-		maxAckSize      = 256 // usually an ack has a few dozen bytes, after losses more
-		maxExtraPerFull = maxPacketSize - maxAckSize
-	)
+	const maxExtraPerFull = maxPacketSize - maxAckSize
+	return s.bytesBeyondAcks(earlier) / maxExtraPerFull
+}
+
+const maxAckSize = 256 // usually an ack has a few dozen bytes, after losses more
+
+// bytesBeyondAcks returns how many more bytes were sent since the earlier sample than as many acks could have.
+func (s watchSample) bytesBeyondAcks(earlier watchSample) int {
 	bytes := int(s.sentBytes - earlier.sentBytes)
 	packets := int(s.sentPackets - earlier.sentPackets)
-	extraBytes := bytes - maxAckSize*packets
-	return extraBytes / maxExtraPerFull
+	return bytes - maxAckSize*packets
 }
 
 // A Conn's watchdog detects that full-size packets no longer reach the

@@ -53,18 +53,25 @@ func (c narrowConn) WriteTo(b []byte, to net.Addr) (int, error) {
 // simulatedNarrowPair is narrowPair on a simulated network.
 func simulatedNarrowPair(t *testing.T, cfg Config) (narrow *atomic.Bool, dialled, accepted *Conn) {
 	t.Helper()
-	s, narrow := newSimNetwork(t, time.Millisecond), new(atomic.Bool)
+	narrow = new(atomic.Bool)
+	dialled, accepted = simulatedPairThrough(t, cfg, time.Millisecond, func(c net.PacketConn) net.PacketConn { return narrowConn{c, narrow} })
+	return narrow, dialled, accepted
+}
+
+// simulatedPairThrough returns two connected ends, each of which sends through what wrap returns.
+func simulatedPairThrough(t *testing.T, cfg Config, latency time.Duration, wrap func(net.PacketConn) net.PacketConn) (dialled, accepted *Conn) {
+	t.Helper()
+	s := newSimNetwork(t, latency)
 	cfg.PacketSizeAnywhere = true
 	server, client := cfg, cfg
-	server.ListenPacket = func(string, string) (net.PacketConn, error) { return narrowConn{s.server, narrow}, nil }
-	client.ListenPacket = func(string, string) (net.PacketConn, error) { return narrowConn{s.clients[0], narrow}, nil }
+	server.ListenPacket = func(string, string) (net.PacketConn, error) { return wrap(s.server), nil }
+	client.ListenPacket = func(string, string) (net.PacketConn, error) { return wrap(s.clients[0]), nil }
 	l, err := Listen(simServer.String(), s.id.server, server)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = l.Close() })
-	dialled, accepted = pairOn(t, l, s.id, client)
-	return narrow, dialled, accepted
+	return pairOn(t, l, s.id, client)
 }
 
 // quic-go never returns to smaller packets. Keep-alive packets once kept such a connection open forever, while its
@@ -214,6 +221,10 @@ func TestWatchdogSigns(t *testing.T) {
 		{"heard before it could know", join(repeat(3, tick{acked: true}), []tick{{full: 100, heard: 3}}, repeat(60, tick{full: 1})), false},
 		{"only small packets sent", join(repeat(3, tick{acks: 3, heard: 9, acked: true}), repeat(60, tick{acks: 200, heard: 400})), false},
 		{"small ones acknowledged, full ones lost", repeat(30, tick{full: 4, acks: 2, heard: 40, lost: 4, acked: true}), true},
+		{"a cut, and the peer is heard before the next probe", join(repeat(3, tick{full: 100, heard: 9, acked: true}), repeat(6, tick{full: 2}), repeat(3, tick{}), []tick{{acks: 1, heard: 1}}, repeat(3, tick{}), repeat(9, tick{full: 100, heard: 9, acked: true})), false},
+		{"the same, but that probe is lost too", join(repeat(3, tick{full: 100, heard: 9, acked: true}), repeat(6, tick{full: 2}), repeat(3, tick{}), []tick{{acks: 1, heard: 1}}, repeat(3, tick{}), []tick{{full: 2}, {}}), true},
+		{"acks hide the lost probes", join(repeat(3, tick{full: 100, heard: 9, acked: true}), repeat(2, tick{full: 9}), repeat(12, tick{full: 1, acks: 50, heard: 100})), true},
+		{"a long cut, and its losses are repeated", join(repeat(3, tick{full: 100, heard: 9, acked: true}), []tick{{full: 100}}, repeat(12, tick{}), []tick{{full: 100, lost: 100, heard: 9, acked: true}}, repeat(12, tick{})), false},
 		{"a peer that was stopped and goes on", join(repeat(3, tick{full: 100, heard: 9, acked: true}), repeat(20, tick{full: 1}), []tick{{full: 1, heard: 1}}, repeat(9, tick{full: 100, heard: 9, acked: true})), false},
 	} {
 		w := newWatchdog(10 * time.Second)
@@ -283,6 +294,44 @@ func TestWatchdogOfAQuietConnection(t *testing.T) {
 	for s.rtt.latest++; !send(10, maxPacketSize); {
 		if s.at.Sub(began) >= w.timeout*3/2 {
 			t.Fatalf("not stuck after %v without an ack", s.at.Sub(began))
+		}
+	}
+}
+
+// cutConn is an end of a simulated network that loses everything while cut is set.
+type cutConn struct {
+	net.PacketConn
+	cut *atomic.Bool
+}
+
+func (c cutConn) WriteTo(b []byte, to net.Addr) (int, error) {
+	if c.cut.Load() {
+		return len(b), nil
+	}
+	return narrowConn{c.PacketConn, c.cut}.WriteTo(b, to)
+}
+
+// After a cut, the peer's ping can arrive long before the next probe is due. The latency decides when that is.
+func TestCutIsNoBlackHole(t *testing.T) {
+	const ms, s = time.Millisecond, time.Second
+	for _, latency := range []time.Duration{ms, 3 * ms, 5 * ms, 8 * ms} {
+		for _, length := range []time.Duration{5 * s, 8 * s, 9 * s, 12 * s} {
+			t.Run(length.String()+" at "+latency.String(), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					cut := new(atomic.Bool)
+					dialled, accepted := simulatedPairThrough(t, Config{PacketSize: simMTU}, latency,
+						func(c net.PacketConn) net.PacketConn { return cutConn{c, cut} })
+					bulk(t, dialled, accepted, 100<<10)
+					pass(100 * time.Millisecond)
+					cut.Store(true)
+					time.AfterFunc(length, func() { cut.Store(false) })
+					bulk(t, dialled, accepted, 100<<10)
+					pass(2 * defaultProgressTimeout)
+					if err := context.Cause(dialled.Context()); err != nil {
+						t.Errorf("the connection has ended: %v", err)
+					}
+				})
+			})
 		}
 	}
 }

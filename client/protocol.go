@@ -1,6 +1,10 @@
 package client
 
-import "felix/internal/felix/wire"
+import (
+	"fmt"
+
+	"felix/internal/felix/wire"
+)
 
 // Scope names a logical stream, to which clients publish and subscribe, or a cache. It is the same type as
 // broker.Scope, with three strings:
@@ -27,7 +31,20 @@ const (
 //	Start{}                              // the next message published
 //	Start{Kind: StartEarliest}           // the oldest message kept
 //	Start{Kind: StartOffset, Offset: 41} // offsets count from 0
+//
+// Subscribe refuses an Offset with any other Kind.
 type Start = wire.Start
+
+// checkStart refuses an Offset without its Kind. To guess the Kind would fail for the offset 0 alone.
+func checkStart(s Start) error {
+	switch {
+	case s.Kind > StartOffset:
+		return fmt.Errorf("start with Kind %d: want StartLatest, StartEarliest or StartOffset", s.Kind)
+	case s.Kind != StartOffset && s.Offset != 0:
+		return fmt.Errorf("start with Offset %d and Kind %s: set Kind to StartOffset", s.Offset, s.Kind)
+	}
+	return nil
+}
 
 // StartKind is the type of Start.Kind.
 type StartKind = wire.StartKind

@@ -283,6 +283,9 @@ func (c *Client) Subscribe(ctx context.Context, scope Scope, o SubscribeOptions)
 }
 
 func (c *Client) subscribe(ctx context.Context, scope Scope, o SubscribeOptions) (*Subscription, error) {
+	if err := checkStart(o.Start); err != nil {
+		return nil, err
+	}
 	if err := o.From.checkStream(scope); err != nil {
 		return nil, err
 	}

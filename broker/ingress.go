@@ -3,6 +3,8 @@ package broker
 import (
 	"sync"
 	"time"
+
+	"felix/internal/felix/wire"
 )
 
 // An ingress applies backpressure to publishers. A publish passes it in three steps:
@@ -328,7 +330,7 @@ func (r reason) message() string {
 	case reasonClosed:
 		return errShuttingDown.Error()
 	case reasonItems:
-		return "overloaded: publish_queue_full"
+		return wire.PrefixOverloaded + ": publish_queue_full"
 	}
-	return "overloaded: publish_bytes_full"
+	return wire.PrefixOverloaded + ": publish_bytes_full"
 }

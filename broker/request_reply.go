@@ -418,7 +418,7 @@ func (r *replies) expire() {
 			break
 		}
 		p.complete = true
-		p.failure = "ack timeout: accepted, and not fanned out within " + r.ackWait.String()
+		p.failure = wire.PrefixUncommitted + ", and not fanned out within " + r.ackWait.String()
 	}
 	r.sendComplete()
 }

@@ -221,7 +221,7 @@ func (s *clientStream) subscribe(m wire.Subscribe) error {
 }
 
 func streamNotFound(scope wire.Scope) string {
-	return "stream not found: tenant=" + scope.Tenant + " namespace=" + scope.Namespace + " stream=" + scope.Stream
+	return wire.PrefixUnknownStream + ": tenant=" + scope.Tenant + " namespace=" + scope.Namespace + " stream=" + scope.Stream
 }
 
 // The functions below keep the broker's list of live subscriptions, and hand out their ids.

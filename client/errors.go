@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/quic-go/quic-go"
 
 	"felix/internal/felix/transport"
+	"felix/internal/felix/wire"
 )
 
 // Errors returned by Dial, NewPublisher and Subscribe. Test for them with errors.Is: the returned error
@@ -29,6 +31,24 @@ var (
 	// ErrConnectionLost means that an established connection ended without a call of Close.
 	ErrConnectionLost = errors.New("connection lost")
 )
+
+// Reasons for a *PublishError or *BrokerError. Test for them with errors.Is.
+var (
+	// ErrOverloaded means that the broker had no room for a publish. It is safe to send the batch again later.
+	ErrOverloaded = errors.New("broker overloaded")
+	// ErrUnknownStream means that the broker has no stream with the Scope of a publish or a Subscribe.
+	ErrUnknownStream = errors.New("unknown stream")
+)
+
+// ErrUncommitted is matched by the error of an Ack if a broker with ack_on_commit has accepted the batch, but
+// could not offer it to all subscribers in time. It still does so afterwards, so do not send the batch again.
+var ErrUncommitted = errors.New("publish not yet committed")
+
+// hasReason reports whether target is the reason that the broker's message gives for a refusal.
+func hasReason(message string, target error) bool {
+	return target == ErrOverloaded && strings.HasPrefix(message, wire.PrefixOverloaded) ||
+		target == ErrUnknownStream && strings.HasPrefix(message, wire.PrefixUnknownStream)
+}
 
 // ErrMisaddressed ends a subscription to which the broker has sent a batch with the id of another.
 var ErrMisaddressed = errors.New("misaddressed")
@@ -68,6 +88,9 @@ type BrokerError struct{ Message string }
 
 func (e *BrokerError) Error() string { return e.Message }
 
+// Is matches ErrOverloaded or ErrUnknownStream, if that is the broker's reason.
+func (e *BrokerError) Is(target error) bool { return hasReason(e.Message, target) }
+
 // CursorError reports that the broker cannot start a subscription at the requested offset.
 type CursorError struct {
 	Reason    string // "too_old" or "in_future"
@@ -85,6 +108,9 @@ func (e *CursorError) Error() string {
 type PublishError struct{ Message string }
 
 func (e *PublishError) Error() string { return "publish refused: " + e.Message }
+
+// Is matches ErrOverloaded or ErrUnknownStream, if that is the broker's reason.
+func (e *PublishError) Is(target error) bool { return hasReason(e.Message, target) }
 
 // FailCause is the reason why a publish worker ended. A worker sends a Publisher's batches over one
 // QUIC stream. The causes are the keys of PublisherStats.Failed.

@@ -35,6 +35,8 @@ type Publisher struct {
 	budgetWaitNs atomic.Int64  // total time that Publish has waited for the budget
 	nextWorker   atomic.Uint64 // round-robin counter for ShardRoundRobin
 
+	uncommitted atomic.Uint64 // messages whose Ack has resolved with ErrUncommitted
+
 	calls openCalls      // calls of Publish and Flush in progress
 	loops sync.WaitGroup // the workers' writeLoop and readLoop
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -68,7 +69,8 @@ func (a *Ack) Done() <-chan struct{} {
 }
 
 // Err returns nil for success and while the Ack is unresolved. If the broker refused the batch, it
-// returns a *PublishError. If the worker ended first, it returns a *WorkerError.
+// returns a *PublishError. If the worker ended first, it returns a *WorkerError. ErrUncommitted is neither:
+// the batch still arrives.
 func (a *Ack) Err() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -230,13 +232,17 @@ func (w *worker) resolveOldest(r reply) error {
 	w.publisher.admission.release(oldest.budgetBytes)
 
 	now := time.Now()
-	if r.refused {
+	switch {
+	case r.refused && strings.HasPrefix(r.refusal, wire.PrefixUncommitted):
+		w.publisher.uncommitted.Add(oldest.messages)
+		oldest.resolve(fmt.Errorf("%w: %s", ErrUncommitted, r.refusal), now)
+	case r.refused:
 		w.publisher.countRefused(oldest, r.refusal)
 		if !oldest.awaited() {
 			w.publisher.client.losses.add(loss{text: "publish refused", reason: r.refusal}, oldest.messages)
 		}
 		oldest.resolve(&PublishError{Message: r.refusal}, now)
-	} else {
+	default:
 		w.acked.add(oldest)
 		oldest.resolve(nil, now)
 	}

@@ -28,6 +28,8 @@ type PublisherStats struct {
 	Acked        uint64 `json:"acked"` // messages
 	AckedBatches uint64 `json:"acked_batches"`
 
+	// Uncommitted counts the messages whose Ack has resolved with ErrUncommitted. They are neither acked nor refused.
+	Uncommitted uint64 `json:"uncommitted"`
 	// Refused counts the messages that the broker refused, by error text.
 	Refused map[string]uint64 `json:"refused"`
 	// Failed counts the accepted messages that were lost when their worker ended, by FailCause. A
@@ -72,6 +74,7 @@ func (p *Publisher) Stats() PublisherStats {
 		BlockedAdmissionNs:     p.budgetWaitNs.Load(),
 		AdmittedHighWaterBytes: p.admission.highWater.Load(),
 		Workers:                len(p.workers),
+		Uncommitted:            p.uncommitted.Load(),
 	}
 	for _, w := range p.workers {
 		s.add(&w.workerCounters)

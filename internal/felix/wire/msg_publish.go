@@ -102,6 +102,14 @@ const (
 	MessageForbidden      = "forbidden"
 )
 
+// The protocol has no error codes, so a client tells these answers by how their message begins.
+const (
+	PrefixOverloaded    = "overloaded"
+	PrefixUnknownStream = "stream not found"
+	// PrefixUncommitted is no refusal: the broker has accepted the publish, and will still fan it out.
+	PrefixUncommitted = "ack timeout: accepted"
+)
+
 // Type returns "publish_error".
 func (PublishError) Type() string { return typePublishError }
 

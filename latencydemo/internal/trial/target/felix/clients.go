@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -134,10 +135,17 @@ type felixAck struct{ *client.Ack }
 
 func (a felixAck) Wait(ctx context.Context) error { return publishError(a.Ack.Wait(ctx)) }
 
+// uncommitted is in the broker's answer if a publish was accepted, but took too long for ack_on_commit. The bench
+// goes by these words, because the clients of earlier releases report that answer as a refusal.
+const uncommitted = "ack timeout: accepted"
+
 // publishError converts a publish error of the Felix client to a *driver.PublishError. Other errors are returned unchanged.
 func publishError(err error) error {
 	if err == nil {
 		return nil
+	}
+	if strings.Contains(err.Error(), uncommitted) {
+		return &driver.PublishError{Cause: "ack_wait_timeout", Err: err}
 	}
 	if refused, ok := errors.AsType[*client.PublishError](err); ok {
 		return &driver.PublishError{Cause: refused.Message, Refused: true, Err: err}

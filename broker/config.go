@@ -63,11 +63,12 @@ type Config struct {
 	PubWorkers int
 	// PubIngressWait makes a publish wait when it finds no room at checkpoint 3 or 4. The broker
 	// stops reading the publisher's QUIC stream during the wait. If false, unacked publishes are
-	// dropped and acked ones get an error; see also AckOnCommit.
+	// dropped. Acked ones get an error after PublishQueueWait, or at once while a subscriber blocks one
+	// of their tenant's streams; see also AckOnCommit.
 	PubIngressWait bool
 	// AckOnCommit sends the ack after the fan-out. Otherwise the ack is sent when the publish has
 	// passed checkpoints 3 and 4. With AckOnCommit an acked publish that finds no room waits for up
-	// to PublishQueueWait.
+	// to PublishQueueWait, whatever holds the room.
 	AckOnCommit bool
 	// PublishQueueWait limits the total wait at checkpoints 3 and 4. If zero, 2 s.
 	PublishQueueWait time.Duration

@@ -84,7 +84,7 @@ func (in *ingress) ensureTenant(q *workQueue, name string) *tenantLanes {
 		in.tenants[name] = overall
 		in.all.tenantShares = divideAmongTenants(in.all.max, len(in.tenants))
 	}
-	t := &tenantLanes{name: name, counts: &overall.tenantCounts, bytes: &overall.bytes}
+	t := &tenantLanes{name: name, counts: &overall.tenantCounts, bytes: &overall.bytes, parkedLanes: &overall.parkedLanes}
 	q.tenants = append(q.tenants, t)
 
 	totalSlots := in.cfg.PubQueueDepth * in.cfg.PubWorkers
@@ -115,12 +115,12 @@ func (in *ingress) submit(b *batch, l *lane, policy enqueuePolicy, a *admissionW
 		return reasonClosed, false
 	}
 	if why != reasonNone {
-		switch policy {
-		case enqueueDrop:
+		switch {
+		case policy == enqueueDrop:
 			in.countDropped(b, l, why)
-		case enqueueFail:
+		case policy == enqueueFail && *l.tenant.parkedLanes > 0:
 			in.countRejected(b, l, why)
-		case enqueueWait, enqueueBackpressure:
+		default:
 			waits = true
 			in.startWait(a, b, l)
 		}
@@ -210,6 +210,7 @@ func (in *ingress) accept(b *batch, l *lane) (inline bool) {
 func (in *ingress) afterExecute(l *lane, parked bool) deferredAck {
 	if parked && !l.unblocked {
 		l.state = laneParked
+		*l.tenant.parkedLanes++
 		l.parkedAt = time.Now()
 		return deferredAck{}
 	}
@@ -226,6 +227,7 @@ func (in *ingress) finishParked(l *lane) {
 		in.mu.Unlock()
 		return
 	}
+	*l.tenant.parkedLanes--
 	in.counts.parked.add(time.Since(l.parkedAt))
 	ack := in.finishPublish(l)
 	in.ensureExecutor(l.queue)
@@ -274,11 +276,15 @@ func (in *ingress) whenEmpty() <-chan struct{} {
 }
 
 // An enqueuePolicy says what happens to a publish that finds no room, whatever the reason.
+//
+// enqueueFail refuses at once only while a subscriber blocks one of the tenant's streams. Otherwise the room is held by
+// publishes that only need their turn on a processor, and the publish waits as with enqueueWait. A client could not
+// avoid such a refusal: the ack of an admitted publish does not say that it has left the queue.
 type enqueuePolicy uint8
 
 const (
 	enqueueDrop         enqueuePolicy = iota // the publish is dropped
-	enqueueFail                              // the client gets an error at once
+	enqueueFail                              // the client gets an error, unless room is about to come
 	enqueueWait                              // the publish waits; after Config.PublishQueueWait the client gets an error
 	enqueueBackpressure                      // the publish waits for as long as its connection lives
 )

@@ -75,8 +75,9 @@ const (
 type tenantLanes struct {
 	name string
 	// Shared with the same tenant in other queues.
-	counts *tenantCounts
-	bytes  *budget // limits the tenant's in-flight bytes
+	counts      *tenantCounts
+	bytes       *budget // limits the tenant's in-flight bytes
+	parkedLanes *int
 
 	link       chain.Link[tenantLanes] // entry in workQueue.active while a lane is ready
 	readyLanes chain.List[lane]

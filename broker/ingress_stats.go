@@ -236,7 +236,8 @@ type tenantCounts struct {
 // A tenantIngress is the state of one tenant over all work queues.
 type tenantIngress struct {
 	tenantCounts
-	bytes budget // limits the tenant's in-flight bytes
+	bytes       budget // limits the tenant's in-flight bytes
+	parkedLanes int    // streams whose publish waits for room in a subscriber queue
 }
 
 // countReceived counts a batch as received. Like all count methods except

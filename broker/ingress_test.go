@@ -92,8 +92,8 @@ func (b *bench) wantEmpty(t *testing.T, conns ...*budget) {
 		t.Errorf("%d bytes held, %d lent, %d waiting; want nothing", b.all.held, b.all.lent, b.counts.waiting)
 	}
 	for name, tn := range b.tenants {
-		if tn.bytes.held != 0 || tn.bytes.line.Len() != 0 {
-			t.Errorf("tenant %s: %d bytes held, %d in line", name, tn.bytes.held, tn.bytes.line.Len())
+		if tn.bytes.held != 0 || tn.bytes.line.Len() != 0 || tn.parkedLanes != 0 {
+			t.Errorf("tenant %s: %d bytes held, %d in line, %d parked", name, tn.bytes.held, tn.bytes.line.Len(), tn.parkedLanes)
 		}
 	}
 	for i, c := range conns {
@@ -207,6 +207,37 @@ func TestPoliciesWithoutRoom(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) { withoutRoom(t, tt.cfg, tt.why, policy, tt.bytes) })
 			})
 		}
+	}
+}
+
+// An acked publish waits for room that a busy executor holds, although another tenant is blocked.
+func TestBusyIsNotOverloaded(t *testing.T) {
+	for why, cfg := range map[reason]Config{
+		reasonConnBytes: {PubConnInflightBytes: 1000},
+		reasonBytes:     {PubInflightBytes: 2000},
+		reasonItems:     {PubQueueDepth: 1, PubWorkers: 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b, slow := newBench(t, cfg), &turnstile{pass: make(chan struct{})}
+			l := b.lane("a", slow.execute)
+			blocked, move := b.stuck("b")
+			other, conn := b.reader(b.conn()), b.conn()
+			other.publish(blocked, other.batch(1000, 1), enqueueDrop, nil, 0)
+			for range 2 {
+				r := b.reader(conn)
+				go r.publish(l, r.batch(450, 1), enqueueDrop, nil, 0)
+				synctest.Wait()
+			}
+			time.AfterFunc(3*time.Second, func() { close(slow.pass) })
+			r := b.reader(conn)
+			for _, want := range []reason{why, reasonNone} { // the first wait is too long
+				if got := r.publish(l, r.batch(450, 1), enqueueFail, nil, 2*time.Second); got != want {
+					t.Errorf("%s: reason %d, want %d", reasonNames[why], got, want)
+				}
+			}
+			move()
+			b.wantEmpty(t, conn)
+		})
 	}
 }
 

@@ -246,7 +246,7 @@ func (s *clientStream) awaitAdmission(policy enqueuePolicy) (fullLimit reason, e
 
 	in := s.conn.broker.ingress
 	var expired <-chan time.Time // nil if there is no timeout
-	if policy == enqueueWait {
+	if policy != enqueueBackpressure {
 		timer := time.NewTimer(in.cfg.PublishQueueWait)
 		defer timer.Stop()
 		expired = timer.C

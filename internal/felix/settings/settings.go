@@ -56,7 +56,7 @@ type Broker struct {
 	AckOnCommit       bool  `key:"ack_on_commit" env:"FELIX_ACK_ON_COMMIT" default:"false" help:"ack a publish when it was fanned out instead of when it was accepted"`
 	AckWaitTimeout    int   `key:"ack_wait_timeout_ms" env:"FELIX_ACK_WAIT_TIMEOUT_MS" default:"2000" unit:"ms" min:"1" max:"3600000" help:"with ack_on_commit: how long an ack may take"`
 	PubIngressWait    bool  `key:"pub_ingress_wait" env:"FELIX_PUB_INGRESS_WAIT" default:"false" help:"checkpoints 3 and 4: publishes wait for room without a deadline instead of being dropped"`
-	PublishQueueWait  int   `key:"publish_queue_wait_timeout_ms" env:"FELIX_PUBLISH_QUEUE_WAIT_MS" default:"2000" unit:"ms" min:"1" max:"3600000" help:"checkpoints 3 and 4 together: how long an acked publish may wait for room (with ack_on_commit)"`
+	PublishQueueWait  int   `key:"publish_queue_wait_timeout_ms" env:"FELIX_PUBLISH_QUEUE_WAIT_MS" default:"2000" unit:"ms" min:"1" max:"3600000" help:"checkpoints 3 and 4 together: how long an acked publish may wait for room"`
 	PubInflightBytes  int64 `key:"pub_inflight_bytes" env:"FELIX_BROKER_PUBLISH_INFLIGHT_BYTES" default:"64MiB" unit:"bytes" min:"1" help:"checkpoint 3: bytes admitted over all connections; each tenant has a share"`
 	PubConnInflight   int64 `key:"pub_conn_inflight_bytes" env:"FELIX_BROKER_PUBLISH_CONN_INFLIGHT_BYTES" default:"16MiB" unit:"bytes" min:"1" help:"checkpoint 3: bytes admitted per connection"`
 	PubQueueDepth     int   `key:"pub_queue_depth" env:"FELIX_BROKER_PUB_QUEUE_DEPTH" default:"64" unit:"publishes" min:"1" max:"1048576" help:"checkpoint 4: publishes that each tenant can always queue; all tenants together can queue pub_workers_per_conn times as many"`

@@ -20,7 +20,8 @@ import (
 // A client that answers no packet for 3 s has left, as if it had closed its connection.
 //
 // discarded counts the lost deliveries: messages in a subscription's queues or in an unfinished
-// write, and messages of accepted publishes that were not fanned out.
+// write, and messages of accepted publishes that were not fanned out. What was left for a subscriber
+// that has closed its subscription or connection without an error is not lost.
 func (b *Broker) Shutdown(ctx context.Context) (discarded uint64, err error) {
 	b.beginStop()
 	b.mu.Lock()
@@ -31,7 +32,7 @@ func (b *Broker) Shutdown(ctx context.Context) (discarded uint64, err error) {
 
 	err = b.drain(ctx, open)
 	b.closeConns()
-	unconfirmed := b.countUnconfirmed()
+	unconfirmed, unwanted := b.countUnconfirmed(), b.countUnwanted()
 	b.Close()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -43,7 +44,8 @@ func (b *Broker) Shutdown(ctx context.Context) (discarded uint64, err error) {
 			err = fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 		}
 	}
-	return b.discarded - before, err
+	discarded = b.discarded - before
+	return discarded - min(discarded, unwanted), err // some may have left before this call, during an earlier one
 }
 
 // Close closes all connections immediately, with endpoint.CodeShutdown, and waits until all their
@@ -312,6 +314,19 @@ func (b *Broker) countUnconfirmed() Unconfirmed {
 		}
 	}
 	return u
+}
+
+// countUnwanted counts what was discarded because its subscriber has closed. The connections must have ended: until
+// then, a write can fail before its cause is known.
+func (b *Broker) countUnwanted() (deliveries uint64) {
+	for _, s := range b.drainedSubscriptions() {
+		if clientIsDone(s.send.Context()) || clientIsDone(s.conn.quic.Context()) {
+			s.mu.Lock()
+			deliveries += s.discarded
+			s.mu.Unlock()
+		}
+	}
+	return deliveries
 }
 
 // lingerForReplies gives the clients time to read their last replies, which nothing confirms. These

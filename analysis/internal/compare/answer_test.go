@@ -1,6 +1,8 @@
 package compare_test
 
 import (
+	"math"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -59,6 +61,42 @@ func TestAnswerQuestions(t *testing.T) {
 		text := compare.AnswerQuestions([]grid.Question{q}, s)[0].Sentence()
 		if compared := len(tt.rates) > 1; strings.Contains(text, "UNEQUAL") != compared {
 			t.Errorf("%s, with unequal guarantees: %s", tt.name, text)
+		}
+	}
+}
+
+// From 1 to 4 publishers, a flat trend rules out a change of 21 %. However the trials scatter, a larger one is seldom called flat.
+func TestFlatIsEarned(t *testing.T) {
+	const sessions, trials = 100, 6
+	q := grid.Question{Factor: "publishers", Levels: []string{"1", "4"}}
+	for _, publishers := range []int{1, 4} {
+		c := flood(1).Case.Case
+		c.Publishers = publishers
+		q.Keys = append(q.Keys, c.Key())
+	}
+	rng := rand.New(rand.NewPCG(1, 2))
+	for _, tt := range []struct {
+		ratio, scatter float64
+		least, most    int // flat sessions
+	}{
+		{1, 0.05, 90, sessions},
+		{1.22, 0.05, 0, 5},
+		{1.22, 0.1, 0, 5},
+		{1.22, 0.3, 0, 5},
+	} {
+		flat := 0
+		for range sessions {
+			rates := map[int][]float64{}
+			for range trials {
+				rates[1] = append(rates[1], 100*math.Exp(tt.scatter*rng.NormFloat64()))
+				rates[4] = append(rates[4], 100*tt.ratio*math.Exp(tt.scatter*rng.NormFloat64()))
+			}
+			if compare.AnswerQuestions([]grid.Question{q}, levels(rates))[0].Trend == grid.Flat {
+				flat++
+			}
+		}
+		if flat < tt.least || flat > tt.most {
+			t.Errorf("ratio %v, scatter %v: %d of %d sessions are flat, want %d to %d", tt.ratio, tt.scatter, flat, sessions, tt.least, tt.most)
 		}
 	}
 }

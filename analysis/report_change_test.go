@@ -66,7 +66,11 @@ func TestReportOfTwoCommitsBeginsWithTheChange(t *testing.T) {
 
 func TestFirstLineHasShortNamesAndTheLargestChange(t *testing.T) {
 	root := t.TempDir()
-	got, _ := printed(t, exitOK, "compare", commitSession(t, root, 1, nil, true), commitSession(t, root, 2, nil, false))
+	base, head := commitSession(t, root, 1, nil, true), commitSession(t, root, 2, nil, false)
+	if got, _ := printed(t, exitOK, "explain", base, head); !strings.Contains(got, "eeee0002 with eeee0001: ") {
+		t.Errorf("the explanation lacks the short names:\n%s", got)
+	}
+	got, _ := printed(t, exitOK, "compare", base, head)
 	if want := `^eeee0002 is worse than eeee0001 in \d of \d figures: delivered is (49|50)\.\d % lower\s`; !regexp.MustCompile(want).MatchString(got) {
 		t.Errorf("want %s:\n%s", want, got)
 	}

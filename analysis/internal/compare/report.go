@@ -116,12 +116,18 @@ func (c *Comparison) Names() (base, head string) {
 	if c.Paired() {
 		return c.Arms()
 	}
-	for _, name := range []func(Side) string{Side.name, Side.shortLabel} {
-		if base, head = name(c.Base), name(c.Head); base != head {
-			return base, head
-		}
+	if base, head = c.Base.name(), c.Head.name(); base != head {
+		return base, head
 	}
-	return c.Arms()
+	return ShortLabels(c.Base, c.Head)
+}
+
+// ShortLabels returns what the user called two sessions, as short as tells them apart.
+func ShortLabels(base, head Side) (baseLabel, headLabel string) {
+	if baseLabel, headLabel = base.shortLabel(), head.shortLabel(); baseLabel != headLabel {
+		return baseLabel, headLabel
+	}
+	return base.Label, head.Label
 }
 
 // shortLabel returns the label without its directories, and with the short id in place of a name that the bench has made up.

@@ -114,6 +114,7 @@ func Two(resultsDir, baseName, headName string, say load.Say) (*explain.Explanat
 	if len(cases) == 0 {
 		return nil, cli.Usagef(Hint, "%s and %s have no case in common", baseName, headName)
 	}
+	baseName, headName = compare.ShortLabels(base, head)
 	x := explain.Explain(baseName, headName, cases)
 	x.Overall = compared.Pooled()
 	return x, nil

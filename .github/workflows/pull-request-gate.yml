@@ -8,8 +8,8 @@
 # - The gate file comes from the target branch, so merge a waiver before the change that needs it.
 # - The noise floor comes from the last good A/A of nightly.yml. GitHub's hosted runners are machines of many kinds, so only a
 #   runner of your own uses it.
-# - The verdict goes to a comment that the next push replaces, so give each copy of the job its own MARKER. Pull requests from forks
-#   get no comment, because their token may only read.
+# - The verdict goes to a comment that the next push replaces, also if it cannot be judged. So give each copy of the job its own
+#   MARKER. Pull requests from forks get no comment, because their token may only read.
 name: performance gate
 
 on:
@@ -83,7 +83,8 @@ jobs:
           PULL_REQUEST: ${{ github.event.number }}
           MARKER: <!-- felix performance gate -->
         run: |
-          [ -s "$RUNNER_TEMP/comment.md" ] || exit 0
+          [ -s "$RUNNER_TEMP/comment.md" ] ||
+            echo '**NOT JUDGED:** the gate has no verdict on the last push. Its log says why.' > "$RUNNER_TEMP/comment.md"
           { printf '%s\n\n' "$MARKER"; cat "$RUNNER_TEMP/comment.md"; } > "$RUNNER_TEMP/body.md"
           issues=repos/$GITHUB_REPOSITORY/issues
           ids=$(gh api --paginate "$issues/$PULL_REQUEST/comments" \

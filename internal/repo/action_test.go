@@ -42,7 +42,9 @@ func TestActionWiring(t *testing.T) {
 		if strings.Contains(step.Run, "${{") {
 			t.Errorf("an expression in the script %q", step.Run)
 		}
-		passed = slices.AppendSeq(passed, maps.Keys(step.Env))
+		if strings.Contains(step.Run, "/run\"") {
+			passed = slices.AppendSeq(passed, maps.Keys(step.Env))
+		}
 		kept = kept || strings.HasPrefix(step.Uses, "actions/upload-artifact@") && strings.HasPrefix(step.If, "always()")
 	}
 	if !kept {

@@ -21,7 +21,7 @@ func TestScriptsAreShell(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, script := range append(scripts, "scripts/gate-action/run", "scripts/gate-action/nights", ".ci/run") {
+	for _, script := range append(scripts, "scripts/gate-action/run", "scripts/gate-action/nights", "scripts/gate-action/comment", ".ci/run") {
 		info, err := os.Stat(script)
 		if err != nil {
 			t.Fatal(err)

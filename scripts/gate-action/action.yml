@@ -91,6 +91,16 @@ runs:
         GATE_HEAD: ${{ github.event.pull_request.head.sha }}
         GATE_DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
 
+    - name: Comment
+      if: always() && github.event_name == 'pull_request' && github.event.pull_request.head.repo.full_name == github.repository
+      shell: bash
+      run: '"$GITHUB_ACTION_PATH/comment" || echo "no comment: it needs gh, and the permission pull-requests: write"'
+      env:
+        GH_TOKEN: ${{ github.token }}
+        PULL_REQUEST: ${{ github.event.number }}
+        MARKER: <!-- felix performance gate ${{ inputs.artifact }} -->
+        COMMENT: ${{ steps.gate.outputs.comment }}
+
     # base and head are the clones in which the servers were built.
     - if: always() && steps.gate.outputs.session != ''
       uses: actions/upload-artifact@v6

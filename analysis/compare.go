@@ -15,6 +15,7 @@ import (
 	"felix/analysis/internal/view"
 	"felix/internal/cli"
 	"felix/internal/record/store"
+	"felix/internal/session/lookup"
 	"felix/internal/small/phrase"
 )
 
@@ -32,8 +33,9 @@ cases, or arm.
 
 The exit code is 1 if a head session or arm has significantly more faults than base, or loses,
 refuses or doubles significantly more messages. Only with --fail-on do the figures count: 0 no
-regression found; 1 a figure is significantly worse, and by that much; 3 a result looks that much
-worse but is unclear, a figure cannot be judged, or head lacks a case.`
+regression found; 1 a figure is significantly worse, and by that much; 3 a main figure looks that
+much worse or another one several times worse, but is unclear, a figure cannot be judged, or head
+lacks a case. Among many cases, an unclear figure counts only if it stands out from their scatter.`
 
 // compareOptions holds the flags of "analysis compare".
 type compareOptions struct {
@@ -129,6 +131,9 @@ func (o *compareOptions) compareSessions(names []string, say load.Say) (*compare
 			return nil, err
 		}
 		input.AddLaterPairs(c, o.resultsDir, say)
+		if head.Edited != nil {
+			c.Newer = lookup.Finder{Root: o.resultsDir}.CompareCommand(base.Label, store.ShortID(head.Edited.SessionID))
+		}
 		report.Comparisons = append(report.Comparisons, c)
 	}
 	return report, nil

@@ -110,11 +110,16 @@ func (x tempIndex) export(paths []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	files := strings.FieldsFunc(list, func(r rune) bool { return r == 0 }) // -z ends each name with NUL
+	files := splitAtNul(list)
 
 	exportDir := filepath.Join(x.dir, "files")
 	prefix := "--prefix=" + filepath.ToSlash(exportDir) + "/"
 	exportArgs := append([]string{"checkout-index", prefix, "--"}, files...)
 	_, err = x.git(exportArgs...)
 	return exportDir, err
+}
+
+// splitAtNul returns the names in a list that git has printed with -z.
+func splitAtNul(list string) []string {
+	return strings.FieldsFunc(list, func(r rune) bool { return r == 0 })
 }

@@ -9,6 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"felix/internal/build"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
@@ -57,6 +58,7 @@ func RevisionOf(t deployment.Target) *store.Revision {
 		changes, err := git.Runner{Dir: t.Dir(), Timeout: git.QueryTimeout}.Run("status", "--porcelain", "--untracked-files=no",
 			"--", ":/", ":(top,exclude)results", ":(top,exclude,glob)**/2???????T??????Z-*/**")
 		r.Dirty = changes != "" || err != nil // a tree that was not seen is not known to be clean
+		r.Trees = build.TreesOfWork(t.Dir())
 	}
 	return r
 }

@@ -57,6 +57,10 @@ func (s *Session) CheckSameCommit() error {
 		return cli.Usagef("check that commit out and build it, or start a new session",
 			"session %s measures commit %s of the server, which is not checked out", s.Stored.Dir, phrase.ShortHash(s.Stored.Server.Commit))
 	}
+	hasTrackedFilesOfNow := len(now.Trees) > 0 && slices.Contains(s.Stored.Server.Trees, now.Trees[0])
+	if !hasTrackedFilesOfNow {
+		s.Stored.Server.Trees = nil // no commit has the files of all trials
+	}
 	if now.Dirty && !s.Stored.Server.Dirty {
 		s.Say("warning: the server's tree has uncommitted changes, so the session is marked as dirty")
 		s.Stored.Server.Dirty = true

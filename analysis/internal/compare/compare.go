@@ -22,7 +22,8 @@ type Side struct {
 	Session *store.Session
 	Cells   []bycase.MeasuredCase
 	Names   bycase.Names
-	Gate    *Gate // set only to compare the arms of a session that has one
+	Edited  *store.Session // a newer one, with uncommitted changes of the commit that Label names; may be nil
+	Gate    *Gate          // set only to compare the arms of a session that has one
 
 	Beside []beside.Case        // of a session that has measured its head beside a base
 	Links  func() []beside.Case // those of all stored sessions, which may join two bases; may be nil
@@ -51,6 +52,10 @@ type Comparison struct {
 	// The text is also included in Differences.
 	Unequal string
 
+	// Newer is the command that compares Base with Head.Edited, or "".
+	Newer string
+
+	same        bool // see sameProgram
 	decided     bool // the intervals of the judged rows and the pools hold all at once
 	places      []place
 	found       evidence.Found
@@ -89,6 +94,7 @@ func Sessions(base, head Side) (*Comparison, error) {
 		return nil, noCommonCase(base, head)
 	}
 	c = &Comparison{Base: base, Head: head, Missing: missing, Differences: append(breaks, differences(matched)...)}
+	c.same = sameProgram(base, head, matched)
 	effects := bycase.NewSpeedEffects(base.Cells, head.Cells)
 	for _, m := range matched {
 		c.addRows(&m, m.compareUnpaired(effects))

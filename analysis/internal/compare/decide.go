@@ -35,6 +35,7 @@ type Pool struct {
 	Cases  int
 	Change contrast.Change
 
+	main      bool // the metric is the main one of these cases
 	everyCase bool // no case of the comparison is left out
 	alike     bool // the change lies within the interval of every case
 }
@@ -85,14 +86,14 @@ func (c *Comparison) decide() {
 	}
 	risk := func(s scope) float64 { return totalRisk * weights[s] / totalWeight / intervals[s] }
 
-	cases := c.countRows(func(r *Row) bool { return r.Main })
+	cases := c.cases()
 	for _, rows := range groups {
 		first := rows[0]
 		if len(rows) == 1 {
 			first.decide(risk(scopeOf(rows)))
 			continue
 		}
-		p := Pool{Metric: first.Metric, Label: first.Label, Cases: len(rows), everyCase: len(rows) == cases, alike: true}
+		p := Pool{Metric: first.Metric, Label: first.Label, Cases: len(rows), main: first.Main, everyCase: len(rows) == cases, alike: true}
 		p.Change = changeOf(rows, risk(scopeOf(rows)))
 		shareLuck(rows)
 		for _, r := range rows {

@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/evidence"
+	"felix/internal/judge/speed"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
@@ -28,8 +29,17 @@ func (j judgement) headline() string {
 	return fmt.Sprintf("%s: %s (exit code %d)", strings.ToUpper(string(j.answer.Verdict())), j.why, j.exitCode())
 }
 
-// judge finds a regression as a history does: the change must be significant, and its estimate must reach the share failOn.
+// judge answers Report.FailOn. Sides that are the same keep their answer, because the user may have changed what no record shows.
 func (c *Comparison) judge(failOn float64) judgement {
+	j := c.judgeFigures(failOn)
+	if same := c.Sameness(); same != "" {
+		j.why = same + "; " + j.why
+	}
+	return j
+}
+
+// judgeFigures finds a regression as a history does: the change must be significant, and its estimate must reach the share failOn.
+func (c *Comparison) judgeFigures(failOn float64) judgement {
 	limit, percent := math.Log1p(failOn), phrase.Percent(failOn)+" %"
 	weight := c.weight()
 	switch regression, doubt := c.regression(limit), c.whyInconclusive(limit); {
@@ -44,7 +54,11 @@ func (c *Comparison) judge(failOn float64) judgement {
 	case doubt != "":
 		return judgement{evidence.Uncertain, doubt}
 	}
-	return judgement{evidence.Good, "nothing is shown to be " + percent + " worse"}
+	why := "nothing is shown to be " + percent + " worse"
+	if n := c.countRows(func(r *Row) bool { return r.Main && worseBy(r.Change()) >= limit }); n > 0 {
+		why += fmt.Sprintf("; %d of %d cases %s so, within their scatter", n, c.cases(), phrase.Either(n == 1, "looks", "look"))
+	}
+	return judgement{evidence.Good, why}
 }
 
 // worseBy returns the logarithm of the factor by which head is worse. It is negative if head is better.
@@ -70,9 +84,33 @@ func (c *Comparison) regression(limit float64) string {
 	return ""
 }
 
-// whyInconclusive says where a regression may hide, or returns "". A tail often moves by the limit in equal sessions, so a
-// figure other than the main one must look several times worse.
+func (c *Comparison) cases() int { return c.countRows(func(r *Row) bool { return r.Main }) }
+
+// raisesDoubt reports whether a row without a finding may hide a regression. A tail often moves by the limit in equal sessions, so a
+// figure other than the main one must look several times worse. And among many cases some always look worse, so the row must
+// stand out, unless it is a main figure that is several times worse.
+func (r *Row) raisesDoubt(limit float64, cases int) bool {
+	change := r.Change()
+	severalTimes := verdict.SeveralTimesWorse(r.Metric, change.Base, change.Head)
+	return worseBy(change) >= limit && (r.Main && severalTimes || (r.Main || severalTimes) && r.standsOut(cases))
+}
+
+// standsOut reports whether the scatter of the row's trials would rarely give such a change in any of so many cases. The machine's
+// share is no excuse, because it may as well be that of the build.
+func (r *Row) standsOut(cases int) bool {
+	const rarely = 0.25
+	if cases == 1 || r.FromPairs() || !r.judged() {
+		return true
+	}
+	e := r.estimate
+	e.Machine, e.Slack = speed.Share{}, 0
+	return e.P() <= rarely/float64(cases-1)
+}
+
+// whyInconclusive says where a regression may hide, or returns "".
 func (c *Comparison) whyInconclusive(limit float64) string {
+	const unclear = ", which may be chance or the machine"
+	cases := c.cases()
 	for i := range c.Rows {
 		r := &c.Rows[i]
 		change := r.Change()
@@ -80,8 +118,13 @@ func (c *Comparison) whyInconclusive(limit float64) string {
 		switch {
 		case !r.judged() && !r.lacksBaseline() && !bothZero:
 			return "cannot judge " + r.Label + ": " + cmp.Or(strings.TrimPrefix(r.WhyFor(c.Sides), r.Label+": "), "the trials are too few")
-		case worseBy(change) >= limit && (r.Main || verdict.SeveralTimesWorse(r.Metric, change.Base, change.Head)):
-			return fmt.Sprintf("%s is %s, which may be chance or the machine", r.Label, change.Words())
+		case r.raisesDoubt(limit, cases):
+			return r.Label + " is " + change.Words() + unclear
+		}
+	}
+	for _, p := range c.Pools {
+		if p.main && worseBy(p.Change) >= limit {
+			return p.text() + unclear
 		}
 	}
 	for i := range c.places {
@@ -93,7 +136,7 @@ func (c *Comparison) whyInconclusive(limit float64) string {
 			return p.At + " alone has grown by more than the limit allows"
 		}
 	}
-	if compared := c.countRows(func(r *Row) bool { return r.Main }); compared < len(c.Base.Cells) {
+	if cases < len(c.Base.Cells) {
 		return "a case of the baseline is missing"
 	}
 	return ""

@@ -7,7 +7,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/analysis/internal/compare"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/casetest"
+	"felix/internal/testkit/racetest"
 )
 
 func TestFailOn(t *testing.T) {
@@ -39,6 +42,63 @@ func TestFailOn(t *testing.T) {
 		report.FailOn = 0.2
 		if diff := cmp.Diff([]int{0, tt.want}, []int{without, report.ExitCode()}); diff != "" {
 			t.Errorf("%s: exit codes without and with a limit: %s", tt.name, diff)
+		}
+	}
+}
+
+func TestFailOnAmongManyCases(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
+	const comparisons = 20
+	usual := simulated{cases: 119, trials: 5, scatter: 0.05, luck: 0.02}
+	calm, noisy := simulated{cases: 1, trials: 5, scatter: 0.05}, simulated{cases: 1, trials: 5, scatter: 0.4}
+	for _, tt := range []struct {
+		name           string
+		odd            simulated // the last case
+		usualBy, oddBy float64   // by which head is slower
+		least, most    int       // comparisons with exit code 0
+	}{
+		{"equal", calm, 1, 1, 17, comparisons},
+		{"equal, with a noisy case", noisy, 1, 1, 17, comparisons},
+		{"one case is 50 % slower", calm, 1, 1.5, 0, 1},
+		{"the noisy case is 5 times slower", noisy, 1, 5, 0, 1},
+		{"all cases are 20 % slower", noisy, 1.2, 1.2, 0, 0},
+	} {
+		rng, passed := rand.New(rand.NewPCG(3, 4)), 0
+		for range comparisons {
+			base := side("base", usual.session(rng, 100, 1), tt.odd.session(rng, 100, 2))
+			head := side("head", usual.session(rng, 100*tt.usualBy, 1), tt.odd.session(rng, 100*tt.oddBy, 2))
+			if report := (compare.Report{Comparisons: []*compare.Comparison{compared(t, base, head)}, FailOn: 0.1}); report.ExitCode() == 0 {
+				passed++
+			}
+		}
+		t.Logf("%s: %d of %d exit with 0", tt.name, passed, comparisons)
+		if passed < tt.least || passed > tt.most {
+			t.Errorf("%s: want %d to %d", tt.name, tt.least, tt.most)
+		}
+	}
+}
+
+func TestFailOnAndTheTail(t *testing.T) {
+	tails := func(ms ...int64) compare.Side {
+		var records []*runrecord.Record
+		for _, tail := range ms {
+			r := casetest.Latency(workload.Case{}, 100)
+			r.Latency.EndToEnd.P99Ns = to(1e6 * tail)
+			records = append(records, r)
+		}
+		return side("", records)
+	}
+	for _, tt := range []struct {
+		name string
+		head compare.Side
+		want int
+	}{
+		{"unclear beyond the limit", tails(400, 700, 1500, 3000, 6000), 0},
+		{"unclear, but several times worse", tails(900, 2000, 4000, 9000, 20000), 3},
+	} {
+		report := compare.Report{Comparisons: []*compare.Comparison{compared(t, tails(300, 500, 1000, 2000, 4000), tt.head)}, FailOn: 0.1}
+		if diff := cmp.Diff(tt.want, report.ExitCode()); diff != "" {
+			t.Errorf("%s: exit code: %s", tt.name, diff)
 		}
 	}
 }

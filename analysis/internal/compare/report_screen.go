@@ -34,6 +34,12 @@ func (r *Report) screens(whole bool) []display.Screen {
 		if whole {
 			s = c.wholeScreen()
 		}
+		if c.Newer != "" {
+			s.Reasons = slices.Insert(s.Reasons, 0, "a newer session has uncommitted changes: "+c.Newer)
+		}
+		if same := c.Sameness(); same != "" && r.FailOn == 0 {
+			s.Headline, s.Reasons = same, slices.Insert(s.Reasons, 0, s.Headline)
+		}
 		if r.FailOn > 0 {
 			s.Headline, s.Reasons = c.judge(r.FailOn).headline(), slices.Insert(s.Reasons, 0, s.Headline)
 		}

@@ -32,16 +32,12 @@ func IsForHistory(x *gate.Experiment) bool {
 	return MeasuresCommit(x) && optional.OrZero(x.Plan).AllPairs
 }
 
-// ReadComparedSides is ReadSingleStateSide for each name. If all sessions have a base, each stands for its head.
+// ReadComparedSides is ReadSingleStateSides, but if all sessions have a base, each stands for its head.
 func ReadComparedSides(resultsDir string, names []string, say load.Say) (sides []compare.Side, err error) {
-	sides = make([]compare.Side, len(names))
-	allHaveBase := true
-	for i, name := range names {
-		if sides[i], err = ReadNamedSide(resultsDir, name, say); err != nil {
-			return nil, err
-		}
-		allHaveBase = allHaveBase && len(sides[i].Beside) > 0
+	if sides, err = readSides(resultsDir, names, say); err != nil {
+		return nil, err
 	}
+	allHaveBase := !slices.ContainsFunc(sides, func(s compare.Side) bool { return len(s.Beside) == 0 })
 	for i, side := range sides {
 		if allHaveBase {
 			side = side.OnlyHead()

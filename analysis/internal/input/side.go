@@ -20,13 +20,23 @@ import (
 
 const CompareHint = "run analysis compare BASE HEAD [HEAD…], or analysis compare [SESSION] --by FACTOR"
 
-// ReadSingleStateSide reads the side that name selects, and fails if it mixes several states.
-func ReadSingleStateSide(resultsDir, name string, say load.Say) (compare.Side, error) {
-	side, err := ReadNamedSide(resultsDir, name, say)
-	if err != nil {
-		return compare.Side{}, err
+// ReadSingleStateSides reads the sides that the names of a base and its heads select, and fails if one mixes several states.
+func ReadSingleStateSides(resultsDir string, names []string, say load.Say) ([]compare.Side, error) {
+	sides, err := readSides(resultsDir, names, say)
+	for i := 0; i < len(sides) && err == nil; i++ {
+		sides[i], err = withSingleState(names[i], sides[i])
 	}
-	return withSingleState(name, side)
+	return sides, err
+}
+
+func readSides(resultsDir string, names []string, say load.Say) ([]compare.Side, error) {
+	found, err := FindSides(resultsDir, names, say)
+	sides := make([]compare.Side, len(found))
+	for i := 0; i < len(found) && err == nil; i++ {
+		sides[i], err = ReadSide(names[i], found[i], say)
+		sides[i].Edited = found[i].Edited
+	}
+	return sides, err
 }
 
 func withSingleState(name string, side compare.Side) (compare.Side, error) {
@@ -49,14 +59,24 @@ func ReadNamedSide(resultsDir, name string, say load.Say) (compare.Side, error) 
 // with usage hints added to the errors.
 func FindSession(resultsDir, name string, say load.Say) (load.Found, error) {
 	found, err := load.Find(resultsDir, name, say)
+	return found, withHint(err)
+}
+
+// FindSides is load.FindSides with usage hints added to the errors.
+func FindSides(resultsDir string, names []string, say load.Say) ([]load.Found, error) {
+	found, err := load.FindSides(resultsDir, names, say)
+	return found, withHint(err)
+}
+
+func withHint(err error) error {
 	var several *lookup.AmbiguousError
 	switch {
 	case errors.As(err, &several):
-		return found, &cli.UsageError{Err: err, Hint: "copy one of these names from the list"}
+		return &cli.UsageError{Err: err, Hint: "copy one of these names from the list"}
 	case errors.Is(err, store.ErrNoSession), errors.Is(err, store.ErrAmbiguousSession):
-		return found, &cli.UsageError{Err: err, Hint: CompareHint + "; " + ResultsDirHint}
+		return &cli.UsageError{Err: err, Hint: CompareHint + "; " + ResultsDirHint}
 	}
-	return found, err
+	return err
 }
 
 // RequireWhole fails if s, which the user has called name, stands for one run or a file of records.

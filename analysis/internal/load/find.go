@@ -125,12 +125,49 @@ type Found = lookup.Found
 // Find resolves name to a session below root, to one state of it, to one run, or to a file of records. Every subcommand
 // finds its input with Find or Whole, so that all take the same names.
 func Find(root, name string, say Say) (Found, error) {
-	found, err := lookup.Finder{Root: root, Say: say}.State(name)
+	return find(lookup.Finder{Root: root, Say: say}, name)
+}
+
+func find(finder lookup.Finder, name string) (Found, error) {
+	found, err := finder.State(name)
 	if err != nil {
 		found = Found{}
-		found.Session, err = orPart(root, name, err)
+		found.Session, err = orPart(finder.Root, name, err)
 	}
 	return found, err
+}
+
+// FindSides is Find for a base and its heads. A name with several sessions refers to the newest that has the cases of the other side.
+func FindSides(root string, names []string, say Say) (sides []Found, err error) {
+	if len(names) == 1 {
+		only, err := Find(root, names[0], say)
+		return []Found{only}, err
+	}
+	bases := lookup.Finder{Root: root}.Meanings(names[0])
+	if len(bases) == 0 {
+		base, err := Find(root, names[0], SayNothing)
+		if err != nil {
+			_, err = Find(root, names[0], say)
+			return nil, err
+		}
+		bases = []Found{base}
+	}
+	var aboutHeads []string // follows what is said of base
+	sayLater := func(format string, args ...any) { aboutHeads = append(aboutHeads, fmt.Sprintf(format, args...)) }
+	defer func() {
+		for _, text := range aboutHeads {
+			say("%s", text)
+		}
+	}()
+	for _, name := range names[1:] {
+		head, err := find(lookup.Finder{Root: root, Say: sayLater, Beside: bases}, name)
+		if err != nil {
+			return nil, err
+		}
+		sides = append(sides, head)
+	}
+	base, err := find(lookup.Finder{Root: root, Say: say, Beside: sides}, names[0])
+	return slices.Insert(sides, 0, base), err
 }
 
 // Whole is Find for a subcommand that cannot select a state. A commit refers to all of the session that measured it.

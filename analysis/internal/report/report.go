@@ -83,15 +83,7 @@ func findReportSessions(resultsDir string, names []string, say load.Say) ([]load
 		}
 		return []load.Found{{Session: newestFirst[0]}}, nil
 	}
-	var found []load.Found
-	for _, name := range names {
-		f, err := input.FindSession(resultsDir, name, say)
-		if err != nil {
-			return nil, err
-		}
-		found = append(found, f)
-	}
-	return found, nil
+	return input.FindSides(resultsDir, names, say)
 }
 
 // compareWithFirst adds a comparison of each later session with the first.

@@ -74,14 +74,11 @@ func Runs(s *store.Session, say load.Say) (*explain.Explanation, error) {
 
 // Two compares two sides named by the user, in every benchmark case that they have in common.
 func Two(resultsDir, baseName, headName string, say load.Say) (*explain.Explanation, error) {
-	base, err := input.ReadSingleStateSide(resultsDir, baseName, say)
+	sides, err := input.ReadSingleStateSides(resultsDir, []string{baseName, headName}, say)
 	if err != nil {
 		return nil, err
 	}
-	head, err := input.ReadSingleStateSide(resultsDir, headName, say)
-	if err != nil {
-		return nil, err
-	}
+	base, head := sides[0], sides[1]
 	if ranInPairs(base, head) { // a paired comparison is more informative
 		return gate.Explain(base.Session, armOf(base), armOf(head), say)
 	}

@@ -106,14 +106,21 @@ type Revision struct {
 	Subject string    `json:"subject"`
 	Date    time.Time `json:"date"`  // the committer's date
 	Dirty   bool      `json:"dirty"` // the working tree had uncommitted changes
+
+	// Trees are git's ids of the files that were measured, by which a later commit of them finds the session. There are two if it
+	// is not known whether files that git does not track are sources. They are missing if the build has a tree digest.
+	Trees []string `json:"trees,omitempty"`
 }
+
+// DirtySuffix follows the id of a commit that had uncommitted changes.
+const DirtySuffix = "-DIRTY"
 
 // Short returns the beginning of the commit's id, followed by -DIRTY if the tree was.
 func (r Revision) Short() string {
 	const digits = 9
 	id := r.Commit[:min(len(r.Commit), digits)]
 	if r.Dirty {
-		return id + "-DIRTY"
+		return id + DirtySuffix
 	}
 	return id
 }

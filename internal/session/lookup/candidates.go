@@ -22,8 +22,21 @@ type candidate struct {
 	state   string // as in Found, with a digest abbreviated; may be "" if whole is set
 
 	// These are unset for a label.
-	commit string
-	dirty  bool // the source had uncommitted changes
+	commit  string
+	dirty   bool     // the source had uncommitted changes
+	trees   []string // git's ids of the source's files
+	kinship kinship
+}
+
+func (c candidate) is(other candidate) bool {
+	return c.session == other.session && c.state == other.state && c.commit == other.commit && c.dirty == other.dirty
+}
+
+func (c candidate) found() Found {
+	if c.whole {
+		return Found{Session: c.session}
+	}
+	return Found{Session: c.session, State: c.state}
 }
 
 func withLabel(sessions []*store.Session, label string) (matches []candidate) {
@@ -31,29 +44,6 @@ func withLabel(sessions []*store.Session, label string) (matches []candidate) {
 		if s.Label == label {
 			matches = append(matches, candidate{session: s, whole: true})
 		}
-	}
-	return matches
-}
-
-// withCommit returns the states whose commit begins with prefix, or else their sessions.
-func withCommit(sessions []*store.Session, prefix string, withStates bool) (matches []candidate) {
-	if prefix == "" {
-		return nil
-	}
-	for _, s := range sessions {
-		states := statesOf(s)
-		for _, c := range states {
-			c.whole = len(states) == 1 || !withStates
-			if !withStates {
-				c.state = ""
-			}
-			if strings.HasPrefix(c.commit, prefix) && !slices.Contains(matches, c) {
-				matches = append(matches, c)
-			}
-		}
-	}
-	if firsts := slices.DeleteFunc(slices.Clone(matches), candidate.settlesOthers); len(firsts) > 0 {
-		return firsts
 	}
 	return matches
 }
@@ -72,12 +62,16 @@ func (c candidate) settlesOthers() bool {
 // built the server from a commit. They are read only if session.json leaves room for several builds.
 func statesOf(s *store.Session) (states []candidate) {
 	if r := s.Server; r != nil && (s.Kind != store.SessionKindAB || r.Commit != optional.OrZero(s.Build.Commit)) {
-		return []candidate{{session: s, commit: r.Commit, dirty: r.Dirty}}
+		c := candidate{session: s, commit: r.Commit, dirty: r.Dirty, trees: r.Trees}
+		if r.Trees == nil && r.Commit == optional.OrZero(s.Build.Commit) && r.Dirty == optional.OrZero(s.Build.Dirty) {
+			c.trees = treesOf(&s.Build)
+		}
+		return []candidate{c}
 	}
 	add := func(b *runrecord.Build, arm *string) {
-		c := candidate{session: s, commit: optional.OrZero(b.Commit), dirty: optional.OrZero(b.Dirty)}
+		c := candidate{session: s, commit: optional.OrZero(b.Commit), dirty: optional.OrZero(b.Dirty), trees: treesOf(b)}
 		c.state = cmp.Or(optional.OrZero(arm), phrase.ShortHash(cmp.Or(optional.OrZero(b.TreeDigest), c.commit)))
-		if c.commit != "" && !slices.Contains(states, c) {
+		if c.commit != "" && !slices.ContainsFunc(states, c.is) {
 			states = append(states, c)
 		}
 	}
@@ -85,22 +79,33 @@ func statesOf(s *store.Session) (states []candidate) {
 		add(&s.Build, nil)
 		return states
 	}
-	// What is wrong with the records is reported when the chosen session is read.
-	reader := store.NewSessionReader(func(string, ...any) {})
-	_, _ = reader.Summaries(s, s.RecordsPath(), func(_ int, r *runrecord.Record) error {
-		add(&r.Build, r.Arm)
-		return nil
-	})
+	eachSummary(s, func(r *runrecord.Record) { add(&r.Build, r.Arm) })
 	return states
 }
 
+func treesOf(b *runrecord.Build) []string {
+	if b.TreeDigest == nil {
+		return nil
+	}
+	return []string{*b.TreeDigest}
+}
+
+// eachSummary visits the records of s. What is wrong with them is reported when the chosen session is read.
+func eachSummary(s *store.Session, visit func(*runrecord.Record)) {
+	reader := store.NewSessionReader(func(string, ...any) {})
+	_, _ = reader.Summaries(s, s.RecordsPath(), func(_ int, r *runrecord.Record) error {
+		visit(r)
+		return nil
+	})
+}
+
 // repeats reports whether c and other are sessions of the same grid on the same machine, and nothing tells them apart
-// but time. Two dirty trees may differ.
+// but time. Two edits of a commit may differ.
 func (c candidate) repeats(other candidate) bool {
 	a, b := c.session, other.session
 	grids := a.Kind == store.SessionKindGrid && b.Kind == a.Kind && c.whole && other.whole
 	return grids && a.Grid.Digest == b.Grid.Digest && a.Host.Fingerprint == b.Host.Fingerprint &&
-		a.Label == b.Label && c.commit == other.commit && !c.dirty
+		a.Label == b.Label && c.kinship != edited
 }
 
 // String returns the name by which the user can choose c, followed by its directory and commit in parentheses.

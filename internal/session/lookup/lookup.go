@@ -3,7 +3,8 @@
 //
 //   - "latest", or the whole id, the short id or the directory of a session,
 //   - a label,
-//   - a commit, as the beginning of its id or by any name that git knows in the working directory, and
+//   - a commit, as the beginning of its id or by any name that git knows in the working directory. It also refers to sessions
+//     of the same files. With -DIRTY, it refers to those of uncommitted changes,
 //   - the beginning of a session's id, or of its directory's name.
 package lookup
 
@@ -18,7 +19,6 @@ import (
 	"strings"
 
 	"felix/internal/record/store"
-	"felix/internal/small/git"
 	"felix/internal/small/phrase"
 )
 
@@ -34,8 +34,11 @@ type Finder struct {
 	// of them is meant.
 	Exactly bool
 	Say     func(format string, args ...any) // tells the user how a name was understood
+	// Beside is what the other side of a comparison may be. Of several sessions, the newest with its cases is then meant.
+	Beside []Found
 
 	withStates bool
+	seen       func(candidate) // if set, it is called with each one that could be chosen
 }
 
 // Found is what a name refers to. A session can measure several states of the source, such as the two arms of an A/B
@@ -43,6 +46,9 @@ type Finder struct {
 type Found struct {
 	Session *store.Session
 	State   string // an arm, or a prefix of a commit ID, tree digest or binary digest; "" for the whole session
+	// Edited is the newest session that has measured uncommitted changes of the named commit in some of the same cases, if it is
+	// newer than Session.
+	Edited *store.Session
 }
 
 // Session returns the session that name refers to.
@@ -100,15 +106,21 @@ func (f Finder) find(name string) (Found, error) {
 		return f.choose(fmt.Sprintf("label %q", name), labelled)
 	}
 
-	commit, _ := git.Runner{Timeout: git.QueryTimeout}.Commit(name) // "" if git or the name is unknown
-	isRef := commit != "" && !strings.HasPrefix(commit, name)
+	ref, onlyDirty := strings.CutSuffix(name, store.DirtySuffix)
+	commit, _ := here.Commit(ref) // "" if git or the name is unknown
+	isKnown, isRef := commit != "", commit != "" && !strings.HasPrefix(commit, ref)
 	if isRef {
-		f.Say("%s is commit %s", name, phrase.ShortHash(commit))
-	} else if commit == "" && s == nil && commitID.MatchString(name) {
-		commit = name
+		f.Say("%s is commit %s", ref, phrase.ShortHash(commit))
+	} else if commit == "" && s == nil && commitID.MatchString(ref) {
+		commit = ref
 	}
-	if measured := withCommit(sessions, commit, f.withStates); len(measured) > 0 {
-		return f.choose("commit "+phrase.ShortHash(commit), measured)
+	w := wanted{id: commit, onlyDirty: onlyDirty}
+	if measured := withCommit(sessions, w, f.withStates); len(measured) > 0 {
+		return f.choose(w.String(), measured)
+	}
+	var ancestor string
+	if isKnown && !onlyDirty {
+		ancestor = measuredAncestor(sessions, commit)
 	}
 
 	switch {
@@ -117,14 +129,13 @@ func (f Finder) find(name string) (Found, error) {
 		if f.Kind != "" {
 			none += " of kind " + f.Kind.String()
 		}
-		return Found{}, fmt.Errorf("%w: %s in %s measured commit %s (%s)",
-			store.ErrNoSession, none, f.Root, phrase.ShortHash(commit), name)
+		return Found{}, fmt.Errorf("%w: %s in %s measured %s (%s)%s", store.ErrNoSession, none, f.Root, w, name, ancestor)
 	case !errors.Is(notFound, store.ErrNoSession):
 		return Found{Session: s}, notFound
 	case commit == "":
 		return Found{}, fmt.Errorf("%w; git does not know a commit of this name either", notFound)
 	}
-	return Found{}, fmt.Errorf("%w; no session measured a commit of this name either", notFound)
+	return Found{}, fmt.Errorf("%w; no session measured a commit of this name either%s", notFound, ancestor)
 }
 
 // isWholeName reports whether name is more than the beginning of a name of s.
@@ -148,27 +159,59 @@ func (e *AmbiguousError) Unwrap() error { return store.ErrAmbiguousSession }
 // choose returns the candidate that is meant by what, a label or a commit. The candidates are newest first.
 func (f Finder) choose(what string, all []candidate) (Found, error) {
 	// Uncommitted changes stand in for a commit only if nothing else does.
-	candidates := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return c.dirty })
-	if len(candidates) == 0 {
-		candidates = all
+	candidates := asCloseAs(sameFiles, all)
+	if f.seen != nil {
+		for _, c := range candidates {
+			f.seen(c)
+		}
+	}
+	differs := func(newest, c candidate) bool { return f.Exactly || !c.repeats(newest) }
+	var fit []candidate
+	if len(candidates) > 1 && len(f.Beside) > 0 {
+		fit = fittest(candidates, f.Beside)
+	}
+	if len(fit) > 0 {
+		candidates, differs = fit, func(newest, c candidate) bool { return c.session == newest.session || c.kinship == edited }
+	} else {
+		candidates = asCloseAs(itself, candidates)
 	}
 	newest := candidates[0]
-	differs := func(c candidate) bool { return f.Exactly || !c.repeats(newest) }
-	if slices.ContainsFunc(candidates[1:], differs) {
+	if slices.ContainsFunc(candidates[1:], func(c candidate) bool { return differs(newest, c) }) {
 		return Found{}, &AmbiguousError{what, candidates}
 	}
 	id := store.ShortID(newest.session.SessionID)
-	if len(all) > 1 || newest.commit == "" { // a label may look like a commit
+	if newest.kinship == sameFiles {
+		f.Say("%s has the files that were measured in session %s", what, newest)
+	} else if len(all) > 1 || newest.commit == "" { // a label may look like a commit
 		f.Say("%s is session %s", what, id)
 	}
-	if others := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return c == newest }); len(others) > 0 {
-		f.Say("left out as older or dirty: %s", list(others))
+	if others := slices.DeleteFunc(slices.Clone(all), newest.is); len(others) > 0 {
+		f.Say("left out as older%s or dirty: %s", phrase.Either(len(fit) > 0, ", less alike", ""), list(others))
 	}
-	if newest.dirty {
+	if newest.kinship == edited {
 		f.Say("warning: session %s measured %s with uncommitted changes", id, what)
 	}
-	if newest.whole {
-		return Found{Session: newest.session}, nil
+	found := newest.found()
+	if len(f.Beside) > 0 {
+		found.Edited = newerEdit(all, newest, f.Beside)
 	}
-	return Found{Session: newest.session, State: newest.state}, nil
+	return found, nil
+}
+
+// asCloseAs returns the candidates with at least that kinship, or all if there are none.
+func asCloseAs(k kinship, all []candidate) []candidate {
+	if kin := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return c.kinship > k }); len(kin) > 0 {
+		return kin
+	}
+	return all
+}
+
+// newerEdit returns the value of Found.Edited.
+func newerEdit(all []candidate, chosen candidate, others []Found) *store.Session {
+	for _, c := range all[:slices.IndexFunc(all, chosen.is)] {
+		if c.kinship == edited && c.whole && len(fittest([]candidate{c}, others)) > 0 {
+			return c.session
+		}
+	}
+	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"felix/internal/session"
 	"felix/internal/session/builds"
 	"felix/internal/session/design"
+	"felix/internal/session/lookup"
 	"felix/internal/small/phrase"
 	"felix/matrix/internal/cmd"
 )
@@ -47,7 +48,16 @@ func Command(c *cmd.Console, args []string) (int, error) {
 		r.searchCapacities(v)
 	}
 	c.Report(&o.Options, r.session.Stored.Dir)
+	r.offerComparison()
 	return v.ExitCode(), nil
+}
+
+// offerComparison prints the command that compares the session with the last one of its cases, if there is one.
+func (r *runner) offerComparison() {
+	finder, s := lookup.Finder{Root: r.opts.Results}, r.session.Stored
+	if earlier := finder.Earlier(s); earlier != nil && r.session.Stop.Hard.Err() == nil {
+		fmt.Fprintf(r.Stderr, "compare    %s\n", finder.CompareCommand(finder.NameOf(earlier), finder.NameOf(s)))
+	}
 }
 
 // runner holds the state of one invocation of matrix run.

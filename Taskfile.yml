@@ -118,11 +118,11 @@ tasks:
       - scripts/saturate {{.CLI_ARGS}}
 
   perf:gate:
-    desc: 'Judges this checkout, as it is, against BASE (main by default; BASE=REF scripts/task perf:gate); exit codes 0, 1, 2, 3'
+    desc: 'Judges this checkout, as it is, against where it left main, or BASE (BASE=REF scripts/task perf:gate); exit codes 0, 1, 2, 3'
     deps: [build:measure]
     interactive: true
     vars:
-      BASE: '{{.BASE | default "main"}}'
+      BASE: '{{.BASE | default "main..."}}'
     cmds:
       - .bin/matrix ab --base {{shellQuote .BASE}} {{.CLI_ARGS}}
 

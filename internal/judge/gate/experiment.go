@@ -67,6 +67,9 @@ type Experiment struct {
 	// messages to disk. It is "" if the guarantees are equal.
 	Unequal string `json:"unequal,omitempty"`
 
+	// Behind says that base has commits which head lacks, or is "".
+	Behind string `json:"behind,omitempty"`
+
 	// Fitted says what was taken out of the cost cases, because the arms cannot run it.
 	Fitted []string `json:"fitted,omitempty"`
 
@@ -322,7 +325,7 @@ func (x *Experiment) judge(
 
 // proposeWaivers returns none unless a change has failed. They date from the last trial, so that a session always gives the same.
 func (x *Experiment) proposeWaivers(spec verdict.Spec, t TwoArms, records []*runrecord.Record) []verdict.Waiver {
-	judgesChange := x.Kind == KindAB && x.Canary == 0 && !t.SystemsDiffer
+	judgesChange := x.Kind == KindAB && x.Canary == 0 && !t.SystemsDiffer && x.Behind == ""
 	if t.Outcome != verdict.Fail || !judgesChange || len(records) == 0 {
 		return nil
 	}
@@ -349,6 +352,9 @@ func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 	note := func(text string) { v.Notes = append(v.Notes, verdict.Reason{}.Saying("%s", text)) }
 	for _, text := range x.Fitted {
 		note(text)
+	}
+	if x.Behind != "" {
+		v.Seen = slices.Insert(v.Seen, 0, verdict.Reason{}.Saying("%s", x.Behind))
 	}
 	if x.Bench == BenchHead {
 		note("the latencydemo of head measured the broker of each arm; clients were not compared")

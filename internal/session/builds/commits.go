@@ -19,14 +19,10 @@ func (r Repo) CommitRange(good, bad string) (goodID, badID string, err error) {
 
 // ends is CommitRange with the hint for ends in the wrong order.
 func (r Repo) ends(good, bad, reversedHint string) (goodID, badID string, err error) {
-	find := r.Commit
-	if r.Dir == "" {
-		find = findCommit
-	}
-	if goodID, err = find(good); err != nil {
+	if goodID, err = r.find(good); err != nil {
 		return "", "", err
 	}
-	if badID, err = find(bad); err != nil {
+	if badID, err = r.find(bad); err != nil {
 		return "", "", err
 	}
 	mergeBase, err := r.git().Run("merge-base", goodID, badID)
@@ -130,7 +126,7 @@ func findCommit(ref string) (string, error) {
 	if _, err := here.Commit("HEAD"); err != nil {
 		return "", cli.Usagef("commit your work first: comparing needs two commits", "this repository has no commit")
 	}
-	commit, err := here.Commit(ref)
+	commit, err := Repo{}.resolve(ref)
 	if err != nil {
 		return "", noSuchCommit()
 	}
@@ -149,15 +145,15 @@ var ErrNoSuchCommit = errors.New("no such commit")
 // noSuchCommit returns the error for a ref that git cannot resolve. Its git queries only select the
 // hint, so their errors are ignored.
 func noSuchCommit() error {
-	if shallow, _ := here.Run("rev-parse", "--is-shallow-repository"); shallow == "true" {
-		return cli.Usagef("fetch all commits with git fetch --unshallow (in CI: fetch-depth: 0)",
-			"%w in this shallow clone", ErrNoSuchCommit)
+	var checkout Repo
+	if checkout.isShallow() {
+		return cli.Usagef(checkout.fetchHint(), "%w in this shallow clone", ErrNoSuchCommit)
 	}
 	if commitCount, _ := here.Run("rev-list", "--count", "HEAD"); commitCount == "1" {
 		return cli.Usagef("commit a change first: comparing needs two commits",
 			"%w: this repository has only its first one", ErrNoSuchCommit)
 	}
-	return cli.Usagef("give a branch, a tag, a commit or the path of a latencydemo; git fetch gets missing commits",
+	return cli.Usagef("give a branch, a tag, a commit or the path of a latencydemo; "+checkout.fetchHint(),
 		"%w", ErrNoSuchCommit)
 }
 

@@ -24,14 +24,14 @@ type Repo struct {
 // Commit returns the full id of the commit that ref names.
 func (r Repo) Commit(ref string) (string, error) {
 	repo := git.Runner{Dir: r.Dir}
-	commit, err := repo.Commit(ref)
+	commit, err := r.resolve(ref)
 	if err == nil {
 		return commit, nil
 	}
 	if _, err := repo.Run("rev-parse", "--git-dir"); err != nil { // r.Dir is not a repository
 		return "", cli.Usagef("give the directory of a checkout", "--repo %s: %w", r.Dir, err)
 	}
-	return "", cli.Usagef("give a branch, a tag or a commit of that repository; git fetch gets missing commits",
+	return "", cli.Usagef("give a branch, a tag or a commit of that repository; "+r.fetchHint(),
 		"--repo %s: %w: %s", r.Dir, ErrNoSuchCommit, ref)
 }
 

@@ -21,6 +21,7 @@ type Options struct {
 
 	// What is compared.
 	Base, Head             string   // commit or binary
+	fromBranchPoint        bool     // base was given as BASE...HEAD
 	baseSet, headSet       []string // key=value settings of each side
 	BaseTarget, HeadTarget string   // file or address of the server of each side
 	Repo                   string   // directory of the repository whose servers are compared; "" for Felix itself
@@ -148,6 +149,7 @@ const commonFlags = "gate grid only budget session label markdown resume dry-run
 const abHelpIntro = `matrix ab measures two builds, servers or settings in pairs, and judges whether head is worse.
 
   matrix ab main                            is this checkout worse than main?
+  matrix ab main...HEAD                     is this branch worse than where it has left main?
   matrix ab v1.2 HEAD --gate gate.yml       two commits, by your own rules
   matrix ab v1.2 --gate history             every case of a grid, beside a fixed base
   matrix ab SESSION SESSION                 what two sessions of matrix run have left unclear

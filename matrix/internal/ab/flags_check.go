@@ -37,6 +37,11 @@ func (o *Options) parseComparison(f *pflag.FlagSet, args []string, builds ...*st
 		return o.checkResume()
 	}
 	if o.kind == gate.KindAB {
+		if err := o.splitBranches(); err != nil {
+			return err
+		}
+	}
+	if o.kind == gate.KindAB && !o.fromBranchPoint {
 		if err := o.findSessions(); err != nil || o.headSession != nil {
 			return err
 		}
@@ -47,7 +52,7 @@ func (o *Options) parseComparison(f *pflag.FlagSet, args []string, builds ...*st
 	case o.Canary != "":
 		return o.setCanary()
 	}
-	return o.checkComparison()
+	return cmp.Or(o.moveToBranchPoint(), o.checkComparison())
 }
 
 // Parse parses args with f, whose flags must be bound to the fields of o. It rejects negative

@@ -52,6 +52,9 @@ func (g *gated) writeArms(w io.Writer) {
 	for _, a := range g.x.Arms {
 		fmt.Fprintf(w, "%-10s %s\n", a.Name, a.Text())
 	}
+	if g.x.Behind != "" {
+		fmt.Fprintln(w, strings.Join(display.Wrap("behind     "+g.x.Behind, display.Columns, "           "), "\n"))
+	}
 }
 
 func (g *gated) writeCommits(w io.Writer) {

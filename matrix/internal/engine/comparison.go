@@ -26,6 +26,7 @@ type Comparison struct {
 
 	// What limits the verdict.
 	Unequal, Unjudged string
+	Behind            string
 	Fitted            []string
 	RefusedScouts     []verdict.Scout
 

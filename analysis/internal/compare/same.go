@@ -2,6 +2,7 @@ package compare
 
 import (
 	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -10,6 +11,7 @@ import (
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
+	"felix/internal/small/optional"
 )
 
 // Sameness says that the sides are the same program with the same settings, or returns "" if that is not known.
@@ -33,7 +35,7 @@ func sameProgram(base, head Side, matched []Matched) bool {
 		return false
 	}
 	a, b := base.Session, head.Session
-	if a.KeepServer != b.KeepServer || !slices.Equal(a.Launch, b.Launch) {
+	if a.KeepServer != b.KeepServer || !slices.Equal(a.Launch, b.Launch) || !maps.Equal(socketsOf(base, matched), socketsOf(head, matched)) {
 		return false
 	}
 	serverIsApart := func(m Matched) bool {
@@ -46,6 +48,31 @@ func sameProgram(base, head Side, matched []Matched) bool {
 	target := targetOf(a)
 	sameFiles := a.Server != nil && b.Server != nil && len(a.Server.Trees) > 0 && slices.Equal(a.Server.Trees, b.Server.Trees)
 	return sameFiles && target.Build != "" && reflect.DeepEqual(target, targetOf(b))
+}
+
+// socket is what the settings of a role's sockets have come to on the machine.
+type socket struct {
+	role          string
+	gso, gro      bool
+	send, receive int
+}
+
+func socketsOf(s Side, matched []Matched) map[socket]bool {
+	sockets := map[socket]bool{}
+	if s.Records == nil {
+		return sockets
+	}
+	records, _ := s.Records() // the cells came from the same file
+	for _, r := range records {
+		if !slices.ContainsFunc(matched, func(m Matched) bool { return m.Base.Key == r.Case.Key }) {
+			continue
+		}
+		for _, k := range r.Config.Sockets {
+			gso, gro := optional.OrZero(k.GSO), optional.OrZero(k.GRO)
+			sockets[socket{k.Role, gso, gro, optional.OrZero(k.SendBufferBytes), optional.OrZero(k.RecvBufferBytes)}] = true
+		}
+	}
+	return sockets
 }
 
 // targetOf returns the description of the user's server, which is empty if the session has none that can be read.

@@ -16,6 +16,7 @@
 //	ingress_admit.go        3: limit the bytes per connection and per tenant
 //	ingress_schedule.go     4: queue the publish in its lane (one queue per stream), then take it to the fan-out
 //	stream.go               set the offset, keep for replay, offer to every subscription
+//	subscription_replay.go  a subscription that is behind reads from the ring until it has caught up
 //	subscription_queue.go   5: the subscriber queue, and the policy if it is full
 //	subscription_frames.go  6: join batches into frames in the writer's queue, within the limit on unwritten bytes
 //	subscription_writer.go  write to the subscription's QUIC stream

@@ -22,6 +22,7 @@ const (
 	dropQueueBytes
 	dropTotalBytes
 	dropOutbox
+	dropForgotten
 	numDropCauses
 )
 
@@ -36,6 +37,7 @@ var dropCauses = [numDropCauses]struct {
 	dropQueueBytes:    {5, "subscriber_queue_max_bytes"},
 	dropTotalBytes:    {5, "subscriber_queue_max_bytes_total"},
 	dropOutbox:        {6, "subscriber_lane_queue_depth"},
+	dropForgotten:     {5, "log_capacity"},
 }
 
 var ingressDropCauses = [numReasons]dropCause{
@@ -105,9 +107,10 @@ func (s *stream) reportIngressDrop(why reason, msgs uint64) {
 type notices struct {
 	wanted bool // the client has asked for notices; immutable
 
-	untold  bool   // a count has risen since the last notice
-	known   uint64 // the client can tell the fate of each message below this offset
-	holeEnd uint64 // the offset that follows the newest dropped message
+	untold   bool   // a count has risen since the last notice, or caughtUp is set
+	caughtUp bool   // the next notice ends a paced replay
+	known    uint64 // the client can tell the fate of each message below this offset
+	holeEnd  uint64 // the offset that follows the newest dropped message
 
 	ingressBefore uint64 // stream.lostAtIngress when the subscription began
 	ingress       uint64 // its rise since then
@@ -118,8 +121,13 @@ func (n *notices) due() bool { return n.wanted && (n.untold || n.known < n.holeE
 
 // reportDrop tells the log and the client that the batch e was dropped. The caller must hold s.mu.
 func (s *subscription) reportDrop(cause dropCause, e queued) {
-	s.stream.logDrop(cause, e.msgs())
-	s.notices.holeEnd = max(s.notices.holeEnd, e.nextOffset())
+	s.reportHole(cause, e.start(), e.nextOffset())
+}
+
+// reportHole is reportDrop for the messages between two offsets.
+func (s *subscription) reportHole(cause dropCause, start, end uint64) {
+	s.stream.logDrop(cause, end-start)
+	s.notices.holeEnd = max(s.notices.holeEnd, end)
 	s.requestNotice()
 }
 
@@ -157,8 +165,10 @@ func (s *subscription) writeNotice(end bool) {
 		DroppedIngress: n.ingress,
 		DroppedQueue:   s.queue.dropped,
 		DroppedWriter:  s.outbox.dropped,
+		CaughtUp:       n.caughtUp,
 		End:            end,
 	}
+	n.caughtUp = false
 	s.unlock()
 	began := s.now()
 	_, err := s.send.Write(wire.AppendMessage(nil, notice))

@@ -221,6 +221,9 @@ func (s *clientStream) executeMessage(h wire.Header) error {
 		switch m := m.(type) {
 		case wire.Subscribe:
 			return s.subscribe(m)
+		case wire.ReplayProgress:
+			s.conn.replayProgress(m)
+			return nil
 		case wire.CachePut:
 			return s.cachePut(m)
 		case wire.CacheGet:

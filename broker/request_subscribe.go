@@ -44,6 +44,9 @@ func (c *conn) subscribe(st *stream, m wire.Subscribe, offsets bool) (*subscript
 	}
 	sub := newSubscription(c, st, id, transport.NewSendStream(send), offsets)
 	sub.notices.wanted = m.Notices && offsets
+	if sub.notices.wanted && m.ReplayWindow > 0 {
+		sub.replayWindow, sub.sheds = m.ReplayWindow, m.Sheds
+	}
 	if err := st.subscribe(sub, m.Start); err != nil {
 		sub.close()
 		c.abortSubscribe(id, send)
@@ -62,6 +65,16 @@ func (c *conn) subscribe(st *stream, m wire.Subscribe, offsets bool) (*subscript
 		context.AfterFunc(send.Context(), turn.Leave)
 	}
 	return sub, nil
+}
+
+// replayProgress passes a client's report to its subscription, which may have ended meanwhile.
+func (c *conn) replayProgress(m wire.ReplayProgress) {
+	c.mu.Lock()
+	sub := c.subs[m.SubscriptionID]
+	c.mu.Unlock()
+	if sub != nil {
+		sub.noteProgress(m)
+	}
 }
 
 // explainOpenError returns the error for a client whose event stream could not be opened.
@@ -210,6 +223,8 @@ func (s *clientStream) subscribe(m wire.Subscribe) error {
 	if sub.notices.wanted {
 		reply.Life, reply.Offset = b.life, sub.firstOffset
 		reply.Replayed = sub.queue.replayed // which only subscribe writes
+		reply.Paced = reply.Replayed > 0 && sub.replayWindow > 0 && !sub.replaysWithoutLoss()
+		reply.DroppedIngress = sub.notices.ingressBefore
 	}
 	s.replies.add(reply)
 	_, err = s.replies.drain()

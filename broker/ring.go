@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"sort"
 	"sync/atomic"
 
 	"felix/internal/felix/fifo"
@@ -75,21 +76,25 @@ func (r *ring) evict() int64 {
 	return freed
 }
 
-// from returns the batches to replay from offset on, with a new reference to each. The first entry
-// may start in the middle of its batch. offset must be between r.first() and r.next.
-func (r *ring) from(offset uint64) []queued {
+// heldFrom returns the offset of the oldest payload that the ring holds, which may be before first.
+func (r *ring) heldFrom() uint64 {
+	if r.batches.Len() == 0 {
+		return r.next
+	}
+	return r.oldest().baseOffset
+}
+
+// from returns the batches to replay from offset on, with a new reference to each, until their frames add up to
+// maxBytes. The first entry may start in the middle of its batch. offset must be between r.heldFrom() and r.next.
+func (r *ring) from(offset uint64, maxBytes int64) []queued {
 	var out []queued
-	for i := range r.batches.Len() {
+	i := sort.Search(r.batches.Len(), func(i int) bool { return (*r.batches.At(i)).nextOffset() > offset })
+	for ; i < r.batches.Len() && maxBytes > 0; i++ {
 		b := *r.batches.At(i)
-		if b.nextOffset() <= offset {
-			continue
-		}
-		skip := 0
-		if offset > b.baseOffset {
-			skip = int(offset - b.baseOffset)
-		}
 		b.retain()
-		out = append(out, queued{batch: b, skip: skip})
+		out = append(out, queued{batch: b, skip: int(offset - b.baseOffset)})
+		offset = b.nextOffset()
+		maxBytes -= b.frameBytes()
 	}
 	return out
 }

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"math"
 	"math/rand/v2"
 	"testing"
 
@@ -28,7 +29,7 @@ func TestReplayOfPackedBatches(t *testing.T) {
 			}
 			packed = packed || st.ring.packer.open != nil
 			first := st.ring.next - min(st.ring.next, uint64(b.cfg.LogCapacity))
-			replay, want = st.ring.from(first), nil
+			replay, want = st.ring.from(first, math.MaxInt64), nil
 			for offset := first; offset < st.ring.next; offset++ {
 				want = append(want, offset)
 			}

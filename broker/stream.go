@@ -20,7 +20,7 @@ type stream struct {
 	tenant *tenantUse
 	lane   lane // queue of pending publishes; serialises the calls to publish
 
-	mu        sync.Mutex // guards the fields below; never held during a wait
+	mu        sync.Mutex // guards the fields below; never held during a wait, nor while a subscription is being locked
 	ring      ring       // the messages for replay, and the next offset
 	published uint64     // number of messages published
 
@@ -131,10 +131,12 @@ func (s *stream) subscriptions() []*subscription {
 // subscribe adds the subscription to the stream at a start position. The subscription first
 // receives the retained messages from that position on, and then all new messages.
 //
-// The replay may be shortened if it does not fit the tenant's memory budget. In that case
+// A lossless replay may be shortened if it does not fit the tenant's memory budget. In that case
 // "earliest" starts later, and an explicit offset is refused as too old. Any error is a
 // *cursorError, after which the caller must close the subscription.
 func (s *stream) subscribe(sub *subscription, start *wire.Start) error {
+	sub.mu.Lock()
+	defer sub.unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	offset, err := s.position(start)
@@ -142,7 +144,7 @@ func (s *stream) subscribe(sub *subscription, start *wire.Start) error {
 		return err
 	}
 	if offset < s.ring.next {
-		from := sub.startReplay(s.ring.from(offset))
+		from := sub.beginReplay(offset)
 		if from > offset && start.Kind == wire.StartOffset {
 			return &cursorError{Reason: wire.CursorTooOld, Requested: offset, Available: from}
 		}

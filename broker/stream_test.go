@@ -27,7 +27,7 @@ func TestRing(t *testing.T) {
 			}
 			offset := first + uint64(rng.Int64N(int64(next-first)+1))
 			at := offset
-			for _, e := range r.from(offset) {
+			for _, e := range r.from(offset, r.maxBytes) {
 				if e.baseOffset+uint64(e.skip) != at || e.skip >= e.count {
 					t.Fatalf("seed %d: from %d: entry at %d, want %d", seed, offset, e.baseOffset+uint64(e.skip), at)
 				}

@@ -34,7 +34,10 @@ type subscription struct {
 	memory  *totalShare // memory budget shared by the tenant's subscriptions
 	offsets bool        // the client wants event frames with the offset of their first message
 
-	firstOffset uint64 // where the subscription begins; immutable after stream.subscribe
+	// Immutable after stream.subscribe.
+	firstOffset  uint64 // where the subscription begins
+	replayWindow uint64 // wire.Subscribe.ReplayWindow if the client paces a replay, or else 0
+	sheds        bool   // wire.Subscribe.Sheds
 
 	// Limits for one event frame, copied from Config. Immutable.
 	singleEvent bool
@@ -55,6 +58,7 @@ type subscription struct {
 	idle       bool // the writer waits for work and has not been woken
 	wakeOthers bool // other subscriptions may be waiting for memory just released; see unlock
 
+	cursor  *cursor // nil unless the subscription is behind in the ring; see subscription_replay.go
 	queue   queue
 	outbox  outbox
 	group   writeGroup
@@ -167,6 +171,9 @@ func (s *subscription) drain() {
 	s.reportIngressLoss()
 	s.mu.Lock()
 	s.draining = true
+	if s.cursor != nil {
+		s.feed() // the client's pace no longer counts
+	}
 	s.work.Signal()
 	s.unlock()
 }
@@ -185,6 +192,7 @@ func (s *subscription) end() {
 		return
 	}
 	s.ended = true
+	s.cursor = nil
 	s.discardQueue()
 	s.discardOutbox()
 	s.endStall()
@@ -208,7 +216,7 @@ func (s *subscription) discardQueue() {
 	for q.items.Len() > 0 {
 		s.letGo(q.pop())
 	}
-	q.msgs = 0
+	q.msgs, q.inRing = 0, 0
 }
 
 // discardOutbox empties the outbox and returns its memory.

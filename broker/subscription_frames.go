@@ -49,6 +49,12 @@ func (s *subscription) moveBatches() (batches, bytes uint64) {
 	for {
 		s.admitBlocked() // the previous iteration may have made room for a blocked publish
 		e, ok := s.queue.front()
+		if !ok && s.cursor != nil {
+			if s.advanceCursor() {
+				continue
+			}
+			return batches, bytes
+		}
 		if !ok {
 			s.catchingUp = false
 			s.endStall()

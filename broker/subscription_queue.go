@@ -22,12 +22,12 @@ type queue struct {
 	maxBytes int64 // maximum total frame size of items
 	policy   Policy
 
-	// replay holds the older batches that the subscriber asked for. It never grows, so capacity and
-	// maxBytes do not apply to it.
+	// replay holds the batches that were taken from the ring, to which capacity and maxBytes do not apply.
 	replay []queued
+	inRing uint64             // messages that the subscription's cursor has yet to take from the ring
 	items  fifo.Queue[*batch] // batches published since the subscription began
 	bytes  int64              // total frame size of items
-	msgs   uint64             // messages in replay, items and blocked
+	msgs   uint64             // messages in replay, inRing, items and blocked
 
 	// blocked is the batch that is waiting for room under PolicyBlock, or nil. There is at most
 	// one, because a stream publishes one batch at a time.
@@ -38,8 +38,8 @@ type queue struct {
 
 	// Statistics since the subscription began.
 	published  uint64        // messages that were offered or replayed
-	replayed   uint64        // messages that entered replay
-	admitted   uint64        // messages that entered replay or items
+	replayed   uint64        // messages that were published before the subscription
+	admitted   uint64        // messages that entered replay, inRing or items
 	dropped    uint64        // messages that the policy dropped
 	blockedFor time.Duration // total of the waits that have ended
 	highItems  int           // high-water mark of items.Len()
@@ -57,19 +57,7 @@ func (q *queue) hasRoom(size int64) bool {
 
 // empty reports whether no message waits here, not even in a blocked batch.
 func (q *queue) empty() bool {
-	return q.items.Len() == 0 && len(q.replay) == 0 && q.blocked == nil
-}
-
-// setReplay sets the entries that are sent first, which the subscription holds.
-func (q *queue) setReplay(entries []queued) {
-	q.replay = entries
-	for _, e := range entries {
-		n := e.msgs()
-		q.msgs += n
-		q.published += n
-		q.replayed += n
-		q.admitted += n
-	}
+	return q.items.Len() == 0 && len(q.replay) == 0 && q.inRing == 0 && q.blocked == nil
 }
 
 // push adds a batch that the subscription holds.
@@ -183,7 +171,7 @@ func (e queued) itemBytes() int {
 // subscriptions share. If either is full, the queue's Policy applies, unless other subscriptions
 // have to make room in the budget; see claimRoom.
 //
-// offer, stopBlocking and startReplay lock the subscription. The other methods of subscription here need it locked.
+// offer and stopBlocking lock the subscription. The other methods of subscription here need it locked.
 
 // offer adds the batch to the subscriber queue, or applies the policy if there is no room, and
 // then runs the feeder. offer never blocks.
@@ -193,6 +181,9 @@ func (e queued) itemBytes() int {
 func (s *subscription) offer(b *batch, w *waiter) {
 	s.mu.Lock()
 	defer s.unlock()
+	if s.cursor != nil && s.leaveInRing(b) {
+		return
+	}
 	if s.outbox.spared {
 		s.feed() // the client's window may have filled since, and then it is the outbox that drops
 	}
@@ -309,33 +300,6 @@ func (s *subscription) admitBlocked() {
 	q.push(b)
 	q.unblock()
 	s.wakeOthers = true // subscriptions that waited behind this one may proceed
-}
-
-// startReplay queues entries for replay and returns the offset at which the subscription starts.
-// Replayed batches can stay in memory long after the stream's replay ring has dropped them, so only
-// the newest entries that fit the tenant's part of the total budget are kept.
-//
-// startReplay takes over the references to all entries. It must be called at most once, before the
-// first offer, with at least one entry.
-func (s *subscription) startReplay(entries []queued) (from uint64) {
-	s.mu.Lock()
-	defer s.unlock()
-	firstKept := len(entries)
-	for firstKept > 0 && s.tryHold(entries[firstKept-1].batch) {
-		firstKept--
-	}
-	tooOld, kept := entries[:firstKept], entries[firstKept:]
-	if len(kept) > 0 {
-		from = kept[0].start()
-	} else {
-		from = tooOld[len(tooOld)-1].nextOffset()
-	}
-	for _, e := range entries {
-		e.release()
-	}
-	clear(tooOld) // kept shares this array, which must not keep the released batches in memory
-	s.queue.setReplay(kept)
-	return from
 }
 
 // A waiter lets one publish wait for all subscriber queues that have no room for it.

@@ -18,6 +18,10 @@ type Position struct {
 	// Stream is the only stream that accepts the position. If it is zero, as in a position that an earlier
 	// release has stored, every stream does.
 	Stream Scope `json:"stream,omitzero"`
+	// IngressMark tells the next subscription which of the messages that were dropped before they got an offset
+	// are news. It is 1 more than their number in this life. If it is 0, as in a position that an earlier release
+	// has stored, those that were dropped before that subscription go unreported.
+	IngressMark uint64 `json:"ingress_mark,omitzero"`
 }
 
 // checkStream returns an error if p is a place in another stream than scope.

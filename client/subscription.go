@@ -47,15 +47,18 @@ type Subscription struct {
 	readAll     atomic.Bool // readLoop has ended
 
 	// Owned by readLoop while it runs, and otherwise guarded by nextMu.
-	in      *frameReader // reads frames from source
-	account account
-	replay  replayPace
-	series  wire.Series
+	in        *frameReader // reads frames from source
+	account   account
+	replaying bool // the queue drops nothing; see sparesReplay
+	series    wire.Series
 
 	nextMu      sync.Mutex // held during Next; guards the fields in this group
 	decoder     eventDecoder
 	gap         Events        // what Next must report before the first frame of an event stream
 	life        string        // of the broker that has sent that stream
+	mark        uint64        // Position.IngressMark after gap
+	unnumbered  uint64        // the part of gap.Missed that never had an offset
+	pace        *replayPace   // of that stream; nil if Next need not report its progress
 	err         error         // why the subscription ended; every later Next returns it
 	unwatchStop func() bool   // calls off noticeStop; nil if that is not due
 	queue       *frameQueue   // nil unless reading ahead
@@ -175,14 +178,14 @@ func (s *Subscription) readFrom(o opening) {
 	s.source.Store(o.source)
 	s.in = o.source.in
 	s.in.measure(&s.wakeups)
-	s.account = account{next: o.gap.BaseOffset, nextKnown: o.gap.HasOffset}
-	s.replay.begin(o.source)
+	s.account = account{next: o.gap.BaseOffset, nextKnown: o.gap.HasOffset, mark: o.source.first.IngressMark, paced: o.source.pace != nil}
+	s.replaying = s.replaying || o.source.replayed > 0
 }
 
 // enter makes Next go on with the frames of a new event stream. The caller holds s.nextMu.
 func (s *Subscription) enter(e entry) {
 	s.decoder = eventDecoder{id: e.id, scope: s.scope}
-	s.gap, s.life = e.gap, e.life
+	s.gap, s.life, s.mark, s.unnumbered, s.pace = e.gap, e.life, e.mark, e.unnumbered, e.pace
 	if !s.gap.reportsLoss() { // otherwise the position stays until the application has been told
 		s.reportGap()
 	}
@@ -234,7 +237,7 @@ func (s *Subscription) Close() error {
 // reader any more: under the broker's block policy, an unread event stream would stall the publishers.
 // If the stream has already ended, cancelRead does nothing.
 func (s *Subscription) cancelRead() {
-	s.source.Load().stream.CancelRead(quic.StreamErrorCode(transport.CodeProtocol))
+	s.source.Load().cancelWith(transport.CodeProtocol)
 }
 
 // streamError converts an error of the QUIC stream into one of this package's errors.
@@ -246,10 +249,12 @@ func (s *Subscription) streamError(err error) error {
 	case errors.Is(err, io.EOF):
 		return io.EOF
 	case errors.As(err, &reset):
-		if !reset.Remote { // Close has cancelled the stream
+		if reset.Remote {
+			return &ResetError{SubscriptionID: s.ID(), Scope: s.scope, Code: uint64(reset.ErrorCode)}
+		}
+		if err = s.source.Load().pace.failure(); err == nil { // Close has cancelled the stream
 			return net.ErrClosed
 		}
-		return &ResetError{SubscriptionID: s.ID(), Scope: s.scope, Code: uint64(reset.ErrorCode)}
 	}
 	return fmt.Errorf("subscription %d of %s: %w", s.ID(), s.scope, markLost(err))
 }
@@ -319,6 +324,7 @@ func (c *Client) subscribe(ctx context.Context, scope Scope, o SubscribeOptions)
 func (s *Subscription) nextDirect(ctx context.Context, ev *Events) error {
 	for {
 		if !s.in.ready() { // the read below may block
+			s.reportWait()
 			s.watch.follow(ctx, s.source.Load().stream)
 		}
 		_, _, err := s.readEvents(&s.decoder, ev)
@@ -340,7 +346,7 @@ func (s *Subscription) nextDirect(ctx context.Context, ev *Events) error {
 		if !isNotice {
 			s.stats.countFrame(ev.Payloads)
 		}
-		s.countDelivered(spanOf(ev))
+		s.countDelivered(s.account.spanOf(ev))
 		s.mu.Unlock()
 		return nil
 	}

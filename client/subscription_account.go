@@ -12,6 +12,9 @@ type account struct {
 	next      uint64 // the offset at which the next frame should begin
 	nextKnown bool
 	notice    wire.EventNotice // the broker's latest
+	mark      uint64           // Position.IngressMark after that notice
+	paced     bool             // the broker waits for the progress of a replay
+	cost      uint64           // wire.ReplayCost of the messages that arrived meanwhile
 }
 
 // readEvents reads the next frame into ev, and sets ev.Missed to what the broker has dropped before it. A
@@ -37,6 +40,9 @@ func (s *Subscription) readEvents(d *eventDecoder, ev *Events) (wire.Header, []b
 		}
 		a.next, a.nextKnown = ev.nextOffset(), true
 	}
+	if a.paced {
+		a.cost += replayCost(ev.Payloads)
+	}
 	if d.notice != nil {
 		ev.Missed += s.takeNotice(*d.notice)
 	}
@@ -50,6 +56,11 @@ func (s *Subscription) takeNotice(n wire.EventNotice) (withoutOffset uint64) {
 	last := s.account.notice
 	s.account.notice = n
 	withoutOffset = increase(last.DroppedIngress, n.DroppedIngress)
+	s.account.mark += withoutOffset
+	if n.CaughtUp && s.account.paced {
+		s.source.Load().pace.end(nil)
+		s.account.paced, s.replaying = false, false
+	}
 	s.logDrop(checkpointIngress, withoutOffset)
 	s.logDrop(checkpointQueue, increase(last.DroppedQueue, n.DroppedQueue))
 	s.logDrop(checkpointWriter, increase(last.DroppedWriter, n.DroppedWriter))
@@ -69,18 +80,35 @@ func (s *Subscription) logDrop(at checkpoint, messages uint64) {
 type span struct {
 	missed, messages uint64
 	end              uint64 // the offset after it; 0 if the broker sends no offsets
+	mark, cost       uint64 // those of the account after it
 }
 
-func spanOf(ev *Events) span {
-	sp := span{missed: ev.Missed, messages: uint64(len(ev.Payloads))}
+// spanOf returns the span of the frame that was read last.
+func (a *account) spanOf(ev *Events) span {
+	sp := span{missed: ev.Missed, messages: uint64(len(ev.Payloads)), mark: a.mark, cost: a.cost}
 	if ev.HasOffset {
 		sp.end = ev.nextOffset()
 	}
 	return sp
 }
 
-// countDelivered records that Next returns a span. The caller holds s.mu.
+// countDelivered records that Next returns a span. The caller holds s.nextMu and s.mu.
 func (s *Subscription) countDelivered(sp span) {
 	s.stats.DeliveredMsgs += sp.messages
-	s.position.Offset = sp.end
+	s.position.Offset, s.position.IngressMark = sp.end, sp.mark
+	if s.pace != nil {
+		s.pace.took(sp.cost)
+	}
+}
+
+// after returns sp, with all of the span before it counted as missed.
+func (sp span) after(lost span) span {
+	sp.missed += lost.missed + lost.messages
+	return sp
+}
+
+// asMissed returns sp with its own messages counted as missed.
+func (sp span) asMissed() span {
+	sp.missed, sp.messages = sp.missed+sp.messages, 0
+	return sp
 }

@@ -45,15 +45,23 @@ type eventStream struct {
 	in        *frameReader
 	conn      *eventConn
 	localAddr string
-	first     Position // of its first message; zero if the broker does not say
-	replayed  uint64   // messages from first on that are older than the subscription; likewise
+	first     Position    // of its first message; zero if the broker does not say
+	replayed  uint64      // messages from first on that are older than the subscription; likewise
+	pace      *replayPace // nil unless the broker replays at the application's pace
 }
 
 // sendsNotices reports whether the broker tells of its drops and of a complete end.
 func (s *eventStream) sendsNotices() bool { return s.first.Life != "" }
 
 // cancel tells the broker to end the subscription.
-func (s *eventStream) cancel() { s.stream.CancelRead(quic.StreamErrorCode(transport.CodeDone)) }
+func (s *eventStream) cancel() { s.cancelWith(transport.CodeDone) }
+
+func (s *eventStream) cancelWith(code transport.ApplicationErrorCode) {
+	s.stream.CancelRead(quic.StreamErrorCode(code))
+	if s.pace != nil {
+		s.pace.end(nil)
+	}
+}
 
 // newEventConn takes over the connection of control, and starts to accept event streams on it.
 func newEventConn(c *Client, control *authStream) *eventConn {
@@ -158,6 +166,19 @@ func (e *eventConn) exchange(m wire.Subscribe) {
 			}
 		}
 	}
+}
+
+// tell sends a message that has no answer. ctx does not interrupt the write, which would leave a part of a frame behind.
+func (e *eventConn) tell(ctx context.Context, m wire.Message) error {
+	if err := e.lockControl(ctx); err != nil {
+		return err
+	}
+	defer e.controlMu.unlock()
+	_, err := e.control.stream.Write(wire.AppendMessage(nil, m))
+	if err != nil {
+		e.discardControl()
+	}
+	return err
 }
 
 // discardControl makes the next request open a new control stream. After some errors the broker
@@ -342,18 +363,6 @@ func (p *eventPool) removeSubscription(s *Subscription) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.subs, s)
-}
-
-// sharesConn reports whether s has its connection in common with another subscription.
-func (p *eventPool) sharesConn(s *Subscription) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for other := range p.subs {
-		if other != s && other.slot == s.slot {
-			return true
-		}
-	}
-	return false
 }
 
 func (p *eventPool) hasSubscriptions() bool {

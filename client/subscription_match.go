@@ -200,7 +200,14 @@ func (r *subscribeRequest) succeed(s *eventStream) {
 		s.cancel()
 		return
 	}
-	s.first, s.replayed = Position{Life: r.accepted.Life, Offset: r.accepted.Offset}, r.accepted.Replayed
+	a := r.accepted
+	if a.Life != "" {
+		s.first = Position{Life: a.Life, Offset: a.Offset, IngressMark: 1 + a.DroppedIngress}
+	}
+	s.replayed = a.Replayed
+	if a.Paced {
+		s.pace = startPace(s)
+	}
 	r.result <- subscribeResult{stream: s}
 }
 

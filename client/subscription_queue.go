@@ -74,7 +74,7 @@ func wake(waiter chan<- struct{}) {
 	}
 }
 
-// maxBytesAhead bounds the queue under PolicyBlock.
+// maxBytesAhead bounds the queue under PolicyBlock, and during a replay.
 const maxBytesAhead = 64 << 20
 
 // noticeStop has readAheadToEnd called, now or when Next returns. It does not wait for Next, because a wait for a
@@ -177,10 +177,9 @@ func (s *Subscription) fillQueue() error {
 		}
 		if decoder.notice != nil {
 			s.mu.Lock()
-			s.queue.miss(spanOf(&ev))
+			s.queue.miss(s.account.spanOf(&ev))
 			s.mu.Unlock()
 		} else {
-			s.paceReplay(&ev)
 			s.logDrop(checkpointClient, s.enqueue(header, body, &ev))
 		}
 		wake(s.queue.changed)
@@ -192,30 +191,34 @@ func (s *Subscription) fillQueue() error {
 
 // miss counts all of a span as missed after the newest frame.
 func (q *frameQueue) miss(sp span) {
-	q.tail = span{missed: q.tail.missed + sp.missed + sp.messages, end: sp.end}
+	q.tail = sp.asMissed().after(q.tail)
 }
 
 // missPopped counts the frame that was popped last as missed before the seam or the frame that follows it.
 func (q *frameQueue) missPopped(sp span) {
-	missed := sp.missed + sp.messages
 	for i := range q.seams {
 		if at := &q.seams[i]; at.after == q.popped {
-			at.tail = span{missed: at.tail.missed + missed, end: max(at.tail.end, sp.end)}
+			if at.tail == (span{}) {
+				at.tail = sp.asMissed()
+			} else {
+				at.tail = at.tail.after(sp)
+			}
 			return
 		}
 	}
-	q.frames.Front().missed += missed
+	front := q.frames.Front()
+	front.span = front.after(sp)
 }
 
 // enqueue counts a frame that has arrived and queues a copy of it. If the queue is full, it drops
 // the oldest frame or the new one, as the policy says, and returns the number of its messages.
 func (s *Subscription) enqueue(header wire.Header, body []byte, ev *Events) (dropped uint64) {
-	arrived := spanOf(ev)
+	arrived := s.account.spanOf(ev)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stats.countFrame(ev.Payloads)
 	switch {
-	case s.replay.active || !s.queue.mustDrop():
+	case s.replaying && s.sparesReplay(ev), !s.queue.mustDrop():
 		s.pushCopy(header, body, arrived)
 		return 0
 	case s.queue.policy == PolicyDropOld:
@@ -295,6 +298,7 @@ func (s *Subscription) nextQueued(ctx context.Context) (Events, error) {
 		if endErr != nil {
 			return Events{}, endErr
 		}
+		s.reportWait()
 		select {
 		case <-s.queue.changed:
 		case <-ctx.Done():

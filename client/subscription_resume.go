@@ -12,8 +12,9 @@ import (
 
 // An opening is a new event stream, with what lies between it and the position that was asked for.
 type opening struct {
-	source *eventStream
-	gap    Events // has no payloads; its offset is the one from which the stream is accounted for
+	source     *eventStream
+	gap        Events // has no payloads; its offset is the one from which the stream is accounted for
+	unnumbered uint64 // the part of gap.Missed that the broker dropped before it had offsets
 }
 
 // open asks the broker for an event stream that goes on at from, or without a position at s.start.
@@ -27,6 +28,7 @@ func (s *Subscription) open(ctx context.Context, from Position) (opening, error)
 		request := wire.Subscribe{Scope: s.scope, Notices: true, Life: from.Life, Series: s.series}
 		if start != (Start{}) {
 			request.Start = &start
+			request.ReplayWindow, request.Sheds = conn.replayWindow(), s.client.cfg.SubQueuePolicy != PolicyBlock
 		}
 		return conn.subscribe(ctx, request)
 	}
@@ -38,9 +40,9 @@ func (s *Subscription) open(ctx context.Context, from Position) (opening, error)
 	case err != nil:
 		return opening{}, err
 	case source.sendsNotices():
-		return openingAt(source, source.first.Offset, false), nil
+		return openingAt(source, source.first, false), nil
 	case s.start.Kind == StartOffset:
-		return openingAt(source, s.start.Offset, false), nil
+		return openingAt(source, Position{Offset: s.start.Offset}, false), nil
 	}
 	return opening{source: source}, nil
 }
@@ -57,7 +59,7 @@ func openFrom(from Position, ask func(Start) (*eventStream, error)) (opening, er
 		}
 		switch {
 		case err == nil && source.first.Life == from.Life:
-			return openingAt(source, from.Offset, lifeUnknown), nil
+			return openingAt(source, from, lifeUnknown), nil
 		case err == nil: // only one of the two lives has a name, so the broker could not compare them
 			source.cancel()
 		case !errors.As(err, &refusal):
@@ -68,33 +70,43 @@ func openFrom(from Position, ask func(Start) (*eventStream, error)) (opening, er
 			return opening{}, err
 		}
 		if source.first.Life != from.Life || lifeUnknown {
-			return openingAt(source, 0, true), nil
+			return openingAt(source, Position{IngressMark: 1}, true), nil
 		}
 		if source.first.Offset >= from.Offset {
-			return openingAt(source, from.Offset, false), nil
+			return openingAt(source, from, false), nil
 		}
 		source.cancel()
 		if refused && refusal.Reason != CursorTooOld { // no subscription has been at from
 			return opening{}, refusal
 		}
-		// The tenant had no room for the replay, and now it has.
+		// The tenant had no room for a lossless replay, and now it has.
 	}
 }
 
-// openingAt returns the opening for an application that is owed the messages from an offset on.
-func openingAt(source *eventStream, owed uint64, restarted bool) opening {
-	first := max(source.first.Offset, owed)
-	return opening{source, Events{BaseOffset: first, HasOffset: true, Missed: first - owed, Restarted: restarted}}
+// openingAt returns the opening for an application that is owed the messages from a position on.
+func openingAt(source *eventStream, owed Position, restarted bool) opening {
+	o := opening{source: source}
+	if owed.IngressMark > 0 {
+		o.unnumbered = max(source.first.IngressMark, owed.IngressMark) - owed.IngressMark
+	}
+	first := max(source.first.Offset, owed.Offset)
+	o.gap = Events{BaseOffset: first, HasOffset: true, Missed: first - owed.Offset + o.unnumbered, Restarted: restarted}
+	return o
 }
 
 // An entry is what Next needs of an opening. It can wait in the queue without keeping a connection in memory.
 type entry struct {
-	id   uint64
-	life string
-	gap  Events
+	id               uint64
+	life             string
+	gap              Events
+	mark, unnumbered uint64
+	pace             *replayPace
 }
 
-func (o opening) entry() entry { return entry{o.source.id, o.source.first.Life, o.gap} }
+func (o opening) entry() entry {
+	source := o.source
+	return entry{id: source.id, life: source.first.Life, gap: o.gap, mark: source.first.IngressMark, unnumbered: o.unnumbered, pace: source.pace}
+}
 
 // cutOff reports whether the subscription needs a new event stream, even if readLoop has not noticed it yet.
 func (s *Subscription) cutOff() bool {
@@ -116,7 +128,7 @@ func (s *Subscription) resume(cause error) error {
 	link.lost(cause)
 	s.pushSeam(seam{disconnected: cause})
 
-	from := Position{Life: s.source.Load().first.Life, Offset: s.account.next}
+	from := Position{Life: s.source.Load().first.Life, Offset: s.account.next, IngressMark: s.account.mark}
 	var o opening
 	err := link.retry(s.unclosed, nil, func(ctx context.Context) (err error) {
 		o, err = s.open(ctx, from)
@@ -144,11 +156,12 @@ func (s *Subscription) reportGap() Events {
 	if gap.Restarted {
 		s.client.losses.add(loss{text: "position lost to a restart of the broker", stream: s.scope}, 0)
 	}
-	if gap.Missed > 0 {
-		s.client.losses.add(loss{text: "messages too old for replay (log_capacity)", stream: s.scope}, gap.Missed)
+	s.logDrop(checkpointIngress, s.unnumbered)
+	if tooOld := gap.Missed - s.unnumbered; tooOld > 0 {
+		s.client.losses.add(loss{text: "messages too old for replay (log_capacity)", stream: s.scope}, tooOld)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.position = Position{Life: s.life, Offset: gap.BaseOffset}
+	s.position = Position{Life: s.life, Offset: gap.BaseOffset, IngressMark: s.mark}
 	return gap
 }

@@ -31,12 +31,13 @@ type Message = wire.Message
 
 // The requests of a client.
 type (
-	Auth        = wire.Auth
-	Publish     = wire.Publish
-	PublishMany = wire.PublishMany
-	Subscribe   = wire.Subscribe
-	CacheGet    = wire.CacheGet
-	CachePut    = wire.CachePut
+	Auth           = wire.Auth
+	Publish        = wire.Publish
+	PublishMany    = wire.PublishMany
+	Subscribe      = wire.Subscribe
+	CacheGet       = wire.CacheGet
+	CachePut       = wire.CachePut
+	ReplayProgress = wire.ReplayProgress
 )
 
 // Series names the streams that an Auth or a Subscribe replaces.

@@ -206,7 +206,7 @@ func TestReplayBesideAnotherTenant(t *testing.T) {
 // TestReplaysThatNobodyReads checks that replays count against SubscriberQueueMaxBytesTotal. Once
 // every unread replay kept a whole ring's messages in memory without any limit.
 func TestReplaysThatNobodyReads(t *testing.T) {
-	cfg := broker.Config{SubscriberQueueMaxBytesTotal: 2 * mib, RingMaxBytes: 1 * mib}
+	cfg := broker.Config{SubscriberQueueMaxBytesTotal: 1 * mib, RingMaxBytes: 1 * mib}
 	run(t, "each of another ring", cfg, func(t *testing.T, n *Net) {
 		p := n.Control(n.Dial())
 		id := uint64(0)
@@ -225,14 +225,12 @@ func TestReplaysThatNobodyReads(t *testing.T) {
 			idle = append(idle, c)
 		}
 		settle()
-		if st := n.Broker.Stats(); st.SubscriberHeld > 2*mib || st.LiveBatches > 30 {
-			t.Errorf("%d bytes held of 2 MiB, and %d batches of 100 kB", st.SubscriberHeld, st.LiveBatches)
+		if st := n.Broker.Stats(); st.SubscriberHeld > 1*mib || st.LiveBatches > 20 {
+			t.Errorf("%d bytes held of 1 MiB, and %d batches of 100 kB", st.SubscriberHeld, st.LiveBatches)
 		}
-		// A subscription with a start offset must be refused if it cannot begin exactly there.
-		start := offsetStart(id - 5)
-		s := n.Control(n.Dial())
-		s.Message(wire.Subscribe{Scope: Demo, Start: start})
-		s.Want(wire.SubscribeCursorError{Reason: "too_old", Requested: id - 5, Available: id})
+		// A further replay waits in the ring until there is room.
+		c := n.Dial()
+		_, ev := n.Subscribe(c, n.Control(c), Demo, offsetStart(id-5))
 		for _, c := range idle {
 			c.Close(transport.CodeDone, "")
 		}
@@ -240,11 +238,21 @@ func TestReplaysThatNobodyReads(t *testing.T) {
 		if held := n.Broker.Stats().SubscriberHeld; held != 0 {
 			t.Errorf("%d bytes are held for nobody", held)
 		}
-		c := n.Dial()
-		_, ev := n.Subscribe(c, n.Control(c), Demo, start)
 		n.must(ev.Uni.SetReadDeadline(time.Now().Add(time.Second)))
 		if got := count(ev, 5); got != 5 {
 			t.Errorf("%d of 5 messages came again", got)
+		}
+	})
+	lossless := broker.Config{SubscriberQueueMaxBytesTotal: 350_000, SubscriberQueuePolicy: broker.PolicyBlock, AckOnCommit: true}
+	run(t, "a lossless one must fit", lossless, func(t *testing.T, n *Net) {
+		s := n.Control(n.Dial())
+		for id := range uint64(5) {
+			s.PublishAcked(id, Demo, strings.Repeat("x", 100_000))
+			s.Want(wire.PublishAck{RequestID: id, OK: true})
+		}
+		s.Message(wire.Subscribe{Scope: Demo, Start: offsetStart(0)})
+		if refusal, ok := s.Next().(wire.SubscribeCursorError); !ok || refusal.Reason != wire.CursorTooOld || refusal.Available < 2 {
+			t.Errorf("got %+v, want a refusal of at least two messages as too old", refusal)
 		}
 	})
 }

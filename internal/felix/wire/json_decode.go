@@ -142,6 +142,14 @@ func (d *decoder) optUint64(f field) *uint64 {
 	return &n
 }
 
+// optCount decodes a number that is left out when it is 0.
+func (d *decoder) optCount(f field) uint64 {
+	if !d.has(f) {
+		return 0
+	}
+	return d.uint64(f)
+}
+
 func (d *decoder) flags(f field) Flags { return Flags(d.uintUpTo(f, math.MaxUint16)) }
 
 func (d *decoder) optAckMode(f field) *AckMode {
@@ -277,6 +285,12 @@ const (
 	fieldDroppedWriter
 	fieldEnd
 	fieldReplayed
+	fieldReplayWindow
+	fieldSheds
+	fieldPaced
+	fieldTaken
+	fieldWaitedAt
+	fieldCaughtUp
 
 	fieldCount // the number of fields above
 )
@@ -308,6 +322,12 @@ var fieldNames = [fieldCount]string{
 	fieldTTLMs:          "ttl_ms",
 	fieldNotices:        "notices",
 	fieldReplayed:       "replayed",
+	fieldReplayWindow:   "replay_window",
+	fieldSheds:          "sheds",
+	fieldPaced:          "paced",
+	fieldTaken:          "taken",
+	fieldWaitedAt:       "waited_at",
+	fieldCaughtUp:       "caught_up",
 	fieldLife:           "life",
 	fieldSeries:         "series",
 	fieldGeneration:     "generation",

@@ -29,6 +29,14 @@ func appendOptUintField(dst []byte, f field, v *uint64) []byte {
 	return appendUintField(dst, f, *v)
 }
 
+// appendOptCountField appends nothing if n is 0.
+func appendOptCountField(dst []byte, f field, n uint64) []byte {
+	if n == 0 {
+		return dst
+	}
+	return appendUintField(dst, f, n)
+}
+
 // appendOptTextField appends nothing if s is empty.
 func appendOptTextField(dst []byte, f field, s string) []byte {
 	if s == "" {

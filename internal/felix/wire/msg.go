@@ -84,6 +84,8 @@ func (d *decoder) message(typ []byte) Message {
 		return parseEventMany(d)
 	case typeEventNotice:
 		return parseEventNotice(d)
+	case typeReplayProgress:
+		return parseReplayProgress(d)
 	case typeCachePut:
 		return parseCachePut(d)
 	case typeCacheGet:

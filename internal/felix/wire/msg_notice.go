@@ -15,6 +15,8 @@ type EventNotice struct {
 	// DroppedQueue and DroppedWriter count the holes that checkpoints 5 and 6 have made.
 	DroppedQueue  uint64
 	DroppedWriter uint64
+	// CaughtUp marks the end of a paced replay; see ReplayProgress.
+	CaughtUp bool
 	// End marks the last frame before a shutdown. The broker leaves the stream open, and the client
 	// stops it to confirm that it has read everything.
 	End bool
@@ -28,6 +30,7 @@ func (m EventNotice) appendFields(dst []byte) []byte {
 	dst = appendUintField(dst, fieldDroppedIngress, m.DroppedIngress)
 	dst = appendUintField(dst, fieldDroppedQueue, m.DroppedQueue)
 	dst = appendUintField(dst, fieldDroppedWriter, m.DroppedWriter)
+	dst = appendOptBoolField(dst, fieldCaughtUp, m.CaughtUp)
 	return appendOptBoolField(dst, fieldEnd, m.End)
 }
 
@@ -37,6 +40,7 @@ func parseEventNotice(d *decoder) EventNotice {
 		DroppedIngress: d.uint64(fieldDroppedIngress),
 		DroppedQueue:   d.uint64(fieldDroppedQueue),
 		DroppedWriter:  d.uint64(fieldDroppedWriter),
+		CaughtUp:       d.optBool(fieldCaughtUp),
 		End:            d.optBool(fieldEnd),
 	}
 }

@@ -33,6 +33,10 @@ type Subscribe struct {
 	Life string
 	// Series keeps a subscription that the client has lost from blocking the stream.
 	Series Series
+	// ReplayWindow, unless it is 0, asks for the extension that ReplayProgress describes. It needs Notices.
+	ReplayWindow uint64
+	// Sheds says that the client would rather lose messages than hold up a publisher. It counts only with ReplayWindow.
+	Sheds bool
 }
 
 // Type returns "subscribe".
@@ -44,7 +48,9 @@ func (m Subscribe) appendFields(dst []byte) []byte {
 	dst = appendStartField(dst, m.Start)
 	dst = m.Series.appendFields(dst)
 	dst = appendOptBoolField(dst, fieldNotices, m.Notices)
-	return appendOptTextField(dst, fieldLife, m.Life)
+	dst = appendOptTextField(dst, fieldLife, m.Life)
+	dst = appendOptCountField(dst, fieldReplayWindow, m.ReplayWindow)
+	return appendOptBoolField(dst, fieldSheds, m.Sheds)
 }
 
 func parseSubscribe(d *decoder) Subscribe {
@@ -55,6 +61,8 @@ func parseSubscribe(d *decoder) Subscribe {
 		Series:         parseSeries(d),
 		Notices:        d.optBool(fieldNotices),
 		Life:           d.optText(fieldLife),
+		ReplayWindow:   d.optCount(fieldReplayWindow),
+		Sheds:          d.optBool(fieldSheds),
 	}
 }
 
@@ -69,6 +77,11 @@ type Subscribed struct {
 	Offset uint64
 	// Replayed counts the messages from Offset on that were published before the subscription. It is sent only with Life.
 	Replayed uint64
+	// DroppedIngress counts the messages that the stream has lost in this life before they got an offset. The counts
+	// of EventNotice come on top of it. It is sent only with Life.
+	DroppedIngress uint64
+	// Paced grants Subscribe.ReplayWindow. It is sent only with Life.
+	Paced bool
 }
 
 // Type returns "subscribed".
@@ -81,19 +94,18 @@ func (m Subscribed) appendFields(dst []byte) []byte {
 	}
 	dst = appendTextField(dst, fieldLife, m.Life)
 	dst = appendUintField(dst, fieldOffset, m.Offset)
-	if m.Replayed == 0 {
-		return dst
-	}
-	return appendUintField(dst, fieldReplayed, m.Replayed)
+	dst = appendOptCountField(dst, fieldReplayed, m.Replayed)
+	dst = appendOptCountField(dst, fieldDroppedIngress, m.DroppedIngress)
+	return appendOptBoolField(dst, fieldPaced, m.Paced)
 }
 
 func parseSubscribed(d *decoder) Subscribed {
 	m := Subscribed{SubscriptionID: d.uint64(fieldSubscriptionID), Life: d.optText(fieldLife)}
 	if m.Life != "" {
 		m.Offset = d.uint64(fieldOffset)
-		if n := d.optUint64(fieldReplayed); n != nil {
-			m.Replayed = *n
-		}
+		m.Replayed = d.optCount(fieldReplayed)
+		m.DroppedIngress = d.optCount(fieldDroppedIngress)
+		m.Paced = d.optBool(fieldPaced)
 	}
 	return m
 }

@@ -65,6 +65,9 @@ type subscription struct {
 	notices notices
 	held    holdings // the batches in queue, outbox and group
 
+	// groupCopied is set while the writer writes a copy of the group, whose batches can then be given up without loss.
+	groupCopied atomic.Bool
+
 	// egress is the number of bytes in outbox and group. It is limited to the subscription's share
 	// of the connection's Config.SubscriberEgressMaxBytes.
 	egress     int64

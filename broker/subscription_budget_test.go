@@ -181,7 +181,7 @@ func TestTotalOrder(t *testing.T) {
 func pumpTest(sub *subscription) {
 	for {
 		sub.mu.Lock()
-		if len(sub.group.entries) > 0 {
+		if !sub.group.empty() {
 			sub.endWrite(true)
 		}
 		more := sub.nextStep() == stepWrite

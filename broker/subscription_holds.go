@@ -11,7 +11,7 @@ type holdings struct {
 	batches int
 	bytes   int64 // their memoryBytes, whether or not other subscriptions hold them too
 
-	behind      bool          // it has held two batches at once since it last held none
+	behind      bool          // it has held two batches at once since a write last left it none
 	behindSince time.Duration // when that began, on the clock of subscription.now
 }
 
@@ -94,7 +94,6 @@ func (s *subscription) endHold(b *batch) (freed int64) {
 	h, size := &s.held, b.memoryBytes()
 	h.batches--
 	h.bytes -= size
-	h.behind = h.behind && h.batches > 0
 	freed = h.nextEntryBytes()
 	if b.holders.Add(-1) == 0 {
 		freed += size

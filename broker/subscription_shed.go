@@ -146,17 +146,23 @@ func (c claim) level(backlogs []backlog, floor int64) bool {
 	return false
 }
 
-// shedTo drops batches for the claim until the subscription holds at most level bytes, or only those that are being written.
+// shedTo drops batches for the claim until the subscription holds at most level bytes, or only one that is being written.
 func (s *subscription) shedTo(level int64, c claim) {
 	s.mu.Lock()
 	defer s.unlock()
 	for s.held.bytes > level && s.canShed() && c.reaches(s.memory) {
-		s.shedOne()
+		if s.groupCopied.Load() {
+			s.letGoOfGroup()
+		} else {
+			s.shedOne()
+		}
 	}
 }
 
-// canShed reports whether shedOne has something to drop. The caller must hold s.mu.
-func (s *subscription) canShed() bool { return s.queue.items.Len() > 0 || s.canShedFrame() }
+// canShed reports whether shedTo has something to give up. The caller must hold s.mu.
+func (s *subscription) canShed() bool {
+	return s.groupCopied.Load() || s.queue.items.Len() > 0 || s.canShedFrame()
+}
 
 func (s *subscription) canShedFrame() bool { return s.outbox.frames.Len() > 0 && !s.catchingUp }
 

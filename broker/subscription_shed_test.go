@@ -130,3 +130,24 @@ func TestDropOldKeepsTheNewestOfASharedBacklog(t *testing.T) {
 		}
 	}
 }
+
+// Tiny batches take far more memory than the one write that joins them, and that write may never end.
+func TestStalledWriteGivesUpWhatItHasCopied(t *testing.T) {
+	b := testBroker(t, Config{SubscriberQueueMaxBytesTotal: 1_000_000, EventBatchMaxDelay: time.Hour}, 2)
+	stalled := crowd{subs: 1, batches: 900, size: batchOverheadBytes}.play(t, b)[0]
+	var sound *subscription
+	sink := stalled.send.(*testSink)
+	sink.write = func(int) error {
+		sound = crowd{stream: 1, subs: 1, batches: 20, size: 20_000}.play(t, b)[0]
+		return nil
+	}
+	stalled.mu.Lock()
+	stalled.nextStep()
+	stalled.unlock()
+	if _, err := stalled.write(); err != nil {
+		t.Fatal(err)
+	}
+	if wantWrittenOrDropped(t, stalled) || wantWrittenOrDropped(t, sound) {
+		t.Errorf("messages are lost: %+v, %+v", account(stalled), account(sound))
+	}
+}

@@ -34,9 +34,13 @@ type writeGroup struct {
 	entries []queued // the batches of all frames, in order
 	msgs    uint64   // messages in all frames
 	held    int64    // bytes that the frames add to s.egress, the unwritten bytes of the subscription
+
+	// Set by letGoOfGroup, in the place of entries.
+	batches, payloadBytes uint64
+	nextOffset            uint64
 }
 
-func (g *writeGroup) empty() bool { return len(g.entries) == 0 }
+func (g *writeGroup) empty() bool { return len(g.frames) == 0 }
 
 // writeLoop is the writer goroutine. It writes until the subscription ends or is drained.
 func (s *subscription) writeLoop() {
@@ -59,10 +63,11 @@ func (s *subscription) writeLoop() {
 
 // timedWrite writes the group, and measures and traces the write.
 func (s *subscription) timedWrite() (wrote int, elapsed time.Duration, err error) {
+	traced := s.groupTraced() // before the write, during which the group may lose its entries
 	began := time.Now()
 	wrote, err = s.write()
 	elapsed = time.Since(began)
-	if err == nil && s.groupTraced() {
+	if err == nil && traced {
 		s.traceWrite(began, began.Add(elapsed))
 	}
 	if err == nil && s.writeWatch != nil {
@@ -164,27 +169,39 @@ func (s *subscription) fillGroup() {
 	}
 }
 
+// letGoOfGroup ends the holds of the group's batches, which the write needs no longer.
+func (s *subscription) letGoOfGroup() {
+	g := &s.group
+	if s.groupCopied.Load() {
+		s.groupCopied.Store(false)
+	}
+	var freed int64
+	for _, e := range g.entries {
+		g.batches++
+		g.payloadBytes += uint64(e.payloadBytes())
+		g.nextOffset = e.nextOffset()
+		freed += s.endHold(e.batch)
+	}
+	clear(g.entries) // the slice is reused, and must not keep the batches in memory
+	g.entries = g.entries[:0]
+	s.returnMemory(freed)
+}
+
 // endWrite empties the group after its write. It counts the messages and returns the memory that
 // they held. If the write failed, it ends the subscription.
 func (s *subscription) endWrite(ok bool) {
 	g := &s.group
-	s.notices.known = g.entries[len(g.entries)-1].nextOffset()
-	var payload uint64
-	var freed int64
-	for i, e := range g.entries {
-		payload += uint64(e.payloadBytes())
-		freed += s.endHold(e.batch)
-		g.entries[i] = queued{} // the slice is reused, and must not keep the batch in memory
-	}
+	s.letGoOfGroup()
+	s.notices.known = g.nextOffset
+	s.held.behind = s.held.behind && s.held.batches > 0
 	if ok {
 		s.written += g.msgs
-		s.writtenBytes += payload
-		s.writes.Record(uint64(len(g.entries)), payload)
+		s.writtenBytes += g.payloadBytes
+		s.writes.Record(g.batches, g.payloadBytes)
 	} else {
 		s.discarded += g.msgs
 	}
 	s.egress -= g.held
-	s.returnMemory(freed)
 	*g = writeGroup{frames: g.frames[:0], entries: g.entries[:0]}
 	if !ok {
 		s.end()
@@ -273,7 +290,7 @@ func (s *subscription) tryWrite(out []byte) bool {
 // client that needs another form.
 
 // write writes the group and returns when QUIC has accepted all of it. It needs no lock, because no
-// other goroutine changes the group while the writer is busy.
+// other goroutine changes the group until groupCopied is set.
 func (s *subscription) write() (int, error) {
 	g := &s.group
 	if len(g.entries) != 1 {
@@ -324,7 +341,10 @@ func (s *subscription) writeJoined() (int, error) {
 		out = s.appendFrame(out, rest[:f.entries])
 		rest = rest[f.entries:]
 	}
-	*buf = out // append may have replaced it by a larger one
+	*buf = out                                   // append may have replaced it by a larger one
+	if len(out) <= maxJoin && !s.groupTraced() { // a larger buffer is more than every subscription is allowed
+		s.groupCopied.Store(true)
+	}
 	return s.send.Write(out)
 }
 

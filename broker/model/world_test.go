@@ -1,6 +1,7 @@
 package model_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/tls"
@@ -25,6 +26,7 @@ var (
 
 const (
 	keyID       = "k"
+	otherTenant = "globex"
 	latency     = time.Millisecond
 	idleTimeout = 5 * time.Second
 )
@@ -45,6 +47,7 @@ type world struct {
 	router               router
 	net                  simnet.Simnet
 	idleTimeout          time.Duration
+	streamWindow         int64
 	serverTLS, clientTLS *tls.Config
 	config               broker.Config
 
@@ -56,7 +59,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T, config broker.Config) *world {
-	w := &world{t: t, config: config, idleTimeout: idleTimeout, served: make(chan error, 1)}
+	w := &world{t: t, config: config, idleTimeout: idleTimeout, streamWindow: 16 << 10, served: make(chan error, 1)}
 	w.net.Router = &w.router
 	t.Cleanup(func() { w.net.Close() })
 	cert, key, err := endpoint.DevelopmentCertificate(time.Now())
@@ -67,9 +70,9 @@ func newWorld(t *testing.T, config broker.Config) *world {
 	w.must(err)
 	jwks, err := broker.JWKS(signingKey.Public().(ed25519.PublicKey), keyID)
 	w.must(err)
-	w.config.Verifier, err = broker.NewKeyring(map[string][]byte{orders.Tenant: jwks})
+	w.config.Verifier, err = broker.NewKeyring(map[string][]byte{orders.Tenant: jwks, otherTenant: jwks})
 	w.must(err)
-	w.config.Streams = []broker.Scope{orders}
+	w.config.Streams = append([]broker.Scope{orders}, config.Streams...)
 	return w
 }
 
@@ -82,21 +85,22 @@ func (w *world) must(err error) {
 
 // transport has small windows, so that few messages fill every queue.
 func (w *world) transport(addr func() *net.UDPAddr) endpoint.Config {
-	return endpoint.Config{StreamRecvWindow: 16 << 10, ConnRecvWindow: 256 << 10, IdleTimeout: w.idleTimeout,
+	return endpoint.Config{StreamRecvWindow: w.streamWindow, ConnRecvWindow: 256 << 10, IdleTimeout: w.idleTimeout,
 		ListenPacket: func(string, string) (net.PacketConn, error) {
 			return w.net.NewEndpoint(addr(), simnet.NodeBiDiLinkSettings{Latency: latency}), nil
 		}}
 }
 
 // shortToken returns a token that the broker accepts for two seconds.
-func shortToken(context.Context) (string, error) {
+func shortToken(tenant string) (string, error) {
 	const brokersLeeway = time.Minute
-	perms := []string{broker.ActionPublish.Permission("*"), broker.ActionSubscribe.Permission("*")}
-	return broker.MintToken(signingKey, keyID, orders.Tenant, perms, time.Now().Add(-brokersLeeway), 2*time.Second)
+	perms := []string{broker.ActionPublish.Permission("*"), broker.ActionSubscribe.Permission("*"), broker.ActionCacheRead.Permission("*")}
+	return broker.MintToken(signingKey, keyID, tenant, perms, time.Now().Add(-brokersLeeway), 2*time.Second)
 }
 
 func (w *world) dial(ctx context.Context, c client.Config) (*client.Client, error) {
-	c.Addr, c.TLS, c.Tenant, c.TokenFunc = brokerAddr.String(), w.clientTLS, orders.Tenant, shortToken
+	c.Addr, c.TLS, c.Tenant = brokerAddr.String(), w.clientTLS, cmp.Or(c.Tenant, orders.Tenant)
+	c.TokenFunc = func(context.Context) (string, error) { return shortToken(c.Tenant) }
 	c.PublishConnPool, c.PublishStreamsPerConn, c.EventConnPool = max(1, c.PublishConnPool), 1, max(1, c.EventConnPool)
 	c.Logger = slog.New(slog.DiscardHandler)
 	owner := c.Transport.Role

@@ -76,6 +76,16 @@ func (q *queue) pop() *batch { return q.removed(q.items.Pop()) }
 // popNewest is like pop for the newest batch.
 func (q *queue) popNewest() *batch { return q.removed(q.items.PopBack()) }
 
+// popNewestReplayed is like popNewest for replay.
+func (q *queue) popNewestReplayed() queued {
+	last := len(q.replay) - 1
+	e := q.replay[last]
+	q.replay[last] = queued{} // the array must not keep the batch in memory
+	q.replay = q.replay[:last]
+	q.msgs -= e.msgs()
+	return e
+}
+
 // removed updates the sums for a batch that has left items, and returns it.
 func (q *queue) removed(b *batch) *batch {
 	q.bytes -= b.frameBytes()

@@ -17,6 +17,7 @@ type cursor struct {
 	offered  uint64 // the offset after the last batch that was offered, which the ring gets a little earlier
 	claiming bool   // claimForCursor is running or planned
 	starved  bool   // the total budget has had no room since it last ran the feeder
+	rewound  bool   // it has given batches back, and takes none while a write lasts
 
 	// For a client that sets the pace, in the unit of wire.ReplayCost.
 	sent     uint64
@@ -28,8 +29,7 @@ type cursor struct {
 const (
 	notLevel = math.MaxUint64 // cursor.level until then
 
-	// A cursor takes replayStepBytes from the ring at a time, unless replayAheadBytes are still unwritten. What it has
-	// taken cannot be shed, so both are small.
+	// A cursor takes replayStepBytes from the ring at a time, unless replayAheadBytes are still unwritten.
 	replayStepBytes  = 64 << 10
 	replayAheadBytes = 192 << 10
 
@@ -122,10 +122,11 @@ func (s *subscription) advanceCursor() bool {
 		c.level = min(c.level, c.sent)
 	case s.replayWindow > 0 && c.sent-c.taken >= s.replayWindow && !s.draining:
 		c.level = notLevel
-	case s.egress >= replayAheadBytes:
+	case s.egress >= replayAheadBytes, c.rewound && !s.group.empty():
 		s.beginStall()
 		return false
 	default:
+		c.rewound = false
 		entries := s.lookInRing(replayStepBytes)
 		if s.takeStep(entries); len(entries) == 0 || len(s.queue.replay) > 0 {
 			return true
@@ -138,6 +139,24 @@ func (s *subscription) advanceCursor() bool {
 	}
 	s.endStall()
 	return false
+}
+
+// rewind takes the place of dropping e, the newest batch that the cursor has taken. It returns false if the cursor has since passed
+// messages that the ring has forgotten, and so e too.
+func (s *subscription) rewind(e queued) bool {
+	c, q := s.cursor, &s.queue
+	c.sent -= wire.ReplayCost(e.msgs(), uint64(e.payloadBytes()))
+	c.level, c.rewound = notLevel, true
+	s.beginStall() // so that the writer reruns the feeder
+	s.idle = false
+	s.work.Signal()
+	if e.nextOffset() != c.next {
+		return false
+	}
+	c.next = e.start()
+	q.inRing += e.msgs()
+	q.msgs += e.msgs()
+	return true
 }
 
 // claimForCursor makes room in the total budget for the cursor's next batch, and reruns the feeder, which cannot do that

@@ -161,20 +161,20 @@ func (s *subscription) shedTo(level int64, c claim) {
 
 // canShed reports whether shedTo has something to give up. The caller must hold s.mu.
 func (s *subscription) canShed() bool {
-	return s.groupCopied.Load() || s.queue.items.Len() > 0 || s.canShedFrame()
+	return s.groupCopied.Load() || s.queue.items.Len() > 0 || len(s.queue.replay) > 0 || s.outbox.frames.Len() > 0
 }
 
-func (s *subscription) canShedFrame() bool { return s.outbox.frames.Len() > 0 && !s.catchingUp }
-
 // shedOne drops a batch of the queue or a frame of the outbox: the oldest under PolicyDropOld, and otherwise the newest. The total
-// budget is a limit of checkpoint 5, so both count there. The caller must hold s.mu.
+// budget is a limit of checkpoint 5, so both count there. A replay leaves them in the ring instead. The caller must hold s.mu.
 func (s *subscription) shedOne() {
 	q, o := &s.queue, &s.outbox
-	oldest := q.policy == PolicyDropOld
+	oldest := q.policy == PolicyDropOld && s.cursor == nil
 	var f frame
 	batches := s.evicted[:0]
 	switch {
-	case oldest && s.canShedFrame():
+	case len(q.replay) > 0:
+		batches = append(batches, q.popNewestReplayed())
+	case oldest && o.frames.Len() > 0:
 		f, batches = o.pop(batches)
 	case oldest:
 		batches = append(batches, queued{batch: q.pop()})
@@ -185,9 +185,11 @@ func (s *subscription) shedOne() {
 	}
 	s.egress -= f.held
 	for _, e := range batches {
-		q.dropped += e.msgs()
-		s.stream.tenant.budgetDrops.Add(e.msgs())
-		s.reportDrop(dropTotalBytes, e)
+		if s.cursor == nil || !s.rewind(e) {
+			q.dropped += e.msgs()
+			s.stream.tenant.budgetDrops.Add(e.msgs())
+			s.reportDrop(dropTotalBytes, e)
+		}
 		s.letGo(e.batch)
 	}
 	clear(batches) // the slice is reused, and must not keep the batches in memory

@@ -335,9 +335,13 @@ func (r *reader) checkTold() error {
 	return nil
 }
 
-// checkUnharmed checks that a reader that keeps up has got everything, and without delay unless it had to catch up.
+// checkUnharmed checks that a reader that keeps up has got everything, and without delay unless it had to catch up. A replay of a
+// stream that stands still loses nothing, however slow it is.
 func (r *reader) checkUnharmed() error {
 	p := r.process
+	if r.replays && r.feed.burst == 0 && !r.stage.shortRing && r.missed > 0 {
+		return fmt.Errorf("it has missed %d messages that the ring holds", r.missed)
+	}
 	usesRing := r.replays || r.conduct == resumes || p.reconnects
 	if !r.conduct.keepsUp() || p.dies || p.holdsItselfUp() || r.stage.regime == overrun || usesRing && r.stage.shortRing {
 		return nil

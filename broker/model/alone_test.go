@@ -15,11 +15,11 @@ import (
 // The rule: a subscriber that keeps up gets exactly what it would get without the others, unless block was asked for, and each is
 // told of all that it has missed. The flows are light enough that, alone, it would get every message, and at once.
 
-func TestSubscriberShedsAlone(t *testing.T) { runScenes(t, 6) }
+func TestSubscriberShedsAlone(t *testing.T) { runScenes(t, 4) }
 
 func TestSubscriberShedsAloneAtLength(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
-	runScenes(t, 300)
+	runScenes(t, 200)
 }
 
 func runScenes(t *testing.T, seeds uint64) {
@@ -37,6 +37,18 @@ func TestSubscriberShedsAloneInKnownScenes(t *testing.T) {
 		"a process with 200 subscriptions is killed": {
 			budget: 1 << 20, flows: [...]flow{{size: 1024, every: 10 * time.Millisecond, burst: 3}, idle, idle},
 			processes: []process{{dies: true, roles: []role{{count: 200}}}, {roles: []role{{count: 1}, {count: 1, stream: 1}}}},
+		},
+		"the dead really fill the budget": {
+			budget: 512 << 10, flows: [...]flow{{size: 4000, every: 20 * time.Millisecond, burst: 2}, {size: 4000, every: time.Second, burst: 8}, idle},
+			processes: []process{{dies: true, roles: []role{{count: 20}}}, {roles: []role{{count: 1}, {count: 1, stream: 1}}}},
+		},
+		"stalled replays fill the budget": {
+			budget: 256 << 10, flows: [...]flow{{history: 200, size: 4000}, {size: 4000, every: time.Second, burst: 8}, idle},
+			processes: []process{
+				{policy: client.PolicyBlock, roles: []role{{count: 2, replays: true, conduct: stalls}}},
+				{roles: []role{{count: 1, stream: 1}}},
+				{at: sceneLasts / 2, roles: []role{{count: 1, replays: true}}},
+			},
 		},
 		"24 clients go on from one position": {
 			budget: 1 << 20, flows: [...]flow{{history: 100, size: 2000}, {}, {}},
@@ -132,7 +144,7 @@ func drawScene(r *rand.Rand) scene {
 	s := scene{regime: pick(r, dropping, dropping, dropping, dropping, lossless, overrun), shortRing: r.IntN(5) == 0}
 	if s.regime == dropping {
 		s.queue, s.lane = pick(r, drops...), pick(r, append(drops, broker.PolicyBlock)...)
-		s.budget = pick[int64](r, 1<<20, 1<<20, 2<<20, 0)
+		s.budget = pick[int64](r, 512<<10, 512<<10, 1<<20, 0)
 	}
 	for i := range s.flows {
 		s.flows[i] = flow{

@@ -53,7 +53,7 @@ func TestAComparisonLoadsAsItWasSaved(t *testing.T) {
 	for _, saved := range []Comparison{
 		{
 			Kind: gate.KindAB, Arms: Arms{arm("base", brokerOnly), arm("head", brokerOnly)}, Bench: gate.BenchHead, BenchInBase: true,
-			Canary: 0.2, Settles: &gate.Settled{Base: "one", Head: "other"}, RepeatArgs: []string{"main"}, Unequal: "acks", Unjudged: "client",
+			Canary: 0.2, Settles: &gate.Settled{Base: "one", Head: "other"}, RepeatArgs: []string{"main"}, Unequal: "acks", Behind: "head lacks a commit", Unjudged: "client",
 			Fitted: []string{"churn"}, RefusedScouts: []verdict.Scout{{Name: "tail", State: scout.LeftOut}},
 		},
 		{

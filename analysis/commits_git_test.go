@@ -136,6 +136,7 @@ func TestANameFindsWhatWasMeasured(t *testing.T) {
 		"measures the same again": func(d *developer) {
 			names := "compare " + d.measure(64, 100) + " " + d.measure(64, 150)
 			d.runs(names, 0, `^\S+ and \S+ are the same program with the same settings`)
+			d.runs(strings.Replace(names, "compare", "report --out -", 1), 0, `<h1[^>]*>[^<]*are the same program`)
 			d.runs(names+" --fail-on 60%", 0, `^[A-Z ]+: \S+ and \S+ are the same program`)
 			d.sh("echo 2 >main.c")
 			d.runs("compare HEAD "+d.measure(64, 400), 0, `^\S+ is worse`)

@@ -28,12 +28,14 @@ func (sr *Report) leadWithChange(p *Page) {
 	p.Folded = true
 
 	changes := c.LargestChanges()
-	if len(changes) == 0 {
-		return
+	if len(changes) > 0 {
+		p.Verdict = "The " + strings.Join(phrase.Each(changes, func(r *compare.Row) string { return changeText(c, r) }), ", but the ")
 	}
-	p.Verdict = "The " + strings.Join(phrase.Each(changes, func(r *compare.Row) string { return changeText(c, r) }), ", but the ")
 	if len(changes) == 1 {
 		p.Tone = toneOf(changes[0].Change())
+	}
+	if same := c.Sameness(); same != "" {
+		p.Verdict = same + ". " + p.Verdict
 	}
 }
 

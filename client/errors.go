@@ -46,8 +46,8 @@ var ErrUncommitted = errors.New("publish not yet committed")
 
 // hasReason reports whether target is the reason that the broker's message gives for a refusal.
 func hasReason(message string, target error) bool {
-	return target == ErrOverloaded && strings.HasPrefix(message, wire.PrefixOverloaded) ||
-		target == ErrUnknownStream && strings.HasPrefix(message, wire.PrefixUnknownStream)
+	return errors.Is(target, ErrOverloaded) && strings.HasPrefix(message, wire.PrefixOverloaded) ||
+		errors.Is(target, ErrUnknownStream) && strings.HasPrefix(message, wire.PrefixUnknownStream)
 }
 
 // ErrMisaddressed ends a subscription to which the broker has sent a batch with the id of another.

@@ -295,11 +295,11 @@ func (r *reader) read(sub *client.Subscription, limit time.Duration) {
 			r.arrived = append(r.arrived, arrival{binary.BigEndian.Uint64(payload), r.told, time.Now()})
 			r.told++
 		}
-		switch n := time.Duration(len(events.Payloads)); r.conduct {
+		switch n := len(events.Payloads); r.conduct {
 		case plods:
-			time.Sleep(n * plodPace)
+			time.Sleep(time.Duration(n) * plodPace)
 		case crawls:
-			sleep(n*crawlPace, r.stage.over)
+			sleep(time.Duration(n)*crawlPace, r.stage.over)
 		default:
 		}
 	}

@@ -35,7 +35,7 @@ func (s *session) keepTelling(topic string, uptime int) {
 	a := s.server
 	value := map[string]string{
 		"$SYS/broker/version": "mosquitto version 2.0.18", "$SYS/broker/uptime": fmt.Sprint(uptime, " seconds"),
-		"$SYS/broker/publish/messages/dropped": fmt.Sprint(a.shed),
+		"$SYS/broker/publish/messages/dropped": fmt.Sprint(a.shed), "$SYS/broker/store/messages/count": "0",
 	}[topic]
 	if value == "" || s.offline {
 		return

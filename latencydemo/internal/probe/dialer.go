@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 
 	"felix/internal/felix/transport"
 )
@@ -82,11 +83,13 @@ func (d *dialer) dialTCP(ctx context.Context) (stream, error) {
 	return s, nil
 }
 
-// close closes every connection that d has opened.
+// close closes every connection that d has opened. It closes them together, because each lingers for a few round trips.
 func (d *dialer) close() {
+	var closing sync.WaitGroup
+	defer closing.Wait()
 	for _, c := range d.quicConns {
 		if c != nil {
-			_ = c.Close(transport.CodeDone, "done") // fails only if the connection is already closed
+			closing.Go(func() { _ = c.Close(transport.CodeDone, "done") }) // fails only if it is already closed
 		}
 	}
 	for _, s := range d.tcpStreams {

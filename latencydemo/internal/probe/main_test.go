@@ -45,6 +45,7 @@ type bench struct {
 type shape struct {
 	network            Network
 	publishers, fanout int // for a single stream; without a relay, each publisher has its own stream
+	pubConns           int
 	echo, join, oneHop bool
 	// endpoint returns the transport configuration for each party: first relay, then subscribers, then
 	// publishers. If nil, real sockets are used.
@@ -98,7 +99,7 @@ func open(t testing.TB, s shape) *bench {
 	if s.oneHop {
 		dial.Addr = b.subs.Addr()
 	}
-	dial.Transport = s.endpoint()
+	dial.Conns, dial.Transport = s.pubConns, s.endpoint()
 	if b.pubs, err = OpenPublishers(ctx, PublishersConfig{Config: dial, Streams: pairs, Echo: s.echo, CoalesceWrites: s.join}); err != nil {
 		t.Fatal(err)
 	}

@@ -82,10 +82,12 @@ func (p *Publishers) Flush(ctx context.Context) error {
 // closes the connections. Later calls return the result of the first.
 func (p *Publishers) Close(ctx context.Context) error {
 	p.closeOnce.Do(func() {
-		var errs []error
-		for _, s := range p.streams {
-			errs = append(errs, s.finish(ctx))
+		errs := make([]error, len(p.streams))
+		var finishing sync.WaitGroup
+		for i, s := range p.streams {
+			finishing.Go(func() { errs[i] = s.finish(ctx) }) // each waits for a round trip
 		}
+		finishing.Wait()
 		p.abort()
 		p.closeErr = errors.Join(errs...)
 	})

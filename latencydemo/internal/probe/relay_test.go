@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/quic-go/quic-go/testutils/simnet"
 
 	"felix/internal/felix/transport"
@@ -418,6 +419,33 @@ func TestSimulatedEcho(t *testing.T) {
 	})
 }
 
+// Closing takes a few round trips, whatever the number of connections.
+func TestManyClientsCloseTogether(t *testing.T) {
+	type durations struct{ Publishers, Subscribers time.Duration }
+	closing := func(clients int) (took durations) {
+		synctest.Test(t, func(t *testing.T) {
+			b := open(t, shape{
+				network: QUIC, publishers: clients, pubConns: clients, fanout: clients,
+				endpoint: simulated(t, 1<<20), addr: relayAddr.String(),
+			})
+			start := time.Now()
+			if err := b.pubs.Close(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			took.Publishers = time.Since(start)
+			if err := b.subs.Close(); err != nil {
+				t.Fatal(err)
+			}
+			took.Subscribers = time.Since(start) - took.Publishers
+		})
+		return took
+	}
+	alike := cmp.Comparer(func(a, b time.Duration) bool { return max(a, b) < 2*min(a, b) })
+	if diff := cmp.Diff(closing(1), closing(20), alike); diff != "" {
+		t.Errorf("time to close (-one client +twenty):\n%s", diff)
+	}
+}
+
 var relayAddr = net.UDPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 4433}
 
 const linkLatency = 10 * time.Millisecond
@@ -430,7 +458,7 @@ func simulated(t *testing.T, window int64) func() transport.Config {
 		addr := net.UDPAddr{IP: net.IPv4(10, 0, 0, last), Port: 4433}
 		return n.NewEndpoint(&addr, simnet.NodeBiDiLinkSettings{Latency: linkLatency})
 	}
-	nodes := make([]*simnet.SimConn, 8)
+	nodes := make([]*simnet.SimConn, 100)
 	for i := range nodes {
 		nodes[i] = node(byte(i + 1))
 	}

@@ -78,13 +78,18 @@ func (f felixPublishers) Flush(ctx context.Context) error {
 
 // Close closes all pools and then all clients, even if some of them fail.
 func (f felixPublishers) Close(ctx context.Context) error {
-	const atOnce = 256 // each waits for a round trip
+	return errors.Join(closeTogether(ctx, f.pools), closeTogether(ctx, f.clients))
+}
+
+// closeTogether closes all pools or clients, and returns the first error. Each waits for a few round trips.
+func closeTogether[C interface{ Close(context.Context) error }](ctx context.Context, all []C) error {
+	const atOnce = 256
 	var closing errgroup.Group
 	closing.SetLimit(atOnce)
-	for _, pool := range f.pools {
-		closing.Go(func() error { return pool.Close(ctx) })
+	for _, c := range all {
+		closing.Go(func() error { return c.Close(ctx) })
 	}
-	return errors.Join(closing.Wait(), sut.CloseAll(ctx, f.clients))
+	return closing.Wait()
 }
 
 // Counts combines the statistics of all pools.
@@ -184,7 +189,7 @@ func (f felixSubscribers) Subscribe(ctx context.Context, stream, _ int) (driver.
 	return felixSubscription{s}, nil
 }
 
-func (f felixSubscribers) Close(ctx context.Context) error { return sut.CloseAll(ctx, f.clients) }
+func (f felixSubscribers) Close(ctx context.Context) error { return closeTogether(ctx, f.clients) }
 
 // felixSubscription implements driver.Subscription.
 type felixSubscription struct{ *client.Subscription }

@@ -56,6 +56,16 @@ func (e *AmbiguousLoginError) Unwrap() error { return e.Err }
 // Connect is the dialer behind every connection of a driver. It connects to s.Addr over TCP, and calls greet, which may begin TLS
 // with Secure and log in. If greet fails, the connection is closed. Otherwise it belongs to the caller.
 func (s *Server) Connect(ctx context.Context, greet func(context.Context, net.Conn) error) error {
+	end, err := s.Logins.Begin(ctx, s.Addr)
+	if err != nil {
+		return err
+	}
+	err = s.connect(ctx, greet)
+	end(err)
+	return err
+}
+
+func (s *Server) connect(ctx context.Context, greet func(context.Context, net.Conn) error) error {
 	dialer := net.Dialer{
 		KeepAlive: -1, // only the timeouts that the record names give up a silent server
 		Control:   func(_, _ string, socket syscall.RawConn) error { return socket.Control(netstat.UseAllSourcePorts) },
@@ -115,7 +125,7 @@ func turnedAway(err error) bool {
 
 // Dial is Connect for a client that logs in later. The connection has passed through Secure.
 func (s *Server) Dial(ctx context.Context) (conn net.Conn, err error) {
-	err = s.Connect(ctx, func(ctx context.Context, tcp net.Conn) (err error) {
+	err = s.connect(ctx, func(ctx context.Context, tcp net.Conn) (err error) {
 		conn, err = s.Secure(ctx, tcp)
 		return err
 	})

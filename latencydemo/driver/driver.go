@@ -151,6 +151,8 @@ type Server struct {
 	IdleTimeout time.Duration
 	// Taken counts the open connections that the server has accepted from the trial. Connect keeps it. It may be nil.
 	Taken *atomic.Int64
+	// Logins is set for clients that connect again and again. Connect keeps to it, and so must a library that reconnects by itself.
+	Logins *Logins
 
 	// Spare is nil except for Survey. It has the other known nodes. A survey must ask each for what only that one knows, and may
 	// ask any for the rest when this one has failed.

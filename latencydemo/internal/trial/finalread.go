@@ -111,6 +111,9 @@ func (t *trial) readLeg(ctx context.Context, l leg, clock *phaseClock) error {
 	if server, ours := t.broker.(*child.Handle); ours && (!server.Healthy() || t.excused().NoServer) {
 		return errors.New("the server is gone")
 	}
+	if t.LoginRefused != "" {
+		return errors.New("the server refuses the login")
+	}
 	r := &finalRead{
 		leg: l, nodes: l.access.KnownNodes(),
 		patience: max(t.Sizes.IdleTimeout, 30*time.Second, t.excused().SlowAnswer), unacked: t.Case.OnlyWrites(),
@@ -145,7 +148,8 @@ type finalRead struct {
 	unacked  bool          // nothing has shown that the server has read what was written
 
 	unread     map[*finalread.Search]int // the streams of each that have not been read to their end
-	progressAt time.Time                 // when a missing message was found, or a stream was finished
+	logins     driver.Logins
+	progressAt time.Time // when a missing message was found, or a stream was finished
 }
 
 // run returns why a stream could not be read to its end, or nil. Streams take turns, so that one does not hide the others.
@@ -161,9 +165,11 @@ func (r *finalRead) run(ctx context.Context) (failure error) {
 		if ctx.Err() != nil {
 			return errors.New("the run was interrupted")
 		}
-		switch err := r.read(ctx, queue[0], r.nodes[node%len(r.nodes)]); {
+		switch err := r.logins.Try(func() error { return r.read(ctx, queue[0], r.nodes[node%len(r.nodes)]) }); {
 		case err == nil:
 			r.progressAt = time.Now()
+		case r.logins.Err() != nil:
+			return err
 		case errors.Is(err, driver.ErrUnknown):
 			failure = err
 		case time.Since(r.progressAt) > r.patience:

@@ -35,6 +35,7 @@ func (t *trial) deliveries() []role.SubscriberProgress {
 	progress := t.subs.Progress()
 	subs := progress.Subs
 	t.subCuts = progress.Cuts
+	t.LoginRefused = cmp.Or(t.LoginRefused, progress.LoginRefused)
 	for _, kind := range workload.KindsOf(&t.Case) {
 		if ended := kinds[kind].ended; ended != nil {
 			subs = ended(t, subs)
@@ -194,7 +195,7 @@ func (t *trial) measurePhase(ctx context.Context) {
 
 	poll := func() (end bool) {
 		pub, subs := t.pubs.Progress(), t.arrivals()
-		t.LastSubs = subs
+		t.LastSubs, t.LoginRefused = subs, cmp.Or(t.LoginRefused, pub.LoginRefused)
 		now := &polled{pub: pub, subs: subs, reached: meter.update(pub, subs, t.proc.Clock.Now()), finished: meter.finished(subs)}
 		clock.done = hooks.share(t.MeasureLimits(), now)
 		t.report(runplan.Progress{
@@ -250,8 +251,16 @@ func (t *trial) endDrainIfCutShort(ctx context.Context, began time.Time, missing
 	return false
 }
 
-// invalidateIfSubscriberEnded reports whether a subscription ended prematurely, which invalidates the trial.
+// invalidateIfSubscriberEnded reports whether a subscription ended prematurely, or clients may not log in any more. Either
+// invalidates the trial.
 func (t *trial) invalidateIfSubscriberEnded(subs []role.SubscriberProgress) bool {
+	if t.LoginRefused != "" {
+		f := finding.CodeNotRecovered.Reason("not-recovered: the run ended because a login was refused twice: %s", t.LoginRefused)
+		f.Hint = "check whether the credentials have changed or expired; further attempts could lock the account"
+		t.Add(f)
+		t.GaveUp = "the login was refused"
+		return true
+	}
 	for i, s := range subs {
 		if s.Err != "" {
 			hint := ""

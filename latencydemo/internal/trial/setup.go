@@ -10,6 +10,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
+	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/ranks"
 	"felix/latencydemo/internal/trial/role"
@@ -98,6 +99,7 @@ func (t *trial) startServer(ctx context.Context) (err error) {
 	if t.Remove != "" {
 		return nil
 	}
+	t.access.LoadLogins = new(driver.Logins)
 	if err = t.admitLoad(ctx); err == nil && t.UsersServer {
 		t.checkDelay, err = target.Check(ctx, t.Plan, t.access)
 	}

@@ -93,7 +93,8 @@ func wantsSASL(err error) bool {
 func connectWith(ctx context.Context, t *driver.Trial, s *driver.Server, mechanism string) (*cluster, error) {
 	c := &cluster{mechanism: mechanism, options: []kgo.Opt{
 		kgo.SeedBrokers(s.Addr),
-		kgo.Dialer(dialer(t, s)),
+		inTurn(s, dialer(t, s)),
+		kgo.WithHooks(loginHook{}),
 		kgo.ClientID(cmp.Or(t.Set[setClientID], usualClientID)),
 		kgo.DisableClientMetrics(),
 		// The library's pauses of up to 5 s would count as the time that the server needs to recover.
@@ -171,7 +172,7 @@ func login(s *driver.Server, mechanism string) sasl.Mechanism {
 
 // dialer connects to the address that a broker advertises. But an emulated link leads to one node, whose own address would
 // bypass the link.
-func dialer(t *driver.Trial, s *driver.Server) func(ctx context.Context, network, addr string) (net.Conn, error) {
+func dialer(t *driver.Trial, s *driver.Server) dialFunc {
 	viaLink := t.Case.Link != driver.Case{}.Link
 	return func(ctx context.Context, _, addr string) (conn net.Conn, err error) {
 		broker := *s

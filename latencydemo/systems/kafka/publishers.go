@@ -246,7 +246,9 @@ func (b *batch) fail(r *kgo.Record, err error) {
 	if isFinal(err) {
 		b.refused++
 	}
-	if isDenied(err) {
+	if refusesLogin(err) { // driver.Logins decides whether that is final
+		b.producer.failure.Fail(fmt.Errorf("publish to %s: %w", r.Topic, err))
+	} else if isDenied(err) {
 		b.producer.failure.Fail(driver.Permanent(fmt.Errorf("publish to %s: %w", r.Topic, err)))
 	}
 }

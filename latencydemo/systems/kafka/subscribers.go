@@ -50,7 +50,7 @@ func (system) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Server
 // Subscribe starts a consumer. It begins at offsets that are known already, so it misses nothing while it connects.
 func (s *subscribers) Subscribe(_ context.Context, stream, i int) (driver.Subscription, error) {
 	topic := s.server.Streams[stream]
-	c := &consumer{topic: topic, failed: s.failed, mayDrop: retentionDrops(s.trial), next: map[int32]int64{}}
+	c := &consumer{topic: topic, failed: s.failed, mayDrop: retentionDrops(s.trial), guarded: s.server.Logins != nil, next: map[int32]int64{}}
 	if s.trial.Case.Slow.TimeOf(stream, i) > 0 {
 		c.pollRecords = javaPollRecords
 	}
@@ -132,6 +132,7 @@ type consumer struct {
 	group       string // "" for a lone subscriber
 	failed      *driver.Failure
 	mayDrop     bool // whether the guarantee allows that retention deletes unread messages
+	guarded     bool // whether driver.Logins decides when a refused login is final
 	pollRecords int  // the most that a poll returns; 0 = all that was fetched
 	// outlasts is set by Settle in a case with a fault. The consumer then goes on after an error, because a new one would start
 	// at the end of the log.
@@ -189,7 +190,7 @@ func (c *consumer) Run(ctx context.Context, deliver func([][]byte)) error {
 
 // take delivers what a fetch has brought for one partition. It returns only errors from which the client does not recover.
 func (c *consumer) take(p *kgo.FetchPartition, deliver func([][]byte)) error {
-	if isDenied(p.Err) && c.outlasts.Load() {
+	if refusesLogin(p.Err) && c.guarded || isDenied(p.Err) && c.outlasts.Load() {
 		time.Sleep(pollInterval) // the library asks again at once
 		return nil
 	}

@@ -76,7 +76,7 @@ func timeToConnect(t *driver.Trial, s *driver.Server) driver.Timeout {
 func producerDialer(t *driver.Trial, s *driver.Server) kgo.Opt {
 	c, _ := parseTimeouts(t) // Promise has checked the settings
 	dial := dialer(t, s)
-	return kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
+	return inTurn(s, func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, network, addr)
 		if err != nil || t.Case.Acks == driver.AcksNone {
 			return conn, err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"sync"
@@ -55,7 +56,10 @@ func logIn(ctx context.Context, s *driver.Server, tcp net.Conn, beat time.Durati
 	c := &conn{socket: &socket{Conn: raw}, timeout: s.AtLeast(clients.ServerTimeout)}
 	properties := amqp.NewConnectionProperties()
 	properties.SetClientConnectionName("latencydemo")
-	config := amqp.Config{SASL: mechanisms(s), Vhost: vhostOf(s), Locale: "en_US", Properties: properties, Heartbeat: beat}
+	config := amqp.Config{Vhost: vhostOf(s), Locale: "en_US", Properties: properties, Heartbeat: beat}
+	for _, mechanism := range mechanisms(s) {
+		config.SASL = append(config.SASL, askingWhy{mechanism, properties})
+	}
 	err = c.ask(ctx, func() (err error) {
 		c.Connection, err = amqp.Open(c.socket, config)
 		return err
@@ -65,7 +69,11 @@ func logIn(ctx context.Context, s *driver.Server, tcp net.Conn, beat time.Durati
 		if s.TLS == nil && c.socket.gotTLSAlert.Load() {
 			return nil, driver.ErrNeedsTLS
 		}
-		err = loginError(err, config.Vhost, optional.OrZero(c.socket.readErr.Load()))
+		if readErr := optional.OrZero(c.socket.readErr.Load()); errors.Is(err, amqp.ErrCredentials) && tellsWhy(c.Connection) {
+			err = fmt.Errorf("the connection ended during the login: %w", cmp.Or(readErr, io.ErrUnexpectedEOF))
+		} else {
+			err = loginError(err, config.Vhost, readErr)
+		}
 		return nil, driver.Unanswered(err, c.socket.greeted.Load())
 	}
 	return c, nil
@@ -86,6 +94,29 @@ func mechanisms(s *driver.Server) []amqp.Authentication {
 		return []amqp.Authentication{&amqp.ExternalAuth{}, asGuest}
 	}
 	return []amqp.Authentication{asGuest}
+}
+
+// failureClose is the capability with which a server says that it refuses a login. Without it, it only hangs up, as it does when it
+// stops.
+const failureClose = "authentication_failure_close"
+
+// askingWhy adds failureClose to the capabilities of the client. The library replaces those just before it calls Response.
+type askingWhy struct {
+	amqp.Authentication
+	properties amqp.Table
+}
+
+func (a askingWhy) Response() string {
+	if capabilities, ok := a.properties["capabilities"].(amqp.Table); ok {
+		capabilities[failureClose] = true
+	}
+	return a.Authentication.Response()
+}
+
+func tellsWhy(c *amqp.Connection) bool {
+	capabilities, _ := c.Properties["capabilities"].(amqp.Table)
+	tells, _ := capabilities[failureClose].(bool)
+	return tells
 }
 
 // loginError names the cause of a failed handshake. The library reports only the text of readErr, the socket's error.

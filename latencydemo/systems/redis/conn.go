@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strconv"
 	"strings"
 
@@ -23,12 +24,8 @@ func connectTo(ctx context.Context, t *driver.Trial, s *driver.Server, database 
 		if err := c.Secure(ctx, s); err != nil {
 			return err
 		}
-		err := logIn(ctx, c, s)
-		if hasCode(err, "NOAUTH") || hasCode(err, "WRONGPASS") {
-			return fmt.Errorf("%w: %w", driver.ErrLogin, err)
-		}
-		if err != nil || database == 0 {
-			return orBusy(err)
+		if err := logIn(s, func(words ...string) error { return askOn(ctx, c, words...) }); err != nil || database == 0 {
+			return err
 		}
 		return askOn(ctx, c, "SELECT", strconv.Itoa(database))
 	})
@@ -46,8 +43,55 @@ func askOn(ctx context.Context, c *socket.Conn, words ...string) error {
 	})
 }
 
-func logIn(ctx context.Context, c *socket.Conn, s *driver.Server) error {
-	ask := func(words ...string) error { return askOn(ctx, c, words...) }
+// connectForLibrary opens a connection for go-redis, and sends the password if there is one. The library would send a wrong one
+// twice, in HELLO and in AUTH, and know nothing of s.Logins.
+func connectForLibrary(ctx context.Context, s *driver.Server) (conn net.Conn, err error) {
+	if password(s) == "" {
+		return s.Dial(ctx)
+	}
+	err = s.Connect(ctx, func(ctx context.Context, tcp net.Conn) (err error) {
+		if conn, err = s.Secure(ctx, tcp); err != nil {
+			return err
+		}
+		stop := context.AfterFunc(ctx, func() { _ = tcp.Close() }) // which alone ends a wait for a reply
+		err = logIn(s, func(words ...string) error { return askDirectly(conn, words...) })
+		if !stop() {
+			return ctx.Err()
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return conn, nil
+}
+
+// askDirectly is askOn for a plain connection, over which the server sends nothing but the reply.
+func askDirectly(conn net.Conn, words ...string) error {
+	_, _ = conn.Write(command(words...)) // if this fails the read does too, unless it finds the server's reason
+	var data []byte
+	for piece := make([]byte, 1<<10); ; {
+		n, readErr := conn.Read(piece)
+		data = append(data, piece[:n]...)
+		var r reply
+		if length, err := r.read(data); length > 0 {
+			return r.err()
+		} else if err = cmp.Or(err, readErr); err != nil {
+			return err
+		}
+	}
+}
+
+// logIn logs in through ask, which returns the error of the reply to a command.
+func logIn(s *driver.Server, ask func(words ...string) error) error {
+	err := authenticate(s, ask)
+	if hasCode(err, "NOAUTH") || hasCode(err, "WRONGPASS") || hasCode(err, "ERR invalid password") { // the last before Redis 6
+		return fmt.Errorf("%w: %w", driver.ErrLogin, err)
+	}
+	return orBusy(err)
+}
+
+func authenticate(s *driver.Server, ask func(words ...string) error) error {
 	if password(s) == "" {
 		if err := ask("PING"); !isNoPerm(err) { // a user may be allowed to publish and subscribe, but not to ping
 			return err

@@ -205,15 +205,13 @@ func dial(ctx context.Context, s *driver.Server, edits ...func(*redis.Options)) 
 	options := &redis.Options{
 		Dialer: func(ctx context.Context, _, _ string) (conn net.Conn, err error) {
 			err = connecting.Within(ctx, func(ctx context.Context) error {
-				conn, err = s.Dial(ctx)
+				conn, err = connectForLibrary(ctx, s)
 				return err
 			})
 			accepted.Store(err == nil)
 			return conn, err
 		},
 		Addr:             s.Addr,
-		Username:         s.User,
-		Password:         password(s),
 		Protocol:         2,
 		DisableIdentity:  true,
 		PoolSize:         1,
@@ -241,7 +239,7 @@ func dial(ctx context.Context, s *driver.Server, edits ...func(*redis.Options)) 
 	})
 	if err != nil && !isNoPerm(err) { // a user may be allowed to publish and subscribe, but not to ping
 		_ = c.Close() // err says more
-		if redis.IsAuthError(err) {
+		if redis.IsAuthError(err) && !errors.Is(err, driver.ErrLogin) {
 			err = fmt.Errorf("%w: %w", driver.ErrLogin, err)
 		}
 		return nil, err

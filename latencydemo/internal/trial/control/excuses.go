@@ -16,6 +16,8 @@ type Watched struct {
 	Fault      *FaultWatch
 	Outages    *OutageWatch // nil unless the plan Reconnects, or its fault has passed
 	Crowd      CrowdWatch
+
+	LoginRefused string // see role.Progress; of the side that has said so first
 }
 
 // CrowdWatch is what the runner has seen of the server's memory in a case with a crowd. See runrecord.Crowd.

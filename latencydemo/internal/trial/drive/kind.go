@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"felix/internal/plan/workload"
+	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -30,7 +31,8 @@ type hooks[Clients, One any] struct {
 	marked  calls[int64] // with the start of the measurement
 	stopped calls[*role.Result]
 
-	faultPassed func() // nil without a fault
+	faultPassed func()         // nil without a fault
+	logins      *driver.Logins // of all the clients that carry messages
 
 	// For a kind that has clients of its own. join is called before the first message, and leave before the driver's clients close.
 	join  func(ctx context.Context, a *role.Access, tag uint32) error

@@ -80,7 +80,7 @@ func subscriberRedialler(p *runplan.Plan, monitor *transport.Monitor) *redialler
 // policy is called once the first clients have connected through a.
 func (d *redialler[C]) policy(a *role.Access, log *redial.Log) redial.Policy[C] {
 	d.plan, d.access = new(*d.plan), a
-	return redial.Policy[C]{FaultDue: d.faultDue, Unplanned: log, Dial: d.dial}
+	return redial.Policy[C]{FaultDue: d.faultDue, Unplanned: log, Dial: d.dial, Logins: a.Logins}
 }
 
 func (d *redialler[C]) faultDue() bool { return d.access.FaultDue != nil && d.access.FaultDue() }
@@ -102,7 +102,12 @@ func (d *redialler[C]) dial(ctx context.Context) (C, error) {
 		}
 		ctx, cancel := context.WithTimeout(ctx, runplan.StartTimeout+own.Sizes.ExtraPatience()+runplan.ConnectTime(&own.Case))
 		defer cancel()
-		return d.open(t, ctx, ways[i], d.monitor, sut.Tracing{})
+		var clients C
+		err = d.access.Logins.Try(func() (err error) {
+			clients, err = d.open(t, ctx, ways[i], d.monitor, sut.Tracing{})
+			return err
+		})
+		return clients, err
 	}
 	return hedge.Attempts[C]{Count: len(ways), Stagger: stagger, Try: try, Discard: redial.Discard[C]}.First(ctx)
 }

@@ -98,6 +98,7 @@ func OpenPublishers(
 		return t.Publishers(ctx, a, s.monitor, sut.Tracing{Tracer: s.tracer, Clock: clock})
 	}
 	s.reconnect()
+	s.hooks.guardLogins()
 	for _, kind := range workload.KindsOf(&p.Case) {
 		if stepIn := clientKinds[kind].publishers; stepIn != nil {
 			stepIn(s)
@@ -368,7 +369,7 @@ func (s *publishers) Pass(positions []role.Position) {
 // Progress returns how much has been published since the mark. It must be called from one goroutine only.
 func (s *publishers) Progress() role.Progress {
 	s.sent.refresh(s.generators, s.changed)
-	p := role.Progress{Published: s.sent.messages, PublishedBytes: s.sent.bytes, Warm: s.warm.Load()}
+	p := role.Progress{Published: s.sent.messages, PublishedBytes: s.sent.bytes, Warm: s.warm.Load(), LoginRefused: s.hooks.loginRefused()}
 	if s.cuts != nil {
 		p.Cuts, p.ConnectedAt = s.cuts.Cuts(), s.connectedAt.Load()
 	}

@@ -161,6 +161,7 @@ func (r *requesters) subscribe(ctx context.Context, back wayBack) error {
 
 func (r *requesters) subscribeToStream(ctx context.Context, back wayBack, publisher int) (driver.Subscription, error) {
 	if r.second == nil {
+		back.access.Logins = r.pubs.hooks.logins
 		subs, err := back.subscribers(ctx, r.pubs.monitor, r.pubs.cuts)
 		if err != nil {
 			return nil, err

@@ -54,6 +54,7 @@ func (r *responders) open(ctx context.Context, a *role.Access, tag uint32) error
 	if redial.Responder(s.subs[0].members[0].subscription) == nil {
 		back, err := newWayBack(s.plan, a)
 		if err == nil {
+			back.access.Logins = s.hooks.logins
 			r.second, err = back.publishers(ctx, s.monitor, s.cuts)
 		}
 		if err != nil {

@@ -76,6 +76,7 @@ func OpenSubscribers(
 		return t.Subscribers(ctx, a, s.monitor, sut.Tracing{Tracer: s.tracer, Clock: clock})
 	}
 	s.reconnect()
+	s.hooks.guardLogins()
 	for _, kind := range workload.KindsOf(&p.Case) {
 		if stepIn := clientKinds[kind].subscribers; stepIn != nil {
 			stepIn(s)

@@ -22,6 +22,8 @@ type Policy[C Closer] struct {
 	Unplanned *Log // may be nil
 	// Dial opens a new set. Calls do not overlap.
 	Dial func(context.Context) (C, error)
+	// Logins may be nil. A subscription that has a connection of its own logs in after Dial.
+	Logins *driver.Logins
 }
 
 func (p *Policy[C]) goesOnAfter(err error) bool { return p.FaultDue() || p.Unplanned.takes(err) }

@@ -136,7 +136,7 @@ func (s *subscription) renew(ctx context.Context) (err error) {
 		if err := s.all.subscribing.Enter(ctx, 1); err != nil {
 			return err
 		}
-		err = s.subscribeAgain(ctx)
+		err = s.all.Logins.Try(func() error { return s.subscribeAgain(ctx) })
 		s.all.subscribing.Leave(1)
 		if err == nil {
 			return nil

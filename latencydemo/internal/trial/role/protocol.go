@@ -107,6 +107,8 @@ type Access struct {
 	Intact func(payload []byte) bool `json:"-"`
 
 	Guard *harm.Guard `json:"-"` // of the runner; nil in other processes, and if there is nothing to guard
+	// LoadLogins becomes Logins for the publishers and subscribers in the runner's process. It is nil in other processes.
+	LoadLogins *driver.Logins `json:"-"`
 	// ReportDeliveries says that the guard of the publishers needs to know how far the subscribers have come.
 	ReportDeliveries bool `json:"report_deliveries,omitempty"`
 
@@ -117,6 +119,7 @@ type Access struct {
 	ConnectTime *atomic.Int64         `json:"-"`
 	RoundTrip   func(time.Duration)   `json:"-"`
 	Observer    driver.Observer       `json:"-"`
+	Logins      *driver.Logins        `json:"-"`
 }
 
 // AllNodes returns the addresses that publishers and subscribers dial.
@@ -279,7 +282,8 @@ type Progress struct {
 	Replies        []SubscriberProgress `json:"replies,omitempty"` // of the publishers: what has come back from each of Subs
 	Failed         map[int]measure.Seqs `json:"failed,omitempty"`  // with a fault: what was refused or is in doubt, by stream
 	Cuts           Cuts                 `json:"cuts,omitzero"`
-	ConnectedAt    int64                `json:"connected_at,omitempty"` // in a long run: of the publishers' newest TCP connection
+	ConnectedAt    int64                `json:"connected_at,omitempty"`  // in a long run: of the publishers' newest TCP connection
+	LoginRefused   string               `json:"login_refused,omitempty"` // the error of driver.Logins
 
 	// Between processes, Subs travels as its length and the elements that have changed, by index.
 	Subscribers int                        `json:"subscribers,omitempty"`

@@ -32,7 +32,7 @@ func excuseSlowRecovery(j *judgement, timeouts []role.Timeout) {
 	since := j.Fault.UpdatedAt - int64(lately)
 	settings := settingsOf(timeouts, func(t role.Timeout) bool { return t.At < since })
 	i := slices.IndexFunc(j.Findings, func(f finding.Finding) bool { return f.Code == finding.CodeNotRecovered })
-	if i < 0 || settings == "" || j.Fault.AllReceivedSince < since {
+	if i < 0 || j.LoginRefused != "" || settings == "" || j.Fault.AllReceivedSince < since {
 		return
 	}
 	j.Findings = slices.Clone(j.Findings)

@@ -56,7 +56,7 @@ func (t Target) Publishers(
 		})
 	}
 	if err := opening.Wait(); err != nil {
-		return nil, errors.Join(err, sut.CloseAll(ctx, clients))
+		return nil, errors.Join(loginError(err), sut.CloseAll(ctx, clients))
 	}
 	return f, nil
 }
@@ -184,7 +184,7 @@ func (f felixSubscribers) Subscribe(ctx context.Context, stream, _ int) (driver.
 	c := f.clients[f.tenantOf(stream)]
 	s, err := c.Subscribe(ctx, f.scopes[stream], client.SubscribeOptions{})
 	if err != nil {
-		return nil, err
+		return nil, loginError(err)
 	}
 	return felixSubscription{s}, nil
 }
@@ -238,12 +238,24 @@ func dialAll(
 		cfg.Token = cmp.Or(a.Tokens[tenant], a.Token) // the tenant's own token, if it has one
 		c, err := client.Dial(ctx, cfg)
 		if err != nil {
-			return nil, errors.Join(err, sut.CloseAll(ctx, clients))
+			return nil, errors.Join(loginError(err), sut.CloseAll(ctx, clients))
 		}
 		clients = append(clients, c)
 	}
 	return clients, nil
 }
+
+// loginError makes the broker's refusal of a token a driver.ErrLogin, and leaves its words as they are.
+func loginError(err error) error {
+	if errors.Is(err, client.ErrAuth) {
+		return refusedTokenError{err}
+	}
+	return err
+}
+
+type refusedTokenError struct{ error }
+
+func (e refusedTokenError) Unwrap() []error { return []error{e.error, driver.ErrLogin} }
 
 // tenantsToDial returns the tenants of the benchmark case, or a.Tenant if the case names none.
 func tenantsToDial(p *runplan.Plan, a *role.Access) []string {

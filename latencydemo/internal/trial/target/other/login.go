@@ -41,7 +41,7 @@ type logins struct {
 // server converts the address and the credentials in a to the form that a driver uses.
 func (o *otherSystem) server(a *role.Access) (*driver.Server, error) {
 	s := &driver.Server{
-		Addr: a.Addr, Path: a.Path, Creds: a.Creds, Observer: a.Observer,
+		Addr: a.Addr, Path: a.Path, Creds: a.Creds, Observer: a.Observer, Logins: a.Logins,
 		TimedOut: a.TimedOut, FaultDue: a.FaultDue, ConnectTime: a.ConnectTime, RoundTrip: a.RoundTrip, Removable: a.Removable,
 	}
 	s.IdleTimeout, s.Taken = o.plan.Sizes.IdleTimeout, new(atomic.Int64)

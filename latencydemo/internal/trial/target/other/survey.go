@@ -65,7 +65,9 @@ func (o *otherSystem) surveyedServer(a *role.Access) (*driver.Server, error) {
 		}
 	}
 	s.Spare = o.otherNodes(a)
+	logins := new(driver.Logins) // not those of the load, which goes on if only one client more is refused
 	for _, node := range append([]*driver.Server{s}, s.Spare...) {
+		node.Logins = logins
 		node.Share, node.Baseline = o.shareOf(a, node.Addr), &inUse.Baseline
 		node.BesideTrials = o.plan.Sizes.Turn.Of > 1 && node.StreamsNamed
 		if node != s && a.Prepared.Set.Local {

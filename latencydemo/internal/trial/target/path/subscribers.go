@@ -30,7 +30,7 @@ func farAccess(a *role.Access, fault workload.Fault) *role.Access {
 		far = far.At(nodes[rand.IntN(len(nodes))])
 	}
 	far.TimedOut, far.FaultDue, far.ConnectTime, far.RoundTrip = a.TimedOut, a.FaultDue, a.ConnectTime, a.RoundTrip
-	far.Observer = a.Observer
+	far.Observer, far.Logins = a.Observer, a.Logins
 	return far
 }
 

@@ -56,7 +56,7 @@ func Dial(ctx context.Context, t *driver.Trial, s *driver.Server, hooks Hooks) (
 		}
 	}
 	err := open(t, s, func(o opening) error { return dialer.logIn(ctx, &opts, o) })
-	return dialer.conn.Load(), loginError(err)
+	return dialer.conn.Load(), err
 }
 
 // newJetStream returns the JetStream API of a connection. Its requests follow --idle-timeout unless their context has a deadline.

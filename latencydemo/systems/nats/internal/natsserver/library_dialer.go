@@ -44,10 +44,19 @@ func (d *libraryDialer) Dial(_, addr string) (conn net.Conn, err error) {
 	if conn, d.first = d.first, nil; conn != nil {
 		return conn, nil
 	}
-	err = d.connect(context.Background(), d.node(addr), func(_ context.Context, c *librarySocket) error {
-		conn = c
+	node := d.node(addr)
+	node.Logins = nil // the library logs in after Connect has returned
+	end, err := d.server.Logins.Begin(context.Background(), addr)
+	if err != nil {
+		return nil, err
+	}
+	err = d.connect(context.Background(), node, func(_ context.Context, c *librarySocket) error {
+		conn, c.loggedIn = c, end
 		return nil
 	})
+	if err != nil {
+		end(err)
+	}
 	return conn, err
 }
 
@@ -83,7 +92,7 @@ func (d *libraryDialer) connect(ctx context.Context, node *driver.Server, use fu
 			if err != nil {
 				c.abort() // ends the watch
 			}
-			return err
+			return loginError(err)
 		})
 	})
 }
@@ -100,8 +109,9 @@ type librarySocket struct {
 	tcp      net.Conn
 	unread   []byte
 
-	loggingIn bool   // the server has yet to answer CONNECT
-	line      []byte // what the library has yet to read of a line of the login
+	loggingIn bool        // the server has yet to answer CONNECT
+	line      []byte      // what the library has yet to read of a line of the login
+	loggedIn  func(error) // gets the outcome of the login; may be nil
 }
 
 func (c *librarySocket) abort() { _ = c.tcp.Close() } // fails if it has ended already
@@ -141,20 +151,32 @@ func (c *librarySocket) Ask(ctx context.Context, request []byte, handle func([]b
 func (c *librarySocket) nextLineOfLogin() error {
 	return c.Ask(context.Background(), nil, func(data []byte) (int, error) { // the library has set a deadline
 		line, n, err := socket.Line(data)
-		switch op, _ := CutWord(line); {
+		switch op, args := CutWord(line); {
 		case n == 0:
 		case IsOp(op, "PING"):
 			_, _ = c.Write([]byte(PongLine)) // if this fails the next read does too, unless it finds the server's reason
 		default:
 			c.line, c.loggingIn = slices.Clone(data[:n]), IsOp(op, "INFO") || IsOp(op, "+OK")
+			if IsOp(op, "-ERR") {
+				c.endLogin(loginError(Error(args)))
+			} else if !c.loggingIn {
+				c.endLogin(nil)
+			}
 		}
 		return n, err
 	})
 }
 
+func (c *librarySocket) endLogin(outcome error) {
+	if c.loggedIn != nil {
+		c.loggedIn(outcome)
+	}
+}
+
 func (c *librarySocket) Read(b []byte) (int, error) {
 	for c.loggingIn && len(c.line) == 0 {
 		if err := c.nextLineOfLogin(); err != nil {
+			c.endLogin(err)
 			return 0, err
 		}
 	}

@@ -31,10 +31,10 @@ type connectOptions struct {
 // DialSocket returns a connection that has logged in, for a client that speaks the protocol itself.
 func DialSocket(ctx context.Context, t *driver.Trial, s *driver.Server) (c *socket.Conn, err error) {
 	err = open(t, s, func(o opening) (err error) {
-		c, err = socket.Dial(ctx, t, s, func(ctx context.Context, conn *socket.Conn) error { return logIn(ctx, conn, s, o) })
+		c, err = socket.Dial(ctx, t, s, func(ctx context.Context, conn *socket.Conn) error { return loginError(logIn(ctx, conn, s, o)) })
 		return err
 	})
-	return c, loginError(err)
+	return c, err
 }
 
 func logIn(ctx context.Context, c *socket.Conn, s *driver.Server, o opening) error {

@@ -2,7 +2,10 @@ why: Felix against NATS with many clients that send single messages.
 blocks:
   - why: 80 publishers, each with a connection, a stream and a subscriber of its own.
     base: {payload: 256, acks: none, streams: 80, publishers: 80, pub_conns: 80, load: saturate}
-  - why: The same at a fixed rate.
+  - why: 800 such publishers. The lead is fixed, because their rate depends on it.
+    sizes: {warmup: 2s, duration: 8s}
+    base: {payload: 256, acks: none, streams: 800, publishers: 800, pub_conns: 800, load: saturate, lead: 32MB}
+  - why: 80 publishers at a fixed rate.
     sizes: {duration: 1500ms}
     base: {payload: 256, acks: none, streams: 80, publishers: 80, pub_conns: 80, rate: 4000}
   - why: One publisher, and 100 subscribers.

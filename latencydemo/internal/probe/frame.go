@@ -18,6 +18,10 @@ const (
 	// chunkBytes is the size of one read. Small frames that arrive together are passed on together, which saves
 	// wake-ups and writes.
 	chunkBytes = 64 << 10
+	// Under a backlog, a writer with less than smallWriteBytes yields its processor gatherTurns times, so that more frames arrive.
+	// Each write wakes its connection and draws an ACK. With 80 connections and no yields, the relay was no faster than the broker.
+	smallWriteBytes = 32 << 10
+	gatherTurns     = 3
 	// payloadCountLen is the size of the payload count at the start of a frame body.
 	payloadCountLen = 4
 )

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -243,11 +244,21 @@ func (w *writeCoalescer) writeLoop() {
 		}
 		var frames, bytes uint64 // totals for this wake-up
 		for len(w.buf) > 0 && w.err == nil {
+			w.gather()
 			frames += uint64(w.frames)
 			bytes += uint64(len(w.buf))
 			w.writeBuffered()
 		}
 		w.stream.writes.Record(frames, bytes)
+	}
+}
+
+// gather lets the publisher add to a small write. The caller must hold w.mu, which is released meanwhile.
+func (w *writeCoalescer) gather() {
+	for turn := 0; turn < gatherTurns && len(w.buf) < smallWriteBytes; turn++ {
+		w.mu.Unlock()
+		runtime.Gosched()
+		w.mu.Lock()
 	}
 }
 

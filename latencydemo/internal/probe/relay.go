@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -137,6 +138,11 @@ func (r *Relay) forwardAll(g *group, s stream) error {
 		}
 		r.received.Add(uint64(c.messages))
 		r.forward(g, c)
+		if smallBacklog := c.count > 1 && len(c.frames) < smallWriteBytes; smallBacklog {
+			for range gatherTurns {
+				runtime.Gosched()
+			}
+		}
 	}
 }
 

@@ -1,14 +1,18 @@
 package netstat
 
 import (
+	"errors"
 	"io/fs"
 	"net"
 	"net/netip"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"felix/internal/machine/procfs"
 )
 
 func TestSocketOwnerIsFound(t *testing.T) {
@@ -72,13 +76,15 @@ func TestOwnSocketIsOurs(t *testing.T) {
 	}
 	defer c.Close()
 	pids, err := SocketOwners("udp", c.LocalAddr().(*net.UDPAddr).AddrPort())
-	if err != nil && strings.Contains(err.Error(), "only Linux") {
-		t.Skip(err)
-	}
-	if !slices.Contains(pids, os.Getpid()) {
+	switch {
+	case runtime.GOOS != "linux":
+		if pids != nil || err == nil || err.Error() != procfs.OnlyLinux {
+			t.Errorf("processes %d, %v; want the error %q", pids, err, procfs.OnlyLinux)
+		}
+	case !slices.Contains(pids, os.Getpid()):
 		t.Errorf("processes %d, %v; want this one, %d", pids, err, os.Getpid())
 	}
-	if _, err := SocketOwners("udp", netip.MustParseAddrPort("192.0.2.1:5000")); err == nil || !strings.Contains(err.Error(), "not an address of this machine") {
+	if _, err := SocketOwners("udp", netip.MustParseAddrPort("192.0.2.1:5000")); !errors.Is(err, ErrElsewhere) {
 		t.Errorf("an address of another machine: %v", err)
 	}
 }

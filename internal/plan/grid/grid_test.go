@@ -146,7 +146,7 @@ func TestEveryFieldOfCaseIsAFactor(t *testing.T) {
 	levels := map[string]string{
 		"probe": "relay", "system": "nats", "transport": "tls", "payload": "512", "batch": "8", "fanout": "3", "load": "flood", "rate": "100", "ramp": "2s", "arrival": "poisson", "acks": "per_batch",
 		"inflight": "4", "lead": "1MiB", "publishers": "2", "streams": "2", "pub_conns": "2", "pub_streams_per_conn": "2", "sharding": "rr",
-		"sub_conns": "1", "encoding": "json", "policy": "production", "topology": "split", "link": "'rtt=20ms,loss=1%'", "procs": "2", "cpus": "broker=0", "timer_slack": "1ms", "awake": "off", "profile": "high_memory",
+		"sub_conns": "1", "encoding": "json", "policy": "production", "topology": "split", "link": "'rtt=20ms,loss=1%'", "procs": "2", "cpus": "broker=0", "timer_slack": "1ms", "awake": "on", "profile": "high_memory",
 		"payload_file": "doc.go", "payload_random": "0.5", "payload_pool": "9", "mix_per_message": "true",
 		"no_subscribers": "0", "lone": "closed", "group_size": "4", "partitions": "8", "keys": "100",
 		"backlog": "1MB", "fault": "'at=2s,kill'", "burst": "400", "payload_mix": "'100:95%,1KiB:5%'", "tenants": "'a:30,b:5'", "stall": "'0:1s:5s'", "slow": "'*:20MB'", "overload": "true",
@@ -158,6 +158,7 @@ func TestEveryFieldOfCaseIsAFactor(t *testing.T) {
 		needs[name] = ", system: kafka"
 	}
 	needs["subjects"], needs["connect_rate"] = ", system: nats", ", idle_conns: 10"
+	needs["awake"] = ", load: flood" // for which auto means off on every system
 	typ := reflect.TypeFor[workload.Case]()
 	for i := range typ.NumField() {
 		name, _, _ := strings.Cut(typ.Field(i).Tag.Get("json"), ",")

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/causes"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
@@ -40,6 +41,29 @@ func TestNoLongerRunForAServerThatKeepsItsLoadToItself(t *testing.T) {
 		r.Reported, r.Rates.WindowNs = []runrecord.ReportedNode{{}}, int64(length)
 		if diff := cmp.Diff(want, causes.ToSeeServer(r)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", plant, diff)
+		}
+	}
+}
+
+func TestAdviceWithoutLinux(t *testing.T) {
+	const (
+		admin    = "--broker-admin http://HOST:8080; or "
+		rankZero = "latencydemo cluster --size 2 --roles lead,pub+sub, with --rank 0 on the server's machine"
+	)
+	for _, tt := range []struct {
+		facts    string
+		topology workload.Topology
+		want     string
+	}{
+		{`{"os": "darwin"}`, workload.TopologyProcesses, "the same run on Linux, which shows the server's threads"},
+		{`{"os": "darwin"}`, workload.TopologyExternal, admin + "a run beside the server on Linux, which shows its threads"},
+		{`{"os": "linux"}`, workload.TopologyExternal, admin + rankZero},
+		{`{}`, workload.TopologyExternal, admin + rankZero},
+	} {
+		r := &runrecord.Record{Host: runrecord.Host{Facts: []byte(tt.facts)}}
+		r.Case.Topology = tt.topology
+		if diff := cmp.Diff(tt.want, causes.ToSeeServer(r)); diff != "" {
+			t.Errorf("%s, topology %s (-want +got):\n%s", tt.facts, tt.topology, diff)
 		}
 	}
 }

@@ -22,9 +22,15 @@ var toAsk = map[string]string{
 
 // ToSeeServer returns what to try if the kernel has not shown the server of a run.
 func ToSeeServer(r *runrecord.Record) string {
-	const rankZero = "latencydemo cluster --size 2 --roles lead,pub+sub, with --rank 0 on the server's machine"
+	look := "latencydemo cluster --size 2 --roles lead,pub+sub, with --rank 0 on the server's machine"
+	if r.Host.HidesThreads() {
+		if !serverWasRunning(r) {
+			return "the same run on Linux, which shows the server's threads"
+		}
+		look = "a run beside the server on Linux, which shows its threads"
+	}
 	if slices.ContainsFunc(r.Reported, func(n runrecord.ReportedNode) bool { return n.CPUNs != nil }) {
-		return rankZero
+		return look
 	}
 	ask, known := toAsk[r.Case.System.String()]
 	if !known {
@@ -34,11 +40,11 @@ func ToSeeServer(r *runrecord.Record) string {
 	answered, mayYetTell := len(r.Reported) > 0, known && r.Rates.WindowNs < int64(longestBetweenReports)
 	switch {
 	case ask == "", answered && !mayYetTell:
-		return rankZero
+		return look
 	case answered:
 		ask = "a longer --duration"
 	}
-	return ask + "; or " + rankZero
+	return ask + "; or " + look
 }
 
 // NextStepForEpisodes returns what would show the cause of the episodes that have none, or "". The bottleneck may have said it.

@@ -78,6 +78,7 @@ type Clock struct {
 
 // hostFacts is the subset of Host.Facts that identifies a machine to a human reader.
 type hostFacts struct {
+	OS     string `json:"os"`
 	CPU    string `json:"cpu"`
 	Cores  int    `json:"cores"`
 	Kernel string `json:"kernel"`
@@ -91,6 +92,12 @@ func (h *Host) facts() (f hostFacts) {
 
 // Cores returns the number of processors, or 0 if it is unknown.
 func (h *Host) Cores() int { return h.facts().Cores }
+
+// HidesThreads reports whether the machine is known to have another system than Linux, which alone shows the threads of a server.
+func (h *Host) HidesThreads() bool {
+	system := h.facts().OS
+	return system != "" && system != "linux"
+}
 
 // String describes the machine, for example "AMD EPYC, 2 cores, kernel 6.18.44". If none of these facts is known, it returns
 // the fingerprint.

@@ -8,6 +8,7 @@ import (
 
 	"felix/internal/judge/pairing"
 	"felix/internal/machine/baton"
+	"felix/internal/machine/host"
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
@@ -23,8 +24,14 @@ import (
 // slicesFlag tells latencydemo to ask for its turns through the files that it inherits.
 const slicesFlag = "--slices"
 
-// inSlices reports whether trials of c that take turns do so in slices.
-func inSlices(c *workload.PlannedCase) bool { return runsize.CanSlice(&c.Case) && c.Sizes.Total == 0 }
+// inSlices reports whether trials of c that take turns do so in slices. On a system that does not tell what a server does in its
+// rests, no slices can prove fair, so only a case that needs no proof has them.
+func inSlices(c *workload.PlannedCase) bool {
+	return runsize.CanSlice(&c.Case) && c.Sizes.Total == 0 && (host.HasExactCPU || judgedByCPUTime(c))
+}
+
+// judgedByCPUTime reports whether c is a scout that needs no rate.
+func judgedByCPUTime(c *workload.PlannedCase) bool { return c.Scout && !c.Parallel }
 
 // connect connects the places to a conductor, which ends when all of them have been left. flag tells the trials of it.
 func connect(places []place, flag string, conduct func(lines ...io.ReadWriter)) error {
@@ -90,7 +97,7 @@ func slicedServer(r *runrecord.Record) (pid int) {
 // keepsSlices reports whether t stays in slices, fair or not. A scout is judged by the CPU time of its own server, which includes
 // the rests, and one pair without slices would show nothing. But a parallel one needs its rate, and so fair slices or none.
 func (t Trial) keepsSlices() bool {
-	return t.isScout() && !t.gridCase().Parallel && !t.Arm.Target.Running()
+	return t.isScout() && judgedByCPUTime(t.gridCase()) && !t.Arm.Target.Running()
 }
 
 // noteBias sets the bias of the trials of one pair.

@@ -47,6 +47,9 @@ func CanTakeTurns(ctx context.Context, done []Done, caseIndex int, arms ...*Arm)
 		if a.Target.Running() && a.hasFixedNames(caseIndex) && slices.ContainsFunc(arms[:i], func(b *Arm) bool { return b.Target.Running() }) {
 			return false
 		}
+		if !host.HasExactCPU && inSlices(&a.Grid.Cells[caseIndex]) && a.Target.Running() { // see keepsSlices
+			return false
+		}
 		// Turns by the clock cannot prove that a disk or a replica does not catch up in the other's turn. Slices can.
 		stores := a.Grid.Cells[caseIndex].Case.System.Traits().Stores || caseIndex < len(a.Plans) && a.Plans[caseIndex].Promise.Stores()
 		if stores && !inSlices(&a.Grid.Cells[caseIndex]) && !restsGainNothing(done, len(a.Grid.Cells)) {

@@ -1,9 +1,11 @@
 package session
 
 import (
+	"os"
 	"slices"
 	"testing"
 
+	"felix/internal/machine/host"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -83,6 +85,29 @@ func TestTurnsLingerIfAllArmsCan(t *testing.T) {
 			if p.leave(); slices.Contains(p.flags, lingerFlag) != baseKnows {
 				t.Errorf("base knows the flag: %v, but a trial gets %q", baseKnows, p.flags)
 			}
+		}
+	}
+}
+
+// Slices that cannot prove fair would only cost their pair.
+func TestSlicesNeedTheServersCPUClock(t *testing.T) {
+	c, err := workload.Case{Payload: 4096, Batch: 16, Load: workload.LoadSaturate}.Resolve()
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, hasClock := host.ExactCPUNs(os.Getpid())
+	for _, tt := range []struct {
+		name    string
+		planned workload.PlannedCase
+		want    bool
+	}{
+		{"a case of the gate", workload.PlannedCase{Case: c}, hasClock},
+		{"a parallel scout", workload.PlannedCase{Case: c, Scout: true, Parallel: true}, hasClock},
+		{"another scout", workload.PlannedCase{Case: c, Scout: true}, true},
+	} {
+		a := &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{tt.planned}}, knownFlags: map[string]bool{turnFlag: true, slicesFlag: true}}
+		if got := CanTakeTurns(t.Context(), nil, 0, a, a); got != tt.want {
+			t.Errorf("%s: takes turns: %v, want %v", tt.name, got, tt.want)
 		}
 	}
 }

@@ -21,3 +21,6 @@ func ExactCPUNs(pid int) (ns int64, ok bool) {
 	}
 	return t.Nano(), true
 }
+
+// HasExactCPU says whether ExactCPUNs works on this system.
+const HasExactCPU = true

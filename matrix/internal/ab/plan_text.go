@@ -73,7 +73,7 @@ func (g *gated) writeCommits(w io.Writer) {
 // missingOn has the lines of a plan that say what an operating system keeps from a gate.
 var missingOn = map[string]string{
 	"darwin": "macOS      CPU time and memory are NOT JUDGED for a server that runs already or in a container;\n" +
-		"           noise is not detected, and nothing is bound to CPUs\n",
+		"           noise is not detected, nothing is bound to CPUs, and rates are measured without slices\n",
 }
 
 func (g *gated) writePlannedGate(w io.Writer) {

@@ -4,21 +4,17 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"felix/client"
+	"felix/internal/testkit/releasetest"
 )
 
 // No value of a position that a release has stored may get lost or change when it is read and written again.
 func TestReleasedPositions(t *testing.T) {
-	files, err := filepath.Glob("../internal/repo/testdata/releases/*/position.json")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no stored positions: %v", err)
-	}
-	for _, file := range files {
+	for _, file := range releasetest.Glob(t, "position.json") {
 		var position client.Position
 		var before, after map[string]json.RawMessage
 		stored, err := os.ReadFile(file)

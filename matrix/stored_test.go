@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"felix/internal/testkit/racetest"
+	"felix/internal/testkit/releasetest"
 )
 
 // A session that was edited to -1 trials once resumed as "35 of -7 trials".
@@ -18,11 +19,7 @@ func TestImpossibleStoredValuesAreRefused(t *testing.T) {
 	b := newBench(t, "FAKE_AB=none")
 	b.want(0, "1 valid", "run", "--cooldown", "0", "--bin", executable(t), "--grid", b.grid(1, 64), "--session-dir", "grid")
 	b.want(0, "", "aa", "--cooldown", "0", "--sentinel", "0", "--bin", executable(t), "--gate", b.gateFile(oneCell), "--session-dir", "aa")
-	stored, err := filepath.Glob("../internal/repo/testdata/releases/*/bisection")
-	if err == nil {
-		err = os.CopyFS(filepath.Join(b.dir, "bisect"), os.DirFS(stored[0]))
-	}
-	if err != nil {
+	if err := os.CopyFS(filepath.Join(b.dir, "bisect"), os.DirFS(releasetest.Glob(t, "bisection")[0])); err != nil {
 		t.Fatal(err)
 	}
 	resume := map[string][]string{

@@ -15,9 +15,8 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/testkit/racetest"
+	"felix/internal/testkit/releasetest"
 )
-
-const releases = root + "internal/repo/testdata/releases"
 
 // validator returns a function that checks a line against the published schema.
 func validator(t *testing.T) func(line []byte) error {
@@ -39,7 +38,11 @@ func validator(t *testing.T) func(line []byte) error {
 
 func TestStoredRecordsFitTheSchema(t *testing.T) {
 	validate := validator(t)
-	for _, dir := range []string{root + "results/reference", releases, "store/testdata/frozen"} {
+	dirs := []string{root + "results/reference", "store/testdata/frozen"}
+	for _, commit := range releasetest.Commits(t) {
+		dirs = append(dirs, releasetest.Unpack(t, commit))
+	}
+	for _, dir := range dirs {
 		records := 0
 		err := filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {
 			if !slices.Contains([]string{store.RecordsFile, "record.jsonl", "felix.run-1.jsonl"}, filepath.Base(file)) {
@@ -98,7 +101,7 @@ func TestFreshRecordsFitTheSchema(t *testing.T) {
 
 func TestWrongRecordsDoNotFitTheSchema(t *testing.T) {
 	validate := validator(t)
-	sound := string(readFile(t, releases+"/85549ff/record.jsonl"))
+	sound := string(readFile(t, releasetest.Unpack(t, "85549ff")+"/record.jsonl"))
 	if err := validate([]byte(sound)); err != nil {
 		t.Fatal(err)
 	}

@@ -93,6 +93,7 @@ var (
 		"internal/testkit/racetest", "internal/testkit/servertest", "internal/testkit/faults", "internal/testkit/casetest", "broker/brokertest",
 		"latencydemo/driver/drivertest", "latencydemo/internal/trial/trialtest", "latencydemo/systems/internal/systemtest",
 		"internal/testkit/displaytest", "internal/testkit/calm", "internal/testkit/proctest", "internal/testkit/pairtest",
+		"internal/testkit/releasetest",
 		"internal/testkit/enginetest", "internal/testkit/hermetic", "internal/testkit/testreport", "internal/testkit/typetest",
 	}
 	everything = []string{"..."}

@@ -13,15 +13,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/machine/remains"
+	"felix/internal/testkit/releasetest"
 )
 
 // The list that a killed run of a release has left must be found where that release has put it, with every object.
 func TestReleasedRemains(t *testing.T) {
-	files, err := filepath.Glob(filepath.Join(releasesDir, "*", "remains", "*.jsonl"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no lists of remains: %v", err)
-	}
-	for _, file := range files {
+	for _, file := range releasetest.Glob(t, "remains/*.jsonl") {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			lines := slices.Collect(bytes.Lines(leaveInCache(t, file)))
 			var header struct {

@@ -24,13 +24,13 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/testkit/racetest"
+	"felix/internal/testkit/releasetest"
 )
 
-// releasesDir has a folder for each release, which scripts/release has filled: two listings, and examples of the formats.
+// The archive of a release has these two listings, beside the examples of the formats.
 const (
-	releasesDir = "internal/repo/testdata/releases"
-	apiFile     = "api.txt"
-	namesFile   = "names.txt"
+	apiFile   = "api.txt"
+	namesFile = "names.txt"
 )
 
 // releases are the commits that were released, each with the formats that it brought.
@@ -74,7 +74,7 @@ func TestListRelease(t *testing.T) {
 
 func forEachRelease(t *testing.T, test func(t *testing.T, dir string)) {
 	for _, r := range releases {
-		t.Run(r.commit, func(t *testing.T) { test(t, filepath.Join(releasesDir, r.commit)) })
+		t.Run(r.commit, func(t *testing.T) { test(t, releasetest.Unpack(t, r.commit)) })
 	}
 }
 
@@ -98,14 +98,15 @@ func readListing(t *testing.T, dir, file string) []string {
 
 // Every stored release must be checked, and must have an example of its own formats and of all older ones.
 func TestReleasesAreComplete(t *testing.T) {
-	if stored, err := os.ReadDir(releasesDir); err != nil || len(stored) != len(releases) {
-		t.Errorf("%s holds %v, and releases has %d rows: %v", releasesDir, stored, len(releases), err)
+	if stored := releasetest.Commits(t); len(stored) != len(releases) {
+		t.Errorf("%v are stored, and releases has %d rows", stored, len(releases))
 	}
 	var formats []string
 	for _, r := range releases {
 		formats = append(formats, r.formats...)
+		dir := releasetest.Unpack(t, r.commit)
 		for _, file := range formats {
-			if found, _ := filepath.Glob(filepath.Join(releasesDir, r.commit, file)); len(found) == 0 {
+			if found, _ := filepath.Glob(filepath.Join(dir, file)); len(found) == 0 {
 				t.Errorf("%s has no %s", r.commit, file)
 			}
 		}
@@ -376,11 +377,7 @@ func TestReleasedDataOpens(t *testing.T) {
 			planned[string(readFile(t, "presets", file))] = true
 		}
 	}
-	forEachRelease(t, func(t *testing.T, stored string) {
-		dir := t.TempDir()
-		if err := os.CopyFS(dir, os.DirFS(stored)); err != nil {
-			t.Fatal(err)
-		}
+	forEachRelease(t, func(t *testing.T, dir string) {
 		sameVerdict := func(session string) int {
 			if _, err := os.Stat(filepath.Join(dir, session)); err != nil {
 				return 0
@@ -467,11 +464,7 @@ func TestReleasedDataOpens(t *testing.T) {
 
 // Every value in a target file of a release must reach the flags of a trial.
 func TestReleasedTargets(t *testing.T) {
-	files, err := filepath.Glob(filepath.Join(releasesDir, "*", "targets", "*.yml"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no target files: %v", err)
-	}
-	for _, file := range files {
+	for _, file := range releasetest.Glob(t, "targets/*.yml") {
 		target, err := deployment.Target{File: file}.Load([]string{"PASSWORD=an-example"})
 		if err != nil {
 			t.Errorf("%s: %v", file, err)

@@ -13,6 +13,7 @@ import (
 	"felix/internal/build"
 	_ "felix/internal/testkit/hermetic"
 	"felix/internal/testkit/racetest"
+	"felix/internal/testkit/releasetest"
 	"felix/internal/testkit/typetest"
 )
 
@@ -57,18 +58,11 @@ func TestSystemFollowsTheLayoutOfTheBench(t *testing.T) {
 	}
 }
 
-// lastReleases returns the commits of the last n releases, the latest first. A test of internal/repo keeps the folders that
+// lastReleases returns the commits of the last n releases, the latest first. A test of internal/repo keeps the archives that
 // name them equal to its table.
 func lastReleases(t *testing.T, n int) []string {
 	t.Helper()
-	stored, err := os.ReadDir("../../repo/testdata/releases")
-	if err != nil {
-		t.Fatal(err)
-	}
-	byDate := []string{"rev-list", "--no-walk"}
-	for _, release := range stored {
-		byDate = append(byDate, release.Name())
-	}
+	byDate := append([]string{"rev-list", "--no-walk"}, releasetest.Commits(t)...)
 	commits, err := here.Run(append(byDate, "--")...)
 	if err != nil {
 		racetest.Missing(t, "the git history, with all releases")

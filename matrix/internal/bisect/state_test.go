@@ -9,14 +9,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	_ "felix/internal/testkit/hermetic"
+	"felix/internal/testkit/releasetest"
 )
 
 // The state that a release has written must be loaded and saved again without a loss. See scripts/release.
 func TestReleasedState(t *testing.T) {
-	stored, err := filepath.Glob("../../../internal/repo/testdata/releases/*/bisection")
-	if err != nil || len(stored) == 0 {
-		t.Fatalf("no stored bisections: %v", err)
-	}
 	read := func(dir string) (fields map[string]any) {
 		text, err := os.ReadFile(filepath.Join(dir, bisectFile))
 		if err == nil {
@@ -27,7 +24,7 @@ func TestReleasedState(t *testing.T) {
 		}
 		return fields
 	}
-	for _, dir := range stored {
+	for _, dir := range releasetest.Glob(t, "bisection") {
 		b := &bisection{dir: dir}
 		if err := b.loadState(); err != nil {
 			t.Fatal(err)

@@ -1,7 +1,0 @@
-why: >-
-  The case of latencydemo without flags: the latency of single acknowledged messages. matrix run --set varies it.
-  Five trials, so that a case may be quoted.
-trials: 5
-blocks:
-  - why: One message at a time, to one subscriber.
-    base: {payload: 256}

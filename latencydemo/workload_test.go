@@ -24,7 +24,7 @@ func TestRealWorkloadFilesPlan(t *testing.T) {
 	const dir = "../../shared/omb/workloads"
 	files, _ := filepath.Glob(dir + "/*.yaml") // the pattern is valid
 	if len(files) == 0 {
-		t.Skipf("no workload files of the OpenMessaging Benchmark in %s", dir)
+		racetest.Expected(t, "no workload files of the OpenMessaging Benchmark in "+dir)
 	}
 	for _, file := range files {
 		code, output := runBench("--system", "kafka", "--workload", file, "--dry-run")

@@ -18,7 +18,7 @@ concurrency:
 jobs:
   checks:
     runs-on: ubuntu-latest
-    timeout-minutes: 300
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5
         with:
@@ -30,6 +30,22 @@ jobs:
 
       - name: The checks that take too long for every change
         run: sudo env "PATH=$PATH" bash -c 'git config --global safe.directory "$PWD" && .ci/run nightly'
+
+  # Whether the gate finds planted defects, and whether each planted cause is named.
+  planted:
+    runs-on: ubuntu-latest
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+          check-latest: true
+
+      - name: The planted defects, causes, pauses, histories and ranks
+        run: sudo env "PATH=$PATH" bash -c 'git config --global safe.directory "$PWD" && .ci/run planted'
 
   # The database grows while the code stays, so this is no check of a change. It also reports what Go's own library needs.
   vulnerabilities:

@@ -25,16 +25,19 @@ case $1 in
   env) echo sh ;;
   run) shift 2; exec "$TESTREPORT" "$@" ;;
   install) echo "GOBIN=$GOBIN go $*" >>calls ;;
-  test) echo "PATH=${PATH%%:*} go $*" >>calls; scripts/step-tests go-test ;;
+  test) echo "PATH=${PATH%%:*} go $*" >>calls; scripts/step-tests go-test "$@" ;;
 esac
 [ "$TEST_ALL$TEST_NEED_ALL $*" != "$FAILS" ]
 `
 
-// fakeStepTests fails or skips a test if FAILS says so, as in "clock", "clock skipped" or "clock disturbed".
+// fakeStepTests fails or skips a test if FAILS says so, as in "clock", "clock skipped" or "clock disturbed". With
+// "clock disturbed once", it does so only in the first try.
 const fakeStepTests = `#!/bin/sh
 event() { echo "{\"Package\": \"p\", \"Test\": \"TestA\", \"Action\": $1}"; }
+case $* in *' -run ^(TestA)$') ;; *) FAILS=${FAILS% once} ;; esac
 case $FAILS in
   "$1") exit 1 ;;
+  *' once') ;;
   "$1 "*)
     event "\"attr\", \"Key\": \"skip\", \"Value\": \"${FAILS#* }\""
     event '"output", "Output": "    a_test.go:1: the reason"'
@@ -96,7 +99,10 @@ func TestCISteps(t *testing.T) {
 		{"", "clock disturbed", result{always, 0, "clock: " + skipped}, ""},
 		{"", "clock elsewhere", result{always, 0, ""}, ""},
 		{"", "readme disturbed", result{always, 0, "readme: " + skipped}, ""},
-		{"clock fuzz", "clock disturbed", result{"tools servers clock", 1, "clock: " + skipped}, "FAILED in step clock, which was asked for"},
+		{"clock fuzz", "clock disturbed", result{"tools servers clock", 1, "clock: " + skipped}, "FAILED in step clock, which has not tested"},
+		{"clock", "clock disturbed once", result{"tools servers clock", 0, ""}, "trying again"},
+		{"clusters", "clusters expected", result{"tools servers clusters", 0, "clusters: " + skipped}, ""},
+		{"planted", "go-test skipped", result{"tools servers planted", 1, "planted: " + skipped}, "trying again"},
 		{"clusters", "clusters skipped", result{"tools servers clusters", 1, "clusters: " + skipped}, ""},
 		{"clusters", "clusters elsewhere", result{"tools servers clusters", 0, ""}, ""},
 		{"clusters", "kafka", result{"tools servers", 1, ""}, ""},
@@ -109,7 +115,11 @@ func TestCISteps(t *testing.T) {
 		{"nightly", "", result{nightly, 0, ""}, ""},
 		{"nightly", "simulations", result{nightly, 1, ""}, "FAILED in step simulations"},
 		{"nightly", "engine", result{nightly, 1, ""}, "FAILED in step containers"},
-		{"nightly", "no engine", result{nightly, 0, "containers: no engine can start here"}, ""},
+		{"nightly", "soaks skipped", result{nightly, 1, "soaks: " + skipped}, "FAILED in step soaks"},
+		{"nightly", "soaks disturbed", result{nightly, 1, "soaks: " + skipped}, "trying again"},
+		{"nightly", "soaks disturbed once", result{nightly, 0, ""}, "trying again"},
+		{"nightly", "soaks expected", result{nightly, 0, "soaks: " + skipped}, ""},
+		{"nightly", "no engine", result{nightly, 1, "containers: no engine can start here"}, ""},
 		{"containers fuzz", "no engine", result{"tools servers containers", 1, "containers: no engine can start here"}, ""},
 		{"containers fuzz", "engine", result{"tools servers containers", 1, ""}, ""},
 		{"containers", " mod download", result{"tools servers containers", 1, ""}, ""},

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go/testutils/simnet"
+
+	"felix/internal/testkit/racetest"
 )
 
 // simNetwork is a simulated network with a server and any number of clients. Each is connected by a
@@ -32,7 +34,7 @@ const netCallsEnv = "TRANSPORT_TEST_NET_CALLS"
 func newSimNetwork(t *testing.T, latency time.Duration) *simNetwork {
 	t.Helper()
 	if os.Getenv(netCallsEnv) != "" {
-		t.Skip("a simulated network has no sockets, so this would only repeat the plain run")
+		racetest.Elsewhere(t, "a simulated network has no sockets, so this would only repeat the plain run")
 	}
 	s := &simNetwork{net: &simnet.Simnet{Router: &simnet.PerfectRouter{}}, id: newIdentity(t)}
 	link := simnet.NodeBiDiLinkSettings{Latency: latency}

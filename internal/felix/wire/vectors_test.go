@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/felix/wire"
+	"felix/internal/testkit/racetest"
 )
 
 func ptr[T any](v T) *T { return &v }
@@ -93,7 +94,7 @@ func TestSharedVectors(t *testing.T) {
 	dir := filepath.Join("..", "..", "..", "..", "shared", "vectors")
 	files, _ := filepath.Glob(filepath.Join(dir, "*.hex"))
 	if len(files) == 0 {
-		t.Skipf("no vectors in %s beside the repository", dir)
+		racetest.Expected(t, "no vectors in "+dir+" beside the repository")
 	}
 	seen := map[string]bool{}
 	for _, file := range files {

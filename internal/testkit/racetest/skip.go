@@ -10,6 +10,7 @@ const SkipAttr = "skip"
 const (
 	SkipElsewhere = "elsewhere" // another step, a task or a flag runs the test
 	SkipDisturbed = "disturbed" // the test ran, but the machine was too busy to tell
+	SkipExpected  = "expected"  // the test needs what no machine is asked to have
 )
 
 // Elsewhere skips a test that is not meant for this run, and how says what runs it. A test that cannot run on this machine
@@ -20,7 +21,14 @@ func Elsewhere(t testing.TB, how string) {
 	t.Skipf("%s", how)
 }
 
-// Disturbed skips a test whose result a busy machine has spoilt. That fails a step of .ci/run that was asked for by name.
+// Expected skips a test that needs what a clone cannot get, such as files beside the repository. .ci/run lists it, but no step fails.
+func Expected(t testing.TB, lacks string) {
+	t.Helper()
+	t.Attr(SkipAttr, SkipExpected)
+	t.Skipf("%s", lacks)
+}
+
+// Disturbed skips a test whose result a busy machine has spoilt. Twice in a row, that fails a nightly step or one that was asked for.
 func Disturbed(t testing.TB, how string) {
 	t.Helper()
 	t.Attr(SkipAttr, SkipDisturbed)

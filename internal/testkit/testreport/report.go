@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,20 +28,33 @@ type running struct {
 
 // A gap is the tests that were skipped for one reason.
 type gap struct {
-	disturbed bool
-	reason    string
-	tests     []string
+	kind   string // "skipped", or the value of racetest.SkipAttr
+	reason string
+	tests  []string // each with its package and a space before it
+}
+
+// unexpectedTests returns the names of the test functions that were skipped in whole or in part, and should not have been.
+func unexpectedTests(gaps []gap) (names []string) {
+	for _, g := range gaps {
+		if g.kind == racetest.SkipExpected {
+			continue
+		}
+		for _, test := range g.tests {
+			_, name, _ := strings.Cut(test, " ")
+			function, _, _ := strings.Cut(name, "/")
+			names = append(names, function)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func (g gap) String() string {
-	kind, tests := "skipped", g.tests[0]
-	if g.disturbed {
-		kind = "disturbed"
-	}
+	tests := g.tests[0]
 	if more := len(g.tests) - 1; more > 0 {
 		tests += fmt.Sprintf(" and %d more", more)
 	}
-	return fmt.Sprintf("%s %s: %s", kind, tests, g.reason)
+	return fmt.Sprintf("%s %s: %s", g.kind, tests, g.reason)
 }
 
 type reporter struct {
@@ -141,13 +155,13 @@ func (r *reporter) print(output []string) {
 var logged = regexp.MustCompile(`^ +\S+\.go:\d+: (.+)`)
 
 func (r *reporter) addGap(t *running) {
-	g := gap{disturbed: t.skip == racetest.SkipDisturbed, reason: "it gives no reason"}
+	g := gap{kind: cmp.Or(t.skip, "skipped"), reason: "it gives no reason"}
 	for _, line := range t.output {
 		if m := logged.FindStringSubmatch(line); m != nil {
 			g.reason = m[1]
 		}
 	}
-	i := slices.IndexFunc(r.gaps, func(other gap) bool { return other.disturbed == g.disturbed && other.reason == g.reason })
+	i := slices.IndexFunc(r.gaps, func(other gap) bool { return other.kind == g.kind && other.reason == g.reason })
 	if i < 0 {
 		i, r.gaps = len(r.gaps), append(r.gaps, g)
 	}

@@ -416,14 +416,21 @@ func TestOrder(t *testing.T) {
 // connections end. The counters and limits must be right at any time, and nothing may be held at
 // the end.
 func TestRandomIngress(t *testing.T) {
+	var given [numReasons]atomic.Uint64
 	for seed := range uint64(8) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { randomIngress(t, seed) })
+		synctest.Test(t, func(t *testing.T) {
+			t.Log("seed", seed)
+			randomIngress(t, seed, &given)
 		})
+	}
+	for why := range given {
+		if given[why].Load() == 0 {
+			t.Errorf("no publish of any seed ended with reason %d", why)
+		}
 	}
 }
 
-func randomIngress(t *testing.T, seed uint64) {
+func randomIngress(t *testing.T, seed uint64, given *[numReasons]atomic.Uint64) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	cfg := Config{
 		PubWorkers: 1 + rng.IntN(4), PubQueueDepth: 1 + rng.IntN(5), CoreShards: rng.IntN(3),
@@ -444,7 +451,6 @@ func randomIngress(t *testing.T, seed uint64) {
 	const readers, each = 12, 850 // some 10,000 publishes
 	var wg sync.WaitGroup
 	var conns []*budget
-	var given [numReasons]atomic.Uint64
 	for k := range readers {
 		if k%3 == 0 {
 			conns = append(conns, b.conn())
@@ -498,11 +504,6 @@ func randomIngress(t *testing.T, seed uint64) {
 	mover.Wait()
 	b.check(t)
 	b.wantEmpty(t, conns...)
-	for why := range given {
-		if given[why].Load() == 0 {
-			t.Logf("nothing ended with reason %d", why)
-		}
-	}
 }
 
 // check checks what must be true at any time.

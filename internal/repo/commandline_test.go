@@ -89,7 +89,8 @@ func TestOneCommandLine(t *testing.T) {
 	} {
 		stdout, stderr, code := runProgram(t, bin, dir, strings.Fields(tt.command)...)
 		if tt.code == 3 && code == 1 && strings.Contains(strings.Join(strings.Fields(stdout+stderr), " "), "could explain") {
-			continue // the machine is so busy that the bench's own delays obscure even the median
+			t.Run(tt.command, func(t *testing.T) { racetest.Disturbed(t, "the bench's own delays obscure even the median") })
+			continue
 		}
 		if code != tt.code || !strings.Contains(stdout+stderr, tt.says) {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", tt.command, code, tt.code, tt.says, stdout, stderr)

@@ -46,9 +46,12 @@ func TestScriptsBuildIdentity(t *testing.T) {
 	if racetest.Enabled {
 		racetest.Elsewhere(t, "the script builds without the race detector, so this would only repeat the plain run")
 	}
+	if out, err := exec.CommandContext(t.Context(), "git", "rev-parse", "HEAD").CombinedOutput(); err != nil {
+		t.Skipf("no checkout here: %s", out)
+	}
 	flags, err := build.LDFlags(".")
 	if err != nil {
-		t.Skipf("no certain identity here: %v", err)
+		t.Fatal(err)
 	}
 	bin := t.TempDir()
 	if out, code := runScript(t, t.TempDir(), append(os.Environ(), "BUILD_INTO="+bin), "build", "./latencydemo"); code != 0 {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -108,7 +110,34 @@ func (a answer) String() string {
 }
 
 // garbled matches what a figure that does not exist leaves in a text.
-var garbled = regexp.MustCompile(`\bNaN\b|[+-]Inf\b|%!|<nil>|panic:`)
+var garbled = regexp.MustCompile(`\bNaN\b|[+-]Inf\b|%!|<nil>`)
+
+// goCrash matches what Go prints when a program crashes. Its exit code is then 2, as for a refusal.
+var goCrash = regexp.MustCompile(`\bpanic:|\bfatal error:|\bgoroutine \d+ .*\[`)
+
+// crashed reports whether the program, or a child whose words it has passed on, has ended in a way that nothing excuses.
+func (a answer) crashed() bool {
+	const lastExitCode = 3
+	return a.code < 0 || a.code > lastExitCode || goCrash.MatchString(a.stdout+a.stderr)
+}
+
+func TestCrashesAreSeen(t *testing.T) {
+	for _, tt := range []struct {
+		answer
+		want bool
+	}{
+		{answer{code: 2, stderr: "matrix: no valid pair\nmatrix: hint: lower --rate"}, false},
+		{answer{code: 3}, false},
+		{answer{code: 2, stderr: "panic: runtime error: index out of range"}, true},
+		{answer{code: 2, stderr: "fatal error: concurrent map writes"}, true},
+		{answer{code: 1, stdout: "goroutine 1 gp=0xc000002380 m=0 mp=0x1 [running]:"}, true},
+		{answer{code: -1}, true}, // a signal
+	} {
+		if diff := cmp.Diff(tt.want, tt.crashed()); diff != "" {
+			t.Errorf("%v (-want +got):\n%s", tt.answer, diff)
+		}
+	}
+}
 
 // call runs one of our programs in dir.
 func call(t *testing.T, dir, words string, more ...string) answer {
@@ -124,6 +153,9 @@ func call(t *testing.T, dir, words string, more ...string) answer {
 		t.Fatal(err)
 	}
 	a := answer{strings.Join(args, " "), cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()}
+	if a.crashed() {
+		t.Fatalf("a crash in %v", a)
+	}
 	if found := garbled.FindString(a.stdout + a.stderr); found != "" {
 		t.Errorf("%q in the output of %v", found, a)
 	}

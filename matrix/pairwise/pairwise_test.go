@@ -4,6 +4,7 @@ package pairwise_test
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -74,8 +75,31 @@ var ofSpeed = []finding.Code{
 	finding.CodeGeneratorBound, finding.CodeCrowdLate, finding.CodeBusyMachine, finding.CodeSuspended,
 }
 
-// measure runs the command and its readers. Only their speed may make trials invalid, and only that excuses a missing result.
+// machine is shared by all first tries. A second try has it alone.
+var machine sync.RWMutex
+
+// measure wants the result of the command. If slow trials may have spoilt it twice, the row is skipped, which .ci/run lists.
 func (c command) measure(t *testing.T, f flags) {
+	var excuse string
+	var missing error
+	for _, turn := range []sync.Locker{machine.RLocker(), &machine} {
+		func() {
+			turn.Lock()
+			defer turn.Unlock()
+			excuse, missing = c.try(t, f)
+		}()
+		if missing == nil {
+			return
+		}
+		if excuse == "" {
+			t.Fatal(missing)
+		}
+	}
+	racetest.Disturbed(t, fmt.Sprintf("a trial was too slow or too short (%s): %v", excuse, missing))
+}
+
+// try runs the command and its readers. Only their speed may make trials invalid, and only that excuses a missing result.
+func (c command) try(t *testing.T, f flags) (excuse string, missing error) {
 	dir := t.TempDir()
 	a := call(t, dir, c.words, append(f.args(), "--session=s")...)
 	s, err := store.ReadSession(filepath.Join(dir, "s"))
@@ -86,7 +110,6 @@ func (c command) measure(t *testing.T, f flags) {
 	if err != nil || len(records) == 0 {
 		t.Fatalf("no records (%v) after %v", err, a)
 	}
-	excuse := ""
 	for _, r := range records {
 		for _, m := range append(r.Case.ComparedMetrics(), runrecord.AckP50) {
 			if share := m.Obscured(r); share != nil {
@@ -99,7 +122,6 @@ func (c command) measure(t *testing.T, f flags) {
 			}
 		}
 	}
-	var missing error
 	if a.code != 0 && !slices.Contains(c.codes, a.code) {
 		missing = errors.New("wrong exit code")
 	} else if a.code != 0 && strings.Contains(a.stderr, ": hint: ") {
@@ -112,11 +134,8 @@ func (c command) measure(t *testing.T, f flags) {
 			missing = errors.Join(missing, errors.New(read.String()))
 		}
 	}
-	switch {
-	case missing == nil:
-	case excuse == "":
-		t.Errorf("%v\nafter %v", missing, a)
-	default:
-		t.Logf("no result, because a trial was too slow or too short: %s", excuse)
+	if missing != nil {
+		missing = fmt.Errorf("%w\nafter %v", missing, a)
 	}
+	return excuse, missing
 }

@@ -237,7 +237,11 @@ func TestRetransmitMeterCountsOnlyOwnConnections(t *testing.T) {
 	m := OpenRetransmitMeter([]int{os.Getpid()})
 	defer m.Close()
 	if m.diag == nil {
-		t.Skip("the kernel has no TCP diagnostics")
+		fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_DGRAM, unix.NETLINK_SOCK_DIAG)
+		if err != nil {
+			t.Skipf("the kernel has no TCP diagnostics: %v", err)
+		}
+		t.Fatal("the meter does not use the kernel's TCP diagnostics", unix.Close(fd))
 	}
 	read := func() int64 {
 		r := NewReading(0, 1)

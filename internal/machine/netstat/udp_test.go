@@ -85,8 +85,11 @@ func TestUDPOfThisMachine(t *testing.T) {
 	defer conn.Close()
 	port := conn.LocalAddr().(*net.UDPAddr).Port
 	before := ReadUDP()
+	if _, err := os.Stat("/proc/net/udp"); err != nil {
+		t.Skip(err)
+	}
 	if before.Unavailable != "" {
-		t.Skip(before.Unavailable)
+		t.Fatal(before.Unavailable)
 	}
 	if drops, ok := before.Drops[port]; !ok || drops != 0 {
 		t.Errorf("Drops = %v, want 0 at port %d", before.Drops, port)

@@ -114,9 +114,12 @@ func TestStoppedProcessNoticesItsGap(t *testing.T) {
 // On a busy machine a goroutine can be late by hundreds of milliseconds. That is no gap only if the watch sees the time
 // that the process runs, and the time that it waits for a CPU. TestGapBetweenReadings has the arithmetic.
 func TestRunningAndWaitingAreSeen(t *testing.T) {
+	if _, err := os.Stat("/proc/self/schedstat"); err != nil {
+		t.Skip("the kernel does not report waits for a CPU")
+	}
 	waitedBefore, known := waitedForCPU()
 	if !known {
-		t.Skip("the kernel does not report waits for a CPU")
+		t.Fatal("the kernel's waits for a CPU are not read")
 	}
 	ranBefore := cpuTime()
 	cpus, err := sched.Affinity()

@@ -147,11 +147,14 @@ func TestProductionDropsAreNamed(t *testing.T) {
 	}
 	s := small(workload.Case{Payload: 1024, Batch: 8, Policy: workload.PolicyProduction, Topology: workload.TopologyInprocess,
 		BrokerSet: map[string]string{"subscriber_queue_capacity": "1", "subscriber_lane_queue_depth": "1"}})
+	if err := s.Case.Slow.Set("*:4MB"); err != nil { // far less than a flood, so that no machine is too fast for drops
+		t.Fatal(err)
+	}
 	s.Sizes.Total, s.Sizes.IdleTimeout = 40_000, 2*time.Minute
 	began := time.Now()
 	r := run(t, t.Context(), s)
-	if r.Counts.Lost == 0 {
-		t.Skip("nothing was dropped: the machine was faster than a queue of one batch")
+	if c := r.Counts; c.Lost == 0 || c.Lost != c.Expected-c.Delivered {
+		t.Errorf("%d of %d delivered and %d lost, want a flood to overflow a queue of one batch", c.Delivered, c.Expected, c.Lost)
 	}
 	accounted(t, r)
 	if r.Lossless == runrecord.LosslessYes {

@@ -135,13 +135,21 @@ type Server struct {
 	// that the far end has got past. A driver that trims must remove no more than these, and subtracts those that it removes.
 	Removable []atomic.Int64
 
-	// TimedOut is nil except for the clients of a case with a fault. Any goroutine calls it when a client stops waiting for a
-	// silent server, with the settings that decided how long it waited, as "request_timeout=10s".
+	// TimedOut is nil except for the clients of a long run, or of a case with a fault. Any goroutine calls it when a client stops
+	// waiting for a silent server, with the settings that decided how long it waited, as "request_timeout=10s".
 	TimedOut func(settings string)
-	// FaultDue is nil except for the same clients. It reports whether the time of the fault has come. Clients that replace
-	// others after an outage of a long run have it too, and it is always true for them.
+	// Broke is nil if TimedOut is. Connect calls it when the other end has ended a connection, of which a library that connects again
+	// by itself does not tell.
+	Broke func(error)
+	// Roll is nil if TimedOut is.
+	Roll *RollCall
+	// Scouting says that the clients will be closed at once. If they can connect, the benchmark calls the Roll of the others. So they
+	// must get an answer from the server, and wait if it lets clients log in while it answers none that publishes.
+	Scouting bool
+	// FaultDue is nil except for the clients of a case with a fault. It reports whether the time of the fault has come. Clients that
+	// replace others after an outage of a long run have it too, and it is always true for them.
 	FaultDue func() bool
-	// ConnectTime is nil if TimedOut is. The clients keep in it the longest time, in ns, that connecting took before the fault.
+	// ConnectTime is nil without a fault. The clients keep in it the longest time, in ns, that connecting took before the fault.
 	ConnectTime *atomic.Int64
 	// RoundTrip is what NoteRoundTrip calls. It may be nil.
 	RoundTrip func(time.Duration)

@@ -91,10 +91,13 @@ type Watched struct {
 	// State returns a count that changes with every sign of life of the server, and whether the client waits for one. It must not
 	// block. A client that does not read, such as a slow subscriber, does not wait.
 	State func() (heard uint64, waiting bool)
-	// Ping asks for a sign of life. It is called once in a silence, after a quarter of the timeout. It may block, or be nil.
+	// Ping asks for a sign of life. It is called once in a silence, after a quarter of the timeout, and by a RollCall. It may block,
+	// or be nil.
 	Ping func()
 	// Expire gets the error of Server.Expired. The watch has then ended.
 	Expire func(error)
+	// Connection says that any sign of life on a connection counts, and not only a certain answer. It is then in Server.Roll.
+	Connection bool
 }
 
 // A watchdog counts its own looks and not the time, so a pause of the benchmark does not pass for silence of the server.
@@ -110,7 +113,17 @@ func (s *Server) Watch(timeout Timeout, client Watched) (stop func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.timer = time.AfterFunc(w.interval(), w.look)
-	return w.stop
+	if !client.Connection {
+		return w.stop
+	}
+	leave := s.Roll.enrol(Watched{State: client.State, Ping: client.Ping, Expire: func(err error) {
+		w.stop()
+		client.Expire(err)
+	}})
+	return func() {
+		leave()
+		w.stop()
+	}
 }
 
 type watchdog struct {
@@ -167,7 +180,7 @@ func (w *watchdog) stop() {
 // Read and Write return a *TimeoutError. ping is that of Watched. Close ends the watch.
 func (s *Server) WatchConn(conn net.Conn, timeout Timeout, ping func()) net.Conn {
 	c := &watchedConn{Conn: conn}
-	c.stop = s.Watch(timeout, Watched{State: c.state, Ping: ping, Expire: c.expire})
+	c.stop = s.Watch(timeout, Watched{State: c.state, Ping: ping, Expire: c.expire, Connection: true})
 	return c
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
+	"felix/internal/small/optional"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver/drivertest"
 	"felix/latencydemo/internal/trial/runplan"
@@ -18,7 +19,7 @@ import (
 
 func TestLongRunOutlastsCuts(t *testing.T) {
 	racetest.Only(t, racetest.Clusters)
-	for _, tt := range []struct {
+	for i, tt := range []struct {
 		system, server string
 		c              workload.Case
 		keeps          bool
@@ -32,6 +33,7 @@ func TestLongRunOutlastsCuts(t *testing.T) {
 		{"jetstream", "nats-server", workload.Case{GroupSize: 2, SystemSet: map[string]string{"ack_wait": "1s"}}, true},
 		{"jetstream", "nats-server", workload.Case{NoSubscribers: true}, false},
 		{"rabbitmq", "rabbitmq-server", workload.Case{}, true},
+		{"kafka", "", workload.Case{}, true},
 		{"nats", "nats-server", workload.Case{Reply: true, Publishers: 3, PubConns: 1}, false},
 		{"mqtt", "mosquitto", workload.Case{Reply: true, Publishers: 3, PubConns: 1}, false},
 		{"redis", "redis-server", workload.Case{Reply: true}, false},
@@ -40,11 +42,12 @@ func TestLongRunOutlastsCuts(t *testing.T) {
 	} {
 		t.Run(tt.system, func(t *testing.T) {
 			needServer(t, tt.server)
+			t.Parallel()
 			var err error
 			if tt.c.System, err = workload.ParseSystem(tt.system); err != nil {
 				t.Fatal(err)
 			}
-			systemtest.OutlastsCuts(t, drivertest.ShareServer(t, tt.system).Addr, tt.c, tt.keeps)
+			systemtest.OutlastsCuts(t, drivertest.ShareServer(t, tt.system).Addr, tt.c, tt.keeps, uint64(i))
 		})
 	}
 }
@@ -73,6 +76,40 @@ func TestCrashInALongRunIsAFault(t *testing.T) {
 		})
 		if got := r.MainFinding(); got.Code != want || !r.HasFault() {
 			t.Errorf("%q: reasons %q, want the fault %s", command, r.Reasons, want)
+		}
+	}
+}
+
+// Under CLIENT PAUSE WRITE, new clients log in at once, while the old ones get no answer even to a ping.
+func TestPausedRedisKeepsItsClients(t *testing.T) {
+	racetest.Only(t, racetest.Clusters)
+	needServer(t, "redis-server")
+	needServer(t, "redis-cli")
+	for _, system := range []workload.System{workload.SystemRedis, redisStreams} {
+		for _, mode := range []string{"WRITE", "ALL"} {
+			t.Run(system.String()+" "+mode, func(t *testing.T) {
+				t.Parallel()
+				addr := drivertest.ShareServer(t, system.String()).Addr
+				pause := sync.OnceFunc(func() {
+					if out, err := exec.Command("redis-cli", "-u", "redis://"+addr, "CLIENT", "PAUSE", "9000", mode).CombinedOutput(); err != nil {
+						t.Errorf("%v: %s", err, out)
+					}
+				})
+				c := workload.Case{System: system, Rate: 100, Topology: workload.TopologyExternal, SystemSet: runplan.WithTLSOff(nil)}
+				r := trialtest.Run(t, c, func(s *runplan.Spec) {
+					s.External = &runplan.External{Addr: addr, Stream: runplan.OwnStream}
+					s.Sizes.Total, s.Sizes.Duration, s.Sizes.IdleTimeout = 1300, time.Hour, 0
+					s.Progress = func(p runplan.Progress) {
+						if p.Delivered > 100 {
+							pause()
+						}
+					}
+				})
+				o := optional.OrZero(r.Outages).First
+				if len(o) != 1 || o[0].Publishers || o[0].Subscribers || r.Counts.Delivered != 1300 {
+					t.Errorf("%d delivered, outages %+v; want all, and one in which nobody was cut off", r.Counts.Delivered, o)
+				}
+			})
 		}
 	}
 }

@@ -65,6 +65,16 @@ func (m *Monitor) Mark() {
 	}
 }
 
+// Open returns the connections that have not ended, in no particular order.
+func (m *Monitor) Open() (conns []*Conn) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for t := range m.live {
+		conns = append(conns, t.conn)
+	}
+	return conns
+}
+
 // Timelines returns the histories of all open connections and of the 1,024 most recently ended ones, in
 // order of creation. The maps and pointer targets in the result are shared and must not be modified.
 func (m *Monitor) Timelines() []Timeline { return m.timelines(true) }

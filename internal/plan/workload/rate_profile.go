@@ -80,6 +80,16 @@ func (p RateProfile) TimeIn(step int, load time.Duration) time.Duration {
 	return time.Duration(int64(load/cycle)*int64(length)) + min(max(0, load%cycle-p.Start(step)), length)
 }
 
+// RestBetween returns how much of the time between two moments of a load lies in steps of rate 0.
+func (p RateProfile) RestBetween(from, to time.Duration) (rest time.Duration) {
+	for i, step := range p {
+		if step.Rate == 0 {
+			rest += p.TimeIn(i, max(0, to)) - p.TimeIn(i, max(0, from))
+		}
+	}
+	return rest
+}
+
 // PeakEndAfter returns the first time after elapsed at which the rate falls from its highest. ok is false if all rates are equal.
 func (p RateProfile) PeakEndAfter(elapsed time.Duration) (at time.Duration, ok bool) {
 	return p.peakEdgeAfter(elapsed, false)

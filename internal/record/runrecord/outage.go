@@ -23,7 +23,7 @@ type Outages struct {
 // OutagesFile has an Outage on each line.
 const OutagesFile = "outages.jsonl"
 
-// Outage lasts from the loss of a connection, or from the last message before a standstill, until all clients were back and messages arrived.
+// Outage is a gap in the deliveries. It lasts from the last message before it to the first after it.
 type Outage struct {
 	AtNs  int64     `json:"at_ns"` // its start, since Record.TimeZero
 	Time  time.Time `json:"time"`  // the same as a clock time
@@ -35,6 +35,8 @@ type Outage struct {
 	Publishers  bool   `json:"publishers"`      // a publisher has lost its connection
 	Subscribers bool   `json:"subscribers"`     // a subscriber has
 	Error       string `json:"error,omitempty"` // of the first such client
+	// ClientTimeout names a timeout of the bench that may have decided its length or its losses.
+	ClientTimeout string `json:"client_timeout,omitempty"`
 
 	Lost    *int64 `json:"lost"`     // deliveries; null if nobody has looked
 	InDoubt int64  `json:"in_doubt"` // messages whose publisher never learnt their fate

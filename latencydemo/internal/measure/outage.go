@@ -66,18 +66,19 @@ func (totals runningTotals) timeOf(seq uint64) int64 {
 const Never = math.MaxInt64 / 4
 
 // CaughtUpAt returns when the messages that an outage has held up were worked off: none from before its end arrives any more, and
-// the latency has stopped falling.
+// the latency has stopped falling. Some may come long after all others, as when a group gets them again.
 func (m *Merged) CaughtUpAt(outageEnd int64) int64 {
 	t, at, highestBefore := &m.timeline, outageEnd, int64(math.MaxInt64)
+	catchingUp := true
 	for i := sort.Search(t.numIntervals(), func(i int) bool { return t.intervalEnd(i) > outageEnd }); i < t.numIntervals(); i++ {
 		if t.delivered[i] == 0 {
 			continue
 		}
 		heldUp := t.intervalStart(i)-t.highest[i] < outageEnd
-		if draining := intervalNs/10 < t.highest[i] && t.highest[i] < highestBefore; !heldUp && !draining {
-			break
+		draining := catchingUp && intervalNs/10 < t.highest[i] && t.highest[i] < highestBefore
+		if catchingUp = heldUp || draining; catchingUp {
+			at, highestBefore = t.intervalEnd(i), t.highest[i]
 		}
-		at, highestBefore = t.intervalEnd(i), t.highest[i]
 	}
 	return at
 }

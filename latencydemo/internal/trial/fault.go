@@ -65,7 +65,9 @@ func (s *saboteur) leaveBehind(now int64, p *polled) {
 	t.subs.FaultPassed()
 	if t.Outages == nil {
 		t.Outages = control.NewOutageWatch(t.Plan, t.ClientsStart())
-		t.Outages.Update(now, control.Flow{Pubs: p.pub.Cuts, Subs: t.subCuts, Arrived: arrived(p.subs), MayRest: true})
+		flow := t.flow(p.pub, p.subs)
+		flow.MayRest = true
+		t.Outages.Update(now, flow)
 	}
 }
 

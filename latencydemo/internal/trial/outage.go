@@ -17,10 +17,9 @@ func (t *trial) followOutages(p *polled, stalled bool) (gaveUp bool) {
 	if t.Aborted {
 		return true
 	}
-	t.updateOutages(control.Flow{
-		Pubs: p.pub.Cuts, Subs: t.subCuts, ConnectedAt: p.pub.ConnectedAt, Arrived: arrived(p.subs), Stalled: stalled,
-		MayRest: t.Struck() && !t.FaultPassed(),
-	})
+	flow := t.flow(p.pub, p.subs)
+	flow.Stalled, flow.MayRest = stalled, t.Struck() && !t.FaultPassed()
+	t.updateOutages(flow)
 	if !w.Hopeless(now) {
 		return false
 	}
@@ -41,15 +40,33 @@ func (t *trial) followOutagesInDrain(subs []role.SubscriberProgress) {
 	if t.Outages == nil {
 		return
 	}
-	pubs := t.measuredPublished.Cuts
-	if since := t.pubs.Progress(); since.Cuts.Count == pubs.Count || len(since.Replies) > 0 {
-		pubs = since.Cuts
+	pub := t.pubs.Progress()
+	flow := t.flow(pub, subs)
+	if atEnd := t.measuredPublished.Cuts; pub.Cuts.Count != atEnd.Count && len(pub.Replies) == 0 {
+		flow.Pubs = atEnd
 	}
-	flow := control.Flow{Pubs: pubs, Subs: t.subCuts, Arrived: arrived(subs), MayRest: true}
-	if t.Case.Alone() {
-		flow.Arrived = arrived(t.arrivals())
-	}
+	flow.MayRest = true
 	t.updateOutages(flow)
+}
+
+// flow returns the state of the clients, of which the subscribers have just been polled.
+func (t *trial) flow(pub role.Progress, subs []role.SubscriberProgress) control.Flow {
+	f := control.Flow{Pubs: pub.Cuts, Subs: t.subCuts, ReportedAt: [2]int64{pub.At, t.subsAt}, Beats: t.subBeats, Subscribers: subs}
+	if endAtPublishers := t.Case.Alone() || len(pub.Replies) > 0; endAtPublishers {
+		f.Beats = pub.Beats
+	}
+	return f
+}
+
+// doubt tells each side when it must try new connections, and when no longer.
+func (t *trial) doubt(publishers, subscribers bool) {
+	if publishers != t.doubted[0] {
+		t.pubs.Doubt(publishers)
+	}
+	if subscribers != t.doubted[1] {
+		t.subs.Doubt(subscribers)
+	}
+	t.doubted = [2]bool{publishers, subscribers}
 }
 
 // updateOutages tells the user at once when an outage begins, and when it is over for good.
@@ -57,6 +74,7 @@ func (t *trial) updateOutages(flow control.Flow) {
 	w, now := t.Outages, t.proc.Clock.Now()
 	flow.FaultPassed = t.FaultPassed()
 	w.Update(now, flow)
+	t.doubt(w.Doubts())
 	for ; t.Live != nil && t.outageLines < 2*len(w.All); t.outageLines++ {
 		o := w.All[t.outageLines/2]
 		since := o.From - t.MeasureStart
@@ -64,8 +82,8 @@ func (t *trial) updateOutages(flow control.Flow) {
 		switch beginning := t.outageLines%2 == 0; {
 		case beginning:
 			t.Live.Tell(fmt.Sprintf("  outage at %s: waiting for the server, for up to %v", when, t.OutagePatience()))
-		case o.Settled(now):
-			t.Live.Tell(fmt.Sprintf("  outage at %s was over after %s", when, phrase.Stretch(o.BackAt-o.From)))
+		case w.Settled(o, now):
+			t.Live.Tell(fmt.Sprintf("  outage at %s was over after %s", when, phrase.Stretch(o.Ns)))
 		default:
 			return
 		}
@@ -74,6 +92,7 @@ func (t *trial) updateOutages(flow control.Flow) {
 
 // endOutages is called after the drain.
 func (t *trial) endOutages(loadEnd int64) {
+	t.doubt(false, false)
 	if !t.Aborted {
 		t.Outages.End(loadEnd)
 	}

@@ -34,7 +34,7 @@ func (t *trial) arrivals() []role.SubscriberProgress {
 func (t *trial) deliveries() []role.SubscriberProgress {
 	progress := t.subs.Progress()
 	subs := progress.Subs
-	t.subCuts = progress.Cuts
+	t.subCuts, t.subBeats, t.subsAt = progress.Cuts, progress.Beats, progress.At
 	t.LoginRefused = cmp.Or(t.LoginRefused, progress.LoginRefused)
 	for _, kind := range workload.KindsOf(&t.Case) {
 		if ended := kinds[kind].ended; ended != nil {

@@ -55,6 +55,7 @@ func (f *steadyFlow) Warmup(context.Context) (*role.Published, error) {
 }
 func (f *steadyFlow) ReportTo(func([]role.Position)) {}
 func (f *steadyFlow) FaultPassed()                   {}
+func (f *steadyFlow) Doubt(bool)                     {}
 func (f *steadyFlow) Enter(role.BacklogPhase)        {}
 func (f *steadyFlow) Pass([]role.Position)           {}
 func (f *steadyFlow) End()                           { close(f.ended) }

@@ -1,6 +1,8 @@
 package trial_test
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
+	"felix/internal/testkit/racetest"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/trialtest"
 )
@@ -77,6 +80,99 @@ func TestLongRunGoesOnAfterEachOutage(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The clients have their default timers, by which they would notice a dead connection after 40 s.
+func TestOutagesAreTheGapsThatTheNetworkSaw(t *testing.T) { compareSchedules(t, 1) }
+
+func TestOutagesOfManySchedules(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
+	compareSchedules(t, 60)
+}
+
+func compareSchedules(t *testing.T, seeds uint64) {
+	for seed := range seeds {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			simulated(t, func(t *testing.T, m *trialtest.Machine) { compareOutagesWithGaps(t, m, seed) })
+		})
+	}
+}
+
+func compareOutagesWithGaps(t *testing.T, m *trialtest.Machine, seed uint64) {
+	const payload, tolerance, idle = 900, 500 * time.Millisecond, workload.DefaultIdleTimeout
+	random := rand.New(rand.NewPCG(seed, 0))
+	between := func(least, most time.Duration) time.Duration {
+		return least + time.Duration(random.Int64N(int64(most-least)))
+	}
+	var cuts []time.Duration
+	cut := func() {
+		if forgets := (len(cuts)+int(seed))%2 == 0; forgets {
+			cuts = append(cuts, between(time.Second, 2*idle))
+			m.Forget(cuts[len(cuts)-1])
+		} else {
+			cuts = append(cuts, between(idle+time.Second, 2*idle))
+			m.Cut(cuts[len(cuts)-1])
+		}
+	}
+	var gaps []time.Duration
+	var last, resumed time.Time
+	m.Witness(func(datagram []byte) {
+		if oneMessage := payload <= len(datagram) && len(datagram) < payload+200; !oneMessage {
+			return
+		}
+		if gap := time.Since(last); len(cuts) > 0 && gap > tolerance {
+			if stray := last.Sub(resumed); stray < time.Second { // an old message divides no gap
+				gaps[len(gaps)-1] += stray + gap
+			} else {
+				gaps = append(gaps, gap)
+			}
+			resumed = time.Now()
+		}
+		last = time.Now()
+	})
+	s := lasting(time.Minute, workload.Case{Payload: payload, Rate: 50, Fanout: 1 + random.IntN(2)})
+	s.Sizes.IdleTimeout = 0
+	r := run(t, t.Context(), m.Host(meanwhile(s, cut, between(time.Second, 4*time.Second), 22*time.Second, between(40*time.Second, 43*time.Second))))
+	if r.Outages == nil {
+		t.Fatalf("reasons %q", r.Reasons)
+	}
+	type result struct {
+		Lengths     []time.Duration
+		Reasons     []string
+		Unexplained int64
+		SlowRest    bool
+	}
+	got := result{Reasons: r.ReasonKinds(), Unexplained: r.Counts.Lost - r.Outages.Lost, SlowRest: *r.Outages.Rest.Latency.MaxNs > int64(time.Millisecond)}
+	for i, o := range r.Outages.First {
+		got.Lengths = append(got.Lengths, time.Duration(o.Ns))
+		if i < len(cuts) && got.Lengths[i] > cuts[i]+time.Second && (o.Publishers || o.Subscribers) && o.ClientTimeout == "" {
+			t.Errorf("a cut of %v has become an outage of %v, which names no timeout", cuts[i], got.Lengths[i])
+		}
+	}
+	near := cmp.Comparer(func(a, b time.Duration) bool { return (a - b).Abs() <= tolerance })
+	if diff := cmp.Diff(result{Lengths: gaps, Reasons: []string{"outage"}}, got, near); diff != "" || len(gaps) != len(cuts) {
+		t.Errorf("cuts %v, gaps %v, outages %+v (-want +got):\n%s", cuts, gaps, r.Outages, diff)
+	}
+}
+
+// New connections work as soon as the old ones do. None of those may be given up, or the messages in it would be lost.
+func TestHeldUpConnectionsLoseNothing(t *testing.T) {
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		s := lasting(time.Minute, workload.Case{Payload: 256, Rate: 20})
+		s.Sizes.IdleTimeout = 0
+		r := run(t, t.Context(), m.Host(meanwhile(s, func() { m.Pause(12*time.Second, false) }, 10*time.Second)))
+		type result struct {
+			Delivered int64
+			CutOff    bool
+		}
+		got := result{Delivered: r.Counts.Delivered}
+		for _, o := range optional.OrZero(r.Outages).First {
+			got.CutOff = got.CutOff || o.Publishers || o.Subscribers
+		}
+		if diff := cmp.Diff(result{Delivered: 1200}, got); diff != "" {
+			t.Errorf("outages %+v (-want +got):\n%s", r.Outages, diff)
+		}
+	})
 }
 
 func TestServerThatStaysAwayEndsTheRun(t *testing.T) {

@@ -22,6 +22,7 @@ import (
 	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/harm"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/asking"
 	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/drive"
@@ -128,8 +129,11 @@ type trial struct {
 	measuredPublished *role.Published
 	history           publishHistory // and during the measurement
 
-	subCuts     role.Cuts // at the latest call of deliveries
-	outageLines int       // that the user has got: two for each outage
+	subCuts     role.Cuts     // at the latest call of deliveries
+	subBeats    measure.Beats // likewise
+	subsAt      int64         // likewise
+	doubted     [2]bool       // the connections of publishers and subscribers
+	outageLines int           // that the user has got: two for each outage
 
 	clientEndedAt time.Time // when the error of a client has ended the trial
 

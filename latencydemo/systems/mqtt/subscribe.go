@@ -17,7 +17,14 @@ import (
 	"felix/latencydemo/systems/internal/socket"
 )
 
-func (system) Subscribers(_ context.Context, t *driver.Trial, s *driver.Server) (driver.Subscribers, error) {
+func (system) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Subscribers, error) {
+	if unplanned := s.FaultDue != nil && !t.Case.Fault.Planned(); unplanned || s.Scouting { // the benchmark asks whether the server is back
+		c, err := dial(ctx, t, s, connHooks{})
+		if err != nil {
+			return nil, err
+		}
+		c.Close()
+	}
 	return &subscribers{trial: t, server: s, returning: semaphore.NewWeighted(int64(driver.MaxDials(t.Case.Subscribers())))}, nil
 }
 

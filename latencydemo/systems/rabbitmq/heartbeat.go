@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"felix/latencydemo/driver"
@@ -21,12 +22,27 @@ func parseHeartbeat(t *driver.Trial) (driver.Timeout, error) {
 func (o *options) dialClient(ctx context.Context, s *driver.Server, wrap func(net.Conn) net.Conn) (*conn, error) {
 	silence := o.heartbeat
 	silence.After += silence.After / 2
-	return dialBeating(ctx, s, o.heartbeat.After, func(c net.Conn) net.Conn {
-		if c = s.WatchConn(c, silence, nil); wrap != nil {
+	var opened atomic.Pointer[conn]
+	ping := func() {
+		if c := opened.Load(); c != nil && s.Roll.Calling() { // at any other time, the server's heartbeats come soon enough
+			c.ping()
+		}
+	}
+	c, err := dialBeating(ctx, s, o.heartbeat.After, func(c net.Conn) net.Conn {
+		if c = s.WatchConn(c, silence, ping); wrap != nil {
 			c = wrap(c)
 		}
 		return patientConn{c}
 	})
+	opened.Store(c)
+	return c, err
+}
+
+// ping opens a channel, because AMQP has no request that only asks for an answer. Even a refusal is one.
+func (c *conn) ping() {
+	if ch, err := c.Channel(); err == nil {
+		_ = ch.Close()
+	}
 }
 
 // patientConn ignores the library's deadline for the server's heartbeats, which also passes while a connection is not read, or

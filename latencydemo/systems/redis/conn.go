@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"felix/latencydemo/driver"
+	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/internal/socket"
 )
 
@@ -24,11 +25,27 @@ func connectTo(ctx context.Context, t *driver.Trial, s *driver.Server, database 
 		if err := c.Secure(ctx, s); err != nil {
 			return err
 		}
-		if err := logIn(s, func(words ...string) error { return askOn(ctx, c, words...) }); err != nil || database == 0 {
+		err := logIn(s, func(words ...string) error { return askOn(ctx, c, words...) })
+		if err == nil && s.Scouting {
+			return awaitWrites(ctx, c, s)
+		}
+		if err != nil || database == 0 {
 			return err
 		}
 		return askOn(ctx, c, "SELECT", strconv.Itoa(database))
 	})
+}
+
+// awaitWrites returns once the server executes writes, which CLIENT PAUSE WRITE holds up while it lets clients log in. Its commands
+// change nothing: 0-0 is no valid ID, and nobody listens to the channel. A user may have the right to only one of them.
+func awaitWrites(ctx context.Context, c *socket.Conn, s *driver.Server) error {
+	for _, words := range [][]string{{"XADD", s.Streams[0], "0-0", payloadField, ""}, {"PUBLISH", clients.TrialPrefix(s) + "scout", ""}} {
+		err := askOn(ctx, c, words...)
+		if _, answered := errors.AsType[errorReply](err); err != nil && !answered {
+			return err
+		}
+	}
+	return nil
 }
 
 // askOn sends a command over a connection that has not started, and returns the error of the reply.

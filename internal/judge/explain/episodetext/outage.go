@@ -2,6 +2,7 @@ package episodetext
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"felix/internal/record/runrecord"
@@ -37,6 +38,10 @@ func outage(o *runrecord.Outage) string {
 		sign = "publishers and subscribers were cut off: " + o.Error
 	case o.Publishers || o.Subscribers:
 		sign = phrase.Either(o.Publishers, "publishers", "subscribers") + " were cut off: " + o.Error
+	}
+	if o.ClientTimeout != "" {
+		named := strings.Contains(o.Error, o.ClientTimeout)
+		sign += "; our own timeout may have set its length or its losses" + phrase.Either(named, "", " ("+o.ClientTimeout+")")
 	}
 	return fmt.Sprintf("at %s (%s) %s: %s; %s; %s",
 		phrase.Moment(o.AtNs), o.Time.Local().Format(time.TimeOnly), outageLength(o), losses, restartText(o.Restarted), sign)

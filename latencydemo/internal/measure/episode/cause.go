@@ -39,7 +39,9 @@ func (f *finder) explain(st *stretch, usual *causes.Usual) (cause runrecord.Epis
 	} else if f.duringQuestion(s) {
 		cause, e, final = runrecord.EpisodeBench, runrecord.Evidence{Sign: runrecord.SignQuestion}, true
 	}
-	if cause != runrecord.EpisodeServerStopped && slices.ContainsFunc(f.Cuts, st.worst.Touches) {
+	// A server that no client reaches is asleep too, and one that has restarted may wait long for them.
+	stoppedThroughout := cause == runrecord.EpisodeServerStopped && e.Sign != runrecord.SignAsleep && (f.Path || !f.outlastsStop(s))
+	if !stoppedThroughout && slices.ContainsFunc(f.Cuts, st.worst.Touches) {
 		cause, e, final = runrecord.EpisodeUnknown, runrecord.Evidence{Sign: runrecord.SignCutOff}, true
 	}
 	if fault, ok := f.faultSpan(); ok && fault.Widened(joinWithin).Touches(st.Span) {
@@ -74,7 +76,7 @@ func (f *finder) duringQuestion(s causes.Stall) bool {
 }
 
 // outlastsStop reports whether the wait went on long after a server that had ended or was frozen ran again, as it does while a
-// bridge waits to reconnect.
+// bridge or a client waits to reconnect.
 func (f *finder) outlastsStop(s causes.Stall) bool {
 	const leastRest, restOfWait = 500 * ms, 10 // a tenth
 	backAt, stopped := s.To, false

@@ -108,6 +108,23 @@ func TestPathOutlastsTheStopOfAServer(t *testing.T) {
 	}
 }
 
+// A restart of 1 s, which a subscriber noticed after 10 s, was called a stop of the server for all that time.
+func TestClientOutlastsTheStopOfAServer(t *testing.T) {
+	for away, want := range map[int64]runrecord.EpisodeSign{0: runrecord.SignCutOff, second: runrecord.SignCutOff, 1900 * ms: runrecord.SignGone} {
+		w := world{Case: open, asleep: spans(2*second, 2*second), edit: func(r *Run) {
+			r.Cuts = spans(2*second, 2*second)
+			for i, s := range r.Samples {
+				if 2*second < s.AtNs && s.AtNs <= 2*second+away {
+					r.Samples[i].ServerState, r.Samples[i].ServerCPUNs = store.ServerGone, nil
+				}
+			}
+		}}
+		if got := only(t, w.run(t, 1)).Evidence.Sign; got != want {
+			t.Errorf("away for %v of 2s: got the sign %q, want %q", time.Duration(away), got, want)
+		}
+	}
+}
+
 func TestEvenRunsHaveNoEpisodes(t *testing.T) {
 	for name, c := range loads {
 		for seed := range uint64(seeds) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/small/phrase"
 	"felix/latencydemo/internal/trial/role"
 )
 
@@ -48,6 +49,11 @@ func (c *Handle) Enter(phase role.BacklogPhase) {
 // FaultPassed implements role.ClientSide.
 func (c *Handle) FaultPassed() {
 	_ = c.say(role.WordFaultPassed) // an error means that the role has ended already
+}
+
+// Doubt implements role.ClientSide.
+func (c *Handle) Doubt(doubts bool) {
+	_ = c.say(role.WordDoubt + phrase.Either(doubts, " 1", " 0")) // an error means that the role has ended already
 }
 
 // Counters returns the message counts of a broker or a relay.

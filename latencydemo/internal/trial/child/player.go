@@ -238,6 +238,10 @@ func (r *player) answerWords(ctx context.Context, worker role.Side, words <-chan
 				clients.FaultPassed()
 				continue
 			}
+			if clients, ok := worker.(role.ClientSide); ok && word == role.WordDoubt {
+				clients.Doubt(arg == 1)
+				continue
+			}
 			running.Go(func() { r.answer(workCtx, worker, word, arg) })
 		case <-tick.C:
 			if r.reportProgress(worker, lastReport) {

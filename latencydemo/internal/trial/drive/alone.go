@@ -11,7 +11,10 @@ import (
 func publishAlone(s *publishers) {
 	s.completing = true
 	s.hooks.added.add(func(g *generator) {
-		g.succeeded.add(func(done success) { g.sender.Completed(done.batch, done.at) })
+		g.succeeded.add(func(done success) {
+			g.sender.Completed(done.batch, done.at)
+			s.hooks.pulse.Beat(done.at)
+		})
 	})
 	s.polled.add(func(p *role.Progress) {
 		for _, g := range s.generators {

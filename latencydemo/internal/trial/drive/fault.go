@@ -141,14 +141,9 @@ func (f *faultTime) reached() bool {
 }
 
 // restBetween returns how much of a time lies in steps of rate 0, in which no message is missed.
-func (f *faultTime) restBetween(from, to int64) (ns int64) {
+func (f *faultTime) restBetween(from, to int64) int64 {
 	start := f.at.Load() - int64(f.after)
-	for i, step := range f.steps {
-		if step.Rate == 0 {
-			ns += int64(f.steps.TimeIn(i, time.Duration(to-start)) - f.steps.TimeIn(i, time.Duration(max(0, from-start))))
-		}
-	}
-	return ns
+	return int64(f.steps.RestBetween(time.Duration(from-start), time.Duration(to-start)))
 }
 
 // stopWatch finds the longest stop of one client, among those that end after the fault is due. A stop lasts from the intended

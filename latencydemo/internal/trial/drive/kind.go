@@ -6,6 +6,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/trial/redial"
 	"felix/latencydemo/internal/trial/role"
 )
 
@@ -33,6 +34,10 @@ type hooks[Clients, One any] struct {
 
 	faultPassed func()         // nil without a fault
 	logins      *driver.Logins // of all the clients that carry messages
+
+	// These are nil unless the trial may have an outage.
+	pulse *measure.Pulse // of the messages that end at this side
+	scout *redial.Scout  // once the clients have connected
 
 	// For a kind that has clients of its own. join is called before the first message, and leave before the driver's clients close.
 	join  func(ctx context.Context, a *role.Access, tag uint32) error

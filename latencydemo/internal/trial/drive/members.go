@@ -144,7 +144,10 @@ func (s *subscriber) record(m *member, payloads [][]byte, now int64) (fresh bool
 	if s.lone != nil {
 		s.lone.count(payloads)
 	}
-	return s.receiver.Delivered() > before
+	if fresh = s.receiver.Delivered() > before; fresh {
+		s.pulse.Beat(now)
+	}
+	return fresh
 }
 
 // recordInGroup returns how many of the messages are intact and new to the group.
@@ -168,6 +171,9 @@ func (s *subscriber) recordInGroup(m *member, payloads [][]byte, now int64) int 
 	}
 	if s.stops != nil {
 		s.noteIfNew(now)
+	}
+	if len(fresh) > 0 {
+		s.pulse.Beat(now)
 	}
 	return len(fresh)
 }

@@ -3,8 +3,8 @@ package drive
 import (
 	"cmp"
 	"net"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"felix/internal/machine/meters"
@@ -21,8 +21,6 @@ import (
 type observer struct {
 	now   func() int64
 	conns *meters.ConnMeter
-
-	connectedAt atomic.Int64 // the latest call of Connected
 
 	mu        sync.Mutex
 	throttles []*throttle
@@ -42,10 +40,7 @@ func (o *observer) observing(a *role.Access) *role.Access {
 	return &observed
 }
 
-func (o *observer) Connected(tcp net.Conn) {
-	o.connectedAt.Store(o.now())
-	o.conns.Add(tcp, o.now())
-}
+func (o *observer) Connected(tcp net.Conn) { o.conns.Add(tcp, o.now()) }
 
 func (o *observer) NewThrottle(settings string) driver.Throttle {
 	o.mu.Lock()
@@ -53,6 +48,13 @@ func (o *observer) NewThrottle(settings string) driver.Throttle {
 	t := &throttle{settings: settings}
 	o.throttles = append(o.throttles, t)
 	return t
+}
+
+// throttled reports whether the server is telling any client to hold back.
+func (o *observer) throttled() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.ContainsFunc(o.throttles, (*throttle).holds)
 }
 
 // NoteWindow keeps the smallest.
@@ -120,6 +122,12 @@ func (t *throttle) Hold(from time.Time, length time.Duration) {
 		t.held += min(length, until.Sub(t.until))
 		t.until = until
 	}
+}
+
+func (t *throttle) holds() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Until(t.until) > 0
 }
 
 func (t *throttle) Release() {

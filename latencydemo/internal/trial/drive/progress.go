@@ -73,7 +73,7 @@ func newProgressBoard(subscribers int) *progressBoard {
 // Changes must be called from one goroutine only.
 func (s *Subscribers) Progress() role.Progress {
 	s.refresh(func(int) {})
-	return role.Progress{Subs: s.board.latest, Cuts: s.cuts.Cuts(), LoginRefused: s.hooks.loginRefused()}
+	return withOutages(role.Progress{Subs: s.board.latest, LoginRefused: s.hooks.loginRefused()}, s.cuts, s.hooks.pulse)
 }
 
 // Changes is Progress for a report to another process: it has only the subscriptions that have changed, with their Heads.
@@ -84,7 +84,7 @@ func (s *Subscribers) Changes() role.Progress {
 		p.Heads = s.subs[i].receiver.Heads()
 		changes[i] = p
 	})
-	return role.Progress{Subscribers: len(s.subs), Changed: changes, Cuts: s.cuts.Cuts(), LoginRefused: s.hooks.loginRefused()}
+	return withOutages(role.Progress{Subscribers: len(s.subs), Changed: changes, LoginRefused: s.hooks.loginRefused()}, s.cuts, s.hooks.pulse)
 }
 
 // refresh brings board.latest up to date, and calls updated for each entry that it has written. The drop counters are read

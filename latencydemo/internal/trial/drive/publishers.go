@@ -370,9 +370,7 @@ func (s *publishers) Pass(positions []role.Position) {
 func (s *publishers) Progress() role.Progress {
 	s.sent.refresh(s.generators, s.changed)
 	p := role.Progress{Published: s.sent.messages, PublishedBytes: s.sent.bytes, Warm: s.warm.Load(), LoginRefused: s.hooks.loginRefused()}
-	if s.cuts != nil {
-		p.Cuts, p.ConnectedAt = s.cuts.Cuts(), s.connectedAt.Load()
-	}
+	p = withOutages(p, s.cuts, s.hooks.pulse)
 	if s.lead != nil {
 		p.PeakLead = s.lead.peak()
 	}
@@ -382,6 +380,7 @@ func (s *publishers) Progress() role.Progress {
 
 // Stop closes the publishers, which waits until the broker has read everything, and returns their result.
 func (s *publishers) Stop(ctx context.Context) (*role.Result, error) {
+	s.Doubt(false)
 	r := &role.Result{Lead: s.leadResult}
 	if s.slicer != nil {
 		r.Slices = &s.slicer.result

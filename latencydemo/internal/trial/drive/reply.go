@@ -211,7 +211,10 @@ func (r *requesters) record(q *requester, payloads [][]byte) {
 			r.wrongPublisher.Add(1)
 			payload = driver.Misaddressed()
 		}
-		if inbox.record(payload, now) && q.loop != nil {
+		if !inbox.record(payload, now) {
+			continue
+		}
+		if r.pubs.hooks.pulse.Beat(now); q.loop != nil {
 			q.loop.receive(stamp, now)
 		}
 	}

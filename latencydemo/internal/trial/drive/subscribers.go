@@ -205,7 +205,7 @@ func (s *Subscribers) newSubscriber(
 	if group == nil && s.tellFresh {
 		group = &measure.GroupConfig{Members: 1, ByMember: true}
 	}
-	sub := &subscriber{members: members, interleaved: group != nil}
+	sub := &subscriber{members: members, interleaved: group != nil, pulse: s.hooks.pulse}
 	s.hooks.added.call(sub)
 	if s.feedback != nil {
 		sub.cursor = s.feedback.newCursor(stream)
@@ -256,6 +256,7 @@ func (s *Subscribers) Mark(_ context.Context, startNs int64) error {
 // Stop ends all subscriptions and returns what they recorded.
 func (s *Subscribers) Stop(ctx context.Context) (*role.Result, error) {
 	r := &role.Result{Conns: s.monitor.Timelines(), RoundTripNs: s.roundTrip.ns.Load(), SubscriptionDelay: s.delay}
+	s.Doubt(false)
 	s.addObservations(r)
 	s.finishWork(ctx)
 	s.cancel()
@@ -294,6 +295,7 @@ type subscriber struct {
 	pause       *pause         // of all subscribers; nil without a backlog
 	interleaved bool           // see groupConfig
 	recording   sync.Mutex     // guards receiver, cursor, lone and stops if interleaved
+	pulse       *measure.Pulse // of all subscribers; may be nil
 	stops       *stopWatch     // nil without a fault
 	partitions  partitionTimes // nil without a fault, or if the driver does not tell partitions
 	skips       *measure.Skips // nil unless a fault may make the server hold messages back

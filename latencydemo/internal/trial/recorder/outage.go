@@ -21,12 +21,17 @@ func (j *job) recordOutages(r *runrecord.Record) {
 	all := &runrecord.Outages{Count: len(j.Outages.All)}
 	for i, seen := range j.Outages.All {
 		span := j.Heard.Outages[i]
+		early := max(0, min(j.zero, cmp.Or(seen.To, span.To))-span.From) // nothing was due before the first publish
+		span.From += early
 		o := runrecord.Outage{
 			AtNs: span.From - j.zero, Time: r.TimeZero.Add(time.Duration(span.From - j.zero)), Ns: span.Length(), Ended: seen.To != 0,
 			Publishers: seen.Publishers, Subscribers: seen.Subscribers, Error: secret.Hide(seen.Error, r.Command...),
 		}
 		if o.Ended {
-			o.Ns = seen.BackAt - seen.From
+			o.Ns = max(0, seen.Ns-early)
+		}
+		if seen.EndedByTimeout {
+			o.ClientTimeout = seen.Timeout
 		}
 		if o.Restarted = cmp.Or(j.Heard.Restarted(span), j.restartByKernel(o)); optional.OrZero(o.Restarted) {
 			all.Restarts++
@@ -55,8 +60,11 @@ func (j *job) recordOutageCosts(r *runrecord.Record) {
 		if o.InDoubt = costs[i].InDoubt; lossesKnown {
 			o.Lost = &costs[i].Lost
 		}
+		if costs[i].Lost+costs[i].InDoubt > 0 { // they may have been in a connection that a client has given up
+			o.ClientTimeout = j.Outages.All[i].Timeout
+		}
 		if o.Ended {
-			o.CatchUpNs = disturbed[i].Length() - o.Ns
+			o.CatchUpNs = disturbed[i].To - j.zero - o.AtNs - o.Ns
 		}
 	}
 }

@@ -14,6 +14,9 @@ import (
 // Log notes the clients that lose their server. It is safe for concurrent use.
 type Log struct {
 	Now func() int64 // the clock of the trial
+	// TimeoutOf may be nil. It returns the setting that has caused the error of a client which does not call NoteTimeout, or "".
+	TimeoutOf func(error) string
+	Roll      driver.RollCall // of the clients that report to the log
 
 	open atomic.Bool
 	mu   sync.Mutex
@@ -47,6 +50,11 @@ func (l *Log) lose(why error, faultDue bool) (back func()) {
 	if c.Away == 0 {
 		c.LostAt, c.Error, c.RetryError = l.Now(), why.Error(), ""
 	}
+	if l.TimeoutOf != nil {
+		if setting := l.TimeoutOf(why); setting != "" {
+			c.TimedOutAt, c.Timeout = l.Now(), setting
+		}
+	}
 	c.Count, c.Away = c.Count+1, c.Away+1
 	if faultDue {
 		c.SinceFault++
@@ -56,6 +64,20 @@ func (l *Log) lose(why error, faultDue bool) (back func()) {
 		defer l.mu.Unlock()
 		c.Away, c.BackAt = c.Away-1, l.Now()
 	}
+}
+
+// NoteTimeout is driver.Server.TimedOut.
+func (l *Log) NoteTimeout(settings string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.cuts.TimedOutAt, l.cuts.Timeout = l.Now(), settings
+}
+
+// NoteBreak is driver.Server.Broke.
+func (l *Log) NoteBreak(why error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.cuts.BrokeAt, l.cuts.Break = l.Now(), "the connection to the server ended: "+why.Error()
 }
 
 func (l *Log) noteRetry(err error) {

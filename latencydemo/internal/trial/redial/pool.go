@@ -110,10 +110,14 @@ func (p *pool[C]) join(ctx context.Context, users int, since time.Time) (*set[C]
 
 // pause spares a server that stays away, unless the length of its outage is what the run measures.
 func (p *pool[C]) pause(since time.Time) time.Duration {
-	const shareOfOutage, longest = 100, time.Second
 	if p.FaultDue() {
 		return retryPause
 	}
+	return pauseAfter(since)
+}
+
+func pauseAfter(since time.Time) time.Duration {
+	const shareOfOutage, longest = 100, time.Second
 	return min(max(retryPause, time.Since(since)/shareOfOutage), longest)
 }
 

@@ -12,7 +12,16 @@ type Cuts struct {
 	BackAt     int64  `json:"back_at"`
 	Error      string `json:"error"`                 // of the first of them
 	RetryError string `json:"retry_error,omitempty"` // of the latest attempt to come back that has failed
+
+	// The latest calls of Broke and TimedOut of driver.Server.
+	BrokeAt    int64  `json:"broke_at,omitempty"`
+	Break      string `json:"break,omitempty"`
+	TimedOutAt int64  `json:"timed_out_at,omitempty"`
+	Timeout    string `json:"timeout,omitempty"`
 }
+
+// WordDoubt stands for ClientSide.Doubt, with an argument of 1 or 0. It has no answer.
+const WordDoubt = "doubt"
 
 // WordFaultPassed stands for ClientSide.FaultPassed. It has no answer.
 const WordFaultPassed = "fault-passed"

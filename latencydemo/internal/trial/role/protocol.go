@@ -114,6 +114,9 @@ type Access struct {
 
 	// See driver.Server.
 	TimedOut    func(settings string) `json:"-"`
+	Broke       func(error)           `json:"-"`
+	Roll        *driver.RollCall      `json:"-"`
+	Scouting    bool                  `json:"-"`
 	FaultDue    func() bool           `json:"-"`
 	Removable   []atomic.Int64        `json:"-"`
 	ConnectTime *atomic.Int64         `json:"-"`
@@ -282,7 +285,8 @@ type Progress struct {
 	Replies        []SubscriberProgress `json:"replies,omitempty"` // of the publishers: what has come back from each of Subs
 	Failed         map[int]measure.Seqs `json:"failed,omitempty"`  // with a fault: what was refused or is in doubt, by stream
 	Cuts           Cuts                 `json:"cuts,omitzero"`
-	ConnectedAt    int64                `json:"connected_at,omitempty"`  // in a long run: of the publishers' newest TCP connection
+	At             int64                `json:"at,omitempty"`            // in a run that outlasts outages: when it was taken
+	Beats          measure.Beats        `json:"beats,omitzero"`          // likewise: of the messages that end at this side
 	LoginRefused   string               `json:"login_refused,omitempty"` // the error of driver.Logins
 
 	// Between processes, Subs travels as its length and the elements that have changed, by index.

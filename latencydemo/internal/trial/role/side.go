@@ -19,6 +19,7 @@ type ClientSide interface {
 	Progress() Progress
 	Enter(BacklogPhase) // only in a case with a backlog
 	FaultPassed()       // later stops are not those of the planned fault
+	Doubt(bool)         // whether the connections may be dead without knowing it; see redial.Scout
 }
 
 // A Router has TCP connections.

@@ -29,6 +29,9 @@ type Machine struct {
 	gaps     []pause.Gap
 	resumeAt time.Time // the end of the latest gap
 	cutUntil time.Time
+
+	forgotten int // the sockets with a lower number, apart from that of the broker
+	witness   func(datagram []byte)
 }
 
 // NewMachine returns a machine that lasts until the end of the test. Call it inside the bubble.
@@ -69,16 +72,45 @@ func (m *Machine) Cut(d time.Duration) {
 	m.cutUntil = time.Now().Add(d)
 }
 
+// Forget is Cut, after which the clients that have connected before stay cut off for good.
+func (m *Machine) Forget(d time.Duration) {
+	m.Cut(d)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.forgotten = m.sockets
+}
+
+// Witness has see called with each datagram that gets through from the broker. Calls do not overlap.
+func (m *Machine) Witness(see func(datagram []byte)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.witness = see
+}
+
+// firstPort is that of the broker, which listens before any client dials.
+const firstPort = 1024
+
+// passes reports whether a datagram gets through.
+func (m *Machine) passes(p simnet.Packet) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	from, to := p.From.(*net.UDPAddr).Port, p.To.(*net.UDPAddr).Port
+	if client := max(from, to) - firstPort; time.Now().Before(m.cutUntil) || client < m.forgotten {
+		return false
+	}
+	if from == firstPort && m.witness != nil {
+		m.witness(p.Data)
+	}
+	return true
+}
+
 type router struct {
 	simnet.PerfectRouter
 	machine *Machine
 }
 
 func (r *router) SendPacket(p simnet.Packet) error {
-	r.machine.mu.Lock()
-	cut := time.Now().Before(r.machine.cutUntil)
-	r.machine.mu.Unlock()
-	if cut {
+	if !r.machine.passes(p) {
 		return nil
 	}
 	return r.PerfectRouter.SendPacket(p)
@@ -91,7 +123,7 @@ func (m *Machine) gapsSoFar() []pause.Gap {
 }
 
 func (m *Machine) listenPacket(string, string) (net.PacketConn, error) {
-	const firstPort, loopbackMTU = 1024, 65536
+	const loopbackMTU = 65536
 	m.mu.Lock()
 	addr := &net.UDPAddr{IP: loopback, Port: firstPort + m.sockets}
 	m.sockets++

@@ -41,6 +41,7 @@ func (c *Conn) watch() {
 			defer c.Unlock()
 			c.abort(err)
 		},
+		Connection: true,
 	})
 }
 

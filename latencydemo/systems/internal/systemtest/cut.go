@@ -2,11 +2,7 @@ package systemtest
 
 import (
 	"context"
-	"io"
-	"net"
-	"strings"
-	"sync"
-	"sync/atomic"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -14,106 +10,113 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
+	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/trialtest"
 )
 
-// OutlastsCuts runs c through a proxy that cuts all connections twice, each time once messages have got through. The server at addr
-// has no TLS. keeps says that it holds the messages of a subscriber that is away.
-func OutlastsCuts(t *testing.T, addr string, c workload.Case, keeps bool) {
+// plannedCut is one of a schedule.
+type plannedCut struct {
+	kind   cutKind
+	length time.Duration
+
+	from, to time.Time // when it began, and when messages had flowed again for a while
+}
+
+// drawCuts returns one of each kind. A silence is an outage only beyond the idle timeout.
+func drawCuts(seed uint64) []plannedCut {
+	random := rand.New(rand.NewPCG(seed, 0))
+	between := func(least, most time.Duration) time.Duration {
+		return least + time.Duration(random.Int64N(int64(most-least)))
+	}
+	const idle = workload.DefaultIdleTimeout
+	cuts := []plannedCut{
+		{kind: resets, length: between(time.Second, 3*time.Second)},
+		{kind: silent, length: between(idle+time.Second, 2*idle)},
+		{kind: forgets, length: between(time.Second, 2*idle)},
+	}
+	random.Shuffle(len(cuts), func(i, j int) { cuts[i], cuts[j] = cuts[j], cuts[i] })
+	return cuts
+}
+
+// OutlastsCuts runs c through a proxy that resets its connections, stays silent and forgets them, by a seeded schedule. The record
+// must have these outages, each as long as the gap that the proxy has seen in the deliveries. The server at addr has no TLS. keeps
+// says that it holds the messages of a subscriber that is away.
+func OutlastsCuts(t *testing.T, addr string, c workload.Case, keeps bool, seed uint64) {
 	t.Helper()
-	const cuts, between = 2, 100 // deliveries
-	proxy := startCuttingProxy(t, addr)
+	const tolerance, between = 500 * time.Millisecond, 3 * time.Second
+	proxy, cuts := startCuttingProxy(t, addr, c.NoSubscribers), drawCuts(seed)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	c.Rate, c.Topology, c.SystemSet = 200, workload.TopologyExternal, runplan.WithTLSOff(c.SystemSet)
-	var over atomic.Int64 // outages
-	made, next := int64(0), int64(between)
+	made := 0
 	r, err := trialtest.Try(ctx, c, func(s *runplan.Spec) {
 		s.External = &runplan.External{Addr: proxy.Addr().String(), Stream: runplan.OwnStream}
-		s.Sizes.Total, s.Sizes.Duration, s.Sizes.IdleTimeout = 0, 2*time.Minute, 0
-		s.Live = &runplan.Live{Every: time.Hour, Tell: func(line string) {
-			if strings.Contains(line, "was over") {
-				over.Add(1)
+		s.Sizes.Total, s.Sizes.Duration, s.Sizes.IdleTimeout = 0, 3*time.Minute, 0
+		s.Progress = func(runplan.Progress) {
+			if made > len(cuts) || !proxy.flowsFor(between, tolerance) {
+				return
 			}
-		}}
-		s.Progress = func(p runplan.Progress) {
-			switch {
-			case over.Load() >= cuts:
+			if made > 0 {
+				cuts[made-1].to = time.Now()
+			}
+			if made++; made > len(cuts) {
 				interrupt()
-			case over.Load() >= made && p.Delivered >= next:
-				proxy.cut()
-				made, next = made+1, p.Delivered+between
+				return
 			}
+			cuts[made-1].from = time.Now()
+			proxy.cut(cuts[made-1].kind, cuts[made-1].length)
 		}
 	})
-	if err != nil || r.Outages == nil {
-		t.Fatalf("error %v, record %+v", err, r)
+	if err != nil || r.Outages == nil || r.Outages.Count != len(cuts) {
+		t.Fatalf("want the outages %+v: error %v, record %+v, outages %+v", cuts, err, optional.OrZero(r).Reasons, optional.OrZero(r).Outages)
 	}
-	type result struct {
-		Cuts, Restarts int
-		Unexplained    int64
-		Flawed         bool
-	}
-	got := result{Restarts: r.Outages.Restarts, Flawed: r.Has(finding.CodeDoubled, finding.CodeUnexpected, finding.CodeNotRecovered)}
-	for _, o := range r.Outages.First {
-		if o.Ended && o.Error != "" {
-			got.Cuts++
+	for i, cut := range cuts {
+		o, gap := r.Outages.First[i], proxy.gapAfter(cut.from, cut.to, tolerance)
+		t.Logf("the proxy %s for %.2f s, and sees a gap of %.2f s; the outage has %.2f s, %d lost, %d in doubt, the error %q and the timeout %q",
+			cut.kind, cut.length.Seconds(), gap.Seconds(), time.Duration(o.Ns).Seconds(), optional.OrZero(o.Lost), o.InDoubt, o.Error, o.ClientTimeout)
+		if diff := cmp.Diff(cut.wants(), cut.finds(o, gap, tolerance)); diff != "" {
+			t.Errorf("outage %d (-want +got):\n%s", i, diff)
 		}
 	}
-	if got.Unexplained = r.Counts.Lost - r.Outages.Lost; keeps {
+	type result struct {
+		Restarts         int
+		Unexplained      int64
+		Flawed, SlowRest bool
+	}
+	got := result{
+		Restarts: r.Outages.Restarts, Unexplained: r.Counts.Lost - r.Outages.Lost,
+		Flawed:   r.Has(finding.CodeDoubled, finding.CodeUnexpected, finding.CodeNotRecovered),
+		SlowRest: optional.OrZero(optional.OrZero(r.Outages.Rest.Latency).MaxNs) > int64(time.Second),
+	}
+	if keeps {
 		got.Unexplained = r.Counts.Missing()
 	}
-	if diff := cmp.Diff(result{Cuts: cuts}, got); diff != "" {
+	if diff := cmp.Diff(result{}, got); diff != "" {
 		t.Errorf("reasons %q, outages %+v (-want +got):\n%s", r.Reasons, r.Outages, diff)
 	}
 }
 
-type cuttingProxy struct {
-	net.Listener
-	mu      sync.Mutex
-	clients []net.Conn
+// cutResult is what an outage must tell of a cut.
+type cutResult struct {
+	AsLongAsTheGap, CutOff bool
+	LostToSilence          int64
+	HidesOurWait           bool // the gap is far longer than the cut, and the line names no timeout
 }
 
-func startCuttingProxy(t *testing.T, addr string) *cuttingProxy {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &cuttingProxy{Listener: listener}
-	t.Cleanup(func() {
-		_ = listener.Close()
-		p.cut()
-	})
-	go func() {
-		for client, err := p.Accept(); err == nil; client, err = p.Accept() {
-			go p.forward(client, addr)
-		}
-	}()
-	return p
+func (c plannedCut) wants() cutResult {
+	return cutResult{AsLongAsTheGap: true, CutOff: c.kind != silent}
 }
 
-func (p *cuttingProxy) forward(client net.Conn, addr string) {
-	defer client.Close()
-	server, err := net.Dial("tcp", addr)
-	if err != nil {
-		return
+func (c plannedCut) finds(o runrecord.Outage, gap, tolerance time.Duration) cutResult {
+	const comingBack = 2 * time.Second
+	got := cutResult{
+		AsLongAsTheGap: o.Ended && (time.Duration(o.Ns)-gap).Abs() <= tolerance, CutOff: o.Publishers || o.Subscribers,
+		HidesOurWait: gap > c.length+comingBack && o.ClientTimeout == "",
 	}
-	p.mu.Lock()
-	p.clients = append(p.clients, client)
-	p.mu.Unlock()
-	go func() {
-		defer server.Close()
-		_, _ = io.Copy(server, client)
-	}()
-	_, _ = io.Copy(client, server)
-}
-
-func (p *cuttingProxy) cut() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, client := range p.clients {
-		_ = client.Close() // it may have left
+	if c.kind == silent {
+		got.LostToSilence = optional.OrZero(o.Lost) + o.InDoubt
 	}
-	p.clients = nil
+	return got
 }

@@ -43,6 +43,7 @@ func (o *otherSystem) server(a *role.Access) (*driver.Server, error) {
 	s := &driver.Server{
 		Addr: a.Addr, Path: a.Path, Creds: a.Creds, Observer: a.Observer, Logins: a.Logins,
 		TimedOut: a.TimedOut, FaultDue: a.FaultDue, ConnectTime: a.ConnectTime, RoundTrip: a.RoundTrip, Removable: a.Removable,
+		Broke: a.Broke, Roll: a.Roll, Scouting: a.Scouting,
 	}
 	s.IdleTimeout, s.Taken = o.plan.Sizes.IdleTimeout, new(atomic.Int64)
 	s.User, s.Password = a.UserAndPassword()

@@ -31,6 +31,7 @@ func farAccess(a *role.Access, fault workload.Fault) *role.Access {
 	}
 	far.TimedOut, far.FaultDue, far.ConnectTime, far.RoundTrip = a.TimedOut, a.FaultDue, a.ConnectTime, a.RoundTrip
 	far.Observer, far.Logins = a.Observer, a.Logins
+	far.Broke, far.Roll, far.Scouting = a.Broke, a.Roll, a.Scouting
 	return far
 }
 

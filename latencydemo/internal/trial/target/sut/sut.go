@@ -115,3 +115,8 @@ type Spread interface {
 type Holder interface {
 	Hold(ctx context.Context, stdout io.Writer) error // see target.Hold
 }
+
+// Callable is a Target whose connections are in no driver.RollCall, because its clients are no driver's.
+type Callable interface {
+	Connections(*transport.Monitor) []*driver.Watched
+}

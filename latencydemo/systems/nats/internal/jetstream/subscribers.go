@@ -40,8 +40,8 @@ type consumerConn struct {
 	inboxes []*driver.Inbox
 }
 
-func (subs *subscribers) dial(ctx context.Context) (c *consumerConn, err error) {
-	c = &consumerConn{failure: driver.NewFailure()}
+func (subs *subscribers) dial(ctx context.Context) (_ *consumerConn, err error) {
+	c := &consumerConn{failure: driver.NewFailure()} // the library calls its hooks even after a dial has failed
 	c.js, err = natsserver.DialJetStream(ctx, subs.trial, subs.server, natsserver.Hooks{
 		Reconnect: outlastsFault(subs.server) && subs.trial.Case.Fault.Planned(), // any other outage must reach the bench
 		Ping:      subs.ping,

@@ -59,6 +59,9 @@ func connText(c *endpoint.ConnStats) string {
 	if c.MTUBytes != nil {
 		mtu = strconv.Itoa(*c.MTUBytes) + "B"
 	}
+	if c.MTUIsLowerBound {
+		mtu += "+"
+	}
 	text := fmt.Sprintf("conn=%s remote=%s mtu=%s cwnd=%dB rtt=%dus lost_packets=%d/%d tx=%dB rx=%dB",
 		c.ID, c.Remote, mtu, c.CwndBytes, c.RTTSmoothed.Microseconds(), c.PacketsLost, c.PacketsSent, c.BytesSent, c.BytesReceived)
 	if h := c.Held; h != nil {

@@ -12,7 +12,7 @@ var (
 	connOpen = newMetric(gauge, "felix_conn_open",
 		"Open connections.", "role")
 	connMTU = newMetric(gauge, "felix_conn_mtu_bytes",
-		"Smallest packet size among the open connections.", "role")
+		"Smallest packet size among the open connections of which it is known.", "role")
 	connCwnd = newMetric(gauge, "felix_conn_cwnd_bytes",
 		"Congestion windows of the open connections, summed.", "role")
 	connRTT = newMetric(gauge, "felix_conn_rtt_seconds",
@@ -83,7 +83,7 @@ func openConnsByRole(m *transport.Monitor) map[string]openConns {
 
 // add includes one more connection in the summary.
 func (o *openConns) add(conn transport.ConnStats) {
-	if conn.MTUBytes != nil {
+	if conn.MTUBytes != nil && !conn.MTUIsLowerBound {
 		if mtu := *conn.MTUBytes; o.minMTU == 0 || mtu < o.minMTU {
 			o.minMTU = mtu
 		}

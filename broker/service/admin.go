@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"runtime"
 	"time"
 
@@ -109,13 +110,14 @@ func (s *Service) serveReady(w http.ResponseWriter, _ *http.Request) {
 
 // serveStats sends the statistics as JSON. With the query parameter gc, as in net/http/pprof, it first
 // runs the garbage collector, so that the heap size reflects only live memory. With process, it sends only what is about the process.
+// With samples, which may be repeated, it sends only the histories of the connections that have these IDs.
 func (s *Service) serveStats(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("gc") {
 		runtime.GC()
 		runtime.GC() // a sync.Pool keeps its content through the first collection
 	}
 	// Encode before writing anything, so that a failure can still be reported with an error status.
-	data, err := s.encodeStats(r.URL.Query().Has("process"))
+	data, err := s.encodeStats(r.URL.Query())
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
@@ -124,8 +126,11 @@ func (s *Service) serveStats(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(append(data, '\n')) // fails only if the client has gone
 }
 
-func (s *Service) encodeStats(onlyProcess bool) ([]byte, error) {
-	if onlyProcess {
+func (s *Service) encodeStats(query url.Values) ([]byte, error) {
+	switch {
+	case query.Has("samples"):
+		return json.Marshal(samplesDocument{Samples: s.monitor.SamplesOf(query["samples"])})
+	case query.Has("process"):
 		return json.Marshal(processDocument{At: time.Now(), Process: readProcess(), Threads: threads.Current(), Machine: Machine()})
 	}
 	return json.Marshal(s.Document())

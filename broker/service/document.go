@@ -76,6 +76,11 @@ type processDocument struct {
 	Machine string     `json:"machine"`
 }
 
+// samplesDocument has the histories of some connections, by their IDs.
+type samplesDocument struct {
+	Samples map[string][]transport.ConnStats `json:"samples"`
+}
+
 // Process describes the resource use of the broker's process. Times and event counts are cumulative
 // since the process started. A pointer field is nil if the operating system does not report the value.
 type Process struct {

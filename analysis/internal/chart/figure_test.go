@@ -372,7 +372,7 @@ func timeline() *chart.Timeline {
 		About: chart.About{
 			Title: "A run over time", Caption: "payload=4096 batch=64 fanout=10 preset=P1_hash", Source: dirty, Shape: flood,
 		},
-		Trial: "trial 3, valid", Unit: chart.BytesPerSec, Conn: "broker/7 → 127.0.0.1:40123",
+		Trial: "trial 3, valid", Unit: chart.BytesPerSec, Hops: []chart.Hop{{From: "broker", Conn: "broker/7 → 127.0.0.1:40123"}},
 	}
 	for i := range 82 {
 		t := float64(i+1) / 10
@@ -397,7 +397,7 @@ func timeline() *chart.Timeline {
 		if i < 3 {
 			s.MTUBytes = ptr(int64(1280))
 		}
-		f.Samples = append(f.Samples, s)
+		f.Hops[0].Samples = append(f.Hops[0].Samples, s)
 	}
 	return f
 }

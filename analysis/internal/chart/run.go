@@ -25,7 +25,7 @@ type Run struct {
 // caption. files is the directory with the run's detail files, usually os.DirFS of Session.RunDir.
 //
 // The detail files are optional: if files is nil or a file is missing, the timeline lacks the backlog,
-// the samples or the busiest connection. If a file exists but cannot be read, FromRecord returns an error together
+// the samples or the connections. If a file exists but cannot be read, FromRecord returns an error together
 // with a usable Run that lacks the file's data.
 func FromRecord(session, name string, r *runrecord.Record, files fs.FS) (Run, error) {
 	about := About{

@@ -202,14 +202,18 @@ func TestFromRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	tl := run.Timeline
+	if len(tl.Hops) != 2 {
+		t.Fatalf("hops %+v, want both", tl.Hops)
+	}
+	down := tl.Hops[1]
 	if len(tl.Intervals) != 2 || tl.Intervals[0].DeliveredBytes != 5120 || tl.Intervals[0].PublishedBytes != 10*256 || *tl.Intervals[0].BacklogBytes != 77 || tl.Intervals[0].P99Ns != nil {
 		t.Errorf("intervals %+v", tl.Intervals)
 	}
-	if len(tl.Samples) != 4 || !tl.Samples[0].At.Equal(at) || tl.Samples[1].PacketsLost != 4 || tl.Samples[3].At.Sub(at) != 600*time.Millisecond || tl.Samples[3].PacketsLost != 9 {
-		t.Errorf("samples %+v", tl.Samples)
+	if len(down.Samples) != 4 || !down.Samples[0].At.Equal(at) || down.Samples[1].PacketsLost != 4 || down.Samples[3].At.Sub(at) != 600*time.Millisecond || down.Samples[3].PacketsLost != 9 {
+		t.Errorf("samples %+v", down.Samples)
 	}
-	if !strings.Contains(tl.Conn, "broker/c7") || !strings.Contains(tl.Trial, "trial 3") || !strings.Contains(tl.Trial, "valid") {
-		t.Errorf("conn %q, trial %q", tl.Conn, tl.Trial)
+	if !strings.Contains(down.Conn, "broker/c7") || !strings.Contains(tl.Trial, "trial 3") || !strings.Contains(tl.Trial, "valid") {
+		t.Errorf("conn %q, trial %q", down.Conn, tl.Trial)
 	}
 	losses := map[string]string{}
 	for _, l := range run.Flow.Losses {
@@ -226,7 +230,7 @@ func TestFromRecord(t *testing.T) {
 
 	t.Run("the record alone", func(t *testing.T) {
 		run, err := chart.FromRecord("s", "payload=256", r, fstest.MapFS{})
-		if err != nil || len(run.Timeline.Intervals) != 3 || len(run.Timeline.Samples) != 0 || run.Timeline.Conn != "" || run.Timeline.Intervals[0].BacklogBytes != nil {
+		if err != nil || len(run.Timeline.Intervals) != 3 || len(run.Timeline.Hops[1].Samples) != 0 || run.Timeline.Intervals[0].BacklogBytes != nil {
 			t.Errorf("FromRecord = %+v, %v", run.Timeline, err)
 		}
 		if run, err = chart.FromRecord("s", "payload=256", r, nil); err != nil || len(run.Timeline.Intervals) != 3 {
@@ -259,6 +263,27 @@ func TestFromRecord(t *testing.T) {
 			t.Errorf("first %+v, last %+v", run.Timeline.Intervals[0], last)
 		}
 	})
+}
+
+func TestTimelineShowsBothHops(t *testing.T) {
+	const conns = `{"id":"clients/c1","marked":{"at":"2026-03-01T10:00:00Z","mtu_bytes":1200},"final":{"at":"2026-03-01T10:00:01Z","mtu_bytes":1200}}
+{"id":"broker/c7","samples":[{"at":"2026-03-01T10:00:00.5Z","mtu_bytes":1436}],"final":{"at":"2026-03-01T10:00:01Z","mtu_bytes":1436,"packets_lost":9}}
+`
+	r := record(t, workload.Case{Payload: 256}, 0)
+	r.TimeZero = time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC)
+	run, err := chart.FromRecord("s", "x", r, fstest.MapFS{"connections.jsonl": {Data: []byte(conns)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	panels := run.Timeline.Panels()
+	lost := panels[len(panels)-1] // of a connection that was opened during the measurement
+	if points := lost.Lines[0].Points; lost.Name != "broker's packets lost between samples" || points[1] != [2]float64{0.5, 9} {
+		t.Errorf("the last panel is %+v", lost)
+	}
+	const want = "publisher's MTU at least 1,200 B, publisher's packets lost between samples 0, broker's MTU 1,436 B."
+	if notes := strings.Join(run.Timeline.Remarks(), "\n"); !strings.Contains(notes, want) {
+		t.Errorf("no %q in\n%s", want, notes)
+	}
 }
 
 // FuzzFromRecord checks that no content of the files beside a record causes a panic, and that the picture can be drawn

@@ -223,7 +223,7 @@ func TestEmpty(t *testing.T) {
 		"no trials":           {oneTrialRow(chart.TrialPanel{}, &bycase.MeasuredCase{}), "no trials"},
 		"trials of nothing":   {oneTrialRow(chart.TrialPanel{}, &bycase.MeasuredCase{Trials: []bycase.Trial{trial(nan), trial(0)}}), "2 trials, none with a figure above 0"},
 		"no time line":        {&chart.Timeline{}, "no time series was recorded"},
-		"time without length": {&chart.Timeline{Samples: []store.ConnSample{{CwndBytes: 5}}}, "the time series covers no time"},
+		"time without length": {&chart.Timeline{Hops: []chart.Hop{{Samples: []store.ConnSample{{CwndBytes: 5}}}}}, "the time series covers no time"},
 		"one rate":            {plateau(false, 1), "fewer than two rates were measured"},
 		"no rates":            {&chart.Load{}, "fewer than two rates were measured"},
 		"nothing sent":        {ledger(make([]int64, 8), nil), "not one message was sent"},

@@ -20,8 +20,8 @@ import (
 )
 
 // Timeline plots one benchmark run over time, as stacked panels with a common time axis: rates, latency,
-// what server, bench and machine did, subscriber backlog, and the state of the busiest connection. Time 0 is the end of
-// the warm-up, when measuring starts.
+// what server, bench and machine did, subscriber backlog, and the state of each hop's worst connection. Time 0 is the
+// end of the warm-up, when measuring starts.
 //
 // A panel is left out, and named in a footnote, if it has no values or shows steps that never change.
 type Timeline struct {
@@ -29,8 +29,6 @@ type Timeline struct {
 	Outcome string // without subscribers, "acked" or "written"; else ""
 	Trial   string // describes the run: "trial 3, valid"
 	Unit    Unit   // unit of the rates: BytesPerSec, or MsgsPerSec if the case counts in messages
-	Conn    string // name of the busiest connection; "" if unknown
-	TCP     bool   // that connection is not one of QUIC
 
 	Course   runkind.Course // zero for a steady load
 	Schedule *Schedule      // nil unless the rate changes by plan
@@ -45,10 +43,19 @@ type Timeline struct {
 	Usage     []store.Sample         // of server, bench and machine
 	Reported  []store.ReportedSample // by a server that the kernel did not show
 	Intervals []Interval             // consecutive, starting at the end of the warm-up
-	Samples   []store.ConnSample     // states of the busiest connection; the first is at the end of the warm-up
+	Hops      []Hop                  // in the order in which a message takes them
 
 	joined    bool // each of Intervals stands for several
 	estimated bool // their percentiles follow only from those of the parts
+}
+
+// Hop is the history of the worst connection on one leg of a message's way, as its sender saw it.
+type Hop struct {
+	From       string             // the role of the sender
+	Conn       string             // its name
+	TCP        bool               // the connection is not one of QUIC
+	MTUAtLeast bool               // some of its packet sizes are only lower bounds
+	Samples    []store.ConnSample // the first is at the end of the warm-up; none if the sender was out of sight
 }
 
 // Span is a period that is shaded in every panel, in seconds.
@@ -154,11 +161,16 @@ func (f *Timeline) footnotes() []string {
 // Remarks returns the sentences that tell how to read the panels, and which are missing.
 func (f *Timeline) Remarks() []string {
 	var notes []string
-	if f.Conn != "" {
-		notes = append(notes,
-			"Congestion window, round trip, MTU and loss are those of the busiest connection end, "+f.Conn+".")
+	var conns []string
+	for _, h := range f.Hops {
+		if len(h.Samples) > 0 {
+			conns = append(conns, h.Conn)
+		}
 	}
-	if f.TCP {
+	if len(conns) > 0 {
+		notes = append(notes, "Congestion window, round trip, MTU and loss are those of each hop's worst connection: "+phrase.List(conns)+".")
+	}
+	if slices.ContainsFunc(f.Hops, func(h Hop) bool { return h.TCP }) {
 		notes = append(notes, "TCP's smoothed round trip includes delayed ACKs, and a packet counts as lost if it had to be retransmitted.")
 	}
 	notes = append(notes, "Time counts from the first measured message. "+
@@ -215,8 +227,10 @@ func (f *Timeline) EndSeconds() float64 {
 		end = max(end, float64(interval.AtNs)/nsPerSecond)
 	}
 	if end == 0 {
-		for _, s := range f.Samples {
-			end = max(end, f.secondsOf(s))
+		for _, h := range f.Hops {
+			for _, s := range h.Samples {
+				end = max(end, f.secondsOf(&h, s))
+			}
 		}
 	}
 	return end
@@ -225,7 +239,9 @@ func (f *Timeline) EndSeconds() float64 {
 // lossDecreased reports whether the cumulative count of lost packets ever fell, which happens when a
 // packet that was declared lost arrives after all.
 func (f *Timeline) lossDecreased() bool {
-	return !slices.IsSortedFunc(f.Samples, func(a, b store.ConnSample) int { return cmp.Compare(a.PacketsLost, b.PacketsLost) })
+	return slices.ContainsFunc(f.Hops, func(h Hop) bool {
+		return !slices.IsSortedFunc(h.Samples, func(a, b store.ConnSample) int { return cmp.Compare(a.PacketsLost, b.PacketsLost) })
+	})
 }
 
 // constant returns the value of a step panel, such as the MTU, if that value never changes.

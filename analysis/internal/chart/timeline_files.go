@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"felix/internal/judge/explain"
 	"felix/internal/record/runrecord"
@@ -15,7 +16,7 @@ import (
 // error in one file does not keep the others from being read.
 func (f *Timeline) readDetailFiles(r *runrecord.Record, files fs.FS) error {
 	intervalsErr := f.readIntervals(files)
-	connErr := f.readBusiestConn(r, files)
+	connErr := f.readHops(r, files)
 	var usageErr, reportedErr, episodesErr error
 	f.Usage, usageErr = store.ReadSamples(files)
 	f.Reported, reportedErr = store.ReadReported(files)
@@ -54,20 +55,30 @@ func (f *Timeline) readIntervals(files fs.FS) error {
 	return nil
 }
 
-// readBusiestConn sets f.Conn and f.Samples from the busiest connection of the run.
-func (f *Timeline) readBusiestConn(r *runrecord.Record, files fs.FS) error {
-	conn := r.BusiestConn()
-	if conn == nil || conn.ID == "" {
-		return nil
+// readHops sets f.Hops. A hop without samples stays in it, so that the picture says what it lacks.
+func (f *Timeline) readHops(r *runrecord.Record, files fs.FS) (err error) {
+	for _, hop := range r.Hops() {
+		h := Hop{From: hop.SenderRole()}
+		if c := hop.Sender; c != nil && err == nil {
+			h.Conn, h.TCP = fmt.Sprintf("%s (%s to %s)", c.ID, c.Role, c.Remote), c.TCP != nil
+			h.Samples, err = readSamples(r, files, c.ID)
+			h.MTUAtLeast = slices.ContainsFunc(h.Samples, func(s store.ConnSample) bool { return s.MTUBytes != nil && !r.IsMTU(c, *s.MTUBytes) })
+		}
+		f.Hops = append(f.Hops, h)
 	}
+	return err
+}
+
+// readSamples returns the samples of one end of a connection, unless they cannot be placed in the measurement.
+func readSamples(r *runrecord.Record, files fs.FS, id string) ([]store.ConnSample, error) {
 	file, err := store.OpenFile(files, store.ConnsFile)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer file.Close()
-	if f.Samples, err = store.ReadConnSamples(file, conn.ID); f.Samples == nil {
-		return err
+	samples, err := store.ReadConnSamples(file, id)
+	if len(samples) > 0 && samples[0].Opening && r.TimeZero.IsZero() {
+		return nil, nil
 	}
-	f.Conn, f.TCP = fmt.Sprintf("%s (%s to %s)", conn.ID, conn.Role, conn.Remote), conn.TCP != nil
-	return nil
+	return samples, err
 }

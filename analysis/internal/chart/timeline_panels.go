@@ -8,6 +8,7 @@ import (
 	"felix/internal/record/store"
 	"felix/internal/show/runkind"
 	"felix/internal/small/optional"
+	"felix/internal/small/phrase"
 )
 
 // allPanels returns every panel, from top to bottom, including empty and constant ones. The x of every
@@ -180,48 +181,59 @@ func splitByPhase(whole PanelLine, phases []runkind.Period) []PanelLine {
 	return lines
 }
 
-// connPanels returns the panels of the busiest connection, with a point at each sample.
-func (f *Timeline) connPanels() []Panel {
+// connPanels returns the panels of all hops. Without any, it returns empty ones, which a footnote then names.
+func (f *Timeline) connPanels() (panels []Panel) {
+	if len(f.Hops) == 0 {
+		return f.hopPanels(&Hop{}, "")
+	}
+	for i := range f.Hops {
+		panels = append(panels, f.hopPanels(&f.Hops[i], f.Hops[i].From+"'s ")...)
+	}
+	return panels
+}
+
+// hopPanels returns the panels of one hop, with a point at each sample. whose begins their names.
+func (f *Timeline) hopPanels(h *Hop, whose string) []Panel {
 	var cwnd, mtu PanelLine
 	smoothedRTT := PanelLine{Name: "smoothed"}
 	minRTT := PanelLine{Name: "minimum"}
-	for _, s := range f.Samples {
-		at := f.secondsOf(s)
+	for _, s := range h.Samples {
+		at := f.secondsOf(h, s)
 		cwnd.add(at, float64(s.CwndBytes))
 		smoothedRTT.add(at, float64(s.RTTSmoothedNs))
 		minRTT.add(at, float64(s.RTTMinNs))
 		mtu.add(at, optional.OrNaN(s.MTUBytes))
 	}
 	return []Panel{
-		{Name: "congestion window", Unit: Bytes, Lines: []PanelLine{cwnd}},
-		{Name: "round trip", Unit: Nanoseconds, Log: true, Lines: []PanelLine{smoothedRTT, minRTT}},
-		{Name: "MTU", Unit: Bytes, Steps: true, zoomed: true, Lines: []PanelLine{mtu}},
-		{Name: "packets lost between samples", Unit: Count, Steps: true, Lines: []PanelLine{f.lossLine()}},
+		{Name: whose + "congestion window", Unit: Bytes, Lines: []PanelLine{cwnd}},
+		{Name: whose + "round trip", Unit: Nanoseconds, Log: true, Lines: []PanelLine{smoothedRTT, minRTT}},
+		{Name: whose + phrase.Either(h.MTUAtLeast, "MTU at least", "MTU"), Unit: Bytes, Steps: true, zoomed: true, Lines: []PanelLine{mtu}},
+		{Name: whose + "packets lost between samples", Unit: Count, Steps: true, Lines: []PanelLine{f.lossLine(h)}},
 	}
 }
 
 // lossLine returns a step from each sample to the next, as high as the number of packets lost between
 // the two.
-func (f *Timeline) lossLine() PanelLine {
+func (f *Timeline) lossLine(h *Hop) PanelLine {
 	line := PanelLine{area: true}
-	for i := 1; i < len(f.Samples); i++ {
-		from, to := f.Samples[i-1], f.Samples[i]
+	for i := 1; i < len(h.Samples); i++ {
+		from, to := h.Samples[i-1], h.Samples[i]
 		lost := float64(to.PacketsLost - from.PacketsLost)
-		line.add(f.secondsOf(from), lost)
-		if i == len(f.Samples)-1 { // the last step has no successor that would end it
-			line.add(f.secondsOf(to), lost)
+		line.add(f.secondsOf(h, from), lost)
+		if i == len(h.Samples)-1 { // the last step has no successor that would end it
+			line.add(f.secondsOf(h, to), lost)
 		}
 	}
 	return line
 }
 
-// secondsOf returns the time of a sample since the end of the warm-up.
-func (f *Timeline) secondsOf(s store.ConnSample) float64 {
-	origin := f.Samples[0].At
-	if f.TCP && !f.Zero.IsZero() && origin.After(f.Zero) { // the connection was opened later, as after a fault
-		origin = f.Zero
+// secondsOf returns the time of a sample of h since the end of the warm-up.
+func (f *Timeline) secondsOf(h *Hop, s store.ConnSample) float64 {
+	first := h.Samples[0]
+	if (h.TCP || first.Opening) && !f.Zero.IsZero() && first.At.After(f.Zero) { // the connection was opened later, as after a fault
+		return s.At.Sub(f.Zero).Seconds()
 	}
-	return s.At.Sub(origin).Seconds()
+	return s.At.Sub(first.At).Seconds()
 }
 
 func (l *PanelLine) add(x, y float64) { l.Points = append(l.Points, [2]float64{x, y}) }

@@ -19,6 +19,7 @@ import (
 type route struct {
 	queue, in, ingress, write, out float64
 	mtu                            int
+	noGSO                          bool
 	cwnd, lost                     int64
 	cases, trials                  int
 	scatter, luck                  float64 // of each stage, between trials and between sessions
@@ -53,6 +54,7 @@ func (w route) session(rng *rand.Rand, label string) compare.Side {
 		r.Stages, r.Conns = stages, []runrecord.Conn{{
 			Role: "publisher", BytesSent: 1e6, PacketsSent: 1000, MTUBytes: &w.mtu, CwndBytes: w.cwnd, LostBy: &runrecord.LostBy{Path: &w.lost},
 		}}
+		r.Config.Sockets = []runrecord.Socket{{Role: "publisher", GSO: new(!w.noGSO)}}
 		records, byID[r.RunID] = append(records, r), r
 	}
 	s := side(label, records)
@@ -78,6 +80,7 @@ func TestWhere(t *testing.T) {
 		{"a fast network", func(r *route) { r.in = 3 }, "network in shorter"},
 		{"too few trials", func(r *route) { r.ingress, r.trials = 100, 4 }, ""},
 		{"MTU", func(r *route) { r.mtu = 1200 }, "publishers to broker: MTU 1436 -> 1200 B, n=5"},
+		{"packets that were never full", func(r *route) { r.mtu, r.noGSO = 1200, true }, ""},
 		{"another probe of the MTU", func(r *route) { r.mtu = 1440 }, ""},
 		{"cwnd", func(r *route) { r.cwnd = 40e3 }, "publishers to broker: congestion window 320.0 -> 40.0 kB, n=5"},
 		{"loss", func(r *route) { r.lost = 10 }, "publishers to broker: packets lost on the path 0 -> 10.0 per 1000, n=5"},

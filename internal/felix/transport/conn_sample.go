@@ -26,8 +26,9 @@ type sample struct {
 	sendCalls         uint64
 	datagramsReceived uint64
 	bytesHandedOver   uint64
-	sentKnown         bool  // whether sending, datagramsSent and sendCalls are valid
-	receivedKnown     bool  // whether datagramsReceived and bytesHandedOver are valid
+	sentKnown         bool // whether sending, datagramsSent and sendCalls are valid
+	receivedKnown     bool // whether datagramsReceived and bytesHandedOver are valid
+	mtuIsLowerBound   bool
 	mtu               int32 // 0 if unknown
 }
 
@@ -53,7 +54,7 @@ func (c *Conn) sample() (s sample, whyInexact string) {
 	whyInexact = c.whySocketStatsInexact()
 	// Connections that were counted together share a network path, so the packet size is valid for each.
 	if whyInexact == "" || c.sock.udp.peers.isMixed(c.peer) {
-		s.mtu = int32(c.peer.mtu())
+		s.mtu, s.mtuIsLowerBound = int32(c.peer.mtu()), c.peer.mtuIsLowerBound()
 	}
 	if whyInexact == "" {
 		s.sentKnown, s.datagramsSent, s.sendCalls = true, c.peer.datagramsSent.Load(), c.peer.sendCalls.Load()
@@ -90,7 +91,7 @@ func expand(stored sample, at time.Time, fixed ConnStats) ConnStats {
 		Unavailable:  fixed.Unavailable,
 	}
 	if stored.mtu > 0 {
-		s.MTUBytes = new(int(stored.mtu))
+		s.MTUBytes, s.MTUIsLowerBound = new(int(stored.mtu)), stored.mtuIsLowerBound
 	}
 	if stored.sentKnown {
 		s.DatagramsSent = new(stored.datagramsSent)

@@ -76,7 +76,11 @@ type ConnStats struct {
 	// MTUBytes is the current UDP payload size of a full packet. With segmentation offload, it is the
 	// segment size of the latest send call. Otherwise it is the largest size that was sent too often to
 	// be a path MTU probe.
-	MTUBytes  *int  `json:"mtu_bytes"`
+	MTUBytes *int `json:"mtu_bytes"`
+	// MTUIsLowerBound says that a larger probe may have passed, and no data has filled such a packet since. That happens without
+	// segmentation offload.
+	MTUIsLowerBound bool `json:"mtu_is_lower_bound,omitempty"`
+
 	CwndBytes int64 `json:"cwnd_bytes"` // congestion window
 
 	RTTMin      time.Duration `json:"rtt_min_ns"`

@@ -94,6 +94,23 @@ func (m *Monitor) timelines(withSamples bool) []Timeline {
 	return out
 }
 
+// SamplesOf returns the samples of the connections with the given IDs, by ID. It omits those that it does not know.
+func (m *Monitor) SamplesOf(ids []string) map[string][]ConnStats {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	samples := map[string][]ConnStats{}
+	for _, t := range slices.AppendSeq(slices.Clone(m.ended), maps.Keys(m.live)) {
+		id := t.final.ID
+		if t.conn != nil {
+			id = t.conn.id
+		}
+		if slices.Contains(ids, id) {
+			samples[id] = t.toTimeline(true).Samples
+		}
+	}
+	return samples
+}
+
 // toTimeline returns the public form of t. For an open connection, Final holds the current statistics.
 // The caller must hold the monitor's lock.
 func (t *timeline) toTimeline(withSamples bool) Timeline {

@@ -84,6 +84,9 @@ func (p *peer) segmented() bool { return p.datagramsSent.Load() > p.sendCalls.Lo
 // mtu returns the size of a full packet in bytes, or 0 if none has been sent.
 func (p *peer) mtu() int { return p.packetSize.bytes() }
 
+// mtuIsLowerBound reports whether a full packet may be larger than mtu says.
+func (p *peer) mtuIsLowerBound() bool { return p.packetSize.isLowerBound() }
+
 // flush sends the packets that the peer's merger has buffered, if any.
 func (p *peer) flush() {
 	if m := p.merger.Load(); m != nil {
@@ -95,6 +98,7 @@ func (p *peer) flush() {
 func (p *peer) countSendError(err error, segment int) {
 	if segment > 0 && errors.Is(err, syscall.EIO) { // quic-go's own test; it does not tell the outcome
 		p.gsoRefused.Store(true)
+		p.packetSize.endSegments()
 	}
 	name := errnoName(err)
 	p.errorsMu.Lock()
@@ -116,7 +120,8 @@ func (p *peer) sendErrors() map[string]uint64 {
 //
 // With segmentation offload, quic-go passes exactly that size as the segment size. Without it, the
 // size is that of the largest datagram. However, path MTU discovery also sends larger probes, which
-// may never arrive, so a larger size counts only once it has been sent too often to be a probe.
+// may never arrive, so a larger size counts only once it has been sent too often to be a probe. Small
+// messages never fill a packet, so after a larger probe that size is only a lower bound.
 type packetSizeEstimate struct {
 	segment atomic.Uint32 // latest UDP_SEGMENT size; 0 if never set
 
@@ -124,6 +129,7 @@ type packetSizeEstimate struct {
 	confirmed      atomic.Uint32 // largest size that was not a probe
 	candidate      atomic.Uint32 // a larger size that may still be a probe
 	candidateCount atomic.Uint32 // number of datagrams sent with the candidate size
+	largest        atomic.Uint32 // probes included
 }
 
 // mtuProbeTries is the maximum number of probes that path MTU discovery sends for one packet size. A
@@ -138,6 +144,17 @@ func (e *packetSizeEstimate) bytes() int {
 	return int(e.confirmed.Load())
 }
 
+// isLowerBound reports whether a probe was larger than bytes says, and may have passed.
+func (e *packetSizeEstimate) isLowerBound() bool {
+	return e.segment.Load() == 0 && e.largest.Load() > e.confirmed.Load()
+}
+
+// endSegments notes that later send calls will tell no segment size.
+func (e *packetSizeEstimate) endSegments() {
+	e.confirmed.Store(max(e.confirmed.Load(), e.segment.Load()))
+	e.segment.Store(0)
+}
+
 // observeSegmented records the segment size of a send call.
 func (e *packetSizeEstimate) observeSegmented(segment uint32) {
 	if e.segment.Load() != segment {
@@ -150,6 +167,9 @@ func (e *packetSizeEstimate) observeUnsegmented(size uint32) {
 	confirmed := e.confirmed.Load()
 	if size <= confirmed || size < minPacketSize {
 		return // nothing new, or not a full packet
+	}
+	if size > e.largest.Load() {
+		e.largest.Store(size)
 	}
 	if confirmed == 0 { // trust the first full packet at once, because quic-go never reduces the size
 		e.confirmed.Store(size)

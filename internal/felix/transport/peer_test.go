@@ -155,6 +155,37 @@ func TestMTUFromSends(t *testing.T) {
 	}
 }
 
+func TestMTUOfSmallMessagesIsALowerBound(t *testing.T) {
+	type send struct{ bytes, segment, times int } // of 0 bytes: the device refuses to segment
+	for _, tt := range []struct {
+		name  string
+		sends []send
+		mtu   int
+		bound bool
+	}{
+		{"before any probe", []send{{1200, 0, 1}, {300, 0, 50}}, 1200, false},
+		{"probes among small messages", []send{{1200, 0, 1}, {1326, 0, 1}, {300, 0, 50}, {1436, 0, 1}}, 1200, true},
+		{"larger messages", []send{{1200, 0, 1}, {1436, 0, 1}, {1300, 0, 50}}, 1300, true},
+		{"full packets", []send{{1200, 0, 1}, {1326, 0, 1}, {1436, 0, 50}}, 1436, false},
+		{"a segment size", []send{{1200, 0, 1}, {1326, 0, 3}, {300, 1200, 1}}, 1200, false},
+		{"a segment size that is out of date", []send{{1200, 0, 1}, {300, 1200, 1}, {0, 1200, 1}, {1436, 0, 50}}, 1436, false},
+	} {
+		var p peer
+		for _, s := range tt.sends {
+			for range s.times {
+				if s.bytes == 0 {
+					p.countSendError(syscall.EIO, s.segment)
+				} else {
+					p.countSent(s.bytes, s.segment)
+				}
+			}
+		}
+		if p.mtu() != tt.mtu || p.mtuIsLowerBound() != tt.bound {
+			t.Errorf("%s: mtu %d, lower bound %v; want %d, %v", tt.name, p.mtu(), p.mtuIsLowerBound(), tt.mtu, tt.bound)
+		}
+	}
+}
+
 func TestPeerTable(t *testing.T) {
 	addr := func(i int) netip.AddrPort {
 		return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), 1000)

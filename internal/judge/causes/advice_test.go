@@ -14,6 +14,15 @@ import (
 
 func TestAdviceCanBeFollowed(t *testing.T) {
 	asRecorded, elsewhere := func(*runrecord.Record) {}, func(r *runrecord.Record) { askAway(r) }
+	offBy := func(setting, variable string) func(*runrecord.Record) {
+		return func(r *runrecord.Record) {
+			r.Config.Transport = map[string]runrecord.Setting{"gso": {Value: setting}}
+			r.Env = map[string]string{"QUIC_GO_DISABLE_GSO": variable}
+		}
+	}
+	overflows := func(r *runrecord.Record) {
+		r.Case.Link.Loss, r.Link.Up.DroppedQueue, r.Link.Up.DroppedLoss, r.Link.Down.DroppedLoss = 0, r.Link.Up.DroppedLoss, 0, 0
+	}
 	for _, tt := range []struct {
 		plant  string
 		change func(*runrecord.Record)
@@ -23,6 +32,12 @@ func TestAdviceCanBeFollowed(t *testing.T) {
 		{"server-cpu/redis-burn", elsewhere, "a profiler on the server's machine"},
 		{"network-delay/felix-distance", asRecorded, "a shorter rtt in --link"},
 		{"network-loss/felix-loss", asRecorded, "less loss in --link, or more connections"},
+		{"network-loss/felix-loss", overflows, "a larger queue in --link, which overflows"},
+		{"network-packets/felix-no-gso", offBy("off", "false"), "segmentation offload (--transport-set gso=on, on Linux), or a larger MTU"},
+		{"network-packets/felix-no-gso", offBy("auto", "true"), "segmentation offload: unset QUIC_GO_DISABLE_GSO"},
+		{"network-packets/felix-no-gso", offBy("on", "1"), "segmentation offload: unset QUIC_GO_DISABLE_GSO"},
+		{"network-packets/felix-no-gso", offBy("off", "true"), "segmentation offload: unset QUIC_GO_DISABLE_GSO, and use --transport-set gso=on"},
+		{"network-packets/felix-no-gso", offBy("auto", ""), "a kernel and a network device with segmentation offload (Linux 5 or later), or a larger MTU"},
 		{"clients/felix-slow-reader", asRecorded, "the run without --slow"},
 		{"clients/felix-stalled-reader", asRecorded, "the run without --stall"},
 	} {

@@ -3,6 +3,7 @@ package causes
 import (
 	"net/netip"
 	"slices"
+	"strconv"
 	"time"
 
 	"felix/internal/judge/stat"
@@ -94,7 +95,14 @@ func (t *Signals) delayAdvice() string {
 }
 
 func (t *Signals) lossAdvice() string {
-	return phrase.Either(t.Case.Link.Loss > 0, "less loss in --link", "finding the hop that drops them") + ", or more connections"
+	link := optional.OrZero(t.Link)
+	switch {
+	case link.Up.DroppedQueue+link.Down.DroppedQueue > link.Up.DroppedLoss+link.Down.DroppedLoss:
+		return "a larger queue in --link, which overflows"
+	case t.Case.Link.Loss > 0:
+		return "less loss in --link, or more connections"
+	}
+	return "finding the hop that drops them, or more connections"
 }
 
 func loss(t *Signals) *evidence {
@@ -166,7 +174,7 @@ func smallPackets(t *Signals) *evidence {
 		for _, each := range t.senders {
 			kernel += t.share(optional.OrZero(each.SendCallsNs))
 		}
-		try = "segmentation offload (--transport-set gso=on, on Linux), or a larger MTU"
+		try = t.offloadAdvice(s.Conn)
 	}
 	full := ratio(s.BytesSent, s.sent) >= spare*float64(mtu)
 	if cpus, _ := t.usedTogether(); mtu == 0 || !full || !oneByOne || kernel < max(goodPart, worthAThird*cpus) {
@@ -174,4 +182,24 @@ func smallPackets(t *Signals) *evidence {
 	}
 	return seen(try, "packets of %d B pass the kernel one by one, and %s a second take %.2f CPUs there",
 		mtu, phrase.Thousands(t.perSec(t.activity.Packets)), kernel)
+}
+
+// offloadAdvice names what keeps an end of QUIC from sending several packets with one call.
+func (t *Signals) offloadAdvice(c *runrecord.Conn) string {
+	const variable = "QUIC_GO_DISABLE_GSO"
+	byVariable, _ := strconv.ParseBool(t.Env[variable]) // as quic-go reads it
+	bySetting := t.Config.Transport["gso"].Value == "off"
+	switch {
+	case optional.OrZero(t.SocketOf(c).GSO):
+		return "larger batches: segmentation offload is on, but gets one packet at a time"
+	case !t.HasSettingsOf(c):
+		return "segmentation offload in the broker: start it on Linux, without gso=off and without " + variable
+	case byVariable && bySetting:
+		return "segmentation offload: unset " + variable + ", and use --transport-set gso=on"
+	case byVariable:
+		return "segmentation offload: unset " + variable
+	case bySetting:
+		return "segmentation offload (--transport-set gso=on, on Linux), or a larger MTU"
+	}
+	return "a kernel and a network device with segmentation offload (Linux 5 or later), or a larger MTU"
 }

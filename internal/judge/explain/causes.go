@@ -229,7 +229,7 @@ func (c *Change) causalRank() Kind {
 // on the message path.
 func (c *Change) pathIndex() int {
 	return slices.IndexFunc(causes.Handovers, func(h causes.Handover) bool {
-		if direction, writes := map[string]string{publisherEnd: toBroker, brokerEnd: toSubscribers}[h.Writer]; writes {
+		if direction, writes := map[string]string{runrecord.RolePublisher: toBroker, runrecord.RoleBroker: toSubscribers}[h.Writer]; writes {
 			return c.quantity.name == writeTime && c.quantity.at == direction
 		}
 		return c.quantity.name == fullTime && c.quantity.at == h.Queue

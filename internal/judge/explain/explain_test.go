@@ -155,6 +155,7 @@ func TestPacketsBelowTheNoise(t *testing.T) {
 		return func() *runrecord.Record {
 			return m.throughput(func(r *runrecord.Record) {
 				r.Conns[0].MTUBytes = &mtu
+				r.Config.Sockets = []runrecord.Socket{{Process: r.Conns[0].Process, Role: r.Conns[0].Role, GSO: new(true)}}
 				r.Stages = []runrecord.Stage{{Name: "network out", P50Ns: m.vary(5e5*float64(mtu)/1436, 0.02)}}
 			})
 		}

@@ -1,12 +1,14 @@
 package explain
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
 
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
+	"felix/internal/small/phrase"
 )
 
 // These quantities describe the path of a message: the connections, the queues, and the goroutines
@@ -34,7 +36,7 @@ func (t *trialReader) readPacketLoss(d *direction) {
 	addLoss("packets lost in the receiving kernel", d.lostInKernel)
 	addLoss("packets lost in the receiver's own queue", d.lostInOwnQueue)
 	addLoss("packets lost on the path", d.lostOnPath)
-	t.add(t.countPerSecond(d.congestions), losses.named(congestions, 2))
+	t.add(t.countPerSecond(d.whole(d.congestions)), losses.named(congestions, 2))
 }
 
 func (t *trialReader) readPacking(d *direction) {
@@ -43,13 +45,13 @@ func (t *trialReader) readPacking(d *direction) {
 	t.add(inBytes(d.mtu), packing.named(mtu, 0))
 	t.add(inBytes(d.bytes/d.datagrams), packing.named("bytes a datagram", 0))
 	t.add(amount{value: d.datagrams / d.sendCalls}, packing.named("datagrams a send call", 0))
-	t.add(t.bytesPerWork(d.bytes), quantity{
+	t.add(t.bytesPerWork(d.whole(d.bytes)), quantity{
 		name:   "bytes on the wire",
 		topic:  topic,
 		kind:   Packing,
 		slower: ifHigher,
 	})
-	t.add(t.timePerWork(d.sendCallsNs), quantity{
+	t.add(t.timePerWork(d.whole(d.sendCallsNs)), quantity{
 		name:   "time in send calls",
 		topic:  topic,
 		kind:   Work,
@@ -69,7 +71,7 @@ func (t *trialReader) readRoundTrips(d *direction) {
 	})
 	t.add(inKilobytes(d.cwnd), standing.named(congestionWindow, 20))
 	t.add(inMicroseconds(d.rttNs), standing.named("round trip", 20))
-	t.add(inKilobytes(d.queued), standing.named("queued in flight", 20))
+	t.add(inKilobytes(d.whole(d.queued)), standing.named("queued in flight", 20))
 }
 
 // readQueue adds how many messages a queue lost, how long it blocked, and how full it got.
@@ -169,44 +171,49 @@ type direction struct {
 	congestions    float64 // congestion events
 	queued         float64 // average bytes waiting on the way to the receiver
 
-	// Values that cannot be summed are taken from the connection that sent the most bytes.
-	busiestBytes float64 // bytes sent by that connection
-	writeNs      float64 // time blocked in writes
-	mtu          float64 // in bytes
-	cwnd         float64 // congestion window, in bytes
-	rttNs        float64 // round-trip time
+	writeNs float64 // time for which the connection that sent the most was blocked in writes
+
+	// The state of the worst connection, which the summary of a run shows too.
+	mtu   float64 // in bytes; a lower bound counts as unknown
+	cwnd  float64 // congestion window, in bytes
+	rttNs float64 // round-trip time
+
+	partial bool // the record lacks some of the connections, so that only the ratios of the totals mean anything
 }
 
-// Values of runrecord.Conn.Role, which says whose end of a connection the statistics describe.
-const (
-	publisherEnd  = "publisher"
-	brokerEnd     = "broker"
-	subscriberEnd = "subscriber"
-)
-
-// directions aggregates the connections of one benchmark run by direction. It omits a direction
-// that sent no packets.
-func directions(r *runrecord.Record) []direction {
-	roleByID := map[string]string{}
-	for i := range r.Conns {
-		roleByID[r.Conns[i].ID] = r.Conns[i].Role
-	}
-
-	up := direction{name: toBroker}
-	down := direction{name: toSubscribers}
-	for i := range r.Conns {
-		conn := &r.Conns[i]
-		peerIsSubscriber := conn.Peer != nil && roleByID[*conn.Peer] == subscriberEnd
-		switch {
-		case conn.TCP != nil: // only the busiest are recorded, and their round trips include delayed ACKs
-		case conn.Role == publisherEnd:
-			up.add(conn)
-		case conn.Role == brokerEnd && peerIsSubscriber:
-			down.add(conn)
+// directions aggregates the connections of one benchmark run by direction. It omits a direction that sent no packets, and TCP, of
+// which only the busiest connections are followed, and whose round trips include delayed ACKs.
+func directions(r *runrecord.Record) (all []direction) {
+	for _, hop := range r.Hops() {
+		worst := hop.Sender
+		if worst == nil || worst.TCP != nil {
+			continue
+		}
+		busiest := slices.MaxFunc(hop.Senders, func(a, b *runrecord.Conn) int { return cmp.Compare(a.BytesSent, b.BytesSent) })
+		d := direction{
+			name:    phrase.Either(hop.From == runrecord.RolePublisher, toBroker, toSubscribers),
+			writeNs: optional.OrNaN(busiest.WriteBlockedNs),
+			mtu:     optional.OrNaN(r.KnownMTU(worst)),
+			cwnd:    float64(worst.UsualCwndBytes()),
+			rttNs:   float64(worst.UsualRTTNs()),
+			partial: len(hop.Senders) < hop.Among,
+		}
+		for _, c := range hop.Senders {
+			d.add(c)
+		}
+		if d.packets > 0 {
+			all = append(all, d)
 		}
 	}
+	return all
+}
 
-	return slices.DeleteFunc([]direction{up, down}, func(d direction) bool { return d.packets <= 0 })
+// whole returns one of the totals of d, or NaN if it lacks some connections.
+func (d *direction) whole(total float64) float64 {
+	if d.partial {
+		return math.NaN()
+	}
+	return total
 }
 
 // add includes the statistics of c, the sending end of a connection.
@@ -223,22 +230,4 @@ func (d *direction) add(c *runrecord.Conn) {
 	d.lostInKernel += optional.OrNaN(lost.Kernel)
 	d.lostInOwnQueue += optional.OrNaN(lost.OwnQueue)
 	d.lostOnPath += optional.OrNaN(lost.Path)
-
-	if float64(c.BytesSent) > d.busiestBytes {
-		d.setBusiest(c)
-	}
-}
-
-// setBusiest takes the values that cannot be summed from c.
-func (d *direction) setBusiest(c *runrecord.Conn) {
-	d.busiestBytes = float64(c.BytesSent)
-	d.writeNs = optional.OrNaN(c.WriteBlockedNs)
-	d.mtu = optional.OrNaN(c.MTUBytes)
-	if c.CwndMeanBytes != nil && c.RTTMeanNs != nil {
-		d.cwnd = float64(*c.CwndMeanBytes)
-		d.rttNs = float64(*c.RTTMeanNs)
-	} else { // older records have no averages, only the final values
-		d.cwnd = float64(c.CwndBytes)
-		d.rttNs = float64(c.RTTSmoothedNs)
-	}
 }

@@ -1,9 +1,6 @@
 package runrecord
 
-import (
-	"cmp"
-	"slices"
-)
+import "cmp"
 
 // Conn holds the statistics of one end of a QUIC or TCP connection in a benchmark run. Counters start at the end of the warm-up.
 // Gauges, such as the congestion window, hold their value at the end of the run. An unknown value is null.
@@ -17,7 +14,7 @@ type Conn struct {
 	Peer    *string `json:"peer"`    // ID of the other end
 
 	// The state of the path at the end of the run.
-	MTUBytes      *int  `json:"mtu_bytes"`       // UDP payload of a full packet; for TCP, the path MTU
+	MTUBytes      *int  `json:"mtu_bytes"`       // UDP payload of a full packet, but only a lower bound without GSO; for TCP, the path MTU
 	CwndBytes     int64 `json:"cwnd_bytes"`      // congestion window
 	RTTMinNs      int64 `json:"rtt_min_ns"`      // shortest round trip
 	RTTSmoothedNs int64 `json:"rtt_smoothed_ns"` // smoothed round trip; for TCP, it includes delayed ACKs
@@ -50,6 +47,7 @@ type Conn struct {
 	Held               *Held  `json:"held"`              // what limited the sender; null without --diagnose
 
 	Busiest     bool   `json:"busiest"`                // this end sent the most bytes in the run
+	WorstOf     int    `json:"worst_of,omitempty"`     // this end stands for its hop, whose worst connection it has among so many
 	Samples     int    `json:"samples"`                // number of samples in the connection's timeline
 	CloseReason string `json:"close_reason,omitempty"` // why the connection ended, if it did
 
@@ -129,12 +127,4 @@ type LostBy struct {
 type Nodes struct {
 	Publishers  []string `json:"publishers"`  // addresses that the publishers used
 	Subscribers []string `json:"subscribers"` // addresses that the subscribers used
-}
-
-// BusiestConn returns the end that sent the most, or nil. It stands for the run, since idle ends would dilute an average.
-func (r *Record) BusiestConn() *Conn {
-	if i := slices.IndexFunc(r.Conns, func(c Conn) bool { return c.Busiest }); i >= 0 {
-		return &r.Conns[i]
-	}
-	return nil
 }

@@ -134,7 +134,7 @@ type Record struct {
 	Windows    []Window    `json:"windows,omitempty"`  // the limits of our clients; missing in older records
 
 	// Where the time went, and under which conditions.
-	Conns       []Conn       `json:"conns"`                 // the ends of the busiest connections
+	Conns       []Conn       `json:"conns"`                 // the ends of the busiest connections, and of the worst of each hop
 	Checkpoints []Checkpoint `json:"checkpoints"`           // the bounded queues of Felix
 	Wakeups     []Wakeup     `json:"wakeups"`               // how often the loops of Felix woke up
 	Stages      []Stage      `json:"stages"`                // where the traced deliveries spent their time

@@ -20,14 +20,22 @@ type ConnSample struct {
 	RTTMinNs      int64     `json:"rtt_min_ns"`
 	RTTSmoothedNs int64     `json:"rtt_smoothed_ns"`
 	PacketsLost   int64     `json:"packets_lost"` // cumulative
+
+	// Opening marks the first state of a connection that began after the warm-up, as after a fault.
+	Opening bool `json:"-"`
 }
 
 // ReadConnSamples returns the states of the end with the given id from a ConnsFile, beginning with that at the end of the
-// warm-up. It returns nil if the file lacks that.
+// warm-up, or else with its opening. It returns nil if the file lacks the end.
 func ReadConnSamples(file io.Reader, id string) ([]ConnSample, error) {
 	line, err := findConn(file, id)
-	if line == nil || line.Marked == nil {
+	if line == nil {
 		return nil, err
+	}
+	if line.Marked == nil {
+		opening := append(line.Samples, line.Final)[0]
+		opening.At, opening.PacketsLost, opening.Opening = opening.At.Add(-time.Nanosecond), 0, true
+		line.Marked = &opening
 	}
 	return line.samplesSinceWarmup(), nil
 }

@@ -12,9 +12,9 @@ import (
 
 // tcpNetwork is network for TCP. It puts the minimum round trip first, because delayed ACKs can make the smoothed one
 // 20 ms on loopback.
-func (s *summary) tcpNetwork(c *runrecord.Conn) {
-	s.Line("network", "%s: mtu %d  cwnd %d kB  rtt min %s (%s with queues and delayed ACKs)",
-		c.Role, optional.OrZero(c.MTUBytes), optional.Or(c.CwndMeanBytes, c.CwndBytes)/1000,
+func (s *summary) tcpNetwork(label, name string, c *runrecord.Conn) {
+	s.Line(label, "%s: mtu %d  cwnd %d kB  rtt min %s (%s with queues and delayed ACKs)",
+		name, optional.OrZero(c.MTUBytes), c.UsualCwndBytes()/1000,
 		phrase.Duration(c.RTTMinNs), phrase.Duration(optional.Or(c.RTTMeanNs, c.RTTSmoothedNs)))
 	s.Line("", "%s in %s, %d retransmitted", workload.MB(c.BytesSent), phrase.Count(c.TCP.DataSegmentsSent, "TCP segment"), c.TCP.Retransmitted)
 

@@ -26,7 +26,7 @@ func TestSummaryShowsWhatHeldTheSendersBack(t *testing.T) {
 	if !strings.Contains(out.String(), want) {
 		t.Errorf("no %q in\n%s", want, out.String())
 	}
-	if strings.Contains(out.String(), "subscriber") {
+	if _, heldBack, _ := strings.Cut(out.String(), "held back"); strings.Contains(heldBack, "subscriber") {
 		t.Errorf("a line for an end that sent nothing:\n%s", out.String())
 	}
 	for i := range r.Conns {
@@ -38,8 +38,7 @@ func TestSummaryShowsWhatHeldTheSendersBack(t *testing.T) {
 	}
 }
 
-// The summary shows one connection: the one that the record marks as the busiest.
-func TestSummaryShowsTheBusiestConnection(t *testing.T) {
+func TestFullSummaryShowsAllOfAConnection(t *testing.T) {
 	mtu, datagrams, calls, kernel, own := 1441, int64(9000), int64(450), int64(5), int64(7)
 	rtt, cwnd, queue := int64(2_000_000), int64(310_000), int64(210_000)
 	r := &runrecord.Record{Valid: true, Conns: []runrecord.Conn{
@@ -62,7 +61,7 @@ func TestSummaryShowsTheBusiestConnection(t *testing.T) {
 		}
 	}
 	if n := strings.Count(out.String(), "\nnetwork "); n != 1 {
-		t.Errorf("%d connections are shown, want one:\n%s", n, out.String())
+		t.Errorf("%d lines have the label, want one:\n%s", n, out.String())
 	}
 }
 

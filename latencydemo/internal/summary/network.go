@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strings"
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -16,81 +15,182 @@ import (
 
 // pathState is what one end of a connection knows of its path.
 type pathState struct {
-	mtu, cwnd int64 // bytes; 0 if unknown
-	rttNs     int64
+	mtu, cwnd  int64 // bytes; 0 if unknown
+	rttNs      int64
+	mtuAtLeast bool // mtu is only a lower bound
 }
 
-// pathOf prefers the means over the run. Older records have only the values at the end.
-func pathOf(c *runrecord.Conn) pathState {
-	p := pathState{int64(optional.OrZero(c.MTUBytes)), optional.Or(c.CwndMeanBytes, c.CwndBytes), optional.Or(c.RTTMeanNs, c.RTTSmoothedNs)}
-	if c.TCP != nil { // delayed ACKs can make the mean 20 ms on loopback
-		p.rttNs = c.RTTMinNs
-	}
-	return p
+// pathOf returns the state of an end of r under load.
+func pathOf(r *runrecord.Record, c *runrecord.Conn) pathState {
+	mtu := int64(optional.OrZero(c.MTUBytes))
+	return pathState{mtu, c.UsualCwndBytes(), c.UsualRTTNs(), !r.IsMTU(c, mtu)}
 }
 
 func (p pathState) String() string {
-	return fmt.Sprintf("mtu %s  cwnd %d kB  rtt %s", phrase.Either(p.mtu > 0, fmt.Sprint(p.mtu), "?"), p.cwnd/1000, phrase.Duration(p.rttNs))
+	mtu := "?"
+	if p.mtu > 0 {
+		mtu = phrase.Either(p.mtuAtLeast, ">=", "") + fmt.Sprint(p.mtu)
+	}
+	return fmt.Sprintf("mtu %s  cwnd %d kB  rtt %s", mtu, p.cwnd/1000, phrase.Duration(p.rttNs))
 }
 
-// PrintNetwork adds one line about the end that sent the most. Of several trials it has the medians, and all their losses.
+// lossWord is what became of the packets that c counts as lost.
+func lossWord(c *runrecord.Conn) string { return phrase.Either(c.TCP != nil, "resent", "lost") }
+
+// hopInTrial is a hop together with its record.
+type hopInTrial struct {
+	runrecord.Hop
+	run *runrecord.Record
+}
+
+// PrintNetwork adds a line about the worst connection of each hop. Of several trials it has the medians, and all their losses.
 func PrintNetwork(p *display.Page, trials ...*runrecord.Record) {
-	var mtus, cwnds, rtts []int64
-	var lost, sent int64
-	var roles []string
-	overTCP := false
-	for _, r := range trials {
-		if c := r.BusiestConn(); c != nil {
-			path := pathOf(c)
-			mtus, cwnds, rtts = append(mtus, path.mtu), append(cwnds, path.cwnd), append(rtts, path.rttNs)
-			lost, sent = lost+max(0, c.PacketsLost), sent+c.PacketsSent
-			roles, overTCP = append(roles, c.Role), c.TCP != nil
+	for i, line := range networkLines(trials...) {
+		p.Line(phrase.Either(i == 0, "network", ""), "%s", line)
+	}
+}
+
+func networkLines(trials ...*runrecord.Record) (lines []string) {
+	for _, from := range []string{runrecord.RolePublisher, runrecord.RoleBroker} {
+		var seen, unseen []hopInTrial
+		for _, r := range trials {
+			for _, h := range r.Hops() {
+				switch {
+				case h.From != from:
+				case h.Sender != nil:
+					seen = append(seen, hopInTrial{h, r})
+				default:
+					unseen = append(unseen, hopInTrial{h, r})
+				}
+			}
+		}
+		if len(seen) > 0 {
+			lines = append(append(lines, senderText(seen)), wayBackLines(seen)...)
+		} else if len(unseen) > 0 {
+			lines = append(lines, receiverText(unseen))
 		}
 	}
-	if len(roles) == 0 {
-		return
-	}
-	median := func(values []int64) int64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
-	p.Line("network", "%s: %s%s %d of %d packets%s", strings.Join(phrase.Distinct(roles), " or "),
-		pathState{median(mtus), median(cwnds), median(rtts)}, phrase.Either(overTCP, " (min)  resent", "  lost"), lost, sent,
-		phrase.Either(len(roles) > 1, fmt.Sprintf("  n=%d", len(roles)), ""))
+	return lines
 }
 
-// PrintConnSamples adds a line for each sample of the end of r that sent the most. conns is the content of its store.ConnsFile.
-// A long run shows evenly spaced samples, each with the losses since the line before.
+func median(values []int64) int64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+
+// senderText describes one hop of some trials by its sending end.
+func senderText(hops []hopInTrial) string {
+	var mtus, cwnds, rtts []int64
+	var lost, sent int64
+	mtuAtLeast, first := false, hops[0]
+	for _, h := range hops {
+		path := pathOf(h.run, h.Sender)
+		mtus, cwnds, rtts = append(mtus, path.mtu), append(cwnds, path.cwnd), append(rtts, path.rttNs)
+		lost, sent, mtuAtLeast = lost+max(0, h.Sender.PacketsLost), sent+h.Sender.PacketsSent, mtuAtLeast || path.mtuAtLeast
+	}
+	return fmt.Sprintf("%s: %s%s  %s %d of %d packets%s", senderName(&first.Hop, lost > 0),
+		pathState{median(mtus), median(cwnds), median(rtts), mtuAtLeast}, phrase.Either(first.Sender.TCP != nil, " (min)", ""),
+		lossWord(first.Sender), lost, sent, trialsText(hops))
+}
+
+// senderName names the end that sends on h and, if that matters, says that there are others.
+func senderName(h *runrecord.Hop, withOthers bool) string {
+	if withOthers && h.Among > 1 {
+		return fmt.Sprintf("%s, worst of %d", h.SenderRole(), h.Among)
+	}
+	return h.SenderRole()
+}
+
+func trialsText(hops []hopInTrial) string {
+	return phrase.Either(len(hops) > 1, fmt.Sprintf("  n=%d", len(hops)), "")
+}
+
+// wayBackLines has a line if the receiving end of a hop has lost packets too, such as the acks of publishes.
+func wayBackLines(hops []hopInTrial) []string {
+	var lost, sent int64
+	for _, h := range hops {
+		if c := h.Receiver; c != nil {
+			lost, sent = lost+max(0, c.PacketsLost), sent+c.PacketsSent
+		}
+	}
+	if lost == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("  back to the %s: %s %d of %d packets", hops[0].SenderRole(), lossWord(hops[0].Sender), lost, sent)}
+}
+
+// receiverText describes a hop of some trials whose sender was out of sight, by what our subscriber can tell.
+func receiverText(hops []hopInTrial) string {
+	var rtts []int64
+	var outOfOrder, received int64
+	for _, h := range hops {
+		tcp := optional.OrZero(h.Receiver.TCP)
+		rtts = append(rtts, h.Receiver.RTTMinNs)
+		outOfOrder, received = outOfOrder+tcp.OutOfOrder, received+tcp.DataSegmentsReceived
+	}
+	first, rtt := hops[0], phrase.Duration(median(rtts))
+	if first.Receiver.TCP != nil {
+		return fmt.Sprintf("%s: unseen; at the subscriber: rtt %s (min)  out of order %d of %d packets%s",
+			first.From, rtt, outOfOrder, received, trialsText(hops))
+	}
+	remedy := phrase.Either(first.run.Case.Topology == workload.TopologyExternal, " without --broker-admin", "")
+	return fmt.Sprintf("%s: losses unknown%s; at the subscriber: rtt %s (min)%s", first.From, remedy, rtt, trialsText(hops))
+}
+
+// PrintConnSamples adds the samples of the worst connection of each hop of r. conns is the content of its store.ConnsFile.
 func PrintConnSamples(p *display.Page, r *runrecord.Record, conns []byte) {
+	hops := r.Hops()
+	for i, h := range hops {
+		label, name := phrase.Either(i == 0, "conn stats", ""), senderName(&h, true)
+		if h.Sender == nil {
+			p.Line(label, "no samples of the %s, whose end was out of sight", h.From)
+			continue
+		}
+		samples, err := store.ReadConnSamples(bytes.NewReader(conns), h.Sender.ID)
+		if err != nil || len(samples) < 2 {
+			p.Line(label, "no samples of the %s's connection", h.SenderRole())
+			continue
+		}
+		p.Line(label, "of the %s, n=%d%s", name, len(samples)-1, phrase.Either(i == 0, "; --session DIR keeps those of all connections", ""))
+		printSamples(p, r, h.Sender, samples)
+	}
+}
+
+// printSamples adds a line for each sample after the first. A long run shows evenly spaced ones, each with the losses since the
+// line before.
+func printSamples(p *display.Page, r *runrecord.Record, c *runrecord.Conn, samples []store.ConnSample) {
 	const mostLines = 30
-	c := r.BusiestConn()
-	if c == nil {
-		return
-	}
-	samples, err := store.ReadConnSamples(bytes.NewReader(conns), c.ID)
-	if err != nil || len(samples) < 2 {
-		p.Line("conn stats", "no samples of the %s's connection", c.Role)
-		return
-	}
 	start, samples := samples[0], samples[1:]
-	p.Line("conn stats", "of the %s, n=%d; --session DIR keeps those of all connections", c.Role, len(samples))
+	if start.Opening && !r.TimeZero.IsZero() {
+		start.At = r.TimeZero
+	}
 	counted := start.PacketsLost
 	for part := range slices.Chunk(samples, 1+(len(samples)-1)/mostLines) {
 		s := part[len(part)-1]
 		lost := max(0, s.PacketsLost-counted) // the count falls if a packet arrives after all
 		counted += lost
-		p.Line("", "%7.2f s  %s  %s %d", s.At.Sub(start.At).Seconds(), pathState{optional.OrZero(s.MTUBytes), s.CwndBytes, s.RTTSmoothedNs},
-			phrase.Either(c.TCP != nil, "resent", "lost"), lost)
+		mtu := optional.OrZero(s.MTUBytes)
+		p.Line("", "%7.2f s  %s  %s %d", s.At.Sub(start.At).Seconds(), pathState{mtu, s.CwndBytes, s.RTTSmoothedNs, !r.IsMTU(c, mtu)},
+			lossWord(c), lost)
 	}
 }
 
-// network adds all statistics of the end that sent the most.
+// network adds all statistics of the worst connection of each hop.
 func (s *summary) network() {
-	switch c := s.run.BusiestConn(); {
-	case c == nil:
-	case c.TCP != nil:
-		s.tcpNetwork(c)
-	default:
-		s.Line("network", "%s: %s (min %s)  lost %s", c.Role, pathOf(c), phrase.Duration(c.RTTMinNs), packetLossText(c))
-		if text := sentDatagramsText(c); text != "" {
-			s.Line("", "%s", text)
+	for i, h := range s.run.Hops() {
+		label, name, only := phrase.Either(i == 0, "network", ""), senderName(&h, true), []hopInTrial{{h, s.run}}
+		switch c := h.Sender; {
+		case c == nil:
+			s.Line(label, "%s", receiverText(only))
+		case c.TCP != nil:
+			s.tcpNetwork(label, name, c)
+		default:
+			s.Line(label, "%s: %s (min %s)  lost %s", name, pathOf(s.run, c), phrase.Duration(c.RTTMinNs), packetLossText(c))
+			if text := sentDatagramsText(c); text != "" {
+				s.Line("", "%s", text)
+			}
+		}
+		if h.Sender != nil {
+			for _, line := range wayBackLines(only) {
+				s.Line("", "%s", line)
+			}
 		}
 	}
 }

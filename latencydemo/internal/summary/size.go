@@ -35,7 +35,7 @@ func aheadLimit(r *runrecord.Record) (name string, bytes int64) {
 	switch rates := &r.Rates; {
 	case rates.Lead != nil:
 		return "lead", rates.Lead.PeakBytes
-	case rates.SendWindowBytes > 0 && optional.OrZero(r.BusiestConn()).TCP == nil:
+	case rates.SendWindowBytes > 0 && (len(r.Conns) == 0 || r.Conns[0].TCP == nil):
 		return "send window", rates.SendWindowBytes
 	}
 	return "peak backlog", r.Rates.PeakBacklogBytes

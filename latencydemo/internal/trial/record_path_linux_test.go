@@ -47,6 +47,9 @@ func (w *witness) conns(c *claims) {
 			DatagramsSent: sincePtr(now.DatagramsSent, was.DatagramsSent), SendCalls: sincePtr(now.SendCalls, was.SendCalls), SendErrors: map[string]uint64{},
 			SharedSocket: l.Socket.Shared, WriteBlockedNs: x.WriteBlockedNs, Busiest: x.BytesSent == most, Samples: len(l.Samples), CloseReason: now.CloseReason,
 		}
+		if x.WorstOf > 0 { // TestTrimmingKeepsTheWorstConnections checks which end that is
+			want.WorstOf = sendersLike(r, &x)
+		}
 		w.sending(c, &want, l)
 		c.claim(reflect.DeepEqual(x, want), "connection %s, its time line says %s", asJSON(x), asJSON(want))
 		c.claim(num(x.MTUBytes) >= 1200 && num(x.MTUBytes) <= 1452 && x.CwndBytes >= 2*1200 && x.RTTMinNs > 0 && x.RTTMinNs <= x.RTTLatestNs && x.RTTSmoothedNs > 0, "connection %s", asJSON(x))
@@ -120,6 +123,20 @@ func (w *witness) otherEnd(c *claims, x runrecord.Conn, byID map[string]runrecor
 	} else {
 		c.claim(w.r.UDP != nil && w.r.UDP.RcvbufErrors > 0 && o.SharedSocket && by.Path == nil && num(by.OwnQueue) >= 0, "connection %s lost %d: %s", x.ID, lost, asJSON(by))
 	}
+}
+
+// sendersLike returns how many ends have the role of x, and peers of the same role.
+func sendersLike(r *runrecord.Record, x *runrecord.Conn) (n int) {
+	roles := map[string]string{}
+	for _, c := range r.Conns {
+		roles[c.ID] = c.Role
+	}
+	for _, c := range r.Conns {
+		if c.Role == x.Role && c.Peer != nil && x.Peer != nil && roles[*c.Peer] == roles[*x.Peer] {
+			n++
+		}
+	}
+	return n
 }
 
 func (w *witness) checkpoints(c *claims) {

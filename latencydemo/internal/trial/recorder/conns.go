@@ -10,7 +10,7 @@ import (
 	"felix/latencydemo/internal/trial/role"
 )
 
-// maxConns is the maximum number of connection ends in the record of a trial. The busiest ends are kept.
+// maxConns is the number of the busiest connection ends that the record of a trial keeps, beside the worst of each hop.
 const maxConns = 24
 
 // recordConnections adds the statistics of the trial's QUIC connections to r, including the causes
@@ -56,7 +56,7 @@ func (j *job) recordConnections(r *runrecord.Record, windowNs int64) {
 		}
 	}
 	j.recordWireBytes(r, ends, windowNs)
-	j.recordBusiestEnds(r, slices.Clone(ends))
+	j.recordEnds(r, slices.Clone(ends))
 }
 
 // recordWireBytes records the total number of bytes sent by all ends. It records nothing if the total is unknown, which is the
@@ -79,20 +79,24 @@ func (j *job) recordWireBytes(r *runrecord.Record, ends []*ConnEnd, windowNs int
 	}
 }
 
-// recordBusiestEnds sets r.Conns to the maxConns ends that sent the most bytes. The busiest end
-// comes first and represents the trial: an average would be diluted by idle connections.
-func (j *job) recordBusiestEnds(r *runrecord.Record, ends []*ConnEnd) {
+// recordEnds sets r.Conns, in the order of the bytes sent.
+func (j *job) recordEnds(r *runrecord.Record, ends []*ConnEnd) {
 	slices.SortStableFunc(ends, func(a, b *ConnEnd) int {
 		return int(b.Record.BytesSent - a.Record.BytesSent)
 	})
-	if len(ends) > maxConns {
-		ends = ends[:maxConns]
-		r.Trimmed = append(r.Trimmed, "conns beyond the busiest")
-	}
-	r.Conns, j.BusiestEnds = []runrecord.Conn{}, ends
+	r.Conns, j.BusiestEnds = []runrecord.Conn{}, ends[:min(len(ends), maxConns)]
 	for i, e := range ends {
 		e.Record.Busiest = i == 0
 		r.Conns = append(r.Conns, e.Record)
+	}
+	chooseConns(r)
+}
+
+// chooseConns marks the worst connection of each hop in r, and leaves these and the busiest.
+func chooseConns(r *runrecord.Record) {
+	r.MarkWorstConns()
+	if r.KeepConns(maxConns) {
+		r.Trimmed = append(r.Trimmed, "conns beyond the busiest")
 	}
 }
 
@@ -152,6 +156,9 @@ func droppedByPeer(e *ConnEnd) *int64 {
 	}
 	readFromSocket := *role.IncreasePtr(peer.DatagramsReceived, atMark.DatagramsReceived)
 	handled := role.Increase(peer.PacketsReceived, atMark.PacketsReceived)
+	if peer.Closed && !e.Final.Closed { // e has closed it since, and quic-go does not count the packet that says so
+		handled++
+	}
 	unhandled := max(0, readFromSocket-handled)
 	lost := max(0, e.Record.PacketsLost)
 	return new(min(unhandled, lost))

@@ -39,14 +39,10 @@ func busierFirst(a, b tcpConn) int {
 
 // recordTCP adds the ends of the TCP connections to r.Conns.
 func (j *job) recordTCP(r *runrecord.Record) {
-	lines := j.tcpLines()
-	if len(lines) > maxConns {
-		lines = lines[:maxConns]
-		r.Trimmed = append(r.Trimmed, "conns beyond the busiest")
+	for _, line := range j.tcpLines() {
+		r.Conns = append(r.Conns, line.Conn)
 	}
-	for i := range lines {
-		r.Conns = append(r.Conns, lines[i].Conn)
-	}
+	chooseConns(r)
 }
 
 // tcpLines returns all ends. They begin with the busiest connection of the publishers and that of the subscribers, so that a

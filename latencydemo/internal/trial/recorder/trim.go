@@ -52,15 +52,14 @@ func trim(r *runrecord.Record) error {
 	return nil // the line may still be too long, because subscribers are never removed
 }
 
-// trimTCP leaves the ends of the busiest connection of each hop in a record that is too large. connsFile has all about the others.
+// trimTCP leaves the ends of the busiest and the worst connection of each hop in a record that is too large. connsFile has all about the others.
 func trimTCP(r *runrecord.Record) error {
 	const keep = 4
 	if len(r.Conns) <= keep || r.Conns[0].TCP == nil {
 		return nil
 	}
 	ok, err := fits(r)
-	if !ok {
-		r.Conns = r.Conns[:keep]
+	if !ok && r.KeepConns(keep) {
 		r.Trimmed = append(r.Trimmed, "TCP connections beyond the busiest of each hop: "+connsFile)
 	}
 	return err
@@ -111,7 +110,7 @@ func dropSecondaryHistograms(r *runrecord.Record) {
 
 // keepBusiestConns returns a step that shortens Record.Conns, which is ordered with the busiest connections first.
 func keepBusiestConns(keep int) func(*runrecord.Record) {
-	return func(r *runrecord.Record) { r.Conns = r.Conns[:min(len(r.Conns), keep)] }
+	return func(r *runrecord.Record) { r.KeepConns(keep) }
 }
 
 func keepFirstMissingRanges(r *runrecord.Record) {

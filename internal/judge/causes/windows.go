@@ -115,6 +115,8 @@ func lead(t *Signals) *evidence {
 	try := "a larger --lead"
 	switch {
 	case t.Case.Lead > 0:
+	case t.Case.Load == workload.LoadFlood: // see runsize.FloodLead
+		try = "a --duration, with which nothing holds the flood back"
 	case l.MostAssumed && l.MeanBytes > l.MostBytes/2:
 		try = "--broker-admin, so that the bench can see whether the broker would drop more"
 	case l.MostBytes > 0 && l.MeanBytes > l.MostBytes/2:

@@ -262,10 +262,11 @@ func rampSeconds(c *workload.PlannedCase) float64 {
 // throughputMessages estimates how many messages a throughput trial of automatic length publishes.
 // Such a trial runs until it has sent far more than buffers can hold, or reaches its delivery limit.
 func (m *DurationModel) throughputMessages(c *workload.PlannedCase) float64 {
+	floodLead := runsize.FloodLead(&c.Case)
 	sizing := runsize.Sizing{
 		WindowBytes:  m.sendWindowBytes(c),
 		MessageBytes: c.Case.MessageBytes(),
-		Saturating:   c.Case.Load == workload.LoadSaturate,
+		Saturating:   c.Case.Load == workload.LoadSaturate || floodLead > 0,
 	}
 	// The lag of the slowest subscriber may be at most MaxBacklogShare of the run. With a share of
 	// a quarter, the assumed lag of 8 MiB calls for a run of 32 MiB.
@@ -274,7 +275,7 @@ func (m *DurationModel) throughputMessages(c *workload.PlannedCase) float64 {
 		assumedBacklog = sizing.WindowBytes
 	}
 	if sizing.Saturating { // an automatic lead is a few batches, or a small part of MinThroughputTime
-		assumedBacklog = max(int64(c.Case.Lead), int64(4*c.Case.Batch*sizing.MessageBytes))
+		assumedBacklog = max(int64(c.Case.Lead), int64(floodLead), int64(4*c.Case.Batch*sizing.MessageBytes))
 	}
 	bytesToOutweighBacklog := float64(assumedBacklog) / runsize.MaxBacklogShare
 
@@ -344,7 +345,7 @@ func messagesPerSec(c *workload.Case) float64 {
 	fanout := float64(c.Fanout)
 	publishCost, deliverCost := messageCosts(c)
 	cpuLimit := 1 / (publishCost + fanout*deliverCost)
-	linkLimit := linkBytesPerSec(c) / float64(c.MessageBytes())
+	linkLimit := runsize.LinkBytesPerSec(c) / float64(c.MessageBytes())
 	capacity := min(cpuLimit, linkLimit)
 	if work := c.WorkCapacity(); work > 0 && (c.Load == workload.LoadSaturate || c.Load == workload.LoadClosed && c.Reply) {
 		capacity = min(capacity, work) // these publishers wait for the subscribers
@@ -379,24 +380,4 @@ func messageCosts(c *workload.Case) (publish, deliver float64) {
 	}
 	deliver = deliverFrame/batch + deliverMessageCost + deliverByteCost*size
 	return publish, deliver
-}
-
-// linkBytesPerSec estimates the highest publish rate that the simulated network can carry to all
-// subscribers. It is infinite if the network sets no limit.
-func linkBytesPerSec(c *workload.Case) float64 {
-	limit := math.Inf(1)
-	if c.Link.Rate > 0 {
-		limit = float64(c.Link.BytesPerSec()) / float64(max(1, c.Fanout))
-	}
-	if c.Link.RTT > 0 && c.Link.Loss > 0 {
-		// Random loss limits each connection to mathisConstant * packetBytes / (RTT * sqrt(loss)). See
-		// Mathis et al., "The macroscopic behavior of the TCP congestion avoidance algorithm", 1997.
-		const mathisConstant = 1.22
-		const packetBytes = 1400
-		lossFraction := c.Link.Loss / 100
-		numerator := float64(c.PubConns) * mathisConstant * packetBytes
-		denominator := c.Link.RTT.Seconds() * math.Sqrt(lossFraction)
-		limit = min(limit, numerator/denominator)
-	}
-	return limit
 }

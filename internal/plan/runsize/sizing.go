@@ -26,7 +26,7 @@ type Sizing struct {
 	MessageBytes    int
 	MaxDeliveries   int64 // the run stops at this many deliveries even if it is too small; 0 = no limit
 	UnlimitedQueues bool  // the server may queue any number of messages for slow subscribers
-	Saturating      bool  // the load is LoadSaturate, or its rate is that of the acks
+	Saturating      bool  // a lead bounds the backlog, or the rate is that of the acks
 	Alone           bool  // there is no subscriber that could fall behind
 	Given           bool  // the user has given a total or a duration
 }
@@ -42,8 +42,8 @@ func (s Sizing) For(c *workload.Case) Sizing {
 // Limits of a throughput run.
 const (
 	MinThroughputTime = 2 * time.Second
-	MaxSaturateTime   = 30 * time.Second // of a saturating load of automatic length
-	MaxAutoTime       = 5 * time.Minute  // of any other load of automatic length
+	MaxSaturateTime   = 30 * time.Second // of a saturating load of automatic length that cannot become valid
+	MaxAutoTime       = 5 * time.Minute  // of any load of automatic length
 	DefaultSendWindow = 64 << 20         // bytes; smaller windows are rounded up to this size
 	MaxBacklogShare   = 0.25             // maximum backlog, as a fraction of the published bytes
 )
@@ -93,7 +93,8 @@ func (s Sizing) ReachedMaxDeliveries(r RunProgress) bool {
 // with the run. This can only happen with unlimited queues, or within a large lead.
 func (s Sizing) backlogKeepsGrowing(r RunProgress) bool {
 	if s.Saturating { // its backlog is bounded, but a lead that is far too large would take very long to outweigh
-		return r.Elapsed >= MaxSaturateTime
+		allowedAtCap := r.allowedBacklog() * MaxAutoTime.Seconds() / r.Elapsed.Seconds()
+		return r.Elapsed >= MaxSaturateTime && float64(r.PeakBacklog) > allowedAtCap
 	}
 	const graceFactor = 4 // subscribers get this many times the minimum run length to catch up
 	large := r.RunBytes >= graceFactor*s.NeedBytes() || r.Deliveries >= workload.DefaultMaxDeliveries

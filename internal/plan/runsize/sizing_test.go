@@ -62,7 +62,11 @@ func TestSizeOfASaturatingLoad(t *testing.T) {
 		{1e4, time.Second, false, runsize.GradeUndersized},
 		{1e4, 2 * time.Second, true, runsize.GradeSized},
 		{5e5, 10 * time.Second, false, runsize.GradeBufferAbsorbed},
-		{5e5, runsize.MaxSaturateTime, true, runsize.GradeBufferAbsorbed},
+		{3e6, runsize.MaxSaturateTime, true, runsize.GradeBufferAbsorbed},
+		// On a slow link, two batches are a long time. At this rate the run outweighs them within its five minutes.
+		{5e5, runsize.MaxSaturateTime, false, runsize.GradeBufferAbsorbed},
+		{5e5, 3 * time.Minute, true, runsize.GradeBufferAbsorbed},
+		{25e4, 3 * time.Minute, true, runsize.GradeSized},
 	} {
 		r := runsize.RunProgress{RunBytes: 1e6, PeakBacklog: tt.backlog, Backlog: tt.backlog, Elapsed: tt.elapsed}
 		if grade, _ := sizing.Grade(r); grade != tt.grade || sizing.MayStop(r) != tt.mayStop {

@@ -13,7 +13,8 @@ import (
 const (
 	MinWarmupTime     = 500 * time.Millisecond
 	MaxWarmupFillTime = 5 * time.Second  // for Case.MinWarmupMessages
-	MaxWarmupTime     = 30 * time.Second // while the rate still climbs
+	MaxWarmupTime     = 30 * time.Second // while the rate still climbs, or a congestion window moves
+	GentleClimbTime   = 3 * time.Second  // in which a climb of the rate shows through the noise
 )
 
 // MinWarmupMessages returns how many messages an automatic warm-up publishes at least, within MaxWarmupFillTime.
@@ -39,7 +40,7 @@ func (c Case) WarmsSubjects() bool {
 // climbs. Within MinWarmupTime, noise hides all but a steep climb. Felix and the probes have no other.
 func (c Case) WarmupWatchTime() time.Duration {
 	if c.Load == LoadSaturate && c.System != SystemFelix {
-		return 3 * time.Second
+		return GentleClimbTime
 	}
 	return MinWarmupTime
 }

@@ -95,7 +95,7 @@ func shorteningHint(p *runplan.Plan, measuring time.Duration) string {
 		return "it measures whole cycles of --rate: shorten its steps, or set --duration"
 	case c.Rate > 0:
 		return fmt.Sprintf("it measures at least %d messages: set --duration, or raise --rate", runsize.MinLatencyMessages)
-	case p.EndsBySize() && c.Load != workload.LoadSaturate:
+	case p.EndsBySize() && p.Led() == nil:
 		return "it must publish much more than the buffers hold: --rate max need not"
 	}
 	return "set --duration"

@@ -58,35 +58,13 @@ func (t *trial) warmUp(ctx context.Context) bool {
 	return false
 }
 
-// watchLatency returns a function that takes each poll of the warm-up, and reports whether it is over. Unless Sizes.WatchLatency is
-// set and this is the first part, that is for the publishers to say.
-func (t *trial) watchLatency() func([]role.SubscriberProgress) bool {
-	watch, began := control.LatencyWatch{StartsCold: t.Case.System.Traits().ColdTime > 0}, time.Now()
-	watching := t.Sizes.WatchLatency && t.warmupPublished == nil
-	return func(subs []role.SubscriberProgress) (over bool) {
-		if !watching {
-			return false
-		}
-		var latencies int64
-		for _, s := range subs {
-			latencies += s.WarmupLatencies
-		}
-		watching = !watch.Settled(time.Since(began), warmupArrived(subs), latencies) || !t.pubs.Progress().Warm
-		if !watching && watch.Falling {
-			t.Warn(finding.CodeStillFalling, "the latency was still falling after %v of warm-up: give the server more time with --warmup, as 2m",
-				workload.MaxWarmupTime)
-		}
-		return !watching
-	}
-}
-
 // warmupPhase publishes one part of the warm-up. It reports whether the trial can continue.
 func (t *trial) warmupPhase(ctx context.Context, clock *phaseClock) bool {
 	t.awaitHiddenNodes(ctx)
 	idle := t.watchPhase()
 	rest := restPolls{slicer: t.slicer}
 	var stalledSince time.Time
-	isWarm := t.watchLatency()
+	warmth := t.watchWarmth()
 	poll := func() (end bool) {
 		t.report(runplan.Progress{Phase: runplan.PhaseWarmup})
 		subs := t.arrivals()
@@ -95,7 +73,7 @@ func (t *trial) warmupPhase(ctx context.Context, clock *phaseClock) bool {
 		}
 		if !idle.Stalled(warmupArrived(subs) + rest.poll()) {
 			stalledSince = time.Time{}
-			return isWarm(subs)
+			return warmth.over(ctx, subs)
 		}
 		if stalledSince.IsZero() {
 			stalledSince = time.Now()
@@ -108,7 +86,11 @@ func (t *trial) warmupPhase(ctx context.Context, clock *phaseClock) bool {
 		return true
 	}
 	t.warmupPublished = t.publishPhase(ctx, clock, t.pubs.Warmup, poll)
-	return !t.WasCutShort() && t.warmupPublished != nil
+	if t.WasCutShort() || t.warmupPublished == nil {
+		return false
+	}
+	warmth.end()
+	return true
 }
 
 // awaitHiddenNodes gives a cluster behind one address time to tell all its nodes of the subscriptions, which a node confirms

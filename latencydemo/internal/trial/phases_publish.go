@@ -87,7 +87,7 @@ func (t *trial) publishersAwaited() string {
 	case t.ReachedMeasuring():
 		return fmt.Sprintf("the load (%d published, %d %s)", pub.Published, arrived(subs), t.Case.Outcome())
 	case pub.Warm:
-		return "the latency to settle"
+		return phrase.Either(t.Sizes.WatchLatency, "the latency", "the congestion windows") + " to settle"
 	}
 	return fmt.Sprintf("the load (%d %s)", warmupArrived(subs), t.Case.Outcome())
 }

@@ -153,7 +153,7 @@ func newTrial(p *runplan.Plan) *trial {
 	}
 	t.proc.Machine, t.proc.Sliced, t.proc.Simulated = &usage.MachineWatch{}, p.Sizes.Turn.Sliced, p.SimulatedMachine
 	t.phaseNs = &t.Phases.StartNs
-	t.Sizes.WatchLatency = p.WatchesLatency()
+	t.Sizes.WatchLatency, t.Sizes.WatchWindows = p.WatchesLatency(), p.WatchesWindows()
 	return t
 }
 

@@ -62,6 +62,12 @@ func (c *Handle) Counters(ctx context.Context) (*role.ServerCounts, error) {
 	return answer.Counters, err
 }
 
+// Windows implements role.WindowSource for a broker or a relay.
+func (c *Handle) Windows(ctx context.Context) ([]role.Window, error) {
+	answer, err := c.Ask(ctx, role.WordWindows)
+	return answer.Windows, err
+}
+
 // Restart implements role.Restarter for the role that runs a third-party server.
 func (c *Handle) Restart(ctx context.Context, down time.Duration) error {
 	_, err := c.Ask(ctx, fmt.Sprintf("%s %d", role.WordRestart, down))

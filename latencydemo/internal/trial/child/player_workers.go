@@ -65,6 +65,7 @@ func (r *player) openWorker(ctx context.Context) (role.Side, *role.ReadyLine, er
 func (r *player) answer(ctx context.Context, worker role.Side, word string, arg int64) {
 	pubs, isPublisher := worker.(role.PublisherSide)
 	broker, isBroker := worker.(role.BrokerSide)
+	sender, hasWindows := worker.(role.WindowSource)
 	server, canRestart := worker.(role.Restarter)
 	keeper, isKeeper := worker.(*usage.MachineKeeper)
 	clients, isRouter := worker.(role.Router)
@@ -97,6 +98,8 @@ func (r *player) answer(ctx context.Context, worker role.Side, word string, arg 
 		return // no answer of its own: the pending warmup or measure command answers
 	case word == role.WordCounters && isBroker:
 		done.Counters, err = broker.Counters(ctx)
+	case word == role.WordWindows && hasWindows:
+		done.Windows, err = sender.Windows(ctx)
 	case word == role.WordRestart && canRestart:
 		err = server.Restart(ctx, time.Duration(arg))
 	case word == role.WordGather && isCrowd:

@@ -53,8 +53,9 @@ type publishers struct {
 	slicer     *Slicer              // nil unless the trial runs in slices
 	leadResult *runrecord.Lead      // of the measurement
 	warnings   []string             // of the warm-up
-	warm       atomic.Bool          // only the latency keeps the warm-up going
-	climbNs    *int64               // see runrecord.Lead
+	warm       atomic.Bool          // only what the runner watches keeps the warm-up going
+	windows    windowLook
+	climbNs    *int64 // see runrecord.Lead
 
 	keptPerSubject int64 // see driver.Facts
 	fillTo         int64 // if not 0, Warmup goes on until each subject has got so many messages
@@ -86,6 +87,7 @@ func OpenPublishers(
 	} else if a.ReportDeliveries {
 		s.passed = newPassedCount(&p.Case)
 	}
+	s.windows.wanted.Store(p.Sizes.WatchWindows)
 	s.shapes = batchShapes(p)
 	s.keptPerSubject = keptPerSubject(&p.Case, a)
 	s.keys = newKeyTable(p.Case.Keys)
@@ -173,6 +175,7 @@ var endless = limit{maxMessages: unlimited, endAt: noDeadline}
 func (s *publishers) Mark(_ context.Context, startNs int64) error {
 	s.hooks.marked.call(startNs)
 	s.fillTo = 0
+	s.windows.wanted.Store(false)
 	s.warnings = append(s.warnings, s.unfilledWarnings()...)
 	for _, g := range s.generators {
 		g.sender.Mark()
@@ -267,7 +270,7 @@ func (s *publishers) runGenerators(ctx context.Context, phase stamped.Phase, tot
 	if err := awaitSlicer(); err != nil {
 		return s.publishedIn(phase), err
 	}
-	if s.plan.Case.Load == workload.LoadSaturate && phase == stamped.PhaseMeasure {
+	if s.lead != nil && s.plan.Case.Unpaced() && phase == stamped.PhaseMeasure {
 		if s.leadResult = s.lead.result(); s.leadResult != nil {
 			s.leadResult.ClimbNs = s.climbNs
 		}
@@ -371,6 +374,7 @@ func (s *publishers) Progress() role.Progress {
 	s.sent.refresh(s.generators, s.changed)
 	p := role.Progress{Published: s.sent.messages, PublishedBytes: s.sent.bytes, Warm: s.warm.Load(), LoginRefused: s.hooks.loginRefused()}
 	p = withOutages(p, s.cuts, s.hooks.pulse)
+	p.Windows = s.windows.latest(s.monitor)
 	if s.lead != nil {
 		p.PeakLead = s.lead.peak()
 	}

@@ -77,7 +77,7 @@ func (s *publishers) endWhenWarm(ctx context.Context) {
 			break
 		}
 	}
-	if s.plan.Sizes.WatchLatency {
+	if z := &s.plan.Sizes; z.WatchLatency || z.WatchWindows {
 		s.warm.Store(true)
 	} else {
 		s.End()
@@ -115,6 +115,9 @@ func (s *publishers) isWarm(w *autoWarmup, elapsed time.Duration) bool {
 	if s.lead != nil {
 		const roundTrips = 20 // in which the congestion windows and the lead can open
 		w.minTime = max(optional.Or(s.plan.Sizes.Climb, s.plan.Case.WarmupWatchTime()), roundTrips*s.lead.roundTrip())
+		if s.plan.External != nil && s.windows.far.Load() { // its window may be out of sight, and then shows only in the rate
+			w.minTime = max(w.minTime, workload.GentleClimbTime)
+		}
 	}
 	over := w.over(elapsed, s.accepted()-w.before)
 	if s.lead.hasGained() {

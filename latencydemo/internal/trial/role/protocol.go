@@ -243,6 +243,7 @@ type DoneLine struct {
 	Code      finding.Code   `json:"code,omitzero"`       // of Error, if it has one
 	Published *Published     `json:"published,omitempty"` // answers warmup and measure
 	Counters  *ServerCounts  `json:"counters,omitempty"`
+	Windows   []Window       `json:"windows,omitempty"`
 	Routes    []meters.Route `json:"routes,omitempty"` // the clients' answer to survey
 }
 
@@ -281,6 +282,7 @@ type Progress struct {
 	Completed      SubscriberProgress   `json:"completed,omitzero"`         // without subscribers: the publishes that have succeeded
 	Arrived        int64                `json:"arrived,omitempty"`          // of the crowd: idle clients that have subscribed or failed
 	Warm           bool                 `json:"warm,omitempty"`             // see runplan.Sizes.WatchLatency
+	Windows        []Window             `json:"windows,omitempty"`          // see runplan.Sizes.WatchWindows
 	Subs           []SubscriberProgress `json:"-"`
 	Replies        []SubscriberProgress `json:"replies,omitempty"` // of the publishers: what has come back from each of Subs
 	Failed         map[int]measure.Seqs `json:"failed,omitempty"`  // with a fault: what was refused or is in doubt, by stream

@@ -43,6 +43,9 @@ func (p *Plan) Led() *workload.Case {
 	case c.Load == workload.LoadClosed && p.Path != nil:
 		c.Lead = workload.Lead(c.AllPublishers() * c.Inflight * c.Batch * c.MessageBytes())
 		return &c
+	case p.FloodLead() > 0:
+		c.Lead = p.FloodLead()
+		return &c
 	}
 	return nil
 }

@@ -31,6 +31,7 @@ type Sizes struct {
 	MaxBacklog      SafeBacklog   // Description.MaxBacklog of the running server, for the clients; set by the trial
 	ColdTime        time.Duration // for which the server is still cold; set by target.Resolve
 	WatchLatency    bool          // the runner ends the warm-up, once the publishers report Warm; set by the trial
+	WatchWindows    bool          // likewise, and the publishers report their congestion windows until then
 
 	Climb *time.Duration // for which the server's rate has climbed in earlier warm-ups; nil = unknown
 }
@@ -118,6 +119,14 @@ func (s *Spec) EndsBySize() bool {
 	return s.Sizes.Total == 0 && s.Sizes.Duration == 0 && !s.Sizes.Turn.Sliced && s.Case.MeasuresThroughput()
 }
 
+// FloodLead returns the lead that lets a flood over a slow link reach a valid size, or 0 if the trial has none.
+func (s *Spec) FloodLead() workload.Lead {
+	if !s.EndsBySize() {
+		return 0
+	}
+	return runsize.FloodLead(&s.Case)
+}
+
 // Sizing returns the rule for the minimum size of a throughput trial, which must publish much more than the buffers on its
 // path can hold. streamsUsed is the number of QUIC streams in use on each connection.
 func (p *Plan) Sizing(streamsUsed []int) runsize.Sizing {
@@ -126,7 +135,7 @@ func (p *Plan) Sizing(streamsUsed []int) runsize.Sizing {
 		MessageBytes:    p.Case.MessageBytes(),
 		MaxDeliveries:   p.Sizes.MaxDeliveries,
 		UnlimitedQueues: p.Traits.UnlimitedQueues,
-		Saturating:      p.Case.Load == workload.LoadSaturate,
+		Saturating:      p.Case.Load == workload.LoadSaturate || p.FloodLead() > 0,
 		Given:           p.Sizes.Total > 0 || p.Sizes.Duration > 0,
 	}.For(&p.Case)
 }
@@ -169,8 +178,8 @@ func (s *Spec) checkProfileFits() error {
 	return nil
 }
 
-// LongestPause returns the longest time for which any subscriber deliberately reads nothing. The
-// trial adds this time to its idle timeout, so that such a pause is not mistaken for a hang.
+// LongestPause returns the longest time for which the case makes any subscriber read nothing: by a stall, a slow pace or a slow
+// link. The trial adds this time to its idle timeout, so that such a pause is not mistaken for a hang.
 func (p *Plan) LongestPause() time.Duration {
 	const maxSlowPause = time.Hour // even at a tiny rate, a stuck run must end
 
@@ -185,12 +194,27 @@ func (p *Plan) LongestPause() time.Duration {
 		pause := time.Duration(seconds * float64(time.Second))
 		longest = max(longest, pause)
 	}
-	return longest
+
+	// A frame is delivered when all of it has arrived, and the frames of all streams and subscribers share the link.
+	if !p.Case.MeasuresRate() { // no queue joins messages to larger frames
+		largestFrame = largestBatch
+	}
+	onLink := float64(largestBatch*p.Case.AllPublishers()+largestFrame*p.Case.AllStreams()) / runsize.LinkBytesPerSec(&p.Case)
+	return longest + time.Duration(min(onLink, maxSlowPause.Seconds())*float64(time.Second))
 }
 
 // ExtraPatience returns what a long --idle-timeout adds to the time for starting, so that it cuts no client's wait short.
 func (z Sizes) ExtraPatience() time.Duration {
 	return max(0, z.IdleTimeout-workload.DefaultIdleTimeout)
+}
+
+// WatchesWindows reports whether the warm-up goes on while a congestion window of QUIC is on its way. It does where the path may
+// be long, unless the trial shares the machine.
+func (p *Plan) WatchesWindows() bool {
+	z := &p.Sizes
+	automatic, alone := z.Warmup < 0 && z.WarmupTime == 0, z.Turn.Of == 0 && !z.Turn.Sliced
+	mayBeFar := p.HasLink() || p.External != nil || p.Case.Topology == workload.TopologyCluster
+	return automatic && alone && mayBeFar && p.Traits.QUIC
 }
 
 // WatchesLatency reports whether the warm-up goes on while the latency falls. It does at a fixed rate, on a server of which nobody

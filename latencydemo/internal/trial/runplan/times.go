@@ -120,8 +120,8 @@ func (p *Plan) measureWork() work {
 		const usualDoublings, unreachableRate = 10, 1e9
 		doubling := time.Duration(c.Ramp).Seconds()
 		return work{usual: usualDoublings * doubling, longest: max(1, math.Log2(unreachableRate/c.Rate)) * doubling}
-	case c.Load == workload.LoadSaturate:
-		return work{usual: runsize.MinThroughputTime.Seconds(), longest: runsize.MaxSaturateTime.Seconds()}
+	case c.Load == workload.LoadSaturate || p.FloodLead() > 0:
+		return work{usual: runsize.MinThroughputTime.Seconds(), longest: runsize.MaxAutoTime.Seconds()}
 	}
 	sized := max(buffersOfFelix, p.WithAllStreams(p.Sizing(nil)).NeedBytes()) / int64(c.MessageBytes())
 	if most := p.Sizes.MaxDeliveries; most > 0 {

@@ -1,6 +1,7 @@
 package validity
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -60,7 +61,8 @@ func (j *judgement) warnAboutConn(e *recorder.ConnEnd) {
 // minSilence is the shortest silence that causes a warning. A healthy peer acknowledges packets several times faster.
 const minSilence = 2 * time.Second
 
-// silence returns the longest period after the warm-up in which a connection sent packets but received none.
+// silence returns the longest period after the warm-up in which a connection is known to have waited in vain for an answer. The
+// time in which it had nothing to send is no part of that.
 func silence(c *transport.Timeline) (longest time.Duration) {
 	const minUnanswered = 3 // packets; a closing connection sends one and gets no answer
 
@@ -70,15 +72,17 @@ func silence(c *transport.Timeline) (longest time.Duration) {
 	} else if len(c.Samples) > 0 {
 		lastHeard = c.Samples[0]
 	}
+	var waitsSince time.Time // the first snapshot with unanswered packets
 	snapshots := append(slices.Clone(c.Samples), c.Final)
 	for _, s := range snapshots {
 		if s.At.Before(lastHeard.At) {
 			continue // sampled during the warm-up
 		}
 		if s.PacketsReceived != lastHeard.PacketsReceived {
-			lastHeard = s
+			lastHeard, waitsSince = s, time.Time{}
 		} else if s.PacketsSent >= lastHeard.PacketsSent+minUnanswered {
-			longest = max(longest, s.At.Sub(lastHeard.At))
+			waitsSince = cmp.Or(waitsSince, s.At)
+			longest = max(longest, s.At.Sub(waitsSince))
 		}
 	}
 	return longest

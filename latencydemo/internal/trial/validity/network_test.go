@@ -122,6 +122,21 @@ func TestLossInTheReceiversQueue(t *testing.T) {
 	}
 }
 
+// The publishers report before they close their connections, and the broker after that.
+func TestClosingPacketIsNoLossInTheReceiversQueue(t *testing.T) {
+	x := connectedTrial(t, func(name string, l *transport.Timeline) {
+		switch name {
+		case "p1":
+			l.Final.PacketsLost = 30
+		case "b1":
+			l.Final.Closed, l.Final.PacketsReceived = true, l.Final.PacketsReceived-1
+		}
+	})
+	if got, want := lostBy(t, x.apply(t, x.judgeNetwork), "p1"), "0 0 30"; got != want {
+		t.Errorf("lost by kernel, own queue, path: %s, want %s", got, want)
+	}
+}
+
 // quic-go does not report a failed send call. So the record must warn of it.
 func TestFailedSendCallsAreSaid(t *testing.T) {
 	x := connectedTrial(t, func(name string, l *transport.Timeline) {
@@ -222,9 +237,10 @@ func TestSilenceInTheMiddleIsTold(t *testing.T) {
 		final   transport.ConnStats
 		want    time.Duration
 	}{
-		{"in the middle", []transport.ConnStats{state(3, 20, 20), state(5, 24, 20), state(7, 25, 20), state(8, 50, 40)}, state(9, 60, 50), 4 * time.Second},
-		{"at the end", []transport.ConnStats{state(3, 20, 20), state(5, 24, 20)}, state(9, 30, 20), 6 * time.Second},
+		{"in the middle", []transport.ConnStats{state(3, 20, 20), state(5, 24, 20), state(7, 25, 20), state(8, 50, 40)}, state(9, 60, 50), 2 * time.Second},
+		{"at the end", []transport.ConnStats{state(3, 20, 20), state(5, 24, 20)}, state(9, 30, 20), 4 * time.Second},
 		{"before the mark", []transport.ConnStats{state(0, 1, 1), state(2, 9, 1), state(3, 20, 20)}, state(4, 40, 40), 0},
+		{"a batch after a rest", []transport.ConnStats{state(3, 20, 20), state(5, 20, 20), state(7, 64, 20)}, state(8, 200, 90), 0},
 		{"nothing to answer", []transport.ConnStats{state(3, 20, 20), state(8, 21, 20)}, state(9, 22, 20), 0},
 	} {
 		if got := silence(&transport.Timeline{Marked: &marked, Samples: tt.samples, Final: tt.final}); got != tt.want {

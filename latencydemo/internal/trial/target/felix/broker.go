@@ -88,6 +88,11 @@ func (b *localBroker) Counters(context.Context) (*role.ServerCounts, error) {
 	return countsOf(&stats, b.scopes), nil
 }
 
+// Windows implements role.WindowSource. It never fails.
+func (b *localBroker) Windows(context.Context) ([]role.Window, error) {
+	return role.WindowsOf(b.svc.Monitor().Finals()), nil
+}
+
 // Stop shuts the broker down and returns its final statistics, even if the shutdown fails.
 func (b *localBroker) Stop(ctx context.Context) (*role.Result, error) {
 	work := b.work.stop()

@@ -148,6 +148,16 @@ func (b *externalBroker) Counters(ctx context.Context) (*role.ServerCounts, erro
 	return c, nil
 }
 
+// Windows implements role.WindowSource for our connections. It returns none without an admin page.
+func (b *externalBroker) Windows(ctx context.Context) ([]role.Window, error) {
+	page, err := b.fetch(ctx)
+	if page == nil {
+		return nil, err
+	}
+	ofOthers := func(t transport.Timeline) bool { return !b.remotes[t.Final.Remote] }
+	return role.WindowsOf(slices.DeleteFunc(connTimelines(page, &statsPage{}), ofOthers)), nil
+}
+
 // Stop returns the broker's part of the result. The broker itself keeps running.
 func (b *externalBroker) Stop(ctx context.Context) (*role.Result, error) {
 	counts, err := role.SettledCounters(ctx, b) // calls counters, which sets lastPage
@@ -168,6 +178,7 @@ func (b *externalBroker) Stop(ctx context.Context) (*role.Result, error) {
 		r.Process = b.processUsage(watched)
 	}
 	r.Conns = connTimelines(b.lastPage, atMark)
+	b.addSamples(ctx, r.Conns)
 	return r, nil
 }
 
@@ -189,6 +200,45 @@ func connTimelines(final, atMark *statsPage) []transport.Timeline {
 		timelines = append(timelines, timeline)
 	}
 	return timelines
+}
+
+// addSamples fetches the histories of the broker's ends of our connections, first of those that lost the most. The ends keep their
+// totals if that fails, or if the broker is too old to tell.
+func (b *externalBroker) addSamples(ctx context.Context, all []transport.Timeline) {
+	const mostConns = 32 // each has up to 1.5 MB
+	var ours []*transport.Timeline
+	for i := range all {
+		if b.remotes[all[i].Final.Remote] {
+			ours = append(ours, &all[i])
+		}
+	}
+	if len(ours) == 0 {
+		return
+	}
+	lost := func(t *transport.Timeline) int64 {
+		return role.Increase(t.Final.PacketsLost, optional.OrZero(t.Marked).PacketsLost)
+	}
+	slices.SortStableFunc(ours, func(a, b *transport.Timeline) int {
+		return cmp.Or(cmp.Compare(lost(b), lost(a)), cmp.Compare(b.Final.BytesSent, a.Final.BytesSent))
+	})
+	query := url.Values{}
+	for _, t := range ours[:min(len(ours), mostConns)] {
+		query.Add("samples", t.Final.ID)
+	}
+	address := statsURL(b.admin)
+	address.RawQuery = query.Encode()
+	page, err := adminhttp.JSON[samplesPage](ctx, address, adminhttp.New(b.trust).OrSystemRoots())
+	if err != nil {
+		return
+	}
+	for _, t := range ours {
+		t.Samples = slices.DeleteFunc(page.Samples[t.Final.ID], func(s transport.ConnStats) bool { return s.At.After(t.Final.At) })
+	}
+}
+
+// samplesPage has the histories of some connections, by their IDs.
+type samplesPage struct {
+	Samples map[string][]transport.ConnStats `json:"samples"`
 }
 
 // processUsage returns the resource usage of the broker's process since the mark, according to the admin page. The page has only

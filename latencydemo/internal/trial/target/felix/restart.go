@@ -46,6 +46,11 @@ func (b *faultyBroker) Mark(ctx context.Context, startNs int64) error {
 
 func (b *faultyBroker) Counters(context.Context) (*role.ServerCounts, error) { return nil, nil }
 
+// Windows implements role.WindowSource. It is asked only before the fault.
+func (b *faultyBroker) Windows(ctx context.Context) ([]role.Window, error) {
+	return b.child.(role.WindowSource).Windows(ctx)
+}
+
 func (b *faultyBroker) Stop(ctx context.Context) (*role.Result, error) {
 	const noHint = ""
 	r := &role.Result{Process: b.process.Result(noHint)}

@@ -134,6 +134,11 @@ func (r *localRelay) Mark(context.Context, int64) error {
 // Counters returns nil, because only a broker has such counters.
 func (r *localRelay) Counters(context.Context) (*role.ServerCounts, error) { return nil, nil }
 
+// Windows implements role.WindowSource. It never fails.
+func (r *localRelay) Windows(context.Context) ([]role.Window, error) {
+	return role.WindowsOf(r.monitor.Finals()), nil
+}
+
 // Stop closes the relay and returns what it has counted since the warm-up.
 func (r *localRelay) Stop(context.Context) (*role.Result, error) {
 	stats := r.relay.Stats()

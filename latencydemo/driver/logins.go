@@ -60,6 +60,9 @@ func (l *Logins) Err() error {
 	return l.refusal
 }
 
+// Ready reports whether a client may try now.
+func (l *Logins) Ready() bool { return l.Try(func() error { return nil }) == nil }
+
 // Try calls connect unless the clients pause or have stopped, and counts an ErrLogin that Begin has not. connect may call Begin.
 func (l *Logins) Try(connect func() error) error {
 	if l == nil {
@@ -72,10 +75,17 @@ func (l *Logins) Try(connect func() error) error {
 		return err
 	}
 	err = connect()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.count(began, err)
+	l.Note(began, err)
 	return err
+}
+
+// Note takes the outcome of an attempt that Ready has allowed.
+func (l *Logins) Note(began time.Time, err error) {
+	if l != nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.count(began, err)
+	}
 }
 
 // Begin waits until one client may connect to a node and log in. It fails at once if the clients pause or have stopped. Otherwise

@@ -36,6 +36,9 @@ func (t *trial) deliveries() []role.SubscriberProgress {
 	subs := progress.Subs
 	t.subCuts, t.subBeats, t.subsAt = progress.Cuts, progress.Beats, progress.At
 	t.LoginRefused = cmp.Or(t.LoginRefused, progress.LoginRefused)
+	if t.crowd != nil {
+		t.LoginRefused = cmp.Or(t.LoginRefused, t.crowd.Progress().LoginRefused)
+	}
 	for _, kind := range workload.KindsOf(&t.Case) {
 		if ended := kinds[kind].ended; ended != nil {
 			subs = ended(t, subs)

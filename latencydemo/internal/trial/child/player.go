@@ -282,7 +282,7 @@ func (r *player) reportProgress(worker role.Side, lastReport time.Time) bool {
 	}
 	var progress role.Progress
 	if guests, ok := worker.(*crowd.Crowd); ok {
-		progress.Arrived = guests.Arrived()
+		progress.Arrived, progress.LoginRefused = guests.Arrived(), guests.LoginRefused()
 	}
 	r.print(role.Line{Progress: &progress})
 	return true

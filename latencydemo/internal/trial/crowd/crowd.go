@@ -33,6 +33,7 @@ type Crowd struct {
 	markedAt     atomic.Int64 // 0 until Mark
 	idle, churn  tally
 	misaddressed atomic.Int64
+	logins       driver.Logins // of those that follow a rate, which never wait for each other
 
 	mu      sync.Mutex
 	dropped role.Failures
@@ -76,6 +77,14 @@ func (c *Crowd) Mark(context.Context, int64) error {
 
 // Arrived returns how many idle clients have subscribed or failed.
 func (c *Crowd) Arrived() int64 { return c.idle.tried() }
+
+// LoginRefused returns role.Progress.LoginRefused.
+func (c *Crowd) LoginRefused() string {
+	if err := c.logins.Err(); err != nil {
+		return err.Error()
+	}
+	return ""
+}
 
 // Freeze implements role.Freezer. No further client starts.
 func (c *Crowd) Freeze() { c.endStart() }

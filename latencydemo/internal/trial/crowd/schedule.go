@@ -26,17 +26,23 @@ const (
 
 var errTooMany = errors.New("too many earlier clients were still under way")
 
-// follow starts count clients at the given rate, however long earlier ones take. They are numbered from 1.
+// follow starts count clients at the given rate, however long earlier ones take. They are numbered from 1. None starts in the
+// pause after a refused login, or after the second.
 func (c *Crowd) follow(rate float64, count int, into *tally, play client) {
 	timer := alarm.New()
 	defer timer.Close()
 	var underWay atomic.Int64
 	start, interval := c.clock.Now(), float64(time.Second)/rate
-	for i := range count {
-		due := start + int64(float64(i)*interval)
-		if !c.sleepUntil(timer, due) {
+	for slot, started := 0, 0; started < count; slot++ {
+		due := start + int64(float64(slot)*interval)
+		if !c.sleepUntil(timer, due) || c.logins.Err() != nil {
 			return
 		}
+		if !c.logins.Ready() {
+			continue
+		}
+		started++
+		n := started
 		marked := c.markedAt.Load()
 		o := outcome{due: due, nextDue: due + int64(interval), measured: marked != 0 && due >= marked}
 		if underWay.Load() >= workload.MaxUnderWay {
@@ -48,7 +54,10 @@ func (c *Crowd) follow(rate float64, count int, into *tally, play client) {
 		c.schedule.Go(func() {
 			defer underWay.Add(-1)
 			o.late = c.isLate(due)
-			o.at, o.failed = play(i + 1)
+			began := time.Now()
+			if o.at, o.failed = play(n); o.failed != nil {
+				c.logins.Note(began, o.failed.err)
+			}
 			c.count(into, o)
 		})
 	}

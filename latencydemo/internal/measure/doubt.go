@@ -5,16 +5,17 @@ import (
 	"slices"
 )
 
-// allowForDoubt accounts for the messages that may or may not arrive: those that the server has refused in part, and after a
-// failure of the server those that got no answer. The ones that did arrive become expected. They have no place in the order,
-// because their publisher may have gone on over another connection.
+// allowForDoubt accounts for the messages that may or may not arrive: those that the server has refused in part, those that got no
+// answer, and after a failure of the server also those that a client gave up while it was sending them. The ones that did arrive
+// become expected. They have no place in the order, because their publisher may have gone on over another connection.
 func (a *SubscriberAccount) allowForDoubt(senders []sentBy, serverFailed bool) {
 	r := &a.Result
 	for _, sent := range senders {
-		doubtful := sent.Partly
-		if serverFailed {
-			doubtful = normalize(slices.Concat(doubtful, sent.InDoubt))
+		unanswered := sent.InDoubt
+		if !serverFailed {
+			unanswered = Subtract(unanswered, sent.Unsent)
 		}
+		doubtful := normalize(slices.Concat(sent.Partly, unanswered))
 		if len(doubtful) > 0 {
 			a.InDoubtDelivered += int64(rangesLen(Subtract(doubtful, r.missingOf(sent.publisher, sent.Offered))))
 		}

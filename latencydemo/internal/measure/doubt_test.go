@@ -12,6 +12,7 @@ func TestRedeliveriesAndDoubt(t *testing.T) {
 	const reordered = "1 messages reordered"
 	late, marked := []int{0, 1, 3, 4, 2, 5, 6, 7, 8, 9}, []int{0, 1, 3, 4, -2, 5, 6, 7, 8, 9}
 	absent := []int{0, 1, 3, 4, 5, 6, 7, 8, 9}
+	unsent := func(s *measure.Sender, b measure.Batch) { s.Unsent(b, "closed") }
 	inDoubt := func(s *measure.Sender, b measure.Batch) { s.Failed(b, "connection lost") }
 	refused := func(s *measure.Sender, b measure.Batch) { s.Refused(b, "full") }
 	partly := func(s *measure.Sender, b measure.Batch) { s.Refused(b, "full"); s.MayArrive(b) }
@@ -27,6 +28,10 @@ func TestRedeliveriesAndDoubt(t *testing.T) {
 		{why: "a swap beside a redelivery", arrived: []int{0, 1, 3, 4, -2, 6, 5, 7, 8, 9}, failed: true, fault: reordered},
 		{why: "late, but in doubt", arrived: late, outcome: inDoubt, failed: true},
 		{why: "a swap beside one in doubt", arrived: []int{0, 1, 3, 4, 2, 6, 5, 7, 8, 9}, outcome: inDoubt, failed: true, fault: reordered},
+		{why: "only the ack is missing", arrived: []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, outcome: inDoubt},
+		{why: "without an ack, and not there", arrived: absent, outcome: inDoubt},
+		{why: "without an ack, in place of another", arrived: []int{0, 1, 2, 3, 4, 5, 6, 7, 8}, outcome: inDoubt, fault: "1 of 10 expected"},
+		{why: "never sent, and there", arrived: []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, outcome: unsent, fault: "or never sent"},
 		{why: "redelivered after a failure", arrived: []int{0, 1, 2, 3, -2, 4, 5, 6, 7, 8, 9}, failed: true},
 		{why: "redelivered without one", arrived: []int{0, 1, 2, 3, -2, 4, 5, 6, 7, 8, 9}, fault: "1 duplicate"},
 		{why: "doubled without a mark", arrived: []int{0, 1, 2, 3, 2, 4, 5, 6, 7, 8, 9}, failed: true, fault: "1 duplicate"},

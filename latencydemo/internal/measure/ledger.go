@@ -35,7 +35,7 @@ type Ledger struct {
 type SubscriberAccount struct {
 	runrecord.Subscriber
 	Discarded *int64 // messages discarded on close; nil if unknown
-	// Unexpected counts messages that arrived although they were refused, failed or never sent. They are part of Expected,
+	// Unexpected counts messages that arrived although they were refused or never sent. They are part of Expected,
 	// so that they make up for no loss.
 	Unexpected int64
 	// Overreported counts the reported drops that exceed the missing messages.
@@ -61,7 +61,7 @@ type Reported struct {
 	Subscribers map[string]runrecord.Dropped
 	// Discarded counts the messages discarded on close, by ReceiverResult.ID.
 	Discarded map[string]uint64
-	// ServerFailed says that a message without an answer may or may not arrive.
+	// ServerFailed says that even a message that its client did not accept may arrive.
 	ServerFailed bool
 }
 
@@ -323,7 +323,7 @@ func (f *faultList) addWrongTotals(a SubscriberAccount, lossless bool) {
 }
 
 func (f *faultList) addUnexpected(a SubscriberAccount) {
-	f.addIfNonzero(finding.CodeUnexpected, a.Unexpected, "messages delivered that were refused, failed or never sent")
+	f.addIfNonzero(finding.CodeUnexpected, a.Unexpected, "messages delivered that were refused or never sent")
 }
 
 // addBadDeliveries adds what was wrong with the messages that did arrive.

@@ -102,7 +102,7 @@ func TestPhasesAreToldByStamps(t *testing.T) {
 		t.Errorf("sender's Progress = %+v", p)
 	}
 	e := make([]int64, 2)
-	if s.AddExpected(stamped.PhaseWarmup, e, false); e[0] != 3 {
+	if s.AddExpected(stamped.PhaseWarmup, e); e[0] != 3 {
 		t.Errorf("Expected(warmup) = %v", e)
 	}
 	if max := *sent.PublishDelay.Summary().MaxNs; max != ms {

@@ -267,8 +267,8 @@ func (s *Sender) Refused(b Batch, cause string) { s.refused.add(b, cause) }
 // MayArrive records that the server has refused b only in part. A subscriber need not get its messages, but may.
 func (s *Sender) MayArrive(b Batch) { s.partly.add(b, "") }
 
-// Failed records that the client had accepted b but then gave up (write error, ack timeout). No subscriber is
-// expected to get its messages. If they arrive anyway, Account reports them as unexpected.
+// Failed records that the client had accepted b but then gave up (write error, ack timeout). A subscriber need not
+// get its messages, but may.
 func (s *Sender) Failed(b Batch, cause string) { s.failed.add(b, cause) }
 
 // Progress returns the totals accepted by the client so far, including messages that failed later.
@@ -291,20 +291,16 @@ type Progress struct {
 }
 
 // AddExpected adds to perStream, which has an element for each stream, how many messages of the given phase every subscriber
-// should receive from this publisher. With inDoubt, it adds those that have failed and may still arrive. It must not be called
-// concurrently with publishing or ack handling.
-func (s *Sender) AddExpected(phase stamped.Phase, perStream []int64, inDoubt bool) {
+// may receive from this publisher. That includes those that have failed, or one of them could stand in for one that is late. It
+// must not be called concurrently with publishing or ack handling.
+func (s *Sender) AddExpected(phase stamped.Phase, perStream []int64) {
 	if !phase.Valid() {
 		return
 	}
 	for stream, offered := range s.nextSeq[phase].all() {
 		unsent := s.unsent.seqs[phase].get(stream).count
 		refused := s.refused.seqs[phase].get(stream).count - s.partly.seqs[phase].get(stream).count
-		failed := s.failed.seqs[phase].get(stream).count
-		if inDoubt {
-			failed = 0
-		}
-		perStream[stream] += int64(offered - unsent - refused - failed)
+		perStream[stream] += int64(offered - unsent - refused)
 	}
 }
 
@@ -355,6 +351,8 @@ type SentStream struct {
 	ExcludedUnlisted uint64     `json:"excluded_lost,omitempty"`
 	// InDoubt is the part of Excluded that was not refused.
 	InDoubt []SeqRange `json:"in_doubt,omitempty"`
+	// Unsent is the part of InDoubt that the client did not accept.
+	Unsent []SeqRange `json:"unsent,omitempty"`
 	// Partly lists the refused messages that may arrive; see Sender.MayArrive.
 	Partly []SeqRange `json:"partly,omitempty"`
 }
@@ -423,6 +421,7 @@ func (s *Sender) sentStream(phase stamped.Phase, stream uint32, offered uint64) 
 		Excluded:         normalize(slices.Concat(unsent.ranges, refused.ranges, failed.ranges)),
 		ExcludedUnlisted: unsent.unlisted + refused.unlisted + failed.unlisted,
 		InDoubt:          normalize(slices.Concat(unsent.ranges, failed.ranges)),
+		Unsent:           normalize(unsent.ranges),
 		Partly:           normalize(s.partly.seqs[phase].get(stream).ranges),
 	}
 }

@@ -30,6 +30,7 @@ func TestSenderExcludesWhatFailed(t *testing.T) {
 	want := measure.SentStream{
 		Stream: 1, Offered: 20, Refused: 4, Failed: 12,
 		Excluded: []measure.SeqRange{{First: 4, Last: 19}}, InDoubt: []measure.SeqRange{{First: 8, Last: 19}},
+		Unsent: []measure.SeqRange{{First: 16, Last: 19}},
 	}
 	if d := cmp.Diff([]measure.SentStream{want}, got.Streams); d != "" {
 		t.Error(d)

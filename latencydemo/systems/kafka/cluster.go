@@ -122,6 +122,8 @@ func connectWith(ctx context.Context, t *driver.Trial, s *driver.Server, mechani
 		client.Close()
 		return nil, err
 	}
+	// The server takes this login, so a connection that ends at once is no sign of a wrong setting, but of a proxy without a server.
+	c.options = append(c.options, kgo.AlwaysRetryEOF())
 	c.client, c.admin = client, kadm.NewClient(client)
 	c.admin.SetTimeoutMillis(int32(min(s.AtLeast(time.Minute).After.Milliseconds(), math.MaxInt32)))
 	return c, nil

@@ -37,7 +37,6 @@ type faultTime struct {
 func publishThroughFault(s *publishers) {
 	f := &faultTime{after: s.plan.Case.Fault.At, steps: s.plan.Case.RateProfile, clock: s.clock}
 	outlast(f, &s.hooks)
-	s.awaitInDoubt = true // or one in doubt could stand in for one that is late
 	if s.lead != nil {
 		s.lead.patience += workload.MaxFaultTime + workload.FaultPatience // the runner decides when the outage has lasted too long
 	}

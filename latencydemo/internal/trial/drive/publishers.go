@@ -61,13 +61,12 @@ type publishers struct {
 	fillTo         int64 // if not 0, Warmup goes on until each subject has got so many messages
 
 	// What the kinds of run set.
-	hooks        hooks[driver.Publishers, *generator]
-	polled       calls[*role.Progress]
-	replies      []role.PieceSource
-	intake       *intake          // for Enter
-	profile      *measure.Profile // nil for an even rate, and before the mark
-	completing   bool             // the senders take each success for the end of its messages
-	awaitInDoubt bool             // the subscribers wait for the messages in doubt too
+	hooks      hooks[driver.Publishers, *generator]
+	polled     calls[*role.Progress]
+	replies    []role.PieceSource
+	intake     *intake          // for Enter
+	profile    *measure.Profile // nil for an even rate, and before the mark
+	completing bool             // the senders take each success for the end of its messages
 }
 
 // OpenPublishers connects and authenticates every publisher. tag is embedded in every message to identify the trial.
@@ -335,7 +334,7 @@ func (s *publishers) share(messages int64, publisher int) int64 {
 func (s *publishers) publishedIn(phase stamped.Phase) *role.Published {
 	p := &role.Published{Counts: make([]int64, s.plan.Case.AllStreams()), StreamsUse: s.streamsInUse(), Cuts: s.cuts.Cuts()}
 	for _, g := range s.generators {
-		g.sender.AddExpected(phase, p.Counts, s.awaitInDoubt || p.Cuts.Count > 0)
+		g.sender.AddExpected(phase, p.Counts)
 	}
 	return p
 }

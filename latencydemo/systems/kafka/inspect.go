@@ -76,7 +76,7 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	}
 	addTopicFacts(facts.Set, t, configs)
 	facts.Set[factFileSystem] = fileSystem(s, len(metadata.Brokers))
-	facts.Warnings = warnings(t, s, facts.Set)
+	facts.Warnings = append(warnings(t, s, facts.Set), sizeWarnings(t, s, configs)...)
 	if members, partitions := t.Case.Members(), len(metadata.Topics[s.Streams[0]].Partitions); members > partitions {
 		remedy := phrase.Either(t.End == driver.FarEnd, "give the topic more", "raise --partitions")
 		facts.Warnings = append(facts.Warnings, fmt.Sprintf("%d of %d members of a group get no partition: %s", members-partitions, members, remedy))
@@ -116,7 +116,7 @@ func checkTopics(t *driver.Trial, configs kadm.ResourceConfigs) error {
 		if isCompacted(topic) && t.End != driver.FarEnd { // see checkFarKeys
 			return fmt.Errorf("topic %s is compacted: messages of the run would replace others", topic.Name)
 		}
-		limit, err := strconv.Atoi(property(topic, "max.message.bytes"))
+		limit, err := strconv.Atoi(property(topic, maxMessageBytes))
 		if largest := t.Case.LargestMessage(); err == nil && largest > limit && t.Set[setCompression] == none {
 			return fmt.Errorf("messages of %d bytes: max.message.bytes of topic %s is %d", largest, topic.Name, limit)
 		}
@@ -189,7 +189,7 @@ func addTopicFacts(set map[string]string, t *driver.Trial, configs kadm.Resource
 	if asked.properties != nil {
 		set[setTopicConfig] = propertiesFact(t, asked.properties, configs)
 	}
-	if limit, _, known := span(configs, "max.message.bytes"); known {
+	if limit, _, known := span(configs, maxMessageBytes); known {
 		set[factMaxBatch] = strconv.FormatInt(limit, 10)
 	}
 }

@@ -222,7 +222,7 @@ func topicProperties(c *driver.Case, config topicConfig, batchBytes int) map[str
 	}
 	const defaultMaxBatch = 1 << 20
 	if batchBytes > defaultMaxBatch {
-		set("max.message.bytes", int64(batchBytes+batchOverhead))
+		set(maxMessageBytes, int64(batchBytes+batchOverhead))
 	}
 	if config.maxBytes < 0 {
 		set("retention.bytes", -1)

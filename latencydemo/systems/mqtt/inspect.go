@@ -146,7 +146,7 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	}
 	version, err := in.retained(ctx, sysVersion)                 // last, because it may cost the connection
 	facts.Server = strings.Replace(version, " version ", " ", 1) // "mosquitto version 2.0.11"
-	facts.Native = namesMosquitto(facts.Server)
+	facts.Native, facts.Warnings = namesMosquitto(facts.Server), sizeWarnings(t, facts.Server, s.Streams[0])
 	if errors.Is(err, driver.ErrUnknown) {
 		err = nil
 	}

@@ -92,3 +92,18 @@ func (l serverLimits) checkPacketSize(t *driver.Trial, streams []string) error {
 		Hint: hint,
 	}
 }
+
+// defaultMaxPacket is the limit that mosquitto has from version 2.1 on.
+const defaultMaxPacket = 2_000_000
+
+// sizeWarnings says so if the messages fit only because Serve has raised the limit. server is the name and the version.
+func sizeWarnings(t *driver.Trial, server, topic string) []string {
+	var major, minor int
+	_, _ = fmt.Sscanf(server, "mosquitto %d.%d", &major, &minor) // of another server, nothing is known
+	hasLimit, largest := major > 2 || major == 2 && minor >= 1, t.Case.LargestMessage()
+	if t.UsersServer || !hasLimit || publishBytes(len(topic), qos(t), largest) <= defaultMaxPacket {
+		return nil
+	}
+	return []string{fmt.Sprintf("an ordinary server would refuse messages of %d bytes: the run has raised max_packet_size from %d",
+		largest, defaultMaxPacket)}
+}

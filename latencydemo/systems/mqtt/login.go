@@ -64,6 +64,8 @@ func dialAs(ctx context.Context, v version, t *driver.Trial, s *driver.Server, h
 	}
 	if c.quota = min(c.limits.sendQuota(), maxInFlight); v == version311 {
 		c.quota = sendQuota311(t)
+	} else if own := sendQuota5(t); own < c.quota {
+		c.quota = own
 	} else if c.quota < maxInFlight && c.qos > 0 {
 		s.NoteWindow(serverWindow(t, c.quota))
 	}

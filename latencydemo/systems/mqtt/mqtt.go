@@ -232,6 +232,13 @@ func sendQuota311(t *driver.Trial) int {
 	return min(int(receiveMaximum(&own)), maxInFlight)
 }
 
+// sendQuota5 bounds in bytes what a publisher's connection sends ahead in MQTT 5, where a server may allow 65535 messages of any
+// size. A larger number of the user's holds.
+func sendQuota5(t *driver.Trial) int {
+	given, _ := strconv.Atoi(t.Case.SystemSet[setMaxInflight]) // Promise has checked it
+	return min(max(given, t.UnackedMessages(min(t.Case.PubConns, t.Case.Publishers), driver.UnackedBytes)), maxInFlight)
+}
+
 // Windows implements driver.Windowed. In MQTT 5 the window of the publishers is the server's, and in 3.1.1 that of the subscribers.
 func (system) Windows(t *driver.Trial) []driver.ClientWindow {
 	switch c := &t.Case; {
@@ -242,7 +249,11 @@ func (system) Windows(t *driver.Trial) []driver.ClientWindow {
 	case serverWindowIsTighter(t):
 		return nil
 	default:
-		return []driver.ClientWindow{{Setting: setMaxInflight, Receiving: true, Messages: int64(receiveMaximum(t)), Count: c.Subscribers()}}
+		windows := []driver.ClientWindow{{Setting: setMaxInflight, Receiving: true, Messages: int64(receiveMaximum(t)), Count: c.Subscribers()}}
+		if announced, _ := strconv.Atoi(t.Set[toldReceiveMaximum]); sendQuota5(t) < min(announced, maxInFlight) {
+			windows = append(windows, driver.ClientWindow{Setting: setMaxInflight, Messages: int64(sendQuota5(t)), Count: min(c.PubConns, c.Publishers)})
+		}
+		return windows
 	}
 }
 
@@ -292,7 +303,7 @@ func mosquittoConfig(t *driver.Trial, at driver.Listen) string {
 	if me, err := user.Current(); err == nil {
 		conf += "user " + me.Username + "\n"
 	}
-	const defaultMaxPacket, longestHeader = 2_000_000, 1 << 17 // mosquitto has that limit from version 2.1 on
+	const longestHeader = 1 << 17
 	if packet := t.Case.LargestMessage() + longestHeader; packet > defaultMaxPacket {
 		conf += fmt.Sprintf("max_packet_size %d\n", packet)
 	}

@@ -101,8 +101,8 @@ func (rabbitMQ) Settings() []driver.Setting {
 		},
 		{
 			Name:     maxUnconfirmed,
-			Help:     "messages of a publisher that wait for their confirms; at least one batch",
-			Default:  "1000",
+			Help:     "messages of a publisher that wait for their confirms; by default fewer if large",
+			Default:  strconv.Itoa(usualUnconfirmed),
 			ByClient: true,
 		},
 		{
@@ -121,6 +121,19 @@ func (rabbitMQ) Settings() []driver.Setting {
 		},
 	}
 }
+
+const usualUnconfirmed = 1000
+
+// Adjust implements driver.Adjuster. It bounds the default window in bytes.
+func (rabbitMQ) Adjust(t *driver.Trial) map[string]string {
+	fit := t.UnackedMessages(publishingChannels(&t.Case), driver.UnackedBytes)
+	if _, given := t.Case.SystemSet[maxUnconfirmed]; given || fit >= usualUnconfirmed {
+		return nil
+	}
+	return map[string]string{maxUnconfirmed: strconv.Itoa(fit)}
+}
+
+func publishingChannels(c *driver.Case) int { return min(c.Publishers, c.PubConns*maxChannels) }
 
 // options are the settings of a trial, parsed.
 type options struct {
@@ -196,8 +209,7 @@ func (rabbitMQ) Windows(t *driver.Trial) []driver.ClientWindow {
 	o, _ := parseOptions(t) // Promise has checked the settings
 	windows := []driver.ClientWindow{{Setting: prefetch, Receiving: true, Messages: int64(o.prefetch), Count: t.Case.Subscribers()}}
 	if o.confirms {
-		channels := min(t.Case.Publishers, t.Case.PubConns*maxChannels)
-		windows = append(windows, driver.ClientWindow{Setting: maxUnconfirmed, Messages: int64(o.window), Count: channels})
+		windows = append(windows, driver.ClientWindow{Setting: maxUnconfirmed, Messages: int64(o.window), Count: publishingChannels(&t.Case)})
 	}
 	return windows
 }

@@ -45,8 +45,8 @@ func (p *Plan) limitLayers() (layers []settings.Layer) {
 	if demand.SubscriptionsPerConn > DefaultSubscriptionsPerConn {
 		raise("many subscriptions", demand.SubscriptionsPerConn, "max_subscriptions_per_conn")
 	}
-	if frame := jsonFrameBytes(c); c.Encoding == workload.EncodingJSON && frame > wire.DefaultMaxFrameBytes {
-		raise("large messages", frame, "max_frame_bytes") // a case has no batch that is too large for a binary frame
+	if p.needsLargerFrames() {
+		raise("large messages", jsonFrameBytes(c), "max_frame_bytes") // a case has no batch that is too large for a binary frame
 	}
 	return layers
 }
@@ -57,6 +57,21 @@ func fewerPings(conns int) map[string]string {
 	const betweenPings, pingsPerTimeout = 20 * time.Millisecond, 3
 	ms := min(time.Duration(conns)*betweenPings, time.Hour).Milliseconds()
 	return map[string]string{"keep_alive_ms": fmt.Sprint(ms), "idle_timeout_ms": fmt.Sprint(pingsPerTimeout * ms)}
+}
+
+func (p *Plan) needsLargerFrames() bool {
+	c := &p.Case
+	return c.System == workload.SystemFelix && p.External == nil && c.Encoding == workload.EncodingJSON &&
+		jsonFrameBytes(c) > wire.DefaultMaxFrameBytes
+}
+
+// frameWarning returns a warning if the batches fit only because limitLayers has raised the limit. Otherwise it returns "".
+func (p *Plan) frameWarning() string {
+	if !p.needsLargerFrames() {
+		return ""
+	}
+	return fmt.Sprintf("an ordinary broker would refuse batches of up to %d bytes in JSON: the run has raised max_frame_bytes from %d",
+		jsonFrameBytes(&p.Case), wire.DefaultMaxFrameBytes)
 }
 
 // jsonFrameBytes returns a size that no publish of the case exceeds in JSON.

@@ -188,6 +188,7 @@ func (p *Plan) Complete() error {
 		finding.CodeCanary.Warnings(p.Sizes.Canary.warning()),
 		finding.CodeStamped.Warnings(p.stampWarning()),
 		finding.CodeCrowdLimit.Warnings(p.crowdLimitWarning()),
+		finding.CodeServerSetting.Warnings(p.frameWarning()),
 		finding.CodeSmallWindow.Warnings(p.inflightWarning(), p.windowWarning()),
 		finding.CodeNoEffect.Warnings(p.idleNodesWarning(), p.placeholderWarning()))
 	return nil

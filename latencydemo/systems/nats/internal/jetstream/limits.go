@@ -54,12 +54,17 @@ func limitsOf(t *driver.Trial) (l consumerLimits) {
 	return l
 }
 
-// Adjust implements driver.Adjuster, so that the record has a prefetch that the server has lowered.
+// Adjust implements driver.Adjuster, so that the record has a prefetch that the server has lowered, and a default window that is
+// bounded in bytes.
 func (Driver) Adjust(t *driver.Trial) map[string]string {
-	if most := limitsOf(t).requestBatch; t.Set[setPrefetch] == automatic && prefetch(t) == most {
-		return map[string]string{setPrefetch: strconv.Itoa(most)}
+	used := map[string]string{}
+	if _, given := t.Case.SystemSet[setMaxUnacked]; !given && unackedThatFit(t) < usualUnacked {
+		used[setMaxUnacked] = strconv.Itoa(unackedThatFit(t))
 	}
-	return nil
+	if most := limitsOf(t).requestBatch; t.Set[setPrefetch] == automatic && prefetch(t) == most {
+		used[setPrefetch] = strconv.Itoa(most)
+	}
+	return used
 }
 
 // addConsumerLimits adds the limits to the facts. It refuses a trial that cannot keep them.

@@ -3,6 +3,8 @@ package jetstream
 import (
 	"cmp"
 	"fmt"
+	"strconv"
+	"time"
 
 	"felix/internal/small/quantity"
 	"felix/latencydemo/driver"
@@ -19,15 +21,28 @@ const (
 	automatic = "auto" // a value that follows from the case
 )
 
+// ackWaitInOutage is how long a group then goes without the messages that were on their way to a member.
+const ackWaitInOutage = 2 * time.Second
+
 // clientSettings are the windows and timeouts of the clients. clients.PingTimeout comes with those of core NATS.
 var clientSettings = []driver.Setting{
-	{Name: setMaxUnacked, Default: "4000", ByClient: true, Help: "messages of a connection that wait for their acks; at least one batch"},
+	{Name: setMaxUnacked, Default: strconv.Itoa(usualUnacked), ByClient: true, Help: "messages of a connection that wait for acks; by default fewer if large"},
 	{Name: setPrefetch, Default: automatic, ByClient: true, Help: "messages that a subscriber asks for ahead; auto is 500, or less if large or slow"},
 	clients.AckTimeout,
 	{
-		Name: setAckWait, Default: automatic, Fault: "2s", ByClient: true,
-		Help: "when a group gets an unacknowledged message again; auto: after an hour or more",
+		Name: setAckWait, Default: automatic, Fault: ackWaitInOutage.String(), ByClient: true,
+		Help: "when a group gets an unacknowledged message again; auto: after an hour, or 2s once it was cut off",
 	},
+}
+
+const usualUnacked = 4000
+
+// unackedThatFit returns the largest window that keeps within half of what a server lets wait for one stream. Beyond that, it refuses
+// messages with the code 429.
+func unackedThatFit(t *driver.Trial) int {
+	const ofStream = 64 << 20
+	c := &t.Case
+	return t.UnackedMessages(min(c.Publishers, c.PubConns), min(ofStream*max(1, c.Streams), driver.UnackedBytes))
 }
 
 // clientOptions are the settings of the clients, parsed.

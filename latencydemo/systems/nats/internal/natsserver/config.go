@@ -57,11 +57,12 @@ func Settings() []driver.Setting {
 	}
 }
 
+const defaultMaxPayload = 1 << 20
+
 // Command returns the command that starts nats-server, with extraConfig appended to its configuration file.
 func Command(t *driver.Trial, at driver.Listen, extraConfig string) driver.Command {
 	// Raise max_payload only as far as the workload needs, because the server does not start if max_payload exceeds
 	// max_pending.
-	const defaultMaxPayload = 1 << 20
 	maxPayload := max(defaultMaxPayload, t.Case.LargestMessage())
 
 	conf := listenerConfig(t, at)

@@ -43,6 +43,10 @@ func Facts(ctx context.Context, t *driver.Trial, s *driver.Server, conn *nats.Co
 			Hint: "use a smaller --payload, or raise max_payload on the server or for the account",
 		}
 	}
+	if largest := t.Case.LargestMessage(); !t.UsersServer && largest > defaultMaxPayload {
+		facts.Warnings = append(facts.Warnings,
+			fmt.Sprintf("an ordinary server would refuse messages of %d bytes: the run has raised max_payload from %d", largest, defaultMaxPayload))
+	}
 	if s.Admin == nil {
 		return facts, nil, nil
 	}

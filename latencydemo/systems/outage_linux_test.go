@@ -30,7 +30,7 @@ func TestLongRunOutlastsCuts(t *testing.T) {
 		{"redis-streams", "redis-server", workload.Case{}, true},
 		{"redis-streams", "redis-server", workload.Case{GroupSize: 2}, true},
 		{"jetstream", "nats-server", workload.Case{Fanout: 2}, true},
-		{"jetstream", "nats-server", workload.Case{GroupSize: 2, SystemSet: map[string]string{"ack_wait": "1s"}}, true},
+		{"jetstream", "nats-server", workload.Case{GroupSize: 2}, true},
 		{"jetstream", "nats-server", workload.Case{NoSubscribers: true}, false},
 		{"rabbitmq", "rabbitmq-server", workload.Case{}, true},
 		{"kafka", "", workload.Case{}, true},

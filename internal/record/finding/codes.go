@@ -60,7 +60,7 @@ var (
 	CodeLost = serverReason("lost", VoidOnPath, CauseLost, "the record's field subscribers lists the messages")
 	// The missing messages do not match the drops that the server has counted.
 	CodeUnaccounted = serverReason("unaccounted", VoidOnPath, CauseLost, "the record's field subscribers lists the messages")
-	// The final read did not find messages that the server had taken.
+	// The final read did not find messages that the server had taken, or the server came back without messages that it had delivered.
 	CodeNotStored = serverReason("not-stored", OfOneEnd, CauseLost, "check what the server promises with an ack")
 	// Messages were lost before the outage began.
 	CodeLostBeforeFault = serverReason("lost-before-fault", VoidOnPath, CauseLost, "run the case without --fault first")
@@ -92,7 +92,7 @@ var (
 	CodeBacklogNotDrained = serverReason("backlog-not-drained", OfOneEnd, CauseBehind, "lower --rate")
 	// The system was late from the start of the ramp, so no capacity was found.
 	CodeRampLate = serverReason("ramp-late", OfWholePath, CauseBehind, "begin the ramp with a lower --rate")
-	// Messages were delivered that had been refused, had failed or were never sent.
+	// Messages were delivered that had been refused or were never sent.
 	CodeUnexpected = serverReason("unexpected", OfWholePath, CauseUnexpected, "check whether the server delivers what it has refused")
 	// The record is not valid for a reason that this release does not know.
 	CodeUnexplained = serverReason("unexplained", OfOneEnd, CauseUnexplained, "the record is of another release: measure again with this one")

@@ -51,6 +51,7 @@ func (system) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Server
 func (s *subscribers) Subscribe(_ context.Context, stream, i int) (driver.Subscription, error) {
 	topic := s.server.Streams[stream]
 	c := &consumer{topic: topic, failed: s.failed, mayDrop: retentionDrops(s.trial), guarded: s.server.Logins != nil, next: map[int32]int64{}}
+	c.rollbacks = rollbackWatch{server: s.server, partitions: map[int32]*partitionEnd{}}
 	if s.trial.Case.Slow.TimeOf(stream, i) > 0 {
 		c.pollRecords = javaPollRecords
 	}
@@ -145,6 +146,7 @@ type consumer struct {
 
 	// These belong to Run.
 	next      map[int32]int64 // the offset that each partition should deliver next
+	rollbacks rollbackWatch
 	seenJoins int64
 	partition int
 	payloads  [][]byte
@@ -197,7 +199,7 @@ func (c *consumer) take(p *kgo.FetchPartition, deliver func([][]byte)) error {
 	if isDenied(p.Err) || errors.Is(p.Err, kgo.ErrClientClosed) || errors.Is(p.Err, kerr.InvalidSessionTimeout) {
 		return fmt.Errorf("consume %s: %w", c.topic, p.Err)
 	}
-	if len(p.Records) == 0 {
+	if c.rollbacks.take(c.topic, p); len(p.Records) == 0 {
 		return nil
 	}
 	// Retention takes only the start of a log. A gap after that holds the markers of transactions, or is a loss.

@@ -102,7 +102,7 @@ func (all *consumers) asConsumer(o *redis.Options) {
 	o.ReadTimeout, o.ConnMaxIdleTime = never, never
 }
 
-// consumer implements driver.PausingSubscription and driver.RedeliveringSubscription.
+// consumer implements driver.PausingSubscription, driver.RedeliveringSubscription and driver.ResumingSubscription.
 type consumer struct {
 	all              *consumers
 	client           *redis.Client
@@ -116,7 +116,8 @@ type consumer struct {
 	recheckUntil time.Time
 	redelivered  bool
 	unacked      []string // IDs
-	after        string   // without a group: the ID of the latest entry
+	after        string   // the ID of the latest entry
+	resumed      bool     // it has taken the place of another, and has yet to check whether that entry is still there
 	buffer       []byte
 	payloads     [][]byte
 }
@@ -181,6 +182,10 @@ func (c *consumer) next(ctx context.Context) ([]redis.XMessage, error) {
 	}
 	c.inUse.Lock()
 	defer c.inUse.Unlock()
+	if c.resumed {
+		c.resumed = false
+		c.checkRollback(ctx)
+	}
 	if c.all.alone {
 		return c.readAlone(ctx)
 	}

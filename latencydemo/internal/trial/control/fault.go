@@ -168,8 +168,13 @@ func excuseFault(p *runplan.Plan, w *Watched, e *Excuses) {
 // mayLoseToFault reports whether the guarantee allows that a failure of the server loses messages. It does unless they are
 // acknowledged, in a file of every server that can take over, and delivered at least once.
 func mayLoseToFault(c *workload.Case, guarantee runrecord.Promise) bool {
+	return !KeepsThroughFailure(c, guarantee) || guarantee.Delivery != runrecord.AtLeastOnce
+}
+
+// KeepsThroughFailure reports whether the messages are acknowledged, and then in a file of every server that can take over.
+func KeepsThroughFailure(c *workload.Case, guarantee runrecord.Promise) bool {
 	inMemory := guarantee.Ack == runrecord.AckNone || guarantee.Ack == runrecord.AckReceived || guarantee.Ack == runrecord.AckOnce
-	return c.Acks == workload.AcksNone || inMemory || guarantee.FailoverLoses || guarantee.Delivery != runrecord.AtLeastOnce
+	return c.Acks != workload.AcksNone && !inMemory && !guarantee.FailoverLoses
 }
 
 // arrivalWatch knows whether every subscriber still gets messages, whatever the publishers see.

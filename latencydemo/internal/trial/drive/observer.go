@@ -27,6 +27,7 @@ type observer struct {
 	measuring bool
 	markedAt  int64
 	limits    runrecord.ServerLimits
+	rollbacks []driver.Rollback
 }
 
 func newObserver(p *runplan.Plan, clock *clock.Clock) *observer {
@@ -63,6 +64,15 @@ func (o *observer) NoteWindow(w driver.ServerWindow) {
 	defer o.mu.Unlock()
 	if l := &o.limits; l.Inflight == 0 || w.Messages < l.Inflight {
 		l.Inflight, l.InflightName, l.InflightSetting = w.Messages, w.Name, w.Setting
+	}
+}
+
+// NoteRollback implements driver.RollbackObserver.
+func (o *observer) NoteRollback(r driver.Rollback) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !slices.Contains(o.rollbacks, r) {
+		o.rollbacks = append(o.rollbacks, r)
 	}
 }
 
@@ -104,6 +114,7 @@ func (o *observer) addObservations(r *role.Result) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	r.TCP, r.TCPMarkedAt, r.Limits = o.conns.Stop(o.now()), o.markedAt, o.limits
+	r.Rollbacks = slices.Clone(o.rollbacks)
 }
 
 // throttle implements driver.Throttle.

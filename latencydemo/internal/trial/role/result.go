@@ -13,6 +13,7 @@ import (
 	"felix/internal/machine/threads"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/link"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/clock"
@@ -52,6 +53,8 @@ type Result struct {
 	Receivers   []ReceiverResult `json:"receivers,omitempty"`
 	Unanswered  []Unanswered     `json:"unanswered,omitempty"`    // for each of Receivers, in a case with replies
 	RoundTripNs int64            `json:"round_trip_ns,omitempty"` // the shortest that the driver has noted; 0 for none
+
+	Rollbacks []driver.Rollback `json:"rollbacks,omitempty"` // that the driver has noted
 
 	Resumption Resumption `json:"resumption,omitzero"` // in a case with a backlog
 

@@ -40,6 +40,7 @@ func Judge(r *runrecord.Record, p *runplan.Plan, o observe.Observed, e recorder.
 	if j.Warmup != nil {
 		j.judgeWarmup(*j.Warmup, r.Anomalies.Warmup)
 	}
+	j.judgeRollbacks()
 	j.judgeOutages(r)
 	j.judgeNetwork(r)
 	j.judgeLocalMachine(r)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/hedge"
 	"felix/latencydemo/systems/nats/internal/natsserver"
@@ -24,13 +25,41 @@ func (o *clientOptions) pullHeartbeat() jetstream.PullHeartbeat {
 	return jetstream.PullHeartbeat(min(max(o.ping.After/2, least), most))
 }
 
-// noteRedelivery names ack_wait if m comes again because that has expired.
-func (subs *subscribers) noteRedelivery(m jetstream.Msg) {
-	if !outlastsFault(subs.server) {
+// shortenAckWait is for the members that take the place of others after an outage. Each gives its ack_wait to the consumer of the
+// group, and the server applies that also to the messages which went to the old connections. Until then an automatic one is
+// so long that a pause of a member doubles nothing.
+func (subs *subscribers) shortenAckWait() {
+	if c := &subs.trial.Case; outlastsFault(subs.server) && subs.server.FaultDue() && subs.trial.Set[setAckWait] == automatic {
+		wait := ackWaitInOutage + 2*time.Duration(subs.prefetch)*c.Slow.LongestTime() + 3*c.Link.RTT
+		for _, stall := range c.Stall {
+			wait += stall.For
+		}
+		subs.ackWait = driver.Timeout{Setting: setAckWait + "=" + wait.String(), After: wait}
+	}
+}
+
+// follow takes each message of a member that may have had an outage. It names ack_wait if m comes again because that has expired.
+func (s *subscription) follow(m jetstream.Msg) {
+	if !outlastsFault(s.subs.server) {
 		return
 	}
-	if at, err := m.Metadata(); err == nil && at.NumDelivered > 1 {
-		_ = subs.server.Expired(subs.ackWait) // the member goes on
+	switch at, err := m.Metadata(); {
+	case err != nil:
+	case at.NumDelivered > 1:
+		_ = s.subs.server.Expired(s.subs.ackWait) // the member goes on
+	default:
+		// A consumer from an older store may first repeat what it had delivered.
+		if now, last := positionOf(at), optional.OrZero(s.newest.Load()); now.stored.After(last.stored) {
+			now.noteRollback(s.subs.server, at.Stream, last)
+			s.newest.Store(&now)
+		}
+	}
+}
+
+// ResumeAfter implements driver.ResumingSubscription. The server knows where a group goes on, but not what it has forgotten.
+func (s *subscription) ResumeAfter(ended driver.Subscription) {
+	if ended, ok := ended.(*subscription); ok {
+		s.newest.Store(new(ended.latest()))
 	}
 }
 
@@ -43,10 +72,13 @@ type resumingSubscription struct {
 	js              jetstream.JetStream
 	stream, subject string
 	consumer        jetstream.Consumer
+	resumed         bool   // it goes on where another has ended, and so must replace its first consumer
 	predecessor     string // the consumer before an outage, for which a stream may keep messages until the new one is in place
 
 	mu   sync.Mutex // held while a message is delivered
-	next uint64     // the stream sequence after that of the latest message
+	last position   // of the latest message
+	// inDoubt says that the stream may have lost its end since then. The next consumer begins at the time of that message.
+	inDoubt bool
 }
 
 func (subs *subscribers) subscribeResuming(
@@ -56,7 +88,7 @@ func (subs *subscribers) subscribeResuming(
 	if err != nil {
 		return nil, err
 	}
-	s := &resumingSubscription{Inbox: inbox, subs: subs, js: js, stream: info.Config.Name, subject: subject, next: info.State.LastSeq + 1}
+	s := &resumingSubscription{Inbox: inbox, subs: subs, js: js, stream: info.Config.Name, subject: subject, last: endOf(info)}
 	if s.consumer, err = js.CreateConsumer(ctx, s.stream, s.newConfig()); err != nil {
 		return nil, err
 	}
@@ -68,33 +100,42 @@ func (s *resumingSubscription) ResumeAfter(ended driver.Subscription) {
 	var consumer jetstream.Consumer
 	switch ended := ended.(type) {
 	case *resumingSubscription:
-		s.next, consumer = ended.newConfig().OptStartSeq, ended.consumer
+		ended.mu.Lock()
+		s.last, consumer = ended.last, ended.consumer
+		ended.mu.Unlock()
 	case *subscription:
-		s.next, consumer = ended.nextSequence(), ended.consumer
+		s.last, consumer = ended.latest(), ended.consumer
 	}
+	s.resumed = true
 	if consumer != nil && consumer.CachedInfo() != nil {
 		s.predecessor = consumer.CachedInfo().Name
 	}
 }
 
-// nextSequence returns the stream sequence after that of the latest message of a lone subscriber.
-func (s *subscription) nextSequence() uint64 {
+// latest returns the position of the latest message, or else that at which the stream ended before the first subscription.
+func (s *subscription) latest() position {
+	if newest := s.newest.Load(); newest != nil {
+		return *newest
+	}
 	if last, received := s.last.Load().(jetstream.Msg); received {
 		if at, err := last.Metadata(); err == nil {
-			return at.Sequence.Stream + 1
+			return positionOf(at)
 		}
 	}
 	atStart, _ := s.subs.streams.Load(s.subs.subjects[s.stream])
-	return atStart.(*jetstream.StreamInfo).State.LastSeq + 1
+	return endOf(atStart.(*jetstream.StreamInfo))
 }
 
-// newConfig describes a consumer with a new name, which begins after the latest message.
+// newConfig describes a consumer with a new name, which misses nothing after the latest message.
 func (s *resumingSubscription) newConfig() jetstream.ConsumerConfig {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	config := jetstream.ConsumerConfig{
-		Name: natsserver.NewConsumerName(s.subs.server), DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: s.next,
+		Name: natsserver.NewConsumerName(s.subs.server), DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: s.last.sequence + 1,
 		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: s.subs.idleLimit(&s.subs.trial.Case),
+	}
+	if s.inDoubt && !s.last.stored.IsZero() {
+		config.DeliverPolicy, config.OptStartSeq, config.OptStartTime = jetstream.DeliverByStartTimePolicy, 0, new(s.last.stored)
 	}
 	if !strings.HasPrefix(s.stream, natsserver.OwnPrefix) || s.subs.spread.Wide() {
 		config.FilterSubject = s.subs.filter(s.subject)
@@ -109,7 +150,8 @@ func (s *resumingSubscription) Run(ctx context.Context, deliver func([][]byte)) 
 	defer cancel()
 	following.Go(func() {
 		var err error
-		if moved := s.next != s.consumer.CachedInfo().Config.OptStartSeq; moved {
+		if s.resumed {
+			s.inDoubt = true
 			s.consumer, err = s.replace(ctx)
 		}
 		if err == nil && s.predecessor != "" {
@@ -130,6 +172,10 @@ func (s *resumingSubscription) pull(ctx context.Context) error {
 	usable, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	var received uint64
+	byTime := s.consumer.CachedInfo().Config.OptStartTime != nil
+	s.mu.Lock()
+	s.inDoubt = true // for the next consumer
+	s.mu.Unlock()
 	onMessage := func(m jetstream.Msg) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -138,8 +184,15 @@ func (s *resumingSubscription) pull(ctx context.Context) error {
 			giveUp()
 			return
 		}
-		if s.Offer(addressed(s.subs.spread, m, s.subject)) {
-			received, s.next = received+1, at.Sequence.Stream+1
+		switch now := positionOf(at); {
+		case byTime && received == 0 && now.sequence > s.last.sequence+1: // the clock of another node may hide those between
+			s.inDoubt = false
+			giveUp()
+		case now.sequence <= s.last.sequence && !now.replaces(s.last): // it has been delivered
+			received++
+		case s.Offer(addressed(s.subs.spread, m, s.subject)):
+			now.noteRollback(s.subs.server, s.stream, s.last)
+			received, s.last = received+1, now
 		}
 	}
 	onError := jetstream.ConsumeErrHandler(func(_ jetstream.ConsumeContext, err error) {

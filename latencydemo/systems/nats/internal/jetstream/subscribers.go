@@ -24,6 +24,7 @@ func (Driver) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Server
 		return nil, err
 	}
 	subs := &subscribers{clientOptions: o, trial: t, subjects: s.Streams, spread: natsserver.SpreadOf(t), server: s}
+	subs.shortenAckWait()
 	subs.conns, err = clients.DialAll(ctx, t.Case.SubConns, func() (*consumerConn, error) { return subs.dial(ctx) })
 	if err != nil {
 		return nil, errors.Join(err, subs.Close(ctx))
@@ -164,8 +165,11 @@ func (s *subscription) consume(ctx context.Context, next uint64) error {
 	options := []jetstream.PullConsumeOpt{jetstream.PullMaxMessages(s.subs.prefetch)}
 	if s.subs.trial.Case.Members() > 1 {
 		onMessage = func(m jetstream.Msg) {
-			s.subs.noteRedelivery(m)
-			s.Put(addressed(s.subs.spread, m, s.subs.subjects[s.stream]))
+			if !s.Offer(addressed(s.subs.spread, m, s.subs.subjects[s.stream])) {
+				return // the member has left, and the group must get the message again
+			}
+			s.last.Store(m)
+			s.follow(m)
 			_ = m.Ack() // fails if the connection has ended, which ends the inbox
 		}
 		options = append(options, s.subs.pullHeartbeat(), jetstream.ConsumeErrHandler(func(_ jetstream.ConsumeContext, err error) {
@@ -292,7 +296,8 @@ type subscription struct {
 	subs          *subscribers
 	js            jetstream.JetStream
 	stream, index int
-	last          atomic.Value // the jetstream.Msg that a lone subscriber has received last
+	last          atomic.Value             // the jetstream.Msg that was delivered last
+	newest        atomic.Pointer[position] // of a member that may have had an outage: the message that was stored last
 
 	mu       sync.Mutex // guards changes of pulling
 	pulling  jetstream.ConsumeContext

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/record/runrecord"
+	_ "felix/internal/testkit/hermetic"
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure/clock"

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"sync/atomic"
 	"syscall"
 
@@ -89,9 +88,6 @@ func (s *Server) connect(ctx context.Context, greet func(context.Context, net.Co
 	if s.Observer != nil {
 		s.Observer.Connected(tcp)
 	}
-	if s.Broke != nil {
-		conn.broke.Store(&s.Broke)
-	}
 	if s.Taken != nil {
 		s.Taken.Add(1)
 		conn.among.Store(s.Taken)
@@ -99,21 +95,10 @@ func (s *Server) connect(ctx context.Context, greet func(context.Context, net.Co
 	return nil
 }
 
-// countedConn leaves Server.Taken when it is closed, and calls Server.Broke.
+// countedConn leaves Server.Taken when it is closed.
 type countedConn struct {
 	*net.TCPConn
 	among atomic.Pointer[atomic.Int64]
-	broke atomic.Pointer[func(error)] // nil before the login, and once it was called
-}
-
-func (c *countedConn) Read(b []byte) (int, error) {
-	n, err := c.TCPConn.Read(b)
-	if err != nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, os.ErrDeadlineExceeded) {
-		if broke := c.broke.Swap(nil); broke != nil {
-			(*broke)(err)
-		}
-	}
-	return n, err
 }
 
 func (c *countedConn) Close() error {

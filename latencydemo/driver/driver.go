@@ -138,8 +138,7 @@ type Server struct {
 	// TimedOut is nil except for the clients of a long run, or of a case with a fault. Any goroutine calls it when a client stops
 	// waiting for a silent server, with the settings that decided how long it waited, as "request_timeout=10s".
 	TimedOut func(settings string)
-	// Broke is nil if TimedOut is. Connect calls it when the other end has ended a connection, of which a library that connects again
-	// by itself does not tell.
+	// Broke is nil if TimedOut is. See NoteBreak.
 	Broke func(error)
 	// Roll is nil if TimedOut is.
 	Roll *RollCall

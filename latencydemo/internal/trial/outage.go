@@ -55,6 +55,9 @@ func (t *trial) flow(pub role.Progress, subs []role.SubscriberProgress) control.
 	if endAtPublishers := t.Case.Alone() || len(pub.Replies) > 0; endAtPublishers {
 		f.Beats = pub.Beats
 	}
+	if t.Case.Alone() { // nobody polls the side of the subscribers
+		f.ReportedAt[1] = pub.At
+	}
 	return f
 }
 

@@ -155,6 +155,17 @@ func compareOutagesWithGaps(t *testing.T, m *trialtest.Machine, seed uint64) {
 	}
 }
 
+func TestSilenceIsAnOutageWithoutSubscribersToo(t *testing.T) {
+	simulated(t, func(t *testing.T, m *trialtest.Machine) {
+		s := lasting(time.Hour, workload.Case{Payload: 256, Rate: 20, NoSubscribers: true})
+		s.Sizes.Total, s.Sizes.IdleTimeout = 240, 0
+		r := run(t, t.Context(), m.Host(meanwhile(s, func() { m.Forget(time.Second) }, 2*time.Second)))
+		if o := optional.OrZero(r.Outages).First; len(o) != 1 || wholeSeconds(o[0].Ns) != 7 || o[0].ClientTimeout != "--idle-timeout 5s" {
+			t.Errorf("outages %+v, want one of the idle timeout, the time of 20 messages and that of a roll call", o)
+		}
+	})
+}
+
 // New connections work as soon as the old ones do. None of those may be given up, or the messages in it would be lost.
 func TestHeldUpConnectionsLoseNothing(t *testing.T) {
 	simulated(t, func(t *testing.T, m *trialtest.Machine) {

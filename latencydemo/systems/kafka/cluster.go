@@ -185,7 +185,10 @@ func dialer(t *driver.Trial, s *driver.Server) dialFunc {
 			conn, err = broker.Dial(ctx)
 			return err
 		})
-		return conn, err
+		if err != nil {
+			return nil, err
+		}
+		return s.NoteBreak(conn), nil
 	}
 }
 

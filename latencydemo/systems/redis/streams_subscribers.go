@@ -96,6 +96,9 @@ func (all *consumers) asConsumer(o *redis.Options) {
 		if err != nil {
 			return nil, err
 		}
+		if all.reconnects() {
+			conn = all.server.NoteBreak(conn)
+		}
 		return all.server.WatchConn(conn, all.ping, nil), nil
 	}
 	const never = -1

@@ -263,10 +263,12 @@ func (w *OutageWatch) notice(at int64) *incident {
 	return w.incident
 }
 
-// including returns the gap of an incident, given a further one. Of brief gaps only the longest counts.
+// including returns the gap of an incident, given a further one. Of brief gaps only the longest counts. A server that is catching
+// up has such gaps too, and longer ones than usual.
 func (w *OutageWatch) including(gap, further causes.Span) causes.Span {
+	const catchingUp = int64(500 * time.Millisecond)
 	switch {
-	case min(gap.Length(), further.Length()) > w.briefGap:
+	case min(gap.Length(), further.Length()) > max(w.briefGap, catchingUp):
 		return gap.Including(further)
 	case further.Length() > gap.Length():
 		return further

@@ -46,7 +46,7 @@ func drawCuts(seed uint64) []plannedCut {
 func OutlastsCuts(t *testing.T, addr string, c workload.Case, keeps bool, seed uint64) {
 	t.Helper()
 	const tolerance, between = 500 * time.Millisecond, 3 * time.Second
-	proxy, cuts := startCuttingProxy(t, addr, c.NoSubscribers), drawCuts(seed)
+	proxy, cuts := startCuttingProxy(t, addr, &c), drawCuts(seed)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	c.Rate, c.Topology, c.SystemSet = 200, workload.TopologyExternal, runplan.WithTLSOff(c.SystemSet)
@@ -117,6 +117,8 @@ func (c plannedCut) finds(o runrecord.Outage, gap, tolerance time.Duration) cutR
 	}
 	if c.kind == silent {
 		got.LostToSilence = optional.OrZero(o.Lost) + o.InDoubt
+	} else if o.ClientTimeout != "" { // a library that replaces its connections by itself tells no more
+		got.CutOff = true
 	}
 	return got
 }

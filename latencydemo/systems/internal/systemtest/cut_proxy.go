@@ -2,12 +2,14 @@ package systemtest
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"net"
 	"sync"
 	"testing"
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/internal/measure/stamped"
 )
 
@@ -25,11 +27,13 @@ type cuttingProxy struct {
 	net.Listener
 	server  string
 	upwards bool // the messages end at the server
+	replies bool // they end with their replies
 
 	mu         sync.Mutex
 	links      map[*proxyLink]struct{}
 	kind       cutKind
 	until      time.Time
+	requestTag uint32 // that of the first message
 	seen       map[stamped.Stamp]bool
 	deliveries []time.Time // of measured messages, each the first time
 }
@@ -39,12 +43,15 @@ type proxyLink struct {
 	forgotten      bool
 }
 
-func startCuttingProxy(t *testing.T, server string, upwards bool) *cuttingProxy {
+func startCuttingProxy(t *testing.T, server string, c *workload.Case) *cuttingProxy {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &cuttingProxy{Listener: listener, server: server, upwards: upwards, links: map[*proxyLink]struct{}{}, seen: map[stamped.Stamp]bool{}}
+	p := &cuttingProxy{
+		Listener: listener, server: server, upwards: c.NoSubscribers, replies: c.Reply,
+		links: map[*proxyLink]struct{}{}, seen: map[stamped.Stamp]bool{},
+	}
 	t.Cleanup(func() {
 		_ = listener.Close()
 		p.cut(resets, time.Hour)
@@ -144,7 +151,10 @@ func (p *cuttingProxy) witness(data []byte) {
 		s, err := stamped.ParseStamp(data)
 		plausible := s.Publisher < 8 && s.Stream < 8 && s.Seq < 1<<20 && s.Intended > int64(time.Second) &&
 			0 <= s.Sent-s.Intended && s.Sent-s.Intended < int64(time.Minute)
-		if err == nil && plausible && !p.seen[s] {
+		if err != nil || !plausible {
+			continue
+		}
+		if p.requestTag = cmp.Or(p.requestTag, s.Tag); !p.seen[s] && p.replies == (s.Tag != p.requestTag) {
 			p.seen[s], p.deliveries = true, append(p.deliveries, time.Now())
 		}
 	}

@@ -36,7 +36,9 @@ type conn struct {
 
 	// A server may deliver before its SUBACK (section 3.8.4). onMessage may block until that is read, so it gets those later.
 	subscribing atomic.Bool
-	early       []message // only Handle uses it
+	early       []packet // only Handle uses it
+
+	delivering packet // the PUBLISH of the current call of onMessage
 
 	// Guarded by the lock of Conn.
 	lastID   uint16
@@ -89,9 +91,10 @@ func (c *conn) handleMessage(p packet) error {
 	switch {
 	case unwanted || c.hooks.onMessage == nil:
 	case c.subscribing.Load():
-		c.early = append(c.early, message{string(topic), string(payload)})
+		kept, _ := cutPacket(bytes.Clone(p.whole))
+		c.early = append(c.early, kept)
 	default:
-		c.hooks.onMessage(topic, payload)
+		c.deliver(p, topic, payload)
 	}
 	if p.qos() == 0 {
 		return nil
@@ -107,10 +110,17 @@ func (c *conn) handleMessage(p packet) error {
 }
 
 func (c *conn) deliverEarly() {
-	for _, m := range c.early {
-		c.hooks.onMessage([]byte(m.topic), []byte(m.payload))
+	for _, p := range c.early {
+		topic, payload, _, _ := p.message(c.version) // handleMessage has checked it
+		c.deliver(p, topic, payload)
 	}
 	c.early = nil
+}
+
+func (c *conn) deliver(p packet, topic, payload []byte) {
+	c.delivering = p
+	c.hooks.onMessage(topic, payload)
+	c.delivering = packet{}
 }
 
 func (c *conn) addAck(kind byte, id uint16) { c.Commit(appendAck(c.Space(ackBytes), kind, id)) }

@@ -115,21 +115,9 @@ func (c *conn) add(topic []byte, p properties, payload []byte, answer *driver.An
 	c.Commit(p.appendPublish(c.Space(size), topic, c.qos, id, payload))
 }
 
-// peeking is the protocol of a connection that keeps the properties of the message that it is delivering.
-type peeking struct {
-	*conn
-	current properties // only Handle uses it, and what that calls
-}
-
-func (p *peeking) Handle(data []byte) (int, error) {
-	next, _ := cutPacket(data) // the connection reports the error
-	p.current = next.properties()
-	return p.conn.Handle(data)
-}
-
 // askingConn is a connection of publishers that each have a Response Topic on it.
 type askingConn struct {
-	peeking
+	*conn
 	inboxes atomic.Pointer[map[string]*driver.Inbox] // by topic
 }
 
@@ -158,7 +146,7 @@ func dialAsking(ctx context.Context, t *driver.Trial, s *driver.Server, hooks co
 // route takes a reply with other Correlation Data for misaddressed, since an application could not match it with its request.
 func (c *askingConn) route(topic, payload []byte) {
 	inboxes := *c.inboxes.Load()
-	if inbox := inboxes[string(topic)]; inbox != nil && bytes.Equal(c.current.correlation, driver.Correlation(payload)) {
+	if inbox := inboxes[string(topic)]; inbox != nil && bytes.Equal(c.delivering.properties().correlation, driver.Correlation(payload)) {
 		inbox.Put(payload)
 		return
 	}
@@ -204,7 +192,7 @@ func (c *conn) newAck() (driver.Ack, *driver.Answer) {
 // responder is a subscription and the protocol of its connection.
 type responder struct {
 	driver.Subscription
-	peeking
+	*conn
 	// waiting holds the replies beyond the server's quota. The goroutine that answers is the one that reads the acks, so it cannot
 	// wait for them. The lock of the connection guards it.
 	waiting fifo.Queue[waitingReply]
@@ -222,7 +210,7 @@ func (r *responder) wrap(c *conn) socket.Protocol {
 
 // Reply implements driver.Responder.
 func (r *responder) Reply(_ context.Context, payload []byte) (driver.Ack, error) {
-	asked := r.current
+	asked := r.delivering.properties()
 	if len(asked.responseTopic) == 0 {
 		return nil, driver.ErrNoReplyAddress
 	}
@@ -238,7 +226,7 @@ func (r *responder) Reply(_ context.Context, payload []byte) (driver.Ack, error)
 }
 
 func (r *responder) Handle(data []byte) (int, error) {
-	n, err := r.peeking.Handle(data)
+	n, err := r.conn.Handle(data)
 	r.Lock()
 	defer r.Unlock()
 	for r.waiting.Len() > 0 && r.hasQuota() {

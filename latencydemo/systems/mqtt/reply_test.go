@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/eclipse/paho.golang/packets"
+	"github.com/google/go-cmp/cmp"
 )
 
 // Paho's codec and ours must agree on the properties of a request, whatever others it has.
@@ -43,5 +44,26 @@ func TestPropertiesAgreeWithPaho(t *testing.T) {
 			p.body[rng.IntN(len(p.body))] = byte(rng.Uint32())
 			p.properties()
 		}
+	}
+}
+
+// A reply that arrives while another publisher subscribes on the same connection waits for that SUBACK.
+func TestAnEarlyMessageKeepsItsProperties(t *testing.T) {
+	c := &conn{version: version5}
+	var got []string
+	c.hooks.onMessage = func(_, payload []byte) {
+		got = append(got, string(payload)+" "+string(c.delivering.properties().correlation))
+	}
+	c.subscribing.Store(true)
+	for _, name := range []string{"a", "b"} {
+		data := properties{correlation: []byte(name)}.appendPublish(nil, []byte("topic"), 0, 0, []byte(name))
+		if _, err := c.Handle(data); err != nil {
+			t.Fatal(err)
+		}
+		clear(data) // the connection reads into it again
+	}
+	c.deliverEarly()
+	if diff := cmp.Diff([]string{"a a", "b b"}, got); diff != "" {
+		t.Errorf("payloads and Correlation Data (-want +got):\n%s", diff)
 	}
 }

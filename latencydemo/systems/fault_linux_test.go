@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -25,12 +24,6 @@ import (
 	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/trialtest"
 )
-
-func needServer(t *testing.T, program string) {
-	if _, err := exec.LookPath(program); program != "" && err != nil {
-		racetest.Missing(t, program)
-	}
-}
 
 func TestKilledJetStreamLosesNothing(t *testing.T) {
 	racetest.Heavy(t)

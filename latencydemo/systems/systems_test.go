@@ -23,6 +23,12 @@ func TestMain(m *testing.M) { os.Exit(systemtest.Main(m, "../..")) }
 
 var redisStreams, _ = workload.ParseSystem("redis-streams") // the name is valid
 
+func needServer(t *testing.T, program string) {
+	if _, err := exec.LookPath(program); program != "" && err != nil {
+		racetest.Missing(t, program)
+	}
+}
+
 func TestContract(t *testing.T) {
 	racetest.Heavy(t)
 	for _, tt := range []struct {

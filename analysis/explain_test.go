@@ -83,7 +83,7 @@ func TestExplain(t *testing.T) {
 		{sampleID(1, 1) + " " + sampleID(2, 2), 0, "n=1 and 1 trials"},
 		{"--slow results/old", 0, "where      network in takes"},
 		{"results/new", 0, "next       matrix ab --explain --resume results/new"},
-		{"results/old@head results/new@head", 0, "--pprof cpu,block --trials 5 --session \\\n             results/after\n             # with the build of results/new@head"},
+		{"results/old@head results/new@head", 0, "--pprof cpu,block --trials 5 --session results/after\n             # with the build of results/new@head"},
 		{"--slow results/old", 0, "analysis explain --slow results/profiled"},
 		{"--slow results/old", 0, "next       env GOGC=50 latencydemo "},
 		{"--format md", 0, "- **where** broker ingress"},
@@ -96,7 +96,7 @@ func TestExplain(t *testing.T) {
 	} {
 		var stdout, stderr bytes.Buffer
 		code := run(append([]string{"explain"}, strings.Fields(tt.args)...), &stdout, &stderr)
-		got := stdout.String()
+		got := strings.ReplaceAll(stdout.String(), " \\\n             ", " ") // as a shell does; only Linux needs --awake off
 		if tt.code != 0 {
 			got = stderr.String()
 		}

@@ -42,7 +42,7 @@ func TestNewFactorIsOneRow(t *testing.T) {
 	if _, err := fromFlags("--log-partitions", "65"); err == nil || err.Error() != "--log-partitions 65: want 1 to 64" {
 		t.Errorf("out of range: %v", err)
 	}
-	g, err := grid.Parse("g.yml", []byte("why: w\nblocks:\n  - factors: {log_partitions: [1, 48]}"), grid.Levels{})
+	g, err := grid.Parse("g.yml", []byte("why: w\nblocks:\n  - {base: {awake: on}, factors: {log_partitions: [1, 48]}}"), grid.Levels{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -70,6 +71,9 @@ func runScripts(t *testing.T, dir string) {
 		Condition: func(name string) (bool, error) {
 			if name == "all" {
 				return os.Getenv(racetest.AllEnv) != "", nil
+			}
+			if name == "for-linux" { // unlike [linux], it is false under scripts/portable
+				return runtime.GOOS == "linux", nil
 			}
 			if name != "tun" { // whether this process can make a link for TCP
 				return false, fmt.Errorf("unknown condition %q", name)

@@ -78,6 +78,9 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		Condition: func(name string) (bool, error) {
+			if name == "for-linux" { // unlike [linux], it is false under scripts/portable
+				return runtime.GOOS == "linux", nil
+			}
 			if name != "one-cpu" {
 				return false, fmt.Errorf("unknown condition %q", name)
 			}

@@ -47,6 +47,25 @@ jobs:
       - name: The planted defects, causes, pauses, histories and ranks
         run: sudo env "PATH=$PATH" bash -c 'git config --global safe.directory "$PWD" && .ci/run planted'
 
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+          check-latest: true
+
+      - name: The README's first command
+        run: go install ./latencydemo ./matrix ./analysis ./broker/brokerd && latencydemo
+
+      - name: The README's second command
+        if: ${{ !cancelled() }}
+        run: go test -vet=off ./...
+
   # The database grows while the code stays, so this is no check of a change. It also reports what Go's own library needs.
   vulnerabilities:
     runs-on: ubuntu-latest

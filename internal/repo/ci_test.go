@@ -51,6 +51,10 @@ func ciAmongFakes(t *testing.T) (root string, run func(args, fails string) (out 
 	for _, tool := range strings.Fields("gofmt tool actionlint task omb fuzz node-red rabbitmq4 kafka packages engine vm/run ../.bin/golangci-lint") {
 		files[filepath.Join("scripts", tool)] = fmt.Sprintf("#!/bin/sh\ncase $FAILS in %s) exit 1 ;; 'no %[1]s') exit 77 ;; esac\n", tool)
 	}
+	files["scripts/portable"] = `#!/bin/sh
+[ "$FAILS" != 'no portable' ] || exit 77
+if [ "$1" = go ]; then scripts/step-tests portable; else [ "$FAILS" != "$1" ]; fi
+`
 	root = scriptAmong(t, "build", files)
 	testreport := filepath.Join(root, "testreport")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", testreport, "./internal/testkit/testreport").CombinedOutput(); err != nil {
@@ -71,7 +75,7 @@ func TestCISteps(t *testing.T) {
 	_, run := ciAmongFakes(t)
 	const (
 		always  = "download verify tidy format linter lint actions readme tools servers test clock race"
-		nightly = "tools build servers install pods simulations fuzz race-all omb inhabited clusters containers vm sessions bottlenecks soaks guides"
+		nightly = "tools build servers install pods simulations fuzz race-all omb inhabited clusters containers vm portable sessions bottlenecks soaks guides"
 		skipped = "p TestA: the reason"
 		race    = "-short -race -gcflags=all=-dwarf=false -toolexec=env GOGC=400"
 	)
@@ -123,6 +127,11 @@ func TestCISteps(t *testing.T) {
 		{"containers fuzz", "no engine", result{"tools servers containers", 1, "containers: no engine can start here"}, ""},
 		{"containers fuzz", "engine", result{"tools servers containers", 1, ""}, ""},
 		{"containers", " mod download", result{"tools servers containers", 1, ""}, ""},
+		{"portable fuzz", "no portable", result{"portable", 1, "portable: /proc cannot be hidden here"}, "which has not tested"},
+		{"portable", "portable skipped", result{"portable", 0, "portable: " + skipped}, ""},
+		{"portable", "portable disturbed", result{"portable", 1, "portable: " + skipped}, ""},
+		{"portable", "--uses", result{"portable", 1, ""}, ""},
+		{"portable fuzz", "portable", result{"portable", 1, ""}, ""},
 		{"vm fuzz", "no vm/run", result{"vm", 1, "vm: no virtual machine can be built here"}, ""},
 		{"vm fuzz", "vm/run", result{"vm", 1, ""}, ""},
 		{"vm", " build -o .bin/static/ ./latencydemo", result{"vm", 1, ""}, ""},

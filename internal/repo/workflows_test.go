@@ -94,6 +94,19 @@ func TestNightlyJobs(t *testing.T) {
 	}
 }
 
+func TestMacOSJobFollowsTheReadme(t *testing.T) {
+	var want, got [][]string
+	for _, block := range manualBlocks(t)["README.md"][:2] {
+		want = append(want, shCommands(block.script)...)
+	}
+	for _, step := range jobsOf(t, ".github/workflows/nightly.yml")["macos"].Steps {
+		got = append(got, shCommands(step.Run)...)
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-README +job):\n%s", diff)
+	}
+}
+
 // The A/A of night 3 has failed, and no night has been green as a whole.
 func TestGateFindsTheLastNoiseFloor(t *testing.T) {
 	t.Parallel()

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/felix/wire"
+	_ "felix/internal/testkit/hermetic"
 	"felix/internal/testkit/racetest"
 )
 

@@ -236,13 +236,25 @@ func dialAll(
 	for _, tenant := range tenantsToDial(p, a) {
 		cfg.Tenant = tenant
 		cfg.Token = cmp.Or(a.Tokens[tenant], a.Token) // the tenant's own token, if it has one
-		c, err := client.Dial(ctx, cfg)
+		c, err := dialInTurn(ctx, a.Logins, cfg)
 		if err != nil {
-			return nil, errors.Join(loginError(err), sut.CloseAll(ctx, clients))
+			return nil, errors.Join(err, sut.CloseAll(ctx, clients))
 		}
 		clients = append(clients, c)
 	}
 	return clients, nil
+}
+
+// dialInTurn waits for the outcome of another login of the process, so that a refused token is not tried by several at once.
+func dialInTurn(ctx context.Context, logins *driver.Logins, cfg client.Config) (*client.Client, error) {
+	end, err := logins.Begin(ctx, cfg.Addr)
+	if err != nil {
+		return nil, err
+	}
+	c, err := client.Dial(ctx, cfg)
+	err = loginError(err)
+	end(err)
+	return c, err
 }
 
 // loginError makes the broker's refusal of a token a driver.ErrLogin, and leaves its words as they are.

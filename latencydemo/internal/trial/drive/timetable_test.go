@@ -102,7 +102,7 @@ func TestTimetableEnds(t *testing.T) {
 	}{
 		"by count":  {limit{maxMessages: sent, endAt: noDeadline}, func(*publishers, context.CancelFunc) {}, 1530 * time.Millisecond, sent},
 		"when told": {endless, func(p *publishers, _ context.CancelFunc) { p.End() }, 1530 * time.Millisecond, sent},
-		"cancelled": {endless, func(_ *publishers, cancel context.CancelFunc) { cancel() }, at, sent - 6}, // six have no ack yet
+		"cancelled": {endless, func(_ *publishers, cancel context.CancelFunc) { cancel() }, at, sent}, // six have no ack yet, and may arrive
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			pubs, members := newCrowd(t, workload.ArrivalConstant)

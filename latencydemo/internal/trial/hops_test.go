@@ -55,8 +55,11 @@ func TestLossesOfEachHopAreThoseOfAProxy(t *testing.T) {
 			}
 		}
 		for i, h := range hops {
+			if h.Sender.LostBy.Path == nil {
+				t.Fatalf("the record does not say how many packets of the %s the path has lost", h.From)
+			}
 			// The sender does not notice the loss of a bare ack, and a busy machine can drop packets by itself.
-			lost := int64(num(h.Sender.LostBy.Path))
+			lost := int64(*h.Sender.LostBy.Path)
 			if lost < dropped[i]*8/10 || lost > dropped[i]+5 || (dropped[i] > 50) != (i == lossyHop) {
 				t.Errorf("the proxy dropped %d packets of the %s, which lost %d", dropped[i], h.From, lost)
 			}

@@ -114,8 +114,9 @@ func (p *process) read(r io.Reader) {
 }
 
 // wait returns the submatches of the first line that matches, and waits for that line if necessary.
-// It returns nil if the process ends without such a line, or if no line comes for 20 s.
+// It returns nil if the process ends without such a line, or if none comes within a minute.
 func (p *process) wait(re *regexp.Regexp) []string {
+	deadline := time.After(time.Minute)
 	for seen := 0; ; {
 		p.mu.Lock()
 		lines, news := p.lines[seen:], p.news
@@ -135,7 +136,7 @@ func (p *process) wait(re *regexp.Regexp) []string {
 			if !more {
 				return nil
 			}
-		case <-time.After(time.Minute):
+		case <-deadline:
 			return nil
 		}
 	}

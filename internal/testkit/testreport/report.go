@@ -154,10 +154,13 @@ func (r *reporter) print(output []string) {
 // logged matches the first line of a message of a test, also of one that it has run as a child.
 var logged = regexp.MustCompile(`^ +\S+\.go:\d+: (.+)`)
 
+// scriptLog is the first line of the log that testscript prints after the reason for a skip.
+const scriptLog = "WORK=$WORK"
+
 func (r *reporter) addGap(t *running) {
 	g := gap{kind: cmp.Or(t.skip, "skipped"), reason: "it gives no reason"}
 	for _, line := range t.output {
-		if m := logged.FindStringSubmatch(line); m != nil {
+		if m := logged.FindStringSubmatch(line); m != nil && m[1] != scriptLog {
 			g.reason = m[1]
 		}
 	}

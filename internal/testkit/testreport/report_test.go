@@ -29,6 +29,7 @@ func TestReport(t *testing.T) {
 		{"skipped tests", "skips", false, []string{"ok  \t" + skips}, gaps},
 		{"the same from the cache", "skips", false, []string{"(cached)"}, gaps},
 		{"verbose", "skips", true, []string{"nobody reads this"}, gaps},
+		{"a script", "script", false, nil, []string{"skipped felix/internal/testkit/testreport/testdata/script TestScript/skip: no ulimit"}},
 		{"a failure and a crash", "crashes", false, []string{"--- FAIL: TestFails", "the wrong answer", "the last words", "FAIL\t"}, nil},
 		{"no build", "broken", false, []string{"undefined: undeclared", "[build failed]"}, nil},
 	} {

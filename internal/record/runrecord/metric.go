@@ -248,7 +248,9 @@ func wakeups(r *Record) (n float64) {
 		return math.NaN()
 	}
 	for _, w := range r.Wakeups {
-		n += float64(w.Count)
+		if w.wakesGoroutine() {
+			n += float64(w.Count)
+		}
 	}
 	return n
 }

@@ -10,6 +10,12 @@ type Wakeup struct {
 	BytesHist      Histogram `json:"bytes_hist"`       // the same for bytes
 }
 
+// wakesGoroutine is false for the steps of Felix's broker that a goroutine takes when it is running already. Its wake-up is
+// counted at another place.
+func (w *Wakeup) wakesGoroutine() bool {
+	return w.Place != "publish_inline" && w.Place != "feeder_step" && w.Place != "writer_write"
+}
+
 // Histogram counts wake-ups by the amount of work found. Each element is {lower bound of a bucket, number of wake-ups}. The
 // buckets are 0, 1, 2 to 3, 4 to 7 and so on. Empty buckets are omitted. Older records have null.
 type Histogram [][2]int64

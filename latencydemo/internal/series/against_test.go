@@ -39,7 +39,10 @@ func pairsOf(c, probe workload.Case, share float64) []*pairing.Pair {
 				r.Rates.WireBytesSent = to(int64(2.1e9))
 				r.Counts.Delivered = bytes / int64(max(r.Case.Payload, 1))
 				r.Processes = []runrecord.Process{{UserNs: to(int64(4e17 / v)), SystemNs: to(int64(2e17 / v)), VoluntarySwitches: to(int64(900)), InvoluntarySwitches: to(int64(100))}}
-				r.Wakeups = []runrecord.Wakeup{{Count: 2000}, {Count: 3000}}
+				r.Wakeups = []runrecord.Wakeup{
+					{Place: "stream_read", Count: 2000}, {Place: "writer_wake", Count: 3000},
+					{Place: "publish_inline", Count: 2000}, {Place: "feeder_step", Count: 2000}, {Place: "writer_write", Count: 3000},
+				}
 				r.Latency.EndToEnd = &runrecord.Distribution{P50Ns: to(int64(1e13 / v)), P99Ns: to(int64(4e13 / v))}
 			}
 		}

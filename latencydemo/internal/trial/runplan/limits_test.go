@@ -40,5 +40,8 @@ func TestOwnBrokerGetsTheLimitsOfTheCase(t *testing.T) {
 		if from := p.Settings.Origins[tt.key].From; got < tt.least || from != tt.from || p.Case.Key() != key {
 			t.Errorf("%s: %s is %d, from %q; want at least %d, from %q, and not the case %s", key, tt.key, got, from, tt.least, tt.from, p.Case.Key())
 		}
+		if warning := p.frameWarning(); (warning != "") != (tt.from == "large messages") {
+			t.Errorf("%s: the warning is %q, and %s is from %q", key, warning, tt.key, tt.from)
+		}
 	}
 }

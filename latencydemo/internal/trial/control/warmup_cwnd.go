@@ -49,12 +49,20 @@ func (w *WindowWatch) Settled(elapsed time.Duration, windows []role.Window) bool
 	const full = 0.93 // the other hop takes the rest, with its acks and the packets that it sends again
 	linkIsFull := w.Link.Rate > 0 && bytesPerSec >= full*float64(w.Link.BytesPerSec())
 	for _, now := range windows {
-		if h := ends[now.ID]; !linkIsFull && h.moves() && h.limits(w.roomyWindow()) {
+		if h := ends[now.ID]; !linkIsFull && !w.fillsLink(now) && h.moves() && h.limits(w.roomyWindow()) {
 			first := h.recent[0]
 			w.Moving, w.unsettledAt = &WindowChange{From: first.Bytes, To: now.Bytes, Within: now.At.Sub(first.At)}, elapsed
 		}
 	}
 	return w.Moving == nil && elapsed >= w.unsettledAt+span/2
+}
+
+// fillsLink reports whether a window is ample for the emulated link, and no random loss will take that away. If the link is not
+// full then, the window is not the reason, although it grows a little whenever the machine has held up the acks.
+func (w *WindowWatch) fillsLink(now role.Window) bool {
+	const ample = 1.25
+	onFullLink := float64(w.Link.BytesPerSec()) * now.RTTMin.Seconds()
+	return w.Link.Rate > 0 && w.Link.Loss == 0 && float64(now.Bytes) >= ample*onFullLink
 }
 
 // Follows reports whether the latest update had any window.

@@ -69,6 +69,7 @@ func TestWarmupLastsUntilTheWindowHasSettled(t *testing.T) {
 		{"an endless queue", renoPath{rtt: 20 * ms, rate: 25e6, queue: 100, window: 300e3}, realNetwork, 3 * s, 10 * s, 25e6, false},
 		{"a queue too short to fill the link", renoPath{rtt: 20 * ms, rate: 25e6, queue: 0.05, window: 300e3}, realNetwork, 3 * s, 12 * s, 17e6, false},
 		{"a full link", renoPath{rtt: 20 * ms, rate: 25e6, queue: 1, window: 700e3}, emulated, s / 2, s, 25e6, false},
+		{"a machine too slow for the link", renoPath{rtt: 20 * ms, rate: 22e6, queue: 100, window: 650e3}, emulated, s / 2, s, 22e6, false},
 		{"a light load", renoPath{rtt: 20 * ms, offered: 1e6, window: 38e3}, emulated, s / 2, s, 1e6, false},
 		{"a fixed rate that needs a larger window", renoPath{rtt: 20 * ms, offered: 10e6, window: 38e3}, emulated, 2 * s, 4 * s, 10e6, false},
 		{"a path too long to fill in time", renoPath{rtt: 100 * ms, rate: 100e6, queue: 1, window: 1e6}, realNetwork, 30 * s, 31 * s, 0, true},

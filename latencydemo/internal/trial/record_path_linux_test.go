@@ -24,6 +24,7 @@ func (w *witness) conns(c *claims) {
 		most = max(most, x.BytesSent)
 	}
 	var sent, received int64 // payload and headers, from publishers and at subscribers
+	worst := 0
 	for _, x := range r.Conns {
 		l, known := w.lines[x.ID]
 		if !known || l.Marked == nil {
@@ -49,6 +50,7 @@ func (w *witness) conns(c *claims) {
 		}
 		if x.WorstOf > 0 { // TestTrimmingKeepsTheWorstConnections checks which end that is
 			want.WorstOf = sendersLike(r, &x)
+			worst++
 		}
 		w.sending(c, &want, l)
 		c.claim(reflect.DeepEqual(x, want), "connection %s, its time line says %s", asJSON(x), asJSON(want))
@@ -70,6 +72,7 @@ func (w *witness) conns(c *claims) {
 			}
 		}
 	}
+	c.claim(worst == w.plan.Case.Probe.Hops(), "%d ends are the worst of their hop, want one for each of %d hops", worst, w.plan.Case.Probe.Hops())
 	payload := int64(w.plan.Case.MessageBytes())
 	c.claim(sent >= r.Counts.Published*payload && received >= r.Counts.Delivered*payload, "%d bytes sent by publishers, %d received by subscribers", sent, received)
 }

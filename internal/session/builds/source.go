@@ -7,11 +7,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"felix/internal/build"
 	"felix/internal/cli"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/git"
 	"felix/internal/small/phrase"
 )
 
@@ -46,7 +46,7 @@ func (s Source) String() string {
 	switch {
 	case s.SavedDescription != "":
 		return s.SavedDescription
-	case s.Commit != "" && strings.HasPrefix(s.Commit, s.Typed):
+	case s.Commit != "" && (s.Typed == "" || git.Abbreviates(s.Typed, s.Commit)):
 		return "commit " + phrase.ShortHash(s.Commit)
 	case s.Commit != "":
 		return fmt.Sprintf("commit %s (%s)", phrase.ShortHash(s.Commit), s.Typed)

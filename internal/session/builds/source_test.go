@@ -5,7 +5,24 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
+
+func TestSourceRepeatsANameButNoID(t *testing.T) {
+	const commit = "c2e37bf33c90aaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+	for typed, want := range map[string]string{
+		"":     "commit c2e37bf33c90",
+		"c2e3": "commit c2e37bf33c90",
+		commit: "commit c2e37bf33c90",
+		"main": "commit c2e37bf33c90 (main)",
+		"c2":   "commit c2e37bf33c90 (c2)", // a tag with which the id begins by chance
+	} {
+		if diff := cmp.Diff(want, Source{Commit: commit, Typed: typed}.String()); diff != "" {
+			t.Errorf("typed as %q (-want +got):\n%s", typed, diff)
+		}
+	}
+}
 
 // A comparison refuses a binary whose own identity shows a build that distorts its results.
 func TestUnfitBuild(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"strings"
 
 	"felix/internal/record/store"
+	"felix/internal/small/git"
 	"felix/internal/small/phrase"
 )
 
@@ -108,7 +109,7 @@ func (f Finder) find(name string) (Found, error) {
 
 	ref, onlyDirty := strings.CutSuffix(name, store.DirtySuffix)
 	commit, _ := here.Commit(ref) // "" if git or the name is unknown
-	isKnown, isRef := commit != "", commit != "" && !strings.HasPrefix(commit, ref)
+	isKnown, isRef := commit != "", commit != "" && !git.Abbreviates(ref, commit)
 	if isRef {
 		f.Say("%s is commit %s", ref, phrase.ShortHash(commit))
 	} else if commit == "" && s == nil && commitID.MatchString(ref) {

@@ -54,6 +54,13 @@ func (r Runner) Commit(ref string) (string, error) {
 	return r.Run("rev-parse", "--verify", "--end-of-options", ref+"^{commit}")
 }
 
+// Abbreviates reports whether ref is the id of the commit, whole or shortened. Git takes no id of fewer than four digits, so
+// a shorter ref is a branch or a tag, even if the id begins with it.
+func Abbreviates(ref, commit string) bool {
+	const fewestDigits = 4
+	return len(ref) >= fewestDigits && strings.HasPrefix(commit, ref)
+}
+
 // Env returns a copy of env that makes git behave predictably. It removes variables that select
 // another repository or change how paths are matched. It also selects the C locale and disables
 // optional locks and prompts.

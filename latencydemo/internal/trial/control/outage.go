@@ -300,6 +300,11 @@ func (w *OutageWatch) follow(now int64) {
 		if side.Away == 0 && side.LostAt >= in.since && side.BackAt-side.LostAt > w.briefGap {
 			in.gap = w.including(in.gap, causes.Span{From: side.LostAt, To: side.BackAt})
 		}
+		// However brief, a gap in which the bench has given up a silent connection is no catching up: only old messages came before it.
+		gaveUpInGap := f.Beats.Gap.From < side.TimedOutAt && side.TimedOutAt <= f.Beats.Gap.To
+		if gaveUpInGap && side.LostAt >= side.TimedOutAt && in.gap.Length() > w.briefGap {
+			in.gap = in.gap.Including(f.Beats.Gap)
+		}
 	}
 	behindSince := w.laggards.since(in.noticedAt)
 	if behindSince != 0 && now-behindSince > w.briefGap {

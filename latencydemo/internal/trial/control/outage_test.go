@@ -16,7 +16,8 @@ import (
 // playOutages has a second for each letter. In m messages flow, in h only to one of the two subscribers, and in a dot to none. o has
 // a single message. The others are like a dot: x cuts a subscriber off, b brings it back, at c a library's connection breaks, at t a
 // timeout expires, and in z the subscribers' process is stopped. p and X have messages. At p a publisher finds its connection ended, and has a
-// new one at once. X is otherwise like x.
+// new one at once. X is otherwise like x. P has a single message after 0.2 s, and is like p from 0.6 s on,
+// when a timeout ends the connection.
 func playOutages(c workload.Case, seconds string) *OutageWatch {
 	const start = int64(time.Hour)
 	c.Fanout = 2
@@ -38,7 +39,12 @@ func playOutages(c workload.Case, seconds string) *OutageWatch {
 		}
 		for poll := range time.Second / role.PollEvery {
 			now += int64(role.PollEvery)
-			if strings.ContainsRune("mhpX", event) || event == 'o' && poll == 0 {
+			const strayAt, backAt = 200 * time.Millisecond, 600 * time.Millisecond
+			elapsed := poll * role.PollEvery
+			if event == 'P' && elapsed == backAt {
+				f.Pubs.Count, f.Pubs.TimedOutAt, f.Pubs.LostAt, f.Pubs.BackAt = f.Pubs.Count+1, now, now, now
+			}
+			if strings.ContainsRune("mhpX", event) || event == 'o' && poll == 0 || event == 'P' && (elapsed == strayAt || elapsed >= backAt) {
 				pulse.Beat(now)
 				first := &f.Subscribers[0]
 				if first.Measured, first.Passed = first.Measured+1, first.Passed+1; event != 'h' {
@@ -66,6 +72,7 @@ func TestWhereOutagesBeginAndEnd(t *testing.T) {
 		"mm...x.bm":                          {{2, 8}}, // the connection was silent before
 		"mmxb....m":                          {{2, 8}}, // the server accepts clients before it delivers
 		"mmxbo..m":                           {{2, 7}}, // an old message divides nothing
+		"mm......Pm":                         {{2, 9}}, // nor does it end an outage before the publisher is back
 		"mmxbmmxbm":                          {{2, 4}, {6, 8}},
 		"mmxbmm..mm":                         {{2, 4}},
 		"mmXhhhbm":                           {{2, 7}},

@@ -130,7 +130,8 @@ func compareOutagesWithGaps(t *testing.T, m *trialtest.Machine, seed uint64) {
 		}
 		last = time.Now()
 	})
-	s := lasting(time.Minute, workload.Case{Payload: payload, Rate: 50, Fanout: 1 + random.IntN(2)})
+	// A lossless broker would add gaps of its own to the schedule: see TestForgottenSubscriberHoldsALosslessStream.
+	s := lasting(time.Minute, workload.Case{Payload: payload, Rate: 50, Fanout: 1 + random.IntN(2), Policy: workload.PolicyProduction})
 	s.Sizes.IdleTimeout = 0
 	r := run(t, t.Context(), m.Host(meanwhile(s, cut, between(time.Second, 4*time.Second), 22*time.Second, between(40*time.Second, 43*time.Second))))
 	if r.Outages == nil {
@@ -152,6 +153,31 @@ func compareOutagesWithGaps(t *testing.T, m *trialtest.Machine, seed uint64) {
 	near := cmp.Comparer(func(a, b time.Duration) bool { return (a - b).Abs() <= tolerance })
 	if diff := cmp.Diff(result{Lengths: gaps, Reasons: []string{"outage"}}, got, near); diff != "" || len(gaps) != len(cuts) {
 		t.Errorf("cuts %v, gaps %v, outages %+v (-want +got):\n%s", cuts, gaps, r.Outages, diff)
+	}
+}
+
+// The broker cannot tell a forgotten subscriber from a slow one before its idle timeout. If it may drop nothing, the stream stands
+// still from when that subscriber's queue is full. That is a gap in the deliveries, and so an outage.
+func TestForgottenSubscriberHoldsALosslessStream(t *testing.T) {
+	type outage struct{ CutOff, Ended bool }
+	for policy, want := range map[workload.LossPolicy][]outage{
+		workload.PolicyLossless:   {{CutOff: true, Ended: true}, {Ended: true}},
+		workload.PolicyProduction: {{CutOff: true, Ended: true}},
+	} {
+		t.Run(policy.String(), func(t *testing.T) {
+			simulated(t, func(t *testing.T, m *trialtest.Machine) {
+				s := lasting(time.Minute, workload.Case{Payload: 900, Rate: 100, Policy: policy})
+				s.Sizes.IdleTimeout = 0
+				r := run(t, t.Context(), m.Host(meanwhile(s, func() { m.Forget(time.Second) }, 2*time.Second)))
+				var got []outage
+				for _, o := range optional.OrZero(r.Outages).First {
+					got = append(got, outage{CutOff: o.Publishers || o.Subscribers, Ended: o.Ended})
+				}
+				if diff := cmp.Diff(want, got); diff != "" {
+					t.Errorf("outages %+v (-want +got):\n%s", r.Outages, diff)
+				}
+			})
+		})
 	}
 }
 

@@ -40,7 +40,7 @@ func playOutages(c workload.Case, seconds string) *OutageWatch {
 		for poll := range time.Second / role.PollEvery {
 			now += int64(role.PollEvery)
 			const strayAt, backAt = 200 * time.Millisecond, 600 * time.Millisecond
-			elapsed := poll * role.PollEvery
+			elapsed := time.Duration(now-start-int64(role.PollEvery)) % time.Second
 			if event == 'P' && elapsed == backAt {
 				f.Pubs.Count, f.Pubs.TimedOutAt, f.Pubs.LostAt, f.Pubs.BackAt = f.Pubs.Count+1, now, now, now
 			}

@@ -25,6 +25,9 @@ func CrossTrickling(t *testing.T, system workload.System, server Habit) {
 			if c.Payload = TricklePayload; server.Edit != nil {
 				server.Edit(c)
 			}
+			if resolved, err := c.Resolve(); err == nil && resolved.Lone {
+				c.Load = workload.LoadClosed // waits for the acks only, so that the subscribers can fall behind
+			}
 		},
 		Spec: func(_ *testing.T, s *runplan.Spec) {
 			s.Sizes.Warmup, s.Sizes.IdleTimeout = int64(warmup*max(1, s.Case.Streams, s.Case.GroupSize)), 0

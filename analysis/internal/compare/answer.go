@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/stat"
+	"felix/internal/judge/unvaried"
 	"felix/internal/plan/grid"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
@@ -27,6 +29,8 @@ type Answer struct {
 	Text     string // one sentence with the trend, its figures, and the question's conclusion for it
 	TooFew   string // what people read in place of Text, if no trend could have been significant
 	Unequal  string // how the delivery guarantees differ between levels; "" if they are comparable
+	// Unvaried has the conditions that change with the factor. The question's conclusion is then not drawn.
+	Unvaried unvaried.Differences
 }
 
 // AnswerLevel is the result at one level of the factor.
@@ -48,9 +52,10 @@ func AnswerQuestions(questions []grid.Question, session Side) []Answer {
 
 func answerQuestion(q grid.Question, session Side) Answer {
 	a := Answer{Question: q, Trend: grid.Unclear}
+	var sides []unvaried.Side
 	for i, key := range q.Keys { // q.Keys[i] identifies the cell of q.Levels[i]
 		if c := session.cellWithValidTrial(key); c != nil {
-			a.Metric = c.Main.Metric
+			a.Metric, sides = c.Main.Metric, append(sides, c.Side(q.Factor+"="+q.Levels[i]))
 			a.Levels = append(a.Levels, AnswerLevel{Name: q.Levels[i], Figure: c.Main, cell: c})
 		}
 	}
@@ -65,10 +70,14 @@ func answerQuestion(q grid.Question, session Side) Answer {
 	e := extremesOf(a.Levels)
 	a.Trend = a.classify(e)
 	a.Unequal = a.unequalPromises()
+	a.Unvaried = unvaried.Find(sides...)
 	a.Text = a.sentence(e) + runrecord.UnequalWarning(a.Unequal)
 	if r := compareMain(e.first, e.last); a.Trend == grid.Unclear && !r.HasEnoughTrials {
 		a.TooFew = fmt.Sprintf("too few trials to tell how %s changes from %s to %s (n=%d): measure it again with --trials %d or more%s",
 			r.Label, a.describe(e.first), a.describe(e.last), r.Pairs, stat.FewestTrials, runrecord.UnequalWarning(a.Unequal))
+	}
+	if len(a.Unvaried) > 0 {
+		a.Text, a.TooFew = strings.Join(a.Unvaried.Sentences(), ", and ")+". With that, "+a.Text, ""
 	}
 	return a
 }
@@ -78,6 +87,9 @@ func (a *Answer) Sentence() string { return cmp.Or(a.TooFew, a.Text) }
 
 // Finding returns the conclusion that the question draws from the trend, or else the trend in a few words. It is "" if that is unclear.
 func (a *Answer) Finding() string {
+	if len(a.Unvaried) > 0 {
+		return "the levels of " + a.Question.Factor + " ran with " + a.Unvaried.Brief() + ", so no conclusion can be drawn"
+	}
 	if a.Trend == grid.Unclear {
 		return ""
 	}
@@ -202,6 +214,9 @@ func (a *Answer) sentence(e extremes) string {
 		support += fmt.Sprintf("; the intervals allow %.0f %%", 100*possible)
 	}
 	text := fmt.Sprintf("%s %s (%s)", metric, a.trendText(e), support)
+	if len(a.Unvaried) > 0 {
+		return text + ". No conclusion about " + a.Question.Factor + " follows: " + a.Unvaried.Advice()
+	}
 	if a.Trend == grid.Unclear {
 		return text + ": measure it again with more --trials"
 	}

@@ -6,10 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/analysis/internal/compare"
+	"felix/internal/judge/bycase"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/testkit/casetest"
 )
 
 func TestAnswerQuestions(t *testing.T) {
@@ -98,5 +102,28 @@ func TestFlatIsEarned(t *testing.T) {
 		if flat < tt.least || flat > tt.most {
 			t.Errorf("ratio %v, scatter %v: %d of %d sessions are flat, want %d to %d", tt.ratio, tt.scatter, flat, sessions, tt.least, tt.most)
 		}
+	}
+}
+
+func TestNoConclusionFromLevelsWithOtherThreads(t *testing.T) {
+	q := grid.Question{Factor: "publishers", Levels: []string{"1", "2"}, Answers: map[grid.Trend]string{grid.Falls: "they contend"}}
+	var records []*runrecord.Record
+	for level, rate := range []float64{300, 200} {
+		c := casetest.Flood
+		c.Publishers = level + 1
+		for trial := range 6 {
+			numbered := func(r *runrecord.Record) { r.Trial = &trial }
+			records = append(records, casetest.Record(c, rate, numbered, casetest.ChosenThreads(2, float64(level))))
+		}
+		q.Keys = append(q.Keys, records[len(records)-1].Case.Key)
+	}
+	a := compare.AnswerQuestions([]grid.Question{q}, compare.Side{Cells: bycase.Group(records)})[0]
+	want := []string{
+		"unequal server threads: 1 for publishers=1; 2 for publishers=2. With that, delivered falls by 33 % from publishers=1 (300.0 MB/s) to " +
+			"publishers=2 (200.0 MB/s) (n=6). No conclusion about publishers follows: measure again with one value of --procs for all trials",
+		"the levels of publishers ran with unequal server threads, so no conclusion can be drawn",
+	}
+	if diff := cmp.Diff(want, []string{a.Sentence(), a.Finding()}); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/speed"
 	"felix/internal/judge/stat"
+	"felix/internal/judge/unvaried"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 )
@@ -46,6 +47,8 @@ type Comparison struct {
 	LeftOut []LeftOut // none of them is several times worse
 	Shared  string    // factors that all cells share, as "payload=4096 batch=64"; left out of Row.Cell
 
+	// Unvaried has the conditions that differ although the user has not varied them. They come before all else.
+	Unvaried unvaried.Differences
 	// Differences describes, in sentences, what else differs between the sides, the most important first.
 	Differences []string
 	// Unequal describes how the systems' delivery guarantees differ, or is "" if they are comparable.
@@ -70,13 +73,19 @@ type Missing struct {
 	Why  string `json:"why"`
 }
 
-// Headline returns text for use as a title, with a warning appended if the delivery guarantees differ.
+// Headline returns text for use as a title, with a warning appended if the conditions or the delivery guarantees differ.
 func (c *Comparison) Headline(text string) string {
+	if c.HasFinding() {
+		text += c.Unvaried.Suffix()
+	}
 	if c.Unequal != "" {
 		return text + runrecord.UnequalSuffix
 	}
 	return text
 }
+
+// HasFinding reports whether any row is judged, even if it is unclear.
+func (c *Comparison) HasFinding() bool { return c.count(NotJudged)+c.count(NoRatio) < len(c.Rows) }
 
 // Paired reports whether trials were compared in pairs.
 func (c *Comparison) Paired() bool { return c.Factor != "" }
@@ -111,6 +120,7 @@ func (c *Comparison) conclude(matched []Matched) {
 		c.noteConfounders(matched, SystemFactor)
 	}
 	c.nameSystems(matched)
+	c.noteUnvaried(matched)
 	c.notePromises(matched)
 	c.decide()
 	c.sortRows()
@@ -121,7 +131,7 @@ func (c *Comparison) conclude(matched []Matched) {
 // compareUnpaired compares the base and head cells as independent samples. Trials of two sessions cannot
 // be paired, because they ran at different times.
 func (m *Matched) compareUnpaired(effects *bycase.SpeedEffects) []Row {
-	whyNotJudged := m.whyNotJudged()
+	whyNotJudged := cmp.Or(m.whyNotJudged(), m.whyImposed())
 	judged := whyNotJudged == ""
 	rows := m.newRows()
 	if judged {

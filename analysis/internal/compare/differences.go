@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/pairing"
+	"felix/internal/judge/unvaried"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
@@ -37,6 +39,31 @@ func differences(matched []Matched) []string {
 		sentences = append(sentences, "effective settings differ: "+joinFirst(changes, "; "))
 	}
 	return sentences
+}
+
+// unvaried returns the conditions in which the sides of m differ although the user has not varied them.
+func (m *Matched) unvaried() unvaried.Differences {
+	return unvaried.Find(m.Base.Side(pairing.Base), m.Head.Side(pairing.Head))
+}
+
+// whyImposed returns the reason not to judge two sessions of one system that the bench has run differently, or "".
+func (m *Matched) whyImposed() string {
+	if m.Base.Case.System != m.Head.Case.System {
+		return ""
+	}
+	return m.unvaried().Imposed().Brief()
+}
+
+// noteUnvaried sets c.Unvaried. The sides must have their names.
+func (c *Comparison) noteUnvaried(matched []Matched) {
+	short := bycase.ShortestNames(phrase.Each(matched, func(m Matched) string { return m.Name }))
+	base, head := c.Sides.Words()
+	if c.Paired() && !c.Sides.Named() {
+		base, head = c.Names()
+	}
+	for _, m := range matched {
+		c.Unvaried = append(c.Unvaried, m.unvaried().Named(base, head).In(phrase.Either(len(matched) > 1, short[m.Name], ""))...)
+	}
 }
 
 // measuringChanged reports whether the sides of m were measured so differently that one of its results cannot be judged.
@@ -107,12 +134,6 @@ var attributes = []attribute{
 	{
 		title:   "quic-go differs",
 		valueOf: func(c *bycase.MeasuredCase) string { return optional.Text(c.Build.QuicGo) },
-	},
-	{
-		title: "the broker's threads differ",
-		valueOf: func(c *bycase.MeasuredCase) string {
-			return phrase.Either(c.Measuring.Distortion(runrecord.P50) == runrecord.DistortedByThreads, "fixed by the bench", "not fixed by it")
-		},
 	},
 	{
 		title: "the clients' queue, connections or lead differ",

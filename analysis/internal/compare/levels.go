@@ -12,6 +12,7 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/stat"
+	"felix/internal/judge/unvaried"
 	"felix/internal/record/runrecord"
 )
 
@@ -107,6 +108,7 @@ func compareLevels(session Side, groups []*group, factor, baseLevel, headLevel s
 	}
 	c.noteConfounders(matched, factor)
 	c.Differences = append(c.Differences, differences(matched)...)
+	c.noteUnvaried(matched)
 	c.notePromises(matched)
 	if tests == nil {
 		c.decide()
@@ -191,7 +193,9 @@ func (g *group) describeBestLevel(sessionLevels []string, factor, reference stri
 	if g.Name != "" {
 		subject += " of " + g.Name
 	}
+	sides := []unvaried.Side{g.Cases[top].Side(top)}
 	for _, rival := range rivals {
+		sides = append(sides, g.Cases[rival].Side(rival))
 		m := Matched{Base: g.Cases[rival], Head: g.Cases[top]}
 		mainRow := m.compareInPairs(factor)[0]
 		if mainRow.judged() {
@@ -207,8 +211,8 @@ func (g *group) describeBestLevel(sessionLevels []string, factor, reference stri
 			return best
 		}
 	}
-	return Best{Text: fmt.Sprintf("best %s: %s, by %s; significantly better than %s",
-		subject, top, metricLabel, strings.Join(rivals, " and "))}
+	return Best{Text: fmt.Sprintf("best %s: %s, by %s; significantly better than %s%s",
+		subject, top, metricLabel, strings.Join(rivals, " and "), unvaried.Find(sides...).Suffix())}
 }
 
 // indexOfBestMedian returns the index of the level with the best median, or -1 if none has a median.

@@ -90,7 +90,8 @@ func (r *Row) isOpen() bool {
 		return max(contrast.By(r.Interval.Low).Size(), contrast.By(r.Interval.High).Size()) >= matters.Size()
 	case r.Finding == NotJudged: // pairs have one host and one bench, and may find a quieter moment
 		obscured := r.Base.Figure.Obscured || r.Head.Figure.Obscured
-		return r.Main && (obscured || r.Base.Host != r.Head.Host || !r.Base.Measuring.Comparable(r.Head.Measuring, r.Metric))
+		imposed := r.matched().whyImposed() != ""
+		return r.Main && (obscured || imposed || r.Base.Host != r.Head.Host || !r.Base.Measuring.Comparable(r.Head.Measuring, r.Metric))
 	}
 	return r.Main && r.Finding == Few
 }

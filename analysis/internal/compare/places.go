@@ -52,7 +52,7 @@ func (c *Comparison) findPlaces() error {
 		if !r.Main || !r.judged() || r.neighbourExplains() || r.Base.Case.System != r.Head.Case.System {
 			continue
 		}
-		trials, err := TrialsOf(Matched{Base: r.Base.MeasuredCase, Head: r.Head.MeasuredCase}, c.Base, c.Head)
+		trials, err := TrialsOf(*r.matched(), c.Base, c.Head)
 		if err != nil {
 			return err
 		}
@@ -80,8 +80,12 @@ func (c *Comparison) Findings(base *bycase.MeasuredCase) *explain.Sessions {
 }
 
 // placeGroups joins the cases in which one place has changed in one direction. The group with most cases comes first.
+// It leaves out the cases whose conditions differ, which explains enough.
 func (c *Comparison) placeGroups() (groups [][]place) {
 	for _, p := range c.places {
+		if len(p.in.matched().unvaried()) > 0 {
+			continue
+		}
 		at := slices.IndexFunc(groups, func(g []place) bool { return g[0].SamePlace(p.Change) && (g[0].Delta > 0) == (p.Delta > 0) })
 		if at < 0 {
 			at, groups = len(groups), append(groups, nil)

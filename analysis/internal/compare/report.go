@@ -60,7 +60,7 @@ func (c *Comparison) Conclusion() string {
 	switch {
 	case difference != "":
 		return difference + c.marginSuffix()
-	case len(c.places) > 0:
+	case len(c.placeGroups()) > 0:
 		return c.placeConclusion()
 	case figures == 0:
 		return fmt.Sprintf("%s and %s have no case in common", base, head)

@@ -85,7 +85,7 @@ func jsonComparisonOf(c *Comparison) jsonComparison {
 		Head:        jsonSideOf(&c.Head),
 		PairedBy:    flat.Text(c.Factor),
 		Method:      c.How(),
-		Differences: emptyIfNil(c.Differences),
+		Differences: emptyIfNil(append(c.Unvaried.Sentences(), c.Differences...)),
 		Shared:      c.Shared,
 		Rows:        c.flatRows(),
 		Missing:     emptyIfNil(c.Missing),

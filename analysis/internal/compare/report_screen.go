@@ -100,7 +100,7 @@ func (c *Comparison) screenOf(rows []*Row, findings []string) display.Screen {
 	baseName, headName := c.Sides.Words()
 	s := display.Screen{
 		Headline: c.Headline(c.Conclusion()),
-		Reasons:  slices.Concat(c.Evidence(), c.PairsNote(), findings, c.warnings()),
+		Reasons:  slices.Concat(c.Unvaried.Sentences(), c.Evidence(), c.PairsNote(), findings, c.warnings()),
 		Table:    display.Table{Header: []string{"metric", baseName + " -> " + headName, "change", "95 % interval", "n", "finding"}},
 	}
 	names := c.caseNames()

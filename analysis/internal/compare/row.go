@@ -96,6 +96,10 @@ func (m *Matched) newRow(metric runrecord.Metric) Row {
 	}
 }
 
+func (r *Row) matched() *Matched {
+	return &Matched{Base: r.Base.MeasuredCase, Head: r.Head.MeasuredCase}
+}
+
 func resultOf(c *bycase.MeasuredCase, m runrecord.Metric) SideResult {
 	figure := c.Figure(m)
 	return SideResult{MeasuredCase: c, Figure: figure, values: c.Values(m), median: figure.Median}

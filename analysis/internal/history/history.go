@@ -17,6 +17,7 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/speed"
+	"felix/internal/judge/unvaried"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
@@ -126,6 +127,8 @@ type Point struct {
 	Figure      bycase.Figure // statistics of the series' metric; the median is NaN if no trial has the metric
 	NewSettings bool          // whether the settings changed since the previous point
 	newPGO      bool          // whether only one of the two was compiled with PGO
+	// unvaried has the conditions that differ from those of the last point with a valid trial.
+	unvaried unvaried.Differences
 
 	// NewVersions compares the versions of another system with the last ones that the series recorded.
 	NewVersions []runrecord.VersionChange
@@ -215,6 +218,7 @@ type collector struct {
 	latest      map[cellKey]Point
 	versions    map[cellKey]runrecord.Versions  // the latest known ones
 	measuring   map[cellKey]runrecord.Measuring // likewise
+	sides       map[cellKey]unvaried.Side       // likewise
 	lineages    lineages
 	hosts       map[string]bool
 	disturbed   int // cells that were omitted
@@ -233,6 +237,7 @@ func newCollector(sessions []compare.Side) *collector {
 		latest:      map[cellKey]Point{},
 		versions:    map[cellKey]runrecord.Versions{},
 		measuring:   map[cellKey]runrecord.Measuring{},
+		sides:       map[cellKey]unvaried.Side{},
 		lineages:    newLineages(sessions),
 		hosts:       map[string]bool{},
 	}
@@ -268,6 +273,8 @@ func (col *collector) addCell(session compare.Side, p Point) {
 	col.versions[key] = c.Versions.Or(col.versions[key])
 	if c.N > 0 { // a trial that fails may not get as far as the loops
 		col.measuring[key] = c.Measuring
+		side := c.Side("session " + store.ShortID(session.Session.SessionID))
+		p.unvaried, col.sides[key] = unvaried.Find(col.sides[key], side), side
 	}
 
 	for _, metric := range followedMetrics(&c.Case) {

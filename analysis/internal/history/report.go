@@ -16,6 +16,7 @@ import (
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/stat"
+	"felix/internal/judge/unvaried"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/show/display"
@@ -39,6 +40,7 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 func (r *Report) screen() display.Screen {
 	screen := display.Screen{Headline: r.headline(), Remarks: r.remarks()}
 	screen.Table.Header = []string{"metric", "first -> last", "n", "sessions", "result"}
+	var differing unvaried.Differences
 	var names, changes, explained, breaks []string
 	for i := range r.Series {
 		names = append(names, r.Name(&r.Series[i]))
@@ -56,6 +58,7 @@ func (r *Report) screen() display.Screen {
 		if text := s.Break(); text != "" {
 			breaks = append(breaks, text)
 		}
+		differing = append(differing, s.unvariedAtChanges().In(name)...)
 		if s.Regression != nil {
 			screen.Reasons = append(screen.Reasons, "regression: "+name+": "+s.changeText(s.Regression))
 		}
@@ -78,8 +81,32 @@ func (r *Report) screen() display.Screen {
 	if n := r.count(func(s *Series) bool { return !s.Ended && s.lacksLast() }); n > 0 {
 		screen.Reasons = append(screen.Reasons, fmt.Sprintf("the last session has no valid result for %d series", n))
 	}
-	screen.Reasons = slices.Concat(screen.Reasons, phrase.Distinct(breaks), changes, explained)
+	screen.Reasons = slices.Concat(differing.Sentences(), screen.Reasons, phrase.Distinct(breaks), changes, explained)
 	return screen
+}
+
+// unvariedAt returns the conditions that have changed together with the figure.
+func (s *Series) unvariedAt(c *Change) (differing unvaried.Differences) {
+	for _, p := range s.Points[c.From+1 : c.At+1] {
+		differing = append(differing, p.unvaried...)
+	}
+	return differing
+}
+
+// unvariedAtChanges is unvariedAt for the regression and all changes of the series, with each condition once.
+func (s *Series) unvariedAtChanges() (differing unvaried.Differences) {
+	changes := s.Changes
+	if s.Regression != nil {
+		changes = append([]Change{*s.Regression}, changes...)
+	}
+	for i := range changes {
+		for _, d := range s.unvariedAt(&changes[i]) {
+			if !slices.ContainsFunc(differing, func(known unvaried.Difference) bool { return known.Condition == d.Condition }) {
+				differing = append(differing, d)
+			}
+		}
+	}
+	return differing
 }
 
 // Name returns the name of the series' cell, with its base or its machine if there are several.
@@ -232,6 +259,10 @@ func (s *Series) changeText(c *Change) string {
 	if server := after.Session.Server; server != nil && server.Subject != "" {
 		text += fmt.Sprintf(" %q", server.Subject)
 	}
+	measured := "measured " + after.Session.StartedAt.UTC().Format(time.DateOnly)
+	if differing := s.unvariedAt(c); len(differing) > 0 {
+		return text + ", " + measured + differing.Suffix()
+	}
 	if machine := s.machineText(c); machine != "" {
 		text += ", " + machine
 	}
@@ -247,7 +278,6 @@ func (s *Series) changeText(c *Change) string {
 			also = append(also, "other "+change.Of)
 		}
 	}
-	measured := "measured " + after.Session.StartedAt.UTC().Format(time.DateOnly)
 	return strings.Join(append([]string{text, measured}, phrase.Distinct(also)...), ", ")
 }
 

@@ -243,6 +243,7 @@ func (sr *Report) addSummary(p *Page, pictures []chart.Picture, say load.Say) er
 		say("the limits are not shown: %v", err)
 	}
 	sr.addOutages(p)
+	sr.warnOfUnvaried(p)
 	sr.warnOfUnequalPromises(p)
 	for i := range p.Figures {
 		p.Figures[i].Case = sr.ownPart(p.Figures[i].Case)

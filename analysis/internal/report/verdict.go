@@ -13,6 +13,7 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/gate"
+	"felix/internal/judge/unvaried"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -177,6 +178,29 @@ func comparisonFigure(row *compare.Row) Figure {
 		Value:    change.Words(),
 		Interval: fmt.Sprintf("95 %% interval %s, n=%d and %d trials", change.Span(), row.Base.Figure.N, row.Head.Figure.N),
 		Tone:     toneOf(change),
+	}
+}
+
+// warnOfUnvaried names, right below the verdict, the conditions that differ although the user has not varied them. A ranking has
+// them among its reasons, and so has a gate that shows its reasons.
+func (sr *Report) warnOfUnvaried(p *Page) {
+	var sentences []string
+	switch first := sr.sessions[0]; {
+	case input.IsRanking(first.Session) && len(sr.sessions) == 1 || len(p.Reasons) > 0:
+	case len(sr.comparisons) > 0:
+		var differing unvaried.Differences
+		for _, c := range sr.comparisons {
+			differing = append(differing, c.Unvaried...)
+		}
+		sentences = differing.Sentences()
+		if slices.ContainsFunc(sr.comparisons, (*compare.Comparison).HasFinding) {
+			p.Verdict += differing.Suffix()
+		}
+	default:
+		sentences = first.Names.Unvaried(first.Cells).Sentences()
+	}
+	if len(sentences) > 0 {
+		p.Trust = strings.TrimSpace(strings.Join(phrase.Each(sentences, asSentence), " ") + " " + p.Trust)
 	}
 }
 

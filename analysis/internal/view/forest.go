@@ -194,7 +194,7 @@ func comparisonNotes(c *compare.Comparison) []string {
 	if note := c.SpeedNote(); note != "" {
 		notes = append(notes, note+".")
 	}
-	for _, d := range c.Differences {
+	for _, d := range append(c.Unvaried.Sentences(), c.Differences...) {
 		notes = append(notes, c.ForPeople(d)+".")
 	}
 	return notes

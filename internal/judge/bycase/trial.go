@@ -6,6 +6,7 @@ import (
 	"felix/internal/judge/bycase/hist"
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/speed"
+	"felix/internal/judge/unvaried"
 	"felix/internal/plan/runsize"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -54,6 +55,8 @@ type Trial struct {
 	Bottleneck *runrecord.Bottleneck // may be nil
 
 	percentiles map[runrecord.Metric]float64 // see Grouper.Percentiles
+
+	conditions unvaried.Conditions
 
 	found    evidence.Trial
 	obscured []obscuredValue // see Obscured
@@ -123,7 +126,7 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		// A trial that failed before it published had nothing to lose, and one that was cut short has counted nothing.
 		CouldLose: (r.Error == nil || r.Counts.Published > 0) && !r.Counts.ExpectedUnknown,
 	}
-	t.found = evidence.Of(r)
+	t.found, t.conditions = evidence.Of(r), unvaried.Of(r)
 	if len(g.Percentiles) > 0 {
 		t.percentiles = map[runrecord.Metric]float64{}
 		for _, m := range g.Percentiles {

@@ -12,6 +12,7 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
+	"felix/internal/judge/unvaried"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 )
@@ -40,7 +41,8 @@ type Effect struct {
 	// Clear says that the ratio differs significantly from 1, with Holm's correction for all effects of the session. The
 	// interval has the same correction.
 	Clear     bool
-	Unequal   bool // the delivery guarantee changes too
+	Unequal   bool                 // the delivery guarantee changes too
+	Unvaried  unvaried.Differences // what else changes with the factor
 	DependsOn []Dependence
 
 	p    float64
@@ -142,6 +144,7 @@ func (f *family) effect(s step) (e Effect, known bool) {
 		}
 		logsOf[m.base] = pairs.Changes()
 		all, bases = append(all, logsOf[m.base]...), append(bases, m.base)
+		e.Unvaried = append(e.Unvaried, unvaried.Find(m.base.Side(s.from), m.head.Side(s.to))...)
 		e.Unequal = e.Unequal || runrecord.PromiseDifference(promiseOf(m.base), promiseOf(m.head)) != ""
 	}
 	if len(all) < 2 {

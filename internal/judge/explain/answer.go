@@ -16,6 +16,7 @@ const (
 	adviceLabel   = "try"
 	partsLabel    = "parts"
 	comparedLabel = "compared"
+	unvariedLabel = "not alike"
 	effectLabel   = "effect"
 )
 
@@ -46,6 +47,8 @@ func (x *Explanation) Evidence(failed, verbose bool) []Paragraph {
 		switch p.Label {
 		case causeLabel, nextLabel, adviceLabel:
 			shown = !answered
+		case unvariedLabel: // the verdict begins with it, but knows nothing of slow and fast trials
+			shown = verbose || len(x.Cases) > 0 && !x.Cases[0].Paired
 		case comparedLabel:
 			shown = verbose || !answered || !x.Cases[0].Paired || x.Head != pairing.Head
 		case switchesLabel, "also", "same", "unclear":

@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/judge/bottleneck"
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/unvaried"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 )
@@ -52,6 +53,9 @@ type Case struct {
 	// How the setups of the sides differ.
 	SetupDifferences []Difference `json:"differences"`       // in settings, builds and machines
 	Unequal          string       `json:"unequal,omitempty"` // in delivery guarantees
+
+	// Unvaried has the conditions that differ although the user has not varied them. No other cause is then looked for.
+	Unvaried unvaried.Differences `json:"unvaried,omitempty"`
 
 	// MeasuringChanged is set if Effects lacks a result because an older bench has distorted it on one side.
 	MeasuringChanged bool `json:"measuring_changed,omitempty"`
@@ -125,7 +129,7 @@ func (c *Case) Explained() bool { return c.Certain() || len(c.Where) > 0 || c.In
 
 // WorthProfiling reports whether CPU profiles of further pairs can add to the explanation. They cannot explain an unpaired
 // case, which in an A/B session compares head's slow trials with its fast trials.
-func (c *Case) WorthProfiling() bool { return c.Paired && c.Explained() }
+func (c *Case) WorthProfiling() bool { return c.Paired && c.Explained() && len(c.Unvaried) == 0 }
 
 // find returns the change of the named quantity at the given place, or nil if there is none.
 func (c *Case) find(name, at string) *Change {
@@ -155,6 +159,9 @@ func Explain(base, head string, cases []Trials) *Explanation {
 		if s := cases[i].Sessions; s != nil {
 			allCases[i].acceptResults(s)
 		}
+		if len(allCases[i].Unvaried) > 0 {
+			continue
+		}
 		allCases[i].findCauses(&cases[i], len(cases))
 		allCases[i].divideChange()
 		if allCases[i].tailChanged() {
@@ -179,13 +186,15 @@ func newCase(t *Trials, base, head string, alphaPerResult float64) Case {
 		MeasuringChanged:  !t.measuredAlike(t.Case.ComparedMetrics()...),
 		Effects:           t.effects(alphaPerResult),
 		Invalid:           t.invalid(),
-		Needs:             t.needs(),
-		Switches:          t.switches(t.onlyServersDiffer()),
 		OnlyServersDiffer: t.onlyServersDiffer(),
 		trials:            t,
 		fanout:            max(1, float64(t.Case.Fanout)),
 	}
 	c.Unequal = t.unequalPromises(c.Base, c.Head)
+	if c.Unvaried = unvaried.Find(unvaried.SideOf(c.Base, t.Base), unvaried.SideOf(c.Head, t.Head)); len(c.Unvaried) > 0 {
+		return c
+	}
+	c.Needs, c.Switches = t.needs(), t.switches(c.OnlyServersDiffer)
 	c.TakeProfiles, c.ServerUnprofiled = t.TakeProfiles, t.serverUnprofiled()
 	c.baseProfiles, c.headProfiles = t.BaseProfiles, t.HeadProfiles
 	if c.OnlyServersDiffer {

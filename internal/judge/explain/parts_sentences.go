@@ -59,6 +59,9 @@ func (c *Case) PartsName() string {
 //	the server sleeps in main.throttle (broker.go:12, time.Sleep): 262 us of the 324 us by which the median latency rose
 func (c *Case) CauseSentence() string {
 	effect := c.leadingEffect()
+	if effect != nil && len(c.Unvaried) > 0 {
+		return "the sides ran with " + c.Unvaried.Brief() + ", so no other cause can be told"
+	}
 	if effect != nil && isOfMemory(effect.Metric) {
 		return c.memorySentence(effect)
 	}
@@ -210,6 +213,8 @@ func (c *Case) NextStepIsCommand() bool { return c.peekAtCause() != "" }
 func (c *Case) NextStep() string {
 	effect, cause, limit := c.leadingEffect(), c.Cause(), c.newLimit()
 	switch {
+	case len(c.Unvaried) > 0:
+		return c.Unvaried.Advice()
 	case c.NextStepIsCommand():
 		return c.peekAtCause()
 	case effect != nil && isOfMemory(effect.Metric):

@@ -70,13 +70,6 @@ func (t *trialReader) readScheduling(p *runrecord.Process) {
 		slower:   ifHigher,
 		minDelta: 20,
 	})
-	t.add(inPercent(p.Threads.ShareOnAll()), quantity{
-		name:     "time on all threads instead of one",
-		topic:    "threads",
-		kind:     Standing,
-		slower:   onlySymptom,
-		minDelta: 10,
-	})
 	t.add(t.timePerSecond(optional.OrNaN(p.MutexWaitNs)), quantity{
 		name:     "waiting for locks",
 		topic:    "locks",

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/unvaried"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
@@ -38,7 +39,7 @@ func (x *Explanation) Paragraphs() []Paragraph {
 	if x.Run != nil {
 		return x.Run.paragraphs(first)
 	}
-	paragraphs := append([]Paragraph{{"overall", x.Overall}}, first.resultParagraphs()...)
+	paragraphs := append([]Paragraph{x.unvariedParagraph(), {"overall", x.Overall}}, first.resultParagraphs()...)
 	if slices.ContainsFunc(x.Cases, func(c Case) bool { return c.MeasuringChanged }) {
 		paragraphs = append(paragraphs, Paragraph{"left out", []string{runrecord.MeasuringChanged + ", so that is not compared"}})
 	}
@@ -50,10 +51,22 @@ func (x *Explanation) Paragraphs() []Paragraph {
 	return withoutEmpty(paragraphs)
 }
 
+// unvariedParagraph names what differs in any case although the user has not varied it.
+func (x *Explanation) unvariedParagraph() Paragraph {
+	short := bycase.ShortestNames(phrase.Each(x.Cases, func(c Case) string { return c.Name }))
+	var all unvaried.Differences
+	for i := range x.Cases {
+		c := x.named(i)
+		all = append(all, c.Unvaried.In(phrase.Either(len(x.Cases) > 1, short[c.Name], ""))...)
+	}
+	return Paragraph{unvariedLabel, all.Sentences()}
+}
+
 // named returns a copy of case number i in which the arms go by x.Sides.
 func (x *Explanation) named(i int) *Case {
 	c := x.Cases[i]
 	c.Base, c.Head = x.Sides.Arm(c.Base), x.Sides.Arm(c.Head)
+	c.Unvaried = c.Unvaried.Named(c.Base, c.Head)
 	if c.Unequal != "" && x.Sides.Named() {
 		c.Unequal = c.trials.unequalPromises(c.Base, c.Head)
 	}
@@ -79,6 +92,9 @@ func (c *Case) resultParagraphs() []Paragraph {
 
 // causeParagraphs says where the difference comes from, and what did not change.
 func (c *Case) causeParagraphs() []Paragraph {
+	if len(c.Unvaried) > 0 {
+		return nil
+	}
 	placeLabel := "where"
 	if !c.Certain() {
 		placeLabel = "changed" // a place changed, but perhaps without affecting the results
@@ -181,7 +197,7 @@ func (c *Case) summary(name string) string {
 	if len(c.Where) > 0 {
 		text += "; " + c.placeSentences()[0]
 	}
-	return text
+	return text + c.Unvaried.Suffix()
 }
 
 // tellingDifferences returns the differences of the setups. Between two systems, it leaves out the settings that only one has.
@@ -256,6 +272,9 @@ func hasTopic(changes []Change, topic string) bool {
 // two sides. Each significant change gets a sentence. The unchanged results share one sentence, and
 // so do those that need more trials.
 func (c *Case) effectSentences() []string {
+	if len(c.Effects) == 0 && c.MeasuringChanged {
+		return []string{"not judged"}
+	}
 	if len(c.Effects) == 0 {
 		return []string{"unknown: no valid trials on both sides have a result"}
 	}

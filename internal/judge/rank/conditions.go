@@ -2,41 +2,22 @@ package rank
 
 import (
 	"slices"
-	"strconv"
 
+	"felix/internal/judge/unvaried"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
-	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
-
-// conditions are what the bench or the user can do to the processes of some servers only. A value of "" is unknown.
-var conditions = []struct {
-	name string
-	of   func(*runrecord.Record) string
-}{
-	{"CPUs", func(t *runrecord.Record) string {
-		cpus := workload.CPUsIn(optional.OrZero(t.Server().CPUs))
-		if len(cpus) == 0 {
-			return ""
-		}
-		return strconv.Itoa(len(cpus))
-	}},
-	{"timer slack", func(t *runrecord.Record) string {
-		return phrase.Either(workload.StartsServer(&t.Case.Case) && t.Case.TimerSlack != 0, t.Case.TimerSlack.String(), "its own")
-	}},
-	{"idle CPUs", func(t *runrecord.Record) string {
-		return phrase.Either(optional.OrZero(t.Host.AwakeBy) != "", "kept awake", "left to halt")
-	}},
-}
 
 // unequalConditions returns a sentence for each way in which the servers were not run alike.
 func unequalConditions(servers []Server) (sentences []string) {
 	servers = slices.DeleteFunc(slices.Clone(servers), func(s Server) bool { return s.described() == nil })
-	for _, c := range conditions {
-		if sentence := unequal(c.name, servers, func(s *Server) string { return c.of(s.described()) }); sentence != "" {
-			sentences = append(sentences, sentence)
-		}
+	var sides []unvaried.Side
+	for i := range servers {
+		sides = append(sides, servers[i].side())
+	}
+	if len(sides) > 1 {
+		sentences = unvaried.Find(sides...).Sentences()
 	}
 	var variables []string
 	for _, s := range servers {
@@ -57,6 +38,14 @@ func unequalConditions(servers []Server) (sentences []string) {
 		sentences = append(sentences, "an older bench has fixed the threads of "+phrase.List(names))
 	}
 	return sentences
+}
+
+// side returns the trials that give the server's figures or, if there are none, all that tell how it was run.
+func (s *Server) side() unvaried.Side {
+	if len(s.counted) > 0 {
+		return unvaried.SideOf(s.Name, s.counted)
+	}
+	return unvaried.SideOf(s.Name, where(s.trials, func(t *runrecord.Record) bool { return len(t.Processes) > 0 }))
 }
 
 // described returns the first trial that tells how the server was run, or nil.

@@ -12,6 +12,7 @@ import (
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
 	"felix/internal/show/ranks"
+	"felix/internal/testkit/casetest"
 )
 
 func TestUnequalConditionsAreShown(t *testing.T) {
@@ -23,6 +24,8 @@ func TestUnequalConditionsAreShown(t *testing.T) {
 	slack := func(r *runrecord.Record) { r.Case.TimerSlack = workload.TimerSlack(time.Millisecond) }
 	gogc := func(r *runrecord.Record) { r.Env = map[string]string{"GOGC": "400"} }
 	awake := func(r *runrecord.Record) { r.Host.AwakeBy = new("kernel") }
+	threads := func(n int) edit { return casetest.Threads(n) }
+	nats := func(r *runrecord.Record) { r.Method, r.Case.System = runrecord.CurrentMethod, workload.SystemNATS }
 	olderNATS := func(r *runrecord.Record) {
 		r.Method, r.Case.System, r.Processes[0].GOMAXPROCS = runrecord.MethodShippedThreads, workload.SystemNATS, new(1)
 	}
@@ -34,6 +37,8 @@ func TestUnequalConditionsAreShown(t *testing.T) {
 		{[]edit{on("0")}, []edit{running}, nil},
 		{[]edit{on("0")}, []edit{on("0-7"), running}, []string{"unequal CPUs: 1 for a; 8 for b"}},
 		{[]edit{slack}, []edit{slack, running}, []string{"unequal timer slack: 1ms for a; its own for b"}},
+		{[]edit{threads(1)}, []edit{threads(2)}, []string{"unequal server threads: 1 for a; 2 for b"}},
+		{[]edit{threads(1)}, []edit{threads(2), nats}, nil},
 		{[]edit{awake}, nil, []string{"unequal idle CPUs: kept awake for a; left to halt for b"}},
 		{[]edit{gogc}, []edit{gogc}, []string{"only a server in Go that the bench starts has GOGC=400"}},
 		{nil, []edit{olderNATS}, []string{"an older bench has fixed the threads of b"}},
@@ -41,15 +46,28 @@ func TestUnequalConditionsAreShown(t *testing.T) {
 			[]string{"settings that are not as shipped: 2 of a and 1 of b (-v lists them)", "a: x=1 y=2. b: z=3"}},
 	} {
 		servers := []server{at("a", 100, tt.a...), at("b", 200, tt.b...)}
-		remarks := slices.DeleteFunc(ranks.Remarks(rank.Of(experiment(servers...), play(8, servers...))), func(r display.Remark) bool {
-			return !slices.Contains([]string{"conditions", "changed", "settings"}, r.Label)
+		ranking := rank.Of(experiment(servers...), play(8, servers...))
+		remarks := slices.DeleteFunc(ranks.Remarks(ranking), func(r display.Remark) bool {
+			return !slices.Contains([]string{"changed", "settings"}, r.Label)
 		})
-		var got []string
+		got := append([]string(nil), ranks.Screen(ranking).Reasons[:len(ranking.Conditions)]...)
 		for _, r := range remarks {
 			got = append(got, r.Text)
 		}
 		if diff := cmp.Diff(tt.want, got); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
+	}
+}
+
+func TestRankingHasTheThreadsOfTheServers(t *testing.T) {
+	onTwoCPUs := func(r *runrecord.Record) { r.Processes[0].Name, r.Processes[0].CPUs = "broker", new("0-1") }
+	servers := []server{at("a", 100, casetest.Threads(1)), at("b", 200, casetest.ChosenThreads(4, 0.5)), at("c", 400, onTwoCPUs), at("d", 800)}
+	got := map[string][]string{}
+	for _, c := range ranks.Columns(rank.Of(experiment(servers...), play(8, servers...))) {
+		got[c.Heading] = c.Entries
+	}
+	if diff := cmp.Diff([]string{"1", "1-4", "<=2", "-"}, got["threads"]); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

@@ -62,6 +62,8 @@ type Server struct {
 	Memory Figure `json:"memory"`
 	Ratio  Ratio  `json:"ratio"` // of Main to that of the first server
 
+	Threads string `json:"threads,omitempty"` // see unvaried.Side.ThreadsText
+
 	Provisos   proviso.Set        `json:"provisos,omitzero"` // of the trials that give the figures
 	Bottleneck *bottleneck.Common `json:"bottleneck,omitempty"`
 
@@ -109,7 +111,7 @@ func Of(x *gate.Experiment, records []*runrecord.Record) *Ranking {
 		r.Case = records[0].Case
 	}
 	r.Trials, r.Noisy = len(records), len(where(records, func(t *runrecord.Record) bool { return t.Host.Noisy() }))
-	r.Unequal, r.Conditions = unequalPromises(r.Servers), unequalConditions(r.Servers)
+	r.Unequal = unequalPromises(r.Servers)
 
 	var err error
 	switch r.Spec, err = x.Spec.Resolve(); {
@@ -121,6 +123,10 @@ func Of(x *gate.Experiment, records []*runrecord.Record) *Ranking {
 	}
 	if err != nil {
 		r.Problem, r.Servers, r.Settled = err.Error(), nil, true
+	}
+	r.Conditions = unequalConditions(r.Servers)
+	for i := range r.Servers {
+		r.Servers[i].Threads = r.Servers[i].side().ThreadsText()
 	}
 	r.pursue(x.Within)
 	return r

@@ -15,7 +15,7 @@ var _ gate.Result = (*Ranking)(nil)
 
 // Why returns what a reader must know before the table. The outcome is Pass if the exit code is 0.
 func (r *Ranking) Why() (verdict.Outcome, []string) {
-	reasons := slices.Concat(r.Unequal, r.lastPlaces(), r.amounts(), r.doubts())
+	reasons := slices.Concat(r.Unequal, r.Conditions, r.lastPlaces(), r.amounts(), r.doubts())
 	switch evidence.Decide(r.weight(), r.answer()) {
 	case evidence.Good:
 		return verdict.Pass, reasons

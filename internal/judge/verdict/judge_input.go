@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/pairing"
+	"felix/internal/judge/unvaried"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 )
@@ -67,7 +68,7 @@ func (v *Verdict) checkComparable(s *Spec, examined []examinedCase) (decided boo
 		v.cannotJudge(reasons...)
 		return true
 	}
-	v.Notes = append(v.Notes, trialNotes(trials)...)
+	v.Notes, v.Unvaried = append(v.Notes, trialNotes(trials)...), unvariedReasons(examined)
 	if slices.ContainsFunc(examined, measuringChanged) { // the records tell that even if a build has no digest
 		v.Outcome = Inconclusive
 		v.Reasons = append(v.Reasons, Reason{Code: CodeUnusable}.Saying("%s; measure both sides with matrix ab --bench head", runrecord.MeasuringChanged))
@@ -80,6 +81,26 @@ func (v *Verdict) checkComparable(s *Spec, examined []examinedCase) (decided boo
 		return true
 	}
 	return false
+}
+
+// unvariedReasons names each condition in which the valid pairs of some case differ between the arms.
+func unvariedReasons(examined []examinedCase) (reasons []Reason) {
+	const baseVerb, headVerb = "%[1]s", "%[2]s" // the sides get their names when the reason is printed
+	var found unvaried.Differences
+	for i := range examined {
+		e := &examined[i]
+		var base, head []*runrecord.Record
+		for _, p := range e.validPairs {
+			base, head = append(base, p.Base), append(head, p.Head)
+		}
+		found = append(found, unvaried.Find(unvaried.SideOf(baseVerb, base), unvaried.SideOf(headVerb, head)).In(e.paired.Name)...)
+	}
+	for _, d := range found.Briefly() {
+		reason := Reason{Case: d.Case}
+		d.Case = ""
+		reasons = append(reasons, reason.Saying(d.String(), BaseSide, HeadSide))
+	}
+	return reasons
 }
 
 // measuringChanged reports whether an older bench has distorted a judged metric on one side of the case.

@@ -30,3 +30,18 @@ func TestGateCreditsNoTailOfAnOlderBench(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherThreadsAreNamedAndChangeNoOutcome(t *testing.T) {
+	for want, effect := range map[verdict.Outcome]ratios{verdict.Pass: {}, verdict.Fail: {{1.5}}} {
+		g := quiet(effect)
+		for _, p := range g.Cases[0].Pairs {
+			casetest.ChosenThreads(2, 0)(p.Base)
+			casetest.ChosenThreads(2, 1)(p.Head)
+		}
+		v := verdict.Gate(builtInSpec(t), g.Cases)
+		if v.Outcome != want {
+			t.Errorf("got %v, want %v", v.Outcome, want)
+		}
+		mentions(t, v.Unvaried, "unequal server threads: 1 for base; 2 for head")
+	}
+}

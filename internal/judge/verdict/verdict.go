@@ -44,6 +44,10 @@ type Verdict struct {
 	// Unequal describes how the guarantees of the compared systems differ, for example in acks. It is empty if they match.
 	Unequal string `json:"unequal,omitempty"`
 
+	// Unvaried has a sentence for each condition in which the arms differ although the user has not varied it. The outcome stands,
+	// because a slower head can itself be why its server takes more threads.
+	Unvaried []Reason `json:"unvaried,omitempty"`
+
 	// The evidence for the outcome.
 	Metrics   []MetricResult   `json:"metrics"`   // gated metrics, by case and metric
 	Shown     []MetricResult   `json:"shown"`     // informational metrics, without p-values or outcome

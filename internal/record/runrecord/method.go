@@ -28,9 +28,12 @@ const (
 	// MethodShippedClients also leaves Felix's client its dropping queue under --policy production, makes publishers with a
 	// connection each separate clients, and gives many streams the lead that they need.
 	MethodShippedClients
+	// MethodFixedThreads also fixes the threads of Felix's broker before a trial without a fixed rate, and shares the CPUs with a
+	// running one.
+	MethodFixedThreads
 
 	// CurrentMethod is that of this code.
-	CurrentMethod = MethodShippedClients
+	CurrentMethod = MethodFixedThreads
 )
 
 // AwakeByLoops is the value of Host.AwakeBy if busy loops ran.
@@ -49,6 +52,7 @@ type Measuring struct {
 	RivalThreads bool // it has started another server that may be in Go, under a load for which it once chose the threads
 	OtherStart   bool // it has started a server to which it once gave a long timer slack, or with --procs all CPUs
 	OtherClients bool // the case is one whose clients MethodShippedClients has changed
+	LooseThreads bool // the case is one whose threads MethodFixedThreads has changed
 
 	ServerCPU, ServerMemory Origin
 }
@@ -73,6 +77,7 @@ func (how *Measuring) Add(r *Record) {
 	how.ServerMemory |= originOf(server.MaxRSSBytes, reported.MaxRSSBytes)
 	how.Paced = how.Paced || r.Case.Rate > 0
 	how.OtherClients = how.OtherClients || r.hadOtherClients()
+	how.LooseThreads = how.LooseThreads || r.hadLooseThreads()
 	if slices.ContainsFunc(r.Processes, func(p Process) bool { return p.GOMAXPROCS != nil }) && workload.StartsServer(&r.Case.Case) {
 		how.addServer(r)
 	}
@@ -98,6 +103,18 @@ func (r *Record) hadOtherClients() bool {
 	return blocked || pooled || ledOtherwise
 }
 
+// hadLooseThreads reports whether Felix and its clients could take each other's CPUs at full speed. Lone messages of one
+// publisher had one thread already.
+func (r *Record) hadLooseThreads() bool {
+	c := &r.Case.Case
+	if c.System != workload.SystemFelix || r.Env["GOMAXPROCS"] != "" || r.Server().GOMAXPROCS == nil {
+		return false
+	}
+	busyLoop := c.Load == workload.LoadClosed && (c.Inflight > 1 || c.Publishers > 1)
+	besideRunning := c.Topology == workload.TopologyExternal && c.CPUs == "" && c.Unpaced()
+	return besideRunning || workload.StartsServer(c) && workload.ServerCPULimit(c) == 0 && (c.Unpaced() || busyLoop)
+}
+
 // builtInWithoutGo lists the systems whose usual server has no use for GOMAXPROCS.
 var builtInWithoutGo = []string{"mqtt", "redis", "redis-streams", "kafka", "rabbitmq"}
 
@@ -114,6 +131,7 @@ type Distortion int
 
 const (
 	Undistorted Distortion = iota
+	DistortedByLooseThreads
 	DistortedByClients
 	DistortedByStart
 	DistortedByThreads
@@ -136,6 +154,8 @@ func (how Measuring) Distortion(m Metric) Distortion {
 		return DistortedByStart
 	case how.Method < MethodShippedClients && how.OtherClients:
 		return DistortedByClients
+	case how.Method < MethodFixedThreads && how.LooseThreads:
+		return DistortedByLooseThreads
 	}
 	return Undistorted
 }

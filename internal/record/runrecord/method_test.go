@@ -119,3 +119,27 @@ func TestOtherClientsAreAnotherMeasurement(t *testing.T) {
 		}
 	}
 }
+
+func TestLooseThreadsOfAnOlderBench(t *testing.T) {
+	for _, tt := range []struct {
+		name string
+		c    workload.Case
+		want Distortion
+	}{
+		{"a flood", workload.Case{Load: workload.LoadFlood}, DistortedByLooseThreads},
+		{"a saturating load", workload.Case{Load: workload.LoadSaturate}, DistortedByLooseThreads},
+		{"many messages in flight", workload.Case{Load: workload.LoadClosed, Inflight: 16}, DistortedByLooseThreads},
+		{"a running broker", workload.Case{Load: workload.LoadFlood, Topology: workload.TopologyExternal}, DistortedByLooseThreads},
+		{"lone messages", workload.Case{Load: workload.LoadClosed, Inflight: 1, Publishers: 1, Lone: true}, Undistorted},
+		{"a fixed rate", workload.Case{Load: workload.LoadOpen, Rate: 1000}, Undistorted},
+		{"--procs", workload.Case{Load: workload.LoadFlood, Procs: 1}, Undistorted},
+		{"NATS", workload.Case{Load: workload.LoadFlood, System: workload.SystemNATS}, Undistorted},
+	} {
+		by := func(m Method) Distortion {
+			return MeasuringOf(&Record{Method: m, Case: Case{Case: tt.c}, Processes: []Process{{Name: "broker", GOMAXPROCS: new(2)}}}).Distortion(P50)
+		}
+		if diff := cmp.Diff([]Distortion{tt.want, Undistorted}, []Distortion{by(MethodShippedClients), by(CurrentMethod)}); diff != "" {
+			t.Errorf("%s, then and today (-want +got):\n%s", tt.name, diff)
+		}
+	}
+}

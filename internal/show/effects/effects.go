@@ -33,7 +33,7 @@ func Headlines(fs effect.Figures) (lines []string) {
 		if e.Unequal {
 			line += runrecord.UnequalSuffix
 		}
-		lines = append(lines, line)
+		lines = append(lines, line+e.Unvaried.Suffix())
 	}
 	return lines
 }
@@ -55,7 +55,7 @@ func Sentences(fs effect.Figures) (sentences []string) {
 		if e.Unequal {
 			sentence += runrecord.UnequalSuffix
 		}
-		sentences = append(sentences, sentence)
+		sentences = append(sentences, sentence+e.Unvaried.Suffix())
 	}
 	return sentences
 }
@@ -169,7 +169,7 @@ func findingText(e *effect.Effect) string {
 	if e.Unequal {
 		finding += runrecord.UnequalSuffix
 	}
-	return finding
+	return finding + e.Unvaried.Suffix()
 }
 
 // at gives the effect at one of the two levels, as "x2.10 [1.90, 2.31] at payload=256".

@@ -11,6 +11,7 @@ import (
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/proviso"
 	"felix/internal/judge/rank"
+	"felix/internal/judge/unvaried"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -88,7 +89,6 @@ func Remarks(r *rank.Ranking) []display.Remark {
 	for _, tie := range ties(r) {
 		add("tie", tie)
 	}
-	add("conditions", strings.Join(r.Conditions, ". "))
 	add("changed", changedSettings(r))
 	add("slow", slowTrials(r))
 	add("anomalies", eachServer(r, anomalyCounts))
@@ -234,6 +234,7 @@ func legend(r *rank.Ranking) string {
 		}
 	}
 	explain("CPU is the server's time for each published message", func(s rank.Server) bool { return s.CPU.Known() })
+	explain("threads are "+unvaried.ThreadsLegend, func(s rank.Server) bool { return s.Threads != "" })
 	explain("RSS is its peak memory", func(s rank.Server) bool { return s.Memory.Known() })
 	explain(runrecord.ReportedText+" is the server's own figure, not comparable with one without that mark",
 		func(s rank.Server) bool { return s.CPU.Reported || s.Memory.Reported })

@@ -1,6 +1,7 @@
 package ranks
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -49,6 +50,7 @@ func Columns(r *rank.Ranking) []Column {
 	columns = append(columns, column(r, "ratio to best", RatioText))
 	addKnown(figureColumn(r, "CPU", func(s *rank.Server) rank.Figure { return s.CPU }, false))
 	addKnown(figureColumn(r, "RSS", func(s *rank.Server) rank.Figure { return s.Memory }, false))
+	addKnown(column(r, "threads", func(s *rank.Server) string { return cmp.Or(s.Threads, nothing) }))
 	return append(columns,
 		column(r, "anomalies", anomaliesText),
 		column(r, "guarantee", func(s *rank.Server) string { return shortPromise(s.Promise) }))

@@ -8,8 +8,8 @@ import (
 
 const bottleneckHead = "bottleneck"
 
-func bottleneckText(c *bycase.MeasuredCase) string {
-	if b := c.Bottleneck(); b != nil {
+func (s *section) bottleneckText(c *bycase.MeasuredCase) string {
+	if b := c.Bottleneck(); b != nil && !s.unexplained[c.ID] {
 		return string(b.Code)
 	}
 	return noLevel
@@ -17,17 +17,17 @@ func bottleneckText(c *bycase.MeasuredCase) string {
 
 // bottleneckColumns returns a column if the cases differ in their bottleneck.
 func (s *section) bottleneckColumns() []column {
-	first := bottleneckText(&s.cases[0])
-	if !slices.ContainsFunc(s.cases, func(c bycase.MeasuredCase) bool { return bottleneckText(&c) != first }) {
+	first := s.bottleneckText(&s.cases[0])
+	if !slices.ContainsFunc(s.cases, func(c bycase.MeasuredCase) bool { return s.bottleneckText(&c) != first }) {
 		return nil
 	}
-	return []column{{head: bottleneckHead, left: true, text: bottleneckText}}
+	return []column{{head: bottleneckHead, left: true, text: s.bottleneckText}}
 }
 
 // bottleneckNotes returns a note if all cases have the same bottleneck.
 func (s *section) bottleneckNotes() []string {
 	switch b := s.cases[0].Bottleneck(); {
-	case b == nil || s.bottleneckColumns() != nil:
+	case b == nil || s.unexplained[s.cases[0].ID] || s.bottleneckColumns() != nil:
 		return nil
 	case len(s.cases) == 1:
 		return []string{bottleneckHead + ": " + b.Lines()[0]}

@@ -24,6 +24,7 @@ type section struct {
 	nameFactors   []factor                  // factors in Table.Names; nil if any case is unnamed
 	commonCaveats []bycase.Mark             // warnings that apply to every case, and are omitted from the rows
 	ceilings      map[string]bycase.Ceiling // comparison with the best possible result, by case ID; may be nil
+	unexplained   map[string]bool           // see bycase.Unvaried
 }
 
 // sections divides the cases into sections by their kind of run.

@@ -50,6 +50,7 @@ func (s *section) figureColumns() []column {
 		columns = append(columns, column{head: "CPU s/GB", text: cpuText})
 	}
 	columns = append(columns, s.furtherMetricColumns()...)
+	columns = append(columns, s.threadsColumns()...)
 	if otherSystems || kind.Outage {
 		columns = append(columns, column{head: "broker MB", text: (*bycase.MeasuredCase).BrokerMBText})
 	}
@@ -64,6 +65,18 @@ func (s *section) figureColumns() []column {
 	}
 	columns = append(columns, s.bottleneckColumns()...)
 	return append(columns, column{head: "quotable", left: true, text: s.verdictText})
+}
+
+const threadsHead = "threads"
+
+// threadsColumns returns a column with the server's threads if the section compares systems, and knows those of any.
+func (s *section) threadsColumns() []column {
+	threads := func(c *bycase.MeasuredCase) string { return c.Side("").ThreadsText() }
+	comparesSystems := slices.ContainsFunc(s.cases, func(c bycase.MeasuredCase) bool { return c.Case.System != s.cases[0].Case.System })
+	if !comparesSystems || !slices.ContainsFunc(s.cases, func(c bycase.MeasuredCase) bool { return threads(&c) != "" }) {
+		return nil
+	}
+	return []column{{head: threadsHead, text: func(c *bycase.MeasuredCase) string { return cmp.Or(threads(c), noLevel) }}}
 }
 
 // furtherMetricColumns returns a column for each result of the section's cases that has no column yet.

@@ -11,6 +11,7 @@ import (
 	"felix/internal/judge/effect"
 	"felix/internal/judge/proviso"
 	"felix/internal/judge/stat"
+	"felix/internal/judge/unvaried"
 	"felix/internal/show/display"
 	"felix/internal/show/effects"
 	"felix/internal/small/phrase"
@@ -51,16 +52,18 @@ func (t Table) writeCases(p *display.Document) {
 	ceilings := bycase.Ceilings(t.Cases) // comparison with the best possible result; nil if not measured
 	nameFactors := gridFactors(t.Cases, t.Names)
 
+	differing := bycase.Names(t.Names).Unvaried(t.Cases)
 	figures := effect.Of(t.Cases, t.Names)
 	for _, line := range effects.Headlines(figures) {
 		p.Paragraph("", line)
 	}
-	t.writeConclusion(p, caveats)
+	t.writeConclusion(p, caveats, differing)
 	effects.Write(figures, p)
 	for _, s := range sections(t.Cases) {
 		s.nameFactors = nameFactors
 		s.commonCaveats = caveats
 		s.ceilings = ceilings
+		s.unexplained = differing.Unexplained
 		s.write(p, varying)
 	}
 	p.Blank()
@@ -72,8 +75,11 @@ func (t Table) writeCases(p *display.Document) {
 const bullet = "  - "
 
 // writeConclusion says what may be quoted, how many trials count, and what stands out.
-func (t Table) writeConclusion(p *display.Document, common []bycase.Mark) {
+func (t Table) writeConclusion(p *display.Document, common []bycase.Mark, differing bycase.Unvaried) {
 	p.Paragraph("", bycase.QuotabilitySummary(t.Cases))
+	for _, line := range differing.Sentences() {
+		p.Paragraph(bullet, line)
+	}
 	var valid, notValid, interrupted, superseded, slow int
 	var lost int64
 	var caveats []bycase.Mark
@@ -179,6 +185,9 @@ func (t Table) writeLegend(p *display.Document, hasCeilings bool) {
 	}
 	if strings.Contains(p.String(), spreadHead) {
 		legend = append(legend, spreadHead+": p90/p10 of trials.")
+	}
+	if slices.ContainsFunc(sections(t.Cases), func(s section) bool { return !s.Overload && s.threadsColumns() != nil }) {
+		legend = append(legend, threadsHead+": "+unvaried.ThreadsLegend+".")
 	}
 	if hasCeilings {
 		legend = append(legend, "of relay: by the relay probe of the same shape; one hop: only wire bytes are comparable.")

@@ -88,7 +88,7 @@ func twoArmsScreen(t gate.TwoArms, headline string) display.Screen {
 	names := NamesOf(t.Verdict)
 	words := names.Wording(t.Sides)
 	b := briefOf(t)
-	s := newScreen(t, headline, b.sentences(words))
+	s := newScreen(t, headline, append(words.All(t.Unvaried), b.sentences(words)...))
 	s.Table.Header = estimateHeader(words, boundHeading, "result")
 	resultOf, failLabel, passLabel := resultText, "fails if", "passes if"
 	if t.Sides.Named() {
@@ -161,7 +161,15 @@ func manyArmsScreen(a gate.ManyArms, headline string) display.Screen {
 	}
 	names := NamesOf(verdicts...)
 	words := names.Wording(contrast.Sides{})
-	s := newScreen(a, headline, words.All(a.Reasons))
+	var differing []verdict.Reason
+	for i := range a.Comparisons {
+		c := &a.Comparisons[i]
+		for _, r := range c.Verdict.Unvaried {
+			r.Arms = contrast.Sides{Base: c.A, Head: c.B}
+			differing = append(differing, r)
+		}
+	}
+	s := newScreen(a, headline, words.All(append(differing, a.Reasons...)))
 	s.Table.Header = estimateHeader(words, boundHeading, "finding")
 	s.Table.Header[1] = "first -> second"
 	tests := display.Table{

@@ -30,13 +30,14 @@ func sweepScreen(w gate.Sweep, headline string) display.Screen {
 	s, words := twoArmsScreen(w.TwoArms, headline), SweepNames(w).Wording(w.Sides)
 	s.Passed = false // the commits need more lines than a pass may have
 
-	lead, rest := s.Reasons, words.All(stories(w))
+	differing := s.Reasons[:len(w.Unvaried)]
+	lead, rest := s.Reasons[len(differing):], words.All(stories(w))
 	if w.Outcome == verdict.Fail && !w.Faults.InHead() {
 		lead, rest = rest, lead
 	}
 	const beforeProblems = 2
 	n := min(len(lead), beforeProblems)
-	s.Reasons = slices.Concat(lead[:n], words.All(w.Problems), lead[n:], rest)
+	s.Reasons = slices.Concat(differing, lead[:n], words.All(w.Problems), lead[n:], rest)
 
 	s.Table.Header = append(s.Table.Header, "shape")
 	for i, m := range failuresFirst(w.Metrics) {

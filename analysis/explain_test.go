@@ -173,7 +173,8 @@ blocks:
 	for format, says := range map[string]string{"text": "Does the rate depend on the publishers?\n", "md": "| 2 | 152.5 MB/s [150.0, 155.0] | 6 |", "json": `"trend": "rises"`} {
 		var stdout, stderr bytes.Buffer
 		code := run([]string{"explain", "results/g", "--format", format}, &stdout, &stderr)
-		if code != 0 || !strings.Contains(stdout.String(), want) || !strings.Contains(stdout.String(), says) {
+		unwrapped := strings.Join(strings.Fields(stdout.String()), " ")
+		if code != 0 || !strings.Contains(unwrapped, want) || !strings.Contains(stdout.String(), says) {
 			t.Errorf("%s: exit code %d, want 0 with %q and %q:\n%s%s", format, code, want, says, stdout.String(), stderr.String())
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"felix/analysis/internal/load"
 	"felix/internal/plan/grid"
 	"felix/internal/record/runrecord"
+	"felix/internal/show/display"
 	"felix/internal/show/markup"
 )
 
@@ -51,7 +52,10 @@ func (all answers) WriteText(w io.Writer) error {
 		if i > 0 {
 			b.WriteString("\n")
 		}
-		fmt.Fprintf(&b, "%s\n%s\n", a.Question.Text, a.Sentence())
+		p := display.Document{Format: display.Text}
+		p.Paragraph("", a.Question.Text)
+		p.Paragraph("", a.Sentence())
+		b.WriteString(p.String())
 		aligned := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		for _, l := range a.Levels {
 			fmt.Fprintf(aligned, "  %s=%s\t%s\tn=%d\n", a.Question.Factor, l.Name, l.Figure.String(), l.Figure.N)

@@ -140,6 +140,22 @@ func TestCommandsTakeACaseAlike(t *testing.T) {
 	}
 }
 
+// A gain that matrix run has found under a flood must be there for matrix ab to confirm.
+func TestComparisonKeepsTheFloodOfTheFlags(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	for sides, load := range map[string]string{
+		"--head-set procs=1":                             "flood",
+		"--head-set procs=1 --system nats":               "flood",
+		"--head-set procs=1 --rate max":                  "saturate",
+		"--head-set system=nats":                         "saturate",
+		"--head-set batch=8 --broker nats://127.0.0.1:1": "saturate",
+	} {
+		b.want(0, `fanout=1 load=`+load, strings.Fields("ab --payload 4096 --batch 64 --dry-run "+sides)...)
+	}
+	b.want(0, `warning    procs could not matter`, "ab", "--head-set", "procs=1", "--dry-run")
+}
+
 // A grid is checked against the server that it measures, and not against Felix first.
 func TestGridForAnotherSystem(t *testing.T) {
 	t.Parallel()

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"time"
 
 	"felix/internal/machine/baton"
 	"felix/internal/machine/host"
@@ -37,6 +38,9 @@ const lingerFlag = "--linger"
 //   - 11 % over 20 pairs that took turns, and
 //   - 0.7 % if, in addition, broker and clients each had their own CPU.
 func CanTakeTurns(ctx context.Context, done []Done, caseIndex int, arms ...*Arm) bool {
+	if slices.ContainsFunc(arms, func(a *Arm) bool { return spillsOver(&arms[0].Grid.Cells[caseIndex], &a.Grid.Cells[caseIndex]) }) {
+		return false
+	}
 	if abreast(&arms[0].Grid.Cells[caseIndex]) {
 		return canRunAbreast(ctx, caseIndex, arms)
 	}
@@ -70,10 +74,21 @@ func (a *Arm) hasFixedNames(caseIndex int) bool {
 
 // TakeTurns reports whether the workloads of two arms can take turns with each other.
 func TakeTurns(a, b *workload.PlannedCase) bool {
+	if spillsOver(a, b) {
+		return false
+	}
 	if inSlices(a) && inSlices(b) {
 		return runsize.Slices(a.Sizes.Duration) == runsize.Slices(b.Sizes.Duration)
 	}
 	return a.Case.CanTakeTurns() && b.Case.CanTakeTurns() || abreast(a) && abreast(b)
+}
+
+// spillsOver reports whether two cases differ in a factor that also acts between a trial's turns. It would act on both trials alike.
+func spillsOver(a, b *workload.PlannedCase) bool {
+	byTheClock := []string{"broker.conn_stats_ms", "transport.keep_alive_ms"}
+	differs := func(factor string) bool { return a.Level(factor) != b.Level(factor) }
+	sampledEvery := func(c *workload.PlannedCase) time.Duration { return optional.Or(c.Sizes.ConnStats, workload.DefaultConnStats) }
+	return a.Case.Awake != b.Case.Awake || sampledEvery(a) != sampledEvery(b) || slices.ContainsFunc(byTheClock, differs)
 }
 
 // place tells a latencydemo its place among concurrent trials. The zero value is a trial that runs alone.

@@ -26,6 +26,35 @@ func TestOnlyStoresTakeNoTurns(t *testing.T) {
 	}
 }
 
+// The first trial keeps the CPUs awake for both, and periodic work goes on during the other's turn.
+func TestSettingsThatActOnBothTrialsTakeNoTurns(t *testing.T) {
+	armWith := func(factor, level string) *Arm {
+		planned := workload.PlannedCase{Case: workload.Case{Payload: 256, Batch: 1, Awake: workload.AwakeOn}}
+		err := planned.Set(factor, level)
+		if err == nil {
+			planned.Case, err = planned.Case.Resolve()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &Arm{Grid: &grid.Grid{Cells: []workload.PlannedCase{planned}}, knownFlags: map[string]bool{turnFlag: true}}
+	}
+	for _, tt := range []struct {
+		factor, level string
+		want          bool
+	}{
+		{"payload", "512", true},
+		{"broker.fanout_batch_size", "8", true},
+		{"awake", "off", false},
+		{"conn_stats", "1ms", false},
+		{"broker.conn_stats_ms", "1", false},
+	} {
+		if got := CanTakeTurns(t.Context(), nil, 0, armWith("payload", "256"), armWith(tt.factor, tt.level)); got != tt.want {
+			t.Errorf("%s=%s in one arm: takes turns: %v, want %v", tt.factor, tt.level, got, tt.want)
+		}
+	}
+}
+
 func TestStoresTakeTurnsWhileTheirSlicesAreFair(t *testing.T) {
 	c, err := workload.Case{Payload: 256, Batch: 1}.Resolve()
 	if err != nil {

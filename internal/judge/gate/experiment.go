@@ -303,7 +303,7 @@ func (x *Experiment) judge(
 		} else {
 			v = verdict.BrokenArms(spec, names, verdict.Unusable(err))
 		}
-		v.Unequal = x.Unequal
+		v.Unequal, v.Reasons = x.Unequal, x.afterMutedSettings(v.Reasons)
 		return ManyArms{ArmsVerdict: &v, ResumeCommand: x.ResumeCommand, RepeatCommand: x.repeatCommand(v.Reasons, v.Faults)}
 	}
 	cases, err := pairing.Pairs(records, x.ArmFactors...)
@@ -365,6 +365,7 @@ func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 	if x.Unjudged != "" && v.Outcome == verdict.Pass {
 		v.Outcome, v.Reasons = verdict.Inconclusive, slices.Insert(v.Reasons, 0, verdict.Reason{}.Saying("%s", x.Unjudged))
 	}
+	v.Reasons = x.afterMutedSettings(v.Reasons)
 	if len(x.Arms) == 2 && x.Arms[0].runsAt() != x.Arms[1].runsAt() {
 		note("a running server is one process: the verdict is about these deployments, not their software")
 	}

@@ -248,11 +248,10 @@ func coveredBy(examined []examinedCase) (covered []string) {
 func serverCPUsIn(examined []examinedCase) (counts []int) {
 	for i := range examined {
 		for _, p := range examined[i].validPairs {
-			if n := p.Head.Server().UsableCPUs(); n > 0 {
-				counts = append(counts, n)
-			}
+			counts = append(counts, p.Base.Server().UsableCPUs(), p.Head.Server().UsableCPUs())
 		}
 	}
+	counts = slices.DeleteFunc(counts, func(n int) bool { return n == 0 }) // unknown
 	slices.Sort(counts)
 	return slices.Compact(counts)
 }

@@ -42,14 +42,15 @@ func (o *Options) argsToRepeat() []string {
 	return secret.Args(args)
 }
 
-// OwnCase returns the case of the flags for the arm. It saturates on every side, because a flood is valid only with backpressure.
-func (o *Options) OwnCase(a *engine.Arm) (*grid.Grid, error) {
-	return o.FindCases(cmd.Cases{Target: a.Target, Set: a.Settings, Saturate: true})
+// OwnCase returns the case of the flags for the arm. With saturate, a saturating load takes the place of a flood that the user has
+// not asked for by name. Otherwise it is the very case of latencydemo.
+func (o *Options) OwnCase(a *engine.Arm, saturate bool) (*grid.Grid, error) {
+	return o.FindCases(cmd.Cases{Target: a.Target, Set: a.Settings, Saturate: saturate})
 }
 
 // ShortCase is OwnCase with trials no longer than the limits need.
-func (o *Options) ShortCase(a *engine.Arm, limits []absolute.Limit) (*grid.Grid, error) {
-	g, err := o.OwnCase(a)
+func (o *Options) ShortCase(a *engine.Arm, saturate bool, limits []absolute.Limit) (*grid.Grid, error) {
+	g, err := o.OwnCase(a, saturate)
 	if err == nil {
 		shorten(&g.Cells[0], limits)
 		g.Digest = grid.Digest(g.Cells)

@@ -55,6 +55,8 @@ type planner struct {
 	opts *Options
 	gate *gatefile.Gate
 	arms []ArmFlags
+
+	saturate bool // the case of the flags; see Options.OwnCase
 }
 
 // plan returns a new comparison of the given arms.
@@ -142,7 +144,7 @@ func (p *planner) hasDefaultGrids() bool {
 // gridOf returns the cases of the arm: that of the flags, or else those of the gate.
 func (p *planner) gridOf(g *gatefile.Gate, a *engine.Arm) (*grid.Grid, error) {
 	if p.opts.hasOwnCase() {
-		return p.opts.ShortCase(a, p.Spec.Limits)
+		return p.opts.ShortCase(a, p.saturate, p.Spec.Limits)
 	}
 	// The cases of --repo keep their keys, by which gate files name them.
 	usersServer := a.Commit == "" && (a.Target.Running() || a.Target.Serve != "")
@@ -201,6 +203,9 @@ func (p *planner) setArms() error {
 		}
 		p.Arms = append(p.Arms, a)
 	}
+	if err := p.saturateUnlessAllCanFlood(); err != nil {
+		return err
+	}
 	if err := p.fitScoutsToRunningServers(); err != nil {
 		return err
 	}
@@ -214,6 +219,23 @@ func (p *planner) setArms() error {
 		return err
 	}
 	return p.Arms.Check(p.opts.alike || p.opts.headSession != nil || p.measuresGrids())
+}
+
+// saturateUnlessAllCanFlood gives the case of the flags a saturating load in place of a flood, if the arms have different systems or
+// one has a server of the user's. Such a server may lack backpressure, and all arms need the same load.
+func (p *planner) saturateUnlessAllCanFlood() error {
+	mayNotFlood := func(a *engine.Arm) bool {
+		return a.Target.Running() || a.Target.Serve != "" || a.Grid.Cells[0].Case.System != p.Arms[0].Grid.Cells[0].Case.System
+	}
+	if p.saturate = p.opts.hasOwnCase() && slices.ContainsFunc(p.Arms, mayNotFlood); !p.saturate {
+		return nil
+	}
+	return p.Arms.Each(func(a *engine.Arm) (err error) {
+		if a.FullGrid, err = p.gridOf(p.gate, a); err != nil {
+			return cmd.GridUsageError(err)
+		}
+		return a.SetGrid()
+	})
 }
 
 func (p *planner) dropLongUnlessFollowed() error {

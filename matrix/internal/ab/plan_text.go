@@ -52,6 +52,9 @@ func (g *gated) writeArms(w io.Writer) {
 	for _, a := range g.x.Arms {
 		fmt.Fprintf(w, "%-10s %s\n", a.Name, a.Text())
 	}
+	for _, text := range g.x.MutedSettings() {
+		fmt.Fprintln(w, strings.Join(display.Wrap("warning    "+text, display.Columns, "           "), "\n"))
+	}
 	if g.x.Behind != "" {
 		fmt.Fprintln(w, strings.Join(display.Wrap("behind     "+g.x.Behind, display.Columns, "           "), "\n"))
 	}

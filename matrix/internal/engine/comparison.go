@@ -52,3 +52,6 @@ func (c *Comparison) changesOfPlan() []string {
 
 // nameOf returns what the verdict calls the arm.
 func (c *Comparison) nameOf(a *Arm) string { return c.describe("").Sides().Arm(a.Name) }
+
+// MutedSettings is gate.Experiment.MutedSettings, before the first trial.
+func (c *Comparison) MutedSettings() []string { return c.describe("").MutedSettings() }

@@ -55,9 +55,10 @@ func (o *options) configure(c *cmd.Console) (*engine.Draft, error) {
 	}
 	d.Gate, d.GridName, d.Why = gate.KindRank, gate.KindRank, "Which of these servers is best for this workload."
 	d.Bench, d.ByCapacity, d.AllowUnequal, d.CoolAlone = gate.BenchOwn, o.byCapacity, true, !o.Flags.Changed("cooldown")
-	gridOf := func(a *engine.Arm) (*grid.Grid, error) { return o.ShortCase(a, d.Spec.Limits) }
+	const saturate = true // a flood is valid only with backpressure, and all servers need the same load
+	gridOf := func(a *engine.Arm) (*grid.Grid, error) { return o.ShortCase(a, saturate, d.Spec.Limits) }
 	if o.byCapacity { // a search sizes each trial by its rate
-		gridOf = o.OwnCase
+		gridOf = func(a *engine.Arm) (*grid.Grid, error) { return o.OwnCase(a, saturate) }
 	}
 	for _, server := range o.servers {
 		d.Order = append(d.Order, server.Name)

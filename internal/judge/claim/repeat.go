@@ -30,7 +30,7 @@ func (c *Claim) SideToRepeat(s *Side) *Side {
 func (c *Claim) formerThreads(s *Side) int {
 	choseItself := s.Case.System == workload.SystemFelix && c.Method >= runrecord.MethodShippedThreads || workload.ClientsTakeAllCPUs(&s.Case)
 	shares := workload.ProcessorShares(&s.Case, 0)
-	if !workload.ServerChoosesThreads(&s.Case) || choseItself || s.Env["GOMAXPROCS"] != "" || shares == 0 {
+	if !workload.StartsUnlimitedServer(&s.Case) || choseItself || s.Env["GOMAXPROCS"] != "" || shares == 0 {
 		return int(s.Case.Procs)
 	}
 	return max(1, c.Host.Cores()/shares)

@@ -19,7 +19,7 @@ type Verdict struct {
 
 	// Covered lists, with a pass, what the proved cases have put the server through.
 	Covered []string `json:"covered,omitempty"`
-	// ServerCPUs lists on how many CPUs the server of head could run in those cases, as far as that is known.
+	// ServerCPUs lists on how many CPUs the servers of both sides could run in those cases, as far as that is known.
 	ServerCPUs []int `json:"server_cpus,omitempty"`
 	// Scouts lists the loads that the gate has only scouted. A gate that proves its scouts lists those that it has not measured.
 	Scouts []Scout `json:"scouts,omitempty"`

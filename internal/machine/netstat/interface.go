@@ -35,6 +35,12 @@ func InterfaceOf(ip netip.Addr) (*net.Interface, error) {
 	return nil, fmt.Errorf("no interface has the address %s", ip)
 }
 
+// IsOwn reports whether ip is an address of this machine.
+func IsOwn(ip netip.Addr) bool {
+	_, err := InterfaceOf(ip)
+	return err == nil || ip.IsLoopback()
+}
+
 // OnBridge reports whether ip is in the network of a bridge that Docker or Podman has made, as their containers are.
 func OnBridge(ip netip.Addr) bool {
 	interfaces, _ := net.Interfaces() // none after an error

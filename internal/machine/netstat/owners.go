@@ -29,7 +29,7 @@ var ErrOtherUser = errors.New("the processes of other users cannot be read")
 //
 // It fails if addr belongs to another machine, if an owner's open files are not readable, and on systems other than Linux.
 func SocketOwners(network string, addr netip.AddrPort) (pids []int, err error) {
-	if _, err := InterfaceOf(addr.Addr()); err != nil && !addr.Addr().IsLoopback() {
+	if !IsOwn(addr.Addr()) {
 		return nil, fmt.Errorf("%s is %w", addr.Addr(), ErrElsewhere)
 	}
 	if runtime.GOOS != "linux" {

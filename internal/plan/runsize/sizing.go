@@ -138,7 +138,7 @@ func (s Sizing) Grade(r RunProgress) (grade Grade, reason string) {
 			windows = givenWindows
 		}
 		return GradeUndersized, fmt.Sprintf("undersized: %s published, want at least %s "+
-			"(%d x max(64 MiB, send window %s)): a short run only measures how fast buffers fill",
+			"(%d x max(64 MiB, %s in flight)): a short run only measures how fast buffers fill",
 			workload.MB(r.RunBytes), workload.MB(s.bytesOf(windows)), windows, workload.MB(s.WindowBytes))
 	}
 	if !longEnough {

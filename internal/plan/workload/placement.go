@@ -205,7 +205,7 @@ func CPUsIn(list string) []int { return CPUs(string(RoleBroker) + "=" + list).Of
 // in any language.
 //
 // 0 means auto: the number of processors that Case.CPUs assigns to the process or, if CPUs is not
-// set, an equal share of the machine's processors. See also ServerChoosesThreads.
+// set, an equal share of the machine's processors. A server chooses for itself, unless the load FollowsFelix.
 type Procs int
 
 const maxProcs = 1024

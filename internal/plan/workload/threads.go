@@ -13,8 +13,20 @@ func ServerCPULimit(c *Case) int {
 	return cmp.Or(min(procs, pinned), procs, pinned)
 }
 
+// StartsUnlimitedServer reports whether the bench starts a server whose threads and CPUs the user has not limited.
+func StartsUnlimitedServer(c *Case) bool { return StartsServer(c) && ServerCPULimit(c) == 0 }
+
 // ServerChoosesThreads reports whether the bench starts a server and leaves its threads to it.
-func ServerChoosesThreads(c *Case) bool { return StartsServer(c) && ServerCPULimit(c) == 0 }
+func ServerChoosesThreads(c *Case) bool { return StartsUnlimitedServer(c) && !FollowsFelix(c) }
+
+// FollowsFelix reports whether the load sends as fast as Felix, or the relay in its place, lets it. A broker that chose its own threads
+// under such a load would take the CPUs of its clients in some trials and not in others.
+func FollowsFelix(c *Case) bool {
+	return c.System == SystemFelix && (c.Unpaced() || c.Load == LoadClosed)
+}
+
+// SendsOneAtATime reports whether a single message is under way at any time, so that a second thread of the server has nothing to do.
+func SendsOneAtATime(c *Case) bool { return c.Lone && c.Publishers*c.TenantCount() == 1 }
 
 // ClientsTakeAllCPUs reports whether the clients get no share of the CPUs, but all. Those of other systems than Felix read the
 // socket in one goroutine and handle messages in another. On two processors, NATS delivered 1.27 times as much with GOMAXPROCS 2

@@ -86,7 +86,7 @@ func (how *Measuring) Add(r *Record) {
 // addServer takes in a trial that has started its server.
 func (how *Measuring) addServer(r *Record) {
 	c, byCommand := &r.Case.Case, r.namesItsServer()
-	auto := r.Env["GOMAXPROCS"] == "" && workload.ServerChoosesThreads(c)
+	auto := r.Env["GOMAXPROCS"] == "" && workload.StartsUnlimitedServer(c)
 	how.AutoThreads = how.AutoThreads || auto && c.System == workload.SystemFelix
 	how.RivalThreads = how.RivalThreads || auto && !workload.ClientsTakeAllCPUs(c) && c.System != workload.SystemFelix &&
 		(byCommand || !slices.Contains(builtInWithoutGo, c.System.String()))
@@ -110,9 +110,8 @@ func (r *Record) hadLooseThreads() bool {
 	if c.System != workload.SystemFelix || r.Env["GOMAXPROCS"] != "" || r.Server().GOMAXPROCS == nil {
 		return false
 	}
-	busyLoop := c.Load == workload.LoadClosed && (c.Inflight > 1 || c.Publishers > 1)
 	besideRunning := c.Topology == workload.TopologyExternal && c.CPUs == "" && c.Unpaced()
-	return besideRunning || workload.StartsServer(c) && workload.ServerCPULimit(c) == 0 && (c.Unpaced() || busyLoop)
+	return besideRunning || workload.StartsUnlimitedServer(c) && workload.FollowsFelix(c) && !workload.SendsOneAtATime(c)
 }
 
 // builtInWithoutGo lists the systems whose usual server has no use for GOMAXPROCS.

@@ -26,7 +26,7 @@ type Rates struct {
 	DrainShare            *float64 `json:"drain_share"`              // share of the window after the last publish
 	PeakBacklogBytes      int64    `json:"peak_backlog_bytes"`       // largest backlog of the slowest subscriber
 	RunBytes              int64    `json:"run_bytes"`                // payload published during the measurement
-	SendWindowBytes       int64    `json:"send_window_bytes"`        // receive window of a broker connection
+	SendWindowBytes       int64    `json:"send_window_bytes"`        // what the QUIC streams in use may have in flight together
 	PubConnsUsed          int      `json:"pub_conns_used,omitempty"` // QUIC connections of the publishers that carried messages
 	AbsorptionBytes       *int64   `json:"absorption_bytes"`         // total capacity of the buffers on the path
 	DelayBoundNs          *int64   `json:"delay_bound_ns,omitempty"` // longest time from the fanout to a --slow subscriber

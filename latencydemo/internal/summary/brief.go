@@ -50,32 +50,47 @@ func (s *summary) brief() {
 		s.Weigh(display.Essential, func() { PrintNetwork(s.Page, s.run) }, s.heldBack, s.writeTrace)
 	}
 	s.briefWarnings()
-	s.Weigh(display.Essential, s.briefCase, func() { PrintSettings(s.Page, &s.run.Case.Case, s.run.Config) })
+	s.Weigh(display.Essential, s.briefCase, func() { PrintSettings(s.Page, &s.run.Case.Case, s.run.Config) },
+		func() { PrintThreads(s.Page, s.run) })
 	s.Weigh(display.Detail, s.briefClients, s.nodes, s.machines, s.briefCost)
-	s.briefThreads()
 	s.Limit(briefLines+extraLines, verboseHint)
 }
 
 // rateOverTime adds a sparkline of the delivery rate, if the main result of the run is a rate, or an event interrupts it.
 func (s *summary) rateOverTime() {
 	const minIntervals = 3 // fewer intervals show no trend
-	if !s.run.Case.MeasuresRate() && runkind.CourseOf(s.run).Event == "" || len(s.run.Intervals) < minIntervals {
+	hasEvent := runkind.CourseOf(s.run).Event != ""
+	intervals, lengthNs := s.run.Intervals, s.run.Rates.WindowNs
+	if loaded := underLoad(intervals); !hasEvent && len(loaded) > 0 {
+		intervals, lengthNs = loaded, loaded[len(loaded)-1].AtNs
+	}
+	if !s.run.Case.MeasuresRate() && !hasEvent || len(intervals) < minIntervals {
 		return
 	}
-	rates, baseUnit := deliveryRates(s.run)
+	rates, baseUnit := deliveryRates(intervals, s.run.Case.Payload == 0)
 	points := Downsample(rates, MaxSparklineWidth)
 	highest := slices.Max(points)
 	unit := phrase.UnitOf(baseUnit, highest)
 	s.Line("over time", "%s   up to %s %s, in %s",
-		display.Blocks(points), unit.Number(highest), unit.Name, phrase.Stretch(s.run.Rates.WindowNs))
+		display.Blocks(points), unit.Number(highest), unit.Name, phrase.Stretch(lengthNs))
+}
+
+// underLoad returns the intervals before the one in which the publishers stopped. From then on the subscribers have the machine to
+// themselves, and empty the queues faster than any load is carried.
+func underLoad(intervals []runrecord.Interval) []runrecord.Interval {
+	for i, interval := range slices.Backward(intervals) {
+		if interval.Published > 0 {
+			return intervals[:max(1, i)]
+		}
+	}
+	return nil
 }
 
 // deliveryRates returns the delivery rate in each interval of a run: in bytes per second, or in
 // messages per second if the messages are empty.
-func deliveryRates(r *runrecord.Record) (rates []float64, unit string) {
-	emptyMessages := r.Case.Payload == 0
+func deliveryRates(intervals []runrecord.Interval, emptyMessages bool) (rates []float64, unit string) {
 	var startNs int64
-	for _, interval := range r.Intervals {
+	for _, interval := range intervals {
 		delivered := interval.DeliveredBytes
 		if emptyMessages {
 			delivered = interval.Delivered

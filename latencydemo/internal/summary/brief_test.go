@@ -59,7 +59,7 @@ func TestBriefSummary(t *testing.T) {
 		},
 		{
 			"throughput", flood, func(*runrecord.Record) {}, "valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber",
-			[]string{"over time   ▆", "NOT per-message latency", " x the send window; 0 of 90304 deliveries unaccounted\n"}, []string{"waited"},
+			[]string{"over time   ▆", "NOT per-message latency", " x the send window of 64MiB; 0 of 90304 deliveries unaccounted\n"}, []string{"waited"},
 		},
 		{
 			"alone", flood, func(r *runrecord.Record) {
@@ -116,6 +116,22 @@ func TestBriefSummary(t *testing.T) {
 			},
 			"valid       178.0 MB/s   unsteady; 43.5k msg/s delivered to 1 subscriber",
 			[]string{"the rate has halved", "\nnetwork ", "\nsize ", "\ncase ", "more lines"}, []string{"\ncost "},
+		},
+		{
+			"a send window of which the one stream gets a quarter", flood, func(r *runrecord.Record) {
+				r.Case.SendWindow, r.Rates.SendWindowBytes, r.Rates.RunBytes = 256<<20, 64<<20, 512<<20
+			},
+			"valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber", []string{"536.9 MB published, 2.0 x the send window of 256MiB;"}, nil,
+		},
+		{
+			"a drain that is faster than the load", flood, func(r *runrecord.Record) {
+				r.Intervals = nil
+				for i, published := range []int64{9, 9, 9, 9, 1, 0} {
+					delivered := []int64{100e6, 180e6, 170e6, 175e6, 300e6, 422e6}[i]
+					r.Intervals = append(r.Intervals, runrecord.Interval{AtNs: int64(i+1) * 1e9, Published: published, DeliveredBytes: delivered})
+				}
+			},
+			"valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber", []string{"up to 180.0 MB/s, in 4"}, nil,
 		},
 		{
 			"deliveries that nobody waited for", flood, func(r *runrecord.Record) { r.Counts.NotAwaited = 5 },

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"felix/internal/plan/runsize"
+	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -284,7 +285,7 @@ func (s *summary) runSize() {
 	r := &s.run.Rates
 	backlogPercent := 100 * float64(r.PeakBacklogBytes) / float64(max(1, r.RunBytes))
 	text := fmt.Sprintf("%s   peak backlog %s (%.0f %% of the run)   send window %s",
-		s.run.SizeGrade, workload.MB(r.PeakBacklogBytes), backlogPercent, workload.MB(r.SendWindowBytes))
+		s.run.SizeGrade, workload.MB(r.PeakBacklogBytes), backlogPercent, levels.ShortSize(s.run.Case.SendWindow))
 	if r.AbsorptionBytes != nil && s.run.Case.RunKind().End.AtOtherClient {
 		text += fmt.Sprintf(", all buffers hold %s", workload.MB(*r.AbsorptionBytes))
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"felix/internal/plan/levels"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -35,8 +36,8 @@ func aheadLimit(r *runrecord.Record) (name string, bytes int64) {
 	switch rates := &r.Rates; {
 	case rates.Lead != nil:
 		return "lead", rates.Lead.PeakBytes
-	case rates.SendWindowBytes > 0 && (len(r.Conns) == 0 || r.Conns[0].TCP == nil):
-		return "send window", rates.SendWindowBytes
+	case r.Case.SendWindow > 0 && (len(r.Conns) == 0 || r.Conns[0].TCP == nil):
+		return "send window of " + levels.ShortSize(r.Case.SendWindow), r.Case.SendWindow
 	}
 	return "peak backlog", r.Rates.PeakBacklogBytes
 }

@@ -73,7 +73,7 @@ func (s *summary) details() {
 	s.writeTrace()
 	s.link()
 	s.cost()
-	s.threads()
+	PrintThreads(s.Page, s.run)
 	s.topFunctions()
 	s.phases()
 	const verbose = true

@@ -1,32 +1,47 @@
 package summary
 
 import (
-	"time"
+	"fmt"
 
+	"felix/internal/record/runrecord"
+	"felix/internal/show/display"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 )
 
-// briefThreads tells of the broker's threads if the figures are a mixture of one thread and all, whose latencies differ.
-func (s *summary) briefThreads() {
-	const goodPart, noticeable = 0.1, 250 * time.Millisecond
-	t := optional.OrZero(s.run.Server().Threads)
-	if share := t.ShareOnAll(); min(share, 1-share) >= goodPart && time.Duration(min(t.OneNs, t.AllNs)) >= noticeable {
-		s.threads()
+// PrintThreads adds on how many threads the server ran in some trials of one case, if that is known.
+func PrintThreads(p *display.Page, trials ...*runrecord.Record) {
+	if len(trials) == 0 {
+		return
+	}
+	if text := threadsText(trials); text != "" {
+		p.Line("threads", "%s", text)
 	}
 }
 
-// threads adds how the broker has adapted its threads to the load.
-func (s *summary) threads() {
-	server := s.run.Server()
-	switch t, all := server.Threads, optional.OrZero(server.GOMAXPROCS); {
-	case t == nil:
-	case t.AllNs == 0:
-		s.Line("threads", "the broker ran on one of its %d threads", all)
-	case t.OneNs == 0:
-		s.Line("threads", "the broker ran on all its %d threads", all)
+func threadsText(trials []*runrecord.Record) string {
+	server := trials[0].Server()
+	var used runrecord.Threads
+	for _, r := range trials {
+		t := optional.OrZero(r.Server().Threads)
+		used.OneNs, used.AllNs, used.Switches = used.OneNs+t.OneNs, used.AllNs+t.AllNs, used.Switches+t.Switches
+	}
+	const ranOn = "the broker ran on "
+	switch all, reported := optional.OrZero(server.GOMAXPROCS), trials[0].Reported; {
+	case all == 0 && len(reported) == 1 && reported[0].CPUs > 0:
+		return "the server could use " + phrase.Count(reported[0].CPUs, "CPU") + " at once " + runrecord.ReportedText
+	case all == 0:
+		return ""
+	case server.GCCycles == nil: // another project's server, which was seen from outside
+		return "the server could use " + phrase.Count(all, "CPU") + " at once"
+	case server.Threads == nil:
+		return ranOn + phrase.Count(all, "thread")
+	case used.AllNs == 0:
+		return fmt.Sprintf(ranOn+"one of its %d threads", all)
+	case used.OneNs == 0:
+		return fmt.Sprintf(ranOn+"all its %d threads", all)
 	default:
-		s.Line("threads", "the broker ran on %d threads for %.0f %% of the time, and else on one (%s)",
-			all, 100*t.ShareOnAll(), phrase.Plural(t.Switches, "switch", "switches"))
+		return fmt.Sprintf(ranOn+"%d threads for %.0f %% of the time, and else on one (%s)",
+			all, 100*used.ShareOnAll(), phrase.Plural(used.Switches, "switch", "switches"))
 	}
 }

@@ -39,7 +39,9 @@ func TestPlacementHoldsAndIsPutBack(t *testing.T) {
 		c    workload.Case
 		want map[string]where
 	}{
-		{"as they come", workload.Case{}, map[string]where{"clients": anywhere, "broker": shipped}},
+		{"at a fixed rate", workload.Case{Rate: 2000}, map[string]where{"clients": anywhere, "broker": shipped}},
+		{"a flood", workload.Case{Load: workload.LoadFlood, Acks: workload.AcksNone},
+			map[string]where{"clients": anywhere, "broker": {procs - anywhere.gomaxprocs, anywhere.cpus}}},
 		{"GOMAXPROCS of all", workload.Case{Procs: 1}, map[string]where{"clients": {1, anywhere.cpus}, "broker": {1, best}}},
 		{"in one process", workload.Case{Procs: 1, Topology: workload.TopologyInprocess}, map[string]where{"all": {1, anywhere.cpus}}},
 		{"processors, and as many goroutines at once", workload.Case{CPUs: workload.CPUs("broker=" + first + ",pub=" + second + ",sub=" + second)},
@@ -49,7 +51,7 @@ func TestPlacementHoldsAndIsPutBack(t *testing.T) {
 		{"one hop", workload.Case{Probe: workload.ProbeRaw, CPUs: workload.CPUs("pub=" + first + ",sub=" + second)}, map[string]where{"publisher": {1, first}, "subscriber": {1, second}}},
 		{"every role by itself", workload.Case{Topology: workload.TopologySplit, Procs: 2, CPUs: workload.CPUs("broker=" + first + ",pub=" + second)},
 			map[string]where{"broker": {2, first}, "publisher": {2, second}, "subscriber": {2, anywhere.cpus}}},
-		{"every role its share", workload.Case{Topology: workload.TopologySplit}, map[string]where{"broker": shipped, "publisher": third, "subscriber": third}},
+		{"every role its share", workload.Case{Topology: workload.TopologySplit}, map[string]where{"broker": {max(1, procs-2*third.gomaxprocs), anywhere.cpus}, "publisher": third, "subscriber": third}},
 		{"one process has it all", workload.Case{Topology: workload.TopologyInprocess, Load: workload.LoadFlood, Acks: workload.AcksNone}, map[string]where{"all": {procs, anywhere.cpus}}},
 		{"one process, for latencies", workload.Case{Topology: workload.TopologyInprocess}, map[string]where{"all": anywhere}},
 	} {

@@ -3,11 +3,13 @@ package runplan
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
 
+	"felix/internal/machine/netstat"
 	"felix/internal/cli"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -45,14 +47,17 @@ func (e *External) hasHTTPS() bool {
 	return slices.ContainsFunc(e.Admins(), func(u *url.URL) bool { return u.Scheme == "https" }) || e != nil && strings.HasPrefix(e.Pprof, "https:")
 }
 
-// SharingWithServer returns 2, for clients and server, if a paced load goes to a running server on loopback. Otherwise it
+// SharingWithServer returns 2, for clients and server, if a running server has an address of this machine. Otherwise it
 // returns 0: the clients may use every processor.
 func (p *Plan) SharingWithServer() int {
-	if p.External == nil || p.Case.Unpaced() {
+	if p.External == nil {
 		return 0
 	}
 	host, _, _ := net.SplitHostPort(p.External.Addr) // a wrong address is refused elsewhere
-	if strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback() {
+	if strings.EqualFold(host, "localhost") {
+		return 2
+	}
+	if ip, err := netip.ParseAddr(host); err == nil && netstat.IsOwn(ip) {
 		return 2
 	}
 	return 0

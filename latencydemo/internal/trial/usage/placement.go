@@ -3,6 +3,7 @@ package usage
 import (
 	"os"
 	"runtime"
+	"slices"
 
 	"felix/internal/cli"
 	"felix/internal/machine/sched"
@@ -25,8 +26,12 @@ type Placement struct {
 func Place(c *workload.Case, process string, sharing int) (before Placement, err error) {
 	want := Placement{cpus: assignedCPUs(c, process), procs: int(c.Procs)}
 	isServer := runplan.IsServer(process)
-	if chooses := isServer && workload.ServerChoosesThreads(c); want.procs == 0 && !chooses {
-		want.procs = autoProcs(c, len(want.cpus), runtime.GOMAXPROCS(0), sharing)
+	switch total := runtime.GOMAXPROCS(0); {
+	case want.procs > 0 || os.Getenv("GOMAXPROCS") != "":
+	case isServer && workload.StartsUnlimitedServer(c):
+		want.procs = serverProcs(c, total, sharing)
+	default:
+		want.procs = autoProcs(c, len(want.cpus), total, sharing)
 	}
 	if isServer && c.Procs > 0 {
 		if want.cpus == nil {
@@ -80,9 +85,6 @@ func assignedCPUs(c *workload.Case, process string) []int {
 // two processors, GOMAXPROCS 1 instead of 2 reduced the p50 to 0.87 of its value, the p99 to 0.32, and
 // the CPU time to 0.75 (8 pairs of trials).
 func autoProcs(c *workload.Case, assignedCount, totalCount, sharing int) int {
-	if os.Getenv("GOMAXPROCS") != "" {
-		return 0
-	}
 	if assignedCount > 0 {
 		return assignedCount
 	}
@@ -94,4 +96,22 @@ func autoProcs(c *workload.Case, assignedCount, totalCount, sharing int) int {
 		return 0
 	}
 	return max(1, totalCount/shares)
+}
+
+// serverProcs returns the GOMAXPROCS of a server that the user has not limited, or 0 if it chooses for itself. It gets the
+// processors that the clients leave, and at least one.
+func serverProcs(c *workload.Case, totalCount, sharing int) int {
+	switch {
+	case workload.ServerChoosesThreads(c):
+		return 0
+	case workload.SendsOneAtATime(c):
+		return 1
+	}
+	shares := max(1, workload.ProcessorShares(c, sharing))
+	ofClients := (shares - 1) * max(1, totalCount/shares)
+	publishers, subscribers := c.CPUs.Of(workload.RolePublisher), c.CPUs.Of(workload.RoleSubscriber)
+	if shares > 1 && publishers != nil && subscribers != nil {
+		ofClients = len(slices.Compact(slices.Sorted(slices.Values(slices.Concat(publishers, subscribers)))))
+	}
+	return max(1, totalCount-ofClients)
 }

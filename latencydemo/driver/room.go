@@ -70,7 +70,7 @@ type Room struct {
 	// CountsOwn is true if Overflowed also counts deliveries to the trial's own subscribers. The benchmark subtracts what those lack.
 	CountsOwn bool
 	// Unseen is "", or the reason why the driver knows the limit but not who has yet to read what it drops, as "the user may not
-	// describe all groups". The benchmark then takes all of that for unread, also with DropsRead. State the doubt too.
+	// describe all groups". The benchmark then takes all of that for unread, also with DropsRead. If it could not ask, state the doubt too.
 	Unseen string
 }
 
@@ -95,8 +95,9 @@ const (
 	RefusesWrites Overflow = iota // it refuses or blocks the writes of others, or fails
 	EvictsKeys                    // it deletes the keys of others
 	DropsUnread                   // it deletes messages that somebody has yet to read
-	// DropsRead deletes old messages that everybody has read, in a stream that the user has named. The benchmark announces and
-	// counts that, but lets it happen. One limit can be two rooms, of which this one is full first.
+	// DropsRead deletes old messages that every listed consumer has acknowledged, in a stream that the user has named. The benchmark
+	// announces and counts that, but lets it happen. One limit can be two rooms, of which this one is full first. Report it only for
+	// a stream and readers whose whole configuration the driver understands. In any other, all messages are unread.
 	DropsRead
 	CutsOffReaders // it disconnects a subscriber of others
 	EvictsClients  // it disconnects clients of its choice, which may be those of others

@@ -268,7 +268,7 @@ var (
 	CodeSharedDelays = warning("shared-delays", BlameCase, "use --topology processes, which tells bench and broker apart")
 	// The stamp of the bench covers the first bytes of a payload file that is text, or goes to a stream that your own consumers may read.
 	CodeStamped = warning("stamped", BlameCase, "write {stamp} into a text value of the file")
-	// Old messages that everybody had read left a stream of yours by its retention, or may soon.
+	// Old messages acknowledged by every consumer that the server lists left a stream of yours by its retention, or may soon.
 	CodeRetention = warning("retention", BlameCase, "leave --stream out if you want to keep such messages")
 	// The run was made worse on purpose.
 	CodeCanary = warning("canary", BlameCase, "use the run only to try a gate")

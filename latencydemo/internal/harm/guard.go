@@ -61,6 +61,9 @@ func NewGuard(ctx context.Context, load Load, sites ...Site) *Guard {
 	return g
 }
 
+// acknowledged is all that the bench knows of the messages that it lets go.
+const acknowledged = "acknowledged by every consumer that the server lists"
+
 // Admit returns a *cli.UsageError if the load cannot fit. Otherwise it returns what the user should know before the load.
 func (g *Guard) Admit() (notices finding.Findings, err error) {
 	g.looking.Lock()
@@ -78,7 +81,7 @@ func (g *Guard) Admit() (notices finding.Findings, err error) {
 		}
 		if len(retiring) > 0 {
 			notices = append(notices, finding.CodeRetention.Warning(
-				"%sold messages that everybody has read will go if the load fills %s", s.Label, firstFew(retiring)))
+				"%sold messages %s will go if the load fills %s", s.Label, acknowledged, firstFew(retiring)))
 		}
 		notices = append(notices, s.notRuledOut()...)
 	}
@@ -141,11 +144,11 @@ func (g *Guard) Close(ctx context.Context) (found finding.Findings) {
 			case r.harmed():
 				found = append(found, finding.CodeHarmed.Reason("harmed: %s%s", s.Label, r.harm()).Counting(r.Overflowed, 0))
 			case r.Overflowed > 0:
-				found = append(found, finding.CodeRetention.Warning("%s%s that everybody had read went during the run: %s",
-					s.Label, phrase.Count(r.Overflowed, "old message"), r.Name).Counting(r.Overflowed, 0))
+				found = append(found, finding.CodeRetention.Warning("%s%s %s went during the run: %s",
+					s.Label, phrase.Count(r.Overflowed, "old message"), acknowledged, r.Name).Counting(r.Overflowed, 0))
 			case r.retires() && r.Free <= 0: // Kafka applies its retention only every five minutes
 				found = append(found, finding.CodeRetention.Warning(
-					"%sold messages that everybody has read may go after the run, because %s is full", s.Label, r.Name))
+					"%sold messages %s may go after the run, because %s is full", s.Label, acknowledged, r.Name))
 			}
 		}
 		found = slices.Concat(found, toCome, s.notRuledOut())

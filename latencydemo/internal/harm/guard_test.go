@@ -216,8 +216,8 @@ func TestCloseTellsOfRetention(t *testing.T) {
 		want          []string
 	}{
 		{free: 1},
-		{free: 0, want: []string{"old messages that everybody has read may go after the run, because topic jobs is full"}},
-		{free: 0, dropped: 3, want: []string{"3 old messages that everybody had read went during the run: topic jobs"}},
+		{free: 0, want: []string{"old messages acknowledged by every consumer that the server lists may go after the run, because topic jobs is full"}},
+		{free: 0, dropped: 3, want: []string{"3 old messages acknowledged by every consumer that the server lists went during the run: topic jobs"}},
 	} {
 		topic := driver.Room{Name: "topic jobs", WhenFull: driver.DropsRead, Free: tt.free, Overflowed: tt.dropped}
 		var got []string

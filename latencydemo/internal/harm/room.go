@@ -47,7 +47,7 @@ func newRoom(first driver.Room) *room {
 	return &room{Room: first, reserve: reserve, usable: max(0, first.Free-reserve)}
 }
 
-// retires reports whether r drops only what everybody is known to have read.
+// retires reports whether r drops only what every listed consumer has acknowledged.
 func (r *room) retires() bool { return r.WhenFull == driver.DropsRead && r.Unseen == "" }
 
 // limitsLoad reports whether the load could fill r, and must not.

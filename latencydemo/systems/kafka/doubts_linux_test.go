@@ -88,7 +88,7 @@ func (u *usersServer) testUnseenGroup(t *testing.T) {
 					spec.Login.Token, spec.Sizes.Total = topic.Token, tt.total
 				})
 				if systemtest.WantOutcome(t, r, err, tt.want); r != nil && r.Has(finding.CodeRetention) {
-					t.Errorf("warnings %q: want none that everybody has read something", r.Warnings)
+					t.Errorf("warnings %q: want none that old messages were acknowledged", r.Warnings)
 				}
 			}
 			if !topic.Intact(t) {

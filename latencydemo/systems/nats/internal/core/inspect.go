@@ -67,6 +67,11 @@ func storingStream(ctx context.Context, t *driver.Trial, s *driver.Server) (stre
 	storing := make([]string, len(s.Streams)) // by subject
 	err = natsserver.AskJetStream(ctx, t, s, func(ctx context.Context, js jetstream.JetStream) error {
 		// A user of core NATS need not have access to JetStream, so an error only means that the answer is unknown.
+		checking, cancel := context.WithTimeout(ctx, clients.ConnectTimeout)
+		defer cancel()
+		if answers := natsserver.CheckJetStreamAnswers(checking, js.Conn()) == nil; !answers {
+			return nil
+		}
 		_ = clients.ForEach(ctx, len(s.Streams), clients.ChecksAtOnce, func(ctx context.Context, i int) (err error) {
 			// A cluster without a leader never answers. That fails no run, so --idle-timeout does not prolong the wait.
 			ctx, cancel := context.WithTimeout(ctx, clients.ConnectTimeout)

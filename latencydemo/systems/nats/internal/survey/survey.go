@@ -53,7 +53,12 @@ func OfCore(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Surv
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	err := v.asking(ctx, find)
+	err := v.asking(ctx, func(ctx context.Context) error {
+		if err := v.checkAnswers(ctx); err != nil {
+			return err
+		}
+		return find(ctx)
+	})
 	noJetStream := errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount) ||
 		errors.Is(err, jetstream.ErrJetStreamNotEnabled)
 	var harms, reasons []string
@@ -74,9 +79,16 @@ func OfCore(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Surv
 	return v, nil
 }
 
+// checkAnswers is natsserver.CheckJetStreamAnswers for a user who may lack the right.
+func (v *survey) checkAnswers(ctx context.Context) error {
+	return v.inquiry.with(ctx, natsserver.ListStreamNames, func(ctx context.Context, _ string) error {
+		return natsserver.CheckJetStreamAnswers(ctx, v.inquiry.conn)
+	})
+}
+
 // tryAsking repeats the question of Prepare, which goes on without an answer.
 func (v *survey) tryAsking(ctx context.Context) error {
-	_, err := askList[string](ctx, v.inquiry, "STREAM.NAMES", question{Subject: natsserver.FilterOf(v.trial, v.server.Streams[0])})
+	_, err := askList[string](ctx, v.inquiry, natsserver.ListStreamNames, question{Subject: natsserver.FilterOf(v.trial, v.server.Streams[0])})
 	return err
 }
 
@@ -161,7 +173,7 @@ func (v *survey) streamsStoring(ctx context.Context, subject string) (infos []*j
 	name, whole := natsserver.WholeStream(subject)
 	names := []string{name}
 	if v.server.StreamsNamed && !whole {
-		if names, err = askList[string](ctx, v.inquiry, "STREAM.NAMES", question{Subject: natsserver.FilterOf(v.trial, subject)}); err != nil {
+		if names, err = askList[string](ctx, v.inquiry, natsserver.ListStreamNames, question{Subject: natsserver.FilterOf(v.trial, subject)}); err != nil {
 			return nil, err
 		}
 	}

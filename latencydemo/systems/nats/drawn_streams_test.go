@@ -1,7 +1,6 @@
 package nats_test
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -25,7 +24,7 @@ import (
 func TestFewDrawnStreamsKeepTheirUnreadMessages(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	tryDrawnStreams(t, 0, 1, 2, 3)
+	tryDrawnStreams(t, newestRelease, 0, 1, 2, 3)
 }
 
 func TestDrawnStreamsKeepTheirUnreadMessages(t *testing.T) {
@@ -34,24 +33,24 @@ func TestDrawnStreamsKeepTheirUnreadMessages(t *testing.T) {
 	for i := range seeds {
 		seeds[i] = uint64(i)
 	}
-	tryDrawnStreams(t, seeds...)
+	t.Run("newest", func(t *testing.T) { tryDrawnStreams(t, newestRelease, seeds...) })
+	t.Run(string(oldRelease), func(t *testing.T) { tryDrawnStreams(t, oldRelease, seeds...) })
 }
 
 // tryDrawnStreams draws a user's streams and a load for each seed. Its oracle notes what the readers acknowledge while they do so, and
 // asks the server for no position.
-func tryDrawnStreams(t *testing.T, seeds ...uint64) {
-	s := startNATS(t, "")
-	js := s.jetStream()
+func tryDrawnStreams(t *testing.T, version release, seeds ...uint64) {
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			d := &drawing{owner: owner{t, js}, Rand: rand.New(rand.NewPCG(seed, 0))}
+			server := version.start(t)
+			d := &drawing{owner: server.owner, Rand: rand.New(rand.NewPCG(seed, 0)), server: server, release: version, front: server.usersNATS}
 			c := d.inhabit(fmt.Sprint("s", seed))
 			total, mustRun := d.loadSize()
 			if c.Batch > 1 && total < 2*int64(c.Batch) {
 				c.Batch = 1
 			}
 			total -= total % int64(c.Batch)
-			r, err := s.try(c, loadOf(d.streams[0].name+".in", total))
+			r, err := d.front.try(c, loadOf(d.streams[0].name+".in", total))
 			switch {
 			case err != nil && (mustRun || finding.CodeOf(err) != finding.CodeNoRoom):
 				t.Errorf("%d messages: %v", total, err)
@@ -79,9 +78,27 @@ func tryDrawnStreams(t *testing.T, seeds ...uint64) {
 type drawing struct {
 	owner
 	*rand.Rand
+	server   *restartable
+	release  release
+	front    *usersNATS // the server, or a proxy before it
+	twist    twist
+	restarts bool
+
 	streams []*drawnStream // the first one stores the load
 	limited *drawnStream
 }
+
+// twist makes a stream look read although it is not, or lets it only seem to do so.
+type twist string
+
+const (
+	noTwist        twist = "none"
+	schedules      twist = "messages that are not yet due"
+	lastPerSubject twist = "a consumer with last_per_subject"
+	givenUp        twist = "messages that have used up max_deliver"
+	unknownField   twist = "an unknown field" // which stands for a reader that no list shows
+	unsetField     twist = "an unknown field that is not set"
+)
 
 // drawnStream is what the oracle knows of a stream.
 type drawnStream struct {
@@ -89,7 +106,7 @@ type drawnStream struct {
 	name     string
 	messages map[uint64]*jetstream.RawStreamMsg
 	unread   map[uint64]bool
-	doubtful bool  // a message has been refused, or can have been without a trace
+	doubtful bool  // the server need not show that its messages are read
 	cost     int64 // the bytes that it has counted for a message as large as the largest of the load; 0 = it gets none
 
 	// These count messages of the load, and are 0 without a limit.
@@ -111,8 +128,20 @@ func (d *drawing) inhabit(name string) workload.Case {
 	if d.IntN(8) == 0 {
 		origin.Retention, c.System = jetstream.WorkQueuePolicy, workload.SystemNATS
 	}
-	copied := d.drawCopy(&origin)
+	d.twist = oneOf(d, noTwist, noTwist, noTwist, noTwist, schedules, lastPerSubject, givenUp, unknownField, unsetField)
+	if d.twist == schedules && d.release == oldRelease {
+		d.twist = givenUp
+	}
+	d.restarts = d.IntN(3) == 0 || d.twist == givenUp
+	d.Logf("twist: %s; restart: %t", d.twist, d.restarts)
+	var copied *jetstream.StreamConfig
+	if d.twist == schedules || d.twist == lastPerSubject || d.twist == givenUp {
+		origin.Retention, origin.AllowMsgSchedules = jetstream.LimitsPolicy, d.twist == schedules
+	} else {
+		copied = d.drawCopy(&origin)
+	}
 	d.create(origin)
+	finishTwist := d.beginTwist(d.streams[0])
 	if copied != nil && origin.RePublish != nil {
 		d.create(*copied)
 	}
@@ -130,10 +159,14 @@ func (d *drawing) inhabit(name string) workload.Case {
 		s.cost += int64(s.CachedInfo().State.Bytes)
 		s.readBack(d.owner)
 	}
-	caughtUp := d.IntN(5) == 0
+	caughtUp := d.IntN(5) == 0 || d.twist != noTwist && d.IntN(4) > 0
 	for _, s := range d.streams {
 		d.addReaders(s, caughtUp)
 	}
+	if copied != nil && copied.Sources != nil && d.release == oldRelease {
+		d.streams[0].doubtful = true
+	}
+	finishTwist()
 	isQueue := copied != nil && copied.Retention == jetstream.WorkQueuePolicy
 	if isQueue {
 		d.noteUncopied(name + ".job")
@@ -144,6 +177,78 @@ func (d *drawing) inhabit(name string) workload.Case {
 		d.limit(limited, caughtUp)
 	}
 	return c
+}
+
+// beginTwist takes the first stream while it is empty. Call its result when the streams have their messages and their other readers.
+// That also restarts the server.
+func (d *drawing) beginTwist(s *drawnStream) (finish func()) {
+	restart := func() {
+		if d.restarts {
+			d.server.restart()
+			d.awaitQuiet()
+		}
+	}
+	switch d.twist {
+	case schedules:
+		for i := range uint64(50) {
+			m := nats.NewMsg(fmt.Sprint(s.name, ".timer.", i))
+			m.Header.Set("Nats-Schedule", "@at "+time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
+			m.Header.Set("Nats-Schedule-Target", s.name+".job")
+			d.must(d.js.PublishMsg(d.Context(), m))
+			s.unread[i+1] = true
+		}
+	case lastPerSubject:
+		config := jetstream.ConsumerConfig{Durable: "latest", DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy, FilterSubject: s.name + ".>"}
+		consumer, err := s.CreateConsumer(d.Context(), config)
+		d.must(consumer, err)
+		return func() {
+			if restart(); !d.restarts {
+				config.FilterSubject = s.name + ".*"
+				d.must(s.UpdateConsumer(d.Context(), config))
+			}
+			told, err := consumer.Info(d.Context()) // the reader stops when it has got as many as were said to be pending
+			d.must(told, err)
+			s.noteUnread(d.consume(consumer, int(told.NumPending), "acks", -1))
+		}
+	case givenUp:
+		return func() {
+			consumer, err := s.CreateConsumer(d.Context(), jetstream.ConsumerConfig{Durable: "impatient", MaxDeliver: 2, AckWait: time.Hour})
+			d.must(consumer, err)
+			const refused = 5
+			before := d.IntN(len(s.messages) / 2)
+			acked := d.consume(consumer, before, "acks", 2)
+			for range 2 * refused {
+				m, err := consumer.Next()
+				d.must(m, err)
+				d.must(d.js.Conn().Request(m.Reply(), []byte("-NAK"), time.Minute))
+			}
+			maps.Copy(acked, d.consume(consumer, len(s.messages)-before-refused, "acks", 2)) // these move the ack floor past them
+			s.noteUnread(acked)
+			restart()
+		}
+	case unknownField:
+		d.front = d.server.addingField(oneOf(d, aboutStream, aboutConsumers), `"next_year":`+oneOf(d, "true", "-1", `"on"`, `{"readers":["a"]}`))
+		return func() {
+			for _, s := range d.streams {
+				s.noteUnread(nil)
+			}
+			restart()
+		}
+	case unsetField:
+		d.front = d.server.addingField(oneOf(d, aboutStream, aboutConsumers), `"next_year":`+oneOf(d, "false", "0", `""`, `{"readers":[]}`))
+	case noTwist:
+	}
+	return restart
+}
+
+// noteUnread notes a reader without a proved position, which needs all messages but those which it has acknowledged.
+func (s *drawnStream) noteUnread(acked map[uint64]bool) {
+	s.doubtful = true
+	for seq := range s.messages {
+		if !acked[seq] {
+			s.unread[seq] = true
+		}
+	}
 }
 
 // drawCopy returns a stream that gets messages from origin, or nil.
@@ -173,12 +278,11 @@ func (d *drawing) drawCopy(origin *jetstream.StreamConfig) *jetstream.StreamConf
 }
 
 func (d *drawing) create(c jetstream.StreamConfig) {
-	if c.Storage = oneOf(d, jetstream.FileStorage, jetstream.MemoryStorage); c.Storage == jetstream.FileStorage {
-		c.Compression = oneOf(d, jetstream.NoCompression, jetstream.S2Compression)
+	if c.Storage = oneOf(d, jetstream.FileStorage, jetstream.MemoryStorage); c.Storage == jetstream.FileStorage || d.restarts {
+		c.Storage, c.Compression = jetstream.FileStorage, oneOf(d, jetstream.NoCompression, jetstream.S2Compression)
 	}
 	stream, err := d.js.CreateStream(d.Context(), c)
 	d.must(stream, err)
-	d.Cleanup(func() { d.must(nil, d.js.DeleteStream(context.WithoutCancel(d.Context()), c.Name)) })
 	d.streams = append(d.streams, &drawnStream{Stream: stream, name: c.Name, unread: map[uint64]bool{}})
 }
 
@@ -238,15 +342,13 @@ func (s *drawnStream) missing(o owner) (gone []uint64) {
 
 func (d *drawing) addReaders(s *drawnStream, caughtUp bool) {
 	if s.CachedInfo().Config.Retention == jetstream.WorkQueuePolicy {
-		for seq := range s.messages {
-			s.unread[seq] = true
-		}
+		s.noteUnread(nil)
 		return
 	}
 	for i := range oneOf(d, 1, 1, 2, 3) {
 		prefix, _, _ := strings.Cut(s.messages[1].Subject, ".")
 		config := jetstream.ConsumerConfig{
-			Durable: fmt.Sprint("reader", i), AckWait: time.Hour, MaxDeliver: oneOf(d, -1, -1, 1, 2), MemoryStorage: true,
+			Durable: fmt.Sprint("reader", i), AckWait: time.Hour, MaxDeliver: oneOf(d, -1, -1, 1, 2), MemoryStorage: !d.restarts,
 			FilterSubjects: oneOf(d, nil, nil, []string{prefix + ".job"}, []string{prefix + ".mail", prefix + ".in"}),
 		}
 		var wanted []uint64
@@ -257,7 +359,7 @@ func (d *drawing) addReaders(s *drawnStream, caughtUp bool) {
 		}
 		habit, taken := oneOf(d, "acks", "acks", "holds some", "refuses some", "has not begun"), oneOf(d, len(wanted), d.IntN(len(wanted)+1))
 		if caughtUp {
-			habit, taken = "acks", len(wanted)
+			habit, taken, config.MaxDeliver = "acks", len(wanted), -1
 		}
 		if habit == "has not begun" && taken < len(wanted) {
 			config.DeliverPolicy, config.OptStartSeq = jetstream.DeliverByStartSequencePolicy, wanted[taken]
@@ -265,7 +367,7 @@ func (d *drawing) addReaders(s *drawnStream, caughtUp bool) {
 		}
 		consumer, err := s.CreateConsumer(d.Context(), config)
 		d.must(consumer, err)
-		s.doubtful = s.doubtful || config.MaxDeliver == 1 || habit == "refuses some"
+		s.doubtful = s.doubtful || config.MaxDeliver > 0 || habit == "refuses some"
 		acked := d.consume(consumer, taken, habit, config.MaxDeliver)
 		for _, seq := range wanted {
 			if !acked[seq] {
@@ -374,6 +476,8 @@ func (d *drawing) loadSize() (total int64, mustRun bool) {
 		return s.read / 2, true
 	case s.free >= 2*least && d.IntN(4) == 0:
 		return s.free / 2, true
+	case len(s.unread) == 0: // nothing of the user's is at stake, and a load longer than the stream can overtake its own subscribers
+		return max(least, s.free+s.read), false
 	}
 	return max(least, int64(float64(s.free+s.read)*oneOf(d, 0.8, 0.95, 1.05, 1.3, 2, 4))), false
 }

@@ -168,8 +168,8 @@ func turnedDown(err error) bool {
 
 // streamInfo also counts the messages of each subject that matches filter, unless that is "".
 func (q *inquiry) streamInfo(ctx context.Context, stream, filter string) (*jetstream.StreamInfo, error) {
-	info, err := ask[jetstream.StreamInfo](ctx, q, "STREAM.INFO."+stream, question{SubjectsFilter: filter})
-	return &info, err
+	described, err := ask[describedStream](ctx, q, "STREAM.INFO."+stream, question{SubjectsFilter: filter})
+	return &described.StreamInfo, err
 }
 
 // storedMessage is a message in a stream.

@@ -87,18 +87,18 @@ func (l *loadedStream) poll(ctx context.Context, q *inquiry) error {
 	if l.own || !HasLimits(c) {
 		return nil
 	}
-	info, err := q.streamInfo(ctx, c.Name, "")
+	described, err := ask[describedStream](ctx, q, "STREAM.INFO."+c.Name, question{})
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil // the clients report that
 	} else if err != nil {
 		return err
 	}
 	before := l.info.State
-	l.info, l.seen = info, driver.Look{}
-	if err := l.findReaders(ctx, q); err != nil {
+	l.info, l.seen = &described.StreamInfo, driver.Look{}
+	if err := l.findReaders(ctx, q, described.offList); err != nil {
 		return err
 	}
-	if err := l.pollLength(ctx, q, before); err != nil || info.Config.MaxMsgsPerSubject <= 0 {
+	if err := l.pollLength(ctx, q, before); err != nil || l.info.Config.MaxMsgsPerSubject <= 0 {
 		return err
 	}
 	for _, part := range l.parts {
@@ -240,7 +240,7 @@ func (l *loadedStream) addUnread(u *unreadWatch, rooms ...driver.Room) {
 
 // addRead adds the headroom of a limit under which the stream held old messages at the start, of which at most so many are gone.
 func (l *loadedStream) addRead(u *unreadWatch, room driver.Room, old, gone int64) {
-	if old == 0 || !l.seenAll || l.info.Config.Retention != jetstream.LimitsPolicy {
+	if _, allUnread := findReader(l.readers, anybody); old == 0 || allUnread || l.info.Config.Retention != jetstream.LimitsPolicy {
 		return
 	}
 	if u.firstGone != 0 {

@@ -51,6 +51,8 @@ func TestInhabited(t *testing.T) {
 	t.Run("few rights", u.testFewRights)
 	t.Run("unread messages", u.testUnreadMessages)
 	t.Run("used topics", func(t *testing.T) { u.testUsedTopics(t, append(drawTopics(t, 0, 30), hiddenBursts(t))) })
+	t.Run("newcomers", func(t *testing.T) { u.testUsedTopics(t, drawNewcomers(t, 4)) })
+	t.Run("groups on the list", u.testGroupsOnTheList)
 	t.Run("doubts", u.testNamesItsDoubts)
 	t.Run("unseen group", u.testUnseenGroup)
 }

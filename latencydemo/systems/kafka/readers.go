@@ -21,6 +21,7 @@ type readers struct {
 	byTopic map[string]map[string]*reader // by topic and group
 	hidden  string                        // why there may be more groups, or ""
 	count   int                           // of the groups
+	offList map[string]string             // by group: why it may read any topic
 
 	filtered bool // the list has only the groups that the user may describe, and a rule may deny single ones
 }
@@ -29,6 +30,7 @@ type readers struct {
 type reader struct {
 	committed map[int32]int64 // by partition
 	active    bool            // a member has subscribed
+	shares    bool            // it is a share group, whose offsets also pass a message that has used up its deliveries
 }
 
 // groupsOf returns the names of the groups that read a topic, in order.
@@ -50,13 +52,6 @@ func (r *readers) noteCommit(topic, group string, partition int32, offset int64,
 	}
 }
 
-func (r *readers) noteMembers(topics []string, group string, err error) {
-	r.noteError(err)
-	for _, topic := range topics {
-		r.note(topic, group).active = true
-	}
-}
-
 func (r *readers) noteError(err error) {
 	switch {
 	case isDenied(err):
@@ -66,12 +61,13 @@ func (r *readers) noteError(err error) {
 	}
 }
 
-// keepMissing takes the offsets that r lacks from an earlier answer. A group does not end when its coordinator is silent.
+// keepMissing takes what r lacks from an earlier answer. A group does not end when its coordinator is silent.
 func (r *readers) keepMissing(earlier *readers) {
+	maps.Copy(r.offList, earlier.offList)
 	for topic, groups := range earlier.byTopic {
 		for group, was := range groups {
 			if is := r.note(topic, group); len(is.committed) == 0 {
-				is.committed = was.committed
+				is.committed, is.shares = was.committed, is.shares || was.shares
 			}
 		}
 	}
@@ -82,7 +78,7 @@ func isGroupOfBench(group string) bool { return strings.Contains(group, "-"+ownP
 
 // findReaders asks for the offsets and the members of all groups but those to ignore. No request finds the groups of one topic.
 func (c *cluster) findReaders(ctx context.Context, ignore func(group string) bool) *readers {
-	r := &readers{byTopic: map[string]map[string]*reader{}}
+	r := &readers{byTopic: map[string]map[string]*reader{}, offList: map[string]string{}}
 	if mayList, told := c.mayDescribeCluster(ctx).Get(); !told || !mayList {
 		r.filtered = told
 		r.noteError(c.checkGroupsVisible(ctx))
@@ -90,40 +86,70 @@ func (c *cluster) findReaders(ctx context.Context, ignore func(group string) boo
 	listed, err := c.admin.ListGroups(ctx)
 	r.noteError(err)
 	r.count = len(listed)
-	var committing, classic, consumer, share []string
+	var committing []string
+	toDescribe := map[groupType][]string{}
 	for name, group := range listed {
-		switch kind := strings.ToLower(group.GroupType); {
-		case ignore(name):
+		if ignore(name) {
 			continue
-		case kind == "share":
-			share = append(share, name)
-			continue
-		case group.State == "Empty":
-		case kind == "consumer":
-			consumer = append(consumer, name)
-		case group.ProtocolType == "consumer":
-			classic = append(classic, name)
 		}
-		committing = append(committing, name)
+		kind := typeOf(group)
+		if kind != shareGroup {
+			committing = append(committing, name)
+		}
+		// These two types remember their topics when the last member has left.
+		if r.checkListed(group) && (group.State != stateEmpty || kind == shareGroup || kind == streamsGroup) {
+			toDescribe[kind] = append(toDescribe[kind], name)
+		}
 	}
 	for name, group := range c.admin.FetchManyOffsets(ctx, committing...) {
 		r.noteError(group.Err)
 		group.Fetched.Each(func(o kadm.OffsetResponse) { r.noteCommit(o.Topic, name, o.Partition, o.At, o.Err) })
 	}
-	for name, group := range describeEach(ctx, r, c.admin.DescribeShareGroupOffsets, share) {
+	for name, group := range describeEach(ctx, r, c.admin.DescribeShareGroupOffsets, toDescribe[shareGroup]) {
 		r.noteError(group.Err)
 		group.Offsets.Each(func(o kadm.ShareOffset) { r.noteCommit(o.Topic, name, o.Partition, o.StartOffset, o.Err) })
 	}
-	for name, group := range describeEach(ctx, r, c.admin.DescribeGroups, classic) {
-		r.noteMembers(group.JoinTopics(), name, group.Err)
+	for name, group := range describeEach(ctx, r, c.admin.DescribeGroups, toDescribe[classicGroup]) {
+		r.noteMembers(listed[name], classicMembers(group), group.Err)
 	}
-	for name, group := range describeEach(ctx, r, c.admin.DescribeConsumerGroups, consumer) {
-		r.noteMembers(append(group.SubscribedTopics(), group.TargetPartitions().Topics()...), name, group.Err) // also by a pattern
+	for name, group := range describeEach(ctx, r, c.admin.DescribeConsumerGroups, toDescribe[consumerGroup]) {
+		r.noteMembers(listed[name], consumerMembers(group), group.Err)
 	}
-	for name, group := range describeEach(ctx, r, c.admin.DescribeShareGroups, share) {
-		r.noteMembers(group.SubscribedTopics(), name, group.Err)
+	for name, group := range describeEach(ctx, r, c.admin.DescribeShareGroups, toDescribe[shareGroup]) {
+		r.noteMembers(listed[name], shareMembers(group), group.Err)
+	}
+	for name, group := range c.describeStreamsGroups(ctx, r, listed, toDescribe[streamsGroup]) {
+		r.noteMembers(listed[name], streamsMembers(group), kerr.ErrorForCode(group.ErrorCode))
+	}
+	for _, groups := range r.byTopic {
+		for name, reader := range groups {
+			reader.shares = typeOf(listed[name]) == shareGroup
+		}
 	}
 	return r
+}
+
+// describeStreamsGroups asks the coordinators, which the library does not find for this request.
+func (c *cluster) describeStreamsGroups(
+	ctx context.Context, r *readers, listed kadm.ListedGroups, names []string,
+) map[string]kmsg.StreamsGroupDescribeResponseGroup {
+	byCoordinator := map[int32][]string{}
+	for _, name := range names {
+		byCoordinator[listed[name].Coordinator] = append(byCoordinator[listed[name].Coordinator], name)
+	}
+	described := map[string]kmsg.StreamsGroupDescribeResponseGroup{}
+	for coordinator, groups := range byCoordinator {
+		request := kmsg.NewPtrStreamsGroupDescribeRequest()
+		request.Groups = groups
+		answer, err := request.RequestWith(ctx, c.client.Broker(int(coordinator)))
+		if r.noteError(err); err != nil {
+			continue
+		}
+		for _, group := range answer.Groups {
+			described[group.Group] = group
+		}
+	}
+	return described
 }
 
 // describeEach makes no request without groups, because the library would then describe all.

@@ -41,6 +41,7 @@ func TestServer(t *testing.T) {
 	t.Run("retention", u.testRetention)
 	t.Run("a load leaves unread messages", u.testUnreadMessages)
 	t.Run("used topics", func(t *testing.T) { u.testUsedTopics(t, drawTopics(t, 15, 19)) })
+	t.Run("groups on the list", u.testGroupsOnTheList)
 	t.Run("request size", u.testRequestSize)
 	t.Run("raised message size", u.testRaisedMessageSize)
 	t.Run("produce timeout", func(t *testing.T) { testProduceTimeout(t, u.server) })

@@ -25,14 +25,18 @@ type position struct {
 	group  string
 	active bool
 	unseen string // why a reader may be anywhere, or ""
+	hidden bool   // that is because the server has not told of all groups
 }
 
 var noReader = position{offset: unlimited}
 
 // slowestAt puts a group at the start unless it has committed an offset that the log has. The log must be newer than the readers.
 func (v *survey) slowestAt(log partitionLog) position {
-	if why := cmp.Or(v.readers.whyUncommitted(log.topic), v.neverSeen); why != "" {
+	if why := v.readers.whyUnproved(log.topic); why != "" {
 		return position{unseen: why}
+	}
+	if v.neverSeen != "" {
+		return position{unseen: v.neverSeen, hidden: true}
 	}
 	slowest := noReader
 	for _, group := range v.readers.groupsOf(log.topic) {
@@ -67,14 +71,17 @@ func (v *survey) renewReaders(ctx context.Context) {
 	}
 }
 
-// whyUncommitted names a group that reads a topic and has no position there, or returns "".
-func (r *readers) whyUncommitted(topic string) string {
+// whyUnproved names a group that may read a topic and has no proved position there, or returns "".
+func (r *readers) whyUnproved(topic string) string {
 	for _, group := range r.groupsOf(topic) {
-		if len(r.byTopic[topic][group].committed) == 0 {
+		switch reader := r.byTopic[topic][group]; {
+		case reader.shares:
+			return "the share group " + group + " does not tell which messages it has given up on"
+		case len(reader.committed) == 0:
 			return "the group " + group + " has not committed how far it has read"
 		}
 	}
-	return ""
+	return r.whyOffList()
 }
 
 // whyIncomplete returns why there may be further groups, or "".
@@ -125,7 +132,7 @@ func (v *survey) lookAtRetention(ctx context.Context, look *driver.Look) error {
 	}
 	for _, topic := range v.limited {
 		look.Rooms = append(look.Rooms, v.topics[topic].rooms(byTopic[topic])...)
-		if why := cmp.Or(v.readers.whyUncommitted(topic), v.readers.whyIncomplete()); why != "" {
+		if why := cmp.Or(v.readers.whyUnproved(topic), v.readers.whyIncomplete()); why != "" {
 			look.Doubt("the load pushes unread messages out of topic "+topic, why)
 		}
 		audit := func(ctx context.Context) (string, error) { return v.audit(ctx, byTopic[topic]) }
@@ -176,8 +183,11 @@ func (l *retainedLog) whyUnseen() string {
 }
 
 func (l *retainedLog) furtherHint() string {
-	if l.slowest.group == "" {
+	switch {
+	case l.slowest.hidden:
 		return ", or let the user describe the cluster and the offsets of all groups"
+	case l.slowest.group == "":
+		return ", or raise retention.bytes"
 	}
 	return ", let the group " + l.slowest.group + " catch up, or raise retention.bytes"
 }
@@ -203,5 +213,9 @@ func (v *survey) audit(ctx context.Context, logs []*retainedLog) (threat string,
 	if overfull.Load() == 0 {
 		return "", err
 	}
-	return fmt.Sprintf("topic %s is now so far beyond its retention.bytes that the server's next check can delete unread messages", logs[0].topic), nil
+	unread := "unread messages"
+	if why := logs[0].slowest.unseen; why != "" {
+		unread = "messages that may be unread, because " + why
+	}
+	return fmt.Sprintf("topic %s is now so far beyond its retention.bytes that the server's next check can delete %s", logs[0].topic, unread), nil
 }

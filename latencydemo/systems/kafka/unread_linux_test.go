@@ -27,6 +27,7 @@ type usedTopic struct {
 	sizes      [][]int   // of the values, by partition and offset
 	committed  [][]int64 // by group and partition; 0 is left out, as by a group that has not come to that partition
 	member     bool      // the first group has one
+	newcomer   newcomer  // a further group, or ""
 	header     int       // bytes
 	codec      kgo.CompressionCodec
 	batch      int32 // bytes
@@ -43,6 +44,9 @@ type usedTopic struct {
 
 // firstUnread returns the offset of the slowest group.
 func (u *usedTopic) firstUnread(partition int) int64 {
+	if u.newcomer != "" {
+		return 0
+	}
 	first := int64(len(u.sizes[partition]))
 	for _, group := range u.committed {
 		first = min(first, group[partition])
@@ -63,13 +67,13 @@ func (u *usedTopic) mostBytes(from func(partition int) int64, overhead int) (mos
 }
 
 // drawTopic gives three seeds of five a load that is close to the limit, and the others one that must run.
-func drawTopic(t *testing.T, seed uint64) *usedTopic {
+func drawTopic(t *testing.T, seed uint64, late newcomer) *usedTopic {
 	random := rand.New(rand.NewPCG(seed, 0))
 	between := func(least, most float64) float64 { return least + (most-least)*random.Float64() }
 	oneOf := func(choices ...int) int { return choices[random.IntN(len(choices))] }
 	codecs := []kgo.CompressionCodec{kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
 	u := &usedTopic{
-		name: fmt.Sprint("drawn-", seed), sizes: make([][]int, oneOf(1, 3, 8, 8)), committed: make([][]int64, 1+random.IntN(3)),
+		name: fmt.Sprint("drawn-", seed, late), newcomer: late, sizes: make([][]int, oneOf(1, 3, 8, 8)), committed: make([][]int64, 1+random.IntN(3)),
 		member: random.IntN(4) == 0, header: oneOf(0, 0, 40, 400), codec: kgo.NoCompression(), batch: int32(oneOf(40_000, 100_000)),
 		segment: oneOf(100_000, 200_000, 1<<20), properties: "segment.ms=1000", load: caseWith(t, ""),
 	}
@@ -178,6 +182,9 @@ func (u *usedTopic) fill(t *testing.T, n *neighbour) {
 	if u.member {
 		n.join(t, u.name+"-0", u.name)
 	}
+	if u.newcomer != "" {
+		n.arrive(t, u.newcomer, u.name+"-late", u.name)
+	}
 }
 
 // lost reads the topic back, and returns how many unread messages it lacks.
@@ -225,7 +232,17 @@ func (n *neighbour) awaitRetention(t *testing.T) {
 
 func drawTopics(t *testing.T, from, to uint64) (topics []*usedTopic) {
 	for seed := from; seed < to; seed++ {
-		topics = append(topics, drawTopic(t, seed))
+		topics = append(topics, drawTopic(t, seed, ""))
+	}
+	return topics
+}
+
+// drawNewcomers returns so many topics for each newcomer. Their loads are close to the limit.
+func drawNewcomers(t *testing.T, each uint64) (topics []*usedTopic) {
+	for i, late := range []newcomer{streamsApp, awaitsAssignment, awaitsMembers} {
+		for round := range each {
+			topics = append(topics, drawTopic(t, 5*(3*round+uint64(i)), late))
+		}
 	}
 	return topics
 }

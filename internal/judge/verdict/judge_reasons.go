@@ -14,6 +14,7 @@ import (
 	"felix/internal/plan/crowded"
 	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
 )
 
@@ -248,10 +249,13 @@ func coveredBy(examined []examinedCase) (covered []string) {
 func serverCPUsIn(examined []examinedCase) (counts []int) {
 	for i := range examined {
 		for _, p := range examined[i].validPairs {
-			counts = append(counts, p.Base.Server().UsableCPUs(), p.Head.Server().UsableCPUs())
+			for _, r := range []*runrecord.Record{p.Base, p.Head} {
+				if n := r.Server().UsableCPUs(); n > 0 {
+					counts = append(counts, n)
+				}
+			}
 		}
 	}
-	counts = slices.DeleteFunc(counts, func(n int) bool { return n == 0 }) // unknown
 	slices.Sort(counts)
 	return slices.Compact(counts)
 }

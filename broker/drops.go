@@ -107,10 +107,11 @@ func (s *stream) reportIngressDrop(why reason, msgs uint64) {
 type notices struct {
 	wanted bool // the client has asked for notices; immutable
 
-	untold   bool   // a count has risen since the last notice, or caughtUp is set
-	caughtUp bool   // the next notice ends a paced replay
-	known    uint64 // the client can tell the fate of each message below this offset
-	holeEnd  uint64 // the offset that follows the newest dropped message
+	untold      bool   // a count has risen since the last notice, or caughtUp is set
+	caughtUp    bool   // the next notice ends a paced replay
+	overtakenAt uint64 // and says this with it
+	known       uint64 // the client can tell the fate of each message below this offset
+	holeEnd     uint64 // the offset that follows the newest dropped message
 
 	ingressBefore uint64 // stream.lostAtIngress when the subscription began
 	ingress       uint64 // its rise since then
@@ -166,9 +167,10 @@ func (s *subscription) writeNotice(end bool) {
 		DroppedQueue:   s.queue.dropped,
 		DroppedWriter:  s.outbox.dropped,
 		CaughtUp:       n.caughtUp,
+		OvertakenAt:    n.overtakenAt,
 		End:            end,
 	}
-	n.caughtUp = false
+	n.caughtUp, n.overtakenAt = false, 0
 	s.unlock()
 	began := s.now()
 	_, err := s.send.Write(wire.AppendMessage(nil, notice))

@@ -61,6 +61,12 @@ func (r *ring) overLimit() bool {
 	return newerPayloads >= uint64(r.capacity) || r.bytes.Load() > r.maxBytes
 }
 
+// mayEvictFor reports whether append may have to drop a batch for b.
+func (r *ring) mayEvictFor(b *batch) bool {
+	stored := r.next - r.heldFrom()
+	return stored+uint64(b.count) > uint64(r.capacity) || r.bytes.Load()+max(b.bufferBytes(), packBytes) > r.maxBytes
+}
+
 // evict drops the oldest batch and returns the size of its buffer, or 0 if the ring is empty.
 func (r *ring) evict() int64 {
 	if r.batches.Len() == 0 {

@@ -28,6 +28,8 @@ type stream struct {
 	subs       []*subscription
 	offsetSubs int // number of subs that want offsets in their event frames
 
+	newCursors bool // a subscription may have a cursor that has not been told to holdOld
+
 	abandoned         bool // set by abandon: nothing more is published
 	subsWhenAbandoned int  // len(subs) when abandon was first called
 
@@ -57,6 +59,9 @@ func newStream(b *Broker, id uint64, scope wire.Scope, t *tenantUse) *stream {
 // room for it. w.ready is then called once no subscription blocks the batch.
 func (s *stream) publish(b *batch, w *waiter) (parked bool) {
 	s.mu.Lock()
+	for s.newCursors && s.ringMayEvictFor(b) {
+		s.warnCursors()
+	}
 	if s.abandoned {
 		deliveries := uint64(b.count * s.subsWhenAbandoned)
 		s.mu.Unlock()
@@ -77,6 +82,22 @@ func (s *stream) publish(b *batch, w *waiter) (parked bool) {
 	s.broker.shrinkRings(s)
 	s.broker.traceFanout(b)
 	return offerToAll(subs, b, w)
+}
+
+// ringMayEvictFor reports whether publishing b may make the ring forget a batch. The caller must hold s.mu.
+func (s *stream) ringMayEvictFor(b *batch) bool {
+	return s.ring.mayEvictFor(b) || s.broker.ringTotal.Load()+b.bufferBytes() > s.broker.cfg.RingMaxBytesTotal
+}
+
+// warnCursors lets the cursors hold what they still need of the ring. The caller must hold s.mu, which is released meanwhile.
+func (s *stream) warnCursors() {
+	s.newCursors = false
+	subs := s.subs
+	s.mu.Unlock()
+	defer s.mu.Lock()
+	for _, sub := range subs {
+		sub.holdOld()
+	}
 }
 
 // mostWantOffsets reports whether at least half of the subscriptions want offsets in their event
@@ -149,6 +170,7 @@ func (s *stream) subscribe(sub *subscription, start *wire.Start) error {
 			return &cursorError{Reason: wire.CursorTooOld, Requested: offset, Available: from}
 		}
 		offset = from
+		s.newCursors = s.newCursors || sub.cursor != nil
 	}
 	sub.firstOffset = offset
 	sub.notices.known = offset
@@ -240,6 +262,8 @@ type tenantUse struct {
 
 	subscribers *totalShare   // the tenant's share of Config.SubscriberQueueMaxBytesTotal
 	budgetDrops atomic.Uint64 // messages that were dropped because that total was reached
+
+	replaysHold atomic.Bool // under PolicyBlock, batches may be held for a cursor; see releaseReplayHolds
 
 	ringBytes atomic.Int64 // memory that the replay rings of the tenant's streams use
 

@@ -58,7 +58,7 @@ type subscription struct {
 	idle       bool // the writer waits for work and has not been woken
 	wakeOthers bool // other subscriptions may be waiting for memory just released; see unlock
 
-	cursor  *cursor // nil unless the subscription is behind in the ring; see subscription_replay.go
+	cursor  *cursor // nil unless the subscription is catching up; see subscription_replay.go
 	queue   queue
 	outbox  outbox
 	group   writeGroup
@@ -195,6 +195,7 @@ func (s *subscription) end() {
 		return
 	}
 	s.ended = true
+	s.letGoOfOld()
 	s.cursor = nil
 	s.discardQueue()
 	s.discardOutbox()
@@ -219,7 +220,7 @@ func (s *subscription) discardQueue() {
 	for q.items.Len() > 0 {
 		s.letGo(q.pop())
 	}
-	q.msgs, q.inRing = 0, 0
+	q.msgs, q.untaken = 0, 0
 }
 
 // discardOutbox empties the outbox and returns its memory.

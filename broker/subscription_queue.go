@@ -12,7 +12,7 @@ import (
 //
 // Batches leave in this order: first replay, then items. A blocked batch must move to items before
 // it can leave. The subscription holds the batches in replay and items (see holdings), and the queue has a
-// reference to the blocked one.
+// reference to the blocked one. While the subscription has a cursor, only that takes batches from items, and puts them into replay.
 //
 // The queue knows only its own limits. The subscription applies the policy, and charges the batches
 // to the memory budget that all subscriptions share; see subscription.offer.
@@ -22,12 +22,12 @@ type queue struct {
 	maxBytes int64 // maximum total frame size of items
 	policy   Policy
 
-	// replay holds the batches that were taken from the ring, to which capacity and maxBytes do not apply.
-	replay []queued
-	inRing uint64             // messages that the subscription's cursor has yet to take from the ring
-	items  fifo.Queue[*batch] // batches published since the subscription began
-	bytes  int64              // total frame size of items
-	msgs   uint64             // messages in replay, inRing, items and blocked
+	// replay holds the batches that a cursor or a lossless replay has taken, to which capacity and maxBytes do not apply.
+	replay  []queued
+	untaken uint64             // messages that the subscription's cursor has yet to take, from the ring or from items
+	items   fifo.Queue[*batch] // batches published since the subscription began
+	bytes   int64              // total frame size of items
+	msgs    uint64             // messages in replay, untaken, items and blocked, each once
 
 	// blocked is the batch that is waiting for room under PolicyBlock, or nil. There is at most
 	// one, because a stream publishes one batch at a time.
@@ -39,7 +39,7 @@ type queue struct {
 	// Statistics since the subscription began.
 	published  uint64        // messages that were offered or replayed
 	replayed   uint64        // messages that were published before the subscription
-	admitted   uint64        // messages that entered replay, inRing or items
+	admitted   uint64        // messages that entered replay, untaken or items
 	dropped    uint64        // messages that the policy dropped
 	blockedFor time.Duration // total of the waits that have ended
 	highItems  int           // high-water mark of items.Len()
@@ -57,15 +57,20 @@ func (q *queue) hasRoom(size int64) bool {
 
 // empty reports whether no message waits here, not even in a blocked batch.
 func (q *queue) empty() bool {
-	return q.items.Len() == 0 && len(q.replay) == 0 && q.inRing == 0 && q.blocked == nil
+	return q.items.Len() == 0 && len(q.replay) == 0 && q.untaken == 0 && q.blocked == nil
 }
 
 // push adds a batch that the subscription holds.
 func (q *queue) push(b *batch) {
-	q.items.Push(b)
-	q.bytes += b.frameBytes()
 	q.msgs += uint64(b.count)
 	q.admitted += uint64(b.count)
+	q.keep(b)
+}
+
+// keep is push for a batch whose messages are already counted, as untaken.
+func (q *queue) keep(b *batch) {
+	q.items.Push(b)
+	q.bytes += b.frameBytes()
 	q.highItems = max(q.highItems, q.items.Len())
 	q.highBytes = max(q.highBytes, q.bytes)
 }
@@ -88,8 +93,13 @@ func (q *queue) popNewestReplayed() queued {
 
 // removed updates the sums for a batch that has left items, and returns it.
 func (q *queue) removed(b *batch) *batch {
-	q.bytes -= b.frameBytes()
 	q.msgs -= uint64(b.count)
+	return q.unkept(b)
+}
+
+// unkept is removed for a batch whose messages stay untaken.
+func (q *queue) unkept(b *batch) *batch {
+	q.bytes -= b.frameBytes()
 	return b
 }
 
@@ -98,7 +108,7 @@ func (q *queue) front() (e queued, ok bool) {
 	switch {
 	case len(q.replay) > 0:
 		return q.replay[0], true
-	case q.items.Len() > 0:
+	case q.items.Len() > 0 && q.untaken == 0:
 		return queued{batch: *q.items.Front()}, true
 	}
 	return queued{}, false
@@ -191,7 +201,8 @@ func (e queued) itemBytes() int {
 func (s *subscription) offer(b *batch, w *waiter) {
 	s.mu.Lock()
 	defer s.unlock()
-	if s.cursor != nil && s.leaveInRing(b) {
+	if s.cursor != nil && !s.catchUp() {
+		s.offerToCursor(b)
 		return
 	}
 	if s.outbox.spared {
@@ -305,6 +316,7 @@ func (s *subscription) admitBlocked() {
 		return
 	}
 	if !s.hold(b, func(size int64) bool { return s.memory.takeOrWait(s, size) }) {
+		s.stream.tenant.releaseReplayHolds()
 		return
 	}
 	q.push(b)

@@ -4,32 +4,38 @@ import (
 	"math"
 	"time"
 
+	"felix/internal/felix/lag"
 	"felix/internal/felix/wire"
 )
 
-// A cursor is the place in the ring of a subscription that began with earlier messages. Until the subscription has
-// caught up, new batches wait for it in the ring and not in its queue. So it holds little memory, holds up no
-// publisher, and loses only what the ring has forgotten.
+// A cursor is the place in its stream of a subscription that began with earlier messages and has not caught up. It has two
+// sources. New batches are held for it as for a live subscription (subscription_replay_held.go). The ring has what is older, or
+// has found no room there. So it holds up no publisher, and loses only what is in neither.
 //
 // A cursor is guarded by subscription.mu. Except for noteProgress and claimForCursor, the methods here need that lock to be held.
 type cursor struct {
-	next     uint64 // the offset of the next message to take; queue.inRing messages follow it
+	next     uint64 // the offset of the next message to take; queue.untaken messages follow it
 	offered  uint64 // the offset after the last batch that was offered, which the ring gets a little earlier
 	claiming bool   // claimForCursor is running or planned
 	starved  bool   // the total budget has had no room since it last ran the feeder
 	rewound  bool   // it has given batches back, and takes none while a write lasts
+	trend    lag.Trend
+
+	old    []queued // held batches that come before queue.items, without a gap among them
+	warned bool     // holdOld has filled old
 
 	// For a client that sets the pace, in the unit of wire.ReplayCost.
+	window   uint64 // 0 if it does not, or no longer
 	sent     uint64
-	taken    uint64 // the highest of the client's reports
-	waitedAt uint64 // likewise
-	level    uint64 // sent when the cursor first reached the end of the ring after a wait for the client
+	reported wire.ReplayProgress // the highest numbers of the client's reports
+	owed     uint64              // what a live subscription that reads like this one would have left unread
+	level    uint64              // sent when the cursor first reached the end of the stream after a wait for the client
 }
 
 const (
 	notLevel = math.MaxUint64 // cursor.level until then
 
-	// A cursor takes replayStepBytes from the ring at a time, unless replayAheadBytes are still unwritten.
+	// A cursor takes replayStepBytes at a time, and nothing from the ring while replayAheadBytes are still unwritten.
 	replayStepBytes  = 64 << 10
 	replayAheadBytes = 192 << 10
 
@@ -48,7 +54,7 @@ func (s *subscription) beginReplay(offset uint64) (from uint64) {
 		offset = s.keepReplay(offset)
 		q.expect(r.next - offset)
 	} else {
-		s.cursor = &cursor{next: offset, offered: r.next, level: notLevel}
+		s.cursor = &cursor{next: offset, offered: r.next, window: s.replayWindow, level: notLevel}
 		s.followRing()
 		s.takeStep(r.from(offset, replayStepBytes)) // the very next publish may evict the oldest batch
 	}
@@ -85,54 +91,77 @@ func releaseAll(entries []queued) {
 	}
 }
 
-// followRing counts what the ring has gained, and skips what it has forgotten. The caller also holds the stream's lock.
+// followRing counts what the ring has gained, and skips what neither source has. The caller also holds the stream's lock.
 func (s *subscription) followRing() {
 	c, q, r := s.cursor, &s.queue, &s.stream.ring
-	q.expect(r.next - c.next - q.inRing)
-	if held := r.heldFrom(); c.next < held {
-		s.reportHole(dropForgotten, c.next, held)
-		q.dropped += held - c.next
-		q.msgs -= held - c.next
-		c.next = held
-		s.work.Signal() // a drain may have waited for these
+	q.expect(r.next - c.next - q.untaken)
+	q.untaken = r.next - c.next
+	available := min(r.heldFrom(), c.offered)
+	if e, ok := s.oldestHeld(); ok {
+		available = min(available, e.start())
 	}
-	q.inRing = r.next - c.next
+	s.skipTo(available, dropForgotten)
 }
 
-// takeStep queues the first of the entries that fit the tenant's memory, and releases the references to all.
-func (s *subscription) takeStep(entries []queued) {
+// skipTo drops the messages from the cursor up to an offset, if that is ahead.
+func (s *subscription) skipTo(offset uint64, cause dropCause) {
 	c, q := s.cursor, &s.queue
-	kept := 0
-	for ; kept < len(entries) && s.tryHold(entries[kept].batch); kept++ {
-		e := entries[kept]
-		c.next = e.nextOffset()
-		c.sent += wire.ReplayCost(e.msgs(), uint64(e.payloadBytes()))
-		q.inRing -= e.msgs()
+	if c.next >= offset {
+		return
+	}
+	s.reportHole(cause, c.next, offset)
+	lost := offset - c.next
+	q.dropped += lost
+	q.msgs -= lost
+	q.untaken -= lost
+	c.next = offset
+	s.work.Signal() // a drain may have waited for these
+}
+
+// take moves the cursor past e, which the subscription holds, and queues it.
+func (s *subscription) take(e queued) {
+	c, q := s.cursor, &s.queue
+	c.next = e.nextOffset()
+	c.sent += wire.ReplayCost(e.msgs(), uint64(e.payloadBytes()))
+	q.untaken -= e.msgs()
+	q.replay = append(q.replay, e)
+}
+
+// takeStep takes the first of the ring's entries that fit the tenant's memory, and releases the references to all.
+func (s *subscription) takeStep(entries []queued) {
+	s.queue.replay = make([]queued, 0, len(entries))
+	for _, e := range entries {
+		if !s.tryHold(e.batch) {
+			break
+		}
+		s.take(e)
 	}
 	releaseAll(entries)
-	clear(entries[kept:])
-	q.replay = entries[:kept]
+	s.letGoOfPassed()
 }
 
-// advanceCursor refills an empty queue from the ring. If it returns false, whatever the cursor waits for will rerun the feeder.
+// advanceCursor refills an empty queue.replay. If it returns false, whatever the cursor waits for will rerun the feeder.
 func (s *subscription) advanceCursor() bool {
 	c := s.cursor
 	switch {
-	case s.queue.inRing == 0:
+	case s.queue.untaken == 0:
 		c.level = min(c.level, c.sent)
-	case s.replayWindow > 0 && c.sent-c.taken >= s.replayWindow && !s.draining:
+	case s.waitsForClient():
 		c.level = notLevel
+	case s.nextIsHeld():
+		s.takeHeld()
+		return true
 	case s.egress >= replayAheadBytes, c.rewound && !s.group.empty():
 		s.beginStall()
 		return false
 	default:
 		c.rewound = false
-		entries := s.lookInRing(replayStepBytes)
-		if s.takeStep(entries); len(entries) == 0 || len(s.queue.replay) > 0 {
+		before, entries := c.next, s.lookInRing(replayStepBytes)
+		if s.takeStep(entries); c.next > before {
 			return true
 		}
-		c.starved = true
-		if !c.claiming {
+		c.starved = len(entries) > 0 // or else the batch is too large for the ring, and about to be offered
+		if c.starved && !c.claiming {
 			c.claiming = true
 			time.AfterFunc(0, s.claimForCursor)
 		}
@@ -141,8 +170,19 @@ func (s *subscription) advanceCursor() bool {
 	return false
 }
 
+// waitsForClient reports whether the cursor is as far ahead of the application as it may be. That is a window, and on top of it
+// the room that new messages would take at a live subscription: in the client's queue or, if that blocks, in QUIC's window.
+func (s *subscription) waitsForClient() bool {
+	c := s.cursor
+	room := min(c.reported.Taken+c.owed, c.sent)
+	if s.sheds {
+		room = min(room, max(c.reported.Taken, c.reported.Accepted))
+	}
+	return c.window > 0 && c.sent-room >= c.window && !s.draining
+}
+
 // rewind takes the place of dropping e, the newest batch that the cursor has taken. It returns false if the cursor has since passed
-// messages that the ring has forgotten, and so e too.
+// messages that are lost.
 func (s *subscription) rewind(e queued) bool {
 	c, q := s.cursor, &s.queue
 	c.sent -= wire.ReplayCost(e.msgs(), uint64(e.payloadBytes()))
@@ -154,7 +194,7 @@ func (s *subscription) rewind(e queued) bool {
 		return false
 	}
 	c.next = e.start()
-	q.inRing += e.msgs()
+	q.untaken += e.msgs()
 	q.msgs += e.msgs()
 	return true
 }
@@ -171,7 +211,9 @@ func (s *subscription) claimForCursor() {
 	next := s.lookInRing(1)
 	defer releaseAll(next)
 	if len(next) > 0 && !s.memory.fitsAfterFreeing(s.costOf(next[0].batch), 0) {
-		s.claimRoom(next[0].batch)
+		if !s.claimMemory(next[0].batch) {
+			s.makeWayForRing(next[0].batch)
+		}
 	}
 	before := c.next
 	c.starved = false
@@ -190,20 +232,10 @@ func (s *subscription) lookInRing(maxBytes int64) []queued {
 	s.stream.mu.Lock()
 	defer s.stream.mu.Unlock()
 	s.followRing()
-	return s.stream.ring.from(s.cursor.next, maxBytes)
-}
-
-// leaveInRing takes note of a batch that is offered. It returns false if the subscription has caught up and must queue it.
-func (s *subscription) leaveInRing(b *batch) bool {
-	if s.catchUp() {
-		return false
+	if s.cursor.next < s.stream.ring.heldFrom() {
+		return nil
 	}
-	s.cursor.offered = b.nextOffset()
-	s.stream.mu.Lock()
-	s.followRing()
-	s.stream.mu.Unlock()
-	s.feed()
-	return true
+	return s.stream.ring.from(s.cursor.next, maxBytes)
 }
 
 // noteProgress takes a report of the client. It locks the subscription.
@@ -211,8 +243,13 @@ func (s *subscription) noteProgress(m wire.ReplayProgress) {
 	s.mu.Lock()
 	defer s.unlock()
 	if c := s.cursor; c != nil {
-		c.taken = max(c.taken, min(m.Taken, c.sent))
-		c.waitedAt = max(c.waitedAt, min(m.WaitedAt, c.sent))
+		r := &c.reported
+		taken := max(r.Taken, min(m.Taken, c.sent))
+		c.owed -= min(c.owed, taken-r.Taken)
+		r.Taken = taken
+		r.WaitedAt = max(r.WaitedAt, min(m.WaitedAt, c.sent))
+		r.Accepted = max(r.Accepted, min(m.Accepted, c.sent))
+		r.Messages = max(r.Messages, m.Messages)
 		s.catchUp()
 		s.feed()
 	}
@@ -221,15 +258,21 @@ func (s *subscription) noteProgress(m wire.ReplayProgress) {
 // catchUp ends the replay if nothing of it stands in the way of new messages, and reports whether it has. Where the
 // client sets the pace, its application must have run out of messages since the cursor was level with the ring.
 func (s *subscription) catchUp() bool {
-	c, paced := s.cursor, s.replayWindow > 0
+	c := s.cursor
 	atEnd := s.queue.empty() && c.next == c.offered && s.outbox.frames.Len() == 0
-	if !atEnd || paced && c.waitedAt < c.level {
+	if !atEnd || c.window > 0 && c.reported.WaitedAt < c.level {
 		return false
 	}
+	s.endPace()
 	s.cursor = nil
-	if paced {
+	return true
+}
+
+// endPace tells a client that sets the pace that it does so no longer.
+func (s *subscription) endPace() {
+	if s.cursor.window > 0 {
+		s.cursor.window = 0
 		s.notices.caughtUp = true
 		s.requestNotice()
 	}
-	return true
 }

@@ -53,8 +53,13 @@ func (s *subscription) lags(now time.Duration) bool {
 // claimRoom makes subscriptions shed if only the total budget keeps b out of the queue, and reports whether there is room now.
 // The caller must hold s.mu, which claimRoom releases meanwhile.
 func (s *subscription) claimRoom(b *batch) bool {
+	return s.queue.hasRoom(b.frameBytes()) && s.claimMemory(b)
+}
+
+// claimMemory is claimRoom for a batch to which the limits of the queue do not apply.
+func (s *subscription) claimMemory(b *batch) bool {
 	q := &s.queue
-	if q.policy == PolicyBlock || !q.hasRoom(b.frameBytes()) {
+	if q.policy == PolicyBlock {
 		return false
 	}
 	now := s.now()
@@ -161,7 +166,7 @@ func (s *subscription) shedTo(level int64, c claim) {
 
 // canShed reports whether shedTo has something to give up. The caller must hold s.mu.
 func (s *subscription) canShed() bool {
-	return s.groupCopied.Load() || s.queue.items.Len() > 0 || len(s.queue.replay) > 0 || s.outbox.frames.Len() > 0
+	return s.groupCopied.Load() || s.heldForCursor() > 0 || s.queue.items.Len() > 0 || len(s.queue.replay) > 0 || s.outbox.frames.Len() > 0
 }
 
 // shedOne drops a batch of the queue or a frame of the outbox: the oldest under PolicyDropOld, and otherwise the newest. The total
@@ -172,6 +177,8 @@ func (s *subscription) shedOne() {
 	var f frame
 	batches := s.evicted[:0]
 	switch {
+	case s.heldForCursor() > 0:
+		s.leaveOneToRing()
 	case len(q.replay) > 0:
 		batches = append(batches, q.popNewestReplayed())
 	case oldest && o.frames.Len() > 0:

@@ -47,10 +47,9 @@ type Subscription struct {
 	readAll     atomic.Bool // readLoop has ended
 
 	// Owned by readLoop while it runs, and otherwise guarded by nextMu.
-	in        *frameReader // reads frames from source
-	account   account
-	replaying bool // the queue drops nothing; see sparesReplay
-	series    wire.Series
+	in      *frameReader // reads frames from source
+	account account
+	series  wire.Series
 
 	nextMu      sync.Mutex // held during Next; guards the fields in this group
 	decoder     eventDecoder
@@ -68,10 +67,11 @@ type Subscription struct {
 
 	wakeups transport.WakeupMeter // counts wake-ups of the goroutine that reads the event stream
 
-	mu       sync.Mutex // guards the positions, stats and the contents of queue
+	mu       sync.Mutex // guards the positions, stats, replay and the contents of queue
 	position Position   // how far Next has come
 	told     Position   // position when Next last returned
 	stats    SubscriptionStats
+	replay   replayState
 }
 
 // Events holds the messages of one frame received from the broker, and says what was lost before them.
@@ -179,7 +179,7 @@ func (s *Subscription) readFrom(o opening) {
 	s.in = o.source.in
 	s.in.measure(&s.wakeups)
 	s.account = account{next: o.gap.BaseOffset, nextKnown: o.gap.HasOffset, mark: o.source.first.IngressMark, paced: o.source.pace != nil}
-	s.replaying = s.replaying || o.source.replayed > 0
+	s.beginReplay(o.source)
 }
 
 // enter makes Next go on with the frames of a new event stream. The caller holds s.nextMu.

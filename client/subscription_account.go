@@ -58,8 +58,8 @@ func (s *Subscription) takeNotice(n wire.EventNotice) (withoutOffset uint64) {
 	withoutOffset = increase(last.DroppedIngress, n.DroppedIngress)
 	s.account.mark += withoutOffset
 	if n.CaughtUp && s.account.paced {
-		s.source.Load().pace.end(nil)
-		s.account.paced, s.replaying = false, false
+		s.account.paced = false
+		s.endPacedReplay(n)
 	}
 	s.logDrop(checkpointIngress, withoutOffset)
 	s.logDrop(checkpointQueue, increase(last.DroppedQueue, n.DroppedQueue))
@@ -97,7 +97,7 @@ func (s *Subscription) countDelivered(sp span) {
 	s.stats.DeliveredMsgs += sp.messages
 	s.position.Offset, s.position.IngressMark = sp.end, sp.mark
 	if s.pace != nil {
-		s.pace.took(sp.cost)
+		s.pace.took(sp)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/quic-go/quic-go"
 
@@ -34,6 +35,8 @@ type eventConn struct {
 
 	brokerRunning context.Context // done when the broker has begun to stop
 	brokerStops   context.CancelFunc
+
+	replays atomic.Int64 // the paced ones
 
 	cache cacheState // the Client's cache requests share this connection
 }

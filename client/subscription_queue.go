@@ -49,6 +49,9 @@ type seam struct {
 	entry        entry
 }
 
+// pushed returns the number of frames that have entered the queue.
+func (q *frameQueue) pushed() uint64 { return q.popped + uint64(q.frames.Len()) }
+
 // atSeam reports whether a seam comes before the oldest frame.
 func (q *frameQueue) atSeam() bool { return len(q.seams) > 0 && q.seams[0].after <= q.popped }
 
@@ -57,7 +60,7 @@ func (s *Subscription) pushSeam(at seam) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	q := s.queue
-	at.after = q.popped + uint64(q.frames.Len())
+	at.after = q.pushed()
 	at.tail, q.tail = q.tail, span{}
 	q.seams = append(q.seams, at)
 	wake(q.changed)
@@ -74,7 +77,7 @@ func wake(waiter chan<- struct{}) {
 	}
 }
 
-// maxBytesAhead bounds the queue under PolicyBlock, and during a replay.
+// maxBytesAhead bounds the queue under PolicyBlock, and what a replay adds to a full one.
 const maxBytesAhead = 64 << 20
 
 // noticeStop has readAheadToEnd called, now or when Next returns. It does not wait for Next, because a wait for a
@@ -211,29 +214,45 @@ func (q *frameQueue) missPopped(sp span) {
 }
 
 // enqueue counts a frame that has arrived and queues a copy of it. If the queue is full, it drops
-// the oldest frame or the new one, as the policy says, and returns the number of its messages.
+// the oldest frame or the new one, as the policy says, and returns the number of dropped messages.
 func (s *Subscription) enqueue(header wire.Header, body []byte, ev *Events) (dropped uint64) {
 	arrived := s.account.spanOf(ev)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stats.countFrame(ev.Payloads)
+	q := s.queue
+	spared := s.replay.active && s.sparesReplay(ev)
 	switch {
-	case s.replaying && s.sparesReplay(ev), !s.queue.mustDrop():
+	case spared || !q.mustDrop():
 		s.pushCopy(header, body, arrived)
-		return 0
-	case s.queue.policy == PolicyDropOld:
-		oldest := s.popOldest()
-		putBuffer(oldest.body)
+	case q.policy == PolicyDropOld || s.frontIsStale():
+		oldest := s.dropOldest()
 		s.pushCopy(header, body, arrived)
-		s.queue.missPopped(oldest.span)
+		q.missPopped(oldest)
 		dropped = oldest.messages
+		for q.frames.Len() > q.capacity && s.frontIsStale() {
+			oldest = s.dropOldest()
+			q.missPopped(oldest)
+			dropped += oldest.messages
+		}
 	default:
-		s.queue.miss(arrived)
+		q.miss(arrived)
+		s.stats.DroppedFrames++
 		dropped = arrived.messages
 	}
-	s.stats.DroppedFrames++
+	if ev.BaseOffset < s.replay.overtakenAt {
+		s.replay.staleFrames = q.pushed()
+	}
 	s.stats.DroppedMsgs += dropped
 	return dropped
+}
+
+// dropOldest drops the oldest frame. The caller holds s.mu, and must count its messages as dropped and as missed.
+func (s *Subscription) dropOldest() span {
+	f := s.popOldest()
+	putBuffer(f.body)
+	s.stats.DroppedFrames++
+	return f.span
 }
 
 // pushCopy appends a copy of a frame to the queue. The caller holds s.mu. Copying under the lock is
@@ -322,6 +341,7 @@ func (s *Subscription) dequeue() (f queuedFrame, ok bool, endErr error) {
 	case q.frames.Len() > 0:
 		f = s.popOldest()
 		wake(q.taken)
+		s.noteRoom()
 	case q.tail.missed > 0:
 		f.span, q.tail = q.tail, span{}
 	default:

@@ -170,18 +170,19 @@ func TestUnreadReplaysLeaveRoom(t *testing.T) {
 // The reader begins after the ring has been replaced twice.
 func TestUnreadReplayAndPublishers(t *testing.T) {
 	const ring, size = 100, 50_000
-	const window = 84 // messages in the client's 4 MiB
 	for _, tt := range []struct {
-		name           string
-		broker         broker.Policy
-		client         Policy
-		wantPublishing bool
-		want           reading
+		name                   string
+		broker                 broker.Policy
+		client                 Policy
+		narrow, wantPublishing bool
+		want                   reading
 	}{
-		{"a dropping broker", broker.PolicyDropNew, PolicyDropNew, true, reading{window + ring, 2*ring - window}},
-		{"a dropping broker and a blocking client", broker.PolicyDropNew, PolicyBlock, true, reading{window + ring, 2*ring - window}},
-		{"a lossless broker", broker.PolicyBlock, PolicyDropNew, true, reading{window + ring, 2*ring - window}},
-		{"lossless at both ends", broker.PolicyBlock, PolicyBlock, false, reading{Got: 3 * ring}},
+		{"a dropping broker", broker.PolicyDropNew, PolicyDropNew, false, true, reading{Got: 3 * ring}},
+		{"a dropping broker and a blocking client", broker.PolicyDropNew, PolicyBlock, false, true, reading{Got: 3 * ring}},
+		{"a lossless broker", broker.PolicyBlock, PolicyDropNew, false, true, reading{Got: 3 * ring}},
+		{"a dropping broker and little room", broker.PolicyDropNew, PolicyDropNew, true, true, reading{Got: 2 * ring, Missed: ring}},
+		{"a lossless broker and little room", broker.PolicyBlock, PolicyDropNew, true, true, reading{Got: 2 * ring, Missed: ring}},
+		{"lossless at both ends", broker.PolicyBlock, PolicyBlock, true, false, reading{Got: 3 * ring}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			cfg := broker.Config{
@@ -190,8 +191,8 @@ func TestUnreadReplayAndPublishers(t *testing.T) {
 			}
 			change := func(c *Config) {
 				c.SubQueuePolicy, c.SubQueueCapacity = tt.client, 4
-				if tt.client != PolicyBlock || !tt.wantPublishing {
-					c.Transport.StreamRecvWindow = 256 << 10
+				if tt.narrow {
+					c.Transport.StreamRecvWindow, c.Transport.ConnRecvWindow = 256<<10, 1<<20
 				}
 			}
 			brokered(t, time.Millisecond, cfg, change, func(t *testing.T, b *broker.Broker, c *Client) {
@@ -213,6 +214,33 @@ func TestUnreadReplayAndPublishers(t *testing.T) {
 				if st.Published != 3*ring || st.Queued != 0 {
 					t.Errorf("the broker counts %+v", st)
 				}
+			})
+		})
+	}
+}
+
+// New messages are held for the replay, which nobody reads. Neither it nor the publisher may wait for ever for that memory.
+func TestHeldMessagesGiveWay(t *testing.T) {
+	const old, held, size = 100, 30, 50_000
+	for _, policy := range []broker.Policy{broker.PolicyDropNew, broker.PolicyDropOld, broker.PolicyBlock} {
+		t.Run(policy.String(), func(t *testing.T) {
+			cfg := broker.Config{AckOnCommit: true, SubscriberQueueMaxBytesTotal: 1 << 20, SubscriberQueuePolicy: policy, Streams: []Scope{otherStream}}
+			change := func(c *Config) {
+				c.SubQueueCapacity, c.Transport.StreamRecvWindow, c.Transport.ConnRecvWindow = 4, 256<<10, 1<<20
+			}
+			brokered(t, time.Millisecond, cfg, change, func(t *testing.T, b *broker.Broker, c *Client) {
+				ctx, from := within(t, time.Minute), newSource(t, c)
+				from.send(old, 1, size)
+				replay, live := must(c.Subscribe(ctx, demo, fromEarliest)), must(c.Subscribe(ctx, otherStream, SubscribeOptions{}))
+				pass(time.Second)
+				from.send(held, 1, size)
+				if bytes := b.Stats().SubscriberHeld; bytes < 900_000 {
+					t.Errorf("only %d bytes are held", bytes)
+				}
+				must(from.p.Publish(ctx, otherStream, [][]byte{make([]byte, 4*size)}, AckPerBatch))
+				wantReading(t, readUpTo(t, live, 1, 0), reading{Got: 1})
+				from.send(held, 1, size)
+				wantReading(t, readUpTo(t, replay, old+2*held, 0), reading{Got: old + 2*held})
 			})
 		})
 	}
@@ -359,4 +387,33 @@ func TestReplayOfAnEarlierRelease(t *testing.T) {
 		pass(time.Minute)
 		wantStory(t, s, "4 missed:2")
 	})
+}
+
+// Such a broker does not notice that the application is slower than the stream.
+func TestSlowReaderGivesUpAnUnpacedReplay(t *testing.T) {
+	const replayed, live, every, capacity = 10, 500, 10 * time.Millisecond, 4
+	script := func(f *fakeStream) {
+		f.subscribe()
+		f.send(wire.Subscribed{SubscriptionID: 1, Life: "a", Replayed: replayed})
+		s := f.open(1)
+		for offset := range uint64(replayed + live) {
+			if offset >= replayed {
+				pass(every)
+			}
+			s.Write(events(offset, "m"))
+		}
+		f.message() // until the client leaves
+	}
+	for _, policy := range []Policy{PolicyDropNew, PolicyDropOld} {
+		t.Run(policy.String(), func(t *testing.T) {
+			subscribing(t, script, func(c *Config) { c.SubQueuePolicy, c.SubQueueCapacity = policy, capacity }, func(t *testing.T, c *Client) {
+				s := must(c.Subscribe(within(t, time.Minute), demo, fromEarliest))
+				began := time.Now()
+				readUpTo(t, s, replayed+live, 2*every)
+				if behind := time.Since(began) - live*every; behind > (capacity+2)*2*every {
+					t.Errorf("the reader has ended %v behind the stream", behind)
+				}
+			})
+		})
+	}
 }

@@ -110,7 +110,7 @@ var prohibitions = []struct {
 	{from: []string{"latencydemo/internal/witness"}, to: everything,
 		why: "a witness shares no code with the bench"},
 	{from: []string{"broker", "broker/internal/...", "client/...", "internal/felix/transport"}, to: everything,
-		butTo: slices.Concat(small, []string{"broker/internal/...", "client/endpoint", "internal/felix/fifo", "internal/felix/wire", "internal/felix/transport", "internal/felix/rawcall"}),
+		butTo: slices.Concat(small, []string{"broker/internal/...", "client/endpoint", "internal/felix/fifo", "internal/felix/lag", "internal/felix/wire", "internal/felix/transport", "internal/felix/rawcall"}),
 		why:   "broker and client are libraries that know only the protocol"},
 	{from: []string{"broker/..."}, to: []string{"latencydemo/...", "presets", "internal/record/...", "internal/plan/...", "internal/session/..."},
 		why: "the system under test knows nothing of benchmarks"},

@@ -290,7 +290,9 @@ const (
 	fieldPaced
 	fieldTaken
 	fieldWaitedAt
+	fieldAccepted
 	fieldCaughtUp
+	fieldOvertakenAt
 
 	fieldCount // the number of fields above
 )
@@ -327,6 +329,8 @@ var fieldNames = [fieldCount]string{
 	fieldPaced:          "paced",
 	fieldTaken:          "taken",
 	fieldWaitedAt:       "waited_at",
+	fieldAccepted:       "accepted",
+	fieldOvertakenAt:    "overtaken_at",
 	fieldCaughtUp:       "caught_up",
 	fieldLife:           "life",
 	fieldSeries:         "series",

@@ -17,6 +17,9 @@ type EventNotice struct {
 	DroppedWriter uint64
 	// CaughtUp marks the end of a paced replay; see ReplayProgress.
 	CaughtUp bool
+	// OvertakenAt, unless it is 0, says with CaughtUp that the replay ends because the application is slower than the stream. The
+	// messages below this offset come at once, and the client should let them give way to newer ones.
+	OvertakenAt uint64
 	// End marks the last frame before a shutdown. The broker leaves the stream open, and the client
 	// stops it to confirm that it has read everything.
 	End bool
@@ -31,6 +34,7 @@ func (m EventNotice) appendFields(dst []byte) []byte {
 	dst = appendUintField(dst, fieldDroppedQueue, m.DroppedQueue)
 	dst = appendUintField(dst, fieldDroppedWriter, m.DroppedWriter)
 	dst = appendOptBoolField(dst, fieldCaughtUp, m.CaughtUp)
+	dst = appendOptCountField(dst, fieldOvertakenAt, m.OvertakenAt)
 	return appendOptBoolField(dst, fieldEnd, m.End)
 }
 
@@ -41,6 +45,7 @@ func parseEventNotice(d *decoder) EventNotice {
 		DroppedQueue:   d.uint64(fieldDroppedQueue),
 		DroppedWriter:  d.uint64(fieldDroppedWriter),
 		CaughtUp:       d.optBool(fieldCaughtUp),
+		OvertakenAt:    d.optCount(fieldOvertakenAt),
 		End:            d.optBool(fieldEnd),
 	}
 }

@@ -50,6 +50,8 @@ func TestMessageText(t *testing.T) {
 		{wire.Subscribed{SubscriptionID: 3, Life: "a", DroppedIngress: 2, Paced: true},
 			`{"type":"subscribed","subscription_id":3,"life":"a","offset":0,"dropped_ingress":2,"paced":true}`},
 		{wire.ReplayProgress{SubscriptionID: 3, Taken: 9, WaitedAt: 4}, `{"type":"replay_progress","subscription_id":3,"taken":9,"waited_at":4}`},
+		{wire.ReplayProgress{Accepted: 7, Messages: 2}, `{"type":"replay_progress","subscription_id":0,"taken":0,"waited_at":0,"accepted":7,"messages":2}`},
+		{wire.EventNotice{OvertakenAt: 5}, `{"type":"event_notice","offset":0,"dropped_ingress":0,"dropped_queue":0,"dropped_writer":0,"overtaken_at":5}`},
 		{wire.EventNotice{CaughtUp: true}, `{"type":"event_notice","offset":0,"dropped_ingress":0,"dropped_queue":0,"dropped_writer":0,"caught_up":true}`},
 		{wire.Subscribed{SubscriptionID: 3, Life: "a", Offset: 9}, `{"type":"subscribed","subscription_id":3,"life":"a","offset":9}`},
 		{wire.SubscribeCursorError{Reason: wire.CursorRestarted, Requested: 9, Life: "b"},

@@ -17,7 +17,8 @@ import (
 // read everything (for 25 s at most if ctx has no deadline), and closes all connections with
 // endpoint.CodeShutdown. If ctx leaves too little time, Shutdown discards the remaining messages and
 // its error matches the context's. If written messages may not have arrived, it matches ErrUnconfirmed.
-// A client that answers no packet for 3 s has left, as if it had closed its connection.
+// A client that has all its messages and answers no packet for 3 s has left, as if it had closed its connection. If
+// messages wait for a silent client, Shutdown gives them up after endpoint.Config.ProgressTimeout, or half of its time.
 //
 // discarded counts the lost deliveries: messages in a subscription's queues or in an unfinished
 // write, and messages of accepted publishes that were not fanned out. What was left for a subscriber
@@ -94,7 +95,9 @@ func (b *Broker) drain(ctx context.Context, open []*conn) error {
 	// subscription of another.
 	for _, c := range open {
 		c.stopReading()
-		watching.Go(func() { c.closeIfVanished(drained) })
+		subs := c.subscriptions()
+		noteArrivals(subs) // now, before the end of a subscription waits behind its messages
+		watching.Go(func() { c.closeIfVanished(subs, c.patience(ctx), drained) })
 	}
 	publishCtx, cancel := withFlushReserve(ctx)
 	defer cancel()
@@ -120,17 +123,30 @@ func (b *Broker) drain(ctx context.Context, open []*conn) error {
 }
 
 const (
-	// maxSilence is how long a client may leave the pings of a shutdown unanswered, besides the round trip.
+	// maxSilence is how long a client that has all its messages may be silent during a shutdown, besides the round trip.
 	maxSilence   = 3 * time.Second
 	pingInterval = 250 * time.Millisecond
 )
 
+// patience returns how long messages may wait for a silent client. It leaves half of the time to the subscribers that such
+// a client holds up.
+func (c *conn) patience(ctx context.Context) time.Duration {
+	patience := defaultConfirmTimeout / 2
+	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
+		patience = time.Until(deadline) / 2
+	}
+	if timeout := c.quic.ProgressTimeout(); timeout > 0 {
+		patience = min(patience, timeout)
+	}
+	return max(patience, maxSilence)
+}
+
 // closeIfVanished pings the client until done is closed, and closes the connection if the answers stop. Without
 // pings, a subscriber that is slow to read would be as silent as one whose process has exited.
-func (c *conn) closeIfVanished(done <-chan struct{}) {
-	received := c.quic.ConnectionStats().PacketsReceived
+func (c *conn) closeIfVanished(subs []*subscription, patience time.Duration, done <-chan struct{}) {
+	pulse := c.quic.Pulse()
 	// The silence is counted in pings and not by the clock, so that a pause of the broker is not held against the client.
-	for silence := time.Duration(0); silence < maxSilence+c.rtt(); {
+	for silence, limit := time.Duration(0), patience; silence < limit+c.rtt(); {
 		if !c.quic.Ping() {
 			return
 		}
@@ -142,8 +158,11 @@ func (c *conn) closeIfVanished(done <-chan struct{}) {
 			return
 		}
 		silence += pingInterval
-		if now := c.quic.ConnectionStats().PacketsReceived; now != received {
-			received, silence = now, 0
+		if now := c.quic.Pulse(); now != pulse {
+			pulse, silence = now, 0
+		}
+		if limit = patience; noteArrivals(subs) {
+			limit = maxSilence
 		}
 	}
 	c.vanished.Store(true)
@@ -151,10 +170,36 @@ func (c *conn) closeIfVanished(done <-chan struct{}) {
 	c.quic.CloseWithError(transport.CodeShutdown, errShuttingDown.Error())
 }
 
-// clientHasLeft reports whether the client has closed the connection without an error, or no longer answers.
-func (c *conn) clientHasLeft() bool {
-	ctx := c.quic.Context()
-	return clientIsDone(ctx) || c.vanished.Load() || errors.As(context.Cause(ctx), new(*quic.IdleTimeoutError))
+// subscriptions returns those that are live.
+func (c *conn) subscriptions() (subs []*subscription) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range c.subs {
+		if s != nil {
+			subs = append(subs, s)
+		}
+	}
+	return subs
+}
+
+// noteArrivals updates subscription.arrived, and reports whether the client has all the messages that it will ever be owed.
+func noteArrivals(subs []*subscription) (complete bool) {
+	complete = true
+	for _, s := range subs {
+		s.mu.Lock()
+		written, ended := s.written, s.ended
+		s.mu.Unlock()
+		if s.send.Acked() {
+			s.arrived.Store(written)
+		}
+		complete = complete && (ended && s.arrived.Load() == written || clientIsDone(s.send.Context()))
+	}
+	return complete
+}
+
+// hasVanished reports whether the connection has ended because the client no longer answered.
+func (c *conn) hasVanished() bool {
+	return c.vanished.Load() || errors.As(context.Cause(c.quic.Context()), new(*quic.IdleTimeoutError))
 }
 
 // withFlushReserve returns a context that ends before ctx does. A client that reads no acks, or a
@@ -269,12 +314,12 @@ func awaitConfirmations(ctx context.Context, subs []*subscription) error {
 	return nil
 }
 
-// writtenInDoubt returns the number of written messages, or 0 if the client has read them or wants no more.
+// writtenInDoubt returns the number of written messages, or 0 if the client has read them, has left with them or wants no more.
 // A client with notices stops the stream after the last one. Any other gets a FIN, and returns the
 // stream's credit when it has read that far. Credit does not name its stream, so all must be back.
 func (s *subscription) writtenInDoubt() uint64 {
 	c := s.conn
-	if clientIsDone(s.send.Context()) || c.clientHasLeft() {
+	if clientIsDone(s.send.Context()) || clientIsDone(c.quic.Context()) {
 		return 0
 	}
 	finished := errors.Is(context.Cause(s.send.Context()), quic.ErrStreamClosed)
@@ -283,6 +328,9 @@ func (s *subscription) writtenInDoubt() uint64 {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if c.hasVanished() && s.arrived.Load() == s.written {
+		return 0
+	}
 	return s.written
 }
 

@@ -93,6 +93,8 @@ type subscription struct {
 	inlineBuffer []byte
 	head         [eventHeadBytes + countBytes]byte
 
+	arrived atomic.Uint64 // the written messages that the client's QUIC is known to have; kept only during a shutdown
+
 	stopWatch func() bool   // cancels watch; returns false if the QUIC stream has already ended
 	watchDone chan struct{} // closed when watch has closed the subscription
 }
@@ -102,6 +104,7 @@ type sink interface {
 	Write([]byte) (int, error)
 	TryWriteAll([]byte) error // writes everything at once without waiting, or nothing
 	HasCredit() bool          // the client's flow-control windows have room
+	Acked() bool              // the client's QUIC has all that was written
 	Close() error
 	CancelWrite(quic.StreamErrorCode)
 	Context() context.Context

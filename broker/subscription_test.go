@@ -94,6 +94,7 @@ func (s *testSink) TryWriteAll(b []byte) error {
 	return nil
 }
 
+func (s *testSink) Acked() bool                      { return true }
 func (s *testSink) HasCredit() bool                  { return s.credit }
 func (s *testSink) Close() error                     { s.closed.Store(true); return nil }
 func (s *testSink) CancelWrite(quic.StreamErrorCode) { s.reset.Store(true) }

@@ -11,9 +11,10 @@ import (
 	"felix/internal/felix/wire"
 )
 
-// QUIC alone is slow to find that a connection is dead. It repeats a packet at doubling intervals, a ping can be too short
-// to draw a stateless reset, and a broker with a new key has none that counts. Silence proves nothing either: a broker that
-// was only frozen goes on without a loss. So a connection is given up only if it is silent while another one is answered.
+// QUIC alone is slow to find that a connection is dead. A ping can be too short to draw a stateless reset, and a broker with
+// a new key has none that counts. Silence proves nothing either: a broker that was only frozen goes on without a loss. So a
+// connection is given up only if it is silent while another one is answered. transport.Conn.Pulse says what counts as an
+// answer, and the transport itself closes a connection that is answered while its data is stuck.
 
 const (
 	// sentinelPing is as long as it can be if a client is to be back within 2 s, because every ping costs the broker CPU time.
@@ -261,8 +262,9 @@ func giveUp(ears []ear) {
 var callBytes = wire.AppendMessage(nil, wire.Auth{Token: string(make([]byte, 64))})[:64]
 
 // call makes the broker answer on conn. It begins a stream with callBytes, and resets it once they should have left. The
-// reset passes even a closed flow control window.
+// reset passes even a closed flow control window, and the ping a full congestion window.
 func call(conn *transport.Conn) {
+	defer conn.Ping()
 	if s, err := conn.OpenStream(); err == nil {
 		_ = s.TryWriteAll(callBytes)
 		time.AfterFunc(leastAnswerTime/2, func() { abandon(s) })
@@ -285,13 +287,13 @@ func answerTime(conn *transport.Conn) time.Duration {
 	return leastAnswerTime + 2*min(stats.SmoothedRTT, 4*stats.MinRTT)
 }
 
-// An ear notices whether a connection receives a packet.
+// An ear notices whether a connection shows a sign of life.
 type ear struct {
 	conn   *transport.Conn
 	before uint64
 }
 
-func listenTo(conn *transport.Conn) ear { return ear{conn, conn.ConnectionStats().PacketsReceived} }
+func listenTo(conn *transport.Conn) ear { return ear{conn, conn.Pulse()} }
 
 // Both heard and waits are false for a connection that has ended.
 func (e ear) heard() bool { return !hasEnded(e.conn) && listenTo(e.conn) != e }
@@ -301,10 +303,11 @@ func hasEnded(conn *transport.Conn) bool { return conn.Context().Err() != nil }
 
 func (l *link) listenToAll() []ear {
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.conns = slices.DeleteFunc(l.conns, hasEnded)
-	ears := make([]ear, len(l.conns))
-	for i, conn := range l.conns {
+	conns := slices.Clone(l.conns)
+	l.mu.Unlock() // Pulse can sleep
+	ears := make([]ear, len(conns))
+	for i, conn := range conns {
 		ears[i] = listenTo(conn)
 	}
 	return ears

@@ -20,7 +20,7 @@ import (
 // connection must go on working, and new ones must be refused.
 func TestExpiryWhileConnected(t *testing.T) {
 	// Without keep-alive packets, and with few checks of idle clients, the test can simulate a year in a moment.
-	silent := transport.Config{IdleTimeout: -1, KeepAlive: -1}
+	silent := transport.Config{IdleTimeout: -1, ProgressTimeout: -1, KeepAlive: -1}
 	inUse := func(t *testing.T, wait time.Duration, after func(t *testing.T, n *Net, cfg client.Config)) {
 		synctest.Test(t, func(t *testing.T) {
 			n := Start(t, broker.Config{AuthTimeout: 24 * time.Hour, FrameTimeout: 24 * time.Hour}, Options{Server: silent})

@@ -2,6 +2,7 @@ package brokertest
 
 import (
 	"context"
+	"errors"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -36,32 +37,38 @@ func (n *Net) mutableAccountant() (*accountant, *mutedHost) {
 	return n.accountant(cfg, nil), host
 }
 
-// A subscriber that had exited without a word held up a stop for all its time, and then made it fail.
+// A subscriber that had exited without a word held up a stop for all its time, and then made it fail. It does fail if
+// messages have not reached that subscriber.
 func TestShutdownDoesNotWaitForTheVanished(t *testing.T) {
 	const s = time.Second
 	for _, tt := range []struct {
-		name   string
-		absent time.Duration // before the stop
-		during func(*accountant, *mutedHost)
-		want   time.Duration
+		name    string
+		absent  time.Duration // before the stop
+		late    bool          // the messages are published after the subscriber has fallen silent
+		during  func(*accountant, *mutedHost)
+		want    time.Duration
+		wantErr error
 	}{
 		{name: "just left", absent: s, want: 3 * s},
 		{name: "left long ago", absent: 25 * s, want: 3 * s},
 		{name: "times out meanwhile", absent: 28500 * time.Millisecond, want: s},
-		{"leaves during the stop", 0, func(_ *accountant, h *mutedHost) { pass(5 * s); h.muted.Store(true) }, 8 * s},
-		{"slow reader", 0, func(a *accountant, _ *mutedHost) { pass(20 * s); a.read() }, 20 * s},
-		{"slow reader behind an outage", s, func(a *accountant, h *mutedHost) {
-			pass(2 * s)
+		{name: "left before its messages", absent: s, late: true, want: 10 * s, wantErr: broker.ErrUnconfirmed},
+		{name: "times out before its messages", absent: 28500 * time.Millisecond, late: true, want: s, wantErr: broker.ErrUnconfirmed},
+		{name: "leaves during the stop", during: func(_ *accountant, h *mutedHost) { pass(5 * s); h.muted.Store(true) }, want: 8 * s},
+		{name: "slow reader", during: func(a *accountant, _ *mutedHost) { pass(20 * s); a.read() }, want: 20 * s},
+		{name: "slow reader behind an outage", absent: s, late: true, want: 20 * s, during: func(a *accountant, h *mutedHost) {
+			pass(9 * s)
 			h.muted.Store(false)
-			pass(18 * s)
+			pass(11 * s)
 			a.read()
-		}, 20 * s},
+		}},
 	} {
 		run(t, tt.name, broker.Config{}, func(t *testing.T, n *Net) {
 			a, host := n.mutableAccountant()
-			host.muted.Store(tt.absent > 0)
+			host.muted.Store(tt.late)
 			n.Control(n.Dial()).Publish(Demo, "a", "b")
 			wait(100)
+			host.muted.Store(tt.absent > 0)
 			pass(tt.absent)
 			began, done := time.Now(), n.beginShutdown(25*s)
 			if tt.during != nil {
@@ -70,8 +77,8 @@ func TestShutdownDoesNotWaitForTheVanished(t *testing.T) {
 					t.Error("a living subscriber was cut off")
 				}
 			}
-			if err := <-done; err != nil || time.Since(began).Truncate(s) != tt.want {
-				t.Errorf("Shutdown = %v after %v, want nil after %v", err, time.Since(began), tt.want)
+			if err := <-done; !errors.Is(err, tt.wantErr) || time.Since(began).Truncate(s) != tt.want {
+				t.Errorf("Shutdown = %v after %v, want %v after %v", err, time.Since(began), tt.wantErr, tt.want)
 			}
 		})
 	}
@@ -89,8 +96,10 @@ func TestVanishedSubscriberBlocksNoOther(t *testing.T) {
 		settle()
 		got := make(chan uint64)
 		go func() { living.read(); got <- living.got }()
-		if discarded, err := n.Broker.Shutdown(context.Background()); discarded == 0 || err != nil {
-			t.Errorf("Shutdown = %d, %v, want the unsent deliveries and no error", discarded, err)
+		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second) // less than the broker would wait for one subscriber
+		defer cancel()
+		if discarded, err := n.Broker.Shutdown(ctx); discarded == 0 || errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Shutdown = %d, %v, want the unsent deliveries before the deadline", discarded, err)
 		}
 		if diff := cmp.Diff(uint64(sent), <-got); diff != "" {
 			t.Errorf("messages of the other subscriber (-want +got):\n%s", diff)

@@ -52,12 +52,11 @@ type Config struct {
 	// connections always share the listener's socket.
 	Shared *SharedSocket
 
-	// ProgressTimeout closes a connection whose full-size packets have not reached the peer for this
-	// long although the peer still responds. quic-go cannot recover from such an MTU black hole.
+	// ProgressTimeout closes a connection whose data has made no progress for this long, or for ten round trips if
+	// that is longer, although the peer answers its pings. quic-go cannot recover from such an MTU black hole.
 	// IsNoProgress recognizes the resulting error. The timeout applies only to connections that may
-	// send packets larger than 1200 bytes. If zero, 10 s; if negative, there is no timeout.
-	// On a connection that was quiet before, the detection can take up to a third longer. If the peer sends
-	// only pings, it can take twice as long, because until then the path looks like one that was cut.
+	// send packets larger than 1200 bytes. If zero, 10 s; if negative, nothing watches the data, and after a
+	// cut it can wait for as long again. On a connection that was quiet before, the detection can take up to 4 s longer.
 	ProgressTimeout time.Duration
 
 	// IdleTimeout closes a connection that has received nothing for this long. The smaller of the two

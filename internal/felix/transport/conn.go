@@ -22,6 +22,8 @@ type Conn struct {
 	cfg    Config
 	remote netip.AddrPort // the peer's address when the connection began
 	sock   *socket
+	loop   *runLoop // nil if quic-go lacks its fields
+	pulse  pulse
 
 	// Optional parts of the statistics.
 	peer      *peer      // the socket's counters for the remote address; nil if the socket has none
@@ -40,8 +42,11 @@ var connNumber atomic.Uint64 // source of connection IDs
 
 // newConn wraps an established connection. The caller must then call startAccepted or startDialled.
 func newConn(qc *quic.Conn, sock *socket, p *peer, cfg Config) *Conn {
+	loop, err := newRunLoop(qc)
+	warnOfField(cfg.Logger, err, "cannot follow the progress of data, so a cut lasts longer and an MTU black hole stalls for good")
 	return &Conn{
 		Conn:      qc,
+		loop:      loop,
 		id:        fmt.Sprintf("c%d", connNumber.Add(1)),
 		pair:      pairName(qc),
 		cfg:       cfg,
@@ -141,28 +146,23 @@ func (c *Conn) sampleUntilDone() {
 		monitorTick = monitorTicker.C
 	}
 
-	var (
-		progressTick  <-chan time.Time // stays nil without a watchdog
-		progress      *watchdog
-		progressTimer *time.Timer
-	)
-	if c.cfg.watched(c.sock) {
-		progress = newWatchdog(c.cfg.ProgressTimeout)
-		progressTimer = time.NewTimer(progress.interval())
-		defer progressTimer.Stop()
-		progressTick = progressTimer.C
+	progress := newWatchdog(c.cfg.ProgressTimeout)
+	progressTimer := time.NewTimer(progress.interval())
+	defer progressTimer.Stop()
+	if c.cfg.ProgressTimeout < 0 {
+		progressTimer.Stop()
 	}
 
 	for {
 		select {
 		case <-c.Context().Done():
 			return
-		case <-progressTick:
-			if stuck := progress.addSample(c.newWatchSample()); stuck {
+		case <-progressTimer.C:
+			if stuck := progress.watch(c); stuck && c.cfg.closesIfStuck() {
 				c.closeForNoProgress()
 				return
 			}
-			progressTimer.Reset(progress.untilNextSample(time.Now()))
+			progressTimer.Reset(progress.untilNextLook(time.Now()))
 		case <-monitorTick:
 			// The monitor lengthens the sampling interval as the connection ages or idles.
 			if next := c.cfg.Monitor.add(c); next != interval {

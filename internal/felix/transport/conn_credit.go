@@ -58,6 +58,19 @@ func (s *SendStream) HasCredit() bool {
 	return !s.flow.IsBlocked() && !s.flow.IsConnectionBlocked()
 }
 
+// Acked reports whether the peer has acked all that was written. It may be called during a Write.
+func (s *SendStream) Acked() bool {
+	if s.flow == nil {
+		return false
+	}
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	stream := reflect.ValueOf(s.SendStream)
+	unsent := private(stream, "dataForWriting").Len() > 0 || !private(stream, "nextFrame").IsNil()
+	dropped := !private(stream, "resetErr").IsNil() || !private(stream, "shutdownErr").IsNil()
+	return !unsent && !dropped && private(stream, "numOutstandingFrames").Int() == 0 && private(stream, "retransmissionQueue").Len() == 0
+}
+
 // creditFieldsError says why credit cannot be read in this version of quic-go, or is nil.
 var creditFieldsError = sync.OnceValue(func() error {
 	var c fieldCheck
@@ -67,6 +80,12 @@ var creditFieldsError = sync.OnceValue(func() error {
 	c.is(c.private(table, "nextStream"), reflect.Int64)
 	stream := reflect.TypeFor[*quic.SendStream]()
 	c.mutex(stream)
+	c.is(c.private(stream, "dataForWriting"), reflect.Slice)
+	c.is(c.private(stream, "resetErr"), reflect.Pointer)
+	c.is(c.private(stream, "shutdownErr"), reflect.Interface)
+	c.is(c.private(stream, "nextFrame"), reflect.Pointer)
+	c.is(c.private(stream, "numOutstandingFrames"), reflect.Int64)
+	c.is(c.private(stream, "retransmissionQueue"), reflect.Slice)
 	if flow := c.private(stream, "flowController"); c.err == nil && !flow.Implements(reflect.TypeFor[flowController]()) {
 		return fmt.Errorf("%v does not say whether it is blocked", flow)
 	}

@@ -101,15 +101,16 @@ var privateFieldsError = sync.OnceValue(func() error { return checkPrivateFields
 
 // warnOfPrivateFields logs a warning for each use of private fields that this version of quic-go defeats.
 func warnOfPrivateFields(logger *slog.Logger) {
-	warn := func(err error, consequence string) {
-		if err != nil {
-			warnOnce(logger, fmt.Sprintf("%s: in this version of quic-go, %v; build with the version in the released go.mod",
-				consequence, err))
-		}
+	warnOfField(logger, privateFieldsError(), "cannot count the memory of unread data, so clients can exceed the memory limit")
+	warnOfField(logger, creditFieldsError(), "cannot see the clients' flow-control credit, so bursts are dropped sooner and a stop can time out")
+	warnOfField(logger, pingFieldsError(), "cannot ping clients, so a stop waits for those that have vanished")
+}
+
+// warnOfField logs the consequence of err, unless that is nil.
+func warnOfField(logger *slog.Logger, err error, consequence string) {
+	if err != nil {
+		warnOnce(logger, fmt.Sprintf("%s: in this version of quic-go, %v; build with the version in the released go.mod", consequence, err))
 	}
-	warn(privateFieldsError(), "cannot count the memory of unread data, so clients can exceed the memory limit")
-	warn(creditFieldsError(), "cannot see the clients' flow-control credit, so bursts are dropped sooner and a stop can time out")
-	warn(pingFieldsError(), "cannot ping clients, so a stop waits for those that have vanished")
 }
 
 // checkPrivateFields checks the name and type of every field that UnreadMemory reads. conn is the type *quic.Conn.

@@ -10,9 +10,15 @@ import (
 
 type pingQueue interface{ QueuePing() }
 
-// Ping sends a PING frame, which a living peer acknowledges whether or not its application reads. It does not
-// block. quic-go has no API for that, so Ping uses private fields, and returns false if they are missing.
+// Ping sends a PING frame, which a living peer acknowledges whether or not its application reads. The frame passes even a
+// full congestion window. quic-go has no API for that, so Ping uses private fields, and returns false if they are missing.
 func (c *Conn) Ping() bool {
+	c.loop.hold(func() { c.loop.letPingPass() })
+	return c.queuePing()
+}
+
+// queuePing puts a PING frame into the next packet, and makes quic-go send what it may.
+func (c *Conn) queuePing() bool {
 	if pingFieldsError() != nil {
 		return false
 	}

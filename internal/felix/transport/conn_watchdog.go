@@ -3,204 +3,218 @@ package transport
 import (
 	"errors"
 	"fmt"
-	"slices"
+	"sync"
 	"time"
 
 	"github.com/quic-go/quic-go"
 )
 
-// A watchdog detects an MTU black hole: a network path that still carries small packets but has started
-// to drop full-size ones. quic-go never reduces its packet size, so small packets would keep such a
-// connection open for ever while its streams make no progress.
+// A connection is alive if the data that waits for it makes progress. Only if none waits does the ack of a ping show as
+// much, and a packet that merely arrives shows nothing. So a connection can fail in two ways:
 //
-// quic-go does not report which packets were acked. The watchdog therefore samples the connection's
-// counters and looks for either of two symptoms over the whole timeout:
-//   - Unanswered: no ack arrived, although full packets were sent and the peer has sent something
-//     since. Acks are detected by their effect on the measured round-trip time.
-//   - Lossy: acks arrived, but at least three quarters of the bytes sent were lost, mostly in full
-//     packets. The acks were for small packets.
-//
-// A path that carries no packets at all is left to the idle timeout. When it comes back, both symptoms show
-// for a while, so each needs evidence from the time after that.
+//   - It is silent: its Pulse stands still although it pings. The path may be cut or the peer frozen, and both may come
+//     back. So the watchdog only keeps asking. It is for those who know more to give up: a client whose other connections
+//     are answered, or a broker that must stop.
+//   - It is stuck: its pings are acked, and its data is not. That is an MTU black hole, a path that has begun to drop
+//     full packets. quic-go never reduces its packet size, so the watchdog closes the connection.
+
+// Pulse returns a number that changes whenever the peer acks a packet or sends new data. A peer that only pings, or repeats
+// itself, does not hear us.
+func (c *Conn) Pulse() uint64 {
+	p := &c.pulse
+	packets := c.ConnectionStats().PacketsReceived
+	p.mu.Lock()
+	count, unchanged := p.count, p.packets == packets
+	p.mu.Unlock()
+	if unchanged {
+		return count
+	}
+	var acked, received int64
+	held := c.loop.hold(func() {
+		packets, acked, received = c.ConnectionStats().PacketsReceived, *c.loop.largestAcked, *c.loop.highestReceived
+	})
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !held || acked > p.acked || received > p.received { // a loop that never rests has more to do than pings
+		p.count++
+	}
+	p.packets, p.acked, p.received = max(p.packets, packets), max(p.acked, acked), max(p.received, received)
+	return p.count
+}
+
+// pulse is what Pulse has seen so far.
+type pulse struct {
+	mu              sync.Mutex
+	count, packets  uint64
+	acked, received int64
+}
+
+// A piece is a range of bytes in a stream.
+type piece struct{ stream, begin, end int64 }
+
+// A backlog is the data that waited at one moment: in each stream, what lies below an offset.
+type backlog map[int64]int64
+
+func backlogOf(waiting []piece) backlog {
+	b := backlog{}
+	for _, p := range waiting {
+		b[p.stream] = max(b[p.stream], p.end)
+	}
+	return b
+}
+
+// bytesIn returns how much of b is still waiting.
+func (b backlog) bytesIn(waiting []piece) (bytes int64) {
+	for _, p := range waiting {
+		bytes += max(0, min(p.end, b[p.stream])-p.begin)
+	}
+	return bytes
+}
+
+// A watchdog follows the data of a connection that is in trouble. While an ack is overdue, it keeps asking for one: quic-go
+// doubles its pauses, so after a cut it would stay silent for up to as long again.
 type watchdog struct {
-	timeout    time.Duration
-	samples    []watchSample // sliding window that covers at least one timeout, oldest first
-	badSamples int           // number of consecutive samples that showed a symptom
+	timeout time.Duration
+	counted quic.ConnectionStats // at the last look
+	quiet   bool                 // next to no full packets were sent before that look
+	last    look
 
-	lastAck   watchSample // the sample that detected the latest ack, or the first sample
-	heardAt   time.Time   // when the peer was first heard after full packets, since lastAck; zero if it was not
-	retried   bool        // something that the peer must ack was sent after heardAt
-	lossyAcks int         // number of consecutive samples with an ack that also found new losses
+	backlog backlog // nil if no data is followed
+	left    int64   // its bytes at the last look
+	stall   stall
+	silent  int // looks since the last one that has found a new ack
 }
 
-// A watchSample is a snapshot of a connection's round-trip times and cumulative counters.
-type watchSample struct {
-	at              time.Time
-	rtt             rttEstimates
-	sentPackets     uint64
-	sentBytes       uint64
-	lostPackets     uint64
-	lostBytes       uint64
-	receivedPackets uint64
+// A stall is the time since a backlog has last made progress.
+type stall struct {
+	length time.Duration // a sum of intervals, so that a pause of this process is not held against the peer
+	// The others count only while the peer answers.
+	answers       int // looks that have found a new ack
+	sent, arrived int64
 }
 
-// rttEstimates holds quic-go's measurements of the round-trip time. Every ack changes them.
-type rttEstimates struct {
-	latest, smoothed, deviation time.Duration
+// progresses reports whether enough has arrived. A few packets are a little shorter than the rest, and can slip through a
+// black hole.
+func (s stall) progresses() bool { return s.arrived >= fullPayload && s.arrived >= s.sent/4 }
+
+// A look is the state of a connection's sending side.
+type look struct {
+	troubled bool // an ack is overdue, or losses have shrunk the congestion window
+	acked    int64
+	sent     int64 // bytes since the last look, beyond those that acks could have had
+	waiting  []piece
+	rtt      time.Duration
 }
 
 const (
-	samplesPerTimeout = 10
-	windowSamples     = samplesPerTimeout + 1 // a sample at each end of the timeout
-
-	// quietFactor is how much less often a quiet connection is sampled. With thousands of them, the samples would otherwise
+	// The time between two looks is a part of the timeout, or of the default if that is shorter. Without a look, a connection
+	// is back after twice the length of a cut. So even a quiet one is late by at most half of its interval and one more look.
+	looksWhileStalled = 25
+	looksWhileBusy    = 10
+	// quietFactor is how much less often a quiet connection is looked at. With thousands of them, the looks would otherwise
 	// wake more goroutines than the messages do.
-	quietFactor = 4
+	quietFactor = 3
 
-	minUnanswered = 3  // unacked full packets needed to call a connection unanswered
-	minLost       = 16 // lost packets needed to call a connection lossy
-
-	// minLossyAcks is how often in a row acks must reveal losses. The losses of a cut are revealed at once, which is in
-	// one sample or two.
-	minLossyAcks = 3
-
-	// minBadSamples is the number of consecutive samples that must show a symptom. One sample could
-	// misjudge a peer that was paused, because its data may arrive before its ack.
-	minBadSamples = 2
+	// narrowWindow is a congestion window below which losses are suspicious. A black hole brings it down to two packets.
+	narrowWindow = 32 * maxPacketSize
+	// fullPayload is the least data in a full packet.
+	fullPayload = minPacketSize * 9 / 10
+	// minAnswers is how often the peer must answer in vain. Each answer makes quic-go send the data again.
+	minAnswers = 5
+	// minRoundTrips is how many tries the data gets on a path so long that the timeout would allow fewer.
+	minRoundTrips = 10
+	// looksPerRepeat says how often a silent peer gets data in place of a ping, which is too short to draw a stateless reset.
+	looksPerRepeat = 3
 )
 
-func newWatchdog(timeout time.Duration) *watchdog {
-	return &watchdog{timeout: timeout, samples: make([]watchSample, 0, windowSamples)}
-}
+func newWatchdog(timeout time.Duration) *watchdog { return &watchdog{timeout: timeout} }
 
-// interval returns the time until the next sample.
+// interval returns the time until the next look.
 func (w *watchdog) interval() time.Duration {
-	interval := max(w.timeout/samplesPerTimeout, time.Millisecond)
-	if w.quiet() {
-		return quietFactor * interval
+	period := max(min(w.timeout, defaultProgressTimeout), looksWhileStalled*time.Millisecond)
+	switch {
+	case w.backlog != nil:
+		return period / looksWhileStalled
+	case w.quiet && !w.last.troubled:
+		return quietFactor * period / looksWhileBusy
 	}
-	return interval
+	return period / looksWhileBusy
 }
 
-// untilNextSample shortens the interval of a quiet connection a little, so that many of them share one wake-up of the process.
-func (w *watchdog) untilNextSample(now time.Time) time.Duration {
+// untilNextLook shortens the interval of a quiet connection a little, so that many of them share one wake-up of the process.
+func (w *watchdog) untilNextLook(now time.Time) time.Duration {
 	const wakeupsPerInterval = 16
 	interval := w.interval()
-	if !w.quiet() {
+	if !w.quiet || w.backlog != nil {
 		return interval
 	}
 	return now.Add(interval).Truncate(interval / wakeupsPerInterval).Sub(now)
 }
 
-// quiet reports whether the connection has lost nothing and sent next to no full packets for at least the timeout.
-func (w *watchdog) quiet() bool {
-	if len(w.samples) < windowSamples {
+// watch takes a look at c, asks for an ack if one is overdue, and reports whether c is stuck.
+func (w *watchdog) watch(c *Conn) (stuck bool) {
+	const maxAckSize = 256 // usually an ack has a few dozen bytes, after losses more
+	now, before := c.ConnectionStats(), w.counted
+	packets := now.PacketsSent - before.PacketsSent
+	l := look{rtt: now.SmoothedRTT, sent: max(0, int64(now.BytesSent-before.BytesSent)-int64(packets*maxAckSize))}
+	w.quiet = l.sent < minPacketSize
+	if packets == 0 && !w.last.troubled && w.backlog == nil {
 		return false
 	}
-	first, last := w.samples[0], w.samples[windowSamples-1]
-	return last.lostPackets == first.lostPackets && max(last.minFullSince(first), last.minFullSince(w.lastAck)) < minUnanswered
-}
-
-// addSample records the next sample and reports whether the connection is stuck.
-func (w *watchdog) addSample(s watchSample) (stuck bool) {
-	w.trackAcks(s)
-	if len(w.samples) == windowSamples {
-		w.samples = slices.Delete(w.samples, 0, 1)
-	}
-	w.samples = append(w.samples, s)
-	if w.unanswered(s) || w.lossy(s) {
-		w.badSamples++
-	} else {
-		w.badSamples = 0
-	}
-	return w.badSamples >= minBadSamples
-}
-
-// trackAcks updates w.lastAck and what has happened since. It must be called before s is added to w.samples.
-func (w *watchdog) trackAcks(s watchSample) {
-	acked := s.rtt != w.lastAck.rtt
-	if acked || len(w.samples) == 0 {
-		if s.lostPackets > w.lastAck.lostPackets {
-			w.lossyAcks++
-		} else {
-			w.lossyAcks = 0
+	var overdue bool
+	held := c.loop.hold(func() {
+		losing := now.PacketsLost > before.PacketsLost && now.CongestionWindow < narrowWindow
+		overdue, l.acked = c.loop.overdue(), *c.loop.largestAcked
+		if l.troubled = overdue || losing; l.troubled || w.backlog != nil {
+			l.waiting = c.loop.waiting()
 		}
-		w.lastAck, w.heardAt, w.retried = s, time.Time{}, false
-		return
-	}
-	previous := w.samples[len(w.samples)-1]
-	if !w.heardAt.IsZero() {
-		w.retried = w.retried || s.bytesBeyondAcks(previous) > 0
-		return
-	}
-	if s.minFullSince(w.lastAck) <= 0 { // the time in which no full packet waits for an ack does not count
-		w.lastAck.at = s.at
-	}
-	ackWasDue := previous.minFullSince(w.lastAck) >= minUnanswered
-	heardFromPeer := s.receivedPackets > previous.receivedPackets
-	if ackWasDue && heardFromPeer {
-		w.heardAt = s.at
-	}
-}
-
-// unanswered reports whether a live peer has acked nothing for the whole timeout, not even what was sent after it
-// was heard.
-//
-// quic-go doubles the pause between its probes, so after a silence the next one can take as long again. Many acks of
-// our own hide a probe from bytesBeyondAcks, so it also counts as sent when it is overdue.
-func (w *watchdog) unanswered(s watchSample) bool {
-	if w.heardAt.IsZero() || s.at.Sub(w.lastAck.at) < w.timeout {
+		repeats := l.acked == w.last.acked && w.silent%looksPerRepeat == looksPerRepeat-1
+		if overdue && repeats {
+			c.loop.repeatOldest()
+		} else if overdue {
+			c.loop.letPingPass()
+		}
+	})
+	if !held {
 		return false
 	}
-	silence := w.heardAt.Sub(w.lastAck.at) + w.timeout/2 // the ack may be older than its sample
-	return w.retried || s.at.Sub(w.heardAt) >= silence
-}
-
-// lossy reports whether most bytes sent during the timeout were lost, in full packets.
-func (w *watchdog) lossy(s watchSample) bool {
-	if len(w.samples) < windowSamples {
-		return false // the samples do not cover the whole timeout yet
+	if overdue {
+		c.queuePing()
 	}
-	if w.lossyAcks < minLossyAcks {
-		return false
+	w.counted = now
+	return w.add(l)
+}
+
+// add records a look, and reports whether the connection is stuck.
+func (w *watchdog) add(l look) (stuck bool) {
+	interval, patience := w.interval(), max(w.timeout, minRoundTrips*l.rtt)
+	answered := l.acked != w.last.acked
+	w.last = look{troubled: l.troubled, acked: l.acked}
+	left := w.backlog.bytesIn(l.waiting)
+	arrived := w.left - left
+	w.stall.length += interval
+	if w.silent++; answered {
+		w.silent = 0
+		w.stall.answers++
+		w.stall.sent += l.sent
+		w.stall.arrived += arrived
+	} else if time.Duration(w.silent)*interval > patience/2 { // the path is cut, so earlier answers say nothing of it
+		w.stall = stall{length: w.stall.length}
 	}
-	first := w.samples[0]
-	// Compare before subtracting: quic-go's loss counters decrease when a packet that was declared
-	// lost arrives after all.
-	if s.lostPackets < first.lostPackets+minLost || s.lostBytes < first.lostBytes {
-		return false
+	if w.left = left; left == 0 || w.stall.progresses() {
+		w.stall = stall{}
 	}
-	sentBytes := s.sentBytes - first.sentBytes
-	lostBytes := s.lostBytes - first.lostBytes
-	lostPackets := s.lostPackets - first.lostPackets
-
-	const nearlyFull = minPacketSize * 9 / 10 // a full packet has at least minPacketSize bytes
-	mostLostWereFull := lostBytes/lostPackets > nearlyFull
-	threeQuartersLost := 4*lostBytes >= 3*sentBytes
-	return threeQuartersLost && mostLostWereFull
+	if left == 0 {
+		w.backlog = nil
+		if l.troubled && len(l.waiting) > 0 {
+			w.backlog = backlogOf(l.waiting)
+			w.left = w.backlog.bytesIn(l.waiting)
+		}
+	}
+	beforeTheData := int(2 * l.rtt / interval) // after a cut, so many answers can come before the first ack of data
+	inVain := answered && arrived < fullPayload
+	return inVain && w.stall.length >= patience && w.stall.answers >= minAnswers+beforeTheData
 }
-
-// minFullSince returns a lower bound on the number of full packets sent since the earlier sample,
-// assuming that all other packets contain only an ack.
-//
-// For example, 10 packets with 6,200 bytes are 3,640 bytes more than 10 acks could have. A full packet
-// has at most 1,196 bytes more than the largest ack, so at least 3 of the 10 were full.
-func (s watchSample) minFullSince(earlier watchSample) int {
-	const maxExtraPerFull = maxPacketSize - maxAckSize
-	return s.bytesBeyondAcks(earlier) / maxExtraPerFull
-}
-
-const maxAckSize = 256 // usually an ack has a few dozen bytes, after losses more
-
-// bytesBeyondAcks returns how many more bytes were sent since the earlier sample than as many acks could have.
-func (s watchSample) bytesBeyondAcks(earlier watchSample) int {
-	bytes := int(s.sentBytes - earlier.sentBytes)
-	packets := int(s.sentPackets - earlier.sentPackets)
-	return bytes - maxAckSize*packets
-}
-
-// A Conn's watchdog detects that full-size packets no longer reach the
-// peer. Such a connection is closed with CodeNoProgress.
 
 // IsNoProgress reports whether err means that either endpoint closed the connection because its full
 // packets were not arriving for Config.ProgressTimeout. To connect over a path that carries only small
@@ -210,37 +224,13 @@ func IsNoProgress(err error) bool {
 	return errors.As(err, &app) && app.ErrorCode == CodeNoProgress
 }
 
-// watched reports whether connections on the socket need a watchdog. Connections that never exceed the
-// minimum packet size do not.
-func (c Config) watched(sock *socket) bool {
-	if c.ProgressTimeout < 0 {
-		return false // turned off
-	}
-	if simulated := sock.udp == nil; simulated {
-		// On a simulated network, every round trip can take exactly the same time, which looks as if
-		// no ack arrived. So only tests that ask for large packets get a watchdog.
-		return c.PacketSize > safePacketSize
-	}
+// closesIfStuck reports whether a new connection could do better than a stuck one, by using smaller packets.
+func (c Config) closesIfStuck() bool {
 	return !c.DisableMTUDiscovery || c.PacketSize > minPacketSize
 }
 
-// newWatchSample reads the connection's counters for the watchdog.
-func (c *Conn) newWatchSample() watchSample {
-	stats := c.ConnectionStats()
-	return watchSample{
-		at: time.Now(),
-		rtt: rttEstimates{
-			latest:    stats.LatestRTT,
-			smoothed:  stats.SmoothedRTT,
-			deviation: stats.MeanDeviation,
-		},
-		sentPackets:     stats.PacketsSent,
-		sentBytes:       stats.BytesSent,
-		lostPackets:     stats.PacketsLost,
-		lostBytes:       stats.BytesLost,
-		receivedPackets: stats.PacketsReceived,
-	}
-}
+// ProgressTimeout returns the connection's Config.ProgressTimeout, which is negative if there is none.
+func (c *Conn) ProgressTimeout() time.Duration { return c.cfg.ProgressTimeout }
 
 // closeForNoProgress closes a stuck connection with a message that suggests a workaround.
 func (c *Conn) closeForNoProgress() {

@@ -3,9 +3,9 @@ package transport
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -43,7 +43,6 @@ type narrowConn struct {
 }
 
 func (c narrowConn) WriteTo(b []byte, to net.Addr) (int, error) {
-	pass(rand.N(20 * time.Microsecond)) // the watchdog sees an ack by a change of the RTT, so no two may be equal
 	if c.narrow.Load() && len(b) > 1300 {
 		return len(b), nil
 	}
@@ -157,7 +156,7 @@ func TestWaitingIsNoBlackHole(t *testing.T) { synctest.Test(t, waitingIsNoBlackH
 
 func waitingIsNoBlackHole(t *testing.T) {
 	cfg := Config{KeepAlive: 50 * time.Millisecond, ProgressTimeout: 200 * time.Millisecond, StreamRecvWindow: 64 << 10, ConnRecvWindow: 64 << 10}
-	cfg.PacketSize = simMTU // on a simulated network only large packets are watched
+	cfg.PacketSize = simMTU
 	_, dialled, accepted := simulatedNarrowPair(t, cfg)
 	s, err := dialled.OpenUniStreamSync(t.Context())
 	if err != nil {
@@ -189,63 +188,77 @@ func waitingIsNoBlackHole(t *testing.T) {
 }
 
 func TestWatchdogSigns(t *testing.T) {
-	const size = 1441
-	type tick struct {
-		full, acks, heard, lost int // packets: full ones sent, acks sent, received, full ones lost
-		acked                   bool
-	}
-	repeat := func(n int, k tick) (out []tick) {
-		for range n {
-			out = append(out, k)
-		}
-		return out
-	}
-	join := func(parts ...[]tick) (out []tick) {
-		for _, p := range parts {
-			out = append(out, p...)
-		}
-		return out
+	const full = 1400
+	// A phase is some looks, 400 ms apart. In each the peer may answer, and the oldest bytes of a long backlog may arrive.
+	type phase struct {
+		looks    int
+		answered bool // which makes quic-go send two packets
+		arrive   int64
 	}
 	for _, tt := range []struct {
-		name  string
-		ticks []tick
-		want  bool
+		name   string
+		rtt    time.Duration
+		phases []phase
+		want   bool
 	}{
-		{"bulk that arrives", repeat(60, tick{full: 1000, heard: 40, acked: true}), false},
-		{"bulk with every tenth packet lost", repeat(60, tick{full: 1000, heard: 40, lost: 100, acked: true}), false},
-		{"half of it lost", repeat(60, tick{full: 40, heard: 20, lost: 20, acked: true}), false},
-		{"nothing acknowledged, the peer heard", join(repeat(3, tick{full: 100, heard: 9, acked: true}), repeat(14, tick{full: 1, acks: 1, heard: 1})), true},
-		{"the same, not long enough", join(repeat(3, tick{full: 100, heard: 9, acked: true}), repeat(9, tick{full: 1, acks: 1, heard: 1})), false},
-		{"the same, briefly after a long silence", join(repeat(60, tick{}), repeat(5, tick{full: 5, heard: 1})), false},
-		{"nothing acknowledged, nothing heard", join(repeat(3, tick{full: 100, heard: 9, acked: true}), repeat(60, tick{full: 1})), false},
-		{"heard before it could know", join(repeat(3, tick{acked: true}), []tick{{full: 100, heard: 3}}, repeat(60, tick{full: 1})), false},
-		{"only small packets sent", join(repeat(3, tick{acks: 3, heard: 9, acked: true}), repeat(60, tick{acks: 200, heard: 400})), false},
-		{"small ones acknowledged, full ones lost", repeat(30, tick{full: 4, acks: 2, heard: 40, lost: 4, acked: true}), true},
-		{"a cut, and the peer is heard before the next probe", join(repeat(3, tick{full: 100, heard: 9, acked: true}), repeat(6, tick{full: 2}), repeat(3, tick{}), []tick{{acks: 1, heard: 1}}, repeat(3, tick{}), repeat(9, tick{full: 100, heard: 9, acked: true})), false},
-		{"the same, but that probe is lost too", join(repeat(3, tick{full: 100, heard: 9, acked: true}), repeat(6, tick{full: 2}), repeat(3, tick{}), []tick{{acks: 1, heard: 1}}, repeat(3, tick{}), []tick{{full: 2}, {}}), true},
-		{"acks hide the lost probes", join(repeat(3, tick{full: 100, heard: 9, acked: true}), repeat(2, tick{full: 9}), repeat(12, tick{full: 1, acks: 50, heard: 100})), true},
-		{"a long cut, and its losses are repeated", join(repeat(3, tick{full: 100, heard: 9, acked: true}), []tick{{full: 100}}, repeat(12, tick{}), []tick{{full: 100, lost: 100, heard: 9, acked: true}}, repeat(12, tick{})), false},
-		{"a peer that was stopped and goes on", join(repeat(3, tick{full: 100, heard: 9, acked: true}), repeat(20, tick{full: 1}), []tick{{full: 1, heard: 1}}, repeat(9, tick{full: 100, heard: 9, acked: true})), false},
+		{"pings pass and data does not", 0, []phase{{27, true, 0}}, true},
+		{"the same, not long enough", 0, []phase{{24, true, 0}}, false},
+		{"a few bytes slip through", 0, []phase{{27, true, 30}}, true},
+		{"a packet slips through now and then", 0, slices.Repeat([]phase{{8, true, 0}, {1, true, full}}, 3), true},
+		{"a slow path that loses half", 0, slices.Repeat([]phase{{3, false, 0}, {1, true, full}}, 50), false},
+		{"a cut", 0, []phase{{70, false, 0}}, false},
+		{"a cut, and the first tries after it fail", 0, []phase{{40, false, 0}, {4, true, 0}, {9, true, full}}, false},
+		{"bad luck before and after a cut", 0, []phase{{9, true, 0}, {40, false, 0}, {2, true, 0}, {9, true, full}}, false},
+		{"a cut, and then a black hole", 0, []phase{{40, false, 0}, {5, true, 0}}, true},
+		{"a cut of a long path", 2 * time.Second, []phase{{60, false, 0}, {9, true, 0}, {9, true, full}}, false},
+		{"a black hole on a long path", 2 * time.Second, []phase{{60, true, 0}}, true},
 	} {
-		w := newWatchdog(10 * time.Second)
-		s := watchSample{at: time.Now()}
-		got := false
-		for _, k := range tt.ticks {
-			s.at = s.at.Add(w.interval())
-			s.sentPackets += uint64(k.full + k.acks)
-			s.sentBytes += uint64(k.full*size + k.acks*60)
-			s.receivedPackets += uint64(k.heard)
-			s.lostPackets += uint64(k.lost)
-			s.lostBytes += uint64(k.lost * size)
-			if k.acked {
-				s.rtt.latest++
+		w, got := newWatchdog(defaultProgressTimeout), false
+		l, data := look{troubled: true, rtt: tt.rtt}, piece{stream: 3, end: 100 * full}
+		for _, p := range tt.phases {
+			for range p.looks {
+				if l.sent = 0; p.answered {
+					l.acked, l.sent = l.acked+1, 2*full
+				}
+				data.begin += p.arrive
+				passing := piece{stream: 7, begin: 900 * l.acked, end: 900 * (l.acked + 1)} // short messages of another stream
+				l.waiting = []piece{data, passing}
+				got = w.add(l) || got
 			}
-			got = got || w.addSample(s)
 		}
 		if got != tt.want {
-			t.Errorf("%s: no progress = %v, want %v", tt.name, got, tt.want)
+			t.Errorf("%s: stuck = %v, want %v", tt.name, got, tt.want)
 		}
 	}
+}
+
+func TestRunLoop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cut := new(atomic.Bool)
+		dialled, accepted := simulatedPairThrough(t, Config{}, time.Millisecond, func(c net.PacketConn) net.PacketConn { return cutConn{c, cut} })
+		loop, err := newRunLoop(dialled.Conn)
+		if err != nil {
+			t.Fatal(err)
+		}
+		bulk(t, dialled, accepted, 10<<10)
+		pass(100 * time.Millisecond)
+		cut.Store(true)
+		_ = writeMuch(t, dialled, 500*time.Millisecond) // fills the congestion window, and ends before the watchdog's first look
+		var waiting []piece
+		if !loop.hold(func() { waiting = loop.waiting() }) || backlogOf(waiting).bytesIn(waiting) < 10*minPacketSize {
+			t.Errorf("%v waits, want a congestion window of data", waiting)
+		}
+		cut.Store(false)
+		pulse := dialled.Pulse()
+		accepted.Ping()
+		if pass(30 * time.Millisecond); dialled.Pulse() != pulse {
+			t.Error("a ping of the peer counts as a sign of life")
+		}
+		dialled.Ping()
+		if pass(30 * time.Millisecond); dialled.Pulse() == pulse {
+			t.Error("a ping has not passed the full window")
+		}
+	})
 }
 
 // Many tunnels carry at most 1,252 bytes of UDP payload. When first packets had 1,280 bytes, handshakes failed there.
@@ -273,29 +286,22 @@ func TestNarrowPath(t *testing.T) {
 	}
 }
 
-// A quiet connection is sampled seldom, and its black hole is still found soon after the timeout.
+// A quiet connection is looked at seldom, and its black hole is still found soon after the timeout, even for one packet.
 func TestWatchdogOfAQuietConnection(t *testing.T) {
-	w := newWatchdog(defaultProgressTimeout)
-	s, busyInterval := watchSample{at: time.Now()}, w.interval()
-	send := func(packets, size uint64) (stuck bool) {
-		s.at = s.at.Add(w.interval())
-		s.sentPackets, s.sentBytes, s.receivedPackets = s.sentPackets+packets, s.sentBytes+packets*size, s.receivedPackets+1
-		return w.addSample(s)
-	}
-	for range 2 * windowSamples {
-		if s.rtt.latest++; send(1, 300) {
-			t.Fatal("a quiet connection is stuck")
+	synctest.Test(t, func(t *testing.T) {
+		narrow, dialled, _ := simulatedNarrowPair(t, Config{PacketSize: simMTU})
+		pass(time.Minute)
+		narrow.Store(true)
+		s, err := dialled.OpenUniStream()
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if w.interval() != quietFactor*busyInterval {
-		t.Errorf("a quiet connection is sampled every %v", w.interval())
-	}
-	began := s.at
-	for s.rtt.latest++; !send(10, maxPacketSize); {
-		if s.at.Sub(began) >= w.timeout*3/2 {
-			t.Fatalf("not stuck after %v without an ack", s.at.Sub(began))
+		_, _ = s.Write(make([]byte, 2000))
+		pass(defaultProgressTimeout + 4*time.Second)
+		if err := context.Cause(dialled.Context()); !IsNoProgress(err) {
+			t.Errorf("the connection has ended by %v, want the black hole", err)
 		}
-	}
+	})
 }
 
 // cutConn is an end of a simulated network that loses everything while cut is set.
@@ -311,7 +317,7 @@ func (c cutConn) WriteTo(b []byte, to net.Addr) (int, error) {
 	return narrowConn{c.PacketConn, c.cut}.WriteTo(b, to)
 }
 
-// After a cut, the peer's ping can arrive long before the next probe is due. The latency decides when that is.
+// After a cut, quic-go's next probe can be as far away as the cut was long. The latency decides when it is due.
 func TestCutIsNoBlackHole(t *testing.T) {
 	const ms, s = time.Millisecond, time.Second
 	for _, latency := range []time.Duration{ms, 3 * ms, 5 * ms, 8 * ms} {
@@ -325,7 +331,10 @@ func TestCutIsNoBlackHole(t *testing.T) {
 					pass(100 * time.Millisecond)
 					cut.Store(true)
 					time.AfterFunc(length, func() { cut.Store(false) })
-					bulk(t, dialled, accepted, 100<<10)
+					back := time.Now().Add(length)
+					if bulk(t, dialled, accepted, 100<<10); time.Since(back) > s {
+						t.Errorf("the data has arrived %v after the cut", time.Since(back))
+					}
 					pass(2 * defaultProgressTimeout)
 					if err := context.Cause(dialled.Context()); err != nil {
 						t.Errorf("the connection has ended: %v", err)

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"io"
+	"math"
 	"os"
 	"sync/atomic"
 	"time"
@@ -45,6 +46,7 @@ type clientStream struct {
 
 	grant   *Grant // what the client's token allows; nil before authentication
 	offsets bool   // the client wants event frames with base offsets
+	notices bool   // the client takes more than plain version 1
 	series  wire.Series
 
 	receipt     wire.PublishReceipt // counts the publishes without acks
@@ -123,7 +125,7 @@ func (s *clientStream) authenticateAndServe() error {
 	}
 	// Lift the limits on time and frame size that apply to unauthenticated clients.
 	s.conn.setReadDeadline(s, time.Time{})
-	s.in.MaxBytes = s.conn.broker.cfg.MaxFrameBytes
+	s.in.MaxBytes = math.MaxInt // execute applies Config.MaxFrameBytes
 	if s.series.Name != "" {
 		return s.serveInTurn()
 	}
@@ -188,6 +190,9 @@ const jsonFrameFlags = 0
 
 // execute reads the body of a frame and executes the request in it.
 func (s *clientStream) execute(h wire.Header) error {
+	if h.Length > s.conn.broker.cfg.MaxFrameBytes {
+		return s.refuseLarge(h)
+	}
 	switch h.Flags {
 	case wire.FlagPublish, wire.FlagPublish | wire.FlagAcked:
 		return s.publishBinary(h)
@@ -318,7 +323,7 @@ func (s *clientStream) authenticate() error {
 	}
 	s.grant = grant
 	s.series = auth.Series
-	s.owesReceipt = auth.Notices
+	s.notices, s.owesReceipt = auth.Notices, auth.Notices
 	if auth.ClientFlags == nil {
 		s.replies.add(wire.OK{})
 		return nil

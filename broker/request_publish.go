@@ -1,11 +1,13 @@
 package broker
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"runtime"
 	"time"
 
+	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 )
 
@@ -153,6 +155,26 @@ func (s *clientStream) refuseInvalid(ack ackRequest, err error) error {
 	}
 	s.replies.answerPublish(ack, err.Error())
 	return nil
+}
+
+// refuseLarge answers a frame above Config.MaxFrameBytes, whose body is unread. Only a binary publish with an ack can be
+// refused by itself. Any other frame ends the stream, which plain version 1 of the protocol does with a reset.
+func (s *clientStream) refuseLarge(h wire.Header) error {
+	c, limit := s.conn, s.conn.broker.cfg.MaxFrameBytes
+	c.broker.warn("frame above max_frame_bytes refused", "remote", c.remote, "tenant", c.tenantName(), "bytes", h.Length, "limit", limit)
+	why := fmt.Sprintf("%s: %d bytes, and the broker's max_frame_bytes is %d", wire.PrefixTooLarge, h.Length, limit)
+	switch {
+	case !s.notices || s.send == nil:
+		return &violation{code: transport.CodeLimit, err: errors.New(why)}
+	case h.Flags != wire.FlagPublish|wire.FlagAcked:
+		return &refusal{code: transport.CodeLimit, message: why}
+	}
+	var id [8]byte // begins the body
+	if err := s.in.Body(id[:]); err != nil {
+		return err
+	}
+	s.replies.answerPublish(ackRequest{form: binaryAck, id: binary.BigEndian.Uint64(id[:])}, why)
+	return s.in.Discard(h.Length - len(id))
 }
 
 // publish submits a batch to the ingress, which queues it and then offers it to all subscriptions.

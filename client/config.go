@@ -67,7 +67,8 @@ type Config struct {
 	AckTimeout time.Duration
 	// Encoding is the format of publishes. Zero is EncodingBinary.
 	Encoding Encoding
-	// MaxFrameBytes is the maximum size of a frame body, sent or received. If zero, 16 MiB.
+	// MaxFrameBytes is the maximum size of a frame body, sent or received. A subscription skips a larger
+	// one, and counts its messages in Events.Missed. If zero, 16 MiB.
 	MaxFrameBytes int
 
 	// Transport configures every connection. Transport.Role labels the connections in statistics. If

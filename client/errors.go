@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -30,6 +31,8 @@ var (
 	ErrLimit = errors.New("refused by a limit of the broker")
 	// ErrConnectionLost means that an established connection ended without a call of Close.
 	ErrConnectionLost = errors.New("connection lost")
+	// ErrShuttingDown means that the broker has begun to stop, and takes no more requests.
+	ErrShuttingDown = errors.New(brokerStops)
 )
 
 // Reasons for a *PublishError or *BrokerError. Test for them with errors.Is.
@@ -47,7 +50,8 @@ var ErrUncommitted = errors.New("publish not yet committed")
 // hasReason reports whether target is the reason that the broker's message gives for a refusal.
 func hasReason(message string, target error) bool {
 	return errors.Is(target, ErrOverloaded) && strings.HasPrefix(message, wire.PrefixOverloaded) ||
-		errors.Is(target, ErrUnknownStream) && strings.HasPrefix(message, wire.PrefixUnknownStream)
+		errors.Is(target, ErrUnknownStream) && strings.HasPrefix(message, wire.PrefixUnknownStream) ||
+		errors.Is(target, ErrTooLong) && strings.HasPrefix(message, wire.PrefixTooLarge)
 }
 
 // ErrMisaddressed ends a subscription to which the broker has sent a batch with the id of another.
@@ -88,7 +92,7 @@ type BrokerError struct{ Message string }
 
 func (e *BrokerError) Error() string { return e.Message }
 
-// Is matches ErrOverloaded or ErrUnknownStream, if that is the broker's reason.
+// Is matches ErrOverloaded, ErrUnknownStream or ErrTooLong, if that is the broker's reason.
 func (e *BrokerError) Is(target error) bool { return hasReason(e.Message, target) }
 
 // CursorError reports that the broker cannot start a subscription at the requested offset.
@@ -109,7 +113,7 @@ type PublishError struct{ Message string }
 
 func (e *PublishError) Error() string { return "publish refused: " + e.Message }
 
-// Is matches ErrOverloaded or ErrUnknownStream, if that is the broker's reason.
+// Is matches ErrOverloaded, ErrUnknownStream or ErrTooLong, if that is the broker's reason.
 func (e *PublishError) Is(target error) bool { return hasReason(e.Message, target) }
 
 // FailCause is the reason why a publish worker ended. A worker sends a Publisher's batches over one
@@ -200,6 +204,9 @@ func (e *lostError) Error() string {
 	if ok && !closed.Remote && closed.ErrorCode == transport.CodeShutdown { // see giveUp
 		return fmt.Sprintf("%v: the broker no longer answers on it", ErrConnectionLost)
 	}
+	if ok && isStop(closed) {
+		return fmt.Sprintf("%v: %s", ErrConnectionLost, cmp.Or(closed.ErrorMessage, brokerStops))
+	}
 	if errors.As(e.cause, new(*quic.StatelessResetError)) {
 		return fmt.Sprintf("%v: the broker has restarted, or has given up this connection", ErrConnectionLost)
 	}
@@ -210,7 +217,7 @@ func (e *lostError) Is(target error) bool {
 	if target == net.ErrClosed {
 		return false
 	}
-	return target == ErrConnectionLost || errors.Is(e.cause, target)
+	return target == ErrConnectionLost || target == ErrShuttingDown && isStop(e.cause) || errors.Is(e.cause, target)
 }
 
 func (e *lostError) As(target any) bool { return errors.As(e.cause, target) }
@@ -222,6 +229,8 @@ type stopError struct{ cause error }
 
 func (e *stopError) Error() string { return brokerStops }
 func (e *stopError) Unwrap() error { return e.cause }
+
+func (e *stopError) Is(target error) bool { return target == ErrShuttingDown }
 
 // isStop reports whether err is that of a stream or a connection which a stopping broker has ended.
 func isStop(err error) bool {
@@ -243,10 +252,13 @@ func reasonOf(err error) string {
 	return err.Error()
 }
 
-// markLost makes err match ErrConnectionLost if the whole connection has ended.
+// markLost makes err match ErrConnectionLost if the whole connection has ended, and ErrShuttingDown if the broker stops.
 func markLost(err error) error {
-	if isConnectionError(err) {
+	switch {
+	case isConnectionError(err):
 		return &lostError{err}
+	case isStop(err):
+		return &stopError{err}
 	}
 	return err
 }

@@ -62,6 +62,6 @@ const (
 	CursorInFuture = wire.CursorInFuture // the stream has not reached that offset yet
 )
 
-// ErrTooLong means that a batch, or a part of its Scope, does not fit into a frame; see
-// Config.MaxFrameBytes. Test for it with errors.Is.
+// ErrTooLong means that a batch, or a part of its Scope, does not fit into a frame: it is above Config.MaxFrameBytes,
+// or above the broker's max_frame_bytes. Test for it with errors.Is.
 var ErrTooLong = wire.ErrTooLong

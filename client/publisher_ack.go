@@ -9,6 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quic-go/quic-go"
+
+	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 )
 
@@ -182,6 +185,11 @@ func (w *worker) handleReadError(err error) {
 	finished := w.finished()
 	w.mu.Unlock()
 	if finished {
+		return
+	}
+	if reset, ok := errors.AsType[*quic.StreamError](err); ok && reset.Remote && reset.ErrorCode == quic.StreamErrorCode(transport.CodeLimit) {
+		// An earlier release says no more than that. It resets a stream for no other limit.
+		w.fail(CauseBroker, &BrokerError{Message: wire.PrefixTooLarge + ": above the broker's max_frame_bytes"})
 		return
 	}
 	if !errors.Is(err, io.EOF) {

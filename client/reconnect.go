@@ -84,6 +84,17 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
+// awaitsToken reports whether a replay tries again after its token was refused so many times in a row, about once a second.
+// TokenFunc may yet return a better one.
+func (c *Client) awaitsToken(refusal error, times int) bool {
+	const withoutReconnect = 10
+	if c.isFinal(refusal) || c.link == nil && times >= withoutReconnect {
+		return false
+	}
+	c.losses.add(loss{text: "replay waits for a valid token", reason: refusal.Error()}, 0)
+	return true
+}
+
 // isFinal reports whether another attempt would only meet err again.
 func (c *Client) isFinal(err error) bool {
 	if errors.Is(err, ErrAuth) {

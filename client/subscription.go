@@ -88,7 +88,8 @@ type Events struct {
 	// the broker cannot rule that out. Whatever followed that position is lost, and nobody can count it.
 	Restarted bool
 	// Missed counts the messages since the previous Events that will never arrive: the broker or the client has
-	// dropped them, or they were too old for replay. With Restarted, it counts from the start of the new life.
+	// dropped them, they were too old for replay, or their frame was above Config.MaxFrameBytes. With Restarted, it
+	// counts from the start of the new life.
 	Missed uint64
 	// Disconnected is the error with which Next would have ended without Config.Reconnect.
 	Disconnected error
@@ -278,7 +279,7 @@ type SubscribeOptions struct {
 //
 // Subscribe blocks for one round trip, or longer if another Subscribe is in progress on the same
 // connection. It stops when ctx is done. If the broker refuses, the error is a *BrokerError or
-// *CursorError.
+// *CursorError, or matches ErrShuttingDown.
 func (c *Client) Subscribe(ctx context.Context, scope Scope, o SubscribeOptions) (*Subscription, error) {
 	s, err := c.subscribe(ctx, scope, o)
 	if err != nil {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"io"
 
 	"felix/internal/felix/wire"
@@ -18,7 +19,7 @@ type account struct {
 }
 
 // readEvents reads the next frame into ev, and sets ev.Missed to what the broker has dropped before it. A
-// notice of the broker counts as a frame without payloads.
+// notice of the broker counts as a frame without payloads, and a batch that is too large as a repeat of the last notice.
 func (s *Subscription) readEvents(d *eventDecoder, ev *Events) (wire.Header, []byte, error) {
 	a := &s.account
 	if a.notice.End {
@@ -26,6 +27,10 @@ func (s *Subscription) readEvents(d *eventDecoder, ev *Events) (wire.Header, []b
 	}
 	h, body, err := s.in.next()
 	if err != nil {
+		if skipped, ok := errors.AsType[*skippedBatch](err); ok {
+			*ev, d.notice = s.missSkipped(skipped), &a.notice
+			return h, nil, nil
+		}
 		return h, nil, s.streamError(err)
 	}
 	if *ev, err = d.decode(h, body); err != nil {
@@ -48,6 +53,24 @@ func (s *Subscription) readEvents(d *eventDecoder, ev *Events) (wire.Header, []b
 	}
 	s.traceArrival(ev.Payloads)
 	return h, body, nil
+}
+
+// missSkipped accounts for a batch that was too large to read, and returns the Events that report it as missed.
+func (s *Subscription) missSkipped(b *skippedBatch) Events {
+	a := &s.account
+	s.client.losses.add(loss{text: "messages skipped", stream: s.scope, reason: b.Error()}, b.Messages)
+	ev := Events{Missed: b.Messages, HasOffset: b.HasOffset}
+	if b.HasOffset {
+		if a.nextKnown && b.BaseOffset > a.next {
+			ev.Missed += b.BaseOffset - a.next
+		}
+		ev.BaseOffset = b.BaseOffset + b.Messages
+		a.next, a.nextKnown = ev.BaseOffset, true
+	}
+	if a.paced {
+		a.cost += wire.ReplayCost(b.Messages, b.PayloadBytes)
+	}
+	return ev
 }
 
 // takeNotice logs the new drops in a notice, and returns those that leave no hole in the offsets.

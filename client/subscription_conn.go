@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -161,8 +162,12 @@ func (e *eventConn) exchange(m wire.Subscribe) {
 		e.discardControl()
 		e.matcher.requestFailed(markLost(err))
 	default:
+		refusal := unexpectedAnswer(answer)
+		e.matcher.requestFailed(refusal)
+		if errors.Is(refusal, ErrUnknownStream) { // the broker reads on, and might refuse the token for a new stream
+			return
+		}
 		e.discardControl()
-		e.matcher.requestFailed(unexpectedAnswer(answer))
 		if e.client.cfg.SubQueuePolicy == PolicyBlock || e.client.link != nil { // both rely on brokerRunning
 			if control, err := e.client.openStream(e.quicConn.Context(), e.quicConn); err == nil {
 				e.setControl(control)
@@ -208,6 +213,7 @@ func (e *eventConn) acceptLoop() {
 // receive reads the hello of a new event stream and passes the stream to the matcher.
 func (e *eventConn) receive(stream *quic.ReceiveStream) {
 	in := newFrameReader(stream, eventBufferBytes, e.client.cfg.MaxFrameBytes)
+	in.skipsBatches = true
 	id, err := readHello(in)
 	if err != nil {
 		if !isConnectionError(err) {

@@ -66,7 +66,7 @@ func (p *replayPace) report(source *eventStream) {
 	defer repeat.Stop()
 	source.conn.replays.Add(1)
 	defer source.conn.replays.Add(-1)
-	for {
+	for refusals := 0; ; {
 		select {
 		case <-p.due:
 		case <-repeat.C:
@@ -76,7 +76,10 @@ func (p *replayPace) report(source *eventStream) {
 		progress := wire.ReplayProgress{
 			SubscriptionID: source.id, Taken: p.taken.Load(), WaitedAt: p.waitedAt.Load(), Accepted: p.accepted.Load(), Messages: p.messages.Load(),
 		}
-		if err := source.conn.tell(p.ctx, progress); errors.Is(err, ErrAuth) { // the replay would stand still for ever
+		err := source.conn.tell(p.ctx, progress)
+		if !errors.Is(err, ErrAuth) {
+			refusals = 0
+		} else if refusals++; !source.conn.client.awaitsToken(err, refusals) { // the replay would stand still for ever
 			p.end(err)
 			source.cancel()
 		}

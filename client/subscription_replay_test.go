@@ -263,7 +263,7 @@ func TestPausedReplayAfterARefusal(t *testing.T) {
 				ctx := within(t, time.Minute)
 				s := must(c.Subscribe(ctx, demo, fromEarliest))
 				pass(1100 * time.Millisecond)
-				if _, err := c.Subscribe(ctx, typo, SubscribeOptions{}); err == nil {
+				if _, err := c.Subscribe(ctx, Scope{Tenant: "t2", Namespace: "n", Stream: "s"}, SubscribeOptions{}); err == nil {
 					t.Fatal("no refusal")
 				}
 				want := io.EOF

@@ -90,15 +90,27 @@ func EventHeaderLen(hasOffset bool) int {
 // alias body. To save an allocation, Payloads is stored in scratch if scratch has enough capacity; scratch
 // may be nil. Errors match ErrMalformed or ErrUnsupportedFlags.
 func ParseEventBatch(flags Flags, body []byte, scratch [][]byte) (EventBatch, error) {
+	b, rest, err := parseEventHead(flags, body)
+	if err != nil {
+		return b, err
+	}
+	if b.Payloads, err = ParseTail(rest, scratch); err != nil {
+		return b, fmt.Errorf("malformed event batch: %w", err)
+	}
+	return b, nil
+}
+
+// parseEventHead parses what comes before the tail of an event batch, and returns the rest of body.
+func parseEventHead(flags Flags, body []byte) (EventBatch, []byte, error) {
 	var b EventBatch
 	kind := flags &^ FlagEventOffsets
 	if kind != FlagEventShared && kind != FlagEventPerSubscriber {
-		return b, fmt.Errorf("%w: %s is no event batch", ErrUnsupportedFlags, flags)
+		return b, nil, fmt.Errorf("%w: %s is no event batch", ErrUnsupportedFlags, flags)
 	}
 	rest := body
 	if kind == FlagEventPerSubscriber {
 		if len(rest) < subscriptionIDLen {
-			return b, fmt.Errorf("malformed event batch: subscription_id: %w", ErrShort)
+			return b, nil, fmt.Errorf("malformed event batch: subscription_id: %w", ErrShort)
 		}
 		b.HasSubscriptionID = true
 		b.SubscriptionID = binary.BigEndian.Uint64(rest)
@@ -106,15 +118,39 @@ func ParseEventBatch(flags Flags, body []byte, scratch [][]byte) (EventBatch, er
 	}
 	if flags.Has(FlagEventOffsets) {
 		if len(rest) < baseOffsetLen {
-			return b, fmt.Errorf("malformed event batch: base_offset: %w", ErrShort)
+			return b, nil, fmt.Errorf("malformed event batch: base_offset: %w", ErrShort)
 		}
 		b.HasOffset = true
 		b.BaseOffset = binary.BigEndian.Uint64(rest)
 		rest = rest[baseOffsetLen:]
 	}
-	var err error
-	if b.Payloads, err = ParseTail(rest, scratch); err != nil {
-		return b, fmt.Errorf("malformed event batch: %w", err)
+	return b, rest, nil
+}
+
+// An EventSummary is what the beginning of an event batch says of its messages.
+type EventSummary struct {
+	HasOffset              bool
+	BaseOffset             uint64
+	Messages, PayloadBytes uint64
+}
+
+// EventSummaryLen is the number of bytes of a body that SummarizeEventBatch needs at most.
+const EventSummaryLen = subscriptionIDLen + baseOffsetLen + uint32Len
+
+// SummarizeEventBatch is for a batch that is too large to be read. head is the beginning of its body. Errors are as for
+// ParseEventBatch.
+func SummarizeEventBatch(h Header, head []byte) (EventSummary, error) {
+	b, tail, err := parseEventHead(h.Flags, head)
+	if err != nil {
+		return EventSummary{}, err
 	}
-	return b, nil
+	if len(tail) < uint32Len {
+		return EventSummary{}, fmt.Errorf("malformed event batch: count: %w", ErrShort)
+	}
+	messages := uint64(binary.BigEndian.Uint32(tail))
+	framing := uint64(len(head)-len(tail)) + uint32Len*(1+messages)
+	if framing > uint64(h.Length) {
+		return EventSummary{}, fmt.Errorf("malformed event batch: count %d: %w", messages, ErrShort)
+	}
+	return EventSummary{b.HasOffset, b.BaseOffset, messages, uint64(h.Length) - framing}, nil
 }

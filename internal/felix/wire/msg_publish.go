@@ -106,6 +106,7 @@ const (
 const (
 	PrefixOverloaded    = "overloaded"
 	PrefixUnknownStream = "stream not found"
+	PrefixTooLarge      = "frame too large"
 	// PrefixUncommitted is no refusal: the broker has accepted the publish, and will still fan it out.
 	PrefixUncommitted = "ack timeout: accepted"
 )

@@ -1,0 +1,120 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/quic-go/quic-go"
+
+	"felix/broker"
+	"felix/internal/felix/transport"
+)
+
+func wantTooLong(t *testing.T, err error) {
+	t.Helper()
+	if !errors.Is(err, ErrTooLong) || !strings.Contains(err.Error(), "the broker's max_frame_bytes") {
+		t.Errorf("got %v, want ErrTooLong with the name of the setting", err)
+	}
+}
+
+// Such a publish used to end with a bare error code, and the broker logged nothing.
+func TestPublishAboveTheBrokersLimit(t *testing.T) {
+	for _, tt := range []struct {
+		encoding  Encoding
+		mode      AckMode
+		wantAlone bool // the next batch does not fail with it
+	}{
+		{EncodingBinary, AckPerBatch, true},
+		{EncodingBinary, AckNone, false},
+		{EncodingJSON, AckPerBatch, false},
+	} {
+		t.Run(fmt.Sprint(tt.encoding, "/", tt.mode), func(t *testing.T) {
+			var log strings.Builder
+			cfg := broker.Config{MaxFrameBytes: 8 << 10, Logger: slog.New(slog.NewTextHandler(&log, nil))}
+			brokered(t, time.Millisecond, cfg, func(c *Config) { c.Encoding = tt.encoding }, func(t *testing.T, _ *broker.Broker, c *Client) {
+				ctx := within(t, time.Minute)
+				p := must(c.NewPublisher(ctx))
+				err := must(p.Publish(ctx, demo, [][]byte{make([]byte, 9<<10)}, tt.mode)).Wait(ctx)
+				next, nextErr := p.Publish(ctx, demo, payloads("next"), AckPerBatch)
+				if nextErr == nil {
+					nextErr = next.Wait(ctx)
+				}
+				if tt.mode == AckNone {
+					err = nextErr
+				}
+				if wantTooLong(t, err); (nextErr == nil) != tt.wantAlone {
+					t.Errorf("the next batch has the error %v", nextErr)
+				}
+			})
+			if !strings.Contains(log.String(), "frame above max_frame_bytes refused") {
+				t.Errorf("the broker's log is\n%s", &log)
+			}
+		})
+	}
+}
+
+func TestPublishAboveTheLimitOfAnEarlierRelease(t *testing.T) {
+	resets := func(f *fakeStream) {
+		f.publish()
+		f.s.CancelWrite(quic.StreamErrorCode(transport.CodeLimit))
+	}
+	publishing(t, resets, nil, func(t *testing.T, p *Publisher) {
+		ctx := within(t, time.Minute)
+		wantTooLong(t, must(p.Publish(ctx, demo, payloads("x"), AckPerBatch)).Wait(ctx))
+	})
+}
+
+// A subscriber used to end at such a frame, and to meet it again from its position.
+func TestFrameAboveTheSubscribersLimit(t *testing.T) {
+	const large = 100 // together more than a replay gets ahead
+	for _, policy := range []Policy{PolicyBlock, PolicyDropNew} {
+		for _, reconnect := range []*Reconnect{nil, {}} {
+			t.Run(fmt.Sprint(policy, "/", reconnect != nil), func(t *testing.T) {
+				bubble(t, time.Millisecond, func(t *testing.T, n *network) {
+					_, stop := serve(t, n.listen(t, transport.Config{}), broker.Config{AckOnCommit: true})
+					defer stop()
+					ctx, cfg := within(t, time.Minute), n.config()
+					cfg.MaxFrameBytes, cfg.SubQueuePolicy, cfg.Reconnect = 16<<10, policy, reconnect
+					wide, narrow := n.dial(t, n.config()), n.dial(t, cfg)
+					defer wide.Close(ctx)
+					defer narrow.Close(ctx)
+					from := newSource(t, wide)
+					from.send(1, 1, 10)
+					from.send(large/2, 2, 45_000)
+					from.send(1, 1, 10)
+					s := must(narrow.Subscribe(ctx, demo, SubscribeOptions{Start: Start{Kind: StartEarliest}, Notices: true}))
+					wantReading(t, readUpTo(t, s, large+2, 0), reading{2, large})
+					from.send(1, 3, 45_000) // no message follows it
+					wantReading(t, readUpTo(t, s, large+5, 0), reading{0, 3})
+				})
+			})
+		}
+	}
+}
+
+// These calls used to return a raw error of QUIC.
+func TestRequestsDuringTheDrain(t *testing.T) {
+	lagging := func(c *Config) { c.SubQueuePolicy, c.Transport.StreamRecvWindow = PolicyBlock, 32<<10 }
+	brokered(t, 400*time.Millisecond, broker.Config{}, lagging, func(t *testing.T, b *broker.Broker, c *Client) {
+		ctx := within(t, time.Minute)
+		subscribe(t, c)
+		newSource(t, c).send(30, 1, 20_000)
+		go b.Shutdown(ctx)
+		pass(time.Second)
+		_, onOldStream := c.Subscribe(ctx, demo, SubscribeOptions{})
+		_, onNewStream := c.Subscribe(ctx, demo, SubscribeOptions{})
+		_, _, ofCache := c.CacheGet(ctx, demo, "k")
+		for _, err := range []error{onOldStream, onNewStream, ofCache} {
+			_, words, _ := strings.Cut(fmt.Sprint(err), ": ")
+			if diff := cmp.Diff("the broker is shutting down", words); diff != "" || !errors.Is(err, ErrShuttingDown) {
+				t.Errorf("got %v, want ErrShuttingDown (-want +got):\n%s", err, diff)
+			}
+		}
+		pass(30 * time.Second)
+	})
+}

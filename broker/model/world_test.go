@@ -48,6 +48,7 @@ type world struct {
 	net                  simnet.Simnet
 	idleTimeout          time.Duration
 	streamWindow         int64
+	path                 *path // nil for the plain network
 	serverTLS, clientTLS *tls.Config
 	config               broker.Config
 
@@ -85,6 +86,9 @@ func (w *world) must(err error) {
 
 // transport has small windows, so that few messages fill every queue.
 func (w *world) transport(addr func() *net.UDPAddr) endpoint.Config {
+	if w.path != nil {
+		return w.path.transport(w, addr)
+	}
 	return endpoint.Config{StreamRecvWindow: w.streamWindow, ConnRecvWindow: 256 << 10, IdleTimeout: w.idleTimeout,
 		ListenPacket: func(string, string) (net.PacketConn, error) {
 			return w.net.NewEndpoint(addr(), simnet.NodeBiDiLinkSettings{Latency: latency}), nil

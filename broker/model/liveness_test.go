@@ -1,0 +1,296 @@
+package model_test
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"felix/broker"
+	"felix/client"
+	"felix/internal/testkit/racetest"
+)
+
+func TestDeliveriesResumeInTime(t *testing.T) { runTroubles(t, len(troubles)) }
+
+func TestDeliveriesResumeInTimeAtLength(t *testing.T) {
+	racetest.Only(t, racetest.Simulations)
+	runTroubles(t, 30*len(troubles))
+}
+
+func runTroubles(t *testing.T, seeds int) {
+	for seed := range seeds {
+		trouble := troubles[seed%len(troubles)]
+		t.Run(fmt.Sprint(seed, " ", trouble.name), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := startBroadcast(t, rand.New(rand.NewPCG(uint64(seed), 2)), trouble.reconnects)
+				trouble.happen(b)
+				b.finish()
+			})
+		})
+	}
+}
+
+// blackHoleWithin is how long one black hole may hold up messages. A publisher's hides that of a subscriber.
+const blackHoleWithin = 15 * time.Second
+
+// After each of the troubles, every subscriber has all acked messages, or else Shutdown has said that it may not.
+var troubles = []struct {
+	name       string
+	reconnects bool // the clients need Reconnect; otherwise some have it
+	happen     func(*broadcast)
+}{
+	{"a short cut", false, func(b *broadcast) { b.cut(b.seconds(0.5, 10)) }},
+	{"a cut beyond the progress timeout", false, func(b *broadcast) { b.cut(b.seconds(11, 19)) }},
+	{"one cut after another", false, func(b *broadcast) { b.cut(b.seconds(4, 12)); b.cut(b.seconds(4, 12)) }},
+	{"a cut near the idle timeout", true, func(b *broadcast) { b.partition(b.seconds(20, 40)); b.wantNewsWithin(backWithin) }},
+	{"a black hole towards the clients", true, func(b *broadcast) { b.narrow(&b.path.narrowDown); b.wantNewsWithin(blackHoleWithin) }},
+	{"a black hole towards the broker", true, func(b *broadcast) { b.narrow(&b.path.narrowUp); b.wantNewsWithin(blackHoleWithin) }},
+	{"a black hole both ways", true, func(b *broadcast) {
+		b.narrow(&b.path.narrowUp, &b.path.narrowDown)
+		b.wantNewsWithin(2 * blackHoleWithin)
+	}},
+	{"a stop just after a cut", false, func(b *broadcast) {
+		b.cutSubscribers(b.seconds(11, 14))
+		time.Sleep(b.seconds(0, 0.2))
+		b.stopBroker(true)
+	}},
+	{"a stop during a cut", false, func(b *broadcast) {
+		go b.cutSubscribers(b.seconds(6, 10))
+		time.Sleep(2 * time.Second)
+		b.stopBroker(true)
+	}},
+	{"a stop that a cut outlasts", false, func(b *broadcast) {
+		b.setUnplugged(true)
+		time.Sleep(2 * time.Second)
+		b.stopBroker(false)
+	}},
+	{"another call's token is refused during a replay", true, (*broadcast).replayWithStaleToken},
+}
+
+// A broadcast is a steady publisher and some subscribers, with the default settings and room for all messages.
+type broadcast struct {
+	*world
+	random    *rand.Rand
+	size      int
+	publisher *client.Publisher
+	viewers   []*viewer
+	clients   []*client.Client
+	stale     atomic.Bool // the clients' tokens are refused
+
+	stopPublishing, stopReading func()
+	publishing, reading         sync.WaitGroup
+	acked                       []int // guarded by mu
+	mu                          sync.Mutex
+	stopped, gaveUp             bool // by Shutdown
+}
+
+// A viewer writes down what a subscription delivers. broadcast.mu guards it.
+type viewer struct {
+	got          []int
+	newest       time.Time // when the last of them was published
+	disconnected error
+	end          error
+}
+
+const subscribers = "subscribes"
+
+func (b *broadcast) seconds(least, most float64) time.Duration {
+	return time.Duration((least + b.random.Float64()*(most-least)) * float64(time.Second))
+}
+
+func startBroadcast(t *testing.T, r *rand.Rand, reconnects bool) *broadcast {
+	b := &broadcast{random: r, size: pick(r, 2000, 3000), world: newWorld(t, broker.Config{LogCapacity: 4096, SubscriberQueueCapacity: 4096})}
+	b.path = &path{delay: pick(r, time.Millisecond, 5*time.Millisecond, 15*time.Millisecond)}
+	b.start()
+	every := pick(r, 50*time.Millisecond, 100*time.Millisecond, 330*time.Millisecond)
+	t.Logf("%d bytes every %v, with a delay of %v", b.size, every, b.path.delay)
+
+	var readCtx, publishCtx context.Context
+	readCtx, b.stopReading = context.WithCancel(t.Context())
+	publishCtx, b.stopPublishing = context.WithCancel(t.Context())
+	for i := range 3 {
+		sub, err := b.connect(subscribers, reconnects || i > 0).Subscribe(readCtx, orders, client.SubscribeOptions{Notices: true})
+		b.must(err)
+		b.read(readCtx, sub)
+	}
+	var err error
+	b.publisher, err = b.connect(publishingClient, reconnects || r.IntN(2) == 0).NewPublisher(publishCtx)
+	b.must(err)
+	b.publishing.Go(func() {
+		for n := 0; publishCtx.Err() == nil; n++ {
+			b.publish(publishCtx, n, b.size)
+			time.Sleep(every)
+		}
+	})
+	time.Sleep(b.seconds(1, 15))
+	return b
+}
+
+func (b *broadcast) connect(owner string, reconnects bool) *client.Client {
+	c := client.Config{Addr: brokerAddr.String(), TLS: b.clientTLS, Tenant: orders.Tenant, Logger: slog.New(slog.DiscardHandler),
+		PublishConnPool: 1, PublishStreamsPerConn: 1, EventConnPool: 1, SubQueueCapacity: 4096,
+		Transport: b.transport(func() *net.UDPAddr { return b.router.newAddr(owner) }),
+		TokenFunc: func(context.Context) (string, error) {
+			if b.stale.Load() {
+				return "stale", nil
+			}
+			return shortToken(orders.Tenant)
+		}}
+	if reconnects {
+		c.Reconnect = &client.Reconnect{}
+	}
+	connected, err := client.Dial(b.t.Context(), c)
+	b.must(err)
+	b.clients = append(b.clients, connected)
+	return connected
+}
+
+// publish sends a message with its number and the time.
+func (b *broadcast) publish(ctx context.Context, n, size int) {
+	message := make([]byte, size)
+	binary.BigEndian.PutUint64(message, uint64(n))
+	binary.BigEndian.PutUint64(message[8:], uint64(time.Now().UnixNano()))
+	if ack, err := b.publisher.Publish(ctx, orders, [][]byte{message}, client.AckPerBatch); err == nil {
+		b.publishing.Go(func() {
+			if ack.Wait(ctx) == nil {
+				b.mu.Lock()
+				defer b.mu.Unlock()
+				b.acked = append(b.acked, n)
+			}
+		})
+	}
+}
+
+func (b *broadcast) read(ctx context.Context, sub *client.Subscription) {
+	r := &viewer{}
+	b.viewers = append(b.viewers, r)
+	b.reading.Go(func() {
+		for r.end == nil {
+			events, err := sub.Next(ctx)
+			b.mu.Lock()
+			for _, p := range events.Payloads {
+				r.got, r.newest = append(r.got, int(binary.BigEndian.Uint64(p))), time.Unix(0, int64(binary.BigEndian.Uint64(p[8:])))
+			}
+			r.disconnected, r.end = errors.Join(r.disconnected, events.Disconnected), err
+			b.mu.Unlock()
+		}
+	})
+}
+
+// wantNewsWithin checks that in so much time each subscriber gets a message that is published after the call.
+func (b *broadcast) wantNewsWithin(limit time.Duration) {
+	since := time.Now()
+	time.Sleep(limit)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i, r := range b.viewers {
+		if !r.newest.After(since) {
+			b.t.Errorf("subscriber %d has got no new message in %v (error: %v)", i, limit, r.end)
+		}
+	}
+}
+
+// cut is short enough for all connections to survive.
+func (b *broadcast) cut(length time.Duration) {
+	b.t.Logf("cut for %v", length)
+	b.partition(length)
+	b.wantNewsWithin(backWithin)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i, r := range b.viewers {
+		if r.disconnected != nil {
+			b.t.Errorf("subscriber %d has lost a sound connection: %v", i, r.disconnected)
+		}
+	}
+}
+
+func (b *broadcast) cutSubscribers(length time.Duration) {
+	b.setUnplugged(true)
+	time.Sleep(length)
+	b.setUnplugged(false)
+}
+
+func (b *broadcast) setUnplugged(unplugged bool) {
+	b.router.mu.Lock()
+	defer b.router.mu.Unlock()
+	for i := range b.router.sockets {
+		if s := &b.router.sockets[i]; s.owner == subscribers {
+			s.unplugged = unplugged
+		}
+	}
+}
+
+func (b *broadcast) stopBroker(wantDrained bool) {
+	b.stop(25 * time.Second)
+	b.stopped, b.gaveUp = true, !b.life().drained
+	if b.life().drained != wantDrained {
+		b.t.Errorf("Shutdown says that everything has arrived: %t, want %t", b.life().drained, wantDrained)
+	}
+}
+
+// replayWithStaleToken lets a replay need a new control stream while the token is refused.
+func (b *broadcast) replayWithStaleToken() {
+	const large, count = 100_000, 50 // more than a replay gets ahead
+	ctx, cancel := context.WithCancel(b.t.Context())
+	b.stopPublishing()
+	b.publishing.Wait()
+	for i := range count {
+		b.publish(ctx, 1_000_000+i, large)
+	}
+	b.publishing.Wait()
+	c := b.connect(subscribers, true)
+	sub, err := c.Subscribe(ctx, orders, client.SubscribeOptions{Start: client.Start{Kind: client.StartEarliest}})
+	b.must(err)
+	b.stale.Store(true)
+	refused := pick(b.random, broker.Scope{Tenant: otherTenant, Namespace: "n", Stream: "s"}, broker.Scope{Tenant: orders.Tenant, Namespace: "n", Stream: "s"})
+	if _, err := c.Subscribe(ctx, refused, client.SubscribeOptions{}); err == nil {
+		b.t.Errorf("%s is not refused", refused)
+	}
+	time.Sleep(b.seconds(1.5, 20))
+	b.stale.Store(false)
+	b.read(ctx, sub)
+	time.Sleep(backWithin)
+	stopOthers := b.stopReading
+	b.stopReading = func() { cancel(); stopOthers() }
+}
+
+func (b *broadcast) finish() {
+	b.stopPublishing()
+	b.publishing.Wait()
+	time.Sleep(time.Second)
+	b.stopReading()
+	b.reading.Wait()
+	for i, r := range b.viewers {
+		lacks := slices.DeleteFunc(slices.Clone(b.acked), func(n int) bool { _, has := slices.BinarySearch(r.got, n); return has })
+		inOrder := slices.IsSorted(r.got) && len(slices.Compact(slices.Clone(r.got))) == len(r.got)
+		type outcome struct {
+			Lacks        int
+			InOrder, Cut bool
+		}
+		got := outcome{len(lacks), inOrder, !errors.Is(r.end, context.Canceled) && !errors.Is(r.end, io.EOF)}
+		if diff := cmp.Diff(outcome{InOrder: true}, got); diff != "" && !b.gaveUp {
+			b.t.Errorf("subscriber %d, ended by %v (-want +got):\n%s", i, r.end, diff)
+		}
+	}
+	ctx, cancel := context.WithTimeout(b.t.Context(), time.Second)
+	defer cancel()
+	for _, c := range b.clients {
+		c.Close(ctx)
+	}
+	if !b.stopped {
+		b.kill()
+	}
+}

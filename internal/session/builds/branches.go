@@ -30,12 +30,24 @@ func (r Repo) BranchPoint(base, head string) (string, error) {
 	}
 	point, err := r.git().Run("merge-base", ids[0], ids[1])
 	switch {
+	case err == nil && r.mayHideLaterPoint(point, ids):
+		return "", cli.Usagef(r.fetchHint(), "this shallow clone lacks commits that may be the branch point of %s and %s", base, head)
 	case err == nil:
 		return point, nil
 	case r.isShallow():
 		return "", cli.Usagef(r.fetchHint(), "%s and %s have no common ancestor in this shallow clone", base, head)
 	}
 	return "", cli.Usagef("name two commits of one history", "%s and %s have no common ancestor", base, head)
+}
+
+// mayHideLaterPoint reports whether a line of the history of the tips is cut off before it reaches point, the last common commit
+// that git sees. Past a merge, git finds an old common commit along one line, while the true one lies beyond the cut of another.
+func (r Repo) mayHideLaterPoint(point string, tips []string) bool {
+	if !r.isShallow() || slices.Contains(tips, point) {
+		return false
+	}
+	cuts, err := r.git().Run(slices.Concat([]string{"rev-list", "--max-parents=0"}, tips, []string{"^" + point, "--"})...)
+	return err != nil || cuts != ""
 }
 
 // Apart returns how many commits only base has, and how many only head. Both are 0 if git knows no common ancestor.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -147,6 +148,7 @@ gh() {
   echo "$*" >> calls
   while [ $# -gt 0 ]; do
     case $1 in
+      repos/o/r/pulls/7) echo c2 && return ;;
       --jq) jq -r "$2" <<< "$ANSWER" ;;
       body=@*) cat "${1#body=@}" >> calls ;;
       --dir) mkdir "$2" ;;
@@ -154,18 +156,24 @@ gh() {
     shift
   done
 }
+export -f gh
 echo verdict > comment.md
 `
 	expressions := strings.NewReplacer("${{ github.event.number }}", "7", "${{ github.event.repository.default_branch }}", "trunk",
-		"${{ github.event.pull_request.base.ref }}", "next")
+		"${{ github.event.pull_request.base.ref }}", "next",
+		"${{ github.event.pull_request.head.sha }}", "c2", "${{ runner.temp }}", ".")
 	dir := t.TempDir()
+	scripts, err := filepath.Abs("../scripts")
+	if err = errors.Join(err, os.Symlink(scripts, filepath.Join(dir, "scripts"))); err != nil {
+		t.Fatal(err)
+	}
 	for _, step := range workflow.Jobs["gate"].Steps {
 		if !strings.HasPrefix(step.Name, name) {
 			continue
 		}
 		cmd := exec.Command("bash", "-e", "-c", gh+step.Run)
 		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "RUNNER_TEMP=.", "GITHUB_ENV=env", "GITHUB_REPOSITORY=o/r", "ANSWER="+answer)
+		cmd.Env = append(os.Environ(), "RUNNER_TEMP=.", "GITHUB_ENV=env", "GITHUB_REPOSITORY=o/r", "GITHUB_SERVER_URL=https://github.com", "ANSWER="+answer)
 		for key, value := range step.Env {
 			cmd.Env = append(cmd.Env, key+"="+expressions.Replace(value))
 		}
@@ -194,7 +202,7 @@ func TestGateReplacesOnlyItsOwnComment(t *testing.T) {
 		ours + "," + coverage + "," + copied: "PATCH repos/o/r/issues/comments/1 ",
 	} {
 		calls := runGateStep(t, "Comment", "["+comments+"]")
-		if strings.Count(calls, "--method") != 1 || !strings.Contains(calls, want) || !strings.HasSuffix(calls, "\n"+marker+"\n\nverdict\n") {
+		if strings.Count(calls, "--method") != 1 || !strings.Contains(calls, want) || !strings.Contains(calls, "\n"+marker+"\n\nverdict\n") {
 			t.Errorf("after the comments %s:\n%s\nwant %s with the marker and the verdict", comments, calls, want)
 		}
 	}

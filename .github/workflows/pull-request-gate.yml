@@ -48,6 +48,7 @@ jobs:
           TARGET_BRANCH: ${{ github.event.pull_request.base.ref }}
           DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
           GH_TOKEN: ${{ github.token }}
+          GH_ENTERPRISE_TOKEN: ${{ github.token }}
         run: |
           base=$(git merge-base "$TARGET" HEAD)
           echo "BASE=$base" >> "$GITHUB_ENV"
@@ -81,20 +82,10 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
           PULL_REQUEST: ${{ github.event.number }}
+          COMMIT: ${{ github.event.pull_request.head.sha }}
           MARKER: <!-- felix performance gate -->
-        run: |
-          [ -s "$RUNNER_TEMP/comment.md" ] ||
-            echo '**NOT JUDGED:** the gate has no verdict on the last push. Its log says why.' > "$RUNNER_TEMP/comment.md"
-          { printf '%s\n\n' "$MARKER"; cat "$RUNNER_TEMP/comment.md"; } > "$RUNNER_TEMP/body.md"
-          issues=repos/$GITHUB_REPOSITORY/issues
-          ids=$(gh api --paginate "$issues/$PULL_REQUEST/comments" \
-            --jq '.[] | select(.user.login == "github-actions[bot]" and (.body | startswith(env.MARKER))) | .id')
-          id=$(tail -n 1 <<< "$ids")
-          if [ -n "$id" ]; then
-            gh api --method PATCH "$issues/comments/$id" --field body=@"$RUNNER_TEMP/body.md" --silent
-          else
-            gh api --method POST "$issues/$PULL_REQUEST/comments" --field body=@"$RUNNER_TEMP/body.md" --silent
-          fi
+          COMMENT: ${{ runner.temp }}/comment.md
+        run: scripts/gate-action/comment
 
       - name: Keep the records
         if: always()

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,20 +25,24 @@ func TestCommentOfEveryPush(t *testing.T) {
 		if i < 0 {
 			t.Fatalf("%s has no comment after a failure", file)
 		}
-		for _, tt := range []struct{ earlier, verdict, method, text string }{
-			{"", "PASS", "POST", "PASS"},
-			{"7", "FAIL", "PATCH", "FAIL"},
-			{"7", "", "PATCH", "NOT JUDGED"},
+		for _, tt := range []struct{ earlier, verdict, newest, want string }{
+			{"", "PASS", "c2", `^POST\n<!-- m -->\n\nPASS\n\n.* commit c2\.\n$`},
+			{"7", "FAIL", "c2", `^PATCH\n<!-- m -->\n\nFAIL\n\n.* commit c2\.\n$`},
+			{"7", "", "c2", `^PATCH\n<!-- m -->\n\n.*NOT JUDGED.*\n+.* commit c2\.\n$`},
+			{"7", "PASS", "c3", `^no comment: .* now at c3\n$`},
 		} {
 			temp := t.TempDir()
 			writeFiles(t, temp, map[string]string{"comment.md": tt.verdict, "gh": `#!/bin/sh
+test "$GH_HOST $GH_ENTERPRISE_TOKEN" = 'git.example.com token' || exit 1
+test "$2" != repos/o/r/pulls/1 || exec echo "$NEWEST"
 test "$2" = --method || exec echo "$EARLIER"
 echo "$3" && cat "${6#body=@}"`})
 			cmd := exec.CommandContext(t.Context(), "bash", "-ec", steps[i].Run)
 			cmd.Env = []string{"PATH=" + temp + ":" + os.Getenv("PATH"), "RUNNER_TEMP=" + temp, "EARLIER=" + tt.earlier, "MARKER=<!-- m -->",
-				"GITHUB_ACTION_PATH=" + action, "GITHUB_REPOSITORY=o/r", "PULL_REQUEST=1", "COMMENT=" + temp + "/comment.md"}
+				"GITHUB_ACTION_PATH=" + action, "GITHUB_REPOSITORY=o/r", "PULL_REQUEST=1", "COMMENT=" + temp + "/comment.md",
+				"GITHUB_SERVER_URL=https://git.example.com", "GH_TOKEN=token", "COMMIT=c2", "NEWEST=" + tt.newest}
 			out, err := cmd.CombinedOutput()
-			if want := tt.method + "\n<!-- m -->\n\n"; err != nil || !strings.HasPrefix(string(out), want) || !strings.Contains(string(out), tt.text) {
+			if err != nil || !regexp.MustCompile(tt.want).Match(out) {
 				t.Errorf("%s, %+v: %v\n%s", file, tt, err, out)
 			}
 		}

@@ -98,6 +98,7 @@ runs:
       env:
         GH_TOKEN: ${{ github.token }}
         PULL_REQUEST: ${{ github.event.number }}
+        COMMIT: ${{ github.event.pull_request.head.sha }}
         MARKER: <!-- felix performance gate ${{ inputs.artifact }} -->
         COMMENT: ${{ steps.gate.outputs.comment }}
 

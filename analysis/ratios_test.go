@@ -92,7 +92,7 @@ func TestChartOfRatios(t *testing.T) {
 		`\npayload=4096 batch=64 fanout=10\n[^\n]*\nn/a  n=0\nno valid trial`,
 		`felix is better\nnats is better\np50 \(lower is better\)`, `\nload=closed\n`, `\nload=open\n`,
 		`p99 \(lower is better\)`,
-		`no result`, `payload=512`, `not at nats`, `payload=768`, `no trial`,
+		`no result`, `payload=512`, `not at nats`, `Planned, but not measured: [^\n]*payload=768`,
 	}, ".*")
 	if !regexp.MustCompile("(?s)"+want).MatchString(text) || strings.Contains(text, "CPU (") || strings.Contains(text, "closed loop") {
 		t.Errorf("want %s, and neither costs nor the load of one row for all, in:\n%s", want, text)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -73,5 +74,37 @@ func TestFirstLineHasShortNamesAndTheLargestChange(t *testing.T) {
 	got, _ := printed(t, exitOK, "compare", base, head)
 	if want := `^eeee0002 is worse than eeee0001 in \d of \d figures: delivered is (49|50)\.\d % lower\s`; !regexp.MustCompile(want).MatchString(got) {
 		t.Errorf("want %s:\n%s", want, got)
+	}
+}
+
+func TestChartOfRatesDoesNotCallThemLatencies(t *testing.T) {
+	root, charts := t.TempDir(), t.TempDir()
+	printed(t, exitOK, "compare", commitSession(t, root, 1, nil, true), commitSession(t, root, 2, nil, false), "--charts", charts)
+	if svg := allCharts(t, charts); strings.Contains(svg, "latency of single messages") || !strings.Contains(svg, "The times are latencies") {
+		t.Errorf("want the meaning of the times in a footnote only:\n%.3000s", svg)
+	}
+}
+
+func TestPageOfAGateNamesItsCommitsAndHasNoEmptyRows(t *testing.T) {
+	t.Chdir(t.TempDir())
+	night{base: 10, ratio: 1.5}.write(t, 11)
+	dirs, _ := filepath.Glob("results/*")
+	s, err := store.ReadSession(dirs[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Grid.Cases = append(s.Grid.Cases, store.SessionCase{Name: "fanout=99", Key: "fanout=99"})
+	if err := store.WriteSession(s.Dir, s); err != nil {
+		t.Fatal(err)
+	}
+	_, page := reportOn(t, s.Dir)
+	for text, want := range map[string]bool{
+		"<dt>base</dt><dd>a0941600f</dd><dt>head</dt><dd>b0941600f</dd>": true,
+		"Planned, but not measured: fanout=99.":                          true,
+		">no trial<":                                                     false,
+	} {
+		if strings.Contains(page, text) != want {
+			t.Errorf("the page has %q: %v, want %v", text, !want, want)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/testkit/racetest"
@@ -44,6 +45,17 @@ func matrixSession(t *testing.T) (dir string) {
 		}
 	}
 	return s.write(t, t.TempDir())
+}
+
+func TestHeadlineSaysThatARateIsASum(t *testing.T) {
+	s := comparedSession{
+		day: 1, trials: 5, build: buildOf("a", false), speed: usual,
+		cases: []workload.Case{{Payload: 256}, {Payload: 4096, Batch: 64, Fanout: 10}}, names: []string{"batch=1", "batch=64"},
+	}
+	_, page := reportOn(t, s.write(t, t.TempDir()))
+	if headline, _, _ := openPart(page); !strings.HasSuffix(headline, "with 4 KiB, summed over 10 subscribers") {
+		t.Errorf("the headline is %q", headline)
+	}
 }
 
 // The page of the matrix had its charts by payload last, and said of a lossless broker that all settings were at their defaults.

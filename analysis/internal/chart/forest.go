@@ -30,6 +30,7 @@ type Forest struct {
 	Rows       []ForestRow
 
 	HasTimes bool // some row compares the times of messages
+	HasRates bool // some row compares the rate of a case that measures no latency
 }
 
 // ForestRow is the comparison of one metric in one cell (benchmark case).
@@ -93,9 +94,12 @@ func (f *Forest) frame(width vg.Length) (frame, string) {
 		height:     rows.totalHeight(),
 		draw:       func(c draw.Canvas) { f.draw(c, rows) },
 	}
-	fr.caveat, fr.strongCaveat = f.Shape.caveat(f.HasTimes)
+	fr.caveat, fr.strongCaveat = f.Shape.caveat(f.HasTimes && !f.mixesLatenciesWithRates())
 	return fr, ""
 }
+
+// mixesLatenciesWithRates reports whether a line about latencies above the plot would also stand above rates.
+func (f *Forest) mixesLatenciesWithRates() bool { return f.HasTimes && f.HasRates && !f.Shape.Queueing }
 
 // rowsWithRatio returns the rows that get a marker. The other rows show only their labels.
 func (f *Forest) rowsWithRatio() []ForestRow {
@@ -137,6 +141,9 @@ func (f *Forest) footnotes() []string {
 		first += fmt.Sprintf(" %s: %s.", capitalised(f.Base), f.BaseSource)
 	}
 	notes := []string{first}
+	if f.mixesLatenciesWithRates() {
+		notes = append(notes, "The times are latencies of single messages. The rates come from other cases.")
+	}
 	if f.clips() {
 		notes = append(notes, "Arrows: clipped at the edge of the axis; the numbers stand on the right.")
 	}

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -79,10 +80,11 @@ func (c *Comparison) Findings(base *bycase.MeasuredCase) *explain.Sessions {
 	return found
 }
 
-// placeGroups joins the cases in which one place has changed in one direction. The group with most cases comes first.
-// It leaves out the cases whose conditions differ, which explains enough.
+// placeGroups joins the cases in which one place has changed in one direction. The case of the largest change comes first,
+// and so do its groups. Then come those with most cases. It leaves out the cases whose conditions differ, which explains enough.
 func (c *Comparison) placeGroups() (groups [][]place) {
-	for _, p := range c.places {
+	headlineFirst := func(a, b place) int { return c.distanceFromHeadline(a) - c.distanceFromHeadline(b) }
+	for _, p := range slices.SortedStableFunc(slices.Values(c.places), headlineFirst) {
 		if len(p.in.matched().unvaried()) > 0 {
 			continue
 		}
@@ -92,8 +94,24 @@ func (c *Comparison) placeGroups() (groups [][]place) {
 		}
 		groups[at] = append(groups[at], p)
 	}
-	slices.SortStableFunc(groups, func(a, b []place) int { return len(b) - len(a) })
+	slices.SortStableFunc(groups, func(a, b []place) int { return cmp.Or(headlineFirst(a[0], b[0]), len(b)-len(a)) })
 	return groups
+}
+
+// distanceFromHeadline is 1 if the comparison leads with a change in another case than that of p, and otherwise 0.
+func (c *Comparison) distanceFromHeadline(p place) int {
+	if changes := c.LargestChanges(); len(changes) > 0 && changes[0].Key != p.in.Key {
+		return 1
+	}
+	return 0
+}
+
+// WhereOfHeadline returns the first sentence of Where, unless that is about another case than the largest change.
+func (c *Comparison) WhereOfHeadline() string {
+	if groups := c.placeGroups(); len(groups) == 0 || c.distanceFromHeadline(groups[0][0]) > 0 {
+		return ""
+	}
+	return c.Where()[0]
 }
 
 // Where returns a sentence for each stage or connection that has changed, with its figures in the first of its cases.

@@ -24,6 +24,7 @@ type route struct {
 	cases, trials                  int
 	scatter, luck                  float64 // of each stage, between trials and between sessions
 	noise                          string
+	outOfLastCase                  float64 // added to out
 }
 
 func routeWith(edit func(*route)) route {
@@ -47,6 +48,9 @@ func (w route) session(rng *rand.Rand, label string) compare.Side {
 		var stages []runrecord.Stage
 		var total float64
 		for i, us := range times {
+			if isLastCase := trial/w.trials == w.cases-1; isLastCase && names[i] == "network out" {
+				us += w.outOfLastCase
+			}
 			us *= draw(w.scatter)
 			stages, total = append(stages, runrecord.Stage{Name: names[i], P50Ns: to(int64(1000 * us))}), total+us
 		}
@@ -119,5 +123,19 @@ func TestWholeMatrixFitsOneScreen(t *testing.T) {
 	}
 	if got := text.String(); strings.Count(got, "\n") > 24 || !strings.Contains(got, "broker ingress") || !strings.Contains(got, "232 more such rows") {
 		t.Errorf("want the stage and the number of further rows, in at most 24 lines:\n%s", got)
+	}
+}
+
+// Ingress has grown in all three cases, but the largest change is in the last.
+func TestWhereBeginsWithTheCaseOfTheHeadline(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	base := routeWith(func(r *route) { r.cases = 3 }).session(rng, "base")
+	head := routeWith(func(r *route) { r.cases, r.ingress, r.outOfLastCase = 3, 40, 400 }).session(rng, "head")
+	c, err := compare.Sessions(base, head)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if headline, where := c.CaseOf(c.LargestChanges()[0]), c.WhereOfHeadline(); headline != "payload=66" || !strings.Contains(where, "("+headline) {
+		t.Errorf("the headline is about %s, and the first place is %q", headline, where)
 	}
 }

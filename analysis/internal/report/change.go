@@ -22,8 +22,8 @@ func (sr *Report) leadWithChange(p *Page) {
 	c := sr.comparisons[0]
 	base, head := c.Names()
 	p.Scope = []Fact{{Name: "base", Value: withSubject(base, c.Base)}, {Name: "head", Value: withSubject(head, c.Head)}}
-	if where := c.Where(); len(where) > 0 {
-		p.Scope = append(p.Scope, Fact{Name: "where", Value: withSymbols(where[0])})
+	if where := c.WhereOfHeadline(); where != "" {
+		p.Scope = append(p.Scope, Fact{Name: "where", Value: withSymbols(where)})
 	}
 	p.Folded = true
 
@@ -54,7 +54,7 @@ func withSubject(name string, s compare.Side) string {
 	if server == nil || server.Subject == "" {
 		return name
 	}
-	if name != server.Short() {
+	if !strings.HasPrefix(name, server.Short()) {
 		name += ", " + server.Short()
 	}
 	return name + ": " + server.Subject
@@ -71,4 +71,19 @@ func (sr *Report) addChangedSettings(p *Page, x *explain.Explanation) {
 	case len(settings) > 0:
 		p.Verdict += ", and " + phrase.List(settings)
 	}
+}
+
+// commitsOfArms names what a gate has compared, as far as its session tells.
+func (sr *Report) commitsOfArms() (facts []Fact) {
+	s := sr.sessions[0]
+	if len(s.Beside) == 0 || s.Sides.Named() {
+		return nil
+	}
+	if base := s.Beside[0].Base.Server; base.Known() {
+		facts = append(facts, Fact{Name: "base", Value: base.String()})
+	}
+	if head := s.Beside[0].Head.Server; head.Known() {
+		facts = append(facts, Fact{Name: "head", Value: withSubject(head.String(), s.Side)})
+	}
+	return facts
 }

@@ -56,12 +56,12 @@ func mainFigures(s *view.Session) []Figure {
 			addIfMeasured(h.Name, highest, highest.Figure(h.Metric))
 		}
 	}
-	addIfMeasured("highest rate", highestRate, highestRate.Main)
+	addIfMeasured("highest rate"+summedOver(highestRate), highestRate, highestRate.Main)
 	if slowest != fastest {
 		addIfMeasured("highest median latency", slowest, slowest.Main)
 	}
 	if lowestRate != highestRate {
-		addIfMeasured("lowest rate", lowestRate, lowestRate.Main)
+		addIfMeasured("lowest rate"+summedOver(lowestRate), lowestRate, lowestRate.Main)
 	}
 	addIfMeasured("CPU time per GB", highestRate, highestRate.CPUPerGB)
 	return figures[:min(maxFigures, len(figures))]
@@ -135,9 +135,19 @@ func latencyAndRate(s *view.Session) string {
 	_, highest := extremes(preferQuotable(rates))
 	quote := func(c namedCell) string {
 		value := c.Main.Marked(withUnit(c.Main.Metric, c.Main.Median))
-		return c.Provisos.After(fmt.Sprintf("%s is %s with %s", c.Main.Metric.Info().PlainName, value, chart.PayloadText(c.Case.Payload)))
+		text := fmt.Sprintf("%s is %s with %s", c.Main.Metric.Info().PlainName, value, chart.PayloadText(c.Case.Payload))
+		return c.Provisos.After(text + summedOver(c))
 	}
 	return "At best, the " + quote(fastest) + ", and the " + quote(highest)
+}
+
+// summedOver returns a clause for a rate that counts each message once for each of several subscribers, and otherwise "".
+func summedOver(c namedCell) string {
+	isDelivered := c.Main.Metric == runrecord.DeliveredBytesPerSec || c.Main.Metric == runrecord.DeliveredMsgsPerSec
+	if !isDelivered || c.Case.Fanout < 2 {
+		return ""
+	}
+	return fmt.Sprintf(", summed over %d subscribers", c.Case.Fanout)
 }
 
 // preferQuotable leaves out the cells that may not be quoted, unless there are no others.

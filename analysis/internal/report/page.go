@@ -29,7 +29,7 @@ type Page struct {
 
 	Bottleneck []string // sentences; only for a single case or a capacity
 
-	Scope       []Fact // of a gate: what it has proved
+	Scope       []Fact // the commits that are compared, and what a gate has proved
 	FullVerdict string // as -v prints it
 
 	Standings *Standings // nil unless the session is a ranking

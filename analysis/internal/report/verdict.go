@@ -133,6 +133,7 @@ func (sr *Report) addABVerdict(p *Page, say load.Say) error {
 	if err == nil {
 		addGateResult(p, result)
 		addFailure(p, result)
+		p.Scope = append(sr.commitsOfArms(), p.Scope...)
 		return nil
 	}
 	if len(sr.comparisons) == 0 { // nothing to fall back to

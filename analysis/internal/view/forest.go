@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"path/filepath"
 	"slices"
+	"strings"
 
 	"felix/analysis/internal/chart"
 	"felix/analysis/internal/compare"
@@ -36,11 +36,12 @@ func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 		About: chart.About{
 			Caption: timingCaption(&c),
 			Notes:   comparisonNotes(&c),
-			Shape:   loadShape(&c),
+			Shape:   loadShape(&c, rows),
 			Source:  sideSource(&c.Head),
 		},
 		BaseSource: sideSource(&c.Base),
-		HasTimes:   slices.ContainsFunc(rows, func(r compare.Row) bool { return r.Metric.Info().Kind == runrecord.LatencyMetric }),
+		HasTimes:   slices.ContainsFunc(rows, isTime),
+		HasRates:   slices.ContainsFunc(rows, func(r compare.Row) bool { return r.Main && r.Head.MainIsRate }),
 	}
 	if base, head := armNames(&c); base != head && !c.Sides.Named() {
 		plot.Caption += fmt.Sprintf(" %s is %s, %s is %s.", c.Base.Label, base, c.Head.Label, head)
@@ -71,11 +72,17 @@ func forestOf(c compare.Comparison, rows []compare.Row) *chart.Forest {
 			plot.Rows = append(plot.Rows, row)
 		}
 	}
-	for _, m := range slices.Concat(c.Missing, casesWithoutTrials(&c)) {
+	for _, m := range c.Missing {
 		plot.Rows = append(plot.Rows, chart.ForestRow{Cell: m.Cell, Metric: chart.NoResult, Ratio: math.NaN(), Note: c.ForPeople(m.Why)})
+	}
+	if names := casesWithoutTrials(&c); len(names) > 0 {
+		const maxListed = 3
+		plot.Notes = append(plot.Notes, "Planned, but not measured: "+strings.Join(phrase.FirstFew(names, maxListed), "; ")+".")
 	}
 	return plot
 }
+
+func isTime(r compare.Row) bool { return r.Metric.Info().Kind == runrecord.LatencyMetric }
 
 // rowNames returns what tells the rows of one metric apart, and what they share. A name that leaves a default out gets it back
 // if another name has that factor: among three payloads, none is "(defaults)".
@@ -124,14 +131,14 @@ func armNames(c *compare.Comparison) (base, head string) {
 }
 
 // casesWithoutTrials returns the cases that an A/B session has planned, but measured in no arm.
-func casesWithoutTrials(c *compare.Comparison) (missing []compare.Missing) {
+func casesWithoutTrials(c *compare.Comparison) (missing []string) {
 	if c.Factor != compare.ArmFactor {
 		return nil
 	}
 	names := phrase.Distinct(slices.Sorted(maps.Values(c.Base.Names)))
 	for _, name := range names {
 		if !slices.ContainsFunc(c.Base.Cells, func(cell bycase.MeasuredCase) bool { return c.Base.Names[cell.Key] == name }) {
-			missing = append(missing, compare.Missing{Cell: name, Why: "no trial"})
+			missing = append(missing, name)
 		}
 	}
 	return missing
@@ -205,15 +212,17 @@ func sideSource(s *compare.Side) string {
 	// When arms are compared, each side holds the cells of all arms, and their builds may differ.
 	inOwnArm := func(c bycase.MeasuredCase) bool { return compare.ArmFactor+"="+c.Arm == s.Label }
 	cell := preferredCell(s.Cells, inOwnArm)
-	return chart.SourceOf(filepath.Base(s.Session.Dir), &cell.Build, cell.HostName)
+	return chart.SourceOf(s.Session.Name(), &cell.Build, cell.HostName)
 }
 
 // loadShape describes how the load was generated, which the reader needs to interpret the latencies.
-func loadShape(c *compare.Comparison) chart.Shape {
-	measuresLatency := func(cell bycase.MeasuredCase) bool { return !cell.MainIsRate }
-	cell := preferredCell(c.Head.Cells, measuresLatency)
+func loadShape(c *compare.Comparison, rows []compare.Row) chart.Shape {
+	cell := &c.Head.Cells[0]
+	if len(rows) > 0 {
+		cell = rows[max(0, slices.IndexFunc(rows, isTime))].Head.MeasuredCase
+	}
 	shape := chart.ShapeOf(&cell.Case.Case)
-	if slices.ContainsFunc(c.Rows, func(r compare.Row) bool { return chart.ShapeOf(&r.Head.Case.Case).Load != shape.Load }) {
+	if slices.ContainsFunc(rows, func(r compare.Row) bool { return chart.ShapeOf(&r.Head.Case.Case).Load != shape.Load }) {
 		shape.Load = "several loads"
 	}
 	return shape

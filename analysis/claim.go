@@ -55,6 +55,11 @@ func runClaim(args []string, stdout io.Writer, say func(string, ...any)) error {
 	if err != nil {
 		return err
 	}
+	if i := slices.IndexFunc(records, func(r *runrecord.Record) bool { return slices.Contains(c.Head.Runs, r.RunID) }); i >= 0 && session.IsJoined() {
+		if session, err = store.ReadSession(session.MemberWith(records[i].Case.Key).Dir); err != nil {
+			return err
+		}
+	}
 	say("%s", c)
 	if c.Vague() {
 		say("the interval reaches beyond 10 %%: a difference of 10 %% could go unnoticed; measure more pairs")

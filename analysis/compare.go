@@ -139,12 +139,13 @@ func (o *compareOptions) compareSessions(names []string, say load.Say) (*compare
 	return report, nil
 }
 
-// holdSameTrials reports whether two sides are the same build or variant of the same session. All cells
-// of a side share one build or variant, so checking the first cell is enough.
+// holdSameTrials reports whether two sides have, in some case, the same build or variant of the same session.
 func holdSameTrials(a, b compare.Side) bool {
-	sameState := compare.StateOf(&a.Cells[0]) == compare.StateOf(&b.Cells[0])
-	sameRuns := a.Session.SessionID == b.Session.SessionID && a.Session.OnlyRun == b.Session.OnlyRun
-	return sameState && sameRuns
+	return slices.ContainsFunc(compare.Match(a, b), func(m compare.Matched) bool {
+		ofA, ofB := a.Session.MemberWith(m.Base.Key), b.Session.MemberWith(m.Head.Key)
+		sameRuns := ofA.SessionID == ofB.SessionID && ofA.OnlyRun == ofB.OnlyRun
+		return sameRuns && compare.StateOf(m.Base) == compare.StateOf(m.Head)
+	})
 }
 
 // compareLevels compares the values of one parameter, such as the payload sizes, within the named
@@ -162,8 +163,8 @@ func (o *compareOptions) compareLevels(names []string, say load.Say) (*compare.R
 		return nil, err
 	}
 	byArm := o.factor == compare.ArmFactor
-	if states := compare.States(side.Cells); !byArm && len(states) > 1 {
-		return nil, input.SeveralStatesError(name, side.Session, states)
+	if err := input.RequireSingleState(name, side); !byArm && err != nil {
+		return nil, err
 	}
 	if byArm {
 		side.Gate = input.GateOf(side.Session)

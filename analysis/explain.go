@@ -91,7 +91,7 @@ func explainSession(resultsDir, name string, say load.Say) (document, error) {
 		return explainNewest(resultsDir, say)
 	}
 	s, err := load.Whole(resultsDir, name, load.SayNothing) // if it has no arms, the next search tells what it finds
-	if err != nil || s.Kind == store.SessionKindAB {
+	if _, _, noArms := input.FindABSession(resultsDir, name, load.SayNothing); err != nil || noArms == nil || s.Kind == store.SessionKindAB {
 		return printable(why.Arms(resultsDir, name, say)) // which prefers a comparison among several sessions, or reports the bad name
 	}
 	if s, err = load.Whole(resultsDir, name, say); err != nil {

@@ -155,6 +155,10 @@ func writeBenchFile(out *output, set *export.Set, say load.Say) (int, error) {
 		return 0, err
 	}
 	say("%s: %s", out.path, phrase.Count(trials, "trial"))
+	if few := set.TooFewForBenchstat(); few > 0 {
+		say("benchstat shows no interval for %s: it needs %d valid trials of each; measure with --trials %[2]d",
+			phrase.Count(few, "case"), export.BenchstatTrials)
+	}
 	return trials, nil
 }
 

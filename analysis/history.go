@@ -134,6 +134,7 @@ func (o *historyOptions) selectSessions(names []string, say load.Say) ([]*store.
 		sessions = withoutStrayGates(sessions, say)
 	}
 	history.Sort(sessions, git.Runner{Timeout: git.QueryTimeout})
+	sessions = history.JoinSplit(sessions)
 	if o.lastN > 0 && len(sessions) > o.lastN {
 		say("left out the oldest %s", phrase.Count(len(sessions)-o.lastN, "session"))
 		sessions = sessions[len(sessions)-o.lastN:]

@@ -102,7 +102,7 @@ func TestGateInAShallowDetachedClone(t *testing.T) {
 		t.Fatal(err)
 	}
 	recipe := string(regexp.MustCompile("(?s)## Other CI services.*?```sh\n(.*?)```").FindSubmatch(page)[1])
-	for branch, want := range map[string]int{"docs": 0, "loss": 1} {
+	for branch, want := range map[string]int{"docs": 0, "loss": 1, "main": 0} {
 		clone(branch)
 		code, out := b.script(recipe)
 		junit, _ := os.ReadFile(filepath.Join(b.dir, "gate.xml"))
@@ -133,5 +133,34 @@ func TestRunEndsWithAComparison(t *testing.T) {
 		if _, got, _ := strings.Cut(stderr, "\ncompare    "); got != want {
 			t.Errorf("payloads %v: want the end %q:\n%s", step.payloads, want, stderr)
 		}
+	}
+}
+
+// TestRecipeForSeveralJobs follows the manual. Each job has a clone of its own, and the last one has only their sessions.
+func TestRecipeForSeveralJobs(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	b, r := withBranches(t)
+	page, err := os.ReadFile("../docs/reference/ci.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	recipe := regexp.MustCompile("(?s)## A grid in several jobs.*?```sh\n(.*?)```.*?```sh\n(.*?)```").FindStringSubmatch(string(page))
+	const shortened = `matrix() { "$FAKE_MATRIX" "$@" --bin "$FAKE_MATRIX" --cooldown 0 --only batch=1 --only fanout=1; }` + "\n"
+	const commits = `BASE=$(git -C "$ORIGIN" rev-parse faster) HEAD=$(git -C "$ORIGIN" rev-parse slower)` + "\n"
+	last := t.TempDir()
+	b.env = append(b.env, "PATH="+racetest.Commands(t)+":"+os.Getenv("PATH"), "ORIGIN="+r.dir, "LAST="+last)
+	for _, payload := range []string{"256", "4096"} {
+		b.dir = t.TempDir()
+		r.git("clone", "-q", r.dir, b.dir)
+		if code, out := b.script(shortened + commits + "PAYLOAD=" + payload + "\n" + recipe[1] + `cp -R results "$LAST"`); code != 0 {
+			t.Fatalf("the job for %s B: exit code %d:\n%s", payload, code, out)
+		}
+	}
+	b.dir = last
+	code, out := b.script(commits + recipe[2])
+	report, _ := os.ReadFile(filepath.Join(last, "report.html"))
+	if code != 1 || !strings.Contains(string(report), "payload=256") || !strings.Contains(string(report), "payload=4096") {
+		t.Errorf("exit code %d, want 1 and a report with both payloads:\n%s", code, out)
 	}
 }

@@ -87,7 +87,9 @@ func TakeTurns(a, b *workload.PlannedCase) bool {
 func spillsOver(a, b *workload.PlannedCase) bool {
 	byTheClock := []string{"broker.conn_stats_ms", "transport.keep_alive_ms"}
 	differs := func(factor string) bool { return a.Level(factor) != b.Level(factor) }
-	sampledEvery := func(c *workload.PlannedCase) time.Duration { return optional.Or(c.Sizes.ConnStats, workload.DefaultConnStats) }
+	sampledEvery := func(c *workload.PlannedCase) time.Duration {
+		return optional.Or(c.Sizes.ConnStats, workload.DefaultConnStats)
+	}
 	return a.Case.Awake != b.Case.Awake || sampledEvery(a) != sampledEvery(b) || slices.ContainsFunc(byTheClock, differs)
 }
 

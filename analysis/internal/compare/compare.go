@@ -24,6 +24,7 @@ type Side struct {
 	Cells   []bycase.MeasuredCase
 	Names   bycase.Names
 	Edited  *store.Session // a newer one, with uncommitted changes of the commit that Label names; may be nil
+	Unread  []string       // the keys of the cases that Label names only in sessions which could not be joined with Session
 	Gate    *Gate          // set only to compare the arms of a session that has one
 
 	Beside []beside.Case        // of a session that has measured its head beside a base
@@ -119,6 +120,7 @@ func (c *Comparison) conclude(matched []Matched) {
 	if ofTwoSystems(c.Base, c.Head) {
 		c.noteConfounders(matched, SystemFactor)
 	}
+	c.Differences = append(mixedCommits(c.Base, c.Head), c.Differences...)
 	c.nameSystems(matched)
 	c.noteUnvaried(matched)
 	c.notePromises(matched)

@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -114,10 +113,9 @@ func (c *Comparison) whyInconclusive(limit float64) string {
 	for i := range c.Rows {
 		r := &c.Rows[i]
 		change := r.Change()
-		bothZero := change.Base == 0 && change.Head == 0
 		switch {
-		case !r.judged() && !r.lacksBaseline() && !bothZero:
-			return "cannot judge " + r.Label + ": " + cmp.Or(strings.TrimPrefix(r.WhyFor(c.Sides), r.Label+": "), "the trials are too few")
+		case r.lacksJudgement():
+			return "cannot judge " + r.Label + ": " + c.whyUnjudged(r)
 		case r.raisesDoubt(limit, cases):
 			return r.Label + " is " + change.Words() + unclear
 		}
@@ -138,6 +136,9 @@ func (c *Comparison) whyInconclusive(limit float64) string {
 	}
 	if cases < len(c.Base.Cells) {
 		return "a case of the baseline is missing"
+	}
+	if n := len(c.unread()); n > 0 {
+		return "cannot judge " + phrase.Count(n, "case") + " that both sides have"
 	}
 	return ""
 }

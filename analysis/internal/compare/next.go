@@ -23,8 +23,8 @@ func (c *Comparison) Next() string {
 	if len(open) == 0 {
 		return ""
 	}
-	if c.Base.canBeRepeated() && c.Head.canBeRepeated() {
-		return phrase.Shell("matrix", "ab", c.Base.path(), c.Head.path())
+	if base, head := c.Base.WithCase(open[0].Key), c.Head.WithCase(open[0].Key); base.canBeRepeated() && head.canBeRepeated() {
+		return phrase.Shell("matrix", "ab", base.path(), head.path())
 	}
 	measured := open[0].Base.Case.Case
 	servers := []string{"--base", c.Base.commit("BASE"), "--head", c.Head.commit("HEAD")}

@@ -198,7 +198,8 @@ func (c *Comparison) How() string {
 func (s Side) description() string {
 	var parts []string
 	if s.Session != nil {
-		session := "session " + filepath.Base(s.Session.Dir)
+		dirs := phrase.Each(s.Session.Members(), func(member *store.Session) string { return filepath.Base(member.Dir) })
+		session := phrase.Either(len(dirs) > 1, "sessions ", "session ") + phrase.List(dirs)
 		if s.Session.Grid != nil {
 			session += " (grid " + s.Session.Grid.Name + ")"
 		}

@@ -34,6 +34,9 @@ func (r *Report) screens(whole bool) []display.Screen {
 		if whole {
 			s = c.wholeScreen()
 		}
+		if r.FailOn > 0 || len(c.unread()) > 0 {
+			s.Reasons = append(c.Unjudged(), s.Reasons...)
+		}
 		if c.Newer != "" {
 			s.Reasons = slices.Insert(s.Reasons, 0, "a newer session has uncommitted changes: "+c.Newer)
 		}

@@ -216,7 +216,7 @@ func (r *Row) WhyFor(sides contrast.Sides) string {
 // A base trial and a head trial form a pair if they have the same pair number. The two ran close
 // together, so drift in the machine's speed barely affects their ratio.
 func (m *Matched) compareInPairs(factor string) []Row {
-	whyNotJudged := m.whyNotJudged()
+	whyNotJudged := cmp.Or(m.whyNotJudged(), m.whyNoPairs())
 	judged := whyNotJudged == ""
 	// The arms of an A/B test should be equally fast, so head's slow trials are judged against base.
 	// Two payloads, for example, need not be, so there each side is judged on its own.

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 
+	"felix/internal/judge/bycase"
 	"felix/internal/plan/deployment"
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
@@ -34,14 +35,18 @@ func sameProgram(base, head Side, matched []Matched) bool {
 	if !isPlain(base) || !isPlain(head) || len(differences(matched)) > 0 || slices.ContainsFunc(matched, otherBench) {
 		return false
 	}
-	a, b := base.Session, head.Session
-	if a.KeepServer != b.KeepServer || !slices.Equal(a.Launch, b.Launch) || !maps.Equal(socketsOf(base, matched), socketsOf(head, matched)) {
+	otherServer := func(m Matched) bool {
+		return !sameServer(m.Base, base.Session.MemberWith(m.Base.Key), head.Session.MemberWith(m.Head.Key))
+	}
+	return maps.Equal(socketsOf(base, matched), socketsOf(head, matched)) && !slices.ContainsFunc(matched, otherServer)
+}
+
+// sameServer reports whether two sessions with one bench are known to have started the same server for a case, in the same way.
+func sameServer(c *bycase.MeasuredCase, a, b *store.Session) bool {
+	if a.KeepServer != b.KeepServer || !slices.Equal(a.Launch, b.Launch) {
 		return false
 	}
-	serverIsApart := func(m Matched) bool {
-		return m.Base.Case.System != workload.SystemFelix || m.Base.Case.Topology == workload.TopologyExternal
-	}
-	if !slices.ContainsFunc(matched, serverIsApart) {
+	if isPartOfBench := c.Case.System == workload.SystemFelix && c.Case.Topology != workload.TopologyExternal; isPartOfBench {
 		return true
 	}
 	// Without a command that builds it, a server need not stem from the files beside it.

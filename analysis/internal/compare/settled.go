@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -76,7 +77,11 @@ func (c *Comparison) pairsOf(settlement Side, plain *Row) []Row {
 		return nil
 	}
 	baseArm, headArm := pairing.Base, pairing.Head
-	reversed := settlement.Gate.Experiment.Settles.Base != c.Base.Session.SessionID
+	settles, base, head := *settlement.Gate.Experiment.Settles, c.Base.WithCase(plain.Key).Session, c.Head.WithCase(plain.Key).Session
+	reversed := settles == gate.Settled{Base: head.SessionID, Head: base.SessionID}
+	if !reversed && settles != (gate.Settled{Base: base.SessionID, Head: head.SessionID}) { // of other members of joined sessions
+		return nil
+	}
 	if reversed {
 		baseArm, headArm = headArm, baseArm
 	}

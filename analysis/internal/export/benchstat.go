@@ -37,17 +37,34 @@ func (s *Set) WriteBench(w io.Writer) (lines int, err error) {
 // benchHeader holds the lines that describe the results below them.
 //
 // Host and toolchain are configuration lines. Benchstat makes one table per configuration, so it never
-// mixes hosts. The source is only a comment, or each commit would get a table of its own too.
+// mixes hosts. The source and its libraries are only a comment, or each commit would get a table of its own too.
 type benchHeader struct {
 	host, toolchain, source string
 }
 
 func benchHeaderOf(c *bycase.MeasuredCase) benchHeader {
-	return benchHeader{
+	h := benchHeader{
 		host:      "host: " + optional.Text(&c.Host),
-		toolchain: "go: " + optional.Text(&c.Build.Go) + "\nquic-go: " + optional.Text(c.Build.QuicGo),
+		toolchain: "go: " + optional.Text(&c.Build.Go),
 		source:    "# " + sourceText(c),
 	}
+	if c.Case.System == workload.SystemFelix {
+		h.source += ", quic-go " + optional.Text(c.Build.QuicGo)
+	}
+	return h
+}
+
+// BenchstatTrials is the number of values from which benchstat gives a median its 95 % interval.
+const BenchstatTrials = 6
+
+// TooFewForBenchstat returns the number of exported cases for which benchstat will show no interval.
+func (s *Set) TooFewForBenchstat() (cases int) {
+	for i := range s.Cells {
+		if n := s.Cells[i].N; n > 0 && n < BenchstatTrials {
+			cases++
+		}
+	}
+	return cases
 }
 
 // writeChanges writes only what differs from the previous header: a line applies until it is replaced.

@@ -104,13 +104,14 @@ func (s *Set) columnsOf(c *bycase.MeasuredCase) []column {
 	return found
 }
 
-// uniqueNames returns one name per cell, unique among the cells with valid trials. The build id or cell
-// id is appended only to resolve a conflict, so a cell normally keeps its name from build to build.
+// uniqueNames returns one name per cell, unique among the cells with valid trials. The commit of the server, the build id
+// or the cell id is appended only to resolve a conflict, so a cell normally keeps its name from build to build.
 func (s *Set) uniqueNames() []string {
 	names := make([]string, len(s.Cells))
 	for i := range s.Cells {
 		names[i] = s.caseName(&s.Cells[i])
 	}
+	s.disambiguate(names, func(c *bycase.MeasuredCase) string { return " server=" + optional.Text(&c.ServerName) })
 	s.disambiguate(names, func(c *bycase.MeasuredCase) string { return " build=" + buildID(&c.Build) })
 	s.disambiguate(names, func(c *bycase.MeasuredCase) string { return " cell=" + c.ID })
 	return names
@@ -181,5 +182,8 @@ func sourceText(c *bycase.MeasuredCase) string {
 		return source
 	}
 	version := strings.Join(strings.Fields(optional.Text(c.Versions.Server)), " ") // the server's own words, on one line
+	if c.ServerName != "" {
+		version += ", server " + oneWord(c.ServerName, "_")
+	}
 	return fmt.Sprintf("system %s, version %s, measured by %s", c.Case.System, version, source)
 }

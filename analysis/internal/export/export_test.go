@@ -78,6 +78,9 @@ func TestExportsNameTheSystem(t *testing.T) {
 	if text := out.String(); err != nil || !strings.Contains(text, "\n# "+header) || !strings.Contains(text, "\nBenchmarkRedis/open 1 ") {
 		t.Errorf("%v\n%s", err, text)
 	}
+	if strings.Contains(out.String(), "quic-go") {
+		t.Errorf("Redis has no QUIC, and benchstat would split its tables there:\n%s", &out)
+	}
 	if _, smaller := s.Tracker(); !strings.Contains(smaller[0].Extra, header) {
 		t.Errorf("the tracker has %q", smaller[0].Extra)
 	}

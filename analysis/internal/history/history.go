@@ -206,7 +206,7 @@ func misses(session compare.Side, p *Point) bool {
 		paired := func(c beside.Case) bool { return recorded(*c.Head.MeasuredCase) }
 		return hasBase && p.pairs != nil && isPlanned && !slices.ContainsFunc(session.Beside, paired)
 	}
-	return session.Session.Host.Fingerprint == p.Session.Host.Fingerprint && isPlanned && !slices.ContainsFunc(session.Cells, recorded)
+	return session.Session.MemberWith(p.Key).Host.Fingerprint == p.member().Host.Fingerprint && isPlanned && !slices.ContainsFunc(session.Cells, recorded)
 }
 
 func gridOf(s *store.Session) string { return optional.OrZero(s.Grid).Name }
@@ -273,7 +273,7 @@ func (col *collector) addCell(session compare.Side, p Point) {
 	col.versions[key] = c.Versions.Or(col.versions[key])
 	if c.N > 0 { // a trial that fails may not get as far as the loops
 		col.measuring[key] = c.Measuring
-		side := c.Side("session " + store.ShortID(session.Session.SessionID))
+		side := c.Side("session " + store.ShortID(p.member().SessionID))
 		p.unvaried, col.sides[key] = unvaried.Find(col.sides[key], side), side
 	}
 

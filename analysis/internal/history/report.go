@@ -190,7 +190,7 @@ func (r *Report) versionChanges() []string {
 	var lines []string
 	for _, s := range r.Series {
 		for _, p := range s.Points {
-			date := p.Session.StartedAt.UTC().Format("2006-01-02 15:04")
+			date := p.member().StartedAt.UTC().Format("2006-01-02 15:04")
 			if p.newPGO {
 				lines = append(lines, date+" "+p.pgoText())
 			}
@@ -288,7 +288,7 @@ func (p *Point) pgoText() string {
 // Name says what the point measured: the commit and the label, or else the id of the session.
 func (p *Point) Name() string {
 	name := strings.TrimSpace(revisionOf(p.Session).Short() + " " + p.Session.Label)
-	return markup.Clean(cmp.Or(name, store.ShortID(p.Session.SessionID)))
+	return markup.Clean(cmp.Or(name, store.ShortID(p.member().SessionID)))
 }
 
 // Schema is the format version of the JSON document.
@@ -357,7 +357,7 @@ func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 		changeRatio = flat.Number(change.Ratio)
 		changeP = flat.Number(change.P)
 		changeWorse = change.Worse
-		changeFrom = s.Points[change.From].Session.SessionID
+		changeFrom = s.Points[change.From].member().SessionID
 	}
 	var measuredBeside string
 	if p.base != nil {
@@ -371,9 +371,9 @@ func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 		{"metric", string(s.Metric)},
 		{"unit", s.Unit()},
 		{"better", s.Metric.Better()},
-		{"session_id", p.Session.SessionID},
-		{"session", filepath.Base(p.Session.Dir)},
-		{"started_at", p.Session.StartedAt.UTC().Format(time.RFC3339)},
+		{"session_id", p.member().SessionID},
+		{"session", filepath.Base(p.member().Dir)},
+		{"started_at", p.member().StartedAt.UTC().Format(time.RFC3339)},
 		{"commit", optional.Any(p.Build.Commit)},
 		{"dirty", optional.Any(p.Build.Dirty)},
 		{"cell_id", p.ID},

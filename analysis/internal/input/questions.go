@@ -6,13 +6,27 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"felix/internal/plan/grid"
 	"felix/internal/record/store"
 )
 
-// GridQuestions returns the questions in a session's grid file. A session without a grid has none.
-func GridQuestions(sessionDir string) ([]grid.Question, error) {
+// GridQuestions returns the questions in a session's grid file. A session without a grid has none. An answer pairs the trials of
+// its cases, so a joined session has only the questions whose cases it takes from one member.
+func GridQuestions(s *store.Session) (all []grid.Question, err error) {
+	for _, member := range s.Members() {
+		questions, err := questionsIn(member.Dir)
+		if err != nil {
+			return nil, err
+		}
+		isElsewhere := func(key string) bool { return s.MemberWith(key) != member }
+		all = append(all, slices.DeleteFunc(questions, func(q grid.Question) bool { return slices.ContainsFunc(q.Keys, isElsewhere) })...)
+	}
+	return all, nil
+}
+
+func questionsIn(sessionDir string) ([]grid.Question, error) {
 	data, err := os.ReadFile(filepath.Join(sessionDir, store.GridFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

@@ -37,6 +37,9 @@ func FindRecords(resultsDir string, names []string, say load.Say) (*store.Sessio
 		if err != nil {
 			return nil, nil, err
 		}
+		if s.IsJoined() { // it is the only name
+			return s, found, nil
+		}
 		dir, records = s.Dir, append(records, found...)
 	}
 	s, err := store.ReadSession(dir)

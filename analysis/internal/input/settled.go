@@ -7,6 +7,7 @@ import (
 	"felix/analysis/internal/load"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/gate"
+	"felix/internal/record/store"
 )
 
 // AddLaterPairs lets a comparison of two whole sessions use the pairs in which matrix ab has measured them again.
@@ -16,7 +17,7 @@ func AddLaterPairs(c *compare.Comparison, resultsDir string, say load.Say) {
 		return
 	}
 	var settlements []compare.Side
-	for _, s := range gate.Settlements(resultsDir, base, head) {
+	for _, s := range settlementsOf(resultsDir, c) {
 		side, err := ReadCells(bycase.NewGrouper(), s.Session, IgnoreRecord, say)
 		if err != nil && !errors.Is(err, ErrNoRecord) {
 			say("left out the pairs in %s: %v", s.Session.Dir, err)
@@ -26,4 +27,16 @@ func AddLaterPairs(c *compare.Comparison, resultsDir string, say load.Say) {
 		}
 	}
 	c.UsePairs(settlements)
+}
+
+// settlementsOf returns the settlements of each two sessions that the comparison has matched in some case.
+func settlementsOf(resultsDir string, c *compare.Comparison) (all []gate.Settlement) {
+	seen := map[[2]*store.Session]bool{}
+	for i := range c.Rows {
+		base, head := c.Base.Session.MemberWith(c.Rows[i].Key), c.Head.Session.MemberWith(c.Rows[i].Key)
+		if both := [2]*store.Session{base, head}; !seen[both] {
+			seen[both], all = true, append(all, gate.Settlements(resultsDir, base, head)...)
+		}
+	}
+	return all
 }

@@ -34,16 +34,31 @@ func readSides(resultsDir string, names []string, say load.Say) ([]compare.Side,
 	sides := make([]compare.Side, len(found))
 	for i := 0; i < len(found) && err == nil; i++ {
 		sides[i], err = ReadSide(names[i], found[i], say)
-		sides[i].Edited = found[i].Edited
+		sides[i].Edited, sides[i].Unread = found[i].Edited, found[i].Unread
 	}
 	return sides, err
 }
 
 func withSingleState(name string, side compare.Side) (compare.Side, error) {
-	if states := compare.States(side.Cells); len(states) > 1 {
-		return compare.Side{}, SeveralStatesError(name, side.Session, states)
+	return side, RequireSingleState(name, side)
+}
+
+// RequireSingleState fails if a session of the side mixes several states. The members of a joined session may have a build each.
+func RequireSingleState(name string, side compare.Side) error {
+	for _, member := range side.Session.Members() {
+		if states := compare.States(cellsIn(member, side.Session, side.Cells)); len(states) > 1 {
+			return severalStatesError(name, member, states)
+		}
 	}
-	return side, nil
+	return nil
+}
+
+// cellsIn returns those cells of s that one of its members has measured.
+func cellsIn(member, s *store.Session, all []bycase.MeasuredCase) []bycase.MeasuredCase {
+	if !s.IsJoined() {
+		return all
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(c bycase.MeasuredCase) bool { return s.MemberWith(c.Key) != member })
 }
 
 // ReadNamedSide reads the side that name selects, which may mix several states.
@@ -118,10 +133,15 @@ func ReadSideWithGrouper(
 	}
 	side.Label = label
 	if found.State != "" {
-		side.Cells, err = cellsOfState(label, side.Cells, found.State)
-		if err != nil {
-			return side, err
+		var chosen []bycase.MeasuredCase
+		for _, member := range found.Session.Members() {
+			cells, err := cellsOfState(label, cellsIn(member, found.Session, side.Cells), found.State)
+			if err != nil {
+				return side, err
+			}
+			chosen = append(chosen, cells...)
 		}
+		side.Cells = chosen
 		if len(side.Beside) > 0 && side.Cells[0].Arm != side.Beside[0].Head.Arm {
 			side.Beside = nil // the user asks for the base itself
 		}
@@ -148,8 +168,10 @@ func ReadCells(
 	SortCells(all, sessions)
 	side := compare.Side{Session: s, Cells: all, Names: GridNames(sessions)}
 	side.Records = sync.OnceValues(func() (map[string]*runrecord.Record, error) { return RecordsByRunID(s) })
-	if x := BesideBase(s); x != nil {
-		side.Beside = beside.Cases(s, x, all)
+	for _, member := range s.Members() {
+		if x := BesideBase(member); x != nil {
+			side.Beside = append(side.Beside, beside.Cases(member, x, cellsIn(member, s, all))...)
+		}
 	}
 	return side, nil
 }
@@ -172,8 +194,8 @@ func cellsOfState(label string, all []bycase.MeasuredCase, name string) ([]bycas
 	return compare.CellsOf(all, matching[0]), nil
 }
 
-// SeveralStatesError returns a usage error that lists the states of a session and says how to select one.
-func SeveralStatesError(label string, s *store.Session, states []compare.State) error {
+// severalStatesError returns a usage error that lists the states of a session and says how to select one.
+func severalStatesError(label string, s *store.Session, states []compare.State) error {
 	id := store.ShortID(s.SessionID)
 	hint := fmt.Sprintf("choose one build as %s@TREE, @COMMIT or @BINARY", id)
 	allAreArms := !slices.ContainsFunc(states, func(state compare.State) bool { return state.Arm == "" })

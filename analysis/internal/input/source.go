@@ -41,7 +41,11 @@ var ErrNoRecord = errors.New("no record could be read")
 // first pair, which only warms up the machine, and pairs that were interrupted and later rerun.
 func ReadSessions(sessions []*store.Session, visit func(*load.Record) error, say load.Say) error {
 	superseded := map[*store.Session][]string{} // ids of the runs in interrupted pairs
-	for _, session := range sessions {
+	var members []*store.Session
+	for _, s := range sessions {
+		members = append(members, s.Members()...)
+	}
+	for _, session := range members {
 		say("%s", load.Describe(session))
 		superseded[session] = supersededRunIDs(session)
 	}
@@ -70,7 +74,7 @@ func ReadSessions(sessions []*store.Session, visit func(*load.Record) error, say
 	if tally.Records == 0 {
 		return ErrNoRecord
 	}
-	planCheck.Report(sessions, say)
+	planCheck.Report(members, say)
 	return nil
 }
 
@@ -92,10 +96,10 @@ func supersededRunIDs(s *store.Session) []string {
 }
 
 // SortCells sorts the cells of a single session in the order of its grid. Without a grid, or with several
-// sessions, it sorts them by their parameters.
+// sessions, joined or not, it sorts them by their parameters.
 func SortCells(all []bycase.MeasuredCase, sessions []*store.Session) {
 	var keys []string // case keys in grid order; nil sorts by parameters
-	if len(sessions) == 1 {
+	if len(sessions) == 1 && !sessions[0].IsJoined() {
 		keys = sessions[0].Grid.Keys()
 	}
 	bycase.SortByKeys(all, keys)

@@ -64,13 +64,13 @@ func otherSessions(root string, chosen *store.Session) []*store.Session {
 	if err != nil {
 		return nil // the list is only for a notice, which is no reason to fail
 	}
-	i := slices.IndexFunc(sessions, func(s *store.Session) bool {
-		return SameFile(s.Dir, chosen.Dir)
-	})
-	if i < 0 {
+	isChosen := func(s *store.Session) bool {
+		return slices.ContainsFunc(chosen.Members(), func(member *store.Session) bool { return SameFile(s.Dir, member.Dir) })
+	}
+	if !slices.ContainsFunc(sessions, isChosen) {
 		return nil // chosen is not below root, so the user did not choose among these sessions
 	}
-	return slices.Delete(sessions, i, i+1)
+	return slices.DeleteFunc(sessions, isChosen)
 }
 
 // SameFile reports whether the paths a and b lead to the same file or directory.
@@ -125,7 +125,7 @@ type Found = lookup.Found
 // Find resolves name to a session below root, to one state of it, to one run, or to a file of records. Every subcommand
 // finds its input with Find or Whole, so that all take the same names.
 func Find(root, name string, say Say) (Found, error) {
-	return find(lookup.Finder{Root: root, Say: say}, name)
+	return find(lookup.Finder{Root: root, Joins: true, Say: say}, name)
 }
 
 func find(finder lookup.Finder, name string) (Found, error) {
@@ -137,13 +137,13 @@ func find(finder lookup.Finder, name string) (Found, error) {
 	return found, err
 }
 
-// FindSides is Find for a base and its heads. A name with several sessions refers to the newest that has the cases of the other side.
+// FindSides is Find for a base and its heads. Of several measurements of a case, a name refers to the newest that fits the other side.
 func FindSides(root string, names []string, say Say) (sides []Found, err error) {
 	if len(names) == 1 {
 		only, err := Find(root, names[0], say)
 		return []Found{only}, err
 	}
-	bases := lookup.Finder{Root: root}.Meanings(names[0])
+	bases := lookup.Finder{Root: root, Joins: true}.Meanings(names[0])
 	if len(bases) == 0 {
 		base, err := Find(root, names[0], SayNothing)
 		if err != nil {
@@ -160,24 +160,24 @@ func FindSides(root string, names []string, say Say) (sides []Found, err error) 
 		}
 	}()
 	for _, name := range names[1:] {
-		head, err := find(lookup.Finder{Root: root, Say: sayLater, Beside: bases}, name)
+		head, err := find(lookup.Finder{Root: root, Joins: true, Say: sayLater, Beside: bases}, name)
 		if err != nil {
 			return nil, err
 		}
 		sides = append(sides, head)
 	}
-	base, err := find(lookup.Finder{Root: root, Say: say, Beside: sides}, names[0])
+	base, err := find(lookup.Finder{Root: root, Joins: true, Say: say, Beside: sides}, names[0])
 	return slices.Insert(sides, 0, base), err
 }
 
 // Whole is Find for a subcommand that cannot select a state. A commit refers to all of the session that measured it.
 func Whole(root, name string, say Say) (*store.Session, error) {
-	s, err := lookup.Finder{Root: root, Say: say}.Session(name)
+	s, err := lookup.Finder{Root: root, Joins: true, Say: say}.Session(name)
 	if err == nil {
 		return s, nil
 	}
 	if strings.Contains(name, "@") {
-		finder := lookup.Finder{Root: root, Say: SayNothing}
+		finder := lookup.Finder{Root: root, Joins: true, Say: SayNothing}
 		if found, err := finder.State(name); err == nil && found.State != "" {
 			return nil, cli.Usagef("compare, explain A B and report take SESSION@STATE", "%s: want a whole session, without @STATE", name)
 		}

@@ -15,8 +15,9 @@ import (
 )
 
 // PartHelp continues lookup.Help with the names that only analysis takes.
-const PartHelp = `In its place may stand one run, by its directory or by at least 8 digits from either end of its id,
-or a file of records, as latencydemo --json writes it.`
+const PartHelp = `A label or a commit stands for the newest measurement of each case in all its sessions.
+In place of a session may stand one run, by its directory or by at least 8 digits from either end
+of its id, or a file of records, as latencydemo --json writes it.`
 
 // partOfRunID matches what may be a run's id, or one of its ends. For other names no records are searched.
 var partOfRunID = regexp.MustCompile(`^[0-9a-f-]{8,36}$`)

@@ -15,9 +15,9 @@ import (
 // it lacks the largest fields; use FullRecords to get them.
 type Record struct {
 	*runrecord.Record
-	Session *store.Session
-	Line    int    // 1-based line number in the session's records file
-	Cell    string // the name that the session's plan gives to the record's case; "" if unplanned
+	Session *store.Session // never a joined one, but its member
+	Line    int            // by which store.FullRecords finds it in the session that was read
+	Cell    string         // the name that the session's plan gives to the record's case; "" if unplanned
 }
 
 // Tally counts what Read has read and skipped.
@@ -32,10 +32,7 @@ func Read(sessions []*store.Session, visit func(*Record) error, say Say) (Tally,
 	reader := store.NewSessionReader(say) // shared, to detect duplicates across sessions
 	for _, s := range sessions {
 		tally, err := readSession(reader, s, visit, say)
-		total.Records += tally.Records
-		total.Bad += tally.Bad
-		total.OtherSessions += tally.OtherSessions
-		total.Duplicates += tally.Duplicates
+		total.Add(tally)
 		if err != nil {
 			return total, err
 		}
@@ -50,12 +47,12 @@ func readSession(
 	cellNames := s.Grid.Names()
 	var visitErr error // kept apart, because the reader returns it like an error of its own
 	tally, readErr := reader.Summaries(s, s.RecordsPath(), func(line int, r *runrecord.Record) error {
-		if err := restoreHistogram(s, r); err != nil {
+		if err := restoreHistogram(s.MemberWith(r.Case.Key), r); err != nil {
 			say("run %s: %v: distributions leave this trial out", r.RunID, err)
 		}
 		visitErr = visit(&Record{
 			Record:  r,
-			Session: s,
+			Session: s.MemberWith(r.Case.Key),
 			Line:    line,
 			Cell:    cellNames[r.Case.Key],
 		})

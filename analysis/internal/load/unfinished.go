@@ -16,8 +16,12 @@ func Unfinished(s *store.Session, say Say) []*store.Session {
 	if s.IsPart() {
 		return nil
 	}
-	runs, _ := unfinishedIn(s.Dir, say)
-	return runs
+	var all []*store.Session
+	for _, member := range slices.Backward(s.Members()) {
+		runs, _ := unfinishedIn(member.Dir, say)
+		all = append(all, runs...)
+	}
+	return all
 }
 
 // unfinishedIn leaves out a run that was killed just after it had stored its record. finished is the latest record, or nil.

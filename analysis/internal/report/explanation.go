@@ -69,7 +69,7 @@ func (sr *Report) explainComparison() (*explain.Explanation, error) {
 // may ask, for example, how latency changes with payload size. It may also attach a conclusion to
 // each possible answer. The conclusions that apply replace the page's verdict.
 func (sr *Report) addAnswers(p *Page) error {
-	gridAnswers, err := why.AnswerGrid(sr.resultsDir, sr.sessions[0].Session.Dir, load.SayNothing)
+	gridAnswers, err := why.AnswerFound(sr.sessions[0].Label, load.Found{Session: sr.sessions[0].Session}, load.SayNothing)
 	if err != nil {
 		return err
 	}

@@ -16,9 +16,13 @@ func (sr *Report) addLimits(p *Page) error {
 	if len(sr.sessions) > 1 || !s.HasLimits || s.Session.Unfinished {
 		return nil
 	}
-	held, err := heldLimits(s.Session)
-	if err != nil {
-		return err
+	var held []absolute.HeldLimit
+	for _, member := range s.Session.Members() {
+		own, err := heldLimits(member)
+		if err != nil {
+			return err
+		}
+		held = append(held, own...)
 	}
 	leading := slices.IndexFunc(held, func(l absolute.HeldLimit) bool { return l.Answer == evidence.Bad })
 	if leading >= 0 {

@@ -22,7 +22,7 @@ func defaultPath(subjects []load.Found) string {
 
 // idOf names a subject in a file name. The user's name for it, such as HEAD, may mean another session tomorrow.
 func idOf(f load.Found) string {
-	id := store.ShortID(f.Session.SessionID)
+	id := f.Session.FileID()
 	switch s := f.Session; {
 	case s.OnlyRun != "":
 		id = store.ShortID(s.OnlyRun)

@@ -44,6 +44,7 @@ func Load(resultsDir string, names []string, say load.Say) (*Report, error) {
 		if err != nil {
 			return nil, err
 		}
+		s.Unread = f.Unread
 		sr.sessions = append(sr.sessions, s)
 	}
 

@@ -28,6 +28,7 @@ func (sr *Report) addSetup(p *Page) error {
 		if s.Server != nil && s.Server.Commit != optional.OrZero(s.Build.Commit) && s.Kind != store.SessionKindAB {
 			commits = append(commits, s.Server.Short()+" ("+s.Server.Subject+")")
 		}
+		commits = append(commits, s.MixedCommits()...)
 	}
 	items := []Fact{
 		{Name: "Label", Value: strings.Join(labels, "; ")},
@@ -96,8 +97,10 @@ func trialsPerCellText(s *store.Session) string {
 func (sr *Report) commandLines() string {
 	var lines []string
 	for _, s := range sr.sessions {
-		if len(s.Session.Command) > 0 {
-			lines = append(lines, phrase.Shell(s.Session.Command...))
+		for _, member := range s.Session.Members() {
+			if len(member.Command) > 0 {
+				lines = append(lines, phrase.Shell(member.Command...))
+			}
 		}
 	}
 	return strings.TrimSpace(strings.Join(lines, "\n"))

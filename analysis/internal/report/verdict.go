@@ -150,7 +150,7 @@ func addComparison(p *Page, c *compare.Comparison, trust string) {
 		p.Notes = append(slices.Clip(p.Notes), asSentence(note))
 	}
 	p.Verdict, p.Trust = c.Conclusion(), trust
-	p.Notes = slices.Concat(p.Notes, c.Evidence(), c.PairsNote(), c.Pooled(), c.Where())
+	p.Notes = slices.Concat(p.Notes, c.Unjudged(), c.Evidence(), c.PairsNote(), c.Pooled(), c.Where())
 	if next := c.Next(); next != "" {
 		p.Notes = append(p.Notes, "Pairs of trials can tell more: "+next)
 	}

@@ -93,7 +93,7 @@ func (s *Session) ChartData(runSelectors []string, say load.Say) (chart.SessionD
 	if err != nil {
 		return data, err
 	}
-	questions, err := input.GridQuestions(s.Session.Dir)
+	questions, err := input.GridQuestions(s.Session)
 	if err != nil {
 		say("the questions of the grid are not drawn: %v", err)
 	}

@@ -31,7 +31,12 @@ func AnswerGrid(resultsDir, name string, say load.Say) (answers, error) {
 	if err != nil {
 		return nil, nil // the caller falls back to another explanation, which reports the bad name
 	}
-	questions, err := input.GridQuestions(found.Session.Dir)
+	return AnswerFound(name, found, say)
+}
+
+// AnswerFound is AnswerGrid for a session that has been found.
+func AnswerFound(name string, found load.Found, say load.Say) (answers, error) {
+	questions, err := input.GridQuestions(found.Session)
 	if err != nil {
 		return nil, fmt.Errorf("read the grid of the session: %w", err)
 	}

@@ -61,7 +61,9 @@ func Again(resultsDir, name string, say load.Say) *explain.Explanation {
 
 // Runs tells what happened in the runs of a session, which may stand for one run or a file.
 func Runs(s *store.Session, say load.Say) (*explain.Explanation, error) {
-	say("%s", load.Describe(s))
+	for _, member := range s.Members() {
+		say("%s", load.Describe(member))
+	}
 	records, err := store.NewSessionReader(say).All(s, store.RecordsFile)
 	if err != nil {
 		return nil, err
@@ -119,7 +121,7 @@ func Two(resultsDir, baseName, headName string, say load.Say) (*explain.Explanat
 
 // ranInPairs reports whether base and head are two whole arms of one A/B session.
 func ranInPairs(base, head compare.Side) bool {
-	sameSession := base.Session.SessionID == head.Session.SessionID
+	sameSession := base.Session.SessionID == head.Session.SessionID && !base.Session.IsJoined() && !head.Session.IsJoined()
 	isAB := base.Session.Kind == store.SessionKindAB && head.Session.Kind == store.SessionKindAB
 	differentArms := armOf(base) != armOf(head)
 	return sameSession && isAB && differentArms

@@ -30,14 +30,15 @@ type MeasuredCase struct {
 	Promise  *runrecord.Promise // the system's delivery guarantee; nil for probes and older records
 
 	// Under which circumstances it was measured.
-	Arm       string // side of a comparison, such as "base" or "head"; "" if nothing was compared
-	Build     runrecord.Build
-	Versions  runrecord.Versions // of another system, from the trials that recorded them
-	Measuring runrecord.Measuring
-	Host      string            // fingerprint of the machine
-	HostName  string            // processor, cores and kernel; the fingerprint if they are unknown
-	Env       map[string]string // environment variables that can change the figures
-	Perturbed []string          // instruments that slowed the trials down, such as a profiler
+	Arm        string // side of a comparison, such as "base" or "head"; "" if nothing was compared
+	Build      runrecord.Build
+	ServerName string             // see runrecord.Record
+	Versions   runrecord.Versions // of another system, from the trials that recorded them
+	Measuring  runrecord.Measuring
+	Host       string            // fingerprint of the machine
+	HostName   string            // processor, cores and kernel; the fingerprint if they are unknown
+	Env        map[string]string // environment variables that can change the figures
+	Perturbed  []string          // instruments that slowed the trials down, such as a profiler
 
 	// The trials, and their counts by outcome.
 	N           int            // valid trials, from which the figures are computed

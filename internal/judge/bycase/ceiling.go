@@ -108,11 +108,11 @@ func comparableWith(c, probe *MeasuredCase) bool {
 		c.Case.Topology == probe.Case.Topology &&
 		c.MainIsRate == probe.MainIsRate &&
 		workload.Refuses(&c.Case.Case, workload.UseCeiling) == nil
-	return sameWorkload && c.Host == probe.Host && len(commonSessions(c, probe)) > 0
+	return sameWorkload && c.Host == probe.Host && len(CommonSessions(c, probe)) > 0
 }
 
-// commonSessions returns the sessions that have trials of both cases.
-func commonSessions(a, b *MeasuredCase) []string {
+// CommonSessions returns the sessions that have trials of both cases.
+func CommonSessions(a, b *MeasuredCase) []string {
 	var sessions []string
 	for i := range a.Trials {
 		session := a.Trials[i].Session
@@ -159,7 +159,7 @@ func similarity(c, probe *MeasuredCase) int {
 // shareOfProbe returns the case's median divided by the probe's median. Only trials from their
 // common sessions count.
 func shareOfProbe(c, probe *MeasuredCase) float64 {
-	sessions := commonSessions(c, probe)
+	sessions := CommonSessions(c, probe)
 	probeMedian := medianIn(sessions, probe, c.Main.Metric)
 	isOneWayLatency := !c.MainIsRate && !c.Case.Probe.Echo()
 	if isOneWayLatency {

@@ -25,7 +25,7 @@ type Grouper struct {
 	// Percentiles are taken from each record, even if they are none of runrecord.Metrics. Set it before the first call to Add.
 	Percentiles []runrecord.Metric
 
-	groups   map[string][]*group // by groupKey; several if the versions of another system differ
+	groups   map[string][]*group // by groupKey; several if the versions or the names of the server differ
 	order    []*group            // in order of first appearance
 	seenRuns map[string]struct{} // by run ID
 
@@ -140,7 +140,7 @@ func (g *Grouper) groupFor(r *runrecord.Record) *group {
 	// The versions are not part of the key, because a trial that did not learn them must stay with the others.
 	versions := optional.OrZero(r.Versions)
 	for _, known := range g.groups[key] {
-		if len(known.measured.Versions.ChangesTo(versions)) == 0 {
+		if len(known.measured.Versions.ChangesTo(versions)) == 0 && known.measured.ServerName == r.ServerName {
 			known.measured.Versions = known.measured.Versions.Or(versions)
 			return known
 		}
@@ -148,6 +148,9 @@ func (g *Grouper) groupFor(r *runrecord.Record) *group {
 	created := &group{
 		measured: g.newCase(r, key, g.sharedConfig(&r.Config, digest)),
 		sizes:    sizesOf(&r.Case),
+	}
+	if slices.ContainsFunc(g.groups[key], func(known *group) bool { return known.measured.ID == created.measured.ID }) {
+		created.measured.ID = caseID(created.measured.ID + r.ServerName) // only then, so that the case of one session keeps its ID
 	}
 	g.groups[key] = append(g.groups[key], created)
 	g.order = append(g.order, created)
@@ -169,13 +172,14 @@ func (g *Grouper) newCase(r *runrecord.Record, key string, config map[string]str
 		Promise:    r.Promise,
 		MainIsRate: r.Case.MeasuresRate(),
 
-		Arm:       optional.OrZero(r.Arm),
-		Build:     r.Build,
-		Versions:  versions,
-		Host:      r.Host.Fingerprint,
-		HostName:  g.hostName(&r.Host),
-		Env:       maps.Clone(r.Env),
-		Perturbed: slices.Clone(r.Perturbed),
+		Arm:        optional.OrZero(r.Arm),
+		Build:      r.Build,
+		ServerName: r.ServerName,
+		Versions:   versions,
+		Host:       r.Host.Fingerprint,
+		HostName:   g.hostName(&r.Host),
+		Env:        maps.Clone(r.Env),
+		Perturbed:  slices.Clone(r.Perturbed),
 
 		Reasons: map[string]int{},
 	}
@@ -220,8 +224,8 @@ func (g *Grouper) intern(text string) string {
 	return text
 }
 
-// groupKey returns a key that is equal for two benchmark records if and only if they belong to the
-// same case: they measured the same workload on the same build, host and configuration.
+// groupKey returns a key that is equal for two benchmark records if and only if they measured
+// the same workload on the same build, host and configuration.
 //
 // MeasuredCase.ID is a hash of the key, so any change to the fields or their order changes the IDs.
 func groupKey(r *runrecord.Record, settingsDigest uint64) string {

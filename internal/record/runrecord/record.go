@@ -160,6 +160,9 @@ type Record struct {
 
 	// Uncalibrated is true if the session has a Calibration that does not cover this trial. The field is not stored.
 	Uncalibrated bool `json:"-"`
+	// ServerName tells servers apart that Build says nothing about. It is the commit that the session has noted for its server, or
+	// else the session's label. The field is not stored.
+	ServerName string `json:"-"`
 }
 
 // Case describes the workload, with all defaults filled in, and the limits of the trial.

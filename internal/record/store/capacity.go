@@ -70,7 +70,18 @@ func ReadCapacity(s *Session) (*Capacity, error) {
 }
 
 // ReadCapacities reads the results in CapacityDir, sorted by directory name. It skips unfinished searches.
-func ReadCapacities(s *Session) ([]*Capacity, error) {
+func ReadCapacities(s *Session) (all []*Capacity, err error) {
+	for _, member := range s.Members() {
+		capacities, err := readCapacitiesIn(member)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, capacities...)
+	}
+	return all, nil
+}
+
+func readCapacitiesIn(s *Session) ([]*Capacity, error) {
 	// Unlike filepath.Glob, fs.Glob on a DirFS does not treat a "[" in s.Dir as part of the pattern.
 	files, err := fs.Glob(os.DirFS(s.Dir), CapacityDir+"/*/"+CapacityFile)
 	if err != nil {

@@ -98,6 +98,11 @@ type Session struct {
 	OnlyFile string `json:"-"`
 	// Unfinished says that OnlyFile has a run which has not ended, and whose files lie beside it.
 	Unfinished bool `json:"-"`
+
+	// These are set by Join.
+	members   []*Session
+	sourceOf  map[string]*Session   // the member for each case key
+	leavesOut func(key string) bool // in a member: another one has this case
 }
 
 // Revision is a commit of a git repository.
@@ -184,6 +189,9 @@ func (s *Session) RecordsPath() string {
 
 // RunDir returns the directory for the files of one trial. The directory may not exist.
 func (s *Session) RunDir(runID string) string {
+	if s.IsJoined() {
+		return s.runDirOfMembers(runID)
+	}
 	if s.Unfinished {
 		return filepath.Dir(s.OnlyFile)
 	}

@@ -1,6 +1,9 @@
 package store
 
-import "path/filepath"
+import (
+	"fmt"
+	"path/filepath"
+)
 
 // Only returns a session for reading that holds only the run of s with this id. A run alone has no plan, arms or pairs.
 func (s *Session) Only(runID string) *Session {
@@ -17,6 +20,9 @@ func (s *Session) Name() string {
 	if s.OnlyFile != "" && !s.Unfinished {
 		return filepath.Base(s.OnlyFile)
 	}
+	if s.IsJoined() {
+		return fmt.Sprintf("%s and %d more", filepath.Base(s.Dir), len(s.members)-1)
+	}
 	return filepath.Base(s.Dir)
 }
 
@@ -29,10 +35,12 @@ func (s *Session) OutputDir() string {
 }
 
 // OutputPath returns the path in OutputDir for an output such as "charts". A file of records shares its directory with others, so
-// its outputs also bear its name.
+// its outputs also bear its name. Those of a joined session do not replace those of its newest member.
 func (s *Session) OutputPath(output string) string {
 	if s.OnlyFile != "" && !s.Unfinished {
 		output += "-" + s.Name()
+	} else if s.IsJoined() {
+		output += "-" + s.FileID()
 	}
 	return filepath.Join(s.OutputDir(), output)
 }

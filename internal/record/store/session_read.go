@@ -37,6 +37,14 @@ type SessionTally struct {
 	Duplicates    int // records that were read before
 }
 
+// Add adds the counts of another file.
+func (t *SessionTally) Add(other SessionTally) {
+	t.Records += other.Records
+	t.Bad += other.Bad
+	t.OtherSessions += other.OtherSessions
+	t.Duplicates += other.Duplicates
+}
+
 // NewSessionReader returns a reader that reports skipped lines through logf, one message per call, without a newline.
 func NewSessionReader(logf func(format string, args ...any)) *SessionReader {
 	return &SessionReader{logf: logf, seenUUIDs: map[uuid.UUID]struct{}{}, seenOtherIDs: map[string]struct{}{}}
@@ -77,6 +85,9 @@ func (rd *SessionReader) All(s *Session, file string) (records []*runrecord.Reco
 // lines holds 1-based line numbers, as Summaries reports them. The result is keyed by
 // line number. It is an error if a line does not exist or is not a valid record.
 func FullRecords(s *Session, lines []int) (map[int]*runrecord.Record, error) {
+	if s.IsJoined() {
+		return fullRecordsOfMembers(s, lines)
+	}
 	f, err := os.Open(s.RecordsPath())
 	if err != nil {
 		return nil, err
@@ -117,6 +128,9 @@ const maxReportedBadLines = 20
 func (rd *SessionReader) read(
 	s *Session, path string, decode decoder, onRecord func(line int, r *runrecord.Record) error,
 ) (tally SessionTally, err error) {
+	if s.IsJoined() {
+		return rd.readMembers(s, path, decode, onRecord)
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		return tally, fmt.Errorf("read the session: %w", err)
@@ -128,12 +142,14 @@ func (rd *SessionReader) read(
 	if err != nil {
 		rd.logf("%v", err)
 	}
+	serverName := s.serverName()
 	filter := &lineFilter{reader: rd, session: s, path: path}
 	onDecoded := func(line int, r *runrecord.Record) error {
 		if !filter.accept(line, r) {
 			return nil
 		}
 		r.Uncalibrated = calibration != nil && !calibration.Covers(r)
+		r.ServerName = serverName
 		return onRecord(line, r)
 	}
 	err = decode(f, path, onDecoded, filter.skipBadLine)
@@ -154,6 +170,9 @@ type lineFilter struct {
 // session id gets the id of the session that stores it.
 func (f *lineFilter) accept(line int, r *runrecord.Record) bool {
 	if id := f.session.OnlyRun; id != "" && id != r.RunID {
+		return false
+	}
+	if leavesOut := f.session.leavesOut; leavesOut != nil && leavesOut(r.Case.Key) {
 		return false
 	}
 	if f.session.IsPart() {

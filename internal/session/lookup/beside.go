@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/phrase"
 )
@@ -29,16 +28,16 @@ func (f Found) is(other Found) bool {
 // in common with any.
 func fittest(candidates []candidate, others []Found) (best []candidate) {
 	var bestFit []float64
-	keysOfOthers := make([]map[string]bool, len(others))
+	keysOfOthers := make([]map[string]conditions, len(others))
 	for i, other := range others {
-		keysOfOthers[i] = recordedKeys(other.Session)
+		keysOfOthers[i] = recordedCases(other.Session)
 	}
 	for _, c := range candidates {
-		keys := recordedKeys(c.session)
+		keys := recordedCases(c.session)
 		var fit []float64
 		for i, other := range others {
-			share := shareIn(keys, keysOfOthers[i])
-			if to := c.fitTo(other, share); share > 0 && !c.found().is(other) && slices.Compare(to, fit) > 0 {
+			common := countCommon(keys, keysOfOthers[i])
+			if to := c.fitTo(other, common); common > 0 && !c.found().is(other) && slices.Compare(to, fit) > 0 {
 				fit = to
 			}
 		}
@@ -52,46 +51,47 @@ func fittest(candidates []candidate, others []Found) (best []candidate) {
 	return best
 }
 
-// fitTo returns what speaks for comparing c with other, of whose cases it has the given share. The weightiest comes first.
-func (c candidate) fitTo(other Found, share float64) []float64 {
+// fitTo returns what speaks for comparing c with other, with which it has so many cases in common. The weightiest comes first.
+func (c candidate) fitTo(other Found, common int) []float64 {
 	a, b := c.session, other.Session
-	likeArms := a.Kind == store.SessionKindAB && (a.SessionID == b.SessionID || c.found().State == other.State)
-	fit := []float64{share}
-	for _, holds := range []bool{a.Host.Fingerprint == b.Host.Fingerprint, a.Kind == b.Kind, likeArms, c.kinship == itself} {
-		if fit = append(fit, 0); holds {
-			fit[len(fit)-1] = 1
-		}
-	}
-	return fit
+	alike := score(a.Host.Fingerprint == b.Host.Fingerprint, a.Kind == b.Kind, c.hasLikeArm(other), c.kinship == itself)
+	return append([]float64{float64(common)}, alike...)
 }
 
-// recordedKeys returns the cases of which s has a record, valid or not. A session that was stopped lacks some of its grid.
-func recordedKeys(s *store.Session) map[string]bool {
-	keys := map[string]bool{}
-	eachSummary(s, func(r *runrecord.Record) { keys[r.Case.Key] = true })
-	return keys
+// hasLikeArm reports whether c is an arm of the same session as other, or has the same role in another.
+func (c candidate) hasLikeArm(other Found) bool {
+	return c.session.Kind == store.SessionKindAB && (c.session.SessionID == other.Session.SessionID || c.found().State == other.State)
 }
 
-// shareIn returns the share of the wanted keys that are among keys.
-func shareIn(keys, wanted map[string]bool) float64 {
-	var found float64
-	for key := range wanted {
-		if keys[key] {
-			found++
+// score has 1 for each criterion that holds and 0 for the others, for slices.Compare.
+func score(criteria ...bool) []float64 {
+	points := make([]float64, len(criteria))
+	for i, holds := range criteria {
+		if holds {
+			points[i] = 1
 		}
 	}
-	return found / float64(max(1, len(wanted)))
+	return points
+}
+
+func countCommon(a, b map[string]conditions) (n int) {
+	for key := range a {
+		if _, both := b[key]; both {
+			n++
+		}
+	}
+	return n
 }
 
 // Earlier returns the last session of a grid that began before s and has all its cases, or nil.
 func (f Finder) Earlier(s *store.Session) *store.Session {
 	sessions, _, _ := store.Sessions(f.Root) // what cannot be read cannot be compared
-	wanted := recordedKeys(s)
+	wanted := recordedCases(s)
 	for _, other := range sessions {
 		planned := other.Grid.Keys()
 		plansAll := !slices.ContainsFunc(s.Grid.Keys(), func(key string) bool { return !slices.Contains(planned, key) })
 		isEarlier := other.SessionID != s.SessionID && !other.StartedAt.After(s.StartedAt)
-		if other.Kind == store.SessionKindGrid && isEarlier && plansAll && shareIn(recordedKeys(other), wanted) == 1 {
+		if other.Kind == store.SessionKindGrid && isEarlier && plansAll && len(wanted) > 0 && countCommon(recordedCases(other), wanted) == len(wanted) {
 			return other
 		}
 	}

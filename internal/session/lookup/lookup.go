@@ -34,7 +34,10 @@ type Finder struct {
 	// Exactly makes it an error if several sessions repeat one measurement of a label or a commit. Otherwise the newest
 	// of them is meant.
 	Exactly bool
-	Say     func(format string, args ...any) // tells the user how a name was understood
+	// Joins makes a label or a commit refer to the newest measurement of each case in all its sessions, which store.Join puts
+	// together. It is for commands that only read.
+	Joins bool
+	Say   func(format string, args ...any) // tells the user how a name was understood
 	// Beside is what the other side of a comparison may be. Of several sessions, the newest with its cases is then meant.
 	Beside []Found
 
@@ -50,6 +53,9 @@ type Found struct {
 	// Edited is the newest session that has measured uncommitted changes of the named commit in some of the same cases, if it is
 	// newer than Session.
 	Edited *store.Session
+	// Unread has the keys of the cases that the name has only in sessions which cannot be joined with Session. It is set for a
+	// side of a comparison.
+	Unread []string
 }
 
 // Session returns the session that name refers to.
@@ -161,11 +167,16 @@ func (e *AmbiguousError) Unwrap() error { return store.ErrAmbiguousSession }
 func (f Finder) choose(what string, all []candidate) (Found, error) {
 	// Uncommitted changes stand in for a commit only if nothing else does.
 	candidates := asCloseAs(sameFiles, all)
+	single := candidates
+	if f.Joins {
+		candidates = f.join(single)
+	}
 	if f.seen != nil {
-		for _, c := range candidates {
+		for _, c := range slices.Concat(single, slices.DeleteFunc(slices.Clone(candidates), func(c candidate) bool { return !c.session.IsJoined() })) {
 			f.seen(c)
 		}
 	}
+	eligible := candidates
 	differs := func(newest, c candidate) bool { return f.Exactly || !c.repeats(newest) }
 	var fit []candidate
 	if len(candidates) > 1 && len(f.Beside) > 0 {
@@ -175,18 +186,23 @@ func (f Finder) choose(what string, all []candidate) (Found, error) {
 		candidates, differs = fit, func(newest, c candidate) bool { return c.session == newest.session || c.kinship == edited }
 	} else {
 		candidates = asCloseAs(itself, candidates)
+		if f.Joins {
+			candidates = preferGrids(candidates)
+		}
 	}
 	newest := candidates[0]
 	if slices.ContainsFunc(candidates[1:], func(c candidate) bool { return differs(newest, c) }) {
 		return Found{}, &AmbiguousError{what, candidates}
 	}
 	id := store.ShortID(newest.session.SessionID)
-	if newest.kinship == sameFiles {
+	if newest.session.IsJoined() {
+		f.sayJoined(what, newest.session)
+	} else if newest.kinship == sameFiles {
 		f.Say("%s has the files that were measured in session %s", what, newest)
 	} else if len(all) > 1 || newest.commit == "" { // a label may look like a commit
 		f.Say("%s is session %s", what, id)
 	}
-	if others := slices.DeleteFunc(slices.Clone(all), newest.is); len(others) > 0 {
+	if others := slices.DeleteFunc(slices.Clone(all), newest.includes); len(others) > 0 {
 		f.Say("left out as older%s or dirty: %s", phrase.Either(len(fit) > 0, ", less alike", ""), list(others))
 	}
 	if newest.kinship == edited {
@@ -195,6 +211,7 @@ func (f Finder) choose(what string, all []candidate) (Found, error) {
 	found := newest.found()
 	if len(f.Beside) > 0 {
 		found.Edited = newerEdit(all, newest, f.Beside)
+		found.Unread = casesBeyond(newest, eligible)
 	}
 	return found, nil
 }
@@ -209,7 +226,7 @@ func asCloseAs(k kinship, all []candidate) []candidate {
 
 // newerEdit returns the value of Found.Edited.
 func newerEdit(all []candidate, chosen candidate, others []Found) *store.Session {
-	for _, c := range all[:slices.IndexFunc(all, chosen.is)] {
+	for _, c := range all[:slices.IndexFunc(all, chosen.includes)] {
 		if c.kinship == edited && c.whole && len(fittest([]candidate{c}, others)) > 0 {
 			return c.session
 		}

@@ -135,6 +135,7 @@ func circumstances(c *bycase.MeasuredCase, otherSystems bool) casekey.Key {
 	return append(casekey.Key{
 		{Factor: "kind", Level: kind},
 		{Factor: "arm", Level: c.Arm},
+		{Factor: "server", Level: c.ServerName},
 		{Factor: "commit", Level: commit},
 		{Factor: "tree", Level: abbreviate(c.Build.TreeDigest, sourceIDLen)},
 		{Factor: "binary", Level: abbreviate(c.Build.BinarySHA256, binaryIDLen)},

@@ -60,7 +60,7 @@ func TestPublishAboveTheBrokersLimit(t *testing.T) {
 
 func TestPublishAboveTheLimitOfAnEarlierRelease(t *testing.T) {
 	resets := func(f *fakeStream) {
-		f.publish()
+		_, _, _ = f.publish()
 		f.s.CancelWrite(quic.StreamErrorCode(transport.CodeLimit))
 	}
 	publishing(t, resets, nil, func(t *testing.T, p *Publisher) {

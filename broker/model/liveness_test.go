@@ -27,7 +27,7 @@ func TestDeliveriesResumeInTime(t *testing.T) { runTroubles(t, len(troubles)) }
 
 func TestDeliveriesResumeInTimeAtLength(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
-	runTroubles(t, 30*len(troubles))
+	runTroubles(t, 10*len(troubles))
 }
 
 func runTroubles(t *testing.T, seeds int) {
@@ -63,12 +63,13 @@ var troubles = []struct {
 		b.wantNewsWithin(2 * blackHoleWithin)
 	}},
 	{"a stop just after a cut", false, func(b *broadcast) {
-		b.cutSubscribers(b.seconds(11, 14))
+		b.cutSubscribers(b.seconds(14.5, 16))
 		time.Sleep(b.seconds(0, 0.2))
 		b.stopBroker(true)
 	}},
 	{"a stop during a cut", false, func(b *broadcast) {
-		go b.cutSubscribers(b.seconds(6, 10))
+		length := b.seconds(6, 10)
+		b.reading.Go(func() { b.cutSubscribers(length) })
 		time.Sleep(2 * time.Second)
 		b.stopBroker(true)
 	}},

@@ -402,7 +402,9 @@ func TestSlowReaderGivesUpAnUnpacedReplay(t *testing.T) {
 			}
 			s.Write(events(offset, "m"))
 		}
-		f.message() // until the client leaves
+		if m, err := f.message(); err == nil {
+			f.t.Errorf("the client has sent %+v", m)
+		}
 	}
 	for _, policy := range []Policy{PolicyDropNew, PolicyDropOld} {
 		t.Run(policy.String(), func(t *testing.T) {

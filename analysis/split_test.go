@@ -206,6 +206,11 @@ func TestANameStandsForAllItsCases(t *testing.T) {
 				}
 			}
 		}, judge, 3, `cannot judge 1 case that both sides have.* not judged \(measured in sessions of another kind.*payload=4096`},
+		{"JSON names the cases too", func(j *jobs) {
+			j.add("before", "a", trialsOf(256, 100), trialsOf(512, 100))
+			j.add("after", "b", trialsOf(256, 100))
+			j.add("after", "b", trialsOf(512, 100, onHost("other")))
+		}, judge + " --format json", 3, `"unjudged": \[ "not judged \(hosts differ\): payload=512" \]`},
 		{"a history with a regression in the older job", func(j *jobs) {
 			for night := range 14 {
 				us := []float64{100, 400}[night/9] + float64(night%3)
@@ -229,10 +234,10 @@ func TestSessionsBesideABaseAreJoined(t *testing.T) {
 	for i, ratio := range []float64{1, 1, 4, 1} {
 		night{base: 15, ratio: ratio, edit: func(r *runrecord.Record) { r.Case.Key += fmt.Sprint(" payload=", 256<<(i%2)) }}.write(t, i+1)
 	}
-	dirs, err := filepath.Glob("results/*")
+	dirs, _ := filepath.Glob("results/*")
 	for i, dir := range dirs {
-		var s *store.Session
-		if s, err = store.ReadSession(dir); err == nil {
+		s, err := store.ReadSession(dir)
+		if err == nil {
 			s.Label = []string{"before", "after"}[i/2]
 			err = store.WriteSession(dir, s)
 		}

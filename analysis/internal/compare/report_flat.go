@@ -61,6 +61,7 @@ type jsonComparison struct {
 	Shared      string     `json:"shared"`
 	Rows        []flat.Row `json:"rows"`
 	Missing     []Missing  `json:"missing"`
+	Unjudged    []string   `json:"unjudged,omitempty"`
 	LeftOut     []LeftOut  `json:"left_out,omitempty"`
 	Conclusion  string     `json:"conclusion"`
 	Pooled      []flat.Row `json:"pooled"`
@@ -89,6 +90,7 @@ func jsonComparisonOf(c *Comparison) jsonComparison {
 		Shared:      c.Shared,
 		Rows:        c.flatRows(),
 		Missing:     emptyIfNil(c.Missing),
+		Unjudged:    c.Unjudged(),
 		LeftOut:     c.LeftOut,
 		Conclusion:  c.Headline(c.Conclusion()),
 		Pooled:      c.flatPools(),

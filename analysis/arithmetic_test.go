@@ -102,9 +102,9 @@ var arithmeticRules = []struct {
 		func(m []string) bool { return readRounded(m[1]).low <= readRounded(m[2]).high },
 		"+9.0 % below +8.0 %",
 	}, {
-		figures(`\[#, #\] \S+ (unclear|better|worse)`),
+		figures(`\[#, #\] \S+ (unclear|within|better|worse)`),
 		func(m []string) bool {
-			if m[3] == "unclear" {
+			if m[3] == "unclear" || m[3] == "within" {
 				return span(m[1], m[2]).meets(rounded{})
 			}
 			return readRounded(m[1]).high > 0 || readRounded(m[2]).low < 0

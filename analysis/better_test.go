@@ -36,7 +36,7 @@ func TestFindingsOfArmsAgreeWithTheirIntervals(t *testing.T) {
 	findings := map[string]string{}
 	for _, m := range row.FindAllStringSubmatch(text, -1) {
 		change, includesZero, finding := m[1], m[2] != m[3], m[4]
-		if findings[change] = finding; includesZero != (finding == "unclear") {
+		if findings[change] = finding; includesZero != (finding == "unclear" || finding == "within") {
 			t.Errorf("the finding contradicts the interval: %s", m[0])
 		}
 	}

@@ -33,9 +33,10 @@ cases, or arm.
 
 The exit code is 1 if a head session or arm has significantly more faults than base, or loses,
 refuses or doubles significantly more messages. Only with --fail-on do the figures count: 0 no
-regression found; 1 a figure is significantly worse, and by that much; 3 a main figure looks that
-much worse or another one several times worse, but is unclear, a figure cannot be judged, or head
-lacks a case. Among many cases, an unclear figure counts only if it stands out from their scatter.`
+regression found; 1 a figure is significantly worse, and by that much, or a stage that only computes
+has grown by that share of p50; 3 a main figure looks that much worse or another one several times
+worse, but is unclear, a figure cannot be judged, or head lacks a case. Among many cases, an unclear
+figure counts only if it stands out from their scatter.`
 
 // compareOptions holds the flags of "analysis compare".
 type compareOptions struct {

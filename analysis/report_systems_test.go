@@ -127,10 +127,10 @@ func TestUnequalPromises(t *testing.T) {
 		code int
 		says string
 	}{
-		{[]string{"compare", equal, "--by", "system"}, 0, "nats and jetstream are equal within 1.7 % (p50), other figures within 17.8 % (p99)\n"},
+		{[]string{"compare", equal, "--by", "system"}, 0, "nats and jetstream are equal within 1.8 % (p50), other figures within 16.4 % (p99)\n"},
 		{[]string{"compare", unequal, "--by", "system"}, 2, "unequal guarantees: nats guarantees: ack received"},
 		{[]string{"compare", equal, unequal}, 2, "add --unequal"},
-		{[]string{"compare", unequal, "--by", "system", "--unequal", "--charts", charts}, 0, "within 17.2 % (p99), between UNEQUAL\n  guarantees\n"},
+		{[]string{"compare", unequal, "--by", "system", "--unequal", "--charts", charts}, 0, "within 16.0 % (p99), between UNEQUAL\n  guarantees\n"},
 		{[]string{"compare", unequal, "--by", "system", "--unequal", "--format", "csv"}, 0, "system=jetstream guarantees: ack stored"},
 		{[]string{"explain", equal, unequal}, 0, "UNEQUAL"},
 	} {

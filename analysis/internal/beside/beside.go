@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/gate"
 	"felix/internal/judge/pairing"
 	"felix/internal/plan/casekey"
@@ -72,7 +73,7 @@ func (c *Case) Machine() string {
 }
 
 // Ratio returns head/base in a metric.
-func (c *Case) Ratio(m runrecord.Metric) pairing.Estimate {
+func (c *Case) Ratio(m runrecord.Metric) estimate.Comparison {
 	var pairs pairing.Values
 	if !c.Base.Measuring.MixesOrigins(c.Head.Measuring, m) {
 		pairs = bycase.PairsOf(c.Base.MeasuredCase, c.Head.MeasuredCase, m)

@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/effect"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/unvaried"
 	"felix/internal/plan/grid"
@@ -31,6 +32,8 @@ type Answer struct {
 	Unequal  string // how the delivery guarantees differ between levels; "" if they are comparable
 	// Unvaried has the conditions that change with the factor. The question's conclusion is then not drawn.
 	Unvaried unvaried.Differences
+
+	rounds *effect.Rounds
 }
 
 // AnswerLevel is the result at one level of the factor.
@@ -44,14 +47,15 @@ type AnswerLevel struct {
 // over time, levels are compared using pairs of trials that ran close together.
 func AnswerQuestions(questions []grid.Question, session Side) []Answer {
 	var answers []Answer
+	rounds := effect.RoundsOf(session.Cells, session.Names)
 	for _, q := range questions {
-		answers = append(answers, answerQuestion(q, session))
+		answers = append(answers, answerQuestion(q, session, rounds))
 	}
 	return answers
 }
 
-func answerQuestion(q grid.Question, session Side) Answer {
-	a := Answer{Question: q, Trend: grid.Unclear}
+func answerQuestion(q grid.Question, session Side, rounds *effect.Rounds) Answer {
+	a := Answer{Question: q, Trend: grid.Unclear, rounds: rounds}
 	var sides []unvaried.Side
 	for i, key := range q.Keys { // q.Keys[i] identifies the cell of q.Levels[i]
 		if c := session.cellWithValidTrial(key); c != nil {
@@ -72,7 +76,7 @@ func answerQuestion(q grid.Question, session Side) Answer {
 	a.Unequal = a.unequalPromises()
 	a.Unvaried = unvaried.Find(sides...)
 	a.Text = a.sentence(e) + runrecord.UnequalWarning(a.Unequal)
-	if r := compareMain(e.first, e.last); a.Trend == grid.Unclear && !r.HasEnoughTrials {
+	if r := a.between(e.first, e.last); a.Trend == grid.Unclear && !r.Enough {
 		a.TooFew = fmt.Sprintf("too few trials to tell how %s changes from %s to %s (n=%d): measure it again with --trials %d or more%s",
 			r.Label, a.describe(e.first), a.describe(e.last), r.Pairs, stat.FewestTrials, runrecord.UnequalWarning(a.Unequal))
 	}
@@ -144,13 +148,13 @@ func (a *Answer) classify(e extremes) grid.Trend {
 	switch {
 	case a.isFlat(e):
 		return grid.Flat
-	case significantlyHigher(e.highest, e.first) && significantlyHigher(e.highest, e.last):
+	case a.significantlyHigher(e.highest, e.first) && a.significantlyHigher(e.highest, e.last):
 		return grid.Peaks
-	case significantlyHigher(e.first, e.lowest) && significantlyHigher(e.last, e.lowest):
+	case a.significantlyHigher(e.first, e.lowest) && a.significantlyHigher(e.last, e.lowest):
 		return grid.Dips
-	case significantlyHigher(e.last, e.first):
+	case a.significantlyHigher(e.last, e.first):
 		return grid.Rises
-	case significantlyHigher(e.first, e.last):
+	case a.significantlyHigher(e.first, e.last):
 		return grid.Falls
 	}
 	return grid.Unclear
@@ -175,45 +179,36 @@ func (a *Answer) tolerance() float64 {
 	return min(doublings*math.Log1p(flatPercent/100.0), tooLargeToMiss.Size())
 }
 
-// largestPossible returns the size of the largest change between any two levels that their interval allows. It takes Student's
-// interval, because that of the ranks of six pairs is their whole range.
+// largestPossible returns the size of the largest change between any two levels that their interval allows.
 func (a *Answer) largestPossible() (size float64) {
 	for i := range a.Levels {
 		for k := range i {
-			r := compareMain(&a.Levels[k], &a.Levels[i])
-			if !r.HasEnoughTrials || !r.judged() {
+			r := a.between(&a.Levels[k], &a.Levels[i])
+			if !r.Enough || !r.judged() {
 				return math.Inf(1)
 			}
-			iv := r.estimate.Interval(1 - stat.Confidence)
-			size = max(size, contrast.By(iv.Low).Size(), contrast.By(iv.High).Size())
+			size = max(size, r.Reach())
 		}
 	}
 	return size
 }
 
-// significantlyHigher reports whether the main metric of a is significantly higher than that of b.
-func significantlyHigher(a, b *AnswerLevel) bool {
-	r := compareMain(b, a)
-	return r.HasEnoughTrials && r.Interval.Low > 1
+// significantlyHigher reports whether the main metric is significantly higher at one level than at another.
+func (a *Answer) significantlyHigher(high, low *AnswerLevel) bool {
+	r := a.between(low, high)
+	return r.Change().Significant && r.Ratio > 1
 }
 
-// compareMain compares the main metric of two levels in pairs of trials.
-func compareMain(base, head *AnswerLevel) Row {
-	m := Matched{Base: base.cell, Head: head.cell}
-	const anyFactor = "" // only arms are treated differently
-	rows := m.compareInPairs(anyFactor)
-	return rows[0] // the main metric comes first
+// between compares the main metric of two levels.
+func (a *Answer) between(base, head *AnswerLevel) *Row {
+	return compareMain(a.rounds, a.Question.Factor, base.cell, head.cell)
 }
 
 // sentence puts a.Trend into words, followed by the conclusion that the question draws from it.
 func (a *Answer) sentence(e extremes) string {
 	metric := e.first.cell.Case.Label(a.Metric)
-	pairs := compareMain(e.first, e.last).Pairs
-	support := fmt.Sprintf("n=%d", pairs)
-	if possible := math.Expm1(a.largestPossible()); a.Trend == grid.Flat && 100*possible > flatPercent {
-		support += fmt.Sprintf("; the intervals allow %.0f %%", 100*possible)
-	}
-	text := fmt.Sprintf("%s %s (%s)", metric, a.trendText(e), support)
+	pairs := a.between(e.first, e.last).Pairs
+	text := fmt.Sprintf("%s %s (n=%d)", metric, a.trendText(e), pairs)
 	if len(a.Unvaried) > 0 {
 		return text + ". No conclusion about " + a.Question.Factor + " follows: " + a.Unvaried.Advice()
 	}
@@ -231,30 +226,29 @@ func (a *Answer) trendText(e extremes) string {
 	first, last := a.describe(e.first), a.describe(e.last)
 	switch a.Trend {
 	case grid.Flat:
-		return fmt.Sprintf("stays within %s from %s to %s", percentChange(e.lowest, e.highest), first, last)
+		return fmt.Sprintf("stays %s from %s to %s", contrast.WithinText(a.largestPossible()), first, last)
 	case grid.Rises:
-		return fmt.Sprintf("rises by %s from %s to %s", percentChange(e.first, e.last), first, last)
+		return fmt.Sprintf("rises by %s from %s to %s", a.percentChange(e.first, e.last), first, last)
 	case grid.Falls:
-		return fmt.Sprintf("falls by %s from %s to %s", percentChange(e.first, e.last), first, last)
+		return fmt.Sprintf("falls by %s from %s to %s", a.percentChange(e.first, e.last), first, last)
 	case grid.Peaks:
 		return fmt.Sprintf("is highest at %s: %s more than at %s, and %s more than at %s",
 			a.describe(e.highest),
-			percentChange(e.first, e.highest), first,
-			percentChange(e.last, e.highest), last)
+			a.percentChange(e.first, e.highest), first,
+			a.percentChange(e.last, e.highest), last)
 	case grid.Dips:
 		return fmt.Sprintf("is lowest at %s: %s less than at %s, and %s less than at %s",
 			a.describe(e.lowest),
-			percentChange(e.first, e.lowest), first,
-			percentChange(e.last, e.lowest), last)
+			a.percentChange(e.first, e.lowest), first,
+			a.percentChange(e.last, e.lowest), last)
 	}
 	return fmt.Sprintf("shows no significant change from %s to %s, but may vary by more than %d %%",
 		first, last, flatPercent)
 }
 
-// percentChange formats the absolute change of the median between two levels, as "52 %".
-func percentChange(from, to *AnswerLevel) string {
-	ratio := to.Figure.Median / from.Figure.Median
-	return fmt.Sprintf("%.0f %%", 100*math.Abs(ratio-1))
+// percentChange formats the size of the change between two levels, as "52 %".
+func (a *Answer) percentChange(from, to *AnswerLevel) string {
+	return fmt.Sprintf("%.0f %%", 100*math.Abs(a.between(from, to).Ratio-1))
 }
 
 // describe names a level with its median, as "publishers=4 (152.0 MB/s)".

@@ -10,15 +10,14 @@ import (
 	"felix/analysis/internal/beside"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/estimate"
-	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/phrase"
 )
 
 const (
-	// luckOfRatio is the deviation between the ratios of equal sessions, beyond what their pairs show.
-	luckOfRatio = 0.005
+	// sessionSDOfRatio is the deviation between the ratios of equal sessions, beyond what their pairs show.
+	sessionSDOfRatio = 0.005
 	// sizeByMachine is how many times larger a real change may be on one machine than on another, in logarithms.
 	sizeByMachine = 3
 )
@@ -149,32 +148,25 @@ func (m *Matched) compareAlong(way route) []Row {
 
 // estimateAlong sets the ratio of the two heads and its interval. The values of each side become its ratios to the first base.
 func (r *Row) estimateAlong(way route) {
-	e := estimate.Log{Luck: luckOfRatio, AssumedLuck: luckOfRatio}
-	var unsure float64
+	var links []estimate.Comparison
 	byMachine := map[string]float64{}
-	r.HasEnoughTrials, r.ofRatios = true, true
 	for _, l := range way.links() {
 		ratio := l.Ratio(r.Metric)
-		part := estimate.OfPairs(ratio)
-		e.Centre, e.Variance = e.Centre+l.Sign()*part.Centre, e.Variance+part.Variance
-		unsure += part.Variance * part.Variance / part.Freedom
-		byMachine[l.Machine()] += l.Sign() * part.Centre
-		r.HasEnoughTrials = r.HasEnoughTrials && ratio.Enough
+		if l.Back {
+			ratio = ratio.Swapped()
+		}
+		links = append(links, ratio)
+		byMachine[l.Machine()] += ratio.Centre()
 	}
 	// What one machine adds and another takes away may be the same change, in two sizes.
 	var up, down float64
 	for _, change := range byMachine {
 		up, down = up+max(change, 0), down+max(-change, 0)
 	}
-	e.Freedom, e.Slack = estimate.Freedom(e.Variance, unsure), (sizeByMachine-1)*min(up, down)
-
+	allowance := estimate.Allowance{SessionSD: sessionSDOfRatio, AssumedSD: sessionSDOfRatio, Slack: (sizeByMachine - 1) * min(up, down)}
+	r.Comparison, r.ofRatios = estimate.Chain(links, allowance), true
 	r.Base.takeRatios(way.from, nil)
 	r.Head.takeRatios(way.to, way.joints)
-	r.estimate, r.Ratio = e, e.Ratio()
-	r.Interval = stat.Interval{Low: math.NaN(), High: math.NaN(), Coverage: math.NaN()}
-	if r.HasEnoughTrials {
-		r.Interval = e.Interval(1 - stat.Confidence)
-	}
 }
 
 // takeRatios replaces the figures of a side by its ratios to the base from which the joints lead to its own.

@@ -2,7 +2,6 @@ package compare
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"felix/analysis/internal/beside"
@@ -124,7 +123,7 @@ func (c *Comparison) conclude(matched []Matched) {
 	c.nameSystems(matched)
 	c.noteUnvaried(matched)
 	c.notePromises(matched)
-	c.decide()
+	c.decide(nil)
 	c.sortRows()
 	c.shortenNames()
 	c.weigh()
@@ -144,10 +143,6 @@ func (m *Matched) compareUnpaired(effects *bycase.SpeedEffects) []Row {
 		r := &rows[i]
 		effect := r.effectOfSpeed(effects)
 		r.estimateUnpaired(effect.Share(r.Faster))
-		base, head := r.Base.values, r.Head.values
-		if judged && len(base) > 0 && len(head) > 0 {
-			r.P = stat.MannWhitney(head, base).TwoSided
-		}
 		r.equaliseSpeed(effect)
 		r.countSlow(judged)
 		r.setFinding(cmp.Or(whyNotJudged, m.whyConfounded(r)), nil)
@@ -155,23 +150,13 @@ func (m *Matched) compareUnpaired(effects *bycase.SpeedEffects) []Row {
 	return rows
 }
 
-// estimateUnpaired sets the ratio and its interval. There is none if a side has no value or a negative one, or if base is at 0.
+// estimateUnpaired sets the ratio, and an interval that allows for the machine.
 func (r *Row) estimateUnpaired(machine speed.Share) {
-	base, head := r.Base.values, r.Head.values
-	r.Ratio, r.Interval = math.NaN(), stat.Interval{Low: math.NaN(), High: math.NaN(), Coverage: math.NaN()}
-	trials := min(len(base), len(head))
-	if trials == 0 || stat.Median(base) == 0 || min(slices.Min(base), slices.Min(head)) < 0 {
-		return
-	}
-	r.estimate = estimate.OfSessions(base, head, r.assumedLuck())
-	r.estimate.Machine, r.Ratio, r.HasEnoughTrials = machine, r.estimate.Ratio(), trials >= stat.FewestTrials
+	r.Comparison = estimate.OfSessions(r.Base.values, r.Head.values, r.leastSessionSD())
+	r.Allowance.Machine = machine
 	r.allowForWakeups()
 	r.allowForNeighbour()
-	if trials > 1 {
-		r.Interval = r.estimate.Interval(1 - stat.Confidence)
-		ofMedians := r.Change().Ratio // lies outside only if the trials have two modes
-		r.Interval.Low, r.Interval.High = min(r.Interval.Low, ofMedians), max(r.Interval.High, ofMedians)
-	}
+	r.Comparison = r.AtRisk(1 - stat.Confidence)
 }
 
 // notePromises sets Unequal from the first case in which the sides promise different delivery guarantees.

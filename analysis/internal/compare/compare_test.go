@@ -94,10 +94,10 @@ func TestFindings(t *testing.T) {
 	} {
 		r := first(t, side("base", tt.base), side("head", tt.head))
 		if r.Finding != tt.want || r.Why != tt.why {
-			t.Errorf("%s: %s (%q), want %s (%q); ratio %v %+v", tt.name, r.Finding, r.Why, tt.want, tt.why, r.Ratio, r.Interval)
+			t.Errorf("%s: %s (%q), want %s (%q); ratio %v %+v", tt.name, r.Finding, r.Why, tt.want, tt.why, r.Ratio, r.Bounds())
 		}
-		if r.Finding != compare.NoRatio && (r.Finding == compare.NotJudged) != math.IsNaN(r.P) {
-			t.Errorf("%s: p = %v of a row that is %s", tt.name, r.P, r.Finding)
+		if r.Finding != compare.NoRatio && (r.Finding == compare.NotJudged || r.Finding == compare.Few) != math.IsNaN(r.P()) {
+			t.Errorf("%s: p = %v of a row that is %s", tt.name, r.P(), r.Finding)
 		}
 	}
 }
@@ -108,11 +108,11 @@ func TestSwapped(t *testing.T) {
 	back := slices.Clone(slowly)
 	slices.Reverse(back)
 	again := first(t, side("base", floods(back)), side("head", floods(fast)))
-	if math.Abs(there.Ratio*again.Ratio-1) > 1e-12 || math.Abs(there.Interval.Low*again.Interval.High-1) > 1e-12 || math.Abs(there.Interval.High*again.Interval.Low-1) > 1e-12 {
-		t.Errorf("%v %+v and back %v %+v", there.Ratio, there.Interval, again.Ratio, again.Interval)
+	if math.Abs(there.Ratio*again.Ratio-1) > 1e-12 || math.Abs(there.Low*again.High-1) > 1e-12 || math.Abs(there.High*again.Low-1) > 1e-12 {
+		t.Errorf("%v %+v and back %v %+v", there.Ratio, there.Bounds(), again.Ratio, again.Bounds())
 	}
-	if there.Finding != contrast.Worse || again.Finding != contrast.Better || math.Abs(there.P-again.P) > 1e-12 {
-		t.Errorf("%s p=%v and back %s p=%v", there.Finding, there.P, again.Finding, again.P)
+	if there.Finding != contrast.Worse || again.Finding != contrast.Better || math.Abs(there.P()-again.P()) > 1e-12 {
+		t.Errorf("%s p=%v and back %s p=%v", there.Finding, there.P(), again.Finding, again.P())
 	}
 }
 

@@ -87,7 +87,7 @@ func hasFreshServer(c *bycase.MeasuredCase) bool {
 // each delivery can double in a trial that gets half as far.
 func (m *Matched) equallyLong() bool {
 	lengths := slices.Concat(lengthsOf(m.Base), lengthsOf(m.Head))
-	return stat.Quantile(lengths, 100) <= (1+estimate.LeastLuckOfCount)*stat.Quantile(lengths, 0)
+	return stat.Quantile(lengths, 100) <= (1+estimate.SessionSDOfCount)*stat.Quantile(lengths, 0)
 }
 
 func lengthsOf(c *bycase.MeasuredCase) (lengths []float64) {
@@ -107,8 +107,8 @@ func beganWithFullLogs(c *bycase.MeasuredCase) bool {
 	return err == nil && !slices.ContainsFunc(c.Trials, func(t bycase.Trial) bool { return t.Used() && t.Warmup < needed })
 }
 
-// assumedLuck returns the least deviation between equal sessions in the metric of the row.
-func (r *Row) assumedLuck() float64 {
+// leastSessionSD returns the least deviation between equal sessions in the metric of the row.
+func (r *Row) leastSessionSD() float64 {
 	const (
 		shareOfMemory = 0.05
 		bytesOfData   = 0.3e6 // a faster warm-up sends more messages, and leaves up to about 1 MB more garbage
@@ -117,13 +117,13 @@ func (r *Row) assumedLuck() float64 {
 	size := (r.Base.median + r.Head.median) / 2
 	switch {
 	case r.watched:
-		return estimate.LuckOfUnsteady
+		return estimate.SessionSDOfUnsteady
 	case !r.Counted:
-		return estimate.LeastLuck
+		return estimate.SessionSDOfTime
 	case r.Metric == runrecord.PeakDataBytes:
 		return max(shareOfMemory, bytesOfData/size)
 	case r.Metric == runrecord.PeakRSSBytes:
 		return max(shareOfMemory, bytesOfRSS/size)
 	}
-	return estimate.LeastLuckOfCount
+	return estimate.SessionSDOfCount
 }

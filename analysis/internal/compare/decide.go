@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/effect"
 	"felix/internal/judge/estimate"
-	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 )
 
@@ -28,7 +28,7 @@ const (
 // weights divide totalRisk among the scopes that a comparison has. The intervals of a scope get equal parts.
 var weights = map[scope]float64{mainOfAllCases: 8, otherOfAllCases: 1, countedOfAllCases: 2, oneOfSeveralCases: 1}
 
-// Pool is the average change of one metric over the cases in which it is judged.
+// Pool is the typical change of one metric over the cases in which it is judged.
 type Pool struct {
 	Metric runrecord.Metric
 	Label  string
@@ -57,7 +57,7 @@ func (p *Pool) sentence() string {
 	if p.Change.TellsNothing() {
 		return p.text() + ": " + contrast.CannotTell
 	}
-	return fmt.Sprintf("%s (%s): %s", p.text(), p.Change.Span(), p.Change.Direction())
+	return fmt.Sprintf("%s (%s): %s", p.text(), p.Change.Span(), p.Change.Finding())
 }
 
 // Pooled returns a sentence for each pool that has changed.
@@ -71,8 +71,17 @@ func (c *Comparison) Pooled() (sentences []string) {
 }
 
 // decide sets the pools, and the intervals and findings of all rows that can be judged. It is not for sides that a gate has tested.
-func (c *Comparison) decide() {
-	groups := c.judgedByMetric()
+// rounds is nil unless the sides are levels of a factor.
+func (c *Comparison) decide(rounds *effect.Rounds) {
+	groups, shared := c.judgedByMetric(), totalRisk
+	c.decided = len(groups) > 0
+	if rounds != nil && c.decideByRounds(rounds) {
+		shared -= effect.RiskOfEffects + effect.RiskOfCases
+		for i := range groups {
+			groups[i] = slices.DeleteFunc(groups[i], (*Row).isMainInRounds)
+		}
+		groups = slices.DeleteFunc(groups, func(rows []*Row) bool { return len(rows) == 0 })
+	}
 	intervals := map[scope]float64{}
 	for _, rows := range groups {
 		intervals[scopeOf(rows)]++
@@ -84,39 +93,79 @@ func (c *Comparison) decide() {
 	for s := range intervals {
 		totalWeight += weights[s]
 	}
-	risk := func(s scope) float64 { return totalRisk * weights[s] / totalWeight / intervals[s] }
+	risk := func(s scope) float64 { return shared * weights[s] / totalWeight / intervals[s] }
 
-	cases := c.cases()
 	for _, rows := range groups {
-		first := rows[0]
 		if len(rows) == 1 {
-			first.decide(risk(scopeOf(rows)))
+			rows[0].decide(risk(scopeOf(rows)))
 			continue
 		}
-		p := Pool{Metric: first.Metric, Label: first.Label, Cases: len(rows), main: first.Main, everyCase: len(rows) == cases, alike: true}
-		p.Change = changeOf(rows, risk(scopeOf(rows)))
-		shareLuck(rows)
+		var cases []estimate.Comparison
+		for _, r := range rows {
+			cases = append(cases, r.Comparison)
+		}
+		shareSessionSD(rows)
 		for _, r := range rows {
 			r.decide(risk(oneOfSeveralCases))
-			p.alike = p.alike && r.Interval.Low <= p.Change.Ratio && p.Change.Ratio <= r.Interval.High
 		}
-		c.Pools = append(c.Pools, p)
+		c.addPool(rows, estimate.Pool(cases).AtRisk(risk(scopeOf(rows))))
 	}
-	c.decideWatched(cases)
-	c.decided = len(groups) > 0
+	c.decideWatched(c.cases())
 }
 
-// shareLuck gives every row at least the luck of the middle one. Luck belongs to the session, and among many cases there is always
-// one whose few trials agree by chance, and which would take that luck for a change.
-func shareLuck(rows []*Row) {
-	lucks := make([]float64, len(rows))
-	for i, r := range rows {
-		lucks[i] = r.estimate.Luck
+// decideByRounds gives the main figures the intervals that they have in the table of the session, and reports whether there are any.
+func (c *Comparison) decideByRounds(rounds *effect.Rounds) bool {
+	var steps []*effect.Step
+	rowsOf := map[*effect.Step][]*Row{}
+	for i := range c.Rows {
+		r := &c.Rows[i]
+		if !r.isMainInRounds() {
+			continue
+		}
+		base, head := r.Base.MeasuredCase, r.Head.MeasuredCase
+		if r.judged() {
+			r.decide(rounds.RiskBetween(c.Factor, base, head))
+		}
+		if s := rounds.StepOf(c.Factor, base, head); s != nil {
+			if rowsOf[s] == nil {
+				steps = append(steps, s)
+			}
+			rowsOf[s] = append(rowsOf[s], r)
+		}
 	}
-	slices.Sort(lucks)
-	lowerMedian := lucks[(len(lucks)-1)/2]
+	for _, s := range steps {
+		withheld := slices.ContainsFunc(rowsOf[s], func(r *Row) bool { return r.Finding == NotJudged })
+		if s.Cases > 1 && s.Pooled.Enough && !withheld {
+			c.addPool(rowsOf[s], s.Pooled)
+		}
+	}
+	return c.countRows((*Row).isMainInRounds) > 0
+}
+
+func (r *Row) isMainInRounds() bool { return r.Main && r.Design == estimate.Rounds }
+
+// addPool adds the pool of rows that have their intervals.
+func (c *Comparison) addPool(rows []*Row, pooled estimate.Comparison) {
+	first := rows[0]
+	p := Pool{Metric: first.Metric, Label: first.Label, Cases: len(rows), Change: pooled.Change, main: first.Main, everyCase: len(rows) == c.cases()}
+	p.Change.HigherIsBetter = first.Metric.HigherIsBetter()
+	p.alike = !slices.ContainsFunc(rows, func(r *Row) bool { return pooled.Ratio < r.Low || pooled.Ratio > r.High })
+	c.Pools = append(c.Pools, p)
+}
+
+// shareSessionSD gives every row at least the between-session variance of the middle one. Among many cases there is always one
+// whose few trials agree by chance, and which would take the deviation of its session for a change.
+func shareSessionSD(rows []*Row) {
+	all := make([]float64, len(rows))
+	for i, r := range rows {
+		all[i] = r.Allowance.SessionSD
+	}
+	slices.Sort(all)
+	lowerMedian := all[(len(all)-1)/2]
 	for _, r := range rows {
-		r.estimate.Luck = max(r.estimate.Luck, lowerMedian)
+		if r.Design == estimate.Sessions {
+			r.Allowance.SessionSD = max(r.Allowance.SessionSD, lowerMedian)
+		}
 	}
 }
 
@@ -151,34 +200,15 @@ func (r *Row) judged() bool { return r.Finding == contrast.Unclear || r.rank() =
 
 // decide sets the interval for the risk, and the finding that follows from it.
 func (r *Row) decide(risk float64) {
-	r.setInterval(risk)
-	r.Finding = directionOf(r.Change())
+	r.Comparison = r.AtRisk(risk)
+	r.Finding = r.direction()
 }
 
-// directionOf lets the interval decide.
-func directionOf(c contrast.Change) contrast.Direction {
-	c.Significant = c.ExcludesOne()
+// direction lets the interval decide.
+func (r *Row) direction() contrast.Direction {
+	c := r.Comparison.Change
+	c.HigherIsBetter = r.Metric.HigherIsBetter()
 	return c.Direction()
-}
-
-// setInterval widens the interval of the row to that for the risk. Pairs thus keep at least the interval of their ranks, which
-// holds whatever their distribution.
-func (r *Row) setInterval(risk float64) {
-	iv := r.estimate.Interval(risk)
-	r.Interval = stat.Interval{Low: min(r.Interval.Low, iv.Low), High: max(r.Interval.High, iv.High), Coverage: iv.Coverage}
-}
-
-// changeOf returns the average change of the rows.
-func changeOf(rows []*Row, risk float64) contrast.Change {
-	var cases []estimate.Log
-	for _, r := range rows {
-		cases = append(cases, r.estimate)
-	}
-	e := estimate.Average(cases)
-	iv := e.Interval(risk)
-	c := contrast.Within(e.Ratio(), iv.Low, iv.High)
-	c.HigherIsBetter, c.Significant = rows[0].Metric.HigherIsBetter(), c.ExcludesOne()
-	return c
 }
 
 // difference returns the conclusion if any row or pool has found one, and otherwise "".

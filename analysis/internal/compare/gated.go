@@ -82,9 +82,11 @@ func (c *Comparison) decideBesideGate() {
 	rows := slices.Concat(c.judgedByMetric()...)
 	for _, r := range rows {
 		if r.exceedsMargin() {
+			r.takeBoundsOfGate()
 			continue
 		}
 		r.decide(totalRisk / float64(len(rows)))
+		r.takeBoundsOfGate()
 		switch {
 		case r.rank() != rankSignificant:
 		case r.ofGate == nil:
@@ -92,6 +94,17 @@ func (c *Comparison) decideBesideGate() {
 		default:
 			r.Why = r.Label + ": " + notBeyondMargin
 		}
+	}
+}
+
+// takeBoundsOfGate lets the interval end where the gate has shown the change to end. A gate's bound is not corrected for the other
+// rows, and only asks about its margin, so the row keeps its own if the two lie on different sides of 1.
+func (r *Row) takeBoundsOfGate() {
+	if r.ofGate == nil {
+		return
+	}
+	if bounded := r.ofGate.WithBounds(r.Comparison.Change); bounded.ExcludesOne() == r.ExcludesOne() {
+		r.Low, r.High = bounded.Low, bounded.High
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"felix/internal/judge/evidence"
 	"felix/internal/judge/speed"
 	"felix/internal/judge/verdict"
-	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
 )
 
@@ -56,6 +55,9 @@ func (c *Comparison) judgeFigures(failOn float64) judgement {
 	why := "nothing is shown to be " + percent + " worse"
 	if n := c.countRows(func(r *Row) bool { return r.Main && worseBy(r.Change()) >= limit }); n > 0 {
 		why += fmt.Sprintf("; %d of %d cases %s so, within their scatter", n, c.cases(), phrase.Either(n == 1, "looks", "look"))
+		if c.countRows(func(r *Row) bool { return r.shareOfWakeups() > 0 }) > 0 {
+			why += " and the machine's slower wake-ups"
+		}
 	}
 	return judgement{evidence.Good, why}
 }
@@ -71,16 +73,16 @@ func worseBy(c contrast.Change) float64 {
 // regression words the clearest change that is significant and at least limit, or returns "".
 func (c *Comparison) regression(limit float64) string {
 	for i := range c.Rows {
-		if change := c.Rows[i].Change(); change.Significant && worseBy(change) >= limit {
+		if change := c.Rows[i].Change(); change.Significant && worseBy(change)-c.Rows[i].expectedOfWakeups() >= limit {
 			return c.Rows[i].Label + " is " + change.Words()
 		}
 	}
 	for _, p := range c.Pools {
-		if p.Change.Significant && worseBy(p.Change) >= limit {
+		if p.Change.Significant && worseBy(p.Change)-c.meanIn(&p, (*Row).expectedOfWakeups) >= limit {
 			return p.text()
 		}
 	}
-	return ""
+	return c.regressionInStages(limit)
 }
 
 func (c *Comparison) cases() int { return c.countRows(func(r *Row) bool { return r.Main }) }
@@ -91,7 +93,7 @@ func (c *Comparison) cases() int { return c.countRows(func(r *Row) bool { return
 func (r *Row) raisesDoubt(limit float64, cases int) bool {
 	change := r.Change()
 	severalTimes := verdict.SeveralTimesWorse(r.Metric, change.Base, change.Head)
-	return worseBy(change) >= limit && (r.Main && severalTimes || (r.Main || severalTimes) && r.standsOut(cases))
+	return worseBy(change)-r.shareOfWakeups() >= limit && (r.Main && severalTimes || (r.Main || severalTimes) && r.standsOut(cases))
 }
 
 // standsOut reports whether the scatter of the row's trials would rarely give such a change in any of so many cases. The machine's
@@ -101,8 +103,8 @@ func (r *Row) standsOut(cases int) bool {
 	if cases == 1 || r.FromPairs() || !r.judged() {
 		return true
 	}
-	e := r.estimate
-	e.Machine, e.Slack = speed.Share{}, 0
+	e := r.Comparison
+	e.Allowance.Machine, e.Allowance.Bias, e.Allowance.Slack = speed.Share{}, 0, 0
 	return e.P() <= rarely/float64(cases-1)
 }
 
@@ -121,16 +123,14 @@ func (c *Comparison) whyInconclusive(limit float64) string {
 		}
 	}
 	for _, p := range c.Pools {
-		if p.main && worseBy(p.Change) >= limit {
+		if p.main && worseBy(p.Change)-c.meanIn(&p, (*Row).shareOfWakeups) >= limit {
 			return p.text() + unclear
 		}
 	}
 	for i := range c.places {
-		const nsPerMicrosecond = 1e3
 		p := &c.places[i]
-		shareOfLatency := float64(p.Delta) * nsPerMicrosecond / p.in.Base.MeasuredCase.Figure(runrecord.P50).Median
-		outweighed := c.countRows(func(r *Row) bool { return r.Main && r.Key == p.in.Key && r.Interval.High < math.Exp(limit) }) > 0
-		if p.IsStage() && math.Log1p(shareOfLatency) >= limit && !outweighed {
+		outweighed := c.countRows(func(r *Row) bool { return r.Main && r.Key == p.in.Key && r.High < math.Exp(limit) }) > 0
+		if p.IsStage() && math.Log1p(p.in.shareOfLatency(float64(p.Delta))) >= limit && !outweighed {
 			return p.At + " alone has grown by more than the limit allows"
 		}
 	}

@@ -102,3 +102,47 @@ func TestFailOnAndTheTail(t *testing.T) {
 		}
 	}
 }
+
+// The machine has two states. In the slow one a wake-up takes 12.3 us in place of 9.1, and each way through the network 5 us more.
+func TestStagesSettleTheLimit(t *testing.T) {
+	fast := func(r *route) { r.wakeNs = 9100 }
+	slow := func(r *route) { r.wakeNs, r.in, r.out = 12_300, r.in+5, r.out+5 }
+	inBroker := func(r *route) { r.ingress += 15 }
+	inClient := func(r *route) { r.queue += 15 }
+	fromNetwork := func(r *route) { r.out -= 15 }
+	restless := func(r *route) { r.scatter = 0.12 }
+	crowded := func(r *route) { r.load.Publishers = 8 }
+	manyCases := func(r *route) { r.cases = 4 }
+	type edits []func(*route)
+	for _, tt := range []struct {
+		name       string
+		base, head edits
+		want       int
+	}{
+		{"work in the broker, on a faster machine", edits{slow}, edits{fast, inBroker}, 1},
+		{"work in the client, on a faster machine", edits{slow}, edits{fast, inClient}, 1},
+		{"work on a slower machine", edits{fast}, edits{slow, inBroker}, 1},
+		{"work in two stages", edits{slow}, edits{fast, func(r *route) { r.ingress, r.write = 8, 8 }}, 1},
+		{"work below the limit", edits{fast}, edits{slow, func(r *route) { r.ingress += 5 }}, 0},
+		{"only a slower machine", edits{fast}, edits{slow}, 0},
+		{"only a slower machine, in many cases", edits{fast, manyCases}, edits{slow, manyCases}, 0},
+		{"slow wake-ups that no stage shows", edits{fast}, edits{func(r *route) { r.wakeNs, r.queue, r.ingress, r.write = 12_300, 6.5, 4.5, 4.5 }}, 3},
+		{"time that has moved, on a faster machine", edits{slow}, edits{fast, inBroker, fromNetwork}, 0},
+		{"time that has moved, on a slower machine", edits{fast}, edits{slow, inBroker, fromNetwork}, 3},
+		{"time that has moved, on a restless machine", edits{fast, restless}, edits{fast, restless, inBroker, fromNetwork}, 3},
+		{"a wait for other publishers", edits{slow, crowded}, edits{fast, crowded, inClient}, 3},
+	} {
+		rng := rand.New(rand.NewPCG(1, 2))
+		session := func(all edits) compare.Side {
+			return routeWith(func(r *route) {
+				for _, edit := range all {
+					edit(r)
+				}
+			}).session(rng, "")
+		}
+		report := compare.Report{Comparisons: []*compare.Comparison{compared(t, session(tt.base), session(tt.head))}, FailOn: 0.1}
+		if diff := cmp.Diff(tt.want, report.ExitCode()); diff != "" {
+			t.Errorf("%s: exit code: %s", tt.name, diff)
+		}
+	}
+}

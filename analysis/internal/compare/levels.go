@@ -11,6 +11,7 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/effect"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/unvaried"
 	"felix/internal/record/runrecord"
@@ -44,13 +45,14 @@ func Levels(session Side, factor, reference string) (comparisons []*Comparison, 
 		available := strings.Join(levels, ", ")
 		return nil, nil, fmt.Errorf("no case has %s=%s: there is %s", factor, reference, available)
 	}
+	rounds := effect.RoundsOf(session.Cells, session.Names)
 	for _, level := range levels {
 		if level != reference {
-			comparisons = append(comparisons, compareLevels(session, groups, factor, reference, level))
+			comparisons = append(comparisons, compareLevels(session, rounds, groups, factor, reference, level))
 		}
 	}
 	for _, g := range groups {
-		if b := g.describeBestLevel(levels, factor, reference, totalRisk/float64(len(groups))); b.Text != "" {
+		if b := g.describeBestLevel(levels, factor, reference, rounds); b.Text != "" {
 			best = append(best, b)
 		}
 	}
@@ -75,7 +77,7 @@ func constantFactorError(session Side, factor string) error {
 }
 
 // compareLevels compares headLevel with baseLevel, in every group that has both.
-func compareLevels(session Side, groups []*group, factor, baseLevel, headLevel string) *Comparison {
+func compareLevels(session Side, rounds *effect.Rounds, groups []*group, factor, baseLevel, headLevel string) *Comparison {
 	c := &Comparison{Factor: factor, Base: session, Head: session}
 	c.Base.Label = factor + "=" + baseLevel
 	c.Head.Label = factor + "=" + headLevel
@@ -95,7 +97,7 @@ func compareLevels(session Side, groups []*group, factor, baseLevel, headLevel s
 		default:
 			m := Matched{Name: g.Name, Base: base, Head: head, gate: tests}
 			matched = append(matched, m)
-			c.Rows = append(c.Rows, m.compareInPairs(factor)...)
+			c.Rows = append(c.Rows, m.compareInPairs()...)
 		}
 	}
 
@@ -111,7 +113,7 @@ func compareLevels(session Side, groups []*group, factor, baseLevel, headLevel s
 	c.noteUnvaried(matched)
 	c.notePromises(matched)
 	if tests == nil {
-		c.decide()
+		c.decide(rounds)
 	} else {
 		c.decideBesideGate()
 	}
@@ -119,6 +121,15 @@ func compareLevels(session Side, groups []*group, factor, baseLevel, headLevel s
 	c.shortenNames()
 	c.weigh()
 	return c
+}
+
+// compareMain compares the main metric of two levels of a factor.
+func compareMain(rounds *effect.Rounds, factor string, base, head *bycase.MeasuredCase) *Row {
+	m := Matched{Base: base, Head: head}
+	r := m.newRow(base.Main.Metric)
+	r.Comparison = rounds.Between(factor, base, head)
+	r.setFinding(cmp.Or(m.whyNotJudged(), m.whyNoPairs()), nil)
+	return &r
 }
 
 // noteConfounders adds to c.Differences the factors that change together with the compared one.
@@ -172,9 +183,8 @@ func (b Best) MarshalText() ([]byte, error) { return []byte(b.Text), nil }
 // or the zero value if the group has fewer than two levels or no median.
 //
 // Among many levels, one often comes out on top by chance. The sentence therefore calls a level the
-// best only if it is significantly better than its rivals: its neighbours and the reference level. Risk bounds
-// the chance of naming one of equal levels.
-func (g *group) describeBestLevel(sessionLevels []string, factor, reference string, risk float64) Best {
+// best only if it is significantly better than its rivals: its neighbours and the reference level.
+func (g *group) describeBestLevel(sessionLevels []string, factor, reference string, rounds *effect.Rounds) Best {
 	levels := slices.DeleteFunc(slices.Clone(sessionLevels), func(level string) bool { return g.Cases[level] == nil })
 	if len(levels) < 2 {
 		return Best{}
@@ -196,15 +206,11 @@ func (g *group) describeBestLevel(sessionLevels []string, factor, reference stri
 	sides := []unvaried.Side{g.Cases[top].Side(top)}
 	for _, rival := range rivals {
 		sides = append(sides, g.Cases[rival].Side(rival))
-		m := Matched{Base: g.Cases[rival], Head: g.Cases[top]}
-		mainRow := m.compareInPairs(factor)[0]
-		if mainRow.judged() {
-			mainRow.decide(risk / float64(len(levels)-1))
-		}
+		mainRow := compareMain(rounds, factor, g.Cases[rival], g.Cases[top])
 		if mainRow.Finding != contrast.Better {
 			text := fmt.Sprintf("no best %s: %s has the best median %s, but ", subject, top, metricLabel)
 			best := Best{Text: text + fmt.Sprintf("is not significantly better than %s (n=%d pairs)", rival, mainRow.Pairs)}
-			if !mainRow.HasEnoughTrials {
+			if !mainRow.Enough {
 				best.TooFew = text + fmt.Sprintf("the trials are too few to tell it from %s (n=%d pairs, %d needed)",
 					rival, mainRow.Pairs, fewestPairs(factor))
 			}

@@ -10,8 +10,7 @@ import (
 	"felix/internal/small/phrase"
 )
 
-// tooLargeToMiss is the change that the intervals must rule out before the sides are called equal: one is a third above the other.
-var tooLargeToMiss = contrast.By(4.0 / 3)
+var tooLargeToMiss = contrast.By(contrast.TooLargeToMiss)
 
 // likeness is the conclusion of a comparison that has found no difference. It gives an interval that allows a large change, if it
 // can in a main metric and for the worse. If there is none, it says within what the sides are equal, and which figure sets that.
@@ -50,7 +49,7 @@ func (r *Row) possibilities() string {
 	if r.Change().TellsNothing() {
 		return r.Label + " varies too much"
 	}
-	return fmt.Sprintf("%s could be from %s to %s", r.Label, contrast.By(r.Interval.Low).Words(), contrast.By(r.Interval.High).Words())
+	return fmt.Sprintf("%s could be from %s to %s", r.Label, contrast.By(r.Low).Words(), contrast.By(r.High).Words())
 }
 
 // largestPossible returns the furthest end, in one direction, of the intervals of the unclear rows that are main ones, or are not.
@@ -69,7 +68,7 @@ func (c *Comparison) largestPossible(main bool, direction contrast.Direction) (r
 // end returns the end of the interval that lies in the direction.
 func (r *Row) end(direction contrast.Direction) contrast.Change {
 	if r.Metric.HigherIsBetter() == (direction == contrast.Better) {
-		return contrast.By(r.Interval.High)
+		return contrast.By(r.High)
 	}
-	return contrast.By(r.Interval.Low)
+	return contrast.By(r.Low)
 }

@@ -9,7 +9,7 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/stat"
+	"felix/internal/judge/estimate"
 	"felix/internal/record/runrecord"
 )
 
@@ -19,7 +19,7 @@ func TestFirstLineWithoutADifference(t *testing.T) {
 		cannotTell     = "Cannot tell whether b differs from a: "
 	)
 	row := func(m runrecord.Metric, low, high float64) compare.Row {
-		return compare.Row{Metric: m, Label: m.Label(), Main: m != p99, Finding: contrast.Unclear, Interval: stat.Interval{Low: low, High: high}}
+		return compare.Row{Metric: m, Label: m.Label(), Main: m != p99, Finding: contrast.Unclear, Comparison: estimate.Comparison{Change: contrast.Within(1, low, high)}}
 	}
 	notJudged := row(p99, 0.1, 9)
 	notJudged.Finding = compare.NotJudged
@@ -50,18 +50,39 @@ func TestVastBoundsAreNoFigures(t *testing.T) {
 		trials := compare.SideResult{MeasuredCase: &bycase.MeasuredCase{}}
 		return compare.Row{
 			Metric: m, Label: m.Label(), Main: m == runrecord.P50, Finding: contrast.Unclear, Base: trials, Head: trials,
-			Ratio: 1, Interval: stat.Interval{Low: 0.9, High: high}, HasEnoughTrials: true,
+			Comparison: estimate.Comparison{Change: contrast.Within(1, 0.9, high), Enough: true},
 		}
 	}
-	rows := []compare.Row{row(runrecord.P50, 1.2), row(runrecord.P99, 11073)}
+	rows := []compare.Row{row(runrecord.P50, 1.4), row(runrecord.P99, 11073)}
 	c := compare.Comparison{Base: side("a"), Head: side("b"), Factor: compare.ArmFactor, Rows: rows}
-	for verbose, want := range map[bool]string{false: "2 figures, at worst p50 +20.0 %; cannot tell for 1 of them (p99)", true: "cannot tell  "} {
+	for verbose, want := range map[bool]string{false: "2 figures, at worst p50 +40.0 %; cannot tell for 1 of them (p99)", true: "cannot tell  "} {
 		var text strings.Builder
 		if err := (&compare.Report{Comparisons: []*compare.Comparison{&c}, Verbose: verbose}).WriteText(&text); err != nil {
 			t.Fatal(err)
 		}
 		if !strings.Contains(text.String(), want) || strings.Contains(text.String(), "1107") {
 			t.Errorf("want %q, and no bound of p99:\n%s", want, &text)
+		}
+	}
+}
+
+func TestNarrowIntervalIsNotCalledUnclear(t *testing.T) {
+	row := func(m runrecord.Metric, low, high float64) compare.Row {
+		trials := compare.SideResult{MeasuredCase: &bycase.MeasuredCase{}}
+		return compare.Row{
+			Metric: m, Label: m.Label(), Main: m == runrecord.P50, Finding: contrast.Unclear, Base: trials, Head: trials,
+			Comparison: estimate.Comparison{Change: contrast.Within(1, low, high), Enough: true, Pairs: 6},
+		}
+	}
+	c := compare.Comparison{Base: side("a"), Head: side("b"), Factor: compare.ArmFactor}
+	c.Rows = []compare.Row{row(runrecord.P50, 0.948, 1.054), row(runrecord.P99, 0.9, 1.2)}
+	for verbose, want := range map[bool]string{false: "2 figures, p50 within 6 %, the others within 20 %; n=6", true: " within 6 %\n"} {
+		var text strings.Builder
+		if err := (&compare.Report{Comparisons: []*compare.Comparison{&c}, Verbose: verbose}).WriteText(&text); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(text.String(), want) || strings.Contains(text.String(), "unclear") {
+			t.Errorf("want %q, and nothing unclear:\n%s", want, &text)
 		}
 	}
 }

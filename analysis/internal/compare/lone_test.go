@@ -28,9 +28,9 @@ func TestWakeupsExplainOnlyTheirShareOfALoneMessage(t *testing.T) {
 		wakeNs int64
 		want   contrast.Direction
 	}{
-		{"the machine's slow state", 105, 12_000, contrast.Unclear},
-		{"the same change in one state", 105, 9000, contrast.Worse},
-		{"more than the slow state explains", 130, 12_000, contrast.Worse},
+		{"the machine's slow state", 93, 12_000, contrast.Unclear},
+		{"the same change in one state", 93, 9000, contrast.Worse},
+		{"more than three wake-ups explain", 105, 12_000, contrast.Worse},
 		{"slower although wake-ups are faster", 95, 7000, contrast.Worse},
 	} {
 		base, head := side("a", singles(workload.LoadAuto, 83, 9000)), side("b", singles(workload.LoadAuto, tt.us, tt.wakeNs))

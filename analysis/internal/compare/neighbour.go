@@ -10,15 +10,15 @@ import (
 // allowForNeighbour lets the machine explain all of a change in a time or a rate, if that goes against the side which had a busy
 // neighbour. The speed check does not see the waits for a CPU, and they can make a p99 ten times as high.
 func (r *Row) allowForNeighbour() {
-	if e := &r.estimate; r.neighbourExplains() {
-		e.Machine.Least, e.Machine.Most = min(e.Machine.Least, e.Centre), max(e.Machine.Most, e.Centre)
+	if m := &r.Allowance.Machine; r.neighbourExplains() {
+		m.Least, m.Most = min(m.Least, r.Centre()), max(m.Most, r.Centre())
 	}
 }
 
 func (r *Row) neighbourExplains() bool {
 	const leastExcess = 1.0 / 3 // fewer such trials only add to the scatter
 	excess := contaminatedShare(r.Head.MeasuredCase) - contaminatedShare(r.Base.MeasuredCase)
-	headIsWorse := (r.Ratio > 1) != r.Metric.HigherIsBetter()
+	headIsWorse := (r.Centre() > 0) != r.Metric.HigherIsBetter()
 	return !r.Counted && math.Abs(excess) > leastExcess && headIsWorse == (excess > 0)
 }
 

@@ -87,7 +87,7 @@ func (r *Row) isOpen() bool {
 	case r.Counted || r.ofGate != nil && gate.IsSettled(r.ofGate):
 		return false
 	case r.Finding == contrast.Unclear:
-		return max(contrast.By(r.Interval.Low).Size(), contrast.By(r.Interval.High).Size()) >= matters.Size()
+		return r.Reach() >= matters.Size()
 	case r.Finding == NotJudged: // pairs have one host and one bench, and may find a quieter moment
 		obscured := r.Base.Figure.Obscured || r.Head.Figure.Obscured
 		imposed := r.matched().whyImposed() != ""
@@ -100,7 +100,7 @@ func (r *Row) isOpen() bool {
 func (r *Row) suspicion() float64 {
 	const lesser = 0.25
 	size := contrast.By(r.Ratio).Size()
-	if width := math.Log(r.Interval.High / r.Interval.Low); width > 0 {
+	if width := math.Log(r.High / r.Low); width > 0 {
 		size /= width
 	}
 	if r.Metric.HigherIsBetter() == (r.Ratio > 1) {

@@ -49,7 +49,8 @@ type place struct {
 // up in any stage.
 func (c *Comparison) findPlaces() error {
 	cases := c.countRows(func(r *Row) bool { return r.Main })
-	for _, r := range c.Rows {
+	for i := range c.Rows {
+		r := &c.Rows[i]
 		if !r.Main || !r.judged() || r.neighbourExplains() || r.Base.Case.System != r.Head.Case.System {
 			continue
 		}
@@ -57,8 +58,9 @@ func (c *Comparison) findPlaces() error {
 		if err != nil {
 			return err
 		}
+		r.stages = trials.StageShifts()
 		for _, change := range explain.ChangedPlaces(&trials, riskOfPlaces/float64(cases)) {
-			c.places = append(c.places, place{change, r})
+			c.places = append(c.places, place{change, *r})
 		}
 	}
 	return nil

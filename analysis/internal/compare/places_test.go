@@ -25,6 +25,8 @@ type route struct {
 	scatter, luck                  float64 // of each stage, between trials and between sessions
 	noise                          string
 	outOfLastCase                  float64 // added to out
+	wakeNs                         int64
+	load                           workload.Case
 }
 
 func routeWith(edit func(*route)) route {
@@ -54,7 +56,9 @@ func (w route) session(rng *rand.Rand, label string) compare.Side {
 			us *= draw(w.scatter)
 			stages, total = append(stages, runrecord.Stage{Name: names[i], P50Ns: to(int64(1000 * us))}), total+us
 		}
-		r := casetest.Latency(workload.Case{Payload: 64 + trial/w.trials}, total, casetest.Noise(w.noise))
+		w.load.Payload = 64 + trial/w.trials
+		r := casetest.Latency(w.load, total, casetest.Noise(w.noise))
+		r.Host.WakeNs = &w.wakeNs
 		r.Stages, r.Conns = stages, []runrecord.Conn{{
 			Role: "publisher", BytesSent: 1e6, PacketsSent: 1000, MTUBytes: &w.mtu, CwndBytes: w.cwnd, LostBy: &runrecord.LostBy{Path: &w.lost},
 		}}

@@ -19,7 +19,7 @@ const (
 	briefCases  = 2 // that are missing, or have one doubt
 )
 
-// briefScreen has what has changed or cannot be judged, and one line for all other figures.
+// briefScreen has what has changed or cannot be judged, and two lines for all other figures.
 func (c *Comparison) briefScreen() display.Screen {
 	telling := c.rowsThat(func(r *Row) bool { return r.Finding != contrast.Unclear && !r.lacksBaseline() })
 	rows, where := mostTelling(telling), c.Where()
@@ -37,7 +37,7 @@ func (c *Comparison) briefScreen() display.Screen {
 	missing := c.missingRemarks()[:limit(len(c.Missing), briefCases, "more missing case")]
 
 	s := c.screenOf(rows, slices.Concat(c.pooledBeyond(rows), where))
-	s.Remarks = slices.Concat(c.unclearRemark(), s.Remarks, doubts, missing)
+	s.Remarks = slices.Concat(c.narrowRemark(), c.unclearRemark(), s.Remarks, doubts, missing)
 	more = append(more, "all figures, and what was measured")
 	s.Remarks = append(s.Remarks, display.Remark{Label: "-v shows", Text: strings.Join(more, ", ")})
 	return s
@@ -72,9 +72,32 @@ func (c *Comparison) pooledBeyond(rows []*Row) (sentences []string) {
 	return sentences
 }
 
-// unclearRemark says how much worse the figures without a finding can be, and names those whose bound says nothing.
+// narrowRemark says within what the sides agree in the figures whose intervals are narrow.
+func (c *Comparison) narrowRemark() []display.Remark {
+	rows := c.rowsThat(func(r *Row) bool { return r.Finding == contrast.Unclear && r.IsNarrow() })
+	if len(rows) == 0 {
+		return nil
+	}
+	var labels []string
+	reach, fewest := map[string]float64{}, rows[0].trials()
+	const others = "others"
+	for _, r := range rows {
+		label := others
+		if r.Main {
+			label, labels = r.Label, append(labels, r.Label)
+		}
+		reach[label], fewest = max(reach[label], r.Reach()), min(fewest, r.trials())
+	}
+	bounds := phrase.Each(phrase.Distinct(labels), func(label string) string { return label + " " + contrast.WithinText(reach[label]) })
+	if size, has := reach[others]; has {
+		bounds = append(bounds, phrase.Either(len(labels) > 0, "the others ", "")+contrast.WithinText(size))
+	}
+	return []display.Remark{{Label: "similar", Text: fmt.Sprintf("%s, %s; n=%d", phrase.Count(len(rows), "figure"), strings.Join(bounds, ", "), fewest)}}
+}
+
+// unclearRemark says how much worse the other figures without a finding can be, and names those whose bound says nothing.
 func (c *Comparison) unclearRemark() []display.Remark {
-	rows := c.rowsThat(func(r *Row) bool { return r.Finding == contrast.Unclear })
+	rows := c.rowsThat(func(r *Row) bool { return r.Finding == contrast.Unclear && !r.IsNarrow() })
 	if len(rows) == 0 {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/show/display"
 	"felix/internal/show/verdicts"
@@ -110,7 +111,7 @@ func (c *Comparison) screenOf(rows []*Row, findings []string) display.Screen {
 	for _, name := range casesOf(rows) {
 		for _, r := range rows {
 			if r.Cell == name {
-				s.Table.Rows = append(s.Table.Rows, display.Row{Case: names.Of(name), Columns: r.columns(c.Paired())})
+				s.Table.Rows = append(s.Table.Rows, display.Row{Case: names.Of(name), Columns: r.columns()})
 			}
 		}
 	}
@@ -211,21 +212,21 @@ func (c *Comparison) warnings() []string {
 }
 
 // columns formats the row. It has no interval if that would cover less than the heading says.
-func (r *Row) columns(paired bool) []string {
+func (r *Row) columns() []string {
 	change, interval := r.Change(), phrase.NotAvailable
-	if r.HasEnoughTrials {
+	if r.Enough {
 		interval = change.Interval()
 	}
 	n := strconv.Itoa(r.Pairs)
 	switch {
 	case r.FromPairs():
 		n += " pairs"
-	case !paired:
+	case r.Design == estimate.Sessions:
 		n = fmt.Sprintf("%d/%d", len(r.Base.values), len(r.Head.values))
 	case r.DroppedPairs > 0:
 		n += fmt.Sprintf(" (%d dropped)", r.DroppedPairs)
 	}
-	return []string{r.Label, change.Values(), change.Percent(), interval, n, string(r.Finding)}
+	return []string{r.Label, change.Values(), change.Percent(), interval, n, r.FindingText()}
 }
 
 // doubts returns the reasons to distrust the row: why it is not judged, and the problems with each side's trials.

@@ -8,6 +8,7 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
 	"felix/internal/judge/estimate"
+	"felix/internal/judge/explain"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
@@ -25,23 +26,17 @@ type Row struct {
 
 	Base, Head SideResult
 
-	Ratio           float64       // head/base; NaN if unknown
-	Interval        stat.Interval // confidence interval of the ratio; all NaN if unavailable
-	HasEnoughTrials bool          // whether there are enough trials or pairs for a 95 % interval
-	Faster          float64       // the speed of the machine for head divided by that for base; NaN if unknown, and in pairs
+	// Comparison has the ratio and its interval, which are NaN if unknown. Change completes it with the finding of the row.
+	estimate.Comparison
 
-	// Both counts are 0 unless trials are compared in pairs.
-	Pairs        int // pairs of trials that were compared
-	DroppedPairs int // pairs in which a trial is not valid or lacks the metric
-
-	// P-values, each NaN if not tested.
-	P     float64 // "the sides differ"; two-sided Mann-Whitney, or signed-rank if paired
-	SlowP float64 // "head has more slow trials"; one-sided Fisher's exact test
+	Faster       float64 // the speed of the machine for head divided by that for base; NaN if unknown, and in pairs
+	DroppedPairs int     // pairs in which a trial is not valid or lacks the metric
+	SlowP        float64 // of "head has more slow trials", by Fisher's exact test; NaN if not tested
 
 	Finding contrast.Direction // it is no verdict of pass or fail
 	Why     string             // why the row is not judged or has no ratio, or why a gate does not name its difference
 
-	estimate  estimate.Log
+	stages    explain.StageShifts   // of the main row of two sessions
 	watched   bool                  // the row is there only because head is several times worse
 	ofRatios  bool                  // the figures of both sides are ratios to a common base
 	ofGate    *verdict.MetricResult // nil unless a gate has tested the figure
@@ -91,7 +86,6 @@ func (m *Matched) newRow(metric runrecord.Metric) Row {
 		Base:   resultOf(m.Base, metric),
 		Head:   resultOf(m.Head, metric),
 		Faster: math.NaN(),
-		P:      math.NaN(),
 		SlowP:  math.NaN(),
 	}
 }
@@ -158,31 +152,44 @@ func (r *Row) setFinding(whyNotJudged string, gate gateTests) {
 		r.Why = whyNotJudged
 	case !r.Base.Measuring.Comparable(r.Head.Measuring, r.Metric):
 		r.Finding, r.Why = NotJudged, r.Label+": "+runrecord.MeasuringChanged
-		r.P, r.SlowP = math.NaN(), math.NaN()
+		r.SlowP = math.NaN()
 	case r.Base.Measuring.MixesOrigins(r.Head.Measuring, r.Metric):
 		r.Finding, r.Why = NotJudged, r.Label+": "+runrecord.OriginsDiffer
-		r.P, r.SlowP = math.NaN(), math.NaN()
+		r.SlowP = math.NaN()
 	case r.Base.Figure.Obscured || r.Head.Figure.Obscured:
 		r.Finding, r.Why = NotJudged, r.Label+": "+bycase.MarkObscured.Words()
-		r.P, r.SlowP = math.NaN(), math.NaN()
-	case !r.HasEnoughTrials && r.exceedsMargin(): // the gate can do with fewer pairs than an interval
+		r.SlowP = math.NaN()
+	case !r.Enough && r.exceedsMargin(): // the gate can do with fewer pairs than an interval
 		r.Finding = r.ofGate.Change().Direction()
-	case !r.HasEnoughTrials:
+	case !r.Enough:
 		r.Finding = Few
 	default:
-		r.Finding = directionOf(r.Change()) // of the row alone; see Comparison.decide
+		r.Finding = r.direction() // of the row alone; see Comparison.decide
 	}
 }
 
-// Change returns what the row has found. Without pairs, its values are the medians as measured, and its ratio is theirs.
+// Change returns what the row has found.
 func (r *Row) Change() contrast.Change {
-	c := contrast.Within(r.Ratio, r.Interval.Low, r.Interval.High)
+	c := r.Comparison.Change
 	c.Base, c.Head, c.Unit = r.Base.median, r.Head.median, r.unit()
-	if unpaired := r.Pairs == 0 && !r.ofRatios; unpaired && !math.IsNaN(r.Ratio) && c.Head > 0 {
-		c.Ratio = c.Head / c.Base
-	}
 	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Finding == contrast.Worse || r.Finding == contrast.Better
 	return c
+}
+
+// P returns the p-value of the test that has given the finding, or NaN if there is none.
+func (r *Row) P() float64 {
+	if !r.judged() {
+		return math.NaN()
+	}
+	return r.Comparison.P()
+}
+
+// FindingText words the finding for a reader.
+func (r *Row) FindingText() string {
+	if r.Finding == contrast.Unclear {
+		return r.Change().Finding()
+	}
+	return string(r.Finding)
 }
 
 // lacksBaseline reports whether the row has a lesser figure that base has not measured, such as the p99 of a short trial.
@@ -211,33 +218,22 @@ func (r *Row) WhyFor(sides contrast.Sides) string {
 }
 
 // compareInPairs compares the trials of base and head pair by pair, and returns one row per metric.
-// The factor is the property in which the two sides differ, such as "payload".
 //
 // A base trial and a head trial form a pair if they have the same pair number. The two ran close
 // together, so drift in the machine's speed barely affects their ratio.
-func (m *Matched) compareInPairs(factor string) []Row {
+func (m *Matched) compareInPairs() []Row {
 	whyNotJudged := cmp.Or(m.whyNotJudged(), m.whyNoPairs())
 	judged := whyNotJudged == ""
 	// The arms of an A/B test should be equally fast, so head's slow trials are judged against base.
 	// Two payloads, for example, need not be, so there each side is judged on its own.
-	slowAgainstBase := judged && factor == ArmFactor
+	slowAgainstBase := judged && m.Base.Arm != m.Head.Arm
 
 	rows := m.withGateFindings(m.newRows())
 	for i := range rows {
 		r := &rows[i]
-		pairs := bycase.PairsOf(m.Base, m.Head, r.Metric)
-		e := pairs.Estimate()
-		if factor != ArmFactor { // arms keep the intervals of their gate
-			e = e.Widened(pairs.Changes(), stat.Confidence)
-		}
-		r.Pairs, r.DroppedPairs, r.Ratio, r.Interval, r.HasEnoughTrials = e.Pairs, pairs.Lost, e.Ratio, e.Bounds(), e.Enough
+		r.Comparison, r.DroppedPairs = bycase.Compare(m.Base, m.Head, r.Metric), bycase.PairsOf(m.Base, m.Head, r.Metric).Lost
 		if r.Pairs > 0 { // the medians of the pairs, as in the verdict and its explanation
-			r.Base.median, r.Head.median = e.Base, e.Head
-		}
-		if judged && r.Pairs > 0 {
-			r.estimate = estimate.OfPairs(e)
-			const logRatioIfEqual = 0
-			r.P = stat.SignedRank(pairs.Changes(), logRatioIfEqual).TwoSided
+			r.Base.median, r.Head.median = r.Comparison.Base, r.Comparison.Head
 		}
 		r.countSlow(slowAgainstBase)
 		r.setFinding(whyNotJudged, m.gate)
@@ -285,7 +281,7 @@ const unknownEffect = -1
 func (r *Row) effectSize() float64 {
 	size := contrast.By(r.Ratio).Size()
 	if r.rank() == rankSignificant {
-		size = min(contrast.By(r.Interval.Low).Size(), contrast.By(r.Interval.High).Size())
+		size = min(contrast.By(r.Low).Size(), contrast.By(r.High).Size())
 	}
 	if math.IsNaN(size) {
 		return unknownEffect

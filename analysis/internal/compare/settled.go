@@ -90,10 +90,10 @@ func (c *Comparison) pairsOf(settlement Side, plain *Row) []Row {
 		return nil
 	}
 	m.gate = settlement.Gate.between(pairing.Base, pairing.Head)
-	rows := m.compareInPairs(ArmFactor)
+	rows := m.compareInPairs()
 	for i := range rows {
 		rows[i].settledIn = filepath.Base(settlement.Session.Dir)
-		if reversed && !rows[i].HasEnoughTrials { // the finding would have the direction of the gate
+		if reversed && !rows[i].Enough { // the finding would have the direction of the gate
 			rows[i].Finding = Few
 		}
 	}

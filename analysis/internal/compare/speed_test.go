@@ -43,7 +43,7 @@ func TestIntervalAllowsForTheMachine(t *testing.T) {
 		if r.Finding != tt.want {
 			t.Errorf("%s: %s, want %s: %v", tt.name, r.Finding, tt.want, r.Change())
 		}
-		if truth := tt.us / 100; tt.says != warning && (truth < r.Interval.Low || truth > r.Interval.High) {
+		if truth := tt.us / 100; tt.says != warning && (truth < r.Low || truth > r.High) {
 			t.Errorf("%s: %v leaves out the ratio at equal speed, %v", tt.name, r.Change(), truth)
 		}
 		c, err := compare.Sessions(side("a", base), side("b", head))

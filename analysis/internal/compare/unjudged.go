@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/estimate"
 	"felix/internal/small/phrase"
 )
 
@@ -78,7 +79,7 @@ func (s Side) WithCase(key string) Side {
 
 // whyNoPairs returns the reason not to pair the trials of two levels by their numbers, or "". Only the rounds of one session do that.
 func (m *Matched) whyNoPairs() string {
-	if min(m.Base.N, m.Head.N) > 0 && len(bycase.CommonSessions(m.Base, m.Head)) == 0 {
+	if bycase.DesignOf(m.Base, m.Head) == estimate.Sessions {
 		return "the levels ran in different sessions"
 	}
 	return ""

@@ -7,11 +7,14 @@ import (
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/estimate"
 	"felix/internal/judge/stat"
+	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
 )
 
 // A virtual machine can wake its threads more slowly for a whole session, which the speed check does not see. A lone message
-// takes at most as much longer as its wake-ups do. Where messages overlap, slower wake-ups also change the order in which threads run.
+// is typically later by that difference for each wake-up on its path. Its tail and its costs grow at most as a wake-up does.
+// Where messages overlap, slower wake-ups also change the order in which threads run.
 // In such sessions of one build, wake-ups that took 28 % longer came with a p50 that was 52 % higher, acks that were 10 % faster,
 // and 7 % more allocated bytes. A flood lost up to 12 % of its rate to wake-ups that took 33 % longer.
 const (
@@ -40,9 +43,25 @@ func wakeNs(c *bycase.MeasuredCase) float64 {
 	return stat.Median(times)
 }
 
+// loneWakeupsNs returns how much longer the wake-ups on the path of a lone message took for head. It is 0 unless the row is a
+// median latency of such messages.
+func (r *Row) loneWakeupsNs() float64 {
+	c, isMedian := &r.Base.Case.Case, r.Metric == runrecord.P50 || r.Metric == runrecord.AckP50
+	if !isMedian || !workload.SendsOneAtATime(c) || r.slowerWakeups() == 0 {
+		return 0
+	}
+	const beforeSubscribers = 2 // the server and the clients' connection wake up, and then each subscriber
+	return float64(beforeSubscribers+c.Fanout) * (wakeNs(r.Head.MeasuredCase) - wakeNs(r.Base.MeasuredCase))
+}
+
 // allowForWakeups adds to the machine's share of the change.
 func (r *Row) allowForWakeups() {
 	slower := r.slowerWakeups()
+	if ns := r.loneWakeupsNs(); ns != 0 {
+		share := math.Log1p(math.Abs(ns) / min(r.Base.median, r.Head.median))
+		r.Allowance.Bias = math.Copysign(min(share, math.Abs(slower)), slower)
+		return
+	}
 	eitherWay, along := reorderingPower*math.Abs(slower), wakeupPower*slower
 	if r.Base.Case.Lone {
 		eitherWay, along = 0, slower
@@ -54,8 +73,8 @@ func (r *Row) allowForWakeups() {
 		along = -along
 	}
 	most := math.Log(estimate.SlowWakeups)
-	r.estimate.Machine.Most += min(most, max(eitherWay, along))
-	r.estimate.Machine.Least -= min(most, max(eitherWay, -along))
+	r.Allowance.Machine.Most += min(most, max(eitherWay, along))
+	r.Allowance.Machine.Least -= min(most, max(eitherWay, -along))
 }
 
 // wakeupNote returns a sentence on the first case whose wake-ups differ, if there is one.

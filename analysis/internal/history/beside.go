@@ -123,7 +123,7 @@ func (s *Series) searchRatios(level float64) (moves, betweenMachines []stat.Chan
 	logs, groups := s.logsBy((*Point).measuredLog), s.groups()
 	var variances []float64
 	for i := range s.Points {
-		variances = append(variances, s.Points[i].pairs.Ratio(s.Metric).Variance)
+		variances = append(variances, s.Points[i].pairs.Ratio(s.Metric).Variance())
 	}
 	moves, offsets := stat.ChangesWithin(logs, variances, groups, level)
 	for i := range s.Points {
@@ -154,7 +154,7 @@ func (s *Series) beyondLinks(moves []stat.Change, level float64) (kept []stat.Ch
 		var variance, freedom float64
 		for _, l := range slices.Concat(before, after) {
 			if e := l.Ratio(s.Metric); e.Enough && slices.Contains(before, l) != slices.Contains(after, l) {
-				variance, freedom = variance+e.Variance, freedom+float64(e.Pairs-1)
+				variance, freedom = variance+e.Variance(), freedom+float64(e.Pairs-1)
 			}
 		}
 		if freedom == 0 || math.Abs(m.After-m.Before) > stat.StudentQuantile(1-level/2, freedom)*math.Sqrt(variance) {

@@ -28,7 +28,7 @@ func (sr *Report) sides() contrast.Sides {
 // chart needs, whose title would then contradict it.
 func (sr *Report) leadsWithChart() bool {
 	hasTwoSides := sr.sides().Named() || sr.comparesTwoVersions()
-	return hasTwoSides && slices.ContainsFunc(sr.comparisons[0].Rows, func(r compare.Row) bool { return r.HasEnoughTrials })
+	return hasTwoSides && slices.ContainsFunc(sr.comparisons[0].Rows, func(r compare.Row) bool { return r.Enough })
 }
 
 // addServersVerdict puts the comparison of two servers at the top of the page. Its figures are the largest leads of both.

@@ -164,7 +164,7 @@ func addComparison(p *Page, c *compare.Comparison, trust string) {
 		}
 	}
 	for _, row := range rows {
-		if row.HasEnoughTrials && row.Change().Significant && len(p.Figures) < maxFigures {
+		if row.Enough && row.Change().Significant && len(p.Figures) < maxFigures {
 			p.Figures = append(p.Figures, comparisonFigure(row))
 		}
 	}

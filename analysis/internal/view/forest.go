@@ -12,6 +12,7 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/internal/judge/bycase"
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/plan/casekey"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -147,17 +148,17 @@ func casesWithoutTrials(c *compare.Comparison) (missing []string) {
 // forestRowOf converts one ratio of c.
 func forestRowOf(r *compare.Row, c *compare.Comparison) chart.ForestRow {
 	sampleSize := r.Pairs
-	if !c.Paired() && !r.FromPairs() {
+	if r.Design == estimate.Sessions {
 		sampleSize = min(r.Base.Figure.N, r.Head.Figure.N)
 	}
 	return chart.ForestRow{
 		Medians:        r.Change().Values(),
 		Metric:         r.Label,
 		HigherIsBetter: r.Metric.HigherIsBetter(),
-		Ratio:          r.Change().Ratio,
-		Low:            r.Interval.Low,
-		High:           r.Interval.High,
-		TooFewTrials:   !r.HasEnoughTrials,
+		Ratio:          r.Ratio,
+		Low:            r.Low,
+		High:           r.High,
+		TooFewTrials:   !r.Enough,
 		N:              sampleSize,
 		Note:           findingText(r, c.Sides),
 		Worse:          r.Finding == contrast.Worse,
@@ -171,9 +172,9 @@ func findingText(r *compare.Row, sides contrast.Sides) string {
 		return r.WhyFor(sides)
 	}
 	if r.DroppedPairs > 0 {
-		return fmt.Sprintf("%s; %s dropped", r.Finding, phrase.Count(r.DroppedPairs, "pair"))
+		return fmt.Sprintf("%s; %s dropped", r.FindingText(), phrase.Count(r.DroppedPairs, "pair"))
 	}
-	return string(r.Finding)
+	return r.FindingText()
 }
 
 // timingCaption says how far apart in time the compared trials ran, which matters because a machine's

@@ -4,9 +4,34 @@ import (
 	"maps"
 	"slices"
 
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/record/runrecord"
 )
+
+// DesignOf says how the trials of two cases have run.
+func DesignOf(base, head *MeasuredCase) estimate.Design {
+	switch {
+	case min(base.N, head.N) > 0 && len(CommonSessions(base, head)) == 0:
+		return estimate.Sessions
+	case base.Arm != head.Arm:
+		return estimate.Pairs
+	}
+	return estimate.Rounds
+}
+
+// Compare returns the ratio, the 95 % interval and the finding of a metric in two cases. If they are of different sessions, it
+// allows for the variance between sessions, but not yet for the machine.
+func Compare(base, head *MeasuredCase, metric runrecord.Metric) (c estimate.Comparison) {
+	if design := DesignOf(base, head); design == estimate.Sessions {
+		c = estimate.OfSessions(base.Values(metric), head.Values(metric), estimate.SessionSDOfTime)
+	} else {
+		pairs := PairsOf(base, head, metric)
+		c = pairs.Compare(design)
+	}
+	c.Unit, c.HigherIsBetter = metric.Unit(), metric.HigherIsBetter()
+	return c
+}
 
 // PairsOf pairs the trials of two cases by their numbers.
 func PairsOf(base, head *MeasuredCase, metric runrecord.Metric) (pairs pairing.Values) {

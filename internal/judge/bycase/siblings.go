@@ -28,6 +28,11 @@ func (n Names) Levels(c *MeasuredCase) casekey.Key {
 	return slices.Concat(arm, casekey.ParseKey(n[c.Key]), c.ComparableLevels(), casekey.KeyOf(c.Env))
 }
 
+// Level returns the level of one factor in c, or "" if it has no such factor.
+func (n Names) Level(c *MeasuredCase, factor string) string {
+	return cmp.Or(n.Levels(c).Level(factor), LevelIfUnset(factor))
+}
+
 // ComparableLevels is like Levels, but gives a level to the factors that are not set, so that they can be compared.
 func (c *MeasuredCase) ComparableLevels() casekey.Key {
 	levels := c.Levels()
@@ -62,7 +67,7 @@ func (s *Siblings) add(level string, c *MeasuredCase) {
 func (n Names) Siblings(list []*MeasuredCase, factor string, along ...string) (groups []*Siblings, levels []string) {
 	byKey := map[string]*Siblings{}
 	for _, c := range list {
-		level := cmp.Or(n.Levels(c).Level(factor), LevelIfUnset(factor))
+		level := n.Level(c, factor)
 		if level == "" {
 			continue
 		}

@@ -55,6 +55,29 @@ func (c Change) Direction() Direction {
 	return Worse
 }
 
+// TooLargeToMiss is the ratio that an interval must rule out before the sides are called equal: one is a third above the other.
+const TooLargeToMiss = 4.0 / 3
+
+// Reach is the Size of the largest change that the interval allows.
+func (c Change) Reach() float64 { return max(By(c.Low).Size(), By(c.High).Size()) }
+
+// IsNarrow reports whether the interval rules out a large change in both directions.
+func (c Change) IsNarrow() bool { return c.Reach() < math.Log(TooLargeToMiss) }
+
+// Finding words Direction for a reader. If the direction is unclear but the interval is narrow, it is as "within 6 %".
+func (c Change) Finding() string {
+	if c.Direction() == Unclear && c.IsNarrow() {
+		return WithinText(c.Reach())
+	}
+	return string(c.Direction())
+}
+
+// WithinText words a Reach, rounded up, as "within 6 %".
+func WithinText(reach float64) string {
+	const roundingError = 1e-9
+	return fmt.Sprintf("within %.0f %%", max(1, math.Ceil(100*math.Expm1(reach)-roundingError)))
+}
+
 // ExcludesOne reports whether the whole interval lies on one side of equality.
 func (c Change) ExcludesOne() bool { return c.Low > 1 || c.High < 1 }
 

@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
@@ -96,7 +97,7 @@ func (r *Regression) sideOfMetric(c *pairing.PairedCase, level float64) (side Si
 		return SideBad, summary
 	case test.FarBelow(halfway) <= level && !slow.HoldOpen():
 		return SideGood, summary
-	case len(pairs) >= StepPairs && math.Log(pairing.Pool(changes).Ratio) > halfway && test.FarAbove(0) <= level:
+	case len(pairs) >= StepPairs && math.Log(estimate.OfPairs(estimate.Pairs, changes).Ratio) > halfway && test.FarAbove(0) <= level:
 		return SideBad, summary // a regression of every other trial has its pairs on both sides of halfway, but is surely not good
 	}
 	return SideUnknown, summary

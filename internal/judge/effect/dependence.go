@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
-	"felix/internal/judge/pairing"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/stat"
 )
 
@@ -18,7 +18,7 @@ const minDependence = 1.1
 type Dependence struct {
 	Factor string
 	Levels [2]string
-	Ratios [2]pairing.Estimate // the effect at each of the Levels
+	Ratios [2]estimate.Comparison // the effect at each of the Levels
 
 	p float64
 }
@@ -27,18 +27,19 @@ type Dependence struct {
 func (d *Dependence) Size() float64 { return math.Abs(math.Log(d.Ratios[1].Ratio / d.Ratios[0].Ratio)) }
 
 // dependenceAcross tests whether an effect differs between the two levels of a step of another factor. logsOf has the
-// effect's log ratios for the cases of that step.
+// effect's log ratios for the cases of that step, and risk is that of the ratio of a single case.
 //
 // Both levels get the same number of pairs from each match. Otherwise a third factor that changes the effect would be
 // mixed into them in different shares, wherever the grid has holes or trials are invalid, and pass for this one.
-func dependenceAcross(s step, logsOf map[*bycase.MeasuredCase][]float64) Dependence {
+func dependenceAcross(s step, logsOf map[*bycase.MeasuredCase][]float64, risk float64) Dependence {
 	var from, to []float64
 	for _, m := range s.matches {
 		n := min(len(logsOf[m.base]), len(logsOf[m.head]))
 		from, to = append(from, logsOf[m.base][:n]...), append(to, logsOf[m.head][:n]...)
 	}
+	ratio := func(logs []float64) estimate.Comparison { return estimate.OfPairs(estimate.Rounds, logs).AtRisk(risk) }
 	return Dependence{
-		Factor: s.factor, Levels: [2]string{s.from, s.to}, Ratios: [2]pairing.Estimate{pool(from, stat.Confidence), pool(to, stat.Confidence)},
+		Factor: s.factor, Levels: [2]string{s.from, s.to}, Ratios: [2]estimate.Comparison{ratio(from), ratio(to)},
 		p: stat.MannWhitney(to, from).TwoSided,
 	}
 }

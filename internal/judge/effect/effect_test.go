@@ -133,12 +133,12 @@ func find(t *testing.T, f effect.Figure, factor string) effect.Effect {
 func TestOneFactorMovesTheFigure(t *testing.T) {
 	wantWords(t, session{cases: eightCases(), rounds: 5, truth: byFanout}.effects(),
 		"fanout 1 -> 10: p50 x3.00 [3.00, 3.00] n=20 what each factor does to p50",
-		"finding fanout 1 -> 10 x3.00 [3.00, 3.00] 4 20 higher payload 256 -> 4096 x1.00 [1.00, 1.00] 4 20 unclear")
+		"finding fanout 1 -> 10 x3.00 [3.00, 3.00] 4 20 higher payload 256 -> 4096 x1.00 [1.00, 1.00] 4 20 within 1 %")
 }
 
 func TestDependence(t *testing.T) {
 	wantWords(t, session{cases: eightCases(), rounds: 5, truth: byBoth}.effects(),
-		"n=20, depending on payload", "higher, depends on payload", "publishers 1 -> 8 x1.00 [1.00, 1.00] 4 20 unclear fanout",
+		"n=20, depending on payload", "higher, depends on payload", "publishers 1 -> 8 x1.00 [1.00, 1.00] 4 20 within 1 % fanout",
 		"fanout 1 -> 10: x3.00 [3.00, 3.00] at payload=256, but x6.00 [6.00, 6.00] at payload=4096, n=10 each n: pairs")
 }
 
@@ -174,7 +174,7 @@ func TestUnbalancedGrid(t *testing.T) {
 	} {
 		s.rounds, s.truth, s.noise = 30, byBoth, 0.02
 		figure := s.effects()[0]
-		if e := find(t, figure, "publishers"); e.Clear || e.DependsOn != nil {
+		if e := find(t, figure, "publishers"); e.Significant || e.DependsOn != nil {
 			t.Errorf("%s: the publishers have the effect %+v", name, e)
 		}
 		if on := find(t, figure, "fanout").DependsOn; len(on) != 1 || on[0].Factor != "payload" {
@@ -245,7 +245,7 @@ func TestChangeOfTheGuarantee(t *testing.T) {
 	for i := range all {
 		all[i].Promise = map[int]*runrecord.Promise{1: {Ack: runrecord.AckNone}, 10: {Ack: runrecord.AckSynced}}[all[i].Case.Fanout]
 	}
-	wantWords(t, effect.Of(all, names), "n=20, between UNEQUAL guarantees", "higher, between UNEQUAL guarantees", "unclear publishers")
+	wantWords(t, effect.Of(all, names), "n=20, between UNEQUAL guarantees", "higher, between UNEQUAL guarantees", "within 1 % publishers")
 }
 
 func TestNothingToSay(t *testing.T) {
@@ -311,7 +311,7 @@ func TestErrorRates(t *testing.T) {
 				matters := func(factor, level string) bool {
 					return factor == "fanout" && tt.ratio != 1 || factor == "payload" && level == "4096" && tt.ratio == 0
 				}
-				falseEffects += count(slices.ContainsFunc(figure.Effects, func(e effect.Effect) bool { return e.Clear && !matters(e.Factor, e.To) }))
+				falseEffects += count(slices.ContainsFunc(figure.Effects, func(e effect.Effect) bool { return e.Significant && !matters(e.Factor, e.To) }))
 				falseDependences += count(slices.ContainsFunc(figure.Effects, func(e effect.Effect) bool {
 					return slices.ContainsFunc(e.DependsOn, func(d effect.Dependence) bool {
 						return !matters(e.Factor, e.To) || !matters(d.Factor, d.Levels[1])
@@ -319,7 +319,7 @@ func TestErrorRates(t *testing.T) {
 				}))
 				fanout := find(t, figure, "fanout")
 				covered += count(tt.ratio == 0 || fanout.Low <= tt.ratio && tt.ratio <= fanout.High)
-				found += count(fanout.Clear && (tt.ratio != 0 || fanout.DependsOn != nil))
+				found += count(fanout.Significant && (tt.ratio != 0 || fanout.DependsOn != nil))
 			}
 			report := t.Logf
 			if max(falseEffects, falseDependences, sessions-covered) > mostErrors || found < tt.leastFindings {

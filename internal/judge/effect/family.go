@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/estimate"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 )
@@ -97,16 +98,28 @@ func (f *family) steps(list []*bycase.MeasuredCase, factor string) (steps []step
 	}
 	reference := slices.MaxFunc(levels, func(a, b string) int { return cmp.Compare(partners[a], partners[b]) })
 	for _, level := range levels {
-		if level == reference {
-			continue
+		if level != reference {
+			steps = append(steps, step{factor, reference, level, matchesOf(groups, reference, level)})
 		}
-		s := step{factor: factor, from: reference, to: level}
-		for _, g := range groups {
-			if base, head := g.Cases[reference], g.Cases[level]; base != nil && head != nil {
-				s.matches = append(s.matches, match{base, head})
-			}
-		}
-		steps = append(steps, s)
 	}
 	return steps
+}
+
+// listedSteps returns the steps of all factors but the system. A ranking compares systems, with their guarantees.
+func (f *family) listedSteps() (steps []step) {
+	for _, factor := range f.factors {
+		if factor != "system" {
+			steps = append(steps, f.steps(f.cases, factor)...)
+		}
+	}
+	return steps
+}
+
+func matchesOf(groups []*bycase.Siblings, from, to string) (matches []match) {
+	for _, g := range groups {
+		if base, head := g.Cases[from], g.Cases[to]; base != nil && head != nil && bycase.DesignOf(base, head) == estimate.Rounds {
+			matches = append(matches, match{base, head})
+		}
+	}
+	return matches
 }

@@ -59,8 +59,8 @@ type Change struct {
 	// that the cause affects directly varies less between trials than the side effects do.
 	signalToNoise float64
 
-	ofSessions *estimate.Log    // has given P, if the sides are sessions with enough trials
-	compared   *contrast.Change // see Sessions.Results; may be nil
+	ofSessions *estimate.Comparison // has given P, if the sides are sessions with enough trials
+	compared   *contrast.Change     // see Sessions.Results; may be nil
 }
 
 // compare estimates and tests the change of q. The Finding stays Unclear until the caller passes
@@ -194,8 +194,7 @@ func (c *Change) tested() contrast.Change {
 		return *c.compared
 	}
 	if c.ofSessions != nil && c.Finding != Same {
-		ratio, iv := float64(c.Ratio), c.ofSessions.Interval(c.level)
-		return contrast.Within(ratio, min(ratio, iv.Low), max(ratio, iv.High))
+		return c.ofSessions.AtRisk(c.level).Change
 	}
 	_, iv, enough := c.logs.shiftAt(1 - c.level)
 	if !enough || c.apart && c.needed > 0 || c.smallestP > 1-confidence {

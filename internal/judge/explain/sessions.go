@@ -12,7 +12,7 @@ import (
 )
 
 // Ranks do not suit the trials of two sessions. Five on each side cannot reach the levels of an explanation, and many would take
-// the luck of a session for a change. So these trials are tested as their comparison tests them, and its findings stand.
+// the between-session variance for a change. So these trials are tested as their comparison tests them, and its findings stand.
 
 // Sessions holds what a comparison of two sessions has found in one case. It is empty if that has not judged the case.
 type Sessions struct {
@@ -21,8 +21,8 @@ type Sessions struct {
 }
 
 const (
-	// luckOfCounter is the least luck of a session in the work that it takes, and in the sizes of its writes and packets.
-	luckOfCounter = 0.05
+	// sessionSDOfCounter is the least deviation between sessions in the work that it takes, and in the sizes of its writes and packets.
+	sessionSDOfCounter = 0.05
 	// leastStageShare is the share of the median latency by which a stage must change for ChangedPlaces.
 	leastStageShare = 0.05
 )
@@ -52,6 +52,33 @@ func ChangedPlaces(t *Trials, risk float64) []Change {
 	return slices.DeleteFunc(places, func(c Change) bool { return !c.significant() || c.ofSessions == nil })
 }
 
+// StageShifts sums up by how much the median times of the stages are longer in head.
+type StageShifts struct {
+	AllUs    float64
+	WakingUs float64 // of the stages that wait for another process, or for a timer
+	SavedUs  float64 // by how much those are shorter that are
+}
+
+// StageShifts returns the zero value if the trials have no stages.
+func (t *Trials) StageShifts() (shifts StageShifts) {
+	for _, name := range t.stageNames() {
+		const useP99 = false
+		s := t.values(func(r *runrecord.Record) float64 { return stageMicros(r, name, useP99) })
+		if s.n() == 0 {
+			continue
+		}
+		us := stat.Median(s.head) - stat.Median(s.base)
+		shifts.AllUs, shifts.SavedUs = shifts.AllUs+us, shifts.SavedUs+max(0, -us)
+		if q := (quantity{name: stageTime, at: name}); q.isWakingStage() {
+			shifts.WakingUs += us
+		}
+	}
+	return shifts
+}
+
+// IsWakingStage reports whether the quantity is the time in a stage that waits for another process, or for a timer.
+func (c *Change) IsWakingStage() bool { return c.quantity.isWakingStage() }
+
 func (q *quantity) isStateOfConnection() bool {
 	ofConnection := q.at == toBroker || q.at == toSubscribers
 	return ofConnection && (q.name == mtu || q.name == congestionWindow || q.kind == Loss && q.name != congestions)
@@ -60,22 +87,22 @@ func (q *quantity) isStateOfConnection() bool {
 // byRatio puts the stage first that has changed by the largest factor. Messages that queue up behind it can lose more time elsewhere.
 func byRatio(a, b Change) int { return cmp.Compare(sizeOfRatio(b.Ratio), sizeOfRatio(a.Ratio)) }
 
-// luck returns the least deviation of the quantity between equal sessions.
-func (q *quantity) luck() float64 {
+// sessionSD returns the least deviation of the quantity between equal sessions.
+func (q *quantity) sessionSD() float64 {
 	switch {
 	case q.at == "": // a result
-		return estimate.LeastLuck
+		return estimate.SessionSDOfTime
 	case q.name == mtu:
-		return estimate.LeastLuckOfCount
+		return estimate.SessionSDOfCount
 	case q.kind == Work || q.kind == Packing || q.kind == Writing:
-		return luckOfCounter
+		return sessionSDOfCounter
 	}
-	return estimate.LuckOfUnsteady
+	return estimate.SessionSDOfUnsteady
 }
 
 // betweenSessions returns the estimate for the values of two sessions. It is nil if they are others, too few, or all 0. A quantity
 // that can be 0 is raised by its minDelta, which gives it a ratio.
-func (s *sample) betweenSessions(q quantity) *estimate.Log {
+func (s *sample) betweenSessions(q quantity) *estimate.Comparison {
 	all := slices.Concat(s.base, s.head)
 	if !s.ofSessions || s.n() < stat.FewestTrials || slices.Min(all) < 0 || slices.Max(all) == 0 {
 		return nil
@@ -86,15 +113,15 @@ func (s *sample) betweenSessions(q quantity) *estimate.Log {
 			all[i] += floor
 		}
 	}
-	e := estimate.OfSessions(all[:len(s.base)], all[len(s.base):], q.luck())
+	e := estimate.OfSessions(all[:len(s.base)], all[len(s.base):], q.sessionSD())
 	if q.isWakingStage() {
-		e.Slack = math.Log(estimate.SlowWakeups)
+		e.Allowance.Slack = math.Log(estimate.SlowWakeups)
 	}
 	return &e
 }
 
 // testSessions replaces the test of ranks, and lets the change be that between the medians.
-func (c *Change) testSessions(e *estimate.Log) {
+func (c *Change) testSessions(e *estimate.Comparison) {
 	c.ofSessions, c.P, c.smallestP, c.needed = e, Number(e.P()), 0, 0
 	c.Delta = c.Head - c.Base
 	c.DeltaLow, c.DeltaHigh = min(c.DeltaLow, c.Delta), max(c.DeltaHigh, c.Delta)
@@ -109,14 +136,14 @@ func allowForMachine(stages []Change) {
 	var changes []float64
 	for i := range stages {
 		if e := stages[i].ofSessions; e != nil {
-			changes = append(changes, e.Centre)
+			changes = append(changes, e.Centre())
 		}
 	}
 	typical := stat.Median(changes)
 	for i := range stages {
 		if e := stages[i].ofSessions; e != nil {
-			if sameWay := e.Centre*typical > 0; sameWay {
-				e.Slack += math.Abs(typical)
+			if sameWay := e.Centre()*typical > 0; sameWay {
+				e.Allowance.Slack += math.Abs(typical)
 			}
 			stages[i].P = Number(e.P())
 		}

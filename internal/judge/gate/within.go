@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/precision"
 	"felix/internal/judge/scout"
@@ -115,7 +116,7 @@ func (x *Experiment) mainMetric(c *pairing.PairedCase, results []verdict.MetricR
 }
 
 // estimateOf estimates m from the valid pairs. Like a claim, it takes the sustained rate unless short slices have proved fair.
-func estimateOf(c *pairing.PairedCase, m runrecord.Metric) (runrecord.Metric, pairing.Estimate) {
+func estimateOf(c *pairing.PairedCase, m runrecord.Metric) (runrecord.Metric, estimate.Comparison) {
 	valid := slices.DeleteFunc(c.Complete(), func(p *pairing.Pair) bool { return !pairing.IsValid(p.Base) || !pairing.IsValid(p.Head) })
 	if sustained, ok := m.Sustained(); ok && !slices.Equal(pairing.WithFairRates(c.Pairs, valid), valid) {
 		m = sustained

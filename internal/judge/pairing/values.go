@@ -3,7 +3,7 @@ package pairing
 import (
 	"math"
 
-	"felix/internal/judge/contrast"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/stat"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -94,51 +94,18 @@ func (v *Values) Changes() []float64 {
 	return logs
 }
 
-// Estimate is the typical ratio head/base within pairs of trials (Hodges-Lehmann), with its interval (Wilcoxon).
-type Estimate struct {
-	contrast.Change
-	Pairs    int     // a block counts as one
-	Coverage float64 // of the interval
-	Enough   bool    // the pairs give an interval at the confidence level; otherwise it is their range
-	Variance float64 // of the logarithm of Ratio, with Pairs-1 degrees of freedom; one wild pair hardly raises it
-}
+// Estimate compares the sides as the arms of an A/B session.
+func (v *Values) Estimate() estimate.Comparison { return v.Compare(estimate.Pairs) }
 
-// Estimate returns the estimate, with the medians of both sides.
-func (v *Values) Estimate() Estimate {
-	e := Pool(v.Changes())
+// Compare returns the comparison of the sides, with their medians.
+func (v *Values) Compare(d estimate.Design) estimate.Comparison {
+	c := estimate.OfPairs(d, v.Changes())
 	if v.Inverted {
-		e.Ratio, e.Low, e.High = 1/e.Ratio, 1/e.High, 1/e.Low
+		c = c.Swapped()
 	}
 	base, head := v.Sides(stat.Median)
-	e.Base, e.Head = stat.Median(base), stat.Median(head)
-	return e
-}
-
-// Pool returns the estimate from changes that may come from several cases.
-func Pool(changes []float64) Estimate { return PoolAt(changes, stat.Confidence) }
-
-// PoolAt is Pool with an interval at another confidence level.
-func PoolAt(changes []float64, confidence float64) Estimate {
-	centre, iv, enough := stat.HodgesLehmann(changes, confidence)
-	return Estimate{
-		Change: contrast.Within(math.Exp(centre), math.Exp(iv.Low), math.Exp(iv.High)),
-		Pairs:  len(changes), Coverage: iv.Coverage, Enough: enough, Variance: stat.HodgesLehmannVariance(stat.TamedPairs(changes)),
-	}
-}
-
-// Widened returns e with an interval at the confidence level, if its changes are too few for ranks, but as many as a grid has
-// rounds by default. Whatever can measure another pair does that instead.
-func (e Estimate) Widened(changes []float64, confidence float64) Estimate {
-	if !e.Enough && len(changes) >= stat.FewestTrials {
-		iv := stat.WidenedRange(changes, confidence)
-		e.Low, e.High, e.Coverage, e.Enough = math.Exp(iv.Low), math.Exp(iv.High), iv.Coverage, true
-	}
-	return e
-}
-
-// Bounds returns the interval.
-func (e Estimate) Bounds() stat.Interval {
-	return stat.Interval{Low: e.Low, High: e.High, Coverage: e.Coverage}
+	c.Base, c.Head = stat.Median(base), stat.Median(head)
+	return c
 }
 
 // Losses counts the pairs that give a test nothing, because a trial is not valid or lacks the figure.

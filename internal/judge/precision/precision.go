@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"math"
 
-	"felix/internal/judge/pairing"
+	"felix/internal/judge/estimate"
 	"felix/internal/small/quantity"
 )
 
@@ -55,16 +55,16 @@ func (g Goal) String() string {
 }
 
 // reach returns the longer side of the interval, in multiples of the goal. It is NaN without an interval.
-func (g Goal) reach(e pairing.Estimate) float64 {
+func (g Goal) reach(e estimate.Comparison) float64 {
 	return math.Log(max(e.High/e.Ratio, e.Ratio/e.Low)) / math.Log1p(float64(g))
 }
 
 // IsMet reports whether the ratio is known closely enough.
-func (g Goal) IsMet(e pairing.Estimate) bool { return e.Pairs >= FewestPairs && g.reach(e) <= 1 }
+func (g Goal) IsMet(e estimate.Comparison) bool { return e.Pairs >= FewestPairs && g.reach(e) <= 1 }
 
 // MorePairs estimates how many pairs are still to be run, after so many have given e. Those are more than e.Pairs if some were
 // dropped or shared a server. It returns 0 only if the goal is met or given up.
-func (g Goal) MorePairs(e pairing.Estimate, run int) int {
+func (g Goal) MorePairs(e estimate.Comparison, run int) int {
 	hopeless := e.Pairs == 0 && run >= FewestPairs
 	if g.IsMet(e) || hopeless || run >= MaxPairs {
 		return 0

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/pairing"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/precision"
 	"felix/internal/judge/stat"
 	_ "felix/internal/testkit/hermetic"
@@ -33,7 +33,7 @@ func TestMorePairs(t *testing.T) {
 		{"out of reach", 0.5, 2, 10, 10, 490},
 		{"given up", 0.5, 2, 500, 500, 0},
 	} {
-		got := goal.MorePairs(pairing.Estimate{Change: contrast.Within(1, tt.low, tt.high), Pairs: tt.n}, tt.run)
+		got := goal.MorePairs(estimate.Comparison{Change: contrast.Within(1, tt.low, tt.high), Pairs: tt.n}, tt.run)
 		if diff := cmp.Diff(tt.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.why, diff)
 		}
@@ -58,11 +58,11 @@ func TestCoverage(t *testing.T) {
 		covered, pairs := 0, []float64{}
 		for range tt.sessions {
 			var changes []float64
-			var e pairing.Estimate
+			var e estimate.Comparison
 			for goal.MorePairs(e, len(changes)) > 0 {
 				base, head := trial(), trial()
 				changes = append(changes, math.Log(truth)+head-base)
-				e = pairing.Pool(changes)
+				e = estimate.OfPairs(estimate.Pairs, changes)
 			}
 			if pairs = append(pairs, float64(e.Pairs)); e.Low <= truth && truth <= e.High {
 				covered++
@@ -86,7 +86,7 @@ func TestFirstForecastHoldsThePairsNeeded(t *testing.T) {
 		at, known := 0, false
 		for more := 1; more > 0; {
 			changes = append(changes, noise*rng.NormFloat64())
-			more = goal.MorePairs(pairing.Pool(changes), len(changes))
+			more = goal.MorePairs(estimate.OfPairs(estimate.Pairs, changes), len(changes))
 			if !known {
 				at = len(changes)
 				least, most, known = precision.Forecast(at, at, float64(more))

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
@@ -118,7 +119,7 @@ func (r *Ranking) decide(p *Pair, first, second sample) {
 	gaps := differences(second, first, best, worst)
 	closeness := verdict.Closeness{
 		Margin: r.Margin(), P: verdict.Number(max(pWithin(second, first, pass), pWithin(first, second, pass))),
-		Change: pairing.Pool(differences(second, first, worst, worst)).Size(), N: len(gaps), Exhausted: r.Rounds >= r.Spec.MaxPairs,
+		Change: estimate.OfPairs(estimate.Pairs, differences(second, first, worst, worst)).Size(), N: len(gaps), Exhausted: r.Rounds >= r.Spec.MaxPairs,
 	}
 	switch {
 	case float64(p.P) <= r.Spec.Alpha:
@@ -133,7 +134,7 @@ func (r *Ranking) decide(p *Pair, first, second sample) {
 // roundsNeeded estimates the even number of rounds that tell two servers apart if their gaps go on as they have begun. It is 0
 // if the gaps hint at no difference beyond the margin, or at one that even a gate would give up on.
 func (r *Ranking) roundsNeeded(gaps []float64) int {
-	e := pairing.Pool(gaps)
+	e := estimate.OfPairs(estimate.Pairs, gaps)
 	beyond := math.Log(e.Ratio) - math.Log1p(r.Margin().Fail)
 	likely := stat.LikelyPairs(beyond, stat.StandardDeviation(gaps), r.Spec.Alpha/float64(r.Tests()))
 	if e.Low <= 1 || likely > verdict.DefaultMaxPairs {

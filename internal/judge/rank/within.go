@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"felix/internal/judge/contrast"
-	"felix/internal/judge/pairing"
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/precision"
 	"felix/internal/small/phrase"
 )
@@ -35,9 +35,9 @@ func (r *Ranking) pursue(goal precision.Goal) {
 func (r *Ranking) missesGoal() bool { return r.Within != nil && len(r.Within.Unmet) > 0 }
 
 // againstFirst returns s.Ratio with the number of rounds that it comes from.
-func (r *Ranking) againstFirst(s *Server) pairing.Estimate {
+func (r *Ranking) againstFirst(s *Server) estimate.Comparison {
 	shared := differences(sampleOf(r.Metric, s.counted), sampleOf(r.Metric, r.Servers[0].counted), worst, worst)
-	return pairing.Estimate{Change: contrast.Within(s.Ratio.Estimate, s.Ratio.Low, s.Ratio.High), Pairs: len(shared)}
+	return estimate.Comparison{Change: contrast.Within(s.Ratio.Estimate, s.Ratio.Low, s.Ratio.High), Pairs: len(shared)}
 }
 
 // amounts says how far the servers are behind the first, or that this is not known closely enough.

@@ -23,10 +23,22 @@ func RatioOf(m runrecord.Metric, worse float64) float64 {
 
 // Change returns what r has found. It is significant only beyond the fail margin, and after the correction for all tests.
 func (r *MetricResult) Change() contrast.Change {
-	c := contrast.Within(r.Ratio, r.Low, r.High)
+	c := r.WithBounds(contrast.Within(r.Ratio, r.Low, r.High))
 	c.Base, c.Head, c.Unit = float64(r.BaseMedian), float64(r.HeadMedian), r.Unit
 	c.HigherIsBetter, c.Significant = r.Metric.HigherIsBetter(), r.Outcome == Fail || r.Improved
 	c.AsMeasured = r.IsLasting()
+	return c
+}
+
+// WithBounds returns c with the ends of its interval at the bounds of the sequential test, as far as there are any. Only these
+// hold when the data have chosen the moment to stop.
+func (r *MetricResult) WithBounds(c contrast.Change) contrast.Change {
+	if stat.Positive(float64(r.Above)) {
+		c.Low = float64(r.Above)
+	}
+	if stat.Positive(float64(r.Below)) {
+		c.High = float64(r.Below)
+	}
 	return c
 }
 

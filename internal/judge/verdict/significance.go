@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/judge/estimate"
 	"felix/internal/judge/pairing"
 	"felix/internal/judge/scout"
 	"felix/internal/judge/stat"
@@ -204,6 +205,6 @@ func (pv *pairedValues) untestedResult() MetricResult {
 }
 
 // numbersOf returns head/base with its interval, which is printed but does not affect the outcome.
-func numbersOf(e pairing.Estimate) (ratio, low, high Number) {
+func numbersOf(e estimate.Comparison) (ratio, low, high Number) {
 	return Number(e.Ratio), Number(e.Low), Number(e.High)
 }

@@ -269,12 +269,14 @@ func (t Table) cells() [][]string {
 
 func tooWide(line string) bool { return utf8.RuneCountInString(line) > Width() }
 
-// align pads the columns to equal widths. Those of percentages are aligned to the right.
+// align pads the columns to equal widths. Those of percentages are aligned to the right, but a finding such as "within 6 %" is a word.
 func align(rows [][]string) (lines []string) {
 	widths := ColumnWidths(rows)
 	alignLeft := make([]bool, len(widths))
 	for k := range alignLeft {
-		alignLeft[k] = !slices.ContainsFunc(rows, func(row []string) bool { return k < len(row) && strings.HasSuffix(row[k], " %") })
+		alignLeft[k] = !slices.ContainsFunc(rows, func(row []string) bool {
+			return k < len(row) && strings.HasSuffix(row[k], " %") && !strings.HasPrefix(row[k], "within ")
+		})
 	}
 	for _, row := range rows {
 		lines = append(lines, strings.TrimRight(padded(row, widths, alignLeft), " "))

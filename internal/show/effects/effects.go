@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"felix/internal/judge/effect"
-	"felix/internal/judge/pairing"
+	"felix/internal/judge/estimate"
 	"felix/internal/plan/casekey"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
@@ -26,7 +26,7 @@ func Headlines(fs effect.Figures) (lines []string) {
 		if !ok {
 			continue
 		}
-		line := fmt.Sprintf("%s: %s %s n=%d", step(&e), f.Label, ratioText(e.Estimate), e.Pairs)
+		line := fmt.Sprintf("%s: %s %s n=%d", step(&e), f.Label, ratioText(e.Comparison), e.Pairs)
 		if len(e.DependsOn) > 0 {
 			line += ", depending on " + otherFactors(&e)
 		}
@@ -61,7 +61,7 @@ func Sentences(fs effect.Figures) (sentences []string) {
 }
 
 func largestClear(f *effect.Figure) (effect.Effect, bool) {
-	candidates := slices.DeleteFunc(slices.Clone(f.Effects), func(e effect.Effect) bool { return !e.Clear })
+	candidates := slices.DeleteFunc(slices.Clone(f.Effects), func(e effect.Effect) bool { return !e.Significant })
 	if len(candidates) == 0 {
 		return effect.Effect{}, false
 	}
@@ -101,7 +101,7 @@ func Table(f *effect.Figure) display.TextTable {
 	}
 	for i := range f.Effects {
 		e := &f.Effects[i]
-		t.Rows = append(t.Rows, []string{step(e), ratioText(e.Estimate), strconv.Itoa(e.Cases), strconv.Itoa(e.Pairs), findingText(e)})
+		t.Rows = append(t.Rows, []string{step(e), ratioText(e.Comparison), strconv.Itoa(e.Cases), strconv.Itoa(e.Pairs), findingText(e)})
 	}
 	return t
 }
@@ -156,8 +156,8 @@ func findingText(e *effect.Effect) string {
 	switch {
 	case !e.Enough:
 		finding = "n too small"
-	case !e.Clear:
-		finding = "unclear"
+	case !e.Significant:
+		finding = e.Finding()
 	case e.Ratio > 1:
 		finding = "higher"
 	default:
@@ -178,7 +178,7 @@ func at(d *effect.Dependence, level int) string {
 }
 
 // ratioText formats the ratio as "x2.90 [2.50, 3.40]". An interval that is only a range gets a star.
-func ratioText(r pairing.Estimate) string {
+func ratioText(r estimate.Comparison) string {
 	number := phrase.UnitOf("", r.Ratio).Number
 	text := fmt.Sprintf("x%s [%s, %s]", number(r.Ratio), number(r.Low), number(r.High))
 	if !r.Enough {

@@ -158,7 +158,7 @@ func (a chartAxis) draw(m *verdict.MetricResult) string {
 
 // worseInterval returns the confidence interval of a metric on the scale of a chartAxis.
 func worseInterval(m *verdict.MetricResult) (low, high float64) {
-	low, high = math.Log(float64(m.Low)), math.Log(float64(m.High))
+	low, high = math.Log(m.Change().Low), math.Log(m.Change().High)
 	if m.Metric.HigherIsBetter() {
 		return -high, -low
 	}

@@ -81,6 +81,7 @@ type watchdog struct {
 
 	backlog backlog // nil if no data is followed
 	left    int64   // its bytes at the last look
+	credit  int64   // the bytes that may yet be sent before the end of the backlog is no longer progress
 	stall   stall
 	silent  int // looks since the last one that has found a new ack
 }
@@ -95,7 +96,7 @@ type stall struct {
 
 // progresses reports whether enough has arrived. A few packets are a little shorter than the rest, and can slip through a
 // black hole.
-func (s stall) progresses() bool { return s.arrived >= fullPayload && s.arrived >= s.sent/4 }
+func (s stall) progresses() bool { return s.arrived >= fullPayload && s.arrived >= s.sent/maxTries }
 
 // A look is the state of a connection's sending side.
 type look struct {
@@ -119,6 +120,8 @@ const (
 	narrowWindow = 32 * maxPacketSize
 	// fullPayload is the least data in a full packet.
 	fullPayload = minPacketSize * 9 / 10
+	// maxTries is how many bytes a path that makes progress may take for each that arrives.
+	maxTries = 4
 	// minAnswers is how often the peer must answer in vain. Each answer makes quic-go send the data again.
 	minAnswers = 5
 	// minRoundTrips is how many tries the data gets on a path so long that the timeout would allow fewer.
@@ -201,8 +204,13 @@ func (w *watchdog) add(l look) (stuck bool) {
 	} else if time.Duration(w.silent)*interval > patience/2 { // the path is cut, so earlier answers say nothing of it
 		w.stall = stall{length: w.stall.length}
 	}
-	if w.left = left; left == 0 || w.stall.progresses() {
+	// Each try cuts the data differently, so all of it may get through a hole that begins just below the packet size.
+	crawls := w.credit < 0 && l.troubled && len(l.waiting) > 0
+	if w.left = left; left == 0 && !crawls || w.stall.progresses() {
 		w.stall = stall{}
+	}
+	if answered {
+		w.credit -= l.sent
 	}
 	if left == 0 {
 		w.backlog = nil
@@ -210,6 +218,7 @@ func (w *watchdog) add(l look) (stuck bool) {
 			w.backlog = backlogOf(l.waiting)
 			w.left = w.backlog.bytesIn(l.waiting)
 		}
+		w.credit = maxTries * w.left
 	}
 	beforeTheData := int(2 * l.rtt / interval) // after a cut, so many answers can come before the first ack of data
 	inVain := answered && arrived < fullPayload

@@ -3,10 +3,14 @@ package transport
 import (
 	"context"
 	"errors"
+	"hash/crc32"
+	"io"
+	"math/rand/v2"
 	"net"
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -343,4 +347,100 @@ func TestCutIsNoBlackHole(t *testing.T) {
 			})
 		}
 	}
+}
+
+// limitedConn is an end of a simulated network that loses the packets above a limit.
+type limitedConn struct {
+	net.PacketConn
+	limit *atomic.Int64
+}
+
+func (c limitedConn) WriteTo(b []byte, to net.Addr) (int, error) {
+	if int64(len(b)) > c.limit.Load() {
+		return len(b), nil
+	}
+	return c.PacketConn.WriteTo(b, to)
+}
+
+// If the hole begins just below the packet size, lost data gets through in the end, because each try cuts it differently. The
+// connection then crawls, and must be closed as soon as one that stands still.
+func TestCrawlThroughABlackHoleEndsInTime(t *testing.T) {
+	const within = 15 * time.Second
+	for seed := range uint64(40) {
+		synctest.Test(t, func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, 0))
+			limit := new(atomic.Int64)
+			limit.Store(simMTU)
+			dialled, accepted := simulatedPairThrough(t, Config{PacketSize: simMTU}, time.Duration(1+r.IntN(15))*time.Millisecond,
+				func(c net.PacketConn) net.PacketConn { return limitedConn{c, limit} })
+			bulk(t, dialled, accepted, 10<<10)
+			hole, large, every := simMTU-10-r.Int64N(80), 1500+r.IntN(5000), 10+r.IntN(40)
+			limit.Store(hole)
+			if age := oldestMessage(t, dialled, accepted, large, every); age > within {
+				t.Errorf("seed %d: a hole above %d bytes, and %d bytes in one of %d messages: one has waited for %v", seed, hole, large, every, age)
+			}
+		})
+	}
+}
+
+// lossyConn is an end of a simulated network that loses a share of all packets, whatever their size.
+type lossyConn struct {
+	net.PacketConn
+	percent *atomic.Int64
+}
+
+func (c lossyConn) WriteTo(b []byte, to net.Addr) (int, error) {
+	if int64(crc32.ChecksumIEEE(b)%100) < c.percent.Load() { // the bytes are encrypted
+		return len(b), nil
+	}
+	return c.PacketConn.WriteTo(b, to)
+}
+
+func TestHeavyLossIsNoBlackHole(t *testing.T) {
+	for seed := range uint64(10) {
+		synctest.Test(t, func(t *testing.T) {
+			r, percent := rand.New(rand.NewPCG(seed, 1)), new(atomic.Int64)
+			latency := time.Duration(1+r.IntN(100)) * time.Millisecond
+			dialled, accepted := simulatedPairThrough(t, Config{PacketSize: simMTU}, latency, func(c net.PacketConn) net.PacketConn { return lossyConn{c, percent} })
+			bulk(t, dialled, accepted, 10<<10)
+			percent.Store(5 + r.Int64N(20))
+			oldestMessage(t, dialled, accepted, 1500+r.IntN(5000), 10+r.IntN(40))
+			if err := context.Cause(dialled.Context()); err != nil {
+				t.Errorf("seed %d: with %d %% loss and a latency of %v, the connection has ended: %v", seed, percent.Load(), latency, err)
+			}
+		})
+	}
+}
+
+// oldestMessage sends 20 messages a second for a minute, and returns the longest time for which one has waited on a living connection.
+func oldestMessage(t *testing.T, from, to *Conn, large, every int) (age time.Duration) {
+	const messages, pause, small = 1200, 50 * time.Millisecond, 100
+	sizeOf := func(n int) int {
+		if n%every == 0 {
+			return large
+		}
+		return small
+	}
+	began := time.Now()
+	due := func(n int) time.Time { return began.Add(time.Duration(n) * pause) }
+	s, err := from.OpenUniStream()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	writing.Go(func() {
+		for n := range messages {
+			pass(time.Until(due(n)))
+			if _, err := s.Write(make([]byte, sizeOf(n))); err != nil {
+				return
+			}
+		}
+	})
+	r, err := to.AcceptUniStream(t.Context())
+	for n := 0; n < messages && err == nil; n++ {
+		_, err = io.ReadFull(r, make([]byte, sizeOf(n)))
+		age = max(age, time.Since(due(n)))
+	}
+	return age
 }

@@ -42,11 +42,11 @@ tasks:
       - {task: grid, vars: {GRID: quick}}
 
   perf:investigate:
-    desc: 'Finds out what limits the rate: -- length, payload, publishers, queues, batches or packets'
+    desc: 'Changes one thing at a time, and ends with the levers and what is ruled out (-- FLAGS: of your case; -- NAME: the grid investigate/NAME)'
     deps: [build:measure]
     interactive: true
     cmds:
-      - .bin/matrix run --explain --grid investigate/{{.CLI_ARGS}}
+      - .bin/matrix run --explain --grid investigate/{{if or (not .CLI_ARGS) (hasPrefix "-" .CLI_ARGS)}}suspects {{end}}{{.CLI_ARGS}}
 
   perf:overload:
     desc: 'Measures the overload scenarios (bursts, slow and stalled subscribers, tenants, mixed sizes) and ends with their table, charts and report'

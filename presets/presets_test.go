@@ -163,7 +163,7 @@ func TestGrids(t *testing.T) {
 	}
 	investigations := 0
 	for _, name := range presets.GridNames() {
-		if !strings.HasPrefix(name, "investigate/") {
+		if !strings.HasPrefix(name, "investigate/") || mustGrid(t, name).Investigation != nil {
 			continue
 		}
 		investigations++
@@ -179,8 +179,8 @@ func TestGrids(t *testing.T) {
 			t.Errorf("%s: %d of %d cells belong to a question", name, asked, len(g.Cells))
 		}
 	}
-	if n := len(presets.GridNames()); n != 17+7 || investigations != 7 {
-		t.Errorf("%d grids, %d of them investigations: want 17 and 7", n, investigations)
+	if n := len(presets.GridNames()); n != 18+7 || investigations != 7 {
+		t.Errorf("%d grids, %d of them investigations: want 25 and 7", n, investigations)
 	}
 
 	g := mustGrid(t, "latency-matrix")

@@ -19,7 +19,7 @@ var benchPackages = []string{
 	"internal/build", "internal/cli", "internal/machine", "internal/plan", "internal/record", "internal/session", "internal/small",
 	"latencydemo", "presets",
 	"internal/judge/absolute", "internal/judge/bottleneck", "internal/judge/bycase", "internal/judge/causes", "internal/judge/contrast",
-	"internal/judge/estimate", "internal/judge/evidence", "internal/judge/unvaried",
+	"internal/judge/effect", "internal/judge/estimate", "internal/judge/evidence", "internal/judge/suspect", "internal/judge/unvaried",
 	"internal/judge/explain/episodetext", "internal/judge/pairing", "internal/judge/proviso", "internal/judge/speed", "internal/judge/stat",
 	"internal/show/display", "internal/show/markup", "internal/show/runkind",
 

@@ -24,16 +24,40 @@ import (
 //
 // It fails if a case has an unknown setting, or if the grid varies a parameter that has no effect.
 func (a *Arm) DryRun(ctx context.Context) error {
-	if err := a.planAllCases(ctx); err != nil {
+	if err := a.planAllCases(ctx, func(_ int, err error) error { return err }); err != nil {
 		return err
 	}
 	return a.checkParametersHaveEffect()
 }
 
+// DryRunEach fills a.Plans as far as it can, and returns for each case why it cannot run, or nil.
+func (a *Arm) DryRunEach(ctx context.Context) (refusals []error) {
+	refusals = make([]error, len(a.Grid.Cells))
+	_ = a.planAllCases(ctx, func(i int, err error) error {
+		refusals[i] = err
+		return nil
+	})
+	return refusals
+}
+
+// RunAlike reports whether the plans of two cases show that they would run identically.
+func (a *Arm) RunAlike(i, k int) bool {
+	return effectiveConfig(&a.Grid.Cells[i], &a.Plans[i]) == effectiveConfig(&a.Grid.Cells[k], &a.Plans[k])
+}
+
+// AddCase adds a case to the grid of a running session, unless its dry run fails.
+func (a *Arm) AddCase(ctx context.Context, c workload.PlannedCase) error {
+	p, err := a.plan(ctx, &c)
+	if err == nil {
+		a.Grid.Cells, a.Plans, a.caseByKey = append(a.Grid.Cells, c), append(a.Plans, p), nil
+	}
+	return err
+}
+
 const maxConcurrentDryRuns = 2
 
-// planAllCases fills a.Plans.
-func (a *Arm) planAllCases(ctx context.Context) error {
+// planAllCases fills a.Plans. It passes the result of each dry run through checked, and stops if that returns an error.
+func (a *Arm) planAllCases(ctx context.Context, checked func(caseIndex int, err error) error) error {
 	cases := a.Grid.Cells
 	a.Plans = make([]runrecord.Plan, len(cases))
 	a.knowsAwake(ctx) // caches its answer, so that the goroutines below only read the cache
@@ -42,7 +66,7 @@ func (a *Arm) planAllCases(ctx context.Context) error {
 	for i := range cases {
 		g.Go(func() (err error) {
 			a.Plans[i], err = a.plan(ctx, &cases[i])
-			return err
+			return checked(i, err)
 		})
 	}
 	return g.Wait()

@@ -26,11 +26,14 @@ const (
 // openingRounds is the number of pictures of each kind that open a page. The latency matrix has one for each of its two fanouts.
 const openingRounds = 2
 
-// Opening takes the pictures of the questions out of pictures, and then the first ones of throughput and of latency against the
+// SuspectsKind is the kind of the picture of an investigation.
+const SuspectsKind = "suspects"
+
+// Opening takes the pictures of the questions or the suspects out of pictures, and then the first ones of throughput and of latency against the
 // payload, the two kinds in turns.
 func Opening(pictures []Picture) (opening, rest []Picture) {
 	for _, p := range pictures {
-		if p.Kind == QuestionKind {
+		if p.Kind == QuestionKind || p.Kind == SuspectsKind {
 			opening = append(opening, p)
 		} else {
 			rest = append(rest, p)

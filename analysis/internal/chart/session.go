@@ -28,7 +28,7 @@ type SessionData struct {
 	Stages      []RunStages           // latency breakdown of a typical run of each cell
 	Runs        []Run                 // single runs to draw over time
 	Comparisons []*Forest             // ratios between two sets of results
-	Sweeps      []Picture             // commits against the first, or a ranking; only Kind and Figure are set
+	Sweeps      []Picture             // commits against the first, a ranking, or suspects; only Kind and Figure are set
 	Writes      []*Writes             // of runs with --trace-writes
 	Trends      []*Trend              // histories over several sessions
 }

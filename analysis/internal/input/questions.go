@@ -16,20 +16,21 @@ import (
 // its cases, so a joined session has only the questions whose cases it takes from one member.
 func GridQuestions(s *store.Session) (all []grid.Question, err error) {
 	for _, member := range s.Members() {
-		questions, err := questionsIn(member.Dir)
+		g, err := SavedGrid(member.Dir)
 		if err != nil {
 			return nil, err
 		}
 		isElsewhere := func(key string) bool { return s.MemberWith(key) != member }
-		all = append(all, slices.DeleteFunc(questions, func(q grid.Question) bool { return slices.ContainsFunc(q.Keys, isElsewhere) })...)
+		all = append(all, slices.DeleteFunc(g.Questions, func(q grid.Question) bool { return slices.ContainsFunc(q.Keys, isElsewhere) })...)
 	}
 	return all, nil
 }
 
-func questionsIn(sessionDir string) ([]grid.Question, error) {
+// SavedGrid returns the grid that matrix run has stored in a session. It is empty for other sessions.
+func SavedGrid(sessionDir string) (*grid.Grid, error) {
 	data, err := os.ReadFile(filepath.Join(sessionDir, store.GridFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return &grid.Grid{}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -38,5 +39,5 @@ func questionsIn(sessionDir string) ([]grid.Question, error) {
 	if err := json.Unmarshal(data, &grid); err != nil {
 		return nil, err
 	}
-	return grid.Questions, nil
+	return &grid, nil
 }

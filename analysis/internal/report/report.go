@@ -15,6 +15,7 @@ import (
 	"felix/analysis/internal/view"
 	"felix/internal/cli"
 	"felix/internal/judge/bycase"
+	"felix/internal/judge/suspect"
 	"felix/internal/record/store"
 	"felix/internal/small/phrase"
 )
@@ -30,6 +31,8 @@ type Report struct {
 	// comparisons compares each later session with the first. For a single A/B session, it compares
 	// the versions that the session measured. For any other single session, it is empty.
 	comparisons []*compare.Comparison
+
+	investigation *suspect.Result // nil unless the report is of one
 }
 
 // Load reads and compares the named sessions. If names is empty, it reads the newest session.
@@ -63,6 +66,8 @@ func Load(resultsDir string, names []string, say load.Say) (*Report, error) {
 		sr.labelCellsAndRuns()
 	case first.Session.Kind == store.SessionKindAB:
 		sr.comparisons = first.CompareArms(say)
+	default:
+		sr.investigation = first.Investigation()
 	}
 	return sr, nil
 }

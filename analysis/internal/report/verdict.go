@@ -34,6 +34,8 @@ const maxFigures = 3
 func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) error {
 	first := sr.sessions[0]
 	switch {
+	case sr.investigation != nil:
+		addSuspects(p, sr.investigation)
 	case len(sr.sessions) > 1:
 		next := "matrix ab decides with pairs of trials."
 		if sides := sr.comparisons[0].Sides; sides.Named() {
@@ -187,7 +189,7 @@ func comparisonFigure(row *compare.Row) Figure {
 func (sr *Report) warnOfUnvaried(p *Page) {
 	var sentences []string
 	switch first := sr.sessions[0]; {
-	case input.IsRanking(first.Session) && len(sr.sessions) == 1 || len(p.Reasons) > 0:
+	case input.IsRanking(first.Session) && len(sr.sessions) == 1 || len(p.Reasons) > 0 || sr.investigation != nil:
 	case len(sr.comparisons) > 0:
 		var differing unvaried.Differences
 		for _, c := range sr.comparisons {

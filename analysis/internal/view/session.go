@@ -113,6 +113,8 @@ func (s *Session) ChartData(runSelectors []string, say load.Say) (chart.SessionD
 	ranking, err := s.Ranking()
 	if ranking != nil {
 		data.Sweeps = s.rankingPictures(ranking)
+	} else if investigation := s.Investigation(); investigation != nil {
+		data.Sweeps = []chart.Picture{s.suspectsPicture(investigation)}
 	} else if s.isSweep() {
 		data.Sweeps, err = s.sweepPictures()
 	} else if s.Session.Kind == store.SessionKindAB {

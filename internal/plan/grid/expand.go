@@ -20,6 +20,8 @@ type gridSpec struct {
 	levels Levels // the valid levels of each factor
 	blocks []blockSpec
 
+	investigation *investigationSpec // may be nil
+
 	// What Grid.Choose has added.
 	flags   []Level
 	only    []filter // a case must pass every filter

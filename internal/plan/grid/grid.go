@@ -25,6 +25,8 @@ type Grid struct {
 	Digest string `json:"digest"`
 	// Questions are what the file's blocks ask, with the conclusion to draw from each possible result.
 	Questions []Question `json:"questions,omitempty"`
+	// Investigation is nil unless the file has suspects.
+	Investigation *Investigation `json:"investigation,omitempty"`
 	// LeftOut holds a reason for each case that has no meaning against the user's server. See Against.
 	LeftOut []string `json:"left_out,omitempty"`
 	// IfInstalled asks to leave out the systems whose servers are not installed. See Without.
@@ -54,6 +56,11 @@ func (g *Grid) build() error {
 	g.Cells = make([]workload.PlannedCase, len(cases))
 	for i := range cases {
 		g.Cells[i] = cases[i].PlannedCase
+	}
+	if g.spec.investigation != nil {
+		if err := g.addSuspects(); err != nil {
+			return err
+		}
 	}
 	g.Digest = Digest(g.Cells)
 	g.Questions = g.questions()

@@ -26,6 +26,7 @@ import (
 //	keep_server: {trials: 2, systems: [kafka]} # see KeepServer
 //	sizes: {idle_timeout: 10s}               # for all cases; same names as latencydemo's flags
 //	levels: {preset: {P2: {publishers: 2}}}  # named levels, which set other factors
+//	investigation: {suspects: [...]}         # see investigationSpec
 //	blocks:                                  # required; each stands for all combinations of its levels
 //	  - why: what this block adds
 //	    when: {subjects: true}               # only for the systems that have this; see abilities
@@ -57,7 +58,7 @@ func Read(name string, data []byte, shared ...Levels) (*Grid, error) {
 		return nil, err
 	}
 
-	spec := &gridSpec{file: name, levels: sharedLevels.merge(top.levels)}
+	spec := &gridSpec{file: name, levels: sharedLevels.merge(top.levels), investigation: top.investigation}
 	for _, n := range top.blocks {
 		b, err := d.parseBlock(n, top.sizes, spec.levels)
 		if err != nil {
@@ -84,6 +85,8 @@ type topLevel struct {
 
 	ifInstalled bool
 	keepServer  KeepServer
+
+	investigation *investigationSpec
 }
 
 // parseTopLevel parses everything in a grid file except the content of its blocks.
@@ -92,7 +95,7 @@ func (d document) parseTopLevel(data []byte, shared Levels) (*topLevel, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries, err := d.mapping(root, "grid", []string{"why", "trials", "sizes", "levels", "blocks", "if_installed", "keep_server"})
+	entries, err := d.mapping(root, "grid", []string{"why", "trials", "sizes", "levels", "blocks", "if_installed", "keep_server", "investigation"})
 	if err != nil {
 		return nil, err
 	}
@@ -112,6 +115,8 @@ func (d document) parseTopLevel(data []byte, shared Levels) (*topLevel, error) {
 			top.ifInstalled, err = d.parseBool(e)
 		case "keep_server":
 			top.keepServer, err = d.parseKeepServer(e)
+		case "investigation":
+			top.investigation, err = d.parseInvestigation(e, shared)
 		case "blocks":
 			blocks = e.value
 		}

@@ -91,6 +91,12 @@ func (c *PlannedCase) Set(factor, level string) error {
 	return c.Sizes.lookup(factor).Set(level)
 }
 
+// Unset gives one of SizeFactors its default, as a level that is part of Key.
+func (c *PlannedCase) Unset(sizeFactor string) {
+	c.Varied = append(c.Varied, sizeFactor)
+	c.Sizes.lookup(sizeFactor).field.reset()
+}
+
 // Level returns the level of a factor, or "" if it is not set.
 func (c *PlannedCase) Level(factor string) string {
 	if f := FindFactor(factor); f != nil {

@@ -26,10 +26,16 @@ func (r *runner) checkLimits() error {
 func (r *runner) judge(incomplete bool) *absolute.RunVerdict {
 	attempts := session.RecordsOf(r.session.Done)
 	run := absolute.OfAttempts(attempts)
-	run.Incomplete, run.Limits = incomplete, r.opts.limits
+	run.Incomplete = incomplete
 	if len(r.grid.Cells) > 1 {
 		run.Names = r.session.Stored.Grid.Names()
 	}
+	return r.judgeRun(run)
+}
+
+// judgeRun holds run to the limits, and prints its faults, warnings and limits.
+func (r *runner) judgeRun(run absolute.Run) *absolute.RunVerdict {
+	run.Limits = r.opts.limits
 	v := run.Judge()
 	page := display.NewPage(r.Stdout)
 	runkind.VerdictOf(v).AddFaults(page)

@@ -222,10 +222,10 @@ func (r *runner) reopenSession() error {
 	if err := r.session.Resume(nil); err != nil { // nil: exclude no records
 		return err
 	}
-	if err := r.session.Arms[0].DryRun(r.session.Stop.Soft); err != nil {
+	if err := r.checkCases(); err != nil {
 		return cmd.GridUsageError(err)
 	}
-	if left := newPlan(r).slots(); len(left) > 0 { // a complete session needs no server for its table
+	if left := newPlan(r).slots(); len(left) > 0 || r.investigates() { // a complete session needs no server for its table
 		if err := r.session.CheckSameCommit(); err != nil {
 			return err
 		}

@@ -28,7 +28,7 @@ func Command(c *cmd.Console, args []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := cmp.Or(r.checkCapacity(), r.checkLimits()); err != nil {
+	if err := cmp.Or(r.checkCapacity(), r.checkLimits(), r.checkInvestigation()); err != nil {
 		return 0, err
 	}
 	release := c.WatchStops()
@@ -41,7 +41,7 @@ func Command(c *cmd.Console, args []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if o.explain && r.session.Stop.Hard.Err() == nil {
+	if o.explain && !r.investigates() && r.session.Stop.Hard.Err() == nil { // the table of an investigation is its answer
 		c.Explain(r.session.Stored.Dir)
 	}
 	if o.capacity && !r.stopRequested() {
@@ -76,6 +76,7 @@ type runner struct {
 	plan             *plan     // the trials that remained when this invocation began
 	progress         *progress
 	repeatsAnnounced bool // the message about repeating noisy trials has been printed
+	outOfTime        bool // an investigation has left out a trial for its budget
 }
 
 // dryRun prints the plan. For a resumed session it prints only what is left to run.
@@ -91,7 +92,11 @@ func (r *runner) dryRun() (err error) {
 	if err != nil {
 		return err
 	}
-	newPlan(r).write(r.Stdout)
+	if r.investigates() {
+		r.investigation().writePlan(r.Stdout)
+	} else {
+		newPlan(r).write(r.Stdout)
+	}
 	if unchecked {
 		fmt.Fprintln(r.Stdout, cmd.Unchecked)
 	}
@@ -108,6 +113,9 @@ func (r *runner) run() (*absolute.RunVerdict, error) {
 	defer release()
 	if err := cmd.WriteSessionFile(r.opts.SessionFile, r.session.Stored.Dir); err != nil {
 		return nil, err
+	}
+	if r.investigates() {
+		return r.investigation().run()
 	}
 	r.planTrials()
 	if err := r.runTrials(); err != nil {

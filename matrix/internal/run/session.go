@@ -180,7 +180,7 @@ func (r *runner) planCases() error {
 	if changed := session.EqualiseLoops(r.session.Stop.Soft, r.session.Arms[0]); changed {
 		r.Log("this latencydemo is older and cannot wait for deliveries: single messages wait for acks only")
 	}
-	if err := r.session.Arms[0].DryRun(r.session.Stop.Soft); err != nil {
+	if err := r.checkCases(); err != nil {
 		return cmd.GridUsageError(err)
 	}
 	return nil

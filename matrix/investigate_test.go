@@ -1,0 +1,61 @@
+//go:build unix
+
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"felix/internal/testkit/racetest"
+	"felix/matrix/internal/cmd"
+)
+
+// Real trials, a resumed session and the page. What the trials show is for the simulations of package design.
+func TestInvestigation(t *testing.T) {
+	racetest.Heavy(t)
+	b := newBench(t)
+	grid := b.file("g.yml", "why: a test\ntrials: 1\n"+shortSizes+`blocks: [{base: {payload: 64, awake: off}}]
+investigation:
+  suspects:
+    - tracing: {trace_every: 0}
+    - pool: {client.publish_conn_pool: 2} # which latencydemo refuses
+    - ring: {broker.log_capacity: 1024}   # as it is by default
+`)
+	dir := filepath.Join(b.dir, "s")
+	code, stdout, stderr := b.run("--grid", grid, "--transport-set", "gso=off", "--session-dir", dir, "--bin", racetest.Command(t, "latencydemo"))
+	if code != cmd.ExitOK {
+		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
+	}
+	wantMatch(t, stdout, `^no lever so far: of 2 suspects, 0 cannot gain 10 %, and 2 are open\n`)
+	wantMatch(t, stdout, `\nyour setting +without transport.gso=off +[\d.]+ +- +1  open\n`)
+	wantMatch(t, stdout, `\nrelay +the case has \d+ % of half a round trip through a relay, n=1\n`)
+	wantMatch(t, stdout, `\nnot tested  this case or its server does not let us vary pool\n`)
+
+	_, stdout, _ = b.run("--resume", dir, "--trials", "2")
+	wantMatch(t, stdout, `\ntracing +trace_every=0 +[\d.]+ +- +2  open\n`)
+
+	if out, err := exec.CommandContext(t.Context(), racetest.Command(t, "analysis"), "report", dir).CombinedOutput(); err != nil {
+		t.Fatalf("analysis report: %v\n%s", err, out)
+	}
+	page, err := os.ReadFile(filepath.Join(dir, "report.html"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantMatch(t, string(page), `(?s)<h1[^>]*>No lever so far.*data-kind="suspects".*<td>without transport.gso=off</td>`)
+}
+
+func TestInvestigationRefusesWhatItCannotDo(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ flag, value, want string }{
+		{"--set", "payload=256,4096", "an investigation is about one case"},
+		{"--repeat-noisy", "1", "--repeat-noisy cannot be used with an investigation"},
+	} {
+		code, _, stderr := newBench(t).run("--grid", "investigate/suspects", tt.flag, tt.value, "--dry-run")
+		if code != cmd.ExitUsage {
+			t.Errorf("%s: exit code %d", tt.flag, code)
+		}
+		wantMatch(t, stderr, tt.want)
+	}
+}

@@ -16,14 +16,17 @@ import (
 )
 
 // TestPlantedBottlenecks runs the plants in testdata/bottlenecks, which need an idle machine. No cause may be named wrongly, most
-// must be named, and removing one that is named must improve the result by a third.
+// must be named, and removing one that is named must improve the result by a third. So must each advice that names a flag of ours.
 func TestPlantedBottlenecks(t *testing.T) {
 	racetest.Only(t, racetest.Bottlenecks)
 	if os.Geteuid() != 0 {
 		t.Skip("the plants need namespaces of their own, and so root")
 	}
 	const leastNamed = 0.85
-	cannotBeRemoved := []string{"redis-one-thread.sh", "rabbitmq-socat.sh", "nats-fanout.sh", "nats-bcrypt-flood.sh"} // the last has no median
+	cannotBeRemoved := []string{
+		"redis-one-thread.sh", "rabbitmq-socat.sh", "nats-fanout.sh", "mqtt-fanout.sh", "mqtt-single-messages.sh", "probe-raw.sh",
+		"nats-bcrypt-flood.sh", // it has no median
+	}
 	env := plantEnvironment(t)
 	plants, _ := filepath.Glob("testdata/bottlenecks/*.sh") // the pattern is well-formed
 	var planted, named float64
@@ -43,7 +46,10 @@ func TestPlantedBottlenecks(t *testing.T) {
 					named++
 				}
 				if r.Bottleneck.Known() && !slices.Contains(cannotBeRemoved, filepath.Base(plant)) {
-					checkGain(t, env, plant, r)
+					checkGain(t, env, plant, r, "removed")
+				}
+				if r.Bottleneck.Known() {
+					followAdvice(t, env, plant, r)
 				}
 			}
 		})
@@ -53,18 +59,20 @@ func TestPlantedBottlenecks(t *testing.T) {
 	}
 }
 
-// checkGain removes the cause of a planted run. Two short runs differ by a tenth by chance, so a gain that does not clear the bar
-// by twice that is judged by the median of several pairs, its own included.
-func checkGain(t *testing.T, env []string, plant string, planted *runrecord.Record) {
+// checkGain repeats a planted run in another state, or with other flags. Two short runs differ by a tenth by chance, so a gain that
+// does not clear the bar by twice that is judged by the median of several pairs, its own included.
+func checkGain(t *testing.T, env []string, plant string, planted *runrecord.Record, state string, flags ...string) {
 	const leastGain, pairsInDoubt = 4.0 / 3, 9
 	const clearGain = 1.2 * leastGain
-	gainOver := func(r *runrecord.Record) float64 { return gainOf(r, runPlant(t, env, plant, "removed", "root")) }
+	gainOver := func(r *runrecord.Record) float64 { return gainOf(r, runPlant(t, env, plant, state, "root", flags...)) }
 	gains := []float64{gainOver(planted)}
 	for gains[0] < clearGain && len(gains) < pairsInDoubt {
 		gains = append(gains, gainOver(runPlant(t, env, plant, "planted", "root")))
 	}
-	if gain := stat.Median(gains); !(gain >= leastGain) {
-		t.Errorf("without the cause, the result is only %.2f times as good, the median of %.2f", gain, gains)
+	gain := stat.Median(gains)
+	t.Logf("%s %q: %.2f times as good, the median of %.2f", state, flags, gain, gains)
+	if !(gain >= leastGain) {
+		t.Errorf("%s %q: want a gain of a third", state, flags)
 	}
 }
 
@@ -102,9 +110,9 @@ func plantEnvironment(t *testing.T) []string {
 	return append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "KAFKA_HOME="+filepath.Join(bin, "kafka"))
 }
 
-func runPlant(t *testing.T, env []string, plant, state, view string) (r *runrecord.Record) {
+func runPlant(t *testing.T, env []string, plant, state, view string, flags ...string) (r *runrecord.Record) {
 	file := filepath.Join(t.TempDir(), "record.json")
-	cmd := exec.CommandContext(t.Context(), "testdata/bottlenecks/run", plant, state, view, file)
+	cmd := exec.CommandContext(t.Context(), "testdata/bottlenecks/run", append([]string{plant, state, view, file}, flags...)...)
 	cmd.Env = env
 	out, runErr := cmd.CombinedOutput()
 	text, _ := os.ReadFile(file) // an empty text is no record

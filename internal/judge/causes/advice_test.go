@@ -1,10 +1,13 @@
 package causes_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"felix/internal/judge/causes"
 	"felix/internal/plan/workload"
@@ -38,12 +41,68 @@ func TestAdviceCanBeFollowed(t *testing.T) {
 		{"network-packets/felix-no-gso", offBy("on", "1"), "segmentation offload: unset QUIC_GO_DISABLE_GSO"},
 		{"network-packets/felix-no-gso", offBy("off", "true"), "segmentation offload: unset QUIC_GO_DISABLE_GSO, and use --transport-set gso=on"},
 		{"network-packets/felix-no-gso", offBy("auto", ""), "a kernel and a network device with segmentation offload (Linux 5 or later), or a larger MTU"},
+		{"clients/probe-raw", asRecorded, "more CPUs and publishers"},
+		{"clients/probe-raw", func(r *runrecord.Record) { r.Activity.CPUs = 8 }, "more --procs"},
+		{"clients/probe-raw", func(r *runrecord.Record) { r.Rates.WindowNs, r.Case.Total = 1e7, new(int64(1000)) }, "a larger --total"},
 		{"clients/felix-slow-reader", asRecorded, "the run without --slow"},
 		{"clients/felix-stalled-reader", asRecorded, "the run without --stall"},
 	} {
 		r := recorded(t, tt.plant)
 		tt.change(r)
 		if diff := cmp.Diff(tt.want, optional.OrZero(bottleneckOf(r)).Try); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.plant, diff)
+		}
+	}
+}
+
+func TestLargerBatchOnlyWherePublishesAreTheCost(t *testing.T) {
+	for _, tt := range []struct {
+		fanout, batch int
+		want          bool
+	}{{1, 1, true}, {3, 1, true}, {200, 1, false}, {1, 16, false}} {
+		r := recorded(t, "machine/mqtt-fanout")
+		r.Case.Fanout, r.Case.Batch = tt.fanout, tt.batch
+		if try := bottleneckOf(r).Try; strings.Contains(try, "--batch") != tt.want {
+			t.Errorf("fanout %d, batch %d: try %s", tt.fanout, tt.batch, try)
+		}
+	}
+}
+
+func TestWhatAnUnknownCauseLeavesOpen(t *testing.T) {
+	const network = "the network's windows and queues"
+	manyCPUs := func(r *runrecord.Record) {
+		r.Activity.CPUs = 64
+		for i := range r.Processes {
+			r.Processes[i].GOMAXPROCS = new(2)
+		}
+		for i := range r.Activity.Clients {
+			c := &r.Activity.Clients[i]
+			c.RunNs, c.Threads = r.Rates.WindowNs*4/10, nil
+		}
+	}
+	halfIdle := func(r *runrecord.Record) {
+		manyCPUs(r)
+		r.Activity.Server.RunNs, r.Activity.Server.RunQueueNs, r.Activity.Server.Threads = r.Rates.WindowNs*3/4, 0, nil
+	}
+	for _, tt := range []struct {
+		plant  string
+		change func(*runrecord.Record)
+		open   []string
+		try    string
+	}{
+		{"machine/felix-split", halfIdle, []string{"the server's CPU", "our clients' CPU", network},
+			"matrix run --grid investigate/suspects --payload 4096 --batch 64 --topology split"},
+		{"machine/felix-split", func(r *runrecord.Record) { halfIdle(r); r.Case.Payload, r.Case.Batch = 256, 1 },
+			[]string{"the server's CPU", "our clients' CPU", network},
+			"matrix run --grid investigate/suspects --payload 256 --batch 1 --acks none --topology split"},
+		{"clients/probe-raw", manyCPUs, []string{"our clients' CPU", network}, ""},
+	} {
+		r := recorded(t, tt.plant)
+		tt.change(r)
+		want := &runrecord.Bottleneck{Code: runrecord.BottleneckUnknown, Open: tt.open, Try: tt.try}
+		b := bottleneckOf(r)
+		b.Unseen = slices.DeleteFunc(b.Unseen, func(part string) bool { return part == "the server's disk" }) // of which a short run has few samples
+		if diff := cmp.Diff(want, b, cmpopts.IgnoreFields(*want, "Evidence", "RuledOut"), cmpopts.EquateEmpty()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.plant, diff)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 
 	"felix/internal/machine/waitfor"
 	"felix/internal/record/runrecord"
-	"felix/internal/small/phrase"
 )
 
 // Bottleneck returns the cause of the result of a run whose record is complete but for that. It returns nil if the run has broken
@@ -46,46 +45,65 @@ func (t *Signals) unknown() *runrecord.Bottleneck {
 		return b
 	}
 	if t.scope == unsteady {
-		b.Evidence, b.Try = "the run was too short to tell", phrase.Either(t.Backlog != nil, "a larger --backlog", "a longer --duration")
+		b.Evidence, b.Try = "the run was too short to tell", t.longerRun()
 		return b
 	}
-	note := func(part string, excluded bool) {
-		if excluded {
+	note := func(part string, measured, excluded bool) {
+		switch {
+		case measured && excluded:
 			b.RuledOut = append(b.RuledOut, part)
-		} else {
+		case measured:
+			b.Open = append(b.Open, part)
+		default:
 			b.Unseen = append(b.Unseen, part)
 		}
 	}
-	if s := t.server; s.seen() {
+	b.Try = t.investigation()
+	switch s := t.server; {
+	case s.seen():
 		b.Evidence = fmt.Sprintf("the server uses %.2f CPUs", s.cpus)
 		if t.clients.seen() {
 			b.Evidence += fmt.Sprintf(", and our clients %.2f", t.clients.cpus)
 		}
 		b.Evidence += t.relaysText() + t.fullQueueText()
-		note("the server's CPU", s.demand() < spare)
-		note("the server's disk", s.Looks >= leastLooks/negligible && t.share(s.Wait(waitfor.Disk).Ns) < negligible)
-	} else {
-		note("the server's threads", false)
+		note("the server's CPU", true, s.demand() < spare)
+		note("the server's disk", s.Looks >= leastLooks/negligible, t.share(s.Wait(waitfor.Disk).Ns) < negligible)
+	case hasServer(t.Record):
+		note("the server's threads", false, false)
 		b.Evidence, b.Try = t.closedWindow(), ToSeeServer(t.Record)
 		if s := t.reportedServer; s.seen() { // which rules nothing out, for it may have had to wait for its CPUs
 			b.Evidence = fmt.Sprintf("the server uses %.2f CPUs%s", s.cpus, s.mark)
 		}
+	case t.clients.seen():
+		b.Evidence = fmt.Sprintf("our clients use %.2f CPUs", t.clients.cpus)
 	}
-	note("our clients' CPU", t.clients.seen() && t.clients.demand() < spare)
-	if t.networkExcluded() {
-		note(theNetwork, true)
-	} else if len(t.senders) > 0 && !slices.ContainsFunc(t.senders, func(s sender) bool { return s.loses() }) && t.receivedOutOfOrder() == nil {
-		note(packetLoss, true)
-		note("the network's windows and queues", false)
-	} else {
-		note(theNetwork, false)
+	note("our clients' CPU", t.clients.seen(), t.clients.demand() < spare)
+	switch connsSeen := len(t.senders) > 0; {
+	case t.networkExcluded():
+		note(theNetwork, true, true)
+	case connsSeen && !slices.ContainsFunc(t.senders, func(s sender) bool { return s.loses() }) && t.receivedOutOfOrder() == nil:
+		note(packetLoss, true, true)
+		note("the network's windows and queues", t.bothEndsSeen(), false)
+	default:
+		note(theNetwork, connsSeen && t.bothEndsSeen(), false)
 	}
 	if t.onPath() {
-		note("the middle of the path", false)
+		note("the middle of the path", false, false)
 	}
 	t.addUnseenOfProxies(b)
-	if t.inProcess() {
+	if t.inProcess() && t.investigation() == "" {
 		b.Try = "--topology processes, which tells the server from the clients"
 	}
 	return b
+}
+
+// longerRun names the flag that has set the length of the run.
+func (t *Signals) longerRun() string {
+	switch {
+	case t.Backlog != nil:
+		return "a larger --backlog"
+	case t.Case.Total != nil && t.Case.DurationNs == nil:
+		return "a larger --total"
+	}
+	return "a longer --duration"
 }

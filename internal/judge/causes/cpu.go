@@ -161,9 +161,13 @@ func clientsCPU(t *Signals) *evidence {
 	c := t.clients
 	neverWait := t.Rates.Lead != nil && t.Rates.Lead.WaitShare < negligible && len(t.Windows) == 0 && t.closedWindow() == ""
 	awaited := t.heldBySubscribers() || neverWait && t.unreadByServer() < most || t.Has(finding.CodeGeneratorBound)
-	if s := t.serverLoad(); !t.outworks(c, s, awaited) || !s.seen() && !awaited {
+	if s := t.serverLoad(); !t.outworks(c, s, awaited) || !s.seen() && !awaited && hasServer(t.Record) {
 		return nil
 	}
-	try := "a larger --batch, or " + phrase.Either(c.limit < c.CPUs, "more --procs", "more CPUs and publishers")
+	hasIdleCPU := c.limit < c.CPUs && t.usedBeside(c) < crowded
+	try := phrase.Either(hasIdleCPU, "more --procs", "more CPUs and publishers")
+	if t.smallSends(c) != "" {
+		try = largerBatchOr + try
+	}
 	return seen(try, "%s", t.whyNoMore(c, phrase.Either(c.wholeMachine, "their side", "their process"), "their"))
 }

@@ -1,8 +1,10 @@
 package causes
 
 import (
+	"cmp"
 	"fmt"
 
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
@@ -28,6 +30,8 @@ func machineCPU(t *Signals) *evidence {
 		return nil
 	case t.inProcess():
 		figures, try = fmt.Sprintf("server and clients use %.2f of its %s", all, ofAll), "more CPUs"
+	case !hasServer(t.Record):
+		figures, try = fmt.Sprintf("publishers and subscribers use %.2f of its %s", all, ofAll), "more CPUs"
 	case s.seen() && c.seen():
 		own := t.share(t.activity.Server.RunNs) // with its relays
 		figures = fmt.Sprintf("of its %s, the server uses %.2f (%s in the kernel) and the bench %.2f (%s)",
@@ -38,9 +42,8 @@ func machineCPU(t *Signals) *evidence {
 		if all-own < worthAThird*all {
 			try = "more CPUs, or " + t.profileFlags()
 		}
-		if bytes, each := t.smallSends(); bytes > 0 && max(t.kernelShare(s), t.kernelShare(c)) >= goodPart {
-			figures += fmt.Sprintf("; our publishers send %.0f B with each %s", bytes, each)
-			try = "a larger --batch, or " + try
+		if sends := cmp.Or(t.smallSends(s), t.smallSends(c)); sends != "" {
+			figures, try = figures+"; "+sends, largerBatchOr+try
 		}
 	default:
 		return nil
@@ -48,22 +51,31 @@ func machineCPU(t *Signals) *evidence {
 	return seen(try, "%s", figures)
 }
 
-// smallSends returns the bytes that the busiest publisher hands to the kernel at once, or 0 if they are so many that more save little.
-func (t *Signals) smallSends() (bytes float64, each string) {
-	const plenty = 4096
+const largerBatchOr = "a larger --batch, or "
+
+// smallSends says how little the busiest publisher hands to the kernel at once, if a larger batch would save p much of its time.
+// Otherwise it returns "".
+func (t *Signals) smallSends(p program) string {
+	const plenty = 4096 // bytes, beyond which more save little
+	// Only Felix delivers a batch as one. Elsewhere a batch saves sends of the publishers, and none of those to the subscribers.
+	publishesMatter := t.Case.System == workload.SystemFelix || 1/float64(1+t.Case.Fanout) >= worthAThird
+	if !t.ofRate || !publishesMatter || t.Case.Batch*t.Case.MessageBytes() >= plenty || t.kernelShare(p) < goodPart {
+		return ""
+	}
 	for _, s := range t.senders {
 		if s.Role == roleServer {
 			continue
 		}
-		if bytes, each = ratio(s.BytesSent, s.sent), "segment"; s.TCP == nil {
+		bytes, each := ratio(s.BytesSent, s.sent), "segment"
+		if s.TCP == nil {
 			bytes, each = ratio(s.BytesSent, optional.OrZero(s.SendCalls)), "send call"
 		}
 		if bytes < plenty {
-			return bytes, each
+			return fmt.Sprintf("our publishers send %.0f B with each %s", bytes, each)
 		}
 		break
 	}
-	return 0, ""
+	return ""
 }
 
 const othersAdvice = "a quiet machine"

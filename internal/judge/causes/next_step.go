@@ -2,9 +2,13 @@ package causes
 
 import (
 	"slices"
+	"strconv"
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/phrase"
+	"felix/internal/small/secret"
 )
 
 const (
@@ -23,11 +27,13 @@ var toAsk = map[string]string{
 // ToSeeServer returns what to try if the kernel has not shown the server of a run.
 func ToSeeServer(r *runrecord.Record) string {
 	look := "latencydemo cluster --size 2 --roles lead,pub+sub, with --rank 0 on the server's machine"
-	if r.Host.HidesThreads() {
-		if !serverWasRunning(r) {
-			return "the same run on Linux, which shows the server's threads"
-		}
+	switch hidden := r.Host.HidesThreads(); {
+	case hidden && !serverWasRunning(r):
+		return "the same run on Linux, which shows the server's threads"
+	case hidden:
 		look = "a run beside the server on Linux, which shows its threads"
+	case r.Case.Probe != workload.ProbeNone: // a relay has nothing to tell about itself
+		return ""
 	}
 	if slices.ContainsFunc(r.Reported, func(n runrecord.ReportedNode) bool { return n.CPUNs != nil }) {
 		return look
@@ -56,4 +62,25 @@ func NextStepForEpisodes(r *runrecord.Record) string {
 		return ""
 	}
 	return ToSeeServer(r)
+}
+
+// hasServer reports whether anything stands between the publishers and the subscribers.
+func hasServer(r *runrecord.Record) bool { return r.Case.Probe.Hops() > 1 }
+
+// investigation returns the command that tries the suspects on the case, or "" unless the bench has started Felix on this machine.
+func (t *Signals) investigation() string {
+	c := &t.Case.Case
+	if c.System != workload.SystemFelix || c.Probe != workload.ProbeNone || serverWasRunning(t.Record) || c.Topology == workload.TopologyCluster {
+		return ""
+	}
+	// The grid has a size and a batch of its own, so ours are named even if they are the defaults.
+	args := c.Args()
+	if !slices.Contains(args, "--batch") {
+		args = slices.Insert(args, 0, "--batch", strconv.Itoa(c.Batch))
+	}
+	setsSize := func(arg string) bool { return arg == "--payload" || arg == "--payload-mix" || arg == "--payload-file" }
+	if !slices.ContainsFunc(args, setsSize) {
+		args = slices.Insert(args, 0, "--payload", strconv.Itoa(c.Payload))
+	}
+	return runrecord.Investigation + " " + phrase.Shell(secret.Args(args)...)
 }

@@ -161,3 +161,13 @@ func (t *Signals) closedWindow() string {
 	}
 	return ""
 }
+
+// WaitsForCPU reports whether the congestion window of a sender was full only because its receiver, short of CPU time, acknowledged
+// late. QUIC does that in user space. The wait then follows from the bottleneck, and is no second one.
+func WaitsForCPU(r *runrecord.Record, c *runrecord.Conn) bool {
+	t := Of(r)
+	s := t.senderOf(c, nil)
+	clientsOutOfCPU := r.Bottleneck.Known() && r.Bottleneck.Code == runrecord.BottleneckClients && t.clients.load() >= usedUp
+	near := t.quicOnLoopback() || c.RTTMinNs < int64(handover)
+	return (r.Bottleneck.OfCPUs() || clientsOutOfCPU) && near && !s.loses()
+}

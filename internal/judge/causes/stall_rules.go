@@ -160,7 +160,7 @@ func (t *Signals) unseen() (parts []string) {
 			parts = append(parts, part)
 		}
 	}
-	add(unseenServer, t.cpu.known)
+	add(unseenServer, t.cpu.known || !hasServer(t.Record))
 	add("middle of the path", !t.observed.Middle)
 	add("proxy", !t.proxied())
 	add("bench", t.late.known)

@@ -18,7 +18,8 @@ type Bottleneck struct {
 	Evidence string         `json:"evidence,omitempty"`  // the figures that show it
 	Try      string         `json:"try,omitempty"`       // what should improve the result
 	RuledOut []string       `json:"ruled_out,omitempty"` // what an unknown bottleneck is not
-	Unseen   []string       `json:"unseen,omitempty"`    // what no measurement excludes, if the bottleneck is unknown
+	Unseen   []string       `json:"unseen,omitempty"`    // what was not measured, if the bottleneck is unknown
+	Open     []string       `json:"open,omitempty"`      // what was measured, and is neither proved nor ruled out
 	Also     *SecondCause   `json:"also,omitempty"`      // another cause that is large too
 }
 
@@ -91,6 +92,14 @@ func (c BottleneckCode) Name() string { return cmp.Or(bottleneckNames[c], string
 // Known reports whether b names a cause. b may be nil.
 func (b *Bottleneck) Known() bool { return b != nil && b.Code != BottleneckUnknown }
 
+// OfCPUs reports whether the cause is a lack of CPU time. b may be nil.
+func (b *Bottleneck) OfCPUs() bool {
+	return b != nil && (b.Code == BottleneckMachine || b.Code == BottleneckServerCPU || b.Code == BottleneckOthers)
+}
+
+// Investigation begins the command that is the next step where no cause is proved.
+const Investigation = "matrix run --grid investigate/suspects"
+
 // String returns the cause and its evidence.
 func (b *Bottleneck) String() string {
 	if b.Evidence == "" {
@@ -107,6 +116,9 @@ func (b *Bottleneck) Lines() []string {
 	var known []string
 	if len(b.RuledOut) > 0 {
 		known = append(known, "ruled out: "+phrase.List(b.RuledOut))
+	}
+	if len(b.Open) > 0 {
+		known = append(known, "possible: "+phrase.List(b.Open))
 	}
 	if len(b.Unseen) > 0 {
 		known = append(known, "not seen: "+phrase.List(b.Unseen))

@@ -63,6 +63,19 @@ func (p *Page) Line(label, format string, args ...any) {
 	p.add(Plain, label, "", fmt.Sprintf(format, args...))
 }
 
+// Command is Line for a text that ends with a command, which is broken so that a shell joins it again.
+func (p *Page) Command(label, text string) {
+	if p.Wide {
+		p.Line(label, "%s", text)
+		return
+	}
+	text = strings.ToValidUTF8(text, "?")
+	lines := WrapCommand(text, entryStart)
+	p.entries = append(p.entries, entrySpan{first: len(p.lines), lines: len(lines), weight: p.weight})
+	p.addRow(p.labelColumn(Plain, label), lines[0])
+	p.lines = append(p.lines, lines[1:]...)
+}
+
 // Toned adds a line with a coloured label.
 func (p *Page) Toned(t Tone, label, format string, args ...any) {
 	p.add(t, label, "", fmt.Sprintf(format, args...))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/judge/causes"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -28,7 +29,7 @@ func (s *summary) heldBack() {
 			continue
 		}
 		seenRoles[c.Role] = true
-		if text := heldText(&c); text != "" {
+		if text := heldText(&c, causes.WaitsForCPU(s.run, &c)); text != "" {
 			s.Line(label, "%s: %s", c.Role, text)
 			label = "" // only the first line is labelled
 		}
@@ -37,8 +38,8 @@ func (s *summary) heldBack() {
 
 // heldText says how a sender spent its time, and how often it met congestion or timeouts. It
 // returns "" for an endpoint that sent no data, such as a subscriber.
-func heldText(c *runrecord.Conn) string {
-	parts := heldShares(c.Held)
+func heldText(c *runrecord.Conn, waitsForCPU bool) string {
+	parts := heldShares(c.Held, waitsForCPU)
 	if len(parts) == 0 {
 		return ""
 	}
@@ -53,14 +54,14 @@ func heldText(c *runrecord.Conn) string {
 
 // heldShares returns a text such as "socket 12 %" for each cause that took at least 1 % of a
 // sender's time, the largest first. It returns nil if no time was counted.
-func heldShares(held *runrecord.Held) []string {
+func heldShares(held *runrecord.Held, waitsForCPU bool) []string {
 	type heldTime struct {
 		cause string
 		ns    int64
 	}
 	times := []heldTime{
 		{"nothing to send", held.NothingToSendNs},
-		{"congestion window", held.CongestionNs},
+		{phrase.Either(waitsForCPU, "the receiver's CPU", "congestion window"), held.CongestionNs},
 		{"credit of the connection", held.ConnCreditNs},
 		{"credit of the QUIC stream", held.StreamCreditNs},
 		{"socket", held.SocketNs},

@@ -38,6 +38,38 @@ func TestSummaryShowsWhatHeldTheSendersBack(t *testing.T) {
 	}
 }
 
+// Beside "this machine's CPUs", a full congestion window read like a second answer.
+func TestWindowThatWaitsForACPUIsNoSecondAnswer(t *testing.T) {
+	for _, tt := range []struct {
+		code        runrecord.BottleneckCode
+		rttNs, lost int64
+		want        string
+	}{
+		{runrecord.BottleneckMachine, 150e3, 0, "the receiver's CPU"},
+		{runrecord.BottleneckMachine, 150e3, 900, "congestion window"},
+		{runrecord.BottleneckMachine, 10e6, 0, "congestion window"},
+		{runrecord.BottleneckUnknown, 150e3, 0, "congestion window"},
+	} {
+		r := &runrecord.Record{Valid: true, Counts: runrecord.Counts{Published: 1}, Bottleneck: &runrecord.Bottleneck{Code: tt.code}}
+		r.Conns = []runrecord.Conn{{Role: "publisher", RTTMinNs: tt.rttNs, PacketsSent: 9000, PacketsLost: tt.lost, Held: &runrecord.Held{CongestionNs: 1}}}
+		var out strings.Builder
+		if Print(&out, r, false); !strings.Contains(out.String(), "held back   publisher: "+tt.want+" 100 %") {
+			t.Errorf("%+v:\n%s", tt, &out)
+		}
+	}
+}
+
+func TestLongInvestigationCanBePasted(t *testing.T) {
+	command := runrecord.Investigation + strings.Repeat(" --broker-set core_shards=1", 6)
+	p := display.NewPage(io.Discard)
+	PrintBottleneck(p, (&runrecord.Bottleneck{Code: runrecord.BottleneckUnknown, Try: command}).Lines())
+	_, printed, _ := strings.Cut(p.String(), "try ")
+	first, _, _ := strings.Cut(strings.ReplaceAll(printed, "\\\n", ""), "\n")
+	if got := strings.Join(strings.Fields(first), " "); got != command {
+		t.Errorf("a shell reads %q in\n%s", got, p.String())
+	}
+}
+
 func TestFullSummaryShowsAllOfAConnection(t *testing.T) {
 	mtu, datagrams, calls, kernel, own := 1441, int64(9000), int64(450), int64(5), int64(7)
 	rtt, cwnd, queue := int64(2_000_000), int64(310_000), int64(210_000)

@@ -57,7 +57,11 @@ func (s *summary) verdict(verbose bool) {
 // PrintBottleneck adds the lines of a bottleneck, which belong directly below the result.
 func PrintBottleneck(p *display.Page, lines []string) {
 	for i, line := range lines {
-		p.Line(phrase.Either(i == 0, "bottleneck", ""), "%s", line)
+		if strings.Contains(line, runrecord.Investigation) {
+			p.Command("", line)
+		} else {
+			p.Line(phrase.Either(i == 0, "bottleneck", ""), "%s", line)
+		}
 	}
 }
 

@@ -1,0 +1,3 @@
+# want: clients machine
+# There is no server, so the publisher and the subscriber are the limit.
+measure probe raw

@@ -51,22 +51,22 @@ func (j *judgement) judgeSize(r *runrecord.Record, sizing runsize.Sizing, offere
 	}
 	grade, reason := sizing.Grade(reached)
 	r.SizeGrade = string(grade)
-	tooShort := grade == runsize.GradeUndersized && !j.Sizes.AllowUndersized // any buffer absorbs it, which is no fault of the server
-	if text := sizing.BacklogProblem(reached); text != "" && !tooShort {
+	undersized := grade == runsize.GradeUndersized // any buffer absorbs it, which is no fault of the server
+	if text := sizing.BacklogProblem(reached); text != "" && !undersized {
 		if j.EndsBySize() && sizing.AtCap(reached) && !sizing.UnlimitedQueues {
 			text += "; the run ended " + capText(sizing, reached)
 		}
 		j.Invalidate(finding.CodeBufferAbsorbed, "%s", text)
 	}
 	switch {
-	case tooShort:
+	case undersized && !j.Sizes.AllowUndersized:
 		f := finding.CodeUndersized.Reason("%s", reason)
 		if sizing.Given {
 			total := j.WithAllStreams(sizing).SufficientTotal(reached, optional.OrZero(r.Rates.AbsorptionBytes))
 			f.Hint += fmt.Sprintf("; --total %d alone will do", total) + j.loadsForFewMessages()
 		}
 		j.Add(f)
-	case grade == runsize.GradeUndersized:
+	case undersized:
 		j.Warn(finding.CodeUndersized, "%s (allowed by --allow-undersized)", reason)
 	case grade == runsize.GradeCapped:
 		j.Warn(finding.CodeCapped, "capped: before %s were published, the run ended %s", workload.MB(sizing.NeedBytes()), capText(sizing, reached))

@@ -54,6 +54,17 @@ func TestUndersizedRunDoesNotBlameTheServer(t *testing.T) {
 	}
 }
 
+// The shortest case of investigate/length was a FAULT of the server.
+func TestAllowedUndersizedRunIsOnlyAWarning(t *testing.T) {
+	j := &judgement{Plan: resolved(t, workload.Case{Batch: 64, Payload: 4096})}
+	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 33e6, PeakBacklogBytes: 12e6, WindowNs: 14e7}}
+	j.Sizes.Total, j.Sizes.AllowUndersized = 8192, true
+	j.judgeSize(r, j.Sizing(nil), 8192)
+	if r.SetFindings(j.Findings); len(r.Reasons) > 0 || len(r.Warnings) != 1 {
+		t.Errorf("reasons %q and warnings %q, want only the warning that it is undersized", r.Reasons, r.Warnings)
+	}
+}
+
 // A user who wanted 1000 messages was told only to send a million.
 func TestUndersizedRunNamesTheLoadsForFewMessages(t *testing.T) {
 	loads := regexp.MustCompile(`--rate|--burst \d+`)

@@ -21,7 +21,7 @@ SESSION@ARM names one arm of a matrix ab.
 analysis explain --slow [SESSION] compares the slow trials of each case with the fast ones.
 
 analysis explain SESSION answers the questions of a grid, if the session's grid has any, as the
-grids under investigate/ do.
+grids under investigate/ do. Otherwise it says how the result depends on each factor of --set.
 
 analysis explain RUN says what happened in one run: its episodes with their causes, its drift, and
 the context switches of each process. For any other session it takes the run with the worst

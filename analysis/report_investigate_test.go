@@ -18,9 +18,12 @@ import (
 )
 
 // gridSession writes a session of a built-in grid. bytes gives the rate of a trial in bytes, as a share of 250 MB/s.
-func gridSession(t *testing.T, root, name string, bytes func(cell, trial int) float64) (dir string) {
+func gridSession(t *testing.T, root, name string, bytes func(cell, trial int) float64, set ...string) (dir string) {
 	t.Helper()
 	g, err := presets.Grid(name)
+	if err == nil {
+		err = g.Select(set, nil)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +32,14 @@ func gridSession(t *testing.T, root, name string, bytes func(cell, trial int) fl
 		s.cases, s.names = append(s.cases, c.Case), append(s.names, c.Name)
 	}
 	s.speed = func(cell, trial int) float64 { return 2500 / float64(s.cases[cell].Payload) * bytes(cell, trial) }
-	s.edit = func(r *runrecord.Record, cell, _ int) { r.Case.Key = g.Cells[cell].Key() } // which has the sizes that vary
+	s.edit = func(r *runrecord.Record, cell, trial int) {
+		r.Case.Key = g.Cells[cell].Key() // which has the sizes that vary
+
+		// Two CPUs are busy in the kernel at any rate, and the buffers hold little.
+		r.CostNs = new(int64(r.DeliveredBytes() / (250e6 * bytes(cell, trial)) * 1e9))
+		r.Processes = []runrecord.Process{{Name: "broker", UserNs: new(int64(0)), SystemNs: new(2 * *r.CostNs)}}
+		r.Rates.RunBytes, r.Rates.PeakBacklogBytes = 100e6, 1e6
+	}
 	dir = s.write(t, root)
 	stored, err := store.ReadSession(dir)
 	if err != nil {
@@ -78,9 +88,9 @@ func TestReportOfAnInvestigation(t *testing.T) {
 		{"payload", []float64{0.98, 1, 1.01, 1, 0.99}, 0.08, 1, "The limit is per byte, not per message."},
 		{"payload", []float64{0.98, 1, 1.01, 1, 0.99}, 0.5, 1, "The trials leave the question open."},
 		{"payload", []float64{0.7, 0.8, 0.9, 1, 1}, 0.02, 1, "Each message costs something, however small it is."},
-		{"length", []float64{1.5, 1.1, 1, 1}, 0.02, 1, "The short runs only measured how fast buffers fill."},
+		{"length", []float64{1.5, 1.1, 1, 1}, 0.02, 1, "The delivered rate falls with total."},
 		{"batches", []float64{0.1, 0.3, 0.7, 1, 1, 0.3, 0.3, 0.3}, 0.02, 2,
-			"Most of the cost is per batch, not per message. The size of the broker's frames is not the limit."},
+			"Each batch costs something, however small it is. The size of the broker's frames is not the limit."},
 		{"packets", []float64{1, 1, 1, 0.45, 0.8, 1}, 0.08, 2, "System calls are a large part of the cost. The trials leave 1 question open."},
 		{"publishers", []float64{1, 1, 1, 1, 0.85, 0.8}, 0.02, 2, "One publisher is enough. Further connections only cost processor time."},
 		{"queues", []float64{0.6, 0.8, 1, 0.9, 0.7, 1, 1, 1}, 0.02, 2,
@@ -107,6 +117,46 @@ func TestReportOfAnInvestigation(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A session of an older release has the same questions in its grid file, with conclusions that need no evidence.
+func TestStoredCausesNeedEvidenceToo(t *testing.T) {
+	dir := gridSession(t, t.TempDir(), "investigate/length", func(cell, trial int) float64 { return 2 - 0.3*float64(cell) + 0.01*float64(trial) })
+	g, err := presets.Grid("investigate/length")
+	if err != nil {
+		t.Fatal(err)
+	}
+	g.Questions[0].Evidence = nil
+	text, err := json.Marshal(g)
+	if err == nil {
+		err = os.WriteFile(filepath.Join(dir, store.GridFile), text, 0o644)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := explanationOf(t, dir); !strings.Contains(got, "The records do not show why") || strings.Contains(got, "buffers fill") {
+		t.Errorf("want no cause: %s", got)
+	}
+}
+
+// The explanation of a session with --set once described its last trial.
+func TestExplainAnswersForTheVariedFactor(t *testing.T) {
+	dir := gridSession(t, t.TempDir(), "investigate/payload", func(cell, trial int) float64 { return 1 + float64(cell) + 0.01*float64(trial) },
+		"size=4KiB", "publishers=1,2")
+	const want = "Does the result depend on publishers? delivered rises by"
+	if got := explanationOf(t, dir); !strings.HasPrefix(got, want) {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// explanationOf returns what analysis explain says about a session, in one line.
+func explanationOf(t *testing.T, dir string) string {
+	t.Helper()
+	var stdout, stderr strings.Builder
+	if code := run([]string{"explain", dir}, &stdout, &stderr); code != 0 {
+		t.Fatalf("exit code %d: %s", code, &stderr)
+	}
+	return strings.Join(strings.Fields(stdout.String()), " ")
 }
 
 // A named level that sets the payload once became a line of its own, with a single point.

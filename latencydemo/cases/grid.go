@@ -11,6 +11,9 @@ type DurationModel = grid.DurationModel
 // Question is what a grid asks about one factor, with an answer for each Trend.
 type Question = grid.Question
 
+// Evidence is what the records must show before a Question draws a conclusion.
+type Evidence = grid.Evidence
+
 // Trend is the shape of a metric over the levels of a factor.
 type Trend = grid.Trend
 

@@ -8,7 +8,7 @@ blocks:
       batch: [1, 4, 16, 64, 256]
     answers:
       flat: batches bring nothing here
-      rises: most of the cost is per batch, not per message
+      rises: {if: cpu, then: "each batch costs something, however small it is"}
       peaks: batches beyond the best size bring nothing more
   - why: Does the rate depend on how many bytes the broker joins for a subscriber?
     base: {payload: 256, batch: 4, load: flood}
@@ -16,5 +16,5 @@ blocks:
       broker.event_batch_max_bytes: [1KiB, 8KiB, 64KiB]
     answers:
       flat: the size of the broker's frames is not the limit
-      rises: the cost of a frame is the limit
-      falls: the broker waits too long for further messages
+      rises: {if: cpu, then: "each frame costs something, however small it is"}
+      falls: {if: idle, then: the broker waits too long for further messages}

@@ -9,5 +9,5 @@ blocks:
       total: [8192, 65536, 262144, 1048576]
     answers:
       flat: these runs are long enough
-      falls: the short runs only measured how fast buffers fill
-      rises: the short runs also measured how the connection begins
+      falls: {if: buffers, then: the short runs only measured how fast buffers fill}
+      rises: {if: cwnd, then: the short runs also measured how the connection begins}

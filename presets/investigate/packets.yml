@@ -13,11 +13,11 @@ blocks:
       transport.packet_size: [1200, 1320, 1452]
     answers:
       flat: the size of the packets is not the limit
-      rises: each packet costs something, however small it is
+      rises: {if: cpu, then: "each packet costs something, however small it is"}
   - why: Does the rate depend on how many packets the kernel gets at once?
     base: {payload: 4096, batch: 64}
     factors:
       offload: [none, send, both]
     answers:
       flat: system calls are not the limit
-      rises: system calls are a large part of the cost
+      rises: {if: kernel, then: system calls are a large part of the cost}

@@ -14,5 +14,5 @@ blocks:
       size: [2KiB, 4KiB, 8KiB, 16KiB, 32KiB]
     answers:
       flat: the limit is per byte, not per message
-      rises: each message costs something, however small it is
-      falls: large messages cost more than their bytes
+      rises: {if: cpu, then: "each message costs something, however small it is"}
+      falls: {if: cpu, then: large messages cost more than their bytes}

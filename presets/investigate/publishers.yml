@@ -8,13 +8,13 @@ blocks:
       publishers: [1, 2, 4]
     answers:
       flat: one publisher is enough
-      rises: a single publisher is the limit
-      falls: publishers get in each other's way
+      rises: {if: idle, then: a single publisher is the limit}
+      falls: {if: cpu, then: "publishers get in each other's way"}
   - why: Does the rate depend on how many connections eight publishers use?
     base: {payload: 1024, batch: 64, publishers: 8, streams: 8, pub_streams_per_conn: 2}
     factors:
       pub_conns: [1, 2, 4]
     answers:
       flat: a single connection is not the limit
-      rises: a single connection is the limit
-      falls: further connections only cost processor time
+      rises: {if: idle, then: a single connection is the limit}
+      falls: {if: cpu, then: further connections only cost processor time}

@@ -9,13 +9,13 @@ blocks:
       client.publish_inflight_bytes: [256KiB, 512KiB, 1MiB, 4MiB, 16MiB]
     answers:
       flat: the client's queue is not the limit
-      rises: a short queue in the client lets the broker wait
-      falls: a long queue in the client costs more than it brings
+      rises: {if: idle, then: a short queue in the client lets the broker wait}
+      falls: {if: cpu, then: a long queue in the client costs more than it brings}
   - why: Does the rate depend on how many batches wait for a subscriber?
     base: {payload: 1024, batch: 16}
     factors:
       broker.subscriber_queue_capacity: [4, 32, 256]
     answers:
       flat: the subscriber's queue is not the limit
-      rises: a short queue lets the subscriber wait
-      falls: a long queue for a subscriber costs more than it brings
+      rises: {if: idle, then: a short queue lets the subscriber wait}
+      falls: {if: cpu, then: a long queue for a subscriber costs more than it brings}

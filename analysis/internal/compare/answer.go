@@ -71,6 +71,11 @@ func answerQuestion(q grid.Question, session Side, rounds *effect.Rounds) Answer
 		a.Text = fmt.Sprintf("not judged: at %s, %s", a.describe(&a.Levels[i]), bycase.MarkObscured.Words())
 		return a
 	}
+	if i := slices.IndexFunc(a.Levels, func(l AnswerLevel) bool { return l.Figure.Metric != a.Metric }); i >= 0 {
+		a.Text = fmt.Sprintf("not judged: the result is the %s at %s=%s, and the %s at %s=%s", a.Levels[i].Figure.Metric.Info().PlainName,
+			q.Factor, a.Levels[i].Name, a.Metric.Info().PlainName, q.Factor, a.Levels[len(a.Levels)-1].Name)
+		return a
+	}
 	e := extremesOf(a.Levels)
 	a.Trend = a.classify(e)
 	a.Unequal = a.unequalPromises()
@@ -105,7 +110,8 @@ func (a *Answer) Finding() string {
 		grid.Peaks: "is highest at " + factor + "=" + e.highest.Name,
 		grid.Dips:  "is lowest at " + factor + "=" + e.lowest.Name,
 	}[a.Trend]
-	finding := cmp.Or(a.Question.Answers[a.Trend], "the "+a.Metric.Info().PlainName+" "+trend)
+	conclusion, _ := a.conclude(e)
+	finding := cmp.Or(conclusion, "the "+a.Metric.Info().PlainName+" "+trend)
 	if a.Unequal != "" {
 		finding += runrecord.UnequalSuffix
 	}
@@ -215,10 +221,8 @@ func (a *Answer) sentence(e extremes) string {
 	if a.Trend == grid.Unclear {
 		return text + ": measure it again with more --trials"
 	}
-	if conclusion := a.Question.Answers[a.Trend]; conclusion != "" {
-		text += ", so " + conclusion
-	}
-	return text
+	_, conclusion := a.conclude(e)
+	return text + conclusion
 }
 
 // trendText says what the metric does, as "rises by 52 % from ... to ...".

@@ -13,6 +13,7 @@ import (
 	"felix/analysis/internal/load"
 	"felix/internal/plan/grid"
 	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
 	"felix/internal/show/display"
 	"felix/internal/show/markup"
 )
@@ -24,19 +25,26 @@ import (
 // factor is called a level.
 type answers []compare.Answer
 
-// AnswerGrid answers the grid questions of the named session. It returns nil answers and no error if
-// there is nothing to answer: the session has no questions, or name does not identify one session.
+// AnswerGrid answers the grid questions of the named session, or else says how its result depends on the factors that were
+// varied. It returns nil answers and no error if there is nothing to answer, or if name does not identify one session.
 func AnswerGrid(resultsDir, name string, say load.Say) (answers, error) {
 	found, err := load.Find(resultsDir, name, load.SayNothing) // warnings about other sessions do not matter here
 	if err != nil {
 		return nil, nil // the caller falls back to another explanation, which reports the bad name
 	}
-	return AnswerFound(name, found, say)
+	if all, err := AnswerFound(name, found, say); all != nil || err != nil {
+		return all, err
+	}
+	return answer(name, found, input.GridSweeps, say)
 }
 
-// AnswerFound is AnswerGrid for a session that has been found.
+// AnswerFound answers the questions that the grid of a session asks itself.
 func AnswerFound(name string, found load.Found, say load.Say) (answers, error) {
-	questions, err := input.GridQuestions(found.Session)
+	return answer(name, found, input.GridQuestions, say)
+}
+
+func answer(name string, found load.Found, ask func(*store.Session) ([]grid.Question, error), say load.Say) (answers, error) {
+	questions, err := ask(found.Session)
 	if err != nil {
 		return nil, fmt.Errorf("read the grid of the session: %w", err)
 	}

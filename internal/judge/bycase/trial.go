@@ -53,6 +53,7 @@ type Trial struct {
 	LeastShare, MostShare float64
 
 	Bottleneck *runrecord.Bottleneck // may be nil
+	Clues      Clues
 
 	percentiles map[runrecord.Metric]float64 // see Grouper.Percentiles
 
@@ -111,6 +112,7 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		WakeNs:       optional.OrZero(r.Host.WakeNs),
 
 		Bottleneck:     r.Bottleneck,
+		Clues:          cluesOf(r),
 		Values:         r.Values(),
 		obscured:       obscuredMetrics(r, g.Percentiles),
 		DroppedShare:   droppedShare(&r.Counts),

@@ -27,6 +27,8 @@ type Grid struct {
 	Questions []Question `json:"questions,omitempty"`
 	// Investigation is nil unless the file has suspects.
 	Investigation *Investigation `json:"investigation,omitempty"`
+	// Sweeps ask how the result depends on each factor that the user has varied. They stand in if there are no Questions.
+	Sweeps []Question `json:"sweeps,omitempty"`
 	// LeftOut holds a reason for each case that has no meaning against the user's server. See Against.
 	LeftOut []string `json:"left_out,omitempty"`
 	// IfInstalled asks to leave out the systems whose servers are not installed. See Without.
@@ -63,7 +65,7 @@ func (g *Grid) build() error {
 		}
 	}
 	g.Digest = Digest(g.Cells)
-	g.Questions = g.questions()
+	g.Questions, g.Sweeps = g.questions(), g.sweeps()
 	return nil
 }
 
@@ -92,7 +94,7 @@ func (g *Grid) changeCases(change func(*workload.Case)) (changed bool) {
 	// The digest and the questions contain the keys of the cases, which may have changed.
 	g.Digest = Digest(g.Cells)
 	if g.spec != nil {
-		g.Questions = g.questions()
+		g.Questions, g.Sweeps = g.questions(), g.sweeps()
 	}
 	return changed
 }

@@ -238,8 +238,9 @@ type blockSpec struct {
 	factors []factorSpec   // those of `base`, then those of `factors`
 
 	// A block can ask a question about one of its factors.
-	answers     map[Trend]string // the conclusion to draw from each trend in the results
-	askedFactor string           // the factor that the answers are about
+	answers     map[Trend]string   // the conclusion to draw from each trend in the results
+	evidence    map[Trend]Evidence // what some of these conclusions need besides
+	askedFactor string             // the factor that the answers are about
 }
 
 // factorSpec is one factor of a block, with its levels.
@@ -248,6 +249,7 @@ type factorSpec struct {
 	levels    []string          // as spelled in the file
 	spellings map[string]string // canonical spelling -> spelling in the file
 	where     string            // position for errors: "file:line", or the --set flag
+	bySet     bool              // the levels are those of a --set flag
 }
 
 // The two keys of a block that list factors.
@@ -284,7 +286,7 @@ func (d document) parseBlock(n *yaml.Node, gridSizes workload.Sizes, valid Level
 		case "sizes":
 			b.sizes, err = d.sizes(e.value, gridSizes)
 		case "answers":
-			b.answers, err = d.answers(e)
+			b.answers, b.evidence, err = d.answers(e)
 		}
 		if err != nil {
 			return blockSpec{}, err

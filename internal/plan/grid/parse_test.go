@@ -147,6 +147,8 @@ func TestGridErrors(t *testing.T) {
 		{"no mapping", "- 1", []string{"g.yml:1:", "mapping"}},
 		{"an answer to nothing", "why: w\nblocks:\n  - why: q\n    base: {payload: 64}\n    answers: {flat: f}", []string{"g.yml:3:", "varies 0 factors"}},
 		{"an answer to two questions", "why: w\nblocks:\n  - why: q\n    factors: {payload: [64, 128], batch: [2, 4]}\n    answers: {flat: f}", []string{"g.yml:3:", "varies 2 factors"}},
+		{"unknown evidence", "why: w\nblocks:\n  - why: q\n    factors: {payload: [64, 128]}\n    answers: {rises: {if: luck, then: f}}", []string{"g.yml:5:", "{if: EVIDENCE"}},
+		{"evidence for no change", "why: w\nblocks:\n  - why: q\n    factors: {payload: [64, 128]}\n    answers: {flat: {if: cpu, then: f}}", []string{"g.yml:5:", "no difference"}},
 		{"an unknown trend", "why: w\nblocks:\n  - why: q\n    factors: {payload: [64, 128]}\n    answers: {rise: f}", []string{"g.yml:5:", "rise", "nearest: rises"}},
 		{"far too many cases", "why: w\nblocks:\n  - factors: {payload: [" + numbers(200) + "], batch: [" + numbers(200) + "]}", []string{"g.yml:3:", "more than 10000 cases"}},
 	} {

@@ -71,7 +71,7 @@ func (s *gridSpec) withSetFlag(arg string) (*gridSpec, error) {
 	if err != nil {
 		return nil, flagError(flag, err)
 	}
-	factor := factorSpec{name: name, where: flag}
+	factor := factorSpec{name: name, where: flag, bySet: true}
 	for _, level := range levels {
 		if err := cmp.Or(s.levels.check(name, level), factor.add(level, s.levels)); err != nil {
 			return nil, flagError(flag, err)

@@ -94,6 +94,27 @@ func TestSetLeavesOutQuestions(t *testing.T) {
 	}
 }
 
+func TestSetAsksAboutItsFactors(t *testing.T) {
+	for set, want := range map[string][]string{
+		"acks=none":         {"Does the result depend on batch? 2 4"},
+		"batch=8":           nil,
+		"batch=8 procs=1,2": {"Does the result depend on procs? 1 2"},
+		"procs=1,2":         {"Does the result depend on procs, at batch=2? 1 2", "Does the result depend on procs, at batch=4? 1 2"},
+	} {
+		g := parse(t, "why: w\nblocks:\n  - base: {payload: 64}\n    factors: {batch: [2, 4]}")
+		if err := g.Select(strings.Fields(set), nil); err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, q := range g.Sweeps {
+			got = append(got, q.Text+" "+strings.Join(q.Levels, " "))
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("--set %s (-want +got):\n%s", set, diff)
+		}
+	}
+}
+
 // A later set does not bring back cases that an only has excluded.
 func TestSetAfterOnly(t *testing.T) {
 	g := parse(t, example)

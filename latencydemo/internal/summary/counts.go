@@ -5,8 +5,8 @@ import (
 	"math"
 	"strings"
 
-	"felix/internal/plan/runsize"
 	"felix/internal/plan/levels"
+	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"

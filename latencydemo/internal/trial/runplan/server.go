@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"felix/internal/machine/netstat"
 	"felix/internal/cli"
+	"felix/internal/machine/netstat"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/secret"

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"felix/internal/testkit/racetest"
@@ -36,14 +37,15 @@ investigation:
 	_, stdout, _ = b.run("--resume", dir, "--trials", "2")
 	wantMatch(t, stdout, `\ntracing +trace_every=0 +[\d.]+ +- +2  open\n`)
 
-	if out, err := exec.CommandContext(t.Context(), racetest.Command(t, "analysis"), "report", dir).CombinedOutput(); err != nil {
+	out, err := exec.CommandContext(t.Context(), racetest.Command(t, "analysis"), "report", dir).CombinedOutput()
+	if err != nil || strings.Contains(string(out), "no record of") { // of the suspects that were left out
 		t.Fatalf("analysis report: %v\n%s", err, out)
 	}
 	page, err := os.ReadFile(filepath.Join(dir, "report.html"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantMatch(t, string(page), `(?s)<h1[^>]*>No lever so far.*data-kind="suspects".*<td>without transport.gso=off</td>`)
+	wantMatch(t, string(page), `(?s)<h1[^>]*>No lever so far.*data-kind="suspects".*<td>without transport.gso=off</td>.*up to 2 of each suspect`)
 }
 
 func TestInvestigationRefusesWhatItCannotDo(t *testing.T) {

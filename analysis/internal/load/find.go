@@ -113,7 +113,7 @@ func describePlan(s *store.Session) string {
 		return fmt.Sprintf("kind %s", s.Kind)
 	}
 	plan := fmt.Sprintf("grid %s, %s", s.Grid.Name, phrase.Count(len(s.Grid.Cases), "case"))
-	if s.Trials != nil {
+	if s.Trials != nil && !s.Grid.Adaptive {
 		plan += " x " + phrase.Count(*s.Trials, "trial")
 	}
 	return plan

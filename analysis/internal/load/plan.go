@@ -47,7 +47,7 @@ func (p *PlanCheck) Add(r *Record) {
 // which cases have no record at all. It ignores sessions without a plan.
 func (p *PlanCheck) Report(sessions []*store.Session, say Say) {
 	for _, s := range sessions {
-		hasPlan := s.Grid != nil && s.Trials != nil
+		hasPlan := s.Grid != nil && s.Trials != nil && !s.Grid.Adaptive
 		if hasPlan {
 			p.reportSession(s, say)
 		}

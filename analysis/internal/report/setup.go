@@ -90,7 +90,8 @@ func trialsPerCellText(s *store.Session) string {
 	if s.Trials == nil {
 		return ""
 	}
-	return fmt.Sprintf("%d of each case, each in a fresh process", *s.Trials)
+	most := phrase.Either(s.Grid != nil && s.Grid.Adaptive, "up to %d of each suspect", "%d of each case")
+	return fmt.Sprintf(most, *s.Trials) + ", each in a fresh process"
 }
 
 // commandLines returns the shell commands that started the sessions, one per line.

@@ -154,6 +154,8 @@ type SessionGrid struct {
 	Digest string        `json:"digest"` // SHA-256 of the cases and their trial lengths, with defaults filled in
 	Why    string        `json:"why"`    // purpose of the grid
 	Cases  []SessionCase `json:"cells"`  // in the grid's order
+	// Adaptive says that the results decide how many trials a case gets, so that Session.Trials is only the most.
+	Adaptive bool `json:"adaptive,omitempty"`
 }
 
 // SessionCase maps the name of a case to its key.

@@ -168,7 +168,7 @@ func (v investigation) addCase(c workload.PlannedCase) bool {
 		v.Logf("the levers are not measured together: %v", err)
 		return false
 	}
-	s.Stored.Grid = cmd.SessionGrid(v.grid.Name, v.grid.Why, s.Arms)
+	s.Stored.Grid.Cases = append(s.Stored.Grid.Cases, store.SessionCase{Name: c.Name, Key: c.Key()})
 	s.FailOn(errors.Join(cmd.WriteJSON(s.Stored.Dir, store.GridFile, v.grid), store.WriteSession(s.Stored.Dir, s.Stored)))
 	return true
 }

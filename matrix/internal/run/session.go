@@ -169,6 +169,7 @@ func (r *runner) createSession() error {
 		return err
 	}
 	r.session.Stored.Grid = cmd.SessionGrid(r.grid.Name, r.grid.Why, r.session.Arms)
+	r.session.Stored.Grid.Adaptive = r.investigates()
 	return r.session.Begin(a.Build)
 }
 

@@ -151,7 +151,7 @@ func withSessionsHint(err error) error {
 
 // plannedTrials returns the number of trials planned for the whole session, or 0 if it has no plan.
 func plannedTrials(s *store.Session) int {
-	if s.Grid == nil || s.Trials == nil {
+	if s.Grid == nil || s.Trials == nil || s.Grid.Adaptive {
 		return 0
 	}
 	return *s.Trials * len(s.Grid.Cases)

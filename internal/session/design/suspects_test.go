@@ -236,18 +236,21 @@ func TestSuspectsEndWithoutAValidCase(t *testing.T) {
 func TestEqualSuspectsAreNoLevers(t *testing.T) {
 	racetest.Only(t, racetest.Simulations)
 	const investigations = 20
-	for _, world := range []laboratory{{noise: 0.05}, {noise: 0.15}, {noise: 0.05, moody: true}} {
-		fooled := 0
-		for seed := range uint64(investigations) {
-			l := world
-			l.open(t, seed)
-			if r := l.run(l.arm.Grid.Investigation.Budget); len(r.With(suspect.Lever)) > 0 {
-				fooled++
+	for name, world := range map[string]laboratory{"calm": {noise: 0.05}, "noisy": {noise: 0.15}, "moody": {noise: 0.05, moody: true}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			fooled := 0
+			for seed := range uint64(investigations) {
+				l := world
+				l.open(t, seed)
+				if r := l.run(l.arm.Grid.Investigation.Budget); len(r.With(suspect.Lever)) > 0 {
+					fooled++
+				}
 			}
-		}
-		t.Logf("noise %v, moody %v: %d of %d find a lever", world.noise, world.moody, fooled, investigations)
-		if fooled > investigations/10 {
-			t.Error("want at most one of ten")
-		}
+			t.Logf("%d of %d find a lever", fooled, investigations)
+			if fooled > investigations/10 {
+				t.Error("want at most one of ten")
+			}
+		})
 	}
 }

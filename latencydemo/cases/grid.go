@@ -14,6 +14,21 @@ type Question = grid.Question
 // Evidence is what the records must show before a Question draws a conclusion.
 type Evidence = grid.Evidence
 
+// The kinds of Evidence.
+const (
+	EvidenceCPU     Evidence = grid.EvidenceCPU
+	EvidenceKernel  Evidence = grid.EvidenceKernel
+	EvidenceIdle    Evidence = grid.EvidenceIdle
+	EvidenceCwnd    Evidence = grid.EvidenceCwnd
+	EvidenceBuffers Evidence = grid.EvidenceBuffers
+)
+
+// Investigation says how the cells of a Grid serve the search for what holds one case back.
+type Investigation = grid.Investigation
+
+// Suspect is one change of the case of an Investigation.
+type Suspect = grid.Suspect
+
 // Trend is the shape of a metric over the levels of a factor.
 type Trend = grid.Trend
 

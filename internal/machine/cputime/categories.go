@@ -199,7 +199,8 @@ var packageGroups = []struct {
 	{"felix/internal/felix/wire", Wire},
 	{"felix/internal/felix/rawcall", noGroup}, // attributed to its caller
 	{"felix/internal/felix/fifo", noGroup},    // attributed to its caller, the broker or the client
-	{"felix/internal/small/enum", noGroup},    // likewise
+	{"felix/internal/felix/lag", noGroup},     // likewise
+	{"felix/internal/small/enum", noGroup},
 	{"felix/internal/small/optional", noGroup},
 	{"felix/internal/small/phrase", noGroup},
 	// Stored profiles have the former paths of these.

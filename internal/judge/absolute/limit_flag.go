@@ -64,14 +64,14 @@ func (l *Limit) misfit(c *runrecord.Case) error {
 	messages, bytes := c.RateMetrics()
 	isAck, isEndToEnd := l.Metric == runrecord.AckP50, info.Percentile > 0 && !info.OfAcks
 	timed := isAck && c.Acks != workload.AcksNone || isEndToEnd && !c.RunKind().End.Untimed
+	refusal := workload.Refuses(&c.Case, workload.UseLatencyLimit)
 	switch {
 	case !l.Selects(c):
 		return cli.Usagef("the case is "+c.Key, "--limit %s: it is meant for another case", l.Text)
 	case l.RuledOut(c) != "":
 		return cli.Usagef("raise --rate, or use --rate max", "--limit %s does not apply: %s", l.Text, l.RuledOut(c))
-	case (isAck || isEndToEnd) && c.Ramp > 0:
-		return cli.Usagef("leave --ramp out; latencydemo capacity finds the highest rate that keeps a limit",
-			"--limit %s: a ramp fills the queues on purpose, so it has no latency", l.Text)
+	case (isAck || isEndToEnd) && refusal != nil:
+		return cli.Usagef(refusal.Hint, "--limit %s: %s", l.Text, refusal.Text)
 	case (isAck || isEndToEnd) && c.LatencyKind() != workload.KindLatency:
 		throughput := phrase.Either(c.RunKind().OnlyDrain, runrecord.DrainBytesPerSec.Label(), bytes.Label())
 		return cli.Usagef(fmt.Sprintf("add --rate, or limit the throughput, as '%s > 100MB/s'", throughput),

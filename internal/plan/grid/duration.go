@@ -204,12 +204,9 @@ func setupSeconds(c *workload.PlannedCase) float64 {
 
 // ConnectTime estimates the part of a trial in which the clients of c connect and disconnect.
 func ConnectTime(c *workload.Case) time.Duration {
-	conns, each := (c.PubConns+c.SubConns)*c.TenantCount(), tcpConnTime
+	conns, each := (c.PubConns+c.SubConns)*c.TenantCount()+workload.CrowdConnsAtStart(c), tcpConnTime
 	if c.System == workload.SystemFelix {
 		each = connTime
-	}
-	if c.ConnectRate == 0 { // otherwise they connect during the measurement
-		conns += c.IdleConns
 	}
 	return time.Duration(min(conns, fewConns))*connTime + time.Duration(max(0, conns-fewConns))*each
 }
@@ -235,7 +232,7 @@ func (m *DurationModel) publishSeconds(c *workload.PlannedCase) float64 {
 		return length(&c.Case, c.Sizes.Duration).Seconds()
 	case c.Case.Burst > 0:
 		return float64(c.Case.Burst) / rate
-	case c.Case.Ramp > 0:
+	case workload.Has(&c.Case, workload.PlannedOverrun):
 		return rampSeconds(c)
 	case c.Sizes.Total > 0 && duration > 0: // whichever ends first
 		return min(float64(c.Sizes.Total)/rate, duration.Seconds())
@@ -347,8 +344,9 @@ func messagesPerSec(c *workload.Case) float64 {
 	cpuLimit := 1 / (publishCost + fanout*deliverCost)
 	linkLimit := runsize.LinkBytesPerSec(c) / float64(c.MessageBytes())
 	capacity := min(cpuLimit, linkLimit)
-	if work := c.WorkCapacity(); work > 0 && (c.Load == workload.LoadSaturate || c.Load == workload.LoadClosed && c.Reply) {
-		capacity = min(capacity, work) // these publishers wait for the subscribers
+	waitsForSubscribers := c.Load == workload.LoadSaturate || c.Load == workload.LoadClosed && workload.Has(c, workload.PublishingSubscribers)
+	if work := c.WorkCapacity(); work > 0 && waitsForSubscribers {
+		capacity = min(capacity, work)
 	}
 
 	switch c.Load {

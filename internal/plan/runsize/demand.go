@@ -18,26 +18,15 @@ func DemandOf(c *workload.Case) Demand {
 	if conns := c.SubConns * c.TenantCount(); conns > 0 {
 		d.SubscriptionsPerConn = (c.Subscribers() + conns - 1) / conns
 	}
-	if c.Reply { // even a protocol with replies may need the second stream on some servers
+	if workload.Has(c, workload.PublishingSubscribers) { // even a protocol with replies may need the second stream on some servers
 		back := c.WayBack()
 		d.Conns += back.PubConns + back.SubConns
 	}
-	if c.Fault.Planned() { // a client may be back before the server has noticed that it was gone
+	if workload.Has(c, workload.PlannedOutage) { // a client may be back before the server has noticed that it was gone
 		d.Conns, d.ReadersPerStream = 2*d.Conns, 2*d.ReadersPerStream
 	}
-	d.Conns += mostOfCrowd(c) + own
+	d.Conns += workload.MostCrowdConns(c) + own
 	d.ReadersPerStream += own
 	d.Files = d.Conns + c.Groups() + (c.AllStreams()+c.ReplyStreams())*c.PartitionCount()
 	return d
-}
-
-// mostOfCrowd returns how many connections the crowd of c can have at once.
-func mostOfCrowd(c *workload.Case) int {
-	switch {
-	case c.ConnectRate > 0 && c.IdleConns == 0: // the duration decides
-		return workload.MaxClients
-	case c.Churn > 0:
-		return c.IdleConns + workload.MaxUnderWay
-	}
-	return c.IdleConns
 }

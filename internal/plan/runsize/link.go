@@ -39,7 +39,7 @@ func FloodLead(c *workload.Case) workload.Lead {
 		leastBatches = 2 // one for each hop
 	)
 	onlyMeasuresRate := c.MeasuresThroughput() && c.Policy == workload.PolicyLossless && len(c.Slow) == 0 && c.Stall.Until() == 0
-	if c.Load != workload.LoadFlood || !onlyMeasuresRate || c.Alone() {
+	if c.Load != workload.LoadFlood || !onlyMeasuresRate || workload.Has(c, workload.NoDeliveries) {
 		return 0
 	}
 	bytesPerSec := LinkBytesPerSec(c)

@@ -33,7 +33,7 @@ type Sizing struct {
 
 // For returns s as it holds for c. Publishers without subscribers are bounded by their acks, if they get any.
 func (s Sizing) For(c *workload.Case) Sizing {
-	if c.Alone() {
+	if workload.Has(c, workload.NoDeliveries) {
 		s.Alone, s.Saturating = true, !c.OnlyWrites()
 	}
 	return s

@@ -2,9 +2,10 @@ package workload
 
 // AloneRun has publishers and no subscribers.
 var AloneRun = &RunKind{
-	Name:  "publishing alone",
-	Joins: true,
-	has:   (*Case).Alone,
+	Name:       "publishing alone",
+	Joins:      true,
+	properties: NoDeliveries | EndAtPublishers,
+	has:        (*Case).Alone,
 	excludes: []exclusion{
 		{[]string{ProbeWord}, "", "%s measures deliveries, and --fanout 0 has none"},
 		{

@@ -15,9 +15,10 @@ import (
 
 // BacklogRun pauses its subscribers, and measures how they catch up.
 var BacklogRun = &RunKind{
-	Name:     "backlog",
-	has:      func(c *Case) bool { return c.Backlog != 0 },
-	excludes: []exclusion{{[]string{"ramp"}, "backlog", "cannot be used with %s: subscribers catch up with a constant --rate"}},
+	Name:       "backlog",
+	properties: RateResult | PlannedPileUp | PausedSubscribers,
+	has:        func(c *Case) bool { return c.Backlog != 0 },
+	excludes:   []exclusion{{[]string{"ramp"}, "backlog", "cannot be used with %s: subscribers catch up with a constant --rate"}},
 	refuses: map[Use]Refusal{
 		UseTotal: {
 			"--backlog cannot be used with --total: the run ends when the subscribers have caught up",
@@ -26,8 +27,7 @@ var BacklogRun = &RunKind{
 		UseReconnecting: {Text: "an outage would pass for a slow drain"},
 		UseCanary:       {"it slows publishers, not the drain", "leave --canary out"},
 	},
-	check:        checkBacklog,
-	measuresRate: true,
+	check: checkBacklog,
 	Length: func(c *Case, duration time.Duration) time.Duration {
 		return LeadInOf(duration) + 2*c.Backlog.FillTime(c) // assuming that the drain takes as long as the fill
 	},
@@ -146,9 +146,10 @@ func checkBacklog(c *Case) error {
 
 // ConsumeRun fills the store while its subscribers pause, stops publishing, and measures only how they read.
 var ConsumeRun = &RunKind{
-	Name:     "consuming alone",
-	has:      (*Case).ConsumesAlone,
-	excludes: []exclusion{{[]string{"burst", "stall", "slow", "lead"}, "backlog", "without --rate cannot be used with %s"}},
+	Name:       "consuming alone",
+	properties: RateResult | PreparatoryLoad | PlannedPileUp | PausedSubscribers,
+	has:        (*Case).ConsumesAlone,
+	excludes:   []exclusion{{[]string{"burst", "stall", "slow", "lead"}, "backlog", "without --rate cannot be used with %s"}},
 	refuses: map[Use]Refusal{
 		UseTotal:    {"--backlog cannot be used with --total: its size sets the number of messages", "leave --total out"},
 		UseDuration: {"--backlog without --rate has no --duration: the run ends when all is read", "leave --duration out, or give --rate"},
@@ -156,10 +157,9 @@ var ConsumeRun = &RunKind{
 		UseCanary:   {"it slows publishers, not the reading", "leave --canary out"},
 		UseCeiling:  {Text: "a probe stores nothing"},
 	},
-	resolve:      resolveConsuming,
-	check:        checkConsuming,
-	batchAcks:    AcksPerBatch,
-	measuresRate: true,
+	resolve:   resolveConsuming,
+	check:     checkConsuming,
+	batchAcks: AcksPerBatch,
 	Length: func(c *Case, _ time.Duration) time.Duration {
 		return c.Backlog.FillTime(c) * time.Duration(1+min(c.Fanout, mostReadersInEstimate))
 	},

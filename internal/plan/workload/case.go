@@ -175,7 +175,7 @@ func (c Case) LatencyKind() LatencyKind {
 // CanRunAbreast reports whether two trials of the case can publish on the same CPUs at the same time. At constant intervals, one of
 // them could always come just after the other.
 func (c Case) CanRunAbreast() bool {
-	steady := c.Load == LoadOpen && KindOf(&c) == LatencyRun && !c.Uneven() // bursts would take the CPUs from each other
+	steady := c.Load == LoadOpen && Has(&c, LatencyResult) && !Has(&c, VaryingRate) // bursts would take the CPUs from each other
 	return steady && c.Arrival == ArrivalPoisson && c.Topology != TopologyCluster
 }
 
@@ -196,7 +196,7 @@ func (c Case) Unpaced() bool { return c.Load == LoadFlood || c.Load == LoadSatur
 
 // MeasuresRate reports whether the main result of the case is a rate rather than a latency: the throughput,
 // with a Ramp the highest rate that the system can sustain, or with a Backlog the rate at which it drains.
-func (c Case) MeasuresRate() bool { return KindOf(&c).measuresRate }
+func (c Case) MeasuresRate() bool { return Has(&c, RateResult) }
 
 // Key returns a string that identifies a resolved case, for example
 //

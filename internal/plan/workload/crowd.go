@@ -22,18 +22,20 @@ var IdleRun = &RunKind{
 
 // ChurnRun lets clients come and go beside any load.
 var ChurnRun = &RunKind{
-	Name:     "churn",
-	Joins:    true,
-	has:      func(c *Case) bool { return c.Churn != 0 },
-	excludes: []exclusion{{unfitForCrowds, "churn", "cannot be used with %s"}},
-	refuses:  crowdRefusals,
-	check:    func(c *Case) error { return cmp.Or(checkCrowdRate("churn", c.Churn), checkCrowdTopology(c)) },
+	Name:       "churn",
+	Joins:      true,
+	properties: TimedConnects | PassingClients,
+	has:        func(c *Case) bool { return c.Churn != 0 },
+	excludes:   []exclusion{{unfitForCrowds, "churn", "cannot be used with %s"}},
+	refuses:    crowdRefusals,
+	check:      func(c *Case) error { return cmp.Or(checkCrowdRate("churn", c.Churn), checkCrowdTopology(c)) },
 }
 
 // ConnectRun opens the idle connections on a schedule, and measures their arrival. A light load runs beside it.
 var ConnectRun = &RunKind{
-	Name: "connecting",
-	has:  func(c *Case) bool { return c.ConnectRate != 0 },
+	Name:       "connecting",
+	properties: TimedConnects,
+	has:        func(c *Case) bool { return c.ConnectRate != 0 },
 	excludes: []exclusion{
 		{append([]string{"churn", "ramp", "backlog", "burst"}, unfitForCrowds...), "connect_rate", "cannot be used with %s"},
 	},
@@ -108,6 +110,25 @@ func (c Case) CrowdConns(duration time.Duration) int {
 	}
 	conns := math.Round(c.ConnectRate * cmp.Or(duration, connectingTime).Seconds())
 	return int(max(1, min(conns, math.MaxInt32)))
+}
+
+// CrowdConnsAtStart returns how many connections of the crowd are open before the warm-up. The others are made on a schedule.
+func CrowdConnsAtStart(c *Case) int {
+	if c.ConnectRate != 0 {
+		return 0
+	}
+	return c.IdleConns
+}
+
+// MostCrowdConns returns how many connections the crowd of c can have at once, whatever the --duration.
+func MostCrowdConns(c *Case) int {
+	switch {
+	case c.ConnectRate > 0 && c.IdleConns == 0: // the duration decides
+		return MaxClients
+	case c.Churn > 0:
+		return c.IdleConns + MaxUnderWay
+	}
+	return c.IdleConns
 }
 
 func resolveConnecting(c *Case) {

@@ -17,9 +17,10 @@ import (
 
 // FaultRun breaks its server, and measures how long the messages stop.
 var FaultRun = &RunKind{
-	Name:     "fault",
-	has:      func(c *Case) bool { return c.Fault.Planned() },
-	excludes: []exclusion{{[]string{ProbeWord, "ramp", "backlog", "burst"}, "fault", "cannot be used with %s"}},
+	Name:       "fault",
+	properties: PlannedOutage | LastingChange,
+	has:        func(c *Case) bool { return c.Fault.Planned() },
+	excludes:   []exclusion{{[]string{ProbeWord, "ramp", "backlog", "burst"}, "fault", "cannot be used with %s"}},
 	refuses: map[Use]Refusal{
 		UseTotal: {
 			"--fault cannot be used with --total: the run ends when messages flow again",

@@ -9,15 +9,16 @@ import (
 )
 
 // RunKind holds the rules of one kind of run: which cases have it, what it cannot be combined with, and how long it takes.
-// Package runrecord adds its results, and package trial its behaviour.
 //
-// This package must not import those, so each has a table of its own in a kind.go, with the kind as its key: the results, the hook
-// that sees each poll, what the clients do, and what goes into the record. Summaries, tables, charts and the gate know a kind only
-// through these rows. If one of them must treat a kind differently, the row gets a field that says how.
+// A layer that has code for single kinds, such as their results or what their clients do, has one table with the kind as its key,
+// and a row for every kind. All other code asks for a Property, or for a field of a row. If it must treat a kind differently and
+// finds neither, the rows get one that says how.
 type RunKind struct {
 	Name string // in exports
 	// Joins says that the kind changes a run of another kind. Of the kinds that do not, a case has exactly one, which leads.
 	Joins bool
+
+	properties Property // all that it has, joined with |
 
 	has       func(*Case) bool
 	excludes  []exclusion
@@ -27,7 +28,7 @@ type RunKind struct {
 	batchAcks Acks              // the default for batches of several messages; zero = none
 
 	// The rest counts only in the kind that leads.
-	measuresRate bool
+
 	// Length estimates the time of a measurement that only the kind's own course ends, given --duration or 0. It is nil if
 	// --total and --duration end it.
 	Length   func(c *Case, duration time.Duration) time.Duration
@@ -42,21 +43,25 @@ var RunKinds = []*RunKind{
 }
 
 // ThroughputRun publishes as fast as the system allows.
-var ThroughputRun = &RunKind{Name: "throughput", has: (*Case).MeasuresThroughput, measuresRate: true}
+var ThroughputRun = &RunKind{Name: "throughput", has: (*Case).MeasuresThroughput, properties: RateResult}
 
 // LatencyRun times the messages of any other load.
-var LatencyRun = &RunKind{Name: "latency", has: func(*Case) bool { return true }}
+var LatencyRun = &RunKind{Name: "latency", has: func(*Case) bool { return true }, properties: LatencyResult}
 
 // RampRun raises its rate until the system falls behind.
 var RampRun = &RunKind{
-	Name: "capacity",
-	has:  func(c *Case) bool { return c.Ramp > 0 },
+	Name:       "capacity",
+	properties: RateResult | VaryingRate | PlannedPileUp | PlannedOverrun | LastingChange,
+	has:        func(c *Case) bool { return c.Ramp > 0 },
 	refuses: map[Use]Refusal{
 		UseAgainst:      {"--against cannot be used with --ramp", WithoutProbeHint + ", and give the probe a ramp in a run of its own"},
 		UseReconnecting: {Text: "an outage would pass for the capacity"},
+		UseLatencyLimit: {
+			"a ramp fills the queues on purpose, so it has no latency",
+			"leave --ramp out; latencydemo capacity finds the highest rate that keeps a limit",
+		},
 	},
-	measuresRate: true,
-	Shorten:      "lower --ramp, or raise --rate",
+	Shorten: "lower --ramp, or raise --rate",
 }
 
 // KindOf returns the kind that leads in c.
@@ -89,6 +94,7 @@ const (
 	UseCeiling                 // giving the result as a share of a probe's
 	UseDuration                // --duration
 	UseReconnecting            // going on after an outage that nobody has planned
+	UseLatencyLimit            // a --limit on the latency of messages or acks
 )
 
 // WithoutProbeHint is the hint for a case that no probe can stand beside.
@@ -177,7 +183,7 @@ func CheckOnPath(c *Case) error {
 		return FactorErrorf("fanout", "0 cannot be used with --sub-stream: nobody would read the far end")
 	case c.Reply:
 		return refuse("reply", "a path leads one way")
-	case BacklogRun.has(c) || ConsumeRun.has(c):
+	case c.Backlog != 0:
 		return refuse("backlog", oneServer)
 	case c.HasCrowd():
 		return refuse(c.crowdFactor(), oneServer)

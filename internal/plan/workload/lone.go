@@ -14,13 +14,13 @@ func (c *Case) leavesLoopOpen() bool { return c.Lone || c.Load == LoadAuto && c.
 // canBeLone reports whether it makes sense for the publishers of a resolved case to wait for the deliveries.
 func (c *Case) canBeLone() bool {
 	// In a fault, waiting would hide the messages that the subscribers miss.
-	oneAtATime := c.Load == LoadClosed && c.Inflight == 1 && KindOf(c) == LatencyRun && c.LatencyKind() == KindLatency
+	oneAtATime := c.Load == LoadClosed && c.Inflight == 1 && Has(c, LatencyResult) && c.LatencyKind() == KindLatency
 	hindered := len(c.Slow) > 0 || len(c.Stall) > 0 || c.Overload
 	return oneAtATime && c.endsAtSubscribers() && !hindered && c.Topology != TopologyCluster
 }
 
 // endsAtSubscribers is false if the way of a message ends at its publisher, who therefore waits for all of it anyway.
-func (c *Case) endsAtSubscribers() bool { return !c.Alone() && !c.Reply && !c.Probe.Echo() }
+func (c *Case) endsAtSubscribers() bool { return !Has(c, EndAtPublishers) && !c.Probe.Echo() }
 
 // WaitsForAcksOnly reports whether a resolved case times single messages in a closed loop whose acks may outrun the deliveries.
 func (c Case) WaitsForAcksOnly() bool {

@@ -17,9 +17,10 @@ import (
 
 // StepsRun lets the rate follow a RateProfile, and times the recovery after its highest step.
 var StepsRun = &RunKind{
-	Name:  "steps",
-	Joins: true,
-	has:   func(c *Case) bool { return c.Uneven() },
+	Name:       "steps",
+	Joins:      true,
+	properties: VaryingRate | CyclingRate,
+	has:        func(c *Case) bool { return c.Uneven() },
 	refuses: map[Use]Refusal{
 		UseTotal: {"--rate with steps cannot be used with --total: its steps go by time", "leave --total out; --duration sets the length"},
 	},

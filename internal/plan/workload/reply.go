@@ -2,9 +2,10 @@ package workload
 
 // ReplyRun lets each subscriber answer. A message is then a request, and its way ends when the reply is back at its publisher.
 var ReplyRun = &RunKind{
-	Name:  "request and reply",
-	Joins: true,
-	has:   func(c *Case) bool { return c.Reply },
+	Name:       "request and reply",
+	Joins:      true,
+	properties: PublishingSubscribers | EndAtPublishers,
+	has:        func(c *Case) bool { return c.Reply },
 	excludes: []exclusion{
 		{[]string{ProbeWord}, "reply", "cannot be used with %s: the probes echo and echo-relay measure round trips"},
 		{[]string{"subjects", "backlog", "fault", "burst", "tenants", "stall"}, "reply", "cannot be used with %s"},
@@ -40,6 +41,14 @@ func checkReply(c *Case) error {
 		return FactorErrorf("reply", "cannot be used with --rate max or --load %s: raise --inflight instead", c.Load)
 	}
 	return nil
+}
+
+// RepliesPerMessage returns how many further messages the subscribers publish for each one of the load.
+func RepliesPerMessage(c *Case) int {
+	if !c.Reply {
+		return 0
+	}
+	return c.Fanout
 }
 
 // ReplyStreams returns how many streams follow those of the load. Each carries the replies to one publisher.

@@ -21,7 +21,7 @@ const (
 func (c Case) MinWarmupMessages() int64 {
 	const minMessages, bytesToFillQueues = 500, 16 << 20
 	messages := int64(minMessages)
-	endsWithAck := c.Alone() && !c.OnlyWrites() // its window is full at once, and no queue lies behind it
+	endsWithAck := Has(&c, NoDeliveries) && !c.OnlyWrites() // its window is full at once, and no queue lies behind it
 	if c.MeasuresThroughput() && c.Load != LoadSaturate && !endsWithAck {
 		messages = int64(bytesToFillQueues / c.MessageBytes())
 	}

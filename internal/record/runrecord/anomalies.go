@@ -168,7 +168,7 @@ func (r *Record) AllAnomalies() Anomalies {
 	if c.Published == 0 && c.Expected == 0 && c.Delivered == 0 {
 		return Anomalies{}
 	}
-	all := Anomalies{Measurement: c.Anomalies(!r.Case.Alone())}
+	all := Anomalies{Measurement: c.Anomalies(r.Case.RunKind().End.HasLedger())}
 	if c.FinalRead != nil {
 		all.FinalRead = &PhaseAnomalies{
 			Published: c.Expected, Expected: c.Expected, Lost: new(max(0, c.Lost)), InDoubt: new(c.FinalRead.Unknown),

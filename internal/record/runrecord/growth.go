@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/internal/small/optional"
 )
 
@@ -102,7 +103,7 @@ var growthMetrics = []MetricInfo{
 		Metric: P50Growth, Kind: GrowthMetric, Label: "p50-growth", PlainName: "growth of the median latency", Unit: NsPerMinute,
 		Value: func(r *Record) float64 { return r.latencyTrend().perMinute() },
 		Meaningful: func(c *Case) bool {
-			return c.ShowsGrowth() && c.HasLatencyTrend() && !c.ChangesByDesign() && c.Backlog == 0
+			return c.ShowsGrowth() && c.HasLatencyTrend() && !c.ChangesByDesign() && !workload.Has(&c.Case, workload.PlannedPileUp)
 		},
 		OnlyShown: true, Exempt: hasASign,
 		Export: MetricExport{BenchUnit: "p50-growth-ns/min", Name: "p50 growth", Unit: "us/min", Divisor: 1e3},
@@ -118,7 +119,7 @@ func (c *Case) ShowsGrowth() bool {
 }
 
 // ChangesByDesign reports whether the case changes the load or the server for good, so that no growth can be judged.
-func (c *Case) ChangesByDesign() bool { return c.Ramp > 0 || c.Fault.Planned() }
+func (c *Case) ChangesByDesign() bool { return workload.Has(&c.Case, workload.LastingChange) }
 
 // HasLatencyTrend reports whether the case has a latency whose growth means something.
 func (c *Case) HasLatencyTrend() bool { return !c.MeasuresThroughput() && !c.RunKind().End.Untimed }

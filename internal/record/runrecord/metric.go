@@ -302,7 +302,7 @@ func (c *Case) RateMetrics() (messages, bytes Metric) {
 
 // TimesClosedLoop reports whether the case times single messages that are sent as fast as their acks allow.
 func (c *Case) TimesClosedLoop() bool {
-	return c.Load == workload.LoadClosed && workload.KindOf(&c.Case) == workload.LatencyRun
+	return c.Load == workload.LoadClosed && workload.Has(&c.Case, workload.LatencyResult)
 }
 
 // Pipelines reports whether such a loop has several messages in flight. Its rate is then a result beside its latency, because
@@ -342,14 +342,14 @@ func allocBytesPerDelivery(r *Record) float64 {
 }
 
 func serverCPUPerMessage(r *Record) float64 {
-	if r.Case.ConsumesAlone() {
+	if r.Case.RunKind().OnlyDrain {
 		return serverCPUPerMessageRead(r)
 	}
 	return optional.OrNaN(r.Server().CPUNs()) / optional.OrNaN(optional.NonZero(r.Counts.Published))
 }
 
 func cpuSecondsPerGB(r *Record) float64 {
-	if r.Case.ConsumesAlone() { // the CPU time of the clients includes the fill
+	if r.Case.RunKind().OnlyDrain { // the CPU time of the clients includes the fill
 		return math.NaN()
 	}
 	cpuNs := optional.OrNaN(r.SumOfProcesses((*Process).CPUNs))

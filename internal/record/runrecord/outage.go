@@ -64,7 +64,7 @@ func (r *Record) WithoutOutages() *Record {
 		}
 		return new(float64(n) / time.Duration(o.Rest.Ns).Seconds())
 	}
-	if rates := &rest.Rates; r.Case.Alone() {
+	if rates := &rest.Rates; !r.Case.RunKind().End.AtOtherClient {
 		rates.PublishedMsgsPerSec, rates.PublishedBytesPerSec = perSec(o.Rest.Messages), perSec(o.Rest.Bytes)
 		rest.Counts = Counts{Published: o.Rest.Messages}
 	} else {

@@ -22,11 +22,11 @@ const KeeperName = "server-keeper"
 // ones and drops those that have ended. It is not safe for concurrent use.
 type Family struct {
 	root      fs.FS
-	self      int                     // this process, which measures, and so joins no family and brings none of its children
-	members   []process               // parents before their children
-	strangers map[int]bool            // the other processes at the latest look, which need not be read again
-	threads   map[string]threadCounts // the latest reading of every thread that Usage has seen, by its directory
-	except    func(name string) bool  // may be nil
+	self      int                              // this process, which measures, and so joins no family and brings none of its children
+	members   []process                        // parents before their children
+	strangers map[int]bool                     // the other processes at the latest look, which need not be read again
+	threads   map[string]procfs.ThreadCounters // the latest reading of every thread that Usage has seen, by its directory
+	except    func(name string) bool           // may be nil
 
 	peak      int64         // of the resident memory, in bytes
 	peakBound int64         // the sum of the members' own peaks when peak was last read in full
@@ -85,7 +85,7 @@ func Parents() map[int]int {
 func FamilyOf(pids ...int) *Family { return familyOf(os.DirFS("/"), os.Getpid(), pids) }
 
 func familyOf(root fs.FS, self int, pids []int) *Family {
-	f := &Family{root: root, self: self, threads: map[string]threadCounts{}}
+	f := &Family{root: root, self: self, threads: map[string]procfs.ThreadCounters{}}
 	for _, pid := range pids {
 		if p, ok := readProcess(root, pid); ok && !f.has(pid) {
 			f.members = append(f.members, p)

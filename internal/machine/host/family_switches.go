@@ -1,24 +1,6 @@
 package host
 
-import (
-	"fmt"
-	"io/fs"
-	"strings"
-
-	"felix/internal/machine/procfs"
-)
-
-// threadCounts is what the kernel has counted for one thread since its start.
-type threadCounts struct{ voluntary, involuntary, cpuNs int64 }
-
-func readThread(root fs.FS, dir string) (t threadCounts, ok bool) {
-	status, _ := fs.ReadFile(root, dir+"/status") // empty after an error
-	schedstat, _ := fs.ReadFile(root, dir+"/schedstat")
-	_, counts, _ := strings.Cut(string(status), "\nvoluntary_ctxt_switches:")
-	_, statusErr := fmt.Sscanf(counts, "%d\nnonvoluntary_ctxt_switches: %d", &t.voluntary, &t.involuntary)
-	_, schedErr := fmt.Sscan(string(schedstat), &t.cpuNs)
-	return t, statusErr == nil && schedErr == nil
-}
+import "felix/internal/machine/procfs"
 
 // addSwitches adds the context switches of all threads to u, which has the CPU time of the family.
 //
@@ -26,19 +8,20 @@ func readThread(root fs.FS, dir string) (t threadCounts, ok bool) {
 // accounts for tells Usage.Sub whether the sums miss too much.
 func (f *Family) addSwitches(u *Usage) {
 	for _, p := range f.members {
-		dirs, _ := fs.Glob(f.root, fmt.Sprintf("proc/%d/task/*", p.pid)) // the pattern is well-formed
-		for _, dir := range dirs {
-			if t, ok := readThread(f.root, dir); ok && f.counts(p) {
+		tids, _ := procfs.ThreadIDs(f.root, p.pid) // none if it has ended
+		for _, tid := range tids {
+			dir := procfs.ThreadDir(p.pid, tid)
+			if t, ok := procfs.ReadThread(f.root, dir); ok && f.counts(p) {
 				f.threads[dir] = t
 			}
 		}
 	}
-	var sum threadCounts
+	var voluntary, involuntary, runNs int64
 	for _, t := range f.threads {
-		sum = threadCounts{sum.voluntary + t.voluntary, sum.involuntary + t.involuntary, sum.cpuNs + t.cpuNs}
+		voluntary, involuntary, runNs = voluntary+t.VoluntarySwitches, involuntary+t.InvoluntarySwitches, runNs+t.RunNs
 	}
-	if sum.cpuNs > 0 {
-		u.VoluntarySwitches, u.InvoluntarySwitches, u.unseenNs = &sum.voluntary, &sum.involuntary, u.CPUNs()-sum.cpuNs
+	if runNs > 0 {
+		u.VoluntarySwitches, u.InvoluntarySwitches, u.unseenNs = &voluntary, &involuntary, u.CPUNs()-runNs
 	}
 }
 

@@ -2,6 +2,7 @@ package meters
 
 import (
 	"cmp"
+	"os"
 	"slices"
 	"strings"
 
@@ -21,8 +22,7 @@ type ThreadActivity struct {
 	Name              string
 	RunNs, RunQueueNs int64
 	Sleeps            int64
-	// IOBytes have passed through read, write and their like, but not through recv and send. It is 0 for a thread of another user.
-	IOBytes int64
+	IOBytes           int64 // see procfs.ThreadIOBytes
 	Sampled
 }
 
@@ -35,23 +35,21 @@ func ReadActivity(pids []int) (a Activity) {
 		defer file.close()
 		return file.read(buf)
 	}
+	root := os.DirFS("/")
 	for _, id := range threadsOf(pids) {
-		t, times := ThreadActivity{PID: id.pid, TID: id.tid}, read(id.dir()+"/schedstat")
-		if t.RunNs, t.RunQueueNs = numberAt(times, 0), numberAt(times, 1); t.RunNs <= 0 {
-			continue
+		dir := procfs.ThreadDir(id.pid, id.tid)
+		if t, ok := procfs.ReadThread(root, dir); ok && t.RunNs > 0 {
+			a.Threads = append(a.Threads, ThreadActivity{
+				PID: id.pid, TID: id.tid, Name: t.Name, RunNs: t.RunNs, RunQueueNs: t.RunQueueNs, Sleeps: t.VoluntarySwitches,
+				IOBytes: procfs.ThreadIOBytes(root, dir),
+			})
 		}
-		status := read(id.dir() + "/status")
-		name, _, _ := strings.Cut(strings.TrimPrefix(status, "Name:\t"), "\n")
-		t.Name, t.Sleeps = strings.Clone(name), numberAfter(status, "\nvoluntary_ctxt_switches:")
-		io := read(id.dir() + "/io")
-		t.IOBytes = max(0, numberAfter(io, "rchar:")+numberAfter(io, "wchar:"))
-		a.Threads = append(a.Threads, t)
 	}
 	const softirqField, inReceivesField = 7, 2
-	a.SoftirqNs = numberAt(read("/proc/stat"), softirqField) * int64(procfs.CPUTick)
+	a.SoftirqNs = procfs.NumberAt(read("/proc/stat"), softirqField) * int64(procfs.CPUTick)
 	_, ipCounts, _ := strings.Cut(read("/proc/net/snmp"), "\nIp: ")
-	a.Packets = numberAt(ipCounts, inReceivesField)
-	a.Packets += numberAfter(read("/proc/net/snmp6"), "Ip6InReceives")
+	a.Packets = procfs.NumberAt(ipCounts, inReceivesField)
+	a.Packets += procfs.NumberAfter(read("/proc/net/snmp6"), "Ip6InReceives")
 	return a
 }
 

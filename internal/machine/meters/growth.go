@@ -53,7 +53,7 @@ func (g *Growth) Use(pids []int) {
 	for _, pid := range pids {
 		p := growingProcess{stat: openKernelFile("/proc/" + strconv.Itoa(pid) + "/stat")}
 		g.watched, g.pids = append(g.watched, p), append(g.pids, int64(pid))
-		g.parents = append(g.parents, numberAt(g.fieldsOf(p.stat), statParent))
+		g.parents = append(g.parents, procfs.NumberAt(g.fieldsOf(p.stat), statParent))
 	}
 }
 
@@ -86,7 +86,7 @@ func (g *Growth) Born() bool {
 func (g *Growth) isKin(id int64) bool {
 	file := openKernelFile("/proc/" + strconv.FormatInt(id, 10) + "/status")
 	defer file.close()
-	parent := numberAfter(file.read(g.buf[:]), "\nPPid:") // a thread has the parent of its process
+	parent := procfs.NumberAfter(file.read(g.buf[:]), "\nPPid:") // a thread has the parent of its process
 	return parent != Unknown && (slices.Contains(g.pids, parent) || slices.Contains(g.parents, parent))
 }
 
@@ -96,8 +96,8 @@ func (g *Growth) Resized() (resized, ended bool) {
 	for i := range g.watched {
 		p := &g.watched[i]
 		fields := g.fieldsOf(p.stat)
-		ticks := numberAt(fields, procfs.UtimeField) + numberAt(fields, procfs.StimeField)
-		now := pageCounts{numberAt(fields, statFaults), numberAt(fields, statChildFaults), numberAt(fields, statResident), bits.Len64(uint64(ticks))}
+		ticks := procfs.NumberAt(fields, procfs.UtimeField) + procfs.NumberAt(fields, procfs.StimeField)
+		now := pageCounts{procfs.NumberAt(fields, statFaults), procfs.NumberAt(fields, statChildFaults), procfs.NumberAt(fields, statResident), bits.Len64(uint64(ticks))}
 		resized, ended, p.pages = resized || now != p.pages, ended || fields == "", now
 	}
 	return resized || ended, ended

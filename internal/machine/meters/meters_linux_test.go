@@ -318,7 +318,7 @@ func TestMetersTakeAnyText(t *testing.T) {
 		binary.NativeEndian.PutUint16(answer[4:], unix.SOCK_DIAG_BY_FAMILY)
 		answer[unix.NLMSG_HDRLEN+1] = unix.BPF_TCP_ESTABLISHED
 		_, _ = parseDiagAnswer(answer[:random.IntN(len(answer)+1)])
-		if n := min(numberAt(text, 2), machineRetransmits(text)); n < Unknown {
+		if n := min(procfs.NumberAt(text, 2), machineRetransmits(text)); n < Unknown {
 			t.Fatalf("%q gives %d", text, n)
 		}
 	}

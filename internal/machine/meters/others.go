@@ -66,7 +66,7 @@ func (m *OthersMeter) readCPULines(stat string) (sum procfs.CPUTimes, mostStolen
 			break
 		}
 		number, rest, _ := strings.Cut(rest, " ")
-		cpu := int(numberAt(number, 0)) // Unknown in the line of the whole machine
+		cpu := int(procfs.NumberAt(number, 0)) // Unknown in the line of the whole machine
 		_, listed := slices.BinarySearch(m.cpus, cpu)
 		if !listed && m.cpus != nil {
 			continue

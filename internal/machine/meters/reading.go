@@ -1,10 +1,8 @@
 package meters
 
 import (
-	"strconv"
-	"strings"
-
 	"felix/internal/machine/host"
+	"felix/internal/machine/procfs"
 	"felix/internal/machine/sentinel"
 	"felix/internal/machine/serverstats"
 )
@@ -77,26 +75,6 @@ func (r Reading) Join(next Reading) Reading {
 	}
 }
 
-// numberAt returns the field of text with the given index, or Unknown if that is no count.
-func numberAt(text string, index int) int64 {
-	for field := range strings.FieldsSeq(text) {
-		if index--; index >= 0 {
-			continue
-		}
-		if n, err := strconv.ParseInt(field, 10, 64); err == nil && n >= 0 {
-			return n
-		}
-		break
-	}
-	return Unknown
-}
-
-// numberAfter returns the number that follows key in text, or Unknown.
-func numberAfter(text, key string) int64 {
-	_, rest, _ := strings.Cut(text, key)
-	return numberAt(rest, 0)
-}
-
 // tally turns the values of a counter into its increases.
 type tally struct {
 	last  int64
@@ -138,7 +116,7 @@ func OpenBirths() *Births {
 func (b *Births) Any() bool {
 	const lastIDField = 4
 	before := b.lastID
-	b.lastID = numberAt(b.loadavg.read(b.buf[:]), lastIDField)
+	b.lastID = procfs.NumberAt(b.loadavg.read(b.buf[:]), lastIDField)
 	return b.lastID != before || b.lastID == Unknown
 }
 

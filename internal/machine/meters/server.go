@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/machine/procfs"
 	"felix/internal/machine/waitfor"
 )
 
@@ -189,12 +190,12 @@ func (m *ServerMeter) readCounters() (waitsKnown, throttlingKnown bool) {
 	var longestWait, allRan int64
 	for i := range m.files.threads {
 		t := &m.files.threads[i]
-		times := t.schedstat.read(m.buf[:]) // running, waiting, and the number of time slices
-		t.latestNs = t.ran.rise(numberAt(times, 0))
+		times := procfs.ParseThreadTimes(t.schedstat.read(m.buf[:]))
+		t.latestNs = t.ran.rise(times.RunNs)
 		allRan += t.latestNs
-		waited := t.waited.rise(numberAt(times, 1))
+		waited := t.waited.rise(times.RunQueueNs)
 		m.seen.waitNs, longestWait = m.seen.waitNs+waited, max(longestWait, waited)
-		waitsKnown = waitsKnown || numberAt(times, 0) > 0 // a kernel that keeps no statistics shows zeros
+		waitsKnown = waitsKnown || times.RunNs > 0 // a kernel that keeps no statistics shows zeros
 	}
 	m.seen.longestWaitNs += longestWait
 	m.files.chooseActive(allRan)
@@ -210,10 +211,10 @@ func (m *ServerMeter) readCounters() (waitsKnown, throttlingKnown bool) {
 
 // throttledNs takes the file cpu.stat of a cgroup of either version.
 func throttledNs(stat string) int64 {
-	if us := numberAfter(stat, "throttled_usec "); us != Unknown {
+	if us := procfs.NumberAfter(stat, "throttled_usec "); us != procfs.NoCount {
 		return us * int64(time.Microsecond)
 	}
-	return numberAfter(stat, "throttled_time ")
+	return procfs.NumberAfter(stat, "throttled_time ")
 }
 
 // readMemory returns the sum of the resident memory, and its part in pages of files. It notes if a node has no process left, or a
@@ -224,17 +225,17 @@ func (m *ServerMeter) readMemory() (bytes, ofFiles int64) {
 	for i := range m.files.processes {
 		p := &m.files.processes[i]
 		pages := p.statm.read(m.buf[:]) // zeros once it has ended, even if nobody has waited for it
-		if living := numberAt(pages, sizeField) > 0 || p.statm == nil && p.cpu.known; living && p.node != lastNode {
+		if living := procfs.NumberAt(pages, sizeField) > 0 || p.statm == nil && p.cpu.known; living && p.node != lastNode {
 			livingNodes, lastNode = livingNodes+1, p.node
 		}
 		if p.statm == nil {
 			bytes = Unknown
 		} else if bytes != Unknown {
-			bytes += max(0, numberAt(pages, residentField)) * int64(os.Getpagesize())
+			bytes += max(0, procfs.NumberAt(pages, residentField)) * int64(os.Getpagesize())
 		}
 		// Only the costlier file tells the pages of files from shared memory, in which some runtimes have their heap.
-		if shared := numberAt(pages, sharedField); shared != p.sharedPages {
-			p.sharedPages, p.fileBytes = shared, max(0, numberAfter(p.status.read(m.status[:]), "RssFile:"))<<10
+		if shared := procfs.NumberAt(pages, sharedField); shared != p.sharedPages {
+			p.sharedPages, p.fileBytes = shared, max(0, procfs.NumberAfter(p.status.read(m.status[:]), "RssFile:"))<<10
 		}
 		ofFiles += p.fileBytes
 		if p.idleSteps > 0 {

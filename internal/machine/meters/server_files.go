@@ -8,7 +8,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -57,7 +56,7 @@ type meteredLimit struct {
 
 type threadID struct{ pid, tid int }
 
-func (t threadID) dir() string { return fmt.Sprintf("/proc/%d/task/%d", t.pid, t.tid) }
+func (t threadID) dir() string { return "/" + procfs.ThreadDir(t.pid, t.tid) }
 
 // A ServerSurvey chooses and opens the files of a server. That takes much longer than reading them.
 type ServerSurvey struct {
@@ -143,16 +142,14 @@ func freezerFile(root fs.FS, memberships []byte) string {
 
 // saysFrozen takes the content of a freezerFile.
 func saysFrozen(text string) bool {
-	return strings.HasPrefix(text, "FROZEN") || numberAfter(text, "frozen ") == 1
+	return strings.HasPrefix(text, "FROZEN") || procfs.NumberAfter(text, "frozen ") == 1
 }
 
 func threadsOf(pids []int) (threads []threadID) {
 	for _, pid := range pids {
-		entries, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid)) // none if it has ended
-		for _, entry := range entries {
-			if tid, err := strconv.Atoi(entry.Name()); err == nil {
-				threads = append(threads, threadID{pid, tid})
-			}
+		tids, _ := procfs.ThreadIDs(os.DirFS("/"), pid) // none if it has ended
+		for _, tid := range tids {
+			threads = append(threads, threadID{pid, tid})
 		}
 	}
 	return threads
@@ -165,7 +162,7 @@ func (s *ServerSurvey) busiest(threads []threadID) []threadID {
 		total := make(map[threadID]int64, len(threads))
 		for _, t := range threads {
 			file := openKernelFile(t.dir() + "/schedstat")
-			total[t] = numberAt(file.read(buf[:]), 0)
+			total[t] = procfs.ParseThreadTimes(file.read(buf[:])).RunNs
 			file.close()
 		}
 		recent := maps.Clone(total)

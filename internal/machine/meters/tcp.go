@@ -118,7 +118,7 @@ func machineRetransmits(snmp string) int64 {
 	const key, retransSegsField = "\nTcp: ", 11
 	_, afterHeading, _ := strings.Cut(snmp, key)
 	_, numbers, _ := strings.Cut(afterHeading, key)
-	return numberAt(numbers, retransSegsField)
+	return procfs.NumberAt(numbers, retransSegsField)
 }
 
 // Read fills in r.Retransmitted. If ends are left out or closed, that is unknown unless the others or the whole machine tell.

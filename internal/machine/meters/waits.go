@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/machine/procfs"
 	"felix/internal/machine/waitfor"
 )
 
@@ -134,7 +135,7 @@ func (m *ServerMeter) look(t *meteredThread, weightNs int64) waitfor.Kind {
 		return kind
 	}
 	w.vote(call)
-	ranNs := numberAt(t.schedstat.read(m.buf[:]), 0)
+	ranNs := procfs.ParseThreadTimes(t.schedstat.read(m.buf[:])).RunNs
 	if ranNs == s.ranNs {
 		w.LongNs += weightNs
 	} else if s.onDisk {
@@ -161,7 +162,7 @@ func (m *ServerMeter) waitOf(t *meteredThread) (kind waitfor.Kind, call string) 
 	}
 	const enoughVotes = 8
 	if offQueue && t.sampled.Wait(waitfor.Disk).votes < enoughVotes { // for a thread on the run queue, this read would block
-		call = diskCalls[numberAt(t.syscall.read(m.buf[:]), 0)]
+		call = diskCalls[procfs.NumberAt(t.syscall.read(m.buf[:]), 0)]
 	}
 	return waitfor.Disk, call
 }

@@ -1,7 +1,6 @@
 package pause
 
 import (
-	"strconv"
 	"time"
 	"unsafe"
 
@@ -28,10 +27,4 @@ func entryNames(dir int) []string {
 		}
 		_, _, names = unix.ParseDirent(buf[:n], noLimit, names)
 	}
-}
-
-// parseNanoseconds parses a decimal number of nanoseconds. Malformed text counts as 0.
-func parseNanoseconds(text []byte) time.Duration {
-	ns, _ := strconv.ParseInt(string(text), 10, 64)
-	return time.Duration(ns)
 }

@@ -1,11 +1,12 @@
 package pause
 
 import (
-	"bytes"
 	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"felix/internal/machine/procfs"
 )
 
 // threadWaits tells how long the threads of this process have been runnable but waiting for a CPU. It keeps their files open, and
@@ -15,8 +16,9 @@ type threadWaits struct {
 	dir     int    // /proc/self/task; negative if it cannot be opened
 	links   uint32 // of dir, which has one for each thread
 	threads map[string]*threadWait
-	most    int  // threads that are watched
-	known   bool // the kernel keeps these statistics
+	most    int       // threads that are watched
+	known   bool      // the kernel keeps these statistics
+	text    [100]byte // of the file that was read last
 }
 
 type threadWait struct {
@@ -36,18 +38,16 @@ func openThreadWaits(most int) *threadWaits {
 func (w *threadWaits) sinceLastCall() (all waits) {
 	w.openNewThreads()
 	for id, t := range w.threads {
-		var text [100]byte // nanoseconds running, nanoseconds waiting, and the number of time slices
-		n, _, errno := unix.RawSyscall6(unix.SYS_PREAD64, uintptr(t.file), uintptr(unsafe.Pointer(&text)), uintptr(len(text)), 0, 0, 0)
+		n, _, errno := unix.RawSyscall6(unix.SYS_PREAD64, uintptr(t.file), uintptr(unsafe.Pointer(&w.text)), uintptr(len(w.text)), 0, 0, 0)
 		if errno != 0 { // the thread has ended
 			_ = unix.Close(t.file)
 			delete(w.threads, id)
 			w.links = 0 // another may have taken its place
 			continue
 		}
-		running, rest, _ := bytes.Cut(text[:n], []byte(" "))
-		w.known = w.known || parseNanoseconds(running) > 0 // a kernel without them shows zeros
-		digits, _, _ := bytes.Cut(rest, []byte(" "))
-		waited := parseNanoseconds(digits)
+		times := procfs.ParseThreadTimes(unsafe.String(&w.text[0], n))
+		w.known = w.known || times.RunNs > 0 // a kernel without them shows zeros
+		waited := time.Duration(max(0, times.RunQueueNs))
 		all.add(waited - t.waited)
 		t.waited = waited
 	}

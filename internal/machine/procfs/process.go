@@ -16,15 +16,14 @@ func CPUNsByCPU(pid int) map[int]int64 { return cpuNsByCPU(os.DirFS("/"), pid) }
 
 func cpuNsByCPU(root fs.FS, pid int) map[int]int64 {
 	const processorField = 36
-	taskDir := fmt.Sprintf("proc/%d/task", pid)
-	threads, err := fs.ReadDir(root, taskDir)
+	tids, err := ThreadIDs(root, pid)
 	if err != nil {
 		return nil
 	}
 	ns := map[int]int64{}
-	for _, thread := range threads {
+	for _, tid := range tids {
 		// An error means that the thread has exited.
-		if _, n, err := ReadStat(root, taskDir+"/"+thread.Name(), UtimeField, StimeField, processorField); err == nil {
+		if _, n, err := ReadStat(root, ThreadDir(pid, tid), UtimeField, StimeField, processorField); err == nil {
 			user, system, cpu := n[0], n[1], int(n[2])
 			ns[cpu] += (user + system) * int64(CPUTick)
 		}

@@ -43,3 +43,26 @@ func ParseCounters(b []byte) map[string]uint64 {
 	}
 	return counters
 }
+
+// NoCount stands for a count that a file lacks.
+const NoCount = -1
+
+// NumberAt returns the field of text with the given index, or NoCount if that is no count.
+func NumberAt(text string, index int) int64 {
+	for field := range strings.FieldsSeq(text) {
+		if index--; index >= 0 {
+			continue
+		}
+		if n, err := strconv.ParseInt(field, 10, 64); err == nil && n >= 0 {
+			return n
+		}
+		break
+	}
+	return NoCount
+}
+
+// NumberAfter returns the number that follows key in text, or NoCount.
+func NumberAfter(text, key string) int64 {
+	_, rest, _ := strings.Cut(text, key)
+	return NumberAt(rest, 0)
+}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"felix/internal/machine/procfs"
 )
 
 // maxCPUs is the number of bits in a unix.CPUSet, which is an array of machine words. CPU numbers
@@ -102,20 +104,7 @@ func moveAllThreads(pid int, set *unix.CPUSet) error {
 	}
 }
 
-// listThreads returns the thread IDs of a process: the numeric entries of /proc/<pid>/task.
-func listThreads(pid int) ([]int, error) {
-	entries, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-	if err != nil {
-		return nil, err
-	}
-	var tids []int
-	for _, entry := range entries {
-		if tid, err := strconv.Atoi(entry.Name()); err == nil {
-			tids = append(tids, tid)
-		}
-	}
-	return tids, nil
-}
+func listThreads(pid int) (tids []int, err error) { return procfs.ThreadIDs(os.DirFS("/"), pid) }
 
 // pin binds the calling thread to one CPU.
 func pin(cpu int) error {

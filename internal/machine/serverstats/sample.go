@@ -2,8 +2,10 @@
 // Series of any run has a bounded size, and knows its gaps.
 package serverstats
 
+import "felix/internal/machine/procfs"
+
 // Unknown stands for a figure that was not seen.
-const Unknown = -1
+const Unknown = procfs.NoCount
 
 // Known returns nil for a figure that is Unknown.
 func Known(figure int64) *int64 {

@@ -256,7 +256,7 @@ func (b *Broker) runTrial(s *Session, t Trial, p *Process) (*Ending, error) {
 
 	_ = running.extendToken(s.Stop.Soft, p.Timeout) // an old brokerd cannot, and latencydemo then warns if the token is too brief
 	p.Args = append(p.Args, connectionFlags(running, b.cases[t.Case].window)...)
-	p.Lost = running.exited
+	p.Lost = running.process.Exited
 	e, err := p.Run(s.Stop)
 	failure := running.stop(s.Stop.Hard.Done())
 	if err != nil {

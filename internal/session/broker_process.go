@@ -27,8 +27,8 @@ type brokerd struct {
 	cmd         *exec.Cmd
 	dir         string // holds the broker's settings, certificate and token
 	printed     *brokerOutput
-	exited      <-chan struct{} // closed when the process has ended and its output was read
-	stopTimeout time.Duration   // how long stop waits before it kills the broker
+	process     *subprocess.Process
+	stopTimeout time.Duration // how long stop waits before it kills the broker
 }
 
 // endpoints says where a broker listens.
@@ -66,7 +66,7 @@ func startBroker(
 	cmd.Env = withoutFelixVars(env)
 	cmd.Stdout = printed
 	cmd.Stderr = printed
-	exited, err := subprocess.Start(cmd)
+	process, err := subprocess.Start(cmd)
 	if err != nil {
 		return nil, fmt.Errorf("start a broker: %w", err)
 	}
@@ -74,7 +74,7 @@ func startBroker(
 		cmd:         cmd,
 		dir:         dir,
 		printed:     printed,
-		exited:      exited,
+		process:     process,
 		stopTimeout: defaultStopTimeout,
 	}
 	began := time.Now()
@@ -112,7 +112,7 @@ func (b *brokerd) waitUntilListening(ctx context.Context) (failure string) {
 	select {
 	case b.endpoints = <-b.printed.ready:
 		return ""
-	case <-b.exited:
+	case <-b.process.Exited:
 		return "its broker ended before it listened (" + b.exitStatus() + ")"
 	case <-time.After(startTimeout):
 		return fmt.Sprintf("its broker did not listen within %v: killed", startTimeout)
@@ -145,20 +145,14 @@ func (b *brokerd) extendToken(ctx context.Context, timeout time.Duration) error 
 // and else the zero value. Closing quit kills the broker at once, which does not count as a failure.
 func (b *brokerd) stop(quit <-chan struct{}) finding.Finding {
 	defer b.cleanUp()
-	select {
-	case <-b.exited:
+	if b.process.HasExited() {
 		return finding.CodeCrash.Reason("its broker died during the trial (%s)", b.exitStatus())
-	default:
 	}
-	_ = b.cmd.Process.Signal(syscall.SIGTERM) // fails if the broker has just exited, which the select below notices
-	select {
-	case <-b.exited:
-	case <-time.After(b.stopTimeout):
+	b.process.Signal(syscall.SIGTERM)
+	switch end := b.process.AwaitOrKill(b.stopTimeout, quit); {
+	case end == subprocess.KilledLate:
 		return finding.CodeHang.Reason("its broker did not end within %v of SIGTERM: killed", b.stopTimeout)
-	case <-quit:
-		return finding.Finding{}
-	}
-	if !b.cmd.ProcessState.Success() && !b.onlyLeftUndelivered() {
+	case end == subprocess.InTime && !b.cmd.ProcessState.Success() && !b.onlyLeftUndelivered():
 		return finding.CodeCrashAtEnd.Reason("its broker failed while stopping (%s)", b.exitStatus())
 	}
 	return finding.Finding{}
@@ -174,8 +168,7 @@ func (b *brokerd) onlyLeftUndelivered() bool {
 
 // cleanUp kills what is left of the broker's process group, and removes the broker's files.
 func (b *brokerd) cleanUp() {
-	subprocess.KillGroup(b.cmd.Process)
-	<-b.exited
+	b.process.Kill()
 	_ = os.RemoveAll(b.dir) // if this fails, the next trial removes the directory
 }
 

@@ -158,13 +158,12 @@ func (p Process) Run(stop cli.Stops) (*Ending, error) {
 		cmd.Env = append(cmd.Env, wantOverruns)
 	}
 	e := &Ending{StartedAt: time.Now()}
-	exited, err := subprocess.Start(cmd)
+	process, err := subprocess.Start(cmd)
 	if err != nil {
 		return nil, fmt.Errorf("start a trial: %w", err)
 	}
-	p.wait(stop, cmd.Process, exited, timeout.C, e)
-	subprocess.KillGroup(cmd.Process) // even after a normal exit, because child processes may remain
-	<-exited
+	p.wait(stop, process, timeout.C, e)
+	process.Kill() // even after a normal exit, because child processes may remain
 
 	e.Took = time.Since(e.StartedAt)
 	e.ExitCode = cmd.ProcessState.ExitCode()
@@ -197,14 +196,14 @@ func (p Process) command() *exec.Cmd {
 
 // wait returns when the process has exited or must be killed: at the timeout, when the user quits,
 // or when the broker is lost. It sets e.TimedOut and e.Quit.
-func (p Process) wait(stop cli.Stops, process *os.Process, exited <-chan struct{}, timeout <-chan time.Time, e *Ending) {
+func (p Process) wait(stop cli.Stops, process *subprocess.Process, timeout <-chan time.Time, e *Ending) {
 	soft := stop.Soft.Done()
 	for {
 		select {
 		case <-soft:
-			soft = nil                         // one signal is enough; keep waiting for the exit
-			_ = process.Signal(p.softSignal()) // fails if the process has just exited
-		case <-exited:
+			soft = nil // one signal is enough; keep waiting for the exit
+			process.Signal(p.softSignal())
+		case <-process.Exited:
 			return
 		case <-timeout:
 			e.TimedOut = true

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -98,9 +97,8 @@ type keptServer struct {
 	line             string // the value of HeldEnv; "" if the server did not start
 	cold             string // a warning for its trials; "" unless its warm-up has failed
 
-	process *os.Process
+	process *subprocess.Process
 	stdin   io.Closer // closing it stops the server
-	exited  <-chan struct{}
 	printed subprocess.Tail
 	args    []string // of the process
 }
@@ -111,7 +109,7 @@ func (s *Session) keepServers(trials []Trial) error {
 	first := trials[0]
 	for arm, k := range s.kept {
 		sameBlock := s.OneServer || k.block == first.Block && shareServer(&arm.Grid.Cells[k.caseIndex], &arm.Grid.Cells[first.Case])
-		if !sameBlock || k.hasEnded() {
+		if !sameBlock || k.process.HasExited() {
 			delete(s.kept, arm)
 			if err := k.stop(s.Stop); err != nil {
 				return err
@@ -221,10 +219,9 @@ func (s *Session) startServer(t Trial) (*keptServer, error) {
 	if k.stdin, err = cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
-	if k.exited, err = subprocess.Start(cmd); err != nil {
+	if k.process, err = subprocess.Start(cmd); err != nil {
 		return nil, fmt.Errorf("start a server: %w", err)
 	}
-	k.process = cmd.Process
 
 	read := make(chan string, 1)
 	go func() {
@@ -233,7 +230,7 @@ func (s *Session) startServer(t Trial) (*keptServer, error) {
 	}()
 	select {
 	case k.line = <-read:
-	case <-k.exited:
+	case <-k.process.Exited:
 	case <-s.Stop.Soft.Done():
 	case <-time.After(s.timeout(t)):
 	}
@@ -244,28 +241,14 @@ func (s *Session) startServer(t Trial) (*keptServer, error) {
 	return k, nil
 }
 
-func (k *keptServer) hasEnded() bool {
-	select {
-	case <-k.exited:
-		return true
-	default:
-		return false
-	}
-}
-
 // stop returns when the server has ended, or with an error that says what still runs.
 func (k *keptServer) stop(stop cli.Stops) error {
 	const patience = 20 * time.Second // latencydemo deletes what it has stored, and kills a server that does not end
 	_ = k.stdin.Close()               // fails if the process has ended
-	select {
-	case <-k.exited:
-		return failures.LeftRunning(finding.Findings{k.output().Failure})
-	case <-time.After(patience):
-	case <-stop.Hard.Done():
+	if k.process.AwaitOrKill(patience, stop.Hard.Done()) != subprocess.InTime {
+		return nil
 	}
-	subprocess.KillGroup(k.process)
-	<-k.exited
-	return nil
+	return failures.LeftRunning(finding.Findings{k.output().Failure})
 }
 
 func (k *keptServer) output() Printed { return readPrinted(k.printed.Bytes(), k.args) }
@@ -282,12 +265,12 @@ func (k *keptServer) runTrial(stop cli.Stops, p *Process) (*Ending, error) {
 		}
 		return e, nil
 	}
-	p.Env, p.Lost = append(p.Env, HeldEnv+"="+k.line), k.exited
+	p.Env, p.Lost = append(p.Env, HeldEnv+"="+k.line), k.process.Exited
 	e, err := p.Run(stop)
 	if err == nil && e.Record != nil && k.cold != "" {
 		e.Record.Warn(finding.CodeColdServer.Warning("%s", k.cold))
 	}
-	if err == nil && k.hasEnded() {
+	if err == nil && k.process.HasExited() {
 		why := cmp.Or(k.output().Complaint.Message, "the process that held it has ended")
 		e.BrokerFailure = finding.CodeCrash.Reason("its server was lost: %s", why)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/machine/subprocess"
 	"felix/internal/plan/grid"
 	"felix/internal/plan/workload"
 	"felix/internal/record/store"
@@ -43,7 +44,7 @@ func TestFailedWarmupOfAKeptServer(t *testing.T) {
 			Stored: &store.Session{Dir: dir}, Arms: []*Arm{a}, Model: presets.Model(),
 			Stop: cli.Stops{Soft: t.Context(), Hard: t.Context()}, Say: func(text string) { said += text },
 		}
-		k := &keptServer{line: "{}"}
+		k := &keptServer{line: "{}", process: &subprocess.Process{}}
 		if err := s.warmUp(k, Trial{Arm: a}); err != nil {
 			t.Fatal(err)
 		}

@@ -125,17 +125,14 @@ func startKept(args ...string) (pid int, err error) {
 	return cmd.Process.Pid, nil
 }
 
-// Kept is a command that runs under a keeper.
+// Kept is a command that runs under a keeper. Its Process is the keeper, which exits when all descendants have ended.
 type Kept struct {
-	PID    int             // of the keeper
-	Exited <-chan struct{} // closed when all descendants have ended and their output was read
+	Process
 
-	keeper   *os.Process
-	ready    chan struct{} // closed when SIGTERM can no longer kill the keeper itself
-	lifeline io.Closer     // the keeper's stdin
-	ended    string        // how the command has ended
-	status   int           // the same, as a shell would tell it
-	left     string
+	ready  chan struct{} // closed when SIGTERM can no longer kill the keeper itself
+	ended  string        // how the command has ended
+	status int           // the same, as a shell would tell it
+	left   string
 }
 
 // Keep starts cmd, which must have no stdin and no extra files. It gets the timer slack, unless that is 0. The caller must
@@ -160,7 +157,11 @@ func Keep(cmd *exec.Cmd, slack time.Duration) (*Kept, error) {
 		return nil, errors.Join(err, reports.Close())
 	}
 	exited := make(chan struct{})
-	k := &Kept{PID: cmd.Process.Pid, Exited: exited, keeper: cmd.Process, ready: make(chan struct{}), lifeline: lifeline}
+	k := &Kept{Process: Process{PID: cmd.Process.Pid, Exited: exited, leader: cmd.Process}, ready: make(chan struct{})}
+	k.kill = func() {
+		_ = lifeline.Close()      // fails if it is closed already
+		k.Signal(syscall.SIGCONT) // in case the server's process group was stopped
+	}
 	go func() {
 		defer close(exited)
 		defer reports.Close()
@@ -203,25 +204,13 @@ func (k *Kept) Status() int {
 
 // Stop sends SIGTERM to all descendants, and kills those that are left after patience. It reports whether any was.
 func (k *Kept) Stop(patience time.Duration) (killed bool) {
-	defer k.Kill()
-	for ready, timeout := k.ready, time.After(patience); ; {
-		select {
-		case <-ready:
-			_ = k.keeper.Signal(syscall.SIGTERM) // fails if it has ended
-			ready = nil
-		case <-k.Exited:
-			return false
-		case <-timeout:
-			return true
-		}
+	deadline := time.Now().Add(patience)
+	select {
+	case <-k.ready:
+		k.Signal(syscall.SIGTERM)
+	case <-time.After(patience):
 	}
-}
-
-// Kill sends SIGKILL to all descendants, and waits for Exited.
-func (k *Kept) Kill() {
-	_ = k.lifeline.Close()               // fails if it is closed already
-	_ = k.keeper.Signal(syscall.SIGCONT) // in case the server's process group was stopped
-	<-k.Exited
+	return k.AwaitOrKill(time.Until(deadline), nil) != InTime
 }
 
 // Ending waits for Exited. It returns how the command has ended, as "exit code 3" or "SIGKILL", and names the descendants that

@@ -233,14 +233,11 @@ func (u *user) startNATS(args ...string) string {
 	cmd := exec.Command(filepath.Join(u.bin, "nats-server"), append(args, "-a", "127.0.0.1", "-p", "-1")...)
 	var printed subprocess.Tail
 	cmd.Stderr = &printed
-	exited, err := subprocess.Start(cmd)
+	server, err := subprocess.Start(cmd)
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	u.t.Cleanup(func() {
-		subprocess.KillGroup(cmd.Process)
-		<-exited
-	})
+	u.t.Cleanup(server.Kill)
 	deadline := time.After(time.Minute)
 	for {
 		if _, rest, found := strings.Cut(string(printed.Bytes()), "client connections on 127.0.0.1:"); found {

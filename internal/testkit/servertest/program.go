@@ -33,19 +33,16 @@ func (p Program) Start(t testing.TB, addr string) (pid int) {
 	var output subprocess.Tail
 	cmd := exec.Command(path, p.Args[1:]...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.Dir, append(os.Environ(), p.Env...), &output, &output
-	exited, err := subprocess.Start(cmd)
+	server, err := subprocess.Start(cmd)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		subprocess.KillGroup(cmd.Process)
-		<-exited
-	})
+	t.Cleanup(server.Kill)
 
-	if err := await(addr, exited); err != nil {
+	if err := await(addr, server.Exited); err != nil {
 		t.Fatalf("%s does not listen: %v\n%s", p.Args[0], err, output.Bytes())
 	}
-	return cmd.Process.Pid
+	return server.PID
 }
 
 // WaitFor waits until addr accepts connections. Use it for a second port of a server.

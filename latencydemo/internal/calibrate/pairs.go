@@ -76,19 +76,15 @@ func (t *turns) startServer(ctx context.Context) (stop func(), err error) {
 	}
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
-	exited, err := subprocess.Start(cmd)
+	server, err := subprocess.Start(cmd)
 	if err != nil {
 		return nil, err
 	}
-	stop = func() {
-		_ = cmd.Process.Kill() // it may have ended
-		<-exited
-	}
 	if _, err := fmt.Fscanln(stdout, &t.job.Port); err != nil {
-		stop()
+		server.Kill()
 		return nil, errors.New(cmp.Or(strings.TrimSpace(stderr.String()), err.Error()))
 	}
-	return stop, nil
+	return server.Kill, nil
 }
 
 func (t *turns) ofWitness(ctx context.Context, pair *store.WitnessPair) error {
@@ -101,11 +97,11 @@ func (t *turns) ofWitness(ctx context.Context, pair *store.WitnessPair) error {
 	var stdout, stderr bytes.Buffer
 	cmd := witness.ClientCommand(ctx, t.program)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(job), &stdout, &stderr
-	exited, err := subprocess.Start(cmd)
+	client, err := subprocess.Start(cmd)
 	if err != nil {
 		return fmt.Errorf("start the witness: %w", err)
 	}
-	<-exited
+	<-client.Exited
 	var read witness.Reading
 	if json.Unmarshal(stdout.Bytes(), &read) != nil {
 		return fmt.Errorf("the witness measured nothing: %s", cmp.Or(strings.TrimSpace(stderr.String()), cmd.ProcessState.String()))

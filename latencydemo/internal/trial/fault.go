@@ -159,23 +159,18 @@ func runFaultCommand(ctx context.Context, command string, env []string, slack ti
 	cmd := exec.Command("sh", "-c", command)
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.Env = append(secret.WithoutOurs(os.Environ()), env...)
-	exited, err := subprocess.StartWithSlack(cmd, slack)
+	process, err := subprocess.StartWithSlack(cmd, slack)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, workload.MaxFaultTime, fmt.Errorf("the command took more than %v", workload.MaxFaultTime))
 	defer cancel()
 	select {
-	case <-exited:
+	case <-process.Exited:
 	case <-ctx.Done():
 		const timeToCleanUp = 3 * time.Second
 		subprocess.TerminateGroup(cmd.Process)
-		select {
-		case <-exited:
-		case <-time.After(timeToCleanUp):
-			subprocess.KillGroup(cmd.Process)
-			<-exited
-		}
+		process.AwaitOrKill(timeToCleanUp, nil)
 		return context.Cause(ctx)
 	}
 	if cmd.ProcessState.Success() {

@@ -135,7 +135,7 @@ func (c *threeNodes) testReadDenied(t *testing.T) {
 }
 
 func (c *threeNodes) signal(t *testing.T, node int32, signal syscall.Signal) {
-	if err := c.nodes[node].process.Signal(signal); err != nil {
+	if err := syscall.Kill(c.nodes[node].process.PID, signal); err != nil {
 		t.Error(err)
 	}
 }

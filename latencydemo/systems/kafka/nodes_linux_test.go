@@ -37,8 +37,7 @@ type node struct {
 	login   string // the address at which alice logs in
 	dir     string
 	command driver.Command
-	process *os.Process
-	exited  <-chan struct{}
+	process *subprocess.Process
 }
 
 // clusterProperties follow those of a single node, and so replace them. Clients without a login may do everything, and so
@@ -90,24 +89,15 @@ func (n *node) start(t *testing.T) {
 	defer output.Close()
 	cmd := exec.Command(n.command.Args[0], n.command.Args[1:]...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = n.dir, append(os.Environ(), n.command.Env...), output, output
-	n.exited, err = subprocess.Start(cmd)
+	n.process, err = subprocess.Start(cmd)
 	must(t, err)
-	n.process = cmd.Process
 }
 
-func (n *node) running() bool {
-	select {
-	case <-n.exited:
-		return false
-	default:
-		return n.process != nil
-	}
-}
+func (n *node) running() bool { return n.process != nil && !n.process.HasExited() }
 
 func (n *node) kill() {
 	if n.running() {
-		subprocess.KillGroup(n.process)
-		<-n.exited
+		n.process.Kill()
 	}
 }
 

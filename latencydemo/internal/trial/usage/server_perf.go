@@ -34,7 +34,7 @@ type perf struct {
 	file    string          // the recording
 	cmd     *exec.Cmd
 	output  subprocess.Tail
-	exited  <-chan struct{}
+	process *subprocess.Process
 	control *os.File // takes commands
 	acks    *os.File // has a line for each command
 	ended   bool
@@ -117,7 +117,7 @@ func (p *perf) start() error {
 	p.control, p.acks = control, acks
 	p.cmd.ExtraFiles = []*os.File{commands, answers}
 	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Env = &p.output, &p.output, perfEnviron()
-	if p.exited, err = subprocess.Start(p.cmd); err != nil {
+	if p.process, err = subprocess.Start(p.cmd); err != nil {
 		return errors.Join(err, control.Close(), acks.Close())
 	}
 	return nil
@@ -171,18 +171,9 @@ func (p *perf) end() {
 		return
 	}
 	p.ended, p.sampled.To = true, clock.New().Now()
-	select {
-	case <-p.exited:
-		p.early = true
-	default:
-	}
-	_ = p.cmd.Process.Signal(os.Interrupt) // fails if it has exited
-	select {
-	case <-p.exited:
-	case <-time.After(perfTimeout):
-		subprocess.KillGroup(p.cmd.Process)
-		<-p.exited
-	}
+	p.early = p.process.HasExited()
+	p.process.Signal(os.Interrupt)
+	p.process.AwaitOrKill(perfTimeout, nil)
 	_, _ = p.control.Close(), p.acks.Close() // nothing is buffered
 }
 

@@ -414,7 +414,7 @@ func (s *serverProcess) waitUntilReady(ctx context.Context) error {
 		if err := s.owner.Guard(); err != nil {
 			return fmt.Errorf("watch over the server's containers: %w", err)
 		}
-		for s.owner.Starting(ctx) && !s.hasEnded() {
+		for s.owner.Starting(ctx) && !s.kept.HasExited() {
 			role.Sleep(ctx, readyInterval)
 		}
 		pubs, err := s.system.Publishers(ctx, &single, s.target)
@@ -507,15 +507,6 @@ func (s *serverProcess) howEnded() string {
 
 // helpLine is what docker and others print below the cause of a failure.
 var helpLine = regexp.MustCompile(`^(See|Run|Try) '.* --help'`)
-
-func (s *serverProcess) hasEnded() bool {
-	select {
-	case <-s.kept.Exited:
-		return true
-	default:
-		return false
-	}
-}
 
 // Stop collects the server's result, ends all its processes and removes its directory.
 func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {

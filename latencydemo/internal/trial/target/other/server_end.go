@@ -19,7 +19,7 @@ import (
 
 // end stops the server's processes, and notes in r if they did not end as those of a sound server do.
 func (s *serverProcess) end(ctx context.Context, r *role.Result) {
-	endedFirst := s.hasEnded()
+	endedFirst := s.kept.HasExited()
 	patience, enough := s.stopTimeout(ctx)
 	containers := s.stopContainers(ctx, patience)
 	neededKill := s.kept.Stop(patience) || containers.neededKill

@@ -42,7 +42,7 @@ func TestHowAServerEnds(t *testing.T) {
 			if err := s.start(&role.BrokerDoc{Host: "127.0.0.1"}); err != nil {
 				t.Fatal(err)
 			}
-			for poll := time.Tick(time.Millisecond); len(s.output.Bytes()) == 0 && !s.hasEnded(); {
+			for poll := time.Tick(time.Millisecond); len(s.output.Bytes()) == 0 && !s.kept.HasExited(); {
 				<-poll
 			}
 			r, err := s.Stop(t.Context())

@@ -61,7 +61,7 @@ func (s *serverProcess) runSetup(ctx context.Context) (err error) {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case setup.Status() == 0 && !s.hasEnded():
+	case setup.Status() == 0 && !s.kept.HasExited():
 		return nil
 	case s.endsSoon():
 		s.printOutput()

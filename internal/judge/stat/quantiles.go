@@ -1,12 +1,17 @@
 package stat
 
 import (
+	"cmp"
 	"math"
 	"slices"
 )
 
 // Median returns the middle value, or the mean of the two middle values. It is NaN if xs is empty.
 func Median(xs []float64) float64 { return Quantile(xs, 50) }
+
+// UpperMedian returns the middle value, or the higher of the two middle values. Unlike Median it is always one of xs, as an MTU or a
+// count must be. xs must not be empty.
+func UpperMedian[T cmp.Ordered](xs []T) T { return slices.Sorted(slices.Values(xs))[len(xs)/2] }
 
 // Quantile returns the p-th percentile of xs, with p from 0 to 100. It interpolates linearly
 // between values, as R and NumPy do by default. The result is NaN if xs is empty or p is out of

@@ -5,6 +5,7 @@ import (
 	"sort"
 	"time"
 
+	"felix/internal/judge/stat"
 	"felix/internal/small/thin"
 )
 
@@ -88,8 +89,7 @@ func (s Series) reach() int64 {
 	for i := range s {
 		lengths = append(lengths, s[i].Ns)
 	}
-	slices.Sort(lengths)
-	return max(least, usualSamples*lengths[len(lengths)/2])
+	return max(least, usualSamples*stat.UpperMedian(lengths))
 }
 
 // PeakBytes returns the highest memory that was seen, or 0.

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sort"
 	"time"
+
+	"felix/internal/judge/stat"
 )
 
 // Flow is the progress of a throughput run while its publishers send, in the order of time. The drain is no part of it.
@@ -73,7 +75,7 @@ func (f Flow) filled() Flow {
 	for i, p := range f {
 		backlogs[i] = float64(max(0, p.Backlog))
 	}
-	full := nearly * Median(backlogs)
+	full := nearly * stat.UpperMedian(backlogs)
 	return f[slices.IndexFunc(backlogs, func(bytes float64) bool { return bytes >= full }):]
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"felix/internal/judge/stat"
 )
 
 // TrendSlices is the number of consecutive rates that Climbs needs.
@@ -27,14 +29,11 @@ func Climbs(rates []float64, minRise float64) bool {
 // Falls reports whether TrendSlices latencies, in ns, fall by more than the noise of a machine explains.
 func Falls(latencies []float64) bool {
 	const minFactor, minFall = 1.3, float64(2 * time.Millisecond)
-	early, late := Median(latencies[:len(latencies)/2]), Median(latencies[len(latencies)/2:])
+	early, late := stat.UpperMedian(latencies[:len(latencies)/2]), stat.UpperMedian(latencies[len(latencies)/2:])
 	backwards := slices.Clone(latencies)
 	slices.Reverse(backwards)
 	return early > max(minFactor*late, late+minFall) && Climbs(backwards, 1)
 }
-
-// Median returns the middle value, or the higher one of two.
-func Median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
 // Floors returns the lowest value of each of so many equal parts.
 func Floors[T cmp.Ordered](series []T, parts int) []T {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
@@ -73,8 +74,6 @@ func networkLines(trials ...*runrecord.Record) (lines []string) {
 	return lines
 }
 
-func median(values []int64) int64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
-
 // senderText describes one hop of some trials by its sending end.
 func senderText(hops []hopInTrial) string {
 	var mtus, cwnds, rtts []int64
@@ -86,7 +85,7 @@ func senderText(hops []hopInTrial) string {
 		lost, sent, mtuAtLeast = lost+max(0, h.Sender.PacketsLost), sent+h.Sender.PacketsSent, mtuAtLeast || path.mtuAtLeast
 	}
 	return fmt.Sprintf("%s: %s%s  %s %d of %d packets%s", senderName(&first.Hop, lost > 0),
-		pathState{median(mtus), median(cwnds), median(rtts), mtuAtLeast}, phrase.Either(first.Sender.TCP != nil, " (min)", ""),
+		pathState{stat.UpperMedian(mtus), stat.UpperMedian(cwnds), stat.UpperMedian(rtts), mtuAtLeast}, phrase.Either(first.Sender.TCP != nil, " (min)", ""),
 		lossWord(first.Sender), lost, sent, trialsText(hops))
 }
 
@@ -125,7 +124,7 @@ func receiverText(hops []hopInTrial) string {
 		rtts = append(rtts, h.Receiver.RTTMinNs)
 		outOfOrder, received = outOfOrder+tcp.OutOfOrder, received+tcp.DataSegmentsReceived
 	}
-	first, rtt := hops[0], phrase.Duration(median(rtts))
+	first, rtt := hops[0], phrase.Duration(stat.UpperMedian(rtts))
 	if first.Receiver.TCP != nil {
 		return fmt.Sprintf("%s: unseen; at the subscriber: rtt %s (min)  out of order %d of %d packets%s",
 			first.From, rtt, outOfOrder, received, trialsText(hops))

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
 	"felix/latencydemo/internal/measure"
 )
@@ -38,7 +39,7 @@ func (w *LatencyWatch) Settled(elapsed time.Duration, deliveries, latencyNs int6
 		w.unsettledAt = elapsed
 	}
 	const shortestColdWarmup = 3 * time.Second
-	if w.StartsCold && elapsed < shortestColdWarmup && (w.count == 0 || measure.Median(w.means) > highLatency) {
+	if w.StartsCold && elapsed < shortestColdWarmup && (w.count == 0 || stat.UpperMedian(w.means) > highLatency) {
 		return false
 	}
 	return elapsed >= min(w.unsettledAt+min(w.unsettledAt/2, longestWait), workload.MaxWarmupTime)
@@ -50,7 +51,7 @@ const highLatency = float64(20 * time.Millisecond)
 // swingsHigh reports whether latencies are high, and neither level, as distance makes them, nor growing, as an overload does.
 func swingsHigh(latencies []float64) bool {
 	const minSwing = 1.3
-	if latencies == nil || measure.Median(latencies) <= highLatency {
+	if latencies == nil || stat.UpperMedian(latencies) <= highLatency {
 		return false
 	}
 	highest := slices.Max(latencies)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/judge/stat"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
@@ -109,6 +110,6 @@ func (j *judgement) judgeFall(m *measure.Merged) {
 	if measure.Falls(medians) {
 		j.Warn(finding.CodeStillFalling, "the latency was still falling: its median was %s in the first half of the measurement, and %s "+
 			"in the second; give the server more time with --warmup, as 1m",
-			phrase.Duration(int64(measure.Median(medians[:parts/2]))), phrase.Duration(int64(measure.Median(medians[parts/2:]))))
+			phrase.Duration(int64(stat.UpperMedian(medians[:parts/2]))), phrase.Duration(int64(stat.UpperMedian(medians[parts/2:]))))
 	}
 }

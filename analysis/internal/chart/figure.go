@@ -325,7 +325,7 @@ func describeLoad(c *workload.Case) string {
 	}
 	switch c.Load {
 	case workload.LoadOpen:
-		if c.Uneven() {
+		if workload.Has(c, workload.CyclingRate) {
 			return fmt.Sprintf("open loop in steps of %s, %s arrivals", c.RateProfile, c.Arrival)
 		}
 		return fmt.Sprintf("open loop, %s msg/s, %s arrivals", withPrefix(c.Rate), c.Arrival)

@@ -164,7 +164,9 @@ func (f *Load) dropsPanel() loadPanel {
 // rate. The picture is a plateau if the benchmark overloads the system on purpose, and a load curve
 // otherwise.
 func (s *cellSet) loads(g *gallery) {
-	isOpenLoop := func(c cell) bool { return c.Case.Load == workload.LoadOpen && !c.Case.Uneven() }
+	isOpenLoop := func(c cell) bool {
+		return c.Case.Load == workload.LoadOpen && !workload.Has(&c.Case.Case, workload.CyclingRate)
+	}
 	formKey := func(c cell) string { return fmt.Sprint(c.Case.Overload, c.shape.Queueing) }
 	for _, grp := range s.groups(isOpenLoop, formKey, rateFactor) {
 		f := newLoad(grp)

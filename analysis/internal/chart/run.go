@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/judge/explain"
 	"felix/internal/judge/explain/episodetext"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/show/runkind"
@@ -57,10 +58,10 @@ func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error)
 	f := Timeline{About: about, Trial: trialText(r), Unit: BytesPerSec, Course: runkind.CourseOf(r), Shaded: spanOf(r)}
 	f.Zero, f.WindowNs, f.Episodes = r.TimeZero.Local(), r.Rates.WindowNs, r.Episodes // local, as the log of a server
 	f.Outcome = runkind.Of(&r.Case).End.Mark
-	if r.Case.Payload == 0 || !r.Case.MeasuresThroughput() && r.Case.Backlog == 0 { // a rate or a window was given in messages
+	if r.Case.Payload == 0 || r.Case.RunKind().Metrics[0].Unit() != "B/s" { // the main result does not count bytes
 		f.Unit = MsgsPerSec
 	}
-	if c := r.Case.Case; (c.Uneven() || c.Ramp > 0) && r.Slices == nil {
+	if c := r.Case.Case; workload.Has(&c, workload.VaryingRate) && r.Slices == nil {
 		f.Schedule = &Schedule{Case: c, Messages: r.Counts.Published}
 	}
 	f.ByCause = optional.OrZero(r.EpisodeTotals).ByCause

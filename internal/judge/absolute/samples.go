@@ -66,7 +66,7 @@ func shortageOfClients(c *runrecord.Case) *Shortage {
 func timedLength(c *runrecord.Case) time.Duration {
 	duration, kind := time.Duration(optional.OrZero(c.DurationNs)), workload.KindOf(&c.Case)
 	switch {
-	case c.Backlog != 0:
+	case workload.Has(&c.Case, workload.PausedSubscribers):
 		return workload.LeadInOf(duration)
 	case c.RunKind().Outage:
 		return 0

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/machine/waitfor"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 )
 
@@ -40,7 +41,7 @@ const theNetwork, packetLoss = "the network", "packet loss"
 // unknown sorts the possible causes into those that a measurement excludes, and the rest.
 func (t *Signals) unknown() *runrecord.Bottleneck {
 	b := &runrecord.Bottleneck{Code: runrecord.BottleneckUnknown}
-	if t.Case.Uneven() {
+	if workload.Has(&t.Case.Case, workload.CyclingRate) {
 		b.Evidence, b.Try = "means over all steps tell nothing about one", fmt.Sprintf("an even --rate %.0f", math.Ceil(t.Case.PeakRate()))
 		return b
 	}

@@ -20,7 +20,7 @@ func (t *Signals) DistanceNs() float64 {
 	if toSubscribers := t.ShortestRTTNs("subscriber"); toSubscribers > 0 {
 		onTheWay = float64(t.ShortestRTTNs("publisher")+toSubscribers) / 2
 	}
-	if t.Case.Reply {
+	if t.Case.RunKind().End.RoundTrip {
 		return 2 * onTheWay
 	}
 	return onTheWay

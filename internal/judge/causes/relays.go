@@ -126,7 +126,7 @@ func (t *Signals) heldPart(r *relay) float64 {
 			ns += float64(way.MeanNs)
 		}
 	}
-	if t.Case.Reply { // the answer passes it again
+	if t.Case.RunKind().End.RoundTrip { // the answer passes it again
 		ns *= 2
 	}
 	const impossible = 2 // times the latency: then it holds other bytes than the messages

@@ -43,7 +43,7 @@ func ofResult(r *runrecord.Record, o *Observed) *Signals {
 	t.scope = loaded
 	t.setResult(r.Case.MeasuresRate() || fellBehind(r), batchesPerSec, cmp.Or(r.Latency.EndToEnd, r.Latency.OneWay, r.Latency.AckRTT))
 	switch {
-	case t.span.Length() < shortest || kind.Outage || r.Case.Uneven():
+	case t.span.Length() < shortest || kind.Outage || workload.Has(&r.Case.Case, workload.CyclingRate):
 		t.scope = unsteady
 	case !t.ofRate && t.medianNs == 0:
 		return nil
@@ -60,7 +60,7 @@ func resultSpan(r *runrecord.Record) Span {
 	case b != nil:
 		span.From = optional.Or(b.ResumedAtNs, span.To)
 		span.To = min(span.To, span.From+optional.Or(b.CatchUpNs, span.To))
-	case r.Case.Ramp > 0:
+	case workload.Has(&r.Case.Case, workload.PlannedOverrun):
 		doublings := math.Log2(optional.Or(r.Rates.CapacityMsgsPerSec, r.Case.Rate) / r.Case.Rate)
 		span.From = max(0, min(times(int64(r.Case.Ramp), doublings), span.To-2*shortest))
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 )
@@ -29,9 +30,10 @@ func (t *Signals) readSenders() {
 		c := &t.Conns[i]
 		byID[c.ID], busiest[c.Role] = c, max(busiest[c.Role], c.BytesSent)
 	}
+	subscribersPublish := workload.Has(&t.Case.Case, workload.PublishingSubscribers)
 	for i := range t.Conns {
 		c := &t.Conns[i]
-		onlyAcks := c.Role == "subscriber" && !t.Case.Reply || c.Role == roleServer && float64(c.BytesSent) < most*float64(c.BytesReceived)
+		onlyAcks := c.Role == "subscriber" && !subscribersPublish || c.Role == roleServer && float64(c.BytesSent) < most*float64(c.BytesReceived)
 		if c.BytesSent > 0 && !onlyAcks && float64(c.BytesSent) >= negligible*float64(busiest[c.Role]) {
 			t.senders = append(t.senders, t.senderOf(c, byID[optional.OrZero(c.Peer)]))
 		}

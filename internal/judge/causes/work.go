@@ -57,7 +57,7 @@ func WorkOf(r *runrecord.Record) (busiest *Work) {
 		}
 		const late = 100 * ms
 		w.othersLate = ratio(ofBusyMembers, s.Delivered) < most && optional.OrZero(s.P50Ns) > late
-		if c.Uneven() && w.Busy < usedUp { // the run may have ended before the high steps
+		if workload.Has(c, workload.CyclingRate) && w.Busy < usedUp { // the run may have ended before the high steps
 			w.Swamped = false
 		}
 		if w.Busy > 0 && (busiest == nil || w.outweighs(busiest)) {
@@ -102,7 +102,7 @@ func (w *Work) Limits() bool {
 
 // InBurst returns the work in the highest step of a profile, or nil unless that brings more than the group can take. w may be nil.
 func (w *Work) InBurst() *Work {
-	if w == nil || !w.c.Uneven() {
+	if w == nil || !workload.Has(w.c, workload.CyclingRate) {
 		return nil
 	}
 	burst := *w
@@ -141,7 +141,7 @@ func (w *Work) Remedy() string {
 		return fmt.Sprintf("--partitions %d, the same number for each member", members*(w.c.PartitionCount()/members+1))
 	case uneven:
 		return "a smaller prefetch or more keys, which spread the messages over the members"
-	case w.Offered == 0 || w.c.Ramp > 0:
+	case w.Offered == 0 || workload.Has(w.c, workload.PlannedOverrun):
 		return phrase.Either(traits.Groups, "a larger --group-size", "more --streams") + ", or a shorter time"
 	}
 	// A queue empties only if its workers have time to spare.
@@ -172,7 +172,7 @@ func workingSubscribers(t *Signals) *evidence {
 	earlierInBatch := float64((c.Batch - 1) / c.Members() / 2) // for the median message
 	switch sentLate := optional.OrZero(optional.OrZero(t.Latency.PublishDelay).P50Ns); {
 	case t.ofRate || float64(sentLate) > goodPart*t.medianNs:
-	case c.Reply && float64(w.Each) >= most*t.medianNs:
+	case t.Case.RunKind().End.RoundTrip && float64(w.Each) >= most*t.medianNs:
 		return seen("a shorter time in --slow", "a responder takes %s of each round trip", each)
 	case c.Batch > 1 && earlierInBatch*float64(w.Each) >= most*t.medianNs:
 		return seen("a smaller --batch", "a message waits for those before it in its batch, which take %s each (--slow)", each)

@@ -31,7 +31,9 @@ func showsTail(c *workload.Case) bool {
 
 // waitsForReplies reports whether nothing is sent until a reply comes. A write that the server holds back, as Nagle's algorithm
 // does, then waits for a timer, because no later message pushes it out. That multiplies the tail, and hardly moves the median.
-func waitsForReplies(c *workload.Case) bool { return c.Reply && c.Load == workload.LoadClosed }
+func waitsForReplies(c *workload.Case) bool {
+	return workload.Has(c, workload.PublishingSubscribers) && c.Load == workload.LoadClosed
+}
 
 // MetricsIn is Metrics for a scout that has trials. Long waits can leave too few replies for a p99, and then show in the p90.
 func MetricsIn(c *pairing.PairedCase) []runrecord.Metric {

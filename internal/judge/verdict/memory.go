@@ -24,7 +24,7 @@ func withoutMemory(metrics []runrecord.Metric) []runrecord.Metric {
 // Peak RSS varies by 1 to 2 % between trials, and allocation by 2 % with single messages and 10 % under a saturating load in
 // slices. Under a flood both show how full the queues happened to get, and vary by 20 to 50 % (results/reference).
 func steadyMemory(c *runrecord.Case) []runrecord.Metric {
-	if c.Load == workload.LoadFlood || c.Ramp > 0 {
+	if c.Load == workload.LoadFlood || workload.Has(&c.Case, workload.PlannedOverrun) {
 		return nil
 	}
 	return slices.DeleteFunc(runrecord.Metrics(), func(m runrecord.Metric) bool { return !isMemory(m) || !m.Info().Meaningful(c) })

@@ -22,6 +22,14 @@ func describeFault(_ *runrecord.Case, k *Kind) {
 		{Metric: runrecord.PublishStop, Heading: "publishing stopped", Minor: true},
 	}
 	k.Timeline = "A run with a fault"
+	k.withoutDeliveries = describePublishStop
+}
+
+func describePublishStop(_ *runrecord.Case, k *Kind) {
+	k.Highlights, k.Columns = k.Highlights[1:], k.Columns[1:] // no delivery can stop
+	k.Columns[0].Minor = false
+	k.Section.Title = "how long a fault stopped it, and the messages lost in all trials"
+	k.Panel = Panel{k.Panel.Place + 1, "Stop of publishing after a fault", "publish stop"}
 }
 
 // mainStop returns what has stopped according to the main metric, and that stop, which is nil if it is unknown.

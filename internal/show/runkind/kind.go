@@ -27,6 +27,8 @@ type Kind struct {
 	Details []func(*display.Page, *runrecord.Record)
 	// course is for CourseOf. It is nil for a steady load.
 	course func(*runrecord.Record) Course
+	// withoutDeliveries changes the description for a run whose messages end at the server. It is nil if the same one fits.
+	withoutDeliveries func(*runrecord.Case, *Kind)
 
 	Section    Section     // of the table on the terminal
 	Panel      Panel       // of the chart of all trials

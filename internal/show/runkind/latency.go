@@ -20,6 +20,15 @@ func describeLatency(c *runrecord.Case, k *Kind) {
 		k.Section.Title = "queueing delay, end to end (NOT per-message latency: the generator keeps the queues full)"
 		k.Panel = Panel{20, "Queueing delay, median", "queueing delay"}
 	}
+	k.withoutDeliveries = describeAckLatency
+}
+
+func describeAckLatency(_ *runrecord.Case, k *Kind) {
+	k.Section.Title = "latency to the ack, median of trials"
+	k.Panel = Panel{k.Panel.Place + 1, "Latency to the ack, median", "ack latency"}
+	if k.Results.End.Untimed {
+		k.Headline, k.line, k.progress = throughputHeadline, throughputLine, throughputProgress
+	}
 }
 
 func latencyHeadline(r *runrecord.Record) (figure, text string) {

@@ -13,7 +13,7 @@ import (
 func describeReply(c *runrecord.Case, k *Kind) {
 	k.End.Unit, k.End.Units, k.End.Span = "round trip", "round trips", "round trip"
 	k.Details = append(k.Details, printReplies)
-	if workload.KindOf(&c.Case) == workload.LatencyRun {
+	if workload.Has(&c.Case, workload.LatencyResult) {
 		k.Section.Title = "round trips, median of trials"
 		k.Panel = Panel{k.Panel.Place + 2, "Round trip, median", "round trip"}
 	}

@@ -68,7 +68,7 @@ func StepRows(r *runrecord.Record) [][]string {
 			stepLatency(d.P50Ns), stepLatency(d.P99Ns), stepLatency(d.MaxNs), fmt.Sprint(d.N),
 		})
 	}
-	if r.Case.Alone() {
+	if workload.Has(&r.Case.Case, workload.NoDeliveries) {
 		for i := range rows {
 			rows[i] = slices.Delete(rows[i], deliveredColumn, deliveredColumn+1)
 		}

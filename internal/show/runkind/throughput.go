@@ -14,6 +14,12 @@ func describeThroughput(c *runrecord.Case, k *Kind) {
 		Rate:  true, CPU: true, Overload: c.Overload,
 	}
 	k.Panel = Panel{60, "Delivered to all subscribers", "delivered"}
+	k.withoutDeliveries = describePublishRate
+}
+
+func describePublishRate(_ *runrecord.Case, k *Kind) {
+	k.Section.Title = "median payload acked; with acks=none, only written to a socket"
+	k.Panel = Panel{k.Panel.Place + 1, "Published without subscribers", "published"}
 }
 
 func throughputHeadline(r *runrecord.Record) (figure, text string) {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"felix/internal/judge/bycase"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/show/display"
 	"felix/internal/small/phrase"
@@ -91,7 +92,7 @@ func offeredText(c *bycase.MeasuredCase) string {
 func overloadName(c *bycase.MeasuredCase, varying []factor) string {
 	// The "offered" column shows rate and burst, which in turn imply load and awake.
 	name := unusualLevels(c, varying).Without("burst", "load", "awake")
-	if !c.Case.Uneven() { // of steps, the column has only the mean
+	if !workload.Has(&c.Case.Case, workload.CyclingRate) { // of steps, the column has only the mean
 		name = name.Without("rate")
 	}
 	return bycase.ShortName(name)

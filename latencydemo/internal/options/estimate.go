@@ -91,7 +91,7 @@ func shorteningHint(p *runplan.Plan, measuring time.Duration) string {
 		return "lower --burst"
 	case sizes.Total > 0:
 		return "lower --total, or set --duration"
-	case c.Uneven():
+	case workload.Has(c, workload.CyclingRate):
 		return "it measures whole cycles of --rate: shorten its steps, or set --duration"
 	case c.Rate > 0:
 		return fmt.Sprintf("it measures at least %d messages: set --duration, or raise --rate", runsize.MinLatencyMessages)

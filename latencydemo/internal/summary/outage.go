@@ -16,7 +16,7 @@ func (s *summary) leftOutByOutage() {
 	}
 	unacked := runrecord.OfAllCauses(c.Failed) + runrecord.OfAllCauses(c.Refused)
 	missing, all, what, why := unacked, c.Published, "messages", "got no ack"
-	if !r.Case.Alone() {
+	if r.Case.RunKind().End.HasLedger() {
 		ofAcked := c.Expected - r.Fault.InDoubtDelivered
 		all = ofAcked + unacked*int64(r.Case.Fanout)
 		missing, what, why = all-c.Delivered, "deliveries", "did not arrive"

@@ -46,7 +46,7 @@ func aheadLimit(r *runrecord.Record) (name string, bytes int64) {
 func sumOfLedgers(trials []*runrecord.Record) (unaccounted, expected int64, known bool) {
 	for _, r := range trials {
 		c := &r.Counts
-		if r.Case.Alone() || c.ExpectedUnknown || c.NotAwaited > 0 || optional.OrZero(c.FinalRead).Unknown > 0 {
+		if !r.Case.RunKind().End.HasLedger() || c.ExpectedUnknown || c.NotAwaited > 0 || optional.OrZero(c.FinalRead).Unknown > 0 {
 			return 0, 0, false
 		}
 		unaccounted, expected = unaccounted+c.Unaccounted, expected+c.Expected

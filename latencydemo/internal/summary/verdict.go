@@ -106,7 +106,7 @@ func PrintOthers(p *display.Page, trials ...*runrecord.Record) {
 	}
 	switch {
 	case n == 0:
-	case trials[0].Case.Alone():
+	case workload.Has(&trials[0].Case.Case, workload.NoDeliveries):
 		p.Line("others", "ignored %s of other people in the final read", phrase.Count(n, "message"))
 	default:
 		p.Line("others", "ignored %s of other people", phrase.Plural(n, "delivery", "deliveries"))

@@ -13,6 +13,6 @@ func (s *summary) work() {
 		return
 	}
 	s.Line("work", "%s a message, %s; %s works %.0f %% of the time", levels.ShortDuration(w.Each),
-		phrase.Either(s.run.Case.Reply, "within its round trip", "after its latency"),
+		phrase.Either(s.run.Case.RunKind().End.RoundTrip, "within its round trip", "after its latency"),
 		phrase.Either(s.run.Case.Subscribers() > 1, "the busiest subscriber", "the subscriber"), 100*w.Busy)
 }

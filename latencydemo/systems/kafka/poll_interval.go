@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 )
@@ -16,7 +17,7 @@ func pollIntervalWarning(t *driver.Trial) string {
 	for _, slow := range c.Slow {
 		each, polled := slow.SecondsFor(c.MessageBytes()), min(c.Batch, javaPollRecords)
 		ofMember := c.PeakRate() / float64(c.Streams*min(c.Members(), c.PartitionCount()))
-		if pilesUp := c.Unpaced() || c.Ramp > 0 || c.Backlog > 0 || ofMember*each > 1; pilesUp {
+		if pilesUp := c.Unpaced() || workload.Has(c, workload.PlannedPileUp) || ofMember*each > 1; pilesUp {
 			polled = javaPollRecords
 		}
 		if work := time.Duration(min(each*float64(polled), javasLongest.Seconds()) * float64(time.Second)); work > pause {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 )
 
@@ -102,7 +103,7 @@ func (s *subscribers) Settle(ctx context.Context) error {
 		return true, nil
 	})
 	for _, c := range s.consumers {
-		c.outlasts.Store(s.trial.Case.Fault.Planned())
+		c.outlasts.Store(workload.Has(&s.trial.Case, workload.PlannedOutage))
 	}
 	if err != nil && waitingFor != "" {
 		return fmt.Errorf("wait for %s: %w", waitingFor, err)

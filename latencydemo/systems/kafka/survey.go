@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
@@ -111,7 +112,7 @@ func (v *survey) readTopics(ctx context.Context) error {
 	}
 	v.doubts = phrase.Distinct(v.doubts)
 	v.disks = newDisks(metadata, v.topics, v.limited)
-	v.disks.faultPlanned = v.trial.Case.Fault.Planned()
+	v.disks.faultPlanned = workload.Has(&v.trial.Case, workload.PlannedOutage)
 	return nil
 }
 
@@ -125,8 +126,8 @@ func newSurveyedTopic(t *driver.Trial, stream int, detail kadm.TopicDetail, conf
 	c, partitions := &t.Case, max(1, len(detail.Partitions))
 	filled, messages := min(partitions, cmp.Or(c.Keys, t.NearKeys, partitions)), 1/float64(c.AllStreams())
 	mostMessages := 1
-	if c.Reply && stream >= c.AllStreams() {
-		filled, messages, mostMessages = partitions, float64(c.Fanout)/float64(c.ReplyStreams()), c.Fanout
+	if replies := workload.RepliesPerMessage(c); replies > 0 && stream >= c.AllStreams() {
+		filled, messages, mostMessages = partitions, float64(replies)/float64(c.ReplyStreams()), replies
 	}
 	serverCompresses := !slices.Contains([]string{"", "producer", "uncompressed"}, property(config, "compression.type"))
 	compressible := c.PayloadRandom != "" || c.PayloadPool > 0 || c.PayloadFile != driver.Case{}.PayloadFile

@@ -3,6 +3,7 @@ package mqtt
 import (
 	"strconv"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 )
 
@@ -16,7 +17,7 @@ func (system) Adjust(t *driver.Trial) map[string]string {
 	if window := windowOfQoS2(c); qos(t) == 2 && window < int(receiveMaximum(t)) {
 		return map[string]string{setMaxInflight: strconv.Itoa(window)}
 	}
-	nobodyWaits := qos(t) == 1 && c.Alone() && c.Unpaced() && !c.HasCrowd() && versionOf(t) != version311
+	nobodyWaits := qos(t) == 1 && workload.Has(c, workload.NoDeliveries) && c.Unpaced() && !c.HasCrowd() && versionOf(t) != version311
 	if nobodyWaits && ofPolicy(setNoDelay, "true") { // which would cost a packet for each ack
 		return map[string]string{setNoDelay: "false"}
 	}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/measure"
@@ -141,7 +142,7 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 			return facts, withHint(err)
 		}
 	}
-	if t.Case.Backlog > 0 { // not in Prepare, since a server that refuses the trial gets none
+	if workload.Has(&t.Case, workload.PausedSubscribers) { // not in Prepare, since a server that refuses the trial gets none
 		listSessions(t, s)
 	}
 	version, err := in.retained(ctx, sysVersion)                 // last, because it may cost the connection

@@ -75,7 +75,7 @@ func (l serverLimits) checkPacketSize(t *driver.Trial, streams []string) error {
 		topic += len("/" + strconv.Itoa(t.Case.Subjects-1))
 	}
 	payload := t.Case.LargestMessage()
-	if t.Case.Reply {
+	if workload.Has(&t.Case, workload.PublishingSubscribers) {
 		topic += requestOverhead + topic // its Response Topic
 	}
 	exceeds := func(payload int) bool { return int64(publishBytes(topic, qos(t), payload)) > int64(*l.packetSize) }

@@ -163,7 +163,7 @@ func (system) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	if _, err := t.Timeout(clients.PingTimeout.Name); err != nil {
 		return p, err
 	}
-	if t.Case.Backlog > 0 && qos(t) == 0 { // section 4.1
+	if workload.Has(&t.Case, workload.PausedSubscribers) && qos(t) == 0 { // section 4.1
 		return p, workload.FactorErrorf("backlog", "needs acks: a server need not keep messages with QoS 0 for a client that is offline")
 	}
 	p.Order = spreadOf(t).OrderOfSubjects() // section 4.6 orders only the messages of one topic
@@ -261,7 +261,7 @@ func (system) Windows(t *driver.Trial) []driver.ClientWindow {
 func serverWindowIsTighter(t *driver.Trial) bool {
 	c := &t.Case
 	announced, err := strconv.Atoi(t.Set[toldReceiveMaximum])
-	if err != nil || announced >= maxInFlight || c.Backlog > 0 { // a backlog is read without the publishers
+	if err != nil || announced >= maxInFlight || workload.Has(c, workload.PausedSubscribers) { // a backlog is read without the publishers
 		return false
 	}
 	theirs, ours := announced*min(c.PubConns, c.Publishers)*c.Fanout, int(receiveMaximum(t))*c.Subscribers()
@@ -340,7 +340,7 @@ func (system) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 				}
 			},
 		}
-		if t.Case.Reply {
+		if workload.Has(&t.Case, workload.PublishingSubscribers) {
 			return dialAsking(ctx, t, s, hooks)
 		}
 		c, err := dial(ctx, t, s, hooks)

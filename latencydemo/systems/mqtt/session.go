@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
@@ -40,7 +41,7 @@ const kindSession driver.ObjectKind = "session"
 
 // Prepare implements driver.Preparer. It creates nothing, but removes the sessions of the subscribers, even if their process has died.
 func (m system) Prepare(ctx context.Context, t *driver.Trial, s *driver.Server) ([]string, func(context.Context) error, error) {
-	if t.Case.Backlog == 0 {
+	if !workload.Has(&t.Case, workload.PausedSubscribers) {
 		return s.Streams, nil, nil
 	}
 	return topicsOfDevices(ctx, t, s), func(ctx context.Context) error { return m.Remove(ctx, t, s) }, nil

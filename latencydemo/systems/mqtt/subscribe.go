@@ -12,13 +12,15 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/internal/socket"
 )
 
 func (system) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Subscribers, error) {
-	if unplanned := s.FaultDue != nil && !t.Case.Fault.Planned(); unplanned || s.Scouting { // the benchmark asks whether the server is back
+	unplanned := s.FaultDue != nil && !workload.Has(&t.Case, workload.PlannedOutage)
+	if unplanned || s.Scouting { // the benchmark asks whether the server is back
 		c, err := dial(ctx, t, s, connHooks{})
 		if err != nil {
 			return nil, err
@@ -46,11 +48,11 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 		onEnd:     func(err error) { inbox.End(fmt.Errorf("the subscriber lost its connection: %w", err)) },
 		idle:      subs.idle,
 	}
-	if subs.trial.Case.Backlog > 0 {
+	if workload.Has(&subs.trial.Case, workload.PausedSubscribers) {
 		return subs.subscribeDevice(ctx, stream, i, inbox, hooks)
 	}
 	var subscription driver.Subscription = socket.Subscription{Inbox: inbox}
-	if subs.trial.Case.Reply && versionOf(subs.trial) == version5 {
+	if workload.Has(&subs.trial.Case, workload.PublishingSubscribers) && versionOf(subs.trial) == version5 {
 		r := &responder{Subscription: subscription}
 		subscription, hooks.protocol = r, r.wrap
 	}

@@ -105,7 +105,7 @@ func renewalPatience(ctx context.Context) time.Duration {
 func (v *survey) Look(ctx context.Context) (look driver.Look, _ error) {
 	const noWay = "MQTT has no way to ask for free space"
 	maxQueued, _ := strconv.ParseInt(v.trial.Set[setMaxQueued], 10, 64) // Promise has checked it
-	if c := &v.trial.Case; c.Backlog > 0 {
+	if c := &v.trial.Case; workload.Has(c, workload.PausedSubscribers) {
 		look.Doubt("the backlog fills the server's memory or disk", noWay)
 	} else if maxQueued == 0 && (len(c.Stall) > 0 || c.Load == workload.LoadFlood) { // at its memory_limit, mosquitto disconnects anybody
 		look.Doubt("the unlimited queues of the run's subscribers fill the server's memory", noWay)
@@ -152,10 +152,7 @@ func (v *survey) dropped(ctx context.Context) (uint64, error) {
 
 // queuedPerMessage returns how many messages a subscriber of all topics gets for each one of the publishers.
 func queuedPerMessage(c *driver.Case) float64 {
-	messages := 1.0
-	if c.Reply {
-		messages += float64(c.Fanout)
-	}
+	messages := float64(1 + workload.RepliesPerMessage(c))
 	if c.Rate > 0 { // each client of the churn gets a message
 		messages += float64(c.Churn) / c.Rate
 	}

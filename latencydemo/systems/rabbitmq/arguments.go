@@ -10,6 +10,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 )
 
@@ -78,7 +79,7 @@ func (o *options) dropsSilently() bool {
 func (o *options) mayHaveDropped(c *driver.Case, messages, bytes int64) bool {
 	a := o.arguments
 	full := messages >= a.limit(amqp.QueueMaxLenArg) || bytes+int64(c.LargestMessage()) > a.limit(amqp.QueueMaxLenBytesArg)
-	return o.dropsSilently() && (full || a.limitAge() || !c.Alone())
+	return o.dropsSilently() && (full || a.limitAge() || !workload.Has(c, workload.NoDeliveries))
 }
 
 // MaxBacklog implements driver.BacklogLimiter. It stays a tenth below the limits of a queue.

@@ -8,6 +8,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"felix/internal/plan/workload"
 	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
 )
@@ -21,7 +22,8 @@ var errLost = &driver.PublishError{Cause: "connection lost", Err: errors.New("th
 // queue that fails may have delivered the message first.
 func nackError(c *driver.Case) error {
 	const cause = "basic.nack, as from a queue that is full or down"
-	return &driver.PublishError{Cause: cause, Refused: true, Partly: c.Fanout > 1 || c.Fault.Planned(), Err: errors.New(cause)}
+	partly := c.Fanout > 1 || workload.Has(c, workload.PlannedOutage)
+	return &driver.PublishError{Cause: cause, Refused: true, Partly: partly, Err: errors.New(cause)}
 }
 
 // batch is what one call of PublishFunc has sent.

@@ -3,6 +3,7 @@ package rabbitmq
 import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 )
@@ -30,7 +31,7 @@ func (rabbitMQ) Volume(t *driver.Trial, messages driver.Stored) driver.Volume {
 	if o.arguments.limitAge() || t.Case.Setup != "" { // which may set a policy
 		return driver.Volume{}
 	}
-	if t.Case.Alone() {
+	if workload.Has(&t.Case, workload.NoDeliveries) {
 		messages.Unread = messages.Published
 	}
 	size := float64(t.Case.MessageBytes())

@@ -7,6 +7,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 )
 
@@ -61,7 +62,7 @@ func (c *conn) checkFarQueue(ctx context.Context, t *driver.Trial, m *management
 	switch limit, limited := d.limit(deliveryLimit); {
 	case how == leaves && t.Case.Members() > 1:
 		return refuse("use --fanout", "--group-size %d: stream %s hands each message to every consumer", t.Case.Members(), q.Name)
-	case how == leaves && t.Case.Fault.Planned():
+	case how == leaves && workload.Has(&t.Case, workload.PlannedOutage):
 		return refuse(exchangeHint, "a subscriber that returns to stream %s would miss what has come meanwhile", q.Name)
 	case how == leaves:
 		return leaves, nil

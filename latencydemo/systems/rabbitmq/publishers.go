@@ -10,6 +10,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 )
 
@@ -58,7 +59,7 @@ func (rabbitMQ) Publishers(ctx context.Context, t *driver.Trial, s *driver.Serve
 	}
 	p := &publishers{Failure: driver.NewFailure(), options: o, server: s, exchanges: s.Streams}
 	p.channels = make([][]*channel, t.Case.PubConns)
-	p.nacked, p.renews = nackError(&t.Case), o.quorum && t.Case.Fault.Planned()
+	p.nacked, p.renews = nackError(&t.Case), o.quorum && workload.Has(&t.Case, workload.PlannedOutage)
 	p.conns, err = dialAll(ctx, t.Case.PubConns, func(ctx context.Context, i int) (*conn, error) {
 		c, err := o.dialClient(ctx, s, nil)
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 )
 
@@ -30,7 +31,7 @@ func expiryOf(t *driver.Trial) time.Duration {
 		return expiry
 	}
 	c := &t.Case
-	if c.Alone() {
+	if workload.Has(c, workload.NoDeliveries) {
 		const day = 24 * time.Hour
 		const longest = 3650 * day                           // that the server accepts
 		return min(day+(2*t.Longest).Truncate(day), longest) // in whole days, because the records of most runs should agree
@@ -84,7 +85,7 @@ func (r rabbitMQ) Prepare(
 		exchanges = append(exchanges, prefix+"-"+strconv.Itoa(i))
 	}
 	listObjects(t, s, exchanges)
-	if t.Case.Alone() {
+	if workload.Has(&t.Case, workload.NoDeliveries) {
 		err = declareUnread(ctx, t, s, exchanges)
 	}
 	return exchanges, remove, err
@@ -103,7 +104,7 @@ func listObjects(t *driver.Trial, s *driver.Server, exchanges []string) {
 			s.Own().Add(driver.Object{Kind: kindQueue, Name: queueName(exchange, i)})
 		}
 	}
-	if t.Case.Churn > 0 && s.StreamsNamed {
+	if workload.Has(&t.Case, workload.PassingClients) && s.StreamsNamed {
 		s.Own().Add(driver.Object{Kind: kindExchange, Name: churnExchange(s, s.Streams[0])})
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/hedge"
 	"felix/latencydemo/systems/internal/clients"
@@ -63,7 +64,8 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 			stranger: strangerAt(subs.server, exchange), works: subs.load.Slow.TimeOf(stream, i) > 0,
 		}
 	}
-	if due := subs.server.FaultDue; due != nil && due() && !subs.load.Reply { // rejoin makes no responder
+	responds := workload.Has(subs.load, workload.PublishingSubscribers)
+	if due := subs.server.FaultDue; due != nil && due() && !responds { // rejoin makes no responder
 		if s := rejoin(ctx, fresh); s != nil {
 			return s, nil
 		}
@@ -78,7 +80,7 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 		if err := c.declare(s.ch, exchange, s.queue, s.options); err != nil {
 			return err
 		}
-		if subs.load.Reply && c.repliesDirectly(subs.server) {
+		if responds && c.repliesDirectly(subs.server) {
 			var err error
 			subscribed, err = s.respond()
 			return err

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 
+	"felix/internal/plan/workload"
 	"felix/internal/small/quantity"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
@@ -137,7 +138,8 @@ func (streams) Promise(t *driver.Trial) (driver.Promise, error) {
 	default:
 		p.SlowReaderAssumed = t.Assumed(setEviction, factOthersTrim)
 	}
-	if t.Case.Fault.Planned() { // only a subscriber that comes back reads again what it has not acknowledged
+	// Only a subscriber that comes back reads again what it has not acknowledged.
+	if workload.Has(&t.Case, workload.PlannedOutage) {
 		p.MayResend = true
 		if p.SlowReader == driver.SlowCatchUp {
 			p.Delivery = driver.AtLeastOnce
@@ -187,7 +189,7 @@ func checkEffect(t *driver.Trial, o streamsOptions) error {
 
 // checkRoomForBacklog returns an error if the streams or the server are too small for the backlog.
 func checkRoomForBacklog(c *driver.Case, o streamsOptions) error {
-	if c.Backlog == 0 {
+	if !workload.Has(c, workload.PausedSubscribers) {
 		return nil
 	}
 	if share := c.Backlog.Messages(c) / int64(c.AllStreams()); o.maxLen > 0 && o.maxLen <= share {

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"felix/internal/machine/remains"
+	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
@@ -101,20 +102,14 @@ func keyListeners(t *driver.Trial, node *driver.Server) *otherSubscribers {
 // server holds little more than the command that it is reading.
 func bufferLoad(c *driver.Case, o streamsOptions) driver.Room {
 	const entryFrame = 128
-	entries := int64(c.Subscribers())*o.prefetch + int64(c.PubConns)
-	if c.Reply {
-		entries += int64(c.Publishers) * o.prefetch
-	}
+	entries := int64(c.Subscribers()+c.ReplyStreams())*o.prefetch + int64(c.PubConns)
 	largest := int64(float64(c.LargestMessage()+entryFrame) * rounding)
 	return driver.Room{PerMessage: entryBytes(c) * float64(max(1, c.Fanout)), AtMost: entries*largest + bytesOfConns(c)}
 }
 
 // memoryLoad returns how the trial takes the server's memory.
 func memoryLoad(t *driver.Trial, o streamsOptions, users []usersStream) driver.Room {
-	c, copies := &t.Case, 1
-	if c.Reply {
-		copies += c.Fanout
-	}
+	c, copies := &t.Case, 1+workload.RepliesPerMessage(&t.Case)
 	if free := freeBytesOf(t); free > 0 && o.prefetch > prefetchWithin(c, free) {
 		copies += c.Fanout
 	}

@@ -69,7 +69,7 @@ const (
 // more from further trials than from longer ones. Other kinds of run, and loads with a course of their own, keep their length.
 func shorten(planned *workload.PlannedCase, limits []absolute.Limit) {
 	c, sizes := &planned.Case, &planned.Sizes
-	plain := slices.Equal(workload.KindsOf(c), []*workload.RunKind{workload.LatencyRun}) &&
+	plain := workload.Has(c, workload.LatencyResult) && len(workload.KindsOf(c)) == 1 &&
 		c.Burst == 0 && c.Stall == nil && !c.Slow.HasRate() && len(c.Tenants) == 0
 	if !plain || sizes.Duration > 0 || sizes.Total > 0 || sizes.MaxDeliveries > 0 {
 		return

@@ -79,8 +79,8 @@ func canaryFlags(reference *runrecord.Record, share float64) (headFlags, baseFla
 func sustainedPublishRate(r *runrecord.Record) (perSec float64, ok bool) {
 	rate, _ := r.CompletedRates()
 	deliveriesPerMessage := max(1, r.Case.Fanout)
-	if r.Case.Ramp > 0 {
-		// A ramp searches for the capacity, which is already expressed in published messages.
+	if r.Case.RunKind().Has(runrecord.CapacityMsgsPerSec) {
+		// The capacity is already expressed in published messages.
 		rate = r.Rates.CapacityMsgsPerSec
 		deliveriesPerMessage = 1
 	}

@@ -63,7 +63,7 @@ func judgeWhole(r *Run) (growth *runrecord.Growth, drifts []runrecord.Drift) {
 	}
 	growth = &runrecord.Growth{}
 	// More than a second's messages wait for subscribers that the case holds back.
-	heldBack := c.Backlog > 0 || c.LeavesUnread() && slices.Max(r.unread()) > max(1, c.Rate)
+	heldBack := workload.Has(&c.Case, workload.PausedSubscribers) || c.LeavesUnread() && slices.Max(r.unread()) > max(1, c.Rate)
 	if c.HasLatencyTrend() {
 		points := r.curveOf(bins, r.latency)
 		trend := runrecord.Trend{Course: runrecord.CourseNotJudged, Doubt: r.obstacle(bins, points, heldBack)}
@@ -91,7 +91,7 @@ func judgeWhole(r *Run) (growth *runrecord.Growth, drifts []runrecord.Drift) {
 
 // plannedEnd returns the end of a load that may finish with a rest, and otherwise 0.
 func (r *Run) plannedEnd() int64 {
-	if !r.Case.Uneven() || r.CutShort {
+	if !workload.Has(&r.Case.Case, workload.CyclingRate) || r.CutShort {
 		return 0
 	}
 	return min(optional.OrZero(r.Case.DurationNs), r.LoadEndNs+int64(r.Case.Shape().Cycle()))
@@ -123,7 +123,7 @@ func (r *Run) obstacle(bins []span, points curve, planned bool) runrecord.Doubt 
 	switch {
 	case planned || r.Case.ChangesByDesign():
 		return runrecord.DoubtPlanned
-	case len(bins) < fewestBins && r.Case.Uneven():
+	case len(bins) < fewestBins && workload.Has(&r.Case.Case, workload.CyclingRate):
 		return runrecord.DoubtFewCycles
 	case len(points) < fewestBins || points.longestGap(bins[len(bins)-1].To) > float64(r.LoadEndNs)/3:
 		return runrecord.DoubtUnseen

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
@@ -113,10 +114,7 @@ func (r *Run) judgeWithoutStore(all curve, fullHeapBytes float64, g *runrecord.G
 // stored bounds by how much the store has made the memory rise, at each point.
 func (r *Run) stored(all curve) (least, most []float64) {
 	s, c := &r.Store, r.Case
-	copies := 1.0
-	if c.Reply {
-		copies += float64(c.Fanout) // the replies
-	}
+	copies := float64(1 + workload.RepliesPerMessage(&c.Case))
 	room := float64(s.Kept) * float64(c.AllStreams())
 	published, unread := r.published(), r.unread()
 	at := func(p point) int {
@@ -160,7 +158,7 @@ func (r *Run) published() []float64 {
 // seldom gives memory back. A backlog that clears during the load counts only if the case has planned it.
 func (r *Run) unread() []float64 {
 	backlog := make([]float64, len(r.Intervals))
-	planned := r.Case.Backlog > 0 || len(r.Case.Stall) > 0
+	planned := workload.Has(&r.Case.Case, workload.PausedSubscribers) || len(r.Case.Stall) > 0
 	for i := range r.Intervals {
 		backlog[i] = float64(max(0, r.Intervals[i].BacklogBytes)) / float64(r.Case.MessageBytes())
 		if i > 0 && (planned || r.Intervals[i].AtNs > r.LoadEndNs) {

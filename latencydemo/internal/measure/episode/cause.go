@@ -5,6 +5,7 @@ import (
 
 	"felix/internal/judge/causes"
 	"felix/internal/plan/levels"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
@@ -53,7 +54,7 @@ func (f *finder) explain(st *stretch, usual *causes.Usual) (cause runrecord.Epis
 		cause, e.Sign = runrecord.EpisodeUnknown, runrecord.SignOutlasted
 	}
 	// Only the end tells the course of a fault, and when slow subscribers have worked.
-	mayBePlanned := f.Case.Fault.Planned() || len(f.Case.Slow) > 0 && e.Sign != runrecord.SignFrozen
+	mayBePlanned := workload.Has(f.Case, workload.PlannedOutage) || len(f.Case.Slow) > 0 && e.Sign != runrecord.SignFrozen
 	return cause, e, final && !(f.Ongoing && mayBePlanned)
 }
 

@@ -122,7 +122,7 @@ func (f *finder) findStretches() {
 	unplanned.add(f.raisedStretches(counts)...)
 	unplanned.add(f.lowRateStretches()...)
 	f.planned, f.unplanned = planned.join(), f.withoutBursts(unplanned.join())
-	if f.Case.Ramp > 0 { // it is meant to overload the system in the end
+	if workload.Has(f.Case, workload.PlannedOverrun) {
 		lastDoubling := f.LoadEndNs - int64(f.Case.Ramp)
 		f.unplanned = slices.DeleteFunc(f.unplanned, func(s stretch) bool { return s.To > lastDoubling })
 	}
@@ -259,7 +259,7 @@ func (f *finder) episode(s *stretch, cause runrecord.EpisodeCause, evidence runr
 		e.Slowest = &runrecord.EpisodeMessage{Publisher: m.Publisher, Stream: m.Stream, Seq: m.Seq, DueNs: m.DueNs}
 	}
 	hitKnown := s.hit == f.subscribers || s.hit > 0 && (s.flag != "" || 2*f.unlistedNs <= s.Length())
-	if f.subscribers > 1 && !f.Case.NoSubscribers && hitKnown && (e.Rate == nil || s.flag != "") {
+	if f.subscribers > 1 && !workload.Has(f.Case, workload.NoDeliveries) && hitKnown && (e.Rate == nil || s.flag != "") {
 		e.Hit = &runrecord.EpisodeHit{Count: s.hit, Of: f.subscribers}
 		if s.hit < f.subscribers {
 			e.Hit.IDs, e.Hit.OthersMaxNs = s.hitIDs, s.othersMaxNs

@@ -52,7 +52,7 @@ func Follow(m *measure.Merged, c *workload.Case, idleTimeout time.Duration) *Cou
 	since := func(ns int64) time.Duration { return time.Duration(ns - w.FirstPublishAt) }
 	empty := Series{lastDue: since(w.LastDueAt), loadEnd: since(w.LastPublishAt), patience: idleTimeout}
 	course := &Course{load: c}
-	if c.Uneven() {
+	if workload.Has(c, workload.CyclingRate) {
 		empty.burst, empty.cycle = c.RateProfile[c.RateProfile.Highest()].Length, c.RateProfile.Cycle()
 	}
 	// The slowest message of a long interval may hide that the lag has come back within it.
@@ -135,7 +135,7 @@ func (c *Course) series(s Series, points []point) Series {
 		usual = 0
 	}
 	s.excessEnd = last.at - max(s.lastDue, last.due) - usual
-	if c.load.Uneven() {
+	if workload.Has(c.load, workload.CyclingRate) {
 		c.even(s.points, usual)
 	}
 	return s

@@ -151,7 +151,7 @@ func (g *generator) caseIn(phase stamped.Phase) workload.Case {
 		c = c.AtEvenRate(c.Rate)
 		if c.Load == workload.LoadBurst {
 			c.Load, c.Acks = workload.LoadClosed, workload.AcksPerBatch
-		} else if c.ConsumesAlone() {
+		} else if workload.Has(&c, workload.PreparatoryLoad) {
 			c.Load = workload.LoadClosed
 		}
 	}

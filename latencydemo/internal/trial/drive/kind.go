@@ -10,8 +10,8 @@ import (
 	"felix/latencydemo/internal/trial/role"
 )
 
-// clientKinds has a row for each kind of run that changes the clients, which may run in processes of their own. Its functions
-// are called before the clients connect, and add to their hooks.
+// clientKinds has a row for each of workload.RunKinds, which says how it changes the clients. Those may run in processes of their
+// own. The functions are called before the clients connect, and add to their hooks. Either may be nil.
 var clientKinds = map[*workload.RunKind]struct {
 	publishers  func(*publishers)
 	subscribers func(*Subscribers)
@@ -22,6 +22,13 @@ var clientKinds = map[*workload.RunKind]struct {
 	workload.AloneRun:   {publishAlone, subscribeNobody},
 	workload.ReplyRun:   {publishRequests, subscribeResponders},
 	workload.StepsRun:   {publishSteps, subscribeSteps},
+
+	workload.LatencyRun:    {},
+	workload.ThroughputRun: {},
+	workload.RampRun:       {}, // the schedule raises the rate
+	workload.ConnectRun:    {}, // a crowd has clients of its own
+	workload.IdleRun:       {},
+	workload.ChurnRun:      {},
 }
 
 // hooks are the points at which a kind of run steps into one side. Clients are those of the driver, and One is a single

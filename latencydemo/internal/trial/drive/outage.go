@@ -13,6 +13,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"felix/internal/felix/transport"
+	"felix/internal/plan/workload"
 	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
@@ -49,7 +50,7 @@ func reconnect[C redial.Closer, One any](
 	log = &redial.Log{Now: o.now, TimeoutOf: quicTimeoutOf(d.plan)}
 	if d.plan.Reconnects() {
 		h.marked.add(func(int64) { log.Open() })
-	} else if !d.plan.Case.Fault.Planned() {
+	} else if !workload.Has(&d.plan.Case, workload.PlannedOutage) {
 		return nil
 	}
 	h.pulse = &measure.Pulse{}

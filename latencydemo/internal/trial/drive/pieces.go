@@ -1,10 +1,13 @@
 package drive
 
-import "felix/latencydemo/internal/trial/role"
+import (
+	"felix/internal/plan/workload"
+	"felix/latencydemo/internal/trial/role"
+)
 
 // PieceSources implements role.Followed. With replies, the time series is that of the round trips, which the publishers have.
 func (s *Subscribers) PieceSources() (sources []role.PieceSource) {
-	if s.plan.Case.Reply {
+	if workload.Has(&s.plan.Case, workload.EndAtPublishers) {
 		return nil
 	}
 	for _, sub := range s.subs {

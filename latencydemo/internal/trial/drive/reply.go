@@ -231,7 +231,7 @@ func (b *replyInbox) record(payload []byte, now int64) bool {
 func (r *requesters) mark(startNs int64) {
 	for _, inbox := range r.inboxes {
 		inbox.receiver.Mark(startNs)
-		if p := r.pubs.plan; p.Case.Uneven() {
+		if p := r.pubs.plan; workload.Has(&p.Case, workload.CyclingRate) {
 			inbox.receiver.FollowProfile(profileFrom(p, startNs))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/runplan"
 )
@@ -26,7 +27,7 @@ func publishSteps(s *publishers) {
 
 func subscribeSteps(s *Subscribers) {
 	s.hooks.marked.add(func(startNs int64) {
-		if s.plan.Case.Reply { // its messages end at the publishers
+		if workload.Has(&s.plan.Case, workload.EndAtPublishers) {
 			return
 		}
 		for _, sub := range s.subs {

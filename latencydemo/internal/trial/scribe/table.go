@@ -53,7 +53,7 @@ func (t *table) add(r row) {
 		t.tell("CPUs and memory are as the server reports them")
 	}
 	if t.rows%rowsPerHeading == 0 {
-		arrived := phrase.Either(t.c.Alone(), "done/s", "arrived/s")
+		arrived := phrase.Either(workload.Has(t.c, workload.NoDeliveries), "done/s", "arrived/s")
 		t.tell(fmt.Sprintf(layout, "clock", "run", "sent/s", arrived, "p50", "p99", "max", "missing", "CPUs", "memory"))
 	}
 	t.rows++

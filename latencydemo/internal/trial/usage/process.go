@@ -108,7 +108,8 @@ func (p *Process) Tick(every time.Duration) (ticks <-chan time.Time, stop func()
 // AfterDelivery returns what the subscribers of c call after each delivery, so that periodic work is done between two messages.
 // There is no such lull in a closed loop, nor while other subscribers wait for the same message.
 func (p *Process) AfterDelivery(c *workload.Case) func() {
-	if c.Load == workload.LoadOpen && c.Fanout == 1 && !c.Reply && c.LowestRate() >= float64(c.Batch*pause.MinLullsPerSec) {
+	hasLulls := c.Load == workload.LoadOpen && c.Fanout == 1 && !workload.Has(c, workload.PublishingSubscribers)
+	if hasLulls && c.LowestRate() >= float64(c.Batch*pause.MinLullsPerSec) {
 		return p.lulls.Offer
 	}
 	return func() {}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/driver"
 )
@@ -17,7 +18,7 @@ func SurveyEach(t *driver.Trial, s *driver.Server, begin func(node *driver.Serve
 	if len(s.Spare) == 0 {
 		return begin(s)
 	}
-	each := &eachNode{faultPlanned: t.Case.Fault.Planned()}
+	each := &eachNode{faultPlanned: workload.Has(&t.Case, workload.PlannedOutage)}
 	for _, node := range append([]*driver.Server{s}, s.Spare...) {
 		each.nodes = append(each.nodes, &surveyedNode{Survey: begin(node), addr: node.Addr})
 	}

@@ -143,7 +143,7 @@ func (t Target) Start(ctx context.Context, runner sut.Runner) (role.BrokerSide, 
 		return nil, nil, fmt.Errorf("broker: %w", err)
 	}
 	clientAccess.Addr = t.DialAddr(ready.Addr)
-	if t.Case.Fault.Planned() && t.Cluster == nil {
+	if workload.Has(&t.Case, workload.PlannedOutage) && t.Cluster == nil {
 		faulty := &faultyBroker{runner: runner, doc: *doc, child: brokerProcess}
 		faulty.doc.Addr = ready.Addr
 		faulty.process.Use(serverset.Of(ready.ServerPID))

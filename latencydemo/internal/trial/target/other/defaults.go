@@ -16,7 +16,7 @@ func (o *otherSystem) defaultOf(s driver.Setting) (value, from string) {
 	switch usual := "default " + cmp.Or(s.Default, "none"); {
 	case s.FarEnd != "" && o.trial.End == driver.FarEnd:
 		return s.FarEnd, "flag --sub-stream, " + usual
-	case s.Fault != "" && c.Fault.Planned():
+	case s.Fault != "" && workload.Has(c, workload.PlannedOutage):
 		return overLink(s.Fault, c.Link), "flag --fault, " + usual
 	case s.Lossless != "" && c.Policy == workload.PolicyLossless && (s.ByClient || !o.trial.UsersServer):
 		return s.Lossless, "policy lossless, " + usual

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/trial/role"
@@ -12,7 +13,7 @@ import (
 
 // mayDrop reports whether the trial has deliveries that the server may drop.
 func (s *runningServer) mayDrop() bool {
-	return s.lossless() == runrecord.LosslessNo && !s.trial.Case.Alone()
+	return s.lossless() == runrecord.LosslessNo && !workload.Has(&s.trial.Case, workload.NoDeliveries)
 }
 
 // watchDrops begins to listen to a server that tells its drops now and then.

@@ -5,6 +5,7 @@ import (
 	"net/url"
 
 	"felix/internal/machine/serverset"
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/harm"
 	"felix/latencydemo/internal/trial/role"
@@ -80,7 +81,7 @@ func (o *otherSystem) surveyedServer(a *role.Access) (*driver.Server, error) {
 // shareOf returns nil if a fault can drive all clients to any node.
 func (o *otherSystem) shareOf(a *role.Access, addr string) *driver.NodeShare {
 	c, nodes := &o.trial.Case, a.AllNodes()
-	if c.Fault.Planned() {
+	if workload.Has(c, workload.PlannedOutage) {
 		return nil
 	}
 	connsHere := func(conns int, addrs []string) (here int) {

@@ -139,7 +139,7 @@ func (t *path) Hold(ctx context.Context, stdout io.Writer) error {
 func (t *path) Subscribers(
 	ctx context.Context, a *role.Access, monitor *transport.Monitor, trace sut.Tracing,
 ) (driver.Subscribers, error) {
-	subs, err := t.far.Subscribers(ctx, farAccess(a, t.plan.Case.Fault), monitor, trace)
+	subs, err := t.far.Subscribers(ctx, farAccess(a, &t.plan.Case), monitor, trace)
 	if err != nil {
 		return nil, t.atFarEnd(err)
 	}

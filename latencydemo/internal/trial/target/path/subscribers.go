@@ -23,9 +23,9 @@ import (
 
 // farAccess returns the access of subscribers to the far end. Those that connect again after a fault try its nodes at random,
 // because the trial takes only those of the near end in turn.
-func farAccess(a *role.Access, fault workload.Fault) *role.Access {
+func farAccess(a *role.Access, c *workload.Case) *role.Access {
 	far := new(*a.Far)
-	if fault.Planned() && a.FaultDue != nil && a.FaultDue() {
+	if workload.Has(c, workload.PlannedOutage) && a.FaultDue != nil && a.FaultDue() {
 		nodes := far.KnownNodes()
 		far = far.At(nodes[rand.IntN(len(nodes))])
 	}

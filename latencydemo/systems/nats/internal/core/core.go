@@ -36,7 +36,7 @@ func (Driver) Settings() []driver.Setting { return natsserver.Settings() }
 // Promise accepts a workload with acks only if it is a closed loop, in which they can be emulated.
 func (Driver) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	p := runrecord.Promise{Ack: runrecord.AckNone, SlowReader: runrecord.SlowThrottles, Batch: t.Batch()}
-	if t.Case.Policy == workload.PolicyProduction && !t.Case.Reply {
+	if t.Case.Policy == workload.PolicyProduction && !workload.Has(&t.Case, workload.PublishingSubscribers) {
 		// The client drops messages as nats.go does, before the server notices a slow subscriber.
 		p.SlowReader = runrecord.SlowDrops
 	} else {
@@ -86,7 +86,7 @@ func (Driver) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 				failure.Fail(err)
 			},
 		}
-		if t.Case.Reply {
+		if workload.Has(&t.Case, workload.PublishingSubscribers) {
 			return dialAsking(ctx, t, s, c.onEnd)
 		}
 		return c, c.dialForLoad(ctx, t, s)

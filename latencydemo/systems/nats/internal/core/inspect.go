@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/internal/socket"
@@ -52,7 +53,7 @@ func (Driver) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (f
 		}
 		facts.Warnings = append(facts.Warnings, stored)
 	}
-	if err == nil && t.UsersServer && t.Case.Reply {
+	if err == nil && t.UsersServer && workload.Has(&t.Case, workload.PublishingSubscribers) {
 		err = checkNobodyAnswers(ctx, t, s, stream)
 	}
 	return facts, err

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"felix/internal/felix/fifo"
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/socket"
 )
@@ -30,7 +31,7 @@ func newQueues(t *driver.Trial) *queues {
 	c, qs := &t.Case, &queues{}
 	qs.notFull.L = &qs.mu
 	switch {
-	case c.Reply: // a request is answered while its connection still has it
+	case workload.Has(c, workload.PublishingSubscribers): // a request is answered while its connection still has it
 		return nil
 	case c.Policy == driver.PolicyProduction:
 		const fullQueues = 16 // more subscriptions share the library's limits as if they were so many

@@ -7,6 +7,7 @@ import (
 	"net"
 	"sync/atomic"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/clients"
 	"felix/latencydemo/systems/internal/socket"
@@ -43,7 +44,7 @@ func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.S
 		group = clients.GroupName(stream, subs.load.GroupOf(i))
 	}
 	sub := c.subscribe(subs.subjects[stream], group)
-	if subs.load.Reply {
+	if workload.Has(subs.load, workload.PublishingSubscribers) {
 		return responder{sub, &c.conn}, c.Flush(ctx)
 	}
 	return sub, c.Flush(ctx)

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/nats/internal/natsserver"
 )
@@ -127,7 +128,8 @@ func (c *publisherConn) resolve(m *nats.Msg, err error) {
 	}
 	if errors.Is(err, jetstream.ErrNoStreamResponse) && c.failure.Err() == nil { // every later message would fail too
 		failure := fmt.Errorf("publish to %s: %w", m.Subject, err)
-		if !c.trial.Case.Fault.Planned() && c.streamIsGone(m.Subject) { // asking would add to the stop that a fault measures
+		mayAsk := !workload.Has(&c.trial.Case, workload.PlannedOutage) // asking would add to the stop that is measured
+		if mayAsk && c.streamIsGone(m.Subject) {
 			failure = driver.Permanent(fmt.Errorf("%w; the server says that the stream is gone", failure))
 		}
 		c.failure.Fail(failure)

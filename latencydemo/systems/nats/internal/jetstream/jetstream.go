@@ -123,7 +123,7 @@ func (Driver) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	if t.Case.Members() > 1 {
 		p.Order = driver.OrderNone // a message whose ack is missing is sent again, after later ones
 	}
-	if (t.Case.Members() > 1 || t.Case.Fault.Planned()) && p.SlowReader != runrecord.SlowDrops {
+	if (t.Case.Members() > 1 || workload.Has(&t.Case, workload.PlannedOutage)) && p.SlowReader != runrecord.SlowDrops {
 		p.Delivery = driver.AtLeastOnce
 	}
 	if t.Case.Fault.Kills() && anyStream(t, setStorage, "memory") {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"felix/internal/plan/workload"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/nats/internal/natsserver"
 )
@@ -80,7 +81,7 @@ func addConsumerLimits(ctx context.Context, t *driver.Trial, s *driver.Server, s
 		l.inactive = within(l.inactive, info.Config.ConsumerLimits.InactiveThreshold)
 		keepsPosition = keepsPosition || info.Config.Retention == jetstream.InterestPolicy
 	}
-	given := t.Set[setPrefetch] != automatic && t.End != driver.NearEnd && !c.Alone()
+	given := t.Set[setPrefetch] != automatic && t.End != driver.NearEnd && !workload.Has(c, workload.NoDeliveries)
 	if l.requestBatch > 0 {
 		facts.Set[factRequestBatch] = strconv.Itoa(l.requestBatch)
 		if given && o.prefetch > l.requestBatch {
@@ -100,7 +101,8 @@ func addConsumerLimits(ctx context.Context, t *driver.Trial, s *driver.Server, s
 	if l.inactive > 0 {
 		facts.Set[factInactive] = l.inactive.String()
 		const spare = 10 * time.Second
-		if pause := spare + 2*c.Backlog.FillTime(c); c.Backlog > 0 && keepsPosition && l.inactive < pause {
+		pause := spare + 2*c.Backlog.FillTime(c)
+		if workload.Has(c, workload.PausedSubscribers) && keepsPosition && l.inactive < pause {
 			return &driver.HintError{
 				Err:  fmt.Errorf("--backlog: the stream deletes a consumer that pauses for %v (%s)", l.inactive, factInactive),
 				Hint: fmt.Sprintf("leave --stream out, or raise that limit above %v", pause.Round(time.Second)),

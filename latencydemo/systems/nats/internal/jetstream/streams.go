@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"felix/internal/plan/runsize"
+	"felix/internal/plan/workload"
 	"felix/internal/small/phrase"
 	"felix/internal/small/quantity"
 	"felix/latencydemo/driver"
@@ -113,7 +114,7 @@ func messageLimit(t *driver.Trial, name string) (int64, error) {
 // checkBacklogFits returns an error if a stream is too small for its share of the backlog.
 func checkBacklogFits(t *driver.Trial) error {
 	c := &t.Case
-	if c.Backlog == 0 {
+	if !workload.Has(c, workload.PausedSubscribers) {
 		return nil
 	}
 	share := int64(c.Backlog) / int64(c.AllStreams())
@@ -197,7 +198,7 @@ func (Driver) Prepare(
 			}
 			subjects = append(subjects, subject)
 		}
-		if t.Case.Churn > 0 {
+		if workload.Has(&t.Case, workload.PassingClients) {
 			prepared := *s
 			prepared.Streams = subjects
 			s.Own().Add(churnObject(ctx, js, &prepared))
@@ -231,7 +232,8 @@ func storedSubject(ctx context.Context, js jetstream.JetStream, t *driver.Trial,
 		return "", "", streamError(ctx, "look up", given, err)
 	}
 	config := &stream.CachedInfo().Config
-	if subscribes := t.End != driver.NearEnd && !t.Case.Alone(); subscribes && t.InUse && hasOrphans(stream.CachedInfo()) {
+	subscribes := t.End != driver.NearEnd && !workload.Has(&t.Case, workload.NoDeliveries)
+	if subscribes && t.InUse && hasOrphans(stream.CachedInfo()) {
 		return "", "", &driver.HintError{
 			Err:  fmt.Errorf("stream %s: its retention is by interest, so its messages would go with the consumers of the bench", name),
 			Hint: "first create a consumer for those messages, or name another stream",

@@ -42,9 +42,10 @@ type consumerConn struct {
 }
 
 func (subs *subscribers) dial(ctx context.Context) (_ *consumerConn, err error) {
-	c := &consumerConn{failure: driver.NewFailure()} // the library calls its hooks even after a dial has failed
+	c := &consumerConn{failure: driver.NewFailure()}                  // the library calls its hooks even after a dial has failed
+	planned := workload.Has(&subs.trial.Case, workload.PlannedOutage) // any other outage must reach the bench
 	c.js, err = natsserver.DialJetStream(ctx, subs.trial, subs.server, natsserver.Hooks{
-		Reconnect: outlastsFault(subs.server) && subs.trial.Case.Fault.Planned(), // any other outage must reach the bench
+		Reconnect: outlastsFault(subs.server) && planned,
 		Ping:      subs.ping,
 		OnError:   c.end,
 		OnClosed: func(err error) {
@@ -210,7 +211,8 @@ func (subs *subscribers) newConsumer(
 		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: cmp.Or(next, info.State.LastSeq+1),
 		InactiveThreshold: subs.idleLimit(&subs.trial.Case),
 	}
-	if c := &subs.trial.Case; c.Backlog > 0 { // a paused consumer does not pull, and the server would delete it
+	// A paused consumer does not pull, and the server would delete it.
+	if c := &subs.trial.Case; workload.Has(c, workload.PausedSubscribers) {
 		config.InactiveThreshold = within(longestPause(c), subs.limits.inactive)
 	}
 	// The user's stream may have other subjects too. With --subjects, matching the wildcard is a part of the server's work.

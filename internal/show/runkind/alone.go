@@ -14,7 +14,7 @@ func describeAlone(c *runrecord.Case, k *Kind) {
 		where:   func(r *runrecord.Record) string { return r.Case.Outcome() + ", without subscribers" },
 	}
 	if k.withoutDeliveries != nil {
-		k.withoutDeliveries(c, k)
+		k.withoutDeliveries(k)
 	}
 	k.Section.Title, k.Section.Overload = workload.AloneRun.Name+": "+k.Section.Title, false
 }

@@ -25,7 +25,7 @@ func describeFault(_ *runrecord.Case, k *Kind) {
 	k.withoutDeliveries = describePublishStop
 }
 
-func describePublishStop(_ *runrecord.Case, k *Kind) {
+func describePublishStop(k *Kind) {
 	k.Highlights, k.Columns = k.Highlights[1:], k.Columns[1:] // no delivery can stop
 	k.Columns[0].Minor = false
 	k.Section.Title = "how long a fault stopped it, and the messages lost in all trials"

@@ -28,7 +28,7 @@ type Kind struct {
 	// course is for CourseOf. It is nil for a steady load.
 	course func(*runrecord.Record) Course
 	// withoutDeliveries changes the description for a run whose messages end at the server. It is nil if the same one fits.
-	withoutDeliveries func(*runrecord.Case, *Kind)
+	withoutDeliveries func(*Kind)
 
 	Section    Section     // of the table on the terminal
 	Panel      Panel       // of the chart of all trials

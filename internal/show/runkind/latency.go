@@ -23,7 +23,7 @@ func describeLatency(c *runrecord.Case, k *Kind) {
 	k.withoutDeliveries = describeAckLatency
 }
 
-func describeAckLatency(_ *runrecord.Case, k *Kind) {
+func describeAckLatency(k *Kind) {
 	k.Section.Title = "latency to the ack, median of trials"
 	k.Panel = Panel{k.Panel.Place + 1, "Latency to the ack, median", "ack latency"}
 	if k.Results.End.Untimed {

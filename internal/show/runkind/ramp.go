@@ -14,7 +14,7 @@ func describeRamp(c *runrecord.Case, k *Kind) {
 	}
 	k.Panel = Panel{40, "Capacity", "capacity"}
 	k.Highlights = []Highlight{{Metric: runrecord.CapacityMsgsPerSec, Name: "capacity"}}
-	k.withoutDeliveries = func(_ *runrecord.Case, k *Kind) { k.Section.Title = "the highest rate that the acks followed" }
+	k.withoutDeliveries = func(k *Kind) { k.Section.Title = "the highest rate that the acks followed" }
 }
 
 // rampHeadline returns the result of a run whose publish rate rises.

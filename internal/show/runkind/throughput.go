@@ -17,7 +17,7 @@ func describeThroughput(c *runrecord.Case, k *Kind) {
 	k.withoutDeliveries = describePublishRate
 }
 
-func describePublishRate(_ *runrecord.Case, k *Kind) {
+func describePublishRate(k *Kind) {
 	k.Section.Title = "median payload acked; with acks=none, only written to a socket"
 	k.Panel = Panel{k.Panel.Place + 1, "Published without subscribers", "published"}
 }

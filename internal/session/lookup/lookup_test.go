@@ -34,7 +34,9 @@ func TestNames(t *testing.T) {
 		return run("rev-parse", "HEAD")
 	}
 	c1, c2, c3, c4, c5 := commit("release/1"), commit("20260101"), commit("v3"), commit("v4"), commit("v5")
-	commit("20260102")
+	unmeasured := commit("20260102")
+	shortTag := unmeasured[:3] // was taken for the beginning of the id, and so for no tag
+	run("tag", "--no-sign", shortTag)
 
 	at := time.Now()
 	add := func(dir, label, grid string, server *store.Revision) *store.Session {
@@ -64,6 +66,7 @@ func TestNames(t *testing.T) {
 	add("odd", "eu/1 größer@x", "g", nil)
 	add("hex", c4[:10], "g", nil)
 	add("begins", "gri", "g", nil)
+	add(shortTag+"-other", "", "g", nil)
 	ab := add("pairs", "trial", "", &store.Revision{Commit: c5})
 	const record = `{"schema":"felix.run/1","run_id":%[1]q,"arm":%[1]q,"build":{"commit":%[2]q}}` + "\n"
 	records := fmt.Sprintf(record, "base", strings.Repeat("a", 40)) + fmt.Sprintf(record, "head", c5)
@@ -83,6 +86,7 @@ func TestNames(t *testing.T) {
 		{name: "20260101", want: "again@", said: "(first, "},
 		{name: "20260101", finder: lookup.Finder{Exactly: true}, want: "was measured 2 times"},
 		{name: "20260102", want: "none in results measured commit"},
+		{name: shortTag, want: "none in results measured commit", said: shortTag + " is commit " + unmeasured[:12]},
 		{name: "20260102T", want: "20260102T0@"},
 		{name: "v3", want: "only-dirty@", said: "with uncommitted changes"},
 		{name: "v4", want: "was measured 2 times"},

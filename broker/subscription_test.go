@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/quic-go/quic-go"
 	"go.uber.org/goleak"
 
@@ -571,9 +572,10 @@ func raceRun(t *testing.T, queue, lane Policy, end string, seed uint64) {
 		batches = 2000
 	}
 	const good = 20 // writes before the error
-	var writes int
+	// The writer may run so rarely that nearly everything is dropped. So the publisher goes on until the error has come.
+	errorIsDue := func() bool { return end == "error" && sink.writes.Load() <= good }
 	sink.write = func(int) error {
-		if writes++; end == "error" && writes > good {
+		if end == "error" && !errorIsDue() {
 			return io.ErrClosedPipe
 		}
 		if rng.IntN(10) == 0 {
@@ -597,7 +599,7 @@ func raceRun(t *testing.T, queue, lane Policy, end string, seed uint64) {
 		woken := make(chan struct{}, 1)
 		w := waiter{ready: func() { woken <- struct{}{} }}
 		var base uint64
-		for i := range batches {
+		for i := 0; i < batches || errorIsDue(); i++ {
 			batch := testBatch(&b.pool, base, 1+i%3, 60+i%1700)
 			base += uint64(batch.count)
 			w.pending.Store(1)
@@ -629,15 +631,12 @@ func raceRun(t *testing.T, queue, lane Policy, end string, seed uint64) {
 		}
 	})
 	wg.Wait()
-	if end == "error" && writes <= good {
-		end = "drain" // a busy machine let the writer run so rarely that nearly everything was dropped
-	}
 	st := account(sub)
 	if st.Queued+st.QueuedWriter != 0 || st.QueuedBytes != 0 || st.EgressHeldBytes != 0 || st.LaneQueueLen != 0 || !addsUp(st) {
 		t.Errorf("at the end: %+v", st)
 	}
 	offsets, _ := sink.offsets(t)
-	if uint64(len(offsets)) != st.Written && end == "drain" {
+	if uint64(len(offsets)) != st.Written {
 		t.Errorf("%d messages on the stream, %d written", len(offsets), st.Written)
 	}
 	for i := 1; i < len(offsets); i++ {
@@ -648,7 +647,12 @@ func raceRun(t *testing.T, queue, lane Policy, end string, seed uint64) {
 	if queue == PolicyBlock && st.DroppedQueue != 0 || lane == PolicyBlock && st.DroppedWriter != 0 {
 		t.Errorf("dropped under block: %+v", st)
 	}
-	if end == "drain" && (st.DiscardedClosed != 0 || !sink.closed.Load()) || end != "drain" && !sink.reset.Load() {
-		t.Errorf("after %s: %+v, closed %v, reset %v", end, st, sink.closed.Load(), sink.reset.Load())
+	if end == "drain" && st.DiscardedClosed != 0 || end == "error" && st.DiscardedClosed == 0 { // a stop may find nothing queued
+		t.Errorf("after %s, %d messages were discarded", end, st.DiscardedClosed)
+	}
+	type ending struct{ Closed, Reset bool }
+	want := ending{Closed: end == "drain", Reset: end != "drain"}
+	if diff := cmp.Diff(want, ending{sink.closed.Load(), sink.reset.Load()}); diff != "" {
+		t.Errorf("after %s: %+v (-want +got):\n%s", end, st, diff)
 	}
 }

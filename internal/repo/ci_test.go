@@ -19,15 +19,15 @@ import (
 	"felix/internal/testkit/racetest"
 )
 
-// fakeGo notes its calls in the file calls, and fails with the arguments in FAILS. It runs the real testreport.
+// fakeGo notes its calls in the file calls, and fails if its arguments match the pattern in FAILS. It runs the real testreport.
 const fakeGo = `#!/bin/sh
 case $1 in
-  env) echo sh ;;
+  env | version) echo sh; exit ;;
   run) shift 2; exec "$TESTREPORT" "$@" ;;
   install) echo "GOBIN=$GOBIN go $*" >>calls ;;
   test) echo "PATH=${PATH%%:*} go $*" >>calls; scripts/step-tests go-test "$@" ;;
 esac
-[ "$TEST_ALL$TEST_NEED_ALL $*" != "$FAILS" ]
+case "$TEST_ALL$TEST_NEED_ALL $*" in $FAILS) exit 1 ;; esac
 `
 
 // fakeStepTests fails or skips a test if FAILS says so, as in "clock", "clock skipped" or "clock disturbed". With
@@ -36,7 +36,7 @@ const fakeStepTests = `#!/bin/sh
 event() { echo "{\"Package\": \"p\", \"Test\": \"TestA\", \"Action\": $1}"; }
 case $* in *' -run ^(TestA)$') ;; *) FAILS=${FAILS% once} ;; esac
 case $FAILS in
-  "$1") exit 1 ;;
+  "$1" | '*') exit 1 ;;
   *' once') ;;
   "$1 "*)
     event "\"attr\", \"Key\": \"skip\", \"Value\": \"${FAILS#* }\""
@@ -45,11 +45,12 @@ case $FAILS in
 esac
 `
 
-// ciAmongFakes returns a directory in which .ci/run has tools that do nothing, unless FAILS names them, and a function that runs it.
+// ciAmongFakes returns a directory in which .ci/run has tools that do nothing, unless FAILS names them or is "*", and a
+// function that runs it.
 func ciAmongFakes(t *testing.T) (root string, run func(args, fails string) (out string, code int)) {
 	files := map[string]string{".ci/run": string(readFile(t, ".ci/run")), "bin/go": fakeGo, "scripts/step-tests": fakeStepTests}
 	for _, tool := range strings.Fields("gofmt tool actionlint task omb fuzz node-red rabbitmq4 kafka packages engine vm/run ../.bin/golangci-lint") {
-		files[filepath.Join("scripts", tool)] = fmt.Sprintf("#!/bin/sh\ncase $FAILS in %s) exit 1 ;; 'no %[1]s') exit 77 ;; esac\n", tool)
+		files[filepath.Join("scripts", tool)] = fmt.Sprintf("#!/bin/sh\ncase $FAILS in %s | '*') exit 1 ;; 'no %[1]s') exit 77 ;; esac\n", tool)
 	}
 	files["scripts/portable"] = `#!/bin/sh
 [ "$FAILS" != 'no portable' ] || exit 77
@@ -69,84 +70,139 @@ if [ "$1" = go ]; then scripts/step-tests portable; else [ "$FAILS" != "$1" ]; f
 	}
 }
 
-func TestCISteps(t *testing.T) {
+// ciLines returns the first group of each match of pattern in the output of .ci/run.
+func ciLines(pattern, out string) (found []string) {
+	for _, m := range regexp.MustCompile("(?m)"+pattern).FindAllStringSubmatch(out, -1) {
+		found = append(found, m[1])
+	}
+	return found
+}
+
+func stepsBegun(out string) []string  { return ciLines(`^=== ci: ([\w-]+):`, out) }
+func stepsFailed(out string) []string { return ciLines(`^ci: FAILED in step ([\w-]+)`, out) }
+
+// A step that is listed but does nothing, or that swallows the failure of its command, would pass for a check.
+func TestCIStepsCanFail(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
 	_, run := ciAmongFakes(t)
-	const (
-		always  = "download verify tidy format linter lint actions readme tools servers test clock race"
-		nightly = "tools build servers install pods simulations fuzz race-all omb inhabited clusters containers vm portable sessions bottlenecks soaks guides"
-		skipped = "p TestA: the reason"
-		race    = "-short -race -gcflags=all=-dwarf=false -toolexec=env GOGC=400"
-	)
-	type result struct {
-		Steps    string
-		Code     int
-		Untested string // without the steps that did not run
+	list, _ := run("--list", "")
+	steps := strings.Fields(strings.Join(ciLines(`^\w+: (.*)`, list), " "))
+	out, code := run("nightly "+strings.Join(steps, " "), "*") // a nightly run goes on after a failure
+	if diff := cmp.Diff(slices.Sorted(slices.Values(steps)), slices.Sorted(slices.Values(stepsFailed(out)))); diff != "" || code != 1 {
+		t.Errorf("exit code %d, want 1, and each step to fail once (-listed +failed):\n%s%s", code, diff, out)
 	}
-	stepLine, gapLine := regexp.MustCompile(`=== ci: ([\w-]+):`), regexp.MustCompile(`(?m)^ci:   ([\w-]+: .*)`)
-	all := func(re *regexp.Regexp, text string) string {
-		var found []string
-		for _, m := range re.FindAllStringSubmatch(text, -1) {
-			found = append(found, m[1])
+}
+
+// A whole run takes every step of its list, and names all those that it has not taken.
+func TestCIAccountsForEveryStep(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	_, run := ciAmongFakes(t)
+	list, _ := run("--list", "")
+	listed := func(name string) []string { return strings.Fields(strings.Join(ciLines("^"+name+": (.*)", list), " ")) }
+	for _, tt := range []struct {
+		args, fails string
+		mustRun     []string
+	}{
+		{"", "", listed("always")},
+		{"", "gofmt", []string{"format"}},
+		{"nightly", "", listed("nightly")},
+		{"nightly", "simulations", listed("nightly")},
+	} {
+		out, _ := run(tt.args, tt.fails)
+		_, notRun, _ := strings.Cut(out, "these steps:")
+		notRun, _, _ = strings.Cut(notRun, "FAILED")
+		for _, step := range slices.Concat(listed("always"), listed("nightly")) {
+			ran, named := slices.Contains(stepsBegun(out), step), slices.Contains(strings.Fields(notRun), step)
+			if ran == named || !ran && slices.Contains(tt.mustRun, step) {
+				t.Errorf(".ci/run %s, with the fault %q: step %s has run: %t, is named as untested: %t\n%s", tt.args, tt.fails, step, ran, named, out)
+			}
 		}
-		return strings.Join(found, " ")
+	}
+}
+
+// Which failures and skips fail a run, and which of them it reports.
+func TestCIFailuresAndSkips(t *testing.T) {
+	racetest.Heavy(t)
+	t.Parallel()
+	_, run := ciAmongFakes(t)
+	const skipped = "p TestA: the reason"
+	type result struct {
+		Failed   string // the step
+		Untested string // without the steps that did not run
 	}
 	for _, tt := range []struct {
 		args, fails string
 		want        result
-		says        string
 	}{
-		{"", "", result{always, 0, ""}, "NOT TESTED\nci:   these steps: build install"},
-		{"", "kafka", result{"download verify tidy format linter lint actions readme tools servers", 1, ""}, "these steps: test clock race build"},
-		{"", "11 test -vet=off ./... -skip ^TestContract$ -json", result{"download verify tidy format linter lint actions readme tools servers test", 1, ""}, "FAILED in step test"},
-		{"", "clock disturbed", result{always, 0, "clock: " + skipped}, ""},
-		{"", "clock elsewhere", result{always, 0, ""}, ""},
-		{"", "readme disturbed", result{always, 0, "readme: " + skipped}, ""},
-		{"clock fuzz", "clock disturbed", result{"tools servers clock", 1, "clock: " + skipped}, "FAILED in step clock, which has not tested"},
-		{"clock", "clock disturbed once", result{"tools servers clock", 0, ""}, "trying again"},
-		{"clusters", "clusters expected", result{"tools servers clusters", 0, "clusters: " + skipped}, ""},
-		{"planted", "go-test skipped", result{"tools servers planted", 1, "planted: " + skipped}, "trying again"},
-		{"clusters", "clusters skipped", result{"tools servers clusters", 1, "clusters: " + skipped}, ""},
-		{"clusters", "clusters elsewhere", result{"tools servers clusters", 0, ""}, ""},
-		{"clusters", "kafka", result{"tools servers", 1, ""}, ""},
-		{"test", "go-test skipped", result{"tools servers readme test", 0, "test: " + skipped}, ""},
-		{"test", "go-test disturbed", result{"tools servers readme test", 1, "test: " + skipped}, ""},
-		{"readme", "readme", result{"readme", 1, ""}, ""},
-		{"readme", " install ./latencydemo ./matrix ./analysis ./broker/brokerd", result{"readme", 1, ""}, ""},
-		{"servers", "no packages", result{"servers", 1, "servers: some programs cannot be installed here"}, ""},
+		{"", "", result{}},
+		{"", "kafka", result{"servers", ""}},
+		{"", "11 test -vet=off ./... *", result{"test", ""}},
+		{"", "clock disturbed", result{"", "clock: " + skipped}},
+		{"", "clock elsewhere", result{}},
+		{"", "readme disturbed", result{"", "readme: " + skipped}},
 
-		{"nightly", "", result{nightly, 0, ""}, ""},
-		{"nightly", "simulations", result{nightly, 1, ""}, "FAILED in step simulations"},
-		{"nightly", "engine", result{nightly, 1, ""}, "FAILED in step containers"},
-		{"nightly", "soaks skipped", result{nightly, 1, "soaks: " + skipped}, "FAILED in step soaks"},
-		{"nightly", "soaks disturbed", result{nightly, 1, "soaks: " + skipped}, "trying again"},
-		{"nightly", "soaks disturbed once", result{nightly, 0, ""}, "trying again"},
-		{"nightly", "soaks expected", result{nightly, 0, "soaks: " + skipped}, ""},
-		{"nightly", "no engine", result{nightly, 1, "containers: no engine can start here"}, ""},
-		{"containers fuzz", "no engine", result{"tools servers containers", 1, "containers: no engine can start here"}, ""},
-		{"containers fuzz", "engine", result{"tools servers containers", 1, ""}, ""},
-		{"containers", " mod download", result{"tools servers containers", 1, ""}, ""},
-		{"portable fuzz", "no portable", result{"portable", 1, "portable: /proc cannot be hidden here"}, "which has not tested"},
-		{"portable", "portable skipped", result{"portable", 0, "portable: " + skipped}, ""},
-		{"portable", "portable disturbed", result{"portable", 1, "portable: " + skipped}, ""},
-		{"portable", "--uses", result{"portable", 1, ""}, ""},
-		{"portable fuzz", "portable", result{"portable", 1, ""}, ""},
-		{"vm fuzz", "no vm/run", result{"vm", 1, "vm: no virtual machine can be built here"}, ""},
-		{"vm fuzz", "vm/run", result{"vm", 1, ""}, ""},
-		{"vm", " build -o .bin/static/ ./latencydemo", result{"vm", 1, ""}, ""},
+		// A step that is asked for by name must test all that it should, at the second try if not at the first.
+		{"clock fuzz", "clock disturbed", result{"clock", "clock: " + skipped}},
+		{"clock", "clock disturbed once", result{}},
+		{"clusters", "clusters expected", result{"", "clusters: " + skipped}},
+		{"clusters", "clusters skipped", result{"clusters", "clusters: " + skipped}},
+		{"clusters", "clusters elsewhere", result{}},
+		{"planted", "go-test skipped", result{"planted", "planted: " + skipped}},
+		{"test", "go-test skipped", result{"", "test: " + skipped}},
+		{"test", "go-test disturbed", result{"test", "test: " + skipped}},
+		{"quick", "go-test disturbed", result{"", "quick: " + skipped}},
+		{"portable", "portable skipped", result{"", "portable: " + skipped}},
+		{"portable", "portable disturbed", result{"portable", "portable: " + skipped}},
+		{"servers", "no packages", result{"servers", "servers: some programs cannot be installed here"}},
+		{"containers fuzz", "no engine", result{"containers", "containers: no engine can start here"}},
+		{"portable fuzz", "no portable", result{"portable", "portable: /proc cannot be hidden here"}},
+		{"vm fuzz", "no vm/run", result{"vm", "vm: no virtual machine can be built here"}},
 
-		{"quick", "go-test disturbed", result{"format tidy linter lint quick", 0, "quick: " + skipped}, ""},
-		{"lint format lint", "", result{"linter lint format", 0, ""}, ""},
-		{"quick", " mod tidy -diff", result{"format tidy", 1, ""}, ""},
-		{"test fuzz", "11 test -vet=off ./... -json -count=1", result{"tools servers readme test", 1, ""}, ""},
-		{"race", "11 test " + race + " -run ^TestContract$ ./latencydemo/systems -json -count=1", result{"tools servers race", 1, ""}, ""},
-		{"lint tset", "", result{"", 2, ""}, "hint: "},
+		// So must every step of a nightly run.
+		{"nightly", "", result{}},
+		{"nightly", "simulations", result{"simulations", ""}},
+		{"nightly", "soaks skipped", result{"soaks", "soaks: " + skipped}},
+		{"nightly", "soaks disturbed", result{"soaks", "soaks: " + skipped}},
+		{"nightly", "soaks disturbed once", result{}},
+		{"nightly", "soaks expected", result{"", "soaks: " + skipped}},
+		{"nightly", "no engine", result{"containers", "containers: no engine can start here"}},
+
+		// A step runs after those that it needs.
+		{"clusters", "kafka", result{"servers", ""}},
+		{"test", "readme", result{"readme", ""}},
+		{"lint", "tool", result{"linter", ""}},
+		{"quick", " mod tidy -diff", result{"tidy", ""}},
+
+		// A step of several commands fails with any of them.
+		{"readme", " install *", result{"readme", ""}},
+		{"containers fuzz", " mod download", result{"containers", ""}},
+		{"containers fuzz", "engine", result{"containers", ""}},
+		{"portable fuzz", "portable", result{"portable", ""}},
+		{"portable fuzz", "--uses", result{"portable", ""}},
+		{"vm fuzz", " build *", result{"vm", ""}},
+		{"vm fuzz", "vm/run", result{"vm", ""}},
+		{"test fuzz", "11 test -vet=off ./... *", result{"test", ""}},
+		{"race", "11 test *-race*TestContract*", result{"race", ""}},
 	} {
 		out, code := run(tt.args, tt.fails)
-		if diff := cmp.Diff(tt.want, result{all(stepLine, out), code, all(gapLine, out)}); diff != "" || !strings.Contains(out, tt.says) {
-			t.Errorf(".ci/run %s, with the fault %q, must say %q (-want +got):\n%s%s", tt.args, tt.fails, tt.says, diff, out)
+		got := result{strings.Join(stepsFailed(out), " "), strings.Join(ciLines(`^ci:   ([\w-]+: .*)`, out), " ")}
+		wantCode := 0
+		if tt.want.Failed != "" {
+			wantCode = 1
 		}
+		if diff := cmp.Diff(tt.want, got); diff != "" || code != wantCode {
+			t.Errorf(".ci/run %s, with the fault %q: exit code %d, want %d (-want +got):\n%s%s", tt.args, tt.fails, code, wantCode, diff, out)
+			continue
+		}
+		begun := stepsBegun(out)
+		if mustStop := wantCode != 0 && tt.args != "nightly"; mustStop && begun[len(begun)-1] != tt.want.Failed {
+			t.Errorf(".ci/run %s went on after the step %s had failed: %q", tt.args, tt.want.Failed, begun)
+		}
+	}
+	if out, code := run("lint tset", ""); code != 2 || stepsBegun(out) != nil {
+		t.Errorf("a step that does not exist: exit code %d, want 2 before any step has begun:\n%s", code, out)
 	}
 }
 

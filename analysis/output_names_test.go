@@ -56,8 +56,12 @@ func withOddNames(t *testing.T) {
 func outputWithOddName(t *testing.T, command string) []byte {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	if code := run(strings.Fields(command), &stdout, &stderr); code > exitRegression || !strings.Contains(stdout.String(), "=odd") {
-		t.Fatalf("%s: exit code %d, and want the name in:\n%s\n%s", command, code, &stdout, &stderr)
+	want := 0
+	if strings.HasPrefix(command, "gate") { // the pairs of withOddNames are a regression
+		want = exitRegression
+	}
+	if code := run(strings.Fields(command), &stdout, &stderr); code != want || !strings.Contains(stdout.String(), "=odd") {
+		t.Fatalf("%s: exit code %d, want %d and the name in:\n%s\n%s", command, code, want, &stdout, &stderr)
 	}
 	return stdout.Bytes()
 }

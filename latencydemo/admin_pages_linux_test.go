@@ -105,7 +105,11 @@ func TestPagesWithAPublicCertificate(t *testing.T) {
 		args := slices.Concat(tt.flags, []string{"--broker-admin", proxy.URL, "--check", "--idle-timeout", "1m"})
 		run := startWith(t, []string{"SSL_CERT_FILE=" + roots}, args...)
 		code, said := run.exitCode(t), run.waitUntilGone(t)
-		if (code == exit.Valid) != tt.trusted || strings.Contains(said, "trust the page's") == tt.trusted {
+		want := exit.Usage
+		if tt.trusted {
+			want = exit.Valid
+		}
+		if code != want || strings.Contains(said, "trust the page's") == tt.trusted {
 			t.Errorf("%s: exit code %d, want the page trusted: %t\n%s", name, code, tt.trusted, said)
 		}
 	}

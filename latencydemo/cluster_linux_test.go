@@ -176,13 +176,14 @@ func TestClusterUnderSlurm(t *testing.T) {
 	}
 }
 
-// The clock of the subscribers' machine is 5 ms behind. The record must say so. Each message takes at least 3 ms, because
-// its publisher waits. Without a correction, it would seem to arrive before it was sent.
+// The clock of the subscribers' machine is 1 s behind. The record must say so. Each message takes at least 100 ms, because
+// its publisher waits. Without a correction, it would seem to arrive before it was sent. The wait is that long because one-way
+// times need the clocks to within a tenth of it, also on a busy machine.
 func TestClusterClocks(t *testing.T) {
 	racetest.Heavy(t)
 	t.Parallel()
-	const behind, wait = 5 * time.Millisecond, 3 * time.Millisecond
-	x := startRanks(t, 2, 3, "--total", "200", "--warmup", "10", "--canary-delay", wait.String())
+	const behind, wait = time.Second, 100 * time.Millisecond
+	x := startRanks(t, 2, 3, "--total", "30", "--warmup", "2", "--canary-delay", wait.String())
 	inTimeNamespace(t, -behind, func() { x.start(2) })
 	if codes, said := x.end(); !slices.Equal(codes, []int{0, 0, 0}) {
 		t.Fatalf("exit codes %v\n%s", codes, said)
@@ -193,19 +194,17 @@ func TestClusterClocks(t *testing.T) {
 	}
 	m := r.Machines[2]
 	if m.ClockErrorNs == nil || abs(m.ClockAheadNs+int64(behind)) > *m.ClockErrorNs {
-		t.Errorf("clock ahead by %d ns, known to %v, want %v", m.ClockAheadNs, m.ClockErrorNs, -behind)
+		t.Fatalf("clock ahead by %d ns, known to %v, want %v", m.ClockAheadNs, m.ClockErrorNs, -behind)
 	}
 	if l := r.Latency; l.EndToEnd != nil || l.Network != nil || l.AckRTT == nil || len(r.Stages) > 0 {
 		t.Errorf("figures that need a common clock: %+v, %v", l, r.Stages)
 	}
-	switch way := r.Latency.OneWay; {
-	case way == nil:
-		if !strings.Contains(strings.Join(r.Warnings, "\n"), "no one-way times") {
-			t.Errorf("no one-way times, and no reason: %q", r.Warnings)
-		}
-		t.Log("the machine was too busy to compare the clocks") // then the figure is left out, as it should be
-	case *way.P50Ns < int64(wait)-*m.ClockErrorNs:
-		t.Errorf("median one way %v, want at least %v", time.Duration(*way.P50Ns), wait)
+	way := r.Latency.OneWay
+	if way == nil || way.N != 30 {
+		t.Fatalf("one-way times %+v, want 30; warnings %q", way, r.Warnings)
+	}
+	if median := time.Duration(*way.P50Ns); median < wait-time.Duration(*m.ClockErrorNs) || median >= behind {
+		t.Errorf("median one way %v, want at least %v, and less than the offset of %v", median, wait, behind)
 	}
 }
 
@@ -256,7 +255,7 @@ func inTimeNamespace(t *testing.T, ahead time.Duration, do func()) {
 func TestClusterWithoutServer(t *testing.T) {
 	t.Parallel()
 	x := startRanks(t, 2, 2, "--broker", fmt.Sprint("redis://127.0.0.1:", servertest.FreePort(t)))
-	if codes, said := x.end(); codes[0] == 0 || codes[1] != exit.Invalid || !strings.Contains(said[1], "has given up") {
+	if codes, said := x.end(); !slices.Equal(codes, []int{exit.Usage, exit.Invalid}) || !strings.Contains(said[1], "has given up") {
 		t.Errorf("exit codes %v\n%s", codes, said)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"felix/latencydemo/internal/exit"
 )
 
 // Without a terminal, and before the first trial. The trials of a series do not repeat it.
@@ -16,8 +18,7 @@ func TestLongRunIsAnnouncedOnce(t *testing.T) {
 	if err := syscall.Kill(-s.cmd.Process.Pid, syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	s.exitCode(t)
-	if said := s.waitUntilGone(t); strings.Count(said, "this run takes") != 1 || !strings.Contains(said, "about 5h33m") {
+	if _, said := s.finish(t, exit.Invalid); strings.Count(said, "this run takes") != 1 || !strings.Contains(said, "about 5h33m") {
 		t.Errorf("stderr:\n%s", said)
 	}
 }

@@ -153,14 +153,12 @@ func TestHabitsOfMQTT(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "record.json")
 		args := []string{
 			"--system", "mqtt", "--broker", scheme + s.Addr, "--token", s.TokenFile, "--stream", "bench/%i", "--system-set", "qos=0",
-			"--rate", "200", "--total", "100", "--warmup", "0", "--json", file,
+			"--total", "100", "--allow-undersized", "--warmup", "0", "--json", file,
 		}
 		if !o.NoTLS {
 			args = append(args, "--tls-ca", s.CAFile)
 		}
-		started := start(t, args...)
-		started.exitCode(t) // a busy machine may make the run invalid
-		said := started.waitUntilGone(t)
+		_, said := start(t, args...).finish(t, exit.Valid)
 		records := recordsIn(t, file)
 		if len(records) != 1 {
 			t.Fatalf("%s: no record: %s", scheme, said)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -45,15 +44,11 @@ var smallRun = []string{"--rate", "1000", "--total", "200", "--warmup", "10"}
 func runOnPath(t *testing.T, args ...[]string) *runrecord.Record {
 	t.Helper()
 	s := start(t, append(slices.Concat(args...), "--json", "-")...)
-	code, said := s.exitCode(t), s.waitUntilGone(t)
-	var r runrecord.Record
-	if err := json.Unmarshal(s.out.Bytes(), &r); err != nil {
-		t.Fatalf("exit code %d, and no record: %v\n%s", code, err, said)
-	}
+	r, said := s.finishRecorded(t)
 	if strings.Contains(s.out.String()+said, servertest.Password) {
 		t.Errorf("the password is in the record or on stderr:\n%s%s", &s.out, said)
 	}
-	return &r
+	return r
 }
 
 // passage is what a record says of the measured messages on a path.

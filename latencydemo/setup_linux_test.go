@@ -16,6 +16,7 @@ import (
 	"felix/internal/testkit/racetest"
 	"felix/internal/testkit/servertest"
 	"felix/latencydemo/internal/exit"
+	"felix/latencydemo/internal/trial/trialtest"
 )
 
 var shortRun = []string{"--total=50", "--warmup=5", "--idle-timeout=30s"}
@@ -97,12 +98,13 @@ func TestCommandsGetTheKernelsTimerSlack(t *testing.T) {
 			tell := func(name string) string { return "echo " + name + " $(cat /proc/self/timerslack_ns) >>" + file }
 			s := start(t, "--system", "redis", "--rate", "100", "--warmup", "5", "--timer-slack", tt.slack, "--topology", tt.topology,
 				"--serve", tell("serve")+" && redis-server --bind {host} --port {port} --dir {dir}",
-				"--setup", tell("setup"), "--fault", "at=100ms,run="+tell("fault"))
-			code, said := s.exitCode(t), s.waitUntilGone(t)
+				"--setup", tell("setup"), "--fault", "at=100ms,run="+tell("fault"), "--json", "-")
+			r, said := s.finishRecorded(t)
+			trialtest.MustBeComplete(t, r)
 			got, err := os.ReadFile(file)
 			want := []string{"serve", tt.wantNs, "setup", tt.wantNs, "fault", tt.wantNs}
 			if diff := cmp.Diff(want, strings.Fields(string(got))); diff != "" {
-				t.Errorf("slacks in ns (-want +got):\n%s%v; exit code %d\n%s", diff, err, code, said)
+				t.Errorf("slacks in ns (-want +got):\n%s%v\n%s", diff, err, said)
 			}
 		})
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,9 +13,9 @@ import (
 
 	"felix/internal/machine/sched"
 	"felix/internal/plan/workload"
-	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/testkit/racetest"
+	"felix/latencydemo/internal/exit"
 )
 
 // A server in Go once got half of the CPUs while Felix had all, and --procs limited no other.
@@ -57,13 +56,8 @@ exec %s "$@"
 		{append([]string{"--cpus", "broker=" + last}, serve...), outcome{"GOMAXPROCS=1 50000 " + last, 1, nil}},
 	} {
 		file := filepath.Join(t.TempDir(), "record.json")
-		s := start(t, slices.Concat([]string{"--system", "redis", "--rate", "100", "--warmup", "5", "--total", "20", "--json", file}, tt.args)...)
-		code, said := s.exitCode(t), s.waitUntilGone(t)
-		text, _ := os.ReadFile(file) // without it, Unmarshal fails
-		var r runrecord.Record
-		if err := json.Unmarshal(text, &r); err != nil {
-			t.Fatalf("%q: %v; exit code %d\n%s", tt.args, err, code, said)
-		}
+		start(t, slices.Concat([]string{"--system", "redis", "--warmup", "5", "--total", "20", "--json", file}, tt.args)...).finish(t, exit.Valid)
+		r := recordsIn(t, file)[0]
 		told, _ := os.ReadFile(filepath.Join(dir, "told"))
 		got := outcome{strings.TrimSpace(string(told)), optional.OrZero(r.Server().GOMAXPROCS), r.Config.Changed}
 		if diff := cmp.Diff(tt.want, got); diff != "" {

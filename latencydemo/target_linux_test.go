@@ -33,6 +33,23 @@ func (s *started) finish(t *testing.T, want int) (stdout, stderr string) {
 	return s.out.String(), said
 }
 
+// finishRecorded waits for the end of a run with "--json -", and returns its record, with which the exit code must agree.
+func (s *started) finishRecorded(t *testing.T) (r *runrecord.Record, stderr string) {
+	t.Helper()
+	code, said := s.exitCode(t), s.waitUntilGone(t)
+	if err := json.Unmarshal(s.out.Bytes(), &r); err != nil {
+		t.Fatalf("exit code %d, and no record: %v\n%s", code, err, said)
+	}
+	want := exit.Invalid
+	if r.Valid {
+		want = exit.Valid
+	}
+	if code != want {
+		t.Fatalf("exit code %d, want %d for a record with the reasons %q\n%s", code, want, r.Reasons, said)
+	}
+	return r, said
+}
+
 // finishSearch waits for the end of a search for the capacity, whose session is dir. It returns the records of the session,
 // and an error unless the search has found a rate.
 func (s *started) finishSearch(t *testing.T, dir string) ([]*runrecord.Record, error) {

@@ -19,13 +19,9 @@ func TestNATSUpgradesToTLS(t *testing.T) {
 	trusting := []string{"SSL_CERT_FILE=" + s.CAFile}
 	for _, more := range [][]string{{"--system", "nats", "--idle-conns", "2"}, {"--system", "jetstream", "--churn", "10"}} {
 		file := filepath.Join(t.TempDir(), "record.json")
-		run := startWith(t, trusting, append(more, "--broker", url, "--rate", "200", "--duration", "300ms", "--warmup", "0", "--json", file)...)
-		code, said := run.exitCode(t), run.waitUntilGone(t)
-		if code == exit.Usage { // a busy machine may make the run invalid
-			t.Fatalf("%v: %s", more, said)
-		}
+		startWith(t, trusting, append(more, "--broker", url, "--total", "300", "--warmup", "0", "--json", file)...).finish(t, exit.Valid)
 		r := recordsIn(t, file)[0]
-		if tls := fmt.Sprint(r.Config.System["tls"]); !r.Promise.TLS || !strings.Contains(tls, "on server") || r.Counts.Delivered == 0 {
+		if tls := fmt.Sprint(r.Config.System["tls"]); !r.Promise.TLS || !strings.Contains(tls, "on server") || r.Counts.Delivered != 300 {
 			t.Errorf("%v: guarantee %q, tls %s, %d delivered", more, r.Promise, tls, r.Counts.Delivered)
 		}
 	}

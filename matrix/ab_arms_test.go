@@ -112,7 +112,7 @@ func TestABArmsAreBalanced(t *testing.T) {
 	dir := filepath.Join(b.dir, "s")
 	code, stdout, stderr := b.ab("ab", "--arm", "a:", "--arm", "b:env.ARM=head", "--arm", "c:payload=512", "--bin", executable(t), "--gate", b.gateFile(""), "--looks", "10",
 		"--session-dir", dir, "--only", "batch=1")
-	if code > 1 { // c has another payload, so the verdict may be pass or fail
+	if code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	records, _ := b.records(dir)

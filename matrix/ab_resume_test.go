@@ -181,7 +181,7 @@ func TestABNoiseFloor(t *testing.T) {
 	}
 	dir := filepath.Join(b.dir, "s")
 	args := append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--session-dir", dir)
-	if code, _, stderr := b.ab("ab", append(args, "--noise-floor", aa)...); code > 1 {
+	if code, _, stderr := b.ab("ab", append(args, "--noise-floor", aa)...); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
 	x, err := gate.ReadExperiment(dir)

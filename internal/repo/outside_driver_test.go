@@ -31,41 +31,43 @@ func TestOutsideDriver(t *testing.T) {
 	for name, text := range map[string]string{
 		"grid.yml": `why: A system from outside.
 trials: 1
-sizes: {total: 64, warmup: 8}
+sizes: {total: 128, warmup: 8, allow_undersized: true}
 blocks:
   - why: Single messages and batches.
     base: {system: lines}
     factors:
       batch: [1, 8]
 `,
-		"gate.yml": "why: A system from outside.\ngrids: [grid.yml]\n",
+		"gate.yml": `why: Margins so wide that the speed of the machine does not matter.
+grids: [grid.yml]
+metrics: [p90_ns]
+fail_margin: 10
+pass_margin: 10
+max_dropped: 0.9
+on_inconclusive: pass
+`,
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 
-	const (
-		measured = -1 // any exit code but that of a mistake: so small a trial may be invalid
-		anyCode  = -2
-	)
 	for _, tt := range []struct {
 		command, want string
 		code          int
 	}{
 		{"matrix run --grid grid.yml --dry-run", "--bin FILE", 2},
 		{"latencydemo --system lines", "no such driver", 2},
-		{"matrix run --grid grid.yml --bin THEIRS --session-dir run", "lines", measured},
-		{"matrix run --grid grid.yml --resume --session-dir run", "2 of 2", measured},
+		{"matrix run --grid grid.yml --bin THEIRS --session-dir run", "lines", 0},
+		{"matrix run --grid grid.yml --resume --session-dir run", "2 of 2", 0},
 		{"analysis aggregate --session run --cells -", "per_batch", 0}, // the driver's default, not the general one
 		{"analysis report run", "report.html", 0},
 		{"matrix ab --gate gate.yml --only batch=1 --head-set payload=512 --bin THEIRS --session-dir ab --looks 8 --sentinel 0",
-			"pairs", anyCode}, // on a busy machine the gate may be unable to judge
-		{"analysis gate ab --format json", "system=lines", anyCode},
+			"pairs", 0},
+		{"analysis gate ab --format json", "system=lines", 0},
 	} {
 		stdout, stderr, code := runProgram(t, bin, dir, strings.Fields(strings.Replace(tt.command, "THEIRS", theirs, 1))...)
-		codeOK := code == tt.code || tt.code == measured && code != 2 || tt.code == anyCode
-		if !codeOK || !strings.Contains(stdout+stderr, tt.want) {
+		if code != tt.code || !strings.Contains(stdout+stderr, tt.want) {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", tt.command, code, tt.code, tt.want, stdout, stderr)
 		}
 	}

@@ -142,15 +142,15 @@ func TestTexts(t *testing.T) {
 	}
 }
 
-// docs/how-it-works/statistics.md shows a verdict that was really reached, and whose records are kept.
+// docs/reference/gate.md shows a verdict that was really reached, and whose records are kept.
 func TestPageVerdict(t *testing.T) {
 	_, result := judgedSession(t, "nats-loop-latency")
-	page, err := os.ReadFile("../../../docs/how-it-works/statistics.md")
+	page, err := os.ReadFile("../../../docs/reference/gate.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if want := "<!-- verdict -->\n```text\n" + verdicts.Of(result).Screen.Text(false) + "```\n"; !strings.Contains(string(page), want) {
-		t.Errorf("docs/how-it-works/statistics.md does not show this verdict:\n%s", want)
+		t.Errorf("docs/reference/gate.md does not show this verdict:\n%s", want)
 	}
 }
 

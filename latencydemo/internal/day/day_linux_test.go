@@ -113,7 +113,7 @@ func (s soak) check(t *testing.T) *recorder.Outcome {
 	o, sent := s.observe(t, p, pauses, frozen)
 	out, evidence, err := recorder.Record(p, o)
 	must(t, err)
-	validity.Judge(out.Record, p, o, evidence)
+	out.Record = validity.Judge(out.Record, p, o, evidence).Onto(out.Record)
 	must(t, out.Trim())
 
 	type told struct {

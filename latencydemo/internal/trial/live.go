@@ -108,7 +108,7 @@ func (t *trial) startFeed(id *build.Identity) {
 	heading := recorder.Heading(t.Plan, t.Observed)
 	brief := scribe.Brief{
 		Case: t.Case, Sizes: t.Sizes, Traits: t.Traits, Path: t.Path, Serve: t.Serve, Description: t.Description, Build: id,
-		Clocks: recorder.ClocksOf(t.Plan, t.Observed, heading), Ranks: t.ranks != nil, Nodes: t.Heard.Nodes,
+		Clocks: recorder.ClocksOf(&t.Case, t.Machines), Ranks: t.ranks != nil, Nodes: t.Heard.Nodes,
 		Processes: []string{t.proc.Name}, Every: t.Live.Every, Dirs: t.Live.Dirs(t.RunID), Started: t.proc.Clock.At(t.Started),
 	}
 	brief.Heading, _ = heading.Encode() // without it, the scribe says that it cannot work

@@ -328,7 +328,7 @@ func (t *trial) outcome() (*recorder.Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	validity.Judge(out.Record, t.Plan, t.Observed, evidence)
+	out.Record = validity.Judge(out.Record, t.Plan, t.Observed, evidence).Onto(out.Record)
 	if err := out.Trim(); err != nil {
 		return nil, err
 	}

@@ -6,34 +6,61 @@ import (
 	"time"
 
 	"felix/internal/machine/meters"
+	"felix/internal/machine/serverset"
 	"felix/internal/machine/waitfor"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/trial/role"
 )
 
-// recordActivity needs the rates in r.
-func (j *job) recordActivity(r *runrecord.Record) {
+// activity returns what the threads of server and clients did, or nil if none was seen.
+func (j *job) activity(rates *runrecord.Rates) *runrecord.Activity {
 	seen := &j.Activity
-	a := &runrecord.Activity{SoftirqNs: seen.SoftirqNs, Packets: seen.Packets}
 	cpus := map[int][]int{0: slices.Clone(seen.Server.CPUs)} // by machine
-	a.Clients = j.clientsActivity(cpus)
-	if len(seen.Threads) == 0 && a.Clients == nil {
-		return
-	}
-	if threads := seen.Of(seen.Server.PIDs...); len(threads) > 0 {
-		a.Server = serverActivity(seen.Server, threads, &r.Rates)
-		a.Server.RunNs = max(a.Server.RunNs, j.LocalServer.CPUNs) // which includes the threads that have ended
-		for i := range j.Readings {
-			a.Server.StoppedNs += j.Readings[i].Waited.StoppedNs
-		}
+	clients := j.clientsActivity(cpus)
+	if len(seen.Threads) == 0 && clients == nil {
+		return nil
 	}
 	count := func(machine int) int { return len(slices.Compact(slices.Sorted(slices.Values(cpus[machine])))) }
-	for i := range a.Clients {
-		if c := &a.Clients[i]; c.Machine > 0 {
+	for i := range clients {
+		if c := &clients[i]; c.Machine > 0 {
 			c.MachineCPUs = count(c.Machine)
 		}
 	}
-	a.CPUs, r.Activity = count(0), a
+	return &runrecord.Activity{SoftirqNs: seen.SoftirqNs, Packets: seen.Packets, CPUs: count(0), Server: j.wholeServer(rates), Clients: clients}
+}
+
+// wholeServer returns nil if no thread of the server was seen. The times are those of all its programs. But a busy or waiting thread
+// of a proxy, or of the middle of a path, must not pass for one of the server behind it.
+func (j *job) wholeServer(rates *runrecord.Rates) *runrecord.ProgramActivity {
+	seen := &j.Activity
+	all := j.activityOf(seen.Server, rates)
+	if all == nil {
+		return nil
+	}
+	proper := seen.Server
+	for _, p := range seen.Chain {
+		if p.Role != serverset.Server {
+			proper.PIDs = slices.DeleteFunc(slices.Clone(proper.PIDs), func(pid int) bool { return slices.Contains(p.PIDs, pid) })
+		}
+	}
+	own := cmp.Or(j.activityOf(proper, rates), all)
+	a := &runrecord.ProgramActivity{
+		Pid: all.Pid, CPUs: all.CPUs, RunQueueNs: all.RunQueueNs, Threads: own.Threads, Looks: own.Looks, Waits: own.Waits,
+		RunNs: max(all.RunNs, j.LocalServer.CPUNs), // which includes the threads that have ended
+	}
+	for i := range j.Readings {
+		a.StoppedNs += j.Readings[i].Waited.StoppedNs
+	}
+	return a
+}
+
+// activityOf is serverActivity for a program on this machine. It returns nil if no thread of it was seen.
+func (j *job) activityOf(p role.Program, rates *runrecord.Rates) *runrecord.ProgramActivity {
+	threads := j.Activity.Of(p.PIDs...)
+	if len(threads) == 0 {
+		return nil
+	}
+	return serverActivity(p, threads, rates)
 }
 
 // clientsActivity returns nil if a process of the clients has died or was not seen. It adds their processors to cpus, by machine.

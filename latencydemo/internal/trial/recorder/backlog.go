@@ -4,18 +4,23 @@ import (
 	"time"
 
 	"felix/internal/machine/meters"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/role"
 )
 
-// recordBacklog adds the results of a case with a backlog to r.
-func recordBacklog(j *job, r *runrecord.Record) {
-	if j.Backlog == nil {
-		return
+// backlog returns how the subscribers have read what was stored for them, or nil if they have not paused.
+func (j *job) backlog() *runrecord.Backlog {
+	switch {
+	case j.Merged == nil:
+		return nil
+	case j.has(workload.PreparatoryLoad):
+		return j.consumedBacklog()
+	case j.Backlog == nil:
+		return nil
 	}
 	b := j.Backlog.Result
-	r.Backlog = &b
 	if b.MissingBytes > 0 && j.Plan.Promise().SlowReader == runrecord.SlowDrops {
 		b.Limits = j.Description.ReaderLimits[runrecord.SlowDrops]
 	}
@@ -24,14 +29,14 @@ func recordBacklog(j *job, r *runrecord.Record) {
 		b.PublishFill = distribution(pubs.PublishLatencies[role.Filling])
 		b.PublishDrain = distribution(pubs.PublishLatencies[role.Draining])
 	}
+	return &b
 }
 
-// recordConsuming adds the results of a case that consumes alone to r.
-func recordConsuming(j *job, r *runrecord.Record) {
-	r.Latency.PublishDelay, r.Latency.AckRTT = nil, nil // of the fill
+// consumedBacklog is backlog for subscribers that have read only after the last publish.
+func (j *job) consumedBacklog() *runrecord.Backlog {
 	resumed := optional.OrZero(j.Results.Subs).Resumption
 	if resumed.At == 0 {
-		return
+		return nil
 	}
 	read := &runrecord.BacklogRead{
 		FillNs: j.Fill.To - j.Fill.From, EarlyDeliveries: resumed.Deliveries, Deliveries: int64(j.Merged.Delivered) - resumed.Deliveries,
@@ -41,7 +46,6 @@ func recordConsuming(j *job, r *runrecord.Record) {
 		PausedAtNs: new(int64(0)), ResumedAtNs: new(resumed.At - j.MeasureStart), Read: read,
 		StoredBytes: max(0, j.Merged.Rates.RunBytes-resumed.Bytes/fanout), LeftBytes: max(0, j.Merged.Rates.RunBytes-int64(j.Merged.DeliveredBytes)/fanout),
 	}
-	r.Backlog = b
 	if lastAt := j.Merged.Window.LastDeliveryAt; read.Deliveries > 0 && resumed.FirstAt != 0 && lastAt > resumed.At {
 		read.Ns, read.FirstMessageNs = lastAt-resumed.At, new(resumed.FirstAt-resumed.At)
 		b.DrainBytesPerSec = new(float64(int64(j.Merged.DeliveredBytes)-resumed.Bytes) / time.Duration(read.Ns).Seconds())
@@ -52,6 +56,7 @@ func recordConsuming(j *job, r *runrecord.Record) {
 			read.CacheBytes = j.Facts.MemoryBytes // the server runs here
 		}
 	}
+	return b
 }
 
 // serverCPUOfDrain returns the CPU time of the server between from and to, or nil if that is unknown. The server has had no

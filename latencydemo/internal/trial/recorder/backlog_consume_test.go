@@ -42,8 +42,7 @@ func TestConsumingCountsOnlyTheReading(t *testing.T) {
 			j.Readings = append(j.Readings, reading)
 		}
 		j.Merged = &measure.Merged{Delivered: 2000, DeliveredBytes: 2e6, Window: measure.Window{LastDeliveryAt: 8 * second}, Rates: runrecord.Rates{RunBytes: 1e6}}
-		r := &runrecord.Record{Case: runrecord.Case{Case: c}}
-		recordConsuming(j, r)
+		r := &runrecord.Record{Case: runrecord.Case{Case: c}, Backlog: j.backlog()}
 
 		cpu, read := runrecord.ServerCPUPerMessage.Value(r), r.BacklogRead()
 		known := !math.IsNaN(tt.cpuEach)

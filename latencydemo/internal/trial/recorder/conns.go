@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"felix/internal/felix/transport"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/role"
@@ -13,103 +14,97 @@ import (
 // maxConns is the number of the busiest connection ends that the record of a trial keeps, beside the worst of each hop.
 const maxConns = 24
 
-// recordConnections adds the statistics of the trial's QUIC connections to r, including the causes
-// of lost packets. Each connection has two ends,
-// which are recorded separately. windowNs is the length of the measurement.
-func (j *job) recordConnections(r *runrecord.Record, windowNs int64) {
-	ends := j.ConnEnds
+// connEnds returns the ends of the trial's QUIC connections, each with its record, which includes the causes of lost packets. busiest
+// has up to maxConns of them, in the order of the bytes sent.
+func (j *job) connEnds() (ends, busiest []*ConnEnd) {
+	ends = j.ends()
 
 	// What each end reports about itself.
-	index := indexOf(ends)
+	index, windowNs := indexOf(ends), j.windowNs()
 	for _, e := range ends {
 		if i := index.PeerOf(&e.Final); i >= 0 {
 			e.peer = ends[i]
 		}
-	}
-	for _, e := range ends {
 		e.Record = connRecord(e)
-		recordSending(e, windowNs)
+		addSending(e, windowNs)
 		e.Record.Held = heldRecord(e)
-	}
-	if slices.ContainsFunc(ends, func(e *ConnEnd) bool { return e.Record.Held != nil }) {
-		r.Perturbed = append(r.Perturbed, "diagnose")
-	}
-
-	// What the kernel reports.
-	r.Host.Interface = j.interfaceRecord(ends)
-	if j.Traits.QUIC {
-		r.UDP = udpRecord(j.Machine.UDP)
-	}
-	for _, e := range ends {
-		if r.UDP != nil && e.CountedHere() {
-			r.UDP.SendCalls = new(optional.OrZero(r.UDP.SendCalls) + *e.Record.SendCalls)
-		}
 	}
 
 	// What follows from comparing the ends, which needs the records of all of them.
 	j.explainLosses(ends)
-	j.recordWriteBlocked(ends)
+	j.addWriteBlocked(ends)
 	for _, e := range ends {
 		e.Record.LinkDropped = j.linkDropped(e)
 		if e.peer != nil {
 			e.Record.Peer = new(e.peer.Record.ID)
 		}
 	}
-	j.recordWireBytes(r, ends, windowNs)
-	j.recordEnds(r, slices.Clone(ends))
+	if busiest = byBytesSent(ends); len(busiest) > 0 {
+		busiest[0].Record.Busiest = true
+	}
+	return ends, busiest[:min(len(busiest), maxConns)]
 }
 
-// recordWireBytes records the total number of bytes sent by all ends. It records nothing if the total is unknown, which is the
-// case over TCP and with a broker that does not report its connections.
-func (j *job) recordWireBytes(r *runrecord.Record, ends []*ConnEnd, windowNs int64) {
-	if !j.Traits.QUIC || len(ends) == 0 || !j.ReachedMeasuring() {
-		return
+func byBytesSent(ends []*ConnEnd) []*ConnEnd {
+	return slices.SortedStableFunc(slices.Values(ends), func(a, b *ConnEnd) int { return cmp.Compare(b.Record.BytesSent, a.Record.BytesSent) })
+}
+
+// conns returns the ends of the busiest connections and of the worst of each hop, and a note for Record.Trimmed if there are others.
+func (j *job) conns() (kept []runrecord.Conn, trimmed []string) {
+	all := runrecord.Record{Case: runrecord.Case{Case: j.Case}}
+	for _, e := range byBytesSent(j.ConnEnds) {
+		all.Conns = append(all.Conns, e.Record)
+	}
+	for _, line := range j.tcpLines() {
+		all.Conns = append(all.Conns, line.Conn)
+	}
+	all.MarkWorstConns()
+	if all.KeepConns(maxConns) {
+		return all.Conns, []string{"conns beyond the busiest"}
+	}
+	return all.Conns, []string{} // encoded as [] rather than null
+}
+
+// udp returns the kernel's counters on this machine, or nil if they are unknown or the trial uses TCP.
+func (j *job) udp() *runrecord.UDP {
+	udp := udpRecord(j.Machine.UDP)
+	if udp == nil || !j.Traits.QUIC {
+		return nil
+	}
+	for _, e := range j.ConnEnds {
+		if e.CountedHere() {
+			udp.SendCalls = new(optional.OrZero(udp.SendCalls) + *e.Record.SendCalls)
+		}
+	}
+	return udp
+}
+
+// wireBytes returns the bytes sent by all ends. They are unknown over TCP, and with a broker that does not report its connections.
+func (j *job) wireBytes() *int64 {
+	if !j.Traits.QUIC || len(j.ConnEnds) == 0 || !j.ReachedMeasuring() {
+		return nil
 	}
 	var n int64
-	for _, e := range ends {
+	for _, e := range j.ConnEnds {
 		if e.peer == nil {
-			return // the bytes sent by the other end are unknown
+			return nil // the bytes sent by the other end are unknown
 		}
 		n += e.Record.BytesSent
 	}
-	r.Rates.WireBytesSent = &n
-	if windowNs > 0 {
-		seconds := float64(windowNs) / 1e9
-		r.Rates.WireBytesPerSec = new(float64(n) / seconds)
-	}
+	return &n
 }
 
-// recordEnds sets r.Conns, in the order of the bytes sent.
-func (j *job) recordEnds(r *runrecord.Record, ends []*ConnEnd) {
-	slices.SortStableFunc(ends, func(a, b *ConnEnd) int {
-		return int(b.Record.BytesSent - a.Record.BytesSent)
-	})
-	r.Conns, j.BusiestEnds = []runrecord.Conn{}, ends[:min(len(ends), maxConns)]
-	for i, e := range ends {
-		e.Record.Busiest = i == 0
-		r.Conns = append(r.Conns, e.Record)
-	}
-	chooseConns(r)
-}
-
-// chooseConns marks the worst connection of each hop in r, and leaves these and the busiest.
-func chooseConns(r *runrecord.Record) {
-	r.MarkWorstConns()
-	if r.KeepConns(maxConns) {
-		r.Trimmed = append(r.Trimmed, "conns beyond the busiest")
-	}
-}
-
-// recordWriteBlocked records the time that each end spent in stream writes, most of which is waiting. It stays nil if the
+// addWriteBlocked enters the time that each end spent in stream writes, most of which is waiting. It stays nil if the
 // time cannot be attributed to that connection alone.
-func (j *job) recordWriteBlocked(ends []*ConnEnd) {
+func (j *job) addWriteBlocked(ends []*ConnEnd) {
 	type route struct{ process, local, remote string }
 	endsOn := map[route]int{} // more than 1 if connections share a socket
 	for _, e := range ends {
 		endsOn[route{e.process, e.Final.Local, e.Final.Remote}]++
 	}
 	total, warmup := j.Results.Counters.WriteNsByClient(), j.WarmupCounters.WriteNsByClient()
-	onePublisherConn := j.Case.PubConns*j.Case.TenantCount() == 1 && !j.Case.Reply // the publishers report one total for all their connections
+	// The publishers report one total for all their connections.
+	onePublisherConn := j.Case.PubConns*j.Case.TenantCount() == 1 && !j.has(workload.PublishingSubscribers)
 	for _, e := range ends {
 		switch end := &e.Final; {
 		case endsOn[route{e.process, end.Local, end.Remote}] > 1: // the subscriptions of such connections cannot be told apart
@@ -140,8 +135,9 @@ func (j *job) explainLosses(ends []*ConnEnd) {
 		}
 	}
 	for _, e := range ends {
-		e.Record.LostBy = &runrecord.LostBy{}
-		if e.peer != nil {
+		if e.peer == nil {
+			e.Record.LostBy = &runrecord.LostBy{}
+		} else {
 			e.Record.LostBy = j.lostBy(e, lossyConns[e.peer.Final.Local])
 		}
 	}

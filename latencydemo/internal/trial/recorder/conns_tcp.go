@@ -37,14 +37,6 @@ func busierFirst(a, b tcpConn) int {
 	return cmp.Compare(max(b[0].BytesSent, b[0].BytesReceived), max(a[0].BytesSent, a[0].BytesReceived))
 }
 
-// recordTCP adds the ends of the TCP connections to r.Conns.
-func (j *job) recordTCP(r *runrecord.Record) {
-	for _, line := range j.tcpLines() {
-		r.Conns = append(r.Conns, line.Conn)
-	}
-	chooseConns(r)
-}
-
 // tcpLines returns all ends. They begin with the busiest connection of the publishers and that of the subscribers, so that a
 // trimmed record still has the sender and the receiver of both hops.
 func (j *job) tcpLines() []tcpLine {

@@ -8,37 +8,29 @@ import (
 	"felix/internal/felix/transport"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/internal/record/store"
 	"felix/internal/small/optional"
 	"felix/internal/small/quantity"
 	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/runplan"
 )
 
-// recordCosts adds to r what the trial used: the CPU time and memory of each process, the queues on the
-// message path, and the wake-ups of the goroutines that serve them. It also records two things that can
-// distort the figures: inaccurate clocks, and the load from other programs.
-func (j *job) recordCosts(r *runrecord.Record) {
-	j.recordProcesses(r)
-	j.recordClock(r)
-	r.ServerMemory, r.ServerSet = j.ServerMemory, j.serverSetRecord()
-	if !j.ReachedMeasuring() {
-		return
-	}
-	j.recordNoise(r, j.Processes)
-	r.Checkpoints = j.checkpoints()
-	r.Wakeups = j.wakeups()
-}
-
-// recordProcesses records the resource usage of each process.
-func (j *job) recordProcesses(r *runrecord.Record) {
-	r.Processes = []runrecord.Process{}
+// processes returns the resource usage of each process, and the samples of the server if they stand in for those of the kernel.
+func (j *job) processes() ([]runrecord.Process, []store.ReportedSample) {
+	reported, samples := j.reportedUsage()
+	records := []runrecord.Process{}
 	for _, p := range j.Processes {
 		record := processRecord(p)
 		record.Gaps = j.gapRecords(p)
 		if p.FromOutside {
 			record.GOMAXPROCS = heldLimit(&j.Case, p.CPUs)
 		}
-		r.Processes = append(r.Processes, record)
+		if p.Name == runplan.ProcessBroker {
+			record.Reported = reported
+		}
+		records = append(records, record)
 	}
+	return records, samples
 }
 
 // heldLimit returns the number of CPUs to which c limits another project's server, if that was seen on no more.
@@ -80,8 +72,8 @@ func processRecord(p role.ProcessResult) runrecord.Process {
 	return r
 }
 
-// recordClock records the worst clock errors of all processes.
-func (j *job) recordClock(r *runrecord.Record) {
+// clock returns the worst clock errors of all processes.
+func (j *job) clock() *runrecord.Clock {
 	var worst runrecord.Clock
 	for _, p := range j.Processes {
 		if p.Clock.Source != "" { // an external broker reports no clock
@@ -90,13 +82,16 @@ func (j *job) recordClock(r *runrecord.Record) {
 		worst.BaseErrorNs = max(worst.BaseErrorNs, p.Clock.BaseErrorNs)
 		worst.DriftNs = max(worst.DriftNs, p.Clock.DriftNs, -p.Clock.DriftNs)
 	}
-	r.Clock = &worst
+	return &worst
 }
 
 // wakeups returns, for each kind of goroutine on the message path, the number of wake-ups and the work
 // done per wake-up.
 func (j *job) wakeups() []runrecord.Wakeup {
-	records := []runrecord.Wakeup{} // never nil, to encode as []
+	if !j.ReachedMeasuring() {
+		return nil
+	}
+	records := []runrecord.Wakeup{} // encoded as [] rather than null
 	pubs, subs := j.Results.Pubs, j.Results.Subs
 	if pubs != nil && pubs.Publisher != nil {
 		records = append(records, wakeupRecord("publish writer", pubs.Publisher.WriterWakeups))
@@ -158,8 +153,11 @@ var queuedItems = map[int]string{
 }
 
 // checkpoints returns the limits and statistics of the checkpoints, ordered by number. It leaves out
-// those of a process that reported no result. It never returns nil, which JSON would show as null.
+// those of a process that reported no result. It returns nil only if nothing was measured.
 func (j *job) checkpoints() []runrecord.Checkpoint {
+	if !j.ReachedMeasuring() {
+		return nil
+	}
 	if !j.Traits.Checkpoints {
 		return []runrecord.Checkpoint{} // the trial did not measure Felix
 	}

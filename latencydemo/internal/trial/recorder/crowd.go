@@ -3,28 +3,30 @@ package recorder
 import (
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/role"
 )
 
-// recordCrowd records the clients beside the load.
-func recordCrowd(j *job, r *runrecord.Record) {
+// crowd returns the results of the clients beside the load, or nil if there are none.
+func (j *job) crowd() *runrecord.Crowd {
 	seen := optional.OrZero(j.Results.Crowd).Crowd
 	if seen == nil {
-		return
+		return nil
 	}
-	r.Crowd = &runrecord.Crowd{
+	c := &runrecord.Crowd{
 		Dropped: seen.Dropped.N, Misaddressed: seen.Misaddressed,
 		ServerBytesBefore: j.Crowd.ServerBytesBefore, ServerBytesAfter: j.Crowd.ServerBytesAfter,
 	}
 	if j.CrowdConns() > 0 {
-		r.Crowd.Idle = arrivalsRecord(&seen.Idle)
+		c.Idle = arrivalsRecord(&seen.Idle)
 	}
-	if j.Case.Churn > 0 {
-		r.Crowd.Churn = arrivalsRecord(&seen.Churn)
-		r.Crowd.SubscriptionDelay = optional.NonZero(seen.SubscriptionDelay)
+	if j.has(workload.PassingClients) {
+		c.Churn = arrivalsRecord(&seen.Churn)
+		c.SubscriptionDelay = optional.NonZero(seen.SubscriptionDelay)
 	}
+	return c
 }
 
 func arrivalsRecord(a *role.Arrivals) *runrecord.Arrivals {

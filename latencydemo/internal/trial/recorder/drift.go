@@ -3,13 +3,16 @@ package recorder
 import (
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/drift"
-	"felix/latencydemo/internal/measure/episode"
 )
 
-// recordDrift adds the growth and the drift of a long run.
-func (j *job) recordDrift(r *runrecord.Record, of *episode.Run) {
-	m, d := of.Merged, &j.Description
+// drift returns the growth and the drift of a long run. r is the record so far, and m may be nil.
+func (j *job) drift(r *runrecord.Record, m *measure.Merged) (*runrecord.Growth, []runrecord.Drift) {
+	if !hasSeries(m) {
+		return nil, nil
+	}
+	of, d := j.episodeRun(r, m), &j.Description
 	run := &drift.Run{
 		Case: &r.Case, LoadEndNs: of.LoadEndNs, Untimed: of.Untimed, Turns: of.Turns, CutShort: j.WasCutShort(),
 		Intervals: m.Intervals, IntervalNs: m.IntervalNs(), Joined: m.Joined,
@@ -28,5 +31,5 @@ func (j *job) recordDrift(r *runrecord.Record, of *episode.Run) {
 	if j.Warmup != nil {
 		run.Store.Earlier = int64(j.Warmup.Published)
 	}
-	r.Growth, r.Drift = drift.Judge(run)
+	return drift.Judge(run)
 }

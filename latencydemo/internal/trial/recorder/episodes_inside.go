@@ -22,17 +22,17 @@ const (
 	timesUsual = 2
 )
 
-// recordInside needs the episodes, the stages and the checkpoints in r. zero is t=0 on the shared clock.
-func (j *job) recordInside(r *runrecord.Record, zero int64) {
-	stretches := make([]cputime.Stretch, len(r.Episodes))
-	for i, e := range r.Episodes {
-		stretches[i].Span = cputime.Span{From: zero + e.AtNs, To: zero + e.AtNs + e.DurationNs}
+// addInside reads the stages and the checkpoints in r.
+func (j *job) addInside(episodes []runrecord.Episode, r *runrecord.Record) {
+	stretches := make([]cputime.Stretch, len(episodes))
+	for i, e := range episodes {
+		stretches[i].Span = cputime.Span{From: j.zero + e.AtNs, To: j.zero + e.AtNs + e.DurationNs}
 		stretches[i].CPU = time.Duration(optional.OrZero(e.Evidence.ServerCPU) * float64(min(e.DurationNs, e.Weight())))
 	}
-	j.recordServerLines(r.Episodes, zero)
+	j.addServerLines(episodes)
 	culprits := j.ServerProfile.Culprits(stretches)
-	for i := range r.Episodes {
-		e, during := &r.Episodes[i], stretches[i].Span
+	for i := range episodes {
+		e, during := &episodes[i], stretches[i].Span
 		var inside runrecord.Inside
 		mayBeBusy := e.Cause == runrecord.EpisodeServerBusy || e.Cause == runrecord.EpisodeUnknown
 		if mayBeBusy {

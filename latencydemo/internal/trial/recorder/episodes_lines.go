@@ -21,9 +21,8 @@ const (
 	maxLinesBytes   = 4 << 10 // of all episodes of a record
 )
 
-// recordServerLines gives the episodes the lines that the server printed meanwhile. The worst episodes get theirs first. zero
-// is t=0 on the shared clock.
-func (j *job) recordServerLines(episodes []runrecord.Episode, zero int64) {
+// addServerLines gives the episodes the lines that the server printed meanwhile. The worst episodes get theirs first.
+func (j *job) addServerLines(episodes []runrecord.Episode) {
 	// What a server prints while clients come and go belongs to no episode.
 	lines := slices.DeleteFunc(slices.Clone(j.ServerLines), func(l role.PrintedLine) bool {
 		return l.At < j.MeasureStart || j.DrainEnd != 0 && l.At > j.DrainEnd
@@ -40,7 +39,7 @@ func (j *job) recordServerLines(episodes []runrecord.Episode, zero int64) {
 
 	room := maxLinesBytes
 	for _, e := range worstFirst {
-		from, to := zero+e.AtNs-int64(linesBefore), zero+e.AtNs+e.DurationNs+int64(linesAfter)
+		from, to := j.zero+e.AtNs-int64(linesBefore), j.zero+e.AtNs+e.DurationNs+int64(linesAfter)
 		during := slices.DeleteFunc(slices.Clone(lines), func(l role.PrintedLine) bool { return l.At < from || l.At > to })
 		var leftOut int64
 		for _, l := range during {

@@ -9,5 +9,7 @@ import (
 
 // RecordWindows lets a test that imports package validity record the windows alone.
 func RecordWindows(r *runrecord.Record, p *runplan.Plan, o observe.Observed, m *measure.Merged) {
-	newJob(p, o).recordWindows(r, m)
+	j := newJob(p, o)
+	j.Merged = m
+	r.Windows = j.measuredWindows(r)
 }

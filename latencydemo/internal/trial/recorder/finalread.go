@@ -1,7 +1,7 @@
 package recorder
 
 import (
-	"cmp"
+	"strconv"
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
@@ -55,28 +55,32 @@ func needsSearch(j *job, a *measure.SubscriberAccount) bool {
 
 // measuredLedger returns the accounts of the measurement before the final read. It needs the results of the publishers.
 func measuredLedger(j *job) measure.Ledger {
-	if j.ByFinalRead {
+	if j.has(workload.NoDeliveries) {
 		return unreadStreams(j, j.Results.Pubs.Senders)
 	}
 	receivers := j.receiverResults()
 	return measure.Account(j.Results.Pubs.Senders, measured(receivers), j.reportedDrops(receivers))
 }
 
-// recordFinalRead adds what the final read has seen of the measurement. Without subscribers, that replaces the counts.
-func (j *job) recordFinalRead(r *runrecord.Record) {
-	if !j.ByFinalRead || j.Searches == nil {
-		r.Anomalies.FinalRead = readAnomalies(j, stamped.PhaseMeasure, j.Ledger)
-		return
+// storedLedger returns Measurement.Stored.
+func (j *job) storedLedger() *measure.Ledger {
+	if !j.has(workload.NoDeliveries) || j.Searches == nil {
+		return nil
 	}
-	l, c := afterFinalRead(j, stamped.PhaseMeasure, measuredLedger(j)), &r.Counts
-	c.Expected, c.Lost, c.Unaccounted, c.FinalRead = l.Expected, l.Lost, l.Unaccounted, cmp.Or(l.FinalRead, &runrecord.FinalRead{})
-	read := readAnomalies(j, stamped.PhaseMeasure, l)
-	r.Anomalies.FinalRead, j.Stored = read, &l
-	c.Duplicate, c.Reordered = optional.OrZero(read.Doubled), optional.OrZero(read.Reordered)
-	c.Corrupt, c.Foreign = optional.OrZero(read.Corrupt), optional.OrZero(read.Misaddressed)
+	l := afterFinalRead(j, stamped.PhaseMeasure, measuredLedger(j))
 	for i := range l.Subscribers {
 		l.Subscribers[i].Stored = nil // to be stored is no anomaly here
 	}
+	return &l
+}
+
+// unreadStreams returns a ledger with an account for each stream, in which every message is missing.
+func unreadStreams(j *job, senders []measure.SenderResult) measure.Ledger {
+	streams := make([]measure.ReceiverResult, j.Case.AllStreams())
+	for i := range streams {
+		streams[i] = measure.ReceiverResult{ID: strconv.Itoa(i), Stream: uint32(i)}
+	}
+	return measure.Account(senders, streams, measure.Reported{})
 }
 
 // measured returns the results without the clients' own counters.
@@ -103,11 +107,7 @@ func afterFinalRead(j *job, phase stamped.Phase, ledger measure.Ledger) measure.
 	} else if phase == stamped.PhaseMeasure {
 		setAsideOwed(j.Ends.Owed, ledger.Subscribers)
 	}
-	for _, part := range j.parts() {
-		if part.complete != nil {
-			part.complete(j, phase, ledger.Subscribers)
-		}
-	}
+	addReplies(j, phase, ledger.Subscribers)
 	ledger = measure.LedgerOf(ledger.Subscribers)
 	guarantee := j.Plan.Promise()
 	ledger.AtLeastOnce, ledger.MayResend = guarantee.Delivery == runrecord.AtLeastOnce, guarantee.MayResend
@@ -153,7 +153,7 @@ func readAnomalies(j *job, phase stamped.Phase, l measure.Ledger) *runrecord.Pha
 	if j.ReadExactly {
 		p.Doubled = counted(flaws.Doubled, complete)
 		// The read does not tell partitions apart, and a queue may put back anywhere what its consumers have held.
-		if j.Case.PartitionCount() == 1 && j.ByFinalRead {
+		if j.Case.PartitionCount() == 1 && j.has(workload.NoDeliveries) {
 			p.Reordered = counted(flaws.Reordered, complete)
 		}
 	}

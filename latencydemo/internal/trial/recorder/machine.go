@@ -16,15 +16,14 @@ import (
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// recordBuildAndHost adds to r which build was measured and on which machine, so that a result can
-// be reproduced.
-func (j *job) recordBuildAndHost(r *runrecord.Record) {
-	id := j.Build
-	r.Build = buildRecord(id)
-	r.Perturbed = append(r.Perturbed, slowBuildOptions(id)...)
-
-	r.Host = hostRecord(j.Facts, &j.Machine)
-	r.Host.Fingerprint = j.Machines.Fingerprint(r.Host.Fingerprint) // covers the other machines, if any
+// host describes the runner's machine, and what else it did during the measurement.
+func (j *job) host() runrecord.Host {
+	h := hostRecord(j.Machines.Fingerprint(j.Facts.Fingerprint), j.Facts, &j.Machine) // the fingerprint covers the other machines, if any
+	h.Interface = j.interfaceRecord(j.ConnEnds)
+	if j.ReachedMeasuring() {
+		h.Throttling, h.Noise = (*runrecord.Throttling)(j.Machine.Throttling), noiseRecord(optional.OrZero(j.Noise), j.Activity.Busiest)
+	}
+	return h
 }
 
 func buildRecord(id build.Identity) runrecord.Build {
@@ -60,8 +59,8 @@ func slowBuildOptions(id build.Identity) []string {
 }
 
 // hostRecord converts the observations of a machine, except its noise, to the record format.
-func hostRecord(facts host.Info, m *role.MachineResult) runrecord.Host {
-	h := runrecord.Host{Fingerprint: facts.Fingerprint, WakeNs: m.WakeNs, AwakeBy: optional.NonZero(m.AwakeBy)}
+func hostRecord(fingerprint string, facts host.Info, m *role.MachineResult) runrecord.Host {
+	h := runrecord.Host{Fingerprint: fingerprint, WakeNs: m.WakeNs, AwakeBy: optional.NonZero(m.AwakeBy)}
 	h.Facts, _ = json.Marshal(facts) // cannot fail: plain data
 	return h
 }
@@ -98,14 +97,14 @@ func onlyLeads(process string) bool {
 	return process == runplan.ProcessRunner || strings.HasPrefix(process, "rank ")
 }
 
-// machineRecords describes the machines of all ranks. local and udp describe the machine of rank 0.
+// machines describes the machines of all ranks. local and udp describe the machine of rank 0.
 // Ranks that read the same clock count as one machine. It returns nil for a local trial.
-func (j *job) machineRecords(local runrecord.Host, udp *runrecord.UDP) []runrecord.Machine {
+func (j *job) machines(local runrecord.Host, udp *runrecord.UDP) (machines []runrecord.Machine, remote []RemoteMachine) {
 	if j.Machines == nil {
-		return nil
+		return nil, nil
 	}
 	here := j.Machines.HostOf(runplan.RankName(0))
-	machines := []runrecord.Machine{{
+	machines = []runrecord.Machine{{
 		Name:         here.Name,
 		Host:         local,
 		UDP:          udp,
@@ -116,36 +115,38 @@ func (j *job) machineRecords(local runrecord.Host, udp *runrecord.UDP) []runreco
 		h := j.Machines.HostOf(runplan.RankName(rank))
 		i := slices.IndexFunc(hosts, h.SameClock)
 		if i == len(machines) { // the first rank on this machine
-			machines = append(machines, j.machineRecord(h, runplan.RankName(rank)))
+			record, seen := j.machineRecord(h, runplan.RankName(rank))
+			if machines = append(machines, record); seen.Result != nil {
+				remote = append(remote, seen)
+			}
 		}
 		machine := &machines[i]
 		machine.Ranks = append(machine.Ranks, rank)
 		machine.Processes = append(machine.Processes, j.Cluster.Layout.Processes(rank)...)
 	}
-	return machines
+	return machines, remote
 }
 
-// machineRecord returns the record of the remote machine h. process names any process on that machine.
-func (j *job) machineRecord(h cluster.Host, process string) runrecord.Machine {
+// machineRecord returns the record of the remote machine h, and its result if it has left one. process names any process on that machine.
+func (j *job) machineRecord(h cluster.Host, process string) (runrecord.Machine, RemoteMachine) {
 	m := runrecord.Machine{Name: h.Name, ClockAheadNs: j.Machines.ClockAhead(process)}
 	if ns, known := j.Machines.ClockError(runplan.RankName(0), process); known {
 		m.ClockErrorNs = &ns
 	}
 	result := j.Machines.ResultOn(h)
 	if result == nil {
-		return m
+		return m, RemoteMachine{}
 	}
-	m.Host = hostRecord(result.Facts, result)
+	m.Host = hostRecord(result.Facts.Fingerprint, result.Facts, result)
 	var seen role.Activity
 	if j.Machines.OnlyRankOn(h) { // the process IDs of two ranks may be equal
 		seen = optional.OrZero(result.Watch).Activity
 	}
 	n := otherPrograms(result.Noise, j.processesOn(h), &seen)
-	j.RemoteMachines = append(j.RemoteMachines, RemoteMachine{Name: h.Name, Result: result, Noise: n})
 	if j.ReachedMeasuring() {
 		m.UDP, m.Noise, m.Throttling = udpRecord(result.UDP), noiseRecord(n, seen.Busiest), (*runrecord.Throttling)(result.Throttling)
 	}
-	return m
+	return m, RemoteMachine{Name: h.Name, Result: result, Noise: n}
 }
 
 // processesOn returns the processes of the trial on the hardware of h. Several hosts, such as containers, can share hardware.
@@ -161,54 +162,6 @@ func (j *job) machineResultOf(process string) *role.MachineResult {
 		return &j.Machine
 	}
 	return j.Machines.ResultOn(j.Machines.HostOf(process))
-}
-
-// maxClockErrorShare is the largest clock error, as a share of the median latency, at which times
-// measured between two clocks are still reported.
-const maxClockErrorShare = 0.1
-
-// removeTimesAcrossClocks removes the publisher-to-subscriber latencies from r if publishers and
-// subscribers read different clocks, because such a latency includes the error between the clocks.
-// If that error is small enough, the distribution is kept as Latency.OneWay.
-func (j *job) removeTimesAcrossClocks(r *runrecord.Record) {
-	if j.Machines == nil || j.Machines.ClientsShareClock() || !r.Case.RunKind().End.TwoClocks() {
-		return
-	}
-	// An echo probe sends each message back. Its EndToEnd is a round trip, which needs only one clock.
-	isEcho := j.Case.Probe.Echo()
-	oneWay := r.Latency.Network
-	if !isEcho {
-		oneWay = r.Latency.EndToEnd
-		r.Latency.EndToEnd = nil
-	}
-	r.Latency.Network = nil
-	removeLatencyBreakdowns(r)
-	if oneWay == nil {
-		return
-	}
-
-	errorNs, known := j.Machines.ClockError("publisher", "subscriber")
-	if known && oneWay.P50Ns != nil && float64(errorNs) <= maxClockErrorShare*float64(*oneWay.P50Ns) {
-		r.Latency.OneWay = oneWay
-	}
-	j.OneWayRemoved = r.Latency.OneWay == nil && !isEcho
-}
-
-// removeLatencyBreakdowns removes the latencies per subscriber, per interval and per tenant from r.
-func removeLatencyBreakdowns(r *runrecord.Record) {
-	for i := range r.Subscribers {
-		r.Subscribers[i].P50Ns = nil
-		r.Subscribers[i].P99Ns = nil
-	}
-	for i := range r.Intervals {
-		r.Intervals[i].P50Ns = nil
-		r.Intervals[i].P99Ns = nil
-		r.Intervals[i].MaxNs = nil
-	}
-	for i := range r.Tenants {
-		r.Tenants[i].P50Ns = nil
-		r.Tenants[i].P99Ns = nil
-	}
 }
 
 // maxRecordedGaps is the maximum number of gaps per process in the trial's record.

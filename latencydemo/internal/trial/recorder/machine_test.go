@@ -7,7 +7,6 @@ import (
 	"felix/internal/machine/meters"
 	"felix/internal/machine/noise"
 	"felix/internal/machine/serverstats"
-	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/trial/observe"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
@@ -38,9 +37,8 @@ func TestNoiseIsOfTheCPUsOfTheTrial(t *testing.T) {
 		{"the broker is on another machine", []role.ProcessResult{{Name: "broker", Usage: half, Elsewhere: true}}, 0.1},
 	} {
 		x := &job{Plan: &runplan.Plan{}, Observed: observe.Observed{Machine: machine}}
-		var r runrecord.Record
-		x.recordNoise(&r, append(tt.others, clients))
-		if got := *r.Host.Noise.OthersCPU; got != tt.want {
+		x.MeasureStart, x.Processes = 1, append(tt.others, clients)
+		if got := *x.noise().OthersCPU; got != tt.want {
 			t.Errorf("%s: other programs used %v, want %v", tt.name, got, tt.want)
 		}
 	}
@@ -51,9 +49,8 @@ func TestExternalBrokerIsNoNoise(t *testing.T) {
 	x := &job{Plan: &runplan.Plan{}}
 	x.Machine.Noise = noise.Noise{Steal: new(0.0), BusyNs: 1e9, CapacityNs: 2e9}
 	broker := role.ProcessResult{Name: "broker", FromOutside: true, Usage: host.Usage{UserNs: new(int64(0.95e9)), SystemNs: new(int64(0))}}
-	var r runrecord.Record
-	x.recordNoise(&r, []role.ProcessResult{broker})
-	if n := r.Host.Noise; n == nil || n.Grade != string(noise.Quiet) {
+	x.MeasureStart, x.Processes = 1, []role.ProcessResult{broker}
+	if n := noiseRecord(*x.noise(), role.OtherProgram{}); n == nil || n.Grade != string(noise.Quiet) {
 		t.Errorf("noise %+v, want a quiet machine", n)
 	}
 }
@@ -73,9 +70,8 @@ func TestNodesAndProxiesAreNoNoise(t *testing.T) {
 		x := &job{Plan: &runplan.Plan{}}
 		x.Machine.Noise = noise.Noise{Steal: new(0.0), BusyNs: 1e9, CapacityNs: 2e9}
 		x.LocalServer = role.LocalServerResult{CPUNs: 0.6e9, EngineCPUNs: 0.2e9}
-		var r runrecord.Record
-		x.recordNoise(&r, []role.ProcessResult{{Name: "broker", Usage: host.Usage{UserNs: reportedNs, SystemNs: new(int64)}}})
-		if got := *r.Host.Noise.OthersCPU; got != 0.1 {
+		x.MeasureStart, x.Processes = 1, []role.ProcessResult{{Name: "broker", Usage: host.Usage{UserNs: reportedNs, SystemNs: new(int64)}}}
+		if got := *x.noise().OthersCPU; got != 0.1 {
 			t.Errorf("%s: other programs used %v, want 0.1", name, got)
 		}
 	}

@@ -18,55 +18,87 @@ import (
 // maxIntervals is the maximum length of the time series in a record. The full series is stored in a separate file.
 const maxIntervals = 100
 
-// recordMeasurements merges the results of publishers and subscribers into r.
-func (j *job) recordMeasurements(r *runrecord.Record) {
+// Measurement is what has become of the measured messages.
+type Measurement struct {
+	Merged   *measure.Merged // nil if nothing was measured, or if the results do not fit together
+	MergeErr error           // why they do not
+	Ledger   measure.Ledger  // with an account for each subscriber
+	// ByClients has the totals of the publishers and of Ledger.
+	ByClients runrecord.Counts
+	// Stored is the ledger by the final read of a trial without subscribers; otherwise nil.
+	Stored *measure.Ledger
+}
+
+// measurement merges the results of publishers and subscribers.
+func (j *job) measurement() Measurement {
+	if !j.ReachedMeasuring() {
+		return Measurement{}
+	}
 	receivers := j.receiverResults()
-	senders := j.senderResults(receivers)
-	received := measured(receivers)
-	merged, err := measure.Merge(senders, j.timed(received))
+	senders, received := j.senderResults(receivers), measured(receivers)
+	timed := received
+	if j.has(workload.PublishingSubscribers) {
+		timed = replyResults(j)
+	}
+	merged, err := measure.Merge(senders, timed)
 	if err != nil {
-		j.MergeErr = err
-		return
+		return Measurement{MergeErr: err}
 	}
 	ledger := afterFinalRead(j, stamped.PhaseMeasure, j.ledger(senders, received, j.reportedDrops(receivers)))
 	// A publish that was cut off may or may not have arrived. So the number of expected messages is unknown.
 	cutOffMayHaveArrived := j.WasCutShort() && ledger.Unexpected > 0
 	ledger.ExpectedUnknown = j.Results.Pubs == nil || cutOffMayHaveArrived
-	r.Counts = countsRecord(merged, ledger)
-	r.Anomalies.Measurement = seenAnomalies(j, r.Counts)
-
-	j.followLag(&merged, &r.Counts)
-	r.Flow = j.flowRecord(merged)
-	r.Subscribers = subscriberRecords(ledger)
-	r.Tenants = j.tenantRecords(senders, ledger)
-	j.recordRates(r, merged, ledger)
-	j.recordLatency(r, merged)
-	recordIntervals(r, merged.Series(maxIntervals))
-	j.Merged, j.Ledger, j.AsMeasured = &merged, ledger, new(*r)
-	for _, part := range j.parts() {
-		if part.measured != nil {
-			part.measured(j, r)
-		}
-	}
-	j.recordFinalRead(r)
+	return Measurement{Merged: &merged, Ledger: ledger, ByClients: countsRecord(merged, ledger), Stored: j.storedLedger()}
 }
 
-func recordIntervals(r *runrecord.Record, series []measure.Interval) {
+// counts returns the counts of the record. Without subscribers, the final read tells what has become of the messages, and read is what
+// it has seen.
+func (j *job) counts(read *runrecord.PhaseAnomalies) runrecord.Counts {
+	c := j.ByClients
+	if l := j.Stored; l != nil {
+		c.Expected, c.Lost, c.Unaccounted, c.FinalRead = l.Expected, l.Lost, l.Unaccounted, cmp.Or(l.FinalRead, &runrecord.FinalRead{})
+		c.Duplicate, c.Reordered = optional.OrZero(read.Doubled), optional.OrZero(read.Reordered)
+		c.Corrupt, c.Foreign = optional.OrZero(read.Corrupt), optional.OrZero(read.Misaddressed)
+	}
+	c.Others = j.countOthers()
+	return c
+}
+
+// anomalies returns what has gone wrong with the messages of each phase, and the ledger of the warm-up or nil.
+func (j *job) anomalies() (warmup *measure.Ledger, all *runrecord.Anomalies) {
+	all = &runrecord.Anomalies{}
+	warmup, all.Warmup = j.warmup()
+	if j.Merged != nil {
+		all.Measurement = seenAnomalies(j, j.ByClients)
+		all.FinalRead = readAnomalies(j, stamped.PhaseMeasure, *cmp.Or(j.Stored, &j.Ledger))
+	}
+	return warmup, all
+}
+
+// intervals returns the time series of the measurement, and the length of an interval.
+func (j *job) intervals() ([]runrecord.Interval, int64) {
+	if j.Merged == nil {
+		return nil, 0
+	}
+	return intervalRecords(j.Merged.Series(maxIntervals), j.partsTimed())
+}
+
+// intervalRecords leaves out the latencies unless they are timed.
+func intervalRecords(series []measure.Interval, timed bool) (records []runrecord.Interval, intervalNs int64) {
 	for _, iv := range series {
-		r.Intervals = append(r.Intervals, runrecord.Interval{
-			AtNs:           iv.AtNs,
-			Published:      int64(iv.Published),
-			PublishedBytes: int64(iv.PublishedBytes),
-			Delivered:      int64(iv.Delivered),
-			DeliveredBytes: int64(iv.DeliveredBytes),
-			P50Ns:          iv.P50Ns,
-			P99Ns:          iv.P99Ns,
-			MaxNs:          iv.MaxNs,
-		})
+		record := runrecord.Interval{
+			AtNs: iv.AtNs, Published: int64(iv.Published), PublishedBytes: int64(iv.PublishedBytes),
+			Delivered: int64(iv.Delivered), DeliveredBytes: int64(iv.DeliveredBytes),
+		}
+		if timed {
+			record.P50Ns, record.P99Ns, record.MaxNs = iv.P50Ns, iv.P99Ns, iv.MaxNs
+		}
+		records = append(records, record)
 	}
-	if len(r.Intervals) > 1 {
-		r.IntervalNs = r.Intervals[1].AtNs - r.Intervals[0].AtNs
+	if len(series) > 1 {
+		intervalNs = series[1].AtNs - series[0].AtNs
 	}
+	return records, intervalNs
 }
 
 func countsRecord(m measure.Merged, l measure.Ledger) runrecord.Counts {
@@ -92,15 +124,19 @@ func seenAnomalies(j *job, c runrecord.Counts) *runrecord.PhaseAnomalies {
 	return p
 }
 
-// flowRecord returns the number of messages that reached each point on the path to the subscribers, excluding the warm-up.
-func (j *job) flowRecord(m measure.Merged) runrecord.Flow {
-	f := runrecord.Flow{Offered: int64(m.Offered), Delivered: int64(m.Delivered)}
-	if p := j.Results.Pubs; p != nil && p.Publisher != nil {
-		f.Written = new(int64(p.Publisher.Written))
+// flow returns the number of messages that reached each point on the path to the subscribers, excluding the warm-up. The server's counts
+// have both ways of a trial with replies, so the ends of the flow have them too. reply may be nil.
+func (j *job) flow(reply *runrecord.Reply) runrecord.Flow {
+	answered, m := optional.OrZero(reply).Measurement.Replies, j.Merged
+	if m == nil {
+		return runrecord.Flow{Offered: answered, Delivered: answered}
 	}
-	if b := j.Results.Broker; b != nil && b.Relay != nil { // a relay took the place of the broker
-		f.Received = new(int64(b.Relay.ReceivedMsgs))
-		f.Sent = new(int64(b.Relay.SentMsgs))
+	f := runrecord.Flow{Offered: int64(m.Offered) + answered}
+	if !j.has(workload.NoDeliveries) {
+		f.Delivered = int64(m.Delivered) + answered
+	}
+	if p := j.Results.Pubs; p != nil && p.Publisher != nil && reply == nil { // nobody counts the written replies
+		f.Written = new(int64(p.Publisher.Written))
 	}
 	if final, warmup := j.Results.Counters, j.WarmupCounters; final != nil && warmup != nil {
 		f.Received = optional.Minus(final.Flow.Received, warmup.Flow.Received)
@@ -108,6 +144,8 @@ func (j *job) flowRecord(m measure.Merged) runrecord.Flow {
 		f.Published = optional.Minus(final.Flow.Published, warmup.Flow.Published)
 		f.Queued = optional.Minus(final.Flow.Queued, warmup.Flow.Queued)
 		f.Sent = optional.Minus(final.Flow.Sent, warmup.Flow.Sent)
+	} else if relay := optional.OrZero(j.Results.Broker).Relay; relay != nil { // it took the place of the broker
+		f.Received, f.Sent = new(int64(relay.ReceivedMsgs)), new(int64(relay.SentMsgs))
 	}
 	return f
 }
@@ -115,7 +153,15 @@ func (j *job) flowRecord(m measure.Merged) runrecord.Flow {
 // maxMissingRanges is the maximum number of ranges of missing messages that the record lists per subscriber.
 const maxMissingRanges = 8
 
-func subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
+func (j *job) subscribers() []runrecord.Subscriber {
+	if j.Merged == nil {
+		return nil
+	}
+	return subscriberRecords(j.Ledger, j.partsTimed())
+}
+
+// subscriberRecords leaves out the latencies unless they are timed.
+func subscriberRecords(l measure.Ledger, timed bool) []runrecord.Subscriber {
 	out := make([]runrecord.Subscriber, 0, len(l.Subscribers))
 	for _, a := range l.Subscribers {
 		a.Missing = a.Missing[:min(len(a.Missing), maxMissingRanges)]
@@ -124,31 +170,12 @@ func subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
 		if a.Missing == nil {
 			a.Missing = []runrecord.Missing{} // encode as [] rather than null
 		}
+		if !timed {
+			a.P50Ns, a.P99Ns = nil, nil
+		}
 		out = append(out, a.Subscriber)
 	}
 	return out
-}
-
-func (j *job) recordLatency(r *runrecord.Record, m measure.Merged) {
-	r.Latency.EndToEnd = distribution(m.EndToEnd)
-	r.Latency.Network = distribution(m.Network)
-	r.Latency.PublishDelay = distribution(m.PublishDelay)
-	r.Latency.AckRTT = distribution(m.AckRTT)
-	if j.Case.Probe.Echo() { // subscribers send messages back, and the publisher measures the round trip
-		r.Latency.EndToEnd = r.Latency.AckRTT
-	}
-}
-
-// distribution converts a histogram to the record format. It returns nil if h is nil or empty.
-func distribution(h *hist.Histogram) *runrecord.Distribution {
-	if h == nil || h.N() == 0 {
-		return nil
-	}
-	d := h.Summary()
-	if text, err := h.Encode(); err == nil {
-		d.HDR = &text
-	}
-	return &d
 }
 
 // ledger reconciles the published messages with the delivered messages. drops holds the drops that
@@ -321,22 +348,21 @@ func (j *job) reconstructSender(publisher int, perStream map[uint32]uint64) meas
 	return sender
 }
 
-// tenantRecords returns the message counts, rates and latencies per tenant, which show whether one
-// tenant's load affected another tenant. Each tenant has its own publishers and streams.
-//
-// senders and ledger cover the publishers and subscribers of all tenants. A tenant whose results
-// cannot be merged gets no record.
-func (j *job) tenantRecords(senders []measure.SenderResult, ledger measure.Ledger) []runrecord.Tenant {
-	var records []runrecord.Tenant
+// tenants returns the message counts, rates and latencies per tenant, which show whether one tenant's load affected another. Each has
+// its own publishers and streams. A tenant whose results cannot be merged gets an error in place of a record.
+func (j *job) tenants() (records []runrecord.Tenant, errs []error) {
+	if j.Merged == nil {
+		return nil, nil
+	}
 	for i, tenant := range j.Case.Tenants {
-		record, err := j.tenantRecord(tenant, j.sendersOfTenant(i, senders), j.accountsOfTenant(i, ledger))
+		record, err := j.tenantRecord(tenant, j.sendersOfTenant(i, j.senderResults(j.receiverResults())), j.accountsOfTenant(i, j.Ledger))
 		if err != nil {
-			j.TenantErrs = append(j.TenantErrs, fmt.Errorf("tenant %s: %w", tenant.Name, err))
+			errs = append(errs, fmt.Errorf("tenant %s: %w", tenant.Name, err))
 			continue
 		}
 		records = append(records, record)
 	}
-	return records
+	return records, errs
 }
 
 // sendersOfTenant selects the results of one tenant's publishers. Publishers are numbered tenant by
@@ -367,26 +393,14 @@ func (j *job) tenantRecord(
 		return runrecord.Tenant{}, err
 	}
 	totals := measure.LedgerOf(accounts)
-	latency := merged.EndToEnd.Summary()
+	published, delivered := j.meanRates(&merged)
 	record := runrecord.Tenant{
-		Name:           tenant.Name,
-		RateMsgsPerSec: tenant.Rate,
-		Offered:        int64(merged.Offered),
-		Published:      int64(merged.Published),
-		Expected:       totals.Expected,
-		Delivered:      totals.Delivered,
-		Lost:           totals.Lost,
-		Dropped:        totals.Dropped,
-		Unaccounted:    totals.Unaccounted,
-		P50Ns:          latency.P50Ns,
-		P99Ns:          latency.P99Ns,
+		Name: tenant.Name, RateMsgsPerSec: tenant.Rate, Offered: int64(merged.Offered), Published: int64(merged.Published),
+		Expected: totals.Expected, Delivered: totals.Delivered, Lost: totals.Lost, Dropped: totals.Dropped, Unaccounted: totals.Unaccounted,
+		PublishedMsgsPerSec: published.msgs, DeliveredMsgsPerSec: delivered.msgs, DeliveredBytesPerSec: delivered.bytes,
 	}
-	if merged.Delivered >= MinRateDeliveries {
-		j.correctPublishRate(&merged.Rates, record.Published)
-		j.leaveOutLateEnd(&merged.Rates, merged.Window)
-		record.PublishedMsgsPerSec = merged.Rates.PublishedMsgsPerSec
-		record.DeliveredMsgsPerSec = merged.Rates.DeliveredMsgsPerSec
-		record.DeliveredBytesPerSec = merged.Rates.DeliveredBytesPerSec
+	if latency := merged.EndToEnd.Summary(); j.partsTimed() {
+		record.P50Ns, record.P99Ns = latency.P50Ns, latency.P99Ns
 	}
 	return record, nil
 }

@@ -26,7 +26,7 @@ func TestFaultsHaveTheirOwnCounts(t *testing.T) {
 	if want := []int64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13}; !slices.Equal(got, want) {
 		t.Errorf("counts %v, want %v", got, want)
 	}
-	s := subscriberRecords(ledger)[0]
+	s := subscriberRecords(ledger, true)[0]
 	if s.Lost != 25 || s.Duplicate != 9 || s.Unaccounted != 8 || *s.Dropped.Client != 4 {
 		t.Errorf("subscriber %+v, want 25 lost, 9 duplicate, 8 unaccounted, 4 dropped by the client", s)
 	}

@@ -12,26 +12,24 @@ import (
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// recordNoise records the CPU load from other programs on this machine, which is called noise, and its throttling.
-// processes are those of the trial, whose CPU time is not noise.
-func (j *job) recordNoise(r *runrecord.Record, processes []role.ProcessResult) {
+// noise returns the CPU load from other programs on this machine, or nil if the trial has nothing to say about it.
+func (j *job) noise() *noise.Noise {
 	const why = "the server runs there too, and its CPU time is unknown"
-	r.Host.Throttling = (*runrecord.Throttling)(j.Machine.Throttling)
-	hidden := j.serverHidden(processes)
-	if j.Sizes.Turn.Of > 1 {
-		// Several trials run at once and would count each other as noise. Their parent process measures it, and heeds the warning.
-		if hidden {
-			j.Noise = &noise.Noise{Unavailable: why}
-		}
-		return
+	// Trials that run at once would count each other as noise. Their parent process measures it, and heeds the warning.
+	hidden, shared := j.serverHidden(), j.Sizes.Turn.Of > 1
+	switch {
+	case !j.ReachedMeasuring() || shared && !hidden:
+		return nil
+	case shared:
+		return &noise.Noise{Unavailable: why}
 	}
-	n := j.localNoise(processes)
+	n := j.localNoise()
 	// If the nodes that were found explain all load, then the missing ones are elsewhere or idle.
 	explained := len(j.LocalServer.Set.Nodes) > 0 && n.OthersCPU != nil && *n.OthersCPU <= noise.NoisyShare
 	if hidden && !explained {
-		n = n.OthersUnknown(why)
+		return new(n.OthersUnknown(why))
 	}
-	j.Noise, r.Host.Noise = &n, noiseRecord(n, j.Activity.Busiest)
+	return &n
 }
 
 func noiseRecord(n noise.Noise, busiest role.OtherProgram) *runrecord.Noise {
@@ -47,17 +45,17 @@ func noiseRecord(n noise.Noise, busiest role.OtherProgram) *runrecord.Noise {
 }
 
 // serverHidden reports whether some of the server's CPU time would pass for that of other programs.
-func (j *job) serverHidden(processes []role.ProcessResult) bool {
+func (j *job) serverHidden() bool {
 	set := j.LocalServer.Set
-	tellsItself := len(set.Nodes) == 0 && slices.ContainsFunc(processes, func(p role.ProcessResult) bool {
+	tellsItself := len(set.Nodes) == 0 && slices.ContainsFunc(j.Processes, func(p role.ProcessResult) bool {
 		return p.Name == runplan.ProcessBroker && !p.Elsewhere && p.Usage.UserNs != nil
 	})
 	return set.Local && !set.Whole() && !tellsItself
 }
 
 // localNoise is otherPrograms for the runner's machine.
-func (j *job) localNoise(processes []role.ProcessResult) noise.Noise {
-	return otherPrograms(j.Machine.Noise, j.onThisMachine(processes), &j.Activity)
+func (j *job) localNoise() noise.Noise {
+	return otherPrograms(j.Machine.Noise, j.onThisMachine(), &j.Activity)
 }
 
 // mostOfOthersNs bounds a reading that rests on sampled ticks by the exact time of other programs in the whole trial.
@@ -66,7 +64,7 @@ func (j *job) mostOfOthersNs() int64 {
 		return math.MaxInt64
 	}
 	ns := *j.Machine.Noise.ProcessesNs
-	for _, p := range j.onThisMachine(j.Processes) {
+	for _, p := range j.onThisMachine() {
 		ns -= p.Usage.CPUNs()
 	}
 	for _, awakeNs := range j.Machine.AwakeNs {

@@ -1,6 +1,9 @@
 package recorder
 
-import "felix/internal/small/optional"
+import (
+	"felix/internal/plan/workload"
+	"felix/internal/small/optional"
+)
 
 // countOthers returns how often the messages of other people have reached a client, or without subscribers the final read.
 func (j *job) countOthers() (n int64) {
@@ -10,7 +13,7 @@ func (j *job) countOthers() (n int64) {
 	for _, inbox := range replyResults(j) {
 		n += int64(inbox.Strangers)
 	}
-	if j.Case.Alone() {
+	if j.has(workload.NoDeliveries) {
 		for _, search := range j.Searches {
 			n += search.Others()
 		}

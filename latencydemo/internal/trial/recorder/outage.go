@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
@@ -13,12 +14,13 @@ import (
 	"felix/latencydemo/internal/measure/episode"
 )
 
-// recordOutages adds the outages that nobody has planned. It needs the final read, the latencies and TimeZero in r.
-func (j *job) recordOutages(r *runrecord.Record) {
+// outageRecords sums up and lists the outages that nobody has planned, or returns nil. It reads the counts, the latencies and
+// TimeZero in r.
+func (j *job) outageRecords(r *runrecord.Record) (all *runrecord.Outages, each []runrecord.Outage) {
 	if !j.HadOutage() {
-		return
+		return nil, nil
 	}
-	all := &runrecord.Outages{Count: len(j.Outages.All)}
+	all = &runrecord.Outages{Count: len(j.Outages.All)}
 	for i, seen := range j.Outages.All {
 		span := j.Heard.Outages[i]
 		early := max(0, min(j.zero, cmp.Or(seen.To, span.To))-span.From) // nothing was due before the first publish
@@ -37,26 +39,27 @@ func (j *job) recordOutages(r *runrecord.Record) {
 			all.Restarts++
 		}
 		all.Ns += o.Ns
-		j.outages = append(j.outages, o)
+		each = append(each, o)
 	}
 	const mostInRecord = 20
-	all.First, r.Outages = j.outages[:min(len(j.outages), mostInRecord)], all
+	all.First = each[:min(len(each), mostInRecord)]
 	if j.Merged != nil { // an unfinished run has no ledger
-		j.recordOutageCosts(r)
+		j.addOutageCosts(all, each, r)
 	}
+	return all, each
 }
 
-// recordOutageCosts adds what the outages have done to the messages, and the figures of the rest.
-func (j *job) recordOutageCosts(r *runrecord.Record) {
-	all, disturbed := r.Outages, j.disturbedSpans()
-	costs, sum := j.outageCosts()
+// addOutageCosts adds what the outages have done to the messages, and the figures of the rest.
+func (j *job) addOutageCosts(all *runrecord.Outages, each []runrecord.Outage, r *runrecord.Record) {
+	disturbed := j.disturbedSpans()
+	costs, sum := j.outageCosts(cmp.Or(j.Stored, &j.Ledger))
 	all.Lost, all.InDoubt, all.Refused, all.Rest = min(sum.Lost, r.Counts.Lost), sum.InDoubt, sum.Refused, j.Merged.Without(disturbed)
 	if r.Latency.EndToEnd == nil && r.Latency.OneWay == nil {
 		all.Rest.Latency = nil
 	}
-	lossesKnown := !r.Counts.ExpectedUnknown && (!j.ByFinalRead || j.Stored != nil) && optional.OrZero(r.Counts.FinalRead).Unknown == 0
-	for i := range j.outages {
-		o := &j.outages[i]
+	lossesKnown := !r.Counts.ExpectedUnknown && (!j.has(workload.NoDeliveries) || j.Stored != nil) && optional.OrZero(r.Counts.FinalRead).Unknown == 0
+	for i := range each {
+		o := &each[i]
 		if o.InDoubt = costs[i].InDoubt; lossesKnown {
 			o.Lost = &costs[i].Lost
 		}
@@ -69,21 +72,22 @@ func (j *job) recordOutageCosts(r *runrecord.Record) {
 	}
 }
 
-func (j *job) outageCosts() (each []measure.OutageCost, sum measure.OutageCost) {
-	senders, ledger := optional.OrZero(j.Results.Pubs).Senders, cmp.Or(j.Stored, &j.Ledger)
-	each = j.Merged.CostsOf(j.Outages.Spans(measure.Never), time.Second+j.LongestPause(), senders, *ledger, j.ByFinalRead)
+func (j *job) outageCosts(ledger *measure.Ledger) (each []measure.OutageCost, sum measure.OutageCost) {
+	senders := optional.OrZero(j.Results.Pubs).Senders
+	each = j.Merged.CostsOf(j.Outages.Spans(measure.Never), time.Second+j.LongestPause(), senders, *ledger, j.has(workload.NoDeliveries))
 	for _, c := range each {
 		sum.Lost, sum.InDoubt, sum.Refused = sum.Lost+c.Lost, sum.InDoubt+c.InDoubt, sum.Refused+c.Refused
 	}
 	return each, sum
 }
 
-// outagesExplain reports whether there were outages, and no message is missing apart from them.
-func (j *job) outagesExplain(c *runrecord.Counts) bool {
+// outagesExplainAll reports whether there were outages, and the clients miss no message apart from them.
+func (j *job) outagesExplainAll() bool {
+	c := &j.ByClients
 	if !j.HadOutage() || c.ExpectedUnknown {
 		return false
 	}
-	_, sum := j.outageCosts()
+	_, sum := j.outageCosts(&j.Ledger)
 	return sum == measure.OutageCost{Lost: c.Missing(), InDoubt: runrecord.OfAllCauses(c.Failed), Refused: runrecord.OfAllCauses(c.Refused)}
 }
 
@@ -100,7 +104,7 @@ func (j *job) disturbedSpans() []episode.Span {
 func (j *job) restartByKernel(o runrecord.Outage) *bool {
 	const noticed = int64(2 * time.Second)
 	local := &j.LocalServer
-	around := (&episode.Observed{Samples: j.samplesOnce()}).During(episode.Span{From: o.AtNs, To: o.AtNs + o.Ns}.Widened(noticed))
+	around := j.OverTime.During(episode.Span{From: o.AtNs, To: o.AtNs + o.Ns}.Widened(noticed))
 	gone := slices.ContainsFunc(around, func(s store.Sample) bool { return s.ServerState == store.ServerGone })
 	replaced := gone && (o.Ended || around[len(around)-1].ServerCPUNs != nil)
 	mayBeProxy := j.Path != nil || len(local.Set.Nodes) > 1
@@ -114,11 +118,11 @@ func (j *job) restartByKernel(o runrecord.Outage) *bool {
 	return nil
 }
 
-// cutSpans returns the outages in which connections have ended, counted from zero.
-func (j *job) cutSpans(zero int64) (spans []episode.Span) {
+// cutSpans returns the outages in which connections have ended, counted from t=0.
+func (j *job) cutSpans() (spans []episode.Span) {
 	for i, s := range j.Outages.Spans(measure.Never) {
 		if o := j.Outages.All[i]; o.Publishers || o.Subscribers {
-			spans = append(spans, episode.Span{From: s.From - zero, To: s.To - zero})
+			spans = append(spans, episode.Span{From: s.From - j.zero, To: s.To - j.zero})
 		}
 	}
 	return spans

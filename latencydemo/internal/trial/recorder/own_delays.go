@@ -32,9 +32,10 @@ type OwnDelay struct {
 	Process string
 }
 
-// recordOwnDelays needs the latencies and the noise in r. m is nil if nothing was measured.
-func (j *job) recordOwnDelays(r *runrecord.Record, m *measure.Merged) {
-	own := &runrecord.OwnDelays{Shared: j.Case.Topology == workload.TopologyInprocess}
+// ownDelays returns how late the bench was, or nil if that is unknown, and the delays that count as its own. It reads the latencies
+// and the noise in r.
+func (j *job) ownDelays(r *runrecord.Record) (own *runrecord.OwnDelays, counted []OwnDelay) {
+	own = &runrecord.OwnDelays{Shared: j.Case.Topology == workload.TopologyInprocess}
 	for _, p := range j.Processes {
 		if p.Delays == nil {
 			continue
@@ -47,19 +48,19 @@ func (j *job) recordOwnDelays(r *runrecord.Record, m *measure.Merged) {
 			record.Count += d.Count
 			record.NsByCause[string(d.Cause)] += d.TotalNs
 			if !onlyLeads(p.Name) && (d.Cause != pause.Waiting || record.WaitsCount) {
-				j.CountedDelays = append(j.CountedDelays, OwnDelay{d, p.Name})
+				counted = append(counted, OwnDelay{d, p.Name})
 			}
 		}
 		own.Processes = append(own.Processes, record)
 	}
 	if len(own.Processes) == 0 {
-		return
+		return nil, nil
 	}
-	r.OwnDelays = own
 	// A canary is a delay of the bench that is meant to pass for the server's.
-	if m != nil && r.Latency.Kind == workload.KindLatency && j.Sizes.Canary == (runplan.Canary{}) {
-		j.recordOwnShares(r, m, j.CountedDelays)
+	if j.Merged != nil && r.Latency.Kind == workload.KindLatency && j.Sizes.Canary == (runplan.Canary{}) {
+		own.EndToEnd, own.AckRTT = j.sharesOfLatency(&r.Latency, counted)
 	}
+	return own, counted
 }
 
 // serverMayCrowd reports whether the server may be why p waited for a CPU. Such waits are no excuse: a server that takes
@@ -73,7 +74,7 @@ func (j *job) serverMayCrowd(r *runrecord.Record, p role.ProcessResult) bool {
 	if p.Elsewhere {
 		return j.Machines.HostOf(name).Hardware() == j.Machines.HostOf(p.Name).Hardware()
 	}
-	return !r.Host.Noisy() || j.localNoise(j.Processes).BusyNs <= j.Processes[i].Usage.CPUNs()
+	return !r.Host.Noisy() || j.localNoise().BusyNs <= j.Processes[i].Usage.CPUNs()
 }
 
 // measuredDelays returns the delays that overlap the measurement or the drain.
@@ -106,20 +107,21 @@ func (j *job) addDelaysFile(files map[string][]byte) {
 	}
 }
 
-func (j *job) recordOwnShares(r *runrecord.Record, m *measure.Merged, delays []OwnDelay) {
-	own, ofAcks := r.OwnDelays, delays
+func (j *job) sharesOfLatency(l *runrecord.Latency, delays []OwnDelay) (endToEnd, ackRTT []runrecord.OwnShare) {
+	m, ofAcks := j.Merged, delays
 	if !j.Case.Probe.Echo() {
 		ofAcks = slices.DeleteFunc(slices.Clone(delays), func(d OwnDelay) bool { return d.Process == runplan.ProcessSubscriber })
 	}
-	if d := r.Latency.AckRTT; d != nil && len(ofAcks) > 0 {
-		own.AckRTT = ownShares(d, ofAcks, measure.WithoutHeldAtAnyTime(m.AckRTT, j.heldBy(ofAcks, m, d, float64(d.N))))
+	if d := l.AckRTT; d != nil && len(ofAcks) > 0 {
+		ackRTT = ownShares(d, ofAcks, measure.WithoutHeldAtAnyTime(m.AckRTT, j.heldBy(ofAcks, m, d, float64(d.N))))
 	}
-	switch d := cmp.Or(r.Latency.EndToEnd, r.Latency.OneWay); {
+	switch d := cmp.Or(l.EndToEnd, l.OneWay); {
 	case j.Case.Probe.Echo():
-		own.EndToEnd = own.AckRTT
+		endToEnd = ackRTT
 	case d != nil && len(delays) > 0:
-		own.EndToEnd = ownShares(d, delays, m.WithoutHeld(j.heldBy(delays, m, d, float64(m.Delivered))))
+		endToEnd = ownShares(d, delays, m.WithoutHeld(j.heldBy(delays, m, d, float64(m.Delivered))))
 	}
+	return endToEnd, ackRTT
 }
 
 // heldBy describes the samples of a latency that each delay may have held up: those in flight, and those that come until

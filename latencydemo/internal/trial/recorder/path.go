@@ -7,24 +7,30 @@ import (
 	"felix/latencydemo/internal/measure/stamped"
 )
 
-// recordPath adds the ends of a path with what was seen there.
-func (j *job) recordPath(r *runrecord.Record) {
+// path returns the ends of a path with what was seen there, or nil, and Evidence.MissingInWarmup.
+func (j *job) path(counts *runrecord.Counts) (_ *runrecord.Path, missingInWarmup int64) {
 	if j.Description.Path == nil {
-		return
+		return nil, 0
 	}
-	r.Path = new(*j.Description.Path)
-	if r.Nodes != nil {
-		r.Nodes.Subscribers = r.Path.Far.Nodes
-	}
-	r.Path.Others = r.Counts.Others
+	p := *j.Description.Path
+	p.Others = counts.Others
 	if !j.leftUnderWay(stamped.PhaseMeasure) {
-		r.Path.Owed = r.Counts.NotAwaited
+		p.Owed = counts.NotAwaited
 	}
-	if r.Counts.Missing()+r.Path.Owed > 0 {
-		r.Path.WaitedNs, r.Path.Near.Dropped, r.Path.Far.Dropped = int64(j.Ends.Waited), j.Ends.NearDropped, j.Ends.FarDropped
-		r.Path.Near.Holds, r.Path.Far.Holds = heldAt(j.NearSearches), heldAt(j.Searches)
+	if counts.Missing()+p.Owed > 0 {
+		p.WaitedNs, p.Near.Dropped, p.Far.Dropped = int64(j.Ends.Waited), j.Ends.NearDropped, j.Ends.FarDropped
+		p.Near.Holds, p.Far.Holds = heldAt(j.NearSearches), heldAt(j.Searches)
 	}
-	j.MissingInWarmup = warmupLedger(j).Lost
+	return &p, warmupLedger(j).Lost
+}
+
+// nodes returns those to which the clients have connected, or nil unless the server was running already.
+func (j *job) nodes() *runrecord.Nodes {
+	nodes := j.NodesInUse()
+	if path := j.Description.Path; path != nil && nodes != nil {
+		nodes.Subscribers = path.Far.Nodes
+	}
+	return nodes
 }
 
 // setAsideOwed takes out of the losses of a path what its near end may still hand to the middle.

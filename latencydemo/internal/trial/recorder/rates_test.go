@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
+	"felix/latencydemo/internal/measure"
 )
 
 // The time from the first to the last batch spans one interval less than there are batches.
@@ -24,9 +25,8 @@ func TestPublishRateHasNoFencepostError(t *testing.T) {
 		{"a flood", workload.Case{Batch: 10}, 1000, time.Second, 1000},
 	} {
 		raw := float64(tt.published) / tt.took.Seconds()
-		rates := runrecord.Rates{PublishedMsgsPerSec: &raw, PublishedBytesPerSec: &raw}
-		(&job{Plan: resolved(t, tt.c)}).correctPublishRate(&rates, tt.published)
-		if got := *rates.PublishedMsgsPerSec; math.Abs(got-tt.want) > 1e-6 {
+		m := &measure.Merged{Published: uint64(tt.published), Rates: runrecord.Rates{PublishedMsgsPerSec: &raw, PublishedBytesPerSec: &raw}}
+		if got := *(&job{Plan: resolved(t, tt.c)}).publishRate(m).msgs; math.Abs(got-tt.want) > 1e-6 {
 			t.Errorf("%s: %v messages/s, want %v", tt.why, got, tt.want)
 		}
 	}

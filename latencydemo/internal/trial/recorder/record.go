@@ -8,17 +8,15 @@ import (
 	"slices"
 
 	"felix/internal/felix/transport"
-	"felix/internal/plan/runsize"
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/small/optional"
-	"felix/latencydemo/internal/measure/tracing"
 	"felix/latencydemo/internal/trial/observe"
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// Record returns the record of a trial with its files, and the further evidence by which it is judged. The record has no findings
+// Record returns the record of a trial with its files, and the further evidence by which it is judged. The record has no verdict
 // yet, and is not trimmed. Record depends only on its arguments, and changes neither.
 func Record(p *runplan.Plan, o observe.Observed) (*Outcome, Evidence, error) {
 	j := newJob(p, o)
@@ -27,80 +25,111 @@ func Record(p *runplan.Plan, o observe.Observed) (*Outcome, Evidence, error) {
 	return &Outcome{Record: r, Extras: extras}, j.Evidence, err
 }
 
-// job is the state of one call of Record. Its methods named recordX fill in a part of the record.
+// job is one call of Record. Its method record assigns each figure once. All other methods derive a figure, and change nothing.
 type job struct {
 	*runplan.Plan
 	observe.Observed
 	Evidence
 
-	journeys []tracing.Journey // the stages of each traced delivery
-	zero     int64             // t=0 on the shared clock; set by recordTimeZero
-
+	zero            int64                  // t=0 on the shared clock
 	reportedSamples []store.ReportedSample // nil if the kernel has shown the server
 	outages         []runrecord.Outage     // all of them
 }
 
-func newJob(p *runplan.Plan, o observe.Observed) *job {
-	j := &job{Plan: p, Observed: o}
-	j.ByFinalRead = slices.ContainsFunc(j.parts(), func(part *kindPart) bool { return part.byFinalRead })
-	j.ConnEnds = j.ends()
-	return j
-}
+func newJob(p *runplan.Plan, o observe.Observed) *job { return &job{Plan: p, Observed: o} }
 
+// has reports whether the kind of run has the property.
+func (j *job) has(p workload.Property) bool { return workload.Has(&j.Case, p) }
+
+// record derives each figure from the plan, the observations and the figures above it.
 func (j *job) record() *runrecord.Record {
-	r := j.newRecord()
-	j.recordBuildAndHost(r)
+	r := j.identity()
 
-	r.ServerLimits = j.serverLimits()
-	if j.ReachedMeasuring() {
-		j.recordMeasurements(r)
-		j.recordTimeZero(r, j.Merged)
-		j.recordSpeed(r)
-		j.removeTimesAcrossClocks(r)
-		j.recordStages(r, j.Merged)
-	}
-	recordWarmup(j, r)
-	j.recordConnections(r, r.Rates.WindowNs)
-	j.recordTCP(r)
-	j.recordWindows(r, j.Merged)
-	j.recordLink(r)
-	j.recordCosts(r)
-	j.recordReported(r)
-	j.recordActivity(r)
-	j.recordChain(r)
+	// The messages.
+	j.Measurement = j.measurement()
+	j.Lagging = j.lagging()
+	j.ConnEnds, j.BusiestEnds = j.connEnds()
+	j.zero, r.TimeZero = j.timeZero(j.Merged)
+	j.Warmup, r.Anomalies = j.anomalies()
+	r.Counts = j.counts(r.Anomalies.FinalRead)
+	r.Reply, j.Replies = j.reply()
+	r.Flow, r.Subscribers = j.flow(r.Reply), j.subscribers()
+	r.Tenants, j.TenantErrs = j.tenants()
+	r.Rates, j.AcceptedPerSec = j.rates()
+	r.Slices, r.Latency = j.ownSlices(), j.latency()
+	j.OneWayRemoved = j.lacksOneWay(r.Latency)
+	r.Intervals, r.IntervalNs = j.intervals()
+	j.Traced = j.traced()
+	r.Stages, r.Traces = j.stageRecords()
+
+	// What only some kinds of run have.
+	r.Backlog, r.Steps, r.Crowd = j.backlog(), j.steps(), j.crowd()
+	r.Fault, j.StopTimeouts = j.fault()
+
+	// The network.
+	r.Conns, r.Trimmed = j.conns()
+	r.UDP, j.Sockets = j.udp(), j.sockets()
+	r.Link, j.LinkUnread = j.link()
+	r.Windows = j.measuredWindows(r)
+
+	// The processes and this machine.
+	j.Story, j.Noise = j.story(), j.noise()
+	r.Build, r.Host, r.Speed, r.Clock = buildRecord(j.Build), j.host(), j.speed(), j.clock()
+	r.Processes, j.reportedSamples = j.processes()
+	r.Checkpoints, r.Wakeups = j.checkpoints(), j.wakeups()
+	r.Activity, r.ServerSet = j.activity(&r.Rates), j.serverSet(&r.Rates)
+	r.Reported, r.ServerMemory, r.ServerLimits = j.Story.Nodes, j.ServerMemory, j.serverLimits()
 	r.SubscriptionDelay = optional.NonZero(optional.OrZero(j.Results.Subs).SubscriptionDelay)
-	j.recordKinds(r)
-	j.recordOwnDelays(r, j.Merged)
-	j.recordEpisodes(r, j.Merged)
-	r.Nodes = j.NodesInUse()
-	r.Machines = j.machineRecords(r.Host, r.UDP)
-	j.recordSystem(r)
-	r.Perturbed = append(r.Perturbed, j.Pprof.Perturbed()...)
-	r.TopFunctions = topFunctions(j.Profiles)
-	j.recordWrites(r)
-	if j.Merged != nil {
-		j.recordInside(r, j.Merged.Window.FirstPublishAt)
-	}
-	j.recordDurations(r)
-	r.Counts.Others = j.countOthers()
-	j.recordPath(r)
+	r.OwnDelays, j.CountedDelays = j.ownDelays(r)
+
+	// The course of the run. The causes of its episodes follow from the record so far.
+	j.OverTime = j.overTime(j.Merged, r.OwnDelays)
+	r.Outages, j.outages = j.outageRecords(r)
+	r.Growth, r.Drift = j.drift(r, j.Merged)
+	r.Episodes, r.EpisodeTotals = j.episodes(r)
+
+	// The circumstances.
+	r.Machines, j.RemoteMachines = j.machines(r.Host, r.UDP)
+	r.Config, r.Promise, r.Versions = j.config(), j.Description.Promise, j.Description.Versions
+	r.Probe, r.Nodes = j.probe(r.Conns), j.nodes()
+	r.Path, j.MissingInWarmup = j.path(&r.Counts)
+	r.Perturbed, r.TopFunctions, r.WriteTrace = j.perturbed(), topFunctions(j.Profiles), j.writeTrace()
+	r.DurationNs, r.Phases, r.CostNs = int64(j.Took), optional.NonZero(j.Phases), j.costNs()
 	return r
 }
 
-// recordSystem records the settings, the guarantees and the versions of the system under test.
-func (j *job) recordSystem(r *runrecord.Record) {
-	r.Config = j.Description.Config
-	r.Promise = j.Description.Promise
-	r.Versions = j.Description.Versions
+// config returns the settings of the system under test, without those that a probe does not have.
+func (j *job) config() runrecord.Config {
+	c := j.Description.Config
 	if sockets := j.socketRecords(); sockets != nil {
-		r.Config.Sockets = sockets
+		c.Sockets = sockets
 	}
-	j.recordProbe(r)
+	if j.Case.Probe != workload.ProbeNone {
+		if c.Broker, c.Client = nil, nil; !j.Traits.QUIC {
+			c.Transport = nil
+		}
+	}
+	return c
 }
 
-// newRecord returns a record that identifies the trial but has no results yet.
-func (j *job) newRecord() *runrecord.Record {
-	r := &runrecord.Record{
+// perturbed lists the instrumentation that distorts the results.
+func (j *job) perturbed() []string {
+	all := append([]string{}, slowBuildOptions(j.Build)...) // encoded as [] rather than null
+	if j.ReachedMeasuring() && j.TraceDense() {
+		all = append(all, fmt.Sprintf("trace-every %d", j.TraceEvery()))
+	}
+	if slices.ContainsFunc(j.ConnEnds, func(e *ConnEnd) bool { return e.Record.Held != nil }) {
+		all = append(all, "diagnose")
+	}
+	if all = append(all, j.Pprof.Perturbed()...); j.Sizes.TraceWrites {
+		all = append(all, "trace-writes")
+	}
+	return all
+}
+
+// identity returns a record that identifies the trial but has no results.
+func (j *job) identity() *runrecord.Record {
+	return &runrecord.Record{
 		Schema:      runrecord.Schema,
 		Method:      runrecord.CurrentMethod,
 		RunID:       j.RunID,
@@ -111,80 +140,44 @@ func (j *job) newRecord() *runrecord.Record {
 		Env:         j.Env,
 		Rerun:       runrecord.Rerun(argsAlone(j.Plan)),
 		Lossless:    j.Lossless,
-		Anomalies:   &runrecord.Anomalies{},
 		Interrupted: j.Interrupted,
-		SizeGrade:   string(runsize.GradeNone),
-
-		// Empty lists are encoded as [] rather than null.
-		Perturbed: []string{},
-		Stages:    []runrecord.Stage{},
-		Trimmed:   []string{},
-		Files:     []runrecord.File{},
-	}
-	r.Latency.Kind = j.Case.LatencyKind()
-	r.Latency.Inflight = j.Case.Inflight
-	return r
-}
-
-// recordDurations records how long the whole trial took, and the period that its CPU and memory figures cover.
-func (j *job) recordDurations(r *runrecord.Record) {
-	r.DurationNs = int64(j.Took)
-	r.Phases = optional.NonZero(j.Phases)
-	if j.ReachedMeasuring() && j.DrainEnd > j.MeasureStart {
-		r.CostNs = new(j.DrainEnd - j.MeasureStart)
-	}
-	if r.Slices != nil { // or every process would seem half idle
-		r.CostNs = new(r.Slices.OwnNs)
+		Files:       []runrecord.File{}, // encoded as [] rather than null
 	}
 }
 
-// recordProbe records which probe ran, and clears the fields of r that a probe cannot fill.
-// r.Probe.Unavailable gives the reason for each such field.
-func (j *job) recordProbe(r *runrecord.Record) {
+// costNs returns the period that the CPU and memory figures cover, or nil.
+func (j *job) costNs() *int64 {
+	if own := j.ownSlices(); own != nil { // or every process would seem half idle
+		return new(own.OwnNs)
+	}
+	if !j.drained() {
+		return nil
+	}
+	return new(j.DrainEnd - j.MeasureStart)
+}
+
+// drained reports whether the trial has got through its measurement and its drain.
+func (j *job) drained() bool { return j.ReachedMeasuring() && j.DrainEnd > j.MeasureStart }
+
+// probe says which probe ran, and why the record lacks the fields that it cannot fill. It returns nil for any other trial.
+func (j *job) probe(conns []runrecord.Conn) *runrecord.Probe {
 	c := &j.Case
 	if c.Probe == workload.ProbeNone {
-		return
+		return nil
 	}
-	r.Probe = &runrecord.Probe{
-		Name:      c.Probe.String(),
-		Transport: c.Transport.String(),
-		Hops:      c.Probe.Hops(),
-		RTT:       c.Probe.Echo(),
-		Unavailable: map[string]string{
-			"config.broker": "a probe has no broker",
-			"config.client": "a probe has no client of the broker",
-		},
-	}
-	r.Config.Broker = nil
-	r.Config.Client = nil
+	why := map[string]string{"config.broker": "a probe has no broker", "config.client": "a probe has no client of the broker"}
 	if c.Probe.Echo() {
-		clearOneWayPercentiles(r)
+		const roundTrips = "an echo measures round trips, in latency.end_to_end; latency.network is the way to the answering end"
+		why["intervals.p50_ns"], why["subscribers.p50_ns"] = roundTrips, roundTrips
 	}
 	if !j.Traits.QUIC {
-		clearQUICFields(r)
+		why["config.transport"], why["udp"] = "these settings apply only to QUIC", "the probe sends no UDP"
+		why["rates.wire_bytes_sent"] = "TCP: only the busiest connections are counted"
+		if len(conns) == 0 {
+			why["conns"] = "the kernel has reported no statistics of TCP connections"
+		}
 	}
-}
-
-// clearOneWayPercentiles removes the times that the subscribers of an echo probe measured. They would
-// be misread next to the round-trip result.
-func clearOneWayPercentiles(r *runrecord.Record) {
-	removeLatencyBreakdowns(r)
-	const why = "an echo measures round trips, in latency.end_to_end; " +
-		"latency.network is the way to the answering end"
-	r.Probe.Unavailable["intervals.p50_ns"] = why
-	r.Probe.Unavailable["subscribers.p50_ns"] = why
-}
-
-// clearQUICFields removes what does not apply to a probe over TCP.
-func clearQUICFields(r *runrecord.Record) {
-	r.Config.Transport = nil
-	r.UDP = nil
-	r.Probe.Unavailable["config.transport"] = "these settings apply only to QUIC"
-	r.Probe.Unavailable["udp"] = "the probe sends no UDP"
-	if len(r.Conns) == 0 {
-		r.Probe.Unavailable["conns"] = "the kernel has reported no statistics of TCP connections"
-	}
-	r.Probe.Unavailable["rates.wire_bytes_sent"] = "TCP: only the busiest connections are counted"
+	return &runrecord.Probe{Name: c.Probe.String(), Transport: c.Transport.String(), Hops: c.Probe.Hops(), RTT: c.Probe.Echo(), Unavailable: why}
 }
 
 // Outcome is the result of a finished trial: a summary record that fits on one line of JSON, and extra files for the details
@@ -224,7 +217,7 @@ func (j *job) extraFiles(r *runrecord.Record) (map[string][]byte, error) {
 		addLines(files, runrecord.FaultFile, j.faultRanges()),
 		addLines(files, runrecord.OutagesFile, j.outages),
 		addLines(files, store.ReportedFile, j.reportedSamples),
-		addLines(files, store.SamplesFile, j.samplesOnce()))
+		addLines(files, store.SamplesFile, j.OverTime.Samples))
 }
 
 // addLines appends a line of JSON for each value to the named file. Without values it creates no file.

@@ -76,7 +76,7 @@ func notLost(back measure.SubscriberAccount, search *finalread.Search, missing i
 	return &runrecord.FinalRead{Stored: stored, Unknown: min(missing-stored, back.FinalRead.Unknown)}
 }
 
-// addReplies turns the accounts of the requests of a phase into those of round trips.
+// addReplies turns the accounts of the requests of a phase into those of round trips, if the trial has replies.
 func addReplies(j *job, phase stamped.Phase, accounts []measure.SubscriberAccount) {
 	if replyResults(j) == nil {
 		return
@@ -136,25 +136,20 @@ func explainByAllDrops(j *job, phase stamped.Phase, accounts []measure.Subscribe
 	}
 }
 
-// recordReply says on which way messages have gone missing.
-func recordReply(j *job, r *runrecord.Record) {
+// reply says on which way messages have gone missing, and returns Evidence.Replies. Its record is nil without replies.
+func (j *job) reply() (_ *runrecord.Reply, sent [stamped.PhaseArrayLen]runrecord.Counts) {
 	if replyResults(j) == nil || j.Results.Subs == nil {
-		return
+		return nil, sent
 	}
-	replies := j.Results.Pubs.Replies
-	r.Reply = &runrecord.Reply{
-		Native: replies.Native, WrongPublisher: replies.WrongPublisher,
-		Warmup:      countWays(j, stamped.PhaseWarmup, warmupLedger(j)),
-		Measurement: countWays(j, stamped.PhaseMeasure, measuredLedger(j)),
-	}
-	// The server's counts have both ways, so the ends of the flow must have them too. Nobody counts the written replies.
-	answered := r.Reply.Measurement.Replies
-	r.Flow.Offered, r.Flow.Written, r.Flow.Delivered = r.Flow.Offered+answered, nil, r.Flow.Delivered+answered
+	r := &runrecord.Reply{Native: j.Results.Pubs.Replies.Native, WrongPublisher: j.Results.Pubs.Replies.WrongPublisher}
+	r.Warmup, sent[stamped.PhaseWarmup] = countWays(j, stamped.PhaseWarmup, warmupLedger(j))
+	r.Measurement, sent[stamped.PhaseMeasure] = countWays(j, stamped.PhaseMeasure, measuredLedger(j))
+	return r, sent
 }
 
-// countWays counts both ways of a phase, given the ledger of its requests.
-func countWays(j *job, phase stamped.Phase, requests measure.Ledger) runrecord.Ways {
-	ways := runrecord.Ways{Requests: requests.Expected, MissingRequests: requests.Lost}
+// countWays counts both ways of a phase, given the ledger of its requests. sent counts the replies.
+func countWays(j *job, phase stamped.Phase, requests measure.Ledger) (ways runrecord.Ways, sent runrecord.Counts) {
+	ways = runrecord.Ways{Requests: requests.Expected, MissingRequests: requests.Lost}
 	var notTaken role.Unanswered
 	for i, back := range roundTrips(j, phase) {
 		own, asked := unanswered(j, i), requests.Subscribers[i].Delivered
@@ -163,10 +158,9 @@ func countWays(j *job, phase stamped.Phase, requests measure.Ledger) runrecord.W
 		unsent := min(missing, own.Refused[phase]+own.Failed[phase])
 		ways.Replies, ways.MissingReplies, ways.UnsentReplies = ways.Replies+asked, ways.MissingReplies+missing-unsent, ways.UnsentReplies+unsent
 	}
-	j.Replies[phase] = runrecord.Counts{
+	return ways, runrecord.Counts{
 		Published: ways.Replies,
 		Refused:   map[string]int64{notTaken.Cause: notTaken.Refused[phase]},
 		Failed:    map[string]int64{notTaken.Cause: notTaken.Failed[phase]},
 	}
-	return ways
 }

@@ -1,6 +1,7 @@
 package recorder
 
 import (
+	"cmp"
 	"slices"
 
 	"felix/internal/machine/serverstats"
@@ -9,30 +10,34 @@ import (
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/asking"
 	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/runplan"
 )
 
-// recordReported adds what the server has said about itself. Its figures stand in for those that the kernel does not show. It needs
-// recordTimeZero and recordProcesses.
-func (j *job) recordReported(r *runrecord.Record) {
-	if !j.ReachedMeasuring() || j.DrainEnd <= j.MeasureStart {
-		return
+// story returns what the server has said about itself during the measurement.
+func (j *job) story() asking.Story {
+	if !j.drained() {
+		return asking.Story{}
 	}
-	j.Story = j.Heard.Tell(asking.Span{From: j.MeasureStart, To: j.DrainEnd}, j.zero)
-	r.Reported = j.Story.Nodes
-	server, usage := r.Server(), j.Story.Usage
-	if server.UserNs != nil {
-		watched := slices.ContainsFunc(j.Processes, func(p role.ProcessResult) bool { return p.Name == server.Name && p.FromOutside })
-		if watched || len(j.Heard.Accounts) == 0 || j.LocalServer.Set.Whole() {
-			return
+	return j.Heard.Tell(asking.Span{From: j.MeasureStart, To: j.DrainEnd}, j.zero)
+}
+
+// reportedUsage returns the figures of that story which stand in for those that the kernel does not show, or nil.
+func (j *job) reportedUsage() (*runrecord.ReportedUsage, []store.ReportedSample) {
+	if !j.drained() {
+		return nil, nil
+	}
+	usage := j.Story.Usage
+	i := slices.IndexFunc(j.Processes, func(p role.ProcessResult) bool { return p.Name == runplan.ProcessBroker })
+	if i >= 0 && j.Processes[i].Usage.UserNs != nil {
+		server := &j.Processes[i]
+		if server.FromOutside || len(j.Heard.Accounts) == 0 || j.LocalServer.Set.Whole() {
+			return nil, nil
 		}
 		// These are not from our kernel either: Felix's broker has told them at both ends of the measurement.
-		usage.CPUNs = new(*server.UserNs + optional.OrZero(server.SystemNs))
-		if server.MaxRSSBytes != nil {
-			usage.MaxRSSBytes = server.MaxRSSBytes
-		}
+		usage.CPUNs = new(*server.Usage.UserNs + optional.OrZero(server.Usage.SystemNs))
+		usage.MaxRSSBytes = cmp.Or(server.Usage.MaxRSSBytes, usage.MaxRSSBytes)
 	}
-	server.Reported = optional.NonZero(usage)
-	j.reportedSamples = storedForm(j.Story.Samples)
+	return optional.NonZero(usage), storedForm(j.Story.Samples)
 }
 
 // storedForm leaves out the gaps.

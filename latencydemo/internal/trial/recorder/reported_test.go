@@ -32,9 +32,9 @@ func TestReportedUsageStandsIn(t *testing.T) {
 			j := &job{Plan: &runplan.Plan{}, Observed: observe.Observed{
 				MeasureStart: 1e9, DrainEnd: 3e9, Heard: heard, Processes: []role.ProcessResult{tt.server},
 			}}
-			r := &runrecord.Record{}
-			j.recordProcesses(r)
-			j.recordReported(r)
+			j.Story = j.story()
+			r := &runrecord.Record{Reported: j.Story.Nodes}
+			r.Processes, j.reportedSamples = j.processes()
 			if diff := cmp.Diff(tt.want, r.Server().Reported); diff != "" {
 				t.Error(diff)
 			}

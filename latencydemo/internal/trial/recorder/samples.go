@@ -1,6 +1,7 @@
 package recorder
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"sort"
@@ -18,26 +19,26 @@ import (
 	"felix/latencydemo/internal/trial/role"
 )
 
-// recordTimeZero makes t=0 the first measured publish, from which the intervals count. Without one it is the end of the
-// warm-up, from which the own delays and the gaps of a record count in any case. m may be nil.
-func (j *job) recordTimeZero(r *runrecord.Record, m *measure.Merged) {
-	if j.zero = j.MeasureStart; m != nil && m.Window.FirstPublishAt != 0 {
-		j.zero = m.Window.FirstPublishAt
+// timeZero returns t=0 on the shared clock and as a clock time. It is the first measured publish, from which the intervals count.
+// Without one it is the end of the warm-up, from which the own delays and the gaps of a record count in any case. m may be nil.
+func (j *job) timeZero(m *measure.Merged) (zero int64, at time.Time) {
+	zero = cmp.Or(optional.OrZero(m).Window.FirstPublishAt, j.MeasureStart)
+	if j.ReachedMeasuring() && !j.MeasureStartTime.IsZero() {
+		at = j.MeasureStartTime.Add(time.Duration(zero - j.MeasureStart)).UTC()
 	}
-	if !j.MeasureStartTime.IsZero() {
-		r.TimeZero = j.MeasureStartTime.Add(time.Duration(j.zero - j.MeasureStart)).UTC()
-	}
+	return zero, at
 }
 
-// recordSpeed sums up the sentinel's readings.
-func (j *job) recordSpeed(r *runrecord.Record) {
+// speed sums up the sentinel's readings, or returns nil if there are none.
+func (j *job) speed() *runrecord.Speed {
 	var all sentinel.Readings
 	for i := range j.Readings {
 		all = all.Plus(j.Readings[i].Sentinel)
 	}
-	if all.N > 0 {
-		r.Speed = &runrecord.Speed{Version: sentinel.Version, PerSec: all.Speed(), Readings: all.N}
+	if all.N == 0 {
+		return nil
 	}
+	return &runrecord.Speed{Version: sentinel.Version, PerSec: all.Speed(), Readings: all.N}
 }
 
 var serverStates = map[meters.ServerState]store.ServerState{
@@ -48,15 +49,7 @@ var serverStates = map[meters.ServerState]store.ServerState{
 	meters.StateGone:    store.ServerGone,
 }
 
-// samplesOnce makes the samples only once, because those of a long run take tens of megabytes.
-func (j *job) samplesOnce() []store.Sample {
-	if j.OverTime.Samples == nil {
-		j.OverTime.Samples = j.samples()
-	}
-	return j.OverTime.Samples
-}
-
-// samples joins the readings of the sampler with what the other processes have reported. It needs recordTimeZero.
+// samples joins the readings of the sampler with what the other processes have reported.
 func (j *job) samples() []store.Sample {
 	known := serverstats.Known
 	samples := slices.Grow([]store.Sample(nil), len(j.Readings))

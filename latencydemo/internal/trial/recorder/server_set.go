@@ -4,13 +4,18 @@ import (
 	"slices"
 
 	"felix/internal/machine/host"
+	"felix/internal/machine/serverset"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// serverSetRecord returns nil if the process "broker" tells all that is known of the server.
-func (j *job) serverSetRecord() *runrecord.ServerSet {
+var programRoles = map[serverset.Role]runrecord.ProgramRole{
+	serverset.Server: runrecord.ProgramServer, serverset.Proxy: runrecord.ProgramProxy, serverset.Middle: runrecord.ProgramMiddle,
+}
+
+// serverSet returns nil if the process "broker" tells all that is known of the server.
+func (j *job) serverSet(rates *runrecord.Rates) *runrecord.ServerSet {
 	local := &j.LocalServer
 	set := local.Set
 	plain := len(set.Nodes) == 0 || len(set.Nodes) == 1 && set.Whole() && j.Path == nil
@@ -27,13 +32,20 @@ func (j *job) serverSetRecord() *runrecord.ServerSet {
 			LimitCores: c.Limits.CPUs, CPUs: c.Limits.CPUSet, MemoryBytes: c.Limits.MemoryBytes,
 		})
 	}
+	for _, p := range j.Activity.Chain { // several programs through which the messages pass
+		program := runrecord.ServerProgram{Role: programRoles[p.Role], Name: p.Name, Activity: j.activityOf(p.Program, rates)}
+		if p.Held != nil {
+			program.Held = &runrecord.ProxyHeld{Up: runrecord.Hold(p.Held.Up), Down: runrecord.Hold(p.Held.Down)}
+		}
+		r.Programs = append(r.Programs, program)
+	}
 	return r
 }
 
 // onThisMachine returns all that has worked for the trial on the runner's machine. One entry stands for those processes of the
 // server and its engine that the broker's does not cover.
-func (j *job) onThisMachine(processes []role.ProcessResult) []role.ProcessResult {
-	local := slices.DeleteFunc(slices.Clone(processes), func(p role.ProcessResult) bool { return p.Elsewhere })
+func (j *job) onThisMachine() []role.ProcessResult {
+	local := slices.DeleteFunc(slices.Clone(j.Processes), func(p role.ProcessResult) bool { return p.Elsewhere })
 	uncoveredNs := j.LocalServer.CPUNs
 	for _, p := range local {
 		if p.Name == runplan.ProcessBroker {

@@ -3,8 +3,9 @@ package recorder
 import (
 	"slices"
 
-	"felix/internal/plan/runsize"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
 )
@@ -17,22 +18,32 @@ func slicesOf(pubs *role.Result) *runrecord.Slices {
 	return nil
 }
 
-// useOwnTime turns the rates of r, which cover the wall time of the measurement, into rates over the time of its slices.
-// No rule of size applies: each slice begins and ends with empty buffers, so they add nothing to the rate.
-func useOwnTime(r *runrecord.Record, s *runrecord.Slices, published uint64) {
-	r.Slices = s
-	r.SizeGrade = string(runsize.GradeSized)
-	rates, seconds := &r.Rates, float64(s.OwnNs)/1e9
-	if rates.DeliveredBytesPerSec != nil {
-		scale := float64(rates.WindowNs) / float64(s.OwnNs)
-		rates.DeliveredMsgsPerSec = new(*rates.DeliveredMsgsPerSec * scale)
-		rates.DeliveredBytesPerSec = new(*rates.DeliveredBytesPerSec * scale)
-		rates.PublishedMsgsPerSec = new(float64(published) / seconds)
-		rates.PublishedBytesPerSec = new(float64(rates.RunBytes) / seconds)
-		rates.DrainShare = new(float64(s.DrainNs) / float64(s.OwnNs))
+// ownSlices is slicesOf for a trial that has a measurement.
+func (j *job) ownSlices() *runrecord.Slices {
+	if j.Merged == nil {
+		return nil
 	}
-	rates.WindowNs = s.OwnNs
-	rates.SteadyBytesPerSec, rates.LastHalfBytesPerSec = nil, nil
+	return slicesOf(j.Results.Pubs)
+}
+
+// windowNs returns the time that the rates cover: that of the trial's slices, or else all of its measurement.
+func (j *job) windowNs() int64 {
+	if own := j.ownSlices(); own != nil {
+		return own.OwnNs
+	}
+	return optional.OrZero(j.Merged).Rates.WindowNs
+}
+
+// ownRates is meanRates over windowNs.
+func (j *job) ownRates(m *measure.Merged) (published, delivered throughput) {
+	published, delivered = j.meanRates(m)
+	own := j.ownSlices()
+	if own == nil || delivered.bytes == nil {
+		return published, delivered
+	}
+	seconds := float64(own.OwnNs) / 1e9
+	return throughput{new(float64(m.Published) / seconds), new(float64(m.Rates.RunBytes) / seconds)},
+		delivered.times(float64(m.Rates.WindowNs)/float64(own.OwnNs), 1)
 }
 
 // argsAlone returns the arguments with which the trial can run again. Slices need the process that hands out the turns.

@@ -3,6 +3,7 @@ package recorder
 import (
 	"math"
 	"net/netip"
+	"slices"
 
 	"felix/internal/felix/transport"
 	"felix/internal/record/runrecord"
@@ -48,20 +49,26 @@ func (j *job) socketWakeups() []runrecord.Wakeup {
 	return records
 }
 
-// socketRecords describes the first socket of each role in each process.
-func (j *job) socketRecords() []runrecord.Socket {
-	type socketOwner struct{ process, role string }
-	seen := map[socketOwner]bool{}
-	var records []runrecord.Socket
-	j.Sockets = nil
+// socketEnds returns an end for the first socket of each role in each process.
+func (j *job) socketEnds() (ends []*ConnEnd) {
 	for _, e := range j.ConnEnds {
-		owner := socketOwner{process: e.process, role: e.Final.Role}
-		if seen[owner] {
-			continue
+		if !slices.ContainsFunc(ends, func(first *ConnEnd) bool { return first.process == e.process && first.Final.Role == e.Final.Role }) {
+			ends = append(ends, e)
 		}
-		seen[owner] = true
+	}
+	return ends
+}
+
+func (j *job) sockets() (sockets []transport.SocketInfo) {
+	for _, e := range j.socketEnds() {
+		sockets = append(sockets, e.Socket)
+	}
+	return sockets
+}
+
+func (j *job) socketRecords() (records []runrecord.Socket) {
+	for _, e := range j.socketEnds() {
 		records = append(records, socketRecord(e))
-		j.Sockets = append(j.Sockets, e.Socket)
 	}
 	return records
 }
@@ -105,10 +112,10 @@ func bufferSizeIfKnown(bytes int) *int {
 // limited the sender. The counters in ConnEnd.Final include the warm-up, so the snapshot from the
 // end of the warm-up (ConnEnd.atMark) is subtracted.
 
-// recordSending records e's time in send calls, its mean round-trip time and congestion window, and
+// addSending enters e's time in send calls, its mean round-trip time and congestion window, and
 // the bytes queued on the path. Unknown values stay null: all of them if the socket has no
 // counters, and the means if nothing was sent. measuredNs is the length of the measurement.
-func recordSending(e *ConnEnd, measuredNs int64) {
+func addSending(e *ConnEnd, measuredNs int64) {
 	if e.Final.Sending == nil {
 		return
 	}
@@ -159,14 +166,14 @@ func heldRecord(e *ConnEnd) *runrecord.Held {
 	}
 }
 
-// recordLink adds the link's statistics since the warm-up to r.
-func (j *job) recordLink(r *runrecord.Record) {
+// link returns the link's statistics since the warm-up, or nil, and Evidence.LinkUnread.
+func (j *job) link() (_ *runrecord.Link, unread uint64) {
 	if j.Results.Link == nil || !j.ReachedMeasuring() {
-		return
+		return nil, 0
 	}
 	stats := j.Results.Link.Link
-	r.Link = &runrecord.Link{Up: linkDirection(stats.Up), Down: linkDirection(stats.Down)}
-	j.LinkUnread = j.linkSocketDrops() + stats.Unread // over QUIC and over TCP
+	unread = j.linkSocketDrops() + stats.Unread // over QUIC and over TCP
+	return &runrecord.Link{Up: linkDirection(stats.Up), Down: linkDirection(stats.Down)}, unread
 }
 
 // linkDirection converts the counters of one direction of the link to the record format.

@@ -1,13 +1,11 @@
 package recorder
 
 import (
-	"fmt"
 	"math"
 	"slices"
 
 	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
-	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/episode"
 	"felix/latencydemo/internal/measure/hist"
 	"felix/latencydemo/internal/measure/tracing"
@@ -16,32 +14,31 @@ import (
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// recordStages joins the traces of all processes and adds the duration of each stage to r. merged may be nil.
-func (j *job) recordStages(r *runrecord.Record, merged *measure.Merged) {
-	every := j.TraceEvery()
-	if j.TraceDense() {
-		r.Perturbed = append(r.Perturbed, fmt.Sprintf("trace-every %d", every))
-	}
-	if every == 0 || j.Aborted || merged == nil {
-		return
-	}
-	traces, complete := j.tracesOfAllSides()
-	if !complete {
-		return
-	}
-	if j.RepeatedID = repeatedSubscription(j.Results.Subs.Receivers); j.RepeatedID != nil {
-		return
-	}
+// Traced is what follows from the traces of all processes.
+type Traced struct {
+	RepeatedID   *uint64               // of several subscriptions, which rules out stages
+	StageSummary *tracing.StageSummary // nil without stages
+	StageDoubts  []string
+	LostEvents   uint64 // of the tracers
 
-	journeys, finalEvery, lostEvents := tracing.Join(uint64(every), traces...)
-	j.journeys = journeys
-	journeys, latencies, heldBack := j.withoutHeldBack(journeys, merged.EndToEnd)
-	summary := tracing.SummariseStages(j.stages(), journeys)
-	doubts := summary.Doubts(latencies)
-	r.Stages = summary.Stages
-	r.Traces = tracesRecord(summary, finalEvery, doubts)
-	r.Traces.HeldBack = heldBack
-	j.StageSummary, j.StageDoubts, j.LostEvents = &summary, doubts, lostEvents
+	journeys []tracing.Journey // the stages of each traced delivery
+	every    uint64            // the sampling interval at the end
+	heldBack int               // subscribers that the summary leaves out
+}
+
+func (j *job) traced() (t Traced) {
+	traces, complete := j.tracesOfAllSides()
+	if j.TraceEvery() == 0 || j.Aborted || j.Merged == nil || !complete {
+		return t
+	}
+	if t.RepeatedID = repeatedSubscription(j.Results.Subs.Receivers); t.RepeatedID != nil {
+		return t
+	}
+	t.journeys, t.every, t.LostEvents = tracing.Join(uint64(j.TraceEvery()), traces...)
+	journeys, latencies, heldBack := j.withoutHeldBack(t.journeys, j.Merged.EndToEnd)
+	t.StageSummary = new(tracing.SummariseStages(j.stages(), journeys))
+	t.StageDoubts, t.heldBack = t.StageSummary.Doubts(latencies), heldBack
+	return t
 }
 
 // withoutHeldBack leaves out the subscribers that --stall or --slow holds back, unless there are no others, and returns their
@@ -90,22 +87,22 @@ func repeatedSubscription(receivers []role.ReceiverResult) *uint64 {
 	return nil
 }
 
-// tracesRecord converts summary to the record format. every is the sampling interval, and doubts
-// lists the reasons to distrust the traces.
-func tracesRecord(summary tracing.StageSummary, every uint64, doubts []string) *runrecord.Traces {
+// stageRecords returns the duration of each stage, and the sample on which that rests or nil.
+func (t *Traced) stageRecords() ([]runrecord.Stage, *runrecord.Traces) {
+	summary := t.StageSummary
+	if summary == nil {
+		return []runrecord.Stage{}, nil // encoded as [] rather than null
+	}
 	traces := &runrecord.Traces{
-		Every:         int64(every),
-		Messages:      int64(summary.Messages),
-		Deliveries:    int64(summary.Deliveries),
-		Whole:         int64(summary.FullyTimedDeliveries),
-		P50EndToEndNs: summary.P50Ns,
+		Every: int64(t.every), Messages: int64(summary.Messages), Deliveries: int64(summary.Deliveries),
+		Whole: int64(summary.FullyTimedDeliveries), P50EndToEndNs: summary.P50Ns, HeldBack: t.heldBack,
 	}
 	if summary.FullyTimedDeliveries > 0 { // the means cover only deliveries for which every stage is known
 		traces.MeanEndToEndNs = new(int64(math.Round(summary.MeanEndToEndNs)))
 		traces.MeanSumNs = new(int64(math.Round(summary.MeanSumNs)))
-		traces.Reconciled = len(doubts) == 0
+		traces.Reconciled = len(t.StageDoubts) == 0
 	}
-	return traces
+	return summary.Stages, traces
 }
 
 // stages returns the stages that this trial can measure.

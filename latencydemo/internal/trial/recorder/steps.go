@@ -10,16 +10,21 @@ import (
 	"felix/latencydemo/internal/measure/episode"
 )
 
-// recordSteps adds the rates and latencies of each step of a profile, and the recovery after the highest.
-func recordSteps(j *job, r *runrecord.Record) {
-	m, profile := j.Merged, j.Case.RateProfile
-	load := time.Duration(m.Window.LoadEndAt - m.Window.FirstPublishAt)
-	if m.Window.FirstPublishAt == 0 || load <= 0 {
-		return
+// cycledLoad returns for how long the publishers have followed a profile, or 0 if they have not.
+func (j *job) cycledLoad() time.Duration {
+	if j.Merged == nil || !j.has(workload.CyclingRate) || j.Merged.Window.FirstPublishAt == 0 {
+		return 0
 	}
-	r.Rates.OfferedMsgsPerSec = new(j.Case.OfferedBetween(0, load) / load.Seconds())
-	r.Steps = &runrecord.Steps{LoadNs: int64(load)}
-	timed := !j.Case.OnlyWrites() && (j.Machines == nil || j.Machines.ClientsShareClock() || !r.Case.RunKind().End.TwoClocks())
+	return time.Duration(max(0, j.Merged.Window.LoadEndAt-j.Merged.Window.FirstPublishAt))
+}
+
+// steps returns the rates and latencies of each step of a profile, and the recovery after the highest, or nil without a profile.
+func (j *job) steps() *runrecord.Steps {
+	m, profile, load := j.Merged, j.Case.RateProfile, j.cycledLoad()
+	if load == 0 {
+		return nil
+	}
+	steps := &runrecord.Steps{LoadNs: int64(load)}
 	for i, planned := range profile {
 		perSec := func(counts []int64) *float64 {
 			if spent := profile.TimeIn(i, load); spent > 0 && i < len(counts) {
@@ -27,29 +32,25 @@ func recordSteps(j *job, r *runrecord.Record) {
 			}
 			return nil
 		}
-		step := runrecord.Step{
-			LengthNs: int64(planned.Length), OfferedMsgsPerSec: planned.Rate,
-			PublishedMsgsPerSec: perSec(m.Steps.Accepted), DeliveredMsgsPerSec: perSec(m.Steps.Arrived),
-		}
-		if j.Case.Alone() {
-			step.PublishedMsgsPerSec, step.DeliveredMsgsPerSec = step.DeliveredMsgsPerSec, nil
-		}
-		if timed {
+		step := runrecord.Step{LengthNs: int64(planned.Length), OfferedMsgsPerSec: planned.Rate}
+		step.PublishedMsgsPerSec, step.DeliveredMsgsPerSec = byEnd(j, perSec(m.Steps.Accepted), perSec(m.Steps.Arrived))
+		if !j.Case.OnlyWrites() && !j.clocks().Two {
 			step.Latency, step.FirstLeftOut = m.Steps.LatencyIn(i, profile.TimeIn(i, load) >= 2*planned.Length)
 		}
-		r.Steps.Each = append(r.Steps.Each, step)
+		steps.Each = append(steps.Each, step)
 	}
 
 	allArrived := m.Delivered == m.Offered*uint64(max(1, j.Case.Fanout))
 	switch {
-	case !allArrived && !j.outagesExplain(&r.Counts):
-		r.Steps.Recovery.Unknown = runrecord.RecoveryMissing
-	case j.Case.OnlyWrites() || !j.clocksAgree(r):
-		r.Steps.Recovery.Unknown = runrecord.RecoveryUntimed
+	case !allArrived && !j.outagesExplainAll():
+		steps.Recovery.Unknown = runrecord.RecoveryMissing
+	case j.Case.OnlyWrites() || j.clocks().Untimed:
+		steps.Recovery.Unknown = runrecord.RecoveryUntimed
 	default:
-		r.Steps.Recovery = recoveryOf(profile, load, m.Steps.Lags, m.Window.FirstPublishAt, j.disturbedSpans())
-		r.Steps.Recovery.LateNs = m.Steps.LateNs
+		steps.Recovery = recoveryOf(profile, load, m.Steps.Lags, m.Window.FirstPublishAt, j.disturbedSpans())
+		steps.Recovery.LateNs = m.Steps.LateNs
 	}
+	return steps
 }
 
 // recoveryOf sums up the lags after the highest steps of a load that began at startAt. It leaves out a burst if an outage

@@ -3,12 +3,12 @@ package recorder
 import (
 	"errors"
 	"slices"
-	"time"
 
 	"felix/internal/machine/meters"
+	"felix/internal/plan/runsize"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
-	"felix/internal/small/optional"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/episode"
 	"felix/latencydemo/internal/trial/asking"
@@ -18,30 +18,13 @@ import (
 
 // Heading returns what is known of a trial before it has results, apart from the build and the machine.
 func Heading(p *runplan.Plan, o observe.Observed) *runrecord.Record {
-	j := &job{Plan: p, Observed: o}
-	r := j.newRecord()
-	j.recordSystem(r)
-	r.Perturbed = append(r.Perturbed, j.Pprof.Perturbed()...)
+	j := newJob(p, o)
+	r := j.identity()
+	r.Config, r.Promise, r.Versions, r.Probe = j.config(), j.Description.Promise, j.Description.Versions, j.probe(nil)
+	r.Latency, r.Anomalies, r.SizeGrade = j.latency(), &runrecord.Anomalies{}, string(runsize.GradeNone)
+	// Empty lists are encoded as [] rather than null.
+	r.Perturbed, r.Stages, r.Trimmed = append([]string{}, j.Pprof.Perturbed()...), []runrecord.Stage{}, []string{}
 	return r
-}
-
-// Clocks tells how the clocks of publishers and subscribers compare. The zero value stands for one clock.
-type Clocks struct {
-	Two     bool
-	Untimed bool   // they differ too much for the latencies of episodes
-	ErrorNs *int64 // nil if it is unknown
-}
-
-// ClocksOf compares the clocks of the trial that has the given heading.
-func ClocksOf(p *runplan.Plan, o observe.Observed, heading *runrecord.Record) (c Clocks) {
-	if o.Machines == nil || o.Machines.ClientsShareClock() || !heading.Case.RunKind().End.TwoClocks() {
-		return c
-	}
-	c.Two, c.Untimed = true, !(&job{Plan: p, Observed: o}).clocksAgree(heading)
-	if errorNs, known := o.Machines.ClockError("publisher", "subscriber"); known {
-		c.ErrorNs = &errorNs
-	}
-	return c
 }
 
 // Ongoing is a trial that has not ended. Observed has only what is known before the end, and may cover only its recent time.
@@ -61,12 +44,12 @@ func (o *Ongoing) Timed(p50Ns *int64) bool {
 	if c := &o.Plan.Case; c.Probe.Echo() || c.OnlyWrites() {
 		return false
 	}
-	return !o.Clocks.Two || optional.OrNaN(o.Clocks.ErrorNs) <= maxClockErrorShare*optional.OrNaN(p50Ns)
+	return o.Clocks.resolve(p50Ns)
 }
 
 func (o *Ongoing) begin(m *measure.Merged) (*job, *runrecord.Record) {
-	j, r := &job{Plan: o.Plan, Observed: o.Observed}, new(*o.Heading)
-	j.recordTimeZero(r, m)
+	j, r := newJob(o.Plan, o.Observed), new(*o.Heading)
+	j.zero, r.TimeZero = j.timeZero(m)
 	return j, r
 }
 
@@ -75,56 +58,57 @@ func (o *Ongoing) begin(m *measure.Merged) (*job, *runrecord.Record) {
 func (o *Ongoing) Episodes(
 	recent *measure.Merged, story asking.Story, wanted func(episode.Span) bool,
 ) ([]runrecord.Episode, *runrecord.EpisodeTotals) {
-	changesByDesign := o.Plan.Case.Backlog > 0 || o.Plan.Case.Ramp > 0 // only the end tells which part was meant to be slow
+	changesByDesign := workload.Has(&o.Plan.Case, workload.PlannedPileUp) // only the end tells which part was meant to be slow
 	if changesByDesign || recent.Delivered == 0 || recent.Window.FirstPublishAt == 0 {
 		return nil, nil
 	}
 	j, r := o.begin(recent)
 	j.Story, r.OwnDelays = story, &runrecord.OwnDelays{}
-	r.Windows = j.windows(0, 0)
+	j.OverTime, r.Windows = j.overTime(recent, r.OwnDelays), j.windows(0, 0)
 	run := j.episodeRun(r, recent)
 	run.Untimed, run.Lossy, run.Wanted = o.Clocks.Untimed, o.Lossy, wanted
 	run.Ongoing, run.LacksRanks = true, o.Ranks
-	episodes, totals := episode.Find(run)
-	for i := range episodes {
-		episodes[i].Time = r.TimeZero.Add(time.Duration(episodes[i].AtNs))
-	}
-	return episodes, totals
+	return datedEpisodes(run)
 }
 
 // Record returns the record so far with its files. It has neither episodes nor findings.
 func (o *Ongoing) Record(whole *measure.Merged, now int64) (*Outcome, error) {
 	j, r := o.begin(whole)
-	j.Interrupted, r.Perturbed = true, slices.Clip(r.Perturbed)
-	j.recordBuildAndHost(r)
-	r.DurationNs = int64(j.Took)
+	j.Interrupted = true
+	r.Build, r.Host, r.DurationNs = buildRecord(j.Build), j.host(), int64(j.Took)
+	r.Perturbed = append(slices.Clip(r.Perturbed), slowBuildOptions(j.Build)...)
 	r.Counts = runrecord.Counts{Published: int64(whole.Published), Delivered: int64(whole.Delivered), ExpectedUnknown: true}
-	r.Rates = whole.Rates
-	recordIntervals(r, whole.Intervals)
-	switch d := distribution(whole.EndToEnd); {
-	case d == nil || !o.Timed(d.P50Ns):
-		removeLatencyBreakdowns(r)
-	case o.Clocks.Two:
-		r.Latency.OneWay = d
-	case j.Case.Backlog == 0: // whose result is the latency before the pause
-		r.Latency.EndToEnd = d
+	seen := &whole.Rates
+	published, delivered := byEnd(j,
+		throughput{seen.PublishedMsgsPerSec, seen.PublishedBytesPerSec}, throughput{seen.DeliveredMsgsPerSec, seen.DeliveredBytesPerSec})
+	r.Rates = runrecord.Rates{
+		WindowNs: seen.WindowNs, RunBytes: seen.RunBytes, PeakBacklogBytes: seen.PeakBacklogBytes,
+		PublishedMsgsPerSec: published.msgs, PublishedBytesPerSec: published.bytes,
+		DeliveredMsgsPerSec: delivered.msgs, DeliveredBytesPerSec: delivered.bytes,
 	}
-	if j.Case.Alone() {
-		recordAlone(j, r)
+	d := distribution(whole.EndToEnd)
+	timed := d != nil && o.Timed(d.P50Ns)
+	r.Intervals, r.IntervalNs = intervalRecords(whole.Intervals, timed)
+	if timed && o.Clocks.Two {
+		r.Latency.OneWay = d
+	} else if timed && !j.has(workload.PausedSubscribers) { // whose result is the latency before the pause
+		r.Latency.EndToEnd = d
 	}
 	j.Story = o.Heard.Tell(asking.Span{From: o.MeasureStart, To: now}, j.zero)
 	j.Warmup = &measure.Ledger{Counts: runrecord.Counts{Published: o.WarmupPublished}}
 	if !o.SeesServer() {
 		j.reportedSamples = storedForm(j.Story.Samples)
 	}
-	j.recordEpisodes(r, whole)           // for the drift
-	if o.Clocks.Two && r.Growth != nil { // only the end tells how far the clocks have moved apart
-		r.Growth.Latency = nil
-		r.Drift = slices.DeleteFunc(r.Drift, func(d runrecord.Drift) bool { return d.Of == runrecord.DriftLatency })
+	j.OverTime = j.overTime(whole, nil)
+	r.Outages, j.outages = j.outageRecords(r)
+	growth, drift := j.drift(r, whole)
+	if o.Clocks.Two && growth != nil { // only the end tells how far the clocks have moved apart
+		growth.Latency = nil
+		drift = slices.DeleteFunc(drift, func(d runrecord.Drift) bool { return d.Of == runrecord.DriftLatency })
 	}
-	r.Episodes, r.EpisodeTotals = nil, nil
+	r.Growth, r.Drift = growth, drift
 	files := map[string][]byte{}
-	err := errors.Join(addLines(files, store.SamplesFile, j.samples()), addLines(files, store.ReportedFile, j.reportedSamples))
+	err := errors.Join(addLines(files, store.SamplesFile, j.OverTime.Samples), addLines(files, store.ReportedFile, j.reportedSamples))
 	return &Outcome{Record: r, Extras: files}, err
 }
 

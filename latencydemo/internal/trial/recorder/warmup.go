@@ -1,34 +1,36 @@
 package recorder
 
 import (
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/stamped"
 )
 
-// recordWarmup counts the anomalies of the warm-up. A message that arrives before the end of the trial is not lost.
-func recordWarmup(j *job, r *runrecord.Record) {
+// warmup returns the ledger and the anomalies of the warm-up, or nil if there was none. A message that arrives before the end of the
+// trial is not lost.
+func (j *job) warmup() (*measure.Ledger, *runrecord.PhaseAnomalies) {
 	l := warmupLedger(j)
 	if l.Subscribers == nil {
-		return
+		return nil, nil
 	}
 	l = afterFinalRead(j, stamped.PhaseWarmup, l)
 	addSent(&l.Counts, warmupSenders(j))
 	if l.Published == 0 && l.Foreign == 0 && l.Corrupt == 0 {
-		return
+		return nil, nil
 	}
 	if !j.ReachedMeasuring() { // messages were under way when the trial ended
 		l.Lost, l.Unaccounted, l.Unexpected = 0, 0, 0
 	}
 	seen := seenAnomalies(j, l.Counts)
-	if read := readAnomalies(j, stamped.PhaseWarmup, l); j.ByFinalRead && read != nil {
+	if read := readAnomalies(j, stamped.PhaseWarmup, l); j.has(workload.NoDeliveries) && read != nil {
 		read.Published, read.Refused, read.InDoubt = seen.Published, seen.Refused, seen.InDoubt
 		seen = read
 	}
 	if !j.ReachedMeasuring() {
 		seen.Lost = nil
 	}
-	r.Anomalies.Warmup, j.Warmup = seen, &l
+	return &l, seen
 }
 
 // warmupLedger returns the accounts of the warm-up, in the order of those of the measurement. It has none if the publishers or
@@ -37,7 +39,7 @@ func warmupLedger(j *job) measure.Ledger {
 	if j.Results.Pubs == nil || j.Results.Subs == nil {
 		return measure.Ledger{}
 	}
-	if j.ByFinalRead {
+	if j.has(workload.NoDeliveries) {
 		return unreadStreams(j, warmupSenders(j))
 	}
 	results := j.Results.Subs.Receivers

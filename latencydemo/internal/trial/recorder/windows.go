@@ -5,13 +5,13 @@ import (
 
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
-	"felix/latencydemo/internal/measure"
 )
 
-// recordWindows lists the windows of our clients, each with its shortest round trip. m may be nil.
-func (j *job) recordWindows(r *runrecord.Record, m *measure.Merged) {
+// measuredWindows lists the windows of our clients, each with its shortest round trip. It reads the latencies and the connections in r.
+func (j *job) measuredWindows(r *runrecord.Record) []runrecord.Window {
+	m := j.Merged
 	if m == nil {
-		return
+		return nil
 	}
 	sendingNs, receivingNs := m.AckRTT.Least(), optional.OrZero(j.Results.Subs).RoundTripNs
 	if r.Latency.Network != nil { // the way to a subscriber is half of its round trip, and a part of each latency
@@ -21,7 +21,7 @@ func (j *job) recordWindows(r *runrecord.Record, m *measure.Merged) {
 	if j.Traits.QUIC {
 		sendingNs, receivingNs = r.ShortestRTTNs("publisher"), r.ShortestRTTNs("subscriber")
 	}
-	r.Windows = j.windows(sendingNs, receivingNs)
+	return j.windows(sendingNs, receivingNs)
 }
 
 // windows returns the windows with the given round trips, which are 0 if unknown.

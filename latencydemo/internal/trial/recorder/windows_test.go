@@ -61,11 +61,12 @@ func TestWindowThatBoundsTheRateIsNamed(t *testing.T) {
 		r.Counts.Published, r.Latency.EndToEnd = int64(tt.rate), &runrecord.Distribution{P50Ns: new(int64(time.Second))}
 		recorder.RecordWindows(r, p, o, &measure.Merged{AckRTT: latencies, Network: latencies})
 		r.Clock, r.Anomalies, o.MeasureStart = &runrecord.Clock{}, &runrecord.Anomalies{}, 1
-		merged := &measure.Merged{Delivered: 1, AckRTT: latencies, Network: latencies}
+		merged := &measure.Merged{Delivered: 1, EndToEnd: latencies, AckRTT: latencies, Network: latencies}
 		p.Sizes.AllowUndersized = true
-		validity.Judge(r, p, o, recorder.Evidence{Merged: merged, AsMeasured: r})
-		if f := r.Findings.First(finding.CodeWindowLimited); strings.HasSuffix(f.Text, "--system-set ahead") != tt.named {
-			t.Errorf("%s: findings %v", tt.why, r.Findings)
+		evidence := recorder.Evidence{Measurement: recorder.Measurement{Merged: merged, ByClients: r.Counts}}
+		v := validity.Judge(r, p, o, evidence)
+		if f := v.Findings.First(finding.CodeWindowLimited); strings.HasSuffix(f.Text, "--system-set ahead") != tt.named {
+			t.Errorf("%s: findings %v", tt.why, v.Findings)
 		}
 	}
 }

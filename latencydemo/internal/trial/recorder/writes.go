@@ -5,25 +5,23 @@ import (
 
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
+	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/role"
 )
 
-// recordWrites records the trace of one subscriber's writes, if the user has asked for it.
-func (j *job) recordWrites(r *runrecord.Record) {
-	if !j.Sizes.TraceWrites {
-		return
+// writeTrace sums up one subscriber's writes. It returns nil unless the user has asked for that, and the broker has reported some.
+func (j *job) writeTrace() *runrecord.WriteTrace {
+	writes, receivers := optional.OrZero(j.Results.Broker).Writes, optional.OrZero(j.Results.Subs).Receivers
+	if !j.Sizes.TraceWrites || !j.ReachedMeasuring() || writes == nil || writes.Summary.Writes == 0 {
+		return nil
 	}
-	r.Perturbed = append(r.Perturbed, "trace-writes")
-	if !j.ReachedMeasuring() {
-		return
+	i := slices.IndexFunc(receivers, func(s role.ReceiverResult) bool { return s.Subscription == writes.Subscription })
+	if i < 0 {
+		return nil
 	}
-	if broker, subs := j.Results.Broker, j.Results.Subs; broker != nil && subs != nil && broker.Writes != nil {
-		i := slices.IndexFunc(subs.Receivers, func(s role.ReceiverResult) bool { return s.Subscription == broker.Writes.Subscription })
-		if i >= 0 && broker.Writes.Summary.Writes > 0 {
-			r.WriteTrace = new(broker.Writes.Summary)
-			r.WriteTrace.Subscriber = subs.Receivers[i].ID
-		}
-	}
+	trace := writes.Summary
+	trace.Subscriber = receivers[i].ID
+	return &trace
 }
 
 // writeLines returns the lines of store.WritesFile.

@@ -8,10 +8,14 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 )
 
-// judgeBacklog judges how the subscribers have caught up. j.Backlog must be set.
-func (j *judgement) judgeBacklog() {
+// judgeBacklog judges how the subscribers have caught up.
+func (j *judgement) judgeBacklog(r *runrecord.Record) {
+	if r.Backlog == nil {
+		return
+	}
 	j.explainResends()
 	b := &j.Backlog.Result
 	const resolution = 50 * time.Millisecond // of the clients' reports and the polls together
@@ -45,19 +49,23 @@ func (j *judgement) explainResends() {
 	fits := func(f finding.Finding) bool {
 		return f.Code == finding.CodeUnaccounted || f.Code == finding.CodeReordered
 	}
-	i := slices.IndexFunc(j.Findings, fits)
+	i := slices.IndexFunc(j.verdict.Findings, fits)
 	if i >= 0 && !j.WasCutShort() && j.Case.System.Traits().Sessions && j.Plan.Promise().SlowReader == runrecord.SlowUnknown {
-		j.Findings[i].Text += "; the server may resend what was under way at the pause only after a timeout, such as " +
+		j.verdict.Findings[i].Text += "; the server may resend what was under way at the pause only after a timeout, such as " +
 			"ack_wait of nats-server: without --rate and --duration, nothing is under way"
 	}
 }
 
 // judgeConsuming judges whether the drain tells how fast a full store is read.
-func (j *judgement) judgeConsuming(read *runrecord.BacklogRead, dropped bool) {
+func (j *judgement) judgeConsuming(r *runrecord.Record) {
 	const (
 		shortestRead  = time.Second
 		leastUnpaused = 128 << 20 // for each subscription that cannot pause: many times what clients and sockets buffer
 	)
+	read, dropped := optional.OrZero(r.Backlog).Read, r.Counts.Lost > 0
+	if read == nil {
+		return
+	}
 	undersized := j.Invalidate
 	if j.Sizes.AllowUndersized {
 		undersized = j.Warn

@@ -12,20 +12,19 @@ import (
 )
 
 // judgeClosedLoop warns if the acks have outrun the deliveries. If a closed loop waits only for the ack, its messages travel
-// alone only if the server delivers as fast as it acks.
-func (j *judgement) judgeClosedLoop(r *runrecord.Record, w measure.Window) {
+// alone only if the server delivers as fast as it acks. median is that of their latencies.
+func (j *judgement) judgeClosedLoop(w measure.Window, median time.Duration) {
 	const (
 		crowded = 10          // times the messages that may be without an ack
 		lasting = time.Second // no pause of a busy machine moves the median of so long a run
 	)
 	c := &j.Case
 	inflight := c.Inflight * c.AllPublishers()
-	if !c.WaitsForAcksOnly() || r.Counts.Published <= int64(inflight) || j.WasCutShort() {
+	if !c.WaitsForAcksOnly() || j.ByClients.Published <= int64(inflight) || j.WasCutShort() {
 		return
 	}
 	publishing, drain := time.Duration(w.LastPublishAt-w.FirstPublishAt), time.Duration(w.LastDeliveryAt-w.LastPublishAt)
-	median := time.Duration(optional.OrZero(optional.OrZero(r.Latency.EndToEnd).P50Ns))
-	underWay := min(median.Seconds()*optional.OrZero(r.Rates.PublishedMsgsPerSec), float64(r.Counts.Published)) // by Little's law
+	underWay := min(median.Seconds()*optional.OrZero(j.AcceptedPerSec), float64(j.ByClients.Published)) // by Little's law
 	const text, advice = "the subscribers fell behind the acks, so these are not lone messages: ", ": use a --rate that they can follow"
 	switch {
 	case drain > max(publishing, pauseOfABusyMachine)+4*c.Link.RTT:
@@ -38,10 +37,10 @@ func (j *judgement) judgeClosedLoop(r *runrecord.Record, w measure.Window) {
 
 // judgeLoneMessages warns if the publishers have stopped waiting for so many deliveries that it can move p99. Lost messages are
 // left out: they have a finding of their own, and are in nobody's way.
-func (j *judgement) judgeLoneMessages(r *runrecord.Record) {
-	late := optional.OrZero(j.Results.Pubs).GivenUp - max(0, r.Counts.Expected-r.Counts.Delivered)
-	if 100*late > r.Counts.Published {
+func (j *judgement) judgeLoneMessages(c *runrecord.Counts) {
+	late := optional.OrZero(j.Results.Pubs).GivenUp - max(0, c.Expected-c.Delivered)
+	if 100*late > c.Published {
 		j.Warn(finding.CodeAcksAhead, "the deliveries of at least %d of %d messages were so late that the next one did not wait, "+
-			"so these are not lone messages: use a --rate that the subscribers can follow", late, r.Counts.Published)
+			"so these are not lone messages: use a --rate that the subscribers can follow", late, c.Published)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
@@ -23,7 +24,7 @@ func (j *judgement) judgeCrowd(r *runrecord.Record) {
 	if j.CrowdConns() > 0 {
 		judgeArrivals(j, r, &seen.Idle, "idle clients")
 	}
-	if j.Case.Churn > 0 {
+	if j.has(workload.PassingClients) {
 		j.judgeSubscriptionDelay("churn", seen.SubscriptionDelay)
 		judgeArrivals(j, r, &seen.Churn, "clients of the churn")
 		if seen.Churn.Latency == nil && len(seen.Churn.Failed) == 0 && !j.WasCutShort() {

@@ -29,7 +29,7 @@ func TestLimitsOfTheCrowdAreNotTheServers(t *testing.T) {
 			Tried: 100, Done: 93, Late: tt.late, Failed: map[runrecord.CrowdFailure]role.Failures{tt.cause: {N: 7}},
 		}}}
 		j.judgeCrowd(&runrecord.Record{})
-		if last := j.Findings[len(j.Findings)-1]; !last.Invalidates || last.Blame != tt.want || last.Counts.N != 7 {
+		if last := j.verdict.Findings[len(j.verdict.Findings)-1]; !last.Invalidates || last.Blame != tt.want || last.Counts.N != 7 {
 			t.Errorf("%s with %d late: %+v, want the blame %s", tt.cause, tt.late, last, tt.want)
 		}
 	}

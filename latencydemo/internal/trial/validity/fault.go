@@ -11,7 +11,7 @@ import (
 
 func (j *judgement) judgeFault(r *runrecord.Record) {
 	if r.Fault != nil {
-		j.judgeStops(r.Fault)
+		j.judgeStops()
 		j.judgeOverdue(j.Merged, j.Ledger)
 		j.warnOfUnlistedRanges(j.Ledger)
 	}
@@ -36,7 +36,7 @@ func (j *judgement) judgeOverdue(m *measure.Merged, l measure.Ledger) {
 	j.overdue = early.Overdue
 	deliveries := func(n int64) string { return phrase.Plural(n, "delivery was", "deliveries were") }
 	switch {
-	case j.Findings.Has(finding.CodeLostBeforeFault), j.Findings.Has(finding.CodeSkippedBeforeFault): // known by their order
+	case j.verdict.Findings.Has(finding.CodeLostBeforeFault), j.verdict.Findings.Has(finding.CodeSkippedBeforeFault): // known by their order
 	case j.Path != nil && j.missingBeforeFault(l.Reordered) > 0: // judgePath tells
 	case early.Overdue > 0:
 		found := finding.CodeSkippedBeforeFault.Reason("%s overdue before the fault, and never arrived",

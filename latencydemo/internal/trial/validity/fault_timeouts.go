@@ -1,23 +1,20 @@
 package validity
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"felix/internal/record/finding"
-	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/role"
-	"felix/latencydemo/internal/trial/runplan"
 )
 
-// judgeTimeouts names the timeouts of our clients that have expired, unless a stop of f does.
-func judgeTimeouts(j *judgement, f *runrecord.Fault) {
+// judgeTimeouts names the timeouts of our clients that have expired, unless a stop does.
+func judgeTimeouts(j *judgement) {
 	timeouts := slices.Concat(optional.OrZero(j.Results.Pubs).Timeouts, optional.OrZero(j.Results.Subs).Timeouts)
 	named := func(t role.Timeout) bool {
-		return t.Settings == optional.OrZero(f.PublishStop).ClientTimeout || t.Settings == optional.OrZero(f.DeliveryStop).ClientTimeout
+		return t.Settings == j.StopTimeouts.Publish || t.Settings == j.StopTimeouts.Delivery
 	}
 	if settings := settingsOf(timeouts, named); settings != "" {
 		j.Warn(finding.CodeTimeoutExpired, "timeout-expired: our clients stopped waiting for a silent server (%s)", settings)
@@ -31,12 +28,11 @@ func excuseSlowRecovery(j *judgement, timeouts []role.Timeout) {
 	const lately = 20 * time.Second
 	since := j.Fault.UpdatedAt - int64(lately)
 	settings := settingsOf(timeouts, func(t role.Timeout) bool { return t.At < since })
-	i := slices.IndexFunc(j.Findings, func(f finding.Finding) bool { return f.Code == finding.CodeNotRecovered })
+	i := slices.IndexFunc(j.verdict.Findings, func(f finding.Finding) bool { return f.Code == finding.CodeNotRecovered })
 	if i < 0 || j.LoginRefused != "" || settings == "" || j.Fault.AllReceivedSince < since {
 		return
 	}
-	j.Findings = slices.Clone(j.Findings)
-	j.Findings[i] = finding.CodeTimeoutTooShort.Reason(
+	j.verdict.Findings[i] = finding.CodeTimeoutTooShort.Reason(
 		"timeout-too-short: messages arrived again after the fault, but our clients kept giving up (%s)", settings)
 }
 
@@ -52,43 +48,16 @@ func settingsOf(timeouts []role.Timeout, leaveOut func(role.Timeout) bool) strin
 	return strings.Join(settings, ", ")
 }
 
-// judgeStops names the timeouts and timers of our clients that may have prolonged the stops of f, and notes a timer in f.
-func (j *judgement) judgeStops(f *runrecord.Fault) {
-	for _, stop := range []*runrecord.Stop{f.DeliveryStop, f.PublishStop} {
-		if stop != nil && stop.ClientTimeout != "" {
+// judgeStops names the timeouts and timers of our clients that may have prolonged the stops of a fault.
+func (j *judgement) judgeStops() {
+	for _, timeout := range []string{j.StopTimeouts.Delivery, j.StopTimeouts.Publish} {
+		if timeout != "" {
 			j.Warn(finding.CodeClientTimeout, "client-timeout: a stop ended soon after our client gave up a request (%s): the server may have been ready before",
-				stop.ClientTimeout)
+				timeout)
 		}
 	}
-	judgeTimeouts(j, f)
-	if timer := quicTimerOf(j.Plan, f); timer != "" {
-		f.DeliveryStop.ClientTimeout = timer
+	judgeTimeouts(j)
+	if timer := j.StopTimeouts.QUICTimer; timer != "" {
 		j.Warn(finding.CodeClientTimeout, "client-timeout: the broker was back, but idle subscribers notice that only by a timer (--transport-set %s)", timer)
 	}
-}
-
-// quicTimerOf returns the setting of Felix's subscribers that has decided the length of a delivery stop, or "". A
-// subscriber sends nothing but pings, and a restarted broker can only answer.
-func quicTimerOf(p *runplan.Plan, f *runrecord.Fault) string {
-	if !p.Traits.QUIC || f == nil || f.DeliveryStop == nil || f.EndedAtNs == nil {
-		return ""
-	}
-	stop := time.Duration(f.DeliveryStop.Ns)
-	late := time.Duration(f.DeliveryStop.AtNs-*f.EndedAtNs) + stop
-	idle := time.Duration(p.Transport.IdleTimeout) * time.Millisecond
-	ping := time.Duration(p.Transport.KeepAlive) * time.Millisecond
-	if idle > 0 {
-		ping = min(ping, idle/2) // as quic-go does
-	}
-	// A command may end long before the broker is back. Then only a stop of the timer's length points to the timer.
-	setBy := func(timer time.Duration) bool {
-		return stop > timer*9/10 && late > min(time.Second, timer/2) && (p.Case.Fault.Kills() || stop < timer+time.Second)
-	}
-	switch {
-	case idle > 0 && setBy(ping+idle):
-		return fmt.Sprintf("idle_timeout_ms=%d", idle.Milliseconds())
-	case ping > 0 && setBy(ping):
-		return fmt.Sprintf("keep_alive_ms=%d", ping.Milliseconds())
-	}
-	return ""
 }

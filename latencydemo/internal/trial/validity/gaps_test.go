@@ -25,8 +25,8 @@ func TestWhichGapsMakeARunInvalid(t *testing.T) {
 		x.Processes = []role.ProcessResult{{Name: "subscriber", Gaps: []role.GapLine{tt.gap}}}
 		x.judgeGaps()
 		names := func(texts []string) bool { return len(texts) == 1 && strings.Contains(texts[0], "subscriber for ") }
-		if names(x.Findings.Reasons().Texts()) != tt.invalid || names(x.Findings.Warnings().Texts()) != tt.warned {
-			t.Errorf("%s: reasons %q, warnings %q; want a reason: %v, a warning: %v", tt.name, x.Findings.Reasons().Texts(), x.Findings.Warnings().Texts(), tt.invalid, tt.warned)
+		if names(x.verdict.Findings.Reasons().Texts()) != tt.invalid || names(x.verdict.Findings.Warnings().Texts()) != tt.warned {
+			t.Errorf("%s: reasons %q, warnings %q; want a reason: %v, a warning: %v", tt.name, x.verdict.Findings.Reasons().Texts(), x.verdict.Findings.Warnings().Texts(), tt.invalid, tt.warned)
 		}
 	}
 }

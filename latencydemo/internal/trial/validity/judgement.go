@@ -15,26 +15,27 @@ import (
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// judgement is a trial that has ended, while it is being judged. Each rule adds to its Findings.
+// judgement is one call of Judge. Each rule reads the trial, and adds to the verdict.
 type judgement struct {
 	*runplan.Plan
 	observe.Observed
 	recorder.Evidence
 
+	verdict   Verdict
 	suspended bool  // a process did not run for a while
 	overdue   int64 // see judgeOverdue
 }
 
-// Judge gives the record of a trial its findings, in the order of the rules below. It also enters what only a rule can tell: the
-// grade of its size, the capacity of a ramp, the timer that ended a stop, and the bottleneck.
-func Judge(r *runrecord.Record, p *runplan.Plan, o observe.Observed, e recorder.Evidence) {
-	o.Findings = slices.Concat(p.Warnings, o.Findings)
+// Judge returns the verdict on the record of a trial, whose findings are in the order of the rules below. It depends only on its
+// arguments, and changes none of them.
+func Judge(r *runrecord.Record, p *runplan.Plan, o observe.Observed, e recorder.Evidence) Verdict {
 	j := &judgement{Plan: p, Observed: o, Evidence: e}
+	j.Add(slices.Concat(p.Warnings, o.Findings)...)
 	j.judgeBuild()
 	j.Add(j.Machine.Warn...)
 	if j.ReachedMeasuring() {
 		j.judgeMeasurePhase(r)
-	} else if len(j.Findings.Reasons()) == 0 {
+	} else if len(j.verdict.Findings.Reasons()) == 0 {
 		j.Invalidate(finding.CodeBenchFailed, "nothing was measured")
 	}
 	if j.Warmup != nil {
@@ -45,13 +46,9 @@ func Judge(r *runrecord.Record, p *runplan.Plan, o observe.Observed, e recorder.
 	j.judgeNetwork(r)
 	j.judgeLocalMachine(r)
 	j.judgeSubscriptionDelay("before the load", optional.OrZero(r.SubscriptionDelay))
-	for _, kind := range workload.KindsOf(&j.Case) {
-		if rule := kindRules[kind]; rule != nil {
-			rule(j, r)
-		}
-	}
+	j.judgeKinds(always, r)
 	j.warnIfObscured(optional.OrZero(r.OwnDelays))
-	j.judgeCapacity(r, r.Host.Noise)
+	j.judgeCapacity(r)
 	j.judgeRemoteMachines()
 	j.judgeSockets()
 	if j.Sizes.TraceWrites && j.ReachedMeasuring() && r.WriteTrace == nil {
@@ -61,14 +58,22 @@ func Judge(r *runrecord.Record, p *runplan.Plan, o observe.Observed, e recorder.
 		j.judgePath(r)
 	}
 	j.conclude(r)
+	return j.verdict
 }
 
-// kindRules apply even if nothing was measured. Kinds may share a rule, because a record keeps each finding once.
-var kindRules = map[*workload.RunKind]func(*judgement, *runrecord.Record){
-	workload.ReplyRun:   (*judgement).judgeReplies,
-	workload.ConnectRun: (*judgement).judgeCrowd,
-	workload.IdleRun:    (*judgement).judgeCrowd,
-	workload.ChurnRun:   (*judgement).judgeCrowd,
+func (j *judgement) has(p workload.Property) bool { return workload.Has(&j.Case, p) }
+
+// Add takes reasons and warnings alike.
+func (j *judgement) Add(found ...finding.Finding) {
+	j.verdict.Findings = append(j.verdict.Findings, found...)
+}
+
+func (j *judgement) Invalidate(code finding.Code, format string, args ...any) {
+	j.Add(code.Reason(format, args...))
+}
+
+func (j *judgement) Warn(code finding.Code, format string, args ...any) {
+	j.Add(code.Warning(format, args...))
 }
 
 func (j *judgement) addWithPrefix(prefix string, found finding.Findings) {
@@ -78,8 +83,8 @@ func (j *judgement) addWithPrefix(prefix string, found finding.Findings) {
 	}
 }
 
-// conclude records the warnings of all sides, whether the result is valid, and whether the trial
-// itself went wrong. It comes after all other rules.
+// conclude adds the warnings of all sides, whether the trial itself went wrong, and its bottleneck.
+// It comes after all other rules.
 func (j *judgement) conclude(r *runrecord.Record) {
 	for _, side := range []*role.Result{j.Results.Broker, j.Results.Subs, j.Results.Pubs, j.Results.Link} {
 		if side != nil {
@@ -88,17 +93,16 @@ func (j *judgement) conclude(r *runrecord.Record) {
 	}
 	j.nameReaderLimits(r)
 	j.judgeWork(r)
-	r.SetFindings(j.Findings)
 
 	// A system that disconnects its clients is a result, not a failure.
 	cutOffBySystem := j.ClientCutOff && j.ReachedMeasuring()
 	failed := j.Aborted && !cutOffBySystem
 	signalled := j.Interrupted || j.EndSignal != "" // this process or a child was told to end
 	if failed || signalled || j.suspended {
-		r.Error = new(strings.Join(r.Reasons, "; "))
+		j.verdict.Error = new(strings.Join(j.verdict.Onto(r).Reasons, "; "))
 	}
 	j.nameBottleneck(r)
-	if r.HasFault() && j.Results.Broker != nil {
-		r.ServerOutput = j.Results.Broker.Printed
+	if j.Results.Broker != nil && j.verdict.Onto(r).HasFault() {
+		j.verdict.ServerOutput = j.Results.Broker.Printed
 	}
 }

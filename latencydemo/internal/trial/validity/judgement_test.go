@@ -111,7 +111,7 @@ func judged(p *runplan.Plan, o observe.Observed) (*recorder.Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	Judge(out.Record, p, o, evidence)
+	out.Record = Judge(out.Record, p, o, evidence).Onto(out.Record)
 	return out, out.Trim()
 }
 

@@ -30,7 +30,7 @@ func TestThrottlingIsReported(t *testing.T) {
 		if !reflect.DeepEqual((*host.Throttling)(r.Host.Throttling), tt.throttling) {
 			t.Errorf("recorded %+v, want %+v", r.Host.Throttling, tt.throttling)
 		}
-		if got := strings.Join(x.Findings.Warnings().Texts(), "\n"); !strings.Contains(got, tt.warning) || (got == "") != (tt.warning == "") {
+		if got := strings.Join(x.verdict.Findings.Warnings().Texts(), "\n"); !strings.Contains(got, tt.warning) || (got == "") != (tt.warning == "") {
 			t.Errorf("%+v: warnings %q, want %q", tt.throttling, got, tt.warning)
 		}
 	}
@@ -52,8 +52,8 @@ func TestNoiseIsUnknownBesideAHiddenServer(t *testing.T) {
 		x.Machine.Noise, x.LocalServer.Set = noise.Noise{Steal: new(0.0), BusyNs: 1e9, CapacityNs: 2e9}, tt.set
 		x.MeasureStart, x.Processes = 1, []role.ProcessResult{{Name: "broker", Usage: tt.usage}}
 		r := x.apply(t, x.judgeLocalMachine)
-		if (r.Host.Noise == nil) != tt.unknown || x.Findings.Has(finding.CodeNoiseUnknown) != tt.unknown {
-			t.Errorf("%s: noise %+v, warnings %q, want unknown: %v", name, r.Host.Noise, x.Findings.Warnings().Texts(), tt.unknown)
+		if (r.Host.Noise == nil) != tt.unknown || x.verdict.Findings.Has(finding.CodeNoiseUnknown) != tt.unknown {
+			t.Errorf("%s: noise %+v, warnings %q, want unknown: %v", name, r.Host.Noise, x.verdict.Findings.Warnings().Texts(), tt.unknown)
 		}
 	}
 }

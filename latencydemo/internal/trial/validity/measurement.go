@@ -28,13 +28,8 @@ func (j *judgement) judgeMeasurePhase(r *runrecord.Record) {
 		j.judgeSockets()
 	}
 	j.judgeRates(r, j.Merged)
-	j.judgeMeasurement(j.AsMeasured, *j.Merged)
-	if read := optional.OrZero(r.Backlog).Read; read != nil {
-		j.judgeConsuming(read, j.AsMeasured.Counts.Lost > 0)
-	} else if r.Backlog != nil {
-		j.judgeBacklog()
-	}
-	j.judgeFault(r)
+	j.judgeLoad(r, j.Merged)
+	j.judgeKinds(ofMeasured, r)
 	j.judgeFinalRead(r)
 	if j.OneWayRemoved {
 		j.explainMissingOneWay()
@@ -44,7 +39,7 @@ func (j *judgement) judgeMeasurePhase(r *runrecord.Record) {
 
 // judgeLedger judges what has become of the measured messages.
 func (j *judgement) judgeLedger(r *runrecord.Record) {
-	j.Add(j.refusals(&j.AsMeasured.Counts)...)
+	j.Add(j.refusals(&j.ByClients)...)
 	j.Add(j.Ledger.Faults(j.PromisesLossless())...)
 	j.Add(j.undelivered(j.Ledger, j.GaveUp)...)
 	for i, a := range j.Ledger.Subscribers {
@@ -57,24 +52,24 @@ func (j *judgement) judgeLedger(r *runrecord.Record) {
 	}
 }
 
-// judgeMeasurement applies the rules that need the counts, rates and latencies in r.
-func (j *judgement) judgeMeasurement(r *runrecord.Record, merged measure.Merged) {
-	if merged.Delivered == 0 && !j.Findings.Has(finding.CodeSessionExpired) {
+// judgeLoad judges how the messages have flowed, as the clients have seen it.
+func (j *judgement) judgeLoad(r *runrecord.Record, m *measure.Merged) {
+	if m.Delivered == 0 && !j.verdict.Findings.Has(finding.CodeSessionExpired) {
 		j.Invalidate(finding.CodeNothingArrived, "nothing was %s", j.Case.Outcome())
 	}
-	j.judgeClosedLoop(r, merged.Window)
-	j.judgeLoneMessages(r)
-	j.judgeNagle(r, merged)
-	j.judgeOpenLoop(r, &merged)
-	j.judgeFall(&merged)
-	j.warnAboutFigures(r, merged.Window)
+	j.judgeClosedLoop(m.Window, time.Duration(optional.OrZero(m.EndToEnd.Summary().P50Ns)))
+	j.judgeLoneMessages(&j.ByClients)
+	j.judgeNagle(m)
+	j.judgeOpenLoop(r, m)
+	j.judgeFall(m)
+	j.warnAboutFigures(&j.ByClients, m.Window)
 }
 
 // warnAboutFigures warns about conditions that could mislead a reader of the results.
-func (j *judgement) warnAboutFigures(r *runrecord.Record, w measure.Window) {
-	if r.Counts.Lost > 0 && r.Counts.Expected > 0 && !j.Excused(j.Plan).Missing {
+func (j *judgement) warnAboutFigures(c *runrecord.Counts, w measure.Window) {
+	if c.Lost > 0 && c.Expected > 0 && !j.Excused(j.Plan).Missing {
 		j.Add(finding.CodeSurvivorsOnly.Warning("latencies cover only delivered messages: %.1f %% of the expected deliveries were lost",
-			100*float64(r.Counts.Lost)/float64(r.Counts.Expected)).Counting(r.Counts.Lost, r.Counts.Expected))
+			100*float64(c.Lost)/float64(c.Expected)).Counting(c.Lost, c.Expected))
 	}
 	lasted := time.Duration(max(w.LastPublishAt, w.LastDeliveryAt) - w.FirstPublishAt)
 	for _, s := range j.Case.Stall { // deliberate subscriber pauses
@@ -82,8 +77,8 @@ func (j *judgement) warnAboutFigures(r *runrecord.Record, w measure.Window) {
 			j.Warn(finding.CodeNoEffect, "--stall %v had no effect: the run was over %v after its first publish", s, lasted.Round(time.Millisecond))
 		}
 	}
-	if r.Counts.LateWarmup > 0 {
-		j.Add(finding.CodeLateWarmup.Warning("%d warm-up deliveries arrived after the measurement had begun", r.Counts.LateWarmup).Counting(r.Counts.LateWarmup, 0))
+	if c.LateWarmup > 0 {
+		j.Add(finding.CodeLateWarmup.Warning("%d warm-up deliveries arrived after the measurement had begun", c.LateWarmup).Counting(c.LateWarmup, 0))
 	}
 }
 
@@ -91,7 +86,7 @@ func (j *judgement) warnAboutFigures(r *runrecord.Record, w measure.Window) {
 func (j *judgement) judgeFall(m *measure.Merged) {
 	const parts, fewestInPart, shortestRun = measure.TrendSlices, 10, time.Second
 	c, n := &j.Case, len(m.Intervals)
-	undisturbed := c.FixedRate() && workload.KindOf(c).Length == nil && !c.Uneven() && len(c.Stall) == 0
+	undisturbed := c.FixedRate() && workload.KindOf(c).Length == nil && !j.has(workload.CyclingRate) && len(c.Stall) == 0
 	if !undisturbed || n < parts || time.Duration(m.Window.LastPublishAt-m.Window.FirstPublishAt) < shortestRun {
 		return
 	}

@@ -33,12 +33,10 @@ func TestAcksThatOutrunDelivery(t *testing.T) {
 	} {
 		tt.c.Load = workload.LoadClosed
 		j := &judgement{Plan: resolved(t, tt.c)}
-		r := &runrecord.Record{Case: runrecord.Case{Case: j.Case}, Counts: runrecord.Counts{Published: tt.published}}
-		r.Rates.PublishedMsgsPerSec = new(float64(tt.published) / tt.publishing.Seconds())
-		r.Latency.EndToEnd = &runrecord.Distribution{P50Ns: new(int64(tt.median))}
-		j.judgeClosedLoop(r, measure.Window{LastPublishAt: int64(tt.publishing), LastDeliveryAt: int64(tt.publishing + tt.drain)})
-		if j.Findings.Has(finding.CodeAcksAhead) != tt.want {
-			t.Errorf("%s: %v, want a warning: %t", tt.name, j.Findings, tt.want)
+		j.ByClients.Published, j.AcceptedPerSec = tt.published, new(float64(tt.published)/tt.publishing.Seconds())
+		j.judgeClosedLoop(measure.Window{LastPublishAt: int64(tt.publishing), LastDeliveryAt: int64(tt.publishing + tt.drain)}, tt.median)
+		if j.verdict.Findings.Has(finding.CodeAcksAhead) != tt.want {
+			t.Errorf("%s: %v, want a warning: %t", tt.name, j.verdict.Findings, tt.want)
 		}
 	}
 }
@@ -55,9 +53,9 @@ func TestLoneMessagesThatWereNotAwaited(t *testing.T) {
 	} {
 		j := &judgement{Plan: resolved(t, workload.Case{})}
 		j.Results.Pubs = &role.Result{GivenUp: tt.givenUp}
-		j.judgeLoneMessages(&runrecord.Record{Counts: runrecord.Counts{Published: 1000, Expected: 1000, Delivered: 1000 - tt.lost}})
-		if j.Findings.Has(finding.CodeAcksAhead) != tt.want {
-			t.Errorf("%s: %v, want a warning: %t", tt.name, j.Findings, tt.want)
+		j.judgeLoneMessages(&runrecord.Counts{Published: 1000, Expected: 1000, Delivered: 1000 - tt.lost})
+		if j.verdict.Findings.Has(finding.CodeAcksAhead) != tt.want {
+			t.Errorf("%s: %v, want a warning: %t", tt.name, j.verdict.Findings, tt.want)
 		}
 	}
 }
@@ -80,20 +78,21 @@ func TestNagleIsSuspectedOnlyWhereLatenciesGather(t *testing.T) {
 		for ms, n := range tt.byMs {
 			m.Network.RecordN(ms*int64(time.Millisecond), n)
 		}
-		j.judgeNagle(&runrecord.Record{Latency: runrecord.Latency{Network: new(m.Network.Summary())}}, m)
-		if j.Findings.Has(finding.CodeNagle) != tt.want {
-			t.Errorf("%s: %v, want a warning: %t", tt.name, j.Findings, tt.want)
+		j.judgeNagle(&m)
+		if j.verdict.Findings.Has(finding.CodeNagle) != tt.want {
+			t.Errorf("%s: %v, want a warning: %t", tt.name, j.verdict.Findings, tt.want)
 		}
 	}
 }
 
 func TestAShortDrainNamesTheLimitThatCutIt(t *testing.T) {
-	for dropped, want := range map[bool]string{false: "raise --backlog", true: "max_queued_messages 1000"} {
+	for lost, want := range map[int64]string{0: "raise --backlog", 1: "max_queued_messages 1000"} {
 		j := &judgement{Plan: resolved(t, workload.Case{})}
 		j.Results.Subs = &role.Result{}
 		j.Description.ReaderLimits = map[string][]string{runrecord.SlowDrops: {"max_queued_messages 1000"}}
-		j.judgeConsuming(&runrecord.BacklogRead{Deliveries: 1000, Ns: 2e7}, dropped)
-		if f := j.Findings.First(finding.CodeTooShort); !strings.HasSuffix(f.Text, want) || !strings.HasSuffix(f.Hint, want) {
+		read := &runrecord.BacklogRead{Deliveries: 1000, Ns: 2e7}
+		j.judgeConsuming(&runrecord.Record{Backlog: &runrecord.Backlog{Read: read}, Counts: runrecord.Counts{Lost: lost}})
+		if f := j.verdict.Findings.First(finding.CodeTooShort); !strings.HasSuffix(f.Text, want) || !strings.HasSuffix(f.Hint, want) {
 			t.Errorf("%q with the hint %q, want %q", f.Text, f.Hint, want)
 		}
 	}
@@ -113,9 +112,10 @@ func TestConsumingNeedsAPauseThatHolds(t *testing.T) {
 	} {
 		j := &judgement{Plan: &runplan.Plan{}}
 		j.Case, j.Results.Subs = workload.Case{Fanout: 2, Backlog: 1e6}, &role.Result{Warn: tt.warn}
-		j.judgeConsuming(&runrecord.BacklogRead{EarlyDeliveries: tt.early, Deliveries: 2000 - tt.early, Ns: 2e9}, false)
-		if j.Findings.Reasons().Has(finding.CodeUndersized) != tt.undersized {
-			t.Errorf("%s: findings %q", tt.why, j.Findings.Texts())
+		read := &runrecord.BacklogRead{EarlyDeliveries: tt.early, Deliveries: 2000 - tt.early, Ns: 2e9}
+		j.judgeConsuming(&runrecord.Record{Backlog: &runrecord.Backlog{Read: read}})
+		if j.verdict.Findings.Reasons().Has(finding.CodeUndersized) != tt.undersized {
+			t.Errorf("%s: findings %q", tt.why, j.verdict.Findings.Texts())
 		}
 	}
 }

@@ -4,18 +4,17 @@ import (
 	"felix/internal/judge/causes"
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
-	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/measure"
 )
 
 // judgeNagle warns if the latencies over TCP gather at the time of a delayed ACK.
-func (j *judgement) judgeNagle(r *runrecord.Record, m measure.Merged) {
+func (j *judgement) judgeNagle(m *measure.Merged) {
 	const longLink = causes.DelayedACKFrom / 4 // a few of its round trips take as long
 	if j.Traits.QUIC || j.Traits.OwnServer || j.Case.LatencyKind() != workload.KindLatency || j.Case.Link.RTT >= longLink {
 		return
 	}
 	share, what := causes.ShareAtDelayedACK(m.Network.All()), "messages"
-	if share == 0 || r.Latency.Network == nil { // it is nil if two clocks have timed them
+	if share == 0 {
 		share, what = causes.ShareAtDelayedACK(m.AckRTT.All()), "acks"
 	}
 	if share > 0 {

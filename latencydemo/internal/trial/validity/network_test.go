@@ -146,8 +146,8 @@ func TestFailedSendCallsAreSaid(t *testing.T) {
 		}
 	})
 	r := x.apply(t, x.judgeNetwork)
-	if want := "connection publisher/p2: 4 send calls failed with EMSGSIZE"; !slices.Equal(x.Findings.Warnings().Texts(), []string{want}) {
-		t.Errorf("warnings %q, want %q", x.Findings.Warnings().Texts(), want)
+	if want := "connection publisher/p2: 4 send calls failed with EMSGSIZE"; !slices.Equal(x.verdict.Findings.Warnings().Texts(), []string{want}) {
+		t.Errorf("warnings %q, want %q", x.verdict.Findings.Warnings().Texts(), want)
 	}
 	if got := connOf(t, r, "p2").SendErrors; len(got) != 1 || got["EMSGSIZE"] != 4 {
 		t.Errorf("send errors since the mark: %v, want 4 of EMSGSIZE", got)
@@ -170,10 +170,10 @@ func TestHeldBackRecord(t *testing.T) {
 	if !slices.Equal(r.Perturbed, []string{"diagnose"}) || connOf(t, r, "p1").Held != nil {
 		t.Errorf("perturbed %q, want that only p2 was diagnosed", r.Perturbed)
 	}
-	x.Diagnose, x.External, x.Findings = true, &runplan.External{}, nil
+	x.Diagnose, x.External, x.verdict.Findings = true, &runplan.External{}, nil
 	x.apply(t, x.judgeNetwork)
-	if len(x.Findings.Warnings().Texts()) != 1 || !strings.Contains(x.Findings.Warnings().Texts()[0], "brokerd --set diagnose=true") {
-		t.Errorf("a broker that runs already was not diagnosed: warnings %q", x.Findings.Warnings().Texts())
+	if len(x.verdict.Findings.Warnings().Texts()) != 1 || !strings.Contains(x.verdict.Findings.Warnings().Texts()[0], "brokerd --set diagnose=true") {
+		t.Errorf("a broker that runs already was not diagnosed: warnings %q", x.verdict.Findings.Warnings().Texts())
 	}
 }
 
@@ -197,7 +197,7 @@ func TestPacketsThatNeverLeftAreSaid(t *testing.T) {
 		})
 		x.Machine.UDP = netstat.UDP{InDatagrams: n(0), OutDatagrams: n(tt.kernel), InErrors: n(0), RcvbufErrors: n(0), SndbufErrors: n(0)}
 		r := x.apply(t, x.judgeNetwork)
-		if got := strings.Join(x.Findings.Warnings().Texts(), "; "); got != tt.want {
+		if got := strings.Join(x.verdict.Findings.Warnings().Texts(), "; "); got != tt.want {
 			t.Errorf("%s: warnings %q, want %q", tt.why, got, tt.want)
 		}
 		if r.UDP == nil || r.UDP.SendCalls == nil || *r.UDP.SendCalls != 1000 {

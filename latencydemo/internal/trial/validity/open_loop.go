@@ -42,10 +42,10 @@ func (j *judgement) judgeOpenLoop(r *runrecord.Record, m *measure.Merged) {
 	publishing := time.Duration(w.LastPublishAt - w.FirstPublishAt)
 	// A handful of messages has no rate. That is no excuse if they are so few because the publishers hardly got on.
 	farBehind := time.Duration(w.LastLateNs) > max(j.Overtime(), pauseOfABusyMachine)
-	if r.Rates.PublishedMsgsPerSec == nil && !farBehind {
+	if j.AcceptedPerSec == nil && !farBehind {
 		return
 	}
-	published := optional.Or(r.Rates.PublishedMsgsPerSec, float64(m.Published-1)/publishing.Seconds())
+	published := optional.Or(j.AcceptedPerSec, float64(m.Published-1)/publishing.Seconds())
 	o := openLoop{
 		judgement: j, m: m, publishing: publishing, scheduled: time.Duration(w.LastDueAt - w.FirstPublishAt),
 		rate: published * float64(m.Offered) / float64(m.Published), // a refused message has kept the schedule
@@ -82,7 +82,7 @@ func (o openLoop) publishersFault() (code finding.Code, text string) {
 			achieved, mostBlocked.Round(time.Millisecond))
 	case behindFor > 0:
 		return finding.CodeGeneratorBound, fmt.Sprintf("generator-bound: %s, %s", achieved, tooSlow)
-	case o.Case.Uneven():
+	case o.has(workload.CyclingRate):
 		if o.benchMissesBursts() {
 			return finding.CodeGeneratorBound, fmt.Sprintf("generator-bound: half of the messages of the step of %.0f messages/s "+
 				"were published more than %v late, %s", o.Case.PeakRate(), maxGeneratorDelay, tooSlow)
@@ -96,7 +96,7 @@ func (o openLoop) publishersFault() (code finding.Code, text string) {
 
 // achieved says how far the publishers fell short.
 func (o openLoop) achieved() string {
-	if o.Case.Uneven() || o.rate >= minShareOfRate*o.Case.Rate { // a mean would say little
+	if o.has(workload.CyclingRate) || o.rate >= minShareOfRate*o.Case.Rate { // a mean would say little
 		return fmt.Sprintf("the load ended %v behind its schedule", time.Duration(o.m.Window.LastLateNs).Round(time.Millisecond))
 	}
 	return fmt.Sprintf("only %.0f of %.0f messages/s were published", o.rate, o.Case.Rate)
@@ -124,7 +124,7 @@ func (o openLoop) publishersBehind() time.Duration {
 func (o openLoop) missedRateAtOnce() bool {
 	const shortestSeries = 500 * time.Millisecond
 	median := time.Duration(optional.OrZero(o.m.PublishDelay.Summary().P50Ns))
-	return o.publishing < shortestSeries && !o.Case.Uneven() && o.rate < o.minAcceptableRate() && median >= o.publishing/100
+	return o.publishing < shortestSeries && !o.has(workload.CyclingRate) && o.rate < o.minAcceptableRate() && median >= o.publishing/100
 }
 
 // minAcceptableRate returns the lowest rate, in messages/s, that counts as the requested rate.
@@ -164,7 +164,7 @@ func (o openLoop) judgeDeliveries(r *runrecord.Record) {
 		growth = fmt.Sprintf("the lag behind the schedule kept growing, to %v", g.To.Round(time.Millisecond))
 	}
 	stallsLate := o.Case.Stall.Until() > o.publishing/2
-	sheds := r.Counts.Lost > 0 || o.m.Published < o.m.Offered
+	sheds := o.ByClients.Lost > 0 || o.m.Published < o.m.Offered
 	drain := time.Duration(w.LastDeliveryAt - w.LastPublishAt)
 	unexplained := min(drain-o.LastBatchWait, time.Duration(w.LastDeliveryAt-w.LastDueAt)-o.LateEnd)
 	switch {
@@ -183,7 +183,7 @@ func (o openLoop) judgeDeliveries(r *runrecord.Record) {
 func (o openLoop) throttledBehind(limits *runrecord.ServerLimits, least time.Duration) string {
 	behind := time.Duration(o.m.Window.LastDeliveryAt - o.m.Window.LastDueAt)
 	keptRate := behind <= least || o.scheduled.Seconds() >= minShareOfRate*(o.scheduled+behind).Seconds()
-	if limits == nil || keptRate || o.Case.Uneven() || time.Duration(limits.ThrottledNs) < behind/2 {
+	if limits == nil || keptRate || o.has(workload.CyclingRate) || time.Duration(limits.ThrottledNs) < behind/2 {
 		return ""
 	}
 	return fmt.Sprintf("the server throttled a client for %v, and the run ended %v behind its schedule",

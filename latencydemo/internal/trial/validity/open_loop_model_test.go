@@ -169,9 +169,8 @@ func (l loop) run(t *testing.T) *runrecord.Record {
 	if err != nil {
 		t.Fatal(err)
 	}
-	evidence.AsMeasured.ServerLimits = &runrecord.ServerLimits{ThrottledNs: int64(l.throttled)}
-	Judge(out.Record, p, o, evidence)
-	return out.Record
+	out.Record.ServerLimits = &runrecord.ServerLimits{ThrottledNs: int64(l.throttled)}
+	return Judge(out.Record, p, o, evidence).Onto(out.Record)
 }
 
 func (l loop) clients(t *testing.T, c *workload.Case) (publishers []*loopPublisher, receivers []*measure.Receiver) {

@@ -15,10 +15,10 @@ func (j *judgement) judgeOutages(r *runrecord.Record) {
 	if o == nil {
 		return
 	}
-	graver := slices.IndexFunc(j.Findings, func(f finding.Finding) bool {
+	graver := slices.IndexFunc(j.verdict.Findings, func(f finding.Finding) bool {
 		return f.Cause() == finding.CauseCrash || f.Code == finding.CodeBenchProcessLost || f.Code == finding.CodeHarmed
 	})
-	j.Findings = slices.Insert(j.Findings, graver+1,
+	j.verdict.Findings = slices.Insert(j.verdict.Findings, graver+1,
 		finding.CodeOutage.Reason("outage: %s", episodetext.Outages(o)).Counting(int64(o.Count), 0))
 	if n := r.Counts.Lost - o.Lost; n > 0 && j.Ledger.MayLose && !j.Struck() {
 		f := finding.CodeLost.Reason("%d of the %d lost deliveries were not published around an outage", n, r.Counts.Lost)

@@ -13,13 +13,13 @@ import (
 
 // judgePath turns the findings about a server into those about the path of r. It comes after all other rules.
 func (j *judgement) judgePath(r *runrecord.Record) {
-	j.Findings = slices.DeleteFunc(j.Findings, func(f finding.Finding) bool { return f.Code.Info().OnPath == finding.VoidOnPath })
-	for i, f := range j.Findings {
+	j.verdict.Findings = slices.DeleteFunc(j.verdict.Findings, func(f finding.Finding) bool { return f.Code.Info().OnPath == finding.VoidOnPath })
+	for i, f := range j.verdict.Findings {
 		if f.Blame == finding.BlameServer && f.Code.Info().OnPath == finding.OfWholePath {
-			j.Findings[i].Blame = finding.BlamePath
+			j.verdict.Findings[i].Blame = finding.BlamePath
 		}
 	}
-	if !j.ReachedMeasuring() || r.Counts.ExpectedUnknown || j.Findings.Has(finding.CodePathChanged) { // the rest was not waited for
+	if !j.ReachedMeasuring() || r.Counts.ExpectedUnknown || j.verdict.Findings.Has(finding.CodePathChanged) { // the rest was not waited for
 		return
 	}
 	if n := j.MissingInWarmup; n > 0 {

@@ -25,7 +25,7 @@ func TestFaultOnAPathExcusesOnlyWhatIsLost(t *testing.T) {
 	} {
 		j := &judgement{Plan: &runplan.Plan{}, Observed: observe.Observed{MeasureStart: 1, Watched: control.Watched{Fault: &control.FaultWatch{StruckAt: 2}}}}
 		j.judgePath(&runrecord.Record{Counts: tt.counts, Path: &runrecord.Path{}})
-		if diff := cmp.Diff(tt.invalid, j.Findings.Has(finding.CodePathMissing)); diff != "" {
+		if diff := cmp.Diff(tt.invalid, j.verdict.Findings.Has(finding.CodePathMissing)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
 		}
 	}

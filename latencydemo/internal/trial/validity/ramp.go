@@ -7,11 +7,16 @@ import (
 	"felix/internal/machine/noise"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 	"felix/latencydemo/internal/measure"
 )
 
 // maxMedianLatency is the highest median latency at which the system still counts as keeping up.
 const maxMedianLatency = 5 * time.Millisecond
+
+func (j *judgement) judgeRampSeries(*runrecord.Record) {
+	j.verdict.Capacity = j.findCapacity(j.Merged.Series(math.MaxInt)) // at full resolution
+}
 
 // findCapacity derives the capacity from the time series of a ramp. If there is none, it invalidates the trial and returns nil. It uses
 // the last interval that was on time rather than the first that was late, because other programs can cause a brief delay at any
@@ -97,12 +102,12 @@ func publishedWhileLate(late []measure.Interval) (from, to time.Duration, messag
 
 // judgeCapacity invalidates a capacity that may be the work of other programs. If they take much of the machine, messages wait
 // for a processor and are late at any rate. The sign is that the system went on to deliver far more than its supposed capacity.
-func (j *judgement) judgeCapacity(r *runrecord.Record, others *runrecord.Noise) {
-	contaminated := others != nil && others.Grade == string(noise.Contaminated)
-	if r.Rates.CapacityMsgsPerSec == nil || !contaminated {
+func (j *judgement) judgeCapacity(r *runrecord.Record) {
+	contaminated := optional.OrZero(r.Host.Noise).Grade == string(noise.Contaminated)
+	if j.verdict.Capacity == nil || !contaminated {
 		return
 	}
-	capacity := *r.Rates.CapacityMsgsPerSec
+	capacity := *j.verdict.Capacity
 	laterRate, known := j.deliveredRateBeyond(capacity, r.Intervals)
 	const maxExcess = 1.25
 	if known && laterRate > maxExcess*capacity {

@@ -39,10 +39,10 @@ func TestCapacityOfComputedRamps(t *testing.T) {
 		for _, i := range series {
 			r.Intervals = append(r.Intervals, runrecord.Interval{AtNs: i.AtNs, Delivered: int64(i.Delivered)})
 		}
-		r.Rates.CapacityMsgsPerSec = x.findCapacity(series)
-		x.judgeCapacity(r, r.Host.Noise)
+		x.verdict.Capacity = x.findCapacity(series)
+		x.judgeCapacity(r)
 
-		got, reasons := runrecord.CapacityMsgsPerSec.Value(r), strings.Join(x.Findings.Reasons().Texts(), "; ")
+		got, reasons := runrecord.CapacityMsgsPerSec.Value(x.verdict.Onto(r)), strings.Join(x.verdict.Findings.Reasons().Texts(), "; ")
 		if tt.reason == "" && (reasons != "" || !(math.Abs(got/tt.want-1) < 0.1)) {
 			t.Errorf("%s: capacity %.0f, reasons %q; want a valid %.0f", tt.name, got, reasons, tt.want)
 		}
@@ -67,8 +67,8 @@ func TestWhenARampIsGeneratorBound(t *testing.T) {
 		for i, n := range tt.published {
 			late = append(late, measure.Interval{AtNs: int64(i+1) * int64(100*time.Millisecond), Published: n})
 		}
-		if x.judgeRamp(late); (len(x.Findings.Reasons().Texts()) > 0) != tt.tooSlow {
-			t.Errorf("%v: reasons %q", tt.published, x.Findings.Reasons().Texts())
+		if x.judgeRamp(late); (len(x.verdict.Findings.Reasons().Texts()) > 0) != tt.tooSlow {
+			t.Errorf("%v: reasons %q", tt.published, x.verdict.Findings.Reasons().Texts())
 		}
 	}
 }

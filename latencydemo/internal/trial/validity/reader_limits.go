@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
@@ -13,14 +14,14 @@ import (
 func (j *judgement) nameReaderLimits(r *runrecord.Record) {
 	// A server has nothing to keep for a subscriber while the sockets take all.
 	const socketBytes = 64 << 10
-	if r.Promise == nil || j.Findings.Has(finding.CodeCrash) {
+	if r.Promise == nil || j.verdict.Findings.Has(finding.CodeCrash) {
 		return
 	}
 	name := func(consequence string, codes ...finding.Code) {
 		limits := j.Description.ReaderLimits[consequence]
-		i := slices.IndexFunc(j.Findings, func(f finding.Finding) bool { return slices.Contains(codes, f.Code) })
+		i := slices.IndexFunc(j.verdict.Findings, func(f finding.Finding) bool { return slices.Contains(codes, f.Code) })
 		if i >= 0 && len(limits) > 0 {
-			j.Findings[i].Text += "; the server limits slow readers with " + strings.Join(limits, " and ")
+			j.verdict.Findings[i].Text += "; the server limits slow readers with " + strings.Join(limits, " and ")
 		}
 	}
 	keptUp := j.ReachedMeasuring() && r.Rates.PeakBacklogBytes < socketBytes
@@ -37,7 +38,7 @@ func (j *judgement) nameReaderLimits(r *runrecord.Record) {
 // purpose, the backlog may have been anywhere on the way.
 func (j *judgement) nameReadAhead(r *runrecord.Record) {
 	c, ahead := &j.Case, j.Description.ReadAhead
-	if len(c.Slow)+len(c.Stall) == 0 || c.Backlog > 0 || ahead.Messages <= ahead.Usual {
+	if len(c.Slow)+len(c.Stall) == 0 || j.has(workload.PausedSubscribers) || ahead.Messages <= ahead.Usual {
 		return
 	}
 	if behind := r.Rates.PeakBacklogBytes / int64(c.MessageBytes()*c.Members()); behind > ahead.Usual+ahead.ServerQueue {

@@ -28,8 +28,8 @@ func TestReadAheadThatHeldTheBacklog(t *testing.T) {
 		j.Description.ReadAhead = driver.ReadAhead{Messages: tt.ahead, Usual: 20, ServerQueue: 1000}
 		r := &runrecord.Record{Promise: &runrecord.Promise{SlowReader: runrecord.SlowDrops}}
 		r.Rates.PeakBacklogBytes = tt.behind * 256
-		if j.nameReaderLimits(r); j.Findings.Has(finding.CodeServerSetting) != tt.warns {
-			t.Errorf("%s: findings %v, want a warning: %t", name, j.Findings, tt.warns)
+		if j.nameReaderLimits(r); j.verdict.Findings.Has(finding.CodeServerSetting) != tt.warns {
+			t.Errorf("%s: findings %v, want a warning: %t", name, j.verdict.Findings, tt.warns)
 		}
 	}
 }

@@ -23,8 +23,8 @@ func TestFiguresOfAnUnprovenPage(t *testing.T) {
 		j := &judgement{}
 		j.UnprovenPages = tt.unproven
 		j.doubtUnprovenPages(runrecord.ReportedUsage{CPUNs: tt.cpuNs}, []runrecord.ReportedNode{{Source: tt.source}})
-		if j.Findings.Has(finding.CodeUnobserved) != tt.warns {
-			t.Errorf("%s: findings %v, want a warning: %t", name, j.Findings, tt.warns)
+		if j.verdict.Findings.Has(finding.CodeUnobserved) != tt.warns {
+			t.Errorf("%s: findings %v, want a warning: %t", name, j.verdict.Findings, tt.warns)
 		}
 	}
 }

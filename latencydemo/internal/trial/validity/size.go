@@ -2,7 +2,6 @@ package validity
 
 import (
 	"fmt"
-	"math"
 	"time"
 
 	"felix/internal/plan/runsize"
@@ -20,10 +19,10 @@ func (j *judgement) judgeRates(r *runrecord.Record, m *measure.Merged) {
 	if m.Delivered < recorder.MinRateDeliveries {
 		j.Warn(finding.CodeTooShort, "no rates: %d deliveries, want at least %d", m.Delivered, recorder.MinRateDeliveries)
 	}
-	if j.Case.Ramp > 0 {
-		r.Rates.CapacityMsgsPerSec = j.findCapacity(m.Series(math.MaxInt)) // at full resolution
-	}
-	if r.Slices == nil && j.Case.MeasuresThroughput() {
+	j.judgeKinds(ofRates, r)
+	if r.Slices != nil { // each slice begins and ends with empty buffers, so they add nothing to the rate
+		j.verdict.SizeGrade = runsize.GradeSized
+	} else if j.Case.MeasuresThroughput() {
 		j.judgeFlow(m.Flow(), time.Duration(r.Rates.WindowNs))
 		j.judgeSize(r, j.Sizing(j.StreamsUsed), int64(m.Offered))
 	}
@@ -50,7 +49,7 @@ func (j *judgement) judgeSize(r *runrecord.Record, sizing runsize.Sizing, offere
 		Elapsed:     time.Duration(r.Rates.WindowNs),
 	}
 	grade, reason := sizing.Grade(reached)
-	r.SizeGrade = string(grade)
+	j.verdict.SizeGrade = grade
 	undersized := grade == runsize.GradeUndersized // any buffer absorbs it, which is no fault of the server
 	if text := sizing.BacklogProblem(reached); text != "" && !undersized {
 		if j.EndsBySize() && sizing.AtCap(reached) && !sizing.UnlimitedQueues {
@@ -90,7 +89,7 @@ func (j *judgement) loadsForFewMessages() string {
 		return ""
 	}
 	hint := "; for the latency of so few messages, give a --rate"
-	if j.Case.Acks == workload.AcksNone && !j.Case.Alone() {
+	if j.Case.Acks == workload.AcksNone && !j.has(workload.NoDeliveries) {
 		hint += fmt.Sprintf("; to send them at once, replace --total with --burst %d", j.Sizes.Total)
 	}
 	return hint

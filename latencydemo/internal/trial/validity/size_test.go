@@ -19,8 +19,8 @@ func TestBacklogAtTheCapNamesTheCap(t *testing.T) {
 	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 96e6, PeakBacklogBytes: 80e6, WindowNs: 3e9}}
 	tr.Sizes.MaxDeliveries = workload.DefaultMaxDeliveries
 	tr.judgeSize(r, tr.Sizing(nil), workload.DefaultMaxDeliveries)
-	if len(tr.Findings.Reasons().Texts()) != 1 || !strings.HasSuffix(tr.Findings.Reasons().Texts()[0], "after 3000000 deliveries: raise --max-deliveries") {
-		t.Errorf("reasons %q, want one that names the cap", tr.Findings.Reasons().Texts())
+	if len(tr.verdict.Findings.Reasons().Texts()) != 1 || !strings.HasSuffix(tr.verdict.Findings.Reasons().Texts()[0], "after 3000000 deliveries: raise --max-deliveries") {
+		t.Errorf("reasons %q, want one that names the cap", tr.verdict.Findings.Reasons().Texts())
 	}
 }
 
@@ -35,7 +35,7 @@ func TestClimbDuringTheMeasurement(t *testing.T) {
 		}
 		x := &judgement{Plan: resolved(t, workload.Case{Batch: 64})}
 		x.judgeFlow(flow, 10*time.Second)
-		if got := strings.Join(x.Findings.Warnings().Texts(), ""); !strings.Contains(got, want) || want == "" && got != "" {
+		if got := strings.Join(x.verdict.Findings.Warnings().Texts(), ""); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%v: warning %q, want %q", rates, got, want)
 		}
 	}
@@ -46,10 +46,10 @@ func TestUndersizedRunDoesNotBlameTheServer(t *testing.T) {
 	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 2e6, PeakBacklogBytes: 2e6, WindowNs: 1e7}}
 	tr.Sizes.Total = 2000
 	tr.judgeSize(r, tr.Sizing(nil), 2000)
-	if hint := tr.Findings.First(finding.CodeUndersized).Hint; !strings.Contains(hint, "--total 270000 ") {
+	if hint := tr.verdict.Findings.First(finding.CodeUndersized).Hint; !strings.Contains(hint, "--total 270000 ") {
 		t.Errorf("hint %q, want a total of four windows", hint)
 	}
-	if r.SetFindings(tr.Findings); r.HasFault() || !r.Has(finding.CodeUndersized) {
+	if r.SetFindings(tr.verdict.Findings); r.HasFault() || !r.Has(finding.CodeUndersized) {
 		t.Errorf("reasons %q, want only that the run is undersized", r.Reasons)
 	}
 }
@@ -60,7 +60,7 @@ func TestAllowedUndersizedRunIsOnlyAWarning(t *testing.T) {
 	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 33e6, PeakBacklogBytes: 12e6, WindowNs: 14e7}}
 	j.Sizes.Total, j.Sizes.AllowUndersized = 8192, true
 	j.judgeSize(r, j.Sizing(nil), 8192)
-	if r.SetFindings(j.Findings); len(r.Reasons) > 0 || len(r.Warnings) != 1 {
+	if r.SetFindings(j.verdict.Findings); len(r.Reasons) > 0 || len(r.Warnings) != 1 {
 		t.Errorf("reasons %q and warnings %q, want only the warning that it is undersized", r.Reasons, r.Warnings)
 	}
 }
@@ -75,7 +75,7 @@ func TestUndersizedRunNamesTheLoadsForFewMessages(t *testing.T) {
 		j := &judgement{Plan: resolved(t, workload.Case{Batch: 64, Payload: 1024, Acks: acks})}
 		j.Sizes.Total = 1000
 		j.judgeSize(&runrecord.Record{Rates: runrecord.Rates{RunBytes: 1e6, WindowNs: 1e7}}, j.Sizing(nil), 1000)
-		if diff := cmp.Diff(want, loads.FindAllString(j.Findings.First(finding.CodeUndersized).Hint, -1)); diff != "" {
+		if diff := cmp.Diff(want, loads.FindAllString(j.verdict.Findings.First(finding.CodeUndersized).Hint, -1)); diff != "" {
 			t.Errorf("acks %s (-want +got):\n%s", acks, diff)
 		}
 	}

@@ -41,8 +41,8 @@ func TestARunWithoutADeclaredStageIsInvalid(t *testing.T) {
 	}}}
 	judgeStages := func(*runrecord.Record) { tr.judgeStages() }
 	r := tr.apply(t, judgeStages)
-	if want := "trace-missing: none of 1 traced deliveries has \"broker ingress\": a trace is missing"; !slices.Contains(tr.Findings.Reasons().Texts(), want) || len(tr.Findings.Reasons().Texts()) != 5 {
-		t.Errorf("reasons %q, want the broker's three and both networks, as in %q", tr.Findings.Reasons().Texts(), want)
+	if want := "trace-missing: none of 1 traced deliveries has \"broker ingress\": a trace is missing"; !slices.Contains(tr.verdict.Findings.Reasons().Texts(), want) || len(tr.verdict.Findings.Reasons().Texts()) != 5 {
+		t.Errorf("reasons %q, want the broker's three and both networks, as in %q", tr.verdict.Findings.Reasons().Texts(), want)
 	}
 	if len(r.Stages) != 8 || r.Stages[3].N != 0 || r.Stages[3].MeanNs != nil || r.Traces.Reconciled || r.Traces.Whole != 0 {
 		t.Errorf("stages %+v, traces %+v, want nothing of the broker", r.Stages, r.Traces)
@@ -50,10 +50,10 @@ func TestARunWithoutADeclaredStageIsInvalid(t *testing.T) {
 
 	// If two subscriptions have the same id, the stages must be left out with a warning. Two connections to an
 	// external broker may have such subscriptions.
-	tr.Findings = nil
+	tr.verdict.Findings = nil
 	tr.Results.Subs.Receivers = append(tr.Results.Subs.Receivers, role.ReceiverResult{ReceiverResult: recv.Result(), Subscription: 1})
 	r = tr.apply(t, judgeStages)
-	if len(r.Stages) > 0 || r.Traces != nil || len(tr.Findings.Reasons().Texts()) > 0 || len(tr.Findings.Warnings().Texts()) == 0 {
-		t.Errorf("stages %+v, reasons %q, warnings %q; want a warning alone", r.Stages, tr.Findings.Reasons().Texts(), tr.Findings.Warnings().Texts())
+	if len(r.Stages) > 0 || r.Traces != nil || len(tr.verdict.Findings.Reasons().Texts()) > 0 || len(tr.verdict.Findings.Warnings().Texts()) == 0 {
+		t.Errorf("stages %+v, reasons %q, warnings %q; want a warning alone", r.Stages, tr.verdict.Findings.Reasons().Texts(), tr.verdict.Findings.Warnings().Texts())
 	}
 }

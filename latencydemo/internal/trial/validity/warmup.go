@@ -1,6 +1,7 @@
 package validity
 
 import (
+	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/latencydemo/internal/measure"
@@ -12,7 +13,7 @@ func (j *judgement) judgeWarmup(l measure.Ledger, seen *runrecord.PhaseAnomalies
 	if j.ReachedMeasuring() {
 		j.addWithPrefix(prefix, j.refusals(&l.Counts))
 	}
-	if !j.ByFinalRead {
+	if !j.has(workload.NoDeliveries) {
 		j.addWithPrefix(prefix, j.warmupFaults(l))
 	} else if j.Searches != nil {
 		j.addWithPrefix(prefix, j.storedWrongly(l, seen))

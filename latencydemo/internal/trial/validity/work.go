@@ -14,13 +14,13 @@ import (
 // replaces those that would blame the server for that. It needs the findings of all other rules.
 func (j *judgement) judgeWork(r *runrecord.Record) {
 	w := causes.WorkOf(r)
-	if w == nil || j.Case.Ramp > 0 { // a ramp is meant to find this limit
+	if w == nil || j.has(workload.PlannedOverrun) { // a ramp is meant to find this limit
 		return
 	}
 	follows, load := j.answersToOverload(r), "the load"
 	if !w.Limits() {
 		// The subscribers may work a burst off, but a sound server need not keep it for them.
-		if w, load = w.InBurst(), "the highest step"; w == nil || !j.Findings.Has(follows...) {
+		if w, load = w.InBurst(), "the highest step"; w == nil || !j.verdict.Findings.Has(follows...) {
 			return
 		}
 	}
@@ -28,11 +28,11 @@ func (j *judgement) judgeWork(r *runrecord.Record) {
 		return f.Code.Info().Cause == finding.CauseBehind && f.Code != finding.CodeCrowdBehind ||
 			f.Code == finding.CodeLongDrain || f.Code == finding.CodeAcksAhead
 	}
-	if !w.Swamped && !slices.ContainsFunc(j.Findings, fellBehind) && !j.Findings.Has(follows...) {
+	if !w.Swamped && !slices.ContainsFunc(j.verdict.Findings, fellBehind) && !j.verdict.Findings.Has(follows...) {
 		return
 	}
 	f := finding.CodeSubscribersBusy.Warning("subscribers-busy: %s", w.Evidence())
-	f.Invalidates = w.Swamped && !j.Excused(j.Plan).Lag || slices.ContainsFunc(j.Findings.Reasons(), fellBehind)
+	f.Invalidates = w.Swamped && !j.Excused(j.Plan).Lag || slices.ContainsFunc(j.verdict.Findings.Reasons(), fellBehind)
 	switch j.Case.Load {
 	case workload.LoadOpen:
 		f.Text += ", and " + load + " brings " + phrase.Thousands(w.Offered) + " msg/s"
@@ -44,14 +44,14 @@ func (j *judgement) judgeWork(r *runrecord.Record) {
 		f.Text += ", and the publishers ran ahead"
 		f.Hint = "use --load saturate, or a --rate that the subscribers can follow"
 	}
-	j.Findings = slices.DeleteFunc(j.Findings, fellBehind)
-	for i, other := range j.Findings {
+	j.verdict.Findings = slices.DeleteFunc(j.verdict.Findings, fellBehind)
+	for i, other := range j.verdict.Findings {
 		if other.IsFault() && slices.Contains(follows, other.Code) {
-			j.Findings[i].Blame, f.Invalidates = f.Blame, true
-			j.Findings[i].Text += " (our subscribers had fallen behind)"
+			j.verdict.Findings[i].Blame, f.Invalidates = f.Blame, true
+			j.verdict.Findings[i].Text += " (our subscribers had fallen behind)"
 		}
 	}
-	j.Findings = slices.Insert(j.Findings, 0, f)
+	j.verdict.Findings = slices.Insert(j.verdict.Findings, 0, f)
 }
 
 // answersToOverload returns the findings with which a sound server may answer subscribers that do not keep up. There are none unless
@@ -59,12 +59,12 @@ func (j *judgement) judgeWork(r *runrecord.Record) {
 func (j *judgement) answersToOverload(r *runrecord.Record) []finding.Code {
 	const leastPile = 16 // messages
 	piledUp := r.Rates.PeakBacklogBytes >= int64(leastPile*j.Case.MessageBytes())
-	if !piledUp || j.Case.Load == workload.LoadSaturate || j.Findings.Has(finding.CodeCrash) {
+	if !piledUp || j.Case.Load == workload.LoadSaturate || j.verdict.Findings.Has(finding.CodeCrash) {
 		return nil
 	}
 	codes := append(j.subscriberCuts(), finding.CodeRefused)
 	switch {
-	case j.Findings.Has(j.subscriberCuts()...): // which takes the messages in its buffers with it
+	case j.verdict.Findings.Has(j.subscriberCuts()...): // which takes the messages in its buffers with it
 		return append(codes, finding.CodeLost, finding.CodeUnaccounted, finding.CodeNotDelivered)
 	case r.Promise != nil && r.Promise.SlowReader == runrecord.SlowDrops:
 		return append(codes, finding.CodeLost)

@@ -24,8 +24,8 @@ func TestWhoEndsASubscriberInABurst(t *testing.T) {
 		j := &judgement{Plan: p}
 		j.Invalidate(finding.CodeSubscriberEnded, "the server has closed the connection")
 		j.judgeWork(r)
-		if j.Findings.Has(finding.CodeSubscribersBusy) != ours || j.Findings.First(finding.CodeSubscriberEnded).IsFault() == ours {
-			t.Errorf("%s: findings %+v; want our subscribers named: %t", rate, j.Findings, ours)
+		if j.verdict.Findings.Has(finding.CodeSubscribersBusy) != ours || j.verdict.Findings.First(finding.CodeSubscriberEnded).IsFault() == ours {
+			t.Errorf("%s: findings %+v; want our subscribers named: %t", rate, j.verdict.Findings, ours)
 		}
 	}
 }

@@ -26,7 +26,7 @@ func TestThreadsAdaptOnlyOnRequestAndWithoutShards(t *testing.T) {
 func TestIdleConnectionsTakeAllThreads(t *testing.T) {
 	o, token := newOptions(t)
 	s, ready := start(t, o)
-	const crowd = 40
+	const crowd = 260
 	for range crowd {
 		dial(t, s, ready, token, nil)
 	}

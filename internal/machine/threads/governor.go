@@ -35,10 +35,11 @@ const (
 // within these limits, which keep all such work short. See Size.
 const (
 	// A message goes to every subscription at once, and a collection visits the goroutines of every connection.
-	fewClients = 32
+	fewClients = 256
 	// An admin page is made in one go.
-	fewEntries = 256
-	smallHeap  = 16 << 20 // bytes
+	fewEntries = 2048
+	// A collection reads only what can hold pointers, so the payloads in queues and rings do not make it longer.
+	smallHeap = 16 << 20 // bytes
 
 	// shrunkTime keeps a server whose size wavers around a limit on all threads.
 	shrunkTime = 2 * time.Second

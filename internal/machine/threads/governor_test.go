@@ -37,7 +37,7 @@ func TestGovernor(t *testing.T) {
 	}
 	idle, lone := phase{length: 2 * time.Second}, phase{length: time.Second, onOne: 0.65, onAll: 0.9, queue: 0.3}
 	flood := func(length time.Duration) phase { return phase{length: length, onOne: 1, onAll: 4, queue: 2} }
-	crowd := func(length time.Duration) phase { return phase{length: length, size: Size{Clients: 100}} }
+	crowd := func(length time.Duration) phase { return phase{length: length, size: Size{Clients: fewClients + 1}} }
 	threshold := func(length time.Duration) phase { return phase{length: length, onOne: 0.84, onAll: 1.2, jitter: 0.1} }
 	fanout := func(length time.Duration) phase {
 		return phase{length: length, onOne: 0.72, onAll: 1.1, queue: 2, rateOnOne: 5000, rateOnAll: 3500}
@@ -65,7 +65,7 @@ func TestGovernor(t *testing.T) {
 			outcome{}},
 		{"many idle clients", []phase{crowd(time.Hour)}, outcome{true, 1}},
 		{"at once", []phase{crowd(interval)}, outcome{true, 1}},
-		{"long admin pages", []phase{{length: time.Hour, size: Size{Entries: 1000}}}, outcome{true, 1}},
+		{"long admin pages", []phase{{length: time.Hour, size: Size{Entries: fewEntries + 1}}}, outcome{true, 1}},
 		{"a large heap", []phase{{length: time.Hour, heap: 100 << 20}}, outcome{true, 1}},
 		{"a size that wavers", []phase{crowd(time.Second), lone, crowd(time.Second), lone}, outcome{true, 1}},
 		{"the clients have left", []phase{crowd(time.Minute), idle, lone}, outcome{false, 2}},

@@ -13,7 +13,7 @@ type reading struct {
 	cpus    float64 // its CPU time over elapsed
 	queue   float64 // the mean number of runnable goroutines that waited for a thread
 	rate    float64 // messages a second
-	heap    uint64  // the live bytes that the next collection will find, roughly
+	heap    uint64  // the bytes that the next collection will have to scan, at most
 	size    Size
 }
 
@@ -36,7 +36,7 @@ type totals struct {
 
 func newMeter(servers []func() Size) *meter {
 	m := &meter{servers: servers, samples: []metrics.Sample{
-		{Name: "/sched/latencies:seconds"}, {Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"},
+		{Name: "/sched/latencies:seconds"}, {Name: "/gc/scan/heap:bytes"},
 	}}
 	m.read()
 	return m
@@ -46,7 +46,7 @@ func newMeter(servers []func() Size) *meter {
 func (m *meter) read() reading {
 	before, now := m.last, totals{at: time.Now(), cpu: time.Duration(host.OwnCPUNs())}
 	metrics.Read(m.samples)
-	waits, live, withGarbage := m.samples[0].Value, m.samples[1].Value, m.samples[2].Value
+	waits, scannable := m.samples[0].Value, m.samples[1].Value
 	now.addWaits(waits.Float64Histogram())
 	size := m.size()
 	now.messages = size.Messages
@@ -54,9 +54,7 @@ func (m *meter) read() reading {
 
 	r := now.since(before)
 	r.size = size
-	// The live heap is that of the last collection, which says little if GOGC makes them rare. By default, the heap doubles between two.
-	const mostGrowth = 4
-	r.heap = max(live.Uint64(), withGarbage.Uint64()/mostGrowth)
+	r.heap = scannable.Uint64()
 	return r
 }
 

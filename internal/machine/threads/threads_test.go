@@ -57,13 +57,32 @@ func TestReadingOfWaits(t *testing.T) {
 func TestReadingOfSize(t *testing.T) {
 	defer handshakes.Store(0)
 	NoteHandshake()
-	held := make([]byte, 2*smallHeap)
-	runtime.GC()
 	r := newMeter([]func() Size{func() Size { return Size{Clients: 3, Entries: 5} }}).read()
-	if diff := cmp.Diff(Size{Clients: 3, Entries: 6}, r.size); diff != "" || r.heap < uint64(len(held)) {
-		t.Errorf("a heap of %d bytes, and the size (-want +got):\n%s", r.heap, diff)
+	if diff := cmp.Diff(Size{Clients: 3, Entries: 6}, r.size); diff != "" {
+		t.Errorf("size (-want +got):\n%s", diff)
 	}
-	runtime.KeepAlive(held)
+}
+
+func TestOnlyPointersMakeAHeapLarge(t *testing.T) {
+	const pointerBytes = 8
+	type holdings struct {
+		payloads []byte
+		pointers []*int
+	}
+	for name, tt := range map[string]struct {
+		payloadBytes, pointers int
+		large                  bool
+	}{
+		"payloads": {payloadBytes: 2 * smallHeap},
+		"pointers": {pointers: 2 * smallHeap / pointerBytes, large: true},
+	} {
+		held := holdings{make([]byte, tt.payloadBytes), make([]*int, tt.pointers)}
+		runtime.GC()
+		if diff := cmp.Diff(tt.large, newMeter(nil).read().isLarge()); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+		runtime.KeepAlive(held)
+	}
 	runtime.GC() // for the next test
 }
 
@@ -93,7 +112,7 @@ func TestThreadsFollowTheSize(t *testing.T) {
 		}
 		return runtime.GOMAXPROCS(0)
 	}
-	if diff := cmp.Diff([]int{all, 1}, []int{with(100, all), with(2, 1)}); diff != "" {
+	if diff := cmp.Diff([]int{all, 1}, []int{with(fewClients+1, all), with(2, 1)}); diff != "" {
 		t.Errorf("threads with many clients, and after them (-want +got):\n%s", diff)
 	}
 }

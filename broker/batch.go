@@ -10,7 +10,7 @@ import (
 	"felix/internal/felix/wire"
 )
 
-// A batch holds the messages of one publish in a pooled, reference-counted buffer, so that all
+// A batch holds the messages of one publish, or of several that were joined, in a pooled, reference-counted buffer, so that all
 // subscribers can share a single copy. The publish frame is read into the buffer, and the event
 // frames for subscribers are written from it. The messages are immutable after seal and can be read
 // without a lock.
@@ -36,6 +36,7 @@ type batch struct {
 	tailStart   int    // the index of tail in buf
 	count       int    // number of payloads
 	payloadSize int    // total payload bytes, excluding the length prefixes
+	publishes   int    // more than 1 if the batch is joined; see request_join.go
 
 	// Set by seal.
 	frame      []byte // complete event frame (header, optional offset, tail); a slice of buf
@@ -44,8 +45,7 @@ type batch struct {
 
 	ingress inFlightPublish // a value, to avoid an allocation per publish
 
-	traced bool   // whether Config.Trace sampled this batch
-	trace  uint64 // id assigned by Config.Trace
+	traces []uint64 // the ids of its publishes that Config.Trace follows
 }
 
 // inFlightPublish is the state of a publish from its admission until it has been offered to all
@@ -61,6 +61,7 @@ type inFlightPublish struct {
 	// It then waits in the publish queue of its stream, called a lane.
 	cost  int64             // what executing the batch takes of its tenant's turn; see bytesPerTurn
 	slot  slotState         // whether the batch holds a slot in the publish queue
+	slots int               // how many it holds
 	link  chain.Link[batch] // entry in the lane
 	waits *admissionWait    // set if the publisher had to wait for a slot
 
@@ -137,13 +138,6 @@ func (b *batch) itemsFrom(n int) (items []byte, count int) {
 	return items, b.count - n
 }
 
-// firstPayload returns the first payload. The batch must not be empty.
-func (b *batch) firstPayload() []byte {
-	items := b.tail[countBytes:]
-	length := binary.BigEndian.Uint32(items)
-	return items[lengthBytes : lengthBytes+length]
-}
-
 // nextOffset returns the offset of the next batch's first payload.
 func (b *batch) nextOffset() uint64 { return b.baseOffset + uint64(b.count) }
 
@@ -175,7 +169,7 @@ func (p *batchPool) get(n int) *batch {
 	if b == nil {
 		b = &batch{pool: p, buf: make([]byte, size)}
 	}
-	b.traced = false
+	b.publishes, b.traces = 1, b.traces[:0]
 	b.refs.Store(1)
 	return b
 }

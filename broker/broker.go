@@ -32,11 +32,12 @@ type Broker struct {
 	streamList []*stream    // all streams, indexed by id
 	tenants    []*tenantUse // tenants that have a stream
 
-	ingress  *ingress // queues publishes and fans them out to the subscriptions
-	shards   []*shard // fan-out threads (Config.CoreShards); immutable after the first Serve
-	cache    *cache.Store
-	turns    turnTable // the streams of clients that reconnect
-	warnings warnings  // rate-limited log of client errors
+	joinLimits wire.JoinLimits
+	ingress    *ingress // queues publishes and fans them out to the subscriptions
+	shards     []*shard // fan-out threads (Config.CoreShards); immutable after the first Serve
+	cache      *cache.Store
+	turns      turnTable // the streams of clients that reconnect
+	warnings   warnings  // rate-limited log of client errors
 
 	connLimits *connLimits              // decides which connections may stay open
 	verifier   atomic.Pointer[Verifier] // for new connections
@@ -100,6 +101,7 @@ func New(cfg Config) (*Broker, error) {
 		liveSubs:   make(map[*subscription]struct{}),
 		liveSubIDs: make(map[uint64]int),
 	}
+	b.joinLimits = cfg.joinLimits()
 	b.ingress = newIngress(&b.cfg)
 	b.connLimits = newConnLimits(&b.cfg)
 	maxVerifications := max(1, runtime.GOMAXPROCS(0)/2)

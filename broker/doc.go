@@ -13,6 +13,7 @@
 //
 //	request.go              read the header of a frame
 //	request_publish.go      read its body into a pooled buffer
+//	request_join.go         join it with the like publishes of the same read
 //	ingress_admit.go        3: limit the bytes per connection and per tenant
 //	ingress_schedule.go     4: queue the publish in its lane (one queue per stream), then take it to the fan-out
 //	stream.go               set the offset, keep for replay, offer to every subscription

@@ -47,6 +47,7 @@ type clientStream struct {
 	grant   *Grant // what the client's token allows; nil before authentication
 	offsets bool   // the client wants event frames with base offsets
 	notices bool   // the client takes more than plain version 1
+	joined  bool   // the latest wire.PublishJoined was on
 	series  wire.Series
 
 	receipt     wire.PublishReceipt // counts the publishes without acks
@@ -221,6 +222,9 @@ func (s *clientStream) executeMessage(h wire.Header) error {
 		return s.publishJSON(m.Scope, [][]byte{m.Payload}, m.RequestID, m.Ack)
 	case wire.PublishMany:
 		return s.publishJSON(m.Scope, m.Payloads, m.RequestID, m.Ack)
+	case wire.PublishJoined:
+		s.joined = m.On
+		return nil
 	}
 	if s.send != nil { // all other requests need a reply
 		switch m := m.(type) {
@@ -328,7 +332,11 @@ func (s *clientStream) authenticate() error {
 		s.replies.add(wire.OK{})
 		return nil
 	}
-	s.replies.add(wire.AuthOK{ServerFlags: wire.KnownFlags})
+	accepted := wire.AuthOK{ServerFlags: wire.KnownFlags}
+	if auth.Joins {
+		accepted.Join = s.conn.broker.joinLimits
+	}
+	s.replies.add(accepted)
 	s.offsets = auth.ClientFlags.Has(wire.FlagEventOffsets)
 	return nil
 }

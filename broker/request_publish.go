@@ -34,7 +34,8 @@ func (s *clientStream) publishBinary(h wire.Header) error {
 		b.release()
 		return s.refuseInvalid(ack, err)
 	}
-	s.countRead(ack, head.Count)
+	publishes := s.publishesIn(head.Count)
+	s.countRead(ack, publishes, head.Count)
 
 	st, err := s.targetStream(&head)
 	if err != nil {
@@ -47,6 +48,11 @@ func (s *clientStream) publishBinary(h wire.Header) error {
 		return nil
 	}
 	b.setTail(len(body), len(head.Tail), head.Count, head.PayloadBytes)
+	b.publishes = publishes
+	s.conn.broker.traceRead(b, b.tail, publishes)
+	if !head.Acked {
+		b = s.joinBuffered(b)
+	}
 	return s.publish(st, b, ack)
 }
 
@@ -62,7 +68,7 @@ func (s *clientStream) publishJSON(scope wire.Scope, payloads [][]byte, id *uint
 		}
 		ack = ackRequest{form: jsonAck, id: *id}
 	}
-	s.countRead(ack, len(payloads))
+	s.countRead(ack, 1, len(payloads))
 	payloadBytes := 0
 	for _, p := range payloads {
 		payloadBytes += len(p)
@@ -84,13 +90,14 @@ func (s *clientStream) publishJSON(scope wire.Scope, payloads [][]byte, id *uint
 		in.countUnsubmitted(len(payloads), payloadBytes)
 		return s.refuseInvalid(ack, err)
 	}
+	s.conn.broker.traceRead(b, b.tail, 1)
 	return s.publish(st, b, ack)
 }
 
-// countRead adds a publish to the receipt, unless it gets an ack.
-func (s *clientStream) countRead(ack ackRequest, messages int) {
+// countRead adds the publishes of a frame to the receipt, unless they get an ack.
+func (s *clientStream) countRead(ack ackRequest, publishes, messages int) {
 	if ack.form == noAck {
-		s.receipt.Batches++
+		s.receipt.Batches += uint64(publishes)
 		s.receipt.Messages += uint64(messages)
 	}
 }
@@ -188,7 +195,6 @@ func (s *clientStream) publish(st *stream, b *batch, ack ackRequest) error {
 		s.replies.answerPublish(ack, "")
 		return nil
 	}
-	s.conn.broker.traceRead(b)
 
 	wantsAck := ack.form != noAck
 	ackIsDeferred := wantsAck && s.replies.ackOnCommit

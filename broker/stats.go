@@ -7,6 +7,7 @@ import (
 
 	"felix/client/endpoint"
 	"felix/internal/felix/transport"
+	"felix/internal/felix/wire"
 )
 
 // Stats is a snapshot of a broker's statistics. The snapshot is not atomic, so its parts may be
@@ -414,23 +415,28 @@ const (
 // noSubscription is the subscription id in the events of the stages before StageWrite.
 const noSubscription = 0
 
-// traceRead asks Config.Trace whether to trace a batch that was just read. The batch must not be
-// empty.
-func (b *Broker) traceRead(incoming *batch) {
+// traceRead asks Config.Trace which publishes of a frame to trace, and notes them in the batch that takes them. The frame was just
+// read, and tail has its payloads: those of one publish, or one for each.
+func (b *Broker) traceRead(into *batch, tail []byte, publishes int) {
 	t := b.cfg.Trace
 	if t == nil {
 		return
 	}
-	incoming.trace, incoming.traced = t.Sample(incoming.firstPayload())
-	if incoming.traced {
-		t.Event(incoming.trace, StageRead, noSubscription, time.Now())
+	for payload := range wire.TailPayloads(tail) {
+		if id, traced := t.Sample(payload); traced {
+			into.traces = append(into.traces, id)
+			t.Event(id, StageRead, noSubscription, time.Now())
+		}
+		if publishes == 1 {
+			return
+		}
 	}
 }
 
-// traceFanout reports StageFanout if the batch is traced.
+// traceFanout reports StageFanout for the traced publishes of a batch.
 func (b *Broker) traceFanout(published *batch) {
-	if published.traced {
-		b.cfg.Trace.Event(published.trace, StageFanout, noSubscription, time.Now())
+	for _, id := range published.traces {
+		b.cfg.Trace.Event(id, StageFanout, noSubscription, time.Now())
 	}
 }
 
@@ -441,7 +447,7 @@ func (s *subscription) groupTraced() bool {
 		return false
 	}
 	for _, e := range s.group.entries {
-		if e.traced {
+		if len(e.traces) > 0 {
 			return true
 		}
 	}
@@ -453,9 +459,12 @@ func (s *subscription) groupTraced() bool {
 func (s *subscription) traceWrite(began, returned time.Time) {
 	t := s.conn.broker.cfg.Trace
 	for _, e := range s.group.entries {
-		if e.traced && e.skip == 0 {
-			t.Event(e.trace, StageWrite, s.id, began)
-			t.Event(e.trace, StageWritten, s.id, returned)
+		if e.skip > 0 {
+			continue
+		}
+		for _, id := range e.traces {
+			t.Event(id, StageWrite, s.id, began)
+			t.Event(id, StageWritten, s.id, returned)
 		}
 	}
 }

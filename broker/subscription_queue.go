@@ -18,7 +18,7 @@ import (
 // to the memory budget that all subscriptions share; see subscription.offer.
 type queue struct {
 	// Immutable.
-	capacity int   // maximum number of batches in items
+	capacity int   // maximum number of publishes in items
 	maxBytes int64 // maximum total frame size of items
 	policy   Policy
 
@@ -27,6 +27,7 @@ type queue struct {
 	untaken uint64             // messages that the subscription's cursor has yet to take, from the ring or from items
 	items   fifo.Queue[*batch] // batches published since the subscription began
 	bytes   int64              // total frame size of items
+	places  int                // publishes in items, which a joined batch has several of
 	msgs    uint64             // messages in replay, untaken, items and blocked, each once
 
 	// blocked is the batch that is waiting for room under PolicyBlock, or nil. There is at most
@@ -42,18 +43,16 @@ type queue struct {
 	admitted   uint64        // messages that entered replay, untaken or items
 	dropped    uint64        // messages that the policy dropped
 	blockedFor time.Duration // total of the waits that have ended
-	highItems  int           // high-water mark of items.Len()
+	highItems  int           // high-water mark of places
 	highBytes  int64         // high-water mark of bytes
 }
 
-// hasRoom reports whether the queue's limits admit a frame of size bytes. A frame larger than
-// maxBytes fits when the queue is empty.
-func (q *queue) hasRoom(size int64) bool {
-	if q.items.Len() >= q.capacity {
-		return false
-	}
-	return q.bytes == 0 || q.bytes+size <= q.maxBytes
+// hasRoom reports whether the queue's limits admit b. Any batch fits when the queue is empty.
+func (q *queue) hasRoom(b *batch) bool {
+	return q.bytes == 0 || q.hasPlaces(b) && q.bytes+b.frameBytes() <= q.maxBytes
 }
+
+func (q *queue) hasPlaces(b *batch) bool { return q.places+b.publishes <= q.capacity }
 
 // empty reports whether no message waits here, not even in a blocked batch.
 func (q *queue) empty() bool {
@@ -71,7 +70,8 @@ func (q *queue) push(b *batch) {
 func (q *queue) keep(b *batch) {
 	q.items.Push(b)
 	q.bytes += b.frameBytes()
-	q.highItems = max(q.highItems, q.items.Len())
+	q.places += b.publishes
+	q.highItems = max(q.highItems, q.places)
 	q.highBytes = max(q.highBytes, q.bytes)
 }
 
@@ -100,6 +100,7 @@ func (q *queue) removed(b *batch) *batch {
 // unkept is removed for a batch whose messages stay untaken.
 func (q *queue) unkept(b *batch) *batch {
 	q.bytes -= b.frameBytes()
+	q.places -= b.publishes
 	return b
 }
 
@@ -258,7 +259,7 @@ func (s *subscription) applyPolicy(b *batch, w *waiter) bool {
 
 // tryPush adds the batch to the queue, if both the queue and the total budget have room for it.
 func (s *subscription) tryPush(b *batch) bool {
-	if !s.queue.hasRoom(b.frameBytes()) {
+	if !s.queue.hasRoom(b) {
 		return false
 	}
 	if !s.tryHold(b) {
@@ -282,7 +283,7 @@ func (s *subscription) replaceOldest(b *batch) bool {
 		if q.items.Len() == 0 {
 			return false
 		}
-		if freesNothing := (*q.items.Front()).shared(); freesNothing && q.hasRoom(b.frameBytes()) {
+		if freesNothing := (*q.items.Front()).shared(); freesNothing && q.hasRoom(b) {
 			return false
 		}
 		s.countDrop(*q.items.Front(), b) // before pop, because countDrop checks whether the queue has room
@@ -299,10 +300,10 @@ func (s *subscription) countDrop(dropped, newBatch *batch) {
 	s.queue.dropped += n
 	cause := dropQueueBytes
 	switch {
-	case s.queue.hasRoom(newBatch.frameBytes()):
+	case s.queue.hasRoom(newBatch):
 		cause = dropTotalBytes
 		s.stream.tenant.budgetDrops.Add(n)
-	case s.queue.items.Len() >= s.queue.capacity:
+	case !s.queue.hasPlaces(newBatch):
 		cause = dropQueueCapacity
 	}
 	s.reportDrop(cause, queued{batch: dropped})
@@ -312,7 +313,7 @@ func (s *subscription) countDrop(dropped, newBatch *batch) {
 func (s *subscription) admitBlocked() {
 	q := &s.queue
 	b := q.blocked
-	if b == nil || !q.hasRoom(b.frameBytes()) {
+	if b == nil || !q.hasRoom(b) {
 		return
 	}
 	if !s.hold(b, func(size int64) bool { return s.memory.takeOrWait(s, size) }) {

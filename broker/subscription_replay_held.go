@@ -59,15 +59,15 @@ func (s *subscription) lockAndFollowRing() {
 // If the client sheds, its queue has the oldest messages already, and the newest are those that its policy may want.
 func (s *subscription) holdNew(b *batch) (overflows bool) {
 	c, q := s.cursor, &s.queue
-	overflows = !q.hasRoom(b.frameBytes())
-	for (s.sheds || q.policy == PolicyDropOld) && !q.hasRoom(b.frameBytes()) {
+	overflows = !q.hasRoom(b)
+	for (s.sheds || q.policy == PolicyDropOld) && !q.hasRoom(b) {
 		s.letGo(q.unkept(q.items.Pop()))
 	}
 	for len(c.old) > 0 && !s.memory.fitsAfterFreeing(s.costOf(b), 0) {
 		s.leaveOneToRing()
 	}
 	for hopeful := true; !s.ended && c.next <= b.baseOffset; hopeful = s.claimRoom(b) {
-		if q.hasRoom(b.frameBytes()) && s.hold(b, s.takeForCursor) {
+		if q.hasRoom(b) && s.hold(b, s.takeForCursor) {
 			q.keep(b)
 			break
 		}

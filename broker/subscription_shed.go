@@ -53,7 +53,7 @@ func (s *subscription) lags(now time.Duration) bool {
 // claimRoom makes subscriptions shed if only the total budget keeps b out of the queue, and reports whether there is room now.
 // The caller must hold s.mu, which claimRoom releases meanwhile.
 func (s *subscription) claimRoom(b *batch) bool {
-	return s.queue.hasRoom(b.frameBytes()) && s.claimMemory(b)
+	return s.queue.hasRoom(b) && s.claimMemory(b)
 }
 
 // claimMemory is claimRoom for a batch to which the limits of the queue do not apply.

@@ -5,12 +5,9 @@
 package client
 
 import (
-	"crypto/tls"
 	"slices"
 	"testing"
 	"time"
-
-	"golang.org/x/sync/semaphore"
 
 	"felix/internal/felix/wire"
 )
@@ -18,14 +15,7 @@ import (
 // The only allocation of a publish is its share of a group of eight Acks, which the caller may
 // keep.
 func TestPublishDoesNotAllocate(t *testing.T) {
-	cfg, err := Config{Addr: brokerAddr, TLS: new(tls.Config), Tenant: "t1", Token: "secret"}.resolve()
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := &worker{queue: make(chan *Ack, 1), ended: make(chan struct{}), flags: wire.FlagPublish | wire.FlagAcked}
-	p := &Publisher{cfg: cfg, workers: []*worker{w}}
-	p.admission.budget = semaphore.NewWeighted(cfg.PublishInflightBytes)
-	w.publisher = p
+	p, w := unconnected(t, 1, wire.JoinLimits{})
 	payloads := make([][]byte, 64)
 	for i := range payloads {
 		payloads[i] = make([]byte, 4096)
@@ -47,10 +37,10 @@ func TestPublishDoesNotAllocate(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			<-w.queue
-			putBuffer(a.frame)
-			p.admission.release(a.budgetBytes)
-			a.resolve(nil, time.Now())
+			w.group = w.queue.take(w.group)
+			putBuffer(a.frame.buf)
+			p.admission.release(a.frame.budgetBytes)
+			a.frame.resolve(nil, time.Now())
 			if err := a.Wait(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -58,12 +48,12 @@ func TestPublishDoesNotAllocate(t *testing.T) {
 		// AllocsPerRun counts whole allocations, so each run publishes eight times and allocates
 		// one group.
 		allocs := testing.AllocsPerRun(200, func() {
-			for range slabAcks {
+			for range slabFrames {
 				step()
 			}
 		})
 		if allocs > 1 {
-			t.Errorf("%s, %s: %.0f allocations for %d batches, want 1", tt.name, tt.mode, allocs, slabAcks)
+			t.Errorf("%s, %s: %.0f allocations for %d batches, want 1", tt.name, tt.mode, allocs, slabFrames)
 		}
 	}
 }

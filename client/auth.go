@@ -25,6 +25,7 @@ type authStream struct {
 	in     *frameReader
 	series wire.Series
 	flags  wire.Flags // the binary frame types that the broker supports
+	join   wire.JoinLimits
 }
 
 // authTimeout is the maximum time for opening and authenticating one stream, which normally takes one
@@ -74,7 +75,7 @@ func (c *Client) token(ctx context.Context) (string, error) {
 	return token, nil
 }
 
-// authenticate sends the token on a new stream, and sets s.flags from the answer.
+// authenticate sends the token on a new stream, and sets s.flags and s.join from the answer.
 func (c *Client) authenticate(ctx context.Context, s *authStream, token string) error {
 	answer, err := s.ask(ctx, wire.Auth{
 		TenantID:    c.cfg.Tenant,
@@ -82,13 +83,15 @@ func (c *Client) authenticate(ctx context.Context, s *authStream, token string) 
 		Series:      s.series,
 		ClientFlags: new(wire.KnownFlags),
 		Notices:     true,
+		Joins:       true,
 	})
 	if err != nil {
 		return fmt.Errorf("auth: %w", err)
 	}
 	switch m := answer.(type) {
 	case wire.AuthOK:
-		s.flags = m.ServerFlags
+		s.flags, s.join = m.ServerFlags, m.Join
+		s.join.Bytes = min(s.join.Bytes, uint64(c.cfg.MaxFrameBytes))
 	case wire.OK: // an older broker, which ignores ClientFlags
 		s.flags = wire.OriginalV1Flags
 	case wire.Error:

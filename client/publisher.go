@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"felix/internal/felix/transport"
+	"felix/internal/felix/wire"
 )
 
 var errPublisherClosed = fmt.Errorf("publisher: %w", net.ErrClosed)
@@ -60,6 +61,9 @@ type Publisher struct {
 // The Ack resolves when the broker's ack arrives. With AckNone it resolves when the batch has
 // been written to QUIC; see Flush and Close for what that guarantees.
 //
+// Batches of one message that wait for the same logical stream can share a frame, and then share their
+// outcome. No batch is held back for that.
+//
 // If Publish returns an error, nothing is sent. The error is ctx's error, net.ErrClosed after Close, a
 // *WorkerError if the worker has ended, or ErrTooLong if the batch exceeds the maximum frame size.
 //
@@ -69,7 +73,7 @@ type Publisher struct {
 func (p *Publisher) Publish(
 	ctx context.Context, scope Scope, payloads [][]byte, ack AckMode,
 ) (*Ack, error) {
-	return p.publish(ctx, publishFrame{scope: scope, payloads: payloads, ackMode: ack}, nil)
+	return p.publish(ctx, &publishFrame{PublishBatch: wire.PublishBatch{Scope: scope, Payloads: payloads, AckMode: ack}}, nil)
 }
 
 // PublishFunc is like Publish, but the caller writes the payloads straight into the frame. This
@@ -89,81 +93,77 @@ func (p *Publisher) PublishFunc(
 	ctx context.Context, scope Scope, sizes []int, fill func(payloads [][]byte), ack AckMode,
 ) (*Ack, error) {
 	if sizes == nil {
-		sizes = []int{} // payloadSizes must not be nil, or fill would not be called
+		sizes = []int{} // PayloadSizes must not be nil, or fill would not be called
 	}
-	return p.publish(ctx, publishFrame{scope: scope, payloadSizes: sizes, ackMode: ack}, fill)
+	return p.publish(ctx, &publishFrame{PublishBatch: wire.PublishBatch{Scope: scope, PayloadSizes: sizes, AckMode: ack}}, fill)
 }
 
 // publish implements Publish and PublishFunc. fill is nil for Publish.
-func (p *Publisher) publish(ctx context.Context, f publishFrame, fill func([][]byte)) (*Ack, error) {
+func (p *Publisher) publish(ctx context.Context, f *publishFrame, fill func([][]byte)) (*Ack, error) {
 	if !p.calls.enter() {
 		return nil, errPublisherClosed
 	}
 	defer p.calls.leave()
 
-	w, err := p.pickWorker(f.scope)
+	w, err := p.pickWorker(f.Scope)
 	if err != nil {
 		return nil, err
 	}
-	f.json = w.useJSON(f.wantsAck())
-	if err := p.checkFrame(&f); err != nil {
+	f.Acked = f.AckMode != AckNone
+	f.json = w.useJSON(f.Acked)
+	if err := p.checkFrame(f); err != nil {
 		return nil, err
 	}
 	frameBytes := f.frameBytes()
-	payloadBytes := f.payloadBytes()
 
-	a := w.slab.next()
-	a.messages = uint64(f.messages())
-	a.wantsAck = f.wantsAck()
+	b := encodedBatch{scope: f.Scope, ackMode: f.AckMode, payloadBytes: f.payloadBytes()}
+	b.carries = tally{batches: 1, messages: uint64(f.messages())}
+	b.wantsAck = f.Acked
 	// A batch that is larger than the whole budget takes all of it, or it could never be admitted.
-	a.budgetBytes = min(int64(frameBytes), p.cfg.PublishInflightBytes)
-	if err := p.takeBudget(ctx, a.budgetBytes); err != nil {
+	b.budgetBytes = min(int64(frameBytes), p.cfg.PublishInflightBytes)
+	if err := p.takeBudget(ctx, b.budgetBytes); err != nil {
 		return nil, err
 	}
 	queued := false
 	defer func() { // deferred, because fill can panic
 		if !queued {
-			p.releaseUnqueued(a)
+			putBuffer(b.buf)
+			p.admission.release(b.budgetBytes)
 		}
 	}()
 
-	if a.wantsAck {
-		a.requestID = w.lastID.Add(1)
+	if b.wantsAck {
+		f.RequestID = w.lastID.Add(1)
+		b.requestID = f.RequestID
 	}
-	a.frame = getBuffer(frameBytes)
-	f.encode(a.frame, a.requestID, fill)
-	if p.cfg.Trace != nil && len(f.payloads) > 0 {
-		a.traceID, a.traced = p.cfg.Trace.Sample(f.payloads[0])
+	b.buf = getBuffer(frameBytes)
+	f.encode(b.buf, fill)
+	if !f.json {
+		b.tailAt = frameBytes - wire.TailLenOfSum(f.messages(), b.payloadBytes)
+	}
+	if p.cfg.Trace != nil && len(f.Payloads) > 0 {
+		if id, traced := p.cfg.Trace.Sample(f.Payloads[0]); traced {
+			b.traces = []uint64{id}
+		}
 	}
 
-	if err := w.enqueue(ctx, a); err != nil {
-		return nil, err
-	}
-	queued = true
-	w.accepted.add(a)
-	w.payloadBytes.Add(uint64(payloadBytes))
-	return a, nil
+	a, err := w.enqueue(ctx, &b)
+	queued = err == nil
+	return a, err
 }
 
 // checkFrame returns an error if f must not be sent.
 func (p *Publisher) checkFrame(f *publishFrame) error {
 	// The broker refuses a batch for another tenant. Unless the batch is binary and wants an ack, the
 	// broker also ends the whole QUIC stream, so such a batch is stopped here.
-	refusalEndsStream := f.json || !f.wantsAck()
-	if refusalEndsStream && f.scope.Tenant != p.cfg.Tenant {
-		return fmt.Errorf("publish %s: the client belongs to tenant %s", f.scope, p.cfg.Tenant)
+	refusalEndsStream := f.json || !f.Acked
+	if refusalEndsStream && f.Scope.Tenant != p.cfg.Tenant {
+		return fmt.Errorf("publish %s: the client belongs to tenant %s", f.Scope, p.cfg.Tenant)
 	}
 	if err := f.check(p.cfg.MaxFrameBytes); err != nil {
-		return fmt.Errorf("publish %s: %w", f.scope, err)
+		return fmt.Errorf("publish %s: %w", f.Scope, err)
 	}
 	return nil
-}
-
-// releaseUnqueued frees the buffer and the budget of a batch that never reached a worker.
-func (p *Publisher) releaseUnqueued(a *Ack) {
-	putBuffer(a.frame)
-	a.frame = nil // a shares its allocation with other Acks, which must not keep the buffer alive
-	p.admission.release(a.budgetBytes)
 }
 
 // takeBudget takes n bytes from the budget. It blocks until they are free or ctx is done.
@@ -192,8 +192,8 @@ func (p *Publisher) Flush(ctx context.Context) error {
 	var errs []error
 	markers := make([]*Ack, 0, len(p.workers)) // each resolves when all batches before it are done
 	for _, w := range p.workers {
-		marker := newFlushMarker()
-		if err := w.enqueue(ctx, marker); err != nil {
+		marker, err := w.enqueue(ctx, &encodedBatch{frameContent: frameContent{flushMarker: true}})
+		if err != nil {
 			errs = append(errs, err)
 			continue
 		}
@@ -210,14 +210,14 @@ func (p *Publisher) Flush(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// countRefused counts the messages of a batch that the broker refused.
-func (p *Publisher) countRefused(a *Ack, message string) {
-	p.countReason(p.refused, message, a.messages)
+// countRefused counts the messages of a frame that the broker refused.
+func (p *Publisher) countRefused(f *outFrame, message string) {
+	p.countReason(p.refused, message, f.carries.messages)
 }
 
-// countFailed counts the messages of a batch that failed because its worker ended.
-func (p *Publisher) countFailed(a *Ack, err *WorkerError) {
-	p.countReason(p.failed, string(err.Cause), a.messages)
+// countFailed counts the messages of a frame that failed because its worker ended.
+func (p *Publisher) countFailed(f *outFrame, err *WorkerError) {
+	p.countReason(p.failed, string(err.Cause), f.carries.messages)
 }
 
 // maxReasons bounds the size of the refused and failed maps. The broker's error messages are used as

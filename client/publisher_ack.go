@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -21,27 +20,33 @@ import (
 //   - the batch was published with AckNone and has been written to QUIC;
 //   - the worker that sends the batch fails.
 //
-// The caller may keep an Ack indefinitely. A retained Ack keeps about 1 KiB alive (see ackSlab), but no
+// The caller may keep an Ack indefinitely. A retained Ack keeps about 2 KiB alive (see frameSlab), but no
 // payload.
 type Ack struct {
-	mu         sync.Mutex
-	resolved   bool
-	waiters    int32 // calls of Done, less the calls of Wait that have given up
-	resolvedAt time.Time
-	err        error
-	done       chan struct{} // created by the first call of Done; most acks never need it
+	frame   *outFrame // that carries the batch; nil in the zero Ack, which never resolves
+	waiters int32     // calls of Done, less the calls of Wait that have given up; guarded by outcome.mu
+}
 
-	batchState // used only by the worker that sends the batch
+// neverResolved is the outcome of every zero Ack.
+var neverResolved outcome
+
+// lock locks and returns the outcome of the batch.
+func (a *Ack) lock() *outcome {
+	o := &neverResolved
+	if a.frame != nil {
+		o = &a.frame.outcome
+	}
+	o.mu.Lock()
+	return o
 }
 
 // Wait blocks until the Ack resolves and returns Err. If ctx is done first, Wait returns ctx's
 // error.
 func (a *Ack) Wait(ctx context.Context) error {
 	// Check first, because Done would allocate a channel.
-	a.mu.Lock()
-	resolved := a.resolved
-	err := a.err
-	a.mu.Unlock()
+	o := a.lock()
+	resolved, err := o.resolved, o.err
+	o.mu.Unlock()
 	if resolved {
 		return err
 	}
@@ -49,9 +54,11 @@ func (a *Ack) Wait(ctx context.Context) error {
 	case <-a.Done():
 		return a.Err()
 	case <-ctx.Done():
-		a.mu.Lock()
-		a.waiters--
-		a.mu.Unlock()
+		o := a.lock()
+		defer o.mu.Unlock()
+		if a.waiters--; a.waiters == 0 {
+			o.awaited--
+		}
 		return ctx.Err()
 	}
 }
@@ -59,83 +66,42 @@ func (a *Ack) Wait(ctx context.Context) error {
 // Done returns a channel that is closed when the Ack resolves. The first call allocates the
 // channel.
 func (a *Ack) Done() <-chan struct{} {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.waiters++
-	if a.done == nil {
-		a.done = make(chan struct{})
-		if a.resolved {
-			close(a.done)
+	o := a.lock()
+	defer o.mu.Unlock()
+	if a.waiters++; a.waiters == 1 {
+		o.awaited++
+	}
+	if o.done == nil {
+		o.done = make(chan struct{})
+		if o.resolved {
+			close(o.done)
 		}
 	}
-	return a.done
+	return o.done
 }
 
 // Err returns nil for success and while the Ack is unresolved. If the broker refused the batch, it
 // returns a *PublishError. If the worker ended first, it returns a *WorkerError. ErrUncommitted is neither:
 // the batch still arrives.
 func (a *Ack) Err() error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.err
+	o := a.lock()
+	defer o.mu.Unlock()
+	return o.err
 }
 
 // At returns the time at which the Ack resolved, or the zero time if it is unresolved.
 func (a *Ack) At() time.Time {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.resolvedAt
-}
-
-// awaited reports whether anybody is waiting for the outcome.
-func (a *Ack) awaited() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.waiters > 0
-}
-
-// resolve sets the outcome and wakes the waiters. Only the first call has an effect.
-func (a *Ack) resolve(err error, at time.Time) {
-	a.mu.Lock()
-	if a.resolved {
-		a.mu.Unlock()
-		return
-	}
-	a.resolved = true
-	a.resolvedAt = at
-	a.err = err
-	done := a.done
-	a.mu.Unlock()
-	if done != nil {
-		close(done)
-	}
-}
-
-// ackSlab allocates Acks in blocks of slabAcks, to amortise what would otherwise be the only allocation
-// in Publish. Acks cannot be pooled, because the caller decides how long they live.
-type ackSlab struct {
-	mu     sync.Mutex
-	unused []Ack // remainder of the current block
-}
-
-const slabAcks = 8
-
-// next returns a new, zeroed Ack.
-func (s *ackSlab) next() *Ack {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.unused) == 0 {
-		s.unused = make([]Ack, slabAcks)
-	}
-	a := &s.unused[0]
-	s.unused = s.unused[1:]
-	return a
+	o := a.lock()
+	defer o.mu.Unlock()
+	return o.resolvedAt
 }
 
 // startReading makes s the worker's stream, and starts readLoop.
 func (w *worker) startReading(s *authStream) {
 	done := make(chan struct{})
 	w.stream, w.in, w.readerDone = s.stream, s.in, done
+	w.encoder = frameWriter{limits: s.join}
+	w.queue.setLimits(s.join)
 	w.in.measure(&w.ackWakeups)
 	w.publisher.loops.Go(func() {
 		defer close(done)
@@ -242,12 +208,12 @@ func (w *worker) resolveOldest(r reply) error {
 	now := time.Now()
 	switch {
 	case r.refused && strings.HasPrefix(r.refusal, wire.PrefixUncommitted):
-		w.publisher.uncommitted.Add(oldest.messages)
+		w.publisher.uncommitted.Add(oldest.carries.messages)
 		oldest.resolve(fmt.Errorf("%w: %s", ErrUncommitted, r.refusal), now)
 	case r.refused:
 		w.publisher.countRefused(oldest, r.refusal)
-		if !oldest.awaited() {
-			w.publisher.client.losses.add(loss{text: "publish refused", reason: r.refusal}, oldest.messages)
+		if unawaited := oldest.unawaitedMessages(); unawaited > 0 {
+			w.publisher.client.losses.add(loss{text: "publish refused", reason: r.refusal}, unawaited)
 		}
 		oldest.resolve(&PublishError{Message: r.refusal}, now)
 	default:

@@ -57,7 +57,7 @@ func (p *Publisher) stopCalls(ctx context.Context) {
 // stopCalls, so that nothing is sent to a closed queue.
 func (p *Publisher) drainWorkers(ctx context.Context) {
 	for _, w := range p.workers {
-		close(w.queue)
+		w.queue.close()
 	}
 	loopsEnded := make(chan struct{})
 	go func() {

@@ -13,37 +13,32 @@ import (
 // Publish supplies the payloads. PublishFunc supplies only their sizes; encode then reserves the memory
 // and lets the caller's fill function write the payloads.
 type publishFrame struct {
-	scope        wire.Scope
-	payloads     [][]byte // set by Publish, or by encode for PublishFunc
-	payloadSizes []int    // non-nil only for PublishFunc
-	ackMode      wire.AckMode
-	json         bool // encode as JSON instead of binary
+	wire.PublishBatch // for PublishFunc, it has PayloadSizes, and encode sets the Payloads
+
+	json bool // encode as JSON instead of binary
 }
 
 // inPlace reports whether the caller writes the payloads with a fill function.
-func (f *publishFrame) inPlace() bool { return f.payloadSizes != nil }
-
-// wantsAck reports whether the broker is to acknowledge the batch.
-func (f *publishFrame) wantsAck() bool { return f.ackMode != wire.AckNone }
+func (f *publishFrame) inPlace() bool { return f.PayloadSizes != nil }
 
 // messages returns the number of payloads.
 func (f *publishFrame) messages() int {
 	if f.inPlace() {
-		return len(f.payloadSizes)
+		return len(f.PayloadSizes)
 	}
-	return len(f.payloads)
+	return len(f.Payloads)
 }
 
 // payloadBytes returns the total size of the payloads.
 func (f *publishFrame) payloadBytes() int {
 	sum := 0
 	if f.inPlace() {
-		for _, n := range f.payloadSizes {
+		for _, n := range f.PayloadSizes {
 			sum += n
 		}
 		return sum
 	}
-	for _, p := range f.payloads {
+	for _, p := range f.Payloads {
 		sum += len(p)
 	}
 	return sum
@@ -55,8 +50,7 @@ func (f *publishFrame) frameBytes() int {
 	if f.json {
 		return f.maxJSONBytes()
 	}
-	batch := f.wireBatch(0) // the request id does not affect the size
-	return batch.FrameLen()
+	return f.FrameLen()
 }
 
 // maxJSONBytes returns an upper bound for the size of the frame as JSON, with its header.
@@ -66,12 +60,12 @@ func (f *publishFrame) maxJSONBytes() int {
 		maxEscapeBytes  = 6   // worst case for one byte of a name: \u00XX
 		payloadOverhead = 3   // quotes and a comma
 	)
-	nameBytes := len(f.scope.Tenant) + len(f.scope.Namespace) + len(f.scope.Stream)
+	nameBytes := len(f.Scope.Tenant) + len(f.Scope.Namespace) + len(f.Scope.Stream)
 	size := wire.HeaderLen + maxFieldBytes + maxEscapeBytes*nameBytes
-	for _, p := range f.payloads {
+	for _, p := range f.Payloads {
 		size += base64.StdEncoding.EncodedLen(len(p)) + payloadOverhead
 	}
-	for _, n := range f.payloadSizes {
+	for _, n := range f.PayloadSizes {
 		size += base64.StdEncoding.EncodedLen(n) + payloadOverhead
 	}
 	return size
@@ -79,15 +73,14 @@ func (f *publishFrame) maxJSONBytes() int {
 
 // check returns an error if the frame cannot be encoded or exceeds the maximum size.
 func (f *publishFrame) check(maxFrameBytes int) error {
-	if f.ackMode > wire.AckPerBatch {
-		return fmt.Errorf("ack mode %d: want none, per_message or per_batch", f.ackMode)
+	if f.AckMode > wire.AckPerBatch {
+		return fmt.Errorf("ack mode %d: want none, per_message or per_batch", f.AckMode)
 	}
 	if !f.json {
-		batch := f.wireBatch(0)
-		return batch.Check(maxFrameBytes)
+		return f.Check(maxFrameBytes)
 	}
 	// Check the individual sizes first, because the sum of invalid sizes could overflow.
-	if err := wire.CheckPayloadSizes(f.payloadSizes, maxFrameBytes); err != nil {
+	if err := wire.CheckPayloadSizes(f.PayloadSizes, maxFrameBytes); err != nil {
 		return err
 	}
 	size := f.maxJSONBytes()
@@ -99,25 +92,24 @@ func (f *publishFrame) check(maxFrameBytes int) error {
 }
 
 // encode appends the frame to buf. For PublishFunc it calls fill to write the payloads.
-func (f *publishFrame) encode(buf *buffer, requestID uint64, fill func([][]byte)) {
+func (f *publishFrame) encode(buf *buffer, fill func([][]byte)) {
 	if f.json {
-		f.encodeJSON(buf, requestID, fill)
+		f.encodeJSON(buf, fill)
 	} else {
-		f.encodeBinary(buf, requestID, fill)
+		f.encodeBinary(buf, fill)
 	}
 }
 
-func (f *publishFrame) encodeBinary(buf *buffer, requestID uint64, fill func([][]byte)) {
-	batch := f.wireBatch(requestID)
-	buf.b = batch.Append(buf.b)
+func (f *publishFrame) encodeBinary(buf *buffer, fill func([][]byte)) {
+	buf.b = f.Append(buf.b)
 	if !f.inPlace() {
 		return
 	}
 	// Append has only reserved room for the payloads, at the end of the frame. fill writes them there.
-	tailStart := len(buf.b) - wire.TailLenOfSizes(f.payloadSizes)
+	tailStart := len(buf.b) - wire.TailLenOfSizes(f.PayloadSizes)
 	buf.payloads = appendPayloads(buf.payloads[:0], buf.b[tailStart:])
-	f.payloads = buf.payloads
-	fill(f.payloads)
+	f.Payloads = buf.payloads
+	fill(f.Payloads)
 }
 
 // appendPayloads appends to dst the payloads in tail, the final section of an encoded frame. The
@@ -129,44 +121,32 @@ func appendPayloads(dst [][]byte, tail []byte) [][]byte {
 	return dst
 }
 
-// wireBatch converts f to a wire.PublishBatch, which implements the binary encoding.
-func (f *publishFrame) wireBatch(requestID uint64) wire.PublishBatch {
-	return wire.PublishBatch{
-		Acked:        f.wantsAck(),
-		AckMode:      f.ackMode,
-		RequestID:    requestID,
-		Scope:        f.scope,
-		Payloads:     f.payloads,
-		PayloadSizes: f.payloadSizes,
-	}
-}
-
-func (f *publishFrame) encodeJSON(buf *buffer, requestID uint64, fill func([][]byte)) {
+func (f *publishFrame) encodeJSON(buf *buffer, fill func([][]byte)) {
 	if f.inPlace() {
 		// JSON needs base64, so fill writes to separate memory first.
-		f.payloads = make([][]byte, len(f.payloadSizes))
-		for i, n := range f.payloadSizes {
-			f.payloads[i] = make([]byte, n)
+		f.Payloads = make([][]byte, len(f.PayloadSizes))
+		for i, n := range f.PayloadSizes {
+			f.Payloads[i] = make([]byte, n)
 		}
-		fill(slices.Clone(f.payloads)) // a clone: fill must not be able to replace a payload
+		fill(slices.Clone(f.Payloads)) // a clone: fill must not be able to replace a payload
 	}
-	buf.b = f.appendJSON(buf.b, requestID)
+	buf.b = f.appendJSON(buf.b, f.RequestID)
 }
 
 // appendJSON appends the JSON form of the frame to dst. It is separate from encode so that its
 // variables escape to the heap only when JSON is used.
 func (f *publishFrame) appendJSON(dst []byte, id uint64) []byte {
 	// Always send the ack mode: if it is missing, the broker assumes that an ack is wanted.
-	ack := f.ackMode
+	ack := f.AckMode
 	var requestID *uint64
 	if ack != wire.AckNone {
 		requestID = &id
 	}
-	if len(f.payloads) == 1 {
-		m := wire.Publish{Scope: f.scope, Payload: f.payloads[0], RequestID: requestID, Ack: &ack}
+	if len(f.Payloads) == 1 {
+		m := wire.Publish{Scope: f.Scope, Payload: f.Payloads[0], RequestID: requestID, Ack: &ack}
 		return wire.AppendMessage(dst, m)
 	}
-	m := wire.PublishMany{Scope: f.scope, Payloads: f.payloads, RequestID: requestID, Ack: &ack}
+	m := wire.PublishMany{Scope: f.Scope, Payloads: f.Payloads, RequestID: requestID, Ack: &ack}
 	return wire.AppendMessage(dst, m)
 }
 

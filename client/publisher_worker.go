@@ -2,7 +2,6 @@ package client
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -34,12 +33,11 @@ const (
 
 // worker sends a Publisher's batches of messages over one QUIC stream. A batch takes three steps:
 //
-//  1. enqueue puts it into the worker's queue.
-//  2. writeLoop writes it to the stream, joined with other small batches if any are waiting.
+//  1. enqueue puts it into the worker's queue, in a frame of its own or in one that it joins; see publisher_queue.go.
+//  2. writeLoop writes that frame to the stream, together with other small ones if any are waiting.
 //  3. If the batch wants an acknowledgement (ack), readLoop reads it; see publisher_ack.go.
 //
-// Throughout, a batch is represented by its *Ack, which holds the encoded frame and later the
-// outcome. If the stream fails, the worker ends for good or reconnects; see fail.
+// If the stream fails, the worker ends for good or reconnects; see fail.
 //
 // Write blocks for as long as the broker does not read. Acks must be handled meanwhile, so mu is
 // never held during a Write.
@@ -47,10 +45,9 @@ type worker struct {
 	publisher *Publisher
 	index     int           // position in Publisher.workers
 	flags     wire.Flags    // the binary frame types that the broker supports
-	slab      ackSlab       // creates an Ack for each batch
 	lastID    atomic.Uint64 // the most recently assigned request id
 
-	queue chan *Ack     // batches and flush markers; closed after the last Publish has returned
+	queue sendQueue     // closed after the last Publish has returned
 	ended chan struct{} // closed when the worker has failed for good
 
 	// Replaced only by writeLoop, under mu, while no readLoop runs.
@@ -59,11 +56,10 @@ type worker struct {
 	readerDone chan struct{} // closed when readLoop returns
 
 	// Owned by writeLoop.
-	group         []*Ack // the batches of the current write
-	joined        []byte // buffer for a write of several frames
-	heldBack      *Ack   // taken from the queue, but left for the next write
-	wakeupBatches uint64 // batches written since writeLoop last waited for work
-	wakeupBytes   uint64 // bytes written in the same period
+	group         []*outFrame // of the current write
+	encoder       frameWriter // for the current stream
+	wakeupBatches uint64      // batches written since writeLoop last waited for work
+	wakeupBytes   uint64      // bytes written in the same period
 
 	series  wire.Series // of the latest attempt at a stream; owned by writeLoop
 	hurried bool        // Close has ended the wait for the subscriptions; owned by writeLoop
@@ -76,11 +72,11 @@ type worker struct {
 
 // streamState is what writeLoop, readLoop and the ack timer share about a worker's stream.
 type streamState struct {
-	outstanding fifo.Queue[*Ack] // requests that wait for an ack, including those being written
-	err         *WorkerError     // why the stream failed; nil while it works
-	final       bool             // no other stream will follow, and ended is closed
-	firstLoss   *WorkerError     // the first failure that left batches unconfirmed
-	unflushed   *WorkerError     // the latest such failure, until Flush has reported it
+	outstanding fifo.Queue[*outFrame] // requests that wait for an ack, including those being written
+	err         *WorkerError          // why the stream failed; nil while it works
+	final       bool                  // no other stream will follow, and ended is closed
+	firstLoss   *WorkerError          // the first failure that left batches unconfirmed
+	unflushed   *WorkerError          // the latest such failure, until Flush has reported it
 	// sentAll is true when every accepted batch is written and the client's half of the stream is
 	// about to close. Only then may the broker end its half.
 	sentAll bool
@@ -100,75 +96,38 @@ func newWorker(p *Publisher, index int, s *authStream) *worker {
 		index:     index,
 		flags:     s.flags,
 		series:    s.series,
-		queue:     make(chan *Ack, p.cfg.PublishQueueDepth),
+		queue:     sendQueue{depth: p.cfg.PublishQueueDepth, work: make(chan struct{}, 1)},
 		ended:     make(chan struct{}),
 	}
-	w.outstanding = fifo.WithRoom[*Ack](4) // initial capacity; the byte budget bounds its growth
+	w.outstanding = fifo.WithRoom[*outFrame](4) // initial capacity; the byte budget bounds its growth
 	w.ackTimer = time.AfterFunc(time.Hour, w.checkAckTimeout)
 	w.ackTimer.Stop() // created stopped; setAckTimer starts the timer
 	return w
 }
 
-// enqueue puts a batch into the worker's queue. It blocks while the queue is full, until ctx is
-// done, the Publisher closes or the worker ends.
-func (w *worker) enqueue(ctx context.Context, a *Ack) error {
-	select {
-	case w.queue <- a:
-		raise(&w.queueHighWater, int64(len(w.queue)))
-		return nil
-	default: // the queue is full
-	}
-	raise(&w.queueHighWater, int64(cap(w.queue)))
-	start := time.Now()
-	defer func() { w.queueWaitNs.Add(int64(time.Since(start))) }()
-	select {
-	case w.queue <- a:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-w.publisher.closing:
-		return errPublisherClosed
-	case <-w.ended:
-		return w.failure()
-	}
-}
-
-// writeLoop writes batches until the queue is closed. Then it closes the client's half of the
-// stream. After the worker has failed, writeLoop still empties the queue and fails each batch,
+// writeLoop writes frames until the queue is closed. Then it closes the client's half of the
+// stream. After the worker has failed, writeLoop still empties the queue and fails each frame,
 // because a call of Publish may be adding one.
 func (w *worker) writeLoop() {
-	for first := w.dequeue(); first != nil; first = w.dequeue() {
-		if first.flushMarker {
-			w.recordWakeup() // now, because the caller of Flush may read the statistics next
-			w.passMarker(first)
-			continue
-		}
-		if len(w.group) >= backlogBatches {
+	var written uint64 // batches of the previous write
+	for w.queue.await(w.recordWakeup) {
+		if written >= backlogBatches {
 			runtime.Gosched()
 		}
-		frames := w.gather(first)
-		w.wakeupBatches += uint64(len(w.group))
-		w.wakeupBytes += uint64(len(frames))
-		w.write(frames)
+		w.group, written = w.queue.take(w.group), 0
+		if marker := w.group[0]; marker.flushMarker {
+			w.recordWakeup() // now, because the caller of Flush may read the statistics next
+			w.passMarker(marker)
+			continue
+		}
+		for _, f := range w.group {
+			written += f.carries.batches
+		}
+		w.wakeupBatches += written
+		w.write()
 	}
 	w.recordWakeup()
 	w.closeSendSide()
-}
-
-// dequeue returns the next batch or marker. It blocks while the queue is empty, and returns nil
-// when the queue is closed.
-func (w *worker) dequeue() *Ack {
-	if a := w.heldBack; a != nil {
-		w.heldBack = nil
-		return a
-	}
-	select {
-	case a := <-w.queue:
-		return a
-	default:
-		w.recordWakeup() // there is nothing to do until the next batch
-		return <-w.queue
-	}
 }
 
 // recordWakeup records one wake-up of writeLoop in the statistics, with the batches and bytes written
@@ -183,7 +142,7 @@ func (w *worker) recordWakeup() {
 // passMarker handles a flush marker, which Flush queues in order to wait for all earlier batches. If no
 // batch is waiting for an ack, the marker resolves immediately. Otherwise it joins the outstanding
 // queue, and resolveOldest resolves it after the last of those acks.
-func (w *worker) passMarker(marker *Ack) {
+func (w *worker) passMarker(marker *outFrame) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.outstanding.Len() > 0 {
@@ -205,60 +164,27 @@ func (w *worker) flushError() error {
 	return nil
 }
 
-// gather builds the next write. It collects the given batch and any small batches queued behind it in
-// w.group, and returns their concatenated frames. It never waits for more batches: a lone frame is sent
-// at once, without a copy.
-func (w *worker) gather(first *Ack) (frames []byte) {
-	w.group = append(w.group[:0], first)
-	frames = first.frame.b
-	if len(frames) >= smallFrameBytes {
-		return frames
-	}
-	for len(frames) < joinLimitBytes {
-		a := w.tryDequeue()
-		if a == nil {
-			break
-		}
-		if a.flushMarker || len(a.frame.b) >= smallFrameBytes {
-			w.heldBack = a
-			break
-		}
-		if len(w.group) == 1 { // frames still aliases the first batch's buffer: switch to w.joined
-			frames = append(w.joined[:0], frames...)
-		}
-		frames = append(frames, a.frame.b...)
-		w.joined = frames
-		w.group = append(w.group, a)
-	}
-	return frames
-}
-
-// tryDequeue returns the next batch or marker in the queue, or nil if the queue is empty or closed.
-func (w *worker) tryDequeue() *Ack {
-	select {
-	case a := <-w.queue:
-		return a
-	default:
-		return nil
-	}
-}
-
-// write sends frames, the encoded batches in w.group.
-func (w *worker) write(frames []byte) {
+// write sends the frames in w.group.
+func (w *worker) write() {
 	if workerErr := w.beginWrite(); workerErr != nil {
 		w.failUnsent(workerErr)
 		return
 	}
+	out, frames := w.encoder.encode(w.group)
+	size := uint64(len(out.b))
+	w.wakeupBytes += size
 	start := time.Now()
-	_, err := w.stream.Write(frames)
+	_, err := w.stream.Write(out.b)
 	end := time.Now()
+	putBuffer(out)
 	w.writeNs.Add(int64(end.Sub(start)))
 	w.writeCalls.Add(1)
 	if err != nil {
 		w.failWrite(err, end)
 		return
 	}
-	w.wireBytes.Add(uint64(len(frames)))
+	w.wireBytes.Add(size)
+	w.wireFrames.Add(frames)
 	w.finishWrite(start, end)
 }
 
@@ -268,15 +194,15 @@ func (w *worker) write(frames []byte) {
 func (w *worker) beginWrite() *WorkerError {
 	w.lockWhenReady()
 	workerErr := w.err
-	for _, a := range w.group {
+	for _, f := range w.group {
 		switch {
 		case workerErr != nil:
-			w.lost.add(a)
-		case a.wantsAck:
-			a.noAckBefore = w.noAckSent
-			w.outstanding.Push(a)
+			w.lost.add(f)
+		case f.wantsAck:
+			f.noAckBefore = w.noAckSent
+			w.outstanding.Push(f)
 		default:
-			w.noAckSent.add(a)
+			w.noAckSent.add(f)
 		}
 	}
 	w.mu.Unlock()
@@ -287,31 +213,21 @@ func (w *worker) beginWrite() *WorkerError {
 // want an ack, and resolves the others.
 func (w *worker) finishWrite(start, end time.Time) {
 	w.mu.Lock()
-	for _, a := range w.group {
-		a.sentAt = end
+	for _, f := range w.group {
+		f.sentAt = end
 	}
 	w.setAckTimer(w.publisher.cfg.AckTimeout)
 	w.mu.Unlock()
 
-	for _, a := range w.group {
-		if a.traced {
-			w.traceWrite(a, start, end)
+	for _, f := range w.group {
+		for _, id := range f.traces {
+			w.traceWrite(id, start, end)
 		}
-		w.written.add(a)
-		w.release(a)
-		if !a.wantsAck {
-			a.resolve(nil, end)
+		w.written.add(f)
+		if !f.wantsAck { // the others keep their bytes of the budget until they resolve
+			w.publisher.admission.release(f.budgetBytes)
+			f.resolve(nil, end)
 		}
-	}
-}
-
-// release frees a batch's frame after Write. For a batch without acks it also returns the bytes to the
-// Publisher's budget. A batch that expects an ack keeps its bytes until it resolves.
-func (w *worker) release(a *Ack) {
-	putBuffer(a.frame)
-	a.frame = nil
-	if !a.wantsAck {
-		w.publisher.admission.release(a.budgetBytes)
 	}
 }
 
@@ -365,14 +281,14 @@ func (w *worker) fail(cause FailCause, err error) {
 	w.ackTimer.Stop()
 	unconfirmed := w.noAckSent.minus(w.noAckRead)
 	flushing := false
-	var waiting []*Ack
+	var waiting []*outFrame
 	for w.outstanding.Len() > 0 {
-		a := w.outstanding.Pop()
-		waiting = append(waiting, a)
-		flushing = a.flushMarker
-		if !a.flushMarker {
-			w.lost.add(a)
-			unconfirmed.add(a)
+		f := w.outstanding.Pop()
+		waiting = append(waiting, f)
+		flushing = f.flushMarker
+		if !f.flushMarker {
+			w.lost.add(f)
+			unconfirmed.add(f)
 		}
 	}
 	if unconfirmed.batches > 0 {
@@ -393,12 +309,12 @@ func (w *worker) fail(cause FailCause, err error) {
 	}
 
 	now := time.Now()
-	for _, a := range waiting {
-		if !a.flushMarker {
-			w.publisher.admission.release(a.budgetBytes)
-			w.publisher.countFailed(a, workerErr)
+	for _, f := range waiting {
+		if !f.flushMarker {
+			w.publisher.admission.release(f.budgetBytes)
+			w.publisher.countFailed(f, workerErr)
 		}
-		a.resolve(workerErr, now)
+		f.resolve(workerErr, now)
 	}
 }
 
@@ -468,12 +384,12 @@ func (w *worker) unconfirmed() (tally, error) {
 // failUnsent fails the batches in w.group, which were not passed to Write.
 func (w *worker) failUnsent(err *WorkerError) {
 	now := time.Now()
-	for _, a := range w.group {
-		putBuffer(a.frame)
-		a.frame = nil
-		w.publisher.admission.release(a.budgetBytes)
-		w.publisher.countFailed(a, err)
-		a.resolve(err, now)
+	for _, f := range w.group {
+		putBuffer(f.buf)
+		f.buf = nil
+		w.publisher.admission.release(f.budgetBytes)
+		w.publisher.countFailed(f, err)
+		f.resolve(err, now)
 	}
 }
 
@@ -484,11 +400,11 @@ func (w *worker) failWrite(err error, at time.Time) {
 	w.mu.Lock()
 	workerErr := w.err // not always err: readLoop may have ended the worker first
 	w.mu.Unlock()
-	for _, a := range w.group {
-		w.release(a)
-		if !a.wantsAck { // batches that expect an ack are resolved through w.outstanding
-			w.publisher.countFailed(a, workerErr)
-			a.resolve(workerErr, at)
+	for _, f := range w.group {
+		if !f.wantsAck { // batches that expect an ack are resolved through w.outstanding
+			w.publisher.admission.release(f.budgetBytes)
+			w.publisher.countFailed(f, workerErr)
+			f.resolve(workerErr, at)
 		}
 	}
 }
@@ -505,50 +421,4 @@ func (w *worker) awaitFinalAcks(err error) {
 	case <-w.readerDone:
 	case <-time.After(finalAckWait):
 	}
-}
-
-// batchState is what a worker needs to know about a published batch while it sends the batch and
-// waits for the broker's acknowledgement (ack). It is embedded in the batch's Ack, so that it needs
-// no allocation of its own, and is unused once the Ack has resolved.
-type batchState struct {
-	// Set by Publish, before the batch is queued.
-	frame       *buffer // the encoded frame; nil after the write
-	requestID   uint64  // identifies the batch in the broker's ack; 0 without acks
-	budgetBytes int64   // bytes taken from Config.PublishInflightBytes
-	messages    uint64  // number of messages in the batch
-	traceID     uint64  // id for Config.Trace, if traced
-	traced      bool    // Config.Trace follows this batch
-	wantsAck    bool    // the broker will send an ack
-
-	// flushMarker marks a placeholder that Flush queues instead of a batch. It has no frame, and
-	// resolves after all earlier batches.
-	flushMarker bool
-
-	// noAckBefore counts the batches without acks that were written to the QUIC stream before this
-	// batch. The broker reads in order, so this batch's ack also confirms those earlier batches.
-	noAckBefore tally
-	// sentAt is the time at which Write returned, and zero until then. It is guarded by worker.mu.
-	sentAt time.Time
-}
-
-// newFlushMarker returns an Ack that stands for no batch. See batchState.flushMarker.
-func newFlushMarker() *Ack {
-	return &Ack{batchState: batchState{flushMarker: true}}
-}
-
-// tally is a number of batches and the messages in them.
-type tally struct{ batches, messages uint64 }
-
-// add counts the batch that a stands for.
-func (t *tally) add(a *Ack) {
-	t.batches++
-	t.messages += a.messages
-}
-
-func (t tally) plus(u tally) tally {
-	return tally{batches: t.batches + u.batches, messages: t.messages + u.messages}
-}
-
-func (t tally) minus(u tally) tally {
-	return tally{batches: t.batches - u.batches, messages: t.messages - u.messages}
 }

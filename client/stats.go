@@ -21,8 +21,9 @@ type PublisherStats struct {
 	// Totals written to QUIC.
 	Written        uint64 `json:"written"` // messages
 	WrittenBatches uint64 `json:"written_batches"`
-	WrittenBytes   uint64 `json:"written_bytes"` // encoded frame bytes
-	Writes         uint64 `json:"writes"`        // calls of Write on a QUIC stream
+	WrittenFrames  uint64 `json:"written_frames"` // fewer than the batches if some have shared a frame
+	WrittenBytes   uint64 `json:"written_bytes"`  // encoded frame bytes
+	Writes         uint64 `json:"writes"`         // calls of Write on a QUIC stream
 
 	// Totals acknowledged by the broker.
 	Acked        uint64 `json:"acked"` // messages
@@ -77,7 +78,7 @@ func (p *Publisher) Stats() PublisherStats {
 		Uncommitted:            p.uncommitted.Load(),
 	}
 	for _, w := range p.workers {
-		s.add(&w.workerCounters)
+		s.add(w.queue.snapshot(), &w.workerCounters)
 		if w.failure() != nil {
 			s.WorkersEnded++
 		}
@@ -92,21 +93,22 @@ func (p *Publisher) Stats() PublisherStats {
 }
 
 // add includes the counters of one worker in s.
-func (s *PublisherStats) add(c *workerCounters) {
-	s.Batches += c.accepted.batches.Load()
-	s.Messages += c.accepted.messages.Load()
-	s.Bytes += c.payloadBytes.Load()
+func (s *PublisherStats) add(q queueCounts, c *workerCounters) {
+	s.Batches += q.accepted.batches
+	s.Messages += q.accepted.messages
+	s.Bytes += q.payloadBytes
 
 	s.WrittenBatches += c.written.batches.Load()
 	s.Written += c.written.messages.Load()
+	s.WrittenFrames += c.wireFrames.Load()
 	s.WrittenBytes += c.wireBytes.Load()
 	s.Writes += c.writeCalls.Load()
 
 	s.AckedBatches += c.acked.batches.Load()
 	s.Acked += c.acked.messages.Load()
 
-	s.BlockedQueueNs += c.queueWaitNs.Load()
-	s.QueueHighWater = max(s.QueueHighWater, int(c.queueHighWater.Load()))
+	s.BlockedQueueNs += int64(q.waited)
+	s.QueueHighWater = max(s.QueueHighWater, q.highWater)
 	s.BlockedWriteNs += c.writeNs.Load()
 
 	s.WriterWakeups.Add(c.writerWakeups.Snapshot())
@@ -129,19 +131,16 @@ func (p *Publisher) streamsUsed() []ConnStreams {
 	return used
 }
 
-// workerCounters are one worker's contribution to PublisherStats. They are safe for concurrent use.
+// workerCounters are one worker's contribution to PublisherStats, beside that of its queue. They are safe for concurrent use.
 type workerCounters struct {
-	accepted atomicTally // by Publish
-	written  atomicTally // to QUIC
-	acked    atomicTally // by the broker
+	written atomicTally // to QUIC
+	acked   atomicTally // by the broker
 
-	payloadBytes atomic.Uint64 // payload bytes of accepted batches
-	wireBytes    atomic.Uint64 // bytes of written frames
-	writeCalls   atomic.Uint64
+	wireFrames atomic.Uint64
+	wireBytes  atomic.Uint64 // bytes of written frames
+	writeCalls atomic.Uint64
 
-	writeNs        atomic.Int64 // time spent in Write
-	queueWaitNs    atomic.Int64 // time spent waiting for room in the queue
-	queueHighWater atomic.Int64 // peak length of the queue
+	writeNs atomic.Int64 // time spent in Write
 
 	writerWakeups transport.WakeupMeter
 	ackWakeups    transport.WakeupMeter
@@ -150,10 +149,10 @@ type workerCounters struct {
 // atomicTally is a number of batches and the messages in them.
 type atomicTally struct{ batches, messages atomic.Uint64 }
 
-// add counts the batch that a stands for.
-func (t *atomicTally) add(a *Ack) {
-	t.batches.Add(1)
-	t.messages.Add(a.messages)
+// add counts the batches of f.
+func (t *atomicTally) add(f *outFrame) {
+	t.batches.Add(f.carries.batches)
+	t.messages.Add(f.carries.messages)
 }
 
 // SubscriptionStats holds the counters of one subscription, accumulated since it began.
@@ -238,11 +237,11 @@ const (
 )
 
 // traceWrite reports the start and end times of the write that contained a traced batch.
-func (w *worker) traceWrite(a *Ack, begin, end time.Time) {
+func (w *worker) traceWrite(id uint64, begin, end time.Time) {
 	const noSubscription = 0
 	t := w.publisher.cfg.Trace
-	t.Event(a.traceID, StageWrite, noSubscription, begin)
-	t.Event(a.traceID, StageWritten, noSubscription, end)
+	t.Event(id, StageWrite, noSubscription, begin)
+	t.Event(id, StageWritten, noSubscription, end)
 }
 
 // traceArrival reports StageArrived for each traced payload in a frame that has just been decoded.

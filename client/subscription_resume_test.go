@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -289,6 +290,7 @@ func TestLossesAreLoggedSparingly(t *testing.T) {
 		}
 		for range 3 {
 			must(p.Publish(ctx, typo, payloads("ignored"), AckPerBatch))
+			synctest.Wait() // or they would share a frame, and one refusal
 		}
 	})
 	var got []string

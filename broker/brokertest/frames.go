@@ -38,10 +38,14 @@ type (
 	CacheGet       = wire.CacheGet
 	CachePut       = wire.CachePut
 	ReplayProgress = wire.ReplayProgress
+	PublishJoined  = wire.PublishJoined
 )
 
 // Series names the streams that an Auth or a Subscribe replaces.
 type Series = wire.Series
+
+// JoinLimits are what an AuthOK offers for PublishJoined.
+type JoinLimits = wire.JoinLimits
 
 // The replies and events of a broker.
 type (

@@ -43,7 +43,7 @@ var blindEdits = []edit{
 	`),
 	{"broker/ring.go", "newerPayloads >= uint64(r.capacity) || r.bytes.Load()", "newerPayloads >= uint64(r.capacity) || r.usedBytes()"},
 	before("broker/broker.go", "b.removeConn(c)", "defer mistakeAfterConn()\n"),
-	{"client/publisher_worker.go", "w.write(frames)", "w.write(frames)\nw.mistakeAfterWrite()"},
+	{"client/publisher_worker.go", "w.write()", "w.write()\nw.mistakeAfterWrite()"},
 	{"client/subscription_queue.go", "case <-s.queue.changed:", "case <-s.queue.nextLook():"},
 	before("client/frame.go", "if cap(f.large.body) < h.Length {", "f.mistakeInLargeFrame()\n"),
 }

@@ -19,7 +19,7 @@ import (
 var workInStages = map[string]edit{
 	"broker ingress": before("broker/stream.go", "s.published += uint64(b.count)", workIn("broker ingress")),
 	"broker write":   before("broker/subscription_writer.go", "if s.send.TryWriteAll(out) != nil {", workIn("broker write")),
-	"client queue":   before("client/publisher.go", "if err := w.enqueue(ctx, a); err != nil {", workIn("client queue")),
+	"client queue":   before("client/publisher.go", "a, err := w.enqueue(ctx, &b)", workIn("client queue")),
 }
 
 func workIn(stage string) string {

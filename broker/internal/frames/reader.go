@@ -95,6 +95,28 @@ func (f *Reader) Body(dst []byte) error {
 	}
 }
 
+// Peek returns the next frame if it is valid and wholly buffered. It never reads. The body is valid until the next read.
+func (f *Reader) Peek() (h wire.Header, body []byte, ok bool) {
+	if f.buf.len() < wire.HeaderLen {
+		return h, nil, false
+	}
+	h, err := wire.ParseHeader(f.buf.bytes(), f.MaxBytes)
+	if err != nil || h.Length > f.buf.len()-wire.HeaderLen {
+		return h, nil, false
+	}
+	return h, f.buf.bytes()[wire.HeaderLen:][:h.Length], true
+}
+
+// SkipPeeked consumes the frame that Peek has returned.
+func (f *Reader) SkipPeeked(h wire.Header) {
+	f.buf.consume(wire.HeaderLen + h.Length)
+	f.frameNumber++
+	f.lastRead.frames++
+}
+
+// Buffered returns the number of bytes that are read and not consumed.
+func (f *Reader) Buffered() int { return f.buf.len() }
+
 // Discard skips n bytes of the body.
 func (f *Reader) Discard(n int) error {
 	f.inBody = true

@@ -61,6 +61,9 @@ func TailLenOfSizes(sizes []int) int {
 	return n
 }
 
+// TailLenOfSum returns the length in bytes of a tail with count payloads, which have payloadBytes together.
+func TailLenOfSum(count, payloadBytes int) int { return uint32Len + count*uint32Len + payloadBytes }
+
 // CheckPayloadSizes returns an error if a size is negative, or ErrTooLong if the sizes add up to more
 // than limit. If the check passes, summing the sizes cannot overflow.
 func CheckPayloadSizes(sizes []int, limit int) error {

@@ -293,6 +293,10 @@ const (
 	fieldAccepted
 	fieldCaughtUp
 	fieldOvertakenAt
+	fieldJoins
+	fieldJoinMessages
+	fieldJoinBytes
+	fieldOn
 
 	fieldCount // the number of fields above
 )
@@ -341,6 +345,10 @@ var fieldNames = [fieldCount]string{
 	fieldDroppedQueue:   "dropped_queue",
 	fieldDroppedWriter:  "dropped_writer",
 	fieldEnd:            "end",
+	fieldJoins:          "joins",
+	fieldJoinMessages:   "join_messages",
+	fieldJoinBytes:      "join_bytes",
+	fieldOn:             "on",
 }
 
 // fieldByName is the inverse of fieldNames.

@@ -59,7 +59,7 @@ func (d *decoder) message(typ []byte) Message {
 	case typeAuth:
 		return parseAuth(d)
 	case typeAuthOK:
-		return AuthOK{ServerFlags: d.flags(fieldServerFlags)}
+		return AuthOK{ServerFlags: d.flags(fieldServerFlags), Join: parseJoinLimits(d)}
 	case typePublish:
 		return parsePublish(d)
 	case typePublishMany:
@@ -70,6 +70,8 @@ func (d *decoder) message(typ []byte) Message {
 		return PublishError{RequestID: d.uint64(fieldRequestID), Message: d.text(fieldMessage)}
 	case typePublishReceipt:
 		return PublishReceipt{Batches: d.uint64(fieldBatches), Messages: d.uint64(fieldMessages)}
+	case typePublishJoined:
+		return PublishJoined{On: d.optBool(fieldOn)}
 	case typeSubscribe:
 		return parseSubscribe(d)
 	case typeSubscribed:

@@ -21,6 +21,8 @@ type Auth struct {
 	Notices bool
 	// Series makes the broker execute no request of an earlier stream after one of this stream.
 	Series Series
+	// Joins asks for the extension that PublishJoined describes.
+	Joins bool
 }
 
 // Type returns "auth".
@@ -33,12 +35,13 @@ func (m Auth) appendFields(dst []byte) []byte {
 		dst = appendUintField(dst, fieldClientFlags, uint64(*m.ClientFlags))
 	}
 	dst = m.Series.appendFields(dst)
-	return appendOptBoolField(dst, fieldNotices, m.Notices)
+	dst = appendOptBoolField(dst, fieldNotices, m.Notices)
+	return appendOptBoolField(dst, fieldJoins, m.Joins)
 }
 
 func parseAuth(d *decoder) Auth {
 	m := Auth{TenantID: d.text(fieldTenantID), Token: d.text(fieldToken), Notices: d.optBool(fieldNotices)}
-	m.Series = parseSeries(d)
+	m.Series, m.Joins = parseSeries(d), d.optBool(fieldJoins)
 	if d.has(fieldClientFlags) {
 		flags := d.flags(fieldClientFlags)
 		m.ClientFlags = &flags
@@ -51,11 +54,13 @@ func parseAuth(d *decoder) Auth {
 type AuthOK struct {
 	// ServerFlags are the frame flags that the broker supports.
 	ServerFlags Flags
+	// Join answers Auth.Joins.
+	Join JoinLimits
 }
 
 // Type returns "auth_ok".
 func (AuthOK) Type() string { return typeAuthOK }
 
 func (m AuthOK) appendFields(dst []byte) []byte {
-	return appendUintField(dst, fieldServerFlags, uint64(m.ServerFlags))
+	return m.Join.appendFields(appendUintField(dst, fieldServerFlags, uint64(m.ServerFlags)))
 }

@@ -10,8 +10,8 @@ var blindMistake = os.Getenv("PLANTED_MISTAKE")
 
 func (w *worker) mistakeAfterWrite() {
 	if blindMistake == "stop-and-wait" {
-		for _, a := range w.group {
-			_ = a.Wait(w.publisher.unaborted) // the caller of Publish gets the outcome
+		for _, f := range w.group {
+			_ = f.first.Wait(w.publisher.unaborted) // the caller of Publish gets the outcome
 		}
 	}
 }

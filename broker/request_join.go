@@ -1,0 +1,87 @@
+package broker
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"felix/internal/felix/wire"
+)
+
+// Most of the broker's work is done once for a batch, however many messages it has. So small publishes that are at hand together
+// become one batch: a client joins those that wait in its queue (wire.PublishJoined), and the broker those of one read. Nothing
+// waits for company. The queues that count batches count each publish of a joined one, so joining lets no more messages wait.
+
+// joinLimits returns the limits of a joined batch. They are those of a frame that a subscription could have joined, and keep
+// the batch small against every limit that it must pass.
+func (c *Config) joinLimits() wire.JoinLimits {
+	messages := min(c.EventBatchMaxEvents, c.SubscriberQueueCapacity)
+	if c.SingleEvent || messages < 2 {
+		return wire.JoinLimits{}
+	}
+	const leastBatches = 8 // in a full budget
+	budget := min(c.PubConnInflightBytes, c.PubInflightBytes, c.RingMaxBytes, c.RingMaxBytesTotal,
+		c.SubscriberQueueMaxBytes, c.SubscriberQueueMaxBytesTotal, c.SubscriberEgressMaxBytes)
+	size := min(int64(c.joinBytes()), joinBelow-2*eventHeadBytes, budget/leastBatches)
+	return wire.JoinLimits{Messages: uint64(messages), Bytes: uint64(max(0, size))}
+}
+
+// publishesIn returns for how many publishes a binary frame with so many messages stands.
+func (s *clientStream) publishesIn(messages int) int {
+	if s.joined {
+		return max(1, messages)
+	}
+	return 1
+}
+
+// joinBuffered adds to b, which wants no ack, the like publishes to the same stream that follow it in the read buffer. It returns
+// the batch that replaces b.
+func (s *clientStream) joinBuffered(b *batch) *batch {
+	broker := s.conn.broker
+	namesLen := b.tailStart - eventHeadBytes
+	for {
+		h, body, ok := s.in.Peek()
+		if !ok || h.Flags != wire.FlagPublish {
+			return b
+		}
+		tail, sameStream := bytes.CutPrefix(body, b.body(namesLen))
+		if !sameStream {
+			return b
+		}
+		count, payloadBytes, err := wire.CheckTail(tail)
+		oldSize := int(b.bodyBytes())
+		size := oldSize + len(tail) - countBytes
+		if err != nil || count == 0 || !broker.joinLimits.Admits(b.count+count, size) {
+			return b // the frame is executed by itself
+		}
+		if eventHeadBytes+size > len(b.buf) {
+			b = b.withRoom(s.likelyJoinedSize(b, size, len(tail)-countBytes, count))
+		}
+		copy(b.body(size)[oldSize:], tail[countBytes:])
+		publishes := s.publishesIn(count)
+		broker.traceRead(b, tail, publishes)
+		b.publishes += publishes
+		b.setTail(size, size-namesLen, b.count+count, b.payloadSize+payloadBytes)
+		binary.BigEndian.PutUint32(b.tail, uint32(b.count))
+		s.countRead(ackRequest{}, publishes, count)
+		s.in.SkipPeeked(h)
+	}
+}
+
+// likelyJoinedSize returns the size that the body of b reaches if the whole read buffer is like the next frame. That frame has
+// count messages, adds itemBytes, and makes the body size bytes long.
+func (s *clientStream) likelyJoinedSize(b *batch, size, itemBytes, count int) int {
+	limits := s.conn.broker.joinLimits
+	frameBytes := wire.HeaderLen + b.tailStart - eventHeadBytes + countBytes + itemBytes
+	frames := min(s.in.Buffered()/frameBytes, (int(limits.Messages)-b.count)/count)
+	return min(size+(frames-1)*itemBytes, int(limits.Bytes))
+}
+
+// withRoom moves an unsealed batch to a buffer with room for a body of n bytes, and releases b.
+func (b *batch) withRoom(n int) *batch {
+	larger := b.pool.get(n)
+	size := copy(larger.body(n), b.body(int(b.bodyBytes())))
+	larger.setTail(size, len(b.tail), b.count, b.payloadSize)
+	larger.publishes, larger.traces = b.publishes, append(larger.traces, b.traces...)
+	b.release()
+	return larger
+}

@@ -28,7 +28,8 @@ func (c *Claim) SideToRepeat(s *Side) *Side {
 
 // formerThreads returns the GOMAXPROCS that an older bench gave all processes of a side, or 0 if today's does as it did.
 func (c *Claim) formerThreads(s *Side) int {
-	choseItself := s.Case.System == workload.SystemFelix && c.Method >= runrecord.MethodShippedThreads || workload.ClientsTakeAllCPUs(&s.Case)
+	choseItself := s.Case.System == workload.SystemFelix && c.Method >= runrecord.MethodShippedThreads ||
+		s.Case.System != workload.SystemFelix && workload.ClientsTakeAllCPUs(&s.Case)
 	shares := workload.ProcessorShares(&s.Case, 0)
 	if !workload.StartsUnlimitedServer(&s.Case) || choseItself || s.Env["GOMAXPROCS"] != "" || shares == 0 {
 		return int(s.Case.Procs)

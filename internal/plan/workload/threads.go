@@ -30,8 +30,17 @@ func SendsOneAtATime(c *Case) bool { return c.Lone && c.Publishers*c.TenantCount
 
 // ClientsTakeAllCPUs reports whether the clients get no share of the CPUs, but all. Those of other systems than Felix read the
 // socket in one goroutine and handle messages in another. On two processors, NATS delivered 1.27 times as much with GOMAXPROCS 2
-// as with 1, and Felix 0.89 times as much (12 pairs).
-func ClientsTakeAllCPUs(c *Case) bool { return c.System != SystemFelix && c.Unpaced() }
+// as with 1, and Felix 0.89 times as much (12 pairs). But see HasManyFelixClients.
+func ClientsTakeAllCPUs(c *Case) bool {
+	return c.System != SystemFelix && c.Unpaced() || HasManyFelixClients(c)
+}
+
+// HasManyFelixClients reports whether so many clients of Felix send single messages at full speed that they need more CPU time
+// than the broker, which handles such messages in batches. An equal share of the CPUs would make the clients the bottleneck.
+func HasManyFelixClients(c *Case) bool {
+	const many = 16
+	return c.System == SystemFelix && c.Unpaced() && c.Batch == 1 && c.PublisherPools()*c.TenantCount() >= many
+}
 
 // ProcessorShares returns the number of equal shares into which the machine's processors are divided,
 // or 0 if they are not divided. On several machines or with a running server, that is sharing: the trial's processes on this one.

@@ -31,9 +31,11 @@ const (
 	// MethodFixedThreads also fixes the threads of Felix's broker before a trial without a fixed rate, and shares the CPUs with a
 	// running one.
 	MethodFixedThreads
+	// MethodFairTurns also gives the publishers of a saturating load turns of several messages, and many clients of Felix all CPUs.
+	MethodFairTurns
 
 	// CurrentMethod is that of this code.
-	CurrentMethod = MethodFixedThreads
+	CurrentMethod = MethodFairTurns
 )
 
 // AwakeByLoops is the value of Host.AwakeBy if busy loops ran.
@@ -53,6 +55,7 @@ type Measuring struct {
 	OtherStart   bool // it has started a server to which it once gave a long timer slack, or with --procs all CPUs
 	OtherClients bool // the case is one whose clients MethodShippedClients has changed
 	LooseThreads bool // the case is one whose threads MethodFixedThreads has changed
+	ManyClients  bool // the case is one that MethodFairTurns has changed
 
 	ServerCPU, ServerMemory Origin
 }
@@ -78,6 +81,7 @@ func (how *Measuring) Add(r *Record) {
 	how.Paced = how.Paced || r.Case.Rate > 0
 	how.OtherClients = how.OtherClients || r.hadOtherClients()
 	how.LooseThreads = how.LooseThreads || r.hadLooseThreads()
+	how.ManyClients = how.ManyClients || r.hadManyClients()
 	if slices.ContainsFunc(r.Processes, func(p Process) bool { return p.GOMAXPROCS != nil }) && workload.StartsServer(&r.Case.Case) {
 		how.addServer(r)
 	}
@@ -114,6 +118,13 @@ func (r *Record) hadLooseThreads() bool {
 	return besideRunning || workload.StartsUnlimitedServer(c) && workload.FollowsFelix(c) && !workload.SendsOneAtATime(c)
 }
 
+// hadManyClients reports whether publishers could queue for the lead, or had only a share of the CPUs although they are many.
+func (r *Record) hadManyClients() bool {
+	c := &r.Case.Case
+	queued := c.Load == workload.LoadSaturate && c.AllPublishers() > 1
+	return queued || workload.HasManyFelixClients(c) && c.Procs == 0 && c.CPUs == "" && r.Env["GOMAXPROCS"] == ""
+}
+
 // builtInWithoutGo lists the systems whose usual server has no use for GOMAXPROCS.
 var builtInWithoutGo = []string{"mqtt", "redis", "redis-streams", "kafka", "rabbitmq"}
 
@@ -130,6 +141,7 @@ type Distortion int
 
 const (
 	Undistorted Distortion = iota
+	DistortedByManyClients
 	DistortedByLooseThreads
 	DistortedByClients
 	DistortedByStart
@@ -155,6 +167,8 @@ func (how Measuring) Distortion(m Metric) Distortion {
 		return DistortedByClients
 	case how.Method < MethodFixedThreads && how.LooseThreads:
 		return DistortedByLooseThreads
+	case how.Method < MethodFairTurns && how.ManyClients:
+		return DistortedByManyClients
 	}
 	return Undistorted
 }

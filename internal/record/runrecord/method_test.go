@@ -143,3 +143,24 @@ func TestLooseThreadsOfAnOlderBench(t *testing.T) {
 		}
 	}
 }
+
+func TestManyClientsOfAnOlderBench(t *testing.T) {
+	for _, tt := range []struct {
+		name string
+		c    workload.Case
+		want Distortion
+	}{
+		{"two saturating publishers", workload.Case{Load: workload.LoadSaturate, Publishers: 2, System: workload.SystemNATS}, DistortedByManyClients},
+		{"one", workload.Case{Load: workload.LoadSaturate, Publishers: 1}, Undistorted},
+		{"a flood of many clients", workload.Case{Load: workload.LoadFlood, Batch: 1, Publishers: 80, PubConns: 80}, DistortedByManyClients},
+		{"in batches", workload.Case{Load: workload.LoadFlood, Batch: 64, Publishers: 80, PubConns: 80}, Undistorted},
+		{"at a fixed rate", workload.Case{Load: workload.LoadOpen, Rate: 1000, Batch: 1, Publishers: 80, PubConns: 80}, Undistorted},
+	} {
+		by := func(m Method) Distortion {
+			return MeasuringOf(&Record{Method: m, Case: Case{Case: tt.c}}).Distortion(P50)
+		}
+		if diff := cmp.Diff([]Distortion{tt.want, Undistorted}, []Distortion{by(MethodFixedThreads), by(CurrentMethod)}); diff != "" {
+			t.Errorf("%s, then and today (-want +got):\n%s", tt.name, diff)
+		}
+	}
+}

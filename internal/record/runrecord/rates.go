@@ -32,6 +32,10 @@ type Rates struct {
 	DelayBoundNs          *int64   `json:"delay_bound_ns,omitempty"` // longest time from the fanout to a --slow subscriber
 	DeliveredGoodputShare *float64 `json:"delivered_share"`          // delivered / expected
 
+	// MessagesPerFrame is the mean number of messages in a frame of Felix's publishers. It exceeds the batch if they have joined
+	// messages that were waiting.
+	MessagesPerFrame float64 `json:"messages_per_frame,omitempty"`
+
 	Lead *Lead `json:"lead,omitempty"` // how far the publishers were ahead; only for a saturating load
 
 	// WireBytesSent is the UDP payload sent by both ends of all connections after the warm-up. A message that takes two hops

@@ -50,7 +50,7 @@ func (s *summary) brief() {
 		s.Weigh(display.Essential, func() { PrintNetwork(s.Page, s.run) }, s.heldBack, s.writeTrace)
 	}
 	s.briefWarnings()
-	s.Weigh(display.Essential, s.briefCase, func() { PrintSettings(s.Page, &s.run.Case.Case, s.run.Config) },
+	s.Weigh(display.Essential, s.briefCase, s.sharedFrames, func() { PrintSettings(s.Page, &s.run.Case.Case, s.run.Config) },
 		func() { PrintThreads(s.Page, s.run) })
 	s.Weigh(display.Detail, s.briefClients, s.nodes, s.machines, s.briefCost)
 	s.Limit(briefLines+extraLines, verboseHint)

@@ -54,6 +54,7 @@ func (s *summary) details() {
 		s.latency()
 		s.episodes()
 		s.rates()
+		s.sharedFrames()
 		s.flow()
 		s.ledger()
 		s.deliveredAndDropped()

@@ -29,31 +29,45 @@ type lead struct {
 	now      func() int64  // the publishers' clock, in ns
 	patience time.Duration // how long the subscribers may pass nothing before the publishers give up
 
-	mu       sync.Mutex
-	limit    leadLimit
-	searcher *leadSearch // nil if the limit is fixed, or must follow its formula alone
-	forWork  int64       // see leadForWork
-	gate     leadGate
-	phase    stamped.Phase
-	lanes    []lane
-	streams  streamLeads
-	full     bool          // a waiting publisher lacks room in the limit, and not in its stream
-	ahead    int64         // bytes that are admitted and not passed
-	passed   int64         // bytes, since the trial began
-	waiting  []*leadClient // oldest first
-	silence  time.Duration // for which publishers have waited without any progress of the subscribers
-	probeAt  time.Duration // the silence at which the next probe is due
-	stalled  error
-	counters leadCounters // of this phase
+	mu         sync.Mutex
+	limit      leadLimit
+	searcher   *leadSearch // nil if the limit is fixed, or must follow its formula alone
+	forWork    int64       // see leadForWork
+	gate       leadGate
+	phase      stamped.Phase
+	publishers int
+	lanes      []lane
+	streams    streamLeads
+	full       bool          // a waiting publisher lacks room in the limit, and not in its stream
+	ahead      int64         // bytes that are admitted and not passed
+	inTurns    int64         // bytes that are set aside for publishers; see lead_turn.go
+	passed     int64         // bytes, since the trial began
+	waiting    []*leadClient // oldest first
+	silence    time.Duration // for which publishers have waited without any progress of the subscribers
+	probeAt    time.Duration // the silence at which the next probe is due
+	stalled    error
+	counters   leadCounters // of this phase
 }
 
 // lane holds the batches in flight from one publisher to one stream.
 type lane struct {
 	stream  int
 	owner   *leadClient
-	batches []flight // oldest first
-	sent    uint64   // messages in this phase
+	batches []flight // oldest first; a slice of store
+	store   []flight
+	sent    uint64 // messages in this phase
 	passed  uint64
+}
+
+// push adds the newest batch. It reuses the memory of those that are passed, or each message would leave garbage.
+func (ln *lane) push(f flight) {
+	if n := len(ln.batches); n == cap(ln.batches) {
+		if 4*n >= 3*len(ln.store) {
+			ln.store = make([]flight, 2*n+2)
+		}
+		ln.batches = ln.store[:copy(ln.store, ln.batches)]
+	}
+	ln.batches = append(ln.batches, f)
 }
 
 // flight is a batch that some subscriber has not passed yet.
@@ -73,9 +87,10 @@ type leadClient struct {
 	count int          // of its lanes
 
 	// Guarded by lead.mu.
-	wants   int64 // bytes, while it waits
-	stream  int   // for which it wants them
-	retired bool  // it publishes no more in this phase
+	wants    int64 // bytes, while it waits
+	stream   int   // for which it wants them
+	turnLeft int64 // bytes that are set aside for it
+	retired  bool  // it publishes no more in this phase
 
 	answer chan admission // ends a wait
 }
@@ -116,6 +131,7 @@ func newLead(c *workload.Case, safe runplan.SafeBacklog, patience time.Duration,
 // join adds the next publisher and its lanes. The order of the calls gives the numbering of role.Position.Lane.
 func (l *lead) join(streams []int, stop *atomic.Bool) *leadClient {
 	c := &leadClient{lead: l, stop: stop, first: len(l.lanes), count: len(streams), answer: make(chan admission, 1)}
+	l.publishers++
 	for _, stream := range streams {
 		l.lanes = append(l.lanes, lane{stream: stream, owner: c})
 	}
@@ -176,7 +192,7 @@ func (c *leadClient) admit(ctx context.Context, index int, bytes int64) (admissi
 		c.restartLine()
 	}
 	c.wants, c.stream = bytes, c.lanes[c.first+index].stream
-	if c.tryTake() {
+	if c.useTurn() || c.tryTake(bytes) {
 		c.mu.Unlock()
 		return admission{batch: true}, nil
 	}
@@ -215,8 +231,7 @@ func (c *leadClient) sending(a admission, index, messages, messageBytes int, now
 		c.take(ln.stream, int64(messageBytes))
 	}
 	ln.sent += uint64(messages)
-	ln.batches = append(ln.batches,
-		flight{end: ln.sent, messages: int64(messages), messageBytes: int64(messageBytes), sentAt: now, passedAtSend: c.passed})
+	ln.push(flight{end: ln.sent, messages: int64(messages), messageBytes: int64(messageBytes), sentAt: now, passedAtSend: c.passed})
 }
 
 // refused frees the bytes of a batch of the publisher's lane number index, for which no subscriber need report. Otherwise a
@@ -242,11 +257,13 @@ func (c *leadClient) retire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.retired = true
+	c.giveUpTurn()
 }
 
 // fits admits any batch if nothing is in flight, because a server's limit may be smaller than a batch.
 func (l *lead) fits(bytes int64) bool {
-	return !l.gate.isShut && (l.ahead == 0 || l.ahead+bytes <= l.limit.bytes)
+	taken := l.ahead + l.inTurns
+	return !l.gate.isShut && (taken == 0 || taken+bytes <= l.limit.bytes)
 }
 
 // restartLine forgets who has found no room, before the publishers try in their order.
@@ -255,15 +272,17 @@ func (l *lead) restartLine() {
 	l.streams.restartLine()
 }
 
-// tryTake takes what c wants, unless there is no room or an earlier publisher waits for the same room.
-func (c *leadClient) tryTake() bool {
+// tryTake takes what c wants and sets the rest of turn bytes aside for it, unless there is no room or an earlier publisher waits
+// for the same room.
+func (c *leadClient) tryTake(turn int64) bool {
 	if c.full || !c.streams.admits(c.stream, c.wants) {
 		return false
 	}
-	if c.full = !c.fits(c.wants); c.full {
+	if c.full = !c.fits(turn); c.full {
 		return false
 	}
 	c.take(c.stream, c.wants)
+	c.setAside(turn - c.wants)
 	return true
 }
 
@@ -331,7 +350,7 @@ func (l *lead) admitWaiting() {
 	l.announceDrained()
 	l.restartLine()
 	l.removeWaiting(func(c *leadClient) bool {
-		if !c.tryTake() {
+		if !c.tryTake(c.turn()) {
 			return false
 		}
 		c.answer <- admission{batch: true}

@@ -15,6 +15,7 @@ func (l *lead) shut() (drained <-chan struct{}) {
 	defer l.mu.Unlock()
 	l.gate.isShut, l.gate.shutAt, l.gate.drained = true, l.now(), make(chan struct{})
 	drained = l.gate.drained
+	l.endTurns()
 	l.admitWaiting()
 	return drained
 }

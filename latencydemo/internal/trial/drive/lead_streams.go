@@ -34,10 +34,15 @@ func (s *streamLeads) restartLine() { s.line++ }
 // admits reports whether a stream has room for bytes more. Once it has refused, it refuses all who are behind in the line.
 func (s *streamLeads) admits(stream int, bytes int64) bool {
 	one := &s.all[stream]
-	if s.most > 0 && one.ahead > 0 && one.ahead+bytes > s.most {
+	if !s.hasRoom(stream, bytes) {
 		one.fullIn = s.line
 	}
 	return one.fullIn != s.line
+}
+
+func (s *streamLeads) hasRoom(stream int, bytes int64) bool {
+	ahead := s.all[stream].ahead
+	return s.most == 0 || ahead == 0 || ahead+bytes <= s.most
 }
 
 // tickStreams acts on the full streams whose subscribers are silent while those of others go on.

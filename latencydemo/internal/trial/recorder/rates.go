@@ -24,6 +24,15 @@ func (t throughput) times(numerator, denominator float64) throughput {
 	return throughput{new(*t.msgs * numerator / denominator), new(*t.bytes * numerator / denominator)}
 }
 
+// messagesPerFrame returns 0 unless the publishers' client counts its frames.
+func (j *job) messagesPerFrame() float64 {
+	pubs := j.Results.Pubs
+	if pubs == nil || pubs.Publisher == nil || pubs.Publisher.Frames == 0 {
+		return 0
+	}
+	return float64(pubs.Publisher.Written) / float64(pubs.Publisher.Frames)
+}
+
 // rates returns the rates of the trial, and Evidence.AcceptedPerSec.
 func (j *job) rates() (_ runrecord.Rates, acceptedPerSec *float64) {
 	m, wireBytes := j.Merged, j.wireBytes()
@@ -37,6 +46,7 @@ func (j *job) rates() (_ runrecord.Rates, acceptedPerSec *float64) {
 		PublishedMsgsPerSec: published.msgs, PublishedBytesPerSec: published.bytes,
 		DeliveredMsgsPerSec: delivered.msgs, DeliveredBytesPerSec: delivered.bytes,
 		OfferedMsgsPerSec: j.offeredRate(), SendWindowBytes: j.Sizing(j.StreamsUsed).WindowBytes, Lead: j.lead(), WireBytesSent: wireBytes,
+		MessagesPerFrame: j.messagesPerFrame(),
 		// The time series shows the backlog only at the ends of intervals. If publishers and subscribers run in this process,
 		// j.PeakBacklog also covers the moment when publishing ended.
 		PeakBacklogBytes: max(m.Rates.PeakBacklogBytes, j.PeakBacklog),

@@ -22,7 +22,8 @@ import (
 
 // PublisherCounts holds the combined counters of all publishing clients in a process.
 type PublisherCounts struct {
-	Written uint64 `json:"written"` // messages passed to the transport
+	Written uint64 `json:"written"`          // messages passed to the transport
+	Frames  uint64 `json:"frames,omitempty"` // in which they went; 0 if the client does not count them
 
 	// Time that publishes spent waiting.
 	BlockedAdmissionNs int64 `json:"blocked_admission_ns"` // for the byte budget (checkpoint 1)
@@ -42,6 +43,7 @@ type PublisherCounts struct {
 // Since returns c minus atMark. The high-water marks and StreamsUsed are not sums, so they are left unchanged.
 func (c PublisherCounts) Since(atMark PublisherCounts) PublisherCounts {
 	c.Written -= atMark.Written
+	c.Frames -= atMark.Frames
 	c.BlockedAdmissionNs -= atMark.BlockedAdmissionNs
 	c.BlockedQueueNs -= atMark.BlockedQueueNs
 	c.BlockedWriteNs -= atMark.BlockedWriteNs

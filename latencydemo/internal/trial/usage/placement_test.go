@@ -32,6 +32,24 @@ func TestARunningServerOnLoopbackGetsItsShare(t *testing.T) {
 	}
 }
 
+func TestManyClientsOfFelixTakeAllCPUs(t *testing.T) {
+	const cpus, all = 8, 0
+	for name, tt := range map[string]struct {
+		c    workload.Case
+		want int
+	}{
+		"single messages": {workload.Case{Load: workload.LoadSaturate, Batch: 1, Publishers: 16, PubConns: 16}, all},
+		"few clients":     {workload.Case{Load: workload.LoadSaturate, Batch: 1, Publishers: 4, PubConns: 4}, 4},
+		"batches":         {workload.Case{Load: workload.LoadSaturate, Batch: 64, Publishers: 16, PubConns: 16}, 4},
+		"a fixed rate":    {workload.Case{Load: workload.LoadOpen, Batch: 1, Publishers: 16, PubConns: 16}, 4},
+	} {
+		tt.c.Topology = workload.TopologyProcesses
+		if diff := cmp.Diff(tt.want, autoProcs(&tt.c, 0, cpus, 0)); diff != "" {
+			t.Errorf("%s: GOMAXPROCS (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
 func TestTheBrokerGetsTheCPUsThatTheClientsLeave(t *testing.T) {
 	const chooses = 0
 	machines := []int{1, 2, 3, 8}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"reflect"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
@@ -98,6 +99,7 @@ func (f felixPublishers) Counts() role.PublisherCounts {
 	for _, pool := range f.pools {
 		s := pool.Stats()
 		sum.Written += s.Written
+		sum.Frames += writtenFrames(&s)
 		sum.BlockedAdmissionNs += s.BlockedAdmissionNs
 		sum.BlockedQueueNs += s.BlockedQueueNs
 		sum.BlockedWriteNs += s.BlockedWriteNs
@@ -110,6 +112,15 @@ func (f felixPublishers) Counts() role.PublisherCounts {
 		}
 	}
 	return sum
+}
+
+// writtenFrames returns PublisherStats.WrittenFrames. The bench is also built with releases that lack the field, and whose
+// client sends a frame for each batch.
+func writtenFrames(s *client.PublisherStats) uint64 {
+	if frames := reflect.ValueOf(s).Elem().FieldByName("WrittenFrames"); frames.IsValid() {
+		return frames.Uint()
+	}
+	return s.WrittenBatches
 }
 
 // felixPublisher implements driver.Publisher.

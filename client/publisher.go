@@ -111,6 +111,54 @@ func (p *Publisher) publish(ctx context.Context, f *publishFrame, fill func([][]
 	}
 	f.Acked = f.AckMode != AckNone
 	f.json = w.useJSON(f.Acked)
+	if w.queue.joining.Load() && f.isSmallSingle() {
+		return p.publishJoining(ctx, w, f, fill)
+	}
+	return p.publishEncoded(ctx, w, f, fill)
+}
+
+// publishJoining is a shortcut for a message that is likely to join a frame. If it does, it needs no frame of its own, and the
+// first message of that frame has passed the checks for both.
+func (p *Publisher) publishJoining(ctx context.Context, w *worker, f *publishFrame, fill func([][]byte)) (*Ack, error) {
+	budgetBytes := int64(f.FrameLen())
+	if !p.admission.tryAcquire(budgetBytes) {
+		return p.publishEncoded(ctx, w, f, fill)
+	}
+	var scratch *buffer
+	defer func() { // deferred, because fill can panic
+		putBuffer(scratch)
+		if budgetBytes > 0 {
+			p.admission.release(budgetBytes)
+		}
+	}()
+	if f.inPlace() { // not into the frame, because a fill that blocks would then hold up the worker
+		scratch = getBuffer(f.PayloadSizes[0])
+		f.fillSingle(scratch, fill)
+	}
+	p.sample(f)
+	a := w.queue.tryJoin(&joiner{scope: f.Scope, ackMode: f.AckMode, payload: f.Payloads[0], budgetBytes: budgetBytes, traces: f.traces})
+	if a == nil {
+		p.admission.release(budgetBytes)
+		budgetBytes = 0
+		return p.publishEncoded(ctx, w, f, nil)
+	}
+	budgetBytes = 0
+	return a, nil
+}
+
+// sample asks Config.Trace, once, whether it follows the batch. The payloads must be written.
+func (p *Publisher) sample(f *publishFrame) {
+	if p.cfg.Trace == nil || f.sampled || len(f.Payloads) == 0 {
+		return
+	}
+	f.sampled = true
+	if id, traced := p.cfg.Trace.Sample(f.Payloads[0]); traced {
+		f.traces = []uint64{id}
+	}
+}
+
+// publishEncoded checks a batch, encodes it as a frame and queues it for w.
+func (p *Publisher) publishEncoded(ctx context.Context, w *worker, f *publishFrame, fill func([][]byte)) (*Ack, error) {
 	if err := p.checkFrame(f); err != nil {
 		return nil, err
 	}
@@ -141,11 +189,8 @@ func (p *Publisher) publish(ctx context.Context, f *publishFrame, fill func([][]
 	if !f.json {
 		b.tailAt = frameBytes - wire.TailLenOfSum(f.messages(), b.payloadBytes)
 	}
-	if p.cfg.Trace != nil && len(f.Payloads) > 0 {
-		if id, traced := p.cfg.Trace.Sample(f.Payloads[0]); traced {
-			b.traces = []uint64{id}
-		}
-	}
+	p.sample(f)
+	b.traces = f.traces
 
 	a, err := w.enqueue(ctx, &b)
 	queued = err == nil

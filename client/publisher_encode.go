@@ -15,7 +15,9 @@ import (
 type publishFrame struct {
 	wire.PublishBatch // for PublishFunc, it has PayloadSizes, and encode sets the Payloads
 
-	json bool // encode as JSON instead of binary
+	json    bool     // encode as JSON instead of binary
+	sampled bool     // Config.Trace has seen the batch
+	traces  []uint64 // its id there, if it is followed
 }
 
 // inPlace reports whether the caller writes the payloads with a fill function.
@@ -27,6 +29,25 @@ func (f *publishFrame) messages() int {
 		return len(f.PayloadSizes)
 	}
 	return len(f.Payloads)
+}
+
+// isSmallSingle reports whether the frame is binary and has one message, which is small enough to join others.
+func (f *publishFrame) isSmallSingle() bool {
+	if f.json || f.messages() != 1 {
+		return false
+	}
+	size := f.payloadBytes()
+	return size >= 0 && size <= burstBytes/2
+}
+
+// fillSingle lets fill write the only payload into buf. Then f is as if Publish had supplied that payload.
+func (f *publishFrame) fillSingle(buf *buffer, fill func([][]byte)) {
+	size := f.PayloadSizes[0]
+	payload := buf.b[:size:size]
+	buf.payloads = append(buf.payloads[:0], payload)
+	fill(buf.payloads)
+	buf.payloads[0] = payload // fill must not be able to replace it
+	f.Payloads, f.PayloadSizes = buf.payloads, nil
 }
 
 // payloadBytes returns the total size of the payloads.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"felix/internal/felix/fifo"
@@ -17,8 +18,9 @@ import (
 // for company: a frame grows only while writeLoop is busy with earlier ones. A batch takes its place in the queue and its bytes
 // of the budget whether it has joined or not, so joining lets no more messages wait.
 type sendQueue struct {
-	depth int           // Config.PublishQueueDepth
-	work  chan struct{} // wakes writeLoop
+	depth   int           // Config.PublishQueueDepth
+	work    chan struct{} // wakes writeLoop
+	joining atomic.Bool   // the latest batch has joined a frame, so the next one is likely to
 
 	mu        sync.Mutex
 	frames    fifo.Queue[*outFrame] // and flush markers, oldest first
@@ -135,13 +137,18 @@ func (q *sendQueue) unlockAndWake() {
 
 // place adds a batch to a queue that has room for it. The caller must hold q.mu.
 func (q *sendQueue) place(b *encodedBatch) *Ack {
-	q.places++
-	q.counts.highWater = max(q.counts.highWater, q.places)
-	q.counts.accepted = q.counts.accepted.plus(b.carries)
-	q.counts.payloadBytes += uint64(b.payloadBytes)
-	if a := q.join(b); a != nil {
-		return a
+	if b.mayJoin() {
+		payload := b.buf.b[len(b.buf.b)-b.payloadBytes:]
+		if a := q.join(&joiner{b.scope, b.ackMode, payload, b.budgetBytes, b.traces}); a != nil {
+			putBuffer(b.buf)
+			q.joining.Store(true)
+			return a
+		}
 	}
+	if q.joining.Load() {
+		q.joining.Store(false)
+	}
+	q.takePlace(b.carries, b.payloadBytes)
 	f := q.slab.next()
 	f.frameContent = b.frameContent
 	q.frames.Push(f)
@@ -157,14 +164,41 @@ func (q *sendQueue) place(b *encodedBatch) *Ack {
 	return &f.first
 }
 
-// join moves the message of b into the open frame, or returns nil if b needs a frame of its own.
-func (q *sendQueue) join(b *encodedBatch) *Ack {
-	o := &q.open
-	f := o.frame
-	if f == nil || !b.mayJoin() || b.ackMode != o.ackMode || b.scope != o.scope {
+func (q *sendQueue) takePlace(batch tally, payloadBytes int) {
+	q.places++
+	q.counts.highWater = max(q.counts.highWater, q.places)
+	q.counts.accepted = q.counts.accepted.plus(batch)
+	q.counts.payloadBytes += uint64(payloadBytes)
+}
+
+// A joiner is a batch of one message, as far as the frame that it joins needs to know it.
+type joiner struct {
+	scope       wire.Scope
+	ackMode     wire.AckMode
+	payload     []byte
+	budgetBytes int64
+	traces      []uint64
+}
+
+// tryJoin is join, unless the queue is full.
+func (q *sendQueue) tryJoin(b *joiner) *Ack {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.places == q.depth {
 		return nil
 	}
-	payload := b.buf.b[len(b.buf.b)-b.payloadBytes:]
+	return q.join(b)
+}
+
+// join copies a message into the open frame, or returns nil if it needs a frame of its own. The caller must hold q.mu, and the
+// queue must have room.
+func (q *sendQueue) join(b *joiner) *Ack {
+	o := &q.open
+	f := o.frame
+	if f == nil || b.ackMode != o.ackMode || b.scope != o.scope {
+		return nil
+	}
+	payload := b.payload
 	size := wire.JoinedLen(f.buf.b, payload)
 	if !q.limits.Admits(int(f.carries.messages)+1, size-wire.HeaderLen) {
 		return nil
@@ -179,8 +213,9 @@ func (q *sendQueue) join(b *encodedBatch) *Ack {
 	}
 	q.bytes += size - len(f.buf.b)
 	f.buf.b = wire.JoinPayload(f.buf.b, f.tailAt, payload)
-	putBuffer(b.buf)
-	f.carries = f.carries.plus(b.carries)
+	single := tally{batches: 1, messages: 1}
+	q.takePlace(single, len(payload))
+	f.carries = f.carries.plus(single)
 	f.budgetBytes += b.budgetBytes
 	f.traces = append(f.traces, b.traces...)
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -106,7 +107,11 @@ func TestJoinedFramesAreTheCallsThatWereMade(t *testing.T) {
 				r.writeNext(w)
 			}
 			scope := Scope{Tenant: "t1", Namespace: "default", Stream: c.Stream}
-			acks[must(p.Publish(t.Context(), scope, payloads(c.Payloads...), c.Mode))] = true
+			if rng.IntN(2) == 0 {
+				acks[must(p.Publish(t.Context(), scope, payloads(c.Payloads...), c.Mode))] = true
+			} else {
+				acks[must(p.PublishFunc(t.Context(), scope, lengths(c.Payloads), writing(c.Payloads), c.Mode))] = true
+			}
 			want = append(want, c)
 			if reconnects && rng.IntN(50) == 0 {
 				r.limits, r.joinedOn = drawLimits(), false
@@ -183,6 +188,38 @@ func TestJoinedBatchesAreAwaitedOneByOne(t *testing.T) {
 	}
 	if diff := cmp.Diff(uint64(3), acks[0].frame.unawaitedMessages()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+// A publish that fails behind joined ones leaves their frame and the budget as they were.
+func TestFailureBehindJoinedBatches(t *testing.T) {
+	fill := func([][]byte) {}
+	for name, tt := range map[string]struct {
+		scope Scope
+		size  int
+		fill  func([][]byte)
+	}{
+		"a negative size": {demo, -1, fill},
+		"another tenant":  {Scope{Tenant: "t2", Namespace: "default", Stream: "demo"}, 1, fill},
+		"a bad name":      {Scope{Tenant: "t1", Namespace: "default", Stream: "\xff"}, 1, fill},
+		"a panic in fill": {demo, 1, func([][]byte) { panic("in fill") }},
+	} {
+		r := wireReader{t: t, limits: wire.JoinLimits{Messages: 64, Bytes: 16000}}
+		p, w := unconnected(t, 64, r.limits)
+		want := slices.Repeat([]publishCall{{Stream: demo.Stream, Payloads: []string{"x"}}}, 3)
+		for range want {
+			must(p.Publish(t.Context(), demo, payloads("x"), AckNone))
+		}
+		func() {
+			defer func() { _ = recover() }()
+			if _, err := p.PublishFunc(t.Context(), tt.scope, []int{tt.size}, tt.fill, AckNone); err == nil {
+				t.Errorf("%s is accepted", name)
+			}
+		}()
+		r.writeNext(w)
+		if diff := cmp.Diff(want, r.calls) + cmp.Diff(int64(0), p.admission.held.Load()); diff != "" {
+			t.Errorf("%s: what is written, and the budget in use (-want +got):\n%s", name, diff)
+		}
 	}
 }
 

@@ -94,7 +94,7 @@ var mistakeEdits = []edit{
 	before("broker/subscription_writer.go", "f.size >= joinBelow || size+f.size > maxJoin", `Mistake == "no-joining" || `),
 	{"broker/request_publish.go", "min(bodyLen, maxInitialBuffer)", "min(bodyLen, nextBufferSize(0, maxInitialBuffer))"},
 	{"broker/request_publish.go", "min(bodyLen, bufferGrowth*size)", "min(bodyLen, nextBufferSize(size, bufferGrowth*size))"},
-	before("client/publisher.go", "if p.cfg.Trace != nil && len(f.payloads) > 0", "mistakeInFrame(b.buf.b)\n"),
+	before("client/publisher.go", "b.traces = f.traces", "mistakeInFrame(b.buf.b)\n"),
 	before("broker/service/service.go", "listener, err := transport.Listen(",
 		`if broker.Mistake == "small-window" { s.listenerConfig.StreamRecvWindow = 512 << 10 }; `),
 }

@@ -173,8 +173,10 @@ const origin = 5*hour + 1234567
 func (s soak) observe(t *testing.T, p *runplan.Plan, pauses []period, frozen period) (o observe.Observed, sent int64) {
 	started := time.Date(2026, 3, 1, 18, 0, 0, 0, time.UTC)
 	o = observe.Observed{
-		RunID: "01a20000-0002-7000-8000-00000000000f", Started: started, MeasureStartTime: started, Took: time.Duration(s.lengthNs),
-		MeasureStart: origin, DrainEnd: origin + s.lengthNs + milli, Readings: s.sample(pauses, frozen),
+		RunID: "01a20000-0002-7000-8000-00000000000f", Sampled: observe.Sampled{Readings: s.sample(pauses, frozen)},
+Timeline: observe.Timeline{
+Started: started, MeasureStartTime: started, Took: time.Duration(s.lengthNs), MeasureStart: origin, DrainEnd: origin + s.lengthNs + milli,
+},
 	}
 	pubs, subs, sent := s.send(t, &p.Case, pauses)
 	pubs.Conns, subs.Conns = s.connections(1, started), s.connections(s.fanout, started)

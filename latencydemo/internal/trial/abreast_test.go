@@ -21,12 +21,11 @@ func TestLinger(t *testing.T) {
 				ours, theirs := net.Pipe()
 				seats, lines = append(seats, baton.NewSeat(theirs)), append(lines, ours)
 			}
-			first := &trial{Plan: &runplan.Plan{}, others: seats[0]}
-			first.Sizes.Turn = runplan.Turn{Number: 1, Of: 2, Lingers: true}
+			first := &abreast{turn: runplan.Turn{Number: 1, Of: 2, Lingers: true}, log: newJournal(), others: seats[0]}
 			time.AfterFunc(otherNeeds, seats[1].Leave)
 			go func() {
 				began := time.Now()
-				defer first.leaveOthers()
+				defer first.leave()
 				if first.lineUp(t.Context()); time.Since(began) != 0 {
 					t.Errorf("waited for %v before the measurement", time.Since(began))
 				}

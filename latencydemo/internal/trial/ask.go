@@ -7,26 +7,27 @@ import (
 
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/asking"
+	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target/sut"
 )
 
-// askingServer lets the server tell what it uses and what holds it up.
-var askingServer = &companion{at: map[moment]step{
-	afterSetUp:  (*trial).startAsking,
-	afterWarmup: (*trial).askBeforeMeasuring,
-	afterDrain:  (*trial).askAfterMeasuring,
-	afterPhases: (*trial).stopAsking,
-}}
+// inquiry lets the server tell what it uses and what holds it up. The zero value asks nothing.
+type inquiry struct {
+	sources []asking.Node
+	nodes   int           // see asking.Heard
+	asker   *asking.Asker // nil without sources, and before start
+}
 
-// findSources must be called while t.access has the server's own address, and not that of a link.
-func (t *trial) findSources() {
-	teller, tells := t.target.(sut.Teller)
-	if !tells || t.SimulatedMachine != nil {
-		return
+// inquire must be called while a has the server's own address, and not that of a link.
+func inquire(p *runplan.Plan, server sut.Target, a *role.Access) (q inquiry) {
+	teller, tells := server.(sut.Teller)
+	if !tells || p.SimulatedMachine != nil {
+		return q
 	}
-	own, pages := teller.Sources(t.access)
+	own, pages := teller.Sources(a)
 	for i, source := range append(own, pages...) {
-		addr := t.access.Addr
+		addr := a.Addr
 		if admin := source.Admin(); admin != nil {
 			port := admin.Port()
 			if port == "" {
@@ -34,37 +35,41 @@ func (t *trial) findSources() {
 			}
 			addr = net.JoinHostPort(admin.Hostname(), port)
 		}
-		t.sources = append(t.sources, asking.Node{Source: source, Unverified: i >= len(own), Addr: addr})
+		q.sources = append(q.sources, asking.Node{Source: source, Unverified: i >= len(own), Addr: addr})
 	}
-	t.Heard.Nodes = len(t.access.KnownNodes())
-	if facts := optional.OrZero(t.access.Prepared).Facts; len(facts.Nodes) > 0 {
-		t.Heard.Nodes = len(facts.Nodes) // the user may have named them by other addresses
-	} else if facts.Clustered && max(len(own), len(pages)) < 2 {
-		t.Heard.Nodes = 0
+	switch facts := optional.OrZero(a.Prepared).Facts; {
+	case len(facts.Nodes) > 0: // the user may have named them by other addresses
+		q.nodes = len(facts.Nodes)
+	case !facts.Clustered || max(len(own), len(pages)) >= 2:
+		q.nodes = len(a.KnownNodes())
+	}
+	return q
+}
+
+// start follows the clients, so that a question never takes the last connection that the server allows.
+func (q *inquiry) start(now func() int64) {
+	if len(q.sources) > 0 {
+		q.asker = asking.Start(q.sources, now)
 	}
 }
 
-// startAsking follows the clients, so that a question never takes the last connection that the server allows.
-func (t *trial) startAsking(context.Context) {
-	if len(t.sources) > 0 {
-		t.asker = asking.Start(t.sources, t.proc.Clock.Now)
+func (q *inquiry) beforeMeasuring(ctx context.Context, usualLength time.Duration) {
+	if q.asker != nil {
+		q.asker.Begin(ctx, usualLength)
 	}
 }
 
-func (t *trial) askBeforeMeasuring(ctx context.Context) {
-	if t.asker != nil {
-		t.asker.Begin(ctx, t.Times().Measure.Usual)
+func (q *inquiry) afterMeasuring(ctx context.Context, length time.Duration) {
+	if q.asker != nil {
+		q.asker.End(context.WithoutCancel(ctx), length)
 	}
 }
 
-func (t *trial) askAfterMeasuring(ctx context.Context) {
-	if t.asker != nil {
-		t.asker.End(context.WithoutCancel(ctx), time.Duration(t.DrainEnd-t.MeasureStart))
+// stop returns what the server has told. outages are those of the measurement.
+func (q *inquiry) stop(outages []asking.Span) asking.Heard {
+	heard := asking.Heard{Nodes: q.nodes, Outages: outages}
+	if q.asker != nil {
+		heard.Accounts = q.asker.Stop()
 	}
-}
-
-func (t *trial) stopAsking(context.Context) {
-	if t.asker != nil {
-		t.Heard.Accounts, t.asker = t.asker.Stop(), nil
-	}
+	return heard
 }

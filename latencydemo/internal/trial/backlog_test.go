@@ -54,19 +54,19 @@ func TestBacklogPhases(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := &storingFlow{steadyFlow: &steadyFlow{perSec: 1000, behind: tt.behind}, holds: tt.holds, readsPerSec: tt.reads}
-			x := flowTrial(t, workload.Case{Payload: 1000, Rate: 1000}, runplan.Sizes{}, f.steadyFlow)
-			x.Case.Backlog, x.subs, x.pubs, x.MeasureStart = 60e6, f, f, x.proc.Clock.Now()
-			x.measurePhase(t.Context())
+			x := flowLoad(t, workload.Case{Payload: 1000, Rate: 1000}, runplan.Sizes{}, f.steadyFlow)
+			x.plan.Case.Backlog, x.sides.subs, x.sides.pubs, x.log.MeasureStart = 60e6, f, f, x.now()
+			x.measure(t.Context())
 
 			near := func(got, want float64) bool { return math.Abs(got-want) < 0.1 }
-			finding, _, _ := strings.Cut(x.Backlog.Finding.Text, ":")
-			if end := f.since().Seconds(); !near(end, tt.end) || finding != tt.finding || len(x.Findings.Reasons().Texts()) > 0 {
-				t.Errorf("%s: ended after %.2f s with %q and %q, want %.2f s and %q", tt.why, end, x.Backlog.Finding.Text, x.Findings.Reasons().Texts(), tt.end, tt.finding)
+			finding, _, _ := strings.Cut(x.result().Backlog.Finding.Text, ":")
+			if end := f.since().Seconds(); !near(end, tt.end) || finding != tt.finding || len(x.log.Findings.Reasons().Texts()) > 0 {
+				t.Errorf("%s: ended after %.2f s with %q and %q, want %.2f s and %q", tt.why, end, x.result().Backlog.Finding.Text, x.log.Findings.Reasons().Texts(), tt.end, tt.finding)
 			}
 			if f.phase != role.Draining {
 				t.Errorf("%s: the subscriber is left in phase %d", tt.why, f.phase)
 			}
-			b := x.Backlog.Result
+			b := x.result().Backlog.Result
 			if (b.CatchUpNs == nil) != (tt.finding != "") {
 				t.Fatalf("%s: %+v", tt.why, b)
 			}
@@ -106,11 +106,11 @@ func TestBacklogWithSkippedMessages(t *testing.T) {
 func TestBacklogNeedsSubscribersThatKeepUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &storingFlow{steadyFlow: &steadyFlow{perSec: 1000}, holds: math.MaxInt64, readsPerSec: 100}
-		x := flowTrial(t, workload.Case{Payload: 1000, Rate: 1000}, runplan.Sizes{Duration: 10 * time.Second}, f.steadyFlow)
-		x.Case.Backlog, x.subs, x.pubs, x.MeasureStart = 1e6, f, f, x.proc.Clock.Now()
-		x.measurePhase(t.Context())
-		if !strings.HasPrefix(x.Backlog.Finding.Text, "backlog-too-small") || f.since() != 10*time.Second {
-			t.Errorf("%q after %v", x.Backlog.Finding.Text, f.since())
+		x := flowLoad(t, workload.Case{Payload: 1000, Rate: 1000}, runplan.Sizes{Duration: 10 * time.Second}, f.steadyFlow)
+		x.plan.Case.Backlog, x.sides.subs, x.sides.pubs, x.log.MeasureStart = 1e6, f, f, x.now()
+		x.measure(t.Context())
+		if !strings.HasPrefix(x.result().Backlog.Finding.Text, "backlog-too-small") || f.since() != 10*time.Second {
+			t.Errorf("%q after %v", x.result().Backlog.Finding.Text, f.since())
 		}
 	})
 }

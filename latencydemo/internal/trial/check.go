@@ -11,6 +11,7 @@ import (
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
+	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/target/sut"
@@ -55,24 +56,25 @@ func check(ctx context.Context, p *runplan.Plan, rehearsals ...rehearsal) (Check
 }
 
 func checkStart(ctx context.Context, p *runplan.Plan) (Checked, error) {
-	t := newTrial(p)
-	t.Cluster, t.Case.Link = nil, levels.Link{}
-	var err error
-	if t.target, err = target.For(t.Plan); err != nil {
+	direct, log := *p, newJournal()
+	direct.Cluster, direct.Case.Link = nil, levels.Link{}
+	s := &system{sides: newSides(&direct, log)}
+	if err := s.choose(); err != nil {
 		return Checked{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, t.StartLimit())
+	ctx, cancel := context.WithTimeout(ctx, direct.StartLimit())
 	defer cancel()
-	err = sut.OutOfTime(ctx, t.Plan, t.startServer(ctx))
+	err := sut.OutOfTime(ctx, &direct, s.start(ctx))
 	var uselessPage error
 	if err == nil {
-		uselessPage = t.tryPages(ctx)
+		_, uselessPage = s.tryPages(ctx)
 	}
-	t.Add(t.notices...)
-	ofBroker := optional.OrZero(t.stopServers()).Warn
-	if err = cmp.Or(failures.Harmed(t.Findings), failures.LeftRunning(ofBroker), err); err != nil {
-		t.tellRemains(ofBroker)
+	log.Add(s.notices...)
+	ofBroker := optional.OrZero(s.stop(role.CloseTimeout)).Warn
+	if err = cmp.Or(failures.Harmed(log.Findings), failures.LeftRunning(ofBroker), err); err != nil {
+		s.tellRemains(ofBroker)
 	}
-	ofPages := slices.DeleteFunc(t.notices, func(f finding.Finding) bool { return f.Code != finding.CodeUnobserved })
-	return Checked{t.Description, t.checkDelay, append(t.aboutOthers(ofBroker), ofPages...), uselessPage}, target.Explain(t.Plan, t.RunnerName(), err)
+	ofPages := slices.DeleteFunc(s.notices, func(f finding.Finding) bool { return f.Code != finding.CodeUnobserved })
+	checked := Checked{s.learnt.Description, s.checkDelay, append(s.aboutOthers(ofBroker), ofPages...), uselessPage}
+	return checked, target.Explain(s.sides.plan, direct.RunnerName(), err)
 }

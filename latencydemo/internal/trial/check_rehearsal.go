@@ -57,9 +57,7 @@ func allClients(p *runplan.Plan) (workload.Case, bool) {
 	small, needed := fewClients(p)
 	small.Publishers, small.PubConns, small.PubStreamsPerConn = c.Publishers, c.PubConns, c.PubStreamsPerConn
 	small.Fanout, small.GroupSize = c.Fanout, c.GroupSize
-	if c.ConnectRate == 0 {
-		small.IdleConns = c.IdleConns
-	}
+	small.IdleConns = max(small.IdleConns, workload.CrowdConnsAtStart(c))
 	return small, needed || max(c.Publishers, c.PubConns, c.PubStreamsPerConn, c.Fanout) > 1
 }
 

@@ -14,15 +14,17 @@
 //	observe   what the runner has seen
 //	recorder  from observations to a record
 //	scribe    the reports of a long trial while it runs
-//	validity  from a record to its findings
+//	validity  from a record to its verdict
 //
 // A trial has a broker, subscribers and publishers. The topology says which of them run in separate processes. The process that
 // drives the trial is called the runner. A trial has four phases: a warm-up; a barrier, at which publishing stops until
 // everything has arrived; the measure phase; and a drain, which waits for the last deliveries. Every wait has a timeout, so a
 // lost message never hangs a trial, and every phase has a limit in runplan.Times, so a trickle does not either.
 //
-// What accompanies the phases, such as slices, profiles or a crowd, is a companion, which acts
-// at named moments between them.
+// A trial flows one way: plan, observations, record, verdict. Each step takes the earlier ones as values, and changes none of them.
+// This package makes the observations. Its parts are the sides, the system under test, the watch of its server, the load and the
+// final read, and companions such as a crowd or the profiles. Each owns its state and returns its result. They share only the journal,
+// which has the phases and what has gone wrong.
 //
 // The mark is the moment at which the warm-up ends and measuring begins. Counts since the mark leave out the warm-up.
 //

@@ -16,6 +16,7 @@ import (
 	"felix/internal/plan/workload"
 	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
+	"felix/internal/small/optional"
 	"felix/internal/small/phrase"
 	"felix/internal/small/secret"
 	"felix/latencydemo/internal/trial/control"
@@ -24,35 +25,39 @@ import (
 
 // saboteur causes the fault of a trial when its watch says so.
 type saboteur struct {
-	trial  *trial
-	cancel context.CancelFunc // nil until the fault has begun
-	done   chan error         // nil unless the fault is under way
+	*clients
+	watch   *control.FaultWatch
+	outages *outageFollower
+	access  *role.Access
+	cancel  context.CancelFunc // nil until the fault has begun
+	done    chan error         // nil unless the fault is under way
 }
 
 // faultHook causes the fault, and ends the measurement once messages flow again.
-func faultHook(t *trial) hook {
-	t.Fault = control.NewFaultWatch(t.Plan, t.ClientsStart())
-	s := &saboteur{trial: t}
-	shortest := max(t.Sizes.Duration, t.Case.Shape().Cycle(), t.Case.Fault.At+t.Case.Fault.Down+workload.FaultSettleTime)
+func faultHook(l *load) hook {
+	s := &saboteur{clients: l.clients, watch: control.NewFaultWatch(l.plan, l.log.ClientsStart()), outages: &l.outages, access: l.system.access}
+	c := &l.plan.Case
+	shortest := max(l.plan.Sizes.Duration, c.Shape().Cycle(), c.Fault.At+c.Fault.Down+workload.FaultSettleTime)
 	return hook{
 		follow: s.follow,
 		share:  func(p *polled) float64 { return fraction(p.reached.Elapsed, shortest) },
 		stop:   s.stop,
+		seen:   func() control.Watched { return control.Watched{Fault: s.watch} },
 	}
 }
 
 // follow gives the clients' progress to the watch. It reports whether the measurement is over.
 func (s *saboteur) follow(p *polled) (over bool) {
-	w := s.trial.Fault
+	w := s.watch
 	if w.Over {
 		return true
 	}
-	now := s.trial.proc.Clock.Now()
+	now := s.now()
 	if finding := s.step(now, p.pub, p.subs); finding.Found() {
-		s.trial.Add(finding)
+		s.log.Add(finding)
 		w.Over = true
 	}
-	if w.Passes(now, p.pub, s.trial.subCuts) {
+	if w.Passes(now, p.pub, s.latest.Cuts) {
 		s.leaveBehind(now, p)
 	}
 	return w.Over
@@ -60,26 +65,25 @@ func (s *saboteur) follow(p *polled) (over bool) {
 
 // leaveBehind makes any further outage an unplanned one.
 func (s *saboteur) leaveBehind(now int64, p *polled) {
-	t := s.trial
-	t.pubs.FaultPassed()
-	t.subs.FaultPassed()
-	if t.Outages == nil {
-		t.Outages = control.NewOutageWatch(t.Plan, t.ClientsStart())
-		flow := t.flow(p.pub, p.subs)
+	s.sides.pubs.FaultPassed()
+	s.sides.subs.FaultPassed()
+	if s.outages.watch == nil {
+		s.outages.begin()
+		flow := s.flow(p.pub, p.subs)
 		flow.MayRest = true
-		t.Outages.Update(now, flow)
+		s.outages.watch.Update(now, flow)
 	}
 }
 
 // step begins the fault, notes its end, or follows the recovery. It returns why the trial cannot go on, if so.
 func (s *saboteur) step(now int64, pub role.Progress, subs []role.SubscriberProgress) finding.Finding {
-	t, w := s.trial, s.trial.Fault
+	w := s.watch
 	if w.Due(now) {
 		if losses := s.earlierLosses(subs); losses.Found() {
-			if t.PromisesLossless() {
+			if s.plan.PromisesLossless() {
 				return losses
 			}
-			t.Add(losses.Allowed())
+			s.log.Add(losses.Allowed())
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan error, 1)
@@ -89,7 +93,7 @@ func (s *saboteur) step(now int64, pub role.Progress, subs []role.SubscriberProg
 	select {
 	case err := <-s.done:
 		if s.done = nil; err != nil {
-			if t.Case.Fault.Kills() {
+			if s.plan.Case.Fault.Kills() {
 				return finding.CodeNoStart.Reason("fault: %v", err)
 			}
 			return finding.CodeFaultCommand.Reason("fault: %v", err)
@@ -106,13 +110,13 @@ func (s *saboteur) earlierLosses(subs []role.SubscriberProgress) finding.Finding
 	for _, sub := range subs {
 		skipped += sub.Passed - sub.Measured
 	}
-	s.trial.Fault.SkippedBefore = skipped
-	mayStillCome := s.trial.Case.Interleaved() || !s.trial.PromisesOrder() || s.trial.Promise().Order == runrecord.OrderPerSubject
-	if skipped == 0 || mayStillCome || s.trial.HadOutage() {
+	s.watch.SkippedBefore = skipped
+	mayStillCome := s.plan.Case.Interleaved() || !s.plan.PromisesOrder() || s.plan.Promise().Order == runrecord.OrderPerSubject
+	if skipped == 0 || mayStillCome || len(optional.OrZero(s.outages.watch).All) > 0 {
 		return finding.Finding{}
 	}
 	code, fate := finding.CodeLostBeforeFault, "lost"
-	if s.trial.Traits.Stores { // nobody has looked for them yet
+	if s.plan.Traits.Stores { // nobody has looked for them yet
 		code, fate = finding.CodeSkippedBeforeFault, "skipped"
 	}
 	return code.Reason("%s %s before the fault", phrase.Plural(skipped, "delivery was", "deliveries were"), fate).Counting(skipped, 0)
@@ -120,31 +124,30 @@ func (s *saboteur) earlierLosses(subs []role.SubscriberProgress) finding.Finding
 
 // cause returns when the server accepts clients again, or the user's command has ended.
 func (s *saboteur) cause(ctx context.Context) error {
-	t := s.trial
-	fault := t.Case.Fault
+	fault := s.plan.Case.Fault
 	if fault.Kills() {
-		return t.broker.(role.Restarter).Restart(ctx, fault.Down) // only a server in a process of ours can be killed
+		return s.sides.broker.(role.Restarter).Restart(ctx, fault.Down) // only a server in a process of ours can be killed
 	}
-	env := []string{"LATENCYDEMO_SERVER_ADDR=" + t.access.Addr}
-	if local, ok := t.broker.(role.LocalServer); ok && local.ServerPID() != 0 {
+	env := []string{"LATENCYDEMO_SERVER_ADDR=" + s.access.Addr}
+	if local, ok := s.sides.broker.(role.LocalServer); ok && local.ServerPID() != 0 {
 		env = append(env, "LATENCYDEMO_SERVER_PID="+strconv.Itoa(local.ServerPID()))
 	}
-	if prepared := t.access.Prepared; prepared != nil {
+	if prepared := s.access.Prepared; prepared != nil {
 		env = append(env, prepared.Env...)
 	}
-	return runFaultCommand(ctx, fault.Run, env, t.Case.TimerSlack.ForCommands())
+	return runFaultCommand(ctx, fault.Run, env, s.plan.Case.TimerSlack.ForCommands())
 }
 
 // stop ends a fault that is still under way.
 func (s *saboteur) stop() {
-	if s.trial.Interrupted && s.trial.Fault.Disturbed() {
-		s.trial.Aborted = true // or the drain and each side would wait for a server that is down
+	if s.log.Interrupted && s.watch.Disturbed() {
+		s.log.Aborted = true // or the drain and each side would wait for a server that is down
 	}
 	if s.cancel != nil {
 		s.cancel()
 	}
-	if s.done != nil && <-s.done != nil && !s.trial.Case.Fault.Kills() {
-		s.trial.Warn(finding.CodeFaultCommand, "fault: the command was stopped before its end: check the state of the server")
+	if s.done != nil && <-s.done != nil && !s.plan.Case.Fault.Kills() {
+		s.log.Warn(finding.CodeFaultCommand, "fault: the command was stopped before its end: check the state of the server")
 	}
 }
 

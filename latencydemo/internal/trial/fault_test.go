@@ -75,16 +75,16 @@ func TestFaultEndsTheMeasurement(t *testing.T) {
 			f := &tt.flow
 			f.steadyFlow = &steadyFlow{perSec: 1000}
 			c := workload.Case{Rate: 1000, Fault: workload.Fault{At: 10 * time.Second}}
-			x := flowTrial(t, c, runplan.Sizes{Duration: tt.duration}, f.steadyFlow)
-			x.broker, x.subs, x.pubs, x.MeasureStart = f, f, f, x.proc.Clock.Now()
-			x.measurePhase(t.Context())
+			x := flowLoad(t, c, runplan.Sizes{Duration: tt.duration}, f.steadyFlow)
+			x.sides.broker, x.sides.subs, x.sides.pubs, x.log.MeasureStart = f, f, f, x.now()
+			x.measure(t.Context())
 
-			reasons := strings.Join(x.Findings.Reasons().Texts(), "; ")
+			reasons := strings.Join(x.log.Findings.Reasons().Texts(), "; ")
 			if end := f.since().Seconds(); math.Abs(end-tt.end) > 0.15 || !strings.HasPrefix(reasons, tt.reason) {
 				t.Errorf("%s: ended after %.2f s with %q, want %.0f s and %q", tt.why, end, reasons, tt.end, tt.reason)
 			}
-			if x.Fault.Recovered != (tt.reason == "") || x.Fault.Recovered && (f.killedAt != 10*time.Second || reasons != "") {
-				t.Errorf("%s: killed at %v, recovered: %t, reasons %q", tt.why, f.killedAt, x.Fault.Recovered, reasons)
+			if x.result().Fault.Recovered != (tt.reason == "") || x.result().Fault.Recovered && (f.killedAt != 10*time.Second || reasons != "") {
+				t.Errorf("%s: killed at %v, recovered: %t, reasons %q", tt.why, f.killedAt, x.result().Fault.Recovered, reasons)
 			}
 		})
 	}

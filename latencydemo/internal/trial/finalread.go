@@ -17,42 +17,49 @@ import (
 	"felix/latencydemo/internal/measure/stamped"
 	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/drive"
+	"felix/latencydemo/internal/trial/observe"
 	"felix/latencydemo/internal/trial/recorder"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target/sut"
 )
 
-// readBack looks for the missing messages in a server that stores, after the clients have closed. Without subscribers,
-// all messages are missing.
-func readBack(ctx context.Context, t *trial) {
-	if path, ok := t.target.(sut.Path); ok && t.ReachedMeasuring() {
-		t.readEnds(ctx, path)
-		return
+// finalReader looks for the missing messages in a server that stores, after the clients have closed. Without subscribers, all messages
+// are missing.
+type finalReader struct {
+	*load
+	clock    *phaseClock
+	observed observe.Observed // until then
+}
+
+// readBack returns what the final read has found. l is nil if the trial has not got as far as its load.
+func readBack(ctx context.Context, l *load, o observe.Observed) (found observe.FinalRead) {
+	if !o.ReachedMeasuring() {
+		return found
 	}
-	if !t.Traits.Stores || !t.ReachedMeasuring() {
-		return
+	p := l.plan
+	f := &finalReader{load: l, clock: l.newClock(runplan.PhaseFinalRead, p.Times().FinalRead), observed: o}
+	if path, ok := l.system.target.(sut.Path); ok {
+		return f.readEnds(ctx, path)
 	}
-	if _, reads := driver.Find(t.Case.System).(driver.FinalReader); t.Case.Alone() && !reads {
-		t.Warn(finding.CodeUnobserved, "the driver has no final read, so it is unknown whether %s holds the messages", t.Case.System)
-		return
+	if !p.Traits.Stores {
+		return found
 	}
-	legs := []leg{outwardLeg(t)}
-	for _, kind := range workload.KindsOf(&t.Case) {
-		if further := kinds[kind].leg; further != nil {
-			legs = append(legs, further(t))
-		}
+	if _, reads := driver.Find(p.Case.System).(driver.FinalReader); l.has(workload.NoDeliveries) && !reads {
+		l.log.Warn(finding.CodeUnobserved, "the driver has no final read, so it is unknown whether %s holds the messages", p.Case.System)
+		return found
 	}
-	clock := t.newClock(runplan.PhaseFinalRead, t.Times().FinalRead)
-	if t.OutOfTime { // the server will be no faster now
-		clock.Limit = t.Sizes.IdleTimeout
+	if o.OutOfTime { // the server will be no faster now
+		f.clock.Limit = p.Sizes.IdleTimeout
 	}
-	for _, l := range legs {
-		l.store, l.access = t.target.(sut.Store), t.access
-		if err := t.readLeg(ctx, l, clock); err != nil {
-			t.SearchFailure = cmp.Or(t.SearchFailure, err.Error())
-		}
+	store, access := l.system.target.(sut.Store), l.system.access
+	outward, back := leg{store: store, access: access, retention: new(newRetention(l))}, leg{store: store, access: access, pooled: true}
+	found.Searches, found.ReplySearches = f.searchForMissing(&outward), f.searchForReplies(&back)
+	_, found.ReadExactly = driver.Find(p.Case.System).(driver.ExactReader)
+	if err := cmp.Or(f.readLeg(ctx, outward), f.readLeg(ctx, back)); err != nil {
+		found.SearchFailure = err.Error()
 	}
+	return found
 }
 
 // leg is a part of the way of a message on which the server stores it, with what is missing there.
@@ -77,63 +84,71 @@ func (l *leg) add(stream, group int, s *finalread.Search) {
 	l.streams[stream][group] = s
 }
 
-// outwardLeg is the way from the publishers to the subscribers.
-func outwardLeg(t *trial) leg {
-	l := leg{retention: new(newRetention(t))}
-	t.Searches = l.searchForMissing(t)
-	_, t.ReadExactly = driver.Find(t.Case.System).(driver.ExactReader)
-	return l
-}
-
-// searchForMissing adds a search for each subscriber that misses messages, and returns them by subscriber, or nil if there is none.
-func (l *leg) searchForMissing(t *trial) map[string]*finalread.Search {
-	accounts := recorder.Unexplained(t.Plan, t.Observed)
+// searchForMissing adds to l a search for each subscriber that misses messages. It returns them by subscriber, or nil if there is none.
+func (f *finalReader) searchForMissing(l *leg) map[string]*finalread.Search {
+	accounts := recorder.Unexplained(f.plan, f.observed)
 	if len(accounts) == 0 {
 		return nil
 	}
-	searches, fillers := map[string]*finalread.Search{}, drive.Fillers(t.Plan)
+	searches, fillers := map[string]*finalread.Search{}, drive.Fillers(f.plan)
 	for i, both := range accounts {
-		s := both.NewSearch(t.tag, fillers)
-		s.Share(t.SharedTags(t.tag))
+		s := both.NewSearch(f.sides.tag, fillers)
+		s.Share(f.plan.SharedTags(f.sides.tag))
 		if searches[both.Measured.ID] = s; l.retention != nil {
 			l.retention.accounts[s] = both
 		}
-		l.add(both.Measured.Stream, i%max(1, t.Case.Fanout), s)
+		l.add(both.Measured.Stream, i%max(1, f.plan.Case.Fanout), s)
+	}
+	return searches
+}
+
+// searchForReplies is searchForMissing for the way back, which has a stream for each publisher. It returns the searches by group.
+func (f *finalReader) searchForReplies(l *leg) map[int]*finalread.Search {
+	missing := recorder.MissingReplies(f.plan, f.observed)
+	if len(missing) == 0 {
+		return nil
+	}
+	searches, fillers := map[int]*finalread.Search{}, drive.Fillers(f.plan)
+	for i, both := range missing {
+		searches[i] = both.NewSearch(drive.ReplyTag(f.sides.tag, i%f.plan.Case.Fanout), fillers)
+		for _, m := range slices.Concat(both.Warmup.Missing, both.Measured.Missing) {
+			l.add(f.plan.Case.AllStreams()+m.Publisher, i, searches[i])
+		}
 	}
 	return searches
 }
 
 // readLeg runs the final read of l until the clock expires. It returns why a search is not complete, or nil.
-func (t *trial) readLeg(ctx context.Context, l leg, clock *phaseClock) error {
+func (f *finalReader) readLeg(ctx context.Context, l leg) error {
 	if len(l.streams) == 0 {
 		return nil
 	}
-	if server, ours := t.broker.(*child.Handle); ours && (!server.Healthy() || t.excused().NoServer) {
+	if server, ours := f.sides.broker.(*child.Handle); ours && (!server.Healthy() || f.excused().NoServer) {
 		return errors.New("the server is gone")
 	}
-	if t.LoginRefused != "" {
+	if f.log.LoginRefused != "" {
 		return errors.New("the server refuses the login")
 	}
 	r := &finalRead{
 		leg: l, nodes: l.access.KnownNodes(),
-		patience: max(t.Sizes.IdleTimeout, 30*time.Second, t.excused().SlowAnswer), unacked: t.Case.OnlyWrites(),
+		patience: max(f.plan.Sizes.IdleTimeout, 30*time.Second, f.excused().SlowAnswer), unacked: f.plan.Case.OnlyWrites(),
 	}
 	readCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan error)
 	go func() { done <- r.run(readCtx) }()
-	for clock.resume(); ; {
+	for f.clock.resume(); ; {
 		select {
 		case <-time.After(role.PollEvery):
-			t.report(runplan.Progress{Phase: runplan.PhaseFinalRead})
-			if clock.expired(func() string { return "the server to hand out the messages that it holds" }) {
+			f.report(runplan.Progress{Phase: runplan.PhaseFinalRead})
+			if f.clock.expired(func() string { return "the server to hand out the messages that it holds" }) {
 				cancel()
 			}
 		case err := <-done:
 			if ctx.Err() != nil {
-				t.interrupt()
+				f.log.interrupt()
 			} else if err != nil && readCtx.Err() != nil {
-				return fmt.Errorf("the server had not handed out everything after %v", clock.Limit)
+				return fmt.Errorf("the server had not handed out everything after %v", f.clock.Limit)
 			}
 			return err
 		}

@@ -34,10 +34,11 @@ type retention struct {
 	expired map[time.Duration]int64 // measured messages of the streams so far, by the age limit that has explained them
 }
 
-func newRetention(t *trial) retention {
+func newRetention(l *load) retention {
+	p := l.plan
 	return retention{
-		tag: t.tag, form: t.Form, started: t.Started, history: t.history, checked: t.UsersServer, unread: t.Case.Subscribers() == 0,
-		mayDrop: t.Plan.Promise().SlowReader == runrecord.SlowDrops, subjects: t.Case.SubjectLayout(),
+		tag: l.sides.tag, form: p.Form, started: l.log.Started, history: l.history, checked: p.UsersServer, unread: p.Case.Subscribers() == 0,
+		mayDrop: p.Promise().SlowReader == runrecord.SlowDrops, subjects: p.Case.SubjectLayout(),
 		accounts: map[*finalread.Search]recorder.Accounts{}, expired: map[time.Duration]int64{},
 	}
 }

@@ -10,7 +10,8 @@ import (
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// hook is what a kind of run does during the measurement. Any of its functions may be nil.
+// hook is what the leading kind of run does during the measurement. It owns its state. startHook fills in the functions that a kind
+// leaves nil, apart from share and seen.
 type hook struct {
 	// follow takes each poll, and reports whether the measurement is over.
 	follow func(*polled) (over bool)
@@ -18,6 +19,8 @@ type hook struct {
 	share func(*polled) float64
 	// stop is called when the publishers have stopped, for whatever reason.
 	stop func()
+	// seen returns its result so far.
+	seen func() control.Watched
 }
 
 // polled is the state of the measurement at one moment.
@@ -28,75 +31,47 @@ type polled struct {
 	finished int64 // messages that all their subscribers are done with
 }
 
-// behaviour is what a kind of run adds to a trial. Any field may be nil.
-type behaviour struct {
-	hook      func(*trial) hook // called when the measurement begins
-	companion *companion        // kinds may share one, which then acts once
-	leg       func(*trial) leg  // for the final read of a kind whose messages go on from the subscribers
-	// ended returns the messages that have reached their end, for a kind whose messages go on from the subscribers.
-	ended func(t *trial, subs []role.SubscriberProgress) []role.SubscriberProgress
+// kindHooks has a row for each of workload.RunKinds. It is nil if the publishers stop at their limits, and for a kind that joins another.
+var kindHooks = map[*workload.RunKind]func(*load) hook{
+	workload.ThroughputRun: throughputHook,
+	workload.RampRun:       rampHook,
+	workload.BacklogRun:    backlogHook,
+	workload.ConsumeRun:    consumeHook,
+	workload.FaultRun:      faultHook,
+	workload.ConnectRun:    connectHook,
+	workload.LatencyRun:    nil,
+	workload.IdleRun:       nil,
+	workload.ChurnRun:      nil,
+	workload.AloneRun:      nil,
+	workload.StepsRun:      nil,
+	workload.ReplyRun:      nil,
 }
 
-// kinds has a row for each of workload.RunKinds.
-var kinds = map[*workload.RunKind]behaviour{
-	workload.LatencyRun:    {}, // the publishers stop at their limits
-	workload.ThroughputRun: {hook: throughputHook},
-	workload.RampRun:       {hook: rampHook},
-	workload.BacklogRun:    {hook: backlogHook},
-	workload.ConsumeRun:    {hook: consumeHook},
-	workload.FaultRun:      {hook: faultHook},
-	workload.ConnectRun:    {hook: connectHook, companion: crowding},
-	workload.IdleRun:       {companion: crowding},
-	workload.ChurnRun:      {companion: crowding},
-	workload.AloneRun:      {},
-	workload.StepsRun:      {},
-	workload.ReplyRun:      {ended: repliesBack, leg: replyLeg},
-}
-
-// hooks are those of all kinds of a case, the leading one first.
-type hooks []hook
-
-func startHooks(t *trial) (all hooks) {
-	for _, kind := range workload.KindsOf(&t.Case) {
-		var h hook
-		if start := kinds[kind].hook; start != nil {
-			h = start(t)
-		}
-		all = append(all, h)
+// startHook is called when the measurement begins.
+func startHook(l *load) (h hook) {
+	if start := kindHooks[workload.KindOf(&l.plan.Case)]; start != nil {
+		h = start(l)
 	}
-	return all
-}
-
-func (all hooks) follow(p *polled) (over bool) {
-	for _, h := range all {
-		if h.follow != nil && h.follow(p) {
-			over = true
-		}
+	if h.follow == nil {
+		h.follow = func(*polled) bool { return false }
 	}
-	return over
+	if h.stop == nil {
+		h.stop = func() {}
+	}
+	return h
 }
 
-// share estimates the fraction of the measurement that is complete.
-func (all hooks) share(limits runplan.PhaseLimits, p *polled) float64 {
-	if own := all[0].share; own != nil && limits.OpenEnded() {
-		return own(p)
+// done estimates the fraction of the measurement that is complete.
+func (h hook) done(limits runplan.PhaseLimits, p *polled) float64 {
+	if h.share != nil && limits.OpenEnded() {
+		return h.share(p)
 	}
 	return shareDone(limits, p.pub.Published, p.reached.Elapsed)
 }
 
-func (all hooks) stop() {
-	for _, h := range all {
-		if h.stop != nil {
-			h.stop()
-		}
-	}
-}
-
-func (t *trial) excused() control.Excuses { return t.Excuses(t.Plan) }
-
 // throughputHook ends a measurement without limits once it is large enough.
-func throughputHook(t *trial) hook {
-	sizing := t.sizingAhead()
+func throughputHook(l *load) hook {
+	sizing := sizingAhead(l.plan, l.warmup)
 	watch := control.LengthWatch{Sizing: sizing}
 	return hook{
 		follow: func(p *polled) bool {
@@ -104,23 +79,34 @@ func throughputHook(t *trial) hook {
 			for _, s := range p.subs {
 				delivered += s.Bytes
 			}
-			return t.EndsBySize() && watch.Over(p.reached, delivered)
+			return l.plan.EndsBySize() && watch.Over(p.reached, delivered)
 		},
 		share: func(p *polled) float64 { return throughputShareDone(sizing, p.reached) },
 	}
 }
 
 // rampHook ends the measurement once the system has fallen behind.
-func rampHook(t *trial) hook {
-	watch := control.RampWatch{Case: &t.Case}
+func rampHook(l *load) hook {
+	watch, fellBehind := control.RampWatch{Case: &l.plan.Case}, false
 	return hook{
 		follow: func(p *polled) bool {
-			t.FellBehind = t.FellBehind || watch.FellBehind(p.reached.Elapsed, p.finished)
-			return t.FellBehind
+			fellBehind = fellBehind || watch.FellBehind(p.reached.Elapsed, p.finished)
+			return fellBehind
 		},
 		share: func(p *polled) float64 {
 			const usualDoublings = 6 // the end can only be guessed
-			return fraction(p.reached.Elapsed, usualDoublings*time.Duration(t.Case.Ramp))
+			return fraction(p.reached.Elapsed, usualDoublings*time.Duration(l.plan.Case.Ramp))
 		},
+		seen: func() control.Watched { return control.Watched{FellBehind: fellBehind} },
+	}
+}
+
+// connectHook ends the measurement once all clients have arrived, and --duration has passed.
+func connectHook(l *load) hook {
+	length, conns := workload.ConnectRun.Length(&l.plan.Case, l.plan.Sizes.Duration), int64(l.plan.CrowdConns())
+	elapsed := func() time.Duration { return time.Duration(l.now() - l.log.MeasureStart) }
+	return hook{
+		follow: func(*polled) bool { return elapsed() >= length && l.crowd.progress().Arrived >= conns },
+		share:  func(*polled) float64 { return fraction(elapsed(), length) },
 	}
 }

@@ -8,16 +8,10 @@ import (
 
 func TestEveryRunKindHasARow(t *testing.T) {
 	for _, kind := range workload.RunKinds {
-		if _, found := kinds[kind]; !found {
+		if hook, found := kindHooks[kind]; !found {
 			t.Errorf("the kind %s has no row", kind.Name)
+		} else if hook != nil && kind.Joins {
+			t.Errorf("the kind %s joins another, so its hook would never start", kind.Name)
 		}
-	}
-}
-
-func TestAJoiningKindSeesThePollThatEndsTheMeasurement(t *testing.T) {
-	seen := false
-	all := hooks{{follow: func(*polled) bool { return true }}, {}, {follow: func(*polled) bool { seen = true; return false }}}
-	if over := all.follow(&polled{}); !over || !seen {
-		t.Errorf("over %v, seen %v", over, seen)
 	}
 }

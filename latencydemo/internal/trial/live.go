@@ -2,18 +2,20 @@ package trial
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
+	"os"
 	"slices"
 	"sync"
 	"time"
 
 	"felix/internal/build"
+	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/internal/small/secret"
 	"felix/latencydemo/internal/trial/asking"
 	"felix/latencydemo/internal/trial/child"
 	"felix/latencydemo/internal/trial/control"
+	"felix/latencydemo/internal/trial/observe"
 	"felix/latencydemo/internal/trial/recorder"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
@@ -21,12 +23,14 @@ import (
 	"felix/latencydemo/internal/trial/usage"
 )
 
-// reportingLive gives a long trial a scribe. One that only turns out to be long gets it from noteProgress.
-var reportingLive = &companion{at: map[moment]step{
-	beforeWarmup: (*trial).startFeedIfLong,
-	afterPhases:  (*trial).endNews,
-	afterRecord:  (*trial).stopFeed,
-}}
+// liveReport gives a long trial a scribe: at the start, or when the trial turns out to be long.
+type liveReport struct {
+	plan    *runplan.Plan
+	sides   *sides
+	watch   *serverWatch
+	inquiry *inquiry
+	feed    *feed // nil until the trial has a scribe
+}
 
 // feed passes what the runner knows on to a scribe, from a goroutine of its own.
 type feed struct {
@@ -46,89 +50,98 @@ type feed struct {
 }
 
 // longTrial returns the time from which a trial gets reports.
-func (t *trial) longTrial() time.Duration { return 2 * t.Live.Every }
+func (l *liveReport) longTrial() time.Duration { return 2 * l.plan.Live.Every }
 
-func (t *trial) startFeedIfLong(context.Context) {
-	if times := t.Times(); t.Live != nil && times.Warmup.Usual+times.Measure.Usual >= t.longTrial() {
-		t.startFeed(new(usage.Identify()))
+func (l *liveReport) startIfLong() {
+	if times := l.plan.Times(); l.plan.Live != nil && times.Warmup.Usual+times.Measure.Usual >= l.longTrial() {
+		l.startFeed(new(usage.Identify()))
 	}
 }
 
 // turnsOutLong reports whether the trial has lasted long, or will by its pace so far. It takes no trial that shares the machine
 // with others, which spends its time waiting, and would disturb only some of them by starting a process.
-func (t *trial) turnsOutLong(p runplan.Progress) bool {
-	if t.Live == nil || t.Sizes.Turn.Of > 1 || t.pubs == nil || t.phaseNs == &t.Phases.EndNs {
+func (l *liveReport) turnsOutLong(p runplan.Progress) bool {
+	if l.plan.Live == nil || l.plan.Sizes.Turn.Of > 1 || l.sides.log.phaseNs == &l.sides.log.Phases.EndNs {
 		return false
 	}
-	willBe := p.Measured >= t.Live.Every && p.Share > 0 && float64(p.Measured) >= p.Share*float64(t.longTrial())
-	return willBe || p.Elapsed-time.Duration(t.Phases.StartNs) >= t.longTrial()
+	willBe := p.Measured >= l.plan.Live.Every && p.Share > 0 && float64(p.Measured) >= p.Share*float64(l.longTrial())
+	return willBe || p.Elapsed-time.Duration(l.sides.log.Phases.StartNs) >= l.longTrial()
 }
 
-// noteProgress takes each report of the trial.
-func (t *trial) noteProgress(p runplan.Progress) {
-	if t.feed == nil {
-		if !t.turnsOutLong(p) {
+// note takes each report of the load, with its outages so far and what its warm-up has published.
+func (l *liveReport) note(p runplan.Progress, all []control.Outage, warmup *role.Published) {
+	if l.feed == nil {
+		if !l.turnsOutLong(p) {
 			return
 		}
-		t.startFeed(nil)
+		l.startFeed(nil)
 	}
-	f := t.feed
+	f := l.feed
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := &f.status
-	if s.MeasureStart != t.MeasureStart {
-		s.Outset = t.outset()
+	if s.MeasureStart != l.sides.log.MeasureStart {
+		s.Outset = l.outset(warmup)
 	}
-	if all := optional.OrZero(t.Outages).All; len(all) > 0 && all[len(all)-1] != f.outage {
+	if len(all) > 0 && all[len(all)-1] != f.outage {
 		s.Outages, f.outage = slices.Clone(all), all[len(all)-1]
 		for i, o := range all {
-			s.Outages[i].Error = secret.Hide(o.Error, t.Args...)
+			s.Outages[i].Error = secret.Hide(o.Error, l.plan.Args...)
 		}
 	}
-	s.Phase, s.Skipped, s.MeasureStart, s.MeasureStartTime = p.Phase, p.Missing, t.MeasureStart, t.MeasureStartTime
-	if f.sampler = cmp.Or(t.sampler, f.sampler); p.Phase == runplan.PhaseDrain && s.LoadEnd == 0 {
+	s.Phase, s.Skipped, s.MeasureStart, s.MeasureStartTime = p.Phase, p.Missing, l.sides.log.MeasureStart, l.sides.log.MeasureStartTime
+	if f.sampler = cmp.Or(l.watch.sampler, f.sampler); p.Phase == runplan.PhaseDrain && s.LoadEnd == 0 {
 		s.LoadEnd = f.now()
 	}
 }
 
-func (t *trial) outset() *scribe.Outset {
+func (l *liveReport) outset(warmup *role.Published) *scribe.Outset {
 	var o scribe.Outset
-	if t.localServer != nil {
-		o.LocalServer = t.localServer.LocalServerResult
+	if l.watch.local != nil {
+		o.LocalServer = l.watch.local.LocalServerResult
 	}
-	for _, n := range optional.OrZero(t.warmupPublished).Counts {
+	for _, n := range optional.OrZero(warmup).Counts {
 		o.WarmupPublished += n
 	}
 	return &o
 }
 
 // startFeed leaves it to the scribe to identify the build if id is nil.
-func (t *trial) startFeed(id *build.Identity) {
-	t.identify()
-	heading := recorder.Heading(t.Plan, t.Observed)
+func (l *liveReport) startFeed(id *build.Identity) {
+	p, s, log := l.plan, l.sides, l.sides.log
+	soFar := observe.Observed{RunID: log.runID(), Env: runrecord.MeasuredEnv(os.Environ()), Timeline: log.Timeline, Course: log.Course}
+	heading := recorder.Heading(p, soFar)
 	brief := scribe.Brief{
-		Case: t.Case, Sizes: t.Sizes, Traits: t.Traits, Path: t.Path, Serve: t.Serve, Description: t.Description, Build: id,
-		Clocks: recorder.ClocksOf(&t.Case, t.Machines), Ranks: t.ranks != nil, Nodes: t.Heard.Nodes,
-		Processes: []string{t.proc.Name}, Every: t.Live.Every, Dirs: t.Live.Dirs(t.RunID), Started: t.proc.Clock.At(t.Started),
+		Case: p.Case, Sizes: p.Sizes, Traits: p.Traits, Path: p.Path, Serve: p.Serve, Description: p.Description, Build: id,
+		Clocks: recorder.ClocksOf(&p.Case, s.machines()), Ranks: s.ranks != nil, Nodes: l.inquiry.nodes,
+		Processes: []string{s.proc.Name}, Every: p.Live.Every, Dirs: p.Live.Dirs(heading.RunID), Started: s.proc.Clock.At(log.Started),
 	}
 	brief.Heading, _ = heading.Encode() // without it, the scribe says that it cannot work
 	var children []*child.Handle
-	for _, side := range []role.Side{t.pubs, t.subs, t.link} {
+	for _, side := range []role.Side{s.pubs, s.subs, s.link} {
 		if c, ok := side.(*child.Handle); ok {
 			children, brief.Processes = append(children, c), append(brief.Processes, c.Name())
 		}
 	}
 	f := &feed{
-		scribe: scribe.Start(brief, t.SimulatedMachine != nil, t.Live.Tell), asker: t.asker, now: t.proc.Clock.Now, quit: make(chan struct{}),
-		newsroom: role.NewNewsroom(t.proc.Name, t.proc.DelaysSince, t.pubs, t.subs), status: scribe.Status{Phase: runplan.PhaseWarmup},
+		scribe: scribe.Start(brief, p.SimulatedMachine != nil, p.Live.Tell), asker: l.inquiry.asker, now: s.proc.Clock.Now, quit: make(chan struct{}),
+		newsroom: role.NewNewsroom(s.proc.Name, s.proc.DelaysSince, s.pubs, s.subs), status: scribe.Status{Phase: runplan.PhaseWarmup},
 	}
-	round := min(time.Second, t.Live.Every/4)
+	round := min(time.Second, p.Live.Every/4)
 	for _, c := range children {
 		c.Follow(round, func(news json.RawMessage) { f.scribe.Send(scribe.Letter{News: news}) })
 	}
 	every := f.newsroom.Every(round)
 	f.running.Go(func() { f.run(every) })
-	t.feed = f
+	l.feed = f
+}
+
+// scribePID returns the process of the scribe, or 0.
+func (l *liveReport) scribePID() int {
+	if l.feed == nil {
+		return 0
+	}
+	return l.feed.scribe.PID()
 }
 
 func (f *feed) run(every time.Duration) {
@@ -170,8 +183,8 @@ func (f *feed) sendStatus() {
 }
 
 // endNews leaves the clients alone. The scribe goes on naming the phase, because a final read can take long.
-func (t *trial) endNews(context.Context) {
-	f := t.feed
+func (l *liveReport) endNews() {
+	f := l.feed
 	if f == nil {
 		return
 	}
@@ -183,8 +196,8 @@ func (t *trial) endNews(context.Context) {
 	f.status.Phase, f.status.DrainEnd = runplan.PhaseEnd, f.now()
 }
 
-func (t *trial) stopFeed(context.Context) {
-	if f := t.feed; f != nil {
+func (l *liveReport) stop() {
+	if f := l.feed; f != nil {
 		close(f.quit)
 		f.running.Wait()
 		f.scribe.Stop()

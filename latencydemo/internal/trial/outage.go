@@ -11,107 +11,93 @@ import (
 	"felix/latencydemo/internal/trial/role"
 )
 
-// followOutages takes a poll of a measurement that reconnects. It reports whether the trial has given up on its server.
-func (t *trial) followOutages(p *polled, stalled bool) (gaveUp bool) {
-	w, now := t.Outages, t.proc.Clock.Now()
-	if t.Aborted {
+// outageFollower finds the outages that nobody has planned, tells the user of them, and has the clients connect again.
+type outageFollower struct {
+	*clients
+	watch   *control.OutageWatch // nil until begin
+	doubted [2]bool              // the connections of publishers and subscribers
+	lines   int                  // that the user has got: two for each outage
+}
+
+// begin makes any further gap in the deliveries an outage.
+func (o *outageFollower) begin() { o.watch = control.NewOutageWatch(o.plan, o.log.ClientsStart()) }
+
+// follow takes a poll of the measurement, and what its hook has seen. It reports whether the trial has given up on its server.
+func (o *outageFollower) follow(p *polled, stalled bool, kind control.Watched) (gaveUp bool) {
+	w, now := o.watch, o.now()
+	if o.log.Aborted {
 		return true
 	}
-	flow := t.flow(p.pub, p.subs)
-	flow.Stalled, flow.MayRest = stalled, t.Struck() && !t.FaultPassed()
-	t.updateOutages(flow)
+	flow := o.flow(p.pub, p.subs)
+	flow.Stalled, flow.MayRest = stalled, kind.Struck() && !kind.FaultPassed()
+	o.update(flow, kind)
 	if !w.Hopeless(now) {
 		return false
 	}
 	f := finding.CodeNotRecovered.Reason("not-recovered: the run ended after %v without a steady flow of messages",
 		time.Duration(now-w.Current().From).Round(time.Second))
-	if retry := cmp.Or(p.pub.Cuts.RetryError, t.subCuts.RetryError); retry != "" && p.pub.Cuts.Away+t.subCuts.Away > 0 {
+	if retry := cmp.Or(p.pub.Cuts.RetryError, o.latest.Cuts.RetryError); retry != "" && p.pub.Cuts.Away+o.latest.Cuts.Away > 0 {
 		f.Text += "; the clients could not connect again: " + retry
 	} else if first := w.Current().Error; first != "" {
 		f.Text += "; the first error: " + first
 	}
-	t.Add(f)
-	t.Aborted, t.ClientCutOff, t.GaveUp = true, true, "the outage had not ended"
+	o.log.Add(f)
+	o.log.cutOff()
+	o.log.GaveUp = "the outage had not ended"
 	return true
 }
 
-// followOutagesInDrain takes a poll after the load. The publishers are done, and may lose their connections unless they wait for replies.
-func (t *trial) followOutagesInDrain(subs []role.SubscriberProgress) {
-	if t.Outages == nil {
+// followDrain takes a poll after the load. The publishers are done, and may lose their connections unless they wait for replies. atEnd
+// are their cuts at that time.
+func (o *outageFollower) followDrain(subs []role.SubscriberProgress, atEnd role.Cuts, kind control.Watched) {
+	if o.watch == nil {
 		return
 	}
-	pub := t.pubs.Progress()
-	flow := t.flow(pub, subs)
-	if atEnd := t.measuredPublished.Cuts; pub.Cuts.Count != atEnd.Count && len(pub.Replies) == 0 {
+	pub := o.sides.pubs.Progress()
+	flow := o.flow(pub, subs)
+	if pub.Cuts.Count != atEnd.Count && len(pub.Replies) == 0 {
 		flow.Pubs = atEnd
 	}
 	flow.MayRest = true
-	t.updateOutages(flow)
-}
-
-// flow returns the state of the clients, of which the subscribers have just been polled.
-func (t *trial) flow(pub role.Progress, subs []role.SubscriberProgress) control.Flow {
-	f := control.Flow{Pubs: pub.Cuts, Subs: t.subCuts, ReportedAt: [2]int64{pub.At, t.subsAt}, Beats: t.subBeats, Subscribers: subs}
-	if endAtPublishers := t.Case.Alone() || len(pub.Replies) > 0; endAtPublishers {
-		f.Beats = pub.Beats
-	}
-	if t.Case.Alone() { // nobody polls the side of the subscribers
-		f.ReportedAt[1] = pub.At
-	}
-	return f
+	o.update(flow, kind)
 }
 
 // doubt tells each side when it must try new connections, and when no longer.
-func (t *trial) doubt(publishers, subscribers bool) {
-	if publishers != t.doubted[0] {
-		t.pubs.Doubt(publishers)
+func (o *outageFollower) doubt(publishers, subscribers bool) {
+	if publishers != o.doubted[0] {
+		o.sides.pubs.Doubt(publishers)
 	}
-	if subscribers != t.doubted[1] {
-		t.subs.Doubt(subscribers)
+	if subscribers != o.doubted[1] {
+		o.sides.subs.Doubt(subscribers)
 	}
-	t.doubted = [2]bool{publishers, subscribers}
+	o.doubted = [2]bool{publishers, subscribers}
 }
 
-// updateOutages tells the user at once when an outage begins, and when it is over for good.
-func (t *trial) updateOutages(flow control.Flow) {
-	w, now := t.Outages, t.proc.Clock.Now()
-	flow.FaultPassed = t.FaultPassed()
+// update tells the user at once when an outage begins, and when it is over for good.
+func (o *outageFollower) update(flow control.Flow, kind control.Watched) {
+	w, now := o.watch, o.now()
+	flow.FaultPassed = kind.FaultPassed()
 	w.Update(now, flow)
-	t.doubt(w.Doubts())
-	for ; t.Live != nil && t.outageLines < 2*len(w.All); t.outageLines++ {
-		o := w.All[t.outageLines/2]
-		since := o.From - t.MeasureStart
-		when := fmt.Sprintf("%s (%s)", phrase.Moment(since), t.MeasureStartTime.Add(time.Duration(since)).Local().Format(time.TimeOnly))
-		switch beginning := t.outageLines%2 == 0; {
+	o.doubt(w.Doubts())
+	for ; o.plan.Live != nil && o.lines < 2*len(w.All); o.lines++ {
+		outage := w.All[o.lines/2]
+		since := outage.From - o.log.MeasureStart
+		when := fmt.Sprintf("%s (%s)", phrase.Moment(since), o.log.MeasureStartTime.Add(time.Duration(since)).Local().Format(time.TimeOnly))
+		switch beginning := o.lines%2 == 0; {
 		case beginning:
-			t.Live.Tell(fmt.Sprintf("  outage at %s: waiting for the server, for up to %v", when, t.OutagePatience()))
-		case w.Settled(o, now):
-			t.Live.Tell(fmt.Sprintf("  outage at %s was over after %s", when, phrase.Stretch(o.Ns)))
+			o.plan.Live.Tell(fmt.Sprintf("  outage at %s: waiting for the server, for up to %v", when, o.plan.OutagePatience()))
+		case w.Settled(outage, now):
+			o.plan.Live.Tell(fmt.Sprintf("  outage at %s was over after %s", when, phrase.Stretch(outage.Ns)))
 		default:
 			return
 		}
 	}
 }
 
-// endOutages is called after the drain.
-func (t *trial) endOutages(loadEnd int64) {
-	t.doubt(false, false)
-	if !t.Aborted {
-		t.Outages.End(loadEnd)
+// end is called after the drain.
+func (o *outageFollower) end(loadEnd int64) {
+	o.doubt(false, false)
+	if !o.log.Aborted {
+		o.watch.End(loadEnd)
 	}
-	t.Heard.Outages = t.Outages.Spans(t.DrainEnd)
-}
-
-// endByClient adds f, which is about a client whose error ends the trial, with the time and with why the trial does not go on.
-func (t *trial) endByClient(f finding.Finding) {
-	if f.Code == finding.CodePublishFailed || f.Code == finding.CodeSubscriberEnded {
-		if t.clientEndedAt.IsZero() { // each poll repeats the finding, and only equal ones are merged
-			t.clientEndedAt = time.Now()
-		}
-		f.Text += " (at " + t.clientEndedAt.Format(time.TimeOnly) + ")"
-		if why := cmp.Or(t.WhyNoReconnect(), phrase.Either(t.ReachedMeasuring(), "", "the warm-up was not over")); why != "" {
-			f.Hint += "; the clients did not connect again, because " + why
-		}
-	}
-	t.Add(f)
 }

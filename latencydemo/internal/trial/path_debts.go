@@ -28,54 +28,56 @@ func (w *arrivalWait) goOnAlong(ctx context.Context, path sut.Path, missing int6
 		}
 	}
 	if w.extra > 0 {
-		w.clock.Limit += w.Sizes.IdleTimeout + w.extra
+		w.clock.Limit += w.plan.Sizes.IdleTimeout + w.extra
 		if missing = w.run(ctx); missing == 0 {
 			return 0
 		}
 		w.askForDebts(ctx, path)
 	}
-	w.Ends.Waited = w.Sizes.IdleTimeout + w.extra
-	w.askEndsForDrops(ctx, path, time.Now().Add(-w.Ends.Waited))
+	w.seen.Ends.Waited = w.plan.Sizes.IdleTimeout + w.extra
+	w.askEndsForDrops(ctx, path, time.Now().Add(-w.seen.Ends.Waited))
 	return missing
 }
 
-// askForDebts sets t.debts. The subscribers must still be reading, or they would miss what the middle has just passed on.
-func (t *trial) askForDebts(ctx context.Context, near sut.Debtor) {
-	ctx, cancel := context.WithTimeout(ctx, max(role.CloseTimeout, t.Sizes.IdleTimeout))
+// askForDebts sets l.debts. The subscribers must still be reading, or they would miss what the middle has just passed on.
+func (l *load) askForDebts(ctx context.Context, near sut.Debtor) {
+	ctx, cancel := context.WithTimeout(ctx, max(role.CloseTimeout, l.plan.Sizes.IdleTimeout))
 	defer cancel()
-	t.debts = map[int]*driver.Debt{}
-	for stream := range t.Case.AllStreams() {
-		for _, node := range t.access.KnownNodes() {
-			if debt, err := near.Owed(ctx, t.access.At(node), stream); err == nil {
-				t.debts[stream] = &debt
+	l.debts = map[int]*driver.Debt{}
+	for stream := range l.plan.Case.AllStreams() {
+		for _, node := range l.system.access.KnownNodes() {
+			if debt, err := near.Owed(ctx, l.system.access.At(node), stream); err == nil {
+				l.debts[stream] = &debt
 				break
 			}
 		}
 	}
 }
 
-// findOwed sets t.Ends.Owed, for which it reads again the part of the near end that may be owed. held is the read of the whole.
-func (t *trial) findOwed(ctx context.Context, held leg, clock *phaseClock) {
-	if t.debts == nil {
-		return
+// findOwed returns FinalRead.Owed, for which it reads again the part of the near end that may be owed. held is the read of the whole,
+// with its searches.
+func (f *finalReader) findOwed(ctx context.Context, held leg, ofWhole map[string]*finalread.Search) map[string]int64 {
+	if f.debts == nil {
+		return nil
 	}
-	rest := leg{store: owedPart{held.store, t.debts}, access: held.access, pooled: true}
-	searches := rest.searchForMissing(t)
+	rest := leg{store: owedPart{held.store, f.debts}, access: held.access, pooled: true}
+	searches := f.searchForMissing(&rest)
 	maps.DeleteFunc(rest.streams, func(stream int, _ map[int]*finalread.Search) bool {
-		return optional.OrZero(t.debts[stream]).Messages == 0
+		return optional.OrZero(f.debts[stream]).Messages == 0
 	})
-	_ = t.readLeg(ctx, rest, clock) // each search knows whether it is complete
-	t.Ends.Owed = map[string]int64{}
+	_ = f.readLeg(ctx, rest) // each search knows whether it is complete
+	owed := map[string]int64{}
 	for id, s := range searches {
-		switch debt := t.debts[s.Stream()]; {
+		switch debt := f.debts[s.Stream()]; {
 		case debt == nil:
-			t.Ends.Owed[id] = t.NearSearches[id].Found()
+			owed[id] = ofWhole[id].Found()
 		case s.Complete:
-			t.Ends.Owed[id] = min(debt.Messages, s.Found())
+			owed[id] = min(debt.Messages, s.Found())
 		default:
-			t.Ends.Owed[id] = debt.Messages
+			owed[id] = debt.Messages
 		}
 	}
+	return owed
 }
 
 // owedPart is a store whose streams begin where their debts do.

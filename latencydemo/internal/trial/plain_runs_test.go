@@ -110,10 +110,10 @@ func TestLongFloodSaysSoEarly(t *testing.T) {
 	for perSec, want := range map[int64][]time.Duration{5_000: {3 * time.Second}, 25_000: nil} {
 		synctest.Test(t, func(t *testing.T) {
 			f := &steadyFlow{perSec: perSec, most: math.MaxInt64}
-			x := flowTrial(t, workload.Case{Payload: 1000, Batch: 8}, runplan.Sizes{}, f)
+			x := flowLoad(t, workload.Case{Payload: 1000, Batch: 8}, runplan.Sizes{}, f)
 			var told []time.Duration
-			x.Overrun = func(failures.Overrun) { told = append(told, f.since().Round(time.Second)) }
-			x.measurePhase(t.Context())
+			x.plan.Overrun = func(failures.Overrun) { told = append(told, f.since().Round(time.Second)) }
+			x.measure(t.Context())
 			if diff := cmp.Diff(want, told); diff != "" {
 				t.Errorf("%d messages/s (-want +got):\n%s", perSec, diff)
 			}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 
+	"felix/internal/machine/cputime"
+	"felix/internal/machine/serverset"
 	"felix/internal/record/finding"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
@@ -16,108 +18,109 @@ import (
 	"felix/latencydemo/internal/trial/usage"
 )
 
-// profiling takes the profiles that --pprof asks for.
-var profiling = &companion{
-	setUp: map[setUpMoment]setUpStep{beforeProcesses: (*trial).startProfiles},
-	at: map[moment]step{
-		afterSetUp:    (*trial).attachToServer,
-		beforeMark:    (*trial).markServerProfiles,
-		afterPhases:   (*trial).endServerProfiles,
-		afterTearDown: (*trial).finishProfiles,
-		afterRecord:   (*trial).removeProfiles,
-	},
+// profiler takes the profiles that --pprof asks for. Without any, its methods do nothing.
+type profiler struct {
+	plan *runplan.Plan
+	log  *journal
+	doc  *role.ProfileDoc // for all processes; nil until start, and if profiling is off
+
+	// Each is nil unless that profile is taken of a server that is another program.
+	waits *usage.WaitProfiler
+	cpu   *usage.ServerProfiler
 }
 
-// startProfiles creates the directory to which all processes of the trial write their profiles, and sets up the profiler of this
+// start creates the directory to which all processes of the trial write their profiles, and sets up the profiler of this
 // process.
-func (t *trial) startProfiles(context.Context) error {
-	if len(t.Pprof) == 0 {
+func (p *profiler) start(own *usage.Process) error {
+	if len(p.plan.Pprof) == 0 {
 		return nil
 	}
 	dir, err := os.MkdirTemp("", "latencydemo-pprof-")
 	if err != nil {
 		return fmt.Errorf("directory for profiles: %w", err)
 	}
-	t.profiling = &role.ProfileDoc{Profiles: t.Pprof, Dir: dir}
-	if !t.Case.Topology.HasClientProcesses() { // otherwise this process carries no load
-		t.proc.Profiler = usage.NewProfiler(t.proc.Name, t.profiling)
+	p.doc = &role.ProfileDoc{Profiles: p.plan.Pprof, Dir: dir}
+	if !p.plan.Case.Topology.HasClientProcesses() { // otherwise this process carries no load
+		own.Profiler = usage.NewProfiler(own.Name, p.doc)
 	}
-	onlyOurs := func(p runplan.Profile) bool { return p != runplan.ProfileCPU && p != runplan.ProfileBlock }
-	if !t.Traits.OwnServer && slices.ContainsFunc(t.Pprof, onlyOurs) {
-		t.Warn(finding.CodeUnobserved, "--pprof takes only cpu and block of the server, because it is no process of ours")
+	onlyOurs := func(kind runplan.Profile) bool { return kind != runplan.ProfileCPU && kind != runplan.ProfileBlock }
+	if !p.plan.Traits.OwnServer && slices.ContainsFunc(p.plan.Pprof, onlyOurs) {
+		p.log.Warn(finding.CodeUnobserved, "--pprof takes only cpu and block of the server, because it is no process of ours")
 	}
 	return nil
 }
 
 // attachToServer prepares the profiles of a server that cannot take them itself.
-func (t *trial) attachToServer(ctx context.Context) {
-	if t.Traits.OwnServer || t.profiling == nil {
+func (p *profiler) attachToServer(ctx context.Context, a *role.Access, set serverset.Set) {
+	if p.plan.Traits.OwnServer || p.doc == nil {
 		return
 	}
-	server := target.Profiled(t.Plan, t.access, t.serverSet)
+	server := target.Profiled(p.plan, a, set)
 	var attaching sync.WaitGroup
-	if slices.Contains(t.Pprof, runplan.ProfileBlock) {
-		attaching.Go(func() { t.waitProfiler = usage.NewWaitProfiler(ctx, server, t.profiling.Dir) })
+	if slices.Contains(p.plan.Pprof, runplan.ProfileBlock) {
+		attaching.Go(func() { p.waits = usage.NewWaitProfiler(ctx, server, p.doc.Dir) })
 	}
-	if slices.Contains(t.Pprof, runplan.ProfileCPU) {
-		t.serverProfiler = usage.NewServerProfiler(ctx, server, t.profiling.Dir, t.Sizes.Duration)
+	if slices.Contains(p.plan.Pprof, runplan.ProfileCPU) {
+		p.cpu = usage.NewServerProfiler(ctx, server, p.doc.Dir, p.plan.Sizes.Duration)
 	}
 	attaching.Wait()
 }
 
-func (t *trial) markServerProfiles(context.Context) {
-	t.serverProfiler.Mark()
-	t.waitProfiler.Mark()
+func (p *profiler) mark() {
+	p.cpu.Mark()
+	p.waits.Mark()
 }
 
-func (t *trial) endServerProfiles(context.Context) {
-	t.serverProfiler.End()
-	t.waitProfiler.End()
+func (p *profiler) end() {
+	p.cpu.End()
+	p.waits.End()
 }
 
-// finishProfiles keeps the profiles of a server that has ended.
-func (t *trial) finishProfiles(context.Context) {
-	if t.profiling == nil {
-		return
+// finish completes the profiles of a server that has ended. It returns its CPU profile over time, or nil.
+func (p *profiler) finish() cputime.Timeline {
+	if p.doc == nil {
+		return nil
 	}
 	waitWarning := make(chan string, 1)
-	go func() { waitWarning <- t.waitProfiler.Finish() }()
-	t.finishCPUProfile()
+	go func() { waitWarning <- p.waits.Finish() }()
+	timeline := p.finishCPU()
 	if warning := <-waitWarning; warning != "" {
-		t.Warn(finding.CodeUnobserved, "%s", warning)
+		p.log.Warn(finding.CodeUnobserved, "%s", warning)
 	}
-	if err := usage.ConvertBrokerWaits(t.profiling.Dir); err != nil {
-		t.Warn(finding.CodeUnobserved, "wait profile of %s: %v", runplan.ProcessBroker, err)
+	if err := usage.ConvertBrokerWaits(p.doc.Dir); err != nil {
+		p.log.Warn(finding.CodeUnobserved, "wait profile of %s: %v", runplan.ProcessBroker, err)
+	}
+	return timeline
+}
+
+func (p *profiler) finishCPU() cputime.Timeline {
+	if warning := p.cpu.Finish(); warning != "" {
+		p.log.Warn(finding.CodeServerUnprofiled, "%s", warning)
+	}
+	if !p.plan.Traits.OwnServer {
+		return p.cpu.Timeline()
+	}
+	timeline, err := usage.JoinBrokerProfile(p.doc.Dir)
+	if err != nil {
+		p.log.Warn(finding.CodeUnobserved, "%s profile of %s: %v", runplan.ProfileCPU, runplan.ProcessBroker, err)
+	}
+	return timeline
+}
+
+// remove removes the directory of the profiles.
+func (p *profiler) remove() {
+	if p.doc != nil {
+		_ = os.RemoveAll(p.doc.Dir) // at worst, a temporary directory is left behind
 	}
 }
 
-func (t *trial) finishCPUProfile() {
-	if warning := t.serverProfiler.Finish(); warning != "" {
-		t.Warn(finding.CodeServerUnprofiled, "%s", warning)
-	}
-	t.ServerProfile = t.serverProfiler.Timeline()
-	if t.Traits.OwnServer {
-		var err error
-		if t.ServerProfile, err = usage.JoinBrokerProfile(t.profiling.Dir); err != nil {
-			t.Warn(finding.CodeUnobserved, "%s profile of %s: %v", runplan.ProfileCPU, runplan.ProcessBroker, err)
-		}
-	}
-}
-
-// removeProfiles removes the directory of the profiles.
-func (t *trial) removeProfiles(context.Context) {
-	if t.profiling != nil {
-		_ = os.RemoveAll(t.profiling.Dir) // at worst, a temporary directory is left behind
-	}
-}
-
-// profileFiles returns the contents of all complete profiles, keyed by file name.
-func (t *trial) profileFiles() (map[string][]byte, error) {
+// files returns the contents of all complete profiles, keyed by file name.
+func (p *profiler) files() (map[string][]byte, error) {
 	files := map[string][]byte{}
-	if t.profiling == nil {
+	if p.doc == nil {
 		return files, nil
 	}
-	entries, err := fs.Glob(os.DirFS(t.profiling.Dir), "*")
+	entries, err := fs.Glob(os.DirFS(p.doc.Dir), "*")
 	if err != nil {
 		return nil, fmt.Errorf("profiles: %w", err)
 	}
@@ -125,7 +128,7 @@ func (t *trial) profileFiles() (map[string][]byte, error) {
 		if filepath.Ext(name) == usage.PartSuffix {
 			continue // its process ended before the profile was complete
 		}
-		data, err := os.ReadFile(filepath.Join(t.profiling.Dir, name))
+		data, err := os.ReadFile(filepath.Join(p.doc.Dir, name))
 		if err != nil {
 			return nil, fmt.Errorf("profiles: %w", err)
 		}

@@ -4,21 +4,22 @@ import (
 	"time"
 
 	"felix/internal/plan/runsize"
+	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/runplan"
 )
 
 // report fills in p.Elapsed and what has arrived, and passes p to the progress callback, if there is one. It also
 // keeps the history for the final read.
-func (t *trial) report(p runplan.Progress) {
-	if p.Phase == runplan.PhaseMeasure && t.Traits.Stores {
-		t.history.note(time.Now(), p.Published)
+func (l *load) report(p runplan.Progress) {
+	if p.Phase == runplan.PhaseMeasure && l.plan.Traits.Stores {
+		l.history.note(time.Now(), p.Published)
 	}
-	if t.Progress == nil && t.Live == nil {
+	if l.plan.Progress == nil && l.plan.Live == nil {
 		return
 	}
-	p.Elapsed = time.Since(t.Started)
+	p.Elapsed = time.Since(l.log.Started)
 	var deliveries, latencies float64
-	for i, s := range t.LastSubs {
+	for i, s := range l.seen.LastSubs {
 		if i == 0 || s.Measured < p.Delivered {
 			p.Delivered = s.Measured
 		}
@@ -27,8 +28,9 @@ func (t *trial) report(p runplan.Progress) {
 		latencies += float64(s.Measured) * float64(s.Latency)
 	}
 	p.MeanLatency = time.Duration(latencies / max(1, deliveries))
-	if t.noteProgress(p); t.Progress != nil {
-		t.Progress(p)
+	l.live.note(p, optional.OrZero(l.outages.watch).All, l.warmup)
+	if l.plan.Progress != nil {
+		l.plan.Progress(p)
 	}
 }
 

@@ -6,100 +6,112 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"time"
 
 	"felix/internal/machine/host"
 	"felix/internal/machine/serverset"
 	"felix/internal/plan/workload"
+	"felix/internal/record/runrecord"
 	"felix/internal/small/phrase"
 	"felix/latencydemo/internal/trial/child"
+	"felix/latencydemo/internal/trial/observe"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/usage"
 )
 
-// network returns the kind of socket at which the server listens.
-func (t *trial) network() string {
-	return phrase.Either(t.Traits.QUIC, "udp", "tcp")
+// serverWatch finds the processes of the server on this machine, and samples them with those of the clients.
+type serverWatch struct {
+	plan  *runplan.Plan
+	sides *sides
+
+	set     serverset.Set      // at the near end of a path
+	local   *usage.LocalServer // at both ends; nil on a simulated machine
+	traffic *serverset.Traffic // nil unless a proxy or a service in the middle is possible
+	further *usage.FurtherPart // nil unless the traffic has shown that set is not all
+	widened *host.Family       // then the processes of both; empty unless all are known
+	ends    usage.ServerEnds   // of the connections of other ranks
+	sampler *usage.Sampler     // nil except from the end of the warm-up until that of the drain
+
+	seen observe.Sampled
 }
 
-// findServer must be called while t.access has the server's own address, and not that of a link.
-func (t *trial) findServer() {
-	if t.SimulatedMachine != nil {
+// find must be called while a has the server's own address, and not that of a link.
+func (w *serverWatch) find(a *role.Access) {
+	if w.plan.SimulatedMachine != nil {
 		return
 	}
-	switch a := t.access; {
-	case a.Prepared != nil && pidOf(t.broker) != 0:
-		t.serverSet = a.Prepared.Set
+	switch {
+	case a.Prepared != nil && pidOf(w.sides.broker) != 0:
+		w.set = a.Prepared.Set
 	case a.Addr != "": // a probe may have no server
-		t.serverSet = serverset.Find(serverset.Query{Network: t.network(), Addrs: []string{a.Addr}})
+		w.set = serverset.Find(serverset.Query{Network: phrase.Either(w.plan.Traits.QUIC, "udp", "tcp"), Addrs: []string{a.Addr}})
 	}
-	bothEnds, addrs := t.serverSet, t.access.KnownNodes()
-	if far := t.access.Far; far != nil && t.Path.Server != nil {
+	bothEnds, addrs := w.set, a.KnownNodes()
+	if far := a.Far; far != nil && w.plan.Path.Server != nil {
 		bothEnds, addrs = bothEnds.Join(far.Prepared.Set), append(addrs, far.KnownNodes()...)
 	}
-	if usersChoice := t.External != nil || t.Serve.Command != ""; usersChoice && bothEnds.Local || t.Path != nil {
-		t.traffic = bothEnds.WatchTraffic(addrs)
+	if usersChoice := w.plan.External != nil || w.plan.Serve.Command != ""; usersChoice && bothEnds.Local || w.plan.Path != nil {
+		w.traffic = bothEnds.WatchTraffic(addrs)
 	}
-	if t.localServer = usage.WatchServer(bothEnds); t.UsersServer {
-		t.proc.Machine.Spare(t.localServer)
+	if w.local = usage.WatchServer(bothEnds); w.plan.UsersServer {
+		w.sides.proc.Machine.Spare(w.local)
 	}
 }
 
-// serverFamily returns the processes whose cost is the server's. It is empty unless all are known and apart from this process.
-func (t *trial) serverFamily() *host.Family {
-	if !t.serverSet.Whole() || t.serverSet.PID() == os.Getpid() {
+// family returns the processes whose cost is the server's. It is empty unless all are known and apart from this process.
+func (w *serverWatch) family() *host.Family {
+	if !w.set.Whole() || w.set.PID() == os.Getpid() {
 		return host.FamilyOf()
 	}
-	return t.serverSet.Family()
+	return w.set.Family()
 }
 
 // openSampler is called after the warm-up, when the clients have all their connections and the server all its threads.
-func (t *trial) openSampler() {
-	if t.SimulatedMachine != nil {
+// scribe is the process that reports a long trial, or 0.
+func (w *serverWatch) openSampler(a *role.Access, scribe int) {
+	if w.plan.SimulatedMachine != nil {
 		return
 	}
-	t.surveyRanks()
-	t.followTraffic()
+	w.surveyRanks()
+	w.followTraffic()
 	what := usage.Sampled{
-		Clients:       existing(pidOf(t.pubs), pidOf(t.subs)),
-		Served:        t.serverEnds.Routes,
-		Server:        t.localServer,
-		Sentinel:      t.proc.Machine.Sentinel,
-		Ours:          []int{os.Getpid()},
-		SharedMachine: t.Sizes.Turn.Of > 1 || t.ranks != nil && !t.ranks.OnlyRankOn(t.ranks.HostOf(runplan.RankName(0))),
+		Clients:       existing(pidOf(w.sides.pubs), pidOf(w.sides.subs)),
+		Served:        w.ends.Routes,
+		Server:        w.local,
+		Sentinel:      w.sides.proc.Machine.Sentinel,
+		Ours:          []int{os.Getpid(), scribe},
+		SharedMachine: w.plan.Sizes.Turn.Of > 1 || !w.sides.aloneOnMachine(),
 	}
-	for _, c := range t.children() {
+	for _, c := range w.sides.children() {
 		what.Ours = append(what.Ours, c.PID())
 	}
-	if t.feed != nil {
-		what.Ours = append(what.Ours, t.feed.scribe.PID())
-	}
-	if !t.Traits.QUIC && t.access.Addr != "" {
-		what.TCPClients = existing(pidOf(t.pubs), pidOf(t.subs))
+	if !w.plan.Traits.QUIC && a.Addr != "" {
+		what.TCPClients = existing(pidOf(w.sides.pubs), pidOf(w.sides.subs))
 	}
 	what.Ours = existing(what.Ours...)
-	t.sampler = usage.OpenSampler(what)
-	t.proc.Followers = append(t.proc.Followers, t.sampler.Follow, t.serverEnds.Follow)
-	if t.ConnsAtStart() >= minConnsForMemory && !t.Traits.QUIC {
+	w.sampler = usage.OpenSampler(what)
+	w.sides.proc.Followers = append(w.sides.proc.Followers, w.sampler.Follow, w.ends.Follow)
+	if w.plan.ConnsAtStart() >= minConnsForMemory && !w.plan.Traits.QUIC {
 		runtime.GC() // so that the table of sockets is not collected during the measurement
 	}
 }
 
 // surveyRanks lets the other ranks prepare their sampling. If the server is here, it also learns the connections of their clients.
 // The failure of a process that cannot answer is reported elsewhere.
-func (t *trial) surveyRanks() {
+func (w *serverWatch) surveyRanks() {
 	ctx, cancel := context.WithTimeout(context.Background(), role.CloseTimeout)
 	defer cancel()
-	for _, keeper := range t.ranks.Children() {
+	for _, keeper := range w.sides.ranks.Children() {
 		_, _ = keeper.Ask(ctx, role.WordSurvey)
 	}
-	if t.Traits.QUIC || len(t.localServer.Set.Nodes) == 0 {
+	if w.plan.Traits.QUIC || len(w.local.Set.Nodes) == 0 {
 		return
 	}
-	for _, side := range []role.Side{t.pubs, t.subs} {
+	for _, side := range []role.Side{w.sides.pubs, w.sides.subs} {
 		if c, ok := side.(*child.Handle); ok && c.PID() == 0 {
 			if done, err := c.Ask(ctx, role.WordSurvey); err == nil {
-				t.serverEnds.Add(done.Routes, cmp.Or(t.Sizes.ConnStats, workload.DefaultConnStats))
+				w.ends.Add(done.Routes, cmp.Or(w.plan.Sizes.ConnStats, workload.DefaultConnStats))
 			}
 		}
 	}
@@ -119,18 +131,70 @@ func existing(pids ...int) []int {
 	return slices.DeleteFunc(slices.Compact(pids), func(pid int) bool { return pid == 0 })
 }
 
-// freezeOwn ends the accounting of this process, and with it the sampling.
-func (t *trial) freezeOwn() {
-	t.proc.Freeze()
-	t.further.Freeze()
-	for _, clients := range []role.Side{t.pubs, t.subs} {
+// mark begins the sampling.
+func (w *serverWatch) mark() {
+	w.further.Mark()
+	if w.sampler != nil {
+		w.sampler.Start(w.sides.proc.Clock.Now())
+		w.ends.Mark(w.sides.proc.Clock.Now())
+	}
+}
+
+// freeze ends the accounting of this process, and with it the sampling.
+func (w *serverWatch) freeze() {
+	w.sides.proc.Freeze()
+	w.further.Freeze()
+	for _, clients := range []role.Side{w.sides.pubs, w.sides.subs} {
 		if here, ok := clients.(role.Freezer); ok {
 			here.Freeze()
 		}
 	}
-	if t.sampler != nil {
-		t.ServerEnds = t.serverEnds.Stop(t.proc.Clock.Now())
-		t.Readings = t.sampler.Stop(t.proc.Clock.Now())
-		t.Activity, t.sampler = t.sampler.Activity(), nil
+	if w.sampler != nil {
+		w.seen.ServerEnds = w.ends.Stop(w.sides.proc.Clock.Now())
+		w.seen.Readings = w.sampler.Stop(w.sides.proc.Clock.Now())
+		w.seen.Activity, w.sampler = w.sampler.Activity(), nil
+	}
+}
+
+// end returns all that was seen, and notes what the surroundings of the server have done to the result. It must follow freeze, and
+// the server must still be up.
+func (w *serverWatch) end() observe.Sampled {
+	if w.local != nil {
+		w.seen.LocalServer = w.local.Result(workload.Has(&w.plan.Case, workload.PlannedOutage))
+		w.sides.log.noteSurroundings(w.seen.LocalServer)
+	}
+	return w.seen
+}
+
+// timeToStop gives more to a server whose containers must be removed. That takes several calls of an engine, and a side that is
+// killed before their end delivers no result.
+func (w *serverWatch) timeToStop() time.Duration {
+	const forEngine = time.Minute
+	if w.set.Keeper != 0 && len(w.set.Containers) > 0 {
+		return role.CloseTimeout + forEngine + w.plan.Sizes.ExtraPatience()
+	}
+	return role.CloseTimeout
+}
+
+// minConnsForMemory is the least number of connections whose memory stands out from the other growth of a server.
+const minConnsForMemory = 100
+
+// watchMemory reads the resident memory of the server, to which no client is connected yet. The returned function
+// reads it again once all are, and notes the result. Nothing is noted unless the whole server is on this machine.
+func (w *serverWatch) watchMemory() (connected func()) {
+	conns := w.plan.ConnsAtStart()
+	if conns < minConnsForMemory {
+		return func() {}
+	}
+	resident := w.family().ResidentBytes
+	before := resident()
+	return func() {
+		after := resident()
+		if before != nil && after != nil {
+			w.seen.ServerMemory = &runrecord.ServerMemory{
+				Conns: conns, BeforeBytes: *before, ConnectedBytes: *after, BytesPerConn: (*after - *before) / int64(conns),
+			}
+		}
+		runtime.GC() // so that the garbage of the handshakes is not collected during the measurement
 	}
 }

@@ -3,39 +3,55 @@ package trial
 import (
 	"context"
 	"fmt"
-	"net"
-	"runtime"
 	"slices"
 
 	"felix/internal/record/finding"
-	"felix/internal/record/runrecord"
-	"felix/internal/small/optional"
-	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/ranks"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
-	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/target/sut"
 	"felix/latencydemo/internal/trial/usage"
 )
 
+// prepare finds the target, and does what must precede every process of the trial.
+func (t *trial) prepare() (err error) {
+	if err := t.system.choose(); err != nil {
+		return err
+	}
+	if t.slicer, err = newSlicer(t.plan().Sizes.Turn); err != nil {
+		return err
+	}
+	if err := t.others.join(); err != nil {
+		return err
+	}
+	err = t.profiler.start(t.sides.proc)
+	t.sides.profiles = t.profiler.doc
+	return err
+}
+
 // setUp gets a trial ready for its warm-up: it waits for the other machines, if any, prepares this
 // machine, and starts every participant. The caller must call tearDown even if setUp fails.
 func (t *trial) setUp(ctx context.Context) error {
-	if err := t.CheckConnLimits(); err != nil {
+	if err := t.plan().CheckConnLimits(); err != nil {
 		return err
 	}
-	if err := t.connectRanks(ctx); err != nil { // t.ranks stays nil for a local trial
+	if err := t.connectRanks(ctx); err != nil {
 		return err
 	}
-	aloneOnMachine := t.ranks == nil || t.ranks.OnlyRankOn(t.ranks.HostOf(runplan.RankName(0)))
-	t.proc.Machine.Prepare(t.Plan, aloneOnMachine)
-	err := t.startSides(ctx)
-	if err != nil && t.ranks != nil {
-		t.ranks.GaveUp = true
+	t.sides.proc.Machine.Prepare(t.plan(), t.sides.aloneOnMachine())
+	if err := t.startSides(ctx); err != nil {
+		if t.sides.ranks != nil {
+			t.sides.ranks.GaveUp = true
+		}
+		return err
 	}
-	return err
+	t.inquiry.start(t.sides.proc.Clock.Now)
+	t.watch.showTo(t.slicer)
+	t.profiler.attachToServer(ctx, t.system.access, t.watch.set)
+	t.live = liveReport{plan: t.plan(), sides: t.sides, watch: t.watch, inquiry: &t.inquiry}
+	t.load = newLoad(t.system, t.slicer, t.crowd, &t.live)
+	return nil
 }
 
 // startSides starts the broker and the simulated network (the link), then the subscribers, then the
@@ -45,32 +61,31 @@ func (t *trial) setUp(ctx context.Context) error {
 // last child. That moment depends on which roles this process plays itself. Each call of
 // placeRunnerIf marks the moment for one such arrangement, and does nothing in the others.
 func (t *trial) startSides(ctx context.Context) (err error) {
-	allowed := t.Times().Start
-	defer t.watchOverrun(runplan.PhaseStart, allowed, "the server to be ready and the clients to connect")()
+	allowed := t.plan().Times().Start
+	defer watchOverrun(t.plan(), runplan.PhaseStart, allowed, "the server to be ready and the clients to connect")()
 	ctx, cancel := context.WithTimeout(ctx, allowed.Limit)
 	defer cancel()
-	defer func() { err = sut.OutOfTime(ctx, t.Plan, err) }()
+	defer func() { err = sut.OutOfTime(ctx, t.plan(), err) }()
 	if err := t.placeRunnerIf("all"); err != nil { // broker and clients run in this process
 		return err
 	}
-	if err := t.startTCPLink(ctx); err != nil {
+	if err := t.system.startTCPLink(ctx); err != nil {
 		return err
 	}
-	if err := t.startServer(ctx); err != nil {
+	if err := t.system.start(ctx); err != nil {
 		return err
 	}
-	t.findServer()
-	t.findSources()
-	_ = t.tryPages(ctx) // the load needs no page, so its notice is enough
-	if !t.Rehearsal {
-		t.tellNotices()
+	t.watch.find(t.system.access)
+	t.inquiry = inquire(t.plan(), t.system.target, t.system.access)
+	t.unprovenPages, _ = t.system.tryPages(ctx) // the load needs no page, so its notice is enough
+	if !t.plan().Rehearsal {
+		t.system.tellNotices()
 	}
-	connected := t.watchServerMemory()
-	if err := t.routeThroughLink(ctx); err != nil {
+	connected := t.watch.watchMemory()
+	if err := t.system.routeThroughLink(ctx); err != nil {
 		return err
 	}
-	t.Sizes.MaxBacklog = t.Description.MaxBacklog
-	if err := t.reachInSetUp(ctx, beforeClients); err != nil {
+	if t.crowd, err = startCrowd(ctx, t.system, t.watch); err != nil {
 		return err
 	}
 	if err := t.startSubscribers(ctx); err != nil {
@@ -79,215 +94,98 @@ func (t *trial) startSides(ctx context.Context) (err error) {
 	if err := t.startPublishers(ctx); err != nil {
 		return err
 	}
-	if err := t.reachInSetUp(ctx, afterClients); err != nil {
+	if err := t.crowd.gather(ctx); err != nil {
 		return err
 	}
+	if pubs, here := t.sides.pubs.(drive.Sliceable); here && t.slicer != nil { // before the subscribers begin to report to them
+		pubs.Attach(t.slicer)
+	}
 	connected()
-	t.subs.ReportTo(t.pubs.Pass)
+	t.sides.subs.ReportTo(t.sides.pubs.Pass)
 	return nil
 }
 
-// startServer provides the server. If it is the user's, it must pass the check.
-func (t *trial) startServer(ctx context.Context) (err error) {
-	if t.broker, t.access, err = t.target.Start(ctx, t.asRunner()); err != nil {
-		return err
-	}
-	if t.access.Shared = t.SharedTags(t.tag); t.access.Far != nil {
-		t.access.Far.Shared = t.access.Shared
-	}
-	t.access.MayLag = t.External != nil || optional.OrZero(t.access.Prepared).Facts.Clustered
-	if t.Remove != "" {
-		return nil
-	}
-	t.access.LoadLogins = new(driver.Logins)
-	if err = t.admitLoad(ctx); err == nil && t.UsersServer {
-		t.checkDelay, err = target.Check(ctx, t.Plan, t.access)
-	}
-	return err
-}
-
-// asRunner returns what the target needs from this process.
-func (t *trial) asRunner() sut.Runner {
-	startChild := func(ctx context.Context, name string, doc role.Doc) (role.BrokerSide, *role.ReadyLine, error) {
-		c, ready, err := t.startChild(ctx, name, doc)
-		if err != nil {
-			return nil, nil, err
-		}
-		return c, ready, nil
-	}
-	return sut.Runner{Tag: t.tag, Clock: t.proc.Clock, TCPLink: t.tcpLink, StartChild: startChild, Warn: t.Warn}
-}
-
-// startSubscribers sets t.subs to subscribers in a child process or in this process.
+// startSubscribers starts them in a child process or in this process.
 func (t *trial) startSubscribers(ctx context.Context) error {
-	if !t.ClientsInRunner() {
-		c, ready, err := t.startChild(ctx, "subscriber", role.Doc{Access: t.access})
+	p, s := t.plan(), t.sides
+	if !p.ClientsInRunner() {
+		c, ready, err := s.startChild(ctx, "subscriber", role.Doc{Access: t.system.access})
 		if err != nil {
 			return fmt.Errorf("subscribers: %w", err)
 		}
-		t.subs = c
-		return t.routeToSubscribers(ctx, ready.Addr)
+		s.subs = c
+		return t.system.routeToSubscribers(ctx, ready.Addr)
 	}
 	if err := t.placeRunnerIf("clients"); err != nil {
 		return err
 	}
-	subs, err := drive.OpenSubscribers(ctx, t.Plan, t.target, t.access, t.tag, t.proc.Clock, t.proc.AfterDelivery(&t.Case))
+	subs, err := drive.OpenSubscribers(ctx, p, t.system.target, t.system.access, s.tag, s.proc.Clock, s.proc.AfterDelivery(&p.Case))
 	if err != nil {
 		return err
 	}
-	t.subs = subs
-	t.proc.FollowTCP(t.Plan, subs.Follow)
-	return t.routeToSubscribers(ctx, subs.Addr())
+	s.subs = subs
+	s.proc.FollowTCP(p, subs.Follow)
+	return t.system.routeToSubscribers(ctx, subs.Addr())
 }
 
-// routeToSubscribers points the publishers directly at subscribers that listen on addr. It does nothing if addr is "", which
-// means that a broker or a relay stands between them.
-func (t *trial) routeToSubscribers(ctx context.Context, addr string) error {
-	if addr == "" {
-		return nil
-	}
-	t.access.Addr = addr
-	t.access.Listen = nil
-	return t.routeThroughLink(ctx)
-}
-
-// startPublishers sets t.pubs to publishers in a child process or in this process.
+// startPublishers starts them in a child process or in this process.
 func (t *trial) startPublishers(ctx context.Context) error {
-	if t.Case.Topology.HasClientProcesses() { // each role has a process of its own
-		c, _, err := t.startChild(ctx, "publisher", role.Doc{Access: t.access})
+	p, s := t.plan(), t.sides
+	if p.Case.Topology.HasClientProcesses() { // each role has a process of its own
+		c, _, err := s.startChild(ctx, "publisher", role.Doc{Access: t.system.access})
 		if err != nil {
 			return fmt.Errorf("publishers: %w", err)
 		}
-		t.pubs = c
+		s.pubs = c
 		return nil
 	}
 	if err := t.placeRunnerIf("publisher"); err != nil {
 		return err
 	}
-	pubs, err := drive.OpenPublishers(ctx, t.Plan, t.target, t.access, t.tag, t.proc.Clock)
+	pubs, err := drive.OpenPublishers(ctx, p, t.system.target, t.system.access, s.tag, s.proc.Clock)
 	if err != nil {
 		return err
 	}
-	t.pubs = pubs
-	t.proc.FollowTCP(t.Plan, pubs.Follow)
-	external, ok := t.broker.(sut.SharedBroker)
+	s.pubs = pubs
+	s.proc.FollowTCP(p, pubs.Follow)
+	external, ok := s.broker.(sut.SharedBroker)
 	if !ok {
 		return nil
 	}
-	subs := t.subs.(*drive.Subscribers) // with an external broker, the subscribers run in this process too
+	subs := s.subs.(*drive.Subscribers) // with an external broker, the subscribers run in this process too
 	clientConns := slices.Concat(subs.Conns(), pubs.Conns())
 	return external.AfterConnect(ctx, clientConns)
 }
 
 // placeRunnerIf calls usage.Place for the process that leads the trial (the runner), if the runner has the given name.
 func (t *trial) placeRunnerIf(name string) (err error) {
-	if t.RunnerName() == name && t.SimulatedMachine == nil {
-		t.originalPlacement, err = usage.Place(&t.Case, name, t.SharingWithServer())
+	p := t.plan()
+	if p.RunnerName() == name && p.SimulatedMachine == nil {
+		t.originalPlacement, err = usage.Place(&p.Case, name, p.SharingWithServer())
 	}
 	return err
 }
 
-// restorePlacement undoes placeRunnerIf, so that the next trial in this process starts from the same state.
-func (t *trial) restorePlacement() {
-	if err := t.originalPlacement.Restore(); err != nil {
-		fmt.Fprintf(t.Stderr, "placement: %v\n", err)
-	}
-}
-
-// connectRanks sets t.ranks, waits until all ranks have connected, and reserves their machines.
+// connectRanks waits until all ranks have connected, and reserves their machines.
 // It does nothing for a trial on one machine.
 func (t *trial) connectRanks(ctx context.Context) error {
-	if t.Cluster == nil {
+	p, s := t.plan(), t.sides
+	if p.Cluster == nil {
 		return nil
 	}
 	var err error
-	if t.ranks, err = ranks.NewLeader(t.Plan); err != nil {
+	if s.ranks, err = ranks.NewLeader(t.given); err != nil {
 		return err
 	}
-	t.Machines = t.ranks.Map
 
-	ctx, cancel := context.WithTimeout(ctx, t.Cluster.JoinTimeout)
+	ctx, cancel := context.WithTimeout(ctx, p.Cluster.JoinTimeout)
 	defer cancel()
-	if err := t.ranks.AwaitAll(ctx, t.proc.Clock); err != nil {
+	if err := s.ranks.AwaitAll(ctx, s.proc.Clock); err != nil {
 		return err
 	}
-	if !t.ranks.ClientsShareClock() { // tracing needs publishers and subscribers to read the same clock
-		if t.Sizes.TraceEvery > 0 {
-			t.Warn(finding.CodeNoEffect, "--trace-every %d has no effect: publishers and subscribers have different clocks", t.Sizes.TraceEvery)
-		}
-		t.Sizes.TraceEvery = -1 // trace nothing
+	if every := p.Sizes.TraceEvery; every > 0 && !s.ranks.ClientsShareClock() {
+		t.log.Warn(finding.CodeNoEffect, "--trace-every %d has no effect: publishers and subscribers have different clocks", every)
 	}
-	return t.ranks.Reserve(ctx, t.startChild)
-}
-
-// startTCPLink starts the link if the trial needs one for TCP. Call it before starting the server, which must listen on the
-// link's address.
-func (t *trial) startTCPLink(ctx context.Context) (err error) {
-	if t.HasLink() && !t.Traits.QUIC {
-		t.tcpLink, err = t.startLinkProcess(ctx, "")
-	}
-	return err
-}
-
-// routeThroughLink redirects the clients to the link, and starts the link first in the case of QUIC. It does nothing if the
-// trial has no link or the server is not listening yet.
-func (t *trial) routeThroughLink(ctx context.Context) error {
-	a := t.access
-	if !t.HasLink() || a.Addr == "" {
-		return nil
-	}
-	_, port, err := net.SplitHostPort(a.Addr)
-	if err != nil {
-		return fmt.Errorf("link: %w", err)
-	}
-	a.ServerName = a.NameAt(a.Addr) // the certificate names the server, not the link
-	if t.tcpLink != nil {
-		a.Addr = net.JoinHostPort(t.tcpLink.Addr, port)
-		if t.External != nil {
-			return sut.CheckBehindLink(t.Plan, t.tcpLink.Listen, port)
-		}
-		return nil
-	}
-	ready, err := t.startLinkProcess(ctx, a.Addr)
-	if err != nil {
-		return err
-	}
-	if shared, ok := t.broker.(sut.SharedBroker); ok {
-		shared.BehindLink(a.Addr)
-	}
-	a.Addr = ready.Addr
-	return nil
-}
-
-// startLinkProcess starts the link process. server is the address to forward QUIC datagrams to, or "" for TCP.
-func (t *trial) startLinkProcess(ctx context.Context, server string) (*role.ReadyLine, error) {
-	c, ready, err := t.startChild(ctx, runrecord.LinkProcess, role.Doc{Access: &role.Access{Addr: server}})
-	if err != nil {
-		return nil, fmt.Errorf("link: %w", err)
-	}
-	t.link = c
-	return ready, nil
-}
-
-// minConnsForMemory is the least number of connections whose memory stands out from the other growth of a server.
-const minConnsForMemory = 100
-
-// watchServerMemory reads the resident memory of the server, to which no client is connected yet. The returned function
-// reads it again once all are, and notes the result. Nothing is noted unless the whole server is on this machine.
-func (t *trial) watchServerMemory() (connected func()) {
-	conns := t.ConnsAtStart()
-	if conns < minConnsForMemory {
-		return func() {}
-	}
-	resident := t.serverFamily().ResidentBytes
-	before := resident()
-	return func() {
-		after := resident()
-		if before != nil && after != nil {
-			t.ServerMemory = &runrecord.ServerMemory{
-				Conns: conns, BeforeBytes: *before, ConnectedBytes: *after, BytesPerConn: (*after - *before) / int64(conns),
-			}
-		}
-		runtime.GC() // so that the garbage of the handshakes is not collected during the measurement
-	}
+	t.system.learn()
+	return s.ranks.Reserve(ctx, s.startChild)
 }

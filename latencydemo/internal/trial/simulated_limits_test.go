@@ -25,9 +25,9 @@ func onLogServer(t *testing.T, name string, test func(*testing.T)) {
 	t.Run(name, func(t *testing.T) { simulated(t, func(t *testing.T, _ *trialtest.Machine) { test(t) }) })
 }
 
-// A crowd needs a process of its own, so systemtest.CrossTrickling covers its kinds on the real clock.
-func TestEveryKindEndsWithinItsBound(t *testing.T) {
-	racetest.Heavy(t)
+// simulatedKinds returns a trial of each kind of run. A crowd needs a process of its own, so systemtest covers its kinds on the real clock.
+func simulatedKinds(t *testing.T) map[*workload.RunKind]runplan.Spec {
+	t.Helper()
 	specs := map[*workload.RunKind]runplan.Spec{
 		workload.LatencyRun:    small(workload.Case{}),
 		workload.ThroughputRun: small(workload.Case{Load: workload.LoadSaturate}),
@@ -39,6 +39,17 @@ func TestEveryKindEndsWithinItsBound(t *testing.T) {
 		workload.StepsRun:      lasting(0, workload.Case{RateProfile: workload.RateProfile{{Length: time.Second}, {Rate: 200, Length: time.Second}}}),
 		workload.ReplyRun:      small(workload.Case{Reply: true, Rate: 200}),
 	}
+	for _, kind := range workload.RunKinds {
+		if _, has := specs[kind]; !has && !slices.Contains([]*workload.RunKind{workload.ConnectRun, workload.IdleRun, workload.ChurnRun}, kind) {
+			t.Errorf("no run of the kind %q", kind.Name)
+		}
+	}
+	return specs
+}
+
+func TestEveryKindEndsWithinItsBound(t *testing.T) {
+	racetest.Heavy(t)
+	specs := simulatedKinds(t)
 	habits := map[string]func(*logServer){
 		"acks of the warm-up":       func(s *logServer) { s.acksEvery[stamped.PhaseWarmup] = drip },
 		"deliveries of the warm-up": func(s *logServer) { s.deliversEvery[stamped.PhaseWarmup] = drip },
@@ -46,13 +57,7 @@ func TestEveryKindEndsWithinItsBound(t *testing.T) {
 		"deliveries":                func(s *logServer) { s.deliversEvery[stamped.PhaseMeasure], s.readsEvery = drip, drip },
 		"final read":                func(s *logServer) { s.loses, s.readsEvery = thirdOf(""), 2*drip },
 	}
-	for _, kind := range workload.RunKinds {
-		if _, has := specs[kind]; !has {
-			if !slices.Contains([]*workload.RunKind{workload.ConnectRun, workload.IdleRun, workload.ChurnRun}, kind) {
-				t.Errorf("no run of the kind %q", kind.Name)
-			}
-			continue
-		}
+	for kind := range specs {
 		for name, trickle := range habits {
 			onLogServer(t, kind.Name+"/"+name, func(t *testing.T) {
 				var server logServer

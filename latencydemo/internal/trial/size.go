@@ -8,12 +8,12 @@ import (
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// sizingAhead is like sizing for a trial that is about to measure. A warm-up of the user's length may have left
+// sizingAhead is like Plan.Sizing for a trial that is about to measure. A warm-up of the user's length may have left
 // QUIC streams unused, so then it assumes all that the case can use.
-func (t *trial) sizingAhead() runsize.Sizing {
-	sizing := t.Sizing(t.streamsInUse())
-	if usersLength := t.Sizes.Warmup >= 0 || t.Sizes.WarmupTime > 0; usersLength {
-		return t.WithAllStreams(sizing)
+func sizingAhead(p *runplan.Plan, warmup *role.Published) runsize.Sizing {
+	sizing := p.Sizing(warmup.StreamsUse)
+	if usersLength := p.Sizes.Warmup >= 0 || p.Sizes.WarmupTime > 0; usersLength {
+		return p.WithAllStreams(sizing)
 	}
 	return sizing
 }

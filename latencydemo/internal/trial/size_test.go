@@ -108,8 +108,7 @@ func TestPeaksBetweenPollsCannotInvalidateARun(t *testing.T) {
 func TestRunWithoutWarmupIsSizedForItsWindow(t *testing.T) {
 	p := planFor(t, roundRobin)
 	p.Sizes.Warmup = 0
-	tr := &trial{Plan: p, warmupPublished: &role.Published{}}
-	if got := tr.sizingAhead().WindowBytes; got != 128<<20 {
+	if got := sizingAhead(p, &role.Published{}).WindowBytes; got != 128<<20 {
 		t.Errorf("window %d, want that of 8 QUIC streams, 128 MiB", got)
 	}
 }

@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"context"
 	"os"
 
 	"felix/internal/cli"
@@ -9,46 +8,34 @@ import (
 	"felix/internal/machine/host"
 	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/runplan"
 )
 
-// slicing lets a trial share the machine with others in slices of time.
-var slicing = &companion{
-	setUp: map[setUpMoment]setUpStep{beforeProcesses: (*trial).openSlicer, afterClients: (*trial).attachSlicer},
-	at:    map[moment]step{afterSetUp: (*trial).showServerToSlicer},
-}
-
-// openSlicer sets t.slicer if the trial runs in slices. A trial that fails keeps its turn until its process ends, so that its
-// shutdown disturbs no other.
-func (t *trial) openSlicer(context.Context) error {
-	if !t.Sizes.Turn.Sliced {
-		return nil
+// newSlicer returns what lets a trial share the machine with others in slices of time, or nil if it does not. A trial that fails keeps
+// its turn until its process ends, so that its shutdown disturbs no other.
+func newSlicer(turn runplan.Turn) (*drive.Slicer, error) {
+	if !turn.Sliced {
+		return nil, nil
 	}
 	line, err := baton.Inherited()
 	if err != nil {
-		return cli.Usagef("leave it out: it is for matrix ab", "--slices: %w", err)
+		return nil, cli.Usagef("leave it out: it is for matrix ab", "--slices: %w", err)
 	}
 	clients := func() (int64, bool) { return host.ExactCPUNs(os.Getpid()) }
-	t.slicer = &drive.Slicer{Turns: baton.NewSeat(line), Clients: clients}
-	return nil
+	return &drive.Slicer{Turns: baton.NewSeat(line), Clients: clients}, nil
 }
 
-// attachSlicer puts the publishers under the slicer, before the subscribers begin to report to them.
-func (t *trial) attachSlicer(context.Context) error {
-	if pubs, here := t.pubs.(drive.Sliceable); here && t.slicer != nil {
-		pubs.Attach(t.slicer)
-	}
-	return nil
-}
-
-// showServerToSlicer gives it the CPU clock of all processes of the server. The clients must have connected.
-func (t *trial) showServerToSlicer(context.Context) {
-	if t.slicer == nil {
-		return
-	}
-	if local, ok := t.broker.(role.LocalServer); ok && local.ServerPID() != 0 { // it is 0 for a part of a path
-		t.slicer.Server = t.serverSet.Family().ExactCPUNs
-	} else {
-		t.slicer.Server = func() (int64, bool) { return 0, false }
+// showTo gives a slicer, if there is one, the CPU clock of all processes that are known to be the server. The clients must have connected.
+func (w *serverWatch) showTo(slicer *drive.Slicer) {
+	switch local, ok := w.sides.broker.(role.LocalServer); {
+	case slicer == nil:
+	case w.widened != nil && w.plan.Path == nil:
+		slicer.Server = w.widened.ExactCPUNs
+	case slicer.Server != nil:
+	case ok && local.ServerPID() != 0: // it is 0 for a part of a path
+		slicer.Server = w.set.Family().ExactCPUNs
+	default:
+		slicer.Server = func() (int64, bool) { return 0, false }
 	}
 }
 

@@ -15,20 +15,22 @@ type Watched struct {
 	Fill       Fill
 	Fault      *FaultWatch
 	Outages    *OutageWatch // nil unless the plan Reconnects, or its fault has passed
-	Crowd      CrowdWatch
-
-	LoginRefused string // see role.Progress; of the side that has said so first
 }
 
-// CrowdWatch is what the runner has seen of the server's memory in a case with a crowd. See runrecord.Crowd.
-type CrowdWatch struct{ ServerBytesBefore, ServerBytesAfter *int64 }
-
-// kindExcuses has a row for each kind of run that disturbs the system on purpose.
+// kindExcuses has a row for each of workload.RunKinds. It is nil unless the kind disturbs the system on purpose.
 var kindExcuses = map[*workload.RunKind]func(*runplan.Plan, *Watched, *Excuses){
-	workload.RampRun:    excuseRamp,
-	workload.BacklogRun: excuseBacklog,
-	workload.ConsumeRun: excuseConsuming,
-	workload.FaultRun:   excuseFault,
+	workload.RampRun:       excuseRamp,
+	workload.BacklogRun:    excuseBacklog,
+	workload.ConsumeRun:    excuseConsuming,
+	workload.FaultRun:      excuseFault,
+	workload.LatencyRun:    nil,
+	workload.ThroughputRun: nil,
+	workload.ConnectRun:    nil,
+	workload.IdleRun:       nil,
+	workload.ChurnRun:      nil,
+	workload.AloneRun:      nil,
+	workload.StepsRun:      nil,
+	workload.ReplyRun:      nil,
 }
 
 // Excuses lists what a trial has brought about on purpose, so that the usual rules do not hold it against the system.

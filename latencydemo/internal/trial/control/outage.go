@@ -415,7 +415,7 @@ func (w *Watched) HadOutage() bool { return w.Outages != nil && len(w.Outages.Al
 func excuseOutages(p *runplan.Plan, w *Watched, e *Excuses) {
 	if w.HadOutage() {
 		e.InDoubt, e.Resends, e.Lag, e.Missing, e.Counters = true, true, true, true, true
-		repliesEndWithConn := p.Case.Reply && p.Case.System.Traits().Replies
+		repliesEndWithConn := workload.Has(&p.Case, workload.PublishingSubscribers) && p.Case.System.Traits().Replies
 		e.Losses = mayLoseToFault(&p.Case, p.Promise()) || repliesEndWithConn
 		e.Growth = e.Growth || w.Outages.Current() != nil
 	}

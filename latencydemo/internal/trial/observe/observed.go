@@ -21,8 +21,8 @@ import (
 	"felix/latencydemo/internal/trial/runplan"
 )
 
-// Observed holds everything that was seen of a trial. It is plain data: the runner fills it in, and a test can write it as a
-// literal.
+// Observed holds everything that was seen of a trial. It is plain data, which a test can write as a literal. The runner puts it together
+// from the results of its parts, and nothing changes it afterwards.
 type Observed struct {
 	// What identifies the trial and its circumstances.
 	RunID      string
@@ -32,51 +32,14 @@ type Observed struct {
 	Machine    role.MachineResult                 // what that machine did
 	Interfaces map[netip.Addr]runrecord.Interface // of that machine, by the local addresses of its connections
 	Machines   *ranks.Map                         // the machines of all ranks; nil for a local trial
+	Learnt     *runplan.Learnt                    // nil if the trial has not begun
 
-	// The times of the phases.
-	Started      time.Time
-	Took         time.Duration        // the whole trial
-	Phases       runrecord.PhaseTimes // the parts of Took
-	MeasureStart int64                // in ns on the clock that all processes share; 0 until the warm-up is over
-	DrainEnd     int64                // when the wait for the last deliveries (the drain) ended, in ns on the same clock
-
-	ProfileStart int64 // of the first cycle of a rate profile, a little after MeasureStart; otherwise 0
-
-	MeasureStartTime time.Time // MeasureStart as a clock time
-
-	// What the phases observed.
-	Readings       []meters.Reading        // of the sampler, on the shared clock
-	ServerMemory   *runrecord.ServerMemory // nil if unknown
-	Heard          asking.Heard            // from the server about itself
-	Activity       role.Activity
-	UnprovenPages  []string        // the hosts of --broker-admin whose metrics may be those of an exporter
-	ServerEnds     []meters.TCPEnd // of the connections of other ranks, if the server is on this machine
-	LocalServer    role.LocalServerResult
-	StreamsUsed    []int                     // per connection, the QUIC streams that carried a batch
-	WarmupCounters *role.ServerCounts        // the broker's counters at the end of the warm-up; nil if unknown
-	LastSubs       []role.SubscriberProgress // the most recent progress of the subscribers
-	control.Watched
-	// PeakBacklog is the maximum of the bytes published but not yet delivered. It is 0 unless all
-	// clients run in the runner.
-	PeakBacklog int64
-
-	// The final read.
-	GaveUp        string                       // why the wait for the last deliveries ended without them; may be ""
-	Searches      map[string]*finalread.Search // by subscriber; nil unless a system that stores has missing messages
-	NearSearches  map[string]*finalread.Search // likewise, at the near end of a path
-	ReplySearches map[int]*finalread.Search    // by the index of a group; empty unless such a system has missing replies
-	ReadExactly   bool                         // the driver is a driver.ExactReader
-	SearchFailure string                       // why a search is not complete
-
-	Ends EndsSeen // zero unless a path has missing deliveries
-
-	// Ways in which a trial can go wrong.
-	Interrupted  bool   // the user ended it
-	Aborted      bool   // a process died or failed, so the remaining messages are not awaited
-	OutOfTime    bool   // the bench stopped waiting while messages may still have been on their way
-	NoHeadroom   bool   // the bench stopped the load, because a server in use was nearly full
-	ClientCutOff bool   // the system ended a client's streams, although all processes are alive
-	EndSignal    string // describes the first termination signal that a child received; "" for none
+	Timeline
+	Course
+	Load
+	FinalRead
+	Sampled
+	Crowd CrowdSeen
 
 	// What the processes reported at the end.
 	Results   Results
@@ -84,11 +47,70 @@ type Observed struct {
 	Profiles  map[string][]byte    // by file name
 
 	// What was seen within the server.
+	Heard         asking.Heard // from the server about itself
+	UnprovenPages []string     // the hosts of --broker-admin whose metrics may be those of an exporter
 	ServerLines   []role.PrintedLine
 	ServerProfile cputime.Timeline // nil without a CPU profile
-
-	Findings finding.Findings // what the runner has found already, in addition to the warnings of the plan
 }
+
+// Timeline has the times of the phases.
+type Timeline struct {
+	Started time.Time
+	Took    time.Duration        // the whole trial
+	Phases  runrecord.PhaseTimes // the parts of Took
+
+	MeasureStart     int64     // in ns on the clock that all processes share; 0 until the warm-up is over
+	MeasureStartTime time.Time // MeasureStart as a clock time
+	ProfileStart     int64     // of the first cycle of a rate profile, a little after MeasureStart; otherwise 0
+	DrainEnd         int64     // when the wait for the last deliveries (the drain) ended, in ns on the same clock
+}
+
+// Course has the ways in which a trial has gone wrong.
+type Course struct {
+	Findings finding.Findings // what the runner has found already, in addition to the warnings of the plan
+
+	Interrupted  bool   // the user ended it
+	Aborted      bool   // a process died or failed, so the remaining messages are not awaited
+	OutOfTime    bool   // the bench stopped waiting while messages may still have been on their way
+	NoHeadroom   bool   // the bench stopped the load, because a server in use was nearly full
+	ClientCutOff bool   // the system ended a client's streams, although all processes are alive
+	EndSignal    string // describes the first termination signal that a child received; "" for none
+	GaveUp       string // why the wait for the last deliveries ended without them; may be ""
+	LoginRefused string // see role.Progress; of the side that has said so first
+}
+
+// Load is what the runner has seen while it followed the messages.
+type Load struct {
+	control.Watched
+	StreamsUsed    []int                     // per connection, the QUIC streams that carried a batch
+	WarmupCounters *role.ServerCounts        // the broker's counters at the end of the warm-up; nil if unknown
+	LastSubs       []role.SubscriberProgress // the most recent progress of the subscribers
+	// PeakBacklog is the maximum of the bytes published but not yet delivered. It is 0 unless all clients run in the runner.
+	PeakBacklog int64
+	Ends        EndsSeen // zero unless a path has missing deliveries
+}
+
+// FinalRead is the search for missing messages in a server that stores.
+type FinalRead struct {
+	Searches      map[string]*finalread.Search // by subscriber; nil unless a system that stores has missing messages
+	NearSearches  map[string]*finalread.Search // likewise, at the near end of a path
+	ReplySearches map[int]*finalread.Search    // by the index of a group; empty unless such a system has missing replies
+	Owed          map[string]int64             // by subscriber: at most so many of its messages may still go from the near end to the bridge
+	ReadExactly   bool                         // the driver is a driver.ExactReader
+	SearchFailure string                       // why a search is not complete
+}
+
+// Sampled is what the kernel of the runner's machine has shown of the server and the clients.
+type Sampled struct {
+	Readings     []meters.Reading // of the sampler, on the shared clock
+	Activity     role.Activity
+	LocalServer  role.LocalServerResult
+	ServerMemory *runrecord.ServerMemory // nil if unknown
+	ServerEnds   []meters.TCPEnd         // of the connections of other ranks, if the server is on this machine
+}
+
+// CrowdSeen is what the runner has seen of the server's memory in a case with a crowd. See runrecord.Crowd.
+type CrowdSeen struct{ ServerBytesBefore, ServerBytesAfter *int64 }
 
 // Results holds the final reports of the sides.
 type Results struct {
@@ -99,28 +121,15 @@ type Results struct {
 
 // EndsSeen is what the servers of a path have told about its missing deliveries.
 type EndsSeen struct {
-	Waited                  time.Duration    // without a delivery, before the trial gave up
-	Owed                    map[string]int64 // by subscriber: at most so many of its messages may still go from the near end to the bridge
-	NearDropped, FarDropped int64            // since the trial began; 0 if unknown
+	Waited                  time.Duration // without a delivery, before the trial gave up
+	NearDropped, FarDropped int64         // since the trial began; 0 if unknown
 }
 
-func (o *Observed) ReachedMeasuring() bool { return o.MeasureStart != 0 }
-
-// Invalidate marks the result of the trial as untrustworthy, for the given reason. It does not end the trial.
-func (o *Observed) Invalidate(code finding.Code, format string, args ...any) {
-	o.Add(code.Reason(format, args...))
-}
-
-func (o *Observed) Warn(code finding.Code, format string, args ...any) {
-	o.Add(code.Warning(format, args...))
-}
-
-// Add takes reasons and warnings alike.
-func (o *Observed) Add(found ...finding.Finding) { o.Findings = append(o.Findings, found...) }
+func (t *Timeline) ReachedMeasuring() bool { return t.MeasureStart != 0 }
 
 // WasCutShort reports whether the user, a failure, a limit or a signal to a child process has ended the trial.
-func (o *Observed) WasCutShort() bool {
-	return o.Interrupted || o.Aborted || o.OutOfTime || o.NoHeadroom || o.EndSignal != ""
+func (c *Course) WasCutShort() bool {
+	return c.Interrupted || c.Aborted || c.OutOfTime || c.NoHeadroom || c.EndSignal != ""
 }
 
 // Excused returns what the whole trial excuses.
@@ -149,4 +158,4 @@ func (o *Observed) TimeoutThatEnded(stop runrecord.Stop) (settings string) {
 }
 
 // ClientsStart returns the time with which publishers and subscribers are marked, and from which --stall counts.
-func (o *Observed) ClientsStart() int64 { return max(o.MeasureStart, o.ProfileStart) }
+func (t *Timeline) ClientsStart() int64 { return max(t.MeasureStart, t.ProfileStart) }

@@ -41,9 +41,7 @@ func hello(p *runplan.Plan) (cluster.Hello, error) {
 func taskDigest(p *runplan.Plan) (string, error) {
 	described := p.Describe()
 	described.Case.PayloadFile.Path = "" // each machine may keep its copy elsewhere
-	sizes := p.Sizes
-	sizes.WatchLatency, sizes.WatchWindows = false, false // only rank 0 decides these, and tells the others
-	task, err := json.Marshal([]any{described, sizes, p.Cluster.Layout.String(), p.NodesInUse()})
+	task, err := json.Marshal([]any{described, p.Sizes, p.Cluster.Layout.String(), p.NodesInUse()})
 	if err != nil {
 		return "", err
 	}

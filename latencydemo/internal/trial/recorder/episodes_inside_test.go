@@ -25,7 +25,7 @@ func insideAt(ms int64) int64 { return insideZero + ms*int64(time.Millisecond) }
 // insideOf returns an episode from 2.0 to 2.4 s of a run of 10 s, completed with what was observed.
 func insideOf(t *testing.T, cause runrecord.EpisodeCause, fill func(*job, *runrecord.Record)) runrecord.Episode {
 	t.Helper()
-	j := &job{Plan: resolved(t, workload.Case{Payload: 64}), Observed: observe.Observed{MeasureStart: insideZero, DrainEnd: insideAt(10_000)}, zero: insideZero}
+	j := &job{Plan: resolved(t, workload.Case{Payload: 64}), Observed: observe.Observed{Timeline: observe.Timeline{MeasureStart: insideZero, DrainEnd: insideAt(10_000)}}, zero: insideZero}
 	r := &runrecord.Record{Episodes: []runrecord.Episode{{AtNs: 2e9, DurationNs: 4e8, MaxNs: 4e8, Cause: cause}}}
 	fill(j, r)
 	j.addInside(r.Episodes, r)

@@ -105,7 +105,7 @@ func afterFinalRead(j *job, phase stamped.Phase, ledger measure.Ledger) measure.
 	if j.leftUnderWay(phase) {
 		setAsideUnawaited(j, ledger.Subscribers)
 	} else if phase == stamped.PhaseMeasure {
-		setAsideOwed(j.Ends.Owed, ledger.Subscribers)
+		setAsideOwed(j.Owed, ledger.Subscribers)
 	}
 	addReplies(j, phase, ledger.Subscribers)
 	ledger = measure.LedgerOf(ledger.Subscribers)

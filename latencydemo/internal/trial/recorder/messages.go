@@ -224,15 +224,15 @@ func (j *job) reportedDrops(receivers []role.ReceiverResult) measure.Reported {
 	if final, warmup := j.Results.Counters, j.WarmupCounters; final != nil && warmup != nil {
 		all.Ingress = final.IngressDropsSince(warmup)
 	}
-	seenByBroker := j.seenByBroker()
+	seenByBroker, atEnd, atMark := j.seenByBroker(), j.Results.Counters.Index(), j.WarmupCounters.Index()
 	for _, r := range receivers {
 		drops := runrecord.Dropped{Client: new(int64(r.Counts.Dropped))}
 		if j.ReadSystem().Traits().ServerDrops {
 			drops.Subscriber, drops.Client = drops.Client, new(int64(0))
 		}
 		remote := cmp.Or(seenByBroker[r.LocalAddr], r.LocalAddr)
-		if final := j.Results.Counters.Subscription(r.Subscription, remote); final != nil {
-			warmup := optional.OrZero(j.WarmupCounters.Subscription(r.Subscription, remote)) // if unknown, nothing to subtract
+		if final := atEnd.Find(r.Subscription, remote); final != nil {
+			warmup := optional.OrZero(atMark.Find(r.Subscription, remote)) // if unknown, nothing to subtract
 			drops.Subscriber = new(int64(final.DroppedQueue - warmup.DroppedQueue))
 			drops.Writer = new(int64(final.DroppedWriter - warmup.DroppedWriter))
 			all.Discarded[r.ID] = final.Discarded - warmup.Discarded

@@ -36,7 +36,9 @@ type job struct {
 	outages         []runrecord.Outage     // all of them
 }
 
-func newJob(p *runplan.Plan, o observe.Observed) *job { return &job{Plan: p, Observed: o} }
+func newJob(p *runplan.Plan, o observe.Observed) *job {
+	return &job{Plan: p.Knowing(o.Learnt), Observed: o}
+}
 
 // has reports whether the kind of run has the property.
 func (j *job) has(p workload.Property) bool { return workload.Has(&j.Case, p) }

@@ -30,7 +30,7 @@ func TestReportedUsageStandsIn(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.server.Name = runplan.ProcessBroker
 			j := &job{Plan: &runplan.Plan{}, Observed: observe.Observed{
-				MeasureStart: 1e9, DrainEnd: 3e9, Heard: heard, Processes: []role.ProcessResult{tt.server},
+				Timeline: observe.Timeline{MeasureStart: 1e9, DrainEnd: 3e9}, Heard: heard, Processes: []role.ProcessResult{tt.server},
 			}}
 			j.Story = j.story()
 			r := &runrecord.Record{Reported: j.Story.Nodes}

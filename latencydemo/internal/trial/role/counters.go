@@ -76,8 +76,6 @@ type ServerCounts struct {
 	DroppedAge time.Duration `json:"dropped_age_ns,omitempty"`
 	// Loops counts the wake-ups of the broker's goroutines.
 	Loops []LoopCounts `json:"loops"`
-
-	byID map[uint64][]*BrokerSubscription // made by the first call of Subscription
 }
 
 // BrokerSubscription holds the broker's counters for one subscription, in messages.
@@ -97,20 +95,22 @@ type LoopCounts struct {
 	transport.Wakeups
 }
 
-// Subscription looks up a subscription by its id and the client's address. Both are needed, because ids are unique only within a
-// broker's lifetime and addresses only within a client's. It returns nil if there is no match or c is nil.
-// c.Subscriptions must not change after the first call.
-func (c *ServerCounts) Subscription(id uint64, remote string) *BrokerSubscription {
-	if c == nil {
-		return nil
+// SubscriptionIndex has the subscriptions of a broker by their id.
+type SubscriptionIndex map[uint64][]*BrokerSubscription
+
+// Index returns that of c.Subscriptions. c may be nil.
+func (c *ServerCounts) Index() SubscriptionIndex {
+	index, all := SubscriptionIndex{}, optional.OrZero(c).Subscriptions
+	for i, s := range all {
+		index[s.ID] = append(index[s.ID], &all[i])
 	}
-	if c.byID == nil {
-		c.byID = map[uint64][]*BrokerSubscription{}
-		for i, s := range c.Subscriptions {
-			c.byID[s.ID] = append(c.byID[s.ID], &c.Subscriptions[i])
-		}
-	}
-	for _, s := range c.byID[id] {
+	return index
+}
+
+// Find looks up a subscription by its id and the client's address. Both are needed, because ids are unique only within a
+// broker's lifetime and addresses only within a client's. It returns nil if there is no match.
+func (index SubscriptionIndex) Find(id uint64, remote string) *BrokerSubscription {
+	for _, s := range index[id] {
 		if sameSocket(s.Remote, remote) {
 			return s
 		}

@@ -35,7 +35,7 @@ func (p *Plan) limitLayers() (layers []settings.Layer) {
 		// A tenant has only a part of max_conns.
 		raise("many connections", min(4*demand.Conns, mostConns), "max_conns", "max_conns_per_addr")
 	}
-	if p.Conns() > defaultConnsPerAddr && !c.Fault.Planned() { // a ping is how a subscriber learns of a fault
+	if p.Conns() > defaultConnsPerAddr && !workload.Has(c, workload.PlannedOutage) { // a ping is how a subscriber learns of a fault
 		layers = append(layers, namedLayer("many connections", fewerPings(p.Conns())))
 	}
 	const longestHandshake = 5 * time.Second // after which a client gives up

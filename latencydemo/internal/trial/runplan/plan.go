@@ -106,8 +106,8 @@ type Traits struct {
 	LogCapacity int
 }
 
-// Description is what a record says about the system under test. It holds assumptions until the trial has started the
-// server, and then what the server has told.
+// Description is what a record says about the system under test. That of a plan holds assumptions. What the running
+// server tells in their place is in Learnt.
 type Description struct {
 	Config     runrecord.Config    // without the sockets, which only a trial can see
 	Promise    *runrecord.Promise  // nil for a probe or a simulation

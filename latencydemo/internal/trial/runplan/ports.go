@@ -7,6 +7,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/machine/host"
 	"felix/internal/machine/netstat"
+	"felix/internal/plan/workload"
 )
 
 // CheckConnLimits returns an error with a hint if the machine has too few open files or source ports for the connections of
@@ -68,7 +69,7 @@ func (p *Plan) sourcePorts() int {
 // PortSearch returns a warning if the crowd times its connecting while more source ports are in use than the kernel hands out
 // quickly, and otherwise "". quick is 0 if it is unknown.
 func (p *Plan) PortSearch(quick int) string {
-	timed := p.Case.ConnectRate > 0 || p.Case.Churn > 0
+	timed := workload.Has(&p.Case, workload.TimedConnects)
 	needed := p.sourcePorts() + p.crowdPorts()
 	if !timed || p.Traits.QUIC || quick == 0 || needed <= quick {
 		return ""

@@ -17,7 +17,7 @@ func (p *Plan) LeastLoad() harm.Load {
 	const markers = 8 // that the check of a slow server or path sends, before any allowance applies
 	c := &p.Case
 	atOnce := max(markers, int64(c.Batch))
-	if c.Backlog > 0 {
+	if workload.Has(c, workload.PausedSubscribers) {
 		atOnce = max(atOnce, c.Backlog.Messages(c))
 	}
 	return harm.Load{
@@ -33,7 +33,7 @@ func (p *Plan) LeastStored() driver.Stored {
 	for _, s := range p.swampedStreams() {
 		unread += s.messages - s.capacity*p.leastTime()
 	}
-	if c.Fault.Planned() { // whose duration is no limit of the phase
+	if workload.Has(c, workload.PlannedOutage) { // whose duration is no limit of the phase
 		measured = max(measured, p.surelyOffered(p.Sizes.Duration))
 	}
 	return driver.Stored{Published: float64(p.leastWarmup()) + max(measured, unread), Unread: unread}
@@ -48,7 +48,7 @@ func (p *Plan) AdmitVolume() (notices []string, err error) {
 	switch {
 	case v.MemoryBytes+v.DiskBytes == 0:
 		return nil, nil
-	case p.Case.Backlog > 0:
+	case workload.Has(&p.Case, workload.PausedSubscribers):
 		v.Limit, smaller = "", "lower --backlog"
 	case p.Sizes.Total > 0:
 		smaller = "lower --total or --payload"

@@ -30,7 +30,7 @@ func tighter(a, b int64) int64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 // SafeBacklogOf returns the safe backlog of c on a server that lets so many bytes wait for one subscriber. Most servers count
 // them by connection, so streams that share one share its limit. Replies all come back over the publishers' connections.
 func SafeBacklogOf(c *workload.Case, perSubscriber int64) SafeBacklog {
-	if perSubscriber == 0 || c.Reply || c.SubConns <= 1 {
+	if perSubscriber == 0 || workload.Has(c, workload.PublishingSubscribers) || c.SubConns <= 1 {
 		return SafeBacklog{Shared: perSubscriber}
 	}
 	streamsPerConn := min(c.Streams, (c.SubscribersPerStream()*c.Streams+c.SubConns-1)/c.SubConns)

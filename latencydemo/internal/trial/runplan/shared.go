@@ -1,6 +1,9 @@
 package runplan
 
-import "felix/latencydemo/internal/measure/stamped"
+import (
+	"felix/internal/plan/workload"
+	"felix/latencydemo/internal/measure/stamped"
+)
 
 // SharedTags returns the tags of a trial if the user has named its streams, so that other people may publish there too.
 // Otherwise it returns nil.
@@ -8,11 +11,7 @@ func (p *Plan) SharedTags(tag uint32) *stamped.Tags {
 	if p.namedStream() == "" {
 		return nil
 	}
-	tags := &stamped.Tags{First: tag, Count: 1}
-	if p.Case.Reply {
-		tags.Count += uint32(p.Case.Fanout) // see drive.ReplyTag
-	}
-	return tags
+	return &stamped.Tags{First: tag, Count: 1 + uint32(workload.RepliesPerMessage(&p.Case))} // see drive.ReplyTag
 }
 
 // namedStream returns the first stream if the user has chosen its name, and otherwise "".

@@ -28,9 +28,9 @@ type Sizes struct {
 	TraceWrites     bool          // trace every write to one subscriber
 	Canary          Canary        // a deliberate slowdown; zero value = none
 	Turn            Turn          // the time slice for publishing, if trials run concurrently; zero value = always
-	MaxBacklog      SafeBacklog   // Description.MaxBacklog of the running server, for the clients; set by the trial
+	MaxBacklog      SafeBacklog   // Description.MaxBacklog of the running server, for the clients; set by Knowing
 	ColdTime        time.Duration // for which the server is still cold; set by target.Resolve
-	WatchLatency    bool          // the runner ends the warm-up, once the publishers report Warm; set by the trial
+	WatchLatency    bool          // the runner ends the warm-up, once the publishers report Warm; set by Knowing
 	WatchWindows    bool          // likewise, and the publishers report their congestion windows until then
 
 	Climb *time.Duration // for which the server's rate has climbed in earlier warm-ups; nil = unknown
@@ -94,7 +94,7 @@ func (l PhaseLimits) OpenEnded() bool {
 
 // MeasureLimits returns the limits that the user has set. A latency trial without any gets defaults.
 func (p *Plan) MeasureLimits() PhaseLimits {
-	if p.Case.ConsumesAlone() {
+	if workload.Has(&p.Case, workload.PreparatoryLoad) {
 		return PhaseLimits{MaxMessages: p.Case.Backlog.Messages(&p.Case)}
 	}
 	if workload.KindOf(&p.Case).Length != nil { // the kind has its own use for Duration

@@ -116,7 +116,7 @@ func (p *Plan) measureWork() work {
 		return work{max(w.usual, least.usual), max(w.longest, least.longest) + p.Overtime().Seconds(), cmp.Or(float64(limits.MaxMessages), w.messages)}
 	case limits.MaxMessages > 0:
 		return p.counting(limits.MaxMessages)
-	case c.Ramp > 0:
+	case workload.Has(c, workload.PlannedOverrun):
 		const usualDoublings, unreachableRate = 10, 1e9
 		doubling := time.Duration(c.Ramp).Seconds()
 		return work{usual: usualDoublings * doubling, longest: max(1, math.Log2(unreachableRate/c.Rate)) * doubling}

@@ -82,10 +82,7 @@ func (p *Plan) Conns() int { return connsOf(&p.Case) + p.crowdSockets() }
 
 // ConnsAtStart returns the number of connections that are open when the warm-up begins, and stay.
 func (p *Plan) ConnsAtStart() int {
-	if p.Case.ConnectRate > 0 {
-		return connsOf(&p.Case)
-	}
-	return connsOf(&p.Case) + p.Case.IdleConns
+	return connsOf(&p.Case) + workload.CrowdConnsAtStart(&p.Case)
 }
 
 // BusyConns returns the number of connections that carry the load.

@@ -52,7 +52,7 @@ func MustBeComplete(t *testing.T, r *runrecord.Record) {
 	t.Helper()
 	faults := faultsOf(r)
 	delivered, expected := r.Counts.Delivered, r.Counts.Expected
-	if r.Case.Alone() {
+	if workload.Has(&r.Case.Case, workload.NoDeliveries) {
 		delivered, expected = r.Completed(), r.Counts.Published
 	}
 	if len(faults) > 0 || expected == 0 || delivered != expected {

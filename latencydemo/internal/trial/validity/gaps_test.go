@@ -21,7 +21,7 @@ func TestWhichGapsMakeARunInvalid(t *testing.T) {
 		{"short", role.GapLine{End: 3e9, Ns: 499e6}, false, true},
 		{"before the measurement", role.GapLine{End: 0.9e9, Ns: 600e6}, false, false},
 	} {
-		x := &judgement{Plan: &runplan.Plan{}, Observed: observe.Observed{MeasureStart: 1e9, DrainEnd: 5e9}}
+		x := &judgement{Plan: &runplan.Plan{}, Observed: observe.Observed{Timeline: observe.Timeline{MeasureStart: 1e9, DrainEnd: 5e9}}}
 		x.Processes = []role.ProcessResult{{Name: "subscriber", Gaps: []role.GapLine{tt.gap}}}
 		x.judgeGaps()
 		names := func(texts []string) bool { return len(texts) == 1 && strings.Contains(texts[0], "subscriber for ") }

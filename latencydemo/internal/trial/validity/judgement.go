@@ -29,7 +29,7 @@ type judgement struct {
 // Judge returns the verdict on the record of a trial, whose findings are in the order of the rules below. It depends only on its
 // arguments, and changes none of them.
 func Judge(r *runrecord.Record, p *runplan.Plan, o observe.Observed, e recorder.Evidence) Verdict {
-	j := &judgement{Plan: p, Observed: o, Evidence: e}
+	j := &judgement{Plan: p.Knowing(o.Learnt), Observed: o, Evidence: e}
 	j.Add(slices.Concat(p.Warnings, o.Findings)...)
 	j.judgeBuild()
 	j.Add(j.Machine.Warn...)

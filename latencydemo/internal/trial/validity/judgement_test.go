@@ -49,7 +49,7 @@ func ran(t *testing.T, n int, gap, behind time.Duration) observe.Observed {
 		sender.Published(sender.Stamp(0, payloads, intended, now), now)
 		receiver.RecordBatch(payloads, now+100_000)
 	}
-	o := observe.Observed{MeasureStart: start, DrainEnd: now + 200_000}
+	o := observe.Observed{Timeline: observe.Timeline{MeasureStart: start, DrainEnd: now + 200_000}}
 	o.Machine.Noise = noise.Noise{Steal: new(0.0), CapacityNs: 1e9}
 	o.Results.Pubs = &role.Result{Senders: []measure.SenderResult{sender.Result()}}
 	o.Results.Subs = &role.Result{Receivers: []role.ReceiverResult{{ReceiverResult: receiver.Result()}}}

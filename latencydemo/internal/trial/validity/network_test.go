@@ -36,7 +36,7 @@ func connectedTrial(t *testing.T, edit func(name string, line *transport.Timelin
 		return l
 	}
 	here := role.MachineResult{UDP: netstat.UDP{Drops: map[int]uint64{5000: 0, 6001: 0, 6002: 0, 7001: 0}}}
-	return &judgement{Plan: p, Observed: observe.Observed{MeasureStart: 1, Machine: here, Results: observe.Results{
+	return &judgement{Plan: p, Observed: observe.Observed{Timeline: observe.Timeline{MeasureStart: 1}, Machine: here, Results: observe.Results{
 		Pubs: &role.Result{Publisher: &role.PublisherCounts{}, Conns: []transport.Timeline{line("p1", "publisher", "6001", "5000", "1", 40_000), line("p2", "publisher", "6002", "5000", "2", 900_000)}},
 		Subs: &role.Result{Conns: []transport.Timeline{line("s1", "subscriber", "7001", "5000", "3", 1000)}},
 		Broker: &role.Result{Conns: []transport.Timeline{

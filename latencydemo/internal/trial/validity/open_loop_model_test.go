@@ -151,7 +151,7 @@ func (l loop) run(t *testing.T) *runrecord.Record {
 		pub.due, pub.free, pub.longestWait = time.Duration(pub.schedule.Next()), accepted+l.cost, max(pub.longestWait, accepted-sent)
 	}
 
-	o := observe.Observed{MeasureStart: loopStart, DrainEnd: loopStart + int64(slices.Max(busyUntil))}
+	o := observe.Observed{Timeline: observe.Timeline{MeasureStart: loopStart, DrainEnd: loopStart + int64(slices.Max(busyUntil))}}
 	o.Machine.Noise = noise.Noise{Steal: new(0.0), CapacityNs: 1e9}
 	o.Results.Pubs, o.Results.Subs = &role.Result{}, &role.Result{}
 	for _, pub := range publishers {

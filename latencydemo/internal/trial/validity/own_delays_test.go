@@ -83,7 +83,7 @@ func (x *pausedTrial) outcome(t *testing.T) *recorder.Outcome {
 			due = acked
 		}
 	}
-	o := observe.Observed{MeasureStart: int64(pausedStart), DrainEnd: int64(received)}
+	o := observe.Observed{Timeline: observe.Timeline{MeasureStart: int64(pausedStart), DrainEnd: int64(received)}}
 	o.Machine.Noise = noise.Noise{Steal: new(0.0), CapacityNs: 8e9}
 	o.Results.Pubs = &role.Result{Senders: []measure.SenderResult{sender.Result()}}
 	o.Results.Subs = &role.Result{Receivers: []role.ReceiverResult{{ReceiverResult: receiver.Result()}}}

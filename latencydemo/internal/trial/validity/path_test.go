@@ -23,7 +23,7 @@ func TestFaultOnAPathExcusesOnlyWhatIsLost(t *testing.T) {
 		{"it holds them", runrecord.Counts{FinalRead: &runrecord.FinalRead{Stored: 3}}, true},
 		{"it could not be read", runrecord.Counts{FinalRead: &runrecord.FinalRead{Unknown: 3}}, true},
 	} {
-		j := &judgement{Plan: &runplan.Plan{}, Observed: observe.Observed{MeasureStart: 1, Watched: control.Watched{Fault: &control.FaultWatch{StruckAt: 2}}}}
+		j := &judgement{Plan: &runplan.Plan{}, Observed: observe.Observed{Timeline: observe.Timeline{MeasureStart: 1}, Load: observe.Load{Watched: control.Watched{Fault: &control.FaultWatch{StruckAt: 2}}}}}
 		j.judgePath(&runrecord.Record{Counts: tt.counts, Path: &runrecord.Path{}})
 		if diff := cmp.Diff(tt.invalid, j.verdict.Findings.Has(finding.CodePathMissing)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.name, diff)

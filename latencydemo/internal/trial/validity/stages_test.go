@@ -35,7 +35,7 @@ func TestARunWithoutADeclaredStageIsInvalid(t *testing.T) {
 	pub.Event(id, tracing.PointClientWritten, 0, 1020)
 	sub.Event(id, tracing.PointArrived, 1, 1100)
 	recv.RecordBatch([][]byte{msg}, 1110)
-	tr := &judgement{Plan: p, Observed: observe.Observed{MeasureStart: 1, Results: observe.Results{
+	tr := &judgement{Plan: p, Observed: observe.Observed{Timeline: observe.Timeline{MeasureStart: 1}, Results: observe.Results{
 		Pubs: &role.Result{Traces: pub.Result()}, Broker: &role.Result{},
 		Subs: &role.Result{Traces: sub.Result(), Receivers: []role.ReceiverResult{{ReceiverResult: recv.Result(), Subscription: 1}}},
 	}}}

@@ -17,8 +17,8 @@ import (
 // package driver, and the server through those of package role.
 type Target interface {
 	// Start provides what stands between the clients, and returns it with the address and credentials that clients need.
-	// It runs in the runner, and updates the plan's Lossless and Description with what the server tells. If it returns
-	// both a broker and an error, the caller must stop the broker.
+	// It runs in the runner, and updates Lossless and Description in the target's own plan with what the server tells. If it
+	// returns both a broker and an error, the caller must stop the broker.
 	Start(ctx context.Context, runner Runner) (role.BrokerSide, *role.Access, error)
 	// Serve runs the server in the child process that Start has asked for. It calls onExit if the server ends by itself.
 	Serve(ctx context.Context, doc *role.Doc, clock *clock.Clock, onExit func(error)) (role.BrokerSide, *role.ReadyLine, error)

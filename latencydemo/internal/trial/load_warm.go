@@ -14,7 +14,7 @@ import (
 // warmthWatch ends an automatic warm-up for which more has to settle than the publishers can see: the latency, or the congestion
 // windows of both hops.
 type warmthWatch struct {
-	*trial
+	*clients
 	began time.Time
 
 	latency *control.LatencyWatch // nil unless it is watched
@@ -25,15 +25,15 @@ type warmthWatch struct {
 }
 
 // watchWarmth returns the watch for a part of the warm-up. Only the first part has anything to watch.
-func (t *trial) watchWarmth() *warmthWatch {
-	w := &warmthWatch{trial: t, began: time.Now()}
-	if t.warmupPublished != nil {
+func (l *load) watchWarmth() *warmthWatch {
+	w := &warmthWatch{clients: l.clients, began: time.Now()}
+	if l.warmup != nil {
 		return w
 	}
-	if t.Sizes.WatchLatency {
-		w.latency = &control.LatencyWatch{StartsCold: t.Case.System.Traits().ColdTime > 0}
+	if l.plan.Sizes.WatchLatency {
+		w.latency = &control.LatencyWatch{StartsCold: l.plan.Case.System.Traits().ColdTime > 0}
 	}
-	if link := t.Case.Link; t.Sizes.WatchWindows {
+	if link := l.plan.Case.Link; l.plan.Sizes.WatchWindows {
 		w.windows = map[string]*control.WindowWatch{runrecord.RolePublisher: {Link: link}, runrecord.RoleBroker: {Link: link}}
 	}
 	return w
@@ -44,7 +44,7 @@ func (w *warmthWatch) over(ctx context.Context, subs []role.SubscriberProgress) 
 	if w.latency == nil && w.windows == nil {
 		return false
 	}
-	elapsed, pub := time.Since(w.began), w.pubs.Progress()
+	elapsed, pub := time.Since(w.began), w.sides.pubs.Progress()
 	latencySettled := w.latency == nil || w.latencySettled(elapsed, subs)
 	if w.windows != nil && elapsed >= w.nextLook {
 		w.lookAtWindows(ctx, elapsed, pub.Windows)
@@ -53,7 +53,7 @@ func (w *warmthWatch) over(ctx context.Context, subs []role.SubscriberProgress) 
 		return false
 	}
 	if w.latency != nil && w.latency.Falling {
-		w.Warn(finding.CodeStillFalling, "the latency was still falling after %v of warm-up: give the server more time with --warmup, as 2m",
+		w.log.Warn(finding.CodeStillFalling, "the latency was still falling after %v of warm-up: give the server more time with --warmup, as 2m",
 			workload.MaxWarmupTime)
 	}
 	w.end()
@@ -72,7 +72,8 @@ func (w *warmthWatch) latencySettled(elapsed time.Duration, subs []role.Subscrib
 func (w *warmthWatch) lookAtWindows(ctx context.Context, elapsed time.Duration, ofPublishers []role.Window) {
 	const timesTheLook = 10
 	var ofBroker []role.Window
-	if source, ok := w.broker.(role.WindowSource); ok && (w.nextLook == 0 || len(ofPublishers) > 0 || w.windows[runrecord.RoleBroker].Follows()) {
+	mayBeLong := w.nextLook == 0 || len(ofPublishers) > 0 || w.windows[runrecord.RoleBroker].Follows()
+	if source, ok := w.sides.broker.(role.WindowSource); ok && mayBeLong {
 		ctx, cancel := context.WithTimeout(ctx, role.EndGrace)
 		defer cancel()
 		ofBroker, _ = source.Windows(ctx) // the rate is then all that shows a window's growth
@@ -89,7 +90,7 @@ func (w *warmthWatch) end() {
 		if watch := w.windows[sender]; watch != nil && watch.Moving != nil {
 			const kB, resolution = 1000, 100 * time.Millisecond
 			change := watch.Moving
-			w.Warn(finding.CodeShortWarmup, "warm-up: after %v, the %s's congestion window limited the rate and had not settled "+
+			w.log.Warn(finding.CodeShortWarmup, "warm-up: after %v, the %s's congestion window limited the rate and had not settled "+
 				"(%d to %d kB in %v): give it more time with --warmup, as 2m",
 				time.Since(w.began).Round(resolution), sender, change.From/kB, change.To/kB, change.Within.Round(resolution))
 		}

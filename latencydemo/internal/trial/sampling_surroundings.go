@@ -1,8 +1,7 @@
-package observe
+package trial
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"felix/internal/record/finding"
@@ -11,9 +10,8 @@ import (
 	"felix/latencydemo/internal/trial/role"
 )
 
-// SeeLocalServer keeps what was seen of the server's processes, and says what their surroundings have done to the result.
-func (o *Observed) SeeLocalServer(s role.LocalServerResult) {
-	o.LocalServer = s
+// noteSurroundings says what the surroundings of the server's processes have done to the result.
+func (j *journal) noteSurroundings(s role.LocalServerResult) {
 	if s.OutOfMemory != nil {
 		limit := ""
 		if bytes := s.OutOfMemory.MemoryBytes; bytes > 0 {
@@ -25,14 +23,14 @@ func (o *Observed) SeeLocalServer(s role.LocalServerResult) {
 			}
 		}
 		// It comes first, because it explains what the clients have seen.
-		o.Findings = slices.Insert(o.Findings, 0, finding.CodeOutOfMemory.Reason("the server was killed for lack of memory%s", limit))
+		j.addFirst(finding.CodeOutOfMemory.Reason("the server was killed for lack of memory%s", limit))
 	}
 	if th := s.Throttling; th != nil && th.Periods > 0 {
-		o.Warn(finding.CodeServerThrottled, "the server used up its quota of %.3g CPUs in %s, and was stopped for %v, summed over the CPUs; "+
+		j.Warn(finding.CodeServerThrottled, "the server used up its quota of %.3g CPUs in %s, and was stopped for %v, summed over the CPUs; "+
 			"raise the quota, or use a cpuset", th.LimitCores, phrase.Count(th.Periods, "period"), time.Duration(th.Ns).Round(time.Millisecond))
 	}
 	if s.Set.Proxy != "" {
-		o.Warn(finding.CodeContainerProxy, "the figures include %s, which copies every byte to the container and back; "+
+		j.Warn(finding.CodeContainerProxy, "the figures include %s, which copies every byte to the container and back; "+
 			"to avoid it, run the container with --network host", s.Set.Proxy)
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 // arrivalWait is a drain: the wait for the messages of a phase whose publishers have stopped.
 type arrivalWait struct {
-	*trial
+	*load
 	clock     *phaseClock
 	published []int64                             // by stream
 	received  func(role.SubscriberProgress) int64 // of this phase
@@ -26,45 +26,52 @@ type arrivalWait struct {
 }
 
 // drainWarmup waits for the messages of the warm-up.
-func (t *trial) drainWarmup(ctx context.Context, clock *phaseClock) {
+func (l *load) drainWarmup(ctx context.Context, clock *phaseClock) {
 	wait := arrivalWait{
-		trial: t, clock: clock, published: t.warmupPublished.PerStream(t.Case.AllStreams()),
+		load: l, clock: clock, published: l.warmup.PerStream(l.plan.Case.AllStreams()),
 		received: func(s role.SubscriberProgress) int64 { return s.Warmup },
 		brokenOff: func(subs []role.SubscriberProgress, _ int64) bool {
-			return ctx.Err() != nil || t.abortIfProcessLost() || t.EndSignal != "" || t.abortIfServerEndedSubscriber(subs)
+			return ctx.Err() != nil || l.sides.abortIfProcessLost() || l.log.EndSignal != "" || l.abortIfServerEndedSubscriber(subs)
 		},
 	}
 	if wait.run(ctx) > 0 {
-		t.Warn(finding.CodeStoppedWaiting, "warm-up: stopped waiting for missing messages after %v without a delivery", t.Sizes.IdleTimeout)
+		l.log.Warn(finding.CodeStoppedWaiting, "warm-up: stopped waiting for missing messages after %v without a delivery", l.plan.Sizes.IdleTimeout)
 	}
 }
 
 // drain waits for the measured messages.
-func (t *trial) drain(ctx context.Context) {
-	if t.Aborted || t.OutOfTime || t.measuredPublished == nil { // some messages cannot arrive, or the published count is unknown
-		t.awaitSilence()
-		t.LastSubs = t.deliveries()
+func (l *load) drain(ctx context.Context) {
+	loadEnd := l.now()
+	l.awaitMeasured(ctx)
+	l.log.DrainEnd = l.now()
+	l.outages.end(loadEnd)
+}
+
+func (l *load) awaitMeasured(ctx context.Context) {
+	if l.log.Aborted || l.log.OutOfTime || l.measured == nil { // some messages cannot arrive, or the published count is unknown
+		l.awaitSilence()
+		l.seen.LastSubs = l.deliveries()
 		return
 	}
 	began := time.Now()
 	wait := arrivalWait{
-		trial: t, clock: t.newClock(runplan.PhaseDrain, t.Times().Drain), published: t.measuredPublished.PerStream(t.Case.AllStreams()),
+		load: l, clock: l.newClock(runplan.PhaseDrain, l.plan.Times().Drain), published: l.measured.PerStream(l.plan.Case.AllStreams()),
 		received: func(s role.SubscriberProgress) int64 { return s.Measured },
 		brokenOff: func(subs []role.SubscriberProgress, missing int64) bool {
-			t.LastSubs = subs
-			t.followOutagesInDrain(subs)
-			return t.invalidateIfSubscriberEnded(subs) || missing > 0 && t.endDrainIfCutShort(ctx, began, missing)
+			l.seen.LastSubs = subs
+			l.outages.followDrain(subs, l.measured.Cuts, l.watched())
+			return l.invalidateIfSubscriberEnded(subs) || missing > 0 && l.endDrainIfCutShort(ctx, began, missing)
 		},
 	}
 	missing := wait.run(ctx)
-	if path, ok := t.target.(sut.Path); ok && missing > 0 {
+	if path, ok := l.system.target.(sut.Path); ok && missing > 0 {
 		missing = wait.goOnAlong(ctx, path, missing)
 	}
 	if missing > 0 {
-		waited := max(t.Sizes.IdleTimeout, t.Ends.Waited)
-		t.GaveUp = fmt.Sprintf("the bench stopped waiting after %v without a delivery (--idle-timeout)", waited)
-		if !t.excused().Missing { // otherwise that is how losses are found
-			t.Warn(finding.CodeStoppedWaiting, "drain: stopped waiting for %d missing deliveries after %v without any", missing, waited)
+		waited := max(l.plan.Sizes.IdleTimeout, l.seen.Ends.Waited)
+		l.log.GaveUp = fmt.Sprintf("the bench stopped waiting after %v without a delivery (--idle-timeout)", waited)
+		if !l.excused().Missing { // otherwise that is how losses are found
+			l.log.Warn(finding.CodeStoppedWaiting, "drain: stopped waiting for %d missing deliveries after %v without any", missing, waited)
 		}
 	}
 }
@@ -75,7 +82,7 @@ func (w *arrivalWait) run(ctx context.Context) (overdue int64) {
 	idle, began := role.NewIdleWatch(w.phaseTimeout()+w.extra), time.Now()
 	w.clock.resume()
 	atStart, _ := w.count(w.deliveries())
-	nextAsk, nextOutlook := began, began.Add(2*w.Sizes.IdleTimeout+w.LongestPause()+w.extra)
+	nextAsk, nextOutlook := began, began.Add(2*w.plan.Sizes.IdleTimeout+w.plan.LongestPause()+w.extra)
 	for atLastPoll := int64(-1); ; time.Sleep(role.PollEvery) {
 		subs := w.deliveries()
 		arrived, missing := w.count(subs)
@@ -92,8 +99,8 @@ func (w *arrivalWait) run(ctx context.Context) (overdue int64) {
 		switch now, stillArriving := time.Now(), arrived != atLastPoll; {
 		case tooSlow:
 		case stillArriving && !now.Before(nextOutlook):
-			whileReading := float64(arrived-atStart) / (now.Sub(began) - w.LongestPause()).Seconds()
-			tooSlow, nextOutlook = w.isHopeless(subs, missing, whileReading), now.Add(w.Sizes.IdleTimeout)
+			whileReading := float64(arrived-atStart) / (now.Sub(began) - w.plan.LongestPause()).Seconds()
+			tooSlow, nextOutlook = w.isHopeless(subs, missing, whileReading), now.Add(w.plan.Sizes.IdleTimeout)
 		case !stillArriving && now.After(nextAsk): // some servers take seconds to answer
 			if w.missingWereDropped(ctx, idle, subs, w.published) {
 				return 0
@@ -113,12 +120,12 @@ func (w *arrivalWait) run(ctx context.Context) (overdue int64) {
 
 // count returns how many deliveries have arrived, and how many have not. subs is empty until the subscribers have reported.
 func (w *arrivalWait) count(subs []role.SubscriberProgress) (arrived, missing int64) {
-	for i := range w.Case.Groups() {
+	for i := range w.plan.Case.Groups() {
 		var received int64
 		if i < len(subs) {
 			received = w.received(subs[i])
 		}
-		arrived, missing = arrived+received, missing+max(0, w.published[i/w.Case.Fanout]-received)
+		arrived, missing = arrived+received, missing+max(0, w.published[i/w.plan.Case.Fanout]-received)
 	}
 	return arrived, missing
 }
@@ -128,31 +135,31 @@ func (w *arrivalWait) count(subs []role.SubscriberProgress) (arrived, missing in
 func (w *arrivalWait) isHopeless(subs []role.SubscriberProgress, missing int64, perSec float64) bool {
 	outlook := w.clock.Outlook + w.excused().SlowDrain
 	inTime := perSec * outlook.Seconds()
-	if !w.Traits.UnlimitedQueues || float64(missing) <= inTime {
+	if !w.plan.Traits.UnlimitedQueues || float64(missing) <= inTime {
 		return false
 	}
-	if w.Lossless != runrecord.LosslessNo {
+	if w.plan.Lossless != runrecord.LosslessNo {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), w.Sizes.IdleTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), w.plan.Sizes.IdleTimeout)
 	defer cancel()
 	counters, err := w.dropCounter().Counters(ctx)
 	if err != nil || counters == nil {
-		mayBeDropped := w.Case.Policy == workload.PolicyProduction
+		mayBeDropped := w.plan.Case.Policy == workload.PolicyProduction
 		return !mayBeDropped || w.clock.used > outlook
 	}
 	for _, s := range subs {
 		missing -= s.Dropped
 	}
-	if w.ReachedMeasuring() { // until then the counters may hold the drops of earlier runs
+	if w.log.ReachedMeasuring() { // until then the counters may hold the drops of earlier runs
 		missing -= w.droppedInPhase(counters)
 	}
 	return float64(missing) > inTime
 }
 
 func (w *arrivalWait) giveUp(missing int64, perSec float64) {
-	w.OutOfTime, w.GaveUp = true, "the bench stopped waiting for its slow subscribers"
-	w.Add(finding.CodeDrainTooSlow.Reason("the subscribers fell behind%s: they read %.1f messages/s (%.1f kB/s), and after %v the bench "+
-		"stopped waiting for %d more", phrase.Either(w.ReachedMeasuring(), "", " in the warm-up"), perSec,
-		perSec*float64(w.Case.MessageBytes())/1e3, w.clock.used.Round(time.Second), missing).Counting(missing, 0))
+	w.log.OutOfTime, w.log.GaveUp = true, "the bench stopped waiting for its slow subscribers"
+	w.log.Add(finding.CodeDrainTooSlow.Reason("the subscribers fell behind%s: they read %.1f messages/s (%.1f kB/s), and after %v the bench "+
+		"stopped waiting for %d more", phrase.Either(w.log.ReachedMeasuring(), "", " in the warm-up"), perSec,
+		perSec*float64(w.plan.Case.MessageBytes())/1e3, w.clock.used.Round(time.Second), missing).Counting(missing, 0))
 }

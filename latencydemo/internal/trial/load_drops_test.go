@@ -43,13 +43,13 @@ func TestDrainAwaitsTheCountOfDrops(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := &steadyFlow{perSec: 100, most: 100}
-			x := flowTrial(t, workload.Case{Payload: 256, Policy: workload.PolicyProduction}, runplan.Sizes{}, f)
-			x.broker = tellingRarely{began: time.Now(), interval: tt.interval, dropped: tt.dropped}
-			x.measuredPublished = &role.Published{Counts: []int64{tt.published}}
+			x := flowLoad(t, workload.Case{Payload: 256, Policy: workload.PolicyProduction}, runplan.Sizes{}, f)
+			x.sides.broker = tellingRarely{began: time.Now(), interval: tt.interval, dropped: tt.dropped}
+			x.measured = &role.Published{Counts: []int64{tt.published}}
 			f.start()
 			x.drain(t.Context())
-			if took := f.since().Round(s); took != tt.want || (x.GaveUp != "") != tt.gaveUp || x.Findings.Has(finding.CodeUnobserved) != tt.untold {
-				t.Errorf("%s: drained for %v with %q, want %+v", name, took, x.Findings.Texts(), tt)
+			if took := f.since().Round(s); took != tt.want || (x.log.GaveUp != "") != tt.gaveUp || x.log.Findings.Has(finding.CodeUnobserved) != tt.untold {
+				t.Errorf("%s: drained for %v with %q, want %+v", name, took, x.log.Findings.Texts(), tt)
 			}
 		})
 	}

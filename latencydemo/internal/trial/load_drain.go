@@ -19,24 +19,24 @@ import (
 // the IdleWatch of the phase, and published holds the messages of each stream.
 //
 // If the broker's count is older than the latest delivery, it waits for the next count or the next delivery.
-func (t *trial) missingWereDropped(ctx context.Context, idle *role.IdleWatch, subs []role.SubscriberProgress, published []int64) bool {
-	if t.Lossless == runrecord.LosslessYes || t.excused().Counters {
+func (l *load) missingWereDropped(ctx context.Context, idle *role.IdleWatch, subs []role.SubscriberProgress, published []int64) bool {
+	if l.plan.Lossless == runrecord.LosslessYes || l.excused().Counters {
 		return false
 	}
 	asked := time.Now()
-	t.lull.goesOn(subs)
-	for counters := t.askForDrops(); counters != nil; counters = t.askForDrops() {
-		if t.dropsEqualMissing(counters, subs, published) {
+	l.lull.goesOn(subs)
+	for counters := l.askForDrops(); counters != nil; counters = l.askForDrops() {
+		if l.dropsEqualMissing(counters, subs, published) {
 			return true
 		}
-		if counters.DroppedAge <= time.Since(t.lull.began) || t.lull.untold || ctx.Err() != nil {
+		if counters.DroppedAge <= time.Since(l.lull.began) || l.lull.untold || ctx.Err() != nil {
 			break
 		}
-		if t.lull.untold = time.Since(t.lull.began) > role.DropsRenewal; t.lull.untold {
-			t.Warn(finding.CodeUnobserved, "the server has not told its drops within %v: lower its interval for that, as mosquitto's sys_interval",
+		if l.lull.untold = time.Since(l.lull.began) > role.DropsRenewal; l.lull.untold {
+			l.log.Warn(finding.CodeUnobserved, "the server has not told its drops within %v: lower its interval for that, as mosquitto's sys_interval",
 				role.DropsRenewal)
 		}
-		if role.Sleep(ctx, role.PollEvery); !t.lull.goesOn(t.deliveries()) {
+		if role.Sleep(ctx, role.PollEvery); !l.lull.goesOn(l.deliveries()) {
 			break
 		}
 	}
@@ -45,7 +45,7 @@ func (t *trial) missingWereDropped(ctx context.Context, idle *role.IdleWatch, su
 	// must count as idle.
 	took := time.Since(asked)
 	idle.CountAsIdle(took)
-	for _, c := range t.children() {
+	for _, c := range l.sides.children() {
 		c.CountAsSilent(took)
 	}
 	return false
@@ -68,37 +68,37 @@ func (l *lull) goesOn(subs []role.SubscriberProgress) bool {
 }
 
 // askForDrops returns the broker's counters, or nil if they are unknown.
-func (t *trial) askForDrops() *role.ServerCounts {
-	ctx, cancel := context.WithTimeout(context.Background(), t.Sizes.IdleTimeout)
+func (l *load) askForDrops() *role.ServerCounts {
+	ctx, cancel := context.WithTimeout(context.Background(), l.plan.Sizes.IdleTimeout)
 	defer cancel()
-	counters, err := t.dropCounter().Counters(ctx)
+	counters, err := l.dropCounter().Counters(ctx)
 	switch {
 	case err != nil:
 		return nil
-	case counters == nil && t.Traits.DropsAsTotal:
+	case counters == nil && l.plan.Traits.DropsAsTotal:
 		return &role.ServerCounts{} // the drops of the client library may explain everything
 	}
 	return counters
 }
 
 // dropsEqualMissing reports whether deliveries are missing, and exactly as many were dropped.
-func (t *trial) dropsEqualMissing(counters *role.ServerCounts, subs []role.SubscriberProgress, published []int64) bool {
+func (l *load) dropsEqualMissing(counters *role.ServerCounts, subs []role.SubscriberProgress, published []int64) bool {
 	var missing, droppedByClients int64
 	for i, s := range subs {
 		received := s.Warmup
-		if t.ReachedMeasuring() {
+		if l.log.ReachedMeasuring() {
 			received = s.Measured
 		}
-		stream := i / t.Case.Fanout
+		stream := i / l.plan.Case.Fanout
 		missing += published[stream] - received
 		droppedByClients += s.Dropped
 	}
-	return missing > 0 && missing == t.droppedInPhase(counters)+droppedByClients
+	return missing > 0 && missing == l.droppedInPhase(counters)+droppedByClients
 }
 
 // droppedInPhase returns how many deliveries the broker dropped in the current phase. current holds the broker's counters.
-func (t *trial) droppedInPhase(current *role.ServerCounts) int64 {
-	return current.DroppedDeliveries(t.Case.Fanout) - t.WarmupCounters.DroppedDeliveries(t.Case.Fanout) // nil in the warm-up
+func (l *load) droppedInPhase(current *role.ServerCounts) int64 {
+	return current.DroppedDeliveries(l.plan.Case.Fanout) - l.seen.WarmupCounters.DroppedDeliveries(l.plan.Case.Fanout) // nil in the warm-up
 }
 
 // The functions below sum up the progress of the subscribers. subs is ordered by stream, with

@@ -15,7 +15,6 @@ import (
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target"
-	"felix/latencydemo/internal/trial/usage"
 )
 
 // steadyFlow simulates publishers and a subscriber with a steady rate. The subscriber is a fixed number of messages
@@ -79,14 +78,18 @@ type noCounters struct{ role.Side }
 
 func (noCounters) Counters(context.Context) (*role.ServerCounts, error) { return nil, nil }
 
-func flowTrial(t *testing.T, c workload.Case, z runplan.Sizes, f *steadyFlow) *trial {
+func flowLoad(t *testing.T, c workload.Case, z runplan.Sizes, f *steadyFlow) *load {
 	t.Helper()
 	p, err := target.Resolve(runplan.Spec{Case: c, Sizes: z})
 	if err != nil {
 		t.Fatal(err)
 	}
 	f.messageBytes, f.ended = int64(p.Case.MessageBytes()), make(chan struct{})
-	return &trial{Plan: p, proc: usage.NewProcess("clients"), access: &role.Access{}, broker: noCounters{}, subs: f, pubs: f, warmupPublished: &role.Published{StreamsUse: []int{1}}}
+	s := newSides(p, newJournal())
+	s.broker, s.subs, s.pubs = noCounters{}, f, f
+	l := newLoad(&system{sides: s, access: &role.Access{}}, nil, nil, &liveReport{})
+	l.warmup = &role.Published{StreamsUse: []int{1}}
+	return l
 }
 
 // A throughput run without --total must publish until its rate can be trusted, and no longer. Probes follow the same
@@ -108,12 +111,12 @@ func TestAutoEndsByTheSizeRule(t *testing.T) {
 		for _, probe := range []workload.Probe{workload.ProbeNone, workload.ProbeRelay} {
 			synctest.Test(t, func(t *testing.T) {
 				f := &steadyFlow{perSec: tt.perSec, behind: tt.behind, most: math.MaxInt64}
-				x := flowTrial(t, workload.Case{Payload: tt.payload, Batch: 8, Probe: probe}, runplan.Sizes{MaxDeliveries: tt.deliveries}, f)
+				x := flowLoad(t, workload.Case{Payload: tt.payload, Batch: 8, Probe: probe}, runplan.Sizes{MaxDeliveries: tt.deliveries}, f)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
-				x.measurePhase(ctx)
-				if took := f.since(); took < tt.want || took > tt.want+2*role.PollEvery || len(x.Findings.Reasons().Texts()) > 0 {
-					t.Errorf("%s, probe %v: ended after %v with reasons %q, want %v", tt.why, probe, took, x.Findings.Reasons().Texts(), tt.want)
+				x.measure(ctx)
+				if took := f.since(); took < tt.want || took > tt.want+2*role.PollEvery || len(x.log.Findings.Reasons().Texts()) > 0 {
+					t.Errorf("%s, probe %v: ended after %v with reasons %q, want %v", tt.why, probe, took, x.log.Findings.Reasons().Texts(), tt.want)
 				}
 			})
 		}
@@ -125,10 +128,10 @@ func TestSizeRuleEndsOnlyAuto(t *testing.T) {
 	for _, z := range []runplan.Sizes{{Total: 1 << 40}, {Duration: time.Hour}} {
 		synctest.Test(t, func(t *testing.T) {
 			f := &steadyFlow{perSec: 1_000_000, most: math.MaxInt64}
-			x := flowTrial(t, workload.Case{Payload: 1000, Batch: 8}, z, f)
+			x := flowLoad(t, workload.Case{Payload: 1000, Batch: 8}, z, f)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			x.measurePhase(ctx)
+			x.measure(ctx)
 			if took := f.since(); took < time.Minute {
 				t.Errorf("total %d, duration %v: ended after %v", z.Total, z.Duration, took)
 			}
@@ -140,23 +143,25 @@ func TestSizeRuleEndsOnlyAuto(t *testing.T) {
 func TestIdleTimeoutSaysWhatIsMissing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &steadyFlow{perSec: 100, most: 90}
-		x := flowTrial(t, workload.Case{Payload: 256}, runplan.Sizes{IdleTimeout: 3 * time.Second}, f)
-		x.warmupPublished = &role.Published{Counts: []int64{100}}
-		x.measuredPublished = x.warmupPublished
+		x := flowLoad(t, workload.Case{Payload: 256}, runplan.Sizes{IdleTimeout: 3 * time.Second}, f)
+		x.warmup = &role.Published{Counts: []int64{100}}
+		x.measured = x.warmup
 		for _, wait := range []struct {
 			phase func(context.Context)
 			want  string
 		}{
-			{func(ctx context.Context) { x.drainWarmup(ctx, x.newClock(runplan.PhaseWarmup, x.Times().WarmupDrain)) },
+			{func(ctx context.Context) {
+				x.drainWarmup(ctx, x.newClock(runplan.PhaseWarmup, x.plan.Times().WarmupDrain))
+			},
 				"warm-up: stopped waiting for missing messages after 3s without a delivery"},
 			{x.drain, "drain: stopped waiting for 10 missing deliveries after 3s without any"},
 		} {
-			x.Findings = nil
+			x.log.Findings = nil
 			f.start()
 			wait.phase(t.Context())
 			// The last message arrives after 900 ms.
-			if took, want := f.since(), 3900*time.Millisecond; !slices.Equal(x.Findings.Warnings().Texts(), []string{wait.want}) || took < want || took > want+3*role.PollEvery {
-				t.Errorf("after %v: warnings %q, want %q after %v", took, x.Findings.Warnings().Texts(), wait.want, want)
+			if took, want := f.since(), 3900*time.Millisecond; !slices.Equal(x.log.Findings.Warnings().Texts(), []string{wait.want}) || took < want || took > want+3*role.PollEvery {
+				t.Errorf("after %v: warnings %q, want %q after %v", took, x.log.Findings.Warnings().Texts(), wait.want, want)
 			}
 		}
 	})
@@ -180,9 +185,9 @@ func TestDrainGivesUp(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := &steadyFlow{perSec: 100, most: tt.arriving}
-			x := flowTrial(t, workload.Case{Payload: 256}, runplan.Sizes{}, f)
-			x.Traits.UnlimitedQueues, x.MeasureStart = tt.other, 1
-			x.measuredPublished = &role.Published{Counts: []int64{tt.published}}
+			x := flowLoad(t, workload.Case{Payload: 256}, runplan.Sizes{}, f)
+			x.plan.Traits.UnlimitedQueues, x.log.MeasureStart = tt.other, 1
+			x.measured = &role.Published{Counts: []int64{tt.published}}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			if tt.interrupted {
@@ -190,8 +195,8 @@ func TestDrainGivesUp(t *testing.T) {
 			}
 			f.start()
 			x.drain(ctx)
-			if took := f.since(); took < tt.want || took > tt.want+3*role.PollEvery || strings.Join(x.Findings.Reasons().Texts(), "; ") != tt.reason {
-				t.Errorf("%d messages: after %v reasons %q, want %q after %v", tt.published, took, x.Findings.Reasons().Texts(), tt.reason, tt.want)
+			if took := f.since(); took < tt.want || took > tt.want+3*role.PollEvery || strings.Join(x.log.Findings.Reasons().Texts(), "; ") != tt.reason {
+				t.Errorf("%d messages: after %v reasons %q, want %q after %v", tt.published, took, x.log.Findings.Reasons().Texts(), tt.reason, tt.want)
 			}
 		})
 	}
@@ -209,12 +214,12 @@ func (counting) Counters(context.Context) (*role.ServerCounts, error) {
 func TestDrainKnowsTheDropsOfClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &steadyFlow{perSec: 100, most: 90, dropped: 10}
-		x := flowTrial(t, workload.Case{Payload: 256, Policy: workload.PolicyProduction, ClientSet: map[string]string{"client_sub_queue_policy": "drop_new"}}, runplan.Sizes{}, f)
-		x.broker, x.measuredPublished = counting{}, &role.Published{Counts: []int64{100}}
+		x := flowLoad(t, workload.Case{Payload: 256, Policy: workload.PolicyProduction, ClientSet: map[string]string{"client_sub_queue_policy": "drop_new"}}, runplan.Sizes{}, f)
+		x.sides.broker, x.measured = counting{}, &role.Published{Counts: []int64{100}}
 		f.start()
 		x.drain(t.Context())
-		if took := f.since(); took > 900*time.Millisecond+role.AskDropsEvery+2*role.PollEvery || len(x.Findings.Warnings().Texts()) > 0 {
-			t.Errorf("drained for %v with warnings %q, want 900 ms: 90 arrived by then, and 10 were dropped", took, x.Findings.Warnings().Texts())
+		if took := f.since(); took > 900*time.Millisecond+role.AskDropsEvery+2*role.PollEvery || len(x.log.Findings.Warnings().Texts()) > 0 {
+			t.Errorf("drained for %v with warnings %q, want 900 ms: 90 arrived by then, and 10 were dropped", took, x.log.Findings.Warnings().Texts())
 		}
 	})
 }

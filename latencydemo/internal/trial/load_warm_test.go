@@ -71,13 +71,14 @@ func TestWarmupWaitsForTheWindowsOfBothHops(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			broker := &openingBroker{opening: opening{began, tt.broker}}
-			x := &trial{Plan: &runplan.Plan{}, pubs: warmPublishers{opening: opening{began, tt.publisher}}, broker: broker}
-			x.Sizes.WatchWindows = true
+			x := &load{clients: &clients{plan: &runplan.Plan{}, log: newJournal()}}
+			x.sides = &sides{pubs: warmPublishers{opening: opening{began, tt.publisher}}, broker: broker}
+			x.plan.Sizes.WatchWindows = true
 			for watch := x.watchWarmth(); !watch.over(t.Context(), nil); {
 				time.Sleep(role.PollEvery)
 			}
 			got := outcome{Took: time.Since(began).Round(s), AskedAgain: broker.asked > 1}
-			for _, f := range x.Findings {
+			for _, f := range x.log.Findings {
 				got.Warnings = append(got.Warnings, f.Text)
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {

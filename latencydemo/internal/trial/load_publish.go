@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -21,7 +20,7 @@ import (
 //   - Normally, if step returns true. The publishers may still flush their queues.
 //   - By cutting it short, which cancels the publishers after EndGrace. That happens if step calls
 //     invalidate and returns true, if ctx is cancelled, if the clock expires, or if a process is lost or gets a signal.
-func (t *trial) publishPhase(
+func (l *load) publishPhase(
 	ctx context.Context, clock *phaseClock, run func(context.Context) (*role.Published, error), step func() (end bool),
 ) *role.Published {
 	runCtx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // an interrupted publisher finishes its batch
@@ -36,40 +35,40 @@ func (t *trial) publishPhase(
 		done <- outcome{counts: counts, err: err}
 	}()
 
-	endNormally := sync.OnceFunc(t.pubs.End)
+	endNormally := sync.OnceFunc(l.sides.pubs.End)
 	cutShort := sync.OnceFunc(func() {
-		t.pubs.End()
+		l.sides.pubs.End()
 		time.AfterFunc(role.EndGrace, cancel)
 	})
 
-	polls, stopPolls := t.tickPolls()
+	polls, stopPolls := l.tickPolls()
 	defer stopPolls()
 	clock.resume()
 	interrupted, failed := ctx.Done(), false
 	for {
 		select {
 		case o := <-done:
-			t.judgePublishError(o.err)
+			l.judgePublishError(o.err)
 			return o.counts
 		case <-interrupted:
 			interrupted = nil // a closed channel would be selected again and again
-			t.interrupt()
+			l.log.interrupt()
 			cutShort()
 		case <-polls:
-			if t.abortIfProcessLost() {
+			if l.sides.abortIfProcessLost() {
 				cutShort()
 				o := <-done
 				return o.counts // any error is a consequence of the lost process
 			}
-			foundBefore := len(t.Findings)
+			foundBefore := len(l.log.Findings)
 			phaseOver := step()
-			failed = failed || phaseOver && len(t.Findings[foundBefore:].Reasons()) > 0
-			if !failed && !t.WasCutShort() && clock.expired(t.publishersAwaited) {
-				t.OutOfTime = true
-				t.Invalidate(finding.CodeOutOfTime, "out-of-time: after %v of the %s, the bench stopped waiting for %s",
-					clock.Limit, phrase.Either(t.ReachedMeasuring(), "measurement", "warm-up"), t.publishersAwaited())
+			failed = failed || phaseOver && len(l.log.Findings[foundBefore:].Reasons()) > 0
+			if !failed && !l.log.WasCutShort() && clock.expired(l.publishersAwaited) {
+				l.log.OutOfTime = true
+				l.log.Invalidate(finding.CodeOutOfTime, "out-of-time: after %v of the %s, the bench stopped waiting for %s",
+					clock.Limit, phrase.Either(l.log.ReachedMeasuring(), "measurement", "warm-up"), l.publishersAwaited())
 			}
-			if failed || t.OutOfTime || t.EndSignal != "" {
+			if failed || l.log.OutOfTime || l.log.EndSignal != "" {
 				cutShort()
 			} else if phaseOver {
 				endNormally()
@@ -79,26 +78,26 @@ func (t *trial) publishPhase(
 }
 
 // publishersAwaited says what a phase of publishing waits for.
-func (t *trial) publishersAwaited() string {
-	subs, pub := t.arrivals(), t.pubs.Progress()
+func (l *load) publishersAwaited() string {
+	subs, pub := l.arrivals(), l.sides.pubs.Progress()
 	switch {
-	case t.ReachedMeasuring() && t.EndsBySize() && t.Case.Load == workload.LoadFlood:
+	case l.log.ReachedMeasuring() && l.plan.EndsBySize() && l.plan.Case.Load == workload.LoadFlood:
 		return "a valid flood; --rate max is quicker"
-	case t.ReachedMeasuring():
-		return fmt.Sprintf("the load (%d published, %d %s)", pub.Published, arrived(subs), t.Case.Outcome())
+	case l.log.ReachedMeasuring():
+		return fmt.Sprintf("the load (%d published, %d %s)", pub.Published, arrived(subs), l.plan.Case.Outcome())
 	case pub.Warm:
-		return phrase.Either(t.Sizes.WatchLatency, "the latency", "the congestion windows") + " to settle"
+		return phrase.Either(l.plan.Sizes.WatchLatency, "the latency", "the congestion windows") + " to settle"
 	}
-	return fmt.Sprintf("the load (%d %s)", warmupArrived(subs), t.Case.Outcome())
+	return fmt.Sprintf("the load (%d %s)", warmupArrived(subs), l.plan.Case.Outcome())
 }
 
 // tickPolls starts a ticker with the pollInterval. A trial that may keep its process busy has one of its own, because the common
 // wake-up comes through the network poller, and would be late.
-func (t *trial) tickPolls() (ticks <-chan time.Time, stop func()) {
-	if t.Case.LatencyKind() == workload.KindLatency {
-		return t.proc.Tick(pollInterval(&t.Case))
+func (l *load) tickPolls() (ticks <-chan time.Time, stop func()) {
+	if l.plan.Case.LatencyKind() == workload.KindLatency {
+		return l.sides.proc.Tick(pollInterval(&l.plan.Case))
 	}
-	own := time.NewTicker(pollInterval(&t.Case))
+	own := time.NewTicker(pollInterval(&l.plan.Case))
 	return own.C, own.Stop
 }
 
@@ -110,19 +109,4 @@ func pollInterval(c *workload.Case) time.Duration {
 		return role.PollEvery
 	}
 	return role.PollEvery * time.Duration(min(1+c.Groups()/groupsPerStep, maxSteps))
-}
-
-// judgePublishError aborts the trial if the publishers failed. It blames err only if no lost process
-// explains the failure.
-func (t *trial) judgePublishError(err error) {
-	if finding.CodeOf(err) == finding.CodeNoRoom {
-		t.stopForRoom(err)
-		return
-	}
-	if err == nil || t.OutOfTime || t.awaitLostProcess() {
-		return
-	}
-	t.endByClient(cmp.Or(finding.CodeOf(err), finding.CodePublishFailed).Reason("publishing failed: %v", err))
-	t.Aborted = true
-	t.ClientCutOff = true
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"felix/internal/cli/failures"
+	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
 )
@@ -14,7 +15,8 @@ const overrunAfter = 8 * time.Second
 // phaseClock holds a phase that polls to its limit. The phase may have several parts.
 type phaseClock struct {
 	runplan.PhaseTime
-	trial    *trial
+	plan     *runplan.Plan
+	slicer   *drive.Slicer // may be nil
 	phase    string
 	used     time.Duration
 	lastPoll time.Time
@@ -24,8 +26,8 @@ type phaseClock struct {
 	done       float64       // the share of this part that is over, which a poll sets if it can tell
 }
 
-func (t *trial) newClock(phase string, allowed runplan.PhaseTime) *phaseClock {
-	return &phaseClock{PhaseTime: allowed, trial: t, phase: phase}
+func (l *load) newClock(phase string, allowed runplan.PhaseTime) *phaseClock {
+	return &phaseClock{PhaseTime: allowed, plan: l.plan, slicer: l.slicer, phase: phase}
 }
 
 // resume begins a part of the phase.
@@ -35,14 +37,14 @@ func (c *phaseClock) resume() { c.lastPoll, c.usedBefore, c.done = time.Now(), c
 //
 // The turns of other trials do not count, and little of a gap in which this process was stopped.
 func (c *phaseClock) expired(awaited func() string) bool {
-	if t := c.trial; !t.slicer.Resting() {
-		longestPoll := t.Sizes.IdleTimeout + role.DropsRenewal // it may have asked the server
+	if !c.slicer.Resting() {
+		longestPoll := c.plan.Sizes.IdleTimeout + role.DropsRenewal // it may have asked the server
 		c.used += min(time.Since(c.lastPoll), longestPoll)
 	}
 	c.lastPoll = time.Now()
 	if !c.told && c.isLong() {
 		c.told = true
-		c.trial.tellOverrun(c.overrun(awaited()))
+		tellOverrun(c.plan, c.overrun(awaited()))
 	}
 	return c.used >= c.Limit
 }
@@ -51,7 +53,7 @@ func (c *phaseClock) expired(awaited func() string) bool {
 // tells as soon as its pace shows that. If it is nearly over, it gets some more time.
 func (c *phaseClock) isLong() bool {
 	late := c.Usual + overrunAfter
-	if c.phase != runplan.PhaseMeasure || !c.trial.EndsBySize() || c.done <= 0 {
+	if c.phase != runplan.PhaseMeasure || !c.plan.EndsBySize() || c.done <= 0 {
 		return c.used >= late
 	}
 	const paceKnownAfter = 3 * time.Second
@@ -71,11 +73,11 @@ func (c *phaseClock) overrun(awaited string) failures.Overrun {
 }
 
 // watchOverrun is for a phase that does not poll, and has timeouts of its own. Call the result at its end.
-func (t *trial) watchOverrun(phase string, allowed runplan.PhaseTime, awaited string) (ended func()) {
+func watchOverrun(p *runplan.Plan, phase string, allowed runplan.PhaseTime, awaited string) (ended func()) {
 	late, told := allowed.Usual+overrunAfter, make(chan struct{})
 	timer := time.AfterFunc(late, func() {
 		defer close(told)
-		t.tellOverrun(failures.Overrun{Phase: phase, Awaited: awaited, Left: max(0, allowed.Limit-late)})
+		tellOverrun(p, failures.Overrun{Phase: phase, Awaited: awaited, Left: max(0, allowed.Limit-late)})
 	})
 	return func() {
 		if !timer.Stop() {
@@ -84,8 +86,8 @@ func (t *trial) watchOverrun(phase string, allowed runplan.PhaseTime, awaited st
 	}
 }
 
-func (t *trial) tellOverrun(o failures.Overrun) {
-	if t.Overrun != nil {
-		t.Overrun(o)
+func tellOverrun(p *runplan.Plan, o failures.Overrun) {
+	if p.Overrun != nil {
+		p.Overrun(o)
 	}
 }

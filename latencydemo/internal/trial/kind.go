@@ -103,7 +103,7 @@ func rampHook(l *load) hook {
 
 // connectHook ends the measurement once all clients have arrived, and --duration has passed.
 func connectHook(l *load) hook {
-	length, conns := workload.ConnectRun.Length(&l.plan.Case, l.plan.Sizes.Duration), int64(l.plan.CrowdConns())
+	length, conns := workload.KindOf(&l.plan.Case).Length(&l.plan.Case, l.plan.Sizes.Duration), int64(l.plan.CrowdConns())
 	elapsed := func() time.Duration { return time.Duration(l.now() - l.log.MeasureStart) }
 	return hook{
 		follow: func(*polled) bool { return elapsed() >= length && l.crowd.progress().Arrived >= conns },

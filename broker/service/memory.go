@@ -187,8 +187,8 @@ type memoryWatch struct {
 	userSet  bool  // the runtime's limit is from GOMEMLIMIT, and stays as it is
 }
 
-// startMemoryWatch starts a memoryWatch, which may change the Go runtime's memory limit. Calling restore ends
-// the watch and restores the previous limit.
+// startMemoryWatch starts a memoryWatch, which may change the Go runtime's memory limit and GOGC. Calling restore ends
+// the watch and restores both.
 func (s *Service) startMemoryWatch(l *transport.Listener) (restore func()) {
 	previous := debug.SetMemoryLimit(-1) // -1 only reads the limit
 	w := &memoryWatch{service: s, listener: l, userSet: os.Getenv("GOMEMLIMIT") != ""}
@@ -207,12 +207,15 @@ func (s *Service) startMemoryWatch(l *transport.Listener) (restore func()) {
 func (w *memoryWatch) run(quit <-chan struct{}) {
 	limitTick := time.Tick(limitInterval)
 	heapTick := time.Tick(heapInterval)
+	pace := newCollectorPace()
+	defer pace.restore()
 	for {
 		select {
 		case <-limitTick:
 			w.updateLimit()
 		case <-heapTick:
 			w.checkHeap()
+			pace.update()
 		case <-quit:
 			return
 		}

@@ -39,6 +39,7 @@ type Options struct {
 	// LimitMemory keeps the whole Go process within MemoryUse.Sum, which changes as clients come and
 	// go. Near that limit, the broker closes connections with much unread data. If GOMEMLIMIT is set, the
 	// runtime keeps that limit, and the broker acts near the lower of the two.
+	// Unless GOGC is set, a heap that is mostly payloads is also collected sooner than Go would.
 	// Use it only in processes that run one broker and nothing else.
 	LimitMemory bool
 

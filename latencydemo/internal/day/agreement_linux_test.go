@@ -144,8 +144,8 @@ func askForADay(t *testing.T, p *runplan.Plan, dir string, tell func(string)) ob
 	started := time.Now()
 	now := func() int64 { return origin + int64(time.Since(started)) }
 	o := observe.Observed{
-		RunID: "01a20000-0002-7000-8000-00000000000f",
-Timeline: observe.Timeline{Started: started, MeasureStartTime: started, Took: day, MeasureStart: origin},
+		RunID:     "01a20000-0002-7000-8000-00000000000f",
+		Timeline:  observe.Timeline{Started: started, MeasureStartTime: started, Took: day, MeasureStart: origin},
 		Processes: []role.ProcessResult{{Name: runplan.ProcessBroker, FromOutside: true}},
 	}
 	heading, err := recorder.Heading(p, o).Encode()

@@ -174,9 +174,9 @@ func (s soak) observe(t *testing.T, p *runplan.Plan, pauses []period, frozen per
 	started := time.Date(2026, 3, 1, 18, 0, 0, 0, time.UTC)
 	o = observe.Observed{
 		RunID: "01a20000-0002-7000-8000-00000000000f", Sampled: observe.Sampled{Readings: s.sample(pauses, frozen)},
-Timeline: observe.Timeline{
-Started: started, MeasureStartTime: started, Took: time.Duration(s.lengthNs), MeasureStart: origin, DrainEnd: origin + s.lengthNs + milli,
-},
+		Timeline: observe.Timeline{
+			Started: started, MeasureStartTime: started, Took: time.Duration(s.lengthNs), MeasureStart: origin, DrainEnd: origin + s.lengthNs + milli,
+		},
 	}
 	pubs, subs, sent := s.send(t, &p.Case, pauses)
 	pubs.Conns, subs.Conns = s.connections(1, started), s.connections(s.fanout, started)

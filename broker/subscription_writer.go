@@ -333,7 +333,11 @@ func (s *subscription) canReuseFrame(e queued) bool {
 
 // writeJoined copies all frames of the group into one buffer and writes that.
 func (s *subscription) writeJoined() (int, error) {
-	buf := joinBuffers.Get().(*[]byte)
+	size := 0
+	for _, f := range s.group.frames {
+		size += f.size
+	}
+	buf := getJoinBuffer(size)
 	defer putJoinBuffer(buf)
 	out := (*buf)[:0]
 	rest := s.group.entries
@@ -351,7 +355,7 @@ func (s *subscription) writeJoined() (int, error) {
 // writeSingleEvents writes each event of a batch in a frame of its own, for Config.SingleEvent.
 // Small events are joined into writes.
 func (s *subscription) writeSingleEvents(e queued) (wrote int, err error) {
-	buf := joinBuffers.Get().(*[]byte)
+	buf := getJoinBuffer(maxJoin)
 	defer putJoinBuffer(buf)
 	out := (*buf)[:0]
 	items, count := e.itemsFrom(e.skip)
@@ -445,17 +449,30 @@ const (
 	maxPooledJoinBuffer = 4 * maxJoin
 )
 
-// joinBuffers holds the buffers in which small frames are combined into one write.
-var joinBuffers = sync.Pool{New: func() any {
-	b := make([]byte, 0, maxJoin+joinBufferSlack)
-	return &b
-}}
+// joinBuffers hold the buffers in which small frames are combined into one write. A buffer is in use until QUIC has taken the
+// whole write, so with many busy subscribers each has one. Pool i has those for writes of up to i+1 times joinBelow bytes.
+var joinBuffers [maxJoin / joinBelow]sync.Pool
+
+func joinClass(size int) int { return min(max(0, size-1)/joinBelow, len(joinBuffers)-1) }
+
+// getJoinBuffer returns a buffer for a write of size bytes, or of maxJoin if that is less.
+func getJoinBuffer(size int) *[]byte {
+	class := joinClass(size)
+	if buf, ok := joinBuffers[class].Get().(*[]byte); ok {
+		return buf
+	}
+	room := (class + 1) * joinBelow
+	if room == maxJoin {
+		room += joinBufferSlack
+	}
+	return new(make([]byte, 0, room))
+}
 
 // putJoinBuffer returns a buffer to the pool, unless a very large frame has made it grow. Such
 // frames are possible with a large Config.EventBatchMaxBytes.
 func putJoinBuffer(buf *[]byte) {
 	if cap(*buf) <= maxPooledJoinBuffer {
-		joinBuffers.Put(buf)
+		joinBuffers[joinClass(cap(*buf))].Put(buf)
 	}
 }
 

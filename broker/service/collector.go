@@ -17,9 +17,9 @@ type collectorPace struct {
 
 const (
 	defaultGCPercent = 100
-	leastGCPercent   = 15
+	leastGCPercent   = 10
 	// leastGarbage spares a small heap frequent collections.
-	leastGarbage = 16 << 20
+	leastGarbage = 10 << 20
 )
 
 // newCollectorPace returns nil, whose methods do nothing, if the user has set GOGC.

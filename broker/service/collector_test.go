@@ -15,13 +15,13 @@ func TestRoomForGarbageFollowsWhatIsScanned(t *testing.T) {
 		live, scanned uint64
 		want          int
 	}{
-		"a small heap":          {100, 10 * mib, 1 * mib, 100},
-		"payloads":              {100, 64 * mib, 1 * mib, 25},
+		"a small heap":          {100, 8 * mib, 1 * mib, 100},
+		"payloads":              {100, 40 * mib, 1 * mib, 25},
 		"very many payloads":    {100, 1000 * mib, 1 * mib, leastGCPercent},
 		"idle connections":      {100, 200 * mib, 180 * mib, 100},
 		"both":                  {100, 200 * mib, 100 * mib, 50},
 		"a small change":        {50, 200 * mib, 110 * mib, 50},
-		"the payloads are gone": {25, 10 * mib, 1 * mib, 100},
+		"the payloads are gone": {25, 8 * mib, 1 * mib, 100},
 	} {
 		if diff := cmp.Diff(tt.want, nextGCPercent(tt.current, tt.live, tt.scanned)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)

@@ -85,6 +85,20 @@ func TestNagleIsSuspectedOnlyWhereLatenciesGather(t *testing.T) {
 	}
 }
 
+func TestADifferenceOfTwoClocksIsNotNagle(t *testing.T) {
+	for ackMs, want := range map[int64]bool{1: false, 44: true} {
+		j := &judgement{Plan: resolved(t, workload.Case{})}
+		j.Traits, j.Learnt = runplan.Traits{}, &runplan.Learnt{TwoClocks: true}
+		m := measure.Merged{Network: hist.New(), AckRTT: hist.New()}
+		m.Network.RecordN(int64(44*time.Millisecond), 40)
+		m.AckRTT.RecordN(ackMs*int64(time.Millisecond), 40)
+		j.judgeNagle(&m)
+		if j.verdict.Findings.Has(finding.CodeNagle) != want {
+			t.Errorf("acks after %d ms: %v, want a warning: %t", ackMs, j.verdict.Findings, want)
+		}
+	}
+}
+
 func TestAShortDrainNamesTheLimitThatCutIt(t *testing.T) {
 	for lost, want := range map[int64]string{0: "raise --backlog", 1: "max_queued_messages 1000"} {
 		j := &judgement{Plan: resolved(t, workload.Case{})}

@@ -14,7 +14,7 @@ func (j *judgement) judgeNagle(m *measure.Merged) {
 		return
 	}
 	share, what := causes.ShareAtDelayedACK(m.Network.All()), "messages"
-	if share == 0 {
+	if twoClocks := j.Learnt != nil && j.Learnt.TwoClocks; share == 0 || twoClocks { // whose difference may be as large
 		share, what = causes.ShareAtDelayedACK(m.AckRTT.All()), "acks"
 	}
 	if share > 0 {

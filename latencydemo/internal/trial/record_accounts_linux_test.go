@@ -169,6 +169,15 @@ func (w *witness) rates(c *claims) {
 	window := int64(w.plan.Case.TenantCount()*w.plan.Case.PubConns) * min(stream, w.plan.BrokerTransport().ConnRecvWindow)
 	c.claim(x.SendWindowBytes == window, "send window %d, want %d", x.SendWindowBytes, window)
 	c.claim(x.PubConnsUsed == w.plan.Case.TenantCount()*w.plan.Case.PubConns, "%d connections carried publishes", x.PubConnsUsed)
+	switch batch := float64(w.plan.Case.Batch); {
+	case w.plan.Case.Probe != workload.ProbeNone:
+		c.claim(x.MessagesPerFrame == 0, "%v messages in a frame of a probe, which counts none", x.MessagesPerFrame)
+	case batch > 1: // only the last batch of a publisher may be short
+		c.claim(x.MessagesPerFrame > batch/2 && x.MessagesPerFrame <= batch, "%v messages in a frame, with batches of %v", x.MessagesPerFrame, batch)
+	default:
+		const mostJoined = 64
+		c.claim(x.MessagesPerFrame >= 1 && x.MessagesPerFrame <= mostJoined, "%v single messages in a frame", x.MessagesPerFrame)
+	}
 	// The path holds at least the window of the publishers, that of the subscribers, and the buffer of every socket.
 	least := float64(window)
 	for _, s := range r.Config.Sockets {

@@ -18,7 +18,8 @@ import (
 
 const (
 	// sentinelPing is as long as it can be if a client is to be back within 2 s, because every ping costs the broker CPU time.
-	sentinelPing = 1500 * time.Millisecond
+	// The rest of those 2 s goes to the longest wait for the answer, the call that follows it, and the handshakes.
+	sentinelPing = 1440 * time.Millisecond
 	// pingPhases is the number of moments in that time, by the wall clock, at which clients ping. Waking up costs a broker
 	// more than answering, so pings should come together, but not so many that they fill its socket buffer.
 	pingPhases = 6

@@ -31,7 +31,7 @@ const (
 	// MethodFixedThreads also fixes the threads of Felix's broker before a trial without a fixed rate, and shares the CPUs with a
 	// running one.
 	MethodFixedThreads
-	// MethodFairTurns also gives the publishers of a saturating load turns of several messages, and many clients of Felix all CPUs.
+	// MethodFairTurns also gives the publishers of a saturating load turns of several messages, and Felix with many clients all CPUs.
 	MethodFairTurns
 
 	// CurrentMethod is that of this code.

@@ -106,6 +106,8 @@ func serverProcs(c *workload.Case, totalCount, sharing int) int {
 		return 0
 	case workload.SendsOneAtATime(c):
 		return 1
+	case workload.HasManyFelixClients(c) && c.CPUs == "":
+		return totalCount // or the clients, which take all, would crowd it out
 	}
 	shares := max(1, workload.ProcessorShares(c, sharing))
 	ofClients := (shares - 1) * max(1, totalCount/shares)

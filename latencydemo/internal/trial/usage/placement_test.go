@@ -67,6 +67,7 @@ func TestTheBrokerGetsTheCPUsThatTheClientsLeave(t *testing.T) {
 		{"two processes of clients", workload.Case{Batch: 64, Topology: workload.TopologySplit}, 0, []int{1, 1, 1, 4}},
 		{"clients that are bound", workload.Case{Batch: 64, CPUs: "pub=0,sub=0"}, 0, []int{1, 1, 2, 7}},
 		{"a machine of its own", workload.Case{Batch: 64, Topology: workload.TopologyCluster}, 1, machines},
+		{"many clients", workload.Case{Load: workload.LoadSaturate, Publishers: 16, PubConns: 16}, 0, machines},
 		{"the relay", workload.Case{Batch: 64, Probe: workload.ProbeRelay}, 0, []int{1, 1, 2, 4}},
 		{"fixed rate", workload.Case{Rate: 1000}, 0, []int{chooses, chooses, chooses, chooses}},
 		{"another system", workload.Case{Batch: 64, System: workload.SystemNATS}, 0, []int{chooses, chooses, chooses, chooses}},

@@ -54,7 +54,8 @@ type clientStream struct {
 	owesReceipt bool                // a shutdown sends it
 
 	routes    map[wire.Scope]*stream // cache of the streams that the client may publish to
-	admission admissionWait          // state of a publish that is waiting for room
+	run       joinRun
+	admission admissionWait // state of a publish that is waiting for room
 
 	lastPublish uint64 // the value of Broker.publishes after its latest publish
 	lonePublish bool   // the only unwritten reply is the ack of a publish, and no other stream has published since the one before

@@ -33,11 +33,28 @@ func (s *clientStream) publishesIn(messages int) int {
 	return 1
 }
 
+// A joinRun is what a client has lately published without acks, up to what one event frame holds. A subscription cannot split a
+// joined batch, so joining stops at the end of a run. Otherwise the reads would decide how full the event frames get.
+type joinRun struct{ messages, itemBytes int }
+
+// extend adds a publish to the run, unless that would exceed the limits in a body with so many other bytes.
+func (r *joinRun) extend(limits wire.JoinLimits, otherBytes, messages, itemBytes int) bool {
+	longer := joinRun{r.messages + messages, r.itemBytes + itemBytes}
+	if !limits.Admits(longer.messages, otherBytes+longer.itemBytes) {
+		return false
+	}
+	*r = longer
+	return true
+}
+
 // joinBuffered adds to b, which wants no ack, the like publishes to the same stream that follow it in the read buffer. It returns
 // the batch that replaces b.
 func (s *clientStream) joinBuffered(b *batch) *batch {
 	broker := s.conn.broker
 	namesLen := b.tailStart - eventHeadBytes
+	if items := len(b.tail) - countBytes; !s.run.extend(broker.joinLimits, namesLen+countBytes, b.count, items) {
+		s.run = joinRun{b.count, items}
+	}
 	for {
 		h, body, ok := s.in.Peek()
 		if !ok || h.Flags != wire.FlagPublish {
@@ -50,7 +67,7 @@ func (s *clientStream) joinBuffered(b *batch) *batch {
 		count, payloadBytes, err := wire.CheckTail(tail)
 		oldSize := int(b.bodyBytes())
 		size := oldSize + len(tail) - countBytes
-		if err != nil || count == 0 || !broker.joinLimits.Admits(b.count+count, size) {
+		if err != nil || count == 0 || !s.run.extend(broker.joinLimits, namesLen+countBytes, count, size-oldSize) {
 			return b // the frame is executed by itself
 		}
 		if eventHeadBytes+size > len(b.buf) {
@@ -72,7 +89,7 @@ func (s *clientStream) joinBuffered(b *batch) *batch {
 func (s *clientStream) likelyJoinedSize(b *batch, size, itemBytes, count int) int {
 	limits := s.conn.broker.joinLimits
 	frameBytes := wire.HeaderLen + b.tailStart - eventHeadBytes + countBytes + itemBytes
-	frames := min(s.in.Buffered()/frameBytes, (int(limits.Messages)-b.count)/count)
+	frames := min(s.in.Buffered()/frameBytes, 1+(int(limits.Messages)-s.run.messages)/count)
 	return min(size+(frames-1)*itemBytes, int(limits.Bytes))
 }
 

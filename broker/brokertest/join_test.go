@@ -4,12 +4,15 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"felix/broker"
 	"felix/client/endpoint"
+	"felix/internal/felix/transport"
 	"felix/internal/felix/wire"
 )
 
@@ -89,5 +92,34 @@ func TestJoiningStopsAtAMalformedPublish(t *testing.T) {
 		control.Publish(Demo, "e")
 		ev.WantEvents(new(uint64(0)), "a", "b")
 		ev.WantEvents(new(uint64(2)), "e")
+	})
+}
+
+// However the publishes are spread over the reads, a subscriber that is behind gets full frames.
+func TestJoinedPublishesFillTheEventFrames(t *testing.T) {
+	const maxEvents, perRead, reads = 20, 12, 10
+	cfg := broker.Config{EventBatchMaxEvents: maxEvents, EventBatchMaxDelay: time.Hour}
+	run(t, "reads of 12", cfg, func(t *testing.T, n *Net) {
+		c := n.DialConfig(transport.Config{StreamRecvWindow: 64 << 10, ConnRecvWindow: 1 << 20})
+		_, ev := n.Subscribe(c, n.Control(c), Demo, nil)
+		p := n.Control(n.Dial())
+		p.Publish(Demo, strings.Repeat("L", 300_000)) // blocks the writer
+		for range reads {
+			settle()
+			p.Raw(slices.Repeat(Batch(Demo, "s"), perRead))
+		}
+		settle()
+		want := append([]int{1}, slices.Repeat([]int{maxEvents}, perRead*reads/maxEvents)...)
+		var got []int
+		for range want {
+			b, err := ev.Batch()
+			if err != nil {
+				t.Fatal(err)
+			}
+			got = append(got, len(b.Payloads))
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("events in each frame (-want +got):\n%s", diff)
+		}
 	})
 }

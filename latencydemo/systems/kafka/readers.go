@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -20,7 +21,7 @@ import (
 type readers struct {
 	byTopic map[string]map[string]*reader // by topic and group
 	hidden  string                        // why there may be more groups, or ""
-	count   int                           // of the groups
+	listed  map[string]bool               // all groups, also those that read nothing
 	offList map[string]string             // by group: why it may read any topic
 
 	filtered bool // the list has only the groups that the user may describe, and a rule may deny single ones
@@ -73,23 +74,35 @@ func (r *readers) keepMissing(earlier *readers) {
 	}
 }
 
+// add takes an answer about further groups.
+func (r *readers) add(further *readers) {
+	if r.hidden = cmp.Or(r.hidden, further.hidden); further.hidden == "" { // or they are asked for again
+		maps.Copy(r.listed, further.listed)
+	}
+	maps.Copy(r.offList, further.offList)
+	for topic, groups := range further.byTopic {
+		for group, reader := range groups {
+			*r.note(topic, group) = *reader
+		}
+	}
+}
+
 // isGroupOfBench reports whether a name comes from groupName, in this run or another.
 func isGroupOfBench(group string) bool { return strings.Contains(group, "-"+ownPrefix) }
 
 // findReaders asks for the offsets and the members of all groups but those to ignore. No request finds the groups of one topic.
 func (c *cluster) findReaders(ctx context.Context, ignore func(group string) bool) *readers {
-	r := &readers{byTopic: map[string]map[string]*reader{}, offList: map[string]string{}}
+	r := &readers{byTopic: map[string]map[string]*reader{}, listed: map[string]bool{}, offList: map[string]string{}}
 	if mayList, told := c.mayDescribeCluster(ctx).Get(); !told || !mayList {
 		r.filtered = told
 		r.noteError(c.checkGroupsVisible(ctx))
 	}
 	listed, err := c.admin.ListGroups(ctx)
 	r.noteError(err)
-	r.count = len(listed)
 	var committing []string
 	toDescribe := map[groupType][]string{}
 	for name, group := range listed {
-		if ignore(name) {
+		if r.listed[name] = true; ignore(name) {
 			continue
 		}
 		kind := typeOf(group)

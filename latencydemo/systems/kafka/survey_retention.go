@@ -52,11 +52,16 @@ func (v *survey) slowestAt(log partitionLog) position {
 	return slowest
 }
 
-// renewReaders asks again, but seldom in a cluster with so many groups that this is a load. Old offsets only understate the room.
+// manyGroups is the number of groups beyond which it is a load on the cluster to ask for all their offsets.
+const manyGroups = 100
+
+// renewReaders asks again. Among many groups it does so seldom, because old offsets only understate the room, and asks in between only
+// for the groups that are new.
 func (v *survey) renewReaders(ctx context.Context) {
-	const manyGroups, pauseFactor = 100, 10
+	const pauseFactor = 10
 	began := time.Now()
 	if began.Before(v.readersUntil) {
+		v.readers.add(v.findReaders(ctx, func(group string) bool { return isGroupOfBench(group) || v.readers.listed[group] }))
 		return
 	}
 	found := v.findReaders(ctx, isGroupOfBench)
@@ -66,7 +71,7 @@ func (v *survey) renewReaders(ctx context.Context) {
 	if v.readers != nil && found.hidden != "" {
 		found.keepMissing(v.readers)
 	}
-	if v.readers = found; found.count > manyGroups {
+	if v.readers = found; len(found.listed) > manyGroups {
 		v.readersUntil = began.Add(pauseFactor * time.Since(began))
 	}
 }

@@ -14,16 +14,34 @@ import (
 )
 
 // DistanceNs returns how long a message is on the network if nothing queues, or 0 if that is unknown. It takes half a round trip to
-// the server, and another half from there. Only the shortest round trip is free of delayed ACKs and of the server's own delays.
+// the server, and another half from there. Only the shortest round trip is free of delayed ACKs.
 func (t *Signals) DistanceNs() float64 {
-	onTheWay := float64(t.longestRoundTripNs())
-	if toSubscribers := t.ShortestRTTNs("subscriber"); toSubscribers > 0 {
-		onTheWay = float64(t.ShortestRTTNs("publisher")+toSubscribers) / 2
+	onTheWay := float64(t.pathRTTNs("publisher"))
+	if toSubscribers := t.pathRTTNs("subscriber"); toSubscribers > 0 {
+		onTheWay = (onTheWay + float64(toSubscribers)) / 2
 	}
 	if t.Case.RunKind().End.RoundTrip {
 		return 2 * onTheWay
 	}
 	return onTheWay
+}
+
+// pathRTTNs returns the shortest round trip that either end has seen on the connections of the clients with this role, or 0. QUIC
+// acknowledges in user space, so a server that works on each message lengthens every round trip of its clients, but not its own.
+func (t *Signals) pathRTTNs(role string) int64 {
+	peers := map[string]bool{}
+	for i := range t.Conns {
+		if c := &t.Conns[i]; c.Role == role && c.TCP == nil && c.Peer != nil {
+			peers[*c.Peer] = true
+		}
+	}
+	least := t.ShortestRTTNs(role)
+	for i := range t.Conns {
+		if c := &t.Conns[i]; peers[c.ID] && c.RTTMinNs > 0 {
+			least = min(least, c.RTTMinNs)
+		}
+	}
+	return least
 }
 
 func roundTrip(t *Signals) *evidence {
@@ -33,7 +51,7 @@ func roundTrip(t *Signals) *evidence {
 		onTheWay = perLogin * rtt
 	}
 	switch {
-	case rtt < float64(2*handover) || t.medianNs == 0 || t.quicOnLoopback() || onTheWay < most*t.medianNs:
+	case rtt < float64(2*handover) || t.medianNs == 0 || t.QUICOnLoopback() || onTheWay < most*t.medianNs:
 		return nil
 	case !t.ofRate:
 		return seen(t.delayAdvice(), "it is %s without any queue", duration(rtt))
@@ -43,8 +61,8 @@ func roundTrip(t *Signals) *evidence {
 	return nil
 }
 
-// quicOnLoopback reports whether the round trips are only the work of the two ends, as QUIC acknowledges in user space.
-func (t *Signals) quicOnLoopback() bool {
+// QUICOnLoopback reports whether the round trips are only the work of the two ends, as QUIC acknowledges in user space.
+func (t *Signals) QUICOnLoopback() bool {
 	return t.Link == nil && !slices.ContainsFunc(t.Conns, func(c runrecord.Conn) bool {
 		remote, _ := netip.ParseAddrPort(c.Remote) // an unknown address is not the loopback's
 		return c.TCP != nil || !remote.Addr().IsLoopback()
@@ -151,7 +169,7 @@ func transportWindow(t *Signals) *evidence {
 // congestionWindow names a window that is as large as what passes in one round trip of a long path on which little queues.
 func congestionWindow(t *Signals) *evidence {
 	for _, s := range t.senders {
-		far := s.RTTMinNs >= int64(2*handover) && !t.quicOnLoopback()
+		far := s.RTTMinNs >= int64(2*handover) && !t.QUICOnLoopback()
 		if cwnd := optional.Or(s.CwndMeanBytes, s.CwndBytes); far && !t.paced() && s.byCongestion >= spare && s.queuedNs() < 2*float64(s.RTTMinNs) {
 			return seen("more connections, or "+t.delayAdvice(), "%s sends a cwnd of %s once in %s, at a round trip of at least %s",
 				s.name(), kilobytes(cwnd), duration(s.timeFor(cwnd)), phrase.Duration(s.RTTMinNs))

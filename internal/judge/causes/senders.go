@@ -170,6 +170,6 @@ func WaitsForCPU(r *runrecord.Record, c *runrecord.Conn) bool {
 	t := Of(r)
 	s := t.senderOf(c, nil)
 	clientsOutOfCPU := r.Bottleneck.Known() && r.Bottleneck.Code == runrecord.BottleneckClients && t.clients.load() >= usedUp
-	near := t.quicOnLoopback() || c.RTTMinNs < int64(handover)
+	near := t.QUICOnLoopback() || c.RTTMinNs < int64(handover)
 	return (r.Bottleneck.OfCPUs() || clientsOutOfCPU) && near && !s.loses()
 }

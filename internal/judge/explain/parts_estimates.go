@@ -112,7 +112,8 @@ func runQueueNs(r *runrecord.Record) float64 {
 // roundTrip estimates the delay of the network.
 func (d *divider) roundTrip() Part {
 	part := Part{Kind: PartNetwork}
-	if d.effect.isLatency() && !d.wakeupsExplainNetwork() {
+	hasPath := func(r *runrecord.Record) bool { return !causes.Of(r).QUICOnLoopback() }
+	if d.effect.isLatency() && slices.ContainsFunc(d.slower, hasPath) && !d.wakeupsExplainNetwork() {
 		part.Ns = d.rise(func(r *runrecord.Record) float64 { return optional.OrNaN(optional.NonZero(causes.Of(r).DistanceNs())) })
 	}
 	return part

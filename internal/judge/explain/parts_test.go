@@ -25,6 +25,9 @@ type server struct {
 	bottleneck                              runrecord.BottleneckCode
 	waits                                   []wait
 	functions                               map[string]float64 // CPU time in the profile
+
+	loopback  bool    // the connection is over it
+	ownEndRTT float64 // what the server's end of the connection sees; 0 if that end is unknown
 }
 
 type wait struct {
@@ -47,6 +50,13 @@ func (s server) record() *runrecord.Record {
 		{Name: "broker", UserNs: new(total(40 + s.cpu)), SystemNs: new(int64), MaxRSSBytes: new(int64(1e6 * (10 + s.mb)))},
 	}
 	r.Conns = []runrecord.Conn{{Role: "publisher", RTTMinNs: int64(1e3 * (10 + s.rtt))}}
+	if s.loopback {
+		r.Conns[0].Remote = "127.0.0.1:5000"
+	}
+	if s.ownEndRTT > 0 {
+		r.Conns[0].Peer = new("broker/c1")
+		r.Conns = append(r.Conns, runrecord.Conn{ID: "broker/c1", Role: "broker", RTTMinNs: int64(1e3 * s.ownEndRTT)})
+	}
 	r.Activity = &runrecord.Activity{Server: &runrecord.ProgramActivity{
 		Looks: 100, Threads: []runrecord.Thread{{RunQueueNs: total(s.runQueue)}},
 		Waits: []runrecord.Wait{{Kind: waitfor.Disk, Call: "fdatasync", Ns: total(s.disk), Looks: 50}},
@@ -122,6 +132,14 @@ func TestCauseSentence(t *testing.T) {
 			"the server waits for a CPU: 80 us of the 100 us by which the median latency rose"},
 		{"a longer path", server{}, server{p50: 1100, rtt: 950}, p50,
 			"the network takes more time: 950 us of the 1000 us by which the median latency rose"},
+		{"a longer path that both ends see", server{ownEndRTT: 10}, server{p50: 1100, rtt: 950, ownEndRTT: 960}, p50,
+			"the network takes more time: 950 us of the 1000 us by which the median latency rose"},
+		{"a path in place of loopback", server{loopback: true}, server{p50: 1100, rtt: 950}, p50,
+			"the network takes more time: 950 us of the 1000 us by which the median latency rose"},
+		{"work that delays QUIC's ACKs on loopback", server{loopback: true}, server{loopback: true, p50: 250, cpu: 140, rtt: 120}, p50,
+			"the server uses more CPU time: 140 us of the 150 us by which the median latency rose"},
+		{"work that delays QUIC's ACKs on a path", server{ownEndRTT: 10}, server{ownEndRTT: 10, p50: 250, cpu: 140, rtt: 120}, p50,
+			"the server uses more CPU time: 140 us of the 150 us by which the median latency rose"},
 		{"losses", server{rate: 2000}, server{bottleneck: runrecord.BottleneckLoss}, rate,
 			"the network takes more time, because of packet loss: all of the 500 us by which the time per published message rose"},
 		{"a quota", server{rate: 2000}, server{bottleneck: runrecord.BottleneckQuota}, rate, "the bottleneck has become a quota"},

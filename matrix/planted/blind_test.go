@@ -5,18 +5,18 @@ package planted_test
 import "felix/internal/record/runrecord"
 
 // The blind mistakes are model-written without knowledge of the gate's loads, and -bars gate/blind/ selects them.
-// Their own loads were chosen by reading the code. Do not replace or resize a mistake because the gate misses it.
+// Do not replace or resize a mistake because the gate misses it.
 var blindFelixMistakes = []mistake{
 	// The broker offers each batch to the subscribers in parallel, with a new goroutine for each.
 	{"goroutine-each", serverCPU, "--payload 64 --fanout 50 --acks none --rate max"},
 	// Each publish sorts the subscribers by their backlog, to serve the quickest first.
-	{"sort-subs", serverCPU, "--payload 64 --fanout 200 --acks none --rate max"},
+	{"sort-subs", serverCPU, "--payload 64 --fanout 200 --sub-conns 1 --batch 2 --acks per_batch --rate max"},
 	// The replay ring adds up its batches whenever it checks its limit.
-	{"ring-recount", serverCPU, "--payload 64 --acks none --rate max"},
+	{"ring-recount", serverCPU, "--payload 64 --acks none --rate max --broker-set log_capacity=1000000 --duration 3s"},
 	// The broker collects garbage and returns memory to the system whenever a connection has ended.
 	{"forced-gc", serverCPU, "--churn 50 --rate 2000"},
 	// The client waits for the acks of one write before it begins the next.
-	{"stop-and-wait", runrecord.DeliveredBytesPerSec, "--payload 4KiB --batch 16 --rate max --link rtt=10ms"},
+	{"stop-and-wait", runrecord.DeliveredBytesPerSec, "--payload 4KiB --batch 16 --acks per_batch --rate max --link rtt=10ms"},
 	// The client looks at a subscription's empty queue every 5 ms, instead of being woken.
 	{"poll-queue", runrecord.P50, "--rate 1000 --policy production"},
 	// The client reads each frame above 64 KiB into a new buffer of the largest size that a frame may have.

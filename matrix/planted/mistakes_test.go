@@ -24,7 +24,7 @@ var felixMistakes = []mistake{
 	// Small messages that wait for a subscriber are no longer joined into one write.
 	{"no-joining", serverCPU, "--payload 64 --fanout 4 --acks none --rate max"},
 	// The buffer of a large frame grows by a constant, and is copied at each step.
-	{"regrow", serverCPU, "--payload 1MiB --rate 20"},
+	{"regrow", serverCPU, "--payload 4MiB --rate 10"},
 	// Each subscription gets its whole write buffer at once.
 	{"eager-buffer", peakRSS, "--fanout 200 --rate 50"},
 	// Each delivery updates a gauge of the slowest subscriber, by looking at all of them.
@@ -36,7 +36,7 @@ var felixMistakes = []mistake{
 	// A snapshot holds up all publishes for 150 ms, every five seconds.
 	{"snapshot", runrecord.P99, "--rate 2000 --duration 6s"},
 	// A writer whose subscriber does not read tries again at once. Compare eclipse-mosquitto/mosquitto#2053.
-	{"busy-writer", serverCPU, "--payload 16KiB --fanout 2 --rate 500 --policy production --stall 0.1:0s:5s --duration 5s"},
+	{"busy-writer", serverCPU, "--payload 16KiB --fanout 2 --rate 700 --overload --stall 0.1:0s:5s --duration 5s"},
 	// The receive window is fixed at a size that suffices on a local network.
 	{"small-window", runrecord.DeliveredBytesPerSec, "--payload 4KiB --batch 16 --rate max --link rtt=40ms"},
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"felix/internal/felix/transport"
-	"felix/internal/judge/stat"
 	"felix/internal/machine/meters"
 	"felix/internal/machine/pause"
 	"felix/internal/machine/sentinel"
@@ -167,7 +166,8 @@ func (j *job) addConnection(samples []store.Sample, lost []int64, e *ConnEnd) {
 	for i := range stats {
 		windows = append(windows, stats[i].CwndBytes)
 	}
-	usualWindow := float64(stat.UpperMedian(windows))
+	slices.Sort(windows)
+	usualWindow := float64(windows[len(windows)/2])
 
 	from, counted := j.MeasureStart, marked.PacketsLost
 	for _, s := range stats {

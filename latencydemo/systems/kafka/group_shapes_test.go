@@ -210,23 +210,23 @@ func TestGroupsOffTheList(t *testing.T) {
 // Among many groups, the survey pauses before it asks for all offsets again. A group that came in that pause went unseen.
 func TestNewGroupCountsAtOnceAmongMany(t *testing.T) {
 	t.Parallel()
-	c, n := startFake(t)
+	_, n := startFake(t)
 	n.addTopic(t, "orders", 1, keepsFourMB)
 	n.write(t, "orders", theirs, 100, 10_000)
 	for i := range manyGroups + 1 {
 		n.commit(t, fmt.Sprint("billing-", i), "orders", 100)
 	}
-	c.ControlKey(kmsg.ListGroups.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-		c.DropControl()
-		time.Sleep(300 * time.Millisecond) // a slow answer makes the pause long
-		return nil, nil, false
-	})
 	trial := trialOf(t, caseWith(t, ""))
-	look := surveyOf(t, trial, n.prepare(t, trial, "orders"))
+	v, err := system{}.Survey(t.Context(), trial, n.prepare(t, trial, "orders"))
+	must(t, err)
+	t.Cleanup(v.Close)
 	hasUnread := func() bool {
-		return slices.ContainsFunc(look().Rooms, func(r driver.Room) bool { return r.WhenFull == driver.DropsUnread && r.Free < r.Size })
+		look, err := v.Look(t.Context())
+		must(t, err)
+		return slices.ContainsFunc(look.Rooms, func(r driver.Room) bool { return r.WhenFull == driver.DropsUnread && r.Free < r.Size })
 	}
 	before := hasUnread()
+	v.(*survey).readersUntil = time.Now().Add(time.Hour) // the pause outlasts the test
 	n.commit(t, "late", "orders", 1)
 	if diff := cmp.Diff([]bool{false, true, true}, []bool{before, hasUnread(), hasUnread()}); diff != "" {
 		t.Errorf("unread messages before the group, and in two looks after it (-want +got)\n%s", diff)

@@ -191,10 +191,10 @@ func TestScreenLimits(t *testing.T) {
 	}
 }
 
-// judgedSession returns a real session with a planted regression, and its result.
-func judgedSession(t *testing.T, name string) (*store.Session, gate.Result) {
+// judgedSession returns the real session with a planted regression that dir holds, and its result.
+func judgedSession(t *testing.T, dir string) (*store.Session, gate.Result) {
 	t.Helper()
-	s, err := store.ReadSession("../../judge/gate/testdata/" + name)
+	s, err := store.ReadSession(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -211,7 +211,7 @@ func judgedSession(t *testing.T, name string) (*store.Session, gate.Result) {
 
 // A rate was "218 % worse" in the verdict and "68.6 % lower" in the explanation below it.
 func TestOneFigureForOneEffect(t *testing.T) {
-	s, result := judgedSession(t, "nats-loop-flood")
+	s, result := judgedSession(t, "../../judge/gate/testdata/nats-loop-flood")
 	explanation, err := gate.Explain(s, "base", "head", t.Logf)
 	if err != nil {
 		t.Fatal(err)

@@ -144,7 +144,7 @@ func TestTexts(t *testing.T) {
 
 // docs/reference/gate.md shows a verdict that was really reached, and whose records are kept.
 func TestPageVerdict(t *testing.T) {
-	_, result := judgedSession(t, "nats-loop-latency")
+	_, result := judgedSession(t, "testdata/slow-publish")
 	page, err := os.ReadFile("../../../docs/reference/gate.md")
 	if err != nil {
 		t.Fatal(err)

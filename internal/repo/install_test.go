@@ -82,10 +82,10 @@ blocks:
   - why: two small cases
     factors: {payload: [64, 256]}
 `
-	// The margins are the widest that a gate may have.
+	// The margins are the widest that a gate may have. It judges a tail, because a few trials with a slow p50 would deny the pass.
 	installedGate = `grids: [grid.yml]
 only: [payload=64]
-metrics: [p50_ns]
+metrics: [p90_ns]
 looks: [3]
 alpha: 0.5
 max_dropped: 0.7

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -21,6 +22,7 @@ import (
 	"felix/internal/judge/explain"
 	"felix/internal/judge/stat"
 	"felix/internal/judge/verdict"
+	"felix/internal/plan/workload"
 	"felix/internal/record/runrecord"
 	"felix/internal/record/store"
 	"felix/internal/testkit/racetest"
@@ -56,15 +58,22 @@ type bar struct {
 type effect struct {
 	name, grid string
 	metric     runrecord.Metric
+	// The load and the payload tell the grid's case from the scouts and the other cases with one subscriber.
+	load    workload.Load
+	payload int
 	// guess returns the size with which to begin, from a value of base and the ratio that is wanted.
 	guess func(base, ratio float64) float64
 }
 
+func (e *effect) isMeasuredBy(c workload.Case) bool {
+	return c.Fanout == 1 && !c.Reply && c.Load == e.load && c.Payload == e.payload
+}
+
 var (
-	latency = &effect{"p50", "ci-latency", runrecord.P50,
+	latency = &effect{"p50", "ci-latency", runrecord.P50, workload.LoadClosed, 256,
 		func(ns, ratio float64) float64 { return ns / 1000 * (ratio - 1) }}
 	// The broker need not be what limits the rate, so the guess takes a copy for only half as dear as it is.
-	rate = &effect{"rate", "ci-saturate", runrecord.DeliveredBytesPerSec,
+	rate = &effect{"rate", "ci-saturate", runrecord.DeliveredBytesPerSec, workload.LoadSaturate, 4096,
 		func(perSec, ratio float64) float64 { return 2 * copiedPerSec() / perSec * (1/ratio - 1) }}
 )
 
@@ -264,14 +273,19 @@ func (g *gardener) measured(session string) (base, ratio float64) {
 	}
 	defer f.Close()
 	values := map[string]map[int]float64{"base": {}, "head": {}} // by arm and pair
+	caseKeys := map[string]bool{}
 	add := func(r *runrecord.Record) error {
-		if r.Valid && r.Case.Fanout == 1 && r.Case.MeasuresRate() == (g.effect != latency) {
+		if r.Valid && g.effect.isMeasuredBy(r.Case.Case) {
 			values[*r.Arm][*r.Pair] = g.effect.metric.Value(r)
+			caseKeys[r.Case.Key] = true
 		}
 		return nil
 	}
 	if err := store.Read(f, session, add, nil); err != nil {
 		g.Fatal(err)
+	}
+	if len(caseKeys) > 1 {
+		g.Fatalf("want the pairs of one case in %s, got those of %q", session, slices.Sorted(maps.Keys(caseKeys)))
 	}
 	var bases, ratios []float64
 	for pair, b := range values["base"] {

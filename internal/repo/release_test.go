@@ -50,6 +50,7 @@ var releases = []struct {
 	{"44c2ded", []string{"killed/runs/*/unfinished/so-far.jsonl", "steps/records.jsonl"}},
 	{"c3eb631", []string{"outage/records.jsonl", "outage/runs/*/outages.jsonl"}},
 	{"3ae43a1", nil},
+	{"63a4e51", nil},
 }
 
 var (

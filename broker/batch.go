@@ -36,7 +36,6 @@ type batch struct {
 	tailStart   int    // the index of tail in buf
 	count       int    // number of payloads
 	payloadSize int    // total payload bytes, excluding the length prefixes
-	publishes   int    // more than 1 if the batch is joined; see request_join.go
 
 	// Set by seal.
 	frame      []byte // complete event frame (header, optional offset, tail); a slice of buf
@@ -61,7 +60,6 @@ type inFlightPublish struct {
 	// It then waits in the publish queue of its stream, called a lane.
 	cost  int64             // what executing the batch takes of its tenant's turn; see bytesPerTurn
 	slot  slotState         // whether the batch holds a slot in the publish queue
-	slots int               // how many it holds
 	link  chain.Link[batch] // entry in the lane
 	waits *admissionWait    // set if the publisher had to wait for a slot
 
@@ -169,7 +167,7 @@ func (p *batchPool) get(n int) *batch {
 	if b == nil {
 		b = &batch{pool: p, buf: make([]byte, size)}
 	}
-	b.publishes, b.traces = 1, b.traces[:0]
+	b.traces = b.traces[:0]
 	b.refs.Store(1)
 	return b
 }

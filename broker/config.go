@@ -83,8 +83,8 @@ type Config struct {
 
 	// Subscriptions: checkpoints 5 and 6.
 
-	// SubscriberQueueCapacity limits the queue of each subscription, in published batches
-	// (checkpoint 5). If zero, 512.
+	// SubscriberQueueCapacity limits the queue of each subscription, in batches, of which joined
+	// publishes are one (checkpoint 5). If zero, 512.
 	SubscriberQueueCapacity int
 	// SubscriberQueueMaxBytes limits the subscriber queue in bytes of event frames. A larger batch
 	// is admitted when the queue is empty. If zero, 64 MiB.

@@ -333,7 +333,7 @@ func (s *clientStream) authenticate() error {
 		s.replies.add(wire.OK{})
 		return nil
 	}
-	accepted := wire.AuthOK{ServerFlags: wire.KnownFlags}
+	accepted := wire.AuthOK{ServerFlags: wire.KnownFlags, ChecksStreams: auth.Notices}
 	if auth.Joins {
 		accepted.Join = s.conn.broker.joinLimits
 	}

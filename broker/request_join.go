@@ -9,20 +9,20 @@ import (
 
 // Most of the broker's work is done once for a batch, however many messages it has. So small publishes that are at hand together
 // become one batch: a client joins those that wait in its queue (wire.PublishJoined), and the broker those of one read. Nothing
-// waits for company. The queues that count batches count each publish of a joined one, so joining lets no more messages wait.
+// waits for company. A joined batch takes one place in a queue, like any other. Joining lets a burst arrive many times faster, so a
+// queue that counted each of its publishes would drop what a subscriber reads a moment later.
 
 // joinLimits returns the limits of a joined batch. They are those of a frame that a subscription could have joined, and keep
 // the batch small against every limit that it must pass.
 func (c *Config) joinLimits() wire.JoinLimits {
-	messages := min(c.EventBatchMaxEvents, c.SubscriberQueueCapacity)
-	if c.SingleEvent || messages < 2 {
+	if c.SingleEvent || c.EventBatchMaxEvents < 2 {
 		return wire.JoinLimits{}
 	}
 	const leastBatches = 8 // in a full budget
 	budget := min(c.PubConnInflightBytes, c.PubInflightBytes, c.RingMaxBytes, c.RingMaxBytesTotal,
 		c.SubscriberQueueMaxBytes, c.SubscriberQueueMaxBytesTotal, c.SubscriberEgressMaxBytes)
 	size := min(int64(c.joinBytes()), joinBelow-2*eventHeadBytes, budget/leastBatches)
-	return wire.JoinLimits{Messages: uint64(messages), Bytes: uint64(max(0, size))}
+	return wire.JoinLimits{Messages: uint64(c.EventBatchMaxEvents), Bytes: uint64(max(0, size))}
 }
 
 // publishesIn returns for how many publishes a binary frame with so many messages stands.
@@ -76,7 +76,6 @@ func (s *clientStream) joinBuffered(b *batch) *batch {
 		copy(b.body(size)[oldSize:], tail[countBytes:])
 		publishes := s.publishesIn(count)
 		broker.traceRead(b, tail, publishes)
-		b.publishes += publishes
 		b.setTail(size, size-namesLen, b.count+count, b.payloadSize+payloadBytes)
 		binary.BigEndian.PutUint32(b.tail, uint32(b.count))
 		s.countRead(ackRequest{}, publishes, count)
@@ -98,7 +97,7 @@ func (b *batch) withRoom(n int) *batch {
 	larger := b.pool.get(n)
 	size := copy(larger.body(n), b.body(int(b.bodyBytes())))
 	larger.setTail(size, len(b.tail), b.count, b.payloadSize)
-	larger.publishes, larger.traces = b.publishes, append(larger.traces, b.traces...)
+	larger.traces = append(larger.traces, b.traces...)
 	b.release()
 	return larger
 }

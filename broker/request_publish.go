@@ -48,7 +48,6 @@ func (s *clientStream) publishBinary(h wire.Header) error {
 		return nil
 	}
 	b.setTail(len(body), len(head.Tail), head.Count, head.PayloadBytes)
-	b.publishes = publishes
 	s.conn.broker.traceRead(b, b.tail, publishes)
 	if !head.Acked {
 		b = s.joinBuffered(b)

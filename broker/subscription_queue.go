@@ -18,7 +18,7 @@ import (
 // to the memory budget that all subscriptions share; see subscription.offer.
 type queue struct {
 	// Immutable.
-	capacity int   // maximum number of publishes in items
+	capacity int   // maximum number of batches in items
 	maxBytes int64 // maximum total frame size of items
 	policy   Policy
 
@@ -27,7 +27,6 @@ type queue struct {
 	untaken uint64             // messages that the subscription's cursor has yet to take, from the ring or from items
 	items   fifo.Queue[*batch] // batches published since the subscription began
 	bytes   int64              // total frame size of items
-	places  int                // publishes in items, which a joined batch has several of
 	msgs    uint64             // messages in replay, untaken, items and blocked, each once
 
 	// blocked is the batch that is waiting for room under PolicyBlock, or nil. There is at most
@@ -43,16 +42,16 @@ type queue struct {
 	admitted   uint64        // messages that entered replay, untaken or items
 	dropped    uint64        // messages that the policy dropped
 	blockedFor time.Duration // total of the waits that have ended
-	highItems  int           // high-water mark of places
+	highItems  int           // high-water mark of items.Len()
 	highBytes  int64         // high-water mark of bytes
 }
 
 // hasRoom reports whether the queue's limits admit b. Any batch fits when the queue is empty.
 func (q *queue) hasRoom(b *batch) bool {
-	return q.bytes == 0 || q.hasPlaces(b) && q.bytes+b.frameBytes() <= q.maxBytes
+	return q.bytes == 0 || q.hasPlace() && q.bytes+b.frameBytes() <= q.maxBytes
 }
 
-func (q *queue) hasPlaces(b *batch) bool { return q.places+b.publishes <= q.capacity }
+func (q *queue) hasPlace() bool { return q.items.Len() < q.capacity }
 
 // empty reports whether no message waits here, not even in a blocked batch.
 func (q *queue) empty() bool {
@@ -70,8 +69,7 @@ func (q *queue) push(b *batch) {
 func (q *queue) keep(b *batch) {
 	q.items.Push(b)
 	q.bytes += b.frameBytes()
-	q.places += b.publishes
-	q.highItems = max(q.highItems, q.places)
+	q.highItems = max(q.highItems, q.items.Len())
 	q.highBytes = max(q.highBytes, q.bytes)
 }
 
@@ -100,7 +98,6 @@ func (q *queue) removed(b *batch) *batch {
 // unkept is removed for a batch whose messages stay untaken.
 func (q *queue) unkept(b *batch) *batch {
 	q.bytes -= b.frameBytes()
-	q.places -= b.publishes
 	return b
 }
 
@@ -303,7 +300,7 @@ func (s *subscription) countDrop(dropped, newBatch *batch) {
 	case s.queue.hasRoom(newBatch):
 		cause = dropTotalBytes
 		s.stream.tenant.budgetDrops.Add(n)
-	case !s.queue.hasPlaces(newBatch):
+	case !s.queue.hasPlace():
 		cause = dropQueueCapacity
 	}
 	s.reportDrop(cause, queued{batch: dropped})

@@ -26,6 +26,8 @@ type authStream struct {
 	series wire.Series
 	flags  wire.Flags // the binary frame types that the broker supports
 	join   wire.JoinLimits
+
+	checksStreams bool // wire.AuthOK.ChecksStreams
 }
 
 // authTimeout is the maximum time for opening and authenticating one stream, which normally takes one
@@ -75,7 +77,7 @@ func (c *Client) token(ctx context.Context) (string, error) {
 	return token, nil
 }
 
-// authenticate sends the token on a new stream, and sets s.flags and s.join from the answer.
+// authenticate sends the token on a new stream, and notes in s what the broker supports.
 func (c *Client) authenticate(ctx context.Context, s *authStream, token string) error {
 	answer, err := s.ask(ctx, wire.Auth{
 		TenantID:    c.cfg.Tenant,
@@ -90,7 +92,7 @@ func (c *Client) authenticate(ctx context.Context, s *authStream, token string) 
 	}
 	switch m := answer.(type) {
 	case wire.AuthOK:
-		s.flags, s.join = m.ServerFlags, m.Join
+		s.flags, s.join, s.checksStreams = m.ServerFlags, m.Join, m.ChecksStreams
 		s.join.Bytes = min(s.join.Bytes, uint64(c.cfg.MaxFrameBytes))
 	case wire.OK: // an older broker, which ignores ClientFlags
 		s.flags = wire.OriginalV1Flags

@@ -55,9 +55,7 @@ func TestBurstsOfSingleMessages(t *testing.T) {
 		}
 		change := func(c *Config) {
 			c.SubQueuePolicy, c.Trace = PolicyBlock, ofClient
-			if cfg.EventBatchMaxBytes > 0 {
-				c.MaxFrameBytes = 4096
-			}
+			c.MaxFrameBytes = []int{0, 4096}[seed/3%2]
 		}
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			brokered(t, 10*time.Millisecond, cfg, change, func(t *testing.T, b *broker.Broker, c *Client) {
@@ -103,10 +101,10 @@ func TestBurstsOfSingleMessages(t *testing.T) {
 	}
 }
 
-// Behind a subscriber that does not read, the broker's queues hold as many publishes as their settings say. That is so many
-// messages if they were published singly, and a multiple if they were published in batches.
-func TestQueuesOfTheBrokerCountJoinedPublishes(t *testing.T) {
-	const capacity, slots, mostJoined = 200, 100, 64
+// Behind a subscriber that does not read, the broker's queues hold as many batches as their settings say, and joined publishes
+// are one batch.
+func TestJoinedPublishesTakeOnePlaceInTheBroker(t *testing.T) {
+	const capacity, slots, mostJoined = 20, 10, 64
 	cfg := broker.Config{
 		PubIngressWait: true, SubscriberQueuePolicy: broker.PolicyBlock, SubscriberLaneQueuePolicy: broker.PolicyBlock,
 		SubscriberQueueCapacity: capacity, SubscriberLaneQueueDepth: 1, PubQueueDepth: slots, PubWorkers: 1,
@@ -116,11 +114,11 @@ func TestQueuesOfTheBrokerCountJoinedPublishes(t *testing.T) {
 		c.Transport.StreamRecvWindow, c.Transport.ConnRecvWindow = 8<<10, 64<<10
 	}
 	for _, tt := range []struct {
-		batch                int
-		least, most, mostAt4 uint64 // messages at checkpoint 5 with the publish that it blocks, and at checkpoint 4
+		batch       int
+		least, most uint64 // messages in a place, on average
 	}{
-		{1, capacity + 1, capacity + mostJoined, slots + mostJoined},
-		{40, 40 * (capacity + 1), 40 * (capacity + 1), 40 * slots},
+		{1, mostJoined / 2, mostJoined},
+		{40, 40, 40},
 	} {
 		brokered(t, 10*time.Millisecond, cfg, change, func(t *testing.T, b *broker.Broker, c *Client) {
 			ctx := within(t, time.Minute)
@@ -136,7 +134,8 @@ func TestQueuesOfTheBrokerCountJoinedPublishes(t *testing.T) {
 			pass(time.Second)
 			st := b.Stats()
 			at5, at4 := st.Subscriptions[0].Queued, st.Flow.AcceptedMsgs-st.Subscriptions[0].Published
-			if at5 < tt.least || at5 > tt.most || at4 < slots || at4 > tt.mostAt4 {
+			const with5 = capacity + 1 // the publish that checkpoint 5 blocks counts there
+			if at5 < with5*tt.least || at5 > with5*tt.most || at4 < slots*tt.least || at4 > slots*tt.most {
 				t.Errorf("checkpoint 4 holds %d messages and checkpoint 5 %d, want %+v", at4, at5, tt)
 			}
 		})

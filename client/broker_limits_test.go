@@ -69,6 +69,47 @@ func TestPublishAboveTheLimitOfAnEarlierRelease(t *testing.T) {
 	})
 }
 
+// Publishes that were joined for one broker wait for the next, whose limit is lower. Each has the outcome that it has alone.
+func TestJoinedPublishesMeetALowerLimit(t *testing.T) {
+	for _, mode := range []AckMode{AckPerBatch, AckNone} {
+		onSite(t, func(c *Config) { c.Reconnect = &Reconnect{} }, func(t *testing.T, s *site) {
+			ctx := within(t, time.Minute)
+			p := must(s.client.NewPublisher(ctx))
+			s.crash()
+			pass(time.Second)
+			must(p.Publish(ctx, demo, payloads("holds up the writer"), mode))
+			pass(time.Second)
+
+			var acks []*Ack
+			var want, got []bool
+			accepted := uint64(1)
+			for i := range 30 {
+				size, tooLong := 300, i == 7 && mode != AckNone
+				if want = append(want, tooLong); tooLong {
+					size = 5000
+				} else {
+					accepted++
+				}
+				acks = append(acks, must(p.Publish(ctx, demo, [][]byte{make([]byte, size)}, mode)))
+			}
+			s.maxFrameBytes = 4096
+			s.start()
+			for _, a := range acks {
+				err := a.Wait(ctx)
+				if got = append(got, err != nil); err != nil {
+					wantTooLong(t, err)
+				}
+			}
+			if err := p.Close(ctx); err != nil || acks[0].frame != acks[20].frame {
+				t.Errorf("%s: Close returns %v, or the publishes were not joined", mode, err)
+			}
+			if diff := cmp.Diff(want, got) + cmp.Diff(accepted, s.broker.Stats().Flow.AcceptedMsgs); diff != "" {
+				t.Errorf("%s: refusals, and accepted messages (-want +got):\n%s", mode, diff)
+			}
+		})
+	}
+}
+
 // A subscriber used to end at such a frame, and to meet it again from its position.
 func TestFrameAboveTheSubscribersLimit(t *testing.T) {
 	const large = 100 // together more than a replay gets ahead

@@ -67,8 +67,9 @@ type Config struct {
 	AckTimeout time.Duration
 	// Encoding is the format of publishes. Zero is EncodingBinary.
 	Encoding Encoding
-	// MaxFrameBytes is the maximum size of a frame body, sent or received. A subscription skips a larger
-	// one, and counts its messages in Events.Missed. If zero, 16 MiB.
+	// MaxFrameBytes is the maximum size of a frame body, sent or received. A subscription reads a larger
+	// one in parts. It skips a message that does not fit into a frame by itself, and counts it in
+	// Events.Missed. If zero, 16 MiB.
 	MaxFrameBytes int
 
 	// Transport configures every connection. Transport.Role labels the connections in statistics. If

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"math/bits"
+	"slices"
 	"sync"
 
 	"felix/internal/felix/transport"
@@ -37,14 +37,10 @@ type frameReader struct {
 	large   largeFrame
 	stats   readStats
 
-	skipsBatches bool // next passes over an event batch above maxBody, and returns a *skippedBatch as its error
-	toSkip       int  // bytes of that batch that are not yet consumed
+	splitsBatches bool // next returns an event batch above maxBody in parts; see frame_split.go
+	split         splitBatch
+	toSkip        int // bytes of a message above maxBody that are not yet consumed
 }
-
-// A skippedBatch is an event batch above Config.MaxFrameBytes.
-type skippedBatch struct{ wire.EventSummary }
-
-func (*skippedBatch) Error() string { return "frame above the client's max_frame_bytes" }
 
 // largeFrame is the most recent frame that did not fit in a frameReader's buf.
 type largeFrame struct {
@@ -85,12 +81,17 @@ func (f *frameReader) next() (wire.Header, []byte, error) {
 		n := min(f.toSkip, len(f.unread))
 		f.unread, f.toSkip = f.unread[n:], f.toSkip-n
 	}
+	if f.split.pending() {
+		return f.nextPart()
+	}
 	if err := f.fill(wire.HeaderLen); err != nil {
 		return wire.Header{}, nil, err
 	}
 	h, err := wire.ParseHeader(f.unread, f.maxBody)
 	if errors.Is(err, wire.ErrFrameTooLarge) {
-		err = f.passLarge(err)
+		if err = f.beginSplit(err); err == nil {
+			return f.nextPart()
+		}
 	}
 	if err != nil {
 		return wire.Header{}, nil, err
@@ -109,25 +110,9 @@ func (f *frameReader) next() (wire.Header, []byte, error) {
 	return h, frame[wire.HeaderLen:], nil
 }
 
-// passLarge returns the error for a frame above maxBody, and has the next call of next skip it if it can.
-func (f *frameReader) passLarge(tooLarge error) error {
-	h, err := wire.ParseHeader(f.unread, math.MaxInt)
-	if f.skipsBatches && err == nil && h.Flags != jsonFlags {
-		head := wire.HeaderLen + min(h.Length, wire.EventSummaryLen)
-		if err := f.fill(head); err != nil {
-			return err
-		}
-		if summary, err := wire.SummarizeEventBatch(h, f.unread[wire.HeaderLen:head]); err == nil {
-			f.toSkip = wire.HeaderLen + h.Length
-			return &skippedBatch{summary}
-		}
-	}
-	return &kindError{kind: ErrTooLong, err: fmt.Errorf("%w (the client's max_frame_bytes)", tooLarge)}
-}
-
 // ready reports whether a complete frame is buffered, so that next will not block.
 func (f *frameReader) ready() bool {
-	if f.large.pending || f.toSkip > 0 || len(f.unread) < wire.HeaderLen {
+	if f.large.pending || f.toSkip > 0 || f.split.pending() || len(f.unread) < wire.HeaderLen {
 		return false
 	}
 	h, err := wire.ParseHeader(f.unread, f.maxBody)
@@ -138,6 +123,7 @@ func (f *frameReader) ready() bool {
 func (f *frameReader) leaveBuffers() {
 	f.buf = make([]byte, len(f.buf))
 	f.unread = f.buf[:copy(f.buf, f.unread)]
+	f.split.part = slices.Clone(f.split.part)
 	if !f.large.pending {
 		f.large.body = nil
 	}

@@ -3,8 +3,12 @@ package client
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
+	"math/rand/v2"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 
 	"felix/internal/felix/wire"
 )
@@ -72,6 +76,57 @@ func FuzzFrameReader(f *testing.F) {
 			}
 		}
 	})
+}
+
+// However a batch is split into reads and interrupted, its parts have every message that fits the limit alone, at its offset.
+// One that was damaged gives no part above the limit either.
+func TestBatchAboveTheLimitComesInParts(t *testing.T) {
+	for seed := range uint64(500) {
+		rng := rand.New(rand.NewPCG(seed, 4))
+		limit, damaged := 30+rng.IntN(300), seed%4 == 0
+		var data []byte
+		var want, got []string
+		for range 3 {
+			b := wire.EventBatch{HasOffset: true, BaseOffset: uint64(len(want)), HasSubscriptionID: rng.IntN(2) == 0}
+			for range 1 + rng.IntN(30) {
+				payload := bytes.Repeat([]byte{byte('a' + rng.IntN(26))}, rng.IntN([]int{10, 400}[rng.IntN(2)]))
+				alone := b
+				alone.Payloads, b.Payloads = [][]byte{payload}, append(b.Payloads, payload)
+				if alone.FrameLen()-wire.HeaderLen > limit {
+					want = append(want, fmt.Sprint(len(want), " skipped ", len(payload)))
+				} else {
+					want = append(want, fmt.Sprint(len(want), " ", string(payload)))
+				}
+			}
+			data = b.Append(data)
+		}
+		if damaged {
+			data[rng.IntN(len(data))] ^= byte(1 + rng.IntN(255))
+		}
+		in := newFrameReader(&chunked{data: data, sizes: []byte{byte(rng.IntN(256)), byte(rng.IntN(8))}}, 64, limit)
+		in.splitsBatches = true
+		var err error
+		for err == nil || errors.Is(err, errPause) {
+			var h wire.Header
+			var body []byte
+			h, body, err = in.next()
+			if m, ok := errors.AsType[*skippedMessage](err); ok {
+				got, err = append(got, fmt.Sprint(m.offset, " skipped ", m.payloadBytes)), nil
+			} else if err == nil {
+				var b wire.EventBatch
+				b, err = wire.ParseEventBatch(h.Flags, body, nil)
+				for i, payload := range b.Payloads {
+					got = append(got, fmt.Sprint(b.BaseOffset+uint64(i), " ", string(payload)))
+				}
+			}
+			if len(body) > limit {
+				t.Fatalf("seed %d: a part of %d bytes, above the limit of %d", seed, len(body), limit)
+			}
+		}
+		if diff := cmp.Diff(want, got); !damaged && (diff != "" || !errors.Is(err, io.EOF)) {
+			t.Fatalf("seed %d: error %v (-sent +read):\n%s", seed, err, diff)
+		}
+	}
 }
 
 // Any data from a broker is either decoded or gives an error, never a panic.

@@ -41,6 +41,7 @@ type lossLog struct {
 
 	mu   sync.Mutex
 	open map[loss]*lossPeriod
+	told map[loss]bool // by addOnce
 }
 
 // A lossPeriod counts what has happened since the last line about a loss.
@@ -68,6 +69,20 @@ func (l *lossLog) add(what loss, messages uint64) {
 	}
 	p.repeats++
 	p.messages += messages
+}
+
+// addOnce logs a loss that goes on until the application is mended, unless it has done so before.
+func (l *lossLog) addOnce(what loss) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.told[what] || len(l.told) >= maxReasons {
+		return
+	}
+	if l.told == nil {
+		l.told = map[loss]bool{}
+	}
+	l.told[what] = true
+	l.write(what, 0, 0)
 }
 
 // beginPeriod holds back further lines about a loss. The caller holds l.mu.

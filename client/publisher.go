@@ -164,9 +164,9 @@ func (p *Publisher) publishEncoded(ctx context.Context, w *worker, f *publishFra
 	}
 	frameBytes := f.frameBytes()
 
-	b := encodedBatch{scope: f.Scope, ackMode: f.AckMode, payloadBytes: f.payloadBytes()}
+	b := encodedBatch{payloadBytes: f.payloadBytes()}
+	b.scope, b.ackMode = f.Scope, f.AckMode
 	b.carries = tally{batches: 1, messages: uint64(f.messages())}
-	b.wantsAck = f.Acked
 	// A batch that is larger than the whole budget takes all of it, or it could never be admitted.
 	b.budgetBytes = min(int64(frameBytes), p.cfg.PublishInflightBytes)
 	if err := p.takeBudget(ctx, b.budgetBytes); err != nil {
@@ -180,7 +180,7 @@ func (p *Publisher) publishEncoded(ctx context.Context, w *worker, f *publishFra
 		}
 	}()
 
-	if b.wantsAck {
+	if f.Acked {
 		f.RequestID = w.lastID.Add(1)
 		b.requestID = f.RequestID
 	}
@@ -225,10 +225,12 @@ func (p *Publisher) takeBudget(ctx context.Context, n int64) error {
 
 // Flush blocks until all batches accepted before the call are done, or until ctx is done. A batch
 // is done when it is acked or refused. A batch without acks is done when it has been written to
-// QUIC; only Close also waits until the broker has read it.
+// QUIC; only Close also waits until the broker has read it. After the first such batch for a logical
+// stream, Flush also waits until the broker has said whether it knows that stream.
 //
 // Flush returns the errors of workers that have ended. With Config.Reconnect, it reports once each failure
 // that may have lost a batch. Refusals are reported by the Acks, and logged if nobody is waiting for them.
+// A batch without acks cannot report one, so Flush does that once, as with ErrUnknownStream.
 func (p *Publisher) Flush(ctx context.Context) error {
 	if !p.calls.enter() {
 		return errPublisherClosed

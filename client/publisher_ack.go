@@ -20,11 +20,12 @@ import (
 //   - the batch was published with AckNone and has been written to QUIC;
 //   - the worker that sends the batch fails.
 //
-// The caller may keep an Ack indefinitely. A retained Ack keeps about 2 KiB alive (see frameSlab), but no
+// The caller may keep an Ack indefinitely. A retained Ack keeps about 2.5 KiB alive (see frameSlab), but no
 // payload.
 type Ack struct {
 	frame   *outFrame // that carries the batch; nil in the zero Ack, which never resolves
 	waiters int32     // calls of Done, less the calls of Wait that have given up; guarded by outcome.mu
+	index   int32     // among the batches of the frame
 }
 
 // neverResolved is the outcome of every zero Ack.
@@ -45,7 +46,7 @@ func (a *Ack) lock() *outcome {
 func (a *Ack) Wait(ctx context.Context) error {
 	// Check first, because Done would allocate a channel.
 	o := a.lock()
-	resolved, err := o.resolved, o.err
+	resolved, err := o.resolved, o.errOf(a.index)
 	o.mu.Unlock()
 	if resolved {
 		return err
@@ -86,7 +87,7 @@ func (a *Ack) Done() <-chan struct{} {
 func (a *Ack) Err() error {
 	o := a.lock()
 	defer o.mu.Unlock()
-	return o.err
+	return o.errOf(a.index)
 }
 
 // At returns the time at which the Ack resolved, or the zero time if it is unresolved.
@@ -102,6 +103,7 @@ func (w *worker) startReading(s *authStream) {
 	w.stream, w.in, w.readerDone = s.stream, s.in, done
 	w.encoder = frameWriter{limits: s.join}
 	w.queue.setLimits(s.join)
+	w.checks.begin(s.checksStreams)
 	w.in.measure(&w.ackWakeups)
 	w.publisher.loops.Go(func() {
 		defer close(done)
@@ -207,6 +209,8 @@ func (w *worker) resolveOldest(r reply) error {
 
 	now := time.Now()
 	switch {
+	case oldest.streamCheck:
+		w.takeStreamCheck(oldest.scope, r)
 	case r.refused && strings.HasPrefix(r.refusal, wire.PrefixUncommitted):
 		w.publisher.uncommitted.Add(oldest.carries.messages)
 		oldest.resolve(fmt.Errorf("%w: %s", ErrUncommitted, r.refusal), now)
@@ -321,17 +325,28 @@ func (w *worker) setAckTimer(d time.Duration) {
 	w.ackTimer.Reset(d)
 }
 
+// oldestBatch returns the oldest frame with batches that waits for an ack, or nil. A stream check has no timeout, because
+// batches without acks may wait for as long as a subscriber blocks them. The caller must hold w.mu.
+func (w *worker) oldestBatch() *outFrame {
+	for i := range w.outstanding.Len() {
+		if f := *w.outstanding.At(i); f.carries.batches > 0 {
+			return f
+		}
+	}
+	return nil
+}
+
 // checkAckTimeout runs when the ack timer fires. It fails the worker if the oldest batch was written at
 // least AckTimeout ago. Otherwise it resets the timer to that batch's deadline.
 func (w *worker) checkAckTimeout() {
 	timeout := w.publisher.cfg.AckTimeout
 	w.mu.Lock()
 	w.ackTimerSet = false
-	if w.outstanding.Len() == 0 || w.err != nil {
+	oldest := w.oldestBatch()
+	if oldest == nil || w.err != nil {
 		w.mu.Unlock()
 		return
 	}
-	oldest := *w.outstanding.Front() // never a flush marker: markers are popped with the preceding batch
 	remaining := timeout
 	if !oldest.sentAt.IsZero() { // zero means that Write has not returned, and the ack is not late yet
 		remaining -= time.Since(oldest.sentAt)

@@ -16,7 +16,8 @@ import (
 // If the outcome of every batch is known, Close does not depend on an answer of the broker.
 //
 // Close returns an *UnconfirmedError if the outcome of any batch is unknown: the batch was neither
-// acked nor refused or, without acks, the broker is not known to have read it. A second call waits for
+// acked nor refused or, without acks, the broker is not known to have read it. If the broker has refused
+// a batch without acks, the error matches that refusal, such as ErrUnknownStream. A second call waits for
 // the first and returns the same error. If the context of either call is done, both calls return.
 func (p *Publisher) Close(ctx context.Context) error {
 	alreadyBegun := p.closeBegun.Swap(true)
@@ -29,7 +30,7 @@ func (p *Publisher) Close(ctx context.Context) error {
 	for _, w := range p.workers {
 		w.ackTimer.Stop()
 	}
-	p.closeErr = p.unconfirmed()
+	p.closeErr = withRefusal(p.unconfirmed(), p.firstRefusal())
 	p.client.removePublisher(p)
 	close(p.closed)
 	return p.closeErr

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -18,24 +19,35 @@ type outFrame struct {
 	// sentAt is the time at which Write returned, and zero until then. It is guarded by worker.mu.
 	sentAt time.Time
 
+	partOf *outFrame // the joined frame that this one was split from, or nil; see unjoin
+
 	outcome
 	first Ack // of the first batch, which so needs no allocation of its own
 }
 
 // frameContent is what a worker needs to know about the batches of a frame.
 type frameContent struct {
-	buf         *buffer  // the encoded frame; nil once a write has taken it
+	buf         *buffer // the encoded frame; nil once a write has taken it
+	scope       wire.Scope
 	carries     tally    // the calls of Publish, and their messages
 	requestID   uint64   // identifies the frame in the broker's ack; 0 without acks
 	budgetBytes int64    // bytes taken from Config.PublishInflightBytes
 	traces      []uint64 // the ids of the batches that Config.Trace follows
-	tailAt      int      // where the payloads begin in a binary frame; 0 for JSON
-	wantsAck    bool     // the broker will send an ack
+	tailAt      int      // where the payloads begin in a binary frame of the queue; otherwise 0
+	ackMode     wire.AckMode
 
 	// flushMarker marks a placeholder that Flush queues instead of a frame. It carries nothing, and
 	// resolves after all earlier frames.
 	flushMarker bool
+	// streamCheck marks a publish without messages, whose ack says whether the broker takes those for scope.
+	streamCheck bool
 }
+
+// wantsAck reports whether the broker will send an ack.
+func (c *frameContent) wantsAck() bool { return c.ackMode != wire.AckNone }
+
+// isJoined reports whether the frame carries several batches.
+func (c *frameContent) isJoined() bool { return c.carries.batches > 1 }
 
 // mayJoin reports whether the frame is binary and has one message for each of its batches.
 func (c *frameContent) mayJoin() bool { return c.tailAt > 0 && c.carries.messages == c.carries.batches }
@@ -45,26 +57,51 @@ type outcome struct {
 	mu         sync.Mutex
 	resolved   bool
 	awaited    uint32 // the frame's Acks for which somebody is waiting
+	partsLeft  uint32 // of partErrs
 	resolvedAt time.Time
 	err        error
+	partErrs   []error       // for each batch of a frame that was split, in place of err
 	done       chan struct{} // created by the first call of Done; most frames never need it
 }
 
 // resolve sets the outcome and wakes the waiters. Only the first call has an effect.
-func (o *outcome) resolve(err error, at time.Time) {
-	o.mu.Lock()
-	if o.resolved {
-		o.mu.Unlock()
+func (f *outFrame) resolve(err error, at time.Time) {
+	f.mu.Lock()
+	if f.resolved {
+		f.mu.Unlock()
 		return
 	}
-	o.resolved = true
-	o.resolvedAt = at
-	o.err = err
-	done := o.done
-	o.mu.Unlock()
+	f.resolved = true
+	f.resolvedAt = at
+	f.err = err
+	done := f.done
+	f.mu.Unlock()
 	if done != nil {
 		close(done)
 	}
+	if f.partOf != nil {
+		f.partOf.resolvePart(f.first.index, err, at)
+	}
+}
+
+// resolvePart sets the outcome of one batch of a frame that was split. The frame resolves with the last of them.
+func (f *outFrame) resolvePart(index int32, err error, at time.Time) {
+	f.mu.Lock()
+	f.partErrs[index] = err
+	f.partsLeft--
+	last := f.partsLeft == 0
+	f.mu.Unlock()
+	if last {
+		f.resolve(nil, at)
+	}
+}
+
+// errOf returns the error of one batch. The caller must hold o.mu.
+func (o *outcome) errOf(index int32) error {
+	if o.resolved && o.partErrs != nil {
+		return o.partErrs[index]
+	}
+	return o.err
 }
 
 // unawaitedMessages counts the messages of the batches for whose outcome nobody is waiting.
@@ -100,10 +137,10 @@ type frameWriter struct {
 	joinedOn bool // what the latest wire.PublishJoined has said
 }
 
-// encode returns the bytes to write, and the number of publish frames in them. It takes the buffers of the group. A lone frame is
+// encode returns the bytes to write, and the number of frames with batches in them. It takes the buffers of the group. A lone frame is
 // usually not copied.
 func (e *frameWriter) encode(group []*outFrame) (out *buffer, frames uint64) {
-	if f := group[0]; len(group) == 1 && !e.mustSwitchFor(f) && !e.mustSplit(f) {
+	if f := group[0]; len(group) == 1 && !e.mustSwitchFor(f) {
 		out, f.buf = f.buf, nil
 		return out, 1
 	}
@@ -117,11 +154,8 @@ func (e *frameWriter) encode(group []*outFrame) (out *buffer, frames uint64) {
 			e.joinedOn = !e.joinedOn
 			out.b = wire.AppendMessage(out.b, wire.PublishJoined{On: e.joinedOn})
 		}
-		if e.mustSplit(f) {
-			out.b = wire.AppendUnjoined(out.b, f.buf.b, f.tailAt)
-			frames += f.carries.batches
-		} else {
-			out.b = append(out.b, f.buf.b...)
+		out.b = append(out.b, f.buf.b...)
+		if !f.streamCheck {
 			frames++
 		}
 		putBuffer(f.buf)
@@ -130,21 +164,56 @@ func (e *frameWriter) encode(group []*outFrame) (out *buffer, frames uint64) {
 	return out, frames
 }
 
-// admitsJoined reports whether f is joined, and within the limits. It can exceed them only if it has waited for a reconnect.
-func (e *frameWriter) admitsJoined(f *outFrame) bool {
-	return f.carries.batches > 1 && e.limits.Admits(int(f.carries.messages), len(f.buf.b)-wire.HeaderLen)
-}
-
-// mustSplit reports whether the batches of f need a frame each. Those that share a request id cannot have that, and go as
-// one ordinary batch.
-func (e *frameWriter) mustSplit(f *outFrame) bool {
-	return f.carries.batches > 1 && !f.wantsAck && !e.admitsJoined(f)
-}
-
 // mustSwitchFor reports whether the broker would miscount the batches of f.
 func (e *frameWriter) mustSwitchFor(f *outFrame) bool {
 	countsEitherWay := f.tailAt == 0 || f.carries.messages == 1
-	return !countsEitherWay && e.joinedOn != e.admitsJoined(f)
+	return !countsEitherWay && e.joinedOn != f.isJoined()
+}
+
+// mustSplit reports whether f is joined beyond the broker's limits. That happens only if it has waited for a reconnect.
+func (e *frameWriter) mustSplit(f *outFrame) bool {
+	return f.isJoined() && !e.limits.Admits(int(f.carries.messages), len(f.buf.b)-wire.HeaderLen)
+}
+
+// unjoin splits those frames of the group that are joined beyond the broker's limits. Each of their batches gets a frame,
+// a request id and an outcome of its own.
+func (w *worker) unjoin() {
+	if !slices.ContainsFunc(w.group, w.encoder.mustSplit) {
+		return
+	}
+	var group []*outFrame
+	for _, f := range w.group {
+		if !w.encoder.mustSplit(f) {
+			group = append(group, f)
+			continue
+		}
+		var index int32
+		for payload := range wire.TailPayloads(f.buf.b[f.tailAt:]) {
+			part := w.ownFrame(f.scope, f.ackMode, payload)
+			part.partOf, part.first.index, part.carries = f, index, tally{batches: 1, messages: 1}
+			group = append(group, part)
+			index++
+		}
+		last := group[len(group)-1]
+		last.budgetBytes, last.traces = f.budgetBytes, f.traces
+		putBuffer(f.buf)
+		f.buf = nil
+		f.mu.Lock()
+		f.partErrs, f.partsLeft = make([]error, index), uint32(index)
+		f.mu.Unlock()
+	}
+	w.group = group
+}
+
+// ownFrame encodes a binary publish that writeLoop adds to its group.
+func (w *worker) ownFrame(scope wire.Scope, mode wire.AckMode, payloads ...[]byte) *outFrame {
+	b := wire.PublishBatch{Scope: scope, Acked: mode != wire.AckNone, AckMode: mode, Payloads: payloads}
+	if b.Acked {
+		b.RequestID = w.lastID.Add(1)
+	}
+	buf := getBuffer(b.FrameLen())
+	buf.b = b.Append(buf.b)
+	return &outFrame{frameContent: frameContent{buf: buf, scope: scope, ackMode: mode, requestID: b.RequestID}}
 }
 
 // tally is a number of batches and the messages in them.

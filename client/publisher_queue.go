@@ -40,10 +40,8 @@ type sendQueue struct {
 
 // openFrame is the newest frame of a queue, while batches may join it.
 type openFrame struct {
-	frame   *outFrame // nil if there is none
-	scope   wire.Scope
-	ackMode wire.AckMode
-	spare   []Ack // for the next batches that join
+	frame *outFrame // nil if there is none
+	spare []Ack     // for the next batches that join
 }
 
 // nextWrite has the frames that have left a queue, and that writeLoop has yet to take.
@@ -64,8 +62,6 @@ type queueCounts struct {
 // An encodedBatch is one call of Publish, ready to be queued. With flushMarker, it stands for a call of Flush.
 type encodedBatch struct {
 	frameContent
-	scope        wire.Scope
-	ackMode      wire.AckMode
 	payloadBytes int
 }
 
@@ -159,7 +155,7 @@ func (q *sendQueue) place(b *encodedBatch) *Ack {
 	}
 	q.open = openFrame{}
 	if b.mayJoin() {
-		q.open = openFrame{frame: f, scope: b.scope, ackMode: b.ackMode}
+		q.open = openFrame{frame: f}
 	}
 	return &f.first
 }
@@ -195,7 +191,7 @@ func (q *sendQueue) tryJoin(b *joiner) *Ack {
 func (q *sendQueue) join(b *joiner) *Ack {
 	o := &q.open
 	f := o.frame
-	if f == nil || b.ackMode != o.ackMode || b.scope != o.scope {
+	if f == nil || b.ackMode != f.ackMode || b.scope != f.scope {
 		return nil
 	}
 	payload := b.payload
@@ -223,7 +219,7 @@ func (q *sendQueue) join(b *joiner) *Ack {
 		o.spare = make([]Ack, min(slabFrames*(f.carries.batches-1), maxSpareAcks))
 	}
 	a := &o.spare[0]
-	a.frame, o.spare = f, o.spare[1:]
+	a.frame, a.index, o.spare = f, int32(f.carries.batches-1), o.spare[1:]
 	return a
 }
 

@@ -70,6 +70,7 @@ func (r *wireReader) read(written []byte) {
 func (r *wireReader) writeNext(w *worker) {
 	w.queue.await(func() { r.t.Fatal("the queue is empty") })
 	w.group = w.queue.take(w.group)
+	w.unjoin()
 	out, _ := w.encoder.encode(w.group)
 	r.read(out.b)
 	for _, f := range w.group {
@@ -96,7 +97,7 @@ func TestJoinedFramesAreTheCallsThatWereMade(t *testing.T) {
 			if rng.IntN(20) == 0 {
 				c.Stream = []string{"a", "b"}[rng.IntN(2)]
 			}
-			if rng.IntN(20) == 0 && !reconnects { // a frame with a request id cannot be split
+			if rng.IntN(20) == 0 {
 				c.Mode = wire.AckMode(rng.IntN(3))
 			}
 			c.Payloads = nil

@@ -471,7 +471,11 @@ func TestManyPublishers(t *testing.T) {
 	if s.Batches != publishers*each || s.Messages != 2*publishers*each || s.Written != s.Messages || s.Acked != acked {
 		t.Errorf("stats = %+v, want %d batches, all written, %d messages acked", s, publishers*each, acked)
 	}
-	if s.WriterWakeups.Items != s.Batches || s.AckWakeups.Items != s.AckedBatches {
+	acks := s.AckedBatches
+	for _, w := range p.workers {
+		acks += uint64(len(w.checks.asked))
+	}
+	if s.WriterWakeups.Items != s.Batches || s.AckWakeups.Items != acks {
 		t.Errorf("wake-ups %+v, %+v do not add up", s.WriterWakeups, s.AckWakeups)
 	}
 }

@@ -81,6 +81,8 @@ type streamState struct {
 	// about to close. Only then may the broker end its half.
 	sentAll bool
 
+	checks streamChecks
+
 	ackTimerSet bool
 	ackTimer    *time.Timer // runs checkAckTimeout while ackTimerSet
 
@@ -154,14 +156,15 @@ func (w *worker) passMarker(marker *outFrame) {
 
 // flushError returns the outcome for a flush marker whose turn has come. The caller must hold w.mu.
 func (w *worker) flushError() error {
+	var failure error
 	if w.final {
-		return w.err
+		failure = w.err
+	} else if w.unflushed != nil {
+		failure = w.unflushed
 	}
-	if err := w.unflushed; err != nil {
-		w.unflushed = nil
-		return err
-	}
-	return nil
+	refusal := w.checks.unflushed
+	w.unflushed, w.checks.unflushed = nil, nil
+	return withRefusal(failure, refusal)
 }
 
 // write sends the frames in w.group.
@@ -194,11 +197,15 @@ func (w *worker) write() {
 func (w *worker) beginWrite() *WorkerError {
 	w.lockWhenReady()
 	workerErr := w.err
+	if workerErr == nil {
+		w.unjoin()
+		w.addStreamChecks()
+	}
 	for _, f := range w.group {
 		switch {
 		case workerErr != nil:
 			w.lost.add(f)
-		case f.wantsAck:
+		case f.wantsAck():
 			f.noAckBefore = w.noAckSent
 			w.outstanding.Push(f)
 		default:
@@ -224,7 +231,7 @@ func (w *worker) finishWrite(start, end time.Time) {
 			w.traceWrite(id, start, end)
 		}
 		w.written.add(f)
-		if !f.wantsAck { // the others keep their bytes of the budget until they resolve
+		if !f.wantsAck() { // the others keep their bytes of the budget until they resolve
 			w.publisher.admission.release(f.budgetBytes)
 			f.resolve(nil, end)
 		}
@@ -310,7 +317,7 @@ func (w *worker) fail(cause FailCause, err error) {
 
 	now := time.Now()
 	for _, f := range waiting {
-		if !f.flushMarker {
+		if f.carries.batches > 0 {
 			w.publisher.admission.release(f.budgetBytes)
 			w.publisher.countFailed(f, workerErr)
 		}
@@ -401,7 +408,7 @@ func (w *worker) failWrite(err error, at time.Time) {
 	workerErr := w.err // not always err: readLoop may have ended the worker first
 	w.mu.Unlock()
 	for _, f := range w.group {
-		if !f.wantsAck { // batches that expect an ack are resolved through w.outstanding
+		if !f.wantsAck() { // batches that expect an ack are resolved through w.outstanding
 			w.publisher.admission.release(f.budgetBytes)
 			w.publisher.countFailed(f, workerErr)
 			f.resolve(workerErr, at)

@@ -88,7 +88,7 @@ type Events struct {
 	// the broker cannot rule that out. Whatever followed that position is lost, and nobody can count it.
 	Restarted bool
 	// Missed counts the messages since the previous Events that will never arrive: the broker or the client has
-	// dropped them, they were too old for replay, or their frame was above Config.MaxFrameBytes. With Restarted, it
+	// dropped them, they were too old for replay, or each alone was above Config.MaxFrameBytes. With Restarted, it
 	// counts from the start of the new life.
 	Missed uint64
 	// Disconnected is the error with which Next would have ended without Config.Reconnect.

@@ -19,7 +19,7 @@ type account struct {
 }
 
 // readEvents reads the next frame into ev, and sets ev.Missed to what the broker has dropped before it. A
-// notice of the broker counts as a frame without payloads, and a batch that is too large as a repeat of the last notice.
+// notice of the broker counts as a frame without payloads, and a message that is too large as a repeat of the last notice.
 func (s *Subscription) readEvents(d *eventDecoder, ev *Events) (wire.Header, []byte, error) {
 	a := &s.account
 	if a.notice.End {
@@ -27,7 +27,7 @@ func (s *Subscription) readEvents(d *eventDecoder, ev *Events) (wire.Header, []b
 	}
 	h, body, err := s.in.next()
 	if err != nil {
-		if skipped, ok := errors.AsType[*skippedBatch](err); ok {
+		if skipped, ok := errors.AsType[*skippedMessage](err); ok {
 			*ev, d.notice = s.missSkipped(skipped), &a.notice
 			return h, nil, nil
 		}
@@ -55,20 +55,20 @@ func (s *Subscription) readEvents(d *eventDecoder, ev *Events) (wire.Header, []b
 	return h, body, nil
 }
 
-// missSkipped accounts for a batch that was too large to read, and returns the Events that report it as missed.
-func (s *Subscription) missSkipped(b *skippedBatch) Events {
+// missSkipped accounts for a message that was too large to read, and returns the Events that report it as missed.
+func (s *Subscription) missSkipped(m *skippedMessage) Events {
 	a := &s.account
-	s.client.losses.add(loss{text: "messages skipped", stream: s.scope, reason: b.Error()}, b.Messages)
-	ev := Events{Missed: b.Messages, HasOffset: b.HasOffset}
-	if b.HasOffset {
-		if a.nextKnown && b.BaseOffset > a.next {
-			ev.Missed += b.BaseOffset - a.next
+	s.client.losses.add(loss{text: "messages skipped", stream: s.scope, reason: m.Error()}, 1)
+	ev := Events{Missed: 1, HasOffset: m.hasOffset}
+	if m.hasOffset {
+		if a.nextKnown && m.offset > a.next {
+			ev.Missed += m.offset - a.next
 		}
-		ev.BaseOffset = b.BaseOffset + b.Messages
+		ev.BaseOffset = m.offset + 1
 		a.next, a.nextKnown = ev.BaseOffset, true
 	}
 	if a.paced {
-		a.cost += wire.ReplayCost(b.Messages, b.PayloadBytes)
+		a.cost += wire.ReplayCost(1, m.payloadBytes)
 	}
 	return ev
 }

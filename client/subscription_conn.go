@@ -213,7 +213,7 @@ func (e *eventConn) acceptLoop() {
 // receive reads the hello of a new event stream and passes the stream to the matcher.
 func (e *eventConn) receive(stream *quic.ReceiveStream) {
 	in := newFrameReader(stream, eventBufferBytes, e.client.cfg.MaxFrameBytes)
-	in.skipsBatches = true
+	in.splitsBatches = true
 	id, err := readHello(in)
 	if err != nil {
 		if !isConnectionError(err) {

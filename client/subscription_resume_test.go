@@ -70,6 +70,8 @@ type site struct {
 	client    *Client
 	sub       *Subscription
 	published int
+
+	maxFrameBytes int // of the next broker
 }
 
 func onSite(t *testing.T, change func(*Config), f func(*testing.T, *site)) {
@@ -88,7 +90,7 @@ func onSite(t *testing.T, change func(*Config), f func(*testing.T, *site)) {
 }
 
 func (s *site) start() {
-	b := must(broker.New(broker.Config{Verifier: tokens{}, Streams: []Scope{demo}, LogCapacity: 4, AckOnCommit: true}))
+	b := must(broker.New(broker.Config{Verifier: tokens{}, Streams: []Scope{demo}, LogCapacity: 4, AckOnCommit: true, MaxFrameBytes: s.maxFrameBytes}))
 	ctx, cancel := context.WithCancel(context.Background())
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = b.Serve(ctx, s.listener) }) // the tests end it in every way

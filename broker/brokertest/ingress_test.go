@@ -247,6 +247,7 @@ func TestSmallPublishesFillTheQueue(t *testing.T) {
 					p.PublishAcked(uint64(i), Demo, "x")
 				} else {
 					p.Publish(Demo, "x")
+					settle() // publishes that are read together take one slot
 				}
 			}
 			for i := range tt.ok {

@@ -48,6 +48,7 @@ type world struct {
 	net                  simnet.Simnet
 	idleTimeout          time.Duration
 	streamWindow         int64
+	connWindow           int64
 	path                 *path // nil for the plain network
 	serverTLS, clientTLS *tls.Config
 	config               broker.Config
@@ -60,7 +61,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T, config broker.Config) *world {
-	w := &world{t: t, config: config, idleTimeout: idleTimeout, streamWindow: 16 << 10, served: make(chan error, 1)}
+	w := &world{t: t, config: config, idleTimeout: idleTimeout, streamWindow: 16 << 10, connWindow: 256 << 10, served: make(chan error, 1)}
 	w.net.Router = &w.router
 	t.Cleanup(func() { w.net.Close() })
 	cert, key, err := endpoint.DevelopmentCertificate(time.Now())
@@ -89,7 +90,7 @@ func (w *world) transport(addr func() *net.UDPAddr) endpoint.Config {
 	if w.path != nil {
 		return w.path.transport(w, addr)
 	}
-	return endpoint.Config{StreamRecvWindow: w.streamWindow, ConnRecvWindow: 256 << 10, IdleTimeout: w.idleTimeout,
+	return endpoint.Config{StreamRecvWindow: w.streamWindow, ConnRecvWindow: w.connWindow, IdleTimeout: w.idleTimeout,
 		ListenPacket: func(string, string) (net.PacketConn, error) {
 			return w.net.NewEndpoint(addr(), simnet.NodeBiDiLinkSettings{Latency: latency}), nil
 		}}

@@ -127,30 +127,18 @@ func parseEventHead(flags Flags, body []byte) (EventBatch, []byte, error) {
 	return b, rest, nil
 }
 
-// An EventSummary is what the beginning of an event batch says of its messages.
-type EventSummary struct {
-	HasOffset              bool
-	BaseOffset             uint64
-	Messages, PayloadBytes uint64
-}
+// EventStartLen is the number of bytes of a body that ParseEventStart needs at most.
+const EventStartLen = subscriptionIDLen + baseOffsetLen + uint32Len
 
-// EventSummaryLen is the number of bytes of a body that SummarizeEventBatch needs at most.
-const EventSummaryLen = subscriptionIDLen + baseOffsetLen + uint32Len
-
-// SummarizeEventBatch is for a batch that is too large to be read. head is the beginning of its body. Errors are as for
-// ParseEventBatch.
-func SummarizeEventBatch(h Header, head []byte) (EventSummary, error) {
-	b, tail, err := parseEventHead(h.Flags, head)
+// ParseEventStart parses what precedes the first payload of an event batch that is too large to be read at once. start is the
+// beginning of its body. It returns the batch without payloads, and their number. Errors are as for ParseEventBatch.
+func ParseEventStart(flags Flags, start []byte) (b EventBatch, count uint32, err error) {
+	b, tail, err := parseEventHead(flags, start)
 	if err != nil {
-		return EventSummary{}, err
+		return b, 0, err
 	}
 	if len(tail) < uint32Len {
-		return EventSummary{}, fmt.Errorf("malformed event batch: count: %w", ErrShort)
+		return b, 0, fmt.Errorf("malformed event batch: count: %w", ErrShort)
 	}
-	messages := uint64(binary.BigEndian.Uint32(tail))
-	framing := uint64(len(head)-len(tail)) + uint32Len*(1+messages)
-	if framing > uint64(h.Length) {
-		return EventSummary{}, fmt.Errorf("malformed event batch: count %d: %w", messages, ErrShort)
-	}
-	return EventSummary{b.HasOffset, b.BaseOffset, messages, uint64(h.Length) - framing}, nil
+	return b, binary.BigEndian.Uint32(tail), nil
 }

@@ -297,6 +297,7 @@ const (
 	fieldJoinMessages
 	fieldJoinBytes
 	fieldOn
+	fieldChecksStreams
 
 	fieldCount // the number of fields above
 )
@@ -349,6 +350,7 @@ var fieldNames = [fieldCount]string{
 	fieldJoinMessages:   "join_messages",
 	fieldJoinBytes:      "join_bytes",
 	fieldOn:             "on",
+	fieldChecksStreams:  "checks_streams",
 }
 
 // fieldByName is the inverse of fieldNames.

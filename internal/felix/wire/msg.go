@@ -59,7 +59,7 @@ func (d *decoder) message(typ []byte) Message {
 	case typeAuth:
 		return parseAuth(d)
 	case typeAuthOK:
-		return AuthOK{ServerFlags: d.flags(fieldServerFlags), Join: parseJoinLimits(d)}
+		return AuthOK{ServerFlags: d.flags(fieldServerFlags), Join: parseJoinLimits(d), ChecksStreams: d.optBool(fieldChecksStreams)}
 	case typePublish:
 		return parsePublish(d)
 	case typePublishMany:

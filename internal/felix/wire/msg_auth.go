@@ -17,7 +17,7 @@ type Auth struct {
 	Token    string // JWT
 	// ClientFlags are the frame flags that the client supports. Nil means OriginalV1Flags.
 	ClientFlags *Flags
-	// Notices asks for the extension that PublishReceipt describes.
+	// Notices asks for the extensions that PublishReceipt and AuthOK.ChecksStreams describe.
 	Notices bool
 	// Series makes the broker execute no request of an earlier stream after one of this stream.
 	Series Series
@@ -56,11 +56,15 @@ type AuthOK struct {
 	ServerFlags Flags
 	// Join answers Auth.Joins.
 	Join JoinLimits
+	// ChecksStreams answers Auth.Notices. The broker then takes a binary publish with a request id and no payloads as a
+	// question: it publishes nothing, and its ack has the refusal that a message for the same stream would get, if any.
+	ChecksStreams bool
 }
 
 // Type returns "auth_ok".
 func (AuthOK) Type() string { return typeAuthOK }
 
 func (m AuthOK) appendFields(dst []byte) []byte {
-	return m.Join.appendFields(appendUintField(dst, fieldServerFlags, uint64(m.ServerFlags)))
+	dst = m.Join.appendFields(appendUintField(dst, fieldServerFlags, uint64(m.ServerFlags)))
+	return appendOptBoolField(dst, fieldChecksStreams, m.ChecksStreams)
 }

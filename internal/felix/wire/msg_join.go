@@ -6,7 +6,7 @@ const typePublishJoined = "publish_joined"
 
 // PublishJoined tells the broker how to count the binary publish frames that follow it on a QUIC stream. While it is On, each
 // message of a frame was published by itself, and the client has only joined them to save work. The broker then counts each as
-// a batch in its queues and in the PublishReceipt. The frames themselves are those of version 1, and one with a request id gets one ack.
+// a batch in its traces and in the PublishReceipt. The frames themselves are those of version 1, and one with a request id gets one ack.
 //
 // The message extends version 1 of the protocol, so a client sends it only after an AuthOK with JoinLimits. It has no reply.
 type PublishJoined struct{ On bool }
@@ -16,7 +16,7 @@ func (PublishJoined) Type() string { return typePublishJoined }
 
 func (m PublishJoined) appendFields(dst []byte) []byte { return appendOptBoolField(dst, fieldOn, m.On) }
 
-// JoinLimits bound a frame of joined publishes, so that the broker and its subscribers can take it whenever they could take
+// JoinLimits bound a frame of joined publishes, so that the broker can take it whenever it could take
 // each of its messages. The zero value admits no such frame.
 type JoinLimits struct {
 	Messages uint64
@@ -45,21 +45,6 @@ func JoinPayload(frame []byte, tailAt int, payload []byte) []byte {
 	frame = binary.BigEndian.AppendUint32(frame, uint32(len(payload)))
 	frame = append(frame, payload...)
 	binary.BigEndian.PutUint32(frame[tailAt:], binary.BigEndian.Uint32(frame[tailAt:])+1)
-	setBodyLen(frame)
+	binary.BigEndian.PutUint32(frame[HeaderLen-uint32Len:], uint32(len(frame)-HeaderLen)) // the length ends the header
 	return frame
-}
-
-// AppendUnjoined appends to dst a frame for each payload of a binary publish frame without acks, whose tail begins at tailAt.
-func AppendUnjoined(dst, frame []byte, tailAt int) []byte {
-	for payload := range TailPayloads(frame[tailAt:]) {
-		start := len(dst)
-		dst = AppendTail(append(dst, frame[:tailAt]...), [][]byte{payload})
-		setBodyLen(dst[start:])
-	}
-	return dst
-}
-
-// setBodyLen corrects the length, which ends the header of a frame.
-func setBodyLen(frame []byte) {
-	binary.BigEndian.PutUint32(frame[HeaderLen-uint32Len:], uint32(len(frame)-HeaderLen))
 }

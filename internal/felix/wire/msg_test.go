@@ -51,6 +51,7 @@ func TestMessageText(t *testing.T) {
 			`{"type":"subscribed","subscription_id":3,"life":"a","offset":0,"dropped_ingress":2,"paced":true}`},
 		{wire.ReplayProgress{SubscriptionID: 3, Taken: 9, WaitedAt: 4}, `{"type":"replay_progress","subscription_id":3,"taken":9,"waited_at":4}`},
 		{wire.Auth{Joins: true}, `{"type":"auth","tenant_id":"","token":"","joins":true}`},
+		{wire.AuthOK{ChecksStreams: true}, `{"type":"auth_ok","server_flags":0,"checks_streams":true}`},
 		{wire.AuthOK{Join: wire.JoinLimits{Messages: 2, Bytes: 9}}, `{"type":"auth_ok","server_flags":0,"join_messages":2,"join_bytes":9}`},
 		{wire.PublishJoined{On: true}, `{"type":"publish_joined","on":true}`},
 		{wire.PublishJoined{}, `{"type":"publish_joined"}`},

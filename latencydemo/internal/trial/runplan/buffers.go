@@ -40,7 +40,7 @@ func (p *Plan) FelixBuffers(sendWindow int64) PathBuffers {
 		clientAdmission: tenants * int64(p.Case.PublisherPools()) * p.Client.PublishInflightBytes,
 		PublishWindow:   sendWindow,
 		ingress:         p.ingressBytes(),
-		Queue:           streams * p.queueBytesPerSubscription(),
+		Queue:           streams * p.queueBytesPerSubscription(p.largestJoinedBytes()),
 		egress:          streams * p.egressBytesPerSubscription(),
 		EventWindow:     p.EventWindowBytes(),
 		frame:           p.largestFrameBytes(),
@@ -65,10 +65,11 @@ func (p *Plan) ingressBytes() int64 {
 	conns := tenants * int64(p.Case.PubConns)
 	quicStreams := conns * int64(p.Case.PubStreamsPerConn)
 	waitingBatches := min(tenants*int64(max(p.Case.Streams, p.Case.PublisherPools())), quicStreams)
-	return p.admittedBytes() + waitingBatches*p.LargestBatchBytes()
+	return p.admittedBytes(p.largestJoinedBytes()) + waitingBatches*p.largestJoinedBytes()
 }
 
-func (p *Plan) admittedBytes() int64 {
+// admittedBytes returns what checkpoints 3 and 4 hold if each place has a batch of this size.
+func (p *Plan) admittedBytes(batchBytes int64) int64 {
 	tenants := int64(p.Case.TenantCount())
 	conns := tenants * int64(p.Case.PubConns)
 
@@ -76,16 +77,17 @@ func (p *Plan) admittedBytes() int64 {
 	queueShares := max(int64(p.Broker.PubWorkersPerConn), tenants)
 	queueSlots := queueShares * int64(p.Broker.PubQueueDepth)
 
-	queueLimit := queueSlots * p.LargestBatchBytes()
+	queueLimit := queueSlots * batchBytes
 	brokerLimit := p.atLeastOneBatch(p.Broker.PubInflightBytes)
 	connsLimit := conns * p.atLeastOneBatch(p.Broker.PubConnInflight)
 	return min(queueLimit, brokerLimit, connsLimit)
 }
 
-func (p *Plan) queueBytesPerSubscription() int64 {
+// queueBytesPerSubscription is like admittedBytes for checkpoint 5.
+func (p *Plan) queueBytesPerSubscription(batchBytes int64) int64 {
 	byteLimit := p.atLeastOneBatch(p.Broker.SubscriberQueueMaxBytes)
 	batchLimit := int64(p.Broker.SubscriberQueueCapacity)
-	return min(byteLimit, batchLimit*p.LargestBatchBytes())
+	return min(byteLimit, batchLimit*batchBytes)
 }
 
 // egressBytesPerSubscription assumes that the subscriptions of a connection share its budget equally.
@@ -115,6 +117,14 @@ func (p *Plan) atLeastOneBatch(budget int64) int64 {
 
 func (p *Plan) LargestBatchBytes() int64 {
 	return int64(p.Case.Batch * p.Case.LargestMessage())
+}
+
+// largestJoinedBytes returns the most that takes one place in a queue of the broker. That is a batch of the load, or small ones
+// that the client or the broker has joined.
+func (p *Plan) largestJoinedBytes() int64 {
+	const joinLimit = 16 << 10 // of the broker, whatever its settings
+	joined := min(int64(p.Broker.EventBatchMaxEvents*p.Case.LargestMessage()), int64(p.Broker.EventBatchMaxBytes), joinLimit)
+	return max(p.LargestBatchBytes(), joined)
 }
 
 // largestFrameBytes returns the size of the largest frame that a subscriber receives. The broker joins

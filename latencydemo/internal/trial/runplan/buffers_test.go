@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/plan/workload"
 	_ "felix/internal/testkit/hermetic"
 )
@@ -59,6 +61,22 @@ func TestPathHoldsWhatItsBoundsSay(t *testing.T) {
 	p := planOf(t, shared)
 	if got := p.FelixBuffers(0).egress; got != 4*mib {
 		t.Errorf("6 of four subscriptions on one connection: %d each, want a quarter of 16 MiB", got)
+	}
+}
+
+// Small publishes that were joined take one place in the broker's queues, but a safe backlog cannot count on that.
+func TestPathHoldsJoinedPublishes(t *testing.T) {
+	type holds struct{ Most, Safe int64 }
+	for payload, want := range map[int]holds{
+		100:      {512 * 64 * 100, 512 * 100},
+		1024:     {512 * 16 << 10, 512 << 10},
+		32 << 10: {8 * mib, 8 * mib},
+	} {
+		p := planOf(t, workload.Case{Payload: payload, Batch: 1})
+		got := holds{p.FelixBuffers(0).Queue, p.FelixMaxBacklog(false, true, false).PerStream * 4 / 3}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("checkpoint 5 with messages of %d B (-want +got):\n%s", payload, diff)
+		}
 	}
 }
 

@@ -41,11 +41,12 @@ func SafeBacklogOf(c *workload.Case, perSubscriber int64) SafeBacklog {
 // the broker's queues do.
 func (p *Plan) FelixMaxBacklog(ingress, queue, writer bool) SafeBacklog {
 	var each, shared int64
+	unjoined := p.LargestBatchBytes()                // publishes are joined only if they happen to wait together
 	if ingress && p.Case.Acks == workload.AcksNone { // a publish that wants an ack waits for room
-		shared = tighter(p.admittedBytes(), p.atLeastOneBatch(p.Broker.PubConnInflight))
+		shared = tighter(p.admittedBytes(unjoined), p.atLeastOneBatch(p.Broker.PubConnInflight))
 	}
 	if queue {
-		each, shared = p.queueBytesPerSubscription(), tighter(shared, p.Broker.SubscriberQueueMaxTotal)
+		each, shared = p.queueBytesPerSubscription(unjoined), tighter(shared, p.Broker.SubscriberQueueMaxTotal)
 	}
 	// The broker joins batches only if several wait, so a queue of frames may be full with one batch in each.
 	batch := int64(p.Case.Batch * p.Case.MessageBytes())

@@ -236,7 +236,11 @@ func checkServer(stop cli.Stops, o *options.Options, plan *runplan.Plan, stdout,
 	if path := told.Path; path != nil {
 		server += " and " + *cmp.Or(path.Far.Server, &path.Far.System)
 	}
-	fmt.Fprintf(o.TextOutput(stdout, stderr), "ok: connected to %s, and a message came through\n", server)
+	passed := "a message came through"
+	if told.Unheard != nil && told.Path == nil {
+		passed = "published a message"
+	}
+	fmt.Fprintf(o.TextOutput(stdout, stderr), "ok: connected to %s, and %s\n", server, passed)
 	if delay := told.SubscriptionDelay; delay.Late > 0 {
 		fmt.Fprintf(o.TextOutput(stdout, stderr), "%v\n", delay)
 	}

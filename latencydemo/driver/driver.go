@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"felix/internal/plan/workload"
 )
 
 // Driver adapts a third-party messaging system, such as NATS or Redis, to the benchmark. It defines how to start the
@@ -69,6 +71,11 @@ type Trial struct {
 // Assumed reports whether any of the named settings is only assumed to have the value that t.Set holds.
 func (t *Trial) Assumed(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return slices.Contains(t.Unconfirmed, name) })
+}
+
+// Subscribes reports whether the load has subscribers on this server. If not, the user needs only the right to publish there.
+func (t *Trial) Subscribes() bool {
+	return t.End != NearEnd && !workload.Has(&t.Case, workload.NoDeliveries)
 }
 
 // Batch describes what a batch of this trial is on the wire, for a system that sends each message

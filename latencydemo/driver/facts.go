@@ -43,6 +43,11 @@ type Facts struct {
 	Ends [][]int64 `json:"ends,omitempty"`
 	// Place is that of the first stream. It lets the benchmark refuse a path whose two ends are one, and does not go into the record.
 	Place Place `json:"place,omitzero"`
+	// Private is true if nobody else knows the streams, although the user has chosen how their names begin.
+	Private bool `json:"private,omitempty"`
+	// NoListening says why a subscription would take something from others, if it would. It matters where the load has no
+	// subscribers, as at a NearEnd: the benchmark then does not listen for the messages of others.
+	NoListening string `json:"no_listening,omitempty"`
 	// Nodes holds the host:port of every node, if the server is a cluster that advertises them. The benchmark turns to them when
 	// the nodes that the user has named have failed.
 	Nodes []string `json:"nodes,omitempty"`

@@ -67,6 +67,8 @@ type Room struct {
 	// Overflowed counts what WhenFull has hit since Survey, by the server's own counters: keys, or messages of others. For
 	// RefusesWrites, any number above 0 says that the server has been full.
 	Overflowed int64
+	// CountAge is how old Overflowed is, if the server tells it only now and then. The verdict waits for a count from after the load.
+	CountAge time.Duration
 	// CountsOwn is true if Overflowed also counts deliveries to the trial's own subscribers. The benchmark subtracts what those lack.
 	CountsOwn bool
 	// Unseen is "", or the reason why the driver knows the limit but not who has yet to read what it drops, as "the user may not

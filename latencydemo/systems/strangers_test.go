@@ -3,6 +3,7 @@ package systems_test
 import (
 	"cmp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -81,7 +82,7 @@ func strangerOfMQTT(t *testing.T, s *runplan.Spec, payload []byte) error {
 
 func TestStrangersOnFelix(t *testing.T) {
 	t.Parallel()
-	systemtest.Cross(t, workload.SystemFelix, systemtest.Shared(felixHabit("shared", "ack_on_commit=true"), strangerOfFelix))
+	systemtest.Cross(t, workload.SystemFelix, systemtest.Shared(felixHabit("shared", "ack_on_commit=true"), strangerOfFelix)...)
 }
 
 func TestStrangersOnOurOwnStreamAreMisaddressed(t *testing.T) {
@@ -115,6 +116,56 @@ func TestStrangersOnOtherSystems(t *testing.T) {
 		if err := system.UnmarshalText([]byte(tt.system)); err != nil {
 			t.Fatal(err)
 		}
-		systemtest.Cross(t, system, systemtest.Shared(systemtest.Habit{Name: tt.system, Start: tt.start}, tt.stranger))
+		systemtest.Cross(t, system, systemtest.Shared(systemtest.Habit{Name: tt.system, Start: tt.start}, tt.stranger)...)
+	}
+}
+
+// keepPublishing lets somebody else publish until the test ends.
+func keepPublishing(t *testing.T, s runplan.Spec, publish systemtest.Stranger) {
+	stop := make(chan struct{})
+	var publishing sync.WaitGroup
+	t.Cleanup(func() { close(stop); publishing.Wait() })
+	publishing.Go(func() {
+		for {
+			select {
+			case <-stop:
+				return
+			case <-time.After(50 * time.Millisecond):
+				if err := publish(t, &s, []byte("order")); err != nil {
+					t.Errorf("the stranger: %v", err)
+				}
+			}
+		}
+	})
+}
+
+// No middle runs here, since the refusal must come before a message is sent through the path.
+func TestStreamOnWhichOthersPublishIsRefused(t *testing.T) {
+	racetest.Heavy(t)
+	startNATS := configured("nats-server", "-c", "listen: \"127.0.0.1:%d\"\n", nil)
+	startRedis := configured("redis-server", "", "bind 127.0.0.1\nport %d\nsave \"\"\n", nil)
+	for name, tt := range map[string]struct {
+		c        workload.Case
+		to, hint string
+		path     *runplan.Path
+	}{
+		"latency":          {to: "orders", hint: "leave --stream out"},
+		"publishing alone": {c: workload.Case{NoSubscribers: true}, to: "orders", hint: "leave --stream out"},
+		"a further stream": {c: workload.Case{Streams: 3}, to: "orders-2", hint: "leave --stream out"},
+		"a subject":        {c: workload.Case{Subjects: 3}, to: "orders", hint: "leave --stream out"},
+		"a near end":       {path: &runplan.Path{Stream: "out"}, to: "orders", hint: "that nobody else writes"},
+	} {
+		for system, server := range map[workload.System]struct {
+			start    func(*testing.T) string
+			stranger systemtest.Stranger
+		}{workload.SystemNATS: {startNATS, strangerOfNATS}, workload.SystemRedis: {startRedis, strangerOfRedis}} {
+			t.Run(name+", "+system.String(), func(t *testing.T) {
+				c, addr := tt.c, server.start(t)
+				c.System = system
+				keepPublishing(t, runplan.Spec{Case: c, External: &runplan.External{Addr: addr, Stream: tt.to}}, server.stranger)
+				err := systemtest.Check(t, addr, "", c, systemtest.WithStream("orders"), func(s *runplan.Spec) { s.Path = tt.path })
+				systemtest.WantUsageError(t, err, "somebody else publishes to "+tt.to, tt.hint)
+			})
+		}
 	}
 }

@@ -139,7 +139,7 @@ func (all Findings) Distinct() Findings {
 // Excused takes from the server the blame for what follows if the user or the bench breaks a trial off: messages stay under
 // way and connections end. What has arrived wrongly still counts.
 func (all Findings) Excused(interrupted bool) Findings {
-	ending := all.Reasons().First(CodeBenchProcessLost, CodeSignalled, CodeNoRoom)
+	ending := all.Reasons().First(CodeBenchProcessLost, CodeSignalled, CodeNoRoom, CodeOthersPublish)
 	if interrupted {
 		ending = Interruption()
 	}

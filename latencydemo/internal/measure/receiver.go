@@ -22,7 +22,8 @@ type ReceiverConfig struct {
 	Publishers int    // number of publishers in the run, 1 to 1,048,576
 	// Shared is nil unless other people may publish to the stream. It then has all tags of the run, and a message without a trace
 	// of the run counts as a stranger, which is no fault.
-	Shared *stamped.Tags
+	Shared   *stamped.Tags
+	Intruded func() // see Sorter
 	// OrderPromised is true if the system guarantees that each publisher's messages arrive in order. Reordered messages are
 	// always counted, but invalidate the run only if OrderPromised is set.
 	OrderPromised bool
@@ -130,9 +131,11 @@ func NewReceiver(cfg ReceiverConfig) (*Receiver, error) {
 		g = &group{GroupConfig: *cfg.Group, byMember: make([]uint64, cfg.Group.Members)}
 	}
 	return &Receiver{
-		cfg:       cfg,
-		group:     g,
-		sorter:    Sorter{Shared: cfg.Shared, Tag: cfg.Tag, Stream: cfg.Stream, Fillers: cfg.Fillers, Form: stamped.FormOf(cfg.Fillers)},
+		cfg:   cfg,
+		group: g,
+		sorter: Sorter{
+			Shared: cfg.Shared, Intruded: cfg.Intruded, Tag: cfg.Tag, Stream: cfg.Stream, Fillers: cfg.Fillers, Form: stamped.FormOf(cfg.Fillers),
+		},
 		news:      noNews,
 		fastestNs: noFastest,
 		endToEnd:  hist.New(),

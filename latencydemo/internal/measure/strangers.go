@@ -3,6 +3,7 @@ package measure
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"felix/latencydemo/internal/measure/stamped"
 )
@@ -13,6 +14,7 @@ type Sorter struct {
 	Tag, Stream uint32
 	Fillers     []*stamped.Filler
 	Form        *stamped.Form // of the fillers
+	Intruded    func()        // is called for each message of others that is not OfBench; may be nil
 	mended      []byte        // reused by hasDamagedTag
 }
 
@@ -25,7 +27,25 @@ func (s *Sorter) FromOthers(payload []byte) bool {
 	if _, isMarker := ParseMarker(s.Form.Unwrap(payload)); isMarker || s.Shared == nil || bytes.Equal(payload, stamped.Misaddressed) {
 		return false
 	}
-	return !s.Form.Tagged(payload, *s.Shared) && !stamped.Holds(payload, s.Tag, s.Stream) && !s.hasDamagedTag(payload)
+	if s.Form.Tagged(payload, *s.Shared) || stamped.Holds(payload, s.Tag, s.Stream) || s.hasDamagedTag(payload) {
+		return false
+	}
+	if s.Intruded != nil && !OfBench(payload) {
+		s.Intruded()
+	}
+	return true
+}
+
+// OfBench reports whether a payload is a marker or a message of any run, such as one that runs beside this one.
+func OfBench(payload []byte) bool {
+	if _, hasText := stamped.SoleText(payload); hasText || bytes.HasPrefix(payload, []byte(markerPrefix)) {
+		return true
+	}
+	// One byte makes a stamp valid, so its times must fit too: both count from the start of a machine, and lie close together.
+	const longestUptime, longestDelay = int64(10 * 365 * 24 * time.Hour), int64(time.Hour)
+	s, err := stamped.ParseStamp(payload)
+	first, last := min(s.Intended, s.Sent), max(s.Intended, s.Sent)
+	return err == nil && int64(time.Second) < first && last < longestUptime && last-first < longestDelay
 }
 
 // hasDamagedTag reports whether the body or the checksum of payload derives from our tag, which its stamp does not have.

@@ -1,9 +1,11 @@
 package measure_test
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -128,6 +130,33 @@ func TestEveryByteOfAFormIsChecked(t *testing.T) {
 			if got := sortWith(t, withReplies, f, damaged); got.Foreign+got.Corrupt != 1 {
 				t.Errorf("%q counts as %+v", damaged, got)
 			}
+		}
+	}
+}
+
+func TestOfBench(t *testing.T) {
+	stampOf := func(intended, sent time.Duration) []byte {
+		payload := make([]byte, stamped.StampLen)
+		stamped.Stamp{Tag: 9, Phase: stamped.PhaseMeasure, Intended: int64(intended), Sent: int64(sent)}.Put(payload)
+		return payload
+	}
+	const sinceEpoch = 57 * 365 * 24 * time.Hour
+	text := stamped.NewForm([]byte(`{"id": "?"}`), "?").Wrap(stampOf(time.Hour, time.Hour))
+	for name, tt := range map[string]struct {
+		payload []byte
+		want    bool
+	}{
+		"a stamp":             {stampOf(time.Hour, time.Hour+time.Second), true},
+		"a text stamp":        {text, true},
+		"a probe of a path":   {append(measure.Marker(0), "path-1"...), true},
+		"two small numbers":   {stampOf(5, 7), false},
+		"two dates":           {stampOf(sinceEpoch, sinceEpoch), false},
+		"two distant numbers": {stampOf(time.Hour, 100*time.Hour), false},
+		"a negative number":   {stampOf(math.MinInt64, time.Hour), false},
+		"empty":               {nil, false},
+	} {
+		if got := measure.OfBench(tt.payload); got != tt.want {
+			t.Errorf("%s: %t, want %t", name, got, tt.want)
 		}
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"felix/internal/cli/failures"
 	"felix/internal/plan/levels"
 	"felix/internal/record/finding"
-	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
@@ -20,8 +19,8 @@ import (
 // Checked is what Check has learnt.
 type Checked struct {
 	runplan.Description // what the server has told
-	SubscriptionDelay   runrecord.SubscriptionDelay
-	Others              finding.Findings // what a run may do to the server's other users, what stays there, and pages that fail
+	target.Checked
+	Others finding.Findings // what a run may do to the server's other users, what stays there, and pages that fail
 
 	uselessPage error // why a page of --broker-admin gives nothing
 }
@@ -75,6 +74,6 @@ func checkStart(ctx context.Context, p *runplan.Plan) (Checked, error) {
 		s.tellRemains(ofBroker)
 	}
 	ofPages := slices.DeleteFunc(s.notices, func(f finding.Finding) bool { return f.Code != finding.CodeUnobserved })
-	checked := Checked{s.learnt.Description, s.checkDelay, append(s.aboutOthers(ofBroker), ofPages...), uselessPage}
+	checked := Checked{s.learnt.Description, s.checked, append(s.aboutOthers(ofBroker), ofPages...), uselessPage}
 	return checked, target.Explain(s.sides.plan, direct.RunnerName(), err)
 }

@@ -30,6 +30,7 @@ type finalReader struct {
 	*load
 	clock    *phaseClock
 	observed observe.Observed // until then
+	intruded string           // see role.Progress
 }
 
 // readBack returns what the final read has found. l is nil if the trial has not got as far as its load.
@@ -56,9 +57,13 @@ func readBack(ctx context.Context, l *load, o observe.Observed) (found observe.F
 	outward, back := leg{store: store, access: access, retention: new(newRetention(l))}, leg{store: store, access: access, pooled: true}
 	found.Searches, found.ReplySearches = f.searchForMissing(&outward), f.searchForReplies(&back)
 	_, found.ReadExactly = driver.Find(p.Case.System).(driver.ExactReader)
-	if err := cmp.Or(f.readLeg(ctx, outward), f.readLeg(ctx, back)); err != nil {
+	switch err := cmp.Or(f.readLeg(ctx, outward), f.readLeg(ctx, back)); {
+	case errors.Is(err, driver.ErrUnknown) && l.system.checked.Unheard != nil: // the user may only publish, as the run has said
+		return observe.FinalRead{}
+	case err != nil:
 		found.SearchFailure = err.Error()
 	}
+	l.stopForIntruder(f.intruded)
 	return found
 }
 
@@ -94,6 +99,9 @@ func (f *finalReader) searchForMissing(l *leg) map[string]*finalread.Search {
 	for i, both := range accounts {
 		s := both.NewSearch(f.sides.tag, fillers)
 		s.Share(f.plan.SharedTags(f.sides.tag))
+		if l.access.Exclusive && f.has(workload.NoDeliveries) { // no subscriber has watched the stream
+			s.OnIntruder(func() { f.intruded = l.access.StreamName(both.Measured.Stream) })
+		}
 		if searches[both.Measured.ID] = s; l.retention != nil {
 			l.retention.accounts[s] = both
 		}

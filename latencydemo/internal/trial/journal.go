@@ -81,6 +81,11 @@ func (j *journal) stopForRoom(err error) {
 	if hinted, ok := errors.AsType[*cli.UsageError](err); ok {
 		f.Hint = hinted.Hint
 	}
-	j.NoHeadroom = true
+	j.stopForOthers(f)
+}
+
+// stopForOthers notes that the load has ended for the sake of the server's other users.
+func (j *journal) stopForOthers(f finding.Finding) {
+	j.SparedOthers = true
 	j.addFirst(f)
 }

@@ -69,6 +69,9 @@ func (l *load) warmUp(ctx context.Context) bool {
 	l.report(runplan.Progress{Phase: runplan.PhaseWarmup}) // a short one ends before the first poll
 	for l.warmupPhase(ctx, publishing) {
 		l.drainWarmup(ctx, draining)
+		if l.stopForIntruder(l.latest.Intruded) {
+			return false
+		}
 		if !l.warmup.Continues || ctx.Err() != nil || l.log.WasCutShort() {
 			return !l.log.OutOfTime
 		}

@@ -43,6 +43,7 @@ func (l *load) drainWarmup(ctx context.Context, clock *phaseClock) {
 func (l *load) drain(ctx context.Context) {
 	loadEnd := l.now()
 	l.awaitMeasured(ctx)
+	l.stopForIntruder(l.latest.Intruded)
 	l.log.DrainEnd = l.now()
 	l.outages.end(loadEnd)
 }

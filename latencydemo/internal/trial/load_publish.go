@@ -61,7 +61,7 @@ func (l *load) publishPhase(
 				return o.counts // any error is a consequence of the lost process
 			}
 			foundBefore := len(l.log.Findings)
-			phaseOver := step()
+			phaseOver := step() || l.stopForIntruder(l.latest.Intruded)
 			failed = failed || phaseOver && len(l.log.Findings[foundBefore:].Reasons()) > 0
 			if !failed && !l.log.WasCutShort() && clock.expired(l.publishersAwaited) {
 				l.log.OutOfTime = true
@@ -75,6 +75,20 @@ func (l *load) publishPhase(
 			}
 		}
 	}
+}
+
+// stopForIntruder ends the load if somebody else has published to the named stream, and reports whether it did. With "", nobody has.
+func (l *load) stopForIntruder(stream string) bool {
+	if stream == "" {
+		return false
+	}
+	if !l.log.Findings.Has(finding.CodeOthersPublish) {
+		f := finding.CodeOthersPublish.Reason("others-publish: somebody else published to %s during the run, and the load may displace "+
+			"their messages", stream)
+		f.Hint = l.system.wayOut()
+		l.log.stopForOthers(f)
+	}
+	return true
 }
 
 // publishersAwaited says what a phase of publishing waits for.

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"felix/internal/record/finding"
-	"felix/internal/record/runrecord"
 	"felix/internal/small/optional"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/harm"
@@ -25,9 +24,9 @@ type system struct {
 	access    *role.Access    // how clients reach the broker
 	tcpLink   *role.ReadyLine // the addresses of the link if it carries TCP, otherwise nil
 
-	guard      *harm.Guard                 // nil unless a server is in use
-	notices    finding.Findings            // for the user, before the load
-	checkDelay runrecord.SubscriptionDelay // that the check of the user's server has seen
+	guard   *harm.Guard      // nil unless a server is in use
+	notices finding.Findings // for the user, before the load
+	checked target.Checked   // of the user's server
 }
 
 // choose finds the target of the plan.
@@ -58,15 +57,16 @@ func (s *system) start(ctx context.Context) (err error) {
 	if a.Shared = p.SharedTags(s.sides.tag); a.Far != nil {
 		a.Far.Shared = a.Shared
 	}
+	a.Exclusive = p.InUse() && p.External.StreamNamed && !optional.OrZero(a.Prepared).Facts.Private
 	a.MayLag = p.External != nil || optional.OrZero(a.Prepared).Facts.Clustered
 	if p.Remove != "" {
 		return nil
 	}
 	a.LoadLogins = new(driver.Logins)
-	if err = s.admitLoad(ctx); err == nil && p.UsersServer {
-		s.checkDelay, err = target.Check(ctx, p, a)
+	if err = s.admitLoad(ctx); err != nil || !p.UsersServer {
+		return err
 	}
-	return err
+	return s.check(ctx) // only now, because the survey refuses a subscription that would consume for others
 }
 
 // asRunner returns what the target needs from this process.

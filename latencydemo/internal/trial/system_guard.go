@@ -3,10 +3,15 @@ package trial
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
+	"felix/internal/cli"
 	"felix/internal/cli/failures"
 	"felix/internal/record/finding"
+	"felix/internal/small/optional"
+	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/target"
 	"felix/latencydemo/internal/trial/target/sut"
 )
 
@@ -30,11 +35,65 @@ func (s *system) admitLoad(ctx context.Context) (err error) {
 	return err
 }
 
+// check refuses a server through which no message passes, and a stream to which others publish.
+func (s *system) check(ctx context.Context) (err error) {
+	s.checked, err = target.Check(ctx, s.sides.plan, s.access)
+	if finding.CodeOf(err) == finding.CodeOthersPublish {
+		return &cli.UsageError{Err: err, Hint: s.wayOut()}
+	}
+	if s.checked.Unheard == nil || err != nil {
+		return err
+	}
+	var doubts []string
+	if s.access.Exclusive {
+		doubts = append(doubts, "that others publish to "+s.access.StreamName(0))
+	}
+	if s.sides.plan.Path == nil {
+		doubts = append(doubts, "that the server discards the load")
+	}
+	doubt := finding.CodeNotRuledOut.Warning("the bench cannot rule out %s, because it could not listen: %v",
+		strings.Join(doubts, " or "), s.checked.Unheard)
+	s.notices = append(s.notices, doubt)
+	s.sides.log.Add(doubt)
+	return nil
+}
+
+// wayOut is the hint for a stream to which others publish.
+func (s *system) wayOut() string {
+	if s.sides.plan.Path != nil {
+		return "let your bridge or service read a stream that nobody else writes, and name that with --stream"
+	}
+	return finding.CodeOthersPublish.Info().Hint
+}
+
 // tellNotices says what the load may do to others, while the user can still interrupt it.
 func (s *system) tellNotices() {
 	for _, notice := range s.notices {
 		failures.WriteNotice(s.sides.plan.Stderr, notice.Text)
 	}
+}
+
+// concludeGuard tells the guard which of the server's drops may be those of the load. l may be nil. Its clients must still be there.
+func (s *system) concludeGuard(l *load) {
+	if s.guard == nil || l == nil || l.warmup == nil || l.measured == nil && l.log.ReachedMeasuring() {
+		return
+	}
+	var published int64
+	for _, n := range slices.Concat(l.warmup.Counts, optional.OrZero(l.measured).Counts) {
+		published += n
+	}
+	subs := l.deliveries()
+	s.guard.Conclude(published, warmupArrived(subs)+arrived(subs))
+}
+
+// awaitDrops waits until a server that tells its drops only now and then has told those of the whole load.
+func (s *system) awaitDrops(ctx context.Context) {
+	if s.guard == nil || s.sides.plan.Rehearsal {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, role.DropsRenewal)
+	defer cancel()
+	s.guard.AwaitCounts(ctx)
 }
 
 // closeGuard adds what the servers have counted. Harm comes before all other findings, and so stands in the first line.

@@ -185,7 +185,7 @@ func (t *trial) mark() bool {
 }
 
 // tearDown ends the companions, the clients, the server and the link, in this order, and returns their results. ctx ends only the
-// final read.
+// final read, and the wait for a count of drops.
 func (t *trial) tearDown(ctx context.Context) (o observe.Observed) {
 	log, s, results := t.log, t.sides, &o.Results
 	log.enter(&log.Phases.EndNs)
@@ -196,6 +196,7 @@ func (t *trial) tearDown(ctx context.Context) (o observe.Observed) {
 	t.live.endNews()
 	t.restoreMemory = role.SaveMemory(log.Took)
 
+	t.system.concludeGuard(t.load)
 	t.watch.freeze()       // in case the trial ended before freezeAll
 	s.abortIfProcessLost() // a process may have ended since the drain
 	if log.Findings.Has(finding.CodeSubscriberEnded) || o.Outages.Current() != nil {
@@ -207,6 +208,9 @@ func (t *trial) tearDown(ctx context.Context) (o observe.Observed) {
 	o.FinalRead = readBack(ctx, t.load, observe.Observed{Timeline: log.Timeline, Course: log.Course, Load: o.Load, Results: *results})
 
 	o.Sampled = t.watch.end()
+	if t.load != nil {
+		t.system.awaitDrops(ctx)
+	}
 	if results.Broker = t.system.stop(t.watch.timeToStop()); results.Broker != nil {
 		t.watch.further.AddTo(&results.Broker.Process)
 		if !o.Excuses(s.plan).Counters {

@@ -68,7 +68,7 @@ func (u *usersServer) testHarmsNothing(t *testing.T) {
 	server := drivertest.Inhabited{
 		Addr: u.open, Existing: "orders", TooMany: 80_000, Take: u.takeInventory,
 		Write: func(ctx context.Context) error {
-			return writer.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("an order")}).FirstErr()
+			return writer.ProduceSync(ctx, &kgo.Record{Topic: "invoices", Value: []byte("an invoice")}).FirstErr()
 		},
 	}
 	t.Run("runs", func(t *testing.T) { drivertest.HarmsNothing(t, "kafka", server) })

@@ -113,12 +113,17 @@ func (in *inspection) retained(ctx context.Context, topic string) (string, error
 }
 
 // Inspect implements driver.Inspector. It reads the limits in CONNACK and mosquitto's version. On the user's server it also
-// checks that messages can be published and received.
+// checks that messages can be published and, if the load has subscribers, received.
 func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Facts, error) {
 	var facts driver.Facts
 	if i := slices.IndexFunc(s.Streams, func(topic string) bool { return strings.ContainsAny(topic, "+#") }); i >= 0 {
 		return facts, &driver.HintError{
 			Err: fmt.Errorf("topic %s: nobody can publish to a wildcard", s.Streams[i]), Hint: "give --stream a topic without + and #",
+		}
+	}
+	if topic := s.Streams[0]; strings.HasPrefix(topic, "$share/") || strings.HasPrefix(topic, "$queue/") { // EMQX has the second
+		return facts, &driver.HintError{
+			Err: fmt.Errorf("topic %s: a subscriber would take the messages of that group", topic), Hint: "name the topic without its group",
 		}
 	}
 	in, err := dialInspection(ctx, t, s)
@@ -166,7 +171,12 @@ func checkTopics(ctx context.Context, t *driver.Trial, s *driver.Server) error {
 		defer in.Close()
 		in.Spread = spreadOf(t)
 		for _, topic := range shares[i] {
-			if err := in.checkTopic(ctx, topic, qos(t), s.AtLeast(clients.ConnectTimeout)); err != nil {
+			if t.Subscribes() {
+				err = in.checkTopic(ctx, topic, qos(t), s.AtLeast(clients.ConnectTimeout))
+			} else {
+				err = in.probe(ctx, topic)
+			}
+			if err != nil {
 				return err
 			}
 		}
@@ -182,14 +192,11 @@ func (in *inspection) checkTopic(ctx context.Context, stream string, qos byte, t
 	if err := in.subscribeTo(ctx, in.Spread.Filter(stream, anyLevel), qos, skipRetained); err != nil {
 		return err
 	}
-	if most := in.limits.qos; most == nil || *most > 0 {
-		qos = 1 // so that the server answers
-	}
 	repeats := measure.Repeats{Least: 100 * time.Millisecond} // longer than the delay of Nagle's algorithm
 	for began := time.Now(); time.Since(began) < timeout.After && !in.hasEnded(); {
 		repeats.Next()
-		if err := in.probe(ctx, stream, qos); err != nil {
-			return fmt.Errorf("topic %s: %w", topic, err)
+		if err := in.probe(ctx, stream); err != nil {
+			return err
 		}
 		if _, err := in.next(ctx, topic, repeats.Pause()); !errors.Is(err, driver.ErrUnknown) {
 			return err
@@ -211,18 +218,23 @@ func (in *inspection) hasEnded() bool {
 }
 
 // probe publishes a marker, and waits for its outcome.
-func (in *inspection) probe(ctx context.Context, topic string, qos byte) error {
+func (in *inspection) probe(ctx context.Context, stream string) error {
 	in.Lock()
 	defer in.Unlock()
-	in.qos = qos
-	ack, err := in.AddBatch(ctx, topic, [][]byte{in.marker}, driver.AcksPerMessage)
-	if err != nil {
-		return err
+	if most := in.limits.qos; most == nil || *most > 0 {
+		in.qos = 1 // so that the server answers
+	} else {
+		in.qos = 0
 	}
-	if err := in.AwaitAnswer(ctx, func() bool { return !ack.At().IsZero() }); err != nil {
-		return fmt.Errorf("no ack: %w", err)
+	ack, err := in.AddBatch(ctx, stream, [][]byte{in.marker}, driver.AcksPerMessage)
+	if err == nil {
+		if err = in.AwaitAnswer(ctx, func() bool { return !ack.At().IsZero() }); err != nil {
+			err = fmt.Errorf("no ack: %w", err)
+		} else if err = ack.Wait(ctx); err == nil {
+			return nil
+		}
 	}
-	return ack.Wait(ctx)
+	return fmt.Errorf("topic %s: %w", in.Spread.Subject(stream, nil), err)
 }
 
 const aclHint = "allow the user to read and write the topic, or name another topic with --stream; " + idHint

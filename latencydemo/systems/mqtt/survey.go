@@ -62,7 +62,7 @@ func (v *survey) askSubscribed(ctx context.Context) driver.Told[int64] {
 	}
 	return clients.CountSubscribers(&t, v.node, '/', func(topic string) driver.Told[int64] {
 		in.unmatched.Store(false)
-		switch err := in.probe(ctx, topic, 1); {
+		switch err := in.probe(ctx, topic); {
 		case err == nil && in.unmatched.Load():
 			return nobody
 		case err == nil && isMosquitto(&t):
@@ -86,7 +86,7 @@ func (v *survey) watchStatistics(ctx context.Context) {
 		return w.offline()
 	})
 	v.stored = v.node.BeforeClients("stored", w.stored)
-	if v.subscribed == somebody || v.offline != nobody && !w.dropsAlready() {
+	if v.subscribed == somebody || !w.dropsAlready() {
 		v.drops = w
 	} else {
 		w.Close()
@@ -116,13 +116,13 @@ func (v *survey) Look(ctx context.Context) (look driver.Look, _ error) {
 	look.Doubt("the load crowds out the messages of another subscriber of "+v.node.Streams[0], v.whyUnseen())
 	const otherTopic = "name a topic with --stream to which nobody else subscribes"
 	if v.drops != nil {
-		dropped, err := v.dropped(ctx)
+		dropped, age, err := v.dropped(ctx)
 		if err != nil {
 			return look, err
 		}
 		look.Rooms = append(look.Rooms, driver.Room{
 			Name: "the queue of a subscriber (" + setMaxQueued + ")", WhenFull: driver.DropsUnread, Unit: driver.InMessages, Hint: otherTopic,
-			Overflowed: int64(dropped), CountsOwn: true, Unseen: "the server counts the drops of all clients together",
+			Overflowed: int64(dropped), CountAge: age, CountsOwn: true, Unseen: "the server counts the drops of all clients together",
 		})
 	}
 	if v.subscribed == somebody && v.offline != nobody && v.isQueued() && maxQueued > 0 {
@@ -139,15 +139,15 @@ func (v *survey) Look(ctx context.Context) (look driver.Look, _ error) {
 	return look, nil
 }
 
-// dropped returns the server's drops since the survey began.
-func (v *survey) dropped(ctx context.Context) (uint64, error) {
-	n, _ := v.drops.Dropped()
+// dropped returns the server's drops from the start of the survey until age ago.
+func (v *survey) dropped(ctx context.Context) (n uint64, age time.Duration, err error) {
+	n, age = v.drops.Dropped()
 	n += v.droppedBefore
 	next, err := v.drops.revived(ctx, v.trial, v.node)
 	if next != v.drops {
 		v.drops, v.droppedBefore = next, n
 	}
-	return n, err
+	return n, age, err
 }
 
 // queuedPerMessage returns how many messages a subscriber of all topics gets for each one of the publishers.

@@ -30,7 +30,7 @@ func inhabit(t *testing.T) (jetstream.JetStream, drivertest.Inhabited) {
 	return js, drivertest.Inhabited{
 		Addr: s.addr, Existing: "orders", TooMany: 9500,
 		Write: func(ctx context.Context) error {
-			_, inOrders := js.Publish(ctx, "orders", []byte("rice"))
+			_, inOrders := js.Publish(ctx, "orders.by.mail", []byte("rice"))
 			_, inArchive := js.Publish(ctx, "archive.new", []byte("rice"))
 			return errors.Join(inOrders, inArchive)
 		},

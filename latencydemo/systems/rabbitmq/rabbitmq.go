@@ -261,7 +261,10 @@ func (rabbitMQ) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) 
 	if err != nil {
 		return facts, err
 	}
-	facts.Server = c.server()
+	facts.Server, facts.Private = c.server(), t.End == driver.BothEnds
+	if t.End == driver.NearEnd {
+		facts.NoListening = "a consumer would take the messages of your queue"
+	}
 	if s.StreamsNamed && t.End == driver.BothEnds {
 		facts.Warnings = c.namesakeWarnings(ctx, t, givenName(s.Streams[0]))
 	}

@@ -17,6 +17,7 @@ import (
 	"felix/internal/testkit/racetest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/driver/drivertest"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/trialtest"
 	"felix/latencydemo/systems/internal/systemtest"
@@ -35,10 +36,11 @@ func inhabit(t *testing.T, policy string) (*driver.Server, *redis.Client, driver
 	must(t, err)
 	addOrders(t, admin)
 	must(t, admin.XReadGroup(t.Context(), &redis.XReadGroupArgs{Group: "billing", Consumer: "a", Streams: []string{"orders", ">"}}).Err())
-	must(t, addEntry(t.Context(), admin, "orders"))
+	must(t, admin.XAdd(t.Context(), &redis.XAddArgs{Stream: "orders", Values: []any{"payload", measure.Marker(0)}}).Err())
+	must(t, addEntry(t.Context(), admin, "invoices"))
 	return s, admin, drivertest.Inhabited{
 		Addr: s.Addr, Existing: "orders", TooMany: 20_000,
-		Write: func(ctx context.Context) error { return addEntry(ctx, admin, "orders") },
+		Write: func(ctx context.Context) error { return addEntry(ctx, admin, "invoices") },
 		Take: func(t *testing.T) []string {
 			all := admin.Keys(t.Context(), "*").Val()
 			for _, g := range admin.XInfoGroups(t.Context(), "orders").Val() {

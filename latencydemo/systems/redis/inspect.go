@@ -42,7 +42,7 @@ func (pubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		facts.Warnings = append(facts.Warnings, fmt.Sprintf(
 			"your Stream %s is not measured: the run publishes to a channel of that name; give --system %s", s.Streams[0], streamsSystem))
 	}
-	if t.End == driver.NearEnd { // where nobody subscribes
+	if !t.Subscribes() {
 		return facts, nil
 	}
 	if spread := spreadOf(t); spread.Wide() {

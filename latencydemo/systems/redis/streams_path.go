@@ -13,8 +13,8 @@ import (
 	"felix/latencydemo/driver"
 )
 
-// At an end of a path, the user may have only the right to write the near key, or to read the far one. A group changes its
-// stream, so the subscribers then do without one.
+// Without subscribers, or at an end of a path, the user may have only the right to write the key, or to read the far one. A group
+// changes its stream, so the subscribers then do without one.
 
 // factAccess is there only if the user has one of these rights alone.
 const (
@@ -27,7 +27,7 @@ const (
 func limitedAccess(ctx context.Context, c *redis.Client, t *driver.Trial, s *driver.Server) string {
 	for _, key := range s.Streams {
 		switch {
-		case t.End == driver.NearEnd && isNoPerm(c.XInfoStream(ctx, key).Err()):
+		case !t.Subscribes() && isNoPerm(c.XInfoStream(ctx, key).Err()):
 			return writeOnly
 		case t.End == driver.FarEnd && isNoPerm(c.XGroupDestroy(ctx, key, ownerGroup(s)+"-none").Err()):
 			return readOnly

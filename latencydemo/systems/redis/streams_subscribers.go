@@ -28,7 +28,7 @@ func (streams) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Serve
 		return nil, err
 	}
 	c.Close()
-	return &consumers{streamsOptions: o, trial: t, server: s, alone: t.Set[factAccess] == readOnly}, nil
+	return &consumers{streamsOptions: o, trial: t, server: s, alone: t.Set[factAccess] == readOnly || t.End == driver.NearEnd}, nil
 }
 
 // consumers leave their groups to Remove, so that they outlast a fault.

@@ -60,6 +60,9 @@ func (s *Search) AddWarmup(a *measure.SubscriberAccount) {
 // Share makes s count the messages of other people. See measure.ReceiverConfig.Shared.
 func (s *Search) Share(tags *stamped.Tags) { s.sorter.Shared = tags }
 
+// OnIntruder sets measure.Sorter.Intruded.
+func (s *Search) OnIntruder(intruded func()) { s.sorter.Intruded = intruded }
+
 // Others returns how many messages of other people the server has handed out.
 func (s *Search) Others() int64 { return s.census.mostOthers() }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"felix/internal/record/finding"
+	"felix/internal/small/optional"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -73,7 +74,7 @@ func newProgressBoard(subscribers int) *progressBoard {
 // Changes must be called from one goroutine only.
 func (s *Subscribers) Progress() role.Progress {
 	s.refresh(func(int) {})
-	return withOutages(role.Progress{Subs: s.board.latest, LoginRefused: s.hooks.loginRefused()}, s.cuts, s.hooks.pulse)
+	return s.withState(role.Progress{Subs: s.board.latest})
 }
 
 // Changes is Progress for a report to another process: it has only the subscriptions that have changed, with their Heads.
@@ -84,7 +85,13 @@ func (s *Subscribers) Changes() role.Progress {
 		p.Heads = s.subs[i].receiver.Heads()
 		changes[i] = p
 	})
-	return withOutages(role.Progress{Subscribers: len(s.subs), Changed: changes, LoginRefused: s.hooks.loginRefused()}, s.cuts, s.hooks.pulse)
+	return s.withState(role.Progress{Subscribers: len(s.subs), Changed: changes})
+}
+
+// withState adds what concerns all subscriptions.
+func (s *Subscribers) withState(p role.Progress) role.Progress {
+	p.LoginRefused, p.Intruded = s.hooks.loginRefused(), optional.OrZero(s.intruded.Load())
+	return withOutages(p, s.cuts, s.hooks.pulse)
 }
 
 // refresh brings board.latest up to date, and calls updated for each entry that it has written. The drop counters are read

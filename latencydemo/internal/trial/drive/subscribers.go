@@ -46,6 +46,9 @@ type Subscribers struct {
 	lone     *loneTally                            // nil unless the plan AwaitsDeliveries
 	report   atomic.Pointer[func([]role.Position)] // receives the feedback; nil until ReportTo
 
+	access   *role.Access
+	intruded atomic.Pointer[string] // see role.Progress
+
 	roundTrip shortestRoundTrip
 	delay     runrecord.SubscriptionDelay
 
@@ -67,6 +70,7 @@ func OpenSubscribers(
 	s := &Subscribers{plan: p, tag: tag, clock: clock, monitor: transport.NewMonitor(p.Sizes.ConnStats), listMore: p.Traits.Stores}
 	s.observer = newObserver(p, clock)
 	a = s.observing(a)
+	s.access = a
 	var err error
 	s.tracer, err = p.NewTracer(tag)
 	if err != nil {
@@ -217,11 +221,16 @@ func (s *Subscribers) newSubscriber(
 	if s.plan.Path != nil { // whose subscriptions have told the messages of others from changed ones
 		shared = nil
 	}
+	var intruded func()
+	if s.access.Exclusive {
+		intruded = func() { s.intruded.CompareAndSwap(nil, new(s.access.StreamName(stream))) }
+	}
 	id, _ := sub.idAndAddr()
 	sub.receiver, err = measure.NewReceiver(measure.ReceiverConfig{
 		ID:            fmt.Sprintf("%d.%d", stream, index),
 		Tag:           tag,
 		Shared:        shared,
+		Intruded:      intruded,
 		Stream:        uint32(stream),
 		Publishers:    c.AllPublishers(),
 		Receivers:     c.Groups(),

@@ -72,7 +72,7 @@ type Course struct {
 	Interrupted  bool   // the user ended it
 	Aborted      bool   // a process died or failed, so the remaining messages are not awaited
 	OutOfTime    bool   // the bench stopped waiting while messages may still have been on their way
-	NoHeadroom   bool   // the bench stopped the load, because a server in use was nearly full
+	SparedOthers bool   // the bench stopped the load, because a server in use was nearly full, or others published too
 	ClientCutOff bool   // the system ended a client's streams, although all processes are alive
 	EndSignal    string // describes the first termination signal that a child received; "" for none
 	GaveUp       string // why the wait for the last deliveries ended without them; may be ""
@@ -129,7 +129,7 @@ func (t *Timeline) ReachedMeasuring() bool { return t.MeasureStart != 0 }
 
 // WasCutShort reports whether the user, a failure, a limit or a signal to a child process has ended the trial.
 func (c *Course) WasCutShort() bool {
-	return c.Interrupted || c.Aborted || c.OutOfTime || c.NoHeadroom || c.EndSignal != ""
+	return c.Interrupted || c.Aborted || c.OutOfTime || c.SparedOthers || c.EndSignal != ""
 }
 
 // Excused returns what the whole trial excuses.

@@ -99,6 +99,9 @@ type Access struct {
 	// Shared is the result of Plan.SharedTags.
 	Shared *stamped.Tags `json:"shared,omitempty"`
 
+	// Exclusive says that a message of somebody else on the streams of the publishers ends the load.
+	Exclusive bool `json:"exclusive,omitempty"`
+
 	// Far is set on a path. The subscribers use it, and all other fields are about the near end.
 	Far *Access `json:"far,omitempty"`
 	// Tag is set in that access, where the messages of the trial lie among those of other people.
@@ -141,6 +144,14 @@ func (a *Access) KnownNodes() []string {
 
 // Advertised returns the nodes that a cluster has told of.
 func (a *Access) Advertised() []string { return optional.OrZero(a.Prepared).Facts.Nodes }
+
+// StreamName returns the name under which the clients use a stream.
+func (a *Access) StreamName(stream int) string {
+	if a.Prepared != nil {
+		return a.Prepared.Streams[stream]
+	}
+	return a.Scopes[stream].Stream
+}
 
 // At returns the access to one node alone.
 func (a *Access) At(node string) *Access {
@@ -290,6 +301,7 @@ type Progress struct {
 	At             int64                `json:"at,omitempty"`            // in a run that outlasts outages: when it was taken
 	Beats          measure.Beats        `json:"beats,omitzero"`          // likewise: of the messages that end at this side
 	LoginRefused   string               `json:"login_refused,omitempty"` // the error of driver.Logins
+	Intruded       string               `json:"intruded,omitempty"`      // see Access.Exclusive: a stream on which somebody else has published
 
 	// Between processes, Subs travels as its length and the elements that have changed, by index.
 	Subscribers int                        `json:"subscribers,omitempty"`

@@ -1,83 +1,119 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"sync"
+	"time"
 
 	"felix/internal/cli"
-	"felix/internal/felix/transport"
+	"felix/internal/plan/workload"
+	"felix/internal/record/finding"
 	"felix/internal/record/runrecord"
-	"felix/latencydemo/driver"
+	"felix/internal/small/optional"
 	"felix/latencydemo/internal/trial/role"
 	"felix/latencydemo/internal/trial/runplan"
 	"felix/latencydemo/internal/trial/target/marker"
+	"felix/latencydemo/internal/trial/target/path"
 	"felix/latencydemo/internal/trial/target/sut"
 )
 
+// Checked is what Check has seen.
+type Checked struct {
+	SubscriptionDelay runrecord.SubscriptionDelay
+	// Unheard says why the bench could not listen to the streams of the publishers, in a case whose subscribers need not.
+	Unheard error
+}
+
 // Check connects to every node of the user's server, authenticates, and sends a message from each node of the publishers to
-// each node of the subscribers. Its clients are gone when it returns. The error is a *cli.UsageError.
-func Check(ctx context.Context, p *runplan.Plan, a *role.Access) (runrecord.SubscriptionDelay, error) {
+// each node of the subscribers. If a is Exclusive, it first listens for the messages of others. Its clients are gone when it returns.
+// The error is a *cli.UsageError, or has the code finding.CodeOthersPublish.
+func Check(ctx context.Context, p *runplan.Plan, a *role.Access) (checked Checked, err error) {
 	plain := *a
-	plain.MayLag = false // or the subscribers would send markers of their own
-	delay, err := check(ctx, p, &plain)
-	if _, named := errors.AsType[*cli.UsageError](Explain(p, p.RunnerName(), err)); err == nil || named {
-		return delay, err
-	}
+	plain.MayLag = false                          // or the subscribers would send markers of their own
+	plain.Exclusive = a.Exclusive && !p.Rehearsal // which follows a check
 	hint := "the user must be allowed to publish and to subscribe; --stream NAME chooses the topic"
+	switch {
+	case p.Path != nil:
+		checked.Unheard, err = checkPath(ctx, p, &plain)
+	case workload.Has(&p.Case, workload.NoDeliveries):
+		hint = "the user must be allowed to publish; --stream NAME chooses the topic"
+		checked, err = checkAlone(ctx, p, &plain)
+	default:
+		checked.SubscriptionDelay, err = passMarkers(ctx, p, &plain, marker.Route{})
+	}
+	if err == nil || finding.CodeOf(err) == finding.CodeOthersPublish {
+		return checked, err
+	}
+	if _, named := errors.AsType[*cli.UsageError](Explain(p, p.RunnerName(), err)); named {
+		return checked, err
+	}
 	if sut.IsTimeout(err) {
 		hint = sut.TimeHint(err)
 	}
-	return delay, cli.Usagef(hint, "check %s at %s: %w", p.Case.System, a.Addr, err)
+	return checked, cli.Usagef(hint, "check %s at %s: %w", p.Case.System, a.Addr, err)
 }
 
-func check(ctx context.Context, p *runplan.Plan, a *role.Access) (delay runrecord.SubscriptionDelay, err error) {
-	var running sync.WaitGroup
-	readCtx, stopReading := context.WithCancel(ctx)
-	var opened []driver.Subscribers
-	defer func() {
-		stopReading()
-		running.Wait()
-		for _, subs := range opened {
-			sut.CloseQuietly(ctx, subs.Close)
-		}
-	}()
-
-	single, err := singleClients(p)
-	if err != nil {
+// passMarkers listens, and then sends markers to the first stream until they have reached every node.
+func passMarkers(ctx context.Context, p *runplan.Plan, a *role.Access, route marker.Route) (delay runrecord.SubscriptionDelay, err error) {
+	var au audience
+	defer au.leave(ctx)
+	if err := au.join(ctx, p, a); err != nil {
 		return delay, err
 	}
-	nodes := a.AllNodes()
-	var listeners []*marker.Listener
-	for _, node := range nodes.Subscribers {
-		subs, err := single.Subscribers(ctx, a.At(node), transport.NewMonitor(0), sut.Tracing{})
-		if err != nil {
-			return delay, err
-		}
-		opened = append(opened, subs)
-		subscription, err := subs.Subscribe(ctx, 0, 0)
-		if err != nil {
-			return delay, fmt.Errorf("subscribe: %w", err)
-		}
-		l := marker.NewListener(subscription, p.Form, 0, node, len(nodes.Publishers))
-		listeners = append(listeners, l)
-		running.Go(func() { _ = l.Run(readCtx, func([][]byte) {}) }) // l keeps the error
-		switch err := sut.Settle(ctx, subs); {
-		case p.Path != nil: // which has settled when a message has come through
-			return delay, err
-		case err != nil:
-			return delay, fmt.Errorf("subscribe: %w", err)
-		}
-	}
-	return marker.Send(ctx, For, p, a, listeners)
+	delay, err = route.Send(ctx, For, p, a, au.ofFirstStream)
+	return delay, cmp.Or(au.intruder.Err(), err)
 }
 
-// singleClients returns the system of p with one publisher and one subscriber, and a connection for each.
-func singleClients(p *runplan.Plan) (sut.Target, error) {
-	single := *p
-	c := &single.Case
-	c.Publishers, c.PubConns, c.Streams, c.Fanout, c.SubConns = 1, 1, 1, 1, 1
-	c.GroupSize, c.NoSubscribers = 0, false
-	return For(&single)
+// A server may confirm a subscription that its rules forbid, and deliver nothing, as mosquitto does.
+const silenceTime = 2 * time.Second
+
+var errSilence = errors.New("the server delivers nothing, as to a user who may not read")
+
+// vetoOfDriver returns why the bench must not subscribe where the load does not, or nil.
+func vetoOfDriver(a *role.Access) error {
+	if why := optional.OrZero(a.Prepared).Facts.NoListening; why != "" {
+		return errors.New(why)
+	}
+	return nil
+}
+
+// checkAlone demands only that the server takes a message.
+func checkAlone(ctx context.Context, p *runplan.Plan, a *role.Access) (checked Checked, err error) {
+	route := marker.Route{Closed: func(context.Context, int, time.Duration) error { return errSilence }}
+	if !p.Traits.Stores { // a store refuses aloud, and may be slow
+		route.Patience = silenceTime
+	}
+	if err = vetoOfDriver(a); err == nil {
+		checked.SubscriptionDelay, err = passMarkers(ctx, p, a, route)
+	}
+	if code := finding.CodeOf(err); err == nil || ctx.Err() != nil || code == finding.CodeOthersPublish || code == finding.CodeForeign {
+		return checked, err
+	}
+	checked.Unheard = err
+	_, err = marker.Route{Unheard: true}.Send(ctx, For, p, a, nil)
+	return checked, err
+}
+
+// checkPath listens at the near end if it may, and sends a message through the path.
+func checkPath(ctx context.Context, p *runplan.Plan, a *role.Access) (unheard, err error) {
+	var near, far audience
+	defer near.leave(ctx)
+	defer far.leave(ctx)
+	if a.Exclusive {
+		if unheard = vetoOfDriver(a); unheard == nil {
+			unheard = near.join(ctx, path.NearPlanOf(p), a.At(a.AllNodes().Publishers[0]))
+		}
+	}
+	if finding.CodeOf(unheard) == finding.CodeOthersPublish {
+		return nil, unheard
+	}
+	// The subscribers of a path have settled when a message has come through.
+	if err := far.subscribe(ctx, p, a.At(a.AllNodes().Subscribers[0]), 1); err != nil {
+		return nil, err
+	}
+	if err := far.settle(ctx); err != nil || !a.Exclusive || unheard != nil {
+		return unheard, err
+	}
+	return near.awaitBench(ctx), near.intruder.Err()
 }

@@ -35,6 +35,9 @@ func NewListener(s driver.Subscription, form *stamped.Form, stream int, node str
 // Join makes l a member of the group of first. A marker that one member hears counts for all.
 func (l *Listener) Join(first *Listener) { l.heard = first.heard }
 
+// Err returns why l has ended, or nil.
+func (l *Listener) Err() error { return l.ended.Err() }
+
 // Wrapper is a subscription that delivers from within the deliveries of another, so that what that one tells holds for it too.
 type Wrapper interface {
 	Unwrap() driver.Subscription

@@ -34,6 +34,10 @@ type Route struct {
 	Dress func(marker []byte, stream int) []byte
 	// Closed returns the error for a stream in which no marker has arrived within the given time.
 	Closed func(ctx context.Context, stream int, waited time.Duration) error
+	// Patience replaces the usual time for which markers are repeated, unless it is 0.
+	Patience time.Duration
+	// Unheard says that there are no listeners. One marker then goes to the first stream at each node, and the server must take it.
+	Unheard bool
 }
 
 // Send returns when every listener has heard a marker from every node of the publishers. systemOf returns the
@@ -70,7 +74,7 @@ func (r Route) Send(
 		repeats := &measure.Repeats{Least: leastPause}
 		s := markerSender{
 			pubs: pubs, publisher: pubs.Publisher(0), acks: p.Case.Acks, index: i, node: node, repeats: repeats,
-			patience: max(markerTimeout, p.Sizes.IdleTimeout), route: r, form: p.Form,
+			patience: cmp.Or(r.Patience, max(markerTimeout, p.Sizes.IdleTimeout)), route: r, form: p.Form,
 		}
 		err = s.reach(ctx, slices.Clone(listeners))
 		sut.CloseQuietly(ctx, pubs.Close)
@@ -107,6 +111,12 @@ var errMarkerLate = errors.New("no marker has arrived")
 func (s markerSender) reach(whole context.Context, waiting []*Listener) error {
 	ctx, cancel := context.WithTimeoutCause(whole, s.patience, errMarkerLate)
 	defer cancel()
+	if s.route.Unheard {
+		if err := s.publish(ctx, []*Listener{{stream: 0}}); cmp.Or(err, s.failure(nil)) != nil {
+			return fmt.Errorf("publish: %w", cmp.Or(s.failure(nil), err))
+		}
+		return nil
+	}
 	var due time.Time
 	for {
 		waiting = slices.DeleteFunc(waiting, func(l *Listener) bool { return l.heard[s.index].Load() != nil })

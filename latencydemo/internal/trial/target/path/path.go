@@ -43,7 +43,7 @@ const farLabel = "far end: "
 
 // New returns the target of a plan that has a Path.
 func New(p *runplan.Plan) (sut.Target, error) {
-	t := &path{plan: p, nearPlan: nearPlanOf(p)}
+	t := &path{plan: p, nearPlan: NearPlanOf(p)}
 	var err error
 	if t.Target, err = other.New(t.nearPlan); err != nil {
 		return nil, err
@@ -57,8 +57,8 @@ func New(p *runplan.Plan) (sut.Target, error) {
 	return t, nil
 }
 
-// nearPlanOf leaves the fanout and the groups to the far end.
-func nearPlanOf(p *runplan.Plan) *runplan.Plan {
+// NearPlanOf leaves the fanout and the groups to the far end.
+func NearPlanOf(p *runplan.Plan) *runplan.Plan {
 	near := *p
 	near.Path, near.End = nil, driver.NearEnd
 	near.Case.Fanout, near.Case.GroupSize, near.Case.SubConns = 1, 0, p.Case.Streams

@@ -334,6 +334,9 @@ func (Driver) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (f
 			name = info.Config.Name
 			addStreamFacts(facts.Set, &info.Config)
 			facts.Ends = append(facts.Ends, []int64{int64(info.State.LastSeq + 1)})
+			if info.Config.Retention == jetstream.WorkQueuePolicy || hasOrphans(info) {
+				facts.NoListening = "a consumer would take messages out of stream " + name
+			}
 			facts.KeptPerSubject = max(facts.KeptPerSubject, info.Config.MaxMsgsPerSubject)
 		}
 		if err := addConsumerLimits(ctx, t, s, infos, &facts); err != nil {

@@ -227,7 +227,7 @@ func TestABPlan(t *testing.T) {
 	}
 	for _, want := range []string{
 		`gate +presets/gate.yml: fails if head is significantly more than 5 % worse,\s+passes if significantly less than 10 % \(alpha 0.05, 63 tests\)`, `head +binary .* env.ARM=head`,
-		`(?s)cases +5.*scouts +11.*several-cpus|cases +6.*several-cpus.*scouts +10`, // by the cores of the machine
+		`(?s)cases +5.*scouts +13.*several-cpus|cases +6.*several-cpus.*scouts +12`, // by the cores of the machine
 		`ci-saturate fanout=10`, `pairs +up to 30 of every case`, `only after 12, 20 or 30 pairs`, `a pass takes at least 12 pairs, or about \d+m`,
 	} {
 		wantMatch(t, stdout, want)

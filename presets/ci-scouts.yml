@@ -1,5 +1,5 @@
 why: >-
-  The extreme loads that a gate scouts, each in one short pair. A regression is large in the load that suits it, and then shows
+  The extreme loads that a gate scouts, most in one short pair. A regression is large in the load that suits it, and then shows
   in the server's CPU time or its rate. The trials are too short for their figures to be quoted.
 trials: 5
 sizes: {allow_undersized: true}
@@ -18,6 +18,8 @@ levels:
     replies: {payload: 256, reply: true, inflight: 16}
     groups: {payload: 256, group_size: 20, load: saturate}
     backlog: {payload: 1KiB, backlog: 20MB}
+    production-burst: {payload: 100, burst: 50000, policy: production}
+    production-steady: {payload: 256, fanout: 2, rate: 2000, arrival: poisson, policy: production}
 blocks:
   - why: What each publish costs.
     sizes: {warmup: 0, duration: 400ms}
@@ -60,3 +62,11 @@ blocks:
     when: {backlog: true}
     sizes: {warmup: 100ms}
     base: {scout: backlog, cpus: apart}
+  - why: Whether a subscriber that keeps up gets a whole burst of single messages from the queues that Felix ships with.
+    when: {felix: true}
+    sizes: {warmup: 0}
+    base: {scout: production-burst, cpus: apart}
+  - why: The code that only those queues use, under a load that they must carry without a loss.
+    when: {felix: true}
+    sizes: {warmup: 50ms, duration: 300ms}
+    base: {scout: production-steady, cpus: apart}

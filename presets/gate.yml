@@ -8,7 +8,7 @@ why: >-
   scouts extreme loads too, in which it finds a large regression but proves nothing.
 grids: [ci-latency, ci-saturate]
 cost_grids: [ci-crowded] # judged on the server's CPU time, its memory and p50, with margins of at least 20 and 30 %
-scouts: ci-scouts       # one short pair each; one that looks worse twice becomes a case of the gate
+scouts: ci-scouts       # one short pair each, or five if it may drop; one that looks worse twice becomes a case of the gate
 memory: true            # also judge the server's peak RSS, and what Felix allocates per delivery
 watch: true             # any other figure that is several times worse gets more pairs, and can fail
 alpha: 0.05             # of the whole gate

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"felix/internal/felix/settings"
 	"felix/internal/judge/bycase"
 	"felix/internal/plan/grid"
@@ -38,6 +40,18 @@ func TestStalledScoutFillsItsWindow(t *testing.T) {
 	}
 	if want := 1.5 * float64(transport.StreamRecvWindow); missed < want {
 		t.Errorf("the subscriber misses %.0f bytes, want at least %.0f", missed, want)
+	}
+}
+
+func TestFelixIsScoutedAsItShips(t *testing.T) {
+	var loads []workload.Load
+	for _, c := range mustGrid(t, "ci-scouts").Cells {
+		if c.Case.Policy == workload.PolicyProduction && c.Case.Batch == 1 {
+			loads = append(loads, c.Case.Load)
+		}
+	}
+	if diff := cmp.Diff([]workload.Load{workload.LoadBurst, workload.LoadOpen}, loads); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 

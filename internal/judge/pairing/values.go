@@ -56,7 +56,7 @@ func Judged(pairs []*Pair, m runrecord.Metric) Values {
 		if m.MixesOrigins(p.Base, p.Head) {
 			v.Count(false, false)
 		} else {
-			v.Add(ValueOf(p.Base, figure(p.Base)), ValueOf(p.Head, figure(p.Head)))
+			v.Add(ValueOf(p.Base, m.Beside(p.Base, p.Head, figure)), ValueOf(p.Head, m.Beside(p.Head, p.Base, figure)))
 		}
 	}
 	return v

@@ -14,6 +14,9 @@ const MaxMetrics = 4
 
 // Metrics returns those by which a scout is judged. The server's CPU time comes first, because the bench's load disturbs it least.
 func Metrics(c *runrecord.Case) []runrecord.Metric {
+	if c.Load == workload.LoadBurst { // too short for a CPU time, and its memory shows how full the queues happened to get
+		return []runrecord.Metric{runrecord.BurstTime}
+	}
 	metrics := []runrecord.Metric{runrecord.ServerCPUPerMessage, c.ComparedMetrics()[0], runrecord.PeakRSSBytes}
 	if showsTail(&c.Case) || waitsForReplies(&c.Case) {
 		metrics = append(metrics, runrecord.P99)
@@ -51,7 +54,7 @@ func LeastMargins(c *workload.Case, m runrecord.Metric) (fail, pass float64) {
 	switch saturates := c.Load == workload.LoadSaturate; {
 	case waitsForReplies(c) && (m == runrecord.P99 || m == runrecord.P90):
 		return 1, 5 // it can double between equal servers, and a delayed ACK makes it 80 times as long
-	case m == runrecord.P99:
+	case m == runrecord.P99 || m == runrecord.BurstTime:
 		return 0.3, 1
 	case saturates && m == runrecord.ServerCPUPerMessage:
 		return 0.05, 0.15
@@ -63,7 +66,7 @@ func LeastMargins(c *workload.Case, m runrecord.Metric) (fail, pass float64) {
 
 // Values reads a metric from valid pairs. What it leaves out does not depend on which side is head.
 func Values(pairs []*pairing.Pair, m runrecord.Metric) pairing.Values {
-	if pairing.LastingFloor(m) > 0 || pairing.ClientDelaysIn(pairs, m).Found() {
+	if pairing.LastingFloor(m) > 0 || m == runrecord.BurstTime || pairing.ClientDelaysIn(pairs, m).Found() {
 		return pairing.Judged(pairs, m)
 	}
 	values := pairing.Values{Inverted: m.HigherIsBetter()}

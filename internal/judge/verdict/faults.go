@@ -237,7 +237,8 @@ func (fs Faults) certain() bool {
 }
 
 // wanted returns the cases that need more pairs, given the outcome on the measured values and those that it has not decided.
-// While one of those goes alone, the faulty cases wait: if it fails, base needs no chance to show their faults.
+// While one of those goes alone, the faulty cases wait: if it fails, base needs no chance to show their faults. Otherwise a
+// higher share goes alone, because it needs many pairs whatever the other cases show.
 func (fs Faults) wanted(o Outcome, undecided []string, alone bool) (cases []string) {
 	headLeads := fs.inTotal(func(t evidence.Count) bool { return t.OnlyHead > t.OnlyBase })
 	if o == Fail || fs.certain() || o == CannotJudge && !headLeads {
@@ -250,7 +251,13 @@ func (fs Faults) wanted(o Outcome, undecided []string, alone bool) (cases []stri
 		cases = undecided
 	}
 	for _, f := range fs {
-		if f.Head > 0 && !f.chased && !slices.Contains(cases, f.Case) {
+		if f.Head == 0 || f.chased {
+			continue
+		}
+		if f.Shares != nil {
+			return []string{f.Case}
+		}
+		if !slices.Contains(cases, f.Case) {
 			cases = append(cases, f.Case)
 		}
 	}

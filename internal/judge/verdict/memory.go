@@ -22,9 +22,9 @@ func withoutMemory(metrics []runrecord.Metric) []runrecord.Metric {
 // steadyMemory returns the memory metrics that equal builds repeat well enough in the case to pass.
 //
 // Peak RSS varies by 1 to 2 % between trials, and allocation by 2 % with single messages and 10 % under a saturating load in
-// slices. Under a flood both show how full the queues happened to get, and vary by 20 to 50 % (results/reference).
+// slices. Under a flood or a burst both show how full the queues happened to get, and vary by 20 to 50 % (results/reference).
 func steadyMemory(c *runrecord.Case) []runrecord.Metric {
-	if c.Load == workload.LoadFlood || workload.Has(&c.Case, workload.PlannedOverrun) {
+	if c.Load == workload.LoadFlood || c.Load == workload.LoadBurst || workload.Has(&c.Case, workload.PlannedOverrun) {
 		return nil
 	}
 	return slices.DeleteFunc(runrecord.Metrics(), func(m runrecord.Metric) bool { return !isMemory(m) || !m.Info().Meaningful(c) })

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"felix/internal/judge/scout"
@@ -14,7 +15,7 @@ func (j *judge) wanted() (cases []string, alone bool) {
 	var all, needed []string
 	for i := range j.cases {
 		e := &j.cases[i]
-		if s.isExhausted(e) || e.scouted && !e.open {
+		if s.isExhausted(e) || e.scouted && !e.open && !e.lingers {
 			continue
 		}
 		all = append(all, e.paired.Name)
@@ -46,6 +47,11 @@ func (j *judge) mostUrgent() (cases []string, alone bool) {
 	scouts := j.unmeasuredScouts()
 	for i := range j.cases { // scouts that share their servers also share those of their second pairs
 		if e := &j.cases[i]; e.scouted && e.open && len(e.pairs) < scout.AgreeingPairs && scout.SharesServer(e.paired) {
+			scouts = append(scouts, e.paired.Name)
+		}
+	}
+	for i := range j.cases {
+		if e := &j.cases[i]; j.spec.awaitsDrops(e) && !slices.Contains(scouts, e.paired.Name) {
 			scouts = append(scouts, e.paired.Name)
 		}
 	}
@@ -104,9 +110,9 @@ func (j *judge) rest() *Rest {
 
 // likelyPairs estimates how many pairs a case will have when it is decided, if its metrics go on as they have begun.
 func (j *judge) likelyPairs(e *examinedCase) int {
-	const usualInSlices = 9                                   // a sustained rate is noisy, which one pair does not show
-	if e.scouted && len(e.validPairs) < scout.AgreeingPairs { // most suspicions end there
-		return len(e.pairs) + 1
+	const usualInSlices = 9                                                // a sustained rate is noisy, which one pair does not show
+	if e.scouted && (len(e.validPairs) < scout.AgreeingPairs || !e.open) { // most suspicions end there
+		return max(FewestScoutPairs(&e.paired.Case.Case), len(e.pairs)+1)
 	}
 	if e.isLong {
 		return max(PairsToFailLong, len(e.pairs)+1)

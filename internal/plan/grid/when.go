@@ -10,12 +10,13 @@ import (
 )
 
 // abilities are what the key `when` of a block can ask of a system.
-var abilities = map[string]func(workload.Traits) bool{
-	"subjects":   func(t workload.Traits) bool { return t.Subjects },
-	"stores":     func(t workload.Traits) bool { return t.Stores },
-	"groups":     func(t workload.Traits) bool { return t.Groups },
-	"backlog":    func(t workload.Traits) bool { return t.Stores || t.Sessions },
-	limitAbility: func(t workload.Traits) bool { return t.StoreLimit != "" },
+var abilities = map[string]func(workload.System) bool{
+	"felix":      func(s workload.System) bool { return s == workload.SystemFelix },
+	"subjects":   func(s workload.System) bool { return s.Traits().Subjects },
+	"stores":     func(s workload.System) bool { return s.Traits().Stores },
+	"groups":     func(s workload.System) bool { return s.Traits().Groups },
+	"backlog":    func(s workload.System) bool { return s.Traits().Stores || s.Traits().Sessions },
+	limitAbility: func(s workload.System) bool { return s.Traits().StoreLimit != "" },
 }
 
 // limitAbility also gives the cases of a block that demands it the system's Traits.StoreLimit.
@@ -42,13 +43,12 @@ func (d document) parseCondition(when entry) (condition, error) {
 
 // adapt reports whether the system meets the condition. If so, it gives the case what the condition implies.
 func (when condition) adapt(c *workload.Case, system workload.System) bool {
-	traits := system.Traits()
 	for ability, wanted := range when {
-		if abilities[ability](traits) != wanted {
+		if abilities[ability](system) != wanted {
 			return false
 		}
 	}
-	if name, value, _ := strings.Cut(traits.StoreLimit, "="); when[limitAbility] && c.SystemSet[name] == "" {
+	if name, value, _ := strings.Cut(system.Traits().StoreLimit, "="); when[limitAbility] && c.SystemSet[name] == "" {
 		set := map[string]string{name: value}
 		maps.Copy(set, c.SystemSet)
 		c.SystemSet = set

@@ -197,7 +197,7 @@ var MetricInfos = slices.Concat([]MetricInfo{
 		Meaningful: noCase, OnlyShown: true,
 		Export: MetricExport{BenchUnit: "peak-data-bytes", Name: "peak RSS without files", Unit: "MB", Divisor: 1e6},
 	},
-	ackTailMetric, churnTailMetric, startMetric, stallsMetric,
+	ackTailMetric, churnTailMetric, startMetric, stallsMetric, burstMetric,
 }, clientMetrics, growthMetrics)
 
 // ProbeMetrics returns the rows by which a case is compared with a probe, the most important first. Record.Probe holds them under
@@ -471,7 +471,7 @@ func (c *Case) ComparedMetrics() []Metric {
 // latency is mostly time spent waiting in queues. Without subscribers, it says where a message ends.
 func (c *Case) Label(m Metric) string {
 	end := c.RunKind().End
-	switch latency := m.Info().Kind == LatencyMetric && !m.isOfCrowd() && m != FirstMessage && m != RecoveryTime && m != WorstRecovery && m != StartTime; {
+	switch latency := m.Info().Kind == LatencyMetric && !m.isOfCrowd() && m != FirstMessage && m != RecoveryTime && m != WorstRecovery && m != StartTime && m != BurstTime; {
 	case latency && c.LatencyKind() == workload.KindQueueingDelay:
 		return "queueing " + m.Label()
 	case latency && m != PublishStop:

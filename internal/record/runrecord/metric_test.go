@@ -62,11 +62,15 @@ func TestMetricValues(t *testing.T) {
 		runrecord.AllocsPerDelivery: 3, runrecord.WireBytesPerDelivery: 8400, runrecord.PeakDataBytes: 10e6,
 		runrecord.ClientCPUPerDelivery: 4000, runrecord.ClientPeakDataBytes: 30e6, runrecord.ClientAllocBytesPerDelivery: 14,
 		"ack_p99_ns": 49, runrecord.ChurnP90: 14, runrecord.StartTime: 2e8, runrecord.RSSGrowth: -3e5, runrecord.P50Growth: 7,
-		runrecord.Stalls:        3e8,
+		runrecord.Stalls: 3e8, runrecord.BurstTime: 5e7,
 		"switches_per_delivery": 10, runrecord.PublishedBytesPerSec: 40e6, runrecord.PublishedMsgsPerSec: 10e3,
 	}
 	for _, m := range runrecord.Metrics() {
-		if got := m.Value(measured()); got != want[m] {
+		r := measured()
+		if m == runrecord.BurstTime {
+			r.Case.Load, r.Rates.WindowNs = workload.LoadBurst, 5e7
+		}
+		if got := m.Value(r); got != want[m] {
 			t.Errorf("%s = %v, want %v", m, got, want[m])
 		}
 		if got := m.Value(&runrecord.Record{}); !math.IsNaN(got) {

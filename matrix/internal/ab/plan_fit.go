@@ -39,7 +39,9 @@ func (p *planner) fitPercentiles() error {
 				hint := phrase.Either(c.RunKind().End.Untimed, "use --rate max", "leave --batch out, or use --rate max")
 				return cli.Usagef(hint, "at a fixed rate the gate judges the latency of single messages, which this case lacks")
 			}
-			required = c.ComparedMetrics()[:1:1]
+			if !slices.Contains(required, runrecord.BurstTime) {
+				required = c.ComparedMetrics()[:1:1]
+			}
 		}
 		for _, l := range p.Spec.Limits {
 			if l.AppliesTo(c) {

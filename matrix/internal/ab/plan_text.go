@@ -131,7 +131,7 @@ func (g *gated) writePlannedCases(w io.Writer) {
 		if line == len(proved)+len(scouted) {
 			fmt.Fprintf(w, "long       one pair for stalls and drift, early in the gate; a failure takes about %d pairs\n", verdict.PairsToFailLong)
 		} else if line == len(proved) {
-			fmt.Fprintf(w, "scouts     %d, with one pair each, and more for one that looks worse\n", len(scouted))
+			fmt.Fprintf(w, "scouts     %d, with one pair each, and more for one that looks worse or may drop\n", len(scouted))
 		}
 		takes := phrase.About(g.x.Estimate().TrialTime(g.x.Arms[0], i)) + " per trial"
 		if cases[i].Long {

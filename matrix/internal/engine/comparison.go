@@ -36,7 +36,7 @@ type Comparison struct {
 	Order      []string // the names of Arms and Refused, in the order of the arguments
 }
 
-// onlyScouts reports whether the case gets one pair, unless it looks worse.
+// onlyScouts reports whether the case gets only verdict.FewestScoutPairs, unless it looks worse.
 func (c *Comparison) onlyScouts(caseIndex int) bool {
 	return c.Arms[0].Grid.Cells[caseIndex].IsOnlyScouted(c.Spec.Scouting)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/judge/verdict"
 	"felix/internal/plan/grid"
 	"felix/internal/session"
 	"felix/presets"
@@ -26,12 +27,12 @@ func (d *Draft) Estimate() Estimate {
 // Estimate returns the estimate after the trials so far.
 func (x *Engine) Estimate() Estimate { return Estimate{&x.Comparison, x.Session.Model, x.Session.Done} }
 
-// TimeFor estimates how long the given number of pairs and any warm-up pair take for all cases, with one pair of each scout.
+// TimeFor estimates how long the given number of pairs and any warm-up pair take for all cases, with the fewest pairs of each scout.
 func (e Estimate) TimeFor(pairs int) (total time.Duration) {
 	for caseIndex := range e.Arms[0].Grid.Cells {
 		own := pairs + 1 - e.FirstPair
 		if e.onlyScouts(caseIndex) {
-			own = 1
+			own = verdict.FewestScoutPairs(&e.Arms[0].Grid.Cells[caseIndex].Case)
 		}
 		total += time.Duration(own) * e.PairTime(caseIndex)
 	}

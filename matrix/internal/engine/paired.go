@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/judge/verdict"
 	"felix/internal/record/runrecord"
 	"felix/internal/session"
 	"felix/internal/small/phrase"
@@ -61,7 +62,7 @@ func (x *Engine) timeUpTo(pairs int) (left time.Duration) {
 	for caseIndex := range x.Arms[0].Grid.Cells {
 		last := pairs
 		if x.onlyScouts(caseIndex) {
-			last = 1
+			last = verdict.FewestScoutPairs(&x.Arms[0].Grid.Cells[caseIndex].Case)
 		}
 		left += time.Duration(max(0, last+1-x.Design.OpenPair(caseIndex))) * x.Estimate().PairTime(caseIndex)
 	}

@@ -35,7 +35,8 @@ func (x *Engine) TrialEnded(trial session.Done, say func(string)) {
 	if !trial.Arm.Aside || !trial.Record.Valid { // a sweep has too many arms for a line
 		summary := TrialSummary(trial.Record)
 		planned := &trial.Arm.Grid.Cells[trial.Case]
-		if ns := runrecord.ServerCPUPerMessage.Value(trial.Record); (planned.Cost || planned.Scout) && trial.Record.Valid && ns > 0 {
+		byCPU := (planned.Cost || planned.Scout) && planned.Case.Burst == 0
+		if ns := runrecord.ServerCPUPerMessage.Value(trial.Record); byCPU && trial.Record.Valid && ns > 0 {
 			summary = fmt.Sprintf("CPU %.1f us", ns/1e3)
 			if ns < 1e4 {
 				summary = fmt.Sprintf("CPU %.0f ns", ns)
@@ -102,6 +103,8 @@ func TrialSummary(r *runrecord.Record) string {
 		return "drain " + phrase.InMB(runrecord.DrainBytesPerSec.Value(r)) + " MB/s"
 	case runrecord.DeliveryStop.Value(r) > 0:
 		return fmt.Sprintf("stop %.0f ms", runrecord.DeliveryStop.Value(r)/1e6)
+	case runrecord.BurstTime.Value(r) > 0:
+		return fmt.Sprintf("%d delivered in %.1f ms", r.Counts.Delivered, runrecord.BurstTime.Value(r)/1e6)
 	case capacity > 0:
 		return "capacity " + phrase.Thousands(capacity) + " messages/s"
 	case p50Ns > 0:

@@ -138,6 +138,37 @@ func TestFrameAboveTheSubscribersLimit(t *testing.T) {
 	}
 }
 
+// The parts of a frame take one place in the subscription's queue, so a low frame limit does not shrink that queue. A very large
+// frame takes several, so that the limit still bounds the memory.
+func TestPartsOfAFrameShareItsPlace(t *testing.T) {
+	const capacity, frames = 4, 6
+	for name, tt := range map[string]struct {
+		policy   Policy
+		messages int // in a frame
+		want     reading
+	}{
+		"drop_new": {PolicyDropNew, 60, reading{4 * 60, 2 * 60}},
+		"drop_old": {PolicyDropOld, 60, reading{4 * 60, 2 * 60}},
+		"large":    {PolicyDropNew, 1000, reading{4 * 128, frames*1000 - 4*128}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, time.Millisecond, func(t *testing.T, n *network) {
+				_, stop := serve(t, n.listen(t, transport.Config{}), broker.Config{AckOnCommit: true})
+				defer stop()
+				ctx, cfg := within(t, time.Minute), n.config()
+				cfg.MaxFrameBytes, cfg.SubQueuePolicy, cfg.SubQueueCapacity = 1024, tt.policy, capacity
+				wide, narrow := n.dial(t, n.config()), n.dial(t, cfg)
+				defer wide.Close(ctx)
+				defer narrow.Close(ctx)
+				s := must(narrow.Subscribe(ctx, demo, SubscribeOptions{Notices: true}))
+				newSource(t, wide).send(frames, tt.messages, 1000)
+				pass(time.Second)
+				wantReading(t, readUpTo(t, s, frames*tt.messages, 0), tt.want)
+			})
+		})
+	}
+}
+
 // These calls used to return a raw error of QUIC.
 func TestRequestsDuringTheDrain(t *testing.T) {
 	lagging := func(c *Config) { c.SubQueuePolicy, c.Transport.StreamRecvWindow = PolicyBlock, 32<<10 }

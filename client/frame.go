@@ -39,7 +39,8 @@ type frameReader struct {
 
 	splitsBatches bool // next returns an event batch above maxBody in parts; see frame_split.go
 	split         splitBatch
-	toSkip        int // bytes of a message above maxBody that are not yet consumed
+	continues     bool // the frame that next returned last is a part, and not the first
+	toSkip        int  // bytes of a message above maxBody that are not yet consumed
 }
 
 // largeFrame is the most recent frame that did not fit in a frameReader's buf.
@@ -84,6 +85,7 @@ func (f *frameReader) next() (wire.Header, []byte, error) {
 	if f.split.pending() {
 		return f.nextPart()
 	}
+	f.continues = false
 	if err := f.fill(wire.HeaderLen); err != nil {
 		return wire.Header{}, nil, err
 	}

@@ -16,6 +16,7 @@ type splitBatch struct {
 	head     wire.EventBatch // without payloads; BaseOffset is that of the next message
 	messages uint32          // not yet begun
 	bytes    int             // of those messages, with their lengths
+	begun    bool            // a part has been returned
 
 	part    []byte // the frame that is being put together, or was returned last
 	count   uint32 // its messages; 0 once it has been returned
@@ -85,7 +86,7 @@ func (f *frameReader) nextPart() (wire.Header, []byte, error) {
 		b.count, b.missing = b.count+1, size
 	}
 	binary.BigEndian.PutUint32(b.part[b.head.FrameLen()-lengthBytes:], b.count)
-	b.count = 0
+	f.continues, b.begun, b.count = b.begun, true, 0
 	f.stats.frames++
 	body := b.part[wire.HeaderLen:]
 	return wire.Header{Flags: b.head.Flags(), Length: len(body)}, body, nil

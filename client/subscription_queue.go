@@ -16,12 +16,14 @@ import (
 // A frameQueue has no lock of its own. Subscription.mu guards both the queue and Subscription.stats, so
 // that the message counts always add up.
 type frameQueue struct {
-	policy   Policy
-	capacity int // in frames
-	frames   fifo.Queue[queuedFrame]
-	bytes    int   // the memory of frames
-	tail     span  // what was missed after the newest of frames
-	endErr   error // why no more frames will arrive; nil while the stream is open
+	policy     Policy
+	capacity   int // in places
+	frames     fifo.Queue[queuedFrame]
+	bytes      int   // the memory of frames
+	riders     int   // frames that share a place; see queuedFrame
+	placeBytes int   // the memory of the newest frame that has a place, and of its riders
+	tail       span  // what was missed after the newest of frames
+	endErr     error // why no more frames will arrive; nil while the stream is open
 
 	seams  []seam // oldest first; apart from frames, because they take no room and are never dropped
 	popped uint64 // frames that have left the queue
@@ -38,8 +40,17 @@ type queuedFrame struct {
 	header wire.Header
 	body   *buffer
 	span
-	seam *seam // set only by dequeue, in place of all else
+	// rides is set if the frame shares the place of the one before it, because the broker has sent both as one. A subscription with
+	// a low Config.MaxFrameBytes could otherwise queue only a fraction of a burst.
+	rides bool
+	seam  *seam // set only by dequeue, in place of all else
 }
+
+// maxPlaceBytes ends the sharing of a place. The parts of a frame of the broker's default size stay within it.
+const maxPlaceBytes = 128 << 10
+
+// places returns how much of the capacity is taken.
+func (q *frameQueue) places() int { return q.frames.Len() - q.riders }
 
 // A seam is the end of an event stream, or the beginning of the next.
 type seam struct {
@@ -67,7 +78,7 @@ func (s *Subscription) pushSeam(at seam) {
 }
 
 // mustDrop reports whether another frame can be queued only by dropping one.
-func (q *frameQueue) mustDrop() bool { return q.frames.Len() >= q.capacity && q.policy != PolicyBlock }
+func (q *frameQueue) mustDrop() bool { return q.places() >= q.capacity && q.policy != PolicyBlock }
 
 // wake wakes the goroutine that waits on a channel of capacity 1, if any. It never blocks.
 func wake(waiter chan<- struct{}) {
@@ -118,7 +129,7 @@ func (s *Subscription) awaitRoom() {
 	running := conn.brokerRunning.Done()
 	for {
 		s.mu.Lock()
-		hasRoom := q.bytes < maxBytesAhead && (q.frames.Len() < q.capacity || running == nil)
+		hasRoom := q.bytes < maxBytesAhead && (q.places() < q.capacity || running == nil)
 		s.mu.Unlock()
 		if hasRoom {
 			return
@@ -223,20 +234,21 @@ func (s *Subscription) enqueue(header wire.Header, body []byte, ev *Events) (dro
 	q := s.queue
 	spared := s.replay.active && s.sparesReplay(ev)
 	switch {
-	case spared || !q.mustDrop():
+	case spared || !q.mustDrop() || s.arrivalRides():
 		s.pushCopy(header, body, arrived)
 	case q.policy == PolicyDropOld || s.frontIsStale():
 		oldest := s.dropOldest()
 		s.pushCopy(header, body, arrived)
 		q.missPopped(oldest)
 		dropped = oldest.messages
-		for q.frames.Len() > q.capacity && s.frontIsStale() {
+		for q.places() > q.capacity && s.frontIsStale() || q.frames.Len() > 1 && q.frames.Front().rides {
 			oldest = s.dropOldest()
 			q.missPopped(oldest)
 			dropped += oldest.messages
 		}
 	default:
 		q.miss(arrived)
+		q.placeBytes = maxPlaceBytes // the next part has no place to share
 		s.stats.DroppedFrames++
 		dropped = arrived.messages
 	}
@@ -245,6 +257,11 @@ func (s *Subscription) enqueue(header wire.Header, body []byte, ev *Events) (dro
 	}
 	s.stats.DroppedMsgs += dropped
 	return dropped
+}
+
+// arrivalRides reports whether the frame that was read last can share a place. The caller holds s.mu.
+func (s *Subscription) arrivalRides() bool {
+	return s.in.continues && s.queue.placeBytes < maxPlaceBytes
 }
 
 // dropOldest drops the oldest frame. The caller holds s.mu, and must count its messages as dropped and as missed.
@@ -262,10 +279,17 @@ func (s *Subscription) pushCopy(header wire.Header, body []byte, sp span) {
 	s.queue.tail = span{}
 	bodyCopy := getBuffer(len(body))
 	bodyCopy.b = append(bodyCopy.b, body...)
-	s.queue.frames.Push(queuedFrame{header: header, body: bodyCopy, span: sp})
+	rides := s.arrivalRides()
+	if rides {
+		s.queue.riders++
+	} else {
+		s.queue.placeBytes = 0
+	}
+	s.queue.frames.Push(queuedFrame{header: header, body: bodyCopy, span: sp, rides: rides})
+	s.queue.placeBytes += cap(bodyCopy.b)
 	s.queue.bytes += cap(bodyCopy.b)
 	s.stats.QueuedMsgs += sp.messages
-	s.stats.QueueHighWater = max(s.stats.QueueHighWater, s.queue.frames.Len())
+	s.stats.QueueHighWater = max(s.stats.QueueHighWater, s.queue.places())
 }
 
 // popOldest removes the oldest frame from the queue. The caller holds s.mu, and must count the
@@ -273,6 +297,9 @@ func (s *Subscription) pushCopy(header wire.Header, body []byte, sp span) {
 func (s *Subscription) popOldest() queuedFrame {
 	f := s.queue.frames.Pop()
 	s.queue.popped++
+	if f.rides {
+		s.queue.riders--
+	}
 	s.queue.bytes -= cap(f.body.b)
 	s.stats.QueuedMsgs -= f.messages
 	return f

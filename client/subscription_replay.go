@@ -183,7 +183,7 @@ func (s *Subscription) sparesReplay(ev *Events) bool {
 // noteRoom lets the broker send more of a replay if the queue has room. The caller holds s.mu.
 func (s *Subscription) noteRoom() {
 	q, r := s.queue, &s.replay
-	if r.pace != nil && (q.frames.Len() < q.capacity || q.bytes < s.source.Load().conn.replayRoom()) {
+	if r.pace != nil && (q.places() < q.capacity || q.bytes < s.source.Load().conn.replayRoom()) {
 		r.roomBytes = q.bytes
 		r.pace.accepted.Store(r.pace.arrived)
 		r.pace.reportIfDue()
